@@ -132,9 +132,18 @@ var layers = map[string]layerRule{
 	"internal/relay/standbycopy": {ops: []string{"internal/support/task"}, forbidden: web},
 	"internal/support/filestate": {ops: []string{"api"}},
 
-	"keyring": {ops: []string{"api"}},
-	"adopt": {ops: []string{"api", "client", "tables", "sourcesync", "internal/relay/mirror", "internal/postfix/cost",
-		"adopt/internal/rollout", "internal/relay/adopted", "internal/postfix/cfedit"}},
+	"keyring":                 {ops: []string{"api"}},
+	"adopt":                   adoptRule(""),
+	"adopt/internal/observe":  adoptRule("observe"),
+	"adopt/internal/load":     adoptRule("load"),
+	"adopt/internal/verify":   adoptRule("verify"),
+	"adopt/internal/plan":     adoptRule("plan"),
+	"adopt/internal/importer": adoptRule("importer"),
+	"adopt/internal/exporter": adoptRule("exporter"),
+	"adopt/internal/diff":     adoptRule("diff"),
+	"adopt/internal/apply":    adoptRule("apply"),
+	"adopt/internal/adopttest": {ops: []string{"client", "sourcesync", "internal/server", "internal/service", "internal/relay/adopted",
+		"adopt/internal/observe"}},
 	"adopt/internal/rollout": {ops: []string{"api"}, forbidden: web},
 	"agent": {ops: []string{"api", "client", "tables", "keyring", "sourcesync", "filewatch", "internal/service", "internal/stale/staleness",
 		"internal/server", "internal/relay/mirror", "internal/relay/autosave", "internal/relay/mta", "internal/server/monitor", "internal/access/apicert",
@@ -151,6 +160,20 @@ func checkRule(siblings ...string) layerRule {
 	}
 	for _, name := range append(siblings, "model", "findings", "pass") {
 		rule.ops = append(rule.ops, "check/internal/"+name)
+	}
+	return rule
+}
+
+// adoptRule returns the rule for one step of adopt, which may import only the steps before it. The public package is step "".
+func adoptRule(step string) layerRule {
+	rule := layerRule{
+		ops: []string{"api", "client", "tables", "sourcesync", "internal/relay/mirror", "internal/relay/adopted", "internal/postfix/cost",
+			"internal/postfix/cfedit"},
+		forbidden: slices.Concat(web, flags),
+	}
+	steps := []string{"rollout", "observe", "load", "verify", "plan", "importer", "exporter", "diff", "apply", ""}
+	for _, earlier := range steps[:slices.Index(steps, step)] {
+		rule.ops = append(rule.ops, "adopt/internal/"+earlier)
 	}
 	return rule
 }

@@ -2,119 +2,114 @@ package adopt
 
 import (
 	"context"
-	"errors"
-	"os"
-	"slices"
-	"syscall"
-	"time"
 
-	"postraft/ops/adopt/internal/rollout"
+	"postraft/ops/adopt/internal/apply"
+	"postraft/ops/adopt/internal/diff"
+	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/api"
-	"postraft/ops/client"
-	"postraft/ops/internal/relay/adopted"
-	"postraft/proxy"
 )
 
-// RelayConfig is the configuration of a Relay. All fields are required.
-type RelayConfig struct {
-	Steps   StepsConfig
-	Agent   *client.Client    // connects to the agent on this host
-	Wait    time.Duration     // limits the wait for the SMTP sessions that use the previous tables
-	OnStage func(name string) // is called before each stage of Apply
-}
-
-// A Relay changes the configuration of one Postfix instance and of the agent on this host. A Plan alone can only print the changes.
-//
-// Its methods are called in this order:
+// A Relay is one Postfix instance together with the agent on its host. Its methods are called in this order:
 //
 //  1. OpenRelay locks and reads the configuration.
 //  2. NewPlan or NewLeave decides what becomes of each table. The caller then copies the entries with the methods of the Plan.
 //  3. Steps works out the changes, so that the caller can show them.
 //  4. Apply makes the changes, and Close releases the lock.
 //
-// Steps 2 and 3 are in relayplan.go.
-//
 // Only Apply writes to the configuration, and never to a file that has changed since step 1.
 type Relay struct {
 	Settings *Settings  // as the files had them in step 1
-	Status   api.Status // of the agent; zero if it is down, which only NewLeave accepts
+	Status   api.Status // of the agent; zero if it is down
 
-	config  RelayConfig
-	postfix proxy.Postfix
-	master  rollout.Master
-	agent   localAgent
-	disk    *rollout.Disk
-	lock    *os.File // the configuration directory
-
-	hasLostRecord bool // the instance was migrated, and its record was deleted
+	config RelayConfig
+	host   *observe.Host
+	locked *apply.Relay // nil after InspectRelay
 }
 
 // OpenRelay reads the configurations, and keeps other migrations from changing them until Close. It needs root.
 func OpenRelay(ctx context.Context, config RelayConfig) (*Relay, error) {
-	if os.Geteuid() != 0 {
-		return nil, api.Errorf(api.Denied, "only root can reconfigure and reload Postfix").Advise("run this command as root")
-	}
-	dir, err := instanceDir(ctx, config.Steps.ConfigDir)
-	if err != nil {
-		return nil, api.Errorf(api.Config, "read the configuration of Postfix: %v", err).
-			Advise("install Postfix, or choose another configuration with --config-dir")
-	}
-	lock, err := lockDirectory(dir)
+	locked, err := apply.Open(ctx, config)
 	if err != nil {
 		return nil, err
 	}
-	r := &Relay{config: config, postfix: proxy.Commands(config.Steps.ConfigDir), lock: lock}
-	if err := r.read(ctx, dir); err != nil {
-		r.Close()
+	relay := newRelay(config, locked.Host)
+	relay.locked = locked
+	return relay, nil
+}
+
+// InspectRelay is like OpenRelay for a preview. It needs no root and takes no lock, and the Relay refuses to Apply.
+func InspectRelay(ctx context.Context, config RelayConfig) (*Relay, error) {
+	host, err := apply.Observe(ctx, config)
+	if err != nil {
 		return nil, err
 	}
-	return r, nil
+	return newRelay(config, host), nil
+}
+
+func newRelay(config RelayConfig, host *observe.Host) *Relay {
+	config.Steps.Aliases = host.Agent.Status.Aliases
+	return &Relay{
+		Settings: &Settings{observed: *host.Settings},
+		Status:   host.Agent.Status,
+		config:   config,
+		host:     host,
+	}
 }
 
 // Close lets other migrations run.
 func (r *Relay) Close() {
-	r.lock.Close()
+	if r.locked != nil {
+		r.locked.Close()
+	}
 }
 
 // AgentError returns why the agent was not reached, or nil.
 func (r *Relay) AgentError() error {
-	return r.agent.unreachable
+	return r.host.Agent.Err
 }
 
-// lockDirectory opens a directory with an exclusive lock, which ends when it is closed.
-func lockDirectory(path string) (*os.File, error) {
-	dir, err := os.Open(path)
-	if err != nil {
-		return nil, api.Errorf(api.Config, "%v", err)
+// NewPlan plans a migration that Apply carries out. Unlike one by hand, it can set up mirrors, and it repairs what has been undone
+// of an earlier migration. Only a preview works while the agent is down.
+func (r *Relay) NewPlan(options Options) (*Plan, error) {
+	if r.locked != nil && r.AgentError() != nil {
+		return nil, r.AgentError()
 	}
-	err = syscall.Flock(int(dir.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
-	if errors.Is(err, syscall.EWOULDBLOCK) {
-		dir.Close()
-		return nil, api.Errorf(api.Retry, "another postraft adopt --apply is working on %s", path).Advise("wait until it has finished")
-	}
-	// Other errors mean that the file system has no locks. rollout.Disk still notices the changes of others.
-	return dir, nil
+	return publish(plan.ForApply(r.host, options))
 }
 
-// read gets the state of the agent, and of the instance in dir.
-func (r *Relay) read(ctx context.Context, dir string) error {
-	record, err := adopted.ReadRecord(dir)
-	if err != nil {
-		return api.Errorf(api.Config, "%v", err)
-	}
-	r.agent, r.Status = findAgent(ctx, r.config, record)
-	r.config.Steps.Aliases = r.Status.Aliases
+// NewLeave plans the way back. With names, the operator chooses original tables, as in Options.Names.
+func (r *Relay) NewLeave(names map[string]string) (*Plan, error) {
+	return publish(plan.Back(r.host, Options{Names: names, Apply: r.locked != nil}))
+}
 
-	// The files are opened before postconf(1) reads them, so that Apply notices a change in between.
-	r.disk, err = rollout.Open(slices.Concat(instanceFiles(dir), r.agent.files())...)
+// Steps returns what Apply would change. If Apply would certainly fail, that is an error, or in a preview a warning.
+func (r *Relay) Steps(ctx context.Context, p *Plan) (*Steps, error) {
+	steps, err := diff.ForApply(ctx, p.current(), r.config.Agent, r.config.Steps)
 	if err != nil {
-		return api.Errorf(api.Config, "%v", err)
+		return nil, err
 	}
-	r.Settings, err = ReadInstance(ctx, r.config.Steps.ConfigDir)
+	if err := apply.Preflight(p.current(), steps); err != nil {
+		if r.locked != nil {
+			return nil, err
+		}
+		steps.Warnings = append(steps.Warnings, "--apply would stop: "+api.Classify(err).Text)
+	}
+	return steps, nil
+}
+
+// Apply changes and reloads the configurations, for a plan whose tables have been imported or exported, and verified. Mail keeps
+// flowing meanwhile. If Apply fails, it restores the configurations.
+func (r *Relay) Apply(ctx context.Context, p *Plan, steps *Steps) (*Outcome, error) {
+	if r.locked == nil {
+		return nil, api.Errorf(api.Usage, "a relay from InspectRelay cannot be changed")
+	}
+	outcome, err := r.locked.Apply(ctx, p.current(), steps)
 	if err != nil {
-		return api.Errorf(api.Config, "%v", err).Advise("correct the configuration, or choose another with --config-dir")
+		return nil, err
 	}
-	r.master = rollout.Master{ConfigDir: dir, QueueDir: r.Settings.Value("queue_directory")}
-	r.hasLostRecord = r.agentMissesRecord()
-	return nil
+	if p.export != nil {
+		outcome.Notes = append(outcome.Notes, p.export.LateChanges(ctx, r.config.Agent)...)
+	}
+	return outcome, nil
 }

@@ -36,17 +36,9 @@ type Disk struct {
 	backups  []string // paths
 }
 
-// Open reads the files that may be replaced later.
-func Open(paths ...string) (*Disk, error) {
-	files := Files{}
-	for _, path := range paths {
-		content, err := read(path)
-		if err != nil {
-			return nil, err
-		}
-		files[path] = content
-	}
-	return &Disk{known: files, original: maps.Clone(files), suffix: BackupSuffix()}, nil
+// NewDisk returns a Disk that may replace the given files, which the caller has just read.
+func NewDisk(files Files) *Disk {
+	return &Disk{known: maps.Clone(files), original: maps.Clone(files), suffix: BackupSuffix()}
 }
 
 // BackupSuffix returns what to append to the name of a file that keeps the content until now.
@@ -62,7 +54,7 @@ func read(path string) ([]byte, error) {
 	return content, err
 }
 
-// Original returns the content that a file had at Open.
+// Original returns the content that a file had at NewDisk.
 func (d *Disk) Original(path string) []byte {
 	return d.original[path]
 }

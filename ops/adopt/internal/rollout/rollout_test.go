@@ -27,11 +27,7 @@ func newServer(t *testing.T) *server {
 	if err := errors.Join(os.WriteFile(s.path+".real", []byte("0"), 0o600), os.Symlink(s.path+".real", s.path)); err != nil {
 		t.Fatal(err)
 	}
-	var err error
-	s.disk, err = rollout.Open(s.path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	s.disk = rollout.NewDisk(rollout.Files{s.path: []byte("0")})
 	return s
 }
 

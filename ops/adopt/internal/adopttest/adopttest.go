@@ -1,0 +1,197 @@
+// Package adopttest has the fixtures that the tests of the migration's packages share.
+package adopttest
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+	"maps"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"postraft/cluster"
+	"postraft/cluster/clustertest"
+	"postraft/dict/maincf"
+	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/client"
+	"postraft/ops/internal/relay/adopted"
+	"postraft/ops/internal/server"
+	"postraft/ops/internal/service"
+	"postraft/ops/sourcesync"
+	"postraft/proxy"
+)
+
+// Settings returns the settings of an instance without needing Postfix. Each line has one of these forms:
+//
+//	name = value                 a parameter of main.cf
+//	default name = value         a parameter that has its default value
+//	smtp/inet/name = value       an override in master.cf
+//	service smtp inet n - ...    a line of master.cf
+//
+// A later line replaces an earlier one with the same name.
+func Settings(t *testing.T, lines ...string) *observe.Settings {
+	t.Helper()
+	base := []string{
+		"default proxymap_service_name = proxymap",
+		"default proxywrite_service_name = proxywrite",
+		"default virtual_transport = virtual",
+		"default proxy_read_maps = $virtual_alias_maps",
+		"default proxy_write_maps = $address_verify_map",
+		"config_directory = /etc/postfix",
+		"service virtual unix - n n - - virtual",
+		"service proxymap unix - - n - - proxymap",
+		"service proxywrite unix - - n - 1 proxymap",
+	}
+	output := map[string]string{} // by the option of postconf
+	for _, line := range append(base, lines...) {
+		first, rest, _ := strings.Cut(line, " ")
+		switch {
+		case first == "default":
+			output[""] += rest + "\n"
+			output["-d"] += rest + "\n"
+		case first == "service":
+			output["-M"] += rest + "\n"
+		case strings.Contains(first, "/"):
+			output["-P"] += line + "\n"
+		default:
+			output[""] += line + "\n"
+		}
+	}
+	params := maps.Collect(proxy.ParsePostconf(output[""]))
+	output["-x"] = expand(output[""], params)
+	output["-Px"] = expand(output["-P"], params)
+
+	settings, err := observe.Read(t.Context(), Scripted(func(_ string, args []string, _ string) (string, string, error) {
+		return output[strings.Join(args, " ")], "", nil
+	}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return settings
+}
+
+// expand returns the output of postconf with expanded values. A value with an error stays as it is.
+func expand(output string, params map[string]string) string {
+	var expanded strings.Builder
+	for name, value := range proxy.ParsePostconf(output) {
+		expansion, err := maincf.ExpandValue(value, func(name string) (string, bool) { return params[name], true })
+		if err == nil {
+			value = expansion.Text
+		}
+		fmt.Fprintf(&expanded, "%s = %s\n", name, value)
+	}
+	return expanded.String()
+}
+
+// Host returns a host with these Settings and this record, and without an agent.
+func Host(t *testing.T, record string, lines ...string) *observe.Host {
+	t.Helper()
+	return &observe.Host{Settings: Settings(t, lines...), Record: adopted.ParseRecord([]byte(record))}
+}
+
+// ApproveAll is a diff.StepsConfig.Approved that approves every table.
+func ApproveAll(context.Context, []string) (read, write func(string) bool, err error) {
+	always := func(string) bool { return true }
+	return always, always, nil
+}
+
+// Scripted returns a Postfix whose commands are answered by a function.
+func Scripted(answer func(command string, args []string, stdin string) (stdout, stderr string, err error)) proxy.Postfix {
+	return func(_ context.Context, command string, stdin io.Reader, args ...string) ([]byte, string, error) {
+		var input strings.Builder
+		if stdin != nil {
+			if _, err := io.Copy(&input, stdin); err != nil {
+				return nil, "", err
+			}
+		}
+		stdout, stderr, err := answer(command, args, input.String())
+		return []byte(stdout), stderr, err
+	}
+}
+
+// A Postfix is the installed Postfix with a configuration directory of its own. It is never started.
+type Postfix struct {
+	Dir string
+	Run proxy.Postfix
+
+	t *testing.T
+}
+
+// NewPostfix returns an instance with these additional lines of main.cf. It skips the test if Postfix is not installed.
+func NewPostfix(t *testing.T, lines ...string) *Postfix {
+	t.Helper()
+	if _, err := os.Stat(proxy.PostfixCommand("postconf")); err != nil {
+		t.Skip("needs Postfix")
+	}
+	dir := t.TempDir()
+	p := &Postfix{Dir: dir, Run: proxy.Commands(dir), t: t}
+	p.Write("main.cf", "compatibility_level = 3.6\nmyhostname = mx.test\nmynetworks = 127.0.0.0/8\n"+strings.Join(lines, "\n")+"\n")
+	p.Write("master.cf", "smtp inet n - n - - smtpd\nproxymap unix - - n - - proxymap\n")
+	return p
+}
+
+// Write writes a file beside main.cf, and returns its path. The file is dated back, because Postfix waits for a new one to settle.
+func (p *Postfix) Write(name, text string) string {
+	p.t.Helper()
+	path := filepath.Join(p.Dir, name)
+	if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
+		p.t.Fatal(err)
+	}
+	past := time.Now().Add(-time.Hour)
+	if err := os.Chtimes(path, past, past); err != nil {
+		p.t.Fatal(err)
+	}
+	return path
+}
+
+// Postmap builds the database of a table.
+func (p *Postfix) Postmap(table string) {
+	p.t.Helper()
+	if _, stderr, err := p.Run(p.t.Context(), "postmap", nil, table); err != nil {
+		p.t.Fatalf("postmap %s: %v: %s", table, err, stderr)
+	}
+}
+
+// Host observes the instance, without an agent.
+func (p *Postfix) Host() *observe.Host {
+	p.t.Helper()
+	settings, err := observe.ReadInstance(p.t.Context(), p.Dir)
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	host, err := observe.HostOf(settings)
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	return host
+}
+
+// Agent starts a cluster of one node, and returns a client of its API.
+func Agent(t *testing.T, options ...func(*cluster.Config)) *client.Client {
+	t.Helper()
+	n := clustertest.New(t, 1, options...).Nodes[0].Node
+	dir, err := os.MkdirTemp("", "ops") // short enough for a socket
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { os.RemoveAll(dir) })
+	path := filepath.Join(dir, "s")
+	logger := slog.New(slog.DiscardHandler)
+	svc := service.New(service.Config{Node: n, Sources: sourcesync.New(sourcesync.Config{}), Logger: logger})
+	s, err := server.Listen(server.Config{SocketPath: path, Service: svc, Logger: logger})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var serving sync.WaitGroup
+	serving.Go(func() { s.Serve() })
+	t.Cleanup(func() {
+		s.Shutdown(context.Background())
+		serving.Wait()
+	})
+	return client.New(path, 10*time.Second)
+}

@@ -1,0 +1,115 @@
+package apply
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+
+	"postraft/ops/adopt/internal/diff"
+	"postraft/ops/adopt/internal/importer"
+	"postraft/ops/adopt/internal/plan"
+	"postraft/ops/adopt/internal/rollout"
+	"postraft/ops/api"
+	"postraft/ops/internal/relay/adopted"
+)
+
+// An Outcome is the result of Relay.Apply.
+type Outcome struct {
+	Changed  bool     `json:"changed"`  // a configuration file was replaced, or an edit was carried over
+	Verified bool     `json:"verified"` // Postfix is running, and has answered as expected
+	Backups  []string `json:"backups"`  // files with the previous configuration
+
+	Notes []string `json:"-"`
+}
+
+// Apply changes and reloads the configurations, for a plan whose tables have been copied and verified. If it fails, it restores them.
+//
+// It first carries over the edits of original files, on which mail may depend. If one of those is refused, it still repairs the
+// configuration, and then returns that error.
+func (r *Relay) Apply(ctx context.Context, p *plan.Plan, steps *diff.Steps) (*Outcome, error) {
+	var carryErr error
+	if edits := diff.CarryOverOf(steps); edits != nil {
+		carryErr = edits.Commit(ctx, r.config.OnStage)
+	}
+	outcome, err := r.reconfigure(ctx, p, diff.ChangeOf(steps))
+	if err != nil {
+		return nil, err
+	}
+	r.askForCheck(ctx)
+	if carryErr != nil {
+		return nil, carryErr
+	}
+	outcome.Changed = outcome.Changed || len(steps.FileEdits) > 0
+	if p.IsWayBack() {
+		outcome.Notes = append(outcome.Notes, r.cleanUp(ctx, p)...)
+	}
+	return outcome, nil
+}
+
+// reconfigure runs the stages of Apply.
+func (r *Relay) reconfigure(ctx context.Context, p *plan.Plan, c *diff.Change) (*Outcome, error) {
+	if err := r.disk.CheckUnchanged(); err != nil {
+		return nil, api.Errorf(api.Retry, "%v", err).Advise("the configuration was not changed; run the command again")
+	}
+	isRunning, err := r.master.IsRunning(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("ask whether Postfix is running: %w", err)
+	}
+	if err := r.createMirrorDir(p); err != nil {
+		return nil, api.Errorf(api.Config, "create the directory for mirrors: %v", err).Advise("choose another one with --mirror-dir")
+	}
+	planStages := r.stagesWhileRunning
+	if !isRunning {
+		planStages = r.stagesWhileStopped
+	}
+	postfixStages, err := planStages(ctx, p, c)
+	if err != nil {
+		return nil, err
+	}
+
+	stages := slices.Concat(r.addingStages(p, c), postfixStages, r.removingStages(p, c))
+	err = rollout.Run(ctx, r.disk, stages, r.config.OnStage)
+	outcome := &Outcome{Changed: r.disk.IsChanged(), Verified: isRunning, Backups: append([]string{}, r.disk.Backups()...)}
+	switch {
+	case errors.Is(err, rollout.ErrBusy) && p.IsWayBack():
+		return nil, api.Errorf(api.Retry, "%v", err).
+			Advise("new sessions use the original tables, but keep the agent running, and run the command again to finish")
+	case errors.Is(err, rollout.ErrBusy):
+		outcome.Notes = append(outcome.Notes, fmt.Sprintf("%v; their tables remain approved until you run this command again", err))
+	case err != nil:
+		if recordErr := r.recordRollback(ctx); recordErr != nil {
+			return nil, errors.Join(err, recordErr)
+		}
+		return nil, err
+	}
+	if !isRunning {
+		outcome.Notes = append(outcome.Notes, "Postfix is not running; to verify its lookups, start it and run this command again")
+	}
+	return outcome, nil
+}
+
+// askForCheck makes a running agent compare the relay with its record now.
+func (r *Relay) askForCheck(ctx context.Context) {
+	if r.Host.Agent.Err == nil {
+		importer.AskForCheck(ctx, r.config.Agent)
+	}
+}
+
+// recordRollback records that a first migration was undone. If the agent has seen its record, it would otherwise report that as lost.
+func (r *Relay) recordRollback(ctx context.Context) error {
+	path := r.Host.RecordPath()
+	if _, err := os.Stat(path); err == nil || r.Host.HasLostRecord {
+		return nil
+	}
+	r.askForCheck(context.WithoutCancel(ctx))
+	if !r.Host.AgentHasSeenMigration() {
+		return nil
+	}
+	record := adopted.Record{State: adopted.Left}
+	if err := r.disk.Write(rollout.Files{path: record.Bytes()}); err != nil {
+		return fmt.Errorf("record the rollback: %w", err)
+	}
+	return nil
+}

@@ -1,0 +1,97 @@
+package apply
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"time"
+
+	"postraft/dict"
+	"postraft/ops/adopt/internal/load"
+	"postraft/ops/adopt/internal/plan"
+	"postraft/ops/adopt/internal/rollout"
+	"postraft/ops/api"
+	"postraft/ops/internal/postfix/cfedit"
+	"postraft/ops/internal/postfix/stamp"
+)
+
+// When the way back has succeeded, nothing reads the mirrors and source files any more, and they are deleted. Postfix already works
+// without postraft by then, so a failure here is only a note for the operator.
+
+// Unclean removes what the way back has made obsolete, and returns notes for the operator.
+func (r *Relay) cleanUp(ctx context.Context, p *plan.Plan) []string {
+	notes := slices.Concat(r.deleteMirrors(ctx, p), deleteSourceFiles(p))
+	hasQuorum := r.Host.Agent.Status.Leader != "" && p.WayBack.StaleWarning == ""
+	if hasQuorum {
+		r.retireSources(ctx, p)
+	}
+	return notes
+}
+
+// deleteMirrors deletes the files of the mirrors that the way back has removed from the agent. It returns notes about failures.
+func (r *Relay) deleteMirrors(ctx context.Context, p *plan.Plan) (notes []string) {
+	for _, m := range p.ObsoleteMirrors() {
+		target, _ := dict.ParseName(m.Target)         // The agent has accepted it.
+		typ, _ := r.postfix.DatabaseType(ctx, target) // After an error, only the text is deleted.
+		paths := []string{target.Map, target.Map + dict.DatabaseSuffix(typ)}
+		for _, suffix := range stamp.FileSuffixes() {
+			paths = append(paths, stamp.Path(target.Map)+suffix)
+		}
+		for _, path := range paths {
+			if err := os.Remove(path); err != nil && !errors.Is(err, os.ErrNotExist) {
+				notes = append(notes, fmt.Sprintf("a mirror is no longer in use, but could not be deleted: %v", err))
+			}
+		}
+	}
+	return notes
+}
+
+// forgetTimeout limits the wait for the cluster to learn that this node no longer has a source.
+const forgetTimeout = 3 * time.Second
+
+// deleteSourceFiles deletes the obsolete copies, and returns notes for the operator.
+func deleteSourceFiles(p *plan.Plan) (notes []string) {
+	for _, c := range p.ObsoleteSourceFiles() {
+		// The operator may have written the query for all entries, and would need it for another migration.
+		text, _ := os.ReadFile(c.Name.Map)
+		for _, name := range []string{"dump_query", "dump_filter"} {
+			if value, isSet := cfedit.ParseMain(text).Value(name); isSet {
+				notes = append(notes, fmt.Sprintf("%s had: %s = %s", c.Name.Map, name, value))
+			}
+		}
+		if err := os.Remove(c.Name.Map); err != nil {
+			notes = append(notes, fmt.Sprintf("delete the copy of the server's password yourself: %v", err))
+		}
+	}
+	return notes
+}
+
+// retireSources ends the sources of the tables that no other relay uses, so that the cluster does not miss them. If that fails, either
+// another node still has the source, or the status says how to end it.
+func (r *Relay) retireSources(ctx context.Context, p *plan.Plan) {
+	for _, t := range p.Tables {
+		if !load.IsServerTable(t.Name) || r.mayBeUsedElsewhere(ctx, t.RaftTable) {
+			continue
+		}
+		rollout.Retry(ctx, forgetTimeout, func() error {
+			if err := r.config.Agent.ForgetSource(ctx, t.RaftTable); api.HasKind(err, api.Refused) {
+				return err
+			}
+			return nil
+		})
+	}
+}
+
+// mayBeUsedElsewhere reports whether another node uses a raft table, or whether that is unknown.
+func (r *Relay) mayBeUsedElsewhere(ctx context.Context, table string) bool {
+	relays, err := r.config.Agent.Relays(ctx)
+	if err != nil || len(relays.Unknown) > 0 {
+		return true
+	}
+	isOther := func(node string) bool { return node != r.Host.Agent.Status.Name }
+	return slices.ContainsFunc(relays.Groups, func(group api.RelayGroup) bool {
+		return slices.Contains(group.Tables, table) && slices.ContainsFunc(group.Nodes, isOther)
+	})
+}

@@ -1,0 +1,152 @@
+package diff
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/adopt/internal/rollout"
+	"postraft/ops/api"
+	"postraft/ops/internal/postfix/cfedit"
+	"postraft/ops/internal/postfix/lagfilter"
+	"postraft/ops/internal/relay/adopted"
+	"postraft/proxy"
+)
+
+// A draft is main.cf and master.cf with some edits, in memory. A running Postfix exits if it loads a malformed master.cf, so no draft
+// is installed before postconf(1) has confirmed that it differs from the present files in those edits, and in nothing else.
+type draft struct {
+	main   *cfedit.Main
+	master *cfedit.Master
+	record *adopted.Record
+	edits  map[string]Edit // the latest for each target
+}
+
+// newDraft returns a draft without edits.
+func newDraft(s *observe.Settings, record *adopted.Record) *draft {
+	return &draft{
+		main:   cfedit.ParseMain(s.MainCF),
+		master: cfedit.ParseMaster(s.MasterCF),
+		record: record,
+		edits:  map[string]Edit{},
+	}
+}
+
+func (d *draft) apply(edits []Edit) {
+	for _, e := range edits {
+		e.apply(d)
+		d.edits[e.Target] = e
+	}
+}
+
+// restoreDefault gives a parameter its default value, in the way in which it had that value before the migration.
+func (d *draft) restoreDefault(param, value string) {
+	if slices.Contains(d.record.ExplicitDefaults, param) {
+		d.main.Set(param, value)
+		return
+	}
+	d.main.Unset(param)
+}
+
+// FilesAfter returns main.cf and master.cf as they would be after some edits of the change, and with temporary approvals. Those of
+// an unfinished migration are removed first.
+func (c *Change) FilesAfter(ctx context.Context, observed *observe.Settings, edits []Edit, temporary observe.Approvals) (rollout.Files, error) {
+	d := newDraft(observed, c.Record)
+	before, err := d.askPostconf(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("read a copy of Postfix's configuration: %w", err)
+	}
+	d.apply(cleanUpEdits(observed))
+	d.apply(edits)
+	d.apply(d.temporaryApprovalEdits(observed, temporary))
+	if err := d.confirm(ctx, before); err != nil {
+		return nil, api.Errorf(api.Config, "postconf does not confirm the edited configuration: %v", err).
+			Advise("the configuration was not changed; write that setting in a plainer form, or migrate by hand with --lines change")
+	}
+	return rollout.Files{
+		observed.Path("main.cf"):   d.main.Bytes(),
+		observed.Path("master.cf"): d.master.Bytes(),
+	}, nil
+}
+
+// NeedsLagFilter reports whether the configuration names the file of package lagfilter after the change.
+func (c *Change) NeedsLagFilter(observed *observe.Settings) bool {
+	d := c.finalDraft(observed)
+	name := []byte(lagfilter.FileName)
+	return bytes.Contains(d.main.Bytes(), name) || bytes.Contains(d.master.Bytes(), name)
+}
+
+// A reading is what postconf(1) shows of a draft, by the target of an edit.
+type reading map[string]string
+
+// askPostconf lets postconf(1) read a temporary copy of the draft.
+func (d *draft) askPostconf(ctx context.Context) (reading, error) {
+	dir, err := os.MkdirTemp("", "postraft-adopt-")
+	if err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(dir)
+	past := time.Now().Add(-time.Minute) // postconf waits two seconds for a file that has just been written.
+	for name, text := range map[string][]byte{"main.cf": d.main.Bytes(), "master.cf": d.master.Bytes()} {
+		path := filepath.Join(dir, name)
+		if err := os.WriteFile(path, text, 0o600); err != nil {
+			return nil, err
+		}
+		if err := os.Chtimes(path, past, past); err != nil {
+			return nil, err
+		}
+	}
+
+	output, err := observe.RunPostconf(ctx, proxy.Commands(dir), "-n", "-P", "-M")
+	if err != nil {
+		return nil, err
+	}
+	shown := reading(observe.ParseUnused(output["warnings"]))
+	maps.Insert(shown, proxy.ParsePostconf(output["-n"]+output["-P"]))
+	delete(shown, "config_directory")
+	for _, s := range observe.ParseServices(output["-M"]) {
+		shown[s.Name] = strings.Join(s.Fields, " ")
+	}
+	return shown, nil
+}
+
+// confirm returns an error unless postconf(1) shows each edit, and everything else as it was before. The error quotes no value,
+// which may be a password.
+func (d *draft) confirm(ctx context.Context, before reading) error {
+	after, err := d.askPostconf(ctx)
+	if err != nil {
+		return err
+	}
+	for target, e := range d.edits {
+		value, isShown := after[target]
+		if (isShown || !e.IsGone) && d.essence(target, value) != d.essence(target, e.Value) {
+			return fmt.Errorf("%s is not as intended", target)
+		}
+	}
+	for _, target := range slices.Concat(slices.Sorted(maps.Keys(before)), slices.Sorted(maps.Keys(after))) {
+		_, isEdited := d.edits[target]
+		_, isServiceEdited := d.edits[observe.NewPlace(target, "").Service]
+		if !isEdited && !isServiceEdited && d.essence(target, before[target]) != d.essence(target, after[target]) {
+			return fmt.Errorf("%s would change too", target)
+		}
+	}
+	return nil
+}
+
+// essence returns the part of a value that confirm compares. For a service with an edited override, that excludes the arguments.
+func (d *draft) essence(target, value string) string {
+	fields := strings.Fields(value)
+	for edited := range d.edits {
+		if strings.HasPrefix(edited, target+"/") {
+			fields = fields[:min(len(fields), observe.CommandColumn+1)]
+		}
+	}
+	return observe.WithCommas(strings.Join(fields, " "))
+}

@@ -1,0 +1,94 @@
+package diff
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+
+	"postraft/ops/adopt/internal/observe"
+)
+
+// postconf(1) can edit main.cf and master.cf, but it reformats the lines that it touches. So only a migration by hand uses it, and
+// --apply edits the text in place. One constructor yields both forms of an edit, which keeps them from drifting apart.
+
+// An Edit changes one parameter, override or service. It has two forms with the same meaning: a postconf(1) command for a migration
+// by hand, and a function that edits the text in place.
+type Edit struct {
+	postconf []string // the arguments
+	apply    func(d *draft)
+
+	// These say what postconf must show afterwards.
+	Target string // a place, or the name/type of a service
+	Value  string // the value of the place, or the line of the service
+	IsGone bool   // the files need no longer have the target
+}
+
+// setParameter returns the edit that gives a place this value.
+func setParameter(place *observe.Place, value string) Edit {
+	e := Edit{Target: place.String(), Value: value}
+	switch {
+	case place.Service != "":
+		e.postconf = []string{"-Pe", place.String() + "=" + observe.WithCommas(value)}
+		e.apply = func(d *draft) { d.master.SetOverride(place.Service, place.Param, value) }
+	case value == place.Default:
+		e.postconf = []string{"-X", place.Param}
+		e.apply = func(d *draft) { d.restoreDefault(place.Param, value) }
+		e.IsGone = true
+	default:
+		e.postconf = []string{"-e", place.Param + " = " + value}
+		e.apply = func(d *draft) { d.main.Set(place.Param, value) }
+	}
+	return e
+}
+
+// removeOverride returns the edit that removes an option -o from its service.
+func removeOverride(place *observe.Place) Edit {
+	return Edit{
+		postconf: []string{"-PX", place.String()},
+		apply:    func(d *draft) { d.master.UnsetOverride(place.Service, place.Param) },
+		Target:   place.String(),
+		IsGone:   true,
+	}
+}
+
+// setService returns the edit that makes this the line of a service in master.cf.
+func setService(fields []string) Edit {
+	name := fields[0] + "/" + fields[1]
+	line := strings.Join(fields, " ")
+	return Edit{
+		postconf: []string{"-Me", name + "=" + line},
+		apply:    func(d *draft) { d.master.SetService(fields) },
+		Target:   name,
+		Value:    line,
+	}
+}
+
+// deriveService returns the edit that makes the named service a copy of an existing one, with its layout and comments. adjust gets
+// the command with its arguments, and returns those of the copy.
+func deriveService(name string, from observe.Service, adjust func(command []string) []string) Edit {
+	e := setService(slices.Concat([]string{name}, from.Fields[1:observe.CommandColumn], adjust(from.Fields[observe.CommandColumn:])))
+	e.apply = func(d *draft) {
+		d.master.CopyService(from.Name, name)
+		d.master.SetCommand(e.Target, adjust(d.master.Command(e.Target)))
+	}
+	return e
+}
+
+// removeService returns the edit that removes the service with this name/type.
+func removeService(name string) Edit {
+	return Edit{
+		postconf: []string{"-MX", name},
+		apply:    func(d *draft) { d.master.RemoveService(name) },
+		Target:   name,
+		IsGone:   true,
+	}
+}
+
+// afterFinalNewline returns commands that edit a file, preceded by one that ends its last line if necessary. postconf(1) would join
+// a new line to an unterminated one.
+func afterFinalNewline(path string, text []byte, commands []string) []string {
+	if len(commands) == 0 || len(text) == 0 || bytes.HasSuffix(text, []byte("\n")) {
+		return commands
+	}
+	return slices.Insert(commands, 0, "echo >>"+observe.Quote(path))
+}

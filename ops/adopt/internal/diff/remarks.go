@@ -1,0 +1,49 @@
+package diff
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"postraft/dict"
+	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/adopt/internal/plan"
+	"postraft/ops/api"
+)
+
+// This file says what a plan does not cover, so that its silence is not taken for completeness.
+
+// listParameterPattern matches the parameters in which a path stands for the words in that file; see match_list(3) in Postfix.
+var listParameterPattern = regexp.MustCompile(
+	`^(mydestination|mynetworks|debug_peer_list)$|_(domains|networks|hosts|clients|exceptions|exclusions|users)$`)
+
+// addPending says whether the migration is incomplete, and warns of what has been undone of it. Steps by hand repair nothing.
+func (s *Steps) addPending(p *plan.Plan, aliases []api.Alias) {
+	differences := p.DifferencesFromRecord(aliases)
+	for _, difference := range differences {
+		s.Warnings = append(s.Warnings, difference.Text+"; --apply repairs that, and keeps the entries of the raft tables")
+	}
+	hasWork := !s.IsEmpty() || len(p.Shared()) > 0
+	hasFrontEnd := slices.ContainsFunc(p.Observed.Settings.Services, observe.Service.IsFrontEnd)
+	s.Pending = hasWork || !hasFrontEnd || len(differences) > 0
+}
+
+// listFiles describes each plain list file, as in "relay_domains = /etc/postfix/domains". Such a file is no table, so it stays local.
+func listFiles(settings *observe.Settings) []string {
+	var lines []string
+	seen := map[string]bool{}
+	for _, place := range settings.Places {
+		if !listParameterPattern.MatchString(place.Param) || place.Raw == place.Default {
+			continue
+		}
+		for _, word := range dict.Words(place.Expanded) {
+			path := strings.TrimLeft(word, "!")
+			if strings.HasPrefix(path, "/") && !seen[path] {
+				seen[path] = true
+				lines = append(lines, fmt.Sprintf("%s in %s", path, place))
+			}
+		}
+	}
+	return lines
+}

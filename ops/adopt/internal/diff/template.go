@@ -1,0 +1,110 @@
+package diff
+
+import (
+	"bytes"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/adopt/internal/plan"
+	"postraft/ops/internal/postfix/lagfilter"
+)
+
+// Configuration management restores main.cf and master.cf from its templates at the next run. This file recognizes such files, and
+// says which lines their templates need.
+
+// managedMark matches a comment with which a tool claims a file.
+var managedMark = regexp.MustCompile(`(?im)^[ \t]*#.*(` +
+	`\b(puppet|ansible|chef|salt|saltstack|cfengine|ispconfig|plesk)(\b|_)|` +
+	`\b(is|file) (centrally )?(managed|generated)|(managed|generated) by|auto-?generated|automatically generated|` +
+	`(do not|don't) (edit|modify)|be overwritten).*`)
+
+// managedWarnings returns a warning for each file that a change edits although it is marked as managed.
+func managedWarnings(observed *observe.Settings, c *Change) []string {
+	d := c.finalDraft(observed)
+	var warnings []string
+	check := func(name string, before, after []byte) {
+		mark := managedMark.Find(before)
+		if mark != nil && !bytes.Equal(before, after) {
+			warnings = append(warnings, fmt.Sprintf("%s is marked as managed by another tool (%q), which will undo this change "+
+				"unless its template gets it too", observed.Path(name), bytes.TrimSpace(mark)))
+		}
+	}
+	check("main.cf", observed.MainCF, d.main.Bytes())
+	check("master.cf", observed.MasterCF, d.master.Bytes())
+	return warnings
+}
+
+// finalDraft returns the files as they are after the change.
+func (c *Change) finalDraft(observed *observe.Settings) *draft {
+	d := newDraft(observed, c.Record)
+	d.apply(c.all(observed))
+	return d
+}
+
+// TemplateLines returns the parameters and services that the migration has set, in these steps or earlier, as main.cf and master.cf
+// have them afterwards. A comment names the file above each part. The plan's settings must come from ReadInstance.
+func TemplateLines(p *plan.Plan, steps *Steps) []string {
+	if steps.change == nil {
+		return nil
+	}
+	d := steps.change.finalDraft(p.Observed.Settings)
+	params := map[string]bool{}
+	services := map[string]bool{}
+	for _, name := range migratedPlaces(p, steps.change) {
+		if place := observe.NewPlace(name, ""); place.Service == "" {
+			params[name] = true
+		} else {
+			services[place.Service] = true
+		}
+	}
+	for _, name := range p.Observed.Settings.ProxymapServices() {
+		front := observe.Service{Fields: d.master.Command(name + "/unix")}
+		services[name+"/unix"] = true
+		services[front.Option("--passthrough")+"/unix"] = true
+	}
+
+	excerpts := []string{"# main.cf"}
+	for _, name := range slices.Sorted(maps.Keys(params)) {
+		excerpts = append(excerpts, d.main.Excerpt(name))
+	}
+	excerpts = append(excerpts, "# master.cf")
+	for _, name := range slices.Sorted(maps.Keys(services)) {
+		excerpts = append(excerpts, d.master.Excerpt(name))
+	}
+	return strings.FieldsFunc(strings.Join(excerpts, "\n"), func(r rune) bool { return r == '\r' || r == '\n' })
+}
+
+// migratedPlaces returns the names of the places that a change or an earlier one has set. Some may be repeated.
+func migratedPlaces(p *plan.Plan, c *Change) []string {
+	var names []string
+	for _, e := range c.Tables {
+		names = append(names, e.Target)
+	}
+	for _, x := range c.Record.Active() {
+		names = append(names, x.Place)
+	}
+	for _, a := range c.Record.Assignments {
+		names = append(names, a.Place)
+	}
+	for _, place := range p.Observed.Settings.Places {
+		if dependsOnAgent(p, place) {
+			names = append(names, place.String())
+		}
+	}
+	return names
+}
+
+// dependsOnAgent reports whether a place names a raft table, a mirror or the filter for a lagging mirror. The record lacks the places
+// that were set by hand.
+func dependsOnAgent(p *plan.Plan, place *observe.Place) bool {
+	for _, m := range p.Options.Mirrors {
+		if strings.Contains(place.Raw, m.Target) {
+			return true
+		}
+	}
+	return strings.Contains(place.Raw, observe.RaftPrefix) || strings.Contains(place.Raw, lagfilter.FileName)
+}

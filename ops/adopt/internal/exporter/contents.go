@@ -1,0 +1,160 @@
+package exporter
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+
+	"postraft/dict"
+	"postraft/dict/pattern"
+	"postraft/fsm"
+	"postraft/fsm/packed"
+	"postraft/ops/adopt/internal/load"
+	"postraft/ops/adopt/internal/verify"
+	"postraft/ops/internal/relay/mirror"
+	"postraft/ops/tables"
+)
+
+// A file cannot hold all that a raft table has. Entries that expire are left out, and notes become comments.
+
+// contents is what the way back writes to the files of one table. It is a mirror.Source.
+type contents struct {
+	raft    string
+	table   *fsm.Table
+	entries *packed.Table     // the permanent ones, because nothing expires in a file
+	notes   map[string]string // by key; they become comments
+}
+
+func newContents(raft string, table *fsm.Table, entries *packed.Table) *contents {
+	c := &contents{raft: raft, table: table, entries: entries, notes: map[string]string{}}
+	ofNetworks := map[string]string{} // by line, because the key of a rule is its line number
+	for key, item := range table.AnnotatedItems() {
+		_, isWritten := entries.Get(key)
+		switch note := item.Permanent.Note; {
+		case note == "":
+		case table.Type == dict.TypeCIDR:
+			ofNetworks[string(pattern.NetworkLine(key, item.Permanent.Value))] = note
+		case isWritten:
+			c.notes[string(key)] = note
+		}
+	}
+	for key, line := range entries.All() {
+		if note := ofNetworks[string(line)]; note != "" {
+			c.notes[string(key)] = note
+		}
+	}
+	return c
+}
+
+// Tables implements mirror.Source.
+func (c *contents) Tables(context.Context) ([]fsm.TableInfo, error) {
+	info := fsm.TableInfo{
+		Name:    c.raft,
+		Type:    c.table.Type,
+		Entries: c.entries.Len(),
+		Version: c.table.Version,
+		Digest:  c.entries.Digest().String(),
+	}
+	info.Settings.NoUTF8 = c.table.Settings.NoUTF8
+	return []fsm.TableInfo{info}, nil
+}
+
+// Entries implements mirror.Source.
+func (c *contents) Entries(_ context.Context, _ string, prefix []byte, emit func(key, value []byte) error) error {
+	for key, value := range c.entries.Prefix(prefix) {
+		if err := emit(key, value); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// lookup answers as a raft table with these contents would.
+func (c *contents) lookup(keys []string, utf8Only bool) ([]load.Answer, error) {
+	source := &load.Source{All: c.entries.All(), NoUTF8: c.table.Settings.NoUTF8}
+	if dict.IsPattern(c.table.Type) {
+		rules, _, err := pattern.CompileLenient(c.table.Type, pattern.Text(c.entries.All()))
+		if err != nil {
+			return nil, err
+		}
+		source.Rules = rules
+	}
+	return source.Lookup(keys, utf8Only)
+}
+
+// temporaryNote says which entries the files do not get, or is empty.
+func (c *contents) temporaryNote() string {
+	var keys []string
+	for key := range c.table.TemporaryItems() {
+		keys = append(keys, string(key))
+	}
+	if len(keys) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%d temporary entries end now on this relay, because they would never expire in a file: %s", len(keys), verify.Abridge(keys))
+}
+
+// differences compares the contents with a file. Old is the value of the contents, and New that of the file.
+func (c *contents) differences(file *load.Source) ([]fsm.Change, error) {
+	if c.isWrittenAs(file) {
+		return nil, nil
+	}
+	entries, err := packed.Build(file.All)
+	if err != nil {
+		return nil, err
+	}
+	var changes []fsm.Change
+	for change := range fsm.Diff(c.entries, entries) {
+		if !file.Aliases || !load.IsStoredAs(string(change.Old), string(change.New)) {
+			change.Key = bytes.Clone(change.Key)
+			changes = append(changes, change)
+		}
+	}
+	return changes, nil
+}
+
+// isWrittenAs reports whether the file of a pattern table has exactly these rules, with their notes as additional comment lines.
+func (c *contents) isWrittenAs(file *load.Source) bool {
+	if !dict.IsPattern(c.table.Type) {
+		return false
+	}
+	var text []byte
+	for key, line := range c.entries.All() {
+		text = mirror.AppendRule(text, line, c.notes[string(key)])
+	}
+	return bytes.Equal(file.Text, text)
+}
+
+// countMissingNotes returns how many notes are not comments in a file, which may be nil.
+func (c *contents) countMissingNotes(file *load.Source) int {
+	if file == nil {
+		return len(c.notes)
+	}
+	if c.isWrittenAs(file) {
+		return 0
+	}
+	missing := len(c.notes)
+	for _, comment := range file.Comments {
+		if note, exists := c.notes[string(comment.Key)]; exists && note == comment.Note {
+			missing--
+		}
+	}
+	return missing
+}
+
+// countImport returns what an import of a file with these differences would do.
+func (c *contents) countImport(differences []fsm.Change) tables.ImportResult {
+	var counts tables.ImportResult
+	for _, change := range differences {
+		switch {
+		case change.Old == nil:
+			counts.Added++
+		case change.New == nil:
+			counts.Removed++
+		default:
+			counts.Changed++
+		}
+	}
+	counts.Unchanged = c.entries.Len() - counts.Changed - counts.Removed
+	return counts
+}

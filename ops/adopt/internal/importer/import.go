@@ -1,0 +1,126 @@
+package importer
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"unicode/utf8"
+
+	"postraft/dict"
+	"postraft/fsm"
+	"postraft/ops/adopt/internal/load"
+	"postraft/ops/adopt/internal/plan"
+	"postraft/ops/adopt/internal/verify"
+	"postraft/ops/api"
+	"postraft/ops/client"
+	"postraft/ops/tables"
+	"postraft/proxy"
+)
+
+// An import replaces the whole content of a raft table, which other relays may be using. So it starts only when all conflicts of the
+// plan are settled.
+
+// cacheLife is the expire-after of shared caches. It is longer than the default lifetime of any cache entry in Postfix:
+// the longest is smtp_sasl_auth_cache_time with 90 days.
+const cacheLife = 92 * dict.Day
+
+// Import creates the raft tables. Call Compare first. Import changes nothing if CheckConflicts fails.
+func Import(ctx context.Context, p *plan.Plan, agent *client.Client) error {
+	if err := p.CheckConflicts(); err != nil {
+		return err
+	}
+	for _, t := range p.Shared() {
+		var err error
+		switch {
+		case t.IsKept():
+			continue
+		case t.SkipsEntries && t.State == plan.Absent:
+			err = agent.ChangeTable(ctx, &fsm.Create{Table: t.RaftTable, Type: dict.TypeHash, MustNotExist: true,
+				Settings: dict.Settings{ExpireAfter: cacheLife}})
+		case !t.SkipsEntries:
+			err = importEntries(ctx, p, agent, t)
+		}
+		if err != nil {
+			e := *api.ForOperator(err)
+			e.Text = fmt.Sprintf("import %s into the raft table %s: %s", t.Name, t.RaftTable, e.Text)
+			return &e
+		}
+		t.State = plan.Equal
+	}
+	return nil
+}
+
+// importEntries fills the raft table of t. Older agents and nodes refuse notes, and those of version 1.0 the setting NoUTF8.
+// The table then goes without notes, and without the setting if it does not need it.
+func importEntries(ctx context.Context, p *plan.Plan, agent *client.Client, t *plan.Table) (err error) {
+	opts := tables.ImportOptions{Type: t.Source.Type, Force: true}
+	if t.State == plan.Absent || p.Options.Replace { // else other relays may rely on how the keys are folded
+		opts.UTF8, opts.NoUTF8 = !t.Source.NoUTF8, t.Source.NoUTF8
+	}
+	// A table that another relay has adopted may have newer notes than this file.
+	if t.State != plan.Equal && !p.Options.NoNotes {
+		opts.Annotations = t.Source.Comments
+	}
+	t.Counts, err = agent.Import(ctx, t.RaftTable, opts, t.Source.All)
+	if len(opts.Annotations) > 0 && mayNeedUpgrade(err) {
+		opts.Annotations = nil
+		t.Notes = append(t.Notes, "its comments did not become notes, because a node runs an earlier version; after the upgrade, "+
+			"add them with: postraft table import --merge --notes")
+		t.Counts, err = agent.Import(ctx, t.RaftTable, opts, t.Source.All)
+	}
+	if !opts.NoUTF8 || !mayNeedUpgrade(err) || needsNoUTF8(t.Source) {
+		return err
+	}
+	opts.NoUTF8 = false
+	t.Notes = append(t.Notes, "the raft table accepts only UTF-8, because a node runs version 1.0; after the upgrade, change that with: "+
+		"postraft table import --no-utf8")
+	t.Counts, err = agent.Import(ctx, t.RaftTable, opts, t.Source.All)
+	return err
+}
+
+// mayNeedUpgrade reports whether an error is of the kind with which an older agent or cluster refuses a feature. err may be nil.
+func mayNeedUpgrade(err error) bool {
+	return api.HasKind(err, api.Refused) || api.HasKind(err, api.Config)
+}
+
+// needsNoUTF8 reports whether a key is not ASCII, or a value is not UTF-8.
+func needsNoUTF8(s *load.Source) bool {
+	for key, value := range s.All {
+		if slices.ContainsFunc(key, func(c byte) bool { return c >= utf8.RuneSelf }) || !utf8.Valid(value) {
+			return true
+		}
+	}
+	return false
+}
+
+// Verify sets the Check of each shared table whose raft table has its entries by now, by looking up the same keys in both. A kept
+// raft table is known to differ. In its place answer the entries of the Postfix table, as postraft has read them.
+func Verify(ctx context.Context, p *plan.Plan, postfix proxy.Postfix, agent *client.Client) error {
+	all := p.Sources()
+	for _, t := range p.Shared() {
+		if t.SkipsEntries || t.State != plan.Equal && !t.IsKept() {
+			continue
+		}
+		var agentErr error
+		askRaft := func(keys []string) ([]load.Answer, error) {
+			if t.IsKept() {
+				return t.Source.Lookup(keys, p.Baseline.UTF8())
+			}
+			answers, err := load.Raft(ctx, agent, t.RaftTable, keys, p.Baseline.UTF8())
+			agentErr = err
+			return answers, err
+		}
+		check, err := verify.Compare(t.Source, all, verify.AskOriginal(ctx, t.Source, postfix, t.Name.String()), askRaft)
+		switch {
+		case ctx.Err() != nil:
+			return ctx.Err()
+		case agentErr != nil:
+			return agentErr
+		case err != nil:
+			t.Check = verify.FailedCheck(err) // A table that Postfix cannot read must not hold up the others.
+		default:
+			t.Check = check
+		}
+	}
+	return nil
+}

@@ -1,0 +1,71 @@
+package observe
+
+import (
+	"slices"
+	"strings"
+
+	"postraft/dict"
+)
+
+// proxymap(8) opens only the tables that proxy_read_maps or proxy_write_maps approve, and a Postfix process exits if one of its
+// tables is denied. A process keeps the tables with which it has started. So while a migration is under way, it approves both the
+// previous and the new tables, through parameters of its own:
+//
+//	proxy_read_maps = $virtual_alias_maps $postraft_migration_read_maps
+//	postraft_migration_read_maps = proxy:hash:/etc/postfix/virtual proxy:raft:virtual
+//
+// These temporary approvals are removed at the end. If they are present, an earlier migration is therefore unfinished. Settings hides
+// them, so that a plan is the same whether or not that was the case.
+
+// ApprovalParams returns the parameters that approve tables: that for reading, and that for writing.
+func ApprovalParams() []string {
+	return []string{"proxy_read_maps", "proxy_write_maps"}
+}
+
+// TemporaryParam returns the parameter with the temporary additions to one of the ApprovalParams.
+func TemporaryParam(approvalParam string) string {
+	return "postraft_migration_" + strings.TrimPrefix(approvalParam, "proxy_")
+}
+
+// IsListOfUnusedTables reports whether a parameter names tables in which Postfix looks nothing up.
+func IsListOfUnusedTables(param string) bool {
+	return param == "alias_database" || slices.Contains(ApprovalParams(), param)
+}
+
+// Approvals has tables by the parameter that must approve them. They are written as in main.cf.
+type Approvals map[string][]string
+
+// Add adds a table, unless the parameter has it.
+func (a Approvals) Add(param, table string) {
+	if !slices.Contains(a[param], table) {
+		a[param] = append(a[param], table)
+	}
+}
+
+// hideTemporaryApprovals removes the temporary approvals from the places, and notes them in TemporaryApprovals and Unclean.
+func (s *Settings) hideTemporaryApprovals() {
+	s.TemporaryApprovals = Approvals{}
+	for _, place := range s.Places {
+		if !slices.Contains(ApprovalParams(), place.Param) {
+			continue
+		}
+		before, after, found := strings.Cut(place.Raw, "$"+TemporaryParam(place.Param))
+		if found {
+			withoutSeparator := before[:max(len(before)-1, 0)]
+			place.Raw = withoutSeparator + after
+			s.Unclean = append(s.Unclean, place)
+		}
+	}
+	for _, param := range ApprovalParams() {
+		if place := s.ByName[TemporaryParam(param)]; place != nil {
+			s.TemporaryApprovals[param] = dict.Words(place.Raw)
+			s.Unclean = append(s.Unclean, NewPlace(place.Param, ""))
+			s.Places = slices.DeleteFunc(s.Places, func(other *Place) bool { return other == place })
+		}
+	}
+}
+
+// IsUnfinished reports whether an earlier migration has stopped halfway.
+func (s *Settings) IsUnfinished() bool {
+	return len(s.Unclean) > 0
+}

@@ -1,0 +1,116 @@
+// Package observe reads the present state of a relay, which is the starting point of every migration. Host is the whole of that
+// state, and Settings the part that main.cf and master.cf hold. The package changes nothing.
+package observe
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"postraft/ops/api"
+	"postraft/ops/client"
+	"postraft/ops/internal/postfix/cfedit"
+	"postraft/ops/internal/postfix/lagfilter"
+	"postraft/ops/internal/relay/adopted"
+)
+
+// A Host is the observed state of one relay: a Postfix instance, the agent beside it, and the record that earlier migrations have
+// left. It does not change after it was read.
+type Host struct {
+	Settings *Settings
+	Record   *adopted.Record
+	Agent    Agent
+
+	// Files has the content of the files that a migration may write, by path. That of a missing file is nil.
+	Files map[string][]byte
+
+	// Unreadable has an error for each of those files that the caller may not read. Such a host serves only for a preview.
+	Unreadable []error
+
+	// HasLostRecord is true if the agent has seen the instance migrated, but its record was deleted since.
+	HasLostRecord bool
+}
+
+// HostConfig says where ReadHost finds Postfix and the agent.
+type HostConfig struct {
+	ConfigDir string // the configuration directory of Postfix; empty means the default
+	RunDir    string // the run directory of the agent; empty means the default
+	Client    *client.Client
+}
+
+// ReadHost observes a relay. An agent that is down is no error; see Agent.Err.
+func ReadHost(ctx context.Context, config HostConfig) (*Host, error) {
+	dir, err := InstanceDir(ctx, config.ConfigDir)
+	if err != nil {
+		return nil, err
+	}
+	record, err := adopted.ReadRecord(dir)
+	if err != nil {
+		return nil, err
+	}
+	host := &Host{
+		Record: record,
+		Agent:  findAgent(ctx, config, record),
+		Files:  map[string][]byte{},
+	}
+
+	// The files are read before postconf(1) reads them, so that a migration notices an edit in between.
+	for _, path := range slices.Concat(instanceFiles(dir), host.Agent.Files()) {
+		content, err := os.ReadFile(path)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			host.Unreadable = append(host.Unreadable, err)
+		}
+		host.Files[path] = content
+	}
+	host.Settings, err = ReadInstance(ctx, config.ConfigDir)
+	if err != nil {
+		return nil, err
+	}
+	host.HasLostRecord = len(host.Files[host.RecordPath()]) == 0 && host.AgentHasSeenMigration()
+	return host, nil
+}
+
+// HostOf returns a host of which only Postfix is known. That is enough to plan a migration by hand.
+func HostOf(settings *Settings) (*Host, error) {
+	record, err := adopted.ReadRecord(settings.Dir())
+	if err != nil {
+		return nil, err
+	}
+	return &Host{Settings: settings, Record: record}, nil
+}
+
+// instanceFiles returns the files in a configuration directory that a migration may write.
+func instanceFiles(dir string) []string {
+	var paths []string
+	for _, name := range []string{"main.cf", "master.cf", adopted.RecordFile, lagfilter.FileName} {
+		paths = append(paths, filepath.Join(dir, name))
+	}
+	return paths
+}
+
+// RecordPath returns the path of the record, which may not exist.
+func (h *Host) RecordPath() string {
+	return h.Settings.Path(adopted.RecordFile)
+}
+
+// AgentHasSeenMigration reports whether the agent lists the instance as migrated. It reads the agent's list at each call.
+func (h *Host) AgentHasSeenMigration() bool {
+	return slices.Contains(adopted.Store(h.Agent.DataDir).Instances(), h.Settings.Dir())
+}
+
+// FileHas reports whether one of the agent's configuration files has a setting.
+func (h *Host) FileHas(path string, setting AgentSetting) bool {
+	members := cfedit.ParseMain(h.Files[path]).Members(setting.Name)
+	return slices.Contains(members, setting.Value)
+}
+
+// AgentDataDir returns the data directory of the agent, or "" if neither the agent, the record nor master.cf tells it.
+func (h *Host) AgentDataDir() string {
+	front, _ := h.Settings.Service(h.Settings.Value("proxymap_service_name") + "/unix")
+	runDir := cmp.Or(front.Option("--run-dir"), api.DefaultRunDir)
+	return cmp.Or(h.Agent.DataDir, h.Record.Agent.DataDir, front.Option("--data-dir"), lastKnownPaths(h.Record, runDir).DataDir)
+}

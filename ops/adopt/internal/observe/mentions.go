@@ -1,0 +1,85 @@
+package observe
+
+import (
+	"cmp"
+	"strings"
+
+	"postraft/dict"
+	"postraft/dict/maincf"
+)
+
+// A value can name a table directly, or assemble the name from other parameters, as in ${indexed}transport. A migration must replace
+// the table in the value that spells it out, and nowhere else. This file finds those spots, which are called mentions.
+
+// RaftPrefix is what main.cf has before the name of a raft table.
+const RaftPrefix = "proxy:" + dict.RaftType + ":"
+
+// Expand replaces the plain references to parameters in a text. If the text has another kind of expression, which a
+// rewritten value would lose, ok is false and the text is unchanged.
+func (s *Settings) Expand(text string) (expanded string, ok bool) {
+	expansion, err := maincf.ExpandValue(text, func(name string) (string, bool) {
+		// postconf(1) has expanded the value already, so a "$" in it is literal.
+		return cmp.Or(strings.ReplaceAll(s.Value(name), "$", "$$"), s.Unused[name]), true
+	})
+	if err != nil || expansion.Computed {
+		return text, false
+	}
+	return expansion.Text, true
+}
+
+// Mentions returns the tables that can be replaced in the value of a place.
+func (s *Settings) Mentions(place *Place) []*maincf.Mention {
+	return maincf.Expander(func(word string) string {
+		if name, ok := maincf.OnlyReference(dict.TrimProxy(word)); ok && !s.NameParts[name] {
+			return word // the table is replaced in that parameter
+		}
+		if expanded, ok := s.Expand(word); ok {
+			return expanded
+		}
+		return word
+	}).Mentions(place.Raw)
+}
+
+// findNameParts sets NameParts. A value such as hash:/etc/postfix/ looks like a table, but replacing it would spoil other names.
+func (s *Settings) findNameParts() {
+	parts := map[string]bool{}
+	var add func(text string)
+	add = func(text string) {
+		for _, name := range maincf.References(text) {
+			if !parts[name] {
+				parts[name] = true
+				add(s.rawValue(name))
+			}
+		}
+	}
+	for _, place := range s.Places {
+		for _, m := range s.Mentions(place) {
+			if m.Leaf && !strings.Contains(m.Text, ":{") { // braces hold entries, not a name
+				add(place.Raw[m.From:m.To])
+			}
+		}
+	}
+	s.NameParts = parts
+}
+
+// Referrers returns, for each parameter, the places whose values refer to it, directly or through other parameters.
+func (s *Settings) Referrers() map[string][]*Place {
+	all := map[string][]*Place{}
+	for _, place := range s.Places {
+		seen := map[string]bool{}
+		var follow func(*Place)
+		follow = func(from *Place) {
+			if from == nil || IsListOfUnusedTables(from.Param) {
+				return
+			}
+			for _, name := range maincf.References(from.Raw) {
+				if !seen[name] {
+					seen[name], all[name] = true, append(all[name], place)
+					follow(s.ByName[name])
+				}
+			}
+		}
+		follow(place)
+	}
+	return all
+}

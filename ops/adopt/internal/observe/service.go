@@ -1,0 +1,102 @@
+package observe
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"postraft/ops/internal/relay/adopted"
+	"postraft/proxy/master"
+)
+
+// This file answers questions about the services of master.cf. The front end is postraft's program for the proxymap services. It
+// connects them to the agent.
+
+// CommandColumn is the index of the command among the fields of a service.
+const CommandColumn = 7
+
+// A Service is a line of master.cf.
+type Service struct {
+	Name   string // name/type
+	Fields []string
+}
+
+// Command returns the name of the daemon, without its directory.
+func (s Service) Command() string {
+	if len(s.Fields) <= CommandColumn {
+		return ""
+	}
+	return filepath.Base(s.Fields[CommandColumn])
+}
+
+// Option returns the value of a long option of the front end, or "".
+func (s Service) Option(name string) string {
+	for i, field := range s.Fields {
+		if value, ok := strings.CutPrefix(field, name+"="); ok {
+			return value
+		}
+		if field == name && i+1 < len(s.Fields) {
+			return s.Fields[i+1]
+		}
+	}
+	return ""
+}
+
+func (s Service) IsFrontEnd() bool {
+	return adopted.IsFrontEnd(s.Command())
+}
+
+// RecipientList returns the parameter that a delivery agent shares with smtpd(8), or "" if the service is no such agent.
+func (s Service) RecipientList() string {
+	switch s.Command() {
+	case "local":
+		return "alias_maps"
+	case "virtual":
+		return "virtual_mailbox_maps"
+	default:
+		return ""
+	}
+}
+
+// Service returns the service with this name/type. Like master(8), it takes the last of several.
+func (s *Settings) Service(name string) (Service, bool) {
+	for _, v := range slices.Backward(s.Services) {
+		if v.Name == name {
+			return v, true
+		}
+	}
+	return Service{}, false
+}
+
+// Overrides returns the -o options of a service of the type unix, each as name=value.
+func (s *Settings) Overrides(service string) (options []string) {
+	for _, place := range s.Places {
+		if place.Service == service+"/unix" {
+			options = append(options, place.Param+"="+place.Raw)
+		}
+	}
+	return options
+}
+
+// ProxymapServices returns the names of the services of proxymap(8): the one that reads, and the one that also writes.
+func (s *Settings) ProxymapServices() []string {
+	return []string{s.Value("proxymap_service_name"), s.Value("proxywrite_service_name")}
+}
+
+func (s *Settings) DaemonPath(name string) string {
+	return filepath.Join(s.Value("daemon_directory"), name)
+}
+
+func (s *Settings) HasDaemon(name string) bool {
+	_, err := os.Stat(s.DaemonPath(name))
+	return err == nil
+}
+
+// FrontEndProgram returns the command for new lines of master.cf. An installation by hand may have only the former name.
+func (s *Settings) FrontEndProgram() string {
+	if !s.HasDaemon(master.Program) && s.HasDaemon(master.FormerProgram) {
+		return master.FormerProgram
+	}
+	return master.Program
+}

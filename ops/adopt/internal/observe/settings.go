@@ -1,0 +1,137 @@
+package observe
+
+import (
+	"cmp"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"postraft/dict"
+	"postraft/dict/maincf"
+)
+
+// Postfix takes a parameter from main.cf, unless the service's line in master.cf overrides it with -o. A migration treats both alike,
+// as places that have a value. It edits values without expanding them, so that a $name in them survives.
+
+// A Place is a parameter of main.cf, or a parameter that master.cf overrides for one service with -o.
+type Place struct {
+	Service string // name/type in master.cf; empty in main.cf
+	Param   string
+
+	Raw, Expanded string // value without and with expansion of $name
+	Default       string // the default of Postfix
+}
+
+// NewPlace returns the place with a name as postconf(1) prints it.
+func NewPlace(name, raw string) *Place {
+	at := strings.LastIndexByte(name, '/')
+	return &Place{Service: name[:max(at, 0)], Param: name[at+1:], Raw: raw}
+}
+
+func (p *Place) String() string {
+	if p.Service != "" {
+		return p.Service + "/" + p.Param
+	}
+	return p.Param
+}
+
+// Settings are the parameters and services of a Postfix instance.
+type Settings struct {
+	Places    []*Place          // those of main.cf ordered by name, then those of master.cf
+	ByName    map[string]*Place // the same, by Place.String
+	Services  []Service
+	Unused    map[string]string // values of the parameters of main.cf to which nothing refers, without expansion
+	NameParts map[string]bool   // parameters that hold a part of the name of a table, as in ${indexed}transport
+	Types     []string          // of the tables that Postfix can open
+
+	// These are set only by ReadInstance.
+	configDir        string
+	MainCF, MasterCF []byte
+
+	// These describe an unfinished migration; see approvals.go.
+	TemporaryApprovals Approvals
+	Unclean            []*Place // the files have other values for these places, because of the temporary approvals
+}
+
+// Dir returns the directory of main.cf.
+func (s *Settings) Dir() string {
+	return cmp.Or(s.configDir, s.Value("config_directory"))
+}
+
+// Path returns the path of a file beside main.cf.
+func (s *Settings) Path(name string) string {
+	return filepath.Join(s.Dir(), name)
+}
+
+// Place returns the place with this name. That of an override that master.cf lacks has an empty value.
+func (s *Settings) Place(name string) *Place {
+	return cmp.Or(s.ByName[name], NewPlace(name, ""))
+}
+
+// rawValue returns the value of a parameter of main.cf without expansion.
+func (s *Settings) rawValue(name string) string {
+	if p := s.ByName[name]; p != nil {
+		return p.Raw
+	}
+	return ""
+}
+
+// Value returns the expanded value of a parameter of main.cf.
+func (s *Settings) Value(name string) string {
+	if p := s.ByName[name]; p != nil {
+		return p.Expanded
+	}
+	return ""
+}
+
+// UTF8 reports whether Postfix requires keys and values to be UTF-8.
+func (s *Settings) UTF8() bool { return s.Value("smtputf8_enable") == "yes" }
+
+// InstanceSuffix is empty for the default instance of Postfix.
+func (s *Settings) InstanceSuffix() string {
+	dir := s.ByName["config_directory"]
+	if dir == nil || s.Dir() == cmp.Or(dir.Default, s.Dir()) {
+		return ""
+	}
+	return "@" + strings.NewReplacer(" ", "_", ",", "_", "$", "_").Replace(filepath.Base(s.Dir()))
+}
+
+// IsAliasFile reports whether local(8) or newaliases(1) uses the table.
+func (s *Settings) IsAliasFile(table dict.Name) bool {
+	return maincf.Names(s.Value("alias_maps") + " " + s.Value("alias_database"))[table.String()]
+}
+
+// Clone returns settings with places of their own.
+func (s *Settings) Clone() *Settings {
+	copied := *s
+	copied.Places = nil
+	copied.ByName = map[string]*Place{}
+	for _, place := range s.Places {
+		own := *place
+		copied.Places = append(copied.Places, &own)
+		copied.ByName[own.String()] = &own
+	}
+	return &copied
+}
+
+// Set gives a place another raw value, and expands the values that depend on it again.
+func (s *Settings) Set(place *Place, raw string) {
+	place.Raw = raw
+	lookup := func(name string) (string, bool) { return cmp.Or(s.rawValue(name), s.Unused[name]), true }
+	for _, affected := range append(s.Referrers()[place.Param], place) {
+		// After an error, the expansion of postconf(1) is the best that is known.
+		if expansion, err := maincf.ExpandValue(affected.Raw, lookup); err == nil {
+			affected.Expanded = expansion.Text
+		}
+	}
+}
+
+func (s *Settings) Remove(place *Place) {
+	delete(s.ByName, place.String())
+	s.Places = slices.DeleteFunc(s.Places, func(other *Place) bool { return other == place })
+}
+
+// WithCommas separates the words of a list by commas instead of white space, which postconf does not accept in master.cf.
+func WithCommas(value string) string {
+	return strings.Join(dict.Words(value), ",")
+}

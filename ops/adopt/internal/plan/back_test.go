@@ -1,0 +1,32 @@
+package plan
+
+import (
+	"strings"
+	"testing"
+
+	"postraft/ops/adopt/internal/adopttest"
+)
+
+// TestBack_Unknown ensures that a raft table of which nobody knows what it was is an error that says what to do, and that the
+// operator's choice counts.
+func TestBack_Unknown(t *testing.T) {
+	for _, test := range []struct {
+		line, want string
+		names      map[string]string
+	}{
+		{"virtual_alias_maps = proxy:raft:v", "--name hash:/etc/postfix/v=v", nil},
+		{"virtual_alias_maps = proxy:raft:v", "", map[string]string{"lmdb:/x": "v"}},
+		{"virtual_alias_maps = proxy:raft:v", "want lmdb, hash", map[string]string{"sqlite:/x": "v"}},
+		{"virtual_alias_maps = proxy:raft:v proxy:raft:known", "both be exported to hash:/k", map[string]string{"hash:/k": "v"}},
+		{"virtual_alias_maps = ${mail_name?{proxy:raft:v}}", "expression with $", nil},
+	} {
+		host := adopttest.Host(t, "virtual_alias_maps hash:/k=known\n", "mail_name = Postfix", test.line)
+		p, err := BackAsRecorded(host, Options{Names: test.names}, nil)
+		if err != nil && (test.want == "" || !strings.Contains(err.Error(), test.want)) || err == nil && test.want != "" {
+			t.Errorf("%s, %v: %v, want %q", test.line, test.names, err, test.want)
+		}
+		if err == nil && p.Tables[0].Name.String() != "lmdb:/x" {
+			t.Errorf("%+v", p.Tables[0])
+		}
+	}
+}

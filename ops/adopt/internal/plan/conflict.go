@@ -1,0 +1,99 @@
+package plan
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"postraft/dict"
+	"postraft/ops/adopt/internal/verify"
+	"postraft/ops/api"
+)
+
+// When a further relay is migrated, its raft tables already exist, and may differ from its files. Neither side may be lost silently.
+// Such a conflict is settled if the cluster's table is merely newer, or if the operator has given --keep or --replace.
+
+// A Conflict is the difference between a Postfix table and the raft table of its name, which other relays may use.
+type Conflict struct {
+	Entries     int                 `json:"entries"`     // number of entries that differ
+	Newer       int                 `json:"newer"`       // of these, how many were once as on this host, and then changed in the cluster
+	Differences []verify.Difference `json:"differences"` // the first entries; Newer counts only these
+	Kept        bool                `json:"kept"`        // Postfix gets the raft table as it is
+}
+
+// isUnsettled reports whether the operator has yet to say which entries count.
+func (p *Plan) isUnsettled(t *Table) bool {
+	return p.HasUnsettledSource(t) || t.Conflict != nil && !t.Conflict.Kept && !p.Options.Replace
+}
+
+// HasUnsettledSource reports whether the raft table has another source, which the operator has not accepted.
+func (p *Plan) HasUnsettledSource(t *Table) bool {
+	return t.OtherSource != "" && !p.Options.Keep
+}
+
+func (t *Table) OtherSourceAdvice() string {
+	return fmt.Sprintf("give this table another name with --name %s=NAME, or let Postfix use the entries of that source with --keep", t.Name)
+}
+
+// ConflictAdvice says what becomes of a table with a Conflict, and what else the operator can choose.
+func (p *Plan) ConflictAdvice(t *Table) string {
+	c := t.Conflict
+	undone := fmt.Sprintf("%d changes made by others, on all relays", c.Newer)
+	if c.Newer < c.Entries {
+		undone = fmt.Sprintf("up to %d changes made by others, on all relays (the history shows %d)", c.Entries, c.Newer)
+	}
+	switch {
+	case p.Options.Replace:
+		return "--replace with --yes undoes " + undone
+	case c.Kept:
+		return "the cluster's table is kept, and Postfix gets its entries; --replace would undo " + undone
+	}
+	return fmt.Sprintf("the cluster's table is kept; use it as it is with --keep, or give this one another name with "+
+		"--name %s=NAME; --replace would undo %s", t.Name, undone)
+}
+
+// DescribeDifferences returns a line for each of the first entries of the Conflict.
+func (t *Table) DescribeDifferences(limit int) (lines []string) {
+	for i, d := range t.Conflict.Differences {
+		if i == limit {
+			return append(lines, fmt.Sprintf("and %d more, see postraft table diff", t.Conflict.Entries-i))
+		}
+		what := fmt.Sprintf("%q", d.Key)
+		if dict.IsPattern(t.Source.Type) {
+			what = "a line"
+		}
+		lines = append(lines, fmt.Sprintf("%s has %s here, %s in the cluster", what, d.Postfix.Quoted(), d.Raft.Quoted()))
+	}
+	return lines
+}
+
+// CheckConflicts returns an error for the first raft table that can be neither used nor replaced.
+func (p *Plan) CheckConflicts() error {
+	for _, t := range p.Shared() {
+		switch {
+		case t.State == OtherType:
+			return api.Errorf(api.Exists, "%s: the raft table %s already exists with a different type", t.Name, t.RaftTable).
+				Advise("nothing was changed; give it another name with --name %s=NAME", t.Name)
+		case p.HasUnsettledSource(t):
+			return api.Errorf(api.Exists, "%s: %s", t.Name, t.OtherSource).Advise("nothing was changed; %s", t.OtherSourceAdvice())
+		case p.isUnsettled(t):
+			return api.Errorf(api.Exists, "%s: the raft table %s has different entries: an import would add %d, change %d, remove %d: %s",
+				t.Name, t.RaftTable, t.Counts.Added, t.Counts.Changed, t.Counts.Removed, strings.Join(t.DescribeDifferences(3), "; ")).
+				Advise("nothing was changed: %s", p.ConflictAdvice(t))
+		}
+	}
+	return nil
+}
+
+// KeepDifferingAliases leaves the alias files that differ from their raft tables as they are. Every host has such a file, often
+// with its own entries, so a difference must not keep a new relay from being connected.
+func (p *Plan) KeepDifferingAliases() {
+	for _, t := range p.Shared() {
+		isOnlyForAliases := !slices.ContainsFunc(t.Uses, func(u *Use) bool { return !u.isInAliasMaps && u.StaysBecause == "" })
+		if !isOnlyForAliases || !p.isUnsettled(t) {
+			continue
+		}
+		t.Notes = append([]string{p.ConflictAdvice(t)}, t.DescribeDifferences(20)...)
+		t.dropRequiredMirror("it differs from the raft table " + t.RaftTable)
+	}
+}

@@ -1,0 +1,123 @@
+package plan
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"postraft/dict"
+	"postraft/ops/adopt/internal/load"
+	"postraft/proxy"
+)
+
+// Some decisions need the content of a table, above all whether it is secret. Every Postfix process can look up a raft table, and every
+// node stores it. A table that is secret on this host is therefore migrated only if the operator names it.
+
+// Load reads the content of the tables. A table stays as it is if its content cannot be read or verified, or is private.
+func (p *Plan) Load(ctx context.Context, postfix proxy.Postfix) error {
+	for _, t := range p.Tables {
+		if t.SkipsEntries || t.StaysBecause != "" {
+			continue
+		}
+		source, err := load.Table(ctx, postfix, t.Name, p.Baseline.UTF8())
+		switch {
+		case ctx.Err() != nil:
+			return ctx.Err()
+		case err != nil && load.IsServerTable(t.Name):
+			t.exclude(onServer, helpPassthrough)
+			t.Notes = append(t.Notes, err.Error())
+		case err != nil:
+			t.exclude(fmt.Sprintf("its entries cannot be read: %v", err), "")
+		default:
+			t.Source = source
+			p.decideByContent(t)
+			if t.RaftTable != "" {
+				p.chooseForm(t)
+			}
+		}
+	}
+	return nil
+}
+
+// decideByContent excludes a loaded table that must not become a raft table.
+func (p *Plan) decideByContent(t *Table) {
+	whyPrivate := p.whyPrivate(t)
+	t.Source.Private = whyPrivate != ""
+	switch {
+	case p.gainsRules(t):
+		t.exclude("Postfix skips its rules with $number here, but would use them behind proxy:",
+			"remove these rules, or write proxy: before the table if they should route mail")
+	case t.Source.Private && !t.chosenByName:
+		t.exclude("private: "+whyPrivate,
+			fmt.Sprintf("every Postfix process can look up a raft table; to share it anyway, use --only %s", t.Name))
+	case t.Source.Kind == load.SourceServer && t.Source.Entries == 0:
+		t.exclude("the server returns no entries, so there is nothing to verify",
+			fmt.Sprintf("to see whether Postfix finds any, run: postraft source check %s", t.Name))
+	case t.Source.Kind == load.SourceServer:
+		t.Notes = append(t.Notes, t.Source.Notices...)
+	case t.Source.Note != "":
+		t.Notes = append(t.Notes, t.Source.Note)
+	}
+}
+
+// The permission bits for users who are neither the owner nor in the group.
+const (
+	othersMayRead   = 0o004
+	othersMaySearch = 0o001
+)
+
+// whyPrivate returns why a loaded table must be treated as secret, or "" if it need not be.
+func (p *Plan) whyPrivate(t *Table) string {
+	if slices.ContainsFunc(t.Uses, func(u *Use) bool { return u.hasPasswords }) {
+		return "Postfix looks up passwords in it"
+	}
+	if t.Source.Kind == load.SourceServer {
+		return "" // Its file is protected because of the server's password, not because of the entries.
+	}
+
+	// Protecting either the text or the database shows the intention.
+	for _, path := range []string{t.Source.File, t.Name.Map, t.Name.Map + dict.DatabaseSuffix(t.Name.Type)} {
+		if why := whyUnreadable(path, p.Baseline.Value("config_directory")); why != "" {
+			return why
+		}
+	}
+	return ""
+}
+
+// whyUnreadable returns why other users cannot read an existing file, or "" if they can.
+//
+// The directories on the way to main.cf are disregarded. If one of them is closed, it hides the whole instance, and says nothing
+// about a particular table.
+func whyUnreadable(path, configDir string) string {
+	info, err := os.Stat(path)
+	if err != nil {
+		return ""
+	}
+	if info.Mode()&othersMayRead == 0 {
+		return "other users cannot read " + path
+	}
+
+	// A symbolic link may be in a closed directory, or lead into one.
+	for _, path := range []string{path, resolveLinks(path)} {
+		for dir := filepath.Dir(path); dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+			info, err := os.Stat(dir)
+			holdsMainCF := strings.HasPrefix(resolveLinks(configDir)+"/", resolveLinks(dir)+"/")
+			if err == nil && info.Mode()&othersMaySearch == 0 && !holdsMainCF {
+				return fmt.Sprintf("other users cannot access %s", dir)
+			}
+		}
+	}
+	return ""
+}
+
+// resolveLinks returns a path without symbolic links, or the path itself if it cannot be resolved.
+func resolveLinks(path string) string {
+	resolved, err := filepath.EvalSymlinks(path)
+	if err != nil {
+		return path
+	}
+	return resolved
+}

@@ -1,0 +1,163 @@
+// Package plan decides what becomes of each table of a relay, and derives the wanted configuration from that. It changes nothing.
+//
+// A Plan is made from the observed host in these steps:
+//
+//  1. The record of earlier migrations is completed (recognize.go), and gives the baseline (baseline.go).
+//  2. The tables of the baseline are found (find.go). Their types and parameters decide which can be migrated (policy.go, decide.go).
+//  3. Those get names (names.go), and the operator's choice applies (selection.go).
+//  4. Load reads their content, which decides about privacy and mirrors (content.go, mirrors.go).
+//
+// Wanted then returns the configuration with the raft tables. Back and WantedBack do the same for the way back (back.go).
+package plan
+
+import (
+	"slices"
+
+	"postraft/ops/adopt/internal/load"
+	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/api"
+	"postraft/ops/internal/relay/adopted"
+)
+
+// Options are the wishes of the operator.
+type Options struct {
+	Only    []string          // import only these parameters, tables or raft tables; empty means all
+	Except  []string          // keep these parameters, tables or raft tables local
+	Repair  bool              // migrate no table that an earlier run has not migrated
+	Prefix  string            // prefix of the names of raft tables
+	Names   map[string]string // names of raft tables, by maptype:mapname of the Postfix table
+	Alias   bool              // use aliases, so that tables that are already proxied keep their names in main.cf
+	Caches  bool              // also share the caches of Postfix daemons
+	Replace bool              // replace raft tables that have other entries
+	Keep    bool              // use raft tables that have other entries as they are, whatever their history
+	NoNotes bool              // do not take the comment directly above an entry as its note
+
+	Mirrors []api.MirrorState // those that the agent has
+
+	// Mirrors need a change of postraft.cf, so only a Relay makes plans with new ones.
+	Apply     bool   // Relay.Apply will carry out the plan; set by Relay.NewPlan
+	MirrorDir string // directory for new mirrors; for Relay.NewPlan, empty means the default
+	NoMirrors bool   // leave the tables that require a mirror as they are, and use proxy:raft: for all others
+}
+
+// A Plan says what becomes of each table of a Postfix instance. Its methods must not be called concurrently.
+type Plan struct {
+	Observed *observe.Host
+	Options  Options
+
+	// Baseline is the copy of the observed settings from which the plan starts; see baseline.go.
+	Baseline *observe.Settings
+
+	// Record is the observed record, with what could be recognized besides; see recognize.go.
+	Record *adopted.Record
+
+	// Tables are ordered by the name of their first parameter. Those that only master.cf uses are last.
+	Tables []*Table
+
+	// Reversions has the places in which an original table has displaced its raft table again.
+	Reversions []Reversion
+
+	// WayBack is nil unless the plan restores the original tables.
+	WayBack *WayBack
+
+	byName       map[string]*Table // by type:name
+	whyNoMirrors string            // why the agent cannot be given new mirrors; set only by ForApply
+}
+
+func (p *Plan) IsWayBack() bool {
+	return p.WayBack != nil
+}
+
+// Shared returns the tables that become raft tables.
+func (p *Plan) Shared() []*Table {
+	return slices.DeleteFunc(slices.Clone(p.Tables), func(t *Table) bool { return t.RaftTable == "" })
+}
+
+// Verified returns the shared tables without a known difference.
+func (p *Plan) Verified() []*Table {
+	return slices.DeleteFunc(p.Shared(), func(t *Table) bool { return !t.Check.Equal() || p.isUnsettled(t) })
+}
+
+// Sources returns the content of all shared tables that have been read.
+func (p *Plan) Sources() []*load.Source {
+	var sources []*load.Source
+	for _, t := range p.Shared() {
+		if t.Source != nil {
+			sources = append(sources, t.Source)
+		}
+	}
+	return sources
+}
+
+// TotalBytes returns the size of the content of all shared tables.
+func (p *Plan) TotalBytes() (bytes int64) {
+	for _, t := range p.Shared() {
+		if t.Source != nil {
+			bytes += t.Source.Bytes
+		}
+	}
+	return bytes
+}
+
+// ForApply plans a migration that package apply carries out. It also repairs and upgrades what earlier migrations have done. The
+// plan knows only the configuration, until Load reads the tables. Planning changes neither files nor the cluster.
+func ForApply(host *observe.Host, options Options) (*Plan, error) {
+	options.Apply = true
+	options.Mirrors = host.Agent.Status.Mirrors
+	p := newBaseline(host, options)
+	if err := p.chooseMirrorDir(); err != nil {
+		return nil, err
+	}
+
+	// The baseline is derived from the record, so the record is completed first.
+	p.completeRecord()
+	p.undoAssignments()
+	p.undoReversions(p.reversionsToRepair())
+	if err := p.chooseTables(); err != nil {
+		return nil, err
+	}
+
+	p.noteRepairs()
+	p.planUpgrades()
+	p.ExcludeAliased(p.recordedAliases())
+	p.excludeUnsyncable()
+	return p, nil
+}
+
+// ByHand plans a migration that the operator carries out with shell commands. Those cannot configure the agent first, so the
+// plan has no new mirrors, and it repairs nothing.
+func ByHand(host *observe.Host, options Options) (*Plan, error) {
+	p := newBaseline(host, options)
+	if err := p.chooseTables(); err != nil {
+		return nil, err
+	}
+	return p, nil
+}
+
+// chooseTables finds the tables of the baseline, and names the raft tables of those that are migrated.
+func (p *Plan) chooseTables() error {
+	p.findAllTables()
+	p.decide()
+	isSet := func(u *Use) bool { return u.Place.Raw != u.Place.Default }
+	p.Tables = slices.DeleteFunc(p.Tables, func(t *Table) bool { // inline tables of Postfix's defaults would clutter the plan
+		return t.StaysBecause == inConfiguration && !slices.ContainsFunc(t.Uses, isSet)
+	})
+	if err := p.nameRaftTables(); err != nil {
+		return err
+	}
+	return p.applySelection()
+}
+
+// CheckTablesExist returns an error if main.cf already names a raft table that the cluster lacks, and that the plan does not create.
+func (p *Plan) CheckTablesExist() error {
+	for _, t := range p.Tables {
+		if t.MigratedTo == "" || t.Uses[0].IsCache || p.Observed.Agent.HasTable(t.MigratedTo) {
+			continue
+		}
+		if !slices.ContainsFunc(p.Shared(), func(created *Table) bool { return created.RaftTable == t.MigratedTo }) {
+			return api.Errorf(api.NoTable, "%s needs the raft table %s, which does not exist", t.Uses[0].Place, t.MigratedTo).
+				Advise("nothing was changed; restore it from a snapshot, or create it with postraft table import")
+		}
+	}
+	return nil
+}

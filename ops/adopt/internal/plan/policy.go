@@ -1,0 +1,168 @@
+package plan
+
+import (
+	"slices"
+	"strings"
+
+	"postraft/dict"
+	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/internal/postfix/catalog"
+	"postraft/proxy"
+)
+
+// Not every program of Postfix can use proxy:raft:. Some refuse proxy:, some run as the calling user, and some misbehave when a lookup
+// fails. Package catalog has these facts. This file turns them into a policy for each parameter.
+
+const (
+	inConfiguration = "defined inline: nothing to share"
+	onServer        = "queried from a server, which hosts can already share"
+	helpPassthrough = "the stock proxymap(8) still serves it, if it is proxied"
+)
+
+// unshared says why tables of these types cannot become raft tables.
+var unshared = map[string]string{
+	"static": inConfiguration, "inline": inConfiguration, "randmap": inConfiguration, "fail": inConfiguration,
+	"internal":    "in the memory of one process",
+	"environ":     "the environment of one process",
+	"unix":        "the accounts of this host",
+	"sqlite":      "an unsupported database type",
+	dict.RaftType: "already a raft table",
+}
+
+// whyStays returns why a table cannot become a raft table, and what the operator can do about that. Both are empty if it can.
+func whyStays(t dict.Name) (why, help string) {
+	switch {
+	case strings.HasPrefix(t.Map, "{"): // the name contains the entries or rules, as in regexp:{{/a/ b}}
+		return inConfiguration, ""
+	case unshared[t.Type] != "":
+		return unshared[t.Type], ""
+	case dict.DatabaseSuffix(t.Type) != "" || t.Type == "texthash" || dict.IsPattern(t.Type):
+		return "", ""
+	}
+	return onServer, helpPassthrough
+}
+
+// A policy says whether the tables in a parameter can become raft tables.
+type policy struct {
+	staysBecause string // why they cannot; empty if they can
+	help         string // what the operator can do about that
+	mirror       bool   // a mirror can take their place
+	cache        bool   // a cache that Postfix daemons write; its raft table starts empty
+	note         string // advice for tables that can become raft tables
+	hasPasswords bool   // the values are secret, whatever the permissions of the file
+}
+
+const (
+	helpMirror   = "a mirror can keep the file in sync with a raft table; see --apply, and MIRRORS in postraft.cf(5)"
+	helpCommands = "with a mirror, anyone who can change the raft table could run commands on this host"
+	hostCache    = "a per-host cache"
+	endsList     = "postscreen(8) skips the rest of its access list when a lookup fails, and lets denied clients in"
+)
+
+// cacheNotes has advice for the caches that Postfix cleans up itself.
+var cacheNotes = map[string]string{
+	"address_verify_map":   "old entries expire: set address_verify_cache_cleanup_interval = 0",
+	"postscreen_cache_map": "old entries expire: set postscreen_cache_cleanup_interval = 0",
+}
+
+// catalogPolicy returns the policy that follows from the catalog. With the zero policy, tables can become raft tables.
+func catalogPolicy(param string) policy {
+	entry := catalog.Named(param)
+	switch entry.Values {
+	case catalog.HostCache:
+		return policy{staysBecause: hostCache}
+	case catalog.SharedCache:
+		return policy{cache: true, note: cacheNotes[param]}
+	case catalog.PrivateKeys:
+		return policy{staysBecause: "built with postmap -F: it holds private keys"}
+	case catalog.Password:
+		return policy{hasPasswords: true}
+	}
+
+	for _, reader := range entry.Readers {
+		switch {
+		case reader.Proxy == catalog.AcceptsProxy:
+			continue
+		case reader.Proxy == catalog.OpensTooEarly:
+			return policy{staysBecause: whyNoProxy(reader)}
+		case entry.Values == catalog.Command:
+			return policy{staysBecause: whyNoProxy(reader), help: helpCommands}
+		default:
+			return policy{staysBecause: whyNoProxy(reader), help: helpMirror, mirror: true}
+		}
+	}
+	return policy{}
+}
+
+// whyNoProxy says why a program needs a file.
+func whyNoProxy(reader catalog.Reader) string {
+	switch reader.Proxy {
+	case catalog.RunsAsCaller:
+		return "read by commands that run as the calling user (" + reader.Program + "), who cannot connect to proxymap(8)"
+	case catalog.OpensTooEarly:
+		return "Postfix opens it before proxy: is available"
+	case catalog.AdmitsOnFailure:
+		return endsList
+	case catalog.ExitsOnFailure:
+		return reader.Program + "(8) does not start when a lookup fails"
+	default:
+		return reader.Program + "(8) refuses proxy: here"
+	}
+}
+
+// policyIn returns the policy for a parameter of the service name/type, or of main.cf if service is empty. Commands and other daemons
+// never see the options of a service, so only its own daemon can need a mirror there.
+func (p *Plan) policyIn(service, param string) policy {
+	general := p.policy(param)
+	s, isService := p.Baseline.Service(service)
+	if !isService || !general.mirror {
+		return general
+	}
+	needsFile := slices.ContainsFunc(catalog.Named(param).Readers, func(reader catalog.Reader) bool {
+		return reader.Program == s.Command() && reader.Proxy != catalog.AcceptsProxy
+	})
+	if needsFile || param == "mynetworks" && s.Command() == "postscreen" {
+		return general
+	}
+	return policy{}
+}
+
+// policy returns the policy for a parameter, which may depend on other settings.
+func (p *Plan) policy(param string) policy {
+	if param == "fast_flush_domains" {
+		return policy{staysBecause: "postqueue -s reads it as the calling user, who cannot connect to proxymap(8)",
+			help: helpMirror + "; or, if nobody needs ETRN or postqueue -s, make fast_flush_domains empty", mirror: true}
+	}
+	if param == "virtual_mailbox_maps" {
+		name, _, _ := strings.Cut(p.Baseline.Value("virtual_transport"), ":")
+		if s, ok := p.Baseline.Service(name + "/unix"); ok && s.Command() != "virtual" {
+			return policy{note: "virtual(8) refuses proxy: here. It is not the virtual_transport; make sure that no transport table names it"}
+		}
+	}
+	if param == "mynetworks" && screensAfterMynetworks(p.Baseline) {
+		return policy{staysBecause: "permit_mynetworks uses it: " + endsList, help: helpMirror, mirror: true}
+	}
+	return catalogPolicy(param)
+}
+
+// screensAfterMynetworks reports whether a postscreen_access_list continues after permit_mynetworks.
+func screensAfterMynetworks(s *observe.Settings) bool {
+	return slices.ContainsFunc(s.Places, func(place *observe.Place) bool {
+		if place.Param != "postscreen_access_list" {
+			return false
+		}
+		words := dict.Words(strings.ToLower(place.Expanded))
+		return len(words) > 1 && slices.Contains(words[:len(words)-1], "permit_mynetworks")
+	})
+}
+
+// refusesSubstitution reports whether Postfix skips the rules with $number in the tables of a parameter.
+func refusesSubstitution(param string) bool {
+	return catalog.Named(param).NoSubstitution
+}
+
+// gainsRules reports whether Postfix skips rules of a loaded table that it would use behind "proxy:", as it does before 3.11.
+func (p *Plan) gainsRules(t *Table) bool {
+	return t.Source.Rules != nil && t.Source.Rules.Substitutes() && !proxy.AtLeast(p.Baseline.Value("mail_version"), 3, 11) &&
+		slices.ContainsFunc(t.Uses, func(u *Use) bool { return u.noRegSub && !u.Proxied && u.StaysBecause == "" && !u.namesMirror() })
+}

@@ -1,0 +1,122 @@
+package plan
+
+import (
+	"slices"
+
+	"postraft/dict"
+	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/api"
+	"postraft/ops/internal/relay/adopted"
+)
+
+// This file applies the operator's choice of tables. A word of --only or --except names a table, its raft table, or a parameter
+// that uses it.
+
+// isNamedBy reports whether a word is the name of a table or of its raft table.
+func (t *Table) isNamedBy(word string) bool {
+	return dict.TrimProxy(word) == t.Name.String() || t.RaftTable != "" && word == t.RaftTable
+}
+
+// matches reports whether a word selects a table. referrers is the result of Settings.referrers.
+func (t *Table) matches(word string, referrers map[string][]*observe.Place) bool {
+	isPlace := func(place *observe.Place) bool { return word == place.String() || word == place.Param }
+	return t.isNamedBy(word) || slices.ContainsFunc(t.Uses, func(u *Use) bool {
+		return isPlace(u.Place) || slices.ContainsFunc(referrers[u.Place.Param], isPlace)
+	})
+}
+
+// matching returns the tables that a word selects.
+func (p *Plan) matching(word string) []*Table {
+	referrers := p.Baseline.Referrers()
+	return slices.DeleteFunc(slices.Clone(p.Tables), func(t *Table) bool { return !t.matches(word, referrers) })
+}
+
+// applySelection excludes the tables that the operator does not want to share. The record remembers --except until --only selects
+// the table, so that a later run does not share a host's own table by accident.
+func (p *Plan) applySelection() error {
+	chosen, err := p.resolveOnly()
+	if err != nil {
+		return err
+	}
+	p.Record.Excepted = slices.DeleteFunc(p.Record.Excepted, func(name string) bool { return chosen[p.byName[name]] })
+	for _, word := range p.Options.Except {
+		if err := p.recordException(word); err != nil {
+			return err
+		}
+	}
+
+	for _, t := range p.Shared() {
+		switch {
+		case slices.Contains(p.Record.Excepted, t.Name.String()):
+			t.exclude("kept local by --except", "to share it after all, use --only "+t.Name.String())
+		case len(p.Options.Only) > 0 && !chosen[t]:
+			t.exclude("not selected by --only", "")
+		case p.Options.Repair && p.recordedName(t) == "":
+			t.exclude("--repair migrates no further tables", "")
+		}
+	}
+	return nil
+}
+
+// resolveOnly returns the tables that Options.Only selects.
+func (p *Plan) resolveOnly() (map[*Table]bool, error) {
+	chosen := map[*Table]bool{}
+	for _, word := range p.Options.Only {
+		tables := p.matching(word)
+		isRepeated := p.Options.Apply && p.isMigrated(word)
+		if len(tables) == 0 && !isRepeated {
+			return nil, api.Errorf(api.Usage, "--only %s: no table or table parameter has this name", word)
+		}
+		for _, t := range tables {
+			if t.isNamedBy(word) && t.StaysBecause != "" {
+				return nil, api.Errorf(api.Usage, "--only %s: it cannot be shared: %s", word, t.StaysBecause)
+			}
+			chosen[t] = true
+			t.chosenByName = t.chosenByName || t.isNamedBy(word)
+		}
+	}
+	return chosen, nil
+}
+
+// recordException records the tables that one word of Options.Except selects.
+func (p *Plan) recordException(word string) error {
+	tables := p.matching(word)
+	if len(tables) == 0 && !p.isMigrated(word) {
+		return api.Errorf(api.Usage, "--except %s: no table or table parameter has this name", word)
+	}
+	local := slices.DeleteFunc(tables, func(t *Table) bool { return t.MigratedTo != "" })
+	if len(local) == 0 {
+		return api.Errorf(api.Usage, "--except %s: it is already migrated", word).
+			Advise("migrate back with --leave, which writes the current entries to its file, and then repeat this command")
+	}
+	for _, t := range local {
+		if t.RaftTable != "" && !slices.Contains(p.Record.Excepted, t.Name.String()) {
+			p.Record.Excepted = append(p.Record.Excepted, t.Name.String())
+		}
+	}
+	return nil
+}
+
+// isMigrated reports whether an earlier run has migrated the table or raft table with this name.
+func (p *Plan) isMigrated(name string) bool {
+	return slices.ContainsFunc(p.Record.Replacements, func(x adopted.Replacement) bool {
+		return name == x.Raft || dict.TrimProxy(name) == p.originalOf(x)
+	})
+}
+
+// recordedName returns the raft table that should have replaced a table in one of its places, or "".
+func (p *Plan) recordedName(t *Table) string {
+	for _, x := range slices.Backward(p.Record.Active()) {
+		isInPlace := slices.ContainsFunc(t.Uses, func(u *Use) bool { return u.Place.String() == x.Place })
+		if isInPlace && p.originalOf(x) == t.Name.String() {
+			return x.Raft
+		}
+	}
+	return ""
+}
+
+// originalOf returns the expanded type:name of an original table.
+func (p *Plan) originalOf(x adopted.Replacement) string {
+	table, _ := p.Baseline.Expand(x.Original)
+	return dict.TrimProxy(table)
+}

@@ -1,0 +1,57 @@
+package plan
+
+import (
+	"slices"
+	"strings"
+
+	"postraft/dict"
+	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/internal/postfix/stamp"
+)
+
+// Postfix reads a cidr, regexp, pcre or texthash mirror once per process. A stamp is an empty database before such a mirror in its
+// list. When the agent replaces the stamp, the processes that have it open restart, so no reload is needed; see package stamp.
+// Where the syntax has no room for a second table, the mirror stands alone, and the agent reloads Postfix.
+
+// StampOf returns the stamp of a table's mirror as type:path, or "" if it has none. The agent builds stamps with Postfix's built-in
+// default type, which is the same for all instances of a host.
+func (p *Plan) StampOf(t *Table) string {
+	databaseType := p.Baseline.Place("default_database_type").Default
+	target, err := dict.ParseName(t.Mirror)
+	if err != nil || !stamp.IsNeeded(t.Mirror) || !slices.Contains(p.Baseline.Types, databaseType) {
+		return ""
+	}
+	return dict.Name{Type: databaseType, Map: stamp.Path(target.Map)}.String()
+}
+
+// stampedMirror returns the mirror of a table as a list names it: after its stamp, if it has one.
+func (p *Plan) stampedMirror(t *Table) string {
+	if name := p.StampOf(t); name != "" {
+		return name + "," + t.Mirror
+	}
+	return t.Mirror
+}
+
+// mirrorIn returns the text that names the mirror of a table in the place of a use.
+func (p *Plan) mirrorIn(t *Table, u *Use) string {
+	referrers := p.Baseline.Referrers()
+	for _, reader := range u.readers(t.Name, referrers[u.Place.Param]) {
+		// A parameter such as my_networks in "mynetworks = $my_networks" has the syntax of those that refer to it.
+		isOnlyReferredTo := !catalog.Lists(reader.Param) && len(referrers[reader.Param]) > 0
+		if !isOnlyReferredTo && !stamp.FitsIn(reader.Param) {
+			return t.Mirror
+		}
+		if reader.Service == u.Place.Service && !isListMember(reader.Expanded, t.Name.String()) {
+			return t.Mirror
+		}
+	}
+	if name := p.StampOf(t); name != "" && strings.HasSuffix(u.Place.Param, "body_checks") {
+		return stamp.Shielded(name) + "," + t.Mirror
+	}
+	return p.stampedMirror(t)
+}
+
+// isListMember reports whether a value has a table as a word of its own: not after "!", and not inside a pipemap or unionmap.
+func isListMember(value, table string) bool {
+	return slices.ContainsFunc(dict.Words(value), func(word string) bool { return dict.TrimProxy(word) == table })
+}

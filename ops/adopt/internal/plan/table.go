@@ -1,0 +1,154 @@
+package plan
+
+import (
+	"cmp"
+	"slices"
+
+	"postraft/dict"
+	"postraft/dict/maincf"
+	"postraft/ops/adopt/internal/load"
+	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/adopt/internal/verify"
+	"postraft/ops/tables"
+)
+
+// A table can appear in several places of the configuration, and need a different treatment in each. A Table has what applies to all
+// of them, and a Use what applies to one.
+
+// A State compares a Postfix table with the raft table of its name.
+type State string
+
+// The values of State.
+const (
+	Unknown   State = ""        // they have not been compared
+	Absent    State = "absent"  // there is no such raft table
+	Equal     State = "equal"   // the raft table has the same entries
+	Differs   State = "differs" // the raft table has other entries
+	OtherType State = "other"   // the raft table is of another type
+)
+
+// A Table is a table that Postfix uses. Exactly one of RaftTable and StaysBecause is set.
+type Table struct {
+	Name  dict.Name
+	Uses  []*Use
+	Notes []string // for the operator
+
+	RaftTable    string // the name of the raft table that replaces it; on the way back, of the one that it replaces
+	StaysBecause string // why it is not replaced
+	Help         string // what the operator can do about that; may be empty
+
+	// MigratedTo is the name of a raft table if this table already is that raft table, or its mirror. Such a table stays.
+	MigratedTo string
+
+	// Mirror is the type:path of the mirror that some of its uses get, or empty.
+	Mirror string
+
+	// SkipsEntries is true if no entries are copied: for a cache, which Postfix fills itself, and on the way back for a table on
+	// a server.
+	SkipsEntries bool
+
+	// Source is its content. It is nil until Plan.Load, and if the content cannot be read.
+	Source *load.Source
+
+	// Packages importer and exporter set these as they compare and copy the content.
+	State        State
+	Counts       tables.ImportResult // what an import of the table would do, or has done
+	Check        *verify.Check       // nil until the answers have been compared
+	Conflict     *Conflict           // nil unless the raft table has other entries
+	OtherSource  string              // describes the source of the raft table, if that selects other entries than this table's query
+	MissingNotes int                 // the number of notes of the raft table that the file lacks as comments
+	IsAliasFile  bool                // the way back writes it in the format of aliases(5)
+
+	chosenByName bool // --only names the table itself, not just its parameter
+}
+
+// AnsweredBy returns the raft table whose entries Postfix gets for this table after the migration, or "".
+func (t *Table) AnsweredBy() string {
+	return cmp.Or(t.RaftTable, t.MigratedTo)
+}
+
+// IsAliasTable reports whether local(8) looks up aliases in the table.
+func (t *Table) IsAliasTable() bool {
+	return slices.ContainsFunc(t.Uses, func(u *Use) bool { return u.isInAliasMaps })
+}
+
+// IsOnServer reports whether the content was loaded from an SQL or LDAP server.
+func (t *Table) IsOnServer() bool {
+	return t.Source != nil && t.Source.Kind == load.SourceServer
+}
+
+// IsKept reports whether Postfix gets a raft table that keeps other entries than this table has.
+func (t *Table) IsKept() bool {
+	return t.Conflict != nil && t.Conflict.Kept
+}
+
+// AddNote adds a note for the operator, unless the table has it.
+func (t *Table) AddNote(note string) {
+	if !slices.Contains(t.Notes, note) {
+		t.Notes = append(t.Notes, note)
+	}
+}
+
+// exclude makes the table stay as it is.
+func (t *Table) exclude(reason, help string) {
+	t.RaftTable = ""
+	t.Mirror = ""
+	t.StaysBecause = reason
+	t.Help = help
+	for _, u := range t.Uses {
+		u.MirrorBecause = ""
+	}
+}
+
+// IsProxied reports whether any use of the table has the prefix "proxy:".
+func (t *Table) IsProxied() bool {
+	return slices.ContainsFunc(t.Uses, func(u *Use) bool { return u.Proxied })
+}
+
+// A Use is one occurrence of a table in the configuration.
+type Use struct {
+	Place   *observe.Place
+	Proxied bool   // the name has "proxy:" before it
+	Inside  string // the pipemap or unionmap that contains it, or empty
+	IsCache bool   // Postfix writes to the table here
+
+	StaysBecause  string // why the table has to stay in this place; empty if it can be replaced
+	MirrorBecause string // why some program reads a mirror here; empty if all use proxy:raft:
+
+	// MirrorFitsInOverride is true if each program that needs a mirror can get it through a setting of its own, so that the place
+	// itself can have proxy:raft:; see overrides.go.
+	MirrorFitsInOverride bool
+
+	// UpgradedName is the new name of a table that was migrated earlier, or empty; see upgrade.go.
+	UpgradedName string
+
+	// mention locates the name in the unexpanded value. It is nil if an expression yields the name, which then cannot be replaced.
+	mention *maincf.Mention
+
+	// These follow from the policies of the parameters through which the table is read.
+	requiresMirror bool   // some program cannot use proxy:raft: here, but could use a mirror
+	isInAliasMaps  bool   // local(8) looks up aliases in it
+	hasPasswords   bool   // its values are passwords
+	noRegSub       bool   // Postfix skips its rules with $number
+	lookups        int    // the number of lookups per message, if they are many; see cost.Lookups
+	help           string // what the operator can do about StaysBecause
+	note           string // advice in case the table is migrated
+}
+
+// ApprovalParam returns the parameter that must approve a proxied table in this place.
+func (u *Use) ApprovalParam() string {
+	if u.IsCache && (u.mention == nil || u.mention.Compound == nil) {
+		return "proxy_write_maps"
+	}
+	return "proxy_read_maps"
+}
+
+// namesMirror reports whether the place itself gets the mirror instead of proxy:raft:.
+func (u *Use) namesMirror() bool {
+	return u.isMirrored() && !u.MirrorFitsInOverride
+}
+
+// isMirrored reports whether some program reads a mirror for this use.
+func (u *Use) isMirrored() bool {
+	return u.MirrorBecause != ""
+}

@@ -1,0 +1,140 @@
+package plan
+
+import (
+	"slices"
+
+	"postraft/dict"
+	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/internal/relay/adopted"
+)
+
+// Wanted is the configuration that a relay should have once a plan is carried out. It describes only the result. Package diff
+// compares it with the observed configuration, so a first migration, a repair and the way back differ only in what they want.
+type Wanted struct {
+	// Values has the unexpanded value of every place, by the name of the place. An override that it lacks is to be removed.
+	Values map[string]string
+
+	// Proxied has the tables that proxymap(8) must approve afterwards.
+	Proxied observe.Approvals
+
+	// FrontEnd is nil if the proxymap services should run Postfix's own proxymap(8).
+	FrontEnd *FrontEnd
+
+	NewSettings      []observe.AgentSetting // the agent needs these, and lacks them
+	ObsoleteSettings []observe.AgentSetting // the agent may have these, and should not
+
+	Record       *adopted.Record
+	Replacements []adopted.Replacement // those that Record gains
+	Pairs        []string              // the arguments with which "adopt --verify" checks the result
+
+	Notes    []string
+	Warnings []string
+}
+
+// FrontEnd describes the program that connects Postfix's proxymap services to the agent.
+type FrontEnd struct {
+	HasStandby bool   // it answers from the agent's last copy of the tables while the agent is down
+	DataDir    string // has that copy; empty means the directory of the packaged agent
+}
+
+// A builder collects the Wanted of a migration to raft tables.
+type builder struct {
+	plan    *Plan
+	wanted  *Wanted
+	renames renames
+}
+
+// Wanted returns the configuration in which raft tables replace the given tables. These are usually the Verified ones.
+//
+// Each kind of treatment that a table can get contributes one step below. A step may rename uses of tables, ask for approvals, add
+// settings for the agent, and note what it did in the record.
+func (p *Plan) Wanted(tables []*Table) *Wanted {
+	b := &builder{
+		plan:    p,
+		renames: renames{},
+		wanted: &Wanted{
+			Proxied:  observe.Approvals{},
+			FrontEnd: p.wantedFrontEnd(),
+			Record:   p.Record.Clone(),
+		},
+	}
+	b.wanted.Record.State = adopted.Migrated
+	b.recordUnchangedTables()
+
+	b.addReplacements(tables)
+	b.addSources(tables)
+	b.addMirrors(tables)
+	if p.Options.Apply {
+		b.addUpgrades()
+	}
+
+	// The overrides are derived from the values with the new names, so they come last.
+	values := b.renames.values()
+	if p.Options.Apply {
+		b.addOverrides(values)
+	}
+	b.wanted.Values = p.baselineWith(values)
+	for _, replacement := range b.wanted.Replacements {
+		b.wanted.Record.Replace(replacement)
+	}
+	return b.wanted
+}
+
+// wantedFrontEnd leaves the standby out if the agent is unknown, or is of version 1.2. That version has no AdoptFile, writes no
+// copy of its tables, and has a front end that refuses the option.
+func (p *Plan) wantedFrontEnd() *FrontEnd {
+	agent := p.Record.Agent
+	switch {
+	case !p.Options.Apply || agent.AdoptFile == "":
+		return &FrontEnd{}
+	case agent.DataDir == observe.PackagedDataDir:
+		return &FrontEnd{HasStandby: true}
+	default:
+		return &FrontEnd{HasStandby: true, DataDir: agent.DataDir}
+	}
+}
+
+// recordUnchangedTables makes the record agree with the tables that keep their names. The agent then accepts an original that the
+// operator has excepted, and warns if a place loses a raft table that it already had.
+func (b *builder) recordUnchangedTables() {
+	record := b.wanted.Record
+	for _, t := range b.plan.Tables {
+		name := t.Name.String()
+		isManagedMirror := t.Mirror == name || record.HasMirror(name, t.MigratedTo)
+		for _, u := range t.Uses {
+			if slices.Contains(record.Excepted, name) {
+				record.Undo(u.Place.String(), b.plan.recordedName(t))
+			}
+			if t.Name.Type == dict.RaftType || isManagedMirror {
+				record.Expect(u.Place.String(), t.MigratedTo)
+			}
+		}
+	}
+}
+
+// rename gives one use of a table another name. A proxied table also needs an approval under that name.
+func (b *builder) rename(u *Use, name string) {
+	b.renames.add(u.Place, u.mention, name)
+	if name != dict.TrimProxy(name) {
+		b.wanted.Proxied.Add(u.ApprovalParam(), name)
+	}
+}
+
+// addSetting asks for a setting of the agent, once.
+func (w *Wanted) addSetting(setting observe.AgentSetting) {
+	if !slices.Contains(w.NewSettings, setting) {
+		w.NewSettings = append(w.NewSettings, setting)
+	}
+}
+
+// baselineWith returns the values of all places of the baseline, of which the given ones take precedence.
+func (p *Plan) baselineWith(values map[*observe.Place]string) map[string]string {
+	all := map[string]string{}
+	for _, place := range p.Baseline.Places {
+		all[place.String()] = place.Raw
+	}
+	for place, value := range values {
+		all[place.String()] = value
+	}
+	return all
+}
