@@ -72,7 +72,7 @@ const (
 
 // relaySections are the sections whose commands testdata/deploy runs, by the name under which it finds them.
 var relaySections = map[section]string{
-	{page: readme, heading: "Try it"}:                      "readme_deploy",
+	{page: readme, heading: "Deploy it"}:                   "readme_deploy",
 	{page: readme, heading: "How it works"}:                "readme_use",
 	{page: installation, heading: "Install the package"}:   "install_package",
 	{page: installation, heading: "Set up the nodes"}:      "set_up",
@@ -134,7 +134,7 @@ func TestReadme_AllCommandsTested(t *testing.T) {
 }
 
 // TestReadme_FirstMinutes ensures that in a fresh checkout the linter tells a sound configuration from a broken one, and that the
-// demo serves its console.
+// demo serves its console and runs the README's examples.
 func TestReadme_FirstMinutes(t *testing.T) {
 	t.Parallel()
 	c := newCheckout(t)
@@ -163,6 +163,15 @@ func TestReadme_FirstMinutes(t *testing.T) {
 	})
 	link := regexp.MustCompile(`http://127\.0\.0\.1:\d+/demo/\w+`).FindString(printed.String())
 	clitest.Has(t, browse(t, link), "virtual_alias")
+
+	alias := regexp.MustCompile(`alias prdemo=.*`).FindString(printed.String())
+	examples := readCommands(t)[section{page: readme, heading: "How it works"}]
+	if len(examples) == 0 {
+		t.Error("the README has no examples")
+	}
+	for _, example := range examples {
+		c.run(alias + "\nprdemo" + strings.TrimPrefix(example, "postraft"))
+	}
 }
 
 // postfixConfig returns a configuration directory with one restriction.
