@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
-	"os"
-	"path/filepath"
 	"syscall"
 	"testing"
 )
@@ -27,15 +25,10 @@ func FreePort(t testing.TB) string {
 // other processes.
 func FreePorts(t testing.TB, count int) int {
 	t.Helper()
-	dir := filepath.Join(os.TempDir(), "postraft-test-ports")
-	if err := os.MkdirAll(dir, 0o777); err != nil {
-		t.Fatal(err)
-	}
-	os.Chmod(dir, 0o777) // shared with the tests of other users
 	for range 1000 {
 		first := lowestPort + rand.IntN(highestPort-lowestPort-count)
 		got := 0
-		for got < count && reservePort(t, dir, first+got) {
+		for got < count && reservePort(t, first+got) {
 			got++
 		}
 		if got == count {
@@ -46,18 +39,16 @@ func FreePorts(t testing.TB, count int) int {
 	return 0
 }
 
-// reservePort locks the file of a port until the test ends. It returns false if another test has the port, or it is in use.
-func reservePort(t testing.TB, dir string, port int) bool {
-	// The file may be left from another user's tests. Reading is enough for flock(2).
-	f, err := os.OpenFile(filepath.Join(dir, fmt.Sprint(port)), os.O_RDONLY|os.O_CREATE|syscall.O_NOFOLLOW, 0o644)
+// reservePort reserves a port until the test ends. It returns false if another test has the port, or it is in use.
+//
+// The reservation is a socket in Linux's abstract namespace. All users share that namespace, and it leaves no files behind.
+func reservePort(t testing.TB, port int) bool {
+	reservation, err := net.ListenPacket("unixgram", fmt.Sprint("@postraft-test-port-", port))
 	if err != nil {
 		return false
 	}
-	t.Cleanup(func() { f.Close() })
-	f.Chmod(0o644) // This overrides the umask, and fails harmlessly for another user's file.
-	if syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) != nil {
-		return false
-	}
+	t.Cleanup(func() { reservation.Close() })
+
 	// A child that another test forks now would keep the sockets open until it has started its program.
 	syscall.ForkLock.RLock()
 	defer syscall.ForkLock.RUnlock()

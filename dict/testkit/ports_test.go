@@ -2,23 +2,20 @@ package testkit
 
 import (
 	"os"
-	"path/filepath"
-	"strconv"
 	"testing"
 )
 
-// TestReservePort_FileOfOtherUser ensures that the files which root's tests have left do not keep other users from these ports.
-// Root may write to any file, so the test can fail only for another user, as in "make test-user".
-func TestReservePort_FileOfOtherUser(t *testing.T) {
-	port := FreePorts(t, 1)
-	dir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, strconv.Itoa(port)), nil, 0o444); err != nil {
-		t.Fatal(err)
+// TestFreePorts ensures that a port is not given out twice, and that its reservation leaves no file.
+func TestFreePorts(t *testing.T) {
+	temporary := t.TempDir()
+	t.Setenv("TMPDIR", temporary)
+	t.Chdir(temporary)
+
+	first := FreePorts(t, 2)
+	if reservePort(t, first) || reservePort(t, first+1) {
+		t.Error("a port was reserved twice")
 	}
-	if !reservePort(t, dir, port) {
-		t.Error("a port with a read-only file cannot be reserved")
-	}
-	if reservePort(t, dir, port) {
-		t.Error("the port was reserved twice")
+	if files, err := os.ReadDir(temporary); err != nil || len(files) > 0 {
+		t.Errorf("the temporary directory has %v, %v", files, err)
 	}
 }
