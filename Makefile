@@ -26,8 +26,9 @@ GOVULNCHECK  = golang.org/x/vuln/cmd/govulncheck@v1.11.0
 TOOLCHAIN   ?= go1.26.12
 # The URL of a copy of the Go vulnerability database, for "make vuln" without access to the public one.
 VULNDB      ?=
-# Without debugging information and with fewer garbage collections, the compiler takes a quarter less time.
-COMPILER     = -toolexec 'env GOGC=800 GOMEMLIMIT=1GiB'
+# Without debugging information and with fewer garbage collections, the compiler takes a quarter less time. It yields to the
+# tests that are already running, which have deadlines.
+COMPILER     = -toolexec 'nice env GOGC=800 GOMEMLIMIT=1GiB'
 SHARED_FLAGS = -trimpath -gcflags=all=-dwarf=false
 # The same commit gives the same bytes, wherever it is built.
 BUILDFLAGS   = $(COMPILER) $(SHARED_FLAGS) -buildvcs=false -ldflags '-s -w -X main.version=$(VERSION) -X main.commit=$(COMMIT)'
@@ -38,11 +39,14 @@ AS_BUILT     = CGO_ENABLED=0 GOFLAGS="$$($(GO) env GOFLAGS) $(SHARED_FLAGS)"
 # The arithmetic of TLS shares no memory. With the detector, handshakes would outlast the short timeouts of the test clusters.
 RACE         = -race -tags netgo,osusergo '-gcflags=all=-d=checkptr=0 -dwarf=false' \
                $(foreach math,edwards25519/... mlkem,'-gcflags=crypto/internal/fips140/$(math)=-d=checkptr=0 -dwarf=false -race=false')
-# This is "go test" with a summary of the tests that were left out.
-TEST         = $(GO) run $(COMPILER) ./cmd/internal/testrun -go '$(GO)'
+# This is "go test" with the slow packages first, and with a summary of the tests that were left out.
+TEST         = $(GO) run $(COMPILER) ./cmd/internal/testrun -go '$(GO)' -packages "$(PKGS)" $(if $(ONLY),-only $(ONLY))
 # Many tests wait for timeouts and other programs, so more of them run at a time than there are processors.
 TESTFLAGS    = $(COMPILER) -vet=off -count=1 -shuffle=on -p 3 -parallel 4 -timeout 20m
 PKGS        ?= ./...
+ONLY        ?=
+ROUNDS      ?= 10
+BUSY        ?= 2
 FUZZTIME    ?= 60s
 DURATION    ?= 1h
 SEED        ?=
@@ -50,7 +54,7 @@ SCENARIOS   ?= 2000
 BENCH       ?=
 
 .DEFAULT_GOAL := build
-.PHONY: help build docs deb rpm packages packages-check image vuln cross run quick test test-long test-race test-user test-bare race long \
+.PHONY: help build docs deb rpm packages packages-check image vuln cross run quick test test-long test-race test-user test-bare stress race long \
   vet lint staticcheck vm site site-test postfix-versions testdata exports postfix bench chaos explore growth fuzz install clean
 
 help:
@@ -68,6 +72,7 @@ help:
 	@echo 'test-race  run all but the long and the end-to-end tests with the race detector'
 	@echo 'test-user  as root, run make test as the user nobody'
 	@echo 'test-bare  the same, as on a host without Postfix and the other servers'
+	@echo 'stress   repeat the tests that use processes or the real clock, ROUNDS (10) times beside BUSY (2) busy loops; RUN selects tests'
 	@echo 'site-test  send mail through a site under random faults for DURATION (default 1h); SEED repeats a run'
 	@echo 'exports  update the list of exported Go names that the next release will promise'
 	@echo 'testdata record the data and the interfaces of VERSION for the upgrade tests'
@@ -130,22 +135,23 @@ run: build
 # The compiler works while Debian's packages are installed.
 test:
 	@$(MAKE) --no-print-directory -j2 postfix build
-	@$(AS_BUILT) $(TEST) -- $(TESTFLAGS) $(PKGS)
+	@$(AS_BUILT) $(TEST) -- $(TESTFLAGS)
 
-# Linking the tests of the packages that have no long ones would take minutes.
 test-long: postfix
-	@$(AS_BUILT) $(TEST) -long -- $(TESTFLAGS) \
-	  $$(grep -ls 'testkit\.Long(' $$($(GO) list -f '{{.Dir}}/*_test.go' $(PKGS)) | sed 's,/[^/]*$$,,' | uniq)
+	@$(AS_BUILT) $(TEST) -long -- $(TESTFLAGS)
 
 # The end-to-end tests start hundreds of programs, and would take several times as long. "make race" includes them.
 test-race: postfix
-	@$(AS_BUILT) CGO_ENABLED=1 $(TEST) -- $(RACE) $(TESTFLAGS) $$($(GO) list $(PKGS) | grep -Ev '/cmd/(e2e|chaos)')
+	@$(AS_BUILT) CGO_ENABLED=1 $(TEST) -packages "$$($(GO) list $(PKGS) | grep -Ev '/cmd/(e2e|chaos)')" -- $(RACE) $(TESTFLAGS)
 
 test-user: postfix
-	@sh .ci/user '$(GO)' make test GO='$(GO)' PKGS='$(PKGS)'
+	@sh .ci/user '$(GO)' make test GO='$(GO)' PKGS='$(PKGS)' ONLY=$(ONLY)
 
 test-bare:
-	@sh .ci/without-servers sh .ci/user '$(GO)' make test GO='$(GO)' PKGS='$(PKGS)'
+	@sh .ci/without-servers sh .ci/user '$(GO)' make test GO='$(GO)' PKGS='$(PKGS)' ONLY=$(ONLY)
+
+stress: postfix build
+	@$(AS_BUILT) $(TEST) -only clock -rounds $(ROUNDS) -busy $(BUSY) -- $(TESTFLAGS) $(if $(RUN),-run '$(RUN)')
 
 site-test: postfix
 	@LONG=1 SITE_DURATION=$(DURATION) SITE_SEED=$(SEED) $(AS_BUILT) $(GO) test -v -count=1 -timeout 0 ./cmd/e2e/site
@@ -156,7 +162,7 @@ quick:
 	  ./dict/... ./fsm/... ./proxy/... ./cluster/... ./ops/... ./cmd ./cmd/internal/...
 
 long: postfix build
-	@LONG=1 FULL=1 $(AS_BUILT) $(TEST) -- -count=1 -shuffle=on -p 1 -timeout 0 $(PKGS)
+	@LONG=1 FULL=1 $(AS_BUILT) $(TEST) -- -count=1 -shuffle=on -p 1 -timeout 0
 
 vet:
 	@test -z "$$(gofmt -l cmd cluster fsm proxy dict ops)" || { echo 'gofmt would change:'; gofmt -l cmd cluster fsm proxy dict ops; exit 1; }
@@ -170,10 +176,10 @@ staticcheck:
 lint: vet cross staticcheck
 
 race: postfix build
-	@LONG=1 $(AS_BUILT) CGO_ENABLED=1 $(TEST) -- $(RACE) $(TESTFLAGS) -timeout 1h $(PKGS)
+	@LONG=1 $(AS_BUILT) CGO_ENABLED=1 $(TEST) -- $(RACE) $(TESTFLAGS) -timeout 1h
 
 # Upgrades the .deb of the commit VM_FROM in virtual machines with real systemd. It needs root and Debian; see .ci/vm/run.
-VM_FROM   ?= a9e0fdb
+VM_FROM   ?= 45824022
 VM_SUITES ?= bookworm trixie
 vm: build $(VM_SUITES:%=bin/vm/%/root.img)
 	@sh .ci/vm/run '$(VERSION)' '$(VM_FROM)' $(VM_SUITES)

@@ -1,7 +1,12 @@
 package main
 
 import (
+	"cmp"
+	"go/ast"
+	"go/parser"
+	"go/token"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -28,6 +33,11 @@ func TestLong(t *testing.T)  { testkit.Long(t) }
 func TestRootA(t *testing.T) { t.Log("noise"); t.Skip("needs root") }
 func TestRootB(t *testing.T) { t.Skip("needs root") }
 func TestFail(t *testing.T)  { t.Error("wrong answer") }
+func TestSometimes(t *testing.T) {
+	if os.Mkdir("failed-once", 0o700) == nil {
+		t.Error("bad luck")
+	}
+}
 func TestCrash(t *testing.T) { println("last words"); os.Exit(3) }
 `
 
@@ -51,16 +61,25 @@ func TestRunner(t *testing.T) {
 		want      string
 		wantError bool
 	}{
-		"skips":             {args: "-run Pass|Root", want: "LEFT OUT: needs root\n    sample: TestRootA TestRootB\n\n1 passed, 0 failed, 2 skipped\n"},
-		"skips in CI":       {runner: runner{forbidSkips: true}, args: "-run Root", want: "needs root", wantError: true},
-		"a long test in CI": {runner: runner{forbidSkips: true}, args: "-run Long", want: "is long\n    sample: TestLong\n"},
-		"only long tests":   {runner: runner{onlyLong: true}, want: "\n1 passed, 0 failed, 0 skipped\n"},
-		"a failure":         {args: "-run Pass|Fail", want: "wrong answer\n\n1 passed, 1 failed", wantError: true},
-		"a crash":           {args: "-run Crash", want: "last words", wantError: true},
-		"a build error":     {args: "./broken", want: "undefined: missing", wantError: true},
+		"skips":              {args: "-run Pass|Root", want: "LEFT OUT: needs root\n    sample: TestRootA TestRootB\n\n1 passed, 0 failed, 2 skipped\n"},
+		"skips in CI":        {runner: runner{forbidSkips: true}, args: "-run Root", want: "needs root", wantError: true},
+		"a long test in CI":  {runner: runner{forbidSkips: true}, args: "-run Long", want: "is long\n    sample: TestLong\n"},
+		"only long tests":    {runner: runner{onlyLong: true}, want: "\n1 passed, 0 failed, 0 skipped\n"},
+		"a failure":          {args: "-run Pass|Fail", want: "wrong answer\n\n1 passed, 1 failed", wantError: true},
+		"a crash":            {args: "-run Crash", want: "last words", wantError: true},
+		"a build error":      {runner: runner{patterns: "./broken"}, want: "undefined: missing", wantError: true},
+		"a mistyped package": {runner: runner{patterns: "./brokn"}, wantError: true},
+		"no such trait":      {runner: runner{only: usesHost}, want: "has no tests for this run"},
+		"stress": {
+			runner:    runner{rounds: 2, busyLoops: 1},
+			args:      "-count=1 -run Pass|Sometimes",
+			want:      "1 of 2: sample TestSometimes: sample_test.go",
+			wantError: true,
+		},
 	} {
 		var out strings.Builder
 		test.runner.goCommand = "go"
+		test.runner.patterns = cmp.Or(test.runner.patterns, ".")
 		test.runner.out = &out
 		err := test.runner.run(strings.Fields("-vet=off " + test.args))
 		if (err != nil) != test.wantError || !strings.Contains(out.String(), test.want) || strings.Contains(out.String(), "noise") {
@@ -69,10 +88,34 @@ func TestRunner(t *testing.T) {
 	}
 }
 
-// TestFindLongTests_Helper ensures that a test cannot become long in a way that no run would find.
-func TestFindLongTests_Helper(t *testing.T) {
-	module := fstest.MapFS{"a_test.go": {Data: []byte("package a\nfunc start(t *testing.T) { testkit.Long(t) }")}}
-	if names, err := findLongTests(module); err == nil {
+func parse(t *testing.T, declarations string) *ast.File {
+	t.Helper()
+	file, err := parser.ParseFile(token.NewFileSet(), "a_test.go", "package a\n"+declarations, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return file
+}
+
+// TestLongTestsIn_Helper ensures that a test cannot become long in a way that no run would find.
+func TestLongTestsIn_Helper(t *testing.T) {
+	if names, err := longTestsIn(parse(t, "func start(t *testing.T) { testkit.Long(t) }")); err == nil {
 		t.Errorf("found %q, want an error", names)
+	}
+}
+
+// TestTraitsOf ensures that each kind of test is repeated in the stages that can change its result.
+func TestTraitsOf(t *testing.T) {
+	for statement, want := range map[string][]trait{
+		`strings.Fields("a")`:     nil,
+		"go work()":               {usesGoroutines},
+		"testkit.Eventually(t)":   {usesClock},
+		"os.Geteuid()":            {usesHost},
+		`exec.Command("postmap")`: {usesClock, usesHost},
+		"clustertest.New(t, 3)":   {usesClock, usesGoroutines},
+	} {
+		if got := traitsOf(parse(t, "func f() {"+statement+"}")); !slices.Equal(got, want) {
+			t.Errorf("%s has the traits %q, want %q", statement, got, want)
+		}
 	}
 }

@@ -19,6 +19,11 @@ type testID struct {
 	Test    string
 }
 
+// String returns the package and the name.
+func (id testID) String() string {
+	return strings.TrimSpace(id.Package + " " + id.Test)
+}
+
 // An event is a line of "go test -json"; see "go doc test2json".
 type event struct {
 	testID
@@ -36,12 +41,17 @@ type report struct {
 	running map[testID][]byte // the output so far
 	skipped map[testID]string // the reason
 	failed  []testID
-	causes  []string // the first message of each failed test
+	causes  map[testID]string // the first message of each failed test
 	passed  int
 }
 
 func newReport(out io.Writer) *report {
-	return &report{out: out, running: map[testID][]byte{}, skipped: map[testID]string{}}
+	return &report{
+		out:     out,
+		running: map[testID][]byte{},
+		skipped: map[testID]string{},
+		causes:  map[testID]string{},
+	}
 }
 
 // follow runs a "go test -json", and adds its events as they arrive.
@@ -98,7 +108,7 @@ func (r *report) endTest(test testID, verdict string) {
 	case "fail":
 		r.failed = append(r.failed, test)
 		if len(messages) > 0 {
-			r.causes = append(r.causes, test.Test+": "+strings.TrimSpace(messages[0][0]))
+			r.causes[test] = strings.TrimSpace(messages[0][0])
 		}
 		fmt.Fprint(r.out, output)
 		// The logs of servers bury the messages of a test, so their first lines are repeated.
@@ -146,8 +156,10 @@ func (r *report) printSummary() {
 		r.printGroup("FAILED", r.failed)
 	}
 	// The end of a long log may be all that a reader gets.
-	for _, cause := range r.causes {
-		fmt.Fprintf(r.out, "        %.300s\n", cause)
+	for _, test := range r.failed {
+		if cause, hasMessage := r.causes[test]; hasMessage {
+			fmt.Fprintf(r.out, "        %s: %.300s\n", test.Test, cause)
+		}
 	}
 	fmt.Fprintf(r.out, "\n%d passed, %d failed, %d skipped\n", r.passed, len(r.failed), len(r.skipped))
 }
