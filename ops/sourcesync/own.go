@@ -165,5 +165,8 @@ func publishable(err error) *api.Error {
 		return nil
 	}
 	advised := api.ForOperator(err)
+	if advised.Reason == api.ReasonUnavailable {
+		advised.Next = "" // That advice is to read the status, which is where this error appears.
+	}
 	return &api.Error{Kind: advised.Kind, Text: advised.Text, Next: advised.Next}
 }

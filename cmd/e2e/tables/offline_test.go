@@ -2,6 +2,7 @@ package tables
 
 import (
 	"fmt"
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -72,6 +73,29 @@ func TestOffline_LocalTables(t *testing.T) {
 		if r := c.Run(append(strings.Fields("route "+question), offline...)...); r.Code != want {
 			t.Errorf("route %s: want the exit code %d: %+v", question, want, r)
 		}
+	}
+}
+
+// TestCheck_WithoutAgent ensures that a newcomer learns of --offline, and on a machine without Postfix of the demo.
+func TestCheck_WithoutAgent(t *testing.T) {
+	t.Parallel()
+	c, _ := newRepository(t, nil)
+	c.Fails(cli.ExitNoAgent, []string{"--offline", "start it with"}, "check")
+	if _, err := os.Stat("/etc/postfix/main.cf"); err != nil && !kit.HasPostfix() {
+		c.Fails(cli.ExitConfig, []string{"Postfix is not set up", "postraft dev --demo", "make run"}, "check", "--offline")
+	}
+}
+
+// TestStatus_NoCircularAdvice ensures that status does not refer to itself when the agent does not answer.
+func TestStatus_NoCircularAdvice(t *testing.T) {
+	t.Parallel()
+	runDir := kit.ShortDir(t)
+	hung, err := net.Listen("unix", filepath.Join(runDir, "admin.sock"))
+	kit.Must(t, err)
+	defer hung.Close()
+	r := clitest.NewCLI(t, runDir).Run("status", "--timeout", "100ms")
+	if r.Code != cli.ExitTempFail || strings.Contains(r.Err, "postraft status") || !strings.Contains(r.Err, "log") {
+		t.Errorf("%+v", r)
 	}
 }
 

@@ -29,8 +29,8 @@ func testHistory(t *testing.T, n clitest.CLI) {
 	if out := n.OK("history", "w", "other"); !strings.HasPrefix(out, "INDEX") {
 		t.Errorf("history of a key without one: %q", out)
 	}
-	n.Fails(cli.ExitNotFound, []string{"table nosuch does not exist"}, "history", "nosuch", "k")
-	n.Fails(cli.ExitNotFound, []string{"table nosuch does not exist"}, "--json", "history", "nosuch", "k")
+	n.Fails(cli.ExitData, []string{"table nosuch does not exist"}, "history", "nosuch", "k")
+	n.Fails(cli.ExitData, []string{"table nosuch does not exist"}, "--json", "history", "nosuch", "k")
 	if out := n.OK("table", "restore", "w", "--at-version", fmt.Sprint(info.Version), "--dry-run"); out !=
 		"w: 1 added, 0 changed, 0 removed, 0 unchanged (dry run: nothing was changed)\n" {
 		t.Errorf("restore --dry-run: %q", out)
@@ -78,7 +78,9 @@ func testHistory(t *testing.T, n clitest.CLI) {
 		exact.Events[0]["key_base64"] != "/w==" || exact.Events[0]["value_base64"] != "gA==" {
 		t.Errorf("history --json of what is not UTF-8: %v", exact)
 	}
-	n.Fails(cli.ExitNotFound, []string{"table nosuch does not exist"}, "history", "nosuch")
+	n.Fails(cli.ExitData, []string{"table nosuch does not exist"}, "history", "nosuch")
+	n.Fails(cli.ExitData, []string{"table nosuch does not exist"}, "history", "nosuch", "--limit", "1")
+	n.Fails(cli.ExitData, []string{"no such raft table"}, "check", "nosuch")
 	n.Fails(cli.ExitNotFound, []string{"no such raft table"}, "watch", "nosuch")
 	n.Fails(cli.ExitUsage, []string{"the newest index is"}, "table", "restore", "w", "--at-version", "99999999")
 	n.OK("table", "drop", "w")

@@ -29,13 +29,13 @@ func newCheckCommand(a *app) *cobra.Command {
 		Short: "Find entries and settings that break mail; exit 1 if there are any",
 		Long: `Prints one line for each problem of the site: an open relay, settings that stop mail, a forgotten postmap, aliases that lead
 nowhere or form a loop, values that Postfix misreads, keys that never match, failing sources, and tables that a relay cannot use. Without
-TABLE it covers all relays, their local tables and their postraft.cf. What an agent cannot check is a problem of the kind "unchecked".
+TABLE it covers all relays, their local tables and their postraft.cf. A node that does not answer is a problem of the kind "unchecked".
 
 With --offline it reads plain files instead, and needs no agent and no privileges. It changes nothing. It tells the live configuration of
 this host from a checkout, and assumes that what it cannot read is in order, such as SQL tables or the accounts of another host.
 
-Without a problem it exits 0, and on a terminal says what it has checked. Untidy settings, such as a repeated parameter, are warnings, and
-fail only with --strict. To accept one problem, write "nocheck: KIND" in the entry's note, or in the comment above it.`,
+Without a problem it exits 0, and on a terminal says what it has checked. Untidy settings, and tables that cannot be read or listed, are
+warnings, and fail only with --strict. To accept one problem, write "nocheck: KIND" in the entry's note, or in the comment above it.`,
 		Example: `  postraft check
   postraft check --offline
   postraft check --offline --config-dir postfix --tables tables --strict`,
@@ -49,7 +49,7 @@ fail only with --strict. To accept one problem, write "nocheck: KIND" in the ent
 	c.offline.addTo(flags)
 	flags.StringVar(&c.offline.dirs.Config, "config-dir", "", "with --offline: the `directory` of main.cf (default: Postfix's)")
 	flags.StringSliceVar(&c.ignored, "ignore", nil, "leave out the problems of this `kind`; may be repeated")
-	flags.BoolVar(&c.isStrict, "strict", false, "also fail for untidy settings, and for what cannot be known offline")
+	flags.BoolVar(&c.isStrict, "strict", false, "also fail for untidy settings, and for tables that cannot be read")
 	return cmd
 }
 
@@ -87,8 +87,14 @@ func (c *checkCommand) auditCluster(ctx context.Context, tables []string) (api.R
 	if !c.timeoutGiven {
 		c.timeout = checkTimeout
 	}
+	stop := c.showElapsed("checking the relays")
 	review, err := c.client().Check(ctx, tables)
-	return c.applyFlags(review), err
+	stop()
+	if api.HasKind(err, api.NoAgent) && c.apiURL == "" {
+		failure := api.Classify(err)
+		return api.Review{}, failure.Advise("to check this host without one, add --offline; otherwise %s", failure.Next)
+	}
+	return c.applyFlags(review), asMissingTable(err)
 }
 
 func (c *checkCommand) auditFiles(ctx context.Context, tables []string) (api.Review, error) {
@@ -99,7 +105,9 @@ func (c *checkCommand) auditFiles(ctx context.Context, tables []string) (api.Rev
 		}
 		return api.Review{}, err
 	}
+	stop := c.showElapsed("checking the files")
 	review, err := site.Audit(ctx, tables)
+	stop()
 	if err != nil {
 		return api.Review{}, err
 	}
@@ -128,8 +136,11 @@ func (c *checkCommand) printReview(review api.Review) error {
 	if c.json {
 		return c.printJSON(review)
 	}
-	// The assumptions have already named what is unchecked.
-	for _, remark := range review.Remarks.Faults() {
+	remarks := review.Remarks
+	if c.offline.isSet {
+		remarks = remarks.Faults() // The assumptions have already named what is unchecked.
+	}
+	for _, remark := range remarks {
 		c.warnf("%s", oneLine(remark.String()))
 	}
 	for _, problem := range review.Problems {

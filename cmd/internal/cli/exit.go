@@ -108,6 +108,17 @@ func defaultAdvice(kind api.Kind) string {
 	}
 }
 
+// asMissingTable gives the exit code of a missing table to the error of a request that names no key. The API calls that "not found", and
+// some commands pass this on as the exit code 1. That will not do where 1 has another meaning, or the arguments include a key.
+func asMissingTable(err error) error {
+	if !api.HasKind(err, api.NotFound) {
+		return err
+	}
+	missing := *api.Classify(err)
+	missing.Kind = api.NoTable
+	return &missing
+}
+
 func exitCode(kind api.Kind) int {
 	switch kind {
 	case api.NotFound, api.Changed:

@@ -26,7 +26,7 @@ Exit codes:
   0   success
   1   not found, differences found, or changed by somebody else
   64  usage error, or the operation was refused or not confirmed
-  65  invalid input, or the table does not exist
+  65  invalid input, or the table does not exist (1 in list, watch and table)
   69  the agent is unreachable
   70  internal error
   75  temporary failure, or the tables are full

@@ -101,7 +101,7 @@ func (c *historyCommand) run(ctx context.Context, args []string) error {
 // so it must only be called if there is none.
 func (c *historyCommand) checkTableExists(ctx context.Context) error {
 	_, err := c.client().Table(ctx, c.filter.Table)
-	return err
+	return asMissingTable(err)
 }
 
 // showChanges prints the changes that match the filter, newest first.

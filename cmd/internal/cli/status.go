@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"postraft/cluster"
+	"postraft/dict"
 	"postraft/ops/api"
 	"postraft/proxy/master"
 )
@@ -50,6 +51,16 @@ After --timeout it lists the members that lag and exits 75. Commands that change
 }
 
 func (c *statusCommand) run(ctx context.Context, _ []string) error {
+	err := c.report(ctx)
+	// The usual advice for a temporary failure is to run this command. It arrives from the agent without its reason.
+	usualAdvice := api.ForOperator(dict.ErrRetry).Next
+	if api.HasKind(err, api.Retry) && api.ForOperator(err).Next == usualAdvice {
+		return api.Classify(err).Advise("the agent may be hung, overloaded or restarting; read its log")
+	}
+	return err
+}
+
+func (c *statusCommand) report(ctx context.Context) error {
 	wait := c.flags.Changed("wait-index")
 	switch {
 	case c.ready:
@@ -74,7 +85,7 @@ func (c *statusCommand) checkReady(ctx context.Context) error {
 		return err
 	}
 	if !status.Ready {
-		return api.Errorf(api.Retry, "this node is not serving lookups").Advise("for the reason, run: postraft status")
+		return api.Errorf(api.Retry, "this node is not serving lookups").Advise("for the reason, leave out --ready")
 	}
 	return nil
 }

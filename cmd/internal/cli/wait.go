@@ -76,7 +76,7 @@ func (p applyProgress) lagError(timeout time.Duration) *api.Error {
 	}
 	err := api.Errorf(api.Retry, "index %d is not applied after %v by %d of %d members: %s",
 		p.Index, timeout, len(lagging), alive, strings.Join(lagging, ", "))
-	return err.Advise("wait longer with --timeout, or see: postraft status --all")
+	return err.Advise("wait longer with --timeout, or read the log of those agents")
 }
 
 // A memberSource returns the members to wait for, with their progress towards a raft index.

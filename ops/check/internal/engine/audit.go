@@ -59,9 +59,19 @@ func audit(ctx context.Context, site *model.Site, tables model.Tables, isWanted 
 		found.Add(skipped)
 	}
 	auditInstances(ctx, found, tables, isWanted)
-	found.Report.Checked = found.Coverage()
-	found.Report.Problems = findings.OncePerLine(found.Report.Problems)
-	return found.Finish()
+
+	report := found.Finish()
+	report.Checked = found.Coverage()
+	problems := findings.OncePerLine(report.Problems)
+	report.Problems = nil
+	for _, problem := range problems {
+		if findings.IsAboutUnreadableTable(problem) {
+			report.Remarks = append(report.Remarks, problem)
+		} else {
+			report.Problems = append(report.Problems, problem)
+		}
+	}
+	return report
 }
 
 // auditInstances checks the services and the wanted tables of each instance.

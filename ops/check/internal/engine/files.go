@@ -54,7 +54,8 @@ func (f *files) loadAll(inst *model.Instance) {
 				f.load(inst, u)
 			case model.IsDatabase(name) && u.Role != catalog.Recipients && u.Role != catalog.Domains:
 				// A list of recipients or domains has no values to check, and is consulted for the aliases.
-				f.skip(inst, u, errors.New("a database cannot be listed"), "make it the source of a raft table")
+				f.skip(inst, u, errors.New("a database cannot be listed"),
+					`"postraft adopt" shows whether it can become a raft table; otherwise accept this with --ignore unchecked`)
 			}
 		}
 	}
@@ -68,7 +69,7 @@ func (f *files) load(inst *model.Instance, u model.Use) {
 		return
 	}
 	if err != nil {
-		f.skip(inst, u, err, "keep its source text beside it, readable and compiled")
+		f.skip(inst, u, err, "keep its source text beside it, and let the user of the agent read that")
 		return
 	}
 

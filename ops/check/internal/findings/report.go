@@ -73,6 +73,14 @@ func NotChecked(table, why, hint string) api.Problem {
 	return api.Problem{Kind: api.Unchecked, Table: table, Message: "not checked, because " + why, Hint: hint}
 }
 
+// IsAboutUnreadableTable reports whether a problem only says that some table cannot be read or listed here. A healthy site can have such
+// tables, for example in SQL, so an audit makes remarks of them.
+func IsAboutUnreadableTable(problem api.Problem) bool {
+	hasUndecidedEntries := problem.Count > 0
+	isWholeTable := problem.Table != "" && problem.File == "" // With a file, the text was read and is malformed.
+	return problem.Kind == api.Unchecked && (hasUndecidedEntries || isWholeTable)
+}
+
 // LeftOut returns the problem that an audit has left out some entries, unless their count is 0.
 func LeftOut(count int) api.Problems {
 	if count == 0 {

@@ -25,19 +25,24 @@ type flaw struct {
 	hint string
 }
 
+func (f flaw) exists() bool {
+	return f.why != ""
+}
+
 // CheckKey reports a key that no lookup can match, in any role of its table and in any instance. It returns whether the key
 // is effective.
 func (c *Checker) CheckKey(e model.Entry) bool {
-	if model.IsOrdinaryAddress(e.Key) && c.Uses[e.Table].TakesAddresses() {
-		return true
+	_, domain := model.SplitAddress(e.Key)
+	if model.IsOrdinaryAddress(e.Key) && model.IsDomain(domain) && c.Uses[e.Table].TakesAddresses() {
+		return true // Most keys of a large table end here.
 	}
 	var first flaw
 	for _, u := range c.Site.Uses[e.Table] {
 		found := c.keyFlaw(e, u)
-		if found.why == "" {
+		if !found.exists() {
 			return true
 		}
-		if first.why == "" {
+		if !first.exists() {
 			first = found
 		}
 	}
@@ -45,35 +50,56 @@ func (c *Checker) CheckKey(e model.Entry) bool {
 	return false
 }
 
-// keyFlaw returns why a key cannot match in one use of its table.
+// keyFlaw returns why a key cannot match in one use of its table. The checks that can give the best advice come first.
 func (c *Checker) keyFlaw(e model.Entry, u model.Use) flaw {
 	if u.Keys == catalog.UnknownKeys || u.Keys == catalog.TextKeys {
 		return flaw{}
 	}
-	if found := paddingFlaw(e.Key); found.why != "" || u.Role == catalog.LocalAliases {
+	if u.Role == catalog.LocalAliases {
+		return paddingFlaw(e.Key)
+	}
+	if found := paddingFlaw(e.Key); found.exists() {
 		return found
 	}
-	found := syntaxFlaw(e.Key)
-	switch {
-	case found.why != "":
+	if found := tagFlaw(e.Key, u); found.exists() {
 		return found
-	case u.Role == catalog.Access:
-		found = c.accessKeyFlaw(e, u)
-	case u.Keys == catalog.AddressKeys:
-		found = c.addressKeyFlaw(e, u)
-	case u.Keys == catalog.TransportKeys:
-		found = c.patternKeyFlaw(e, u, "transport_maps")
-	case u.Keys == catalog.DomainKeys:
-		found = c.domainKeyFlaw(e, u)
-	case u.Keys == catalog.HostKeys:
-		found = clientListKeyFlaw(e.Key, u)
 	}
+	if found := syntaxFlaw(e.Key); found.exists() {
+		return found
+	}
+	if found := c.searchFlaw(e, u); found.exists() {
+		return found
+	}
+	if found := formFlaw(e.Key, u); found.exists() {
+		return found
+	}
+	return caseFlaw(e.Key)
+}
 
-	hasUpperCase := strings.ContainsFunc(e.Key, func(r rune) bool { return 'A' <= r && r <= 'Z' })
-	if found.why == "" && hasUpperCase {
-		return flaw{why: "Postfix looks up keys in lower case", hint: "write it in lower case"}
+// searchFlaw checks for a key that the search order of another kind of table would find, but not that of this one.
+func (c *Checker) searchFlaw(e model.Entry, u model.Use) flaw {
+	switch {
+	case u.Role == catalog.Access:
+		return c.accessKeyFlaw(e, u)
+	case u.Keys == catalog.AddressKeys:
+		return c.addressKeyFlaw(e, u)
+	case u.Keys == catalog.TransportKeys:
+		return c.patternKeyFlaw(e, u, "transport_maps")
+	case u.Keys == catalog.DomainKeys:
+		return c.domainKeyFlaw(e, u)
+	case u.Keys == catalog.HostKeys:
+		return clientListKeyFlaw(e.Key, u)
+	default:
+		return flaw{}
 	}
-	return found
+}
+
+// caseFlaw checks for a key that was stored without folding.
+func caseFlaw(key string) flaw {
+	if !strings.ContainsFunc(key, func(r rune) bool { return 'A' <= r && r <= 'Z' }) {
+		return flaw{}
+	}
+	return flaw{why: "Postfix looks up keys in lower case", hint: "write it in lower case"}
 }
 
 // paddingFlaw checks for the characters that come along unseen when a key is pasted.
@@ -97,18 +123,11 @@ func paddingFlaw(key string) flaw {
 	}
 }
 
-// strayPrefix matches a key that starts with a tag from a link, from Active Directory or from Sendmail's access file. It captures the tag
-// and the rest.
-var strayPrefix = regexp.MustCompile(`(?i)^((?:mailto|smtp|sip|rfc822|https?|from|to|connect|ipv6)[:;]/*)(.*[@.:].*)$`)
-
 // addressList matches an address that is followed by the separator of a list or of CSV.
 var addressList = regexp.MustCompile(`^[^"]*@[^"]*[,;]`)
 
 // syntaxFlaw checks for a key in the syntax of another kind of table.
 func syntaxFlaw(key string) flaw {
-	if parts := strayPrefix.FindStringSubmatch(key); parts != nil {
-		return flaw{why: "Postfix looks up keys without the prefix " + parts[1], hint: "write " + findings.Shorten(parts[2])}
-	}
 	stem, hasPunctuation := strings.CutSuffix(key, ":")
 	if !hasPunctuation {
 		stem, hasPunctuation = strings.CutSuffix(key, ",")
@@ -198,7 +217,7 @@ func (c *Checker) accessKeyFlaw(e model.Entry, u model.Use) flaw {
 			return flaw{why: u.Restriction + " looks up hosts, not mail addresses", hint: "put it into a table of senders"}
 		}
 		found := networkKeyFlaw(e.Key)
-		if found.why != "" {
+		if found.exists() {
 			return found
 		}
 	default:
@@ -263,12 +282,9 @@ func networkKeyFlaw(key string) flaw {
 	return flaw{why: "only a cidr table understands network/length", hint: "put it into a cidr table"}
 }
 
-// leadingOctets matches a network as access(5) writes it, such as 192.0.2.
-var leadingOctets = regexp.MustCompile(`^\d+(\.\d+){0,2}$`)
-
 // clientListKeyFlaw checks a key in a list of clients such as mynetworks, which unlike an access table does not shorten an address.
 func clientListKeyFlaw(key string, u model.Use) flaw {
-	if leadingOctets.MatchString(key) {
+	if isIPv4Network(key) {
 		return flaw{why: u.Parameter + " looks up only whole IP addresses", hint: "put the network into a cidr table"}
 	}
 	return networkKeyFlaw(key)

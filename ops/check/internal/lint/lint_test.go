@@ -47,6 +47,60 @@ func TestReview_Keys(t *testing.T) {
 	})
 }
 
+// TestReview_KeyForms ensures that a key is reported if no client, address or domain can produce it, and that unusual valid keys pass.
+func TestReview_KeyForms(t *testing.T) {
+	checktest.CheckHints(t, checktest.Site{}, api.IneffectiveKey, map[string]string{
+		"hosts ip:192.0.2.1 REJECT":             "write 192.0.2.1",
+		"hosts ip6:2001:db8::1 REJECT":          "write 2001:db8::1",
+		"hosts client:bad.test REJECT":          "write bad.test",
+		"hosts ip=192.0.2.1 REJECT":             "one host or address",
+		"hosts 192.0.2.1:25 REJECT":             "one host or address",
+		"hosts 192.0.2.10-20 REJECT":            "one host or address",
+		"hosts 192.0.2.256 REJECT":              "one host or address",
+		"hosts 192.0.2.1.5 REJECT":              "one host or address",
+		"hosts 192.0.2.1,192.0.2.2 REJECT":      "one host or address",
+		"hosts mail.bad.test[192.0.2.1] REJECT": "one host or address",
+		"hosts bad..test REJECT":                "one host or address",
+		"hosts 192.000.002.001 REJECT":          "remove them",
+		"hosts 2001:0db8 REJECT":                "remove them",
+		"hosts 2001:db8:0:0:0:0:0:1 REJECT":     "write 2001:db8::1",
+		"hosts ::ffff:192.0.2.1 REJECT":         "write 192.0.2.1",
+		"hosts 10 REJECT":                       "",
+		"hosts 10.0.0.1 REJECT":                 "",
+		"hosts fd00:db8:0:1 REJECT":             "",
+		"hosts fe80::1 REJECT":                  "",
+		"hosts ::1 REJECT":                      "",
+		"hosts unknown REJECT":                  "",
+		"hosts 192-0-2-01.pool_1.test REJECT":   "",
+
+		"senders email:ann@bad.test REJECT":      "write ann@bad.test",
+		"senders domain:bad.test REJECT":         "write bad.test",
+		"senders ann@bad.test> REJECT":           "correct the key",
+		"senders ann(at)bad.test REJECT":         "correct the key",
+		"senders bad.test/ REJECT":               "correct the key",
+		"senders prvs=1a=ann@bad.test REJECT":    "",
+		"senders o'neil@bücher.test REJECT":      "",
+		"senders ann@[ipv6:2001:db8::1] REJECT":  "",
+		"senders xn--bcher-kva.test REJECT":      "",
+		"recipients zoe@example..com OK":         "correct the key",
+		"recipients zoe@example.com. OK":         "write zoe@example.com",
+		"recipients mail:zoe@example.com OK":     "write zoe@example.com",
+		"domains new.example; OK":                "correct the key",
+		"transport far.test:25 smtp:":            "correct the key",
+		"transport [192.0.2.1] smtp:[gate.test]": "",
+	})
+}
+
+// TestReview_KeyOfSeveralUses ensures that a key passes if any use of its table can look it up.
+func TestReview_KeyOfSeveralUses(t *testing.T) {
+	site := checktest.Site{Params: checktest.Params{"smtpd_helo_restrictions": "check_helo_access proxy:raft:hosts"}}
+	checktest.CheckHints(t, site, api.IneffectiveKey, map[string]string{
+		"hosts [192.0.2.1] REJECT":  "",
+		"hosts my/pc REJECT":        "",
+		"hosts ip:192.0.2.1 REJECT": "write 192.0.2.1",
+	})
+}
+
 // TestReview_Actions ensures that a value is reported if the daemon that reads it does not understand it.
 func TestReview_Actions(t *testing.T) {
 	checktest.CheckHints(t, checktest.Site{}, api.InvalidAction, map[string]string{

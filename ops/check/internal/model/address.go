@@ -5,6 +5,7 @@ package model
 import (
 	"net/netip"
 	"strings"
+	"unicode"
 
 	"postraft/ops/route"
 )
@@ -56,6 +57,20 @@ func IsPlain(text string) bool {
 		}
 	}
 	return text != ""
+}
+
+// IsDomain reports whether a name consists of labels that Postfix allows (valid_hostname.c). It accepts any non-ASCII character.
+func IsDomain(name string) bool {
+	for label := range strings.SplitSeq(name, ".") {
+		if label == "" || label[0] == '-' || label[len(label)-1] == '-' || strings.ContainsFunc(label, isForbiddenInLabel) {
+			return false
+		}
+	}
+	return true
+}
+
+func isForbiddenInLabel(r rune) bool {
+	return r <= unicode.MaxASCII && r != '-' && r != '_' && !unicode.IsLetter(r) && !unicode.IsDigit(r)
 }
 
 // IsLocalhost reports whether a domain is a name such as localhost or localhost.example.com.

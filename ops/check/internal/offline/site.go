@@ -214,8 +214,9 @@ func (o *Site) Audit(ctx context.Context, names []string) (api.Review, error) {
 			review.Problems = append(review.Problems, problem)
 		}
 	}
-	review.Problems = findings.OncePerLine(slices.Concat(review.Problems, o.withoutUnknown(report.Problems), o.unreadRaftTables()))
-	review.Remarks = report.Remarks
+	review.Problems = findings.OncePerLine(slices.Concat(review.Problems, o.withoutGuesses(report.Problems), o.unreadRaftTables()))
+	review.Remarks = report.Remarks.Faults()
+	o.noteUnreadable(report.Remarks)
 	for _, name := range o.plain.unknown {
 		review.Remarks = append(review.Remarks, findings.NotChecked("", name+" cannot be read here", `run "postraft check" on the relay`))
 	}
@@ -235,24 +236,32 @@ func (o *Site) Audit(ctx context.Context, names []string) (api.Review, error) {
 	return review, nil
 }
 
-// withoutUnknown returns the problems of the site itself. It records those that only say what cannot be known offline as unknown.
-func (o *Site) withoutUnknown(problems api.Problems) api.Problems {
+// withoutGuesses drops the problems that depend on the relay's hostname if a checkout does not set it, and records that as unknown.
+func (o *Site) withoutGuesses(problems api.Problems) api.Problems {
 	written, _ := mta.ReadSettings(o.setup.Config.Dir()) // The audit has reported any error.
 	isNameless := o.IsCheckout() && written.Find("myhostname", "").Name == ""
 	var kept api.Problems
 	for _, problem := range problems {
-		switch {
-		case problem.Kind == api.Unchecked && problem.Count > 0:
-			o.plain.noteUnknown("the destinations of some entries")
-		case problem.Kind == api.Unchecked && problem.Table != "" && problem.File == "":
-			o.plain.noteUnknown(problem.Table)
-		case problem.Kind == api.DomainNotHosted && isNameless && o.setup.Config.Value(model.MyDestination) != "":
+		if problem.Kind == api.DomainNotHosted && isNameless && o.setup.Config.Value(model.MyDestination) != "" {
 			o.plain.noteUnknown("the relay's hostname") // The domain may be that name.
-		default:
+		} else {
 			kept = append(kept, problem)
 		}
 	}
 	return kept
+}
+
+// noteUnreadable records as unknown what the remarks of an audit say about unreadable tables. Their advice is meant for an agent.
+func (o *Site) noteUnreadable(remarks api.Problems) {
+	for _, remark := range remarks {
+		switch {
+		case remark.Kind != api.Unchecked:
+		case remark.Count > 0:
+			o.plain.noteUnknown("the destinations of some entries")
+		default:
+			o.plain.noteUnknown(remark.Table)
+		}
+	}
 }
 
 // unreadRaftTables returns a problem for each raft table of a checkout that is checked without its directory of tables. A host has no such

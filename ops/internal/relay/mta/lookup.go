@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"regexp"
 	"strings"
@@ -117,7 +118,12 @@ func (i *Instance) lookupOther(ctx context.Context, table string, proxied bool, 
 	}
 
 	// Behind "proxy:", the name may still have the prefix "debug:", which would hide its file.
-	table, _ = i.locate(conf.TrimDebug(table))
+	table, path := i.locate(conf.TrimDebug(table))
+	if !i.postmap.hasRead(table) && isUnreadable(path) {
+		// That is usual for a file with an SQL password. postmap(1) would take a second to find it out.
+		return route.Answer{}, fmt.Errorf(`the agent may not read %s; run "setfacl -m u:%d:r %[1]s", or migrate the relay and prefix `+
+			"the table with proxy:, so that Postfix reads it for the agent", path, os.Getuid())
+	}
 	value, found, err := i.postmap.lookup(ctx, table, key)
 	if err != nil {
 		err = redactQuotedLine(err)
@@ -130,6 +136,20 @@ func (i *Instance) lookupOther(ctx context.Context, table string, proxied bool, 
 		return route.Answer{}, errors.New("the table has rules with $number, which Postfix skips here and postmap does not")
 	}
 	return route.Answer{Found: found, Value: value}, nil
+}
+
+// isUnreadable reports whether the agent lacks the permission to read a regular file.
+func isUnreadable(path string) bool {
+	info, err := os.Stat(path)
+	if err != nil || !info.Mode().IsRegular() {
+		return false
+	}
+	file, err := os.Open(path)
+	if err != nil {
+		return errors.Is(err, fs.ErrPermission)
+	}
+	file.Close()
+	return false
 }
 
 // hasSubstitutingRules reports whether a table may have rules with $number in their result.

@@ -13,6 +13,10 @@ import (
 // below it, and so sends an SQL or LDAP server only the queries that Postfix would send.
 const singleLookups = 12
 
+// maxFailures is after how many failed runs in a row a table is given up. postmap(1) sleeps for a second before it exits with an error, so
+// a run for each key of an unusable table would take minutes. A single failure may be caused by its key.
+const maxFailures = 2
+
 // A postmapReader looks up keys with postmap(1), and remembers the answers.
 type postmapReader struct {
 	postfix  proxy.Postfix
@@ -25,6 +29,19 @@ type postmapTable struct {
 	answers map[string]postmapAnswer // by key
 	pending map[string]bool          // the keys that have been reported missing without a lookup
 	single  bool                     // a batch has failed, and only single lookups can tell for which key
+
+	failures    int   // of the latest runs, in a row
+	lastFailure error // is the answer for all further keys after maxFailures
+}
+
+// noteRun records the outcome of one run of postmap(1).
+func (t *postmapTable) noteRun(err error) {
+	if err == nil {
+		t.failures = 0
+		return
+	}
+	t.failures++
+	t.lastFailure = err
 }
 
 // A postmapAnswer is the result of one lookup.
@@ -61,6 +78,9 @@ func (r *postmapReader) lookup(ctx context.Context, name, key string) (value str
 	if known {
 		return answer.value, answer.found, answer.err
 	}
+	if table.failures >= maxFailures {
+		return "", false, table.lastFailure
+	}
 	// In the output of a batch, a tab ends the key.
 	if r.batching && !table.single && len(table.answers) >= singleLookups && !strings.ContainsAny(key, "\t\n") {
 		table.pending[key] = true
@@ -68,6 +88,7 @@ func (r *postmapReader) lookup(ctx context.Context, name, key string) (value str
 	}
 
 	answer.value, answer.found, answer.err = r.postfix.Lookup(ctx, name, key)
+	table.noteRun(answer.err)
 	table.answers[key] = answer
 	return answer.value, answer.found, answer.err
 }
@@ -84,6 +105,7 @@ func (r *postmapReader) flush(ctx context.Context) bool {
 		keys := slices.Collect(maps.Keys(table.pending))
 		clear(table.pending)
 		result, err := r.postfix.Query(ctx, proxy.Query{Table: name, Keys: keys})
+		table.noteRun(err)
 		if err != nil {
 			table.single = true
 			continue

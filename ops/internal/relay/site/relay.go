@@ -203,6 +203,9 @@ func sharedTables(config *conf.Config) map[string]bool {
 	shared := map[string]bool{}
 	var secret []string
 	for _, service := range config.Services() {
+		if service.Command() == "local" {
+			shared["unix:passwd.byname"] = true // local(8) looks up accounts whether or not a parameter names this table.
+		}
 		for _, use := range service.Tables() {
 			shared[dict.TrimProxy(use.Table)] = true
 			if conf.IsSecret(use.Parameter) {

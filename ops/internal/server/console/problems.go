@@ -83,7 +83,9 @@ func splitUnchecked(r *request, review api.Review, limit int) (faults, unchecked
 	if found := review.Problems.Faults(); len(found) > 0 {
 		faults = newProblemsView(r, api.Review{Problems: found}, limit)
 	}
-	review.Problems = slices.DeleteFunc(slices.Clone(review.Problems), func(problem api.Problem) bool { return problem.Kind != api.Unchecked })
+	review.Problems = slices.DeleteFunc(slices.Concat(review.Problems, review.Remarks), func(problem api.Problem) bool {
+		return problem.Kind != api.Unchecked
+	})
 	for _, notice := range review.Notices {
 		review.Problems = append(review.Problems, api.Problem{Kind: api.Unchecked, Message: notice})
 	}

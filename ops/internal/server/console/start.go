@@ -87,7 +87,7 @@ func (o *overview) countProblems(r *request) {
 	found, err := r.Session.Check(ctx, nil)
 	o.IsChecked = err == nil
 	o.Problems = len(found.Problems.Faults())
-	o.IsPartial = len(found.Problems) > o.Problems
+	o.IsPartial = len(found.Problems) > o.Problems || len(found.Remarks) > len(found.Remarks.Faults())
 }
 
 func (*startPage) template() string { return "start" }

@@ -67,7 +67,11 @@ func (r *Reviewer) Check(ctx context.Context, viewer Viewer, names []string, own
 	} else {
 		report = opened.Audit(ctx, tables, names)
 	}
-	found := api.Review{Problems: check.Merge(report.Problems, viewer.unknownRelays(opened.view)), Unchecked: report.Unchecked}
+	found := api.Review{
+		Problems:  check.Merge(report.Problems, viewer.unknownRelays(opened.view)),
+		Remarks:   report.Remarks,
+		Unchecked: report.Unchecked,
+	}
 	for _, ofHost := range ofHosts {
 		found.Problems = check.Merge(found.Problems, ofHost.Problems)
 		found.Remarks = check.Merge(found.Remarks, ofHost.Remarks)

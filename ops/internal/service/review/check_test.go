@@ -12,6 +12,7 @@ import (
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
+	"postraft/ops/internal/opstest"
 	"postraft/ops/tables"
 )
 
@@ -76,6 +77,30 @@ func TestCheck_Incomplete(t *testing.T) {
 		broken.beforeAnswers(cancel)
 		if review, err := r.Check(ctx, nil); !api.HasKind(err, api.Retry) {
 			t.Errorf("an interrupted check: %+v, %v", review, err)
+		}
+	})
+}
+
+// TestCheck_HealthySites ensures that a table which cannot be listed or read is a remark and no problem, and that local accounts are
+// checked although no parameter names their table.
+func TestCheck_HealthySites(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		r := startRelays(t, "transport_maps = proxy:raft:transport, ldap:routes\nvirtual_alias_maps = proxy:raft:aliases, randmap:{a}\n")[0]
+		found := r.check()
+		unchecked := len(found.Remarks) - len(found.Remarks.Faults())
+		if len(found.Problems) > 0 || unchecked != 2 {
+			t.Errorf("want remarks for the two tables: %+v", found)
+		}
+	})
+	testkit.Simulate(t, func(t *testing.T) {
+		r := startRelays(t, "mydestination = host.example\n")[0]
+		r.write("master.cf", opstest.SiteMasterCF+"local unix - n n - - local\n", 0o644)
+		r.node.Put("aliases", "admin@example.com", "root@host.example")
+		r.node.Put("aliases", "typo@example.com", "no-such-account@host.example")
+		found := r.check()
+		wantProblems(t, found, "unknown-recipient typo@example.com n1")
+		if len(found.Remarks) > len(found.Remarks.Faults()) {
+			t.Errorf("not everything was checked: %+v", found.Remarks)
 		}
 	})
 }

@@ -110,11 +110,11 @@ func Describe(err error) string {
 	if api.Classify(err).Next != "" {
 		return err.Error() // it already includes its advice
 	}
-	advice := api.ForOperator(err).Next
-	if advice == "" {
-		return err.Error()
+	advised := api.ForOperator(err)
+	if advised.Next == "" || advised.Reason == api.ReasonUnavailable {
+		return err.Error() // The advice for that reason is to read the status, which is where this text appears.
 	}
-	return err.Error() + "; " + advice
+	return err.Error() + "; " + advised.Next
 }
 
 // List returns the current warnings, oldest first.
