@@ -104,6 +104,7 @@ func (s *service) run() error {
 	defer s.deferrals.Close()
 	s.hello.FirstDeferral = s.deferrals.First()
 	s.hello.Standby = s.wantsStandby() && s.hasCopy()
+	s.hello.ReadsJournal = true
 	return s.serve(ctx, sockets)
 }
 

@@ -57,3 +57,42 @@ func (c *Cursor) nextLeaf() bool {
 	}
 	return false
 }
+
+// SkipShared advances two cursors past the entries that their tables share in memory, as two versions of one table do. The cursors
+// must have just returned the same key. Comparing two versions then takes time in proportion to their difference.
+func SkipShared(a, b *Cursor) {
+	if !isSameLeaf(a.leaf, b.leaf) {
+		return
+	}
+	a.left = 0
+	b.left = 0
+
+	// The search continues one level up only where both cursors have reached the end of their node.
+	for up := 1; up <= min(len(a.path), len(b.path)); up++ {
+		stepA := &a.path[len(a.path)-up]
+		stepB := &b.path[len(b.path)-up]
+		for stepA.hasSameNext(stepB) {
+			stepA.next++
+			stepB.next++
+		}
+		if stepA.next < stepA.n.len() || stepB.next < stepB.n.len() {
+			return
+		}
+	}
+}
+
+// hasSameNext reports whether two steps continue with the same leaf or the same child.
+func (s *step) hasSameNext(other *step) bool {
+	if s.next < len(s.n.leaves) && other.next < len(other.n.leaves) {
+		return isSameLeaf(s.n.leaves[s.next], other.n.leaves[other.next])
+	}
+	if s.next < len(s.n.children) && other.next < len(other.n.children) {
+		return s.n.children[s.next] == other.n.children[other.next]
+	}
+	return false
+}
+
+// isSameLeaf reports whether two leaves are the same memory. A leaf is never empty, and never changes.
+func isSameLeaf(a, b leaf) bool {
+	return &a[0] == &b[0]
+}

@@ -1,8 +1,13 @@
 // Package standby writes and reads the standby copy: one file with a relay's last tables, from which the front end answers while
 // the agent is down. The package does not import Raft, and the copy does not depend on the Raft log.
 //
-// The file has the encoding of a snapshot (fsm/internal/snapshot), with a head of its own. It holds one consistent state, and is
-// replaced atomically. Checksums cover every byte, so a damaged copy is an error and never a table that lacks entries.
+// The file has two parts. The base is one state of all tables, in the encoding of a snapshot (fsm/internal/snapshot). The journal
+// (fsm/internal/journal) follows it, with one record for each later state. So a small change costs a small write.
+//
+// Invariant: after a crash at any byte of a write, the file yields a state that the agent has had. A new base replaces the whole file
+// atomically, and an incomplete last record is ignored. Checksums make any other damage an error, and never a table that lacks entries.
+//
+// Version 1.3 reads a file without a journal, and refuses one that has a journal.
 //
 // The modification time of the file says when its tables were last known to be current. So the agent can confirm an unchanged copy
 // without writing it again.
@@ -10,13 +15,8 @@ package standby
 
 import (
 	"encoding/json"
-	"errors"
-	"fmt"
-	"io"
-	"math"
 	"os"
 	"path/filepath"
-	"syscall"
 	"time"
 
 	"postraft/dict"
@@ -75,6 +75,8 @@ func Select(all *state.State, isLookupTable func(name string) bool) *state.State
 }
 
 // Fingerprint returns a text that differs between two copies of one cluster if their settings or tables do. It reads no entries.
+//
+// Deprecated: A Writer detects changes itself.
 func (c *Copy) Fingerprint() string {
 	h, _ := c.encode()
 	// The position in the log also advances with tables that are not in the copy.
@@ -88,12 +90,13 @@ func (c *Copy) encode() (head, *snapshot.Body) {
 	h := head{Settings: c.Settings, Index: c.State.Index, Term: c.State.Term}
 	body := &snapshot.Body{}
 	for name, t := range state.Sorted(c.State) {
-		h.Tables = append(h.Tables, body.AddTable(name, t))
+		// WithVersion leaves out what only "postraft apply" needs, which the journal does not maintain.
+		h.Tables = append(h.Tables, body.AddTable(name, table.WithVersion(t, t.Version)))
 	}
 	return h, body
 }
 
-// Save replaces the copy in a data directory, and syncs it to disk. Only its owner can read the file.
+// Save replaces the copy in a data directory by one without a journal, and syncs it. Only its owner can read the file.
 func (c *Copy) Save(dataDir string) error {
 	h, body := c.encode()
 	path := Path(dataDir)
@@ -120,77 +123,4 @@ func Load(dataDir string) (*Copy, error) {
 	}
 	defer file.Close()
 	return file.Load()
-}
-
-// A File is a copy that is open, but has not been read. The front end opens it as root, and parses it without privileges.
-type File struct {
-	Confirmed time.Time // as in Copy
-	file      *os.File
-}
-
-// Open opens the copy in a data directory. The caller must close it.
-func Open(dataDir string) (*File, error) {
-	// The directory belongs to another user, who must not make root follow a link or wait for a FIFO.
-	file, err := os.OpenFile(Path(dataDir), os.O_RDONLY|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, 0)
-	if err != nil {
-		return nil, err
-	}
-	info, err := file.Stat()
-	if err != nil {
-		return nil, errors.Join(err, file.Close())
-	}
-	if !info.Mode().IsRegular() {
-		return nil, errors.Join(fmt.Errorf("%s is not a regular file", file.Name()), file.Close())
-	}
-	return &File{Confirmed: info.ModTime(), file: file}, nil
-}
-
-// Close closes the file.
-func (f *File) Close() error {
-	return f.file.Close()
-}
-
-// Settings reads and verifies only the settings. It succeeds even if the tables are damaged.
-func (f *File) Settings() (Settings, error) {
-	h, _, err := f.readHead()
-	if err != nil {
-		return Settings{}, f.readError(err)
-	}
-	return h.Settings, nil
-}
-
-// Load reads and verifies the whole copy.
-func (f *File) Load() (*Copy, error) {
-	h, in, err := f.readHead()
-	if err != nil {
-		return nil, f.readError(err)
-	}
-	tables, err := in.Tables(h.Tables)
-	if err != nil {
-		return nil, f.readError(err)
-	}
-	if err := in.End(); err != nil {
-		return nil, f.readError(err)
-	}
-	return &Copy{
-		Settings:  h.Settings,
-		State:     state.New(h.Index, h.Term, tables),
-		Confirmed: f.Confirmed,
-	}, nil
-}
-
-// readHead reads from the start of the file. The reader that it returns continues with the tables.
-func (f *File) readHead() (head, *snapshot.Reader, error) {
-	in, err := snapshot.NewReader(io.NewSectionReader(f.file, 0, math.MaxInt64))
-	if err != nil {
-		return head{}, nil, err
-	}
-	var h head
-	ignoreAppendix := func(io.Reader) {}
-	err = in.Head(&h, ignoreAppendix)
-	return h, in, err
-}
-
-func (f *File) readError(cause error) error {
-	return fmt.Errorf("read %s: %w", f.file.Name(), cause)
 }

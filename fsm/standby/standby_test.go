@@ -77,14 +77,14 @@ func TestCopy_RoundTrip(t *testing.T) {
 	}
 }
 
-// TestLoad_Damaged ensures that no truncation and no changed byte goes unnoticed.
+// TestLoad_Damaged ensures that no truncation and no changed byte of the base goes unnoticed.
 func TestLoad_Damaged(t *testing.T) {
 	dir := save(t)
 	intact, err := os.ReadFile(standby.Path(dir))
 	if err != nil {
 		t.Fatal(err)
 	}
-	variants := [][]byte{append(bytes.Clone(intact), 0)}
+	variants := [][]byte{append(bytes.Clone(intact), "not a journal"...)}
 	for i := range intact {
 		changed := bytes.Clone(intact)
 		changed[i]++

@@ -13,6 +13,7 @@ import (
 	"os"
 	"os/signal"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -27,6 +28,7 @@ import (
 	"postraft/ops/internal/relay/board"
 	"postraft/ops/internal/relay/mirror"
 	"postraft/ops/internal/relay/mta"
+	"postraft/ops/internal/relay/standbycopy"
 	"postraft/ops/internal/server"
 	"postraft/ops/internal/server/monitor"
 	"postraft/ops/internal/service"
@@ -95,6 +97,10 @@ type agent struct {
 	autosave      *autosave.Saver // nil if automatic snapshots are off
 	jobs          []func(context.Context)
 	stopBoard     func() // set by serve
+	standbyCopy   *standbycopy.Keeper
+
+	// hasOldFrontEnd says that the last front end with a standby could not read the journal of the copy.
+	hasOldFrontEnd atomic.Bool
 
 	serviceReadyCh chan struct{}     // closed once service is set
 	reloadCh       chan chan<- error // receives requests to reload, each with a buffered channel for the result

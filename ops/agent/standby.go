@@ -14,7 +14,6 @@ import (
 	"postraft/cluster/store"
 	"postraft/fsm/standby"
 	"postraft/ops/api"
-	"postraft/ops/internal/relay/standbycopy"
 	"postraft/ops/internal/support/task"
 	"postraft/proxy"
 	"postraft/proxy/master"
@@ -23,37 +22,62 @@ import (
 // outageCheckInterval is how often the agent looks for the record of a standby that has ended.
 const outageCheckInterval = 250 * time.Millisecond
 
-// keepStandbyCopy maintains the copy until ctx ends.
-func (a *agent) keepStandbyCopy(ctx context.Context) {
-	dataDir := a.settings.Node.DataDir
-	keeper := &standbycopy.Keeper{DataDir: dataDir, Warnings: a.warnings, Current: a.currentStandbyCopy}
-	keeper.Run(ctx)
-
-	// A node restarts without its data when its tables have turned out to be wrong. The copy is then wrong too.
-	if errors.Is(a.node.Err(), cluster.ErrRestart) && store.Dir(dataDir).Has(store.DiscardMark) {
-		err := os.Remove(standby.Path(dataDir))
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			a.log.Warn("cannot remove the standby copy of the discarded tables", "err", err)
-		}
-	}
+// standbySource implements standbycopy.Agent.
+type standbySource struct {
+	*agent
 }
 
-// currentStandbyCopy returns what the copy should hold, or nil while the node would defer lookups. So a node that is still catching
-// up never replaces a good copy with incomplete tables.
-func (a *agent) currentStandbyCopy() *standby.Copy {
-	confirmed := a.node.LastContact() // This comes first, so that the tables are at least as new.
-	state, err := a.node.State()
+// Current returns nil while the node would defer lookups.
+func (s standbySource) Current() *standby.Copy {
+	confirmed := s.node.LastContact() // This comes first, so that the tables are at least as new.
+	state, err := s.node.State()
 	if err != nil {
 		return nil
 	}
 	return &standby.Copy{
 		Settings: standby.Settings{
-			Aliases:      a.proxy.Aliases(),
-			MaxStaleness: a.settings.Node.MaxStaleness,
-			Rules:        a.staleness.Rules(),
+			Aliases:      s.proxy.Aliases(),
+			MaxStaleness: s.settings.Node.MaxStaleness,
+			Rules:        s.staleness.Rules(),
 		},
-		State:     standby.Select(state, a.staleness.IsLookedUp),
+		State:     state,
 		Confirmed: confirmed,
+	}
+}
+
+func (s standbySource) AwaitChange(ctx context.Context, index uint64) {
+	if err := s.node.FSM().WaitIndex(ctx, index+1); err != nil {
+		<-ctx.Done() // A node that cannot apply entries any more has no changes.
+	}
+}
+
+func (s standbySource) IsLookedUp(table string) bool {
+	return s.staleness.IsLookedUp(table)
+}
+
+func (s standbySource) CanUseJournal() bool {
+	return !s.hasOldFrontEnd.Load()
+}
+
+// closeStandbyCopy leaves the copy ready for any next agent or front end. That can take seconds, so it must be called after the
+// front ends have been released.
+func (a *agent) closeStandbyCopy() {
+	if err := a.standbyCopy.Compact(); err != nil {
+		a.log.Warn("cannot compact the standby copy, so version 1.3 could not read it after a downgrade", "err", err)
+	}
+}
+
+// keepStandbyCopy maintains the copy until ctx ends.
+func (a *agent) keepStandbyCopy(ctx context.Context) {
+	a.standbyCopy.Run(ctx)
+
+	// A node restarts without its data when its tables have turned out to be wrong. The copy is then wrong too.
+	dataDir := a.settings.Node.DataDir
+	if errors.Is(a.node.Err(), cluster.ErrRestart) && store.Dir(dataDir).Has(store.DiscardMark) {
+		err := os.Remove(standby.Path(dataDir))
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			a.log.Warn("cannot remove the standby copy of the discarded tables", "err", err)
+		}
 	}
 }
 

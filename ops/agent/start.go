@@ -9,6 +9,7 @@ import (
 	"postraft/ops/internal/access/apicert"
 	"postraft/ops/internal/relay/autosave"
 	"postraft/ops/internal/relay/board"
+	"postraft/ops/internal/relay/standbycopy"
 	"postraft/ops/internal/server"
 	"postraft/ops/internal/service"
 	"postraft/ops/internal/service/bans"
@@ -91,6 +92,7 @@ func (a *agent) open(ctx context.Context) error {
 func (a *agent) createJobs() {
 	a.jobs = append(a.jobs, a.staleness.Run, a.service.PublishProfile, a.checkAdoptedFiles)
 	a.jobs = append(a.jobs, a.coordinator.Run, a.runTableJobs, a.reloads.Run, a.publishManualReloads)
+	a.standbyCopy = standbycopy.NewKeeper(standbySource{agent: a}, a.settings.Node.DataDir, a.warnings)
 	a.jobs = append(a.jobs, a.keepStandbyCopy, a.clearOutages)
 	if a.settings.snapshotDir != "" {
 		a.autosave = &autosave.Saver{
@@ -132,6 +134,9 @@ func (a *agent) openProxymap(ctx context.Context) error {
 		Ready:  a.canEndStandby,
 		Serve: func(ctx context.Context, frontEnd *master.FrontEnd) {
 			a.postfix.AddFrontEnd(frontEnd)
+			if frontEnd.Standby {
+				a.hasOldFrontEnd.Store(!frontEnd.ReadsJournal)
+			}
 			if !frontEnd.Write {
 				a.staleness.Prepare(ctx, frontEnd.ConfigDir)
 			}

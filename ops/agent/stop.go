@@ -83,6 +83,7 @@ func (a *agent) shutDown(stopServing func(), leave bool, leftCh chan<- error) {
 	a.tasks.Wait()
 	forceClose.Stop()
 	a.close()
+	a.closeStandbyCopy()
 }
 
 // close releases whatever open has acquired.

@@ -35,6 +35,9 @@ type Hello struct {
 	// Standby says that the front end has a standby copy. It then keeps its sockets until the agent is ready.
 	Standby bool `json:",omitempty"`
 
+	// ReadsJournal says that the front end can read a standby copy that has a journal. That of version 1.3 cannot.
+	ReadsJournal bool `json:",omitempty"`
+
 	// IPCTimeout is ipc_timeout. It is zero if that is unknown.
 	IPCTimeout time.Duration `json:",omitzero"`
 

@@ -8,13 +8,13 @@ import (
 )
 
 // Entries yields the changes that turn from into to, sorted by key. A nil table counts as empty. The key of a Change is
-// valid until the next one is yielded.
+// valid until the next one is yielded. It does not read the entries that two versions of a table share in memory.
 func Entries(from, to *packed.Table) iter.Seq[Change] {
 	return func(yield func(Change) bool) {
 		if from != nil && to != nil && from.Digest() == to.Digest() {
 			return
 		}
-		for c := range Join(from, to) {
+		for c := range join(from, to, packed.SkipShared) {
 			same := c.Old != nil && c.New != nil && bytes.Equal(c.Old, c.New)
 			if !same && !yield(c) {
 				return
@@ -25,6 +25,11 @@ func Entries(from, to *packed.Table) iter.Seq[Change] {
 
 // Join yields each key that at least one of two tables has, with its values in both.
 func Join(from, to *packed.Table) iter.Seq[Change] {
+	return join(from, to, nil)
+}
+
+// join implements Join. Unless skip is nil, it may advance both cursors after each key that both tables have.
+func join(from, to *packed.Table, skip func(oldCursor, newCursor *packed.Cursor)) iter.Seq[Change] {
 	return func(yield func(Change) bool) {
 		oldCursor := cursorOf(from)
 		newCursor := cursorOf(to)
@@ -46,6 +51,9 @@ func Join(from, to *packed.Table) iter.Seq[Change] {
 			}
 			if !yield(c) {
 				return
+			}
+			if order == 0 && skip != nil {
+				skip(oldCursor, newCursor)
 			}
 			if order <= 0 {
 				oldKey, oldValue, hasOld = oldCursor.Next()

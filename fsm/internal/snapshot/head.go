@@ -39,6 +39,21 @@ type TableHead struct {
 	Order *OrderHead `json:",omitempty"`
 }
 
+// totalCount returns the number of entries in all blocks of the table.
+func (h TableHead) totalCount() int {
+	count := h.Entries.Count
+	if h.Metadata != nil {
+		count += h.Metadata.Count
+	}
+	if h.Base != nil {
+		count += h.Base.Count
+	}
+	if h.Order != nil {
+		count += h.Order.Numbers.Count
+	}
+	return count
+}
+
 // An OrderHead stands for a writeorder.Order.
 type OrderHead struct {
 	writeorder.Counters

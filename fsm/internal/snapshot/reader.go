@@ -52,6 +52,28 @@ func (r *Reader) End() error {
 	return nil
 }
 
+// Rest returns all input that has not been read.
+func (r *Reader) Rest() ([]byte, error) {
+	return io.ReadAll(r.in)
+}
+
+// SkipTables verifies the checksums of the tables that the head lists, without keeping their entries.
+func (r *Reader) SkipTables(heads []TableHead) error {
+	for _, head := range heads {
+		for left := head.totalCount(); left > 0; {
+			block, err := r.frame(numberLen)
+			if err != nil {
+				return err
+			}
+			if len(block) < blockCountLen {
+				return r.Invalid("a block of %d bytes", len(block))
+			}
+			left -= int(binary.LittleEndian.Uint16(block))
+		}
+	}
+	return nil
+}
+
 // Tables reads the tables that the head lists, and returns them by name.
 func (r *Reader) Tables(heads []TableHead) (map[string]*table.Table, error) {
 	tables := map[string]*table.Table{}

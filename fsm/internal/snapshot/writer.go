@@ -15,6 +15,8 @@ const (
 
 	bufferSize = 64 << 10
 	numberLen  = 4 // of the length and of the checksum of a frame
+
+	blockCountLen = 2 // of the number of entries with which a block of package packed begins
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)

@@ -1,7 +1,7 @@
 // Package standbycopy keeps the standby copy (fsm/standby) up to date while the agent runs.
 //
-// The copy is always written as a whole, so a Keeper limits what that costs. It looks for changes four times a second, and pauses
-// after each write, so that writing takes at most a twentieth of the time. An unchanged copy only gets a newer modification time.
+// A Keeper writes as soon as the tables change, and then pauses, so that one write covers a burst of changes. While nothing changes,
+// the copy only gets a newer modification time.
 //
 // Invariant: that time never claims more than the node knew. It stands still while the node has no contact with a leader, and while
 // the file lacks a change. max_staleness therefore means the same on standby as it does for the agent.
@@ -9,120 +9,98 @@ package standbycopy
 
 import (
 	"context"
-	"maps"
-	"os"
 	"time"
 
-	"postraft/dict/stale"
 	"postraft/fsm/standby"
 	"postraft/ops/internal/support/task"
 )
 
 const (
-	pollInterval = 250 * time.Millisecond
+	// confirmInterval is how often an unchanged copy is confirmed, and how long a change of the settings can go unnoticed.
+	confirmInterval = time.Second
 
-	// pauseFactor is the ratio of a pause to the work before it.
-	pauseFactor = 19
-
+	// The pause after a write is pauseFactor times as long as the write, so that writing takes at most a twentieth of the time.
 	// maxPause keeps one stalled write from delaying the next for hours.
-	maxPause = time.Minute
+	pauseFactor = 19
+	minPause    = 250 * time.Millisecond
+	maxPause    = time.Minute
 
 	// retryPause follows a failure. On a nearly full disk, each attempt briefly takes the space that the Raft log needs.
 	retryPause = 5 * time.Second
 )
 
+// An Agent provides what the copy should hold. Only AwaitChange may block.
+type Agent interface {
+	// Current returns the agent's settings and all of its tables, or nil while those are unusable. Confirmed is zero until the
+	// node has had contact with a leader.
+	Current() *standby.Copy
+
+	// AwaitChange returns when the node has applied a log entry after the given index, or when ctx ends.
+	AwaitChange(ctx context.Context, index uint64)
+
+	// IsLookedUp reports whether a Postfix instance is known to use a table for more than a cache.
+	IsLookedUp(table string) bool
+
+	// CanUseJournal reports whether the installed front end can read a copy that has a journal.
+	CanUseJournal() bool
+}
+
 // A Keeper maintains the copy in one data directory.
 type Keeper struct {
-	DataDir  string
-	Warnings *task.Warnings
+	agent    Agent
+	dataDir  string
+	warnings *task.Warnings
+	writer   *standby.Writer
+}
 
-	// Current returns what the copy should hold now, or nil while the node's tables are unusable. It must be cheap.
-	Current func() *standby.Copy
-
-	// These fields describe the file as the Keeper has left it.
-	fingerprint string      // empty before the first write
-	info        os.FileInfo // nil before the first write
-	confirmed   time.Time
-	rules       map[string]*stale.Rule
+// NewKeeper returns a Keeper, which does nothing until Run is called.
+func NewKeeper(agent Agent, dataDir string, warnings *task.Warnings) *Keeper {
+	return &Keeper{agent: agent, dataDir: dataDir, warnings: warnings, writer: standby.NewWriter(dataDir)}
 }
 
 // Run updates the copy until ctx ends, and then once more, so that a clean stop loses nothing.
 func (k *Keeper) Run(ctx context.Context) {
-	k.readPrevious()
+	previous := readPrevious(k.dataDir)
 	for ctx.Err() == nil {
-		pause := k.updateAndReport()
-		task.Sleep(ctx, pause)
+		current := k.agent.Current()
+		if current == nil {
+			task.Sleep(ctx, minPause)
+			continue
+		}
+		began := time.Now()
+		err := k.update(previous, *current)
+		pause := min(max(pauseFactor*time.Since(began), minPause), maxPause)
+		if err != nil {
+			pause = max(pause, retryPause)
+		}
+
+		// Waiting for the change first saves an idle agent the wake-up at the end of the pause.
+		resume := time.Now().Add(pause)
+		untilConfirm, cancel := context.WithTimeout(ctx, confirmInterval)
+		k.agent.AwaitChange(untilConfirm, current.State.Index)
+		cancel()
+		task.Sleep(ctx, time.Until(resume))
 	}
-	k.updateAndReport()
+	if current := k.agent.Current(); current != nil {
+		k.update(previous, *current) // The warning has the error, and there is no next attempt.
+	}
 }
 
-// readPrevious loads what the previous run of the agent knew, and this one may not know yet. An unreadable copy needs no
-// report, because the first update replaces it.
-func (k *Keeper) readPrevious() {
-	k.confirmed = time.Unix(0, 0)
-	k.rules = map[string]*stale.Rule{}
-	file, err := standby.Open(k.DataDir)
-	if err != nil {
-		return
-	}
-	defer file.Close()
-	settings, err := file.Settings()
-	if err != nil {
-		return
-	}
-	k.confirmed = file.Confirmed
-	maps.Copy(k.rules, settings.Rules)
+// Compact leaves a copy that the front end of version 1.3 can read after a downgrade. It must be called after Run has returned.
+func (k *Keeper) Compact() error {
+	return k.writer.Compact()
 }
 
-// updateAndReport updates the copy, and returns the time to wait before the next update.
-func (k *Keeper) updateAndReport() (pause time.Duration) {
-	current := k.Current()
-	if current == nil {
-		return pollInterval
+// update writes current, unless the previous copy is better. It sets or clears the warning about a failure.
+func (k *Keeper) update(previous *previousCopy, current standby.Copy) error {
+	next := previous.successor(current, k.agent.IsLookedUp)
+	if next == nil {
+		return nil
 	}
-	began := time.Now()
-	err := k.update(*current)
-	k.Warnings.Report(task.Failure{Setting: "data_dir", Effect: "the standby copy is out of date"}, err)
-
-	pause = min(pauseFactor*time.Since(began), maxPause)
-	if err != nil {
-		return max(pause, retryPause)
+	err := k.writer.Write(next)
+	if err == nil && !k.agent.CanUseJournal() {
+		err = k.writer.Compact()
 	}
-	return max(pause, pollInterval)
-}
-
-// update makes the file equal to current.
-func (k *Keeper) update(current standby.Copy) error {
-	// The agent may learn of a Postfix instance only when its front end connects. Until then, the previous rule stays.
-	maps.Copy(k.rules, current.Rules)
-	current.Rules = k.rules
-
-	// A node that has had no contact with a leader since it started does not know the age of its tables.
-	if current.Confirmed.IsZero() {
-		current.Confirmed = k.confirmed
-	}
-
-	var err error
-	fingerprint := current.Fingerprint()
-	if fingerprint == k.fingerprint && k.isUntouched() {
-		err = standby.Confirm(k.DataDir, current.Confirmed)
-	} else {
-		err = current.Save(k.DataDir)
-	}
-	if err != nil {
-		return err
-	}
-	k.fingerprint = fingerprint
-	k.confirmed = current.Confirmed
-	k.info, err = os.Stat(standby.Path(k.DataDir))
+	k.warnings.Report(task.Failure{Setting: "data_dir", Effect: "the standby copy is out of date"}, err)
 	return err
-}
-
-// isUntouched reports whether nobody else has removed, replaced or written the file.
-func (k *Keeper) isUntouched() bool {
-	info, err := os.Stat(standby.Path(k.DataDir))
-	if err != nil || k.info == nil {
-		return false
-	}
-	return os.SameFile(info, k.info) && info.Size() == k.info.Size() && info.ModTime().Equal(k.info.ModTime())
 }
