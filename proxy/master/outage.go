@@ -88,7 +88,10 @@ func BeginOutage(runDir string) (*OutageRecord, error) {
 		record.Since = previous.Since
 	}
 	options := safefile.Options{IfExists: safefile.Overwrite, Mode: 0o644}
-	return record, safefile.WriteFunc(filepath.Join(runDir, outageFile), options, record.attach)
+	err := writeInDir(runDir, func() error {
+		return safefile.WriteFunc(filepath.Join(runDir, outageFile), options, record.attach)
+	})
+	return record, err
 }
 
 // attach writes the record to a new file, and keeps a descriptor of that file for later calls of Save.
