@@ -109,7 +109,7 @@ var layers = map[string]layerRule{
 	"internal/relay/adopted":  {ops: []string{"api", "internal/relay/board", "internal/postfix/cfedit", "internal/relay/mta"}, forbidden: web},
 	"internal/postfix/cfedit": {forbidden: clusters},
 	"internal/service/bans":   {ops: []string{"internal/hold", "api", "tables", "internal/support/task"}, forbidden: web},
-	"internal/relay/mirror":   {ops: []string{"api", "tables", "internal/support/task", "internal/support/fsutil"}, forbidden: web},
+	"internal/relay/mirror":   {ops: []string{"api", "tables", "route", "route/conf", "internal/support/task", "internal/support/fsutil"}, forbidden: web},
 	"internal/relay/autosave": {ops: []string{"api", "internal/support/task", "internal/support/fsutil"}, forbidden: web},
 
 	"internal/relay/mta":        {ops: []string{"api", "route", "route/conf", "route/restriction", "internal/postfix/parameter"}, forbidden: slices.Concat(web, clusters)},

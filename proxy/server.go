@@ -63,7 +63,7 @@ type Service struct {
 	// may be nil.
 	RefreshApproval func() bool
 
-	// Warn gets each warning in addition to Config.Logger. It may be nil.
+	// Warn gets each warning in addition to Config.Logger. It may be nil, and should not block.
 	Warn func(text string)
 
 	// Deferred is called for each lookup that is answered with RETRY because a table is unavailable. It may be nil. The
@@ -97,10 +97,13 @@ type Config struct {
 	Tables       Tables        // may be nil if all services have RetryAll
 	Misses       MissChecker   // nil: every miss is answered with NOKEY
 	PatternsFile string        // see patterns; a Server with RetryAll only reads it
-	Logger       *slog.Logger  // default: no log
+	Logger       *slog.Logger  // should not block; default: no log
 	WriteTimeout time.Duration // maximum time for a write, see also Table.WriteWithin; default 4.5 s
 	MaxClients   int           // maximum number of connections; default: half of the descriptors of the process, at most 8192
 	MaxMemory    int           // maximum size of all large buffers for requests and replies, in bytes; default 64 MiB
+
+	// Mailboxes answers lag queries; see lagquery.go. If it is nil, they find every address.
+	Mailboxes MailboxChecker
 
 	// PatternsReadOnly is for a front end, which may not write to the agent's PatternsFile.
 	PatternsReadOnly bool

@@ -13,7 +13,7 @@ const maxCachedTables = 1024 // for each connection
 type table struct {
 	name     string // maptype:mapname, without "proxy:"
 	raftName string // empty if this is not a raft table
-	handle   Table  // nil if this is not a raft table
+	handle   Table  // nil if the stock proxymap(8) answers
 	denied   bool   // not approved, or not a raft table and there is no Passthrough
 	invalid  bool   // name is not a valid table name
 
@@ -59,6 +59,10 @@ func (c *conn) fillTable(t *table) {
 	if err != nil {
 		t.invalid = true
 		c.refuse(t, "name", "invalid table name %q", shortened(t.name))
+		return
+	}
+	if raftTable, isLagQuery := strings.CutPrefix(t.name, LagQueryPrefix); isLagQuery {
+		c.fillLagQuery(t, raftTable)
 		return
 	}
 	raft, isRaft := c.aliases.resolve(parsed)

@@ -49,6 +49,7 @@ func (a *agent) open(ctx context.Context) error {
 	a.proxy = proxy.New(proxy.Config{
 		Tables:       proxyTables{agent: a},
 		Misses:       a,
+		Mailboxes:    a,
 		Logger:       a.log,
 		PatternsFile: filepath.Join(a.settings.runDir, proxy.PatternsFile),
 	})

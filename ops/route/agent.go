@@ -135,7 +135,7 @@ func (a *agent) deliverVirtual(d delivery) []Destination {
 	}
 	if !mailbox.found {
 		why := a.recorder.explainCause(CauseUnknownRecipient, "virtual_mailbox_maps", "%s has no virtual mailbox.", d.address)
-		if lagfilter.HasForMailboxes(a.config.value("virtual_delivery_status_filter")) {
+		if lagfilter.HasUnconditional(a.config.value("virtual_delivery_status_filter")) {
 			dest := deferred(d, why)
 			dest.Reason += ", and the message waits in case the mirror is out of date"
 			return []Destination{dest}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"postraft/ops/route/conf"
 	"postraft/ops/route/internal/mailaddr"
 )
 
@@ -39,6 +40,18 @@ func keySequence(groups ...[]lookupKey) []lookupKey {
 		keys[1].full = true
 	}
 	return keys
+}
+
+// AddressKeys returns the keys for which the daemon of a service may search a table of addresses, such as virtual_mailbox_maps. They
+// are not folded. They include the bare local part, which Postfix tries only for a local domain.
+func AddressKeys(service *conf.Service, address string) []string {
+	cfg := &config{service: service}
+	localPart, domain := mailaddr.Split(address)
+	var keys []string
+	for _, key := range slices.Concat(localPartKeys(cfg, localPart, "@"+domain), localPartKeys(cfg, localPart, "")) {
+		keys = append(keys, key.text)
+	}
+	return append(keys, "@"+domain)
 }
 
 // localPartKeys returns the key "user+extension" and, if there is an extension, "user". It appends suffix, such as

@@ -22,6 +22,7 @@ func newMailboxRelay(t *testing.T) *relay {
 	nobody := kit.LookupAccount(t, "nobody")
 	r := newRelay(t, map[string]string{
 		"virtual_mailbox_domains":        "box.test",
+		"recipient_delimiter":            "+-",
 		"virtual_mailbox_maps":           "lmdb:$config_directory/boxes",
 		"virtual_uid_maps":               fmt.Sprint("static:", nobody.UID),
 		"virtual_gid_maps":               fmt.Sprint("static:", nobody.GID),
@@ -84,6 +85,19 @@ func TestMirrors_Migration(t *testing.T) {
 	r.start()
 	r.apply("", "--yes", 0)
 	r.checkMirrorGuarantees()
+	r.checkUnknownMailbox()
+}
+
+// checkUnknownMailbox sends mail to aliases whose mailboxes do not exist. It bounces while the table is current, and waits on standby.
+func (r *relay) checkUnknownMailbox() {
+	r.agent.Must("", "put", "aliases", "typo", "ann.x@box.test")
+	r.agent.Must("", "put", "aliases", "early", "new@box.test", "--wait-all")
+	r.mustSend("typo@local.test")
+	r.wantDelivery("ann.x@box.test", "bounced (unknown user")
+
+	r.agent.End(syscall.SIGTERM)
+	r.mustSend("early@local.test")
+	r.wantDelivery("new@box.test", "deferred (unknown user")
 }
 
 func (r *relay) checkMirrorGuarantees() {
@@ -109,7 +123,7 @@ func (r *relay) checkLagDefers() {
 	r.wantRcpt("a@sender.test", "a@new.test", "250")
 	r.wantRcpt("a@sender.test", "none@box.test", "550")
 	r.wantRcpt("a@sender.test", "none@local.test", "550")
-	for _, recipient := range []string{"bob@box.test", "Sales@local.test"} {
+	for _, recipient := range []string{"bob@box.test", "Bob-news@box.test", "Sales@local.test"} {
 		r.mustSend(recipient)
 		r.wantDelivery(recipient, "deferred (unknown user")
 	}
@@ -176,7 +190,7 @@ func TestMirrors_Upgrade(t *testing.T) {
 	r.checkMirrorGuarantees()
 	r.agent.Must("", "put", "aliases", "dangling", "gone@box.test", "--wait-all")
 	route, _ := r.agent.Command("", "route", "dangling@local.test")
-	wantAll(t, route, "in case the mirror is out of date")
+	wantAll(t, route, "then bounces")
 
 	addList := strings.NewReplacer("alias_maps = ", "alias_maps = inline:{list=list@relay.test}, ")
 	r.write(r.path("main.cf"), addList.Replace(r.read(r.path("main.cf"))))

@@ -137,15 +137,16 @@ func (o *overrider) withMirrors(value string) string {
 // addLagFilter makes a delivery agent defer mail while the mirror of a table lags. The site's own filters stay first, so they keep
 // their effect.
 func (o *overrider) addLagFilter(agent observe.Service, t *Table) {
-	filter := lagfilter.ForMailboxes
+	proxied := lagfilter.Query(t.AnsweredBy())
+	filter := lagfilter.ForMailboxTable(t.AnsweredBy())
 	if agent.Command() == "local" {
-		raftTable := observe.RaftPrefix + t.AnsweredBy()
-		filter = lagfilter.ForAliases(t.Mirror, raftTable)
-		o.proxied.Add("proxy_read_maps", raftTable)
+		proxied = observe.RaftPrefix + t.AnsweredBy()
+		filter = lagfilter.ForAliases(t.Mirror, proxied)
 	}
+	o.proxied.Add("proxy_read_maps", proxied)
 
 	place := o.placeFor(agent.Name, agent.Command()+"_delivery_status_filter")
-	present := o.rawValue(place)
+	present := lagfilter.RemoveUnconditional(o.rawValue(place))
 	switch {
 	case present == "":
 		o.set(place, filter)

@@ -29,8 +29,18 @@ func TestWanted_Mirrors(t *testing.T) {
 				"boxes":                                    raft,
 				"virtual/unix/virtual_mailbox_maps":        stamped + ",$other",
 				"slow/unix/virtual_mailbox_maps":           stamped + ",$other",
-				"virtual_delivery_status_filter":           "$default_delivery_status_filter, " + lagfilter.ForMailboxes,
-				"slow/unix/virtual_delivery_status_filter": "static:own, " + lagfilter.ForMailboxes,
+				"virtual_delivery_status_filter":           "$default_delivery_status_filter, " + lagfilter.ForMailboxTable("t"),
+				"slow/unix/virtual_delivery_status_filter": "static:own, " + lagfilter.ForMailboxTable("t"),
+			},
+		},
+		"the filter of version 1.3": {
+			mainCF: "virtual_mailbox_maps = " + table + "\nvirtual_delivery_status_filter = static:own, " +
+				"pipemap:{regexp:$config_directory/postraft-lag.regexp,static:{4.1.1 unknown user; the mirror may be out of date}}",
+			masterCF: "virtual unix - n n - - virtual",
+			want: map[string]string{
+				"virtual_mailbox_maps":              raft,
+				"virtual/unix/virtual_mailbox_maps": stamped,
+				"virtual_delivery_status_filter":    "static:own, " + lagfilter.ForMailboxTable("t"),
 			},
 		},
 		"aliases in a unionmap": {

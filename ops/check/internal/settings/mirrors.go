@@ -12,6 +12,7 @@ import (
 	"postraft/dict/maincf"
 	"postraft/ops/check/internal/model"
 	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/internal/postfix/lagfilter"
 	"postraft/ops/internal/postfix/stamp"
 )
 
@@ -42,7 +43,8 @@ type mirrorFinding struct {
 	effect string
 }
 
-// misplacedMirrors finds the mirrors that decide whether mail is accepted, and those whose changes need a reload of Postfix.
+// misplacedMirrors finds the mirrors that decide whether mail is accepted, those whose changes need a reload of Postfix, and those
+// that have the lag filter of version 1.3.
 func misplacedMirrors(inst *model.Instance) []mirrorFinding {
 	var faults []mirrorFinding
 	for _, name := range inst.TableNames() {
@@ -56,6 +58,9 @@ func misplacedMirrors(inst *model.Instance) []mirrorFinding {
 			switch {
 			case decidesAcceptance && !isRequired:
 				effect := fmt.Sprintf("%s has the mirror %s, so new recipients are rejected while it is out of date", u.Parameter, u.Table)
+				faults = append(faults, mirrorFinding{table: name, effect: effect})
+			case u.Parameter == "virtual_mailbox_maps" && lagfilter.HasUnconditional(u.Service.Value("virtual_delivery_status_filter")):
+				effect := "virtual_delivery_status_filter keeps mail for a mistyped mailbox in the queue, although the mirror is current"
 				faults = append(faults, mirrorFinding{table: name, effect: effect})
 			case couldHaveStamp(u):
 				effect := fmt.Sprintf("each change of %s in %s needs a reload of Postfix, which resets its rate limits", u.Table, u.Parameter)

@@ -18,6 +18,15 @@ func TestSite_MirrorAdvice(t *testing.T) {
 		{params: checktest.Params{"local_recipient_maps": "hash:/etc/aliases"}, want: "new recipients are rejected"},
 		{params: checktest.Params{"mydestination": "hash:/etc/aliases"}},
 		{params: checktest.Params{"relay_domains": "hash:/etc/aliases"}, want: "relay_domains has the mirror"},
+		{
+			params: checktest.Params{
+				"virtual_mailbox_maps": "hash:/etc/aliases",
+				"mydestination":        "hash:/etc/aliases",
+				"virtual_delivery_status_filter": "pipemap:{regexp:/etc/postfix/postraft-lag.regexp," +
+					"static:{4.1.1 unknown user; the mirror may be out of date}}",
+			},
+			want: "mistyped mailbox",
+		},
 		{params: checktest.Params{"header_checks": "pcre:" + headers}, want: "needs a reload"},
 		{params: checktest.Params{"header_checks": "hash:" + headers + ".stamp,pcre:" + headers}},
 		{params: checktest.Params{"header_checks": "unionmap:{pcre:" + headers + "}"}},

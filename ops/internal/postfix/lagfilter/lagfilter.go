@@ -15,6 +15,9 @@ import (
 	"path"
 	"regexp"
 	"strings"
+
+	"postraft/dict"
+	"postraft/proxy"
 )
 
 // FileName is the name of the table that extracts the user, in Postfix's configuration directory. It is a file because Postfix has
@@ -33,10 +36,18 @@ const (
 	bounceMail  = "static:{5.1.1 unknown user}"
 )
 
-// ForMailboxes is the filter for virtual(8). It defers mail for every unknown user, because one lookup cannot tell whether the raft
-// table has the mailbox: virtual(8) also tries the address without its extension, and the catch-all. Other recipients of the message
-// are not held up.
-const ForMailboxes = "pipemap:{" + extractUser + "," + deferMail + "}"
+// Query returns the table that finds an address unless a raft table certainly has no mailbox for it. The agent answers it, because one
+// lookup in the raft table cannot tell: virtual(8) also tries the address without its extension, and the catch-all. The result must
+// be approved in proxy_read_maps.
+func Query(raftTable string) string {
+	return "proxy:" + proxy.LagQueryPrefix + raftTable
+}
+
+// ForMailboxTable returns the filter for virtual(8) and one raft table, given by its bare name. It defers mail for a mailbox that the
+// table has and the mirror lacks, and for any unknown mailbox while the table is stale.
+func ForMailboxTable(raftTable string) string {
+	return fmt.Sprintf("pipemap:{%s,%s,%s}", extractUser, Query(raftTable), deferMail)
+}
 
 // ForAliases returns the filter for local(8) and one alias table, given as its mirror and as proxy:raft:NAME.
 //
@@ -57,8 +68,21 @@ func Remove(value string) string {
 	return anyFilter.ReplaceAllString(value, "")
 }
 
-// HasForMailboxes reports whether a value, expanded or not, contains ForMailboxes.
-func HasForMailboxes(value string) bool {
+// unconditionalFilter matches the filter that version 1.3 gave to virtual(8), with the separators before it. That filter defers mail
+// for every unknown mailbox.
+var unconditionalFilter = regexp.MustCompile(`[,\s]*pipemap:\{` + regexp.QuoteMeta(extractUser) + `,static:\{4[^{}]*\}\}`)
+
+// RemoveUnconditional returns an unexpanded value without the filter of version 1.3 for virtual(8).
+func RemoveUnconditional(value string) string {
+	rest := unconditionalFilter.ReplaceAllString(value, "")
+	if rest == value {
+		return value
+	}
+	return strings.TrimLeft(rest, dict.Separators)
+}
+
+// HasUnconditional reports whether a value, expanded or not, contains the filter of version 1.3 for virtual(8).
+func HasUnconditional(value string) bool {
 	return strings.Contains(value, "/"+FileName+","+deferMail)
 }
 

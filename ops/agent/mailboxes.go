@@ -1,0 +1,47 @@
+package agent
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"postraft/dict"
+	"postraft/dict/stale"
+	"postraft/ops/internal/relay/mirror"
+)
+
+// lagQueryTimeout limits how long virtual(8) waits for the agent to read the configuration of Postfix. Its mail is deferred after that.
+const lagQueryTimeout = 5 * time.Second
+
+// LacksMailbox implements proxy.MailboxChecker.
+func (a *agent) LacksMailbox(configDir, tableName, address string) bool {
+	// Staleness is checked first, so that the state is at least as new as the verdict.
+	if _, isStale := a.staleness.Of(tableName); isStale {
+		return false
+	}
+
+	// The address may also be a new alias in another table that is stale. smtpd(8) would then defer it at its last lookup.
+	catchAll := "@" + address[strings.LastIndexByte(address, '@')+1:]
+	lastMiss := stale.Miss{Table: dict.RaftType + ":" + tableName, RaftTable: tableName, Key: []byte(catchAll)}
+	if a.staleness.CheckMiss(configDir, lastMiss) != nil {
+		return false
+	}
+
+	state, err := a.node.State()
+	if err != nil {
+		return false
+	}
+	table, exists := state.Table(tableName)
+	if !exists {
+		return false
+	}
+
+	ctx, cancel := context.WithTimeout(context.Background(), lagQueryTimeout)
+	defer cancel()
+	instance, err := a.postfix.OpenDir(ctx, configDir)
+	if err != nil {
+		return false // The status reports an unreadable configuration.
+	}
+	defer instance.Close()
+	return !mirror.MayHaveMailbox(instance.Config, table, address)
+}

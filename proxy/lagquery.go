@@ -1,0 +1,67 @@
+package proxy
+
+// virtual(8) reads a mirror, which may lack a new mailbox. Before it bounces mail for an unknown user, its delivery status filter
+// therefore looks the address up in a lag query: the table proxy:static:postraft-lag-NAME, where NAME is the raft table behind the
+// mirror. "Found" defers the mail, and "not found" lets it bounce.
+//
+// Invariant: a lag query answers "found" whenever it is in doubt, and never RETRY, because Postfix ignores the errors of such a filter.
+// That is also the reason for its name. A server that does not know lag queries passes a static table on to the stock proxymap(8),
+// which finds every key.
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"postraft/dict"
+)
+
+// LagQueryPrefix, followed by the name of a raft table, is the name of its lag query.
+const LagQueryPrefix = "static:postraft-lag-"
+
+var errLagQueryOnlyLookups = fmt.Errorf("%w: this table supports only lookups", dict.ErrConfig)
+
+// A MailboxChecker answers lag queries.
+type MailboxChecker interface {
+	// LacksMailbox reports whether a raft table is current, and has no entry that virtual(8) would find for an address. It returns
+	// false if it cannot tell. instance is Service.Instance. The event loop never calls it.
+	LacksMailbox(instance, table, address string) bool
+}
+
+// fillLagQuery sets the fields of a table that is the lag query of a raft table. Who may read that table may also query it.
+func (c *conn) fillLagQuery(t *table, raftTable string) {
+	t.handle = &lagQuery{checker: c.s.cfg.Mailboxes, instance: c.svc.Instance, raftTable: raftTable}
+	approved := c.approved.Allows(t.name) || c.approved.Allows(dict.RaftType+":"+raftTable) || c.approved.allowsAllRaft()
+	t.denied = !approved
+}
+
+// A lagQuery implements Table.
+type lagQuery struct {
+	checker   MailboxChecker // nil if nothing is certain, as on standby
+	instance  string
+	raftTable string
+}
+
+func (q *lagQuery) Lookup(address []byte) (value []byte, found bool, err error) {
+	isKnownToLack := len(address) > 0 && q.checker != nil && q.checker.LacksMailbox(q.instance, q.raftTable, string(address))
+	if isKnownToLack {
+		return nil, false, nil
+	}
+	return []byte("lag"), true, nil
+}
+
+func (q *lagQuery) Next([]byte) (key, value []byte, found bool, err error) {
+	return nil, nil, false, errLagQueryOnlyLookups
+}
+
+func (q *lagQuery) DeleteIf(context.Context, []byte, []byte) (bool, error) {
+	return false, errLagQueryOnlyLookups
+}
+
+func (q *lagQuery) Kind() dict.Flags                             { return dict.Fixed }
+func (q *lagQuery) Create(context.Context) error                 { return errLagQueryOnlyLookups }
+func (q *lagQuery) Update(context.Context, []byte, []byte) error { return errLagQueryOnlyLookups }
+func (q *lagQuery) Delete(context.Context, []byte) (bool, error) {
+	return false, errLagQueryOnlyLookups
+}
+func (q *lagQuery) WriteWithin() time.Duration { return 0 }
