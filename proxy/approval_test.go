@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+	"time"
 
 	"postraft/dict/testkit"
 	"postraft/proxy"
@@ -66,6 +67,7 @@ func TestAtLeast(t *testing.T) {
 
 // TestAskPostfix ensures that an instance is asked with its parameters expanded and overrides applied.
 func TestAskPostfix(t *testing.T) {
+	t.Parallel() // A Postfix command that fails sleeps for a second.
 	testkit.Slow(t)
 	postconf, err := exec.LookPath("postconf")
 	if err != nil {
@@ -79,6 +81,11 @@ func TestAskPostfix(t *testing.T) {
 	}
 	if err := os.WriteFile(filepath.Join(dir, "master.cf"), nil, 0o644); err != nil {
 		t.Fatal(err)
+	}
+	for _, name := range []string{"main.cf", "master.cf"} { // Postfix waits for a file that has just been written.
+		if err := os.Chtimes(filepath.Join(dir, name), time.Time{}, time.Now().Add(-time.Hour)); err != nil {
+			t.Fatal(err)
+		}
 	}
 	i, err := proxy.AskPostfix(context.Background(), postconf, dir, []string{"relay_domains=proxy:raft:relay"})
 	if err != nil {

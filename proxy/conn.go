@@ -3,6 +3,7 @@ package proxy
 import (
 	"context"
 	"net"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -30,6 +31,7 @@ type conn struct {
 	pid    int // process ID of the client; 0 if the system does not tell
 
 	forwarding context.Context // for requests to the stock service; ends shortly after the server has begun to stop
+	saving     sync.WaitGroup  // waits for savePatterns
 
 	small [readSize]byte // holds in, unless a request needs more
 	in    []byte         // received data that is not answered yet
@@ -66,6 +68,7 @@ func newConn(s *Server, svc *Service, nc net.Conn) *conn {
 // serve answers requests until the client closes the connection. When ctx ends, it answers the requests that were
 // already sent, then it returns. loop may be nil.
 func (c *conn) serve(ctx context.Context, loop *eventLoop) {
+	defer c.saving.Wait()
 	defer c.socket.close()
 	defer c.s.clients.remove(c)
 	c.counters = c.s.counters.connected(c.svc.Name)

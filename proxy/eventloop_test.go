@@ -2,6 +2,7 @@ package proxy_test
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"io"
 	"log/slog"
@@ -12,6 +13,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"golang.org/x/sys/unix"
 
 	"postraft/dict"
 	"postraft/proxy"
@@ -25,8 +28,17 @@ func TestMain(m *testing.M) {
 		os.Exit(code)
 	}
 	os.Setenv(noEventLoopVariable, "1")
+	if skip := flag.Lookup("test.skip").Value; skip.String() == "" {
+		skip.Set("^TestQuery$|^TestAskPostfix$") // These run Postfix's commands, and no server.
+	}
 	fmt.Println("=== again without the event loop")
 	os.Exit(m.Run())
+}
+
+// pause is time.Sleep for microseconds, which Go's timers round up to a millisecond.
+func pause(duration time.Duration) {
+	timeout := unix.NsecToTimeval(duration.Nanoseconds())
+	unix.Select(0, nil, nil, nil, &timeout)
 }
 
 func isFuzzing() bool {
@@ -129,7 +141,7 @@ func TestServer_SlowReader(t *testing.T) {
 	sending.Go(func() {
 		for range requests {
 			slow.Write([]byte("request\x00lookup\x00table\x00raft:t\x00flags\x000\x00key\x00b\x00\x00"))
-			time.Sleep(20 * time.Microsecond) // The server should read most requests one by one.
+			pause(20 * time.Microsecond) // The server should read most requests one by one.
 		}
 	})
 	for range 100 {
@@ -172,7 +184,7 @@ func TestServer_MixedRequests(t *testing.T) {
 		}
 		cut := random.IntN(len(requests))
 		c.send(requests[:cut])
-		time.Sleep(50 * time.Microsecond) // The server should see the first part alone.
+		pause(50 * time.Microsecond) // The server should see the first part alone.
 		c.send(requests[cut:])
 		c.want(replies)
 	}

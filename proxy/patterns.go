@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 
+	"postraft/dict"
 	"postraft/dict/safefile"
 )
 
@@ -14,11 +15,16 @@ const PatternsFile = "patterns.json"
 
 // patterns remembers which tables were pattern tables when they were opened. The reply to an open has to say it, and a Postfix
 // process never asks again. So the agent keeps the names in a file, for opens while it is down or has no tables.
+//
+// The file is written in the background, by one goroutine at a time, so that an open never waits for the disk.
 type patterns struct {
 	file     string // holds the names as JSON; empty means that nothing is remembered
 	readOnly bool
-	mu       sync.Mutex // guards names
-	names    []string
+
+	mu        sync.Mutex // guards the fields below, and is not held during a write
+	names     []string
+	isUnsaved bool // the file may lack a change
+	isSaving  bool // a call of save is due or running
 }
 
 // load reads the file. Without it, all raft tables count as tables of fixed keys.
@@ -33,21 +39,63 @@ func (p *patterns) has(name string) bool {
 	return slices.Contains(p.names, name)
 }
 
-// note remembers whether a table is a pattern table.
-func (p *patterns) note(name string, is bool) error {
+// note remembers the kind of a table. If it returns true, the caller must call save.
+func (p *patterns) note(name string, kind dict.Flags) (mustSave bool) {
+	if p.file == "" || p.readOnly {
+		return false
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.file == "" || p.readOnly || slices.Contains(p.names, name) == is {
-		return nil
+	at := slices.Index(p.names, name)
+	switch {
+	case kind == dict.Pattern && at < 0:
+		p.names = append(p.names, name)
+		p.isUnsaved = true
+	case kind != dict.Pattern && at >= 0:
+		p.names = slices.Delete(p.names, at, at+1)
+		p.isUnsaved = true
 	}
-	names := slices.DeleteFunc(slices.Clone(p.names), func(n string) bool { return n == name })
-	if is {
-		names = append(names, name)
+	if !p.isUnsaved || p.isSaving {
+		return false
 	}
-	text, _ := json.Marshal(names)
-	err := safefile.Write(p.file, text, safefile.Options{IfExists: safefile.Overwrite, Mode: 0o644})
-	if err == nil {
-		p.names = names
+	p.isSaving = true
+	return true
+}
+
+// save writes the file until it has all changes. After an error, the next call of note asks for another attempt.
+func (p *patterns) save() error {
+	for {
+		names, ok := p.nextToSave()
+		if !ok {
+			return nil
+		}
+		if err := p.write(names); err != nil {
+			p.mu.Lock()
+			p.isUnsaved = true
+			p.isSaving = false
+			p.mu.Unlock()
+			return err
+		}
 	}
-	return err
+}
+
+// nextToSave returns the names to write. If the file has them already, it ends the saving and returns false.
+func (p *patterns) nextToSave() (names []string, ok bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.isSaving = p.isUnsaved
+	p.isUnsaved = false
+	return slices.Clone(p.names), p.isSaving
+}
+
+func (p *patterns) write(names []string) error {
+	text, _ := json.Marshal(names) // It cannot fail for this type.
+	return safefile.Write(p.file, text, safefile.Options{IfExists: safefile.Overwrite, Mode: 0o644})
+}
+
+// savePatterns saves the patterns of the server, and logs a failure. Any goroutine may call it.
+func (c *conn) savePatterns() {
+	if err := c.s.patterns.save(); err != nil {
+		c.warn("patterns", "", "cannot save the types of the tables, which are needed while the agent is down: %v", err)
+	}
 }

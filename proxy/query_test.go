@@ -10,6 +10,7 @@ import (
 
 // TestQuery ensures that genuine postmap's answers find their keys, and that a miss is told from a failure.
 func TestQuery(t *testing.T) {
+	t.Parallel() // A Postfix command that fails sleeps for a second.
 	if _, err := os.Stat(PostfixCommand("postmap")); err != nil {
 		t.Skip("needs Postfix")
 	}

@@ -111,8 +111,8 @@ func (c *conn) openTable(t *table) {
 	r, kind := &c.req, t.handle.Kind()
 	if kind == dict.Fixed && !c.exists(t) {
 		kind = c.s.kindOf(t.name)
-	} else if err := c.s.patterns.note(t.name, kind == dict.Pattern); err != nil {
-		c.warn("patterns", t.name, "cannot save the type of table %s, which is needed while the agent is down: %v", t.name, err)
+	} else if c.s.patterns.note(t.name, kind) {
+		c.saving.Go(c.savePatterns)
 	}
 	r.flags = r.instanceFlags&^(dict.Fixed|dict.Pattern) | kind
 	if r.postfix311 && r.flags&dict.UTF8Request != 0 && c.svc.SMTPUTF8 {

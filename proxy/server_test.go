@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"os"
 	"path/filepath"
 	"runtime"
 	"strings"
@@ -276,15 +277,21 @@ func TestServer_Garbage(t *testing.T) {
 // TestServer_MostClients ensures that a client finds a place when there are too many, in that of the one that has been idle
 // for longest, and not in that of one that waits for its answer.
 func TestServer_MostClients(t *testing.T) {
-	testkit.Slow(t)
 	t.Parallel()
-	h := serve(t, proxy.Config{MaxClients: 10, WriteTimeout: 5 * time.Second}, nil) // longer than 20 requests take
-	blocked := make(chan struct{}, 1)
+	h := serve(t, proxy.Config{MaxClients: 10}, nil)
+	blockedCh := make(chan struct{})
+	unblockCh := make(chan struct{})
+	unblock := sync.OnceFunc(func() { close(unblockCh) })
+	defer unblock()
+	block := func() {
+		close(blockedCh)
+		<-unblockCh
+	}
 	h.tables.set("t", table{entries: map[string]string{"a": "1"}})
-	h.tables.set("slow", table{entries: map[string]string{}, block: true, blocked: blocked})
+	h.tables.set("slow", table{entries: map[string]string{}, onUpdate: block})
 	busy := h.dial()
 	busy.send("request|update|table|raft:slow|flags|0|key|a|value|1||")
-	<-blocked
+	<-blockedCh
 	var idle []*client
 	for range 20 {
 		c := h.dial()
@@ -293,7 +300,8 @@ func TestServer_MostClients(t *testing.T) {
 		idle = append(idle, c)
 		time.Sleep(20 * time.Millisecond) // so that it has been idle for longer than the next one
 	}
-	busy.want("status|2||")
+	unblock()
+	busy.want("status|0||")
 	for _, c := range idle[:11] {
 		c.closed()
 	}
@@ -725,16 +733,27 @@ func TestServer_PatternsRemembered(t *testing.T) {
 		c.send("request|open|table|raft:t|flags|0||")
 		c.want("status|0|flags|" + flags + "||")
 	}
+	awaitFile := func(want string) {
+		t.Helper()
+		testkit.Eventually(t, "the saved types", func() error {
+			if got, err := os.ReadFile(cfg.PatternsFile); string(got) != want {
+				return fmt.Errorf("the file has %q, %v", got, err)
+			}
+			return nil
+		})
+	}
 	retryAll := func(svc *proxy.Service) { svc.RetryAll = true }
 	agent := serve(t, cfg, nil)
 	agent.tables.set("t", table{kind: dict.Pattern, entries: map[string]string{}})
 	opened(serve(t, cfg, retryAll), "16")
 	opened(agent, "32")
+	awaitFile(`["raft:t"]`)
 	opened(serve(t, cfg, retryAll), "32")
 	again := serve(t, cfg, nil)
 	again.tables.set("t", table{err: dict.ErrRetry})
 	opened(again, "32")
 	again.tables.set("t", table{entries: map[string]string{}})
 	opened(again, "16")
+	awaitFile(`[]`)
 	opened(serve(t, cfg, retryAll), "16")
 }

@@ -3,6 +3,7 @@ package proxy
 import (
 	"io"
 	"sync"
+	"syscall"
 	"time"
 )
 
@@ -73,10 +74,22 @@ func (s *socket) applyLocked() {
 	case s.stream == nil:
 		s.wakeOwner()
 	case s.closed:
+		shutDown(s.stream)
 		s.stream.Close()
 	default:
 		s.stream.SetReadDeadline(s.drainedAt.Add(stopReadTimeout))
 		s.stream.SetWriteDeadline(s.drainedAt.Add(stopWriteTimeout))
+	}
+}
+
+// shutDown ends a connection for the client at once, although a front end may still hold a duplicate of it.
+func shutDown(s stream) {
+	socket, ok := s.(syscall.Conn)
+	if !ok {
+		return
+	}
+	if raw, err := socket.SyscallConn(); err == nil {
+		raw.Control(func(fd uintptr) { syscall.Shutdown(int(fd), syscall.SHUT_RDWR) })
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"net"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -42,6 +43,7 @@ func TestServer_PassthroughPatience(t *testing.T) {
 
 // TestServer_StopDuringPassthrough ensures that a slow table neither keeps the server from stopping, nor defers mail then.
 func TestServer_StopDuringPassthrough(t *testing.T) {
+	t.Parallel()
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	h := &harness{t: t, path: filepath.Join(t.TempDir(), "s"), svc: &proxy.Service{}}
@@ -60,6 +62,42 @@ func TestServer_StopDuringPassthrough(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.closed()
+}
+
+// TestServer_CloseWithDuplicate ensures that a client sees the end of its connection while a stopped front end holds a duplicate.
+func TestServer_CloseWithDuplicate(t *testing.T) {
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	h := &harness{t: t, path: filepath.Join(t.TempDir(), "s"), svc: &proxy.Service{Announce: true}}
+	listener, err := net.Listen("unix", h.path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var serving sync.WaitGroup
+	serving.Go(func() { proxy.New(proxy.Config{}).Serve(ctx, duplicatingListener{Listener: listener, t: t}, h.svc) })
+	c := h.dial()
+	stop()
+	serving.Wait()
+	c.closed()
+}
+
+// A duplicatingListener keeps a duplicate of each connection open until the test ends.
+type duplicatingListener struct {
+	net.Listener
+	t *testing.T
+}
+
+func (l duplicatingListener) Accept() (net.Conn, error) {
+	conn, err := l.Listener.Accept()
+	if err != nil {
+		return nil, err
+	}
+	duplicate, err := conn.(*net.UnixConn).File()
+	if err != nil {
+		return nil, err
+	}
+	l.t.Cleanup(func() { duplicate.Close() })
+	return conn, nil
 }
 
 // TestServer_StalledClient ensures that a client is dropped if it stalls within a request, but not between requests.

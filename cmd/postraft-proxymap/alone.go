@@ -157,6 +157,6 @@ func (s *service) awaitAgent(ctx context.Context, why error) {
 		master.WaitForAgent(ctx, s.handoffPath())
 	}
 	if s.wantsStandby() && !isHidden && ctx.Err() == nil {
-		s.log.Print(slog.LevelInfo, "the agent is back, so the standby ends")
+		s.log.print(slog.LevelInfo, "the agent is back, so the standby ends")
 	}
 }

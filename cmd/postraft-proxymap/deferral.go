@@ -21,8 +21,13 @@ func (s *service) openDeferralFile(status *master.Status) {
 	s.deferrals = deferrals
 }
 
+// recordDeferral notes a deferred lookup. It writes in the background, because the client is still waiting for its reply.
 func (s *service) recordDeferral(at time.Time) {
-	if err := s.deferrals.Record(at); err != nil {
-		s.warn("postraft status will not report deferred lookups: " + err.Error())
-	}
+	s.firstDeferral.Do(func() {
+		s.recording.Go(func() {
+			if err := s.deferrals.Record(at); err != nil {
+				s.warn("postraft status will not report deferred lookups: " + err.Error())
+			}
+		})
+	})
 }

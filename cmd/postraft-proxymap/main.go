@@ -50,12 +50,13 @@ func start(argv []string) int {
 	if err == nil {
 		err = argsErr
 	}
-	s := &service{env: env, opts: opts, log: newLog(env, opts)}
+	s := &service{env: env, opts: opts, log: newQueuedLog(newLog(env, opts).Print)}
+	defer s.log.close()
 	if err == nil {
 		err = s.run()
 	}
 	if err != nil {
-		s.log.Print(master.LevelFatal, err.Error())
+		s.log.print(master.LevelFatal, err.Error())
 		return 1
 	}
 	return 0

@@ -8,7 +8,6 @@ import (
 	"net"
 	"os"
 	"path/filepath"
-	"strings"
 	"sync"
 	"time"
 
@@ -31,7 +30,7 @@ const (
 type service struct {
 	env  master.Environment
 	opts master.Options
-	log  *master.Log
+	log  *queuedLog
 
 	// These are set by run.
 	status    *master.Status
@@ -39,25 +38,12 @@ type service struct {
 	instance  proxy.Instance
 	hello     *master.Hello
 	deferrals *master.DeferralFile
+
+	firstDeferral sync.Once      // starts recording
+	recording     sync.WaitGroup // waits for the write to deferrals
 }
 
-// newLog returns a log with the format and the destination of the Postfix daemons.
-func newLog(env master.Environment, opts master.Options) *master.Log {
-	log := &master.Log{Tag: env.LogTag, Process: master.Program, PID: os.Getpid(), PostlogHost: env.PostlogHost}
-	if opts.Program != "" {
-		log.Process = opts.Process()
-	}
-	if tag, ok := opts.Parameter("syslog_name"); ok && tag != "" && !strings.Contains(tag, "$") {
-		log.Tag = tag
-	}
-	if env.PostlogPath != "" { // relative to queue_directory, which is also the root directory in a chroot
-		log.PostlogPath = filepath.Join("public", filepath.Base(env.PostlogPath))
-	}
-	log.Open()
-	return log
-}
-
-func (s *service) warn(text string) { s.log.Print(slog.LevelWarn, text) }
+func (s *service) warn(text string) { s.log.print(slog.LevelWarn, text) }
 
 func (s *service) runDir() string {
 	return cmp.Or(s.opts.LongOptions["run-dir"], os.Getenv("POSTRAFT_RUN_DIR"), defaultRunDir)
@@ -123,6 +109,7 @@ func (s *service) serve(ctx context.Context, sockets []int) error {
 	} else {
 		err = s.serveAlone(ctx, sockets, findErr)
 	}
+	s.recording.Wait()
 	if err != nil {
 		return err
 	}

@@ -1,5 +1,5 @@
 // Package throttle keeps a lasting fault from flooding the log or taking the processor: it drops repeated warnings, and pauses
-// when a connection cannot be accepted.
+// when a connection cannot be accepted. It also keeps a blocked log from stopping its writers.
 package throttle
 
 import (

@@ -8,27 +8,44 @@ import (
 	"log/syslog"
 	"regexp"
 	"sync"
+	"time"
+
+	"postraft/dict/throttle"
+)
+
+const (
+	// maxWaitingLines is how many lines wait for a log that is blocked. Later ones are dropped.
+	maxWaitingLines = 4096
+
+	// logFlushTimeout is how long an exiting agent waits for such a log.
+	logFlushTimeout = time.Second
 )
 
 // logging is the log of the process. It outlives restarts of the node.
+//
+// Invariant: logging never blocks the caller. A journal or a syslog daemon can stall, and lookups and Raft must continue meanwhile.
 type logging struct {
 	logger *slog.Logger
 	level  slog.LevelVar
-	syslog *syslogWriter // nil if the log goes to standard error
+	queue  *throttle.Queue // makes all writes
+	syslog *syslogWriter   // nil if the log goes to standard error
 }
 
 // newLogging returns the log that the settings ask for. The caller must close it.
 func newLogging(settings *Settings, stderr io.Writer) *logging {
 	l := &logging{}
 	l.level.Set(settings.logLevel)
+	l.queue = throttle.NewQueue(maxWaitingLines, func(dropped int) {
+		l.logger.Warn("log lines were dropped, because the reader of the log did not keep up", "lines", dropped)
+	})
 	options := &slog.HandlerOptions{Level: &l.level}
 	if isJournal(stderr, settings.environ) {
 		stderr = journalWriter{stream: stderr}
 	}
-	out := stderr
+	out := queuedWriter{queue: l.queue, to: stderr}
 	if settings.syslog {
 		l.syslog = &syslogWriter{fallback: stderr}
-		out = l.syslog
+		out.to = l.syslog
 		options.ReplaceAttr = dropTime
 	}
 	if settings.logFormat == "json" {
@@ -39,10 +56,25 @@ func newLogging(settings *Settings, stderr io.Writer) *logging {
 	return l
 }
 
+// close writes the remaining lines, unless the log is blocked.
 func (l *logging) close() {
 	if l.syslog != nil {
-		l.syslog.close()
+		l.queue.Add(l.syslog.close)
 	}
+	l.queue.Close(logFlushTimeout)
+}
+
+// A queuedWriter leaves each write to a queue, and reports success at once.
+type queuedWriter struct {
+	queue *throttle.Queue
+	to    io.Writer
+}
+
+// Write implements io.Writer.
+func (w queuedWriter) Write(line []byte) (int, error) {
+	kept := bytes.Clone(line)
+	w.queue.Add(func() { w.to.Write(kept) })
+	return len(line), nil
 }
 
 // dropTime removes the timestamp of a record, because syslog adds its own.
@@ -58,56 +90,56 @@ func dropTime(groups []string, attr slog.Attr) slog.Attr {
 type syslogWriter struct {
 	fallback io.Writer
 
-	mu   sync.Mutex     // guards conn
+	mu   sync.Mutex     // guards conn, and is not held during a write, which can block
 	conn *syslog.Writer // nil while there is no connection
 }
 
 // open connects to syslog, unless there is a connection already.
 func (w *syslogWriter) open(context.Context) error {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.openLocked()
+	_, err := w.connect()
+	return err
 }
 
-func (w *syslogWriter) openLocked() error {
+// connect returns the connection, which it opens if necessary.
+func (w *syslogWriter) connect() (*syslog.Writer, error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
 	if w.conn != nil {
-		return nil
+		return w.conn, nil
 	}
 	conn, err := syslog.New(syslog.LOG_MAIL|syslog.LOG_INFO, "postraft")
 	if err != nil {
-		return configError("open syslog: %v", err).Advise("start it, or omit --syslog to log to standard error")
+		return nil, configError("open syslog: %v", err).Advise("start it, or omit --syslog to log to standard error")
 	}
 	w.conn = conn
-	return nil
+	return conn, nil
 }
 
-// Write implements io.Writer for one line of the log.
+// Write implements io.Writer for one line of the log. Only one goroutine may call it.
 func (w *syslogWriter) Write(line []byte) (int, error) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if err := w.openLocked(); err != nil {
+	conn, err := w.connect()
+	if err != nil {
 		return w.fallback.Write(line)
 	}
-	if err := w.sendLocked(line); err != nil {
-		w.conn.Close()
-		w.conn = nil
+	if err := sendToSyslog(conn, line); err != nil {
+		w.close()
 		return w.fallback.Write(line)
 	}
 	return len(line), nil
 }
 
-// sendLocked sends a line with the priority of its level.
-func (w *syslogWriter) sendLocked(line []byte) error {
+// sendToSyslog sends a line with the priority of its level.
+func sendToSyslog(conn *syslog.Writer, line []byte) error {
 	message := string(bytes.TrimSpace(line))
 	switch priorityOf(line) {
 	case syslog.LOG_ERR:
-		return w.conn.Err(message)
+		return conn.Err(message)
 	case syslog.LOG_WARNING:
-		return w.conn.Warning(message)
+		return conn.Warning(message)
 	case syslog.LOG_DEBUG:
-		return w.conn.Debug(message)
+		return conn.Debug(message)
 	default:
-		return w.conn.Info(message)
+		return conn.Info(message)
 	}
 }
 
@@ -138,5 +170,6 @@ func (w *syslogWriter) close() {
 	defer w.mu.Unlock()
 	if w.conn != nil {
 		w.conn.Close()
+		w.conn = nil
 	}
 }

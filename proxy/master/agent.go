@@ -22,7 +22,8 @@ var ErrNotReady = errors.New("the agent has not caught up with its cluster yet")
 // An Agent is the link to the agent, for use by the front end. While the link is open, the agent accepts connections on the
 // front end's listening sockets.
 type Agent struct {
-	link link
+	link       link
+	maxSilence time.Duration // see the constant; tests shorten it
 }
 
 // FindAgent connects to the agent at path and sends it the listening sockets. It tries until ctx ends or the agent
@@ -80,7 +81,7 @@ func connect(ctx context.Context, path string, hello *Hello, sockets []int) (*Ag
 	if err != nil {
 		return nil, err
 	}
-	a := &Agent{link: link{conn: conn.(*net.UnixConn)}}
+	a := &Agent{link: link{conn: conn.(*net.UnixConn)}, maxSilence: maxSilence}
 	stop := context.AfterFunc(ctx, func() { conn.SetDeadline(time.Unix(1, 0)) })
 	defer stop()
 	if err := a.offer(hello, sockets); err != nil {
@@ -113,7 +114,7 @@ func (a *Agent) offer(hello *Hello, sockets []int) error {
 }
 
 // Serve handles requests of the agent until the link ends or ctx ends. dial connects to the stock proxymap(8). warn
-// writes to the log of Postfix.
+// writes to the log of Postfix, and should not block.
 func (a *Agent) Serve(ctx context.Context, dial func() (net.Conn, error), warn func(text string)) {
 	a.ServeWithDeferrals(ctx, dial, warn, func(time.Time) {})
 }
@@ -128,7 +129,7 @@ func (a *Agent) ServeWithDeferrals(ctx context.Context, dial func() (net.Conn, e
 	stop := context.AfterFunc(ctx, func() { a.link.conn.CloseWrite() })
 	defer stop()
 	for {
-		a.link.conn.SetReadDeadline(time.Now().Add(maxSilence))
+		a.link.conn.SetReadDeadline(time.Now().Add(a.maxSilence))
 		m, fds, err := a.link.receive()
 		if m.Accepted != 0 && len(fds) == 1 {
 			clients[m.Accepted] = fds[0]
@@ -139,7 +140,7 @@ func (a *Agent) ServeWithDeferrals(ctx context.Context, dial func() (net.Conn, e
 		case errors.Is(err, os.ErrDeadlineExceeded):
 			clients.disconnectAll()
 			if warn != nil {
-				warn(fmt.Sprintf("the agent has not responded for %v, so its clients were disconnected and will try again", maxSilence))
+				warn(fmt.Sprintf("the agent has not responded for %v, so its clients were disconnected and will try again", a.maxSilence))
 			}
 			return
 		case err != nil:
@@ -161,7 +162,7 @@ func (a *Agent) sendStockConn(number int, dial func() (net.Conn, error)) {
 	conn, err := dial()
 	if err == nil {
 		defer conn.Close()
-		err = a.link.sendConn(&message{Dial: number}, conn)
+		err = withDescriptor(conn, func(fd int) error { return a.link.send(&message{Dial: number}, fd) })
 	}
 	if err != nil {
 		a.link.send(&message{Dial: number, Error: err.Error()})

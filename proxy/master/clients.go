@@ -12,41 +12,37 @@ package master
 // So a false alarm costs each busy client one second.
 
 import (
-	"errors"
 	"net"
 	"syscall"
+
+	"golang.org/x/sys/unix"
 )
 
-// ShareClient gives the front end a duplicate of a client's connection. The caller must call release when it has closed the
-// connection, because the client sees the end only once the duplicate is closed too.
+// ShareClient gives the front end a duplicate of a client's connection, unless the front end has long stopped reading. It never blocks.
+// The caller must call release when it has closed the connection. The client sees the end only once the duplicate is closed too,
+// unless the caller uses shutdown(2).
 func (f *FrontEnd) ShareClient(conn net.Conn) (release func()) {
 	if !f.holdsClients {
 		return func() {}
 	}
-	number := f.lastClient.Add(1)
-	err := f.link.sendConn(&message{Accepted: number}, conn)
 
-	// Sending fails if the front end has exited. Usually the client is served all the same. But an agent that resumes after a hang
-	// would defer the mail of a client that was waiting for the standby. Closing the connection sends the client there.
-	if err != nil && f.Standby && !f.isAgentReady() {
+	// A client is usually served even if the front end has exited. But an agent that resumes after a hang would defer the mail of a
+	// client that was waiting for the standby. Closing the connection sends the client there.
+	if f.Standby && !f.isAgentReady() && f.link.hasEnded() {
 		conn.Close()
+		return func() {}
 	}
-	return func() { f.link.send(&message{Closed: number}) }
-}
 
-// sendConn sends a message with a duplicate of a connection.
-func (l *link) sendConn(m *message, conn net.Conn) error {
-	socket, ok := conn.(syscall.Conn)
-	if !ok {
-		return errors.ErrUnsupported
-	}
-	raw, err := socket.SyscallConn()
-	if err != nil {
+	var duplicate int
+	err := withDescriptor(conn, func(fd int) (err error) {
+		duplicate, err = unix.FcntlInt(uintptr(fd), unix.F_DUPFD_CLOEXEC, 0)
 		return err
+	})
+	number := f.lastClient.Add(1)
+	if err != nil || !f.outbox.offer(&message{Accepted: number}, duplicate) {
+		return func() {}
 	}
-	var sendErr error
-	err = raw.Control(func(fd uintptr) { sendErr = l.send(m, int(fd)) })
-	return errors.Join(err, sendErr)
+	return func() { f.outbox.add(&message{Closed: number}) }
 }
 
 // heldClients has the descriptors of the front end's duplicates, by the number that the agent gave each connection.

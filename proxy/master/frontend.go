@@ -20,6 +20,8 @@ const maxMainCfAge = time.Second
 // ErrGone means that the front end has ended. master(8) starts another one when a client connects.
 var ErrGone = errors.New("the front end has disconnected")
 
+var errUnresponsive = errors.New("its process does not respond")
+
 // FrontEnds accepts the links of front ends, which send their listening sockets to this agent.
 type FrontEnds struct {
 	// Serve accepts connections from front.Listeners until ctx ends, and closes them.
@@ -40,6 +42,7 @@ type FrontEnd struct {
 	Listeners []net.Listener
 
 	link      link
+	outbox    *outbox
 	connected time.Time
 	gone      chan struct{} // closed when the link has ended
 
@@ -49,9 +52,21 @@ type FrontEnd struct {
 	holdsClients bool          // false for the front end of an earlier release; see ShareClient
 	lastClient   atomic.Uint64 // number of the last connection that was shared
 
-	dialing    sync.Mutex // held by DialStock, so that there is one request at a time
-	lastDial   int        // number of the last request for a connection; guarded by dialing
+	dialTurnCh chan struct{} // has an element during DialStock, so that there is one request at a time
+	lastDial   int           // number of the last request for a connection; guarded by dialTurnCh
 	stockConns chan stockConn
+}
+
+func newFrontEnd(conn *net.UnixConn, isAgentReady func() bool) *FrontEnd {
+	return &FrontEnd{
+		link:         link{conn: conn},
+		outbox:       newOutbox(),
+		connected:    time.Now(),
+		gone:         make(chan struct{}),
+		isAgentReady: isAgentReady,
+		dialTurnCh:   make(chan struct{}, 1),
+		stockConns:   make(chan stockConn, 1),
+	}
 }
 
 // A stockConn is the reply to a request for a connection to the stock service.
@@ -71,8 +86,7 @@ func (f *FrontEnds) Run(ctx context.Context, ln net.Listener) error {
 	var serving sync.WaitGroup
 	defer serving.Wait()
 	return throttle.Accept(ctx, ln, func(conn net.Conn) {
-		front := &FrontEnd{link: link{conn: conn.(*net.UnixConn)}, connected: time.Now(), gone: make(chan struct{}),
-			stockConns: make(chan stockConn, 1), isAgentReady: f.isReady}
+		front := newFrontEnd(conn.(*net.UnixConn), f.isReady)
 		if err := front.checkRoot(); err != nil { // checked before the next Accept, so that other users hold one descriptor at most
 			f.refuse(front, err)
 			return
@@ -129,7 +143,7 @@ func (f *FrontEnds) handle(ctx context.Context, front *FrontEnd) {
 	}()
 	go func() {
 		defer f.links.Done()
-		front.sendHeartbeats()
+		front.sendMessages()
 	}()
 	f.Logger.Info("front end connected", "service", front.Service, "pid", front.PID)
 	f.Serve(ctx, front)
@@ -138,10 +152,13 @@ func (f *FrontEnds) handle(ctx context.Context, front *FrontEnd) {
 
 func (f *FrontEnd) checkRoot() error {
 	uid, _, err := Peer(f.link.conn)
-	if err == nil && uid != 0 {
-		err = errors.New("only root may pass listening sockets")
+	if err != nil {
+		return fmt.Errorf("get peer credentials: %w", err)
 	}
-	return err
+	if uid != 0 {
+		return errors.New("only root may pass listening sockets")
+	}
+	return nil
 }
 
 // refuse tells the front end why its sockets are not accepted, and ends the link.
@@ -219,31 +236,20 @@ func (d stockConn) close() {
 	}
 }
 
-// sendHeartbeats sends a message each heartbeatInterval until the link ends.
-func (f *FrontEnd) sendHeartbeats() {
-	tick := time.NewTicker(heartbeatInterval)
-	defer tick.Stop()
-	for {
-		select {
-		case <-f.gone:
-			return
-		case <-tick.C:
-			if f.link.send(&message{FirstDeferral: f.firstDeferral()}) != nil {
-				return
-			}
-		}
-	}
-}
-
 // DialStock returns a connection to the stock proxymap(8), which the front end opens. It returns ErrGone if the link
-// has ended.
+// has ended. It waits only a few seconds for a front end that does not respond, because a Postfix process waits meanwhile.
 func (f *FrontEnd) DialStock(ctx context.Context) (net.Conn, error) {
-	f.dialing.Lock()
-	defer f.dialing.Unlock()
-	f.lastDial++
-	if f.link.send(&message{Dial: f.lastDial}) != nil {
-		return nil, ErrGone
+	ctx, cancel := context.WithTimeoutCause(ctx, linkTimeout, errUnresponsive)
+	defer cancel()
+	select {
+	case f.dialTurnCh <- struct{}{}:
+		defer func() { <-f.dialTurnCh }()
+	case <-ctx.Done():
+		return nil, fmt.Errorf("wait for a connection from the front end: %w", context.Cause(ctx))
 	}
+
+	f.lastDial++
+	f.outbox.offer(&message{Dial: f.lastDial}) // A request that is refused ends below, like one that gets no reply.
 	for {
 		select {
 		case <-f.gone:
@@ -259,14 +265,14 @@ func (f *FrontEnd) DialStock(ctx context.Context) (net.Conn, error) {
 	}
 }
 
-// Warn writes a warning to the log of the front end's Postfix.
-func (f *FrontEnd) Warn(text string) { f.link.send(&message{Log: text}) }
+// Warn writes a warning to the log of the front end's Postfix. It never blocks.
+func (f *FrontEnd) Warn(text string) { f.outbox.offer(&message{Log: text}) }
 
 // EndIfOld ends the link if it is older than maxMainCfAge or the front end has exited, so that the next front end reads
 // main.cf again. It reports whether it did.
 func (f *FrontEnd) EndIfOld() bool {
-	// A heartbeat fails as soon as the front end has exited, whereas f.gone is closed only some time later.
-	if time.Since(f.connected) < maxMainCfAge && f.link.send(&message{}) == nil {
+	// f.gone is closed only some time after the front end has exited.
+	if time.Since(f.connected) < maxMainCfAge && !f.link.hasEnded() {
 		return false
 	}
 	f.link.conn.Close()

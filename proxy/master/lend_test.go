@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -37,6 +38,8 @@ type host struct {
 	stop   func() // ends the agent
 	here   chan *FrontEnd
 	gone   chan *FrontEnd // those whose socket the agent has left
+
+	isCatchingUp atomic.Bool
 }
 
 func newHost(t *testing.T) *host {
@@ -63,6 +66,7 @@ func newHost(t *testing.T) *host {
 func (h *host) start() {
 	h.here, h.gone = make(chan *FrontEnd, 10), make(chan *FrontEnd, 10)
 	h.fronts = &FrontEnds{Serve: h.serve, Logger: slog.New(slog.DiscardHandler)}
+	h.fronts.Ready = func() bool { return !h.isCatchingUp.Load() }
 	ln, err := net.Listen("unix", h.agent())
 	if err != nil {
 		h.t.Fatal(err)
@@ -166,6 +170,25 @@ func TestFrontEnds_Lent(t *testing.T) {
 	<-h.gone // it may greet clients until then
 	h.lend(t.Context(), &Hello{Service: "fourth"}, nil, nil)
 	h.greeted("fourth")
+}
+
+// TestFrontEnds_NotReady ensures that an agent which is catching up declines the sockets of a standby, but takes all others.
+func TestFrontEnds_NotReady(t *testing.T) {
+	h := newHost(t)
+	h.isCatchingUp.Store(true)
+	standby := &Hello{Service: "standby", Standby: true}
+	if _, err := connect(t.Context(), h.agent(), standby, []int{int(h.lent.Fd())}); !errors.Is(err, ErrNotReady) {
+		t.Fatalf("the offer of a standby has the result %v", err)
+	}
+	ctx, finish := context.WithCancel(t.Context())
+	h.lend(ctx, &Hello{Service: "plain"}, nil, nil)
+	h.greeted("plain")
+	finish()
+	<-h.gone
+
+	h.isCatchingUp.Store(false)
+	h.lend(t.Context(), standby, nil, nil)
+	h.greeted("standby")
 }
 
 // TestFrontEnd_Requests ensures that the agent gets connections to the stock service and the reason where there is none,

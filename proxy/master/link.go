@@ -3,17 +3,20 @@ package master
 import (
 	"encoding/binary"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net"
 	"sync"
 	"syscall"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 const (
 	maxMessage        = 16 << 20
-	linkTimeout       = 5 * time.Second // for sending a message, and for the hello of a front end
+	linkTimeout       = 5 * time.Second // for a hello and its reply, and for a connection to the stock service
 	heartbeatInterval = time.Second     // pause between heartbeats of the agent
 
 	// maxSilence is how long a front end waits for a message before it regards the agent as hung.
@@ -78,7 +81,13 @@ type link struct {
 	mu   sync.Mutex // held while sending
 }
 
+// send sends a message within linkTimeout.
 func (l *link) send(m *message, fds ...int) error {
+	return l.sendBefore(time.Now().Add(linkTimeout), m, fds)
+}
+
+// sendBefore is send with another deadline, or with none if that is zero.
+func (l *link) sendBefore(deadline time.Time, m *message, fds []int) error {
 	body, err := json.Marshal(m)
 	if err != nil {
 		return err
@@ -90,12 +99,23 @@ func (l *link) send(m *message, fds ...int) error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.conn.SetWriteDeadline(time.Now().Add(linkTimeout))
+	l.conn.SetWriteDeadline(deadline)
 	n, _, err := l.conn.WriteMsgUnix(data, rights, nil)
 	if err == nil && n < len(data) {
 		_, err = l.conn.Write(data[n:])
 	}
 	return err
+}
+
+// hasEnded reports whether either side has closed the link. It asks the socket, so it never lags behind the other process.
+func (l *link) hasEnded() bool {
+	polled := []unix.PollFd{{Events: unix.POLLIN}}
+	err := withDescriptor(l.conn, func(fd int) error {
+		polled[0].Fd = int32(fd)
+		_, err := unix.Poll(polled, 0)
+		return err
+	})
+	return errors.Is(err, net.ErrClosed) || polled[0].Revents&unix.POLLHUP != 0
 }
 
 // receive returns the next message and the attached descriptors. The caller must close them.

@@ -7,20 +7,17 @@ import (
 	"syscall"
 )
 
-// withDescriptor calls ask with the descriptor of conn. Peer uses it; each system has a Peer of its own.
-func withDescriptor(conn net.Conn, ask func(fd int) error) error {
-	sc, ok := conn.(syscall.Conn)
+// withDescriptor calls use with the descriptor of a connection, which is valid only during the call.
+func withDescriptor(conn net.Conn, use func(fd int) error) error {
+	socket, ok := conn.(syscall.Conn)
 	if !ok {
-		return fmt.Errorf("get peer credentials: %T is not a socket", conn)
+		return fmt.Errorf("%T is not a socket", conn)
 	}
-	raw, err := sc.SyscallConn()
-	if err == nil {
-		var asked error
-		err = raw.Control(func(fd uintptr) { asked = ask(int(fd)) })
-		err = errors.Join(err, asked)
-	}
+	raw, err := socket.SyscallConn()
 	if err != nil {
-		return fmt.Errorf("get peer credentials: %w", err)
+		return err
 	}
-	return nil
+	var useErr error
+	err = raw.Control(func(fd uintptr) { useErr = use(int(fd)) })
+	return errors.Join(err, useErr)
 }

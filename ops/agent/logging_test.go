@@ -1,0 +1,31 @@
+package agent
+
+import (
+	"bufio"
+	"io"
+	"strings"
+	"testing"
+
+	"postraft/dict/testkit"
+)
+
+// TestLogging_Blocked ensures that a log which nobody reads blocks no caller, and later says that it has lost lines.
+func TestLogging_Blocked(t *testing.T) {
+	testkit.InBubble(t, func(t *testing.T) {
+		reader, stderr := io.Pipe()
+		logging := newLogging(NewSettings(), stderr)
+		defer logging.close()
+		for i := range 2 * maxWaitingLines {
+			logging.logger.Warn("a line", "number", i)
+		}
+
+		lines := bufio.NewScanner(reader)
+		kept := 0
+		for lines.Scan() && !strings.Contains(lines.Text(), "dropped") {
+			kept++
+		}
+		if kept < maxWaitingLines || kept == 2*maxWaitingLines {
+			t.Errorf("%d lines were kept", kept)
+		}
+	})
+}
