@@ -129,7 +129,7 @@ func migrationSteps(ctx context.Context, p *plan.Plan, wanted *plan.Wanted, conf
 		done = append(done, replacement.Line())
 		undone = append(undone, replacement.UndoLine())
 	}
-	if len(p.Record.Active()) == 0 {
+	if len(p.Record.ActiveReplacements()) == 0 {
 		undone = []string{string(adopted.Left)}
 	}
 	steps.Change = slices.Insert(steps.Change, 0, appendCommand(p.Observed.RecordPath(), done...))
@@ -143,7 +143,7 @@ func Back(p *plan.Plan, config StepsConfig) *Steps {
 	c := between(p.Observed.Settings, wanted)
 	c.removeFrontEnd(p.Observed.Settings)
 	steps := describe(p, wanted, c, config)
-	if p.Record.State == adopted.Migrated || len(p.Record.Active()) > 0 {
+	if p.Record.State == adopted.Migrated || len(p.Record.ActiveReplacements()) > 0 {
 		steps.Change = slices.Insert(steps.Change, 0, appendCommand(p.Observed.RecordPath(), string(adopted.Left)))
 	}
 	return steps

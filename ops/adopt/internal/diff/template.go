@@ -84,7 +84,7 @@ func migratedPlaces(p *plan.Plan, c *Change) []string {
 	for _, e := range c.Tables {
 		names = append(names, e.Target)
 	}
-	for _, x := range c.Record.Active() {
+	for _, x := range c.Record.ActiveReplacements() {
 		names = append(names, x.Place)
 	}
 	for _, a := range c.Record.Assignments {

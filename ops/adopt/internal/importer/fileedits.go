@@ -35,7 +35,7 @@ func (o *OriginalEdits) findFileEdits(ctx context.Context, p *plan.Plan, wanted 
 		o.Warnings = append(o.Warnings, fmt.Sprintf("the original files were not checked for edits: %v", err))
 	}
 	for _, original := range originals {
-		if !original.IsEdited || !p.Options.Repair && !wanted.Uses(original.Table) {
+		if !original.IsEdited || !p.Options.Repair && !wanted.UsesTable(original.Table) {
 			continue
 		}
 		entries, err := o.readOriginal(ctx, original.AdoptedFile)

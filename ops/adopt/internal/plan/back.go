@@ -61,7 +61,7 @@ func (p *Plan) WantedBack() *Wanted {
 		Values: p.baselineWith(p.WayBack.renames.values()),
 		Record: p.Record.Clone(),
 	}
-	wanted.Record.Leave()
+	wanted.Record.MarkLeft()
 	if p.WayBack.StaleWarning != "" {
 		wanted.Warnings = append(wanted.Warnings, p.WayBack.StaleWarning)
 	}
@@ -174,7 +174,7 @@ func (p *Plan) revertMention(place *observe.Place, m *maincf.Mention, text strin
 		return nil
 
 	case isRaft:
-		old := cmp.Or(p.chosenOriginal(raft), p.Record.AnyOriginal(place.String(), raft))
+		old := cmp.Or(p.chosenOriginal(raft), p.Record.OriginalInAnyPlace(place.String(), raft))
 		if old == "" {
 			return api.Errorf(api.Config, "%s uses proxy:%s, and %s does not record the original table", place, text,
 				p.Baseline.Path(adopted.RecordFile)).
@@ -184,9 +184,9 @@ func (p *Plan) revertMention(place *observe.Place, m *maincf.Mention, text strin
 
 	case mirrorAt >= 0:
 		raft = p.Options.Mirrors[mirrorAt].Table
-		old := p.Record.Original(place.String(), raft)
+		old := p.Record.OriginalIn(place.String(), raft)
 		if old != "" || p.Record.HasMirror(text, raft) {
-			old = cmp.Or(p.chosenOriginal(raft), p.Record.AnyOriginal(place.String(), raft))
+			old = cmp.Or(p.chosenOriginal(raft), p.Record.OriginalInAnyPlace(place.String(), raft))
 		}
 		if expanded, _ := p.Baseline.Expand(old); old == "" || expanded == text {
 			p.WayBack.keptMirrors[text] = true

@@ -86,7 +86,7 @@ func (p *Plan) findReversions(live adopted.Live) []Reversion {
 	tablesByName := p.scanTables()
 	var found []Reversion
 	isFound := map[*Use]bool{}
-	for _, replacement := range slices.Backward(p.Record.Active()) {
+	for _, replacement := range slices.Backward(p.Record.ActiveReplacements()) {
 		original := tablesByName[live.RevertedTo(p.Record, replacement)]
 		if original == nil {
 			continue
@@ -95,7 +95,7 @@ func (p *Plan) findReversions(live adopted.Live) []Reversion {
 			isInPlace := use.Place.String() == replacement.Place && use.mention != nil
 			if isInPlace && !isFound[use] {
 				isFound[use] = true
-				found = append(found, Reversion{Table: original, Use: use, raft: replacement.Raft})
+				found = append(found, Reversion{Table: original, Use: use, raft: replacement.RaftTable})
 			}
 		}
 	}
@@ -117,7 +117,7 @@ func (p *Plan) undoReversions(reversions []Reversion) {
 	for _, r := range reversions {
 		renames.add(r.Use.Place, r.Use.mention, p.migratedName(r))
 		// The template may spell the original differently by now, and the way back should agree with it.
-		p.Record.Replace(r.Use.replacedBy(r.raft))
+		p.Record.AddReplacement(r.Use.replacedBy(r.raft))
 	}
 	for place, value := range renames.values() {
 		p.Baseline.Set(place, value)
@@ -138,7 +138,7 @@ func (p *Plan) migratedName(r Reversion) string {
 
 // replacedBy returns the record of a raft table that takes the place of this use.
 func (u *Use) replacedBy(raft string) adopted.Replacement {
-	return adopted.Replacement{Place: u.Place.String(), Original: u.Place.Raw[u.mention.From:u.mention.To], Raft: raft}
+	return adopted.Replacement{Place: u.Place.String(), Original: u.Place.Raw[u.mention.From:u.mention.To], RaftTable: raft}
 }
 
 // renames has the tables to replace in each place.

@@ -26,7 +26,7 @@ func (p *Plan) checkDestinations() error {
 		if !isRaft {
 			raft = p.Record.Mirrors[name]
 		}
-		if raft == "" || p.chosenOriginal(raft) != "" || p.Record.AnyOriginal("", raft) != "" {
+		if raft == "" || p.chosenOriginal(raft) != "" || p.Record.OriginalInAnyPlace("", raft) != "" {
 			continue
 		}
 		isBlocked = isBlocked || isRaft

@@ -24,7 +24,7 @@ import (
 // completeRecord adds to the record what it lacks. That of version 1.2 has neither the paths of the agent nor a state.
 func (p *Plan) completeRecord() {
 	p.Record.Agent = p.Observed.Agent.AgentPaths
-	if p.Record.State == adopted.Unstated && p.Observed.AgentHasSeenMigration() {
+	if p.Record.State == adopted.Unknown && p.Observed.AgentHasSeenMigration() {
 		p.Record.State = adopted.Migrated
 	}
 	p.recognizeMirrors()
@@ -103,7 +103,7 @@ func (p *Plan) isMirroredCopy(place *observe.Place, param string) bool {
 		if !isMirror {
 			continue
 		}
-		if p.Record.Original(place.String(), raft) != "" {
+		if p.Record.OriginalIn(place.String(), raft) != "" {
 			return false // The site had this list before the migration.
 		}
 		replacements = append(replacements, maincf.Replacement{From: m.From, To: m.To, Text: observe.RaftPrefix + raft})
@@ -152,7 +152,7 @@ func (p *Plan) recordUses(t *Table, raft string) {
 	wasMirrored := p.recordedMirror(raft) != "" || !slices.ContainsFunc(t.Uses, canUseProxy)
 	for _, u := range t.Uses {
 		if canUseProxy(u) || u.requiresMirror && wasMirrored {
-			p.Record.Replace(u.replacedBy(raft))
+			p.Record.AddReplacement(u.replacedBy(raft))
 		}
 	}
 }

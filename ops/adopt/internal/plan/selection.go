@@ -100,16 +100,16 @@ func (p *Plan) recordException(word string) error {
 // isMigrated reports whether an earlier run has migrated the table or raft table with this name.
 func (p *Plan) isMigrated(name string) bool {
 	return slices.ContainsFunc(p.Record.Replacements, func(x adopted.Replacement) bool {
-		return name == x.Raft || dict.TrimProxy(name) == p.originalOf(x)
+		return name == x.RaftTable || dict.TrimProxy(name) == p.originalOf(x)
 	})
 }
 
 // recordedName returns the raft table that should have replaced a table in one of its places, or "".
 func (p *Plan) recordedName(t *Table) string {
-	for _, x := range slices.Backward(p.Record.Active()) {
+	for _, x := range slices.Backward(p.Record.ActiveReplacements()) {
 		isInPlace := slices.ContainsFunc(t.Uses, func(u *Use) bool { return u.Place.String() == x.Place })
 		if isInPlace && p.originalOf(x) == t.Name.String() {
-			return x.Raft
+			return x.RaftTable
 		}
 	}
 	return ""

@@ -56,14 +56,14 @@ func (c SourceFile) mayBeCopyOf(original string) bool {
 
 // ActiveSourceFiles returns the copies for the tables that the instance should use now.
 func (p *Plan) ActiveSourceFiles() []SourceFile {
-	return p.sourceFiles(p.Record.Active(), p.recordedAliases())
+	return p.sourceFiles(p.Record.ActiveReplacements(), p.recordedAliases())
 }
 
 // sourceFiles returns the existing copies for the original tables of some replacements and aliases.
 func (p *Plan) sourceFiles(replacements []adopted.Replacement, aliases []api.Alias) []SourceFile {
 	originals := slices.Clone(aliases)
 	for _, x := range replacements {
-		originals = append(originals, api.Alias{Name: p.originalOf(x), Table: x.Raft})
+		originals = append(originals, api.Alias{Name: p.originalOf(x), Table: x.RaftTable})
 	}
 	var copies []SourceFile
 	for _, original := range originals {
@@ -117,7 +117,7 @@ func (p *Plan) ObsoleteSourceFiles() []SourceFile {
 		if dir == p.Baseline.Dir() || err != nil {
 			continue
 		}
-		for _, x := range record.Active() {
+		for _, x := range record.ActiveReplacements() {
 			copies = slices.DeleteFunc(copies, func(c SourceFile) bool {
 				return c.mayBeCopyOf(x.Original)
 			})

@@ -61,7 +61,7 @@ func (p *Plan) canUseProxy(mirror *Table, u *Use) bool {
 	if u.MirrorFitsInOverride {
 		return true // The one program that needs the mirror gets it through an override.
 	}
-	wasSetByMigration := p.Record.Original(u.Place.String(), mirror.MigratedTo) != ""
+	wasSetByMigration := p.Record.OriginalIn(u.Place.String(), mirror.MigratedTo) != ""
 	needsFile := u.requiresMirror || u.StaysBecause != ""
 	isLookedUpOften := u.lookups > 0
 	return wasSetByMigration && !needsFile && !isLookedUpOften
@@ -116,7 +116,7 @@ func (p *Plan) newMirror(raft, raftType string) string {
 
 // hasPrivateOriginal reports whether a raft table came from a file that other users cannot read. A mirror would reveal its entries.
 func (p *Plan) hasPrivateOriginal(raft string) bool {
-	original, _ := p.Baseline.Expand(p.Record.AnyOriginal("", raft))
+	original, _ := p.Baseline.Expand(p.Record.OriginalInAnyPlace("", raft))
 	name, err := dict.ParseName(dict.TrimProxy(original))
 	if err != nil {
 		return false

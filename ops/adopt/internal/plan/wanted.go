@@ -75,7 +75,7 @@ func (p *Plan) Wanted(tables []*Table) *Wanted {
 	}
 	b.wanted.Values = p.baselineWith(values)
 	for _, replacement := range b.wanted.Replacements {
-		b.wanted.Record.Replace(replacement)
+		b.wanted.Record.AddReplacement(replacement)
 	}
 	return b.wanted
 }
@@ -103,10 +103,10 @@ func (b *builder) recordUnchangedTables() {
 		isManagedMirror := t.Mirror == name || record.HasMirror(name, t.MigratedTo)
 		for _, u := range t.Uses {
 			if slices.Contains(record.Excepted, name) {
-				record.Undo(u.Place.String(), b.plan.recordedName(t))
+				record.MarkUndone(u.Place.String(), b.plan.recordedName(t))
 			}
 			if t.Name.Type == dict.RaftType || isManagedMirror {
-				record.Expect(u.Place.String(), t.MigratedTo)
+				record.MarkActive(u.Place.String(), t.MigratedTo)
 			}
 		}
 	}

@@ -54,10 +54,10 @@ func compareFrontEnds(live Live) []Difference {
 
 func compareReplacements(record *Record, live Live) []Difference {
 	var differences []Difference
-	for _, x := range record.Active() {
+	for _, x := range record.ActiveReplacements() {
 		if table := live.RevertedTo(record, x); table != "" {
-			text := fmt.Sprintf("%s in %s names %s again, so Postfix misses the changes of table %s", x.Place, fileOf(x.Place), table, x.Raft)
-			differences = append(differences, Difference{Table: x.Raft, Text: text})
+			text := fmt.Sprintf("%s in %s names %s again, so Postfix misses the changes of table %s", x.Place, fileOf(x.Place), table, x.RaftTable)
+			differences = append(differences, Difference{Table: x.RaftTable, Text: text})
 		}
 	}
 	return differences
@@ -98,11 +98,11 @@ func compareAgent(record *Record, live Live) []Difference {
 // IsMigrated reports whether the instance should be as the record describes it. If the record does not say, any remaining part of the
 // migration shows that nobody has migrated back.
 func (l Live) IsMigrated(record *Record) bool {
-	if record.State != Unstated {
+	if record.State != Unknown {
 		return record.State == Migrated
 	}
 	hasFrontEnd := slices.ContainsFunc(l.proxymapServices(), l.isFrontEnd)
-	return slices.ContainsFunc(record.Active(), func(x Replacement) bool { return hasFrontEnd || l.isInEffect(record, x) })
+	return slices.ContainsFunc(record.ActiveReplacements(), func(x Replacement) bool { return hasFrontEnd || l.isInEffect(record, x) })
 }
 
 // OriginalOf returns the expanded name of an original table, without "proxy:". It is zero if the name is invalid.
@@ -133,7 +133,7 @@ func (l Live) RevertedTo(record *Record, x Replacement) string {
 // isOriginal reports whether a file is the original of a replacement. An unknown one is recognized by the name of the raft table.
 func (l Live) isOriginal(x Replacement, path string) bool {
 	if x.Original == unknownOriginal {
-		return filepath.IsAbs(path) && strings.TrimSuffix(filepath.Base(path), ".cf") == x.Raft
+		return filepath.IsAbs(path) && strings.TrimSuffix(filepath.Base(path), ".cf") == x.RaftTable
 	}
 	return path == l.OriginalOf(x).Map
 }
@@ -141,7 +141,7 @@ func (l Live) isOriginal(x Replacement, path string) bool {
 // isInEffect reports whether the place of a replacement names its raft table, or a mirror of it.
 func (l Live) isInEffect(record *Record, x Replacement) bool {
 	for table := range maincf.Names(l.value(x.Place)) {
-		if table == dict.RaftType+":"+x.Raft || record.HasMirror(table, x.Raft) {
+		if table == dict.RaftType+":"+x.RaftTable || record.HasMirror(table, x.RaftTable) {
 			return true
 		}
 	}

@@ -34,8 +34,8 @@ func (m *Monitor) copyFindingsLocked(instances []instance) []finding {
 func (in instance) tablesByOriginal() map[string]string {
 	tables := map[string]string{}
 	maps.Copy(tables, in.record.Aliases)
-	for _, x := range in.record.Active() {
-		tables[in.live.OriginalOf(x).String()] = x.Raft
+	for _, x := range in.record.ActiveReplacements() {
+		tables[in.live.OriginalOf(x).String()] = x.RaftTable
 	}
 	return tables
 }

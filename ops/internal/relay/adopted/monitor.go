@@ -150,7 +150,7 @@ func (m *Monitor) readInstancesLocked(ctx context.Context, settings Settings) (i
 		isMigrated := slices.Contains(m.migrated, dir)
 		if err == nil {
 			instances = append(instances, in)
-			staysMigrated := isMigrated && in.record.State == Unstated
+			staysMigrated := isMigrated && in.record.State == Unknown
 			isMigrated = staysMigrated || in.live.IsMigrated(in.record)
 		}
 		if isMigrated {
@@ -167,7 +167,7 @@ func (m *Monitor) readInstanceLocked(ctx context.Context, dir string, settings S
 	if err != nil {
 		return instance{}, err
 	}
-	isEmpty := record.State == Unstated && len(record.Replacements) == 0
+	isEmpty := record.State == Unknown && len(record.Replacements) == 0
 	isForeign := record.Agent.RunDir != "" && !isSameFile(record.Agent.RunDir, m.config.RunDir)
 	isLost := slices.Contains(m.migrated, dir) && hasLostRecord(dir)
 	if isEmpty && !isLost || isForeign {
@@ -206,7 +206,7 @@ func (m *Monitor) replacementsLocked(in instance) []Replacement {
 	if !slices.Contains(m.migrated, in.dir) {
 		return nil
 	}
-	return in.record.Active()
+	return in.record.ActiveReplacements()
 }
 
 // dirsByTableLocked returns, for each raft table in use, the configuration directory of one instance that uses it.
@@ -217,7 +217,7 @@ func (m *Monitor) dirsByTableLocked(instances []instance) map[string]string {
 			dirByTable[raft] = in.dir
 		}
 		for _, replacement := range m.replacementsLocked(in) {
-			dirByTable[replacement.Raft] = in.dir
+			dirByTable[replacement.RaftTable] = in.dir
 		}
 	}
 	return dirByTable
@@ -227,7 +227,7 @@ func (m *Monitor) dirsByTableLocked(instances []instance) map[string]string {
 func (m *Monitor) discoverOriginalsLocked(instances []instance) {
 	for _, in := range instances {
 		for _, replacement := range m.replacementsLocked(in) {
-			m.originals.discover(replacement.Raft, in.live.OriginalOf(replacement))
+			m.originals.discover(replacement.RaftTable, in.live.OriginalOf(replacement))
 		}
 	}
 }
@@ -239,7 +239,7 @@ func (m *Monitor) retireOriginalsLocked(instances []instance, dirByTable map[str
 	isRecorded := map[string]bool{}
 	for _, in := range instances {
 		for _, replacement := range in.record.Replacements {
-			isRecorded[replacement.Raft] = true
+			isRecorded[replacement.RaftTable] = true
 		}
 	}
 	for raft, f := range m.originals.files {

@@ -1,144 +1,202 @@
 package adopted
 
-import (
-	"cmp"
-	"maps"
-	"slices"
-)
-
-// A State says how far the migration of a Postfix instance has come.
-type State string
-
-// The states. The record has them as lines of their own.
-const (
-	// Unstated is the state after a migration by hand or by version 1.2, which do not record when they are undone.
-	Unstated State = ""
-
-	Started  State = "started"  // Postfix has not been switched to the raft tables yet
-	Migrated State = "migrated" // Postfix should use the raft tables
-	Left     State = "left"     // the instance was migrated back on purpose
-)
-
-// A Record says what "postraft adopt" has done to one Postfix instance. It serves to check the instance, to repair it, and to migrate
-// it back. It never forgets an original table, and never has a mirror as one.
+// A Record says what "postraft adopt" has changed in one Postfix instance, so that the migration can be checked, repaired and undone.
+// For example, suppose that it has changed main.cf like this:
 //
-// A place is a parameter of main.cf, such as "alias_maps", or an override in master.cf, such as "local/unix/alias_maps".
+//	before:  virtual_alias_maps = hash:/etc/postfix/virtual
+//	after:   virtual_alias_maps = proxy:raft:virtual
+//
+// The record then has a Replacement whose Place is "virtual_alias_maps", whose Original is "hash:/etc/postfix/virtual", and whose
+// RaftTable is "virtual". A place is a parameter of main.cf, or an override in master.cf such as "local/unix/alias_maps".
+//
+// Undoing a migration needs the original tables, so a record keeps two invariants:
+//
+//  1. An original is never forgotten. A replacement that no longer applies is marked as undone, and is not deleted.
+//  2. An original is never a mirror. A mirror is a local copy of a raft table that the agent writes, and it ends with the migration.
+//
+// recordfile.go has the format in which a record is stored.
+
+import "slices"
+
+// A Record describes the migration of one Postfix instance.
 type Record struct {
 	State        State
-	Replacements []Replacement // the latest is last
+	Replacements []Replacement // in the order in which they were made
 	Assignments  []Assignment
-	Agent        AgentPaths // zero after a migration by hand or by version 1.2
 
-	// These are the settings that were added to the agent. Each has raft tables by the type:name under which Postfix knows them.
+	// Agent is the zero value if the instance was migrated by hand, or by version 1.2.
+	Agent AgentPaths
+
+	// Mirrors maps the type:path of each mirror that the migration has set up to its raft table.
 	Mirrors map[string]string
+
+	// Aliases maps the type:name of an SQL or LDAP table to the raft table from which the agent answers under that name.
 	Aliases map[string]string
 
-	Excepted         []string // the tables that the operator keeps local, as type:name
-	ExplicitDefaults []string // the edited parameters that main.cf had with their default value; the way back keeps their lines
-	AddedServices    []string // the proxymap services that master.cf lacked; the way back removes them
+	// Excepted lists the type:name of the tables that the operator has kept local with --except.
+	Excepted []string
+
+	// ExplicitDefaults lists the changed parameters that main.cf had set to their default value. Undoing the migration restores their
+	// lines, while it deletes the line of any other parameter that returns to its default.
+	ExplicitDefaults []string
+
+	// AddedServices lists the proxymap services that the migration had to add to master.cf. Undoing the migration removes them.
+	AddedServices []string
 }
 
-// A Replacement says that a raft table, or its mirror, stands for an original table in one place.
+// A State says how far a migration has come. Its value is the line that stands for it in the file.
+type State string
+
+// The states of a migration.
+const (
+	// Unknown means that the record has no state, because it was written by hand or by version 1.2. Only the configuration of Postfix
+	// then shows whether the migration is in effect; see Live.IsMigrated.
+	Unknown State = ""
+
+	// Started means that "postraft adopt" has begun, but has not switched Postfix to the raft tables yet.
+	Started State = "started"
+
+	// Migrated means that Postfix should be using the raft tables.
+	Migrated State = "migrated"
+
+	// Left means that the operator has undone the migration with "postraft adopt --leave".
+	Left State = "left"
+)
+
+// A Replacement says that a raft table, or its mirror, has replaced an original table in one place.
 type Replacement struct {
-	Place    string
-	Original string // as the place had it, for example "proxy:hash:$config_directory/virtual"
-	Raft     string
-	IsUndone bool // the place has the original again, on purpose
+	Place     string
+	Original  string // as it was written, for example "proxy:hash:$config_directory/virtual"
+	RaftTable string // the name of the table, without "raft:"
+	IsUndone  bool   // the operator has deliberately put the original back
 }
 
-// unknownOriginal is the original of a raft table that a place already had, as on a new relay with a migrated template.
+// unknownOriginal is the Original of a raft table that its place already named before the migration. That happens on a new relay, whose
+// main.cf comes from the template of a migrated one.
 const unknownOriginal = "unknown"
 
-// An Assignment is a value that the migration has set besides replacing tables, such as an override that gives one daemon a mirror.
+func (x Replacement) matches(place, raftTable string) bool {
+	return x.Place == place && x.RaftTable == raftTable
+}
+
+// An Assignment is any other value that the migration has set, such as an override in master.cf that gives one daemon a mirror.
 type Assignment struct {
 	Place  string
 	Value  string
-	Before string // for a parameter that main.cf lacked, its default
-	IsNew  bool   // master.cf lacked the override
+	Before string // the previous value, which is the default if main.cf did not set the parameter
+	IsNew  bool   // the place is an override that master.cf did not have, so Before is empty
 }
 
-// AgentPaths locates the agent of an instance, even while it is down.
+// AgentPaths says where the files of the instance's agent are. "postraft adopt --leave" needs them while the agent is down.
 type AgentPaths struct {
 	RunDir     string
 	DataDir    string
-	ConfigFile string // postraft.cf
-	AdoptFile  string // has the settings that the migration adds
+	ConfigFile string // the agent's postraft.cf
+	AdoptFile  string // the file beside it, with the settings that the migration has added
 }
 
-// Active returns the replacements that should be in effect.
-func (r *Record) Active() []Replacement {
-	return slices.DeleteFunc(slices.Clone(r.Replacements), func(x Replacement) bool { return x.IsUndone })
+// ActiveReplacements returns the replacements that have not been undone.
+func (r *Record) ActiveReplacements() []Replacement {
+	var active []Replacement
+	for _, x := range r.Replacements {
+		if !x.IsUndone {
+			active = append(active, x)
+		}
+	}
+	return active
 }
 
-// Uses reports whether the instance should use a raft table.
-func (r *Record) Uses(raft string) bool {
-	return slices.ContainsFunc(r.Active(), func(x Replacement) bool { return x.Raft == raft }) ||
-		slices.Contains(slices.Collect(maps.Values(r.Aliases)), raft)
+// UsesTable reports whether the instance should be using a raft table, either in a place or under an alias.
+func (r *Record) UsesTable(raftTable string) bool {
+	for _, x := range r.ActiveReplacements() {
+		if x.RaftTable == raftTable {
+			return true
+		}
+	}
+	for _, aliased := range r.Aliases {
+		if aliased == raftTable {
+			return true
+		}
+	}
+	return false
 }
 
-// Original returns the table that a raft table has last replaced in a place, or "".
-func (r *Record) Original(place, raft string) string {
-	return r.latest(func(x Replacement) bool { return x.Place == place && x.Raft == raft })
+// HasMirror reports whether the migration has set up the table type:path as a mirror of a raft table.
+func (r *Record) HasMirror(mirror, raftTable string) bool {
+	mirrored, exists := r.Mirrors[mirror]
+	return exists && mirrored == raftTable
 }
 
-// AnyOriginal is like Original, but falls back on the other places. The operator may have used the raft table in a new one.
-func (r *Record) AnyOriginal(place, raft string) string {
-	return cmp.Or(r.Original(place, raft), r.latest(func(x Replacement) bool { return x.Raft == raft }))
-}
-
-func (r *Record) latest(matches func(Replacement) bool) string {
+// OriginalIn returns the table that a raft table has most recently replaced in a place. It returns "" if none is known.
+func (r *Record) OriginalIn(place, raftTable string) string {
 	for _, x := range slices.Backward(r.Replacements) {
-		if x.Original != unknownOriginal && matches(x) {
+		if x.matches(place, raftTable) && x.Original != unknownOriginal {
 			return x.Original
 		}
 	}
 	return ""
 }
 
-// HasMirror reports whether the migration has added the mirror type:path for a raft table.
-func (r *Record) HasMirror(target, raft string) bool {
-	return raft != "" && r.Mirrors[target] == raft
+// OriginalInAnyPlace is like OriginalIn, but searches the other places if the preferred one has no original. That is the case if the
+// operator has added the raft table to a further parameter after the migration.
+func (r *Record) OriginalInAnyPlace(preferredPlace, raftTable string) string {
+	if original := r.OriginalIn(preferredPlace, raftTable); original != "" {
+		return original
+	}
+	for _, x := range slices.Backward(r.Replacements) {
+		if x.RaftTable == raftTable && x.Original != unknownOriginal {
+			return x.Original
+		}
+	}
+	return ""
 }
 
-// Replace adds a replacement. If it replaces a mirror, it inherits the original of that mirror.
-func (r *Record) Replace(added Replacement) {
+// AddReplacement records a replacement as the most recent one.
+//
+// If the replaced table is a mirror, the original of that mirror is recorded instead (invariant 2). If that is not known either, nothing
+// is recorded.
+func (r *Record) AddReplacement(added Replacement) {
 	if mirrored, isMirror := r.Mirrors[added.Original]; isMirror {
-		added.Original = r.AnyOriginal(added.Place, mirrored)
+		added.Original = r.OriginalInAnyPlace(added.Place, mirrored)
 	}
 	if added.Original == "" {
 		return
 	}
-	r.Replacements = slices.DeleteFunc(r.Replacements, func(x Replacement) bool {
-		return x.Place == added.Place && x.Raft == added.Raft && (x.Original == added.Original || x.Original == unknownOriginal)
-	})
+
+	// An earlier replacement can be dropped only if it knows no other original (invariant 1).
+	isRedundant := func(x Replacement) bool {
+		return x.matches(added.Place, added.RaftTable) && (x.Original == added.Original || x.Original == unknownOriginal)
+	}
+	r.Replacements = slices.DeleteFunc(r.Replacements, isRedundant)
 	r.Replacements = append(r.Replacements, added)
 }
 
-// Undo records that a place has its original instead of a raft table, on purpose.
-func (r *Record) Undo(place, raft string) {
+// MarkActive records that a place names a raft table, and should continue to. It adds a replacement if the record has none for them.
+func (r *Record) MarkActive(place, raftTable string) {
+	isRecorded := false
 	for i, x := range r.Replacements {
-		if x.Place == place && x.Raft == raft {
+		if x.matches(place, raftTable) {
+			r.Replacements[i].IsUndone = false
+			isRecorded = true
+		}
+	}
+	if !isRecorded {
+		r.AddReplacement(Replacement{Place: place, Original: unknownOriginal, RaftTable: raftTable})
+	}
+}
+
+// MarkUndone records that the operator has deliberately put the original back in place of a raft table.
+func (r *Record) MarkUndone(place, raftTable string) {
+	for i, x := range r.Replacements {
+		if x.matches(place, raftTable) {
 			r.Replacements[i].IsUndone = true
 		}
 	}
 }
 
-// Expect records that a place has a raft table, and should keep it.
-func (r *Record) Expect(place, raft string) {
-	isKnown := false
-	for i, x := range r.Replacements {
-		if x.Place == place && x.Raft == raft {
-			r.Replacements[i].IsUndone = false
-			isKnown = true
-		}
-	}
-	if !isKnown {
-		r.Replace(Replacement{Place: place, Original: unknownOriginal, Raft: raft})
-	}
-}
-
-// Leave records that the instance was migrated back.
-func (r *Record) Leave() {
+// MarkLeft records that the whole migration has been undone. The replacements and mirrors stay, because both invariants need them if the
+// instance is migrated again.
+func (r *Record) MarkLeft() {
 	r.State = Left
 	r.Assignments = nil
 	clear(r.Aliases)

@@ -42,7 +42,7 @@ func TestRecord_Text(t *testing.T) {
 // TestRecord_KeepsOriginals ensures that neither a second run of version 1.2 nor the way back hides an original.
 func TestRecord_KeepsOriginals(t *testing.T) {
 	record := ParseRecord([]byte("alias_maps hash:/etc/aliases=a\nalias_maps hash:/m/a=a\nmirror hash:/m/a=a\nleft\n"))
-	if got := record.Clone().Original("alias_maps", "a"); got != "hash:/etc/aliases" || len(record.Active()) > 0 {
+	if got := record.Clone().OriginalIn("alias_maps", "a"); got != "hash:/etc/aliases" || len(record.ActiveReplacements()) > 0 {
 		t.Errorf("original %q in %+v", got, record)
 	}
 }

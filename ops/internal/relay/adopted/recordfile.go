@@ -59,15 +59,15 @@ func (r *Record) parseLine(line string) {
 	switch {
 	case strings.HasPrefix(line, "#"):
 	case State(line) == Left:
-		r.Leave()
+		r.MarkLeft()
 	case State(line) == Started || State(line) == Migrated:
 		r.State = State(line)
 	case strings.HasPrefix(rest, `"`):
 		r.parseQuoted(keyword, unquoteAll(rest))
 	case isPair:
-		r.Replace(Replacement{Place: keyword, Original: original, Raft: raft})
+		r.AddReplacement(Replacement{Place: keyword, Original: original, RaftTable: raft})
 		if r.State != Migrated {
-			r.State = Unstated // A new migration by hand has begun.
+			r.State = Unknown // A new migration by hand has begun.
 		}
 	}
 }
@@ -75,9 +75,9 @@ func (r *Record) parseLine(line string) {
 func (r *Record) parseQuoted(keyword string, args []string) {
 	switch {
 	case keyword == "undone" && len(args) == 2:
-		r.Undo(args[0], args[1])
+		r.MarkUndone(args[0], args[1])
 	case keyword == "uses" && len(args) == 2:
-		r.Expect(args[0], args[1])
+		r.MarkActive(args[0], args[1])
 	case keyword == "alias" && len(args) == 2:
 		r.Aliases[args[0]] = args[1]
 	case keyword == "set" && len(args) == 2:
@@ -134,14 +134,14 @@ func quotedLine(keyword string, args ...string) string {
 // Line returns the line that records a replacement.
 func (x Replacement) Line() string {
 	if x.Original == unknownOriginal {
-		return quotedLine("uses", x.Place, x.Raft)
+		return quotedLine("uses", x.Place, x.RaftTable)
 	}
-	return fmt.Sprintf("%s %s=%s", x.Place, x.Original, x.Raft)
+	return fmt.Sprintf("%s %s=%s", x.Place, x.Original, x.RaftTable)
 }
 
 // UndoLine returns the line that marks a recorded replacement as undone.
 func (x Replacement) UndoLine() string {
-	return quotedLine("undone", x.Place, x.Raft)
+	return quotedLine("undone", x.Place, x.RaftTable)
 }
 
 func (a Assignment) line() string {
