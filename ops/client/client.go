@@ -39,6 +39,9 @@ type Client struct {
 	// Budget limits the memory for the steps that Steps receives. Nil means no limit.
 	Budget *budget.Budget
 
+	// RestartWait is how long a request waits for an agent that is being restarted, within its timeout. Zero means five seconds.
+	RestartWait time.Duration
+
 	// DryRun turns every change of tables into a dry run. OnReview then gets its preview.
 	DryRun bool
 
@@ -128,16 +131,17 @@ func TLSConfig(fingerprints string) *tls.Config {
 // WithTimeout returns a client for the same agent with another timeout.
 func (c *Client) WithTimeout(timeout time.Duration) *Client {
 	return &Client{
-		Local:    c.Local,
-		Warn:     c.Warn,
-		DryRun:   c.DryRun,
-		OnReview: c.OnReview,
-		SudoUser: c.SudoUser,
-		address:  c.address,
-		baseURL:  c.baseURL,
-		token:    c.token,
-		timeout:  timeout,
-		http:     c.http,
+		Local:       c.Local,
+		Warn:        c.Warn,
+		DryRun:      c.DryRun,
+		OnReview:    c.OnReview,
+		SudoUser:    c.SudoUser,
+		RestartWait: c.RestartWait,
+		address:     c.address,
+		baseURL:     c.baseURL,
+		token:       c.token,
+		timeout:     timeout,
+		http:        c.http,
 	}
 }
 

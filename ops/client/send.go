@@ -2,6 +2,7 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -22,8 +23,8 @@ import (
 )
 
 const (
-	// restartWait is how long a request waits for an agent that is being restarted.
-	restartWait = 5 * time.Second
+	// defaultRestartWait applies if Client.RestartWait is zero.
+	defaultRestartWait = 5 * time.Second
 
 	// retryInterval is the pause between two attempts to reach the agent.
 	retryInterval = 50 * time.Millisecond
@@ -40,7 +41,7 @@ const (
 // after connection errors for as long as that is safe and the agent may be restarting.
 func (c *Client) sendWithRetry(ctx context.Context, req request) (*http.Response, error) {
 	start := time.Now()
-	giveUpAt := start.Add(min(c.timeout, restartWait))
+	giveUpAt := start.Add(min(c.timeout, cmp.Or(c.RestartWait, defaultRestartWait)))
 	interval := retryInterval
 	for {
 		elapsed := time.Since(start).Truncate(time.Millisecond)

@@ -232,6 +232,7 @@ func TestAgent_HandsOver(t *testing.T) {
 	first.WaitFor("it leads two voters", func(s map[string]any) bool {
 		return s["state"] == "leader" && fmt.Sprint(s["voters"]) == "[n1 n2]"
 	})
+	second.AwaitReady(2) // It can stand for election only once it knows that it votes.
 	first.End(syscall.SIGTERM)
 	testkit.Eventually(t, "the other voter has led", func() error { return second.Said("became the leader") })
 }

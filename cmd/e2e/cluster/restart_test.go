@@ -45,6 +45,7 @@ func TestCommands_WhileTheAgentRestarts(t *testing.T) {
 	t.Parallel()
 	relays := clitest.StartRelays(t, 3)
 	r := relays[0]
+	r.RestartWait = testkit.Size(testkit.LongPatience, 0) // A busy machine may need longer for a start than users wait.
 	r.OK("table", "create", "t")
 	stop := make(chan struct{})
 	var commands sync.WaitGroup

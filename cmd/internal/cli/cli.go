@@ -32,6 +32,9 @@ type Config struct {
 
 	// WatchPoll overrides the intervals of periodic checks. Only tests set it.
 	WatchPoll time.Duration
+
+	// RestartWait overrides how long a command waits for a local agent that is being restarted. Only tests set it.
+	RestartWait time.Duration
 }
 
 // Run runs one command line and returns its exit code. When ctx ends, long-running commands shut
@@ -93,6 +96,7 @@ func (a *app) client() *client.Client {
 		agent = client.NewRemote(a.apiURL, a.token, a.fingerprint, a.timeout)
 	} else {
 		agent = client.New(filepath.Join(a.runDir, api.AdminSocket), a.timeout)
+		agent.RestartWait = a.config.RestartWait
 	}
 	agent.Local = a.local
 	agent.SudoUser = cmp.Or(a.getenv("SUDO_USER"), a.getenv("DOAS_USER"))

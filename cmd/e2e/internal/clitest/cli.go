@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"postraft/cmd/internal/cli"
 	"postraft/dict/testkit"
@@ -22,6 +23,9 @@ type Result struct {
 type CLI struct {
 	t      *testing.T
 	RunDir string
+
+	// RestartWait is how long a command waits for an agent that is being restarted. Zero means as long as for users.
+	RestartWait time.Duration
 }
 
 // NewCLI returns a CLI for the agent with the given run directory.
@@ -39,6 +43,8 @@ func (c CLI) RunIn(stdin string, args ...string) Result {
 		Environ: []string{"POSTRAFT_RUN_DIR=" + c.RunDir},
 		Version: "unknown",
 		Commit:  "unknown",
+
+		RestartWait: c.RestartWait,
 	})
 	r := Result{Code: code, Out: out.String(), Err: withoutHostWarning(err.String())}
 	if args[0] == "agent" { // it logs there as well
@@ -134,7 +140,10 @@ func (c CLI) WaitFor(what string, wanted func(status map[string]any) bool) {
 	})
 }
 
-func (c CLI) In(t *testing.T) CLI { return CLI{t, c.RunDir} }
+func (c CLI) In(t *testing.T) CLI {
+	c.t = t
+	return c
+}
 
 // Everything returns all tables, as source text.
 func (c CLI) Everything() string {
