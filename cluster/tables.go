@@ -26,7 +26,7 @@ const (
 var ErrStale = fmt.Errorf("node has had no contact with a leader for longer than max-staleness: %w", dict.ErrRetry)
 
 // ErrCannotCatchUp says that other nodes have newer tables, but that no leader reaches this node. That can last as long as a fault of
-// the network. A caller that copes with stale tables may ignore this error of CheckServing, which then has no other objection.
+// the network.
 var ErrCannotCatchUp = freshness.ErrCannotCatchUp
 
 // CheckServing returns an error while this node must not answer lookups in a table. An empty name means the tables without a
@@ -36,11 +36,34 @@ func (n *Node) CheckServing(table string) error {
 	if err != nil && !errors.Is(err, ErrCannotCatchUp) {
 		return err
 	}
-	isStale := func(limit time.Duration) bool { return limit > 0 && n.raft.sinceContact() > limit }
-	if t, ok := n.fsm.State().Table(table); isStale(n.cfg.MaxStaleness) || ok && isStale(t.Settings.MaxStaleness) {
+	if limit := n.maxStaleness(table); limit > 0 && n.raft.sinceContact() > limit {
 		return ErrStale
 	}
 	return err
+}
+
+// CheckServingStale is CheckServing for a caller that copes with stale tables, of which Outage tells it. A node that is behind may
+// answer such a caller, provided that its tables were once complete, and current within max-staleness.
+func (n *Node) CheckServingStale(table string) error {
+	err := n.CheckServing(table)
+	if !errors.Is(err, freshness.ErrBehind) {
+		return err
+	}
+	currentAt := n.lookups.view.Load().CurrentAt() // 0 after a start, when the age of the tables is unknown
+	if limit := n.maxStaleness(table); limit > 0 && (currentAt == 0 || n.uptime()-currentAt > limit) {
+		return err
+	}
+	return nil
+}
+
+// maxStaleness returns the stricter one of the node's and the table's limit, or 0 if neither has one.
+func (n *Node) maxStaleness(name string) time.Duration {
+	limit := n.cfg.MaxStaleness
+	table, exists := n.fsm.State().Table(name)
+	if exists && table.Settings.MaxStaleness > 0 && (limit == 0 || table.Settings.MaxStaleness < limit) {
+		return table.Settings.MaxStaleness
+	}
+	return limit
 }
 
 // CheckComplete returns an error if a key that this node's tables lack may well exist. Callers of CheckServing must call it before
@@ -49,10 +72,16 @@ func (n *Node) CheckComplete() error {
 	if n.lookups.isKnownBehind() {
 		return freshness.ErrBehind
 	}
-	if refusal := n.survey.activeRefusal(); refusal != nil && refusal.LockedOut {
+	if n.isLockedOut() {
 		return errLockedOut
 	}
 	return nil
+}
+
+// isLockedOut reports whether the cluster continues without this node, because it refuses the node's secret or certificate.
+func (n *Node) isLockedOut() bool {
+	refusal := n.survey.activeRefusal()
+	return refusal != nil && refusal.LockedOut
 }
 
 // WaitReady returns when this node answers lookups.

@@ -168,6 +168,7 @@ const (
 	WayUndo       = history.WayUndo
 	WayMerge      = history.WayMerge
 	WayLimit      = history.WayLimit
+	WaySnapshot   = history.WaySnapshot
 )
 
 // Undo returns a table as it was before the changes in records. now is the table after them.

@@ -1,10 +1,12 @@
 package simulation
 
 import (
+	"errors"
 	"slices"
 	"time"
 
 	"postraft/cluster"
+	"postraft/cluster/internal/freshness"
 )
 
 const (
@@ -98,7 +100,7 @@ func (c *checker) checkOneCluster(a *agent) {
 }
 
 // checkLookup looks up the oldest acknowledged key that a node lacks. The node must defer that lookup unless it has no leader and
-// no way to learn that it is behind.
+// no way to learn that it is behind. Postfix must get an answer in any case, and the node must know that it is stale.
 func (c *checker) checkLookup(a *agent) {
 	o := c.observed[a.id]
 	acks := c.writer.acknowledged()
@@ -107,6 +109,12 @@ func (c *checker) checkLookup(a *agent) {
 		return
 	}
 	missing := acks[o.has]
+	if _, isCutOff := a.node.Outage(); !isCutOff && time.Since(missing.at) > staleLimit {
+		c.w.t.Fatalf("%s is not stale, but lacks %s, which was acknowledged %v ago", a, missing.key, time.Since(missing.at))
+	}
+	if err := a.node.CheckServingStale(table); errors.Is(err, freshness.ErrBehind) {
+		c.w.t.Fatalf("%s does not answer Postfix from its earlier tables: %v", a, err)
+	}
 	if !c.reachesNodeAhead(a, missing.at.Add(behindMargin)) {
 		o.couldLearnAt = time.Time{}
 	} else if o.couldLearnAt.Before(a.startedAt) {

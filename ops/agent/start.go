@@ -22,7 +22,7 @@ import (
 
 const (
 	// catchUpTimeout is how long the agent lets Postfix wait for a node that is catching up. After
-	// that it accepts connections, and defers lookups until the node is ready.
+	// that it accepts connections, and answers from stale tables until the node is ready.
 	catchUpTimeout = time.Second
 
 	// handoffSocket is the socket in the run directory to which the front ends connect.
@@ -200,7 +200,7 @@ func (a *agent) waitForCatchUp(ctx context.Context) <-chan struct{} {
 		ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 		defer cancel()
 		if err := a.node.WaitReady(ctx); err != nil {
-			a.log.Info("lookups are deferred until this node has caught up", "err", err)
+			a.log.Info("this node has not caught up yet", "err", err)
 		}
 		if len(a.settings.proxymapSockets) > 0 {
 			a.staleness.Prepare(ctx, staleness.OwnSockets)
@@ -226,5 +226,5 @@ type proxyTables struct {
 
 // Table implements proxy.Tables.
 func (t proxyTables) Table(name string) proxy.Table {
-	return t.agent.node.PostfixTable(name, t.agent.staleness.Covers)
+	return t.agent.node.ProxymapTable(name)
 }

@@ -10,6 +10,9 @@ type StaleTable struct {
 	Table  string    `json:"table"`
 	Reason string    `json:"reason"` // a clause such as "its source fails on mx1"; it has no keys, values or secrets
 	Since  time.Time `json:"since"`
+
+	// Transient says that the cause is recent and usually passes by itself, as after a restart. The status has no warning about it yet.
+	Transient bool `json:"transient,omitempty"`
 }
 
 // String describes the state in one line.

@@ -78,10 +78,13 @@ type Watcher struct {
 	// Poll is the interval between checks of the file. Zero means one second.
 	Poll time.Duration
 
-	// AfterPoll, if not nil, receives the state after each check of the file. If the calls cease, the Watcher hangs.
-	AfterPoll func(filestate.State)
+	// BeforePoll and AfterPoll, if not nil, are called around each check of the file. If the calls cease, the Watcher hangs.
+	BeforePoll func(context.Context) filestate.Poll
+	AfterPoll  func(filestate.Report)
 
 	state        filestate.State
+	pollIndex    uint64        // filestate.Poll.Index of the current poll
+	readAt       uint64        // see filestate.Report
 	firstEntries *packed.Table // of the file, while its first import is held back; see first.go
 
 	lastSeen    fs.FileInfo   // at the last poll; nil if the file did not exist
@@ -100,11 +103,34 @@ func (w *Watcher) Run(ctx context.Context) {
 	}
 	w.state = filestate.Unread
 	task.Every(ctx, cmp.Or(w.Poll, defaultPollInterval), func() {
+		if w.BeforePoll != nil {
+			w.prepare(w.BeforePoll(ctx))
+		}
 		w.poll(ctx)
+		if w.state == filestate.Imported && !w.isUnsettled {
+			w.readAt = w.pollIndex
+		}
 		if w.AfterPoll != nil {
-			w.AfterPoll(w.state)
+			w.AfterPoll(filestate.Report{State: w.state, ReadAt: w.readAt})
 		}
 	})
+}
+
+// prepare begins a poll. After a restore, it has the file imported again although that is unchanged.
+func (w *Watcher) prepare(poll filestate.Poll) {
+	w.pollIndex = poll.Index
+	if !poll.WasRestored {
+		return
+	}
+	if w.isFirstImport() {
+		w.AdoptedDigest = "" // The restored entries may be newer than the file's, so the rules for a first import still apply.
+	} else {
+		w.rememberDigest(unknownDigest)
+	}
+	w.state = filestate.Unread
+	if !w.isUnsettled {
+		w.countdown = 1
+	}
 }
 
 // poll checks the file once, and imports it if that is due.

@@ -196,3 +196,36 @@ func TestFileWatch_Rules(t *testing.T) {
 		}
 	}
 }
+
+// TestFileWatch_RevertAfterRefusal ensures that a reverted file is imported if the edit may have reached the table although its import
+// has failed, also after a restart.
+func TestFileWatch_RevertAfterRefusal(t *testing.T) {
+	for _, failure := range []error{
+		api.Errorf(api.Refused, "it breaks mail").Because(api.ReasonProblems),
+		api.Errorf(api.UnknownOutcome, "the leader has not answered"),
+	} {
+		path := filepath.Join(t.TempDir(), "source")
+		to := &importer{}
+		saved := "of an earlier version"
+		importAfterStart := func(text string) error {
+			if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
+				t.Fatal(err)
+			}
+			w := &Watcher{Table: "t", Path: path, To: to, Logger: slog.New(slog.DiscardHandler), ImportedDigest: saved}
+			w.SaveDigest = func(digest string) error {
+				saved = digest
+				return nil
+			}
+			return w.importFile(t.Context())
+		}
+
+		first := importAfterStart("ann OK\n")
+		to.fail(failure)
+		edit := importAfterStart("anne OK\n")
+		to.fail(nil)
+		revert := importAfterStart("ann OK\n")
+		if _, count := to.get(); first != nil || edit == nil || revert != nil || count != 3 {
+			t.Errorf("%v: %d imports, with the errors %v, %v and %v", failure, count, first, edit, revert)
+		}
+	}
+}

@@ -14,6 +14,10 @@ import (
 // importTimeout limits one import of the file.
 const importTimeout = 10 * time.Minute
 
+// unknownDigest is the ImportedDigest while the table may have other entries than those of the last successful import. No file has this
+// digest, so the next version is imported whatever it contains.
+const unknownDigest = "unknown"
+
 // importFile imports a file that is stable.
 func (w *Watcher) importFile(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, importTimeout)
@@ -25,8 +29,17 @@ func (w *Watcher) importFile(ctx context.Context) error {
 	return w.importVersion(ctx, current)
 }
 
-// importVersion imports a version of the file, unless this node has already imported the same entries.
+// importVersion makes sure that the table has received a version of the file.
 func (w *Watcher) importVersion(ctx context.Context, v *version) error {
+	if err := w.importIfChanged(ctx, v); err != nil {
+		return err
+	}
+	w.readAt = v.readAt
+	return nil
+}
+
+// importIfChanged imports a version of the file, unless this node has already imported the same entries.
+func (w *Watcher) importIfChanged(ctx context.Context, v *version) error {
 	opts := v.options
 
 	// If the table does not exist, the earlier import went into another cluster.
@@ -48,10 +61,20 @@ func (w *Watcher) importVersion(ctx context.Context, v *version) error {
 		return nil // The table has later changes, which are kept.
 	}
 	if err != nil {
+		if mayStillCommit(err) {
+			w.rememberDigest(unknownDigest)
+		}
 		return w.explainImportError(err)
 	}
 	w.finishImport(v.digest, result, v.file)
 	return nil
+}
+
+// mayStillCommit reports whether an import that has failed can reach the table nevertheless. One that was refused for its problems
+// waits to be committed together with the import of another table.
+func mayStillCommit(err error) bool {
+	failure := api.Classify(err)
+	return failure.Kind == api.UnknownOutcome || failure.Reason == api.ReasonProblems
 }
 
 // hasTableChanged reports whether the table's entries or settings differ from those at the last import.
@@ -96,12 +119,19 @@ func (w *Watcher) finishImport(digest string, result tables.ImportResult, file t
 		logger.Warn("file has an invalid line", "problem", problem.String())
 	}
 
-	w.ImportedDigest = digest
 	w.firstEntries = nil
-	if w.SaveDigest == nil {
+	w.rememberDigest(digest)
+}
+
+// rememberDigest sets ImportedDigest, and saves it for the next start.
+func (w *Watcher) rememberDigest(digest string) {
+	isNew := digest != w.ImportedDigest
+	w.ImportedDigest = digest
+	if !isNew || w.SaveDigest == nil {
 		return
 	}
 	if err := w.SaveDigest(digest); err != nil {
-		logger.Warn("cannot store the digest of the imported file; the next start will not know about this import", "err", err)
+		w.Logger.Warn("cannot store the digest of the imported file; the next start will not know about this import",
+			"file", w.Path, "table", w.Table, "err", err)
 	}
 }

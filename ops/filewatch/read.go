@@ -31,6 +31,7 @@ type version struct {
 	file    tablefile.File
 	digest  string // see digestOf
 	size    int64
+	readAt  uint64 // filestate.Poll.Index of the poll that has read it
 	options tables.ImportOptions
 
 	table       fsm.TableInfo // when the file was read
@@ -92,6 +93,7 @@ func (w *Watcher) readVersion(ctx context.Context, isBusy bool) (*version, error
 		file:        parsed,
 		digest:      digest,
 		size:        file.info.Size(),
+		readAt:      w.pollIndex,
 		options:     options,
 		table:       table,
 		tableExists: exists,

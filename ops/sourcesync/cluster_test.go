@@ -149,8 +149,9 @@ func (s *site) run(node *clustertest.Node, a *agent, jobs ...func(context.Contex
 	s.agents.Store(node.Name(), a)
 }
 
-func (s *site) start(node *clustertest.Node, file string) {
+func (s *site) start(node *clustertest.Node, file string, watched ...cluster.WatchedFile) {
 	a := s.newAgent(node, file)
+	a.SetWatchedFiles(watched)
 	a.board = board.Open(node.Node, filepath.Join(s.dir, "board-"+node.Name()), slog.New(slog.DiscardHandler))
 	a.coordinator = a.Join(a.service, a.board)
 	s.run(node, a, a.board.Run, a.coordinator.Run)

@@ -34,14 +34,14 @@ type Coordinator struct {
 	board        *board.Board
 	actingLeader func() (cluster.Server, bool) // see board.Board.ActingLeader
 
-	site      atomic.Pointer[site]    // never nil
-	stalls    atomic.Pointer[[]Stall] // never nil
-	readers   readerStates
-	forwarded forwardedSyncs
+	site       atomic.Pointer[site]       // never nil
+	assessment atomic.Pointer[assessment] // never nil
+	readers    readerStates
+	forwarded  forwardedSyncs
 
 	mu           sync.Mutex // serializes update, and guards the fields below
 	records      siteReader
-	stallTracker stallTracker
+	doubts       doubts
 	troubleSince map[string]time.Time // by table and reader; only on the leader
 	shown        map[task.Failure]bool
 }
@@ -62,8 +62,10 @@ func (s *Syncer) join(svc *service.Service, b *board.Board, actingLeader func() 
 	}
 	known := c.records.read()
 	c.site.Store(known)
-	c.stallTracker.stalls = known.stalls[c.node.ID()] // They outlast a restart.
-	c.stalls.Store(new(c.stallTracker.sorted()))
+	c.doubts = resumeDoubts(known.stalls[c.node.ID()])
+	c.assessment.Store(&assessment{})
+	s.files.resume(known, c.node.ID())
+	c.update() // The first lookup must already find the tables of this node stalled.
 	s.coordinator.Store(c)
 	return c
 }
@@ -99,7 +101,8 @@ func (c *Coordinator) Run(ctx context.Context) {
 func (c *Coordinator) pause() time.Duration {
 	actingLeader, isKnown := c.actingLeader()
 	isFollower := isKnown && actingLeader.IsLeader && actingLeader.ID != c.node.ID()
-	if isFollower && len(c.syncer.ownSources()) == 0 && len(c.syncer.files.reports()) == 0 {
+	isImporter := len(c.syncer.ownSources()) > 0 || !c.syncer.files.isEmpty()
+	if isFollower && !isImporter && len(c.syncer.Stalls()) == 0 {
 		return observerInterval
 	}
 	return stepInterval
@@ -142,16 +145,18 @@ func (c *Coordinator) postLocked(known *site) error {
 		Sources:       map[string]sourceReport{},
 		Assignments:   c.assignmentsLocked(known),
 		Faults:        append(c.syncer.losses.faults(c.node.Name()), c.earlierVoterFaults(known)...),
-		Files:         c.syncer.files.reports(),
+		Files:         c.syncer.files.reports(func(table string) uint64 { return c.requestedIndex(known, table) }),
 		Registrations: c.revisedRegistrations(known),
 		Provenances:   known.provenancesWithEarlierReaders(),
-		Stalls:        c.stallTracker.stalls,
+		Stalls:        c.doubts.stallsToPost(),
+		Requests:      c.doubts.requests(),
 	}
 	for table, source := range c.syncer.ownSources() {
 		if own.Assignments[table].Reader != c.node.ID() {
 			source.forgetSyncs()
 			c.syncer.proposals.withdraw(table)
 		}
+		source.serveRequest(c.requestedIndex(known, table))
 		own.Sources[table] = source.report()
 		own.Provenances[table] = c.syncer.lineages.newest(table, own.Provenances[table]).provenance
 	}
@@ -163,18 +168,14 @@ func (c *Coordinator) postLocked(known *site) error {
 	known = c.records.read()
 	c.site.Store(known)
 	c.showLocked(c.faults())
-	c.updateStallsLocked(known)
-	own.Stalls = c.stallTracker.stalls
-	return board.Post(c.board, subject, own)
-}
-
-func (c *Coordinator) updateStallsLocked(known *site) {
-	var ofLeader map[string]Stall
-	if leader := c.node.LeaderID(); leader != c.node.ID() {
-		ofLeader = known.stalls[leader]
+	c.assessLocked(known)
+	own.Stalls = c.doubts.stallsToPost()
+	own.Requests = c.doubts.requests()
+	if err := board.Post(c.board, subject, own); err != nil {
+		return err
 	}
-	c.stallTracker.update(c.symptoms(known), ofLeader, time.Now())
-	c.stalls.Store(new(c.stallTracker.sorted()))
+	c.site.Store(c.records.read())
+	return nil
 }
 
 // assignmentsLocked returns the assignments to post: the known ones, as revised by this node if it is the leader.

@@ -1,8 +1,8 @@
 package sourcesync
 
 import (
+	"context"
 	"fmt"
-	"slices"
 	"sync"
 	"time"
 
@@ -18,6 +18,7 @@ type fileReport struct {
 	Path      string          `json:"path"`
 	State     filestate.State `json:"state"`
 	IsOverdue bool            `json:"overdue,omitempty"` // the watcher hangs, in the file system or in a commit
+	Receipt   *receipt        `json:"receipt,omitempty"` // nil only from an earlier release
 }
 
 // ownFiles holds the files that this node watches. The zero value has none, and it is safe for concurrent use.
@@ -30,9 +31,13 @@ type ownFile struct {
 	path     string
 	state    filestate.State
 	polledAt time.Time
+	receipts receipts
+
+	// checked is the index up to which the watcher has been told of restores. It is 0 for a file that this node has not watched before.
+	checked uint64
 }
 
-// SetWatchedFiles says which files this node watches. Their watchers must call ReportFile.
+// SetWatchedFiles says which files this node watches. Their watchers must call BeginFilePoll and ReportFile.
 func (s *Syncer) SetWatchedFiles(files []cluster.WatchedFile) {
 	s.files.mu.Lock()
 	defer s.files.mu.Unlock()
@@ -47,28 +52,91 @@ func (s *Syncer) SetWatchedFiles(files []cluster.WatchedFile) {
 	s.files.byTable = byTable
 }
 
-// ReportFile takes the state of a table's watched file after each poll; see filewatch.Watcher.AfterPoll.
-func (s *Syncer) ReportFile(table string, state filestate.State) {
-	if state == filestate.Imported {
-		s.proposals.withdraw(table) // A refused edit may have been reverted, which needs no import.
-	}
-	s.files.mu.Lock()
-	defer s.files.mu.Unlock()
-	if file, isWatched := s.files.byTable[table]; isWatched {
-		s.files.byTable[table] = ownFile{path: file.path, state: state, polledAt: time.Now()}
+// resume continues from what a node has posted before its restart, so that its watchers learn of a restore while it was down.
+func (f *ownFiles) resume(known *site, id string) {
+	for table, watchers := range known.watchers {
+		for _, w := range watchers {
+			if w.ID == id && w.Receipt != nil {
+				f.update(table, func(file *ownFile) {
+					file.receipts = receipts{latest: *w.Receipt, posted: *w.Receipt}
+					file.checked = w.Receipt.Began
+				})
+			}
+		}
 	}
 }
 
-// reports returns what the other nodes should know, by table.
-func (f *ownFiles) reports() map[string]fileReport {
+// update changes the state of a table's file, if this node watches one.
+func (f *ownFiles) update(table string, change func(file *ownFile)) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if file, isWatched := f.byTable[table]; isWatched {
+		change(&file)
+		f.byTable[table] = file
+	}
+}
+
+// BeginFilePoll is filewatch.Watcher.BeforePoll for the watched file of a table.
+func (s *Syncer) BeginFilePoll(ctx context.Context, table string) filestate.Poll {
+	c := s.coordinator.Load()
+	if c == nil {
+		return filestate.Poll{}
+	}
+	poll := filestate.Poll{Index: c.beginIndex(ctx, table)}
+	state := c.node.FSM().State()
+	s.files.update(table, func(file *ownFile) {
+		poll.WasRestored = file.checked > 0 && c.wasRestored(state, table, file.checked)
+		file.checked = state.Index
+	})
+	return poll
+}
+
+// ReportFile is filewatch.Watcher.AfterPoll for the watched file of a table.
+func (s *Syncer) ReportFile(table string, report filestate.Report) {
+	if report.State == filestate.Imported {
+		s.proposals.withdraw(table) // A refused edit may have been reverted, which needs no import.
+	}
+	latest := receipt{Began: report.ReadAt}
+	if c := s.coordinator.Load(); c != nil {
+		if imported, exists := c.node.FSM().State().Table(table); exists {
+			latest.Version = imported.Version
+		}
+	}
+	s.files.update(table, func(file *ownFile) {
+		if report.State == filestate.Imported {
+			file.receipts.latest = latest
+			if file.state != filestate.Imported || file.isOverdue() {
+				file.receipts.posted = latest
+			}
+		}
+		file.state = report.State
+		file.polledAt = time.Now()
+	})
+}
+
+func (f ownFile) isOverdue() bool {
+	return !f.polledAt.IsZero() && time.Since(f.polledAt) > overdueMargin
+}
+
+func (f *ownFiles) isEmpty() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return len(f.byTable) == 0
+}
+
+// reports returns what the other nodes should know, by table. requested returns the index that they have requested for a table.
+func (f *ownFiles) reports(requested func(table string) uint64) map[string]fileReport {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	reports := map[string]fileReport{}
 	for table, file := range f.byTable {
+		file.receipts.serve(requested(table))
+		f.byTable[table] = file
 		reports[table] = fileReport{
 			Path:      file.path,
 			State:     file.state,
-			IsOverdue: !file.polledAt.IsZero() && time.Since(file.polledAt) > overdueMargin,
+			IsOverdue: file.isOverdue(),
+			Receipt:   new(file.receipts.posted),
 		}
 	}
 	return reports
@@ -80,23 +148,28 @@ type watcher struct {
 	fileReport
 }
 
-// symptomOfWatchers returns the most urgent symptom among the nodes that watch copies of one table's file.
+// evidenceOfWatchers returns the receipts and the most urgent symptom of the nodes that watch copies of one table's file.
 //
 // An edit that one node cannot import counts even if the other copies are in order, because they may lack that edit. A node that is down
 // or has no copy in use counts only if no other node does the job.
-func symptomOfWatchers(watchers []watcher) symptom {
-	hasWorkingCopy := slices.ContainsFunc(watchers, func(w watcher) bool { return w.symptom() == symptom{} })
-	var urgent symptom
+func evidenceOfWatchers(watchers []watcher) evidence {
+	var found evidence
+	for _, w := range watchers {
+		if w.symptom() == (symptom{}) {
+			found.receipts = append(found.receipts, receiptOrAssumed(w.Receipt))
+		}
+	}
+	hasWorkingCopy := len(found.receipts) > 0
 	for _, w := range watchers {
 		current := w.symptom()
 		if current == (symptom{}) || hasWorkingCopy && !w.hasCopyInUse() {
 			continue
 		}
-		if urgent == (symptom{}) || current.grace < urgent.grace {
-			urgent = current
+		if found.symptom == (symptom{}) || current.warningDelay < found.symptom.warningDelay {
+			found.symptom = current
 		}
 	}
-	return urgent
+	return found
 }
 
 func (w watcher) hasCopyInUse() bool {
@@ -107,17 +180,17 @@ func (w watcher) symptom() symptom {
 	file := fmt.Sprintf("its watched file %s on %s", w.Path, w.Name)
 	switch {
 	case !w.IsAlive:
-		return symptom{reason: w.Name + ", which watches its file, is unreachable", grace: takeoverGrace}
+		return unreachable(w.Name + ", which watches its file,")
 	case w.IsOverdue:
 		return symptom{reason: "the import of " + file + " is overdue"}
 	case w.State == filestate.Imported:
 		return symptom{}
 	case w.State == filestate.Unread:
-		return symptom{reason: file + " has not yet been read", grace: firstFileGrace}
+		return symptom{reason: file + " has not yet been read", warningDelay: firstSyncWarningDelay}
 	case w.State == filestate.Missing:
-		return symptom{reason: file + " is missing", grace: takeoverGrace}
+		return symptom{reason: file + " is missing", warningDelay: takeoverWarningDelay}
 	case w.State == filestate.Delayed:
-		return symptom{reason: "the import of " + file + " is delayed", grace: takeoverGrace}
+		return symptom{reason: "the import of " + file + " is delayed", warningDelay: takeoverWarningDelay}
 	default:
 		return symptom{reason: file + " cannot be imported"}
 	}

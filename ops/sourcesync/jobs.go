@@ -71,11 +71,13 @@ func (c *Coordinator) perform(ctx context.Context, d duty) {
 	}
 }
 
-// follow synchronizes a table on its schedule.
+// follow synchronizes a table on its schedule, and earlier when the table is stale for lack of a sync.
 func (c *Coordinator) follow(ctx context.Context, own *ownSource) {
 	c.waitReady(ctx)
+	table := own.table.Table
+	wasEarly := false
 	for ctx.Err() == nil {
-		began := own.begin()
+		began := own.begin(c.beginIndex(ctx, table))
 		versions := c.importedVersions()
 		result, err := c.syncer.syncHere(ctx, c.service, own, tables.ImportOptions{}, new(atomic.Int64))
 		if ctx.Err() != nil {
@@ -84,24 +86,40 @@ func (c *Coordinator) follow(ctx context.Context, own *ownSource) {
 		own.recordSync(began, result.Import, err)
 
 		interval := own.intervalAfter(began, err)
-		if c.service.Node().SettingsOf(own.table.Table).ExpireAfter > 0 {
+		if c.service.Node().SettingsOf(table).ExpireAfter > 0 {
 			interval = own.table.Every // Each sync of such a table is a write.
 		}
 		own.schedule(began.start, interval)
-		next := began.start.Add(interval)
-		if err == nil {
-			task.Sleep(ctx, time.Until(next))
-			continue
-		}
 
-		// The pause after a failure can be long, which is safe only while the table counts as stale. So it ends when a manual sync has
-		// succeeded. Problems may also be gone after the import of another table.
-		hasProblems := api.Classify(err).Reason == api.ReasonProblems
-		pauseUntil(ctx, next, func() bool {
-			return !own.hasFailed() || hasProblems && !maps.Equal(c.importedVersions(), versions)
+		// A node on a bad link can request one sync after another. So two early syncs keep the distance that the source can afford.
+		ended := time.Now()
+		earliest := ended
+		if wasEarly {
+			earliest = began.start.Add(IntervalFor(ended.Sub(began.start)))
+		}
+		wasEarly = pauseUntil(ctx, began.start.Add(interval), func() bool {
+			isWanted := own.needsSync() || c.isRequested(table, began)
+			if isWanted && time.Now().After(earliest) {
+				return true
+			}
+			return err != nil && time.Since(ended) >= minAdaptiveInterval && c.mayRetry(own, err, versions)
 		})
 		own.expectSyncNow()
 	}
+}
+
+// isRequested reports whether a node has requested a later sync of a table than the given one.
+func (c *Coordinator) isRequested(table string, last attempt) bool {
+	return c.requestedIndex(c.site.Load(), table) > last.index
+}
+
+// mayRetry reports whether the pause after a failed sync should end. That pause can be long, which is safe only while the table is stale.
+// So it ends when a manual sync has succeeded. Problems may also be gone once the importedVersions differ from those before the sync.
+func (c *Coordinator) mayRetry(own *ownSource, failure error, versions map[string]uint64) bool {
+	if !own.hasFailed() {
+		return true
+	}
+	return api.Classify(failure).Reason == api.ReasonProblems && !maps.Equal(c.importedVersions(), versions)
 }
 
 // importedVersions returns the version of each table that has a source or a watched file.
@@ -116,27 +134,37 @@ func (c *Coordinator) importedVersions() map[string]uint64 {
 	return versions
 }
 
-// pauseUntil waits until a deadline, or until mayRetry returns true. It asks as often as a source may be read.
-func pauseUntil(ctx context.Context, deadline time.Time, mayRetry func() bool) {
+// pauseUntil waits until a deadline, or until mayEnd returns true. It reports whether the pause has ended early.
+func pauseUntil(ctx context.Context, deadline time.Time, mayEnd func() bool) (isEarly bool) {
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
-	for ctx.Err() == nil {
-		task.Sleep(ctx, minAdaptiveInterval)
-		if mayRetry() {
-			return
+	for {
+		task.Sleep(ctx, stepInterval)
+		if ctx.Err() != nil {
+			return false
+		}
+		if mayEnd() {
+			return true
 		}
 	}
 }
 
 // followCluster keeps a table equal to that of another cluster.
+//
+// A step may have waited in a buffer for any time, so only a new connection answers a request for a sync.
 func (c *Coordinator) followCluster(ctx context.Context, own *ownSource) {
 	c.waitReady(ctx)
+	table := own.table.Table
 	copier := &remoteCopier{syncer: c.syncer, service: c.service, table: own.table}
-	copier.run(ctx, func(start time.Time, result tables.ImportResult, err error) {
-		began := own.begin()
-		began.start = start
-		own.recordSync(began, result, err)
-		own.schedule(start, remoteInterval)
+	copier.run(ctx, func() stepReporter {
+		index := c.beginIndex(ctx, table)
+		return func(outcome stepOutcome) (mayContinue bool) {
+			began := own.begin(index)
+			began.start = outcome.start
+			own.recordStep(began, outcome)
+			own.schedule(outcome.start, remoteInterval)
+			return !c.isRequested(table, began)
+		}
 	})
 }
 
@@ -158,7 +186,7 @@ func (c *Coordinator) tryReading(ctx context.Context, own *ownSource) {
 	}
 	task.Sleep(ctx, time.Duration(slices.IndexFunc(standbys, c.isSelf))*trialSpacing)
 	for ctx.Err() == nil {
-		began := own.begin()
+		began := own.begin(c.node.FSM().State().Index)
 		result, err := c.syncer.syncHere(ctx, c.service, own, tables.ImportOptions{DryRun: true}, new(atomic.Int64))
 		if err == nil {
 			err = result.Refusal

@@ -44,7 +44,7 @@ func (s *Syncer) syncOnRequest(ctx context.Context, svc *service.Service, name s
 	if own == nil {
 		return service.Result{}, s.notDefinedError(name)
 	}
-	began := own.begin()
+	began := own.begin(svc.Node().FSM().State().Index)
 	result, err := s.syncHere(ctx, svc, own, opts, rows)
 
 	// The caller may look at the status next, and should find a loss there, and no failure that this sync has ended.

@@ -22,6 +22,7 @@ type ownSource struct {
 	mu        sync.Mutex // guards the fields below
 	state     sourceReport
 	progress  progress
+	receipts  receipts
 	dueBy     time.Time       // when the reader's next sync must have ended; zero before its first
 	allowance time.Duration   // how long that sync may take
 	readTimes []time.Duration // of the latest reads, oldest first
@@ -41,12 +42,24 @@ func (o *ownSource) report() sourceReport {
 	report := o.state
 	report.Source = o.table.Source.String()
 	report.Every = dict.FormatDuration(o.table.longestInterval())
-	if report.Failure == nil && !o.dueBy.IsZero() && time.Now().After(o.dueBy) {
+	report.Receipt = new(o.receipts.posted)
+	if report.Failure == nil && o.isOverdueLocked() {
 		report.IsOverdue = true
 		report.Failure = api.Errorf(api.Retry, "a sync is overdue").
 			Advise("look for a query or command that hangs, and check that the cluster has a leader")
 	}
 	return report
+}
+
+func (o *ownSource) isOverdueLocked() bool {
+	return !o.dueBy.IsZero() && time.Now().After(o.dueBy)
+}
+
+// serveRequest lets the report answer a request for a sync at an index, if there has been such a sync.
+func (o *ownSource) serveRequest(index uint64) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.receipts.serve(index)
 }
 
 func (o *ownSource) currentProgress() progress {
@@ -71,21 +84,44 @@ func (o *ownSource) setDigest(digest string, err error) {
 type attempt struct {
 	start  time.Time
 	digest string // of the definition at that time
+	index  uint64 // see receipt.Began
 }
 
-func (o *ownSource) begin() attempt {
-	return attempt{start: time.Now(), digest: o.report().Digest}
+func (o *ownSource) begin(index uint64) attempt {
+	return attempt{start: time.Now(), digest: o.report().Digest, index: index}
 }
 
 // recordSync records the outcome of a sync by the reader.
 func (o *ownSource) recordSync(began attempt, result tables.ImportResult, err error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	o.recordSyncLocked(began, result, err)
+}
+
+// recordStep is recordSync for a step from another cluster.
+func (o *ownSource) recordStep(began attempt, outcome stepOutcome) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.recordSyncLocked(began, outcome.result, outcome.err)
+	o.state.CopiesStaleTable = outcome.isStale
+}
+
+func (o *ownSource) recordSyncLocked(began attempt, result tables.ImportResult, err error) {
+	isOverdue := o.isOverdueLocked()
+	wasHealthy := o.state.HasRead && o.state.Failure == nil && !o.state.CopiesStaleTable && !isOverdue
 	o.state.Failure = publishable(err)
 	if err != nil {
 		return
 	}
-	o.state.HasRead = began.digest == o.state.Digest
+
+	// A sync that has hung may have read its entries long ago, so it does not count.
+	hasHung := isOverdue && began.start.Before(o.dueBy)
+	o.state.HasRead = began.digest == o.state.Digest && !hasHung
+	// A manual sync may have begun later, and ended earlier.
+	o.receipts.latest = receipt{Began: max(began.index, o.receipts.latest.Began), Version: result.Version}
+	if !wasHealthy {
+		o.receipts.posted = o.receipts.latest
+	}
 	if began.start.After(o.progress.Read) {
 		o.progress.Read = began.start
 		o.progress.Entries = result.Imported()
@@ -136,6 +172,13 @@ func (o *ownSource) expectSyncNow() {
 	o.dueBy = time.Now().Add(o.allowance)
 }
 
+// needsSync reports whether the last sync has succeeded, but does not count. Its definition may have changed, for example.
+func (o *ownSource) needsSync() bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.state.Failure == nil && !o.state.HasRead
+}
+
 // hasFailed reports whether the last recorded sync has failed.
 func (o *ownSource) hasFailed() bool {
 	o.mu.Lock()
@@ -149,6 +192,7 @@ func (o *ownSource) forgetSyncs() {
 	defer o.mu.Unlock()
 	o.state.HasRead = false
 	o.state.Failure = nil
+	o.state.CopiesStaleTable = false
 	o.dueBy = time.Time{}
 }
 

@@ -48,20 +48,30 @@ type remoteCopier struct {
 	nextRelay int    // counts failed relays; selects the one to try first
 	lastURL   string // of the relay that has sent the last step
 	lastIndex uint64 // in the other cluster, of the last step that was applied
+	isStale   bool   // Step.Stale of that step
 }
 
 // A stepHandler is called after each applied step, with the time it took to apply. It returns whether the
 // connection should continue.
 type stepHandler func(result service.Result, took time.Duration) bool
 
-// A syncReporter receives the outcome of a sync that began at start.
-type syncReporter func(start time.Time, result tables.ImportResult, err error)
+// A stepOutcome is the outcome of one step, or of a connection that has failed.
+type stepOutcome struct {
+	start   time.Time
+	result  tables.ImportResult
+	isStale bool // see tables.Step.Stale
+	err     error
+}
 
-// run follows the other cluster until ctx ends. It reports each step, and each failure that no other relay
-// has made up for.
-func (c *remoteCopier) run(ctx context.Context, report syncReporter) {
+// A stepReporter receives the outcomes of one connection. It returns whether the connection may continue.
+type stepReporter func(outcome stepOutcome) (mayContinue bool)
+
+// run follows the other cluster until ctx ends. It calls newReporter before each connection. It reports each step, and each failure
+// that no other relay has made up for.
+func (c *remoteCopier) run(ctx context.Context, newReporter func() stepReporter) {
 	pause := minReconnectPause
 	for ctx.Err() == nil {
+		report := newReporter()
 		start := time.Now()
 		err := c.connect(ctx, tables.ImportOptions{}, c.newFollowHandler(report))
 		switch {
@@ -71,22 +81,24 @@ func (c *remoteCopier) run(ctx context.Context, report syncReporter) {
 			pause = minReconnectPause
 		case api.HasKind(err, api.Retry):
 			pause = min(2*pause, maxPauseAfterRetry)
-			report(start, tables.ImportResult{}, err)
+			report(stepOutcome{start: start, err: err})
 		default:
 			pause = min(2*pause, maxPauseAfterOtherError, c.table.Every)
-			report(start, tables.ImportResult{}, err)
+			report(stepOutcome{start: start, err: err})
 		}
 		task.Sleep(ctx, pause)
 	}
 }
 
 // newFollowHandler returns the stepHandler for one connection of run.
-func (c *remoteCopier) newFollowHandler(report syncReporter) stepHandler {
+func (c *remoteCopier) newFollowHandler(report stepReporter) stepHandler {
 	connectedAt := time.Now()
 	isFirstStep := true
 	var backlog time.Duration
 	return func(result service.Result, took time.Duration) bool {
-		report(time.Now(), result.Import, nil)
+		if !report(stepOutcome{start: time.Now(), result: result.Import, isStale: c.isStale}) {
+			return false
+		}
 
 		// The first step may be a whole table, so its duration says nothing about keeping up.
 		if !isFirstStep {
@@ -227,6 +239,7 @@ func (s *stepStream) apply(ctx context.Context, step tables.Step) (service.Resul
 	}
 	s.version = result.Import.Version
 	copier.lastIndex = step.Index
+	copier.isStale = step.Stale
 
 	// In a stream of single changes, removing one entry from a small table is no loss.
 	if result.Lost > 1 && !s.opts.DryRun && !s.opts.Force {

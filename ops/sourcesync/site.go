@@ -24,6 +24,7 @@ type record struct {
 	Registrations map[string]registration `json:"registrations,omitempty"` // the newest that the node knows, by table
 	Provenances   map[string]provenance   `json:"provenances,omitempty"`   // likewise
 	Stalls        map[string]Stall        `json:"stalls,omitempty"`        // by table
+	Requests      map[string]uint64       `json:"requests,omitempty"`      // by table; see receipts.go
 }
 
 // A sourceReport is what a node says about a source that it defines.
@@ -40,6 +41,9 @@ type sourceReport struct {
 	IsOverdue   bool       `json:"overdue,omitempty"`       // the Failure is that the next sync has not ended in time
 	Notices     string     `json:"notices,omitempty"`       // see source.Reading
 	CanTakeOver bool       `json:"can_take_over,omitempty"` // the node is not the reader, and its dry run has succeeded
+
+	Receipt          *receipt `json:"receipt,omitempty"`            // nil only from an earlier release
+	CopiesStaleTable bool     `json:"copies_stale_table,omitempty"` // the source is a table of another cluster, and is stale there
 }
 
 // isPending reports whether the node has yet to look at its definition.
@@ -67,6 +71,9 @@ type site struct {
 	registrations map[string]registration     // by table
 	provenances   map[string]provenance       // by table
 	stalls        map[string]map[string]Stall // by server id and table
+	requests      map[string][]uint64         // by table
+
+	lacksOthers bool // the cluster has other servers, but the board has no record from any of them, as on a node that has just joined
 }
 
 // importedTables returns the tables that have a source or a watched file.
@@ -164,6 +171,7 @@ func (r *siteReader) read() *site {
 		registrations: map[string]registration{},
 		provenances:   map[string]provenance{},
 		stalls:        map[string]map[string]Stall{},
+		requests:      map[string][]uint64{},
 	}
 	assignments := map[string]assignment{}
 	decoded := map[string]decodedRecord{}
@@ -185,9 +193,13 @@ func (r *siteReader) read() *site {
 		keepNewest(s.registrations, posted.Registrations, compareRegistrations)
 		keepNewest(s.provenances, posted.Provenances, compareProvenances)
 		s.stalls[entry.ID] = posted.Stalls
+		for table, index := range posted.Requests {
+			s.requests[table] = append(s.requests[table], index)
+		}
 		s.faults = append(s.faults, posted.Faults...)
 	}
 	r.decoded = decoded
+	s.lacksOthers = len(s.earlier) > 0 && len(decoded) <= 1
 
 	for table, shared := range s.sources {
 		shared.assignment = assignments[table]

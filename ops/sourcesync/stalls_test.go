@@ -3,6 +3,7 @@ package sourcesync_test
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -19,11 +20,12 @@ import (
 // stallLimit is how soon a table counts as stalled, on the simulated clock.
 const stallLimit = 15 * time.Second
 
-// stallsByNode returns the stalls of each running node as text.
+// stallsByNode returns the stalls that deserve a warning on each running node, as text.
 func (s *site) stallsByNode() map[string]string {
 	texts := map[string]string{}
 	for name, value := range s.agents.Range {
-		texts[name.(string)] = fmt.Sprint(value.(*agent).Stalls())
+		isTransient := func(stall api.StaleTable) bool { return stall.Transient }
+		texts[name.(string)] = fmt.Sprint(slices.DeleteFunc(slices.Clone(value.(*agent).Stalls()), isTransient))
 	}
 	return texts
 }
@@ -35,10 +37,23 @@ const noStalls = "[]"
 func (s *site) allStall(text string) {
 	s.Helper()
 	time.Sleep(stallLimit)
+	if text == noStalls {
+		s.allCurrent()
+	}
 	texts := s.stallsByNode()
 	for _, stalls := range texts {
 		if !strings.Contains(stalls, text) || stalls != texts[s.Leader().Name()] {
 			s.Fatalf("want %q on all nodes, got %q", text, texts)
+		}
+	}
+}
+
+// allCurrent checks that no running node has a stall, not even a transient one.
+func (s *site) allCurrent() {
+	s.Helper()
+	for name, value := range s.agents.Range {
+		if stalls := value.(*agent).Stalls(); len(stalls) > 0 {
+			s.Fatalf("%s has the stalls %v", name, stalls)
 		}
 	}
 }
@@ -86,12 +101,13 @@ func TestStalls_Source(t *testing.T) {
 	})
 }
 
-// TestStalls_OrdinaryFailover ensures that the crash of a leader that is also the reader stalls nothing, if a standby can read.
+// TestStalls_OrdinaryFailover ensures that the crash of a leader that is also the reader causes no warning, if a standby can read.
 func TestStalls_OrdinaryFailover(t *testing.T) {
 	testkit.Simulate(t, func(t *testing.T) {
 		s := newSite(t, 3)
 		s.kill(s.startAll("a"))
 		s.stallsRemain(noStalls)
+		s.allCurrent()
 	})
 }
 
@@ -194,8 +210,8 @@ func TestStalls_WatchedFiles(t *testing.T) {
 		} {
 			ctx, stop := context.WithCancel(t.Context())
 			go task.Every(ctx, time.Second, func() {
-				first.ReportFile("t", test.first)
-				second.ReportFile("t", test.second)
+				first.ReportFile("t", filestate.Report{State: test.first, ReadAt: first.BeginFilePoll(ctx, "t").Index})
+				second.ReportFile("t", filestate.Report{State: test.second, ReadAt: second.BeginFilePoll(ctx, "t").Index})
 			})
 			s.allStall(test.want)
 			stop()

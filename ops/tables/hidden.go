@@ -82,7 +82,7 @@ func (p *Plan) revivedRows(name string) map[string]bool {
 	mayBeReverted := false
 	records, _ := p.node.FSM().History().Records(p.state, name)
 	for _, record := range slices.Backward(records) {
-		mayBeReverted = mayBeReverted || record.Way == fsm.WayUndo || record.Way == fsm.WayRestore
+		mayBeReverted = mayBeReverted || record.Way == fsm.WayUndo || record.Way == fsm.WayRestore || record.Way == fsm.WaySnapshot
 		if !mayBeReverted || record.Way != fsm.WayApply {
 			continue
 		}

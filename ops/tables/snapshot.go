@@ -107,7 +107,7 @@ func (op *LoadSnapshot) validate() error {
 
 func (op *LoadSnapshot) plan(p *Plan) error {
 	p.Forced = true
-	p.way = fsm.WayRestore
+	p.way = fsm.WaySnapshot
 	for _, name := range op.restored {
 		p.addRestoredTable(name, op.content[name])
 	}

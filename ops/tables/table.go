@@ -3,11 +3,9 @@ package tables
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
-	"postraft/cluster"
 	"postraft/dict"
 	"postraft/dict/pattern"
 	"postraft/fsm"
@@ -22,7 +20,8 @@ type Table struct {
 	name string
 	way  fsm.Way
 
-	isCovered func(table string) bool // see Node.PostfixTable; nil for other handles
+	// mayBeStale reports whether the caller copes with stale answers from a table. It is nil for the handles of Node.Table.
+	mayBeStale func(table string) bool
 }
 
 var _ dict.FlagReader = (*Table)(nil)
@@ -33,25 +32,27 @@ func (n Node) Table(name string, way fsm.Way) *Table {
 	return &Table{node: n, name: name, way: way}
 }
 
-// PostfixTable returns the handle for the proxymap server, which applies the rule for stale tables. So its lookups differ in two ways:
-//
-//   - They do not call CheckComplete after a miss. The server's proxy.MissChecker does that, unless it knows that the miss is harmless.
-//   - They continue on a node that cannot catch up, if isCovered reports that the rule protects the recipients in the table.
+// ProxymapTable returns the handle for the proxymap server, which applies the rule for stale tables. Its lookups continue while the node
+// is behind. The server's proxy.MissChecker must therefore decide whether a miss means "not found".
+func (n Node) ProxymapTable(name string) *Table {
+	return n.PostfixTable(name, func(string) bool { return true })
+}
+
+// PostfixTable is like ProxymapTable, but a node that is behind answers only while isCovered returns true for the table.
 func (n Node) PostfixTable(name string, isCovered func(table string) bool) *Table {
-	return &Table{node: n, name: name, way: fsm.WayProxywrite, isCovered: isCovered}
+	return &Table{node: n, name: name, way: fsm.WayProxywrite, mayBeStale: isCovered}
 }
 
 func (t *Table) isForPostfix() bool {
-	return t.isCovered != nil
+	return t.mayBeStale != nil
 }
 
 // checkServing returns an error while lookups in the table must not be answered.
 func (t *Table) checkServing() error {
-	err := t.node.CheckServing(t.name)
-	if errors.Is(err, cluster.ErrCannotCatchUp) && t.isForPostfix() && t.isCovered(t.name) {
-		return nil
+	if t.isForPostfix() && t.mayBeStale(t.name) {
+		return t.node.CheckServingStale(t.name)
 	}
-	return err
+	return t.node.CheckServing(t.name)
 }
 
 // Lookup implements dict.Reader. It takes no lock, and allocates only if it fails.

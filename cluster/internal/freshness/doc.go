@@ -1,12 +1,13 @@
 // Package freshness decides whether a node may answer a lookup from its own tables.
 //
-// A "not found" from tables that lack an entry bounces mail. An error only defers mail. So a node answers in two cases (View.Check):
+// The tables are current while a leader has proved that they have all that was committed a moment ago. Otherwise they are stale
+// (View.IsStale). Postfix keeps getting answers from stale tables, because the layers above then defer unknown recipients.
 //
-//   - The tables are current: a leader has proved that they have all that was committed a moment ago.
-//   - The node has no leader and knows of no newer tables. This is a deliberate risk: otherwise the loss of quorum would stop all
-//     mail. The node first waits LeaderWait for a leader if it has just started, was paused, or was behind when it lost the
-//     leader. Package cluster ends this case after the operator's max-staleness. View.IsStale tells the layers above, which
-//     then defer unknown recipients.
+// Other readers have no such protection, and would take "not found" at face value. They get answers in two cases (View.Check):
+//
+//   - The tables are current.
+//   - The node has no leader and knows of no newer tables, so that no better answer is in sight. The node first waits LeaderWait for
+//     a leader if it has just started, was paused, or was behind when it lost the leader.
 //
 // A node whose disk fails cannot catch up. It keeps returning the entries that it has, but once it knows of newer tables it no
 // longer claims that a key does not exist (View.IsKnownBehind).

@@ -137,10 +137,13 @@ func (m *model) follow(n *modelNode) error {
 	}
 	now := m.moment(n)
 	before := n.view.Check(now)
+	wasStale := n.view.IsStale(now)
 	n.view = n.view.AfterTick(now)
 	after := n.view.Check(now)
 	old := int(n.applied) < len(m.committedAt) && m.now-m.committedAt[n.applied] > modelBound
 	switch {
+	case old && !(wasStale && n.view.IsStale(now)):
+		return fmt.Errorf("it is not stale without the entry of %v", m.committedAt[n.applied])
 	case old && now.HasLeader && (before == nil || after == nil):
 		return fmt.Errorf("it has a leader, and answers without the entry of %v", m.committedAt[n.applied])
 	case after != nil && m.now-max(n.contactAt, n.wokeAt) >= LeaderWait:
@@ -153,7 +156,8 @@ func (m *model) follow(n *modelNode) error {
 
 // TestView_Histories plays random histories with stopped processes, cuts, elections, slow state machines, late notices and
 // restarts. A node that has a leader, or believes that it leads, never answers from tables older than the bound. A node that
-// has no leader answers within five seconds. Two seconds after the last fault, all nodes answer.
+// has no leader answers within five seconds. Two seconds after the last fault, all nodes answer. Any node whose tables are older
+// than the bound knows that they are stale.
 func TestView_Histories(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(3000) {

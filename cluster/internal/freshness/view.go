@@ -15,9 +15,6 @@ const (
 	// TickInterval is how often a node must call View.AfterTick.
 	TickInterval = 250 * time.Millisecond
 
-	// electionAllowance is how long after the expiry of the last proof the tables become stale. An election is over by then.
-	electionAllowance = 2 * time.Second
-
 	// maxTickGap is the longest time between two ticks of a running process. A longer gap shows that the process was paused.
 	maxTickGap = 2 * time.Second
 )
@@ -72,15 +69,17 @@ type View struct {
 	awakeSince         time.Duration // when the node was opened, or when its last pause ended
 	waitForLeaderUntil time.Duration // end of the LeaderWait; 0 if the tables were current at the last contact with a leader
 	currentAt          time.Duration // see CurrentAt
+	outages            uint64        // see Outages
+	inOutage           bool          // the tables have not been current at any tick since the latest outage began
 	missing            uint64        // index of a change that another node has reported and the tables lacked; 0 if there is none
 }
 
 // NewView returns the view of a node that has just been opened.
 func NewView(tables TablesState, maxProofAge time.Duration) View {
-	return View{tables: tables, maxProofAge: maxProofAge, waitForLeaderUntil: LeaderWait}
+	return View{tables: tables, maxProofAge: maxProofAge, waitForLeaderUntil: LeaderWait, outages: 1, inOutage: true}
 }
 
-// Check returns nil if a lookup may be answered now.
+// Check returns nil if a reader that knows nothing about stale tables may be answered now.
 func (v View) Check(now Moment) error {
 	switch {
 	case v.tables == Diverged:
@@ -104,13 +103,14 @@ func (v View) IsCurrent(now Moment) bool {
 	return slices.ContainsFunc(v.proofs, func(p Proof) bool { return now.Clock-p.Clock < v.maxProofAge && now.Applied >= p.Commit })
 }
 
-// IsStale reports whether the tables have not been current for longer than an election takes. A node that has not been current since
-// its start or its last pause is stale from the moment at which Check may let it answer.
-func (v View) IsStale(clock time.Duration) bool {
-	if v.currentAt <= v.awakeSince {
-		return clock >= v.awakeSince+LeaderWait
-	}
-	return clock >= v.currentAt+v.maxProofAge+electionAllowance
+// IsStale reports whether the node lacks a proof that its tables are current. It uses only the Clock and the Applied of the moment.
+func (v View) IsStale(now Moment) bool {
+	return v.missedTicks(now) || !v.IsCurrent(now)
+}
+
+// Outages returns a number that grows whenever the tables become stale. The start of the node counts as the first outage.
+func (v View) Outages() uint64 {
+	return v.outages
 }
 
 // IsKnownBehind reports whether the tables are not current, and lack a change that another node has reported.
@@ -162,8 +162,13 @@ func (v View) AfterTick(now Moment) View {
 			v.currentAt = max(v.currentAt, p.Clock)
 		}
 	}
+	isCurrent := v.IsCurrent(now)
+	if !isCurrent && !v.inOutage {
+		v.outages++
+	}
+	v.inOutage = !isCurrent
 	switch {
-	case v.IsCurrent(now):
+	case isCurrent:
 		if v.tables == Incomplete {
 			v.tables = Received
 		}
@@ -180,6 +185,8 @@ func (v View) AfterTick(now Moment) View {
 // too, so the caller must notice that case, by the leader's clock.
 func (v View) AfterPause(now Moment) View {
 	v.proofs = nil
+	v.outages++
+	v.inOutage = true
 	v.awakeSince = now.Clock
 	v.waitForLeaderUntil = now.Clock + LeaderWait
 	return v

@@ -43,17 +43,25 @@ func TestView_Check(t *testing.T) {
 	}
 }
 
-// TestView_IsStale ensures that an election does not make the tables stale, and that they are stale before a node answers alone.
+// TestView_IsStale ensures that the tables are stale exactly while no proof covers them, and that each such period is counted.
 func TestView_IsStale(t *testing.T) {
-	for story, want := range map[string]bool{
-		"LpLaaL":      false, // an election
-		"LpLaaaaa":    true,
-		"LpLaaaaaLpL": false,
-		"aaaaa":       true, // since a start
-		"Lpasaaaaa":   true,
+	for _, test := range []struct {
+		story   string
+		isStale bool
+		outages uint64
+	}{
+		{story: "L", isStale: true, outages: 1},
+		{story: "LpLaa", isStale: false, outages: 1}, // An election does not outlast the proof.
+		{story: "LpLaaa", isStale: true, outages: 2},
+		{story: "LpLaaaaaLpL", isStale: false, outages: 2},
+		{story: "LpLbLLL", isStale: true, outages: 2},
+		{story: "Lpz", isStale: true, outages: 1},
+		{story: "LpLzLpL", isStale: false, outages: 2},
+		{story: "LpLsLpL", isStale: false, outages: 2},
 	} {
-		if v, now := play(Received, story); v.IsStale(now.Clock) != want {
-			t.Errorf("%s: got %v, want %v", story, !want, want)
+		v, now := play(Received, test.story)
+		if v.IsStale(now) != test.isStale || v.Outages() != test.outages {
+			t.Errorf("got %v after %d outages, want %+v", v.IsStale(now), v.Outages(), test)
 		}
 	}
 }

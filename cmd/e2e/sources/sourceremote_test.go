@@ -184,3 +184,31 @@ func TestSource_RemoteFile(t *testing.T) {
 		}
 	}
 }
+
+// TestSource_OtherClusterIsStale ensures that the copy of a table is stale while its original is, and until it has the missing entries.
+func TestSource_OtherClusterIsStale(t *testing.T) {
+	t.Parallel()
+	feed := filepath.Join(t.TempDir(), "feed")
+	clitest.WriteFile(t, feed, []byte("ann@example.com OK\n"))
+	address := testkit.FreePort(t)
+	site := clitest.StartAgent(t, "--api", address, "--source", "{users=command:/bin/cat "+feed+"}", "--source-interval", "1s")
+	token := strings.TrimSpace(site.Run("token", "create", "partner").Out)
+	link := filepath.Join(site.Dir, "site.cf")
+	text := fmt.Sprintf("token = %s\nurl = https://%s\nfingerprint = %s\n", token, address, site.Object("status")["api_fingerprint"])
+	kit.Must(t, os.WriteFile(link, []byte(text), 0o600))
+	partner := clitest.StartAgent(t, "--source", "users=postraft:"+link)
+	isCurrent := func(status map[string]any) bool {
+		return status["stale_tables"] == nil && strings.Contains(fmt.Sprint(status["tables"]), "users")
+	}
+	partner.WaitFor("the first copy", isCurrent)
+
+	kit.Must(t, os.Remove(feed))
+	partner.WaitFor("a stale copy", func(status map[string]any) bool {
+		return strings.Contains(fmt.Sprint(status["stale_tables"]), "it is stale in the cluster")
+	})
+
+	clitest.WriteFile(t, feed+".new", []byte("ann@example.com OK\nnew@example.com OK\n"))
+	kit.Must(t, os.Rename(feed+".new", feed))
+	partner.WaitFor("the recovery", isCurrent)
+	partner.OK("get", "--local", "users", "new@example.com")
+}

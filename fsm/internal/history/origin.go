@@ -15,7 +15,7 @@ const (
 	WayProxywrite Way = 1 // a Postfix process
 	WayCommand    Way = 2 // an operator's command that changes one entry or the table itself
 	WayImport     Way = 3
-	WayRestore    Way = 4 // from a snapshot file, or of an earlier version of the table
+	WayRestore    Way = 4 // of an earlier version of the table; before version 1.4, also from a snapshot file
 	WayWatchFile  Way = 5 // an import that started because a watched file had changed
 	WayExpiry     Way = 6 // a temporary value has ended, or expire-after or max-entries has removed the entry
 	WayRename     Way = 7 // the table got another name
@@ -26,13 +26,15 @@ const (
 	// These refine another way for the program, and people see the name of that one.
 	WayMerge Way = 11 // a WayImport that has kept the other entries, so that the table need not equal any file
 	WayLimit Way = 12 // a WayCommand that has set max-entries or expire-after, and so removes entries
+
+	WaySnapshot Way = 13 // a WayRestore from a snapshot file, after which sources and watched files bring the table up to date
 )
 
 // imports are the ways that change many entries at once.
-var imports = []Way{WayImport, WayRestore, WayWatchFile, WayServer, WayApply, WayMerge}
+var imports = []Way{WayImport, WayRestore, WayWatchFile, WayServer, WayApply, WayMerge, WaySnapshot}
 
 var wayNames = [...]string{"", "proxywrite", "command", "import", "restore", "watch-file", "expiry", "rename", "source", "apply", "undo",
-	"import", "command"}
+	"import", "command", "restore"}
 
 // String returns the name that the history shows. It is empty for WayUnknown.
 func (w Way) String() string {

@@ -22,12 +22,11 @@ func TestConsole_StaleTable(t *testing.T) {
 	var stalls atomic.Pointer[[]api.StaleTable]
 	stalls.Store(&[]api.StaleTable{{Table: "users", Reason: reason, Since: time.Now()}})
 	guard := staleness.New(staleness.Config{
-		Node:           node,
-		Postfix:        &mta.Host{},
-		Stalls:         func() []api.StaleTable { return *stalls.Load() },
-		IsSynchronized: func(table string) bool { return table == "users" },
-		Mirrors:        func() map[string]string { return nil },
-		Policy:         func() staleness.Policy { return staleness.Defer },
+		Node:    node,
+		Postfix: &mta.Host{},
+		Stalls:  func() []api.StaleTable { return *stalls.Load() },
+		Mirrors: func() map[string]string { return nil },
+		Policy:  func() staleness.Policy { return staleness.Defer },
 	})
 	local, r := serveRemote(t, node, func(opts *serverOptions) {
 		opts.Staleness = guard

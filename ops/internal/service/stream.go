@@ -94,10 +94,13 @@ func (f *Feed) Next() (tables.Step, error) {
 	}
 	f.memory.Release()
 	f.memory = f.session.NewReservation()
+	// The table may recover while the step is made, but the step would still lack the entries that the recovery has brought.
+	_, isStale := f.session.StaleTable(f.table)
 	step, err := f.stepper.NextWithin(f.memory)
 	if err != nil {
 		return tables.Step{}, err
 	}
+	step.Stale = isStale
 	// The check comes last, so that the step has nothing that was written after a revocation.
 	if err := f.check(); err != nil {
 		return tables.Step{}, err

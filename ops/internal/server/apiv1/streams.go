@@ -75,17 +75,20 @@ func streamSteps(r *gate.Request) error {
 
 	var lastSent time.Time
 	var sentTemporary *packed.Table
+	var sentStale bool
 	for {
 		step, err := nextStep(r, feed)
 		if err != nil {
 			return nil
 		}
 		// An empty step confirms that the copy is still current.
-		if !step.IsEmpty() || !step.KeepsTemporary(sentTemporary) || time.Since(lastSent) >= keepaliveInterval {
+		hasNews := !step.IsEmpty() || !step.KeepsTemporary(sentTemporary) || step.Stale != sentStale
+		if hasNews || time.Since(lastSent) >= keepaliveInterval {
 			if err := writeStep(r, step, sentTemporary); err != nil {
 				return nil
 			}
 			sentTemporary = step.Temporary
+			sentStale = step.Stale
 			lastSent = time.Now()
 		}
 		task.Sleep(ctx, api.StepInterval)

@@ -39,6 +39,7 @@ var waySuffixes = map[fsm.Way]string{
 	fsm.WayApply:      " from a directory of tables",
 	fsm.WayUndo:       " by an undo",
 	fsm.WayRestore:    " from an earlier version",
+	fsm.WaySnapshot:   " from a snapshot",
 	fsm.WayWatchFile:  " from its file",
 	fsm.WayServer:     " from its source",
 	fsm.WayProxywrite: " for Postfix",

@@ -1,7 +1,8 @@
 // Package staleness decides whether a table may lack recent changes, and keeps Postfix from rejecting a recipient because of that.
 //
-// Guard.Of is the one answer to the first question. It combines two causes: the node gets no changes from a leader, which affects
-// all tables, or a source or watched file does not deliver, which affects one table on all nodes.
+// Guard.Of is the one answer to the first question. A table is current only on two pieces of evidence: the leader has proved that
+// this node has the cluster's changes (cluster.Outage), and the table's source or watched file, if any, has delivered since the last
+// interruption (package sourcesync). No timer makes a table current.
 //
 // Guard.CheckMiss applies the rule of package stale to Postfix's lookups. The rules are derived in the background (plans.go), so a
 // lookup never waits for Postfix's files. status.go tells the operator.
@@ -11,7 +12,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -20,18 +20,17 @@ import (
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/relay/mta"
-	"postraft/ops/internal/support/task"
 )
 
-// stallLinger is the least time for which a table remains stale after its source has recovered. The news of a successful sync can
-// reach a node before the entries do.
-const stallLinger = 500 * time.Millisecond
+// outageWarningDelay is how long an outage is transient. A start, a slow election or a large import is usually over by then.
+const outageWarningDelay = 5 * time.Second
 
 // A Node is the part of *cluster.Node that a Guard needs.
 type Node interface {
 	FSM() *fsm.FSM
 	Outage() (cluster.Outage, bool)
 	CheckServing(table string) error
+	CheckServingStale(table string) error
 	CheckComplete() error
 }
 
@@ -44,19 +43,13 @@ const (
 	Reject Policy = "reject"
 )
 
-// Config is the configuration of a Guard. All fields but IsRestart are required.
+// Config is the configuration of a Guard. All fields are required.
 type Config struct {
 	Node    Node
 	Postfix *mta.Host
 
-	// IsRestart says that the relay has had tables before this run of the agent, even if the node was reset since.
-	IsRestart bool
-
-	// Stalls returns the tables whose source or watched file does not deliver. It is called for each miss, so it must be cheap.
+	// Stalls returns the tables that may lack changes of their source or watched file. It is called for each miss, so it must be cheap.
 	Stalls func() []api.StaleTable
-
-	// IsSynchronized reports whether a table has a source or a watched file on some node. It must not block.
-	IsSynchronized func(table string) bool
 
 	// Mirrors returns the raft table of each mirror on this host, by its type:path.
 	Mirrors func() map[string]string
@@ -67,65 +60,45 @@ type Config struct {
 
 // A Guard serves one node. It is safe for concurrent use.
 type Guard struct {
-	config       Config
-	plans        atomic.Pointer[plans]
-	recentStalls atomic.Pointer[[]api.StaleTable] // see stallLinger
-	resync       resyncWindow
-	prepareCh    chan prepareRequest
+	config    Config
+	plans     atomic.Pointer[plans]
+	searches  openSearches
+	prepareCh chan prepareRequest
 }
 
 // New returns a Guard, which has no rules until Run is called.
 func New(config Config) *Guard {
 	g := &Guard{config: config, prepareCh: make(chan prepareRequest, maxPrepareRequests)}
 	g.plans.Store(&plans{policy: config.Policy()})
-	g.recentStalls.Store(new([]api.StaleTable))
-	if config.IsRestart {
-		g.resync.open()
-	}
 	return g
 }
 
-// Run keeps the Guard up to date until ctx ends.
+// Run keeps the rules up to date until ctx ends.
 func (g *Guard) Run(ctx context.Context) {
-	var planning sync.WaitGroup
-	defer planning.Wait()
-	planning.Go(func() { g.maintainPlans(ctx) })
-
-	var previous []api.StaleTable
-	task.Every(ctx, stallLinger, func() {
-		current := g.config.Stalls()
-		g.recentStalls.Store(new(slices.Concat(current, previous)))
-		previous = current
-
-		if _, isCutOff := g.outage(); !isCutOff {
-			g.resync.closeIfDue()
-		}
-	})
+	g.maintainPlans(ctx)
 }
 
 // Of reports whether a raft table may lack recent changes, why, and since when.
 func (g *Guard) Of(table string) (state api.StaleTable, isStale bool) {
-	// The outage comes first, because such a node does not know the state of the sources either.
-	if outage, isCutOff := g.outage(); isCutOff {
-		return api.StaleTable{Table: table, Reason: outage.Reason, Since: outage.Since}, true
+	if state, isStale := g.causeOf(table); isStale {
+		return state, true
 	}
-	for _, stalls := range [][]api.StaleTable{g.config.Stalls(), *g.recentStalls.Load()} {
-		for _, stall := range stalls {
-			if stall.Table == table {
-				return stall, true
-			}
-		}
-	}
-	return api.StaleTable{}, false
+	return g.searches.staleness(table)
 }
 
-// outage returns the node's outage, and keeps the resync window open while there is one.
-func (g *Guard) outage() (outage cluster.Outage, isCutOff bool) {
-	outage, isCutOff = g.config.Node.Outage()
-	if isCutOff {
-		g.resync.open()
+// causeOf is Of without regard to the searches that Postfix has begun.
+func (g *Guard) causeOf(table string) (state api.StaleTable, isStale bool) {
+	// The outage comes first, because such a node does not know the state of the sources either.
+	if outage, isCutOff := g.config.Node.Outage(); isCutOff {
+		isTransient := time.Since(outage.Since) < outageWarningDelay
+		return api.StaleTable{Table: table, Reason: outage.Reason, Since: outage.Since, Transient: isTransient}, true
 	}
-	return outage, isCutOff
+	stalls := g.config.Stalls()
+	i := slices.IndexFunc(stalls, func(stall api.StaleTable) bool { return stall.Table == table })
+	if i < 0 {
+		return api.StaleTable{}, false
+	}
+	return stalls[i], true
 }
 
 // firstStale is Of for the first stale one among some tables.
@@ -139,8 +112,8 @@ func (g *Guard) firstStale(tables []string) (state api.StaleTable, isStale bool)
 }
 
 func (g *Guard) areAllCurrent() bool {
-	_, isCutOff := g.outage()
-	return !isCutOff && !g.resync.isOpen() && len(g.config.Stalls()) == 0 && len(*g.recentStalls.Load()) == 0
+	_, isCutOff := g.config.Node.Outage()
+	return !isCutOff && len(g.config.Stalls()) == 0 && g.searches.isEmpty()
 }
 
 // CheckMiss returns an error if Postfix must get RETRY instead of "not found". instance is the configuration directory of the Postfix
@@ -151,10 +124,15 @@ func (g *Guard) CheckMiss(instance string, miss stale.Miss) error {
 	}
 	plan := g.plans.Load().of(instance)
 
-	// A node that knows that the cluster continues without it answers "not found" only where the rule protects the recipients.
-	if miss.RaftTable != "" && !plan.Covered[miss.RaftTable] {
-		if err := g.config.Node.CheckComplete(); err != nil {
-			return err
+	if miss.RaftTable != "" {
+		// The rule cannot tell whether a miss is harmless in a table whose uses it does not know.
+		if !plan.Covered[miss.RaftTable] {
+			if err := g.checkComplete(miss.RaftTable); err != nil {
+				return err
+			}
+		}
+		if state, isStale := g.causeOf(miss.RaftTable); isStale {
+			g.searches.add(state)
 		}
 	}
 
@@ -162,5 +140,13 @@ func (g *Guard) CheckMiss(instance string, miss stale.Miss) error {
 	if state, isStale := g.firstStale(dependsOn); isStale {
 		return fmt.Errorf("%s; %w", state, stale.ErrUnknownRecipient)
 	}
-	return g.checkResync(dependsOn)
+	return nil
+}
+
+// checkComplete returns an error unless the node would tell any other reader that a key is missing.
+func (g *Guard) checkComplete(table string) error {
+	if err := g.config.Node.CheckServing(table); err != nil {
+		return err
+	}
+	return g.config.Node.CheckComplete()
 }

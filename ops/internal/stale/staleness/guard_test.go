@@ -30,14 +30,13 @@ type relay struct {
 	guard *staleness.Guard
 
 	isCutOff   atomic.Bool
-	hasSource  bool // for the table recipients
 	incomplete error
 	stalls     atomic.Pointer[[]api.StaleTable]
 }
 
 func (r *relay) Outage() (cluster.Outage, bool) {
 	if r.isCutOff.Load() {
-		return cluster.Outage{Reason: "the cable is cut", Since: time.Now()}, true
+		return cluster.Outage{Reason: "the cable is cut", Since: time.Now().Add(-time.Hour)}, true
 	}
 	return r.Node.Outage()
 }
@@ -54,13 +53,11 @@ func startRelay(t testing.TB, dir string, policy staleness.Policy) *relay {
 	host := &mta.Host{}
 	host.Configure(mta.Settings{ConfigDir: dir})
 	r.guard = staleness.New(staleness.Config{
-		Node:           r,
-		Postfix:        host,
-		IsRestart:      true,
-		Stalls:         func() []api.StaleTable { return *r.stalls.Load() },
-		IsSynchronized: func(table string) bool { return r.hasSource && table == "recipients" },
-		Mirrors:        func() map[string]string { return nil },
-		Policy:         func() staleness.Policy { return policy },
+		Node:    r,
+		Postfix: host,
+		Stalls:  func() []api.StaleTable { return *r.stalls.Load() },
+		Mirrors: func() map[string]string { return nil },
+		Policy:  func() staleness.Policy { return policy },
 	})
 	var running sync.WaitGroup
 	running.Go(func() { r.guard.Run(t.Context()) })
@@ -122,18 +119,31 @@ func TestGuard_Stall(t *testing.T) {
 	testkit.Eventually(t, "the recovery", func() error { return r.miss("recipients", "@relay.test") })
 }
 
-// TestGuard_AfterOutage ensures that a deferred recipient is not rejected between the end of an outage and the next sync.
-func TestGuard_AfterOutage(t *testing.T) {
+// TestGuard_RecoveryDuringSearch ensures that a recipient is not rejected if it arrives between two lookups of Postfix's search.
+func TestGuard_RecoveryDuringSearch(t *testing.T) {
 	t.Parallel()
 	r := startRelay(t, siteConfig(t), staleness.Defer)
-	r.hasSource = true
-	testkit.Eventually(t, "the end of the restart", func() error { return r.miss("recipients", "@relay.test") })
+	testkit.Simulate(t, func(t *testing.T) {
+		r.stalls.Store(&[]api.StaleTable{{Table: "recipients"}})
+		r.expect(t, "recipients", "new@relay.test", nil)
+		r.stalls.Store(new([]api.StaleTable))
+		r.expect(t, "recipients", "@relay.test", stale.ErrUnknownRecipient)
 
-	r.isCutOff.Store(true)
-	r.expect(t, "recipients", "@relay.test", stale.ErrUnknownRecipient)
-	r.isCutOff.Store(false)
-	r.expect(t, "recipients", "@relay.test", stale.ErrUnknownRecipient)
-	r.expect(t, "aliases", "@alias.test", nil)
+		time.Sleep(time.Second)
+		r.expect(t, "recipients", "@relay.test", nil)
+	})
+}
+
+// TestGuard_TransientStall ensures that a table which is about to recover defers unknown recipients, and is a note instead of a warning.
+func TestGuard_TransientStall(t *testing.T) {
+	t.Parallel()
+	r := startRelay(t, siteConfig(t), staleness.Defer)
+	r.stalls.Store(&[]api.StaleTable{{Table: "aliases", Transient: true}})
+	r.expect(t, "aliases", "@alias.test", stale.ErrUnknownRecipient)
+	status := r.status()
+	if len(status.StaleTables) != 1 || len(status.Warnings) > 0 || !strings.Contains(fmt.Sprint(status.Notes), "catching up: aliases") {
+		t.Errorf("stale tables %v, warnings %q, notes %q", status.StaleTables, status.Warnings, status.Notes)
+	}
 }
 
 // TestGuard_LockedOut ensures that a node which knows that it lacks changes answers harmless misses only in tables whose uses it knows.
@@ -162,8 +172,20 @@ func TestGuard_WithoutRule(t *testing.T) {
 		r.isCutOff.Store(true)
 		r.expect(t, "recipients", "@relay.test", nil)
 		r.expectWarning(t, warning)
+	}
+}
+
+// TestGuard_BehindWithoutRule ensures that a node which knows that it lacks changes answers as a standby would: with "not found" if the
+// operator has chosen that, but not if main.cf is unknown.
+func TestGuard_BehindWithoutRule(t *testing.T) {
+	t.Parallel()
+	for r, want := range map[*relay]error{
+		startRelay(t, siteConfig(t), staleness.Reject): nil,
+		startRelay(t, t.TempDir(), staleness.Defer):    errLockedOut,
+	} {
+		r.isCutOff.Store(true)
 		r.incomplete = errLockedOut
-		r.expect(t, "recipients", "ann@relay.test", errLockedOut)
+		r.expect(t, "recipients", "ann@relay.test", want)
 	}
 }
 
@@ -200,7 +222,7 @@ func BenchmarkMiss(b *testing.B) {
 		}
 	})
 	b.Run("guarded", func(b *testing.B) {
-		table := r.PostfixTable("aliases", r.guard.Covers)
+		table := r.ProxymapTable("aliases")
 		for b.Loop() {
 			table.Lookup(miss.Key)
 			r.guard.CheckMiss(staleness.OwnSockets, miss)

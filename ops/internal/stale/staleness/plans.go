@@ -68,7 +68,7 @@ func (g *Guard) Rules() map[string]*stale.Rule {
 	return rules
 }
 
-// Covers reports whether the rule of some instance protects all recipients that depend on a raft table.
+// Covers reports whether the rule of some instance knows the uses of a raft table.
 func (g *Guard) Covers(table string) bool {
 	for _, plan := range g.plans.Load().byDir {
 		if plan.Covered[table] {
@@ -178,7 +178,7 @@ func (g *Guard) derive(instance *mta.Instance, policy Policy) *stalerule.Plan {
 	}
 	plan := stalerule.Derive(input)
 	if policy == Reject {
-		return &stalerule.Plan{LookedUp: plan.LookedUp}
+		return &stalerule.Plan{LookedUp: plan.LookedUp, Covered: plan.Covered}
 	}
 	return plan
 }

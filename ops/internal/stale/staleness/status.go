@@ -1,13 +1,11 @@
 package staleness
 
 import (
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
-	"postraft/cluster"
 	"postraft/dict"
 	"postraft/ops/api"
 )
@@ -35,14 +33,26 @@ func (g *Guard) Tables() []api.StaleTable {
 func (g *Guard) AddTo(status *api.Status) {
 	current := g.plans.Load()
 	status.StaleTables = g.Tables()
-	for _, warning := range g.tableWarnings(current, status.StaleTables) {
+	var lasting []api.StaleTable
+	var transient []string
+	for _, state := range status.StaleTables {
+		if state.Transient {
+			transient = append(transient, state.Table)
+		} else {
+			lasting = append(lasting, state)
+		}
+	}
+	for _, warning := range g.tableWarnings(current, lasting) {
 		status.AddWarning(warning)
+	}
+	if len(transient) > 0 {
+		status.Notes = append(status.Notes, "these tables are catching up: "+strings.Join(transient, ", ")+current.effectOf(transient))
 	}
 	if status.NotReady != "" && slices.ContainsFunc(status.StaleTables, g.answersPostfix) {
 		status.NotReady += " (Postfix still gets answers, from stale tables)"
 	}
 
-	for _, limit := range g.limits(current) {
+	for _, limit := range current.limits(lasting) {
 		if limit.isHarmful {
 			status.AddWarning(api.Warning{Kind: api.WarnStaleRejects, Text: limit.text})
 		} else {
@@ -74,8 +84,7 @@ func (g *Guard) tableWarnings(current *plans, states []api.StaleTable) []api.War
 
 // answersPostfix reports whether known mail that needs a table flows, even if the node is not ready for other readers.
 func (g *Guard) answersPostfix(state api.StaleTable) bool {
-	err := g.config.Node.CheckServing(state.Table)
-	return g.Covers(state.Table) && (err == nil || errors.Is(err, cluster.ErrCannotCatchUp))
+	return g.Covers(state.Table) && g.config.Node.CheckServingStale(state.Table) == nil
 }
 
 // effectOf returns a clause on what it means for this relay's mail that some tables are stale, or "" if nothing changes.
@@ -100,19 +109,20 @@ type limit struct {
 	isHarmful bool // such a table is stale now
 }
 
-func (g *Guard) limits(current *plans) []limit {
+// limits returns the limits of all instances. states has the tables that are stale.
+func (p *plans) limits(states []api.StaleTable) []limit {
 	var limits []limit
-	for _, dir := range slices.Sorted(maps.Keys(current.byDir)) {
-		for _, gap := range current.byDir[dir].Gaps {
-			_, isStale := g.firstStale(gap.DependsOn)
+	for _, dir := range slices.Sorted(maps.Keys(p.byDir)) {
+		for _, gap := range p.byDir[dir].Gaps {
+			isStale := slices.ContainsFunc(states, func(state api.StaleTable) bool { return slices.Contains(gap.DependsOn, state.Table) })
 			text := fmt.Sprintf("while a table is stale, %s of %s still rejects unknown recipients: %s", gap.Parameter, dir, gap.Reason)
 			limits = append(limits, limit{text: text, isHarmful: isStale})
 		}
 	}
-	for _, instance := range current.clients {
-		if current.policy == Defer && current.find(instance) == nil {
+	for _, instance := range p.clients {
+		if p.policy == Defer && p.find(instance) == nil {
 			text := "while a table is stale, Postfix still rejects unknown recipients: " + whyNoPlan(instance)
-			limits = append(limits, limit{text: text, isHarmful: !g.areAllCurrent()})
+			limits = append(limits, limit{text: text, isHarmful: len(states) > 0})
 		}
 	}
 	return limits

@@ -41,7 +41,7 @@ type Plan struct {
 	// LookedUp has the raft tables that the instance uses for more than a cache.
 	LookedUp []string
 
-	// Covered has the raft tables whose uses are all known, and whose searches all have a decider.
+	// Covered has the raft tables that the instance uses. The rule can judge a miss only in these.
 	Covered map[string]bool
 }
 
@@ -65,7 +65,10 @@ func Derive(instance Instance) *Plan {
 	p := &planner{Instance: instance, uses: instance.Uses()}
 	p.searches = p.findSearches()
 	p.plan.LookedUp = slices.Sorted(maps.Keys(p.FirstParameters()))
-	p.plan.Covered = p.tablesWithKnownUses()
+	p.plan.Covered = map[string]bool{}
+	for table := range p.RaftTableUses() {
+		p.plan.Covered[table] = true
+	}
 	p.plan.Rule = stale.Rule{
 		Deciders: map[string]stale.Decider{},
 		NoUTF8:   !isEnabled(p.Config.Master(), "smtputf8_enable"),
@@ -77,21 +80,9 @@ func Derive(instance Instance) *Plan {
 		}
 		if err := p.addDecider(search); err != nil {
 			p.addGap(search, err)
-			for _, table := range search.dependsOn {
-				delete(p.plan.Covered, table)
-			}
 		}
 	}
 	return &p.plan
-}
-
-func (p *planner) tablesWithKnownUses() map[string]bool {
-	isUnlisted := func(use catalog.Use) bool { return use.Restriction == "" && !catalog.Lists(use.Parameter) }
-	known := map[string]bool{}
-	for table, uses := range p.RaftTableUses() {
-		known[table] = !slices.ContainsFunc(uses, isUnlisted)
-	}
-	return known
 }
 
 // addDecider adds the decider of a search to the rule, or returns why it has none.

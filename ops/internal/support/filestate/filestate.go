@@ -31,3 +31,18 @@ func After(err error) State {
 		return Failed
 	}
 }
+
+// A Poll says what has happened in the cluster before one check of a file.
+type Poll struct {
+	Index       uint64 // the raft index that the node has applied
+	WasRestored bool   // a snapshot has replaced the table since the previous poll
+}
+
+// A Report is the outcome of a Poll.
+type Report struct {
+	State State
+
+	// ReadAt is the Index of the latest poll that has found in the file what the table has received from it. It does not advance while
+	// an edit waits for its import.
+	ReadAt uint64
+}

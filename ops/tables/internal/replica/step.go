@@ -21,6 +21,9 @@ type Step struct {
 	NoUTF8 bool   `json:"no_utf8"`
 	Whole  bool   `json:"whole"` // Put contains all entries
 
+	// Stale says that the original may itself lack recent changes, for example because its source fails. Then so does the copy.
+	Stale bool `json:"stale,omitempty"`
+
 	// Put and Removed concern the permanent values for a LayeredCopy, and the values that lookups see for a FlatCopy.
 	Put     *packed.Table `json:"-"` // new and changed entries
 	Removed *packed.Table `json:"-"` // only the keys are used

@@ -1,0 +1,196 @@
+package sourcesync_test
+
+import (
+	"bytes"
+	"context"
+	"log/slog"
+	"path/filepath"
+	"sync"
+	"testing"
+	"time"
+
+	"postraft/cluster"
+	"postraft/cluster/clustertest"
+	"postraft/dict/testkit"
+	"postraft/ops/filewatch"
+	"postraft/ops/internal/access/auth"
+	"postraft/ops/internal/service"
+	"postraft/ops/internal/support/filestate"
+)
+
+// These tests share one invariant: after an interruption, a node calls the table "t" current only if it has the key "new", which the
+// source or file has gained in the meantime.
+
+// staleUntilDelivered checks the invariant on some nodes, until the table is current on all of them.
+func (s *site) staleUntilDelivered(nodes ...*clustertest.Node) {
+	s.Helper()
+	for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(5 * time.Millisecond) {
+		current := 0
+		for _, node := range nodes {
+			if _, isCutOff := node.Outage(); isCutOff || len(s.agent(node).Stalls()) > 0 {
+				continue
+			}
+			if _, found, _ := node.FSM().State().Lookup("t", []byte("new")); !found {
+				s.Fatalf("the table is current on %s, but lacks the new entry", node.Name())
+			}
+			current++
+		}
+		if current == len(nodes) {
+			return
+		}
+	}
+	s.Fatal("the table is still stale after a minute")
+}
+
+// startHourly starts an agent whose source is read so rarely that only a request can explain a sync.
+func (s *site) startHourly(node *clustertest.Node) {
+	s.start(node, "")
+	definition := s.definition(node, "a")
+	definition[0].Every = time.Hour
+	s.agent(node).Configure(definition, "")
+}
+
+// startWatcher starts an agent that watches the file "a". digest stands for the file in which the agent remembers its last import.
+func (s *site) startWatcher(node *clustertest.Node, digest *string) {
+	path := filepath.Join(s.dir, "a")
+	s.start(node, "", cluster.WatchedFile{Table: "t", Path: path})
+	a := s.agent(node)
+	watcher := &filewatch.Watcher{
+		Table:          "t",
+		Path:           path,
+		To:             a.coordinator.FileImporter(),
+		Logger:         slog.New(slog.DiscardHandler),
+		BeforePoll:     func(ctx context.Context) filestate.Poll { return a.BeginFilePoll(ctx, "t") },
+		AfterPoll:      func(report filestate.Report) { a.ReportFile("t", report) },
+		ImportedDigest: *digest,
+		SaveDigest: func(imported string) error {
+			*digest = imported
+			return nil
+		},
+	}
+	ctx, cancel := context.WithCancel(s.Context())
+	var watching sync.WaitGroup
+	watching.Go(func() { watcher.Run(ctx) })
+	stopAgent := a.stop
+	a.stop = func() {
+		cancel()
+		watching.Wait()
+		stopAgent()
+	}
+	s.Cleanup(a.stop)
+}
+
+// An importingSite has one follower that imports the table, from a source or a watched file.
+type importingSite struct {
+	*site
+	leader, importer, other *clustertest.Node
+	startImporter           func()
+}
+
+// withEachImporter runs a test on a site with a source, and on one with a watched file. The table is current at first.
+func withEachImporter(t *testing.T, test func(s importingSite)) {
+	for _, kind := range []string{"source", "file"} {
+		t.Run(kind, func(t *testing.T) {
+			testkit.Simulate(t, func(t *testing.T) {
+				s := importingSite{site: newSite(t, 3)}
+				s.leader, s.importer, s.other = s.Leader(), s.Followers()[0], s.Followers()[1]
+				s.startImporter = func() { s.startHourly(s.importer) }
+				if kind == "file" {
+					digest := new(string)
+					s.startImporter = func() { s.startWatcher(s.importer, digest) }
+				}
+				s.start(s.leader, "")
+				s.start(s.other, "")
+				s.startImporter()
+				s.allStall(noStalls)
+				test(s)
+			})
+		})
+	}
+}
+
+// restoreWithoutNewEntry gives the table the new entry, and returns a function that restores a snapshot from before that.
+func (s importingSite) restoreWithoutNewEntry() (restore func()) {
+	svc := s.agent(s.leader).service
+	var snapshot bytes.Buffer
+	if err := svc.SaveSnapshot(s.Context(), &snapshot); err != nil {
+		s.Fatal(err)
+	}
+	s.kill(s.other)
+	s.write("a", "k a\nnew a\n")
+	s.other.Start()
+	s.start(s.other, "")
+	s.allStall(noStalls)
+	s.other.Want("t", "new", "a")
+	return func() {
+		if _, err := svc.Session(auth.Job()).RestoreSnapshot(s.Context(), &snapshot, nil, service.WriteOptions{}); err != nil {
+			s.Fatal(err)
+		}
+	}
+}
+
+func TestInterruption_RestartOfAnotherNode(t *testing.T) {
+	withEachImporter(t, func(s importingSite) {
+		s.kill(s.other)
+		s.write("a", "k a\nnew a\n")
+		s.other.Start()
+		s.start(s.other, "")
+		s.staleUntilDelivered(s.other)
+	})
+}
+
+func TestInterruption_ImporterReturns(t *testing.T) {
+	withEachImporter(t, func(s importingSite) {
+		s.kill(s.importer)
+		s.allStall("is unreachable")
+		s.write("a", "k a\nnew a\n")
+		s.importer.Start()
+		s.startImporter()
+		s.staleUntilDelivered(s.Nodes...)
+	})
+}
+
+func TestInterruption_QuorumReturns(t *testing.T) {
+	withEachImporter(t, func(s importingSite) {
+		s.kill(s.leader)
+		s.kill(s.other)
+		time.Sleep(5 * time.Second)
+		s.write("a", "k a\nnew a\n")
+		s.other.Start()
+		s.start(s.other, "")
+		s.staleUntilDelivered(s.importer, s.other)
+	})
+}
+
+func TestInterruption_Restore(t *testing.T) {
+	withEachImporter(t, func(s importingSite) {
+		s.restoreWithoutNewEntry()()
+		s.staleUntilDelivered(s.Nodes...)
+	})
+}
+
+func TestInterruption_RestoreWhileImporterIsDown(t *testing.T) {
+	withEachImporter(t, func(s importingSite) {
+		restore := s.restoreWithoutNewEntry()
+		s.kill(s.importer)
+		restore()
+		s.importer.Start()
+		s.startImporter()
+		s.staleUntilDelivered(s.Nodes...)
+	})
+}
+
+// TestInterruption_SparesOtherNodes ensures that the restart of one node makes no table stale on the others.
+func TestInterruption_SparesOtherNodes(t *testing.T) {
+	withEachImporter(t, func(s importingSite) {
+		s.kill(s.other)
+		s.other.Start()
+		s.start(s.other, "")
+		for end := time.Now().Add(stallLimit); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
+			if stalls := append(s.agent(s.leader).Stalls(), s.agent(s.importer).Stalls()...); len(stalls) > 0 {
+				s.Fatalf("the other nodes have the stalls %v", stalls)
+			}
+		}
+		s.allCurrent()
+	})
+}

@@ -1,0 +1,89 @@
+package sourcesync
+
+import (
+	"context"
+	"math"
+	"slices"
+
+	"postraft/fsm"
+)
+
+// After an interruption, a node needs evidence that a table has received what its source or watched file has gained in the meantime. The
+// clocks of two hosts cannot show that a sync began after the interruption, but raft indexes can:
+//
+//  1. When the interruption ends, the node posts a request: the index that follows the one that it has applied.
+//  2. The importer, which is the reader of the source or a watcher of the file, waits until the log has reached that index, if necessary
+//     with an empty write. Then it synchronizes, ahead of its schedule.
+//  3. The importer posts a receipt, with the index at which that sync began and the resulting version of the table.
+//  4. The node withdraws its request when the receipt is for that index or a later one, and it has applied that version (doubts.go).
+//
+// An importer replaces its posted receipt only for a request, or after a failure. So the syncs of a healthy site change no record.
+
+// A receipt says that a sync has succeeded.
+type receipt struct {
+	Began   uint64 `json:"began"`   // the index that the importer had applied before it read the source or file
+	Version uint64 `json:"version"` // of the table after the sync
+}
+
+// answers reports whether a node that has applied an index has the result of a sync which began at the requested index or later.
+func (r receipt) answers(requested, applied uint64) bool {
+	return r.Began >= requested && applied >= r.Version
+}
+
+// receiptOrAssumed returns a posted receipt. An importer of version 1.3 or earlier posts none, so the others must rely on its report
+// that all is well.
+func receiptOrAssumed(posted *receipt) receipt {
+	if posted == nil {
+		return receipt{Began: math.MaxUint64}
+	}
+	return *posted
+}
+
+// receipts holds an importer's receipts for one table.
+type receipts struct {
+	latest receipt
+	posted receipt
+}
+
+// serve makes the latest receipt the posted one, unless that already answers a request.
+func (r *receipts) serve(requested uint64) {
+	if r.posted.Began < requested {
+		r.posted = r.latest
+	}
+}
+
+// requestedIndex returns the highest index that a node has requested for a table, or 0. A request from further ahead in the log than this
+// node does not count yet. That also excludes the last request of a node that was lost before the cluster was recovered with a shorter log.
+func (c *Coordinator) requestedIndex(known *site, table string) uint64 {
+	next := c.node.FSM().State().Index + 1
+	var highest uint64
+	for _, index := range known.requests[table] {
+		if index <= next {
+			highest = max(highest, index)
+		}
+	}
+	return highest
+}
+
+// beginIndex returns the receipt.Began of a sync that begins now. It first takes the log to the index of all requests.
+func (c *Coordinator) beginIndex(ctx context.Context, table string) uint64 {
+	_, isCutOff := c.node.Outage()
+	if !isCutOff && c.assessment.Load().outages != c.node.Outages() {
+		c.update() // This node is about to post a request itself, which the same sync can answer.
+	}
+	if !isCutOff && c.requestedIndex(c.site.Load(), table) > c.node.FSM().State().Index {
+		ctx, cancel := context.WithTimeout(ctx, troubleDelay)
+		defer cancel()
+		c.node.Barrier(ctx) // After a failure, the receipt does not answer the request, which therefore causes another sync.
+	}
+	return c.node.FSM().State().Index
+}
+
+// wasRestored reports whether a snapshot has replaced a table after an index, and up to a state. It is cheap if the table is unchanged.
+func (c *Coordinator) wasRestored(state *fsm.State, name string, after uint64) bool {
+	if table, exists := state.Table(name); exists && table.Version <= after {
+		return false
+	}
+	records, _ := c.node.FSM().History().Since(state, name, after)
+	return slices.ContainsFunc(records, func(record fsm.Record) bool { return record.Way == fsm.WaySnapshot })
+}
