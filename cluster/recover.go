@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
+	"postraft/cluster/gossip"
 	"postraft/cluster/store"
 	"postraft/fsm"
 )
@@ -26,6 +28,7 @@ var ErrInUse = store.ErrInUse
 type Recovery struct {
 	ID           string   // raft server id
 	Servers      []string // names in the last known configuration
+	Voters       []string // names of the voters among them
 	SnapshotLast uint64   // index of the newest snapshot, 0 if there is none
 	Last         uint64   // index of the last entry in the log or snapshot
 	Applied      uint64   // watermark: entries up to it are committed, later ones may not be
@@ -91,6 +94,9 @@ func (r *Recovery) inspect() (err error) {
 	}
 	for _, s := range config.Servers {
 		r.Servers = append(r.Servers, nameOf(string(s.ID)))
+		if s.Suffrage == raft.Voter {
+			r.Voters = append(r.Voters, nameOf(string(s.ID)))
+		}
 		if string(s.ID) == r.ID {
 			r.self = s
 		}
@@ -142,3 +148,17 @@ func (r *Recovery) Run() ([]fsm.TableInfo, error) {
 
 // Close closes the data directory.
 func (r *Recovery) Close() error { return r.stores.Close() }
+
+// KnownMembers returns the sorted names of the other members that the node with this data directory and name has known last.
+// It works without the raft state, so also after damage or a reset.
+func KnownMembers(dir, name string) []string {
+	known, _ := gossip.ReadKnown(store.Dir(dir).Path(store.KnownMembers)) // Without the file, no member is known.
+	var names []string
+	for id := range known {
+		if nameOf(id) != name {
+			names = append(names, nameOf(id))
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"postraft/cluster/store"
 	"postraft/dict"
 )
 
@@ -17,6 +18,7 @@ func (n *Node) warnings() []string {
 		n.ruleWarnings(),
 		n.survey.warnings(),
 		n.nameWarnings(),
+		n.rejoinWarnings(),
 		n.joinWarnings(),
 		n.identity.Warnings(),
 	)
@@ -56,6 +58,20 @@ func (n *Node) nameWarnings() []string {
 		}
 	}
 	return warnings
+}
+
+// rejoinWarnings reports that a node which was one of two has been reset. The other one cannot admit it without a quorum.
+func (n *Node) rejoinWarnings() []string {
+	if n.raft.formed() || !n.disk.Dir.Has(store.RejoinMark) {
+		return nil
+	}
+	others := KnownMembers(string(n.disk.Dir), n.cfg.Name)
+	if len(others) != 1 {
+		return nil
+	}
+	return []string{fmt.Sprintf("this node was one of two, so %s may have lost the quorum that it needs to admit this node again; "+
+		"if \"postraft status\" there shows no leader, run there: systemctl stop postraft && postraft recover --yes && "+
+		"systemctl start postraft", others[0])}
 }
 
 // joinWarnings reports the names in Config.Join that do not resolve.

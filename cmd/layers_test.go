@@ -4,6 +4,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"go/types"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -32,7 +33,7 @@ var (
 // layers has the rules of the packages below ops. A package that is not listed may import no other of them.
 var layers = map[string]layerRule{
 	"api":    {ops: []string{"tables"}, forbidden: flags},
-	"client": {ops: []string{"api", "tables", "route", "keyring", "internal/access/loginuser"}, forbidden: flags},
+	"client": {ops: []string{"api", "tables", "route", "keyring", "internal/access/loginuser", "internal/support/hostmemory"}, forbidden: flags},
 
 	"tables": {
 		ops: []string{"tables/internal/changeset", "tables/internal/commit", "tables/internal/replica", "tables/internal/threeway",
@@ -129,8 +130,9 @@ var layers = map[string]layerRule{
 	"internal/support/fsutil":   {ops: []string{"api"}},
 	"internal/opstest":          {ops: []string{"tables"}},
 
-	"internal/relay/standbycopy": {ops: []string{"internal/support/task"}, forbidden: web},
-	"internal/support/filestate": {ops: []string{"api"}},
+	"internal/relay/standbycopy":  {ops: []string{"internal/support/task"}, forbidden: web},
+	"internal/support/hostmemory": {},
+	"internal/support/filestate":  {ops: []string{"api"}},
 
 	"keyring":                 {ops: []string{"api"}},
 	"adopt":                   adoptRule(""),
@@ -145,7 +147,8 @@ var layers = map[string]layerRule{
 	"adopt/internal/adopttest": {ops: []string{"client", "sourcesync", "internal/server", "internal/service", "internal/relay/adopted",
 		"adopt/internal/observe"}},
 	"adopt/internal/rollout": {ops: []string{"api"}, forbidden: web},
-	"agent": {ops: []string{"api", "client", "tables", "keyring", "sourcesync", "filewatch", "internal/service", "internal/stale/staleness",
+	"agent": {ops: []string{"internal/support/hostmemory",
+		"api", "client", "tables", "keyring", "sourcesync", "filewatch", "internal/service", "internal/stale/staleness",
 		"internal/server", "internal/relay/mirror", "internal/relay/autosave", "internal/relay/mta", "internal/server/monitor", "internal/access/apicert",
 		"internal/support/task", "internal/support/fsutil", "internal/relay/adopted", "internal/service/bans", "internal/access/auth", "internal/relay/board",
 		"internal/relay/standbycopy", "internal/support/filestate"}},
@@ -155,7 +158,7 @@ var layers = map[string]layerRule{
 func checkRule(siblings ...string) layerRule {
 	rule := layerRule{
 		ops: []string{"api", "route", "route/conf", "route/restriction", "internal/postfix/cost", "internal/postfix/parameter",
-			"internal/relay/mta", "internal/support/spelling"},
+			"internal/relay/mta", "internal/support/spelling", "internal/support/hostmemory"},
 		forbidden: slices.Concat(web, flags, []string{"postraft/cluster", "github.com/hashicorp"}),
 	}
 	for _, name := range append(siblings, "model", "findings", "pass") {
@@ -336,6 +339,25 @@ func TestBubbles_ThroughTestkit(t *testing.T) {
 			call, isCall := node.(*ast.CallExpr)
 			if isCall && methodName(call) == "Test" {
 				t.Errorf("%s calls synctest.Test, instead of testkit.InBubble or testkit.Simulate", file.path)
+			}
+			return true
+		})
+	}
+}
+
+// TestFileWriters_OnlyOne ensures that no package besides safefile publishes a file under a new name, as an atomic writer must.
+func TestFileWriters_OnlyOne(t *testing.T) {
+	// These move an existing file aside, and write none.
+	movers := []string{"cluster/store/dir.go", "cmd/internal/setup/switch.go"}
+	for _, file := range parseSources(t, "cmd/internal/cli", "cmd/internal/setup", "cmd/postraft", "cmd/postraft-proxymap",
+		"cluster", "fsm", "proxy", "dict", "ops") {
+		if file.isTest || file.pkg == "postraft/dict/safefile" || slices.Contains(movers, file.path) {
+			continue
+		}
+		ast.Inspect(file.File, func(node ast.Node) bool {
+			call, isCall := node.(*ast.CallExpr)
+			if isCall && slices.Contains([]string{"os.Rename", "unix.Renameat", "private.ReplaceFile"}, types.ExprString(call.Fun)) {
+				t.Errorf("%s calls %s, instead of package safefile", file.path, types.ExprString(call.Fun))
 			}
 			return true
 		})

@@ -18,7 +18,6 @@ import (
 	"time"
 
 	"postraft/cluster"
-	"postraft/cluster/store"
 	"postraft/dict/budget"
 	"postraft/fsm"
 	"postraft/ops/api"
@@ -48,6 +47,9 @@ const watchdogInterval = 2 * time.Second
 type Options struct {
 	Version string    // of the program
 	Stderr  io.Writer // receives the log
+
+	// Terminal, if it is not nil, supplies the answer to a question that the agent prints on Stderr before a dangerous reset.
+	Terminal io.Reader
 
 	// Supervised makes a node that has left its cluster fail with api.Denied instead of api.Config.
 	Supervised bool
@@ -132,8 +134,8 @@ func Run(ctx context.Context, settings *Settings, options Options) error {
 	defer signal.Stop(hangupCh)
 
 	if settings.reset {
-		if err := store.Dir(settings.Node.DataDir).Discard(api.ResetMarkPrefix + "--reset"); err != nil {
-			return configError("%v", err)
+		if err := reset(settings.Node, options, log); err != nil {
+			return err
 		}
 	}
 	pastEvents := eventCounts{}

@@ -17,6 +17,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/private"
 	"postraft/ops/api"
+	"postraft/ops/internal/support/hostmemory"
 )
 
 const (
@@ -138,7 +139,7 @@ func (s *Settings) warnOfOddities() {
 
 // deriveDefaults fills in the values that depend on the host or on other settings.
 func (s *Settings) deriveDefaults() {
-	s.maxMemory = usableMemory(s.maxMemory, memoryLimit("/"))
+	s.maxMemory = usableMemory(s.maxMemory, hostmemory.Limit("/"))
 	if s.Node.MaxTableBytes == 0 {
 		s.Flags.Lookup("max-table-bytes").Value.Set(defaultTableBytes(s.maxMemory))
 	}

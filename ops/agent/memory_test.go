@@ -3,6 +3,7 @@ package agent
 import (
 	"os"
 	"path/filepath"
+	"postraft/ops/internal/support/hostmemory"
 	"runtime"
 	"runtime/debug"
 	"testing"
@@ -53,7 +54,7 @@ func TestMemoryLimit(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if memory, tables := memoryLimit(root), defaultTableBytes(memoryLimit(root)); memory != tt.memory || tables != tt.tables {
+		if memory, tables := hostmemory.Limit(root), defaultTableBytes(hostmemory.Limit(root)); memory != tt.memory || tables != tt.tables {
 			t.Errorf("%s: %d bytes of memory, %s for tables; want %d and %s", tt.name, memory, tables, tt.memory, tt.tables)
 		}
 	}
@@ -70,7 +71,7 @@ func TestTuneCollector(t *testing.T) {
 		t.Setenv("GOGC", tt.gogc)
 		tables, history := make([]byte, tt.bytes), make([][]byte, tt.slices)
 		runtime.GC()
-		stop := tuneCollector(memoryLimit("/"))
+		stop := tuneCollector(hostmemory.Limit("/"))
 		stop()
 		if got := debug.SetGCPercent(77); got != tt.percent {
 			t.Errorf("GOGC=%q, %d bytes, %d slices: %d percent, want %d", tt.gogc, tt.bytes, tt.slices, got, tt.percent)
@@ -88,7 +89,7 @@ func TestTuneCollector_Garbage(t *testing.T) {
 	tables, history := make([]byte, 96<<20), make([]*byte, 36<<17)
 	runtime.GC()
 	testkit.InBubble(t, func(t *testing.T) {
-		stop := tuneCollector(memoryLimit("/"))
+		stop := tuneCollector(hostmemory.Limit("/"))
 		synctest.Wait()
 		runtime.KeepAlive(make([]*byte, 12<<17))
 		time.Sleep(time.Minute)

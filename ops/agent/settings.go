@@ -31,6 +31,7 @@ type Settings struct {
 	snapshotDir   string
 	snapshotEvery time.Duration
 	snapshotKeep  int
+	snapshotGroup string
 	reloadFile    string
 
 	proxymapSockets   []string
@@ -173,6 +174,8 @@ func (s *Settings) addTableFlags() {
 		"interval between automatic snapshots; none is saved if nothing has changed")
 	s.Flags.Var(single(&s.snapshotKeep, "N", "24", number(1)), "snapshot-keep",
 		"number of automatic snapshots to keep")
+	s.Flags.Var(single(&s.snapshotGroup, "GROUP", "", text()), "snapshot-group",
+		"let the group with this name or ID read the automatic snapshots (default: only the agent's user)")
 
 	s.Flags.Var(list(&s.mirrors, "TABLE=TYPE:PATH", parseMirror), "mirror",
 		"keep the local Postfix table TYPE:PATH in sync with the raft table TABLE (repeatable)")

@@ -19,6 +19,11 @@ func (s snapshotSource) Status() cluster.Status {
 	return s.node.Status()
 }
 
+func (s snapshotSource) PermanentSignature(name string) string {
+	table, _ := s.node.FSM().State().Table(name) // A table that has just been dropped is nil, and has the empty signature.
+	return table.PermanentSignature()
+}
+
 func (s snapshotSource) SaveSnapshot(ctx context.Context, w io.Writer) error {
 	return s.service.SaveSnapshot(ctx, w)
 }

@@ -100,6 +100,7 @@ func (a *agent) createJobs() {
 			Dir:      a.settings.snapshotDir,
 			Every:    a.settings.snapshotEvery,
 			Keep:     a.settings.snapshotKeep,
+			Group:    a.settings.snapshotGroup,
 			Source:   snapshotSource{node: a.node, service: a.service},
 			Logger:   a.log,
 			Warnings: a.warnings,

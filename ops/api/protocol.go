@@ -32,6 +32,9 @@ const (
 	// TimeHeader in a JSON reply is the time on which the voters agree, as in RFC 3339.
 	TimeHeader = "Postraft-Time"
 
+	// InputLimitHeader in the list of tables is how many bytes one upload may have. It is missing if there is no limit.
+	InputLimitHeader = "Postraft-Input-Limit"
+
 	// TimeoutHeader in a request is how long the agent may work on it, as a Go duration. The time
 	// spent receiving the body does not count. Zero asks for no limit.
 	TimeoutHeader = "Postraft-Timeout"
@@ -73,6 +76,10 @@ const (
 
 	// MaxHeaderBytes limits the URL and the headers of a request.
 	MaxHeaderBytes = 64 << 10
+
+	// MinInputLimit is the least value of InputLimitHeader. A modest input is thus read completely, and its refusal can state
+	// exact figures.
+	MinInputLimit = 16 << 20
 
 	// MaxBatchSize is the largest number of changes in one batch.
 	MaxBatchSize = 10_000

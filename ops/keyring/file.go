@@ -113,7 +113,7 @@ func editFile(path string, change func(trust.Secrets) (trust.Secrets, error)) er
 	text, info, readErr := private.ReadFile(path)
 	before, parseErr := parseFile(text)
 	if err := cmp.Or(lockErr, readErr, parseErr); err != nil {
-		return fmt.Errorf("edit secret file %s: %w", path, err)
+		return &fs.PathError{Op: "edit secret file", Path: path, Err: err}
 	}
 	after, err := change(before)
 	if err != nil || slices.Equal(before, after) {

@@ -38,12 +38,14 @@ func TestCheck_Summary(t *testing.T) {
 			t.Errorf("%v without a terminal: %+v", args, r)
 		}
 
-		user, program := terminal(t)
-		config := cli.Config{Stdin: program, Stdout: program, Stderr: io.Discard, Environ: []string{"POSTRAFT_RUN_DIR=" + n.RunDir}}
-		code := cli.Run(t.Context(), args, config)
-		program.Close()
-		shown, _ := io.ReadAll(user) // A closed terminal ends with an error instead of EOF.
-		if code != 0 || strings.TrimSpace(string(shown)) != want {
+		terminal := clitest.OpenTerminal(t)
+		code := cli.Run(t.Context(), args, cli.Config{
+			Stdin:   terminal.Program,
+			Stdout:  terminal.Program,
+			Stderr:  io.Discard,
+			Environ: []string{"POSTRAFT_RUN_DIR=" + n.RunDir},
+		})
+		if shown := terminal.Close(); code != 0 || strings.TrimSpace(shown) != want {
 			t.Errorf("%v on a terminal exits %d with %q", args, code, shown)
 		}
 	}

@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"io"
 	"path/filepath"
 	"testing"
 
@@ -19,16 +18,11 @@ func TestLeave_UsedByPostfix(t *testing.T) {
 	relay := first.StartNonvoter("--proxymap-socket", socket, "--approve-all-raft", "--mail-version", "3.7")
 	clitest.DialProxymap(t, socket).Lookup("raft:virtual", "info@example.com")
 
-	user, program := terminal(t)
-	if _, err := io.WriteString(user, "no\n"); err != nil {
-		t.Fatal(err)
-	}
-	var stderr clitest.Output
-	config := cli.Config{Stdin: program, Stdout: program, Stderr: &stderr, Environ: []string{"POSTRAFT_RUN_DIR=" + relay.RunDir}}
-	if code := cli.Run(t.Context(), []string{"leave"}, config); code == cli.ExitOK {
+	person := relay.RunOnTerminal("no", "leave")
+	if person.Code == cli.ExitOK {
 		t.Fatal("the node has left although the answer was no")
 	}
-	clitest.Has(t, stderr.String(), "nothing was changed")
+	clitest.Has(t, person.Out, "nothing was changed")
 
 	script := relay.Run("leave")
 	if script.Code != cli.ExitOK {

@@ -1,17 +1,11 @@
 package agent
 
 import (
-	"bufio"
 	"fmt"
-	"io"
-	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
-	"time"
-
-	"golang.org/x/sys/unix"
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
@@ -75,29 +69,6 @@ func TestMissingTable_IsTold(t *testing.T) {
 	}
 }
 
-// terminal returns the two ends of a new terminal: that of its user, and that of a program.
-func terminal(t *testing.T) (user, program *os.File) {
-	t.Helper()
-	user, err := os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { user.Close() })
-	number, err := unix.IoctlGetInt(int(user.Fd()), unix.TIOCGPTN)
-	if err == nil {
-		err = unix.IoctlSetPointerInt(int(user.Fd()), unix.TIOCSPTLCK, 0)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	program, err = os.OpenFile(fmt.Sprintf("/dev/pts/%d", number), os.O_RDWR|unix.O_NOCTTY, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { program.Close() })
-	return user, program
-}
-
 // TestTableDrop_Used ensures that a table that Postfix asks any relay for is not dropped or renamed unnoticed: a script is
 // warned, and a person at a terminal is asked.
 func TestTableDrop_Used(t *testing.T) {
@@ -128,41 +99,15 @@ func TestTableDrop_Used(t *testing.T) {
 			t.Errorf("%v: %+v, want %s", args, r, want)
 		}
 	}
-	user, program := terminal(t)
-	if err := user.SetReadDeadline(time.Now().Add(testkit.Patience)); err != nil {
-		t.Fatal(err)
-	}
-	in := bufio.NewReader(user)
-	ask := func(answer string, args ...string) clitest.Result {
-		t.Helper()
-		var said clitest.Output
-		config := cli.Config{Stdin: program, Stdout: program, Stderr: &said, Environ: []string{"POSTRAFT_RUN_DIR=" + n.RunDir}}
-		if answer != "" {
-			if _, err := io.WriteString(user, answer+"\n"); err != nil {
-				t.Fatal(err)
-			}
-		}
-		code := cli.Run(t.Context(), args, config)
-		fmt.Fprintln(program, "end")
-		var out strings.Builder
-		for !strings.HasSuffix(out.String(), "end\r\n") {
-			line, err := in.ReadString('\n')
-			if err != nil {
-				t.Fatal(err)
-			}
-			out.WriteString(line)
-		}
-		return clitest.Result{Code: code, Out: out.String(), Err: said.String()}
-	}
-	if r := ask("no", "table", "drop", "c"); r.Code != cli.ExitUsage || !strings.Contains(r.Err, "nothing was changed") ||
+	if r := n.RunOnTerminal("no", "table", "drop", "c"); r.Code != cli.ExitUsage || !strings.Contains(r.Out, "nothing was changed") ||
 		!strings.Contains(r.Out, "on n2 (proxymap, ") {
 		t.Errorf("a person who says no: %+v", r)
 	}
 	n.OK("table", "info", "c")
-	if r := ask("yes", "table", "rename", "c", "d"); r.Code != 0 || !strings.Contains(r.Out, "c: renamed") {
+	if r := n.RunOnTerminal("yes", "table", "rename", "c", "d"); r.Code != 0 || !strings.Contains(r.Out, "c: renamed") {
 		t.Errorf("a person who says yes: %+v", r)
 	}
-	if r := ask("", "table", "rename", "d", "c", "--yes"); r.Code != 0 || strings.Contains(r.Out, "Type yes") {
+	if r := n.RunOnTerminal("", "table", "rename", "d", "c", "--yes"); r.Code != 0 || strings.Contains(r.Out, "Type yes") {
 		t.Errorf("--yes: %+v", r)
 	}
 }

@@ -61,12 +61,16 @@ func (c *agentCommand) run(ctx context.Context, _ []string) error {
 	if err != nil {
 		return err
 	}
-	return agent.Run(ctx, c.settings, agent.Options{
+	options := agent.Options{
 		Version:    c.config.Version,
 		Stderr:     c.config.Stderr,
 		Supervised: c.supervised,
 		WatchPoll:  c.config.WatchPoll,
-	})
+	}
+	if isTerminal(c.config.Stdin) && isTerminal(c.config.Stderr) {
+		options.Terminal = c.config.Stdin
+	}
+	return agent.Run(ctx, c.settings, options)
 }
 
 // printReport prints the result of --check-config, and returns an error if the report has any.

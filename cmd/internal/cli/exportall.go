@@ -81,10 +81,9 @@ func (c *exportCommand) filesToExport(ctx context.Context) (files []tablefile.Di
 
 	leftOut = []string{}
 	for _, info := range infos {
-		isCache := info.Settings.IsCache() || info.Settings.WriteDeadline == dict.CacheWriteDeadline
 		switch {
 		case dict.IsReserved(info.Name):
-		case hasSource[info.Name] || isCache:
+		case hasSource[info.Name] || api.IsCache(info):
 			leftOut = append(leftOut, info.Name)
 		default:
 			file, err := tablefile.FileFor(info.Name, info.Type)

@@ -12,6 +12,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/tablefile"
 	"postraft/ops/api"
+	"postraft/ops/client"
 )
 
 // stdioName is the file name that stands for standard input or output.
@@ -44,6 +45,22 @@ func (a *app) openInput(name string) (*input, error) {
 	}
 }
 
+// rereadable returns the content of the input in a form that can be read several times. It keeps that of a pipe in memory.
+func (in *input) rereadable(limit *client.InputLimit) (*io.SectionReader, error) {
+	if file, isFile := in.ReadCloser.(*os.File); isFile && in.size != unknownTotal {
+		return io.NewSectionReader(file, 0, in.size), limit.Check(in.size)
+	}
+	// The budget must allow for the copy that ReadAll makes.
+	content, err := io.ReadAll(limit.Memory().Reader(limit.Reader(in), 1))
+	if err := limit.Err(); err != nil {
+		return nil, err
+	}
+	if err != nil {
+		return nil, err
+	}
+	return io.NewSectionReader(bytes.NewReader(content), 0, int64(len(content))), nil
+}
+
 // describeInput returns the name of an input for messages.
 func describeInput(name string) string {
 	if name == stdioName {
@@ -60,7 +77,11 @@ func (a *app) loadFile(ctx context.Context, name, tableType string, text dict.So
 	}
 	defer in.Close()
 
-	head, reader, err := peek(in, hint.HeadSize)
+	limit := a.client().NewInputLimit(ctx)
+	if err := limit.Check(in.size); err != nil {
+		return tablefile.File{}, err
+	}
+	head, reader, err := peek(limit.Reader(in), hint.HeadSize)
 	if err != nil {
 		return tablefile.File{}, invalidTextError(name, err, format.IsCSV(name))
 	}
@@ -72,9 +93,13 @@ func (a *app) loadFile(ctx context.Context, name, tableType string, text dict.So
 	}
 
 	text.Clock = a.client().Clock(ctx)
+	text.Memory = limit.Memory()
 	bar := a.startProgress("reading "+describeInput(name), in.size, countBytes)
 	file, err := tablefile.Load(io.TeeReader(reader, bar), name, tableType, text, format)
 	bar.finish()
+	if err := limit.Err(); err != nil {
+		return tablefile.File{}, err
+	}
 
 	reading := api.ReadingOf(file)
 	for _, line := range reading.Summary {

@@ -40,7 +40,8 @@ func newRecoverCommand(a *app) *cobra.Command {
 		Use:   "recover",
 		Short: "Recover from a permanent loss of quorum",
 		Long: `Turns the data directory of a stopped agent into a cluster of one node. It shows what it has found, and asks before it
-changes anything. Use it only if a majority of the voters will never return.
+changes anything. Use it only if half of the voters or more have lost their data, or will never return. That includes one of two
+nodes that has been reset or reinstalled: run it on the other one.
 
 Run it on exactly one surviving node, the one with the highest last entry, and then start its agent. All log entries are
 kept, including those after the applied index, which may never have been acknowledged. Once its tables are verified, reset the

@@ -3,13 +3,12 @@ package cli
 import (
 	"context"
 	"io"
-	"os"
 
 	"github.com/spf13/cobra"
 
-	"postraft/dict/safefile"
 	"postraft/fsm"
 	"postraft/ops/api"
+	"postraft/ops/client"
 )
 
 func newSnapshotCommand(a *app) *cobra.Command {
@@ -61,49 +60,6 @@ func (a *app) printSnapshotInfo(info snapshotInfo) error {
 	return nil
 }
 
-func newSnapshotSaveCommand(a *app) *cobra.Command {
-	return &cobra.Command{
-		Use:   "save FILE|-",
-		Short: "Save all tables to a file",
-		Long: `Saves a snapshot of all tables to FILE, or to standard output. FILE only appears once it is complete, synced to disk
-and verified.`,
-		Example: "  postraft snapshot save /var/backups/postraft.snap",
-		Args:    exactArgs(1),
-		RunE:    a.runE(a.runSnapshotSave),
-	}
-}
-
-func (a *app) runSnapshotSave(ctx context.Context, args []string) error {
-	path := args[0]
-	if path == stdioName {
-		return a.client().SaveSnapshot(ctx, a.stdout)
-	}
-
-	var info snapshotInfo
-	err := safefile.WriteFunc(path, safefile.Options{}, func(file *os.File) error {
-		var err error
-		info, err = a.downloadSnapshot(ctx, path, file)
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	return a.printSnapshotInfo(info)
-}
-
-// downloadSnapshot writes a snapshot to a file, and verifies it by reading it back.
-func (a *app) downloadSnapshot(ctx context.Context, name string, file *os.File) (snapshotInfo, error) {
-	bar := a.startProgress("saving", unknownTotal, countBytes)
-	defer bar.finish()
-	if err := a.client().SaveSnapshot(ctx, io.MultiWriter(file, bar)); err != nil {
-		return snapshotInfo{}, err
-	}
-	if _, err := file.Seek(0, io.SeekStart); err != nil {
-		return snapshotInfo{}, err
-	}
-	return verifySnapshot(name, file)
-}
-
 func newSnapshotInspectCommand(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:     "inspect FILE|-",
@@ -121,7 +77,14 @@ func (a *app) runSnapshotInspect(_ context.Context, args []string) error {
 		return err
 	}
 	defer in.Close()
-	info, err := verifySnapshot(name, in)
+	limit := client.NewHostInputLimit()
+	if err := limit.Check(in.size); err != nil {
+		return err
+	}
+	info, err := verifySnapshot(name, limit.Reader(in))
+	if err := limit.Err(); err != nil {
+		return err
+	}
 	if err != nil {
 		return err
 	}

@@ -4,10 +4,13 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/spf13/cobra"
 
+	"postraft/dict"
 	"postraft/ops/api"
+	"postraft/ops/client"
 	"postraft/ops/tables"
 )
 
@@ -17,6 +20,7 @@ type snapshotRestoreCommand struct {
 	tables []string
 	force  bool
 	dryRun bool
+	yes    bool
 }
 
 func newSnapshotRestoreCommand(a *app) *cobra.Command {
@@ -27,51 +31,166 @@ func newSnapshotRestoreCommand(a *app) *cobra.Command {
 		Long: `Verifies a snapshot file, and then atomically restores its tables on all nodes, with their types, entries and settings.
 For each table it reports on standard error how many entries were added, changed and removed, and how to undo that.
 
-Without --table, tables that are not in the snapshot are dropped, and a warning names those that a source or a watched file
-will overwrite. With --table, restoring a table that is synchronized from a source requires --force.`,
+Before it commits, it warns of what the restore will break. On a terminal it asks for confirmation, unless the restore only
+adds entries and breaks nothing.
+
+Without --table, tables that are not in the snapshot are dropped. With --table, restoring a table that is synchronized
+from a source requires --force. Sources and watched files bring their tables up to date right after a restore, and Postfix
+defers unknown recipients until then.`,
 		Example: `  postraft snapshot restore before-upgrade.snapshot --dry-run
   postraft snapshot restore before-upgrade.snapshot --table virtual_alias`,
 		Args: exactArgs(1),
 		RunE: a.runE(c.run),
 	}
 	addOverrideSourceFlag(cmd, &c.force)
+	addYesFlag(cmd, &c.yes)
 	cmd.Flags().StringArrayVar(&c.tables, "table", nil, "restore only the table with this `name` (repeatable)")
 	cmd.Flags().BoolVar(&c.dryRun, "dry-run", false, "show what would be added, changed and removed, and change nothing")
 	return cmd
 }
 
 func (c *snapshotRestoreCommand) run(ctx context.Context, args []string) error {
-	report, err := c.upload(ctx, args[0])
+	in, err := c.openInput(args[0])
+	if err != nil {
+		return err
+	}
+	defer in.Close()
+	snapshot, err := in.rereadable(c.client().NewInputLimit(ctx))
+	if err != nil {
+		return err
+	}
+	if c.dryRun {
+		return c.runDry(ctx, snapshot)
+	}
+
+	announced, err := c.announce(ctx, snapshot)
+	if err != nil {
+		return err
+	}
+	upload, finish := c.startUpload("sending", snapshot)
+	report, err := c.reviewed(c.bulkClient(snapshot.Size())).RestoreSnapshotReport(ctx, upload, c.tables, c.force)
+	finish()
+	if err != nil {
+		return err
+	}
+	c.review = withoutFindingsOf(report.Review, announced)
+	if c.json {
+		return c.printJSON(report)
+	}
+	c.printRestored(report)
+	return nil
+}
+
+func (c *snapshotRestoreCommand) runDry(ctx context.Context, snapshot *io.SectionReader) error {
+	report, err := c.preview(ctx, c.reviewed(c.bulkClient(snapshot.Size())), snapshot)
 	if err != nil {
 		return err
 	}
 	c.warnOfRefusal()
-	switch {
-	case c.json:
+	c.warnOfDroppedTables(ctx, report)
+	if c.json {
 		return c.printJSON(report)
-	case c.dryRun:
-		c.printChanges(report)
-	default:
-		c.printRestored(report)
 	}
+	c.printChanges(report)
 	return nil
 }
 
-func (c *snapshotRestoreCommand) upload(ctx context.Context, name string) (api.RestoreReport, error) {
-	in, err := c.openInput(name)
-	if err != nil {
-		return api.RestoreReport{}, err
-	}
-	defer in.Close()
-	bar := c.startProgress("sending", in.size, countBytes)
-	defer bar.finish()
+func (c *snapshotRestoreCommand) preview(ctx context.Context, agent *client.Client, snapshot *io.SectionReader) (api.RestoreReport, error) {
+	upload, finish := c.startUpload("comparing", snapshot)
+	defer finish()
+	return agent.DiffSnapshot(ctx, upload, c.tables)
+}
 
-	agent := c.reviewed(c.bulkClient(max(in.size, 0)))
-	snapshot := io.TeeReader(in, bar)
-	if c.dryRun {
-		return agent.DiffSnapshot(ctx, snapshot, c.tables)
+// startUpload returns a new reader of the whole snapshot. It advances a progress bar until finish is called.
+func (c *snapshotRestoreCommand) startUpload(description string, snapshot *io.SectionReader) (upload io.Reader, finish func()) {
+	bar := c.startProgress(description, snapshot.Size(), countBytes)
+	return io.TeeReader(io.NewSectionReader(snapshot, 0, snapshot.Size()), bar), bar.finish
+}
+
+// announce warns of what the restore will break, and returns the findings that it has printed. On a terminal it also lists the
+// changes, and returns an error unless the user confirms them.
+func (c *snapshotRestoreCommand) announce(ctx context.Context, snapshot *io.SectionReader) (api.Review, error) {
+	mayAsk := c.isInteractive() && !c.yes
+	agent := c.bulkClient(snapshot.Size())
+	var agentWarning string // The restore itself repeats it, so it is printed here only before a question.
+	agent.Warn = func(text string) { agentWarning = text }
+
+	report, err := c.preview(ctx, agent, snapshot)
+	if api.HasKind(err, api.Usage) && mayAsk {
+		return api.Review{}, c.confirm("This agent is too old to preview a restore. Restore anyway?")
 	}
-	return agent.RestoreSnapshotReport(ctx, snapshot, c.tables, c.force)
+	if api.HasKind(err, api.Usage) {
+		return api.Review{}, nil
+	}
+	if err != nil {
+		return api.Review{}, err
+	}
+
+	asks := mayAsk && (len(report.Problems) > 0 || slices.ContainsFunc(report.Changes, losesData))
+	if asks {
+		for _, table := range report.Changes {
+			c.printf("%s", describeRestoredTable(table))
+		}
+	}
+	c.warnOfDroppedTables(ctx, report)
+	c.warnOfProblems(report.Review)
+	if !asks {
+		return report.Review, nil
+	}
+	if agentWarning != "" {
+		c.warnf("%s", agentWarning)
+	}
+	if slices.ContainsFunc(report.Changes, changesTokens) {
+		c.warnf("the tokens are restored too: newer ones stop working, and revoked ones work again")
+	}
+	return report.Review, c.confirm("Restore these tables on all nodes?")
+}
+
+// warnOfDroppedTables names the relays that have looked up a table which the restore drops. That also covers a Postfix whose
+// configuration the agent cannot read.
+func (c *snapshotRestoreCommand) warnOfDroppedTables(ctx context.Context, report api.RestoreReport) {
+	for _, table := range report.Changes {
+		if !table.Dropped || dict.IsReserved(table.Table) {
+			continue
+		}
+		uses, err := c.client().TableUses(ctx, table.Table)
+		if err != nil {
+			c.warnf("the restore drops table %s, and it is not known whether Postfix looks it up: %v", table.Table, err)
+		} else if warning := describeUses(table.Table, uses); warning != "" {
+			c.warnf("the restore drops table %s: %s; to keep it, name the other tables with --table", table.Table, warning)
+		}
+	}
+}
+
+func losesData(table tables.RestoredTable) bool {
+	return table.Dropped || table.Changed+table.Removed > 0
+}
+
+func changesTokens(table tables.RestoredTable) bool {
+	return table.Table == dict.TokenTable && table.Added+table.Changed+table.Removed > 0
+}
+
+// withoutFindingsOf returns what a review says in addition to an earlier one.
+func withoutFindingsOf(review, earlier api.Review) api.Review {
+	printed := map[string]bool{}
+	for _, problem := range earlier.Problems {
+		printed[problem.String()] = true
+	}
+	var news api.Review
+	for _, problem := range review.Problems {
+		if !printed[problem.String()] {
+			news.Problems = append(news.Problems, problem)
+		}
+	}
+	for _, notice := range review.Notices {
+		if !slices.Contains(earlier.Notices, notice) {
+			news.Notices = append(news.Notices, notice)
+		}
+	}
+	if earlier.Unchecked == 0 {
+		news.Unchecked = review.Unchecked
+	}
+	return news
 }
 
 func (c *snapshotRestoreCommand) printChanges(report api.RestoreReport) {

@@ -3,6 +3,7 @@ package cli
 import (
 	"bufio"
 	"fmt"
+	"io"
 	"os"
 	"strings"
 	"time"
@@ -15,6 +16,9 @@ import (
 
 // unknownTotal is the total of a progress bar whose end is not known.
 const unknownTotal = -1
+
+// maxAnswer limits the answer to a question, in bytes.
+const maxAnswer = 1 << 10
 
 // A progressUnit says what a progress bar counts.
 type progressUnit int
@@ -38,7 +42,7 @@ func (a *app) isInteractive() bool {
 // confirm prints a question, and returns an error unless the answer is "yes".
 func (a *app) confirm(question string) error {
 	fmt.Fprint(a.stdout, question+" Type yes: ")
-	answer, _ := bufio.NewReader(a.config.Stdin).ReadString('\n')
+	answer, _ := bufio.NewReader(io.LimitReader(a.config.Stdin, maxAnswer)).ReadString('\n')
 	if strings.TrimSpace(answer) != "yes" {
 		return notConfirmedError()
 	}

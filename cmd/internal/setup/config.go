@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"postraft/dict/safefile"
 	"postraft/ops/agent"
 	"postraft/ops/api"
 )
@@ -84,6 +85,10 @@ type configFile struct {
 }
 
 func readConfigFile(path string) (configFile, error) {
+	// Reading a pipe or a device might never end.
+	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
+		return configFile{}, fileError(fmt.Errorf("read the configuration %s: %w", path, safefile.ErrNotRegular))
+	}
 	content, err := os.ReadFile(path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return configFile{}, fileError(fmt.Errorf("read the configuration: %w", err))

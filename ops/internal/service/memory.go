@@ -17,9 +17,6 @@ const (
 	// repeated make an input larger than its table.
 	inputFactor = 2
 
-	// minInputLimit lets a modest input be read completely, so that its refusal can state exact figures.
-	minInputLimit = 16 << 20
-
 	// BufferBytes is the memory for the buffers of an import or an export, which must hold the largest entry several times.
 	BufferBytes = 2 << 20
 )
@@ -28,19 +25,32 @@ const (
 // to its end. tableMemory must be safe for concurrent use.
 func NewBudget(limit int64, tableMemory func() cluster.TableMemory) *budget.Budget {
 	checkInput := func(bytes int64) error {
-		if bytes <= minInputLimit {
+		if bytes <= api.MinInputLimit {
 			return nil
 		}
 		memory := tableMemory()
-		// Tables that exceed their limit may still be replaced by smaller ones.
-		most := inputFactor * max(memory.Limit, memory.Taken)
-		if memory.Limit == 0 || bytes <= most {
+		limit := inputLimit(memory)
+		if limit == 0 || bytes <= limit {
 			return nil
 		}
 		return fmt.Errorf("%w: the table would take more than %s, and max_table_bytes of %s allows %s for all tables",
-			budget.ErrExhausted, budget.FormatSize(max(most, minInputLimit)), memory.Node, budget.FormatSize(memory.Limit))
+			budget.ErrExhausted, budget.FormatSize(limit), memory.Node, budget.FormatSize(memory.Limit))
 	}
 	return budget.New(budget.Config{Limit: limit, CheckInput: checkInput})
+}
+
+// inputLimit returns how many bytes one input may have, or 0 if there is no limit.
+func inputLimit(memory cluster.TableMemory) int64 {
+	if memory.Limit == 0 {
+		return 0
+	}
+	// Tables that exceed their limit may still be replaced by smaller ones.
+	return max(inputFactor*max(memory.Limit, memory.Taken), api.MinInputLimit)
+}
+
+// InputLimit returns how many bytes one upload may have, or 0 if there is no limit.
+func (s *Session) InputLimit() int64 {
+	return inputLimit(s.node.TableMemory())
 }
 
 // Budget returns the memory budget, which may be nil.

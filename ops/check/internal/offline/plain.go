@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -118,7 +117,7 @@ func (p *plainFiles) readFile(path string) ([]byte, error) {
 			return nil, errOnlyOnRelay
 		}
 	}
-	text, err := os.ReadFile(p.locate(path))
+	text, err := readWithinLimit(p.locate(path))
 	if p.checkout != nil && isEncrypted(text) {
 		err = errEncrypted
 	}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -81,7 +80,7 @@ func Open(ctx context.Context, dirs Dirs) (*Site, error) {
 }
 
 func (o *Site) loadRaftFile(tableFile tablefile.DirFile, path string) error {
-	text, err := os.ReadFile(path)
+	text, err := readWithinLimit(path)
 	if err != nil {
 		return err
 	}

@@ -5,8 +5,11 @@
 // of the tables are part of its file name, so the schedule survives a restart, and nodes that share a
 // directory produce one series together.
 //
-// A cluster without entries saves nothing. It is typically a new one that waits for a restore, and the
-// operator will reach for the newest file.
+// Bans and caches change all the time, and would soon displace the snapshot from before a mistake. So pruning starts with the
+// snapshots whose permanent entries another one has too; see surplusSnapshots.
+//
+// A cluster without entries saves nothing, and one with only bans and caches adds nothing to a series that has more. Such a
+// cluster is typically a new one that waits for a restore, and the operator will reach for the newest file.
 package autosave
 
 import (
@@ -23,6 +26,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/dict/safefile"
+	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/support/fsutil"
 	"postraft/ops/internal/support/task"
@@ -45,16 +49,25 @@ type Source interface {
 	SaveSnapshot(ctx context.Context, w io.Writer) error
 }
 
+// A signatureSource is a Source that can tell permanent values from temporary ones. For any other, every value counts as permanent.
+type signatureSource interface {
+	// PermanentSignature returns a text that changes whenever a permanent value of the table does.
+	PermanentSignature(table string) string
+}
+
 // A Saver saves the automatic snapshots of one node. Set all exported fields before calling Run.
 type Saver struct {
 	Dir    string
 	Every  time.Duration // interval between snapshots
 	Keep   int           // number of snapshots to keep; at least 1
+	Group  string        // name or ID of the group that may read the snapshots; empty for none
 	Source Source
 	Logger *slog.Logger
 
 	// Warnings reports why snapshots cannot be saved.
 	Warnings *task.Warnings
+
+	inspected inspection // of the newest snapshot; only Run uses it
 
 	mu    sync.Mutex // guards state
 	state api.SnapshotState
@@ -79,6 +92,7 @@ func (s *Saver) Run(ctx context.Context) {
 	os.Remove(s.tempPath())
 
 	failure := task.Failure{Setting: "snapshot_dir", Effect: "cannot save snapshots in " + s.Dir}
+	sharingFailure := task.Failure{Setting: "snapshot_group", Effect: "group " + s.Group + " cannot read the snapshots in " + s.Dir}
 	for ctx.Err() == nil {
 		status := s.Source.Status()
 		err := s.check(ctx, status)
@@ -89,6 +103,9 @@ func (s *Saver) Run(ctx context.Context) {
 			s.recordFailure()
 		}
 		s.Warnings.Report(failure, err)
+		if s.Group != "" {
+			s.Warnings.Report(sharingFailure, shareSnapshots(s.Dir, s.Group))
+		}
 
 		interval := maxCheckInterval
 		if !status.Ready {
@@ -118,9 +135,9 @@ func (s *Saver) check(ctx context.Context, status cluster.Status) error {
 		return nil
 	}
 	now := time.Now()
-	fingerprint := tablesFingerprint(status.Tables)
+	fingerprint := tablesFingerprint(status.Tables, s.permanentSignature)
 	isSaved := !newest.savedAt.IsZero() && newest.fingerprint == fingerprint
-	if isSaved || cluster.InventoryOf(status.Tables).IsEmpty() {
+	if isSaved || s.awaitsRestore(status.Tables, newest) {
 		// Without a leader, this node cannot know whether the cluster has changed the tables.
 		if status.Leader != "" {
 			s.recordCurrent(now)
@@ -131,12 +148,40 @@ func (s *Saver) check(ctx context.Context, status cluster.Status) error {
 		return nil
 	}
 
-	if err := s.save(ctx, now, fingerprint); err != nil {
+	next := snapshotFile{
+		path:        filepath.Join(s.Dir, snapshotName(now, fingerprint)),
+		fingerprint: fingerprint,
+		savedAt:     now,
+	}
+	if err := s.save(ctx, next); err != nil {
 		return err
 	}
-	// The new snapshot is not in files, and counts towards Keep.
-	surplus := max(0, len(files)+1-s.Keep)
-	return removeSnapshots(files[:surplus])
+	return removeSnapshots(surplusSnapshots(append(files, next), s.Keep))
+}
+
+func (s *Saver) permanentSignature(table fsm.TableInfo) string {
+	if source, ok := s.Source.(signatureSource); ok {
+		return source.PermanentSignature(table.Name)
+	}
+	return table.Digest
+}
+
+// An inspection is the result of reading a snapshot file.
+type inspection struct {
+	path    string
+	content api.BackupContent
+}
+
+// awaitsRestore reports whether the tables are so empty that their snapshot must not follow the newest one.
+func (s *Saver) awaitsRestore(tables []fsm.TableInfo, newest snapshotFile) bool {
+	content := api.BackupContentOf(tables)
+	if content != api.TransientEntries || newest.path == "" {
+		return content == api.NoEntries
+	}
+	if s.inspected.path != newest.path {
+		s.inspected = inspection{path: newest.path, content: readContent(newest.path)}
+	}
+	return s.inspected.content > content
 }
 
 func removeSnapshots(files []snapshotFile) error {
@@ -151,19 +196,18 @@ func removeSnapshots(files []snapshotFile) error {
 }
 
 // save writes one snapshot. The file gets its final name only when it is complete.
-func (s *Saver) save(ctx context.Context, now time.Time, fingerprint string) error {
+func (s *Saver) save(ctx context.Context, next snapshotFile) error {
 	ctx, cancel := context.WithTimeout(ctx, saveTimeout)
 	defer cancel()
-	path := filepath.Join(s.Dir, snapshotName(now, fingerprint))
 	options := safefile.Options{IfExists: safefile.Overwrite, TempName: filepath.Base(s.tempPath())}
-	err := safefile.WriteFunc(path, options, func(file *os.File) error {
+	err := safefile.WriteFunc(next.path, options, func(file *os.File) error {
 		return s.Source.SaveSnapshot(ctx, file)
 	})
 	if err != nil {
 		return err
 	}
-	s.recordSaved(now)
-	s.Logger.Info("automatic snapshot saved", "file", path, "took", time.Since(now).Round(time.Millisecond))
+	s.recordSaved(next.savedAt)
+	s.Logger.Info("automatic snapshot saved", "file", next.path, "took", time.Since(next.savedAt).Round(time.Millisecond))
 	return nil
 }
 

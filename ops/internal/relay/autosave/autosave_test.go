@@ -3,6 +3,7 @@ package autosave_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"os"
@@ -24,6 +25,7 @@ type source struct {
 	mu      sync.Mutex
 	ready   bool
 	version uint64
+	bans    uint64 // how many of the versions have only added a temporary entry
 	dropped bool
 	empty   bool // it has only a token and a table without entries
 	err     error
@@ -42,6 +44,12 @@ func (s *source) Status() cluster.Status {
 		tables = []fsm.TableInfo{{Name: "t", Version: s.version}, {Name: dict.TokenTable, Version: 1, Entries: 1}}
 	}
 	return cluster.Status{Name: "n1", State: "follower", Leader: "n2", Ready: s.ready, Tables: tables}
+}
+
+func (s *source) PermanentSignature(string) string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return fmt.Sprint(s.version - s.bans)
 }
 
 func (s *source) SaveSnapshot(_ context.Context, w io.Writer) error {

@@ -1,15 +1,18 @@
 package autosave
 
 import (
+	"encoding/json"
 	"fmt"
 	"hash/fnv"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"postraft/fsm"
+	"postraft/ops/api"
 )
 
 // nameTimeLayout is the format of the UTC time in the name of a snapshot file.
@@ -34,16 +37,73 @@ func snapshotName(savedAt time.Time, fingerprint string) string {
 	return fmt.Sprintf("postraft-%s-%s.snapshot", savedAt.UTC().Format(nameTimeLayout), fingerprint)
 }
 
-// tablesFingerprint identifies the state of all tables. It consists of the raft index of the last
-// change, and a checksum of all names and versions, which also changes when a table is dropped.
-func tablesFingerprint(tables []fsm.TableInfo) string {
+// tablesFingerprint identifies the state of all tables, in the form INDEX-CHECKSUM. The raft index is that of the last change. The
+// checksum covers the names, settings and permanent values of the tables, but neither temporary values nor the entries of caches.
+func tablesFingerprint(tables []fsm.TableInfo, permanentSignature func(fsm.TableInfo) string) string {
 	var lastChange uint64
 	checksum := fnv.New32a()
 	for _, table := range tables {
 		lastChange = max(lastChange, table.Version)
-		fmt.Fprintf(checksum, "%s %d\n", table.Name, table.Version)
+		settings, _ := json.Marshal(table.Settings) // cannot fail for this type
+		fmt.Fprintf(checksum, "%s %s\n", table.Name, settings)
+		if !api.IsCache(table) {
+			fmt.Fprintln(checksum, permanentSignature(table))
+		}
 	}
 	return fmt.Sprintf("%d-%08x", lastChange, checksum.Sum32())
+}
+
+// hasPermanentEntriesOf reports whether two snapshots differ at most in temporary values, caches and notes.
+func (f snapshotFile) hasPermanentEntriesOf(other snapshotFile) bool {
+	_, checksum, hasChecksum := strings.Cut(f.fingerprint, "-") // The names of the first releases have none.
+	_, otherChecksum, _ := strings.Cut(other.fingerprint, "-")
+	return hasChecksum && checksum == otherChecksum
+}
+
+// surplusSnapshots returns the snapshots to remove so that keep remain. files must be sorted, oldest first.
+//
+// For example, the series A B B B C C, in which equal letters have equal permanent entries, shrinks to A B B C C, A B C C,
+// A B C, B C and C. The newest file always remains.
+func surplusSnapshots(files []snapshotFile, keep int) []snapshotFile {
+	files = slices.Clone(files)
+	var surplus []snapshotFile
+	for len(files) > keep {
+		i := leastValuable(files)
+		surplus = append(surplus, files[i])
+		files = slices.Delete(files, i, i+1)
+	}
+	return surplus
+}
+
+// leastValuable returns the index of the snapshot to remove first. files must have at least two.
+func leastValuable(files []snapshotFile) int {
+	if files[0].savedAt.IsZero() {
+		return 0
+	}
+	newest := len(files) - 1
+	for i := 1; i < newest; i++ {
+		if files[i].hasPermanentEntriesOf(files[i-1]) {
+			return i
+		}
+	}
+	if files[newest-1].hasPermanentEntriesOf(files[newest]) {
+		return newest - 1
+	}
+	return 0
+}
+
+// readContent says what a snapshot file has. One that cannot be read has nothing to restore.
+func readContent(path string) api.BackupContent {
+	file, err := os.Open(path)
+	if err != nil {
+		return api.NoEntries
+	}
+	defer file.Close()
+	snapshot, err := fsm.ReadSnapshot(file)
+	if err != nil {
+		return api.NoEntries
+	}
+	return api.BackupContentOf(snapshot.State.Tables())
 }
 
 // listSnapshots returns the automatic snapshots in a directory, oldest first.

@@ -20,6 +20,9 @@ import (
 
 // listTables describes the tables that the caller may read.
 func listTables(r *gate.Request) ([]fsm.TableInfo, error) {
+	if limit := r.Session.InputLimit(); limit > 0 {
+		r.Writer.Header().Set(api.InputLimitHeader, strconv.FormatInt(limit, 10))
+	}
 	return r.Session.Tables(r.Context())
 }
 

@@ -1,0 +1,192 @@
+package cli
+
+// This file implements "postraft snapshot save". Exit code 0 means that the destination has received a whole snapshot, and nothing
+// else. After any other outcome, a file that was there before is intact.
+
+import (
+	"context"
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"postraft/dict/safefile"
+	"postraft/fsm"
+	"postraft/ops/api"
+)
+
+// snapshotSaveCommand implements "postraft snapshot save".
+type snapshotSaveCommand struct {
+	*app
+	force bool
+}
+
+func newSnapshotSaveCommand(a *app) *cobra.Command {
+	c := &snapshotSaveCommand{app: a}
+	cmd := &cobra.Command{
+		Use:   "save FILE|-",
+		Short: "Save all tables to a file",
+		Long: `Saves a snapshot of all tables to FILE, or to standard output. FILE only appears once it is complete, synced to disk
+and verified. A new file is private. An existing one keeps its owner and permissions, and a symbolic link is followed.
+
+FILE may also be a pipe or a device, but not a terminal. If the snapshot goes to standard output, no summary is printed.
+
+A cluster without entries, or with only bans and caches, does not replace a snapshot file that has more. Such a cluster
+has usually been rebuilt, and needs that file.`,
+		Example: `  postraft snapshot save /var/backups/postraft.snap
+  postraft snapshot save - | gzip >postraft.snap.gz`,
+		Args: exactArgs(1),
+		RunE: a.runE(c.run),
+	}
+	cmd.Flags().BoolVar(&c.force, "force", false, "replace FILE even if it has entries and the cluster has none")
+	return cmd
+}
+
+func (c *snapshotSaveCommand) run(ctx context.Context, args []string) error {
+	path := args[0]
+	if path == stdioName {
+		return c.saveToStream(ctx, path, c.config.Stdout)
+	}
+	stream, err := safefile.OpenStream(ctx, path)
+	if errors.Is(err, safefile.ErrNotStream) {
+		return c.saveToFile(ctx, path)
+	}
+	if err != nil {
+		return err
+	}
+	defer stream.Close()
+	// An interrupt must also end a write to a pipe whose reader has stalled.
+	stop := context.AfterFunc(ctx, func() { stream.SetWriteDeadline(time.Now()) })
+	defer stop()
+	return c.saveToStream(ctx, path, stream)
+}
+
+func (c *snapshotSaveCommand) saveToFile(ctx context.Context, path string) error {
+	pending, err := safefile.Begin(path, safefile.Options{})
+	if err != nil {
+		return err
+	}
+	defer pending.Close()
+	if err := c.download(ctx, pending.File); err != nil {
+		return err
+	}
+	if _, err := pending.File.Seek(0, io.SeekStart); err != nil {
+		return err
+	}
+	info, err := verifySnapshot(path, pending.File)
+	if err != nil {
+		return err
+	}
+	if err := c.checkReplaceable(path, api.BackupContentOf(info.Tables)); err != nil {
+		return err
+	}
+	if err := pending.Commit(); err != nil {
+		return err
+	}
+	return c.printSnapshotInfo(info)
+}
+
+// checkReplaceable returns an error if the file at path is a snapshot whose content ranks higher than that of the new one.
+func (c *snapshotSaveCommand) checkReplaceable(path string, content api.BackupContent) error {
+	if c.force || content == api.PermanentEntries {
+		return nil
+	}
+	const advice = "nothing was changed; if this cluster was rebuilt, run: postraft snapshot restore %s; otherwise use --force"
+	file, err := os.Open(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return api.Errorf(api.Refused, "the cluster has no permanent entries, and the file may have some: %v", err).Advise(advice, path)
+	}
+	defer file.Close()
+	// A file that is no sound snapshot has nothing to restore.
+	previous, err := fsm.ReadSnapshot(file)
+	if err != nil || api.BackupContentOf(previous.State.Tables()) <= content {
+		return nil
+	}
+	return api.Errorf(api.Refused, "the cluster has no permanent entries, but the snapshot in the file, made %s on %s, has entries",
+		previous.Created, previous.Node).Advise(advice, path)
+}
+
+// saveToStream verifies the snapshot while it passes, because a stream cannot be read back.
+func (c *snapshotSaveCommand) saveToStream(ctx context.Context, name string, out io.Writer) error {
+	if isTerminal(out) {
+		return api.Errorf(api.Usage, "a snapshot is binary, and is not written to a terminal").
+			Advise("name a file, or redirect the output; in a container, do not allocate a terminal")
+	}
+	if isSameStream(out, c.config.Stderr) {
+		c.config.Stderr = io.Discard // A warning would damage the snapshot.
+	}
+
+	received, toVerifier := io.Pipe()
+	var downloadErr error
+	var downloader sync.WaitGroup
+	downloader.Go(func() {
+		downloadErr = c.download(ctx, io.MultiWriter(out, toVerifier))
+		toVerifier.Close()
+	})
+	info, verifyErr := verifySnapshot(name, received)
+	received.CloseWithError(verifyErr)
+	downloader.Wait()
+	if downloadErr != nil {
+		return downloadErr
+	}
+	if verifyErr != nil {
+		return verifyErr
+	}
+	if err := syncStream(out); err != nil {
+		return err
+	}
+
+	if api.BackupContentOf(info.Tables) == api.NoEntries {
+		c.warnf("the snapshot has no entries")
+	}
+	if name == stdioName || isSameStream(out, c.config.Stdout) {
+		return nil
+	}
+	return c.printSnapshotInfo(info)
+}
+
+func (c *snapshotSaveCommand) download(ctx context.Context, out io.Writer) error {
+	bar := c.startProgress("saving", unknownTotal, countBytes)
+	defer bar.finish()
+	return c.client().SaveSnapshot(ctx, io.MultiWriter(out, bar))
+}
+
+// isSameStream reports whether two writers are open files that lead to the same pipe, device or file.
+func isSameStream(a, b io.Writer) bool {
+	infoA := statStream(a)
+	infoB := statStream(b)
+	return infoA != nil && infoB != nil && os.SameFile(infoA, infoB)
+}
+
+// syncStream syncs a stream that leads to a disk. A network file system may report only then that it is full.
+func syncStream(out io.Writer) error {
+	info := statStream(out)
+	if info == nil {
+		return nil
+	}
+	isBlockDevice := info.Mode().Type() == fs.ModeDevice
+	if !info.Mode().IsRegular() && !isBlockDevice {
+		return nil
+	}
+	return out.(*os.File).Sync()
+}
+
+// statStream describes the open file behind a writer, or returns nil if there is none.
+func statStream(out io.Writer) fs.FileInfo {
+	file, isFile := out.(*os.File)
+	if !isFile {
+		return nil
+	}
+	info, err := file.Stat()
+	if err != nil {
+		return nil
+	}
+	return info
+}
