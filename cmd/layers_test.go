@@ -106,8 +106,11 @@ var layers = map[string]layerRule{
 
 	"sourcesync": {ops: []string{"api", "client", "tables", "internal/access/auth", "internal/relay/board", "internal/service", "internal/support/task",
 		"internal/support/filestate"}, forbidden: web},
-	"filewatch":               {ops: []string{"internal/support/filestate", "api", "tables", "internal/support/task", "internal/support/fsutil"}, forbidden: web},
-	"internal/relay/adopted":  {ops: []string{"api", "internal/relay/board", "internal/postfix/cfedit", "internal/relay/mta"}, forbidden: web},
+	"filewatch": {ops: []string{"internal/support/filestate", "api", "tables", "internal/support/task", "internal/support/fsutil"}, forbidden: web},
+	"internal/relay/adopted": {
+		ops:       []string{"api", "route/restriction", "internal/relay/board", "internal/postfix/cfedit", "internal/relay/mta", "internal/relay/site"},
+		forbidden: web,
+	},
 	"internal/postfix/cfedit": {forbidden: clusters},
 	"internal/service/bans":   {ops: []string{"internal/hold", "api", "tables", "internal/support/task"}, forbidden: web},
 	"internal/relay/mirror":   {ops: []string{"api", "tables", "route", "route/conf", "internal/support/task", "internal/support/fsutil"}, forbidden: web},
@@ -151,7 +154,7 @@ var layers = map[string]layerRule{
 		"api", "client", "tables", "keyring", "sourcesync", "filewatch", "internal/service", "internal/stale/staleness",
 		"internal/server", "internal/relay/mirror", "internal/relay/autosave", "internal/relay/mta", "internal/server/monitor", "internal/access/apicert",
 		"internal/support/task", "internal/support/fsutil", "internal/relay/adopted", "internal/service/bans", "internal/access/auth", "internal/relay/board",
-		"internal/relay/standbycopy", "internal/support/filestate"}},
+		"internal/relay/standbycopy", "internal/support/filestate", "internal/relay/site"}},
 }
 
 // checkRule returns the rule for a package of check. Besides the shared ones, it may import only the named packages below check/internal.

@@ -18,6 +18,7 @@ import (
 	"postraft/ops/client"
 	"postraft/ops/filewatch"
 	"postraft/ops/internal/relay/adopted"
+	"postraft/ops/internal/relay/site"
 	"postraft/ops/internal/support/filestate"
 	"postraft/ops/internal/support/task"
 )
@@ -90,6 +91,7 @@ func (a *agent) openMigrationMonitor() *adopted.Monitor {
 		Logger:   a.log,
 		Table:    a.currentTable,
 		Settings: a.migrationSettings,
+		Peers:    func(ctx context.Context) []*site.Member { return a.service.OtherRelays(ctx) }, // The service is created later.
 	})
 }
 

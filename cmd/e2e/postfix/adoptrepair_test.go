@@ -18,6 +18,13 @@ var quotedCommand = regexp.MustCompile(`"postraft (adopt [^"]*)"`)
 // followWarning waits until status and check report a text, runs the command that they name, and expects them to be quiet.
 func (r *relay) followWarning(text string) {
 	r.t.Helper()
+	r.followAdvice(text)
+	r.wantNoRepair()
+}
+
+// followAdvice is followWarning for one of several warnings. It confirms the plan if the command asks.
+func (r *relay) followAdvice(text string) {
+	r.t.Helper()
 	var command []string
 	testkit.Within(r.t, testkit.LongPatience, "the warning", func() error {
 		out, _ := r.agent.Command("", "status")
@@ -29,8 +36,7 @@ func (r *relay) followWarning(text string) {
 	})
 	problems, _ := r.agent.Command("", "check")
 	wantAll(r.t, problems, "on n1, ", text, command[0])
-	r.t.Log(r.agent.Must("", strings.Fields(command[1])...))
-	r.wantNoRepair()
+	r.t.Log(r.agent.Must("yes\n", strings.Fields(command[1])...))
 }
 
 func (r *relay) wantNoRepair() {
@@ -107,8 +113,12 @@ func TestAdoptRepair(t *testing.T) {
 	r.write(r.path("clients"), r.read(r.path("clients"))+"203.0.113.0/24 REJECT\n")
 	wantAll(t, r.agent.Must("", "adopt", "--lines", "template", "--config-dir", r.Config()),
 		"\nvirtual_alias_maps = proxy:raft:mx_virtual\n", "\nproxymap-local ")
-	r.followWarning("lost the front end")
+	r.followAdvice("lost the front end")
 	r.wantFiles(migrated)
+	if out, code := r.agent.Command("", "get", "mx_virtual", "habit@alias.test"); code != 1 {
+		t.Errorf("a command with --yes has changed the table: %s", out)
+	}
+	r.followWarning("was edited")
 	r.apply("", "", 0, "kept local by --except", "nothing to change")
 
 	r.agent.End(syscall.SIGTERM)
@@ -145,6 +155,9 @@ func TestAdoptRepair_EachFile(t *testing.T) {
 		r.wantFiles(migrated)
 		r.wantRcpt("a@sender.test", "new@alias.test", "250")
 	}
+	r.write(r.path("master.cf"), regexp.MustCompile(` --standby.*`).ReplaceAllString(r.read(r.path("master.cf")), ""))
+	r.followWarning("lost the option --standby")
+	r.wantFiles(migrated)
 	r.remove(r.adoptFile())
 	r.agent.Signal(syscall.SIGHUP)
 	r.followWarning("frozen")
@@ -219,4 +232,46 @@ func TestAdoptRepair_Cluster(t *testing.T) {
 	nodes[2].End(syscall.SIGKILL)
 	r.apply("", "--leave --yes", 0, "later changes are missing")
 	r.wantRcpt("a@sender.test", "new@alias.test", "250")
+}
+
+// TestAdopt_UnmigratedMember ensures that another node reports a member whose Postfix still reads its own file, that check fails for it
+// only with --strict, and that the command in the warning ends it.
+func TestAdopt_UnmigratedMember(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	nodes := kit.NewCluster(t, kit.ClusterConfig{Size: 2, Program: kit.Program(t, "postraft")})
+	var relays []*relay
+	for _, node := range nodes {
+		r := newRelay(t, map[string]string{"virtual_alias_maps": "lmdb:$config_directory/virtual"},
+			map[string]string{"lmdb:virtual": "info@alias.test box@relay.test\n"})
+		r.agent.End(syscall.SIGTERM)
+		r.agent = node
+		node.Args = append(node.Args, "--postfix-config", r.Config())
+		node.Start()
+		relays = append(relays, r)
+	}
+	for _, node := range nodes {
+		node.AwaitReady(2)
+	}
+	relays[0].apply("", "--yes --only virtual_alias_maps --prefix mx_", 0)
+	nodes[0].Must("", "put", "mx_virtual", "new@alias.test", "box@relay.test")
+
+	var command []string
+	testkit.Within(t, testkit.LongPatience, "the warning on the other node", func() error {
+		out, _ := nodes[0].Command("", "status")
+		command = quotedCommand.FindStringSubmatch(out)
+		if command == nil || !strings.Contains(out, "on n2, ") {
+			return fmt.Errorf("status says: %s", out)
+		}
+		return nil
+	})
+	wantAll(t, nodes[0].Must("", "check"), "where n1 uses the raft table mx_virtual")
+	if out, code := nodes[0].Command("", "check", "--strict"); code != 1 {
+		t.Errorf("check --strict exits %d: %s", code, out)
+	}
+
+	nodes[1].Must("yes\n", strings.Fields(command[1])...)
+	relays[1].wantNoRepair()
+	relays[1].Start()
+	relays[1].wantRcpt("a@sender.test", "new@alias.test", "250")
 }

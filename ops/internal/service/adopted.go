@@ -8,6 +8,7 @@ import (
 	"postraft/dict"
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
+	"postraft/ops/internal/relay/site"
 )
 
 // AdoptedFiles compares the relays with their migrations. Its methods are called concurrently.
@@ -16,9 +17,9 @@ type AdoptedFiles interface {
 	// the name of the table.
 	Record(ctx context.Context, files []api.AdoptedFile) (failures map[string]string, err error)
 
-	// Warnings and Problems describe the differences of all relays. Those of a configuration have no table.
+	// Warnings and Review describe the differences of all relays. Those of a configuration have no table.
 	Warnings() []api.Warning
-	Problems() api.Problems
+	Review() api.Review
 }
 
 // RecordAdoptedFiles makes the agent warn when one of the files changes; see AdoptedFiles.Record.
@@ -55,12 +56,19 @@ func (s *Session) AdoptedFileWarnings() []api.Warning {
 	return visible
 }
 
-// migrationProblems returns the differences that concern the named tables, or all. A caller with restrictions cannot repair them.
-func (s *Session) migrationProblems(names []string) api.Problems {
+// migrationReview returns the differences that concern the named tables, or all. A caller with restrictions cannot repair them.
+func (s *Session) migrationReview(names []string) api.Review {
 	if s.service.adopted == nil || s.rights.IsRestricted() {
-		return nil
+		return api.Review{}
 	}
-	return slices.DeleteFunc(s.service.adopted.Problems(), func(problem api.Problem) bool {
-		return len(names) > 0 && !slices.Contains(names, problem.Table)
-	})
+	isOfOtherTable := func(problem api.Problem) bool { return len(names) > 0 && !slices.Contains(names, problem.Table) }
+	review := s.service.adopted.Review()
+	review.Problems = slices.DeleteFunc(review.Problems, isOfOtherTable)
+	review.Remarks = slices.DeleteFunc(review.Remarks, isOfOtherTable)
+	return review
+}
+
+// OtherRelays returns one instance for each configuration that another node has.
+func (s *Service) OtherRelays(ctx context.Context) []*site.Member {
+	return s.site.OtherRelays(ctx)
 }

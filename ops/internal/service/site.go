@@ -37,7 +37,9 @@ func (s *Session) Check(ctx context.Context, names []string) (api.Review, error)
 		return api.Review{}, err
 	}
 	found.Problems = append(found.Problems, s.sourceProblems(names)...)
-	found.Problems = append(found.Problems, s.migrationProblems(names)...)
+	migration := s.migrationReview(names)
+	found.Problems = append(found.Problems, migration.Problems...)
+	found.Remarks = append(found.Remarks, migration.Remarks...)
 	return found, nil
 }
 

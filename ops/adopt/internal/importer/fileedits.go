@@ -97,8 +97,9 @@ func (e fileEdit) describe(m adopted.Merge) []string {
 	list("changed", m.Changed)
 	list("deleted", m.Deleted)
 	list("NOT carried over, because the table has a change of its own (to overwrite it, use put or delete)", m.Conflicts)
+	list("NOT deleted, because the file lacks most of its entries and may have been replaced (to remove them, use delete)", m.Spared)
 	if e.Base == nil {
-		lines = append(lines, "    the earlier content of the file is unknown, so all that the table lacks is added, and nothing is deleted")
+		lines = append(lines, "    the file was recreated, or its earlier content is unknown, so all that the table lacks is added, and nothing is deleted")
 	}
 	return lines
 }

@@ -36,8 +36,11 @@ func FindOriginalEdits(ctx context.Context, p *plan.Plan, wanted *adopted.Record
 		postfix: proxy.Commands(p.Baseline.Dir()),
 		agent:   agent.WithTimeout(load.TransferTimeout),
 	}
+	if p.Options.Keep {
+		return edits, nil // A new query can delete entries too.
+	}
 	edits.findCopyUpdates(p)
-	if p.Options.Keep || p.Observed.Agent.Err != nil {
+	if p.Observed.Agent.Err != nil {
 		return edits, nil
 	}
 	AskForCheck(ctx, agent)

@@ -36,6 +36,7 @@ type Difference struct {
 func Compare(record *Record, live Live) []Difference {
 	return slices.Concat(
 		compareFrontEnds(live),
+		compareStandby(record, live),
 		compareReplacements(record, live),
 		compareAssignments(record, live),
 		compareOwnLists(record, live),
@@ -50,6 +51,17 @@ func compareFrontEnds(live Live) []Difference {
 		}
 	}
 	return nil
+}
+
+// compareStandby reports a front end that has lost the option --standby. Every "postraft adopt --apply" that records an AdoptFile adds it.
+// The writing service does not count, because the standby answers no updates.
+func compareStandby(record *Record, live Live) []Difference {
+	service := live.Parameter("proxymap_service_name")
+	if record.Agent.AdoptFile == "" || !live.isFrontEnd(service) || slices.Contains(live.Master.Command(service+"/unix"), "--standby") {
+		return nil
+	}
+	text := fmt.Sprintf("master.cf has lost the option --standby for %s, so mail is deferred whenever the agent is down", service)
+	return []Difference{{Text: text}}
 }
 
 func compareReplacements(record *Record, live Live) []Difference {

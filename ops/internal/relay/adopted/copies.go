@@ -45,6 +45,6 @@ func (m *Monitor) copyFinding(table, original, configDir string) finding {
 		Table:   table,
 		Summary: fmt.Sprintf("%s has changed since it was copied for the source of table %s", original, table),
 		Details: fmt.Sprintf("the agent reads %s, which may lack a new password or query", original+source.CopySuffix),
-		Advice:  fmt.Sprintf(`to take the edit over, run "%s" on that relay`, m.repairCommand(configDir)),
+		Advice:  fmt.Sprintf(`to take the edit over, run "%s" on that relay`, m.adoptCommand(configDir, "--repair")),
 	}
 }

@@ -5,7 +5,8 @@
 //
 //   - A Record, stored beside main.cf, says what a Postfix instance should look like. Compare returns the differences.
 //   - An Edit is what somebody has changed in an original file. It can be applied to a table that has changed too.
-//   - The Monitor does both comparisons in the agent, and tells all nodes.
+//   - A host that was never migrated has neither, so it is compared with the other relays (peers.go).
+//   - The Monitor makes these comparisons in the agent, and tells all nodes.
 //
 // The package only reports. Package adopt removes the differences.
 package adopted

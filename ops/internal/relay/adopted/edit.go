@@ -15,6 +15,9 @@ import (
 //
 // Importing the file would delete every entry that was added to the table since the migration. So the two are merged as in version
 // control: each is compared with the base, which is the file before the edit, and the table gets only the file's changes.
+//
+// A file that lacks most entries of its base was not edited but replaced, for example by the stub of a package. Nobody has asked to
+// delete those entries, so such a file is treated like one without a base.
 type Edit struct {
 	Base *packed.Table // nil if it is unknown; the edit then only adds what the table lacks
 	File *packed.Table
@@ -27,11 +30,14 @@ type Merge struct {
 	// These have keys, or the lines of a pattern table.
 	Added, Changed, Deleted []string
 	Conflicts               []string // were changed differently on both sides, and keep the value of the table
+
+	// Spared has the keys or patterns that a replaced file lacks, and that the table keeps.
+	Spared []string
 }
 
 // IsEmpty reports whether the table already has the whole edit.
 func (m Merge) IsEmpty() bool {
-	return len(m.Added)+len(m.Changed)+len(m.Deleted)+len(m.Conflicts) == 0
+	return len(m.Added)+len(m.Changed)+len(m.Deleted)+len(m.Conflicts)+len(m.Spared) == 0
 }
 
 // Counts summarizes the merge without any key.
@@ -40,15 +46,29 @@ func (m Merge) Counts() string {
 	if len(m.Conflicts) > 0 {
 		text += fmt.Sprintf(", %d in conflict", len(m.Conflicts))
 	}
+	if len(m.Spared) > 0 {
+		text += fmt.Sprintf(", %d kept although the file lacks them", len(m.Spared))
+	}
 	return text
 }
 
 // ApplyTo merges the edit with the permanent entries of a table.
 func (e Edit) ApplyTo(table *fsm.Table) Merge {
-	if dict.IsPattern(table.Type) {
-		return e.mergeLines(table.Permanent())
+	var spared []string
+	if e.replacesBase(table.Type) {
+		inTable := keySet(table.Permanent(), table.Type)
+		spared = slices.DeleteFunc(e.lostKeys(table.Type), func(key string) bool { return !inTable(key) })
+		e.Base = nil
 	}
-	return e.mergeEntries(table.Permanent())
+
+	var m Merge
+	if dict.IsPattern(table.Type) {
+		m = e.mergeLines(table.Permanent())
+	} else {
+		m = e.mergeEntries(table.Permanent())
+	}
+	m.Spared = spared
+	return m
 }
 
 func (e Edit) mergeEntries(table *packed.Table) Merge {

@@ -38,6 +38,10 @@ func TestEdit(t *testing.T) {
 		{"table changes and deletes", "hash", "a=1 b=1", "a=1 b=1 c=1", "a=2", "a=2 c=1", ""},
 		{"conflicts", "hash", "a=1 b=1 c=1", "a=2 c=2 d=2", "a=3 b=3 d=3", "a=3 b=3 d=3", "a b c d"},
 		{"entries without a base", "hash", unknown, "a=1 b=1", "a=2 c=1", "a=2 b=1 c=1", "a"},
+		{"stub", "hash", "a=1 b=1 c=1", "a=2 d=1", "a=1 b=1 c=1", "a=1 b=1 c=1 d=1", "a"},
+		{"empty file", "hash", "a=1", "", "a=1", "a=1", ""},
+		{"half is deleted", "hash", "a=1 b=1 c=1 d=1", "a=1 b=1", "a=1 b=1 c=1 d=1", "a=1 b=1", ""},
+		{"only key is renamed", "hash", "a=1", "b=1", "a=1", "b=1", ""},
 		{"order", "regexp", "a b c", "a new b", "first a b c last", "first a new b last", ""},
 		{"deleted neighbor", "regexp", "a b c", "a b new c", "a c", "a new c", ""},
 		{"two blocks", "regexp", "a", "a if1 x endif", "a if2 y endif", "a if2 y endif if1 x endif", ""},
@@ -58,6 +62,29 @@ func TestEdit(t *testing.T) {
 			if entries.Digest() != parse(test.want).Digest() || strings.Join(m.Conflicts, " ") != test.conflicts {
 				t.Errorf("%s, round %d: values %q after %+v", test.name, round, linesOf(entries), m)
 			}
+		}
+	}
+}
+
+// TestEdit_ReplacedRules ensures that a pattern table keeps its rules if the file has lost most of them, but not if it has changed them.
+func TestEdit_ReplacedRules(t *testing.T) {
+	const base = "# ours\n/a/ OK\n/b/ OK\n/c/ OK\n"
+	parse := func(text string) *packed.Table {
+		entries, err := packed.Build(pattern.Entries([]byte(text)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return entries
+	}
+	for file, want := range map[string]struct{ deleted, spared int }{
+		"# see regexp_table(5)\n":              {spared: 3},
+		"/a/ OK\n":                             {spared: 2},
+		"# ours\n/a/ OK\n/b/ OK\n":             {deleted: 1},
+		"# ours\n/a/ HOLD\n/b/ HOLD\n/c/ OK\n": {deleted: 2},
+	} {
+		m := Edit{Base: parse(base), File: parse(file)}.ApplyTo(fsm.DraftTable(parse(base), dict.TypeRegexp, dict.Settings{}))
+		if len(m.Deleted) != want.deleted || len(m.Spared) != want.spared {
+			t.Errorf("%q: %s, want %+v", file, m.Counts(), want)
 		}
 	}
 }

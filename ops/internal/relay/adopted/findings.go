@@ -29,18 +29,24 @@ type finding struct {
 	Details string    `json:"details"`
 	Advice  string    `json:"advice"`
 	Since   time.Time `json:"since"`
+
+	// IsSuspicion is true if the relay may differ on purpose. Such a finding does not make "postraft check" fail.
+	IsSuspicion bool `json:"suspicion,omitempty"`
 }
 
-// repairCommand returns the complete command that removes the differences of an instance. configDir may be empty.
-func (m *Monitor) repairCommand(configDir string) string {
-	command := "postraft adopt --apply --repair --yes"
+// adoptCommand returns a complete "postraft adopt --apply" for an instance. configDir may be empty.
+//
+// The flags may include --yes only together with --keep. Otherwise the command carries over the edits of all original files, as they
+// are when it runs, and so can delete entries on every relay. The operator must see that plan first.
+func (m *Monitor) adoptCommand(configDir string, flags ...string) string {
+	words := append([]string{"postraft", "adopt", "--apply"}, flags...)
 	if configDir != "" {
-		command += " --config-dir " + tablefile.ShellQuote(configDir)
+		words = append(words, "--config-dir", tablefile.ShellQuote(configDir))
 	}
 	if m.config.RunDir != api.DefaultRunDir {
-		command += " --run-dir " + tablefile.ShellQuote(m.config.RunDir)
+		words = append(words, "--run-dir", tablefile.ShellQuote(m.config.RunDir))
 	}
-	return command
+	return strings.Join(words, " ")
 }
 
 func (m *Monitor) configurationFinding(dir string, differences []Difference) finding {
@@ -48,14 +54,37 @@ func (m *Monitor) configurationFinding(dir string, differences []Difference) fin
 	for _, d := range differences {
 		texts = append(texts, d.Text)
 	}
-	if hidden := len(texts) - maxShownDifferences; hidden > 0 {
-		texts = append(texts[:maxShownDifferences], fmt.Sprintf("and %d more", hidden))
-	}
+	command := m.adoptCommand(dir, "--repair", "--keep", "--yes")
 	return finding{
 		Summary: fmt.Sprintf("the Postfix in %s is no longer as it was migrated", dir),
-		Details: strings.Join(texts, "; "),
-		Advice:  fmt.Sprintf(`run "%s" on that relay, and update any template that has caused this`, m.repairCommand(dir)),
+		Details: joinFirst(texts),
+		Advice:  fmt.Sprintf(`run "%s" on that relay, and update any template that has caused this`, command),
 	}
+}
+
+func (m *Monitor) peerFinding(dir string, unshared []unsharedTable) finding {
+	var texts, flags []string
+	for _, u := range unshared {
+		texts = append(texts, fmt.Sprintf("%s has %s, where %s uses the raft table %s", u.parameter, u.local, u.peer, u.raftTable))
+		if fileNameOf(u.local) != u.raftTable {
+			flags = append(flags, "--name", tablefile.ShellQuote(u.local+"="+u.raftTable))
+		}
+	}
+	return finding{
+		Summary: fmt.Sprintf("the Postfix in %s misses changes that other relays get, and may reject their new recipients", dir),
+		Details: joinFirst(texts),
+		Advice: fmt.Sprintf(`run "%s" on that relay; to keep a table local on purpose, add --except with its name`,
+			m.adoptCommand(dir, flags...)),
+		IsSuspicion: true,
+	}
+}
+
+// joinFirst joins the first of some clauses, and counts the others.
+func joinFirst(clauses []string) string {
+	if hidden := len(clauses) - maxShownDifferences; hidden > 0 {
+		return fmt.Sprintf("%s; and %d more", strings.Join(clauses[:maxShownDifferences], "; "), hidden)
+	}
+	return strings.Join(clauses, "; ")
 }
 
 func (m *Monitor) editFinding(f *trackedFile, configDir string) finding {
@@ -63,12 +92,16 @@ func (m *Monitor) editFinding(f *trackedFile, configDir string) finding {
 	if f.Type == dict.TypeAliases {
 		builder = "newaliases"
 	}
-	details := fmt.Sprintf("it was edited after the migration, and %s does not update the table", builder)
+	verb := "edited"
+	if f.WasRemoved || len(f.merge.Spared) > 0 {
+		verb = "replaced"
+	}
+	details := fmt.Sprintf("it was %s after the migration, and %s does not update the table", verb, builder)
 	if f.edit.File != nil {
 		details += fmt.Sprintf(" (%s)", f.merge.Counts())
 	}
-	advice := fmt.Sprintf(`to merge only that edit into the table, run "%s" on that relay; to discard it, rename the file`,
-		m.repairCommand(configDir))
+	advice := fmt.Sprintf(`to merge only those changes into the table, run "%s" on that relay; to discard them, rename the file`,
+		m.adoptCommand(configDir, "--repair"))
 
 	// A watched file replaces the whole table, which loses nothing only while nobody else has changed that.
 	if f.edit.File != nil && f.merge.Entries.Digest() == f.edit.File.Digest() {
@@ -102,7 +135,7 @@ func (m *Monitor) postLocked(findings []finding) error {
 			continue
 		}
 		findings[i].Since = time.Now()
-		m.config.Logger.Warn("this relay differs from its migration", "what", f.Summary, "details", f.Details, "advice", f.Advice)
+		m.config.Logger.Warn("this relay is not completely migrated", "what", f.Summary, "details", f.Details, "advice", f.Advice)
 	}
 	m.posted = findings
 	return board.Post(m.config.Board, subject, findings)
@@ -139,9 +172,9 @@ func (m *Monitor) Warnings() []api.Warning {
 	return warnings
 }
 
-// Problems is like Warnings, for "postraft check".
-func (m *Monitor) Problems() api.Problems {
-	var problems api.Problems
+// Review is like Warnings, for "postraft check". The findings that may be intended are its remarks.
+func (m *Monitor) Review() api.Review {
+	var review api.Review
 	for relay, f := range m.allFindings {
 		problem := api.Problem{
 			Kind:    api.MigrationDrift,
@@ -149,7 +182,11 @@ func (m *Monitor) Problems() api.Problems {
 			Message: fmt.Sprintf("on %s, %s: %s", relay, f.Summary, f.Details),
 			Hint:    f.Advice,
 		}
-		problems = append(problems, problem.OnNodes(relay))
+		if f.IsSuspicion {
+			review.Remarks = append(review.Remarks, problem.OnNodes(relay))
+		} else {
+			review.Problems = append(review.Problems, problem.OnNodes(relay))
+		}
 	}
-	return problems
+	return review
 }

@@ -15,6 +15,7 @@ import (
 	"postraft/ops/internal/postfix/cfedit"
 	"postraft/ops/internal/relay/board"
 	"postraft/ops/internal/relay/mta"
+	"postraft/ops/internal/relay/site"
 )
 
 // Config is the configuration of a Monitor. All fields are required.
@@ -30,6 +31,9 @@ type Config struct {
 
 	// Settings returns the agent's present settings.
 	Settings func() Settings
+
+	// Peers returns the Postfix instances of the other nodes. One may stand for several with equal settings.
+	Peers func(ctx context.Context) []*site.Member
 }
 
 // Settings are those of the agent that matter to a migration.
@@ -42,8 +46,8 @@ type Settings struct {
 	Manages func(file api.AdoptedFile) bool
 }
 
-// A Monitor compares the Postfix instances and the original files of this host with their migration. It posts the differences on the
-// board, because an operator rarely looks at the one relay that is affected. It is safe for concurrent use.
+// A Monitor compares the Postfix instances and the original files of this host with their migration, and with the other relays. It posts
+// the differences on the board, because an operator rarely looks at the one relay that is affected. It is safe for concurrent use.
 type Monitor struct {
 	config Config
 
@@ -51,6 +55,7 @@ type Monitor struct {
 	originals *tracker
 	migrated  []string        // the configuration directories of the migrated instances, sorted
 	differed  map[string]bool // the directories of those that differed in the previous check
+	peers     *peerComparer
 	posted    []finding
 	isFailing bool // the previous Check has failed, so a further failure is not logged
 }
@@ -68,7 +73,12 @@ func Open(config Config) *Monitor {
 	if err != nil {
 		config.Logger.Warn("cannot read the list of adopted files; earlier edits of them will go unnoticed", "err", err)
 	}
-	return &Monitor{config: config, originals: originals, migrated: config.Store.Instances()}
+	return &Monitor{
+		config:    config,
+		originals: originals,
+		migrated:  config.Store.Instances(),
+		peers:     newPeerComparer(config.Table),
+	}
 }
 
 // Record makes the present version of each file its base, and then does a Check. For each file that the agent cannot see, it returns
@@ -126,6 +136,7 @@ func (m *Monitor) checkLocked(ctx context.Context) error {
 	m.retireOriginalsLocked(instances, dirByTable)
 	trackErr := m.originals.check(settings.Manages)
 	findings := slices.Concat(m.compareLocked(instances), m.copyFindingsLocked(instances))
+	findings = append(findings, m.compareWithPeersLocked(ctx, settings)...)
 	for _, f := range m.originals.sorted() {
 		if f.IsEdited {
 			findings = append(findings, m.editFinding(f, cmp.Or(dirByTable[f.Table], settings.ConfigDir)))
@@ -168,9 +179,8 @@ func (m *Monitor) readInstanceLocked(ctx context.Context, dir string, settings S
 		return instance{}, err
 	}
 	isEmpty := record.State == Unknown && len(record.Replacements) == 0
-	isForeign := record.Agent.RunDir != "" && !isSameFile(record.Agent.RunDir, m.config.RunDir)
 	isLost := slices.Contains(m.migrated, dir) && hasLostRecord(dir)
-	if isEmpty && !isLost || isForeign {
+	if isEmpty && !isLost || m.isOfOtherAgent(record) {
 		return instance{}, errNotAdopted
 	}
 	masterCF, err := os.ReadFile(filepath.Join(dir, "master.cf"))
@@ -193,6 +203,11 @@ func (m *Monitor) readInstanceLocked(ctx context.Context, dir string, settings S
 		UsesAgentSockets: opened.Config.UsesOwnSockets(),
 	}
 	return instance{dir: dir, record: record, live: live}, nil
+}
+
+// isOfOtherAgent reports whether an instance was migrated to another agent on this host.
+func (m *Monitor) isOfOtherAgent(record *Record) bool {
+	return record.Agent.RunDir != "" && !isSameFile(record.Agent.RunDir, m.config.RunDir)
 }
 
 func isSameFile(pathA, pathB string) bool {
@@ -268,5 +283,32 @@ func (m *Monitor) compareLocked(instances []instance) []finding {
 		}
 	}
 	m.differed = differs
+	return findings
+}
+
+// compareWithPeersLocked returns a finding for each instance of this host, migrated or not, that lacks raft tables of the other relays.
+func (m *Monitor) compareWithPeersLocked(ctx context.Context, settings Settings) []finding {
+	peers := m.config.Peers(ctx)
+	if len(peers) == 0 {
+		return nil
+	}
+	// "postraft check" reports the instances that cannot be read.
+	instances, _, _ := m.config.Postfix.OpenInstances(ctx, mta.All, settings.Mirrors)
+	var findings []finding
+	for _, in := range instances {
+		in.Close() // Only its Setup is needed.
+		dir := in.Config.Dir()
+		record, err := ReadRecord(dir)
+		if err != nil || m.isOfOtherAgent(record) || m.differed[dir] {
+			continue // An instance that differs from its own record has a finding with a better repair.
+		}
+		hasLeft := record.State == Left || record.State == Unknown && len(record.Replacements) > 0 && !slices.Contains(m.migrated, dir)
+		if hasLeft {
+			continue
+		}
+		if unshared := m.peers.compare(in.Setup, record.Excepted, peers); len(unshared) > 0 {
+			findings = append(findings, m.peerFinding(dir, unshared))
+		}
+	}
 	return findings
 }

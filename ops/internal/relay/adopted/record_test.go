@@ -72,7 +72,7 @@ relay_domains = proxy:raft:domains
 fast_flush_domains = hash:/m/domains a.test
 mirror = hash:/m/aliases
 alias = mysql:/people
-proxymap unix - - n - 1 postraft_proxymap
+proxymap unix - - n - 1 postraft_proxymap --standby
 proxywrite unix - - n - 1 /usr/lib/postraft-proxymap
 smtp inet n - n - - smtpd -o relocated_maps=proxy:raft:moved
 local unix - n n - - local -o alias_maps=hash:/m/aliases
@@ -90,6 +90,7 @@ func TestCompare(t *testing.T) {
 		"virtual_alias_maps = unionmap:{lmdb:/etc/virtual}":           "names lmdb:/etc/virtual again",
 		"smtp inet n - n - - smtpd -o { relocated_maps = hash:/a=b }": "master.cf names hash:/a=b again",
 		"proxywrite unix - - n - 1 proxymap":                          "lost the front end",
+		"proxymap unix - - n - 1 postraft_proxymap":                   "lost the option --standby",
 		"local unix - n n - - local":                                  "local/unix/alias_maps",
 		"fast_flush_domains = proxy:raft:domains":                     "fast_flush_domains",
 		"relay_domains = hash:/etc/domains":                           "names hash:/etc/domains again",

@@ -35,6 +35,9 @@ type Original struct {
 
 	IsEdited  bool `json:"edited,omitempty"`  // the file has an edit that the table lacks
 	IsRetired bool `json:"retired,omitempty"` // Postfix reads the file again, on purpose
+
+	// WasRemoved is true if the file has been missing since its base was made. A file in its place is then no edit of that base.
+	WasRemoved bool `json:"removed,omitempty"`
 }
 
 // A stamp identifies a version of a file without reading it.
@@ -89,8 +92,12 @@ func (s Store) saveInstances(dirs []string) error {
 	return private.WriteFile(s.path(instancesFile), []byte(strings.Join(dirs, "\n")+"\n"))
 }
 
-// Base returns the entries of the base of a file, or nil if they are missing, damaged or of another version.
+// Base returns the entries of the base of a file, or nil if they are missing, damaged or of another version. A file that was removed has
+// no base either.
 func (s Store) Base(o Original) *packed.Table {
+	if o.WasRemoved {
+		return nil
+	}
 	data, err := s.read(basePrefix + o.Table)
 	if err != nil {
 		return nil

@@ -2,6 +2,7 @@ package adopted
 
 import (
 	"errors"
+	"io/fs"
 	"maps"
 	"os"
 	"slices"
@@ -22,8 +23,12 @@ import (
 //  2. Otherwise the difference from the base is merged into the table, as a trial. If that has an effect, the table lacks the edit.
 //  3. If it has none, the table has got the edit by some means, and the file becomes the new base.
 //
-// So an edit is reported and carried over only once, and later changes of the table are never undone. A tracker is not safe for
-// concurrent use.
+// So an edit is reported and carried over only once, and later changes of the table are never undone.
+//
+// Removing the file is how an operator says that it is no longer in use. A package or a generator may then create it again. That file has
+// no base, so it can only add entries, and is reported only if it has some that the table lacks.
+//
+// A tracker is not safe for concurrent use.
 type tracker struct {
 	store Store
 	table func(name string) *fsm.Table // see Config.Table
@@ -71,8 +76,7 @@ func (t *tracker) track(file api.AdoptedFile) error {
 // discover tracks the original of a table, unless one is known. That is needed after the loss of the data directory.
 func (t *tracker) discover(name string, original dict.Name) {
 	table := t.table(name)
-	hasText := dict.DatabaseSuffix(original.Type) != "" || original.Type == "texthash" || dict.IsPattern(original.Type)
-	if t.files[name] != nil || table == nil || !hasText {
+	if t.files[name] != nil || table == nil || !hasSourceText(original.Type) {
 		return
 	}
 	text, err := openRegular(original.Map)
@@ -130,8 +134,16 @@ func (t *tracker) save(originals []Original) error {
 func (t *tracker) checkFile(f *trackedFile, table *fsm.Table) error {
 	saveErr := t.saveBase(f, table)
 	current, err := stampOf(f.Path)
-	if err != nil || current == f.stamp {
-		return saveErr // Removing the file is how an operator says that it is no longer in use.
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		f.WasRemoved = true
+		f.pendingEdit = pendingEdit{}
+		return saveErr
+	case err != nil:
+		return saveErr
+	case current == f.stamp:
+		f.WasRemoved = false // The base itself may have been moved back.
+		return saveErr
 	}
 	if current != f.editStamp {
 		t.readEdit(f, current)
@@ -146,7 +158,7 @@ func (t *tracker) checkFile(f *trackedFile, table *fsm.Table) error {
 	case f.Database != "" && hasTableChanged:
 		// The agent cannot read a database, so sites import it from a job. The next change of the table must count as that import.
 		f.rebase("")
-	case f.edit.File != nil && f.merge.IsEmpty():
+	case f.edit.File != nil && !f.hasNewsFor(table):
 		f.rebase(f.edit.File.Digest().String())
 	default:
 		f.IsEdited = true
@@ -202,10 +214,19 @@ func (f *trackedFile) compareWith(table *fsm.Table) {
 	}
 }
 
+// hasNewsFor reports whether the trial merge has found anything to tell the operator.
+func (f *trackedFile) hasNewsFor(table *fsm.Table) bool {
+	if f.WasRemoved {
+		return len(f.merge.Added) > 0 && countKeys(f.edit.File, table.Type) > 0 // The stub of a pattern table adds only comments.
+	}
+	return !f.merge.IsEmpty()
+}
+
 // rebase makes the edited version the base. digest is that of its entries, or empty if they are unknown.
 func (f *trackedFile) rebase(digest string) {
 	f.stamp = f.editStamp
 	f.Digest = digest
+	f.WasRemoved = false
 	f.pendingEdit = pendingEdit{}
 	f.isBaseUnsaved = true
 }

@@ -98,6 +98,33 @@ func TestTracker(t *testing.T) {
 	s.expect("without the file", "")
 }
 
+// TestTracker_RecreatedFile ensures that a file which is removed and created again deletes and changes nothing, even across a restart,
+// and that later edits of it count again.
+func TestTracker_RecreatedFile(t *testing.T) {
+	s := newTrackedSite(t)
+	s.write("a: 1\nb: 1\nc: 1\n")
+	s.setTable("a=1 b=1 c=1")
+	s.tracker.discover("t", dict.Name{Type: "hash", Map: s.path})
+	s.expect("at first", "")
+	recreate := func(text string) {
+		if err := os.Remove(s.path); err != nil {
+			t.Fatal(err)
+		}
+		s.expect("without the file", "")
+		s.restart()
+		s.write(text)
+	}
+
+	recreate("a: stub\nb: 1\n")
+	s.expect("with a stub", "")
+	s.write("a: stub\nb: 22\n")
+	if advice := s.expect("after an edit of the stub", "(0 added, 1 changed, 0 deleted)"); strings.Contains(advice, "--yes") {
+		t.Errorf("the advice skips the confirmation: %s", advice)
+	}
+	recreate("a: 1\nlist: 1\n")
+	s.expect("with a new entry", "replaced after the migration, and newaliases does not update the table (1 added, 0 changed, 0 deleted)")
+}
+
 // TestTracker_Database ensures that a changed database is reported until its table changes.
 func TestTracker_Database(t *testing.T) {
 	s := newTrackedSite(t)

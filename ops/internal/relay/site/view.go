@@ -1,6 +1,7 @@
 package site
 
 import (
+	"context"
 	"maps"
 	"slices"
 
@@ -72,6 +73,18 @@ func (s *Site) newView(hosts []decodedHost) *View {
 		}
 	}
 	return view
+}
+
+// OtherRelays returns one member of each group that has one on another node.
+func (s *Site) OtherRelays(ctx context.Context) []*Member {
+	var others []*Member
+	for _, group := range s.View(ctx).Groups {
+		i := slices.IndexFunc(group.Members, func(member *Member) bool { return member.ID != s.config.Node.ID() })
+		if i >= 0 {
+			others = append(others, group.Members[i])
+		}
+	}
+	return others
 }
 
 // Servers returns all nodes, with or without Postfix.
