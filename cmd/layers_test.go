@@ -116,11 +116,12 @@ var layers = map[string]layerRule{
 	"internal/relay/mirror":   {ops: []string{"api", "tables", "route", "route/conf", "internal/support/task", "internal/support/fsutil"}, forbidden: web},
 	"internal/relay/autosave": {ops: []string{"api", "internal/support/task", "internal/support/fsutil"}, forbidden: web},
 
-	"internal/relay/mta":        {ops: []string{"api", "route", "route/conf", "route/restriction", "internal/postfix/parameter"}, forbidden: slices.Concat(web, clusters)},
+	"internal/relay/mta":        {ops: []string{"api", "route", "route/conf", "route/restriction", "internal/support/task"}, forbidden: slices.Concat(web, clusters)},
+	"internal/postfix":          {ops: []string{"internal/postfix/parameter"}, forbidden: slices.Concat(web, clusters)},
 	"internal/postfix/role":     {forbidden: web},
 	"internal/access/tenant":    {forbidden: slices.Concat(web, clusters)},
 	"internal/stale/stalerule":  {ops: []string{"internal/relay/mta", "route/conf", "route/restriction"}, forbidden: slices.Concat(web, clusters)},
-	"internal/stale/staleness":  {ops: []string{"api", "internal/relay/mta", "internal/stale/stalerule", "internal/support/task"}, forbidden: web},
+	"internal/stale/staleness":  {ops: []string{"api", "internal/relay/mta", "internal/stale/stalerule", "internal/support/task", "route/conf"}, forbidden: web},
 	"internal/service/listing":  {ops: []string{"tables"}, forbidden: web},
 	"internal/service/domains":  {ops: []string{"api", "tables", "route", "internal/postfix/role"}, forbidden: web},
 	"internal/service/people":   {ops: []string{"api", "tables", "route", "internal/service/domains", "internal/postfix/role"}, forbidden: web},
@@ -260,7 +261,7 @@ func TestImports_Layers(t *testing.T) {
 		rule := layers[strings.TrimPrefix(file.pkg, "postraft/ops/")]
 		for _, name := range file.imports {
 			relative, isOps := strings.CutPrefix(name, "postraft/ops/")
-			isOpenToAll := slices.Contains([]string{"internal/postfix/catalog", "internal/postfix/stamp", "internal/postfix/lagfilter"}, relative)
+			isOpenToAll := slices.Contains([]string{"internal/postfix", "internal/postfix/catalog", "internal/postfix/stamp", "internal/postfix/lagfilter"}, relative)
 			if isOps && !isOpenToAll && !slices.Contains(rule.ops, relative) || under(name, rule.forbidden...) {
 				t.Errorf("%s imports %s, which its package must not know", file.path, name)
 			}

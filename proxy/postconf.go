@@ -8,14 +8,17 @@ import (
 	"io"
 	"iter"
 	"maps"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"postraft/dict"
+	"postraft/dict/maincf"
 )
 
 // An Instance has the settings of a Postfix instance that matter here, as postconf(1) prints them.
@@ -31,52 +34,90 @@ type Instance struct {
 	IPCTimeout        time.Duration // zero if ipc_timeout is malformed
 }
 
-// AskPostfix reads the settings of the Postfix instance in configDir with postconf(1). An empty configDir means
-// postconf's default. command is the full path of postconf if there is no PATH, as in a service of master(8). Each of
-// overrides is a name=value, as after -o in master.cf.
+// AskPostfix reads the settings of the Postfix instance in configDir. An empty configDir means postconf's default. command is the
+// full path of postconf(1) if there is no PATH, as in a service of master(8). Each of overrides is a name=value, as after -o in
+// master.cf.
+//
+// Like a daemon of Postfix, it reads only main.cf. postconf only supplies the defaults, because it would refuse to work after a typing
+// error in master.cf, which harms no mail until Postfix is reloaded.
 func AskPostfix(ctx context.Context, command, configDir string, overrides []string) (Instance, error) {
-	ask := func(names ...string) (map[string]string, error) {
-		args := []string{"-x"}
-		for _, o := range overrides {
-			args = append(args, "-o", o)
-		}
-		var out strings.Builder
-		if said, err := RunPostfix(ctx, configDir, command, nil, &out, append(args, names...)...); err != nil {
-			return nil, fmt.Errorf("ask %s about Postfix: %w", command, CommandError(command, said, err))
-		}
-		return maps.Collect(ParsePostconf(out.String())), nil
-	}
-	values, err := ask("mail_version", "smtputf8_enable", "proxy_read_maps", "proxy_write_maps",
-		"proxywrite_service_name", "mail_owner", "queue_directory", "config_directory", "smtpd_restriction_classes", "ipc_timeout")
+	parameters, err := readParameters(ctx, command, configDir, overrides)
 	if err != nil {
-		return Instance{}, err
+		return Instance{}, fmt.Errorf("read the settings of Postfix: %w", err)
 	}
-	i := Instance{
-		MailVersion:       values["mail_version"],
-		SMTPUTF8:          values["smtputf8_enable"] == "yes",
-		ReadMaps:          values["proxy_read_maps"],
-		WriteMaps:         values["proxy_write_maps"],
-		ProxywriteService: values["proxywrite_service_name"],
-		MailOwner:         values["mail_owner"],
-		QueueDirectory:    values["queue_directory"],
-		ConfigDirectory:   values["config_directory"],
-		IPCTimeout:        parseTimeout(values["ipc_timeout"]),
+	var faults []error
+	instance := NewInstance(func(name string) string {
+		expansion, err := parameters.Expand(name)
+		faults = append(faults, err)
+		return expansion.Text
+	})
+	if err := cmp.Or(faults...); err != nil {
+		return Instance{}, fmt.Errorf("read the settings of Postfix: %w", err)
 	}
-	if i.MailVersion == "" {
-		return i, errors.New("ask postconf about Postfix: no mail_version")
+	return instance, nil
+}
+
+// readParameters returns the parameters that a daemon has. See AskPostfix for the arguments.
+func readParameters(ctx context.Context, command, configDir string, overrides []string) (*maincf.Parameters, error) {
+	builtin, err := AskDefaults(ctx, command)
+	if err != nil {
+		return nil, err
+	}
+	configDir = cmp.Or(configDir, os.Getenv("MAIL_CONFIG"), builtin["config_directory"])
+	defaults, err := maincf.NewDefaults(configDir, builtin)
+	if err != nil {
+		return nil, err
 	}
 
-	classes := dict.Words(values["smtpd_restriction_classes"])
-	if len(classes) > 0 && AtLeast(i.MailVersion, 3, 11) {
-		lists, err := ask(classes...)
-		if err != nil {
-			return i, err
-		}
-		for _, class := range classes {
-			i.ReadMaps += " " + lists[class]
+	awaitCoolDown(ctx, configDir) // The file may still be incomplete.
+	path := filepath.Join(configDir, "main.cf")
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	main := maincf.ParseMain(path, string(text))
+	if len(main.Faults) > 0 {
+		return nil, main.Faults[0]
+	}
+	options := maincf.ParseMain("option -o", strings.Join(overrides, "\n"))
+	return defaults.With(slices.Concat(main.Assignments, options.Assignments))
+}
+
+// AskDefaults returns the unexpanded defaults of the installed Postfix. It works whatever the files of an instance contain. See
+// AskPostfix for command.
+func AskDefaults(ctx context.Context, command string) (map[string]string, error) {
+	var out strings.Builder
+	// Even with -d, postconf parses master.cf. It only warns about a directory that has none.
+	said, err := RunPostfix(ctx, os.DevNull, command, nil, &out, "-d")
+	if err != nil {
+		return nil, CommandError(command, said, err)
+	}
+	defaults := maps.Collect(ParsePostconf(out.String()))
+	if defaults["mail_version"] == "" {
+		return nil, fmt.Errorf("%s -d prints no mail_version", command)
+	}
+	return defaults, nil
+}
+
+// NewInstance returns the settings of an instance, given a function that returns the expanded value of a parameter.
+func NewInstance(value func(parameter string) string) Instance {
+	instance := Instance{
+		MailVersion:       value("mail_version"),
+		SMTPUTF8:          value("smtputf8_enable") == "yes",
+		ReadMaps:          value("proxy_read_maps"),
+		WriteMaps:         value("proxy_write_maps"),
+		ProxywriteService: value("proxywrite_service_name"),
+		MailOwner:         value("mail_owner"),
+		QueueDirectory:    value("queue_directory"),
+		ConfigDirectory:   value("config_directory"),
+		IPCTimeout:        parseTimeout(value("ipc_timeout")),
+	}
+	if AtLeast(instance.MailVersion, 3, 11) {
+		for _, class := range dict.Words(value("smtpd_restriction_classes")) {
+			instance.ReadMaps += " " + value(class)
 		}
 	}
-	return i, nil
+	return instance
 }
 
 // parseTimeout parses a time of main.cf whose default unit is seconds. It returns zero for a malformed one, which Postfix's own

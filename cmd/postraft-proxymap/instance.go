@@ -8,14 +8,14 @@ import (
 	"strings"
 	"time"
 
-	"postraft/dict"
+	"postraft/dict/maincf"
 	"postraft/proxy"
 	"postraft/proxy/master"
 )
 
 const postconfTimeout = 20 * time.Second
 
-// askPostfix reads the settings of the Postfix instance with postconf(1), with the -o options of this service.
+// askPostfix reads the settings of the Postfix instance, with the -o options of this service.
 func (s *service) askPostfix(ctx context.Context) (proxy.Instance, error) {
 	ctx, cancel := context.WithTimeout(ctx, postconfTimeout)
 	defer cancel()
@@ -29,20 +29,12 @@ func (s *service) askPostfix(ctx context.Context) (proxy.Instance, error) {
 // postconfPath returns the path of postconf(1). master(8) sets no PATH, and main.cf has command_directory only if it is
 // not the default.
 func postconfPath(configDir string) string {
-	dir := "/usr/sbin"
-	if f, err := os.Open(filepath.Join(configDir, "main.cf")); err == nil {
-		defer f.Close()
-		for line, err := range dict.LogicalLines(f) {
-			if err != nil || line.Comment || line.Orphan {
-				continue
-			}
-			name, value, _ := strings.Cut(string(line.Text), "=")
-			if value = strings.TrimSpace(value); strings.TrimSpace(name) == "command_directory" && filepath.IsAbs(value) {
-				dir = value
-			}
-		}
+	text, _ := os.ReadFile(filepath.Join(configDir, "main.cf")) // proxy.AskPostfix reports the error.
+	dir, _ := maincf.ParseMain("main.cf", string(text)).Find("command_directory")
+	if !filepath.IsAbs(dir.Value) {
+		return "/usr/sbin/postconf"
 	}
-	return filepath.Join(dir, "postconf")
+	return filepath.Join(dir.Value, "postconf")
 }
 
 // approval returns the tables that main.cf approves for this service.

@@ -23,7 +23,7 @@ import (
 const (
 	mainCfPollInterval = time.Second
 
-	// mainCfCoolDown is how long postconf(1) refuses to read a file that was just changed. Clients would wait for that time if the
+	// mainCfCoolDown is how long Postfix refuses to read a file that was just changed. Clients would wait for that time if the
 	// front end exited at once.
 	mainCfCoolDown = 2 * time.Second
 )

@@ -1,4 +1,5 @@
-// Package maincf expands the values of main.cf, finds tables in them, and replaces those.
+// Package maincf is the parser of Postfix's main.cf and master.cf. It reads their syntax ([ParseMain], [ParseMaster]), expands
+// parameters as postconf(1) does ([Defaults]), and finds the tables in a value ([Mentions]). It opens no file and runs no program.
 package maincf
 
 import (

@@ -95,7 +95,7 @@ type agent struct {
 	handoff       net.Listener // accepts front ends
 	frontEnds     *master.FrontEnds
 	sockets       []*socketService
-	instance      proxy.Instance  // the last answer of postconf(1)
+	instance      proxy.Instance  // what the own sockets know of Postfix
 	autosave      *autosave.Saver // nil if automatic snapshots are off
 	jobs          []func(context.Context)
 	stopBoard     func() // set by serve

@@ -88,8 +88,8 @@ func (a *agent) reloadSettings(ctx context.Context) error {
 	return nil
 }
 
-// applyReloadable puts the reloadable settings into effect. instance is zero if postconf(1) has
-// failed, for example while somebody edits main.cf. Its previous answer then remains in use.
+// applyReloadable puts the reloadable settings into effect. instance is zero if Postfix's
+// configuration is not known. The previous one then remains in use.
 func (a *agent) applyReloadable(settings *Settings, instance proxy.Instance) {
 	if instance != (proxy.Instance{}) {
 		a.instance = instance
@@ -99,17 +99,20 @@ func (a *agent) applyReloadable(settings *Settings, instance proxy.Instance) {
 	aliases, _ := settings.proxyAliases() // validated by Load
 	a.proxy.SetAliases(aliases)
 	a.saveAliases(aliases)
+	a.approveTables(settings)
+
+	a.sources.Configure(settings.sourceTables(), settings.postfixConfig)
+	a.tableJobs.configure(settings)
+	// This makes the users of the snapshots start over, so it follows the mirrors and the policy that they read.
 	a.postfix.Configure(mta.Settings{
 		ConfigDir:      settings.postfixConfig,
+		DataDir:        a.settings.Node.DataDir,
+		MailVersion:    a.settings.assumedMailVersion(),
 		Stock:          a.settings.passthroughRead,
 		Aliases:        aliases,
 		OwnSockets:     len(a.settings.proxymapSockets) > 0,
 		SocketApproval: settings.ownReadApproval(),
 	})
-	a.approveTables(settings)
-
-	a.sources.Configure(settings.sourceTables(), settings.postfixConfig)
-	a.tableJobs.configure(settings)
 	a.sources.SetWatchedFiles(settings.clusterWatchedFiles(a.node.Name()))
 	a.node.SetWatchedFiles(settings.clusterWatchedFiles(a.node.Name()))
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/ops/api"
 	"postraft/ops/internal/relay/mta"
 	"postraft/ops/internal/support/fsutil"
 	"postraft/ops/internal/support/task"
@@ -71,28 +72,43 @@ func (s *Settings) approval(write bool, instance proxy.Instance) *proxy.Approval
 	return approval
 }
 
-// postfixInstance returns the settings of this host's Postfix. Only the agent's own sockets need
-// them, so the result is zero if there are none.
+// postfixInstance returns the settings of this host's Postfix. Only the agent's own sockets need them, so the result is zero if there are
+// none. It fails only if those sockets would then deny every table; otherwise the running agent warns.
 func (s *Settings) postfixInstance(ctx context.Context) (proxy.Instance, error) {
 	if len(s.proxymapSockets) == 0 && len(s.proxywriteSockets) == 0 {
 		return proxy.Instance{}, nil
 	}
-	return askPostfix(ctx, s.postfixConfig)
+	instance, err := s.readPostfixInstance(ctx)
+	if err != nil && s.ownReadApproval() == nil {
+		return proxy.Instance{}, err
+	}
+	return instance, nil
 }
 
-// askPostfix returns the settings of the Postfix instance in configDir. If configDir is empty, it
-// asks the default instance, and returns a zero Instance if that is not installed or configured.
-func askPostfix(ctx context.Context, configDir string) (proxy.Instance, error) {
+// readPostfixInstance returns the settings in the last good snapshot of postfix_config. Without that setting it reads the default
+// instance, and returns a zero Instance if there is none.
+func (s *Settings) readPostfixInstance(ctx context.Context) (proxy.Instance, error) {
 	ctx, cancel := context.WithTimeout(ctx, postconfTimeout)
 	defer cancel()
-	instance, err := proxy.AskPostfix(ctx, "postconf", configDir, nil)
-	if err == nil {
-		return instance, nil
-	}
-	if configDir == "" || mta.UsesBuiltinDefaults(configDir) {
+	var host mta.Host
+	host.Configure(mta.Settings{ConfigDir: s.postfixConfig, DataDir: s.Node.DataDir, MailVersion: s.assumedMailVersion()})
+	instance, err := host.LastGoodIn(ctx, s.postfixConfig)
+	if err != nil && s.postfixConfig == "" {
 		return proxy.Instance{}, nil
 	}
-	return proxy.Instance{}, configError("%v", err)
+	if err != nil {
+		return proxy.Instance{}, configError("postfix_config: %s", api.Classify(err).Text)
+	}
+	defer instance.Close()
+	return proxy.NewInstance(instance.Config.Value), nil
+}
+
+// assumedMailVersion returns the version of a Postfix that is not installed beside the agent. It is empty if nothing depends on it.
+func (s *Settings) assumedMailVersion() string {
+	if len(s.proxymapSockets) == 0 && len(s.proxywriteSockets) == 0 {
+		return s.mailVersion
+	}
+	return cmp.Or(s.mailVersion, fallbackMailVersion)
 }
 
 // A socketService is the proxymap or proxywrite service on the agent's own sockets.

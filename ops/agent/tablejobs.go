@@ -95,7 +95,7 @@ func (s *Settings) mirrorJobs() map[string]mirrorJob {
 
 // publishManualReloads keeps the other nodes informed of manualReloads, which also depends on main.cf, until ctx ends.
 func (a *agent) publishManualReloads(ctx context.Context) {
-	task.Every(ctx, time.Second, func() {
+	a.postfix.Watch(ctx, func() {
 		a.service.PublishManualReloads(a.manualReloads(ctx))
 	})
 }

@@ -20,7 +20,10 @@ func (s *Session) UsedBy(ctx context.Context) ([]string, error) {
 	if err := s.Require(auth.OperatorOnly, ""); err != nil {
 		return nil, err
 	}
-	instances, _, readErr := s.service.postfix.OpenInstances(ctx, mta.InUse, s.service.mirrors())
+	if err := s.service.postfix.Renew(ctx); err != nil {
+		return nil, err
+	}
+	instances, _, readErr := s.service.postfix.LastGood(ctx, mta.InUse, s.service.mirrors())
 	var users []string
 	for _, instance := range instances {
 		if dependsOnAgent(instance.Setup) {

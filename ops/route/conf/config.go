@@ -25,8 +25,8 @@ type Source struct {
 	// MasterCF is the text of master.cf. If it is empty, the stock services are assumed, and every transport exists.
 	MasterCF string
 
-	// Expand returns Parameters as they are with the given name=value options. If it is nil, an option replaces only
-	// its own parameter, and references in its value are not expanded.
+	// Expand returns Parameters as they are with the given name=value options, or only those that the options change. If it is nil,
+	// an option replaces only its own parameter, and references in its value are not expanded.
 	Expand func(options []string) (map[string]string, error)
 
 	// TableTypes lists the types that "postconf -m" prints. If it is nil, every type of Postfix is available.

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/dict/maincf"
 )
 
 // The types of services in master(5).
@@ -17,18 +18,6 @@ const (
 	TypeDatagram = "unix-dgram"
 	TypeFIFO     = "fifo"
 	TypePass     = "pass"
-)
-
-// The columns of master.cf.
-const (
-	columnName = iota
-	columnType
-	columnPrivate
-	columnUnprivileged
-	columnChroot
-	columnWakeup
-	columnProcessLimit
-	columnCommand
 )
 
 // The services that are assumed without a master.cf.
@@ -170,9 +159,7 @@ func (s *Service) applyOptions(expand func([]string) (map[string]string, error))
 		s.overrides[name] = value
 	}
 
-	// The stock master.cf sets syslog_name, which is not worth a run of postconf(1).
-	onlyLogging := len(s.options) == 1 && s.hasOption("syslog_name")
-	if expand == nil || len(s.options) == 0 || onlyLogging {
+	if expand == nil || len(s.options) == 0 {
 		return nil
 	}
 
@@ -192,34 +179,30 @@ func (s *Service) applyOptions(expand func([]string) (map[string]string, error))
 
 // parseMasterCF adds the services in the text of master.cf. A malformed entry is a fatal problem of master(8).
 func (c *Config) parseMasterCF(text string) {
-	for line, err := range dict.LogicalLines(strings.NewReader(text)) {
-		if err != nil {
-			c.master.addFatal("", "master.cf cannot be read: "+err.Error(), "see master(5)")
-			return
-		}
-		if line.Comment || line.Orphan {
-			continue
-		}
-
-		fields := splitFields(string(line.Text))
-		fault := checkFields(fields)
-		if fault != "" {
-			message := fmt.Sprintf("the entry in line %d of master.cf %s", line.Line, fault)
-			hint := "give it the eight fields of master(5), or indent it if it continues the previous line"
-			c.master.add(Problem{Kind: InvalidConfig, Message: message, Hint: hint, Line: line.Line, Fatal: true})
-			continue
-		}
-		c.addService(fields)
+	master := maincf.ParseMaster("master.cf", text)
+	for _, fault := range master.Faults {
+		c.master.add(Problem{
+			Kind:    InvalidConfig,
+			Message: fmt.Sprintf("in line %d of master.cf, %v", fault.Line, fault.Err),
+			Hint:    "give it the eight fields of master(5), or indent it if it continues the previous line",
+			Line:    fault.Line,
+			Fatal:   true,
+		})
+	}
+	for _, entry := range master.Services {
+		c.addService(entry)
 	}
 }
 
-// addService adds the service with the given columns.
-func (c *Config) addService(fields []string) {
-	s := c.newService(fields[columnName], fields[columnType], path.Base(fields[columnCommand]))
-	s.arguments = fields[columnCommand+1:]
-	s.options = parseOptions(s.arguments)
+// addService adds the service of an entry.
+func (c *Config) addService(entry maincf.Service) {
+	s := c.newService(entry.Name, entry.Type, path.Base(entry.Command))
+	s.arguments = entry.Arguments
+	for _, option := range entry.Options {
+		s.options = append(s.options, option.Name+"="+option.Value)
+	}
 	isLegacy := c.parameters["compatibility_level"] == "0" // The default was "y" before Postfix 3.0.
-	s.chrooted = fields[columnChroot] == "y" || (fields[columnChroot] == "-" && isLegacy)
+	s.chrooted = entry.Chroot == "y" || (entry.Chroot == "-" && isLegacy)
 	c.register(s)
 }
 
@@ -233,71 +216,6 @@ func (c *Config) register(s *Service) {
 	if s.typ == TypeUnix && !s.disabled {
 		c.transports[s.name] = s
 	}
-}
-
-// splitFields splits an entry of master.cf at white space. A field that starts with a brace extends to the matching brace.
-func splitFields(entry string) []string {
-	var fields []string
-	for {
-		entry = strings.TrimSpace(entry)
-		if entry == "" {
-			return fields
-		}
-
-		var field string
-		end := strings.IndexAny(entry, " \t\r\n")
-		switch {
-		case entry[0] == '{':
-			field, entry = dict.NextWord(entry)
-		case end < 0:
-			field, entry = entry, ""
-		default:
-			field, entry = entry[:end], entry[end:]
-		}
-		fields = append(fields, dict.Unbrace(field))
-	}
-}
-
-// checkFields returns the reason for which master(8) refuses an entry, or "" (master_ent.c).
-func checkFields(fields []string) string {
-	if len(fields) <= columnCommand {
-		return "has too few fields"
-	}
-	if !slices.Contains([]string{TypeInet, TypeUnix, TypeDatagram, TypeFIFO, TypePass}, fields[columnType]) {
-		return "has an unknown service type"
-	}
-	for _, flag := range fields[columnPrivate:columnWakeup] {
-		if flag != "y" && flag != "n" && flag != "-" {
-			return "has a flag other than y, n or -"
-		}
-	}
-	if fields[columnType] == TypeInet && fields[columnPrivate] != "n" {
-		return "makes a service of type inet private"
-	}
-	return ""
-}
-
-// parseOptions returns the name=value arguments of the -o options. Like getopt(3), it stops at the first word that is
-// neither an option nor the argument of one.
-func parseOptions(arguments []string) []string {
-	var options []string
-	for len(arguments) > 0 && strings.HasPrefix(arguments[0], "-") {
-		flag := arguments[0]
-		arguments = arguments[1:]
-
-		takesArgument := flag == "-o" || flag == "-n" || (strings.HasPrefix(flag, "--") && !strings.Contains(flag, "="))
-		if takesArgument && len(arguments) > 0 {
-			flag += arguments[0]
-			arguments = arguments[1:]
-		}
-
-		option, isOption := strings.CutPrefix(flag, "-o")
-		if isOption {
-			name, value, _ := strings.Cut(option, "=")
-			options = append(options, strings.TrimSpace(name)+"="+strings.TrimSpace(value))
-		}
-	}
-	return options
 }
 
 // isDisabled reports whether a value of master_service_disable matches a service (match_service.c).

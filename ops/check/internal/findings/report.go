@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"postraft/dict"
+	"postraft/dict/maincf"
 	"postraft/ops/api"
-	"postraft/ops/internal/relay/mta"
 )
 
 // A Report is the result of a review or an audit.
@@ -103,7 +103,7 @@ func LineProblem(table, path string, line dict.Problem) api.Problem {
 }
 
 // SyntaxProblem describes a line of main.cf or master.cf that Postfix cannot parse.
-func SyntaxProblem(fault *mta.ConfigError) api.Problem {
+func SyntaxProblem(fault *maincf.Error) api.Problem {
 	return api.Problem{Kind: api.InvalidConfig, File: fault.File, Line: fault.Line, Message: fault.Err.Error(), Hint: "correct the file"}
 }
 

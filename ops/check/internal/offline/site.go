@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/dict/maincf"
 	"postraft/dict/tablefile"
 	"postraft/fsm"
 	"postraft/fsm/packed"
@@ -47,7 +48,7 @@ type Site struct {
 // the configuration, the error is an *api.Error whose Review has the problem.
 func Open(ctx context.Context, dirs Dirs) (*Site, error) {
 	loaded, err := mta.LoadOffline(ctx, dirs.Config)
-	if fault, isFault := errors.AsType[*mta.ConfigError](err); isFault {
+	if fault, isFault := errors.AsType[*maincf.Error](err); isFault {
 		refusal := api.Errorf(api.Config, "%v", fault)
 		refusal.Review = &api.Review{Problems: api.Problems{findings.SyntaxProblem(fault)}}
 		return nil, refusal

@@ -31,7 +31,7 @@ func (c *Checker) AuditMainCF() {
 		return // Postfix cannot read the files, which has been reported.
 	}
 	written, err := mta.ReadSettings(c.Config.Dir())
-	if fault, isFault := errors.AsType[*mta.ConfigError](err); isFault {
+	if fault, isFault := errors.AsType[*maincf.Error](err); isFault {
 		c.AddProblem(findings.SyntaxProblem(fault))
 		return
 	}
@@ -51,13 +51,13 @@ func (c *Checker) AuditMainCF() {
 }
 
 // remark records a setting that is untidy, but is not known to harm mail.
-func (c *Checker) remark(at mta.Setting, message, hint string) {
+func (c *Checker) remark(at maincf.Assignment, message, hint string) {
 	problem := api.Problem{Kind: api.IneffectiveSetting, File: at.File, Line: at.Line, Message: message, Hint: hint}
 	c.AddRemark(problem)
 }
 
 func (c *Checker) checkRepeated(written mta.WrittenSettings) {
-	previous := map[string]mta.Setting{}
+	previous := map[string]maincf.Assignment{}
 	for _, setting := range written {
 		if setting.Service != "" {
 			continue
@@ -122,7 +122,7 @@ func (c *Checker) checkReferences(written mta.WrittenSettings) {
 	names := c.parameterNames()
 	for _, setting := range written {
 		for _, name := range maincf.References(setting.Value) {
-			isWritten := slices.ContainsFunc(written, func(other mta.Setting) bool { return other.Name == name })
+			isWritten := slices.ContainsFunc(written, func(other maincf.Assignment) bool { return other.Name == name })
 			isForShell := name == strings.ToUpper(name) // as $EXTENSION is in mailbox_command
 			if slices.Contains(names, name) || isWritten || isForShell {
 				continue

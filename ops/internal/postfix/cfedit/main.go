@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/dict/maincf"
 )
 
 // A Main is the text of main.cf, or of another file with lines of the form "name = value".
@@ -17,37 +18,33 @@ func ParseMain(text []byte) *Main {
 	return &Main{file: file{text: string(text)}}
 }
 
-// find returns the line that sets a parameter, or nil.
-func (m *Main) find(name string) logicalLine {
-	for _, line := range slices.Backward(m.logicalLines()) {
-		if m.parseAssignment(line).name == name {
-			return line
-		}
-	}
-	return nil
+// find returns the assignment that gives a parameter its value.
+func (m *Main) find(name string) (assignment maincf.Assignment, isSet bool) {
+	return maincf.ParseMain("", m.text).Find(name)
 }
 
 // Value returns the unexpanded value of a parameter, with single blanks between its words.
 func (m *Main) Value(name string) (value string, isSet bool) {
-	line := m.find(name)
-	return m.join(m.parseAssignment(line).value), line != nil
+	assignment, isSet := m.find(name)
+	return assignment.Value, isSet
 }
 
 // Set gives a parameter a value. A new parameter goes to the end of the file.
 func (m *Main) Set(name, value string) {
-	line := m.find(name)
-	if line == nil {
+	old, isSet := m.find(name)
+	if !isSet {
 		m.insertLine(len(m.text), strings.TrimRight(name+" = "+value, " "))
 		return
 	}
-	old := m.parseAssignment(line)
-	m.rewrite(old.valueStart, old.value, split(value))
+	m.rewrite(old.ValueFrom, old.ValueWords, split(value))
 }
 
 // Unset removes every occurrence of a parameter, so that it has its default. Comments stay.
 func (m *Main) Unset(name string) {
-	for line := m.find(name); line != nil; line = m.find(name) {
-		m.removeFields(line...)
+	for _, assignment := range slices.Backward(maincf.ParseMain("", m.text).Assignments) {
+		if assignment.Name == name {
+			m.removeFields(assignment.Words...)
+		}
 	}
 }
 
@@ -62,10 +59,11 @@ func (m *Main) AddMember(name, member string) {
 	if slices.Contains(m.Members(name), member) {
 		return
 	}
-	if m.find(name) == nil {
+	if _, isSet := m.find(name); !isSet {
 		m.Set(name, "")
 	}
-	m.insertLine(m.physicalLines(m.find(name).extent()).to, "    "+member)
+	list, _ := m.find(name)
+	m.insertLine(m.physicalLines(list.Words.Extent()).To, "    "+member)
 }
 
 // RemoveMember removes a member without white space from a list, and the parameter if that was its last member.
@@ -82,17 +80,18 @@ func (m *Main) RemoveMember(name, member string) {
 	m.Set(name, strings.Join(remaining, " "))
 
 	// An empty list is needed only to override an earlier one.
-	earlier := ParseMain([]byte(m.text[:m.find(name).extent().from]))
-	if len(m.Members(name)) == 0 && earlier.find(name) == nil {
+	list, _ := m.find(name)
+	_, isSetEarlier := maincf.ParseMain("", m.text[:list.Words.Extent().From]).Find(name)
+	if len(m.Members(name)) == 0 && !isSetEarlier {
 		m.Unset(name)
 	}
 }
 
 // Excerpt returns the lines that set a parameter as the file has them, or "".
 func (m *Main) Excerpt(name string) string {
-	line := m.find(name)
-	if line == nil {
+	assignment, isSet := m.find(name)
+	if !isSet {
 		return ""
 	}
-	return m.at(line.extent())
+	return m.at(assignment.Words.Extent())
 }

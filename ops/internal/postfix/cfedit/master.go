@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/dict/maincf"
 )
 
 // columns is the number of fields with which each service starts. The last of them is the command, and its arguments follow.
@@ -21,14 +22,15 @@ func ParseMaster(text []byte) *Master {
 	return &Master{file: file{text: string(text)}}
 }
 
-// find returns the line of a service, or nil.
-func (m *Master) find(service string) logicalLine {
-	for _, line := range slices.Backward(m.logicalLines()) {
-		if len(line) >= columns && m.at(line[0])+"/"+m.at(line[1]) == service {
-			return line
-		}
-	}
-	return nil
+// parse returns a service, or the zero value.
+func (m *Master) parse(service string) maincf.Service {
+	parsed, _ := maincf.ParseMaster("", m.text).Find(service)
+	return parsed
+}
+
+// find returns the words of a service, or nil.
+func (m *Master) find(service string) maincf.Words {
+	return m.parse(service).Words
 }
 
 // Command returns the command of a service followed by its arguments, or nil if there is no such service.
@@ -37,13 +39,13 @@ func (m *Master) Command(service string) []string {
 	if line == nil {
 		return nil
 	}
-	return m.words(line[columns-1:])
+	return line[columns-1:].In(m.text)
 }
 
 // SetCommand replaces the command of a service and its arguments.
 func (m *Master) SetCommand(service string, command []string) {
 	if line := m.find(service); line != nil {
-		m.rewrite(line[columns-2].to, line[columns-1:], command)
+		m.rewrite(line[columns-2].To, line[columns-1:], command)
 	}
 }
 
@@ -53,7 +55,7 @@ func (m *Master) Excerpt(service string) string {
 	if line == nil {
 		return ""
 	}
-	return m.at(line.extent())
+	return m.at(line.Extent())
 }
 
 // SetService replaces a service, or adds it at the end of the file. fields must have all eight columns. These stay aligned, but the
@@ -64,8 +66,8 @@ func (m *Master) SetService(fields []string) {
 		m.insertLine(len(m.text), strings.Join(fields, " "))
 		return
 	}
-	m.replace(line[columns-1:].extent(), strings.Join(fields[columns-1:], " "))
-	m.rewrite(line[0].from, line[:columns-1], fields[:columns-1])
+	m.replace(line[columns-1:].Extent(), strings.Join(fields[columns-1:], " "))
+	m.rewrite(line[0].From, line[:columns-1], fields[:columns-1])
 }
 
 // CopyService copies a service with its layout and comments, under another name. The copy replaces the service of that name, or else
@@ -75,93 +77,38 @@ func (m *Master) CopyService(service, newName string) {
 	if line == nil {
 		return
 	}
-	text := newName + m.text[line[0].to:line.extent().to]
+	text := newName + m.text[line[0].To:line.Extent().To]
 	if existing := m.find(newName + "/" + m.at(line[1])); existing != nil {
-		m.replace(existing.extent(), text)
+		m.replace(existing.Extent(), text)
 		return
 	}
-	m.insertLine(m.physicalLines(line.extent()).to, text)
+	m.insertLine(m.physicalLines(line.Extent()).To, text)
 }
 
 // RemoveService removes every occurrence of a service, with the comments between its lines.
 func (m *Master) RemoveService(service string) {
 	for line := m.find(service); line != nil; line = m.find(service) {
-		m.removeLines(line.extent())
+		m.removeLines(line.Extent())
 	}
-}
-
-// An override is an option "-o name=value", "-oname=value" or "-o { name = value }".
-type override struct {
-	assignment
-	option   span // from "-o" to the end of the argument
-	argument span
-}
-
-// overrides returns the overrides of a service in order. line may be nil.
-func (m *Master) overrides(line logicalLine) []override {
-	var found []override
-	for i := columns; i < len(line); i++ {
-		rest := line.within(span{from: line[i].from + len("-o"), to: len(m.text)})
-		if !strings.HasPrefix(m.at(line[i]), "-o") || len(rest) == 0 {
-			continue
-		}
-		argument := rest[0]
-		content := argument
-		if m.text[argument.from] == '{' {
-			argument.to = m.endOfBraces(rest)
-			content = span{from: argument.from + 1, to: argument.to - 1}
-		}
-		parsed := m.parseAssignment(line.within(content))
-		if parsed.name == "" {
-			continue // For example, "-oi" is an argument of the command of a pipe(8).
-		}
-		found = append(found, override{
-			assignment: parsed,
-			option:     span{from: line[i].from, to: argument.to},
-			argument:   argument,
-		})
-	}
-	return found
-}
-
-// endOfBraces returns the end of the field that closes the brace with which the fields start.
-func (m *Master) endOfBraces(fields logicalLine) int {
-	depth := 0
-	for _, field := range fields {
-		depth += strings.Count(m.at(field), "{") - strings.Count(m.at(field), "}")
-		if depth <= 0 {
-			return field.to
-		}
-	}
-	return fields.extent().to
-}
-
-func (m *Master) findOverride(service, name string) (override, bool) {
-	for _, o := range slices.Backward(m.overrides(m.find(service))) {
-		if o.name == name {
-			return o, true
-		}
-	}
-	return override{}, false
 }
 
 // Override returns the unexpanded value that a service gives a parameter with -o.
 func (m *Master) Override(service, name string) (value string, isSet bool) {
-	o, isSet := m.findOverride(service, name)
-	return m.join(o.value), isSet
+	option, isSet := m.parse(service).Find(name)
+	return option.Value, isSet
 }
 
 // SetOverride gives a parameter a value for one service. The value must be a list: outside of braces, its members are separated by
 // commas instead of white space.
 func (m *Master) SetOverride(service, name, value string) {
-	o, isSet := m.findOverride(service, name)
+	o, isSet := m.parse(service).Find(name)
 	switch {
 	case !isSet:
 		m.addOverride(service, "-o "+formatOverride(name, value))
-	case m.text[o.argument.from] == '{':
-		m.rewrite(o.valueStart, o.value, split(value))
+	case m.text[o.Argument.From] == '{':
+		m.rewrite(o.ValueFrom, o.ValueWords, split(value))
 	default:
-		m.replace(o.argument, formatOverride(name, value))
+		m.replace(o.Argument, formatOverride(name, value))
 	}
 }
 
@@ -184,20 +131,19 @@ func (m *Master) addOverride(service, option string) {
 	if line == nil {
 		return
 	}
-	endsService := func(o override) bool { return o.option.to == line.extent().to }
-	if len(line) == columns || slices.ContainsFunc(m.overrides(line), endsService) {
-		m.insertLine(m.physicalLines(line.extent()).to, "  "+option)
+	endsService := func(o maincf.Assignment) bool { return o.Words.Extent().To == line.Extent().To }
+	if len(line) == columns || slices.ContainsFunc(m.parse(service).Options, endsService) {
+		m.insertLine(m.physicalLines(line.Extent()).To, "  "+option)
 		return
 	}
-	m.insert(line[columns-1].to, " "+option)
+	m.insert(line[columns-1].To, " "+option)
 }
 
 // UnsetOverride removes every override of a parameter from a service.
 func (m *Master) UnsetOverride(service, name string) {
-	line := m.find(service)
-	for _, o := range slices.Backward(m.overrides(line)) {
-		if o.name == name {
-			m.removeFields(line.within(o.option)...)
+	for _, option := range slices.Backward(m.parse(service).Options) {
+		if option.Name == name {
+			m.removeFields(option.Words...)
 		}
 	}
 }

@@ -86,6 +86,9 @@ func Open(config Config) *Monitor {
 func (m *Monitor) Record(ctx context.Context, files []api.AdoptedFile) (map[string]string, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	if err := m.config.Postfix.Renew(ctx); err != nil {
+		return nil, err
+	}
 	failures := map[string]string{}
 	for _, file := range files {
 		if err := m.originals.track(file); err != nil {
@@ -106,7 +109,7 @@ func (m *Monitor) Digest(table, path string) string {
 	return f.Digest
 }
 
-// Check compares everything once. Unless a file has changed, that costs no more than reading the configuration files.
+// Check compares everything once. Unless a file has changed, that costs no more than reading the records.
 func (m *Monitor) Check(ctx context.Context) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -183,21 +186,17 @@ func (m *Monitor) readInstanceLocked(ctx context.Context, dir string, settings S
 	if isEmpty && !isLost || m.isOfOtherAgent(record) {
 		return instance{}, errNotAdopted
 	}
-	masterCF, err := os.ReadFile(filepath.Join(dir, "master.cf"))
-	if err != nil {
-		return instance{}, err
-	}
-	opened, err := m.config.Postfix.OpenDir(ctx, dir)
+	opened, err := m.config.Postfix.LastGoodIn(ctx, dir)
 	if err != nil {
 		return instance{}, err
 	}
 	defer opened.Close()
-	if opened.Config.Value("proxymap_service_name") == "" {
-		return instance{}, errors.New("postconf rejects the configuration")
+	if !opened.Config.HasMasterCF() {
+		return instance{}, errors.New("master.cf is missing")
 	}
 	live := Live{
 		Parameter:        opened.Config.Value,
-		Master:           cfedit.ParseMaster(masterCF),
+		Master:           cfedit.ParseMaster([]byte(opened.Snapshot.MasterCF)),
 		Mirrors:          settings.Mirrors,
 		Aliases:          settings.Aliases,
 		UsesAgentSockets: opened.Config.UsesOwnSockets(),

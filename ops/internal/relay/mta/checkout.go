@@ -5,13 +5,13 @@ package mta
 // therefore a checkout.
 
 import (
-	"context"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"postraft/dict"
+	"postraft/ops/internal/postfix"
 	"postraft/ops/route/conf"
 )
 
@@ -20,8 +20,8 @@ var allTableTypes = strings.Fields(`btree cdb cidr dbm debug environ fail hash i
 	nisplus pcre pgsql pipemap proxy randmap regexp sdbm socketmap sqlite static tcp texthash unionmap unix`)
 
 // isOfThisHost reports whether the installed Postfix runs with a configuration.
-func isOfThisHost(ctx context.Context, files configFiles, config *conf.Config, installed release) bool {
-	if isRegistered(config.Dir(), defaultConfigDir(ctx)) {
+func isOfThisHost(snapshot *postfix.Snapshot, config *conf.Config) bool {
+	if isRegistered(config.Dir(), snapshot.Release.DefaultDir()) {
 		return true
 	}
 
@@ -32,13 +32,13 @@ func isOfThisHost(ctx context.Context, files configFiles, config *conf.Config, i
 		if exists(beside) && !isSameFile(beside, database.Source) {
 			return false // The directory has a copy of a file that main.cf expects elsewhere.
 		}
-		if exists(beside) && exists(database.Compiled) && files.contain(database.Source) {
+		if exists(beside) && exists(database.Compiled) && snapshot.Contain(database.Source) {
 			hasOwnDatabase = true
 		}
 	}
 	queue := config.Value("queue_directory")
-	hasOwnQueue := exists(queue) && !isSameFile(queue, installed.defaults["queue_directory"])
-	return hasOwnDatabase || hasOwnQueue && !files.contain(standardConfigDir)
+	hasOwnQueue := exists(queue) && !isSameFile(queue, snapshot.Release.Defaults["queue_directory"])
+	return hasOwnDatabase || hasOwnQueue && !snapshot.Contain(postfix.StandardDir)
 }
 
 // isRegistered reports whether a directory is that of the default instance, or one that the default instance lists.

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/ops/internal/postfix"
 	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/internal/postfix/stamp"
 	"postraft/ops/route/conf"
@@ -93,7 +94,7 @@ func compilerOf(use catalog.Use, config *conf.Config) []string {
 // Command returns the shell command that rebuilds the database.
 func (d Database) Command() string {
 	name := dict.TrimProxy(d.Table)
-	if d.config.Dir() == standardConfigDir && isBuiltByNewaliases(d.config, name) {
+	if d.config.Dir() == postfix.StandardDir && isBuiltByNewaliases(d.config, name) {
 		return "newaliases"
 	}
 	return strings.Join(d.compiler, " ") + " " + name

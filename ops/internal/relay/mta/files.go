@@ -51,7 +51,17 @@ func (i *Instance) hasFile(ctx context.Context, table string) bool {
 // mayExist is like hasFile, for a table that Postfix does not redirect to another type.
 func (i *Instance) mayExist(table string) bool {
 	_, path := i.locate(table)
-	return path == "" || !isMissing(path) || (i.agentIsApart && isMissing(filepath.Dir(path)))
+	return path == "" || !isMissing(path) || i.isOutOfSight(path)
+}
+
+// isOutOfSight reports whether Postfix may see another file at a path than the agent does. Without Postfix's programs, the agent is in a
+// container that shares no more than the configuration directory.
+func (i *Instance) isOutOfSight(path string) bool {
+	if !i.agentIsApart {
+		return false
+	}
+	isInContainer := i.Snapshot != nil && !i.Snapshot.Release.IsInstalled
+	return isMissing(filepath.Dir(path)) || isInContainer && !strings.HasPrefix(path, i.Config.Dir()+"/")
 }
 
 // ReadSource returns the source text of a table that is a file, or is compiled from one. If Postfix reads something older, the

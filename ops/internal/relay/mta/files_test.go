@@ -36,7 +36,7 @@ func TestInstance_RedirectedTables(t *testing.T) {
 			t.Fatal(err)
 		}
 		config := conf.Assume(map[string]string{"non_bdb_migration_level": tc.level}, nil, false)
-		instance := newInstance(config, Settings{}, nil)
+		instance := inputs{}.newInstance(model{config: config}, nil)
 
 		instance.commands = func(context.Context, string, io.Reader, ...string) ([]byte, string, error) {
 			const types = "default_database_type = lmdb\ndefault_cache_db_type = lmdb\n"

@@ -4,15 +4,17 @@ import (
 	"context"
 	"net"
 
-	"postraft/ops/route/conf"
+	"postraft/ops/internal/postfix"
 	"postraft/proxy"
-	"postraft/proxy/master"
 )
 
 // An Instance is the configuration of a Postfix instance, together with the means to query its
 // tables. It serves one request, for which it remembers what it has read, and is not safe for concurrent use.
 type Instance struct {
 	Setup // remains valid after Close
+
+	// Snapshot is what Config was built from. It is nil if Postfix cannot read main.cf, which LastGood and LastGoodIn never return.
+	Snapshot *postfix.Snapshot
 
 	stock proxy.Stock // its Dial is nil if the stock proxymap(8) is out of reach
 
@@ -26,16 +28,19 @@ type Instance struct {
 	files    map[string][]byte // by path
 }
 
-// newInstance returns an Instance. front is nil if no front end of that instance has connected.
-func newInstance(config *conf.Config, settings Settings, front *master.FrontEnd) *Instance {
+// newInstance returns an Instance for a model. See Host.OpenInstances for mirrors.
+func (in inputs) newInstance(m model, mirrors map[string]string) *Instance {
+	config := m.config
 	i := &Instance{
-		Setup:        Setup{Config: config, Version: config.Value("mail_version"), Aliases: settings.Aliases},
+		Setup:        Setup{Config: config, Version: config.Value("mail_version"), Aliases: in.settings.Aliases, Mirrors: mirrors},
+		Snapshot:     m.snapshot,
 		agentIsApart: config.UsesOwnSockets(),
 		commands:     proxy.Commands(config.Dir()),
 		postmap:      newPostmapReader(config.Dir()),
 		exists:       make(map[string]bool),
 		files:        make(map[string][]byte),
 	}
+	front := in.frontEnds[config.Dir()]
 	switch {
 	case front != nil:
 		// The postconf in PATH may belong to another installation of Postfix.
@@ -43,10 +48,10 @@ func newInstance(config *conf.Config, settings Settings, front *master.FrontEnd)
 		if front.Passthrough {
 			i.stock.Dial = front.DialStock
 		}
-	case settings.Stock != "":
+	case in.settings.Stock != "":
 		i.stock.Dial = func(ctx context.Context) (net.Conn, error) {
 			var dialer net.Dialer
-			return dialer.DialContext(ctx, "unix", settings.Stock)
+			return dialer.DialContext(ctx, "unix", in.settings.Stock)
 		}
 	}
 	i.stock.Announce = proxy.AtLeast(i.Version, 3, 6)

@@ -25,7 +25,7 @@ const clockTick = 10 * time.Millisecond
 // false if their processes are not visible. See OpenInstances for mirrors.
 func (h *Host) LoadedAt(ctx context.Context, mirrors map[string]string) (loaded time.Time, isKnown bool) {
 	loaded = time.Now()
-	instances, _, err := h.OpenInstances(ctx, All, mirrors)
+	instances, _, err := h.LastGood(ctx, All, mirrors)
 	isKnown = err == nil && len(instances) > 0
 	for _, instance := range instances {
 		instance.Close()

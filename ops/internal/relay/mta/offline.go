@@ -8,12 +8,9 @@ import (
 	"path/filepath"
 	"slices"
 
+	"postraft/ops/internal/postfix"
 	"postraft/ops/route/conf"
-	"postraft/proxy"
 )
-
-// standardConfigDir is the configuration directory on a host without Postfix.
-const standardConfigDir = "/etc/postfix"
 
 // An Offline is a configuration that was read without an agent.
 type Offline struct {
@@ -30,82 +27,62 @@ type Offline struct {
 //
 // It needs neither an agent, nor root, nor Postfix. An installed Postfix only supplies its defaults and table types, so the
 // files may be those of another host. An empty dir means that of the default instance. A fault in a line of the files is a
-// *ConfigError, unless the Config has it as a problem.
+// *maincf.Error, unless the Config has it as a problem.
 func LoadOffline(ctx context.Context, dir string) (*Offline, error) {
-	dir = cmp.Or(dir, os.Getenv("MAIL_CONFIG"))
-	if dir == "" {
-		dir = defaultConfigDir(ctx)
-	}
-	files, err := readConfigFiles(dir)
-	if err != nil {
-		return nil, fmt.Errorf("read the configuration of Postfix: %w", err)
-	}
-	postfix, source := chooseRelease(ctx)
+	release, tableTypes, source := chooseRelease(ctx)
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
-	config, assumed, err := loadWithRelease(files, postfix, Settings{})
+	files, err := postfix.ReadFiles(cmp.Or(dir, os.Getenv("MAIL_CONFIG"), release.DefaultDir()))
+	if err != nil {
+		return nil, fmt.Errorf("read the configuration of Postfix: %w", err)
+	}
+	if err := checkEncodings(files); err != nil {
+		return nil, err
+	}
+	read, err := postfix.NewSnapshot(files, release)
 	if err != nil {
 		return nil, err
 	}
 
-	isInstalled := postfix.tableTypes != nil
-	isHost := isInstalled && isOfThisHost(ctx, files, config, postfix)
-	if !isHost {
-		postfix.tableTypes = slices.Concat(postfix.tableTypes, allTableTypes)
-		config, assumed, err = loadWithRelease(files, postfix, Settings{})
-		if err != nil {
-			return nil, err
-		}
-		assumed = append(assumed, "The relay has every table type, and the IP addresses of this machine.")
-	}
-	return &Offline{
-		Config:         config,
-		Assumed:        append([]string{source}, assumed...),
-		IsHost:         isHost,
-		Defaults:       postfix.defaults,
-		HasAllDefaults: isInstalled,
-	}, nil
-}
-
-// defaultConfigDir returns the directory of the default instance, without reading its main.cf.
-func defaultConfigDir(ctx context.Context) string {
-	defaults, err := proxy.Postconf(ctx, "", "-d", "config_directory")
+	// Errors and assumptions name the directory as the caller does, but the model needs a path that works everywhere.
+	snapshot := *read
+	snapshot.Dir, err = filepath.Abs(files.Dir)
 	if err != nil {
-		return standardConfigDir
+		return nil, err
 	}
-	return cmp.Or(defaults["config_directory"], standardConfigDir)
+	snapshot.TableTypes = tableTypes
+	loaded := &Offline{
+		Config:         newConfig(&snapshot, Settings{}),
+		Assumed:        slices.Concat([]string{source}, snapshot.Assumed),
+		Defaults:       release.Defaults,
+		HasAllDefaults: release.IsInstalled,
+	}
+	loaded.IsHost = release.IsInstalled && isOfThisHost(&snapshot, loaded.Config)
+	if !loaded.IsHost {
+		snapshot.TableTypes = slices.Concat(tableTypes, allTableTypes)
+		loaded.Config = newConfig(&snapshot, Settings{})
+		loaded.Assumed = append(loaded.Assumed, "The relay has every table type, and the IP addresses of this machine.")
+	}
+	return loaded, nil
 }
 
-// chooseRelease returns the installed release if there is one, or else the built-in one, and says which.
-func chooseRelease(ctx context.Context) (chosen release, assumed string) {
-	reason := "Postfix is not installed"
-	if hasPostconf() {
-		installed, err := installedRelease(ctx)
+// chooseRelease returns the installed release with its table types if there is one, or else the built-in one, and says which.
+func chooseRelease(ctx context.Context) (release postfix.Release, tableTypes []string, assumed string) {
+	release, err := postfix.FindRelease(ctx)
+	if release.IsInstalled {
+		// postconf(1) gets an empty main.cf, because it would refuse one that names the addresses or users of another host.
+		tableTypes, err = postfix.TableTypes(ctx, "")
 		if err == nil {
-			return installed, "The defaults are those of the installed Postfix " + installed.version() + "."
+			return release, tableTypes, "The defaults are those of the installed Postfix " + release.Version() + "."
 		}
-		reason = fmt.Sprintf("postconf cannot be used (%v)", err)
+		err = fmt.Errorf("%w (%w)", postfix.ErrPostconf, err)
 	}
 
-	builtin := builtinRelease()
-	return builtin, fmt.Sprintf("The defaults are those of Postfix %s with hash and btree tables, because %s.", builtin.version(), reason)
-}
-
-// loadWithRelease is like loadConfig, but expands the parameters without postconf(1). It also says what it has assumed.
-func loadWithRelease(files configFiles, postfix release, settings Settings) (config *conf.Config, assumed []string, err error) {
-	e, err := newEvaluator(files, postfix)
+	reason := "Postfix is not installed"
 	if err != nil {
-		return nil, nil, err
+		reason = err.Error()
 	}
-	if files.masterCF == "" {
-		e.assume("There is no %s, so the stock services run, and every transport exists.", filepath.Join(files.dir, "master.cf"))
-	}
-
-	files.dir = e.absoluteDir
-	config, err = newConfig(files, settings, e.parameters, postfix.tableTypes)
-	if err != nil {
-		return nil, nil, err
-	}
-	return config, e.assumed, nil
+	release = postfix.BuiltinRelease()
+	return release, nil, fmt.Sprintf("The defaults are those of Postfix %s with hash and btree tables, because %s.", release.Version(), reason)
 }

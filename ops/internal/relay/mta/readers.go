@@ -8,15 +8,15 @@ import (
 )
 
 // InstancesToReload returns the configuration directories of the instances that see a change of a mirror, given as type:path, only
-// after a reload: those that name it without its stamp. isComplete is false if there may be more, because the agent cannot read
-// the configuration of Postfix.
+// after a reload: those that name it without its stamp. isComplete is false if there may be more, because a configuration
+// is unreadable or has a fault.
 func (h *Host) InstancesToReload(ctx context.Context, mirror string) (dirs []string, isComplete bool) {
-	instances, _, err := h.OpenInstances(ctx, All, nil)
+	if err := h.Renew(ctx); err != nil {
+		return nil, false
+	}
+	instances, _, err := h.LastGood(ctx, All, nil)
 	isComplete = err == nil && len(instances) > 0
 	for _, instance := range instances {
-		if instance.Config.Value("queue_directory") == "" {
-			isComplete = false // postconf(1) refuses this main.cf, but the instance may be running.
-		}
 		if instance.NeedsReloadFor(mirror) {
 			dirs = append(dirs, instance.Config.Dir())
 		}

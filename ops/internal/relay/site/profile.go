@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/ops/internal/postfix"
 	"postraft/ops/internal/relay/mta"
 	"postraft/ops/route/conf"
 )
@@ -15,14 +16,16 @@ import (
 // maxProfileFile is the size in bytes of the largest file that a profile includes.
 const maxProfileFile = 32 << 10
 
-// fileParameters may name files instead of listing their content, as Debian's myorigin does.
-var fileParameters = []string{"myorigin", "mydestination", "mynetworks", "relay_domains", "virtual_alias_domains", "virtual_mailbox_domains"}
-
 // A hostProfile is what a node posts. Other releases read it, so the names of its fields must not change.
 type hostProfile struct {
 	Instances []instanceProfile `json:"instances"`
 	HasMore   bool              `json:"has_more,omitempty"` // the host has instances that do not use postraft
-	Failure   string            `json:"failure,omitempty"`  // why the configuration of an instance cannot be read
+	Failure   string            `json:"failure,omitempty"`  // why the present files of an instance cannot be used
+}
+
+// isWhole reports whether the profile has all instances of the host, as their files are now.
+func (p hostProfile) isWhole() bool {
+	return !p.HasMore && p.Failure == ""
 }
 
 // An instanceProfile describes one Postfix instance.
@@ -30,7 +33,7 @@ type instanceProfile struct {
 	conf.Profile
 	Version string            `json:"version"`
 	Mirrors map[string]string `json:"mirrors,omitempty"`
-	Files   map[string]string `json:"files,omitempty"` // the small public ones in fileParameters, by path
+	Files   map[string]string `json:"files,omitempty"` // the small public ones in postfix.ListParameters, by path
 }
 
 // A profileInput is what the profile of an instance is built from.
@@ -39,10 +42,9 @@ type profileInput struct {
 	files map[string]string
 }
 
-// equal relies on package mta, which returns the same Config until a file of the configuration changes.
-func (in profileInput) equal(other profileInput) bool {
-	return in.Config == other.Config && in.Version == other.Version && maps.Equal(in.Mirrors, other.Mirrors) &&
-		maps.Equal(in.files, other.files)
+// describes reports whether the profile of an instance is still the same. Its Config is replaced whenever a file of its snapshot changes.
+func (in profileInput) describes(instance *mta.Instance) bool {
+	return in.Config == instance.Config && in.Version == instance.Version && maps.Equal(in.Mirrors, instance.Mirrors)
 }
 
 func describeHost(inputs []profileInput, hasMore bool, failure error) hostProfile {
@@ -69,10 +71,10 @@ func inputsOf(instances []*mta.Instance) []profileInput {
 	return inputs
 }
 
-// readListFiles returns the small public files that fileParameters name, by path.
+// readListFiles returns the small public files that postfix.ListParameters name, by path.
 func readListFiles(config *conf.Config) map[string]string {
 	files := map[string]string{}
-	for _, parameter := range fileParameters {
+	for _, parameter := range postfix.ListParameters() {
 		for _, word := range dict.Words(config.Value(parameter)) {
 			path := strings.TrimLeft(word, "!")
 			if !strings.HasPrefix(path, "/") {

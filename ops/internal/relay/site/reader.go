@@ -186,7 +186,7 @@ func (r *Reader) askMember(member *Member, req request) (answer, error) {
 		return r.site.ask(ctx, member.ID, req)
 	}
 	if r.own == nil {
-		own, err := r.site.config.Postfix.OpenDir(r.ctx, req.Dir)
+		own, err := r.site.config.Postfix.LastGoodIn(r.ctx, req.Dir)
 		if err != nil {
 			return answer{}, err
 		}

@@ -161,12 +161,15 @@ func (s *Site) OpenOwn(ctx context.Context) ([]*mta.Instance, error) {
 }
 
 func (s *Site) serve(ctx context.Context, req request) (answer, error) {
-	instances, err := s.OpenOwn(ctx)
-	defer closeAll(instances)
 	if req.Describe {
-		host, err := json.Marshal(describeHost(inputsOf(instances), false, err))
+		instances, failure := s.OpenOwn(ctx)
+		defer closeAll(instances)
+		host, err := json.Marshal(describeHost(inputsOf(instances), false, failure))
 		return answer{Host: host}, err
 	}
+	// The other node asks about what the profile describes, and has any failure from there.
+	instances, _, _ := s.config.Postfix.LastGood(ctx, mta.All, s.config.Mirrors())
+	defer closeAll(instances)
 	position := slices.IndexFunc(instances, func(instance *mta.Instance) bool { return instance.Config.Dir() == req.Dir })
 	if position < 0 {
 		return answer{}, fmt.Errorf("this relay has no Postfix instance in %s", req.Dir)

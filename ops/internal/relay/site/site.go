@@ -1,6 +1,7 @@
 // Package site knows the Postfix configurations of all relays, so that a change or a check gets the same verdict on every node.
 //
-// Each node posts a profile of each of its instances on the board. Relays with equal profiles form a Group, of which a site usually has two or
+// Each node posts a profile of each instance's last good snapshot on the board.
+// Relays with equal profiles form a Group, of which a site usually has two or
 // three. What a profile lacks, such as the entries of a table outside postraft, is asked of the first relay of the group that answers
 // (reader.go, relay.go). Every node asks the same one, so differences between their files cannot make the verdicts differ.
 package site
@@ -15,22 +16,13 @@ import (
 	"postraft/cluster"
 	"postraft/ops/internal/relay/board"
 	"postraft/ops/internal/relay/mta"
-	"postraft/ops/internal/support/task"
 )
 
 const (
 	subject board.Subject = "postfix"
 
-	// refreshInterval is how often a node looks whether its configuration files have changed.
-	refreshInterval = time.Second
-
 	// loadTimeout limits how long a request waits for the configuration of Postfix, or for the board of a node that has just started.
 	loadTimeout = 5 * time.Second
-
-	// failurePauseFactor bounds the time that changes spend on a configuration that cannot be read. After a failure, the
-	// next attempt waits this many times as long as the failed one took.
-	failurePauseFactor = 20
-	maxFailurePause    = 30 * time.Second
 )
 
 // Config is the configuration of a Site. All fields are required.
@@ -47,13 +39,12 @@ type Config struct {
 type Site struct {
 	config Config
 
-	mu         sync.Mutex // guards the fields below
-	posted     []profileInput
-	hadMore    bool                   // see hostProfile.HasMore
-	isPosted   bool                   // the board has the profile of posted, without a failure
-	pauseUntil time.Time              // see failurePauseFactor
-	decoded    map[string]decodedHost // by server id
-	view       cachedView
+	mu       sync.Mutex // guards the fields below
+	posted   []profileInput
+	hadMore  bool                   // see hostProfile.HasMore
+	isPosted bool                   // the board has the profile of posted, without a failure
+	decoded  map[string]decodedHost // by server id
+	view     cachedView
 }
 
 // New returns a Site. Other nodes learn this one's profile when Run is called.
@@ -63,20 +54,12 @@ func New(config Config) *Site {
 
 // Run keeps this node's profile up to date until ctx ends.
 func (s *Site) Run(ctx context.Context) {
-	task.Every(ctx, refreshInterval, func() { s.publish(ctx) })
+	s.config.Postfix.Watch(ctx, func() { s.publish(ctx) })
 }
 
 // publish posts the profile of this host if anything has changed that it is built from. Building it takes milliseconds.
 func (s *Site) publish(ctx context.Context) {
-	s.mu.Lock()
-	isPaused := time.Now().Before(s.pauseUntil)
-	s.mu.Unlock()
-	if isPaused {
-		return
-	}
-
-	start := time.Now()
-	instances, hasMore, err := s.config.Postfix.OpenInstances(ctx, mta.InUse, s.config.Mirrors())
+	instances, hasMore, err := s.config.Postfix.LastGood(ctx, mta.InUse, s.config.Mirrors())
 	defer closeAll(instances)
 	if ctx.Err() != nil {
 		return // The previous profile is better than none.
@@ -84,13 +67,11 @@ func (s *Site) publish(ctx context.Context) {
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if err != nil {
-		s.pauseUntil = time.Now().Add(min(time.Since(start)*failurePauseFactor, maxFailurePause))
-	}
-	inputs := inputsOf(instances)
-	if err == nil && s.isPosted && s.hadMore == hasMore && slices.EqualFunc(inputs, s.posted, profileInput.equal) {
+	isSame := func(instance *mta.Instance, posted profileInput) bool { return posted.describes(instance) }
+	if err == nil && s.isPosted && s.hadMore == hasMore && slices.EqualFunc(instances, s.posted, isSame) {
 		return
 	}
+	inputs := inputsOf(instances)
 	s.posted = inputs
 	s.hadMore = hasMore
 	s.isPosted = err == nil
@@ -107,7 +88,9 @@ func closeAll(instances []*mta.Instance) {
 func (s *Site) View(ctx context.Context) *View {
 	ctx, cancel := context.WithTimeout(ctx, WithinDeadline(ctx, loadTimeout))
 	defer cancel()
-	s.publish(ctx)
+	if s.config.Postfix.Renew(ctx) == nil {
+		s.publish(ctx)
+	}
 	if s.config.Node.LeaderID() != "" {
 		s.config.Board.WaitCurrent(ctx)
 	}
@@ -165,15 +148,13 @@ func decodeHost(content []byte) decodedHost {
 	return host
 }
 
-// FullView is like View, but also has the instances that do not use postraft, as far as their relays answer.
+// FullView is like View, but also has the instances that do not use postraft, and has faulty files instead of the last good ones, as far
+// as their relays answer.
 func (s *Site) FullView(ctx context.Context) *View {
-	s.mu.Lock()
-	s.pauseUntil = time.Time{}
-	s.mu.Unlock()
 	hosts := slices.Clone(s.View(ctx).hosts)
 	var asking sync.WaitGroup
 	for i, host := range hosts {
-		if host.profile == nil || !host.profile.HasMore || !host.IsAlive {
+		if host.profile == nil || host.profile.isWhole() || !host.IsAlive {
 			continue
 		}
 		asking.Go(func() {

@@ -23,6 +23,7 @@ import (
 	"postraft/ops/internal/relay/board"
 	"postraft/ops/internal/relay/mta"
 	"postraft/ops/internal/relay/site"
+	"postraft/ops/internal/support/task"
 	"postraft/ops/tables"
 )
 
@@ -59,7 +60,8 @@ func startRelays(t *testing.T, mainCFs ...string) []*relay {
 		r.Site = site.New(site.Config{Node: node.Node, Board: posts, Postfix: host, Mirrors: mirrors})
 		c.Handle(node, cluster.TopicBoard, posts.Answer)
 		c.Handle(node, cluster.TopicRelay, r.answer)
-		opstest.RunJobs(t, posts.Run, r.Run)
+		watch := func(ctx context.Context) { host.Run(ctx, &task.Warnings{Logger: slog.New(slog.DiscardHandler)}) }
+		opstest.RunJobs(t, watch, posts.Run, r.Run)
 		relays = append(relays, r)
 	}
 	settle()

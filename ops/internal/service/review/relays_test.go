@@ -78,7 +78,8 @@ func startRelays(t *testing.T, mainCFs ...string) []relay {
 		r.service = service.New(service.Config{Node: node.Node, Sources: sources, Logger: logger, Postfix: host, Board: posts, Staleness: guard})
 		c.Handle(node, cluster.TopicBoard, posts.Answer)
 		c.Handle(node, cluster.TopicRelay, r.service.RelayHandler())
-		opstest.RunJobs(t, posts.Run, guard.Run, r.service.PublishProfile)
+		watch := func(ctx context.Context) { host.Run(ctx, &task.Warnings{Logger: logger}) }
+		opstest.RunJobs(t, watch, posts.Run, guard.Run, r.service.PublishProfile)
 		relays = append(relays, r.as(auth.Operator()))
 	}
 

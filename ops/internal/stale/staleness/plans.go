@@ -13,17 +13,19 @@ import (
 	"postraft/dict/stale"
 	"postraft/ops/internal/relay/mta"
 	"postraft/ops/internal/stale/stalerule"
+	"postraft/ops/route/conf"
 )
 
-// This file keeps a plan, which is a rule with its limits, for each Postfix instance of the host. One goroutine derives the plans, and
-// publishes them atomically. An instance whose configuration becomes unreadable keeps its plan, as its daemons keep their settings.
+// This file keeps a plan, which is a rule with its limits, for each Postfix instance of the host. One goroutine derives the plans from
+// the last good snapshots, and publishes them atomically. So an instance whose files become broken or unreadable keeps its plan, as its
+// daemons keep their settings.
 
 // OwnSockets stands for the instance that uses the agent's own sockets. Its requests do not say which one that is, so it is assumed
 // to be the one that the agent's settings select.
 const OwnSockets = ""
 
 const (
-	// A refresh reads main.cf, master.cf and the local lists of domains. After a slow one, the next waits pauseFactor times as long.
+	// A refresh may read a large local list of domains. After a slow one, the next waits pauseFactor times as long.
 	minPause    = time.Second
 	maxPause    = 5 * time.Second
 	pauseFactor = 20
@@ -41,6 +43,11 @@ type plans struct {
 	byDir    map[string]*stalerule.Plan // by configuration directory; with the policy Reject, their rules are empty
 	selected string                     // the directory for which OwnSockets stands
 	clients  []string                   // the instances that look up tables, whether or not they have a plan
+
+	// A plan is derived again only when one of these changes.
+	configs       map[string]*conf.Config // by directory
+	mirrors       map[string]string
+	patternTables []string
 }
 
 // find returns the plan of an instance, or nil.
@@ -113,7 +120,7 @@ func (g *Guard) Prepare(ctx context.Context, instance string) {
 	}
 }
 
-// maintainPlans refreshes the plans periodically and on request, until ctx ends.
+// maintainPlans refreshes the plans periodically and on request, until ctx ends. A refresh reads no file unless a snapshot is new.
 func (g *Guard) maintainPlans(ctx context.Context) {
 	var clients []string
 	var pause time.Duration
@@ -129,55 +136,71 @@ func (g *Guard) maintainPlans(ctx context.Context) {
 			if !slices.Contains(clients, request.instance) {
 				clients = append(clients, request.instance)
 			}
-			g.refresh(ctx, clients)
+			if g.config.Postfix.Renew(ctx) == nil {
+				g.refresh(ctx, clients)
+			}
 			close(request.doneCh)
 		}
 	}
 }
 
-// refresh derives the plans of all instances, and publishes them.
+// refresh derives the plans whose inputs have changed, and publishes all.
 func (g *Guard) refresh(ctx context.Context, clients []string) {
 	previous := g.plans.Load()
-	next := &plans{policy: g.config.Policy(), byDir: map[string]*stalerule.Plan{}, clients: slices.Clone(clients)}
-	if previous.policy != next.policy {
-		previous = &plans{}
+	next := &plans{
+		policy:        g.config.Policy(),
+		byDir:         map[string]*stalerule.Plan{},
+		clients:       slices.Clone(clients),
+		configs:       map[string]*conf.Config{},
+		mirrors:       g.config.Mirrors(),
+		patternTables: g.patternTables(),
+	}
+	// The host warns about a fault of the files.
+	instances, _, _ := g.config.Postfix.LastGood(ctx, mta.InUse, next.mirrors)
+	if ctx.Err() != nil {
+		return
 	}
 
-	instances, _, err := g.config.Postfix.OpenInstances(ctx, mta.InUse, g.config.Mirrors())
-	if err != nil {
-		maps.Copy(next.byDir, previous.byDir)
-		next.selected = previous.selected
-	}
+	hasSameSettings := next.policy == previous.policy && maps.Equal(next.mirrors, previous.mirrors) &&
+		slices.Equal(next.patternTables, previous.patternTables)
 	for _, instance := range instances {
 		dir := instance.Config.Dir()
 		if next.selected == "" {
 			next.selected = dir
 		}
-		plan := g.derive(instance, next.policy)
-		if plan == nil || reflect.DeepEqual(plan, previous.byDir[dir]) {
-			plan = previous.byDir[dir]
-		}
-		if plan != nil {
-			next.byDir[dir] = plan
+		next.configs[dir] = instance.Config
+		next.byDir[dir] = previous.byDir[dir]
+		if !hasSameSettings || instance.Config != previous.configs[dir] {
+			if plan := next.derive(instance); !reflect.DeepEqual(plan, previous.byDir[dir]) {
+				next.byDir[dir] = plan
+			}
 		}
 		instance.Close()
 	}
 	g.plans.Store(next)
 }
 
-// derive returns the plan of an instance, or nil if postconf(1) has refused its configuration.
-func (g *Guard) derive(instance *mta.Instance, policy Policy) *stalerule.Plan {
-	if instance.Config.Value("mail_version") == "" {
-		return nil
-	}
-	input := stalerule.Instance{Setup: instance.Setup, ReadFile: os.ReadFile, ReadSource: instance.ReadSource}
+// patternTables returns the names of the raft tables that hold rules instead of keys.
+func (g *Guard) patternTables() []string {
+	var names []string
 	for _, table := range g.config.Node.FSM().State().Tables() {
 		if dict.IsPattern(table.Type) {
-			input.PatternTables = append(input.PatternTables, table.Name)
+			names = append(names, table.Name)
 		}
 	}
+	return names
+}
+
+// derive returns the plan of an instance.
+func (p *plans) derive(instance *mta.Instance) *stalerule.Plan {
+	input := stalerule.Instance{
+		Setup:         instance.Setup,
+		PatternTables: p.patternTables,
+		ReadFile:      os.ReadFile,
+		ReadSource:    instance.ReadSource,
+	}
 	plan := stalerule.Derive(input)
-	if policy == Reject {
+	if p.policy == Reject {
 		return &stalerule.Plan{LookedUp: plan.LookedUp, Covered: plan.Covered}
 	}
 	return plan

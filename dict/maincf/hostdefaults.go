@@ -1,4 +1,7 @@
-package mta
+package maincf
+
+// Postfix derives the defaults of myhostname, mydomain and mynetworks from the host and from other parameters. "postconf -d" ignores
+// the latter, so this file computes them.
 
 import (
 	"cmp"
@@ -11,9 +14,6 @@ import (
 
 	"postraft/dict"
 )
-
-// hostParameters are the parameters whose defaults Postfix derives from the host.
-var hostParameters = []string{"myhostname", "mydomain", "mynetworks"}
 
 // fallbackDomain is the domain of a host whose name has none.
 const fallbackDomain = "localdomain"
@@ -40,45 +40,45 @@ func interfaceNetworks() []netip.Prefix {
 	return networks
 }
 
-// addHostDefaults sets those hostParameters that have no assignment (mail_params.c).
-func (s *scope) addHostDefaults(host hostFacts) error {
-	if !s.isAssigned("myhostname") {
-		s.setLiteral("myhostname", host.name)
+// addHostDefaults sets those of the three parameters that have no assignment (mail_params.c).
+func (p *Parameters) addHostDefaults(host hostFacts) error {
+	if !p.isAssigned("myhostname") {
+		p.values["myhostname"] = quote(host.name)
 		switch {
 		case strings.Contains(host.name, "."):
-		case s.isAssigned("mydomain"):
-			s.values["myhostname"] += ".$mydomain"
+		case p.isAssigned("mydomain"):
+			p.values["myhostname"] += ".$mydomain"
 		default:
-			s.values["myhostname"] += "." + fallbackDomain
+			p.values["myhostname"] += "." + fallbackDomain
 		}
 	}
 
-	if !s.isAssigned("mydomain") {
-		hostname, err := s.expand("myhostname")
+	if !p.isAssigned("mydomain") {
+		hostname, err := p.Expand("myhostname")
 		if err != nil {
 			return err
 		}
 		_, domain, _ := strings.Cut(hostname.Text, ".")
-		s.setLiteral("mydomain", cmp.Or(domain, fallbackDomain))
+		p.values["mydomain"] = quote(cmp.Or(domain, fallbackDomain))
 	}
 
-	if !s.isAssigned("mynetworks") {
-		networks, err := s.defaultNetworks(host)
+	if !p.isAssigned("mynetworks") {
+		networks, err := p.defaultNetworks(host)
 		if err != nil {
 			return err
 		}
-		s.setLiteral("mynetworks", networks)
+		p.values["mynetworks"] = quote(networks)
 	}
 	return nil
 }
 
 // defaultNetworks returns the default of mynetworks (mynetworks.c).
-func (s *scope) defaultNetworks(host hostFacts) (string, error) {
-	style, err := s.expand("mynetworks_style")
+func (p *Parameters) defaultNetworks(host hostFacts) (string, error) {
+	style, err := p.Expand("mynetworks_style")
 	if err != nil {
 		return "", err
 	}
-	own, err := s.ownNetworks(host)
+	own, err := p.ownNetworks(host)
 	if err != nil {
 		return "", err
 	}
@@ -87,7 +87,7 @@ func (s *scope) defaultNetworks(host hostFacts) (string, error) {
 	for _, network := range own {
 		network, err := applyStyle(network, style.Text)
 		if err != nil {
-			return "", s.locate("mynetworks_style", err)
+			return "", p.locate("mynetworks_style", err)
 		}
 		pattern := network.String()
 		if network.Addr().Is6() {
@@ -101,12 +101,12 @@ func (s *scope) defaultNetworks(host hostFacts) (string, error) {
 }
 
 // ownNetworks returns the addresses that inet_interfaces and inet_protocols select, with their subnets, in sorted order.
-func (s *scope) ownNetworks(host hostFacts) ([]netip.Prefix, error) {
-	interfaces, err := s.expand("inet_interfaces")
+func (p *Parameters) ownNetworks(host hostFacts) ([]netip.Prefix, error) {
+	interfaces, err := p.Expand("inet_interfaces")
 	if err != nil {
 		return nil, err
 	}
-	protocols, err := s.expand("inet_protocols")
+	protocols, err := p.Expand("inet_protocols")
 	if err != nil {
 		return nil, err
 	}

@@ -1,0 +1,60 @@
+package postfix
+
+// Some parameters can keep their list of domains or networks in other files. Those files are part of the configuration, but one of them
+// may also hold a million aliases. A snapshot therefore records only their versions, and whoever needs the content reads it once for each
+// snapshot.
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+
+	"postraft/dict"
+	"postraft/dict/maincf"
+)
+
+// ListParameters returns the parameters whose files belong to a snapshot. Debian's myorigin can name a file too.
+func ListParameters() []string {
+	return []string{"myorigin", "mydestination", "mynetworks", "relay_domains", "virtual_alias_domains", "virtual_mailbox_domains"}
+}
+
+// findLists returns the present versions of the files that ListParameters name, for any service.
+func (s *Snapshot) findLists() fileVersions {
+	lists := fileVersions{}
+	for _, name := range ListParameters() {
+		s.addListFiles(lists, s.Parameters[name])
+		for _, service := range s.services {
+			s.addListFiles(lists, service.overrides[name])
+		}
+	}
+	return lists
+}
+
+// addListFiles adds the files that a list includes, and those of its tables (match_list.c).
+func (s *Snapshot) addListFiles(lists fileVersions, list string) {
+	for _, word := range dict.Words(list) {
+		path := strings.TrimLeft(word, "!")
+		if _, isKnown := lists[path]; isKnown || !filepath.IsAbs(path) {
+			continue
+		}
+		lists.add(path)
+		// Reading a named pipe would block. The users of the list report a file that they cannot read.
+		if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() {
+			included, _ := os.ReadFile(path)
+			s.addListFiles(lists, string(included))
+		}
+	}
+
+	for _, table := range maincf.Mentions(list) {
+		typ, path, _ := strings.Cut(table.Text, ":")
+		suffix := dict.DatabaseSuffix(typ)
+		if suffix == "" && typ != "texthash" {
+			continue
+		}
+		if !filepath.IsAbs(path) {
+			path = filepath.Join(s.Parameters["queue_directory"], path)
+		}
+		lists.add(path)
+		lists.add(path + suffix)
+	}
+}
