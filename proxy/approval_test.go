@@ -65,7 +65,7 @@ func TestAtLeast(t *testing.T) {
 	}
 }
 
-// TestAskPostfix ensures that an instance is asked with its parameters expanded and overrides applied.
+// TestAskPostfix ensures that an instance is asked with its parameters expanded and overrides applied, whatever master.cf has.
 func TestAskPostfix(t *testing.T) {
 	t.Parallel() // A Postfix command that fails sleeps for a second.
 	testkit.Slow(t)
@@ -79,7 +79,7 @@ func TestAskPostfix(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "main.cf"), []byte(main), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(filepath.Join(dir, "master.cf"), nil, 0o644); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, "master.cf"), []byte("-o typo\n"), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	for _, name := range []string{"main.cf", "master.cf"} { // Postfix waits for a file that has just been written.

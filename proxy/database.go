@@ -23,10 +23,13 @@ func Commands(configDir string) Postfix {
 	}
 }
 
+// redirectedBy has the parameter with the type that replaces each type of Berkeley DB.
+var redirectedBy = map[string]string{"hash": "default_database_type", "btree": "default_cache_db_type"}
+
 // DatabaseType returns the type as which Postfix opens a table. Since 3.11, non_bdb_migration_level can redirect hash and
 // btree to other types, which have other files.
 func (postfix Postfix) DatabaseType(ctx context.Context, table dict.Name) (string, error) {
-	parameter := map[string]string{"hash": "default_database_type", "btree": "default_cache_db_type"}[table.Type]
+	parameter := redirectedBy[table.Type]
 	if parameter == "" {
 		return table.Type, nil
 	}
@@ -34,9 +37,37 @@ func (postfix Postfix) DatabaseType(ctx context.Context, table dict.Name) (strin
 	if err != nil {
 		return "", CommandError("postconf", said, err)
 	}
-	values := maps.Collect(ParsePostconf(string(out)))
-	level, canRedirect := values["non_bdb_migration_level"]
-	if !canRedirect || strings.EqualFold(level, "disable") {
+	return postfix.redirect(ctx, table, maps.Collect(ParsePostconf(string(out))))
+}
+
+// AskDatabaseType is like Postfix.DatabaseType for the instance in configDir. Like AskPostfix, it works while master.cf has a fault.
+func AskDatabaseType(ctx context.Context, configDir string, table dict.Name) (string, error) {
+	parameter := redirectedBy[table.Type]
+	if parameter == "" {
+		return table.Type, nil
+	}
+	parameters, err := readParameters(ctx, "postconf", configDir, nil)
+	if err != nil {
+		return "", err
+	}
+	values := map[string]string{}
+	for _, name := range []string{"mail_version", "non_bdb_migration_level", "non_bdb_custom_mapping", parameter} {
+		expansion, err := parameters.Expand(name)
+		if err != nil {
+			return "", err
+		}
+		values[name] = expansion.Text
+	}
+	if !AtLeast(values["mail_version"], 3, 11) {
+		return table.Type, nil
+	}
+	return Commands(configDir).redirect(ctx, table, values)
+}
+
+// redirect returns the type of a hash or btree table, given the values of the parameters that decide it.
+func (postfix Postfix) redirect(ctx context.Context, table dict.Name, values map[string]string) (string, error) {
+	level := values["non_bdb_migration_level"]
+	if level == "" || strings.EqualFold(level, "disable") {
 		return table.Type, nil
 	}
 	if mapping := values["non_bdb_custom_mapping"]; mapping != "" {
@@ -47,5 +78,5 @@ func (postfix Postfix) DatabaseType(ctx context.Context, table dict.Name) (strin
 			}
 		}
 	}
-	return values[parameter], nil
+	return values[redirectedBy[table.Type]], nil
 }

@@ -244,7 +244,7 @@ func (c *checker) checkNodeAddresses(ctx context.Context) {
 
 // checkSockets checks the agent's own proxymap sockets, and the tables that are approved on them.
 func (c *checker) checkSockets(ctx context.Context) {
-	instance, err := c.settings.readPostfixInstance(ctx)
+	instance, err := c.settings.readPostfixInstance(ctx, c.settings.newPostfixHost())
 	c.add(err)
 	for _, sockets := range c.settings.socketSettings() {
 		for _, path := range sockets.paths {

@@ -72,7 +72,7 @@ func (a *agent) reloadSettings(ctx context.Context) error {
 		return err
 	}
 	next.logWarnings(a.log)
-	instance, err := next.postfixInstance(ctx)
+	instance, err := next.postfixInstance(ctx, &a.postfix)
 	if err != nil {
 		return err
 	}

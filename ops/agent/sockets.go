@@ -74,11 +74,11 @@ func (s *Settings) approval(write bool, instance proxy.Instance) *proxy.Approval
 
 // postfixInstance returns the settings of this host's Postfix. Only the agent's own sockets need them, so the result is zero if there are
 // none. It fails only if those sockets would then deny every table; otherwise the running agent warns.
-func (s *Settings) postfixInstance(ctx context.Context) (proxy.Instance, error) {
+func (s *Settings) postfixInstance(ctx context.Context, host *mta.Host) (proxy.Instance, error) {
 	if len(s.proxymapSockets) == 0 && len(s.proxywriteSockets) == 0 {
 		return proxy.Instance{}, nil
 	}
-	instance, err := s.readPostfixInstance(ctx)
+	instance, err := s.readPostfixInstance(ctx, host)
 	if err != nil && s.ownReadApproval() == nil {
 		return proxy.Instance{}, err
 	}
@@ -87,11 +87,12 @@ func (s *Settings) postfixInstance(ctx context.Context) (proxy.Instance, error) 
 
 // readPostfixInstance returns the settings in the last good snapshot of postfix_config. Without that setting it reads the default
 // instance, and returns a zero Instance if there is none.
-func (s *Settings) readPostfixInstance(ctx context.Context) (proxy.Instance, error) {
+func (s *Settings) readPostfixInstance(ctx context.Context, host *mta.Host) (proxy.Instance, error) {
 	ctx, cancel := context.WithTimeout(ctx, postconfTimeout)
 	defer cancel()
-	var host mta.Host
-	host.Configure(mta.Settings{ConfigDir: s.postfixConfig, DataDir: s.Node.DataDir, MailVersion: s.assumedMailVersion()})
+	if err := host.Renew(ctx); err != nil {
+		return proxy.Instance{}, configError("read the configuration of Postfix: %v", err)
+	}
 	instance, err := host.LastGoodIn(ctx, s.postfixConfig)
 	if err != nil && s.postfixConfig == "" {
 		return proxy.Instance{}, nil
@@ -101,6 +102,13 @@ func (s *Settings) readPostfixInstance(ctx context.Context) (proxy.Instance, err
 	}
 	defer instance.Close()
 	return proxy.NewInstance(instance.Config.Value), nil
+}
+
+// newPostfixHost returns the host for a caller that has no running agent. It saves nothing.
+func (s *Settings) newPostfixHost() *mta.Host {
+	host := &mta.Host{}
+	host.Configure(mta.Settings{ConfigDir: s.postfixConfig, DataDir: s.Node.DataDir, MailVersion: s.assumedMailVersion()})
+	return host
 }
 
 // assumedMailVersion returns the version of a Postfix that is not installed beside the agent. It is empty if nothing depends on it.

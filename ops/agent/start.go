@@ -155,7 +155,7 @@ func (a *agent) openProxymap(ctx context.Context) error {
 	}
 	a.handoff = handoff
 
-	instance, err := a.settings.postfixInstance(ctx)
+	instance, err := a.settings.postfixInstance(ctx, a.settings.newPostfixHost())
 	if err != nil {
 		return err
 	}

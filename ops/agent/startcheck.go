@@ -79,7 +79,7 @@ func restartErrors(ctx context.Context, settings *Settings) []error {
 	}
 	c.checkStart()
 	c.checkUsableAddress(ctx)
-	_, err := settings.postfixInstance(ctx)
+	_, err := settings.postfixInstance(ctx, settings.newPostfixHost())
 	c.add(err)
 	return c.Errors
 }

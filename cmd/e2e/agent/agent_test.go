@@ -170,12 +170,8 @@ func TestAgent_Refused(t *testing.T) {
 	defer taken.Close()
 	c.Failed(run("--secret-file", secret, "--bind", taken.Addr().String()), cli.ExitConfig,
 		[]string{"address already in use", "check with postraft status", "--bind"})
-	missing := "/nonexistent"
-	if !kit.HasPostfix() {
-		missing = "postconf"
-	}
 	c.Failed(run("--secret-file", secret, "--postfix-config", "/nonexistent", "--proxymap-socket", filepath.Join(dir, "s")),
-		cli.ExitConfig, []string{missing})
+		cli.ExitConfig, []string{"/nonexistent"})
 	c.Failed(run("--voters", "x"), cli.ExitUsage, []string{"--voters", "want a number"})
 	n := clitest.StartAgent(t)
 	c.Failed(run("--secret-file", secret, "--run-dir", n.RunDir), cli.ExitConfig, []string{"another process is listening"})

@@ -331,6 +331,8 @@ func TestSIGHUP_PostconfFails(t *testing.T) {
 	}
 	postconf(`printf '%s = %s\n' mail_version 3.7.11 smtputf8_enable yes proxy_read_maps proxy:raft:a mail_owner postfix` + "\n")
 	t.Setenv("PATH", bin+":"+os.Getenv("PATH"))
+	clitest.WriteFile(t, filepath.Join(dir, "main.cf"), nil)
+	t.Setenv("MAIL_CONFIG", dir)
 	if err := os.WriteFile(filepath.Join(dir, "secret"), []byte(trust.NewSecret()), 0o600); err != nil {
 		t.Fatal(err)
 	}

@@ -13,12 +13,11 @@ import (
 // list. When the agent replaces the stamp, the processes that have it open restart, so no reload is needed; see package stamp.
 // Where the syntax has no room for a second table, the mirror stands alone, and the agent reloads Postfix.
 
-// StampOf returns the stamp of a table's mirror as type:path, or "" if it has none. The agent builds stamps with Postfix's built-in
-// default type, which is the same for all instances of a host.
+// StampOf returns the stamp of a table's mirror as type:path, or "" if it has none. The agent chooses the same type.
 func (p *Plan) StampOf(t *Table) string {
-	databaseType := p.Baseline.Place("default_database_type").Default
+	databaseType := stamp.Type(p.Baseline.Place("default_database_type").Default, p.Baseline.Types)
 	target, err := dict.ParseName(t.Mirror)
-	if err != nil || !stamp.IsNeeded(t.Mirror) || !slices.Contains(p.Baseline.Types, databaseType) {
+	if err != nil || !stamp.IsNeeded(t.Mirror) || databaseType == "" {
 		return ""
 	}
 	return dict.Name{Type: databaseType, Map: stamp.Path(target.Map)}.String()

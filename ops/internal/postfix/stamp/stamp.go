@@ -13,6 +13,7 @@
 package stamp
 
 import (
+	"slices"
 	"strings"
 
 	"postraft/dict"
@@ -24,6 +25,20 @@ const suffix = ".stamp"
 // Path returns the path under which main.cf names the stamp of the mirror with the given path.
 func Path(mirrorPath string) string {
 	return mirrorPath + suffix
+}
+
+// Type returns the type of database for a new stamp, or "" if there is none. builtinDefault is what "postconf -d" prints for
+// default_database_type, and installed what "postconf -m" prints.
+//
+// A Postfix without Berkeley DB, as on RHEL 10, still has the built-in default hash. main.cf does not count, because one stamp serves all
+// instances of a host, and must get the same type again after a loss.
+func Type(builtinDefault string, installed []string) string {
+	for _, candidate := range []string{builtinDefault, "lmdb", "cdb", "hash", "btree"} {
+		if slices.Contains(installed, candidate) && slices.Contains(FileSuffixes(), dict.DatabaseSuffix(candidate)) {
+			return candidate
+		}
+	}
+	return ""
 }
 
 // Shield is a table that has nothing that Postfix would look up.

@@ -1,6 +1,25 @@
 package stamp
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
+
+// TestType ensures that a stamp gets a type that the site's Postfix has, and the built-in default wherever that works.
+func TestType(t *testing.T) {
+	for _, tc := range []struct{ builtin, installed, want string }{
+		{builtin: "hash", installed: "btree cdb hash lmdb", want: "hash"},
+		{builtin: "cdb", installed: "cdb lmdb", want: "cdb"},
+		{builtin: "hash", installed: "cdb cidr lmdb", want: "lmdb"},
+		{builtin: "hash", installed: "cdb cidr", want: "cdb"},
+		{builtin: "dbm", installed: "dbm hash", want: "hash"},
+		{builtin: "hash", installed: "cidr texthash", want: ""},
+	} {
+		if got := Type(tc.builtin, strings.Fields(tc.installed)); got != tc.want {
+			t.Errorf("%+v: got %q", tc, got)
+		}
+	}
+}
 
 // TestIsMissing ensures that only a stamp which the reader opens before the mirror replaces a reload.
 func TestIsMissing(t *testing.T) {

@@ -2,16 +2,19 @@ package mirror
 
 // This file maintains the stamp of a mirror that Postfix reads once per process. Package stamp explains what a stamp is.
 //
-// Every such mirror gets a stamp, so that main.cf can name it at any time. postmap(1) builds it once, with Postfix's built-in
-// default type. From then on it is replaced by a copy of itself, which also works for a stamp of another type: one that an
+// Every such mirror gets a stamp, so that main.cf can name it at any time. postmap(1) builds it once, with the type that
+// stamp.Type selects. From then on it is replaced by a copy of itself, which also works for a stamp of another type: one that an
 // operator has built, or one from before an upgrade of Postfix that changed the default.
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"postraft/dict"
@@ -93,12 +96,19 @@ func replaceWithCopies(tempPath, path string, suffixes []string) error {
 
 // createStamp builds an empty database at tempPath, and moves it to path.
 func (m *Mirror) createStamp(ctx context.Context, tempPath, path string) error {
-	defaults, err := proxy.Postconf(ctx, m.ConfigDir, "-d", "default_database_type")
+	defaults, err := proxy.AskDefaults(ctx, "postconf")
 	if err != nil {
 		return err
 	}
-	temp := dict.Name{Type: defaults["default_database_type"], Map: tempPath}
-	temp.Type, err = proxy.Commands(m.ConfigDir).DatabaseType(ctx, temp)
+	types, err := proxy.Postconf(ctx, m.ConfigDir, "-m")
+	if err != nil {
+		return err
+	}
+	temp := dict.Name{Type: stamp.Type(defaults["default_database_type"], slices.Collect(maps.Keys(types))), Map: tempPath}
+	if temp.Type == "" {
+		return errors.New("no type of database is installed")
+	}
+	temp.Type, err = proxy.AskDatabaseType(ctx, m.ConfigDir, temp)
 	if err != nil {
 		return err
 	}

@@ -156,6 +156,7 @@ func TestHost_NeverGood(t *testing.T) {
 	}
 
 	r.remove("main.cf")
+	r.settings.OwnSockets = true
 	r.start()
 	r.awaitWarning("the standby cannot answer")
 }

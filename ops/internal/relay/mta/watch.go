@@ -71,7 +71,8 @@ func (s *state) failures() map[task.Failure]error {
 	failures := map[task.Failure]error{}
 	for _, dir := range s.own {
 		e := s.entries[dir]
-		isExpected := !e.isAbsent || dir == s.settings.ConfigDir
+		// Without a front end, only the setting can show the agent an instance that it serves.
+		isExpected := !e.isAbsent || dir == s.settings.ConfigDir && s.settings.OwnSockets
 		if e.reading.Fault != nil && isExpected && s.isInUse(e, nil) {
 			failures[task.Failure{Setting: "postfix_config", Effect: e.effect()}] = e.advice()
 		}
