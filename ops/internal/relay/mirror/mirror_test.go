@@ -136,8 +136,8 @@ func TestMirror_RemovedAtOnce(t *testing.T) {
 	}
 }
 
-// TestMirror_Redirected ensures that a mirror writes the database that Postfix opens for hash and btree since 3.11. An older
-// postconf(1) shows the parameters too, because mail_name refers to them.
+// TestMirror_Redirected ensures that a mirror writes the database that Postfix opens for hash and btree since 3.11. main.cf claims
+// that version, so that the test also runs with an older one.
 func TestMirror_Redirected(t *testing.T) {
 	t.Parallel()
 	if _, err := os.Stat(proxy.PostfixCommand("postconf")); err != nil {
@@ -150,7 +150,7 @@ func TestMirror_Redirected(t *testing.T) {
 	} {
 		dir, past := t.TempDir(), time.Now().Add(-time.Hour) // Postfix waits while main.cf is new
 		settings += "\nnon_bdb_migration_level = enable-redirect\nmyhostname = mx.test\ncompatibility_level = 3.6\n" +
-			"mail_name = $non_bdb_migration_level $non_bdb_custom_mapping $default_cache_db_type\n"
+			"mail_version = 3.11.0\n"
 		if err := errors.Join(os.WriteFile(dir+"/main.cf", []byte(settings), 0o644), os.Chtimes(dir+"/main.cf", past, past),
 			os.WriteFile(dir+"/master.cf", nil, 0o644)); err != nil {
 			t.Fatal(err)
