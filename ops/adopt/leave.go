@@ -28,7 +28,8 @@ func NewLeaveWithOptions(s *Settings, o Options, aliases []api.Alias) (*Plan, er
 	return publish(plan.BackAsRecorded(host, o, aliases))
 }
 
-// CompareFiles reads the raft tables, and compares the original tables with them. It needs neither quorum nor a running agent.
+// CompareFiles reads the raft tables, and compares the original tables with them, including those on SQL and LDAP servers. It
+// needs neither quorum nor a running agent.
 func (p *Plan) CompareFiles(ctx context.Context, postfix proxy.Postfix, agent *client.Client) error {
 	defer p.refresh()
 	export, err := exporter.Prepare(ctx, p.current(), postfix, agent)
@@ -48,6 +49,11 @@ func (p *Plan) Export(ctx context.Context, postfix proxy.Postfix, agent *client.
 		}
 	}
 	return p.export.Write(ctx, configDir)
+}
+
+// CheckOriginals returns an error for the first original table that has failed its verification, unless Options.Force is set.
+func (p *Plan) CheckOriginals() error {
+	return p.current().CheckOriginals()
 }
 
 // LeaveSteps returns the commands that make Postfix use the original tables, without postraft. Postfix works after each of them.

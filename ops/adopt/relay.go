@@ -5,9 +5,12 @@ import (
 
 	"postraft/ops/adopt/internal/apply"
 	"postraft/ops/adopt/internal/diff"
+	"postraft/ops/adopt/internal/importer"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/api"
+	"postraft/ops/client"
+	"postraft/proxy"
 )
 
 // A Relay is one Postfix instance together with the agent on its host. Its methods are called in this order:
@@ -83,7 +86,7 @@ func (r *Relay) NewLeave(names map[string]string) (*Plan, error) {
 	return publish(plan.Back(r.host, Options{Names: names, Apply: r.locked != nil}))
 }
 
-// Steps returns what Apply would change. If Apply would certainly fail, that is an error, or in a preview a warning.
+// Steps returns what Apply would change. If Apply would certainly fail, that is an error, or in a preview a note.
 func (r *Relay) Steps(ctx context.Context, p *Plan) (*Steps, error) {
 	steps, err := diff.ForApply(ctx, p.current(), r.config.Agent, r.config.Steps)
 	if err != nil {
@@ -93,9 +96,35 @@ func (r *Relay) Steps(ctx context.Context, p *Plan) (*Steps, error) {
 		if r.locked != nil {
 			return nil, err
 		}
-		steps.Warnings = append(steps.Warnings, "--apply would stop: "+api.Classify(err).Text)
+		steps.Notes = append(steps.Notes, "--apply would stop: "+api.Classify(err).Text)
 	}
 	return steps, nil
+}
+
+// PlanByHand returns the plan for a migration by hand, with the options of a plan from NewPlan. It loads the tables that only it
+// migrates, and unless agent is nil, compares and verifies them. The result is nil if the options suit only Apply, as when they
+// select a table that needs a mirror.
+func (r *Relay) PlanByHand(ctx context.Context, p *Plan, agent *client.Client) (*Plan, error) {
+	manual, remainder, err := p.current().ByHandInstead()
+	if api.HasKind(err, api.Usage) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	postfix := proxy.Commands(r.config.Steps.ConfigDir)
+	if err := remainder.Load(ctx, postfix); err != nil {
+		return nil, err
+	}
+	if agent != nil && len(remainder.Shared()) > 0 {
+		if err := importer.Compare(ctx, remainder, agent); err != nil {
+			return nil, err
+		}
+		if err := importer.Verify(ctx, remainder, postfix, agent); err != nil {
+			return nil, err
+		}
+	}
+	return publish(manual, nil)
 }
 
 // Apply changes and reloads the configurations, for a plan whose tables have been imported or exported, and verified. Mail keeps

@@ -410,6 +410,16 @@ func testApplySource(t *testing.T) {
 	r.followWarning("lost the alias")
 	wantAll(t, r.read(r.adoptFile()), "source =\n    people=pgsql:", "alias =\n    pgsql:")
 
+	// The way back must not switch to a login that no longer works.
+	working := r.read(r.path("people"))
+	migrated := r.files()
+	r.write(r.path("people"), strings.Replace(working, "user = mail", "user = retired", 1))
+	r.apply("", "--yes --leave", 78, "does not work in place of the raft table people", "--force")
+	if r.files() != migrated {
+		t.Error("a way back that was refused has changed the configuration")
+	}
+	r.write(r.path("people"), working)
+
 	r.apply("", "--yes --leave", 0)
 	if left, _ := filepath.Glob(r.path("people.*")); len(left) > 0 || strings.Contains(r.files(), "people=") {
 		t.Errorf("the copies %q are left, or the source in:\n%s", left, r.files())

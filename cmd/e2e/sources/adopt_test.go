@@ -65,7 +65,7 @@ func TestAdopt_Plan(t *testing.T) {
 	}
 	out := c.OK("adopt", "--config-dir", site)
 	clitest.Has(t, out, "the raft tables were not checked: no agent at "+c.RunDir, "hash:"+site+"/virtual", "proxy:raft:virtual",
-		"stays: local(8) refuses proxy: here",
+		"proxy:raft:aliases and its mirror",
 		"(*COMMIT) is not supported", "line 2: expected a key, white space and a value", "--caches shares it", "Nothing was changed",
 		"postconf -c "+site+" -e 'virtual_alias_maps = proxy:raft:virtual'",
 		"postconf -c "+site+" -e 'virtual_alias_maps = hash:$config_directory/virtual'",

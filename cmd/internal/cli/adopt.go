@@ -72,7 +72,8 @@ func newAdoptCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "adopt [--leave] [--apply] [--yes] | adopt --verify TABLE=NAME...",
 		Short: "Migrate the tables of a Postfix instance to raft tables, or back",
-		Long: `Lists every table that main.cf and master.cf use, and what it would become. Without --apply or --yes, it changes nothing.
+		Long: `Lists every table that main.cf and master.cf use, and what --apply would do with it. Without --apply or --yes, it
+changes nothing.
 
 --apply shows that plan, asks, and migrates this relay while mail flows. It imports and verifies the tables, sets up mirrors
 where Postfix needs them or is faster with them, and edits and reloads the configurations of Postfix and the agent. If a step
@@ -81,8 +82,10 @@ fails, it restores them. On a relay without tables to migrate, it only connects 
 Repeating --apply repairs the relay. It puts back what a template has undone in main.cf, master.cf or the agent's settings. If
 an original file was edited, it carries only that edit over to the raft table. --lines template prints what the templates need.
 
---leave migrates back, with the current entries and their notes. The previous content of each file is kept under another name.
-Temporary entries are left out. Without quorum or without an agent, it uses the last copy on this host, and says how old that is.
+--leave migrates back. It edits the current entries and their notes into the original files, and keeps their previous content under
+another name. Temporary entries are left out. Without quorum or without an agent, it uses the last copy on this host, and says how
+old that is. Every original table, also one on an SQL or LDAP server, must answer correctly before Postfix is switched to it;
+--force overrides that.
 
 Without --apply, it edits no configuration and prints shell commands instead. --yes then only imports the tables, or with --leave
 writes the files, and exits 1 if an answer differs. After the switch, --verify compares the original tables with what Postfix
@@ -117,6 +120,7 @@ func (c *adoptCommand) addFlags(cmd *cobra.Command) {
 	flags.DurationVar(&c.wait, "wait", time.Minute, "with --apply, how long to wait for sessions that use the previous tables")
 	flags.BoolVar(&c.yes, "yes", false, "with --apply, do not ask; otherwise only import the tables, or with --leave write the files")
 	flags.BoolVar(&c.leave, "leave", false, "migrate back to the original tables, with the current entries")
+	flags.BoolVar(&c.options.Force, "force", false, "with --leave, switch Postfix even to tables that fail their verification")
 	flags.BoolVar(&c.verify, "verify", false, "only compare the given tables with what proxymap answers for their raft tables")
 	flags.StringVar(&c.lines, "lines", "",
 		"print only these `lines`: the commands for the \"change\", those for the way \"back\", or the settings for a \"template\"")
@@ -135,10 +139,14 @@ func (c *adoptCommand) addFlags(cmd *cobra.Command) {
 }
 
 func (c *adoptCommand) checkArgs(cmd *cobra.Command, args []string) error {
+	isByHand := !c.apply && (c.yes || c.verify || c.leave || c.lines != "")
 	for _, name := range []string{"mirror-dir", "no-mirrors", "wait", "repair"} {
-		if cmd.Flags().Changed(name) && !c.apply {
+		if cmd.Flags().Changed(name) && isByHand {
 			return fmt.Errorf("--%s needs --apply", name)
 		}
+	}
+	if c.options.Force && !c.leave {
+		return errors.New("--force needs --leave")
 	}
 	if c.verify {
 		return rangeArgs(1, maxCheckArgs)(cmd, args)
@@ -162,8 +170,10 @@ func (c *adoptCommand) run(ctx context.Context, args []string) error {
 		return c.runApply(ctx)
 	case c.leave:
 		return c.runLeave(ctx)
+	case c.yes || c.lines != "":
+		return c.runByHand(ctx)
 	default:
-		return c.runAdopt(ctx)
+		return c.runPreview(ctx)
 	}
 }
 
@@ -244,8 +254,8 @@ func (c *adoptCommand) readPostfixSettings(ctx context.Context) (*adopt.Settings
 	return settings, nil
 }
 
-// runAdopt plans the migration to raft tables, and with --yes imports them.
-func (c *adoptCommand) runAdopt(ctx context.Context) error {
+// runByHand plans a migration by hand, and with --yes imports them.
+func (c *adoptCommand) runByHand(ctx context.Context) error {
 	m, err := c.planAdoption(ctx)
 	if err != nil {
 		return err

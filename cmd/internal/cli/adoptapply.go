@@ -8,19 +8,19 @@ import (
 	"postraft/ops/api"
 )
 
-func (c *adoptCommand) openRelay(ctx context.Context) (*adopt.Relay, error) {
-	return adopt.OpenRelay(ctx, adopt.RelayConfig{
+func (c *adoptCommand) relayConfig() adopt.RelayConfig {
+	return adopt.RelayConfig{
 		Steps:   c.stepsConfig,
 		Agent:   c.client(),
 		Wait:    c.wait,
 		OnStage: func(name string) { c.printText("Next: %s", name) },
-	})
+	}
 }
 
 // printTemplate implements --lines template. The lines are those of a repair, so they are right even after a template has undone the
 // migration, and name no raft table that has yet to be imported.
 func (c *adoptCommand) printTemplate(ctx context.Context) error {
-	relay, err := c.openRelay(ctx)
+	relay, err := adopt.OpenRelay(ctx, c.relayConfig())
 	if err != nil {
 		return err
 	}
@@ -48,7 +48,7 @@ func (c *adoptCommand) printTemplate(ctx context.Context) error {
 
 // runApply implements "postraft adopt --apply", in both directions.
 func (c *adoptCommand) runApply(ctx context.Context) error {
-	relay, err := c.openRelay(ctx)
+	relay, err := adopt.OpenRelay(ctx, c.relayConfig())
 	if err != nil {
 		return err
 	}
@@ -91,17 +91,12 @@ func (c *adoptCommand) printText(format string, args ...any) {
 
 // planApply reads the tables, and compares them with the raft tables. It changes nothing.
 func (c *adoptCommand) planApply(ctx context.Context, relay *adopt.Relay) (*migration, error) {
+	if c.leave {
+		return c.planLeave(ctx, relay)
+	}
 	m := &migration{}
 	m.setAgent(relay.Status, relay.AgentError())
 	var err error
-	if c.leave {
-		m.plan, err = relay.NewLeave(c.options.Names)
-		if err != nil {
-			return nil, err
-		}
-		return m, m.plan.CompareFiles(ctx, c.postfix, c.exportClient(m))
-	}
-
 	m.plan, err = relay.NewPlan(c.options)
 	if err != nil {
 		return nil, err
@@ -162,6 +157,10 @@ func (c *adoptCommand) copyTables(ctx context.Context, m *migration) error {
 	}
 	copyAndVerify := c.importAndVerify
 	if c.leave {
+		// The raft tables may have changed while the operator was asked.
+		if err := m.plan.CompareFiles(ctx, c.postfix, c.exportClient(m)); err != nil {
+			return err
+		}
 		m.copied = true
 		copyAndVerify = c.exportAndVerify
 	}
@@ -178,9 +177,13 @@ func (c *adoptCommand) copyTables(ctx context.Context, m *migration) error {
 		}
 	}
 	for _, table := range m.plan.Shared() {
-		if !table.Check.Equal() {
+		if !table.Check.Equal() && !c.options.Force {
+			alternative := "leave it out with --except"
+			if c.leave {
+				alternative = "switch anyway with --force"
+			}
 			return api.Errorf(api.NotFound, "%s and the raft table %s: %s", table.Name, table.Raft, table.Check.Failure()).
-				Advise("the configuration was not changed; correct the table, or leave it out with --except")
+				Advise("the configuration was not changed; correct the table, or %s", alternative)
 		}
 	}
 	return nil

@@ -12,42 +12,54 @@ import (
 	"postraft/ops/client"
 )
 
-// runLeave implements "postraft adopt --leave", which migrates from raft tables back to files.
+// runLeave implements "postraft adopt --leave" without --apply. It prints the way back, and with --yes writes the files.
 func (c *adoptCommand) runLeave(ctx context.Context) error {
-	settings, err := c.readPostfixSettings(ctx)
+	relay, err := adopt.InspectRelay(ctx, c.relayConfig())
 	if err != nil {
 		return err
 	}
-	status, agentErr := c.client().Status(ctx)
-	plan, err := adopt.NewLeaveWithOptions(settings, adopt.Options{Names: c.options.Names, Mirrors: status.Mirrors}, status.Aliases)
+	m, err := c.planLeave(ctx, relay)
 	if err != nil {
 		return err
 	}
-
-	m := &migration{plan: plan, copied: c.yes}
-	m.setAgent(status, agentErr)
+	m.copied = c.yes
 	c.findOtherInstances(ctx, m)
 	if err := c.exportAndVerify(ctx, m); err != nil {
 		return err
 	}
-	if c.lines == linesChange {
-		if err := checkAlreadyExported(plan); err != nil {
+	if c.lines == linesChange && !c.options.Force {
+		if err := checkAlreadyExported(m.plan); err != nil {
 			return err
 		}
 	}
 
-	m.steps = plan.LeaveSteps(c.stepsConfig)
-	if agentErr != nil && m.steps.IsEmpty() {
-		return agentErr // Only the agent knows whether it serves this Postfix through aliases on its own sockets.
+	m.steps = m.plan.LeaveSteps(c.stepsConfig)
+	if m.agentErr != nil && m.steps.IsEmpty() {
+		return m.agentErr // Only the agent knows whether it serves this Postfix through aliases on its own sockets.
 	}
-	m.steps.Notes = append(m.steps.Notes, plan.Leftovers(ctx, c.postfix, c.stepsConfig, status.Mirrors)...)
+	m.steps.Notes = append(m.steps.Notes, m.plan.Leftovers(ctx, c.postfix, c.stepsConfig, relay.Status.Mirrors)...)
 	if err := c.printMigration(m); err != nil {
 		return err
 	}
-	if len(plan.Verified()) < len(plan.Tables) {
+	if c.needsAgent() && !c.options.Force && len(m.plan.Verified()) < len(m.plan.Tables) {
 		return api.Errorf(api.NotFound, "some answers differ").Advise("review them before you change main.cf")
 	}
 	return nil
+}
+
+// planLeave plans the way back, and compares the original tables with the raft tables. It changes nothing.
+func (c *adoptCommand) planLeave(ctx context.Context, relay *adopt.Relay) (*migration, error) {
+	plan, err := relay.NewLeave(c.options.Names)
+	if err != nil {
+		return nil, err
+	}
+	plan.Options.Force = c.options.Force
+	m := &migration{plan: plan}
+	m.setAgent(relay.Status, relay.AgentError())
+	if err := plan.CompareFiles(ctx, c.postfix, c.exportClient(m)); err != nil {
+		return nil, err
+	}
+	return m, nil
 }
 
 // findOtherInstances notes the Postfix instances besides this one that use the agent. If that fails, "postraft leave" still asks.
@@ -79,12 +91,9 @@ func (c *adoptCommand) leaveNotes(m *migration) []string {
 	}
 }
 
-// exportAndVerify compares the files with the raft tables, and rewrites them if --yes was given.
+// exportAndVerify writes the files if --yes was given, and compares their answers with those of the raft tables.
 func (c *adoptCommand) exportAndVerify(ctx context.Context, m *migration) error {
 	agent := c.exportClient(m)
-	if err := m.plan.CompareFiles(ctx, c.postfix, agent); err != nil {
-		return err
-	}
 	if m.copied {
 		if err := m.plan.Export(ctx, c.postfix, agent, c.configDir); err != nil {
 			return err
@@ -118,7 +127,7 @@ func checkAlreadyExported(plan *adopt.Plan) error {
 		return api.Errorf(api.BadData, "%s does not answer as the raft table %s does", table.Name, table.Raft).
 			Advise("write its files first: postraft adopt --leave --yes")
 	}
-	return nil
+	return plan.CheckOriginals()
 }
 
 // leaveGrid lists what becomes of each raft table.
@@ -132,6 +141,10 @@ func leaveGrid(plan *adopt.Plan) *grid {
 
 func describeFiles(table *adopt.Table) string {
 	switch {
+	case table.Cache && !table.Check.Equal():
+		return "DOES NOT WORK: " + table.Check.Failure()
+	case table.Cache && table.Check != nil:
+		return "the server answers"
 	case table.Cache:
 		return "keeps its current entries"
 	case table.State == adopt.Equal && table.MissingNotes() > 0:

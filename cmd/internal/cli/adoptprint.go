@@ -23,6 +23,8 @@ type adoptResult struct {
 	*adopt.Steps
 	Reload string `json:"reload"`
 
+	Apply *plannedChanges `json:"apply,omitempty"` // only in a preview, whose Steps are those by hand
+
 	*adopt.Outcome // only with --apply
 }
 
@@ -300,14 +302,26 @@ func (c *adoptCommand) printSteps(m *migration) {
 		return
 	}
 
-	action, target := "imports the tables", "the raft tables"
+	action := "imports the tables"
 	if c.leave {
-		action, target = "writes the files", "these tables"
+		action = "writes the files"
 	}
 	if !m.copied {
 		c.printBlankLine()
 		c.printf("Nothing was changed. --apply carries out the whole migration.")
 		c.printf("To migrate by hand instead, --yes %s and verifies them. The following steps come after that.", action)
+	}
+	c.printCommands(m)
+	c.printGeneralNotes(m)
+}
+
+// printCommands prints the commands of a migration by hand.
+func (c *adoptCommand) printCommands(m *migration) {
+	steps := m.steps
+	change := c.script(steps.FrontEnd, steps.Change)
+	target := "the raft tables"
+	if c.leave {
+		target = "these tables"
 	}
 	c.printSection("Add this to postraft.cf on each relay, then reload its agent:", steps.PostraftCF)
 	c.printSection("To switch Postfix to "+target+" (--lines change prints only these commands):", change)
@@ -316,7 +330,9 @@ func (c *adoptCommand) printSteps(m *migration) {
 	}
 	c.printSection("To revert while the original tables are still current (--lines back; later, use postraft adopt --leave):",
 		c.script(steps.Back))
+}
 
+func (c *adoptCommand) printGeneralNotes(m *migration) {
 	notes := c.generalNotes(m)
 	if len(notes) > 0 {
 		c.printBlankLine()
@@ -361,7 +377,7 @@ func (c *adoptCommand) generalNotes(m *migration) []string {
 	notes = append(notes, m.plan.Settings.FrontEndNotes(m.steps)...)
 	for _, table := range m.plan.Verified() {
 		if table.Mirror != "" && table.Source.Aliases {
-			notes = append(notes, fmt.Sprintf("editing %s and running newaliases no longer has any effect, "+
+			notes = append(notes, fmt.Sprintf("after the migration, editing %s and running newaliases has no effect, "+
 				"and postraft status warns of it; instead run: postraft put %s NAME VALUE", table.Name.Map, table.Raft))
 		}
 	}

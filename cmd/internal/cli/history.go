@@ -33,7 +33,7 @@ which every version is available. "postraft table restore" can restore all of th
 
 Without a table, or with --by, --since, --no-caches or --limit, lists changes, newest first.
 
-WAY says how a change was made: by a command, an import, a restore, an expiry, a source or Postfix itself.`,
+The column WAY says how a change was made. On a terminal, a line below the list explains its values.`,
 		Example: `  postraft history --since 7d --no-caches
   postraft history virtual_alias info@example.com`,
 		Args:              rangeArgs(0, 2),
@@ -120,24 +120,30 @@ func (c *historyCommand) showChanges(ctx context.Context) error {
 	}
 
 	g := newGrid("INDEX", "TIME", "CHANGE", "WAY", "NODE", "TABLE", "KEY", "BEFORE", "AFTER")
+	ways := map[string]bool{}
 	for _, change := range changes {
+		ways[change.Way.String()] = true
 		g.add(change.Index, timeOrDash(change.Time), change.Op,
 			textOrDash(change.Way.String()), formatAuthor(change.Node, change.Author()),
 			change.Table, textOrDash(formatField(change.Key)), itemOrDash(change.OldItem()), itemOrDash(change.NewItem()))
 	}
 	c.printGrid(g)
+	c.explainWays(ways)
 	return nil
 }
 
 // printEvents prints the changes of a key, and says if earlier ones may be missing.
 func (c *historyCommand) printEvents(history tables.History) {
 	g := newGrid("INDEX", "TIME", "CHANGE", "WAY", "NODE", "BEFORE", "AFTER")
+	ways := map[string]bool{}
 	for _, event := range history.Events {
+		ways[event.Way.String()] = true
 		g.add(event.Index, timeOrDash(event.Time), event.Op(),
 			textOrDash(event.Way.String()), formatAuthor(event.Node, event.Author()),
 			itemOrDash(event.OldItem()), itemOrDash(event.NewItem()))
 	}
 	c.printGrid(g)
+	c.explainWays(ways)
 
 	if history.Begin == 0 {
 		return
@@ -151,11 +157,14 @@ func (c *historyCommand) printEvents(history tables.History) {
 
 func (c *historyCommand) printVersions(history tables.History) {
 	g := newGrid("VERSION", "ENTRIES", "UNTIL", "WAY", "NODE")
+	ways := map[string]bool{}
 	for _, version := range history.Versions {
+		ways[version.Way] = true
 		g.add(version.Version, version.Entries, timeOrDash(version.Until),
 			textOrDash(version.Way), formatAuthor(version.Node, cmp.Or(version.Token, version.User)))
 	}
 	c.printGrid(g)
+	c.explainWays(ways)
 	if len(history.Versions) == 0 {
 		c.printf("table restore can return the table to any index from %d on", history.From)
 		return

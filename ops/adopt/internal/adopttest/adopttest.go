@@ -3,6 +3,7 @@ package adopttest
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -194,4 +195,26 @@ func Agent(t *testing.T, options ...func(*cluster.Config)) *client.Client {
 		serving.Wait()
 	})
 	return client.New(path, 10*time.Second)
+}
+
+// HostWithAgentUser returns a Host whose agent seems to run as another user. One new directory, which all users can read, is both
+// the configuration directory and the run directory. It skips the test unless that runs as root.
+func HostWithAgentUser(t *testing.T, uid int, lines ...string) *observe.Host {
+	t.Helper()
+	if os.Geteuid() != 0 {
+		t.Skip("needs root")
+	}
+	dir, err := os.MkdirTemp("", "adopt") // Other users cannot reach a t.TempDir.
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { os.RemoveAll(dir) })
+	socket := filepath.Join(dir, "admin.sock")
+	if err := errors.Join(os.Chmod(dir, 0o755), os.WriteFile(socket, nil, 0o600), os.Chown(socket, uid, uid)); err != nil {
+		t.Fatal(err)
+	}
+	host := Host(t, "", append(lines, "config_directory = "+dir)...)
+	host.Agent.RunDir = dir
+	host.Agent.DataDir = filepath.Join(dir, "data")
+	return host
 }

@@ -15,6 +15,9 @@ import (
 	"postraft/ops/internal/relay/adopted"
 )
 
+// This file runs the stages, and turns their result into an outcome for the operator. agent.go and postfix.go say what each stage is.
+// Whatever happens, the record on disk afterwards agrees with the configuration, so that the agent raises no false alarm.
+
 // An Outcome is the result of Relay.Apply.
 type Outcome struct {
 	Changed  bool     `json:"changed"`  // a configuration file was replaced, or an edit was carried over
@@ -53,25 +56,21 @@ func (r *Relay) reconfigure(ctx context.Context, p *plan.Plan, c *diff.Change) (
 	if err := r.disk.CheckUnchanged(); err != nil {
 		return nil, api.Errorf(api.Retry, "%v", err).Advise("the configuration was not changed; run the command again")
 	}
-	isRunning, err := r.master.IsRunning(ctx)
-	if err != nil {
-		return nil, fmt.Errorf("ask whether Postfix is running: %w", err)
+	if err := r.prepareMirrorDir(ctx, p); err != nil {
+		return nil, api.Errorf(api.Config, "prepare the directory for mirrors: %v", err).Advise("choose another one with --mirror-dir")
 	}
-	if err := r.createMirrorDir(p); err != nil {
-		return nil, api.Errorf(api.Config, "create the directory for mirrors: %v", err).Advise("choose another one with --mirror-dir")
-	}
-	planStages := r.stagesWhileRunning
-	if !isRunning {
-		planStages = r.stagesWhileStopped
-	}
-	postfixStages, err := planStages(ctx, p, c)
+	postfixStages, isRunning, err := r.postfixStages(ctx, p, c)
 	if err != nil {
 		return nil, err
 	}
 
 	stages := slices.Concat(r.addingStages(p, c), postfixStages, r.removingStages(p, c))
 	err = rollout.Run(ctx, r.disk, stages, r.config.OnStage)
-	outcome := &Outcome{Changed: r.disk.IsChanged(), Verified: isRunning, Backups: append([]string{}, r.disk.Backups()...)}
+	outcome := &Outcome{
+		Changed:  r.disk.IsChanged(),
+		Verified: isRunning,
+		Backups:  append([]string{}, r.disk.Backups()...), // JSON shows this as [] instead of null.
+	}
 	switch {
 	case errors.Is(err, rollout.ErrBusy) && p.IsWayBack():
 		return nil, api.Errorf(api.Retry, "%v", err).

@@ -20,7 +20,7 @@ import (
 // When the way back has succeeded, nothing reads the mirrors and source files any more, and they are deleted. Postfix already works
 // without postraft by then, so a failure here is only a note for the operator.
 
-// Unclean removes what the way back has made obsolete, and returns notes for the operator.
+// cleanUp removes what the way back has made obsolete, and returns notes for the operator.
 func (r *Relay) cleanUp(ctx context.Context, p *plan.Plan) []string {
 	notes := slices.Concat(r.deleteMirrors(ctx, p), deleteSourceFiles(p))
 	hasQuorum := r.Host.Agent.Status.Leader != "" && p.WayBack.StaleWarning == ""
@@ -33,9 +33,9 @@ func (r *Relay) cleanUp(ctx context.Context, p *plan.Plan) []string {
 // deleteMirrors deletes the files of the mirrors that the way back has removed from the agent. It returns notes about failures.
 func (r *Relay) deleteMirrors(ctx context.Context, p *plan.Plan) (notes []string) {
 	for _, m := range p.ObsoleteMirrors() {
-		target, _ := dict.ParseName(m.Target)         // The agent has accepted it.
-		typ, _ := r.postfix.DatabaseType(ctx, target) // After an error, only the text is deleted.
-		paths := []string{target.Map, target.Map + dict.DatabaseSuffix(typ)}
+		target, _ := dict.ParseName(m.Target)                  // The agent has accepted it.
+		databaseType, _ := r.postfix.DatabaseType(ctx, target) // After an error, only the text is deleted.
+		paths := []string{target.Map, target.Map + dict.DatabaseSuffix(databaseType)}
 		for _, suffix := range stamp.FileSuffixes() {
 			paths = append(paths, stamp.Path(target.Map)+suffix)
 		}
@@ -51,30 +51,35 @@ func (r *Relay) deleteMirrors(ctx context.Context, p *plan.Plan) (notes []string
 // forgetTimeout limits the wait for the cluster to learn that this node no longer has a source.
 const forgetTimeout = 3 * time.Second
 
-// deleteSourceFiles deletes the obsolete copies, and returns notes for the operator.
+// deleteSourceFiles deletes the agent's copies of the files of SQL and LDAP tables, and returns notes for the operator.
 func deleteSourceFiles(p *plan.Plan) (notes []string) {
-	for _, c := range p.ObsoleteSourceFiles() {
+	for _, file := range p.ObsoleteSourceFiles() {
+		if p.IsOnlyWorkingCopy(file) {
+			continue
+		}
 		// The operator may have written the query for all entries, and would need it for another migration.
-		text, _ := os.ReadFile(c.Name.Map)
+		text, _ := os.ReadFile(file.Name.Map)
 		for _, name := range []string{"dump_query", "dump_filter"} {
 			if value, isSet := cfedit.ParseMain(text).Value(name); isSet {
-				notes = append(notes, fmt.Sprintf("%s had: %s = %s", c.Name.Map, name, value))
+				notes = append(notes, fmt.Sprintf("%s had: %s = %s", file.Name.Map, name, value))
 			}
 		}
-		if err := os.Remove(c.Name.Map); err != nil {
+		if err := os.Remove(file.Name.Map); err != nil {
 			notes = append(notes, fmt.Sprintf("delete the copy of the server's password yourself: %v", err))
 		}
 	}
 	return notes
 }
 
-// retireSources ends the sources of the tables that no other relay uses, so that the cluster does not miss them. If that fails, either
-// another node still has the source, or the status says how to end it.
+// retireSources runs "source forget" for the tables that no other relay uses. The cluster remembers that a table has a source, and would
+// otherwise warn that nobody synchronizes it. A failure needs no note: either another node still has the source, or that warning says
+// what to do.
 func (r *Relay) retireSources(ctx context.Context, p *plan.Plan) {
 	for _, t := range p.Tables {
 		if !load.IsServerTable(t.Name) || r.mayBeUsedElsewhere(ctx, t.RaftTable) {
 			continue
 		}
+		// The cluster refuses until it has learned that this node no longer has the source.
 		rollout.Retry(ctx, forgetTimeout, func() error {
 			if err := r.config.Agent.ForgetSource(ctx, t.RaftTable); api.HasKind(err, api.Refused) {
 				return err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"postraft/dict"
@@ -14,8 +15,9 @@ import (
 	"postraft/ops/adopt/internal/verify"
 )
 
-// This file verifies tables by the names that the running Postfix has for them. Their content was compared before, so a sample
-// is enough to show that each name leads to the right table.
+// A table with the right content is of no use if the running Postfix cannot reach it, for example because proxymap(8) denies it, or the
+// front end cannot connect to the agent. So each stage ends with lookups under the names that main.cf has, or is about to get. The
+// content was compared before, so a sample is enough to show that each name leads to the right table.
 
 const (
 	// probeTable shows that proxymap(8) answers, even if Postfix uses no raft table.
@@ -45,6 +47,12 @@ func (r *Relay) verifyPrepared(ctx context.Context, p *plan.Plan) error {
 // verifyLookups fails unless each table of a plan answers as it should.
 func (r *Relay) verifyLookups(ctx context.Context, p *plan.Plan) error {
 	for _, t := range p.Tables {
+		if !t.Check.Equal() {
+			continue // The operator has accepted that with --force.
+		}
+		if err := r.verifyServer(ctx, p, t); err != nil {
+			return err
+		}
 		for _, name := range liveNames(p, t) {
 			err := rollout.Retry(ctx, settleTimeout, func() error { return r.verifyName(ctx, p, t, name) })
 			if err != nil {
@@ -55,23 +63,12 @@ func (r *Relay) verifyLookups(ctx context.Context, p *plan.Plan) error {
 	return nil
 }
 
-// liveNames returns the names by which Postfix looks up a table after the migration, as far as they have not been verified yet.
+// liveNames returns the names by which Postfix looks up a table after the change, except those that were verified with its content.
 func liveNames(p *plan.Plan, t *plan.Table) []string {
 	var names []string
 	for _, u := range t.Uses {
-		switch {
-		case t.SkipsEntries || u.IsCache:
-		case p.IsWayBack():
-			if u.Proxied {
-				names = append(names, "proxy:"+t.Name.String())
-			}
-		case t.Name.Type == dict.RaftType && u.UpgradedName != "": // It becomes a mirror.
-		case t.Name.Type == dict.RaftType || u.UpgradedName == observe.RaftPrefix+t.MigratedTo:
-			names = append(names, observe.RaftPrefix+t.MigratedTo)
-		case t.MigratedTo != "":
-			names = append(names, t.Name.String())
-		case t.RaftTable != "" && u.StaysBecause == "":
-			names = append(names, p.NameIn(t, u))
+		if name := liveName(p, t, u); name != "" {
+			names = append(names, name)
 		}
 	}
 	if t.Mirror != "" {
@@ -81,6 +78,31 @@ func liveNames(p *plan.Plan, t *plan.Table) []string {
 	return slices.Compact(names)
 }
 
+// liveName returns the name to verify for one use, or "" if there is none.
+func liveName(p *plan.Plan, t *plan.Table, u *plan.Use) string {
+	switch {
+	case t.SkipsEntries || u.IsCache:
+		return ""
+	case p.IsWayBack() && u.Proxied:
+		return "proxy:" + t.Name.String()
+	case p.IsWayBack():
+		return "" // Postfix opens the file itself, as the export has done.
+	case strings.HasPrefix(u.UpgradedName, observe.RaftPrefix):
+		return u.UpgradedName
+	case u.UpgradedName != "":
+		return t.Mirror
+	case t.Name.Type == dict.RaftType:
+		return observe.RaftPrefix + t.MigratedTo
+	case t.MigratedTo != "":
+		return t.Name.String()
+	case t.RaftTable != "" && u.StaysBecause == "":
+		return p.NameIn(t, u)
+	default:
+		return ""
+	}
+}
+
+// verifyName compares the answers under one name with those of the raft table, or on the way back with those of the file.
 func (r *Relay) verifyName(ctx context.Context, p *plan.Plan, t *plan.Table, name string) error {
 	sample, err := r.sampleOf(ctx, t)
 	if err != nil {
@@ -124,4 +146,20 @@ func (r *Relay) sampleOf(ctx context.Context, t *plan.Table) (*load.Source, erro
 		return nil
 	})
 	return sample, err
+}
+
+// verifyServer fails unless proxymap(8) can use a table on a server to which the way back returns. The table has worked for root, but
+// proxymap may be unable to read its file, or to reach the server.
+func (r *Relay) verifyServer(ctx context.Context, p *plan.Plan, t *plan.Table) error {
+	if len(t.ProbeKeys) == 0 || !t.IsProxied() || p.Options.Force {
+		return nil
+	}
+	err := rollout.Retry(ctx, settleTimeout, func() error {
+		_, err := load.Postfix(ctx, r.postfix, "proxy:"+t.Name.String(), t.ProbeKeys)
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("%w; see the mail log, or in an emergency switch anyway with --force", err)
+	}
+	return nil
 }

@@ -2,6 +2,7 @@ package apply
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -16,77 +17,82 @@ import (
 // it is therefore changed in up to three stages, each of which suits the processes of the stage before it. A Postfix that is stopped
 // gets its final configuration at once.
 
-// earlyEdits returns the edits that give a delivery agent its own list of tables. They must be in effect before main.cf changes,
-// because a new process reads main.cf at once, but gets its options only after a reload.
-func earlyEdits(p *plan.Plan, c *diff.Change) []diff.Edit {
-	if p.IsWayBack() {
-		return nil
+// postfixStages returns the stages that change main.cf and master.cf, and reports whether Postfix is running.
+func (r *Relay) postfixStages(ctx context.Context, p *plan.Plan, c *diff.Change) (stages []rollout.Stage, isRunning bool, err error) {
+	isRunning, err = r.master.IsRunning(ctx)
+	if err != nil {
+		return nil, false, fmt.Errorf("ask whether Postfix is running: %w", err)
 	}
-	var edits []diff.Edit
-	for _, e := range c.Tables {
-		place := observe.NewPlace(e.Target, e.Value)
-		service, _ := p.Baseline.Service(place.Service)
-		if !e.IsGone && place.Param == service.RecipientList() {
-			edits = append(edits, e)
-		}
+	if isRunning {
+		stages, err = r.stagesWhileRunning(ctx, p, c)
+		return stages, true, err
 	}
-	return edits
+	files, err := r.finalFiles(ctx, c)
+	if err != nil {
+		return nil, false, err
+	}
+	return []rollout.Stage{{Name: "configure Postfix", Files: files}}, false, nil
 }
 
-func (r *Relay) stagesWhileStopped(ctx context.Context, _ *plan.Plan, c *diff.Change) ([]rollout.Stage, error) {
+// finalFiles returns main.cf, master.cf and the record as they are after the whole change.
+func (r *Relay) finalFiles(ctx context.Context, c *diff.Change) (rollout.Files, error) {
 	files, err := c.FilesAfter(ctx, r.Host.Settings, slices.Concat(c.Connect, c.Tables, c.Disconnect), nil)
 	if err != nil {
 		return nil, err
 	}
 	r.addRecord(files, c.Record)
-	return []rollout.Stage{{Name: "configure Postfix", Files: files}}, nil
+	return files, nil
 }
 
-// stagesWhileRunning always has a stage that reloads Postfix, because an earlier run may have been killed just before it did.
+// stagesWhileRunning returns the stages "prepare" and "switch" if the change needs them. There always is a last one that reloads
+// Postfix, because an earlier run may have been killed just before it did.
 func (r *Relay) stagesWhileRunning(ctx context.Context, p *plan.Plan, c *diff.Change) ([]rollout.Stage, error) {
-	verifyLookups := func(ctx context.Context) error { return r.verifyLookups(ctx, p) }
 	drain := func(ctx context.Context) error { return r.master.Drain(ctx, r.config.Wait) }
-	extra := temporaryApprovals(p)
-	last := rollout.Stage{Name: "reload Postfix, and verify its lookups", Reload: r.master.Reload, Verify: verifyLookups}
-	var stages []rollout.Stage
+	approvals := temporaryApprovals(p)
+	needsPreparation := len(c.Connect)+len(c.Tables) > 0
+	needsDrain := removesTablesInUse(p, c)
 
-	if len(c.Connect)+len(c.Tables) > 0 {
-		prepared, err := c.FilesAfter(ctx, r.Host.Settings, slices.Concat(c.Connect, c.Trial, earlyEdits(p, c)), extra)
+	var stages []rollout.Stage
+	if needsPreparation {
+		files, err := c.FilesAfter(ctx, r.Host.Settings, slices.Concat(c.Connect, c.Trial, earlyEdits(p, c)), approvals)
 		if err != nil {
 			return nil, err
 		}
 		stages = append(stages, rollout.Stage{
 			Name:   "prepare Postfix, and test the new tables",
-			Files:  prepared,
+			Files:  files,
 			Reload: r.master.Reload,
 			Verify: func(ctx context.Context) error { return r.verifyPrepared(ctx, p) },
 		})
-		last.DrainOnUndo = drain
 	}
-
-	edits := slices.Concat(c.Connect, c.Tables)
-	if removesTablesInUse(p, c) {
-		switched, err := c.FilesAfter(ctx, r.Host.Settings, edits, extra)
+	if needsDrain {
+		files, err := c.FilesAfter(ctx, r.Host.Settings, slices.Concat(c.Connect, c.Tables), approvals)
 		if err != nil {
 			return nil, err
 		}
-		r.addRecord(switched, c.Record)
+		r.addRecord(files, c.Record)
 		stages = append(stages, rollout.Stage{
 			Name:        "switch Postfix, and wait for its current sessions",
-			Files:       switched,
+			Files:       files,
 			Reload:      r.master.Reload,
 			Drain:       drain,
 			DrainOnUndo: drain,
 		})
-		last.DrainOnUndo = nil
 	}
 
-	var err error
-	last.Files, err = c.FilesAfter(ctx, r.Host.Settings, append(edits, c.Disconnect...), nil)
+	files, err := r.finalFiles(ctx, c)
 	if err != nil {
 		return nil, err
 	}
-	r.addRecord(last.Files, c.Record)
+	last := rollout.Stage{
+		Name:   "reload Postfix, and verify its lookups",
+		Files:  files,
+		Reload: r.master.Reload,
+		Verify: func(ctx context.Context) error { return r.verifyLookups(ctx, p) },
+	}
+	if needsPreparation && !needsDrain {
+		last.DrainOnUndo = drain // This is the stage that switches the tables.
+	}
 	return append(stages, last), nil
 }
 
@@ -107,22 +113,39 @@ func removesTablesInUse(p *plan.Plan, c *diff.Change) bool {
 
 // temporaryApprovals returns the proxied tables that Postfix uses before or after the change.
 func temporaryApprovals(p *plan.Plan) observe.Approvals {
-	extra := maps.Clone(p.Baseline.TemporaryApprovals)
-	extra.Add("proxy_read_maps", probeTable)
+	approvals := maps.Clone(p.Baseline.TemporaryApprovals)
+	approvals.Add("proxy_read_maps", probeTable)
 	for _, t := range p.Tables {
 		for _, u := range t.Uses {
 			if t.AnsweredBy() != "" {
-				extra.Add(u.ApprovalParam(), observe.RaftPrefix+t.AnsweredBy())
+				approvals.Add(u.ApprovalParam(), observe.RaftPrefix+t.AnsweredBy())
 			}
 			if t.RaftTable != "" && u.Proxied {
-				extra.Add(u.ApprovalParam(), "proxy:"+strings.ReplaceAll(t.Name.String(), "$", "$$"))
+				approvals.Add(u.ApprovalParam(), "proxy:"+strings.ReplaceAll(t.Name.String(), "$", "$$"))
 			}
 		}
 	}
 	for _, r := range p.Reversions {
 		if r.Use.Proxied {
-			extra.Add(r.Use.ApprovalParam(), "proxy:"+strings.ReplaceAll(r.Table.Name.String(), "$", "$$"))
+			approvals.Add(r.Use.ApprovalParam(), "proxy:"+strings.ReplaceAll(r.Table.Name.String(), "$", "$$"))
 		}
 	}
-	return extra
+	return approvals
+}
+
+// earlyEdits returns the edits that give a delivery agent its own list of tables. They must be in effect before main.cf changes,
+// because a new process reads main.cf at once, but gets its options only after a reload.
+func earlyEdits(p *plan.Plan, c *diff.Change) []diff.Edit {
+	if p.IsWayBack() {
+		return nil
+	}
+	var edits []diff.Edit
+	for _, e := range c.Tables {
+		place := observe.NewPlace(e.Target, e.Value)
+		service, _ := p.Baseline.Service(place.Service)
+		if !e.IsGone && place.Param == service.RecipientList() {
+			edits = append(edits, e)
+		}
+	}
+	return edits
 }

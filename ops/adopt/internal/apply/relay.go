@@ -114,12 +114,18 @@ func Preflight(p *plan.Plan, steps *diff.Steps) error {
 	host := p.Observed
 	c := diff.ChangeOf(steps)
 	if p.IsWayBack() {
+		if err := p.CheckOriginals(); err != nil {
+			return err
+		}
 		return host.Agent.CheckWritable(c.RemovedSettings)
 	}
 	program := host.Settings.FrontEndProgram()
 	if len(c.Connect) > 0 && !host.Settings.HasDaemon(program) {
 		return api.Errorf(api.Config, "the front end %s is missing", host.Settings.DaemonPath(program)).
 			Advise("nothing was changed; install it with the package or make install")
+	}
+	if host.Agent.Err != nil {
+		return nil // This is a preview, which knows no raft tables.
 	}
 	if err := p.CheckTablesExist(); err != nil {
 		return err

@@ -2,6 +2,7 @@ package diff
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -96,6 +97,12 @@ func ForApply(ctx context.Context, p *plan.Plan, agent *client.Client, config St
 		return nil, err
 	}
 	steps.ListFiles = listFiles(p.Baseline)
+	if warning := p.Observed.AccessWarning(ctx); warning != "" {
+		steps.Warnings = append(steps.Warnings, warning)
+	}
+	if unreadable := p.Observed.Unreadable; len(unreadable) > 0 {
+		steps.Warnings = append(steps.Warnings, fmt.Sprintf("the agent's settings were not checked, which needs root: %v", unreadable[0]))
+	}
 
 	steps.carryOver, err = importer.FindOriginalEdits(ctx, p, wanted.Record, agent)
 	if err != nil {

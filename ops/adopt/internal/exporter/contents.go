@@ -135,7 +135,7 @@ func (c *contents) countMissingNotes(file *load.Source) int {
 	}
 	missing := len(c.notes)
 	for _, comment := range file.Comments {
-		if note, exists := c.notes[string(comment.Key)]; exists && note == comment.Note {
+		if note, exists := c.notes[string(comment.Key)]; exists && hasNote(comment.Note, note) {
 			missing--
 		}
 	}

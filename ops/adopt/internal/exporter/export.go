@@ -1,6 +1,6 @@
 // Package exporter brings the original tables up to date for the way back. They lack all changes since the migration.
 //
-//  1. Prepare decides what each file must contain, and whether it already does. It changes nothing.
+//  1. Prepare decides what each file must contain, and whether it already does. It also tests the tables on servers.
 //  2. Write backs up the files that differ, writes them, and reads them again through Postfix.
 //  3. Verify looks up keys in them.
 //
@@ -11,9 +11,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
-	"log/slog"
-	"os"
 	"slices"
 
 	"postraft/dict"
@@ -23,12 +20,10 @@ import (
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/plan"
-	"postraft/ops/adopt/internal/rollout"
 	"postraft/ops/adopt/internal/verify"
 	"postraft/ops/api"
 	"postraft/ops/client"
 	"postraft/ops/internal/relay/adopted"
-	"postraft/ops/internal/relay/mirror"
 	"postraft/proxy"
 )
 
@@ -41,24 +36,31 @@ type Export struct {
 	contents map[*plan.Table]*contents
 }
 
-// Prepare reads the raft tables, and sets the State of each original table. It needs neither quorum nor a running agent.
+// Prepare reads the raft tables, sets the State of each original file, and sets the Check of each table on a server. It changes
+// nothing, and needs neither quorum nor a running agent.
 func Prepare(ctx context.Context, p *plan.Plan, postfix proxy.Postfix, agent *client.Client) (*Export, error) {
 	e := &Export{plan: p, postfix: postfix, contents: map[*plan.Table]*contents{}}
+	var onServers []*plan.Table
 	for _, t := range p.Tables {
-		if !t.SkipsEntries {
+		if load.IsServerTable(t.Name) {
+			onServers = append(onServers, t)
+		} else if !t.SkipsEntries {
 			e.files = append(e.files, t)
 		}
 	}
-	if len(e.files) == 0 {
+	if len(e.files)+len(onServers) == 0 {
 		return e, nil
 	}
 
+	// A server can be tested without the raft tables.
 	var err error
 	e.last, err = readLastState(ctx, p.Observed, agent)
-	if err != nil {
+	if err != nil && len(e.files) > 0 {
 		return nil, err
 	}
-	p.WayBack.StaleWarning = e.last.warning
+	if len(e.files) > 0 {
+		p.WayBack.StaleWarning = e.last.warning
+	}
 	for _, t := range e.files {
 		if err := e.chooseContents(ctx, t); err != nil {
 			return nil, err
@@ -66,6 +68,12 @@ func Prepare(ctx context.Context, p *plan.Plan, postfix proxy.Postfix, agent *cl
 		if err := e.compareFile(ctx, t); err != nil {
 			return nil, err
 		}
+	}
+	for _, t := range onServers {
+		e.testServer(ctx, t)
+	}
+	if ctx.Err() != nil {
+		return nil, ctx.Err()
 	}
 	return e, nil
 }
@@ -84,7 +92,18 @@ func (e *Export) Write(ctx context.Context, configDir string) error {
 			return err
 		}
 	}
-	return e.verifyFiles(ctx)
+
+	// Two tables may share one text, so none is checked before all are written.
+	for _, t := range e.files {
+		err := e.checkWritten(ctx, t)
+		if err != nil && !e.plan.Options.Force {
+			return err
+		}
+		if err != nil {
+			t.Check = verify.FailedCheck(errors.New(api.Classify(err).Text))
+		}
+	}
+	return nil
 }
 
 // Verify sets the Check of each original table that has its entries, by looking up keys as Postfix will.
@@ -207,75 +226,6 @@ func (e *Export) isAliasFileInUse(t *plan.Table) bool {
 		return maincf.Names(e.plan.Baseline.Value("alias_maps"))[t.Name.String()]
 	}
 	return e.plan.Baseline.IsAliasFile(t.Name)
-}
-
-// writeFiles writes the text and the database of an original table, in the same way as those of a mirror.
-func (e *Export) writeFiles(ctx context.Context, t *plan.Table, configDir string) error {
-	m := mirror.Mirror{
-		Table:     t.RaftTable,
-		Target:    t.Name,
-		Node:      e.contents[t],
-		Logger:    slog.New(slog.DiscardHandler),
-		ConfigDir: configDir,
-		Aliases:   t.IsAliasFile,
-		Notes:     &mirror.Notes{ByKey: e.contents[t].notes},
-	}
-	if err := m.Write(ctx); err != nil {
-		return api.Errorf(api.Config, "write %s: %v", t.Name, err).
-			Advise("fix the cause, or choose another table with --name TYPE:FILE=%s", t.RaftTable)
-	}
-	return nil
-}
-
-// verifyFiles returns an error unless all original tables have their contents.
-func (e *Export) verifyFiles(ctx context.Context) error {
-	for _, t := range e.files {
-		if err := e.compareFile(ctx, t); err != nil {
-			return err
-		}
-		if t.State != plan.Equal {
-			return e.exportError(ctx, t)
-		}
-	}
-	return nil
-}
-
-// exportError returns the error for a table that was written and still differs. It names the entries.
-func (e *Export) exportError(ctx context.Context, t *plan.Table) error {
-	written, err := load.Table(ctx, e.postfix, t.Name, e.plan.Baseline.UTF8())
-	if err != nil {
-		return api.Errorf(api.Retry, "%s was written, but cannot be read: %v", t.Name, err)
-	}
-	differences, err := e.contents[t].differences(written)
-	if err != nil {
-		return err
-	}
-	var keys []string
-	for _, change := range differences {
-		keys = append(keys, string(change.Key))
-	}
-	return api.Errorf(api.Retry, "%s was written, but differs from the raft table %s in: %s", t.Name, t.RaftTable, verify.Abridge(keys)).
-		Advise("change these entries, which the file format cannot represent, or choose another type with --name")
-}
-
-// backUpFiles hard-links the files of a table to a backup name, under which Postfix can still look up keys in them.
-func (e *Export) backUpFiles(ctx context.Context, t *plan.Table) error {
-	typ, err := e.postfix.DatabaseType(ctx, t.Name)
-	if err != nil {
-		return err
-	}
-	backup := t.Name.Map + rollout.BackupSuffix()
-	for _, suffix := range slices.Compact([]string{"", dict.DatabaseSuffix(typ)}) {
-		err := os.Link(t.Name.Map+suffix, backup+suffix)
-		if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrExist) {
-			continue // There is nothing to save, or a database of another type shares the text and has saved it.
-		}
-		if err != nil {
-			return err
-		}
-		t.Notes = append(t.Notes, fmt.Sprintf("the previous content of %s is saved in %s", t.Name.Map+suffix, backup+suffix))
-	}
-	return nil
 }
 
 // LateChanges returns a note for each raft table that has changed since its files were written.

@@ -58,7 +58,7 @@ func (o *OriginalEdits) findCopyUpdates(p *plan.Plan) {
 		u.updated, u.edited, u.err = source.Copy{Kind: u.original.Type, Original: u.original.Map}.Update()
 		if u.err != nil || u.updated.Text != "" {
 			o.copies = append(o.copies, u)
-			o.Descriptions = append(o.Descriptions, fmt.Sprintf("%s to the source of %s: %s", u.original.Map, u.Raft, u.summary()))
+			o.Descriptions = append(o.Descriptions, fmt.Sprintf("%s to the source of %s: %s", u.original.Map, u.RaftTable, u.summary()))
 		}
 	}
 }
@@ -128,8 +128,8 @@ func (o *OriginalEdits) testCopy(ctx context.Context, u copyUpdate) error {
 func (u copyUpdate) selectsSameEntries() bool {
 	onDisk := u.updated
 	onDisk.Text = ""
-	before, errBefore := onDisk.Definition(u.Raft)
-	after, errAfter := u.updated.Definition(u.Raft)
+	before, errBefore := onDisk.Definition(u.RaftTable)
+	after, errAfter := u.updated.Definition(u.RaftTable)
 	return errBefore == nil && errAfter == nil && before == after
 }
 

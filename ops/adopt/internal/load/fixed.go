@@ -71,15 +71,15 @@ func readText(path string, opts dict.SourceOptions) (*Source, error) {
 		ends += ":"
 	}
 	for line := range strings.Lines(string(text)) {
-		if key, _ := cutKey(line, ends); key != "" && key[0] != '#' {
+		if key, _ := CutKey(line, ends); key != "" && key[0] != '#' {
 			s.ExtraKeys = append(s.ExtraKeys, key)
 		}
 	}
 	return s, nil
 }
 
-// cutKey cuts a line at the first of the characters in ends that is outside of quotes. An open quote counts for nothing.
-func cutKey(line, ends string) (key, rest string) {
+// CutKey cuts a line at the first of the characters in ends that is outside of quotes. An open quote counts for nothing.
+func CutKey(line, ends string) (key, rest string) {
 	quoted := false
 	for i := 0; i < len(line); i++ {
 		switch c := line[i]; {
@@ -118,7 +118,7 @@ func listDatabase(ctx context.Context, postfix proxy.Postfix, name dict.Name, op
 	opts.Lenient = false
 	w.Options = opts
 	for line := range strings.Lines(string(out)) {
-		key, value := cutKey(strings.TrimSuffix(line, "\n"), "\t")
+		key, value := CutKey(strings.TrimSuffix(line, "\n"), "\t")
 		if !opts.Aliases || !dict.IsAliasMarker([]byte(key)) {
 			w.Entry([]byte(key), []byte(value)) // a bytes.Buffer does not fail
 		}

@@ -108,9 +108,12 @@ func canHoldFile(path string) bool {
 	return err == nil && info.Mode().IsRegular()
 }
 
-// WhyReadOnly returns why a migration cannot change the setting with this name, or "" if it can.
+// WhyReadOnly returns why a migration cannot change the setting with this name, or "" if it can. An agent that is down must not
+// block the way back, and a preview assumes that it will be started as usual.
 func (a Agent) WhyReadOnly(name string) string {
 	switch {
+	case a.Err != nil:
+		return ""
 	case a.ConfigFile == "":
 		return "the agent runs an earlier version"
 	case len(a.Files()) == 0:
@@ -122,10 +125,10 @@ func (a Agent) WhyReadOnly(name string) string {
 	}
 }
 
-// CheckWritable returns an error unless all settings can be changed. An agent that is down must not block the way back.
+// CheckWritable returns an error unless all settings can be changed.
 func (a Agent) CheckWritable(settings []AgentSetting) error {
 	for _, s := range settings {
-		if why := a.WhyReadOnly(s.Name); why != "" && a.Err == nil {
+		if why := a.WhyReadOnly(s.Name); why != "" {
 			return api.Errorf(api.Config, "cannot change %s %s, because %s", s.Name, s.Value, why).
 				Advise("nothing was changed; move the setting to postraft.cf and restart the agent, or migrate without --apply")
 		}
@@ -135,7 +138,7 @@ func (a Agent) CheckWritable(settings []AgentSetting) error {
 
 // MirrorDir returns the default directory for mirrors. An agent besides the packaged one gets a directory of its own.
 func (a Agent) MirrorDir() string {
-	if a.RunDir == api.DefaultRunDir {
+	if a.RunDir == api.DefaultRunDir || a.DataDir == "" {
 		return packagedMirrorDir
 	}
 	return a.DataDir + "-mirrors"

@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -113,4 +114,16 @@ func (h *Host) AgentDataDir() string {
 	front, _ := h.Settings.Service(h.Settings.Value("proxymap_service_name") + "/unix")
 	runDir := cmp.Or(front.Option("--run-dir"), api.DefaultRunDir)
 	return cmp.Or(h.Agent.DataDir, h.Record.Agent.DataDir, front.Option("--data-dir"), lastKnownPaths(h.Record, runDir).DataDir)
+}
+
+// Mirrors returns the mirrors of the agent. If it is down, they are assumed to be as recorded.
+func (h *Host) Mirrors() []api.MirrorState {
+	if h.Agent.Err == nil {
+		return h.Agent.Status.Mirrors
+	}
+	var mirrors []api.MirrorState
+	for _, target := range slices.Sorted(maps.Keys(h.Record.Mirrors)) {
+		mirrors = append(mirrors, api.MirrorState{Table: h.Record.Mirrors[target], Target: target})
+	}
+	return mirrors
 }

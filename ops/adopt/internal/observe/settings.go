@@ -135,3 +135,28 @@ func (s *Settings) Remove(place *Place) {
 func WithCommas(value string) string {
 	return strings.Join(dict.Words(value), ",")
 }
+
+// DatabaseType returns the type for a new database: the site's default_database_type, unless Postfix has been built without it.
+func (s *Settings) DatabaseType() string {
+	preferred := s.Value("default_database_type")
+	if !s.LacksType(preferred) {
+		return preferred
+	}
+	for _, other := range []string{"lmdb", "hash", "btree", "cdb"} {
+		if slices.Contains(s.Types, other) {
+			return other
+		}
+	}
+	return preferred
+}
+
+// LacksType reports whether a type of table is a database that Postfix has been built without.
+func (s *Settings) LacksType(tableType string) bool {
+	return dict.DatabaseSuffix(tableType) != "" && len(s.Types) > 0 && !slices.Contains(s.Types, tableType)
+}
+
+// Has reports whether main.cf sets a parameter, or Postfix has a default for it.
+func (s *Settings) Has(param string) bool {
+	_, isUnused := s.Unused[param]
+	return isUnused || s.ByName[param] != nil
+}

@@ -14,13 +14,13 @@ func TestBack_Unknown(t *testing.T) {
 		line, want string
 		names      map[string]string
 	}{
-		{"virtual_alias_maps = proxy:raft:v", "--name hash:/etc/postfix/v=v", nil},
+		{"virtual_alias_maps = proxy:raft:v", "--name lmdb:/etc/postfix/v=v", nil},
 		{"virtual_alias_maps = proxy:raft:v", "", map[string]string{"lmdb:/x": "v"}},
 		{"virtual_alias_maps = proxy:raft:v", "want lmdb, hash", map[string]string{"sqlite:/x": "v"}},
 		{"virtual_alias_maps = proxy:raft:v proxy:raft:known", "both be exported to hash:/k", map[string]string{"hash:/k": "v"}},
 		{"virtual_alias_maps = ${mail_name?{proxy:raft:v}}", "expression with $", nil},
 	} {
-		host := adopttest.Host(t, "virtual_alias_maps hash:/k=known\n", "mail_name = Postfix", test.line)
+		host := adopttest.Host(t, "virtual_alias_maps hash:/k=known\n", "mail_name = Postfix", "default_database_type = lmdb", test.line)
 		p, err := BackAsRecorded(host, Options{Names: test.names}, nil)
 		if err != nil && (test.want == "" || !strings.Contains(err.Error(), test.want)) || err == nil && test.want != "" {
 			t.Errorf("%s, %v: %v, want %q", test.line, test.names, err, test.want)

@@ -14,16 +14,16 @@ import (
 )
 
 // A first migration, a repair, an upgrade and the way back are all planned in the same way, from a baseline. That is a copy of the
-// actual settings with two corrections, which come from the record:
+// observed settings with two corrections, which come from the record:
 //
-//  1. The assignments of earlier runs are taken out. They are derived from the tables, so each plan derives them again.
+//  1. The overrides that earlier migrations have assigned are undone. They follow from the tables, so each plan derives them again.
 //  2. Where a template has restored an original table, the raft table is put back. The plan then does not depend on the original,
 //     which may be outdated or deleted.
 //
-// The plan says which values the baseline should get. The edits are the difference between those and the actual settings. For example,
-// this leads to one edit although the plan changes nothing:
+// The wanted configuration is derived from the baseline, and the edits are its difference from the observed one. A repair therefore needs
+// no steps of its own. This leads to one edit although the plan migrates nothing:
 //
-//	actual     virtual_alias_maps = hash:/etc/postfix/virtual
+//	observed   virtual_alias_maps = hash:/etc/postfix/virtual
 //	record     the raft table "virtual" has replaced that file
 //	baseline   virtual_alias_maps = proxy:raft:virtual
 
@@ -38,7 +38,7 @@ func newBaseline(host *observe.Host, options Options) *Plan {
 	}
 }
 
-// Live returns the actual configuration, for a comparison with the record.
+// Live returns the observed configuration, for a comparison with the record.
 func (p *Plan) Live(aliases []api.Alias) adopted.Live {
 	live := adopted.Live{
 		Parameter: func(name string) string {
@@ -144,8 +144,14 @@ func (u *Use) replacedBy(raft string) adopted.Replacement {
 // renames has the tables to replace in each place.
 type renames map[*observe.Place][]maincf.Replacement
 
+// add gives the table of a mention another name.
 func (r renames) add(place *observe.Place, m *maincf.Mention, name string) {
 	r[place] = append(r[place], maincf.Replacement{From: m.From, To: m.To, Text: name})
+}
+
+// remove deletes the bytes from one offset up to another from the unexpanded value of a place.
+func (r renames) remove(place *observe.Place, from, to int) {
+	r[place] = append(r[place], maincf.Replacement{From: from, To: to})
 }
 
 // values returns the raw values of the places with the new names.

@@ -31,6 +31,7 @@ func (p *Plan) HasUnsettledSource(t *Table) bool {
 	return t.OtherSource != "" && !p.Options.Keep
 }
 
+// OtherSourceAdvice says how the operator can settle an OtherSource.
 func (t *Table) OtherSourceAdvice() string {
 	return fmt.Sprintf("give this table another name with --name %s=NAME, or let Postfix use the entries of that source with --keep", t.Name)
 }

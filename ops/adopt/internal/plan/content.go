@@ -35,7 +35,7 @@ func (p *Plan) Load(ctx context.Context, postfix proxy.Postfix) error {
 			t.Source = source
 			p.decideByContent(t)
 			if t.RaftTable != "" {
-				p.chooseForm(t)
+				p.chooseMirror(t)
 			}
 		}
 	}
@@ -80,7 +80,7 @@ func (p *Plan) whyPrivate(t *Table) string {
 
 	// Protecting either the text or the database shows the intention.
 	for _, path := range []string{t.Source.File, t.Name.Map, t.Name.Map + dict.DatabaseSuffix(t.Name.Type)} {
-		if why := whyUnreadable(path, p.Baseline.Value("config_directory")); why != "" {
+		if why := whyUnreadable(path, p.Baseline.Dir()); why != "" {
 			return why
 		}
 	}

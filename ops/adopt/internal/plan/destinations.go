@@ -10,7 +10,6 @@ import (
 	"postraft/dict/maincf"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
-	"postraft/ops/internal/relay/adopted"
 )
 
 // A relay that got its configuration from migrated templates does not know its original tables. The way back overwrites files, so it
@@ -26,7 +25,7 @@ func (p *Plan) checkDestinations() error {
 		if !isRaft {
 			raft = p.Record.Mirrors[name]
 		}
-		if raft == "" || p.chosenOriginal(raft) != "" || p.Record.OriginalInAnyPlace("", raft) != "" {
+		if raft == "" || p.originalFor("", raft) != "" {
 			continue
 		}
 		isBlocked = isBlocked || isRaft
@@ -37,7 +36,7 @@ func (p *Plan) checkDestinations() error {
 		return nil
 	}
 	tables := strings.Join(slices.Sorted(maps.Keys(options)), ", ")
-	return api.Errorf(api.Config, "%s does not record the originals of these tables: %s", p.Observed.Settings.Path(adopted.RecordFile), tables).
+	return api.Errorf(api.Config, "%s does not record the originals of these tables: %s", p.Observed.RecordPath(), tables).
 		Advise("nothing was changed; check these destinations, and add them to the command: %s",
 			strings.Join(slices.Sorted(maps.Values(options)), " "))
 }
@@ -47,18 +46,16 @@ func (p *Plan) proposeType(raft string) string {
 	if mirrorType, _, hasMirror := strings.Cut(p.recordedMirror(raft), ":"); hasMirror {
 		return mirrorType
 	}
-	for _, info := range p.Observed.Agent.Status.Tables {
-		if info.Name == raft && dict.IsPattern(info.Type) {
-			return info.Type
-		}
+	if info, exists := p.Observed.Agent.Table(raft); exists && dict.IsPattern(info.Type) {
+		return info.Type
 	}
-	return p.Observed.Settings.Value("default_database_type")
+	return p.Baseline.DatabaseType()
 }
 
 // proposePath returns the file from which a raft table most likely came. t is that table or its mirror.
 func (p *Plan) proposePath(t *Table, raft string) string {
 	if t.Uses[0].IsCache {
-		return filepath.Join(p.Observed.Settings.Value("data_directory"), raft)
+		return filepath.Join(p.Baseline.Value("data_directory"), raft)
 	}
 	for _, original := range p.trackedOriginals() {
 		if original.Table == raft && original.Database == "" {
@@ -66,13 +63,13 @@ func (p *Plan) proposePath(t *Table, raft string) string {
 		}
 	}
 	// Further instances inherit the default of alias_database, but that file belongs to the default instance.
-	if p.Observed.Settings.InstanceSuffix() != "" {
-		return p.Observed.Settings.Path(raft)
+	if p.Baseline.InstanceSuffix() != "" {
+		return p.Baseline.Path(raft)
 	}
-	for _, aliases := range maincf.Mentions(p.Observed.Settings.Value("alias_database")) {
+	for _, aliases := range maincf.Mentions(p.Baseline.Value("alias_database")) {
 		if _, path, _ := strings.Cut(aliases.Text, ":"); filepath.Base(path) == raft {
 			return path
 		}
 	}
-	return p.Observed.Settings.Path(raft)
+	return p.Baseline.Path(raft)
 }

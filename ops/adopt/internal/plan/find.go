@@ -28,66 +28,85 @@ func (p *Plan) findAllTables() {
 
 // findTables adds the uses of tables in one place. referrers are the places whose values refer to it by $name.
 func (p *Plan) findTables(place *observe.Place, referrers []*observe.Place) {
-	expanded := maincf.Names(place.Expanded)
-	seen := map[string]bool{}
-	for _, m := range p.Baseline.Mentions(place) {
-		text, ok := p.Baseline.Expand(m.Text)
-		if _, there := expanded[text]; !ok || !there {
-			continue // handled below, if it is a table
-		}
-		seen[text] = true
-		if m.Leaf {
-			p.addUse(text, place, referrers, m)
+	// maincf.Names also has each pipemap and unionmap, with the value false.
+	isPlainTable := maincf.Names(place.Expanded)
+	isAccountedFor := p.inheritedTables(place)
+	add := func(table string, mention *maincf.Mention) {
+		if name, err := dict.ParseName(table); err == nil {
+			p.addUse(p.tableNamed(name), place, mention, referrers)
 		}
 	}
-	// Tables from a parameter to which this one refers are found there.
-	for _, name := range maincf.References(place.Raw) {
-		if place.Service == "" && name == place.Param {
-			continue
-		}
-		if param := p.Baseline.ByName[name]; param != nil {
-			for text := range maincf.Names(param.Expanded) {
-				seen[text] = true
-			}
+
+	for _, mention := range p.Baseline.Mentions(place) {
+		table, isUnderstood := p.Baseline.Expand(mention.Text)
+		if isUnderstood && mention.Leaf && isPlainTable[table] {
+			isAccountedFor[table] = true
+			add(table, mention)
 		}
 	}
-	// The other tables exist only in the expanded value.
-	for _, text := range slices.Sorted(maps.Keys(expanded)) {
-		if expanded[text] && !seen[text] {
-			p.addUse(text, place, referrers, nil)
+	// The remaining tables are the results of conditional expressions.
+	for _, table := range slices.Sorted(maps.Keys(isPlainTable)) {
+		if isPlainTable[table] && !isAccountedFor[table] {
+			add(table, nil)
 		}
 	}
 }
 
-// addUse adds one use of a table. m is nil if the value contains the table only after expansion.
-func (p *Plan) addUse(text string, place *observe.Place, referrers []*observe.Place, m *maincf.Mention) {
-	name, err := dict.ParseName(text)
-	if err != nil {
-		return
-	}
-	t := p.byName[text]
-	if t == nil {
-		t = &Table{Name: name, Notes: []string{}}
-		p.byName[text] = t
-		p.Tables = append(p.Tables, t)
-	}
-	u := &Use{Place: place, mention: m}
-	t.Uses = append(t.Uses, u)
-	if m == nil {
-		u.StaysBecause = "named by an expression with $ that postraft cannot analyze"
-		u.help = "write the name of the table without the expression"
-	} else if u.Proxied = m.Proxied; m.Compound != nil {
-		u.Inside = m.Compound.Text
-		if m.Compound.Proxied {
-			u.StaysBecause = "inside a table that is proxied as a whole, which proxymap(8) assembles"
-			u.help = "write proxy: before the tables inside, and not before " + u.Inside
+// inheritedTables returns the tables that a place gets from the parameters to which it refers. Their uses are in those parameters.
+func (p *Plan) inheritedTables(place *observe.Place) map[string]bool {
+	inherited := map[string]bool{}
+	for _, name := range maincf.References(place.Raw) {
+		param := p.Baseline.ByName[name]
+		if param == nil || param == place {
+			continue
+		}
+		for table := range maincf.Names(param.Expanded) {
+			inherited[table] = true
 		}
 	}
-	if place.Service != "" && strings.ContainsAny(observe.WithCommas(place.Raw), " \t") {
-		u.StaysBecause = "postconf cannot change a value with white space in master.cf"
-		u.help = "put the value into a parameter of main.cf, and refer to that"
+	return inherited
+}
+
+// tableNamed returns the table with a name, which it adds to the plan if necessary.
+func (p *Plan) tableNamed(name dict.Name) *Table {
+	t := p.byName[name.String()]
+	if t == nil {
+		t = &Table{Name: name, Notes: []string{}}
+		p.byName[name.String()] = t
+		p.Tables = append(p.Tables, t)
 	}
-	p.applyPolicies(u, name, referrers)
+	return t
+}
+
+// addUse adds a use to a table, and returns it. mention is nil if the value has the table only after expansion.
+func (p *Plan) addUse(t *Table, place *observe.Place, mention *maincf.Mention, referrers []*observe.Place) *Use {
+	u := &Use{Place: place, mention: mention}
+	if mention != nil {
+		u.Proxied = mention.Proxied
+	}
+	if mention != nil && mention.Compound != nil {
+		u.Inside = mention.Compound.Text
+	}
+	u.StaysBecause, u.help = u.whyIrreplaceable()
+	p.applyPolicies(u, t.Name, referrers)
+	t.Uses = append(t.Uses, u)
+	return u
+}
+
+// whyIrreplaceable returns why the syntax of its place keeps a use from being replaced, and what the operator can do about that. Both
+// are empty if it can be replaced.
+func (u *Use) whyIrreplaceable() (why, help string) {
+	switch {
+	case u.Place.Service != "" && strings.ContainsAny(observe.WithCommas(u.Place.Raw), " \t"):
+		return "postconf cannot change a value with white space in master.cf", "put the value into a parameter of main.cf, and refer to that"
+	case u.mention == nil:
+		return "named by an expression with $ that postraft cannot analyze", "write the name of the table without the expression"
+	case u.mention.Compound != nil && u.mention.Compound.Proxied:
+		return "inside a table that is proxied as a whole, which proxymap(8) assembles",
+			"write proxy: before the tables inside, and not before " + u.Inside
+	default:
+		return "", ""
+	}
 }
 
 // readers returns the place of a use, and those of its referrers that get the table from it.
@@ -102,40 +121,46 @@ func (u *Use) readers(table dict.Name, referrers []*observe.Place) []*observe.Pl
 	return readers
 }
 
-// applyPolicies completes a use from the policies of its parameter, and of the parameters that refer to it.
+// applyPolicies completes a use from the policies of all its readers. If some refuse a raft table, a mirror must suit all of those.
 func (p *Plan) applyPolicies(u *Use, name dict.Name, referrers []*observe.Place) {
-	isMirrorEnough := u.StaysBecause == ""
-	isOwnListEnough := true
-	for _, user := range u.readers(name, referrers) {
-		policy := p.policyIn(cmp.Or(user.Service, u.Place.Service), user.Param)
-		u.noRegSub = u.noRegSub || refusesSubstitution(user.Param)
-		u.IsCache = u.IsCache || policy.cache
-		u.hasPasswords = u.hasPasswords || policy.hasPasswords
-		u.isInAliasMaps = u.isInAliasMaps || user.Param == "alias_maps"
-		u.lookups = max(u.lookups, cost.Lookups(user.Param))
-		u.note = cmp.Or(u.note, policy.note)
-		if policy.staysBecause == "" {
-			continue
-		}
-		isMirrorEnough = isMirrorEnough && policy.mirror
-		isOwnListEnough = isOwnListEnough && canGetOwnList(user, u.Place)
-		if u.StaysBecause != "" {
-			continue
-		}
-		u.StaysBecause = policy.staysBecause
-		u.help = policy.help
-		if user != u.Place {
-			u.StaysBecause = fmt.Sprintf("%s uses it: %s", user, policy.staysBecause)
+	mirrorSuitsAll := u.StaysBecause == ""
+	overrideSuitsAll := true
+	for _, reader := range u.readers(name, referrers) {
+		policy := p.policyIn(cmp.Or(reader.Service, u.Place.Service), reader.Param)
+		u.noteReader(reader, policy)
+		if policy.staysBecause != "" {
+			mirrorSuitsAll = mirrorSuitsAll && policy.mirror
+			overrideSuitsAll = overrideSuitsAll && canGetOwnList(reader, u.Place)
 		}
 	}
+	if u.StaysBecause == "" || !mirrorSuitsAll {
+		return
+	}
 
-	u.requiresMirror = u.StaysBecause != "" && isMirrorEnough
-	u.MirrorFitsInOverride = u.requiresMirror && isOwnListEnough
-	switch {
-	case u.requiresMirror && p.canMirror(name):
+	u.requiresMirror = true
+	u.MirrorFitsInOverride = overrideSuitsAll
+	if p.canMirror(name) {
 		u.MirrorBecause = u.StaysBecause
 		u.StaysBecause = ""
-	case u.requiresMirror && p.whyNoMirrors != "":
+	} else if p.whyNoMirrors != "" {
 		u.help = "it needs a mirror, but " + p.whyNoMirrors
+	}
+}
+
+// noteReader adds what one reader does with the table. Of several reasons to stay, the first is kept.
+func (u *Use) noteReader(reader *observe.Place, policy policy) {
+	u.noRegSub = u.noRegSub || refusesSubstitution(reader.Param)
+	u.IsCache = u.IsCache || policy.cache
+	u.hasPasswords = u.hasPasswords || policy.hasPasswords
+	u.isInAliasMaps = u.isInAliasMaps || reader.Param == "alias_maps"
+	u.lookups = max(u.lookups, cost.Lookups(reader.Param))
+	u.note = cmp.Or(u.note, policy.note)
+	if policy.staysBecause == "" || u.StaysBecause != "" {
+		return
+	}
+	u.StaysBecause = policy.staysBecause
+	u.help = policy.help
+	if reader != u.Place {
+		u.StaysBecause = fmt.Sprintf("%s uses it: %s", reader, policy.staysBecause)
 	}
 }

@@ -21,19 +21,19 @@ func (p *Plan) nameRaftTables() error {
 			names = append(names, t.Name)
 		}
 	}
-	raft := raftNames(names, p.Options.Prefix)
 	taken := map[string]*Table{}
 	for _, t := range p.Tables {
 		if t.StaysBecause != "" {
 			continue
 		}
-		t.RaftTable = cmp.Or(p.Options.Names[t.Name.String()], p.recordedName(t), raft[t.Name])
+		derived := p.Options.Prefix + shortestUniqueName(t.Name, names)
+		t.RaftTable = cmp.Or(p.Options.Names[t.Name.String()], p.recordedName(t), derived)
 		if err := dict.CheckTableName(t.RaftTable); err != nil {
 			return api.Errorf(api.Usage, "%s: %v", t.Name, err).Advise("give it another name with --name")
 		}
 		if other := taken[t.RaftTable]; other != nil {
-			return api.Errorf(api.Usage, "%s and %s would both become %s", other.Name, t.Name,
-				t.RaftTable).Advise("give one of them another name with --name")
+			return api.Errorf(api.Usage, "%s and %s would both become %s", other.Name, t.Name, t.RaftTable).
+				Advise("give one of them another name with --name")
 		}
 		taken[t.RaftTable] = t
 	}
@@ -46,36 +46,36 @@ func (p *Plan) nameRaftTables() error {
 	return nil
 }
 
-// raftNames returns the names of the raft tables. A name is the file name if that is unique. Otherwise it also has the
-// directory, the whole path, or the type. The names depend only on the tables, so that hosts with the same configuration
-// get the same names.
-func raftNames(tables []dict.Name, prefix string) map[dict.Name]string {
-	names := map[dict.Name]string{}
-	for _, t := range tables {
-		for level := range len(raftNamesOf(t)) {
-			name := raftNamesOf(t)[level]
-			names[t] = prefix + name
-			if !slices.ContainsFunc(tables, func(other dict.Name) bool { return other != t && raftNamesOf(other)[level] == name }) {
-				break
-			}
+// shortestUniqueName returns the first of a table's candidateNames that no other table has in the same position.
+func shortestUniqueName(table dict.Name, all []dict.Name) string {
+	candidates := candidateNames(table)
+	for i, name := range candidates {
+		isTaken := slices.ContainsFunc(all, func(other dict.Name) bool { return other != table && candidateNames(other)[i] == name })
+		if !isTaken {
+			return name
 		}
+	}
+	return candidates[len(candidates)-1]
+}
+
+// candidateNames returns the possible names of a raft table, the shortest first. For hash:/etc/postfix/virtual these are virtual,
+// postfix_virtual, etc_postfix_virtual and etc_postfix_virtual.hash.
+func candidateNames(table dict.Name) []string {
+	path := strings.TrimSuffix(strings.Trim(filepath.Clean(table.Map), "/"), ".cf")
+	file := filepath.Base(path)
+	withParent := filepath.Join(filepath.Base(filepath.Dir(path)), file)
+
+	var names []string
+	for _, text := range []string{file, withParent, path, path + "." + table.Type} {
+		names = append(names, strings.Map(validInName, text))
 	}
 	return names
 }
 
-// raftNamesOf returns possible names of a raft table, the shortest first.
-func raftNamesOf(t dict.Name) [4]string {
-	path := strings.TrimSuffix(strings.Trim(filepath.Clean(t.Map), "/"), ".cf")
-	path = strings.Map(func(r rune) rune {
-		if r == '/' || r < 0x80 && dict.CheckTableName(string(r)) == nil {
-			return r
-		}
+// validInName returns a character if the name of a raft table can have it, and otherwise an underscore.
+func validInName(r rune) rune {
+	if dict.CheckTableName(string(r)) != nil {
 		return '_'
-	}, path)
-	file := filepath.Base(path)
-	names := [4]string{file, filepath.Join(filepath.Base(filepath.Dir(path)), file), path, path + "." + t.Type}
-	for i := range names {
-		names[i] = strings.ReplaceAll(names[i], "/", "_")
 	}
-	return names
+	return r
 }

@@ -58,6 +58,7 @@ type overrider struct {
 func (b *builder) addOverrides(values map[*observe.Place]string) {
 	o := &overrider{plan: b.plan, values: values, proxied: b.wanted.Proxied}
 	o.derive()
+	o.keepAliasDatabase(b.wanted.Replacements)
 
 	var assignments []adopted.Assignment
 	for _, s := range o.settings {

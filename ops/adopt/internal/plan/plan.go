@@ -5,7 +5,7 @@
 //  1. The record of earlier migrations is completed (recognize.go), and gives the baseline (baseline.go).
 //  2. The tables of the baseline are found (find.go). Their types and parameters decide which can be migrated (policy.go, decide.go).
 //  3. Those get names (names.go), and the operator's choice applies (selection.go).
-//  4. Load reads their content, which decides about privacy and mirrors (content.go, mirrors.go).
+//  4. Load reads their content, which decides about privacy and mirrors (content.go, mirrorchoice.go).
 //
 // Wanted then returns the configuration with the raft tables. Back and WantedBack do the same for the way back (back.go).
 package plan
@@ -31,12 +31,13 @@ type Options struct {
 	Replace bool              // replace raft tables that have other entries
 	Keep    bool              // use raft tables that have other entries as they are, whatever their history
 	NoNotes bool              // do not take the comment directly above an entry as its note
+	Force   bool              // on the way back, switch Postfix to the original tables even if their verification fails
 
 	Mirrors []api.MirrorState // those that the agent has
 
-	// Mirrors need a change of postraft.cf, so only a Relay makes plans with new ones.
-	Apply     bool   // Relay.Apply will carry out the plan; set by Relay.NewPlan
-	MirrorDir string // directory for new mirrors; for Relay.NewPlan, empty means the default
+	// Mirrors need a change of postraft.cf, so only ForApply makes plans with new ones.
+	Apply     bool   // package apply will carry out the plan; set by ForApply
+	MirrorDir string // directory for new mirrors; for ForApply, empty means the default
 	NoMirrors bool   // leave the tables that require a mirror as they are, and use proxy:raft: for all others
 }
 
@@ -64,6 +65,7 @@ type Plan struct {
 	whyNoMirrors string            // why the agent cannot be given new mirrors; set only by ForApply
 }
 
+// IsWayBack reports whether the plan restores the original tables.
 func (p *Plan) IsWayBack() bool {
 	return p.WayBack != nil
 }
@@ -103,7 +105,7 @@ func (p *Plan) TotalBytes() (bytes int64) {
 // plan knows only the configuration, until Load reads the tables. Planning changes neither files nor the cluster.
 func ForApply(host *observe.Host, options Options) (*Plan, error) {
 	options.Apply = true
-	options.Mirrors = host.Agent.Status.Mirrors
+	options.Mirrors = host.Mirrors()
 	p := newBaseline(host, options)
 	if err := p.chooseMirrorDir(); err != nil {
 		return nil, err
@@ -137,9 +139,13 @@ func ByHand(host *observe.Host, options Options) (*Plan, error) {
 // chooseTables finds the tables of the baseline, and names the raft tables of those that are migrated.
 func (p *Plan) chooseTables() error {
 	p.findAllTables()
-	p.decide()
+	for _, t := range p.Tables {
+		p.decide(t)
+	}
+
+	// The inline tables in Postfix's defaults would only clutter the plan.
 	isSet := func(u *Use) bool { return u.Place.Raw != u.Place.Default }
-	p.Tables = slices.DeleteFunc(p.Tables, func(t *Table) bool { // inline tables of Postfix's defaults would clutter the plan
+	p.Tables = slices.DeleteFunc(p.Tables, func(t *Table) bool {
 		return t.StaysBecause == inConfiguration && !slices.ContainsFunc(t.Uses, isSet)
 	})
 	if err := p.nameRaftTables(); err != nil {

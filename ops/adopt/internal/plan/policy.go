@@ -22,11 +22,10 @@ const (
 // unshared says why tables of these types cannot become raft tables.
 var unshared = map[string]string{
 	"static": inConfiguration, "inline": inConfiguration, "randmap": inConfiguration, "fail": inConfiguration,
-	"internal":    "in the memory of one process",
-	"environ":     "the environment of one process",
-	"unix":        "the accounts of this host",
-	"sqlite":      "an unsupported database type",
-	dict.RaftType: "already a raft table",
+	"internal": "in the memory of one process",
+	"environ":  "the environment of one process",
+	"unix":     "the accounts of this host",
+	"sqlite":   "an unsupported database type",
 }
 
 // whyStays returns why a table cannot become a raft table, and what the operator can do about that. Both are empty if it can.

@@ -27,7 +27,8 @@ func (p *Plan) reversionsToRepair() []Reversion {
 	}
 	referrers := p.Baseline.Referrers()
 	return slices.DeleteFunc(p.findReversions(live), func(reverted Reversion) bool {
-		return !p.Observed.Agent.HasTable(reverted.raft) || reverted.isOverruledBy(p.Options, referrers)
+		isDropped := p.Observed.Agent.Err == nil && !p.Observed.Agent.HasTable(reverted.raft)
+		return isDropped || reverted.isOverruledBy(p.Options, referrers)
 	})
 }
 
@@ -62,6 +63,9 @@ func (p *Plan) recordedAliases() []api.Alias {
 // AddLostSettings adds the settings of earlier migrations that postraft-adopt.cf lacks. A mirror that the agent has lost is not among
 // them, because Wanted sets it up like a new one.
 func (p *Plan) AddLostSettings(ctx context.Context, agent *client.Client, wanted *Wanted) error {
+	if p.Observed.Agent.Err != nil || len(p.Observed.Unreadable) > 0 {
+		return nil // This is a preview, which cannot tell.
+	}
 	settings, err := p.lostSources(ctx, agent)
 	if err != nil {
 		return err

@@ -9,15 +9,15 @@ import (
 	"postraft/ops/internal/relay/adopted"
 )
 
-// This file applies the operator's choice of tables. A word of --only or --except names a table, its raft table, or a parameter
-// that uses it.
+// An operator can limit a migration with --only and --except. Each of their words names a table, its raft table, or a parameter that
+// uses it. A word that selects nothing is an error, so that a typing mistake cannot share a table that was meant to stay local.
 
 // isNamedBy reports whether a word is the name of a table or of its raft table.
 func (t *Table) isNamedBy(word string) bool {
 	return dict.TrimProxy(word) == t.Name.String() || t.RaftTable != "" && word == t.RaftTable
 }
 
-// matches reports whether a word selects a table. referrers is the result of Settings.referrers.
+// matches reports whether a word selects a table. referrers is the result of Settings.Referrers.
 func (t *Table) matches(word string, referrers map[string][]*observe.Place) bool {
 	isPlace := func(place *observe.Place) bool { return word == place.String() || word == place.Param }
 	return t.isNamedBy(word) || slices.ContainsFunc(t.Uses, func(u *Use) bool {

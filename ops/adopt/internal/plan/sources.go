@@ -26,57 +26,58 @@ import (
 
 // A SourceFile is the copy that the agent has of Postfix's file for an SQL or LDAP table. It contains the server's password.
 type SourceFile struct {
-	Raft string
-	Name dict.Name // the type and the path of the copy
+	RaftTable string
+	Name      dict.Name // the type and the path of the copy
 }
 
-func (c SourceFile) setting() observe.AgentSetting {
-	return observe.AgentSetting{Name: "source", Value: c.Raft + "=" + c.Name.String()}
+// setting returns the agent's setting that makes the file the source of its raft table.
+func (file SourceFile) setting() observe.AgentSetting {
+	return observe.AgentSetting{Name: "source", Value: file.RaftTable + "=" + file.Name.String()}
 }
 
 // defines reports whether the copy selects the same entries as a source of the cluster. An unreadable copy does not.
-func (c SourceFile) defines(state api.SourceState) bool {
-	from, err := source.Parse(c.Name.String())
-	if err != nil || state.Table != c.Raft {
+func (file SourceFile) defines(state api.SourceState) bool {
+	from, err := source.Parse(file.Name.String())
+	if err != nil || state.Table != file.RaftTable {
 		return false
 	}
-	differs, err := sourcesync.Table{Table: c.Raft, Source: from}.Differs(state)
+	differs, err := sourcesync.Table{Table: file.RaftTable, Source: from}.Differs(state)
 	return err == nil && !differs
 }
 
 // mayBeCopyOf reports whether the copy may belong to a table of another instance. The parameters of that instance are not expanded, so
 // for a name such as mysql:$sql/alias.cf only the name of the file counts.
-func (c SourceFile) mayBeCopyOf(original string) bool {
+func (file SourceFile) mayBeCopyOf(original string) bool {
 	copyName := original + source.CopySuffix
 	if strings.Contains(original, "$") {
-		return strings.HasSuffix(copyName, filepath.Base(c.Name.Map))
+		return strings.HasSuffix(copyName, filepath.Base(file.Name.Map))
 	}
-	return strings.HasSuffix(copyName, c.Name.String())
+	return strings.HasSuffix(copyName, file.Name.String())
 }
 
-// ActiveSourceFiles returns the copies for the tables that the instance should use now.
+// ActiveSourceFiles returns the source files of the tables that the instance should use now.
 func (p *Plan) ActiveSourceFiles() []SourceFile {
 	return p.sourceFiles(p.Record.ActiveReplacements(), p.recordedAliases())
 }
 
-// sourceFiles returns the existing copies for the original tables of some replacements and aliases.
+// sourceFiles returns the existing source files for the original tables of some replacements and aliases.
 func (p *Plan) sourceFiles(replacements []adopted.Replacement, aliases []api.Alias) []SourceFile {
 	originals := slices.Clone(aliases)
-	for _, x := range replacements {
-		originals = append(originals, api.Alias{Name: p.originalOf(x), Table: x.RaftTable})
+	for _, replacement := range replacements {
+		originals = append(originals, api.Alias{Name: p.originalOf(replacement), Table: replacement.RaftTable})
 	}
-	var copies []SourceFile
+	var files []SourceFile
 	for _, original := range originals {
 		name, err := dict.ParseName(original.Name + source.CopySuffix)
 		if err != nil || !load.IsServerTable(name) {
 			continue
 		}
-		found := SourceFile{Raft: original.Table, Name: name}
-		if _, err := os.Stat(name.Map); err == nil && !slices.Contains(copies, found) {
-			copies = append(copies, found)
+		found := SourceFile{RaftTable: original.Table, Name: name}
+		if _, err := os.Stat(name.Map); err == nil && !slices.Contains(files, found) {
+			files = append(files, found)
 		}
 	}
-	return copies
+	return files
 }
 
 // addSources asks for the sources that synchronize raft tables from their servers, and says how soon they do.
@@ -86,7 +87,7 @@ func (b *builder) addSources(tables []*Table) {
 		if !t.NeedsSource() {
 			continue
 		}
-		copied := SourceFile{Raft: t.RaftTable, Name: dict.Name{Type: t.Name.Type, Map: t.Source.File}}
+		copied := SourceFile{RaftTable: t.RaftTable, Name: dict.Name{Type: t.Name.Type, Map: t.Source.File}}
 		b.wanted.addSetting(copied.setting())
 		delay := sourcesync.IntervalFor(t.Source.ReadTime) + t.Source.ReadTime.Round(time.Second)
 		delays = append(delays, fmt.Sprintf("%s for %s", dict.FormatDuration(delay), t.RaftTable))
@@ -109,33 +110,52 @@ func (t *Table) NeedsSource() bool {
 	return t.RaftTable != "" && t.IsOnServer() && t.OtherSource == ""
 }
 
-// ObsoleteSourceFiles returns the copies that no other migrated instance of this host needs.
+// ObsoleteSourceFiles returns the source files that the way back leaves unused, and that no other migrated instance of this host needs.
 func (p *Plan) ObsoleteSourceFiles() []SourceFile {
-	copies := p.sourceFiles(p.Record.Replacements, p.WayBack.aliases)
+	files := p.sourceFiles(p.Record.Replacements, p.WayBack.aliases)
 	for _, dir := range adopted.Store(p.Observed.AgentDataDir()).Instances() {
 		record, err := adopted.ReadRecord(dir)
 		if dir == p.Baseline.Dir() || err != nil {
 			continue
 		}
-		for _, x := range record.ActiveReplacements() {
-			copies = slices.DeleteFunc(copies, func(c SourceFile) bool {
-				return c.mayBeCopyOf(x.Original)
+		for _, replacement := range record.ActiveReplacements() {
+			files = slices.DeleteFunc(files, func(file SourceFile) bool {
+				return file.mayBeCopyOf(replacement.Original)
 			})
 		}
 	}
-	return copies
+	return files
 }
 
-// addObsoleteSources takes the sources that read the obsolete copies from the agent.
+// addObsoleteSources removes the settings for the ObsoleteSourceFiles, and tells the operator what becomes of each file.
 func (p *Plan) addObsoleteSources(wanted *Wanted) {
-	for _, c := range p.ObsoleteSourceFiles() {
-		wanted.ObsoleteSettings = append(wanted.ObsoleteSettings, c.setting())
+	for _, file := range p.ObsoleteSourceFiles() {
+		wanted.ObsoleteSettings = append(wanted.ObsoleteSettings, file.setting())
+		if p.IsOnlyWorkingCopy(file) {
+			wanted.Notes = append(wanted.Notes, fmt.Sprintf("%s is kept, because it may have the only working settings; "+
+				"it has a password, so delete it once the original works", file.Name.Map))
+			continue
+		}
 		if !p.Options.Apply {
 			wanted.Notes = append(wanted.Notes, fmt.Sprintf("afterwards, remove the source of %s from the agent's settings, and delete %s, "+
-				"which has a copy of the server's password", c.Raft, c.Name.Map))
+				"which has a copy of the server's password", file.RaftTable, file.Name.Map))
 			continue
 		}
 		wanted.Warnings = append(wanted.Warnings, fmt.Sprintf("%s is deleted, because it has a copy of the server's password; "+
-			"if other relays still use the raft table %s, one of them must have its source", c.Name.Map, c.Raft))
+			"if other relays still use the raft table %s, one of them must have its source", file.Name.Map, file.RaftTable))
 	}
+}
+
+// hasSourceFile reports whether the agent has a copy of a table's file.
+func hasSourceFile(t *Table) bool {
+	_, err := os.Stat(t.Name.Map + source.CopySuffix)
+	return load.IsServerTable(t.Name) && err == nil
+}
+
+// IsOnlyWorkingCopy reports whether the original of a source file has failed its verification on the way back. The source file may
+// then have the only valid password, and is not deleted.
+func (p *Plan) IsOnlyWorkingCopy(file SourceFile) bool {
+	return slices.ContainsFunc(p.Tables, func(t *Table) bool {
+		return t.Name.Map+source.CopySuffix == file.Name.Map && !t.Check.Equal()
+	})
 }

@@ -57,6 +57,7 @@ type Table struct {
 	Conflict     *Conflict           // nil unless the raft table has other entries
 	OtherSource  string              // describes the source of the raft table, if that selects other entries than this table's query
 	MissingNotes int                 // the number of notes of the raft table that the file lacks as comments
+	ProbeKeys    []string            // on the way back, the keys with which a table on a server was tested
 	IsAliasFile  bool                // the way back writes it in the format of aliases(5)
 
 	chosenByName bool // --only names the table itself, not just its parameter
@@ -151,4 +152,9 @@ func (u *Use) namesMirror() bool {
 // isMirrored reports whether some program reads a mirror for this use.
 func (u *Use) isMirrored() bool {
 	return u.MirrorBecause != ""
+}
+
+// hasReplaceableUse reports whether the table can be replaced in at least one place.
+func (t *Table) hasReplaceableUse() bool {
+	return slices.ContainsFunc(t.Uses, func(u *Use) bool { return u.StaysBecause == "" })
 }

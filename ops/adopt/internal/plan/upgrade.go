@@ -106,7 +106,7 @@ func (p *Plan) presentMirror(raft string) string {
 func (p *Plan) newMirror(raft, raftType string) string {
 	target := dict.Name{Type: raftType, Map: p.mirrorPath(raft)}
 	if !dict.IsPattern(raftType) {
-		target.Type = p.Baseline.Value("default_database_type")
+		target.Type = p.Baseline.DatabaseType()
 	}
 	if !p.canMirror(target) || p.hasPrivateOriginal(raft) {
 		return ""

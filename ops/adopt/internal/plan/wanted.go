@@ -80,12 +80,13 @@ func (p *Plan) Wanted(tables []*Table) *Wanted {
 	return b.wanted
 }
 
-// wantedFrontEnd leaves the standby out if the agent is unknown, or is of version 1.2. That version has no AdoptFile, writes no
-// copy of its tables, and has a front end that refuses the option.
+// wantedFrontEnd leaves the standby out in a migration by hand, and for an agent of version 1.2. That version has no AdoptFile, writes
+// no copy of its tables, and has a front end that refuses the option.
 func (p *Plan) wantedFrontEnd() *FrontEnd {
 	agent := p.Record.Agent
+	isOldAgent := p.Observed.Agent.Err == nil && agent.AdoptFile == ""
 	switch {
-	case !p.Options.Apply || agent.AdoptFile == "":
+	case !p.Options.Apply || isOldAgent:
 		return &FrontEnd{}
 	case agent.DataDir == observe.PackagedDataDir:
 		return &FrontEnd{HasStandby: true}

@@ -83,7 +83,7 @@ func compareAssignments(record *Record, live Live) []Difference {
 			continue
 		}
 		if slices.Equal(dict.Words(live.value(a.Place)), dict.Words(live.expand(a.Before))) {
-			text := fmt.Sprintf("%s has lost the value of %s that a mirror needs", fileOf(a.Place), a.Place)
+			text := fmt.Sprintf("%s has lost the value of %s that the migration has set", fileOf(a.Place), a.Place)
 			differences = append(differences, Difference{Text: text})
 		}
 	}

@@ -26,6 +26,14 @@ type Source interface {
 	Entries(ctx context.Context, table string, prefix []byte, emit func(key, value []byte) error) error
 }
 
+// A TextEditor is a Source whose target is a file of the operator, which should change as little as possible. Symbolic links to
+// the files are followed, and each file keeps its permissions.
+type TextEditor interface {
+	// EditText returns the present text of the target, edited to have all entries of the table. If isEdited is false, the text is
+	// generated as for any other Source.
+	EditText(format dict.SourceOptions) (text []byte, isEdited bool)
+}
+
 // NodeSource is the Source for the tables of the local node.
 type NodeSource struct {
 	tables.Node

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/dict/safefile"
 	"postraft/ops/internal/postfix/stamp"
 	"postraft/proxy"
 )
@@ -90,7 +91,7 @@ func replaceWithCopies(tempPath, path string, suffixes []string) error {
 			return err
 		}
 	}
-	_, err := install(tempPath, path, suffixes)
+	_, err := install(tempPath, path, suffixes, safefile.Overwrite)
 	return err
 }
 
@@ -118,6 +119,6 @@ func (m *Mirror) createStamp(ctx context.Context, tempPath, path string) error {
 	if err := m.runPostfix(ctx, "postmap", io.Discard, temp.String()); err != nil {
 		return err
 	}
-	_, err = install(tempPath, path, []string{dict.DatabaseSuffix(temp.Type)})
+	_, err = install(tempPath, path, []string{dict.DatabaseSuffix(temp.Type)}, safefile.Overwrite)
 	return err
 }

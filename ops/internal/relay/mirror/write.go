@@ -133,7 +133,7 @@ func (m *Mirror) build(ctx context.Context, table fsm.TableInfo, temp dict.Name)
 		NoUTF8:   table.Settings.NoUTF8,
 		Aliases:  m.writesAliases(),
 	}
-	entries, omitted, err := m.writeText(ctx, temp, format)
+	entries, omitted, err := m.writeText(ctx, table, temp, format)
 	if err != nil {
 		return nil, omitted, fmt.Errorf("write the source file: %w", err)
 	}
@@ -152,7 +152,7 @@ func (m *Mirror) build(ctx context.Context, table fsm.TableInfo, temp dict.Name)
 // if its content is the same, so that a restart of the agent or a new note does not disturb them.
 func (m *Mirror) publish(ctx context.Context, tempPath string, suffixes []string) (map[string]fs.FileInfo, error) {
 	if m.Reloads == nil || !stamp.IsNeeded(m.Target.String()) {
-		return install(tempPath, m.Target.Map, suffixes)
+		return install(tempPath, m.Target.Map, suffixes, m.ifExists())
 	}
 	current, err := os.Stat(m.Target.Map)
 	if err == nil && current.Mode().IsRegular() && haveSameContent(tempPath, m.Target.Map) {
@@ -162,13 +162,21 @@ func (m *Mirror) publish(ctx context.Context, tempPath string, suffixes []string
 		m.Reloads.found(m.Target, current.ModTime())
 		return map[string]fs.FileInfo{"": current}, nil
 	}
-	files, err := install(tempPath, m.Target.Map, suffixes)
+	files, err := install(tempPath, m.Target.Map, suffixes, m.ifExists())
 	if err != nil {
 		return nil, err
 	}
 	m.isStampDue = true
 	m.Reloads.changed(ctx, m.Target)
 	return files, nil
+}
+
+// ifExists says how the present files are replaced. Only those of the operator may be reached through a symbolic link.
+func (m *Mirror) ifExists() safefile.IfExists {
+	if _, isOperatorsFile := m.Node.(TextEditor); isOperatorsFile {
+		return safefile.Update
+	}
+	return safefile.Overwrite
 }
 
 // haveSameContent reports whether two files can be read, and are equal.
@@ -194,7 +202,7 @@ func digestOfFile(path string) ([]byte, error) {
 // install copies the files with the given suffixes from tempPath to path, with the permissions of the files that they replace.
 // It replaces none until all are on disk. It returns their state from before they got their names, so that even an immediate
 // modification by somebody else is detected.
-func install(tempPath, path string, suffixes []string) (map[string]fs.FileInfo, error) {
+func install(tempPath, path string, suffixes []string, ifExists safefile.IfExists) (map[string]fs.FileInfo, error) {
 	files := map[string]fs.FileInfo{}
 	var copies []*safefile.Pending
 	for _, suffix := range suffixes {
@@ -208,7 +216,7 @@ func install(tempPath, path string, suffixes []string) (map[string]fs.FileInfo, 
 			return nil, err
 		}
 		pending, err := safefile.Begin(path+suffix, safefile.Options{
-			IfExists: safefile.Overwrite,
+			IfExists: ifExists,
 			Mode:     defaultMode,
 			Like:     firstExisting(path, path+suffixes[0]),
 			ModTime:  info.ModTime(), // Postfix compares the times of the text and the database.
@@ -265,7 +273,14 @@ func (m *Mirror) writesAliases() bool {
 
 // writeText writes the table as source text, or as the lines of a pattern table. It returns the
 // number of entries that Postfix will read from the text.
-func (m *Mirror) writeText(ctx context.Context, target dict.Name, format dict.SourceOptions) (entries int, omitted omissions, err error) {
+func (m *Mirror) writeText(ctx context.Context, table fsm.TableInfo, target dict.Name, format dict.SourceOptions) (
+	entries int, omitted omissions, err error,
+) {
+	if editor, isEditor := m.Node.(TextEditor); isEditor {
+		if text, isEdited := editor.EditText(format); isEdited {
+			return table.Entries, omitted, os.WriteFile(target.Map, text, 0o600)
+		}
+	}
 	file, err := os.Create(target.Map)
 	if err != nil {
 		return 0, omitted, err

@@ -1,0 +1,130 @@
+package exporter
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"log/slog"
+	"os"
+	"slices"
+
+	"postraft/dict"
+	"postraft/dict/safefile"
+	"postraft/ops/adopt/internal/load"
+	"postraft/ops/adopt/internal/plan"
+	"postraft/ops/adopt/internal/rollout"
+	"postraft/ops/adopt/internal/verify"
+	"postraft/ops/api"
+	"postraft/ops/internal/relay/mirror"
+)
+
+// The files of an original table are written like those of a mirror: the database is built and counted in a temporary directory, and
+// then both files are replaced atomically. Their previous content is saved first.
+
+// A tableFile is the mirror.TextEditor for one original table.
+type tableFile struct {
+	*contents
+	table *plan.Table
+}
+
+// EditText implements mirror.TextEditor. A pattern table needs no edit, because its raft table has all lines of the file.
+func (f tableFile) EditText(format dict.SourceOptions) (text []byte, isEdited bool) {
+	if dict.IsPattern(f.table.Name.Type) {
+		return nil, false
+	}
+	original, err := os.ReadFile(f.table.Name.Map)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, false
+	}
+	if err == nil {
+		text, err = editText(original, format, f.entries, f.notes)
+	}
+	if err != nil {
+		f.table.AddNote(fmt.Sprintf("its file is written anew, so its comments and its order remain only in the saved copy: %v", err))
+		return nil, false
+	}
+	return text, true
+}
+
+// writeFiles writes the text and the database of an original table.
+func (e *Export) writeFiles(ctx context.Context, t *plan.Table, configDir string) error {
+	m := mirror.Mirror{
+		Table:     t.RaftTable,
+		Target:    t.Name,
+		Node:      tableFile{contents: e.contents[t], table: t},
+		Logger:    slog.New(slog.DiscardHandler),
+		ConfigDir: configDir,
+		Aliases:   t.IsAliasFile,
+		Notes:     &mirror.Notes{ByKey: e.contents[t].notes},
+	}
+	if err := m.Write(ctx); err != nil {
+		return api.Errorf(api.Config, "write %s: %v", t.Name, err).
+			Advise("fix the cause, or choose another table with --name TYPE:FILE=%s", t.RaftTable)
+	}
+	return nil
+}
+
+// backUpFiles copies the files of a table to a backup name, under which Postfix can still look up keys in them.
+func (e *Export) backUpFiles(ctx context.Context, t *plan.Table) error {
+	databaseType, err := e.postfix.DatabaseType(ctx, t.Name)
+	if err != nil {
+		return err
+	}
+	backup := t.Name.Map + rollout.BackupSuffix()
+	for _, suffix := range slices.Compact([]string{"", dict.DatabaseSuffix(databaseType)}) {
+		err := copyFile(t.Name.Map+suffix, backup+suffix)
+		if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrExist) {
+			continue // There is nothing to save, or a database of another type shares the text and has saved it.
+		}
+		if err != nil {
+			return fmt.Errorf("save a copy of %s: %w", t.Name.Map+suffix, err)
+		}
+		t.AddNote(fmt.Sprintf("the previous content of %s is saved in %s", t.Name.Map+suffix, backup+suffix))
+	}
+	return nil
+}
+
+// copyFile copies a file with its permissions and its time to a path that must be new.
+func copyFile(from, to string) error {
+	original, err := os.Open(from)
+	if err != nil {
+		return err
+	}
+	defer original.Close()
+	info, err := original.Stat()
+	if err != nil {
+		return err
+	}
+	options := safefile.Options{IfExists: safefile.Fail, Like: from, ModTime: info.ModTime()}
+	return safefile.WriteFunc(to, options, func(copied *os.File) error {
+		_, err := io.Copy(copied, original)
+		return err
+	})
+}
+
+// checkWritten reads a table that was just written, and returns an error unless it has the wanted entries.
+func (e *Export) checkWritten(ctx context.Context, t *plan.Table) error {
+	if err := e.compareFile(ctx, t); err != nil {
+		return err
+	}
+	if t.State == plan.Equal {
+		return nil
+	}
+
+	written, err := load.Table(ctx, e.postfix, t.Name, e.plan.Baseline.UTF8())
+	if err != nil {
+		return api.Errorf(api.Retry, "%s was written, but cannot be read: %v", t.Name, err)
+	}
+	differences, err := e.contents[t].differences(written)
+	if err != nil {
+		return err
+	}
+	var keys []string
+	for _, change := range differences {
+		keys = append(keys, string(change.Key))
+	}
+	return api.Errorf(api.Retry, "%s was written, but differs from the raft table %s in: %s", t.Name, t.RaftTable, verify.Abridge(keys)).
+		Advise("change these entries, which the file format cannot represent, choose another type with --name, or accept that with --force")
+}

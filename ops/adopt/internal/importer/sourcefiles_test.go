@@ -1,0 +1,71 @@
+package importer
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"syscall"
+	"testing"
+
+	"postraft/dict"
+	"postraft/dict/source"
+	"postraft/ops/adopt/internal/load"
+	"postraft/ops/adopt/internal/plan"
+)
+
+// TestWriteCopies_Private ensures that other users cannot read the copy of a password, whatever was in its place before, and that
+// the agent's group can.
+func TestWriteCopies_Private(t *testing.T) {
+	const text = "password = secret\n"
+	for name, prepare := range map[string]func(path string) error{
+		"nothing":       func(string) error { return nil },
+		"a public file": func(path string) error { return os.WriteFile(path, nil, 0o666) },
+		"a link to a public file": func(path string) error {
+			return errors.Join(os.WriteFile(path+".public", nil, 0o666), os.Symlink(path+".public", path))
+		},
+	} {
+		runDir := t.TempDir()
+		path := filepath.Join(t.TempDir(), "virtual.cf.postraft")
+		if err := prepare(path); err != nil {
+			t.Fatal(err)
+		}
+		group := os.Getegid()
+		if os.Geteuid() == 0 {
+			group = 4711
+		}
+		if err := os.Chown(runDir, -1, group); err != nil {
+			t.Fatal(err)
+		}
+
+		p := mustPlan(t, plan.Options{}, "virtual_alias_maps = mysql:/virtual.cf")
+		p.Tables[0].Source = &load.Source{Kind: load.SourceServer, File: path, CopyText: text}
+		if err := WriteCopies(p, runDir); err != nil {
+			t.Fatal(err)
+		}
+		info, err := os.Lstat(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if info.Mode() != 0o640 || int(info.Sys().(*syscall.Stat_t).Gid) != group || info.Size() != int64(len(text)) {
+			t.Errorf("after %s, the copy has the mode %v and %d bytes", name, info.Mode(), info.Size())
+		}
+	}
+}
+
+// TestUpdateCopy_Private ensures that a copy is still private after an edit of its original was carried over.
+func TestUpdateCopy_Private(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "virtual.cf.postraft")
+	if err := os.WriteFile(path, nil, 0o644); err != nil {
+		t.Fatal(err)
+	}
+	update := copyUpdate{
+		SourceFile: plan.SourceFile{Name: dict.Name{Type: "mysql", Map: path}},
+		updated:    source.Source{Text: "password = new\n"},
+	}
+	if err := new(OriginalEdits).updateCopy(t.Context(), update); err != nil {
+		t.Fatal(err)
+	}
+	if info, err := os.Stat(path); err != nil || info.Mode() != 0o640 || info.Size() == 0 {
+		t.Errorf("the copy is %+v, %v", info, err)
+	}
+}

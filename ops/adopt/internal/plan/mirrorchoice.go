@@ -1,0 +1,107 @@
+package plan
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"postraft/dict"
+	"postraft/ops/adopt/internal/load"
+	"postraft/ops/internal/postfix/cost"
+)
+
+// A mirror is a local file that the agent keeps equal to a raft table. A use gets one instead of proxy:raft: for either of two reasons:
+//
+//   - It is required, because some program cannot use proxymap(8) in that place. That is known from the configuration.
+//   - It is faster, because Postfix looks up every line of a message there. That depends on the size of the table.
+//
+// The content can also forbid a mirror, because all users can read one, and the agent's user owns it.
+
+// chooseMirror decides which uses of a loaded table get a mirror, and says why in its notes.
+func (p *Plan) chooseMirror(t *Table) {
+	obstacle := p.mirrorObstacle(t)
+	if obstacle != "" {
+		t.dropRequiredMirror(obstacle)
+	}
+	if t.RaftTable == "" {
+		return
+	}
+	for _, u := range t.Uses {
+		if u.lookups > 0 && u.StaysBecause == "" && u.MirrorBecause == "" {
+			p.chooseByCost(t, u, obstacle)
+		}
+		if u.isMirrored() {
+			t.Mirror = dict.Name{Type: withAvailableType(p.Baseline, t.Name).Type, Map: p.mirrorPath(t.RaftTable)}.String()
+			note := fmt.Sprintf("a mirror in %s, because %s", u.Place, u.MirrorBecause)
+			if u.MirrorFitsInOverride {
+				note += "; smtpd(8) gets proxy:raft:"
+			}
+			t.AddNote(note)
+		}
+		if u.isMirrored() && u.isInAliasMaps {
+			t.AddNote("local(8) will run the commands in aliases as the agent's user, so let only trusted tokens change " + t.RaftTable)
+		}
+	}
+}
+
+// chooseByCost gives a mirror to a use with many lookups per message, if that is faster and nothing is in the way.
+func (p *Plan) chooseByCost(t *Table, u *Use, obstacle string) {
+	estimate := cost.Estimate{Lookups: u.lookups, Type: t.Source.Type, Rules: t.Source.Entries}
+	switch {
+	case !estimate.PrefersMirror():
+		t.AddNote(fmt.Sprintf("proxy:raft: in %s, because %s", u.Place, estimate))
+	case !p.Options.Apply:
+		t.AddNote(fmt.Sprintf("faster as a mirror in %s, which --apply sets up: %s", u.Place, estimate))
+	case obstacle != "" || !p.canMirror(t.Name) || p.Options.Alias && u.Proxied:
+		why := cmp.Or(obstacle, p.whyNoMirrors, "it cannot have one")
+		t.AddNote(fmt.Sprintf("a mirror would be faster in %s, but %s: %s", u.Place, why, estimate))
+	default:
+		u.MirrorBecause = estimate.String()
+	}
+}
+
+// mirrorObstacle returns why the content of a table must not go into a mirror, or "".
+func (p *Plan) mirrorObstacle(t *Table) string {
+	switch {
+	case t.Source.Private:
+		return "the table is private, and all users can read a mirror"
+	case t.IsAliasTable() && !t.chosenByName && deliversWithRights(t.Source):
+		return fmt.Sprintf("it delivers to commands or files, which local(8) would do as the agent's user; --only %s accepts that", t.Name)
+	default:
+		return ""
+	}
+}
+
+// deliversWithRights reports whether an alias names a command or a file. local(8) uses those with the rights of the table's owner.
+func deliversWithRights(s *load.Source) bool {
+	for _, value := range s.All {
+		for _, member := range dict.Words(strings.ReplaceAll(string(value), `"`, " ")) {
+			isFile := strings.HasPrefix(member, "/") && member != "/dev/null"
+			if isFile || strings.HasPrefix(member, "|") || strings.Contains(strings.ToLower(member), ":include:") {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// dropRequiredMirror leaves a table as it is in the places that require a mirror.
+func (t *Table) dropRequiredMirror(why string) {
+	var notes []string
+	for _, u := range t.Uses {
+		if u.requiresMirror && u.StaysBecause == "" {
+			u.StaysBecause = fmt.Sprintf("%s, and it gets no mirror: %s", u.MirrorBecause, why)
+			u.MirrorBecause = ""
+			notes = append(notes, fmt.Sprintf("stays in %s: %s", u.Place, u.StaysBecause))
+		}
+	}
+	if !slices.ContainsFunc(t.Uses, (*Use).isMirrored) {
+		t.Mirror = ""
+	}
+	if t.hasReplaceableUse() {
+		t.Notes = append(t.Notes, notes...)
+		return
+	}
+	t.exclude(t.Uses[0].StaysBecause, "")
+}
