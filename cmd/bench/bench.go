@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -19,6 +20,8 @@ type options struct {
 	time     time.Duration // of each measurement of lookups or updates
 	messages int           // of each measurement of mail
 	bin      string
+
+	baselineBin string // has the programs of an earlier release
 }
 
 // A bench holds the files and processes of one scenario.
@@ -58,13 +61,26 @@ func runScenario(s scenario, b *bench) error {
 	if err == nil {
 		err = s.run(b)
 	}
-	for i := len(b.atEnd) - 1; i >= 0; i-- {
-		b.atEnd[i]()
-	}
+	b.end()
 	if err != nil && b.ctx.Err() == nil {
 		return fmt.Errorf("%w\nFiles and logs are in %s", err, dir)
 	}
 	return errors.Join(err, os.RemoveAll(dir))
+}
+
+// end stops what the scenario has started.
+func (b *bench) end() {
+	for _, undo := range slices.Backward(b.atEnd) {
+		undo()
+	}
+}
+
+// sleep waits for the given time, or until the run is interrupted.
+func (b *bench) sleep(duration time.Duration) {
+	select {
+	case <-time.After(duration):
+	case <-b.ctx.Done():
+	}
 }
 
 func (b *bench) path(name string) string { return filepath.Join(b.dir, name) }

@@ -59,7 +59,9 @@ type contender struct {
 	messageFile string // empty means the short message of smtp-source(1)
 
 	rates []float64       // messages a second, in each round
-	cpu   []time.Duration // for each message, in each round
+	cpu   []time.Duration // of tableCPU for each message, in each round
+
+	totalCPU []time.Duration // as cpu, but with all processes of Postfix
 }
 
 // mail sends real messages through smtpd(8) and cleanup(8). Unlike a tight loop of lookups, that includes the cost of waking the
@@ -150,6 +152,7 @@ func (c *contender) measure(b *bench, warmUp bool) error {
 	if c.tableCPU != nil {
 		cpuBefore = c.tableCPU()
 	}
+	postfixBefore := c.relay.cpuTimeOf(allDaemons)
 	args := []string{"-s", fmt.Sprint(mailSessions), "-m", fmt.Sprint(messages), "-d", "-N",
 		"-f", "sender@example.org", "-t", mailRecipient}
 	if c.messageFile != "" {
@@ -165,8 +168,12 @@ func (c *contender) measure(b *bench, warmUp bool) error {
 		return err
 	}
 	c.rates = append(c.rates, float64(messages)/took.Seconds())
+	total := c.relay.cpuTimeOf(allDaemons) - postfixBefore
 	if c.tableCPU != nil {
-		c.cpu = append(c.cpu, (c.tableCPU()-cpuBefore)/time.Duration(messages))
+		ofTables := c.tableCPU() - cpuBefore
+		c.cpu = append(c.cpu, ofTables/time.Duration(messages))
+		total += ofTables
 	}
+	c.totalCPU = append(c.totalCPU, total/time.Duration(messages))
 	return nil
 }

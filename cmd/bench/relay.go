@@ -173,19 +173,39 @@ func (r *relay) awaitDeliveries(b *bench, messages int) error {
 	})
 }
 
+// allDaemons makes cpuTimeOf count every process of the instance, also those that have exited.
+const allDaemons = ""
+
+// Positions in /proc/PID/stat, counted from the field after the name of the command; see proc(5).
+const (
+	statParent         = 1
+	statChildrenUser   = 13
+	statChildrenSystem = 14
+	statTick           = 10 * time.Millisecond
+)
+
 // cpuTimeOf returns the CPU time of the instance's running processes of a daemon.
 func (r *relay) cpuTimeOf(daemon string) time.Duration {
-	master, _ := os.ReadFile(filepath.Join(r.dir, "queue/pid/master.pid")) // After an error, no process matches.
-	prefix := fmt.Sprintf(" (%s) ", daemon)
+	pidFile, _ := os.ReadFile(filepath.Join(r.dir, "queue/pid/master.pid")) // After an error, no process matches.
+	master := strings.TrimSpace(string(pidFile))
 	stats, _ := filepath.Glob("/proc/[0-9]*/stat")
 	var total time.Duration
 	for _, path := range stats {
 		stat, _ := os.ReadFile(path) // The process may have exited.
-		pid, rest, found := strings.Cut(string(stat), prefix)
-		fields := strings.Fields(rest) // The state comes first, then the parent.
-		if found && len(fields) > 1 && fields[1] == strings.TrimSpace(string(master)) {
+		pid, rest, _ := strings.Cut(string(stat), " (")
+		command, rest, _ := strings.Cut(rest, ") ")
+		fields := strings.Fields(rest)
+		if len(fields) <= statChildrenSystem {
+			continue
+		}
+		if fields[statParent] == master && (daemon == allDaemons || daemon == command) {
 			number, _ := strconv.Atoi(pid)
 			total += cpuTime(number)
+		}
+		if pid == master && daemon == allDaemons {
+			user, _ := strconv.Atoi(fields[statChildrenUser])
+			system, _ := strconv.Atoi(fields[statChildrenSystem])
+			total += time.Duration(user+system) * statTick
 		}
 	}
 	return total

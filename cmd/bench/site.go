@@ -36,10 +36,10 @@ func site(b *bench) error {
 		return err
 	}
 
-	b.row("rules, compared with", "after adopt", "the other", "ratio", "agent's CPU a message")
+	b.row("rules, compared with", "after adopt", "the other", "ratio", "agent's CPU a message", "ratio of all CPU time")
 	for _, p := range pairings {
 		b.row(p.name, fmt.Sprintf("%.0f/s", median(p.ours.rates)), fmt.Sprintf("%.0f/s", median(p.theirs.rates)),
-			ratio(p.ours.rates, p.theirs.rates), round3(median(p.ours.cpu)))
+			ratio(p.ours.rates, p.theirs.rates), round3(median(p.ours.cpu)), ratio(p.ours.totalCPU, p.theirs.totalCPU))
 		b.summary.add(p.name, ratios(p.ours.rates, p.theirs.rates))
 	}
 	fmt.Fprintln(b.out, "few: 20 header rules and 20 body rules; many: 2000 header rules and 20000 client networks")
@@ -72,9 +72,18 @@ func (b *bench) startSites() ([]*contender, []pairing, error) {
 		return nil, nil, err
 	}
 	contenders := []*contender{manyRules.theirs, manyRules.ours, fewRules.theirs, fewRules.ours}
+	pairings := []pairing{fewRules, manyRules}
+	if b.hasBaseline() {
+		earlier, err := b.startBaselineSite(few)
+		if err != nil {
+			return nil, nil, err
+		}
+		contenders = append(contenders, earlier)
+		pairings = append(pairings, pairing{name: "few, the baseline", ours: fewRules.ours, theirs: earlier})
+	}
 	if !hasMariaDB() {
 		fmt.Fprintln(b.out, "LEFT OUT: MariaDB, which needs mariadb-server and postfix-mysql")
-		return contenders, []pairing{fewRules, manyRules}, nil
+		return contenders, pairings, nil
 	}
 
 	tablePrefix, err := b.startMariaDB()
@@ -86,7 +95,7 @@ func (b *bench) startSites() ([]*contender, []pairing, error) {
 		return nil, nil, err
 	}
 	withSQL := pairing{name: "few, proxy:mysql:", ours: fewRules.ours, theirs: sql}
-	return append(contenders, sql), []pairing{fewRules, withSQL, manyRules}, nil
+	return append(contenders, sql), append(pairings, withSQL), nil
 }
 
 // startBeforeAndAfter starts two equal relays with local files, and migrates one of them.
@@ -95,15 +104,39 @@ func (b *bench) startBeforeAndAfter(a *agent, name, checks string) (pairing, err
 	if err != nil {
 		return pairing{}, err
 	}
-	after, err := b.startSite(name+"-adopted", "lmdb:"+b.dir+"/", checks)
+	after, err := b.startAdoptedSite(a, name+"-adopted", "lmdb:"+b.dir+"/", checks)
 	if err != nil {
 		return pairing{}, err
 	}
-	if err := a.postraft("adopt", "--apply", "--yes", "--config-dir", after.relay.dir); err != nil {
-		return pairing{}, err
-	}
-	after.tableCPU = func() time.Duration { return cpuTime(a.Process.Pid) }
 	return pairing{name: name + ", local files", ours: after, theirs: before}, nil
+}
+
+// startBaselineSite starts a relay that the baseline has migrated.
+func (b *bench) startBaselineSite(checks string) (*contender, error) {
+	earlier, err := b.withPrograms("baseline", b.baselineBin)
+	if err != nil {
+		return nil, err
+	}
+	agents, err := earlier.startAgents(1)
+	if err != nil {
+		return nil, err
+	}
+	site, err := earlier.startAdoptedSite(agents[0], "baseline", "lmdb:"+b.dir+"/", checks)
+	if err != nil {
+		return nil, err
+	}
+	site.messageFile = b.path("message")
+	return site, nil
+}
+
+// startAdoptedSite starts a relay with local files, and migrates it.
+func (b *bench) startAdoptedSite(a *agent, name, tablePrefix, checks string) (*contender, error) {
+	site, err := b.startSite(name, tablePrefix, checks)
+	if err != nil {
+		return nil, err
+	}
+	site.tableCPU = func() time.Duration { return cpuTime(a.Process.Pid) }
+	return site, a.postraft("adopt", "--apply", "--yes", "--config-dir", site.relay.dir)
 }
 
 func (b *bench) startSite(name, tablePrefix, checks string) (*contender, error) {

@@ -1,0 +1,216 @@
+package main
+
+// These scenarios compare what a healthy relay costs with an earlier release, the baseline. Both versions run at the same time, and
+// the figures are bytes and CPU time, so other load on the machine hardly affects the ratios.
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+)
+
+const (
+	// putsPerTime scales the option --time to the puts of one round, so that the default gives a minute in all.
+	putsPerTime = 8
+
+	// settleFactor scales that option to the wait for the work that follows an import, such as the writing of the standby copy.
+	settleFactor = 4
+
+	fanoutAgents = 5
+)
+
+// hasBaseline reports whether the programs of the baseline exist, and says so if they do not.
+func (b *bench) hasBaseline() bool {
+	_, err := os.Stat(filepath.Join(b.baselineBin, "postraft"))
+	if err != nil {
+		fmt.Fprintf(b.out, "LEFT OUT: the baseline, whose programs are not in %s\n", b.baselineBin)
+	}
+	return err == nil
+}
+
+// withPrograms returns a bench with other programs and a subdirectory. Its processes end with those of b.
+func (b *bench) withPrograms(name, bin string) (*bench, error) {
+	other := &bench{options: b.options, ctx: b.ctx, out: b.out, dir: b.path(name), summary: b.summary}
+	other.bin = bin
+	b.atEnd = append(b.atEnd, other.end)
+	return other, os.Mkdir(other.dir, 0o755)
+}
+
+// A usage is what some agents have consumed.
+type usage struct {
+	cpu         time.Duration
+	writeCalls  float64 // bytes passed to write(2), also for sockets
+	writtenDisk float64 // bytes sent to the disk, in whole pages
+}
+
+func usageOf(agents []*agent) usage {
+	var total usage
+	for _, a := range agents {
+		total.cpu += cpuTime(a.Process.Pid)
+		counters, _ := os.ReadFile(fmt.Sprintf("/proc/%d/io", a.Process.Pid)) // Without it, the ratios are NaN.
+		for line := range strings.Lines(string(counters)) {
+			var name string
+			var value float64
+			fmt.Sscan(line, &name, &value)
+			switch name {
+			case "wchar:":
+				total.writeCalls += value
+			case "write_bytes:":
+				total.writtenDisk += value
+			}
+		}
+	}
+	return total
+}
+
+// A costComparison has one cluster of each version, and what they have consumed in each round.
+type costComparison struct {
+	ours, theirs             []*agent
+	oursRounds, theirsRounds []usage
+}
+
+// startBoth starts one cluster of each version, in the subdirectories with the given suffix.
+func startBoth(b *bench, suffix string, agents int) (*costComparison, error) {
+	c := &costComparison{}
+	current, err := b.withPrograms("current"+suffix, b.bin)
+	if err != nil {
+		return nil, err
+	}
+	if c.ours, err = current.startAgents(agents); err != nil {
+		return nil, err
+	}
+	earlier, err := b.withPrograms("baseline"+suffix, b.baselineBin)
+	if err != nil {
+		return nil, err
+	}
+	c.theirs, err = earlier.startAgents(agents)
+	return c, err
+}
+
+// onBoth does the same work with the first agent of each cluster.
+func (c *costComparison) onBoth(work func(*agent) error) error {
+	if err := work(c.ours[0]); err != nil {
+		return err
+	}
+	return work(c.theirs[0])
+}
+
+// measure records what both clusters consume during one round.
+func (c *costComparison) measure(round func() error) error {
+	ours, theirs := usageOf(c.ours), usageOf(c.theirs)
+	if err := round(); err != nil {
+		return err
+	}
+	c.oursRounds = append(c.oursRounds, usageOf(c.ours).since(ours))
+	c.theirsRounds = append(c.theirsRounds, usageOf(c.theirs).since(theirs))
+	return nil
+}
+
+func (u usage) since(start usage) usage {
+	return usage{cpu: u.cpu - start.cpu, writeCalls: u.writeCalls - start.writeCalls, writtenDisk: u.writtenDisk - start.writtenDisk}
+}
+
+// print prints the totals of all rounds, divided by count. Totals include rare work, which a median would hide.
+func (c *costComparison) print(b *bench, name string, count int) {
+	ours, theirs := average(c.oursRounds, count), average(c.theirsRounds, count)
+	b.row(name,
+		fmt.Sprintf("%v, %.2f", round3(ours.cpu), float64(ours.cpu)/float64(theirs.cpu)),
+		fmt.Sprintf("%.0f, %.2f", ours.writtenDisk, ours.writtenDisk/theirs.writtenDisk),
+		fmt.Sprintf("%.0f, %.2f", ours.writeCalls, ours.writeCalls/theirs.writeCalls))
+	b.summary.add("the baseline's CPU time, "+name, []float64{float64(ours.cpu) / float64(theirs.cpu)})
+}
+
+func printCostHeader(b *bench, subject string) {
+	b.row(subject, "CPU time, ratio", "bytes to disk, ratio", "bytes to write(2), ratio")
+}
+
+// average returns the sum of some rounds, divided by count.
+func average(rounds []usage, count int) usage {
+	var mean usage
+	for _, round := range rounds {
+		mean.cpu += round.cpu / time.Duration(count)
+		mean.writeCalls += round.writeCalls / float64(count)
+		mean.writtenDisk += round.writtenDisk / float64(count)
+	}
+	return mean
+}
+
+// trickle makes one put a second in a large table, as a stream of bans would.
+func trickle(b *bench) error {
+	if !b.hasBaseline() {
+		return nil
+	}
+	putsPerRound := max(int(putsPerTime*b.time/time.Second), 1)
+	printCostHeader(b, "each put, with entries")
+	for _, size := range []int{entries, million} {
+		c, err := startBoth(b, fmt.Sprint(size), 1)
+		if err != nil {
+			return err
+		}
+		if err := writeSource(b.path("source"), size, 0); err != nil {
+			return err
+		}
+		if err := c.onBoth(func(a *agent) error { return a.importAll(b.path("source")) }); err != nil {
+			return err
+		}
+		b.sleep(2 * settleFactor * b.time)
+
+		for round := range b.rounds {
+			if err := c.measure(func() error { return c.putEachSecond(b, round*putsPerRound, putsPerRound) }); err != nil {
+				return err
+			}
+		}
+		c.print(b, fmt.Sprint(size), b.rounds*putsPerRound)
+	}
+	return nil
+}
+
+// putEachSecond adds some entries to both clusters. first numbers their keys.
+func (c *costComparison) putEachSecond(b *bench, first, count int) error {
+	for i := range count {
+		key := fmt.Appendf(nil, "added%d@example.com", first+i)
+		err := c.onBoth(func(a *agent) error { return a.api.Put(b.ctx, "virtual", key, []byte("mailbox@example.net"), false) })
+		if err != nil {
+			return err
+		}
+		b.sleep(time.Second)
+	}
+	return nil
+}
+
+// fanout imports new tables into a small cluster. Each node of a large one has the same work, and all of them are idle meanwhile.
+func fanout(b *bench) error {
+	if !b.hasBaseline() {
+		return nil
+	}
+	c, err := startBoth(b, "", fanoutAgents)
+	if err != nil {
+		return err
+	}
+	b.sleep(settleFactor * b.time)
+	printCostHeader(b, "each node")
+
+	idle := &costComparison{ours: c.ours, theirs: c.theirs}
+	for round := range b.rounds {
+		if err := writeSource(b.path("source"), entries, round); err != nil {
+			return err
+		}
+		table := fmt.Sprint("table", round)
+		err := c.measure(func() error {
+			defer b.sleep(settleFactor * b.time)
+			return c.onBoth(func(a *agent) error { return a.postraft("table", "import", table, b.path("source")) })
+		})
+		if err != nil {
+			return err
+		}
+		idle.measure(func() error {
+			b.sleep(settleFactor * b.time)
+			return nil
+		})
+	}
+	c.print(b, "an import, and a pause", b.rounds*fanoutAgents)
+	idle.print(b, "the pause alone", b.rounds*fanoutAgents)
+	return nil
+}
