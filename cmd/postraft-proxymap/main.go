@@ -50,7 +50,7 @@ func start(argv []string) int {
 	if err == nil {
 		err = argsErr
 	}
-	s := &service{env: env, opts: opts, log: newQueuedLog(newLog(env, opts).Print)}
+	s := &service{env: env, opts: opts, log: newQueuedLog(newLog(env, opts).Print), findAgentTimeout: findAgentTimeout}
 	defer s.log.close()
 	if err == nil {
 		err = s.run()

@@ -26,14 +26,22 @@ const (
 	noChroot = ""
 )
 
+// masterStatus is the part of *master.Status that a running service needs.
+type masterStatus interface {
+	ReportServed() error
+	IsDone() bool
+}
+
 // A service is the process of one service in master.cf.
 type service struct {
 	env  master.Environment
 	opts master.Options
 	log  *queuedLog
 
+	findAgentTimeout time.Duration // see the constant; tests shorten it
+
 	// These are set by run.
-	status    *master.Status
+	status    masterStatus
 	mainCf    *mainCf
 	instance  proxy.Instance
 	hello     *master.Hello
@@ -88,15 +96,16 @@ func (s *service) run() error {
 	}
 	s.openDeferralFile(status)
 	defer s.deferrals.Close()
-	s.hello.FirstDeferral = s.deferrals.First()
-	s.hello.Standby = s.wantsStandby() && s.hasCopy()
-	s.hello.ReadsJournal = true
 	return s.serve(ctx, sockets)
 }
 
 // serve passes the sockets to the agent, or else answers on them itself.
 func (s *service) serve(ctx context.Context, sockets []int) error {
-	findCtx, stop := context.WithTimeout(ctx, findAgentTimeout)
+	s.hello.FirstDeferral = s.deferrals.First()
+	s.hello.Standby = s.wantsStandby() && s.hasCopy()
+	s.hello.ReadsJournal = true
+
+	findCtx, stop := context.WithTimeout(ctx, s.findAgentTimeout)
 	// This process is still root here. The agent accepts sockets from root only.
 	agent, findErr := master.FindAgent(findCtx, s.handoffPath(), s.hello, sockets)
 	stop()
