@@ -169,6 +169,7 @@ func TestMirrors_Upgrade(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
 	r := newMailboxRelay(t)
+	r.settings["header_checks"] = "static:DUNNO" // The stamp for body_checks then stands in nested_header_checks.
 	r.configure()
 	original := r.read(r.path("main.cf"))
 	r.migrateAsVersion120()

@@ -83,6 +83,7 @@ func (o *overrider) derive() {
 		}
 	}
 
+	o.addBodyStamps()
 	o.giveOwnList("", "fast_flush_domains")
 	for _, service := range o.plan.Baseline.Services {
 		param := service.RecipientList()

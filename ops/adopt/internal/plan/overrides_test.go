@@ -61,6 +61,18 @@ func TestWanted_Mirrors(t *testing.T) {
 				"2525/inet/mynetworks": raft,
 			},
 		},
+		"body checks beside header checks": {
+			mainCF: "header_checks = static:DUNNO\nbody_checks = " + table,
+			want:   map[string]string{"body_checks": "MIRROR", "nested_header_checks": "STAMP, $header_checks"},
+		},
+		"body checks alone": {
+			mainCF: "body_checks = " + table,
+			want:   map[string]string{"body_checks": "pipemap:{inline:{stamp=stamp},STAMP},MIRROR"},
+		},
+		"header checks": {
+			mainCF: "header_checks = " + table,
+			want:   map[string]string{"header_checks": "pipemap:{inline:{stamp=stamp},STAMP},MIRROR"},
+		},
 		"no room for a stamp": {
 			mainCF: "debug_peer_list = !" + table + "\nsmtpd_command_filter = " + table + "\nshared = " + table +
 				"\nsmtpd_milter_maps = $shared\nsmtpd_client_restrictions = check_client_access $shared",

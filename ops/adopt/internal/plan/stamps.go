@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/internal/postfix/stamp"
 )
@@ -44,10 +45,44 @@ func (p *Plan) mirrorIn(t *Table, u *Use) string {
 			return t.Mirror
 		}
 	}
-	if name := p.StampOf(t); name != "" && strings.HasSuffix(u.Place.Param, "body_checks") {
+	if u.Place.String() == stamp.BodyChecks && p.canMoveBodyStamps() {
+		return t.Mirror // See addBodyStamps.
+	}
+	isContentCheck := strings.HasSuffix(u.Place.Param, "body_checks") || strings.HasSuffix(u.Place.Param, "header_checks")
+	if name := p.StampOf(t); name != "" && isContentCheck {
 		return stamp.Shielded(name) + "," + t.Mirror
 	}
 	return p.stampedMirror(t)
+}
+
+// canMoveBodyStamps reports whether the stamps for body_checks in main.cf can stand in nested_header_checks.
+func (p *Plan) canMoveBodyStamps() bool {
+	// With any table there, cleanup(8) enforces mime_nesting_limit. A stamp must not be the first.
+	if p.Baseline.Value(stamp.NestedHeaderChecks) == "" {
+		return false
+	}
+	isOverridden := slices.ContainsFunc(p.Baseline.Places, func(place *observe.Place) bool {
+		return place.Service != "" && place.Param == stamp.NestedHeaderChecks
+	})
+	hasOtherReader := slices.ContainsFunc(p.Baseline.Referrers()[stamp.BodyChecks], func(place *observe.Place) bool {
+		return place.Param != "proxy_read_maps"
+	})
+	return !isOverridden && !hasOtherReader
+}
+
+// addBodyStamps puts the stamps that body_checks lacks into nested_header_checks, where they cost nothing for each line of a message.
+func (o *overrider) addBodyStamps() {
+	if !o.plan.canMoveBodyStamps() {
+		return
+	}
+	valueOf := func(param string) string { return o.expand("", o.rawValue(o.placeFor("", param))) }
+	nested := o.placeFor("", stamp.NestedHeaderChecks)
+	for _, t := range o.mirrored {
+		name := o.plan.StampOf(t)
+		if name != "" && isListMember(valueOf(stamp.BodyChecks), t.Mirror) && stamp.IsMissingIn(stamp.BodyChecks, valueOf, t.Mirror) {
+			o.set(nested, name+", "+o.rawValue(nested))
+		}
+	}
 }
 
 // isListMember reports whether a value has a table as a word of its own: not after "!", and not inside a pipemap or unionmap.

@@ -75,7 +75,7 @@ func misplacedMirrors(inst *model.Instance) []mirrorFinding {
 func couldHaveStamp(u model.Use) bool {
 	value := u.Service.Value(u.Parameter)
 	isListMember := stamp.FitsIn(u.Parameter) && slices.Contains(dict.Words(value), u.Table)
-	return isListMember && stamp.IsNeeded(u.Table) && stamp.IsMissing(value, u.Table)
+	return isListMember && stamp.IsNeeded(u.Table) && stamp.IsMissingIn(u.Parameter, u.Service.Value, u.Table)
 }
 
 // missingMirrors finds the raft tables that a command would have to read through proxymap(8), to which its caller cannot connect.

@@ -10,6 +10,9 @@
 //
 // The stamp must come first in the list. A starting process could otherwise read the old mirror, then open the new stamp, and miss
 // the change.
+//
+// cleanup(8) would search a stamp in body_checks for each line of each message. It opens nested_header_checks just before, and uses
+// that only for attached messages. So the stamp of a mirror in body_checks may stand there instead.
 package stamp
 
 import (
@@ -21,6 +24,12 @@ import (
 )
 
 const suffix = ".stamp"
+
+// The stamp of a mirror in the first of these parameters may stand in the second.
+const (
+	BodyChecks         = "body_checks"
+	NestedHeaderChecks = "nested_header_checks"
+)
 
 // Path returns the path under which main.cf names the stamp of the mirror with the given path.
 func Path(mirrorPath string) string {
@@ -82,6 +91,27 @@ func IsFor(table, mirror string) bool {
 	tableType, path, _ := strings.Cut(table, ":")
 	_, mirrorPath, _ := strings.Cut(mirror, ":")
 	return dict.DatabaseSuffix(tableType) != "" && path == Path(mirrorPath)
+}
+
+// IsMissingIn is IsMissing for one parameter of a daemon, whose expanded parameters valueOf returns. It also accepts the stamp of a
+// mirror in BodyChecks that stands in NestedHeaderChecks.
+func IsMissingIn(parameter string, valueOf func(parameter string) string, mirror string) bool {
+	value := valueOf(parameter)
+	if parameter != BodyChecks {
+		return IsMissing(value, mirror)
+	}
+	nested := dict.Words(valueOf(NestedHeaderChecks))
+	at := slices.IndexFunc(nested, func(table string) bool { return IsFor(table, mirror) })
+	if at < 0 {
+		return IsMissing(value, mirror)
+	}
+
+	// The stamp counts as if it stood before the mirror.
+	words := dict.Words(value)
+	if i := slices.Index(words, mirror); i >= 0 {
+		words = slices.Insert(words, i, nested[at])
+	}
+	return IsMissing(strings.Join(words, ","), mirror)
 }
 
 // IsMissing reports whether the value of a parameter names a mirror, given as type:path, without its stamp directly before it.

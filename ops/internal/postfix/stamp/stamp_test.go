@@ -42,3 +42,22 @@ func TestIsMissing(t *testing.T) {
 		}
 	}
 }
+
+// TestIsMissingIn ensures that a stamp in nested_header_checks counts for body_checks alone, and not for a proxied mirror.
+func TestIsMissingIn(t *testing.T) {
+	for _, test := range []struct {
+		parameter, value, nested string
+		want                     bool
+	}{
+		{parameter: BodyChecks, value: "pcre:/own, pcre:/m", nested: "hash:/m.stamp, pcre:/headers"},
+		{parameter: BodyChecks, value: Shielded("hash:/m.stamp") + ",pcre:/m"},
+		{parameter: BodyChecks, value: "pcre:/m", nested: "hash:/n.stamp", want: true},
+		{parameter: BodyChecks, value: "proxy:pcre:/m", nested: "hash:/m.stamp", want: true},
+		{parameter: "smtp_body_checks", value: "pcre:/m", nested: "hash:/m.stamp", want: true},
+	} {
+		values := map[string]string{test.parameter: test.value, NestedHeaderChecks: test.nested}
+		if got := IsMissingIn(test.parameter, func(name string) string { return values[name] }, "pcre:/m"); got != test.want {
+			t.Errorf("%+v: got %v", test, got)
+		}
+	}
+}

@@ -27,14 +27,22 @@ func (h *Host) InstancesToReload(ctx context.Context, mirror string) (dirs []str
 
 // NeedsReloadFor reports whether main.cf or an option in master.cf names a mirror, given as type:path, without its stamp.
 func (s Setup) NeedsReloadFor(mirror string) bool {
-	all := []map[string]string{s.Config.Parameters()}
-	for _, service := range s.Config.Services() {
-		all = append(all, service.Overrides())
+	lacksStamp := func(parameter string, valueOf func(string) string) bool {
+		// proxy_read_maps and proxy_write_maps only approve tables.
+		return !strings.HasPrefix(parameter, "proxy_") && stamp.IsMissingIn(parameter, valueOf, mirror)
 	}
-	for _, parameters := range all {
-		for name, value := range parameters {
-			// proxy_read_maps and proxy_write_maps only approve tables.
-			if !strings.HasPrefix(name, "proxy_") && stamp.IsMissing(value, mirror) {
+	for parameter := range s.Config.Parameters() {
+		if lacksStamp(parameter, s.Config.Value) {
+			return true
+		}
+	}
+	for _, service := range s.Config.Services() {
+		// An option can also remove the stamp of body_checks from the parameter in which it stands.
+		if service.Command() == "cleanup" && lacksStamp(stamp.BodyChecks, service.Value) {
+			return true
+		}
+		for parameter := range service.Overrides() {
+			if lacksStamp(parameter, service.Value) {
 				return true
 			}
 		}
