@@ -54,6 +54,28 @@ func (c *Client) PutWithDetails(ctx context.Context, table string, key, value []
 	return c.change(ctx, req)
 }
 
+// A MemberEdit names the recipients to add to an alias, and those to remove from it.
+type MemberEdit struct {
+	Add    []string `json:"add,omitempty"`
+	Remove []string `json:"remove,omitempty"`
+}
+
+// EditMembers changes the recipients of one alias, and keeps the others as they are written. The error has the kind api.NotFound if
+// there is no such alias.
+func (c *Client) EditMembers(ctx context.Context, table string, key []byte, edit MemberEdit, force bool) error {
+	// JSON would silently turn invalid bytes into replacement characters.
+	for _, address := range slices.Concat(edit.Add, edit.Remove) {
+		if !utf8.ValidString(address) {
+			return api.Errorf(api.BadData, "an address is not valid UTF-8")
+		}
+	}
+	req := entryRequest(http.MethodPatch, table, key, force)
+	if err := req.setJSON(edit); err != nil {
+		return err
+	}
+	return c.change(ctx, req)
+}
+
 // Delete deletes one entry, and reports whether it existed.
 func (c *Client) Delete(ctx context.Context, table string, key []byte, force bool) (found bool, err error) {
 	return c.delete(ctx, entryRequest(http.MethodDelete, table, key, force))

@@ -59,7 +59,7 @@ var firstDayHints = map[int]map[string]string{
 		"put virtual a":                "value OK",
 		"remove virtual a":             "postraft delete",
 		"delete virtual":               "table drop",
-		"delete virtual a b":           "--remove",
+		"delete virtual a b":           "--member",
 		"list":                         "table list",
 		"list virtual a":               "--prefix",
 		"get a@example.com":            "postraft find",

@@ -44,6 +44,7 @@ type writeCommand struct {
 	force  bool
 	dryRun bool
 
+	members       []string         // to add to the alias, or to remove from it
 	details       api.EntryDetails // of put
 	onlyTemporary bool             // of delete
 }
@@ -54,16 +55,19 @@ func newPutCommand(a *app) *cobra.Command {
 		Use:   "put TABLE KEY VALUE",
 		Short: "Add or replace one entry",
 		Long: `Adds or replaces one entry of a hash table, or the rule for one network of a cidr table. A new rule goes before the existing
-ones. The command returns once a quorum has stored the change.
+ones. The command returns once a quorum has stored the change. On a terminal, it shows the value that it has replaced.
+
+With --member instead of VALUE, it adds a recipient to an existing alias, and keeps the others. Exits 1 if there is no such alias.
 
 With --expires, the value is temporary. When it expires, the key returns to its permanent value, or is deleted if it has none.
 Imports and syncs leave a temporary value in place. Without --expires, the value is permanent and ends a temporary one.
 
 An entry keeps its note unless --note is given. Postfix never sees a note.`,
 		Example: `  postraft put virtual_alias info@example.com alice@example.com
+  postraft put virtual_alias info@example.com --member bob@example.com
   postraft put sender_access spam.example "REJECT no thanks" --note "ticket 4711"
   postraft put client_access 192.0.2.0/24 REJECT --expires 1h --wait-all`,
-		Args:              exactArgs(3),
+		Args:              c.putArgs,
 		ValidArgsFunction: a.completeTable,
 		RunE:              a.runE(c.runPut),
 	}
@@ -71,6 +75,9 @@ An entry keeps its note unless --note is given. Postfix never sees a note.`,
 	cmd.Flags().Func("note", "attach this `text` to the entry; \"\" removes its note", c.setNote)
 	cmd.Flags().Func("expires", "`when` the value expires: a duration such as 1h or 7d, the end of a date such as 2030-01-31, "+
 		"or an RFC 3339 time", c.setExpires)
+	cmd.Flags().StringArrayVar(&c.members, "member", nil, "add this `address` to the recipients of the alias (repeatable)")
+	cmd.MarkFlagsMutuallyExclusive("member", "note")
+	cmd.MarkFlagsMutuallyExclusive("member", "expires")
 	return cmd
 }
 
@@ -99,8 +106,12 @@ func newDeleteCommand(a *app) *cobra.Command {
 		Use:   "delete TABLE KEY",
 		Short: "Delete one entry",
 		Long: `Deletes one entry of a hash table, or the rules for one network of a cidr table. That includes a temporary value and the
-permanent one underneath. Exits 1 if the key is not found.`,
+permanent one underneath. Exits 1 if the key is not found.
+
+With --member, it only removes that recipient from this one alias, and exits 1 if the alias does not have it. To remove a
+recipient from all aliases, use "postraft replace".`,
 		Example: `  postraft delete virtual_alias info@example.com
+  postraft delete virtual_alias team@example.com --member bob@example.com
   postraft delete client_access 192.0.2.7 --temporary`,
 		Args:              exactArgs(2),
 		ValidArgsFunction: a.completeTable,
@@ -108,6 +119,8 @@ permanent one underneath. Exits 1 if the key is not found.`,
 	}
 	c.addFlags(cmd)
 	cmd.Flags().BoolVar(&c.onlyTemporary, "temporary", false, "end only the temporary value, so that the permanent one returns")
+	cmd.Flags().StringArrayVar(&c.members, "member", nil, "remove only this `address` from the recipients of the alias (repeatable)")
+	cmd.MarkFlagsMutuallyExclusive("member", "temporary")
 	return cmd
 }
 
@@ -119,14 +132,20 @@ func (c *writeCommand) addFlags(cmd *cobra.Command) {
 }
 
 func (c *writeCommand) runPut(ctx context.Context, args []string) error {
-	table, value := args[0], args[2]
+	table := args[0]
 	key, err := c.foldKey(ctx, table, args[1], c.noFold)
 	if err != nil {
 		return err
 	}
+	if len(c.members) > 0 {
+		return c.addMembers(ctx, table, key)
+	}
 	agent := c.changeClient(c.dryRun)
-	if err := agent.PutWithDetails(ctx, table, key, []byte(value), c.details, c.force); err != nil {
+	if err := agent.PutWithDetails(ctx, table, key, []byte(args[2]), c.details, c.force); err != nil {
 		return err
+	}
+	if agent.Changed() && !c.dryRun && !c.json && isTerminal(c.config.Stdout) {
+		c.printReplaced(ctx, table, key, agent.Index())
 	}
 	return c.finish(ctx, agent)
 }
@@ -136,6 +155,9 @@ func (c *writeCommand) runDelete(ctx context.Context, args []string) error {
 	key, err := c.foldKey(ctx, table, args[1], c.noFold)
 	if err != nil {
 		return err
+	}
+	if len(c.members) > 0 {
+		return c.removeMembers(ctx, table, key)
 	}
 	agent := c.changeClient(c.dryRun)
 	deleteEntry := agent.Delete

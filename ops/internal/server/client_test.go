@@ -177,9 +177,12 @@ func TestClient_EveryRequest(t *testing.T) {
 	var export strings.Builder
 	check("export", nil, nil, c.Export(ctx, "t", &export))
 	check("text", export.String(), "a\t1\nb\t2\nba\t3\n", nil)
+	check("add a member", nil, nil, c.EditMembers(ctx, "t", []byte("a"), client.MemberEdit{Add: []string{"ann@example.com"}}, false))
+	alias, err := c.Get(ctx, "t", []byte("a"), false, false)
+	check("members", alias.Value, "1, ann@example.com", err)
 
 	onlyForScripts := []string{"GET /v1/openapi.json", "PATCH /v1/tables/{table}", "DELETE /v1/tables/{table}",
-		"PATCH /v1/tables/{table}/entries/{key...}", "POST /v1/people/arrival", "POST /v1/people/name-change", "POST /v1/people/departure"}
+		"POST /v1/people/arrival", "POST /v1/people/name-change", "POST /v1/people/departure"}
 	for _, pattern := range apiv1.Patterns() {
 		if slices.Contains(onlyForScripts, pattern) {
 			continue

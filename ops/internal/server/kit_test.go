@@ -82,10 +82,7 @@ func serveLocal(t *testing.T, n tables.Node, edit func(*serverOptions)) *localCl
 func serveWith(t testing.TB, n tables.Node, remote net.Listener, edit func(*serverOptions)) *localClient {
 	t.Helper()
 	config := serverConfig(t, n, edit)
-	s, err := Listen(config)
-	if err != nil {
-		t.Fatal(err)
-	}
+	s := listenValidated(t, config)
 	served := make(chan error, 2)
 	go func() { served <- s.Serve() }()
 	if remote != nil {

@@ -200,10 +200,7 @@ func TestServer_StopWithStranger(t *testing.T) {
 		t.Fatal(err)
 	}
 	config := serverConfig(t, n, nil)
-	s, err := Listen(config)
-	if err != nil {
-		t.Fatal(err)
-	}
+	s := listenValidated(t, config)
 	var running sync.WaitGroup
 	defer running.Wait()
 	running.Go(func() { s.Serve() })

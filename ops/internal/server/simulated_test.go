@@ -54,10 +54,7 @@ func serveSimulated(t *testing.T, n tables.Node, rights api.Token) *remote {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s, err := Listen(config)
-	if err != nil {
-		t.Fatal(err)
-	}
+	s := listenValidated(t, config)
 	listener := pipeListener{connCh: make(chan net.Conn), closedCh: make(chan struct{})}
 	servedCh := make(chan error, 1)
 	go func() { servedCh <- s.ServeRemote(listener) }()

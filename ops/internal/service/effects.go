@@ -76,10 +76,13 @@ func WithLayer(item dict.Item, layer fsm.Change) dict.Item {
 }
 
 // CachedRejectionWarnings warns if one of some changes of a table lifts a rejection that smtpd(8) may still have in its cache. That cache
-// has the results of trivial-rewrite(8), which are the transport and the relocation of an address. Aliases and recipients are not cached.
+// has the results of trivial-rewrite(8), which are the class, the transport and the relocation of an address, but not its aliases.
 func (s *Session) CachedRejectionWarnings(ctx context.Context, table string, changes iter.Seq[fsm.Change]) []api.Warning {
 	if !s.rights.CanSeeTable(table) {
 		return nil
+	}
+	if warnings := newDomainWarnings(table, s.service.site.View(ctx).Uses(table), changes); warnings != nil {
+		return warnings
 	}
 	uses := s.service.site.View(ctx).Uses(table)
 	hasRole := func(role catalog.Role) bool {
@@ -110,6 +113,9 @@ func (s *Session) cachedRejectionsOf(ctx context.Context, plan *tables.Plan) []a
 		return nil
 	}
 	for _, table := range plan.Tables {
+		if table.Creates {
+			continue // Without the table, lookups have failed and no address was rejected.
+		}
 		if warnings := s.CachedRejectionWarnings(ctx, table.Name, table.PeekChanges()); warnings != nil {
 			return warnings
 		}

@@ -149,7 +149,7 @@ func forSurplusArguments(command string) string {
 	case "remove":
 		return RemoveIsForNodes
 	case "delete":
-		return "give one key, without its value; to take a recipient out of aliases, use: postraft replace ADDRESS --remove"
+		return "give one key, without its value; to remove one recipient from that alias, use: postraft delete TABLE KEY --member ADDRESS"
 	case "list":
 		return "select keys with --prefix, or " + howToGet
 	case "find":

@@ -73,7 +73,9 @@ func flagsMeantBy(word string) []string {
 	case "y", "assume-yes", "confirm":
 		return []string{"yes"}
 	case "append", "add", "incremental":
-		return []string{"merge"}
+		return []string{"merge", "member"}
+	case "remove", "recipient":
+		return []string{"member"}
 	case "host", "server", "url", "remote":
 		return []string{"api"}
 	case "c":

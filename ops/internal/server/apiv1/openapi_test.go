@@ -161,6 +161,13 @@ func TestOpenAPI_Fields(t *testing.T) {
 			return field == ".error.title" || field == ".error.status"
 		})
 		compareNames(t, "field of "+where, actual, documented)
+		// A field that two parts of an allOf describe must match both, and generators pick one of them.
+		slices.Sort(documented)
+		for i := 1; i < len(documented); i++ {
+			if documented[i] == documented[i-1] {
+				t.Errorf("%s describes the field %s twice", where, documented[i])
+			}
+		}
 	}
 	for pattern, op := range operations {
 		compare(pattern+", request", types[pattern].request, op.RequestBody.Content["application/json"].Schema)
@@ -204,11 +211,11 @@ func fieldsOfType(t *testing.T, prefix string, typ reflect.Type) []string {
 		return fieldsOfSample(t, prefix, typ)
 	}
 	var fields []string
-	for field := range typ.Fields() {
+	// The visible fields include those of embedded structs, unless an outer field shadows them.
+	for _, field := range reflect.VisibleFields(typ) {
 		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
-		if field.Anonymous && name == "" {
-			fields = append(fields, fieldsOfType(t, prefix, field.Type)...)
-		} else if field.IsExported() && name != "-" {
+		isEmbedded := field.Anonymous && name == ""
+		if !isEmbedded && field.IsExported() && name != "-" {
 			fields = append(fields, prefix+"."+name)
 			fields = append(fields, fieldsOfType(t, prefix+"."+name, field.Type)...)
 		}
