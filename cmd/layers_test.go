@@ -149,7 +149,7 @@ var layers = map[string]layerRule{
 	"adopt/internal/diff":     adoptRule("diff"),
 	"adopt/internal/apply":    adoptRule("apply"),
 	"adopt/internal/adopttest": {ops: []string{"client", "sourcesync", "internal/server", "internal/service", "internal/relay/adopted",
-		"adopt/internal/observe"}},
+		"internal/postfix", "adopt/internal/observe"}},
 	"adopt/internal/rollout": {ops: []string{"api"}, forbidden: web},
 	"agent": {ops: []string{"internal/support/hostmemory",
 		"api", "client", "tables", "keyring", "sourcesync", "filewatch", "internal/service", "internal/stale/staleness",
@@ -175,7 +175,7 @@ func checkRule(siblings ...string) layerRule {
 func adoptRule(step string) layerRule {
 	rule := layerRule{
 		ops: []string{"api", "client", "tables", "sourcesync", "internal/relay/mirror", "internal/relay/adopted", "internal/postfix/cost",
-			"internal/postfix/cfedit"},
+			"internal/postfix/cfedit", "internal/postfix"},
 		forbidden: slices.Concat(web, flags),
 	}
 	steps := []string{"rollout", "observe", "load", "verify", "plan", "importer", "exporter", "diff", "apply", ""}

@@ -102,7 +102,7 @@ func TestAdopt_Plan(t *testing.T) {
 	if err := os.WriteFile(site+"/main.cf", []byte("# ours\nno sign\n"), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	c.Fails(cli.ExitConfig, []string{"main.cf, line 2: missing '='"}, "adopt", "--config-dir", site)
+	c.Fails(cli.ExitConfig, []string{"main.cf:2"}, "adopt", "--config-dir", site)
 }
 
 // TestAdopt_Import ensures that tables are imported and verified, again without harm, and that neither another table

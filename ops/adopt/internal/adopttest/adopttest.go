@@ -20,6 +20,7 @@ import (
 	"postraft/dict/maincf"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/client"
+	"postraft/ops/internal/postfix"
 	"postraft/ops/internal/relay/adopted"
 	"postraft/ops/internal/server"
 	"postraft/ops/internal/service"
@@ -48,45 +49,45 @@ func Settings(t *testing.T, lines ...string) *observe.Settings {
 		"service proxymap unix - - n - - proxymap",
 		"service proxywrite unix - - n - 1 proxymap",
 	}
-	output := map[string]string{} // by the option of postconf
+	var files postfix.Files
+	defaults := map[string]string{}
 	for _, line := range append(base, lines...) {
 		first, rest, _ := strings.Cut(line, " ")
 		switch {
 		case first == "default":
-			output[""] += rest + "\n"
-			output["-d"] += rest + "\n"
+			maps.Insert(defaults, proxy.ParsePostconf(rest))
 		case first == "service":
-			output["-M"] += rest + "\n"
+			files.MasterCF += rest + "\n"
 		case strings.Contains(first, "/"):
-			output["-P"] += line + "\n"
+			files.MasterCF = withOverride(files.MasterCF, observe.NewPlace(first, strings.TrimPrefix(rest, "= ")))
 		default:
-			output[""] += line + "\n"
+			files.MainCF += line + "\n"
+		}
+		if first == "config_directory" {
+			files.Dir = strings.TrimPrefix(rest, "= ")
 		}
 	}
-	params := maps.Collect(proxy.ParsePostconf(output[""]))
-	output["-x"] = expand(output[""], params)
-	output["-Px"] = expand(output["-P"], params)
+	// A parameter counts only if Postfix knows it, so each one gets a default.
+	for _, assignment := range postfix.Written(maincf.ParseMain("", files.MainCF), maincf.ParseMaster("", files.MasterCF)) {
+		if _, hasDefault := defaults[assignment.Name]; !hasDefault {
+			defaults[assignment.Name] = ""
+		}
+	}
 
-	settings, err := observe.Read(t.Context(), Scripted(func(_ string, args []string, _ string) (string, string, error) {
-		return output[strings.Join(args, " ")], "", nil
-	}))
+	snapshot, err := postfix.NewSnapshot(files, postfix.Release{Defaults: defaults, IsInstalled: true})
 	if err != nil {
 		t.Fatal(err)
 	}
-	return settings
+	return observe.FromSnapshot(snapshot)
 }
 
-// expand returns the output of postconf with expanded values. A value with an error stays as it is.
-func expand(output string, params map[string]string) string {
-	var expanded strings.Builder
-	for name, value := range proxy.ParsePostconf(output) {
-		expansion, err := maincf.ExpandValue(value, func(name string) (string, bool) { return params[name], true })
-		if err == nil {
-			value = expansion.Text
-		}
-		fmt.Fprintf(&expanded, "%s = %s\n", name, value)
+// withOverride adds an override to the last service of master.cf, or to a new one if that has another name.
+func withOverride(masterCF string, place *observe.Place) string {
+	services := maincf.ParseMaster("", masterCF).Services
+	if services[len(services)-1].String() != place.Service {
+		masterCF += strings.Replace(place.Service, "/", " ", 1) + " n - n - - smtpd\n"
 	}
-	return expanded.String()
+	return masterCF + fmt.Sprintf("  -o {%s=%s}\n", place.Param, place.Raw)
 }
 
 // Host returns a host with these Settings and this record, and without an agent.

@@ -68,7 +68,7 @@ func (c *Change) mainCFOverrides(observed *observe.Settings) []string {
 // cleanUpEdits returns the edits that remove the temporary approvals of an unfinished migration.
 func cleanUpEdits(observed *observe.Settings) []Edit {
 	var edits []Edit
-	for _, place := range observed.Unclean {
+	for _, place := range observed.WithoutApprovals {
 		edits = append(edits, setParameter(place, place.Raw))
 	}
 	return edits

@@ -11,17 +11,21 @@ import (
 	"strings"
 	"time"
 
+	"postraft/dict/maincf"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/rollout"
 	"postraft/ops/api"
+	"postraft/ops/internal/postfix"
 	"postraft/ops/internal/postfix/cfedit"
 	"postraft/ops/internal/postfix/lagfilter"
 	"postraft/ops/internal/relay/adopted"
 	"postraft/proxy"
 )
 
-// A draft is main.cf and master.cf with some edits, in memory. A running Postfix exits if it loads a malformed master.cf, so no draft
-// is installed before postconf(1) has confirmed that it differs from the present files in those edits, and in nothing else.
+// A running Postfix exits if it loads a malformed master.cf. So the edited files are first made in memory, as a draft. No draft is
+// installed before postconf(1) has confirmed that it differs from the present files in the intended edits, and in nothing else.
+
+// A draft is main.cf and master.cf with some edits.
 type draft struct {
 	main   *cfedit.Main
 	master *cfedit.Master
@@ -104,16 +108,23 @@ func (d *draft) askPostconf(ctx context.Context) (reading, error) {
 		}
 	}
 
-	output, err := observe.RunPostconf(ctx, proxy.Commands(dir), "-n", "-P", "-M")
+	printed, err := observe.AskPostconf(ctx, proxy.Commands(dir))
 	if err != nil {
 		return nil, err
 	}
-	shown := reading(observe.ParseUnused(output["warnings"]))
-	maps.Insert(shown, proxy.ParsePostconf(output["-n"]+output["-P"]))
-	delete(shown, "config_directory")
-	for _, s := range observe.ParseServices(output["-M"]) {
-		shown[s.Name] = strings.Join(s.Fields, " ")
+	master := maincf.ParseMaster("master.cf", printed.MasterCF)
+	if len(master.Faults) > 0 {
+		return nil, master.Faults[0]
 	}
+	shown := reading{}
+	for _, service := range master.Services {
+		shown[service.String()] = strings.Join(service.Words.In(printed.MasterCF), " ")
+	}
+	for _, assignment := range postfix.Written(maincf.ParseMain("main.cf", printed.MainCF), master) {
+		place := observe.Place{Service: assignment.Service, Param: assignment.Name}
+		shown[place.String()] = assignment.Value
+	}
+	delete(shown, "config_directory")
 	return shown, nil
 }
 
@@ -126,27 +137,34 @@ func (d *draft) confirm(ctx context.Context, before reading) error {
 	}
 	for target, e := range d.edits {
 		value, isShown := after[target]
-		if (isShown || !e.IsGone) && d.essence(target, value) != d.essence(target, e.Value) {
+		if (isShown || !e.IsGone) && d.normalize(target, value) != d.normalize(target, e.Value) {
 			return fmt.Errorf("%s is not as intended", target)
 		}
 	}
 	for _, target := range slices.Concat(slices.Sorted(maps.Keys(before)), slices.Sorted(maps.Keys(after))) {
 		_, isEdited := d.edits[target]
 		_, isServiceEdited := d.edits[observe.NewPlace(target, "").Service]
-		if !isEdited && !isServiceEdited && d.essence(target, before[target]) != d.essence(target, after[target]) {
+		if !isEdited && !isServiceEdited && d.normalize(target, before[target]) != d.normalize(target, after[target]) {
 			return fmt.Errorf("%s would change too", target)
 		}
 	}
 	return nil
 }
 
-// essence returns the part of a value that confirm compares. For a service with an edited override, that excludes the arguments.
-func (d *draft) essence(target, value string) string {
+// normalize returns the part of a value that confirm compares, in a form that does not depend on its layout.
+func (d *draft) normalize(target, value string) string {
 	fields := strings.Fields(value)
+	isService := strings.Count(target, "/") == 1 && len(fields) > observe.CommandColumn
+	if !isService {
+		return observe.WithCommas(value)
+	}
+	columns := strings.Join(fields[:observe.CommandColumn+1], " ")
 	for edited := range d.edits {
 		if strings.HasPrefix(edited, target+"/") {
-			fields = fields[:min(len(fields), observe.CommandColumn+1)]
+			return columns // Its arguments are meant to change, and each override is compared by itself.
 		}
 	}
-	return observe.WithCommas(strings.Join(fields, " "))
+	// postconf prints "-oname=value" and "-o { name = value }" as "-o name=value".
+	arguments := strings.Join(fields[observe.CommandColumn+1:], "")
+	return columns + " " + strings.NewReplacer("{", "", "}", "").Replace(arguments)
 }

@@ -149,13 +149,14 @@ func FrontEndNotes(s *observe.Settings, steps *Steps) (notes []string) {
 			notes = append(notes, master.RenameAdvice(s.Dir(), name))
 		}
 	}
-	switch program := s.DaemonPath(master.Program); {
-	case s.HasDaemon(master.Program) || len(steps.FrontEnd)+len(notes) == 0:
-	case s.HasDaemon(master.FormerProgram):
-		notes = append(notes, fmt.Sprintf("the front end is installed only as %s, a name that postfix upgrade-configuration corrupts; "+
-			"first run: ln -s %[1]s %s", master.FormerProgram, observe.Quote(program)))
-	default:
-		notes = append(notes, program+" is missing: install it before the change, with the package or make install")
+	needsProgram := len(steps.FrontEnd) > 0 || len(notes) > 0
+	if !needsProgram || s.HasDaemon(master.Program) {
+		return notes
 	}
-	return notes
+	program := s.DaemonPath(master.Program)
+	if s.HasDaemon(master.FormerProgram) {
+		return append(notes, fmt.Sprintf("the front end is installed only as %s, a name that postfix upgrade-configuration corrupts; "+
+			"first run: ln -s %[1]s %s", master.FormerProgram, observe.Quote(program)))
+	}
+	return append(notes, program+" is missing: install it before the change, with the package or make install")
 }

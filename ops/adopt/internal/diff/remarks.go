@@ -12,7 +12,8 @@ import (
 	"postraft/ops/api"
 )
 
-// This file says what a plan does not cover, so that its silence is not taken for completeness.
+// An operator who sees no steps concludes that the relay is completely migrated. That is wrong if Postfix reads plain list files, or if
+// an earlier migration has been partly undone. So the steps have remarks about both.
 
 // listParameterPattern matches the parameters in which a path stands for the words in that file; see match_list(3) in Postfix.
 var listParameterPattern = regexp.MustCompile(

@@ -27,7 +27,7 @@ func mustPlan(t *testing.T, o plan.Options, lines ...string) *plan.Plan {
 // understand there.
 func TestSteps_Values(t *testing.T) {
 	for _, test := range []struct{ before, after string }{
-		{"hash:$config_directory/v,  texthash:/t", "proxy:raft:v,  proxy:raft:t"},
+		{"hash:$config_directory/v, texthash:/t", "proxy:raft:v, proxy:raft:t"},
 		{"proxy:hash:/v", "proxy:raft:v"},
 		{"permit, check_client_access !cidr:/c, reject", "permit, check_client_access !proxy:raft:c, reject"},
 		{"check_x { hash:/v, a = b }, pcre:/p", "check_x { proxy:raft:v, a = b }, proxy:raft:p"},

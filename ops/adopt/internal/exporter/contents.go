@@ -15,41 +15,54 @@ import (
 	"postraft/ops/tables"
 )
 
-// A file cannot hold all that a raft table has. Entries that expire are left out, and notes become comments.
+// A file cannot hold all that a raft table has. Entries that expire are left out, because they would stay for ever, and notes
+// become comments. The entries of a pattern table are its lines, with the line numbers as keys.
 
 // contents is what the way back writes to the files of one table. It is a mirror.Source.
 type contents struct {
-	raft    string
-	table   *fsm.Table
-	entries *packed.Table     // the permanent ones, because nothing expires in a file
-	notes   map[string]string // by key; they become comments
+	raftTable string
+	table     *fsm.Table
+	entries   *packed.Table     // the permanent ones, because nothing expires in a file
+	notes     map[string]string // by key; they become comments
 }
 
-func newContents(raft string, table *fsm.Table, entries *packed.Table) *contents {
-	c := &contents{raft: raft, table: table, entries: entries, notes: map[string]string{}}
-	ofNetworks := map[string]string{} // by line, because the key of a rule is its line number
-	for key, item := range table.AnnotatedItems() {
-		_, isWritten := entries.Get(key)
-		switch note := item.Permanent.Note; {
-		case note == "":
-		case table.Type == dict.TypeCIDR:
-			ofNetworks[string(pattern.NetworkLine(key, item.Permanent.Value))] = note
-		case isWritten:
-			c.notes[string(key)] = note
-		}
+// newContents returns the contents for some entries of a raft table, with their notes.
+func newContents(raftTable string, table *fsm.Table, entries *packed.Table) *contents {
+	c := &contents{raftTable: raftTable, table: table, entries: entries}
+	if table.Type == dict.TypeCIDR {
+		c.notes = notesOfNetworks(table, entries)
+		return c
 	}
-	for key, line := range entries.All() {
-		if note := ofNetworks[string(line)]; note != "" {
-			c.notes[string(key)] = note
+	c.notes = map[string]string{}
+	for key, item := range table.AnnotatedItems() {
+		if _, isWritten := entries.Get(key); isWritten && item.Permanent.Note != "" {
+			c.notes[string(key)] = item.Permanent.Note
 		}
 	}
 	return c
 }
 
+// notesOfNetworks returns the notes of a cidr table by the keys of its lines. The table has them by network.
+func notesOfNetworks(table *fsm.Table, lines *packed.Table) map[string]string {
+	byText := map[string]string{}
+	for network, item := range table.AnnotatedItems() {
+		if item.Permanent.Note != "" {
+			byText[string(pattern.NetworkLine(network, item.Permanent.Value))] = item.Permanent.Note
+		}
+	}
+	notes := map[string]string{}
+	for key, line := range lines.All() {
+		if note := byText[string(line)]; note != "" {
+			notes[string(key)] = note
+		}
+	}
+	return notes
+}
+
 // Tables implements mirror.Source.
 func (c *contents) Tables(context.Context) ([]fsm.TableInfo, error) {
 	info := fsm.TableInfo{
-		Name:    c.raft,
+		Name:    c.raftTable,
 		Type:    c.table.Type,
 		Entries: c.entries.Len(),
 		Version: c.table.Version,

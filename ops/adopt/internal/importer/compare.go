@@ -3,7 +3,6 @@
 package importer
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"slices"
@@ -38,7 +37,8 @@ func Compare(ctx context.Context, p *plan.Plan, agent *client.Client) error {
 		// A table that is only out of date loses nothing. Any other may have entries that the cluster has never seen.
 		c.Kept = !p.Options.Replace && (p.Options.Keep || c.Newer == c.Entries)
 		t.Conflict = c
-		t.Notes = append(append(t.Notes, p.ConflictAdvice(t)), t.DescribeDifferences(20)...)
+		t.AddNote(p.ConflictAdvice(t))
+		t.Notes = append(t.Notes, t.DescribeDifferences(20)...)
 	}
 	p.KeepDifferingAliases()
 	return nil
@@ -52,15 +52,15 @@ func setStates(ctx context.Context, p *plan.Plan, agent *client.Client) error {
 	}
 	for _, t := range p.Shared() {
 		i := slices.IndexFunc(list, func(info fsm.TableInfo) bool { return info.Name == t.RaftTable })
-		typ := dict.TypeHash
+		wantedType := dict.TypeHash
 		if dict.IsPattern(t.Name.Type) {
-			typ = t.Name.Type
+			wantedType = t.Name.Type
 		}
 		switch {
 		case i < 0:
 			t.State = plan.Absent
 			continue
-		case list[i].Type != typ:
+		case list[i].Type != wantedType:
 			t.State = plan.OtherType
 			t.Notes = append(t.Notes, fmt.Sprintf("the raft table %s is of type %s", t.RaftTable, list[i].Type))
 			continue
@@ -71,7 +71,7 @@ func setStates(ctx context.Context, p *plan.Plan, agent *client.Client) error {
 			t.State = plan.Differs
 			continue
 		}
-		opts := tables.ImportOptions{Type: typ, DryRun: true, Force: true}
+		opts := tables.ImportOptions{Type: wantedType, DryRun: true, Force: true}
 		t.Counts, err = agent.Import(ctx, t.RaftTable, opts, t.Source.All)
 		if err != nil {
 			return fmt.Errorf("compare %s with the raft table %s: %w", t.Name, t.RaftTable, err)
@@ -84,12 +84,17 @@ func setStates(ctx context.Context, p *plan.Plan, agent *client.Client) error {
 	return nil
 }
 
+// findConflict lists the entries in which a table differs from its raft table, and counts those that the history shows to be newer.
 func findConflict(ctx context.Context, agent *client.Client, t *plan.Table) (*plan.Conflict, error) {
 	c := &plan.Conflict{}
 	err := agent.Diff(ctx, t.RaftTable, t.Source.All, func(d fsm.Change) error {
-		if c.Entries++; c.Entries <= verify.MaxDifferences {
-			c.Differences = append(c.Differences,
-				verify.Difference{string(d.Key), load.Answer{d.New != nil, string(d.New)}, load.Answer{d.Old != nil, string(d.Old)}})
+		c.Entries++
+		if c.Entries <= verify.MaxDifferences {
+			c.Differences = append(c.Differences, verify.Difference{
+				Key:     string(d.Key),
+				Postfix: load.Answer{Found: d.New != nil, Value: string(d.New)},
+				Raft:    load.Answer{Found: d.Old != nil, Value: string(d.Old)},
+			})
 		}
 		return nil
 	})
@@ -101,14 +106,20 @@ func findConflict(ctx context.Context, agent *client.Client, t *plan.Table) (*pl
 		if err != nil {
 			return nil, err
 		}
-		if slices.ContainsFunc(history.Events, func(e tables.Event) bool {
-			mayBeCreation := e.Whole && e.Old == nil
-			return !mayBeCreation && bytes.Equal(e.Old, []byte(d.Postfix.Value))
-		}) {
+		if onceHadValue(history, d.Postfix.Value) {
 			c.Newer++
 		}
 	}
 	return c, nil
+}
+
+// onceHadValue reports whether the history of a key shows a change away from a value. The empty value stands for a missing key. That
+// does not count before an import of the whole table, which may have created it.
+func onceHadValue(history tables.History, value string) bool {
+	return slices.ContainsFunc(history.Events, func(event tables.Event) bool {
+		mayBeCreation := event.Whole && event.Old == nil
+		return !mayBeCreation && string(event.Old) == value
+	})
 }
 
 // compareSources notices the raft tables that are already synchronized with another query. Equal entries prove nothing for these: a query

@@ -35,15 +35,19 @@ func Import(ctx context.Context, p *plan.Plan, agent *client.Client) error {
 		case t.IsKept():
 			continue
 		case t.SkipsEntries && t.State == plan.Absent:
-			err = agent.ChangeTable(ctx, &fsm.Create{Table: t.RaftTable, Type: dict.TypeHash, MustNotExist: true,
-				Settings: dict.Settings{ExpireAfter: cacheLife}})
+			err = agent.ChangeTable(ctx, &fsm.Create{
+				Table:        t.RaftTable,
+				Type:         dict.TypeHash,
+				MustNotExist: true,
+				Settings:     dict.Settings{ExpireAfter: cacheLife},
+			})
 		case !t.SkipsEntries:
 			err = importEntries(ctx, p, agent, t)
 		}
 		if err != nil {
-			e := *api.ForOperator(err)
-			e.Text = fmt.Sprintf("import %s into the raft table %s: %s", t.Name, t.RaftTable, e.Text)
-			return &e
+			failure := *api.ForOperator(err)
+			failure.Text = fmt.Sprintf("import %s into the raft table %s: %s", t.Name, t.RaftTable, failure.Text)
+			return &failure
 		}
 		t.State = plan.Equal
 	}
@@ -54,8 +58,10 @@ func Import(ctx context.Context, p *plan.Plan, agent *client.Client) error {
 // The table then goes without notes, and without the setting if it does not need it.
 func importEntries(ctx context.Context, p *plan.Plan, agent *client.Client, t *plan.Table) (err error) {
 	opts := tables.ImportOptions{Type: t.Source.Type, Force: true}
-	if t.State == plan.Absent || p.Options.Replace { // else other relays may rely on how the keys are folded
-		opts.UTF8, opts.NoUTF8 = !t.Source.NoUTF8, t.Source.NoUTF8
+	// An existing table keeps its way of folding keys, on which other relays may rely.
+	if t.State == plan.Absent || p.Options.Replace {
+		opts.UTF8 = !t.Source.NoUTF8
+		opts.NoUTF8 = t.Source.NoUTF8
 	}
 	// A table that another relay has adopted may have newer notes than this file.
 	if t.State != plan.Equal && !p.Options.NoNotes {
@@ -94,7 +100,7 @@ func needsNoUTF8(s *load.Source) bool {
 }
 
 // Verify sets the Check of each shared table whose raft table has its entries by now, by looking up the same keys in both. A kept
-// raft table is known to differ. In its place answer the entries of the Postfix table, as postraft has read them.
+// raft table is known to differ. For it, the Postfix table is compared with its own entries, as postraft has read them.
 func Verify(ctx context.Context, p *plan.Plan, postfix proxy.Postfix, agent *client.Client) error {
 	all := p.Sources()
 	for _, t := range p.Shared() {

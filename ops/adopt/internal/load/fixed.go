@@ -47,13 +47,24 @@ func Fixed(ctx context.Context, postfix proxy.Postfix, name dict.Name, utf8 bool
 	return listed, nil
 }
 
+// parseFixed returns the content of a source text. kind and file say where the text came from.
 func parseFixed(kind, file string, text []byte, opts dict.SourceOptions) (*Source, error) {
 	entries, warnings, err := dict.LoadSource(bytes.NewReader(text), opts)
 	if err != nil {
 		return nil, err
 	}
-	return &Source{Kind: kind, File: file, Type: dict.TypeHash, Entries: entries.Len(), Bytes: entries.Bytes(),
-		Warnings: warnings, Aliases: opts.Aliases, NoUTF8: opts.NoUTF8, All: entries.All(), Comments: entries.Annotations()}, nil
+	return &Source{
+		Kind:     kind,
+		File:     file,
+		Type:     dict.TypeHash,
+		Entries:  entries.Len(),
+		Bytes:    entries.Bytes(),
+		Warnings: warnings,
+		Aliases:  opts.Aliases,
+		NoUTF8:   opts.NoUTF8,
+		All:      entries.All(),
+		Comments: entries.Annotations(),
+	}, nil
 }
 
 // readText reads source text. Like postmap(1), it skips bad lines with a warning.
@@ -102,12 +113,12 @@ var errNoListing = errors.New("databases of this type cannot be listed")
 
 // listDatabase returns all entries of a database, byte for byte, or an error. It leaves out only those that postalias(1) adds.
 func listDatabase(ctx context.Context, postfix proxy.Postfix, name dict.Name, opts dict.SourceOptions) (*Source, error) {
-	out, said, err := postfix(ctx, "postmap", nil, "-s", name.String())
+	out, stderr, err := postfix(ctx, "postmap", nil, "-s", name.String())
 	if err != nil {
-		if strings.Contains(said, "sequence operation is not supported") { // dict_alloc.c
+		if strings.Contains(stderr, "sequence operation is not supported") { // dict_alloc.c
 			return nil, errNoListing
 		}
-		return nil, proxy.CommandError("postmap", said, err)
+		return nil, proxy.CommandError("postmap", stderr, err)
 	}
 	typ, err := postfix.DatabaseType(ctx, name)
 	if err != nil {
@@ -130,7 +141,8 @@ func listDatabase(ctx context.Context, postfix proxy.Postfix, name dict.Name, op
 	return s, nil
 }
 
-// IsStoredAs reports whether postalias(1) makes stored of value. It writes a list of addresses in a form of its own.
+// IsStoredAs reports whether postalias(1) turns a value into the stored one. It normalizes blanks and quotes, so that "a,b" is
+// stored as "a, b".
 func IsStoredAs(value, stored string) bool {
 	entries, _, err := dict.LoadSource(strings.NewReader("name: "+value), dict.SourceOptions{Aliases: true, NoUTF8: true})
 	if err == nil && entries.Len() == 1 {

@@ -85,7 +85,7 @@ func Raft(ctx context.Context, agent *client.Client, table string, keys []string
 	answers := make([]Answer, len(keys))
 	for i, v := range values {
 		if v.Found && (!utf8Only || utf8.ValidString(keys[i])) {
-			answers[i] = Answer{true, string(v.Value)}
+			answers[i] = Answer{Found: true, Value: string(v.Value)}
 		}
 	}
 	return answers, nil

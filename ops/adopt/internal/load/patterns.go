@@ -50,16 +50,23 @@ func loadPatterns(ctx context.Context, postfix proxy.Postfix, name dict.Name) (*
 			theirs, name.Map, ours)
 	}
 	return &Source{
-		Kind: SourceText, File: name.Map, Type: name.Type, Entries: rules.Len(), Bytes: int64(len(text)),
-		Warnings: warnings, All: pattern.Entries(text), Text: text, Rules: rules,
+		Kind:     SourceText,
+		File:     name.Map,
+		Type:     name.Type,
+		Entries:  rules.Len(),
+		Bytes:    int64(len(text)),
+		Warnings: warnings,
+		All:      pattern.Entries(text),
+		Text:     text,
+		Rules:    rules,
 	}, nil
 }
 
 var warnedLine = regexp.MustCompile(`(/main\.cf)?, line (\d+): `)
 
 // warnedLines returns the numbers of the lines for which Postfix logged a warning.
-func warnedLines(said string) (lines []int) {
-	for _, m := range warnedLine.FindAllStringSubmatch(said, -1) {
+func warnedLines(stderr string) (lines []int) {
+	for _, m := range warnedLine.FindAllStringSubmatch(stderr, -1) {
 		if n, _ := strconv.Atoi(m[2]); m[1] == "" { // postmap also warns of a parameter that main.cf sets twice
 			lines = append(lines, n)
 		}

@@ -19,8 +19,8 @@ import (
 
 // A Source is the content of a Postfix table, and where it was read.
 type Source struct {
-	Kind     string
-	File     string
+	Kind     string // SourceText, SourceDatabase or SourceServer
+	File     string // the file that was read
 	Type     string // type of the raft table
 	Entries  int    // number of entries, or of rules in a pattern table
 	Bytes    int64
@@ -47,7 +47,7 @@ type Source struct {
 	All      iter.Seq2[[]byte, []byte] // entries of the raft table
 	Comments []dict.Annotation         // the comments directly above entries, which become their notes
 	Text     []byte                    // of a pattern table; nil for other tables
-	Rules    *pattern.Rules            // compiled from text
+	Rules    *pattern.Rules            // compiled from Text
 }
 
 // Keys yields all keys of the table. For a pattern table, it yields keys that may match its rules.
@@ -94,16 +94,17 @@ const (
 	SourceServer   = "server"   // an SQL or LDAP server
 )
 
-// Lookup answers as Raft would for a raft table with this content.
+// Lookup returns the answers that a raft table with this content would give; see the function Raft.
 func (s *Source) Lookup(keys []string, utf8Only bool) ([]Answer, error) {
 	entries := map[string]Answer{}
 	for key, value := range s.All {
-		entries[string(key)] = Answer{true, string(value)}
+		entries[string(key)] = Answer{Found: true, Value: string(value)}
 	}
 	answers := make([]Answer, len(keys))
 	for i, key := range keys {
 		switch {
 		case utf8Only && !utf8.ValidString(key):
+			continue // Postfix does not look such a key up.
 		case s.Rules == nil:
 			answers[i] = entries[string(dict.AppendFoldAs(nil, []byte(key), s.NoUTF8))]
 		default:
@@ -111,7 +112,7 @@ func (s *Source) Lookup(keys []string, utf8Only bool) ([]Answer, error) {
 			if err != nil {
 				return nil, err
 			}
-			answers[i] = Answer{m.Found, string(m.Value)}
+			answers[i] = Answer{Found: m.Found, Value: string(m.Value)}
 		}
 	}
 	return answers, nil

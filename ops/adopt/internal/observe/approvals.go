@@ -42,7 +42,7 @@ func (a Approvals) Add(param, table string) {
 	}
 }
 
-// hideTemporaryApprovals removes the temporary approvals from the places, and notes them in TemporaryApprovals and Unclean.
+// hideTemporaryApprovals removes the temporary approvals from the places, and notes them in TemporaryApprovals and WithoutApprovals.
 func (s *Settings) hideTemporaryApprovals() {
 	s.TemporaryApprovals = Approvals{}
 	for _, place := range s.Places {
@@ -53,13 +53,13 @@ func (s *Settings) hideTemporaryApprovals() {
 		if found {
 			withoutSeparator := before[:max(len(before)-1, 0)]
 			place.Raw = withoutSeparator + after
-			s.Unclean = append(s.Unclean, place)
+			s.WithoutApprovals = append(s.WithoutApprovals, place)
 		}
 	}
 	for _, param := range ApprovalParams() {
 		if place := s.ByName[TemporaryParam(param)]; place != nil {
 			s.TemporaryApprovals[param] = dict.Words(place.Raw)
-			s.Unclean = append(s.Unclean, NewPlace(place.Param, ""))
+			s.WithoutApprovals = append(s.WithoutApprovals, NewPlace(place.Param, ""))
 			s.Places = slices.DeleteFunc(s.Places, func(other *Place) bool { return other == place })
 		}
 	}
@@ -67,5 +67,5 @@ func (s *Settings) hideTemporaryApprovals() {
 
 // IsUnfinished reports whether an earlier migration has stopped halfway.
 func (s *Settings) IsUnfinished() bool {
-	return len(s.Unclean) > 0
+	return len(s.WithoutApprovals) > 0
 }

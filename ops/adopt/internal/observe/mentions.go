@@ -18,7 +18,7 @@ const RaftPrefix = "proxy:" + dict.RaftType + ":"
 // rewritten value would lose, ok is false and the text is unchanged.
 func (s *Settings) Expand(text string) (expanded string, ok bool) {
 	expansion, err := maincf.ExpandValue(text, func(name string) (string, bool) {
-		// postconf(1) has expanded the value already, so a "$" in it is literal.
+		// The value has been expanded already, so a "$" in it is literal.
 		return cmp.Or(strings.ReplaceAll(s.Value(name), "$", "$$"), s.Unused[name]), true
 	})
 	if err != nil || expansion.Computed {
@@ -43,43 +43,42 @@ func (s *Settings) Mentions(place *Place) []*maincf.Mention {
 // findNameParts sets NameParts. A value such as hash:/etc/postfix/ looks like a table, but replacing it would spoil other names.
 func (s *Settings) findNameParts() {
 	parts := map[string]bool{}
-	var add func(text string)
-	add = func(text string) {
-		for _, name := range maincf.References(text) {
-			if !parts[name] {
-				parts[name] = true
-				add(s.rawValue(name))
-			}
-		}
-	}
 	for _, place := range s.Places {
-		for _, m := range s.Mentions(place) {
-			if m.Leaf && !strings.Contains(m.Text, ":{") { // braces hold entries, not a name
-				add(place.Raw[m.From:m.To])
+		for _, mention := range s.Mentions(place) {
+			hasInlineEntries := strings.Contains(mention.Text, ":{")
+			if mention.Leaf && !hasInlineEntries {
+				s.collectReferences(place.Raw[mention.From:mention.To], parts)
 			}
 		}
 	}
 	s.NameParts = parts
 }
 
-// Referrers returns, for each parameter, the places whose values refer to it, directly or through other parameters.
-func (s *Settings) Referrers() map[string][]*Place {
-	all := map[string][]*Place{}
-	for _, place := range s.Places {
-		seen := map[string]bool{}
-		var follow func(*Place)
-		follow = func(from *Place) {
-			if from == nil || IsListOfUnusedTables(from.Param) {
-				return
-			}
-			for _, name := range maincf.References(from.Raw) {
-				if !seen[name] {
-					seen[name], all[name] = true, append(all[name], place)
-					follow(s.ByName[name])
-				}
-			}
+// collectReferences adds to names the parameters to which a text refers, directly or through other parameters.
+func (s *Settings) collectReferences(text string, names map[string]bool) {
+	for _, name := range maincf.References(text) {
+		if names[name] {
+			continue
 		}
-		follow(place)
+		names[name] = true
+		if !IsListOfUnusedTables(name) {
+			s.collectReferences(s.rawValue(name), names)
+		}
 	}
-	return all
+}
+
+// Referrers returns, for each parameter, the places that read its tables by referring to it, directly or through other parameters.
+func (s *Settings) Referrers() map[string][]*Place {
+	referrers := map[string][]*Place{}
+	for _, place := range s.Places {
+		if IsListOfUnusedTables(place.Param) {
+			continue
+		}
+		names := map[string]bool{}
+		s.collectReferences(place.Raw, names)
+		for name := range names {
+			referrers[name] = append(referrers[name], place)
+		}
+	}
+	return referrers
 }

@@ -4,45 +4,42 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 
+	"postraft/dict/maincf"
+	"postraft/ops/internal/postfix"
 	"postraft/proxy"
 )
 
-// The settings are read with postconf(1), because only Postfix itself knows all defaults of its version and build. A migration
-// compares values with those defaults, and finds tables in them.
-
-// Read reads the settings with postconf(1). It trusts the parameter config_directory; see ReadInstance.
-func Read(ctx context.Context, postfix proxy.Postfix) (*Settings, error) {
-	output, err := RunPostconf(ctx, postfix, "", "-x", "-d", "-P", "-Px", "-M", "-m")
-	if err != nil {
-		return nil, fmt.Errorf("read the configuration of Postfix: %w", err)
-	}
-	return parse(output), nil
-}
+// Package postfix parses and expands the configuration. A migration also needs each value as it is written, and its default, because it
+// edits values and must be able to restore them. This file puts the three together as Places.
 
 // ReadInstance reads the settings of the instance in a directory, or of the default instance if configDir is empty. A main.cf that was
 // copied from another instance may have a config_directory that names that one. Like Postfix, the result disregards it.
 func ReadInstance(ctx context.Context, configDir string) (*Settings, error) {
-	s, err := Read(ctx, proxy.Commands(configDir))
+	// A snapshot can do without Postfix and master.cf, but a migration cannot.
+	if _, err := os.Stat(proxy.PostfixCommand("postconf")); err != nil {
+		return nil, fmt.Errorf("find Postfix: %w", err)
+	}
+	dir, err := InstanceDir(ctx, configDir)
 	if err != nil {
 		return nil, err
 	}
-	s.configDir, err = InstanceDir(ctx, configDir)
-	if err != nil {
+	if _, err := os.Stat(filepath.Join(dir, "master.cf")); err != nil {
 		return nil, err
 	}
-	s.MainCF, err = os.ReadFile(s.Path("main.cf"))
+	snapshot, err := postfix.Read(ctx, dir)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("read the configuration of Postfix: %w", err)
 	}
-	s.MasterCF, err = os.ReadFile(s.Path("master.cf"))
-	if err != nil {
-		return nil, err
-	}
+	s := FromSnapshot(snapshot)
+	s.MainCF = []byte(snapshot.MainCF)
+	s.MasterCF = []byte(snapshot.MasterCF)
 	return s, nil
 }
 
@@ -51,72 +48,130 @@ func InstanceDir(ctx context.Context, configDir string) (string, error) {
 	if dir := cmp.Or(configDir, os.Getenv("MAIL_CONFIG")); dir != "" {
 		return filepath.Abs(dir)
 	}
-	defaults, err := proxy.Postconf(ctx, "", "-d", "config_directory")
-	return defaults["config_directory"], err
+	release, err := postfix.FindRelease(ctx)
+	if err != nil {
+		return "", err
+	}
+	return release.DefaultDir(), nil
 }
 
-// RunPostconf returns what postconf(1) prints with each option, and all its "warnings".
-func RunPostconf(ctx context.Context, postfix proxy.Postfix, options ...string) (map[string]string, error) {
-	output := map[string]string{}
-	for _, option := range options {
-		out, stderr, err := postfix(ctx, "postconf", nil, strings.Fields(option)...)
-		if err != nil {
-			return nil, proxy.CommandError("postconf", stderr, err)
-		}
-		output[option] = string(out)
-		output["warnings"] += stderr
+// Read is like ReadInstance for a caller that can only run Postfix's commands. It trusts the parameter config_directory.
+func Read(ctx context.Context, commands proxy.Postfix) (*Settings, error) {
+	files, err := AskPostconf(ctx, commands)
+	if err != nil {
+		return nil, fmt.Errorf("read the configuration of Postfix: %w", err)
 	}
-	return output, nil
+	defaults, _, err := runPostconf(ctx, commands, "-d")
+	if err != nil {
+		return nil, err
+	}
+	types, _, err := runPostconf(ctx, commands, "-m")
+	if err != nil {
+		return nil, err
+	}
+	release := postfix.Release{Defaults: maps.Collect(proxy.ParsePostconf(defaults)), IsInstalled: true}
+	files.Dir = cmp.Or(files.Dir, release.DefaultDir())
+	snapshot, err := postfix.NewSnapshot(files, release)
+	if err != nil {
+		return nil, err
+	}
+	s := FromSnapshot(snapshot)
+	s.Types = strings.Fields(types)
+	return s, nil
 }
 
 // unusedParameter matches a warning of postconf, which shows such a parameter nowhere else.
-var unusedParameter = regexp.MustCompile(`main\.cf: unused parameter: (\w+)=(.*)`)
+var unusedParameter = regexp.MustCompile(`main\.cf: unused parameter: (\w+=.*)`)
 
-// ParseUnused returns the values of the unused parameters in the warnings of postconf(1).
-func ParseUnused(warnings string) map[string]string {
-	unused := map[string]string{}
-	for _, m := range unusedParameter.FindAllStringSubmatch(warnings, -1) {
-		unused[m[1]] = m[2]
+// AskPostconf returns main.cf and master.cf as postconf(1) prints them. Dir is empty unless it prints a config_directory.
+func AskPostconf(ctx context.Context, commands proxy.Postfix) (postfix.Files, error) {
+	mainCF, warnings, err := runPostconf(ctx, commands, "-n")
+	if err != nil {
+		return postfix.Files{}, err
 	}
-	return unused
+	for _, match := range unusedParameter.FindAllStringSubmatch(warnings, -1) {
+		mainCF += match[1] + "\n"
+	}
+	masterCF, _, err := runPostconf(ctx, commands, "-M")
+	if err != nil {
+		return postfix.Files{}, err
+	}
+	dir, _ := maincf.ParseMain("main.cf", mainCF).Find("config_directory")
+	return postfix.Files{Dir: dir.Value, MainCF: mainCF, MasterCF: masterCF}, nil
 }
 
-// ParseServices parses the output of postconf -M.
-func ParseServices(output string) []Service {
-	var services []Service
-	for line := range strings.Lines(output) {
-		if fields := strings.Fields(line); len(fields) > CommandColumn {
-			services = append(services, Service{Name: fields[0] + "/" + fields[1], Fields: fields})
-		}
+func runPostconf(ctx context.Context, commands proxy.Postfix, option string) (output, warnings string, err error) {
+	stdout, stderr, err := commands(ctx, "postconf", nil, option)
+	if err != nil {
+		return "", "", proxy.CommandError("postconf", stderr, err)
 	}
-	return services
+	return string(stdout), stderr, nil
 }
 
-// parse parses the result of RunPostconf.
-func parse(output map[string]string) *Settings {
-	s := &Settings{ByName: map[string]*Place{}, Unused: ParseUnused(output["warnings"]), Services: ParseServices(output["-M"])}
-	for _, text := range []string{output[""], output["-P"]} {
-		for name, value := range proxy.ParsePostconf(text) {
-			p := NewPlace(name, value)
-			if earlier := s.ByName[name]; earlier != nil { // master.cf has the service twice.
-				s.Remove(earlier)
-			}
-			s.Places = append(s.Places, p)
-			s.ByName[name] = p
-		}
+// FromSnapshot returns the settings of a snapshot, without MainCF and MasterCF.
+func FromSnapshot(snapshot *postfix.Snapshot) *Settings {
+	s := &Settings{
+		ByName:    map[string]*Place{},
+		Unused:    map[string]string{},
+		Types:     snapshot.TableTypes,
+		configDir: snapshot.Dir,
 	}
-	for name, value := range proxy.ParsePostconf(output["-x"] + output["-Px"]) {
-		if p := s.ByName[name]; p != nil {
-			p.Expanded = value
-		}
+	s.addParameters(snapshot)
+	for _, service := range snapshot.Master.Services {
+		s.addService(snapshot, service)
 	}
-	for name, value := range proxy.ParsePostconf(output["-d"]) {
-		if p := s.ByName[name]; p != nil {
-			p.Default = value
-		}
-	}
-	s.Types = strings.Fields(output["-m"])
 	s.hideTemporaryApprovals()
 	s.findNameParts()
 	return s
+}
+
+// addParameters adds the places of main.cf.
+func (s *Settings) addParameters(snapshot *postfix.Snapshot) {
+	written := map[string]string{}
+	for _, assignment := range snapshot.Main.Assignments {
+		written[assignment.Name] = assignment.Value
+		if _, isUsed := snapshot.Parameters[assignment.Name]; !isUsed {
+			s.Unused[assignment.Name] = assignment.Value
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(snapshot.Parameters)) {
+		place := &Place{Param: name, Expanded: snapshot.Parameters[name], Default: snapshot.Release.Defaults[name]}
+		place.Raw = place.Default
+		if value, isWritten := written[name]; isWritten {
+			place.Raw = value
+		} else if place.Default == "" || name == "config_directory" {
+			// The default depends on the host or the instance, so only its result is known.
+			place.Raw = strings.ReplaceAll(place.Expanded, "$", "$$")
+		}
+		s.add(place)
+	}
+}
+
+// addService adds a service of master.cf with the places of its overrides. It replaces an earlier service with the same name.
+func (s *Settings) addService(snapshot *postfix.Snapshot, service maincf.Service) {
+	name := service.String()
+	s.Services = append(s.Services, Service{Name: name, Fields: service.Words.In(snapshot.MasterCF)})
+	for _, place := range slices.Clone(s.Places) {
+		if place.Service == name {
+			s.Remove(place)
+		}
+	}
+
+	var options []string
+	for _, option := range service.Options {
+		options = append(options, option.Name+"="+option.Value)
+	}
+	expanded := snapshot.Overrides(options)
+	for _, option := range service.Options {
+		s.add(&Place{Service: name, Param: option.Name, Raw: option.Value, Expanded: expanded[option.Name]})
+	}
+}
+
+// add appends a place, instead of an earlier one with its name.
+func (s *Settings) add(place *Place) {
+	if earlier := s.ByName[place.String()]; earlier != nil {
+		s.Remove(earlier)
+	}
+	s.Places = append(s.Places, place)
+	s.ByName[place.String()] = place
 }

@@ -10,8 +10,8 @@ import (
 	"postraft/proxy/master"
 )
 
-// This file answers questions about the services of master.cf. The front end is postraft's program for the proxymap services. It
-// connects them to the agent.
+// A migration changes two kinds of services in master.cf. The proxymap services get the front end, which is the program that connects
+// them to the agent. The delivery agents local(8) and virtual(8) get overrides, because they refuse proxied tables.
 
 // CommandColumn is the index of the command among the fields of a service.
 const CommandColumn = 7
@@ -43,6 +43,7 @@ func (s Service) Option(name string) string {
 	return ""
 }
 
+// IsFrontEnd reports whether the service runs postraft's front end.
 func (s Service) IsFrontEnd() bool {
 	return adopted.IsFrontEnd(s.Command())
 }
@@ -84,10 +85,12 @@ func (s *Settings) ProxymapServices() []string {
 	return []string{s.Value("proxymap_service_name"), s.Value("proxywrite_service_name")}
 }
 
+// DaemonPath returns the path of a program that master.cf can name.
 func (s *Settings) DaemonPath(name string) string {
 	return filepath.Join(s.Value("daemon_directory"), name)
 }
 
+// HasDaemon reports whether such a program is installed.
 func (s *Settings) HasDaemon(name string) bool {
 	_, err := os.Stat(s.DaemonPath(name))
 	return err == nil

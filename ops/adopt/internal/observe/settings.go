@@ -18,8 +18,9 @@ type Place struct {
 	Service string // name/type in master.cf; empty in main.cf
 	Param   string
 
-	Raw, Expanded string // value without and with expansion of $name
-	Default       string // the default of Postfix
+	Raw      string // the value as it is written
+	Expanded string // the value with each $name replaced
+	Default  string // the default of Postfix
 }
 
 // NewPlace returns the place with a name as postconf(1) prints it.
@@ -28,6 +29,7 @@ func NewPlace(name, raw string) *Place {
 	return &Place{Service: name[:max(at, 0)], Param: name[at+1:], Raw: raw}
 }
 
+// String returns the name of the place as postconf(1) prints it, such as smtp/inet/mynetworks.
 func (p *Place) String() string {
 	if p.Service != "" {
 		return p.Service + "/" + p.Param
@@ -44,18 +46,20 @@ type Settings struct {
 	NameParts map[string]bool   // parameters that hold a part of the name of a table, as in ${indexed}transport
 	Types     []string          // of the tables that Postfix can open
 
-	// These are set only by ReadInstance.
-	configDir        string
-	MainCF, MasterCF []byte
+	// The texts of the files are set only by ReadInstance.
+	MainCF   []byte
+	MasterCF []byte
+
+	configDir string
 
 	// These describe an unfinished migration; see approvals.go.
 	TemporaryApprovals Approvals
-	Unclean            []*Place // the files have other values for these places, because of the temporary approvals
+	WithoutApprovals   []*Place // the places that have them in the files, with their values once they are removed
 }
 
 // Dir returns the directory of main.cf.
 func (s *Settings) Dir() string {
-	return cmp.Or(s.configDir, s.Value("config_directory"))
+	return s.configDir
 }
 
 // Path returns the path of a file beside main.cf.
@@ -85,9 +89,12 @@ func (s *Settings) Value(name string) string {
 }
 
 // UTF8 reports whether Postfix requires keys and values to be UTF-8.
-func (s *Settings) UTF8() bool { return s.Value("smtputf8_enable") == "yes" }
+func (s *Settings) UTF8() bool {
+	return s.Value("smtputf8_enable") == "yes"
+}
 
-// InstanceSuffix is empty for the default instance of Postfix.
+// InstanceSuffix returns what tells the files of this instance from those of others, such as "@postfix-out". It is empty for the default
+// instance.
 func (s *Settings) InstanceSuffix() string {
 	dir := s.ByName["config_directory"]
 	if dir == nil || s.Dir() == cmp.Or(dir.Default, s.Dir()) {
@@ -119,13 +126,14 @@ func (s *Settings) Set(place *Place, raw string) {
 	place.Raw = raw
 	lookup := func(name string) (string, bool) { return cmp.Or(s.rawValue(name), s.Unused[name]), true }
 	for _, affected := range append(s.Referrers()[place.Param], place) {
-		// After an error, the expansion of postconf(1) is the best that is known.
+		// After an error, the earlier expansion is the best that is known.
 		if expansion, err := maincf.ExpandValue(affected.Raw, lookup); err == nil {
 			affected.Expanded = expansion.Text
 		}
 	}
 }
 
+// Remove removes a place.
 func (s *Settings) Remove(place *Place) {
 	delete(s.ByName, place.String())
 	s.Places = slices.DeleteFunc(s.Places, func(other *Place) bool { return other == place })

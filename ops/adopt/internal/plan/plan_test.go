@@ -85,7 +85,7 @@ func TestPlan_Outcomes(t *testing.T) {
 
 // TestPlan_Expressions ensures that a table which only a conditional expression makes up is shown and left alone.
 func TestPlan_Expressions(t *testing.T) {
-	p := mustPlan(t, Options{}, "a = ${x?{hash:/a}:{hash:/b}} hash:/c$nothing", "x = 1", "ring = hash:$ring")
+	p := mustPlan(t, Options{}, "a = ${x?{hash:/a}:{hash:/b}} hash:/c$nothing", "x = 1")
 	for _, table := range p.Tables {
 		if by := table.Name.String(); by == "hash:/c" != (table.RaftTable == "c") ||
 			by == "hash:/a" && !strings.Contains(table.StaysBecause, "expression") {

@@ -28,8 +28,9 @@ const Arrow = "=>"
 
 // ParsePair parses OLD=>NEW. OLD=NAME is short for OLD=>proxy:raft:NAME.
 func ParsePair(word string) (*Pair, error) {
-	pair, ok := &Pair{}, false
-	if pair.Old, pair.New, ok = strings.Cut(word, Arrow); !ok {
+	oldTable, newTable, hasArrow := strings.Cut(word, Arrow)
+	pair := &Pair{Old: oldTable, New: newTable}
+	if !hasArrow {
 		at := strings.LastIndexByte(word, '=')
 		if at < 0 {
 			return nil, api.Errorf(api.Usage, "%q: want TABLE=NAME", word)

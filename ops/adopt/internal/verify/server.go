@@ -30,7 +30,7 @@ type SourceCheck struct {
 
 // Server reads all entries of a table on an SQL or LDAP server, and compares them with the answers that Postfix gets with the
 // same file. It looks up a sample of the entries, the keys of a source.Probe, and moreKeys. A file without a query for all entries
-// is read as Plan.Load reads it.
+// is read through the copy that a migration would write.
 func Server(ctx context.Context, postfix proxy.Postfix, table string, moreKeys []string) (*SourceCheck, error) {
 	original, err := source.Parse(table)
 	if err != nil || !original.IsServer() {
