@@ -168,6 +168,7 @@ func newAgent(settings *Settings, options Options, logging *logging) *agent {
 		failedCh:       make(chan error, 1),
 	}
 	a.keyring.Logger = log
+	a.postfix.PollInterval = options.WatchPoll
 	a.budget = a.newBudget()
 	a.reloads = a.newReloads()
 	a.sources = sourcesync.New(sourcesync.Config{

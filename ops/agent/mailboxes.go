@@ -38,7 +38,7 @@ func (a *agent) LacksMailbox(configDir, tableName, address string) bool {
 
 	ctx, cancel := context.WithTimeout(context.Background(), lagQueryTimeout)
 	defer cancel()
-	instance, err := a.postfix.OpenDir(ctx, configDir)
+	instance, err := a.postfix.LastGoodIn(ctx, configDir)
 	if err != nil {
 		return false // The status reports an unreadable configuration.
 	}

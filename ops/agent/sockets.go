@@ -5,7 +5,6 @@ import (
 	"context"
 	"net"
 	"os"
-	"time"
 
 	"postraft/dict"
 	"postraft/ops/api"
@@ -16,12 +15,8 @@ import (
 	"postraft/proxy/master"
 )
 
-const (
-	// fallbackMailVersion is the version of Postfix that is assumed if none is installed.
-	fallbackMailVersion = "3.7"
-
-	postconfTimeout = 20 * time.Second
-)
+// fallbackMailVersion is the version of Postfix that is assumed if none is installed.
+const fallbackMailVersion = "3.7"
 
 // socketSettings are the settings of one service on the agent's own sockets. Postfix uses those
 // where master(8) does not start a front end.
@@ -88,8 +83,6 @@ func (s *Settings) postfixInstance(ctx context.Context, host *mta.Host) (proxy.I
 // readPostfixInstance returns the settings in the last good snapshot of postfix_config. Without that setting it reads the default
 // instance, and returns a zero Instance if there is none.
 func (s *Settings) readPostfixInstance(ctx context.Context, host *mta.Host) (proxy.Instance, error) {
-	ctx, cancel := context.WithTimeout(ctx, postconfTimeout)
-	defer cancel()
 	if err := host.Renew(ctx); err != nil {
 		return proxy.Instance{}, configError("read the configuration of Postfix: %v", err)
 	}

@@ -49,3 +49,12 @@ func TestMasterCf_Upgraded(t *testing.T) {
 		t.Errorf("before:\n%safter:\n%s", before, after)
 	}
 }
+
+// TestMasterCf_TypoWithoutReload ensures that a front end starts although master.cf has an error that master(8) has not loaded.
+func TestMasterCf_TypoWithoutReload(t *testing.T) {
+	f := newFixture(t, nil)
+	f.Write("master.cf", "-o syslog_name=unindented\n")
+	if err := f.found(); err != nil { // The first lookup starts the front end.
+		t.Error(err)
+	}
+}

@@ -38,8 +38,14 @@ spec:
         maxSkew: 1
         whenUnsatisfiable: ScheduleAnyway
         labelSelector: {matchLabels: {app: relay}}
-      # As a sidecar, the agent starts before Postfix and stops after it.
       initContainers:
+      # Postfix and the agent share one copy of the image's configuration.
+      - name: config
+        image: localhost/postfix:1 # yours
+        command: [cp, -a, /etc/postfix/., /config]
+        volumeMounts:
+        - {name: config, mountPath: /config}
+      # As a sidecar, the agent starts before Postfix and stops after it.
       - name: postraft
         image: localhost/postraft:1.3.0 # yours
         restartPolicy: Always
@@ -49,6 +55,7 @@ spec:
         - {name: POSTRAFT_HTTP, value: ":7952"}
         - {name: POSTRAFT_PROXYMAP_SOCKET, value: "/sockets/proxymap"}
         - {name: POSTRAFT_APPROVE_ALL_RAFT, value: "yes"}
+        - {name: POSTRAFT_POSTFIX_CONFIG, value: "/etc/postfix"}
         startupProbe:
           exec: {command: [postraft, status, --ready]}
           periodSeconds: 2
@@ -70,16 +77,19 @@ spec:
         - {name: data, mountPath: /var/lib/postraft}
         - {name: secret, mountPath: /etc/postraft}
         - {name: sockets, mountPath: /sockets}
+        - {name: config, mountPath: /etc/postfix, readOnly: true}
       containers:
       - name: postfix
         image: localhost/postfix:1 # yours
         ports: [{name: smtp, containerPort: 25}]
         volumeMounts:
+        - {name: config, mountPath: /etc/postfix}
         - {name: queue, mountPath: /var/spool/postfix}
         - name: sockets
           mountPath: /var/spool/postfix/postraft
           readOnly: true
       volumes:
+      - {name: config, emptyDir: {}}
       - {name: sockets, emptyDir: {}}
       - name: secret
         secret: {secretName: postraft, defaultMode: 0440}

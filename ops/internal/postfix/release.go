@@ -23,6 +23,9 @@ import (
 // StandardDir is the configuration directory on a host without Postfix.
 const StandardDir = "/etc/postfix"
 
+// postconfTimeout ends a run of postconf(1) that hangs, for example in the lookup of a host name in inet_interfaces.
+const postconfTimeout = 15 * time.Second
+
 // ErrRefused means that the installed Postfix finds a fatal error in main.cf, as each of its daemons would. The cause may lie outside
 // the file, as with an unknown user or a network interface that is down.
 var ErrRefused = errors.New("main.cf is refused")
@@ -48,6 +51,8 @@ func FindRelease(ctx context.Context) (Release, error) {
 	if _, err := os.Stat(postconfPath()); errors.Is(err, fs.ErrNotExist) {
 		return BuiltinRelease(), nil
 	}
+	ctx, cancel := context.WithTimeout(ctx, postconfTimeout)
+	defer cancel()
 	defaults, err := proxy.AskDefaults(ctx, "postconf")
 	if err != nil {
 		return BuiltinRelease(), fmt.Errorf("%w (%w)", ErrPostconf, err)
@@ -86,6 +91,8 @@ func TableTypes(ctx context.Context, mainCF string) ([]string, error) {
 		return nil, err
 	}
 
+	ctx, cancel := context.WithTimeout(ctx, postconfTimeout)
+	defer cancel()
 	var out strings.Builder
 	stderr, err := proxy.RunPostfix(ctx, dir, "postconf", nil, &out, "-m")
 	if exit, hasExited := errors.AsType[*exec.ExitError](err); hasExited && exit.ExitCode() == 1 {

@@ -291,8 +291,8 @@ func (m *Monitor) compareWithPeersLocked(ctx context.Context, settings Settings)
 	if len(peers) == 0 {
 		return nil
 	}
-	// "postraft check" reports the instances that cannot be read.
-	instances, _, _ := m.config.Postfix.OpenInstances(ctx, mta.All, settings.Mirrors)
+	// The host warns about the instances that cannot be read.
+	instances, _, _ := m.config.Postfix.LastGood(ctx, mta.All, settings.Mirrors)
 	var findings []finding
 	for _, in := range instances {
 		in.Close() // Only its Setup is needed.

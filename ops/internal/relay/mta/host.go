@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"time"
 
 	"postraft/proxy"
 	"postraft/proxy/master"
@@ -45,6 +46,9 @@ type Settings struct {
 
 // A Host follows the Postfix instances of this relay. The zero value uses the default instance. A Host is safe for concurrent use.
 type Host struct {
+	// PollInterval overrides how often Run looks for changes, unless it is zero. It must be set before Run is called.
+	PollInterval time.Duration
+
 	mu        sync.Mutex // guards the fields below
 	inputs    inputs
 	state     *state        // nil before the first renewal

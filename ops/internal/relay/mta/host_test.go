@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"postraft/dict/testkit"
 	"postraft/ops/internal/opstest"
@@ -34,7 +35,7 @@ func newRelay(t *testing.T) *relay {
 
 // start starts a new Host, as a restart of the agent does.
 func (r *relay) start() {
-	host := &mta.Host{}
+	host := &mta.Host{PollInterval: 20 * time.Millisecond}
 	warnings := &task.Warnings{Logger: slog.New(slog.DiscardHandler)}
 	host.Configure(r.settings)
 	opstest.RunJobs(r.t, func(ctx context.Context) { host.Run(ctx, warnings) })

@@ -1,6 +1,7 @@
 package mta
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -11,28 +12,17 @@ import (
 	"postraft/ops/internal/support/task"
 )
 
-const (
-	// pollInterval is how often Run compares the files with their snapshots. Notifications of the kernel would miss a file that a
-	// symbolic link or a mount replaces, as Kubernetes does.
-	pollInterval = time.Second
-
-	// renewalTimeout ends a run of postconf(1) that hangs, for example in a lookup of a host name.
-	renewalTimeout = 20 * time.Second
-)
+// defaultPollInterval is how often Run compares the files with their snapshots. Notifications of the kernel would miss a file that a
+// symbolic link or a mount replaces, as Kubernetes does.
+const defaultPollInterval = time.Second
 
 // Run renews the snapshots when their files change, until ctx ends. It saves the good ones in the data directory, and keeps a warning for
 // each instance of this agent whose files have a fault.
 func (h *Host) Run(ctx context.Context, warnings *task.Warnings) {
 	var handled *state
 	var reported map[task.Failure]error
-	task.Every(ctx, pollInterval, func() {
-		renewalCtx, cancel := context.WithTimeout(ctx, renewalTimeout)
-		defer cancel()
-		s, err := h.renew(renewalCtx, retryAfterAWhile)
-		if ctx.Err() != nil {
-			return
-		}
-		warnings.Report(task.Failure{Setting: "postfix_config", Effect: "changes of Postfix's configuration go unnoticed"}, err)
+	task.Every(ctx, cmp.Or(h.PollInterval, defaultPollInterval), func() {
+		s, err := h.renew(ctx, retryAfterAWhile)
 		if err != nil || s == handled {
 			return
 		}

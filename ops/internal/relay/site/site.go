@@ -1,9 +1,9 @@
 // Package site knows the Postfix configurations of all relays, so that a change or a check gets the same verdict on every node.
 //
-// Each node posts a profile of each instance's last good snapshot on the board.
-// Relays with equal profiles form a Group, of which a site usually has two or
-// three. What a profile lacks, such as the entries of a table outside postraft, is asked of the first relay of the group that answers
-// (reader.go, relay.go). Every node asks the same one, so differences between their files cannot make the verdicts differ.
+// Each node posts a profile of each instance's last good snapshot on the board. Relays with equal profiles form a Group, of which a site
+// usually has two or three. What a profile lacks, such as the entries of a table outside postraft, is asked of the first relay of the
+// group that answers (reader.go, relay.go). Every node asks the same one, so differences between their files cannot make the verdicts
+// differ.
 package site
 
 import (
@@ -59,14 +59,18 @@ func (s *Site) Run(ctx context.Context) {
 
 // publish posts the profile of this host if anything has changed that it is built from. Building it takes milliseconds.
 func (s *Site) publish(ctx context.Context) {
+	// The renewal may be slow, so it is outside the lock. LastGood is inside, so that an older profile never replaces a newer one.
+	if s.config.Postfix.Renew(ctx) != nil {
+		return // The previous profile is better than none.
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	instances, hasMore, err := s.config.Postfix.LastGood(ctx, mta.InUse, s.config.Mirrors())
 	defer closeAll(instances)
 	if ctx.Err() != nil {
-		return // The previous profile is better than none.
+		return
 	}
 
-	s.mu.Lock()
-	defer s.mu.Unlock()
 	isSame := func(instance *mta.Instance, posted profileInput) bool { return posted.describes(instance) }
 	if err == nil && s.isPosted && s.hadMore == hasMore && slices.EqualFunc(instances, s.posted, isSame) {
 		return
@@ -88,9 +92,7 @@ func closeAll(instances []*mta.Instance) {
 func (s *Site) View(ctx context.Context) *View {
 	ctx, cancel := context.WithTimeout(ctx, WithinDeadline(ctx, loadTimeout))
 	defer cancel()
-	if s.config.Postfix.Renew(ctx) == nil {
-		s.publish(ctx)
-	}
+	s.publish(ctx)
 	if s.config.Node.LeaderID() != "" {
 		s.config.Board.WaitCurrent(ctx)
 	}
