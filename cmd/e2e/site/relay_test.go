@@ -124,7 +124,7 @@ func (r *relay) awaitNoWarning() {
 // advisedCommand captures the command that a warning recommends, in quotes or after a colon.
 var advisedCommand = regexp.MustCompile(`(?:"|: )((?:postraft|postfix|systemctl) [^";,]+)`)
 
-// followAdvice runs the first command that a warning names.
+// followAdvice runs the first command that a warning names, and confirms its plan if it asks.
 func (r *relay) followAdvice(warning string) {
 	r.t.Helper()
 	match := advisedCommand.FindStringSubmatch(warning)
@@ -133,7 +133,7 @@ func (r *relay) followAdvice(warning string) {
 	}
 	command := match[1]
 	r.t.Logf("    %s# %s", r.name, command)
-	r.run("%s", command)
+	r.run("{ %s; } <<EOF\nyes\nEOF", command)
 }
 
 // drain stops the relay's traffic, and waits until its queue is empty.

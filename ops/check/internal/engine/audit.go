@@ -85,7 +85,9 @@ func auditInstances(ctx context.Context, found *findings.Collector, tables model
 // audit checks the services, and the entries of the wanted tables.
 func (c *checker) audit(isWanted func(table string) bool) {
 	if isWanted("") && c.ReadSource != nil {
-		settings.New(c.Pass).AuditMainCF()
+		configuration := settings.New(c.Pass)
+		configuration.AuditMainCF()
+		configuration.AuditMasterCF()
 	}
 	if !c.Site.IsRestricted() {
 		c.services.Audit(isWanted)
