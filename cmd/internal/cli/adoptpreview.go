@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"os"
 	"slices"
 
 	"postraft/ops/adopt"
@@ -134,6 +135,9 @@ func (c *adoptCommand) previewResult(m, byHand *migration) adoptResult {
 // previewNotes returns the general notes of both migrations, each once.
 func (c *adoptCommand) previewNotes(m, byHand *migration) []string {
 	notes := c.generalNotes(m)
+	if os.Geteuid() != 0 {
+		notes = append(notes, "--apply needs root, and then also migrates the tables that this user cannot read")
+	}
 	return append(notes, without(byHand.steps.Notes, notes)...)
 }
 

@@ -17,7 +17,7 @@ import (
 
 // Postfix no longer reads its original files after a migration, but people and tools go on editing them. A repeated migration carries
 // such edits over. There are two kinds: new entries in a table file (fileedits.go), and a new password or query in the file of an SQL
-// or LDAP table (copies.go).
+// or LDAP table (sourcefiles.go).
 
 // OriginalEdits has the edits of original files that the cluster lacks.
 type OriginalEdits struct {

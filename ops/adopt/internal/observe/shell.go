@@ -31,6 +31,7 @@ func Quote(word string) string {
 	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 }
 
+// QuoteAll quotes each word, and joins them with blanks.
 func QuoteAll(words []string) string {
 	quoted := make([]string, len(words))
 	for i, word := range words {

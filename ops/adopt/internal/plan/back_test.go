@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"postraft/dict"
 	"postraft/ops/adopt/internal/adopttest"
 )
 
@@ -27,6 +28,21 @@ func TestBack_Unknown(t *testing.T) {
 		}
 		if err == nil && p.Tables[0].Name.String() != "lmdb:/x" {
 			t.Errorf("%+v", p.Tables[0])
+		}
+	}
+}
+
+// TestIsOnlyWorkingCopy_Repeated ensures that a forced way back keeps a source file also when it is repeated to finish.
+func TestIsOnlyWorkingCopy_Repeated(t *testing.T) {
+	host := adopttest.Host(t, "virtual_alias_maps mysql:/v.cf=v\nleft\n", "virtual_alias_maps = mysql:/v.cf")
+	file := SourceFile{RaftTable: "v", Name: dict.Name{Type: "mysql", Map: "/v.cf.postraft"}}
+	for _, isForced := range []bool{false, true} {
+		p, err := BackAsRecorded(host, Options{Force: isForced}, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if isKept := p.IsOnlyWorkingCopy(file); isKept != isForced {
+			t.Errorf("forced %v: kept %v", isForced, isKept)
 		}
 	}
 }

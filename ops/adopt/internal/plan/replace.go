@@ -72,6 +72,7 @@ func (b *builder) addPair(t *Table, newName string) {
 	}
 }
 
+// AliasSetting returns the agent's setting for an alias.
 func AliasSetting(alias api.Alias) observe.AgentSetting {
 	return observe.AgentSetting{Name: "alias", Value: alias.Name + "=" + alias.Table}
 }

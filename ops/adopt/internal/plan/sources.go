@@ -155,7 +155,11 @@ func hasSourceFile(t *Table) bool {
 // IsOnlyWorkingCopy reports whether the original of a source file has failed its verification on the way back. The source file may
 // then have the only valid password, and is not deleted.
 func (p *Plan) IsOnlyWorkingCopy(file SourceFile) bool {
-	return slices.ContainsFunc(p.Tables, func(t *Table) bool {
-		return t.Name.Map+source.CopySuffix == file.Name.Map && !t.Check.Equal()
-	})
+	for _, t := range p.Tables {
+		if t.Name.Map+source.CopySuffix == file.Name.Map {
+			return !t.Check.Equal()
+		}
+	}
+	// An earlier run has switched Postfix already, so nothing has been verified. If this one is forced, so probably was that.
+	return p.Options.Force
 }
