@@ -105,6 +105,7 @@ type agent struct {
 	hasOldFrontEnd atomic.Bool
 
 	serviceReadyCh chan struct{}     // closed once service is set
+	standbyEndedCh chan struct{}     // wakes clearOutages; its capacity is 1
 	reloadCh       chan chan<- error // receives requests to reload, each with a buffered channel for the result
 
 	tasks    sync.WaitGroup // all goroutines of the agent
@@ -164,6 +165,7 @@ func newAgent(settings *Settings, options Options, logging *logging) *agent {
 		keyring:        settings.newKeyring(),
 		tableJobs:      newTableJobs(settings),
 		serviceReadyCh: make(chan struct{}),
+		standbyEndedCh: make(chan struct{}, 1),
 		reloadCh:       make(chan chan<- error),
 		failedCh:       make(chan error, 1),
 	}

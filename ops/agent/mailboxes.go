@@ -10,7 +10,7 @@ import (
 	"postraft/ops/internal/relay/mirror"
 )
 
-// lagQueryTimeout limits how long virtual(8) waits for the agent to read the configuration of Postfix. Its mail is deferred after that.
+// lagQueryTimeout limits how long virtual(8) waits if the agent has yet to read its configuration. Its mail is deferred after that.
 const lagQueryTimeout = 5 * time.Second
 
 // LacksMailbox implements proxy.MailboxChecker.

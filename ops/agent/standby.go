@@ -19,8 +19,9 @@ import (
 	"postraft/proxy/master"
 )
 
-// outageCheckInterval is how often the agent looks for the record of a standby that has ended.
-const outageCheckInterval = 250 * time.Millisecond
+// outageCheckInterval is how often the agent looks for the record of a standby that has ended without a next front end, for example
+// because Postfix was stopped.
+const outageCheckInterval = 5 * time.Second
 
 // standbySource implements standbycopy.Agent.
 type standbySource struct {
@@ -97,11 +98,27 @@ func (a *agent) canEndStandby() bool {
 // paused.
 func (a *agent) clearOutages(ctx context.Context) {
 	failure := task.Failure{Setting: "run_dir", Effect: "the next standby will be reported with a wrong start"}
-	task.Every(ctx, outageCheckInterval, func() {
+	for ctx.Err() == nil {
 		if a.canEndStandby() {
 			a.warnings.Report(failure, master.EndOutage(a.settings.runDir))
 		}
-	})
+		select {
+		case <-a.standbyEndedCh:
+		case <-time.After(outageCheckInterval):
+		case <-ctx.Done():
+		}
+	}
+}
+
+// noteFrontEnd records that a front end has passed its sockets, which ends a standby. It does not block.
+func (a *agent) noteFrontEnd(hello master.Hello) {
+	if hello.Standby {
+		a.hasOldFrontEnd.Store(!hello.ReadsJournal)
+	}
+	select {
+	case a.standbyEndedCh <- struct{}{}:
+	default:
+	}
 }
 
 // addStandbyWarning reports a standby that continues although the agent runs.

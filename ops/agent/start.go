@@ -137,9 +137,7 @@ func (a *agent) openProxymap(ctx context.Context) error {
 		Ready:  a.canEndStandby,
 		Serve: func(ctx context.Context, frontEnd *master.FrontEnd) {
 			a.postfix.AddFrontEnd(frontEnd)
-			if frontEnd.Standby {
-				a.hasOldFrontEnd.Store(!frontEnd.ReadsJournal)
-			}
+			a.noteFrontEnd(frontEnd.Hello)
 			if !frontEnd.Write {
 				a.staleness.Prepare(ctx, frontEnd.ConfigDir)
 			}
