@@ -25,11 +25,16 @@ func TestRun_Scenarios(t *testing.T) {
 		{os.Getenv("PATH"), "propagation", `(?m)^  \d\S*s \(`},
 		{os.Getenv("PATH"), "site", `(?m)^  many, local files +[1-9]\d*/s |^LEFT OUT: this scenario needs root`},
 		{os.Getenv("PATH"), "standby", `(?m)^  [1-9]\d*/s +[1-9]\d*/s |^LEFT OUT: this scenario needs root`},
+		{os.Getenv("PATH"), "fanout", `(?m)^  the pause alone +[1-9]`},
 		{bin, "updates", `(?m)^  256 +[1-9]\d*/s, p99 `}, // without etcd
 	} {
 		t.Setenv("PATH", test.path)
 		var out strings.Builder
-		err := run(t.Context(), []string{"--bin", bin, "--only", test.only, "--rounds", "1", "--time", "50ms", "--messages", "50"}, &out)
+		args := []string{"--bin", bin, "--only", test.only, "--rounds", "1", "--time", "50ms", "--messages", "50"}
+		if test.only == "fanout" {
+			args = append(args, "--baseline", bin)
+		}
+		err := run(t.Context(), args, &out)
 		t.Log(out.String())
 		if err != nil {
 			t.Fatal(err)

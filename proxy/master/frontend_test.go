@@ -1,12 +1,16 @@
 package master
 
 import (
+	"errors"
 	"net"
 	"os"
+	"sync"
 	"testing"
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"postraft/dict/testkit"
 )
 
 // TestFrontEnd_EndIfOld_Exited ensures that the settings of a front end are out of date as soon as it has exited, however young
@@ -35,4 +39,24 @@ func TestFrontEnd_EndIfOld_Exited(t *testing.T) {
 	if !front.EndIfOld() {
 		t.Error("the settings of a front end that has exited still count")
 	}
+}
+
+// TestFrontEnd_DialStock_Stopped ensures that no caller waits longer than linkTimeout for a stopped front end, however many there are.
+func TestFrontEnd_DialStock_Stopped(t *testing.T) {
+	testkit.InBubble(t, func(t *testing.T) {
+		front := newFrontEnd(nil, nil)
+		began := time.Now()
+		var dialing sync.WaitGroup
+		for range 3 {
+			dialing.Go(func() {
+				if _, err := front.DialStock(t.Context()); !errors.Is(err, errUnresponsive) {
+					t.Errorf("got %v", err)
+				}
+			})
+		}
+		dialing.Wait()
+		if took := time.Since(began); took != linkTimeout {
+			t.Errorf("the callers have waited %v", took)
+		}
+	})
 }

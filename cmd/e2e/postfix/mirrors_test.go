@@ -88,9 +88,11 @@ func TestMirrors_Migration(t *testing.T) {
 	r.checkUnknownMailbox()
 }
 
-// checkUnknownMailbox sends mail to aliases whose mailboxes do not exist. It bounces while the table is current, and waits on standby.
+// checkUnknownMailbox sends mail to aliases whose mailboxes do not exist. It bounces while the table is current, and waits on standby
+// and while the table is stale.
 func (r *relay) checkUnknownMailbox() {
 	r.agent.Must("", "put", "aliases", "typo", "ann.x@box.test")
+	r.agent.Must("", "put", "aliases", "unsynced", "newer@box.test")
 	r.agent.Must("", "put", "aliases", "early", "new@box.test", "--wait-all")
 	r.mustSend("typo@local.test")
 	r.wantDelivery("ann.x@box.test", "bounced (unknown user")
@@ -98,6 +100,12 @@ func (r *relay) checkUnknownMailbox() {
 	r.agent.End(syscall.SIGTERM)
 	r.mustSend("early@local.test")
 	r.wantDelivery("new@box.test", "deferred (unknown user")
+
+	r.agent.Args = append(r.agent.Args, "--watch-file", "boxes="+r.path("missing"))
+	r.agent.Start()
+	r.AwaitLog("the agent is back")
+	r.mustSend("unsynced@local.test")
+	r.wantDelivery("newer@box.test", "deferred (unknown user")
 }
 
 func (r *relay) checkMirrorGuarantees() {
