@@ -24,7 +24,7 @@ import (
 // mirrorTimeout limits the wait for the agent to write a new mirror.
 const mirrorTimeout = 2 * time.Minute
 
-// prepareMirrorDir gives the agent the directory for a plan's mirrors. It takes over an existing one only if that is empty or the
+// prepareMirrorDir gives the agent the directory for a plan's mirrors. An existing one changes its owner only if it is empty or the
 // default, because any other may be a directory of the operator such as /etc/postfix.
 func (r *Relay) prepareMirrorDir(ctx context.Context, p *plan.Plan) error {
 	dir := p.Options.MirrorDir

@@ -13,7 +13,7 @@ import (
 )
 
 // A table file is kept by hand for years, and has headings, disabled entries and an order of its own. So the way back does not
-// generate it anew, but edits it as a careful operator would:
+// regenerate it, but edits it as a careful operator would:
 //
 //   - A changed entry gets its new value where it stands.
 //   - A deleted entry loses its lines.

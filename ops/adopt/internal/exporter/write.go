@@ -42,7 +42,7 @@ func (f tableFile) EditText(format dict.SourceOptions) (text []byte, isEdited bo
 		text, err = editText(original, format, f.entries, f.notes)
 	}
 	if err != nil {
-		f.table.AddNote(fmt.Sprintf("its file is written anew, so its comments and its order remain only in the saved copy: %v", err))
+		f.table.AddNote(fmt.Sprintf("its file is generated instead of edited, so its comments and its order remain only in the saved copy: %v", err))
 		return nil, false
 	}
 	return text, true

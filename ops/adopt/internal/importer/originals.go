@@ -15,7 +15,7 @@ import (
 	"postraft/proxy"
 )
 
-// Postfix no longer reads its original files after a migration, but people and tools go on editing them. A repeated migration carries
+// Postfix no longer reads its original files after a migration, but people and tools keep editing them. A repeated migration carries
 // such edits over. There are two kinds: new entries in a table file (fileedits.go), and a new password or query in the file of an SQL
 // or LDAP table (sourcefiles.go).
 

@@ -16,7 +16,7 @@ import (
 // does not guess. It proposes a destination for every such table at once, which the operator confirms with --name.
 
 // checkDestinations returns an error if the way back lacks the destination of a raft table. Mirrors alone do not block it, because
-// Postfix can go on reading them.
+// Postfix can continue to read them.
 func (p *Plan) checkDestinations() error {
 	options := map[string]string{} // by raft table
 	isBlocked := false

@@ -2,7 +2,7 @@ package plan
 
 // A preview shows what --apply does, and also the commands for a migration by hand. The two plans differ: by hand there are no mirrors,
 // but an operator can give sources to an agent that --apply cannot configure. Reading and comparing the tables can take minutes, so the
-// second plan takes over the results of the first wherever they agree.
+// second plan reuses the results of the first wherever they agree.
 
 // ByHandInstead returns the plan for a migration by hand with the options of a plan from ForApply, whose tables have been loaded and
 // compared. remainder is the part of that plan whose tables have yet to be loaded and compared.
