@@ -160,20 +160,26 @@ func (s *Service) sourceWarning(table string) (warning api.Warning, ok bool) {
 // watchedFileWarning returns the warning for a change of a table that some node imports from a watched
 // file. ok is false if no node does.
 func (s *Service) watchedFileWarning(table string) (warning api.Warning, ok bool) {
+	files := s.watchedFilesOf(table)
+	if files == "" {
+		return api.Warning{}, false
+	}
+	return api.Warning{
+		Kind:  api.WarnWatchedFile,
+		Table: table,
+		Text:  fmt.Sprintf("table %s is imported from the file %s, whose next change undoes this one", table, files),
+	}, true
+}
+
+// watchedFilesOf names the files from which nodes import a table. It returns "" if there are none.
+func (s *Service) watchedFilesOf(table string) string {
 	var files []string
 	for _, file := range s.node.WatchedFiles() {
 		if file.Table == table {
 			files = append(files, file.Node+":"+file.Path)
 		}
 	}
-	if len(files) == 0 {
-		return api.Warning{}, false
-	}
-	return api.Warning{
-		Kind:  api.WarnWatchedFile,
-		Table: table,
-		Text:  fmt.Sprintf("table %s is imported from the file %s, whose next change undoes this one", table, strings.Join(files, " and ")),
-	}, true
+	return strings.Join(files, " and ")
 }
 
 // CheckWritable returns an error unless the caller could change entries of a table without overriding

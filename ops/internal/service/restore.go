@@ -26,8 +26,8 @@ func (s *Session) RestoreTable(ctx context.Context, table string, index uint64, 
 // Restoring all tables is the last resort after a disaster, so it goes ahead even if sources will
 // overwrite some of them. Result.Warnings then names those.
 func (s *Session) RestoreSnapshot(ctx context.Context, snapshot io.Reader, names []string, opts WriteOptions) (Result, error) {
-	onlyWarns := len(names) == 0 || opts.DryRun
-	opts.OverrideSource = opts.OverrideSource || onlyWarns
+	isForced := opts.OverrideSource && len(names) > 0 && !opts.DryRun
+	opts.OverrideSource = opts.OverrideSource || len(names) == 0 || opts.DryRun
 	op := &tables.LoadSnapshot{Snapshot: snapshot, Tables: names, Memory: s.Memory()}
 	result, err := s.Submit(ctx, op, opts)
 	if err != nil {
@@ -35,17 +35,44 @@ func (s *Session) RestoreSnapshot(ctx context.Context, snapshot io.Reader, names
 	}
 
 	result.Tables = op.Restored()
-	if onlyWarns {
-		for _, table := range result.Tables {
-			if warning, ok := s.service.sourceWarning(table); ok {
-				result.Warnings = append(result.Warnings, warning)
-			}
+	// The usual warnings speak of the next sync or the next change of the file, but these do not wait after a restore.
+	result.Warnings = slices.DeleteFunc(result.Warnings, func(warning api.Warning) bool { return warning.Kind == api.WarnWatchedFile })
+	for _, table := range result.Tables {
+		result.Warnings = append(result.Warnings, s.service.reimportWarnings(table)...)
+		if !isForced {
+			result.Warnings = append(result.Warnings, s.service.resyncWarnings(table)...)
 		}
 	}
 	if !opts.DryRun {
 		result.Warnings = append(result.Warnings, s.service.rememberSources(op.Sources())...)
 	}
 	return result, nil
+}
+
+// reimportWarnings warns if a watched file will replace the entries that a snapshot has given a table.
+func (s *Service) reimportWarnings(table string) []api.Warning {
+	files := s.watchedFilesOf(table)
+	if files == "" {
+		return nil
+	}
+	return []api.Warning{{
+		Kind:  api.WarnWatchedFile,
+		Table: table,
+		Text:  fmt.Sprintf("table %s is imported from the file %s, which replaces the restored entries at once", table, files),
+	}}
+}
+
+// resyncWarnings warns if a source will replace the entries that a snapshot has given a table.
+func (s *Service) resyncWarnings(table string) []api.Warning {
+	source, ok := s.sources.SourceOf(table)
+	if !ok {
+		return nil
+	}
+	return []api.Warning{{
+		Kind:  api.WarnSourceOwned,
+		Table: table,
+		Text:  fmt.Sprintf("table %s is synchronized from %s, which replaces the restored entries at once", table, source.Source),
+	}}
 }
 
 // rememberSources keeps restored tables from freezing unnoticed in a cluster that lacks their sources. It returns a warning for each.

@@ -1,0 +1,40 @@
+package rollout_test
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"postraft/dict/testkit"
+	"postraft/ops/adopt/internal/rollout"
+)
+
+// TestDisk_FailedWrite ensures that adopt leaves main.cf intact on a full disk, and behind a link that another user has placed.
+func TestDisk_FailedWrite(t *testing.T) {
+	for name, obstruct := range map[string]func(t *testing.T, link string){
+		"full disk": func(t *testing.T, link string) {
+			testkit.FillDisk(t, link+".ballast")
+		},
+		"link of another user": func(t *testing.T, link string) {
+			if err := os.Lchown(link, 12345, 12345); err != nil {
+				t.Skipf("needs root: %v", err)
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			link := filepath.Join(testkit.SmallDisk(t, 64<<10), "main.cf")
+			if err := errors.Join(os.WriteFile(link+".real", []byte("before"), 0o644), os.Symlink("main.cf.real", link)); err != nil {
+				t.Fatal(err)
+			}
+			obstruct(t, link)
+			disk := rollout.NewDisk(rollout.Files{link: []byte("before")})
+			if err := disk.Write(rollout.Files{link: []byte("after")}); err == nil {
+				t.Error("the write has succeeded")
+			}
+			if content, err := os.ReadFile(link); err != nil || string(content) != "before" {
+				t.Errorf("main.cf has %q (%v)", content, err)
+			}
+		})
+	}
+}
