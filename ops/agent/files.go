@@ -91,7 +91,7 @@ func (a *agent) openMigrationMonitor() *adopted.Monitor {
 		Logger:   a.log,
 		Table:    a.currentTable,
 		Settings: a.migrationSettings,
-		Peers:    func(ctx context.Context) []*site.Member { return a.service.OtherRelays(ctx) }, // The service is created later.
+		Peers:    func() []*site.Member { return a.service.OtherRelays() }, // The service is created later.
 	})
 }
 

@@ -72,6 +72,7 @@ var firstDayHints = map[int]map[string]string{
 		"undo":                         "postraft history",
 	},
 	cli.ExitData: {
+		"history 192.0.2.1":                              "postraft find",
 		"history a@example.com":                          "postraft find",
 		"get a@example.com virtual":                      "comes first",
 		"get hash:/etc/postfix/virtual a":                "mean \"virtual\"",
@@ -92,7 +93,6 @@ var firstDayHints = map[int]map[string]string{
 	},
 	cli.ExitNotFound: {
 		"remove a@example.com": "postraft delete",
-		"history 192.0.2.1":    "postraft find",
 		"list example.com":     "postraft find",
 	},
 }

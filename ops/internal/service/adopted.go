@@ -69,6 +69,6 @@ func (s *Session) migrationReview(names []string) api.Review {
 }
 
 // OtherRelays returns one instance for each configuration that another node has.
-func (s *Service) OtherRelays(ctx context.Context) []*site.Member {
-	return s.site.OtherRelays(ctx)
+func (s *Service) OtherRelays() []*site.Member {
+	return s.site.OtherRelays()
 }

@@ -143,7 +143,8 @@ func syntaxFlaw(key string) flaw {
 	case addressList.MatchString(key):
 		return flaw{why: "a comma or a semicolon is part of the key", hint: "give each address its own entry, with white space before the value"}
 	case strings.HasSuffix(key, ".") && len(key) > 1:
-		return flaw{why: "Postfix looks up names and networks without a dot at the end", hint: "write " + findings.Shorten(strings.TrimRight(key, "."))}
+		name := strings.TrimRight(key, ".")
+		return flaw{why: "Postfix looks up names and networks without a dot at the end", hint: "write " + findings.Shorten(name)}
 	default:
 		return flaw{}
 	}

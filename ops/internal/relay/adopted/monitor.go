@@ -33,7 +33,7 @@ type Config struct {
 	Settings func() Settings
 
 	// Peers returns the Postfix instances of the other nodes. One may stand for several with equal settings.
-	Peers func(ctx context.Context) []*site.Member
+	Peers func() []*site.Member
 }
 
 // Settings are those of the agent that matter to a migration.
@@ -287,7 +287,7 @@ func (m *Monitor) compareLocked(instances []instance) []finding {
 
 // compareWithPeersLocked returns a finding for each instance of this host, migrated or not, that lacks raft tables of the other relays.
 func (m *Monitor) compareWithPeersLocked(ctx context.Context, settings Settings) []finding {
-	peers := m.config.Peers(ctx)
+	peers := m.config.Peers()
 	if len(peers) == 0 {
 		return nil
 	}

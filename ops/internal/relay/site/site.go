@@ -96,7 +96,11 @@ func (s *Site) View(ctx context.Context) *View {
 	if s.config.Node.LeaderID() != "" {
 		s.config.Board.WaitCurrent(ctx)
 	}
+	return s.postedView()
+}
 
+// postedView returns the relays as the board has them now. It reads no file, and does not wait.
+func (s *Site) postedView() *View {
 	entries := s.config.Board.Read(subject)
 	s.mu.Lock()
 	defer s.mu.Unlock()

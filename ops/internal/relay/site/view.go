@@ -1,7 +1,6 @@
 package site
 
 import (
-	"context"
 	"maps"
 	"slices"
 
@@ -75,10 +74,10 @@ func (s *Site) newView(hosts []decodedHost) *View {
 	return view
 }
 
-// OtherRelays returns one member of each group that has one on another node.
-func (s *Site) OtherRelays(ctx context.Context) []*Member {
+// OtherRelays returns one member of each group that has one on another node. It is cheap enough for a periodic job.
+func (s *Site) OtherRelays() []*Member {
 	var others []*Member
-	for _, group := range s.View(ctx).Groups {
+	for _, group := range s.postedView().Groups {
 		i := slices.IndexFunc(group.Members, func(member *Member) bool { return member.ID != s.config.Node.ID() })
 		if i >= 0 {
 			others = append(others, group.Members[i])
