@@ -108,7 +108,7 @@ var layers = map[string]layerRule{
 		"internal/support/filestate"}, forbidden: web},
 	"filewatch": {ops: []string{"internal/support/filestate", "api", "tables", "internal/support/task", "internal/support/fsutil"}, forbidden: web},
 	"internal/relay/adopted": {
-		ops:       []string{"api", "route/restriction", "internal/relay/board", "internal/postfix/cfedit", "internal/relay/mta", "internal/relay/site"},
+		ops:       []string{"api", "route/restriction", "internal/relay/board", "internal/postfix/cfedit", "internal/postfix", "internal/relay/mta", "internal/relay/site"},
 		forbidden: web,
 	},
 	"internal/postfix/cfedit": {forbidden: clusters},
@@ -121,7 +121,8 @@ var layers = map[string]layerRule{
 	"internal/postfix/role":     {forbidden: web},
 	"internal/access/tenant":    {forbidden: slices.Concat(web, clusters)},
 	"internal/stale/stalerule":  {ops: []string{"internal/relay/mta", "route/conf", "route/restriction"}, forbidden: slices.Concat(web, clusters)},
-	"internal/stale/staleness":  {ops: []string{"api", "internal/relay/mta", "internal/stale/stalerule", "internal/support/task", "route/conf"}, forbidden: web},
+	"internal/stale/staleness":  {ops: []string{"api", "internal/relay/mta", "internal/stale/stalerule", "internal/stale/forecast", "route/conf"}, forbidden: web},
+	"internal/stale/forecast":   {ops: []string{"internal/relay/mta", "internal/stale/stalerule", "route", "route/conf"}, forbidden: slices.Concat(web, clusters)},
 	"internal/service/listing":  {ops: []string{"tables"}, forbidden: web},
 	"internal/service/domains":  {ops: []string{"api", "tables", "route", "internal/postfix/role"}, forbidden: web},
 	"internal/service/people":   {ops: []string{"api", "tables", "route", "internal/service/domains", "internal/postfix/role"}, forbidden: web},
@@ -175,7 +176,7 @@ func checkRule(siblings ...string) layerRule {
 func adoptRule(step string) layerRule {
 	rule := layerRule{
 		ops: []string{"api", "client", "tables", "sourcesync", "internal/relay/mirror", "internal/relay/adopted", "internal/postfix/cost",
-			"internal/postfix/cfedit", "internal/postfix"},
+			"internal/postfix/cfedit", "internal/postfix", "internal/relay/mta", "internal/stale/stalerule", "internal/stale/forecast"},
 		forbidden: slices.Concat(web, flags),
 	}
 	steps := []string{"rollout", "observe", "load", "verify", "plan", "importer", "exporter", "diff", "apply", ""}

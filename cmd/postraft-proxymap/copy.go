@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"postraft/dict"
@@ -68,15 +69,18 @@ func (s storedCopy) load(configDir string) *copyTables {
 	if err != nil {
 		return unavailableTables(fmt.Errorf("the standby copy is unusable: %w", err))
 	}
-	return &copyTables{copy: loaded, rule: loaded.Rules[filepath.Clean(configDir)]}
+	rule := loaded.Rules[filepath.Clean(configDir)]
+	targets := sync.OnceValue(func() stale.Targets { return rule.Targets(loaded.State) })
+	return &copyTables{copy: loaded, rule: rule, targets: targets}
 }
 
 // copyTables implements proxy.Tables and proxy.MissChecker. It is immutable.
 type copyTables struct {
 	unavailable error // why there is no copy; the other fields are nil if it is set
 
-	copy *standby.Copy
-	rule *stale.Rule // nil if the copy has none for this Postfix instance
+	copy    *standby.Copy
+	rule    *stale.Rule // nil if the copy has none for this Postfix instance
+	targets func() stale.Targets
 }
 
 // unavailableTables returns tables in which every lookup fails for the given reason.
@@ -119,7 +123,7 @@ func (c *copyTables) CheckMiss(_ string, miss stale.Miss) error {
 		}
 		return errNoRule
 	}
-	if len(c.rule.Rejects(miss, c.copy.State)) > 0 {
+	if len(c.rule.RejectsOrBounces(miss, c.copy.State, c.targets)) > 0 {
 		return errUnknownRecipient
 	}
 	return nil

@@ -11,6 +11,9 @@
 //
 // A known recipient is found before that search ends. So RETRY for the last miss defers exactly the unknown recipients.
 //
+// Two other searches can decide about a recipient: that of an access table (access.go), and that of the aliases where smtpd(8) does not
+// validate the recipient (unlisted.go).
+//
 // A Rule says which miss that is in one Postfix instance. The agent derives it from main.cf and master.cf. It is plain data, so that
 // the front end can apply a stored copy while the agent is down. The JSON names must therefore not change.
 package stale
@@ -42,6 +45,10 @@ type Tables interface {
 type Rule struct {
 	Deciders map[string]Decider `json:"deciders,omitempty"` // by Miss.Table
 	NoUTF8   bool               `json:"no_utf8,omitempty"`  // smtputf8_enable is off, so Postfix folds only ASCII letters
+
+	AccessLists map[string]AccessList `json:"access_lists,omitempty"` // by Miss.Table
+	Unlisted    *Unlisted             `json:"unlisted,omitempty"`
+	Delimiters  string                `json:"delimiters,omitempty"` // recipient_delimiter, if one of those two needs it
 }
 
 // A Decider is a table whose miss decides that a recipient is unknown, usually the last one in a parameter such as
@@ -65,6 +72,9 @@ type Decider struct {
 // Rejects returns the raft tables in which a newer entry could have saved the recipient whom this miss rejects. The caller answers
 // RETRY if one of them is stale. The result is empty if the miss is harmless, and must not be modified.
 func (r *Rule) Rejects(miss Miss, tables Tables) (dependsOn []string) {
+	if list, isList := r.AccessLists[miss.Table]; isList && r.isRejectedBy(list, miss.Key, tables) {
+		return []string{list.RaftTable}
+	}
 	decider, isDecider := r.Deciders[miss.Table]
 	if !isDecider || !decider.isLastKey(miss.Key) {
 		return nil
@@ -93,6 +103,16 @@ func (d Decider) isLastKey(key []byte) bool {
 	return at == 0
 }
 
+// splitPlain splits a key of the form user@domain or user@. It fails if the key has an extension or quotes, because Postfix then tries
+// the same key without them.
+func (r *Rule) splitPlain(key []byte) (user, domain []byte, ok bool) {
+	at := bytes.LastIndexByte(key, '@')
+	if at <= 0 || key[0] == '"' || bytes.IndexAny(key[:at], r.Delimiters) > 0 {
+		return nil, nil, false
+	}
+	return key[:at], key[at+1:], true
+}
+
 // has reports whether a raft table has a key. An error can be ignored here: Postfix makes the same lookup itself, and then defers.
 func has(tables Tables, table string, key []byte) bool {
 	_, found, _ := tables.Lookup(table, key)
@@ -114,9 +134,10 @@ type DomainList []DomainPattern
 
 // A DomainPattern matches either some names, or the keys of a raft table.
 type DomainPattern struct {
-	Names     []string `json:"names,omitempty"` // folded and sorted
-	RaftTable string   `json:"raft_table,omitempty"`
-	Negated   bool     `json:"negated,omitempty"` // a match excludes the domain from the list, as with "!example.com"
+	Names      []string `json:"names,omitempty"` // folded and sorted
+	RaftTable  string   `json:"raft_table,omitempty"`
+	Negated    bool     `json:"negated,omitempty"`    // a match excludes the domain from the list, as with "!example.com"
+	Subdomains bool     `json:"subdomains,omitempty"` // the pattern also matches the subdomains of its domains
 }
 
 func (l DomainList) contains(domain []byte, tables Tables) bool {
@@ -129,6 +150,17 @@ func (l DomainList) contains(domain []byte, tables Tables) bool {
 }
 
 func (p DomainPattern) matches(domain []byte, tables Tables) bool {
+	for !p.matchesExactly(domain, tables) {
+		_, parent, hasParent := bytes.Cut(domain, []byte("."))
+		if !p.Subdomains || !hasParent {
+			return false
+		}
+		domain = parent
+	}
+	return true
+}
+
+func (p DomainPattern) matchesExactly(domain []byte, tables Tables) bool {
 	if p.RaftTable != "" {
 		return has(tables, p.RaftTable, domain)
 	}

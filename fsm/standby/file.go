@@ -125,9 +125,11 @@ func (f *File) readHead() (head, *snapshot.Reader, error) {
 		return head{}, nil, err
 	}
 	var h head
-	ignoreAppendix := func(io.Reader) {}
-	err = in.Head(&h, ignoreAppendix)
-	return h, in, err
+	var appendixErr error
+	if err := in.Head(&h, func(appendix io.Reader) { appendixErr = h.restoreRules(appendix) }); err != nil {
+		return head{}, nil, err
+	}
+	return h, in, appendixErr
 }
 
 // readJournal reads what follows the base. It returns the records, and the settings that are in effect after them.

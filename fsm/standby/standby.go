@@ -99,6 +99,7 @@ func (c *Copy) encode() (head, *snapshot.Body) {
 // Save replaces the copy in a data directory by one without a journal, and syncs it. Only its owner can read the file.
 func (c *Copy) Save(dataDir string) error {
 	h, body := c.encode()
+	appendix := h.splitOffRules()
 	path := Path(dataDir)
 	options := safefile.Options{
 		IfExists: safefile.Overwrite,
@@ -106,7 +107,7 @@ func (c *Copy) Save(dataDir string) error {
 		TempName: filepath.Base(path) + ".new", // The SELinux policy labels the file by this name.
 	}
 	return safefile.WriteFunc(path, options, func(file *os.File) error {
-		return snapshot.Write(file, h, nil, body)
+		return snapshot.Write(file, h, appendix, body)
 	})
 }
 

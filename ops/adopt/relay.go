@@ -137,6 +137,9 @@ func (r *Relay) Apply(ctx context.Context, p *Plan, steps *Steps) (*Outcome, err
 	if err != nil {
 		return nil, err
 	}
+	if !p.current().IsWayBack() {
+		outcome.Notes = append(outcome.Notes, r.locked.StaleLimits(ctx)...)
+	}
 	if p.export != nil {
 		outcome.Notes = append(outcome.Notes, p.export.LateChanges(ctx, r.config.Agent)...)
 	}

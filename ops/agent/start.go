@@ -197,9 +197,9 @@ func (a *agent) waitForCatchUp(ctx context.Context) <-chan struct{} {
 	doneCh := make(chan struct{})
 	a.tasks.Go(func() {
 		defer close(doneCh)
-		ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
+		catchUpCtx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 		defer cancel()
-		if err := a.node.WaitReady(ctx); err != nil {
+		if err := a.node.WaitReady(catchUpCtx); err != nil {
 			a.log.Info("this node has not caught up yet", "err", err)
 		}
 		if len(a.settings.proxymapSockets) > 0 {

@@ -114,9 +114,54 @@ relay_recipient_maps = proxy:raft:recipients
 	expect(unknown, "550")
 }
 
+// TestStale_Unvalidated ensures that a new alias is deferred where smtpd(8) does not search the mailboxes, and that known mail is not,
+// even for a list with a member that no table has.
+func TestStale_Unvalidated(t *testing.T) {
+	t.Parallel()
+	l := newStaleLab(t)
+	l.raftTable("aliases", "hash", "all@box.test ann@box.test, gone@box.test\n")
+	l.raftTable("mailboxes", "hash", "ann@box.test x\nsales-eu@box.test x\nbob@relay.test x\n")
+	l.raftTable("routes", "hash", "bob@relay.test discard:\n")
+	l.configure(`
+mydestination =
+recipient_delimiter = -
+virtual_alias_maps = proxy:raft:synced proxy:raft:aliases
+virtual_mailbox_domains = box.test
+virtual_mailbox_maps = proxy:raft:mailboxes
+virtual_transport = discard
+relay_domains = relay.test
+relay_recipient_maps = proxy:raft:mailboxes
+relay_transport = error
+transport_maps = proxy:raft:routes
+`, "smtp inet n - n - - smtpd\nsubmission inet n - n - - smtpd -o smtpd_reject_unlisted_recipient=no\n")
+	l.startPostfix()
+	expect := func(port, recipients, code string) {
+		t.Helper()
+		for _, recipient := range strings.Fields(recipients) {
+			q := messageTo(recipient)
+			q.port = port
+			if reply := l.send(q, "m@lab.test", false); !strings.HasPrefix(reply, code) {
+				t.Errorf("%s on port %s: got %q, want %s", recipient, port, reply, code)
+			}
+		}
+	}
+	expect("25", "new@relay.test", "550")
+	expect("587", "new@box.test", "250")
+
+	status := l.breakSource()
+	for _, port := range []string{"25", "587"} {
+		expect(port, "new@relay.test new@box.test new-x@box.test", "451")
+		expect(port, "all@box.test ann-x@box.test sales-eu@box.test bob@relay.test x@far.test", "250")
+	}
+	if !strings.HasSuffix(strings.Join(status.Warnings, "\n"), "its source fails on mx; unknown recipients are deferred") {
+		t.Errorf("the warnings are %q", status.Warnings)
+	}
+}
+
 // TestStale_LikeCurrentRelay sends the same messages to random sites before and after a table becomes stale. Invariants:
 //
-//  1. A message has the same reply and the same copies, unless a rejection or a bounce has become a deferral.
+//  1. A message has the same reply and the same copies, unless a rejection, a bounce, or mail for a recipient that its
+//     class does not list, has become a deferral.
 //  2. An unknown recipient is still rejected only if the status warns of that parameter.
 //  3. route predicts the reply.
 //
@@ -162,9 +207,10 @@ func TestStale_LikeCurrentRelay(t *testing.T) {
 
 // A receipt is what has become of one message.
 type receipt struct {
-	reply     string
-	predicted string   // the reply according to route
-	copies    []string // sorted; see describeCopy
+	reply      string
+	predicted  string   // the reply according to route
+	isUnlisted bool     // according to route, the message is passed on for a recipient that its class does not list
+	copies     []string // sorted; see describeCopy
 }
 
 // sendAll sends some messages, and waits for their delivery. The name of the round must be new in the log.
@@ -175,6 +221,9 @@ func (l *lab) sendAll(round string, questions []question) []receipt {
 		result, err := l.client.Route(l.t.Context(), q.Mail)
 		kit.Must(l.t, err)
 		receipts[i] = receipt{predicted: result.Reply, reply: l.send(q, messageID(i), false)}
+		receipts[i].isUnlisted = slices.ContainsFunc(result.Destinations, func(copied route.Destination) bool {
+			return copied.Cause == route.CauseUnlistedRecipient && !strings.HasPrefix(copied.Address, "final")
+		})
 	}
 	testkit.Eventually(l.t, "the deliveries", func() error {
 		if files := l.QueueFiles("incoming", "active", "incoming"); len(files) > 0 {
@@ -207,6 +256,8 @@ func compareWithCurrent(stale, current receipt, warnings string) (verdict string
 		return "rejection deferred", nil
 	case isDeferred && strings.Contains(strings.Join(current.copies, "\n"), " bounced "):
 		return "bounce deferred", nil
+	case isDeferred && current.isUnlisted:
+		return "unlisted recipient deferred", nil
 	case stale.reply != current.reply || !slices.Equal(stale.copies, current.copies):
 		return "", errors.New("the message has another fate")
 	case stale.reply[0] == '2':

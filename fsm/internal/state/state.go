@@ -115,6 +115,15 @@ func (s *State) Next(name string, after []byte) (key, value []byte, found bool, 
 	return key, value, found, nil
 }
 
+// Entries yields the keys and values of a table in the order of the keys, and nothing if there is no such table. It ignores an
+// uncommitted tail.
+func (s *State) Entries(name string) iter.Seq2[[]byte, []byte] {
+	if t, exists := s.tables[name]; exists {
+		return t.All()
+	}
+	return func(func(key, value []byte) bool) {}
+}
+
 // Each yields all tables and their names, in no particular order.
 func (s *State) Each() iter.Seq2[string, *table.Table] { return maps.All(s.tables) }
 

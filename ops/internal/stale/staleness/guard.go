@@ -20,6 +20,7 @@ import (
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/relay/mta"
+	"postraft/ops/internal/stale/forecast"
 )
 
 // outageWarningDelay is how long an outage is transient. A start, a slow election or a large import is usually over by then.
@@ -63,6 +64,8 @@ type Guard struct {
 	config    Config
 	plans     atomic.Pointer[plans]
 	searches  openSearches
+	targets   instanceCache[stale.Targets]
+	forecasts instanceCache[forecast.Forecast]
 	prepareCh chan prepareRequest
 }
 
@@ -117,12 +120,14 @@ func (g *Guard) areAllCurrent() bool {
 }
 
 // CheckMiss returns an error if Postfix must get RETRY instead of "not found". instance is the configuration directory of the Postfix
-// that asks, or OwnSockets. CheckMiss does not block, and allocates nothing while all tables are current.
+// that asks, or OwnSockets. CheckMiss allocates nothing while all tables are current. It waits for no disk or network, but the first
+// unknown recipient after a change of stale aliases has it read all of them.
 func (g *Guard) CheckMiss(instance string, miss stale.Miss) error {
 	if g.areAllCurrent() {
 		return nil
 	}
-	plan := g.plans.Load().of(instance)
+	current := g.plans.Load()
+	plan := current.of(instance)
 
 	if miss.RaftTable != "" {
 		// The rule cannot tell whether a miss is harmless in a table whose uses it does not know.
@@ -136,7 +141,10 @@ func (g *Guard) CheckMiss(instance string, miss stale.Miss) error {
 		}
 	}
 
-	dependsOn := plan.Rule.Rejects(miss, g.config.Node.FSM().State())
+	state := g.config.Node.FSM().State()
+	dependsOn := plan.Rule.RejectsOrBounces(miss, state, func() stale.Targets {
+		return g.targets.get(current.setups[current.dirOf(instance)], plan, state, func() stale.Targets { return plan.Rule.Targets(state) })
+	})
 	if state, isStale := g.firstStale(dependsOn); isStale {
 		return fmt.Errorf("%s; %w", state, stale.ErrUnknownRecipient)
 	}

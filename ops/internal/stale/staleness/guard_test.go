@@ -206,7 +206,7 @@ func TestGuard_FollowsMainCF(t *testing.T) {
 	addLine("no equals sign")
 	r.expect(t, "recipients", "@relay.test", stale.ErrUnknownRecipient)
 
-	addLine("canonical_maps = proxy:raft:recipients")
+	addLine("canonical_maps = proxy:raft:recipients regexp:/etc/postfix/canonical")
 	testkit.Eventually(t, "the new rule", func() error { return r.miss("recipients", "@relay.test") })
 	r.expectWarning(t, fmt.Sprintf("relay_recipient_maps of %s still rejects", dir))
 }

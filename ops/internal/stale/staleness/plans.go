@@ -13,7 +13,6 @@ import (
 	"postraft/dict/stale"
 	"postraft/ops/internal/relay/mta"
 	"postraft/ops/internal/stale/stalerule"
-	"postraft/ops/route/conf"
 )
 
 // This file keeps a plan, which is a rule with its limits, for each Postfix instance of the host. One goroutine derives the plans from
@@ -30,8 +29,10 @@ const (
 	maxPause    = 5 * time.Second
 	pauseFactor = 20
 
-	// prepareTimeout limits how long the first lookups of an instance wait for its plan.
-	prepareTimeout = time.Second
+	// prepareTimeout limits how long the first lookups of an instance wait for its plan. They wait longer after a start of the agent,
+	// because there is no earlier plan to defer unknown recipients with.
+	prepareTimeout      = time.Second
+	firstPrepareTimeout = 10 * time.Second
 
 	// maxPrepareRequests exceeds the number of instances on any usual host.
 	maxPrepareRequests = 64
@@ -40,30 +41,35 @@ const (
 // plans is the result of one refresh. It is immutable.
 type plans struct {
 	policy   Policy
-	byDir    map[string]*stalerule.Plan // by configuration directory; with the policy Reject, their rules are empty
+	byDir    map[string]*stalerule.Plan // by configuration directory; with the policy Reject, their rules are empty; nil at first
 	selected string                     // the directory for which OwnSockets stands
 	clients  []string                   // the instances that look up tables, whether or not they have a plan
 
 	// A plan is derived again only when one of these changes.
-	configs       map[string]*conf.Config // by directory
+	setups        map[string]mta.Setup // by directory
 	mirrors       map[string]string
 	patternTables []string
 }
 
 // find returns the plan of an instance, or nil.
 func (p *plans) find(instance string) *stalerule.Plan {
+	return p.byDir[p.dirOf(instance)]
+}
+
+// dirOf returns the configuration directory of an instance.
+func (p *plans) dirOf(instance string) string {
 	if instance == OwnSockets {
-		return p.byDir[p.selected]
+		return p.selected
 	}
-	return p.byDir[filepath.Clean(instance)]
+	return filepath.Clean(instance)
 }
 
 // of returns the plan of an instance. If there is none, the result defers nothing and covers no table.
-func (p *plans) of(instance string) stalerule.Plan {
+func (p *plans) of(instance string) *stalerule.Plan {
 	if plan := p.find(instance); plan != nil {
-		return *plan
+		return plan
 	}
-	return stalerule.Plan{}
+	return &stalerule.Plan{}
 }
 
 // Rules returns the rule of each instance whose configuration is known, by its directory. A pointer changes only with its plan.
@@ -110,12 +116,17 @@ func (g *Guard) Prepare(ctx context.Context, instance string) {
 	default:
 		return // So many requests are waiting that a refresh is certain to follow.
 	}
-	if g.plans.Load().find(instance) != nil && g.areAllCurrent() {
+	current := g.plans.Load()
+	if current.find(instance) != nil && g.areAllCurrent() {
 		return
+	}
+	timeout := prepareTimeout
+	if current.byDir == nil && !g.areAllCurrent() {
+		timeout = firstPrepareTimeout
 	}
 	select {
 	case <-request.doneCh:
-	case <-time.After(prepareTimeout):
+	case <-time.After(timeout):
 	case <-ctx.Done():
 	}
 }
@@ -151,7 +162,7 @@ func (g *Guard) refresh(ctx context.Context, clients []string) {
 		policy:        g.config.Policy(),
 		byDir:         map[string]*stalerule.Plan{},
 		clients:       slices.Clone(clients),
-		configs:       map[string]*conf.Config{},
+		setups:        map[string]mta.Setup{},
 		mirrors:       g.config.Mirrors(),
 		patternTables: g.patternTables(),
 	}
@@ -168,9 +179,9 @@ func (g *Guard) refresh(ctx context.Context, clients []string) {
 		if next.selected == "" {
 			next.selected = dir
 		}
-		next.configs[dir] = instance.Config
+		next.setups[dir] = instance.Setup
 		next.byDir[dir] = previous.byDir[dir]
-		if !hasSameSettings || instance.Config != previous.configs[dir] {
+		if !hasSameSettings || instance.Config != previous.setups[dir].Config {
 			if plan := next.derive(instance); !reflect.DeepEqual(plan, previous.byDir[dir]) {
 				next.byDir[dir] = plan
 			}

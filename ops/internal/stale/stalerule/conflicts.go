@@ -123,14 +123,19 @@ func requiresLogin(service *conf.Service) bool {
 
 // restrictionsOf returns the restrictions in all lists and classes of an SMTP service.
 func restrictionsOf(service *conf.Service) []restriction.Restriction {
-	var all []restriction.Restriction
+	return slices.Concat(restrictionListsOf(service)...)
+}
+
+// restrictionListsOf is like restrictionsOf, but keeps the lists and classes apart.
+func restrictionListsOf(service *conf.Service) [][]restriction.Restriction {
+	var lists [][]restriction.Restriction
 	for _, list := range restriction.Lists() {
-		all = append(all, list.Parse(service.Value(list.Parameter))...)
+		lists = append(lists, list.Parse(service.Value(list.Parameter)))
 	}
 	for _, class := range dict.Words(service.Value("smtpd_restriction_classes")) {
-		all = append(all, restriction.RecipientList.Parse(service.Value(class))...)
+		lists = append(lists, restriction.RecipientList.Parse(service.Value(class)))
 	}
-	return all
+	return lists
 }
 
 // enforcedBy has the restrictions that search for an address in its class, each with the parameter that implies it.

@@ -7,6 +7,9 @@
 //  1. Find the searches that can reject a recipient: one for each address class, and more if master.cf overrides it (search.go).
 //  2. In each search, choose a decider: the last table that postraft serves, and whose other uses RETRY cannot disturb (conflicts.go).
 //  3. For virtual_alias_maps, which is searched for every recipient, describe the virtual alias domains (domains.go).
+//  4. Add the access tables that list recipients (access.go), and the mail that smtpd(8) does not validate (unlisted.go).
+//
+// Package forecast then traces unknown recipients under the rule, to find out what it achieves.
 package stalerule
 
 import (
@@ -41,8 +44,32 @@ type Plan struct {
 	// LookedUp has the raft tables that the instance uses for more than a cache.
 	LookedUp []string
 
+	// RecipientTables has those that can concern a recipient, unlike a list of banned clients, for example.
+	RecipientTables []string
+
 	// Covered has the raft tables that the instance uses. The rule can judge a miss only in these.
 	Covered map[string]bool
+
+	// Classes has the four address classes. Files has the content of the local files that their domains or myorigin need, by path.
+	Classes []Class
+	Files   map[string][]byte
+}
+
+// A Class is an address class of Postfix.
+type Class struct {
+	Domains    string // the parameter, such as relay_domains
+	Recipients string // likewise, such as relay_recipient_maps
+	Lists      []DomainSource
+
+	// Remedy says how to defer the unknown recipients whom smtpd(8) does not validate. It is empty if that is done, or cannot be done.
+	Remedy string
+}
+
+// A DomainSource is one word in the list of domains of a class.
+type DomainSource struct {
+	stale.DomainPattern
+	Table     string // as in main.cf; empty for a domain
+	IsUnknown bool   // the agent cannot list its domains
 }
 
 // A Gap is a search that still rejects unknown recipients while its tables are stale.
@@ -63,11 +90,15 @@ type planner struct {
 // Derive returns the plan for an instance. Equal inputs give equal plans.
 func Derive(instance Instance) *Plan {
 	p := &planner{Instance: instance, uses: instance.Uses()}
+	p.plan.Files = map[string][]byte{}
 	p.searches = p.findSearches()
 	p.plan.LookedUp = slices.Sorted(maps.Keys(p.FirstParameters()))
 	p.plan.Covered = map[string]bool{}
-	for table := range p.RaftTableUses() {
+	for table, uses := range p.RaftTableUses() {
 		p.plan.Covered[table] = true
+		if slices.ContainsFunc(uses, concernsRecipients) {
+			p.plan.RecipientTables = union(p.plan.RecipientTables, []string{table})
+		}
 	}
 	p.plan.Rule = stale.Rule{
 		Deciders: map[string]stale.Decider{},
@@ -82,7 +113,15 @@ func Derive(instance Instance) *Plan {
 			p.addGap(search, err)
 		}
 	}
+	p.addAccessLists()
+	p.addClasses()
 	return &p.plan
+}
+
+func concernsRecipients(use catalog.Use) bool {
+	entry := catalog.Of(use)
+	hasAddresses := slices.Contains([]catalog.KeyForm{catalog.AddressKeys, catalog.RecipientKeys, catalog.TransportKeys}, entry.Keys)
+	return hasAddresses || entry.Role == catalog.Domains || entry.Role == catalog.LocalAliases
 }
 
 // addDecider adds the decider of a search to the rule, or returns why it has none.

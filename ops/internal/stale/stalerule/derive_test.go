@@ -20,7 +20,10 @@ const (
 		local_recipient_maps = proxy:unix:passwd.byname hash:/aliases;`
 	masterCF = "smtp inet n - n - - smtpd\ncleanup unix n - n - 0 cleanup\nrewrite unix - - n - - trivial-rewrite\n"
 
-	sharedLogins = "smtpd_sender_login_maps = proxy:raft:users; smtpd_sender_restrictions = "
+	// withoutUnlisted keeps the rule from judging recipients in the aliases, which would close most gaps.
+	withoutUnlisted = "sender_bcc_maps = hash:/copies; "
+
+	sharedLogins = withoutUnlisted + "smtpd_sender_login_maps = proxy:raft:users; smtpd_sender_restrictions = "
 )
 
 // raftTables has one entry: the catch-all of relay.test, in the table catchall.
@@ -59,6 +62,7 @@ func derive(t *testing.T, settings string) *stalerule.Plan {
 func TestDerive(t *testing.T) {
 	const relay = "raft:users/@relay.test"
 	const alias = "raft:aliases/@alias.test"
+	const unlisted = "raft:aliases/new@relay.test"
 	lagFilter := strings.ReplaceAll(lagfilter.ForAliases("hash:/local", "proxy:raft:local"), ";", "")
 	for _, tt := range []struct {
 		settings string
@@ -82,13 +86,22 @@ func TestDerive(t *testing.T) {
 
 		{settings: "relay_recipient_maps = proxy:raft:users proxy:raft:aliases", deferred: relay + " " + alias, harmless: "raft:aliases/@relay.test"},
 		{settings: "transport_maps = proxy:raft:users; smtpd_recipient_restrictions = proxy:raft:users", deferred: relay},
-		{settings: "recipient_bcc_maps = proxy:raft:users", harmless: relay, gaps: "relay_recipient_maps"},
+		{settings: withoutUnlisted + "recipient_bcc_maps = proxy:raft:users", harmless: relay, gaps: "relay_recipient_maps"},
+		{settings: "recipient_bcc_maps = proxy:raft:users", deferred: unlisted, harmless: relay},
+		{deferred: unlisted, harmless: "raft:aliases/new@local.test raft:aliases/new@far.test raft:users/new@relay.test"},
+		{settings: "relay_domains = relay.test local.test", harmless: "raft:aliases/new@local.test"},
+		{settings: "relay_recipient_maps = proxy:raft:catchall", harmless: unlisted},
+		{settings: "relay_recipient_maps = hash:/a proxy:raft:users", deferred: relay, harmless: unlisted},
+		{settings: "relay_recipient_maps =", harmless: unlisted},
+		{settings: "virtual_alias_maps = proxy:raft:aliases proxy:raft:patterns", harmless: unlisted},
+		{settings: "transport_maps = proxy:raft:aliases", harmless: unlisted},
+		{settings: "virtual_mailbox_domains = mysql:/q", harmless: unlisted},
 		{
 			settings: "alias_maps = proxy:raft:local; local_recipient_maps = proxy:raft:local; local_delivery_status_filter = " + lagFilter,
 			deferred: "raft:local/@local.test",
 			harmless: "raft:local/bob",
 		},
-		{settings: "future_maps = proxy:raft:users hash:/a", harmless: relay, gaps: "relay_recipient_maps"},
+		{settings: withoutUnlisted + "future_maps = proxy:raft:users hash:/a", harmless: relay, gaps: "relay_recipient_maps"},
 		{settings: sharedLogins + "reject_authenticated_sender_login_mismatch", deferred: relay},
 		{settings: sharedLogins + "reject_sender_login_mismatch permit_sasl_authenticated reject", deferred: relay},
 		{settings: sharedLogins + "reject_sender_login_mismatch permit_mynetworks reject", harmless: relay, gaps: "relay_recipient_maps"},
@@ -111,12 +124,12 @@ func TestDerive(t *testing.T) {
 	} {
 		plan := derive(t, tt.settings)
 		for _, lookup := range strings.Fields(tt.deferred) {
-			if !slices.Contains(plan.Rule.Rejects(missOf(lookup), raftTables{}), "aliases") {
+			if !slices.Contains(plan.Rule.RejectsOrBounces(missOf(lookup), raftTables{}, noTargets), "aliases") {
 				t.Errorf("%s: stale aliases do not defer %s", tt.settings, lookup)
 			}
 		}
 		for _, lookup := range strings.Fields(tt.harmless) {
-			if len(plan.Rule.Rejects(missOf(lookup), raftTables{})) > 0 {
+			if len(plan.Rule.RejectsOrBounces(missOf(lookup), raftTables{}, noTargets)) > 0 {
 				t.Errorf("%s: %s is deferred", tt.settings, lookup)
 			}
 		}
@@ -128,6 +141,10 @@ func TestDerive(t *testing.T) {
 			t.Errorf("%s: got the gaps %v, want %q", tt.settings, plan.Gaps, tt.gaps)
 		}
 	}
+}
+
+func noTargets() stale.Targets {
+	return stale.Targets{}
 }
 
 func missOf(lookup string) stale.Miss {
@@ -161,7 +178,7 @@ func TestDerive_Remedy(t *testing.T) {
 		mailboxes + "hash:/mirror":              {repair},
 		mailboxes + "hash:/mirror hash:/a":      {appendTable, repair},
 	} {
-		gaps := derive(t, settings).Gaps
+		gaps := derive(t, withoutUnlisted+settings).Gaps
 		if len(gaps) != 1 {
 			t.Fatalf("%s: got the gaps %v, want one", settings, gaps)
 		}
@@ -169,6 +186,24 @@ func TestDerive_Remedy(t *testing.T) {
 			if strings.Contains(gaps[0].Reason, step) != slices.Contains(want, step) {
 				t.Errorf("%s: got %q, want the steps %q", settings, gaps[0].Reason, want)
 			}
+		}
+	}
+}
+
+// TestDerive_AccessLists ensures that an access table may defer a recipient only if every use of it tolerates that.
+func TestDerive_AccessLists(t *testing.T) {
+	const check = "smtpd_recipient_restrictions = check_recipient_access proxy:raft:valid"
+	for settings, want := range map[string]bool{
+		check + " reject":                   true,
+		check + " permit_mynetworks reject": false,
+		check + " warn_if_reject reject":    false,
+		check + " reject; smtpd_sender_restrictions = check_sender_access proxy:raft:valid":                    false,
+		check + " reject; smtpd_client_restrictions = check_recipient_access proxy:raft:valid":                 false,
+		"smtpd_recipient_restrictions = check_recipient_access unionmap:{proxy:raft:valid, hash:/more} reject": false,
+	} {
+		dependsOn := derive(t, settings).Rule.Rejects(missOf("raft:valid/new@"), raftTables{})
+		if slices.Contains(dependsOn, "valid") != want {
+			t.Errorf("%s: got %v, want %v", settings, dependsOn, want)
 		}
 	}
 }

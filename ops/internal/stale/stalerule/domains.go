@@ -24,7 +24,8 @@ const maxIncludeDepth = 10
 // An element is one word of a list.
 type element struct {
 	stale.DomainPattern
-	err error // why the domains that it matches are not known
+	table string // see DomainSource
+	err   error  // why the domains that it matches are not known
 }
 
 // aliasDomains returns the virtual alias domains. It records a gap in s if some of them are not known.
@@ -92,7 +93,7 @@ func (p *planner) readList(text string, depth int) []element {
 func (p *planner) readWord(word string, depth int) []element {
 	switch {
 	case strings.HasPrefix(word, "/"):
-		text, err := p.ReadFile(word)
+		text, err := p.readFile(word)
 		if err != nil || depth == maxIncludeDepth {
 			// The file may have elements of either sign.
 			unknown := element{err: fmt.Errorf("the agent cannot read %s", word)}
@@ -104,12 +105,23 @@ func (p *planner) readWord(word string, depth int) []element {
 	case strings.Contains(word, ":") && !strings.HasPrefix(word, "["):
 		var elements []element
 		for _, table := range unionMembers(word) {
-			elements = append(elements, p.readTable(table))
+			member := p.readTable(table)
+			member.table = table
+			elements = append(elements, member)
 		}
 		return elements
 	default:
 		return []element{p.elementOf([]string{word})}
 	}
+}
+
+// readFile reads a local file, and keeps its content in the plan.
+func (p *planner) readFile(path string) ([]byte, error) {
+	text, err := p.ReadFile(path)
+	if err == nil {
+		p.plan.Files[path] = text
+	}
+	return text, err
 }
 
 func (p *planner) readTable(table string) element {

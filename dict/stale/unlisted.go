@@ -1,0 +1,143 @@
+package stale
+
+import (
+	"bytes"
+	"hash/maphash"
+	"iter"
+	"slices"
+
+	"postraft/dict"
+)
+
+// A Decider relies on smtpd(8) searching the table of the recipient's address class. Mail from sendmail(1) skips that search, and so may
+// mail from a submission service, or for a domain whose transport is error(8). A new alias would then be rejected, or bounce.
+//
+// But all mail is looked up in virtual_alias_maps. If the valid recipients of a class are in raft tables too, the miss of user@domain in
+// the aliases can be judged at once: the recipient is unknown if none of those tables has it.
+//
+// cleanup(8) makes the same lookup for each member of an alias, and a failure defers the whole message. So an address to which another
+// entry leads never counts as unknown. Otherwise one departed member would stop the mail for a whole list.
+
+// Unlisted describes the misses in virtual_alias_maps that show a recipient to be unknown.
+type Unlisted struct {
+	Table   string           `json:"table"`   // the Miss.Table that gets RETRY
+	Origin  string           `json:"origin"`  // myorigin, folded
+	Classes []RecipientClass `json:"classes"` // in the order of their precedence
+
+	// These are the sources of the Targets.
+	TargetTables    []string `json:"target_tables,omitempty"`    // the raft tables whose values are recipients
+	TargetAddresses []string `json:"target_addresses,omitempty"` // from main.cf, such as always_bcc
+}
+
+// A RecipientClass is an address class of Postfix. If it has only Domains, the rule does not apply to them.
+type RecipientClass struct {
+	Domains   DomainList `json:"domains,omitempty"`
+	KnownIn   []string   `json:"known_in,omitempty"`   // the raft tables in which an entry makes an address known
+	DependsOn []string   `json:"depends_on,omitempty"` // see Decider
+}
+
+// RejectsOrBounces is Rejects, but also considers the mail that smtpd(8) does not validate. It calls targets only for a recipient that
+// no table knows.
+func (r *Rule) RejectsOrBounces(miss Miss, tables Tables, targets func() Targets) (dependsOn []string) {
+	if dependsOn := r.Rejects(miss, tables); len(dependsOn) > 0 {
+		return dependsOn
+	}
+	if r.Unlisted == nil || miss.Table != r.Unlisted.Table {
+		return nil
+	}
+	address := dict.AppendFoldAs(nil, miss.Key, r.NoUTF8)
+	user, domain, ok := r.splitPlain(address)
+	if !ok {
+		return nil
+	}
+	i := slices.IndexFunc(r.Unlisted.Classes, func(class RecipientClass) bool { return class.Domains.contains(domain, tables) })
+	if i < 0 || len(r.Unlisted.Classes[i].DependsOn) == 0 {
+		return nil
+	}
+
+	class := r.Unlisted.Classes[i]
+	catchAll := address[len(user):]
+	isOrigin := string(domain) == r.Unlisted.Origin
+	for _, table := range class.KnownIn {
+		if has(tables, table, address) || has(tables, table, catchAll) || isOrigin && has(tables, table, user) {
+			return nil
+		}
+	}
+	if targets().contains(address) {
+		return nil
+	}
+	return class.DependsOn
+}
+
+// A Lister yields the entries of raft tables. *fsm.State implements it.
+type Lister interface {
+	Entries(table string) iter.Seq2[[]byte, []byte]
+}
+
+// Targets is the set of addresses that Postfix looks up in the aliases on behalf of known mail. The zero value is empty.
+type Targets struct {
+	seed   maphash.Seed
+	hashes []uint64 // sorted; a collision merely exempts another address from the rule
+}
+
+func (t Targets) contains(address []byte) bool {
+	if len(t.hashes) == 0 {
+		return false
+	}
+	_, found := slices.BinarySearch(t.hashes, maphash.Bytes(t.seed, address))
+	return found
+}
+
+// Targets reads all TargetTables and KnownIn tables, so the caller should keep the result until one of them changes. The rule must have
+// an Unlisted.
+func (r *Rule) Targets(tables Lister) Targets {
+	targets := Targets{seed: maphash.MakeSeed()}
+	add := func(list string) {
+		for _, address := range dict.RecipientAddresses(list) {
+			targets.hashes = append(targets.hashes, maphash.Bytes(targets.seed, r.plainForm(address)))
+		}
+	}
+
+	for _, address := range r.Unlisted.TargetAddresses {
+		add(address)
+	}
+	for _, table := range r.Unlisted.TargetTables {
+		for _, value := range tables.Entries(table) {
+			add(string(value))
+		}
+	}
+	// With the delimiter "-", mail for the mailbox sales-eu@example.com also has the aliases searched for sales@example.com.
+	for _, table := range r.Unlisted.knownIn() {
+		for key := range tables.Entries(table) {
+			if _, _, isPlain := r.splitPlain(key); !isPlain {
+				add(string(key))
+			}
+		}
+	}
+	slices.Sort(targets.hashes)
+	targets.hashes = slices.Clone(slices.Compact(targets.hashes))
+	return targets
+}
+
+// knownIn returns the KnownIn tables of all classes, each once.
+func (u *Unlisted) knownIn() []string {
+	var tables []string
+	for _, class := range u.Classes {
+		tables = append(tables, class.KnownIn...)
+	}
+	slices.Sort(tables)
+	return slices.Compact(tables)
+}
+
+// plainForm returns an address folded, with a domain, and without its extension.
+func (r *Rule) plainForm(address string) []byte {
+	user := dict.AppendFoldAs(nil, []byte(address), r.NoUTF8)
+	domain := []byte(r.Unlisted.Origin)
+	if at := bytes.LastIndexByte(user, '@'); at >= 0 {
+		user, domain = user[:at], user[at+1:]
+	}
+	if extension := bytes.IndexAny(user, r.Delimiters); extension > 0 {
+		user = user[:extension]
+	}
+	return slices.Concat(user, []byte("@"), domain)
+}

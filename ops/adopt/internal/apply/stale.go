@@ -1,0 +1,114 @@
+package apply
+
+import (
+	"context"
+	"errors"
+	"iter"
+	"os"
+
+	"postraft/dict"
+	"postraft/ops/client"
+	"postraft/ops/internal/relay/mta"
+	"postraft/ops/internal/stale/forecast"
+	"postraft/ops/internal/stale/stalerule"
+	"postraft/proxy"
+)
+
+// This file tells the operator, at the end of a migration, where a stale table could still lose mail. The agent finds the same for its
+// status, but only some time after Postfix has reloaded.
+
+// StaleLimits returns a sentence for each case in which the configuration, as it is now, does not defer a new recipient.
+func (r *Relay) StaleLimits(ctx context.Context) []string {
+	made, err := r.forecast(ctx)
+	if err != nil {
+		return []string{"cannot tell what happens to new recipients while a table is stale (" + err.Error() + "); see postraft status"}
+	}
+	var sentences []string
+	for _, limit := range made.Limits {
+		sentences = append(sentences, limit.Text)
+	}
+	return sentences
+}
+
+func (r *Relay) forecast(ctx context.Context) (forecast.Forecast, error) {
+	status, err := r.config.Agent.Status(ctx)
+	if err != nil {
+		return forecast.Forecast{}, err
+	}
+	aliases := proxy.Aliases{}
+	for _, alias := range status.Aliases {
+		aliases[alias.Name] = alias.Table
+	}
+	var host mta.Host
+	host.Configure(mta.Settings{ConfigDir: r.master.ConfigDir, Aliases: aliases})
+	instance, err := host.Open(ctx)
+	if err != nil {
+		return forecast.Forecast{}, err
+	}
+	defer instance.Close()
+
+	input := stalerule.Instance{Setup: instance.Setup, ReadFile: os.ReadFile, ReadSource: instance.ReadSource}
+	input.Mirrors = map[string]string{}
+	for _, mirror := range status.Mirrors {
+		input.Mirrors[mirror.Target] = mirror.Table
+	}
+	tables := &agentTables{ctx: ctx, agent: r.config.Agent, exists: map[string]bool{}, answers: map[lookup][]byte{}}
+	for _, table := range status.Tables {
+		tables.exists[table.Name] = true
+		if dict.IsPattern(table.Type) {
+			input.PatternTables = append(input.PatternTables, table.Name)
+		}
+	}
+	made := forecast.Make(input.Setup, stalerule.Derive(input), tables)
+	return made, tables.err
+}
+
+// agentTables implements forecast.Tables with requests to the agent.
+type agentTables struct {
+	ctx    context.Context
+	agent  *client.Client
+	exists map[string]bool
+
+	answers map[lookup][]byte // nil for a miss
+	err     error             // of the first request that has failed; no other follows
+}
+
+type lookup struct {
+	table string
+	key   string
+}
+
+// errEnough ends a listing early.
+var errEnough = errors.New("no more entries are needed")
+
+func (t *agentTables) Lookup(table string, key []byte) (value []byte, found bool, err error) {
+	asked := lookup{table: table, key: string(key)}
+	if _, wasAsked := t.answers[asked]; !wasAsked && t.exists[table] && t.err == nil {
+		explained, err := t.agent.Get(t.ctx, table, key, false, false)
+		t.err = err
+		t.answers[asked] = nil
+		if explained.Found {
+			t.answers[asked] = []byte(explained.Value)
+		}
+	}
+	return t.answers[asked], t.answers[asked] != nil, t.err
+}
+
+func (t *agentTables) Entries(table string) iter.Seq2[[]byte, []byte] {
+	return func(yield func(key, value []byte) bool) {
+		if !t.exists[table] || t.err != nil {
+			return
+		}
+		hasEnough := false
+		err := t.agent.Entries(t.ctx, table, nil, func(key, value []byte) error {
+			hasEnough = !yield(key, value)
+			if hasEnough {
+				return errEnough
+			}
+			return nil
+		})
+		if !hasEnough {
+			t.err = err
+		}
+	}
+}

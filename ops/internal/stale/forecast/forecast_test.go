@@ -1,0 +1,140 @@
+package forecast_test
+
+import (
+	"iter"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"postraft/ops/internal/opstest"
+	"postraft/ops/internal/relay/mta"
+	"postraft/ops/internal/stale/forecast"
+	"postraft/ops/internal/stale/stalerule"
+)
+
+// The site of these tests. Each case overrides some parameters.
+const (
+	baseMainCF = `compatibility_level = 3.6
+myhostname = mx.example.com
+mydestination =
+alias_maps =
+mynetworks = 127.0.0.0/8
+virtual_alias_maps = proxy:raft:aliases
+virtual_mailbox_domains = box.test
+virtual_mailbox_maps = proxy:raft:boxes
+virtual_transport = lmtp:inet:store.example.com
+`
+	masterCF = `smtp inet n - n - - smtpd
+submission inet n - n - - smtpd -o smtpd_sasl_auth_enable=yes -o smtpd_reject_unlisted_recipient=no
+  -o smtpd_relay_restrictions=permit_sasl_authenticated,reject
+pickup unix n - n 60 1 pickup
+cleanup unix n - n - 0 cleanup
+qmgr unix n - n 300 1 qmgr
+rewrite unix - - n - - trivial-rewrite
+error unix - - n - - error
+discard unix - - n - - discard
+local unix - n n - - local
+lmtp unix - - n - - lmtp
+smtp unix - - n - - smtp
+`
+)
+
+// tables has the entries of each raft table.
+type tables map[string]map[string]string
+
+func (t tables) Lookup(table string, key []byte) (value []byte, found bool, err error) {
+	text, found := t[table][string(key)]
+	return []byte(text), found, nil
+}
+
+func (t tables) Entries(table string) iter.Seq2[[]byte, []byte] {
+	return func(yield func(key, value []byte) bool) {
+		for _, key := range slices.Sorted(maps.Keys(t[table])) {
+			if !yield([]byte(key), []byte(t[table][key])) {
+				return
+			}
+		}
+	}
+}
+
+func forecastFor(t *testing.T, settings string) forecast.Forecast {
+	loaded, err := mta.LoadOffline(t.Context(), opstest.PostfixConfig(t, baseMainCF+strings.ReplaceAll(settings, "; ", "\n")+"\n", masterCF))
+	if err != nil {
+		t.Fatal(err)
+	}
+	setup := mta.Setup{Config: loaded.Config}
+	content := tables{
+		"aliases": {"alias.test": "x", "info@alias.test": "ann@box.test"},
+		"boxes":   {"ann@box.test": "x"},
+		"routes":  {"ann@box.test": "lmtp:inet:store.example.com"},
+		"closed":  {"box.test": "error:no such user"},
+		"valid":   {"ann@box.test": "OK"},
+		"guarded": {"ann@box.test": "OK", "box.test": "REJECT"},
+	}
+	return forecast.Make(setup, stalerule.Derive(stalerule.Instance{Setup: setup, ReadFile: os.ReadFile}), content)
+}
+
+// TestMake ensures that a forecast has no limit where the rule defers a new recipient on each way in, and otherwise one that says what
+// happens and what to do.
+func TestMake(t *testing.T) {
+	const (
+		accessOf = "smtpd_recipient_restrictions = check_recipient_access proxy:raft:"
+		noBoxes  = "virtual_mailbox_maps =; "
+	)
+	for _, test := range []struct {
+		settings  string
+		deferring string   // a table whose staleness defers a recipient
+		limits    []string // a part of each, with "minor: " before it if it is one
+	}{
+		{deferring: "aliases"},
+		{settings: "virtual_transport = error; transport_maps = proxy:raft:routes", deferring: "routes"},
+		{
+			settings:  "transport_maps = proxy:raft:routes proxy:raft:closed",
+			deferring: "aliases",
+			limits:    []string{"while table routes is stale, mail from smtp/inet for"},
+		},
+		{settings: accessOf + "valid, reject", deferring: "valid"},
+		{settings: accessOf + "guarded", deferring: "guarded"},
+		{settings: "smtpd_recipient_restrictions = reject_unverified_recipient; unverified_recipient_reject_code = 550", deferring: "aliases"},
+		{
+			settings: "virtual_mailbox_maps = ldap:/users proxy:raft:boxes",
+			limits: []string{
+				"probably refused by the next server; to defer it, set smtpd_reject_unlisted_recipient = yes",
+				"minor: to defer it, replace ldap:/users in virtual_mailbox_maps",
+			},
+		},
+		{
+			settings: "mydestination = local.test; local_recipient_maps = proxy:raft:users",
+			limits:   []string{"is accepted, and then bounces; to defer it, set smtpd_reject_unlisted_recipient = yes", "minor: from sendmail(1)"},
+		},
+		{
+			settings: noBoxes + "virtual_transport = error; transport_maps = proxy:raft:routes",
+			limits:   []string{"is still rejected; to defer it, list the valid recipients in virtual_mailbox_maps", "then bounces"},
+		},
+		{
+			settings: accessOf + "valid, permit_mynetworks, reject",
+			limits:   []string{"in virtual_alias_domains of", "use table valid only in"},
+		},
+		{
+			settings: noBoxes + "smtpd_recipient_restrictions = reject_unverified_recipient; unverified_recipient_reject_code = 550",
+			limits:   []string{"rejected by address verification; to defer it, set unverified_recipient_reject_code = 450", "minor: next server"},
+		},
+	} {
+		made := forecastFor(t, test.settings)
+		if test.deferring != "" && !slices.Contains(made.Deferring, test.deferring) {
+			t.Errorf("%s: only %v defer", test.settings, made.Deferring)
+		}
+		if !matchLimits(made.Limits, test.limits) {
+			t.Errorf("%s:\ngot the limits %+v\nwant %q", test.settings, made.Limits, test.limits)
+		}
+	}
+}
+
+func matchLimits(limits []forecast.Limit, parts []string) bool {
+	return slices.EqualFunc(limits, parts, func(limit forecast.Limit, part string) bool {
+		part, isMinor := strings.CutPrefix(part, "minor: ")
+		return limit.IsMinor == isMinor && strings.Contains(limit.Text, part)
+	})
+}
