@@ -48,6 +48,24 @@ func (db *database) addMailbox(user string) recipient {
 	return recipient{address: address, destination: address}
 }
 
+// addMailboxAndLock is like addMailbox, but all readers of the mailboxes wait until unlock is called.
+func (db *database) addMailboxAndLock(user string) (added recipient, unlock func()) {
+	db.t.Helper()
+	ctx := db.t.Context()
+	conn, err := db.admin.Conn(ctx)
+	must(db.t, err)
+	address := user + "@relay.example"
+	_, err = conn.ExecContext(ctx, "LOCK TABLES mail.mailbox WRITE")
+	must(db.t, err)
+	_, err = conn.ExecContext(ctx, "INSERT INTO mail.mailbox VALUES (?, ?)", address, user+"/")
+	must(db.t, err)
+	return recipient{address: address, destination: address}, func() {
+		_, err := conn.ExecContext(ctx, "UNLOCK TABLES")
+		must(db.t, err)
+		must(db.t, conn.Close())
+	}
+}
+
 // writeMapFile gives a relay Postfix's file for the mailboxes, as a control panel does.
 func (db *database) writeMapFile(r *relay) {
 	const file = "/etc/postfix/mailboxes.cf"

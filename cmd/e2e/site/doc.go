@@ -2,8 +2,9 @@
 //
 // A site has two or three relays with a genuine Postfix, and a MariaDB with the mailboxes. Each host has its own network, mounts and
 // processes, so the test sets it up with the commands and paths of the manual. The test keeps its own list of who should receive
-// what, and sends messages to all relays while it draws events from a seed. An event is a failure and its repair. If a warning names
-// the repair, the test runs exactly that command.
+// what, and sends messages to all relays while it draws events from a seed. The messages enter on port 25, through a submission service
+// that does not validate recipients, and through sendmail(1). An event is a failure and its repair. If a warning names the repair,
+// the test runs exactly that command.
 //
 // # Invariants
 //
@@ -12,6 +13,7 @@
 //     overwritten, status warns on every node.
 //  2. Mail for the recipients from before a failure is delivered while the failure lasts.
 //  3. After the repair, no entry is missing, unknown recipients get 550 again, and no warning remains.
+//  4. A slow link, a slow disk or a slow first sync defers no message for the recipients from before.
 //
 // # Running it
 //

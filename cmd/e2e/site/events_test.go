@@ -20,6 +20,9 @@ func eventsByName() map[string]event {
 		"edited-original": editOriginal,
 		"rebuilt-host":    rebuildHost,
 		"restored-backup": restoreBackup,
+		"slow-link":       slowLink,
+		"slow-disk":       slowDisk,
+		"slow-first-sync": slowFirstSync,
 	}
 }
 

@@ -104,8 +104,8 @@ func (h *host) write(file, content string) {
 	must(h.t, os.WriteFile(h.path(file), []byte(content), 0o640))
 }
 
-// dialSMTP connects to the host's port 25 from one of its loopback addresses, which works during a partition too.
-func (h *host) dialSMTP(client string) (conn net.Conn, err error) {
+// dialSMTP connects to a port of the host from one of its loopback addresses, which works during a partition too.
+func (h *host) dialSMTP(client, port string) (conn net.Conn, err error) {
 	namespace, err := os.Open(fmt.Sprintf("/proc/%d/ns/net", h.pid))
 	if err != nil {
 		return nil, err
@@ -120,7 +120,7 @@ func (h *host) dialSMTP(client string) (conn net.Conn, err error) {
 			return
 		}
 		dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(client)}}
-		conn, err = dialer.Dial("tcp4", "127.0.0.1:25")
+		conn, err = dialer.Dial("tcp4", "127.0.0.1:"+port)
 	})
 	thread.Wait()
 	return conn, err

@@ -17,6 +17,9 @@ var (
 	// deliveryLine captures the queue ID, the final recipient and the status of a delivery attempt.
 	deliveryLine = regexp.MustCompile(`: (\w+): to=<([^>]*)>.* status=(\w+)`)
 
+	// messageIDLine captures the queue ID and the Message-ID of a message that cleanup(8) has received.
+	messageIDLine = regexp.MustCompile(`: (\w+): message-id=<([^>]*)>`)
+
 	// forwardedAs captures the queue ID of the new message that local(8) submits for an alias.
 	forwardedAs = regexp.MustCompile(`\(forwarded as (\w+)\)`)
 )
@@ -28,7 +31,8 @@ type mailLog struct {
 
 	mu        sync.Mutex // guards all fields below
 	lines     []string
-	expected  map[string]recipient // by queue ID, until the delivery is verified
+	expected  map[string]recipient // by queue ID or Message-ID, until the delivery is verified
+	queuedAs  map[string]string    // the latest queue ID, by Message-ID
 	forwarded map[string]string    // the next queue ID, by queue ID
 	delivered map[string]string    // the final recipient, by queue ID
 }
@@ -39,6 +43,7 @@ func collectMailLog(h *host) *mailLog {
 		t:         h.t,
 		relay:     h.name,
 		expected:  map[string]recipient{},
+		queuedAs:  map[string]string{},
 		forwarded: map[string]string{},
 		delivered: map[string]string{},
 	}
@@ -50,6 +55,9 @@ func (l *mailLog) add(line string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.lines = append(l.lines, line)
+	if queued := messageIDLine.FindStringSubmatch(line); queued != nil {
+		l.queuedAs[queued[2]] = queued[1]
+	}
 	delivery := deliveryLine.FindStringSubmatch(line)
 	if delivery == nil {
 		return
@@ -81,15 +89,16 @@ func (l *mailLog) pending() []string {
 }
 
 // verify returns an error unless a message has reached its destination.
-func (l *mailLog) verify(queueID string) error {
+func (l *mailLog) verify(id string) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	want := l.expected[queueID]
+	want := l.expected[id]
+	queueID := cmp.Or(l.queuedAs[id], id)
 	got := l.delivered[cmp.Or(l.forwarded[queueID], queueID)]
 	if got != want.destination {
-		return fmt.Errorf("%s for %s has reached %q, want %s", queueID, want.address, got, want.destination)
+		return fmt.Errorf("%s for %s has reached %q, want %s", id, want.address, got, want.destination)
 	}
-	delete(l.expected, queueID)
+	delete(l.expected, id)
 	return nil
 }
 

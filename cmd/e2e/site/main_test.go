@@ -49,7 +49,7 @@ func needRootAndServers(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("needs root")
 	}
-	for _, program := range []string{"/usr/sbin/postfix", "/usr/sbin/mariadbd", "/usr/sbin/bridge"} {
+	for _, program := range []string{"/usr/sbin/postfix", "/usr/sbin/mariadbd", "/usr/sbin/bridge", "/usr/bin/strace"} {
 		if _, err := os.Stat(program); err != nil {
 			t.Skip("needs " + program)
 		}

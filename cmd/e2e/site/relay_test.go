@@ -16,7 +16,8 @@ type relay struct {
 	index       int    // in site.relays
 	port        string // the name of its link at the bridge
 	log         *mailLog
-	stopTraffic func() // set by traffic.start
+	traffic     *traffic // of the site
+	stopTraffic func()   // set by traffic.start
 }
 
 // installRelay boots a relay, and starts its Postfix with local files and the database. It has no agent yet.
@@ -24,10 +25,11 @@ func (s *site) installRelay(index int) *relay {
 	number := index + 1
 	h := bootHost(s.t, fmt.Sprint("mx", number), s.programs)
 	r := &relay{
-		host:  h,
-		index: index,
-		port:  fmt.Sprint("port", h.pid),
-		log:   collectMailLog(h),
+		host:    h,
+		index:   index,
+		port:    fmt.Sprint("port", h.pid),
+		log:     collectMailLog(h),
+		traffic: &s.traffic,
 	}
 	s.db.connect(r, number)
 	s.db.writeMapFile(r)

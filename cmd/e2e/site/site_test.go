@@ -132,6 +132,11 @@ func (s *site) checkDuringFailure(added []recipient) {
 	s.t.Logf("    no relay rejects the %d new recipients after %.1f s", len(added), time.Since(began).Seconds())
 	s.traffic.add(added...)
 	for _, r := range s.relays {
+		// No check of the recipient stops these, so only the mail log shows whether they arrive after the repair.
+		for _, to := range added {
+			r.sendValid(to.through(submission))
+			r.sendValid(to.through(sendmail))
+		}
 		r.delivers(known)
 	}
 }

@@ -2,6 +2,7 @@ package site
 
 import (
 	"cmp"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"net/textproto"
@@ -17,16 +18,60 @@ const (
 	trustedClient = "127.0.0.2"
 )
 
+// An entrance is a way into Postfix.
+type entrance int
+
+const (
+	port25 entrance = iota
+	submission
+	sendmail
+)
+
+func allEntrances() []entrance {
+	return []entrance{port25, submission, sendmail}
+}
+
 // A recipient is an address, and the one place where its mail must arrive.
 type recipient struct {
 	address     string
 	destination string
 	client      string // the address of the SMTP client; empty means strangeClient
+	entrance    entrance
 }
 
-// send sends one message, and returns its queue ID. If the relay refuses it, replyCode finds the code in the error.
+// through returns the recipient of a message that takes an entrance.
+func (to recipient) through(way entrance) recipient {
+	to.entrance = way
+	return to
+}
+
+// send sends one message, and returns the ID under which the mail log expects it. If the relay refuses it, replyCode finds the code in
+// the error.
 func (r *relay) send(to recipient) (string, error) {
-	conn, err := r.dialSMTP(cmp.Or(to.client, strangeClient))
+	switch to.entrance {
+	case sendmail:
+		return r.sendLocally(to)
+	case submission:
+		return r.sendSMTP(to, trustedClient, "587")
+	default:
+		return r.sendSMTP(to, cmp.Or(to.client, strangeClient), "25")
+	}
+}
+
+// sendLocally submits a message with sendmail(1), and returns its Message-ID. It has no queue ID yet.
+func (r *relay) sendLocally(to recipient) (string, error) {
+	messageID := rand.Text() + "@test.example"
+	_, err := r.try(fmt.Sprintf("echo 'Message-ID: <%s>' | sendmail -f sender@outside.example %s", messageID, to.address))
+	if err != nil {
+		return "", err
+	}
+	r.log.expect(messageID, to)
+	return messageID, nil
+}
+
+// sendSMTP sends a message from a client to a port, and returns its queue ID.
+func (r *relay) sendSMTP(to recipient, client, port string) (string, error) {
+	conn, err := r.dialSMTP(client, port)
 	if err != nil {
 		return "", err
 	}
@@ -79,18 +124,26 @@ func (r *relay) sendValid(to recipient) (string, error) {
 	if isRejection(err) {
 		r.t.Errorf("%s a valid recipient was rejected: %v", time.Now().Format(time.TimeOnly), err)
 	}
+	if err != nil && r.traffic.mustNotDefer(to) {
+		r.t.Errorf("%s a known recipient was deferred: %v", time.Now().Format(time.TimeOnly), err)
+	}
 	return queueID, err
 }
 
-// delivers waits until the relay has accepted and delivered a message for each recipient.
+// delivers waits until the relay has accepted and delivered a message for each recipient, through each entrance.
 func (r *relay) delivers(recipients []recipient) {
 	r.t.Helper()
-	queueIDs := make([]string, len(recipients))
-	for i, to := range recipients {
-		await(r.t, "a known recipient is accepted", func() (err error) {
-			queueIDs[i], err = r.sendValid(to)
-			return err
-		})
+	var queueIDs []string
+	for _, to := range recipients {
+		for _, way := range allEntrances() {
+			await(r.t, "a known recipient is accepted", func() error {
+				queueID, err := r.sendValid(to.through(way))
+				if err == nil {
+					queueIDs = append(queueIDs, queueID)
+				}
+				return err
+			})
+		}
 	}
 	r.log.awaitDelivery(queueIDs)
 }
@@ -108,7 +161,7 @@ func (r *relay) stopsRejecting(to recipient, added time.Time) {
 		if replyCode(err)/100 != 4 {
 			return err
 		}
-		// A node that is catching up defers everything for a moment, which does not show that it has noticed the failure.
+		// A new node defers everything for a moment, which does not show that it has noticed the failure.
 		if _, err := r.sendValid(firstRecipients()[0]); err != nil {
 			return err
 		}

@@ -3,6 +3,7 @@ package site
 import (
 	"context"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -27,8 +28,27 @@ type traffic struct {
 	accepted atomic.Int64
 	deferred atomic.Int64
 
-	mu    sync.Mutex  // guards added
-	added []recipient // the valid recipients beside firstRecipients, oldest first
+	mu     sync.Mutex  // guards the fields below
+	added  []recipient // the valid recipients beside firstRecipients, oldest first
+	strict []recipient // those whose deferral fails the test
+}
+
+// forbidDeferrals checks invariant 4 for the present recipients, until the result is called.
+func (tr *traffic) forbidDeferrals() (allow func()) {
+	tr.setStrict(tr.recipients())
+	return func() { tr.setStrict(nil) }
+}
+
+func (tr *traffic) setStrict(recipients []recipient) {
+	tr.mu.Lock()
+	defer tr.mu.Unlock()
+	tr.strict = recipients
+}
+
+func (tr *traffic) mustNotDefer(to recipient) bool {
+	tr.mu.Lock()
+	defer tr.mu.Unlock()
+	return slices.Contains(tr.strict, to.through(port25))
 }
 
 // add makes recipients valid. From now on, no relay may reject them.
@@ -70,7 +90,8 @@ func (tr *traffic) start(r *relay) {
 
 func (tr *traffic) sendOne(r *relay) {
 	recipients := tr.recipients()
-	_, err := r.sendValid(recipients[rand.IntN(len(recipients))])
+	way := allEntrances()[rand.IntN(len(allEntrances()))]
+	_, err := r.sendValid(recipients[rand.IntN(len(recipients))].through(way))
 	if err != nil {
 		tr.deferred.Add(1)
 		return
