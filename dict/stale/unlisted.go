@@ -92,25 +92,33 @@ func (t Targets) contains(address []byte) bool {
 // an Unlisted.
 func (r *Rule) Targets(tables Lister) Targets {
 	targets := Targets{seed: maphash.MakeSeed()}
-	add := func(list string) {
-		for _, address := range dict.RecipientAddresses(list) {
-			targets.hashes = append(targets.hashes, maphash.Bytes(targets.seed, r.plainForm(address)))
+	addOne := func(address []byte) {
+		targets.hashes = append(targets.hashes, maphash.Bytes(targets.seed, r.plainForm(address)))
+	}
+	add := func(list []byte) {
+		// Most values are one address, and parsing them would take most of the time.
+		if !bytes.ContainsAny(list, " \t,;:<(\"\\") {
+			addOne(list)
+			return
+		}
+		for _, address := range dict.RecipientAddresses(string(list)) {
+			addOne([]byte(address))
 		}
 	}
 
 	for _, address := range r.Unlisted.TargetAddresses {
-		add(address)
+		add([]byte(address))
 	}
 	for _, table := range r.Unlisted.TargetTables {
 		for _, value := range tables.Entries(table) {
-			add(string(value))
+			add(value)
 		}
 	}
 	// With the delimiter "-", mail for the mailbox sales-eu@example.com also has the aliases searched for sales@example.com.
 	for _, table := range r.Unlisted.knownIn() {
 		for key := range tables.Entries(table) {
 			if _, _, isPlain := r.splitPlain(key); !isPlain {
-				add(string(key))
+				add(key)
 			}
 		}
 	}
@@ -130,8 +138,8 @@ func (u *Unlisted) knownIn() []string {
 }
 
 // plainForm returns an address folded, with a domain, and without its extension.
-func (r *Rule) plainForm(address string) []byte {
-	user := dict.AppendFoldAs(nil, []byte(address), r.NoUTF8)
+func (r *Rule) plainForm(address []byte) []byte {
+	user := dict.AppendFoldAs(nil, address, r.NoUTF8)
 	domain := []byte(r.Unlisted.Origin)
 	if at := bytes.LastIndexByte(user, '@'); at >= 0 {
 		user, domain = user[:at], user[at+1:]

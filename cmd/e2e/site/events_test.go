@@ -31,6 +31,7 @@ func partition(s *site, victim *relay) {
 	s.db.run("ip link set %s nomaster", victim.port)
 	s.checkDuringFailure(s.addWithout(victim))
 	victim.awaitWarning("stale")
+	victim.awaitWarning("table .*aliases.* is stale, mail from submission/inet .* mydestination .* bounces")
 	s.db.run("ip link set %s master lan", victim.port)
 }
 

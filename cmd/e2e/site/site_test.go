@@ -87,7 +87,7 @@ func (s *site) putRecipients(on *relay, flags ...string) []recipient {
 		{address: name + "@alias.example", destination: target},
 		{address: name + "@relay.example", destination: target},
 		{address: name + "@mailbox.example", destination: name + "@mailbox.example"},
-		{address: name + "@local.example", destination: target},
+		{address: name + "@local.example", destination: target, isNewLocalAlias: true},
 	}
 }
 

@@ -37,11 +37,16 @@ type recipient struct {
 	destination string
 	client      string // the address of the SMTP client; empty means strangeClient
 	entrance    entrance
+
+	// isNewLocalAlias restricts the recipient to port 25. local(8) bounces other mail for it on a stale relay, as status says.
+	isNewLocalAlias bool
 }
 
 // through returns the recipient of a message that takes an entrance.
 func (to recipient) through(way entrance) recipient {
-	to.entrance = way
+	if !to.isNewLocalAlias {
+		to.entrance = way
+	}
 	return to
 }
 

@@ -4,11 +4,13 @@ import (
 	"iter"
 	"maps"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
 	"postraft/ops/internal/opstest"
+	"postraft/ops/internal/postfix/lagfilter"
 	"postraft/ops/internal/relay/mta"
 	"postraft/ops/internal/stale/forecast"
 	"postraft/ops/internal/stale/stalerule"
@@ -36,6 +38,7 @@ rewrite unix - - n - - trivial-rewrite
 error unix - - n - - error
 discard unix - - n - - discard
 local unix - n n - - local
+virtual unix - n n - - virtual -o virtual_mailbox_maps=hash:/boxes
 lmtp unix - - n - - lmtp
 smtp unix - - n - - smtp
 `
@@ -59,12 +62,15 @@ func (t tables) Entries(table string) iter.Seq2[[]byte, []byte] {
 	}
 }
 
+// separator matches the semicolon between two settings of a case, and the start of the second.
+var separator = regexp.MustCompile(`; (\w+ =)`)
+
 func forecastFor(t *testing.T, settings string) forecast.Forecast {
-	loaded, err := mta.LoadOffline(t.Context(), opstest.PostfixConfig(t, baseMainCF+strings.ReplaceAll(settings, "; ", "\n")+"\n", masterCF))
+	loaded, err := mta.LoadOffline(t.Context(), opstest.PostfixConfig(t, baseMainCF+separator.ReplaceAllString(settings, "\n$1")+"\n", masterCF))
 	if err != nil {
 		t.Fatal(err)
 	}
-	setup := mta.Setup{Config: loaded.Config}
+	setup := mta.Setup{Config: loaded.Config, Mirrors: map[string]string{"hash:/boxes": "boxes", "hash:/names": "names"}}
 	content := tables{
 		"aliases": {"alias.test": "x", "info@alias.test": "ann@box.test"},
 		"boxes":   {"ann@box.test": "x"},
@@ -80,8 +86,9 @@ func forecastFor(t *testing.T, settings string) forecast.Forecast {
 // happens and what to do.
 func TestMake(t *testing.T) {
 	const (
-		accessOf = "smtpd_recipient_restrictions = check_recipient_access proxy:raft:"
-		noBoxes  = "virtual_mailbox_maps =; "
+		accessOf      = "smtpd_recipient_restrictions = check_recipient_access proxy:raft:"
+		mirroredBoxes = "virtual_transport = virtual; virtual_mailbox_base = /mail; virtual_uid_maps = static:500; virtual_gid_maps = static:500"
+		noBoxes       = "virtual_mailbox_maps =; "
 	)
 	for _, test := range []struct {
 		settings  string
@@ -109,6 +116,13 @@ func TestMake(t *testing.T) {
 			settings: "mydestination = local.test; local_recipient_maps = proxy:raft:users",
 			limits:   []string{"is accepted, and then bounces; to defer it, set smtpd_reject_unlisted_recipient = yes", "minor: from sendmail(1)"},
 		},
+		{
+			settings: "mydestination = local.test; virtual_alias_maps =; alias_maps = hash:/names; local_recipient_maps = proxy:raft:names; " +
+				"mynetworks = 192.0.2.0/24; smtpd_reject_unlisted_recipient = no; smtpd_client_restrictions = permit_mynetworks reject",
+			limits: []string{"while table names is stale, mail from smtp/inet for", "minor: while table names is stale, mail from sendmail(1)"},
+		},
+		{settings: mirroredBoxes, limits: []string{"then bounces", "minor: while table boxes is stale, mail from sendmail(1)"}},
+		{settings: mirroredBoxes + "; virtual_delivery_status_filter = " + lagfilter.ForMailboxTable("boxes"), deferring: "boxes"},
 		{
 			settings: noBoxes + "virtual_transport = error; transport_maps = proxy:raft:routes",
 			limits:   []string{"is still rejected; to defer it, list the valid recipients in virtual_mailbox_maps", "then bounces"},

@@ -8,6 +8,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/stale"
 	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/internal/postfix/lagfilter"
 	"postraft/ops/route"
 	"postraft/ops/route/conf"
 )
@@ -94,7 +95,7 @@ func (p probe) valueIn(table string) string {
 	for _, use := range p.uses[table] {
 		entry := catalog.Of(use)
 		switch {
-		case entry.Miss == catalog.RejectsRecipient, entry.Miss == catalog.MayReject:
+		case entry.Miss == catalog.RejectsRecipient, entry.Miss == catalog.MayReject, entry.Role == catalog.LocalAliases:
 			return "somebody@elsewhere.invalid"
 		case use.Restriction == recipientAccess:
 			return "OK"
@@ -118,10 +119,24 @@ func (p probe) trace(s scenario) fate {
 	if tables.hasCatchAll && found == handedOver {
 		found = unharmed
 	}
+	if found == bounces && p.hasLagQuery(s.stale) {
+		found = deferred
+	}
 	if verifies(result) && found != rejected {
 		found = p.fateOfVerification(tracer, result)
 	}
 	return found
+}
+
+// hasLagQuery reports whether virtual(8) defers mail for an unknown mailbox while a table is stale. The tracer does not model that filter.
+func (p probe) hasLagQuery(table string) bool {
+	return table != "" && slices.ContainsFunc(p.setup.Config.Services(), func(service *conf.Service) bool {
+		return service.Command() == "virtual" && strings.Contains(service.Value("virtual_delivery_status_filter"), lagfilter.Query(table)+",")
+	})
+}
+
+func (p probe) isLocalAliases(table string) bool {
+	return slices.ContainsFunc(p.uses[table], func(use catalog.Use) bool { return catalog.Of(use).Role == catalog.LocalAliases })
 }
 
 func fateOf(result route.Result) fate {
@@ -193,7 +208,7 @@ type assumedTables struct {
 // answer is route.Tracer.Lookup.
 func (t *assumedTables) answer(query route.Query) (route.Answer, error) {
 	raftTable := t.setup.RaftTableBehind(query.Table)
-	isAddress := strings.EqualFold(query.Key, t.mail.To)
+	isAddress := strings.EqualFold(query.Key, t.mail.To) || query.Key == inventedUser && t.isLocalAliases(raftTable)
 	if isAddress && slices.Contains(t.knownIn, raftTable) {
 		return route.Answer{Found: true, Value: t.valueIn(raftTable)}, nil
 	}

@@ -1,8 +1,10 @@
 package forecast
 
 import (
+	"net/netip"
 	"strings"
 
+	"postraft/dict"
 	"postraft/ops/internal/stale/stalerule"
 	"postraft/ops/route"
 	"postraft/ops/route/conf"
@@ -81,7 +83,6 @@ func hasCatchAll(name string, list stalerule.DomainSource, tables Tables) bool {
 
 // entrancesOf returns a message without a recipient for each service that receives mail, and each kind of client that it may have.
 func entrancesOf(config *conf.Config) []route.Mail {
-	const localClient = "127.0.0.1"
 	var entrances []route.Mail
 	for _, service := range config.Services() {
 		name := service.String()
@@ -90,13 +91,36 @@ func entrancesOf(config *conf.Config) []route.Mail {
 			entrances = append(entrances, route.Mail{Service: name})
 		case service.Command() != "smtpd" && service.Command() != "postscreen", isInternal(service):
 		default:
-			entrances = append(entrances, route.Mail{Service: name}, route.Mail{Service: name, Client: localClient})
+			entrances = append(entrances, route.Mail{Service: name})
+			for _, client := range nearbyClients(service.Server()) {
+				entrances = append(entrances, route.Mail{Service: name, Client: client.String()})
+			}
 			if strings.EqualFold(service.Server().Value("smtpd_sasl_auth_enable"), "yes") {
 				entrances = append(entrances, route.Mail{Service: name, Login: inventedUser})
 			}
 		}
 	}
 	return entrances
+}
+
+// nearbyClients returns the address of this host, which can reach a service on loopback, and another from mynetworks if that lacks it.
+func nearbyClients(server *conf.Service) []netip.Addr {
+	localhost := netip.AddrFrom4([4]byte{127, 0, 0, 1})
+	clients := []netip.Addr{localhost}
+	for _, word := range dict.Words(server.Value("mynetworks")) {
+		if !strings.Contains(word, "/") {
+			word += "/32"
+		}
+		network, err := netip.ParsePrefix(word)
+		switch {
+		case err != nil:
+		case network.Contains(localhost):
+			return []netip.Addr{localhost}
+		case len(clients) == 1:
+			clients = append(clients, network.Addr())
+		}
+	}
+	return clients
 }
 
 // isInternal reports whether an SMTP service gets only mail that has passed postscreen(8) or a content filter.
