@@ -141,9 +141,9 @@ func (g *Guard) CheckMiss(instance string, miss stale.Miss) error {
 		}
 	}
 
-	state := g.config.Node.FSM().State()
-	dependsOn := plan.Rule.RejectsOrBounces(miss, state, func() stale.Targets {
-		return g.targets.get(current.setups[current.dirOf(instance)], plan, state, func() stale.Targets { return plan.Rule.Targets(state) })
+	tables := g.config.Node.FSM().State()
+	dependsOn := plan.Rule.RejectsOrBounces(miss, tables, func() stale.Targets {
+		return g.targets.get(current.setups[current.dirOf(instance)], plan, tables, func() stale.Targets { return plan.Rule.Targets(tables) })
 	})
 	if state, isStale := g.firstStale(dependsOn); isStale {
 		return fmt.Errorf("%s; %w", state, stale.ErrUnknownRecipient)

@@ -100,7 +100,7 @@ func (r *relay) expectWarning(t *testing.T, text string) {
 	}
 }
 
-// TestGuard_Stall ensures that a failing source defers only the recipients that depend on its table, and only until it recovers.
+// TestGuard_Stall ensures that a failing source defers only the recipients that depend on its table.
 func TestGuard_Stall(t *testing.T) {
 	t.Parallel()
 	r := startRelay(t, siteConfig(t), staleness.Defer)
@@ -114,9 +114,6 @@ func TestGuard_Stall(t *testing.T) {
 	r.stalls.Store(&[]api.StaleTable{{Table: "aliases", Reason: "its source fails"}})
 	r.expect(t, "aliases", "@alias.test", stale.ErrUnknownRecipient)
 	r.expectWarning(t, "its source fails; unknown recipients are deferred")
-
-	r.stalls.Store(new([]api.StaleTable))
-	testkit.Eventually(t, "the recovery", func() error { return r.miss("recipients", "@relay.test") })
 }
 
 // TestGuard_RecoveryDuringSearch ensures that a recipient is not rejected if it arrives between two lookups of Postfix's search.

@@ -44,7 +44,7 @@ type Plan struct {
 	// LookedUp has the raft tables that the instance uses for more than a cache.
 	LookedUp []string
 
-	// RecipientTables has those that can concern a recipient, unlike a list of banned clients, for example.
+	// RecipientTables has the raft tables whose entries can concern a recipient. A list of banned clients is not among them.
 	RecipientTables []string
 
 	// Covered has the raft tables that the instance uses. The rule can judge a miss only in these.

@@ -91,7 +91,7 @@ func (p *planner) newUnlisted() (unlisted stale.Unlisted, knownIn []string, err 
 	}
 	aliases := p.newSearch(p.Config.Master(), aliasMaps)
 	if err := p.checkServices(aliases); err != nil {
-		return unlisted, nil, fmt.Errorf("change that %w", err)
+		return unlisted, nil, fmt.Errorf("remove this obstacle: %w", err)
 	}
 	knownIn, err = p.fixedRaftTables(aliasMaps)
 	if err != nil {
