@@ -78,7 +78,8 @@ var layers = map[string]layerRule{
 	"check/internal/checktest": {ops: []string{"api", "check", "route", "route/conf"}},
 
 	"internal/service": {
-		ops: []string{"api", "check", "tables", "route", "keyring", "internal/relay/mta", "internal/postfix/role", "internal/support/task",
+		ops: []string{"api", "check", "tables", "route", "keyring", "internal/relay/mta", "internal/postfix/role", "internal/postfix/nearmiss",
+			"internal/support/task",
 			"internal/access/tenant", "internal/service/listing", "internal/service/domains", "internal/service/bans", "internal/access/auth", "internal/relay/board",
 			"internal/service/review", "internal/stale/staleness", "internal/relay/site", "internal/service/people", "internal/relay/adopted"},
 		forbidden: slices.Concat(web, flags),
@@ -163,7 +164,7 @@ var layers = map[string]layerRule{
 func checkRule(siblings ...string) layerRule {
 	rule := layerRule{
 		ops: []string{"api", "route", "route/conf", "route/restriction", "internal/postfix/cost", "internal/postfix/parameter",
-			"internal/relay/mta", "internal/support/spelling", "internal/support/hostmemory"},
+			"internal/relay/mta", "internal/postfix/nearmiss", "internal/support/spelling", "internal/support/hostmemory"},
 		forbidden: slices.Concat(web, flags, []string{"postraft/cluster", "github.com/hashicorp"}),
 	}
 	for _, name := range append(siblings, "model", "findings", "pass") {

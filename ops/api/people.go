@@ -22,6 +22,10 @@ type Shift struct {
 	Gains      []string `json:"gains,omitempty"`
 	Loses      []string `json:"loses,omitempty"`
 	Recipients []string `json:"recipients,omitempty"` // after the change; empty if the message is rejected or bounces
+
+	// Internal is true if, after the change, only senders of the site itself reach anybody. The lists describe their mail if strangers
+	// have reached nobody before either.
+	Internal bool `json:"internal,omitempty"`
 }
 
 // A Caution marks an Effect that is valid, but often not intended.
@@ -32,6 +36,11 @@ const (
 	TakesOver        Caution = "takes-over"        // an alias takes the mail of an existing address away from those who get it now
 	TemporaryAddress Caution = "temporary-address" // a temporary alias is for an address that does not exist
 	BlocksDomain     Caution = "blocks-domain"     // an access rule refuses a hosted domain; Address is that domain, and nothing is traced
+
+	SharesMail  Caution = "shares-mail" // somebody gains the mail of an address that the change does not name, such as a list
+	Unprotected Caution = "unprotected" // through this address, strangers reach recipients whom a rule has protected from them
+	Ineffective Caution = "ineffective" // the mail does not go where the change is meant to send it, because another entry decides
+	LeavesSite  Caution = "leaves-site" // the address leads into a domain that is no longer hosted, so its mail is sent outside
 )
 
 // A PersonReport says what an arrival, a change of name or a departure ends, and what it leaves to be done.

@@ -55,7 +55,8 @@ const (
 	WarnCachedRejection  // smtpd(8) may still reject an address that a change of Table has made valid
 	WarnNotOnlyAliases   // a replacement changes Table, which Postfix uses for something other than aliases
 	WarnUnknownParameter // the query has a parameter that was ignored
-	WarnFlawedEntry      // a change writes an entry whose syntax does not suit the use of Table
+	WarnFlawedEntry      // a change writes an entry whose syntax does not suit the use of Table, or whose recipient looks mistyped
+	WarnRecipientStays   // after a replacement, aliases that it cannot change still lead to the old recipient
 )
 
 // A Warning is a condition that somebody should know about, but that does not fail a request.

@@ -76,6 +76,10 @@ type ReplaceRecipient struct {
 	// SkipReason returns why a table must be left unchanged, or "" if it may be changed.
 	SkipReason func(table string) string
 
+	// Spellings has the other texts by which entries name Request.Old. They are reported as Skipped, unless ReplacesSpellings is set.
+	Spellings         Spellings
+	ReplacesSpellings bool
+
 	memory *budget.Reservation // for the list of changes
 }
 
@@ -185,19 +189,27 @@ func (op *ReplaceRecipient) scanTable(replaced *Replaced, scope Scope, name stri
 	old := op.Request.Old
 	skipReason := op.skipReason(name, table)
 	mayContainOld := textsearch.AddressFilter(old)
+	runFilter := textsearch.AddressRunFilter(old)
+	if len(op.Spellings[name]) > 0 {
+		runFilter = nil // A spelling need not contain the address.
+	}
 	skipped := 0
-	extended := 0
+	var left leftSpellings
 	first := len(replaced.Changes)
-	for key, item := range valuesOf(table, textsearch.AddressRunFilter(old)) {
+	for key, item := range valuesOf(table, runFilter) {
 		value := item.Current().Value
-		if !mayContainOld(value) || !scope.has(name, key) {
+		spellings := op.Spellings[name][string(key)]
+		if len(spellings) == 0 && !mayContainOld(value) || !scope.has(name, key) {
 			continue
 		}
 		list := string(value)
-		if dict.HasExtended(list, old) {
-			extended++
-		}
 		next := dict.ReplaceRecipient(list, old, op.Request.New)
+		if op.ReplacesSpellings {
+			for _, spelling := range spellings {
+				next = dict.ReplaceRecipient(next, spelling, op.Request.New)
+			}
+		}
+		left.add(key, next, op.Request, spellings)
 		if next == list {
 			continue
 		}
@@ -223,9 +235,8 @@ func (op *ReplaceRecipient) scanTable(replaced *Replaced, scope Scope, name stri
 	if skipped > 0 {
 		replaced.Skipped = append(replaced.Skipped, Skipped{Table: name, Entries: skipped, Why: skipReason})
 	}
-	if extended > 0 {
-		const why = "the address has an extension after +; replace it separately"
-		replaced.Skipped = append(replaced.Skipped, Skipped{Table: name, Entries: extended, Why: why})
+	if left.count > 0 {
+		replaced.Skipped = append(replaced.Skipped, Skipped{Table: name, Entries: left.count, Why: left.describe()})
 	}
 	return nil
 }

@@ -140,7 +140,7 @@ func (d desk) putBack() {
 
 func (d desk) newAlias() {
 	d.press("New alias").keys("Address", "Team@alias.test").keys("Recipients", "a@c.test\rb@c.test\rc@c")
-	d.press("Save").wants("“c@c” is not an email address").add("Recipients", ".test").press("Save").wants("Saved. You added")
+	d.press("Save").wants("“c@c” is not an email address").add("Recipients", ".test").press("Save").wants("Saved. Mail for team@alias.test now goes to a@c.test, b@c.test, c@c.test.")
 	d.postfixGets("team", "a@c.test, b@c.test, c@c.test")
 }
 
@@ -149,7 +149,7 @@ func (d desk) forward() {
 	d.keys("Address", "info@alias.test").press("Trace").wants("Accepted", "ann@corp.test")
 	d.press("Change info@alias.test").add("Recipients", "\reve@corp.test")
 	d.must(chromedp.Call(d.ctx, network.DeleteCookies, network.DeleteCookiesParams{Name: "__Host-postraft", URL: d.url}))
-	d.press("Save").wants("session has expired").logIn(d.token).wants("Saved. You changed")
+	d.press("Save").wants("session has expired").logIn(d.token).wants("Saved. Mail for info@alias.test now goes to")
 	d.postfixGets("info", "ann@corp.test, eve@corp.test")
 }
 
@@ -161,7 +161,7 @@ func (d desk) takeOut() {
 	d.wants("edited the form since its preview", "Replace with eve@corp.test")
 	d.postfixGets("bob", "bob@corp.test")
 	d.open("/replace?old=BOB@corp.test")
-	d.keys("Delete the aliases", " ").press("Remove BOB").wants("You changed 3 entries", "Undo", "No entry contains")
+	d.keys("Delete the aliases", " ").press("Remove BOB").wants("Mail for bob@alias.test now goes to nobody", "Undo", "No entry contains")
 	d.postfixGets("sales", "ann@corp.test")
 	d.postfixGets("bob", "")
 }
@@ -171,7 +171,7 @@ func (d desk) block() {
 	if reply, err := d.postfix.rcpt("x@spam.test", "info@alias.test"); !strings.Contains(reply, "rejected: No thanks") {
 		d.t.Errorf("a blocked sender gets %q, %v", reply, err)
 	}
-	d.press("Delete the entry").wants("You deleted")
+	d.press("Delete the entry").wants("no longer has a rule")
 	d.postfix.wantRcpt("x@spam.test", "info@alias.test", "250")
 }
 
@@ -185,7 +185,7 @@ func (d desk) importLines() {
 	d.postfixGets("hr", "")
 	d.add("Lines", "ing").press("Import these").wants("edited the form since its preview", "e@c.testing")
 	d.postfixGets("hr", "")
-	d.press("Import these").wants("You changed 2 entries of virtual by an import")
+	d.press("Import these").wants("Mail for hr@alias.test now goes to e@c.testing")
 	d.postfixGets("hr", "e@c.testing")
 	d.press("Undo").wants("To be undone: 2 entries")
 	d.postfixGets("hr", "e@c.testing")
@@ -204,11 +204,11 @@ func (d desk) seeWeek() {
 // giveRights makes a token for one domain, uses it, and revokes it.
 func (d desk) giveRights() {
 	d.relay.Must("", "put", "virtual", "hi@shop.test", "ann@corp.test")
-	d.press("People").keys("Name", "ada").keys("May change", " ").keys("Only these domains", "shop.test").press("Create token")
+	d.press("Tokens").keys("Name", "ada").keys("May change", " ").keys("Only these domains", "shop.test").press("Create token")
 	made := inBrowser(d.browser, chromedp.Evaluate[string](`document.querySelector("textarea").value`))
-	d.press("Log out").logIn(made).lacks("People").press("Tables").press("virtual").wants("hi@shop.test").lacks("alias.test")
+	d.press("Log out").logIn(made).lacks("Tokens").press("Tables").press("virtual").wants("hi@shop.test").lacks("alias.test")
 	d.open("/tables/virtual/entry?key=info@alias.test").wants("restricted to keys of shop.test")
-	d.press("Log out").logIn(d.token).press("People").wants("the addresses of shop.test")
+	d.press("Log out").logIn(d.token).press("Tokens").wants("the addresses of shop.test")
 	d.press("Edit").keys("May change", " ").press("Save rights").wants("new rights of ada", "may only read the addresses of shop.test")
 	d.press("Revoke").press("Revoke token").wants("ada no longer works")
 	d.press("Log out").logIn(made).wants("invalid or revoked").logIn(d.token)

@@ -97,7 +97,7 @@ func (d desk) manageDomain() {
 	d.keys("Name of the delegate", "owner").press("Create token").wants("the addresses of new.test")
 
 	d.press("Domains").press("new.test").press("Remove the domain").wants("delete 3 entries", postmaster, "owner is revoked")
-	d.keys("End their access", " ").press("Remove new.test").wants("which removed the domain new.test").lacks("new.test Alias")
+	d.keys("End their access", " ").press("Remove new.test").wants("Mail for postmaster@new.test now goes to nobody").lacks("new.test Alias")
 	d.press("Undo").press("Undo the change").wants("Undone.", "revoked the token owner")
 	d.postfix.wantRcpt("a@b.test", postmaster, "250")
 	d.relay.Must("", "delete", "domains", "new.test")

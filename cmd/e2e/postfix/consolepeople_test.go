@@ -48,12 +48,12 @@ func (d desk) followCareer() {
 	d.relay.Must("", "token", "create", "ida@alias.test")
 	d.press("This person is leaving").press("Preview changes").wants("Loses: ida@corp.test")
 	d.wantsPreviewInView()
-	d.keys("End these", " ").keys("Revoke the token", " ").press("Remove ida").wants("Saved.").press("People").lacks("ida@")
+	d.keys("End these", " ").keys("Revoke the token", " ").press("Remove ida").wants("Saved.").press("Tokens").lacks("ida@")
 	d.postfix.wantRcpt("a@b.test", "ida@alias.test", "550")
 }
 
 func (d desk) wantsPreviewInView() {
-	const isInView = `(top => top >= 0 && top < innerHeight)(document.querySelector(".difference").getBoundingClientRect().top)`
+	const isInView = `(top => top >= 0 && top < innerHeight)(document.querySelector("h2[autofocus] ~ :not(input)").getBoundingClientRect().top)`
 	testkit.Eventually(d.t, "the preview is in view", func() error {
 		if !inBrowser(d.browser, chromedp.Evaluate[bool](isInView)) {
 			return errors.New("it is off the screen")
@@ -111,7 +111,7 @@ func (d desk) addUmlautDomain() {
 	d.open("/tables/senders/block").keys("Sender", "x@bücher.test").press("Block this").wants("both spellings").press("Block this")
 	d.postfix.wantRcpt("x@"+ascii, "info@alias.test", "554")
 	d.press("Undo").keys("Delete that many", " ").press("Undo the change").wants("Undone.")
-	d.open("/domains/remove?name=" + ascii).press("Remove xn--").wants("removed the domain bücher.test")
+	d.open("/domains/remove?name=" + ascii).press("Remove xn--").wants("Mail for postmaster@bücher.test now goes to nobody")
 }
 
 func (d desk) renameKey() {

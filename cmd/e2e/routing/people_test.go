@@ -3,7 +3,6 @@ package routing
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -11,7 +10,6 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/http"
-	"net/netip"
 	"os"
 	"slices"
 	"strconv"
@@ -24,10 +22,7 @@ import (
 	"postraft/ops/api"
 )
 
-const (
-	consoleAddress    = "127.0.0.1:7953"
-	postmasterAddress = "postmaster@corp.test"
-)
+const postmasterAddress = "postmaster@corp.test"
 
 // deliveries has the sorted final recipients of a real message for each address.
 type deliveries map[string][]string
@@ -36,12 +31,13 @@ type deliveries map[string][]string
 type staffTrial struct {
 	*experiment
 	*staffSite
-	mail deliveries // as last observed
+	console console
+	mail    deliveries // as last observed
 }
 
-// TestPeople_LikePostfix ensures for holidays, arrivals, changes of name and departures on untidy sites that
+// TestPeople_LikePostfix ensures for every form of the console, and for arrivals, changes of name and departures, on untidy sites that
 //
-//   - Postfix delivers exactly what the preview has said, now and after the expiry;
+//   - Postfix delivers exactly what the preview or the confirmation has said, now and after the expiry;
 //   - nobody else loses mail, and a successor inherits no list, except one in a file that the preview has named;
 //   - a person who has left gets nothing.
 //
@@ -55,8 +51,14 @@ func TestPeople_LikePostfix(t *testing.T) {
 	kit.Must(t, err)
 	for i := range testkit.Size[uint64](2, 20) {
 		trial := &staffTrial{experiment: e, staffSite: newStaffSite(rand.New(rand.NewPCG(seed, i)))}
+		trial.console = console{lab: e.lab, token: token}
 		trial.setUp()
-		trial.takeHoliday(token)
+		for position, step := range trial.formSteps() {
+			// Each pair of sites has all forms between them.
+			if (uint64(position)+seed+i)%2 == 0 {
+				step()
+			}
+		}
 		events := []func(){trial.arrive, trial.changeName, trial.depart, trial.depart}
 		for _, position := range trial.random.Perm(len(events)) {
 			events[position]()
@@ -70,7 +72,7 @@ func TestPeople_LikePostfix(t *testing.T) {
 
 func (s *staffTrial) setUp() {
 	s.lab.reset()
-	for _, table := range []string{"virtual", "recipients", "bcc", "transport"} {
+	for _, table := range []string{"virtual", "recipients", "bcc", "transport", "domains", "inhouse", "senders"} {
 		s.lab.raftTable(table, dict.TypeHash, "# A table may be empty.\n"+s.texts[table])
 	}
 	for _, file := range []string{"aliases", "mailboxes"} {
@@ -93,19 +95,6 @@ func (s *staffTrial) observe() {
 	s.mail = deliveries{}
 	for address, got := range s.sendToAll(s.addresses()) {
 		s.mail[address] = slices.Sorted(maps.Keys(got.copies))
-	}
-}
-
-// takeHoliday forwards the mail for the short name in the console, and then restores the aliases.
-func (s *staffTrial) takeHoliday(token string) {
-	traveller, namesake := s.shortName.mailbox+"@corp.test", s.namesake()+"@corp.test"
-	s.submitForm(token, "/tables/virtual/forward", "to=heir@far.test&until=2099-01-08&address="+traveller)
-	arrivals := s.sendToAll([]string{traveller, namesake})
-	for address, want := range map[string]string{traveller: "heir@far.test", namesake: namesake} {
-		if got := slices.Sorted(maps.Keys(arrivals[address].copies)); !slices.Equal(got, []string{want}) {
-			s.lab.t.Errorf("during the holiday of %s, mail for %s goes to %v", traveller, address, got)
-		}
-		s.lab.agent.Command("", "delete", "virtual", address)
 	}
 }
 
@@ -252,29 +241,4 @@ func (s *staffTrial) post(event, body string) api.PersonReply {
 	var reply api.PersonReply
 	kit.Must(t, json.Unmarshal(text, &reply))
 	return reply
-}
-
-// submitForm ensures that the console saves a form without a question.
-func (s *staffTrial) submitForm(token, path, fields string) {
-	t := s.lab.t
-	transport := &http.Transport{
-		DisableKeepAlives: true,
-		TLSClientConfig:   &tls.Config{InsecureSkipVerify: true}, // The certificate is not what is being tested.
-		DialContext: func(context.Context, string, string) (net.Conn, error) {
-			return s.lab.network.dial(netip.MustParseAddr("127.0.0.1"), consoleAddress)
-		},
-	}
-	request, err := http.NewRequest(http.MethodPost, "https://"+consoleAddress+path, strings.NewReader(fields))
-	kit.Must(t, err)
-	request.Header.Set("Authorization", "Bearer "+token)
-	request.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-	request.Header.Set("Origin", "https://"+consoleAddress)
-	response, err := transport.RoundTrip(request)
-	kit.Must(t, err)
-	defer response.Body.Close()
-	page, err := io.ReadAll(response.Body)
-	kit.Must(t, err)
-	if response.StatusCode != http.StatusSeeOther {
-		t.Fatalf("%s %s: %s", path, fields, page)
-	}
 }

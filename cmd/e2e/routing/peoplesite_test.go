@@ -14,20 +14,30 @@ mydestination =
 recipient_delimiter = +-
 relay_domains = corp.test
 relayhost = [127.0.0.1]:2526
-virtual_alias_domains = old.test
+virtual_alias_domains = old.test, proxy:raft:domains
 virtual_alias_maps = proxy:raft:virtual, texthash:{dir}/etc/aliases
 relay_recipient_maps = proxy:raft:recipients, texthash:{dir}/etc/mailboxes
 recipient_bcc_maps = proxy:raft:bcc
 transport_maps = proxy:raft:transport
+smtpd_sender_restrictions = check_sender_access proxy:raft:senders
+smtpd_recipient_restrictions = check_recipient_access proxy:raft:inhouse
 `
+
+// Each site has these addresses for the smaller forms. None of them leads to an employee.
+const (
+	protectedList = "board@corp.test" // strangers may not write to it
+	aliasIntoSide = "into@corp.test"  // leads into the domain side.test
+	spareAddress  = "spare@corp.test" // has no entry
+)
 
 // A staffSite is an untidy site, with the test's own knowledge of who is who. All names are local parts in corp.test.
 type staffSite struct {
 	random *rand.Rand
 	texts  map[string]string // of the raft tables and the files
 
-	staff []*employee
-	lists []string
+	staff   []*employee
+	lists   []string
+	members []*employee // those of the lists, as the site began
 
 	// shortName is an employee with a namesake, such as user0 beside user0-ann. Postfix cannot reject one of them alone, so neither departs.
 	shortName *employee
@@ -49,12 +59,17 @@ func newStaffSite(random *rand.Rand) *staffSite {
 		var members []string
 		for _, position := range random.Perm(len(s.staff))[:3] {
 			members = append(members, s.spelling(s.oneOf(s.staff[position].names...)))
+			s.members = append(s.members, s.staff[position])
 		}
 		members = append(members, s.oneOf(append([]string{"friend@far.test"}, s.lists...)...))
 		list := s.newName("list")
 		s.addEntry("virtual", list, strings.Join(members, ", "))
 		s.lists = append(s.lists, list)
 	}
+
+	s.texts["virtual"] += protectedList + " chair@far.test\n" + aliasIntoSide + " desk@side.test\ndesk@side.test friend@far.test\n"
+	s.texts["inhouse"] = protectedList + " REJECT\n"
+	s.texts["domains"] = "side.test OK\n"
 
 	// No other entry names the remaining addresses.
 	s.addEntry("aliases", s.newName("filed"), s.spelling(s.anybody().mailbox)+", "+s.anybody().mailbox+", friend@far.test")
@@ -127,7 +142,7 @@ func (s *staffSite) anybody() *employee {
 
 // addresses returns all that have ever existed, and every third also in the alias domain.
 func (s *staffSite) addresses() []string {
-	var addresses []string
+	addresses := []string{protectedList, aliasIntoSide, spareAddress, "desk@side.test", "abuse@new.test"}
 	for i, name := range s.names {
 		addresses = append(addresses, name+"@corp.test")
 		if i%3 == 0 {

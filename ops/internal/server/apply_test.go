@@ -32,6 +32,8 @@ func TestApply_NamesTheTokenWhoseChangeItWouldRevert(t *testing.T) {
 	r.token = deploy
 	r.wants(200, `"without_file":["t"]`, "POST", "/v1/apply", files, "Content-Type", multipartType)
 	r.token = token(t, local, api.Token{Name: "help-desk", Write: true})
+	r.shows(true, "deployed from a file", "/tables/v/entry?key=b")
+	r.shows(false, "deployed from a file", "/tables/t")
 	r.wants(200, `"changed":true`, "PUT", entryPath("v", "b"), `{"value":"2"}`)
 	r.token = deploy
 	r.wants(412, `"token":"help-desk"`, "POST", "/v1/apply", files, "Content-Type", multipartType)

@@ -141,7 +141,7 @@ func TestAPI_ReplaceForms(t *testing.T) {
 	local, r := serveRemote(t, opstest.NewNode(t, nil), nil)
 	r.token = token(t, local, api.Token{Name: "script", Write: true})
 	r.step("PUT", "/v1/tables/u", "a bob @ x\nb Bob+news@x\nc bob@x, bob+1@x\nd bob+1@xy\n")
-	r.wants(200, `"entries":2,"why":"the address has an extension`, "POST", "/v1/replace", `{"old":"bob@x","new":"eve@x"}`)
+	r.wants(200, `"entries":2,"why":"the address is spelled differently or has an extension`, "POST", "/v1/replace", `{"old":"bob@x","new":"eve@x"}`)
 	r.hasText("u", "a=eve@x;b=Bob+news@x;c=eve@x, bob+1@x;d=bob+1@xy;")
 }
 

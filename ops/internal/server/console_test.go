@@ -104,7 +104,7 @@ func TestConsole_Import(t *testing.T) {
 	const path, text = "/tables/virtual/import", "abe@example.com abe@example.org\n"
 	stale := r.send(200, "add 1, change 0 and remove 0", path, "text", text)
 	page := r.send(200, "add 1, change 0 and remove 3", path, "text", text, "mode", "replace")
-	if _, rows, _ := strings.Cut(page, "<tbody>"); strings.Index(rows, "bob@") > strings.Index(rows, "abe@") {
+	if _, rows, _ := strings.Cut(page, `class="difference"`); strings.Index(rows, "bob@") > strings.Index(rows, "abe@") {
 		t.Error("the removals do not come first")
 	}
 	r.send(422, text, path, hidden(page)...)

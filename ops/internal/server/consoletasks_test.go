@@ -190,6 +190,7 @@ func TestConsole_ForwardForm(t *testing.T) {
 	t.Parallel()
 	_, r := newSiteDesk(t)
 	const path = "/tables/aliases/forward"
+	r.put("aliases", "info@example.com", anna)
 	rest := []string{"until", "2099-01-08", "zone", "America/New_York", "keep_copy", "on"}
 	page := r.send(422, "Use bob@example.com", path, append(rest, "address", "bbo@example.com", "to", "anna.berg@example.com")...)
 	page = r.send(200, "is filled in", path, hidden(page, append(rest, "correct", "bbo@example.com bob@example.com")...)...)

@@ -147,6 +147,7 @@ func TestConsole_HolidaySparesNamesake(t *testing.T) {
 	t.Parallel()
 	_, r := newSiteDeskWith(t, "recipient_delimiter = -")
 	r.put("recipients", "bob-lee@example.com", "OK")
+	r.put("aliases", "info@example.com", anna)
 	r.send(303, "Saved.", "/tables/aliases/forward", "address", "bob@example.com", "to", anna, "until", "2099-01-08")
 	r.shows(true, "Accepted for "+anna, "/?address=bob@example.com")
 	r.shows(true, "Accepted for bob-lee@example.com", "/?address=bob-lee@example.com")

@@ -38,6 +38,12 @@ func (s *Session) ItemsAt(name string, index uint64) (lookUp func(key []byte) di
 	}, true
 }
 
+// IsDeployed reports whether "postraft apply" has deployed a table from a file, which usually comes from git.
+func (s *Session) IsDeployed(name string) bool {
+	table, exists := s.node.FSM().State().Table(name)
+	return exists && s.rights.CanSeeTable(name) && table.Base() != nil
+}
+
 // Settings returns the settings of a table. They are zero if it does not exist, or if the caller may not read it.
 func (s *Session) Settings(name string) dict.Settings {
 	if !s.rights.CanSeeTable(name) {

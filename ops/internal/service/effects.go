@@ -5,6 +5,7 @@ import (
 	"context"
 	"iter"
 	"slices"
+	"time"
 
 	"postraft/dict"
 	"postraft/fsm"
@@ -18,16 +19,13 @@ import (
 // maxDraftEntries is the size of the largest change whose effects are traced. Of a larger one, they would show too small a part.
 const maxDraftEntries = 10_000
 
+// pastEffectsTimeout limits EffectsOf. A table that hangs must not hold up the confirmation of a change that has been made.
+const pastEffectsTimeout = 5 * time.Second
+
 // addEffects completes the preview of a dry run by who gains and who loses mail.
 func (s *Session) addEffects(ctx context.Context, result Result, opts WriteOptions) {
 	preview := result.Review.Preview
-	relays := s.service.site.View(ctx)
-	matters := map[string]bool{}
-	for _, table := range s.TableNames() {
-		if slices.ContainsFunc(relays.Uses(table), people.CanHaveEffects) {
-			matters[table] = true
-		}
-	}
+	matters := s.tablesWithEffects(ctx)
 	if preview == nil || len(matters) == 0 {
 		return
 	}
@@ -55,13 +53,61 @@ func (s *Session) addEffects(ctx context.Context, result Result, opts WriteOptio
 	ctx, cancel := context.WithTimeout(ctx, site.WithinDeadline(ctx, peopleTimeout))
 	defer cancel()
 	err := s.WithPeople(ctx, func(directory *people.Directory) error {
-		if !opts.followsOutsideAliases {
-			directory.OutsideAliases = nil
-		}
-		preview.Effects, preview.MoreEffects = directory.Effects(ctx, draft)
+		// The thorough search is too slow for each saved entry, but worth it when a person's whole mail moves.
+		directory.TriesOnlyListedAliases = len(opts.Intent.Diverted) == 0
+		preview.Effects, preview.MoreEffects = directory.Effects(ctx, draft, opts.Intent)
 		return nil
 	})
 	preview.MoreEffects = preview.MoreEffects || err != nil
+}
+
+// EffectsOf returns who has gained and who has lost mail by a committed change, as far as the caller may see it. isPartial is true if
+// there may be more.
+func (s *Session) EffectsOf(ctx context.Context, records []fsm.TableRecord) (effects []api.Effect, isPartial bool) {
+	matters := s.tablesWithEffects(ctx)
+	before := people.Draft{}
+	after := people.Draft{}
+	for _, record := range records {
+		if !matters[record.Table] {
+			continue
+		}
+		changes := slices.Values([]fsm.Change{record.Change})
+		if record.Whole {
+			changes = s.ExpandRecord(record)
+		}
+		for change := range changes {
+			if len(after) == maxDraftEntries || s.TypeOf(record.Table) != dict.TypeHash {
+				return nil, true
+			}
+			at := api.Place{Table: record.Table, Key: string(change.Key)}
+			before[at] = change.OldItem()
+			after[at] = change.NewItem()
+		}
+	}
+	if len(after) == 0 {
+		return nil, false
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, pastEffectsTimeout)
+	defer cancel()
+	err := s.WithPeople(ctx, func(directory *people.Directory) error {
+		directory.TriesOnlyListedAliases = true
+		effects, isPartial = directory.PastEffects(ctx, before, after)
+		return nil
+	})
+	return effects, isPartial || err != nil
+}
+
+// tablesWithEffects returns the set of the caller's tables whose entries can decide who gets a message.
+func (s *Session) tablesWithEffects(ctx context.Context) map[string]bool {
+	relays := s.service.site.View(ctx)
+	matters := map[string]bool{}
+	for _, table := range s.TableNames() {
+		if slices.ContainsFunc(relays.Uses(table), people.CanHaveEffects) {
+			matters[table] = true
+		}
+	}
+	return matters
 }
 
 // WithLayer returns an item after the change of one of its values, as Result.Preview yields it.
@@ -85,11 +131,8 @@ func (s *Session) CachedRejectionWarnings(ctx context.Context, table string, cha
 		return warnings
 	}
 	uses := s.service.site.View(ctx).Uses(table)
-	hasRole := func(role catalog.Role) bool {
-		return slices.ContainsFunc(uses, func(use catalog.Use) bool { return catalog.Of(use).Role == role })
-	}
-	isRelocated := hasRole(catalog.Relocated)
-	if !isRelocated && !hasRole(catalog.Transport) {
+	isRelocated := hasRole(uses, catalog.Relocated)
+	if !isRelocated && !hasRole(uses, catalog.Transport) {
 		return nil
 	}
 	rejects := func(value []byte) bool {

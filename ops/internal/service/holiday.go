@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"postraft/dict"
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/postfix/role"
@@ -32,6 +33,7 @@ func (s *Session) PlanHoliday(ctx context.Context, holiday Holiday) (people.Plan
 	var plan people.Plan
 	err = s.WithPeople(ctx, func(directory *people.Directory) error {
 		plan = directory.PlanForward(forward)
+		plan.Intent.StandIns = dict.BareRecipients(holiday.To)
 		return nil
 	})
 	return plan, err

@@ -26,12 +26,12 @@ func (s *Session) ChangePerson(ctx context.Context, event people.Event, opts Wri
 	if err := s.Require(auth.WriteSomething, ""); err != nil {
 		return PersonResult{}, err
 	}
-	opts.followsOutsideAliases = true
 	for attempt := 1; ; attempt++ {
 		plan, err := s.planEvent(ctx, event)
 		if err != nil {
 			return PersonResult{}, err
 		}
+		opts.Intent = plan.Intent
 		result, err := s.Batch(ctx, plan.Edits, opts)
 		if api.HasKind(err, api.Changed) && opts.If == nil && attempt < personAttempts {
 			continue

@@ -34,14 +34,14 @@ func TestPlanRename_MovesWholeItem(t *testing.T) {
 	s.must(s.Batch(t.Context(), []tables.Edit{{Table: "aliases", Key: key, Value: []byte("dave"), Details: details}}, WriteOptions{}))
 	before := s.Item("aliases", key)
 
-	if _, err := s.PlanRename("aliases", key, []byte("Team@example.com")); !api.HasKind(err, api.Exists) {
+	if _, err := s.PlanRename(t.Context(), "aliases", key, []byte("Team@example.com")); !api.HasKind(err, api.Exists) {
 		t.Errorf("to an existing key: %v", err)
 	}
-	edits, err := s.PlanRename("aliases", key, []byte("Brief@example.com"))
+	plan, err := s.PlanRename(t.Context(), "aliases", key, []byte("Brief@example.com"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.must(s.Batch(t.Context(), edits, WriteOptions{}))
+	s.must(s.Batch(t.Context(), plan.Edits, WriteOptions{}))
 	if after := s.Item("aliases", []byte("brief@example.com")); !after.Equal(before) || s.Item("aliases", key).Current().Value != nil {
 		t.Errorf("%+v has become %+v", before, after)
 	}

@@ -166,7 +166,7 @@ func TestProblems_Policy(t *testing.T) {
 			return s.Submit(ctx, &tables.WriteEntry{Table: "aliases", Key: key}, forcedDryRun(force))
 		},
 		"replace": func(force bool) (Result, error) {
-			return s.Replace(ctx, tables.Replacement{Old: "ann@example.com", New: "gone@example.com"}, nil, forcedDryRun(force))
+			return s.Replace(ctx, tables.Replacement{Old: "ann@example.com", New: "gone@example.com"}, forcedDryRun(force))
 		},
 		"undo of an entry": func(force bool) (Result, error) {
 			return s.UndoEntry(ctx, tables.UndoEntry{Table: "aliases", Key: key}, forcedDryRun(force))

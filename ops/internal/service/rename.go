@@ -2,11 +2,11 @@ package service
 
 import (
 	"bytes"
+	"context"
 
 	"postraft/dict"
 	"postraft/ops/api"
 	"postraft/ops/internal/service/people"
-	"postraft/ops/tables"
 )
 
 // CheckRenamable returns an error unless a hash table has an entry. The key is not folded, because its case may be the very mistake.
@@ -23,24 +23,25 @@ func (s *Session) CheckRenamable(table string, key []byte) error {
 	return nil
 }
 
-// PlanRename returns the edits for Batch that give an entry another key, with its values, notes and expiry. The first adds the new key.
-func (s *Session) PlanRename(table string, key, newKey []byte) ([]tables.Edit, error) {
+// PlanRename returns the edits for Batch that give an entry another key; see people.Directory.PlanRename.
+func (s *Session) PlanRename(ctx context.Context, table string, key, newKey []byte) (people.Plan, error) {
 	if err := s.CheckRenamable(table, key); err != nil {
-		return nil, err
+		return people.Plan{}, err
 	}
 	newKey = s.FoldKey(table, newKey)
 	if len(newKey) == 0 || bytes.Equal(newKey, key) {
-		return nil, api.Errorf(api.BadData, "enter a name that differs from the present one")
+		return people.Plan{}, api.Errorf(api.BadData, "enter a name that differs from the present one")
 	}
 	if err := s.RequireKey(table, newKey); err != nil {
-		return nil, err
+		return people.Plan{}, err
 	}
 	if s.Item(table, newKey).Current().Value != nil {
-		return nil, api.Errorf(api.Exists, "nothing was saved: the entry %s already exists", newKey)
+		return people.Plan{}, api.Errorf(api.Exists, "nothing was saved: the entry %s already exists", newKey)
 	}
-	item := s.Item(table, key)
-	return []tables.Edit{
-		people.EditTo(api.Place{Table: table, Key: string(newKey)}, dict.Item{}, item),
-		people.EditTo(api.Place{Table: table, Key: string(key)}, item, dict.Item{}),
-	}, nil
+	var plan people.Plan
+	err := s.WithPeople(ctx, func(directory *people.Directory) error {
+		plan = directory.PlanRename(api.Place{Table: table, Key: string(key)}, string(newKey))
+		return nil
+	})
+	return plan, err
 }

@@ -40,6 +40,7 @@ func (s *Session) Check(ctx context.Context, names []string) (api.Review, error)
 	migration := s.migrationReview(names)
 	found.Problems = append(found.Problems, migration.Problems...)
 	found.Remarks = append(found.Remarks, migration.Remarks...)
+	s.auditClosedMailboxes(ctx, &found, names)
 	return found, nil
 }
 

@@ -9,6 +9,7 @@ import (
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/internal/service/people"
 	"postraft/ops/internal/service/review"
 	"postraft/ops/tables"
 )
@@ -32,9 +33,8 @@ type WriteOptions struct {
 	// means no limit.
 	MaxChangePercent float64
 
-	// followsOutsideAliases makes the effects of a dry run include aliases outside postraft. Finding those can take thousands of lookups,
-	// which is too much for each saved entry.
-	followsOutsideAliases bool
+	// Intent says what the change is for. It only affects the cautions in the preview of a dry run.
+	Intent people.Intent
 }
 
 // A submission is what is known about a change before it has a plan. It lacks the operation, so that no rule can depend on its type.
@@ -89,6 +89,7 @@ func (s *Session) Submit(ctx context.Context, op tables.Operation, opts WriteOpt
 	}
 
 	var result Result
+	var closedMailboxes []string
 	problems := s.service.reviewer.NewChange(s.viewer(), review.Request{DryRun: opts.DryRun, AcceptProblems: opts.AcceptProblems})
 	check := func(plan *tables.Plan) error {
 		if err := s.authorizePlan(change, plan); err != nil {
@@ -97,6 +98,7 @@ func (s *Session) Submit(ctx context.Context, op tables.Operation, opts WriteOpt
 		refusal := s.runGuards(&inspection{session: s, options: opts, plan: plan, ctx: ctx, problems: problems})
 		result.Warnings = s.cachedRejectionsOf(ctx, plan)
 		result.Validation = s.validate(ctx, plan, opts)
+		closedMailboxes = s.closedMailboxesIn(ctx, plan)
 		if !opts.DryRun || s.Memory().Err() != nil {
 			return refusal
 		}
@@ -125,6 +127,8 @@ func (s *Session) Submit(ctx context.Context, op tables.Operation, opts WriteOpt
 	} else {
 		result.Review = problems.Committed(executed.Tables)
 	}
+	s.reportClosedMailboxes(&result.Review, closedMailboxes)
+	s.addNearMisses(ctx, &result.Validation)
 	result.Warnings = append(result.Warnings, result.Validation.warnings(result.Review.Problems)...)
 	return result, nil
 }

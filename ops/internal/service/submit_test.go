@@ -66,7 +66,7 @@ func everyChange(t *testing.T, node tables.Node) map[string]func(*Session) error
 			return failure(s.Batch(ctx, []tables.Edit{{Table: "t", Key: key}}, none))
 		},
 		"replace": func(s *Session) error {
-			return failure(s.Replace(ctx, tables.Replacement{Old: "x@y.org", New: "z@y.org"}, nil, none))
+			return failure(s.Replace(ctx, tables.Replacement{Old: "x@y.org", New: "z@y.org"}, none))
 		},
 		"undo of an entry": func(s *Session) error { return failure(s.UndoEntry(ctx, tables.UndoEntry{Table: "t", Key: key}, none)) },
 		"undo of a change": func(s *Session) error { return failure(s.Undo(ctx, tables.UndoChange{Index: index}, none)) },

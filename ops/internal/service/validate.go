@@ -34,12 +34,16 @@ type Validation struct {
 	Unlisted int // the number of further flaws
 
 	guessed []string // the tables whose use is only a guess
+	targets []target // see addNearMisses
 }
 
 // An EntryFlaw is a flaw with the entry that has it.
 type EntryFlaw struct {
 	api.Place
 	role.Flaw
+
+	// Suggestion is the address that was probably meant, if the flaw is a near miss of a hosted domain. Otherwise it is empty.
+	Suggestion string
 }
 
 // validate returns the flaws of a plan. Nobody would read those of a background job.
@@ -81,14 +85,11 @@ func isHashTable(plan *tables.Plan, change *tables.TableChange) bool {
 func (v *Validation) add(table string, validator role.Validator, changes iter.Seq[fsm.Change], limit int) {
 	validated := 0
 	for change := range changes {
+		at := api.Place{Table: table, Key: string(change.Key)}
 		for _, flaw := range validator.Flaws(change) {
-			if len(v.Flaws) == maxListedFlaws {
-				v.Unlisted++
-				continue
-			}
-			at := api.Place{Table: table, Key: string(change.Key)}
-			v.Flaws = append(v.Flaws, EntryFlaw{Place: at, Flaw: flaw})
+			v.addFlaw(EntryFlaw{Place: at, Flaw: flaw})
 		}
+		v.addTargets(at, validator.AddedTargets(change))
 		validated++
 		if validated == limit {
 			return
@@ -96,13 +97,22 @@ func (v *Validation) add(table string, validator role.Validator, changes iter.Se
 	}
 }
 
+func (v *Validation) addFlaw(flaw EntryFlaw) {
+	if len(v.Flaws) == maxListedFlaws {
+		v.Unlisted++
+		return
+	}
+	v.Flaws = append(v.Flaws, flaw)
+}
+
 // warnings returns the flaws for the command and the API. A script cannot dismiss a false alarm, so valid shorthand and guesses are left
-// out. So are entries for which the reply already has a problem.
+// out. So are the flaws of syntax in entries for which the reply already has a problem.
 func (v Validation) warnings(problems []api.Problem) []api.Warning {
 	var warnings []api.Warning
 	for _, flaw := range v.Flaws {
 		isSameEntry := func(problem api.Problem) bool { return problem.Table == flaw.Table && problem.Key == flaw.Key }
-		if flaw.IsShorthand || slices.Contains(v.guessed, flaw.Table) || slices.ContainsFunc(problems, isSameEntry) {
+		isRepeated := flaw.Suggestion == "" && slices.ContainsFunc(problems, isSameEntry)
+		if flaw.IsShorthand || slices.Contains(v.guessed, flaw.Table) || isRepeated {
 			continue
 		}
 		if len(warnings) == maxFlawWarnings {

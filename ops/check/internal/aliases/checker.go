@@ -16,6 +16,7 @@ type Checker struct {
 	seeds       *seeds                // nil in an audit
 	lostDomains map[string]bool       // see CheckDependents
 	domains     map[string]*domainUse // of the added addresses; see CheckHosted
+	nearMisses  nearMisses
 }
 
 // New returns a Checker for a pass.
@@ -39,6 +40,7 @@ func (c *Checker) CheckEntry(e model.Entry, uses model.Uses) {
 	switch {
 	case e.IsAlias(uses):
 		c.enqueue(aliasCandidate(e, uses))
+		c.checkNearMisses(e, e.Value)
 	case e.IsNewDomain(uses):
 		c.enqueue(candidate{Entry: e, kind: newDomain})
 	}
@@ -57,6 +59,7 @@ func (c *Checker) CheckCovered(table string) {
 // CheckRecipients follows the mail that an entry sends to a list of addresses.
 func (c *Checker) CheckRecipients(e model.Entry, addresses string) {
 	c.enqueue(candidate{Entry: e, kind: recipientList, members: addresses})
+	c.checkNearMisses(e, addresses)
 }
 
 // CheckArchive follows the copies that always_bcc asks for.

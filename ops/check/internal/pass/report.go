@@ -47,6 +47,18 @@ func (p *Pass) ReportOn(nodes []string, e model.Entry, problem api.Problem, caus
 	if p.sharesHost(nodes) && !p.Site.IsRestricted() {
 		problem.Message += " (" + p.Config.Dir() + ")"
 	}
+	p.Found.AddCaused(p.placed(problem, e).OnNodes(nodes...), cause)
+}
+
+// RemarkOn records a finding about an entry that is not known to harm mail, unless that entry accepts it.
+func (p *Pass) RemarkOn(e model.Entry, remark api.Problem) {
+	if !p.Accepts(e, remark.Kind) {
+		p.AddRemark(p.placed(remark, e))
+	}
+}
+
+// placed returns a problem with the place of its entry.
+func (p *Pass) placed(problem api.Problem, e model.Entry) api.Problem {
 	problem.Table = e.Table
 	problem.Key = e.Key
 	problem.Line = e.Line
@@ -56,7 +68,7 @@ func (p *Pass) ReportOn(nodes []string, e model.Entry, problem api.Problem, caus
 			problem.Line = source.PlaceOf(e.Key).Line
 		}
 	}
-	p.Found.AddCaused(problem.OnNodes(nodes...), cause)
+	return problem
 }
 
 // sharesHost reports whether one of some relays has another instance too, so that its name does not tell which is meant.

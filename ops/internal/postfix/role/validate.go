@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/internal/postfix/catalog"
 )
@@ -62,6 +63,30 @@ func (v Validator) Flaws(change fsm.Change) []Flaw {
 		}
 	}
 	return flaws
+}
+
+// AddedTargets returns the folded addresses to which a change newly sends mail.
+func (v Validator) AddedTargets(change fsm.Change) []string {
+	old := Targets(v.Values, change.Old)
+	slices.Sort(old)
+	return slices.DeleteFunc(Targets(v.Values, change.New), func(target string) bool {
+		_, existed := slices.BinarySearch(old, target)
+		return existed
+	})
+}
+
+// Targets returns the folded addresses to which a value sends mail.
+func Targets(grammar catalog.Grammar, value []byte) []string {
+	switch grammar {
+	case catalog.AddressList, catalog.OneAddress, catalog.LocalTargets:
+		return dict.BareRecipients(string(value))
+	case catalog.AccessAction:
+		action, address, _ := strings.Cut(string(value), " ")
+		if strings.EqualFold(action, "REDIRECT") || strings.EqualFold(action, "BCC") {
+			return dict.BareRecipients(address)
+		}
+	}
+	return nil
 }
 
 func (v Validator) newFlaw(text, complaint string) Flaw {

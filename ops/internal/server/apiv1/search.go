@@ -36,7 +36,7 @@ func replaceRecipient(r *gate.Request) (replaceReply, error) {
 	replacement.Tables = append(replacement.Tables, r.URL.Query()["table"]...)
 
 	opts := service.WriteOptions{DryRun: replacement.DryRun, OverrideSource: replacement.Force, AcceptProblems: replacement.Force}
-	result, err := r.Session.Replace(r.Context(), replacement, nil, opts)
+	result, err := r.Session.Replace(r.Context(), replacement, opts)
 	if err != nil {
 		return replaceReply{}, err
 	}

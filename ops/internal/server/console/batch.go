@@ -13,34 +13,58 @@ import (
 	"postraft/ops/internal/server/console/wording"
 	"postraft/ops/internal/service"
 	"postraft/ops/internal/service/listing"
+	"postraft/ops/internal/service/people"
 	"postraft/ops/tables"
 )
 
-// A batchPreview is the part of a page that previews edits of entries, and then makes them atomically.
-type batchPreview struct {
+// An entriesPreview is the part of a page that shows the entries which a dry run would change, with its review.
+type entriesPreview struct {
 	review
 	Difference difference
 	Entries    int // that would change
+}
+
+// showResult replaces the preview by that of a dry run, and returns its refusal. input identifies the fields that the change comes from.
+func (p *entriesPreview) showResult(r *request, result service.Result, input ...string) error {
+	*p = entriesPreview{}
+	p.Previewed = inputDigest(input...)
+	p.Seen = result.PreviewDigest()
+	p.Difference.addAll(r, changedEntries(r, result))
+	p.Entries = p.Difference.Len()
+	p.remarkOnDeployed(r, result)
+	return p.assess(r, result)
+}
+
+// remarkOnDeployed names the tables of a change that come from git. The page of a table has that notice at its top already.
+func (v *review) remarkOnDeployed(r *request, result service.Result) {
+	seen := map[string]bool{r.Table: true}
+	for table := range result.Preview {
+		if !seen[table] && r.Session.IsDeployed(table) {
+			v.Remarks = append(v.Remarks, deployedNotice(table))
+		}
+		seen[table] = true
+	}
+}
+
+// A batchPreview is an entriesPreview for a list of edits, which it then makes atomically.
+type batchPreview struct {
+	entriesPreview
 
 	edits  []tables.Edit
 	digest string // of the dry run
 }
 
-// previewEdits fills in the preview. input identifies the fields that the edits come from.
-func (p *batchPreview) previewEdits(r *request, edits []tables.Edit, input ...string) (*review, error) {
-	*p = batchPreview{edits: edits}
-	p.Previewed = inputDigest(input...)
+// previewPlan fills in the preview. input identifies the fields that the plan comes from.
+func (p *batchPreview) previewPlan(r *request, plan people.Plan, input ...string) (*review, error) {
+	*p = batchPreview{edits: plan.Edits}
 	result, err := r.withQuorum(func(ctx context.Context) (service.Result, error) {
-		return r.Session.Batch(ctx, edits, service.WriteOptions{DryRun: true})
+		return r.Session.Batch(ctx, plan.Edits, service.WriteOptions{DryRun: true, Intent: plan.Intent})
 	})
 	if err != nil {
 		return nil, err
 	}
 	p.digest = result.PreviewDigest()
-	p.Seen = p.digest
-	p.Difference.addAll(r, changedEntries(r, result))
-	p.Entries = p.Difference.Len()
-	return &p.review, p.addOutcome(r, result)
+	return &p.review, p.showResult(r, result, input...)
 }
 
 // commitEdits makes the previewed edits, and redirects to a page that confirms them.

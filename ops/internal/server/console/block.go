@@ -10,6 +10,7 @@ import (
 	"postraft/ops/internal/postfix/role"
 	"postraft/ops/internal/server/console/wording"
 	"postraft/ops/internal/service/domains"
+	"postraft/ops/internal/service/people"
 	"postraft/ops/tables"
 )
 
@@ -82,13 +83,13 @@ func (p *blockPage) preview(r *request) (*review, error) {
 			existing.add(fmt.Sprintf("%s: %.200s", key, old))
 		}
 	}
-	current, err := p.previewEdits(r, edits, sender, action, r.field("expires"))
+	intent := people.Intent{BlockedSender: string(dict.Fold([]byte(sender)))}
+	current, err := p.previewPlan(r, people.Plan{Edits: edits, Intent: intent}, sender, action, r.field("expires"))
 	if err != nil {
 		return nil, err
 	}
 	p.IsSingle = p.Entries <= 1
 	if p.Entries > 0 {
-		p.askAbout(api.BlocksDomain)
 		p.warnIfAny(existing)
 		p.warnIfAny(denied)
 	}

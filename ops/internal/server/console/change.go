@@ -55,9 +55,6 @@ type changeView struct {
 	Undo       string // target of the Undo button; empty if there is no button
 	Overtaken  bool   // one of the entries has been changed again since
 
-	// Delays say why Postfix may not follow at once. They are set only for a change that has just been made.
-	Delays []string
-
 	hasRevertible bool // not all of them have
 }
 
@@ -269,34 +266,4 @@ func (v *changeView) addWholeTable(r *request, record fsm.TableRecord, maxRows i
 		}
 		v.Difference.add(r, record.Table, change, maxRows)
 	}
-}
-
-// justCompletedChange returns the caller's own change at the raft index in the parameter "done", or nil. The
-// confirmation is built from the history, so a crafted link cannot make one up.
-func justCompletedChange(r *request) *changeView {
-	index := r.number("done")
-	if index == 0 {
-		return nil
-	}
-	records, err := r.Session.RecordsAt(index)
-	if err != nil || records[0].Token != r.token().Name {
-		return nil
-	}
-	view := newChangeView(r, records, 0)
-	view.Delays = delaysOf(r, records)
-	return view
-}
-
-// delaysOf says whether smtpd(8) may keep rejecting what the first entries of a change have made valid.
-func delaysOf(r *request, records []fsm.TableRecord) []string {
-	for _, record := range records[:min(len(records), previewSize)] {
-		if record.Old == nil && record.New != nil && role.IsDomain(string(record.Key)) && r.listsDomains(record.Table) {
-			return []string{"A running SMTP server that has rejected an address of this domain may keep doing so until it exits or Postfix is reloaded."}
-		}
-		changes := slices.Values([]fsm.Change{record.Change})
-		if warnings := r.Session.CachedRejectionWarnings(r.Context(), record.Table, changes); warnings != nil {
-			return wording.Warnings(warnings)
-		}
-	}
-	return nil
 }

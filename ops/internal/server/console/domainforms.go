@@ -14,6 +14,7 @@ import (
 	"postraft/ops/internal/postfix/role"
 	"postraft/ops/internal/server/console/wording"
 	"postraft/ops/internal/service/domains"
+	"postraft/ops/internal/service/people"
 	"postraft/ops/tables"
 )
 
@@ -143,7 +144,7 @@ func (p *newDomainPage) preview(r *request) (*review, error) {
 	if len(edits) == 0 {
 		return nil, api.Errorf(api.Exists, "the domain %s already has these entries", p.Domain)
 	}
-	return p.previewEdits(r, edits, fmt.Sprint(p.Addition))
+	return p.previewPlan(r, people.Plan{Edits: edits}, fmt.Sprint(p.Addition))
 }
 
 func (p *newDomainPage) commit(r *request) (response, error) {

@@ -8,6 +8,7 @@ import (
 	"postraft/ops/internal/server/console/wording"
 	"postraft/ops/internal/service"
 	"postraft/ops/internal/service/domains"
+	"postraft/ops/internal/service/people"
 )
 
 // domainRemovalPage previews the removal of a domain with all of its entries, which also ends the rights of its delegates.
@@ -36,7 +37,7 @@ func (p *domainRemovalPage) preview(r *request) (*review, error) {
 	if err != nil {
 		return nil, err
 	}
-	current, err := p.previewEdits(r, p.Edits, p.Name)
+	current, err := p.previewPlan(r, people.Plan{Edits: p.Edits}, p.Name)
 	if err != nil {
 		return nil, err
 	}

@@ -9,7 +9,6 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
-	"postraft/ops/api"
 	"postraft/ops/internal/server/console/wording"
 	"postraft/ops/internal/service"
 	"postraft/ops/tables"
@@ -236,9 +235,7 @@ func (f *entryForm) preview(r *request) (*review, error) {
 	if f.write.Value != nil {
 		f.warnIfAny(f.onlyTemporaryWarning(r))
 	}
-	err = f.addOutcome(r, result, api.TakesOver, api.BlocksDomain)
-	f.askAboutFlaws()
-	return &f.review, err
+	return &f.review, f.assess(r, result)
 }
 
 // onlyTemporaryWarning lists the recipients whose addition or removal the expiry would revert.

@@ -12,25 +12,23 @@ import (
 
 // An eventPreview is the part of a page that previews an arrival, a change of name or a departure, and then carries it out.
 type eventPreview struct {
-	review
-	Report     api.PersonReport
-	Difference difference
-	Entries    int // that would change
+	entriesPreview
+	Report api.PersonReport
 }
 
 // previewEvent fills in the preview. input identifies the fields that the event comes from.
 func (p *eventPreview) previewEvent(r *request, event people.Event, input ...string) (*review, error) {
 	*p = eventPreview{}
-	p.Previewed = inputDigest(input...)
 	result, err := p.send(r, event, service.WriteOptions{DryRun: true})
 	if err != nil {
 		return nil, err
 	}
-	p.Seen = result.PreviewDigest()
-	p.Difference.addAll(r, changedEntries(r, result))
-	p.Entries = p.Difference.Len()
+	if err := p.showResult(r, result, input...); err != nil {
+		return nil, err
+	}
+	p.Remarks = append(p.Remarks, p.Report.Remarks...)
 	p.warnOfRemainders()
-	return &p.review, p.addOutcome(r, result)
+	return &p.review, nil
 }
 
 // commitEvent makes the previewed change, and redirects to the page of an address.

@@ -53,14 +53,20 @@ func (p *forwardPage) preview(r *request) (*review, error) {
 		return nil, err
 	}
 	edit := plan.Edits[0]
-	current, err := p.previewEdits(r, plan.Edits, string(edit.Key), string(edit.Value), p.Until, string(p.Zone))
+	current, err := p.previewPlan(r, plan, string(edit.Key), string(edit.Value), p.Until, string(p.Zone))
 	if err != nil {
 		return nil, err
 	}
 
 	p.IsSingle = true
-	p.askAbout(api.TemporaryAddress)
-	p.askAboutFlaws()
+	// Other forms create temporary addresses on purpose, as for a trade fair.
+	p.ask(question{
+		caution:  api.TemporaryAddress,
+		field:    "unknown_address",
+		title:    "This address does not exist. Is it mistyped?",
+		confirm:  "Create it until the last day",
+		describe: func(effect api.Effect) string { return effect.Address },
+	})
 	p.warnIfAny(&warning{
 		Field:   "namesakes",
 		Title:   "This forward may also take a colleague's mail",

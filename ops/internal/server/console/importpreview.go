@@ -11,7 +11,6 @@ import (
 	"postraft/dict"
 	"postraft/dict/tablefile"
 	"postraft/fsm"
-	"postraft/ops/api"
 	"postraft/ops/internal/server/console/upload"
 	"postraft/ops/internal/server/console/wording"
 	"postraft/ops/internal/service"
@@ -70,9 +69,7 @@ func (p *importPage) preview(r *request) (*review, error) {
 		})
 		result.Refusal = nil
 	}
-	err = p.addOutcome(r, result, api.TakesOver, api.BlocksDomain)
-	p.askAboutFlaws()
-	return &p.review, err
+	return &p.review, p.assess(r, result)
 }
 
 // isSafetyLimit reports whether forcing an import overcomes its refusal, which may be nil.
@@ -138,7 +135,7 @@ func (p *importPage) warnOfOverwriting(r *request, newer int) {
 		p.Warnings = append(p.Warnings, &warning{
 			Field:   "overwrite",
 			Title:   "Somebody has changed the rules since you opened them",
-			Items:   []string{"Your version would undo that change, as shown above."},
+			Items:   []string{"Your version would undo that change, as shown below."},
 			Confirm: "Replace them with my version",
 		})
 	}

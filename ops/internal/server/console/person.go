@@ -67,7 +67,7 @@ func showPerson(r *request) (response, error) {
 		Address:    person.Address,
 		Route:      tryRoute(r, person.Address),
 		Forwards:   listEntries(r, person.Forwards, ""),
-		Others:     listEntries(r, person.Others, person.Address),
+		Others:     listEntries(r, person.Aliases, person.Address),
 		Lists:      listEntries(r, person.Lists, person.Address),
 		StandsIn:   listEntries(r, person.StandsIn, person.Address),
 		Colleagues: listEntries(r, person.Colleagues, person.Address),

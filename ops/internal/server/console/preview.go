@@ -10,11 +10,11 @@ import (
 
 	"postraft/ops/api"
 	"postraft/ops/internal/server/console/wording"
-	"postraft/ops/internal/service"
 )
 
 // Every form that changes entries goes through previewOrCommit. A change takes two requests: the first shows a preview, and the second
-// confirms it. Only the change of a single entry without a warning is saved at once.
+// confirms it. Only the change of a single entry without a warning is saved at once. questions.go has the warnings, and confirmation.go
+// what the page after the change says.
 //
 // The preview and the fields that it was computed from are one form, so whatever a person types after the preview is submitted too.
 // Two hidden fields record what the person has seen: "previewed" identifies the input, and "seen" the changes. If either differs on
@@ -51,8 +51,6 @@ type review struct {
 	Effects     []api.Effect
 	MoreEffects bool
 	Remarks     []string
-
-	validation service.Validation // see askAboutFlaws
 }
 
 // A warning is one reason to think twice. It has a checkbox of its own, so that confirming it confirms nothing else.
@@ -64,6 +62,8 @@ type warning struct {
 	Items    []string
 	More     int           // items that are not listed
 	Problems *problemsView // may be nil
+
+	Corrections []correction
 }
 
 // add lists one more example.

@@ -9,7 +9,6 @@ import (
 	"postraft/dict"
 	"postraft/ops/api"
 	"postraft/ops/internal/server/console/wording"
-	"postraft/ops/internal/service"
 )
 
 // maxShownProblems is how many problems of a change a page lists.
@@ -41,7 +40,7 @@ func newProblemsView(r *request, review api.Review, limit int) *problemsView {
 	for _, problem := range review.Problems[:len(review.Problems)-view.More] {
 		shown := problemView{Problem: problem, Explanation: wording.Explain(problem)}
 		if r.formHas(problem.Mistake) {
-			shown.Correction = correctionOf(problem)
+			shown.Correction = correctionOf(problem.Mistake, problem.Suggestion)
 		}
 		if problem.Key != "" && slices.Contains(raftTables, problem.Table) {
 			shown.CanFix = r.Session.CheckWritable(problem.Table) == nil
@@ -50,14 +49,6 @@ func newProblemsView(r *request, review api.Review, limit int) *problemsView {
 		view.Problems = append(view.Problems, shown)
 	}
 	return view
-}
-
-// correctionOf returns the value of the parameter "correct" for a problem, or "".
-func correctionOf(problem api.Problem) string {
-	if problem.Suggestion == "" || strings.Contains(problem.Mistake+problem.Suggestion, " ") {
-		return ""
-	}
-	return problem.Mistake + " " + problem.Suggestion
 }
 
 func (p problemView) linkToEntry(r *request) string {
@@ -72,7 +63,7 @@ func (p problemView) linkToEntry(r *request) string {
 	case !hasRules && p.CanFix && (p.Kind == api.IneffectiveKey || p.Kind == api.DomainNotHosted):
 		return table + "/rename?" + query.Encode()
 	}
-	if correction := correctionOf(p.Problem); correction != "" && p.CanFix {
+	if correction := correctionOf(p.Mistake, p.Suggestion); correction != "" && p.CanFix {
 		query.Set("correct", correction)
 	}
 	return table + "/entry?" + query.Encode()
@@ -95,39 +86,6 @@ func splitUnchecked(r *request, review api.Review, limit int) (faults, unchecked
 	return faults, unchecked
 }
 
-// addOutcome adds what every dry run can object to. It returns the refusal of the change, if there is one. The console never
-// overrides a table's policy for problems. surprising is passed to askAbout.
-func (v *review) addOutcome(r *request, result service.Result, surprising ...api.Caution) error {
-	var faults *problemsView
-	faults, v.Unchecked = splitUnchecked(r, result.Review, maxShownProblems)
-	if result.Refusal != nil {
-		v.Refused = true
-		v.Warnings = nil
-		r.problems = faults
-		return result.Refusal
-	}
-	v.validation = result.Validation
-	if preview := result.Review.Preview; preview != nil {
-		v.Effects = preview.Effects
-		v.MoreEffects = preview.MoreEffects
-		v.askAbout(surprising...)
-	}
-	for _, warning := range result.Warnings {
-		if warning.Kind == api.WarnCachedRejection || warning.Kind == api.WarnNotOnlyAliases {
-			v.Remarks = append(v.Remarks, wording.Warning(warning))
-		}
-	}
-	if faults != nil {
-		v.Warnings = append(v.Warnings, &warning{
-			Field:    "problems",
-			Title:    "This change would cause problems",
-			Confirm:  "I accept these problems",
-			Problems: faults,
-		})
-	}
-	return nil
-}
-
 // mistakePattern matches an address in a list. It is nil if the address is empty, not UTF-8, or absurdly long.
 func mistakePattern(address string) *regexp.Regexp {
 	pattern, err := regexp.Compile(`(?i)(^|[\s,;<"])` + regexp.QuoteMeta(address) + `($|[\s,;>"])`)
@@ -140,7 +98,7 @@ func mistakePattern(address string) *regexp.Regexp {
 // formHas reports whether an address is in one of the fields that a correction applies to.
 func (r *request) formHas(address string) bool {
 	pattern := mistakePattern(address)
-	fields := []string{"value", "afterwards", "text", "address", "to", "new", "successor", "postmaster"}
+	fields := []string{"key", "value", "afterwards", "text", "address", "to", "new", "successor", "postmaster"}
 	return pattern != nil && slices.ContainsFunc(fields, func(name string) bool { return pattern.MatchString(r.Form.Get(name)) })
 }
 

@@ -126,10 +126,19 @@ func newTableContext(r *request) tableContext {
 	if r.token().Write {
 		table.Cautions = wording.Warnings(r.Session.OverwriteWarnings(r.Table))
 	}
+	if r.Session.IsDeployed(r.Table) {
+		table.Cautions = append(table.Cautions, deployedNotice(r.Table))
+	}
 	if state, isStale := r.Session.StaleTable(r.Table); isStale {
 		table.Cautions = append(table.Cautions, "This table is stale since "+wording.Time(state.Since)+": "+state.Reason+".")
 	}
 	return table
+}
+
+// deployedNotice says what becomes of a change in a table that "postraft apply" deploys.
+func deployedNotice(table string) string {
+	return "The table " + table + " is deployed from a file, usually in git. Have a permanent change copied into that file, " +
+		"or the next deployment will stop and ask about it."
 }
 
 // formatValue returns a value as the entry form shows it.

@@ -10,13 +10,13 @@ import (
 	"postraft/ops/tables"
 )
 
-// replacePage removes a departing person from all aliases, or puts a successor in their place.
+// replacePage removes a recipient from all aliases in every spelling, or puts a successor in their place.
 type replacePage struct {
 	tables.Replacement // the input
 
-	review
-	Difference difference
-	Skipped    []tables.Skipped
+	entriesPreview
+	Skipped []tables.Skipped
+	Staying []string // see service.ReplaceResult
 }
 
 func (*replacePage) template() string { return "replace" }
@@ -34,50 +34,49 @@ func replaceRecipient(r *request) (response, error) {
 	return previewOrCommit(r, page)
 }
 
-// send submits a replacement that is limited to the tables that Postfix uses for aliases. seen is empty for a dry run.
+// send submits the replacement. seen is empty for a dry run.
 func (p *replacePage) send(r *request, seen string) (service.Result, error) {
 	replacement := p.Replacement
 	// The preview has its own warning about the aliases that this deletes.
 	replacement.Force = true
-	roles := r.Session.Roles(r.Context())
 	opts := service.WriteOptions{DryRun: seen == "", If: tables.IfPreview(seen), OverrideSource: true}
 	return r.withQuorum(func(ctx context.Context) (service.Result, error) {
-		return r.Session.Replace(ctx, replacement, roles, opts)
+		result, err := r.Session.ReplacePerson(ctx, replacement, opts)
+		p.Staying = result.Staying
+		return result.Result, err
 	})
 }
 
-// preview lists the aliases that would be deleted first, because they need a decision.
 func (p *replacePage) preview(r *request) (*review, error) {
 	*p = replacePage{Replacement: p.Replacement}
-	p.Previewed = inputDigest(p.Old, p.New)
 	result, err := p.send(r, "")
 	if err != nil {
 		return nil, err
 	}
-	p.Seen = result.PreviewDigest()
 	p.Skipped = result.Replaced.Skipped
+	if err := p.showResult(r, result, p.Old, p.New); err != nil {
+		return nil, err
+	}
 
-	for table, change := range changedEntries(r, result) {
+	emptied := &warning{Field: "force", Confirm: "Delete the aliases that have no recipient left"}
+	for _, change := range changedEntries(r, result) {
 		if change.New == nil {
-			p.Difference.add(r, table, change, previewSize)
+			emptied.add(string(change.Key))
 		}
 	}
-	if emptied := p.Difference.Len(); emptied > 0 {
-		p.Warnings = append(p.Warnings, &warning{
-			Field:   "force",
-			Title:   wording.Number(emptied) + " of them would have no recipient left",
-			Items:   []string{"Enter a replacement above to keep them."},
-			Confirm: "Delete the aliases that have no recipient left",
-		})
+	emptied.Title = wording.Number(len(emptied.Items)+emptied.More) + " of them would have no recipient left. Enter a replacement to keep them"
+	p.warnIfAny(emptied)
+
+	staying := &warning{
+		Field:   "staying",
+		Title:   "This recipient may still get the mail for these addresses, which you cannot change here",
+		Confirm: "Change the others anyway",
 	}
-	for table, change := range changedEntries(r, result) {
-		if change.New != nil {
-			p.Difference.add(r, table, change, previewSize)
-		}
+	for _, address := range p.Staying {
+		staying.add(address)
 	}
-	err = p.addOutcome(r, result)
-	p.askAboutFlaws()
-	return &p.review, err
+	p.warnIfAny(staying)
+	return &p.review, nil
 }
 
 func (p *replacePage) commit(r *request) (response, error) {

@@ -30,6 +30,8 @@ type request struct {
 
 	problems *problemsView // that keep the request's change from being saved; may be nil
 
+	done *confirmation // of the change that has led to this page; may be nil
+
 	hasCorrected bool // a suggested address has been filled in
 
 	isSought func(fsm.Change) bool // selects the entries that a list of changes shows; nil selects all

@@ -62,9 +62,9 @@ type view struct {
 	Token     *api.Token // nil before the login
 	IsProxied bool       // the person has logged in at a reverse proxy, and can only log out there
 
-	Problem string      // the error to show at the top; may be empty
-	Stale   bool        // this relay may lack recent changes
-	Done    *changeView // the change that the caller has just made; may be nil
+	Problem string        // the error to show at the top; may be empty
+	Stale   bool          // this relay may lack recent changes
+	Done    *confirmation // the change that the caller has just made; may be nil
 
 	Effects       *problemsView // the problems for which a change was refused; may be nil
 	IsUnconfirmed bool          // Problem only asks for a confirmation
@@ -123,9 +123,8 @@ func (c *console) render(r *request, p page, err error) {
 	if err != nil {
 		v.Problem = wording.Error(err, r.isPost())
 		status = gate.StatusOf(err)
-	} else if v.Token != nil {
-		v.Done = justCompletedChange(r)
 	}
+	v.Done = r.done
 	v.Effects = r.problems
 	v.IsUnconfirmed = errors.Is(err, errUnconfirmed)
 	v.HasCorrected = r.hasCorrected

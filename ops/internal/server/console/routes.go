@@ -94,7 +94,7 @@ func protectedRoutes() map[string]protectedRoute {
 		"GET /tables/{table}/rename":   {auth.WriteTable, renameEntry},
 		"POST /tables/{table}/rename":  {auth.WriteTable, renameEntry},
 
-		"GET /people":         {auth.ManageTokens, showPeople},
+		"GET /people":         {auth.ManageTokens, showTokens},
 		"POST /people":        {auth.ManageTokens, createToken},
 		"GET /people/edit":    {auth.ManageTokens, showTokenRights},
 		"POST /people/edit":   {auth.ManageTokens, saveTokenRights},
@@ -182,6 +182,10 @@ func (c *console) runHandler(r *request, route protectedRoute) (response, error)
 		}
 		var err error
 		resp, err = route.handle(r)
+		if err == nil && resp.page != nil {
+			// A confirmation traces mail, so it needs the context and the limits of the gate.
+			r.done = newConfirmation(r)
+		}
 		return err
 	})
 	return resp, err

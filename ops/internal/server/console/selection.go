@@ -9,6 +9,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/internal/server/console/wording"
 	"postraft/ops/internal/service/listing"
+	"postraft/ops/internal/service/people"
 	"postraft/ops/tables"
 )
 
@@ -56,7 +57,7 @@ func (p *deletionPage) preview(r *request) (*review, error) {
 	for _, key := range keys {
 		edits = append(edits, tables.Edit{Table: r.Table, Key: key, Details: tables.Details{OnlyTemporary: p.OnlyTemporary}})
 	}
-	current, err := p.previewEdits(r, edits, p.Selection.Encode())
+	current, err := p.previewPlan(r, people.Plan{Edits: edits}, p.Selection.Encode())
 	if err != nil || p.OnlyTemporary {
 		return current, err
 	}

@@ -28,6 +28,8 @@ type tableSummary struct {
 	Purpose   string
 	Entries   int
 	Temporary int
+
+	IsDeployed bool // from git
 }
 
 func (tablesPage) template() string { return "tables" }
@@ -57,6 +59,8 @@ func summarizeTables(r *request) ([]tableSummary, error) {
 			Purpose:   purposeOf(r, roles, name).Name,
 			Entries:   all.Len(),
 			Temporary: all.Narrowed(listing.Temporary).Len(),
+
+			IsDeployed: r.Session.IsDeployed(name),
 		})
 	}
 	return summaries, nil

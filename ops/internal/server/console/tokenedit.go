@@ -13,7 +13,7 @@ import (
 // tokenEditPage has the form for the rights of an existing token.
 type tokenEditPage struct {
 	Token  api.Token       // as it is stored
-	Tables map[string]bool // see peoplePage
+	Tables map[string]bool // see tokensPage
 }
 
 func (tokenEditPage) template() string { return "token-edit" }

@@ -17,8 +17,8 @@ import (
 // maxTokenDays is the longest lifetime that the form accepts for a token.
 const maxTokenDays = 3650
 
-// peoplePage lists the tokens, and has the form for a new one.
-type peoplePage struct {
+// tokensPage lists the tokens, and has the form for a new one.
+type tokensPage struct {
 	Tokens  []api.Token
 	Tables  map[string]bool // the tables to choose from, and whether each is ticked
 	Revoked string          // name of the token that has just been revoked; may be empty
@@ -26,13 +26,13 @@ type peoplePage struct {
 	Now     time.Time       // to tell which tokens have expired
 }
 
-func (peoplePage) template() string { return "people" }
-func (peoplePage) title() string    { return "People and tokens" }
+func (tokensPage) template() string { return "tokens" }
+func (tokensPage) title() string    { return "Tokens" }
 
-// newPeoplePage returns the page for the current content of r.Form. If the tokens cannot be listed, it returns the
+// newTokensPage returns the page for the current content of r.Form. If the tokens cannot be listed, it returns the
 // error together with a page that still has the form.
-func newPeoplePage(r *request) (peoplePage, error) {
-	page := peoplePage{Tables: tableChoices(r), Now: r.Session.Now()}
+func newTokensPage(r *request) (tokensPage, error) {
+	page := tokensPage{Tables: tableChoices(r), Now: r.Session.Now()}
 	var err error
 	page.Tokens, err = r.Session.Tokens()
 	return page, err
@@ -59,11 +59,11 @@ func resetTokenForm(r *request) {
 	}
 }
 
-// showPeople shows the tokens and an empty form.
-func showPeople(r *request) (response, error) {
+// showTokens shows the tokens and an empty form.
+func showTokens(r *request) (response, error) {
 	edited := r.field("edited")
 	resetTokenForm(r)
-	page, err := newPeoplePage(r)
+	page, err := newTokensPage(r)
 	if slices.ContainsFunc(page.Tokens, func(token api.Token) bool { return token.Name == edited }) {
 		page.Edited = edited
 	}
@@ -82,7 +82,7 @@ func (p tokenPage) title() string  { return "Token for " + p.Token.Name }
 // createToken processes the form for a new token.
 func createToken(r *request) (response, error) {
 	// After a failure, the form matters more than the list, so an error of the list is ignored.
-	form, _ := newPeoplePage(r)
+	form, _ := newTokensPage(r)
 	token, err := parseTokenForm(r)
 	if err != nil {
 		return show(form), err
@@ -167,7 +167,7 @@ func revokeToken(r *request) (response, error) {
 	}
 
 	resetTokenForm(r)
-	page, err := newPeoplePage(r)
+	page, err := newTokensPage(r)
 	page.Revoked = question.Name
 	return show(page), err
 }

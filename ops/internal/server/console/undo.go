@@ -10,11 +10,9 @@ import (
 	"postraft/ops/tables"
 )
 
-// undoPage previews an undo. That of a single entry takes one click, unless it would cause problems.
+// undoPage previews an undo. That of a single entry takes one click, unless it has a warning.
 type undoPage struct {
-	review
-	Difference difference
-	Entries    int // that would be reverted
+	entriesPreview
 
 	Kept      int          // entries that stay as they are, because they have been modified since
 	KeptFirst []tables.Hit // the first of those; one that has been deleted has no value
@@ -51,21 +49,17 @@ func (p *undoPage) preview(r *request) (*review, error) {
 	if err != nil {
 		return nil, err
 	}
-	p.Seen = result.PreviewDigest()
-	p.Difference.addAll(r, changedEntries(r, result))
-	p.Entries = p.Difference.Len()
+	refusal := p.showResult(r, result)
 	p.Kept = result.Undone.Kept
 	for _, kept := range result.Undone.KeptSample {
 		entry := fsm.NewItemEntry(kept.Key, r.Session.Item(kept.Table, kept.Key))
 		p.KeptFirst = append(p.KeptFirst, tables.Hit{Table: kept.Table, Entry: entry})
 	}
 	p.IsSingle = p.key != nil || p.Entries == 1 && p.Kept == 0
-	if !p.IsSingle {
-		if err := p.warnOfRemoval(r, p.Difference); err != nil {
-			return nil, err
-		}
+	if p.IsSingle || refusal != nil {
+		return &p.review, refusal
 	}
-	return &p.review, p.addOutcome(r, result)
+	return &p.review, p.warnOfRemoval(r, p.Difference)
 }
 
 func (p *undoPage) commit(r *request) (response, error) {

@@ -90,17 +90,17 @@ type arrivalPlanner struct {
 
 // addAddress makes the person's main address a recipient.
 func (p arrivalPlanner) addAddress() error {
-	hop, err := p.reopen(p.Address)
+	hop, err := p.claim(p.Address)
 	if err != nil {
 		return err
 	}
 	isOwnMailbox := p.DeliverTo == "" || p.DeliverTo == p.Address
 	isListedHere := slices.ContainsFunc(p.entriesFor(p.mailboxTables(), p.Address), func(entry Entry) bool { return p.Writable(entry.Table) })
 	switch {
-	case hop.Mailbox == route.MailboxListed && isOwnMailbox && !isListedHere && !hop.HasOwnAlias():
-		// A directory or an account usually has the new mailbox first.
+	case isUnforwardedMailbox(hop) && isOwnMailbox && !isListedHere:
+		// A directory, a mail panel or an account usually has the new mailbox first.
 		p.remark("The mailbox " + p.Address + " already exists. Make sure that it is this person's.")
-		return p.bypassBorrowedAlias(p.Address)
+		return p.keepOwnMail(p.Address)
 	case p.isInUse(p.draft.Current, hop):
 		return errInUse(p.Address)
 	case !isOwnMailbox:
@@ -109,7 +109,7 @@ func (p arrivalPlanner) addAddress() error {
 		return api.Errorf(api.Refused, "no table that you may change can list the mailbox %s; create it first, or enter an address to deliver to",
 			p.Address)
 	default:
-		return p.bypassBorrowedAlias(p.Address)
+		return p.keepOwnMail(p.Address)
 	}
 }
 
@@ -132,7 +132,7 @@ func (p arrivalPlanner) listMailbox() bool {
 
 func (p arrivalPlanner) addAliases() error {
 	for _, alias := range p.Aliases {
-		hop, err := p.reopen(alias)
+		hop, err := p.claim(alias)
 		if err != nil {
 			return err
 		}

@@ -10,39 +10,159 @@ import (
 )
 
 // Some changes are valid, and cause no problem that a check could find, but are usually a mistake. This file marks their effects, so that
-// a front end can ask first.
+// a front end can ask first. There are three kinds of mistakes:
+//
+//   - Somebody gains the mail of an address that the change does not name (this file).
+//   - Strangers can reach an address that was protected from them (protection.go).
+//   - The change does not do what it is for (intent.go).
+//
+// The rules see only the entries and their traces, so they are the same for every form.
 
-// cautionFor returns the caution for an address whose mail some recipients lose, or "".
-func (c *comparison) cautionFor(address string, losers []string) api.Caution {
-	for _, table := range c.ListTables {
-		for _, key := range []string{address, userOf(address)} {
-			at := api.Place{Table: table, Key: key}
-			if isUserAddress(address) && c.draft[at].Current().Value != nil && c.addressOf(at) == address {
-				return c.cautionForAlias(at, address, losers)
-			}
+// withCautions returns the effects of a planned change with their cautions, and adds those that concern no recipient.
+func (c *comparison) withCautions(effects []api.Effect, intent Intent) []api.Effect {
+	review := &cautionReview{comparison: c, intent: intent, aliasOf: map[string]api.Place{}, namedUsers: map[string]bool{}}
+	var ofSenders []api.Effect
+	for _, at := range c.changedPlaces() {
+		review.indexPlace(at)
+		if c.blocksHostedDomain(at) {
+			ofSenders = append(ofSenders, api.Effect{Address: at.Key, Caution: api.BlocksDomain})
 		}
 	}
-	return ""
+	c.Batch(func() {
+		for i, effect := range effects {
+			effects[i].Caution = review.cautionFor(effect)
+		}
+	})
+	if intent.BlockedSender != "" && c.acceptsSender(intent.BlockedSender) {
+		ofSenders = append(ofSenders, api.Effect{Address: intent.BlockedSender, Caution: SenderAccepted})
+	}
+	return append(ofSenders, effects...)
 }
 
-// cautionForAlias is cautionFor for an address whose alias the draft writes.
-func (c *comparison) cautionForAlias(at api.Place, address string, losers []string) api.Caution {
-	var stored Draft
-	before := c.hop(stored.Current, address)
-	isInUse := c.isInUse(stored.Current, before)
-	isNewEntry := c.Item(at.Table, []byte(at.Key)).Current().Value == nil
+// A cautionReview applies the rules to the effects of one planned change.
+type cautionReview struct {
+	*comparison
+	intent Intent
+
+	aliasOf    map[string]api.Place // the changed alias of each address, which may be a deleted one
+	namedUsers map[string]bool      // the local parts of the keys that the change gives a recipient
+}
+
+// indexPlace adds a changed entry to aliasOf and namedUsers.
+func (r *cautionReview) indexPlace(at api.Place) {
+	isWritten := r.after[at].Current().Value != nil
+	if isWritten && slices.Contains(r.ForwardingTables(), at.Table) {
+		r.namedUsers[userOf(at.Key)] = true
+	}
+	if !slices.Contains(r.ListTables, at.Table) {
+		return
+	}
+	address := r.addressOf(at)
+	if _, isIndexed := r.aliasOf[address]; isWritten || !isIndexed {
+		r.aliasOf[address] = at
+	}
+}
+
+// cautionFor returns the most specific caution that applies to an effect, or "".
+func (r *cautionReview) cautionFor(effect api.Effect) api.Caution {
 	switch {
-	case isNewEntry && before.Mailbox == route.MailboxUnknown:
-		return api.TakesOver // It may hide an entry that the caller cannot see.
-	case isNewEntry && isInUse && len(losers) > 0:
+	case r.takesOver(effect):
 		return api.TakesOver
-	case before.Mailbox == route.MailboxListed && slices.Contains(losers, address):
-		return api.TakesOver
-	case before.Mailbox == route.MailboxAbsent && !isInUse && c.draft[at].IsTemporary():
+	case r.createsTemporaryAddress(effect.Address):
 		return api.TemporaryAddress
+	case r.losesProtection(effect.Address):
+		return api.Unprotected
+	case effect.Unknown:
+		return ""
+	case r.missesIntent(effect):
+		return api.Ineffective
+	case r.leavesSite(effect):
+		return api.LeavesSite
+	case r.sharesMail(effect):
+		return api.SharesMail
 	default:
 		return ""
 	}
+}
+
+// writtenAlias returns the place of the alias that the change writes for a single address.
+func (r *cautionReview) writtenAlias(address string) (at api.Place, isWritten bool) {
+	at, isChanged := r.aliasOf[address]
+	return at, isChanged && isUserAddress(address) && r.after[at].Current().Value != nil
+}
+
+// takesOver reports whether a written alias takes the mail of an existing address away from its mailbox, or from another alias.
+func (r *cautionReview) takesOver(effect api.Effect) bool {
+	at, isWritten := r.writtenAlias(effect.Address)
+	if !isWritten || slices.Contains(r.intent.Diverted, effect.Address) {
+		return false
+	}
+	losers := slices.Concat(effect.Now.Loses, permanentShift(effect).Loses)
+	old := r.hop(r.before.Current, effect.Address)
+	if old.Mailbox == route.MailboxListed && slices.Contains(losers, effect.Address) {
+		return true
+	}
+	if r.Item(at.Table, []byte(at.Key)).Current().Value != nil {
+		return false // Whoever edits an alias sees the recipients that it had.
+	}
+	// If the mailbox is unknown, the new alias may hide an entry that the caller cannot see.
+	return old.Mailbox == route.MailboxUnknown || r.isInUse(r.before.Current, old) && len(losers) > 0
+}
+
+// createsTemporaryAddress reports whether the change writes a temporary alias for an address that does not exist.
+func (r *cautionReview) createsTemporaryAddress(address string) bool {
+	at, isWritten := r.writtenAlias(address)
+	if !isWritten || !r.after[at].IsTemporary() {
+		return false
+	}
+	old := r.hop(r.before.Current, address)
+	return old.Mailbox == route.MailboxAbsent && !r.isInUse(r.before.Current, old)
+}
+
+// sharesMail reports whether somebody gains the mail of an address that the change does not give a recipient. For example, a forward
+// for gina@ also applies to payroll@ if Gina is on that list.
+func (r *cautionReview) sharesMail(effect api.Effect) bool {
+	address := effect.Address
+	if r.namedUsers[userOf(address)] || slices.Contains(r.intent.Diverted, address) {
+		return false
+	}
+	later := permanentShift(effect)
+	hadRecipients := len(effect.Now.Loses) > 0 || len(effect.Now.Recipients) > len(effect.Now.Gains)
+	if !hadRecipients && !r.referrers[address] {
+		return false // The change only makes the address valid, as when a domain is added or a block is lifted.
+	}
+	// Those who are back once a forward ends gain nothing new.
+	gainers := slices.Concat(later.Gains, without(effect.Now.Gains, later.Recipients))
+	return slices.ContainsFunc(gainers, func(gainer string) bool { return !r.isEntitled(gainer, address) })
+}
+
+// isEntitled reports whether a recipient who gains the mail of an address has been its addressee all along. That is so for the mailbox
+// of the address itself, for a person under their new name, and for a mailbox whose forward the change ends.
+func (r *cautionReview) isEntitled(gainer, address string) bool {
+	mailbox := r.withoutExtension(gainer)
+	if userOf(gainer) == userOf(address) || gainer == r.intent.NewName || mailbox == r.intent.NewName {
+		return true
+	}
+	_, hasChangedAlias := r.aliasOf[mailbox]
+	return hasChangedAlias && r.hop(r.before.Current, mailbox).Mailbox != route.MailboxAbsent
+}
+
+// leavesSite reports whether an alias leads into a domain that the change ends hosting. Its recipients may look the same as before, but
+// Postfix now sends their copies to whichever server the DNS names.
+func (r *cautionReview) leavesSite(effect api.Effect) bool {
+	if !r.referrers[effect.Address] || !r.hosts(r.after.Current, domainOf(effect.Address)) {
+		return false
+	}
+	return slices.ContainsFunc(effect.Now.Recipients, func(recipient string) bool {
+		domain := domainOf(recipient)
+		return r.seen["@"+domain] && r.hosts(r.before.Current, domain) && !r.hosts(r.after.Current, domain)
+	})
+}
+
+// hosts reports whether a version of the tables is known to put a domain into an address class.
+func (d *Directory) hosts(version Version, domain string) bool {
+	found, isKnown := d.Tracer(version).Classify(domain)
+	return isKnown && found.Class != ""
 }
 
 // isInUse reports whether an address is somebody's, itself or through an alias domain. A catch-all does not count.
@@ -54,10 +174,10 @@ func (d *Directory) isInUse(version Version, hop route.Hop) bool {
 // refusingAction matches the actions of access(5) that keep mail from being delivered.
 var refusingAction = regexp.MustCompile(`(?i)^(reject|discard|defer|hold|[45]\d\d\s+\S+)(\s|$)`)
 
-// blocksHostedDomain reports whether the draft refuses all mail from or for one of the site's own domains. No trace could show all of
+// blocksHostedDomain reports whether the change refuses all mail from or for one of the site's own domains. No trace could show all of
 // that, because each service and each kind of client has its own restrictions.
 func (c *comparison) blocksHostedDomain(at api.Place) bool {
-	if !slices.ContainsFunc(c.Uses[at.Table], isAddressAccess) || !refusingAction.Match(c.draft[at].Current().Value) {
+	if !slices.ContainsFunc(c.Uses[at.Table], isAddressAccess) || !refusingAction.Match(c.after[at].Current().Value) {
 		return false
 	}
 	return !refusingAction.Match(c.Item(at.Table, []byte(at.Key)).Current().Value) && c.isHosted(at.Key)

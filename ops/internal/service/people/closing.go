@@ -62,7 +62,7 @@ func (p *departurePlanner) rejectAsUnknown(address string) {
 
 // rejectAsMoved makes Postfix reject an address with the new one in its reply.
 func (p *departurePlanner) rejectAsMoved(address string) error {
-	hasReply := p.add(domains.RelocatedMaps, address, p.Successor)
+	hasReply := p.setInFirstTable(domains.RelocatedMaps, address, p.Successor)
 	if !hasReply {
 		hasReply = p.addTransport(address, movedUserTransport+p.Successor)
 	}
@@ -81,7 +81,7 @@ func (p *departurePlanner) hideCatchAll(address string) (isClosed bool) {
 		return true
 	}
 	before := maps.Clone(p.draft)
-	p.add(domains.AliasMaps, address, address)
+	p.setInFirstTable(domains.AliasMaps, address, address)
 	if p.arrives(address) {
 		p.draft = before
 		return false
@@ -110,7 +110,7 @@ func (p *departurePlanner) addTransport(address, transport string) bool {
 	if p.Classify(domainOf(address)) == domains.Alias {
 		return false
 	}
-	return p.add(domains.TransportMaps, address, transport)
+	return p.setInFirstTable(domains.TransportMaps, address, transport)
 }
 
 // forward adds the temporary alias to the successor.
@@ -142,6 +142,6 @@ func (p *departurePlanner) arrives(address string) bool {
 // recipient that the client has sent.
 func (p *departurePlanner) arrivesIndirectly(address string) bool {
 	return slices.ContainsFunc(p.person.indirect, func(indirect string) bool {
-		return slices.Contains(p.usualHop(indirect).Next, address) && p.arrives(indirect)
+		return slices.Contains(p.permanentHop(indirect).Next, address) && p.arrives(indirect)
 	})
 }

@@ -71,6 +71,7 @@ func (e Departure) Plan(d *Directory) (Plan, error) {
 	p.reportRemainders()
 
 	plan := p.finish()
+	plan.Intent = Intent{Diverted: p.person.allAddresses()}
 	plan.Logins = p.likelyLogins()
 	plan.Revoke = e.RevokeTokens
 	if len(plan.Edits) == 0 && len(plan.Revoke) == 0 {

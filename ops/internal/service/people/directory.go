@@ -55,8 +55,12 @@ type Directory struct {
 	LocalDomain string
 
 	// OutsideAliases returns the known keys in the tables of aliases that cannot be searched: files, SQL, LDAP and rules. It is nil
-	// if there are no such tables, or if they are to be left out.
+	// if there are no such tables, or if the caller may not list them.
 	OutsideAliases func() Listing
+
+	// TriesOnlyListedAliases limits the lookups in those tables to the known keys. Otherwise the members of all aliases are tried too,
+	// which finds aliases in a database, but can take thousands of lookups.
+	TriesOnlyListedAliases bool
 
 	// OutsideMailboxes does the same for the tables of mailboxes. It is nil if no relay has Postfix, and cheap after the first call.
 	OutsideMailboxes func() Listing
@@ -124,8 +128,8 @@ func (d *Directory) hop(version Version, address string) route.Hop {
 	return hop
 }
 
-// usualHop is hop for the stored tables without their temporary values. A holiday does not change whose address something is.
-func (d *Directory) usualHop(address string) route.Hop {
+// permanentHop is hop for the stored tables without their temporary values. A holiday does not change whose address something is.
+func (d *Directory) permanentHop(address string) route.Hop {
 	return d.hop(Draft(nil).Permanent, address)
 }
 
@@ -175,7 +179,7 @@ func (d *Directory) entriesOf(tables []string, key string) []Entry {
 func (d *Directory) entriesFor(tables []string, address string) []Entry {
 	entries := d.entriesOf(tables, address)
 	for _, bare := range d.entriesOf(tables, userOf(address)) {
-		if d.addressOf(bare.Place) == address || d.usualHop(address).IsLocal {
+		if d.addressOf(bare.Place) == address || d.permanentHop(address).IsLocal {
 			entries = append(entries, bare)
 		}
 	}
@@ -190,7 +194,7 @@ func (d *Directory) addressOf(at api.Place) string {
 	case d.LocalDomain != "" && slices.Contains(d.tablesUsedAs("alias_maps", "local_recipient_maps"), at.Table):
 		return at.Key + "@" + d.LocalDomain
 	default:
-		return d.usualHop(at.Key).Address
+		return d.permanentHop(at.Key).Address
 	}
 }
 

@@ -11,17 +11,17 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/internal/service/domains"
-	"postraft/ops/route"
 )
 
-// This file answers the question behind every preview: who gains mail, and who loses it? It knows nothing about the kind of change.
+// This file answers the question behind every preview and every confirmation: who gains mail, and who loses it? It knows nothing about
+// the kind of change.
 //
 //  1. Start with the addresses whose entries change.
-//  2. Trace a message for each before and after the change, both now and once temporary values have expired.
+//  2. Trace a message for each before and after the change, both now and once temporary values have expired (shift.go).
 //  3. Continue with the aliases that lead to these addresses, for as long as that shows differences.
 
 const (
-	// maxCompared limits the addresses that one preview traces.
+	// maxCompared limits the addresses that one comparison traces.
 	maxCompared = 300
 
 	// maxSearchedEntries limits step 3, which reads all aliases once for each address.
@@ -29,50 +29,78 @@ const (
 
 	// samplesPerTable is how many addresses of a table stand for a domain.
 	samplesPerTable = 20
-
-	// anyUser stands for the addresses of a domain that have no entry.
-	anyUser = "anyunlisteduser"
 )
 
-// A comparison collects the effects of one draft.
+// A comparison collects the effects of one change. before and after are the tables as drafts on top of the stored ones.
 type comparison struct {
 	*Directory
-	draft Draft
+	before Draft
+	after  Draft
 
 	seen      map[string]bool
-	pending   []string // the addresses for the next round
-	searched  int      // entries so far
+	referrers map[string]bool // the addresses that step 3 has found
+	pending   []string        // the addresses for the next round
+	searched  int             // entries so far
 	isPartial bool
 }
 
-// Effects returns the addresses whose mail a draft sends elsewhere, sorted. isPartial is true if there may be more.
-func (d *Directory) Effects(ctx context.Context, draft Draft) (effects []api.Effect, isPartial bool) {
+func (d *Directory) newComparison(before, after Draft) *comparison {
+	return &comparison{Directory: d, before: before, after: after, seen: map[string]bool{}, referrers: map[string]bool{}}
+}
+
+// Effects returns the addresses whose mail a planned change sends elsewhere, and those that deserve a caution. They are sorted.
+// isPartial is true if there may be more.
+func (d *Directory) Effects(ctx context.Context, draft Draft, intent Intent) (effects []api.Effect, isPartial bool) {
 	if d.Tracer == nil {
 		return nil, false
 	}
-	c := &comparison{Directory: d, draft: draft, seen: map[string]bool{}}
-	for _, at := range slices.SortedFunc(maps.Keys(draft), comparePlaces) {
-		if c.blocksHostedDomain(at) {
-			effects = append(effects, api.Effect{Address: at.Key, Caution: api.BlocksDomain})
-		}
-		if slices.ContainsFunc(d.Uses[at.Table], decidesByRecipient) {
+	c := d.newComparison(nil, draft)
+	effects = c.withCautions(c.run(ctx), intent)
+	return notable(effects), c.isPartial || ctx.Err() != nil
+}
+
+// PastEffects is Effects for a change that has been committed, and has no cautions. before and after have the items of the changed
+// entries.
+func (d *Directory) PastEffects(ctx context.Context, before, after Draft) (effects []api.Effect, isPartial bool) {
+	if d.Tracer == nil {
+		return nil, false
+	}
+	c := d.newComparison(before, after)
+	effects = c.run(ctx)
+	return notable(effects), c.isPartial || ctx.Err() != nil
+}
+
+// run takes the three steps, and returns an effect for each address that it has traced.
+func (c *comparison) run(ctx context.Context) []api.Effect {
+	for _, at := range c.changedPlaces() {
+		if slices.ContainsFunc(c.Uses[at.Table], decidesByRecipient) {
 			c.addKey(at)
 		}
 	}
-
+	var effects []api.Effect
 	for round := 0; len(c.pending) > 0 && ctx.Err() == nil; round++ {
 		for _, effect := range c.comparePending(ctx) {
-			if isNotable(effect) {
-				effects = append(effects, effect)
-			}
+			effects = append(effects, effect)
 			// An address that strangers cannot reach can still matter as the member of a list.
-			if isNotable(effect) || round == 0 {
+			if effect.Unknown || movesMail(effect) || round == 0 {
 				c.addReferrers(effect.Address)
 			}
 		}
 	}
-	slices.SortFunc(effects, func(a, b api.Effect) int { return cmp.Compare(a.Address, b.Address) })
-	return effects, c.isPartial || ctx.Err() != nil
+	return effects
+}
+
+func (c *comparison) changedPlaces() []api.Place {
+	return slices.SortedFunc(maps.Keys(c.after), comparePlaces)
+}
+
+// notable returns the effects that are worth showing, sorted by address.
+func notable(effects []api.Effect) []api.Effect {
+	effects = slices.DeleteFunc(effects, func(effect api.Effect) bool {
+		return !effect.Unknown && effect.Caution == "" && !movesMail(effect)
+	})
+	slices.SortStableFunc(effects, func(a, b api.Effect) int { return cmp.Compare(a.Address, b.Address) })
+	return effects
 }
 
 // CanHaveEffects reports whether Effects looks at the entries of a table with this use.
@@ -85,14 +113,6 @@ func decidesByRecipient(use catalog.Use) bool {
 	roles := []catalog.Role{catalog.Domains, catalog.Recipients, catalog.Aliases, catalog.LocalAliases, catalog.Canonical, catalog.BCC,
 		catalog.Relocated, catalog.Transport}
 	return slices.Contains(roles, entry.Role) || entry.Keys == catalog.RecipientKeys
-}
-
-func isNotable(effect api.Effect) bool {
-	return effect.Unknown || effect.Caution != "" || moves(effect.Now) || effect.AfterExpiry != nil && moves(*effect.AfterExpiry)
-}
-
-func moves(shift api.Shift) bool {
-	return len(shift.Gains)+len(shift.Loses) > 0
 }
 
 // add queues an address, or @DOMAIN, together with its namesakes and its forms in alias domains.
@@ -138,6 +158,7 @@ func (c *comparison) addKey(at api.Place) {
 	}
 }
 
+// addDomain queues @DOMAIN, and a sample of the addresses that have entries in that domain.
 func (c *comparison) addDomain(atDomain string) {
 	c.add(atDomain)
 	tables := distinct(c.RecipientTables(), c.ListTables)
@@ -160,24 +181,68 @@ func (c *comparison) addDomain(atDomain string) {
 	}
 }
 
-// addReferrers queues the aliases that may lead to an address.
+// addReferrers queues the aliases that may lead to an address, or into the domain of @DOMAIN.
 func (c *comparison) addReferrers(address string) {
+	var referrers []string
+	if isDomainWide(address) {
+		referrers = c.aliasesInto(domainOf(address))
+	} else {
+		referrers = c.aliasesTo(address)
+	}
+	for _, referrer := range referrers {
+		c.referrers[referrer] = true
+		c.add(referrer)
+	}
+}
+
+// aliasesTo returns the addresses whose entries may have an address as a recipient.
+func (c *comparison) aliasesTo(address string) []string {
 	stem := c.stemOf(address)
-	if _, isCached := c.mentions[stem]; stem == "" || !isCached && !c.maySearch(c.ForwardingTables()) {
-		return
+	if _, isCached := c.mentions[stem]; !isCached && !c.maySearch(c.ForwardingTables()) {
+		return nil
 	}
 	mayBeAddress := func(recipient string) bool {
 		domain := domainOf(recipient)
 		return c.stemOf(recipient) == stem && (domain == "" || domain == domainOf(address) || c.Classify(domain) == domains.Local)
 	}
+	var aliases []string
 	for _, entry := range c.mentioning(stem) {
 		if slices.ContainsFunc(allRecipientsOf(entry.Item), mayBeAddress) {
-			c.add(c.addressOf(entry.Place))
+			aliases = append(aliases, c.addressOf(entry.Place))
 		}
 	}
 	for _, hop := range c.outsideAliases().byStem[stem] {
-		c.add(hop.Address)
+		aliases = append(aliases, hop.Address)
 	}
+	return aliases
+}
+
+// aliasesInto returns the addresses of other domains whose entries have a recipient in a domain. Such a recipient need not have an entry
+// of its own, so the sample of addDomain would not lead to them.
+func (c *comparison) aliasesInto(domain string) []string {
+	if !c.maySearch(c.ForwardingTables()) {
+		return nil
+	}
+	isInDomain := func(address string) bool { return domainOf(address) == domain }
+	leadsIn := func(key string, item dict.Item) bool {
+		return !isInDomain(key) && slices.ContainsFunc(allRecipientsOf(item), isInDomain)
+	}
+	var aliases []string
+	for _, table := range c.ForwardingTables() {
+		for key, item := range c.Containing(table, "@"+domain) {
+			if len(aliases) <= maxCompared && leadsIn(string(key), item) {
+				aliases = append(aliases, c.addressOf(api.Place{Table: table, Key: string(key)}))
+			}
+		}
+	}
+	for _, hops := range c.outsideAliases().byStem {
+		for _, hop := range hops {
+			if slices.ContainsFunc(hop.Next, isInDomain) {
+				aliases = append(aliases, hop.Address)
+			}
+		}
+	}
+	return distinct(aliases)
 }
 
 // maySearch charges one pass over some tables to the limit, and reports whether that allows it.
@@ -205,73 +270,4 @@ func (c *comparison) comparePending(ctx context.Context) []api.Effect {
 	})
 	c.pending = nil
 	return effects
-}
-
-func (c *comparison) compare(address string) api.Effect {
-	var stored Draft
-	now, isKnownNow := c.shift(address, stored.Current, c.draft.Current)
-	later, isKnownLater := c.shift(address, stored.Permanent, c.draft.Permanent)
-	if !isKnownNow || !isKnownLater {
-		return api.Effect{Address: address, Unknown: true, Caution: c.cautionFor(address, nil)}
-	}
-	effect := api.Effect{Address: address, Now: now, Caution: c.cautionFor(address, slices.Concat(now.Loses, later.Loses))}
-	if !slices.Equal(now.Recipients, later.Recipients) || !slices.Equal(now.Gains, later.Gains) || !slices.Equal(now.Loses, later.Loses) {
-		effect.AfterExpiry = &later
-	}
-	return effect
-}
-
-// shift compares who gets a message for an address in two versions of the tables.
-func (c *comparison) shift(address string, from, to Version) (shift api.Shift, isKnown bool) {
-	if isDomainWide(address) {
-		address = anyUser + address
-	}
-	tracer := c.Tracer(from)
-	if tracer.Foreign != nil && tracer.Foreign(address) {
-		return api.Shift{}, false
-	}
-	// An address that no client could send has an empty result.
-	old, _ := tracer.TraceTables(route.Mail{To: address})
-	next, _ := c.Tracer(to).TraceTables(route.Mail{To: address})
-	if old.Result == route.Unknown || next.Result == route.Unknown {
-		return api.Shift{}, false
-	}
-	before := reached(old.Destinations)
-	after := reached(next.Destinations)
-	if len(before)+len(after) == 0 && !strings.HasPrefix(address, anyUser) {
-		// The address takes no mail from strangers, like an internal list.
-		before = reachedFromInside(tracer, address)
-		after = reachedFromInside(c.Tracer(to), address)
-	}
-	return api.Shift{Gains: without(after, before), Loses: without(before, after), Recipients: after}, true
-}
-
-// reached returns the sorted addresses whose copies arrive, or may arrive.
-func reached(destinations []route.Destination) []string {
-	// Mail with one of these causes may be deferred or "delivered" at first, but nobody gets it in the end.
-	fatal := []route.Cause{route.CauseUnknownRecipient, route.CauseAliasLoop, route.CauseDiscarded}
-	var addresses []string
-	for _, to := range destinations {
-		if to.Status != route.StatusBounced && !slices.Contains(fatal, to.Cause) {
-			addresses = append(addresses, strings.TrimPrefix(string(dict.Fold([]byte(to.Address))), anyUser))
-		}
-	}
-	return distinct(addresses)
-}
-
-// reachedFromInside returns the existing recipients that get a message which no restriction stops.
-func reachedFromInside(tracer route.Tracer, address string) []string {
-	isUnlisted := func(to route.Destination) bool { return to.Cause == route.CauseUnlistedRecipient }
-	return reached(slices.DeleteFunc(tracer.Destinations(address), isUnlisted))
-}
-
-// without returns the addresses that a sorted list lacks.
-func without(addresses, sorted []string) []string {
-	var rest []string
-	for _, address := range addresses {
-		if _, isIn := slices.BinarySearch(sorted, address); !isIn {
-			rest = append(rest, address)
-		}
-	}
-	return rest
 }

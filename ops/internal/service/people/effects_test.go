@@ -15,18 +15,20 @@ func TestEffects_OfDryRun(t *testing.T) {
 	s := newSite(t)
 	s.reset(t, "users jo@x.test OK; users jo-ann@x.test OK; virtual team@x.test carol; virtual all@x.test team, boss")
 	for edit, want := range map[string]string{
-		"virtual team@x.test erin":        "all +[erin] -[carol]; team +[erin] -[carol]",
-		"virtual team@x.test carol, boss": "team +[boss] -[]",
-		"virtual new@x.test erin":         "new +[erin] -[]",
-		"virtual boss@x.test erin":        "all +[erin] -[boss]; boss +[erin] -[boss] takes-over",
-		"virtual dd@x.test erin":          "dd +[erin] -[dave] takes-over",
-		"virtual erin@x.test ~erin, boss": "erin +[boss] -[] later [erin]",
-		"virtual eirn@x.test ~boss":       "eirn +[boss] -[] later [] temporary-address",
-		"virtual jo@x.test erin":          "jo-ann +[erin-ann] -[jo-ann]; jo +[erin] -[jo] takes-over",
-		"bcc erin@x.test boss":            "erin +[boss] -[]",
-		"users erin@x.test":               "erin +[] -[erin]",
-		"senders x.test REJECT":           "x.test +[] -[] blocks-domain",
-		"senders far.test REJECT":         "",
+		"virtual team@x.test erin":            "all +[erin] -[carol] shares-mail; team +[erin] -[carol]",
+		"virtual team@x.test carol, boss":     "team +[boss] -[]",
+		"virtual new@x.test erin":             "new +[erin] -[]",
+		"virtual boss@x.test erin":            "all +[erin] -[boss] shares-mail; boss +[erin] -[boss] takes-over",
+		"virtual dd@x.test erin":              "dd +[erin] -[dave] takes-over",
+		"virtual jo-ann@x.test ~jo-ann, boss": "jo-ann +[boss] -[] later [jo-ann]",
+		"virtual dave@x.test ~dave, boss": "dave +[boss] -[] later [dave]; dd +[boss] -[] later [dave] shares-mail; " +
+			"filed +[boss] -[] later [dave erin] shares-mail",
+		"virtual eirn@x.test ~boss": "eirn +[boss] -[] later [] temporary-address",
+		"virtual jo@x.test erin":    "jo-ann +[erin-ann] -[jo-ann] shares-mail; jo +[erin] -[jo] takes-over",
+		"bcc jo-ann@x.test boss":    "jo-ann +[boss] -[]",
+		"users jo@x.test":           "jo +[] -[jo]",
+		"senders x.test REJECT":     "x.test +[] -[] blocks-domain",
+		"senders far.test REJECT":   "",
 	} {
 		result, err := s.Session(auth.Operator()).Batch(t.Context(), parseEdits(edit), service.WriteOptions{DryRun: true})
 		if err != nil {

@@ -186,6 +186,11 @@ func TestArrival_Plan(t *testing.T) {
 			event: people.Arrival{Address: "boss@x.test", Aliases: []string{kim}},
 			edits: "virtual kim@x.test boss@x.test",
 		},
+		"a mailbox with an alias to itself": {
+			entries: "virtual boss@x.test boss@x.test; virtual a@x.test erin",
+			event:   people.Arrival{Address: "boss@x.test", Lists: []string{"a@x.test"}},
+			edits:   "virtual a@x.test erin, boss@x.test",
+		},
 		"a namesake":           {event: people.Arrival{Address: carol, Aliases: []string{kim}}, refusal: api.Exists},
 		"an alias in use":      {event: people.Arrival{Address: kim, Aliases: []string{"boss@x.test"}}, refusal: api.Exists},
 		"a forward that runs":  {entries: "virtual kim@x.test ~erin", event: people.Arrival{Address: kim}, refusal: api.Exists},
@@ -211,6 +216,17 @@ func TestNameChange_Plan(t *testing.T) {
 			entries: "users carol-ann@x.test OK",
 			event:   rename,
 			edits:   "users carol@x.test; users cleo@x.test OK; virtual carol@x.test cleo@x.test; virtual carol-ann@x.test carol-ann@x.test",
+		},
+		"a rewritten sender": {
+			entries: "canonical u7 carol@x.test; canonical carol carol@x.test; canonical u8 carol@far.test",
+			event:   rename,
+			edits:   "users carol@x.test; users cleo@x.test OK; virtual carol@x.test cleo@x.test; canonical u7 cleo@x.test; canonical carol cleo@x.test",
+		},
+		"a sender with a long name": {
+			entries: "virtual carol.orr@x.test carol; canonical carol@x.test carol.orr@x.test",
+			event:   rename,
+			edits:   "users carol@x.test; users cleo@x.test OK; virtual carol@x.test cleo@x.test; virtual carol.orr@x.test cleo@x.test",
+			report:  "still makes carol@x.test send as carol.orr@x.test",
 		},
 		"a blocked sender": {
 			entries: "senders carol@x.test REJECT",

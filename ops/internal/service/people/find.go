@@ -6,164 +6,120 @@ import (
 	"postraft/ops/route"
 )
 
-// This file finds the entries that concern a person. Tracing every alias of a large site would take minutes, so it searches for text
-// first. All spellings of an address share its stem, which is the local part without an extension. One round has three steps:
+// This file finds the entries that concern one person.
 //
-//  1. Collect the entries that mention the stem of a known address, such as "carol".
-//  2. Trace each of them, and put it into a group of Person.
-//  3. Note the further addresses that this has revealed, such as jobs@.
+// Postfix has no record of a person, so the search rests on this model:
 //
-// A list may name Carol as jobs@, so a new stem starts another round. The set of stems only grows, which ends the search.
+//   - A person owns the address that the caller has named, and each alias that has no mailbox and leads to nobody else.
+//   - An address has many spellings, such as carol, carol+news@example.com and carol@old.example.com. All of them have the same stem,
+//     which is the local part without an extension.
+//   - An entry concerns the person if its key or one of its recipients is a spelling of an address that the person owns.
+//
+// Only a trace can tell who owns a spelling, and tracing every alias of a large site would take minutes. So each round searches the
+// tables for the stems as text, and traces only the matches. An alias that turns out to be the person's can have a new stem, which
+// starts another round. The set of stems only grows, so the search ends.
+//
+// For example, with these virtual aliases, Find("carol@example.com") takes two rounds:
+//
+//	jobs@example.com    carol
+//	board@example.com   jobs@example.com, ann@example.com
+//	press@example.com   carol@partner.example
+//
+// The first round searches for "carol". It finds that Carol owns jobs@, and that press@ leads to another Carol. The second round also
+// searches for "jobs", and finds that she is a member of board@. That reveals no further stem.
 
-// Find returns the person with an address from ParseAddress. also has further addresses that are known to be theirs.
-func (d *Directory) Find(address string, also ...string) Person {
-	return d.find(d.identify(append([]string{address}, also...)...))
+// Find returns the person who owns an address. otherAddresses are known to be theirs too. All addresses must come from ParseAddress.
+func (d *Directory) Find(address string, otherAddresses ...string) Person {
+	addresses := append([]string{address}, otherAddresses...)
+	return d.findByIdentity(d.identify(addresses...))
 }
 
-func (d *Directory) find(id identity) Person {
-	person := Person{addresses: id.roots}
+// findByIdentity runs rounds of the search until one reveals no new stem.
+func (d *Directory) findByIdentity(id identity) Person {
+	var person Person
+	stems := d.stemsOf(id.roots)
 	for {
-		stems := distinct(person.stems, d.stemsOf(person.allAddresses()))
-		if len(stems) == len(person.stems) {
+		person = d.searchRound(id, stems)
+		knownStems := distinct(stems, d.stemsOf(person.allAddresses()))
+		if len(knownStems) == len(stems) {
 			break
 		}
-		person = d.findByStems(id, stems)
+		stems = knownStems
 	}
-	person.IsInUse = d.isInUse(Draft(nil).Permanent, d.usualHop(person.Address))
+
+	person.IsInUse = d.isInUse(Draft(nil).Permanent, d.permanentHop(person.Address))
 	if d.outsideAliases().isPartial {
 		person.Remarks = append(person.Remarks, "Aliases in pattern tables or outside postraft could not all be followed.")
 	}
 	return person
 }
 
+// stemsOf returns the distinct stems of some addresses.
 func (d *Directory) stemsOf(addresses []string) []string {
 	var stems []string
 	for _, address := range addresses {
 		stems = append(stems, d.stemOf(address))
 	}
-	return stems
+	return distinct(stems)
 }
 
-// findByStems is one round of the search.
-func (d *Directory) findByStems(id identity, stems []string) Person {
-	var entries []Entry
-	var hops []route.Hop
+// searchRound returns the person as far as the aliases that mention one of the stems reveal them.
+func (d *Directory) searchRound(id identity, stems []string) Person {
+	entries := d.mentioningAny(stems)
+	var outsideAliases []route.Hop
 	for _, stem := range stems {
-		entries = append(entries, d.mentioning(stem)...)
-		hops = append(hops, d.outsideAliases().byStem[stem]...)
+		outsideAliases = append(outsideAliases, d.outsideAliases().byStem[stem]...)
 	}
-	slices.SortFunc(entries, func(a, b Entry) int { return comparePlaces(a.Place, b.Place) })
-	entries = slices.CompactFunc(entries, func(a, b Entry) bool { return a.Place == b.Place })
 
 	var person Person
 	d.Batch(func() {
-		// A batch runs again when lookups were missing, so each run starts without the verdicts of the last.
+		// Batch repeats this function until the relay has answered all lookups. Each run starts with an empty Person, because the
+		// conclusions of the previous run rest on missing answers.
 		person = Person{
 			Address:   id.roots[0],
 			addresses: slices.Clone(id.roots),
 			stems:     stems,
-			judge:     d.newJudge(id),
+			owners:    d.newOwnership(id),
 		}
 		for _, entry := range entries {
-			person.addEntry(entry)
+			d.addEntry(&person, entry)
 		}
-		person.addOutside(hops)
-		person.addIndirect()
+		person.Outside = d.outsideAddresses(&person, outsideAliases)
+		person.indirect = d.indirectAddresses(&person)
 	})
 	return person
 }
 
-// addEntry puts an entry into its group, if it concerns the person at all.
-func (p *Person) addEntry(entry Entry) {
-	address := p.judge.addressOf(entry.Place)
-	recipients := allRecipientsOf(entry.Item)
-	isOwnKey := p.has(address)
-	switch {
-	case slices.Contains(p.judge.copyTables(), entry.Table):
-		if isOwnKey || slices.ContainsFunc(recipients, p.has) {
-			p.Copies = append(p.Copies, entry)
-		}
-	case isOwnKey && p.judge.isRoot(p.judge.usualHop(address)):
-		p.Forwards = append(p.Forwards, entry)
-	default:
-		p.addAlias(entry, address)
-	}
-	if !isOwnKey && slices.ContainsFunc(recipients, p.mayHave) {
-		p.addUndecided(entry)
-	}
-}
-
-// addAlias groups the alias of an address other than the person's mailbox. The cases go from the closest relation to the loosest.
-func (p *Person) addAlias(alias Entry, address string) {
-	permanent := recipientsOf(alias.Permanent)
-	switch {
-	case p.judge.isAloneIn(permanent):
-		p.addSoleAlias(alias, address)
-	case slices.ContainsFunc(permanent, p.has):
-		p.Lists = append(p.Lists, alias)
-	case slices.ContainsFunc(recipientsOf(alias.Temporary), p.has):
-		p.StandsIn = append(p.StandsIn, alias)
-	case p.has(address):
-		// Another table makes jobs@ Carol's address, and this entry forwards it to somebody else.
-		p.Forwards = append(p.Forwards, alias)
-	case p.has(p.judge.withoutExtension(address)):
-		// carol+news@ leads elsewhere. It may be Carol's, but with the delimiter "-", carol-ann@ looks just the same.
-		p.addUndecided(alias)
-	}
-}
-
-// addSoleAlias adds an alias that leads to nobody but the person.
-func (p *Person) addSoleAlias(entry Entry, address string) {
-	// A catch-all and an alias that passes to a successor are not addresses to close, and must keep their place in lists.
-	if isDomainWide(entry.Key) || slices.Contains(p.judge.handedOver, entry.Key) {
-		p.Others = append(p.Others, entry)
-		return
-	}
-	switch p.judge.ownerOf(address) {
-	case thePerson:
-		p.Others = append(p.Others, entry)
-		if !slices.Contains(p.addresses, address) {
-			p.addresses = append(p.addresses, address)
-		}
-	case somebodyElse:
-		p.Colleagues = append(p.Colleagues, entry)
-	case unknownOwner:
-		p.addUndecided(entry)
-	}
-}
-
-func (p *Person) addUndecided(entry Entry) {
-	if !slices.ContainsFunc(p.Undecided, func(other Entry) bool { return other.Place == entry.Place }) {
-		p.Undecided = append(p.Undecided, entry)
-	}
-}
-
-// addOutside adds the aliases in tables such as /etc/aliases: the person's own forwards, and those of hops that lead to the person.
-func (p *Person) addOutside(hops []route.Hop) {
-	j := p.judge
-	for _, root := range j.roots {
-		if hop := j.usualHop(root); hop.HasOwnAlias() && j.isOutside(hop) {
-			p.Outside = append(p.Outside, root)
+// outsideAddresses returns the addresses that concern a person through a table that cannot be searched, such as /etc/aliases. They are
+// the person's own addresses that such a table forwards, and those of the candidates that have the person as a recipient.
+func (d *Directory) outsideAddresses(person *Person, candidates []route.Hop) []string {
+	var addresses []string
+	for _, address := range person.owners.roots {
+		hop := d.permanentHop(address)
+		if hop.HasOwnAlias() && d.isOutside(hop) {
+			addresses = append(addresses, address)
 		}
 	}
-	for _, hop := range hops {
-		if slices.ContainsFunc(hop.Next, p.has) {
-			p.Outside = append(p.Outside, hop.Address)
+	for _, alias := range candidates {
+		if slices.ContainsFunc(alias.Next, person.has) {
+			addresses = append(addresses, alias.Address)
 		}
 	}
-	p.Outside = distinct(p.Outside)
+	return distinct(addresses)
 }
 
-// addIndirect finds the indirect addresses. They are among Outside, or in alias domains.
-func (p *Person) addIndirect() {
-	j := p.judge
-	candidates := slices.Clone(p.Outside)
-	for _, address := range p.addresses {
-		candidates = append(candidates, j.aliasDomainForms(address)...)
+// indirectAddresses returns the addresses that a person owns although no searchable entry has them as its key. Each is either an alias
+// in an outside table, or exists through an entry such as "@old.example @example.com".
+func (d *Directory) indirectAddresses(person *Person) []string {
+	candidates := slices.Clone(person.Outside)
+	for _, address := range person.addresses {
+		candidates = append(candidates, d.aliasDomainForms(address)...)
 	}
+	var indirect []string
 	for _, address := range distinct(candidates) {
-		if j.owns(address) && !slices.Contains(p.addresses, address) {
-			p.indirect = append(p.indirect, address)
+		if person.owners.owns(address) && !slices.Contains(person.addresses, address) {
+			indirect = append(indirect, address)
 		}
 	}
+	return indirect
 }

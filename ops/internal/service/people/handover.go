@@ -24,9 +24,9 @@ func (p *departurePlanner) decideHandOver() error {
 		return err
 	}
 	// Once jobs@ is the successor's, a list that names it no longer concerns the person. So the search is repeated.
-	id := p.person.judge.identity
+	id := p.person.owners.identity
 	id.handedOver = p.HandOver
-	p.person = p.find(id)
+	p.person = p.findByIdentity(id)
 	return nil
 }
 
@@ -40,11 +40,11 @@ func (e Departure) heir() string {
 }
 
 func (p *departurePlanner) handOverRequiredAddresses() {
-	for _, alias := range slices.Concat(p.person.Others, p.person.Colleagues) {
+	for _, alias := range slices.Concat(p.person.Aliases, p.person.Colleagues) {
 		if !isRequiredAddress(alias.Key) || !p.Writable(alias.Table) || slices.Contains(p.HandOver, alias.Key) {
 			continue
 		}
-		if p.usualHop(p.addressOf(alias.Place)).Mailbox == route.MailboxListed {
+		if p.permanentHop(p.addressOf(alias.Place)).Mailbox == route.MailboxListed {
 			continue // The mail returns to that mailbox.
 		}
 		p.HandOver = distinct(p.HandOver, []string{alias.Key})

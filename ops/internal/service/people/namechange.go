@@ -6,7 +6,6 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/api"
-	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/internal/service/domains"
 	"postraft/ops/route"
 )
@@ -37,7 +36,7 @@ func (e NameChange) Plan(d *Directory) (Plan, error) {
 		return Plan{}, api.Errorf(api.Denied, "the address %s is not in one of your domains", from)
 	}
 
-	p := namePlanner{planner: d.newPlanner(), from: from, to: to, old: d.usualHop(from), person: d.Find(from)}
+	p := namePlanner{planner: d.newPlanner(), from: from, to: to, old: d.permanentHop(from), person: d.Find(from)}
 	if err := p.claimNewAddress(); err != nil {
 		return Plan{}, err
 	}
@@ -57,8 +56,11 @@ func (e NameChange) Plan(d *Directory) (Plan, error) {
 			return Plan{}, err
 		}
 	}
+	p.sendUnderNewName(senderCanonicalMaps, "canonical_maps")
+	p.reportRemainingSenders()
 	p.reportUnlistedNamesakes(from)
 	plan := p.finish()
+	plan.Intent = Intent{Diverted: []string{from}, OldName: from, NewName: to}
 	if len(plan.Edits) == 0 {
 		return Plan{}, api.Errorf(api.Exists, "the address %s already leads to this person, and the mailbox cannot be renamed here", to)
 	}
@@ -79,12 +81,12 @@ func (p *namePlanner) claimNewAddress() error {
 	if p.old.Mailbox == route.MailboxUnknown {
 		return errCannotTell(p.from)
 	}
-	wanted, err := p.reopen(p.to)
+	wanted, err := p.claim(p.to)
 	if err != nil {
 		return err
 	}
 	isGone := p.old.Mailbox == route.MailboxAbsent && !p.old.HasOwnAlias()
-	isStillNamed := len(p.person.Lists)+len(p.person.Others) > 0
+	isStillNamed := len(p.person.Lists)+len(p.person.Aliases) > 0
 	isDangling := isGone && isStillNamed && !p.old.KeepsUser
 	isOnlyExtension := p.old.Address != p.from
 	switch {
@@ -93,7 +95,7 @@ func (p *namePlanner) claimNewAddress() error {
 		p.remark("The mailbox " + p.to + " already exists. Make sure that it is this person's.")
 	case isGone, isOnlyExtension:
 		return api.Errorf(api.NotFound, "there is no mailbox or alias %s; check its spelling", p.from)
-	case slices.Contains(p.person.judge.roots, p.to):
+	case slices.Contains(p.person.owners.roots, p.to):
 		// Both addresses name the same mailbox, as in an alias domain.
 		return errInUse(p.to)
 	case p.person.has(p.to):
@@ -161,12 +163,9 @@ func ownTransport(tracer route.Tracer, address string) (transport string, isKnow
 // copySettings gives the new address the transport, blind copies, access rules and logins of the old one. That one keeps them, because
 // Postfix applies most of them before it expands an alias. A block is copied too, or a change of name would be a way around it.
 func (p *namePlanner) copySettings() {
-	byAddress := []catalog.KeyForm{catalog.AddressKeys, catalog.RecipientKeys, catalog.SenderKeys, catalog.TransportKeys}
-	settings := p.tablesWhere(func(use catalog.Use) bool { return slices.Contains(byAddress, catalog.Of(use).Keys) })
-	moving := distinct(p.ListTables, p.mailboxTables())
-	for _, entry := range p.entriesFor(settings, p.from) {
+	for _, entry := range p.settingsOf(p.from) {
 		at := api.Place{Table: entry.Table, Key: p.to}
-		if !slices.Contains(moving, entry.Table) && p.planned(at).Current().Value == nil {
+		if p.planned(at).Current().Value == nil && !p.rewritesToOwnAddress(entry) {
 			p.set(at, entry.Item)
 			p.reportBlock(entry)
 		}
@@ -187,7 +186,7 @@ func (p *namePlanner) reportBlock(setting Entry) {
 // move gives the mailbox, the forwards and the memberships to the new address.
 func (p *namePlanner) move() error {
 	person := p.person
-	for _, entry := range slices.Concat(person.Others, person.Colleagues, person.Lists, person.StandsIn, person.Copies) {
+	for _, entry := range slices.Concat(person.Aliases, person.Colleagues, person.Lists, person.StandsIn, person.Copies) {
 		// An entry that cannot change still works, through the old address.
 		if p.Writable(entry.Table) {
 			p.set(entry.Place, p.renamedIn(p.planned(entry.Place)))
@@ -205,17 +204,19 @@ func (p *namePlanner) move() error {
 	if err := p.addAlias(p.from, p.to); err != nil {
 		return err
 	}
+	// These tables also rewrite the recipient that the next server gets, so they can follow only a mailbox that moves.
+	p.sendUnderNewName(genericMaps()...)
 	if p.old.Mailbox != route.MailboxAbsent {
 		p.remark("The server that has the mailbox must accept " + p.to + " from now on.")
 	}
-	return p.bypassBorrowedAlias(p.to)
+	return p.keepOwnMail(p.to)
 }
 
 // renamedIn returns an alias in which each spelling of the old address is replaced, with its extension kept.
 func (p *namePlanner) renamedIn(alias dict.Item) dict.Item {
 	rename := func(recipient string) string {
 		extension, hasOldUser := strings.CutPrefix(userOf(recipient), userOf(p.from))
-		if !hasOldUser || !p.person.has(recipient) || p.usualHop(recipient).Address != p.from {
+		if !hasOldUser || !p.person.has(recipient) || p.permanentHop(recipient).Address != p.from {
 			return recipient
 		}
 		return userOf(p.to) + extension + "@" + domainOf(p.to)

@@ -74,7 +74,7 @@ func (p *planner) reportUnlistedNamesakes(address string) {
 func (p *planner) spareNamesakes(namesakes []string) {
 	for _, namesake := range namesakes {
 		if recipients := p.protectiveAlias(namesake); recipients != "" {
-			p.add(domains.AliasMaps, namesake, recipients)
+			p.setInFirstTable(domains.AliasMaps, namesake, recipients)
 		}
 	}
 }
@@ -88,10 +88,10 @@ func (p *planner) protectiveAlias(namesake string) string {
 		}
 		return p.draft.Current(table, key, stored)
 	}
-	before := p.usualHop(namesake)
+	before := p.permanentHop(namesake)
 	after := p.hop(worstCase, namesake)
 	switch {
-	case !usesBorrowedAlias(namesake, after), slices.Equal(before.Next, after.Next):
+	case !usesFallbackAlias(namesake, after), slices.Equal(before.Next, after.Next):
 		return ""
 	case isDomainWide(before.Key), before.Key == userOf(namesake):
 		return strings.Join(before.Next, ", ")
@@ -104,10 +104,10 @@ func (p *planner) protectiveAlias(namesake string) string {
 // the plan, and the remarks say who may remain unprotected.
 func (d *Directory) PlanForward(forward tables.Edit) Plan {
 	p := d.newPlanner()
+	at := api.Place{Table: forward.Table, Key: string(forward.Key)}
+	address := d.addressOf(at)
 	if slices.Contains(d.Tables[domains.AliasMaps], forward.Table) {
-		at := api.Place{Table: forward.Table, Key: string(forward.Key)}
 		p.draft[at] = p.planned(at).PutTemporary(forward.Value, forward.Expires)
-		address := d.addressOf(at)
 		for _, namesake := range d.namesakes(address) {
 			p.spareFromForward(namesake, forward)
 		}
@@ -117,13 +117,14 @@ func (d *Directory) PlanForward(forward tables.Edit) Plan {
 	}
 	plan := p.finish()
 	plan.Edits = slices.Insert(plan.Edits, 0, forward)
+	plan.Intent = Intent{Diverted: []string{address}}
 	return plan
 }
 
 // spareFromForward protects one namesake. It prefers a permanent alias, which still holds if somebody extends the forward.
 func (p *planner) spareFromForward(namesake string, forward tables.Edit) {
 	recipients := p.protectiveAlias(namesake)
-	if recipients == "" || p.add(domains.AliasMaps, namesake, recipients) {
+	if recipients == "" || p.setInFirstTable(domains.AliasMaps, namesake, recipients) {
 		return
 	}
 	// The table is synchronized from a source, so it takes only temporary values.
@@ -149,7 +150,7 @@ func (p *planner) reportLongerForward(address string, forward tables.Edit) {
 	}
 }
 
-// usesBorrowedAlias reports whether the hop of an address follows the alias of its whole domain, or that of a shorter name.
-func usesBorrowedAlias(address string, hop route.Hop) bool {
+// usesFallbackAlias reports whether the hop of an address follows the alias of its whole domain, or that of a shorter name.
+func usesFallbackAlias(address string, hop route.Hop) bool {
 	return hop.Key != "" && userOf(hop.Key) != userOf(address)
 }

@@ -42,7 +42,7 @@ func (d *Directory) identify(addresses ...string) identity {
 	// The list grows, because carol@old.example and "carol@example.com carol" are only other ways to name a mailbox.
 	for i := 0; i < len(id.roots); i++ {
 		root := id.roots[i]
-		hop := d.usualHop(root)
+		hop := d.permanentHop(root)
 		if hop.Address != root {
 			continue // An extension does not stand for the whole person.
 		}
@@ -72,46 +72,46 @@ func namesAccount(hop route.Hop) bool {
 	return hop.IsLocal && (!strings.Contains(hop.Key, "@") || slices.Contains(hop.Next, hop.Address))
 }
 
-// A judge applies the rule for one person, and remembers its verdicts.
-type judge struct {
+// An ownership applies the rule for one person, and remembers its verdicts.
+type ownership struct {
 	*Directory
 	identity
 	verdicts map[string]owner
 }
 
-func (d *Directory) newJudge(id identity) *judge {
-	return &judge{Directory: d, identity: id, verdicts: map[string]owner{}}
+func (d *Directory) newOwnership(id identity) *ownership {
+	return &ownership{Directory: d, identity: id, verdicts: map[string]owner{}}
 }
 
-func (j *judge) owns(address string) bool {
-	return j.ownerOf(address) == thePerson
+func (o *ownership) owns(address string) bool {
+	return o.ownerOf(address) == thePerson
 }
 
 // ownerOf returns the owner of a folded recipient, which may lack its domain.
-func (j *judge) ownerOf(address string) owner {
-	if slices.Contains(j.roots, address) {
+func (o *ownership) ownerOf(address string) owner {
+	if slices.Contains(o.roots, address) {
 		return thePerson
 	}
-	if _, isJudged := j.verdicts[address]; !isJudged && !isDomainWide(address) {
+	if _, isJudged := o.verdicts[address]; !isJudged && !isDomainWide(address) {
 		// An alias that leads back to itself finds this verdict. That is right, because such an alias keeps a copy.
-		j.verdicts[address] = somebodyElse
-		verdict := j.ownerOfHop(j.usualHop(address))
-		j.verdicts[address] = verdict
+		o.verdicts[address] = somebodyElse
+		verdict := o.ownerOfHop(o.permanentHop(address))
+		o.verdicts[address] = verdict
 	}
-	return j.verdicts[address]
+	return o.verdicts[address]
 }
 
-func (j *judge) ownerOfHop(hop route.Hop) owner {
+func (o *ownership) ownerOfHop(hop route.Hop) owner {
 	switch {
-	case j.isRoot(hop):
+	case o.isRoot(hop):
 		return thePerson
 	case hop.Mailbox == route.MailboxUnknown:
 		return unknownOwner
-	case slices.Contains(j.handedOver, hop.Key), !j.isAloneIn(hop.Next):
+	case slices.Contains(o.handedOver, hop.Key), !o.isAloneIn(hop.Next):
 		return somebodyElse
 	case hop.KeepsUser, hop.Mailbox == route.MailboxAbsent:
 		return thePerson
-	case hop.Mailbox == route.MailboxPossible && slices.Contains(j.listedIn, domainOf(hop.Address)):
+	case hop.Mailbox == route.MailboxPossible && slices.Contains(o.listedIn, domainOf(hop.Address)):
 		return thePerson // The domain accepts any address, but it does list its mailboxes.
 	default:
 		return somebodyElse
@@ -119,12 +119,12 @@ func (j *judge) ownerOfHop(hop route.Hop) owner {
 }
 
 // isRoot reports whether an address is the person's without any alias.
-func (j *judge) isRoot(hop route.Hop) bool {
-	return slices.Contains(j.roots, hop.Address) || namesAccount(hop) && slices.Contains(j.accounts, userOf(hop.Address))
+func (o *ownership) isRoot(hop route.Hop) bool {
+	return slices.Contains(o.roots, hop.Address) || namesAccount(hop) && slices.Contains(o.accounts, userOf(hop.Address))
 }
 
 // isAloneIn reports whether some recipients are the person and nobody else.
-func (j *judge) isAloneIn(recipients []string) bool {
-	isSomebodyElse := func(recipient string) bool { return !slices.Contains(j.private, recipient) && !j.owns(recipient) }
-	return !slices.ContainsFunc(recipients, isSomebodyElse) && slices.ContainsFunc(recipients, j.owns)
+func (o *ownership) isAloneIn(recipients []string) bool {
+	isSomebodyElse := func(recipient string) bool { return !slices.Contains(o.private, recipient) && !o.owns(recipient) }
+	return !slices.ContainsFunc(recipients, isSomebodyElse) && slices.ContainsFunc(recipients, o.owns)
 }

@@ -6,15 +6,8 @@ import (
 	"postraft/ops/api"
 )
 
-// A Person is the result of Directory.Find: the entries that concern somebody, grouped by what a departure or a change of name must do
-// with them. For example, for carol@:
-//
-//	key      recipients         group
-//	carol@   carol@, phone@     Forwards
-//	jobs@    carol@             Others
-//	boss@    carol@             Colleagues, because boss@ has a mailbox
-//	sales@   ann@, carol@       Lists
-//	ann@     carol@ until May   StandsIn
+// A Person is the result of Directory.Find: the entries that concern somebody, grouped by their relation to that person. find.go defines
+// the terms, and has an example.
 //
 // Each group is sorted by key. An entry is in at most one of them, apart from Undecided.
 type Person struct {
@@ -22,7 +15,7 @@ type Person struct {
 	IsInUse bool   // the address is known to have a mailbox or an alias
 
 	Forwards   []Entry // the aliases of the address itself
-	Others     []Entry // the person's other addresses
+	Aliases    []Entry // aliases that lead only to the person, and have no mailbox
 	Colleagues []Entry // aliases that lead only to the person, but whose address has or may have a mailbox of its own
 	Lists      []Entry // aliases that also have other recipients
 	StandsIn   []Entry // aliases that include the person only until their temporary value expires
@@ -35,18 +28,18 @@ type Person struct {
 	// Remarks say in complete sentences what could not be searched.
 	Remarks []string
 
-	// addresses are those that a departure must close: the ones that the caller has named, and those of Others.
+	// addresses are those that a departure must close: the ones that the caller has named, and those of Aliases.
 	addresses []string
 
 	// indirect has the person's addresses without an entry in a hash table, such as carol@old.example in an alias domain. They lead to
 	// one of the other addresses, and end with it.
 	indirect []string
 
-	// stems are the local parts, without extensions, of all these addresses: "carol" and "jobs" in the example.
+	// stems are the local parts, without extensions, of all these addresses, such as "carol" and "jobs".
 	stems []string
 
-	// judge traces a recipient to decide whether it means this person.
-	judge *judge
+	// owners traces a recipient to decide whether it means this person.
+	owners *ownership
 }
 
 // allAddresses returns a new list of the direct and the indirect addresses.
@@ -56,10 +49,10 @@ func (p *Person) allAddresses() []string {
 
 // ownerOf returns whose address a recipient is. A list can have thousands of members, so only those with one of the person's stems are traced.
 func (p *Person) ownerOf(recipient string) owner {
-	if !slices.Contains(p.stems, p.judge.stemOf(recipient)) {
+	if !slices.Contains(p.stems, p.owners.stemOf(recipient)) {
 		return somebodyElse
 	}
-	return p.judge.ownerOf(recipient)
+	return p.owners.ownerOf(recipient)
 }
 
 // has reports whether a recipient is one of the person's addresses.
@@ -69,13 +62,13 @@ func (p *Person) has(recipient string) bool {
 
 // mayHave reports whether a recipient may be the person, but a table that cannot be read decides it.
 func (p *Person) mayHave(recipient string) bool {
-	return p.ownerOf(recipient) == unknownOwner && !slices.Contains(p.judge.private, recipient)
+	return p.ownerOf(recipient) == unknownOwner && !slices.Contains(p.owners.private, recipient)
 }
 
 // Transferable returns the keys of the aliases that lead only to the person. Departure.HandOver can give them to a successor.
 func (p *Person) Transferable() []string {
 	var keys []string
-	for _, entry := range slices.Concat(p.Others, p.Colleagues) {
+	for _, entry := range slices.Concat(p.Aliases, p.Colleagues) {
 		keys = append(keys, entry.Key)
 	}
 	return distinct(keys)
@@ -85,7 +78,7 @@ func (p *Person) Transferable() []string {
 func (p *Person) Doubtful() []string {
 	addresses := p.targets()
 	for _, entry := range p.Colleagues {
-		addresses = append(addresses, p.judge.addressOf(entry.Place))
+		addresses = append(addresses, p.owners.addressOf(entry.Place))
 	}
 	return slices.DeleteFunc(distinct(addresses), func(address string) bool {
 		_, err := ParseAddress(address)
@@ -99,7 +92,7 @@ func (p *Person) targets() []string {
 	for _, forward := range p.Forwards {
 		for _, recipient := range recipientsOf(forward.Permanent) {
 			if !p.has(recipient) {
-				targets = append(targets, p.judge.addressOf(api.Place{Key: recipient}))
+				targets = append(targets, p.owners.addressOf(api.Place{Key: recipient}))
 			}
 		}
 	}

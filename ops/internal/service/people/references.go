@@ -45,6 +45,16 @@ func (d *Directory) mentioning(stem string) []Entry {
 	return entries
 }
 
+// mentioningAny is mentioning for several stems. The entries are sorted by place, and each occurs once.
+func (d *Directory) mentioningAny(stems []string) []Entry {
+	var entries []Entry
+	for _, stem := range stems {
+		entries = append(entries, d.mentioning(stem)...)
+	}
+	slices.SortFunc(entries, func(a, b Entry) int { return comparePlaces(a.Place, b.Place) })
+	return slices.CompactFunc(entries, func(a, b Entry) bool { return a.Place == b.Place })
+}
+
 // aliasDomainForms returns an address as it is spelled in the domains that are mapped to its own as a whole.
 func (d *Directory) aliasDomainForms(address string) []string {
 	if d.aliasDomains == nil {
@@ -91,7 +101,7 @@ func (d *Directory) outsideAliases() *outsideIndex {
 	addresses := listed.Keys
 	skipsTable := listed.IsPartial
 	for _, table := range d.ForwardingTables() {
-		if d.Size(table) > maxSweptEntries {
+		if d.TriesOnlyListedAliases || d.Size(table) > maxSweptEntries {
 			skipsTable = true
 			continue
 		}
@@ -116,7 +126,7 @@ func (d *Directory) lookUpOutside(pending []string) *outsideIndex {
 		}
 		tried[address] = true
 
-		hop := d.usualHop(address)
+		hop := d.permanentHop(address)
 		if hop.Mailbox == route.MailboxUnknown {
 			index.isPartial = true
 		}

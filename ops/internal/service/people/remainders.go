@@ -48,7 +48,7 @@ func (p *departurePlanner) reportTargets() {
 	for _, target := range p.person.targets() {
 		isListed := func(entry Entry) bool { return slices.Contains(allRecipientsOf(p.planned(entry.Place)), target) }
 		// A private address at another provider matters only while some list still has it.
-		isPrivate := slices.Contains(p.person.judge.private, target)
+		isPrivate := slices.Contains(p.person.owners.private, target)
 		if !isPrivate || slices.ContainsFunc(p.mentioning(p.stemOf(target)), isListed) {
 			p.report.Targets = append(p.report.Targets, target)
 		}

@@ -12,7 +12,7 @@ import (
 //	Lists, Copies   lose the person as a recipient
 //	Colleagues      get their mail in their own mailbox again
 //	StandsIn        pass to the successor until they expire
-//	Others          are deleted, or handed over
+//	Aliases         are deleted, or handed over
 //	Forwards        are deleted, like the mailbox and any other entry under one of the person's addresses
 
 // removePerson applies these rules. The deletions come last, because a blind copy can have the person as both key and recipient.
@@ -26,7 +26,7 @@ func (p *departurePlanner) removePerson() {
 	for _, forward := range p.person.Colleagues {
 		p.returnToMailbox(forward)
 	}
-	for _, alias := range p.person.Others {
+	for _, alias := range p.person.Aliases {
 		p.handOverOrDelete(alias)
 	}
 	for _, entry := range slices.Concat(p.person.Forwards, p.entriesKeyedByPerson()) {
@@ -70,7 +70,7 @@ func (p *departurePlanner) uncoversAlias(address string) bool {
 		return true
 	}
 	leadsElsewhere := hop.Key != "" && !slices.Equal(hop.Next, []string{address})
-	return hop.Mailbox == route.MailboxListed && leadsElsewhere && !slices.Equal(hop.Next, p.usualHop(address).Next)
+	return hop.Mailbox == route.MailboxListed && leadsElsewhere && !slices.Equal(hop.Next, p.permanentHop(address).Next)
 }
 
 func (p *departurePlanner) handOverOrDelete(alias Entry) {

@@ -35,6 +35,7 @@ virtual_alias_maps = proxy:raft:virtual, texthash:{dir}/aliases
 relay_recipient_maps = proxy:raft:users, texthash:{dir}/users, $virtual_alias_maps
 recipient_bcc_maps = proxy:raft:bcc
 transport_maps = proxy:raft:transport
+sender_canonical_maps = proxy:raft:canonical
 smtpd_sender_login_maps = proxy:raft:logins
 smtpd_sender_restrictions = check_sender_access proxy:raft:senders
 `
@@ -69,7 +70,7 @@ func newSite(t testing.TB) site {
 
 // reset leaves the mailboxes of carol, dave and erin, and the given entries; see parseEdits.
 func (s site) reset(t testing.TB, entries string) {
-	for _, table := range []string{"virtual", "users", "bcc", "transport", "logins", "senders"} {
+	for _, table := range []string{"virtual", "users", "bcc", "transport", "logins", "senders", "canonical"} {
 		opstest.Import(t, s.Node(), table, opstest.Pairs())
 		var temporary []tables.Edit
 		stored, _ := s.Node().FSM().State().Table(table)

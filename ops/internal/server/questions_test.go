@@ -1,0 +1,144 @@
+package server
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+	"testing"
+
+	"postraft/ops/api"
+)
+
+// questionsOf returns the names of the checkboxes that confirm the warnings of a page.
+func questionsOf(page string) string {
+	var names []string
+	for _, box := range regexp.MustCompile(`(?s)<div class="box warn"><h2>.*?type="checkbox" name="(\w+)"`).FindAllStringSubmatch(page, -1) {
+		names = append(names, box[1])
+	}
+	return strings.Join(names, " ")
+}
+
+// TestNearMiss_AllDoors ensures that each form asks about a mistyped own domain, and that the API warns of it but saves.
+func TestNearMiss_AllDoors(t *testing.T) {
+	t.Parallel()
+	_, r := newSiteDesk(t)
+	const typo, meant = "bob@exmaple.com", "bob@example.com"
+	for path, fields := range map[string][]string{
+		"/tables/aliases/entry":   {"key", "a@example.com", "value", typo},
+		"/tables/aliases/forward": {"address", anna, "to", typo, "until", "7d"},
+		"/tables/aliases/import":  {"text", "a@example.com " + typo},
+		"/tables/access/entry":    {"key", "a@far.example", "value", "REDIRECT " + typo},
+		"/replace":                {"old", meant, "new", typo},
+		"/arrival":                {"address", "kim@example.com", "to", typo},
+		"/departure":              {"address", anna, "outcome", "forward", "successor", typo, "until", "7d"},
+	} {
+		page := r.send(200, "Use "+meant, path, append(fields, "preview", "")...)
+		if !strings.HasPrefix(questionsOf(page), "foreign") {
+			t.Errorf("%s asks %q", path, questionsOf(page))
+		}
+	}
+	r.send(303, "Saved.", "/tables/aliases/entry", "key", "a@example.com", "value", "bob@example.org")
+
+	// A large table of domains is searched in another way than a small one.
+	var many strings.Builder
+	for i := range 1100 {
+		fmt.Fprintf(&many, "d%d.example OK\n", i)
+	}
+	r.wants(200, "", "PUT", "/v1/tables/domains?merge", many.String()+"harbour.example OK\nharbor.example OK\n")
+	for target, want := range map[string]string{"bob@example.con": meant, "x@habrour.example": "x@harbour.example", "x@harbor.example": ""} {
+		warning := r.wants(200, "", "PUT", entryPath("aliases", "b@example.com"), `{"value":"`+target+`"}`).Get(api.WarningHeader)
+		if _, got, _ := strings.Cut(strings.TrimSuffix(warning, "?"), "did you mean "); got != want {
+			t.Errorf("%s gets the warning %q", target, warning)
+		}
+	}
+	r.put("aliases", "b@example.com", typo)
+	r.wants(200, `"suggestion":"`+meant+`"`, "GET", "/v1/check", "")
+}
+
+// TestConsole_SameQuestions ensures which questions a change gets, whatever form makes it, and that they precede the rest of its preview.
+func TestConsole_SameQuestions(t *testing.T) {
+	t.Parallel()
+	_, r := newSiteDeskWith(t, "smtpd_recipient_restrictions = check_recipient_access proxy:raft:inhouse\n"+
+		"smtpd_sender_restrictions = check_sender_access inline:{friend@far.example=OK}, check_sender_access proxy:raft:access\n"+
+		"virtual_alias_maps = inline:{fixed@example.com=bob@example.com}, proxy:raft:aliases", "inhouse")
+	r.put("aliases", "board@example.com", "chair@far.example")
+	r.put("inhouse", "board@example.com", "REJECT")
+	r.put("domains", "side.example", "OK")
+	r.put("recipients", "@side.example", "OK")
+	r.put("aliases", "into@example.com", "any@side.example")
+	r.put("recipients", "eve@example.com", "OK")
+	r.wants(200, "", "PUT", entryPath("aliases", "eve@example.com"), `{"value":"x@far.example","expires":"1h"}`)
+
+	for _, test := range []struct{ path, fields, want, text string }{
+		{"/tables/aliases/forward", "address bob@example.com to x@far.example until 7d", "shares", "would get the mail for info@example.com"},
+		{"/tables/aliases/import", "text bob@example.com\tbob@example.com,x@far.example", "shares", "info@example.com"},
+		{"/tables/aliases/forward", "address " + anna + " to x@far.example until 7d", "", "Gains:"},
+		{"/tables/aliases/forward", "address " + anna + " to eve@example.com until 7d", "ineffective", "would go to x@far.example"},
+		{"/tables/aliases/entry", "key fixed@example.com value " + anna, "ineffective", "would go to bob@example.com"},
+		{"/tables/aliases/entry", "key open@example.com value board@example.com", "protection", "Anybody could write to open@"},
+		{"/tables/aliases/rename?key=board@example.com", "to directors@example.com", "protection", "The table inhouse"},
+		{"/name-change", "address board@example.com new_address directors@example.com", "", "Rename to"},
+		{"/name-change", "address bob@example.com new_address rob@example.com", "", "Rename to"},
+		{"/tables/inhouse/delete", "all on", "protection force", "Anybody could write to board@"},
+		{"/tables/access/block", "sender friend@far.example", "not_blocked", "would still be accepted"},
+		{"/tables/access/block", "sender foe@far.example", "", "Block this"},
+		{"/domains/remove?name=side.example", "", "leaves", "Mail for into@example.com would go to any@side.example"},
+	} {
+		fields := strings.FieldsFunc(test.fields, func(c rune) bool { return c == ' ' })
+		page := r.send(200, test.text, test.path, append(fields, "preview", "")...)
+		if got := questionsOf(page); got != test.want {
+			t.Errorf("%s %s asks %q, want %q", test.path, test.fields, got, test.want)
+		}
+		if beforeTable, _, _ := strings.Cut(page, "<table"); questionsOf(beforeTable) != questionsOf(page) {
+			t.Errorf("%s has a warning below a table", test.path)
+		}
+	}
+}
+
+// TestConsole_ConfirmsMail ensures that a change without a preview says afterwards where the mail goes.
+func TestConsole_ConfirmsMail(t *testing.T) {
+	t.Parallel()
+	_, r := newSiteDesk(t)
+	r.send(303, "Mail for "+anna+" now goes to bob@example.com. After the expiry, it goes to "+anna+".", "/tables/aliases/forward",
+		"address", anna, "to", "bob@example.com", "until", "7d")
+	r.send(303, "Mail for a@example.com now goes to bob@example.com.", "/tables/aliases/entry", "key", "a@example.com", "value", "info@example.com")
+	r.send(303, "Mail for a@example.com now goes to nobody.", "/tables/aliases/undo?key=a@example.com")
+	r.send(303, "Mail from far.example now gets “REJECT”", "/tables/access/block", "sender", "far.example")
+}
+
+// TestReplace_Spellings ensures that the API names the spellings that it leaves, and that the console removes them.
+func TestReplace_Spellings(t *testing.T) {
+	t.Parallel()
+	_, r := newSiteDeskWith(t, "myorigin = example.com\nrecipient_delimiter = +\nvirtual_alias_domains = old.example")
+	r.put("aliases", "@old.example", "@example.com")
+	members := map[string]string{"bare": "bob", "extended": "bob+x@example.com", "old": "Bob@old.example", "nick": "info@example.com"}
+	for list, member := range members {
+		r.put("aliases", list+"@example.com", anna+", "+member)
+	}
+	r.put("aliases", "other@example.com", "bob@far.example")
+	for _, list := range []string{"bare", "extended", "old"} {
+		r.wants(200, list+`@example.com\" has`, "POST", "/v1/replace?dry_run", `{"old":"bob@example.com","new":"x@far.example"}`)
+	}
+
+	r.send(303, "Saved.", "/replace", hidden(r.shows(true, "change 5 aliases", "/replace?old=bob@example.com"), "force", "on")...)
+	for list := range members {
+		r.hasValue("aliases", list+"@example.com", anna)
+	}
+	r.hasValue("aliases", "other@example.com", "bob@far.example")
+}
+
+// TestCheck_ClosedMailbox ensures that a mailbox which bounces on the transport of an earlier departure is named, and that the advice helps.
+func TestCheck_ClosedMailbox(t *testing.T) {
+	t.Parallel()
+	_, r := newSiteDesk(t)
+	r.put("transport", anna, "error:5.1.1 User unknown")
+	r.wants(200, `"problems":[],"remarks":[{"kind":"mail-lost"`, "GET", "/v1/check?table=transport", "")
+	r.wants(200, "", "DELETE", entryPath("recipients", anna), "")
+	r.shows(true, "No problems were found", "/problems")
+
+	const said = "the new mailbox " + anna + " bounces"
+	r.wants(200, said, "PUT", "/v1/tables/recipients?merge", anna+" OK\n")
+	r.shows(true, said, "/problems")
+	r.wants(200, "", "DELETE", entryPath("transport", anna), "")
+	r.shows(true, "No problems were found", "/problems")
+}

@@ -1,0 +1,72 @@
+package people
+
+import (
+	"slices"
+
+	"postraft/ops/api"
+)
+
+// A text replacement finds erin@example.com in a list, but not erin, erin+press@example.com or erin@old.example. This file finds the
+// rest with the search that a departure uses.
+
+// Mentions has the aliases that lead to a recipient.
+type Mentions struct {
+	Entries []Mention // sorted by place
+
+	// Unchangeable has the addresses that lead or may lead to the recipient, but through a table that cannot be searched or read.
+	Unchangeable []string
+}
+
+// A Mention is an alias in a hash table, with the folded texts by which it names a recipient.
+type Mention struct {
+	api.Place
+
+	// Spellings are the forms of the recipient's own address, including the ordinary one.
+	Spellings []string
+
+	// Nicknames are other aliases that lead only to the recipient, such as jobs@.
+	Nicknames []string
+}
+
+// FindMentions returns the aliases that lead to a folded recipient, which may lack its domain.
+func (d *Directory) FindMentions(recipient string) Mentions {
+	person := d.Find(d.addressOf(api.Place{Key: recipient}))
+	ownStems := d.stemsOf(person.owners.roots)
+	var aliasStems []string
+	for _, alias := range person.Aliases {
+		aliasStems = append(aliasStems, d.stemOf(alias.Key))
+	}
+	isNickname := func(member string) bool {
+		stem := d.stemOf(member)
+		return slices.Contains(aliasStems, stem) && !slices.Contains(ownStems, stem)
+	}
+
+	var mentions Mentions
+	for _, entry := range d.mentioningAny(person.stems) {
+		if !slices.Contains(d.ListTables, entry.Table) {
+			continue
+		}
+		mention := Mention{Place: entry.Place}
+		for _, member := range distinct(allRecipientsOf(entry.Item)) {
+			switch {
+			case !person.has(member):
+			case isNickname(member):
+				mention.Nicknames = append(mention.Nicknames, member)
+			default:
+				mention.Spellings = append(mention.Spellings, member)
+			}
+		}
+		if len(mention.Spellings)+len(mention.Nicknames) > 0 {
+			mentions.Entries = append(mentions.Entries, mention)
+		}
+	}
+
+	unchangeable := without(person.Outside, distinct(person.owners.roots))
+	for _, entry := range person.Undecided {
+		if slices.ContainsFunc(allRecipientsOf(entry.Item), person.mayHave) {
+			unchangeable = append(unchangeable, entry.Key)
+		}
+	}
+	mentions.Unchangeable = distinct(unchangeable)
+	return mentions
+}
