@@ -139,6 +139,6 @@ func TestCheck_ClosedMailbox(t *testing.T) {
 	const said = "the new mailbox " + anna + " bounces"
 	r.wants(200, said, "PUT", "/v1/tables/recipients?merge", anna+" OK\n")
 	r.shows(true, said, "/problems")
-	r.wants(200, "", "DELETE", entryPath("transport", anna), "")
+	r.send(303, "now goes to "+anna, "/arrival", hidden(r.send(200, "was closed", "/arrival", "address", anna))...)
 	r.shows(true, "No problems were found", "/problems")
 }

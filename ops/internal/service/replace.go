@@ -24,6 +24,9 @@ type ReplaceResult struct {
 
 	// Staying has the sorted addresses that still lead to the old recipient, or may, because their entries cannot be changed.
 	Staying []string
+
+	// Remarks say in complete sentences what could not be searched.
+	Remarks []string
 }
 
 // Replace replaces or removes a recipient in all values that the caller may change, and reports that in Result.Replaced. Tables that come
@@ -72,7 +75,7 @@ func (s *Session) ReplacePerson(ctx context.Context, replacement tables.Replacem
 		return ReplaceResult{}, err
 	}
 	slices.Sort(staying)
-	return ReplaceResult{Result: result, Staying: slices.Compact(staying)}, nil
+	return ReplaceResult{Result: result, Staying: slices.Compact(staying), Remarks: mentions.Remarks}, nil
 }
 
 // findMentions returns the aliases that lead to the old recipient of a replacement, in any spelling.
@@ -84,6 +87,9 @@ func (s *Session) findMentions(ctx context.Context, replacement tables.Replaceme
 	if len(recipients) != 1 || strings.HasPrefix(recipients[0], "@") {
 		return people.Mentions{}, nil // A whole domain has no other spellings, and the operation refuses any other text.
 	}
+	// A database that hangs must not use up the time for the change itself.
+	ctx, cancel := context.WithTimeout(ctx, site.WithinDeadline(ctx, peopleTimeout))
+	defer cancel()
 	var mentions people.Mentions
 	err := s.WithPeople(ctx, func(directory *people.Directory) error {
 		mentions = directory.FindMentions(recipients[0])

@@ -17,6 +17,8 @@ type replacePage struct {
 	entriesPreview
 	Skipped []tables.Skipped
 	Staying []string // see service.ReplaceResult
+
+	unsearched []string // sentences
 }
 
 func (*replacePage) template() string { return "replace" }
@@ -43,6 +45,7 @@ func (p *replacePage) send(r *request, seen string) (service.Result, error) {
 	return r.withQuorum(func(ctx context.Context) (service.Result, error) {
 		result, err := r.Session.ReplacePerson(ctx, replacement, opts)
 		p.Staying = result.Staying
+		p.unsearched = result.Remarks
 		return result.Result, err
 	})
 }
@@ -57,6 +60,7 @@ func (p *replacePage) preview(r *request) (*review, error) {
 	if err := p.showResult(r, result, p.Old, p.New); err != nil {
 		return nil, err
 	}
+	p.Remarks = append(p.Remarks, p.unsearched...)
 
 	emptied := &warning{Field: "force", Confirm: "Delete the aliases that have no recipient left"}
 	for _, change := range changedEntries(r, result) {

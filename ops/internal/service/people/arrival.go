@@ -96,8 +96,9 @@ func (p arrivalPlanner) addAddress() error {
 	}
 	isOwnMailbox := p.DeliverTo == "" || p.DeliverTo == p.Address
 	isListedHere := slices.ContainsFunc(p.entriesFor(p.mailboxTables(), p.Address), func(entry Entry) bool { return p.Writable(entry.Table) })
+	wasClosed := len(p.draft) > 0 // So far, only claim can have changed anything.
 	switch {
-	case isUnforwardedMailbox(hop) && isOwnMailbox && !isListedHere:
+	case isUnforwardedMailbox(hop) && isOwnMailbox && (!isListedHere || wasClosed):
 		// A directory, a mail panel or an account usually has the new mailbox first.
 		p.remark("The mailbox " + p.Address + " already exists. Make sure that it is this person's.")
 		return p.keepOwnMail(p.Address)

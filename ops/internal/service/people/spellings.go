@@ -15,6 +15,8 @@ type Mentions struct {
 
 	// Unchangeable has the addresses that lead or may lead to the recipient, but through a table that cannot be searched or read.
 	Unchangeable []string
+
+	Remarks []string // see Person.Remarks
 }
 
 // A Mention is an alias in a hash table, with the folded texts by which it names a recipient.
@@ -41,7 +43,7 @@ func (d *Directory) FindMentions(recipient string) Mentions {
 		return slices.Contains(aliasStems, stem) && !slices.Contains(ownStems, stem)
 	}
 
-	var mentions Mentions
+	mentions := Mentions{Remarks: person.Remarks}
 	for _, entry := range d.mentioningAny(person.stems) {
 		if !slices.Contains(d.ListTables, entry.Table) {
 			continue
