@@ -64,7 +64,7 @@ func (c *comparison) shift(address string, from, to Version) (shift api.Shift, i
 		Gains:      without(after, before),
 		Loses:      without(before, after),
 		Recipients: after,
-		Internal:   len(internal) > 0,
+		Internal:   len(internal) > 0 && c.hosts(to, domainOf(address)), // Anybody inside can write to a foreign domain.
 	}, true
 }
 
