@@ -5,6 +5,7 @@ import (
 	"io"
 
 	"postraft/cluster"
+	"postraft/fsm"
 	"postraft/ops/internal/service"
 	"postraft/ops/tables"
 )
@@ -19,9 +20,14 @@ func (s snapshotSource) Status() cluster.Status {
 	return s.node.Status()
 }
 
-func (s snapshotSource) PermanentSignature(name string) string {
-	table, _ := s.node.FSM().State().Table(name) // A table that has just been dropped is nil, and has the empty signature.
-	return table.PermanentSignature()
+func (s snapshotSource) PermanentTables() []fsm.TableInfo {
+	state := s.node.FSM().State()
+	infos := state.Tables()
+	for i := range infos {
+		table, _ := state.Table(infos[i].Name)
+		infos[i].Digest = table.PermanentSignature()
+	}
+	return infos
 }
 
 func (s snapshotSource) SaveSnapshot(ctx context.Context, w io.Writer) error {

@@ -49,10 +49,10 @@ type Source interface {
 	SaveSnapshot(ctx context.Context, w io.Writer) error
 }
 
-// A signatureSource is a Source that can tell permanent values from temporary ones. For any other, every value counts as permanent.
-type signatureSource interface {
-	// PermanentSignature returns a text that changes whenever a permanent value of the table does.
-	PermanentSignature(table string) string
+// A permanenceSource is a Source that can tell permanent values from temporary ones. For any other, every value counts as permanent.
+type permanenceSource interface {
+	// PermanentTables describes the tables of one state. Each Digest covers only the permanent values.
+	PermanentTables() []fsm.TableInfo
 }
 
 // A Saver saves the automatic snapshots of one node. Set all exported fields before calling Run.
@@ -135,9 +135,13 @@ func (s *Saver) check(ctx context.Context, status cluster.Status) error {
 		return nil
 	}
 	now := time.Now()
-	fingerprint := tablesFingerprint(status.Tables, s.permanentSignature)
+	tables := status.Tables
+	if source, ok := s.Source.(permanenceSource); ok {
+		tables = source.PermanentTables()
+	}
+	fingerprint := tablesFingerprint(tables)
 	isSaved := !newest.savedAt.IsZero() && newest.fingerprint == fingerprint
-	if isSaved || s.awaitsRestore(status.Tables, newest) {
+	if isSaved || s.awaitsRestore(tables, newest) {
 		// Without a leader, this node cannot know whether the cluster has changed the tables.
 		if status.Leader != "" {
 			s.recordCurrent(now)
@@ -157,13 +161,6 @@ func (s *Saver) check(ctx context.Context, status cluster.Status) error {
 		return err
 	}
 	return removeSnapshots(surplusSnapshots(append(files, next), s.Keep))
-}
-
-func (s *Saver) permanentSignature(table fsm.TableInfo) string {
-	if source, ok := s.Source.(signatureSource); ok {
-		return source.PermanentSignature(table.Name)
-	}
-	return table.Digest
 }
 
 // An inspection is the result of reading a snapshot file.

@@ -36,7 +36,7 @@ func (s *source) Status() cluster.Status {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.asked++
-	tables := []fsm.TableInfo{{Name: "t", Version: s.version, Entries: 1}, {Name: "u", Version: 1}}
+	tables := []fsm.TableInfo{{Name: "t", Version: s.version, Entries: 1, Digest: fmt.Sprint(s.version - s.bans)}, {Name: "u", Version: 1}}
 	if s.dropped {
 		tables = tables[:1]
 	}
@@ -44,12 +44,6 @@ func (s *source) Status() cluster.Status {
 		tables = []fsm.TableInfo{{Name: "t", Version: s.version}, {Name: dict.TokenTable, Version: 1, Entries: 1}}
 	}
 	return cluster.Status{Name: "n1", State: "follower", Leader: "n2", Ready: s.ready, Tables: tables}
-}
-
-func (s *source) PermanentSignature(string) string {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return fmt.Sprint(s.version - s.bans)
 }
 
 func (s *source) SaveSnapshot(_ context.Context, w io.Writer) error {

@@ -38,8 +38,8 @@ func snapshotName(savedAt time.Time, fingerprint string) string {
 }
 
 // tablesFingerprint identifies the state of all tables, in the form INDEX-CHECKSUM. The raft index is that of the last change. The
-// checksum covers the names, settings and permanent values of the tables, but neither temporary values nor the entries of caches.
-func tablesFingerprint(tables []fsm.TableInfo, permanentSignature func(fsm.TableInfo) string) string {
+// checksum covers the names and settings of the tables, and the digests of those that are no caches.
+func tablesFingerprint(tables []fsm.TableInfo) string {
 	var lastChange uint64
 	checksum := fnv.New32a()
 	for _, table := range tables {
@@ -47,7 +47,7 @@ func tablesFingerprint(tables []fsm.TableInfo, permanentSignature func(fsm.Table
 		settings, _ := json.Marshal(table.Settings) // cannot fail for this type
 		fmt.Fprintf(checksum, "%s %s\n", table.Name, settings)
 		if !api.IsCache(table) {
-			fmt.Fprintln(checksum, permanentSignature(table))
+			fmt.Fprintln(checksum, table.Digest)
 		}
 	}
 	return fmt.Sprintf("%d-%08x", lastChange, checksum.Sum32())

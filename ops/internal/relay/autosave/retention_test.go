@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -22,6 +23,13 @@ import (
 func newHourlySaver(t *testing.T, node autosave.Source, keep int) *autosave.Saver {
 	logger := slog.New(slog.DiscardHandler)
 	return &autosave.Saver{Dir: t.TempDir(), Every: time.Hour, Keep: keep, Source: node, Logger: logger, Warnings: &task.Warnings{Logger: logger}}
+}
+
+// start runs a saver until the test ends.
+func start(t *testing.T, saver *autosave.Saver) {
+	var running sync.WaitGroup
+	running.Go(func() { saver.Run(t.Context()) })
+	t.Cleanup(running.Wait)
 }
 
 func snapshotsOf(saver *autosave.Saver) []string {
@@ -45,7 +53,7 @@ func TestAutoSnapshots_Retention(t *testing.T) {
 		testkit.InBubble(t, func(t *testing.T) {
 			node := &source{}
 			saver := newHourlySaver(t, node, test.keep)
-			go saver.Run(t.Context())
+			start(t, saver)
 			for _, event := range test.hours {
 				node.set(func(s *source) {
 					s.ready = true
@@ -92,7 +100,7 @@ func TestAutoSnapshots_Group(t *testing.T) {
 			if err := errors.Join(os.WriteFile(older, nil, 0o600), os.Chown(saver.Dir, -1, gid), os.Chmod(saver.Dir, test.dirMode)); err != nil {
 				t.Fatal(err)
 			}
-			go saver.Run(t.Context())
+			start(t, saver)
 			time.Sleep(time.Second)
 
 			files := snapshotsOf(saver)
