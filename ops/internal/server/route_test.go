@@ -100,7 +100,7 @@ func TestRoute_NeverGuesses(t *testing.T) {
 		{"smtpd_milters = unix:dkim", "", ann, "", "accepted", "unless smtpd_milters"},
 		{"canonical_maps = texthash:/no/such", "", ann, "", "deferred", "texthash:/no/such in canonical_maps does not exist"},
 		{"canonical_maps = randmap:{a@b.test}", "", ann, "", "unknown", "returns random results"},
-		{"no equals sign, secret", "", ann, "", "deferred", "main.cf, line 11 is not valid"},
+		{"no equals sign, secret", "", ann, "", "deferred", "main.cf:11: expected"},
 		{"canonical_maps = proxy:raft:missing", "", ann, "", "deferred", "451 4.3.0"},
 		{"canonical_maps = proxy:raft:postraft.tokens", "", ann, "", "deferred", "is not approved"},
 		{"virtual_alias_maps = proxy:hash:/old", "", ann, "", "accepted", "ann@example.org"},

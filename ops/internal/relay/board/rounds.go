@@ -26,6 +26,9 @@ const (
 	// repairInterval is the longest time between the leader's rounds. They repair the boards of nodes that were cut off.
 	repairInterval = 10 * time.Second
 
+	// memberPollInterval is how often the acting leader looks whether a node has come or gone.
+	memberPollInterval = time.Second
+
 	// roundPause is the shortest time between two rounds. It lets the changes of many nodes share one.
 	roundPause = 100 * time.Millisecond
 )
@@ -55,13 +58,19 @@ func (b *Board) Run(ctx context.Context) {
 			isDue = b.makeRound(ctx) != nil // A round that has failed is repeated after the pause.
 		}
 		task.Sleep(ctx, roundPause)
+		if isDue {
+			continue
+		}
 
-		if !isDue && b.followsRaftLeader(b.lastRound.Load()) {
-			select {
-			case <-changedCh:
-			case <-leaderChangedCh:
-			case <-ctx.Done():
-			}
+		var pollCh <-chan time.Time
+		if !b.followsRaftLeader(b.lastRound.Load()) {
+			pollCh = time.After(memberPollInterval)
+		}
+		select {
+		case <-changedCh:
+		case <-leaderChangedCh:
+		case <-pollCh:
+		case <-ctx.Done():
 		}
 	}
 }
