@@ -102,7 +102,9 @@ func (c *Coordinator) pause() time.Duration {
 	actingLeader, isKnown := c.actingLeader()
 	isFollower := isKnown && actingLeader.IsLeader && actingLeader.ID != c.node.ID()
 	isImporter := len(c.syncer.ownSources()) > 0 || !c.syncer.files.isEmpty()
-	if isFollower && !isImporter && len(c.syncer.Stalls()) == 0 {
+	known := c.site.Load()
+	hasNothingToAssign := isKnown && len(known.sources)+len(known.watchers)+len(known.registrations)+len(known.earlier) == 0
+	if (isFollower || hasNothingToAssign) && !isImporter && len(c.syncer.Stalls()) == 0 {
 		return observerInterval
 	}
 	return stepInterval

@@ -50,6 +50,7 @@ func (s *Syncer) SetWatchedFiles(files []cluster.WatchedFile) {
 		byTable[watched.Table] = file
 	}
 	s.files.byTable = byTable
+	s.wakeCoordinator()
 }
 
 // resume continues from what a node has posted before its restart, so that its watchers learn of a restore while it was down.

@@ -82,7 +82,7 @@ type Syncer struct {
 	own atomic.Pointer[map[string]*ownSource] // by table; the map is never modified
 
 	configureMu  sync.Mutex    // serializes Configure
-	configuredCh chan struct{} // wakes the Coordinator after Configure
+	configuredCh chan struct{} // wakes the Coordinator after Configure and SetWatchedFiles
 }
 
 // New returns a Syncer. It synchronizes only on request, until the Coordinator from Join runs.
@@ -106,6 +106,10 @@ func (s *Syncer) Configure(tables []Table, postfixConfigDir string) {
 		next[table.Table] = own
 	}
 	s.own.Store(&next)
+	s.wakeCoordinator()
+}
+
+func (s *Syncer) wakeCoordinator() {
 	select {
 	case s.configuredCh <- struct{}{}:
 	default:
