@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"postraft/dict"
 	"postraft/dict/budget"
@@ -21,8 +22,9 @@ type file struct {
 	secrets  []string            // must not appear in errors
 	memory   *budget.Reservation // limits the entries; may be nil
 
-	login login // has the settings as they were parsed, even if the reading has dropped one
-	pool  *Pool
+	login    login // has the settings as they were parsed, even if the reading has dropped one
+	pool     *Pool
+	received atomic.Int64 // counts the rows and replies from the server; see cancelWhenIdle
 
 	host    string // see Reading
 	notices messageSet

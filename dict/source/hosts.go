@@ -44,6 +44,9 @@ type connection struct {
 	opened time.Time
 	maxAge time.Duration
 
+	names     []string // the host names in host
+	addresses []string // of the names, just before the login
+
 	// These come from the login, and apply to each reading that uses the connection; see file.
 	notices []string
 	secrets []string
@@ -65,18 +68,22 @@ func (l login) hosts() []string {
 // connect logs in to a host. An error names the host.
 func (l login) connect(ctx context.Context, host string) (*connection, error) {
 	f := newFile(l)
+	names := f.hostNames(host)
+	addresses, _ := resolve(ctx, names) // The login reports a name that does not resolve.
 	opened, err := f.openSession(ctx, host)
 	if err != nil {
 		return nil, f.hideSecrets(err)
 	}
 	return &connection{
-		session: opened,
-		login:   l,
-		host:    host,
-		opened:  time.Now(),
-		maxAge:  maxConnectionAge,
-		notices: f.notices.sorted(),
-		secrets: f.secrets,
+		session:   opened,
+		login:     l,
+		host:      host,
+		opened:    time.Now(),
+		maxAge:    maxConnectionAge,
+		names:     names,
+		addresses: addresses,
+		notices:   f.notices.sorted(),
+		secrets:   f.secrets,
 	}, nil
 }
 
@@ -93,7 +100,7 @@ func (f *file) openSession(ctx context.Context, host string) (session, error) {
 
 // A sessionFunc reads from one host. After an error, canRepeat says whether another host may be tried. That is not so once rows have
 // been passed on, because they cannot be taken back.
-type sessionFunc func(session) (canRepeat bool, err error)
+type sessionFunc func(context.Context, session) (canRepeat bool, err error)
 
 // withSession calls use for one host after the other, until it succeeds.
 func (f *file) withSession(ctx context.Context, use sessionFunc) error {
@@ -102,11 +109,15 @@ func (f *file) withSession(ctx context.Context, use sessionFunc) error {
 		return errors.New("the list of hosts names no server")
 	}
 	var failures error
-	for _, host := range hosts {
+	for i, host := range hosts {
 		conn, err := f.connectionTo(ctx, host)
 		if err == nil {
 			var canRepeat bool
-			canRepeat, err = f.useConnection(conn, use)
+			if i < len(hosts)-1 {
+				canRepeat, err = f.useUnlessHung(ctx, conn, use)
+			} else {
+				canRepeat, err = f.useConnection(ctx, conn, use)
+			}
 			if err == nil || !canRepeat {
 				return err
 			}
@@ -118,13 +129,11 @@ func (f *file) withSession(ctx context.Context, use sessionFunc) error {
 	return failures
 }
 
-// connectionTo returns the idle connection to a host if that still works, and otherwise a new one. The server may have restarted, or a
-// firewall may have forgotten the connection.
+// connectionTo returns the idle connection to a host if that still works, and otherwise a new one. The server may have moved or
+// restarted, or a firewall may have forgotten the connection.
 func (f *file) connectionTo(ctx context.Context, host string) (*connection, error) {
 	if conn := f.pool.take(host); conn != nil {
-		limited, cancel := context.WithTimeout(ctx, pingTimeout)
-		defer cancel()
-		if conn.ping(limited) == nil {
+		if !conn.hasMoved(ctx) && conn.answers(ctx) {
 			return conn, nil
 		}
 		conn.close()
@@ -132,15 +141,36 @@ func (f *file) connectionTo(ctx context.Context, host string) (*connection, erro
 	return f.login.connect(ctx, host)
 }
 
+func (c *connection) answers(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, pingTimeout)
+	defer cancel()
+	return c.ping(ctx) == nil
+}
+
+// useUnlessHung is useConnection for a host that has a successor. See hang.go.
+func (f *file) useUnlessHung(ctx context.Context, conn *connection, use sessionFunc) (canRepeat bool, err error) {
+	patience := f.pool.patience()
+	limited, stop := f.cancelWhenIdle(ctx, patience)
+	defer stop()
+	canRepeat, err = f.useConnection(limited, conn, use)
+	if err != nil && errors.Is(context.Cause(limited), errHung) {
+		f.pool.markHung(conn.host, patience)
+		return canRepeat, fmt.Errorf("%s: %w", conn.address(), errHung)
+	}
+	return canRepeat, err
+}
+
 // useConnection calls use, and then returns the connection to the pool.
-func (f *file) useConnection(conn *connection, use sessionFunc) (canRepeat bool, err error) {
+func (f *file) useConnection(ctx context.Context, conn *connection, use sessionFunc) (canRepeat bool, err error) {
 	defer f.pool.put(conn)
 	f.secrets = append(f.secrets, conn.secrets...)
-	canRepeat, err = use(conn.session)
+	start := time.Now()
+	canRepeat, err = use(ctx, conn.session)
 	if err != nil {
 		conn.maxAge = maxFailedConnectionAge
 		return canRepeat, fmt.Errorf("%s: %w", conn.address(), err)
 	}
+	f.pool.recordReading(time.Since(start))
 	f.host = conn.address()
 	for _, notice := range conn.notices {
 		f.notices.add(notice)

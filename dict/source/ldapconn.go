@@ -112,7 +112,11 @@ func (c *ldapConn) send(query ldapQuery, controls ...ldap.Control) (*ldap.Search
 	if err == nil && dereference > 0 && dereference <= ldap.DerefAlways {
 		request.DerefAliases = dereference
 	}
-	return c.conn.Search(request)
+	result, err := c.conn.Search(request)
+	if err == nil || isServerLimit(err) {
+		c.file.received.Add(1)
+	}
+	return result, err
 }
 
 // isServerLimit reports whether a server has refused to return so many entries, or to return them in pages.

@@ -21,15 +21,16 @@ func (f *file) withLDAP(ctx context.Context, use func(*ldapConn) error) error {
 	if strings.EqualFold(f.settings["bind"], "sasl") {
 		return errors.New("bind = sasl cannot be used: want bind = simple, with bind_dn and bind_pw")
 	}
-	return f.withSession(ctx, func(s session) (canRepeat bool, err error) {
+	return f.withSession(ctx, func(ctx context.Context, s session) (canRepeat bool, err error) {
 		defer context.AfterFunc(ctx, s.close)() // A search has no limit of its own.
 		conn := &ldapConn{
 			file: f,
 			conn: s.(ldapSession).conn,
 		}
+		before := f.received.Load()
 		err = use(conn)
-		// No other server may be tried after an error, because use may already have passed on some entries.
-		return false, err
+		// Once the server has answered a search, use may have passed on some entries.
+		return f.received.Load() == before, err
 	})
 }
 

@@ -50,6 +50,8 @@ func (s mysqlSession) address() string                { return s.host }
 func (s mysqlSession) close()                         { s.db.Close() }
 
 func (s mysqlSession) query(ctx context.Context, f *file, query string, add addFunc) error {
+	before, _ := statementCounts(ctx, s.db) // The query itself reports a broken connection.
+	defer s.closeIfChanged(ctx, query, before)
 	return f.addRows(ctx, s.db, query, add)
 }
 
@@ -143,7 +145,7 @@ func (f *file) addRows(ctx context.Context, db *sql.DB, query string, add addFun
 	var columns int
 	ignoresSpaces := sync.OnceValues(func() (bool, error) { return ignoresTrailingSpaces(ctx, db, query, columns) })
 
-	return f.queryText(ctx, db, query, func(row [][]byte) error {
+	return f.queryDump(ctx, db, query, func(row [][]byte) error {
 		columns = len(row)
 		key := row[0]
 		if bytes.HasSuffix(key, []byte(" ")) {

@@ -23,8 +23,36 @@ var errDriverChanged = errors.New("this build has an unsupported version of the 
 // A rowFunc takes the columns of one row, with nil for NULL. The slices are valid only during the call.
 type rowFunc func(row [][]byte) error
 
-// queryText passes the rows of a query's first result set to take, as the server has spelled them.
-func (f *file) queryText(ctx context.Context, db *sql.DB, query string, take rowFunc) error {
+// queryRows passes the rows of a query's first result set to take, as the server has spelled them.
+func queryRows(ctx context.Context, db *sql.DB, query string, take rowFunc) error {
+	return withRows(ctx, db, query, func(rows driver.Rows) error {
+		if err := readAsText(rows, take); err != nil {
+			return err
+		}
+		_, err := skipResultSets(rows)
+		return err
+	})
+}
+
+// queryDump is queryRows for a dump_query, which must return keys and values in one result set.
+func (f *file) queryDump(ctx context.Context, db *sql.DB, query string, take rowFunc) error {
+	return withRows(ctx, db, query, func(rows driver.Rows) error {
+		if len(rows.Columns()) < 2 {
+			return errOneColumn
+		}
+		if err := readAsText(rows, take); err != nil {
+			return err
+		}
+		skipped, err := skipResultSets(rows)
+		if skipped > 0 {
+			f.notice(severalResults)
+		}
+		return err
+	})
+}
+
+// withRows sends a query, and passes the driver's own rows to read.
+func withRows(ctx context.Context, db *sql.DB, query string, read func(driver.Rows) error) error {
 	conn, err := db.Conn(ctx)
 	if err != nil {
 		return err
@@ -40,18 +68,12 @@ func (f *file) queryText(ctx context.Context, db *sql.DB, query string, take row
 			return err
 		}
 		defer rows.Close()
-		if err := readAsText(rows, take); err != nil {
-			return err
-		}
-		return f.skipResultSets(rows)
+		return read(rows)
 	})
 }
 
 func readAsText(rows driver.Rows, take rowFunc) error {
 	values := make([]driver.Value, len(rows.Columns()))
-	if len(values) < 2 {
-		return errOneColumn
-	}
 	if err := declareStrings(rows); err != nil {
 		return err
 	}
@@ -103,19 +125,18 @@ func fieldOf(value reflect.Value, name string) reflect.Value {
 }
 
 // skipResultSets reads the rest of an answer. That also uncovers the error of a procedure that fails after its rows.
-func (f *file) skipResultSets(rows driver.Rows) error {
+func skipResultSets(rows driver.Rows) (skipped int, err error) {
 	sets, ok := rows.(driver.RowsNextResultSet)
 	if !ok {
-		return errDriverChanged
+		return 0, errDriverChanged
 	}
-	for {
+	for ; ; skipped++ {
 		err := sets.NextResultSet()
 		if err == io.EOF {
-			return nil
+			return skipped, nil
 		}
 		if err != nil {
-			return err
+			return skipped, err
 		}
-		f.notice(severalResults)
 	}
 }

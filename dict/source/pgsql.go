@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"net/url"
+	"regexp"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
@@ -31,9 +32,8 @@ func (f *file) openPgSQL(ctx context.Context, host string) (session, error) {
 	return pgsqlSession{conn: conn}, nil
 }
 
-// ping also removes what the last query has left behind, such as settings and temporary tables.
 func (s pgsqlSession) ping(ctx context.Context) error {
-	return s.conn.Exec(ctx, "DISCARD ALL").Close()
+	return s.conn.Ping(ctx)
 }
 
 // address comes from the connection, because one URI may list several hosts.
@@ -48,21 +48,31 @@ func (s pgsqlSession) close() {
 }
 
 func (s pgsqlSession) query(ctx context.Context, f *file, query string, add addFunc) error {
-	var err error
+	begin := "BEGIN"
 	switch {
 	case s.conn.ParameterStatus("server_encoding") == "SQL_ASCII":
 		// Such a server converts nothing. It only validates, and one bad row would abort the whole query.
-		err = s.conn.Exec(ctx, "SET client_encoding = SQL_ASCII").Close()
+		begin += "; SET LOCAL client_encoding = SQL_ASCII"
 	case f.settings["encoding"] != f.login.settings["encoding"]:
 		// Read has dropped the setting, because a row does not fit it.
-		err = s.conn.Exec(ctx, "SET client_encoding = UTF8").Close()
+		begin += "; SET LOCAL client_encoding = UTF8"
 	}
-	if err != nil {
-		return err
+	return s.runAndRollBack(ctx, begin, query, func(results *pgconn.MultiResultReader) error { return f.addResults(results, add) })
+}
+
+// outlastsRollback matches a query, without its literals, whose effects on the session a rollback may not undo.
+var outlastsRollback = regexp.MustCompile(`(?i)(^|;)\s*(commit|end|rollback|abort|prepare)\b|advisory_lock`)
+
+// runAndRollBack runs a query in a transaction that is rolled back, so that settings and temporary tables do not reach the next reading.
+// Resetting the session would do that too, but behind a pooler such as PgBouncer, other clients share the session.
+func (s pgsqlSession) runAndRollBack(ctx context.Context, begin, query string, read func(*pgconn.MultiResultReader) error) error {
+	err := read(s.conn.Exec(ctx, begin+";\n"+query+"\n; ROLLBACK"))
+	if !s.conn.IsBusy() && s.conn.TxStatus() == 'E' {
+		// The server has skipped the statements after the error. If this fails too, the session is closed below.
+		_ = s.conn.Exec(ctx, "ROLLBACK").Close()
 	}
-	err = f.addResults(s.conn.Exec(ctx, query), add)
-	if s.conn.IsBusy() || s.conn.TxStatus() != 'I' {
-		s.close() // Unread rows or an open transaction would keep their locks until the next reading.
+	if s.conn.IsBusy() || s.conn.TxStatus() != 'I' || outlastsRollback.MatchString(stringLiteral.ReplaceAllString(query, "''")) {
+		s.close()
 	}
 	return err
 }

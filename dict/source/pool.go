@@ -19,8 +19,7 @@ const (
 	// reconnectInterval is the pause between two attempts to reach the hosts that are down.
 	reconnectInterval = 5 * time.Second
 
-	// maxConnectionAge is how long a connection is used. Only a new one notices that a host name has another address, or that an option
-	// file or a certificate has changed.
+	// maxConnectionAge is how long a connection is used. Only a new one notices that an option file or a certificate has changed.
 	maxConnectionAge = 15 * time.Minute
 
 	// maxFailedConnectionAge applies once a query has failed. A new privilege may take effect only with the next login.
@@ -35,6 +34,8 @@ type Pool struct {
 	login     login                  // of the latest reading; the maps below are valid only for it
 	idle      map[string]*connection // by host
 	isDown    map[string]bool        // by host
+	hungAt    map[string]time.Time   // by host
+	readTime  time.Duration          // of the last reading that has completed or hung
 }
 
 // Run maintains the connections until ctx ends, and then closes them. The Pool still remembers which hosts are down, and may be run again.
@@ -77,12 +78,11 @@ func (p *Pool) reconnect(ctx context.Context) {
 	login := p.login
 	hosts := login.hosts()
 	inUse := slices.IndexFunc(hosts, func(host string) bool { return !p.isDown[host] })
+	hasJustHung := func(host string) bool { return time.Since(p.hungAt[host]) < hungPause }
+	preferred := slices.DeleteFunc(hosts[:max(inUse, 0)], hasJustHung) // If all hosts are down, each reading tries them anyway.
 	p.mu.Unlock()
-	if inUse < 0 {
-		return // Each reading tries all hosts anyway.
-	}
 
-	for _, host := range hosts[:inUse] {
+	for _, host := range preferred {
 		if conn, err := login.connect(ctx, host); err == nil {
 			p.put(conn)
 			return
@@ -97,6 +97,7 @@ func (p *Pool) begin(login login) []string {
 	if !login.equal(p.login) {
 		p.login = login
 		p.isDown = map[string]bool{}
+		p.hungAt = map[string]time.Time{}
 		p.closeIdleLocked()
 	}
 	maps.DeleteFunc(p.idle, func(_ string, conn *connection) bool {
@@ -143,4 +144,26 @@ func (p *Pool) markDown(host string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.isDown[host] = true
+}
+
+// markHung also extends the patience, because the host may only be slow, and the others may fail.
+func (p *Pool) markHung(host string, waited time.Duration) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.isDown[host] = true
+	p.hungAt[host] = time.Now()
+	p.readTime = waited
+}
+
+func (p *Pool) recordReading(took time.Duration) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.readTime = took
+}
+
+// patience returns how long a host may send nothing before the next one is tried.
+func (p *Pool) patience() time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return max(minPatience, patienceFactor*p.readTime)
 }

@@ -19,10 +19,11 @@ type sqlSession interface {
 
 // querySQL passes the rows of a query to add. The first column is the key, and each other column is a value.
 func (f *file) querySQL(ctx context.Context, query string, add addFunc) error {
-	return f.withSession(ctx, func(s session) (bool, error) {
+	return f.withSession(ctx, func(ctx context.Context, s session) (bool, error) {
 		hasRows := false
 		err := s.(sqlSession).query(ctx, f, query, func(key, value []byte) error {
 			hasRows = true
+			f.received.Add(1)
 			return add(key, value)
 		})
 		return !hasRows, err
