@@ -69,7 +69,11 @@ func (c Copy) read(path string) (storedFile, error) {
 // IsOutdated reports whether the original has an edit that the copy lacks. If the caller cannot read the original, any rewrite counts as
 // one. The result is false if either file is missing.
 func (c Copy) IsOutdated() bool {
-	copied, err := c.read(c.path())
+	return c.isOutdatedIn(c.path())
+}
+
+func (c Copy) isOutdatedIn(path string) bool {
+	copied, err := c.read(path)
 	if err != nil || !c.isRewritten(copied) {
 		return false
 	}

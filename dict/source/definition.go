@@ -23,6 +23,12 @@ func (s Source) Definition(table string) (string, error) {
 	switch s.kind {
 	case kindCommand:
 		parts = argumentsWithoutCredentials(strings.Fields(s.what))
+	case kindFallback:
+		_, query, err := s.openFallback()
+		if err != nil {
+			return "", fmt.Errorf("%w: %w", ErrConfig, err)
+		}
+		parts = []string{query.Definition}
 	case kindRemote:
 		remote, err := s.Remote()
 		if err != nil {

@@ -25,6 +25,11 @@ func (f *file) checkFormat() error {
 // domain, and %S, %U and %D for those of the key. %1 to %9 are the labels of the key's domain, from the right. The result is nil
 // if the template uses a part that is missing.
 func expand(template, key, value string) ([]byte, error) {
+	return expandQuoted(template, key, value, func(part string) string { return part })
+}
+
+// expandQuoted is expand for a query, in which each part passes through quote.
+func expandQuoted(template, key, value string, quote func(string) string) ([]byte, error) {
 	var result []byte
 	for rest := template; rest != ""; {
 		literal, after, found := strings.Cut(rest, "%")
@@ -38,7 +43,8 @@ func expand(template, key, value string) ([]byte, error) {
 		var part string
 		switch verb {
 		case "%":
-			part = "%"
+			result = append(result, '%')
+			continue
 		case "s", "u", "d":
 			part = addressPart(value, verb)
 		case "S", "U", "D", "1", "2", "3", "4", "5", "6", "7", "8", "9":
@@ -49,7 +55,7 @@ func expand(template, key, value string) ([]byte, error) {
 		if part == "" {
 			return nil, nil
 		}
-		result = append(result, part...)
+		result = append(result, quote(part)...)
 	}
 	return result, nil
 }

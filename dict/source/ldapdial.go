@@ -16,10 +16,12 @@ import (
 	"github.com/go-ldap/ldap/v3"
 )
 
+var errSASL = errors.New("bind = sasl cannot be used: want bind = simple, with bind_dn and bind_pw")
+
 // withLDAP calls use with a connection to the first server in server_host that accepts one.
 func (f *file) withLDAP(ctx context.Context, use func(*ldapConn) error) error {
 	if strings.EqualFold(f.settings["bind"], "sasl") {
-		return errors.New("bind = sasl cannot be used: want bind = simple, with bind_dn and bind_pw")
+		return errSASL
 	}
 	return f.withSession(ctx, func(ctx context.Context, s session) (canRepeat bool, err error) {
 		defer context.AfterFunc(ctx, s.close)() // A search has no limit of its own.

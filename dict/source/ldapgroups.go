@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"sync/atomic"
 
 	"github.com/go-ldap/ldap/v3"
 
@@ -31,6 +32,8 @@ type groupExpander struct {
 	attributes     resultAttributes
 	recursionLimit int
 	resolved       map[string][]*ldapResult // by reference
+
+	hasDeviated atomic.Bool // some values are not those that Postfix would get
 }
 
 func newGroupExpander(conn *ldapConn, attributes resultAttributes) *groupExpander {
@@ -65,6 +68,7 @@ func (g *groupExpander) values(result *ldapResult) ([][]byte, error) {
 		return exact.values, nil
 	}
 
+	g.hasDeviated.Store(true)
 	g.conn.file.notice("%v: such a group lists each member once, whereas Postfix may defer its mail; postraft source check names the group", err)
 	g.conn.file.remark("%v: %s", err, result.dn)
 	distinct := &expansion{groups: g, skipsRepeats: true}
@@ -139,6 +143,7 @@ func (g *groupExpander) resolve(reference string) ([]*ldapResult, error) {
 		return nil, nil
 	case errors.Is(err, errIncomplete):
 		// Without the group, its mail would bounce. With an error, no other entry would be synchronized.
+		g.hasDeviated.Store(true)
 		g.conn.file.notice("a group lacks members, because the server does not return them all, whereas Postfix defers its mail: "+
 			"%s; postraft source check names the group's URL", limitAdvice)
 		g.conn.file.remark("the server returns only %d of the members in %q", len(entries), reference)
@@ -155,6 +160,7 @@ func (g *groupExpander) resolve(reference string) ([]*ldapResult, error) {
 
 // skip reports a reference that can never be resolved. It must not keep the rest of the table from being synchronized.
 func (g *groupExpander) skip(reference string, reason error) {
+	g.hasDeviated.Store(true)
 	g.conn.file.notice("a group has a member that is invalid or on another server: it is skipped, " +
 		"whereas Postfix may defer the group's mail; postraft source check names the member")
 	g.conn.file.remark("the member %q is skipped: %v", reference, reason)
@@ -210,6 +216,7 @@ func (e *expansion) follow(reference string) error {
 	}
 	e.path = append(e.path, reference)
 	if len(e.path) >= e.groups.recursionLimit {
+		e.groups.hasDeviated.Store(true)
 		e.groups.conn.file.notice("recursion_limit = %d has no effect: a group that is nested deeper keeps all its members, "+
 			"where Postfix defers its mail", e.groups.recursionLimit)
 	}

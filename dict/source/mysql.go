@@ -35,6 +35,8 @@ func isMySQLError(err error, numbers ...uint16) bool {
 type mysqlSession struct {
 	db   *sql.DB
 	host string
+
+	isReadOnly bool
 }
 
 func (f *file) openMySQL(ctx context.Context, host string) (session, error) {
@@ -42,17 +44,31 @@ func (f *file) openMySQL(ctx context.Context, host string) (session, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", host, err)
 	}
-	return mysqlSession{db: db, host: host}, nil
+	return &mysqlSession{db: db, host: host}, nil
 }
 
-func (s mysqlSession) ping(ctx context.Context) error { return s.db.PingContext(ctx) }
-func (s mysqlSession) address() string                { return s.host }
-func (s mysqlSession) close()                         { s.db.Close() }
+func (s *mysqlSession) ping(ctx context.Context) error {
+	s.isReadOnly = false // The driver may replace the connection.
+	return s.db.PingContext(ctx)
+}
 
-func (s mysqlSession) query(ctx context.Context, f *file, query string, add addFunc) error {
+func (s *mysqlSession) address() string                { return s.host }
+func (s *mysqlSession) close()                         { s.db.Close() }
+
+func (s *mysqlSession) query(ctx context.Context, f *file, query string, add addFunc) error {
 	before, _ := statementCounts(ctx, s.db) // The query itself reports a broken connection.
 	defer s.closeIfChanged(ctx, query, before)
 	return f.addRows(ctx, s.db, query, add)
+}
+
+func (s *mysqlSession) readOnly(ctx context.Context, query string, take rowFunc) error {
+	if !s.isReadOnly {
+		if _, err := s.db.ExecContext(ctx, "SET SESSION TRANSACTION READ ONLY"); err != nil {
+			return err
+		}
+		s.isReadOnly = true
+	}
+	return queryRows(ctx, s.db, query, take)
 }
 
 // connectMySQL logs in to the server that a word of "hosts" names.

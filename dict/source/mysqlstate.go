@@ -27,7 +27,7 @@ func statementCounts(ctx context.Context, db *sql.DB) (string, error) {
 }
 
 // closeIfChanged closes the session unless a query has left it as it was. before is the result of statementCounts.
-func (s mysqlSession) closeIfChanged(ctx context.Context, query, before string) {
+func (s *mysqlSession) closeIfChanged(ctx context.Context, query, before string) {
 	after, _ := statementCounts(ctx, s.db) // A proxy that refuses the statement gives the same empty result each time.
 	if after != before || changesMySQLSession.MatchString(stringLiteral.ReplaceAllString(query, "''")) {
 		s.close()

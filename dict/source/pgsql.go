@@ -60,6 +60,20 @@ func (s pgsqlSession) query(ctx context.Context, f *file, query string, add addF
 	return s.runAndRollBack(ctx, begin, query, func(results *pgconn.MultiResultReader) error { return f.addResults(results, add) })
 }
 
+// readOnly returns the rows of all statements of a query. Postfix takes only those of the last, but the others rarely have any.
+func (s pgsqlSession) readOnly(ctx context.Context, query string, take rowFunc) error {
+	return s.runAndRollBack(ctx, "BEGIN READ ONLY", query, func(results *pgconn.MultiResultReader) error {
+		for results.NextResult() {
+			for rows := results.ResultReader(); rows.NextRow(); {
+				if err := take(rows.Values()); err != nil {
+					return err
+				}
+			}
+		}
+		return results.Close()
+	})
+}
+
 // outlastsRollback matches a query, without its literals, whose effects on the session a rollback may not undo.
 var outlastsRollback = regexp.MustCompile(`(?i)(^|;)\s*(commit|end|rollback|abort|prepare)\b|advisory_lock`)
 

@@ -33,14 +33,16 @@ var (
 
 // The kinds of sources.
 const (
-	kindMySQL   = "mysql"
-	kindPgSQL   = "pgsql"
-	kindLDAP    = "ldap"
-	kindCommand = "command"
-	kindRemote  = "postraft"
+	kindMySQL    = "mysql"
+	kindPgSQL    = "pgsql"
+	kindLDAP     = "ldap"
+	kindCommand  = "command"
+	kindRemote   = "postraft"
+	kindFallback = "fallback"
 )
 
 // A Source says where to read a table: mysql:FILE, pgsql:FILE, ldap:FILE, postraft:FILE, or command:PROGRAM ARGUMENT...
+// The prefix fallback: before one of the first three asks for a fallback copy; see fallback.go.
 type Source struct {
 	kind string // the part before the colon
 	what string // the part after the colon
@@ -59,6 +61,12 @@ type Source struct {
 func Parse(text string) (Source, error) {
 	kind, what, _ := strings.Cut(text, ":")
 	source := Source{kind: kind, what: what}
+	if source.IsFallback() {
+		if server, err := Parse(what); err != nil || !server.IsServer() {
+			return Source{}, errors.New("want fallback: before mysql:FILE, pgsql:FILE or ldap:FILE, with an absolute path")
+		}
+		return source, nil
+	}
 	isKnown := source.IsServer() || source.IsRemote() || kind == kindCommand
 	if !isKnown || !filepath.IsAbs(what) {
 		return Source{}, errors.New("want mysql:FILE, pgsql:FILE, ldap:FILE, postraft:FILE or command:PROGRAM, with an absolute path")
@@ -87,9 +95,12 @@ func (s Source) Check() error {
 	}
 
 	var err error
-	if s.kind == kindCommand {
+	switch s.kind {
+	case kindCommand:
 		_, err = exec.LookPath(s.program())
-	} else {
+	case kindFallback:
+		_, _, err = s.openFallback()
+	default:
 		_, err = s.open()
 	}
 	if err != nil {
@@ -164,7 +175,7 @@ type Reading struct {
 // Read returns the content for a table of the given type. It never returns a part of the content. It counts its progress in
 // rows, and calls find to query the tables in the setting "domain".
 func (s Source) Read(ctx context.Context, typ string, rows *atomic.Int64, find Finder) (*Reading, error) {
-	if s.IsRemote() {
+	if s.IsRemote() || s.IsFallback() {
 		return nil, fmt.Errorf("%w: %s is not a Postfix table", ErrConfig, s)
 	}
 	if s.kind == kindCommand {

@@ -15,6 +15,9 @@ const severalResults = "dump_query returns several result sets, and only the fir
 type sqlSession interface {
 	// query does the work of querySQL for a file.
 	query(ctx context.Context, f *file, query string, add addFunc) error
+
+	// readOnly passes the rows of a query to take. The server refuses any change of its data.
+	readOnly(ctx context.Context, query string, take rowFunc) error
 }
 
 // querySQL passes the rows of a query to add. The first column is the key, and each other column is a value.

@@ -1,0 +1,112 @@
+// Package fallback answers lookups from a fallback copy: a raft table that describes a mysql:, pgsql: or ldap: table, for the times when
+// its server fails. Package source fills the copy, and package proxy decides when to use it.
+//
+// A copy gives the answer that the server has given or would have given, or else an error. It never guesses.
+package fallback
+
+import (
+	"fmt"
+	"unicode/utf8"
+
+	"postraft/dict"
+	"postraft/dict/internal/copytable"
+	"postraft/dict/stale"
+)
+
+// The reasons for which a copy has no answer. All of them are a dict.ErrRetry.
+var (
+	errNotFilled  = fmt.Errorf("its fallback copy has not been filled for the query of this relay: %w", dict.ErrRetry)
+	errUnknownKey = fmt.Errorf("its fallback copy has no answer for this key: %w", dict.ErrRetry)
+	errDistrusted = fmt.Errorf("its fallback copy has differed from the server's answers on this relay: %w", dict.ErrRetry)
+)
+
+// A Copy describes the fallback copy of one Postfix table on one relay. It is plain data, so that the front end can use a stored one
+// while the agent is down. The JSON names must therefore not change.
+type Copy struct {
+	Table      string `json:"table"`      // the raft table
+	Definition string `json:"definition"` // the digest of the relay's query, which the table must have too
+	Server     string `json:"server"`     // equal for the tables that are on the same hosts
+
+	// IsDistrusted says that the relay keeps getting other answers from its server than the copy has, so the copy gives none.
+	IsDistrusted bool `json:"distrusted,omitempty"`
+}
+
+// An Answer is the result of a lookup that has not failed.
+type Answer struct {
+	Found bool
+	Value string
+}
+
+// Agrees reports whether two answers are equal, apart from the order of their values.
+func (a Answer) Agrees(other Answer) bool {
+	first := copytable.Answer{Value: a.Value}
+	return a.Found == other.Found && first.Agrees(copytable.Answer{Value: other.Value})
+}
+
+// open returns the entries of the copy in one version of the raft tables.
+func (c Copy) open(tables stale.Tables) (copytable.Copy, error) {
+	opened := copytable.Open(func(key string) string {
+		value, _, _ := tables.Lookup(c.Table, []byte(key)) // A table that is missing has no definition.
+		return string(value)
+	})
+	if opened.Definition == "" || opened.Definition != c.Definition {
+		return copytable.Copy{}, errNotFilled
+	}
+	return opened, nil
+}
+
+// Lookup returns the answer for a key, which the caller must fold if Postfix would. tables must not change during the call.
+func (c Copy) Lookup(tables stale.Tables, key []byte) (Answer, error) {
+	if c.IsDistrusted {
+		return Answer{}, errDistrusted
+	}
+	opened, err := c.open(tables)
+	if err != nil {
+		return Answer{}, err
+	}
+	answer := opened.Lookup(string(key))
+	if answer.Status == copytable.Unknown || !utf8.ValidString(answer.Value) {
+		return Answer{}, errUnknownKey
+	}
+	return Answer{Found: answer.Status == copytable.Found, Value: answer.Value}, nil
+}
+
+// A State says how far a copy can replace its server.
+type State struct {
+	IsFilled   bool
+	Incomplete string // why the copy answers only the keys that it has asked; empty if it answers others too
+	ControlKey string // a key for which Postfix has to contact the server
+}
+
+// State returns the state of the copy in one version of the raft tables.
+func (c Copy) State(tables stale.Tables) State {
+	opened, err := c.open(tables)
+	if err != nil {
+		return State{}
+	}
+	return State{IsFilled: true, Incomplete: opened.Incomplete, ControlKey: opened.ControlKey}
+}
+
+// Copies are the fallback copies of a relay, by the maptype:mapname of their Postfix tables. They must not change once they are in use.
+type Copies map[string]Copy
+
+// Resolving returns tables in which the raft table of each copy has the keys of its Postfix table. A stale.Rule can then consult it.
+func (c Copies) Resolving(tables stale.Tables) stale.Tables {
+	return resolvingTables{copies: c, tables: tables}
+}
+
+type resolvingTables struct {
+	copies Copies
+	tables stale.Tables
+}
+
+// Lookup implements stale.Tables.
+func (r resolvingTables) Lookup(table string, key []byte) (value []byte, found bool, err error) {
+	for _, c := range r.copies {
+		if c.Table == table {
+			answer, err := c.Lookup(r.tables, key)
+			return []byte(answer.Value), answer.Found, err
+		}
+	}
+	return r.tables.Lookup(table, key)
+}

@@ -1,0 +1,113 @@
+package copytable
+
+import (
+	"slices"
+	"strings"
+)
+
+// The markers of templates.
+const (
+	AnyUser      = "{user}"
+	AnyExtension = "{extension}"
+	AnyDomain    = "{domain}"
+)
+
+// MaxKeyLen is the length of the longest key that can have an answer. It exceeds that of any valid address.
+const MaxKeyLen = 320
+
+// HasMarker reports whether a text may contain a marker.
+func HasMarker(text string) bool {
+	return strings.Contains(text, "{")
+}
+
+// A Key is a lookup key or a template, split as in User + Delimiter + Extension + At + Domain. Any part may be empty.
+type Key struct {
+	User      string
+	Delimiter string
+	Extension string
+	At        string // "@", or empty in a bare name
+	Domain    string
+}
+
+// Split splits a key at its last "@", and at the first of the delimiters before that.
+func Split(text, delimiters string) Key {
+	key := Key{User: text}
+	if at := strings.LastIndexByte(text, '@'); at >= 0 {
+		key = Key{User: text[:at], At: "@", Domain: text[at+1:]}
+	}
+	if i := strings.IndexAny(key.User, delimiters); i >= 0 {
+		key.Delimiter = key.User[i : i+1]
+		key.Extension = key.User[i+1:]
+		key.User = key.User[:i]
+	}
+	return key
+}
+
+// LocalPart returns the part before the "@".
+func (k Key) LocalPart() string {
+	return k.User + k.Delimiter + k.Extension
+}
+
+// localForms returns the local part and the templates that cover it, from the most specific to the most general.
+func (k Key) localForms() []string {
+	switch {
+	case k.Delimiter != "":
+		extension := k.Delimiter + AnyExtension
+		return slices.Compact([]string{k.LocalPart(), k.User + extension, AnyUser + extension})
+	case k.User != "":
+		return slices.Compact([]string{k.User, AnyUser})
+	default:
+		return []string{""}
+	}
+}
+
+// Forms returns the key itself and all templates that cover it.
+func (k Key) Forms() []string {
+	var forms []string
+	for _, local := range k.localForms() {
+		forms = append(forms, local+k.At+k.Domain)
+		if k.Domain != "" && k.Domain != AnyDomain {
+			forms = append(forms, local+k.At+AnyDomain)
+		}
+	}
+	return forms
+}
+
+// Generality ranks keys, so that each one has a lower rank than the templates that cover it.
+func (k Key) Generality() int {
+	rank := 0
+	if k.Domain == AnyDomain {
+		rank++
+	}
+	if k.Extension == AnyExtension {
+		rank += 2
+	}
+	if k.User == AnyUser {
+		rank += 4
+	}
+	return rank
+}
+
+// Fill replaces the markers in a text with the parts of the key.
+func (k Key) Fill(text string) string {
+	if !HasMarker(text) {
+		return text
+	}
+	return strings.NewReplacer(AnyUser, k.User, AnyExtension, k.Extension, AnyDomain, k.Domain).Replace(text)
+}
+
+// isRegular reports whether a server must treat the key like any other with the same templates. A collation may equate an accented letter
+// with a plain one, or ignore white space. A query may split a key with several separators in another place than Split does.
+func (k Key) isRegular(header Header) bool {
+	isIrregular := func(r rune) bool {
+		return r <= ' ' || r > '~' || 'A' <= r && r <= 'Z' || strings.ContainsRune(`"\@`, r) || strings.ContainsRune(header.Wildcards, r)
+	}
+	if strings.ContainsFunc(k.LocalPart(), isIrregular) || strings.ContainsFunc(k.Domain, isIrregular) {
+		return false
+	}
+	if k.Delimiter == "" {
+		return true
+	}
+	otherDelimiters := strings.ReplaceAll(header.Delimiters, k.Delimiter, "")
+	return k.User != "" && k.Extension != "" && !strings.ContainsAny(k.Extension, otherDelimiters)
+}

@@ -1,0 +1,238 @@
+package probing
+
+import (
+	"cmp"
+	"hash/maphash"
+	"iter"
+	"slices"
+	"time"
+
+	"postraft/dict/internal/copytable"
+)
+
+const (
+	// firstPassSlice is the time that a round spends on lookups until the copy is finished.
+	firstPassSlice = 4 * time.Second
+
+	// Later, a round spends as long on lookups as on reading the rows, and backlogFactor times as long while rows have changed.
+	minSlice      = 10 * time.Millisecond
+	backlogFactor = 4
+
+	// minLookups is the number of lookups that a round makes even if its time is over.
+	minLookups = 50
+
+	// minAge is the age below which an answer is not renewed without a reason.
+	minAge = 30 * time.Second
+)
+
+// An urgency says how soon a probe is asked.
+type urgency int
+
+const (
+	routine  urgency = iota // when its answer is the oldest
+	indirect                // a row of its domain has changed, or its answer comes from an earlier reader
+	direct                  // it is new, or a row with its local part has changed
+)
+
+// A probe is a key or template with its latest answer.
+type probe struct {
+	key     string
+	answer  copytable.Answer
+	askedAt time.Time // zero if this Prober has not asked it
+	urgency urgency
+}
+
+// A Prober maintains one copy. The zero value is ready to use. It is not safe for concurrent use.
+type Prober struct {
+	query Query
+	seed  maphash.Seed
+	rows  rowSet // nil before the first reading
+	pairs *pairing
+
+	probes     map[string]*probe
+	queue      []*probe // the probes that are due, in order
+	isFinished bool     // all probes have had an answer at some time
+
+	rowsDoubt   string // see Server.Rows
+	probesDoubt string // see planProbes
+	verifier    verifier
+
+	entries map[string]string // without the header; nil if an answer has changed since they were derived
+}
+
+// A Round is the input of Prober.Run.
+type Round struct {
+	Query  Query
+	Server Server
+
+	// Stored has the entries of the copy, which another Prober may have written. It is nil if there is no copy yet.
+	Stored iter.Seq2[[]byte, []byte]
+
+	// Reported are the keys for which a relay has got another answer from the server than from the copy.
+	Reported []string
+}
+
+// Run does one round. After an error, the copy is as valid as before, and the next round continues the work.
+func (p *Prober) Run(round Round) error {
+	if round.Query.Definition != p.query.Definition {
+		*p = Prober{query: round.Query, seed: maphash.MakeSeed(), probes: map[string]*probe{}}
+	}
+	start := time.Now()
+	if err := p.readRows(round); err != nil {
+		return err
+	}
+	slice := max(time.Since(start), minSlice)
+
+	p.takeReports(round.Reported)
+	p.refillQueue()
+	switch {
+	case !p.isFinished:
+		slice = firstPassSlice
+	case len(p.queue) > 0 && p.queue[0].urgency != routine:
+		slice *= backlogFactor
+	}
+	deadline := time.Now().Add(slice)
+	if err := p.askQueue(round.Server, deadline); err != nil {
+		return err
+	}
+	return p.verify(round.Server, deadline)
+}
+
+// readRows reads the rows, and revises the probes if they have changed.
+func (p *Prober) readRows(round Round) error {
+	rows := make(rowSet, len(p.rows))
+	doubt, err := round.Server.Rows(func(cells []Cell) error {
+		rows.add(cells, p.rows, p.seed)
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	// While the query fails, for example because a table is being restored, missing rows must not remove names from the copy.
+	if _, err := round.Server.Ask(p.controlKey()); err != nil {
+		return err
+	}
+	if doubt != p.rowsDoubt {
+		p.rowsDoubt = doubt
+		p.entries = nil
+	}
+
+	isFirst := p.rows == nil
+	changed := rows.differences(p.rows)
+	p.rows = rows
+	switch {
+	case isFirst:
+		p.replan()
+		p.inherit(round.Stored)
+	case !slices.Equal(round.Query.Domains, p.query.Domains): // They may come from a file.
+		p.query = round.Query
+		p.replan()
+		for _, pr := range p.probes {
+			pr.urgency = direct
+		}
+	case len(changed) > 0:
+		p.replan()
+		p.hasten(changed)
+	}
+	return nil
+}
+
+// replan derives the probes from the rows. A name that has left the database thus leaves the copy at once.
+func (p *Prober) replan() {
+	var keys map[string]bool
+	keys, p.pairs, p.probesDoubt = planProbes(p.query, p.rows)
+	for key := range p.probes {
+		if !keys[key] && !p.verifier.learned[key] {
+			delete(p.probes, key)
+		}
+	}
+	for key := range keys {
+		delete(p.verifier.learned, key)
+		if p.probes[key] == nil {
+			p.probes[key] = &probe{key: key, urgency: direct}
+		}
+	}
+	p.queue = nil
+	p.entries = nil
+}
+
+// inherit takes the answers from a copy that an earlier reader has finished, so that the copy remains usable while they are renewed.
+func (p *Prober) inherit(stored iter.Seq2[[]byte, []byte]) {
+	if stored == nil {
+		return
+	}
+	entries := map[string]string{}
+	for key, value := range stored {
+		entries[string(key)] = string(value)
+	}
+	previous := copytable.Open(func(key string) string { return entries[key] })
+	if previous.Definition != p.query.Definition || previous.Incomplete == unfinishedDoubt {
+		return
+	}
+
+	p.isFinished = true
+	p.inheritFindings(previous, entries)
+	for key, pr := range p.probes {
+		pr.answer = previous.Probe(key)
+		if pr.answer.Status != copytable.Unknown {
+			pr.urgency = indirect
+		}
+	}
+}
+
+// refillQueue lists the probes that are due, unless that list is still valid.
+func (p *Prober) refillQueue() {
+	if len(p.queue) > 0 {
+		return
+	}
+	for _, pr := range p.probes {
+		if pr.urgency != routine || time.Since(pr.askedAt) >= minAge {
+			p.queue = append(p.queue, pr)
+		}
+	}
+	slices.SortFunc(p.queue, func(a, b *probe) int {
+		return cmp.Or(cmp.Compare(b.urgency, a.urgency), a.askedAt.Compare(b.askedAt))
+	})
+}
+
+// askQueue asks the probes that are due, until a deadline.
+func (p *Prober) askQueue(server Server, deadline time.Time) error {
+	for count := 0; len(p.queue) > 0 && (count < minLookups || time.Now().Before(deadline)); count++ {
+		if err := p.renew(server, p.queue[0]); err != nil {
+			return err
+		}
+		p.queue = p.queue[1:]
+	}
+	return nil
+}
+
+// renew asks one probe.
+func (p *Prober) renew(server Server, pr *probe) error {
+	answer, err := ask(server, p.query, pr.key)
+	if err != nil {
+		return err
+	}
+	if answer != pr.answer {
+		pr.answer = answer
+		p.entries = nil
+	}
+	pr.askedAt = time.Now()
+	pr.urgency = routine
+	return nil
+}
+
+// IsFinished reports whether the copy has an answer for each probe, apart from recent ones.
+func (p *Prober) IsFinished() bool {
+	return p.isFinished
+}
+
+// OldestAnswer returns when the oldest answer in the copy was given, or the zero time if that is not known.
+func (p *Prober) OldestAnswer() time.Time {
+	oldest := time.Now()
+	for _, pr := range p.probes {
+		if pr.urgency != direct && pr.askedAt.Before(oldest) {
+			oldest = pr.askedAt
+		}
+	}
+	return oldest
+}

@@ -1,0 +1,117 @@
+package queryshape
+
+import "slices"
+
+// A clause is the part of a SELECT in which a condition stands.
+type clause int
+
+const (
+	noClause    clause = iota // outside any SELECT, as in WITH or CALL
+	resultList                // the columns that the query returns
+	nestedList                // the columns that a subquery returns
+	tableList                 // FROM and JOIN
+	restriction               // WHERE, ON, USING, HAVING and ORDER BY
+)
+
+// A condition is a run of tokens between two keywords such as AND or WHERE. The arguments of its functions are a part of it, but a subquery
+// or a CASE has conditions of its own.
+type condition struct {
+	clause clause
+	tokens []token
+
+	// hasKey says that the key, or a value that is computed from it, is among the operands.
+	hasKey bool
+}
+
+// has reports whether the condition has one of some keywords, functions or symbols.
+func (c condition) has(texts ...string) bool {
+	return slices.ContainsFunc(c.tokens, func(t token) bool { return t.is(texts...) })
+}
+
+// texts returns the texts of the tokens of one kind.
+func (c condition) texts(kind tokenKind) []string {
+	var texts []string
+	for _, t := range c.tokens {
+		if t.kind == kind {
+			texts = append(texts, t.text)
+		}
+	}
+	return texts
+}
+
+// A splitter cuts the tokens of a query into conditions.
+type splitter struct {
+	rest       []token
+	last       token // the one that was consumed last
+	conditions []condition
+}
+
+func splitConditions(tokens []token) []condition {
+	s := &splitter{rest: tokens}
+	for len(s.rest) > 0 {
+		s.conditions = append(s.conditions, s.readGroup(noClause)...)
+	}
+	return s.conditions
+}
+
+// readGroup consumes the tokens up to the next unmatched ")" or END, and returns the conditions on that level. Those of deeper levels are
+// added to s.conditions. outer is the clause in which the group stands.
+func (s *splitter) readGroup(outer clause) []condition {
+	group := []condition{{clause: outer}}
+	for len(s.rest) > 0 {
+		t := s.rest[0]
+		s.rest = s.rest[1:]
+		s.last = t
+		current := &group[len(group)-1]
+		switch {
+		case t.is(")", "end"):
+			return group
+		case t.is("(", "case"):
+			s.embed(current, t)
+		case t.is("and", "or", "&&", "when", "then", "else"):
+			group = append(group, condition{clause: current.clause})
+		case t.is("select") && outer == noClause:
+			group = append(group, condition{clause: resultList})
+		case t.is("select"):
+			group = append(group, condition{clause: nestedList})
+		case t.is("from", "join"):
+			group = append(group, condition{clause: tableList})
+		case t.is("where", "on", "using", "having", "order", "group", "limit"):
+			group = append(group, condition{clause: restriction})
+		case t.is("union", "intersect", "except", ";"):
+			group = append(group, condition{clause: outer})
+		default:
+			current.tokens = append(current.tokens, t)
+			current.hasKey = current.hasKey || t.hasKey()
+		}
+	}
+	return group
+}
+
+// embed reads the group that a token opens within a condition.
+func (s *splitter) embed(parent *condition, opening token) {
+	outer := parent.clause
+	if outer == noClause && parent.has("as") {
+		outer = tableList // WITH defines a table.
+	}
+	inner := s.readGroup(outer)
+	if len(inner) == 1 {
+		parent.tokens = slices.Concat(parent.tokens, []token{opening}, inner[0].tokens, []token{s.last})
+		parent.hasKey = parent.hasKey || inner[0].hasKey
+		return
+	}
+
+	// The value of a subquery is computed from the key only if its columns are. A restriction just selects rows.
+	isSubquery := slices.ContainsFunc(inner, func(c condition) bool { return c.clause == nestedList || c.clause != outer })
+	for _, c := range inner {
+		if c.hasKey && (!isSubquery || c.clause != restriction) && !yieldsTruth(c) {
+			parent.hasKey = true
+		}
+	}
+	s.conditions = append(s.conditions, inner...)
+}
+
+// yieldsTruth reports whether a condition is a comparison, whose result says nothing more about the key.
+func yieldsTruth(c condition) bool {
+	return c.has("=", "<>", "!=", "in") && !c.has("if")
+}

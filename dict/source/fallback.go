@@ -1,0 +1,178 @@
+package source
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+
+	"postraft/dict"
+	"postraft/dict/fallback"
+	"postraft/dict/internal/copytable"
+	"postraft/dict/internal/probing"
+	"postraft/dict/internal/queryshape"
+	"postraft/dict/private"
+)
+
+// The source fallback:mysql:FILE fills a fallback copy of the Postfix table mysql:FILE. It needs only Postfix's own query for one key. The
+// agent usually may not read FILE, so it prefers a duplicate whose name ends in FallbackSuffix. That has a stamp like a Copy.
+
+// FallbackSuffix is appended to the path of Postfix's file to name the agent's duplicate.
+const FallbackSuffix = ".postraft-fallback"
+
+// secretValuesSetting marks a table whose values are passwords, in the agent's duplicate.
+const secretValuesSetting = "secret_values"
+
+// FallbackOptions are the options of NewFallback.
+type FallbackOptions struct {
+	HasSecretValues bool // the copy stores only which keys have a value
+}
+
+// NewFallback returns the source for a fallback copy of a Postfix table. The caller must write its Text to FallbackFile.
+func NewFallback(table dict.Name, options FallbackOptions) (Source, error) {
+	source, err := Parse(kindFallback + ":" + table.String())
+	if err != nil {
+		return Source{}, err
+	}
+	original, err := source.original().read(table.Map)
+	if err != nil {
+		return Source{}, err
+	}
+	source.Text = original.stampLine() + strings.TrimRight(original.text, "\n") + "\n"
+	if options.HasSecretValues {
+		source.Text += secretValuesSetting + " = yes\n"
+	}
+	return source, source.Check()
+}
+
+// IsFallback reports whether the source fills a fallback copy. Only a Prober can read such a source.
+func (s Source) IsFallback() bool { return s.kind == kindFallback }
+
+// FallbackFor returns the Postfix table of a source that IsFallback.
+func (s Source) FallbackFor() dict.Name {
+	kind, path, _ := strings.Cut(s.what, ":")
+	return dict.Name{Type: kind, Map: path}
+}
+
+// FallbackFile returns the path of the agent's duplicate, for a source that IsFallback.
+func (s Source) FallbackFile() string {
+	return s.FallbackFor().Map + FallbackSuffix
+}
+
+func (s Source) original() Copy {
+	return Copy{Kind: s.FallbackFor().Type, Original: s.FallbackFor().Map}
+}
+
+// IsFallbackOutdated is like Copy.IsOutdated, for a source that IsFallback.
+func (s Source) IsFallbackOutdated() bool {
+	return s.original().isOutdatedIn(s.FallbackFile())
+}
+
+// FallbackCopy describes the copy that a source which IsFallback keeps in a raft table. Errors are an ErrConfig.
+func (s Source) FallbackCopy(table string) (fallback.Copy, error) {
+	f, query, err := s.openFallback()
+	if err != nil {
+		return fallback.Copy{}, fmt.Errorf("%w: %w", ErrConfig, err)
+	}
+	return fallback.Copy{
+		Table:      table,
+		Definition: query.Definition,
+		Server:     shortDigest(f.kind, urlLogin.ReplaceAllString(strings.Join(f.login.hosts(), " "), "://")),
+	}, nil
+}
+
+func shortDigest(parts ...string) string {
+	return fmt.Sprintf("%.8x", sha256.Sum256(fmt.Appendf(nil, "%q", parts)))
+}
+
+// openFallback parses the file of a source that IsFallback, and examines its query.
+func (s Source) openFallback() (*file, probing.Query, error) {
+	text, path, err := s.fallbackText()
+	if err != nil {
+		return nil, probing.Query{}, err
+	}
+	f, err := parseFile(s.FallbackFor().Type, path, text)
+	if err != nil {
+		return nil, probing.Query{}, err
+	}
+	query, err := f.probingQuery()
+	if err != nil {
+		return nil, probing.Query{}, fmt.Errorf("%s: %w", path, err)
+	}
+	return f, query, nil
+}
+
+func (s Source) fallbackText() (text []byte, path string, err error) {
+	path = s.FallbackFile()
+	if s.Text != "" {
+		return []byte(s.Text), s.FallbackFor().Map, nil
+	}
+	text, _, err = private.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		path = s.FallbackFor().Map
+		text, err = os.ReadFile(path)
+	}
+	return text, path, err
+}
+
+// probingQuery describes Postfix's lookups in the table of a file.
+func (f *file) probingQuery() (probing.Query, error) {
+	if err := f.checkFormat(); err != nil {
+		return probing.Query{}, err
+	}
+	var query probing.Query
+	parts := []string{copytable.Version, f.kind}
+	if f.kind == kindLDAP {
+		query.Shape = queryshape.OfLDAP(f.settings["search_base"], strictFilter(f.queryFilter()), f.resultAttributes().all())
+		parts = append(parts, f.settings["search_base"], strictFilter(f.queryFilter()), fmt.Sprint(f.ldapScope(), f.resultAttributes()),
+			f.settings["dereference"], f.settings["size_limit"], f.settings["recursion_limit"])
+	} else {
+		text, err := f.keyQuery()
+		if err != nil {
+			return probing.Query{}, err
+		}
+		query.Shape = queryshape.OfSQL(text, f.dialect())
+		parts = append(parts, squeezeSQL(text), f.database(), f.settings["charset"], f.settings["encoding"])
+	}
+	query.HasSecretValues = query.HasSecretValues || f.isYes(secretValuesSetting)
+	parts = append(parts, f.resultFormat(), f.list("domain"), f.settings["expansion_limit"], fmt.Sprint(query.HasSecretValues))
+	query.Definition = shortDigest(parts...)
+
+	domains := f.newDomainList()
+	if domains == nil && f.settings["domain"] != "" {
+		return probing.Query{}, errors.New("a file in the setting domain cannot be read")
+	}
+	if domains != nil {
+		isExcluded := func(name string) bool { return !domains.names[name].allow }
+		query.Domains = slices.DeleteFunc(slices.Sorted(maps.Keys(domains.names)), isExcluded)
+		query.HasDomainTables = domains.hasTables()
+	}
+	return query, nil
+}
+
+// keyQuery is lookupQuery, but also knows the obsolete setting select_function.
+func (f *file) keyQuery() (string, error) {
+	if name := f.settings["select_function"]; name != "" && f.kind == kindPgSQL {
+		return cmp.Or(f.settings["query"], "SELECT "+name+"('%s')"), nil
+	}
+	return f.lookupQuery()
+}
+
+func (f *file) dialect() queryshape.Dialect {
+	if f.kind == kindPgSQL {
+		return queryshape.PostgreSQL
+	}
+	return queryshape.MySQL
+}
+
+func (f *file) database() string {
+	if f.kind == kindPgSQL {
+		return f.pgsqlDatabases()
+	}
+	return f.settings["dbname"]
+}
