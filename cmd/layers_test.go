@@ -79,13 +79,14 @@ var layers = map[string]layerRule{
 
 	"internal/service": {
 		ops: []string{"api", "check", "tables", "route", "keyring", "internal/relay/mta", "internal/postfix/role", "internal/postfix/nearmiss",
-			"internal/support/task",
+			"internal/support/task", "internal/relay/fallbacks",
 			"internal/access/tenant", "internal/service/listing", "internal/service/domains", "internal/service/bans", "internal/access/auth", "internal/relay/board",
 			"internal/service/review", "internal/stale/staleness", "internal/relay/site", "internal/service/people", "internal/relay/adopted"},
 		forbidden: slices.Concat(web, flags),
 	},
 	"internal/service/review": {
-		ops:       []string{"api", "check", "tables", "route", "internal/access/auth", "internal/relay/mta", "internal/relay/site", "internal/stale/staleness"},
+		ops: []string{"internal/relay/fallbacks",
+			"api", "check", "tables", "route", "internal/access/auth", "internal/relay/mta", "internal/relay/site", "internal/stale/staleness"},
 		forbidden: slices.Concat(web, flags),
 	},
 	"internal/relay/site": {
@@ -152,8 +153,10 @@ var layers = map[string]layerRule{
 	"adopt/internal/apply":    adoptRule("apply"),
 	"adopt/internal/adopttest": {ops: []string{"client", "sourcesync", "internal/server", "internal/service", "internal/relay/adopted",
 		"internal/postfix", "adopt/internal/observe"}},
-	"adopt/internal/rollout": {ops: []string{"api"}, forbidden: web},
-	"agent": {ops: []string{"internal/support/hostmemory",
+	"adopt/internal/rollout":    {ops: []string{"api"}, forbidden: web},
+	"internal/relay/fallbacks":  {ops: []string{"api", "internal/support/task"}, forbidden: web},
+	"internal/relay/dependency": {ops: []string{"api", "route/conf", "internal/relay/mta"}, forbidden: web},
+	"agent": {ops: []string{"internal/relay/fallbacks", "internal/relay/dependency", "internal/support/hostmemory",
 		"api", "client", "tables", "keyring", "sourcesync", "filewatch", "internal/service", "internal/stale/staleness",
 		"internal/server", "internal/relay/mirror", "internal/relay/autosave", "internal/relay/mta", "internal/server/monitor", "internal/access/apicert",
 		"internal/support/task", "internal/support/fsutil", "internal/relay/adopted", "internal/service/bans", "internal/access/auth", "internal/relay/board",

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"postraft/proxy/internal/breaker"
 	"postraft/proxy/master"
 )
 
@@ -31,7 +32,9 @@ type conn struct {
 	pid    int // process ID of the client; 0 if the system does not tell
 
 	forwarding context.Context // for requests to the stock service; ends shortly after the server has begun to stop
-	saving     sync.WaitGroup  // waits for savePatterns
+
+	runInBackground breaker.Runner // for work that may outlast the connection
+	saving          sync.WaitGroup // waits for savePatterns
 
 	small [readSize]byte // holds in, unless a request needs more
 	in    []byte         // received data that is not answered yet

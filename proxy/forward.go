@@ -1,7 +1,6 @@
 package proxy
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"time"
@@ -12,35 +11,73 @@ import (
 // stopForwardTimeout is how long a stopping server still waits for the stock service.
 const stopForwardTimeout = 500 * time.Millisecond
 
-// noKeyReply is how a reply with the status NOKEY begins, in all versions of the protocol.
-const noKeyReply = "status\x001\x00"
-
 // forward lets the stock service answer a request. It waits as long as a Postfix client would, because a database may be slow.
 //
 // It returns false if the server is stopping, or if the front end that connects to the stock service has exited. The connection
 // must then end without a reply. The client repeats its request to the next server, whereas RETRY would defer mail.
 func (c *conn) forward(t *table, raw []byte) bool {
-	ctx, cancel := context.WithTimeout(c.forwarding, c.svc.timeout())
-	defer cancel()
-	out, err := c.svc.Passthrough.Forward(ctx, c.out, raw)
+	if copied, hasCopy := c.copyOf(t); hasCopy {
+		return c.forwardOrUseCopy(copied, raw)
+	}
+	out, err := c.askStock(c.forwarding, raw)
+	if c.isInterrupted(err) {
+		return false
+	}
 	if err != nil {
-		if errors.Is(err, master.ErrGone) || c.forwarding.Err() != nil {
-			return false
-		}
 		c.counters.notPassed.Add(1)
 		c.warn("forward", t.name, "no answer for table %s from the stock proxymap(8): %v", t.name, err)
 		c.noteDeferral()
 		c.replyUnavailable(t.name)
 		return true
 	}
-	c.counters.passed.Add(1)
+	c.relay(t, out)
+	return true
+}
 
-	reply := out[len(c.out):]
-	isMiss := c.req.op == opLookup && bytes.HasPrefix(reply, []byte(noKeyReply))
+// askStock returns c.out with the reply of the stock service appended.
+func (c *conn) askStock(ctx context.Context, raw []byte) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, c.svc.timeout())
+	defer cancel()
+	return c.svc.Passthrough.Forward(ctx, c.out, raw)
+}
+
+// isInterrupted reports whether an error of askStock means that the connection must end.
+func (c *conn) isInterrupted(err error) bool {
+	return err != nil && (errors.Is(err, master.ErrGone) || c.forwarding.Err() != nil)
+}
+
+// relay passes the result of askStock on to the client, unless it is a miss that must be deferred.
+func (c *conn) relay(t *table, out []byte) {
+	c.counters.passed.Add(1)
+	isMiss := c.req.op == opLookup && parseStockReply(out[len(c.out):]).status == statusNoKey
 	if isMiss && c.missStatus(t) == statusRetry {
 		c.reply(statusRetry, nil, nil)
-		return true
+		return
 	}
 	c.out = out
-	return true
+}
+
+// A stockReply is a reply of the stock service, in any version of the protocol.
+type stockReply struct {
+	status status // statusBad if the reply is malformed
+	value  []byte // of a lookup
+}
+
+func parseStockReply(raw []byte) stockReply {
+	var l attrList
+	l.parse(raw)
+	code, ok := parseUint(l.attrs[0].value)
+	if !ok || !l.has(0, "status") {
+		return stockReply{status: statusBad}
+	}
+	reply := stockReply{status: status(code)}
+	if reply.status == statusOK && l.has(l.count-1, "value") {
+		reply.value = l.attrs[l.count-1].value
+	}
+	return reply
+}
+
+// isAnswer reports whether a lookup has found its key, or has certainly not.
+func (r stockReply) isAnswer() bool {
+	return r.status == statusOK || r.status == statusNoKey
 }

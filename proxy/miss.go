@@ -17,6 +17,9 @@ type MissChecker interface {
 
 // checkMiss returns an error if the current lookup, which has found nothing in t, must be answered with RETRY.
 func (c *conn) checkMiss(t *table) error {
+	if err := c.checkMissAfterCopies(t); err != nil {
+		return err
+	}
 	if c.s.cfg.Misses == nil {
 		return nil
 	}

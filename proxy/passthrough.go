@@ -78,6 +78,13 @@ func (s *Stock) Forward(ctx context.Context, dst, request []byte) ([]byte, error
 	}
 }
 
+// forwardAfresh implements freshForwarder.
+func (s *Stock) forwardAfresh(ctx context.Context, request []byte) ([]byte, error) {
+	single := &Stock{Dial: s.Dial, Announce: s.Announce}
+	defer single.Close()
+	return single.Forward(ctx, nil, request)
+}
+
 // getConn returns an idle connection or a new one.
 func (s *Stock) getConn(ctx context.Context) (stockConn, error) {
 	s.mu.Lock()

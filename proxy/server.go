@@ -96,6 +96,7 @@ func (s *Service) parameter() (name, access string) {
 type Config struct {
 	Tables       Tables        // may be nil if all services have RetryAll
 	Misses       MissChecker   // nil: every miss is answered with NOKEY
+	Fallbacks    Fallbacks     // nil: no table has a fallback copy
 	PatternsFile string        // see patterns; a Server with RetryAll only reads it
 	Logger       *slog.Logger  // should not block; default: no log
 	WriteTimeout time.Duration // maximum time for a write, see also Table.WriteWithin; default 4.5 s
@@ -122,6 +123,7 @@ type Server struct {
 	warnings *throttle.Throttle
 	counters counters
 	denials  denials
+	health   health
 	loop     sharedLoop
 
 	headerBuffers sync.Pool // of *[headerBufferSize]byte
@@ -161,6 +163,7 @@ func (s *Server) Serve(ctx context.Context, ln net.Listener, svc *Service) error
 	return throttle.Accept(ctx, ln, func(nc net.Conn) {
 		release := svc.shareClient(nc)
 		c := newConn(s, svc, nc)
+		c.runInBackground = func(work func(context.Context)) { serving.Go(func() { work(ctx) }) }
 		for !s.clients.add(c) && ctx.Err() == nil { // the limit is reached and no connection waits for its client
 			select {
 			case <-time.After(roomPause):

@@ -25,6 +25,7 @@ type scenario struct {
 var scenarios = []scenario{
 	{"mail", "messages a second through smtpd(8) and cleanup(8), beside the same tables in lmdb with and without proxymap(8)", mail},
 	{"site", "messages of 20 kB a second after adopt --apply, with content checks, beside local files, proxy:mysql: and the baseline", site},
+	{"fallback", "messages a second with fallback copies of seven SQL tables, beside proxy:mysql:, and the cost of the copies", fallbackCopies},
 	{"propagation", "time until a change of one alias in 100000 has reached three relays, beside rsync(1) and postmap(1)", propagation},
 	{"lookups", "lookups a second in a table of 100000 entries, beside the stock proxymap(8) over lmdb", lookups},
 	{"patterns", "lookups a second in large cidr, pcre and regexp tables, beside the stock proxymap(8)", patterns},

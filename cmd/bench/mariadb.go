@@ -28,27 +28,35 @@ func hasTableType(name string) bool {
 	return strings.Contains("\n"+string(types), "\n"+name+"\n")
 }
 
+// startDatabaseServer starts an empty MariaDB server, and waits until it answers on its socket.
+func (b *bench) startDatabaseServer(name, socket string) (*process, error) {
+	dataDir := b.path(name)
+	if err := os.Mkdir(dataDir, 0o700); err != nil {
+		return nil, err
+	}
+	server, err := b.start(name, "mariadbd", "--no-defaults", "--datadir", dataDir, "--socket", socket, "--user", "root",
+		"--skip-networking", "--skip-grant-tables")
+	if err != nil {
+		return nil, err
+	}
+	return server, b.waitFor("MariaDB", func() error {
+		_, err := querySQL(socket, "SELECT 1")
+		return err
+	})
+}
+
 // startMariaDB starts a server with the mailTables. It returns the prefix of their names for Postfix.
 func (b *bench) startMariaDB() (tablePrefix string, err error) {
 	socket := b.path("mysql.sock")
-	dataDir := b.path("mysql")
-	if err := os.Mkdir(dataDir, 0o700); err != nil {
+	if _, err := b.startDatabaseServer("mysql", socket); err != nil {
 		return "", err
 	}
-	_, err = b.start("mariadb", "mariadbd", "--no-defaults", "--datadir", dataDir, "--socket", socket, "--user", "root",
-		"--skip-networking", "--skip-grant-tables")
-	if err != nil {
-		return "", err
-	}
-	execute := func(statement string) error {
-		return b.command("mariadb", "--no-defaults", "--socket", socket, "--execute", statement)
-	}
-	if err := b.waitFor("MariaDB", func() error { return execute("CREATE DATABASE mail") }); err != nil {
+	if _, err := querySQL(socket, "CREATE DATABASE mail"); err != nil {
 		return "", err
 	}
 
 	for name := range mailTables() {
-		err := execute(fmt.Sprintf("USE mail; CREATE TABLE %s (name VARCHAR(100) PRIMARY KEY, value VARCHAR(100)) CHARSET utf8mb4; "+
+		_, err := querySQL(socket, fmt.Sprintf("USE mail; CREATE TABLE %s (name VARCHAR(100) PRIMARY KEY, value VARCHAR(100)) CHARSET utf8mb4; "+
 			"LOAD DATA INFILE '%s' INTO TABLE %[1]s FIELDS TERMINATED BY ' '", name, b.path(name)))
 		if err != nil {
 			return "", err

@@ -108,6 +108,7 @@ func (s *service) newOwnServer(why error) (*proxy.Server, error) {
 	server := proxy.New(proxy.Config{
 		Tables:           tables,
 		Misses:           tables,
+		Fallbacks:        tables,
 		PatternsFile:     filepath.Join(s.runDir(), proxy.PatternsFile),
 		PatternsReadOnly: true,
 	})

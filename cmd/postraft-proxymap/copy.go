@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/dict/fallback"
 	"postraft/dict/pattern"
 	"postraft/dict/stale"
 	"postraft/fsm/standby"
@@ -123,7 +124,7 @@ func (c *copyTables) CheckMiss(_ string, miss stale.Miss) error {
 		}
 		return errNoRule
 	}
-	if len(c.rule.RejectsOrBounces(miss, c.copy.State, c.targets)) > 0 {
+	if len(c.rule.RejectsOrBounces(miss, c.copy.Fallbacks.Resolving(c.copy.State), c.targets)) > 0 {
 		return errUnknownRecipient
 	}
 	return nil
@@ -145,6 +146,28 @@ func (c *copyTables) Table(name string) proxy.Table {
 		noUTF8:    table.Settings.NoUTF8,
 		maxAge:    stricterLimit(c.copy.MaxStaleness, table.Settings.MaxStaleness),
 	}
+}
+
+// Copies implements proxy.Fallbacks.
+func (c *copyTables) Copies() fallback.Copies {
+	if c.unavailable != nil {
+		return nil
+	}
+	return c.copy.Fallbacks
+}
+
+// State implements proxy.Fallbacks. It is called only if there are copies.
+func (c *copyTables) State(raftTable string) (fallback.Tables, error) {
+	if raftTable == "" {
+		return c.copy.State, nil
+	}
+	_, _, err := c.Table(raftTable).Lookup(nil)
+	return c.copy.State, err
+}
+
+// Rule implements proxy.Fallbacks.
+func (c *copyTables) Rule(string) *stale.Rule {
+	return c.rule
 }
 
 // A copyTable is one table of the copy.

@@ -6,6 +6,7 @@ package fallback
 
 import (
 	"fmt"
+	"iter"
 	"unicode/utf8"
 
 	"postraft/dict"
@@ -73,7 +74,7 @@ func (c Copy) Lookup(tables stale.Tables, key []byte) (Answer, error) {
 
 // A State says how far a copy can replace its server.
 type State struct {
-	IsFilled   bool
+	IsFinished bool   // the copy has been filled
 	Incomplete string // why the copy answers only the keys that it has asked; empty if it answers others too
 	ControlKey string // a key for which Postfix has to contact the server
 }
@@ -84,29 +85,62 @@ func (c Copy) State(tables stale.Tables) State {
 	if err != nil {
 		return State{}
 	}
-	return State{IsFilled: true, Incomplete: opened.Incomplete, ControlKey: opened.ControlKey}
+	return State{IsFinished: opened.Incomplete != copytable.Unfinished, Incomplete: opened.Incomplete, ControlKey: opened.ControlKey}
 }
 
 // Copies are the fallback copies of a relay, by the maptype:mapname of their Postfix tables. They must not change once they are in use.
 type Copies map[string]Copy
 
-// Resolving returns tables in which the raft table of each copy has the keys of its Postfix table. A stale.Rule can then consult it.
-func (c Copies) Resolving(tables stale.Tables) stale.Tables {
+// Tables is one version of the raft tables. *fsm.State implements it.
+type Tables interface {
+	stale.Tables
+	stale.Lister
+}
+
+// Resolving returns tables in which the raft table of each copy has the entries of its Postfix table. A stale.Rule can then consult it.
+func (c Copies) Resolving(tables Tables) Tables {
+	if len(c) == 0 {
+		return tables
+	}
 	return resolvingTables{copies: c, tables: tables}
+}
+
+// storedIn returns the copy that a raft table holds.
+func (c Copies) storedIn(table string) (found Copy, isCopy bool) {
+	for _, candidate := range c {
+		if candidate.Table == table {
+			return candidate, true
+		}
+	}
+	return Copy{}, false
 }
 
 type resolvingTables struct {
 	copies Copies
-	tables stale.Tables
+	tables Tables
 }
 
 // Lookup implements stale.Tables.
 func (r resolvingTables) Lookup(table string, key []byte) (value []byte, found bool, err error) {
-	for _, c := range r.copies {
-		if c.Table == table {
-			answer, err := c.Lookup(r.tables, key)
-			return []byte(answer.Value), answer.Found, err
+	c, isCopy := r.copies.storedIn(table)
+	if !isCopy {
+		return r.tables.Lookup(table, key)
+	}
+	answer, err := c.Lookup(r.tables, key)
+	return []byte(answer.Value), answer.Found, err
+}
+
+// Entries implements stale.Lister. For a copy, it yields the stored keys that have a value.
+func (r resolvingTables) Entries(table string) iter.Seq2[[]byte, []byte] {
+	if _, isCopy := r.copies.storedIn(table); !isCopy {
+		return r.tables.Entries(table)
+	}
+	return func(yield func(key, value []byte) bool) {
+		for key, stored := range r.tables.Entries(table) {
+			answer := copytable.Decode(string(stored))
+			if answer.Status == copytable.Found && !yield(key, []byte(answer.Value)) {
+				return
+			}
 		}
 	}
-	return r.tables.Lookup(table, key)
 }

@@ -14,7 +14,7 @@ import (
 // These queries return the schema, the table, the name and the type of each column. Their argument is a list of words.
 const (
 	mysqlColumns = `SELECT TABLE_SCHEMA, TABLE_NAME, COLUMN_NAME, DATA_TYPE FROM information_schema.COLUMNS
-		WHERE TABLE_SCHEMA = %[2]s AND LOWER(TABLE_NAME) IN (%[1]s) AND FIND_IN_SET('select', PRIVILEGES)`
+		WHERE TABLE_SCHEMA = %[2]s AND LOWER(TABLE_NAME) IN (%[1]s)`
 
 	pgsqlColumns = `SELECT n.nspname, c.relname, a.attname, format_type(a.atttypid, NULL)
 		FROM pg_attribute a JOIN pg_class c ON c.oid = a.attrelid JOIN pg_namespace n ON n.oid = c.relnamespace

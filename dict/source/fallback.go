@@ -82,7 +82,7 @@ func (s Source) FallbackCopy(table string) (fallback.Copy, error) {
 	return fallback.Copy{
 		Table:      table,
 		Definition: query.Definition,
-		Server:     shortDigest(f.kind, urlLogin.ReplaceAllString(strings.Join(f.login.hosts(), " "), "://")),
+		Server:     shortDigest(f.kind, f.publicHosts()),
 	}, nil
 }
 
@@ -137,7 +137,7 @@ func (f *file) probingQuery() (probing.Query, error) {
 			return probing.Query{}, err
 		}
 		query.Shape = queryshape.OfSQL(text, f.dialect())
-		parts = append(parts, squeezeSQL(text), f.database(), f.settings["charset"], f.settings["encoding"])
+		parts = append(parts, squeezeSQL(text), f.databaseName(), f.settings["charset"], f.settings["encoding"])
 	}
 	query.HasSecretValues = query.HasSecretValues || f.isYes(secretValuesSetting)
 	parts = append(parts, f.resultFormat(), f.list("domain"), f.settings["expansion_limit"], fmt.Sprint(query.HasSecretValues))
@@ -170,7 +170,7 @@ func (f *file) dialect() queryshape.Dialect {
 	return queryshape.MySQL
 }
 
-func (f *file) database() string {
+func (f *file) databaseName() string {
 	if f.kind == kindPgSQL {
 		return f.pgsqlDatabases()
 	}

@@ -52,8 +52,8 @@ func (s *mysqlSession) ping(ctx context.Context) error {
 	return s.db.PingContext(ctx)
 }
 
-func (s *mysqlSession) address() string                { return s.host }
-func (s *mysqlSession) close()                         { s.db.Close() }
+func (s *mysqlSession) address() string { return s.host }
+func (s *mysqlSession) close()          { s.db.Close() }
 
 func (s *mysqlSession) query(ctx context.Context, f *file, query string, add addFunc) error {
 	before, _ := statementCounts(ctx, s.db) // The query itself reports a broken connection.

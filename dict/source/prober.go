@@ -29,8 +29,10 @@ type Prober struct {
 
 // A ProberProgress describes the last round that has succeeded.
 type ProberProgress struct {
+	Rounds       uint64        // the number of rounds
 	IsFinished   bool          // the first pass is over
 	Busy         time.Duration // how long the round has used the connection
+	TotalBusy    time.Duration // the same for all rounds
 	OldestAnswer time.Time     // zero if that is not known
 }
 
@@ -48,9 +50,11 @@ func (p *Prober) Report(keys []string) {
 	p.reported = append(p.reported, keys[:min(len(keys), maxReported-len(p.reported))]...)
 }
 
-// Reset frees what the Prober knows. The next reading starts from the stored copy.
+// Reset frees what the Prober knows. The next reading starts from the stored copy. Reset does nothing during a reading, which may hang.
 func (p *Prober) Reset() {
-	p.roundMu.Lock()
+	if !p.roundMu.TryLock() {
+		return
+	}
 	defer p.roundMu.Unlock()
 	p.prober = probing.Prober{}
 }
@@ -108,7 +112,13 @@ func (p *Prober) Read(ctx context.Context, from Source, stored iter.Seq2[[]byte,
 func (p *Prober) recordRound(busy time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.progress = ProberProgress{IsFinished: p.prober.IsFinished(), Busy: busy, OldestAnswer: p.prober.OldestAnswer()}
+	p.progress = ProberProgress{
+		Rounds:       p.progress.Rounds + 1,
+		IsFinished:   p.prober.IsFinished(),
+		Busy:         busy,
+		TotalBusy:    p.progress.TotalBusy + busy,
+		OldestAnswer: p.prober.OldestAnswer(),
+	}
 }
 
 // withProbedServer calls use with the first host that works. A round can always be repeated on the next one.

@@ -49,6 +49,11 @@ type Rule struct {
 	AccessLists map[string]AccessList `json:"access_lists,omitempty"` // by Miss.Table
 	Unlisted    *Unlisted             `json:"unlisted,omitempty"`
 	Delimiters  string                `json:"delimiters,omitempty"` // recipient_delimiter, if one of those two needs it
+
+	// WithCopies is the rule that also applies while fallback copies answer, or nil if the relay has none. In that rule, a copy counts as
+	// a raft table, and Copies lists those that the instance uses.
+	WithCopies *Rule    `json:"with_copies,omitempty"`
+	Copies     []string `json:"copies,omitempty"`
 }
 
 // A Decider is a table whose miss decides that a recipient is unknown, usually the last one in a parameter such as

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/dict/fallback"
 	"postraft/dict/safefile"
 	"postraft/dict/stale"
 	"postraft/fsm/internal/snapshot"
@@ -39,6 +40,7 @@ type Settings struct {
 	Aliases      map[string]string      `json:"aliases,omitempty"`      // from maptype:mapname to the raft table that answers
 	MaxStaleness time.Duration          `json:"max_staleness,omitzero"` // for all tables; zero means no limit
 	Rules        map[string]*stale.Rule `json:"rules,omitempty"`        // by the configuration directory of a Postfix instance
+	Fallbacks    fallback.Copies        `json:"fallbacks,omitempty"`
 }
 
 // head is the first frame of the file. A reader refuses fields that it does not know.

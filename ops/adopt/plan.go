@@ -128,7 +128,11 @@ func (p *Plan) Verify(ctx context.Context, postfix proxy.Postfix, agent *client.
 	if p.export != nil {
 		return p.export.Verify(ctx)
 	}
-	return importer.Verify(ctx, p.current(), postfix, agent)
+	if err := importer.Verify(ctx, p.current(), postfix, agent); err != nil {
+		return err
+	}
+	p.planned.ExcludeDiffering()
+	return nil
 }
 
 // RecordFiles tells the agent which files the verified tables came from, so that it can warn when one of them changes. A failure

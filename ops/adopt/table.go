@@ -22,8 +22,9 @@ type Table struct {
 	StaysBecause string    `json:"stays_because"` // why it stays as it is; empty if it becomes a raft table
 	Help         string    `json:"help"`          // what the operator can do about that; may be empty
 	Notes        []string  `json:"notes"`
-	Mirror       string    `json:"mirror,omitempty"` // type:path of the mirror that some of its uses get
-	Cache        bool      `json:"cache"`            // no entries are copied: Postfix writes them itself, or, after NewLeave, a server has them
+	Mirror       string    `json:"mirror,omitempty"`   // type:path of the mirror that some of its uses get
+	Fallback     string    `json:"fallback,omitempty"` // the raft table with its fallback copy
+	Cache        bool      `json:"cache"`              // no entries are copied: Postfix writes them itself, or, after NewLeave, a server has them
 
 	*Source                     // nil before Load, and if the content cannot be read
 	State   State               `json:"state"`
@@ -83,6 +84,9 @@ func publishTable(planned *plan.Table) Table {
 		Conflict:     planned.Conflict,
 		planned:      planned,
 		missingNotes: planned.MissingNotes,
+	}
+	if planned.Fallback != nil {
+		t.Fallback = planned.Fallback.RaftTable
 	}
 	for _, u := range planned.Uses {
 		t.Uses = append(t.Uses, &Use{

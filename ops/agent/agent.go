@@ -25,6 +25,7 @@ import (
 	"postraft/ops/internal/relay/adopted"
 	"postraft/ops/internal/relay/autosave"
 	"postraft/ops/internal/relay/board"
+	"postraft/ops/internal/relay/fallbacks"
 	"postraft/ops/internal/relay/mirror"
 	"postraft/ops/internal/relay/mta"
 	"postraft/ops/internal/relay/standbycopy"
@@ -86,6 +87,7 @@ type agent struct {
 	adopted       *adopted.Monitor
 	board         *board.Board
 	staleness     *staleness.Guard
+	fallbacks     *fallbacks.Keeper
 	service       *service.Service
 	coordinator   *sourcesync.Coordinator
 	apiServer     *server.Server

@@ -34,7 +34,7 @@ func (c configuration) Describe() (api.AgentConfiguration, error) {
 			fixed = append(fixed, settingName(name))
 		}
 	}
-	return api.AgentConfiguration{File: file, AdoptFile: adoptFileFor(file), DataDir: dataDir, Fixed: fixed}, nil
+	return api.AgentConfiguration{File: file, AdoptFile: adoptFileFor(file), DataDir: dataDir, Fixed: fixed, HasFallbacks: true}, nil
 }
 
 // isOverridden reports whether the configuration file has no effect on a flag.

@@ -46,6 +46,8 @@ func (a *agent) Status() api.Status {
 		status.AddWarning(api.Warning{Kind: api.WarnSecretFile, Text: text})
 	}
 	a.staleness.AddTo(&status)
+	a.fallbacks.AddTo(&status)
+	a.addDependencies(&status)
 
 	aliases := a.proxy.Aliases()
 	for _, name := range slices.Sorted(maps.Keys(aliases)) {

@@ -102,6 +102,7 @@ func (a *agent) applyReloadable(settings *Settings, instance proxy.Instance) {
 	a.approveTables(settings)
 
 	a.sources.Configure(settings.sourceTables(), settings.postfixConfig)
+	a.fallbacks.Refresh()
 	a.tableJobs.configure(settings)
 	// This makes the users of the snapshots start over, so it follows the mirrors and the policy that they read.
 	a.postfix.Configure(mta.Settings{
@@ -111,6 +112,7 @@ func (a *agent) applyReloadable(settings *Settings, instance proxy.Instance) {
 		Stock:          a.settings.passthroughRead,
 		Aliases:        aliases,
 		OwnSockets:     len(a.settings.proxymapSockets) > 0,
+		Copies:         a.fallbacks,
 		SocketApproval: settings.ownReadApproval(),
 	})
 	a.sources.SetWatchedFiles(settings.clusterWatchedFiles(a.node.Name()))

@@ -187,7 +187,8 @@ func (s *Settings) addTableFlags() {
 		"option for the watched file of TABLE: format, or for CSV columns, value, separator, header, encoding, duplicates or dates "+
 			"(repeatable)")
 	s.Flags.Var(list(&s.sources, "[TYPE:]TABLE=KIND:PATH", parseSource), "source",
-		"synchronize TABLE from mysql:FILE, pgsql:FILE, ldap:FILE, postraft:FILE or command:PROGRAM (repeatable)")
+		"synchronize TABLE from mysql:FILE, pgsql:FILE, ldap:FILE, postraft:FILE or command:PROGRAM; "+
+			"fallback: before one of the first three keeps a fallback copy of that Postfix table (repeatable)")
 	s.Flags.Var(list(&s.sourceIntervals, "[TABLE=]DURATION", parseSourceInterval), "source-interval",
 		"interval between syncs of all sources, or of the source of TABLE (default: 1m, and down to 2s for SQL and LDAP; repeatable)")
 }

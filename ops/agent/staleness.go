@@ -12,6 +12,7 @@ func (a *agent) newStalenessGuard() *staleness.Guard {
 		Postfix: &a.postfix,
 		Stalls:  a.sources.Stalls,
 		Mirrors: func() map[string]string { return a.tableJobs.currentSettings().mirroredTables() },
+		Copies:  a.fallbacks.Copies,
 		Policy:  func() staleness.Policy { return staleness.Policy(a.tableJobs.currentSettings().staleRecipients) },
 	})
 }

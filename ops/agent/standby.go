@@ -39,6 +39,7 @@ func (s standbySource) Current() *standby.Copy {
 		Settings: standby.Settings{
 			Aliases:      s.proxy.Aliases(),
 			MaxStaleness: s.settings.Node.MaxStaleness,
+			Fallbacks:    s.fallbacks.Copies(),
 			Rules:        s.staleness.Rules(),
 		},
 		State:     state,

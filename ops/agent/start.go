@@ -46,9 +46,11 @@ func (a *agent) open(ctx context.Context) error {
 	}
 
 	// The node asks the proxymap server for its counts, so the server must exist first.
+	a.fallbacks = a.newFallbackKeeper()
 	a.proxy = proxy.New(proxy.Config{
 		Tables:       proxyTables{agent: a},
 		Misses:       a,
+		Fallbacks:    a.fallbacks,
 		Mailboxes:    a,
 		Logger:       a.log,
 		PatternsFile: filepath.Join(a.settings.runDir, proxy.PatternsFile),
@@ -73,6 +75,7 @@ func (a *agent) open(ctx context.Context) error {
 		Mirrors:       func() map[string]string { return a.tableJobs.currentSettings().mirroredTables() },
 		Board:         a.board,
 		Staleness:     a.staleness,
+		Fallbacks:     a.fallbacks,
 		CheckSettings: a.settings.fileChecker(),
 		Configuration: configuration{settings: a.settings, reloadCh: a.reloadCh},
 	})
@@ -92,7 +95,7 @@ func (a *agent) open(ctx context.Context) error {
 // createJobs creates the background jobs that the settings ask for.
 func (a *agent) createJobs() {
 	a.jobs = append(a.jobs, func(ctx context.Context) { a.postfix.Run(ctx, a.warnings) })
-	a.jobs = append(a.jobs, a.staleness.Run, a.service.PublishProfile, a.checkAdoptedFiles)
+	a.jobs = append(a.jobs, a.staleness.Run, a.fallbacks.Run, a.service.PublishProfile, a.checkAdoptedFiles)
 	a.jobs = append(a.jobs, a.coordinator.Run, a.runTableJobs, a.reloads.Run, a.publishManualReloads)
 	a.standbyCopy = standbycopy.NewKeeper(standbySource{agent: a}, a.settings.Node.DataDir, a.warnings)
 	a.jobs = append(a.jobs, a.keepStandbyCopy, a.clearOutages)

@@ -158,6 +158,9 @@ func parseSource(word string) (sourcesync.Table, error) {
 	if err != nil {
 		return sourcesync.Table{}, err
 	}
+	if from.IsFallback() && parsed.typ != "" {
+		return sourcesync.Table{}, errors.New("a fallback copy takes no type")
+	}
 	return sourcesync.Table{
 		Table:   parsed.table,
 		Type:    parsed.typ,
@@ -197,7 +200,7 @@ func (s *Settings) sourceTables() []sourcesync.Table {
 		every := cmp.Or(intervals[tables[i].Table], intervals[""])
 		tables[i].Every = cmp.Or(every, sourcesync.DefaultInterval)
 		// The time that a command takes says little about its cost: it may call a service with a quota.
-		tables[i].IsAdaptive = every == 0 && tables[i].Source.IsServer()
+		tables[i].IsAdaptive = every == 0 && (tables[i].Source.IsServer() || tables[i].Source.IsFallback())
 	}
 	return tables
 }

@@ -12,4 +12,7 @@ type AgentConfiguration struct {
 
 	// AdoptFile has the settings that "postraft adopt" adds, and need not exist. It is empty for an agent of version 1.2.
 	AdoptFile string `json:"adopt_file,omitempty"`
+
+	// HasFallbacks says that the agent supports fallback copies, as it does after version 1.3.
+	HasFallbacks bool `json:"has_fallbacks,omitempty"`
 }

@@ -17,6 +17,9 @@ type Status struct {
 
 	StaleTables []StaleTable `json:"stale_tables,omitempty"`
 
+	Fallbacks    []FallbackState `json:"fallbacks,omitempty"`
+	Dependencies []Dependency    `json:"dependencies,omitempty"`
+
 	Snapshots *SnapshotState `json:"snapshots,omitempty"` // nil if automatic snapshots are off
 
 	// APIFingerprint is the fingerprint that remote clients can pin. APICertificate is nil unless
@@ -98,6 +101,10 @@ type SourceState struct {
 	Read    time.Time `json:"read,omitzero"`  // start of the reader's last successful sync
 	Entries int       `json:"entries"`        // number of entries in that sync
 	Error   string    `json:"error,omitzero"` // why later syncs have failed
+
+	// These describe a fallback copy: when its oldest answer was given, if that is known, and how long its reader has used a connection.
+	OldestAnswer time.Time `json:"oldest_answer,omitzero"`
+	BusySeconds  float64   `json:"busy_seconds,omitzero"`
 
 	Reader     string `json:"reader,omitzero"`     // name of the node that reads the source
 	Definition string `json:"definition,omitzero"` // an opaque digest of the definition in effect

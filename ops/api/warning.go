@@ -57,6 +57,8 @@ const (
 	WarnUnknownParameter // the query has a parameter that was ignored
 	WarnFlawedEntry      // a change writes an entry whose syntax does not suit the use of Table, or whose recipient looks mistyped
 	WarnRecipientStays   // after a replacement, aliases that it cannot change still lead to the old recipient
+
+	WarnFallback // the fallback copy in Table is in use, or unusable; the text includes advice
 )
 
 // A Warning is a condition that somebody should know about, but that does not fail a request.

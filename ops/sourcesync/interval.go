@@ -46,6 +46,8 @@ func (t Table) longestInterval() time.Duration {
 // intervalAfter returns the time from the start of a sync that has ended with err to the start of the next.
 func (o *ownSource) intervalAfter(began attempt, err error) time.Duration {
 	switch {
+	case err == nil && o.table.Source.IsFallback():
+		return o.fallbackInterval()
 	case !o.table.IsAdaptive:
 		return o.table.Every
 	case err == nil:

@@ -60,6 +60,7 @@ func (c *Coordinator) perform(ctx context.Context, d duty) {
 	var connections sync.WaitGroup
 	defer connections.Wait()
 	connections.Go(func() { d.source.pool.Run(ctx) })
+	defer d.source.prober.Reset()
 
 	switch {
 	case d.role == trying:

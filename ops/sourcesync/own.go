@@ -18,10 +18,12 @@ type ownSource struct {
 	postfixConfigDir string
 	order            orderTracker
 	pool             source.Pool
+	prober           source.Prober // only for a fallback copy
 
 	mu        sync.Mutex // guards the fields below
 	state     sourceReport
 	progress  progress
+	pace      fallbackPace
 	receipts  receipts
 	dueBy     time.Time       // when the reader's next sync must have ended; zero before its first
 	allowance time.Duration   // how long that sync may take
@@ -33,6 +35,10 @@ type progress struct {
 	Read    time.Time `json:"read,omitzero"` // start of the last successful sync
 	Entries int       `json:"entries"`
 	Every   string    `json:"every"` // the current interval
+
+	// These describe a fallback copy; see source.ProberProgress.
+	OldestAnswer time.Time     `json:"oldest_answer,omitzero"`
+	TotalBusy    time.Duration `json:"total_busy,omitzero"`
 }
 
 // report returns what the other nodes should know.
@@ -125,6 +131,9 @@ func (o *ownSource) recordSyncLocked(began attempt, result tables.ImportResult, 
 	if began.start.After(o.progress.Read) {
 		o.progress.Read = began.start
 		o.progress.Entries = result.Imported()
+		probed := o.prober.Progress()
+		o.progress.OldestAnswer = probed.OldestAnswer
+		o.progress.TotalBusy = probed.TotalBusy
 	}
 }
 

@@ -20,6 +20,8 @@ type question struct {
 	Await string       `json:"await,omitempty"` // the id of a sync that has begun
 
 	Proposals bool `json:"proposals,omitempty"` // asks for the imports that wait for others
+
+	Report *fallbackReport `json:"report,omitempty"`
 }
 
 // An answer has one of its fields.
@@ -27,6 +29,7 @@ type answer struct {
 	Progress  map[string]progress `json:"progress,omitempty"` // by table
 	Sync      syncStatus          `json:"sync,omitzero"`
 	Proposals []proposal          `json:"proposals,omitempty"`
+	Syncs     uint64              `json:"syncs,omitempty"` // answers a report
 }
 
 // Answer is the cluster.Handler for cluster.TopicSources.
@@ -42,6 +45,8 @@ func (c *Coordinator) answer(ctx context.Context, asked question) answer {
 	switch {
 	case asked.Start != nil:
 		return answer{Sync: c.forwarded.await(ctx, c.startForwarded(*asked.Start))}
+	case asked.Report != nil:
+		return c.takeReport(*asked.Report)
 	case asked.Proposals:
 		return answer{Proposals: c.syncer.proposals.all()}
 	case asked.Await != "":

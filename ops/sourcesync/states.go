@@ -86,6 +86,8 @@ func (r *readerStates) addProgress(state *api.SourceState) {
 	state.Since = cmp.Or(r.since[state.Table], time.Now())
 	state.Read = latest.Read
 	state.Entries = latest.Entries
+	state.OldestAnswer = latest.OldestAnswer
+	state.BusySeconds = latest.TotalBusy.Seconds()
 	state.Every = cmp.Or(latest.Every, state.Every)
 }
 

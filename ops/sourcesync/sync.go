@@ -69,6 +69,9 @@ func (s *Syncer) syncOnce(ctx context.Context, svc *service.Service, own *ownSou
 	if err != nil {
 		return service.Result{}, err
 	}
+	if table.Source.IsFallback() {
+		return s.syncFallback(ctx, svc, own, opts, state)
+	}
 	current, exists := state.Table(table.Table)
 
 	opts.Type = node.TypeOf(table.Table, table.Type)

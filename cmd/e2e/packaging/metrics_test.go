@@ -142,7 +142,7 @@ func everyMetric(t *testing.T) (names map[string]bool, body string) {
 		filepath.Join(dir, "snapshots"), "--snapshot-every", "1s",
 		"--tls-cert", files.Cert, "--tls-key", files.Key, "--tls-ca", files.CA, "--proxywrite-socket", socket,
 		"--approve-all-raft", "--mail-version", "3.7", "--source", "{s=command:/bin/echo a b}", "--source", "stale=command:"+sourceThatFailsLater(t, dir),
-		"--source-interval", "1s")
+		"--source", "copy=fallback:mysql:"+filepath.Join(dir, "absent.cf"), "--source-interval", "1s")
 	n.OK("table", "create", "t", "--expire-after", "1d")
 	client := clitest.DialProxymap(t, socket)
 	client.Lookup("raft:t", "k")

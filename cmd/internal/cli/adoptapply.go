@@ -204,8 +204,12 @@ func (c *adoptCommand) printApplied(m *migration, outcome *adopt.Outcome) error 
 		c.printf("Postfix uses its original tables again.")
 	case c.options.Repair || len(m.plan.Shared()) == 0 && len(m.steps.FrontEnd) == 0:
 		c.printf("The migration of this relay is up to date.")
+	case len(m.plan.Shared()) == 0 && slices.ContainsFunc(m.plan.Tables, hasFallback):
+		c.printf("Postfix still queries its servers, and uses fallback copies when they fail. To revert, run: postraft adopt --leave --apply")
 	case len(m.plan.Shared()) == 0:
 		c.printf("Postfix is connected to the agent, and can use any raft table as proxy:raft:NAME.")
+	case slices.ContainsFunc(m.plan.Tables, staysOnServer):
+		c.printf("Postfix uses the raft tables, and still queries a server for the others. To revert, run: postraft adopt --leave --apply")
 	default:
 		c.printf("Postfix uses the raft tables, and no longer reads the original files. To revert, run: postraft adopt --leave --apply")
 	}
@@ -213,5 +217,19 @@ func (c *adoptCommand) printApplied(m *migration, outcome *adopt.Outcome) error 
 		c.printf("The previous configuration is in %s", backup)
 	}
 	c.printNotes(c.generalNotes(m))
+
+	var outages []string
+	for _, dependency := range outcome.Dependencies {
+		outages = append(outages, dependency.String())
+	}
+	c.printSection("What keeps working on this relay:", outages)
 	return nil
+}
+
+func hasFallback(table *adopt.Table) bool {
+	return table.Fallback != ""
+}
+
+func staysOnServer(table *adopt.Table) bool {
+	return table.Raft == "" && slices.Contains([]string{"mysql", "pgsql", "ldap"}, table.Name.Type)
 }

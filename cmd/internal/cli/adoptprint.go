@@ -159,6 +159,11 @@ func adoptGrid(m *migration) *grid {
 		if table.Raft != "" {
 			outcome = describeForm(table) + describeRaftTable(table, m.copied)
 		}
+		if table.Fallback != "" && table.Raft == "" {
+			outcome = "stays on its server, with a fallback copy"
+		} else if table.Fallback != "" {
+			outcome += "; a fallback copy where it stays"
+		}
 		g.add(table.Name, describePlaces(table), describeProxied(table), entries, size, kind, outcome)
 	}
 	return g
@@ -248,7 +253,7 @@ func (c *adoptCommand) printTableNotes(m *migration) {
 
 func tableNotes(table *adopt.Table) []string {
 	var notes []string
-	if table.StaysBecause != "" && table.Help != "" {
+	if table.StaysBecause != "" && table.Help != "" && table.Fallback == "" {
 		notes = append(notes, table.Help)
 	}
 	for _, use := range table.Uses {

@@ -39,7 +39,7 @@ var manPages = []manPage{
 		section: 5,
 		volume:  "File Formats",
 		whatis:  "postraft.cf - configuration of the postraft agent",
-		pages:   []string{"settings.md", "watched-files.md", "sources.md", "sql.md", "ldap.md", "cluster-sources.md", "mirrors.md"},
+		pages:   []string{"settings.md", "watched-files.md", "sources.md", "sql.md", "ldap.md", "fallback.md", "cluster-sources.md", "mirrors.md"},
 	},
 	{
 		name:    "postraft-operations",

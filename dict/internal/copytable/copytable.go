@@ -88,6 +88,9 @@ type Header struct {
 	Witnesses  string // keys that have proved the templates wrong, separated by spaces
 }
 
+// Unfinished is the value of Header.Incomplete until the first pass over the keys has ended.
+const Unfinished = "it is still being filled"
+
 // The keys of the header. No lookup can find them, because keys with braces have no answer.
 const (
 	definitionKey = "{definition}"

@@ -10,11 +10,7 @@ import (
 	"postraft/dict/internal/copytable"
 )
 
-// The doubts that the Prober has itself. A copy stores them, and the first one tells the next reader to start afresh.
-const (
-	unfinishedDoubt = "it is still being filled"
-	witnessDoubt    = "the server has answered a key differently than its other answers implied"
-)
+const witnessDoubt = "the server has answered a key differently than its other answers implied"
 
 // Entries returns the entries of the copy, in no order.
 func (p *Prober) Entries() iter.Seq2[string, string] {
@@ -35,7 +31,7 @@ func (p *Prober) Entries() iter.Seq2[string, string] {
 func (p *Prober) Incomplete() string {
 	switch {
 	case !p.isFinished:
-		return unfinishedDoubt
+		return copytable.Unfinished
 	case p.knownDoubt() == "" && len(p.verifier.witnesses) > 0:
 		return witnessDoubt
 	default:

@@ -166,7 +166,7 @@ func (p *Prober) inherit(stored iter.Seq2[[]byte, []byte]) {
 		entries[string(key)] = string(value)
 	}
 	previous := copytable.Open(func(key string) string { return entries[key] })
-	if previous.Definition != p.query.Definition || previous.Incomplete == unfinishedDoubt {
+	if previous.Definition != p.query.Definition || previous.Incomplete == copytable.Unfinished {
 		return
 	}
 

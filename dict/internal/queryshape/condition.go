@@ -21,6 +21,9 @@ type condition struct {
 
 	// hasKey says that the key, or a value that is computed from it, is among the operands.
 	hasKey bool
+
+	// hasEmbeddedKey says that such a value comes from a subquery or a CASE.
+	hasEmbeddedKey bool
 }
 
 // has reports whether the condition has one of some keywords, functions or symbols.
@@ -37,6 +40,29 @@ func (c condition) texts(kind tokenKind) []string {
 		}
 	}
 	return texts
+}
+
+// functionsAroundKey returns the functions that have the key among their arguments. If the key comes from a subquery or a CASE, whose place
+// among the tokens is not known, that is assumed of all.
+func (c condition) functionsAroundKey() []string {
+	if c.hasEmbeddedKey {
+		return c.texts(function)
+	}
+	var around []string
+	var open []token // the token before each open parenthesis
+	var previous token
+	for _, t := range c.tokens {
+		switch {
+		case t.is("(", "case"):
+			open = append(open, previous)
+		case t.is(")", "end") && len(open) > 0:
+			open = open[:len(open)-1]
+		case t.hasKey():
+			around = append(around, condition{tokens: open}.texts(function)...)
+		}
+		previous = t
+	}
+	return around
 }
 
 // A splitter cuts the tokens of a query into conditions.
@@ -98,6 +124,7 @@ func (s *splitter) embed(parent *condition, opening token) {
 	if len(inner) == 1 {
 		parent.tokens = slices.Concat(parent.tokens, []token{opening}, inner[0].tokens, []token{s.last})
 		parent.hasKey = parent.hasKey || inner[0].hasKey
+		parent.hasEmbeddedKey = parent.hasEmbeddedKey || inner[0].hasEmbeddedKey
 		return
 	}
 
@@ -106,6 +133,7 @@ func (s *splitter) embed(parent *condition, opening token) {
 	for _, c := range inner {
 		if c.hasKey && (!isSubquery || c.clause != restriction) && !yieldsTruth(c) {
 			parent.hasKey = true
+			parent.hasEmbeddedKey = true
 		}
 	}
 	s.conditions = append(s.conditions, inner...)

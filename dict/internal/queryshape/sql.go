@@ -47,6 +47,10 @@ func (s *Shape) addWords(c condition) {
 			if t.kind == word && hasTextAt(c.tokens, i+1, ".") {
 				s.Schemas = append(s.Schemas, t.spelling)
 			}
+			// The exceptions are from FORCE INDEX (name) and EXTRACT(EPOCH FROM NOW()).
+			if t.kind == function && !t.is("index", "key", "now") {
+				s.doubt(functionDoubt(t.text))
+			}
 		}
 		return
 	}
@@ -69,11 +73,20 @@ func (s *Shape) addWords(c condition) {
 	}
 }
 
+func functionDoubt(name string) string {
+	return "its query calls " + name + "(), which may hide names"
+}
+
 // harmlessFunctions keep the names in their arguments recognizable.
 func harmlessFunctions() []string {
 	return []string{"concat", "concat_ws", "lower", "upper", "lcase", "ucase", "trim", "cast", "convert", "char", "varchar", "if", "ifnull",
 		"nullif", "coalesce", "find_in_set", "min", "max", "count", "group_concat", "string_agg", "string_to_array", "unnest", "substring_index",
 		"split_part", "replace"}
+}
+
+// formattingFunctions are built in, and read no table. Paths of mailboxes are made with them.
+func formattingFunctions() []string {
+	return []string{"left", "right", "substr", "substring", "mid", "md5", "sha1"}
 }
 
 func harmlessSymbols() []string {
@@ -82,9 +95,15 @@ func harmlessSymbols() []string {
 
 // checkEquality has a doubt unless a condition compares its operands, or their local parts and domains, for equality.
 func (s *Shape) checkEquality(c condition) {
-	for _, name := range c.texts(function) {
+	// Such a condition only copies the key into the result, or computes the result from it. The answers for invented words show how.
+	isResultOnly := c.clause == resultList && !yieldsTruth(c) && !c.has("if", "nullif", "find_in_set")
+	functions := c.texts(function)
+	if isResultOnly {
+		functions = slices.DeleteFunc(c.functionsAroundKey(), func(name string) bool { return slices.Contains(formattingFunctions(), name) })
+	}
+	for _, name := range functions {
 		if !slices.Contains(harmlessFunctions(), name) {
-			s.doubt("its query calls " + name + "(), which may hide names")
+			s.doubt(functionDoubt(name))
 		}
 	}
 	isHarmful := func(text string) bool { return !slices.Contains(harmlessSymbols(), text) }
@@ -94,8 +113,8 @@ func (s *Shape) checkEquality(c condition) {
 	if c.hasKey && (c.clause == tableList || c.clause == noClause && c.has("as", "set", "execute")) {
 		s.doubt("its query passes the key on under another name")
 	}
-	if c.clause == resultList && !yieldsTruth(c) && !c.has("if", "nullif", "find_in_set") {
-		return // The key is only copied into the result.
+	if isResultOnly {
+		return
 	}
 
 	s.checkSplitting(c)

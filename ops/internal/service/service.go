@@ -32,6 +32,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/relay/board"
+	"postraft/ops/internal/relay/fallbacks"
 	"postraft/ops/internal/relay/mta"
 	"postraft/ops/internal/relay/site"
 	"postraft/ops/internal/service/bans"
@@ -102,6 +103,9 @@ type Config struct {
 	// Staleness knows which tables are stale. With nil, none counts as stale.
 	Staleness *staleness.Guard
 
+	// Fallbacks has the fallback copies of this relay. It may be nil.
+	Fallbacks *fallbacks.Keeper
+
 	// CheckSettings returns the errors in the agent's configuration file as it is now. It may be nil.
 	CheckSettings func() []error
 }
@@ -169,7 +173,14 @@ func New(config Config) *Service {
 	s.postfix = siteConfig.Postfix
 	s.mirrors = siteConfig.Mirrors
 	s.site = site.New(siteConfig)
-	s.reviewer = review.New(review.Config{Node: s.node, Site: s.site, Postfix: siteConfig.Postfix, Staleness: config.Staleness, Logger: s.logger})
+	s.reviewer = review.New(review.Config{
+		Node:      s.node,
+		Site:      s.site,
+		Postfix:   siteConfig.Postfix,
+		Staleness: config.Staleness,
+		Fallbacks: config.Fallbacks,
+		Logger:    s.logger,
+	})
 	return s
 }
 

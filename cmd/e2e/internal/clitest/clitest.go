@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"postraft/cmd/internal/cli"
+	"postraft/cmd/internal/kit"
 )
 
 // asPostraft makes the test binary behave as postraft, and asVersion as that version of it.
@@ -43,5 +44,5 @@ func Main(m *testing.M) {
 	if signal.Ignored(syscall.SIGHUP) {
 		signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP)
 	}
-	os.Exit(m.Run())
+	kit.Main(m)
 }

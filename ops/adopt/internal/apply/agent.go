@@ -41,9 +41,12 @@ func (r *Relay) addingStages(p *plan.Plan, c *diff.Change) []rollout.Stage {
 	maps.DeleteFunc(stage.Files, func(_ string, content []byte) bool { return content == nil })
 	stage.Files[r.Host.RecordPath()] = record.Bytes()
 
-	if len(c.AddedSettings) > 0 {
+	if len(c.AddedSettings)+len(c.RemovedSettings) > 0 {
 		path := r.Host.Agent.SettingsFile()
 		settings := cfedit.ParseMain([]byte(cmp.Or(string(r.disk.Original(path)), settingsHeader)))
+		for _, s := range c.RemovedSettings { // These are fallback copies, on which Postfix does not depend.
+			removeSetting(settings, s)
+		}
 		for _, s := range c.AddedSettings {
 			settings.AddMember(s.Name, s.Value)
 		}

@@ -24,6 +24,9 @@ type Outcome struct {
 	Verified bool     `json:"verified"` // Postfix is running, and has answered as expected
 	Backups  []string `json:"backups"`  // files with the previous configuration
 
+	// Dependencies say what keeps working without the quorum, the agent and each database. The way back has none.
+	Dependencies []api.Dependency `json:"dependencies,omitempty"`
+
 	Notes []string `json:"-"`
 }
 
@@ -36,10 +39,12 @@ func (r *Relay) Apply(ctx context.Context, p *plan.Plan, steps *diff.Steps) (*Ou
 	if edits := diff.CarryOverOf(steps); edits != nil {
 		carryErr = edits.Commit(ctx, r.config.OnStage)
 	}
-	outcome, err := r.reconfigure(ctx, p, diff.ChangeOf(steps))
+	obsolete := p.ObsoleteFallbacks()
+	outcome, err := r.reconfigureWithFiles(ctx, p, diff.ChangeOf(steps))
 	if err != nil {
 		return nil, err
 	}
+	outcome.Notes = slices.Concat(outcome.Notes, r.removeFallbacks(ctx, p, obsolete), r.awaitFallbacks(ctx, p))
 	r.askForCheck(ctx)
 	if carryErr != nil {
 		return nil, carryErr
@@ -47,8 +52,24 @@ func (r *Relay) Apply(ctx context.Context, p *plan.Plan, steps *diff.Steps) (*Ou
 	outcome.Changed = outcome.Changed || len(steps.FileEdits) > 0
 	if p.IsWayBack() {
 		outcome.Notes = append(outcome.Notes, r.cleanUp(ctx, p)...)
+	} else if status, err := r.config.Agent.Status(ctx); err == nil {
+		outcome.Dependencies = slices.DeleteFunc(status.Dependencies, func(d api.Dependency) bool { return d.Instance != p.Baseline.Dir() })
 	}
 	return outcome, nil
+}
+
+// reconfigureWithFiles first writes the files of the fallback copies, because the agent reads them with its new settings.
+func (r *Relay) reconfigureWithFiles(ctx context.Context, p *plan.Plan, c *diff.Change) (outcome *Outcome, err error) {
+	created, err := importer.WriteFallbackFiles(p, r.Host.Agent.RunDir)
+	if err == nil {
+		outcome, err = r.reconfigure(ctx, p, c)
+	}
+	if err != nil {
+		for _, path := range created {
+			err = errors.Join(err, os.Remove(path))
+		}
+	}
+	return outcome, err
 }
 
 // reconfigure runs the stages of Apply.

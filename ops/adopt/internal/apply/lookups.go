@@ -41,6 +41,9 @@ func (r *Relay) verifyPrepared(ctx context.Context, p *plan.Plan) error {
 	if err != nil {
 		return err
 	}
+	if err := r.verifyNewlyProxied(ctx, p); err != nil {
+		return err
+	}
 	return r.verifyLookups(ctx, p)
 }
 

@@ -99,7 +99,7 @@ func (r *Relay) stagesWhileRunning(ctx context.Context, p *plan.Plan, c *diff.Ch
 // removesTablesInUse reports whether processes that are running now may lose a table by a change. They keep the files that they
 // have opened, but not a proxied table.
 func removesTablesInUse(p *plan.Plan, c *diff.Change) bool {
-	if p.Baseline.IsUnfinished() || slices.ContainsFunc(p.Reversions, func(r plan.Reversion) bool { return r.Use.Proxied }) {
+	if p.Baseline.IsUnfinished() || p.LosesPrefix() || slices.ContainsFunc(p.Reversions, func(r plan.Reversion) bool { return r.Use.Proxied }) {
 		return true
 	}
 	if p.IsWayBack() {
@@ -116,6 +116,9 @@ func temporaryApprovals(p *plan.Plan) observe.Approvals {
 	approvals := maps.Clone(p.Baseline.TemporaryApprovals)
 	approvals.Add("proxy_read_maps", probeTable)
 	for _, t := range p.Tables {
+		if p.GainsPrefix(t) {
+			approvals.Add("proxy_read_maps", "proxy:"+strings.ReplaceAll(t.Name.String(), "$", "$$"))
+		}
 		for _, u := range t.Uses {
 			if t.AnsweredBy() != "" {
 				approvals.Add(u.ApprovalParam(), observe.RaftPrefix+t.AnsweredBy())
@@ -124,6 +127,9 @@ func temporaryApprovals(p *plan.Plan) observe.Approvals {
 				approvals.Add(u.ApprovalParam(), "proxy:"+strings.ReplaceAll(t.Name.String(), "$", "$$"))
 			}
 		}
+	}
+	for _, prefix := range p.Record.Prefixes {
+		approvals.Add("proxy_read_maps", "proxy:"+strings.ReplaceAll(prefix.Table, "$", "$$"))
 	}
 	for _, r := range p.Reversions {
 		if r.Use.Proxied {

@@ -109,6 +109,11 @@ func ForApply(ctx context.Context, p *plan.Plan, agent *client.Client, config St
 		return nil, err
 	}
 	steps.FileEdits = steps.carryOver.Descriptions
+	for _, t := range p.Tables {
+		if t.Fallback != nil && t.Fallback.IsFileOutdated() {
+			steps.FileEdits = append(steps.FileEdits, t.Name.Map+" to its fallback copy")
+		}
+	}
 	steps.Warnings = append(steps.Warnings, steps.carryOver.Warnings...)
 	return steps, nil
 }

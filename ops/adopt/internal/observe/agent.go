@@ -38,6 +38,8 @@ type Agent struct {
 	Status api.Status // zero if the agent has not answered
 	Err    error      // why it has not answered, or nil
 
+	HasFallbacks bool // it supports fallback copies
+
 	overridden []string // the names of the settings that its command line or environment gives, so that files have no effect
 }
 
@@ -58,7 +60,7 @@ func findAgent(ctx context.Context, config HostConfig, record *adopted.Record) A
 		ConfigFile: described.File,
 		AdoptFile:  described.AdoptFile,
 	}
-	return Agent{AgentPaths: paths, Status: status, overridden: described.Fixed}
+	return Agent{AgentPaths: paths, Status: status, HasFallbacks: described.HasFallbacks, overridden: described.Fixed}
 }
 
 // Table returns the description of a raft table, and whether the agent has it.

@@ -67,6 +67,13 @@ func (p *Plan) WantedBack() *Wanted {
 	}
 
 	p.addObsoleteSources(wanted)
+	for _, obsolete := range p.ObsoleteFallbacks() {
+		wanted.ObsoleteSettings = append(wanted.ObsoleteSettings, obsolete.setting())
+		if !p.Options.Apply {
+			wanted.Notes = append(wanted.Notes, fmt.Sprintf("afterwards, remove the source of %s from the agent's settings, drop that table, "+
+				"and delete %s, which has a copy of the server's password", obsolete.RaftTable, obsolete.Source.FallbackFile()))
+		}
+	}
 	for _, alias := range p.WayBack.aliases {
 		wanted.ObsoleteSettings = append(wanted.ObsoleteSettings, AliasSetting(alias))
 	}
@@ -96,6 +103,7 @@ func (p *Plan) Redirect(t *Table, path string) {
 func (p *Plan) chooseOriginals(aliases []api.Alias) error {
 	p.WayBack = &WayBack{renames: renames{}, keptMirrors: map[string]bool{}}
 	p.undoAssignments()
+	p.undoProxyPrefixes()
 	if live := p.Live(aliases); live.IsMigrated(p.Record) {
 		p.undoReversions(p.findReversions(live))
 	}

@@ -22,13 +22,17 @@ func (p *Plan) Load(ctx context.Context, postfix proxy.Postfix) error {
 		if t.SkipsEntries || t.StaysBecause != "" {
 			continue
 		}
+		if p.Options.Apply && p.keepsFallback(t) {
+			t.exclude(onServer, "")
+			continue
+		}
 		source, err := load.Table(ctx, postfix, t.Name, p.Baseline.UTF8())
 		switch {
 		case ctx.Err() != nil:
 			return ctx.Err()
 		case err != nil && load.IsServerTable(t.Name):
 			t.exclude(onServer, helpPassthrough)
-			t.Notes = append(t.Notes, err.Error())
+			t.whyNoSource = err.Error()
 		case err != nil:
 			t.exclude(fmt.Sprintf("its entries cannot be read: %v", err), "")
 		default:
@@ -39,7 +43,13 @@ func (p *Plan) Load(ctx context.Context, postfix proxy.Postfix) error {
 			}
 		}
 	}
-	return nil
+	p.planFallbacks()
+	for _, t := range p.Tables {
+		if t.whyNoSource != "" && t.Fallback == nil {
+			t.AddNote(t.whyNoSource)
+		}
+	}
+	return p.checkFallbackNames()
 }
 
 // decideByContent excludes a loaded table that must not become a raft table.

@@ -39,7 +39,7 @@ func (p *Plan) nameRaftTables() error {
 	}
 	for table := range p.Options.Names {
 		isRepeated := p.Options.Apply && p.isMigrated(table)
-		if t := p.byName[table]; (t == nil || t.RaftTable == "") && !isRepeated {
+		if t := p.byName[table]; (t == nil || t.RaftTable == "" && !p.mayGetFallback(t)) && !isRepeated {
 			return api.Errorf(api.Usage, "--name %s: no shareable table has this name", table)
 		}
 	}

@@ -75,7 +75,7 @@ func (p *Plan) checkExpressions(isSpelledOut map[string]bool) error {
 func (p *Plan) revert(o occurrence, aliases []api.Alias) error {
 	raftTable, isRaft := strings.CutPrefix(o.table, dict.RaftType+":")
 	if observe.IsListOfUnusedTables(o.place.Param) {
-		if isRaft {
+		if isRaft || p.isRecordedPrefix(o.place, o.mention) {
 			p.removeApproval(o)
 		}
 		return nil

@@ -106,7 +106,11 @@ func (o *overrider) giveOwnList(service, param string) string {
 	isChanged := false
 	for i, word := range words {
 		expanded := o.expand(service, word)
-		if mirrored := o.withMirrors(expanded); mirrored != expanded {
+		mirrored := o.withMirrors(expanded)
+		if service == "" {
+			mirrored = o.plan.withoutPrefixes(mirrored) // The commands that read this list cannot reach proxymap(8).
+		}
+		if mirrored != expanded {
 			words[i] = strings.ReplaceAll(observe.WithCommas(mirrored), "$", "$$")
 			isChanged = true
 		}

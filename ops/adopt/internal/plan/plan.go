@@ -6,6 +6,7 @@
 //  2. The tables of the baseline are found (find.go). Their types and parameters decide which can be migrated (policy.go, decide.go).
 //  3. Those get names (names.go), and the operator's choice applies (selection.go).
 //  4. Load reads their content, which decides about privacy and mirrors (content.go, mirrorchoice.go).
+//  5. The tables that stay on an SQL or LDAP server get fallback copies (fallback.go).
 //
 // Wanted then returns the configuration with the raft tables. Back and WantedBack do the same for the way back (back.go).
 package plan
@@ -114,6 +115,7 @@ func ForApply(host *observe.Host, options Options) (*Plan, error) {
 	// The baseline is derived from the record, so the record is completed first.
 	p.completeRecord()
 	p.undoAssignments()
+	p.undoProxyPrefixes()
 	p.undoReversions(p.reversionsToRepair())
 	if err := p.chooseTables(); err != nil {
 		return nil, err
@@ -123,6 +125,7 @@ func ForApply(host *observe.Host, options Options) (*Plan, error) {
 	p.planUpgrades()
 	p.ExcludeAliased(p.recordedAliases())
 	p.excludeUnsyncable()
+	p.planFallbacks()
 	return p, nil
 }
 

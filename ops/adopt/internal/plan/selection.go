@@ -68,10 +68,11 @@ func (p *Plan) resolveOnly() (map[*Table]bool, error) {
 			return nil, api.Errorf(api.Usage, "--only %s: no table or table parameter has this name", word)
 		}
 		for _, t := range tables {
-			if t.isNamedBy(word) && t.StaysBecause != "" {
+			if t.isNamedBy(word) && t.StaysBecause != "" && !p.mayGetFallback(t) {
 				return nil, api.Errorf(api.Usage, "--only %s: it cannot be shared: %s", word, t.StaysBecause)
 			}
 			chosen[t] = true
+			t.isChosen = true
 			t.chosenByName = t.chosenByName || t.isNamedBy(word)
 		}
 	}
@@ -90,7 +91,7 @@ func (p *Plan) recordException(word string) error {
 			Advise("migrate back with --leave, which writes the current entries to its file, and then repeat this command")
 	}
 	for _, t := range local {
-		if t.RaftTable != "" && !slices.Contains(p.Record.Excepted, t.Name.String()) {
+		if (t.RaftTable != "" || p.mayGetFallback(t)) && !slices.Contains(p.Record.Excepted, t.Name.String()) {
 			p.Record.Excepted = append(p.Record.Excepted, t.Name.String())
 		}
 	}

@@ -43,6 +43,9 @@ type Table struct {
 	// Mirror is the type:path of the mirror that some of its uses get, or empty.
 	Mirror string
 
+	// Fallback is the copy that answers for the table while its server fails, or nil.
+	Fallback *Fallback
+
 	// SkipsEntries is true if no entries are copied: for a cache, which Postfix fills itself, and on the way back for a table on
 	// a server.
 	SkipsEntries bool
@@ -60,7 +63,9 @@ type Table struct {
 	ProbeKeys    []string            // on the way back, the keys with which a table on a server was tested
 	IsAliasFile  bool                // the way back writes it in the format of aliases(5)
 
-	chosenByName bool // --only names the table itself, not just its parameter
+	whyNoSource  string // why its entries cannot be read from its server
+	isChosen     bool   // --only selects it
+	chosenByName bool   // --only names the table itself, not just its parameter
 }
 
 // AnsweredBy returns the raft table whose entries Postfix gets for this table after the migration, or "".

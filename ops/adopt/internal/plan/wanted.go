@@ -66,6 +66,7 @@ func (p *Plan) Wanted(tables []*Table) *Wanted {
 	b.addMirrors(tables)
 	if p.Options.Apply {
 		b.addUpgrades()
+		b.addFallbacks()
 	}
 
 	// The overrides are derived from the values with the new names, so they come last.

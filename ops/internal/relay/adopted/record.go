@@ -33,6 +33,12 @@ type Record struct {
 	// Aliases maps the type:name of an SQL or LDAP table to the raft table from which the agent answers under that name.
 	Aliases map[string]string
 
+	// Fallbacks maps the type:name of an SQL or LDAP table to the raft table with its fallback copy.
+	Fallbacks map[string]string
+
+	// Prefixes lists where those tables have got "proxy:".
+	Prefixes []Prefix
+
 	// Excepted lists the type:name of the tables that the operator has kept local with --except.
 	Excepted []string
 
@@ -85,6 +91,19 @@ type Assignment struct {
 	Value  string
 	Before string // the previous value, which is the default if main.cf did not set the parameter
 	IsNew  bool   // the place is an override that master.cf did not have, so Before is empty
+}
+
+// A Prefix says that the migration has put "proxy:" before a table, for its fallback copy. In proxy_read_maps, it may have added the table.
+type Prefix struct {
+	Place string
+	Table string // type:name, expanded
+}
+
+// AddPrefix records a prefix once.
+func (r *Record) AddPrefix(prefix Prefix) {
+	if !slices.Contains(r.Prefixes, prefix) {
+		r.Prefixes = append(r.Prefixes, prefix)
+	}
 }
 
 // AgentPaths says where the files of the instance's agent are. "postraft adopt --leave" needs them while the agent is down.
@@ -200,6 +219,8 @@ func (r *Record) MarkLeft() {
 	r.State = Left
 	r.Assignments = nil
 	clear(r.Aliases)
+	clear(r.Fallbacks)
+	r.Prefixes = nil
 	for i := range r.Replacements {
 		r.Replacements[i].IsUndone = true
 	}

@@ -35,7 +35,7 @@ func ReadRecord(configDir string) (*Record, error) {
 
 // ParseRecord parses a record. It skips the lines that it does not know, which a later version may have written.
 func ParseRecord(text []byte) *Record {
-	r := &Record{Mirrors: map[string]string{}, Aliases: map[string]string{}}
+	r := &Record{Mirrors: map[string]string{}, Aliases: map[string]string{}, Fallbacks: map[string]string{}}
 	var others []string
 	for line := range strings.Lines(strings.TrimPrefix(string(text), "\ufeff")) {
 		line = strings.TrimSpace(line)
@@ -80,6 +80,10 @@ func (r *Record) parseQuoted(keyword string, args []string) {
 		r.MarkActive(args[0], args[1])
 	case keyword == "alias" && len(args) == 2:
 		r.Aliases[args[0]] = args[1]
+	case keyword == "fallback" && len(args) == 2:
+		r.Fallbacks[args[0]] = args[1]
+	case keyword == "proxied" && len(args) == 2:
+		r.AddPrefix(Prefix{Place: args[0], Table: args[1]})
 	case keyword == "set" && len(args) == 2:
 		r.Assignments = append(r.Assignments, Assignment{Place: args[0], Value: args[1], IsNew: true})
 	case keyword == "set" && len(args) == 3:
@@ -165,6 +169,12 @@ func (r *Record) Bytes() []byte {
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.Aliases)) {
 		lines = append(lines, quotedLine("alias", name, r.Aliases[name]))
+	}
+	for _, name := range slices.Sorted(maps.Keys(r.Fallbacks)) {
+		lines = append(lines, quotedLine("fallback", name, r.Fallbacks[name]))
+	}
+	for _, prefix := range r.Prefixes {
+		lines = append(lines, quotedLine("proxied", prefix.Place, prefix.Table))
 	}
 	for _, a := range r.Assignments {
 		lines = append(lines, a.line())

@@ -37,6 +37,9 @@ type Settings struct {
 
 	Aliases proxy.Aliases
 
+	// Copies are the fallback copies of the host. It may be nil.
+	Copies Copies
+
 	// OwnSockets is true if the agent provides the proxymap service on sockets of its own.
 	OwnSockets bool
 

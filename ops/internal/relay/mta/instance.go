@@ -22,6 +22,9 @@ type Instance struct {
 	// neither the files nor the processes of Postfix.
 	agentIsApart bool
 
+	copies     Copies          // may be nil
+	usedCopies map[string]bool // by table
+
 	commands proxy.Postfix
 	postmap  *postmapReader
 	exists   map[string]bool   // by table
@@ -35,6 +38,8 @@ func (in inputs) newInstance(m model, mirrors map[string]string) *Instance {
 		Setup:        Setup{Config: config, Version: config.Value("mail_version"), Aliases: in.settings.Aliases, Mirrors: mirrors},
 		Snapshot:     m.snapshot,
 		agentIsApart: config.UsesOwnSockets(),
+		copies:       in.settings.Copies,
+		usedCopies:   map[string]bool{},
 		commands:     proxy.Commands(config.Dir()),
 		postmap:      newPostmapReader(config.Dir()),
 		exists:       make(map[string]bool),

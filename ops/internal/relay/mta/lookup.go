@@ -94,6 +94,9 @@ func (i *Instance) lookup(ctx context.Context, query route.Query) (route.Answer,
 		return route.Answer{}, errors.New("the key contains a NUL byte")
 	}
 
+	if proxied && !query.Direct && i.hasCopy(bare) {
+		return i.lookupOrUseCopy(ctx, bare, query.Key, i.flagsOf(query))
+	}
 	answer, err := i.lookupOther(ctx, bare, proxied, query.Key, i.flagsOf(query))
 	if strings.HasPrefix(conf.TrimDebug(bare), "unix:") {
 		// Only the name and home directory of an account matter for mail. The other fields are nobody's business.

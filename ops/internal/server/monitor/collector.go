@@ -54,6 +54,7 @@ func (c statusCollector) Collect(ch chan<- prometheus.Metric) {
 	writeNodeMetrics(out, status)
 	writeTaskMetrics(out, status)
 	writeTableMetrics(out, status)
+	writeFallbackMetrics(out, status.Fallbacks)
 	writeProxymapMetrics(out, status.Proxymap)
 }
 

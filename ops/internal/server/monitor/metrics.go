@@ -182,3 +182,17 @@ func writeRequestMetrics(w metricWriter, serviceLabel label, table proxy.TableCo
 	w.counter("denials_total", "Requests denied because the table is not approved for the service, or the service is read-only.",
 		table.Denied, serviceLabel, tableLabel)
 }
+
+// writeFallbackMetrics reports on the fallback copies of this relay.
+func writeFallbackMetrics(w metricWriter, states []api.FallbackState) {
+	for _, state := range states {
+		table := label{"table", state.Table}
+		w.flag("fallback_ready", "1 if the fallback copy of a Postfix table can answer.", state.Ready && !state.Distrusted, table)
+		w.flag("fallback_complete", "1 if a fallback copy also answers keys that it has not asked.", state.Ready && state.Incomplete == "", table)
+		w.flag("fallback_active", "1 if the last lookup in a table has found its server failing.", !state.FailingSince.IsZero(), table)
+
+		const lookupsHelp = "Lookups that needed a fallback copy, by result: answered or deferred."
+		w.counter("fallback_lookups_total", lookupsHelp, state.Answered, table, label{"result", "answered"})
+		w.counter("fallback_lookups_total", lookupsHelp, state.Deferred, table, label{"result", "deferred"})
+	}
+}

@@ -91,7 +91,7 @@ func (r *Reviewer) Check(ctx context.Context, viewer Viewer, names []string, own
 			return api.Review{}, fmt.Errorf("table %s: %w", name, dict.ErrNoTable)
 		}
 		if len(opened.instances) > 0 && !opened.Checks(name) && !isReported {
-			found.Problems = append(found.Problems, check.NotChecked(name, "no relay uses it in a known role", "name it in main.cf"))
+			found.Problems = append(found.Problems, r.notChecked(name))
 		}
 	}
 	if len(opened.instances) == 0 {
@@ -100,6 +100,7 @@ func (r *Reviewer) Check(ctx context.Context, viewer Viewer, names []string, own
 	if viewer.HasAllRights() {
 		found.Notices = append(found.Notices, opened.SlowTables(tables, names)...)
 		found.Notices = append(found.Notices, opened.MirrorAdvice(names)...)
+		found.Notices = append(found.Notices, r.fallbackNotices()...)
 	} else if len(names) == 0 && !viewer.IsRestricted() {
 		found.Notices = append(found.Notices, hostsNotChecked)
 	}

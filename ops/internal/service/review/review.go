@@ -15,6 +15,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/check"
 	"postraft/ops/internal/access/auth"
+	"postraft/ops/internal/relay/fallbacks"
 	"postraft/ops/internal/relay/mta"
 	"postraft/ops/internal/relay/site"
 	"postraft/ops/internal/stale/staleness"
@@ -35,6 +36,7 @@ type Config struct {
 	Logger  *slog.Logger
 
 	Staleness *staleness.Guard
+	Fallbacks *fallbacks.Keeper // may be nil
 }
 
 // A Reviewer serves the requests of one node. It is safe for concurrent use.

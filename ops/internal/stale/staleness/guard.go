@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"postraft/cluster"
+	"postraft/dict/fallback"
 	"postraft/dict/stale"
 	"postraft/fsm"
 	"postraft/ops/api"
@@ -44,7 +45,7 @@ const (
 	Reject Policy = "reject"
 )
 
-// Config is the configuration of a Guard. All fields are required.
+// Config is the configuration of a Guard. All fields but Copies are required.
 type Config struct {
 	Node    Node
 	Postfix *mta.Host
@@ -54,6 +55,9 @@ type Config struct {
 
 	// Mirrors returns the raft table of each mirror on this host, by its type:path.
 	Mirrors func() map[string]string
+
+	// Copies returns the fallback copies of this host. It may be nil.
+	Copies func() fallback.Copies
 
 	// Policy returns the current setting.
 	Policy func() Policy
@@ -142,7 +146,7 @@ func (g *Guard) CheckMiss(instance string, miss stale.Miss) error {
 	}
 
 	tables := g.config.Node.FSM().State()
-	dependsOn := plan.Rule.RejectsOrBounces(miss, tables, func() stale.Targets {
+	dependsOn := plan.Rule.RejectsOrBounces(miss, current.copies.Resolving(tables), func() stale.Targets {
 		return g.targets.get(current.setups[current.dirOf(instance)], plan, tables, func() stale.Targets { return plan.Rule.Targets(tables) })
 	})
 	if state, isStale := g.firstStale(dependsOn); isStale {

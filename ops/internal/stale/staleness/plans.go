@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/dict/fallback"
 	"postraft/dict/stale"
 	"postraft/ops/internal/relay/mta"
 	"postraft/ops/internal/stale/stalerule"
@@ -48,6 +49,7 @@ type plans struct {
 	// A plan is derived again only when one of these changes.
 	setups        map[string]mta.Setup // by directory
 	mirrors       map[string]string
+	copies        fallback.Copies
 	patternTables []string
 }
 
@@ -79,6 +81,14 @@ func (g *Guard) Rules() map[string]*stale.Rule {
 		rules[dir] = &plan.Rule
 	}
 	return rules
+}
+
+// Rule returns the rule of an instance, or nil if its configuration is unknown.
+func (g *Guard) Rule(instance string) *stale.Rule {
+	if plan := g.plans.Load().find(instance); plan != nil {
+		return &plan.Rule
+	}
+	return nil
 }
 
 // Covers reports whether the rule of some instance knows the uses of a raft table.
@@ -166,6 +176,9 @@ func (g *Guard) refresh(ctx context.Context, clients []string) {
 		mirrors:       g.config.Mirrors(),
 		patternTables: g.patternTables(),
 	}
+	if g.config.Copies != nil {
+		next.copies = g.config.Copies()
+	}
 	// The host warns about a fault of the files.
 	instances, _, _ := g.config.Postfix.LastGood(ctx, mta.InUse, next.mirrors)
 	if ctx.Err() != nil {
@@ -173,7 +186,7 @@ func (g *Guard) refresh(ctx context.Context, clients []string) {
 	}
 
 	hasSameSettings := next.policy == previous.policy && maps.Equal(next.mirrors, previous.mirrors) &&
-		slices.Equal(next.patternTables, previous.patternTables)
+		slices.Equal(next.patternTables, previous.patternTables) && maps.Equal(next.copies, previous.copies)
 	for _, instance := range instances {
 		dir := instance.Config.Dir()
 		if next.selected == "" {
@@ -211,8 +224,9 @@ func (p *plans) derive(instance *mta.Instance) *stalerule.Plan {
 		ReadSource:    instance.ReadSource,
 	}
 	plan := stalerule.Derive(input)
+	plan.AddCopies(input, p.copies)
 	if p.policy == Reject {
-		return &stalerule.Plan{LookedUp: plan.LookedUp, Covered: plan.Covered}
+		return plan.WithoutDeferrals()
 	}
 	return plan
 }

@@ -1,0 +1,183 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"runtime"
+	"time"
+
+	"postraft/dict/source"
+)
+
+// The size of the site in the scenario fallback.
+const (
+	panelMailboxes = 20_000
+	panelDomains   = 200
+
+	// shareWindow is how long the reader of the copies is watched.
+	shareWindow = time.Minute
+)
+
+// fallbackCopies measures a relay whose seven SQL tables have fallback copies.
+func fallbackCopies(b *bench) error {
+	if os.Geteuid() != 0 || !hasMariaDB() {
+		fmt.Fprintln(b.out, "LEFT OUT: this scenario needs root, mariadb-server and postfix-mysql")
+		return nil
+	}
+	b.messages = min(max(b.messages/3, 1), panelMailboxes/10-1) // Each message needs an alias of its own.
+	panel, err := b.startPanel("up", panelMailboxes)
+	if err != nil {
+		return err
+	}
+	if err := b.measureGrowthOfCopies(panel); err != nil {
+		return err
+	}
+	agents, err := b.startAgents(1)
+	if err != nil {
+		return err
+	}
+	up, err := b.startPanelRelay("up", panel, agents[0])
+	if err != nil {
+		return err
+	}
+	if err := b.measureReaderShare(agents[0]); err != nil {
+		return err
+	}
+	return b.measureMailWithCopies(panel, agents[0], up)
+}
+
+// measureMailWithCopies compares a relay whose server is up, one whose server is down, and one without copies, with the stock proxymap(8).
+func (b *bench) measureMailWithCopies(panel *panelDatabase, a *agent, up *contender) error {
+	stock, err := b.startPanelRelay("stock", panel, nil)
+	if err != nil {
+		return err
+	}
+	plain, err := b.startPanelRelay("plain", panel.withOtherFiles("plain"), a, "--repair")
+	if err != nil {
+		return err
+	}
+	doomed, err := b.startPanel("down", panelMailboxes)
+	if err != nil {
+		return err
+	}
+	down, err := b.startPanelRelay("down", doomed, a)
+	if err != nil {
+		return err
+	}
+	doomed.server.stop()
+
+	if err := b.measureInTurn([]*contender{stock, plain, up, down}); err != nil {
+		return err
+	}
+	b.row("relay", "messages", "ratio to proxy:mysql:")
+	b.row("stock proxy:mysql:", fmt.Sprintf("%.0f/s", median(stock.rates)))
+	for _, row := range []pairing{{name: "no copies", ours: plain}, {name: "copies, server up", ours: up}, {name: "copies, server down", ours: down}} {
+		b.row(row.name, fmt.Sprintf("%.0f/s", median(row.ours.rates)), ratio(row.ours.rates, stock.rates))
+		b.summary.add("proxy:mysql:, "+row.name, ratios(row.ours.rates, stock.rates))
+	}
+	return nil
+}
+
+// startPanelRelay starts a relay with the tables of a panel. Unless the agent is nil, it migrates the relay.
+func (b *bench) startPanelRelay(name string, panel *panelDatabase, a *agent, adoptArgs ...string) (*contender, error) {
+	if err := panel.writeFiles(); err != nil {
+		return nil, err
+	}
+	relay, err := b.startRelay(relayConfig{name: name, tablePrefix: "static:", proxymap: "proxymap", moreSettings: panel.settings()})
+	if err != nil {
+		return nil, err
+	}
+	if a != nil {
+		err = a.postraft(append([]string{"adopt", "--apply", "--yes", "--config-dir", relay.dir}, adoptArgs...)...)
+	}
+	return &contender{name: name, relay: relay}, err
+}
+
+// measureReaderShare prints for which share of the time the finished copies together keep a connection busy.
+func (b *bench) measureReaderShare(a *agent) error {
+	busy := func() (total time.Duration, err error) {
+		states, err := a.api.SourceStates(b.ctx)
+		for _, state := range states {
+			total += time.Duration(state.BusySeconds * float64(time.Second))
+		}
+		return total, err
+	}
+	before, err := busy()
+	if err != nil {
+		return err
+	}
+	b.sleep(shareWindow)
+	after, err := busy()
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(b.out, "The reader of all copies takes %.3f of one connection's time.\n", float64(after-before)/float64(shareWindow))
+	return nil
+}
+
+// measureGrowthOfCopies compares the cost of filling the copies of a panel with that for a tenth of its mailboxes and domains.
+func (b *bench) measureGrowthOfCopies(large *panelDatabase) error {
+	small, err := b.startPanel("small", panelMailboxes/10)
+	if err != nil {
+		return err
+	}
+	defer small.server.stop()
+	smallCost, err := b.fillCopies(small)
+	if err != nil {
+		return err
+	}
+	largeCost, err := b.fillCopies(large)
+	if err != nil {
+		return err
+	}
+	b.row("mailboxes", "queries for the copies", "memory of the reader")
+	b.row(panelMailboxes/10, smallCost.queries, fmt.Sprintf("%.1f MB", float64(smallCost.bytes)/1e6))
+	b.row(panelMailboxes, largeCost.queries, fmt.Sprintf("%.1f MB", float64(largeCost.bytes)/1e6))
+	b.row("ratio", fmt.Sprintf("%.1f", float64(largeCost.queries)/float64(smallCost.queries)),
+		fmt.Sprintf("%.1f", float64(largeCost.bytes)/float64(smallCost.bytes)))
+	return nil
+}
+
+type fillCost struct {
+	queries int
+	bytes   uint64
+}
+
+// fillCopies fills the copies of a panel in this process, as an agent would.
+func (b *bench) fillCopies(panel *panelDatabase) (fillCost, error) {
+	if err := panel.writeFiles(); err != nil {
+		return fillCost{}, err
+	}
+	queriesBefore, err := panel.countQueries()
+	if err != nil {
+		return fillCost{}, err
+	}
+	heapBefore := liveHeap()
+
+	var probers []*source.Prober
+	for name := range panelQueries() {
+		from, err := source.Parse("fallback:" + panel.table(name))
+		if err != nil {
+			return fillCost{}, err
+		}
+		prober := &source.Prober{}
+		for !prober.Progress().IsFinished {
+			if _, err := prober.Read(b.ctx, from, nil, nil); err != nil {
+				return fillCost{}, err
+			}
+		}
+		probers = append(probers, prober)
+	}
+
+	bytes := liveHeap() - heapBefore
+	runtime.KeepAlive(probers)
+	queries, err := panel.countQueries()
+	return fillCost{queries: queries - queriesBefore, bytes: bytes}, err
+}
+
+func liveHeap() uint64 {
+	runtime.GC()
+	var stats runtime.MemStats
+	runtime.ReadMemStats(&stats)
+	return stats.HeapAlloc
+}

@@ -1,0 +1,175 @@
+package sources
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"postraft/cmd/internal/kit"
+	"postraft/dict/testkit"
+	"postraft/ops/api"
+)
+
+// An sqlRelay is a running Postfix with an agent. None of its tables can become a source.
+type sqlRelay struct {
+	t       *testing.T
+	server  *sqlServer
+	postfix *kit.Postfix
+	agent   *kit.Agent
+	smtp    string
+}
+
+func startSQLRelay(t *testing.T) *sqlRelay {
+	r := &sqlRelay{t: t, postfix: kit.NewPostfix(t), server: startMariaDB(t), smtp: testkit.FreePort(t)}
+	r.server.exec(mailSchema()...)
+	for name, query := range map[string]string{
+		"domains":  "SELECT 1 FROM zone WHERE name = '%s' AND is_on = 1 UNION SELECT 1 FROM twin WHERE name = '%s'",
+		"boxes":    "SELECT 1 FROM box WHERE address = '%s' AND state > 0 LIMIT 1",
+		"twins":    "SELECT DISTINCT address FROM box, twin WHERE name = '%d' AND address = CONCAT('%u', '@', base)",
+		"routes":   "SELECT hop FROM vacant WHERE name = '%s'",
+		"excepted": "SELECT hop FROM vacant WHERE name = '%d'",
+	} {
+		kit.WriteSettled(t, r.file(name+".cf"), loginOf(r.server, "mail")+"query = "+query+"\n")
+	}
+	kit.WriteSettled(t, r.file("main.cf"), r.postfix.BaseSettings()+`compatibility_level = 3.6
+myhostname = mx.test
+mydestination =
+mynetworks = 192.0.2.1
+alias_maps =
+local_recipient_maps =
+inet_protocols = ipv4
+smtpd_peername_lookup = no
+relay_transport = discard
+sql = mysql:$config_directory
+relay_domains = ${sql}/domains.cf
+relay_recipient_maps = proxy:${sql}/boxes.cf
+virtual_alias_maps =
+    # alias domains
+    ${sql}/twins.cf
+transport_maps = ${sql}/routes.cf
+smtp_generic_maps = ${sql}/excepted.cf
+proxy_read_maps = $relay_recipient_maps $relay_domains
+`)
+	kit.WriteSettled(t, r.file("master.cf"), r.smtp+` inet n - n - - smtpd
+cleanup unix n - n - 0 cleanup
+qmgr unix n - n 300 1 qmgr
+rewrite unix - - n - - trivial-rewrite
+bounce unix - - n - 0 bounce
+defer unix - - n - 0 bounce
+trace unix - - n - 0 bounce
+discard unix - - n - - discard
+smtp unix - - n - - smtp
+anvil unix - - n - 1 anvil
+proxymap unix - - n - - proxymap
+proxywrite unix - - n - 1 proxymap
+postlog unix-dgram n - n - 1 postlogd
+`)
+	r.postfix.Start()
+
+	r.agent = kit.NewCluster(t, kit.ClusterConfig{Size: 1, Program: kit.Program(t, "postraft")})[0]
+	kit.WriteSettled(t, r.agent.Path("postraft.cf"), "")
+	r.agent.Args = append(r.agent.Args, "--config", r.agent.Path("postraft.cf"), "--postfix-config", r.postfix.Config())
+	r.agent.Start()
+	r.agent.AwaitReady(1)
+	return r
+}
+
+func (r *sqlRelay) file(name string) string {
+	return filepath.Join(r.postfix.Config(), name)
+}
+
+func (r *sqlRelay) adopt(args ...string) string {
+	r.t.Helper()
+	return r.agent.Must("", append([]string{"adopt", "--apply", "--yes", "--config-dir", r.postfix.Config()}, args...)...)
+}
+
+func (r *sqlRelay) configuration() string {
+	r.t.Helper()
+	mainCF, err := os.ReadFile(r.file("main.cf"))
+	kit.Must(r.t, err)
+	masterCF, err := os.ReadFile(r.file("master.cf"))
+	kit.Must(r.t, err)
+	return string(mainCF) + string(masterCF)
+}
+
+// send returns an error unless the first refusal of a message, or else its acceptance, has a code.
+func (r *sqlRelay) send(to, code string) error {
+	conn, err := net.Dial("tcp", r.smtp)
+	if err != nil {
+		return err
+	}
+	commands := []string{"HELO far.test", "MAIL FROM:<stranger@far.test>", "RCPT TO:<" + to + ">"}
+	if code == "250" {
+		commands = append(commands, "DATA", "Subject: test\r\n\r\n.")
+	}
+	replies, err := kit.Dialog(conn, commands...)
+	if err == nil && !strings.HasPrefix(replies[len(replies)-1], code) {
+		err = fmt.Errorf("%s: got %q, want %s", to, replies, code)
+	}
+	return err
+}
+
+// wantOutage ensures that known mail is accepted, and that an unknown recipient is deferred.
+func (r *sqlRelay) wantOutage() {
+	r.t.Helper()
+	kit.Must(r.t, errors.Join(r.send("ann@example.com", "250"), r.send("ann+x@twin.example", "451"), r.send("ann@twin.example", "250"),
+		r.send("nobody@example.com", "451")))
+}
+
+// TestFallback_Site follows a relay from its migration through failures of its database and its agent, and back.
+func TestFallback_Site(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	r := startSQLRelay(t)
+	before := r.configuration()
+	out := r.adopt("--except", "smtp_generic_maps")
+	for _, want := range []string{"without the agent, known mail flows", "excepted.cf (it has no fallback copy)"} {
+		if !strings.Contains(out, want) || !strings.Contains(r.agent.Must("", "status"), want) {
+			t.Errorf("adopt or status does not say %q:\n%s", want, out)
+		}
+	}
+	if again := r.adopt(); !strings.Contains(again, "nothing to change") {
+		t.Errorf("a second run says:\n%s", again)
+	}
+
+	// A healthy site gets the answers of its server.
+	r.server.exec("INSERT INTO box VALUES ('new@example.com', 'x', 1)")
+	kit.Must(t, errors.Join(r.send("new@example.com", "250"), r.send("nobody@example.com", "550")))
+
+	kit.Must(t, r.server.cmd.Process.Signal(syscall.SIGSTOP))
+	r.wantOutage()
+	r.server.kill()
+	r.wantOutage()
+	if trace, _ := r.agent.Command("", "route", "ann@twin.example"); !strings.Contains(trace, "fallback copy") ||
+		!strings.Contains(trace, "ann@example.com") {
+		t.Errorf("route says:\n%s", trace)
+	}
+
+	r.agent.End(syscall.SIGTERM)
+	testkit.Eventually(t, "the standby answers", func() error { return r.send("ann@example.com", "250") })
+	r.wantOutage()
+
+	r.server.start()
+	r.agent.Start()
+	r.agent.AwaitReady(1)
+	r.adopt("--leave")
+	if after := r.configuration(); after != before {
+		t.Errorf("after the way back:\n%s\nbefore:\n%s", after, before)
+	}
+	if files, _ := filepath.Glob(r.file("*fallback*")); len(files) > 0 {
+		t.Errorf("the passwords are still in %q", files)
+	}
+	r.agent.AwaitStatus("the copies are gone", func(status api.Status) error {
+		isAboutCopy := func(warning string) bool { return strings.Contains(warning, "fallback") }
+		if len(status.Tables)+len(status.Fallbacks) > 0 || slices.ContainsFunc(status.Warnings, isAboutCopy) {
+			return fmt.Errorf("%+v", status)
+		}
+		return nil
+	})
+}

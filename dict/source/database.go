@@ -1,0 +1,35 @@
+package source
+
+import (
+	"fmt"
+	"strings"
+)
+
+// Database describes the server of an SQL or LDAP source or of a fallback copy, without passwords. It returns "" for other sources, and
+// if the file cannot be read.
+func (s Source) Database() string {
+	var f *file
+	switch {
+	case s.IsFallback():
+		f, _, _ = s.openFallback()
+	case s.IsServer():
+		f, _ = s.open()
+	}
+	if f == nil {
+		return ""
+	}
+	if f.kind == kindLDAP {
+		return "the LDAP server " + f.publicHosts()
+	}
+	return fmt.Sprintf("the %s database %s on %s", f.kind, f.databaseName(), f.publicHosts())
+}
+
+// publicHosts returns the hosts of a file, without the logins and parameters in their URIs.
+func (f *file) publicHosts() string {
+	var hosts []string
+	for _, host := range f.login.hosts() {
+		host, _, _ = strings.Cut(urlLogin.ReplaceAllString(host, "://"), "?")
+		hosts = append(hosts, host)
+	}
+	return strings.Join(hosts, " ")
+}

@@ -1,0 +1,144 @@
+package apply
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+	"time"
+
+	"postraft/fsm"
+	"postraft/ops/adopt/internal/load"
+	"postraft/ops/adopt/internal/plan"
+	"postraft/ops/adopt/internal/rollout"
+	"postraft/ops/api"
+	"postraft/ops/internal/relay/adopted"
+	"postraft/ops/tables"
+)
+
+// Postfix does not depend on a fallback copy while its server works. So a copy that cannot be filled fails no migration, and is only
+// reported.
+
+// fillTimeout limits the wait for the agent to fill the copies.
+const fillTimeout = 5 * time.Minute
+
+// verifyNewlyProxied fails if proxymap(8) cannot use a table that other daemons have opened so far, for example because its socket is
+// only in their chroot directory. The copy would hide that from a lookup, so the agent is asked too.
+func (r *Relay) verifyNewlyProxied(ctx context.Context, p *plan.Plan) error {
+	keys := []string{"postraft@example.invalid"}
+	for _, t := range p.Tables {
+		name := t.Name.String()
+		wasProxied := slices.ContainsFunc(p.Record.Prefixes, func(prefix adopted.Prefix) bool { return prefix.Table == name })
+		if !p.GainsPrefix(t) || wasProxied {
+			continue
+		}
+		start := time.Now()
+		_, err := load.Postfix(ctx, r.postfix, "proxy:"+name, keys)
+		if err == nil && !r.hasFailedSince(ctx, name, start) {
+			continue
+		}
+		if _, err := load.Postfix(ctx, r.postfix, name, keys); err == nil {
+			return fmt.Errorf("proxymap(8) cannot use %s; see the mail log, or leave the table out with --except", name)
+		}
+	}
+	return nil
+}
+
+// hasFailedSince reports whether the agent has found the server of a table failing after some time.
+func (r *Relay) hasFailedSince(ctx context.Context, table string, start time.Time) bool {
+	status, err := r.config.Agent.Status(ctx)
+	return err == nil && slices.ContainsFunc(status.Fallbacks, func(state api.FallbackState) bool {
+		return state.Table == table && state.FailingSince.After(start)
+	})
+}
+
+// awaitFallbacks returns when the copies of a plan can answer, or cannot be filled now. It returns notes about the latter.
+func (r *Relay) awaitFallbacks(ctx context.Context, p *plan.Plan) (notes []string) {
+	ctx, cancel := context.WithTimeout(ctx, fillTimeout)
+	defer cancel()
+	isAnnounced := false
+	for _, t := range p.Tables {
+		if t.Fallback == nil || r.isFilled(ctx, t) {
+			continue
+		}
+		if !isAnnounced {
+			r.config.OnStage("wait for the fallback copies")
+			isAnnounced = true
+		}
+		if err := r.fill(ctx, t); err != nil {
+			notes = append(notes, fmt.Sprintf("the fallback copy of %s cannot answer yet: %v; the agent keeps trying, "+
+				"and postraft status shows its state", t.Name, err))
+		}
+	}
+	return notes
+}
+
+// fill makes the reader of a copy synchronize it until it is finished. That also shows the reader's errors.
+func (r *Relay) fill(ctx context.Context, t *plan.Table) error {
+	for {
+		_, err := r.config.Agent.SyncSource(ctx, t.Fallback.RaftTable, tables.ImportOptions{}, func(int64) {})
+		switch {
+		case r.isFilled(ctx, t):
+			return nil
+		case ctx.Err() != nil:
+			return fmt.Errorf("it was not filled within %v", fillTimeout)
+		case err != nil:
+			return err
+		}
+		select {
+		case <-time.After(200 * time.Millisecond):
+		case <-ctx.Done():
+		}
+	}
+}
+
+func (r *Relay) isFilled(ctx context.Context, t *plan.Table) bool {
+	status, err := r.config.Agent.Status(ctx)
+	return err == nil && slices.ContainsFunc(status.Fallbacks, func(state api.FallbackState) bool {
+		return state.Copy == t.Fallback.RaftTable && state.Ready
+	})
+}
+
+// removeFallbacks deletes the files of obsolete copies, which have passwords, and drops those copies that no other relay has a source
+// for. It returns notes about failures.
+func (r *Relay) removeFallbacks(ctx context.Context, p *plan.Plan, obsolete []plan.Fallback) (notes []string) {
+	deadline := time.Now().Add(forgetTimeout)
+	for _, f := range obsolete {
+		isFileInUse := slices.ContainsFunc(p.Tables, func(t *plan.Table) bool {
+			return t.Fallback != nil && t.Name == f.Source.FallbackFor()
+		})
+		if !isFileInUse {
+			if err := os.Remove(f.Source.FallbackFile()); err != nil && !errors.Is(err, fs.ErrNotExist) {
+				notes = append(notes, fmt.Sprintf("delete the copy of the server's password yourself: %v", err))
+			}
+		}
+		if err := r.dropUnusedCopy(ctx, f.RaftTable, deadline); err != nil {
+			notes = append(notes, fmt.Sprintf("the fallback copy %s was not dropped: %v; unless another relay uses it, "+
+				"run: postraft table drop %[1]s", f.RaftTable, err))
+		}
+	}
+	return notes
+}
+
+// dropUnusedCopy drops a copy, unless some node still has its source at a deadline.
+func (r *Relay) dropUnusedCopy(ctx context.Context, table string, deadline time.Time) error {
+	if r.Host.Agent.Err != nil || r.Host.Agent.Status.Leader == "" {
+		return errors.New("the cluster is unavailable")
+	}
+	err := rollout.Retry(ctx, time.Until(deadline), func() error {
+		if err := r.config.Agent.ForgetSource(ctx, table); api.HasKind(err, api.Refused) {
+			return err
+		}
+		return nil
+	})
+	if err != nil {
+		return nil // The copy is still needed.
+	}
+	err = r.config.Agent.AlterTable(ctx, &fsm.Drop{Table: table}, true)
+	if api.HasKind(err, api.NoTable) {
+		return nil
+	}
+	return err
+}

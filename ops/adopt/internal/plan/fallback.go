@@ -1,0 +1,208 @@
+package plan
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+
+	"postraft/dict"
+	"postraft/dict/source"
+	"postraft/ops/adopt/internal/load"
+	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/api"
+	"postraft/ops/internal/relay/adopted"
+)
+
+// An SQL or LDAP table that stays on its server gets a fallback copy. main.cf keeps its name, with proxy: in front (proxyprefix.go), and the
+// agent gets a source:
+//
+//	source = fallback.alias.3f9c01=fallback:mysql:/etc/postfix/alias.cf
+//
+// The name of the raft table depends on the query and the hosts. So relays share a copy only if both are equal, without asking each other.
+
+// fallbackPrefix starts the name of a copy, unless the operator has chosen one.
+const fallbackPrefix = "fallback."
+
+// A Fallback is the fallback copy of one table.
+type Fallback struct {
+	RaftTable string
+
+	// Source has the text for the agent's duplicate of Postfix's file. That text is empty if the file cannot be read now.
+	Source source.Source
+}
+
+func (f Fallback) setting() observe.AgentSetting {
+	return observe.AgentSetting{Name: "source", Value: f.RaftTable + "=" + f.Source.String()}
+}
+
+// IsFileOutdated reports whether the agent's duplicate exists, and has to be replaced.
+func (f Fallback) IsFileOutdated() bool {
+	present, err := os.ReadFile(f.Source.FallbackFile())
+	return err == nil && f.Source.Text != "" && string(present) != f.Source.Text
+}
+
+// recordedFallback returns the copy that an earlier run has given a table.
+func (p *Plan) recordedFallback(table string) (Fallback, bool) {
+	raft := p.Record.Fallbacks[table]
+	from, err := source.Parse("fallback:" + table)
+	return Fallback{RaftTable: raft, Source: from}, raft != "" && err == nil
+}
+
+// keepsFallback reports whether a table that has a copy should not become a source. A repeated migration must not change how a healthy
+// site answers, so the operator has to ask for that: with --only and its name, or with a file with a query for all entries.
+func (p *Plan) keepsFallback(t *Table) bool {
+	_, hasCopy := p.recordedFallback(t.Name.String())
+	_, err := os.Stat(t.Name.Map + source.CopySuffix)
+	return hasCopy && !t.chosenByName && err != nil
+}
+
+// ExcludeDiffering leaves those SQL and LDAP tables on their servers whose sources have failed the comparison with Postfix.
+func (p *Plan) ExcludeDiffering() {
+	for _, t := range p.Shared() {
+		if !t.NeedsSource() || t.Check.Equal() || t.Conflict != nil || t.chosenByName || !p.canAddFallbacks() {
+			continue
+		}
+		t.AddNote(fmt.Sprintf("it cannot become a source, because %s; the raft table %s is not used, and can be dropped",
+			t.Check.Failure(), t.RaftTable))
+		t.exclude(onServer, "")
+		t.Check = nil
+	}
+	p.planFallbacks()
+}
+
+// mayGetFallback reports whether a table is of a kind that can have a copy. A migration by hand sets none up.
+func (p *Plan) mayGetFallback(t *Table) bool {
+	return p.Options.Apply && load.IsServerTable(t.Name)
+}
+
+func (p *Plan) canAddFallbacks() bool {
+	return p.Options.Apply && p.Observed.Agent.HasFallbacks && p.Observed.Agent.WhyReadOnly("source") == ""
+}
+
+// planFallbacks sets the Fallback of each table. It is called again whenever a table may have been excluded.
+func (p *Plan) planFallbacks() {
+	for _, t := range p.Tables {
+		t.Fallback = nil
+		if p.mayGetFallback(t) && p.wantsFallback(t) && len(p.usesOfCopy(t)) > 0 {
+			p.planFallback(t)
+		}
+	}
+}
+
+// wantsFallback reports whether the operator's choice allows a copy, and no alias answers for the table.
+func (p *Plan) wantsFallback(t *Table) bool {
+	name := t.Name.String()
+	hasAlias := p.Record.Aliases[name] != "" || p.Options.Alias && t.RaftTable != ""
+	for _, alias := range p.Observed.Agent.Status.Aliases {
+		hasAlias = hasAlias || alias.Name == name
+	}
+	if hasAlias || slices.Contains(p.Record.Excepted, name) {
+		return false
+	}
+	if _, hasCopy := p.recordedFallback(name); hasCopy {
+		return true
+	}
+	return p.canAddFallbacks() && !p.Options.Repair && (len(p.Options.Only) == 0 || t.isChosen)
+}
+
+func (p *Plan) planFallback(t *Table) {
+	recorded, hasCopy := p.recordedFallback(t.Name.String())
+	hasPasswords := slices.ContainsFunc(t.Uses, func(u *Use) bool { return u.hasPasswords })
+	from, err := source.NewFallback(t.Name, source.FallbackOptions{HasSecretValues: hasPasswords})
+	var name string
+	if err == nil {
+		name, err = p.fallbackName(t, from)
+	}
+	switch {
+	case err == nil:
+		t.Fallback = &Fallback{RaftTable: name, Source: from}
+	case hasCopy:
+		t.Fallback = &recorded
+		t.AddNote(fmt.Sprintf("its fallback copy keeps its settings: %v", err))
+	default:
+		t.AddNote(fmt.Sprintf("it gets no fallback copy: %v", err))
+	}
+}
+
+// fallbackName returns the name of the raft table for a copy.
+func (p *Plan) fallbackName(t *Table, from source.Source) (string, error) {
+	if chosen := p.Options.Names[t.Name.String()]; chosen != "" && t.RaftTable == "" {
+		return chosen, dict.CheckTableName(chosen)
+	}
+	prefix := p.Options.Prefix + fallbackPrefix
+	if recorded := p.Record.Fallbacks[t.Name.String()]; recorded != "" && !strings.HasPrefix(recorded, prefix) {
+		return recorded, nil
+	}
+	described, err := from.FallbackCopy("")
+	if err != nil {
+		return "", err
+	}
+	digest := sha256.Sum256([]byte(described.Definition + described.Server + t.Name.Map))
+	name := fmt.Sprintf("%s%.80s.%.3x", prefix, candidateNames(t.Name)[0], digest)
+	return name, dict.CheckTableName(name)
+}
+
+// checkFallbackNames returns an error if a copy would replace the entries of a raft table that is not a copy.
+func (p *Plan) checkFallbackNames() error {
+	for _, t := range p.Tables {
+		name := t.Name.String()
+		if t.Fallback == nil || t.Fallback.RaftTable != p.Options.Names[name] || t.Fallback.RaftTable == p.Record.Fallbacks[name] {
+			continue
+		}
+		if p.Observed.Agent.HasTable(t.Fallback.RaftTable) {
+			return api.Errorf(api.Usage, "--name %s: it gets a fallback copy, but the raft table %s exists", name, t.Fallback.RaftTable).
+				Advise("choose another name")
+		}
+	}
+	return nil
+}
+
+// addFallbacks asks for the copies, and takes those from the agent that the plan no longer has.
+func (b *builder) addFallbacks() {
+	p := b.plan
+	record := b.wanted.Record
+	clear(record.Fallbacks)
+	hasNewCopy := false
+	for _, t := range p.Tables {
+		if t.Fallback == nil {
+			continue
+		}
+		record.Fallbacks[t.Name.String()] = t.Fallback.RaftTable
+		if setting := t.Fallback.setting(); !p.Observed.FileHas(p.Observed.Agent.SettingsFile(), setting) {
+			b.wanted.addSetting(setting)
+			hasNewCopy = true
+		}
+	}
+	if hasNewCopy {
+		b.wanted.Notes = append(b.wanted.Notes, "a fallback copy answers only while its server fails; "+
+			"to see why a table is not a source instead, run: postraft source check TABLE")
+	}
+	for _, obsolete := range p.ObsoleteFallbacks() {
+		b.wanted.ObsoleteSettings = append(b.wanted.ObsoleteSettings, obsolete.setting())
+	}
+	b.addProxyPrefixes()
+}
+
+// ObsoleteFallbacks returns the recorded copies that neither the plan nor another instance of this host needs.
+func (p *Plan) ObsoleteFallbacks() []Fallback {
+	var obsolete []Fallback
+	for _, table := range slices.Sorted(maps.Keys(p.Record.Fallbacks)) {
+		recorded, isValid := p.recordedFallback(table)
+		t := p.byName[table]
+		isKept := t != nil && t.Fallback != nil && t.Fallback.RaftTable == recorded.RaftTable
+		if isValid && !isKept && !p.isCopyOfOtherInstance(table, recorded.RaftTable) {
+			obsolete = append(obsolete, recorded)
+		}
+	}
+	return obsolete
+}
+
+func (p *Plan) isCopyOfOtherInstance(table, raft string) bool {
+	return slices.ContainsFunc(adopted.Store(p.Observed.AgentDataDir()).Instances(), func(dir string) bool {
+		record, err := adopted.ReadRecord(dir)
+		return dir != p.Baseline.Dir() && err == nil && record.State != adopted.Left && record.Fallbacks[table] == raft
+	})
+}

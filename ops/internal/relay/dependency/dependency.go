@@ -1,0 +1,182 @@
+// Package dependency works out whether a Postfix instance handles known mail without the quorum, without the agent, and without each of
+// its databases. One table that fails defers all mail that needs it, so the answer names every table that is in the way.
+package dependency
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"postraft/dict"
+	"postraft/dict/maincf"
+	"postraft/dict/source"
+	"postraft/ops/api"
+	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/internal/relay/mta"
+	"postraft/ops/route/conf"
+)
+
+// An Instance is a Postfix instance with what the agent provides for it.
+type Instance struct {
+	mta.Setup
+
+	// HasStandby says that the front end answers from a copy of the tables while the agent is down.
+	HasStandby bool
+
+	Fallbacks []api.FallbackState
+	Sources   map[string]source.Source // those of this relay, by raft table
+
+	// MaxStaleness returns how long a raft table answers without a leader. Zero means no limit.
+	MaxStaleness func(table string) time.Duration
+}
+
+// An obstacleSet has the obstacles to one dependency, by table.
+type obstacleSet map[string]api.Obstacle
+
+// add records an obstacle. One that defers mail takes precedence over one that only delays its delivery.
+func (s obstacleSet) add(obstacle api.Obstacle) {
+	known, isKnown := s[obstacle.Table]
+	if !isKnown || known.DelaysOnly && !obstacle.DelaysOnly {
+		s[obstacle.Table] = obstacle
+	}
+}
+
+// Of returns the dependencies of an instance: the quorum, the agent, and then its databases.
+func Of(instance Instance) []api.Dependency {
+	quorum := obstacleSet{}
+	agent := obstacleSet{}
+	databases := map[string]obstacleSet{}
+	for _, service := range instance.Config.UsedServices() {
+		for _, use := range service.Tables() {
+			if use.Write || use.Parameter == "fast_flush_domains" || !instance.delivers(service) {
+				continue // No message depends on these.
+			}
+			instance.checkQuorum(use, quorum)
+			instance.checkAgent(service, use, agent)
+			if database := instance.databaseOf(use); database != "" {
+				if databases[database] == nil {
+					databases[database] = obstacleSet{}
+				}
+				instance.checkDatabase(service, use, databases[database])
+			}
+		}
+	}
+
+	dependencies := []api.Dependency{instance.describe(api.WithoutQuorum, quorum), instance.describe(api.WithoutAgent, agent)}
+	for _, database := range slices.Sorted(maps.Keys(databases)) {
+		dependencies = append(dependencies, instance.describe(database, databases[database]))
+	}
+	return dependencies
+}
+
+func (i Instance) describe(without string, obstacles obstacleSet) api.Dependency {
+	dependency := api.Dependency{Instance: i.Config.Dir(), Without: without}
+	for _, table := range slices.Sorted(maps.Keys(obstacles)) {
+		dependency.Obstacles = append(dependency.Obstacles, obstacles[table])
+	}
+	return dependency
+}
+
+// delivers reports whether a service takes part in the usual way of a message. Most sites have virtual(8) in master.cf without using it.
+func (i Instance) delivers(service *conf.Service) bool {
+	transport, _, _ := strings.Cut(i.Config.Value("virtual_transport"), ":")
+	return service.Command() != "virtual" || i.Config.Transport(transport) == service
+}
+
+func (i Instance) checkQuorum(use catalog.Use, obstacles obstacleSet) {
+	table := i.RaftTable(use.Table)
+	if table == "" {
+		return
+	}
+	if limit := i.MaxStaleness(table); limit > 0 {
+		obstacles.add(api.Obstacle{Table: use.Table, Reason: "it stops answering after max_staleness, " + dict.FormatDuration(limit)})
+	}
+}
+
+func (i Instance) checkAgent(service *conf.Service, use catalog.Use, obstacles obstacleSet) {
+	switch {
+	case !isProxied(service, use):
+	case i.RaftTable(use.Table) != "" && !i.HasStandby:
+		obstacles.add(api.Obstacle{Table: use.Table, Reason: "the front end has no --standby"})
+	case i.Config.UsesOwnSockets():
+		obstacles.add(api.Obstacle{Table: use.Table, Reason: "the agent provides the proxymap service"})
+	}
+}
+
+func isProxied(service *conf.Service, use catalog.Use) bool {
+	return dict.TrimProxy(use.Table) != use.Table && !service.OpensDirectly(use.Parameter)
+}
+
+// databaseOf returns the description of the SQL or LDAP server behind a table, or "" if there is none.
+func (i Instance) databaseOf(use catalog.Use) string {
+	if raftTable := i.RaftTableBehind(use.Table); raftTable != "" {
+		return i.Sources[raftTable].Database()
+	}
+	name := dict.TrimProxy(use.Table)
+	kind, _, _ := strings.Cut(name, ":")
+	if !slices.Contains([]string{"mysql", "pgsql", "ldap"}, kind) {
+		return ""
+	}
+	from, _ := source.Parse("fallback:" + name) // Without a file, the source describes no database.
+	return cmp.Or(from.Database(), fmt.Sprintf("a %s server whose settings the agent cannot read", kind))
+}
+
+func (i Instance) checkDatabase(service *conf.Service, use catalog.Use, obstacles obstacleSet) {
+	if i.RaftTableBehind(use.Table) != "" {
+		return
+	}
+	name := dict.TrimProxy(use.Table)
+	if reason := i.whyFails(service, use); reason != "" {
+		receives := slices.Contains([]string{"postscreen", "smtpd", "pickup", "cleanup", "trivial-rewrite"}, service.Command())
+		obstacles.add(api.Obstacle{Table: name, Reason: reason, DelaysOnly: !receives})
+	}
+}
+
+// whyFails returns why a daemon's lookups in a table on a server can fail for known mail, or "" if its fallback copy prevents that.
+func (i Instance) whyFails(service *conf.Service, use catalog.Use) string {
+	name := dict.TrimProxy(use.Table)
+	index := slices.IndexFunc(i.Fallbacks, func(state api.FallbackState) bool { return state.Table == name })
+	switch {
+	case service.OpensDirectly(use.Parameter):
+		return service.Command() + "(8) reads the server itself"
+	case index < 0:
+		return "it has no fallback copy"
+	case name == use.Table:
+		return use.Parameter + " lacks proxy: before it"
+	}
+
+	state := i.Fallbacks[index]
+	switch {
+	case !state.Ready:
+		return "its fallback copy is not filled yet"
+	case state.Distrusted:
+		return "its fallback copy differs from this relay's server"
+	case state.Incomplete != "":
+		return "its fallback copy answers only the keys that it has asked, because " + state.Incomplete
+	case catalog.Of(use).Values == catalog.Password:
+		return "its fallback copy has no passwords"
+	default:
+		return ""
+	}
+}
+
+// HasStandby reports whether master.cf runs a front end with --standby.
+func HasStandby(master maincf.Master) bool {
+	return slices.ContainsFunc(master.Services, func(service maincf.Service) bool { return slices.Contains(service.Arguments, "--standby") })
+}
+
+// Notes returns the notes for the status, given the result of Of. There are none for an instance without a database.
+func Notes(dependencies []api.Dependency) []string {
+	isDatabase := func(d api.Dependency) bool { return d.Without != api.WithoutQuorum && d.Without != api.WithoutAgent }
+	if !slices.ContainsFunc(dependencies, isDatabase) {
+		return nil
+	}
+	var notes []string
+	for _, d := range dependencies {
+		notes = append(notes, "Postfix in "+d.Instance+": "+d.String())
+	}
+	return notes
+}

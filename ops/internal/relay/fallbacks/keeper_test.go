@@ -1,0 +1,123 @@
+package fallbacks_test
+
+import (
+	"context"
+	"iter"
+	"sync"
+	"testing"
+	"time"
+
+	"postraft/dict/fallback"
+	"postraft/dict/source"
+	"postraft/dict/stale"
+	"postraft/dict/testkit"
+	"postraft/ops/internal/relay/fallbacks"
+	"postraft/proxy"
+)
+
+const table = "mysql:/etc/postfix/boxes.cf"
+
+// A cluster stands for the raft table of one copy, and for its reader.
+type cluster struct {
+	mu       sync.Mutex
+	entries  map[string]string
+	reported []string
+	syncs    uint64
+}
+
+func (c *cluster) Lookup(_ string, key []byte) (value []byte, found bool, err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	text, found := c.entries[string(key)]
+	return []byte(text), found, nil
+}
+
+func (c *cluster) Entries(string) iter.Seq2[[]byte, []byte] {
+	return func(func(key, value []byte) bool) {}
+}
+
+func (c *cluster) set(key, value string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.entries[key] = value
+}
+
+func (c *cluster) report(_ context.Context, _ string, keys []string) (uint64, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.reported = append(c.reported, keys...)
+	c.syncs++
+	return c.syncs, nil
+}
+
+// withKeeper runs a test on the simulated clock, with a copy that finds nothing.
+func withKeeper(t *testing.T, test func(*fallbacks.Keeper, *cluster)) {
+	testkit.InBubble(t, func(t *testing.T) {
+		from, err := source.Parse("fallback:" + table)
+		if err != nil {
+			t.Fatal(err)
+		}
+		from.Text = "query = SELECT 1 FROM box WHERE address = '%s'"
+		c := &cluster{entries: map[string]string{"{user}@{domain}": "NOKEY"}}
+		keeper := fallbacks.New(fallbacks.Config{
+			Sources:         func() map[string]source.Source { return map[string]source.Source{"copy": from} },
+			State:           func(string) (fallback.Tables, error) { return c, nil },
+			Rule:            func(string) *stale.Rule { return nil },
+			Report:          c.report,
+			IsReaderFailing: func(string) bool { return false },
+			UseOf:           func(fallback.Copy) proxy.CopyUse { return proxy.CopyUse{} },
+		})
+		keeper.Refresh()
+		c.set("{definition}", keeper.Copies()[table].Definition)
+
+		ctx, stop := context.WithCancel(t.Context())
+		var running sync.WaitGroup
+		running.Go(func() { keeper.Run(ctx) })
+		defer running.Wait()
+		defer stop()
+		test(keeper, c)
+	})
+}
+
+func findLive(keeper *fallbacks.Keeper, key string) {
+	keeper.Compare(keeper.Copies()[table], []byte(key), fallback.Answer{Found: true, Value: "1"})
+}
+
+// TestKeeper_LaggingCopy ensures that a contradicted answer is withheld and reported, until the reader has corrected it.
+func TestKeeper_LaggingCopy(t *testing.T) {
+	withKeeper(t, func(keeper *fallbacks.Keeper, c *cluster) {
+		findLive(keeper, "new@a.test")
+		if answer, err := keeper.Lookup(table, []byte("new@a.test")); err == nil {
+			t.Errorf("the copy answers %+v", answer)
+		}
+		time.Sleep(1500 * time.Millisecond)
+		c.set("new@a.test", "OK 1")
+		if len(c.reported) != 1 {
+			t.Errorf("reported: %q", c.reported)
+		}
+
+		time.Sleep(time.Minute)
+		findLive(keeper, "new@a.test")
+		time.Sleep(time.Minute)
+		if answer, err := keeper.Lookup(table, []byte("new@a.test")); !answer.Found {
+			t.Errorf("got %+v, %v", answer, err)
+		}
+	})
+}
+
+// TestKeeper_OtherDatabase ensures that a relay stops using a copy whose reader does not see what the relay sees, even through an outage.
+func TestKeeper_OtherDatabase(t *testing.T) {
+	withKeeper(t, func(keeper *fallbacks.Keeper, _ *cluster) {
+		findLive(keeper, "ours@a.test")
+		time.Sleep(time.Minute)
+		if _, err := keeper.Lookup(table, []byte("other@a.test")); err != nil {
+			t.Errorf("after one difference: %v", err)
+		}
+
+		findLive(keeper, "ours@a.test")
+		time.Sleep(time.Hour)
+		if answer, err := keeper.Lookup(table, []byte("other@a.test")); err == nil || !keeper.States()[0].Distrusted {
+			t.Errorf("the copy answers %+v", answer)
+		}
+	})
+}

@@ -1,0 +1,97 @@
+package fallbacks
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"postraft/ops/api"
+)
+
+// States returns the state of each copy, sorted by its Postfix table.
+func (k *Keeper) States() []api.FallbackState {
+	copies := k.Copies()
+	var states []api.FallbackState
+	for _, name := range slices.Sorted(maps.Keys(copies)) {
+		c := copies[name]
+		use := k.config.UseOf(c)
+		state := api.FallbackState{
+			Table:        name,
+			Copy:         c.Table,
+			Distrusted:   c.IsDistrusted,
+			FailingSince: use.FailingSince,
+			Answered:     use.Answered,
+			Deferred:     use.Deferred,
+		}
+		if tables, err := k.config.State(c.Table); err == nil {
+			stored := c.State(tables)
+			state.Ready = stored.IsFinished
+			state.Incomplete = stored.Incomplete
+		}
+		states = append(states, state)
+	}
+	return states
+}
+
+// AddTo completes the status of the agent.
+func (k *Keeper) AddTo(status *api.Status) {
+	status.Fallbacks = k.States()
+	for _, warning := range slices.Concat(k.outageWarnings(status.Fallbacks), k.fileWarnings(), distrustWarnings(status.Fallbacks)) {
+		status.AddWarning(warning)
+	}
+}
+
+// outageWarnings returns one warning for all copies that are in use, because their tables usually fail together.
+func (k *Keeper) outageWarnings(states []api.FallbackState) []api.Warning {
+	var tables []string
+	since := time.Now()
+	for _, state := range states {
+		isInUse := state.Ready && !state.Distrusted && !state.FailingSince.IsZero()
+		// Postfix notices that a server is back only with the next lookup, but the reader does so by itself.
+		if !isInUse || !k.config.IsReaderFailing(state.Copy) && !k.hasFailedRecently(state) {
+			continue
+		}
+		tables = append(tables, state.Table)
+		if state.FailingSince.Before(since) {
+			since = state.FailingSince
+		}
+	}
+	if len(tables) == 0 {
+		return nil
+	}
+	text := fmt.Sprintf("a server fails, so fallback copies answer for %s; see the mail log", strings.Join(tables, ", "))
+	return []api.Warning{{Kind: api.WarnFallback, Since: since, Text: text}}
+}
+
+// fileWarnings returns a warning for each of Postfix's files that has changed since the agent got its duplicate.
+func (k *Keeper) fileWarnings() []api.Warning {
+	var warnings []api.Warning
+	sources := k.config.Sources()
+	for _, table := range slices.Sorted(maps.Keys(sources)) {
+		if from := sources[table]; from.IsFallbackOutdated() {
+			text := from.FallbackFor().Map + " has changed, but its fallback copy still uses the previous settings; " +
+				"run: postraft adopt --apply --repair"
+			warnings = append(warnings, api.Warning{Kind: api.WarnFallback, Table: table, Text: text})
+		}
+	}
+	return warnings
+}
+
+func distrustWarnings(states []api.FallbackState) []api.Warning {
+	var warnings []api.Warning
+	for _, state := range states {
+		if state.Distrusted {
+			text := fmt.Sprintf("the fallback copy of %s is not used, because this relay gets other answers from the server than the "+
+				"copy's reader does; if the relays have different databases, run: postraft adopt --apply --name %[1]s=NEW-NAME", state.Table)
+			warnings = append(warnings, api.Warning{Kind: api.WarnFallback, Table: state.Copy, Text: text})
+		}
+	}
+	return warnings
+}
+
+// hasFailedRecently reports whether a lookup has needed the copy within the last minute.
+func (k *Keeper) hasFailedRecently(state api.FallbackState) bool {
+	return time.Since(k.config.UseOf(k.Copies()[state.Table]).LastUsed) < time.Minute
+}

@@ -1,0 +1,147 @@
+package sourcesync
+
+import (
+	"context"
+	"errors"
+	"iter"
+	"time"
+
+	"postraft/dict/source"
+	"postraft/fsm"
+	"postraft/ops/api"
+	"postraft/ops/internal/service"
+	"postraft/ops/tables"
+	"postraft/proxy"
+)
+
+// A fallback copy is synchronized like any other source: it has one reader, standbys that can take over, and the same warnings. It differs
+// in three ways:
+//
+//   - A sync does only a part of the work, which the next one continues; see source.Prober.
+//   - The copy must say what the server says, so no guard holds a change back. Postfix already gets the new answers from the server.
+//   - A site has many copies on one server, so all that a node defines share one budget of time.
+
+const (
+	// fallbackCostFactor keeps the copies below a tenth of one connection's time, with a margin for pings and early syncs.
+	fallbackCostFactor = 12
+
+	// maxFallbackInterval limits the pause after a sync that was slow for a passing reason.
+	maxFallbackInterval = 5 * time.Minute
+)
+
+// A fallbackReport has keys for which a relay has got another answer from the server than from the copy.
+type fallbackReport struct {
+	Table string   `json:"table"`
+	Keys  []string `json:"keys"`
+}
+
+// FallbackSources returns the sources of this node that fill fallback copies, by table.
+func (s *Syncer) FallbackSources() map[string]source.Source {
+	sources := map[string]source.Source{}
+	for table, own := range s.ownSources() {
+		if own.table.Source.IsFallback() {
+			sources[table] = own.table.Source
+		}
+	}
+	return sources
+}
+
+// syncFallback is syncOnce for a fallback copy. state is the state before the read.
+func (s *Syncer) syncFallback(ctx context.Context, svc *service.Service, own *ownSource, opts tables.ImportOptions,
+	state *fsm.State) (service.Result, error) {
+	name := own.table.Table
+	var stored iter.Seq2[[]byte, []byte]
+	if current, exists := state.Table(name); exists {
+		stored = current.Permanent().All()
+	}
+	from := own.table.Source
+	from.Pool = &own.pool
+	from.Memory = s.config.Budget.NewReservation("")
+	defer from.Memory.Release()
+	reading, err := runAbandonable(ctx, &s.reads, name, func() (*source.Reading, error) {
+		return own.prober.Read(ctx, from, stored, PostmapFinder(proxy.Commands(own.postfixConfigDir)))
+	})
+	if refusal := from.Memory.Err(); refusal != nil {
+		return service.Result{}, api.Classify(refusal)
+	}
+	if err != nil {
+		return service.Result{}, ClassifyError(err)
+	}
+	own.recordRound(len(s.FallbackSources()))
+
+	opts.Way = fsm.WayServer
+	opts.UTF8 = true
+	opts.Force = true
+	request := service.NewImportRequest(name, opts)
+	request.OverrideSource = true
+	request.ReadAt = state
+	request.If = tables.IfNoChangeSince(name, state.Index, isSync)
+	return s.importEntries(ctx, svc, request, reading.All())
+}
+
+// A fallbackPace has what decides the interval of a copy.
+type fallbackPace struct {
+	copies     int // the number of copies that share the time
+	isFinished bool
+
+	// These are the times for which the last two syncs have used the connection. The first pass counts as none.
+	busy, busyBefore time.Duration
+}
+
+// recordRound records that the prober has read the server.
+func (o *ownSource) recordRound(copies int) {
+	progress := o.prober.Progress()
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	next := fallbackPace{copies: copies, isFinished: progress.IsFinished, busyBefore: o.pace.busy}
+	if o.pace.isFinished {
+		next.busy = progress.Busy
+	}
+	o.pace = next
+}
+
+// fallbackInterval returns the time from the start of a successful sync of a copy to the start of the next. The first pass has no pauses,
+// and a single slow sync does not delay the next.
+func (o *ownSource) fallbackInterval() time.Duration {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	switch {
+	case !o.pace.isFinished:
+		return 0
+	case !o.table.IsAdaptive:
+		return o.table.Every
+	}
+	interval := fallbackCostFactor * time.Duration(o.pace.copies) * min(o.pace.busy, o.pace.busyBefore)
+	return min(max(interval.Round(time.Second/10), minAdaptiveInterval), maxFallbackInterval)
+}
+
+// ReportToReader makes the reader of a copy look at some keys in its next sync. It returns the number of syncs that the reader has made.
+func (c *Coordinator) ReportToReader(ctx context.Context, table string, keys []string) (syncs uint64, err error) {
+	reader, isAssigned := c.site.Load().sources[table].reader()
+	if !isAssigned {
+		return 0, errors.New("the copy has no reader")
+	}
+	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	defer cancel()
+	answered, err := c.ask(ctx, reader.ID, question{Report: &fallbackReport{Table: table, Keys: keys}})
+	if err != nil {
+		return 0, err
+	}
+	return answered.Syncs, nil
+}
+
+// takeReport answers a question with a fallbackReport.
+func (c *Coordinator) takeReport(report fallbackReport) answer {
+	own := c.syncer.ownSources()[report.Table]
+	if own == nil {
+		return answer{}
+	}
+	own.prober.Report(report.Keys)
+	return answer{Syncs: own.prober.Progress().Rounds}
+}
+
+// IsReaderFailing reports whether the reader of a table cannot read its source, or hangs. It does not block.
+func (c *Coordinator) IsReaderFailing(table string) bool {
+	reader, isAssigned := c.site.Load().sources[table].reader()
+	return isAssigned && (reader.IsOverdue || reader.cannotRead())
+}

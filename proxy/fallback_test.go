@@ -1,0 +1,203 @@
+package proxy_test
+
+import (
+	"context"
+	"io"
+	"iter"
+	"net"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"postraft/dict/fallback"
+	"postraft/dict/stale"
+	"postraft/dict/testkit"
+	"postraft/proxy"
+)
+
+// twoCopies implements proxy.Fallbacks for the tables mysql:aliases and mysql:boxes, which are on one server. Both copies know only
+// ann@a.test, and the second table decides about recipients.
+type twoCopies struct{}
+
+func (twoCopies) Copies() fallback.Copies {
+	return fallback.Copies{
+		"mysql:aliases": {Table: "aliases", Definition: "q", Server: "db"},
+		"mysql:boxes":   {Table: "boxes", Definition: "q", Server: "db"},
+	}
+}
+
+func (c twoCopies) State(string) (fallback.Tables, error) { return c, nil }
+
+func (twoCopies) Lookup(_ string, key []byte) (value []byte, found bool, err error) {
+	entries := map[string]string{"{definition}": "q", "{control}": "control@a.test", "{user}@{domain}": "NOKEY", "@{domain}": "NOKEY",
+		"ann@a.test": "OK copied"}
+	text, found := entries[string(key)]
+	return []byte(text), found, nil
+}
+
+func (twoCopies) Entries(string) iter.Seq2[[]byte, []byte] {
+	return func(func(key, value []byte) bool) {}
+}
+
+func (twoCopies) Rule(string) *stale.Rule {
+	both := []string{"aliases", "boxes"}
+	return &stale.Rule{WithCopies: &stale.Rule{Copies: both, Deciders: map[string]stale.Decider{"mysql:boxes": {DependsOn: both}}}}
+}
+
+// A stockDatabase implements proxy.Passthrough. It finds every key but the catch-all, and takes a minute for slow@a.test.
+type stockDatabase struct {
+	isRefusing atomic.Bool
+	isHanging  atomic.Bool
+	requests   atomic.Int64
+}
+
+func (d *stockDatabase) Forward(ctx context.Context, dst, request []byte) ([]byte, error) {
+	d.requests.Add(1)
+	start := time.Now()
+	isSlow := strings.Contains(string(request), "slow@")
+	for d.isHanging.Load() || isSlow && time.Since(start) < time.Minute {
+		select {
+		case <-time.After(100 * time.Millisecond):
+		case <-ctx.Done():
+			return dst, ctx.Err()
+		}
+	}
+	reply := "status|0|value|live||"
+	if d.isRefusing.Load() {
+		reply = "status|2|value|||"
+	} else if strings.Contains(string(request), "\x00@") {
+		reply = "status|1|value|||"
+	}
+	return append(dst, strings.ReplaceAll(reply, "|", "\x00")...), nil
+}
+
+// A pipeListener accepts one connection in memory, so that the server can run on the simulated clock.
+type pipeListener struct {
+	connCh chan net.Conn
+	close  func()
+}
+
+func (l pipeListener) Accept() (net.Conn, error) {
+	if conn, ok := <-l.connCh; ok {
+		return conn, nil
+	}
+	return nil, net.ErrClosed
+}
+
+func (l pipeListener) Close() error {
+	l.close()
+	return nil
+}
+
+func (pipeListener) Addr() net.Addr { return &net.UnixAddr{} }
+
+// The replies of the tests.
+const (
+	fromServer = "status|0|value|live||"
+	fromCopy   = "status|0|value|copied||"
+	noKey      = "status|1|value|||"
+	retry      = "status|2|value|||"
+)
+
+// withCopies runs a test on the simulated clock. Its function want makes a lookup, checks the reply, and returns how long that took.
+func withCopies(t *testing.T, test func(db *stockDatabase, want func(table, key, reply string) time.Duration)) {
+	testkit.InBubble(t, func(t *testing.T) {
+		db := &stockDatabase{}
+		svc := &proxy.Service{Passthrough: db}
+		svc.Approve(proxy.ParseApproval("proxy:mysql:aliases proxy:mysql:boxes"))
+		client, accepted := net.Pipe()
+		listener := pipeListener{connCh: make(chan net.Conn, 1)}
+		listener.close = sync.OnceFunc(func() { close(listener.connCh) })
+		listener.connCh <- accepted
+
+		ctx, stop := context.WithCancel(t.Context())
+		var serving sync.WaitGroup
+		serving.Go(func() { proxy.New(proxy.Config{Fallbacks: twoCopies{}, NoEventLoop: true}).Serve(ctx, listener, svc) })
+		defer time.Sleep(time.Minute) // The server's timers expire.
+		defer serving.Wait()
+		defer stop()
+		defer client.Close()
+
+		test(db, func(table, key, want string) time.Duration {
+			t.Helper()
+			start := time.Now()
+			request := "request|lookup|table|mysql:" + table + "|flags|16384|key|" + key + "||"
+			if _, err := io.WriteString(client, strings.ReplaceAll(request, "|", "\x00")); err != nil {
+				t.Fatal(err)
+			}
+			buffer := make([]byte, 100)
+			n, err := client.Read(buffer)
+			if got := strings.ReplaceAll(string(buffer[:n]), "\x00", "|"); got != want {
+				t.Fatalf("%s in %s: got %s (%v), want %s", key, table, got, err, want)
+			}
+			return time.Since(start)
+		})
+	})
+}
+
+// TestFallback_Refused ensures that the copy answers at once while the server fails, that it rejects no recipient, and that the first lookup
+// after a quiet time finds the server again.
+func TestFallback_Refused(t *testing.T) {
+	withCopies(t, func(db *stockDatabase, want func(table, key, reply string) time.Duration) {
+		want("boxes", "ann@a.test", fromServer)
+		want("boxes", "@a.test", noKey)
+
+		db.isRefusing.Store(true)
+		want("boxes", "Ann@a.test", fromCopy)
+		want("boxes", "new@a.test", noKey)
+		want("boxes", "@a.test", retry)
+		want("boxes", "josé@a.test", retry)
+		before := db.requests.Load()
+		want("boxes", "ann@a.test", fromCopy)
+		if db.requests.Load() != before {
+			t.Error("a server that is known to fail was asked again at once")
+		}
+
+		db.isRefusing.Store(false)
+		time.Sleep(time.Hour)
+		want("boxes", "new@a.test", fromServer)
+		want("boxes", "@a.test", noKey)
+	})
+}
+
+// TestFallback_ReturnWithinSearch ensures that a recipient whom a copy has missed is not rejected by a server that has just returned.
+func TestFallback_ReturnWithinSearch(t *testing.T) {
+	withCopies(t, func(db *stockDatabase, want func(table, key, reply string) time.Duration) {
+		db.isRefusing.Store(true)
+		want("aliases", "new@a.test", noKey)
+		db.isRefusing.Store(false)
+		want("boxes", "@a.test", retry)
+	})
+}
+
+// TestFallback_Hang ensures that a server which hangs delays one lookup, and not one in each of its tables, and that it is not flooded.
+func TestFallback_Hang(t *testing.T) {
+	withCopies(t, func(db *stockDatabase, want func(table, key, reply string) time.Duration) {
+		db.isHanging.Store(true)
+		took := want("aliases", "ann@a.test", fromCopy) + want("boxes", "ann@a.test", fromCopy)
+		if took > 10*time.Second {
+			t.Errorf("the lookups have taken %v", took)
+		}
+		for range 3600 {
+			time.Sleep(time.Second)
+			want("boxes", "ann@a.test", fromCopy)
+		}
+		if requests := db.requests.Load(); requests > 10 {
+			t.Errorf("%d requests have reached the stock service within an hour", requests)
+		}
+
+		db.isHanging.Store(false)
+		time.Sleep(time.Second)
+		want("aliases", "ann@a.test", fromServer)
+	})
+}
+
+// TestFallback_SlowQuery ensures that a slow lookup gets the server's answer, as long as the server answers others.
+func TestFallback_SlowQuery(t *testing.T) {
+	withCopies(t, func(_ *stockDatabase, want func(table, key, reply string) time.Duration) {
+		want("boxes", "slow@a.test", fromServer)
+		want("boxes", "ann@a.test", fromServer)
+	})
+}

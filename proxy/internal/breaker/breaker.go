@@ -1,0 +1,106 @@
+// Package breaker has a circuit breaker for the lookups on one server.
+//
+// A Breaker is open after a failure. Lookups then use a fallback copy instead of waiting for the server, and start a trial now and then.
+// A trial that succeeds closes the Breaker. There are no trials without lookups, so an idle relay does not load a server that is in trouble.
+package breaker
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	// trialInterval is the least time between the starts of two trials.
+	trialInterval = time.Second
+
+	// trialWait is how long the lookup that starts a trial waits for it. So the first lookup after a quiet time finds a server that is back.
+	trialWait = 250 * time.Millisecond
+
+	// firstTrialLimit is how long a trial may hang. Each one that is abandoned may block a process of the stock proxymap(8) until the
+	// server is back, and master(8) limits their number. So the limit doubles each time.
+	firstTrialLimit = time.Minute
+	maxTrialLimit   = time.Hour
+)
+
+// A Trial reports whether a server works. It must return when ctx ends.
+type Trial func(ctx context.Context) bool
+
+// A Runner calls a function in a goroutine whose owner waits for it.
+type Runner func(work func(ctx context.Context))
+
+// A Breaker is closed in its zero value. It is safe for concurrent use.
+type Breaker struct {
+	openedAt atomic.Pointer[time.Time] // nil while the Breaker is closed
+
+	mu         sync.Mutex // guards the fields below
+	isInTrial  bool
+	lastTrial  time.Time
+	trialLimit time.Duration
+}
+
+// Open records a failure.
+func (b *Breaker) Open() {
+	b.openedAt.CompareAndSwap(nil, new(time.Now()))
+}
+
+// OpenSince returns when the Breaker has opened, or the zero time if it is closed.
+func (b *Breaker) OpenSince() time.Time {
+	if openedAt := b.openedAt.Load(); openedAt != nil {
+		return *openedAt
+	}
+	return time.Time{}
+}
+
+// IsOpen reports whether the server is known to fail.
+func (b *Breaker) IsOpen() bool {
+	return b.openedAt.Load() != nil
+}
+
+// Retry starts a trial if one is due, and waits briefly for its result. It reports whether the Breaker is closed.
+func (b *Breaker) Retry(run Runner, trial Trial) bool {
+	limit, isDue := b.beginTrial()
+	if !isDue {
+		return !b.IsOpen()
+	}
+	doneCh := make(chan struct{})
+	run(func(ctx context.Context) {
+		defer close(doneCh)
+		ctx, cancel := context.WithTimeout(ctx, limit)
+		defer cancel()
+		succeeded := trial(ctx)
+		b.endTrial(succeeded, ctx.Err() == context.DeadlineExceeded)
+	})
+	select {
+	case <-doneCh:
+	case <-time.After(trialWait):
+	}
+	return !b.IsOpen()
+}
+
+func (b *Breaker) beginTrial() (limit time.Duration, isDue bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.isInTrial || time.Since(b.lastTrial) < trialInterval {
+		return 0, false
+	}
+	b.isInTrial = true
+	b.lastTrial = time.Now()
+	b.trialLimit = max(b.trialLimit, firstTrialLimit)
+	return b.trialLimit, true
+}
+
+func (b *Breaker) endTrial(succeeded, hasTimedOut bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.isInTrial = false
+	switch {
+	case succeeded:
+		b.openedAt.Store(nil)
+		b.lastTrial = time.Time{} // The next failure may concern only one key, and must then end at once.
+		b.trialLimit = 0
+	case hasTimedOut:
+		b.trialLimit = min(2*b.trialLimit, maxTrialLimit)
+	}
+}
