@@ -12,10 +12,10 @@ import (
 )
 
 const (
-	// putsPerTime scales the option --time to the puts of one round, so that the default gives a minute in all.
-	putsPerTime = 8
+	// trickleFactor is how many times longer than the option --time a round of trickle lasts. It makes only one put a second.
+	trickleFactor = 8
 
-	// settleFactor scales that option to the wait for the work that follows an import, such as the writing of the standby copy.
+	// settleFactor is how many times --time is waited for the work that follows an import, such as the writing of the standby copy.
 	settleFactor = 4
 
 	fanoutAgents = 5
@@ -40,9 +40,9 @@ func (b *bench) withPrograms(name, bin string) (*bench, error) {
 
 // A usage is what some agents have consumed.
 type usage struct {
-	cpu         time.Duration
-	writeCalls  float64 // bytes passed to write(2), also for sockets
-	writtenDisk float64 // bytes sent to the disk, in whole pages
+	cpu          time.Duration
+	bytesWritten float64 // bytes passed to write(2), also for sockets
+	bytesToDisk  float64 // bytes sent to the disk, in whole pages
 }
 
 func usageOf(agents []*agent) usage {
@@ -56,9 +56,9 @@ func usageOf(agents []*agent) usage {
 			fmt.Sscan(line, &name, &value)
 			switch name {
 			case "wchar:":
-				total.writeCalls += value
+				total.bytesWritten += value
 			case "write_bytes:":
-				total.writtenDisk += value
+				total.bytesToDisk += value
 			}
 		}
 	}
@@ -67,59 +67,59 @@ func usageOf(agents []*agent) usage {
 
 // A costComparison has one cluster of each version, and what they have consumed in each round.
 type costComparison struct {
-	ours, theirs             []*agent
-	oursRounds, theirsRounds []usage
+	current, baseline             []*agent
+	currentRounds, baselineRounds []usage
 }
 
 // startBoth starts one cluster of each version, in the subdirectories with the given suffix.
 func startBoth(b *bench, suffix string, agents int) (*costComparison, error) {
 	c := &costComparison{}
-	current, err := b.withPrograms("current"+suffix, b.bin)
+	currentBench, err := b.withPrograms("current"+suffix, b.bin)
 	if err != nil {
 		return nil, err
 	}
-	if c.ours, err = current.startAgents(agents); err != nil {
+	if c.current, err = currentBench.startAgents(agents); err != nil {
 		return nil, err
 	}
-	earlier, err := b.withPrograms("baseline"+suffix, b.baselineBin)
+	baselineBench, err := b.withPrograms("baseline"+suffix, b.baselineBin)
 	if err != nil {
 		return nil, err
 	}
-	c.theirs, err = earlier.startAgents(agents)
+	c.baseline, err = baselineBench.startAgents(agents)
 	return c, err
 }
 
 // onBoth does the same work with the first agent of each cluster.
 func (c *costComparison) onBoth(work func(*agent) error) error {
-	if err := work(c.ours[0]); err != nil {
+	if err := work(c.current[0]); err != nil {
 		return err
 	}
-	return work(c.theirs[0])
+	return work(c.baseline[0])
 }
 
 // measure records what both clusters consume during one round.
 func (c *costComparison) measure(round func() error) error {
-	ours, theirs := usageOf(c.ours), usageOf(c.theirs)
+	current, baseline := usageOf(c.current), usageOf(c.baseline)
 	if err := round(); err != nil {
 		return err
 	}
-	c.oursRounds = append(c.oursRounds, usageOf(c.ours).since(ours))
-	c.theirsRounds = append(c.theirsRounds, usageOf(c.theirs).since(theirs))
+	c.currentRounds = append(c.currentRounds, usageOf(c.current).since(current))
+	c.baselineRounds = append(c.baselineRounds, usageOf(c.baseline).since(baseline))
 	return nil
 }
 
 func (u usage) since(start usage) usage {
-	return usage{cpu: u.cpu - start.cpu, writeCalls: u.writeCalls - start.writeCalls, writtenDisk: u.writtenDisk - start.writtenDisk}
+	return usage{cpu: u.cpu - start.cpu, bytesWritten: u.bytesWritten - start.bytesWritten, bytesToDisk: u.bytesToDisk - start.bytesToDisk}
 }
 
 // print prints the totals of all rounds, divided by count. Totals include rare work, which a median would hide.
 func (c *costComparison) print(b *bench, name string, count int) {
-	ours, theirs := average(c.oursRounds, count), average(c.theirsRounds, count)
+	current, baseline := average(c.currentRounds, count), average(c.baselineRounds, count)
 	b.row(name,
-		fmt.Sprintf("%v, %.2f", round3(ours.cpu), float64(ours.cpu)/float64(theirs.cpu)),
-		fmt.Sprintf("%.0f, %.2f", ours.writtenDisk, ours.writtenDisk/theirs.writtenDisk),
-		fmt.Sprintf("%.0f, %.2f", ours.writeCalls, ours.writeCalls/theirs.writeCalls))
-	b.summary.add("the baseline's CPU time, "+name, []float64{float64(ours.cpu) / float64(theirs.cpu)})
+		fmt.Sprintf("%v, %.2f", round3(current.cpu), float64(current.cpu)/float64(baseline.cpu)),
+		fmt.Sprintf("%.0f, %.2f", current.bytesToDisk, current.bytesToDisk/baseline.bytesToDisk),
+		fmt.Sprintf("%.0f, %.2f", current.bytesWritten, current.bytesWritten/baseline.bytesWritten))
+	b.summary.add("the baseline's CPU time, "+name, []float64{float64(current.cpu) / float64(baseline.cpu)})
 }
 
 func printCostHeader(b *bench, subject string) {
@@ -131,8 +131,8 @@ func average(rounds []usage, count int) usage {
 	var mean usage
 	for _, round := range rounds {
 		mean.cpu += round.cpu / time.Duration(count)
-		mean.writeCalls += round.writeCalls / float64(count)
-		mean.writtenDisk += round.writtenDisk / float64(count)
+		mean.bytesWritten += round.bytesWritten / float64(count)
+		mean.bytesToDisk += round.bytesToDisk / float64(count)
 	}
 	return mean
 }
@@ -142,7 +142,7 @@ func trickle(b *bench) error {
 	if !b.hasBaseline() {
 		return nil
 	}
-	putsPerRound := max(int(putsPerTime*b.time/time.Second), 1)
+	putsPerRound := max(int(trickleFactor*b.time/time.Second), 1)
 	printCostHeader(b, "each put, with entries")
 	for _, size := range []int{entries, million} {
 		c, err := startBoth(b, fmt.Sprint(size), 1)
@@ -167,7 +167,7 @@ func trickle(b *bench) error {
 	return nil
 }
 
-// putEachSecond adds some entries to both clusters. first numbers their keys.
+// putEachSecond adds count entries to both clusters, one each second. Their keys are numbered from first.
 func (c *costComparison) putEachSecond(b *bench, first, count int) error {
 	for i := range count {
 		key := fmt.Appendf(nil, "added%d@example.com", first+i)
@@ -180,7 +180,8 @@ func (c *costComparison) putEachSecond(b *bench, first, count int) error {
 	return nil
 }
 
-// fanout imports new tables into a small cluster. Each node of a large one has the same work, and all of them are idle meanwhile.
+// fanout measures what the import of a new table costs each node of a cluster. The work for each node does not depend on their number, so
+// a small cluster is enough. An equally long pause without an import shows how much of that cost is the idle load.
 func fanout(b *bench) error {
 	if !b.hasBaseline() {
 		return nil
@@ -192,7 +193,7 @@ func fanout(b *bench) error {
 	b.sleep(settleFactor * b.time)
 	printCostHeader(b, "each node")
 
-	idle := &costComparison{ours: c.ours, theirs: c.theirs}
+	idle := &costComparison{current: c.current, baseline: c.baseline}
 	for round := range b.rounds {
 		if err := writeSource(b.path("source"), entries, round); err != nil {
 			return err

@@ -1,6 +1,18 @@
 package safefile
 
-// This file resolves a path one component at a time, as the kernel does, so that it can inspect each symbolic link.
+// This file resolves a path one component at a time, as the kernel does, so that it can inspect each symbolic link. Root follows only
+// the links that nobody else can have placed.
+//
+// An entry is a cursor that three methods move. For /etc/aliases, which is a link to mail/aliases:
+//
+//	walk     passes the components of a path     directory /etc, name "aliases"
+//	follow   walks the text of a link            directory /etc/mail, name "aliases"
+//	enter    opens the name as the directory     walk calls it between two components, and it follows any links first
+//
+// The three call each other, and maxLinks limits that recursion.
+//
+// Invariant: each directory is opened relative to the descriptor of the previous one, and outside /proc with O_NOFOLLOW. A link that is
+// placed after the inspection therefore causes an error, and is never followed.
 
 import (
 	"errors"
@@ -67,6 +79,7 @@ func (e *entry) walk(path string) error {
 	if path == "" {
 		return unix.ENOENT
 	}
+	// The first enter opens the starting point.
 	if filepath.IsAbs(path) {
 		e.dirPath = ""
 		e.name = "/"
@@ -74,7 +87,7 @@ func (e *entry) walk(path string) error {
 		e.name = "."
 	}
 	for name := range strings.SplitSeq(path, "/") {
-		if e.name != "" {
+		if e.name != "" { // A leading or repeated slash yields an empty component.
 			if err := e.enter(); err != nil {
 				return err
 			}
@@ -116,7 +129,7 @@ func (e *entry) follow() error {
 		return unix.ELOOP
 	}
 	// The owner is checked first. If the link is root's own then, nobody else can replace it before it is read.
-	isTrusted := os.Geteuid() != 0 || e.isOnlyRoots()
+	isTrusted := os.Geteuid() != 0 || e.isControlledByRoot()
 	buffer := make([]byte, unix.PathMax)
 	length, err := unix.Readlinkat(e.dir, e.name, buffer)
 	if err != nil {
@@ -132,8 +145,8 @@ func (e *entry) follow() error {
 	return &LinkError{Link: e.path(), Target: target}
 }
 
-// isOnlyRoots reports whether no user but root can have created the entry, or have given it its name.
-func (e *entry) isOnlyRoots() bool {
+// isControlledByRoot reports whether no user but root can have created the entry, or have given it its name.
+func (e *entry) isControlledByRoot() bool {
 	link, err := e.stat()
 	if err != nil || link.Uid != 0 {
 		return false
@@ -142,7 +155,9 @@ func (e *entry) isOnlyRoots() bool {
 	if err := unix.Fstat(e.dir, &dir); err != nil || dir.Uid != 0 {
 		return false
 	}
-	return dir.Mode&(unix.S_IWGRP|unix.S_IWOTH) == 0 || dir.Mode&unix.S_ISVTX != 0
+	othersMayWrite := dir.Mode&(unix.S_IWGRP|unix.S_IWOTH) != 0
+	isSticky := dir.Mode&unix.S_ISVTX != 0 // Others then cannot rename the entries of root.
+	return !othersMayWrite || isSticky
 }
 
 // isSquatted reports whether the file is that of a stranger in a directory such as /tmp, where anybody can take a name in advance

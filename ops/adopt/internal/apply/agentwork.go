@@ -18,8 +18,13 @@ import (
 	"postraft/ops/tables"
 )
 
-// A setting that the agent has accepted may still not work: the agent is not root, so it may be unable to write a mirror or to read a
-// source. Postfix would then be switched to a missing or frozen table. This file prepares that work, and waits for its first result.
+// This file makes sure that the agent can do the work that a migration gives it, before Postfix is switched. That work is:
+//
+//   - writing mirrors, which are local files that it keeps equal to raft tables;
+//   - writing stamps, which are empty databases whose replacement makes Postfix read a mirror again;
+//   - reading sources, which are the SQL and LDAP servers from which raft tables are synchronized.
+//
+// The agent is not root, so it may accept such a setting and still fail. Postfix would then get a missing or frozen table.
 
 // mirrorTimeout limits the wait for the agent to write a new mirror.
 const mirrorTimeout = 2 * time.Minute
@@ -31,11 +36,11 @@ func (r *Relay) prepareMirrorDir(ctx context.Context, p *plan.Plan) error {
 	if dir == "" || !slices.ContainsFunc(p.Tables, func(t *plan.Table) bool { return t.Mirror != "" }) {
 		return nil
 	}
-	agent, err := r.Host.Agent.User()
+	agentUser, err := r.Host.Agent.User()
 	if err != nil {
 		return err
 	}
-	if mayWrite, err := agent.May(ctx, observe.MayWrite, dir); err == nil && mayWrite {
+	if mayWrite, err := agentUser.May(ctx, observe.MayWrite, dir); err == nil && mayWrite {
 		return nil
 	}
 
@@ -53,7 +58,7 @@ func (r *Relay) prepareMirrorDir(ctx context.Context, p *plan.Plan) error {
 	if err := opened.Chmod(0o755); err != nil {
 		return err
 	}
-	return opened.Chown(int(agent.UID), int(agent.GID))
+	return opened.Chown(int(agentUser.UID), int(agentUser.GID))
 }
 
 // verifyAgent waits until the agent has written the mirrors of a plan, and makes it read the sources once.
@@ -73,29 +78,41 @@ func (r *Relay) verifyAgent(ctx context.Context, p *plan.Plan) error {
 	return r.verifyStamps(ctx, p)
 }
 
-// awaitMirror waits until the agent has written a mirror, or reports why it cannot.
+// awaitMirror waits until the agent has tried to write a mirror, and returns the result.
 func (r *Relay) awaitMirror(ctx context.Context, target string) error {
-	var state api.MirrorState
+	var mirrors []api.MirrorState
+	isTarget := func(m api.MirrorState) bool { return m.Target == target }
+
+	// Retry repeats the function until it succeeds, and returns its last error after the timeout.
 	err := rollout.Retry(ctx, mirrorTimeout, func() error {
 		status, err := r.config.Agent.Status(ctx)
 		if err != nil {
 			return err
 		}
-		i := slices.IndexFunc(status.Mirrors, func(m api.MirrorState) bool { return m.Target == target })
-		if i < 0 {
-			state.Error = "the agent does not have this setting"
-			return nil
-		}
-		state = status.Mirrors[i]
-		if !state.Current && !state.Stale && state.Error == "" {
+		mirrors = status.Mirrors
+		if i := slices.IndexFunc(mirrors, isTarget); i >= 0 && isFirstWritePending(mirrors[i]) {
 			return fmt.Errorf("it was not written within %v", mirrorTimeout)
 		}
 		return nil
 	})
-	if err == nil && state.Error != "" {
-		return errors.New(state.Error)
+	if err != nil {
+		return err
 	}
-	return err
+
+	i := slices.IndexFunc(mirrors, isTarget)
+	if i < 0 {
+		return errors.New("the agent does not have this setting")
+	}
+	if mirrors[i].Error != "" {
+		return errors.New(mirrors[i].Error)
+	}
+	return nil
+}
+
+// isFirstWritePending reports whether the agent has neither written a mirror nor failed to. While the raft table is stale, the mirror never
+// becomes current, so there is nothing to wait for. The lookups through Postfix test it later in any case.
+func isFirstWritePending(mirror api.MirrorState) bool {
+	return !mirror.Current && !mirror.Stale && mirror.Error == ""
 }
 
 // verifyStamps fails unless Postfix can read the stamps of a plan. A missing one would make all lookups in its list fail.

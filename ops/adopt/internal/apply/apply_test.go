@@ -64,8 +64,9 @@ func TestPrepareMirrorDir(t *testing.T) {
 			}
 		}
 		p := &plan.Plan{Options: plan.Options{MirrorDir: test.dir}, Tables: []*plan.Table{{Mirror: "hash:" + test.dir + "/t"}}}
-		if err := relay.prepareMirrorDir(t.Context(), p); err != nil || ownerOf(test.dir) != test.wantOwner {
-			t.Errorf("%s belongs to %d, want %d: %v", test.dir, ownerOf(test.dir), test.wantOwner, err)
+		err := relay.prepareMirrorDir(t.Context(), p)
+		if owner, _ := ownerOf(test.dir); err != nil || owner != test.wantOwner {
+			t.Errorf("%s belongs to %d, want %d: %v", test.dir, owner, test.wantOwner, err)
 		}
 	}
 }

@@ -22,9 +22,9 @@ import (
 	"postraft/proxy"
 )
 
-// After the way back, an operator is likely to remove postraft's package and user. Postfix may still use files that depend on those,
-// such as a mirror that was set up by hand. This file says how to make them independent. It is advice instead of a step, because a
-// running agent would write its mirrors again.
+// After a migration has been reverted, the operator is likely to remove postraft's package and user. Postfix may still use files that
+// depend on those, such as a mirror (a local copy of a raft table) that was set up by hand. This file says how to make them independent.
+// It is advice instead of a step, because a running agent would write its mirrors again.
 
 // Leftovers returns notes about the files that Postfix needs after the way back, and that still depend on postraft.
 func Leftovers(ctx context.Context, p *plan.Plan, postfix proxy.Postfix, config diff.StepsConfig, mirrors []api.MirrorState) []string {
@@ -35,16 +35,34 @@ func Leftovers(ctx context.Context, p *plan.Plan, postfix proxy.Postfix, config 
 			"no longer exists; once the agent has stopped, run: chown root "+observe.QuoteAll(owned))
 	}
 	for _, table := range tables {
-		if strings.HasPrefix(table.Map, "/var/lib/postraft/") || strings.HasPrefix(table.Map, "/etc/postraft/") {
+		if isDeletedByPurge(table.Map) {
 			notes = append(notes, fmt.Sprintf("purging the package deletes the files of %s: move them first", table))
 		}
 		if hasWrongAliasFormat(ctx, p, postfix, table) {
-			notes = append(notes, fmt.Sprintf("%s is in postmap format, which newaliases cannot read; once the agent has stopped, run: "+
-				"%[2]s -s %[3]s >%[4]s.new && cat %[4]s.new >%[4]s && rm %[4]s.new && %[2]s %[3]s",
-				table.Map, observe.PostfixCommand("postalias", config.ConfigDir), observe.Quote(table.String()), observe.Quote(table.Map)))
+			notes = append(notes, fmt.Sprintf("%s is in postmap format, which newaliases cannot read; once the agent has stopped, run: %s",
+				table.Map, convertAliasesCommand(table, config.ConfigDir)))
 		}
 	}
 	return notes
+}
+
+// isDeletedByPurge reports whether a file is in one of the directories of postraft's package.
+func isDeletedByPurge(path string) bool {
+	return strings.HasPrefix(path, "/var/lib/postraft/") || strings.HasPrefix(path, "/etc/postraft/")
+}
+
+// convertAliasesCommand returns the shell command that rewrites the text of an alias database in the format of aliases(5).
+func convertAliasesCommand(table dict.Name, configDir string) string {
+	postalias := observe.PostfixCommand("postalias", configDir)
+	database := observe.Quote(table.String())
+	text := observe.Quote(table.Map)
+	listing := text + ".new"
+	return strings.Join([]string{
+		postalias + " -s " + database + " >" + listing,
+		"cat " + listing + " >" + text, // Unlike mv, this keeps the owner and the mode.
+		"rm " + listing,
+		postalias + " " + database,
+	}, " && ")
 }
 
 // remainingTables returns the tables in files that this host has after the way back, without the caches that Postfix owns.
@@ -76,8 +94,10 @@ func remainingTables(p *plan.Plan, mirrors []api.MirrorState) []dict.Name {
 // filesOfAgent returns the files of some tables that the agent's user owns. Their directories are not among them: the agent must be
 // able to write there, for other instances and after another migration.
 func filesOfAgent(ctx context.Context, postfix proxy.Postfix, config diff.StepsConfig, tables []dict.Name) []string {
-	agent := ownerOf(filepath.Join(cmp.Or(config.RunDir, api.DefaultRunDir), "admin.sock"))
-	if agent == 0 {
+	// The agent creates its socket itself, so that shows its user.
+	const rootUID = 0
+	agentUID, hasSocket := ownerOf(filepath.Join(cmp.Or(config.RunDir, api.DefaultRunDir), "admin.sock"))
+	if !hasSocket || agentUID == rootUID {
 		return nil
 	}
 	var owned []string
@@ -87,7 +107,8 @@ func filesOfAgent(ctx context.Context, postfix proxy.Postfix, config diff.StepsC
 			databaseType = table.Type
 		}
 		for _, path := range []string{table.Map, table.Map + dict.DatabaseSuffix(databaseType)} {
-			if ownerOf(path) == agent && !slices.Contains(owned, path) {
+			uid, exists := ownerOf(path)
+			if exists && uid == agentUID && !slices.Contains(owned, path) {
 				owned = append(owned, path)
 			}
 		}
@@ -95,13 +116,13 @@ func filesOfAgent(ctx context.Context, postfix proxy.Postfix, config diff.StepsC
 	return owned
 }
 
-// ownerOf returns the user ID of a file, or that of root if there is no such file.
-func ownerOf(path string) uint32 {
+// ownerOf returns the user ID of a file.
+func ownerOf(path string) (uid uint32, exists bool) {
 	info, err := os.Stat(path)
 	if err != nil {
-		return 0
+		return 0, false
 	}
-	return info.Sys().(*syscall.Stat_t).Uid
+	return info.Sys().(*syscall.Stat_t).Uid, true
 }
 
 // hasWrongAliasFormat reports whether a table is an alias database whose text was written for postmap(1), as a mirror's can be.

@@ -12,24 +12,35 @@ import (
 	"postraft/ops/internal/relay/adopted"
 )
 
-// A Change is the difference between the observed and the wanted configuration, as edits. The groups of edits are carried out in
-// the order of the fields, and Postfix works after each single edit.
+// A Change has the edits of main.cf and master.cf that lead from the observed configuration to the wanted one. A migration has the
+// groups Connect and Tables, and its reversal has Tables and Disconnect. For example:
+//
+//	Connect  postconf -Me "proxymap/unix=proxymap unix - - n - 1 postraft_proxymap ..."
+//	Tables   postconf -e "virtual_alias_maps = proxy:raft:virtual"
+//
+// Invariant: Postfix works after each single edit, if they are made in the order Connect, Tables, Disconnect.
 type Change struct {
-	Connect    []Edit // add the front end
-	Tables     []Edit // replace the tables, and adjust their approvals
-	Disconnect []Edit // remove the front end
+	Connect    []Edit // put the front end, which is postraft's proxymap(8), into master.cf
+	Tables     []Edit // replace the names of tables, and adjust proxy_read_maps and proxy_write_maps
+	Disconnect []Edit // take the front end out of master.cf
 
-	// Trial takes --standby from a new front end while it is tested. With it, one that cannot reach the agent would pass.
+	// Trial follows Connect only while a new front end is tested. It removes the option --standby, with which a front end that
+	// cannot reach the agent would answer from its copy on disk, and pass the test.
 	Trial []Edit
 
-	undo []Edit // revert connect and tables
+	// undo reverts Connect and Tables. It is only printed, for an operator who migrates by hand.
+	undo []Edit
 
-	Record          *adopted.Record        // as it is after the change
-	AddedSettings   []observe.AgentSetting // of the agent
+	// Record is the record of this host's migrations, as it is after the change.
+	Record *adopted.Record
+
+	// These are the changes to the agent's own configuration.
+	AddedSettings   []observe.AgentSetting
 	RemovedSettings []observe.AgentSetting
 }
 
-// between returns the change from the observed settings to the wanted ones. It lacks new approvals; see addApprovals.
+// between returns the change that gives the parameters their wanted values. The caller adds the edits for new approvals and for the
+// front end.
 func between(observed *observe.Settings, wanted *plan.Wanted) *Change {
 	c := &Change{
 		Tables:          parameterEdits(observed, wanted.Values),
@@ -37,20 +48,26 @@ func between(observed *observe.Settings, wanted *plan.Wanted) *Change {
 		AddedSettings:   wanted.NewSettings,
 		RemovedSettings: wanted.ObsoleteSettings,
 	}
-	for _, e := range c.Tables {
-		if place := observed.ByName[e.Target]; place != nil {
-			c.undo = append(c.undo, setParameter(place, place.Raw))
-		} else {
-			c.undo = append(c.undo, removeOverride(observe.NewPlace(e.Target, "")))
-		}
+	for _, edit := range c.Tables {
+		c.undo = append(c.undo, restoreParameter(observed, edit.Target))
 	}
 	return c
 }
 
-// parameterEdits returns the edits that give all places their wanted values.
+// restoreParameter returns the edit that gives a place its observed value again. A place that was not observed is a new override.
+func restoreParameter(observed *observe.Settings, name string) Edit {
+	if place := observed.ByName[name]; place != nil {
+		return setParameter(place, place.Raw)
+	}
+	return removeOverride(observe.NewPlace(name, ""))
+}
+
+// parameterEdits returns the edits that give all places their wanted values. A place is a parameter of main.cf, or its override by an
+// option -o in master.cf. Two rules decide the order:
 //
-// A daemon that refuses proxy: must have its override whenever main.cf has the raft table, so overrides are added before the other
-// edits and removed after them. A table must be approved as long as anything uses it, so approvals are withdrawn last.
+//   - A daemon that refuses proxy: must have its override whenever main.cf has the raft table. So overrides are added before the
+//     values change, and removed afterwards.
+//   - proxy_read_maps must list a table as long as anything uses it. So such lists are edited last.
 func parameterEdits(observed *observe.Settings, wanted map[string]string) []Edit {
 	var added, changed, removed, withdrawn []Edit
 	for _, name := range slices.Sorted(maps.Keys(wanted)) {
@@ -79,20 +96,11 @@ func (c *Change) all(observed *observe.Settings) []Edit {
 	return slices.Concat(cleanUpEdits(observed), c.Connect, c.Tables, c.Disconnect)
 }
 
-// recordExplicitDefaults records for each parameter that loses its default value whether main.cf has a line for it. The way back
-// needs that to restore the file byte for byte.
+// recordExplicitDefaults records which parameters main.cf sets to their default value explicitly, among those that the change may edit.
+// When the migration is reverted, such a line must stay, while a line that the migration has added must go.
 func (c *Change) recordExplicitDefaults(observed *observe.Settings) {
-	var params []string
-	if !observed.IsUnfinished() { // Otherwise the lines of these may be from the unfinished run.
-		params = observe.ApprovalParams()
-	}
-	for _, e := range c.Tables {
-		if !slices.Contains(observe.ApprovalParams(), e.Target) {
-			params = append(params, e.Target)
-		}
-	}
 	mainCF := cfedit.ParseMain(observed.MainCF)
-	for _, param := range params {
+	for _, param := range c.paramsToRecord(observed) {
 		place := observed.Place(param)
 		if place.Raw != place.Default {
 			continue
@@ -103,6 +111,21 @@ func (c *Change) recordExplicitDefaults(observed *observe.Settings) {
 		}
 	}
 	slices.Sort(c.Record.ExplicitDefaults)
+}
+
+// paramsToRecord returns the parameters that the change may edit, and whose present lines are the site's own.
+func (c *Change) paramsToRecord(observed *observe.Settings) []string {
+	var params []string
+	// A migration edits proxy_read_maps and proxy_write_maps temporarily, so an interrupted one may have written their lines.
+	if !observed.IsUnfinished() {
+		params = observe.ApprovalParams()
+	}
+	for _, edit := range c.Tables {
+		if !slices.Contains(observe.ApprovalParams(), edit.Target) {
+			params = append(params, edit.Target)
+		}
+	}
+	return params
 }
 
 func without(list []string, member string) []string {

@@ -87,11 +87,15 @@ func (c *Change) NeedsLagFilter(observed *observe.Settings) bool {
 	return bytes.Contains(d.main.Bytes(), name) || bytes.Contains(d.master.Bytes(), name)
 }
 
-// A reading is what postconf(1) shows of a draft, by the target of an edit.
-type reading map[string]string
+// A postconfView is what postconf(1) shows of a draft. Its keys have the three forms of Edit.Target:
+//
+//	mynetworks             a parameter of main.cf
+//	smtp/inet              a service, whose value is its line in master.cf
+//	smtp/inet/mynetworks   an option -o of that service
+type postconfView map[string]string
 
 // askPostconf lets postconf(1) read a temporary copy of the draft.
-func (d *draft) askPostconf(ctx context.Context) (reading, error) {
+func (d *draft) askPostconf(ctx context.Context) (postconfView, error) {
 	dir, err := os.MkdirTemp("", "postraft-adopt-")
 	if err != nil {
 		return nil, err
@@ -116,7 +120,7 @@ func (d *draft) askPostconf(ctx context.Context) (reading, error) {
 	if len(master.Faults) > 0 {
 		return nil, master.Faults[0]
 	}
-	shown := reading{}
+	shown := postconfView{}
 	for _, service := range master.Services {
 		shown[service.String()] = strings.Join(service.Words.In(printed.MasterCF), " ")
 	}
@@ -124,31 +128,39 @@ func (d *draft) askPostconf(ctx context.Context) (reading, error) {
 		place := observe.Place{Service: assignment.Service, Param: assignment.Name}
 		shown[place.String()] = assignment.Value
 	}
-	delete(shown, "config_directory")
+	delete(shown, "config_directory") // This is the temporary directory, which differs each time.
 	return shown, nil
 }
 
 // confirm returns an error unless postconf(1) shows each edit, and everything else as it was before. The error quotes no value,
 // which may be a password.
-func (d *draft) confirm(ctx context.Context, before reading) error {
+func (d *draft) confirm(ctx context.Context, before postconfView) error {
 	after, err := d.askPostconf(ctx)
 	if err != nil {
 		return err
 	}
 	for target, e := range d.edits {
 		value, isShown := after[target]
-		if (isShown || !e.IsGone) && d.normalize(target, value) != d.normalize(target, e.Value) {
+		if e.IsGone && !isShown {
+			continue
+		}
+		if !d.isSame(target, value, e.Value) {
 			return fmt.Errorf("%s is not as intended", target)
 		}
 	}
 	for _, target := range slices.Concat(slices.Sorted(maps.Keys(before)), slices.Sorted(maps.Keys(after))) {
 		_, isEdited := d.edits[target]
 		_, isServiceEdited := d.edits[observe.NewPlace(target, "").Service]
-		if !isEdited && !isServiceEdited && d.normalize(target, before[target]) != d.normalize(target, after[target]) {
+		if !isEdited && !isServiceEdited && !d.isSame(target, before[target], after[target]) {
 			return fmt.Errorf("%s would change too", target)
 		}
 	}
 	return nil
+}
+
+// isSame reports whether two values of a target differ at most in their layout.
+func (d *draft) isSame(target, a, b string) bool {
+	return d.normalize(target, a) == d.normalize(target, b)
 }
 
 // normalize returns the part of a value that confirm compares, in a form that does not depend on its layout.
@@ -159,12 +171,20 @@ func (d *draft) normalize(target, value string) string {
 		return observe.WithCommas(value)
 	}
 	columns := strings.Join(fields[:observe.CommandColumn+1], " ")
-	for edited := range d.edits {
-		if strings.HasPrefix(edited, target+"/") {
-			return columns // Its arguments are meant to change, and each override is compared by itself.
-		}
+	if d.editsOverrideOf(target) {
+		return columns // Its arguments are meant to change, and each override is compared by itself.
 	}
 	// postconf prints "-oname=value" and "-o { name = value }" as "-o name=value".
 	arguments := strings.Join(fields[observe.CommandColumn+1:], "")
 	return columns + " " + strings.NewReplacer("{", "", "}", "").Replace(arguments)
+}
+
+// editsOverrideOf reports whether the draft edits an option -o of a service, which is given as name/type.
+func (d *draft) editsOverrideOf(service string) bool {
+	for target := range d.edits {
+		if strings.HasPrefix(target, service+"/") {
+			return true
+		}
+	}
+	return false
 }

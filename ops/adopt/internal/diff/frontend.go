@@ -12,39 +12,52 @@ import (
 	"postraft/proxy/master"
 )
 
-// This file puts the front end into master.cf, and takes it out again. The stock proxymap(8) keeps running under another name, for
-// the tables that are not raft tables:
+// This file puts the front end into master.cf, and takes it out again. The front end is postraft's replacement for the stock
+// proxymap(8), which is the one that comes with Postfix. It passes requests for other tables than raft tables through to the stock
+// program, which therefore keeps running under another name. The line
+//
+//	proxymap       unix - - n - - proxymap
+//
+// becomes
 //
 //	proxymap       unix - - n - 1 postraft_proxymap -n proxymap --passthrough proxymap-local --standby
 //	proxymap-local unix - - n - - proxymap -n proxymap
 //
-// The second line is the site's original one, so the way back restores it from there.
+// and likewise for proxywrite. With --standby, the front end answers from a copy on disk while the agent is down. The passthrough line
+// keeps everything else from the site's original line, which can thus be restored from it.
+//
+// Invariant: Postfix works after each single edit. So a passthrough service is added before its front end, and removed after it.
 
-// stockService returns the line that Postfix's own master.cf has for a service of proxymap(8).
-func stockService(s *observe.Settings, name string) observe.Service {
-	processes := "-"
-	if name == s.Value("proxywrite_service_name") {
-		processes = "1"
-	}
-	return observe.Service{Name: name + "/unix", Fields: []string{name, "unix", "-", "-", "n", "-", processes, "proxymap"}}
+// stockSuffix turns the name of a proxymap service into that of its passthrough service.
+const stockSuffix = "-local"
+
+// unixService returns the name/type by which postconf(1) and observe.Settings identify a service of the type unix.
+func unixService(name string) string {
+	return name + "/unix"
 }
 
-// appending returns a function for deriveService that adds arguments.
+// defaultService returns the line that Postfix's default master.cf has for a service of proxymap(8).
+func defaultService(s *observe.Settings, name string) observe.Service {
+	processLimit := "-"
+	if name == s.Value("proxywrite_service_name") {
+		processLimit = "1"
+	}
+	return observe.Service{Name: unixService(name), Fields: []string{name, "unix", "-", "-", "n", "-", processLimit, "proxymap"}}
+}
+
+// appending returns a function that appends arguments to the command of a service.
 func appending(arguments ...string) func([]string) []string {
 	return func(command []string) []string { return slices.Concat(command, arguments) }
 }
 
-// trimming is the opposite of appending.
+// trimming returns a function that removes arguments from the end of the command of a service, if they are there.
 func trimming(arguments ...string) func([]string) []string {
 	return func(command []string) []string {
 		return strings.Fields(strings.TrimSuffix(strings.Join(command, " "), " "+strings.Join(arguments, " ")))
 	}
 }
 
-// stockSuffix is appended to the name of a service that has made room for the front end.
-const stockSuffix = "-local"
-
-// addFrontEnd adds the edits that give both proxymap services the front end. An empty runDir means the agent's default.
+// addFrontEnd adds the edits that make both proxymap services run the front end. An empty runDir means the agent's default.
 func (c *Change) addFrontEnd(observed *observe.Settings, wanted *plan.FrontEnd, runDir string) error {
 	if runDir != "" && !observe.IsPlain(runDir) {
 		return api.Errorf(api.Config, "master.cf cannot hold the directory %q", runDir).
@@ -52,51 +65,65 @@ func (c *Change) addFrontEnd(observed *observe.Settings, wanted *plan.FrontEnd, 
 	}
 	standby := standbyArguments(wanted)
 	for _, name := range observed.ProxymapServices() {
-		present, _ := observed.Service(name + "/unix")
-		if !present.IsFrontEnd() {
-			stock := c.moveStockService(observed, name)
-			front := frontEndService(observed, stock, runDir)
-			c.Connect = append(c.Connect, setService(slices.Concat(front, standby)))
-			c.Trial = append(c.Trial, setService(front))
-		} else if wanted.HasStandby && !slices.Contains(present.Fields, "--standby") {
-			c.Connect = append(c.Connect, deriveService(name, present, appending(standby...)))
+		service, _ := observed.Service(unixService(name))
+		if service.IsFrontEnd() {
+			if wanted.HasStandby && !slices.Contains(service.Fields, "--standby") {
+				c.Connect = append(c.Connect, deriveService(name, service, appending(standby...)))
+			}
+			continue
 		}
+
+		stock := c.ensureStockService(observed, name)
+		c.ensurePassthrough(observed, name, stock)
+		frontEnd := frontEndFields(observed, name, stock, runDir)
+		c.Connect = append(c.Connect, setService(slices.Concat(frontEnd, standby)))
+
+		// The front end is first tested without --standby, which would hide that it cannot reach the agent.
+		c.Trial = append(c.Trial, setService(frontEnd))
 	}
 	return nil
 }
 
-// moveStockService adds the edits that make a service of proxymap(8) available under another name, and returns that service. If
-// master.cf lacks it, it is added first.
-func (c *Change) moveStockService(observed *observe.Settings, name string) observe.Service {
-	stock, exists := observed.Service(name + "/unix")
-	c.Record.AddedServices = without(c.Record.AddedServices, name+"/unix")
+// ensureStockService returns the line that the front end replaces. If master.cf lacks it, an edit adds the default line, and the
+// record of the migration says so.
+func (c *Change) ensureStockService(observed *observe.Settings, name string) observe.Service {
+	c.Record.AddedServices = without(c.Record.AddedServices, unixService(name))
+	stock, exists := observed.Service(unixService(name))
 	if !exists {
-		stock = stockService(observed, name)
+		stock = defaultService(observed, name)
 		c.Connect = append(c.Connect, setService(stock.Fields))
 		c.Record.AddedServices = append(c.Record.AddedServices, stock.Name)
 	}
 	c.undo = append(c.undo, setService(stock.Fields))
-
-	moved := name + stockSuffix
-	if _, isMoved := observed.Service(moved + "/unix"); !isMoved {
-		c.Connect = append(c.Connect, deriveService(moved, stock, appending("-n", name)))
-		c.undo = append(c.undo, removeService(moved+"/unix"))
-	}
 	return stock
 }
 
-// frontEndService returns the fields of the line that replaces a stock service. The front end keeps its overrides.
-func frontEndService(observed *observe.Settings, stock observe.Service, runDir string) []string {
-	const processLimit = "1"
-	name := stock.Fields[0]
-	fields := slices.Concat(stock.Fields[:observe.CommandColumn-1], []string{processLimit, observed.FrontEndProgram()})
-	for _, option := range observed.Overrides(name) { // postconf(1) sees -o only before the other options.
-		fields = append(fields, "-o", asOneArgument(option))
+// ensurePassthrough adds the edit that copies a stock service to its passthrough service, unless master.cf has that already.
+func (c *Change) ensurePassthrough(observed *observe.Settings, name string, stock observe.Service) {
+	passthrough := name + stockSuffix
+	if _, exists := observed.Service(unixService(passthrough)); exists {
+		return
+	}
+	c.Connect = append(c.Connect, deriveService(passthrough, stock, appending("-n", name)))
+	c.undo = append(c.undo, removeService(unixService(passthrough)))
+}
+
+// frontEndFields returns the fields of the line that replaces a stock service. The front end keeps the -o options of that service.
+func frontEndFields(observed *observe.Settings, name string, stock observe.Service, runDir string) []string {
+	const (
+		processLimitColumn = observe.CommandColumn - 1
+		processLimit       = "1"
+	)
+	fields := slices.Concat(stock.Fields[:processLimitColumn], []string{processLimit, observed.FrontEndProgram()})
+
+	// The order of the options matters to postconf(1). It recognizes -o only before the others. It would also read the "o" in
+	// --passthrough as -o, unless an option with an argument, here -n, comes first.
+	for _, override := range observed.Overrides(name) {
+		fields = append(fields, "-o", asOneArgument(override))
 	}
 	if runDir != "" {
 		fields = append(fields, "--run-dir", runDir)
 	}
-	// Without an option that has an argument before it, postconf(1) would take the "o" in --passthrough for the option -o.
 	return append(fields, "-n", name, "--passthrough", name+stockSuffix)
 }
 
@@ -111,6 +138,7 @@ func standbyArguments(wanted *plan.FrontEnd) []string {
 	}
 }
 
+// asOneArgument quotes a text with white space in the way of master(5).
 func asOneArgument(text string) string {
 	if strings.ContainsAny(text, dict.Blanks) {
 		return "{" + text + "}"
@@ -118,28 +146,29 @@ func asOneArgument(text string) string {
 	return text
 }
 
-// removeFrontEnd adds the edits that give both proxymap services their original lines. Postfix works after each of them.
+// removeFrontEnd adds the edits that give both proxymap services their original lines, and then remove the passthrough services.
 func (c *Change) removeFrontEnd(observed *observe.Settings) {
-	var restored, removed []Edit
+	var restorations, removals []Edit
 	for _, name := range observed.ProxymapServices() {
-		front, _ := observed.Service(name + "/unix")
-		if !front.IsFrontEnd() {
+		frontEnd, _ := observed.Service(unixService(name))
+		if !frontEnd.IsFrontEnd() {
 			continue
 		}
-		local, hasLocal := observed.Service(front.Option("--passthrough") + "/unix")
+		passthrough, hasPassthrough := observed.Service(unixService(frontEnd.Option("--passthrough")))
+		wasAddedByMigration := slices.Contains(c.Record.AddedServices, frontEnd.Name)
 		switch {
-		case slices.Contains(c.Record.AddedServices, front.Name):
-			restored = append(restored, removeService(front.Name))
-		case hasLocal:
-			restored = append(restored, deriveService(name, local, trimming("-n", name)))
+		case wasAddedByMigration:
+			restorations = append(restorations, removeService(frontEnd.Name))
+		case hasPassthrough:
+			restorations = append(restorations, deriveService(name, passthrough, trimming("-n", name)))
 		default:
-			restored = append(restored, setService(stockService(observed, name).Fields))
+			restorations = append(restorations, setService(defaultService(observed, name).Fields))
 		}
-		if hasLocal {
-			removed = append(removed, removeService(local.Name))
+		if hasPassthrough {
+			removals = append(removals, removeService(passthrough.Name))
 		}
 	}
-	c.Disconnect = append(restored, removed...)
+	c.Disconnect = slices.Concat(restorations, removals)
 }
 
 // FrontEndNotes says what is wrong with the name or the installation of the front end, once the steps are carried out.

@@ -19,7 +19,8 @@ import (
 var listParameterPattern = regexp.MustCompile(
 	`^(mydestination|mynetworks|debug_peer_list)$|_(domains|networks|hosts|clients|exceptions|exclusions|users)$`)
 
-// addPending says whether the migration is incomplete, and warns of what has been undone of it. Steps by hand repair nothing.
+// addPending sets Steps.Pending if the relay is not completely migrated. It also adds a warning for each part of an earlier migration
+// that has been undone, because the commands for a migration by hand do not repair that.
 func (s *Steps) addPending(p *plan.Plan, aliases []api.Alias) {
 	differences := p.DifferencesFromRecord(aliases)
 	for _, difference := range differences {
@@ -30,7 +31,8 @@ func (s *Steps) addPending(p *plan.Plan, aliases []api.Alias) {
 	s.Pending = hasWork || !hasFrontEnd || len(differences) > 0
 }
 
-// listFiles describes each plain list file, as in "relay_domains = /etc/postfix/domains". Such a file is no table, so it stays local.
+// listFiles returns a description of each plain list file, such as "/etc/postfix/domains in relay_domains". Such a file is not a lookup
+// table, so it is not migrated.
 func listFiles(settings *observe.Settings) []string {
 	var lines []string
 	seen := map[string]bool{}

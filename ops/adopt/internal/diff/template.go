@@ -3,7 +3,6 @@ package diff
 import (
 	"bytes"
 	"fmt"
-	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -46,50 +45,76 @@ func (c *Change) finalDraft(observed *observe.Settings) *draft {
 }
 
 // TemplateLines returns the parameters and services that the migration has set, in these steps or earlier, as main.cf and master.cf
-// have them afterwards. A comment names the file above each part. The plan's settings must come from ReadInstance.
+// have them afterwards:
+//
+//	# main.cf
+//	virtual_alias_maps = proxy:raft:virtual
+//	# master.cf
+//	proxymap unix - - n - 1 postraft_proxymap ...
+//
+// The plan's settings must come from observe.ReadInstance, because only those include the texts of the files.
 func TemplateLines(p *plan.Plan, steps *Steps) []string {
 	if steps.change == nil {
 		return nil
 	}
-	d := steps.change.finalDraft(p.Observed.Settings)
-	params := map[string]bool{}
-	services := map[string]bool{}
+	final := steps.change.finalDraft(p.Observed.Settings)
+	var params []string
+	services := final.proxymapServices(p.Observed.Settings)
 	for _, name := range migratedPlaces(p, steps.change) {
 		if place := observe.NewPlace(name, ""); place.Service == "" {
-			params[name] = true
+			params = append(params, name)
 		} else {
-			services[place.Service] = true
+			services = append(services, place.Service)
 		}
 	}
-	for _, name := range p.Observed.Settings.ProxymapServices() {
-		front := observe.Service{Fields: d.master.Command(name + "/unix")}
-		services[name+"/unix"] = true
-		services[front.Option("--passthrough")+"/unix"] = true
-	}
 
-	excerpts := []string{"# main.cf"}
-	for _, name := range slices.Sorted(maps.Keys(params)) {
-		excerpts = append(excerpts, d.main.Excerpt(name))
+	lines := []string{"# main.cf"}
+	for _, name := range sortedSet(params) {
+		lines = append(lines, nonEmptyLines(final.main.Excerpt(name))...)
 	}
-	excerpts = append(excerpts, "# master.cf")
-	for _, name := range slices.Sorted(maps.Keys(services)) {
-		excerpts = append(excerpts, d.master.Excerpt(name))
+	lines = append(lines, "# master.cf")
+	for _, name := range sortedSet(services) {
+		lines = append(lines, nonEmptyLines(final.master.Excerpt(name))...)
 	}
-	return strings.FieldsFunc(strings.Join(excerpts, "\n"), func(r rune) bool { return r == '\r' || r == '\n' })
+	return lines
+}
+
+// proxymapServices returns the name/type of both proxymap services of a draft, and of the services to which they pass requests through.
+func (d *draft) proxymapServices(observed *observe.Settings) []string {
+	var services []string
+	for _, name := range observed.ProxymapServices() {
+		services = append(services, unixService(name))
+		command := observe.Service{Fields: d.master.Command(unixService(name))} // Option needs no other columns.
+		if passthrough := command.Option("--passthrough"); passthrough != "" {
+			services = append(services, unixService(passthrough))
+		}
+	}
+	return services
+}
+
+func sortedSet(names []string) []string {
+	return slices.Compact(slices.Sorted(slices.Values(names)))
+}
+
+func nonEmptyLines(text string) []string {
+	return strings.FieldsFunc(text, func(r rune) bool { return r == '\r' || r == '\n' })
 }
 
 // migratedPlaces returns the names of the places that a change or an earlier one has set. Some may be repeated.
 func migratedPlaces(p *plan.Plan, c *Change) []string {
 	var names []string
-	for _, e := range c.Tables {
-		names = append(names, e.Target)
+	for _, edit := range c.Tables {
+		names = append(names, edit.Target)
 	}
-	for _, x := range c.Record.ActiveReplacements() {
-		names = append(names, x.Place)
+
+	// The record has the places of earlier runs: those whose tables were replaced, and those that got a derived value.
+	for _, replacement := range c.Record.ActiveReplacements() {
+		names = append(names, replacement.Place)
 	}
-	for _, a := range c.Record.Assignments {
-		names = append(names, a.Place)
+	for _, assignment := range c.Record.Assignments {
+		names = append(names, assignment.Place)
 	}
+
 	for _, place := range p.Observed.Settings.Places {
 		if dependsOnAgent(p, place) {
 			names = append(names, place.String())

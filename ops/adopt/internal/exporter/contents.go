@@ -15,20 +15,25 @@ import (
 	"postraft/ops/tables"
 )
 
-// A file cannot hold all that a raft table has. Entries that expire are left out, because they would stay for ever, and notes
-// become comments. The entries of a pattern table are its lines, with the line numbers as keys.
+// This file describes what an exported file must contain, and compares a file on disk with that. A file cannot hold all that a raft table
+// has. Entries that expire are left out, because they would stay for ever. The note of an entry becomes a comment above it:
+//
+//	# requested in ticket 4711
+//	sales@example.com alice@example.com
+//
+// The entries of a pattern table (cidr, regexp, pcre) are its lines, with the line numbers as keys.
 
 // contents is what the way back writes to the files of one table. It is a mirror.Source.
 type contents struct {
-	raftTable string
-	table     *fsm.Table
-	entries   *packed.Table     // the permanent ones, because nothing expires in a file
-	notes     map[string]string // by key; they become comments
+	name    string            // of the raft table
+	table   *fsm.Table        // the raft table
+	entries *packed.Table     // the permanent ones, because nothing expires in a file
+	notes   map[string]string // by key; they become comments
 }
 
 // newContents returns the contents for some entries of a raft table, with their notes.
-func newContents(raftTable string, table *fsm.Table, entries *packed.Table) *contents {
-	c := &contents{raftTable: raftTable, table: table, entries: entries}
+func newContents(name string, table *fsm.Table, entries *packed.Table) *contents {
+	c := &contents{name: name, table: table, entries: entries}
 	if table.Type == dict.TypeCIDR {
 		c.notes = notesOfNetworks(table, entries)
 		return c
@@ -62,7 +67,7 @@ func notesOfNetworks(table *fsm.Table, lines *packed.Table) map[string]string {
 // Tables implements mirror.Source.
 func (c *contents) Tables(context.Context) ([]fsm.TableInfo, error) {
 	info := fsm.TableInfo{
-		Name:    c.raftTable,
+		Name:    c.name,
 		Type:    c.table.Type,
 		Entries: c.entries.Len(),
 		Version: c.table.Version,
@@ -95,8 +100,8 @@ func (c *contents) lookup(keys []string, utf8Only bool) ([]load.Answer, error) {
 	return source.Lookup(keys, utf8Only)
 }
 
-// temporaryNote says which entries the files do not get, or is empty.
-func (c *contents) temporaryNote() string {
+// describeOmittedEntries returns a message for the operator about the expiring entries, which the file does not get, or "" if there are none.
+func (c *contents) describeOmittedEntries() string {
 	var keys []string
 	for key := range c.table.TemporaryItems() {
 		keys = append(keys, string(key))
@@ -107,9 +112,10 @@ func (c *contents) temporaryNote() string {
 	return fmt.Sprintf("%d temporary entries end now on this relay, because they would never expire in a file: %s", len(keys), verify.Abridge(keys))
 }
 
-// differences compares the contents with a file. Old is the value of the contents, and New that of the file.
+// differences returns the changes that an import of a file would make to the contents. So Old is the value of the contents, and New that
+// of the file.
 func (c *contents) differences(file *load.Source) ([]fsm.Change, error) {
-	if c.isWrittenAs(file) {
+	if c.equalsPatternFile(file) {
 		return nil, nil
 	}
 	entries, err := packed.Build(file.All)
@@ -118,7 +124,9 @@ func (c *contents) differences(file *load.Source) ([]fsm.Change, error) {
 	}
 	var changes []fsm.Change
 	for change := range fsm.Diff(c.entries, entries) {
-		if !file.Aliases || !load.IsStoredAs(string(change.Old), string(change.New)) {
+		// postalias(1) normalizes values, so that "a,b" is read back as "a, b".
+		isOnlyNormalized := file.Aliases && load.IsStoredAs(string(change.Old), string(change.New))
+		if !isOnlyNormalized {
 			change.Key = bytes.Clone(change.Key)
 			changes = append(changes, change)
 		}
@@ -126,8 +134,8 @@ func (c *contents) differences(file *load.Source) ([]fsm.Change, error) {
 	return changes, nil
 }
 
-// isWrittenAs reports whether the file of a pattern table has exactly these rules, with their notes as additional comment lines.
-func (c *contents) isWrittenAs(file *load.Source) bool {
+// equalsPatternFile reports whether the file of a pattern table has exactly these rules, with their notes as additional comment lines.
+func (c *contents) equalsPatternFile(file *load.Source) bool {
 	if !dict.IsPattern(c.table.Type) {
 		return false
 	}
@@ -143,7 +151,7 @@ func (c *contents) countMissingNotes(file *load.Source) int {
 	if file == nil {
 		return len(c.notes)
 	}
-	if c.isWrittenAs(file) {
+	if c.equalsPatternFile(file) {
 		return 0
 	}
 	missing := len(c.notes)
@@ -155,8 +163,8 @@ func (c *contents) countMissingNotes(file *load.Source) int {
 	return missing
 }
 
-// countImport returns what an import of a file with these differences would do.
-func (c *contents) countImport(differences []fsm.Change) tables.ImportResult {
+// countChanges counts the differences by kind, in the form of the result of an import.
+func (c *contents) countChanges(differences []fsm.Change) tables.ImportResult {
 	var counts tables.ImportResult
 	for _, change := range differences {
 		switch {

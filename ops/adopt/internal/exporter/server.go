@@ -50,10 +50,10 @@ func (e *Export) testServer(ctx context.Context, t *plan.Table) {
 // sampleEntries returns evenly spaced entries of a raft table. There are none if the table is not available.
 func (e *Export) sampleEntries(raftTable string) map[string]string {
 	sample := map[string]string{}
-	if e.last.State == nil {
+	if e.cluster.State == nil {
 		return sample
 	}
-	table, exists := e.last.Table(raftTable)
+	table, exists := e.cluster.Table(raftTable)
 	if !exists {
 		return sample
 	}

@@ -18,7 +18,16 @@ import (
 	"postraft/ops/tables"
 )
 
-// Compare sets the State of each shared table, and the Conflict of those that differ.
+// This file compares each table of a plan with the raft table of its name, which another relay may have created already. If their entries
+// differ, that is a conflict, and the history of the raft table may settle it:
+//
+//	file       bob -> old@example.com
+//	history    bob was changed from old@example.com to new@example.com
+//
+// This file is only out of date, so the raft table can be used as it is. A value that the raft table never had would be lost, so the
+// operator must then choose between --keep and --replace.
+
+// Compare sets the State of each shared table, and the Conflict of those that differ. It changes nothing in the cluster.
 func Compare(ctx context.Context, p *plan.Plan, agent *client.Client) error {
 	if err := setStates(ctx, p, agent); err != nil {
 		return err
@@ -27,21 +36,31 @@ func Compare(ctx context.Context, p *plan.Plan, agent *client.Client) error {
 		return err
 	}
 	for _, t := range p.Shared() {
+		// A table whose SQL or LDAP query differs from the cluster's is reported for that, and its entries do not matter yet.
 		if t.State != plan.Differs || p.HasUnsettledSource(t) {
 			continue
 		}
-		c, err := findConflict(ctx, agent, t)
+		conflict, err := findConflict(ctx, agent, t)
 		if err != nil {
 			return fmt.Errorf("compare %s with the raft table %s: %w", t.Name, t.RaftTable, err)
 		}
-		// A table that is only out of date loses nothing. Any other may have entries that the cluster has never seen.
-		c.Kept = !p.Options.Replace && (p.Options.Keep || c.Newer == c.Entries)
-		t.Conflict = c
+		conflict.Kept = keepsRaftTable(conflict, p.Options)
+		t.Conflict = conflict
 		t.AddNote(p.ConflictAdvice(t))
-		t.Notes = append(t.Notes, t.DescribeDifferences(20)...)
+		t.Notes = append(t.Notes, t.DescribeDifferences(plan.MaxNotedDifferences)...)
 	}
-	p.KeepDifferingAliases()
+	p.ExcludeDifferingAliasFiles()
 	return nil
+}
+
+// keepsRaftTable reports whether a conflict is settled by using the raft table as it is.
+func keepsRaftTable(conflict *plan.Conflict, options plan.Options) bool {
+	if options.Replace {
+		return false
+	}
+	// The history is read for at most verify.MaxDifferences keys. A table with more differences thus never counts as only out of date.
+	isOnlyOutOfDate := conflict.Newer == conflict.Entries
+	return options.Keep || isOnlyOutOfDate
 }
 
 // setStates sets the State of each shared table.
@@ -52,39 +71,50 @@ func setStates(ctx context.Context, p *plan.Plan, agent *client.Client) error {
 	}
 	for _, t := range p.Shared() {
 		i := slices.IndexFunc(list, func(info fsm.TableInfo) bool { return info.Name == t.RaftTable })
-		wantedType := dict.TypeHash
-		if dict.IsPattern(t.Name.Type) {
-			wantedType = t.Name.Type
-		}
 		switch {
 		case i < 0:
 			t.State = plan.Absent
-			continue
-		case list[i].Type != wantedType:
+		case list[i].Type != raftTypeOf(t):
 			t.State = plan.OtherType
 			t.Notes = append(t.Notes, fmt.Sprintf("the raft table %s is of type %s", t.RaftTable, list[i].Type))
-			continue
 		case t.SkipsEntries:
 			t.State = plan.Equal
-			continue
 		case t.Source == nil:
 			t.State = plan.Differs
-			continue
-		}
-		opts := tables.ImportOptions{Type: wantedType, DryRun: true, Force: true}
-		t.Counts, err = agent.Import(ctx, t.RaftTable, opts, t.Source.All)
-		if err != nil {
-			return fmt.Errorf("compare %s with the raft table %s: %w", t.Name, t.RaftTable, err)
-		}
-		t.State = plan.Equal
-		if t.Counts.Added+t.Counts.Changed+t.Counts.Removed > 0 {
-			t.State = plan.Differs
+		default:
+			if err := compareEntries(ctx, agent, t); err != nil {
+				return fmt.Errorf("compare %s with the raft table %s: %w", t.Name, t.RaftTable, err)
+			}
 		}
 	}
 	return nil
 }
 
-// findConflict lists the entries in which a table differs from its raft table, and counts those that the history shows to be newer.
+// raftTypeOf returns the type that the raft table must have. All tables with fixed keys become tables of the type hash.
+func raftTypeOf(t *plan.Table) string {
+	if dict.IsPattern(t.Name.Type) {
+		return t.Name.Type
+	}
+	return dict.TypeHash
+}
+
+// compareEntries sets the Counts and the State of a table from a dry run of its import.
+func compareEntries(ctx context.Context, agent *client.Client, t *plan.Table) error {
+	opts := tables.ImportOptions{Type: raftTypeOf(t), DryRun: true, Force: true}
+	counts, err := agent.Import(ctx, t.RaftTable, opts, t.Source.All)
+	if err != nil {
+		return err
+	}
+	t.Counts = counts
+	t.State = plan.Equal
+	if counts.Added+counts.Changed+counts.Removed > 0 {
+		t.State = plan.Differs
+	}
+	return nil
+}
+
+// findConflict counts the entries in which a table differs from its raft table, and lists the first of them. Of those, it also counts the
+// ones whose value in the raft table is the newer one.
 func findConflict(ctx context.Context, agent *client.Client, t *plan.Table) (*plan.Conflict, error) {
 	c := &plan.Conflict{}
 	err := agent.Diff(ctx, t.RaftTable, t.Source.All, func(d fsm.Change) error {
@@ -113,10 +143,10 @@ func findConflict(ctx context.Context, agent *client.Client, t *plan.Table) (*pl
 	return c, nil
 }
 
-// onceHadValue reports whether the history of a key shows a change away from a value. The empty value stands for a missing key. That
-// does not count before an import of the whole table, which may have created it.
+// onceHadValue reports whether a key had a value before one of the changes in its history. The empty value stands for a missing key.
 func onceHadValue(history tables.History, value string) bool {
 	return slices.ContainsFunc(history.Events, func(event tables.Event) bool {
+		// An import of the whole table may have created the table. That the key was missing before it then says nothing.
 		mayBeCreation := event.Whole && event.Old == nil
 		return !mayBeCreation && string(event.Old) == value
 	})

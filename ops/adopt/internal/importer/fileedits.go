@@ -15,16 +15,23 @@ import (
 	"postraft/ops/tables"
 )
 
-// The agent keeps a copy of each table file as it was migrated. The difference between that copy and the file is the edit. Only the edit
-// is merged into the raft table, because an import of the file would undo all changes that were made in the cluster; see adopted.Edit.
+// This file carries the edits of a migrated table file over to its raft table, by a three-way merge. The agent keeps a copy of the file
+// as it was migrated, which is the base. The difference between the base and the file is the edit:
+//
+//	base         alice bob
+//	file         alice bob carol   (carol was added with an editor)
+//	raft table   alice             (bob was deleted in the cluster)
+//	result       alice carol
+//
+// An import of the whole file would instead undo all changes that were made in the cluster.
 
 // mergeAttempts limits how often an edit is merged again because others have changed the table meanwhile.
 const mergeAttempts = 5
 
 // A fileEdit is an edit of an original file that its raft table lacks.
 type fileEdit struct {
-	adopted.Edit
-	file api.AdoptedFile
+	adopted.Edit                 // the entries of the base and of the file
+	original     api.AdoptedFile // the path of the file, and the name of its raft table
 }
 
 // findFileEdits adds the table files that the agent has found edited.
@@ -35,7 +42,9 @@ func (o *OriginalEdits) findFileEdits(ctx context.Context, p *plan.Plan, wanted 
 		o.Warnings = append(o.Warnings, fmt.Sprintf("the original files were not checked for edits: %v", err))
 	}
 	for _, original := range originals {
-		if !original.IsEdited || !p.Options.Repair && !wanted.UsesTable(original.Table) {
+		// --repair covers all files that the agent tracks. Otherwise only those count whose raft tables this instance uses.
+		isInScope := p.Options.Repair || wanted.UsesTable(original.Table)
+		if !original.IsEdited || !isInScope {
 			continue
 		}
 		entries, err := o.readOriginal(ctx, original.AdoptedFile)
@@ -47,17 +56,18 @@ func (o *OriginalEdits) findFileEdits(ctx context.Context, p *plan.Plan, wanted 
 			o.Warnings = append(o.Warnings, original.Path+" has no entries, which is not carried over; if it is no longer in use, rename it")
 			continue
 		}
-		e := fileEdit{Edit: adopted.Edit{Base: store.Base(original), File: entries}, file: original.AdoptedFile}
+		e := fileEdit{Edit: adopted.Edit{Base: store.Base(original), File: entries}, original: original.AdoptedFile}
 		table, err := o.fetchTable(ctx, original.Table)
 		if err != nil {
 			return err
 		}
-		o.files = append(o.files, e)
+		o.fileEdits = append(o.fileEdits, e)
 		o.Descriptions = append(o.Descriptions, e.describe(e.ApplyTo(table))...)
 	}
 	return nil
 }
 
+// readOriginal returns the entries that a file has now. A database without a text file is read through Postfix.
 func (o *OriginalEdits) readOriginal(ctx context.Context, file api.AdoptedFile) (*packed.Table, error) {
 	if file.Database == "" {
 		return adopted.ReadEntries(file)
@@ -73,6 +83,7 @@ func (o *OriginalEdits) readOriginal(ctx context.Context, file api.AdoptedFile) 
 	return packed.Build(source.All)
 }
 
+// fetchTable returns the current version of a raft table, with its entries.
 func (o *OriginalEdits) fetchTable(ctx context.Context, name string) (*fsm.Table, error) {
 	state, err := load.FetchState(ctx, o.agent)
 	if err != nil {
@@ -87,7 +98,7 @@ func (o *OriginalEdits) fetchTable(ctx context.Context, name string) (*fsm.Table
 
 // describe returns lines that say what the edit does to its table.
 func (e fileEdit) describe(m adopted.Merge) []string {
-	lines := []string{fmt.Sprintf("%s to the raft table %s: %s", e.file.Path, e.file.Table, m.Counts())}
+	lines := []string{fmt.Sprintf("%s to the raft table %s: %s", e.original.Path, e.original.Table, m.Counts())}
 	list := func(label string, keys []string) {
 		if len(keys) > 0 {
 			lines = append(lines, fmt.Sprintf("    %s: %s", label, verify.Abridge(keys)))
@@ -107,15 +118,15 @@ func (e fileEdit) describe(m adopted.Merge) []string {
 // commitFileEdits commits the edits, and returns the first failure. The guards of an ordinary import apply, such as the removal limit.
 func (o *OriginalEdits) commitFileEdits(ctx context.Context, report func(step string)) error {
 	var failure error
-	for _, e := range o.files {
-		report("carry over the edit of " + e.file.Path)
+	for _, e := range o.fileEdits {
+		report("carry over the edit of " + e.original.Path)
 		err := o.commitEdit(ctx, e)
 		for attempt := 1; api.HasKind(err, api.Changed) && attempt < mergeAttempts; attempt++ {
 			err = o.commitEdit(ctx, e)
 		}
 		if err != nil && failure == nil {
 			cause := api.Classify(err)
-			failure = api.Errorf(cause.Kind, "the configuration is in order, but the edit of %s was not carried over: %s", e.file.Path, cause.Text).
+			failure = api.Errorf(cause.Kind, "the configuration is in order, but the edit of %s was not carried over: %s", e.original.Path, cause.Text).
 				Advise("fix the cause and repeat the command, make the change with put and delete, or rename the file to discard the edit")
 		}
 	}
@@ -124,15 +135,17 @@ func (o *OriginalEdits) commitFileEdits(ctx context.Context, report func(step st
 
 // commitEdit merges an edit into the current version of its table, and then makes the edited file the base.
 func (o *OriginalEdits) commitEdit(ctx context.Context, e fileEdit) error {
-	table, err := o.fetchTable(ctx, e.file.Table)
+	table, err := o.fetchTable(ctx, e.original.Table)
 	if err != nil {
 		return err
 	}
 	options := tables.ImportOptions{Type: table.Type, IfDigest: table.ContentDigest().String()}
-	if _, err := o.agent.Import(ctx, e.file.Table, options, e.ApplyTo(table).Entries.All()); err != nil {
+	if _, err := o.agent.Import(ctx, e.original.Table, options, e.ApplyTo(table).Entries.All()); err != nil {
 		return err
 	}
-	e.file.Digest = e.File.Digest().String()
-	_, err = o.agent.RecordAdoptedFiles(ctx, []api.AdoptedFile{e.file})
+
+	// Recording the file with its new digest makes the agent take it as the base, so that the edit is not merged again.
+	e.original.Digest = e.File.Digest().String()
+	_, err = o.agent.RecordAdoptedFiles(ctx, []api.AdoptedFile{e.original})
 	return err
 }

@@ -54,34 +54,45 @@ func Import(ctx context.Context, p *plan.Plan, agent *client.Client) error {
 	return nil
 }
 
-// importEntries fills the raft table of t. Older agents and nodes refuse notes, and those of version 1.0 the setting NoUTF8.
-// The table then goes without notes, and without the setting if it does not need it.
+// importEntries fills the raft table of t. During an upgrade, the cluster may refuse two features. The import is then repeated without
+// them, and the table gets a note for the operator.
 func importEntries(ctx context.Context, p *plan.Plan, agent *client.Client, t *plan.Table) (err error) {
-	opts := tables.ImportOptions{Type: t.Source.Type, Force: true}
-	// An existing table keeps its way of folding keys, on which other relays may rely.
-	if t.State == plan.Absent || p.Options.Replace {
-		opts.UTF8 = !t.Source.NoUTF8
-		opts.NoUTF8 = t.Source.NoUTF8
-	}
-	// A table that another relay has adopted may have newer notes than this file.
-	if t.State != plan.Equal && !p.Options.NoNotes {
-		opts.Annotations = t.Source.Comments
-	}
+	opts := importOptions(p, t)
 	t.Counts, err = agent.Import(ctx, t.RaftTable, opts, t.Source.All)
-	if len(opts.Annotations) > 0 && mayNeedUpgrade(err) {
+
+	// Earlier versions cannot store the comments of the file with the entries.
+	if mayNeedUpgrade(err) && len(opts.Annotations) > 0 {
 		opts.Annotations = nil
 		t.Notes = append(t.Notes, "its comments did not become notes, because a node runs an earlier version; after the upgrade, "+
 			"add them with: postraft table import --merge --notes")
 		t.Counts, err = agent.Import(ctx, t.RaftTable, opts, t.Source.All)
 	}
-	if !opts.NoUTF8 || !mayNeedUpgrade(err) || needsNoUTF8(t.Source) {
-		return err
+
+	// Version 1.0 has only UTF-8 tables. One will do if it gives the same answers.
+	if mayNeedUpgrade(err) && opts.NoUTF8 && fitsUTF8Table(t.Source) {
+		opts.NoUTF8 = false
+		t.Notes = append(t.Notes, "the raft table accepts only UTF-8, because a node runs version 1.0; after the upgrade, change that with: "+
+			"postraft table import --no-utf8")
+		t.Counts, err = agent.Import(ctx, t.RaftTable, opts, t.Source.All)
 	}
-	opts.NoUTF8 = false
-	t.Notes = append(t.Notes, "the raft table accepts only UTF-8, because a node runs version 1.0; after the upgrade, change that with: "+
-		"postraft table import --no-utf8")
-	t.Counts, err = agent.Import(ctx, t.RaftTable, opts, t.Source.All)
 	return err
+}
+
+// importOptions returns the options for the import of a table into a cluster that has all features.
+func importOptions(p *plan.Plan, t *plan.Table) tables.ImportOptions {
+	opts := tables.ImportOptions{Type: t.Source.Type, Force: true}
+
+	// With neither UTF8 nor NoUTF8, an existing table keeps its way of folding keys, on which other relays may rely.
+	if t.State == plan.Absent || p.Options.Replace {
+		opts.UTF8 = !t.Source.NoUTF8
+		opts.NoUTF8 = t.Source.NoUTF8
+	}
+
+	// The comments of the file become the notes of the entries. An equal table is left alone, because its notes may be newer.
+	if t.State != plan.Equal && !p.Options.NoNotes {
+		opts.Annotations = t.Source.Comments
+	}
+	return opts
 }
 
 // mayNeedUpgrade reports whether an error is of the kind with which an older agent or cluster refuses a feature. err may be nil.
@@ -89,14 +100,15 @@ func mayNeedUpgrade(err error) bool {
 	return api.HasKind(err, api.Refused) || api.HasKind(err, api.Config)
 }
 
-// needsNoUTF8 reports whether a key is not ASCII, or a value is not UTF-8.
-func needsNoUTF8(s *load.Source) bool {
+// fitsUTF8Table reports whether all keys are ASCII, and all values are UTF-8.
+func fitsUTF8Table(s *load.Source) bool {
 	for key, value := range s.All {
-		if slices.ContainsFunc(key, func(c byte) bool { return c >= utf8.RuneSelf }) || !utf8.Valid(value) {
-			return true
+		isASCII := !slices.ContainsFunc(key, func(c byte) bool { return c >= utf8.RuneSelf })
+		if !isASCII || !utf8.Valid(value) {
+			return false
 		}
 	}
-	return false
+	return true
 }
 
 // Verify sets the Check of each shared table whose raft table has its entries by now, by looking up the same keys in both. A kept
@@ -104,9 +116,12 @@ func needsNoUTF8(s *load.Source) bool {
 func Verify(ctx context.Context, p *plan.Plan, postfix proxy.Postfix, agent *client.Client) error {
 	all := p.Sources()
 	for _, t := range p.Shared() {
-		if t.SkipsEntries || t.State != plan.Equal && !t.IsKept() {
+		isReady := t.State == plan.Equal || t.IsKept()
+		if t.SkipsEntries || !isReady {
 			continue
 		}
+
+		// Compare fails if either side does. Only a failure of the agent ends the whole verification, so it is noted separately.
 		var agentErr error
 		askRaft := func(keys []string) ([]load.Answer, error) {
 			if t.IsKept() {

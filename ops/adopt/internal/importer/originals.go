@@ -15,9 +15,14 @@ import (
 	"postraft/proxy"
 )
 
-// Postfix no longer reads its original files after a migration, but people and tools keep editing them. A repeated migration carries
-// such edits over. There are two kinds: new entries in a table file (fileedits.go), and a new password or query in the file of an SQL
-// or LDAP table (sourcefiles.go).
+// The original of a raft table is the file that it has replaced, such as /etc/postfix/virtual. Postfix no longer reads it after a
+// migration, but people and tools keep editing it. This file keeps such edits from being lost:
+//
+//   - RecordFiles tells the agent which files were imported, so that it warns when one of them changes.
+//   - FindOriginalEdits and Commit carry the edits over in a repeated migration.
+//
+// An edit is either a change of the entries in a table file (fileedits.go), or a new password or query in the file of an SQL or LDAP
+// table, of which the agent has a copy (sourcefiles.go).
 
 // OriginalEdits has the edits of original files that the cluster lacks.
 type OriginalEdits struct {
@@ -26,8 +31,9 @@ type OriginalEdits struct {
 
 	postfix proxy.Postfix
 	agent   *client.Client
-	copies  []copyUpdate
-	files   []fileEdit
+
+	copyUpdates []copyUpdate // for SQL and LDAP tables
+	fileEdits   []fileEdit   // for table files
 }
 
 // FindOriginalEdits returns the edits for the tables that a relay uses according to the wanted record. It changes nothing.
@@ -37,11 +43,12 @@ func FindOriginalEdits(ctx context.Context, p *plan.Plan, wanted *adopted.Record
 		agent:   agent.WithTimeout(load.TransferTimeout),
 	}
 	if p.Options.Keep {
-		return edits, nil // A new query can delete entries too.
+		// With --keep, the raft tables must stay as they are. Both kinds of edits could change them: a new query does at the next sync.
+		return edits, nil
 	}
 	edits.findCopyUpdates(p)
 	if p.Observed.Agent.Err != nil {
-		return edits, nil
+		return edits, nil // Only the agent knows which table files were edited.
 	}
 	AskForCheck(ctx, agent)
 	if err := edits.findFileEdits(ctx, p, wanted); err != nil {
@@ -60,8 +67,10 @@ func (o *OriginalEdits) Commit(ctx context.Context, report func(step string)) er
 	return fileErr
 }
 
-// AskForCheck makes the agent compare the relay with its migration now. If that fails, the agent does it by itself within seconds.
+// AskForCheck makes the agent look for edited originals and for undone parts of the migration now. An error is ignored, because the
+// agent does the same by itself within seconds.
 func AskForCheck(ctx context.Context, agent *client.Client) {
+	// The agent checks after each request to record files, even if the list is empty.
 	agent.RecordAdoptedFiles(ctx, []api.AdoptedFile{})
 }
 
@@ -85,15 +94,21 @@ func RecordFiles(ctx context.Context, p *plan.Plan, agent *client.Client) {
 	failures, err := agent.RecordAdoptedFiles(ctx, files)
 	for name, t := range byName {
 		why := failures[name]
-		if api.HasKind(err, api.Usage) {
-			why = "it runs an earlier version"
-		} else if err != nil {
-			why = api.Classify(err).Text
+		if err != nil {
+			why = describeRecordError(err)
 		}
 		if why != "" {
 			t.Notes = append(t.Notes, fmt.Sprintf("the agent will not warn if the file changes later: %s", why))
 		}
 	}
+}
+
+// describeRecordError says why the agent has recorded no file at all.
+func describeRecordError(err error) string {
+	if api.HasKind(err, api.Usage) { // This is the reply to a request that the agent does not know.
+		return "it runs an earlier version"
+	}
+	return api.Classify(err).Text
 }
 
 // adoptedFile describes the text of a table, or its database if there is no text.

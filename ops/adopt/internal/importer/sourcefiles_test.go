@@ -7,7 +7,6 @@ import (
 	"syscall"
 	"testing"
 
-	"postraft/dict"
 	"postraft/dict/source"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/plan"
@@ -59,8 +58,8 @@ func TestUpdateCopy_Private(t *testing.T) {
 		t.Fatal(err)
 	}
 	update := copyUpdate{
-		SourceFile: plan.SourceFile{Name: dict.Name{Type: "mysql", Map: path}},
-		updated:    source.Source{Text: "password = new\n"},
+		copyPath: path,
+		newCopy:  source.Source{Text: "password = new\n"},
 	}
 	if err := new(OriginalEdits).updateCopy(t.Context(), update); err != nil {
 		t.Fatal(err)

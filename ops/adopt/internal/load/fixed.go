@@ -13,38 +13,58 @@ import (
 	"postraft/proxy"
 )
 
-// A table with fixed keys has a text file, from which postmap(1) or postalias(1) builds a database. Postfix reads only the database,
-// which may be older than the text, or have other entries. So the database decides, and the text is used only if it agrees. The text
-// is preferred then, because it has the comments.
+// This file loads a table with fixed keys, as opposed to patterns. A table such as hash:/etc/postfix/virtual has a text file, from which
+// postmap(1) or postalias(1) builds the database virtual.db. Postfix reads only the database, which may be older than the text. So the
+// database decides, and the text is used only if it agrees, for the sake of its comments:
+//
+//	text          database                        result
+//	readable      has the same entries            the text
+//	readable      has other entries               the database, with a note for the operator
+//	unreadable    can be listed                   the database
+//	readable      its type cannot be listed       the text, with a note
+//	any           fails in another way            see rescueText
 
-// Fixed reads a table with fixed keys. It uses the text file if the database has the same entries, otherwise the
-// database.
-func Fixed(ctx context.Context, postfix proxy.Postfix, name dict.Name, utf8 bool) (*Source, error) {
-	opts := dict.SourceOptions{Lenient: true, Verbatim: true, NoUTF8: !utf8, Notes: true}
-	if dict.DatabaseSuffix(name.Type) == "" { // Postfix reads the text itself
+// Fixed loads a table with fixed keys. smtputf8 is the value of Postfix's parameter smtputf8_enable.
+func Fixed(ctx context.Context, postfix proxy.Postfix, name dict.Name, smtputf8 bool) (*Source, error) {
+	opts := dict.SourceOptions{Lenient: true, Verbatim: true, NoUTF8: !smtputf8, Notes: true}
+	hasDatabase := dict.DatabaseSuffix(name.Type) != ""
+	if !hasDatabase {
 		return readText(name.Map, opts)
 	}
-	// postalias(1) ends each database with this entry. If postmap fails here, it fails for the listing too.
-	marker, _, _ := postfix.Lookup(ctx, name.String(), "@")
-	opts.Aliases = marker == "@"
-	text, textErr := readText(name.Map, opts)
-	listed, err := listDatabase(ctx, postfix, name, opts)
-	switch {
-	case errors.Is(err, errNoListing) && textErr == nil:
-		text.Note = "databases of this type cannot be listed: entries that are only in the database would be missed"
-		return text, nil
-	case err != nil:
-		return rescueText(ctx, postfix, name, opts, err)
-	case textErr != nil:
-		return listed, nil
-	case packed.DigestOf(listed.All) == packed.DigestOf(text.All):
-		return text, nil
+
+	opts.Aliases = isAliasDatabase(ctx, postfix, name)
+	fromText, textErr := readText(name.Map, opts)
+	fromDatabase, err := listDatabase(ctx, postfix, name, opts)
+	if errors.Is(err, errNoListing) && textErr == nil {
+		fromText.Note = "databases of this type cannot be listed: entries that are only in the database would be missed"
+		return fromText, nil
 	}
-	listed.Note = fmt.Sprintf("%s does not match its database; the raft table gets the entries of the database, which Postfix uses; "+
-		"to import the text instead, first run: %s %s", name.Map, text.Builder(), name)
-	listed.ExtraKeys = text.ExtraKeys
-	listed.Comments = text.Comments
-	return listed, nil
+	if err != nil {
+		return rescueText(ctx, postfix, name, opts, err)
+	}
+	if textErr != nil {
+		return fromDatabase, nil
+	}
+	return preferText(name, fromText, fromDatabase), nil
+}
+
+// isAliasDatabase reports whether postalias(1) has built a database, which it marks with the entry "@".
+func isAliasDatabase(ctx context.Context, postfix proxy.Postfix, name dict.Name) bool {
+	marker, _, _ := postfix.Lookup(ctx, name.String(), "@") // If postmap fails here, listDatabase reports the same failure.
+	return marker == "@"
+}
+
+// preferText returns the content of the text if the database agrees with it. Otherwise it returns that of the database, with the
+// comments and the test keys of the text.
+func preferText(name dict.Name, fromText, fromDatabase *Source) *Source {
+	if packed.DigestOf(fromDatabase.All) == packed.DigestOf(fromText.All) {
+		return fromText
+	}
+	fromDatabase.Note = fmt.Sprintf("%s does not match its database; the raft table gets the entries of the database, which Postfix uses; "+
+		"to import the text instead, first run: %s %s", name.Map, fromText.Builder(), name)
+	fromDatabase.ExtraKeys = fromText.ExtraKeys
+	fromDatabase.Comments = fromText.Comments
+	return fromDatabase
 }
 
 // parseFixed returns the content of a source text. kind and file say where the text came from.
@@ -89,7 +109,8 @@ func readText(path string, opts dict.SourceOptions) (*Source, error) {
 	return s, nil
 }
 
-// CutKey cuts a line at the first of the characters in ends that is outside of quotes. An open quote counts for nothing.
+// CutKey cuts a line at the first of the characters in ends that is neither quoted nor escaped. If there is none, for example because a
+// quote is never closed, it cuts at the first such character anywhere.
 func CutKey(line, ends string) (key, rest string) {
 	quoted := false
 	for i := 0; i < len(line); i++ {
@@ -124,21 +145,29 @@ func listDatabase(ctx context.Context, postfix proxy.Postfix, name dict.Name, op
 	if err != nil {
 		return nil, err
 	}
-	var text bytes.Buffer
-	w := dict.NewSourceWriter(&text) // the listing itself is no source text: a key can begin with #, for example
+
+	// The entries pass through the parser for source text, so that they meet the same limits as those of a file. None may be skipped.
 	opts.Lenient = false
-	w.Options = opts
-	for line := range strings.Lines(string(out)) {
-		key, value := CutKey(strings.TrimSuffix(line, "\n"), "\t")
-		if !opts.Aliases || !dict.IsAliasMarker([]byte(key)) {
-			w.Entry([]byte(key), []byte(value)) // a bytes.Buffer does not fail
-		}
-	}
-	s, err := parseFixed(SourceDatabase, name.Map+dict.DatabaseSuffix(typ), text.Bytes(), opts)
+	s, err := parseFixed(SourceDatabase, name.Map+dict.DatabaseSuffix(typ), sourceTextOf(string(out), opts), opts)
 	if err != nil {
 		return nil, fmt.Errorf("a raft table cannot hold all entries that postmap -s %s lists: %w", name, err)
 	}
 	return s, nil
+}
+
+// sourceTextOf converts the output of "postmap -s" to source text. The two look alike, but a listed key can begin with #, for example.
+func sourceTextOf(listing string, opts dict.SourceOptions) []byte {
+	var text bytes.Buffer
+	w := dict.NewSourceWriter(&text)
+	w.Options = opts
+	for line := range strings.Lines(listing) {
+		key, value := CutKey(strings.TrimSuffix(line, "\n"), "\t")
+		isMarker := opts.Aliases && dict.IsAliasMarker([]byte(key))
+		if !isMarker {
+			w.Entry([]byte(key), []byte(value)) // A bytes.Buffer does not fail.
+		}
+	}
+	return text.Bytes()
 }
 
 // IsStoredAs reports whether postalias(1) turns a value into the stored one. It normalizes blanks and quotes, so that "a,b" is

@@ -40,17 +40,19 @@ func (a Answer) Quoted() string {
 	return fmt.Sprintf("%q", a.Value)
 }
 
-// Limits of the time that Postfix may take for some keys: if no proxymap(8) runs, postmap tries to reach one for ever.
+// One run of postmap(1) may take baseTimeout, plus timeoutPerKey for each key. It needs a limit, because it tries for ever to reach a
+// proxymap(8) that does not run.
 const (
-	askTimeout = 30 * time.Second
-	keyTimeout = 10 * time.Millisecond // more for each key
+	baseTimeout   = 30 * time.Second
+	timeoutPerKey = 10 * time.Millisecond
 )
 
 var errNoAnswer = errors.New("lookup timed out; if Postfix reads the table through proxymap(8), see the mail log")
 
-// Postfix looks up keys in a Postfix table with postmap -q -. All keys must be askable.
+// Postfix looks up keys in a Postfix table with "postmap -q -". That reads one key per line, so no key may be empty, or
+// contain a newline or a null byte.
 func Postfix(ctx context.Context, postfix proxy.Postfix, table string, keys []string) ([]Answer, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, askTimeout+time.Duration(len(keys))*keyTimeout, errNoAnswer)
+	ctx, cancel := context.WithTimeoutCause(ctx, baseTimeout+time.Duration(len(keys))*timeoutPerKey, errNoAnswer)
 	defer cancel()
 	result, err := postfix.Query(ctx, proxy.Query{Table: table, Keys: keys})
 	if err != nil {

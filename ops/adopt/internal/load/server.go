@@ -13,13 +13,18 @@ import (
 	"postraft/proxy"
 )
 
-// Postfix's file for an SQL or LDAP table has a query for one key. The agent needs a query for all entries, and reads it from a copy
-// of that file (see source.Copy). This file reads the server as the agent will, before that copy is written.
+// This file reads all entries of an SQL or LDAP table from its server, as the agent will after the migration. Two files describe such a
+// table, and a source.Source stands for each:
+//
+//	the original   /etc/postfix/virtual.cf            Postfix's file, with a query for one key
+//	the copy       /etc/postfix/virtual.cf.postraft   the agent's file, which adds a query for all entries
+//
+// The copy need not exist yet, and nothing is written here. Its text is derived in memory, and returned in Source.CopyText.
 
 // IsServerTable reports whether a raft table can be synchronized from the server of a Postfix table.
 func IsServerTable(name dict.Name) bool {
-	from, err := source.Parse(name.String())
-	return err == nil && from.IsServer()
+	parsed, err := source.Parse(name.String())
+	return err == nil && parsed.IsServer()
 }
 
 // loadServer reads all entries of a table on an SQL or LDAP server, as the agent will.
@@ -28,46 +33,51 @@ func loadServer(ctx context.Context, postfix proxy.Postfix, name dict.Name) (*So
 	if err != nil {
 		return nil, err
 	}
-	from, err := SourceOfCopy(name)
+	agentCopy, err := SourceOfCopy(name)
 	if err != nil {
 		return nil, err
 	}
-	return ReadServer(ctx, postfix, from, original)
+	return ReadServer(ctx, postfix, agentCopy, original)
 }
 
-// SourceOfCopy returns the source for the copy of a table's file. If the copy is missing or outdated, the source has the text for it.
+// SourceOfCopy returns the agent's copy of a table's file, as it should be now. If the file on disk is missing or outdated, the result
+// carries the right text, and can be read all the same.
 func SourceOfCopy(name dict.Name) (source.Source, error) {
-	from, _, err := source.Copy{Kind: name.Type, Original: name.Map}.Update()
-	return from, err
+	agentCopy, _, err := source.Copy{Kind: name.Type, Original: name.Map}.Update() // Update only computes the text.
+	return agentCopy, err
 }
 
-// ReadServer reads the entries of a source, and derives further test keys from the original file, which Postfix uses.
-func ReadServer(ctx context.Context, postfix proxy.Postfix, from, original source.Source) (*Source, error) {
+// ReadServer reads all entries with the query of agentCopy. It also uses the query of original to find keys that those entries may lack,
+// so that a later comparison with Postfix tests them.
+func ReadServer(ctx context.Context, postfix proxy.Postfix, agentCopy, original source.Source) (*Source, error) {
 	start := time.Now()
-	reading, err := from.Read(ctx, dict.TypeHash, new(atomic.Int64), sourcesync.PostmapFinder(postfix))
+	progress := new(atomic.Int64) // Nothing displays it here.
+	entries, err := agentCopy.Read(ctx, dict.TypeHash, progress, sourcesync.PostmapFinder(postfix))
 	if err != nil {
 		return nil, err
 	}
 	readTime := time.Since(start)
-	probe, err := original.Probe(ctx, reading.Content)
+	probe, err := original.Probe(ctx, entries.Content)
 	if err != nil {
 		return nil, err
 	}
 
-	_, file, _ := strings.Cut(from.String(), ":")
-	deviations := slices.Concat(reading.Notices, reading.Remarks)
+	// Notices call for a correction, and remarks help to interpret a comparison. The operator sees both. The note of the table has
+	// only those about the entries, and the report of a comparison also those about the test keys.
+	aboutEntries := slices.Concat(entries.Notices, entries.Remarks)
+	_, path, _ := strings.Cut(agentCopy.String(), ":")
 	return &Source{
 		Kind:      SourceServer,
-		File:      file,
+		File:      path,
 		Type:      dict.TypeHash,
-		Entries:   reading.Len(),
-		Bytes:     reading.Bytes(),
-		Note:      strings.Join(deviations, "; "),
-		CopyText:  from.Text,
-		Server:    from,
+		All:       entries.All(),
+		Entries:   entries.Len(),
+		Bytes:     entries.Bytes(),
+		Note:      strings.Join(aboutEntries, "; "),
+		Server:    agentCopy,
+		CopyText:  agentCopy.Text,
 		ReadTime:  readTime,
+		Notices:   slices.Concat(aboutEntries, probe.Remarks),
 		ExtraKeys: probe.Keys,
-		Notices:   slices.Concat(deviations, probe.Remarks),
-		All:       reading.All(),
 	}, nil
 }

@@ -17,37 +17,51 @@ import (
 	"postraft/proxy"
 )
 
+// Values of Source.Kind.
+const (
+	SourceText     = "text"     // the text file from which postmap(1) made the database, or that Postfix reads itself
+	SourceDatabase = "database" // the database, listed by postmap -s
+	SourceServer   = "server"   // an SQL or LDAP server
+)
+
 // A Source is the content of a Postfix table, and where it was read.
+//
+// For hash:/etc/postfix/virtual, that is usually the text file /etc/postfix/virtual. It is the database virtual.db if the two differ,
+// because Postfix uses only the database.
 type Source struct {
-	Kind     string // SourceText, SourceDatabase or SourceServer
-	File     string // the file that was read
-	Type     string // type of the raft table
-	Entries  int    // number of entries, or of rules in a pattern table
-	Bytes    int64
-	Warnings []dict.Problem // about lines that Postfix ignores
-	Private  bool           // it has passwords, or not all users can read it
-	Aliases  bool           // postalias(1) has made the database
+	Kind string // SourceText, SourceDatabase or SourceServer
+	File string // the file that was read; for SourceServer, the one with the server's address and the query
 
-	Note     string // for the operator
-	CopyText string // text of File, which is missing or outdated; only for SourceServer
+	// These describe the raft table that gets the content.
+	Type     string                    // hash, or the type of a pattern table: cidr, regexp or pcre
+	All      iter.Seq2[[]byte, []byte] // its keys and values
+	Entries  int                       // the number of entries, or of rules in a pattern table
+	Bytes    int64                     // the size of the content
+	Comments []dict.Annotation         // the comments directly above entries, which are stored with them
 
-	Server   source.Source // as the agent will read it; only for SourceServer
-	ReadTime time.Duration // of the server
+	// These are for the operator.
+	Note     string         // what is unusual about the table, or empty
+	Warnings []dict.Problem // the lines that Postfix ignores
 
-	RebuildAs string // a database type that Postfix has; empty if it can open the table itself
+	// These are set only for a table in a file.
+	Private   bool   // it has passwords, or not all users can read it
+	Aliases   bool   // it has the format of aliases(5), and postalias(1) has made its database
+	NoUTF8    bool   // Postfix has smtputf8_enable = no, and so folds the case of ASCII letters only
+	RebuildAs string // if Postfix can no longer open this type of database, a type that it can open
 
-	NoUTF8   bool     // see dict.SourceOptions; false for the rows of a server
-	Notices  []string // see source.Reading
-	SkipKeys int      // a comparison leaves out this many keys after each that it looks up
+	// These are set only for a pattern table.
+	Text  []byte         // the whole file
+	Rules *pattern.Rules // compiled from Text
 
-	// ExtraKeys are test keys that do not depend on how postraft has read the table: the first word of each line of a text, or the
-	// keys of a source.Probe.
-	ExtraKeys []string
+	// These are set only for SourceServer.
+	Server   source.Source // the query with which the agent will synchronize the raft table
+	CopyText string        // the text that must be written to File; empty if that is up to date
+	ReadTime time.Duration // how long the query for all entries took
+	Notices  []string      // the ways in which its result may differ from Postfix's lookups
 
-	All      iter.Seq2[[]byte, []byte] // entries of the raft table
-	Comments []dict.Annotation         // the comments directly above entries, which become their notes
-	Text     []byte                    // of a pattern table; nil for other tables
-	Rules    *pattern.Rules            // compiled from Text
+	// These choose the keys with which package verify compares the answers.
+	SkipKeys  int      // how many keys it skips after each that it looks up; 0 tests all, and 9 every tenth
+	ExtraKeys []string // keys that were found independently of All, so that they reveal entries that it lacks
 }
 
 // Keys yields all keys of the table. For a pattern table, it yields keys that may match its rules.
@@ -72,8 +86,8 @@ func (s *Source) Builder() string {
 	return "postmap"
 }
 
-// Table reads the content of a table.
-func Table(ctx context.Context, postfix proxy.Postfix, name dict.Name, utf8 bool) (*Source, error) {
+// Table reads the content of a table. smtputf8 is the value of Postfix's parameter smtputf8_enable.
+func Table(ctx context.Context, postfix proxy.Postfix, name dict.Name, smtputf8 bool) (*Source, error) {
 	if !filepath.IsAbs(name.Map) {
 		return nil, errors.New("its name is relative, and the directory depends on the program; write it with an absolute path")
 	}
@@ -83,19 +97,12 @@ func Table(ctx context.Context, postfix proxy.Postfix, name dict.Name, utf8 bool
 	case dict.IsPattern(name.Type):
 		return loadPatterns(ctx, postfix, name)
 	default:
-		return Fixed(ctx, postfix, name, utf8)
+		return Fixed(ctx, postfix, name, smtputf8)
 	}
 }
 
-// Values of Source.Kind.
-const (
-	SourceText     = "text"     // the text file from which postmap(1) made the database, or that Postfix reads itself
-	SourceDatabase = "database" // the database, listed by postmap -s
-	SourceServer   = "server"   // an SQL or LDAP server
-)
-
-// Lookup returns the answers that a raft table with this content would give; see the function Raft.
-func (s *Source) Lookup(keys []string, utf8Only bool) ([]Answer, error) {
+// Lookup returns the answers that Postfix would get from a raft table with this content. smtputf8 is as for Table.
+func (s *Source) Lookup(keys []string, smtputf8 bool) ([]Answer, error) {
 	entries := map[string]Answer{}
 	for key, value := range s.All {
 		entries[string(key)] = Answer{Found: true, Value: string(value)}
@@ -103,7 +110,7 @@ func (s *Source) Lookup(keys []string, utf8Only bool) ([]Answer, error) {
 	answers := make([]Answer, len(keys))
 	for i, key := range keys {
 		switch {
-		case utf8Only && !utf8.ValidString(key):
+		case smtputf8 && !utf8.ValidString(key):
 			continue // Postfix does not look such a key up.
 		case s.Rules == nil:
 			answers[i] = entries[string(dict.AppendFoldAs(nil, []byte(key), s.NoUTF8))]

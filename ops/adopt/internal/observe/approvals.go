@@ -27,7 +27,8 @@ func TemporaryParam(approvalParam string) string {
 	return "postraft_migration_" + strings.TrimPrefix(approvalParam, "proxy_")
 }
 
-// IsListOfUnusedTables reports whether a parameter names tables in which Postfix looks nothing up.
+// IsListOfUnusedTables reports whether a parameter only lists tables, and causes no lookup in them. alias_database says which tables
+// newaliases(1) builds, and the other two say which ones proxymap(8) may open.
 func IsListOfUnusedTables(param string) bool {
 	return param == "alias_database" || slices.Contains(ApprovalParams(), param)
 }
@@ -42,7 +43,10 @@ func (a Approvals) Add(param, table string) {
 	}
 }
 
-// hideTemporaryApprovals removes the temporary approvals from the places, and notes them in TemporaryApprovals and WithoutApprovals.
+// hideTemporaryApprovals removes the temporary approvals from Places, and keeps their tables in TemporaryApprovals. WithoutApprovals gets
+// each place whose line has to be cleaned, with the value that it should get. For a temporary parameter, that is the empty value.
+//
+// Only the unexpanded values are changed, because edits are derived from those.
 func (s *Settings) hideTemporaryApprovals() {
 	s.TemporaryApprovals = Approvals{}
 	for _, place := range s.Places {

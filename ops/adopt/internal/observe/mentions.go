@@ -8,14 +8,19 @@ import (
 	"postraft/dict/maincf"
 )
 
-// A value can name a table directly, or assemble the name from other parameters, as in ${indexed}transport. A migration must replace
-// the table in the value that spells it out, and nowhere else. This file finds those spots, which are called mentions.
+// A migration must replace the name of a table in the value that spells it out, and nowhere else. This file finds those spots, which are
+// called mentions. In this example, only the last two lines have one:
+//
+//	indexed = hash:/etc/postfix/             a name part: it looks like a table, but is only the start of one
+//	relay_domains = $domains                 a referrer: its table is replaced in "domains"
+//	domains = hash:/etc/postfix/domains
+//	transport_maps = ${indexed}transport
 
 // RaftPrefix is what main.cf has before the name of a raft table.
 const RaftPrefix = "proxy:" + dict.RaftType + ":"
 
-// Expand replaces the plain references to parameters in a text. If the text has another kind of expression, which a
-// rewritten value would lose, ok is false and the text is unchanged.
+// Expand replaces each $name in a text by the value of that parameter. If the text has a condition, such as ${stress?a}, ok is false and
+// the text is returned unchanged. Writing its present result back to main.cf would lose the condition.
 func (s *Settings) Expand(text string) (expanded string, ok bool) {
 	expansion, err := maincf.ExpandValue(text, func(name string) (string, bool) {
 		// The value has been expanded already, so a "$" in it is literal.
@@ -29,24 +34,32 @@ func (s *Settings) Expand(text string) (expanded string, ok bool) {
 
 // Mentions returns the tables that can be replaced in the value of a place.
 func (s *Settings) Mentions(place *Place) []*maincf.Mention {
-	return maincf.Expander(func(word string) string {
-		if name, ok := maincf.OnlyReference(dict.TrimProxy(word)); ok && !s.NameParts[name] {
-			return word // the table is replaced in that parameter
-		}
-		if expanded, ok := s.Expand(word); ok {
-			return expanded
-		}
-		return word
-	}).Mentions(place.Raw)
+	return s.mentionsGiven(place, s.NameParts)
 }
 
-// findNameParts sets NameParts. A value such as hash:/etc/postfix/ looks like a table, but replacing it would spoil other names.
+// mentionsGiven returns the mentions in a place, given the parameters that are name parts. A word is expanded to see whether it is a
+// table, unless it only refers to another parameter, in which that table has its mention.
+func (s *Settings) mentionsGiven(place *Place, nameParts map[string]bool) []*maincf.Mention {
+	var expandWord maincf.Expander = func(word string) string {
+		param, isOnlyReference := maincf.OnlyReference(dict.TrimProxy(word))
+		if isOnlyReference && !nameParts[param] {
+			return word
+		}
+		expanded, _ := s.Expand(word) // A word with a condition stays as it is.
+		return expanded
+	}
+	return expandWord.Mentions(place.Raw)
+}
+
+// findNameParts sets NameParts to the parameters that occur inside the name of a table. Their values must not be replaced, because that
+// would corrupt each name that is built from them.
 func (s *Settings) findNameParts() {
 	parts := map[string]bool{}
 	for _, place := range s.Places {
-		for _, mention := range s.Mentions(place) {
-			hasInlineEntries := strings.Contains(mention.Text, ":{")
-			if mention.Leaf && !hasInlineEntries {
+		for _, mention := range s.mentionsGiven(place, nil) {
+			// A $name inside a table such as pipemap:{...} or inline:{...} is a member or an entry, and no part of a name.
+			isSimpleTable := mention.Leaf && !strings.Contains(mention.Text, ":{")
+			if isSimpleTable {
 				s.collectReferences(place.Raw[mention.From:mention.To], parts)
 			}
 		}

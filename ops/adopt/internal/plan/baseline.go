@@ -1,31 +1,31 @@
 package plan
 
 import (
-	"cmp"
 	"slices"
-	"strings"
 
-	"postraft/dict"
-	"postraft/dict/maincf"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
 	"postraft/ops/internal/postfix/cfedit"
 	"postraft/ops/internal/relay/adopted"
 )
 
-// A first migration, a repair, an upgrade and the way back are all planned in the same way, from a baseline. That is a copy of the
-// observed settings with two corrections, which come from the record:
+// This file derives the baseline, from which a first migration, a repair, an upgrade and the reversal of a migration are all planned.
+// The baseline is a copy of the observed main.cf and master.cf with two corrections. Both come from the record, which is the file in
+// which each migration lists its changes.
 //
-//  1. The overrides that earlier migrations have assigned are undone. They follow from the tables, so each plan derives them again.
-//  2. Where a template has restored an original table, the raft table is put back. The plan then does not depend on the original,
-//     which may be outdated or deleted.
+//  1. Assignments are undone. An assignment is a value that a migration has derived from the tables, such as an option -o for a
+//     delivery agent. Each plan derives these again.
+//  2. Reversions are undone. A reversion is an original table that a template has restored in place of its raft table. The plan must not
+//     depend on that original, which may be outdated or deleted.
 //
 // The wanted configuration is derived from the baseline, and the edits are its difference from the observed one. A repair therefore needs
-// no steps of its own. This leads to one edit although the plan migrates nothing:
+// no steps of its own. In this example there is no table to migrate, so the baseline is what is wanted, and one edit results:
 //
 //	observed   virtual_alias_maps = hash:/etc/postfix/virtual
 //	record     the raft table "virtual" has replaced that file
 //	baseline   virtual_alias_maps = proxy:raft:virtual
+//
+// The functions here change the plan's own copies of the settings and of the record, and never Plan.Observed.
 
 // newBaseline returns a plan without tables, whose baseline still equals the observed settings.
 func newBaseline(host *observe.Host, options Options) *Plan {
@@ -38,7 +38,7 @@ func newBaseline(host *observe.Host, options Options) *Plan {
 	}
 }
 
-// Live returns the observed configuration, for a comparison with the record.
+// Live returns what Postfix and the agent are configured with now, in the form in which package adopted compares that with the record.
 func (p *Plan) Live(aliases []api.Alias) adopted.Live {
 	live := adopted.Live{
 		Parameter: func(name string) string {
@@ -58,7 +58,7 @@ func (p *Plan) Live(aliases []api.Alias) adopted.Live {
 	return live
 }
 
-// undoAssignments gives the places that earlier runs have assigned their previous values, in the baseline only.
+// undoAssignments gives each assigned place its previous value in the baseline, and removes the assignments from the plan's record.
 func (p *Plan) undoAssignments() {
 	for _, assigned := range p.Record.Assignments {
 		place := p.Baseline.ByName[assigned.Place]
@@ -76,9 +76,9 @@ func (p *Plan) undoAssignments() {
 
 // A Reversion is a use of an original table in a place that should have its raft table.
 type Reversion struct {
-	Table *Table
-	Use   *Use
-	raft  string
+	Table     *Table // the original table
+	Use       *Use
+	raftTable string // the name of the raft table that it has displaced
 }
 
 // findReversions returns the reversions of the baseline. If several raft tables have replaced one use over time, the latest counts.
@@ -92,10 +92,10 @@ func (p *Plan) findReversions(live adopted.Live) []Reversion {
 			continue
 		}
 		for _, use := range original.Uses {
-			isInPlace := use.Place.String() == replacement.Place && use.mention != nil
+			isInPlace := use.Place.String() == replacement.Place && !use.isInExpression()
 			if isInPlace && !isFound[use] {
 				isFound[use] = true
-				found = append(found, Reversion{Table: original, Use: use, raft: replacement.RaftTable})
+				found = append(found, Reversion{Table: original, Use: use, raftTable: replacement.RaftTable})
 			}
 		}
 	}
@@ -104,6 +104,7 @@ func (p *Plan) findReversions(live adopted.Live) []Reversion {
 
 // scanTables returns the tables that the baseline names so far, by type:name, without adding them to the plan.
 func (p *Plan) scanTables() map[string]*Table {
+	// findAllTables writes only to these two fields, so the scratch plan can share the others.
 	scratch := *p
 	scratch.Tables = nil
 	scratch.byName = map[string]*Table{}
@@ -111,13 +112,13 @@ func (p *Plan) scanTables() map[string]*Table {
 	return scratch.byName
 }
 
-// undoReversions replaces the reverted originals by their raft tables, in the baseline only.
+// undoReversions puts the raft tables back in the baseline, and updates the plan's record to the originals as they are spelled now.
 func (p *Plan) undoReversions(reversions []Reversion) {
 	renames := renames{}
 	for _, r := range reversions {
 		renames.add(r.Use.Place, r.Use.mention, p.migratedName(r))
-		// The template may spell the original differently by now, and the way back should agree with it.
-		p.Record.AddReplacement(r.Use.replacedBy(r.raft))
+		// A later --leave should restore the original as the template spells it.
+		p.Record.AddReplacement(r.Use.replacedBy(r.raftTable))
 	}
 	for place, value := range renames.values() {
 		p.Baseline.Set(place, value)
@@ -129,37 +130,19 @@ func (p *Plan) undoReversions(reversions []Reversion) {
 // so the migration's choice is repeated.
 func (p *Plan) migratedName(r Reversion) string {
 	cannotUseProxy := r.Use.requiresMirror && !r.Use.MirrorFitsInOverride
-	isCostly := r.Use.lookups > 0
-	if target := p.recordedMirror(r.raft); target != "" && (cannotUseProxy || isCostly) {
-		return target
+	isLookedUpOften := r.Use.lookups > 0
+	prefersMirror := cannotUseProxy || isLookedUpOften
+	if mirror := p.recordedMirror(r.raftTable); mirror != "" && prefersMirror {
+		return mirror
 	}
-	return observe.RaftPrefix + r.raft
+	return observe.RaftPrefix + r.raftTable
 }
 
-// replacedBy returns the record of a raft table that takes the place of this use.
-func (u *Use) replacedBy(raft string) adopted.Replacement {
-	return adopted.Replacement{Place: u.Place.String(), Original: u.Place.Raw[u.mention.From:u.mention.To], RaftTable: raft}
-}
-
-// renames has the tables to replace in each place.
-type renames map[*observe.Place][]maincf.Replacement
-
-// add gives the table of a mention another name.
-func (r renames) add(place *observe.Place, m *maincf.Mention, name string) {
-	r[place] = append(r[place], maincf.Replacement{From: m.From, To: m.To, Text: name})
-}
-
-// remove deletes the bytes from one offset up to another from the unexpanded value of a place.
-func (r renames) remove(place *observe.Place, from, to int) {
-	r[place] = append(r[place], maincf.Replacement{From: from, To: to})
-}
-
-// values returns the raw values of the places with the new names.
-func (r renames) values() map[*observe.Place]string {
-	values := map[*observe.Place]string{}
-	for place, replacements := range r {
-		slices.SortFunc(replacements, func(a, b maincf.Replacement) int { return cmp.Compare(a.From, b.From) })
-		values[place] = strings.Trim(maincf.Replace(place.Raw, replacements), dict.Blanks)
+// replacedBy returns the entry for the record which says that a raft table has replaced this use.
+func (u *Use) replacedBy(raftTable string) adopted.Replacement {
+	return adopted.Replacement{
+		Place:     u.Place.String(),
+		Original:  u.Place.Raw[u.mention.From:u.mention.To],
+		RaftTable: raftTable,
 	}
-	return values
 }

@@ -10,8 +10,17 @@ import (
 	"postraft/ops/api"
 )
 
-// When a further relay is migrated, its raft tables already exist, and may differ from its files. Neither side may be lost silently.
-// Such a conflict is settled if the cluster's table is merely newer, or if the operator has given --keep or --replace.
+// When a further relay is migrated, its raft tables already exist, and may differ from its files. Neither side may be lost silently, so
+// nothing is imported until each such conflict is settled in one of three ways:
+//
+//	the file is only out of date   Postfix gets the raft table as it is
+//	--keep                         likewise, even if the file has entries of its own
+//	--replace                      the file is imported over the raft table
+//
+// An SQL or LDAP table also conflicts if its raft table is synchronized with another query (Table.OtherSource).
+
+// MaxNotedDifferences limits the differing entries that the notes of one table show.
+const MaxNotedDifferences = 20
 
 // A Conflict is the difference between a Postfix table and the raft table of its name, which other relays may use.
 type Conflict struct {
@@ -23,7 +32,13 @@ type Conflict struct {
 
 // isUnsettled reports whether the operator has yet to say which entries count.
 func (p *Plan) isUnsettled(t *Table) bool {
-	return p.HasUnsettledSource(t) || t.Conflict != nil && !t.Conflict.Kept && !p.Options.Replace
+	if p.HasUnsettledSource(t) {
+		return true
+	}
+	if t.Conflict == nil {
+		return false
+	}
+	return !t.Conflict.Kept && !p.Options.Replace
 }
 
 // HasUnsettledSource reports whether the raft table has another source, which the operator has not accepted.
@@ -49,6 +64,7 @@ func (p *Plan) ConflictAdvice(t *Table) string {
 	case c.Kept:
 		return "the cluster's table is kept, and Postfix gets its entries; --replace would undo " + undone
 	}
+	// The conflict is unsettled, so the raft table is not changed, but Postfix does not get it either.
 	return fmt.Sprintf("the cluster's table is kept; use it as it is with --keep, or give this one another name with "+
 		"--name %s=NAME; --replace would undo %s", t.Name, undone)
 }
@@ -86,15 +102,18 @@ func (p *Plan) CheckConflicts() error {
 	return nil
 }
 
-// KeepDifferingAliases leaves the alias files that differ from their raft tables as they are. Every host has such a file, often
-// with its own entries, so a difference must not keep a new relay from being connected.
-func (p *Plan) KeepDifferingAliases() {
+// ExcludeDifferingAliasFiles lets Postfix continue to read each alias file that has an unsettled conflict. Every host has such a file,
+// often with its own entries, so a difference must not keep a new relay from being migrated.
+func (p *Plan) ExcludeDifferingAliasFiles() {
+	isReplacedElsewhere := func(u *Use) bool { return !u.isInAliasMaps && u.StaysBecause == "" }
 	for _, t := range p.Shared() {
-		isOnlyForAliases := !slices.ContainsFunc(t.Uses, func(u *Use) bool { return !u.isInAliasMaps && u.StaysBecause == "" })
-		if !isOnlyForAliases || !p.isUnsettled(t) {
+		if !p.isUnsettled(t) || slices.ContainsFunc(t.Uses, isReplacedElsewhere) {
 			continue
 		}
-		t.Notes = append([]string{p.ConflictAdvice(t)}, t.DescribeDifferences(20)...)
+		// The earlier notes describe a migration that no longer takes place.
+		t.Notes = append([]string{p.ConflictAdvice(t)}, t.DescribeDifferences(MaxNotedDifferences)...)
+
+		// local(8) can read a raft table only through a mirror, so without one the file stays in use.
 		t.dropRequiredMirror("it differs from the raft table " + t.RaftTable)
 	}
 }

@@ -17,19 +17,28 @@ import (
 	"postraft/ops/internal/postfix/stamp"
 )
 
-// This file makes the decisions that need only the configuration. A table is migrated if a raft table can hold its type, and at least
-// one of its uses can be replaced. Every other table is excluded, with a reason for the operator.
+// This file decides which tables are migrated, as far as the configuration alone can tell. A table is excluded, with a reason for the
+// operator, in these cases:
+//
+//	proxy:raft:virtual                     it is already the result of a migration
+//	hash:/var/lib/postraft-mirrors/boxes   likewise: a mirror, which is a local file that the agent keeps equal to a raft table
+//	unix:passwd.byname                     no raft table can hold its type
+//	btree:/var/lib/postfix/verify_cache    it is a cache that Postfix writes, and --caches is not given
+//
+// It is also excluded if none of its uses, which are its occurrences in main.cf and master.cf, can be replaced.
 
 // decide excludes a table that cannot become a raft table, and otherwise adds notes about its uses.
 func (p *Plan) decide(t *Table) {
 	if p.excludeMigrated(t) {
 		return
 	}
-	whyType, help := whyStays(t.Name)
+	whyUnsupported, help := whyStays(t.Name)
 	isReplaceable := t.hasReplaceableUse()
-	canBeSource := isReplaceable && load.IsServerTable(t.Name)
-	if whyType != "" && !canBeSource {
-		t.exclude(whyType, help)
+
+	// An SQL or LDAP table cannot be imported like a file, but the agent can synchronize a raft table from its server.
+	canBeSynchronized := isReplaceable && load.IsServerTable(t.Name)
+	if whyUnsupported != "" && !canBeSynchronized {
+		t.exclude(whyUnsupported, help)
 		return
 	}
 	if !isReplaceable {
@@ -43,6 +52,11 @@ func (p *Plan) decide(t *Table) {
 		t.exclude(hostCache, "--caches shares it, starting empty")
 		return
 	}
+	t.addNotesOfUses()
+}
+
+// addNotesOfUses adds the advice for each use of a table that is migrated, and names the uses that keep the original.
+func (t *Table) addNotesOfUses() {
 	for _, u := range t.Uses {
 		if u.note != "" {
 			t.AddNote(u.note)
@@ -71,19 +85,23 @@ func (p *Plan) excludeMigrated(t *Table) bool {
 		t.MigratedTo = raftTable
 		return true
 	}
-
-	// The remaining case is a mirror that Postfix names, but that the agent does not write. Setting Mirror gives it to the agent.
 	if raftTable, isRecorded := p.Record.Mirrors[name]; isRecorded {
-		t.exclude("a mirror of the raft table "+raftTable+", whose setting --apply restores", "")
-		t.MigratedTo = raftTable
-	} else if raftTable := p.expectedMirrorOf(t.Name); raftTable != "" {
-		t.exclude("the agent will write it, as a mirror of the raft table "+raftTable, "")
-		t.MigratedTo = raftTable
-	} else {
-		return false
+		t.keepAsMissingMirror(raftTable, "a mirror of the raft table "+raftTable+", whose setting --apply restores")
+		return true
 	}
-	t.Mirror = name
-	return true
+	if raftTable := p.expectedMirrorOf(t.Name); raftTable != "" {
+		t.keepAsMissingMirror(raftTable, "the agent will write it, as a mirror of the raft table "+raftTable)
+		return true
+	}
+	return false
+}
+
+// keepAsMissingMirror excludes a mirror that Postfix names, but that the agent does not write. It sets Table.Mirror, from which
+// Plan.Wanted derives the setting that makes the agent write it.
+func (t *Table) keepAsMissingMirror(raftTable, reason string) {
+	t.exclude(reason, "")
+	t.MigratedTo = raftTable
+	t.Mirror = t.Name.String()
 }
 
 // runningMirrorOf returns the raft table that the agent mirrors to a table, or "". A migration by hand disregards the operator's own
@@ -101,7 +119,8 @@ func (p *Plan) runningMirrorOf(table string) string {
 // happens on a new relay whose main.cf is a copy from a migrated one.
 func (p *Plan) expectedMirrorOf(table dict.Name) string {
 	raftTable := strings.TrimSuffix(filepath.Base(table.Map), p.Baseline.InstanceSuffix())
-	if !p.canMirror(table) || p.mirrorPath(raftTable) != table.Map || dict.CheckTableName(raftTable) != nil {
+	hasPathOfMirror := p.mirrorPath(raftTable) == table.Map && dict.CheckTableName(raftTable) == nil
+	if !hasPathOfMirror || !p.canMirror(table) {
 		return ""
 	}
 	if _, err := os.Stat(table.Map); !errors.Is(err, fs.ErrNotExist) {
@@ -110,28 +129,36 @@ func (p *Plan) expectedMirrorOf(table dict.Name) string {
 	return raftTable
 }
 
-// noteMisplacedUses warns of the parameters of main.cf that name a raft table although one of their readers cannot use it.
+// noteMisplacedUses warns of the parameters of main.cf that name a raft table although a program that reads them cannot use it.
 func (p *Plan) noteMisplacedUses(t *Table) {
 	for _, u := range t.Uses {
-		willGetMirror := u.requiresMirror && p.Options.Apply // Otherwise planUpgrades says why not.
-		hasMirror := u.MirrorFitsInOverride && p.presentMirror(t.MigratedTo) != ""
-		if u.StaysBecause == "" || u.mention == nil || u.Place.Service != "" || willGetMirror || hasMirror {
-			continue
+		isWrittenInMainCF := u.Place.Service == "" && u.mention != nil
+		isMisplaced := isWrittenInMainCF && u.StaysBecause != ""
+		if isMisplaced && !p.isSolvedByMirror(t, u) {
+			t.AddNote(fmt.Sprintf("should not be in %s: %s; %s", u.Place, u.StaysBecause, cmp.Or(u.help, "use a file")))
 		}
-		t.AddNote(fmt.Sprintf("should not be in %s: %s; %s", u.Place, u.StaysBecause, cmp.Or(u.help, "use a file")))
 	}
 }
 
-// ExcludeAliased excludes tables for which the agent already answers from a raft table, because of an alias in
-// postraft.cf.
+// isSolvedByMirror reports whether the program that cannot use a raft table reads its mirror instead, now or after --apply. If --apply
+// cannot add the mirror, planUpgrades warns.
+func (p *Plan) isSolvedByMirror(t *Table, u *Use) bool {
+	willGetMirror := u.requiresMirror && p.Options.Apply
+	hasMirror := u.MirrorFitsInOverride && p.presentMirror(t.MigratedTo) != ""
+	return willGetMirror || hasMirror
+}
+
+// ExcludeAliased excludes the tables for which the agent already answers from a raft table, because of an alias in postraft.cf. An alias
+// affects only lookups through proxymap(8), so a table that Postfix also opens directly is still migrated.
 func (p *Plan) ExcludeAliased(aliases []api.Alias) {
-	for _, a := range aliases {
-		t := p.byName[a.Name]
+	for _, alias := range aliases {
+		t := p.byName[alias.Name]
 		if t == nil || t.RaftTable == "" {
 			continue
 		}
-		if !slices.ContainsFunc(t.Uses, func(u *Use) bool { return !u.Proxied }) {
-			t.exclude("the agent serves it from the raft table "+a.Table+" already, through an alias", "")
+		isOpenedDirectly := slices.ContainsFunc(t.Uses, func(u *Use) bool { return !u.Proxied })
+		if !isOpenedDirectly {
+			t.exclude("the agent serves it from the raft table "+alias.Table+" already, through an alias", "")
 		}
 	}
 }

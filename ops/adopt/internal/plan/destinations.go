@@ -12,8 +12,11 @@ import (
 	"postraft/ops/api"
 )
 
-// A relay that got its configuration from migrated templates does not know its original tables. The way back overwrites files, so it
-// does not guess. It proposes a destination for every such table at once, which the operator confirms with --name.
+// Reverting a migration exports each raft table to the file from which it came, which the record of the migration names. A relay whose
+// main.cf was copied from a migrated one has no such record. An export overwrites files, so their names are never guessed silently.
+// Instead, the command fails and proposes a destination for each table, which the operator confirms by adding it:
+//
+//	--name hash:/etc/postfix/virtual=virtual
 
 // checkDestinations returns an error if the way back lacks the destination of a raft table. Mirrors alone do not block it, because
 // Postfix can continue to read them.
@@ -21,16 +24,16 @@ func (p *Plan) checkDestinations() error {
 	options := map[string]string{} // by raft table
 	isBlocked := false
 	for name, t := range p.scanTables() {
-		raft, isRaft := strings.CutPrefix(name, dict.RaftType+":")
+		raftTable, isRaft := strings.CutPrefix(name, dict.RaftType+":")
 		if !isRaft {
-			raft = p.Record.Mirrors[name]
+			raftTable = p.Record.Mirrors[name]
 		}
-		if raft == "" || p.originalFor("", raft) != "" {
+		if raftTable == "" || p.hasDestination(raftTable) {
 			continue
 		}
 		isBlocked = isBlocked || isRaft
-		destination := dict.Name{Type: p.proposeType(raft), Map: p.proposePath(t, raft)}
-		options[raft] = "--name " + observe.Quote(destination.String()+"="+raft)
+		destination := dict.Name{Type: p.proposeType(raftTable), Map: p.proposePath(t, raftTable)}
+		options[raftTable] = "--name " + observe.Quote(destination.String()+"="+raftTable)
 	}
 	if !isBlocked {
 		return nil
@@ -41,35 +44,50 @@ func (p *Plan) checkDestinations() error {
 			strings.Join(slices.Sorted(maps.Values(options)), " "))
 }
 
+// hasDestination reports whether the record or --name says to which table a raft table is exported.
+func (p *Plan) hasDestination(raftTable string) bool {
+	const anyPlace = ""
+	return p.originalFor(anyPlace, raftTable) != ""
+}
+
 // proposeType returns a type of local table that can hold a raft table.
-func (p *Plan) proposeType(raft string) string {
-	if mirrorType, _, hasMirror := strings.Cut(p.recordedMirror(raft), ":"); hasMirror {
+func (p *Plan) proposeType(raftTable string) string {
+	if mirrorType, _, hasMirror := strings.Cut(p.recordedMirror(raftTable), ":"); hasMirror {
 		return mirrorType
 	}
-	if info, exists := p.Observed.Agent.Table(raft); exists && dict.IsPattern(info.Type) {
+	if info, exists := p.Observed.Agent.Table(raftTable); exists && dict.IsPattern(info.Type) {
 		return info.Type
 	}
 	return p.Baseline.DatabaseType()
 }
 
 // proposePath returns the file from which a raft table most likely came. t is that table or its mirror.
-func (p *Plan) proposePath(t *Table, raft string) string {
+func (p *Plan) proposePath(t *Table, raftTable string) string {
 	if t.Uses[0].IsCache {
-		return filepath.Join(p.Baseline.Value("data_directory"), raft)
+		return filepath.Join(p.Baseline.Value("data_directory"), raftTable)
 	}
 	for _, original := range p.trackedOriginals() {
-		if original.Table == raft && original.Database == "" {
+		isTextFile := original.Database == ""
+		if original.Table == raftTable && isTextFile {
 			return original.Path
 		}
 	}
-	// Further instances inherit the default of alias_database, but that file belongs to the default instance.
-	if p.Baseline.InstanceSuffix() != "" {
-		return p.Baseline.Path(raft)
+	if path, isAliasFile := p.aliasFileNamed(raftTable); isAliasFile {
+		return path
 	}
-	for _, aliases := range maincf.Mentions(p.Baseline.Value("alias_database")) {
-		if _, path, _ := strings.Cut(aliases.Text, ":"); filepath.Base(path) == raft {
-			return path
+	return p.Baseline.Path(raftTable) // This is beside main.cf.
+}
+
+// aliasFileNamed returns the file in alias_database that has the given base name, such as /etc/aliases for "aliases".
+func (p *Plan) aliasFileNamed(name string) (path string, found bool) {
+	// With postmulti(1), secondary instances inherit the default of alias_database, but that file belongs to the primary instance.
+	if isSecondary := p.Baseline.InstanceSuffix() != ""; isSecondary {
+		return "", false
+	}
+	for _, table := range maincf.Mentions(p.Baseline.Value("alias_database")) {
+		if _, path, _ := strings.Cut(table.Text, ":"); filepath.Base(path) == name {
+			return path, true
 		}
 	}
-	return p.Baseline.Path(raft)
+	return "", false
 }

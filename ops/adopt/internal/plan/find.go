@@ -3,7 +3,6 @@ package plan
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -13,14 +12,27 @@ import (
 	"postraft/ops/internal/postfix/cost"
 )
 
-// This file finds the tables that the configuration uses. A table in one parameter is also read through every parameter that refers
-// to it: with "alias_maps = $mine", local(8) reads the tables of "mine". So a use must suit all of those readers.
+// This file finds the tables that the configuration uses, and decides for each use what can replace it. It has these terms:
+//
+//   - A place is a parameter of main.cf, or its override by an option -o in master.cf.
+//   - A use is one table in one place. Its mention is the text that names the table there, which a migration replaces.
+//   - The readers of a use are its place, and the places that refer to that by $name.
+//
+// In this example, hash:/etc/aliases has one use, in "mine", with the readers "mine" and "alias_maps":
+//
+//	mine = hash:/etc/aliases
+//	alias_maps = $mine
+//
+// A replacement must suit all readers. It is proxy:raft:NAME if they all accept that. Otherwise it is a mirror, which is a local file
+// that the agent keeps equal to the raft table. If that is not possible either, the table stays in this place.
 
-// findAllTables adds the tables of all places.
+// findAllTables adds the tables in which Postfix looks up keys to the plan.
 func (p *Plan) findAllTables() {
 	referrers := p.Baseline.Referrers()
 	for _, place := range p.Baseline.Places {
-		if !observe.IsListOfUnusedTables(place.Param) && !p.Baseline.NameParts[place.Param] {
+		isOnlyListed := observe.IsListOfUnusedTables(place.Param) // as in proxy_read_maps
+		isPartOfName := p.Baseline.NameParts[place.Param]         // as "indexed" is in ${indexed}transport
+		if !isOnlyListed && !isPartOfName {
 			p.findTables(place, referrers[place.Param])
 		}
 	}
@@ -28,9 +40,8 @@ func (p *Plan) findAllTables() {
 
 // findTables adds the uses of tables in one place. referrers are the places whose values refer to it by $name.
 func (p *Plan) findTables(place *observe.Place, referrers []*observe.Place) {
-	// maincf.Names also has each pipemap and unionmap, with the value false.
-	isPlainTable := maincf.Names(place.Expanded)
-	isAccountedFor := p.inheritedTables(place)
+	tables := simpleTables(place.Expanded)
+	hasUse := p.inheritedTables(place)
 	add := func(table string, mention *maincf.Mention) {
 		if name, err := dict.ParseName(table); err == nil {
 			p.addUse(p.tableNamed(name), place, mention, referrers)
@@ -39,17 +50,29 @@ func (p *Plan) findTables(place *observe.Place, referrers []*observe.Place) {
 
 	for _, mention := range p.Baseline.Mentions(place) {
 		table, isUnderstood := p.Baseline.Expand(mention.Text)
-		if isUnderstood && mention.Leaf && isPlainTable[table] {
-			isAccountedFor[table] = true
+		if isUnderstood && mention.Leaf && slices.Contains(tables, table) {
+			hasUse[table] = true
 			add(table, mention)
 		}
 	}
-	// The remaining tables are the results of conditional expressions.
-	for _, table := range slices.Sorted(maps.Keys(isPlainTable)) {
-		if isPlainTable[table] && !isAccountedFor[table] {
+	// The remaining tables come from expressions such as ${stress?hash:/etc/postfix/strict}, and have no mention.
+	for _, table := range tables {
+		if !hasUse[table] {
 			add(table, nil)
 		}
 	}
+}
+
+// simpleTables returns the tables of an expanded value in sorted order. Of a pipemap or unionmap, it returns only the members.
+func simpleTables(value string) []string {
+	var tables []string
+	for table, isSimple := range maincf.Names(value) {
+		if isSimple {
+			tables = append(tables, table)
+		}
+	}
+	slices.Sort(tables)
+	return tables
 }
 
 // inheritedTables returns the tables that a place gets from the parameters to which it refers. Their uses are in those parameters.
@@ -121,46 +144,63 @@ func (u *Use) readers(table dict.Name, referrers []*observe.Place) []*observe.Pl
 	return readers
 }
 
-// applyPolicies completes a use from the policies of all its readers. If some refuse a raft table, a mirror must suit all of those.
+// A refusal says why one reader of a use cannot have proxy:raft:NAME.
+type refusal struct {
+	reader *observe.Place
+	policy policy
+}
+
+// applyPolicies completes a use from what its readers do with the table, and from what they accept in its place.
 func (p *Plan) applyPolicies(u *Use, name dict.Name, referrers []*observe.Place) {
-	mirrorSuitsAll := u.StaysBecause == ""
-	overrideSuitsAll := true
+	var refusals []refusal
 	for _, reader := range u.readers(name, referrers) {
 		policy := p.policyIn(cmp.Or(reader.Service, u.Place.Service), reader.Param)
-		u.noteReader(reader, policy)
+		u.addTraits(reader, policy)
 		if policy.staysBecause != "" {
-			mirrorSuitsAll = mirrorSuitsAll && policy.mirror
-			overrideSuitsAll = overrideSuitsAll && canGetOwnList(reader, u.Place)
+			refusals = append(refusals, refusal{reader: reader, policy: policy})
 		}
 	}
-	if u.StaysBecause == "" || !mirrorSuitsAll {
+	isIrreplaceable := u.StaysBecause != ""
+	if !isIrreplaceable && len(refusals) > 0 {
+		p.mirrorOrKeep(u, name, refusals)
+	}
+}
+
+// mirrorOrKeep gives a use a mirror if that satisfies all refusals, and otherwise keeps the table there. The first refusal is the reason
+// that the operator sees.
+func (p *Plan) mirrorOrKeep(u *Use, name dict.Name, refusals []refusal) {
+	first := refusals[0]
+	reason := first.policy.staysBecause
+	if first.reader != u.Place {
+		reason = fmt.Sprintf("%s uses it: %s", first.reader, reason)
+	}
+	u.help = first.policy.help
+
+	refusesMirror := func(r refusal) bool { return !r.policy.mirror }
+	if slices.ContainsFunc(refusals, refusesMirror) {
+		u.StaysBecause = reason
 		return
 	}
 
+	needsMirrorInPlace := func(r refusal) bool { return !canGetOwnList(r.reader, u.Place) }
 	u.requiresMirror = true
-	u.MirrorFitsInOverride = overrideSuitsAll
+	u.MirrorFitsInOverride = !slices.ContainsFunc(refusals, needsMirrorInPlace)
 	if p.canMirror(name) {
-		u.MirrorBecause = u.StaysBecause
-		u.StaysBecause = ""
-	} else if p.whyNoMirrors != "" {
+		u.MirrorBecause = reason
+		return
+	}
+	u.StaysBecause = reason
+	if p.whyNoMirrors != "" {
 		u.help = "it needs a mirror, but " + p.whyNoMirrors
 	}
 }
 
-// noteReader adds what one reader does with the table. Of several reasons to stay, the first is kept.
-func (u *Use) noteReader(reader *observe.Place, policy policy) {
+// addTraits adds to a use what one of its readers does with the table. A use has a trait if any reader has it.
+func (u *Use) addTraits(reader *observe.Place, policy policy) {
 	u.noRegSub = u.noRegSub || refusesSubstitution(reader.Param)
 	u.IsCache = u.IsCache || policy.cache
 	u.hasPasswords = u.hasPasswords || policy.hasPasswords
 	u.isInAliasMaps = u.isInAliasMaps || reader.Param == "alias_maps"
 	u.lookups = max(u.lookups, cost.Lookups(reader.Param))
 	u.note = cmp.Or(u.note, policy.note)
-	if policy.staysBecause == "" || u.StaysBecause != "" {
-		return
-	}
-	u.StaysBecause = policy.staysBecause
-	u.help = policy.help
-	if reader != u.Place {
-		u.StaysBecause = fmt.Sprintf("%s uses it: %s", reader, policy.staysBecause)
-	}
 }

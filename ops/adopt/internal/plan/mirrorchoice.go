@@ -17,6 +17,9 @@ import (
 //   - It is faster, because Postfix looks up every line of a message there. That depends on the size of the table.
 //
 // The content can also forbid a mirror, because all users can read one, and the agent's user owns it.
+//
+// Each decision is stored as its reason, which the operator sees. A use has a mirror if Use.MirrorBecause is set, and keeps its original
+// table if Use.StaysBecause is set.
 
 // chooseMirror decides which uses of a loaded table get a mirror, and says why in its notes.
 func (p *Plan) chooseMirror(t *Table) {
@@ -24,36 +27,44 @@ func (p *Plan) chooseMirror(t *Table) {
 	if obstacle != "" {
 		t.dropRequiredMirror(obstacle)
 	}
-	if t.RaftTable == "" {
-		return
+	if isExcluded := t.RaftTable == ""; isExcluded {
+		return // All its uses required a mirror.
 	}
 	for _, u := range t.Uses {
-		if u.lookups > 0 && u.StaysBecause == "" && u.MirrorBecause == "" {
+		isUndecided := u.StaysBecause == "" && !u.isMirrored()
+		if isUndecided && u.lookups > 0 {
 			p.chooseByCost(t, u, obstacle)
 		}
 		if u.isMirrored() {
 			t.Mirror = dict.Name{Type: withAvailableType(p.Baseline, t.Name).Type, Map: p.mirrorPath(t.RaftTable)}.String()
-			note := fmt.Sprintf("a mirror in %s, because %s", u.Place, u.MirrorBecause)
-			if u.MirrorFitsInOverride {
-				note += "; smtpd(8) gets proxy:raft:"
-			}
-			t.AddNote(note)
+			t.addMirrorNotes(u)
 		}
-		if u.isMirrored() && u.isInAliasMaps {
-			t.AddNote("local(8) will run the commands in aliases as the agent's user, so let only trusted tokens change " + t.RaftTable)
-		}
+	}
+}
+
+// addMirrorNotes tells the operator why a use gets a mirror, and what follows from that.
+func (t *Table) addMirrorNotes(u *Use) {
+	note := fmt.Sprintf("a mirror in %s, because %s", u.Place, u.MirrorBecause)
+	if u.MirrorFitsInOverride {
+		note += "; smtpd(8) gets proxy:raft:"
+	}
+	t.AddNote(note)
+	if u.isInAliasMaps {
+		t.AddNote("local(8) will run the commands in aliases as the agent's user, so let only trusted tokens change " + t.RaftTable)
 	}
 }
 
 // chooseByCost gives a mirror to a use with many lookups per message, if that is faster and nothing is in the way.
 func (p *Plan) chooseByCost(t *Table, u *Use, obstacle string) {
 	estimate := cost.Estimate{Lookups: u.lookups, Type: t.Source.Type, Rules: t.Source.Entries}
+	keepsItsName := p.Options.Alias && u.Proxied
+	canHaveMirror := obstacle == "" && p.canMirror(t.Name) && !keepsItsName
 	switch {
 	case !estimate.PrefersMirror():
 		t.AddNote(fmt.Sprintf("proxy:raft: in %s, because %s", u.Place, estimate))
 	case !p.Options.Apply:
 		t.AddNote(fmt.Sprintf("faster as a mirror in %s, which --apply sets up: %s", u.Place, estimate))
-	case obstacle != "" || !p.canMirror(t.Name) || p.Options.Alias && u.Proxied:
+	case !canHaveMirror:
 		why := cmp.Or(obstacle, p.whyNoMirrors, "it cannot have one")
 		t.AddNote(fmt.Sprintf("a mirror would be faster in %s, but %s: %s", u.Place, why, estimate))
 	default:
@@ -66,15 +77,15 @@ func (p *Plan) mirrorObstacle(t *Table) string {
 	switch {
 	case t.Source.Private:
 		return "the table is private, and all users can read a mirror"
-	case t.IsAliasTable() && !t.chosenByName && deliversWithRights(t.Source):
+	case t.IsAliasTable() && !t.chosenByName && deliversToCommandOrFile(t.Source):
 		return fmt.Sprintf("it delivers to commands or files, which local(8) would do as the agent's user; --only %s accepts that", t.Name)
 	default:
 		return ""
 	}
 }
 
-// deliversWithRights reports whether an alias names a command or a file. local(8) uses those with the rights of the table's owner.
-func deliversWithRights(s *load.Source) bool {
+// deliversToCommandOrFile reports whether an alias names a command or a file. local(8) uses those with the rights of the table's owner.
+func deliversToCommandOrFile(s *load.Source) bool {
 	for _, value := range s.All {
 		for _, member := range dict.Words(strings.ReplaceAll(string(value), `"`, " ")) {
 			isFile := strings.HasPrefix(member, "/") && member != "/dev/null"
@@ -86,7 +97,7 @@ func deliversWithRights(s *load.Source) bool {
 	return false
 }
 
-// dropRequiredMirror leaves a table as it is in the places that require a mirror.
+// dropRequiredMirror keeps the original table in the places that require a mirror. If no other use is left, it excludes the table.
 func (t *Table) dropRequiredMirror(why string) {
 	var notes []string
 	for _, u := range t.Uses {

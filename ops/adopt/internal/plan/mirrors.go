@@ -17,8 +17,14 @@ import (
 // settings the agent needs for them:
 //
 //	mirror = nets=cidr:/var/lib/postraft-mirrors/nets
+//
+// Here "nets" is the raft table, and the rest is the target. Three lists of mirrors are compared:
+//
+//	Options.Mirrors   those that the agent writes now, including any that the operator has set up by hand
+//	Record.Mirrors    those that earlier migrations have set up, which are the only ones that may be removed
+//	Table.Mirror      the one that a table needs after this migration
 
-// chooseMirrorDir gives the plan the directory for new mirrors, or the reason why it can have none.
+// chooseMirrorDir sets Options.MirrorDir to the directory for new mirrors. If there can be none, it clears that, and sets whyNoMirrors.
 func (p *Plan) chooseMirrorDir() error {
 	p.whyNoMirrors = p.Observed.Agent.WhyReadOnly("mirror")
 	if p.Options.NoMirrors {
@@ -69,7 +75,8 @@ func withAvailableType(s *observe.Settings, name dict.Name) dict.Name {
 	return name
 }
 
-// mirrorPath returns the text file of a raft table's mirror. Each Postfix instance has its own, so that they can leave one by one.
+// mirrorPath returns the text file of a raft table's mirror. Each Postfix instance of a host has its own file, so that reverting the
+// migration of one instance does not delete the mirror of another.
 func (p *Plan) mirrorPath(raft string) string {
 	return filepath.Join(p.Options.MirrorDir, raft+p.Baseline.InstanceSuffix())
 }
@@ -82,15 +89,21 @@ func (p *Plan) canMirror(name dict.Name) bool {
 // mirrorSetting returns the agent's setting for the mirror of a table. Its prefix "aliases:" selects the format of aliases(5).
 func (t *Table) mirrorSetting() observe.AgentSetting {
 	text := t.AnsweredBy() + "=" + t.Mirror
-	mirrorType, _, _ := strings.Cut(t.Mirror, ":")
-	isAliasFile := dict.DatabaseSuffix(mirrorType) != "" && t.IsAliasTable()
-	if t.Source != nil {
-		isAliasFile = t.Source.Aliases
-	}
-	if isAliasFile {
+	if t.needsAliasFormat() {
 		text = dict.TypeAliases + ":" + text
 	}
 	return observe.AgentSetting{Name: "mirror", Value: text}
+}
+
+// needsAliasFormat reports whether the mirror of a table is written in the format of aliases(5).
+func (t *Table) needsAliasFormat() bool {
+	if t.Source != nil {
+		return t.Source.Aliases
+	}
+	// The table was migrated earlier, and has not been loaded. So its use decides.
+	mirrorType, _, _ := strings.Cut(t.Mirror, ":")
+	isDatabase := dict.DatabaseSuffix(mirrorType) != ""
+	return isDatabase && t.IsAliasTable()
 }
 
 // addMirrors asks for the mirrors that the agent lacks: those of the given tables, and those of tables that are already migrated.

@@ -13,23 +13,31 @@ import (
 	"postraft/ops/internal/relay/adopted"
 )
 
-// A relay can be migrated without having a record that says so. A new host gets main.cf and master.cf from migrated templates, or is
-// cloned from another, and a tool that purges /etc/postfix deletes the record. This file rebuilds the record in memory from what can
-// still be seen, so that such a relay is repaired and migrated back like any other:
+// This file rebuilds, in memory, what is missing from the record of a migration. The record is a file beside main.cf that says what
+// the migration has changed, so that it can be repaired or reverted. A migrated host can lack it: its main.cf may come from a template
+// or from another host, or a tool may have purged /etc/postfix.
 //
-//  1. Mirrors are recognized by their paths.
-//  2. Assignments are recognized by their values, which a migration would derive again; see overrides.go.
-//  3. Original files that Postfix reads again are recognized because the agent still tracks them.
+// Three things can be recognized from the configuration and from the agent:
+//
+//  1. A mirror, which is a local file that the agent keeps equal to a raft table, by its path:
+//     hash:/var/lib/postraft-mirrors/boxes is the mirror of the raft table "boxes".
+//  2. An assignment, which is a value that the migration has derived for the sake of a mirror, by deriving it again:
+//     "-o virtual_mailbox_maps=hash:/var/lib/postraft-mirrors/boxes" is one if main.cf has "virtual_mailbox_maps = proxy:raft:boxes".
+//  3. An original file that main.cf names again, because the agent has its own list of the files that were migrated.
+//
+// The mirrors come first, because the other two steps look them up in the record. Only Plan.Record is changed here.
 
-// completeRecord adds to the record what it lacks. That of version 1.2 has neither the paths of the agent nor a state.
+// completeRecord adds to the record what it lacks.
 func (p *Plan) completeRecord() {
+	// Version 1.2 recorded neither the agent's paths nor whether the host is migrated.
 	p.Record.Agent = p.Observed.Agent.AgentPaths
 	if p.Record.State == adopted.Unknown && p.Observed.AgentHasSeenMigration() {
 		p.Record.State = adopted.Migrated
 	}
+
 	p.recognizeMirrors()
 	if len(p.Record.Mirrors) > 0 {
-		p.recognizeOwnLists()
+		p.recognizeMirrorLists()
 		p.recognizeLagFilters()
 	}
 	if p.Observed.HasLostRecord {
@@ -41,7 +49,8 @@ func (p *Plan) completeRecord() {
 func (p *Plan) recognizeMirrors() {
 	proxymap, _ := p.Observed.Settings.Service(p.Observed.Settings.Value("proxymap_service_name") + "/unix")
 	wasMigrated := p.Observed.HasLostRecord || proxymap.IsFrontEnd()
-	if !wasMigrated || p.Observed.Agent.WhyReadOnly("mirror") != "" {
+	canConfigureMirrors := p.Observed.Agent.WhyReadOnly("mirror") == ""
+	if !wasMigrated || !canConfigureMirrors {
 		return
 	}
 	if p.Observed.HasLostRecord {
@@ -50,14 +59,17 @@ func (p *Plan) recognizeMirrors() {
 	p.recognizeMissingMirrors()
 }
 
-// recognizeRunningMirrors records the mirrors of this instance that the agent writes because a migration has configured them.
+// recognizeRunningMirrors records the mirrors that the agent writes for this Postfix instance. Only those count whose setting is in
+// postraft-adopt.cf, the file that migrations write.
 func (p *Plan) recognizeRunningMirrors() {
-	isInAdoptFile := func(s observe.AgentSetting) bool { return p.Observed.FileHas(p.Observed.Agent.AdoptFile, s) }
-	for _, m := range p.Observed.Agent.Status.Mirrors {
-		isFromMigration := slices.ContainsFunc(mirrorSpellings(m.Table, m.Target), isInAdoptFile)
-		isOfInstance := filepath.Base(m.Target) == m.Table+p.Observed.Settings.InstanceSuffix()
+	host := p.Observed
+	isInAdoptFile := func(s observe.AgentSetting) bool { return host.FileHas(host.Agent.AdoptFile, s) }
+	for _, mirror := range host.Agent.Status.Mirrors {
+		possibleSettings := mirrorSpellings(mirror.Table, mirror.Target)
+		isFromMigration := slices.ContainsFunc(possibleSettings, isInAdoptFile)
+		isOfInstance := filepath.Base(mirror.Target) == mirror.Table+host.Settings.InstanceSuffix()
 		if isFromMigration && isOfInstance {
-			p.Record.Mirrors[m.Target] = m.Table
+			p.Record.Mirrors[mirror.Target] = mirror.Table
 		}
 	}
 }
@@ -73,24 +85,28 @@ func (p *Plan) recognizeMissingMirrors() {
 		if isWritten[target] || filepath.Dir(t.Name.Map) != dir {
 			continue
 		}
-		raft, isOfInstance := strings.CutSuffix(filepath.Base(t.Name.Map), p.Observed.Settings.InstanceSuffix())
-		if isOfInstance && p.Observed.Agent.HasTable(raft) {
-			p.Record.Mirrors[target] = raft
+		raftTable, isOfInstance := strings.CutSuffix(filepath.Base(t.Name.Map), p.Observed.Settings.InstanceSuffix())
+		if isOfInstance && p.Observed.Agent.HasTable(raftTable) {
+			p.Record.Mirrors[target] = raftTable
 		}
 	}
 }
 
-// recognizeOwnLists records the lists that differ from those of main.cf only in having mirrors.
-func (p *Plan) recognizeOwnLists() {
-	flush := p.Baseline.Place("fast_flush_domains")
-	if p.isMirroredCopy(flush, "relay_domains") {
-		p.recordAssignment(adopted.Assignment{Place: flush.String(), Value: flush.Raw, Before: flush.Default})
+// recognizeMirrorLists records the lists that a migration derives for programs that cannot use proxymap(8). Each is a copy of a list in
+// main.cf, with mirrors in place of the raft tables.
+func (p *Plan) recognizeMirrorLists() {
+	flushDomains := p.Baseline.Place("fast_flush_domains")
+	if p.isMirroredCopy(flushDomains, "relay_domains") {
+		p.recordAssignment(adopted.Assignment{Place: flushDomains.String(), Value: flushDomains.Raw, Before: flushDomains.Default})
 	}
 	for _, service := range p.Baseline.Services {
 		param := service.RecipientList()
-		own := p.Baseline.Place(service.Name + "/" + param)
-		if param != "" && p.isMirroredCopy(own, param) {
-			p.recordAssignment(adopted.Assignment{Place: own.String(), Value: own.Raw, IsNew: true})
+		if param == "" {
+			continue // The service is neither local(8) nor virtual(8).
+		}
+		override := p.Baseline.Place(service.Name + "/" + param)
+		if p.isMirroredCopy(override, param) {
+			p.recordAssignment(adopted.Assignment{Place: override.String(), Value: override.Raw, IsNew: true})
 		}
 	}
 }
@@ -99,20 +115,25 @@ func (p *Plan) recognizeOwnLists() {
 func (p *Plan) isMirroredCopy(place *observe.Place, param string) bool {
 	var replacements []maincf.Replacement
 	for _, m := range maincf.Mentions(place.Expanded) {
-		raft, isMirror := p.Record.Mirrors[m.Text]
+		raftTable, isMirror := p.Record.Mirrors[m.Text]
 		if !isMirror {
 			continue
 		}
-		if p.Record.OriginalIn(place.String(), raft) != "" {
+		if p.Record.OriginalIn(place.String(), raftTable) != "" {
 			return false // The site had this list before the migration.
 		}
-		replacements = append(replacements, maincf.Replacement{From: m.From, To: m.To, Text: observe.RaftPrefix + raft})
+		replacements = append(replacements, maincf.Replacement{From: m.From, To: m.To, Text: observe.RaftPrefix + raftTable})
 	}
-	words := slices.DeleteFunc(dict.Words(maincf.Replace(place.Expanded, replacements)), p.isStamp)
-	return len(replacements) > 0 && slices.Equal(words, dict.Words(p.Baseline.Value(param)))
+	if len(replacements) == 0 {
+		return false
+	}
+	tables := dict.Words(maincf.Replace(place.Expanded, replacements))
+	tables = slices.DeleteFunc(tables, p.isStamp) // A stamp is an empty database that accompanies a mirror.
+	return slices.Equal(tables, dict.Words(p.Baseline.Value(param)))
 }
 
-// recognizeLagFilters records the filters for the lag of mirrors, even if the operator has edited the rest of their parameter.
+// recognizeLagFilters records the delivery status filters that defer mail while a mirror is behind its raft table. They are found even
+// if the operator has edited the rest of their parameter.
 func (p *Plan) recognizeLagFilters() {
 	for _, place := range p.Baseline.Places {
 		before := lagfilter.Remove(place.Raw)
@@ -145,14 +166,18 @@ func (p *Plan) recognizeOriginals() {
 	}
 }
 
-// recordUses records that a raft table has replaced a table wherever it could. Without a mirror, the table may have been migrated only
-// in the places that need none, so the others stay local.
-func (p *Plan) recordUses(t *Table, raft string) {
+// recordUses records the places in which a raft table has probably replaced a table.
+//
+// The uses that can take proxy:raft: always count. Those that require a mirror may have been left out of the migration. They count if
+// the raft table has a mirror, or if the table has no other use for which it could have been migrated.
+func (p *Plan) recordUses(t *Table, raftTable string) {
 	canUseProxy := func(u *Use) bool { return u.StaysBecause == "" && !u.requiresMirror }
-	wasMirrored := p.recordedMirror(raft) != "" || !slices.ContainsFunc(t.Uses, canUseProxy)
+	hasProxyUse := slices.ContainsFunc(t.Uses, canUseProxy)
+	wasMirrored := p.recordedMirror(raftTable) != "" || !hasProxyUse
 	for _, u := range t.Uses {
-		if canUseProxy(u) || u.requiresMirror && wasMirrored {
-			p.Record.AddReplacement(u.replacedBy(raft))
+		hadMirror := u.requiresMirror && wasMirrored
+		if canUseProxy(u) || hadMirror {
+			p.Record.AddReplacement(u.replacedBy(raftTable))
 		}
 	}
 }

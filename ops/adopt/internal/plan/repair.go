@@ -12,40 +12,48 @@ import (
 	"postraft/ops/internal/relay/adopted"
 )
 
-// A template or a package upgrade can undo a part of a migration. A repeated migration then restores two things from its record:
+// This file plans the repair of a migration that a template or a package upgrade has partly undone. It works from the record, which is
+// the file in which each migration lists its changes. Two things can need repair:
 //
-//   - the raft tables in main.cf and master.cf (reversionsToRepair);
-//   - the agent's sources, aliases and mirrors (AddLostSettings).
+//   - main.cf or master.cf names an original table again, such as hash:/etc/postfix/virtual where the migration had put
+//     proxy:raft:virtual. That is called a reversion.
+//   - The agent has lost a setting that the migration gave it: a source, an alias or a mirror. Such settings belong in
+//     postraft-adopt.cf (Agent.SettingsFile), apart from the operator's postraft.cf (Agent.ConfigFile).
 //
 // Invariant: a raft table that is put back is not imported again, because its original lacks all changes since the migration.
 
 // reversionsToRepair returns the reversions whose raft tables are put back as they are. The others are planned like new tables.
 func (p *Plan) reversionsToRepair() []Reversion {
+	if p.Options.Replace {
+		return nil // The operator wants the originals imported again.
+	}
 	live := p.Live(p.Observed.Agent.Status.Aliases)
-	if !live.IsMigrated(p.Record) || p.Options.Replace {
+	if !live.IsMigrated(p.Record) {
 		return nil
 	}
 	referrers := p.Baseline.Referrers()
 	return slices.DeleteFunc(p.findReversions(live), func(reverted Reversion) bool {
-		isDropped := p.Observed.Agent.Err == nil && !p.Observed.Agent.HasTable(reverted.raft)
+		isAgentReachable := p.Observed.Agent.Err == nil
+		isDropped := isAgentReachable && !p.Observed.Agent.HasTable(reverted.raftTable)
 		return isDropped || reverted.isOverruledBy(p.Options, referrers)
 	})
 }
 
 // isOverruledBy reports whether the operator wants another raft table for the original (--name), or none (--except).
 func (r Reversion) isOverruledBy(options Options, referrers map[string][]*observe.Place) bool {
-	if name, isNamed := options.Names[r.Table.Name.String()]; isNamed && name != r.raft {
+	if name, isNamed := options.Names[r.Table.Name.String()]; isNamed && name != r.raftTable {
 		return true
 	}
 	return slices.ContainsFunc(options.Except, func(word string) bool {
-		return word == r.raft || r.Table.matches(word, referrers)
+		return word == r.raftTable || r.Table.matches(word, referrers)
 	})
 }
 
-// noteRepairs says which tables are put back. The plan lists them as if they were still in place.
+// noteRepairs adds a note to each raft table that is put back. Without it the operator would not see the repair, because the plan lists
+// such a table as already migrated.
 func (p *Plan) noteRepairs() {
 	for _, r := range p.Reversions {
-		if i := slices.IndexFunc(p.Tables, func(t *Table) bool { return t.MigratedTo == r.raft }); i >= 0 {
+		if i := slices.IndexFunc(p.Tables, func(t *Table) bool { return t.MigratedTo == r.raftTable }); i >= 0 {
 			p.Tables[i].AddNote(fmt.Sprintf("is put back into %s, which names %s again", r.Use.Place, r.Table.Name))
 		}
 	}
@@ -60,12 +68,16 @@ func (p *Plan) recordedAliases() []api.Alias {
 	return aliases
 }
 
-// AddLostSettings adds the settings of earlier migrations that postraft-adopt.cf lacks. A mirror that the agent has lost is not among
-// them, because Wanted sets it up like a new one.
+// AddLostSettings adds to wanted the settings of earlier migrations that postraft-adopt.cf lacks. A mirror that the agent has lost is not
+// among them, because Plan.Wanted sets it up like a new one.
 func (p *Plan) AddLostSettings(ctx context.Context, agent *client.Client, wanted *Wanted) error {
-	if p.Observed.Agent.Err != nil || len(p.Observed.Unreadable) > 0 {
-		return nil // This is a preview, which cannot tell.
+	host := p.Observed
+	// A preview also runs without the agent, or without the right to read its files. What is lost is then unknown.
+	areSettingsKnown := host.Agent.Err == nil && len(host.Unreadable) == 0
+	if !areSettingsKnown {
+		return nil
 	}
+
 	settings, err := p.lostSources(ctx, agent)
 	if err != nil {
 		return err
@@ -75,46 +87,51 @@ func (p *Plan) AddLostSettings(ctx context.Context, agent *client.Client, wanted
 	}
 	settings = append(settings, p.mirrorsInConfigFile()...)
 
-	host := p.Observed
 	for _, setting := range settings {
 		isWritable := host.Agent.WhyReadOnly(setting.Name) == ""
-		if isWritable && !host.FileHas(host.Agent.SettingsFile(), setting) {
+		if isWritable && !p.isInSettingsFile(setting) {
 			wanted.addSetting(setting)
 		}
 	}
 	return nil
 }
 
-// mirrorsInConfigFile returns the mirrors that version 1.2 has written into postraft.cf, where a template could remove them.
+// isInSettingsFile reports whether postraft-adopt.cf has a setting.
+func (p *Plan) isInSettingsFile(setting observe.AgentSetting) bool {
+	return p.Observed.FileHas(p.Observed.Agent.SettingsFile(), setting)
+}
+
+// mirrorsInConfigFile returns the settings for mirrors that version 1.2 has written into postraft.cf, where a template could remove them.
 func (p *Plan) mirrorsInConfigFile() []observe.AgentSetting {
 	var settings []observe.AgentSetting
-	for _, m := range p.Observed.Agent.Status.Mirrors {
-		for _, s := range mirrorSpellings(m.Table, m.Target) {
-			if p.Record.HasMirror(m.Target, m.Table) && p.Observed.FileHas(p.Observed.Agent.ConfigFile, s) {
-				settings = append(settings, s)
+	for _, mirror := range p.Observed.Agent.Status.Mirrors {
+		if !p.Record.HasMirror(mirror.Target, mirror.Table) {
+			continue // The operator has set it up.
+		}
+		for _, setting := range mirrorSpellings(mirror.Table, mirror.Target) {
+			if p.Observed.FileHas(p.Observed.Agent.ConfigFile, setting) {
+				settings = append(settings, setting)
 			}
 		}
 	}
 	return settings
 }
 
-// lostSources returns the sources of earlier runs that the agent's file lacks, although the cluster still lists them. One that was ended
-// or replaced on purpose must not return, because its next sync would delete entries.
+// lostSources returns the settings for SQL and LDAP sources that postraft-adopt.cf lacks, although the cluster still lists the same
+// query. A source that was ended or replaced on purpose must not return, because its next sync would delete entries.
 func (p *Plan) lostSources(ctx context.Context, agent *client.Client) ([]observe.AgentSetting, error) {
-	copies := slices.DeleteFunc(p.ActiveSourceFiles(), func(c SourceFile) bool {
-		return p.Observed.FileHas(p.Observed.Agent.SettingsFile(), c.setting())
-	})
-	if len(copies) == 0 {
+	unconfigured := slices.DeleteFunc(p.ActiveSourceFiles(), func(file SourceFile) bool { return p.isInSettingsFile(file.setting()) })
+	if len(unconfigured) == 0 {
 		return nil, nil
 	}
-	states, err := agent.SourceStates(ctx)
+	clusterSources, err := agent.SourceStates(ctx)
 	if err != nil {
 		return nil, err
 	}
 	var settings []observe.AgentSetting
-	for _, c := range copies {
-		if slices.ContainsFunc(states, c.defines) {
-			settings = append(settings, c.setting())
+	for _, file := range unconfigured {
+		if slices.ContainsFunc(clusterSources, file.selectsSameEntriesAs) {
+			settings = append(settings, file.setting())
 		}
 	}
 	return settings, nil
@@ -123,8 +140,9 @@ func (p *Plan) lostSources(ctx context.Context, agent *client.Client) ([]observe
 // DifferencesFromRecord returns what has been undone of an earlier migration, if there was one.
 func (p *Plan) DifferencesFromRecord(aliases []api.Alias) []adopted.Difference {
 	live := p.Live(aliases)
-	if p.Options.Mirrors == nil {
-		// The agent was not asked, so its settings are assumed to be as recorded.
+	wasAgentAsked := p.Options.Mirrors != nil
+	if !wasAgentAsked {
+		// The agent's settings are unknown, so they are assumed to be as recorded.
 		live.Mirrors = p.Record.Mirrors
 		live.Aliases = p.Record.Aliases
 	}

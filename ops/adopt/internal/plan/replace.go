@@ -8,11 +8,15 @@ import (
 	"postraft/ops/api"
 )
 
-// A migrated table gets one of three names in each place that uses it:
+// This file replaces the names of the migrated tables in main.cf and master.cf. Each occurrence of a table is a Use, and gets one of
+// three names. For hash:/etc/postfix/virtual, those are:
 //
 //	proxy:raft:virtual                       the usual case
-//	hash:/var/lib/postraft-mirrors/virtual   a mirror, which is a local file that the agent keeps current
-//	proxy:hash:/etc/postfix/virtual          its present name, for which the agent has an alias (--alias)
+//	hash:/var/lib/postraft-mirrors/virtual   a mirror, which is a local file that the agent keeps equal to the raft table
+//	proxy:hash:/etc/postfix/virtual          its present name, which an alias in the agent maps to the raft table (--alias)
+//
+// The mirror is for programs that cannot use proxymap(8). If such a program can get it through an override of its own, the use still
+// gets proxy:raft:. It then is mirrored (Use.isMirrored), but does not name the mirror (Use.namesMirror).
 
 // NameIn returns the name by which Postfix finds the raft table of t in the place of a use.
 func (p *Plan) NameIn(t *Table, u *Use) string {
@@ -26,43 +30,61 @@ func (p *Plan) NameIn(t *Table, u *Use) string {
 	}
 }
 
-// usesAlias reports whether a table keeps its name in one place, and the agent answers for it. An alias captures all proxied
-// lookups of that name, so a table gets none if an expression uses it in a way that is not understood.
+// usesAlias reports whether a use keeps its name, and gets the raft table through an alias.
 func (p *Plan) usesAlias(t *Table, u *Use) bool {
-	isInExpression := slices.ContainsFunc(t.Uses, func(other *Use) bool { return other.mention == nil })
-	return p.Options.Alias && u.Proxied && !isInExpression && !u.isMirrored()
+	if !p.Options.Alias || !u.Proxied || u.isMirrored() {
+		return false
+	}
+	// An alias captures all proxied lookups of the name, including those in an expression whose purpose is unknown.
+	return !slices.ContainsFunc(t.Uses, (*Use).isInExpression)
 }
 
-// addReplacements puts raft tables in the place of the given tables, wherever those need not stay.
+// isInExpression reports whether the name of the table results from an expression such as ${stress?...}, and so cannot be edited.
+func (u *Use) isInExpression() bool {
+	return u.mention == nil
+}
+
+// addReplacements switches each replaceable use of the given tables to its raft table.
 func (b *builder) addReplacements(tables []*Table) {
 	for _, t := range tables {
 		for _, u := range t.Uses {
-			if u.StaysBecause == "" && u.mention != nil {
+			isReplaceable := u.StaysBecause == "" && !u.isInExpression()
+			if isReplaceable {
 				b.replace(t, u)
 			}
 		}
 	}
 }
 
+// replace switches one use to its raft table, and records that, so that it can be reverted.
 func (b *builder) replace(t *Table, u *Use) {
 	name := b.plan.NameIn(t, u)
 	if !t.SkipsEntries {
-		b.addPair(t, name)
+		b.addVerification(t, name)
 	}
 	if b.plan.usesAlias(t, u) {
-		b.wanted.Record.Aliases[t.Name.String()] = t.RaftTable
-		b.wanted.addSetting(AliasSetting(api.Alias{Name: t.Name.String(), Table: t.RaftTable}))
+		b.addAlias(t)
 		return
 	}
+
+	text := name
 	if u.namesMirror() {
-		name = b.plan.mirrorIn(t, u)
+		text = b.plan.mirrorIn(t, u) // This may add a stamp, which makes Postfix notice changes of the mirror.
 	}
-	b.rename(u, name)
+	b.rename(u, text)
 	b.wanted.Replacements = append(b.wanted.Replacements, u.replacedBy(t.RaftTable))
 }
 
-// addPair adds the argument of "adopt --verify" that compares a table with its new name.
-func (b *builder) addPair(t *Table, newName string) {
+// addAlias makes the agent answer for the present name of a table from its raft table.
+func (b *builder) addAlias(t *Table) {
+	alias := api.Alias{Name: t.Name.String(), Table: t.RaftTable}
+	b.wanted.Record.Aliases[alias.Name] = alias.Table
+	b.wanted.addSetting(AliasSetting(alias))
+}
+
+// addVerification adds the argument with which "adopt --verify" compares a table with its new name. The argument has both names around
+// verify.Arrow, or for proxy:raft:virtual the short form hash:/etc/postfix/virtual=virtual.
+func (b *builder) addVerification(t *Table, newName string) {
 	pair := t.Name.String() + verify.Arrow + newName
 	if newName == observe.RaftPrefix+t.RaftTable {
 		pair = t.Name.String() + "=" + t.RaftTable

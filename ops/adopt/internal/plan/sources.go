@@ -17,12 +17,15 @@ import (
 	"postraft/ops/sourcesync"
 )
 
-// An SQL or LDAP table becomes a raft table with a source, which is a setting that makes the agent synchronize it from the server:
+// This file plans the sources of the raft tables that come from SQL and LDAP tables. A source is a setting that makes the agent
+// synchronize a raft table from the server. It names a source file, which is the agent's copy of Postfix's original file:
 //
-//	source = virtual=mysql:/etc/postfix/virtual.cf.postraft
+//	original   mysql:/etc/postfix/virtual.cf
+//	setting    source = virtual=mysql:/etc/postfix/virtual.cf.postraft
 //
-// The source file is a copy of Postfix's own file, with the server's password. Nobody would think of that copy when a password is
-// rotated or a host is handed on, so the way back removes both the setting and the file.
+// The source file has the server's password. Nobody would think of it when a password is rotated or a host is handed on, so reverting
+// the migration removes both the setting and the file. There are two exceptions: another Postfix instance may still need the file, and
+// it may have the only password that works.
 
 // A SourceFile is the copy that the agent has of Postfix's file for an SQL or LDAP table. It contains the server's password.
 type SourceFile struct {
@@ -35,8 +38,8 @@ func (file SourceFile) setting() observe.AgentSetting {
 	return observe.AgentSetting{Name: "source", Value: file.RaftTable + "=" + file.Name.String()}
 }
 
-// defines reports whether the copy selects the same entries as a source of the cluster. An unreadable copy does not.
-func (file SourceFile) defines(state api.SourceState) bool {
+// selectsSameEntriesAs reports whether the file has the same query as a source of the cluster. An unreadable file does not.
+func (file SourceFile) selectsSameEntriesAs(state api.SourceState) bool {
 	from, err := source.Parse(file.Name.String())
 	if err != nil || state.Table != file.RaftTable {
 		return false
@@ -45,14 +48,14 @@ func (file SourceFile) defines(state api.SourceState) bool {
 	return err == nil && !differs
 }
 
-// mayBeCopyOf reports whether the copy may belong to a table of another instance. The parameters of that instance are not expanded, so
-// for a name such as mysql:$sql/alias.cf only the name of the file counts.
+// mayBeCopyOf reports whether the file may be the copy of an original table, as the main.cf of another instance spells that. Its
+// parameters are not known here, so for a name such as mysql:$sql/alias.cf only the base name is compared.
 func (file SourceFile) mayBeCopyOf(original string) bool {
 	copyName := original + source.CopySuffix
 	if strings.Contains(original, "$") {
 		return strings.HasSuffix(copyName, filepath.Base(file.Name.Map))
 	}
-	return strings.HasSuffix(copyName, file.Name.String())
+	return strings.HasSuffix(copyName, file.Name.String()) // The original may have "proxy:" in front.
 }
 
 // ActiveSourceFiles returns the source files of the tables that the instance should use now.
@@ -60,24 +63,34 @@ func (p *Plan) ActiveSourceFiles() []SourceFile {
 	return p.sourceFiles(p.Record.ActiveReplacements(), p.recordedAliases())
 }
 
-// sourceFiles returns the existing source files for the original tables of some replacements and aliases.
+// sourceFiles returns the existing source files for the original tables of some replacements and aliases, each once.
 func (p *Plan) sourceFiles(replacements []adopted.Replacement, aliases []api.Alias) []SourceFile {
-	originals := slices.Clone(aliases)
-	for _, replacement := range replacements {
-		originals = append(originals, api.Alias{Name: p.originalOf(replacement), Table: replacement.RaftTable})
-	}
 	var files []SourceFile
-	for _, original := range originals {
-		name, err := dict.ParseName(original.Name + source.CopySuffix)
-		if err != nil || !load.IsServerTable(name) {
-			continue
+	add := func(original, raftTable string) {
+		file, exists := findSourceFile(original, raftTable)
+		if exists && !slices.Contains(files, file) {
+			files = append(files, file)
 		}
-		found := SourceFile{RaftTable: original.Table, Name: name}
-		if _, err := os.Stat(name.Map); err == nil && !slices.Contains(files, found) {
-			files = append(files, found)
-		}
+	}
+	for _, alias := range aliases {
+		add(alias.Name, alias.Table)
+	}
+	for _, replacement := range replacements {
+		add(p.originalOf(replacement), replacement.RaftTable)
 	}
 	return files
+}
+
+// findSourceFile returns the source file of an original table, which is given as type:path.
+func findSourceFile(original, raftTable string) (file SourceFile, exists bool) {
+	name, err := dict.ParseName(original + source.CopySuffix)
+	if err != nil || !load.IsServerTable(name) {
+		return SourceFile{}, false
+	}
+	if _, err := os.Stat(name.Map); err != nil {
+		return SourceFile{}, false
+	}
+	return SourceFile{RaftTable: raftTable, Name: name}, true
 }
 
 // addSources asks for the sources that synchronize raft tables from their servers, and says how soon they do.
@@ -160,6 +173,7 @@ func (p *Plan) IsOnlyWorkingCopy(file SourceFile) bool {
 			return !t.Check.Equal()
 		}
 	}
-	// An earlier run has switched Postfix already, so nothing has been verified. If this one is forced, so probably was that.
+	// The original is not in the plan, because an interrupted run has already switched Postfix to it. Whether it passed its verification
+	// then is unknown. An operator who repeats the command with --force probably needed that for a failure, so the file is kept.
 	return p.Options.Force
 }

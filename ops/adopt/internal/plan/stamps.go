@@ -10,18 +10,32 @@ import (
 	"postraft/ops/internal/postfix/stamp"
 )
 
-// Postfix reads a cidr, regexp, pcre or texthash mirror once per process. A stamp is an empty database before such a mirror in its
-// list. When the agent replaces the stamp, the processes that have it open restart, so no reload is needed; see package stamp.
-// Where the syntax has no room for a second table, the mirror stands alone, and the agent reloads Postfix.
+// This file decides where the configuration names the stamp of a mirror.
+//
+// A mirror is a local file that the agent keeps equal to a raft table. Postfix reads a cidr, regexp, pcre or texthash file only once
+// per process, but a daemon restarts when a database that it has open is replaced. A stamp is an empty database that the agent replaces
+// after each change of the mirror, only to cause that restart. It takes one of four positions:
+//
+//	before its mirror   postscreen_access_list = hash:/m/nets.stamp,cidr:/m/nets
+//	shielded            header_checks = pipemap:{inline:{stamp=stamp},hash:/m/checks.stamp},regexp:/m/checks
+//	moved               nested_header_checks = hash:/m/body.stamp, $header_checks
+//	                    body_checks = regexp:/m/body
+//	nowhere             if the syntax has no room for a second table; the agent then reloads Postfix instead
+//
+// The second and third save time, since cleanup(8) searches its checks for each line of a message. It opens a shielded stamp, but the
+// pipemap ends before any lookup gets there. It searches nested_header_checks only for attached messages.
 
 // StampOf returns the stamp of a table's mirror as type:path, or "" if it has none. The agent chooses the same type.
 func (p *Plan) StampOf(t *Table) string {
-	databaseType := stamp.Type(p.Baseline.Place("default_database_type").Default, p.Baseline.Types)
-	target, err := dict.ParseName(t.Mirror)
-	if err != nil || !stamp.IsNeeded(t.Mirror) || databaseType == "" {
+	mirror, err := dict.ParseName(t.Mirror)
+	if err != nil || !stamp.IsNeeded(t.Mirror) {
 		return ""
 	}
-	return dict.Name{Type: databaseType, Map: stamp.Path(target.Map)}.String()
+	databaseType := stamp.Type(p.Baseline.Place("default_database_type").Default, p.Baseline.Types)
+	if databaseType == "" {
+		return "" // This Postfix has no suitable type of database.
+	}
+	return dict.Name{Type: databaseType, Map: stamp.Path(mirror.Map)}.String()
 }
 
 // stampedMirror returns the mirror of a table as a list names it: after its stamp, if it has one.
@@ -32,32 +46,47 @@ func (p *Plan) stampedMirror(t *Table) string {
 	return t.Mirror
 }
 
-// mirrorIn returns the text that names the mirror of a table in the place of a use.
+// mirrorIn returns the text that replaces one use of a table: its mirror, preceded by the stamp if that belongs there.
 func (p *Plan) mirrorIn(t *Table, u *Use) string {
-	referrers := p.Baseline.Referrers()
-	for _, reader := range u.readers(t.Name, referrers[u.Place.Param]) {
-		// A parameter such as my_networks in "mynetworks = $my_networks" has the syntax of those that refer to it.
-		isOnlyReferredTo := !catalog.Lists(reader.Param) && len(referrers[reader.Param]) > 0
-		if !isOnlyReferredTo && !stamp.FitsIn(reader.Param) {
-			return t.Mirror
-		}
-		if reader.Service == u.Place.Service && !isListMember(reader.Expanded, t.Name.String()) {
-			return t.Mirror
-		}
+	stampName := p.StampOf(t)
+	isStampMoved := u.Place.String() == stamp.BodyChecks && p.canMoveBodyStamps()
+	if stampName == "" || isStampMoved || !p.hasRoomForStamp(t, u) {
+		return t.Mirror
 	}
-	if u.Place.String() == stamp.BodyChecks && p.canMoveBodyStamps() {
-		return t.Mirror // See addBodyStamps.
+	if isContentCheck(u.Place.Param) {
+		stampName = stamp.Shielded(stampName)
 	}
-	isContentCheck := strings.HasSuffix(u.Place.Param, "body_checks") || strings.HasSuffix(u.Place.Param, "header_checks")
-	if name := p.StampOf(t); name != "" && isContentCheck {
-		return stamp.Shielded(name) + "," + t.Mirror
-	}
-	return p.stampedMirror(t)
+	return stampName + "," + t.Mirror
 }
 
-// canMoveBodyStamps reports whether the stamps for body_checks in main.cf can stand in nested_header_checks.
+// hasRoomForStamp reports whether a second table can be put before a use. That must be valid in the parameter of the use, and in all
+// parameters that refer to it by $name.
+func (p *Plan) hasRoomForStamp(t *Table, u *Use) bool {
+	referrers := p.Baseline.Referrers()
+	for _, reader := range u.readers(t.Name, referrers[u.Place.Param]) {
+		// A helper such as my_networks in "mynetworks = $my_networks" is unknown to Postfix, and has no syntax of its own.
+		isHelper := !catalog.Lists(reader.Param) && len(referrers[reader.Param]) > 0
+		takesList := isHelper || stamp.FitsIn(reader.Param)
+		if !takesList {
+			return false
+		}
+		isSameService := reader.Service == u.Place.Service
+		if isSameService && !isListMember(reader.Expanded, t.Name.String()) {
+			return false
+		}
+	}
+	return true
+}
+
+// isContentCheck reports whether Postfix searches the tables of a parameter for each header or line of a message.
+func isContentCheck(param string) bool {
+	return strings.HasSuffix(param, "body_checks") || strings.HasSuffix(param, "header_checks")
+}
+
+// canMoveBodyStamps reports whether the stamps for body_checks in main.cf can be moved to nested_header_checks. Each process that
+// reads the former must then open the latter.
 func (p *Plan) canMoveBodyStamps() bool {
-	// With any table there, cleanup(8) enforces mime_nesting_limit. A stamp must not be the first.
+	// An empty nested_header_checks must stay empty, because any table there makes cleanup(8) enforce mime_nesting_limit.
 	if p.Baseline.Value(stamp.NestedHeaderChecks) == "" {
 		return false
 	}
@@ -70,17 +99,21 @@ func (p *Plan) canMoveBodyStamps() bool {
 	return !isOverridden && !hasOtherReader
 }
 
-// addBodyStamps puts the stamps that body_checks lacks into nested_header_checks, where they cost nothing for each line of a message.
+// addBodyStamps prepends to nested_header_checks the stamp of each mirror in body_checks that has none yet.
 func (o *overrider) addBodyStamps() {
 	if !o.plan.canMoveBodyStamps() {
 		return
 	}
-	valueOf := func(param string) string { return o.expand("", o.rawValue(o.placeFor("", param))) }
-	nested := o.placeFor("", stamp.NestedHeaderChecks)
+	const mainCF = "" // in place of the name of a service
+	valueOf := func(param string) string { return o.expand(mainCF, o.rawValue(o.placeFor(mainCF, param))) }
+	nested := o.placeFor(mainCF, stamp.NestedHeaderChecks)
 	for _, t := range o.mirrored {
-		name := o.plan.StampOf(t)
-		if name != "" && isListMember(valueOf(stamp.BodyChecks), t.Mirror) && stamp.IsMissingIn(stamp.BodyChecks, valueOf, t.Mirror) {
-			o.set(nested, name+", "+o.rawValue(nested))
+		stampName := o.plan.StampOf(t)
+		if stampName == "" || !isListMember(valueOf(stamp.BodyChecks), t.Mirror) {
+			continue
+		}
+		if stamp.IsMissingIn(stamp.BodyChecks, valueOf, t.Mirror) {
+			o.set(nested, stampName+", "+o.rawValue(nested))
 		}
 	}
 }

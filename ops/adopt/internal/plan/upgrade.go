@@ -3,14 +3,16 @@ package plan
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"postraft/dict"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/internal/postfix/stamp"
 )
 
-// A table that is already migrated may be in the wrong form, because version 1.2 chose the forms differently, or because the operator
-// has since added it to another parameter. A repeated migration corrects three such cases:
+// This file corrects the form in which Postfix uses a table that is already migrated. There are two forms: proxy:raft:NAME, and a
+// mirror, which is a local file that the agent keeps equal to the raft table. The form can be wrong because version 1.2 chose
+// differently, or because the operator has since added the table to another parameter. A repeated migration corrects three cases:
 //
 //  1. A mirror is in a place that does not need one. A mirror lags behind its raft table, so smtpd(8) would reject new recipients.
 //     The place gets proxy:raft:NAME.
@@ -20,44 +22,50 @@ import (
 //
 // A mirror that the operator has set up by hand is never changed.
 
-// planUpgrades sets Use.UpgradedName, and if necessary Table.Mirror, for the raft tables and mirrors that Postfix already uses.
+// planUpgrades sets Use.UpgradedName for each use that changes its form, and Table.Mirror for each mirror that the agent must write.
 func (p *Plan) planUpgrades() {
 	for _, t := range p.Tables {
-		raftTable, exists := p.Observed.Agent.Table(t.MigratedTo)
+		info, exists := p.Observed.Agent.Table(t.MigratedTo)
 		if !exists {
 			continue
 		}
-		isManagedMirror := t.Mirror != "" || p.Record.HasMirror(t.Name.String(), t.MigratedTo)
 		if t.Name.Type == dict.RaftType {
-			p.upgradeRaftTable(t, raftTable.Type)
-		} else if isManagedMirror {
+			p.upgradeRaftTable(t, info.Type)
+		} else if p.isManagedMirror(t) {
 			p.upgradeMirror(t)
 		}
 	}
 }
 
-// upgradeMirror handles cases 1 and 3.
+// isManagedMirror reports whether a mirror belongs to a migration: this plan sets it up, or an earlier one has recorded it.
+func (p *Plan) isManagedMirror(t *Table) bool {
+	isPlanned := t.Mirror != ""
+	return isPlanned || p.Record.HasMirror(t.Name.String(), t.MigratedTo)
+}
+
+// upgradeMirror switches each use of a mirror to proxy:raft:NAME if that is better (case 1), or else adds a missing stamp (case 3).
 func (p *Plan) upgradeMirror(t *Table) {
 	t.Mirror = t.Name.String()
 	for _, u := range t.Uses {
-		if u.mention == nil {
-			continue // An expression yields the name, so there is no text to replace.
+		if u.isInExpression() {
+			continue
 		}
-		if p.canUseProxy(t, u) {
+		if p.shouldUseProxy(t, u) {
 			u.UpgradedName = observe.RaftPrefix + t.MigratedTo
 			t.AddNote(fmt.Sprintf("becomes %s in %s, so that an outdated mirror rejects no mail", u.UpgradedName, u.Place))
 			continue
 		}
 		withStamp := p.mirrorIn(t, u)
-		if withStamp != t.Mirror && stamp.IsMissing(u.Place.Expanded, t.Mirror) {
+		shouldHaveStamp := withStamp != t.Mirror
+		if shouldHaveStamp && stamp.IsMissing(u.Place.Expanded, t.Mirror) {
 			u.UpgradedName = withStamp
 			t.AddNote(fmt.Sprintf("gets a stamp in %s, so that its changes need no reload of Postfix", u.Place))
 		}
 	}
 }
 
-// canUseProxy reports whether proxy:raft:NAME should replace a mirror in the place of a use.
-func (p *Plan) canUseProxy(mirror *Table, u *Use) bool {
+// shouldUseProxy reports whether proxy:raft:NAME should replace a mirror in the place of a use.
+func (p *Plan) shouldUseProxy(mirror *Table, u *Use) bool {
 	if u.MirrorFitsInOverride {
 		return true // The one program that needs the mirror gets it through an override.
 	}
@@ -67,22 +75,22 @@ func (p *Plan) canUseProxy(mirror *Table, u *Use) bool {
 	return wasSetByMigration && !needsFile && !isLookedUpOften
 }
 
-// upgradeRaftTable handles case 2.
+// upgradeRaftTable gives a mirror to the uses of proxy:raft:NAME that require one (case 2), or warns if there can be none.
 func (p *Plan) upgradeRaftTable(t *Table, raftType string) {
-	for _, u := range t.Uses {
-		if !u.requiresMirror {
-			continue
-		}
-		t.Mirror = p.presentMirror(t.MigratedTo)
-		if t.Mirror == "" {
-			t.Mirror = p.newMirror(t.MigratedTo, raftType)
-		}
+	uses := slices.DeleteFunc(slices.Clone(t.Uses), func(u *Use) bool { return !u.requiresMirror })
+	if len(uses) == 0 {
+		return
+	}
+	t.Mirror = p.presentMirror(t.MigratedTo)
+	if t.Mirror == "" {
+		t.Mirror = p.newMirror(t.MigratedTo, raftType)
+	}
+
+	for _, u := range uses {
 		if t.Mirror == "" {
 			why := cmp.Or(p.whyNoMirrors, "its original is private")
 			t.AddNote(fmt.Sprintf("should not be in %s: %s; it needs a mirror, but %s", u.Place, u.StaysBecause, why))
-			continue
-		}
-		if !u.MirrorFitsInOverride {
+		} else if !u.MirrorFitsInOverride {
 			u.UpgradedName = p.mirrorIn(t, u)
 			t.AddNote(fmt.Sprintf("becomes a mirror in %s: %s", u.Place, u.StaysBecause))
 		}
@@ -90,33 +98,34 @@ func (p *Plan) upgradeRaftTable(t *Table, raftType string) {
 }
 
 // presentMirror returns the type:path of a raft table's mirror, if the record or the configuration names one, and otherwise "".
-func (p *Plan) presentMirror(raft string) string {
-	if target := p.recordedMirror(raft); target != "" {
-		return target
+func (p *Plan) presentMirror(raftTable string) string {
+	if mirror := p.recordedMirror(raftTable); mirror != "" {
+		return mirror
 	}
 	for _, t := range p.Tables {
-		if t.MigratedTo == raft && t.Name.Type != dict.RaftType {
+		if t.MigratedTo == raftTable && t.Name.Type != dict.RaftType {
 			return t.Name.String()
 		}
 	}
 	return ""
 }
 
-// newMirror returns the type:path for the first mirror of a raft table, or "" if it cannot have one.
-func (p *Plan) newMirror(raft, raftType string) string {
-	target := dict.Name{Type: raftType, Map: p.mirrorPath(raft)}
+// newMirror returns the type:path for the first mirror of a raft table. It returns "" if the agent cannot be given mirrors, or if the
+// entries are private.
+func (p *Plan) newMirror(raftTable, raftType string) string {
+	mirror := dict.Name{Type: raftType, Map: p.mirrorPath(raftTable)}
 	if !dict.IsPattern(raftType) {
-		target.Type = p.Baseline.DatabaseType()
+		mirror.Type = p.Baseline.DatabaseType()
 	}
-	if !p.canMirror(target) || p.hasPrivateOriginal(raft) {
+	if !p.canMirror(mirror) || p.hasPrivateOriginal(raftTable) {
 		return ""
 	}
-	return withAvailableType(p.Baseline, target).String()
+	return withAvailableType(p.Baseline, mirror).String()
 }
 
 // hasPrivateOriginal reports whether a raft table came from a file that other users cannot read. A mirror would reveal its entries.
-func (p *Plan) hasPrivateOriginal(raft string) bool {
-	original, _ := p.Baseline.Expand(p.Record.OriginalInAnyPlace("", raft))
+func (p *Plan) hasPrivateOriginal(raftTable string) bool {
+	original, _ := p.Baseline.Expand(p.Record.OriginalInAnyPlace("", raftTable))
 	name, err := dict.ParseName(dict.TrimProxy(original))
 	if err != nil {
 		return false
@@ -124,8 +133,8 @@ func (p *Plan) hasPrivateOriginal(raft string) bool {
 	return whyUnreadable(name.Map, p.Baseline.Dir()) != ""
 }
 
-// addUpgrades gives the upgraded uses their new names. The raft tables that keep their names may lack an approval, for example on
-// a relay that was set up from a template.
+// addUpgrades gives the upgraded uses their new names. It also has the other raft tables approved in proxy_read_maps or
+// proxy_write_maps, which may lack them on a relay that was set up from a template.
 func (b *builder) addUpgrades() {
 	for _, t := range b.plan.Tables {
 		for _, u := range t.Uses {

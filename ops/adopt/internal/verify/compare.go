@@ -49,9 +49,7 @@ type Difference struct {
 	Raft    load.Answer `json:"raft"`
 }
 
-// Equal reports whether the replacement can be trusted. Nil, which means that no check was needed, is equal.
-//
-// If no key has returned a value, that holds only for a file, whose content is known without lookups.
+// Equal reports whether the comparison was conclusive and found no difference. A nil Check, which means that none was needed, is equal.
 func (c *Check) Equal() bool {
 	return c == nil || c.Differ == 0 && c.Error == ""
 }
@@ -64,8 +62,10 @@ func (c *Check) Failure() string {
 	return fmt.Sprintf("%d of %d answers differ, the first for %q", c.Differ, c.Keys, c.Differences[0].Key)
 }
 
-// Compare looks up the same keys in two tables, of which the old one has the content of source. Values must be exactly equal,
-// including their order.
+// Compare looks up the same keys in two tables. The old one has the content of source, and its answers become Difference.Postfix. Those of
+// the new one become Difference.Raft. all has the other tables of the site, whose keys are realistic input for a pattern table.
+//
+// Values must be equal, including the order of their members. Only an alias table may differ in what postalias(1) normalizes.
 func Compare(source *load.Source, all []*load.Source, askOld, askNew Lookup) (*Check, error) {
 	keys, absent := testKeys(source, all)
 	oldAnswers, err := askOld(keys)

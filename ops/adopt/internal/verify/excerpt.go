@@ -29,11 +29,12 @@ const (
 
 // An excerpt is a part of a pattern table with the keys to look up in it.
 type excerpt struct {
-	lines []int
-	keys  []int // indexes into the keys of the comparison
+	lines    []int
+	keys     []string
+	expected []load.Answer // postraft's answer for each key
 }
 
-// lookupOriginal looks up keys in the Postfix table from which the source was read.
+// lookupOriginal looks up distinct keys in the Postfix table from which the source was read.
 func lookupOriginal(ctx context.Context, s *load.Source, postfix proxy.Postfix, table string, keys []string) ([]load.Answer, error) {
 	if s.RebuildAs != "" {
 		return lookupRebuilt(ctx, s, postfix, keys)
@@ -41,6 +42,36 @@ func lookupOriginal(ctx context.Context, s *load.Source, postfix proxy.Postfix, 
 	if s.Rules == nil || s.Rules.Len() <= maxUnsplitRules {
 		return load.Postfix(ctx, postfix, table, keys)
 	}
+
+	answerOf, err := confirmInExcerpts(ctx, s, postfix, table, keys)
+	if err != nil {
+		return nil, err
+	}
+	var unconfirmed []string
+	for _, key := range keys {
+		if _, isConfirmed := answerOf[key]; !isConfirmed {
+			unconfirmed = append(unconfirmed, key)
+		}
+	}
+	fromWholeTable, err := load.Postfix(ctx, postfix, table, unconfirmed)
+	if err != nil {
+		return nil, err
+	}
+	for i, key := range unconfirmed {
+		answerOf[key] = fromWholeTable[i]
+	}
+
+	answers := make([]load.Answer, len(keys))
+	for i, key := range keys {
+		answers[i] = answerOf[key]
+	}
+	return answers, nil
+}
+
+// confirmInExcerpts returns the answers on which Postfix, reading an excerpt, agrees with postraft.
+func confirmInExcerpts(
+	ctx context.Context, s *load.Source, postfix proxy.Postfix, table string, keys []string,
+) (map[string]load.Answer, error) {
 	dir, err := os.MkdirTemp("", "postraft-adopt-")
 	if err != nil {
 		return nil, fmt.Errorf("create a directory for excerpts of %s: %w", table, err)
@@ -48,85 +79,73 @@ func lookupOriginal(ctx context.Context, s *load.Source, postfix proxy.Postfix, 
 	defer os.RemoveAll(dir)
 	file := filepath.Join(dir, "excerpt")
 
-	answers := make([]load.Answer, len(keys))
-	confirmed := make([]bool, len(keys))
-	for _, e := range planExcerpts(s, keys, answers) {
+	confirmed := make(map[string]load.Answer, len(keys))
+	for _, e := range planExcerpts(s, keys) {
 		if err := os.WriteFile(file, s.Rules.Excerpt(e.lines), 0o600); err != nil {
 			return nil, fmt.Errorf("write an excerpt of %s: %w", table, err)
 		}
-		got, err := load.Postfix(ctx, postfix, s.Type+":"+file, keysAt(keys, e.keys))
+		answers, err := load.Postfix(ctx, postfix, s.Type+":"+file, e.keys)
 		if err != nil {
 			return nil, fmt.Errorf("in an excerpt of %s: %w", table, err)
 		}
-		for n, i := range e.keys {
-			confirmed[i] = got[n] == answers[i]
+		for i, key := range e.keys {
+			if answers[i] == e.expected[i] {
+				confirmed[key] = answers[i]
+			}
 		}
 	}
-
-	var remaining []int
-	for i := range keys {
-		if !confirmed[i] {
-			remaining = append(remaining, i)
-		}
-	}
-	got, err := load.Postfix(ctx, postfix, table, keysAt(keys, remaining))
-	if err != nil {
-		return nil, err
-	}
-	for n, i := range remaining {
-		answers[i] = got[n]
-	}
-	return answers, nil
+	return confirmed, nil
 }
 
-// planExcerpts distributes the keys that were derived from rules among excerpts, apart from a sample. It stores postraft's
-// answer for each of these keys in expected.
-func planExcerpts(s *load.Source, keys []string, expected []load.Answer) []excerpt {
-	unplanned := make(map[string]int, len(keys))
-	stride := len(keys)/wholeTableKeys + 1
-	for i, key := range keys {
-		if i%stride != 0 {
-			unplanned[key] = i
-		}
-	}
-	size := regexExcerptRules
+// planExcerpts divides the rules into excerpts, and gives each key that was derived from a rule to the excerpt with that rule. The keys of
+// the sample are left out.
+func planExcerpts(s *load.Source, keys []string) []excerpt {
+	rulesPerExcerpt := regexExcerptRules
 	if s.Type == dict.TypeCIDR {
-		size = cidrExcerptRules
+		rulesPerExcerpt = cidrExcerptRules
 	}
+	needsExcerpt := withoutSample(keys)
 
 	var excerpts []excerpt
 	rules := 0
-	for line, samples := range s.Rules.Samples() {
-		if rules%size == 0 {
+	for line, derivedKeys := range s.Rules.Samples() {
+		if rules%rulesPerExcerpt == 0 {
 			excerpts = append(excerpts, excerpt{})
 		}
 		rules++
 		e := &excerpts[len(excerpts)-1]
 		e.lines = append(e.lines, line)
-		for _, key := range samples {
-			i, ok := unplanned[key]
-			if !ok {
-				continue
+		for _, key := range derivedKeys {
+			if needsExcerpt[key] {
+				delete(needsExcerpt, key)
+				e.addKey(s, key)
 			}
-			delete(unplanned, key)
-			m, err := s.Rules.Match([]byte(key), 0)
-			if err != nil {
-				continue // The whole table answers this key.
-			}
-			expected[i] = load.Answer{Found: m.Found, Value: string(m.Value)}
-			e.keys = append(e.keys, i)
-			e.lines = append(e.lines, m.Line)
 		}
 	}
 	return slices.DeleteFunc(excerpts, func(e excerpt) bool { return len(e.keys) == 0 })
 }
 
-func keysAt(keys []string, indexes []int) []string {
-	chosen := make([]string, len(indexes))
-	for n, i := range indexes {
-		chosen[n] = keys[i]
+// addKey adds a key, and the rule that postraft finds for it. A key for which postraft fails is left to the whole table.
+func (e *excerpt) addKey(s *load.Source, key string) {
+	match, err := s.Rules.Match([]byte(key), 0)
+	if err != nil {
+		return
 	}
-	return chosen
+	e.keys = append(e.keys, key)
+	e.expected = append(e.expected, load.Answer{Found: match.Found, Value: string(match.Value)})
+	e.lines = append(e.lines, match.Line)
+}
+
+// withoutSample returns the set of all keys except for an evenly spread sample of at most wholeTableKeys.
+func withoutSample(keys []string) map[string]bool {
+	others := make(map[string]bool, len(keys))
+	stride := len(keys)/wholeTableKeys + 1
+	for i, key := range keys {
+		if i%stride != 0 {
+			others[key] = true
+		}
+	}
+	return others
 }
 
 // lookupRebuilt looks up keys in a temporary database that Postfix builds from the source text.
@@ -146,8 +165,8 @@ func lookupRebuilt(ctx context.Context, s *load.Source, postfix proxy.Postfix, k
 	}
 
 	table := s.RebuildAs + ":" + path
-	if _, said, err := postfix(ctx, s.Builder(), nil, table); err != nil {
-		return nil, fmt.Errorf("build a temporary database from %s: %w", s.File, proxy.CommandError(s.Builder(), said, err))
+	if _, stderr, err := postfix(ctx, s.Builder(), nil, table); err != nil {
+		return nil, fmt.Errorf("build a temporary database from %s: %w", s.File, proxy.CommandError(s.Builder(), stderr, err))
 	}
 	return load.Postfix(ctx, postfix, table, keys)
 }

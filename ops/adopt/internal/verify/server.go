@@ -14,23 +14,28 @@ import (
 	"postraft/proxy"
 )
 
-// A source reads all entries of an SQL or LDAP table with one query, whereas Postfix sends another query for each key. The two can
-// disagree, for example about inactive accounts. This file compares their answers.
+// This file checks whether a raft table can replace an SQL or LDAP table. The agent would fill the raft table with one query for all
+// entries, which is called the source. Postfix instead sends a query for each key:
+//
+//	source    SELECT address, goto FROM alias
+//	Postfix   SELECT goto FROM alias WHERE address = '%s' AND active
+//
+// The two can disagree, in this example about inactive addresses. So the same keys are looked up in both.
 
-// sampleKeys limits the keys of a source that Server looks up. Each one costs the server a query.
+// sampleKeys is the most entries of a source that are looked up through Postfix. Each one costs the server a query.
 const sampleKeys = 5000
 
-// A SourceCheck is the result of Server. In its differences, Raft is the answer of the source.
+// A SourceCheck is the result of comparing a source with Postfix. The field Raft of each difference has the answer of the source, which
+// is the one that a raft table would give.
 type SourceCheck struct {
-	Source  string   `json:"source"`  // what was read
-	Entries int      `json:"entries"` // in the reading
-	Notices []string `json:"notices"` // the notices and remarks of source.Reading and source.Probe
+	Source  string   `json:"source"`  // type:path of the file whose settings were used
+	Entries int      `json:"entries"` // how many the source has returned
+	Notices []string `json:"notices"` // the known ways in which the source may differ from Postfix
 	*Check
 }
 
-// Server reads all entries of a table on an SQL or LDAP server, and compares them with the answers that Postfix gets with the
-// same file. It looks up a sample of the entries, the keys of a source.Probe, and moreKeys. A file without a query for all entries
-// is read through the copy that a migration would write.
+// Server compares the source of an SQL or LDAP table, given as type:path, with the answers that Postfix gets. It looks up a sample of
+// the entries, keys that the source may have missed, and moreKeys.
 func Server(ctx context.Context, postfix proxy.Postfix, table string, moreKeys []string) (*SourceCheck, error) {
 	original, err := source.Parse(table)
 	if err != nil || !original.IsServer() {
@@ -41,42 +46,52 @@ func Server(ctx context.Context, postfix proxy.Postfix, table string, moreKeys [
 		return nil, api.Errorf(api.Config, "%v", err).Advise("the check needs Postfix on this host; see --config-dir")
 	}
 
-	kind, path, _ := strings.Cut(table, ":")
-	from := original
+	tableType, path, _ := strings.Cut(table, ":")
+	queryForAll := original
 	if !original.AsksForAll() {
-		from, err = load.SourceOfCopy(dict.Name{Type: kind, Map: path})
+		// A migration would add that query in the agent's copy of the file.
+		queryForAll, err = load.SourceOfCopy(dict.Name{Type: tableType, Map: path})
 		if err != nil {
 			return nil, api.Errorf(api.Config, "%v", err)
 		}
 	}
-	read, err := load.ReadServer(ctx, postfix, from, original)
+	content, err := load.ReadServer(ctx, postfix, queryForAll, original)
 	if err != nil {
 		return nil, sourcesync.ClassifyError(err)
 	}
-	read.ExtraKeys = append(slices.Clone(moreKeys), read.ExtraKeys...)
-	read.SkipKeys = (read.Entries - 1) / sampleKeys
 
-	check, err := Compare(read, nil,
-		AskPostfix(ctx, postfix, table),
-		func(keys []string) ([]load.Answer, error) { return read.Lookup(keys, settings.UTF8()) })
-	if err != nil && read.Note != "" {
-		// postmap gives up at a key that exceeds a limit, which a notice then explains.
-		return nil, api.Errorf(api.Config, "%v; in the source, %s", err, read.Note)
-	}
+	content.ExtraKeys = slices.Concat(moreKeys, content.ExtraKeys)
+	content.SkipKeys = keysToSkip(content.Entries)
+	askSource := func(keys []string) ([]load.Answer, error) { return content.Lookup(keys, settings.UTF8()) }
+	check, err := Compare(content, nil, AskPostfix(ctx, postfix, table), askSource)
 	if err != nil {
-		return nil, api.Errorf(api.Config, "%v", err).
-			Advise("the source has read %d entries, but Postfix also needs its driver for %s, the query for one key in the file, "+
-				"and TLS settings there if the server requires TLS", read.Entries, kind)
+		return nil, explainFailedLookup(err, content, tableType)
 	}
 
 	result := &SourceCheck{
-		Source:  table,
-		Entries: read.Entries,
-		Notices: append([]string{}, read.Notices...), // This encodes as [] instead of null.
+		Source:  queryForAll.String(),
+		Entries: content.Entries,
+		Notices: append([]string{}, content.Notices...), // This encodes as [] instead of null.
 		Check:   check,
 	}
-	if read.CopyText == "" {
-		result.Source = from.String()
+	if isOnlyInMemory := content.CopyText != ""; isOnlyInMemory {
+		result.Source = table // The copy was derived from this file, and has not been written.
 	}
 	return result, nil
+}
+
+// keysToSkip returns how many keys to skip after each tested one, so that at most sampleKeys are spread evenly over all entries.
+func keysToSkip(entries int) int {
+	return (entries - 1) / sampleKeys
+}
+
+// explainFailedLookup adds the probable cause to an error of postmap(1), given that the source could read the server.
+func explainFailedLookup(err error, content *load.Source, tableType string) error {
+	if content.Note != "" {
+		// postmap gives up at a key that exceeds a limit, which the note then explains.
+		return api.Errorf(api.Config, "%v; in the source, %s", err, content.Note)
+	}
+	return api.Errorf(api.Config, "%v", err).
+		Advise("the source has read %d entries, but Postfix also needs its driver for %s, the query for one key in the file, "+
+			"and TLS settings there if the server requires TLS", content.Entries, tableType)
 }

@@ -1,0 +1,138 @@
+package exporter
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"postraft/dict"
+	"postraft/dict/maincf"
+	"postraft/fsm"
+	"postraft/fsm/packed"
+	"postraft/ops/adopt/internal/load"
+	"postraft/ops/adopt/internal/plan"
+	"postraft/ops/api"
+	"postraft/ops/internal/relay/adopted"
+)
+
+// This file decides what the file of an original table must contain when a migration is reverted, and whether it already does. The
+// original is the table that a raft table has replaced, such as hash:/etc/postfix/virtual for "virtual". Nothing is written here.
+//
+// A file usually gets the permanent entries of its raft table. The exceptions are files that Postfix reads at present, because mail may
+// depend on what they have now:
+//
+//   - A file that a template has put back into main.cf keeps the edits that it has had since the migration.
+//   - An alias file that local(8) never stopped reading is not overwritten. The entries of the raft table go to a new file beside it,
+//     such as /etc/aliases.raft, so that both local(8) and the users of the raft table keep their answers.
+
+// chooseContents decides what the file of an original table gets.
+func (e *Export) chooseContents(ctx context.Context, t *plan.Table) error {
+	raftTable, exists := e.cluster.Table(t.RaftTable)
+	if !exists {
+		return api.Errorf(api.BadData, "the raft table %s cannot become %s: it is missing", t.RaftTable, t.Name)
+	}
+	needsSameType := dict.IsPattern(raftTable.Type) || dict.IsPattern(t.Name.Type)
+	if needsSameType && raftTable.Type != t.Name.Type {
+		return api.Errorf(api.BadData, "the raft table %s cannot become %s: it is of a different type", t.RaftTable, t.Name)
+	}
+
+	entries := raftTable.Permanent()
+	if e.isBackInUse(t) {
+		entries = e.mergeFileEdits(ctx, t, raftTable)
+	} else if e.trackedOriginal(t).IsEdited {
+		t.AddNote("its file has an edit that the raft table lacks, and that stays only in a backup; to keep it, first run --apply --repair")
+	}
+	e.contents[t] = newContents(t.RaftTable, raftTable, entries)
+	if note := e.contents[t].describeOmittedEntries(); note != "" {
+		t.AddNote(note)
+	}
+	return nil
+}
+
+// isBackInUse reports whether main.cf or master.cf already names an original table again, in place of its raft table.
+func (e *Export) isBackInUse(t *plan.Table) bool {
+	return slices.ContainsFunc(e.plan.Reversions, func(r plan.Reversion) bool { return r.Table.Name == t.Name })
+}
+
+// trackedOriginal returns what the agent knows about the file of a table. It is zero if that is nothing, or cannot be read.
+func (e *Export) trackedOriginal(t *plan.Table) adopted.Original {
+	originals, _ := adopted.Store(e.plan.Observed.AgentDataDir()).Originals()
+	for _, original := range originals {
+		isSameFile := original.Path == t.Name.Map || original.Database == t.Name.String()
+		if isSameFile && original.Table == t.RaftTable {
+			return original
+		}
+	}
+	return adopted.Original{}
+}
+
+// mergeFileEdits returns the entries of a raft table, with the edits that its original file has had since the migration.
+func (e *Export) mergeFileEdits(ctx context.Context, t *plan.Table, raftTable *fsm.Table) *packed.Table {
+	present, err := load.Table(ctx, e.postfix, t.Name, e.plan.Baseline.UTF8())
+	if err != nil {
+		return raftTable.Permanent() // Postfix cannot read the file either, so no mail depends on its edits.
+	}
+	file := new(packed.Table).Edit()
+	for key, value := range present.All {
+		file.Put(key, value)
+	}
+	edit := adopted.Edit{
+		Base: adopted.Store(e.plan.Observed.AgentDataDir()).Base(e.trackedOriginal(t)),
+		File: file.Table(),
+	}
+	return edit.ApplyTo(raftTable).Entries
+}
+
+// compareFile compares an original table with the contents that it should get. If it is an alias file that must not be overwritten, the
+// plan is redirected to a new file first.
+func (e *Export) compareFile(ctx context.Context, t *plan.Table) error {
+	if err := e.compareEntries(ctx, t); err != nil {
+		return err
+	}
+	for e.isAliasFileInUse(t) {
+		if t.State == plan.Equal {
+			return nil
+		}
+		t.AddNote(fmt.Sprintf("the alias file %s differs from the raft table, and is left unchanged", t.Name.Map))
+		e.plan.Redirect(t, t.Name.Map+".raft")
+		if err := e.compareEntries(ctx, t); err != nil {
+			return err
+		}
+	}
+	t.MissingNotes = e.contents[t].countMissingNotes(t.Source)
+	return nil
+}
+
+// compareEntries reads an original table, and sets its State. Its Source and Counts are set if it has a text that can be edited.
+// Otherwise Source is nil, and Export.Write creates the text.
+func (e *Export) compareEntries(ctx context.Context, t *plan.Table) error {
+	t.Source = nil
+	t.State = plan.Differs
+	present, err := load.Table(ctx, e.postfix, t.Name, e.plan.Baseline.UTF8())
+	if err != nil {
+		return nil // The file is missing or unreadable, and will be replaced.
+	}
+	t.IsAliasFile = t.IsAliasFile || present.Aliases
+	if present.Kind != load.SourceText && !e.plan.Baseline.IsAliasFile(t.Name) {
+		return nil // No text file agrees with the database, so both will be replaced.
+	}
+
+	differences, err := e.contents[t].differences(present)
+	if err != nil {
+		return err
+	}
+	t.Source = present
+	t.Counts = e.contents[t].countChanges(differences)
+	if len(differences) == 0 {
+		t.State = plan.Equal
+	}
+	return nil
+}
+
+// isAliasFileInUse reports whether an original table is an alias file that local(8) still reads.
+func (e *Export) isAliasFileInUse(t *plan.Table) bool {
+	if t.IsAliasTable() {
+		return maincf.Names(e.plan.Baseline.Value("alias_maps"))[t.Name.String()]
+	}
+	return e.plan.Baseline.IsAliasFile(t.Name)
+}
