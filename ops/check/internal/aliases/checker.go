@@ -10,12 +10,12 @@ import (
 type Checker struct {
 	*pass.Pass
 	screen      *screen
-	pending     []candidate           // waiting for Flush
-	exactTraces int                   // see MaxExactTraces
-	suggestions int                   // see maxSuggestions
-	seeds       *seeds                // nil in an audit
-	lostDomains map[string]bool       // see CheckDependents
-	domains     map[string]*domainUse // of the added addresses; see CheckHosted
+	pending     []candidate               // waiting for Flush
+	exactTraces int                       // see MaxExactTraces
+	suggestions int                       // see maxSuggestions
+	seeds       *seeds                    // nil in an audit
+	lostDomains map[string]bool           // see CheckDependents
+	domains     map[string]*domainEntries // of the added addresses; see CheckHosted
 	nearMisses  nearMisses
 }
 
@@ -24,7 +24,7 @@ func New(p *pass.Pass) *Checker {
 	c := &Checker{
 		Pass:    p,
 		screen:  newScreen(p.Instance, p.TracerAfter, p.After),
-		domains: map[string]*domainUse{},
+		domains: map[string]*domainEntries{},
 	}
 	if !p.IsAudit() {
 		c.seeds = c.newSeeds()

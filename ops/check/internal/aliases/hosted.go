@@ -1,6 +1,14 @@
 package aliases
 
-// This file finds the aliases and the mailboxes whose domain has been forgotten or mistyped.
+// This file finds new aliases and mailboxes in a domain that no relay hosts. Such an entry is usually a typing error, as in
+// ann@exmaple.com, or its domain has not been added to an address class such as virtual_mailbox_domains.
+//
+// Postfix applies virtual aliases to all mail, however, so an alias in a foreign domain can be correct. It is not reported if
+//
+//   - the domain has a transport entry,
+//   - another alias leads into the domain,
+//   - it redirects outgoing mail, as in "bob@partner.example bob@new-partner.example", or
+//   - the site hosts no domains at all.
 
 import (
 	"bytes"
@@ -18,40 +26,44 @@ import (
 	"postraft/ops/route"
 )
 
-// A domainUse has the added entries of one domain.
-type domainUse struct {
-	first   model.Entry
-	keys    []string // the first few
-	values  []string // of those keys
-	count   int
-	isAlias bool // all are virtual aliases
+// domainEntries summarizes the added entries of one domain.
+type domainEntries struct {
+	first  model.Entry
+	keys   []string // the first few
+	values []string // the values of those keys
+	count  int
 
-	hasCatchAll bool // one entry sends all its mail to fixed addresses, unlike "@old.example @new.example"
+	onlyAliases bool // all are virtual aliases, and none is a mailbox
+	hasCatchAll bool // one entry sends all mail to fixed addresses, unlike "@old.example @new.example"
 }
 
-// noteDomain records the domain of an added entry.
+// noteDomain records the domain of an added alias or mailbox.
 func (c *Checker) noteDomain(e model.Entry, uses model.Uses) {
-	at := strings.LastIndexByte(e.Key, '@')
 	isAlias := uses.HasParameter(model.VirtualAliasMaps)
-	if at < 0 || !isAlias && !uses.HasRole(catalog.Recipients) {
+	isMailbox := uses.HasRole(catalog.Recipients)
+	at := strings.LastIndexByte(e.Key, '@')
+	if at < 0 || !(isAlias || isMailbox) {
 		return
 	}
-	domain := c.domains[e.Key[at+1:]]
-	if domain == nil {
+	domain := e.Key[at+1:]
+	entries := c.domains[domain]
+	if entries == nil {
 		if len(c.domains) == model.MaxDomains {
 			return
 		}
-		domain = &domainUse{first: e, isAlias: true}
-		c.domains[e.Key[at+1:]] = domain
+		entries = &domainEntries{first: e, onlyAliases: true}
+		c.domains[domain] = entries
 	}
-	domain.count++
-	domain.isAlias = domain.isAlias && isAlias
+	entries.count++
+	if !isAlias {
+		entries.onlyAliases = false
+	}
 	if at == 0 && !strings.HasPrefix(e.Value, "@") {
-		domain.hasCatchAll = true
+		entries.hasCatchAll = true
 	}
-	if len(domain.keys) < findings.MaxExamples {
-		domain.keys = append(domain.keys, e.Key)
-		domain.values = append(domain.values, e.Value)
+	if len(entries.keys) < findings.MaxExamples {
+		entries.keys = append(entries.keys, e.Key)
+		entries.values = append(entries.values, e.Value)
 	}
 }
 
@@ -59,107 +71,136 @@ func (c *Checker) noteDomain(e model.Entry, uses model.Uses) {
 func (c *Checker) CheckHosted() {
 	foreign := slices.Sorted(maps.Keys(c.domains))
 	for _, inst := range c.Site.Instances {
-		foreign = c.withoutHosted(foreign, inst)
+		foreign = c.foreignTo(inst, foreign)
 	}
 	if len(foreign) == 0 || c.Ctx.Err() != nil {
 		return
 	}
 
-	named := c.domainsOfMembers(foreign)
-	rewritten := c.rewrittenDomains(foreign)
-	for _, name := range foreign {
-		domain := c.domains[name]
-		// An alias can be a step on the way of another, and a site that hosts nothing has aliases only to redirect outgoing mail.
-		if domain.isAlias && (named[name] || rewritten[name] || !c.hostsDomains(domain.first.Table)) {
-			continue
+	isAliasTarget := c.aliasTargets(foreign)
+	isRedirected := c.redirectedDomains(foreign)
+	for _, domain := range foreign {
+		entries := c.domains[domain]
+		isPlausible := entries.onlyAliases && (isAliasTarget[domain] || isRedirected[domain] || !c.siteHasDomains(entries.first.Table))
+		if !isPlausible {
+			c.ReportCaused(entries.first, notHostedProblem(domain, entries), "")
 		}
-		problem := api.Problem{
-			Kind:    api.DomainNotHosted,
-			Message: fmt.Sprintf("no relay accepts mail for %s, the domain of %s", findings.Shorten(name), findings.Shorten(domain.first.Key)),
-			Hint:    "correct the domain, or add it to an address class",
-		}
-		if domain.count > 1 {
-			problem.Message += fmt.Sprintf(" and %d more entries", domain.count-1)
-			problem = findings.WithExamples(problem, domain.count, domain.keys)
-		}
-		c.ReportCaused(domain.first, problem, "")
 	}
 }
 
-// rewrittenDomains returns those of some foreign domains whose aliases only correct outgoing mail, as for a partner with a new address.
-// Such aliases lead to the outside again, and their domain does not look like a hosted one with a typing error.
-func (c *Checker) rewrittenDomains(foreign []string) map[string]bool {
-	rewritten := map[string]bool{}
+func notHostedProblem(domain string, entries *domainEntries) api.Problem {
+	problem := api.Problem{
+		Kind:    api.DomainNotHosted,
+		Message: fmt.Sprintf("no relay accepts mail for %s, the domain of %s", findings.Shorten(domain), findings.Shorten(entries.first.Key)),
+		Hint:    "correct the domain, or add it to an address class",
+	}
+	if entries.count > 1 {
+		problem.Message += fmt.Sprintf(" and %d more entries", entries.count-1)
+		problem = findings.WithExamples(problem, entries.count, entries.keys)
+	}
+	return problem
+}
+
+// redirectedDomains says for some foreign domains whether their aliases only redirect outgoing mail. Such aliases lead to the outside
+// again, and their domain is not one typing error away from a hosted one.
+func (c *Checker) redirectedDomains(foreign []string) map[string]bool {
+	isInternal := func(member string) bool {
+		_, domain := model.SplitAddress(member)
+		return domain == "" || c.Hosts(domain)
+	}
+	isRedirected := map[string]bool{}
 	c.Batch(func() {
-		for _, name := range foreign {
-			if c.domains[name].hasCatchAll {
+		for _, domain := range foreign {
+			entries := c.domains[domain]
+			if entries.hasCatchAll {
 				continue // A catch-all is almost always meant for incoming mail, so somebody has forgotten to list its domain.
 			}
-			members := route.ParseAddresses(strings.ToLower(strings.Join(c.domains[name].values, ",")))
-			rewritten[name] = !slices.ContainsFunc(members, func(member string) bool {
-				_, domain := model.SplitAddress(member)
-				return domain == "" || c.Hosts(domain)
-			})
+			members := route.ParseAddresses(strings.ToLower(strings.Join(entries.values, ",")))
+			isRedirected[domain] = !slices.ContainsFunc(members, isInternal)
 		}
 	})
-	listed := c.ListedDomains()
-	for _, name := range foreign[:min(len(foreign), maxSuggestions)] {
-		if slices.ContainsFunc(listed, func(hosted string) bool { return spelling.Distance(name, hosted, 2) < 2 }) {
-			rewritten[name] = false
+
+	hosted := c.ListedDomains()
+	for _, domain := range foreign[:min(len(foreign), maxSuggestions)] {
+		if slices.ContainsFunc(hosted, func(other string) bool { return isWithinOneTypo(domain, other) }) {
+			isRedirected[domain] = false
 		}
 	}
-	return rewritten
+	return isRedirected
 }
 
-// withoutHosted returns the domains of which an instance is known to make no use.
-func (c *Checker) withoutHosted(domains []string, inst *model.Instance) []string {
+func isWithinOneTypo(a, b string) bool {
+	const limit = 2 // Distance stops counting here.
+	return spelling.Distance(a, b, limit) < limit
+}
+
+// foreignTo returns those of some domains that an instance certainly does not serve.
+func (c *Checker) foreignTo(inst *model.Instance, domains []string) []string {
 	if len(domains) == 0 {
 		return nil
 	}
 	tracer := inst.TracerAt(c.After)
-	isRouted := func(domain string) bool {
-		return slices.ContainsFunc(dict.Words(inst.Config.Value("transport_maps")), func(table string) bool {
-			answer, err := tracer.Lookup(route.Query{Table: table, Key: domain})
-			return answer.Found || err != nil
-		})
-	}
 	var foreign []string
 	inst.Batch(func() {
-		foreign = slices.DeleteFunc(slices.Clone(domains), func(name string) bool {
-			class, isKnown := tracer.Classify(name)
-			// Programs on the host send mail in its own name.
-			isOwn := class.HasBareKeys || name == inst.Config.Value("myhostname") || strings.HasPrefix(name, "localhost")
-			return c.Ctx.Err() != nil || !isKnown || class.Class != "" || isOwn || c.domains[name].isAlias && isRouted(name)
-		})
+		foreign = nil // Batch may repeat this function.
+		for _, domain := range domains {
+			if !c.mayServe(inst, tracer, domain) {
+				foreign = append(foreign, domain)
+			}
+		}
 	})
 	return foreign
 }
 
-// domainsOfMembers returns those of some domains that the members of aliases are in.
-func (c *Checker) domainsOfMembers(domains []string) map[string]bool {
+// mayServe reports whether an instance has a use for the entries of a domain. In doubt it returns true, to avoid a false alarm.
+func (c *Checker) mayServe(inst *model.Instance, tracer route.Tracer, domain string) bool {
+	class, isKnown := tracer.Classify(domain)
+	if !isKnown || c.Ctx.Err() != nil {
+		return true
+	}
+	isHosted := class.Class != ""
+	// Programs on the host send mail in its own name.
+	isOwnName := class.HasBareKeys || domain == inst.Config.Value("myhostname") || strings.HasPrefix(domain, "localhost")
+	if isHosted || isOwnName {
+		return true
+	}
+	return c.domains[domain].onlyAliases && mayHaveTransport(inst, tracer, domain)
+}
+
+// mayHaveTransport reports whether a table in transport_maps has an entry for a domain, or cannot be read.
+func mayHaveTransport(inst *model.Instance, tracer route.Tracer, domain string) bool {
+	return slices.ContainsFunc(dict.Words(inst.Config.Value("transport_maps")), func(table string) bool {
+		answer, err := tracer.Lookup(route.Query{Table: table, Key: domain})
+		return answer.Found || err != nil
+	})
+}
+
+// aliasTargets says for some domains whether an alias in another domain has a member there.
+func (c *Checker) aliasTargets(domains []string) map[string]bool {
 	sought := newWanted(c.screen)
 	for _, domain := range domains {
 		sought.addDomain(domain)
 	}
-	named := map[string]bool{}
+	isTarget := map[string]bool{}
 	for _, table := range c.FixedTables(catalog.Aliases) {
 		for key, members := range sought.likelyEntries(c.After(table)) {
 			if !sought.isNamedIn(members) {
 				continue
 			}
-			_, own := model.SplitAddress(string(key))
+			_, aliasDomain := model.SplitAddress(string(key))
 			for _, member := range route.ParseAddresses(strings.ToLower(string(members))) {
-				if _, domain := model.SplitAddress(member); domain != own {
-					named[domain] = true
+				if _, domain := model.SplitAddress(member); domain != aliasDomain {
+					isTarget[domain] = true
 				}
 			}
 		}
 	}
-	return named
+	return isTarget
 }
 
-// hostsDomains reports whether some instance has domains besides those of its host. table is one of virtual aliases.
-func (c *Checker) hostsDomains(table string) bool {
+// siteHasDomains reports whether some instance hosts domains besides the names of its host: by a parameter, or by a key such as
+// example.com in the given table of virtual aliases.
+func (c *Checker) siteHasDomains(aliasTable string) bool {
 	for _, inst := range c.Site.Instances {
 		aliasDomains := inst.Config.Value(model.VirtualAliasDomains)
 		hasOwnList := aliasDomains != "" && aliasDomains != inst.Config.Value(model.VirtualAliasMaps)
@@ -167,7 +208,8 @@ func (c *Checker) hostsDomains(table string) bool {
 			return true
 		}
 	}
-	for key := range c.After(table).After(nil) {
+	table := c.After(aliasTable)
+	for key := range table.After(nil) {
 		if !bytes.Contains(key, []byte("@")) && bytes.Contains(key, []byte(".")) {
 			return true
 		}

@@ -1,6 +1,8 @@
 package aliases
 
-// This file traces the mail of one candidate, and sorts its copies into those that arrive, those that fail, and those that are undecided.
+// A probe traces the mail of one candidate, such as the alias "sales@example.com ann, bob", through one version of the tables. The trace
+// yields a destination for each copy of the message. This file sorts those into copies that arrive, copies that fail because of the
+// tables, and copies about which nothing can be said.
 
 import (
 	"fmt"
@@ -14,100 +16,43 @@ import (
 	"postraft/ops/route"
 )
 
-// A fault is the failure of one copy of a message, for a reason that lies in the tables.
-type fault struct {
-	kind    api.ProblemKind
-	address string
-	reason  string
-
-	// mayBeIntended is true for a copy that is discarded, or that is refused in a domain which is not hosted.
-	mayBeIntended bool
-}
-
-// cause returns what other aliases with the same fault have in common.
-func (f fault) cause() string {
-	if f.kind == api.UnknownTransport || f.kind == api.AliasLoop {
-		return f.reason
-	}
-	return strings.ToLower(f.address)
-}
-
-func (f fault) isSameAs(other fault) bool {
-	return f.kind == other.kind && strings.EqualFold(f.address, other.address)
-}
-
-// An outcome is what becomes of the mail of a candidate in one version of the tables.
-type outcome struct {
-	address   string // the first one that was traced
-	faults    []fault
-	delivered map[string]bool // the copies that arrive, by address in lower case
-	undecided string          // see verdict
-	isPrivate bool            // see verdict
-}
-
-// isWorseThan reports whether mail that arrived before a change fails after it. One fault that replaces another is not worse.
-func (o outcome) isWorseThan(before outcome) bool {
-	if len(before.delivered) == 0 {
-		return false
-	}
-	for address := range before.delivered {
-		if !o.delivered[address] {
-			return true
-		}
-	}
-	return len(o.faults) > len(before.faults) && before.undecided == ""
-}
-
 // probe traces the mail of a candidate through a version of the tables.
-//
-// For a caller that is restricted to domains, the trace of its own entries does not enter other domains. It could
-// otherwise find out which addresses exist there.
 func (c *Checker) probe(cand *candidate, tables model.Tables) outcome {
-	return c.probeWith(cand, c.TracerAt(uncovering(cand.Entry, tables)))
+	return c.probeWith(cand, c.TracerAt(tablesForEntry(cand.Entry, tables)))
 }
 
-// uncovering returns the tables as they will be once the permanent value of a covered entry has returned.
-func uncovering(e model.Entry, tables model.Tables) model.Tables {
+// tablesForEntry returns the tables in which an entry is in effect. For a permanent value that a temporary one covers, those are the
+// tables as they will be when the temporary value has expired.
+func tablesForEntry(e model.Entry, tables model.Tables) model.Tables {
 	if !e.IsCovered {
 		return tables
 	}
+	key := []byte(e.Key)
 	editor := tables(e.Table).EditItems()
-	editor.Set([]byte(e.Key), editor.Item([]byte(e.Key)).WithoutTemporary())
+	editor.Set(key, editor.Item(key).WithoutTemporary())
 	return model.Overlay(tables, map[string]*fsm.Table{e.Table: editor.Table()})
 }
 
-// mayHaveFault reports whether an alias that has passed the screen is worth a probe. It takes the tables outside postraft
-// for empty, because they need milliseconds for each key.
+// mayHaveFault is a cheap probe for an alias whose members are already known to exist. It treats the tables outside postraft as empty,
+// because they need milliseconds for each key, and so it ignores unknown recipients.
 func (c *Checker) mayHaveFault(cand *candidate) bool {
-	return slices.ContainsFunc(c.probeWith(cand, c.RaftOnlyTracerAt(uncovering(cand.Entry, c.After))).faults, func(f fault) bool {
-		return f.kind != api.UnknownRecipient // The screen has found the recipients.
-	})
+	tracer := c.RaftOnlyTracerAt(tablesForEntry(cand.Entry, c.After))
+	result := c.probeWith(cand, tracer)
+	return slices.ContainsFunc(result.faults, func(f fault) bool { return f.kind != api.UnknownRecipient })
 }
 
+// probeWith is probe with a given tracer.
 func (c *Checker) probeWith(cand *candidate, tracer route.Tracer) outcome {
-	result := outcome{delivered: map[string]bool{}}
-	site := c.Site
+	// A caller may be restricted to some domains. The trace passes through entries that it may not see, and outcome.isPrivate keeps them
+	// out of the message. But the trace of the caller's own entry stops at other domains, or it would reveal which addresses exist there.
 	tracer.Hidden = nil
-	if !site.CanSee(cand.Table, cand.Key) {
+	if !c.Site.CanSee(cand.Table, cand.Key) {
 		tracer.Foreign = nil
 	}
 
-	usesEntry := cand.kind != virtualAlias && cand.kind != localAlias
-	lookup := tracer.Lookup
-	tracer.Lookup = func(query route.Query) (route.Answer, error) {
-		table := c.RaftTable(query.Table)
-		answer, err := lookup(query)
-		if err != nil && c.listsRecipients(query.Table) {
-			// The trace carries on, because Postfix itself does not look up the members of an alias there.
-			result.undecided = fmt.Sprintf("%s: %v", query.Table, err)
-		}
-		if answer.Found {
-			usesEntry = usesEntry || (table == cand.Table && isSameKey(query.Key, cand.Key))
-			result.isPrivate = result.isPrivate || (site.IsRestricted() && (table == "" || !site.CanSee(table, query.Key)))
-		}
-		return answer, err
-	}
-
+	result := outcome{delivered: map[string]bool{}}
+	observer := &lookupObserver{checker: c, cand: cand, next: tracer.Lookup, result: &result}
+	tracer.Lookup = observer.lookup
 	for _, address := range c.addressesOf(cand) {
 		if result.address == "" {
 			result.address = address
@@ -116,11 +61,44 @@ func (c *Checker) probeWith(cand *candidate, tracer route.Tracer) outcome {
 			c.addDestination(&result, cand, dest)
 		}
 	}
-	if !usesEntry {
-		// An earlier table or a canonical mapping takes the mail elsewhere.
+
+	isAlias := cand.kind == virtualAlias || cand.kind == localAlias
+	if isAlias && !observer.sawCandidate {
+		// An earlier table or a canonical mapping takes the mail elsewhere, so the faults are not those of this alias.
 		result.faults = nil
 	}
 	return result
+}
+
+// A lookupObserver passes on the lookups of a probe, and records what the destinations alone do not show.
+type lookupObserver struct {
+	checker *Checker
+	cand    *candidate
+	next    func(route.Query) (route.Answer, error)
+
+	result       *outcome // receives undecided and isPrivate
+	sawCandidate bool     // a lookup has found the candidate's own entry
+}
+
+func (o *lookupObserver) lookup(query route.Query) (route.Answer, error) {
+	answer, err := o.next(query)
+	if err != nil && o.checker.listsRecipients(query.Table) {
+		// The trace continues after this error, because Postfix itself does not look up the members of an alias there.
+		o.result.undecided = fmt.Sprintf("%s: %v", query.Table, err)
+	}
+	if !answer.Found {
+		return answer, err
+	}
+
+	raftTable := o.checker.RaftTable(query.Table)
+	if raftTable == o.cand.Table && isSameKey(query.Key, o.cand.Key) {
+		o.sawCandidate = true
+	}
+	site := o.checker.Site
+	if site.IsRestricted() && (raftTable == "" || !site.CanSee(raftTable, query.Key)) {
+		o.result.isPrivate = true
+	}
+	return answer, err
 }
 
 // listsRecipients reports whether a table, as main.cf names it, has the recipients of mailbox or relay domains.
@@ -128,67 +106,72 @@ func (c *Checker) listsRecipients(table string) bool {
 	return strings.Contains(c.Config.Value("virtual_mailbox_maps"), table) || strings.Contains(c.Config.Value("relay_recipient_maps"), table)
 }
 
+// isSameKey reports whether a lookup of the first key finds the second, given that tables fold case.
 func isSameKey(looked, stored string) bool {
 	return looked == stored || strings.EqualFold(looked, stored) || string(dict.Fold([]byte(looked))) == stored
 }
 
-// addressesOf returns the addresses that stand for the mail of a candidate.
-func (c *Checker) addressesOf(cand *candidate) []string {
-	switch {
-	case cand.kind == recipientList:
-		return route.ParseAddresses(cand.members)
-	case cand.kind == localAlias:
-		for _, domain := range dict.Words(c.Config.Value(model.MyDestination)) {
-			if model.IsPlain(domain) {
-				return []string{cand.Key + "@" + domain}
-			}
-		}
-		return []string{cand.Key}
-	case cand.kind == virtualAlias && strings.HasPrefix(cand.Key, `"`):
-		return route.ParseAddresses(cand.Key)
-	case cand.kind == virtualAlias && !strings.HasPrefix(cand.Key, "@"):
-		return []string{cand.Key}
-	default:
-		return []string{model.SampleAddress(cand.Key)}
-	}
-}
-
-// addDestination adds the fate of one copy to an outcome.
+// addDestination adds one copy to an outcome. The first case that applies wins, and a copy that matches none is left out.
 func (c *Checker) addDestination(result *outcome, cand *candidate, dest route.Destination) {
 	kind := c.FaultKind(dest)
-	localPart, _ := model.SplitAddress(dest.Address)
-	isAboutDomain := cand.kind == newDomain || cand.kind == domainRoute
 	switch {
-	case isAboutDomain && kind != api.UnknownTransport && kind != "", kind == api.UnknownRecipient && localPart == model.AnyLocalPart:
-		// The address is made up, so it need not exist.
+	case failsAsInvented(cand, dest, kind):
 		if dest.Status == route.StatusDelivered {
 			result.delivered[strings.ToLower(dest.Address)] = true
 		}
 	case kind != "":
 		result.addFault(fault{kind: kind, address: dest.Address, reason: dest.Reason})
-	case model.IsRefused(dest) && !isAboutDomain && !isSameKey(dest.Address, cand.Key) && localPart != model.AnyLocalPart:
-		_, domain := model.SplitAddress(dest.Address)
-		class, _ := c.TracerAfter.Classify(domain)
-		mayBeIntended := dest.Cause == route.CauseDiscarded || class.Class == ""
-		result.addFault(fault{kind: api.MailLost, address: dest.Address, reason: dest.Reason, mayBeIntended: mayBeIntended})
+	case isRefusedMember(cand, dest):
+		result.addFault(c.refusalFault(dest))
 	case dest.Status == route.StatusDelivered || model.IsPaused(dest):
 		result.delivered[strings.ToLower(dest.Address)] = true
-	case dest.Cause == route.CauseLookupFailure && !isAboutDomain && len(route.ParseAddresses(cand.members)) == 0:
+	case dest.Cause == route.CauseLookupFailure && isEmptyAlias(cand):
+		// Postfix treats an alias without members as a failed lookup.
 		result.addFault(fault{kind: api.InvalidAddress})
-	case dest.Cause == route.CauseLookupFailure, dest.Status == route.StatusUnknown && !c.isForeign(dest.Address):
+	case dest.Cause == route.CauseLookupFailure:
+		result.undecided = dest.Reason
+	case dest.Status == route.StatusUnknown && !c.isForeign(dest.Address):
 		result.undecided = dest.Reason
 	}
 }
 
-func (o *outcome) addFault(added fault) {
-	for _, f := range o.faults {
-		if f.isSameAs(added) {
-			return
-		}
+// failsAsInvented reports whether a fault of the given kind arises only because the probe has invented the address, as it does for a
+// domain or a catch-all. Such an address need not exist, but the transport of its domain must.
+func failsAsInvented(cand *candidate, dest route.Destination, kind api.ProblemKind) bool {
+	if cand.isDomain() {
+		return kind != "" && kind != api.UnknownTransport
 	}
-	o.faults = append(o.faults, added)
+	return kind == api.UnknownRecipient && isInvented(dest.Address)
 }
 
+func isInvented(address string) bool {
+	localPart, _ := model.SplitAddress(address)
+	return localPart == model.AnyLocalPart
+}
+
+// isRefusedMember reports whether an alias leads to another real address, whose mail an entry refuses or discards.
+func isRefusedMember(cand *candidate, dest route.Destination) bool {
+	return model.IsRefused(dest) && !cand.isDomain() && !isSameKey(dest.Address, cand.Key) && !isInvented(dest.Address)
+}
+
+// refusalFault returns the fault for a copy that an entry refuses or discards.
+func (c *Checker) refusalFault(dest route.Destination) fault {
+	_, domain := model.SplitAddress(dest.Address)
+	class, _ := c.TracerAfter.Classify(domain)
+	isHosted := class.Class != ""
+	return fault{
+		kind:          api.MailLost,
+		address:       dest.Address,
+		reason:        dest.Reason,
+		mayBeIntended: dest.Cause == route.CauseDiscarded || !isHosted,
+	}
+}
+
+func isEmptyAlias(cand *candidate) bool {
+	return !cand.isDomain() && len(route.ParseAddresses(cand.members)) == 0
+}
+
+// isForeign reports whether an address is outside the domains of a restricted caller, where a trace stops on purpose.
 func (c *Checker) isForeign(address string) bool {
 	return c.TracerAfter.Foreign != nil && c.TracerAfter.Foreign(address)
 }

@@ -1,6 +1,8 @@
 package aliases
 
-// This file finds the existing address that was probably meant by an unknown one.
+// This file finds the existing address that was probably meant by an unknown one. If an alias names jhon@example.com, and only
+// john@example.com has a mailbox, the hint becomes "did you mean john@example.com?". The distance between two addresses is the number of
+// typing errors that turn one into the other.
 
 import (
 	"iter"
@@ -18,6 +20,9 @@ const (
 
 	// maxComparedKeys is how many keys of a table are compared with an unknown address.
 	maxComparedKeys = 5000
+
+	// maxNeighborKeys is how many keys of a larger table are compared, among those that begin like the address.
+	maxNeighborKeys = 250
 )
 
 // suggestAddress returns the existing address that is closest to an unknown one, or "" if none is close. It never suggests
@@ -43,6 +48,7 @@ func (c *Checker) suggestAddress(unknown, alias string) string {
 				best = key
 				bestDistance = distance
 			}
+			// Nothing beats a single typing error. The distance is measured again, because it may have been lowered above.
 			if bestDistance == 1 && distance == 1 && spelling.Distance(address, best, 2) == 1 {
 				return best
 			}
@@ -65,8 +71,9 @@ func similarKeys(table *fsm.Table, localPart, domain string) iter.Seq[string] {
 					return
 				}
 			}
+			// The scan starts at the first two thirds of the local part, which finds addresses that differ only near its end.
 			start = []byte(localPart[:len(localPart)*2/3])
-			remaining /= 20
+			remaining = maxNeighborKeys
 		}
 		for key := range table.After(start) {
 			remaining--
@@ -99,8 +106,9 @@ func (c *Checker) corrections(cand *candidate, faults []fault) []correction {
 	return found
 }
 
-// firstOfMember returns the first correction that applies to a list of members itself, or the zero value.
-func firstOfMember(corrections []correction, members string) correction {
+// firstDirectCorrection returns the first correction whose mistake is written in members, and not in a nested alias. Only that can be
+// applied to the entry. It returns the zero value if there is none.
+func firstDirectCorrection(corrections []correction, members string) correction {
 	for _, fix := range corrections {
 		if namesAddress(members, fix.mistake) {
 			return fix

@@ -1,6 +1,13 @@
 package effects
 
-// This file decides which entries and rules are causes, and notes them until they are judged together.
+// A cause is a table entry or rule that may affect addresses which it does not name. These are typical ones:
+//
+//	@example.com  office@example.com    in virtual_alias_maps, takes the mail of every mailbox in the domain
+//	*             smtp:[gateway]        in transport_maps, sends the mail of the hosted domains away too
+//	example.com   REJECT                in check_recipient_access, refuses every address in the domain
+//
+// The engine shows each entry to one of the Note methods in this file, which keep the causes among them. ReviewCauses or AuditStanding
+// then tries all causes together on the addresses that exist.
 
 import (
 	"slices"
@@ -20,27 +27,33 @@ type Checker struct {
 	// LostDomains has the domains for which the loss of mail has been reported.
 	LostDomains map[string]bool
 
-	causes        []cause          // those noted so far
-	strangerLines map[string][]int // by table; see mayMatchEverybody
-	exposed       exposure         // only in a review
+	causes  []cause  // those noted so far
+	exposed exposure // what a change brings within the reach of existing causes
+
+	// linesMatchingStranger caches, by table, the lines of the rules that match an arbitrary sender and an arbitrary HELO name.
+	linesMatchingStranger map[string][]int
 }
 
 // New returns a Checker for a pass.
 func New(p *pass.Pass) *Checker {
 	return &Checker{
-		Pass:          p,
-		LostDomains:   map[string]bool{},
-		strangerLines: map[string][]int{},
-		exposed:       exposure{causes: map[string][]cause{}},
+		Pass:                  p,
+		LostDomains:           map[string]bool{},
+		linesMatchingStranger: map[string][]int{},
+		exposed:               exposure{causes: map[string][]cause{}},
 	}
 }
+
+// allDomains is the domain of a cause that is not limited to one, such as a rule or the transport entry "*".
+const allDomains = ""
 
 // A cause is an entry that may affect addresses which it does not name. Its key is empty if it stands for all rules of its table.
 type cause struct {
 	model.Entry
-	domain string // that it concerns, with its subdomains; empty for all
+	domain string // the domain that it affects along with its subdomains, or allDomains
 
-	// senders are the ways in which mail has to be sent to show the effect of an access table. It is nil for other tables.
+	// senders are the SMTP clients and senders from which mail must be traced, because an access table acts only in an SMTP session.
+	// It is nil for other tables.
 	senders []route.Mail
 }
 
@@ -48,23 +61,29 @@ func (c *Checker) addCause(e model.Entry) {
 	c.causes = append(c.causes, c.newCause(e))
 }
 
+// newCause returns the cause for an entry or a rule that is looked up by recipient.
 func (c *Checker) newCause(e model.Entry) cause {
-	added := cause{Entry: e}
+	added := cause{Entry: e, domain: allDomains}
 	if e.Key != "*" && !e.IsRule() {
 		added.domain = strings.TrimLeft(e.Key, "@.")
 	}
 	if c.Uses[e.Table].HasRestriction(model.RecipientAccess) {
-		added.senders = []route.Mail{{}}
+		var defaultSender route.Mail // The result depends only on the recipient, so any sender will do.
+		added.senders = []route.Mail{defaultSender}
 	}
 	return added
 }
 
-// concernsDomain reports whether an entry with a fixed key may take or stop the mail of a whole domain. Moving a domain to another next
-// hop is a request for all its addresses, and so is a restriction class.
+// concernsDomain reports whether an entry with a fixed key may divert or stop the mail of a whole domain by accident.
+//
+// "example.com smtp:[backend]" in a transport table does not count, and neither does an access entry that selects a restriction class.
+// Whoever writes those means them to apply to every address in the domain.
 func (c *Checker) concernsDomain(e model.Entry, uses model.Uses) bool {
-	switch at := strings.IndexByte(e.Key, '@'); {
-	case at >= 0:
-		return at == 0 && uses.HasRole(catalog.Aliases, catalog.Canonical, catalog.Relocated)
+	switch {
+	case strings.HasPrefix(e.Key, "@"):
+		return uses.HasRole(catalog.Aliases, catalog.Canonical, catalog.Relocated)
+	case strings.Contains(e.Key, "@"):
+		return false // The key is a single address.
 	case uses.HasRole(catalog.Transport):
 		return e.Key == "*" || c.RefusesMail(e.Value)
 	default:
@@ -109,20 +128,22 @@ func (c *Checker) NoteStandingCause(e model.Entry, uses model.Uses) {
 	}
 }
 
-// ReviewCauses reports what the noted causes do to existing addresses. changed names the tables of the change.
-func (c *Checker) ReviewCauses(changed []string) {
-	c.checkEffects(comparison{causes: c.causes, baseline: c.Before, changed: changed})
+// ReviewCauses reports what the noted causes do to existing addresses. changedTables names all tables that the change writes to.
+func (c *Checker) ReviewCauses(changedTables []string) {
+	groups := c.sampleGroups(c.causes, c.Before, changedTables)
+	c.compare(groups, comparison{baseline: c.Before, isIntended: c.isTargeted})
 }
 
-// mayMatchEverybody reports whether a rule for clients or senders is worth tracing. A ban must not take the time to compile its table.
+// mayMatchEverybody reports whether an access rule for clients or senders may match all of them, like /./ or 0.0.0.0/0.
 func (c *Checker) mayMatchEverybody(e model.Entry) bool {
 	table := c.After(e.Table)
 	if table.Type == dict.TypeCIDR {
+		// Networks are blocked one at a time and often. A lookup would compile the whole table for each, so the text has to suffice.
 		return strings.HasSuffix(e.Key, "/0") || strings.HasPrefix(e.Key, "!")
 	}
-	if c.strangerLines[e.Table] == nil {
+	if c.linesMatchingStranger[e.Table] == nil {
 		stranger := model.Strangers()[0]
-		c.strangerLines[e.Table] = []int{model.MatchingLine(table, stranger.From), model.MatchingLine(table, stranger.Helo)}
+		c.linesMatchingStranger[e.Table] = []int{model.MatchingLine(table, stranger.From), model.MatchingLine(table, stranger.Helo)}
 	}
-	return slices.Contains(c.strangerLines[e.Table], e.Line)
+	return slices.Contains(c.linesMatchingStranger[e.Table], e.Line)
 }

@@ -1,10 +1,13 @@
 package effects
 
-// This file finds the addresses that exist in the domains that some causes concern.
+// This file picks the existing addresses on which the causes are tried. A cause is a table entry that affects a whole domain. For the
+// catch-all "@example.com office@example.com", the sample is some mailboxes and aliases in example.com and its subdomains.
+//
+// Each address goes to the group of its domain (groups.go) until that group is full, and is only counted after that. Mailboxes are
+// offered before aliases, because they are more likely to be harmed.
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -14,126 +17,81 @@ import (
 	"postraft/fsm"
 	"postraft/ops/check/internal/model"
 	"postraft/ops/internal/postfix/catalog"
-	"postraft/ops/route"
 )
 
-const (
-	// maxSamples is how many addresses are traced for one change or audit. Each group gets an equal share, but at least minGroupSamples.
-	maxSamples      = 500
-	minGroupSamples = 10
+// maxDomainSamples is how many samples one domain may contribute to the group for allDomains, so that a large one does not fill it.
+const maxDomainSamples = 20
 
-	// maxDomainSamples spreads the samples for a cause that concerns all domains.
-	maxDomainSamples = 20
-)
+// A sampler distributes the existing addresses among the groups.
+type sampler struct {
+	*Checker
+	baseline      model.Tables // the tables without the causes
+	changedTables []string     // the tables that the change under review writes to
+	aliasTables   []*fsm.Table // the virtual alias tables with fixed keys
 
-// A sample is an existing address, as the key of its entry.
-type sample struct {
-	model.Entry
+	groups     map[string]*sampleGroup // by sampleGroup.domain
+	groupCache map[string]*sampleGroup // the results of groupOf
+	isSampled  map[string]bool         // by address
+	perDomain  map[string]int          // the number of samples in the group for allDomains, by the domain of the address
 }
 
-// A sampleGroup has the causes that concern one domain, or all domains, and the addresses that stand for it.
-type sampleGroup struct {
-	causes []cause
-	room   int // for each of the two lists
-
-	// A mailbox without an alias of its own is the most likely victim, so those are traced first.
-	bare   []sample
-	others []sample
-
-	total     int
-	perDomain map[string]int // of the samples; nil unless the group is for all domains
-	unlisted  string         // why the group may lack some mailboxes; empty if it has all
-}
-
-// samples returns the addresses to trace.
-func (g *sampleGroup) samples() []sample {
-	all := slices.Concat(g.bare, g.others)
-	return all[:min(len(all), g.room)]
-}
-
-// senders returns the ways of sending that show the effect of the causes; see cause.senders.
-func (g *sampleGroup) senders() []route.Mail {
-	var senders []route.Mail
-	for _, cause := range g.causes {
-		if len(cause.senders) > len(senders) {
-			senders = cause.senders
-		}
+// sampleGroups groups some causes by domain, and fills each group with addresses. An address whose own entry differs from the baseline in
+// one of changedTables is not sampled.
+func (c *Checker) sampleGroups(causes []cause, baseline model.Tables, changedTables []string) []*sampleGroup {
+	if len(causes) == 0 {
+		return nil
 	}
-	return senders
-}
-
-// hostedCauses groups the causes by domain, and leaves out those of the domains that had no addresses before.
-func (c *Checker) hostedCauses(causes []cause, before model.Tables) []*sampleGroup {
-	tracer := c.TracerAt(before)
-	byDomain := map[string]*sampleGroup{}
 	var groups []*sampleGroup
-	for _, cause := range causes {
-		if c.Ctx.Err() != nil {
-			c.Found.Report.Unchecked++
-			continue
-		}
-		if byDomain[cause.domain] == nil {
-			if cause.domain != "" && !strings.HasPrefix(cause.Key, ".") {
-				if class, isKnown := tracer.Classify(cause.domain); isKnown && class.Class == "" {
-					continue
-				}
-			}
-			byDomain[cause.domain] = &sampleGroup{}
-			groups = append(groups, byDomain[cause.domain])
-		}
-		byDomain[cause.domain].causes = append(byDomain[cause.domain].causes, cause)
+	c.Batch(func() { groups = c.groupByDomain(causes, baseline) })
+	if len(groups) == 0 {
+		return nil
+	}
+
+	s := &sampler{
+		Checker:       c,
+		baseline:      baseline,
+		changedTables: changedTables,
+		groups:        map[string]*sampleGroup{},
+		groupCache:    map[string]*sampleGroup{},
+		isSampled:     map[string]bool{},
+		perDomain:     map[string]int{},
 	}
 	for _, group := range groups {
-		group.room = max(maxSamples/len(groups), minGroupSamples)
-		if group.causes[0].domain == "" {
-			group.perDomain = map[string]int{}
-		}
+		s.groups[group.domain] = group
 	}
+	for _, name := range c.FixedTables(catalog.Aliases) {
+		s.aliasTables = append(s.aliasTables, c.After(name))
+	}
+	s.offerAll()
 	return groups
 }
 
-// A sampler sorts the existing addresses into groups.
-type sampler struct {
-	*Checker
-	baseline model.Tables
-	changed  []string                // the tables in which an entry asks for something
-	groups   map[string]*sampleGroup // by the domain of their causes
-	cached   map[string]*sampleGroup // by the domain of an address; nil if no group is concerned
-	aliases  []*fsm.Table            // the tables of virtual aliases with fixed keys
-	taken    map[string]bool         // the addresses in all groups
-}
-
-// collectSamples fills the groups with the keys of the recipient and alias tables.
-func (c *Checker) collectSamples(groups []*sampleGroup, before model.Tables, changed []string) {
-	if len(groups) == 0 {
-		return
-	}
-	s := &sampler{
-		Checker:  c,
-		baseline: before,
-		changed:  changed,
-		groups:   map[string]*sampleGroup{},
-		cached:   map[string]*sampleGroup{},
-		taken:    map[string]bool{},
-	}
-	for _, group := range groups {
-		s.groups[group.causes[0].domain] = group
-	}
-	for _, name := range c.FixedTables(catalog.Aliases) {
-		s.aliases = append(s.aliases, c.After(name))
+// offerAll offers every address that can be listed.
+func (s *sampler) offerAll() {
+	for _, name := range s.FixedTables(catalog.Recipients) {
+		s.offerRaftTable(name)
 	}
 
-	for _, name := range c.FixedTables(catalog.Recipients) {
-		s.scan(name)
-	}
-	s.askRelay("virtual_mailbox_maps", "relay_recipient_maps", "local_recipient_maps", model.VirtualAliasMaps)
-	for _, name := range c.FixedTables(catalog.Aliases) {
-		if !c.Uses[name].HasRole(catalog.Recipients) {
-			s.scan(name)
+	// If a table of mailboxes cannot be listed, a sample without harm proves little, and the report must say so.
+	for _, parameter := range []string{"virtual_mailbox_maps", "relay_recipient_maps"} {
+		if err := s.offerLocalTables(parameter); err != nil {
+			for _, group := range s.groups {
+				group.listError = err
+			}
 		}
 	}
+	// These only widen the sample, so their errors are ignored.
+	_ = s.offerLocalTables("local_recipient_maps")
+	_ = s.offerLocalTables(model.VirtualAliasMaps)
+
+	for _, name := range s.FixedTables(catalog.Aliases) {
+		if !s.Uses[name].HasRole(catalog.Recipients) {
+			s.offerRaftTable(name)
+		}
+	}
+
 	// The accounts of a host cannot be listed, but these two always exist.
-	for _, domain := range dict.Words(strings.ToLower(c.Config.Value(model.MyDestination))) {
+	for _, domain := range dict.Words(strings.ToLower(s.Config.Value(model.MyDestination))) {
 		if model.IsPlain(domain) && !strings.HasPrefix(domain, "localhost") {
 			s.offer("", []byte("postmaster@"+domain))
 			s.offer("", []byte("root@"+domain))
@@ -141,103 +99,132 @@ func (c *Checker) collectSamples(groups []*sampleGroup, before model.Tables, cha
 	}
 }
 
-func (s *sampler) scan(table string) {
-	for key := range s.After(table).After(nil) {
+// offerRaftTable offers the keys of a raft table.
+func (s *sampler) offerRaftTable(name string) {
+	table := s.After(name)
+	for key := range table.After(nil) {
 		if bytes.HasPrefix(key, []byte("@")) {
-			s.offerCatchAll(table, key)
+			s.offerCatchAll(name, key)
 		} else {
-			s.offer(table, key)
+			s.offer(name, key)
 		}
 	}
 }
 
-// offerCatchAll lets an invented address stand for those that a catch-all accepts, if the change removes its domain.
+// offerCatchAll handles a key of the form @domain. If the change deletes that domain from its address class, all addresses that the
+// catch-all accepted lose their mail, and an invented one represents them.
 func (s *sampler) offerCatchAll(table string, key []byte) {
 	group := s.groups[string(key[1:])]
-	if group != nil && s.Uses[group.causes[0].Table].HasRole(catalog.Domains) && group.causes[0].Value == "" && !s.isAskedFor(key) {
+	if group == nil {
+		return
+	}
+	first := group.causes[0]
+	deletesDomain := s.Uses[first.Table].HasRole(catalog.Domains) && first.Value == ""
+	if deletesDomain && !s.isChangedDirectly(key) {
+		invented := model.Entry{Table: table, Key: model.SampleAddress(string(key))}
+		group.withAlias = append(group.withAlias, sample{Entry: invented})
 		group.total++
-		group.others = append(group.others, sample{Entry: model.Entry{Table: table, Key: model.SampleAddress(string(key))}})
 	}
 }
 
-// askRelay adds the addresses in those tables of some parameters that are outside postraft.
-func (s *sampler) askRelay(parameters ...string) {
-	var domains []string
-	if s.groups[""] == nil {
+// offerLocalTables offers the addresses in the files and databases that a main.cf parameter names. It continues after a table that cannot
+// be listed, and returns the last error.
+func (s *sampler) offerLocalTables(parameter string) error {
+	if s.Addresses == nil {
+		return nil // This instance cannot list its local tables.
+	}
+	var domains []string // An empty list selects all.
+	if s.groups[allDomains] == nil {
 		domains = slices.Sorted(maps.Keys(s.groups))
 	}
-	for _, parameter := range parameters {
-		for _, table := range dict.Words(s.Config.Value(parameter)) {
-			if s.RaftTable(table) != "" || !model.HasSourceText(table) && !model.IsDatabase(table) || s.Addresses == nil {
-				continue
-			}
-			addresses, err := s.Addresses(table, domains)
-			for _, address := range addresses {
-				s.offer("", []byte(address))
-			}
-			if err == nil || parameter == "local_recipient_maps" || parameter == model.VirtualAliasMaps {
-				continue
-			}
-			for _, group := range s.groups {
-				group.unlisted = fmt.Sprintf("%s: %v", table, err)
-			}
+	var lastErr error
+	for _, table := range dict.Words(s.Config.Value(parameter)) {
+		isListable := model.HasSourceText(table) || model.IsDatabase(table)
+		if s.RaftTable(table) != "" || !isListable {
+			continue
+		}
+		addresses, err := s.Addresses(table, domains)
+		if err != nil {
+			lastErr = fmt.Errorf("%s: %w", table, err)
+		}
+		for _, address := range addresses {
+			s.offer("", []byte(address))
 		}
 	}
+	return lastErr
 }
 
-// offer adds a key to its group, if it is an address that one is concerned with.
-func (s *sampler) offer(table string, key []byte) {
-	at := bytes.LastIndexByte(key, '@')
+// offer counts an address in the group of its domain, and samples it if there is room. table is the raft table that lists it, if any.
+// The address is a byte slice so that a scan of a large table does not allocate for each key.
+func (s *sampler) offer(table string, address []byte) {
+	at := bytes.LastIndexByte(address, '@')
 	if at <= 0 {
 		return
 	}
-	group := s.groupOf(key[at+1:])
-	if group == nil || s.taken[string(key)] {
+	domain := address[at+1:]
+	group := s.groupOf(domain)
+	if group == nil || s.isSampled[string(address)] {
+		return
+	}
+
+	list, hasRoom := s.listFor(group, address, domain)
+	if !hasRoom {
+		group.total++
+		return
+	}
+	if s.isChangedDirectly(address) {
 		return
 	}
 	group.total++
-	if len(group.bare) == group.room || group.perDomain[string(key[at+1:])] >= maxDomainSamples {
-		return
-	}
-
-	list := &group.bare
-	if slices.ContainsFunc(s.aliases, func(aliases *fsm.Table) bool { return aliases.Item(key).Current().Value != nil }) {
-		list = &group.others
-	}
-	if len(*list) == group.room {
-		return
-	}
-	if s.isAskedFor(key) {
-		group.total--
-		return
-	}
-	*list = append(*list, sample{Entry: model.Entry{Table: table, Key: string(key)}})
-	s.taken[string(key)] = true
-	if group.perDomain != nil {
-		group.perDomain[string(key[at+1:])]++
+	*list = append(*list, sample{Entry: model.Entry{Table: table, Key: string(address)}})
+	s.isSampled[string(address)] = true
+	if group.domain == allDomains {
+		s.perDomain[string(domain)]++
 	}
 }
 
-// groupOf returns the group of the most specific causes that concern a domain, or nil.
+// listFor returns the list of a group in which an address belongs, if the group has room for it.
+func (s *sampler) listFor(group *sampleGroup, address, domain []byte) (list *[]sample, hasRoom bool) {
+	if len(group.withoutAlias) == group.quota || s.perDomain[string(domain)] >= maxDomainSamples {
+		return nil, false
+	}
+	hasAlias := slices.ContainsFunc(s.aliasTables, func(table *fsm.Table) bool { return storedValue(table, address) != nil })
+	if hasAlias {
+		return &group.withAlias, len(group.withAlias) != group.quota
+	}
+	return &group.withoutAlias, true
+}
+
+// groupOf returns the group for a domain, or else for its closest parent, or else for all domains. It returns nil if there is none.
 func (s *sampler) groupOf(domain []byte) *sampleGroup {
-	group, isCached := s.cached[string(domain)]
+	group, isCached := s.groupCache[string(domain)]
 	if isCached {
 		return group
 	}
-	for parent := string(domain); group == nil && parent != ""; _, parent, _ = strings.Cut(parent, ".") {
-		group = s.groups[parent]
+	name := string(domain)
+	for name != "" && group == nil {
+		group = s.groups[name]
+		_, name, _ = strings.Cut(name, ".")
 	}
-	group = cmp.Or(group, s.groups[""])
-	s.cached[string(domain)] = group
+	if group == nil {
+		group = s.groups[allDomains]
+	}
+	s.groupCache[string(domain)] = group
 	return group
 }
 
-// isAskedFor reports whether the change has an entry for exactly this address.
-func (s *sampler) isAskedFor(key []byte) bool {
-	return slices.ContainsFunc(s.changed, func(name string) bool {
+// isChangedDirectly reports whether the change writes or deletes exactly this key in a table that Postfix uses. What happens to such an
+// address is intended, and not a side effect of a cause.
+func (s *sampler) isChangedDirectly(key []byte) bool {
+	return slices.ContainsFunc(s.changedTables, func(name string) bool {
 		if len(s.Uses[name]) == 0 {
 			return false
 		}
-		return !bytes.Equal(s.baseline(name).Item(key).Current().Value, s.After(name).Item(key).Current().Value)
+		return !bytes.Equal(storedValue(s.baseline(name), key), storedValue(s.After(name), key))
 	})
+}
+
+// storedValue returns the current value of exactly this key, or nil.
+func storedValue(table *fsm.Table, key []byte) []byte {
+	return table.Item(key).Current().Value
 }

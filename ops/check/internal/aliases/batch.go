@@ -1,0 +1,115 @@
+package aliases
+
+// This file examines candidates, which are the aliases and other entries whose mail has to be checked. A trace simulates Postfix, and is
+// too slow for a table with a million aliases. So each batch of candidates takes three steps:
+//
+//  1. The screen (screen.go) proves with a few lookups that all members of an ordinary alias exist. The other candidates are suspect.
+//  2. The suspect candidates are traced. So are the first few others in a change, because a trace finds more than the screen does.
+//  3. The faults are reported.
+//
+// Steps 1 and 2 run inside Checker.Batch, which collects their lookups in local tables for one run of postmap(1). It repeats a step until
+// all lookups have had real answers, so a step must overwrite whatever its previous run has left.
+
+import ()
+
+const (
+	// batchSize is how many candidates are examined together.
+	batchSize = 4096
+
+	// MaxExactTraces is how many candidates of a change are traced even if the screen has passed them.
+	MaxExactTraces = 100
+)
+
+// enqueue schedules a candidate for the next Flush.
+func (c *Checker) enqueue(cand candidate) {
+	c.pending = append(c.pending, cand)
+	if len(c.pending) == batchSize {
+		c.Flush()
+	}
+}
+
+// Flush examines the pending candidates, and reports their problems.
+func (c *Checker) Flush() {
+	batch := c.pending
+	c.pending = c.pending[:0]
+	if len(batch) == 0 {
+		return
+	}
+
+	alwaysTraced := c.reserveExactTraces(len(batch))
+	if alwaysTraced < len(batch) {
+		// Some candidates will only be screened, so the screen itself must notice members that have moved or are refused.
+		c.screen.learnRefusals()
+	}
+	c.screenBatch(batch)
+
+	var finished int
+	c.Batch(func() { finished = c.traceBatch(batch, alwaysTraced) })
+
+	for i := range batch {
+		cand := &batch[i]
+		lacksTrace := cand.isSuspect && i >= finished
+		exceedsReport := len(cand.verdict.faults) > 0 && c.Found.IsFull()
+		if lacksTrace || exceedsReport {
+			c.Found.Report.Unchecked++
+			continue
+		}
+		c.reportVerdict(cand)
+		if !c.IsAudit() && (cand.kind == virtualAlias || cand.kind == localAlias) {
+			c.seedAlias(cand) // The aliases that include this one may have to be examined too.
+		}
+	}
+}
+
+// reserveExactTraces takes up to count traces from the budget of MaxExactTraces, and returns how many it got. An audit gets none.
+func (c *Checker) reserveExactTraces(count int) int {
+	if c.IsAudit() {
+		return 0
+	}
+	granted := min(count, MaxExactTraces-c.exactTraces)
+	c.exactTraces += granted
+	return granted
+}
+
+// screenBatch sets isSuspect and weight for each candidate. The screen understands only virtual aliases.
+func (c *Checker) screenBatch(batch []candidate) {
+	c.Batch(func() {
+		c.screen.forget() // The previous run may have cached provisional answers.
+		for i := range batch {
+			cand := &batch[i]
+			cand.isSuspect = true
+			if cand.kind == virtualAlias && c.Ctx.Err() == nil {
+				cand.weight = c.screen.weigh(cand.Key, cand.members)
+				cand.isSuspect = cand.weight == suspect
+			}
+		}
+	})
+	c.screen.settle() // The last run had real answers, which later batches can reuse.
+}
+
+// traceBatch sets the verdicts of the first alwaysTraced candidates, and of all suspect ones. It returns the position at which it had to
+// stop, or len(batch).
+func (c *Checker) traceBatch(batch []candidate, alwaysTraced int) int {
+	for i := range batch {
+		batch[i].verdict = verdict{}
+	}
+	for i := range batch {
+		cand := &batch[i]
+		if !cand.isSuspect && i >= alwaysTraced {
+			continue
+		}
+		if c.MustStop() {
+			return i
+		}
+		result := c.judge(cand)
+		if cand.kind == newDomain {
+			cand.classes = c.ClassesOf(cand.Key)
+		}
+		// An interrupted trace may have missed a fault in the old tables, which would then look new.
+		if c.Ctx.Err() != nil {
+			return i
+		}
+		cand.verdict = result
+	}
+	return len(batch)
+}
