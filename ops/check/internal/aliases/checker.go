@@ -1,22 +1,28 @@
 package aliases
 
+// This file is the interface of the package. The engine calls CheckEntry or CheckRemoval for each entry. Those only queue the entry, so
+// the engine must call Flush afterwards. A review then calls CheckDependents, which finds the unchanged aliases that the change breaks.
+
 import (
 	"postraft/ops/check/internal/model"
 	"postraft/ops/check/internal/pass"
 	"postraft/ops/internal/postfix/catalog"
 )
 
-// A Checker follows the aliases of one pass. It works in batches, so some problems are reported only by flush.
+// A Checker follows the aliases of one pass.
 type Checker struct {
 	*pass.Pass
-	screen      *screen
-	pending     []candidate               // waiting for Flush
-	exactTraces int                       // see MaxExactTraces
-	suggestions int                       // see maxSuggestions
-	seeds       *seeds                    // nil in an audit
-	lostDomains map[string]bool           // see CheckDependents
-	domains     map[string]*domainEntries // of the added addresses; see CheckHosted
+	screen      *screen     // spares most aliases a trace
+	pending     []candidate // the entries that wait for Flush
+	exactTraces int         // how much of MaxExactTraces has been used
+	suggestions int         // how much of maxSuggestions has been used
 	nearMisses  nearMisses
+
+	domains map[string]*domainEntries // the added addresses by domain, for CheckHosted
+
+	// Only a review has these, because an audit examines every alias anyway.
+	seeds       *seeds          // the addresses and domains whose mail the change may have broken
+	lostDomains map[string]bool // the domains that are already reported as broken
 }
 
 // New returns a Checker for a pass.
@@ -32,7 +38,7 @@ func New(p *pass.Pass) *Checker {
 	return c
 }
 
-// CheckEntry follows the mail of a written entry, if that is an alias or a new domain.
+// CheckEntry queues a written entry for a trace, if it is an alias or a new domain.
 func (c *Checker) CheckEntry(e model.Entry, uses model.Uses) {
 	if e.Origin == model.Added && !e.IsRule() {
 		c.noteDomain(e, uses)
@@ -46,7 +52,7 @@ func (c *Checker) CheckEntry(e model.Entry, uses model.Uses) {
 	}
 }
 
-// CheckCovered follows the permanent values of a table that return when temporary ones expire.
+// CheckCovered queues the aliases of a table that a temporary value hides, and that will be in effect again when that expires.
 func (c *Checker) CheckCovered(table string) {
 	uses := c.Uses[table]
 	for e := range model.CoveredEntries(table, c.After(table)) {
@@ -56,13 +62,13 @@ func (c *Checker) CheckCovered(table string) {
 	}
 }
 
-// CheckRecipients follows the mail that an entry sends to a list of addresses.
+// CheckRecipients queues a list of addresses to which an entry sends mail.
 func (c *Checker) CheckRecipients(e model.Entry, addresses string) {
 	c.enqueue(candidate{Entry: e, kind: recipientList, members: addresses})
 	c.checkNearMisses(e, addresses)
 }
 
-// CheckArchive follows the copies that always_bcc asks for.
+// CheckArchive traces the address in always_bcc, which gets a copy of every message.
 func (c *Checker) CheckArchive() {
 	if archive := c.Config.Value(model.AlwaysBCC); archive != "" {
 		c.CheckRecipients(model.Entry{Key: model.AlwaysBCC}, archive)
@@ -70,7 +76,7 @@ func (c *Checker) CheckArchive() {
 	}
 }
 
-// CheckRemoval follows up on a deleted entry. Deleting it is no problem in itself.
+// CheckRemoval notes what may have depended on a deleted entry. It is only for a review.
 func (c *Checker) CheckRemoval(e model.Entry, uses model.Uses) {
 	c.seedRemoval(e, uses)
 	if uses.HasRole(catalog.Transport) {
@@ -80,7 +86,7 @@ func (c *Checker) CheckRemoval(e model.Entry, uses model.Uses) {
 	}
 }
 
-// SeedAll makes CheckDependents examine every alias.
+// SeedAll makes CheckDependents examine every alias. It is only for a review.
 func (c *Checker) SeedAll() {
 	c.seeds.addEverything()
 }

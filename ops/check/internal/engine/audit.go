@@ -1,6 +1,13 @@
 package engine
 
-// This file audits the tables as they are. It treats every entry as if it had just been added.
+// An audit examines a site as it is, and treats every entry as if it had just been added. A site has raft tables, which all relays share,
+// and on each relay a Postfix configuration and local tables, such as hash:/etc/postfix/virtual. The audit takes these steps:
+//
+//  1. Load the local tables, so that they can be checked like raft tables.
+//  2. Check that the daemons of each Postfix instance can start and open their tables.
+//  3. Check the settings, the SMTP services and the table entries of each instance.
+//
+// A restricted caller, whose token covers only some entries, may learn nothing about the configuration. It gets only the checks of entries.
 
 import (
 	"context"
@@ -19,47 +26,61 @@ const maxAuditProblems = 10_000
 // Audit returns all problems of the named raft tables. Without names it covers the whole site, with the configurations and the
 // files of the instances. When ctx ends, it counts the remaining entries as unchecked.
 func Audit(ctx context.Context, site *model.Site, tables model.Tables, names []string) findings.Report {
-	return audit(ctx, site, tables, func(table string) bool { return len(names) == 0 || slices.Contains(names, table) })
+	if len(names) == 0 {
+		return auditSite(ctx, site, tables, pass.WholeSite)
+	}
+	return auditSite(ctx, site, tables, func(table string) bool { return slices.Contains(names, table) })
 }
 
-// AuditRaftTables is Audit for all that AuditFiles leaves out.
+// AuditRaftTables is like Audit, but covers only the raft tables.
 func AuditRaftTables(ctx context.Context, site *model.Site, tables model.Tables) findings.Report {
-	return audit(ctx, site, tables, func(table string) bool { return !belongsToHost(table) })
+	return auditSite(ctx, site, tables, func(table string) bool { return !belongsToHost(table) })
 }
 
-// AuditFiles is Audit for the configurations and the tables outside postraft.
+// AuditFiles is like Audit, but covers only the configurations and the local tables.
 func AuditFiles(ctx context.Context, site *model.Site, tables model.Tables) findings.Report {
-	return audit(ctx, site, tables, belongsToHost)
+	return auditSite(ctx, site, tables, belongsToHost)
 }
 
-// belongsToHost reports whether a name stands for the configuration or a table outside postraft.
+// belongsToHost is the pass.Scope of the configuration and the local tables.
 func belongsToHost(table string) bool {
 	return table == "" || model.IsFileTable(table)
 }
 
-// audit checks the wanted tables. The empty name stands for the configuration and the tables outside postraft.
-func audit(ctx context.Context, site *model.Site, tables model.Tables, isWanted func(table string) bool) findings.Report {
-	files := newFiles()
-	withFiles := site
-	if !site.IsRestricted() && isWanted("") {
-		withFiles = loadFiles(site, files)
+// auditSite takes all steps of an audit.
+func auditSite(ctx context.Context, site *model.Site, tables model.Tables, scope pass.Scope) findings.Report {
+	loader := newFileLoader()
+	siteWithFiles := site
+	if !site.IsRestricted() && scope.IncludesConfig() {
+		siteWithFiles = loader.loadSite(site)
 	}
+	found := findings.NewCollector(siteWithFiles, maxAuditProblems)
 
-	found := findings.NewCollector(withFiles, maxAuditProblems)
+	// In siteWithFiles a loaded file passes for a raft table. Whether a daemon can open it depends on the real file, so this step
+	// uses the original instances.
 	if !site.IsRestricted() {
 		for _, inst := range site.Instances {
-			c := settings.New(pass.New(ctx, inst, found, nil, tables))
-			c.AuditConfiguration(isWanted)
-			if isWanted("") && inst.ReadSource != nil {
-				c.AuditDatabases()
-			}
+			auditDaemons(pass.New(ctx, inst, found, nil, tables), scope)
 		}
 	}
-	for _, skipped := range files.skipped {
-		found.Add(skipped)
+	for _, problem := range loader.problems {
+		found.Add(problem)
 	}
-	auditInstances(ctx, found, tables, isWanted)
+	auditInstances(ctx, found, tables, scope)
+	return finishAudit(found)
+}
 
+// auditDaemons reports what keeps the daemons of an instance from starting, or from using their tables and databases.
+func auditDaemons(p *pass.Pass, scope pass.Scope) {
+	configuration := settings.New(p)
+	configuration.AuditConfiguration(scope)
+	if scope.IncludesConfig() && canReadFiles(p.Instance) {
+		configuration.AuditDatabases()
+	}
+}
+
+// finishAudit returns the report of an audit. A table that could not be read is not known to harm mail, so it becomes a remark.
+func finishAudit(found *findings.Collector) findings.Report {
 	report := found.Finish()
 	report.Checked = found.Coverage()
 	problems := findings.OncePerLine(report.Problems)
@@ -74,31 +95,32 @@ func audit(ctx context.Context, site *model.Site, tables model.Tables, isWanted 
 	return report
 }
 
-// auditInstances checks the services and the wanted tables of each instance.
-func auditInstances(ctx context.Context, found *findings.Collector, tables model.Tables, isWanted func(table string) bool) {
+// auditInstances takes step 3 for each instance of the collector's site.
+func auditInstances(ctx context.Context, found *findings.Collector, tables model.Tables, scope pass.Scope) {
 	for _, inst := range found.Site.Instances {
 		c := newChecker(pass.New(ctx, inst, found, nil, inst.AddFilesTo(tables)))
-		c.audit(isWanted)
+		c.auditInstance(scope)
 	}
 }
 
-// audit checks the services, and the entries of the wanted tables.
-func (c *checker) audit(isWanted func(table string) bool) {
-	if isWanted("") && c.ReadSource != nil {
+// auditInstance checks the settings, the services and the entries of one instance, as far as they are in the scope.
+func (c *checker) auditInstance(scope pass.Scope) {
+	if scope.IncludesConfig() && canReadFiles(c.Instance) {
 		configuration := settings.New(c.Pass)
 		configuration.AuditMainCF()
 		configuration.AuditMasterCF()
 	}
 	if !c.Site.IsRestricted() {
-		c.services.Audit(isWanted)
+		c.services.Audit(scope)
 	}
-	tables := slices.DeleteFunc(c.TableNames(), func(table string) bool { return !isWanted(table) })
+	tables := slices.DeleteFunc(c.TableNames(), func(table string) bool { return !scope.Includes(table) })
 	for _, table := range tables {
 		c.auditTable(table)
 	}
-	if isWanted("") && !c.Site.IsRestricted() {
+	if scope.IncludesConfig() && !c.Site.IsRestricted() {
 		c.aliases.CheckArchive()
 	}
+	// These steps judge what the entries have shown together, so they come last.
 	c.effects.AuditStanding(tables)
 	c.aliases.CheckHosted()
 	c.ReportUndecided()
@@ -112,15 +134,16 @@ func (c *checker) auditTable(table string) {
 	}
 	checked := 0
 	for e := range model.EntriesOf(table, c.After(table)) {
-		switch {
-		case !c.Site.CanSee(table, e.Key):
-		case c.MustStop():
-			c.Found.Report.Unchecked++
-		default:
-			c.checkEntry(e, uses)
-			checked++
-			c.effects.NoteStandingCause(e, uses)
+		if !c.Site.CanSee(table, e.Key) {
+			continue
 		}
+		if c.MustStop() {
+			c.Found.Report.Unchecked++
+			continue
+		}
+		c.checkEntry(e, uses)
+		c.effects.NoteStandingCause(e, uses)
+		checked++
 	}
 	if checked > 0 {
 		c.Found.Entries[table] = checked

@@ -16,6 +16,7 @@ import (
 	"postraft/fsm"
 	"postraft/ops/check/internal/findings"
 	"postraft/ops/check/internal/model"
+	"postraft/ops/check/internal/pass"
 )
 
 // maxComparedEntries is the size up to which an audit takes a fraction of a second.
@@ -62,7 +63,7 @@ func addNewlyAudited(ctx context.Context, site *model.Site, change Change, found
 	whole := site.WithFiles(loadLocalTables(site, func(_ *model.Instance, u model.Use) bool { return u.IsChecked() }))
 	audit := func(tables model.Tables) *findings.Collector {
 		audited := findings.NewCollector(whole, maxAuditProblems)
-		auditInstances(ctx, audited, tables, func(string) bool { return true })
+		auditInstances(ctx, audited, tables, pass.WholeSite)
 		return audited
 	}
 
@@ -76,7 +77,7 @@ func addNewlyAudited(ctx context.Context, site *model.Site, change Change, found
 		found.Add(findings.NotChecked("", why, `run "postraft check"`))
 		return
 	}
-	found.AdoptDifference(before, after)
+	found.MergeNewProblems(before, after)
 }
 
 // baseline returns a table as it is without the part of the change that is to be checked.

@@ -14,11 +14,11 @@ import (
 	"postraft/ops/check/internal/pass"
 )
 
-// addLocalExposure adds what the catch-alls in local tables do to the addresses of a change. A change "exposes" an address
-// by bringing it within reach of an existing entry, as the new mailbox ann@example.com is to the alias @example.com; see package effects.
+// addLocalExposure reports what the catch-alls in local tables do to the addresses of a change. For example, a change that adds the
+// mailbox ann@example.com exposes it to an existing alias for @example.com, which takes its mail.
 //
-// The review has already judged the catch-alls in raft tables. This function loads only the local tables that may have such a key, and
-// repeats that step with them.
+// The review has already judged the catch-alls in raft tables, and has recorded the keys that it looked for in found.ExposingKeys. This
+// function loads only the local tables that may have one of those keys, and repeats that step with them.
 func addLocalExposure(ctx context.Context, site *model.Site, change Change, found *findings.Collector) {
 	if len(found.ExposingKeys) == 0 {
 		return
@@ -29,9 +29,9 @@ func addLocalExposure(ctx context.Context, site *model.Site, change Change, foun
 	if len(loaded) == 0 {
 		return
 	}
-	whole := site.WithFiles(loaded)
-	exposed := findings.NewCollector(whole, maxChangeProblems)
-	for _, inst := range whole.Instances {
+	siteWithFiles := site.WithFiles(loaded)
+	exposed := findings.NewCollector(siteWithFiles, maxChangeProblems)
+	for _, inst := range siteWithFiles.Instances {
 		c := newChecker(pass.New(ctx, inst, exposed, inst.AddFilesTo(change.Before), inst.AddFilesTo(change.After)))
 		for table, entries := range change.Entries {
 			for changed := range entries {
@@ -40,8 +40,9 @@ func addLocalExposure(ctx context.Context, site *model.Site, change Change, foun
 		}
 		c.effects.ReviewExposure()
 	}
+	// What this repetition could not check is left out, because the review has made its own statement about that.
 	for _, problem := range exposed.Report.Problems.Faults() {
-		found.Adopt(problem, "")
+		found.AddUnredacted(problem, "")
 	}
 }
 
@@ -53,15 +54,15 @@ func loadLocalTables(site *model.Site, isWanted func(*model.Instance, model.Use)
 		// Problems quote entries, so this copy of the instance reads only files that are no secret.
 		publicOnly := *inst
 		publicOnly.ReadSource = func(table string) (model.Source, error) { return readPublicSource(inst, table) }
-		loaded := newFiles()
+		loader := newFileLoader()
 		for _, u := range inst.LocalUses() {
-			isLoaded := loaded.byTable[dict.TrimProxy(u.Table)] != nil
+			isLoaded := loader.loaded[dict.TrimProxy(u.Table)] != nil
 			if !isLoaded && isWanted(inst, u) {
-				loaded.load(&publicOnly, u)
+				_ = loader.loadText(&publicOnly, u) // The traces query a table that cannot be read.
 			}
 		}
-		if len(loaded.byTable) > 0 {
-			byInstance[inst] = loaded.byTable
+		if len(loader.loaded) > 0 {
+			byInstance[inst] = loader.loaded
 		}
 	}
 	return byInstance

@@ -1,7 +1,15 @@
 package engine
 
-// This file reviews a change. Each changed entry is shown to every step, and the steps then conclude in an order that lets the report of a
-// broken domain stand for the aliases that lead there.
+// A review finds the problems that a change introduces, by following only the changed entries. For each Postfix instance, it shows every
+// changed entry to four steps:
+//
+//   - lint checks the entry by itself,
+//   - services notes whether the SMTP services have to be tested again,
+//   - effects notes entries that affect a whole domain, such as a catch-all,
+//   - aliases queues the entry for a trace, and notes the addresses that other aliases may depend on.
+//
+// When all entries have been seen, the steps conclude. A change that is not routine also sets Collector.IsUnusual, which makes ReviewFully
+// add an audit of the whole site.
 
 import (
 	"context"
@@ -61,6 +69,7 @@ func (c *checker) review(change Change) {
 		case !c.Site.Checks(table) || len(c.Uses[table]) == 0 || c.After(table) == nil:
 			// The entries have no role in this instance.
 		case hasSameText(c.Before(table), c.After(table)):
+			// A cidr table has a text of rules, and single networks beside it. If the text is the same, only those have changed.
 			c.reviewNetworks(table, change.Entries[table])
 		case dict.IsPattern(c.After(table).Type):
 			c.Found.IsUnusual = true
@@ -69,6 +78,8 @@ func (c *checker) review(change Change) {
 			c.reviewEntries(table, change.Entries[table])
 		}
 	}
+
+	// The order matters. Flush collects the seeds for CheckDependents, and the two steps of effects fill LostDomains for it.
 	c.aliases.Flush()
 	c.services.Review()
 	c.effects.ReviewCauses(slices.Collect(maps.Keys(change.Entries)))
@@ -88,11 +99,14 @@ func (c *checker) reviewEntries(table string, changes iter.Seq[fsm.Change]) {
 			continue
 		}
 		e := model.EntryOf(table, change)
-		c.noteChange(e, uses)
+		c.noteExampleAddress(e, uses)
 		c.effects.NoteExposure(e, uses)
 		c.services.NoteKey(e, uses)
 		count++
-		c.Found.IsUnusual = c.Found.IsUnusual || count > aliases.MaxExactTraces || !c.isRoutine(change, uses)
+		if !c.Found.IsUnusual {
+			// isRoutine takes into account what NoteKey has just recorded.
+			c.Found.IsUnusual = count > aliases.MaxExactTraces || !c.isRoutine(change, uses)
+		}
 
 		if change.New == nil {
 			c.effects.NoteRemovedCause(e, uses)
@@ -114,7 +128,9 @@ func hasSameText(before, after *fsm.Table) bool {
 func (c *checker) reviewNetworks(table string, changes iter.Seq[fsm.Change]) {
 	for change := range changes {
 		c.services.NoteNetwork(string(change.Key))
-		c.Found.IsUnusual = c.Found.IsUnusual || !model.IsRefusal(string(change.New))
+		if !model.IsRefusal(string(change.New)) {
+			c.Found.IsUnusual = true // Only blocking a network is routine.
+		}
 		if change.New != nil && !c.MustStop() {
 			// A new network is the first line of the table.
 			e := model.Entry{Table: table, Key: string(change.Key), Value: string(change.New), Line: 1, IsNetwork: true}
@@ -155,8 +171,8 @@ func (c *checker) reviewRules(table string, before, after *fsm.Table) {
 	}
 }
 
-// noteChange remembers an address that shows the effect of a changed entry.
-func (c *checker) noteChange(e model.Entry, uses model.Uses) {
+// noteExampleAddress remembers an address that shows the effect of a changed entry.
+func (c *checker) noteExampleAddress(e model.Entry, uses model.Uses) {
 	if c.Found.HasEnoughChanged() {
 		return
 	}

@@ -13,7 +13,8 @@ import (
 	"postraft/ops/route"
 )
 
-// isRoutine reports whether the change of a fixed key is routine in all uses of its table.
+// isRoutine reports whether the change of a fixed key is routine in all uses of its table. The caller must have shown the
+// change to services.NoteKey.
 func (c *checker) isRoutine(change fsm.Change, uses model.Uses) bool {
 	key := string(change.Key)
 	switch {
@@ -28,15 +29,16 @@ func (c *checker) isRoutine(change fsm.Change, uses model.Uses) bool {
 		return model.IsRefusal(string(change.New)) && !c.services.MayAffectFlow()
 	case uses.TakesAddresses():
 		// An alias or a mailbox for user@domain is routine, unless writing it exposes a problem elsewhere.
+		// Replacing the old members can leave an alias that they named unused.
 		return model.IsOrdinaryAddress(key) && !c.namesForeignAlias(string(change.Old)) && !c.hasBrokenTransport()
 	default:
-		// The remaining tables of domains and networks decide for others. A TLS policy or a login concerns only its own key.
+		// A domain or a network affects many addresses or clients. A TLS policy or a login concerns only its own key.
 		return !uses.HasRole(catalog.Domains, catalog.Networks)
 	}
 }
 
-// namesForeignAlias reports whether a member is an alias in a domain that is not hosted. Such an alias is a problem once nothing leads
-// there.
+// namesForeignAlias reports whether a member is an alias in a domain that is not hosted. An audit accepts such an alias only as long as
+// another alias leads to it.
 func (c *checker) namesForeignAlias(members string) bool {
 	if !strings.Contains(members, "@") {
 		return false

@@ -1,51 +1,59 @@
 package findings
 
+// A check runs once for each Postfix instance, and the relays of a site mostly find the same problems. A Collector merges them: if mx1 and
+// mx2 both report that sales@example.com leads to a missing mailbox, the report has one problem that names both relays.
+//
+// The Collector is also where access control is enforced. A problem of an entry that the caller may not see is only counted.
+
 import (
 	"slices"
-	"strings"
 
 	"postraft/ops/api"
 	"postraft/ops/check/internal/model"
 )
 
-// maxAffected is the number of addresses in Report.Affected.
-const maxAffected = 5
-
-// hidden is the position of a problem that the caller may not see.
-const hidden = -1
-
 // A Collector collects the problems of all instances.
 type Collector struct {
-	Site      *model.Site
-	limit     int
-	Report    Report
-	positions map[problemID]int // in report.Problems
-	causes    []string          // of report.Problems; see AddCaused
+	Site   *model.Site
+	Report Report
+	AuditTotals
+	FollowUp
 
-	troubled []string // addresses with a problem
-	changed  []string // other addresses that the change concerns
-	madeUp   []string // addresses that stand for a domain
+	limit     int                // the number of problems, shown or hidden, at which the Collector is full
+	positions map[problemID]int  // the index of each problem in Report.Problems
+	causes    []string           // the cause of each problem, at the same index; see AddCaused
+	isHidden  map[problemID]bool // the problems that Report.Hidden counts
+	affected  affectedAddresses
+}
 
-	// These say what an audit has covered.
-	Entries   map[string]int // by table
-	domains   map[string]bool
-	MayRelay  bool // some service relays for strangers, or is not known to refuse them
-	OpenToAll int  // the number of services that relay for every client
+// AuditTotals says what an audit has examined, and whether it has ruled out an open relay.
+type AuditTotals struct {
+	Entries   map[string]int // the number of checked entries, by table
+	MayRelay  bool           // some service relays for strangers, or is not known to refuse them
+	OpenToAll int            // the number of services that relay for every client
 
-	// These say what a review has left to engine.ReviewFully.
-	IsUnusual    bool            // some part of the change is not routine, so the site needs an audit
-	ExposingKeys map[string]bool // under which a catch-all would reach an address of the change
+	domains map[string]bool // the hosted domains
+}
+
+// FollowUp says what remains to be checked after a review, which follows only the changed entries. engine.ReviewFully acts on it.
+type FollowUp struct {
+	// IsUnusual is true if some part of the change is not routine, so that the whole site needs an audit.
+	IsUnusual bool
+
+	// ExposingKeys has the keys to look for in the local tables of a relay. For a new mailbox ann@example.com it includes
+	// "@example.com", because a catch-all with that key would take her mail.
+	ExposingKeys map[string]bool
 }
 
 // NewCollector returns a Collector that is full when it has limit problems.
 func NewCollector(site *model.Site, limit int) *Collector {
 	return &Collector{
-		Site:         site,
-		limit:        limit,
-		positions:    map[problemID]int{},
-		Entries:      map[string]int{},
-		domains:      map[string]bool{},
-		ExposingKeys: map[string]bool{},
+		Site:        site,
+		AuditTotals: AuditTotals{Entries: map[string]int{}, domains: map[string]bool{}},
+		FollowUp:    FollowUp{ExposingKeys: map[string]bool{}},
+		limit:       limit,
+		positions:   map[problemID]int{},
+		isHidden:    map[problemID]bool{},
 	}
 }
 
@@ -54,38 +62,54 @@ func (f *Collector) Add(problem api.Problem) {
 	f.AddCaused(problem, "")
 }
 
-// AddCaused is add for a problem that other entries may have for the same cause, such as one missing recipient.
+// AddCaused is like Add, but also records a cause that other problems may share, such as the address of one missing recipient. Group
+// later summarizes the problems with the same cause, unless that is empty.
 func (f *Collector) AddCaused(problem api.Problem, cause string) {
 	id := idOf(problem)
-	position, isKnown := f.positions[id]
-	switch {
-	case isKnown && position != hidden:
+	if position, isShown := f.positions[id]; isShown {
 		f.Report.Problems[position] = f.Report.Problems[position].OnNodes(problem.NodeNames()...)
-	case isKnown:
-	case problem.Kind == api.Unchecked || f.Site.CanSee(problem.Table, problem.Key):
-		f.positions[id] = len(f.Report.Problems)
-		f.Report.Problems = append(f.Report.Problems, problem)
-		f.causes = append(f.causes, cause)
-	default:
-		f.positions[id] = hidden
-		f.Report.Hidden++
+		return
 	}
+	// Every caller must learn that something was not checked.
+	isVisible := problem.Kind == api.Unchecked || f.Site.CanSee(problem.Table, problem.Key)
+	if !isVisible || f.isHidden[id] {
+		f.hide(id)
+		return
+	}
+	f.positions[id] = len(f.Report.Problems)
+	f.Report.Problems = append(f.Report.Problems, problem)
+	f.causes = append(f.causes, cause)
 }
 
-// Adopt records a problem that was found with an operator's view. Its text may quote any entry, so a restricted caller only gets a count.
-func (f *Collector) Adopt(problem api.Problem, cause string) {
-	switch _, isKnown := f.positions[idOf(problem)]; {
+// AddUnredacted is like AddCaused, for a problem that was found with access to all entries. Its text may quote any of them, so it is
+// only counted for a restricted caller, unless that caller's own check has found it too.
+func (f *Collector) AddUnredacted(problem api.Problem, cause string) {
+	id := idOf(problem)
+	switch {
 	case f.IsFull():
 		f.Report.Unchecked++
-	case !f.Site.IsRestricted() || isKnown:
-		f.AddCaused(problem, cause)
+	case f.Site.IsRestricted() && !f.has(id):
+		f.hide(id)
 	default:
-		f.positions[idOf(problem)] = hidden
+		f.AddCaused(problem, cause)
+	}
+}
+
+// has reports whether a problem has been recorded, whether shown or hidden.
+func (f *Collector) has(id problemID) bool {
+	_, isShown := f.positions[id]
+	return isShown || f.isHidden[id]
+}
+
+// hide counts a problem that the caller may not see, unless it has been counted already.
+func (f *Collector) hide(id problemID) {
+	if !f.isHidden[id] {
+		f.isHidden[id] = true
 		f.Report.Hidden++
 	}
 }
 
-// removeIf takes back the problems that satisfy a condition. Nothing can be added afterwards.
+// removeIf removes the problems that satisfy a condition. It invalidates positions, so nothing can be added afterwards.
 func (f *Collector) removeIf(condition func(api.Problem) bool) {
 	for i, problem := range slices.Backward(f.Report.Problems) {
 		if condition(problem) {
@@ -119,45 +143,11 @@ func (f *Collector) Coverage() api.Coverage {
 
 // IsFull reports whether the search should end.
 func (f *Collector) IsFull() bool {
-	return len(f.positions) >= f.limit
-}
-
-// NoteTroubled records an address whose mail has a problem because of an entry, for Report.Affected.
-func (f *Collector) NoteTroubled(e model.Entry, address string) {
-	f.noteAddress(&f.troubled, e, address)
-}
-
-// NoteChanged records another address whose mail an entry concerns, for Report.Affected.
-func (f *Collector) NoteChanged(e model.Entry, address string) {
-	f.noteAddress(&f.changed, e, address)
-}
-
-// HasEnoughChanged reports whether NoteChanged has no room left.
-func (f *Collector) HasEnoughChanged() bool {
-	return len(f.changed) == maxAffected
-}
-
-// noteAddress appends the address for an entry to a list of affected addresses, if that has room and the caller may see it.
-func (f *Collector) noteAddress(list *[]string, e model.Entry, address string) {
-	if strings.HasPrefix(address, model.AnyLocalPart+"@") {
-		list = &f.madeUp
-	}
-	if len(*list) < maxAffected && f.Site.CanSee(e.Table, e.Key) && !slices.Contains(*list, address) {
-		*list = append(*list, address)
-	}
+	return len(f.positions)+len(f.isHidden) >= f.limit
 }
 
 // Finish returns the report.
 func (f *Collector) Finish() Report {
-	// The changed addresses explain the others, so one of them is always shown. A made-up address would hide harm to real ones.
-	addresses := slices.Concat(f.troubled[:min(len(f.troubled), maxAffected-1)], f.changed)
-	if len(f.troubled) == 0 {
-		addresses = append(addresses, f.madeUp...)
-	}
-	for _, address := range addresses {
-		if len(f.Report.Affected) < maxAffected && !slices.Contains(f.Report.Affected, address) {
-			f.Report.Affected = append(f.Report.Affected, address)
-		}
-	}
+	f.addAffected()
 	return f.Report
 }

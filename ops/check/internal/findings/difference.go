@@ -1,6 +1,7 @@
 package findings
 
-// This file compares the findings of two audits, one before a change and one after it.
+// A review follows only the changed entries, so it can miss a distant effect of a change. Two audits of the whole site, one before the
+// change and one after it, cannot: a problem that only the later one has is new. This file merges those problems into the review's.
 
 import (
 	"fmt"
@@ -9,15 +10,16 @@ import (
 	"postraft/ops/check/internal/model"
 )
 
-// AdoptDifference adds the problems that only the later of two audits has. Nothing can be added afterwards.
-func (f *Collector) AdoptDifference(before, after *Collector) {
-	existing := before.identities()
+// MergeNewProblems adds the problems that only the later of two audits has, and removes the review's own versions of them. Nothing can be
+// added afterwards.
+func (f *Collector) MergeNewProblems(before, after *Collector) {
+	existing := before.stableKeys()
 	newKinds := map[api.ProblemKind]bool{}
 	for i, problem := range after.Report.Problems {
 		// Closing a relay for all but a few senders is an improvement, which must not be refused.
 		isImprovement := problem.Kind == api.OpenRelay && after.OpenToAll < before.OpenToAll
-		if problem.Kind != api.Unchecked && !existing[after.identity(i)] && !isImprovement {
-			f.Adopt(problem, after.causes[i])
+		if problem.Kind != api.Unchecked && !existing[after.stableKey(i)] && !isImprovement {
+			f.AddUnredacted(problem, after.causes[i])
 			newKinds[problem.Kind] = true
 		}
 	}
@@ -27,14 +29,13 @@ func (f *Collector) AdoptDifference(before, after *Collector) {
 
 	// The review and the audit can blame different entries for one problem. Only the audit's version is kept.
 	f.removeIf(func(problem api.Problem) bool {
-		_, isAudited := after.positions[idOf(problem)]
-		return newKinds[problem.Kind] && !isAudited
+		return newKinds[problem.Kind] && !after.has(idOf(problem))
 	})
 }
 
-// identity returns what stays the same about the problem at a position while the entries around it change. Line numbers do not, and
-// neither does an address that merely serves as an example.
-func (f *Collector) identity(position int) string {
+// stableKey returns a key by which the problem at a position can be recognized in another version of the tables. Unlike a problemID, it
+// has no line number, and no address that merely serves as an example, because both change with the surrounding entries.
+func (f *Collector) stableKey(position int) string {
 	problem := f.Report.Problems[position]
 	switch {
 	case problem.Kind == api.DomainNotHosted:
@@ -47,10 +48,10 @@ func (f *Collector) identity(position int) string {
 	}
 }
 
-func (f *Collector) identities() map[string]bool {
+func (f *Collector) stableKeys() map[string]bool {
 	all := map[string]bool{}
 	for position := range f.Report.Problems {
-		all[f.identity(position)] = true
+		all[f.stableKey(position)] = true
 	}
 	return all
 }

@@ -1,6 +1,11 @@
 package lint
 
-// This file checks the rules of a pattern table in relation to each other.
+// Postfix applies the first rule of a pattern table that matches. This file finds the rules that can therefore never apply. In
+//
+//	192.0.2.0/24  REJECT
+//	192.0.2.7     OK
+//
+// the first rule shadows the second. The functions work on the listing of a table, which is its rules as numbered lines of text.
 
 import (
 	"fmt"
@@ -39,11 +44,16 @@ type shadow struct {
 	earlier model.Entry
 }
 
+// usesResult reports whether Postfix looks at the result of a rule. For a list of networks, domains or recipients, it only asks whether
+// any rule matches, so their order does not matter.
+func usesResult(u model.Use) bool {
+	return u.Role != catalog.Networks && u.Role != catalog.Domains && u.Role != catalog.Recipients
+}
+
+// checkShadows reports the shadowed rules of a table that were not shadowed before.
 func (c *Checker) checkShadows(table string, before *fsm.Table) {
-	if !slices.ContainsFunc(c.Uses[table], func(u model.Use) bool {
-		return u.Role != catalog.Networks && u.Role != catalog.Domains && u.Role != catalog.Recipients
-	}) {
-		return // The results of these roles mean nothing.
+	if !slices.ContainsFunc(c.Uses[table], usesResult) {
+		return
 	}
 	shadows := findShadows(table, c.ListingOf(table))
 	known := map[string]bool{}
@@ -78,6 +88,8 @@ func findShadows(name string, listing *fsm.Table) []shadow {
 	return slices.DeleteFunc(shadows, func(s shadow) bool { return model.EffectOf(s.rule.Value) == model.EffectOf(s.earlier.Value) })
 }
 
+// findNetworkShadows returns the networks that lie within an earlier one. Comparing all pairs would be too slow for a large block list.
+// Instead, each network is shortened to every prefix length seen so far, and looked up among the earlier ones.
 func findNetworkShadows(name string, listing *fsm.Table) []shadow {
 	asEntry := func(rule pattern.NetworkRule) model.Entry {
 		return model.Entry{Table: name, Key: string(pattern.AppendNetwork(nil, rule.Network)), Value: rule.Result, Line: rule.Line}
@@ -87,7 +99,7 @@ func findNetworkShadows(name string, listing *fsm.Table) []shadow {
 	var lengths []int // of the networks in earlier
 	for rule := range pattern.NetworkRules(pattern.Text(listing.After(nil))) {
 		if listing.TemporaryLen() > 0 && listing.Item(pattern.LineKey(rule.Line)).IsTemporary() {
-			continue
+			continue // A temporary rule is meant to override others until it expires.
 		}
 		var first pattern.NetworkRule
 		for _, length := range lengths {
@@ -137,6 +149,7 @@ func findExpressionShadows(name string, listing *fsm.Table) []shadow {
 		case catchAll.IsRule():
 			shadows = append(shadows, shadow{rule: e, earlier: catchAll})
 		case isConditional[e.Line]:
+			// The rule applies only to some keys, so it shadows nothing.
 		case slices.Contains([]string{"/./", "/.*/", "/.+/", "/^/", "/^.*$/", "/^.*/", "/^.+$/", "/(.*)/", "/^(.*)$/"}, e.Key):
 			catchAll = e
 		default:
@@ -144,61 +157,4 @@ func findExpressionShadows(name string, listing *fsm.Table) []shadow {
 		}
 	}
 	return shadows
-}
-
-// ordinaryMessages returns the lines that a parameter is applied to in some messages, which have only in common what all mail has.
-func ordinaryMessages(parameter string) [][]string {
-	switch parameter {
-	case "header_checks":
-		return [][]string{
-			{"Received: from mail.first.test (mail.first.test [23.45.67.89])", "From: Ann Berg <ann@first.test>", "To: bob@second.example",
-				"Subject: Lunch on Monday", "Date: Mon, 4 Mar 2030 09:15:00 +0100", "Message-ID: <20300304.1@first.test>"},
-			{"Received: by out.third.invalid with SMTP id 77", "From: news-7@third.invalid", "To: Sales <sales@fourth.localhost>",
-				"Subject: Invoice 4711", "Date: 17 Jul 2031 23:59 -0700", "Message-Id: <xq@third.invalid>"},
-		}
-	case "mime_header_checks":
-		return [][]string{
-			{"MIME-Version: 1.0", "Content-Type: text/plain; charset=utf-8"},
-			{"Mime-Version: 1.0", `Content-Type: multipart/alternative; boundary="b1"`},
-		}
-	case "body_checks":
-		return [][]string{{"Hello Bob, see you at noon."}, {"Invoice 4711 is attached"}}
-	default:
-		return nil
-	}
-}
-
-// checkContentRules reports a rule that ends every ordinary message.
-func (c *Checker) checkContentRules(table, parameter string, before *fsm.Table) {
-	line := lineThatStopsAll(c.After(table), parameter)
-	if line == 0 || before != nil && lineThatStopsAll(before, parameter) != 0 {
-		return
-	}
-	for e := range model.EntriesOf(table, c.After(table)) {
-		if e.Line == line {
-			action, _ := model.SplitAction(e.Value)
-			message := fmt.Sprintf("the rule %s applies %s to every ordinary message", findings.Shorten(e.Key), strings.ToUpper(action))
-			c.Report(e, api.MailLost, message, "make the pattern more specific")
-		}
-	}
-}
-
-// lineThatStopsAll returns the line of a rule that stops an ordinary message if the rules stop all of them, and otherwise 0. HOLD does
-// not count, because some virus scanners take all mail from the hold queue.
-func lineThatStopsAll(rules *fsm.Table, parameter string) int {
-	line := 0
-	for _, message := range ordinaryMessages(parameter) {
-		line = 0
-		for _, text := range message {
-			match, err := rules.Match([]byte(text), 0)
-			action, _ := model.SplitAction(strings.ToUpper(string(match.Value)))
-			if err == nil && line == 0 && (action == "REJECT" || action == "DISCARD" || action == "REDIRECT") {
-				line = match.Line
-			}
-		}
-		if line == 0 {
-			return 0
-		}
-	}
-	return line
 }

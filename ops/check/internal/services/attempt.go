@@ -1,6 +1,8 @@
 package services
 
-// This file traces the SMTP sessions for the questions in question.go, and remembers which entries have decided them.
+// An attempt is one simulated SMTP session: a client offers a message to a service of master.cf, and package route predicts the reply.
+// Nothing is sent. This file also records the table entries that matched on the way, so that a test can blame the one that let a stranger
+// relay, or that refused a bounce.
 
 import (
 	"net/netip"
@@ -21,10 +23,12 @@ const (
 	outsideAddress = model.AnyLocalPart + "@" + outsideDomain
 )
 
-// An attempt is a traced SMTP session. Its Result is the zero value if the client cannot connect.
+// An attempt is a traced SMTP session. The zero value means that no session took place, so it is neither accepted nor refused.
 type attempt struct {
 	route.Result
-	hits []model.Entry // the entries of checked tables that have matched, in order; the key of a rule is the text that it has matched
+
+	// hits has the successful lookups in checked tables, in order. Key is what was looked up, so for a pattern table it is not the rule.
+	hits []model.Entry
 
 	// isGuess is true if a table could not be read, and was assumed to lack the key. That is nearly certain for an invented address, so
 	// a site with SQL tables can be judged too.
@@ -52,12 +56,14 @@ func (c *Checker) try(tracer route.Tracer, service *conf.Service, mail route.Mai
 	mail.Service = service.String()
 	listener := c.Config.Listener(conf.Client{Addr: clientAddress(mail), Service: mail.Service})
 	if listener.Service != service || listener.Problem != nil || c.Ctx.Err() != nil {
-		return tried
+		return attempt{} // The client cannot reach this service, or the check has been cancelled.
 	}
 
-	lookup := tracer.Lookup
+	// Whether a service is broken does not depend on who asks, so the trace sees all entries and follows all addresses.
 	tracer.Hidden = nil
 	tracer.Foreign = nil
+
+	lookup := tracer.Lookup
 	tracer.Lookup = func(query route.Query) (route.Answer, error) {
 		answer, err := lookup(query)
 		if err != nil {

@@ -157,7 +157,7 @@ func (c *Checker) disguisesIn(u model.Use) []disguise {
 	}
 
 	// The sample may miss the entries that are under review, so those are added.
-	written := slices.DeleteFunc(slices.Clone(c.due.permits), func(e model.Entry) bool { return e.Table != name })
+	written := slices.DeleteFunc(slices.Clone(c.retest.permits), func(e model.Entry) bool { return e.Table != name })
 	permits := slices.Concat(written, samplePermits(name, table, u))
 	var disguises []disguise
 	for _, e := range permits {

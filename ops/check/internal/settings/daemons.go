@@ -1,6 +1,9 @@
 package settings
 
-// This file reports what keeps a daemon from starting, or from using one of its tables.
+// This file reports what keeps a Postfix daemon from starting, or from using one of its tables. An example is
+// "virtual_alias_maps = proxy:raft:virtual" in main.cf when the cluster has no table named virtual.
+//
+// Many daemons and parameters can share one faulty table. One correction repairs them all, so each fault of a table is reported once.
 
 import (
 	"fmt"
@@ -25,46 +28,87 @@ func New(p *pass.Pass) *Checker {
 	return &Checker{Pass: p}
 }
 
-// AuditConfiguration reports the raft tables that a daemon cannot use, and the serious problems of the configuration.
-// isWanted is called with "" for the latter.
-func (c *Checker) AuditConfiguration(isWanted func(table string) bool) {
-	isReported := map[conf.Problem]bool{} // Several parameters can name one faulty table.
-	for _, problem := range c.Config.Check(c.TracerAfter.Exists) {
-		table := c.RaftTable(problem.Table)
-		id := conf.Problem{Kind: problem.Kind, Table: dict.TrimProxy(problem.Table)}
-		if (table != "" || problem.IsSerious()) && isWanted(table) && !isReported[id] {
-			isReported[id] = problem.Table != ""
-			c.addConfigProblem(table, problem)
-		}
-	}
+// AuditConfiguration reports the raft tables that a daemon cannot use, and the serious problems of the configuration, as far as they are
+// in the scope.
+func (c *Checker) AuditConfiguration(scope pass.Scope) {
+	c.auditDaemons(scope)
+	c.auditOtherParameters(scope)
+}
 
-	mentions := c.Mentions()
-	for _, table := range slices.Sorted(maps.Keys(mentions)) {
-		if len(c.Uses[table]) == 0 && c.After(table) == nil && isWanted(table) {
-			c.addConfigProblem(table, conf.Problem{
-				Kind:    conf.MissingTable,
-				Message: fmt.Sprintf("the table in %s does not exist", mentions[table]),
-				Hint:    fmt.Sprintf(`correct the name, or run "postraft table import %s FILE"`, table),
-			})
+// A tableFault identifies a problem of a table, whichever parameter names the table.
+type tableFault struct {
+	kind  conf.ProblemKind
+	table string // as main.cf names it, without "proxy:"
+}
+
+// auditDaemons reports the problems that the daemons would meet when they start.
+func (c *Checker) auditDaemons(scope pass.Scope) {
+	isReported := map[tableFault]bool{}
+	for _, problem := range c.Config.Check(c.TracerAfter.Exists) {
+		raftTable := c.RaftTable(problem.Table)
+		isRelevant := raftTable != "" || problem.IsSerious()
+		fault := tableFault{kind: problem.Kind, table: dict.TrimProxy(problem.Table)}
+		if !isRelevant || !scope.Includes(raftTable) || isReported[fault] {
+			continue
 		}
+		if problem.Table != "" {
+			isReported[fault] = true
+		}
+		c.addConfigProblem(raftTable, problem)
 	}
 }
 
-// addConfigProblem reports a problem of the configuration, once for each table and kind.
-func (c *Checker) addConfigProblem(table string, problem conf.Problem) {
+// auditOtherParameters reports the missing raft tables that main.cf names in parameters which the model of the daemons does not cover.
+func (c *Checker) auditOtherParameters(scope pass.Scope) {
+	parameterOf := c.Mentions()
+	for _, table := range slices.Sorted(maps.Keys(parameterOf)) {
+		isOpenedByDaemon := len(c.Uses[table]) > 0
+		if isOpenedByDaemon || c.After(table) != nil || !scope.Includes(table) {
+			continue
+		}
+		c.addConfigProblem(table, conf.Problem{
+			Kind:    conf.MissingTable,
+			Message: fmt.Sprintf("the table in %s does not exist", parameterOf[table]),
+			Hint:    fmt.Sprintf(`correct the name, or run "postraft table import %s FILE"`, table),
+		})
+	}
+}
+
+// addConfigProblem reports a problem of the configuration. raftTable is empty unless it is about a raft table.
+func (c *Checker) addConfigProblem(raftTable string, problem conf.Problem) {
 	kind := api.ProblemKind(problem.Kind)
-	prefix := c.Config.Dir() + ": "
-	reported := api.Problem{Kind: kind, Table: table, Message: prefix + problem.Message, Hint: problem.Hint}
+
+	// Another relay may have reported the same fault in other words, because it names the table in another parameter. Adding that
+	// problem again does not duplicate it, but adds the relays of this instance to it.
+	if earlier, isReported := c.findReported(raftTable, kind); isReported {
+		c.AddProblem(earlier)
+		return
+	}
+
+	reported := api.Problem{Kind: kind, Table: raftTable, Message: c.dirPrefix() + problem.Message, Hint: problem.Hint}
 	if problem.Line > 0 {
+		// The file name shows the directory already.
 		reported.File = filepath.Join(c.Config.Dir(), "master.cf")
 		reported.Line = problem.Line
 		reported.Message = problem.Message
 	}
-	position := slices.IndexFunc(c.Found.Report.Problems, func(p api.Problem) bool {
-		return table != "" && p.Table == table && p.Kind == kind && strings.HasPrefix(p.Message, prefix)
-	})
-	if position >= 0 {
-		reported = c.Found.Report.Problems[position]
-	}
 	c.AddProblem(reported)
+}
+
+// findReported returns the problem of a kind that has been reported for a raft table in the same configuration directory.
+func (c *Checker) findReported(raftTable string, kind api.ProblemKind) (earlier api.Problem, isReported bool) {
+	if raftTable == "" {
+		return api.Problem{}, false
+	}
+	for _, problem := range c.Found.Report.Problems {
+		if problem.Table == raftTable && problem.Kind == kind && strings.HasPrefix(problem.Message, c.dirPrefix()) {
+			return problem, true
+		}
+	}
+	return api.Problem{}, false
+}
+
+// dirPrefix returns the start of a message that tells the instances of a host apart.
+func (c *Checker) dirPrefix() string {
+	return c.Config.Dir() + ": "
 }
