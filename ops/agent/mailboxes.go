@@ -13,14 +13,17 @@ import (
 // lagQueryTimeout limits how long virtual(8) waits if the agent has yet to read its configuration. Its mail is deferred after that.
 const lagQueryTimeout = 5 * time.Second
 
-// LacksMailbox implements proxy.MailboxChecker.
+// LacksMailbox implements proxy.MailboxChecker. It returns true only if it is certain that a table has no mailbox for an address, because
+// the message then bounces. It returns false in any doubt, as when the table may be out of date.
 func (a *agent) LacksMailbox(configDir, tableName, address string) bool {
-	// Staleness is checked first, so that the state is at least as new as the verdict.
+	// Staleness is checked before the table is read. In the other order, the node could catch up in between, and an outdated
+	// version of the table would pass for current.
 	if _, isStale := a.staleness.Of(tableName); isStale {
 		return false
 	}
 
-	// The address may also be a new alias in another table that is stale. smtpd(8) would then defer it at its last lookup.
+	// The address may also be a new alias in another table that is stale. smtpd(8) would then defer it at its last lookup,
+	// which is the one for the catch-all @domain. So the same question is asked for that key.
 	catchAll := "@" + address[strings.LastIndexByte(address, '@')+1:]
 	lastMiss := stale.Miss{Table: dict.RaftType + ":" + tableName, RaftTable: tableName, Key: []byte(catchAll)}
 	if a.staleness.CheckMiss(configDir, lastMiss) != nil {

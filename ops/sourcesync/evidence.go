@@ -4,8 +4,9 @@ import (
 	"time"
 )
 
-// This file reads from the records of all nodes what speaks for and against each table being current. It keeps no state, so all nodes
-// with the same board come to the same result. doubts.go adds what only this node knows.
+// Each node posts a record about the tables that it imports. This file derives from those records the evidence for each table: a symptom
+// that shows it to be out of date, such as "its source fails on mx1", and the receipts of successful syncs. It keeps no state, so all nodes
+// with the same records come to the same result. doubts.go adds what only this node knows.
 
 // A symptom makes a table stale at once. These delays only keep an ordinary failover or restart from causing a warning.
 const (
@@ -28,7 +29,8 @@ type symptom struct {
 	isUnreachable bool
 }
 
-// collectEvidence returns the evidence for each synchronized table.
+// collectEvidence returns the evidence for each synchronized table. known has the records of all nodes. If a table occurs in several of
+// the loops below, the last one decides.
 func (c *Coordinator) collectEvidence(known *site) map[string]evidence {
 	byTable := map[string]evidence{}
 	for table, watchers := range known.watchers {
@@ -41,6 +43,8 @@ func (c *Coordinator) collectEvidence(known *site) map[string]evidence {
 	for table := range c.vanishedSources(known) {
 		byTable[table] = evidence{symptom: symptom{reason: "no node defines its source any more", warningDelay: takeoverWarningDelay}}
 	}
+
+	// In a cluster with nodes of an earlier release, the leader may read the sources itself.
 	for table := range c.syncer.earlier.leaderSources() {
 		if c.syncer.earlier.leaderReads(table) {
 			delete(byTable, table) // That leader posts no record.

@@ -17,6 +17,9 @@ import (
 //  3. The importer posts a receipt, with the index at which that sync began and the resulting version of the table.
 //  4. The node withdraws its request when the receipt is for that index or a later one, and it has applied that version (doubts.go).
 //
+// For example, a node that has applied index 100 requests 101. The importer begins a sync at 101, which writes the table at 102, and posts
+// the receipt {Began: 101, Version: 102}. The node is satisfied once it has applied 102.
+//
 // An importer replaces its posted receipt only for a request, or after a failure. So the syncs of a healthy site change no record.
 
 // A receipt says that a sync has succeeded.
@@ -25,9 +28,11 @@ type receipt struct {
 	Version uint64 `json:"version"` // of the table after the sync
 }
 
-// answers reports whether a node that has applied an index has the result of a sync which began at the requested index or later.
-func (r receipt) answers(requested, applied uint64) bool {
-	return r.Began >= requested && applied >= r.Version
+// satisfies reports whether the sync began at the requested index or later, and a node that has applied the given index has its result.
+func (r receipt) satisfies(requested, applied uint64) bool {
+	beganInTime := r.Began >= requested
+	hasResult := applied >= r.Version
+	return beganInTime && hasResult
 }
 
 // receiptOrAssumed returns a posted receipt. An importer of version 1.3 or earlier posts none, so the others must rely on its report
@@ -41,11 +46,11 @@ func receiptOrAssumed(posted *receipt) receipt {
 
 // receipts holds an importer's receipts for one table.
 type receipts struct {
-	latest receipt
-	posted receipt
+	latest receipt // of the most recent successful sync
+	posted receipt // the one that the other nodes see
 }
 
-// serve makes the latest receipt the posted one, unless that already answers a request.
+// serve posts the latest receipt if the posted one is too old for a requested index.
 func (r *receipts) serve(requested uint64) {
 	if r.posted.Began < requested {
 		r.posted = r.latest
@@ -65,25 +70,33 @@ func (c *Coordinator) requestedIndex(known *site, table string) uint64 {
 	return highest
 }
 
-// beginIndex returns the receipt.Began of a sync that begins now. It first takes the log to the index of all requests.
+// beginIndex returns the receipt.Began of a sync that begins now. This is step 2: if a request is ahead of the log, beginIndex first
+// commits an empty write, and may block for up to troubleDelay.
 func (c *Coordinator) beginIndex(ctx context.Context, table string) uint64 {
-	_, isCutOff := c.node.Outage()
-	if !isCutOff && c.assessment.Load().outages != c.node.Outages() {
-		c.update() // This node is about to post a request itself, which the same sync can answer.
+	if _, isCutOff := c.node.Outage(); isCutOff {
+		return c.node.FSM().State().Index // Nothing can be written.
 	}
-	if !isCutOff && c.requestedIndex(c.site.Load(), table) > c.node.FSM().State().Index {
+
+	// Outages is a counter. If the doubts have not seen its present value, an outage has just ended, and this node is about to post a
+	// request itself. Posting that now lets the same sync satisfy it.
+	hasUnseenOutage := c.assessment.Load().outages != c.node.Outages()
+	if hasUnseenOutage {
+		c.update()
+	}
+	if c.requestedIndex(c.site.Load(), table) > c.node.FSM().State().Index {
 		ctx, cancel := context.WithTimeout(ctx, troubleDelay)
 		defer cancel()
-		c.node.Barrier(ctx) // After a failure, the receipt does not answer the request, which therefore causes another sync.
+		c.node.Barrier(ctx) // After a failure, the receipt does not satisfy the request, which therefore causes another sync.
 	}
 	return c.node.FSM().State().Index
 }
 
-// wasRestored reports whether a snapshot has replaced a table after an index, and up to a state. It is cheap if the table is unchanged.
-func (c *Coordinator) wasRestored(state *fsm.State, name string, after uint64) bool {
-	if table, exists := state.Table(name); exists && table.Version <= after {
+// wasRestored reports whether the restore of a snapshot has replaced a table between the raft index since and the given state. It is cheap
+// if the table is unchanged.
+func (c *Coordinator) wasRestored(state *fsm.State, name string, since uint64) bool {
+	if table, exists := state.Table(name); exists && table.Version <= since {
 		return false
 	}
-	records, _ := c.node.FSM().History().Since(state, name, after)
+	records, _ := c.node.FSM().History().Since(state, name, since)
 	return slices.ContainsFunc(records, func(record fsm.Record) bool { return record.Way == fsm.WaySnapshot })
 }

@@ -96,7 +96,7 @@ func (c *Coordinator) assessLocked(known *site) {
 		}
 	}
 
-	c.doubts = c.doubts.after(seen)
+	c.doubts = c.doubts.advance(seen)
 	next.stalls = c.doubts.stalls()
 	for _, table := range slices.Sorted(maps.Keys(seen.evidence)) {
 		if _, isDoubted := c.doubts[table]; !isDoubted {

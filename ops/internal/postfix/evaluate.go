@@ -1,7 +1,15 @@
 package postfix
 
-// This file decides which parameters an instance has, and expands them. Like postconf(1), it leaves out an assignment that nothing reads,
-// so that a table in a misspelt or abandoned parameter does not count as being in use.
+// This file decides which parameters an instance has, and expands the references in their values. Given
+//
+//	dir = /etc/postfix
+//	virtual_alias_maps = hash:$dir/virtual
+//	virtual_alais_maps = hash:$dir/old
+//
+// the result has virtual_alias_maps, which Postfix defines, and dir, which another value refers to. Like postconf(1), it leaves out the
+// misspelt third parameter, which nothing reads, so that its table does not count as being in use.
+//
+// A parameter is modelled if postraft's trace of a message depends on it (package parameter).
 
 import (
 	"maps"
@@ -18,12 +26,12 @@ import (
 // hostParameters are the parameters whose defaults depend on the instance and its host, so that package maincf supplies them.
 var hostParameters = []string{"config_directory", "myhostname", "mydomain", "mynetworks"}
 
-// An evaluator expands the parameters of one snapshot.
+// An evaluator expands the parameters of one snapshot. It records what it has to assume in that snapshot.
 type evaluator struct {
 	snapshot *Snapshot
-	builtin  map[string]string // the defaults of the release and of the services
-	defaults maincf.Defaults
-	written  []maincf.Assignment // without those that a later one replaces
+	builtin  map[string]string   // the unexpanded defaults of the Postfix release, and of the parameters that master.cf's services add
+	expander maincf.Defaults     // applies assignments on top of builtin and hostParameters
+	written  []maincf.Assignment // the effective assignments in main.cf and master.cf
 }
 
 // evaluate sets the expanded parameters of main.cf and of each service.
@@ -38,7 +46,7 @@ func (s *Snapshot) evaluate() error {
 		written:  effective(Written(s.Main, s.Master)),
 	}
 	maps.Copy(e.builtin, s.Release.Defaults)
-	e.defaults, err = maincf.NewDefaults(dir, e.builtin)
+	e.expander, err = maincf.NewDefaults(dir, e.builtin)
 	if err != nil {
 		return err
 	}
@@ -74,7 +82,8 @@ func effective(written []maincf.Assignment) []maincf.Assignment {
 	return kept
 }
 
-// expandService expands all parameters again, because any of them may refer to an option.
+// expandService returns the parameters that differ for a service with "-o name=value" options. It expands all parameters again, because
+// any of them may refer to an option.
 func (e evaluator) expandService(service maincf.Service) (serviceValues, error) {
 	all, err := e.expandAll(slices.Concat(e.snapshot.Main.Assignments, service.Options))
 	if err != nil {
@@ -92,44 +101,55 @@ func (e evaluator) expandService(service maincf.Service) (serviceValues, error) 
 	return values, nil
 }
 
-// expandAll returns the parameters as they are after some assignments.
+// expandAll returns the expanded value of every parameter that exists after some assignments.
 func (e evaluator) expandAll(assignments []maincf.Assignment) (map[string]string, error) {
-	parameters, err := e.defaults.With(assignments)
+	parameters, err := e.expander.With(assignments)
 	if err != nil {
 		return nil, err
 	}
-	classes, err := parameters.Expand("smtpd_restriction_classes")
+	// The assigned parameters come first, so that an error names the assignment at fault and not a default that refers to it.
+	values, err := e.expandAssigned(parameters, effective(assignments))
 	if err != nil {
 		return nil, err
 	}
-
-	// The assignments come first, so that an error is found where it was made.
-	values := make(map[string]string, len(e.builtin))
-	assignments = effective(assignments)
-	for _, assignment := range assignments {
-		name := assignment.Name
-		isClass := slices.Contains(dict.Words(classes.Text), name)
-		if !isClass && !e.exists(name) {
-			continue
-		}
-		expansion, err := parameters.Expand(name)
-		isTraced := isClass || parameter.IsModelled(name)
-		if err != nil && (isTraced || e.isBuiltin(name)) {
-			return nil, err
-		}
-		if err != nil {
-			e.snapshot.assume("Postfix does not use %s, which cannot be expanded (%v).", name, err)
-		}
-		if isTraced {
-			e.noteUndefined(expansion.Undefined, assignments)
-		}
-		values[name] = expansion.Text
-	}
-
+	// This adds the parameters that keep their default. For one that is assigned, it yields the same value again.
 	for _, name := range slices.Concat(hostParameters, slices.Sorted(maps.Keys(e.builtin))) {
 		expansion, err := parameters.Expand(name)
 		if err != nil {
 			return nil, err
+		}
+		values[name] = expansion.Text
+	}
+	return values, nil
+}
+
+// expandAssigned returns the expanded values of those assigned parameters that Postfix may read.
+func (e evaluator) expandAssigned(parameters *maincf.Parameters, assignments []maincf.Assignment) (map[string]string, error) {
+	// Each name in smtpd_restriction_classes becomes a parameter.
+	classList, err := parameters.Expand("smtpd_restriction_classes")
+	if err != nil {
+		return nil, err
+	}
+	classes := dict.Words(classList.Text)
+
+	values := make(map[string]string, len(e.builtin))
+	for _, assignment := range assignments {
+		name := assignment.Name
+		isClass := slices.Contains(classes, name)
+		if !isClass && !e.mayBeRead(name) {
+			continue
+		}
+		affectsTraces := isClass || parameter.IsModelled(name)
+		expansion, err := parameters.Expand(name)
+		if err != nil {
+			if affectsTraces || e.isBuiltin(name) {
+				return nil, err
+			}
+			// Postfix expands a user-defined parameter only where it is used, and the error shows there.
+			e.snapshot.assume("Postfix does not use %s, which cannot be expanded (%v).", name, err)
+		}
+		if affectsTraces {
+			e.noteUndefined(expansion.Undefined, assignments)
 		}
 		values[name] = expansion.Text
 	}
@@ -147,17 +167,24 @@ func (e evaluator) noteUndefined(names []string, assignments []maincf.Assignment
 	}
 }
 
+// isBuiltin reports whether Postfix itself defines a parameter.
 func (e evaluator) isBuiltin(name string) bool {
 	_, hasDefault := e.builtin[name]
 	return hasDefault || slices.Contains(hostParameters, name)
 }
 
-// exists reports whether Postfix may read an assigned parameter that is not a restriction class (postconf_user.c).
-func (e evaluator) exists(name string) bool {
-	// The built-in release knows only the modelled parameters, and without master.cf every transport exists.
-	isUnknown := !e.snapshot.Release.IsInstalled && !parameter.IsModelled(name)
-	isOfTransport := e.snapshot.MasterCF == "" && strings.HasSuffix(name, parameter.RecipientLimitSuffix)
-	if e.isBuiltin(name) || isUnknown || isOfTransport || IsUserDefined(name, e.written) {
+// mayBeRead reports whether Postfix may read an assigned parameter that is not a restriction class (postconf_user.c). Where the snapshot
+// lacks the facts to tell, it returns true.
+func (e evaluator) mayBeRead(name string) bool {
+	if e.isBuiltin(name) || IsUserDefined(name, e.written) {
+		return true
+	}
+	// Without an installed Postfix, builtin has only the modelled parameters. Any other name may be a real one.
+	if !e.snapshot.Release.IsInstalled && !parameter.IsModelled(name) {
+		return true
+	}
+	// Each transport has a parameter such as smtp_destination_recipient_limit. Without master.cf, the transports are not known.
+	if e.snapshot.MasterCF == "" && strings.HasSuffix(name, parameter.RecipientLimitSuffix) {
 		return true
 	}
 	// The default of a renamed parameter refers to its previous name.
@@ -187,6 +214,7 @@ func IsUserDefined(name string, written []maincf.Assignment) bool {
 	return false
 }
 
+// refersTo reports whether a value has a reference such as $name or ${name}.
 func refersTo(value, name string) bool {
 	return strings.Contains(value, name) && slices.Contains(maincf.References(value), name)
 }

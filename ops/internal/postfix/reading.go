@@ -58,6 +58,9 @@ func (r *Reading) Renew(ctx context.Context) *Reading {
 	if best == nil || best.lists.areCurrent() {
 		return r
 	}
+
+	// main.cf and master.cf are the same, but a file that they name as a list has changed. Readings and snapshots are immutable, so both
+	// are copied. Present and LastGood may be the same snapshot, and then stay so.
 	renewed := *best
 	renewed.lists = best.findLists()
 	next := *r
@@ -77,7 +80,11 @@ func (r *Reading) isCurrent() bool {
 	}
 	files, err := ReadFiles(r.Dir)
 	if err != nil {
-		return r.files == Files{} && errors.Is(err, fs.ErrNotExist) == errors.Is(r.Fault, fs.ErrNotExist)
+		// Unreadable files are unchanged if they were unreadable before, unless one has appeared or vanished.
+		wasUnreadable := r.files == Files{}
+		wasMissing := errors.Is(r.Fault, fs.ErrNotExist)
+		isMissing := errors.Is(err, fs.ErrNotExist)
+		return wasUnreadable && isMissing == wasMissing
 	}
 	return files == r.files && (r.Present == nil || r.Present.installation.areCurrent())
 }

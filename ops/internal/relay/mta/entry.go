@@ -1,7 +1,14 @@
 package mta
 
-// This file turns the reading of an instance into the models that package route works with: one of the present files, for a diagnosis,
-// and one of the last good snapshot.
+// A Host keeps one entry for each Postfix instance. The entry has two models of the instance's configuration, which differ while main.cf
+// or master.cf has a fault, such as a typing error:
+//
+//   - onDisk describes the files as they are now. "postraft check" and "postraft route" use it, because they must show the fault.
+//   - working describes the last version without a fault, with which the running daemons presumably started. Background jobs use it, so
+//     that an unfinished edit does not disturb them.
+//
+// Both are derived from a postfix.Reading, which is the result of reading the files: their parsed snapshot, their fault, and the last good
+// snapshot.
 
 import (
 	"context"
@@ -25,19 +32,24 @@ import (
 // An entry is what a Host knows about one instance. It is immutable.
 type entry struct {
 	reading  *postfix.Reading
-	present  model // its config is nil if the agent cannot tell what Postfix makes of the files
-	best     model // of postfix.Reading.Best; zero if that is nil
+	onDisk   model
+	working  model // if the files have never been good, it has as much of them as could be parsed
 	isAbsent bool  // there is no instance in the directory, as on a host without Postfix
 }
 
-// A model is a configuration with the snapshot that it was built from. The snapshot is nil for a conf.Unreadable.
+// A model is a configuration in the form that package route traces messages through. The zero value means that it is not known.
 type model struct {
 	config   *conf.Config
-	snapshot *postfix.Snapshot
+	snapshot *postfix.Snapshot // the source of config; nil if config only says that Postfix cannot start
 }
 
-// firstEntry reads an instance that has no entry yet, or whose entry was made with other settings. old may be nil.
-func (in inputs) firstEntry(ctx context.Context, dir string, old *entry) *entry {
+func (m model) isKnown() bool {
+	return m.config != nil
+}
+
+// reloadEntry reads an instance from scratch, at the start or after the agent's settings have changed. It keeps the last good snapshot
+// of old, which may be nil, or else restores the one that was saved in the data directory.
+func (in inputs) reloadEntry(ctx context.Context, dir string, old *entry) *entry {
 	reading := &postfix.Reading{Dir: dir}
 	if old != nil && old.reading.LastGood != nil {
 		reading = old.reading
@@ -47,7 +59,8 @@ func (in inputs) firstEntry(ctx context.Context, dir string, old *entry) *entry 
 	return in.newEntry(reading.Reread(ctx))
 }
 
-// nextEntry returns the entry that follows old, which is old itself unless something has changed.
+// nextEntry returns the entry that follows old, which is old itself unless something has changed. A fault that can go away without a
+// change of the files is tried again once it is retryAge old.
 func (in inputs) nextEntry(ctx context.Context, old *entry, retryAge time.Duration) *entry {
 	if old.reading.NeedsRetry(retryAge) {
 		return in.newEntry(old.reading.Reread(ctx))
@@ -59,36 +72,58 @@ func (in inputs) nextEntry(ctx context.Context, old *entry, retryAge time.Durati
 	return in.newEntry(reading)
 }
 
+// newEntry builds the models for a reading.
 func (in inputs) newEntry(reading *postfix.Reading) *entry {
 	e := &entry{reading: reading, isAbsent: in.isAbsent(reading)}
 	if best := reading.Best(); best != nil && !e.isAbsent {
-		e.best = model{config: newConfig(best, in.settings), snapshot: best}
+		e.working = in.newModel(best)
 	}
-
-	_, isInLine := errors.AsType[*maincf.Error](reading.Fault)
-	switch {
-	case reading.Fault == nil:
-		e.present = e.best
-	case errors.Is(reading.Fault, postfix.ErrPostconf): // The built-in defaults would mislead a diagnosis.
-	case errors.Is(reading.Fault, postfix.ErrRefused), isInLine && reading.Present == nil:
-		e.present = model{config: conf.Unreadable(reading.Dir, e.fault().Error())}
-	case reading.Present != nil: // The fault is in master.cf, and the model shows it.
-		e.present = model{config: newConfig(reading.Present, in.settings), snapshot: reading.Present}
+	if reading.Fault == nil {
+		e.onDisk = e.working
+	} else {
+		e.onDisk = in.faultyModel(reading)
 	}
 	return e
 }
 
-// isAbsent reports whether a missing main.cf means that there is no instance. One that has used this agent has merely lost the file,
-// unless its directory is gone and the settings do not name it.
-func (in inputs) isAbsent(reading *postfix.Reading) bool {
-	if !errors.Is(reading.Fault, fs.ErrNotExist) || !isMissing(filepath.Join(reading.Dir, "main.cf")) {
-		return false
+// faultyModel returns the model of files that have a fault, or the zero model if their effect on Postfix is not known.
+func (in inputs) faultyModel(reading *postfix.Reading) model {
+	if errors.Is(reading.Fault, postfix.ErrPostconf) {
+		return model{} // postconf(1) cannot be run, and guessed defaults would mislead a diagnosis.
 	}
-	isExpected := reading.Dir == in.settings.ConfigDir || in.frontEnds[reading.Dir] != nil && !isDestroyed(reading.Dir)
-	return reading.LastGood == nil || !isExpected
+	_, isSyntaxError := errors.AsType[*maincf.Error](reading.Fault)
+	isParsed := reading.Present != nil
+	stopsPostfix := errors.Is(reading.Fault, postfix.ErrRefused) || (isSyntaxError && !isParsed)
+	if stopsPostfix {
+		return model{config: conf.Unreadable(reading.Dir, redactQuotedLine(reading.Fault).Error())}
+	}
+	if !isParsed {
+		return model{} // The agent cannot read the files, but Postfix may be able to.
+	}
+	return in.newModel(reading.Present) // The fault is in master.cf, and the model shows it.
 }
 
-// fault returns the fault of the reading, or nil.
+func (in inputs) newModel(snapshot *postfix.Snapshot) model {
+	return model{config: newConfig(snapshot, in.settings), snapshot: snapshot}
+}
+
+// isAbsent reports whether there is no instance in a directory, as opposed to one whose main.cf is missing for the moment.
+func (in inputs) isAbsent(reading *postfix.Reading) bool {
+	lacksMainCF := errors.Is(reading.Fault, fs.ErrNotExist) && isMissing(filepath.Join(reading.Dir, "main.cf"))
+	if !lacksMainCF {
+		return false
+	}
+	if reading.LastGood == nil {
+		return true // No instance has ever been seen there.
+	}
+	// There was an instance. It still counts if the settings name it, or if it has used this agent and its directory remains.
+	isConfigured := reading.Dir == in.settings.ConfigDir
+	hasConnected := in.frontEnds[reading.Dir] != nil
+	isExpected := isConfigured || (hasConnected && !isDestroyed(reading.Dir))
+	return !isExpected
+}
+
+// fault returns the fault of the reading in a form that is safe to show, or nil.
 func (e *entry) fault() error {
 	if e.reading.Fault == nil {
 		return nil
@@ -104,17 +139,17 @@ func (e *entry) unreadable() error {
 
 // secondaries returns the directories of the instances that this one manages, as postmulti(1) sets it up.
 func (e *entry) secondaries() []string {
-	if e.best.config == nil {
+	if !e.working.isKnown() {
 		return nil
 	}
 	var dirs []string
-	for _, dir := range dict.Words(e.best.config.Value("multi_instance_directories")) {
+	for _, dir := range dict.Words(e.working.config.Value("multi_instance_directories")) {
 		dirs = append(dirs, filepath.Clean(dir))
 	}
 	return dirs
 }
 
-// newConfig returns the model of a snapshot.
+// newConfig returns the configuration that a snapshot and the agent's settings describe.
 func newConfig(snapshot *postfix.Snapshot, settings Settings) *conf.Config {
 	parameters := snapshot.Parameters
 	if !snapshot.Release.IsInstalled && settings.MailVersion != "" {

@@ -1,31 +1,28 @@
 package mta
 
+// This file finds the file behind a table, such as /etc/postfix/virtual.db for hash:/etc/postfix/virtual, and says whether it exists.
+//
+// The agent does not always see the same file system as Postfix: it may run in another container, or have a private /tmp. A table that is
+// wrongly called missing would raise a false alarm, so whatever the agent cannot see is assumed to exist.
+
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
-	"syscall"
 
 	"postraft/dict"
-	"postraft/ops/route"
 	"postraft/ops/route/conf"
 )
-
-// maxRecipientFile is the size in bytes of the largest :include: or .forward file that is read.
-const maxRecipientFile = 4 << 20
 
 // ErrNewerSource means that the text of a table is newer than its database.
 var ErrNewerSource = errors.New("the file has changed since it was compiled")
 
-// tableExists reports whether a table exists, or may exist. It has the semantics of conf.ExistsFunc.
+// tableExists implements conf.ExistsFunc. It caches the results of hasFile.
 func (i *Instance) tableExists(ctx context.Context, table string) bool {
 	exists, known := i.exists[table]
 	if !known {
@@ -41,6 +38,9 @@ func (i *Instance) hasFile(ctx context.Context, table string) bool {
 	if !i.Config.Redirects(typ) {
 		return i.mayExist(table)
 	}
+
+	// Postfix is set up to open another type of database instead, such as lmdb for hash. If it also builds that database on demand,
+	// the old one suffices.
 	if i.Config.Reindexes() && i.mayExist(table) {
 		return true
 	}
@@ -51,24 +51,28 @@ func (i *Instance) hasFile(ctx context.Context, table string) bool {
 // mayExist is like hasFile, for a table that Postfix does not redirect to another type.
 func (i *Instance) mayExist(table string) bool {
 	_, path := i.locate(table)
-	return path == "" || !isMissing(path) || i.isOutOfSight(path)
+	needsNoFile := path == ""
+	return needsNoFile || !isMissing(path) || i.isOutOfSight(path)
 }
 
-// isOutOfSight reports whether Postfix may see another file at a path than the agent does. Without Postfix's programs, the agent is in a
-// container that shares no more than the configuration directory.
+// isOutOfSight reports whether Postfix may have a file at a path where the agent sees none.
 func (i *Instance) isOutOfSight(path string) bool {
 	if !i.agentIsApart {
-		return false
+		return false // Both have the same file system.
 	}
+	if isMissing(filepath.Dir(path)) {
+		return true // The directory is not shared with the agent.
+	}
+	// Without Postfix's programs, the agent is in a container that shares no more than the configuration directory.
 	isInContainer := i.Snapshot != nil && !i.Snapshot.Release.IsInstalled
-	return isMissing(filepath.Dir(path)) || isInContainer && !strings.HasPrefix(path, i.Config.Dir()+"/")
+	return isInContainer && !strings.HasPrefix(path, i.Config.Dir()+"/")
 }
 
 // ReadSource returns the source text of a table that is a file, or is compiled from one. If Postfix reads something older, the
 // error wraps ErrNewerSource, and the other results are still valid.
 func (i *Instance) ReadSource(table string) (path string, text []byte, err error) {
-	absolute, opened := i.locate(conf.TrimDebug(dict.TrimProxy(table)))
-	_, path, _ = strings.Cut(absolute, ":")
+	absoluteTable, opened := i.locate(conf.TrimDebug(dict.TrimProxy(table)))
+	_, path, _ = strings.Cut(absoluteTable, ":")
 	if opened == "" {
 		return "", nil, errors.New("the table is not a file")
 	}
@@ -86,7 +90,7 @@ func (i *Instance) ReadSource(table string) (path string, text []byte, err error
 
 // locate returns a table under a name that does not depend on the working directory, and the file or socket that it
 // needs. The path is empty for a table that needs none. The daemons run in the queue directory.
-func (i *Instance) locate(table string) (absolute, path string) {
+func (i *Instance) locate(table string) (absoluteTable, path string) {
 	queueDir := i.Config.Value("queue_directory")
 	typ, name, _ := strings.Cut(table, ":")
 	suffix := dict.DatabaseSuffix(typ)
@@ -151,71 +155,4 @@ func (i *Instance) readFile(path string) ([]byte, error) {
 	}
 	i.files[path] = contents
 	return contents, nil
-}
-
-// ReadRecipients reads an :include: or .forward file. It has the semantics of route.Tracer.ReadRecipients.
-func ReadRecipients(path string) ([]byte, error) {
-	return readRecipients(path, 0)
-}
-
-// ReadPublicRecipients is like ReadRecipients, but reads only a file that every user may read. The path comes from a
-// table or from a user's symbolic link, so it could be that of the agent's secret.
-func ReadPublicRecipients(path string) ([]byte, error) {
-	const readableByOthers = 0o004
-	return readRecipients(path, readableByOthers)
-}
-
-// readRecipients reads a file of recipients that has the required permission bits.
-func readRecipients(path string, required fs.FileMode) ([]byte, error) {
-	const writableByOthers = 0o002
-
-	// Without O_NONBLOCK, opening a named pipe would wait for a writer.
-	file, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0)
-	if errors.Is(err, syscall.ENOTDIR) {
-		return nil, fs.ErrNotExist
-	}
-	if err != nil {
-		return nil, asSeenByPostfix(path, err)
-	}
-	defer file.Close()
-
-	info, err := file.Stat()
-	switch {
-	case err != nil:
-		return nil, err
-	case !info.Mode().IsRegular() || info.Mode()&writableByOthers != 0:
-		return nil, route.ErrUnsafeFile
-	case info.Mode()&required != required:
-		return nil, fmt.Errorf("%s is private, so only a local operator may trace through it", path)
-	case info.Size() > maxRecipientFile:
-		return nil, fmt.Errorf("%s is larger than %d bytes", path, maxRecipientFile)
-	}
-	return io.ReadAll(io.LimitReader(file, maxRecipientFile))
-}
-
-// IsStopped reports whether master(8) is certainly not running. That daemon holds a lock on its PID file.
-func (i *Instance) IsStopped() bool {
-	queueDir := i.Config.Value("queue_directory")
-	if queueDir == "" || i.agentIsApart {
-		return false
-	}
-	pidFile := filepath.Join(queueDir, i.Config.Value("process_id_directory"), "master.pid")
-	info, err := os.Stat(pidFile)
-	if err != nil {
-		return isMissing(pidFile)
-	}
-
-	// Only root may open the file, but on Linux anybody can list the locks. Each line has major:minor:inode.
-	locks, err := os.ReadFile("/proc/locks")
-	stat, hasInode := info.Sys().(*syscall.Stat_t)
-	if err == nil && hasInode {
-		return !bytes.Contains(locks, fmt.Appendf(nil, ":%d ", stat.Ino))
-	}
-
-	text, err := os.ReadFile(pidFile)
-	if err != nil {
-		return false
-	}
-	pid, err := strconv.Atoi(strings.TrimSpace(string(text)))
-	return err == nil && pid > 0 && errors.Is(syscall.Kill(pid, 0), syscall.ESRCH)
 }

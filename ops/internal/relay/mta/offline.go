@@ -16,7 +16,7 @@ import (
 type Offline struct {
 	Config  *conf.Config
 	Assumed []string // sentences that state what was assumed
-	IsHost  bool     // as opposed to a checkout; see checkout.go
+	IsHost  bool     // the files are this host's live configuration, and not a copy of another host's
 
 	// Defaults has the parameters of Postfix. Unless Postfix is installed, those are only the ones that a trace reads.
 	Defaults       map[string]string
@@ -26,10 +26,10 @@ type Offline struct {
 // LoadOffline reads main.cf and master.cf in dir.
 //
 // It needs neither an agent, nor root, nor Postfix. An installed Postfix only supplies its defaults and table types, so the
-// files may be those of another host. An empty dir means that of the default instance. A fault in a line of the files is a
-// *maincf.Error, unless the Config has it as a problem.
+// files may be those of another host. An empty dir means that of the default instance. A syntax error that keeps the files
+// from being evaluated is returned as a *maincf.Error. Lesser faults, such as an invalid service in master.cf, become problems of the Config.
 func LoadOffline(ctx context.Context, dir string) (*Offline, error) {
-	release, tableTypes, source := chooseRelease(ctx)
+	release, tableTypes, releaseNote := chooseRelease(ctx)
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
@@ -40,13 +40,13 @@ func LoadOffline(ctx context.Context, dir string) (*Offline, error) {
 	if err := checkEncodings(files); err != nil {
 		return nil, err
 	}
-	read, err := postfix.NewSnapshot(files, release)
+	parsed, err := postfix.NewSnapshot(files, release)
 	if err != nil {
 		return nil, err
 	}
 
 	// Errors and assumptions name the directory as the caller does, but the model needs a path that works everywhere.
-	snapshot := *read
+	snapshot := *parsed
 	snapshot.Dir, err = filepath.Abs(files.Dir)
 	if err != nil {
 		return nil, err
@@ -54,12 +54,13 @@ func LoadOffline(ctx context.Context, dir string) (*Offline, error) {
 	snapshot.TableTypes = tableTypes
 	loaded := &Offline{
 		Config:         newConfig(&snapshot, Settings{}),
-		Assumed:        slices.Concat([]string{source}, snapshot.Assumed),
+		Assumed:        slices.Concat([]string{releaseNote}, snapshot.Assumed),
 		Defaults:       release.Defaults,
 		HasAllDefaults: release.IsInstalled,
 	}
 	loaded.IsHost = release.IsInstalled && isOfThisHost(&snapshot, loaded.Config)
 	if !loaded.IsHost {
+		// It takes a Config to find that out. The other host may have table types that this one lacks, so the Config is built again.
 		snapshot.TableTypes = slices.Concat(tableTypes, allTableTypes)
 		loaded.Config = newConfig(&snapshot, Settings{})
 		loaded.Assumed = append(loaded.Assumed, "The relay has every table type, and the IP addresses of this machine.")

@@ -1,5 +1,11 @@
 package mta
 
+// This file hands out the Postfix instances of a host. Each is identified by its configuration directory, and comes in two versions:
+//
+//   - Open, OpenDir and OpenInstances look at the files first, and describe them as they are, faults included. They are for a diagnosis.
+//   - LastGood and LastGoodIn normally read no file, and describe the last version without a fault. They are for the mail path and for
+//     periodic jobs, which a typing error in main.cf must not disturb.
+
 import (
 	"context"
 	"errors"
@@ -17,10 +23,11 @@ import (
 type Scope int
 
 const (
-	// InUse leaves out an instance that nothing connects with postraft.
+	// InUse selects the instances that use postraft: the settings name them, their front end has connected, or their configuration
+	// names a raft table or a mirror.
 	InUse Scope = iota
 
-	// All includes those, such as the default instance of a host that has not been migrated yet.
+	// All also selects the others, such as the default instance of a host that has not been migrated yet.
 	All
 )
 
@@ -30,8 +37,8 @@ func (h *Host) Open(ctx context.Context) (*Instance, error) {
 	return h.OpenDir(ctx, "")
 }
 
-// OpenDir is like Open, for the instance with the given configuration directory unless that is empty. It reads any
-// directory; see Directories.
+// OpenDir is like Open, for the instance with the given configuration directory unless that is empty. It accepts any directory, so the
+// caller must compare one that comes from an untrusted client with Directories.
 func (h *Host) OpenDir(ctx context.Context, dir string) (*Instance, error) {
 	if _, err := h.renew(ctx, retryAtOnce); err != nil {
 		return nil, err
@@ -40,10 +47,10 @@ func (h *Host) OpenDir(ctx context.Context, dir string) (*Instance, error) {
 	if err != nil {
 		return nil, err
 	}
-	if e.present.config == nil {
+	if !e.onDisk.isKnown() {
 		return nil, e.unreadable()
 	}
-	return s.newInstance(e.present, nil), nil
+	return s.newInstance(e.onDisk, nil), nil
 }
 
 // LastGoodIn is like OpenDir, but returns the last good snapshot, and reads no file for an instance that it knows.
@@ -52,10 +59,10 @@ func (h *Host) LastGoodIn(ctx context.Context, dir string) (*Instance, error) {
 	if err != nil {
 		return nil, err
 	}
-	if e.best.config == nil {
+	if !e.working.isKnown() {
 		return nil, e.unreadable()
 	}
-	return s.newInstance(e.best, nil), nil
+	return s.newInstance(e.working, nil), nil
 }
 
 // find returns the entry of the instance in dir, or of the selected one if dir is empty, and the state that has it.
@@ -75,6 +82,8 @@ func (h *Host) find(ctx context.Context, dir string) (*state, *entry, error) {
 		if e := s.entries[dir]; e != nil {
 			return s, e, nil
 		}
+		// This changes the inputs, so the next call of latest reads dir. The loop repeats only if other callers have meanwhile
+		// displaced dir from the bounded list of requested directories.
 		h.follow(dir)
 	}
 }
@@ -107,57 +116,60 @@ func isDestroyed(dir string) bool {
 
 // OpenInstances returns the instances of this agent as their files describe them now, with the one that the settings select first. The
 // caller must close them. A host without Postfix has none. The error, which may accompany some instances, says why the configuration of
-// others is not known. hasMore is true if the scope has left out an instance.
+// others is not known. hasUnused is true if the scope InUse has left out an instance.
 //
 // mirrors has the raft table of each mirror, by its type:path.
-func (h *Host) OpenInstances(ctx context.Context, scope Scope, mirrors map[string]string) (instances []*Instance, hasMore bool, err error) {
+func (h *Host) OpenInstances(ctx context.Context, scope Scope, mirrors map[string]string) (instances []*Instance, hasUnused bool, err error) {
 	s, err := h.renew(ctx, retryAtOnce)
 	if err != nil {
 		return nil, false, err
 	}
-	entries, hasMore := s.inScope(scope, mirrors)
+	entries, hasUnused := s.inScope(scope, mirrors)
 	var faults []error
 	for _, e := range entries {
-		if e.present.config == nil {
+		if !e.onDisk.isKnown() {
 			faults = append(faults, e.fault())
 			continue
 		}
-		instances = append(instances, s.newInstance(e.present, mirrors))
+		instances = append(instances, s.newInstance(e.onDisk, mirrors))
 	}
-	return instances, hasMore, errors.Join(faults...)
+	return instances, hasUnused, errors.Join(faults...)
 }
 
 // LastGood is like OpenInstances, but returns the last good snapshots as of the latest renewal. The error also has the faults of the
 // instances that it returns. An instance keeps its Config until its snapshot or the settings change.
-func (h *Host) LastGood(ctx context.Context, scope Scope, mirrors map[string]string) (instances []*Instance, hasMore bool, err error) {
+func (h *Host) LastGood(ctx context.Context, scope Scope, mirrors map[string]string) (instances []*Instance, hasUnused bool, err error) {
 	s, err := h.latest(ctx)
 	if err != nil {
 		return nil, false, err
 	}
-	entries, hasMore := s.inScope(scope, mirrors)
+	entries, hasUnused := s.inScope(scope, mirrors)
 	var faults []error
 	for _, e := range entries {
-		if e.best.config != nil {
-			instances = append(instances, s.newInstance(e.best, mirrors))
+		if e.working.isKnown() {
+			instances = append(instances, s.newInstance(e.working, mirrors))
 		}
 		faults = append(faults, e.fault())
 	}
-	return instances, hasMore, errors.Join(faults...)
+	return instances, hasUnused, errors.Join(faults...)
 }
 
-// inScope returns the entries of this agent's instances. See OpenInstances for the arguments and hasMore.
-func (s *state) inScope(scope Scope, mirrors map[string]string) (entries []*entry, hasMore bool) {
+// inScope returns the entries of this agent's instances that a scope selects, and whether it has left one out.
+func (s *state) inScope(scope Scope, mirrors map[string]string) (entries []*entry, hasUnused bool) {
 	for _, dir := range s.own {
 		e := s.entries[dir]
-		switch {
-		case e.isAbsent:
-		case scope == All || e.reading.Best() == nil || s.isInUse(e, mirrors):
+		if e.isAbsent {
+			continue
+		}
+		// An instance whose files have never been readable may use postraft too.
+		isSelected := scope == All || e.reading.Best() == nil || s.isInUse(e, mirrors)
+		if isSelected {
 			entries = append(entries, e)
-		default:
-			hasMore = true
+		} else {
+			hasUnused = true
 		}
 	}
-	return entries, hasMore
+	return entries, hasUnused
 }
 
 // OpenRaftUsers returns the instances that use raft tables, or the mirrors with the given type:path.
@@ -180,7 +192,10 @@ func (h *Host) Directories(ctx context.Context) []string {
 		return nil
 	}
 	dirs := slices.Concat(s.own, []string{s.defaultDir}, s.entries[s.defaultDir].secondaries())
-	dirs = slices.DeleteFunc(dirs, func(dir string) bool { return dir == s.defaultDir && !s.isChosen(dir) && s.entries[dir].isAbsent })
+	hasDefaultInstance := s.isChosen(s.defaultDir) || !s.entries[s.defaultDir].isAbsent
+	if !hasDefaultInstance {
+		dirs = slices.DeleteFunc(dirs, func(dir string) bool { return dir == s.defaultDir })
+	}
 	slices.Sort(dirs)
 	return slices.Compact(dirs)
 }

@@ -16,7 +16,8 @@ import (
 	"postraft/ops/internal/postfix"
 )
 
-// A renewal retries a fault that can go away without a change of a file, such as an interface that is down, if it is this old.
+// Some faults can go away without a change of a file, such as a network interface that is down. These are the ages at which a renewal
+// tries such an instance again.
 const (
 	retryAtOnce      time.Duration = 0
 	retryAfterAWhile time.Duration = 20 * time.Second
@@ -54,6 +55,7 @@ func (h *Host) current() (inputs, *state) {
 
 // renew brings the state up to date and returns it. It fails only if ctx ends.
 func (h *Host) renew(ctx context.Context, retryAge time.Duration) (*state, error) {
+	// renewalCh is a lock for which a caller can stop waiting when ctx ends. It is made here so that the zero Host is usable.
 	h.mu.Lock()
 	if h.renewalCh == nil {
 		h.renewalCh = make(chan struct{}, 1)
@@ -87,44 +89,68 @@ func nextState(ctx context.Context, in inputs, previous *state, retryAge time.Du
 	if previous == nil {
 		previous = &state{}
 	}
-	next := &state{inputs: in, defaultDir: previous.defaultDir, entries: map[string]*entry{}}
-	hasNewSettings := previous.settingsRevision != in.settingsRevision
-	if next.defaultDir == "" || hasNewSettings {
-		next.defaultDir = filepath.Clean(defaultConfigDir(ctx))
+	r := &renewal{
+		previous:       previous,
+		next:           &state{inputs: in, defaultDir: previous.defaultDir, entries: map[string]*entry{}},
+		retryAge:       retryAge,
+		hasNewSettings: previous.settingsRevision != in.settingsRevision,
 	}
-	visit := func(dir string) *entry {
-		old := previous.entries[dir]
-		switch {
-		case next.entries[dir] != nil:
-		case old == nil || hasNewSettings:
-			next.entries[dir] = in.firstEntry(ctx, dir, old)
-		default:
-			next.entries[dir] = in.nextEntry(ctx, old, retryAge)
-		}
-		return next.entries[dir]
+	if r.next.defaultDir == "" || r.hasNewSettings {
+		r.next.defaultDir = filepath.Clean(defaultConfigDir(ctx))
+	}
+	r.next.own = r.ownDirs(ctx)
+	for _, dir := range in.requested {
+		r.read(ctx, dir)
+	}
+	return r.next
+}
+
+// A renewal builds one state from the previous one.
+type renewal struct {
+	previous       *state
+	next           *state
+	retryAge       time.Duration
+	hasNewSettings bool
+}
+
+// read adds the entry for a directory to the next state, unless that has it already, and returns it.
+func (r *renewal) read(ctx context.Context, dir string) *entry {
+	if e := r.next.entries[dir]; e != nil {
+		return e
+	}
+	old := r.previous.entries[dir]
+	if old == nil || r.hasNewSettings {
+		r.next.entries[dir] = r.next.reloadEntry(ctx, dir, old)
+	} else {
+		r.next.entries[dir] = r.next.nextEntry(ctx, old, r.retryAge)
+	}
+	return r.next.entries[dir]
+}
+
+// ownDirs reads the instances of this agent, and returns their directories: the one in the settings, those whose front end has connected,
+// the default one, and those that any of these lists in multi_instance_directories.
+func (r *renewal) ownDirs(ctx context.Context) []string {
+	configured := r.next.settings.ConfigDir
+	queue := slices.Sorted(maps.Keys(r.next.frontEnds))
+	if configured != "" {
+		queue = slices.Insert(queue, 0, configured)
+	}
+	// A default instance that is unrelated to the configured one may belong to another agent.
+	secondaries := r.read(ctx, r.next.defaultDir).secondaries()
+	if configured == "" || slices.Contains(secondaries, configured) {
+		queue = append(queue, r.next.defaultDir)
 	}
 
-	candidates := slices.Sorted(maps.Keys(in.frontEnds))
-	if in.settings.ConfigDir != "" {
-		candidates = slices.Insert(candidates, 0, in.settings.ConfigDir)
-	}
-	// An unrelated default instance may belong to another agent.
-	managed := visit(next.defaultDir).secondaries()
-	if in.settings.ConfigDir == "" || slices.Contains(managed, in.settings.ConfigDir) {
-		candidates = append(candidates, next.defaultDir)
-	}
-	for len(candidates) > 0 {
-		dir := candidates[0]
-		candidates = candidates[1:]
-		if !slices.Contains(next.own, dir) {
-			next.own = append(next.own, dir)
-			candidates = append(candidates, visit(dir).secondaries()...)
+	var dirs []string
+	for len(queue) > 0 {
+		dir := queue[0]
+		queue = queue[1:]
+		if !slices.Contains(dirs, dir) {
+			dirs = append(dirs, dir)
+			queue = append(queue, r.read(ctx, dir).secondaries()...)
 		}
 	}
-	for _, dir := range in.requested {
-		visit(dir)
-	}
-	return next
+	return dirs
 }
 
 // defaultConfigDir returns the directory that Postfix's commands use without the option -c.
@@ -146,6 +172,7 @@ func (in inputs) isInUse(e *entry, mirrors map[string]string) bool {
 	if in.isChosen(e.reading.Dir) {
 		return true
 	}
+	// Otherwise its files must mention a raft table, a mirror, or a table that the agent serves under an alias.
 	markers := slices.Concat([]string{dict.RaftType}, slices.Collect(maps.Keys(mirrors)), slices.Collect(maps.Keys(in.settings.Aliases)))
 	best := e.reading.Best()
 	return best != nil && slices.ContainsFunc(markers, best.Contain)

@@ -1,5 +1,8 @@
 package mta
 
+// This file keeps a Host up to date in the background. When an edit leaves a fault in main.cf or master.cf, the agent continues with the
+// last good version of the files and warns about it. That version is saved in the data directory, so that it survives a restart.
+
 import (
 	"cmp"
 	"context"
@@ -19,7 +22,7 @@ const defaultPollInterval = time.Second
 // Run renews the snapshots when their files change, until ctx ends. It saves the good ones in the data directory, and keeps a warning for
 // each instance of this agent whose files have a fault.
 func (h *Host) Run(ctx context.Context, warnings *task.Warnings) {
-	var handled *state
+	var handled *state // the latest state that has been both reported and saved
 	var reported map[task.Failure]error
 	task.Every(ctx, cmp.Or(h.PollInterval, defaultPollInterval), func() {
 		s, err := h.renew(ctx, retryAfterAWhile)
@@ -28,6 +31,7 @@ func (h *Host) Run(ctx context.Context, warnings *task.Warnings) {
 		}
 
 		failures := s.failures()
+		// Reporting a nil cause clears the warning of a fault that is gone.
 		for failure := range reported {
 			warnings.Report(failure, failures[failure])
 		}
@@ -61,8 +65,10 @@ func (s *state) failures() map[task.Failure]error {
 	failures := map[task.Failure]error{}
 	for _, dir := range s.own {
 		e := s.entries[dir]
-		// Without a front end, only the setting can show the agent an instance that it serves.
-		isExpected := !e.isAbsent || dir == s.settings.ConfigDir && s.settings.OwnSockets
+		// A host without Postfix is normal. But an agent that serves Postfix on its own sockets has been told where the files are,
+		// so their absence is a fault.
+		mustExist := s.settings.OwnSockets && dir == s.settings.ConfigDir
+		isExpected := !e.isAbsent || mustExist
 		if e.reading.Fault != nil && isExpected && s.isInUse(e, nil) {
 			failures[task.Failure{Setting: "postfix_config", Effect: e.effect()}] = e.advice()
 		}
@@ -74,7 +80,7 @@ func (s *state) failures() map[task.Failure]error {
 func (e *entry) effect() string {
 	subject := "the configuration of Postfix in " + e.reading.Dir
 	switch {
-	case e.best.config == nil:
+	case !e.working.isKnown():
 		return subject + " is not known, so changes are not checked against it, stale tables reject new recipients, " +
 			"and the standby cannot answer for it"
 	case e.reading.LastGood == nil:

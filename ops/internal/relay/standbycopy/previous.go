@@ -46,12 +46,13 @@ func readPrevious(dataDir string) *previousCopy {
 	return previous
 }
 
-// successor returns the copy to write for the agent's current settings and tables, or nil if the file must stay as it is.
+// successor returns the copy to write for the agent's current settings and tables, or nil if the file must stay as it is. It updates p:
+// the rules are merged, and a copy that it returns becomes the previous one.
 func (p *previousCopy) successor(current standby.Copy, isLookedUp func(table string) bool) *standby.Copy {
 	// The agent may learn of a Postfix instance only when its front end connects. Until then, the rule of that instance stays, and
-	// so do the block lists that it may use, which look like caches.
+	// so do all tables of the previous copy, because isLookedUp cannot know which of them that instance uses.
 	maps.Copy(p.rules, current.Rules)
-	knowsAllInstances := len(current.Rules) == len(p.rules)
+	knowsAllInstances := len(current.Rules) == len(p.rules) // The merge has kept no rule that current lacks.
 	next := &standby.Copy{Settings: current.Settings, Confirmed: current.Confirmed}
 	next.Rules = maps.Clone(p.rules)
 	next.State = standby.Select(current.State, func(table string) bool {
@@ -61,7 +62,7 @@ func (p *previousCopy) successor(current standby.Copy, isLookedUp func(table str
 	if p.isBetterThan(next) {
 		return nil
 	}
-	p.index = 0
+	p.index = 0 // From now on, isBetterThan is false.
 	if next.Confirmed.IsZero() {
 		next.Confirmed = p.confirmed
 	}
