@@ -200,9 +200,9 @@ func (a *agent) waitForCatchUp(ctx context.Context) <-chan struct{} {
 	doneCh := make(chan struct{})
 	a.tasks.Go(func() {
 		defer close(doneCh)
-		catchUpCtx, cancel := context.WithTimeout(ctx, catchUpTimeout)
+		ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 		defer cancel()
-		if err := a.node.WaitReady(catchUpCtx); err != nil {
+		if err := a.node.WaitReady(ctx); err != nil {
 			a.log.Info("this node has not caught up yet", "err", err)
 		}
 		if len(a.settings.proxymapSockets) > 0 {

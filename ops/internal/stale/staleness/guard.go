@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"postraft/cluster"
+	"postraft/dict"
 	"postraft/dict/fallback"
 	"postraft/dict/stale"
 	"postraft/fsm"
@@ -142,6 +143,9 @@ func (g *Guard) CheckMiss(instance string, miss stale.Miss) error {
 		}
 		if state, isStale := g.causeOf(miss.RaftTable); isStale {
 			g.searches.add(state)
+			if current.byDir == nil {
+				return fmt.Errorf("%s; the agent has yet to read main.cf: %w", state, dict.ErrRetry)
+			}
 		}
 	}
 

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"postraft/cluster"
+	"postraft/dict"
 	"postraft/dict/stale"
 	"postraft/dict/testkit"
 	"postraft/fsm"
@@ -141,6 +142,18 @@ func TestGuard_TransientStall(t *testing.T) {
 	if len(status.StaleTables) != 1 || len(status.Warnings) > 0 || !strings.Contains(fmt.Sprint(status.Notes), "catching up: aliases") {
 		t.Errorf("stale tables %v, warnings %q, notes %q", status.StaleTables, status.Warnings, status.Notes)
 	}
+}
+
+// TestGuard_BeforeFirstPlan ensures that a stale table rejects nobody while the agent has yet to read main.cf.
+func TestGuard_BeforeFirstPlan(t *testing.T) {
+	t.Parallel()
+	r := &relay{Node: opstest.NewNode(t, nil)}
+	r.guard = staleness.New(staleness.Config{
+		Node:   r,
+		Stalls: func() []api.StaleTable { return []api.StaleTable{{Table: "recipients"}} },
+		Policy: func() staleness.Policy { return staleness.Defer },
+	})
+	r.expect(t, "recipients", "@relay.test", dict.ErrRetry)
 }
 
 // TestGuard_LockedOut ensures that a node which knows that it lacks changes answers harmless misses only in tables whose uses it knows.

@@ -31,7 +31,7 @@ const (
 	pauseFactor = 20
 
 	// prepareTimeout limits how long the first lookups of an instance wait for its plan. They wait longer after a start of the agent,
-	// because there is no earlier plan to defer unknown recipients with.
+	// because every miss in a stale table is deferred until there is a first plan.
 	prepareTimeout      = time.Second
 	firstPrepareTimeout = 10 * time.Second
 
