@@ -1,6 +1,8 @@
 package lint
 
-// This file finds the keys that never match. A key is reported only if no use of its table, on any relay, can look it up.
+// This file finds the keys that Postfix never looks up, such as "*@example.com" in virtual_alias_maps, where the catch-all is written
+// "@example.com". Which keys work depends on the use of the table: the parameter or restriction that names it. A table can have several
+// uses on several relays (Site.Uses), and a key is reported only if it works in none of them.
 
 import (
 	"fmt"
@@ -56,7 +58,7 @@ func (c *Checker) keyFlaw(e model.Entry, u model.Use) flaw {
 		return flaw{}
 	}
 	if u.Role == catalog.LocalAliases {
-		return paddingFlaw(e.Key)
+		return paddingFlaw(e.Key) // The keys of aliases(5) have a syntax of their own, which the other checks do not know.
 	}
 	if found := paddingFlaw(e.Key); found.exists() {
 		return found
@@ -202,47 +204,70 @@ func (c *Checker) domainKeyFlaw(e model.Entry, u model.Use) flaw {
 	}
 }
 
-// accessKeyFlaw checks a key of an access(5) table.
+// accessFeature is the name of access(5) tables in parent_domain_matches_subdomains.
+const accessFeature = "smtpd_access_maps"
+
+// accessKeyFlaw checks a key of an access(5) table. The restriction that uses the table decides what is looked up.
 func (c *Checker) accessKeyFlaw(e model.Entry, u model.Use) flaw {
-	const feature = "smtpd_access_maps"
 	switch u.Restriction {
 	case "check_sender_access", "check_recipient_access":
-		if e.Key == strings.ToLower(u.Service.Value("smtpd_null_access_lookup_key")) {
-			return flaw{}
-		}
-		if _, isNetwork := model.FirstAddressOf(e.Key); isNetwork && !strings.HasSuffix(e.Key, "]") {
-			return flaw{why: u.Restriction + " looks up mail addresses, not clients", hint: "put it into a table of clients, of the type cidr"}
-		}
+		return c.mailAccessKeyFlaw(e, u)
 	case "check_client_access", "check_reverse_client_hostname_access":
-		if strings.Contains(e.Key, "@") {
-			return flaw{why: u.Restriction + " looks up hosts, not mail addresses", hint: "put it into a table of senders"}
-		}
-		found := networkKeyFlaw(e.Key)
-		if found.exists() {
-			return found
-		}
+		return c.clientAccessKeyFlaw(e, u)
 	default:
-		if u.Keys == catalog.HostKeys && strings.Contains(e.Key, "/") {
-			return networkKeyFlaw(e.Key)
-		}
-		if u.Keys == catalog.HostKeys && strings.HasPrefix(e.Key, "@") {
-			return c.patternKeyFlaw(e, u, feature)
-		}
-		// Otherwise, a HELO name or a login can be any text.
-		if !strings.HasPrefix(e.Key, "*.") || strings.Count(e.Key, "*") > 1 {
-			return flaw{}
-		}
+		return c.otherAccessKeyFlaw(e, u)
 	}
+}
+
+// mailAccessKeyFlaw checks a key of an access table for senders or recipients.
+func (c *Checker) mailAccessKeyFlaw(e model.Entry, u model.Use) flaw {
+	if e.Key == strings.ToLower(u.Service.Value("smtpd_null_access_lookup_key")) {
+		return flaw{}
+	}
+	// A literal such as [192.0.2.1] can be the domain of a mail address.
+	if _, isNetwork := model.FirstAddressOf(e.Key); isNetwork && !strings.HasSuffix(e.Key, "]") {
+		return flaw{why: u.Restriction + " looks up mail addresses, not clients", hint: "put it into a table of clients, of the type cidr"}
+	}
+	return c.accessPatternFlaw(e, u)
+}
+
+// clientAccessKeyFlaw checks a key of an access table for clients.
+func (c *Checker) clientAccessKeyFlaw(e model.Entry, u model.Use) flaw {
+	if strings.Contains(e.Key, "@") {
+		return flaw{why: u.Restriction + " looks up hosts, not mail addresses", hint: "put it into a table of senders"}
+	}
+	if found := networkKeyFlaw(e.Key); found.exists() {
+		return found
+	}
+	return c.accessPatternFlaw(e, u)
+}
+
+// otherAccessKeyFlaw checks a key of any other access table. A HELO name or a login can be any text, so only evident mistakes count.
+func (c *Checker) otherAccessKeyFlaw(e model.Entry, u model.Use) flaw {
+	isForHosts := u.Keys == catalog.HostKeys
+	isSubdomainWildcard := strings.HasPrefix(e.Key, "*.") && strings.Count(e.Key, "*") == 1
+	switch {
+	case isForHosts && strings.Contains(e.Key, "/"):
+		return networkKeyFlaw(e.Key)
+	case isForHosts && strings.HasPrefix(e.Key, "@"), isSubdomainWildcard:
+		return c.patternKeyFlaw(e, u, accessFeature)
+	default:
+		return flaw{}
+	}
+}
+
+// accessPatternFlaw is patternKeyFlaw for an access table, which unlike transport(5) has no key "*".
+func (c *Checker) accessPatternFlaw(e model.Entry, u model.Use) flaw {
 	if e.Key == "*" {
 		return wildcardFlaw("put the action into the restriction list in main.cf")
 	}
-	return c.patternKeyFlaw(e, u, feature)
+	return c.patternKeyFlaw(e, u, accessFeature)
 }
 
 // patternKeyFlaw checks a key of a table in which a domain can stand for its addresses and subdomains. feature is the name
 // of such tables in parent_domain_matches_subdomains.
 func (c *Checker) patternKeyFlaw(e model.Entry, u model.Use, feature string) flaw {
-	domain := strings.TrimPrefix(e.Key, "*")
+	domain, startsWithStar := strings.CutPrefix(e.Key, "*")
 	if strings.HasPrefix(domain, "@") && !strings.Contains(domain, "*") {
 		return flaw{why: "this table takes a whole domain without @ or *", hint: "write " + findings.Shorten(domain[1:])}
 	}
@@ -255,9 +280,9 @@ func (c *Checker) patternKeyFlaw(e model.Entry, u model.Use, feature string) fla
 
 	matchesParents := hasWord(u.Service, "parent_domain_matches_subdomains", feature)
 	switch {
-	case domain != e.Key && matchesParents:
+	case startsWithStar && matchesParents:
 		return wildcardFlaw("write " + findings.Shorten(domain[1:]) + ", which includes its subdomains")
-	case domain != e.Key:
+	case startsWithStar:
 		return wildcardFlaw("write " + findings.Shorten(domain))
 	case matchesParents && !c.HasKey(e.Table, domain[1:]):
 		// Many lists have both forms, so that they work with either setting.

@@ -132,7 +132,7 @@ func (g *Guard) CheckMiss(instance string, miss stale.Miss) error {
 		return nil
 	}
 	current := g.plans.Load()
-	plan := current.of(instance)
+	plan := current.findOrEmpty(instance)
 
 	if miss.RaftTable != "" {
 		// The rule cannot tell whether a miss is harmless in a table whose uses it does not know.

@@ -16,9 +16,15 @@ import (
 	"postraft/ops/internal/stale/stalerule"
 )
 
-// This file keeps a plan, which is a rule with its limits, for each Postfix instance of the host. One goroutine derives the plans from
-// the last good snapshots, and publishes them atomically. So an instance whose files become broken or unreadable keeps its plan, as its
-// daemons keep their settings.
+// While a raft table is stale, a missing key may only be missing on this node. This file keeps, for each Postfix instance of the host,
+// what is needed to answer such a lookup. Its terms are:
+//
+//   - The policy is the operator's setting: whether unknown recipients are deferred or rejected while a table is stale.
+//   - A rule says which misses to defer in one instance, such as the last lookup before smtpd(8) would reject a recipient.
+//   - A plan is a rule together with what is known about it, such as the tables that it covers.
+//
+// One goroutine derives the plans from the last good version of each instance's configuration, and publishes them atomically. So an
+// instance whose files become broken or unreadable keeps its plan, as its daemons keep their settings.
 
 // OwnSockets stands for the instance that uses the agent's own sockets. Its requests do not say which one that is, so it is assumed
 // to be the one that the agent's settings select.
@@ -66,8 +72,8 @@ func (p *plans) dirOf(instance string) string {
 	return filepath.Clean(instance)
 }
 
-// of returns the plan of an instance. If there is none, the result defers nothing and covers no table.
-func (p *plans) of(instance string) *stalerule.Plan {
+// findOrEmpty is like find, but returns a plan that defers nothing and covers no table instead of nil.
+func (p *plans) findOrEmpty(instance string) *stalerule.Plan {
 	if plan := p.find(instance); plan != nil {
 		return plan
 	}
@@ -185,23 +191,40 @@ func (g *Guard) refresh(ctx context.Context, clients []string) {
 		return
 	}
 
-	hasSameSettings := next.policy == previous.policy && maps.Equal(next.mirrors, previous.mirrors) &&
-		slices.Equal(next.patternTables, previous.patternTables) && maps.Equal(next.copies, previous.copies)
 	for _, instance := range instances {
 		dir := instance.Config.Dir()
 		if next.selected == "" {
-			next.selected = dir
+			next.selected = dir // LastGood returns the selected instance first.
 		}
 		next.setups[dir] = instance.Setup
-		next.byDir[dir] = previous.byDir[dir]
-		if !hasSameSettings || instance.Config != previous.setups[dir].Config {
-			if plan := next.derive(instance); !reflect.DeepEqual(plan, previous.byDir[dir]) {
-				next.byDir[dir] = plan
-			}
-		}
+		next.byDir[dir] = next.reuseOrDerive(instance, previous)
 		instance.Close()
 	}
 	g.plans.Store(next)
+}
+
+// reuseOrDerive returns the plan of an instance. That is the previous pointer unless the content differs, because the callers of Rules
+// detect a change by comparing pointers.
+func (p *plans) reuseOrDerive(instance *mta.Instance, previous *plans) *stalerule.Plan {
+	dir := instance.Config.Dir()
+	old := previous.byDir[dir]
+	// The host keeps a Config for as long as its files are unchanged.
+	if p.hasSameInputs(previous) && instance.Config == previous.setups[dir].Config {
+		return old
+	}
+	plan := p.derive(instance)
+	if reflect.DeepEqual(plan, old) {
+		return old
+	}
+	return plan
+}
+
+// hasSameInputs reports whether the inputs that all instances share are equal.
+func (p *plans) hasSameInputs(other *plans) bool {
+	return p.policy == other.policy &&
+		maps.Equal(p.mirrors, other.mirrors) &&
+		maps.Equal(p.copies, other.copies) &&
+		slices.Equal(p.patternTables, other.patternTables)
 }
 
 // patternTables returns the names of the raft tables that hold rules instead of keys.
