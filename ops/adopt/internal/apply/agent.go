@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"maps"
 	"strings"
 
 	"postraft/ops/adopt/internal/diff"
@@ -16,84 +15,108 @@ import (
 	"postraft/ops/internal/relay/adopted"
 )
 
-// Postfix must never name a table that the agent does not provide yet, or no longer provides. So the agent gets its new settings in the
-// first stage of a migration, and loses its obsolete ones in the last stage of the way back.
+// This file has the stages that change the agent's configuration. A stage replaces some files, reloads a daemon, and verifies the result.
+//
+// Invariant: Postfix never names a table that the agent does not provide. So the agent gets its new settings before Postfix is switched to
+// raft tables, and loses its obsolete ones only after Postfix has been switched back.
+//
+// The stages also write the record, which is the file that says which raft table has replaced which original. The agent reads it too, and
+// warns if Postfix does not use the tables that it lists.
 
 // settingsHeader starts the file with the agent's settings.
 const settingsHeader = "# Written by postraft adopt for this relay. The agent adds these lists to those of its configuration file.\n"
 
-// addingStages returns the stage that provides what Postfix is going to need, if that is anything.
-func (r *Relay) addingStages(p *plan.Plan, c *diff.Change) []rollout.Stage {
+// stagesBeforePostfix returns the stage that provides what Postfix is going to need, or none if that is already in place.
+func (r *Relay) stagesBeforePostfix(p *plan.Plan, c *diff.Change) []rollout.Stage {
 	if p.IsWayBack() {
 		return nil
 	}
-	// The originals are on disk before any is replaced. The agent expects the raft tables only from the switch on.
+	files := rollout.Files{r.Host.RecordPath(): r.initialRecord(p, c).Bytes()}
+	if c.NeedsLagFilter(r.Host.Settings) {
+		files[r.lagFilterPath()] = []byte(lagfilter.FileContent)
+	}
+	verify := func(ctx context.Context) error { return r.verifyAgent(ctx, p) }
+
+	if changesSettings := len(c.AddedSettings)+len(c.RemovedSettings) > 0; changesSettings {
+		files[r.Host.Agent.SettingsFile()] = r.settingsAfter(c)
+		return []rollout.Stage{{Name: "configure the agent", Files: files, Reload: r.config.Agent.Reload, Verify: verify}}
+	}
+	if isOnDisk := r.disk.Has(files); isOnDisk {
+		return nil
+	}
+	return []rollout.Stage{{Name: "record the original tables", Files: files, Verify: verify}}
+}
+
+// initialRecord returns the record that is written before Postfix is changed, so that an interrupted migration can be reverted. In a first
+// migration its state is Started, because the agent would otherwise warn that Postfix does not use the raft tables yet.
+func (r *Relay) initialRecord(p *plan.Plan, c *diff.Change) *adopted.Record {
 	record := c.Record.Clone()
 	if !p.Live(r.Host.Agent.Status.Aliases).IsMigrated(p.Record) {
 		record.State = adopted.Started
 	}
-	stage := rollout.Stage{
-		Name:   "record the original tables",
-		Files:  r.lagFilterFile(c),
-		Verify: func(ctx context.Context) error { return r.verifyAgent(ctx, p) },
-	}
-	// The first stage removes no file, because Postfix may still need it.
-	maps.DeleteFunc(stage.Files, func(_ string, content []byte) bool { return content == nil })
-	stage.Files[r.Host.RecordPath()] = record.Bytes()
-
-	if len(c.AddedSettings)+len(c.RemovedSettings) > 0 {
-		path := r.Host.Agent.SettingsFile()
-		settings := cfedit.ParseMain([]byte(cmp.Or(string(r.disk.Original(path)), settingsHeader)))
-		for _, s := range c.RemovedSettings { // These are fallback copies, on which Postfix does not depend.
-			removeSetting(settings, s)
-		}
-		for _, s := range c.AddedSettings {
-			settings.AddMember(s.Name, s.Value)
-		}
-		stage.Files[path] = settings.Bytes()
-		stage.Name = "configure the agent"
-		stage.Reload = r.config.Agent.Reload
-	} else if r.disk.Has(stage.Files) {
-		return nil
-	}
-	return []rollout.Stage{stage}
+	return record
 }
 
-// removingStages returns the stages that remove what Postfix no longer needs, if that is anything.
-func (r *Relay) removingStages(p *plan.Plan, c *diff.Change) []rollout.Stage {
+// settingsAfter returns the new text of the file in which migrations keep the agent's settings.
+func (r *Relay) settingsAfter(c *diff.Change) []byte {
+	text := cmp.Or(string(r.disk.Original(r.Host.Agent.SettingsFile())), settingsHeader)
+	settings := cfedit.ParseMain([]byte(text))
+
+	// A migration removes only fallback copies. Postfix does not depend on those, so they can go this early.
+	for _, s := range c.RemovedSettings {
+		removeSetting(settings, s)
+	}
+	for _, s := range c.AddedSettings {
+		settings.AddMember(s.Name, s.Value)
+	}
+	return settings.Bytes()
+}
+
+// stagesAfterPostfix returns the stages that remove what Postfix no longer needs once a migration is reverted, or none if that is gone.
+func (r *Relay) stagesAfterPostfix(p *plan.Plan, c *diff.Change) []rollout.Stage {
 	if !p.IsWayBack() {
 		return nil
 	}
-	stage := rollout.Stage{Name: "remove what Postfix no longer needs", Files: r.lagFilterFile(c)}
-	for _, path := range r.Host.Agent.Files() {
-		settings := cfedit.ParseMain(r.disk.Original(path))
-		for _, s := range c.RemovedSettings {
-			removeSetting(settings, s)
-		}
-		text := settings.Bytes()
-		if path == r.Host.Agent.AdoptFile && string(text) == settingsHeader {
-			stage.Files[path] = nil // Nothing but the comment is left.
-		} else if !bytes.Equal(text, r.disk.Original(path)) {
-			stage.Files[path] = text
-		}
-	}
-	if len(c.RemovedSettings) == 0 && r.disk.Has(stage.Files) {
+	removal := rollout.Stage{Name: "remove what Postfix no longer needs", Files: r.filesAfterRemoval(c)}
+	if len(c.RemovedSettings) == 0 && r.disk.Has(removal.Files) {
 		return nil
 	}
-
-	if r.Host.Agent.Err == nil {
-		stage.Reload = r.config.Agent.Reload
+	if isAgentRunning := r.Host.Agent.Err == nil; isAgentRunning {
+		removal.Reload = r.config.Agent.Reload
 	}
 
-	// The record forgets a mirror only after the agent has. A run that follows an interrupted one would otherwise take that mirror for
-	// one of the operator's own, and leave it.
+	// A mirror leaves the record only after it has left the agent. After an interruption between the two, the next run would otherwise take
+	// it for one that the operator has set up, and keep it.
 	record := c.Record.Clone()
 	for _, m := range p.ObsoleteMirrors() {
 		delete(record.Mirrors, m.Target)
 	}
 	recording := rollout.Stage{Name: "record the removal", Files: rollout.Files{}}
 	r.addRecord(recording.Files, record)
-	return []rollout.Stage{stage, recording}
+	return []rollout.Stage{removal, recording}
+}
+
+// filesAfterRemoval returns the agent's files without the obsolete settings. As always in rollout.Files, a nil content deletes its file.
+func (r *Relay) filesAfterRemoval(c *diff.Change) rollout.Files {
+	files := rollout.Files{r.lagFilterPath(): nil}
+	if c.NeedsLagFilter(r.Host.Settings) {
+		files[r.lagFilterPath()] = []byte(lagfilter.FileContent)
+	}
+	for _, path := range r.Host.Agent.Files() {
+		before := r.disk.Original(path)
+		settings := cfedit.ParseMain(before)
+		for _, s := range c.RemovedSettings {
+			removeSetting(settings, s)
+		}
+		after := settings.Bytes()
+		isOnlyHeaderLeft := path == r.Host.Agent.AdoptFile && string(after) == settingsHeader
+		if isOnlyHeaderLeft {
+			files[path] = nil
+		} else if !bytes.Equal(after, before) {
+			files[path] = after
+		}
+	}
+	return files
 }
 
 // removeSetting removes a setting from a file of the agent. The interval of a source goes with it, because the agent refuses it alone.
@@ -110,19 +133,18 @@ func removeSetting(file *cfedit.Main, s observe.AgentSetting) {
 	}
 }
 
-// lagFilterFile returns the file of package lagfilter as it should be after a change. It exists only while a setting names it.
-func (r *Relay) lagFilterFile(c *diff.Change) rollout.Files {
-	var content []byte
-	if c.NeedsLagFilter(r.Host.Settings) {
-		content = []byte(lagfilter.FileContent)
-	}
-	return rollout.Files{r.Host.Settings.Path(lagfilter.FileName): content}
+// lagFilterPath returns the path of the table with which local(8) and virtual(8) defer mail while a mirror lags. The file exists only
+// while Postfix's configuration names it.
+func (r *Relay) lagFilterPath() string {
+	return r.Host.Settings.Path(lagfilter.FileName)
 }
 
-// addRecord adds the record to the files of a stage. A relay that was never migrated needs none to say that it has left.
+// addRecord adds the record to the files of a stage. Reverting a relay that was never migrated creates no record.
 func (r *Relay) addRecord(files rollout.Files, record *adopted.Record) {
 	path := r.Host.RecordPath()
-	if record.State != adopted.Left || r.disk.Original(path) != nil || r.Host.HasLostRecord {
+	isReverted := record.State == adopted.Left
+	wasMigrated := r.disk.Original(path) != nil || r.Host.HasLostRecord
+	if !isReverted || wasMigrated {
 		files[path] = record.Bytes()
 	}
 }

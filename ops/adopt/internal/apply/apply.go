@@ -15,8 +15,15 @@ import (
 	"postraft/ops/internal/relay/adopted"
 )
 
-// This file runs the stages, and turns their result into an outcome for the operator. agent.go and postfix.go say what each stage is.
-// Whatever happens, the record on disk afterwards agrees with the configuration, so that the agent raises no false alarm.
+// This file carries out a migration or its reversal, and turns the result into an outcome for the operator. The work is a series of stages,
+// each of which replaces some files, reloads a daemon, and verifies the result:
+//
+//  1. The agent gets what Postfix is going to need (agent.go).
+//  2. Postfix is switched (postfix.go).
+//  3. The agent loses what Postfix no longer needs (agent.go).
+//
+// If a stage fails, all are undone. Whatever happens, the record of the migration on disk afterwards agrees with the configuration, so that
+// the agent raises no false alarm.
 
 // An Outcome is the result of Relay.Apply.
 type Outcome struct {
@@ -85,13 +92,15 @@ func (r *Relay) reconfigure(ctx context.Context, p *plan.Plan, c *diff.Change) (
 		return nil, err
 	}
 
-	stages := slices.Concat(r.addingStages(p, c), postfixStages, r.removingStages(p, c))
+	stages := slices.Concat(r.stagesBeforePostfix(p, c), postfixStages, r.stagesAfterPostfix(p, c))
 	err = rollout.Run(ctx, r.disk, stages, r.config.OnStage)
 	outcome := &Outcome{
 		Changed:  r.disk.IsChanged(),
 		Verified: isRunning,
 		Backups:  append([]string{}, r.disk.Backups()...), // JSON shows this as [] instead of null.
 	}
+	// ErrBusy means that Postfix is switched, but that old sessions still use the previous tables. After a migration that is harmless.
+	// After its reversal those sessions still need the agent, so the command must not report success.
 	switch {
 	case errors.Is(err, rollout.ErrBusy) && p.IsWayBack():
 		return nil, api.Errorf(api.Retry, "%v", err).
@@ -117,12 +126,14 @@ func (r *Relay) askForCheck(ctx context.Context) {
 	}
 }
 
-// recordRollback records that a first migration was undone. If the agent has seen its record, it would otherwise report that as lost.
+// recordRollback completes the rollback of a first migration, which has deleted the record again. If the agent has seen that record in the
+// meantime, it would report it as lost. A record which says that the relay is not migrated prevents that.
 func (r *Relay) recordRollback(ctx context.Context) error {
 	path := r.Host.RecordPath()
 	if _, err := os.Stat(path); err == nil || r.Host.HasLostRecord {
 		return nil
 	}
+	// The agent may be reading the deleted record right now. After a check of its own, it has finished that and saved what it saw.
 	r.askForCheck(context.WithoutCancel(ctx))
 	if !r.Host.AgentHasSeenMigration() {
 		return nil

@@ -18,6 +18,9 @@ import (
 // A table with the right content is of no use if the running Postfix cannot reach it, for example because proxymap(8) denies it, or the
 // front end cannot connect to the agent. So each stage ends with lookups under the names that main.cf has, or is about to get. The
 // content was compared before, so a sample is enough to show that each name leads to the right table.
+//
+// For hash:/etc/postfix/virtual, the name is proxy:raft:virtual, or that of its mirror (a local file that the agent keeps current). When the
+// migration is reverted, only proxied originals are tested here, because the others were tested as they were written.
 
 const (
 	// probeTable shows that proxymap(8) answers, even if Postfix uses no raft table.
@@ -26,7 +29,8 @@ const (
 	// settleTimeout is how long a verification is repeated. Others may be changing the tables.
 	settleTimeout = 5 * time.Second
 
-	liveKeys = 1000 // size of the sample
+	// sampleSize is about how many keys of each table are looked up.
+	sampleSize = 1000
 )
 
 // verifyPrepared is like verifyLookups, but also fails unless the proxymap service still serves tables besides raft tables.
@@ -83,25 +87,42 @@ func liveNames(p *plan.Plan, t *plan.Table) []string {
 
 // liveName returns the name to verify for one use, or "" if there is none.
 func liveName(p *plan.Plan, t *plan.Table, u *plan.Use) string {
-	switch {
-	case t.SkipsEntries || u.IsCache:
+	if hasNoKnownEntries := t.SkipsEntries || u.IsCache; hasNoKnownEntries {
 		return ""
-	case p.IsWayBack() && u.Proxied:
-		return "proxy:" + t.Name.String()
-	case p.IsWayBack():
-		return "" // Postfix opens the file itself, as the export has done.
-	case strings.HasPrefix(u.UpgradedName, observe.RaftPrefix):
+	}
+	if p.IsWayBack() {
+		return proxiedOriginalName(t, u)
+	}
+	if wasMigratedEarlier := t.MigratedTo != "" || t.Name.Type == dict.RaftType; wasMigratedEarlier {
+		return earlierMigrationName(t, u)
+	}
+	if isReplaced := t.RaftTable != "" && u.StaysBecause == ""; isReplaced {
+		return p.NameIn(t, u)
+	}
+	return ""
+}
+
+// proxiedOriginalName returns the name of an original table if Postfix reads it through proxymap(8), and otherwise "".
+func proxiedOriginalName(t *plan.Table, u *plan.Use) string {
+	if !u.Proxied {
+		return ""
+	}
+	return "proxy:" + t.Name.String()
+}
+
+// earlierMigrationName returns the name for a use of a table that is already a raft table or a mirror. This run may change the one into
+// the other.
+func earlierMigrationName(t *plan.Table, u *plan.Use) string {
+	becomesRaftTable := strings.HasPrefix(u.UpgradedName, observe.RaftPrefix)
+	switch {
+	case becomesRaftTable:
 		return u.UpgradedName
 	case u.UpgradedName != "":
-		return t.Mirror
+		return t.Mirror // UpgradedName may be a list, with a stamp before the mirror.
 	case t.Name.Type == dict.RaftType:
 		return observe.RaftPrefix + t.MigratedTo
-	case t.MigratedTo != "":
-		return t.Name.String()
-	case t.RaftTable != "" && u.StaysBecause == "":
-		return p.NameIn(t, u)
 	default:
-		return ""
+		return t.Name.String()
 	}
 }
 
@@ -131,19 +152,20 @@ func (r *Relay) verifyName(ctx context.Context, p *plan.Plan, t *plan.Table, nam
 func (r *Relay) sampleOf(ctx context.Context, t *plan.Table) (*load.Source, error) {
 	if t.Source != nil {
 		sample := *t.Source
+		// The comparison of a table on a server fails if no key is found. That rule was applied to its content, and is not needed again.
 		sample.Kind = load.SourceText
 		sample.ExtraKeys = nil
-		sample.SkipKeys = sample.Entries / liveKeys
+		sample.SkipKeys = sample.Entries / sampleSize
 		return &sample, nil
 	}
 
-	// Postfix was already using this table, so it has not been loaded.
+	// Postfix was already using this raft table, so it has not been loaded. The sample has no entries, and only its first keys as test keys.
 	sample := &load.Source{
 		Aliases: t.IsAliasTable(),
 		All:     func(func(key, value []byte) bool) {},
 	}
 	err := r.config.Agent.Entries(ctx, t.AnsweredBy(), nil, func(key, _ []byte) error {
-		if len(sample.ExtraKeys) < liveKeys {
+		if len(sample.ExtraKeys) < sampleSize {
 			sample.ExtraKeys = append(sample.ExtraKeys, string(key))
 		}
 		return nil

@@ -3,7 +3,6 @@ package apply
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -13,9 +12,18 @@ import (
 	"postraft/ops/adopt/internal/rollout"
 )
 
-// Postfix's processes keep the configuration with which they have started, and an SMTP session can last minutes. While Postfix runs,
-// it is therefore changed in up to three stages, each of which suits the processes of the stage before it. A Postfix that is stopped
-// gets its final configuration at once.
+// This file has the stages that change main.cf and master.cf. Postfix's processes keep the configuration with which they have started, and
+// an SMTP session can last minutes. So a running Postfix is changed in up to three stages, each of which suits the processes of the one before:
+//
+//	prepare   adds the front end (Change.Connect), which is postraft's proxymap(8), in the form for its test (Change.Trial);
+//	          proxy_read_maps temporarily approves both the old and the new tables
+//	switch    replaces the tables (Change.Tables), and drains Postfix: it waits until the old processes have exited
+//	finish    removes the temporary approvals, and after a reversal the front end (Change.Disconnect)
+//
+// If no running process can lose a table, nothing needs draining, and the last stage replaces the tables too. Undoing the stage that has
+// replaced them also drains, because new processes use the new tables by then.
+//
+// A Postfix that is stopped gets its final configuration at once.
 
 // postfixStages returns the stages that change main.cf and master.cf, and reports whether Postfix is running.
 func (r *Relay) postfixStages(ctx context.Context, p *plan.Plan, c *diff.Change) (stages []rollout.Stage, isRunning bool, err error) {
@@ -97,46 +105,62 @@ func (r *Relay) stagesWhileRunning(ctx context.Context, p *plan.Plan, c *diff.Ch
 }
 
 // removesTablesInUse reports whether processes that are running now may lose a table by a change. They keep the files that they
-// have opened, but not a proxied table.
+// have opened, but a proxied table stops working when its approval is withdrawn.
 func removesTablesInUse(p *plan.Plan, c *diff.Change) bool {
-	if p.Baseline.IsUnfinished() || p.LosesPrefix() || slices.ContainsFunc(p.Reversions, func(r plan.Reversion) bool { return r.Use.Proxied }) {
+	// An interrupted migration may have left processes with any of its tables.
+	if p.Baseline.IsUnfinished() {
+		return true
+	}
+	repairsProxiedTable := slices.ContainsFunc(p.Reversions, func(r plan.Reversion) bool { return r.Use.Proxied })
+	if repairsProxiedTable || p.LosesPrefix() {
 		return true
 	}
 	if p.IsWayBack() {
 		return len(c.Tables)+len(c.Disconnect) > 0
 	}
-	return slices.ContainsFunc(p.Tables, func(t *plan.Table) bool {
-		isUpgraded := slices.ContainsFunc(t.Uses, func(u *plan.Use) bool { return u.UpgradedName != "" })
-		return t.IsProxied() && (t.RaftTable != "" || isUpgraded)
-	})
+	return slices.ContainsFunc(p.Tables, replacesProxiedTable)
 }
 
-// temporaryApprovals returns the proxied tables that Postfix uses before or after the change.
+// replacesProxiedTable reports whether a table that Postfix reads through proxymap(8) gets another name.
+func replacesProxiedTable(t *plan.Table) bool {
+	isUpgraded := slices.ContainsFunc(t.Uses, func(u *plan.Use) bool { return u.UpgradedName != "" })
+	return t.IsProxied() && (t.RaftTable != "" || isUpgraded)
+}
+
+// temporaryApprovals returns the proxied tables that Postfix uses before or after the change, or that the verification looks up.
 func temporaryApprovals(p *plan.Plan) observe.Approvals {
-	approvals := maps.Clone(p.Baseline.TemporaryApprovals)
-	approvals.Add("proxy_read_maps", probeTable)
+	approvals := observe.Approvals{}
+	for param, tables := range p.Baseline.TemporaryApprovals { // These are from an interrupted migration.
+		approvals[param] = slices.Clone(tables)
+	}
+	approvals.Add("proxy_read_maps", probeTable) // The verification tests proxymap(8) itself with this.
 	for _, t := range p.Tables {
 		if p.GainsPrefix(t) {
-			approvals.Add("proxy_read_maps", "proxy:"+strings.ReplaceAll(t.Name.String(), "$", "$$"))
+			approvals.Add("proxy_read_maps", proxiedInMainCF(t.Name.String()))
 		}
 		for _, u := range t.Uses {
 			if t.AnsweredBy() != "" {
 				approvals.Add(u.ApprovalParam(), observe.RaftPrefix+t.AnsweredBy())
 			}
 			if t.RaftTable != "" && u.Proxied {
-				approvals.Add(u.ApprovalParam(), "proxy:"+strings.ReplaceAll(t.Name.String(), "$", "$$"))
+				approvals.Add(u.ApprovalParam(), proxiedInMainCF(t.Name.String()))
 			}
 		}
 	}
 	for _, prefix := range p.Record.Prefixes {
-		approvals.Add("proxy_read_maps", "proxy:"+strings.ReplaceAll(prefix.Table, "$", "$$"))
+		approvals.Add("proxy_read_maps", proxiedInMainCF(prefix.Table))
 	}
 	for _, r := range p.Reversions {
 		if r.Use.Proxied {
-			approvals.Add(r.Use.ApprovalParam(), "proxy:"+strings.ReplaceAll(r.Table.Name.String(), "$", "$$"))
+			approvals.Add(r.Use.ApprovalParam(), proxiedInMainCF(r.Table.Name.String()))
 		}
 	}
 	return approvals
+}
+
+// proxiedInMainCF returns a table with "proxy:" in front, and with each "$" escaped for main.cf.
+func proxiedInMainCF(table string) string {
+	return "proxy:" + strings.ReplaceAll(table, "$", "$$")
 }
 
 // earlyEdits returns the edits that give a delivery agent its own list of tables. They must be in effect before main.cf changes,

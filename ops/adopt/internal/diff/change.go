@@ -39,9 +39,9 @@ type Change struct {
 	RemovedSettings []observe.AgentSetting
 }
 
-// between returns the change that gives the parameters their wanted values. The caller adds the edits for new approvals and for the
+// newChange returns the change that gives the parameters their wanted values. The caller adds the edits for new approvals and for the
 // front end.
-func between(observed *observe.Settings, wanted *plan.Wanted) *Change {
+func newChange(observed *observe.Settings, wanted *plan.Wanted) *Change {
 	c := &Change{
 		Tables:          parameterEdits(observed, wanted.Values),
 		Record:          wanted.Record,

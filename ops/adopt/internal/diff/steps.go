@@ -14,24 +14,40 @@ import (
 	"postraft/ops/internal/relay/adopted"
 )
 
-// Steps presents a change to the operator: as the shell commands of a migration by hand, with notes and warnings. Package apply
-// carries out the same change by editing the files.
+// This file presents a Change to the operator as Steps, which are shell commands with notes and warnings:
+//
+//	FrontEnd   postconf -Me "proxymap/unix=proxymap unix - - n - 1 postraft_proxymap ..."
+//	Change     postconf -e "virtual_alias_maps = proxy:raft:virtual"
+//	Back       postconf -e "virtual_alias_maps = hash:/etc/postfix/virtual"
+//
+// The front end is postraft's replacement for proxymap(8). The record is a file beside main.cf that says which raft table has replaced
+// which original table. Three functions return steps:
+//
+//	ByHand     a migration whose commands the operator runs
+//	ForApply   a migration that package apply carries out; only these steps have FileEdits
+//	Back       the reversal of a migration; its commands are in Steps.Change, and Steps.Back is empty
+
+// notMigratedLine is the line of the record which says that the relay no longer uses postraft.
+const notMigratedLine = string(adopted.Left)
+
+// Steps are the commands, notes and warnings for one migration or its reversal. The JSON names are part of the output of adopt --json.
 type Steps struct {
-	FrontEnd   []string `json:"front_end"`   // add the front end to master.cf; empty if it is there
-	Change     []string `json:"change"`      // put the raft tables into main.cf and master.cf
+	FrontEnd   []string `json:"front_end"`   // commands that add the front end to master.cf; none if it is there
+	Change     []string `json:"change"`      // commands that replace the tables in main.cf and master.cf
 	PostraftCF []string `json:"postraft_cf"` // lines to add to postraft.cf
-	Verify     string   `json:"verify"`      // command that compares the answers through proxymap(8) after the change
-	Back       []string `json:"back"`        // undo FrontEnd and Change
+	Verify     string   `json:"verify"`      // the command that compares the answers through proxymap(8) afterwards
+	Back       []string `json:"back"`        // commands that undo FrontEnd and Change
 	Notes      []string `json:"notes"`
 
 	Warnings  []string `json:"warnings,omitempty"`   // what the operator should know before the change
-	Template  []string `json:"template,omitempty"`   // see TemplateLines; only if a file is marked as managed
+	Template  []string `json:"template,omitempty"`   // the new lines for the templates of a tool that manages the files
 	ListFiles []string `json:"list_files,omitempty"` // describes the plain list files, which stay local
 	FileEdits []string `json:"file_edits,omitempty"` // describes the edits of original files that are carried over
 	Pending   bool     `json:"pending"`              // the configuration is not completely migrated; set only for a preview
 
-	change    *Change                 // nil if there is no table to migrate by hand
-	carryOver *importer.OriginalEdits // nil unless the steps are from ForApply
+	// Package apply works from these instead of the commands.
+	edits         *Change                 // nil if there is no table to migrate by hand
+	originalEdits *importer.OriginalEdits // nil unless the steps are from ForApply
 }
 
 // newSteps returns steps without commands. Their lists are not nil, so that JSON shows them as [].
@@ -45,19 +61,20 @@ func newSteps() *Steps {
 	}
 }
 
-// ChangeOf returns the change behind some steps. It is no method, because Steps is also a type of the public package.
+// ChangeOf returns the edits from which the commands of some steps were made. Package adopt exports Steps as an alias, so a method would
+// make the internal type Change a part of its public API.
 func ChangeOf(s *Steps) *Change {
-	return s.change
+	return s.edits
 }
 
 // CarryOverOf returns the edits of original files that belong to some steps, or nil.
 func CarryOverOf(s *Steps) *importer.OriginalEdits {
-	return s.carryOver
+	return s.originalEdits
 }
 
 // IsEmpty reports whether the steps change neither the configuration nor a table that is already migrated.
 func (s *Steps) IsEmpty() bool {
-	if s.change != nil && len(s.change.AddedSettings)+len(s.change.RemovedSettings) > 0 {
+	if s.edits != nil && len(s.edits.AddedSettings)+len(s.edits.RemovedSettings) > 0 {
 		return false
 	}
 	return len(s.FrontEnd)+len(s.Change)+len(s.FileEdits) == 0
@@ -83,7 +100,8 @@ func ByHand(ctx context.Context, p *plan.Plan, tables []*plan.Table, config Step
 	return steps, nil
 }
 
-// ForApply returns the steps that package apply carries out. They also connect a Postfix that has no table to migrate.
+// ForApply returns the steps that package apply carries out. Unlike those of ByHand, they add the front end even if there is no table to
+// migrate, and they repair what has been undone of an earlier migration.
 func ForApply(ctx context.Context, p *plan.Plan, agent *client.Client, config StepsConfig) (*Steps, error) {
 	if p.IsWayBack() {
 		return Back(p, config), nil
@@ -97,75 +115,93 @@ func ForApply(ctx context.Context, p *plan.Plan, agent *client.Client, config St
 		return nil, err
 	}
 	steps.ListFiles = listFiles(p.Baseline)
-	if warning := p.Observed.AccessWarning(ctx); warning != "" {
-		steps.Warnings = append(steps.Warnings, warning)
-	}
-	if unreadable := p.Observed.Unreadable; len(unreadable) > 0 {
-		steps.Warnings = append(steps.Warnings, fmt.Sprintf("the agent's settings were not checked, which needs root: %v", unreadable[0]))
-	}
+	steps.addAccessWarnings(ctx, p.Observed)
 
-	steps.carryOver, err = importer.FindOriginalEdits(ctx, p, wanted.Record, agent)
+	originalEdits, err := importer.FindOriginalEdits(ctx, p, wanted.Record, agent)
 	if err != nil {
 		return nil, err
 	}
-	steps.FileEdits = steps.carryOver.Descriptions
+	steps.addOriginalEdits(p, originalEdits)
+	return steps, nil
+}
+
+// addAccessWarnings warns if the agent may not read Postfix's configuration, or if this process may not read the agent's.
+func (s *Steps) addAccessWarnings(ctx context.Context, host *observe.Host) {
+	if warning := host.AccessWarning(ctx); warning != "" {
+		s.Warnings = append(s.Warnings, warning)
+	}
+	if len(host.Unreadable) > 0 {
+		s.Warnings = append(s.Warnings, fmt.Sprintf("the agent's settings were not checked, which needs root: %v", host.Unreadable[0]))
+	}
+}
+
+// addOriginalEdits adds the edits that somebody has made in Postfix's files since their migration, and that --apply carries over.
+func (s *Steps) addOriginalEdits(p *plan.Plan, edits *importer.OriginalEdits) {
+	s.originalEdits = edits
+	s.FileEdits = edits.Descriptions
 	for _, t := range p.Tables {
 		if t.Fallback != nil && t.Fallback.IsFileOutdated() {
-			steps.FileEdits = append(steps.FileEdits, t.Name.Map+" to its fallback copy")
+			s.FileEdits = append(s.FileEdits, t.Name.Map+" to its fallback copy")
 		}
 	}
-	steps.Warnings = append(steps.Warnings, steps.carryOver.Warnings...)
-	return steps, nil
+	s.Warnings = append(s.Warnings, edits.Warnings...)
 }
 
 // migrationSteps returns the steps to a configuration with raft tables.
 func migrationSteps(ctx context.Context, p *plan.Plan, wanted *plan.Wanted, config StepsConfig) (*Steps, error) {
 	observed := p.Observed.Settings
-	c := between(observed, wanted)
+	c := newChange(observed, wanted)
 	if err := c.addApprovals(ctx, observed, wanted.Proxied, config); err != nil {
 		return nil, err
 	}
 	if err := c.addFrontEnd(observed, wanted.FrontEnd, config.RunDir); err != nil {
 		return nil, err
 	}
-	steps := describe(p, wanted, c, config)
+	c.recordExplicitDefaults(observed)
+
+	steps := stepsOf(p, wanted, c, config)
 	steps.Back = config.commands(c.undo)
 	steps.Verify = config.verifyCommand(wanted.Pairs)
-	if len(wanted.Replacements) == 0 {
-		return steps, nil
+	if len(wanted.Replacements) > 0 {
+		steps.addRecordCommands(p, wanted.Replacements)
 	}
+	return steps, nil
+}
 
-	// A migration by hand keeps the record too, so that the way back knows the original tables.
+// addRecordCommands adds the commands that append to the record, from which a later --leave learns the original tables. The record is
+// written before the first table is replaced, and after the last one is restored.
+func (s *Steps) addRecordCommands(p *plan.Plan, replacements []adopted.Replacement) {
 	var done, undone []string
-	for _, replacement := range wanted.Replacements {
+	for _, replacement := range replacements {
 		done = append(done, replacement.Line())
 		undone = append(undone, replacement.UndoLine())
 	}
-	if len(p.Record.ActiveReplacements()) == 0 {
-		undone = []string{string(adopted.Left)}
+	if isFirstMigration := len(p.Record.ActiveReplacements()) == 0; isFirstMigration {
+		undone = []string{notMigratedLine}
 	}
-	steps.Change = slices.Insert(steps.Change, 0, appendCommand(p.Observed.RecordPath(), done...))
-	steps.Back = append(steps.Back, appendCommand(p.Observed.RecordPath(), undone...))
-	return steps, nil
+	s.Change = slices.Insert(s.Change, 0, appendCommand(p.Observed.RecordPath(), done...))
+	s.Back = append(s.Back, appendCommand(p.Observed.RecordPath(), undone...))
 }
 
 // Back returns the steps that make Postfix use its original tables again, without postraft.
 func Back(p *plan.Plan, config StepsConfig) *Steps {
 	wanted := p.WantedBack()
-	c := between(p.Observed.Settings, wanted)
+	c := newChange(p.Observed.Settings, wanted)
 	c.removeFrontEnd(p.Observed.Settings)
-	steps := describe(p, wanted, c, config)
-	if p.Record.State == adopted.Migrated || len(p.Record.ActiveReplacements()) > 0 {
-		steps.Change = slices.Insert(steps.Change, 0, appendCommand(p.Observed.RecordPath(), string(adopted.Left)))
+	c.recordExplicitDefaults(p.Observed.Settings)
+
+	steps := stepsOf(p, wanted, c, config)
+	isRecordedAsMigrated := p.Record.State == adopted.Migrated || len(p.Record.ActiveReplacements()) > 0
+	if isRecordedAsMigrated {
+		steps.Change = slices.Insert(steps.Change, 0, appendCommand(p.Observed.RecordPath(), notMigratedLine))
 	}
 	return steps
 }
 
-// describe returns the parts of the steps that are the same in both directions.
-func describe(p *plan.Plan, wanted *plan.Wanted, c *Change, config StepsConfig) *Steps {
-	c.recordExplicitDefaults(p.Observed.Settings)
+// stepsOf turns a change into commands, and adds the notes and warnings that both a migration and its reversal have.
+func stepsOf(p *plan.Plan, wanted *plan.Wanted, c *Change, config StepsConfig) *Steps {
 	steps := newSteps()
-	steps.change = c
+	steps.edits = c
 	steps.FrontEnd = config.commands(c.Connect)
 	steps.Change = config.commands(slices.Concat(c.Tables, c.Disconnect))
 	steps.PostraftCF = settingLines(c.AddedSettings, config.Aliases)

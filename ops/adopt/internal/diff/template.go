@@ -54,13 +54,13 @@ func (c *Change) finalDraft(observed *observe.Settings) *draft {
 //
 // The plan's settings must come from observe.ReadInstance, because only those include the texts of the files.
 func TemplateLines(p *plan.Plan, steps *Steps) []string {
-	if steps.change == nil {
+	if steps.edits == nil {
 		return nil
 	}
-	final := steps.change.finalDraft(p.Observed.Settings)
+	final := steps.edits.finalDraft(p.Observed.Settings)
 	var params []string
 	services := final.proxymapServices(p.Observed.Settings)
-	for _, name := range migratedPlaces(p, steps.change) {
+	for _, name := range migratedPlaces(p, steps.edits) {
 		if place := observe.NewPlace(name, ""); place.Service == "" {
 			params = append(params, name)
 		} else {

@@ -11,8 +11,17 @@ import (
 	"postraft/ops/api"
 )
 
-// The way back replaces each raft table, mirror and alias by the original table, whose name it takes from the record. It also removes
-// what only those needed: their stamps and their approvals. This file has the outline, and originals.go the single tables.
+// This file plans the reversal of a migration (adopt --leave), which is called the way back. It replaces each raft table by its original,
+// whose name the record of the migration has:
+//
+//	virtual_alias_maps = proxy:raft:virtual   becomes   virtual_alias_maps = hash:/etc/postfix/virtual
+//
+// A caller takes these steps:
+//
+//  1. Back returns a plan whose tables are the originals; see originals.go.
+//  2. Package exporter writes the current entries to them, and CheckOriginals fails unless they work.
+//  3. WantedBack returns the new configuration. It also lists the settings that the agent no longer needs: sources, fallback copies,
+//     aliases and mirrors.
 
 // A WayBack is the part of a plan that only the migration back to the original tables has. In such a plan, each Table is an original
 // table, and its RaftTable is the raft table that Postfix uses in its place.
@@ -20,9 +29,9 @@ type WayBack struct {
 	// StaleWarning is set by package exporter if the original tables get entries that may be outdated.
 	StaleWarning string
 
-	renames     renames         // restore the names of the original tables
-	aliases     []api.Alias     // those of the agent that Postfix uses
-	keptMirrors map[string]bool // the mirrors that Postfix continues to use, by type:path
+	renames    renames         // restore the names of the original tables
+	aliases    []api.Alias     // those of the agent that Postfix uses
+	stillInUse map[string]bool // tables that could not be replaced, by type:path; a mirror among them must be kept
 }
 
 // Back plans the way back for a host from observe.ReadHost. Of the options, it uses Names, Force and Apply.
@@ -33,7 +42,7 @@ func Back(host *observe.Host, options Options) (*Plan, error) {
 	if err := p.checkDestinations(); err != nil {
 		return nil, err
 	}
-	if err := p.chooseOriginals(host.Agent.Status.Aliases); err != nil {
+	if err := p.planWayBack(host.Agent.Status.Aliases); err != nil {
 		return nil, err
 	}
 	return p, nil
@@ -43,7 +52,7 @@ func Back(host *observe.Host, options Options) (*Plan, error) {
 // record is taken as it is.
 func BackAsRecorded(host *observe.Host, options Options, aliases []api.Alias) (*Plan, error) {
 	p := newBaseline(host, options)
-	if err := p.chooseOriginals(aliases); err != nil {
+	if err := p.planWayBack(aliases); err != nil {
 		return nil, err
 	}
 	return p, nil
@@ -52,21 +61,37 @@ func BackAsRecorded(host *observe.Host, options Options, aliases []api.Alias) (*
 // WantedBack returns the configuration in which Postfix uses its original tables, without postraft.
 func (p *Plan) WantedBack() *Wanted {
 	wanted := &Wanted{
-		Values: p.baselineWith(p.WayBack.renames.values()),
-		Record: p.Record.Clone(),
+		Values:   p.baselineWith(p.WayBack.renames.values()),
+		Record:   p.Record.Clone(),
+		Warnings: p.exportWarnings(),
 	}
-	wanted.Record.MarkLeft()
+	wanted.Record.MarkLeft() // The agent then no longer expects Postfix to use raft tables.
+
+	p.addObsoleteSources(wanted)
+	p.addObsoleteFallbacks(wanted)
+	for _, alias := range p.WayBack.aliases {
+		wanted.ObsoleteSettings = append(wanted.ObsoleteSettings, AliasSetting(alias))
+	}
+	p.addObsoleteMirrors(wanted)
+	return wanted
+}
+
+// exportWarnings returns the warnings about original tables that may be outdated, or that are used only because of --force.
+func (p *Plan) exportWarnings() []string {
+	var warnings []string
 	if p.WayBack.StaleWarning != "" {
-		wanted.Warnings = append(wanted.Warnings, p.WayBack.StaleWarning)
+		warnings = append(warnings, p.WayBack.StaleWarning)
 	}
 	for _, t := range p.Tables {
 		if !t.Check.Equal() && p.Options.Force {
-			wanted.Warnings = append(wanted.Warnings, fmt.Sprintf("Postfix is switched to %s although it has failed verification: %s",
-				t.Name, t.Check.Failure()))
+			warnings = append(warnings, fmt.Sprintf("Postfix is switched to %s although it has failed verification: %s", t.Name, t.Check.Failure()))
 		}
 	}
+	return warnings
+}
 
-	p.addObsoleteSources(wanted)
+// addObsoleteFallbacks removes the settings for the fallback copies of SQL and LDAP tables, or tells the operator to.
+func (p *Plan) addObsoleteFallbacks(wanted *Wanted) {
 	for _, obsolete := range p.ObsoleteFallbacks() {
 		wanted.ObsoleteSettings = append(wanted.ObsoleteSettings, obsolete.setting())
 		if !p.Options.Apply {
@@ -74,9 +99,10 @@ func (p *Plan) WantedBack() *Wanted {
 				"and delete %s, which has a copy of the server's password", obsolete.RaftTable, obsolete.Source.FallbackFile()))
 		}
 	}
-	for _, alias := range p.WayBack.aliases {
-		wanted.ObsoleteSettings = append(wanted.ObsoleteSettings, AliasSetting(alias))
-	}
+}
+
+// addObsoleteMirrors removes the settings for the mirrors that Postfix no longer reads, or tells the operator to.
+func (p *Plan) addObsoleteMirrors(wanted *Wanted) {
 	for _, m := range p.ObsoleteMirrors() {
 		wanted.ObsoleteSettings = append(wanted.ObsoleteSettings, mirrorSpellings(m.Table, m.Target)...)
 		note := fmt.Sprintf("afterwards, remove the mirror %s from the agent's settings", m.Target)
@@ -85,7 +111,6 @@ func (p *Plan) WantedBack() *Wanted {
 		}
 		wanted.Notes = append(wanted.Notes, note)
 	}
-	return wanted
 }
 
 // Redirect makes the way back restore a table under another path.
@@ -98,23 +123,30 @@ func (p *Plan) Redirect(t *Table, path string) {
 	}
 }
 
-// chooseOriginals derives the baseline, and adds the original tables. A file that a template has already restored is among them,
+// planWayBack derives the baseline, and adds the original tables. A file that a template has already restored is among them,
 // because it needs the current entries too.
-func (p *Plan) chooseOriginals(aliases []api.Alias) error {
-	p.WayBack = &WayBack{renames: renames{}, keptMirrors: map[string]bool{}}
+func (p *Plan) planWayBack(aliases []api.Alias) error {
+	p.WayBack = &WayBack{renames: renames{}, stillInUse: map[string]bool{}}
 	p.undoAssignments()
 	p.undoProxyPrefixes()
 	if live := p.Live(aliases); live.IsMigrated(p.Record) {
 		p.undoReversions(p.findReversions(live))
 	}
 
-	// The agent may be down, or may have lost its settings.
+	// The agent may be down, or may have lost its settings, so the record adds to what it has reported.
+	p.Options.Mirrors = p.withRecordedMirrors(p.Options.Mirrors)
+	return p.revertAll(slices.Concat(aliases, p.recordedAliases()))
+}
+
+// withRecordedMirrors returns the given mirrors, and those that only the record has.
+func (p *Plan) withRecordedMirrors(mirrors []api.MirrorState) []api.MirrorState {
+	all := slices.Clone(mirrors)
 	for _, target := range slices.Sorted(maps.Keys(p.Record.Mirrors)) {
-		if !slices.ContainsFunc(p.Options.Mirrors, func(m api.MirrorState) bool { return m.Target == target }) {
-			p.Options.Mirrors = append(slices.Clip(p.Options.Mirrors), api.MirrorState{Table: p.Record.Mirrors[target], Target: target})
+		if !slices.ContainsFunc(mirrors, func(m api.MirrorState) bool { return m.Target == target }) {
+			all = append(all, api.MirrorState{Table: p.Record.Mirrors[target], Target: target})
 		}
 	}
-	return p.findOriginals(slices.Concat(aliases, p.recordedAliases()))
+	return all
 }
 
 // CheckOriginals returns an error for the first original table that has failed its verification, unless Options.Force accepts that.

@@ -126,7 +126,7 @@ func (b *builder) addMirrors(tables []*Table) {
 // ObsoleteMirrors returns the mirrors that the migration has added, and that Postfix does not use after the way back.
 func (p *Plan) ObsoleteMirrors() []api.MirrorState {
 	return slices.DeleteFunc(slices.Clone(p.Options.Mirrors), func(m api.MirrorState) bool {
-		return !p.Record.HasMirror(m.Target, m.Table) || p.WayBack.keptMirrors[m.Target]
+		return !p.Record.HasMirror(m.Target, m.Table) || p.WayBack.stillInUse[m.Target]
 	})
 }
 

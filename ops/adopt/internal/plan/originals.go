@@ -13,14 +13,18 @@ import (
 	"postraft/ops/internal/relay/mirror"
 )
 
-// On the way back, each table that the configuration names is one of these:
+// This file plans the reversal of a migration (adopt --leave) for each table that main.cf or master.cf names. The original of a raft table
+// is the table that it has replaced. A mirror is a local file that the agent keeps equal to a raft table, and its stamp is an empty
+// database that makes Postfix notice changes of it.
 //
 //	proxy:raft:virtual                         a raft table: its original takes its place
 //	cidr:/var/lib/postraft-mirrors/nets        a mirror: likewise, unless the operator has set it up by hand
 //	hash:/var/lib/postraft-mirrors/nets.stamp  the stamp of such a mirror: it is removed
-//	proxy:hash:/etc/postfix/virtual            a name for which the agent has an alias: it stays, but its file needs the entries
+//	proxy:hash:/etc/postfix/virtual            a name that an alias in the agent maps to a raft table: it stays
 //
-// Any other table stays as it is. The originals come from the record, unless the operator names others with --name.
+// Any other table stays as it is. The originals come from the record of the migration, unless the operator names others with --name.
+//
+// There are two results. WayBack.renames has the edits of the values, and Plan.Tables the originals that must get the current entries.
 
 // An occurrence is a table as one place names it.
 type occurrence struct {
@@ -29,8 +33,8 @@ type occurrence struct {
 	table   string // the expanded type:name, without "proxy:"
 }
 
-// findOriginals adds the original of each raft table, mirror and alias that the baseline names.
-func (p *Plan) findOriginals(aliases []api.Alias) error {
+// revertAll plans the reversal for each table that the configuration names.
+func (p *Plan) revertAll(aliases []api.Alias) error {
 	isSpelledOut := map[string]bool{}
 	for _, place := range p.Baseline.Places {
 		for _, mention := range p.Baseline.Mentions(place) {
@@ -47,12 +51,12 @@ func (p *Plan) findOriginals(aliases []api.Alias) error {
 	return p.checkExpressions(isSpelledOut)
 }
 
-// checkExpressions deals with the tables that only a conditional expression yields, and that therefore cannot be replaced. A mirror
-// among them is kept, and a raft table is an error.
+// checkExpressions deals with the tables that only an expression such as ${stress?...} yields, and that therefore cannot be replaced. A
+// raft table among them is an error. The others remain in use, which protects a mirror from being deleted.
 func (p *Plan) checkExpressions(isSpelledOut map[string]bool) error {
 	for _, place := range p.Baseline.Places {
 		if observe.IsListOfUnusedTables(place.Param) && p.Baseline.IsUnfinished() {
-			continue // It expands to the temporary approvals, which are removed anyway.
+			continue // The list has the temporary approvals of an interrupted migration, which are removed anyway.
 		}
 		for table := range maincf.Names(place.Expanded) {
 			if isSpelledOut[table] {
@@ -62,19 +66,20 @@ func (p *Plan) checkExpressions(isSpelledOut map[string]bool) error {
 				return api.Errorf(api.Config, "%s names proxy:%s by an expression with $ that postraft cannot analyze", place, table).
 					Advise("write the name of the table without the expression")
 			}
-			// proxy_read_maps reads none of its tables, and still expands to the overrides that the baseline has lost.
+			// Postfix looks nothing up in the tables of proxy_read_maps. That list was also expanded before the overrides of the
+			// migration were undone, so it may still have their mirrors.
 			if place.Param != "proxy_read_maps" {
-				p.WayBack.keptMirrors[table] = true
+				p.WayBack.stillInUse[table] = true
 			}
 		}
 	}
 	return nil
 }
 
-// revert plans the way back for one occurrence.
+// revert plans the reversal for one occurrence, according to its kind.
 func (p *Plan) revert(o occurrence, aliases []api.Alias) error {
 	raftTable, isRaft := strings.CutPrefix(o.table, dict.RaftType+":")
-	if observe.IsListOfUnusedTables(o.place.Param) {
+	if isOnlyListed := observe.IsListOfUnusedTables(o.place.Param); isOnlyListed { // as in proxy_read_maps
 		if isRaft || p.isRecordedPrefix(o.place, o.mention) {
 			p.removeApproval(o)
 		}
@@ -95,7 +100,7 @@ func (p *Plan) revert(o occurrence, aliases []api.Alias) error {
 	for _, alias := range aliases {
 		if alias.Name == o.table && o.mention.Proxied {
 			p.WayBack.aliases = append(p.WayBack.aliases, alias)
-			_, err := p.addOriginal(o, "proxy:"+o.table, alias.Table)
+			_, err := p.addExport(o, "proxy:"+o.table, alias.Table)
 			return err
 		}
 	}
@@ -104,7 +109,8 @@ func (p *Plan) revert(o occurrence, aliases []api.Alias) error {
 
 // removeApproval removes a table from its list, together with the blank that the migration has put before it.
 func (p *Plan) removeApproval(o occurrence) {
-	p.WayBack.renames.remove(o.place, max(o.mention.From-1, 0), o.mention.To)
+	blankBefore := max(o.mention.From-1, 0)
+	p.WayBack.renames.remove(o.place, blankBefore, o.mention.To)
 }
 
 // isStamp reports whether a table is the stamp of a recorded mirror.
@@ -123,29 +129,32 @@ func (p *Plan) removeStamp(o occurrence) {
 	if mention.Compound != nil && mention.Compound.Text == stamp.Shielded(mention.Text) {
 		mention = mention.Compound
 	}
-	rest := strings.TrimLeft(o.place.Raw[mention.To:], dict.Separators)
-	p.WayBack.renames.remove(o.place, mention.From, len(o.place.Raw)-len(rest))
+	fromMirrorOn := strings.TrimLeft(o.place.Raw[mention.To:], dict.Separators)
+	startOfMirror := len(o.place.Raw) - len(fromMirrorOn)
+	p.WayBack.renames.remove(o.place, mention.From, startOfMirror)
 }
 
+// revertRaftTable replaces a raft table by its original, which must be known.
 func (p *Plan) revertRaftTable(o occurrence, raftTable string) error {
 	original := p.originalFor(o.place.String(), raftTable)
 	if original == "" {
 		return api.Errorf(api.Config, "%s uses proxy:%s, and %s does not record the original table", o.place, o.table, p.Observed.RecordPath()).
 			Advise("name the table to export it to, as in: --name %s:%s=%s", p.proposeType(raftTable), p.Baseline.Path(raftTable), raftTable)
 	}
-	return p.restore(o, original, raftTable)
+	return p.replaceByOriginal(o, original, raftTable)
 }
 
-// revertMirror keeps a mirror that no migration has put there, that has no known original, or that is written to the original file.
+// revertMirror replaces a mirror by the original of its raft table, if a migration has put it there. Otherwise the mirror stays in use.
 func (p *Plan) revertMirror(o occurrence, raftTable string) error {
 	isFromMigration := p.Record.HasMirror(o.table, raftTable) || p.Record.OriginalIn(o.place.String(), raftTable) != ""
 	original := p.originalFor(o.place.String(), raftTable)
 	expanded, _ := p.Baseline.Expand(original)
-	if !isFromMigration || original == "" || expanded == o.table {
-		p.WayBack.keptMirrors[o.table] = true
+	isWrittenToOriginal := expanded == o.table
+	if !isFromMigration || original == "" || isWrittenToOriginal {
+		p.WayBack.stillInUse[o.table] = true
 		return nil
 	}
-	return p.restore(o, original, raftTable)
+	return p.replaceByOriginal(o, original, raftTable)
 }
 
 // originalFor returns the table that should replace a raft table in a place, as main.cf would spell it, or "" if that is unknown.
@@ -158,55 +167,72 @@ func (p *Plan) originalFor(place, raftTable string) string {
 	return p.Record.OriginalInAnyPlace(place, raftTable)
 }
 
-// restore replaces an occurrence by an original table. That gets another type of database if Postfix no longer has its own.
-func (p *Plan) restore(o occurrence, original, raftTable string) error {
-	expanded, _ := p.Baseline.Expand(original)
-	name, _ := dict.ParseName(dict.TrimProxy(expanded)) // addOriginal reports an invalid name.
+// replaceByOriginal edits the place of an occurrence to name an original table, and adds that table to the plan. If Postfix no longer has
+// the original's type of database, as with hash on RHEL 10, the table gets another type.
+func (p *Plan) replaceByOriginal(o occurrence, original, raftTable string) error {
+	expanded, _ := p.Baseline.Expand(original)          // A text that cannot be expanded is returned unchanged.
+	name, _ := dict.ParseName(dict.TrimProxy(expanded)) // addExport reports an invalid name.
 	available := withAvailableType(p.Baseline, name)
-	if available != name {
-		original = strings.TrimSuffix(expanded, name.String()) + available.String()
+	changesType := available != name
+	if changesType {
+		proxyPrefix := strings.TrimSuffix(expanded, name.String())
+		original = proxyPrefix + available.String()
 	}
 
 	p.WayBack.renames.add(o.place, o.mention, original)
-	t, err := p.addOriginal(o, original, raftTable)
+	t, err := p.addExport(o, original, raftTable)
 	if err != nil {
 		return err
 	}
-	if available != name {
+	if changesType {
 		t.AddNote(fmt.Sprintf("this Postfix no longer has its type %s; --name chooses another", name.Type))
 	}
 	return nil
 }
 
-// addOriginal adds an original table to the plan, with a use in the place of an occurrence, and returns it.
-func (p *Plan) addOriginal(o occurrence, original, raftTable string) (*Table, error) {
-	for _, param := range maincf.References(original) {
-		if !p.Baseline.Has(param) {
-			return nil, api.Errorf(api.Config, "%s: the original of the raft table %s is %s, and main.cf has no %s", o.place, raftTable, original, param).
-				Advise("set that parameter again, or name the table with --name TYPE:FILE=%s", raftTable)
-		}
-	}
-	expanded, _ := p.Baseline.Expand(original)
-	name, err := dict.ParseName(dict.TrimProxy(expanded))
+// addExport adds an original table to the plan, so that it gets the entries of its raft table, and returns it.
+func (p *Plan) addExport(o occurrence, original, raftTable string) (*Table, error) {
+	name, isProxied, err := p.parseOriginal(o, original, raftTable)
 	if err != nil {
-		return nil, api.Errorf(api.Config, "%s: the original of the raft table %s: %v", o.place, raftTable, err)
+		return nil, err
 	}
-
 	t := p.tableNamed(name)
 	if t.RaftTable != "" && t.RaftTable != raftTable {
 		return nil, api.Errorf(api.Usage, "the raft tables %s and %s would both be exported to %s", t.RaftTable, raftTable, name).
 			Advise("choose another table for one of them with --name")
 	}
 	t.RaftTable = raftTable
+
 	use := p.addUse(t, o.place, o.mention, nil)
-	use.Proxied = expanded != name.String()
-	if use.isInAliasMaps && dict.DatabaseSuffix(name.Type) != "" {
+	use.Proxied = isProxied
+	isDatabase := dict.DatabaseSuffix(name.Type) != ""
+	if use.isInAliasMaps && isDatabase {
 		t.IsAliasFile = true
 	}
+
+	// Postfix fills a cache by itself, and a server has its own entries.
 	t.SkipsEntries = use.IsCache || load.IsServerTable(name)
 	if t.SkipsEntries {
 		t.State = Equal
 		return t, nil
 	}
-	return t, mirror.CheckTarget(name)
+	return t, mirror.CheckTarget(name) // An export writes the same types of files as a mirror.
+}
+
+// parseOriginal expands the name of an original table, such as proxy:${indexed}virtual, with the present parameters.
+func (p *Plan) parseOriginal(o occurrence, original, raftTable string) (name dict.Name, isProxied bool, err error) {
+	for _, param := range maincf.References(original) {
+		if !p.Baseline.Has(param) {
+			return dict.Name{}, false,
+				api.Errorf(api.Config, "%s: the original of the raft table %s is %s, and main.cf has no %s", o.place, raftTable, original, param).
+					Advise("set that parameter again, or name the table with --name TYPE:FILE=%s", raftTable)
+		}
+	}
+	expanded, _ := p.Baseline.Expand(original)
+	withoutProxy := dict.TrimProxy(expanded)
+	name, err = dict.ParseName(withoutProxy)
+	if err != nil {
+		return dict.Name{}, false, api.Errorf(api.Config, "%s: the original of the raft table %s: %v", o.place, raftTable, err)
+	}
+	return name, withoutProxy != expanded, nil
 }

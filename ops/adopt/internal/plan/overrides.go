@@ -12,7 +12,8 @@ import (
 	"postraft/ops/internal/relay/adopted"
 )
 
-// This file gives a mirror to the one program that needs it, while main.cf has proxy:raft: for all others.
+// This file gives a mirror to the one program that needs it, while main.cf has proxy:raft: for all others. A mirror is a local file that
+// the agent keeps equal to a raft table.
 //
 // smtpd(8) must not decide about a recipient from a mirror, which lags and cannot report a temporary failure. But it shares its
 // tables with programs that cannot use proxymap(8). Those get a copy of the list, with mirrors in place of the raft tables:
@@ -20,19 +21,27 @@ import (
 //	main.cf:    virtual_mailbox_maps = proxy:raft:boxes
 //	master.cf:  virtual unix - n n - - virtual -o virtual_mailbox_maps=hash:/var/lib/postraft-mirrors/boxes
 //
-// In the same way, local(8) gets its own alias_maps, and fast_flush_domains a copy of $relay_domains. The two delivery agents also get
-// a filter that defers mail while their mirror lags; see package lagfilter.
+// In the same way, local(8) gets its own alias_maps, and fast_flush_domains a copy of $relay_domains. local(8) and virtual(8) also get
+// a delivery status filter that defers mail while their mirror lags.
 //
-// These settings are derived from main.cf on every run, so a repeated migration carries a newly added table over.
+// Each such value is an override. Overrides are derived again on every run, so a table that was added to main.cf reaches them too. The
+// value of a place (a parameter in main.cf, or an option -o in master.cf) is the first of these that exists:
+//
+//  1. an override that was derived earlier in this run
+//  2. its value with the names of the raft tables
+//  3. its value before the migration
 
-// A setting is a value that a migration gives to a place, besides replacing its tables.
-type setting struct {
+// An override is a value that a migration derives for a place.
+type override struct {
 	place *observe.Place
-	value string
+	value string // unexpanded
 }
 
-// canGetOwnList reports whether the program that reads the place reader can get a mirror although the place origin, which names the
-// table, gets proxy:raft:. The two are the same place, or reader refers to origin.
+// inMainCF stands in for the name of a service where a parameter of main.cf is meant.
+const inMainCF = ""
+
+// canGetOwnList reports whether an override can give a mirror to one program, while the table itself becomes proxy:raft:. origin is the
+// place that names the table. reader is the parameter that the program reads, which is origin or refers to it by $name.
 func canGetOwnList(reader, origin *observe.Place) bool {
 	switch reader.Param {
 	case "alias_maps", "virtual_mailbox_maps":
@@ -44,38 +53,43 @@ func canGetOwnList(reader, origin *observe.Place) bool {
 	}
 }
 
-// An overrider derives the settings that the mirrors need.
+// An overrider derives the overrides that the mirrors need.
 type overrider struct {
 	plan     *Plan
-	values   map[*observe.Place]string // the raw values of the places whose tables were replaced
+	renamed  map[*observe.Place]string // the unexpanded values of the places whose tables were replaced
 	mirrored []*Table                  // the tables that have a mirror
-	proxied  observe.Approvals         // gets the tables that the settings look up through proxymap(8)
-	settings []setting                 // the result
+
+	// These are the results.
+	overrides []override
+	proxied   observe.Approvals // gets the tables that the overrides look up through proxymap(8)
 }
 
-// addOverrides adds the settings that the mirrors need to values, and records those that change anything. values has the raw
-// values of the places whose tables were replaced.
+// addOverrides derives the overrides, and stores them in values, which has the places whose tables were replaced. Each one that changes
+// its place is recorded as an assignment, so that a later run can undo it.
 func (b *builder) addOverrides(values map[*observe.Place]string) {
-	o := &overrider{plan: b.plan, values: values, proxied: b.wanted.Proxied}
+	o := &overrider{plan: b.plan, renamed: values, proxied: b.wanted.Proxied}
 	o.derive()
 	o.keepAliasDatabase(b.wanted.Replacements)
 
 	var assignments []adopted.Assignment
-	for _, s := range o.settings {
-		assignment := adopted.Assignment{
-			Place:  s.place.String(),
-			Value:  s.value,
-			Before: cmp.Or(values[s.place], s.place.Raw),
-			IsNew:  b.plan.Baseline.ByName[s.place.String()] == nil,
+	for _, derived := range o.overrides {
+		place := derived.place
+		before := cmp.Or(values[place], place.Raw)
+		if observe.WithCommas(derived.value) == observe.WithCommas(before) {
+			continue
 		}
-		if observe.WithCommas(assignment.Value) != observe.WithCommas(assignment.Before) {
-			values[s.place] = s.value
-			assignments = append(assignments, assignment)
-		}
+		values[place] = derived.value
+		assignments = append(assignments, adopted.Assignment{
+			Place:  place.String(),
+			Value:  derived.value,
+			Before: before,
+			IsNew:  b.plan.Baseline.ByName[place.String()] == nil,
+		})
 	}
 	b.wanted.Record.Assignments = assignments
 }
 
+// derive adds the overrides for fast_flush_domains, local(8) and virtual(8), and those for the stamps of body_checks (see stamps.go).
 func (o *overrider) derive() {
 	for _, t := range o.plan.Tables {
 		if t.Mirror != "" {
@@ -84,11 +98,11 @@ func (o *overrider) derive() {
 	}
 
 	o.addBodyStamps()
-	o.giveOwnList("", "fast_flush_domains")
+	o.giveOwnList(inMainCF, "fast_flush_domains")
 	for _, service := range o.plan.Baseline.Services {
 		param := service.RecipientList()
 		if param == "" {
-			continue
+			continue // The service is neither local(8) nor virtual(8).
 		}
 		tables := maincf.Names(o.giveOwnList(service.Name, param))
 		for _, t := range o.mirrored {
@@ -99,15 +113,15 @@ func (o *overrider) derive() {
 	}
 }
 
-// giveOwnList replaces the raft tables in a parameter by their mirrors: for one service, or in main.cf if service is empty. It
-// returns the expanded result. Words without a raft table keep their $name, so that the value suits every relay.
+// giveOwnList overrides a parameter, for one service or inMainCF, with a copy that has mirrors in place of the raft tables. It returns the
+// expanded list. Words without a raft table keep their $name, so that the value suits every relay.
 func (o *overrider) giveOwnList(service, param string) string {
 	words := dict.Words(o.rawValue(o.placeFor(service, param)))
 	isChanged := false
 	for i, word := range words {
 		expanded := o.expand(service, word)
 		mirrored := o.withMirrors(expanded)
-		if service == "" {
+		if service == inMainCF {
 			mirrored = o.plan.withoutPrefixes(mirrored) // The commands that read this list cannot reach proxymap(8).
 		}
 		if mirrored != expanded {
@@ -133,6 +147,7 @@ func (o *overrider) withMirrors(value string) string {
 		}
 		name := o.mirrored[i].Mirror
 		if isListMember(value, m.Text) {
+			// In a plain list, there is room for the stamp that makes Postfix notice a change of the mirror.
 			name = o.plan.stampedMirror(o.mirrored[i])
 		}
 		replacements = append(replacements, maincf.Replacement{From: m.From, To: m.To, Text: name})
@@ -140,18 +155,18 @@ func (o *overrider) withMirrors(value string) string {
 	return maincf.Replace(value, replacements)
 }
 
-// addLagFilter makes a delivery agent defer mail while the mirror of a table lags. The site's own filters stay first, so they keep
+// addLagFilter makes local(8) or virtual(8) defer mail while the mirror of a table lags. The site's own filters stay first, so they keep
 // their effect.
-func (o *overrider) addLagFilter(agent observe.Service, t *Table) {
+func (o *overrider) addLagFilter(service observe.Service, t *Table) {
 	proxied := lagfilter.Query(t.AnsweredBy())
 	filter := lagfilter.ForMailboxTable(t.AnsweredBy())
-	if agent.Command() == "local" {
+	if service.Command() == "local" {
 		proxied = observe.RaftPrefix + t.AnsweredBy()
 		filter = lagfilter.ForAliases(t.Mirror, proxied)
 	}
 	o.proxied.Add("proxy_read_maps", proxied)
 
-	place := o.placeFor(agent.Name, agent.Command()+"_delivery_status_filter")
+	place := o.placeFor(service.Name, service.Command()+"_delivery_status_filter")
 	present := lagfilter.RemoveUnconditional(o.rawValue(place))
 	switch {
 	case present == "":
@@ -167,14 +182,14 @@ func (o *overrider) placeFor(service, param string) *observe.Place {
 	return cmp.Or(settings.ByName[service+"/"+param], settings.Place(param))
 }
 
-// rawValue returns the value of a place after all changes so far.
+// rawValue returns the unexpanded value of a place after all changes so far.
 func (o *overrider) rawValue(place *observe.Place) string {
-	for _, s := range o.settings {
-		if s.place == place {
-			return s.value
+	for _, derived := range o.overrides {
+		if derived.place == place {
+			return derived.value
 		}
 	}
-	return cmp.Or(o.values[place], place.Raw)
+	return cmp.Or(o.renamed[place], place.Raw)
 }
 
 // expand replaces the references in a text as a service would after the changes. It returns an invalid text unchanged.
@@ -188,8 +203,9 @@ func (o *overrider) expand(service, text string) string {
 	return expansion.Text
 }
 
-// set adds a setting, in place of an earlier one for the same place.
+// set adds an override, in place of an earlier one for the same place.
 func (o *overrider) set(place *observe.Place, value string) {
-	o.settings = slices.DeleteFunc(o.settings, func(s setting) bool { return s.place.String() == place.String() })
-	o.settings = append(o.settings, setting{place: place, value: value})
+	// The names are compared, because a place that master.cf still lacks is a new value each time that it is looked up.
+	o.overrides = slices.DeleteFunc(o.overrides, func(earlier override) bool { return earlier.place.String() == place.String() })
+	o.overrides = append(o.overrides, override{place: place, value: value})
 }

@@ -20,7 +20,7 @@ import (
 	"postraft/ops/internal/relay/adopted"
 )
 
-// Options are the wishes of the operator.
+// Options are the wishes of the operator. ForApply and Back also fill in the fields that describe the agent.
 type Options struct {
 	Only    []string          // import only these parameters, tables or raft tables; empty means all
 	Except  []string          // keep these parameters, tables or raft tables local
@@ -50,7 +50,7 @@ type Plan struct {
 	// Baseline is the copy of the observed settings from which the plan starts; see baseline.go.
 	Baseline *observe.Settings
 
-	// Record is the observed record, with what could be recognized besides; see recognize.go.
+	// Record is a copy of the record of earlier migrations. Entries that it has lost are rebuilt from the configuration; see recognize.go.
 	Record *adopted.Record
 
 	// Tables are ordered by the name of their first parameter. Those that only master.cf uses are last.
@@ -112,8 +112,11 @@ func ForApply(host *observe.Host, options Options) (*Plan, error) {
 		return nil, err
 	}
 
-	// The baseline is derived from the record, so the record is completed first.
+	// The record says what earlier migrations have done, so it is completed first.
 	p.completeRecord()
+
+	// The baseline is corrected before any table is found in it. Assignments are recognized by their exact values, so they are undone
+	// before another step edits those.
 	p.undoAssignments()
 	p.undoProxyPrefixes()
 	p.undoReversions(p.reversionsToRepair())
@@ -121,6 +124,7 @@ func ForApply(host *observe.Host, options Options) (*Plan, error) {
 		return nil, err
 	}
 
+	// These steps work on the tables that were found. Fallback copies are for the tables that remain excluded, so they come last.
 	p.noteRepairs()
 	p.planUpgrades()
 	p.ExcludeAliased(p.recordedAliases())

@@ -104,9 +104,8 @@ func (o *overrider) addBodyStamps() {
 	if !o.plan.canMoveBodyStamps() {
 		return
 	}
-	const mainCF = "" // in place of the name of a service
-	valueOf := func(param string) string { return o.expand(mainCF, o.rawValue(o.placeFor(mainCF, param))) }
-	nested := o.placeFor(mainCF, stamp.NestedHeaderChecks)
+	valueOf := func(param string) string { return o.expand(inMainCF, o.rawValue(o.placeFor(inMainCF, param))) }
+	nested := o.placeFor(inMainCF, stamp.NestedHeaderChecks)
 	for _, t := range o.mirrored {
 		stampName := o.plan.StampOf(t)
 		if stampName == "" || !isListMember(valueOf(stamp.BodyChecks), t.Mirror) {

@@ -13,7 +13,13 @@ import (
 )
 
 // A table can appear in several places of the configuration, and need a different treatment in each. A Table has what applies to all
-// of them, and a Use what applies to one.
+// of them, and a Use what applies to one. Here, hash:/etc/postfix/nets is one Table with two Uses:
+//
+//	smtpd_client_restrictions = check_client_access hash:/etc/postfix/nets   becomes proxy:raft:nets
+//	mynetworks = hash:/etc/postfix/nets                                       becomes a mirror, which is a local copy of that raft table
+//
+// The fields are filled in three phases. Planning sets the names and the decisions, each of which is stored as its reason for the operator.
+// Plan.Load then sets Source. Finally, packages importer and exporter set the results of their comparisons.
 
 // A State compares a Postfix table with the raft table of its name.
 type State string

@@ -37,7 +37,8 @@ type FrontEnd struct {
 	DataDir    string // has that copy; empty means the directory of the packaged agent
 }
 
-// A builder collects the Wanted of a migration to raft tables.
+// A builder collects the Wanted of a migration to raft tables. Its steps add to wanted and to renames, and do not read each other's
+// results, except for addOverrides.
 type builder struct {
 	plan    *Plan
 	wanted  *Wanted
@@ -96,8 +97,9 @@ func (p *Plan) wantedFrontEnd() *FrontEnd {
 	}
 }
 
-// recordUnchangedTables makes the record agree with the tables that keep their names. The agent then accepts an original that the
-// operator has excepted, and warns if a place loses a raft table that it already had.
+// recordUnchangedTables makes the record agree with the tables that keep their names. The agent warns when a place lacks a raft table
+// that the record lists as active there. So a table that the operator keeps local with --except is marked as undone, and a raft table
+// or mirror that is already in place is marked as active.
 func (b *builder) recordUnchangedTables() {
 	record := b.wanted.Record
 	for _, t := range b.plan.Tables {
