@@ -92,7 +92,7 @@ func (b *bench) startRelay(config relayConfig) (*relay, error) {
 		processLimit = "1"
 	}
 	files := map[string]string{
-		"main.cf":        fmt.Sprintf(relayMainCF, dir, daemons, config.tablePrefix) + config.moreSettings,
+		"main.cf":        overridden(fmt.Sprintf(relayMainCF, dir, daemons, config.tablePrefix), config.moreSettings),
 		"master.cf":      fmt.Sprintf(relayMasterCF, ports[0], processLimit, config.proxymap),
 		"dynamicmaps.cf": string(dynamicMaps),
 		"postfix-files":  queueDirectories(),
@@ -222,4 +222,15 @@ func cpuTime(pid int) time.Duration {
 		total += time.Duration(nanoseconds)
 	}
 	return total
+}
+
+// overridden returns two lists of settings as one that sets no parameter twice. postlogd(8) can block on its own warnings about that.
+func overridden(base, more string) string {
+	var kept strings.Builder
+	for line := range strings.Lines(base) {
+		if name, _, _ := strings.Cut(line, "="); !strings.Contains("\n"+more, "\n"+name+"=") {
+			kept.WriteString(line)
+		}
+	}
+	return kept.String() + more
 }
