@@ -38,8 +38,8 @@ func newApplyCommand(a *app) *cobra.Command {
 		Short: "Make the tables equal to a directory of files",
 		Long: `Imports each file of DIR into the table of its name, as one atomic change that "postraft undo --index" reverts. The endings
 .cidr, .regexp, .pcre, .aliases and .csv give the type or the format, and are not part of the name. Hidden files, subdirectories,
-*.md and README* are ignored. The comment above an entry is its note. A dated row ends when it is deleted from its file. Other
-temporary entries and tables without a file stay.
+*.md and README* are ignored. The comment above an entry is its note. A CSV row with an end date is a temporary entry, which ends
+when the row is deleted. Other temporary entries and tables without a file stay.
 
 If it would revert what others have changed since the last apply, it lists those entries with their authors, changes nothing
 and exits 1. The limits of "postraft table import" apply too.`,

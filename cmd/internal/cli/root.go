@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"postraft/cmd/internal/cli/hint"
 	"postraft/dict/private"
 	"postraft/ops/api"
 )
@@ -129,7 +131,8 @@ func addBuiltinCommands(root *cobra.Command, groupID string) {
 	help.Args = func(_ *cobra.Command, args []string) error {
 		cmd, rest, err := root.Find(args)
 		if err != nil || len(rest) > 0 && cmd.HasSubCommands() {
-			return unknownCommandError(root, strings.Join(args, " "))
+			topic := strings.Join(args, " ")
+			return errors.New(withHint(unknownCommandError(root, topic).Error(), hint.ForTopic(topic)))
 		}
 		return nil
 	}

@@ -12,7 +12,7 @@ var (
 	manPageName = regexp.MustCompile(`postraft[-.a-z]*\(\d\)`)
 
 	// citedSection matches the end of the text before the name of a man page, if that names a section.
-	citedSection = regexp.MustCompile(`\b((?:[A-Z]{2,} )*[A-Z]{2,}) in $`)
+	citedSection = regexp.MustCompile(`\b((?:[A-Z][A-Z0-9]* )*[A-Z][A-Z0-9]+) in $`)
 
 	// A citation may span two Go strings, or two lines of a comment.
 	stringJoint = regexp.MustCompile(`" ?\+\s*"`)

@@ -31,8 +31,8 @@ var manPages = []manPage{
 		section: 1,
 		volume:  "User Commands",
 		whatis:  "postraft - replicated lookup tables for Postfix",
-		pages: []string{"commands.md", "tables.md", "notes.md", "csv.md", "patterns.md", "caches.md", "history.md", "route.md",
-			"problems.md"},
+		pages: []string{"commands.md", "tables.md", "notes.md", "fail2ban.md", "csv.md", "patterns.md", "caches.md", "history.md",
+			"route.md", "problems.md"},
 	},
 	{
 		name:    "postraft.cf",

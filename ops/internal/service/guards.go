@@ -108,8 +108,8 @@ func guardDrift(r *inspection) error {
 	}
 	refusal := api.Errorf(api.Changed, "it would revert %s that others have changed since the last apply", what).Because(api.ReasonDrift)
 	if len(drift.UnknownBase) > 0 {
-		refusal = api.Errorf(api.Changed, "it would overwrite %s that others may have changed: the base of %s is unknown, "+
-			"which is what the last apply has left", what, strings.Join(drift.UnknownBase, ", ")).Because(api.ReasonDrift)
+		refusal = api.Errorf(api.Changed, "it would overwrite %s that others may have changed: "+
+			"the state of %s after the last apply is unknown", what, strings.Join(drift.UnknownBase, ", ")).Because(api.ReasonDrift)
 	}
 	refusal.Drift = drift
 	return refusal

@@ -18,6 +18,8 @@ func ForFlag(command, typed string, flags []string) string {
 		}
 	}
 	switch {
+	case command == "leave" && isOneOf(typed, "apply config-dir"):
+		return "this command removes the node; to return Postfix to its own tables, run: postraft adopt --leave --apply"
 	case len(similar) > 0:
 		return DidYouMean(similar)
 	case isOneOf(typed, "table key value file name"):
