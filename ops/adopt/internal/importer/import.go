@@ -111,8 +111,10 @@ func fitsUTF8Table(s *load.Source) bool {
 	return true
 }
 
-// Verify sets the Check of each shared table whose raft table has its entries by now, by looking up the same keys in both. A kept
-// raft table is known to differ. For it, the Postfix table is compared with its own entries, as postraft has read them.
+// Verify sets the Check of each shared table whose raft table has its entries by now, by looking up the same keys in both.
+//
+// A kept raft table is known to differ, and so is one with temporary values, such as bans, which no original table has. For those,
+// the Postfix table is compared with its own entries, as postraft has read them.
 func Verify(ctx context.Context, p *plan.Plan, postfix proxy.Postfix, agent *client.Client) error {
 	all := p.Sources()
 	for _, t := range p.Shared() {
@@ -128,8 +130,20 @@ func Verify(ctx context.Context, p *plan.Plan, postfix proxy.Postfix, agent *cli
 				return t.Source.Lookup(keys, p.Baseline.UTF8())
 			}
 			answers, err := load.Raft(ctx, agent, t.RaftTable, keys, p.Baseline.UTF8())
-			agentErr = err
-			return answers, err
+			if err != nil {
+				agentErr = err
+				return nil, err
+			}
+			// This comes after the lookups, so that it also notices a ban that has arrived during them.
+			info, err := agent.Table(ctx, t.RaftTable)
+			if err != nil {
+				agentErr = err
+				return nil, err
+			}
+			if info.Temporary > 0 {
+				return t.Source.Lookup(keys, p.Baseline.UTF8())
+			}
+			return answers, nil
 		}
 		check, err := verify.Compare(t.Source, all, verify.AskOriginal(ctx, t.Source, postfix, t.Name.String()), askRaft)
 		switch {

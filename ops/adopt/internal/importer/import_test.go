@@ -7,6 +7,7 @@ import (
 	"postraft/cluster"
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/plan"
+	"postraft/ops/api"
 )
 
 // TestImport_OldNode ensures that a site without UTF-8 can adopt its ASCII tables while a node of version 1.0 is in the
@@ -36,6 +37,54 @@ func TestImport_OldNode(t *testing.T) {
 		}
 		if err := Verify(t.Context(), p, g.Run, agent); err != nil || len(p.Verified()) != 1 {
 			t.Errorf("%+v, %v", p.Shared()[0].Check, err)
+		}
+	}
+}
+
+// TestVerify_TemporaryValues ensures that a ban does not stop the migration of a further relay, whose file cannot have it.
+func TestVerify_TemporaryValues(t *testing.T) {
+	t.Parallel()
+	agent := adopttest.Agent(t, func(*cluster.Config) {})
+	g := adopttest.NewPostfix(t)
+	settings := []string{
+		"config_directory = " + g.Dir,
+		"smtpd_client_restrictions = check_client_access cidr:" + g.Write("clients", "192.0.2.0/24 OK\n"),
+		"virtual_alias_maps = texthash:" + g.Write("virtual", "info@x a@x\n"),
+	}
+	migrate := func() {
+		t.Helper()
+		p := mustPlan(t, plan.Options{}, settings...)
+		if err := p.Load(t.Context(), g.Run); err != nil {
+			t.Fatal(err)
+		}
+		if err := Compare(t.Context(), p, agent); err != nil {
+			t.Fatal(err)
+		}
+		if err := Import(t.Context(), p, agent); err != nil {
+			t.Fatal(err)
+		}
+		if err := Verify(t.Context(), p, g.Run, agent); err != nil {
+			t.Fatal(err)
+		}
+		for _, table := range p.Shared() {
+			if table.Check == nil || !table.Check.Equal() || table.Check.Found == 0 {
+				t.Errorf("%s: %+v", table.Name, table.Check)
+			}
+		}
+	}
+
+	migrate()
+	temporary := map[string]string{"clients": "192.0.2.0/25", "virtual": "info@x"}
+	for table, key := range temporary {
+		if err := agent.PutWithDetails(t.Context(), table, []byte(key), []byte("REJECT"), api.EntryDetails{Expires: "1h"}, true); err != nil {
+			t.Fatal(err)
+		}
+	}
+	migrate()
+	for table, key := range temporary {
+		values, err := agent.Lookup(t.Context(), table, [][]byte{[]byte(strings.TrimSuffix(key, "/25"))})
+		if err != nil || string(values[0].Value) != "REJECT" {
+			t.Errorf("%s has lost its temporary value: %+v, %v", table, values, err)
 		}
 	}
 }
