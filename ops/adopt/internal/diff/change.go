@@ -43,7 +43,7 @@ type Change struct {
 // front end.
 func newChange(observed *observe.Settings, wanted *plan.Wanted) *Change {
 	c := &Change{
-		Tables:          parameterEdits(observed, wanted.Values),
+		Tables:          parameterEdits(observed, wanted),
 		Record:          wanted.Record,
 		AddedSettings:   wanted.NewSettings,
 		RemovedSettings: wanted.ObsoleteSettings,
@@ -68,27 +68,37 @@ func restoreParameter(observed *observe.Settings, name string) Edit {
 //   - A daemon that refuses proxy: must have its override whenever main.cf has the raft table. So overrides are added before the
 //     values change, and removed afterwards.
 //   - proxy_read_maps must list a table as long as anything uses it. So such lists are edited last.
-func parameterEdits(observed *observe.Settings, wanted map[string]string) []Edit {
+func parameterEdits(observed *observe.Settings, wanted *plan.Wanted) []Edit {
 	var added, changed, removed, withdrawn []Edit
-	for _, name := range slices.Sorted(maps.Keys(wanted)) {
+	for _, name := range slices.Sorted(maps.Keys(wanted.Values)) {
 		if observed.ByName[name] == nil {
-			added = append(added, setParameter(observe.NewPlace(name, ""), wanted[name]))
+			added = append(added, setParameter(observe.NewPlace(name, ""), wanted.Values[name]))
 		}
 	}
 	for _, place := range observed.Places {
-		value, isWanted := wanted[place.String()]
+		value, isWanted := wanted.Values[place.String()]
 		switch {
 		case !isWanted:
 			removed = append(removed, removeOverride(place))
 		case observe.WithCommas(value) == observe.WithCommas(place.Raw):
 			continue
 		case observe.IsListOfUnusedTables(place.Param):
-			withdrawn = append(withdrawn, setParameter(place, value))
+			withdrawn = append(withdrawn, changeParameter(place, value, wanted.Record))
 		default:
-			changed = append(changed, setParameter(place, value))
+			changed = append(changed, changeParameter(place, value, wanted.Record))
 		}
 	}
 	return slices.Concat(added, changed, removed, withdrawn)
+}
+
+// changeParameter returns the edit for a place that exists. A parameter that the migration assigns keeps its line in main.cf even
+// for the default value, so that the way back finds the line where it was.
+func changeParameter(place *observe.Place, value string, record *adopted.Record) Edit {
+	isAssigned := slices.ContainsFunc(record.Assignments, func(a adopted.Assignment) bool { return a.Place == place.String() })
+	if isAssigned && place.Service == "" {
+		return writeParameter(place.Param, value)
+	}
+	return setParameter(place, value)
 }
 
 // all returns the edits that lead from the observed files to their final form.

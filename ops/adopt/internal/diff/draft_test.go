@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"postraft/ops/adopt/internal/adopttest"
+	"postraft/ops/adopt/internal/plan"
+	"postraft/ops/internal/relay/adopted"
 )
 
 // TestDraft_Confirm ensures that a draft is refused if an edit has missed its target, or has damaged anything else.
@@ -28,6 +30,25 @@ func TestDraft_Confirm(t *testing.T) {
 		if err := d.confirm(t.Context(), before); (err == nil) != (want == "") || !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("error %v, want one about %q", err, want)
 		}
+	}
+}
+
+// TestNewChange_AssignedDefault ensures that a line keeps its position in main.cf if the migration assigns the default value to it.
+func TestNewChange_AssignedDefault(t *testing.T) {
+	observed := adopttest.Settings(t, "default alias_database = hash:/a", "alias_database = $alias_maps", "myhostname = mx")
+	observed.MainCF = []byte("alias_database = $alias_maps\nmyhostname = mx\n")
+	wanted := &plan.Wanted{
+		Values: map[string]string{},
+		Record: &adopted.Record{Assignments: []adopted.Assignment{{Place: "alias_database", Value: "hash:/a", Before: "$alias_maps"}}},
+	}
+	for _, place := range observed.Places {
+		wanted.Values[place.String()] = place.Raw
+	}
+	wanted.Values["alias_database"] = "hash:/a"
+
+	got := string(newChange(observed, wanted).finalDraft(observed).main.Bytes())
+	if want := "alias_database = hash:/a\nmyhostname = mx\n"; got != want {
+		t.Errorf("main.cf is\n%s\nwant\n%s", got, want)
 	}
 }
 

@@ -35,10 +35,19 @@ func setParameter(place *observe.Place, value string) Edit {
 		e.apply = func(d *draft) { d.restoreDefault(place.Param, value) }
 		e.IsGone = true
 	default:
-		e.postconf = []string{"-e", place.Param + " = " + value}
-		e.apply = func(d *draft) { d.main.Set(place.Param, value) }
+		return writeParameter(place.Param, value)
 	}
 	return e
+}
+
+// writeParameter returns the edit that gives main.cf a line with this value, even if that is the default.
+func writeParameter(param, value string) Edit {
+	return Edit{
+		postconf: []string{"-e", param + " = " + value},
+		apply:    func(d *draft) { d.main.Set(param, value) },
+		Target:   param,
+		Value:    value,
+	}
 }
 
 // removeOverride returns the edit that removes an option -o from its service.
