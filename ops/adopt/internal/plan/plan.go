@@ -123,6 +123,9 @@ func ForApply(host *observe.Host, options Options) (*Plan, error) {
 	if err := p.chooseTables(); err != nil {
 		return nil, err
 	}
+	if err := p.checkRepairable(); err != nil {
+		return nil, err
+	}
 
 	// These steps work on the tables that were found. Fallback copies are for the tables that remain excluded, so they come last.
 	p.noteRepairs()

@@ -22,6 +22,23 @@ import (
 //
 // Invariant: a raft table that is put back is not imported again, because its original lacks all changes since the migration.
 
+// checkRepairable refuses a repair of a relay that was migrated back. Repairs run unattended, from the hooks of panels, and one would
+// make Postfix depend on the agent again. If a template has brought back a part of the migration, Postfix needs the rest too.
+func (p *Plan) checkRepairable() error {
+	if !p.Options.Repair || p.Observed.Record.State != adopted.Left {
+		return nil
+	}
+	hasFrontEnd := slices.ContainsFunc(p.Observed.Settings.ProxymapServices(), func(name string) bool {
+		service, _ := p.Observed.Settings.Service(name + "/unix")
+		return service.IsFrontEnd()
+	})
+	if hasFrontEnd || slices.ContainsFunc(p.Tables, func(t *Table) bool { return t.MigratedTo != "" }) {
+		return nil
+	}
+	return api.Errorf(api.Refused, "the Postfix in %s was migrated back, and no longer uses postraft", p.Baseline.Dir()).
+		Advise("nothing was changed; to migrate it again, run: postraft adopt --apply --config-dir %s", observe.Quote(p.Baseline.Dir()))
+}
+
 // reversionsToRepair returns the reversions whose raft tables are put back as they are. The others are planned like new tables.
 func (p *Plan) reversionsToRepair() []Reversion {
 	if p.Options.Replace {

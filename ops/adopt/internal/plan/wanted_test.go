@@ -88,6 +88,27 @@ func TestWanted_Values(t *testing.T) {
 	}
 }
 
+// TestForApply_RepairAfterLeaving ensures that a repair does not undo the way back, unless Postfix needs the agent again anyway.
+func TestForApply_RepairAfterLeaving(t *testing.T) {
+	const original = "virtual_alias_maps = hash:/v"
+	for name, test := range map[string]struct {
+		options   Options
+		line      string
+		isRefused bool
+	}{
+		"a repair":                      {options: Options{Repair: true}, line: original, isRefused: true},
+		"a new migration":               {line: original},
+		"a template has the raft table": {options: Options{Repair: true}, line: "virtual_alias_maps = proxy:raft:t"},
+		"a template has the front end":  {options: Options{Repair: true}, line: "service other unix - - n - 1 postraft_proxymap"},
+	} {
+		host := migratedHost(t, "virtual_alias_maps hash:/v=t\nmigrated\nleft\n", "proxywrite_service_name = other", test.line)
+		_, err := ForApply(host, test.options)
+		if (err != nil) != test.isRefused || test.isRefused && !api.HasKind(err, api.Refused) {
+			t.Errorf("%s: error %v", name, err)
+		}
+	}
+}
+
 // TestWantedBack_AliasDatabase ensures that the way back gives alias_database its reference again.
 func TestWantedBack_AliasDatabase(t *testing.T) {
 	first := mustWant(t, migratedHost(t, "", "alias_maps = hash:/t", "alias_database = $alias_maps"))
