@@ -2,6 +2,7 @@ package source
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -55,7 +56,8 @@ func (s Source) runCommand(ctx context.Context, typ string, rows *atomic.Int64) 
 	case ctx.Err() != nil:
 		return nil, context.Cause(ctx)
 	case exitErr != nil:
-		return nil, fmt.Errorf("%s: %w: %s", s.program(), exitErr, s.hideArguments(lastLine(string(stderr.tail))))
+		reason := cmp.Or(s.hideArguments(lastLine(string(stderr.tail))), "no message on standard error")
+		return nil, fmt.Errorf("%s: %w: %s", s.program(), exitErr, reason)
 	case looksLikeCSV:
 		return nil, fmt.Errorf("%w: output of %s: %w; the command must print postmap source text, with the line %q if it already does",
 			ErrData, s.program(), parseErr, dict.TextDirective)

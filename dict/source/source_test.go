@@ -138,6 +138,18 @@ func TestSource_CommandLeavesChild(t *testing.T) {
 	}
 }
 
+// TestSource_CommandFailsSilently ensures that the error says so if a failed command has given no reason.
+func TestSource_CommandFailsSilently(t *testing.T) {
+	s, err := Parse("command:/bin/false")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, err = s.Read(t.Context(), dict.TypeHash, new(atomic.Int64), nil)
+	if err == nil || !strings.HasSuffix(err.Error(), "exit status 1: no message on standard error") {
+		t.Error(err)
+	}
+}
+
 // TestSource_SilentServer ensures that a server which accepts connections and never answers does not keep the next one from being
 // asked, nor block its table permanently.
 func TestSource_SilentServer(t *testing.T) {

@@ -46,6 +46,9 @@ func (s *Syncer) syncOnRequest(ctx context.Context, svc *service.Service, name s
 	}
 	began := own.begin(svc.Node().FSM().State().Index)
 	result, err := s.syncHere(ctx, svc, own, opts, rows)
+	if err != nil && !opts.DryRun {
+		own.recordManualFailure()
+	}
 
 	// The caller may look at the status next, and should find a loss there, and no failure that this sync has ended.
 	if c := s.coordinator.Load(); c != nil && err == nil && !opts.DryRun {

@@ -28,6 +28,8 @@ type ownSource struct {
 	dueBy     time.Time       // when the reader's next sync must have ended; zero before its first
 	allowance time.Duration   // how long that sync may take
 	readTimes []time.Duration // of the latest reads, oldest first
+
+	hasManualFailure bool // a manual sync has failed since the last scheduled one began
 }
 
 // A progress is the part of a source's state that changes with every sync. It is therefore not on the board.
@@ -179,13 +181,23 @@ func (o *ownSource) expectSyncNow() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.dueBy = time.Now().Add(o.allowance)
+	o.hasManualFailure = false
 }
 
-// needsSync reports whether the last sync has succeeded, but does not count. Its definition may have changed, for example.
+// recordManualFailure brings the next scheduled sync forward. That sync decides whether the table is stale, because a manual one can also
+// fail for its own options, or because its caller has left.
+func (o *ownSource) recordManualFailure() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.hasManualFailure = true
+}
+
+// needsSync reports whether the last sync has succeeded, but does not count. Its definition may have changed, for example, or a
+// manual sync may have failed since.
 func (o *ownSource) needsSync() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return o.state.Failure == nil && !o.state.HasRead
+	return o.state.Failure == nil && (!o.state.HasRead || o.hasManualFailure)
 }
 
 // hasFailed reports whether the last recorded sync has failed.

@@ -101,6 +101,29 @@ func TestStalls_Source(t *testing.T) {
 	})
 }
 
+// TestStalls_FailedManualSync ensures that a failure which "source sync" finds makes the table stale long before the next scheduled sync.
+func TestStalls_FailedManualSync(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		s := newSite(t, 2)
+		reader, other := s.Leader(), s.Followers()[0]
+		s.startHourly(reader)
+		s.start(other, "")
+		s.allStall(noStalls)
+
+		s.block(reader)
+		if _, err := s.sync(other, tables.ImportOptions{}); err == nil {
+			t.Fatal("the sync of a failing source has succeeded")
+		}
+		s.allStall("its source fails on " + reader.Name())
+
+		s.unblock(reader)
+		if _, err := s.sync(other, tables.ImportOptions{}); err != nil {
+			t.Fatal(err)
+		}
+		s.allStall(noStalls)
+	})
+}
+
 // TestStalls_OrdinaryFailover ensures that the crash of a leader that is also the reader causes no warning, if a standby can read.
 func TestStalls_OrdinaryFailover(t *testing.T) {
 	testkit.Simulate(t, func(t *testing.T) {
