@@ -78,7 +78,7 @@ func (r *cautionReview) cautionFor(effect api.Effect) api.Caution {
 		return api.Ineffective
 	case r.leavesSite(effect):
 		return api.LeavesSite
-	case r.sharesMail(effect):
+	case r.sharesMail(effect), r.passesStandIn(effect):
 		return api.SharesMail
 	default:
 		return ""

@@ -2,11 +2,14 @@ package people_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
+	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/service"
+	"postraft/ops/tables"
 )
 
 // TestEffects_OfDryRun ensures that a preview names who gains and who loses mail, also through other aliases, and marks likely mistakes.
@@ -44,6 +47,36 @@ func TestEffects_OfDryRun(t *testing.T) {
 		}
 		if got := strings.ReplaceAll(strings.Join(lines, "; "), "@x.test", ""); got != want {
 			t.Errorf("%s: got %q, want %q", edit, got, want)
+		}
+	}
+}
+
+// TestEffects_StandInOnHoliday ensures that a holiday forward asks if the stand-in's own forward passes the mail on, with or without a copy.
+func TestEffects_StandInOnHoliday(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	for entries, want := range map[string]api.Caution{
+		"":                                 "",
+		"virtual erin@x.test erin, boss":   "",
+		"virtual erin@x.test ~erin, carol": "",
+		"virtual erin@x.test ~erin, boss":  api.SharesMail,
+		"virtual erin@x.test ~boss":        api.Ineffective,
+	} {
+		s.reset(t, entries)
+		session := s.Session(auth.Operator())
+		holiday := service.Holiday{Table: "virtual", Address: "carol@x.test", To: "erin@x.test", Details: tables.Details{Expires: nextWeek()}}
+		plan, err := session.PlanHoliday(t.Context(), holiday)
+		if err != nil {
+			t.Fatal(err)
+		}
+		result, err := session.Batch(t.Context(), plan.Edits, service.WriteOptions{DryRun: true, Intent: plan.Intent})
+		if err != nil {
+			t.Fatal(err)
+		}
+		effects := result.Review.Preview.Effects
+		i := slices.IndexFunc(effects, func(effect api.Effect) bool { return effect.Address == holiday.Address })
+		if i < 0 || effects[i].Caution != want {
+			t.Errorf("with %q: got %+v, want the caution %q", entries, effects, want)
 		}
 	}
 }

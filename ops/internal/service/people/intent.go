@@ -56,6 +56,20 @@ func (r *cautionReview) missesStandIn(effect api.Effect) bool {
 	})
 }
 
+// passesStandIn reports whether somebody gains diverted mail only because a stand-in has a temporary forward to them.
+func (r *cautionReview) passesStandIn(effect api.Effect) bool {
+	if !slices.Contains(r.intent.Diverted, effect.Address) {
+		return false
+	}
+	unintended := effect.Now.Gains
+	var forwardedTo []string
+	for _, standIn := range r.intent.StandIns {
+		unintended = without(unintended, recipientsForLocalSender(r.Tracer(r.after.Permanent), standIn))
+		forwardedTo = append(forwardedTo, recipientsForLocalSender(r.Tracer(r.before.Current), standIn)...)
+	}
+	return slices.ContainsFunc(unintended, func(gainer string) bool { return slices.Contains(forwardedTo, gainer) })
+}
+
 // missesOldRecipients reports whether somebody who has had the mail for the old name, such as an archive, does not get that for the new.
 func (r *cautionReview) missesOldRecipients(effect api.Effect) bool {
 	old := recipientsForLocalSender(r.Tracer(r.before.Current), r.intent.OldName)
