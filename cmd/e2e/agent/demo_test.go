@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"postraft/cmd/e2e/internal/clitest"
+	"postraft/cmd/internal/cli"
 	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 	"postraft/proxy"
@@ -175,4 +176,28 @@ func TestDemo_Route(t *testing.T) {
 	for _, d := range []demo{with, without} {
 		d.process.End(syscall.SIGTERM)
 	}
+}
+
+// TestDemo_Advice ensures that check finds nothing on the sample site, and that the advice of put --member takes nobody's mail away.
+func TestDemo_Advice(t *testing.T) {
+	t.Parallel()
+	d := startNewDemo(t, kit.ShortDir(t))
+	defer d.process.End(syscall.SIGTERM)
+	if r := d.Run("check"); r.Code != 0 || r.Err != "" {
+		t.Errorf("check: %+v", r)
+	}
+
+	for address, want := range map[string]string{
+		"new@example.com":   "to create that alias",
+		"alice@example.com": "a new alias would take its mail away from alice@example.com",
+		"abuse@example.com": "a new alias would take its mail away from alice@example.com",
+	} {
+		r := d.Run("put", "virtual_alias", address, "--member", "carol@example.com")
+		if r.Code != cli.ExitNotFound || !strings.Contains(r.Err, want) {
+			t.Errorf("%s: got %+v, want %q", address, r, want)
+		}
+	}
+
+	r := d.Run("put", "virtual_alias", "alice@example.com", "--member", "carol@example.com")
+	clitest.Has(t, r.Err, "postraft put virtual_alias alice@example.com 'alice@example.com, carol@example.com'")
 }

@@ -43,6 +43,26 @@ func TestMember_PutAndDelete(t *testing.T) {
 	n.Finds("virtual", "info@example.com", "bob@example.com")
 }
 
+// TestMember_OtherSpellings ensures that delete names the members that may be the same person, whether or not it has removed one.
+func TestMember_OtherSpellings(t *testing.T) {
+	t.Parallel()
+	n := clitest.StartAgent(t)
+	n.OK("table", "create", "virtual")
+	for _, spelling := range []string{"bob", "bob+news@example.com", "bob@old.example"} {
+		n.OK("put", "virtual", "team@example.com", "bobby@example.com, bob@example.com, "+spelling)
+		for _, code := range []int{0, cli.ExitNotFound} {
+			r := n.Run("delete", "virtual", "team@example.com", "--member", "bob@example.com")
+			if r.Code != code || !strings.HasSuffix(r.Err, "postraft delete virtual team@example.com --member "+spelling+"\n") {
+				t.Errorf("%s: got %+v, want the exit code %d and advice", spelling, r, code)
+			}
+		}
+		if r := n.Run("delete", "virtual", "team@example.com", "--member", spelling); r.Code != 0 || strings.Contains(r.Err, "--member") {
+			t.Errorf("following the advice for %s: %+v", spelling, r)
+		}
+		n.Finds("virtual", "team@example.com", "bobby@example.com")
+	}
+}
+
 // TestPut_SaysWhatItReplaced ensures that a person learns which value is lost and how to get it back, and that a script sees nothing.
 func TestPut_SaysWhatItReplaced(t *testing.T) {
 	t.Parallel()

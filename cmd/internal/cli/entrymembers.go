@@ -4,6 +4,7 @@ package cli
 // concurrent ones do not overwrite each other. Without the flag, put replaces the whole list, and says so on a terminal.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,9 +34,7 @@ func (c *writeCommand) addMembers(ctx context.Context, table string, key []byte)
 	agent := c.changeClient(c.dryRun)
 	err := agent.EditMembers(ctx, table, key, client.MemberEdit{Add: c.members}, c.force)
 	if api.HasKind(err, api.NotFound) {
-		// A mistyped key must not become a new alias.
-		return api.Errorf(api.NotFound, "key %q not found", key).Advise("to create that alias, run: postraft put %s %s %s",
-			table, tablefile.ShellQuote(string(key)), tablefile.ShellQuote(strings.Join(c.members, ", ")))
+		return c.noAliasError(ctx, table, key) // A mistyped key must not become a new alias.
 	}
 	if err != nil {
 		return err
@@ -43,19 +42,47 @@ func (c *writeCommand) addMembers(ctx context.Context, table string, key []byte)
 	return c.finish(ctx, agent)
 }
 
-func (c *writeCommand) removeMembers(ctx context.Context, table string, key []byte) error {
-	agent := c.changeClient(c.dryRun)
-	if err := c.checkAreMembers(ctx, table, key); err != nil {
-		return err
+// noAliasError advises how to create an alias with the members. The address may have a mailbox, or an alias in a later table, which the
+// new alias would hide. The advice then keeps those recipients.
+func (c *writeCommand) noAliasError(ctx context.Context, table string, key []byte) error {
+	putCommand := func(recipients []string) string {
+		return fmt.Sprintf("postraft put %s %s %s", table, tablefile.ShellQuote(string(key)), tablefile.ShellQuote(strings.Join(recipients, ", ")))
 	}
-	if err := agent.EditMembers(ctx, table, key, client.MemberEdit{Remove: c.members}, c.force); err != nil {
-		return err
+	notFound := api.Errorf(api.NotFound, "key %q not found", key)
+	losers, err := c.losersOfNewAlias(ctx, table, key)
+	switch {
+	case err != nil:
+		return notFound.Advise("to see what a new alias would change, run: %s --dry-run", putCommand(c.members))
+	case len(losers) == 0:
+		return notFound.Advise("to create that alias, run: %s", putCommand(c.members))
+	default:
+		return notFound.Advise("the address is in use, and a new alias would take its mail away from %s; "+
+			"if another table has the alias, add the member there; otherwise run: %s",
+			strings.Join(losers, ", "), putCommand(slices.Concat(losers, c.members)))
 	}
-	return c.finish(ctx, agent)
 }
 
-// checkAreMembers returns an error unless the alias has each address to remove. The agent would skip a mistyped one silently.
-func (c *writeCommand) checkAreMembers(ctx context.Context, table string, key []byte) error {
+// losersOfNewAlias returns the recipients from whom a new alias with only the members would take over the mail for its key.
+func (c *writeCommand) losersOfNewAlias(ctx context.Context, table string, key []byte) ([]string, error) {
+	var review api.Review
+	agent := c.client()
+	agent.DryRun = true
+	agent.OnReview = func(received api.Review) { review = received }
+	if err := agent.Put(ctx, table, key, []byte(strings.Join(c.members, ", ")), c.force); err != nil {
+		return nil, err
+	}
+	if review.Preview == nil {
+		return nil, nil
+	}
+	for _, effect := range review.Preview.Effects {
+		if effect.Caution == api.TakesOver {
+			return effect.Now.Loses, nil
+		}
+	}
+	return nil, nil
+}
+
+func (c *writeCommand) removeMembers(ctx context.Context, table string, key []byte) error {
 	entry, err := c.client().Get(ctx, table, key, true, false)
 	if err != nil {
 		return err
@@ -64,15 +91,57 @@ func (c *writeCommand) checkAreMembers(ctx context.Context, table string, key []
 		return api.Errorf(api.NotFound, "key %q not found", key)
 	}
 	recipients := slices.Concat(dict.BareRecipients(entry.Value), dict.BareRecipients(entry.Permanent))
-	for _, member := range c.members {
-		for _, address := range dict.BareRecipients(member) {
-			if !slices.Contains(recipients, address) {
-				return api.Errorf(api.NotFound, "%s is not a member of %s", member, key).
-					Advise("nothing was changed; to see the members, run: postraft get %s %s", table, tablefile.ShellQuote(string(key)))
-			}
+	removed := dict.BareRecipients(strings.Join(c.members, ", "))
+	advice := namesakeAdvice(table, key, namesakesOf(removed, recipients))
+
+	// The agent would skip a mistyped address silently.
+	for _, address := range removed {
+		if !slices.Contains(recipients, address) {
+			listing := fmt.Sprintf("to see the members, run: postraft get %s %s", table, tablefile.ShellQuote(string(key)))
+			return api.Errorf(api.NotFound, "%s is not a member of %s", address, key).Advise("nothing was changed; %s", cmp.Or(advice, listing))
 		}
 	}
-	return nil
+
+	agent := c.changeClient(c.dryRun)
+	if err := agent.EditMembers(ctx, table, key, client.MemberEdit{Remove: c.members}, c.force); err != nil {
+		return err
+	}
+	if advice != "" {
+		c.warnf("%s", advice)
+	}
+	return c.finish(ctx, agent)
+}
+
+// namesakesOf returns the other recipients that have the user name of one of the addresses. Postfix may deliver a bare name, an address
+// with an extension and an address in an alias domain to the same person.
+func namesakesOf(addresses, recipients []string) []string {
+	var namesakes []string
+	for _, recipient := range recipients {
+		isSameUser := func(address string) bool { return userName(address) == userName(recipient) }
+		if slices.ContainsFunc(addresses, isSameUser) && !slices.Contains(addresses, recipient) && !slices.Contains(namesakes, recipient) {
+			namesakes = append(namesakes, recipient)
+		}
+	}
+	return namesakes
+}
+
+// userName returns an address without its domain and its extension.
+func userName(address string) string {
+	local, _, _ := strings.Cut(address, "@")
+	name, _, _ := strings.Cut(local, "+")
+	return name
+}
+
+// namesakeAdvice says how to remove some namesakes from an alias. It returns "" if there are none.
+func namesakeAdvice(table string, key []byte, namesakes []string) string {
+	if len(namesakes) == 0 {
+		return ""
+	}
+	command := fmt.Sprintf("postraft delete %s %s", table, tablefile.ShellQuote(string(key)))
+	for _, namesake := range namesakes {
+		command += " --member " + tablefile.ShellQuote(namesake)
+	}
+	return fmt.Sprintf("the alias still has %s; if that is the same person, run: %s", strings.Join(namesakes, ", "), command)
 }
 
 // printReplaced says which value a put has replaced, if any. The history knows that even after a concurrent write.
