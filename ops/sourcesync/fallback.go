@@ -22,8 +22,9 @@ import (
 //   - A site has many copies on one server, so all that a node defines share one budget of time.
 
 const (
-	// fallbackCostFactor keeps the copies below a tenth of one connection's time, with a margin for pings and early syncs.
-	fallbackCostFactor = 12
+	// fallbackCostFactor keeps the copies below a tenth of one connection's time, with a margin for early syncs and for a busy server,
+	// on which the faster of two syncs understates the cost.
+	fallbackCostFactor = 20
 
 	// maxFallbackInterval limits the pause after a sync that was slow for a passing reason.
 	maxFallbackInterval = 5 * time.Minute
