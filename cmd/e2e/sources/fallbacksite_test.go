@@ -46,6 +46,7 @@ local_recipient_maps =
 inet_protocols = ipv4
 smtpd_peername_lookup = no
 relay_transport = discard
+smtpd_relay_restrictions = reject_unauth_destination
 sql = mysql:$config_directory
 relay_domains = ${sql}/domains.cf
 relay_recipient_maps = proxy:${sql}/boxes.cf
@@ -133,6 +134,9 @@ func TestFallback_Site(t *testing.T) {
 		if !strings.Contains(out, want) || !strings.Contains(r.agent.Must("", "status"), want) {
 			t.Errorf("adopt or status does not say %q:\n%s", want, out)
 		}
+	}
+	if !strings.Contains(out, "defer_unauth_destination in smtpd_relay_restrictions") {
+		t.Errorf("adopt does not say that a new domain is rejected during an outage:\n%s", out)
 	}
 	if again := r.adopt(); !strings.Contains(again, "nothing to change") {
 		t.Errorf("a second run says:\n%s", again)

@@ -178,7 +178,8 @@ func (b *builder) addFallbacks() {
 	}
 	if hasNewCopy {
 		b.wanted.Notes = append(b.wanted.Notes, "a fallback copy answers only while its server fails; "+
-			"to see why a table is not a source instead, run: postraft source check TABLE")
+			"to see why a table is not a source instead, run: postraft source check TYPE:FILE")
+		b.wanted.Notes = append(b.wanted.Notes, p.newDomainNotes()...)
 	}
 	for _, obsolete := range p.ObsoleteFallbacks() {
 		b.wanted.ObsoleteSettings = append(b.wanted.ObsoleteSettings, obsolete.setting())

@@ -1,0 +1,46 @@
+package plan
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"postraft/dict"
+)
+
+// A fallback copy must answer "not found" for a domain that it lacks, because Postfix also looks up the domain of each sender. A domain
+// that was added since the last sync therefore looks like a foreign one, whereas Postfix without the copy would defer its mail. This file
+// tells the operator if that mail is rejected permanently, which only the restrictions of smtpd(8) can prevent.
+
+// newDomainNotes returns a note for each list of restrictions that rejects mail for a domain that a fallback copy lacks.
+func (p *Plan) newDomainNotes() []string {
+	if !p.hasCopyOfDomains() || strings.HasPrefix(p.expanded("relay_domains_reject_code"), "4") {
+		return nil
+	}
+	var notes []string
+	for _, param := range []string{"smtpd_relay_restrictions", "smtpd_recipient_restrictions"} {
+		if slices.Contains(dict.Words(p.expanded(param)), "reject_unauth_destination") {
+			notes = append(notes, fmt.Sprintf("while a fallback copy answers, mail for a domain that was added since its last sync can be "+
+				"rejected permanently; to defer it, replace reject_unauth_destination with defer_unauth_destination in %s", param))
+		}
+	}
+	return notes
+}
+
+// hasCopyOfDomains reports whether a table with a fallback copy decides which domains Postfix accepts mail for.
+func (p *Plan) hasCopyOfDomains() bool {
+	for _, param := range []string{"mydestination", "relay_domains", "virtual_alias_domains", "virtual_mailbox_domains"} {
+		for _, word := range dict.Words(p.expanded(param)) {
+			if t := p.byName[dict.TrimProxy(word)]; t != nil && t.Fallback != nil {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// expanded returns the value of a parameter in the baseline, as far as it can be expanded.
+func (p *Plan) expanded(param string) string {
+	value, _ := p.Baseline.Expand("${" + param + "}")
+	return value
+}
