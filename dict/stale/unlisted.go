@@ -9,14 +9,19 @@ import (
 	"postraft/dict"
 )
 
-// A Decider relies on smtpd(8) searching the table of the recipient's address class. Mail from sendmail(1) skips that search, and so may
-// mail from a submission service, or for a domain whose transport is error(8). A new alias would then be rejected, or bounce.
+// This file recognizes an unknown recipient from a miss in virtual_alias_maps. While a table is stale, the caller then answers RETRY,
+// because the recipient may merely be new.
 //
-// But all mail is looked up in virtual_alias_maps. If the valid recipients of a class are in raft tables too, the miss of user@domain in
-// the aliases can be judged at once: the recipient is unknown if none of those tables has it.
+// Rule.Rejects does that for the lookup with which smtpd(8) validates a recipient. Mail from sendmail(1) skips that lookup, and so may
+// mail from a submission service, or for a domain whose transport is error(8). But all mail is looked up in virtual_alias_maps. If the
+// valid recipients are in raft tables too, a miss there can be judged at once:
 //
-// cleanup(8) makes the same lookup for each member of an alias, and a failure defers the whole message. So an address to which another
-// entry leads never counts as unknown. Otherwise one departed member would stop the mail for a whole list.
+//	ann@example.com    has a mailbox                        "not found", and the mail is delivered
+//	new@example.com    is in no table                       RETRY
+//	gone@example.com   is only a member of an alias         "not found"
+//
+// The last address is a target: one to which Postfix redirects valid mail. cleanup(8) looks up each member of an alias, and a failure
+// defers the whole message. If targets counted as unknown, one departed member would stop the mail for a whole list.
 
 // Unlisted describes the misses in virtual_alias_maps that show a recipient to be unknown.
 type Unlisted struct {
@@ -33,15 +38,17 @@ type Unlisted struct {
 type RecipientClass struct {
 	Domains   DomainList `json:"domains,omitempty"`
 	KnownIn   []string   `json:"known_in,omitempty"`   // the raft tables in which an entry makes an address known
-	DependsOn []string   `json:"depends_on,omitempty"` // see Decider
+	DependsOn []string   `json:"depends_on,omitempty"` // the raft tables whose staleness activates the rule
 }
 
-// RejectsOrBounces is Rejects, but also considers the mail that smtpd(8) does not validate. It calls targets only for a recipient that
-// no table knows.
+// RejectsOrBounces returns the raft tables in which a new entry would keep a miss from rejecting or bouncing mail. The caller answers
+// RETRY if one of them is stale. The result is empty for a harmless miss. targets is costly, and is called only for a recipient that no
+// table knows.
 func (r *Rule) RejectsOrBounces(miss Miss, tables Tables, targets func() Targets) (dependsOn []string) {
 	if dependsOn := r.Rejects(miss, tables); len(dependsOn) > 0 {
 		return dependsOn
 	}
+	// Only a whole address without an extension is judged. Postfix looks up that form for every recipient that has not matched yet.
 	if r.Unlisted == nil || miss.Table != r.Unlisted.Table {
 		return nil
 	}
@@ -57,7 +64,7 @@ func (r *Rule) RejectsOrBounces(miss Miss, tables Tables, targets func() Targets
 
 	class := r.Unlisted.Classes[i]
 	catchAll := address[len(user):]
-	isOrigin := string(domain) == r.Unlisted.Origin
+	isOrigin := string(domain) == r.Unlisted.Origin // Postfix then also looks up the bare user name.
 	for _, table := range class.KnownIn {
 		if has(tables, table, address) || has(tables, table, catchAll) || isOrigin && has(tables, table, user) {
 			return nil
@@ -114,7 +121,8 @@ func (r *Rule) Targets(tables Lister) Targets {
 			add(value)
 		}
 	}
-	// With the delimiter "-", mail for the mailbox sales-eu@example.com also has the aliases searched for sales@example.com.
+	// A key that seems to have an extension makes its plain form a target. With the delimiter "-", mail for the mailbox
+	// sales-eu@example.com also has the aliases searched for sales@example.com, and RETRY for that would defer it.
 	for _, table := range r.Unlisted.knownIn() {
 		for key := range tables.Entries(table) {
 			if _, _, isPlain := r.splitPlain(key); !isPlain {

@@ -6,6 +6,15 @@ import (
 	"strings"
 )
 
+// This file decides whether an SQL table can be copied by probing: by collecting the names in its columns, and looking each up as a key.
+// That finds all entries only if the query compares the key, or its local part and domain, with stored names for equality:
+//
+//	SELECT goto FROM alias WHERE address = '%s'                    every key is in the column "address"
+//	SELECT goto FROM alias WHERE CONCAT(name, '-request') = '%u'   the keys are in no column
+//
+// For the second query, the Shape records a doubt: a reason why the copy may lack entries. The analysis does not parse SQL. It splits the
+// tokens into conditions (condition.go), and doubts every function and operator that it does not know to be harmless.
+
 // OfSQL returns the shape of a query.
 func OfSQL(query string, dialect Dialect) Shape {
 	marked := markKey(query)
@@ -29,47 +38,63 @@ func OfSQL(query string, dialect Dialect) Shape {
 		}
 		shape.addWords(c)
 		switch {
-		case c.hasKey && c.has("like", "ilike", "rlike", "regexp", "similar", "~", "~*", "!~"):
-			shape.checkPattern(c, withoutCondition(marked, tokens, c))
+		case c.hasKey && matchesPattern(c):
+			shape.analyzePattern(c, queryWithoutKey(marked, tokens, c))
 		case c.hasKey || c.clause == nestedList:
-			shape.checkEquality(c)
+			shape.analyzeEquality(c)
 		}
 	}
 	return shape
 }
 
+// matchesPattern reports whether a condition has a pattern operator of MySQL or PostgreSQL.
+func matchesPattern(c condition) bool {
+	return c.has("like", "ilike", "rlike", "regexp", "similar", "~", "~*", "!~")
+}
+
 // addWords records the possible tables and columns of a condition. The server's catalog tells which of them exist.
 func (s *Shape) addWords(c condition) {
-	words := c.texts(word)
 	if c.clause == tableList {
-		s.Tables = append(s.Tables, words...)
-		for i, t := range c.tokens {
-			if t.kind == word && hasTextAt(c.tokens, i+1, ".") {
-				s.Schemas = append(s.Schemas, t.spelling)
-			}
-			// The exceptions are from FORCE INDEX (name) and EXTRACT(EPOCH FROM NOW()).
-			if t.kind == function && !t.is("index", "key", "now") {
-				s.doubt(functionDoubt(t.text))
-			}
-		}
+		s.addTableList(c)
 		return
 	}
-
-	hasConstants := len(c.texts(literal))+len(c.texts(number)) > 0
-	role := Watched
-	switch {
-	case c.hasKey && (c.clause != resultList || yieldsTruth(c) || c.has("if", "like", "ilike", "rlike", "regexp", "~")):
-		role = Name | Key
-	case c.clause == nestedList:
-		role = Name | Link
-	case c.clause == restriction && !hasConstants && c.has("=", "in", "("):
-		role = Link
-	}
-	for _, name := range words {
+	role := roleOfColumns(c)
+	for _, name := range c.texts(word) {
 		s.addColumn(name, role)
 		if c.clause == resultList && IsSecret(name) {
 			s.HasSecretValues = true
 		}
+	}
+}
+
+// addTableList records the tables and schemas after FROM or JOIN. A function in that place may read tables that the query does not name.
+func (s *Shape) addTableList(c condition) {
+	s.Tables = append(s.Tables, c.texts(word)...)
+	for i, t := range c.tokens {
+		if t.kind == word && hasTextAt(c.tokens, i+1, ".") {
+			s.Schemas = append(s.Schemas, t.spelling)
+		}
+		// The exceptions are from FORCE INDEX (name) and EXTRACT(EPOCH FROM NOW()).
+		if t.kind == function && !t.is("index", "key", "now") {
+			s.doubt(functionDoubt(t.text))
+		}
+	}
+}
+
+// roleOfColumns returns what the columns of a condition contribute to a lookup.
+func roleOfColumns(c condition) Role {
+	// In the result, the key is usually just copied, as in SELECT CONCAT('%u', '@', target). It is compared only in a test.
+	isComparison := c.clause != resultList || yieldsTruth(c) || c.has("if", "like", "ilike", "rlike", "regexp", "~")
+	hasConstants := len(c.texts(literal))+len(c.texts(number)) > 0
+	switch {
+	case c.hasKey && isComparison: // address = '%s'
+		return Name | Key
+	case c.clause == nestedList: // the result of a subquery
+		return Name | Link
+	case c.clause == restriction && !hasConstants && c.has("=", "in", "("): // alias.domain_id = domain.id
+		return Link
+	default: // active = 1
+		return Watched
 	}
 }
 
@@ -93,9 +118,11 @@ func harmlessSymbols() []string {
 	return []string{"=", "<>", "!=", "<=>", "||", "::", "(", ")", ",", ".", "*", "-"}
 }
 
-// checkEquality has a doubt unless a condition compares its operands, or their local parts and domains, for equality.
-func (s *Shape) checkEquality(c condition) {
-	// Such a condition only copies the key into the result, or computes the result from it. The answers for invented words show how.
+// analyzeEquality records the operands of a condition. It records a doubt unless the condition compares them, or their local parts and
+// domains, for equality.
+func (s *Shape) analyzeEquality(c condition) {
+	// An expression such as SELECT CONCAT('%d', '/', '%u') uses the key only to compute the value. It selects no rows, so it may also
+	// format the key.
 	isResultOnly := c.clause == resultList && !yieldsTruth(c) && !c.has("if", "nullif", "find_in_set")
 	functions := c.texts(function)
 	if isResultOnly {
@@ -117,8 +144,8 @@ func (s *Shape) checkEquality(c condition) {
 		return
 	}
 
-	s.checkSplitting(c)
-	s.checkConcatenation(c)
+	s.analyzeSplitting(c)
+	s.analyzeConcatenation(c)
 	for _, text := range c.texts(literal) {
 		s.noteOperand(text)
 	}
@@ -126,20 +153,25 @@ func (s *Shape) checkEquality(c condition) {
 
 var (
 	// separator matches a literal that leaves the names around it recognizable, such as '@' or '@example.com'.
-	separator = regexp.MustCompile(`^$|\x00|^[@,\s]$|^@.*[^.-]$`)
+	separator = regexp.MustCompile(`^$` + // the empty string
+		`|\x00` + // any literal with the key, which is keyMark here
+		`|^[@,\s]$` + // the separator within an address, or between addresses
+		`|^@.*[^.-]$`) // a complete domain
 
 	// prefix matches a literal that does so at the start of a concatenation, such as 'smtp:' or 'postmaster@'.
 	prefix = regexp.MustCompile(`[:=@]$`)
 
+	// extensionDelimiter matches the usual values of recipient_delimiter.
 	extensionDelimiter = regexp.MustCompile(`^[-+=_~#]$`)
 )
 
-// checkConcatenation has a doubt if a condition builds names that are not in the database, as with CONCAT(list, '-request').
-func (s *Shape) checkConcatenation(c condition) {
+// analyzeConcatenation records a doubt if a condition builds names that are not in the database, as with CONCAT(list, '-request').
+func (s *Shape) analyzeConcatenation(c condition) {
 	if !c.has("concat", "concat_ws", "||") {
 		return
 	}
-	if !slices.ContainsFunc(c.tokens, isGlue) {
+	// Without a separator, as in CONCAT(first, last), the result is a new name.
+	if !slices.ContainsFunc(c.tokens, hasConstantText) {
 		s.doubt(joinDoubt)
 	}
 	for i, t := range c.tokens {
@@ -154,32 +186,54 @@ func (s *Shape) checkConcatenation(c condition) {
 	}
 }
 
-// isGlue reports whether a token is a literal with more than the key.
-func isGlue(t token) bool {
+// hasConstantText reports whether a token is a literal with more than the key.
+func hasConstantText(t token) bool {
 	return t.kind == literal && t.text != keyMark
 }
 
-// checkSplitting accepts the functions that take an address or a list apart, and records the delimiters of extensions.
-func (s *Shape) checkSplitting(c condition) {
+// analyzeSplitting accepts the functions that take an address or a list apart, and records the delimiters of address extensions:
+//
+//	SUBSTRING_INDEX('%s', '@', -1)   the domain: accepted
+//	SUBSTRING_INDEX('%u', '+', 1)    the user without an extension: accepted, and "+" is a delimiter
+//	SUBSTRING_INDEX('%u', '+', -1)   the extension itself: a doubt
+//	REPLACE('%u', '.', '')           another name: a doubt
+func (s *Shape) analyzeSplitting(c condition) {
 	if !c.has("substring_index", "split_part", "replace") {
 		return
 	}
 	removesExtension := false
 	for i, t := range c.tokens {
-		isSeparator := t.kind == literal && !t.hasKey() && i > 0 && c.tokens[i-1].is(",") && hasTextAt(c.tokens, i+1, ",")
-		switch {
-		case !isSeparator, t.text == "@", t.text == "," && !c.hasKey:
-		case extensionDelimiter.MatchString(t.text) && c.hasKey && !hasTextAt(c.tokens, i+2, "-") && !hasTextAt(c.tokens, i+2, "2"):
-			s.addDelimiter(t.text)
-			removesExtension = removesExtension || hasTextAt(c.tokens, i+2, "1")
-		default:
+		if !isMiddleArgument(c.tokens, i) {
+			continue
+		}
+		splitsAddress := t.text == "@"
+		splitsStoredList := t.text == "," && !c.hasKey
+		if splitsAddress || splitsStoredList {
+			continue
+		}
+
+		// The argument after the next comma selects a field. The minus sign of -1 is a token of its own.
+		field := i + 2
+		selectsExtension := hasTextAt(c.tokens, field, "-") || hasTextAt(c.tokens, field, "2")
+		if !c.hasKey || !extensionDelimiter.MatchString(t.text) || selectsExtension {
 			s.doubt(rewriteDoubt)
+			continue
+		}
+		s.addDelimiter(t.text)
+		if hasTextAt(c.tokens, field, "1") {
+			removesExtension = true
 		}
 	}
 	// Before an extension is removed, REPLACE may turn one delimiter into another.
 	if c.has("replace") && !removesExtension {
 		s.doubt(rewriteDoubt)
 	}
+}
+
+// isMiddleArgument reports whether the token at an index is a constant string between two commas.
+func isMiddleArgument(tokens []token, index int) bool {
+	t := tokens[index]
+	return t.kind == literal && !t.hasKey() && index > 0 && tokens[index-1].is(",") && hasTextAt(tokens, index+1, ",")
 }
 
 func hasTextAt(tokens []token, index int, text string) bool {

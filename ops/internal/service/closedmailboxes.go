@@ -12,11 +12,15 @@ import (
 	"postraft/ops/tables"
 )
 
-// A departure cannot delete a mailbox that a mail panel owns, so it closes the address with an error transport or a relocation. That
-// entry outlives the mailbox. If the panel later gives the address to somebody else, their mail bounces.
+// This file reports mailboxes whose address is closed: rejected by an entry that was written when its previous owner left. For example:
+//
+//  1. Ann leaves. A mail panel owns her mailbox, so the departure (people.Departure) cannot delete it. It writes a closing entry instead,
+//     "ann@example.com error:5.1.1 User unknown" in transport_maps, or one in relocated_maps.
+//  2. The panel deletes the mailbox, and later gives the address to another Ann.
+//  3. The closing entry is still there, so her mail bounces.
 //
 // The entry is not deleted automatically, because a source that loses a mailbox and gets it back would then reopen the address of
-// somebody who has left. This file reports it instead: to whoever adds the mailbox, and in each check from then on.
+// somebody who has left. It is reported instead: to whoever adds the mailbox, and in each check from then on.
 
 const (
 	// maxClosedMailboxes limits the mailboxes that one change reports.
@@ -25,26 +29,26 @@ const (
 	closedMailboxHint = `if the mailbox is somebody else's now, delete that entry, or use "New person" in the console`
 )
 
-// closedMailboxesIn returns a sentence for each mailbox that a plan adds although a departure has closed its address.
+// closedMailboxesIn returns a sentence for each mailbox that a plan adds although a departure has closed its address. It delays a commit,
+// so it stops after maxValidatedInCommit changes of a table. A check finds the rest.
 func (s *Session) closedMailboxesIn(ctx context.Context, plan *tables.Plan) []string {
 	relays := s.service.site.View(ctx)
 	var notices []string
 	for _, table := range plan.Tables {
-		if !hasRole(relays.Uses(table.Name), catalog.Recipients) || hasRole(relays.Uses(table.Name), catalog.Aliases) {
+		uses := relays.Uses(table.Name)
+		listsMailboxes := hasRole(uses, catalog.Recipients) && !hasRole(uses, catalog.Aliases)
+		if !listsMailboxes {
 			continue
 		}
-		closing := s.closingTables(ctx, plan)
-		if len(closing) == 0 {
+		closingTables := s.closingTables(ctx, plan)
+		if len(closingTables) == 0 {
 			return nil
 		}
 		examined := 0
 		for change := range table.PeekChanges() {
 			examined++
-			for name, uses := range closing {
-				if change.Old == nil && people.ClosesAddress(uses, s.Item(name, change.Key).Current().Value) {
-					notices = append(notices, fmt.Sprintf("mail for the new mailbox %.200s bounces, because table %s has closed that address; %s",
-						change.Key, name, closedMailboxHint))
-				}
+			if isNewMailbox := change.Old == nil; isNewMailbox {
+				notices = append(notices, s.closedAddressNotices(change.Key, closingTables)...)
 			}
 			if len(notices) >= maxClosedMailboxes || examined == maxValidatedInCommit {
 				return notices
@@ -54,27 +58,39 @@ func (s *Session) closedMailboxesIn(ctx context.Context, plan *tables.Plan) []st
 	return notices
 }
 
-// closingTables returns the uses of the tables in which a departure closes addresses, by table. It leaves out those that a plan changes,
-// as an arrival does to reopen an address.
+// closedAddressNotices returns a sentence for each table that has a closing entry for the address of a new mailbox.
+func (s *Session) closedAddressNotices(address []byte, closingTables map[string][]catalog.Use) []string {
+	var notices []string
+	for table, uses := range closingTables {
+		if people.ClosesAddress(uses, s.Item(table, address).Current().Value) {
+			notices = append(notices, fmt.Sprintf("mail for the new mailbox %.200s bounces, because table %s has closed that address; %s",
+				address, table, closedMailboxHint))
+		}
+	}
+	return notices
+}
+
+// closingTables returns the uses of the tables that can have closing entries, by table name. It leaves out those that the plan changes,
+// because a plan that adds a person deletes the closing entry itself.
 func (s *Session) closingTables(ctx context.Context, plan *tables.Plan) map[string][]catalog.Use {
 	relays := s.service.site.View(ctx)
-	closing := map[string][]catalog.Use{}
+	usesByTable := map[string][]catalog.Use{}
 	for _, name := range s.TableNames() {
 		uses := relays.Uses(name)
 		isChanged := slices.ContainsFunc(plan.Tables, func(table *tables.TableChange) bool { return table.Name == name })
 		if !isChanged && (hasRole(uses, catalog.Transport) || hasRole(uses, catalog.Relocated)) {
-			closing[name] = uses
+			usesByTable[name] = uses
 		}
 	}
-	return closing
+	return usesByTable
 }
 
 func hasRole(uses []catalog.Use, role catalog.Role) bool {
 	return slices.ContainsFunc(uses, func(use catalog.Use) bool { return catalog.Of(use).Role == role })
 }
 
-// reportClosedMailboxes adds the results of closedMailboxesIn to the reply. They are no problems, because a policy that refuses problems
-// would then stop the sync of all other mailboxes. A job may have no caller, so it logs them too.
+// reportClosedMailboxes adds the results of closedMailboxesIn to the reply. They are notices rather than api.Problems, because a policy
+// that refuses problems would stop the sync of all other mailboxes. Nobody may read the reply to a background job, so that logs a warning.
 func (s *Session) reportClosedMailboxes(review *api.Review, notices []string) {
 	review.Notices = append(review.Notices, notices...)
 	if len(notices) > 0 && s.rights.IsJob() && review.Preview == nil {
@@ -87,18 +103,18 @@ func (s *Session) reportClosedMailboxes(review *api.Review, notices []string) {
 func (s *Session) auditClosedMailboxes(ctx context.Context, found *api.Review, names []string) {
 	// After an error, the check itself has already said what it could not read.
 	_ = s.WithPeople(ctx, func(directory *people.Directory) error {
-		for _, closing := range directory.ClosedMailboxes() {
-			if len(names) > 0 && !slices.Contains(names, closing.Table) {
+		for _, entry := range directory.ClosedMailboxes() {
+			if len(names) > 0 && !slices.Contains(names, entry.Table) {
 				continue
 			}
-			problem := api.Problem{Kind: api.MailLost, Table: closing.Table, Key: closing.Key}
-			if s.isMailboxNewer(directory.RecipientTables(), closing) {
-				problem.Message = "mail for the new mailbox " + closing.Key + " bounces, because this entry has closed the address before"
+			problem := api.Problem{Kind: api.MailLost, Table: entry.Table, Key: entry.Key}
+			if s.isMailboxNewer(directory.RecipientTables(), entry) {
+				problem.Message = "mail for the new mailbox " + entry.Key + " bounces, because this entry has closed the address before"
 				problem.Hint = closedMailboxHint
 				found.Problems = append(found.Problems, problem)
 				continue
 			}
-			problem.Message = "this entry rejects the mail for " + closing.Key + ", which has a mailbox"
+			problem.Message = "this entry rejects the mail for " + entry.Key + ", which has a mailbox"
 			problem.Hint = "delete the mailbox if its owner has left; " + closedMailboxHint
 			found.Remarks = append(found.Remarks, problem)
 		}
@@ -107,9 +123,9 @@ func (s *Session) auditClosedMailboxes(ctx context.Context, found *api.Review, n
 }
 
 // isMailboxNewer reports whether the history shows that a mailbox was added after the last change of the entry that closes its address.
-func (s *Session) isMailboxNewer(mailboxTables []string, closing api.Place) bool {
-	key := []byte(closing.Key)
-	closedAt := s.LastChange(closing.Table, key).Index // 0 if it is older than the history
+func (s *Session) isMailboxNewer(mailboxTables []string, entry api.Place) bool {
+	key := []byte(entry.Key)
+	closedAt := s.LastChange(entry.Table, key).Index // 0 if it is older than the history
 	isLaterAddition := func(record fsm.TableRecord) bool {
 		return record.Index > closedAt && record.Old == nil && record.New != nil
 	}

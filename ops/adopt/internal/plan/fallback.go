@@ -16,12 +16,17 @@ import (
 	"postraft/ops/internal/relay/adopted"
 )
 
-// An SQL or LDAP table that stays on its server gets a fallback copy. main.cf keeps its name, with proxy: in front (proxyprefix.go), and the
-// agent gets a source:
+// This file decides which tables get a fallback copy, and under which name. An SQL or LDAP table is migrated in one of two ways:
+//
+//   - It becomes a source. A raft table is synchronized from it, and answers all lookups.
+//   - It stays on its server, and gets a fallback copy: a raft table that answers only while that server fails.
+//
+// In the second case, main.cf keeps the table's name, with proxy: in front (proxyprefix.go), and the agent gets a setting:
 //
 //	source = fallback.alias.3f9c01=fallback:mysql:/etc/postfix/alias.cf
 //
-// The name of the raft table depends on the query and the hosts. So relays share a copy only if both are equal, without asking each other.
+// The digest in that name depends on the query, the hosts and the path. So relays share a copy only if those are equal, without asking
+// each other. The migration record lists the copies of earlier runs.
 
 // fallbackPrefix starts the name of a copy, unless the operator has chosen one.
 const fallbackPrefix = "fallback."
@@ -52,17 +57,22 @@ func (p *Plan) recordedFallback(table string) (Fallback, bool) {
 }
 
 // keepsFallback reports whether a table that has a copy should not become a source. A repeated migration must not change how a healthy
-// site answers, so the operator has to ask for that: with --only and its name, or with a file with a query for all entries.
+// site answers, so the operator has to request that: by naming the table in --only, or by writing a query that lists all its entries
+// into a file beside the table's own.
 func (p *Plan) keepsFallback(t *Table) bool {
 	_, hasCopy := p.recordedFallback(t.Name.String())
 	_, err := os.Stat(t.Name.Map + source.CopySuffix)
-	return hasCopy && !t.chosenByName && err != nil
+	hasListingQuery := err == nil
+	return hasCopy && !t.chosenByName && !hasListingQuery
 }
 
 // ExcludeDiffering leaves those SQL and LDAP tables on their servers whose sources have failed the comparison with Postfix.
 func (p *Plan) ExcludeDiffering() {
 	for _, t := range p.Shared() {
-		if !t.NeedsSource() || t.Check.Equal() || t.Conflict != nil || t.chosenByName || !p.canAddFallbacks() {
+		sourceDiffers := t.NeedsSource() && !t.Check.Equal()
+		// A conflict, or the failure of a table that --only names, is for the operator to resolve.
+		needsOperator := t.Conflict != nil || t.chosenByName
+		if !sourceDiffers || needsOperator || !p.canAddFallbacks() {
 			continue
 		}
 		t.AddNote(fmt.Sprintf("it cannot become a source, because %s; the raft table %s is not used, and can be dropped",
@@ -78,6 +88,7 @@ func (p *Plan) mayGetFallback(t *Table) bool {
 	return p.Options.Apply && load.IsServerTable(t.Name)
 }
 
+// canAddFallbacks reports whether this run can configure new copies: the agent must support them, and its "source" setting must be editable.
 func (p *Plan) canAddFallbacks() bool {
 	return p.Options.Apply && p.Observed.Agent.HasFallbacks && p.Observed.Agent.WhyReadOnly("source") == ""
 }
@@ -87,28 +98,39 @@ func (p *Plan) planFallbacks() {
 	for _, t := range p.Tables {
 		t.Fallback = nil
 		if p.mayGetFallback(t) && p.wantsFallback(t) && len(p.usesOfCopy(t)) > 0 {
-			p.planFallback(t)
+			p.assignCopy(t)
 		}
 	}
 }
 
-// wantsFallback reports whether the operator's choice allows a copy, and no alias answers for the table.
+// wantsFallback reports whether the options of this run and of earlier runs select a table for a copy.
 func (p *Plan) wantsFallback(t *Table) bool {
 	name := t.Name.String()
-	hasAlias := p.Record.Aliases[name] != "" || p.Options.Alias && t.RaftTable != ""
-	for _, alias := range p.Observed.Agent.Status.Aliases {
-		hasAlias = hasAlias || alias.Name == name
-	}
-	if hasAlias || slices.Contains(p.Record.Excepted, name) {
+	if p.hasTableAlias(t) || slices.Contains(p.Record.Excepted, name) {
 		return false
 	}
 	if _, hasCopy := p.recordedFallback(name); hasCopy {
-		return true
+		return true // An existing copy stays, whichever tables this run is about.
 	}
-	return p.canAddFallbacks() && !p.Options.Repair && (len(p.Options.Only) == 0 || t.isChosen)
+	isSelected := len(p.Options.Only) == 0 || t.isChosen
+	return isSelected && p.canAddFallbacks() && !p.Options.Repair // A repair only restores what was there.
 }
 
-func (p *Plan) planFallback(t *Table) {
+// hasTableAlias reports whether a raft table answers under the name of a table, or will after this run. A copy would never be used then.
+func (p *Plan) hasTableAlias(t *Table) bool {
+	name := t.Name.String()
+	for _, alias := range p.Observed.Agent.Status.Aliases {
+		if alias.Name == name {
+			return true
+		}
+	}
+	isRecorded := p.Record.Aliases[name] != ""
+	isPlanned := p.Options.Alias && t.RaftTable != ""
+	return isRecorded || isPlanned
+}
+
+// assignCopy sets the Fallback of a table from its configuration file. If that fails, an existing copy stays as it is.
+func (p *Plan) assignCopy(t *Table) {
 	recorded, hasCopy := p.recordedFallback(t.Name.String())
 	hasPasswords := slices.ContainsFunc(t.Uses, func(u *Use) bool { return u.hasPasswords })
 	from, err := source.NewFallback(t.Name, source.FallbackOptions{HasSecretValues: hasPasswords})
@@ -127,7 +149,8 @@ func (p *Plan) planFallback(t *Table) {
 	}
 }
 
-// fallbackName returns the name of the raft table for a copy.
+// fallbackName returns the name of the raft table for a copy: that from --name, else one that the operator chose in an earlier run, else
+// a generated one.
 func (p *Plan) fallbackName(t *Table, from source.Source) (string, error) {
 	if chosen := p.Options.Names[t.Name.String()]; chosen != "" && t.RaftTable == "" {
 		return chosen, dict.CheckTableName(chosen)
@@ -160,7 +183,8 @@ func (p *Plan) checkFallbackNames() error {
 	return nil
 }
 
-// addFallbacks asks for the copies, and takes those from the agent that the plan no longer has.
+// addFallbacks adds the agent settings, record entries and prefixes for the planned copies, and marks the settings of obsolete copies for
+// removal.
 func (b *builder) addFallbacks() {
 	p := b.plan
 	record := b.wanted.Record

@@ -17,22 +17,32 @@ import (
 	"postraft/ops/internal/relay/adopted"
 )
 
-// A fallback copy can answer only lookups that pass through proxymap(8), so its table gets the prefix "proxy:" wherever that is safe. The
-// record lists those places, and the baseline of each later plan lacks the prefixes again.
+// This file plans the "proxy:" prefixes for tables with a fallback copy, which is a raft table that answers while an SQL or LDAP server is
+// down. A copy can answer only lookups that pass through proxymap(8), so the migration edits main.cf and master.cf:
 //
-// The prefix does no harm to a daemon that refuses proxymap(8), such as virtual(8): that opens the table itself. A command that runs as the
-// calling user would fail, though.
+//	before:  virtual_alias_maps = mysql:/etc/postfix/alias.cf
+//	after:   virtual_alias_maps = proxy:mysql:/etc/postfix/alias.cf
+//
+// It also approves the proxied name in proxy_read_maps. A place is such a parameter, in main.cf or in one service, and a mention is the
+// position of a table's name in its value.
+//
+// The migration record lists the added prefixes. Each later run first removes them from its baseline, the in-memory configuration from
+// which it plans, so that it decides about each prefix again.
+//
+// The prefix does no harm to a daemon that refuses proxymap(8), such as virtual(8), which opens the table itself. But it breaks a command
+// that runs as the calling user, so such places are left alone.
 
 // proxySupport returns whether any program looks a parameter up through proxymap(8), and whether all of them tolerate the prefix.
 func proxySupport(param string) (isUsed, isTolerated bool) {
 	readers := catalog.Named(param).Readers
-	isUsed = len(readers) == 0
+	isUsed = len(readers) == 0 // A parameter without listed readers is assumed to have ordinary ones.
 	isTolerated = true
 	for _, reader := range readers {
 		switch reader.Proxy {
 		case catalog.RunsAsCaller, catalog.OpensTooEarly:
 			isTolerated = false
 		case catalog.RefusesProxy:
+			// This reader ignores the prefix, so it neither uses the copy nor fails.
 		default:
 			isUsed = true
 		}
@@ -40,37 +50,50 @@ func proxySupport(param string) (isUsed, isTolerated bool) {
 	return isUsed, isTolerated
 }
 
-// usesOfCopy returns the uses of a table that no raft table replaces, and that a fallback copy can serve.
+// usesOfCopy returns the uses of a table that no raft table replaces, and that a fallback copy can serve. It may add a note to the table;
+// see canAddPrefix.
 func (p *Plan) usesOfCopy(t *Table) []*Use {
 	referrers := p.Baseline.Referrers()
 	var uses []*Use
 	for _, u := range t.Uses {
 		isReplaced := t.RaftTable != "" && u.StaysBecause == ""
-		isAssembledByStock := u.mention != nil && u.mention.Compound != nil && u.mention.Compound.Proxied
-		if isReplaced || isAssembledByStock || u.IsCache {
+		// Postfix's own proxymap(8) opens the members of proxy:unionmap:{...}, so their lookups never reach the copy.
+		isInProxiedCompound := u.mention != nil && u.mention.Compound != nil && u.mention.Compound.Proxied
+		if isReplaced || isInProxiedCompound || u.IsCache {
 			continue
 		}
 
-		isUsed, isTolerated := false, true
-		for _, reader := range u.readers(t.Name, referrers[u.Place.Param]) {
-			used, tolerated := proxySupport(reader.Param)
-			isUsed = isUsed || used
-			isTolerated = isTolerated && (tolerated || canGetOwnList(reader, u.Place))
-		}
-		switch {
-		case u.mention == nil:
+		// A name that results only from $name expansion cannot be edited. It counts if it has the prefix already.
+		if u.mention == nil {
 			if strings.Contains(u.Place.Expanded, "proxy:"+t.Name.String()) {
 				uses = append(uses, u)
 			}
-		case isUsed && (u.Proxied || isTolerated && p.canAddPrefix(t, u)):
+			continue
+		}
+
+		// The value is read under its own parameter, and under each that refers to it. A reader that cannot have the prefix is no
+		// obstacle if it can be given a separate list of tables.
+		isUsed := false
+		isTolerated := true
+		for _, reader := range u.readers(t.Name, referrers[u.Place.Param]) {
+			usesProxy, toleratesPrefix := proxySupport(reader.Param)
+			isUsed = isUsed || usesProxy
+			isTolerated = isTolerated && (toleratesPrefix || canGetOwnList(reader, u.Place))
+		}
+		if !isUsed {
+			continue
+		}
+		if u.Proxied || isTolerated && p.canAddPrefix(t, u) {
 			uses = append(uses, u)
 		}
 	}
 	return uses
 }
 
-// canAddPrefix reports whether a place can be edited, and whether proxymap(8) can then open the table. Other daemons do that as root.
+// canAddPrefix reports whether a place can be edited, and whether proxymap(8) can then open the table. It runs as mail_owner, whereas
+// other daemons open their tables as root. If the file's mode is the obstacle, the table gets a note for the operator.
 func (p *Plan) canAddPrefix(t *Table, u *Use) bool {
+	// A plain -o option in master.cf cannot have white space in its value.
 	if u.Place.Service != "" && strings.ContainsAny(observe.WithCommas(u.Place.Raw), " \t") {
 		return false
 	}
@@ -95,8 +118,10 @@ func isUnreadableFor(path, name string) bool {
 	}
 	const groupMayRead = 0o040
 	owner := info.Sys().(*syscall.Stat_t)
-	isInGroup := strconv.Itoa(int(owner.Gid)) == account.Gid
-	return strconv.Itoa(int(owner.Uid)) != account.Uid && info.Mode()&othersMayRead == 0 && (!isInGroup || info.Mode()&groupMayRead == 0)
+	isOwner := strconv.Itoa(int(owner.Uid)) == account.Uid
+	readsAsGroup := strconv.Itoa(int(owner.Gid)) == account.Gid && info.Mode()&groupMayRead != 0
+	readsAsOther := info.Mode()&othersMayRead != 0
+	return !isOwner && !readsAsGroup && !readsAsOther
 }
 
 // GainsPrefix reports whether the plan puts "proxy:" before a table in some place.
@@ -133,7 +158,8 @@ func (b *builder) addProxyPrefixes() {
 	})
 }
 
-// undoProxyPrefixes removes the recorded prefixes from the baseline. Their approvals stay until the way back.
+// undoProxyPrefixes removes the recorded prefixes from the baseline. It leaves the approvals in proxy_read_maps, which are removed only
+// when the migration is reverted.
 func (p *Plan) undoProxyPrefixes() {
 	renames := renames{}
 	for _, place := range p.Baseline.Places {
@@ -154,7 +180,8 @@ func (p *Plan) isRecordedPrefix(place *observe.Place, m *maincf.Mention) bool {
 	return slices.Contains(p.Record.Prefixes, adopted.Prefix{Place: place.String(), Table: table})
 }
 
-// LosesPrefix reports whether a table that a migration has proxied is no longer proxied afterwards. Running processes still use it so.
+// LosesPrefix reports whether the plan removes a prefix that an earlier run has added. Postfix processes that are already running will
+// keep looking that table up through proxymap(8) until they exit.
 func (p *Plan) LosesPrefix() bool {
 	return slices.ContainsFunc(p.Record.Prefixes, func(prefix adopted.Prefix) bool {
 		t := p.byName[prefix.Table]

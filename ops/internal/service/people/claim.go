@@ -8,8 +8,14 @@ import (
 	"postraft/ops/route"
 )
 
-// An arrival and a change of name both give somebody a new address. This file has their common steps: claim makes the address
+// Adding a person and renaming one both give somebody a new address. This file has their common steps: claim makes the address
 // available, keepOwnMail stops other entries from diverting its mail, and requireDeliverable verifies the result.
+//
+// The steps examine the first hop of the address (route.Hop): whether it has a mailbox, and which alias Postfix would apply to it. For
+// ann@example.com under the catch-all "@example.com office@example.com", the hop has the Key "@example.com", and office@ as Next.
+//
+// They see the tables with the planned changes, in one of two versions: draft.Current is in effect right after the change, and
+// draft.Permanent once temporary values, such as holiday forwards, have expired.
 
 // claim deletes the entries with which an earlier departure has closed an address. It returns the first hop of the address after that,
 // from which the caller decides whether it is in use. It fails for an address that cannot be given to anybody.
@@ -29,7 +35,7 @@ func (p *planner) claim(address string) (route.Hop, error) {
 		return hop, errCannotTell(address)
 	}
 	if hop.Address != address {
-		// The hop describes the address without its extension. The one with the extension is still free.
+		// For ann+news@, the hop describes ann@. Her alias and her mailbox do not make ann+news@ itself count as in use.
 		hop.Key = ""
 		hop.Mailbox = route.MailboxAbsent
 	}
@@ -45,8 +51,9 @@ func isUnforwardedMailbox(hop route.Hop) bool {
 	return hop.Mailbox == route.MailboxListed
 }
 
-// keepOwnMail gives a mailbox an alias to itself if a catch-all, or the alias of a shorter name, would take its mail. An entry such as
-// "@old.example @example.com" is no reason for that, because it leads to the same person.
+// keepOwnMail gives a mailbox an alias to itself if Postfix would otherwise apply a less specific alias to it: a catch-all, or that of
+// ann@ for the mailbox ann-marie@ where "-" is the recipient delimiter. An alias domain, such as "@old.example @example.com", is no
+// reason for that, because it leads to the same person.
 func (p *planner) keepOwnMail(address string) error {
 	hop := p.hop(p.draft.Permanent, address)
 	isAliasDomain := isDomainWide(hop.Key) && hop.KeepsUser

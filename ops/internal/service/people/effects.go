@@ -13,12 +13,16 @@ import (
 	"postraft/ops/internal/service/domains"
 )
 
-// This file answers the question behind every preview and every confirmation: who gains mail, and who loses it? It knows nothing about
-// the kind of change.
+// This file computes the effects of a change to the tables: who gains mail, and who loses it. Previews and confirmations show them.
 //
 //  1. Start with the addresses whose entries change.
 //  2. Trace a message for each before and after the change, both now and once temporary values have expired (shift.go).
-//  3. Continue with the aliases that lead to these addresses, for as long as that shows differences.
+//  3. Continue with their referrers, the aliases that lead to these addresses, for as long as that shows differences.
+//
+// For example, a forward from gina@ to tom@ changes only the entry of gina@. Step 2 finds that Tom gains her mail. Step 3 finds the list
+// payroll@, of which she is a member, and the next round shows that Tom gains that mail too.
+//
+// The work is bounded. Whenever a limit or a wildcard leaves addresses out, the result is marked as partial.
 
 const (
 	// maxCompared limits the addresses that one comparison traces.
@@ -37,11 +41,11 @@ type comparison struct {
 	before Draft
 	after  Draft
 
-	seen      map[string]bool
+	seen      map[string]bool // the addresses that have ever been queued
 	referrers map[string]bool // the addresses that step 3 has found
 	pending   []string        // the addresses for the next round
-	searched  int             // entries so far
-	isPartial bool
+	searched  int             // the entries read so far; see maxSearchedEntries
+	isPartial bool            // some affected addresses may have been left out
 }
 
 func (d *Directory) newComparison(before, after Draft) *comparison {
@@ -115,46 +119,59 @@ func decidesByRecipient(use catalog.Use) bool {
 	return slices.Contains(roles, entry.Role) || entry.Keys == catalog.RecipientKeys
 }
 
-// add queues an address, or @DOMAIN, together with its namesakes and its forms in alias domains.
+// add queues an address, or @DOMAIN, unless it is outside the caller's domains. It also queues the other addresses to which the same
+// entries may apply: the same user in an alias domain, and in the other local domains.
 func (c *comparison) add(address string) {
-	switch {
-	case c.seen[address] || !c.isGranted(address):
-	case len(c.seen) == maxCompared:
+	if c.seen[address] || !c.isGranted(address) {
+		return
+	}
+	if len(c.seen) == maxCompared {
 		c.isPartial = true
-	default:
-		c.seen[address] = true
-		c.pending = append(c.pending, address)
-		for _, form := range c.aliasDomainForms(address) {
-			c.add(form)
-		}
-		for _, namesake := range c.namesakes(address) {
-			c.add(namesake)
-		}
+		return
+	}
+	c.seen[address] = true
+	c.pending = append(c.pending, address)
+	for _, form := range c.aliasDomainForms(address) {
+		c.add(form)
+	}
+	for _, namesake := range c.namesakes(address) {
+		c.add(namesake)
 	}
 }
 
 // addKey queues the addresses to which a changed entry applies.
 func (c *comparison) addKey(at api.Place) {
+	if len(c.seen) == maxCompared {
+		c.isPartial = true
+		return
+	}
+	switch {
+	case isUserAddress(at.Key): // ann@example.com
+		c.add(at.Key)
+	case at.Key == "*" || strings.HasPrefix(at.Key, "."): // A wildcard applies to more domains than can be traced.
+		c.isPartial = true
+	case isDomainWide(at.Key): // @example.com
+		c.addDomain(at.Key)
+	default:
+		c.addBareKey(at)
+	}
+}
+
+// addBareKey is addKey for a key such as "ann" or "example.com". The uses of its table tell whether that is a user or a domain.
+func (c *comparison) addBareKey(at api.Place) {
 	hasKeys := func(forms ...catalog.KeyForm) bool {
 		return slices.ContainsFunc(c.Uses[at.Table], func(use catalog.Use) bool { return slices.Contains(forms, catalog.Of(use).Keys) })
 	}
+	mayBeUser := hasKeys(catalog.AddressKeys, catalog.UserKeys) && !c.isHosted(at.Key)
+	mayBeDomain := hasKeys(catalog.DomainKeys) && strings.Contains(at.Key, ".")
 	switch {
-	case len(c.seen) == maxCompared:
-		c.isPartial = true
-	case isUserAddress(at.Key):
-		c.add(at.Key)
-	case at.Key == "*" || strings.HasPrefix(at.Key, "."):
-		c.isPartial = true // A wildcard applies to more domains than can be traced.
-	case isDomainWide(at.Key):
-		c.addDomain(at.Key)
-	case !hasKeys(catalog.AddressKeys, catalog.UserKeys) || c.isHosted(at.Key):
+	case mayBeUser && mayBeDomain: // anna.berg
 		c.addDomain("@" + at.Key)
-	case !hasKeys(catalog.DomainKeys) || !strings.Contains(at.Key, "."):
+		c.isPartial = true
+	case mayBeUser:
 		c.add(c.addressOf(at))
 	default:
-		// A key such as anna.berg is a local name or a domain, and the table has both.
 		c.addDomain("@" + at.Key)
-		c.isPartial = true
 	}
 }
 
@@ -162,7 +179,7 @@ func (c *comparison) addKey(at api.Place) {
 func (c *comparison) addDomain(atDomain string) {
 	c.add(atDomain)
 	tables := distinct(c.RecipientTables(), c.ListTables)
-	if !c.maySearch(tables) {
+	if !c.reserveSearch(tables) {
 		return
 	}
 	for _, table := range tables {
@@ -197,8 +214,10 @@ func (c *comparison) addReferrers(address string) {
 
 // aliasesTo returns the addresses whose entries may have an address as a recipient.
 func (c *comparison) aliasesTo(address string) []string {
+	// Values may spell the address with an extension or without a domain, so the search is for its stem, the bare user name.
+	// c.mentions caches the results of such searches.
 	stem := c.stemOf(address)
-	if _, isCached := c.mentions[stem]; !isCached && !c.maySearch(c.ForwardingTables()) {
+	if _, isCached := c.mentions[stem]; !isCached && !c.reserveSearch(c.ForwardingTables()) {
 		return nil
 	}
 	mayBeAddress := func(recipient string) bool {
@@ -220,7 +239,7 @@ func (c *comparison) aliasesTo(address string) []string {
 // aliasesInto returns the addresses of other domains whose entries have a recipient in a domain. Such a recipient need not have an entry
 // of its own, so the sample of addDomain would not lead to them.
 func (c *comparison) aliasesInto(domain string) []string {
-	if !c.maySearch(c.ForwardingTables()) {
+	if !c.reserveSearch(c.ForwardingTables()) {
 		return nil
 	}
 	isInDomain := func(address string) bool { return domainOf(address) == domain }
@@ -245,8 +264,9 @@ func (c *comparison) aliasesInto(domain string) []string {
 	return distinct(aliases)
 }
 
-// maySearch charges one pass over some tables to the limit, and reports whether that allows it.
-func (c *comparison) maySearch(tables []string) bool {
+// reserveSearch counts one pass over some tables against maxSearchedEntries. If a limit has been reached, it marks the result as partial
+// and returns false.
+func (c *comparison) reserveSearch(tables []string) bool {
 	if c.searched >= maxSearchedEntries || len(c.seen) == maxCompared {
 		c.isPartial = true
 		return false
@@ -261,7 +281,7 @@ func (c *comparison) maySearch(tables []string) bool {
 func (c *comparison) comparePending(ctx context.Context) []api.Effect {
 	var effects []api.Effect
 	c.Batch(func() {
-		effects = nil
+		effects = nil // Batch repeats this function until all lookups have real answers. Only the last call counts.
 		for _, address := range c.pending {
 			if ctx.Err() == nil {
 				effects = append(effects, c.compare(address))

@@ -7,8 +7,13 @@ import (
 	"postraft/ops/api"
 )
 
-// Postfix can rewrite the sender of a message, for example the login name csmith to carol.smith@example.com. After a change of name,
-// such an entry would keep the person sending under the old address. This file lets it follow.
+// This file updates the tables that rewrite senders when a person is renamed from the address p.from to p.to. For example, when Carol
+// Smith becomes Carol Jones, her login name must stop sending under the old address:
+//
+//	before:  csmith   carol.smith@example.com
+//	after:   csmith   carol.jones@example.com
+//
+// Entries that cannot be updated get a remark in the report.
 
 const senderCanonicalMaps = "sender_canonical_maps"
 
@@ -17,7 +22,8 @@ func genericMaps() []string {
 	return []string{"smtp_generic_maps", "lmtp_generic_maps"}
 }
 
-// sendUnderNewName replaces the old address in the values of the tables of some parameters.
+// sendUnderNewName plans to replace the old address with the new one in the values of the tables of some parameters. It builds on the
+// changes that are already planned for those entries.
 func (p *namePlanner) sendUnderNewName(parameters ...string) {
 	for _, table := range p.tablesUsedAs(parameters...) {
 		for key := range p.Containing(table, userOf(p.from)) {
@@ -27,8 +33,8 @@ func (p *namePlanner) sendUnderNewName(parameters ...string) {
 	}
 }
 
-// rewritesToOwnAddress reports whether an entry makes the old address send under another of the person's addresses, as
-// "carol@ carol.smith@" does. A copy of it for the new address would bring the old name back.
+// rewritesToOwnAddress reports whether an entry rewrites a sender to another of the person's addresses, as "carol@ carol.smith@" does.
+// A rename copies the entries of the old address to the new one, but must skip this kind, which would bring the old name back.
 func (p *namePlanner) rewritesToOwnAddress(setting Entry) bool {
 	senderTables := p.tablesUsedAs(append(genericMaps(), senderCanonicalMaps)...)
 	return slices.Contains(senderTables, setting.Table) && slices.ContainsFunc(allRecipientsOf(setting.Item), p.person.has)
@@ -45,22 +51,31 @@ func (p *namePlanner) reportRemainingSenders() {
 			}
 		}
 	}
-	if p.Tracer == nil {
-		return
-	}
-	config := p.Tracer(p.draft.Current).Config
-	for _, parameter := range parameters {
-		if len(dict.Words(config.Value(parameter))) > len(p.tablesUsedAs(parameter)) {
-			p.remark("A table that cannot be searched here rewrites senders. If it names " + p.from + ", mail is still sent under that address.")
-			return
-		}
+	if slices.ContainsFunc(parameters, p.hasUnsearchableTable) {
+		p.remark("A table that cannot be searched here rewrites senders. If it names " + p.from + ", mail is still sent under that address.")
 	}
 }
 
+// hasUnsearchableTable reports whether main.cf lists more tables in a parameter than the planner can read, such as a local file.
+func (p *namePlanner) hasUnsearchableTable(parameter string) bool {
+	if p.Tracer == nil {
+		return false // Postfix's configuration is unknown.
+	}
+	configured := dict.Words(p.Tracer(p.draft.Current).Config.Value(parameter))
+	searchable := p.tablesUsedAs(parameter)
+	return len(configured) > len(searchable)
+}
+
+// reportRemainingSender adds a remark, once, if an entry will still rewrite a sender to an earlier address of the person.
 func (p *namePlanner) reportRemainingSender(at api.Place) {
-	for _, sender := range recipientsOf(p.planned(at).Permanent) {
+	senders := recipientsOf(p.planned(at).Permanent) // The value has the syntax of a recipient list.
+	for _, sender := range senders {
+		isNewAddress := sender == p.to || p.withoutExtension(sender) == p.to
+		if isNewAddress || !p.person.has(sender) {
+			continue
+		}
 		remark := "The table " + at.Table + " still makes " + at.Key + " send as " + sender + "."
-		if p.withoutExtension(sender) != p.to && sender != p.to && p.person.has(sender) && !slices.Contains(p.report.Remarks, remark) {
+		if !slices.Contains(p.report.Remarks, remark) {
 			p.remark(remark)
 		}
 	}

@@ -9,8 +9,11 @@ import (
 	"postraft/ops/route"
 )
 
-// This file compares the final recipients of one address before and after a change. A message is traced as a stranger would send it.
-// Only if strangers reach nobody on either side, as with an internal list, is it traced as a local sender would send it.
+// This file computes the shift of one address: which final recipients gain or lose its mail through a change. For example, if the alias
+// "sales@ ann@, bob@" becomes "sales@ bob@, eve@", then Eve gains, Ann loses, and the recipients are Bob and Eve.
+//
+// A message is traced as an outside client would send it. Only if such a client reaches nobody before and after the change, as with an
+// internal list, are the recipients those of a message that is submitted on the relay.
 
 // anyUser is the local part that stands for the addresses of a domain that have no entry.
 const anyUser = "anyunlisteduser"
@@ -25,8 +28,8 @@ func traceable(address string) string {
 
 // compare returns the effect of the change on an address, without a caution.
 func (c *comparison) compare(address string) api.Effect {
-	now, isKnownNow := c.shift(address, c.before.Current, c.after.Current)
-	later, isKnownLater := c.shift(address, c.before.Permanent, c.after.Permanent)
+	now, isKnownNow := c.traceShift(address, c.before.Current, c.after.Current)
+	later, isKnownLater := c.traceShift(address, c.before.Permanent, c.after.Permanent)
 	if !isKnownNow || !isKnownLater {
 		return api.Effect{Address: address, Unknown: true}
 	}
@@ -37,35 +40,44 @@ func (c *comparison) compare(address string) api.Effect {
 	return effect
 }
 
-// shift compares who gets a message for an address in two versions of the tables.
-func (c *comparison) shift(address string, from, to Version) (shift api.Shift, isKnown bool) {
+// traceShift compares who gets a message for an address in two versions of the tables. isKnown is false if either trace is inconclusive.
+func (c *comparison) traceShift(address string, oldVersion, newVersion Version) (shift api.Shift, isKnown bool) {
 	recipient := traceable(address)
-	tracer := c.Tracer(from)
-	if tracer.Foreign != nil && tracer.Foreign(recipient) {
+	oldTracer := c.Tracer(oldVersion)
+	if oldTracer.Foreign != nil && oldTracer.Foreign(recipient) {
 		return api.Shift{}, false
 	}
-	// An address that no client could send has an empty result.
-	old, _ := tracer.TraceTables(route.Mail{To: recipient})
-	next, _ := c.Tracer(to).TraceTables(route.Mail{To: recipient})
-	if old.Result == route.Unknown || next.Result == route.Unknown {
+	// The errors are for an address that no client could send. Its result is empty, which is correct here.
+	oldTrace, _ := oldTracer.TraceTables(route.Mail{To: recipient})
+	newTrace, _ := c.Tracer(newVersion).TraceTables(route.Mail{To: recipient})
+	if oldTrace.Result == route.Unknown || newTrace.Result == route.Unknown {
 		return api.Shift{}, false
 	}
-	before := reached(old.Destinations)
-	after := reached(next.Destinations)
-	var internal []string
-	if len(after) == 0 && !isDomainWide(address) {
-		internal = recipientsForLocalSender(c.Tracer(to), recipient)
-		if len(before) == 0 {
-			before = recipientsForLocalSender(tracer, recipient)
-			after = internal
-		}
+	oldRecipients := reached(oldTrace.Destinations)
+	newRecipients := reached(newTrace.Destinations)
+	if len(newRecipients) > 0 || isDomainWide(address) {
+		return shiftBetween(oldRecipients, newRecipients), true
 	}
+
+	// Outside clients reach nobody after the change, but local senders may.
+	newInternal := recipientsForLocalSender(c.Tracer(newVersion), recipient)
+	if len(oldRecipients) > 0 {
+		shift = shiftBetween(oldRecipients, newRecipients)
+	} else {
+		shift = shiftBetween(recipientsForLocalSender(oldTracer, recipient), newInternal)
+	}
+	// Local senders can write to any foreign domain, which does not make its addresses internal.
+	shift.Internal = len(newInternal) > 0 && c.hosts(newVersion, domainOf(address))
+	return shift, true
+}
+
+// shiftBetween compares two sorted lists of recipients.
+func shiftBetween(oldRecipients, newRecipients []string) api.Shift {
 	return api.Shift{
-		Gains:      without(after, before),
-		Loses:      without(before, after),
-		Recipients: after,
-		Internal:   len(internal) > 0 && c.hosts(to, domainOf(address)), // Anybody inside can write to a foreign domain.
-	}, true
+		Gains:      without(newRecipients, oldRecipients),
+		Loses:      without(oldRecipients, newRecipients),
+		Recipients: newRecipients,
+	}
 }
 
 // permanentShift returns the shift of an effect once all temporary values have expired.
@@ -82,7 +94,7 @@ func movesMail(effect api.Effect) bool {
 	return len(effect.Now.Gains)+len(effect.Now.Loses)+len(later.Gains)+len(later.Loses) > 0
 }
 
-// reached returns the sorted addresses whose copies arrive, or may arrive.
+// reached returns the sorted addresses whose copies arrive, or may arrive. It undoes traceable: anyUser@DOMAIN is returned as @DOMAIN.
 func reached(destinations []route.Destination) []string {
 	// Mail with one of these causes may be deferred or "delivered" at first, but nobody gets it in the end.
 	fatal := []route.Cause{route.CauseUnknownRecipient, route.CauseAliasLoop, route.CauseDiscarded}
@@ -101,7 +113,7 @@ func recipientsForLocalSender(tracer route.Tracer, address string) []string {
 	return reached(slices.DeleteFunc(tracer.Destinations(address), isUnlisted))
 }
 
-// without returns the addresses that a sorted list lacks.
+// without returns the addresses that are not in the second list, which must be sorted.
 func without(addresses, sorted []string) []string {
 	var rest []string
 	for _, address := range addresses {

@@ -13,12 +13,21 @@ import (
 	"postraft/ops/route/conf"
 )
 
-// This file traces one invented address. No table outside postraft can have an entry for that address, so such tables are assumed to have
-// nothing but the domains that the plan has read from them.
+// This file predicts what Postfix does with mail for a recipient who is so new that a stale raft table lacks them. It invents an address,
+// and simulates its delivery with route.Tracer under several scenarios. For example:
+//
+//	scenario                                fate
+//	no table has the address                rejected
+//	"mailboxes" has an entry for it         unharmed, so a new entry in that table matters
+//	"mailboxes" lacks it, and is stale      deferred, so the stale rule protects that entry
+//
+// No lookup leaves the process. Tables outside postraft are assumed to have only the domains that the plan has read from them.
 
 const (
 	recipientAccess = "check_recipient_access"
-	anyTransport    = "discard:"
+
+	// anyTransport is the value of an assumed entry in transport_maps. It ends the trace without a loss.
+	anyTransport = "discard:"
 )
 
 // A fate is what becomes of a message. The values for a loss complete a sentence about the message.
@@ -52,37 +61,53 @@ type scenario struct {
 	stale   string   // this one is stale
 }
 
-// savingGroups returns the groups of tables in which new entries would save a message that is lost. Most have one table, but a new mailbox
-// may also need a transport, for example.
+// savingGroups returns the groups of tables in which new entries would save a message whose current fate is a loss. Most groups have one
+// table, but a new mailbox may also need a transport, for example.
 func (p probe) savingGroups(current fate) [][]string {
-	saves := func(tables []string) bool {
-		withEntries := p.trace(scenario{knownIn: tables})
-		return !withEntries.isLost() || withEntries == handedOver && (current == rejected || current == bounces)
-	}
-
 	var groups [][]string
-	var others []string
+	var insufficient []string // the tables that do not save the message alone
 	for _, table := range p.plan.RecipientTables {
-		value := p.valueIn(table)
-		switch {
-		case value == "":
-		case value == anyTransport && current != rejected: // A late transport is a changed route, not a new recipient.
-		case saves([]string{table}):
+		if !p.canAddRecipient(table, current) {
+			continue
+		}
+		if p.isSavedBy([]string{table}, current) {
 			groups = append(groups, []string{table})
-		default:
-			others = append(others, table)
+		} else {
+			insufficient = append(insufficient, table)
 		}
 	}
-	if len(others) < 2 || !saves(others) {
+	if len(insufficient) < 2 || !p.isSavedBy(insufficient, current) {
 		return groups
 	}
-	needed := others
-	for _, table := range others {
-		if fewer := without(needed, table); saves(fewer) {
+
+	// Together they save it. Leaving out one table at a time reduces them to a minimal group.
+	needed := insufficient
+	for _, table := range insufficient {
+		if fewer := without(needed, table); p.isSavedBy(fewer, current) {
 			needed = fewer
 		}
 	}
 	return append(groups, needed)
+}
+
+// canAddRecipient reports whether an entry in a table could make the invented address valid. For a message that is accepted anyway, a
+// transport only changes the route.
+func (p probe) canAddRecipient(table string, current fate) bool {
+	value := p.valueIn(table)
+	if value == anyTransport {
+		return current == rejected
+	}
+	return value != ""
+}
+
+// isSavedBy reports whether entries in some tables avert the current fate. A handover to the next server counts only where it replaces
+// a certain loss.
+func (p probe) isSavedBy(tables []string, current fate) bool {
+	withEntries := p.trace(scenario{knownIn: tables})
+	if withEntries == handedOver {
+		return current == rejected || current == bounces
+	}
+	return !withEntries.isLost()
 }
 
 // without returns a copy of a list that lacks a name.
@@ -106,26 +131,26 @@ func (p probe) valueIn(table string) string {
 	return ""
 }
 
-// trace returns the fate of the message in a scenario.
+// trace returns the fate of the message in a scenario. It corrects the tracer's result for three things that the tracer does not model.
 func (p probe) trace(s scenario) fate {
 	tables := &assumedTables{probe: p, scenario: s}
 	tracer := route.Tracer{Config: p.setup.Config, Lookup: tables.answer, ReadFile: p.readFile}
 	result, err := tracer.TraceTables(p.mail)
 	if err != nil {
-		return unharmed // The key of a table of domains was no domain.
+		return unharmed // The address is malformed, because its domain is from a table key that is not a domain name.
 	}
 
-	found := fateOf(result)
-	if tables.hasCatchAll && found == handedOver {
-		found = unharmed
+	traced := fateOf(result)
+	switch {
+	case verifies(result) && traced != rejected:
+		return p.fateOfVerification(tracer, result) // Address verification decides before the message is accepted.
+	case traced == handedOver && tables.hasCatchAll:
+		return unharmed // An entry for @domain declares all its addresses valid.
+	case traced == bounces && p.hasLagQuery(s.stale):
+		return deferred // The delivery status filter turns the bounce into a deferral.
+	default:
+		return traced
 	}
-	if found == bounces && p.hasLagQuery(s.stale) {
-		found = deferred
-	}
-	if verifies(result) && found != rejected {
-		found = p.fateOfVerification(tracer, result)
-	}
-	return found
 }
 
 // hasLagQuery reports whether virtual(8) defers mail for an unknown mailbox while a table is stale. The tracer does not model that filter.
@@ -202,17 +227,18 @@ type assumedTables struct {
 	probe
 	scenario
 
-	hasCatchAll bool
+	hasCatchAll bool // a lookup of @domain has succeeded
 }
 
-// answer is route.Tracer.Lookup.
+// answer implements route.Tracer.Lookup. It tries the entries that the scenario adds, then the existing ones. A miss is finally passed
+// to the stale rule, which may turn it into a temporary failure, as it would in the running proxy.
 func (t *assumedTables) answer(query route.Query) (route.Answer, error) {
 	raftTable := t.setup.RaftTableBehind(query.Table)
 	isAddress := strings.EqualFold(query.Key, t.mail.To) || query.Key == inventedUser && t.isLocalAliases(raftTable)
 	if isAddress && slices.Contains(t.knownIn, raftTable) {
 		return route.Answer{Found: true, Value: t.valueIn(raftTable)}, nil
 	}
-	if value, found := t.find(query, raftTable); found {
+	if value, found := t.existingValue(query, raftTable); found {
 		t.hasCatchAll = t.hasCatchAll || strings.HasPrefix(query.Key, "@")
 		return route.Answer{Found: true, Value: value}, nil
 	}
@@ -226,8 +252,8 @@ func (t *assumedTables) answer(query route.Query) (route.Answer, error) {
 	return route.Answer{}, nil
 }
 
-// find returns the value that a table has, or is assumed to have.
-func (t *assumedTables) find(query route.Query, raftTable string) (value string, found bool) {
+// existingValue returns the value that a table has regardless of the scenario. raftTable is empty for a table outside postraft.
+func (t *assumedTables) existingValue(query route.Query, raftTable string) (value string, found bool) {
 	if raftTable != "" {
 		value, found, _ := t.Lookup(raftTable, []byte(query.Key))
 		return string(value), found
@@ -248,7 +274,8 @@ func (t *assumedTables) find(query route.Query, raftTable string) (value string,
 	return "", false
 }
 
-// Lookup implements stale.Tables. A table that does not exist yet counts as empty.
+// Lookup implements stale.Tables. It reads a raft table, and adds the invented domain to the table for which that was invented. A table
+// that does not exist yet counts as empty.
 func (t *assumedTables) Lookup(table string, key []byte) (value []byte, found bool, err error) {
 	if list := t.domain.inventedFor; list != nil && list.RaftTable == table && string(key) == inventedDomain {
 		return []byte("OK"), true, nil

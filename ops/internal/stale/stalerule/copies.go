@@ -10,56 +10,81 @@ import (
 	"postraft/proxy"
 )
 
-// While its server is down, a table with a fallback copy is like one with an alias: a raft table answers under its name. So the rule for
-// that time is derived in the same way, from an instance in which the copies are aliases. It is a rule of its own, because at other times
-// the server may have a catch-all that the copy lacks.
+// This file derives the rule that defers unknown recipients while fallback copies answer. A fallback copy is a raft table that answers
+// for an SQL or LDAP table during an outage of its server. For example:
+//
+//	virtual_mailbox_maps = proxy:mysql:/etc/postfix/mailboxes.cf
+//
+// While MySQL is down, a mailbox that was added after the last sync is missing from the copy. That miss must be RETRY, not a rejection.
+//
+// Derive can already do this for table aliases (proxy.Aliases), under whose name a raft table always answers. So AddCopies calls it for
+// an instance in which each copy is such a table alias. The result is kept as a separate rule, because a working server may have a
+// catch-all that its copy lacks.
+//
+// A decider is the table whose miss becomes RETRY. A gap is a parameter for which Derive has found no safe decider.
 
-// AddCopies adds the rule that applies while fallback copies answer, and its gaps.
+// AddCopies sets Rule.WithCopies, the rule that applies while fallback copies answer, and adds its gaps to the plan.
 func (plan *Plan) AddCopies(instance Instance, copies fallback.Copies) {
 	if len(copies) == 0 {
 		return
 	}
-	aliases := proxy.Aliases{}
-	var copyTables []string
-	for name, c := range copies {
-		aliases[name] = c.Table
-		copyTables = append(copyTables, c.Table)
+	tableAliases := proxy.Aliases{}
+	isCopy := map[string]bool{} // by raft table
+	for name, fallbackCopy := range copies {
+		tableAliases[name] = fallbackCopy.Table
+		isCopy[fallbackCopy.Table] = true
 	}
-	maps.Copy(aliases, instance.Aliases)
-	instance.Aliases = aliases
-	derived := Derive(instance)
+	maps.Copy(tableAliases, instance.Aliases) // A real table alias takes precedence.
+	instance.Aliases = tableAliases
+	outagePlan := Derive(instance)
 
-	isCopy := func(table string) bool { return slices.Contains(copyTables, table) }
-	rule := &derived.Rule
-	for _, table := range derived.LookedUp {
-		if isCopy(table) {
+	rule := &outagePlan.Rule
+	for _, table := range outagePlan.LookedUp {
+		if isCopy[table] {
 			rule.Copies = append(rule.Copies, table)
 		}
 	}
-	plan.takeAliasDomains(derived)
-	for _, gap := range derived.Gaps {
-		gap.DependsOn = slices.DeleteFunc(slices.Clone(gap.DependsOn), func(table string) bool { return !isCopy(table) })
-		if len(gap.DependsOn) > 0 && !deferAnyway(rule, instance, gap, copies) {
-			plan.Gaps = append(plan.Gaps, gap)
+	plan.importAliasDomains(outagePlan)
+
+	for _, gap := range outagePlan.Gaps {
+		gap.DependsOn = slices.DeleteFunc(slices.Clone(gap.DependsOn), func(table string) bool { return !isCopy[table] })
+		if len(gap.DependsOn) == 0 {
+			continue // No copy causes this gap.
 		}
+		decider, found := lastResortDecider(instance, gap.Parameter, copies)
+		if !found {
+			plan.Gaps = append(plan.Gaps, gap)
+			continue
+		}
+		rule.Deciders[decider] = stale.Decider{DependsOn: union(rule.Deciders[decider].DependsOn, gap.DependsOn)}
 	}
 	plan.Rule.WithCopies = rule
 }
 
-// takeAliasDomains lets the plan list the virtual alias domains in a table on a server by its copy, even while the server works.
-func (plan *Plan) takeAliasDomains(withCopies *Plan) {
-	isTaken := false
+// importAliasDomains gives the plan's deciders the lists of virtual alias domains from the plan for an outage.
+//
+// The decider for virtual_alias_maps applies only to those domains, so it must know them. If they are in an SQL or LDAP table, the
+// ordinary plan cannot read them and has a gap. The copy of that table supplies them, also while its server works.
+func (plan *Plan) importAliasDomains(outagePlan *Plan) {
+	hasImported := false
 	for name, decider := range plan.Rule.Deciders {
-		if domains := withCopies.Rule.Deciders[name].Domains; decider.Domains != nil && domains != nil {
-			decider.Domains = domains
-			plan.Rule.Deciders[name] = decider
-			isTaken = true
+		domains := outagePlan.Rule.Deciders[name].Domains
+		if decider.Domains == nil || domains == nil {
+			continue // This decider is not limited to some domains.
 		}
+		decider.Domains = domains
+		plan.Rule.Deciders[name] = decider
+		hasImported = true
 	}
-	plan.Gaps = slices.DeleteFunc(plan.Gaps, func(gap Gap) bool {
-		remains := slices.ContainsFunc(withCopies.Gaps, func(other Gap) bool { return other.Reason == gap.Reason })
-		return isTaken && gap.Parameter == aliasMaps && !remains
-	})
+	if !hasImported {
+		return
+	}
+
+	isClosedByCopies := func(gap Gap) bool {
+		remains := slices.ContainsFunc(outagePlan.Gaps, func(other Gap) bool { return other.Reason == gap.Reason })
+		return gap.Parameter == aliasMaps && !remains
+	}
+	plan.Gaps = slices.DeleteFunc(plan.Gaps, isClosedByCopies)
 }
 
 // WithoutDeferrals returns the plan of an instance that rejects unknown recipients even while its tables are stale.
@@ -71,18 +96,18 @@ func (plan *Plan) WithoutDeferrals() *Plan {
 	return bare
 }
 
-// deferAnyway closes a gap if its parameter has a copy, by making the last one the decider. That may defer some known mail too. But without
-// the copy, the table would fail for all mail, so an unknown recipient must not be rejected.
-func deferAnyway(rule *stale.Rule, instance Instance, gap Gap, copies fallback.Copies) bool {
-	if gap.Parameter == aliasMaps {
-		return false // Every message to a mailbox ends its search for an alias with this miss.
+// lastResortDecider returns the last proxied table of a parameter that has a copy. As a decider it may defer some valid mail too. That
+// is still no worse than plain Postfix, which defers all mail that needs a table whose server is down.
+func lastResortDecider(instance Instance, parameter string, copies fallback.Copies) (table string, found bool) {
+	if parameter == aliasMaps {
+		return "", false // Every message to a mailbox misses in these tables, so all mail would be deferred.
 	}
-	for _, word := range slices.Backward(dict.Words(instance.Config.Value(gap.Parameter))) {
+	for _, word := range slices.Backward(dict.Words(instance.Config.Value(parameter))) {
 		name := dict.TrimProxy(word)
-		if _, hasCopy := copies[name]; hasCopy && name != word {
-			rule.Deciders[name] = stale.Decider{DependsOn: union(rule.Deciders[name].DependsOn, gap.DependsOn)}
-			return true
+		isProxied := name != word
+		if _, hasCopy := copies[name]; hasCopy && isProxied {
+			return name, true
 		}
 	}
-	return false
+	return "", false
 }

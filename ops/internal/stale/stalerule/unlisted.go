@@ -11,52 +11,70 @@ import (
 	"postraft/ops/internal/postfix/catalog"
 )
 
-// This file derives stale.Unlisted, which defers an unknown recipient already in virtual_alias_maps. That miss does not end Postfix's
-// search, so the rule must foresee the rest of it. It therefore applies only where all tables that could still know the recipient are raft
-// tables with fixed keys. The errors of this file say how to get there.
+// This file derives stale.Unlisted from Postfix's configuration. While raft tables are stale, that rule answers RETRY instead of "not
+// found" in virtual_alias_maps if the recipient is unknown. It thus protects mail that smtpd(8) does not validate, such as that from
+// sendmail(1). For example:
+//
+//	virtual_alias_maps   = proxy:raft:aliases
+//	virtual_mailbox_maps = proxy:raft:mailboxes
+//
+// Mail for new@example.com is deferred if neither table has that address. Mail for a mailbox must keep flowing, although it misses in
+// the aliases too. The rule tells the two apart by looking into "mailboxes" itself, so it applies only to an address class whose
+// recipients are all in raft tables with fixed keys (not patterns).
+//
+// Terms:
+//   - A stale.Decider is the simpler rule. It gives RETRY in the last table that smtpd(8) searches before it rejects a recipient.
+//   - A Gap is a parameter for which a stale table can still cause a rejection.
+//   - The KnownIn tables of a class are those in which an entry makes an address valid.
+//   - Its DependsOn tables are those whose staleness activates the rule.
+//
+// The errors in this file are not failures. Their text tells the operator what to change so that the rule applies; see Class.Remedy.
 
 // noticeRecipients are the parameters with an address to which Postfix itself sends mail.
 var noticeRecipients = []string{
 	"always_bcc", "bounce_notice_recipient", "2bounce_notice_recipient", "delay_notice_recipient", "error_notice_recipient",
 }
 
-// addClasses describes the address classes, and adds those to stale.Unlisted whose recipients the rule can judge.
+// addClasses adds Postfix's four address classes to the plan, and sets stale.Unlisted if that can protect at least one of them.
 func (p *planner) addClasses() {
 	local, localErr := p.describeClass("local_recipient_maps")
-	aliases, _ := p.describeClass(aliasMaps)
+	aliases, _ := p.describeClass(aliasMaps) // The virtual alias domains have a Decider, and need no remedy here.
 	p.plan.Classes = []Class{local, aliases}
 
-	// Only the name service knows all local accounts, so local domains are exempt. The virtual alias domains have a Decider.
-	unlisted, aliasTables, obstacle := p.newUnlisted()
+	// An obstacle keeps the rule from all remaining classes. Unknown domains are one, because they may take precedence over those of a
+	// later class.
+	unlisted, knownIn, obstacle := p.newUnlisted()
 	if obstacle == nil {
 		obstacle = localErr
 	}
+
+	// Only the name service knows all local accounts. The local class therefore has no DependsOn, which exempts its domains.
 	unlisted.Classes = []stale.RecipientClass{{Domains: patternsOf(local)}}
 
 	for _, parameter := range []string{"virtual_mailbox_maps", "relay_recipient_maps"} {
 		class, err := p.describeClass(parameter)
 		if obstacle == nil {
-			obstacle = err // Unknown domains may also take precedence over those of the next class.
+			obstacle = err
 		}
-		judged := stale.RecipientClass{Domains: patternsOf(class)}
-		err = obstacle
-		if err == nil {
-			err = p.judgeClass(&judged, parameter, aliasTables)
-		}
-		if err != nil {
+		ruleClass := stale.RecipientClass{Domains: patternsOf(class)}
+		if obstacle != nil {
+			class.Remedy = obstacle.Error()
+		} else if err := p.protectClass(&ruleClass, parameter, knownIn); err != nil {
 			class.Remedy = err.Error()
 		}
 		p.plan.Classes = append(p.plan.Classes, class)
-		unlisted.Classes = append(unlisted.Classes, judged)
+		unlisted.Classes = append(unlisted.Classes, ruleClass)
 	}
 
-	if slices.ContainsFunc(unlisted.Classes, func(class stale.RecipientClass) bool { return len(class.DependsOn) > 0 }) {
+	isProtected := func(class stale.RecipientClass) bool { return len(class.DependsOn) > 0 }
+	if slices.ContainsFunc(unlisted.Classes, isProtected) {
 		p.plan.Rule.Unlisted = &unlisted
 		p.plan.Rule.Delimiters = p.Config.Value("recipient_delimiter")
 	}
 }
 
-// describeClass returns the class whose recipients a parameter lists. The error says that some of its domains are unknown.
+// describeClass returns the address class whose recipients a parameter lists, such as that of relay_domains for relay_recipient_maps.
+// If some of its domains cannot be determined, it returns the class as far as it is known, together with an error.
 func (p *planner) describeClass(recipients string) (Class, error) {
 	class := Class{Domains: catalog.Named(recipients).Class, Recipients: recipients}
 	elements, err := p.readParameter(class.Domains)
@@ -83,7 +101,7 @@ func patternsOf(class Class) stale.DomainList {
 	return patterns
 }
 
-// newUnlisted returns the rule without its classes, and the raft tables that can know a recipient of any class.
+// newUnlisted returns the rule without its classes. knownIn has the raft tables in which an entry makes an address of any class valid.
 func (p *planner) newUnlisted() (unlisted stale.Unlisted, knownIn []string, err error) {
 	unlisted.Origin = p.origin()
 	if _, isUniform := p.commonValue("recipient_delimiter"); !isUniform {
@@ -93,33 +111,47 @@ func (p *planner) newUnlisted() (unlisted stale.Unlisted, knownIn []string, err 
 	if err := p.checkServices(aliases); err != nil {
 		return unlisted, nil, fmt.Errorf("remove this obstacle: %w", err)
 	}
-	knownIn, err = p.fixedRaftTables(aliasMaps)
+	aliasTables, err := p.fixedRaftTables(aliasMaps)
+	if err != nil {
+		return unlisted, nil, err
+	}
+	rewritingTables, err := p.recipientRewritingTables()
 	if err != nil {
 		return unlisted, nil, err
 	}
 
-	for _, parameter := range catalog.Parameters(func(entry catalog.Entry) bool { return entry.Values == catalog.OneAddress }) {
-		if parameter == "sender_canonical_maps" {
-			continue
-		}
-		tables, err := p.fixedRaftTables(parameter)
-		if err != nil {
-			return unlisted, nil, err
-		}
-		unlisted.TargetTables = union(unlisted.TargetTables, tables)
-	}
-	unlisted.TargetTables = union(unlisted.TargetTables, union(knownIn, p.RaftTablesOf("alias_maps")))
+	// Postfix also looks up the addresses to which it redirects or copies valid mail. RETRY for those would defer that mail.
+	unlisted.TargetTables = union(rewritingTables, union(aliasTables, p.RaftTablesOf("alias_maps")))
 	for _, parameter := range noticeRecipients {
 		unlisted.TargetAddresses = union(unlisted.TargetAddresses, p.wordsInAnyService(parameter))
 	}
 
+	// RETRY comes from the first alias table that postraft serves, and whose other uses tolerate it.
 	for _, candidate := range aliases.tables {
-		if others, isSafe := p.toleratesUnlisted(candidate.name); candidate.isServed && isSafe {
+		loginTables, isSafe := p.toleratesUnlisted(candidate.name)
+		if candidate.isServed && isSafe {
 			unlisted.Table = dict.TrimProxy(candidate.name)
-			return unlisted, union(knownIn, others), nil
+			return unlisted, union(aliasTables, loginTables), nil
 		}
 	}
 	return unlisted, nil, errors.New("append an empty raft table that has no other use to " + aliasMaps)
+}
+
+// recipientRewritingTables returns the raft tables whose values are single recipients, such as those of canonical_maps.
+func (p *planner) recipientRewritingTables() ([]string, error) {
+	hasAddressValues := func(entry catalog.Entry) bool { return entry.Values == catalog.OneAddress }
+	var all []string
+	for _, parameter := range catalog.Parameters(hasAddressValues) {
+		if parameter == "sender_canonical_maps" {
+			continue // Its values are senders.
+		}
+		tables, err := p.fixedRaftTables(parameter)
+		if err != nil {
+			return nil, err
+		}
+		all = union(all, tables)
+	}
+	return all, nil
 }
 
 // origin returns myorigin, which may name a file.
@@ -132,8 +164,8 @@ func (p *planner) origin() string {
 	return string(dict.AppendFoldAs(nil, []byte(strings.TrimSpace(origin)), p.plan.Rule.NoUTF8))
 }
 
-// toleratesUnlisted reports whether all uses of a table tolerate RETRY for an unknown address. That may be known in other raft tables,
-// such as those of smtpd_sender_login_maps, which are returned.
+// toleratesUnlisted reports whether all uses of a table tolerate RETRY for an unknown address. If the table also authorizes senders, as
+// in smtpd_sender_login_maps, knownIn has all raft tables of that parameter: an address in one of them must not count as unknown.
 func (p *planner) toleratesUnlisted(table string) (knownIn []string, isSafe bool) {
 	for _, use := range p.uses {
 		miss := catalog.Of(use).Miss
@@ -158,8 +190,9 @@ func (p *planner) toleratesUnlisted(table string) (knownIn []string, isSafe bool
 	return knownIn, true
 }
 
-// judgeClass lets the rule judge the recipients of a class, and removes the gaps that this closes.
-func (p *planner) judgeClass(class *stale.RecipientClass, parameter string, aliasTables []string) error {
+// protectClass sets KnownIn and DependsOn of the class whose recipients a parameter lists, and deletes that parameter's gaps from the plan.
+// knownIn is from newUnlisted. After an error, the class and the plan are unchanged.
+func (p *planner) protectClass(class *stale.RecipientClass, parameter string, knownIn []string) error {
 	if len(class.Domains) == 0 {
 		return nil
 	}
@@ -173,7 +206,7 @@ func (p *planner) judgeClass(class *stale.RecipientClass, parameter string, alia
 
 	// An address with a transport of its own can be delivered, even if smtpd(8) would not accept it.
 	transports := slices.DeleteFunc(p.RaftTablesOf("transport_maps"), func(table string) bool { return slices.Contains(p.PatternTables, table) })
-	class.KnownIn = union(aliasTables, union(recipients, transports))
+	class.KnownIn = union(knownIn, union(recipients, transports))
 	for _, rewriting := range []string{aliasMaps, "canonical_maps", "recipient_canonical_maps"} {
 		class.DependsOn = union(class.DependsOn, p.RaftTablesOf(rewriting))
 	}
