@@ -11,11 +11,18 @@ import (
 	"postraft/dict/stale"
 )
 
-// A table with a fallback copy is forwarded to the stock service like any other, so a healthy site's answers do not change. The copy
-// answers only if that service reports a failure, or does not reply (serverwatch.go).
+// This file answers lookups from a fallback copy: a raft table that stands in for an SQL or LDAP table while that table's server is down.
+// Requests are first forwarded to the stock service, which is Postfix's own proxymap(8), so a healthy site's answers do not change. The
+// copy answers only if that service reports a failure, or does not reply (serverwatch.go).
 //
-// A copy lacks the latest changes, so it counts as a stale table: after it has answered "not found", the miss that would reject a
-// recipient gets RETRY. That miss may come from another table, or from the server that has just returned.
+// A copy lacks the latest changes, so its "not found" must not make Postfix reject a recipient. But Postfix rejects only after several
+// lookups. For example, with a new alias that the copy lacks:
+//
+//	virtual_alias_maps     new@example.com   the copy answers "not found"
+//	virtual_mailbox_maps   new@example.com   "not found" would reject the recipient, and so becomes RETRY
+//
+// The last lookup may be in a table without a copy, or reach a server that has just recovered. So for missLinger after a miss in a copy,
+// every miss is checked against a stale.Rule, which knows the lookups that end in a rejection.
 
 // missLinger is how long a copy's "not found" can still be a part of Postfix's search for a recipient.
 const missLinger = 15 * time.Second
@@ -66,7 +73,8 @@ func (c *conn) copyOf(t *table) (copiedTable, bool) {
 	return copiedTable{table: t, copy: described, health: c.s.health.table(described.Table), server: c.s.health.server(described.Server)}, true
 }
 
-// forwardOrUseCopy is forward for a table with a copy.
+// forwardOrUseCopy answers a request through the stock service, or from the copy if the table's server fails. It returns false if the
+// request was interrupted, and has got no reply.
 func (c *conn) forwardOrUseCopy(t copiedTable, raw []byte) bool {
 	if !c.isServerUsable(t) {
 		c.answerFromCopy(t)
@@ -79,7 +87,7 @@ func (c *conn) forwardOrUseCopy(t copiedTable, raw []byte) bool {
 	}
 	var reply stockReply
 	if err == nil {
-		reply = parseStockReply(out[len(c.out):])
+		reply = parseStockReply(out[len(c.out):]) // The reply has been appended to the output that was pending.
 	}
 	if err != nil || reply.status == statusRetry {
 		t.noteFailure(time.Since(start))
@@ -89,14 +97,14 @@ func (c *conn) forwardOrUseCopy(t copiedTable, raw []byte) bool {
 
 	auditor, isAudited := c.s.cfg.Fallbacks.(FallbackAuditor)
 	if isAudited && c.req.op == opLookup && reply.isAnswer() {
-		auditor.Compare(t.copy, c.copyKey(), fallback.Answer{Found: reply.status == statusOK, Value: string(reply.value)})
+		auditor.Compare(t.copy, c.keyForServer(), fallback.Answer{Found: reply.status == statusOK, Value: string(reply.value)})
 	}
 	c.relay(t.table, out)
 	return true
 }
 
-// copyKey returns the key of the request as the stock service would send it to the server.
-func (c *conn) copyKey() []byte {
+// keyForServer returns the key of the request as the stock service would send it to the server.
+func (c *conn) keyForServer() []byte {
 	if c.req.flags&dict.FoldFix == 0 {
 		return c.req.key
 	}
@@ -130,13 +138,14 @@ func (c *conn) answerFromCopy(t copiedTable) {
 	c.reply(c.missStatus(t.table), nil, nil)
 }
 
+// lookUpInCopy returns the copy's answer, or an error if that is not safe to give. "Not found" is safe only if a rule covers this copy.
 func (c *conn) lookUpInCopy(t copiedTable) (fallback.Answer, error) {
 	fallbacks := c.s.cfg.Fallbacks
 	state, err := fallbacks.State(t.copy.Table)
 	if err != nil {
 		return fallback.Answer{}, fmt.Errorf("its fallback copy is unavailable: %w", err)
 	}
-	key := c.copyKey()
+	key := c.keyForServer()
 	answer, err := t.copy.Lookup(state, key)
 	if err != nil {
 		return fallback.Answer{}, err
@@ -144,38 +153,42 @@ func (c *conn) lookUpInCopy(t copiedTable) (fallback.Answer, error) {
 	if auditor, isAudited := fallbacks.(FallbackAuditor); isAudited && auditor.IsDisputed(t.copy, key, answer) {
 		return fallback.Answer{}, errors.New("its fallback copy has an outdated answer for this key")
 	}
-	if rule := c.copyRule(); !answer.Found && (rule == nil || !slices.Contains(rule.Copies, t.copy.Table)) {
+	if rule := c.outageRule(); !answer.Found && (rule == nil || !slices.Contains(rule.Copies, t.copy.Table)) {
 		return fallback.Answer{}, errNoCopyRule
 	}
 	return answer, nil
 }
 
-// copyRule returns the rule that applies while copies answer, or nil.
-func (c *conn) copyRule() *stale.Rule {
+// outageRule returns the rule that applies while copies answer, or nil.
+func (c *conn) outageRule() *stale.Rule {
 	if rule := c.s.cfg.Fallbacks.Rule(c.svc.Instance); rule != nil {
 		return rule.WithCopies
 	}
 	return nil
 }
 
-// checkMissAfterCopies returns an error if a miss would reject a recipient whom a copy may lack.
+// checkMissAfterCopies returns an error if the current miss would reject a recipient, and a copy that may lack that recipient has recently
+// answered "not found".
 func (c *conn) checkMissAfterCopies(t *table) error {
-	if !c.s.health.hasAnyMissedSince(c.arrived.Add(-missLinger)) {
+	health := &c.s.health
+	since := c.arrived.Add(-missLinger)
+	if !health.hasAnyMissedSince(since) {
 		return nil
 	}
-	rule := c.copyRule()
+	rule := c.outageRule()
 	if rule == nil {
-		return nil // Then no copy has told this instance "not found".
+		return nil // Without a rule, lookUpInCopy has never told this instance "not found".
 	}
-	state, err := c.s.cfg.Fallbacks.State("")
+	fallbacks := c.s.cfg.Fallbacks
+	state, err := fallbacks.State("")
 	if err != nil {
 		return fmt.Errorf("a fallback copy has answered, and the tables have become unavailable since: %w", err)
 	}
-	tables := c.s.cfg.Fallbacks.Copies().Resolving(state)
+	tables := fallbacks.Copies().Resolving(state)
 	miss := stale.Miss{Table: t.name, RaftTable: t.raftName, Key: c.req.key}
-	targets := func() stale.Targets { return c.s.health.targets.get(rule, tables) }
+	targets := func() stale.Targets { return health.targets.get(rule, tables) }
 	for _, name := range rule.RejectsOrBounces(miss, tables, targets) {
-		if slices.Contains(rule.Copies, name) && c.s.health.table(name).hasMissedSince(c.arrived.Add(-missLinger)) {
+		if slices.Contains(rule.Copies, name) && health.table(name).hasMissedSince(since) {
 			return fmt.Errorf("the fallback copy %s answers in place of its server; %w", name, stale.ErrUnknownRecipient)
 		}
 	}

@@ -8,12 +8,16 @@ import (
 	"postraft/dict"
 )
 
-// This file decides whether the server of a table with a fallback copy is usable. It does so through the stock service alone, so the front
-// end can do the same without the agent.
+// This file decides whether the SQL or LDAP server of a table with a fallback copy is usable. It does so only through the stock service,
+// Postfix's own proxymap(8), so the front end can do the same without the agent.
 //
-//   - RETRY from the stock service opens the breaker of that table.
-//   - A lookup that is slow gets as much time as Postfix would give it, while the server answers a control lookup on another connection.
-//   - If it does not, the server hangs. That opens a breaker for all its tables, so that a message waits once and not for each of them.
+// There are two circuit breakers. While either is open, the copy answers, and control lookups in the background test for a recovery.
+//
+//   - t.health.failure is for one table. It opens when the stock service answers RETRY quickly, as for a refused connection.
+//   - t.server.hang is for all tables of a server, so that a message waits once and not for each of them. It opens when a lookup fails
+//     slowly, or when a control lookup fails while a slow lookup is waiting.
+//
+// A lookup that is merely slow gets as much time as Postfix would give it, as long as the server answers control lookups.
 
 const (
 	// slowLookup is the time after which a lookup is watched, and controlInterval that between two control lookups.
@@ -41,8 +45,9 @@ type controlLookup struct {
 	request []byte
 }
 
-// controlLookup returns the control lookup for a table. ok is false if the copy cannot answer anyway.
-func (c *conn) controlLookup(t copiedTable) (control controlLookup, ok bool) {
+// newControlLookup returns a lookup of the copy's control key, encoded as the current client would send it. ok is false if the copy
+// cannot answer, so that there is no point in giving up on the server.
+func (c *conn) newControlLookup(t copiedTable) (control controlLookup, ok bool) {
 	state, err := c.s.cfg.Fallbacks.State(t.copy.Table)
 	if err != nil {
 		return controlLookup{}, false
@@ -57,6 +62,7 @@ func (c *conn) controlLookup(t copiedTable) (control controlLookup, ok bool) {
 	if c.req.postfix311 {
 		request = appendUint(request, "instance_flags", uint32(c.req.instanceFlags))
 	}
+	// The client's flags select the table that the stock service has open. Fixed keeps it from skipping the lookup.
 	request = appendUint(request, "flags", uint32(c.req.flags|c.req.instanceFlags|dict.Fixed))
 	request = appendEnd(appendBytes(request, "key", []byte(key)))
 	return controlLookup{stock: c.svc.Passthrough, request: request}, true
@@ -74,10 +80,14 @@ func (l controlLookup) succeeds(ctx context.Context) bool {
 	return err == nil && parseStockReply(reply).isAnswer()
 }
 
-// endsQuickly reports whether the server answers or refuses at once. In the second case, the breakers of its tables are enough.
+// endsQuickly reports whether the server has stopped hanging: it answers, or fails at once. In the second case, the breaker of each table
+// takes over.
 func (l controlLookup) endsQuickly(ctx context.Context) bool {
 	start := time.Now()
-	return l.succeeds(ctx) || ctx.Err() == nil && time.Since(start) < slowLookup
+	if l.succeeds(ctx) {
+		return true
+	}
+	return ctx.Err() == nil && time.Since(start) < slowLookup
 }
 
 // isServerUsable reports whether the current request should go to the stock service.
@@ -85,10 +95,10 @@ func (c *conn) isServerUsable(t copiedTable) bool {
 	if !t.server.hang.IsOpen() && !t.health.failure.IsOpen() {
 		return true
 	}
-	control, ok := c.controlLookup(t)
+	control, ok := c.newControlLookup(t)
 	switch {
 	case !ok:
-		return true
+		return true // The copy cannot answer, so even a failing server is the better choice.
 	case t.server.hang.IsOpen() && !t.server.hang.Retry(c.runInBackground, control.endsQuickly):
 		return false
 	case c.req.op == opOpen:
@@ -107,7 +117,8 @@ func (t copiedTable) noteFailure(took time.Duration) {
 	}
 }
 
-// forwardWatched sends the current request to the stock service, and gives up if the server hangs.
+// forwardWatched sends the current request to the stock service, and gives up if the server hangs. After slowLookup, a second goroutine
+// watches the server. That only reads c, and has ended when forwardWatched returns.
 func (c *conn) forwardWatched(t copiedTable, raw []byte) ([]byte, error) {
 	ctx, cancel := context.WithCancelCause(c.forwarding)
 	defer cancel(nil)
@@ -129,7 +140,7 @@ func (c *conn) forwardWatched(t copiedTable, raw []byte) ([]byte, error) {
 
 // awaitHang returns true when the server is found to hang, and false when ctx ends. It only reads c.
 func (c *conn) awaitHang(ctx context.Context, t copiedTable) bool {
-	control, ok := c.controlLookup(t)
+	control, ok := c.newControlLookup(t)
 	if !ok {
 		return false
 	}
@@ -139,7 +150,7 @@ func (c *conn) awaitHang(ctx context.Context, t copiedTable) bool {
 		}
 		// One control lookup serves all requests that are waiting.
 		if t.server.beginControl() {
-			limited, cancel := context.WithTimeout(ctx, c.controlLimit(t))
+			limited, cancel := context.WithTimeout(ctx, c.controlTimeout(t))
 			succeeded := control.succeeds(limited)
 			cancel()
 			t.server.endControl(succeeded)
@@ -156,7 +167,8 @@ func (c *conn) awaitHang(ctx context.Context, t copiedTable) bool {
 	return false
 }
 
-func (c *conn) controlLimit(t copiedTable) time.Duration {
+// controlTimeout returns the time that the server of a table has for a control lookup.
+func (c *conn) controlTimeout(t copiedTable) time.Duration {
 	if auditor, isAudited := c.s.cfg.Fallbacks.(FallbackAuditor); isAudited && auditor.IsServerSuspect(t.copy) {
 		return suspectControlLimit
 	}

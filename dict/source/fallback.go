@@ -19,8 +19,15 @@ import (
 	"postraft/dict/private"
 )
 
-// The source fallback:mysql:FILE fills a fallback copy of the Postfix table mysql:FILE. It needs only Postfix's own query for one key. The
-// agent usually may not read FILE, so it prefers a duplicate whose name ends in FallbackSuffix. That has a stamp like a Copy.
+// This file defines the source fallback:mysql:FILE. It fills a fallback copy, the raft table that answers for the Postfix table mysql:FILE
+// while its server is down. It needs only Postfix's own query for one key. Three things are involved:
+//
+//	/etc/postfix/alias.cf                     Postfix's file (FallbackFor), which the agent usually may not read
+//	/etc/postfix/alias.cf.postraft-fallback   the agent's duplicate of that file (FallbackFile)
+//	a fallback.Copy                           the description of the raft table (FallbackCopy)
+//
+// The duplicate starts with a stamp, a line that identifies the version of Postfix's file, so that a later edit can be detected. The type
+// Copy of this package, which is a pair of such files and no raft table, handles the stamp.
 
 // FallbackSuffix is appended to the path of Postfix's file to name the agent's duplicate.
 const FallbackSuffix = ".postraft-fallback"
@@ -68,7 +75,7 @@ func (s Source) original() Copy {
 	return Copy{Kind: s.FallbackFor().Type, Original: s.FallbackFor().Map}
 }
 
-// IsFallbackOutdated is like Copy.IsOutdated, for a source that IsFallback.
+// IsFallbackOutdated reports whether Postfix's file has changed since the agent's duplicate was written, for a source that IsFallback.
 func (s Source) IsFallbackOutdated() bool {
 	return s.original().isOutdatedIn(s.FallbackFile())
 }
@@ -107,6 +114,7 @@ func (s Source) openFallback() (*file, probing.Query, error) {
 	return f, query, nil
 }
 
+// fallbackText returns the table's settings, and the path to name in errors. It prefers s.Text, then the duplicate, then Postfix's file.
 func (s Source) fallbackText() (text []byte, path string, err error) {
 	path = s.FallbackFile()
 	if s.Text != "" {
@@ -126,10 +134,13 @@ func (f *file) probingQuery() (probing.Query, error) {
 		return probing.Query{}, err
 	}
 	var query probing.Query
-	parts := []string{copytable.Version, f.kind}
+
+	// The digest of these settings identifies the copy. It must cover every setting that can change an answer, and none that only says how to
+	// connect. Any change to it makes all existing copies start again.
+	definition := []string{copytable.Version, f.kind}
 	if f.kind == kindLDAP {
 		query.Shape = queryshape.OfLDAP(f.settings["search_base"], strictFilter(f.queryFilter()), f.resultAttributes().all())
-		parts = append(parts, f.settings["search_base"], strictFilter(f.queryFilter()), fmt.Sprint(f.ldapScope(), f.resultAttributes()),
+		definition = append(definition, f.settings["search_base"], strictFilter(f.queryFilter()), fmt.Sprint(f.ldapScope(), f.resultAttributes()),
 			f.settings["dereference"], f.settings["size_limit"], f.settings["recursion_limit"])
 	} else {
 		text, err := f.keyQuery()
@@ -137,11 +148,11 @@ func (f *file) probingQuery() (probing.Query, error) {
 			return probing.Query{}, err
 		}
 		query.Shape = queryshape.OfSQL(text, f.dialect())
-		parts = append(parts, squeezeSQL(text), f.databaseName(), f.settings["charset"], f.settings["encoding"])
+		definition = append(definition, squeezeSQL(text), f.databaseName(), f.settings["charset"], f.settings["encoding"])
 	}
 	query.HasSecretValues = query.HasSecretValues || f.isYes(secretValuesSetting)
-	parts = append(parts, f.resultFormat(), f.list("domain"), f.settings["expansion_limit"], fmt.Sprint(query.HasSecretValues))
-	query.Definition = shortDigest(parts...)
+	definition = append(definition, f.resultFormat(), f.list("domain"), f.settings["expansion_limit"], fmt.Sprint(query.HasSecretValues))
+	query.Definition = shortDigest(definition...)
 
 	domains := f.newDomainList()
 	if domains == nil && f.settings["domain"] != "" {

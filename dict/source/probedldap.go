@@ -15,6 +15,15 @@ import (
 	"postraft/dict/internal/queryshape"
 )
 
+// This file reads an LDAP table for a fallback copy. Postfix's settings describe only the search for one key, for example:
+//
+//	query_filter = (|(mail=%s)(mailAlternateAddress=%s))
+//
+// The copy is filled in two steps. Rows lists the values of the key attributes, here mail and mailAlternateAddress. Package probing calls
+// these values names, and derives candidate keys from them. Then values makes Postfix's own search for each candidate.
+//
+// A doubt is a reason why Rows may have missed names. It marks the copy as incomplete.
+
 // An ldapTable implements serverTable for a directory. It serves one round.
 type ldapTable struct {
 	conn  *ldapConn
@@ -27,18 +36,16 @@ func (t *ldapTable) keyAttributes() []string {
 	return slices.DeleteFunc(names, func(name string) bool { return t.shape.Columns[name]&queryshape.Name == 0 })
 }
 
-// allEntries returns the search for the entries that can have a key. If the base depends on the key, the search starts at the part that
-// does not, and the DNs have names too.
+// allEntries returns the search for the entries that can have a key. If search_base contains a part of the key, dnHasNames is true: the
+// DNs of the entries must then be read for names too.
 func (t *ldapTable) allEntries() (query ldapQuery, dnHasNames bool) {
-	query = ldapQuery{base: t.conn.file.settings["search_base"], scope: t.conn.file.ldapScope(), filter: anyEntry}
-	if at := strings.LastIndexByte(strings.ReplaceAll(query.base, "%%", "__"), '%'); at >= 0 {
-		_, query.base, _ = strings.Cut(query.base[at:], ",")
+	base, dnHasNames := constantBase(t.conn.file.settings["search_base"])
+	query = ldapQuery{base: base, scope: t.conn.file.ldapScope(), filter: anyEntry}
+	if dnHasNames {
 		query.scope = ldap.ScopeWholeSubtree
-		dnHasNames = true
-	} else if keys := t.keyAttributes(); len(keys) > 0 {
-		query.filter = "(|(" + strings.Join(keys, "=*)(") + "=*))"
+	} else if attributes := t.keyAttributes(); len(attributes) > 0 {
+		query.filter = anyPresentFilter(attributes)
 	}
-	query.base = strings.ReplaceAll(query.base, "%%", "%")
 
 	query.attributes = append(t.keyAttributes(), "objectClass") // An empty list would ask for all attributes.
 	if !t.shape.HasSecretValues {
@@ -47,13 +54,30 @@ func (t *ldapTable) allEntries() (query ldapQuery, dnHasNames bool) {
 	return query, dnHasNames
 }
 
-// Rows implements serverTable.
+// constantBase returns the part of a search_base after its last placeholder: "o=mail" for "ou=users,dc=%d,o=mail".
+func constantBase(searchBase string) (base string, hasPlaceholder bool) {
+	base = searchBase
+	masked := strings.ReplaceAll(searchBase, "%%", "__") // A literal percent sign is no placeholder. The offsets stay the same.
+	last := strings.LastIndexByte(masked, '%')
+	hasPlaceholder = last >= 0
+	if hasPlaceholder {
+		_, base, _ = strings.Cut(searchBase[last:], ",")
+	}
+	return strings.ReplaceAll(base, "%%", "%"), hasPlaceholder
+}
+
+// anyPresentFilter returns a filter such as (|(mail=*)(uid=*)), which matches the entries that have any of some attributes.
+func anyPresentFilter(attributes []string) string {
+	return "(|(" + strings.Join(attributes, "=*)(") + "=*))"
+}
+
+// Rows implements serverTable. It calls visit with the attribute values of each entry.
 func (t *ldapTable) Rows(visit func([]probing.Cell) error) (doubt string, err error) {
 	query, dnHasNames := t.allEntries()
 	keyAttributes := t.keyAttributes()
-	holdsNames := map[string]bool{} // by the name under which the server returns an attribute
+	isKeyAttribute := map[string]bool{} // by attribute type, including synonyms
 	for _, attribute := range keyAttributes {
-		returned, isHidden, err := t.returnedNames(query, attribute)
+		returned, isHidden, err := t.returnedTypes(query, attribute)
 		if err != nil {
 			return "", fmt.Errorf("read the attribute %s: %w", attribute, err)
 		}
@@ -61,12 +85,12 @@ func (t *ldapTable) Rows(visit func([]probing.Cell) error) (doubt string, err er
 			doubt = hiddenNamesDoubt
 		}
 		for _, name := range append(returned, attribute) {
-			holdsNames[name] = true
+			isKeyAttribute[name] = true
 		}
 	}
 
 	err = t.conn.scan(query, keyAttributes, func(entry *ldap.Entry) error {
-		cells := t.cellsOf(entry, holdsNames)
+		cells := t.cellsOf(entry, isKeyAttribute)
 		hasNames := slices.ContainsFunc(cells, func(cell probing.Cell) bool { return cell.HasNames })
 		if dnHasNames {
 			cells = append(cells, cellsOfDN(entry.DN)...)
@@ -87,12 +111,12 @@ func (t *ldapTable) Rows(visit func([]probing.Cell) error) (doubt string, err er
 const hiddenNamesDoubt = "bind_dn may search for names that it may not read"
 
 // cellsOf returns the values of an entry. An attribute that was not requested is a subtype of one that was, so it may have names too.
-func (t *ldapTable) cellsOf(entry *ldap.Entry, holdsNames map[string]bool) []probing.Cell {
+func (t *ldapTable) cellsOf(entry *ldap.Entry, isKeyAttribute map[string]bool) []probing.Cell {
 	var cells []probing.Cell
 	for _, attribute := range entry.Attributes {
 		name := attributeType(attribute)
 		_, isRequested := t.shape.Columns[name]
-		hasNames := holdsNames[name] || !isRequested && name != "objectclass" && !queryshape.IsSecret(name)
+		hasNames := isKeyAttribute[name] || !isRequested && name != "objectclass" && !queryshape.IsSecret(name)
 		for _, value := range attribute.ByteValues {
 			cells = append(cells, probing.Cell{Column: name, Value: value, HasNames: hasNames})
 		}
@@ -115,22 +139,23 @@ func cellsOfDN(text string) []probing.Cell {
 	return cells
 }
 
-// returnedNames returns the names under which the server returns an attribute, which may be a synonym. isHidden says that an entry has the
-// attribute, but that the server does not return it.
-func (t *ldapTable) returnedNames(all ldapQuery, attribute string) (names []string, isHidden bool, err error) {
+// returnedTypes returns the types under which the server returns an attribute, such as "mail" for its synonym rfc822Mailbox. isHidden says
+// that an entry has the attribute, but that the server does not return it.
+func (t *ldapTable) returnedTypes(all ldapQuery, attribute string) (types []string, isHidden bool, err error) {
 	query := all.and(prefixFilter(attribute, ""))
 	query.attributes = []string{attribute}
 	query.sizeLimit = 1
 	result, err := t.conn.search(query)
+	// One entry is enough, so "size limit exceeded" is expected. An error counts only if it comes without a result.
 	if result == nil {
 		return nil, false, err
 	}
 	for _, entry := range result.Entries {
 		for _, returned := range entry.Attributes {
-			names = append(names, attributeType(returned))
+			types = append(types, attributeType(returned))
 		}
 	}
-	return names, len(result.Entries) > 0 && len(names) == 0, nil
+	return types, len(result.Entries) > 0 && len(types) == 0, nil
 }
 
 // attributeType returns the name of an attribute in lower case, without options.
@@ -139,7 +164,7 @@ func attributeType(attribute *ldap.EntryAttribute) string {
 	return name
 }
 
-// values implements serverTable.
+// values implements serverTable. It expands groups, as Postfix does for special_result_attribute.
 func (t *ldapTable) values(key string) ([]string, error) {
 	entries, err := t.search(key)
 	if err != nil {
@@ -157,6 +182,7 @@ func (t *ldapTable) values(key string) ([]string, error) {
 			values = append(values, string(member))
 		}
 	}
+	// If the expansion could not follow Postfix's exactly, the copy must not store its result.
 	if groups.hasDeviated.Load() {
 		return nil, errKeyFails
 	}

@@ -9,15 +9,19 @@ import (
 	"postraft/dict/internal/probing"
 )
 
-// This file looks up one key as Postfix does, with the settings that SQL and LDAP tables have in common: domain, result_format and
-// expansion_limit.
+// This file looks up one key in an SQL or LDAP table as Postfix does, in order to store the answer in a fallback copy. It applies the
+// settings that both kinds of table have in common:
+//
+//	domain           only addresses in these domains are looked up; the list has names, and tables such as hash:/etc/postfix/domains
+//	result_format    formats each value, and the results are joined with commas
+//	expansion_limit  more values than this make the lookup fail
 
 // errKeyFails means that the server works, but that Postfix gets an error for one key.
 var errKeyFails = errors.New("the lookup of a key fails")
 
 // A serverTable is the part of a probing.Server that depends on the kind of server.
 type serverTable interface {
-	// Rows is as in probing.Server.
+	// Rows calls visit for each row that may contain keys. doubt says why rows may be missing, and is empty if none are.
 	Rows(visit func([]probing.Cell) error) (doubt string, err error)
 
 	// values returns the raw values of a key. The error may be errKeyFails.
@@ -30,8 +34,8 @@ type probedServer struct {
 	file    *file
 	domains *domainList
 
-	hasDomain func(table, domain string) (bool, error)
-	verdicts  map[string]bool // the results of allows, by domain
+	hasDomain func(table, domain string) (bool, error) // looks a domain up in a Postfix table
+	verdicts  map[string]bool                          // the results of isAllowedByTables, by domain
 }
 
 func newProbedServer(f *file, table serverTable, hasDomain func(table, domain string) (bool, error)) *probedServer {
@@ -49,16 +53,17 @@ func (s *probedServer) Rows(visit func([]probing.Cell) error) (doubt string, err
 	})
 }
 
-// Ask implements probing.Server.
+// Ask implements probing.Server. The answer is Unknown if Postfix's answer for this key cannot be told. An error means that the server fails.
 func (s *probedServer) Ask(key string) (copytable.Answer, error) {
 	notFound := copytable.Answer{Status: copytable.NotFound}
+	unknown := copytable.Answer{Status: copytable.Unknown}
 	if !s.domains.allows([]byte(key)) {
 		return notFound, nil
 	}
 	value, err := s.formattedValue(key)
 	switch {
 	case errors.Is(err, errKeyFails):
-		return copytable.Answer{}, nil
+		return unknown, nil
 	case err != nil:
 		return copytable.Answer{}, err
 	case value == "":
@@ -66,10 +71,10 @@ func (s *probedServer) Ask(key string) (copytable.Answer, error) {
 	}
 
 	// The tables in the setting "domain" come last, because each question to one starts a process.
-	isAllowed, isKnown := s.allows(key)
+	isAllowed, isKnown := s.isAllowedByTables(key)
 	switch {
 	case !isKnown:
-		return copytable.Answer{}, nil
+		return unknown, nil
 	case !isAllowed:
 		return notFound, nil
 	default:
@@ -102,9 +107,9 @@ func (s *probedServer) formattedValue(key string) (string, error) {
 	return string(bytes.Join(formatted, []byte(","))), nil
 }
 
-// allows reports whether a setting "domain" that has tables admits a key. That is not known for an invented domain, which stands for all
-// others, nor if a table cannot be read.
-func (s *probedServer) allows(key string) (isAllowed, isKnown bool) {
+// isAllowedByTables reports whether the setting "domain" admits a key once its tables are consulted. That is not known for an invented
+// domain, which stands for all others, nor if a table cannot be read.
+func (s *probedServer) isAllowedByTables(key string) (isAllowed, isKnown bool) {
 	if !s.domains.hasTables() {
 		return true, true
 	}
@@ -116,20 +121,22 @@ func (s *probedServer) allows(key string) (isAllowed, isKnown bool) {
 		return verdict, isCached
 	}
 
-	rule, isNamed := s.domains.names[domain]
-	for i, table := range s.domains.tables {
-		if isNamed && rule.tablesBefore <= i {
+	// The first match in the list decides. If the list names the domain, only the tables before that name can match first. Without any
+	// match, the zero value denies the domain.
+	match, isNamed := s.domains.names[domain]
+	for i, element := range s.domains.tables {
+		if isNamed && i >= match.tablesBefore {
 			break
 		}
-		isListed, err := s.hasDomain(table.table, domain)
+		isListed, err := s.hasDomain(element.table, domain)
 		if err != nil {
 			return false, false
 		}
 		if isListed {
-			rule = table
+			match = element
 			break
 		}
 	}
-	s.verdicts[domain] = rule.allow
-	return rule.allow, true
+	s.verdicts[domain] = match.allow
+	return match.allow, true
 }

@@ -6,9 +6,14 @@ import (
 	"strings"
 )
 
-// A query that uses the local part of a key apart from its domain finds addresses that no row contains, such as those in an alias domain.
-// On a small site, every local part is therefore combined with every domain. That would be quadratic on a large one, where a local part gets
-// only these domains:
+// This file chooses the pairs of a local part and a domain that are looked up as addresses. A query that uses the two apart finds
+// addresses that no row contains. For example, these rows make ann@old.example valid:
+//
+//	mailbox:        ann@example.com
+//	alias_domain:   old.example, example.com
+//
+// On a small site, every local part is therefore combined with every domain. That would be quadratic on a large one, where a local part
+// gets only these domains:
 //
 //   - those in its own row, and those to whose rows its row is linked by an ID;
 //   - if there are none, all domains that are stored on their own;
@@ -46,10 +51,10 @@ func (r relation) add(from, to string) {
 type pairing struct {
 	limit int
 
-	locals  nameSet
-	domains nameSet
-	hosted  nameSet // the domains that are stored on their own, and not only within addresses
-	free    nameSet // the local parts that no row connects with a domain
+	locals              nameSet // all local parts
+	domains             nameSet // all domains
+	hosted              nameSet // the domains that are stored on their own, and not only within addresses
+	localsWithoutDomain nameSet // the local parts that no row connects with a domain
 
 	localsOf  relation // by domain
 	aliasesOf relation // by domain
@@ -57,44 +62,45 @@ type pairing struct {
 
 // rowNames are the names of one row, by their kinds.
 type rowNames struct {
-	bareLocals     []string
-	domains        []string
-	addressDomains []string
-	links          []field
+	bareLocals     []string // "ann"
+	domains        []string // "example.com" or "@example.com"
+	addressDomains []string // example.com for "ann@example.com"
+	links          []field  // the values of join columns, such as domain_id
 }
 
 func newPairing(query Query, rows rowSet) *pairing {
 	p := &pairing{
-		limit:     max(minPairLimit, pairsPerRow*len(rows)),
-		locals:    nameSet{},
-		domains:   nameSet{},
-		hosted:    nameSet{},
-		free:      nameSet{},
-		localsOf:  relation{},
-		aliasesOf: relation{},
+		limit:               max(minPairLimit, pairsPerRow*len(rows)),
+		locals:              nameSet{},
+		domains:             nameSet{},
+		hosted:              nameSet{},
+		localsWithoutDomain: nameSet{},
+		localsOf:            relation{},
+		aliasesOf:           relation{},
 	}
-	if !query.UsesLocalPart || !query.UsesDomain && len(query.Domains) == 0 {
-		return p
+	dependsOnDomain := query.UsesDomain || len(query.Domains) > 0
+	if !query.UsesLocalPart || !dependsOnDomain {
+		return p // The query does not combine the two, so it needs no pairs.
 	}
 
 	isDomainColumn := rows.domainColumns()
 	var classified []rowNames
 	for _, r := range rows {
-		names := p.classify(r.names, func(name field) bool { return isDomainColumn[name.column] })
+		names := p.addNames(r.names, func(name field) bool { return isDomainColumn[name.column] })
 		names.links = r.links
 		classified = append(classified, names)
 	}
-	owners := linkOwners(classified)
+	domainsByLink := domainsOfLinks(classified)
 	for _, names := range classified {
-		p.connect(names, owners)
+		p.connect(names, domainsByLink)
 	}
 	p.addConstants(query)
 	return p
 }
 
-// classify records the names of a row, and sorts them by their kinds. isDomain decides about a bare name.
-func (p *pairing) classify(names []field, isDomain func(field) bool) rowNames {
-	var sorted rowNames
+// addNames adds the names of a row to the pairing's sets, and returns them grouped by kind. isDomain decides about a name without "@".
+func (p *pairing) addNames(names []field, isDomain func(field) bool) rowNames {
+	var grouped rowNames
 	for _, name := range names {
 		local, domain, isAddress := splitAddress(name.text)
 		if !isAddress && isDomain(name) {
@@ -103,48 +109,48 @@ func (p *pairing) classify(names []field, isDomain func(field) bool) rowNames {
 		switch {
 		case local != "" && domain != "":
 			p.localsOf.add(domain, local)
-			sorted.addressDomains = append(sorted.addressDomains, domain)
+			grouped.addressDomains = append(grouped.addressDomains, domain)
 		case local != "":
-			sorted.bareLocals = append(sorted.bareLocals, local)
+			grouped.bareLocals = append(grouped.bareLocals, local)
 		case domain != "":
 			p.hosted[domain] = true
-			sorted.domains = append(sorted.domains, domain)
+			grouped.domains = append(grouped.domains, domain)
 		}
 		p.locals[local] = true
 		p.domains[domain] = true
 	}
 	delete(p.locals, "")
 	delete(p.domains, "")
-	return sorted
+	return grouped
 }
 
-// linkOwners returns the domains that each link stands for. Only a value that is unique in its column can identify a domain.
-func linkOwners(rows []rowNames) relation {
+// domainsOfLinks returns the domains that each link stands for. Only a value that is unique in its column can identify a domain.
+func domainsOfLinks(rows []rowNames) relation {
 	counts := map[field]int{}
 	for _, r := range rows {
 		for _, link := range r.links {
 			counts[link]++
 		}
 	}
-	owners := relation{}
+	domainsByLink := relation{}
 	for _, r := range rows {
 		for _, domain := range r.domains {
-			owners.add(domain, domain)
+			domainsByLink.add(domain, domain) // Some schemas join by the domain's name instead of an ID.
 			for _, link := range r.links {
 				if counts[link] == 1 {
-					owners.add(link.text, domain)
+					domainsByLink.add(link.text, domain)
 				}
 			}
 		}
 	}
-	return owners
+	return domainsByLink
 }
 
 // connect records the relations that one row shows.
-func (p *pairing) connect(names rowNames, owners relation) {
+func (p *pairing) connect(names rowNames, domainsByLink relation) {
 	related := slices.Clone(names.domains)
 	for _, link := range names.links {
-		related = slices.AppendSeq(related, maps.Keys(owners[link.text]))
+		related = slices.AppendSeq(related, maps.Keys(domainsByLink[link.text]))
 	}
 	for _, domain := range names.domains {
 		for _, other := range related {
@@ -153,13 +159,14 @@ func (p *pairing) connect(names rowNames, owners relation) {
 		}
 	}
 
-	related = append(related, names.addressDomains...)
+	// A domain within an address is no alias of the others, but a bare local part of the row may belong to it.
+	candidates := slices.Concat(related, names.addressDomains)
 	for _, local := range names.bareLocals {
-		for _, domain := range related {
+		for _, domain := range candidates {
 			p.localsOf.add(domain, local)
 		}
-		if len(related) == 0 {
-			p.free[local] = true
+		if len(candidates) == 0 {
+			p.localsWithoutDomain[local] = true
 		}
 	}
 }
@@ -170,9 +177,9 @@ func (p *pairing) addConstants(query Query) {
 	for _, name := range literalNames(query) {
 		literals = append(literals, field{text: name})
 	}
-	names := p.classify(literals, func(name field) bool { return strings.Contains(name.text, ".") })
+	names := p.addNames(literals, func(name field) bool { return strings.Contains(name.text, ".") })
 	for _, local := range names.bareLocals {
-		p.free[local] = true
+		p.localsWithoutDomain[local] = true
 	}
 	for _, domain := range query.Domains {
 		p.domains[domain] = true
@@ -205,10 +212,10 @@ func (p *pairing) each(visit func(local, domain string)) (isComplete bool) {
 	}
 
 	for _, domain := range p.domains.sorted() {
-		p.aliasesOf.add(domain, domain)
+		p.aliasesOf.add(domain, domain) // A local part is paired with its own domain too.
 		if !combine(p.localsOf[domain], p.aliasesOf[domain]) {
 			return false
 		}
 	}
-	return combine(p.free, p.hosted)
+	return combine(p.localsWithoutDomain, p.hosted)
 }

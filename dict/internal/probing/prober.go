@@ -10,12 +10,24 @@ import (
 	"postraft/dict/internal/copytable"
 )
 
+// This file keeps a copy of an SQL or LDAP table current, using only Postfix's query for one key. The work is done in rounds:
+//
+//  1. Read the rows, and derive from their names the probes: the keys and templates whose answers make up the copy.
+//  2. Look up the probes that are due, the most urgent first, until the round's time budget is spent.
+//  3. Test the result with other keys (verify.go).
+//
+// A large table needs many rounds for its first pass. That ends, in Prober.verify, when every probe has an answer and the first samples
+// have been tested.
+//
+// Prober.queue and Prober.entries are caches, which are rebuilt on demand. Code that changes the probes or their urgency sets queue to
+// nil, and code that changes an answer or a doubt sets entries to nil.
+
 const (
-	// firstPassSlice is the time that a round spends on lookups until the copy is finished.
-	firstPassSlice = 4 * time.Second
+	// firstPassBudget is the time that a round spends on lookups until the copy is finished.
+	firstPassBudget = 4 * time.Second
 
 	// Later, a round spends as long on lookups as on reading the rows, and backlogFactor times as long while rows have changed.
-	minSlice      = 10 * time.Millisecond
+	minBudget     = 10 * time.Millisecond
 	backlogFactor = 4
 
 	// minLookups is the number of lookups that a round makes even if its time is over.
@@ -53,8 +65,9 @@ type Prober struct {
 	queue      []*probe // the probes that are due, in order
 	isFinished bool     // all probes have had an answer at some time
 
-	rowsDoubt   string // see Server.Rows
-	probesDoubt string // see planProbes
+	// A doubt is a reason why the copy may be incomplete, or "".
+	rowsDoubt   string // the server may not have listed all rows
+	probesDoubt string // the probes may not cover all keys
 	verifier    verifier
 
 	entries map[string]string // without the header; nil if an answer has changed since they were derived
@@ -81,17 +94,17 @@ func (p *Prober) Run(round Round) error {
 	if err := p.readRows(round); err != nil {
 		return err
 	}
-	slice := max(time.Since(start), minSlice)
+	budget := max(time.Since(start), minBudget)
 
 	p.takeReports(round.Reported)
 	p.refillQueue()
 	switch {
 	case !p.isFinished:
-		slice = firstPassSlice
+		budget = firstPassBudget
 	case len(p.queue) > 0 && p.queue[0].urgency != routine:
-		slice *= backlogFactor
+		budget *= backlogFactor
 	}
-	deadline := time.Now().Add(slice)
+	deadline := time.Now().Add(budget)
 	if err := p.askQueue(round.Server, deadline); err != nil {
 		return err
 	}

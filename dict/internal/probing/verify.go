@@ -9,8 +9,14 @@ import (
 	"postraft/dict/internal/copytable"
 )
 
-// The templates are right only if the probes include every name that the query treats specially. This file tests that with other keys. A
-// key for which the server contradicts the templates is a witness, and the copy is incomplete while it has one.
+// This file tests whether a copy is complete. A copy stores the server's answers for its probes: keys, and templates that stand for many
+// keys, such as "any other user in example.com". The templates are right only if the probes include every name that the query treats
+// specially, so the server is also asked for sample keys that are not probes.
+//
+// For example, the templates imply "not found" for annq@example.com, but the query matches prefixes and finds ann@example.com. That key
+// is a witness, and the copy counts as incomplete while it has one. The key is also learned: it becomes a probe.
+//
+// Prober.entries and Prober.queue are caches. Whatever changes their inputs here sets them to nil.
 
 const (
 	// sampleInterval is the time between two sets of samples.
@@ -19,13 +25,17 @@ const (
 	variedKeys = 12  // the number of found keys whose variations are sampled
 	maxSampled = 500 // the number of domains for one sampled local part, and of local parts for one sampled domain
 
+	sampledLocals  = 3 // the number of local parts that are combined with many domains
+	sampledDomains = 1 // the number of domains that are combined with many local parts
+
 	maxWitnesses = 8
 	maxLearned   = 10_000
+	maxPending   = 10_000
 )
 
 // A verifier has the state of the tests. The zero value has made none.
 type verifier struct {
-	pending   []string
+	pending   []string // the keys to test, in order
 	sampledAt time.Time
 	witnesses map[string]time.Time // when each was last tested
 
@@ -80,14 +90,15 @@ func (p *Prober) takeReports(keys []string) {
 			p.probes[key].urgency = direct
 			p.queue = nil
 		case !isAskable(key):
+			continue
 		case p.knownDoubt() != "":
-			p.learn(key)
+			p.learn(key) // The copy is known to be incomplete, so a test would prove nothing new.
 		default:
 			others = append(others, key)
 		}
 	}
 	pending := slices.Concat(others, p.verifier.pending)
-	p.verifier.pending = pending[:min(len(pending), maxLearned)]
+	p.verifier.pending = pending[:min(len(pending), maxPending)]
 }
 
 // verify tests keys until a deadline. The first pass ends with the first set of samples.
@@ -120,39 +131,63 @@ func (p *Prober) verify(server Server, deadline time.Time) error {
 	return nil
 }
 
-// test compares the server's answer for a key with what the templates imply.
+// test compares the server's answer for a key with what the templates imply, and updates the witnesses and the learned keys.
 func (p *Prober) test(server Server, key string) error {
 	actual, err := askKey(server, p.query, key)
 	if err != nil {
 		return err
 	}
+	covering := p.probesCovering(key)
+	implied := p.impliedAnswer(covering, key)
+
+	// The answers of the templates may just be outdated.
+	if contradicts(implied, actual) {
+		for _, pr := range covering {
+			if err := p.renew(server, pr); err != nil {
+				return err
+			}
+		}
+		implied = p.impliedAnswer(covering, key)
+	}
+
+	if contradicts(implied, actual) {
+		p.addWitness(key)
+	} else {
+		p.removeWitness(key)
+	}
+	if actual.Status == copytable.Found && !implied.Agrees(actual) {
+		p.learn(key)
+	}
+	return nil
+}
+
+// probesCovering returns the probes that a lookup of a key would consult, except learned ones.
+func (p *Prober) probesCovering(key string) []*probe {
 	var covering []*probe
 	for _, form := range copytable.Split(key, p.query.Delimiters).Forms() {
 		if pr := p.probes[form]; pr != nil && !p.verifier.learned[form] {
 			covering = append(covering, pr)
 		}
 	}
-	implied := func() copytable.Answer { return p.asComplete(p.compress(slices.Values(covering))).Lookup(key) }
-	isExplained := func() bool { return implied().Status == copytable.Unknown || implied().Agrees(actual) }
+	return covering
+}
 
-	// The answers of the templates may just be outdated.
-	if !isExplained() {
-		for _, pr := range covering {
-			if err := p.renew(server, pr); err != nil {
-				return err
-			}
-		}
-	}
-	if !isExplained() {
-		p.addWitness(key)
-	} else if _, wasWitness := p.verifier.witnesses[key]; wasWitness {
+// impliedAnswer returns what a complete copy that has only some probes would answer for a key.
+func (p *Prober) impliedAnswer(probes []*probe, key string) copytable.Answer {
+	entries := p.compress(slices.Values(probes))
+	return p.asComplete(entries).Lookup(key)
+}
+
+// contradicts reports whether a copy would give a definite answer that differs from the server's.
+func contradicts(implied, actual copytable.Answer) bool {
+	return implied.Status != copytable.Unknown && !implied.Agrees(actual)
+}
+
+func (p *Prober) removeWitness(key string) {
+	if _, isWitness := p.verifier.witnesses[key]; isWitness {
 		delete(p.verifier.witnesses, key)
 		p.entries = nil
 	}
-	if actual.Status == copytable.Found && !implied().Agrees(actual) {
-		p.learn(key)
-	}
-	return nil
 }
 
 // samples returns keys that are not probes, and for which a query with hidden names or patterns is likely to contradict the templates.
@@ -164,12 +199,12 @@ func (p *Prober) samples() []string {
 
 	locals := p.pairs.locals.sorted()
 	domains := p.pairs.hosted.sorted()
-	for _, local := range choose(locals, 3) {
+	for _, local := range choose(locals, sampledLocals) {
 		for _, domain := range choose(domains, maxSampled) {
 			keys = append(keys, local+"@"+domain)
 		}
 	}
-	for _, domain := range choose(domains, 1) {
+	for _, domain := range choose(domains, sampledDomains) {
 		for _, local := range choose(locals, maxSampled) {
 			keys = append(keys, local+"@"+domain)
 		}
@@ -177,7 +212,8 @@ func (p *Prober) samples() []string {
 	return slices.DeleteFunc(keys, func(key string) bool { return p.probes[key] != nil || !isAskable(key) })
 }
 
-// variations returns keys that a pattern, or a function of the key, might not tell from the given one.
+// variations returns keys that a pattern, or a function of the key, might not tell from the given one. They have a character removed, or
+// a delimiter or the arbitrary letter "q" added: ann@example.com yields annq@example.com and a.nn@example.com, among others.
 func variations(key string) []string {
 	local, domain, isAddress := splitAddress(key)
 	varied := []string{"q" + key, key + "q", key + ".q", "q." + key, key[:len(key)-1]}

@@ -2,6 +2,13 @@ package queryshape
 
 import "slices"
 
+// This file cuts the tokens of an SQL query into conditions, so that each comparison can be examined alone. For example:
+//
+//	SELECT goto FROM alias WHERE LOWER(address) = '%s' AND domain IN (SELECT name FROM domain)
+//
+// has the conditions "goto" (resultList), "alias" and "domain" (tableList), "LOWER(address) = '%s'" and "domain IN" (restriction), and
+// "name" (nestedList). Empty conditions may occur too. The order of the conditions has no meaning.
+
 // A clause is the part of a SELECT in which a condition stands.
 type clause int
 
@@ -114,24 +121,27 @@ func (s *splitter) readGroup(outer clause) []condition {
 	return group
 }
 
-// embed reads the group that a token opens within a condition.
+// embed reads the group that "(" or CASE opens within a condition. A simple group, such as the arguments of a function, becomes a part of
+// the parent. One with several conditions is added to s.conditions, and the parent only learns whether its value depends on the key.
 func (s *splitter) embed(parent *condition, opening token) {
 	outer := parent.clause
 	if outer == noClause && parent.has("as") {
 		outer = tableList // WITH defines a table.
 	}
 	inner := s.readGroup(outer)
-	if len(inner) == 1 {
+	if isSimple := len(inner) == 1; isSimple {
 		parent.tokens = slices.Concat(parent.tokens, []token{opening}, inner[0].tokens, []token{s.last})
 		parent.hasKey = parent.hasKey || inner[0].hasKey
 		parent.hasEmbeddedKey = parent.hasEmbeddedKey || inner[0].hasEmbeddedKey
 		return
 	}
 
-	// The value of a subquery is computed from the key only if its columns are. A restriction just selects rows.
+	// A subquery has clauses of its own, whereas the conditions of a CASE or of (a OR b) stay in the outer clause.
 	isSubquery := slices.ContainsFunc(inner, func(c condition) bool { return c.clause == nestedList || c.clause != outer })
 	for _, c := range inner {
-		if c.hasKey && (!isSubquery || c.clause != restriction) && !yieldsTruth(c) {
+		// The value of (SELECT LOWER('%s')) is computed from the key. That of (SELECT id FROM t WHERE name LIKE '%s') is not.
+		onlySelectsRows := isSubquery && c.clause == restriction
+		if c.hasKey && !onlySelectsRows && !yieldsTruth(c) {
 			parent.hasKey = true
 			parent.hasEmbeddedKey = true
 		}
@@ -139,7 +149,8 @@ func (s *splitter) embed(parent *condition, opening token) {
 	s.conditions = append(s.conditions, inner...)
 }
 
-// yieldsTruth reports whether a condition is a comparison, whose result says nothing more about the key.
+// yieldsTruth reports whether a condition is a comparison, whose result says nothing more about the key. IF(a = b, '%s', c) contains a
+// comparison, but yields one of its other arguments.
 func yieldsTruth(c condition) bool {
 	return c.has("=", "<>", "!=", "in") && !c.has("if")
 }

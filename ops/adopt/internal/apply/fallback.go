@@ -18,14 +18,17 @@ import (
 	"postraft/ops/tables"
 )
 
-// Postfix does not depend on a fallback copy while its server works. So a copy that cannot be filled fails no migration, and is only
-// reported.
+// This file has the steps of a migration that concern fallback copies, the raft tables that answer while an SQL or LDAP server is down:
+//
+//   - verifyNewlyProxied tests the tables that have got the prefix "proxy:". A failure there would stop mail, so it is an error.
+//   - awaitFallbacks waits until the agent has filled the copies, and removeFallbacks cleans up obsolete ones. Postfix does not depend on
+//     a copy while its server works, so these steps only return notes for the operator.
 
 // fillTimeout limits the wait for the agent to fill the copies.
 const fillTimeout = 5 * time.Minute
 
 // verifyNewlyProxied fails if proxymap(8) cannot use a table that other daemons have opened so far, for example because its socket is
-// only in their chroot directory. The copy would hide that from a lookup, so the agent is asked too.
+// only in their chroot directory. A test lookup may succeed only because the copy has answered it, so the agent's status is checked too.
 func (r *Relay) verifyNewlyProxied(ctx context.Context, p *plan.Plan) error {
 	keys := []string{"postraft@example.invalid"}
 	for _, t := range p.Tables {
@@ -39,7 +42,9 @@ func (r *Relay) verifyNewlyProxied(ctx context.Context, p *plan.Plan) error {
 		if err == nil && !r.hasFailedSince(ctx, name, start) {
 			continue
 		}
-		if _, err := load.Postfix(ctx, r.postfix, name, keys); err == nil {
+		// If a direct lookup fails too, the server is down, and the prefix is not to blame.
+		_, err = load.Postfix(ctx, r.postfix, name, keys)
+		if worksDirectly := err == nil; worksDirectly {
 			return fmt.Errorf("proxymap(8) cannot use %s; see the mail log, or leave the table out with --except", name)
 		}
 	}
@@ -122,21 +127,23 @@ func (r *Relay) removeFallbacks(ctx context.Context, p *plan.Plan, obsolete []pl
 	return notes
 }
 
-// dropUnusedCopy drops a copy, unless some node still has its source at a deadline.
+// dropUnusedCopy drops the raft table of a copy, unless another relay uses it. The cluster refuses to forget a source that any node still
+// defines. This node's own removal of it takes a moment to become known, so a refusal is final only at the deadline.
 func (r *Relay) dropUnusedCopy(ctx context.Context, table string, deadline time.Time) error {
 	if r.Host.Agent.Err != nil || r.Host.Agent.Status.Leader == "" {
 		return errors.New("the cluster is unavailable")
 	}
-	err := rollout.Retry(ctx, time.Until(deadline), func() error {
+	// Only a refusal is retried. After any other error, the drop is attempted, and reports its own failure.
+	refusal := rollout.Retry(ctx, time.Until(deadline), func() error {
 		if err := r.config.Agent.ForgetSource(ctx, table); api.HasKind(err, api.Refused) {
 			return err
 		}
 		return nil
 	})
-	if err != nil {
-		return nil // The copy is still needed.
+	if refusal != nil {
+		return nil // Another relay still needs the copy.
 	}
-	err = r.config.Agent.AlterTable(ctx, &fsm.Drop{Table: table}, true)
+	err := r.config.Agent.AlterTable(ctx, &fsm.Drop{Table: table}, true)
 	if api.HasKind(err, api.NoTable) {
 		return nil
 	}

@@ -21,7 +21,8 @@ import (
 // A file usually gets the permanent entries of its raft table. The exceptions are files that Postfix reads at present, because mail may
 // depend on what they have now:
 //
-//   - A file that a template has put back into main.cf keeps the edits that it has had since the migration.
+//   - main.cf may name the file again already, for example because configuration management has overwritten the migrated main.cf. The
+//     plan calls that a Reversion. Such a file keeps the edits that it has had since the migration.
 //   - An alias file that local(8) never stopped reading is not overwritten. The entries of the raft table go to a new file beside it,
 //     such as /etc/aliases.raft, so that both local(8) and the users of the raft table keep their answers.
 
@@ -68,12 +69,12 @@ func (e *Export) trackedOriginal(t *plan.Table) adopted.Original {
 
 // mergeFileEdits returns the entries of a raft table, with the edits that its original file has had since the migration.
 func (e *Export) mergeFileEdits(ctx context.Context, t *plan.Table, raftTable *fsm.Table) *packed.Table {
-	present, err := load.Table(ctx, e.postfix, t.Name, e.plan.Baseline.UTF8())
+	current, err := load.Table(ctx, e.postfix, t.Name, e.plan.Baseline.UTF8())
 	if err != nil {
 		return raftTable.Permanent() // Postfix cannot read the file either, so no mail depends on its edits.
 	}
 	file := new(packed.Table).Edit()
-	for key, value := range present.All {
+	for key, value := range current.All {
 		file.Put(key, value)
 	}
 	edit := adopted.Edit{
@@ -83,12 +84,14 @@ func (e *Export) mergeFileEdits(ctx context.Context, t *plan.Table, raftTable *f
 	return edit.ApplyTo(raftTable).Entries
 }
 
-// compareFile compares an original table with the contents that it should get. If it is an alias file that must not be overwritten, the
-// plan is redirected to a new file first.
+// compareFile compares an original table with the contents that it should get, and stores the outcome in t; see compareEntries. If it is
+// an alias file that must not be overwritten, the plan is redirected to a new file first.
 func (e *Export) compareFile(ctx context.Context, t *plan.Table) error {
 	if err := e.compareEntries(ctx, t); err != nil {
 		return err
 	}
+	// Redirect changes t.Name, so each iteration examines a longer name: aliases, aliases.raft, and so on. The loop ends at the first that
+	// local(8) does not read, or that needs no change.
 	for e.isAliasFileInUse(t) {
 		if t.State == plan.Equal {
 			return nil
@@ -108,20 +111,20 @@ func (e *Export) compareFile(ctx context.Context, t *plan.Table) error {
 func (e *Export) compareEntries(ctx context.Context, t *plan.Table) error {
 	t.Source = nil
 	t.State = plan.Differs
-	present, err := load.Table(ctx, e.postfix, t.Name, e.plan.Baseline.UTF8())
+	current, err := load.Table(ctx, e.postfix, t.Name, e.plan.Baseline.UTF8())
 	if err != nil {
 		return nil // The file is missing or unreadable, and will be replaced.
 	}
-	t.IsAliasFile = t.IsAliasFile || present.Aliases
-	if present.Kind != load.SourceText && !e.plan.Baseline.IsAliasFile(t.Name) {
+	t.IsAliasFile = t.IsAliasFile || current.Aliases
+	if current.Kind != load.SourceText && !e.plan.Baseline.IsAliasFile(t.Name) {
 		return nil // No text file agrees with the database, so both will be replaced.
 	}
 
-	differences, err := e.contents[t].differences(present)
+	differences, err := e.contents[t].differences(current)
 	if err != nil {
 		return err
 	}
-	t.Source = present
+	t.Source = current
 	t.Counts = e.contents[t].countChanges(differences)
 	if len(differences) == 0 {
 		t.State = plan.Equal

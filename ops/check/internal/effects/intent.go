@@ -1,7 +1,13 @@
 package effects
 
 // A trace shows that an entry redirects or stops the mail of an address, but not whether the operator wants that. This file has the
-// heuristics that tell an intended effect from an accident. A victim for which one of them holds is not reported.
+// heuristics that tell an intended effect from an accident.
+//
+// The affected address is the victim. The entry that affects it is the blamed cause, which is a rule if it is a line of a pattern table.
+// For example, with the victim postmaster@example.com:
+//
+//	/^postmaster@/    names the victim, so the effect is intended, and is not reported
+//	/@example\.com$/  catches it along with every other user, which may be an accident
 
 import (
 	"slices"
@@ -31,13 +37,14 @@ func namesLocalPart(pattern, localPart string) bool {
 	return hasAt && slices.Contains(names, localPart)
 }
 
-// mayBeDesign is isTargeted for a cause that the tables already have. It is more lenient, because the baseline is then hypothetical:
-// nothing shows that the mail has ever gone elsewhere.
+// mayBeDesign reports whether an existing entry, as opposed to a proposed change, may affect the victim on purpose. It is more lenient
+// than isTargeted, because nothing shows that the victim's mail has ever gone elsewhere.
 func (c *Checker) mayBeDesign(v victim) bool {
 	return c.isTargeted(v) || c.isSelectiveRule(v) || c.isUnusedAccount(v) || isGatewayRewrite(v)
 }
 
-// isSelectiveRule reports whether the blamed cause is a rule for recipients that does not catch the victim along with its whole domain.
+// isSelectiveRule reports whether the blamed cause is a rule for recipients that picks out certain addresses. A rule is not selective if
+// it matches both the victim and an arbitrary user of the same domain.
 func (c *Checker) isSelectiveRule(v victim) bool {
 	if !v.blamed.IsRule() || !c.Uses[v.blamed.Table].ActsOnRecipients() {
 		return false
@@ -46,14 +53,17 @@ func (c *Checker) isSelectiveRule(v victim) bool {
 	_, domain := model.SplitAddress(v.Key)
 	matchesAnyUser := model.MatchingLine(table, model.SampleAddress(domain)) == v.blamed.Line
 	matchesVictim := model.MatchingLine(table, v.Key) == v.blamed.Line
-	return !matchesAnyUser || !matchesVictim
+	catchesWholeDomain := matchesAnyUser && matchesVictim
+	return !catchesWholeDomain
 }
 
 // isUnusedAccount reports whether the victim may never have been meant to receive mail, because no raft table lists it, as with root.
 // That excuses neither a catch-all alias nor the default route "*".
 func (c *Checker) isUnusedAccount(v victim) bool {
 	isCatchAllAlias := !v.blamed.IsRule() && c.Uses[v.blamed.Table].HasRole(catalog.Aliases)
-	return v.Table == "" && !isCatchAllAlias && v.blamed.Key != "*"
+	isDefaultRoute := v.blamed.Key == "*"
+	isInRaftTable := v.Table != ""
+	return !isInRaftTable && !isCatchAllAlias && !isDefaultRoute
 }
 
 // isGatewayRewrite reports whether mail for a relay domain still reaches the same user in another domain. A gateway may rewrite

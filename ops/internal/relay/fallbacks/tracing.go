@@ -9,21 +9,27 @@ import (
 	"postraft/dict/stale"
 )
 
-// The methods in this file give traces and checks the answers that the proxymap server would give.
+// This file lets traces and checks predict what Postfix gets while an SQL or LDAP server is down. The proxymap server then answers from
+// the table's fallback copy, and the methods here give the same answers. They implement mta.Copies.
+//
+// A table is named as in Postfix, for example mysql:/etc/postfix/alias.cf. Copy.Table is the raft table that holds its copy.
 
-// Has implements mta.Copies.
+// noTable makes Config.State return the raft tables without checking that a particular one may answer.
+const noTable = ""
+
+// Has reports whether a table has a fallback copy.
 func (k *Keeper) Has(table string) bool {
 	_, hasCopy := k.Copies()[table]
 	return hasCopy
 }
 
-// IsSuspect implements mta.Copies.
+// IsSuspect reports whether the server of a table fails for the node that fills its copy, or for this relay's own lookups.
 func (k *Keeper) IsSuspect(table string) bool {
 	c := k.Copies()[table]
 	return k.IsServerSuspect(c) || !k.config.UseOf(c).FailingSince.IsZero()
 }
 
-// Lookup implements mta.Copies.
+// Lookup returns the answer of a table's copy. It fails if the copy is unavailable, or if the server has contradicted that answer.
 func (k *Keeper) Lookup(table string, key []byte) (fallback.Answer, error) {
 	c := k.Copies()[table]
 	state, err := k.config.State(c.Table)
@@ -37,21 +43,26 @@ func (k *Keeper) Lookup(table string, key []byte) (fallback.Answer, error) {
 	return answer, err
 }
 
-// CheckMiss returns an error if a miss would reject a recipient whom the copy of one of the given Postfix tables may lack.
+// CheckMiss returns an error if the proxymap server would answer a miss with RETRY. That is so if the miss would reject a recipient, who
+// may merely be too new for a copy. tables are those whose copies have answered in this trace.
 func (k *Keeper) CheckMiss(instance string, miss stale.Miss, tables []string) error {
 	rule := k.config.Rule(instance)
 	if len(tables) == 0 || rule == nil || rule.WithCopies == nil {
 		return nil
 	}
-	state, err := k.config.State("")
+	outageRule := rule.WithCopies // It applies while copies answer.
+	state, err := k.config.State(noTable)
 	if err != nil {
 		return err
 	}
 	copies := k.Copies()
-	resolving := copies.Resolving(state)
-	dependsOn := rule.WithCopies.RejectsOrBounces(miss, resolving, func() stale.Targets { return rule.WithCopies.Targets(resolving) })
+	raftTables := copies.Resolving(state) // In this view, a copy reads like an ordinary table.
+	targets := func() stale.Targets { return outageRule.Targets(raftTables) }
+
+	// An entry in one of these raft tables would have made the recipient valid.
+	decisive := outageRule.RejectsOrBounces(miss, raftTables, targets)
 	for _, table := range tables {
-		if slices.Contains(dependsOn, copies[table].Table) {
+		if slices.Contains(decisive, copies[table].Table) {
 			return fmt.Errorf("a fallback copy answers in place of its server; %w", stale.ErrUnknownRecipient)
 		}
 	}

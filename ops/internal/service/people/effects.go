@@ -120,7 +120,7 @@ func decidesByRecipient(use catalog.Use) bool {
 }
 
 // add queues an address, or @DOMAIN, unless it is outside the caller's domains. It also queues the other addresses to which the same
-// entries may apply: the same user in an alias domain, and in the other local domains.
+// entries may apply: the same user in an alias domain, and namesakes, such as ann-marie@ for ann@ if "-" is the recipient delimiter.
 func (c *comparison) add(address string) {
 	if c.seen[address] || !c.isGranted(address) {
 		return

@@ -10,8 +10,11 @@ import (
 	"postraft/ops/tables"
 )
 
-// PlanRename gives one entry another key, with its values, notes and expiry. The first edit of the plan adds the new key. Unlike a
-// NameChange, it changes nothing else, so Staying has the rules that apply only to the old name.
+// This file plans the renaming of one table entry. If the alias sales@ becomes orders@, the entries for sales@ in other tables, such as a
+// blind copy to an archive, are left as they are. The plan lists them, so that the operator can be told.
+
+// PlanRename gives one entry another key, with its values, notes and expiry. The first edit of the plan adds the new key. Plan.Staying has
+// the entries for the old address in tables that have none for the new one. To rename a person in all tables, use a NameChange.
 func (d *Directory) PlanRename(at api.Place, newKey string) Plan {
 	item := d.Item(at.Table, []byte(at.Key))
 	plan := Plan{Edits: []tables.Edit{

@@ -6,8 +6,11 @@ import (
 	"postraft/ops/api"
 )
 
-// A text replacement finds erin@example.com in a list, but not erin, erin+press@example.com or erin@old.example. This file finds the
-// rest with the search that a departure uses.
+// This file finds the aliases that lead to a recipient, so that the recipient can be replaced in all of them. A text search would find
+// erin@example.com in a list, but not her other spellings (erin, erin+press@example.com, erin@old.example), nor a nickname such as
+// jobs@ that leads only to her.
+//
+// Directory.Find follows all of those. Addresses are compared by their stem, which is "erin" for each of the spellings above.
 
 // Mentions has the aliases that lead to a recipient.
 type Mentions struct {
@@ -33,7 +36,8 @@ type Mention struct {
 // FindMentions returns the aliases that lead to a folded recipient, which may lack its domain.
 func (d *Directory) FindMentions(recipient string) Mentions {
 	person := d.Find(d.addressOf(api.Place{Key: recipient}))
-	ownStems := d.stemsOf(person.owners.roots)
+	ownAddresses := person.owners.roots
+	ownStems := d.stemsOf(ownAddresses)
 	var aliasStems []string
 	for _, alias := range person.Aliases {
 		aliasStems = append(aliasStems, d.stemOf(alias.Key))
@@ -50,11 +54,12 @@ func (d *Directory) FindMentions(recipient string) Mentions {
 		}
 		mention := Mention{Place: entry.Place}
 		for _, member := range distinct(allRecipientsOf(entry.Item)) {
-			switch {
-			case !person.has(member):
-			case isNickname(member):
+			if !person.has(member) {
+				continue
+			}
+			if isNickname(member) {
 				mention.Nicknames = append(mention.Nicknames, member)
-			default:
+			} else {
 				mention.Spellings = append(mention.Spellings, member)
 			}
 		}
@@ -63,7 +68,7 @@ func (d *Directory) FindMentions(recipient string) Mentions {
 		}
 	}
 
-	unchangeable := without(person.Outside, distinct(person.owners.roots))
+	unchangeable := without(person.Outside, distinct(ownAddresses))
 	for _, entry := range person.Undecided {
 		if slices.ContainsFunc(allRecipientsOf(entry.Item), person.mayHave) {
 			unchangeable = append(unchangeable, entry.Key)

@@ -7,7 +7,10 @@
 //  2. It finds the raft tables in which an entry for the address would save the message.
 //  3. For each of those, it traces the address again, under the rule, and with only that table stale.
 //
-// If the message is still lost, that is a Limit. A forecast reads no file and asks no server (probe.go), so it takes milliseconds.
+// The outcome of a trace is the message's fate. A message is lost if it is rejected or may bounce. If it is still lost in step 3, that is
+// a Limit of the protection. A stalerule.Gap, which is known from the configuration alone, becomes a Limit too.
+//
+// A forecast reads no file and asks no server (probe.go), so it takes milliseconds.
 package forecast
 
 import (
@@ -39,15 +42,15 @@ type Limit struct {
 	DependsOn []string // the raft tables
 	Text      string   // one sentence, with the remedy if there is one
 
-	// IsMinor says that no SMTP client is refused, and that no bounce for its mail is certain. Most sites have such a limit.
+	// IsMinor says that the limit concerns only mail from sendmail(1), or mail that the next server decides about. Most sites have one.
 	IsMinor bool
 }
 
 // A loss is a Limit whose text is not yet assembled.
 type loss struct {
-	class  string // the parameter with its domains
-	fate   fate
-	remedy string
+	domainsParameter string // names the address class, such as relay_domains
+	fate             fate
+	remedy           string
 
 	services  []string
 	dependsOn []string
@@ -100,10 +103,12 @@ func (f *forecaster) examine(class stalerule.Class, p probe) {
 		for _, table := range group {
 			whileStale := p.trace(scenario{stale: table, knownIn: without(group, table)})
 			if whileStale == withEntries {
-				continue
+				continue // The missing entry makes no difference.
 			}
+			// The tracer predicts a refusal by the next server from a miss in the recipient tables. The rule turns that miss into a
+			// failure, which removes the prediction, although the next server behaves as before.
 			if whileStale == handedOver && current == probablyBounces {
-				whileStale = current // The rule has only kept the tracer from finding that out.
+				whileStale = probablyBounces
 			}
 			f.record(class, p.mail, table, whileStale)
 		}
@@ -116,8 +121,9 @@ func (f *forecaster) record(class stalerule.Class, mail route.Mail, table string
 	case whileStale == deferred:
 		f.deferring = withName(f.deferring, table)
 	case whileStale == rejected && f.hasGap(class, table):
+		// Make reports the gap, so this loss would be a duplicate.
 	case whileStale.isLost():
-		f.addLoss(loss{class: class.Domains, fate: whileStale, remedy: f.remedy(class, mail, whileStale, table)}, mail, table)
+		f.addLoss(loss{domainsParameter: class.Domains, fate: whileStale, remedy: f.remedy(class, mail, whileStale, table)}, mail, table)
 	}
 }
 
@@ -135,12 +141,12 @@ func (f *forecaster) remedy(class stalerule.Class, mail route.Mail, lost fate, t
 	switch {
 	case lost == failsVerification:
 		return "set unverified_recipient_reject_code = 450"
-	case lost == rejected && slices.ContainsFunc(f.uses[table], isAccess):
+	case lost == rejected && slices.ContainsFunc(f.uses[table], isAccess): // An access table lists the valid recipients.
 		return fmt.Sprintf(`list the valid recipients in %s instead, or use table %s only in "%s TABLE, reject"`,
 			class.Recipients, table, recipientAccess)
-	case lost != rejected && hasRecipientTables && !f.isSendmail(mail):
+	case lost != rejected && hasRecipientTables && !f.isSendmail(mail): // smtpd(8) has accepted it without consulting those tables.
 		return "set smtpd_reject_unlisted_recipient = yes for that service"
-	case lost == rejected && class.Remedy == "":
+	case lost == rejected && class.Remedy == "": // The class is protected, so a transport has rejected it.
 		return "remove the error transport for that domain, and let " + class.Recipients + " decide which recipients are valid"
 	default:
 		return class.Remedy
@@ -150,7 +156,7 @@ func (f *forecaster) remedy(class stalerule.Class, mail route.Mail, lost fate, t
 // addLoss records that a table loses the mail from a service. It merges losses that differ in nothing else.
 func (f *forecaster) addLoss(lost loss, mail route.Mail, table string) {
 	i := slices.IndexFunc(f.losses, func(other loss) bool {
-		return other.class == lost.class && other.fate == lost.fate && other.remedy == lost.remedy
+		return other.domainsParameter == lost.domainsParameter && other.fate == lost.fate && other.remedy == lost.remedy
 	})
 	if i < 0 {
 		i = len(f.losses)
@@ -166,11 +172,12 @@ func (f *forecaster) addLoss(lost loss, mail route.Mail, table string) {
 
 func (l loss) limit(dir string) Limit {
 	text := fmt.Sprintf("while table %s is stale, mail from %s for a new recipient in %s of %s %s",
-		strings.Join(l.dependsOn, " or "), strings.Join(l.services, " or "), l.class, dir, l.fate)
+		strings.Join(l.dependsOn, " or "), strings.Join(l.services, " or "), l.domainsParameter, dir, l.fate)
 	if l.remedy != "" {
 		text += "; to defer it, " + l.remedy
 	}
-	return Limit{DependsOn: l.dependsOn, Text: text, IsMinor: l.fate == handedOver || slices.Equal(l.services, []string{sendmail})}
+	isOnlyLocalMail := slices.Equal(l.services, []string{sendmail})
+	return Limit{DependsOn: l.dependsOn, Text: text, IsMinor: l.fate == handedOver || isOnlyLocalMail}
 }
 
 // withName returns a list that has a name once.

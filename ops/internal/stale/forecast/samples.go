@@ -10,7 +10,9 @@ import (
 	"postraft/ops/route/conf"
 )
 
-// This file chooses the messages to trace: a few domains of each class, and each way into Postfix.
+// This file chooses the messages that a forecast traces. Each goes to an invented user in a sample domain of an address class, such as
+// relay_domains. It is sent through each entrance of Postfix: sendmail(1), and every SMTP service with an outside client, a client from
+// mynetworks and, if the service offers SASL, one that has logged in.
 
 const (
 	inventedUser   = "postraftnewrecipient" // It has no character that could be a recipient delimiter.
@@ -24,7 +26,7 @@ const (
 	sendmail = "sendmail(1)"
 )
 
-// A domain is a domain of some class.
+// A domain is the recipient domain of a traced message.
 type domain struct {
 	name string
 
@@ -32,7 +34,8 @@ type domain struct {
 	inventedFor *stalerule.DomainSource
 }
 
-// sampleDomains returns a few domains of a class. It prefers those without a catch-all, because these have unknown recipients.
+// sampleDomains returns a few domains of a class. It skips those with a catch-all, which have no unknown recipients. For a list whose
+// domains cannot be read, it invents one.
 func sampleDomains(class stalerule.Class, tables Tables) []domain {
 	var domains []domain
 	for _, list := range class.Lists {
@@ -64,11 +67,13 @@ func namesIn(list stalerule.DomainSource, tables Tables) (names []string, isComp
 		if scanned > maxScannedKeys {
 			return names, false
 		}
-		switch name := string(key); {
-		case strings.Contains(name, "@"):
-		case strings.Index(name, ".") > 0:
+		name := string(key)
+		if strings.Contains(name, "@") {
+			continue // This is an alias that shares the table.
+		}
+		if strings.Index(name, ".") > 0 {
 			names = append(names, name)
-		default:
+		} else {
 			isComplete = false // This may be a line of a pattern table.
 		}
 	}
@@ -85,49 +90,64 @@ func hasCatchAll(name string, list stalerule.DomainSource, tables Tables) bool {
 func entrancesOf(config *conf.Config) []route.Mail {
 	var entrances []route.Mail
 	for _, service := range config.Services() {
-		name := service.String()
-		switch {
-		case service.Command() == "pickup":
-			entrances = append(entrances, route.Mail{Service: name})
-		case service.Command() != "smtpd" && service.Command() != "postscreen", isInternal(service):
-		default:
-			entrances = append(entrances, route.Mail{Service: name})
-			for _, client := range nearbyClients(service.Server()) {
-				entrances = append(entrances, route.Mail{Service: name, Client: client.String()})
-			}
-			if strings.EqualFold(service.Server().Value("smtpd_sasl_auth_enable"), "yes") {
-				entrances = append(entrances, route.Mail{Service: name, Login: inventedUser})
+		switch service.Command() {
+		case "pickup":
+			entrances = append(entrances, route.Mail{Service: service.String()})
+		case "smtpd", "postscreen":
+			if !isInternal(service) {
+				entrances = append(entrances, smtpEntrances(service)...)
 			}
 		}
 	}
 	return entrances
 }
 
-// nearbyClients returns the address of this host, which can reach a service on loopback, and another from mynetworks if that lacks it.
+// smtpEntrances returns a message from each kind of client of an SMTP service. The first is from an outside client.
+func smtpEntrances(service *conf.Service) []route.Mail {
+	name := service.String()
+	entrances := []route.Mail{{Service: name}}
+	for _, client := range nearbyClients(service.Server()) {
+		entrances = append(entrances, route.Mail{Service: name, Client: client.String()})
+	}
+	if strings.EqualFold(service.Server().Value("smtpd_sasl_auth_enable"), "yes") {
+		entrances = append(entrances, route.Mail{Service: name, Login: inventedUser})
+	}
+	return entrances
+}
+
+// nearbyClients returns 127.0.0.1, which can reach a service that listens only on loopback. If mynetworks does not include that address,
+// the result also has the first address from mynetworks, so that one client is trusted.
 func nearbyClients(server *conf.Service) []netip.Addr {
 	localhost := netip.AddrFrom4([4]byte{127, 0, 0, 1})
-	clients := []netip.Addr{localhost}
+	var trusted []netip.Addr
 	for _, word := range dict.Words(server.Value("mynetworks")) {
 		if !strings.Contains(word, "/") {
 			word += "/32"
 		}
 		network, err := netip.ParsePrefix(word)
-		switch {
-		case err != nil:
-		case network.Contains(localhost):
-			return []netip.Addr{localhost}
-		case len(clients) == 1:
-			clients = append(clients, network.Addr())
+		if err != nil {
+			continue // The word is a table, a file or a host name.
 		}
+		if network.Contains(localhost) {
+			return []netip.Addr{localhost}
+		}
+		trusted = append(trusted, network.Addr())
 	}
-	return clients
+	if len(trusted) == 0 {
+		return []netip.Addr{localhost}
+	}
+	return []netip.Addr{localhost, trusted[0]}
 }
 
 // isInternal reports whether an SMTP service gets only mail that has passed postscreen(8) or a content filter.
 func isInternal(service *conf.Service) bool {
+	if strings.HasSuffix(service.String(), "/pass") {
+		return true // postscreen(8) passes its connections to such a service.
+	}
 	filter, overridesFilter := service.Overrides()["content_filter"]
-	endsFilter := overridesFilter && filter == "" || strings.Contains(service.Value("receive_override_options"), "no_unknown_recipient_checks")
-	return strings.HasSuffix(service.String(), "/pass") || endsFilter && !service.IsPublic()
+	disablesFilter := overridesFilter && filter == ""
+	skipsRecipientChecks := strings.Contains(service.Value("receive_override_options"), "no_unknown_recipient_checks")
+	return (disablesFilter || skipsRecipientChecks) && !service.IsPublic()
 }
 
 // isSendmail reports whether a message is submitted on this host.

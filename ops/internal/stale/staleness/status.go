@@ -10,9 +10,15 @@ import (
 	"postraft/ops/internal/stale/forecast"
 )
 
-// This file tells the operator which tables are stale, and where the rule cannot protect recipients. Such a limit is a note while the
-// tables are current, because no mail is harmed then. It becomes a warning when it starts to matter. A minor limit is only a note, and
-// only while it matters.
+// This file adds staleness to the status of the agent. A raft table is stale while it may lack recent changes. Postfix's lookups then
+// defer unknown recipients instead of rejecting them, but some configurations have cases in which that does not work. Package forecast
+// finds those cases, and calls them limits. A minor limit neither refuses an SMTP client nor certainly bounces its mail.
+//
+// A limit is reported according to the tables on which it depends:
+//
+//	                 all current or catching up   one is stale
+//	ordinary limit   note                         warning
+//	minor limit      nothing                      note
 
 // Tables returns the stale tables, sorted by name. Caches are left out, because a missing entry in one harms no mail.
 func (g *Guard) Tables() []api.StaleTable {
@@ -30,7 +36,7 @@ func (g *Guard) Tables() []api.StaleTable {
 	return states
 }
 
-// AddTo completes the status of the agent.
+// AddTo adds the stale tables, and the warnings and notes about them, to the status of the agent.
 func (g *Guard) AddTo(status *api.Status) {
 	status.StaleTables = g.Tables()
 	if status.NotReady != "" && slices.ContainsFunc(status.StaleTables, g.answersPostfix) {
@@ -38,41 +44,46 @@ func (g *Guard) AddTo(status *api.Status) {
 	}
 
 	var lasting []api.StaleTable
-	var lastingNames, transientNames []string
+	var catchingUp []string
 	for _, state := range status.StaleTables {
 		if state.Transient {
-			transientNames = append(transientNames, state.Table)
+			catchingUp = append(catchingUp, state.Table)
 		} else {
 			lasting = append(lasting, state)
-			lastingNames = append(lastingNames, state.Table)
 		}
 	}
-	expected := g.outlook()
-	for _, warning := range g.tableWarnings(expected, lasting) {
+	forecasts := g.outlook()
+	for _, warning := range g.tableWarnings(forecasts, lasting) {
 		status.AddWarning(warning)
 	}
-	if len(transientNames) > 0 {
-		status.Notes = append(status.Notes, "these tables are catching up: "+strings.Join(transientNames, ", ")+expected.effectOf(transientNames))
+	if len(catchingUp) > 0 {
+		status.Notes = append(status.Notes, "these tables are catching up: "+strings.Join(catchingUp, ", ")+forecasts.effectOf(catchingUp))
 	}
-
-	for _, limit := range expected.limits {
-		applies := overlap(limit.DependsOn, lastingNames)
-		switch {
-		case applies && !limit.IsMinor:
-			status.AddWarning(api.Warning{Kind: api.WarnStaleRejects, Text: limit.Text})
-		case applies || !limit.IsMinor:
-			status.Notes = append(status.Notes, limit.Text)
-		}
+	for _, limit := range forecasts.limits {
+		reportLimit(status, limit, lasting)
 	}
 }
 
+// reportLimit adds a limit to the status, as the table at the top of this file shows.
+func reportLimit(status *api.Status, limit forecast.Limit, staleTables []api.StaleTable) {
+	isInEffect := slices.ContainsFunc(staleTables, func(state api.StaleTable) bool { return slices.Contains(limit.DependsOn, state.Table) })
+	if limit.IsMinor && !isInEffect {
+		return
+	}
+	if limit.IsMinor || !isInEffect {
+		status.Notes = append(status.Notes, limit.Text)
+		return
+	}
+	status.AddWarning(api.Warning{Kind: api.WarnStaleRejects, Text: limit.Text})
+}
+
 // tableWarnings returns a warning for each stale table, or a single one if an outage affects them all.
-func (g *Guard) tableWarnings(expected outlook, states []api.StaleTable) []api.Warning {
+func (g *Guard) tableWarnings(forecasts outlook, states []api.StaleTable) []api.Warning {
 	var names []string
 	var warnings []api.Warning
 	for _, state := range states {
 		names = append(names, state.Table)
-		text := state.String() + expected.effectOf([]string{state.Table})
+		text := state.String() + forecasts.effectOf([]string{state.Table})
 		warnings = append(warnings, api.Warning{Kind: api.WarnStaleTable, Text: text, Table: state.Table})
 	}
 	outage, isCutOff := g.config.Node.Outage()
@@ -83,7 +94,7 @@ func (g *Guard) tableWarnings(expected outlook, states []api.StaleTable) []api.W
 		Kind:  api.WarnStaleTable,
 		Text:  "all tables may be stale, because " + outage.Reason,
 		Since: outage.Since,
-		Cause: "this affects " + strings.Join(names, ", ") + expected.effectOf(names),
+		Cause: "this affects " + strings.Join(names, ", ") + forecasts.effectOf(names),
 	}}
 }
 
@@ -95,10 +106,11 @@ func (g *Guard) answersPostfix(state api.StaleTable) bool {
 // An outlook combines the forecasts of all instances of the host.
 type outlook struct {
 	policy    Policy
-	deferring []string // see forecast.Forecast
+	deferring []string // the raft tables whose staleness defers unknown recipients
 	limits    []forecast.Limit
 }
 
+// outlook returns the combined forecast. An instance whose configuration cannot be read has no plan, which is a limit for all tables.
 func (g *Guard) outlook() outlook {
 	current := g.plans.Load()
 	combined := outlook{policy: current.policy}
@@ -106,9 +118,9 @@ func (g *Guard) outlook() outlook {
 		return combined
 	}
 	for _, dir := range slices.Sorted(maps.Keys(current.byDir)) {
-		made := g.forecastOf(current, dir)
-		combined.deferring = append(combined.deferring, made.Deferring...)
-		combined.limits = append(combined.limits, made.Limits...)
+		ofInstance := g.forecastOf(current, dir)
+		combined.deferring = append(combined.deferring, ofInstance.Deferring...)
+		combined.limits = append(combined.limits, ofInstance.Limits...)
 	}
 	for _, instance := range current.clients {
 		if current.find(instance) != nil {
