@@ -182,7 +182,7 @@ func (t *ldapTable) values(key string) ([]string, error) {
 			values = append(values, string(member))
 		}
 	}
-	// If the expansion could not follow Postfix's exactly, the copy must not store its result.
+	// The expansion has produced other values than Postfix would get, so the copy must not store them.
 	if groups.hasDeviated.Load() {
 		return nil, errKeyFails
 	}

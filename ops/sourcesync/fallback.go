@@ -14,12 +14,15 @@ import (
 	"postraft/proxy"
 )
 
-// A fallback copy is synchronized like any other source: it has one reader, standbys that can take over, and the same warnings. It differs
-// in three ways:
+// This file synchronizes fallback copies, the raft tables that answer while the server of an SQL or LDAP table is down. As with any other
+// source, one node is the reader, which queries the server, and standbys can take over. A copy differs in three ways:
 //
-//   - A sync does only a part of the work, which the next one continues; see source.Prober.
+//   - A sync does only a part of the work, which the next one continues; see source.Prober. The first pass is the series of syncs that
+//     fills the copy.
 //   - The copy must say what the server says, so no guard holds a change back. Postfix already gets the new answers from the server.
-//   - A site has many copies on one server, so all that a node defines share one budget of time.
+//   - A site has many copies on one server. So the copies of a node share one time budget: the more there are, the longer each pauses.
+//
+// The Syncer does the reading, an ownSource keeps the pace of one copy, and the Coordinator passes reports from relays to the reader.
 
 const (
 	// fallbackCostFactor keeps the copies below a tenth of one connection's time, with a margin for early syncs and for a busy server,
@@ -55,14 +58,14 @@ func (s *Syncer) syncFallback(ctx context.Context, svc *service.Service, own *ow
 	if current, exists := state.Table(name); exists {
 		stored = current.Permanent().All()
 	}
-	from := own.table.Source
-	from.Pool = &own.pool
-	from.Memory = s.config.Budget.NewReservation("")
-	defer from.Memory.Release()
+	input := own.table.Source
+	input.Pool = &own.pool
+	input.Memory = s.config.Budget.NewReservation("")
+	defer input.Memory.Release()
 	reading, err := runAbandonable(ctx, &s.reads, name, func() (*source.Reading, error) {
-		return own.prober.Read(ctx, from, stored, PostmapFinder(proxy.Commands(own.postfixConfigDir)))
+		return own.prober.Read(ctx, input, stored, PostmapFinder(proxy.Commands(own.postfixConfigDir)))
 	})
-	if refusal := from.Memory.Err(); refusal != nil {
+	if refusal := input.Memory.Err(); refusal != nil {
 		return service.Result{}, api.Classify(refusal)
 	}
 	if err != nil {
@@ -72,10 +75,11 @@ func (s *Syncer) syncFallback(ctx context.Context, svc *service.Service, own *ow
 
 	opts.Way = fsm.WayServer
 	opts.UTF8 = true
-	opts.Force = true
+	opts.Force = true // Even a large removal is only what the server says.
 	request := service.NewImportRequest(name, opts)
-	request.OverrideSource = true
+	request.OverrideSource = true // The table is closed to other writers.
 	request.ReadAt = state
+	// The read has built on the stored entries, so its result is void if another sync has changed them meanwhile.
 	request.If = tables.IfNoChangeSince(name, state.Index, isSync)
 	return s.importEntries(ctx, svc, request, reading.All())
 }
@@ -85,7 +89,7 @@ type fallbackPace struct {
 	copies     int // the number of copies that share the time
 	isFinished bool
 
-	// These are the times for which the last two syncs have used the connection. The first pass counts as none.
+	// These are the times for which the last two syncs have used the connection. They are zero for a sync of the first pass.
 	busy, busyBefore time.Duration
 }
 

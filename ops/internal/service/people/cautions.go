@@ -16,7 +16,12 @@ import (
 //   - Strangers can reach an address that was protected from them (protection.go).
 //   - The change does not do what it is for (intent.go).
 //
-// The rules see only the entries and their traces, so they are the same for every form.
+// For example, a new alias "ann@ bob@" is valid. But if Ann has a mailbox, she loses her mail to Bob, and the effect for ann@ gets the
+// caution TakesOver.
+//
+// An effect says who gains and who loses the mail for one address, both now and once temporary values have expired. The rules see only
+// the effects and the entries, so they are the same for every form. They use two versions of the tables: before.Current is the one without
+// the change, and after.Current the one with it. A hop is the first step of an address in a version: its mailbox, and the alias that applies.
 
 // withCautions returns the effects of a planned change with their cautions, and adds those that concern no recipient.
 func (c *comparison) withCautions(effects []api.Effect, intent Intent) []api.Effect {
@@ -45,12 +50,22 @@ type cautionReview struct {
 	intent Intent
 
 	aliasOf    map[string]api.Place // the changed alias of each address, which may be a deleted one
-	namedUsers map[string]bool      // the local parts of the keys that the change gives a recipient
+	namedUsers map[string]bool      // the local parts for which the change writes an alias or another redirection
+}
+
+// storedValue returns the value that an entry has without the change, or nil.
+func (c *comparison) storedValue(at api.Place) []byte {
+	return c.Item(at.Table, []byte(at.Key)).Current().Value
+}
+
+// plannedValue returns the value that the change gives an entry. It is nil if the change deletes the entry, or does not touch it.
+func (c *comparison) plannedValue(at api.Place) []byte {
+	return c.after[at].Current().Value
 }
 
 // indexPlace adds a changed entry to aliasOf and namedUsers.
 func (r *cautionReview) indexPlace(at api.Place) {
-	isWritten := r.after[at].Current().Value != nil
+	isWritten := r.plannedValue(at) != nil
 	if isWritten && slices.Contains(r.ForwardingTables(), at.Table) {
 		r.namedUsers[userOf(at.Key)] = true
 	}
@@ -58,6 +73,7 @@ func (r *cautionReview) indexPlace(at api.Place) {
 		return
 	}
 	address := r.addressOf(at)
+	// If an alias moves to another table, the written entry takes precedence over the deleted one.
 	if _, isIndexed := r.aliasOf[address]; isWritten || !isIndexed {
 		r.aliasOf[address] = at
 	}
@@ -88,7 +104,7 @@ func (r *cautionReview) cautionFor(effect api.Effect) api.Caution {
 // writtenAlias returns the place of the alias that the change writes for a single address.
 func (r *cautionReview) writtenAlias(address string) (at api.Place, isWritten bool) {
 	at, isChanged := r.aliasOf[address]
-	return at, isChanged && isUserAddress(address) && r.after[at].Current().Value != nil
+	return at, isChanged && isUserAddress(address) && r.plannedValue(at) != nil
 }
 
 // takesOver reports whether a written alias takes the mail of an existing address away from its mailbox, or from another alias.
@@ -98,15 +114,19 @@ func (r *cautionReview) takesOver(effect api.Effect) bool {
 		return false
 	}
 	losers := slices.Concat(effect.Now.Loses, permanentShift(effect).Loses)
-	old := r.hop(r.before.Current, effect.Address)
-	if old.Mailbox == route.MailboxListed && slices.Contains(losers, effect.Address) {
+	oldHop := r.hop(r.before.Current, effect.Address)
+	bypassesMailbox := oldHop.Mailbox == route.MailboxListed && slices.Contains(losers, effect.Address)
+
+	switch {
+	case bypassesMailbox:
 		return true
+	case r.storedValue(at) != nil:
+		return false // Whoever edits an existing alias sees the recipients that it had.
+	case oldHop.Mailbox == route.MailboxUnknown:
+		return true // The new alias may hide an entry that the caller cannot see.
+	default:
+		return r.isInUse(r.before.Current, oldHop) && len(losers) > 0 // It hides an alias in another table or domain.
 	}
-	if r.Item(at.Table, []byte(at.Key)).Current().Value != nil {
-		return false // Whoever edits an alias sees the recipients that it had.
-	}
-	// If the mailbox is unknown, the new alias may hide an entry that the caller cannot see.
-	return old.Mailbox == route.MailboxUnknown || r.isInUse(r.before.Current, old) && len(losers) > 0
 }
 
 // createsTemporaryAddress reports whether the change writes a temporary alias for an address that does not exist.
@@ -119,21 +139,28 @@ func (r *cautionReview) createsTemporaryAddress(address string) bool {
 	return old.Mailbox == route.MailboxAbsent && !r.isInUse(r.before.Current, old)
 }
 
-// sharesMail reports whether somebody gains the mail of an address that the change does not give a recipient. For example, a forward
-// for gina@ also applies to payroll@ if Gina is on that list.
+// sharesMail reports whether somebody gains the mail of an address for which the change writes no alias. For example, a forward for
+// gina@ also applies to payroll@ if Gina is on that list.
 func (r *cautionReview) sharesMail(effect api.Effect) bool {
 	address := effect.Address
-	if r.namedUsers[userOf(address)] || slices.Contains(r.intent.Diverted, address) {
+	isIntended := r.namedUsers[userOf(address)] || slices.Contains(r.intent.Diverted, address)
+	if isIntended {
 		return false
 	}
-	later := permanentShift(effect)
 	hadRecipients := len(effect.Now.Loses) > 0 || len(effect.Now.Recipients) > len(effect.Now.Gains)
-	if !hadRecipients && !r.referrers[address] {
+	leadsToChangedAddress := r.referrers[address]
+	if !hadRecipients && !leadsToChangedAddress {
 		return false // The change only makes the address valid, as when a domain is added or a block is lifted.
 	}
-	// Those who are back once a forward ends gain nothing new.
-	gainers := slices.Concat(later.Gains, without(effect.Now.Gains, later.Recipients))
-	return slices.ContainsFunc(gainers, func(gainer string) bool { return !r.isEntitled(gainer, address) })
+	return slices.ContainsFunc(newRecipientsOf(effect), func(gainer string) bool { return !r.isEntitled(gainer, address) })
+}
+
+// newRecipientsOf returns who gains mail, permanently or for some time. It leaves out permanent recipients who merely get their mail back
+// early, because the change ends a temporary forward.
+func newRecipientsOf(effect api.Effect) []string {
+	permanent := permanentShift(effect)
+	temporaryGains := without(effect.Now.Gains, permanent.Recipients)
+	return slices.Concat(permanent.Gains, temporaryGains)
 }
 
 // isEntitled reports whether a recipient who gains the mail of an address has been its addressee all along. That is so for the mailbox
@@ -155,7 +182,8 @@ func (r *cautionReview) leavesSite(effect api.Effect) bool {
 	}
 	return slices.ContainsFunc(effect.Now.Recipients, func(recipient string) bool {
 		domain := domainOf(recipient)
-		return r.seen["@"+domain] && r.hosts(r.before.Current, domain) && !r.hosts(r.after.Current, domain)
+		isDomainChanged := r.seen["@"+domain]
+		return isDomainChanged && r.hosts(r.before.Current, domain) && !r.hosts(r.after.Current, domain)
 	})
 }
 
@@ -168,7 +196,11 @@ func (d *Directory) hosts(version Version, domain string) bool {
 // isInUse reports whether an address is somebody's, itself or through an alias domain. A catch-all does not count.
 func (d *Directory) isInUse(version Version, hop route.Hop) bool {
 	exists := func(hop route.Hop) bool { return hop.Mailbox == route.MailboxListed || hop.HasOwnAlias() }
-	return exists(hop) || hop.KeepsUser && len(hop.Next) == 1 && exists(d.hop(version, hop.Next[0]))
+	if exists(hop) {
+		return true
+	}
+	isInAliasDomain := hop.KeepsUser && len(hop.Next) == 1 // as with "@old.example @example.com"
+	return isInAliasDomain && exists(d.hop(version, hop.Next[0]))
 }
 
 // refusingAction matches the actions of access(5) that keep mail from being delivered.
@@ -177,10 +209,11 @@ var refusingAction = regexp.MustCompile(`(?i)^(reject|discard|defer|hold|[45]\d\
 // blocksHostedDomain reports whether the change refuses all mail from or for one of the site's own domains. No trace could show all of
 // that, because each service and each kind of client has its own restrictions.
 func (c *comparison) blocksHostedDomain(at api.Place) bool {
-	if !slices.ContainsFunc(c.Uses[at.Table], isAddressAccess) || !refusingAction.Match(c.after[at].Current().Value) {
+	if !slices.ContainsFunc(c.Uses[at.Table], isAddressAccess) || !refusingAction.Match(c.plannedValue(at)) {
 		return false
 	}
-	return !refusingAction.Match(c.Item(at.Table, []byte(at.Key)).Current().Value) && c.isHosted(at.Key)
+	wasRefused := refusingAction.Match(c.storedValue(at))
+	return !wasRefused && c.isHosted(at.Key)
 }
 
 func isAddressAccess(use catalog.Use) bool {

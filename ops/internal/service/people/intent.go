@@ -11,7 +11,11 @@ import (
 )
 
 // An entry can be valid and still achieve nothing, because another table or rule decides first. This file compares the traced effect of
-// a change with what the change is for.
+// a change with what the change is for. For example, a forward from ann@ to her stand-in Bob misses its intent if an earlier table in
+// virtual_alias_maps has an entry for ann@ too, or if Bob's own mail is forwarded elsewhere.
+//
+// Traces use one of three versions of the tables: before.Current is without the change, after.Current is with it, and after.Permanent is
+// with it once all temporary values, such as holiday forwards, have expired.
 
 // An Intent says what a change is for, where its entries do not show that. The zero Intent expects only that each entry takes effect.
 // All addresses are folded.
@@ -43,16 +47,21 @@ func (r *cautionReview) missesIntent(effect api.Effect) bool {
 		return true
 	case movesMail(effect):
 		return false
+	case r.isShadowed(effect.Address):
+		return true
 	default:
-		return r.isShadowed(effect.Address) || len(effect.Now.Recipients) == 0 && r.addsMailbox(effect.Address)
+		// Nothing has moved. That is a failure for a new mailbox whose mail still reaches nobody.
+		return len(effect.Now.Recipients) == 0 && r.addsMailbox(effect.Address)
 	}
 }
 
 // missesStandIn reports whether one of the stand-ins does not get the mail, as when they are on holiday themselves.
 func (r *cautionReview) missesStandIn(effect api.Effect) bool {
 	return slices.ContainsFunc(r.intent.StandIns, func(standIn string) bool {
-		usual := recipientsForLocalSender(r.Tracer(r.after.Permanent), standIn)
-		return len(usual) > 0 && len(without(usual, effect.Now.Recipients)) == len(usual)
+		// The permanent version shows the stand-in's own mailboxes, without any holiday forward.
+		mailboxes := recipientsForLocalSender(r.Tracer(r.after.Permanent), standIn)
+		getsMail := func(mailbox string) bool { return slices.Contains(effect.Now.Recipients, mailbox) }
+		return len(mailboxes) > 0 && !slices.ContainsFunc(mailboxes, getsMail)
 	})
 }
 
@@ -70,12 +79,13 @@ func (r *cautionReview) passesStandIn(effect api.Effect) bool {
 	return slices.ContainsFunc(unintended, func(gainer string) bool { return slices.Contains(forwardedTo, gainer) })
 }
 
-// missesOldRecipients reports whether somebody who has had the mail for the old name, such as an archive, does not get that for the new.
+// missesOldRecipients reports whether a recipient of the old name, such as an archive, is not a recipient of the new name. The person's
+// own mailbox does not count, because it is renamed too.
 func (r *cautionReview) missesOldRecipients(effect api.Effect) bool {
-	old := recipientsForLocalSender(r.Tracer(r.before.Current), r.intent.OldName)
-	return slices.ContainsFunc(without(old, effect.Now.Recipients), func(recipient string) bool {
-		return r.stemOf(recipient) != r.stemOf(r.intent.OldName)
-	})
+	oldRecipients := recipientsForLocalSender(r.Tracer(r.before.Current), r.intent.OldName)
+	dropped := without(oldRecipients, effect.Now.Recipients)
+	isSomebodyElse := func(recipient string) bool { return r.stemOf(recipient) != r.stemOf(r.intent.OldName) }
+	return slices.ContainsFunc(dropped, isSomebodyElse)
 }
 
 // isShadowed reports whether the change gives a virtual alias other recipients, although Postfix never gets to that entry.
@@ -87,7 +97,7 @@ func (r *cautionReview) isShadowed(address string) bool {
 	if slices.Equal(allRecipientsOf(r.Item(at.Table, []byte(at.Key))), allRecipientsOf(r.after[at])) {
 		return false
 	}
-	// Postfix uses the entry if a recipient that occurs nowhere else comes out of it.
+	// The test replaces the entry's value with a unique address. If that is not the next hop, Postfix does not use the entry.
 	const marker = "marker@unknown.invalid"
 	withMarker := func(table, key string, stored dict.Item) []byte {
 		if table == at.Table && key == at.Key {
@@ -102,8 +112,8 @@ func (r *cautionReview) isShadowed(address string) bool {
 // addsMailbox reports whether the change lists a new mailbox for an address in a hosted domain.
 func (r *cautionReview) addsMailbox(address string) bool {
 	isAdded := func(table string) bool {
-		isNew := r.Item(table, []byte(address)).Current().Value == nil
-		return isNew && r.after[api.Place{Table: table, Key: address}].Current().Value != nil
+		at := api.Place{Table: table, Key: address}
+		return r.storedValue(at) == nil && r.plannedValue(at) != nil
 	}
 	return slices.ContainsFunc(r.mailboxTables(), isAdded) && r.hosts(r.after.Current, domainOf(address))
 }
