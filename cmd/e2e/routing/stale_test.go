@@ -35,6 +35,18 @@ func (l *lab) breakSource() api.Status {
 	return l.setSource("exit 1", 1)
 }
 
+// breakSourceAndDefer is breakSource for a site that defers unknown recipients. The agent derives its rule from a new main.cf in the
+// background, and promises to defer only once it has that rule.
+func (l *lab) breakSourceAndDefer() api.Status {
+	l.breakSource()
+	return l.agent.AwaitStatus("it has the rule of this site", func(status api.Status) error {
+		if !strings.Contains(strings.Join(status.Warnings, "\n"), "unknown recipients are deferred") {
+			return fmt.Errorf("the warnings are %q", status.Warnings)
+		}
+		return nil
+	})
+}
+
 // setSource replaces the script of the source, and returns the first status with the expected number of stale tables.
 func (l *lab) setSource(script string, staleTables int) api.Status {
 	next := l.write("source.new", "#!/bin/sh\n"+script+"\n")
@@ -50,7 +62,8 @@ func (l *lab) setSource(script string, staleTables int) api.Status {
 		return nil
 	})
 	return l.agent.AwaitStatus("the state of the source", func(status api.Status) error {
-		if len(status.StaleTables) != staleTables {
+		isTransient := func(table api.StaleTable) bool { return table.Transient }
+		if len(status.StaleTables) != staleTables || slices.ContainsFunc(status.StaleTables, isTransient) {
 			return fmt.Errorf("the stale tables are %v", status.StaleTables)
 		}
 		return nil
@@ -94,7 +107,7 @@ relay_recipient_maps = proxy:raft:recipients
 	}
 	expect(unknown, "550")
 
-	status := l.breakSource()
+	status := l.breakSourceAndDefer()
 	expect(unknown, "451")
 	expect(known, "250")
 	if !status.Ready {
@@ -148,7 +161,7 @@ transport_maps = proxy:raft:routes
 	expect("25", "new@relay.test", "550")
 	expect("587", "new@box.test", "250")
 
-	status := l.breakSource()
+	status := l.breakSourceAndDefer()
 	for _, port := range []string{"25", "587"} {
 		expect(port, "new@relay.test new@box.test new-x@box.test", "451")
 		expect(port, "all@box.test ann-x@box.test sales-eu@box.test bob@relay.test x@far.test", "250")
