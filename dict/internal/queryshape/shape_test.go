@@ -40,6 +40,7 @@ func TestOfSQL_Doubts(t *testing.T) {
 		"SELECT 1 FROM t WHERE (CASE WHEN b = 1 THEN '%s' ELSE '' END) LIKE a",
 		"SELECT 1 FROM t WHERE a = SUBSTRING_INDEX('%d', '.', -2)",
 		"SELECT 1 FROM t WHERE a = SUBSTRING_INDEX('%u', '+', -1)",
+		"SELECT 1 FROM t WHERE a = SPLIT_PART('%u', '+', 3)",
 		"SELECT 1 FROM t WHERE a = REPLACE('%u', '-', '')",
 		"SELECT 1 FROM t WHERE a = 'list-%u'",
 		"SELECT 1 FROM t WHERE CONCAT(a, '-owner@', b) = '%s'",

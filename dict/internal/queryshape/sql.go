@@ -84,7 +84,7 @@ func (s *Shape) addTableList(c condition) {
 // roleOfColumns returns what the columns of a condition contribute to a lookup.
 func roleOfColumns(c condition) Role {
 	// In the result, the key is usually just copied, as in SELECT CONCAT('%u', '@', target). It is compared only in a test.
-	isComparison := c.clause != resultList || yieldsTruth(c) || c.has("if", "like", "ilike", "rlike", "regexp", "~")
+	isComparison := c.clause != resultList || yieldsTruth(c) || c.has("if") || matchesPattern(c)
 	hasConstants := len(c.texts(literal))+len(c.texts(number)) > 0
 	switch {
 	case c.hasKey && isComparison: // address = '%s'
@@ -212,15 +212,16 @@ func (s *Shape) analyzeSplitting(c condition) {
 			continue
 		}
 
-		// The argument after the next comma selects a field. The minus sign of -1 is a token of its own.
+		// The argument after the next comma selects a field, or is the new text of REPLACE. Only field 1 is the user.
 		field := i + 2
-		selectsExtension := hasTextAt(c.tokens, field, "-") || hasTextAt(c.tokens, field, "2")
-		if !c.hasKey || !extensionDelimiter.MatchString(t.text) || selectsExtension {
+		isReplacement := field < len(c.tokens) && c.tokens[field].kind == literal && !c.tokens[field].hasKey()
+		selectsUser := field < len(c.tokens) && c.tokens[field].text == "1"
+		if !c.hasKey || !extensionDelimiter.MatchString(t.text) || !(selectsUser || isReplacement) {
 			s.doubt(rewriteDoubt)
 			continue
 		}
 		s.addDelimiter(t.text)
-		if hasTextAt(c.tokens, field, "1") {
+		if selectsUser {
 			removesExtension = true
 		}
 	}
