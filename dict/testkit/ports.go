@@ -52,16 +52,28 @@ func reservePort(t testing.TB, port int) bool {
 	// A child that another test forks now would keep the sockets open until it has started its program.
 	syscall.ForkLock.RLock()
 	defer syscall.ForkLock.RUnlock()
-	at := fmt.Sprintf("127.0.0.1:%d", port)
-	ln, err := net.Listen("tcp", at)
+	return canBindTCP(port) && canBindUDP(port)
+}
+
+// canBindTCP binds a socket without listening on it. Such a socket does not keep a listener from the port, even if a child process has
+// inherited it. The lock does not prevent that entirely, because package os clones one child without it, to test for pidfds.
+func canBindTCP(port int) bool {
+	socket, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM, 0)
 	if err != nil {
 		return false
 	}
-	defer ln.Close()
-	udp, err := net.ListenPacket("udp", at)
+	defer syscall.Close(socket)
+	if err := syscall.SetsockoptInt(socket, syscall.SOL_SOCKET, syscall.SO_REUSEADDR, 1); err != nil {
+		return false
+	}
+	return syscall.Bind(socket, &syscall.SockaddrInet4{Addr: [4]byte{127, 0, 0, 1}, Port: port}) == nil
+}
+
+func canBindUDP(port int) bool {
+	socket, err := net.ListenPacket("udp", fmt.Sprintf("127.0.0.1:%d", port))
 	if err != nil {
 		return false
 	}
-	udp.Close()
+	socket.Close()
 	return true
 }

@@ -1,6 +1,7 @@
 package testkit
 
 import (
+	"net"
 	"os"
 	"testing"
 )
@@ -17,5 +18,17 @@ func TestFreePorts(t *testing.T) {
 	}
 	if files, err := os.ReadDir(temporary); err != nil || len(files) > 0 {
 		t.Errorf("the temporary directory has %v, %v", files, err)
+	}
+}
+
+// TestReservePort_InUse ensures that a port on which another program listens is not given out.
+func TestReservePort_InUse(t *testing.T) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer listener.Close()
+	if reservePort(t, listener.Addr().(*net.TCPAddr).Port) {
+		t.Error("a port with a listener was reserved")
 	}
 }
