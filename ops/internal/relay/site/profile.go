@@ -90,8 +90,8 @@ func readListFiles(config *conf.Config) map[string]string {
 }
 
 // hostParameters say where an instance lives, and not what it does.
-var hostParameters = []string{"myhostname", "config_directory", "queue_directory", "data_directory", "proxy_interfaces", "proxy_read_maps",
-	"proxy_write_maps", "multi_instance_directories"}
+var hostParameters = []string{"myhostname", "config_directory", "queue_directory", "data_directory", "daemon_directory",
+	"proxy_interfaces", "proxy_read_maps", "proxy_write_maps", "multi_instance_directories"}
 
 // settings returns what decides how the instance treats mail, by the names that postconf(1) has for its parts. The name, the addresses and
 // the directories of the host are replaced by placeholders, so that equal relays have equal settings.
