@@ -166,11 +166,12 @@ func (c *Coordinator) postLocked(known *site) error {
 		return err
 	}
 
-	// The warnings and the stalls depend on the record that was just posted.
+	// The warnings, the registrations and the stalls depend on the record that was just posted.
 	known = c.records.read()
 	c.site.Store(known)
 	c.showLocked(c.faults())
 	c.assessLocked(known)
+	own.Registrations = c.revisedRegistrations(known)
 	own.Stalls = c.doubts.stallsToPost()
 	own.Requests = c.doubts.requests()
 	if err := board.Post(c.board, subject, own); err != nil {

@@ -97,6 +97,11 @@ func New(config Config) *Syncer {
 func (s *Syncer) Configure(tables []Table, postfixConfigDir string) {
 	s.configureMu.Lock()
 	defer s.configureMu.Unlock()
+
+	// A source that has only just been read must be registered before its definition is replaced; see vanished.go.
+	if c := s.coordinator.Load(); c != nil {
+		c.update()
+	}
 	next := map[string]*ownSource{}
 	for _, table := range tables {
 		own := s.ownSources()[table.Table]
