@@ -43,6 +43,8 @@ type conn struct {
 	list  attrList
 	req   request
 
+	pending pendingLookup // for the request in c.in, if the event loop has already forwarded it
+
 	approved *Approval         // tables is valid for this Approval
 	aliases  *Aliases          // and for these Aliases
 	tables   map[string]*table // by the name in the request
@@ -88,9 +90,8 @@ func (c *conn) serve(ctx context.Context, loop *eventLoop) {
 		c.out = append(c.out, announcement...)
 	}
 	for c.flush() && c.read() {
-		// Handing a connection over costs a few system calls. So it moves to the event loop only after a request that the loop could
-		// have answered, and a client that sends only other requests stays here.
-		if loop != nil && c.answerInline() {
+		if loop != nil {
+			c.answerInline()
 			if !c.flush() {
 				return
 			}
@@ -105,6 +106,8 @@ func (c *conn) serve(ctx context.Context, loop *eventLoop) {
 }
 
 // serveInLoop lets the event loop serve the connection, if that is possible. Afterwards the buffers may hold requests and replies.
+//
+// Handing a connection over costs a few system calls, so a client stays with its goroutine until it sends a request that suits the loop.
 func (c *conn) serveInLoop(loop *eventLoop) {
 	if !c.fitsEventLoop() || c.socket.isEnding() {
 		return
@@ -192,6 +195,7 @@ func (c *conn) reportMemory() bool {
 
 // answerReceived answers all complete requests in c.in. It returns false if the connection must end.
 func (c *conn) answerReceived() bool {
+	defer c.abandonPending()
 	used := 0
 	for used < len(c.in) {
 		size := c.list.parse(c.in[used:])

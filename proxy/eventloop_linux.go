@@ -4,13 +4,14 @@ package proxy
 // with idle gaps between them, so waking up costs more than the lookup. With a goroutine for each connection, a lookup wakes Go's
 // network poller twice and its monitor thread once. The loop avoids that by waiting in epoll itself (epoll_linux.go).
 //
-// Invariant: a connection and its buffers have one user at a time. While the connection is in eventLoop.conns, that user is the
-// loop's goroutine, which holds eventLoop.mu during each use. At all other times it is the connection's own goroutine.
+// Invariant: a connection and its buffers have one user at a time. While the connection is in eventLoop.clients, that user is
+// whoever holds eventLoop.mu, usually the loop's goroutine. At all other times it is the connection's own goroutine.
 //
 // A connection passes through the loop in four steps:
 //
 //  1. The connection's goroutine calls serve, which takes the socket from Go's network poller, adds it to the loop, and waits.
-//  2. Whenever the socket is readable, the loop reads, answers and writes (exchange).
+//  2. Whenever the socket is readable, the loop reads, answers and writes (handleRequestLocked). It forwards a lookup in a table
+//     that is not a raft table (loopforward_linux.go).
 //  3. The loop meets work that could block, so it removes the connection and wakes its goroutine. Closing or draining the socket
 //     wakes that goroutine too.
 //  4. serve removes the connection if the loop has not, and returns the socket to Go's network poller. Unanswered requests and
@@ -21,6 +22,7 @@ import (
 	"os"
 	"sync"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -30,8 +32,17 @@ type eventLoop struct {
 	poller  *epoller
 	running sync.WaitGroup // waits for run
 
-	mu    sync.Mutex    // guards conns, and is held while the loop uses one of them
-	conns map[int]*conn // by descriptor; the poller watches exactly these
+	mu sync.Mutex // guards clients, and is held while the loop uses one of them
+
+	// clients has exactly the descriptors that the poller watches: that of each client, and those on which a client awaits a reply.
+	clients map[int]*loopClient
+}
+
+// A loopClient is a connection while the loop serves it.
+type loopClient struct {
+	*conn
+	fd         int
+	replyTimer *time.Timer // see loopReplyTimeout; nil before the first forwarded lookup
 }
 
 // startEventLoop starts the goroutine of a loop. The caller must call stop.
@@ -40,7 +51,7 @@ func startEventLoop() (*eventLoop, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := &eventLoop{poller: poller, conns: map[int]*conn{}}
+	l := &eventLoop{poller: poller, clients: map[int]*loopClient{}}
 	l.running.Go(l.run)
 	return l, nil
 }
@@ -55,25 +66,25 @@ func (l *eventLoop) stop() {
 // serve hands a connection to the loop, and returns when the connection needs its own goroutine again. If the loop cannot take
 // the connection, serve returns at once. That is not a failure, because the connection's goroutine can answer every request.
 func (l *eventLoop) serve(c *conn) {
-	// Go's network poller watches a descriptor until it is closed. So the loop gets a duplicate, and the original is closed.
-	fd, err := duplicate(c.socket.stream)
+	fd, err := detach(c.socket.stream)
 	if err != nil {
 		return
 	}
-	c.socket.stream.Close()
 	c.socket.setStream(nil)
 
-	if err := l.add(fd, c); err == nil {
+	client := &loopClient{conn: c, fd: fd}
+	if keep := l.add(client); keep {
 		<-c.socket.recall
-		l.remove(fd)
+		l.remove(client)
 	}
 
 	// The new file owns the descriptor, and registers it with Go's network poller.
 	c.socket.setStream(os.NewFile(uintptr(fd), "proxymap client"))
 }
 
-// duplicate returns a new descriptor for the socket of a stream. Like the original, it is non-blocking.
-func duplicate(s stream) (int, error) {
+// detach takes a socket from Go's network poller, which watches a descriptor until it is closed. So detach closes the stream, and returns
+// a duplicate of its descriptor, which is non-blocking too. After an error the stream is still open.
+func detach(s stream) (int, error) {
 	socket, ok := s.(syscall.Conn)
 	if !ok {
 		return 0, errors.ErrUnsupported
@@ -90,34 +101,44 @@ func duplicate(s stream) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	return fd, dupErr
-}
-
-// add makes the loop the user of a connection.
-func (l *eventLoop) add(fd int, c *conn) error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if err := l.poller.watch(fd); err != nil {
-		return err
+	if dupErr != nil {
+		return 0, dupErr
 	}
-	l.conns[fd] = c
-	return nil
+	s.Close()
+	return fd, nil
 }
 
-// remove takes a connection from the loop. Once it returns, the loop no longer uses the connection.
-func (l *eventLoop) remove(fd int) {
+// add makes the loop the user of a client, and forwards the lookup that may be waiting in its buffer. It reports whether the loop can
+// keep the client.
+func (l *eventLoop) add(c *loopClient) (keep bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.removeLocked(fd)
+	if err := l.poller.watch(c.fd); err != nil {
+		return false
+	}
+	l.clients[c.fd] = c
+	if len(c.in) > 0 && !l.forwardLocked(c) {
+		l.removeLocked(c)
+		return false
+	}
+	return true
 }
 
-// removeLocked is remove for a caller that holds l.mu. It does nothing if the connection was removed already.
-func (l *eventLoop) removeLocked(fd int) {
-	if l.conns[fd] == nil {
+// remove takes a client from the loop. Once it returns, the loop no longer uses the connection.
+func (l *eventLoop) remove(c *loopClient) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.removeLocked(c)
+}
+
+// removeLocked is remove for a caller that holds l.mu. It does nothing if the client was removed already.
+func (l *eventLoop) removeLocked(c *loopClient) {
+	if l.clients[c.fd] == nil {
 		return
 	}
-	delete(l.conns, fd)
-	l.poller.unwatch(fd)
+	l.unwatchUpstreamLocked(c)
+	delete(l.clients, c.fd)
+	l.poller.unwatch(c.fd)
 }
 
 // run is the goroutine of the loop. It returns after stop has interrupted the poller.
@@ -132,45 +153,61 @@ func (l *eventLoop) run() {
 	}
 }
 
-// handleReadable serves the connection with this descriptor, and hands it back if it needs its own goroutine.
+// handleReadable serves the client to which a descriptor belongs, and hands it back if it needs its own goroutine.
+//
+// The loop does not report errors of a socket. The connection's goroutine meets them again at its next read or write.
 func (l *eventLoop) handleReadable(fd int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	c := l.conns[fd]
+	c := l.clients[fd]
 	if c == nil {
-		return // The connection was removed after the poller had reported it.
+		return // The client was removed after the poller had reported it.
 	}
-	if keep := exchange(fd, c); !keep {
-		l.removeLocked(fd)
+	var keep bool
+	if fd == c.fd {
+		keep = l.handleRequestLocked(c)
+	} else {
+		keep = l.handleReplyLocked(c)
+	}
+	if !keep {
+		l.removeLocked(c)
 		c.socket.wakeOwner()
 	}
 }
 
-// exchange reads from the socket once, answers the cheap requests, and writes once. It reports whether the loop can keep the
-// connection. The loop cannot keep it if a request is not cheap, if the client is slow to read, or if the socket has ended or failed.
-//
-// exchange does not report errors of the socket. The connection's goroutine meets them again at its next read or write.
-func exchange(fd int, c *conn) (keep bool) {
-	// c.in is empty here: conn.fitsEventLoop and conn.answerInline both check that.
-	received, errno := rawReceive(fd, c.in[len(c.in):cap(c.in)])
+// handleRequestLocked reads once from a client, answers the cheap requests, and writes once. It reports whether the loop can keep the
+// client. The loop cannot keep it if a request could block, if the client is slow to read, or if the socket has ended or failed.
+func (l *eventLoop) handleRequestLocked(c *loopClient) (keep bool) {
+	if len(c.in) > 0 {
+		return false // The client has hung up, or sent more, while its lookup is being forwarded.
+	}
+	received, errno := rawReceive(c.fd, c.in[:cap(c.in)])
 	if errno == unix.EAGAIN {
 		return true // There is nothing to read after all.
 	}
 	if errno != 0 || received == 0 {
 		return false
 	}
-	c.in = c.in[:len(c.in)+received]
+	c.in = c.in[:received]
 
-	answeredAll := c.answerInline()
-	c.waitingSince.Store(c.arrived.UnixNano()) // Answering took only microseconds, so the clock is not read again.
-
-	if len(c.out) > 0 {
-		sent, errno := rawSend(fd, c.out)
-		if errno != 0 {
-			return false
-		}
-		unsent := copy(c.out, c.out[sent:])
-		c.out = c.out[:unsent]
+	c.answerInline()
+	if !c.sendReplies() {
+		return false
 	}
-	return answeredAll && len(c.out) == 0
+	return len(c.in) == 0 || l.forwardLocked(c)
+}
+
+// sendReplies writes once to the client, and reports whether all replies are sent.
+func (c *loopClient) sendReplies() (all bool) {
+	c.waitingSince.Store(c.arrived.UnixNano()) // That is recent enough, so the clock is not read again.
+	if len(c.out) == 0 {
+		return true
+	}
+	sent, errno := rawSend(c.fd, c.out)
+	if errno != 0 {
+		return false
+	}
+	unsent := copy(c.out, c.out[sent:])
+	c.out = c.out[:unsent]
+	return unsent == 0
 }

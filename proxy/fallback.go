@@ -95,12 +95,17 @@ func (c *conn) forwardOrUseCopy(t copiedTable, raw []byte) bool {
 		return true
 	}
 
+	c.compareWithCopy(t, reply)
+	c.relay(t.table, out)
+	return true
+}
+
+// compareWithCopy shows the server's answer to the FallbackAuditor, if there is one.
+func (c *conn) compareWithCopy(t copiedTable, reply stockReply) {
 	auditor, isAudited := c.s.cfg.Fallbacks.(FallbackAuditor)
 	if isAudited && c.req.op == opLookup && reply.isAnswer() {
 		auditor.Compare(t.copy, c.keyForServer(), fallback.Answer{Found: reply.status == statusOK, Value: string(reply.value)})
 	}
-	c.relay(t.table, out)
-	return true
 }
 
 // keyForServer returns the key of the request as the stock service would send it to the server.

@@ -38,7 +38,26 @@ func (c *conn) forward(t *table, raw []byte) bool {
 func (c *conn) askStock(ctx context.Context, raw []byte) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, c.svc.timeout())
 	defer cancel()
-	return c.svc.Passthrough.Forward(ctx, c.out, raw)
+	pending := c.pending
+	if pending.upstream == nil {
+		return c.svc.Passthrough.Forward(ctx, c.out, raw)
+	}
+	c.pending = pendingLookup{}
+	return pending.stock.resume(ctx, pending.upstream, c.out, raw)
+}
+
+// A pendingLookup is a lookup that the event loop has sent to the stock service. The zero value means that there is none.
+type pendingLookup struct {
+	stock    *Stock
+	upstream *stockConn // the connection on which the reply arrives
+}
+
+// abandonPending discards the reply to a pending lookup that was answered in another way, for example from a fallback copy.
+func (c *conn) abandonPending() {
+	if c.pending.upstream != nil {
+		c.pending.upstream.close()
+		c.pending = pendingLookup{}
+	}
 }
 
 // isInterrupted reports whether an error of askStock means that the connection must end.
@@ -59,13 +78,15 @@ func (c *conn) relay(t *table, out []byte) {
 
 // A stockReply is a reply of the stock service, in any version of the protocol.
 type stockReply struct {
-	status status // statusBad if the reply is malformed
+	status status // statusBad if the reply is malformed or incomplete
 	value  []byte // of a lookup
 }
 
 func parseStockReply(raw []byte) stockReply {
 	var l attrList
-	l.parse(raw)
+	if l.parse(raw) != len(raw) {
+		return stockReply{status: statusBad}
+	}
 	code, ok := parseUint(l.attrs[0].value)
 	if !ok || !l.has(0, "status") {
 		return stockReply{status: statusBad}

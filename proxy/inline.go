@@ -15,14 +15,21 @@ import (
 // too small to count against Config.MaxMemory.
 const maxInlineReplies = maxKeptReply / 4
 
-// fitsEventLoop reports whether the event loop can serve the connection, as far as its buffers go.
+// fitsEventLoop reports whether the event loop can serve the connection: its buffers are small, and hold at most a lookup to forward.
 func (c *conn) fitsEventLoop() bool {
-	return len(c.out) == 0 && len(c.in) == 0 && cap(c.in) == readSize && c.reportedMemory == 0
+	if cap(c.in) != readSize || c.reportedMemory != 0 {
+		return false
+	}
+	if len(c.in) == 0 {
+		return true
+	}
+	_, canForward := c.stockForInlineLookup()
+	return canForward
 }
 
-// answerInline answers the requests at the start of c.in for as long as they are cheap, and removes them from the buffer. It
-// reports whether the buffer is then empty. An incomplete request needs a timeout, which the event loop does not have.
-func (c *conn) answerInline() (all bool) {
+// answerInline answers the requests at the start of c.in for as long as they are cheap, and removes them from the buffer. It leaves
+// an incomplete request, because that needs a timeout, which the event loop does not have.
+func (c *conn) answerInline() {
 	c.arrived = time.Now()
 	used := 0
 	for {
@@ -34,17 +41,21 @@ func (c *conn) answerInline() (all bool) {
 	}
 	c.consume(used)
 	c.observeLatency()
-	return len(c.in) == 0
+}
+
+// parseLookup makes c.req of c.list. It returns nil unless that is a lookup in an approved table which the connection has used before.
+func (c *conn) parseLookup() *table {
+	if c.req.parse(&c.list, c.svc.Postfix311) != parseOK || c.req.op != opLookup {
+		return nil
+	}
+	return c.cachedTable(c.req.table)
 }
 
 // lookupInline answers the request in c.list if it is a cheap lookup that succeeds. Otherwise it does nothing and returns false.
 // A failure is logged, which may block, so a lookup that fails is left to the general path too.
 func (c *conn) lookupInline() bool {
+	t := c.parseLookup()
 	r := &c.req
-	if r.parse(&c.list, c.svc.Postfix311) != parseOK || r.op != opLookup {
-		return false
-	}
-	t := c.cachedTable(r.table)
 	if t == nil || t.handle == nil || r.wantsUTF8() && !utf8.Valid(r.key) {
 		return false
 	}
@@ -72,4 +83,43 @@ func (c *conn) findCheaply(t *table, key []byte) (value []byte, found bool, err 
 		return nil, false, errors.ErrUnsupported
 	}
 	return quick.LookupQuickly(key, c.req.instanceFlags)
+}
+
+// stockForInlineLookup returns the stock service if the event loop can forward c.in to it. The buffer must hold exactly one lookup, in a
+// table whose server is not known to fail.
+func (c *conn) stockForInlineLookup() (stock *Stock, ok bool) {
+	stock, ok = c.svc.Passthrough.(*Stock)
+	if !ok || c.list.parse(c.in) != len(c.in) {
+		return nil, false
+	}
+	t := c.parseLookup()
+	if t == nil || t.handle != nil {
+		return nil, false
+	}
+	if copied, hasCopy := c.copyOf(t); hasCopy && copied.isFailing() {
+		return nil, false
+	}
+	return stock, true
+}
+
+// relayInline completes the pending lookup if its whole reply has arrived, and needs no change. Otherwise it does nothing and returns false.
+func (c *conn) relayInline() bool {
+	raw := c.pending.upstream.in
+	reply := parseStockReply(raw)
+	t := c.cachedTable(c.req.table)
+	if t == nil || !reply.isAnswer() {
+		return false
+	}
+	if reply.status == statusNoKey && c.checkMiss(t) != nil {
+		return false
+	}
+	if copied, hasCopy := c.copyOf(t); hasCopy {
+		c.compareWithCopy(copied, reply)
+	}
+	c.counters.passed.Add(1)
+	c.out = append(c.out, raw...)
+	c.consume(len(c.in))
+	c.pending.stock.putIdle(c.pending.upstream)
+	c.pending = pendingLookup{}
+	return true
 }

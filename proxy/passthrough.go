@@ -2,7 +2,6 @@ package proxy
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -11,15 +10,13 @@ import (
 )
 
 const (
-	maxIdleStock = 8 // idle connections to the stock service
+	// maxIdleStock limits the idle connections to the stock service. A busy relay that kept fewer than it has concurrent lookups would
+	// keep connecting, and master(8) would start further processes, each with its own connections to the database.
+	maxIdleStock = 64
 
 	// maxStockDials limits the new connections for one request. After a reload, each previous process of the stock service may
 	// accept one more connection before it exits.
 	maxStockDials = 3
-
-	// maxStockAge is how long a connection is used. The stock service checks for changed table files only when a client
-	// connects, and it cannot end while a connection is open. Postfix clients reconnect after the same time (ipc_idle).
-	maxStockAge = 5 * time.Second
 
 	// stockReadSize is the size of the read buffer of the stock service. If a request has too many attributes, the service
 	// discards the rest of this buffer and takes what follows for another request.
@@ -27,7 +24,7 @@ const (
 )
 
 // A Stock is a client of the stock proxymap(8), which runs under another service name. It implements Passthrough with a
-// few connections. Each has one request at a time.
+// pool of connections, and is safe for concurrent use.
 type Stock struct {
 	// Dial connects to the socket of the service.
 	Dial func(ctx context.Context) (net.Conn, error)
@@ -35,18 +32,10 @@ type Stock struct {
 	// Announce means that the service sends an announcement, as Postfix does since 3.6.
 	Announce bool
 
-	mu    sync.Mutex
-	idle  []stockConn
-	timer *time.Timer // calls closeExpired; nil if there are no idle connections
+	mu    sync.Mutex   // guards the fields below
+	idle  []*stockConn // the most recently used one is last
+	timer *time.Timer  // calls closeExpired; never nil while there are idle connections
 }
-
-type stockConn struct {
-	net.Conn
-	opened time.Time
-	isNew  bool // nothing has been read yet
-}
-
-func (c stockConn) expired() bool { return time.Since(c.opened) >= maxStockAge }
 
 var _ Passthrough = (*Stock)(nil)
 
@@ -56,19 +45,15 @@ var _ Passthrough = (*Stock)(nil)
 func (s *Stock) Forward(ctx context.Context, dst, request []byte) ([]byte, error) {
 	dials := 0
 	for {
-		conn, err := s.getConn(ctx)
+		conn, err := s.takeOrDial(ctx)
 		if err != nil {
 			return dst, fmt.Errorf("connect to the stock service: %w", err)
 		}
-		reply, err := s.roundtrip(ctx, conn, dst, request)
-		if err == nil && len(request) <= stockReadSize {
-			s.putConn(conn)
-			return reply, nil
-		}
-		conn.Close() // after a long request the service may send a second reply, see stockReadSize
+		err = s.roundtrip(ctx, conn, request)
 		if err == nil {
-			return reply, nil
+			return s.finish(ctx, conn, dst, request), nil
 		}
+		conn.close()
 		if conn.isNew {
 			dials++
 		}
@@ -78,6 +63,19 @@ func (s *Stock) Forward(ctx context.Context, dst, request []byte) ([]byte, error
 	}
 }
 
+// resume is Forward for a request that has already been sent on conn.
+func (s *Stock) resume(ctx context.Context, conn *stockConn, dst, request []byte) ([]byte, error) {
+	err := conn.readList(ctx)
+	if err == nil {
+		return s.finish(ctx, conn, dst, request), nil
+	}
+	conn.close()
+	if ctx.Err() != nil {
+		return dst, fmt.Errorf("reply of the stock service: %w", err)
+	}
+	return s.Forward(ctx, dst, request)
+}
+
 // forwardAfresh implements freshForwarder.
 func (s *Stock) forwardAfresh(ctx context.Context, request []byte) ([]byte, error) {
 	single := &Stock{Dial: s.Dial, Announce: s.Announce}
@@ -85,34 +83,68 @@ func (s *Stock) forwardAfresh(ctx context.Context, request []byte) ([]byte, erro
 	return single.Forward(ctx, nil, request)
 }
 
-// getConn returns an idle connection or a new one.
-func (s *Stock) getConn(ctx context.Context) (stockConn, error) {
-	s.mu.Lock()
-	s.closeExpiredLocked()
-	if n := len(s.idle); n > 0 {
-		conn := s.idle[n-1]
-		s.idle = s.idle[:n-1]
-		s.mu.Unlock()
-		return conn, nil
+// roundtrip sends a request, and leaves the reply in conn.in.
+func (s *Stock) roundtrip(ctx context.Context, conn *stockConn, request []byte) error {
+	if conn.isNew && s.Announce {
+		if err := conn.readAnnouncement(ctx); err != nil {
+			return fmt.Errorf("announcement of the stock service: %w", err)
+		}
 	}
-	s.mu.Unlock()
-	opened := time.Now()
-	conn, err := s.Dial(ctx)
-	if err != nil {
-		return stockConn{}, err
+	if err := conn.send(ctx, request); err != nil {
+		return fmt.Errorf("send to the stock service: %w", err)
 	}
-	return stockConn{Conn: conn, opened: opened, isNew: true}, nil
+	if err := conn.readList(ctx); err != nil {
+		return fmt.Errorf("reply of the stock service: %w", err)
+	}
+	return nil
 }
 
-// putConn makes a connection available for the next request.
-func (s *Stock) putConn(conn stockConn) {
-	conn.SetDeadline(time.Time{})
-	conn.isNew = false
+// finish appends the reply in conn.in to dst, and gives up the connection. It is not reused if the end of ctx may have interrupted it,
+// or if a long request may get a second reply (see stockReadSize).
+func (s *Stock) finish(ctx context.Context, conn *stockConn, dst, request []byte) []byte {
+	dst = append(dst, conn.in...)
+	if ctx.Err() != nil || len(request) > stockReadSize {
+		conn.close()
+	} else {
+		s.putIdle(conn)
+	}
+	return dst
+}
+
+// takeOrDial returns an idle connection or a new one.
+func (s *Stock) takeOrDial(ctx context.Context) (*stockConn, error) {
+	now := time.Now()
+	if conn, ok := s.takeIdle(now); ok {
+		return conn, nil
+	}
+	dialed, err := s.Dial(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return &stockConn{stream: dialed, opened: now, isNew: true}, nil
+}
+
+// takeIdle removes a connection from the pool, if there is one. It does not block.
+func (s *Stock) takeIdle(now time.Time) (conn *stockConn, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.closeExpiredLocked()
-	if len(s.idle) >= maxIdleStock || conn.expired() {
-		conn.Close()
+	s.closeExpiredLocked(now)
+	if len(s.idle) == 0 {
+		return nil, false
+	}
+	conn = s.idle[len(s.idle)-1]
+	s.idle = s.idle[:len(s.idle)-1]
+	return conn, true
+}
+
+// putIdle returns a connection to the pool. No reply may be outstanding on it.
+func (s *Stock) putIdle(conn *stockConn) {
+	conn.isNew = false
+	conn.in = conn.in[:0]
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.idle) >= maxIdleStock {
+		conn.close()
 		return
 	}
 	s.idle = append(s.idle, conn)
@@ -125,20 +157,21 @@ func (s *Stock) putConn(conn stockConn) {
 func (s *Stock) closeExpired() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.closeExpiredLocked(); len(s.idle) > 0 {
-		s.timer.Reset(maxStockAge)
-	} else {
+	s.closeExpiredLocked(time.Now())
+	if len(s.idle) == 0 {
 		s.timer = nil
+		return
 	}
+	s.timer.Reset(maxStockAge)
 }
 
-func (s *Stock) closeExpiredLocked() {
-	s.idle = slices.DeleteFunc(s.idle, func(c stockConn) bool {
-		if c.expired() {
-			c.Close()
-			return true
+func (s *Stock) closeExpiredLocked(now time.Time) {
+	s.idle = slices.DeleteFunc(s.idle, func(conn *stockConn) bool {
+		if !conn.hasExpired(now) {
+			return false
 		}
-		return false
+		conn.close()
+		return true
 	})
 }
 
@@ -147,66 +180,11 @@ func (s *Stock) Close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, conn := range s.idle {
-		conn.Close()
+		conn.close()
 	}
 	s.idle = nil
 	if s.timer != nil {
 		s.timer.Stop()
 		s.timer = nil
-	}
-}
-
-// interruptWhenDone makes reads and writes on conn fail when ctx ends.
-func interruptWhenDone(ctx context.Context, conn net.Conn) (stop func() bool) {
-	return context.AfterFunc(ctx, func() { conn.SetDeadline(time.Unix(1, 0)) })
-}
-
-func (s *Stock) roundtrip(ctx context.Context, conn stockConn, dst, request []byte) ([]byte, error) {
-	stop := interruptWhenDone(ctx, conn)
-	defer stop()
-	if conn.isNew && s.Announce {
-		if err := readAnnouncement(conn); err != nil {
-			return nil, fmt.Errorf("announcement of the stock service: %w", err)
-		}
-	}
-	if _, err := conn.Write(request); err != nil {
-		return nil, fmt.Errorf("send to the stock service: %w", err)
-	}
-	reply, err := readList(conn, dst)
-	if err != nil {
-		return nil, fmt.Errorf("reply of the stock service: %w", err)
-	}
-	return reply, nil
-}
-
-func readAnnouncement(conn net.Conn) error {
-	announced, err := readList(conn, nil)
-	if err != nil {
-		return err
-	}
-	if string(announced) != announcement {
-		return errors.New("not a proxymap service")
-	}
-	return nil
-}
-
-// readList appends one attribute list to dst. It fails if more data follows the list.
-func readList(conn net.Conn, dst []byte) ([]byte, error) {
-	from := len(dst)
-	var l attrList
-	buf := make([]byte, readSize)
-	for {
-		n, err := conn.Read(buf)
-		dst = append(dst, buf[:n]...)
-		switch size := l.parse(dst[from:]); {
-		case size == len(dst)-from && size > 0:
-			return dst, nil
-		case size > 0:
-			return nil, errors.New("more than one list")
-		case len(dst)-from > MaxList:
-			return nil, errors.New("list too long")
-		case err != nil:
-			return nil, err
-		}
 	}
 }

@@ -92,7 +92,7 @@ func (l controlLookup) endsQuickly(ctx context.Context) bool {
 
 // isServerUsable reports whether the current request should go to the stock service.
 func (c *conn) isServerUsable(t copiedTable) bool {
-	if !t.server.hang.IsOpen() && !t.health.failure.IsOpen() {
+	if !t.isFailing() {
 		return true
 	}
 	control, ok := c.newControlLookup(t)
@@ -106,6 +106,11 @@ func (c *conn) isServerUsable(t copiedTable) bool {
 	default:
 		return !t.health.failure.IsOpen() || t.health.failure.Retry(c.runInBackground, control.succeeds)
 	}
+}
+
+// isFailing reports whether one of the two breakers is open.
+func (t copiedTable) isFailing() bool {
+	return t.server.hang.IsOpen() || t.health.failure.IsOpen()
 }
 
 // noteFailure opens the breakers after a request has failed.
