@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"hash/maphash"
 	"iter"
+	"maps"
 	"slices"
 	"time"
 
@@ -19,7 +20,7 @@ import (
 // A large table needs many rounds for its first pass. That ends, in Prober.verify, when every probe has an answer and the first samples
 // have been tested.
 //
-// Prober.queue and Prober.entries are caches, which are rebuilt on demand. Code that changes the probes or their urgency sets queue to
+// Prober.queue and Prober.entries are caches, which are rebuilt on demand. Code that changes the probes or their order sets queue to
 // nil, and code that changes an answer or a doubt sets entries to nil.
 
 const (
@@ -54,6 +55,11 @@ type probe struct {
 	urgency urgency
 }
 
+// isDue reports whether there is a reason to ask the probe again.
+func (pr *probe) isDue() bool {
+	return pr.urgency != routine || time.Since(pr.askedAt) >= minAge
+}
+
 // A Prober maintains one copy. The zero value is ready to use. It is not safe for concurrent use.
 type Prober struct {
 	query Query
@@ -62,7 +68,7 @@ type Prober struct {
 	pairs *pairing
 
 	probes     map[string]*probe
-	queue      []*probe // the probes that are due, in order
+	queue      []*probe // all probes, in the order in which they become due
 	isFinished bool     // all probes have had an answer at some time
 
 	// A doubt is a reason why the copy may be incomplete, or "".
@@ -97,11 +103,11 @@ func (p *Prober) Run(round Round) error {
 	budget := max(time.Since(start), minBudget)
 
 	p.takeReports(round.Reported)
-	p.refillQueue()
+	p.ensureQueue()
 	switch {
 	case !p.isFinished:
 		budget = firstPassBudget
-	case len(p.queue) > 0 && p.queue[0].urgency != routine:
+	case p.hasUrgentProbes():
 		budget *= backlogFactor
 	}
 	deadline := time.Now().Add(budget)
@@ -193,28 +199,33 @@ func (p *Prober) inherit(stored iter.Seq2[[]byte, []byte]) {
 	}
 }
 
-// refillQueue lists the probes that are due, unless that list is still valid.
-func (p *Prober) refillQueue() {
-	if len(p.queue) > 0 {
+// ensureQueue sorts the probes, unless the queue is still valid. A round in which nothing has changed thus visits only those that it asks.
+func (p *Prober) ensureQueue() {
+	if p.queue != nil {
 		return
 	}
-	for _, pr := range p.probes {
-		if pr.urgency != routine || time.Since(pr.askedAt) >= minAge {
-			p.queue = append(p.queue, pr)
-		}
-	}
-	slices.SortFunc(p.queue, func(a, b *probe) int {
+	p.queue = slices.SortedFunc(maps.Values(p.probes), func(a, b *probe) int {
 		return cmp.Or(cmp.Compare(b.urgency, a.urgency), a.askedAt.Compare(b.askedAt))
 	})
 }
 
-// askQueue asks the probes that are due, until a deadline.
+// hasUrgentProbes reports whether a probe is new, or concerned by a change. The queue must be valid.
+func (p *Prober) hasUrgentProbes() bool {
+	return len(p.queue) > 0 && p.queue[0].urgency != routine
+}
+
+// askQueue asks the probes that are due, until a deadline. Each then has the newest answer, and so moves to the end of the queue.
 func (p *Prober) askQueue(server Server, deadline time.Time) error {
-	for count := 0; len(p.queue) > 0 && (count < minLookups || time.Now().Before(deadline)); count++ {
-		if err := p.renew(server, p.queue[0]); err != nil {
+	for count := range len(p.queue) {
+		next := p.queue[0]
+		isTimeOver := count >= minLookups && !time.Now().Before(deadline)
+		if isTimeOver || !next.isDue() {
+			break
+		}
+		if err := p.renew(server, next); err != nil {
 			return err
 		}
-		p.queue = p.queue[1:]
+		p.queue = append(p.queue[1:], next)
 	}
 	return nil
 }
@@ -242,9 +253,13 @@ func (p *Prober) IsFinished() bool {
 // OldestAnswer returns when the oldest answer in the copy was given, or the zero time if that is not known.
 func (p *Prober) OldestAnswer() time.Time {
 	oldest := time.Now()
-	for _, pr := range p.probes {
+	p.ensureQueue()
+	for _, pr := range p.queue {
 		if pr.urgency != direct && pr.askedAt.Before(oldest) {
 			oldest = pr.askedAt
+		}
+		if pr.urgency == routine {
+			break // The remaining answers are newer.
 		}
 	}
 	return oldest

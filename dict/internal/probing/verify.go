@@ -103,7 +103,7 @@ func (p *Prober) takeReports(keys []string) {
 
 // verify tests keys until a deadline. The first pass ends with the first set of samples.
 func (p *Prober) verify(server Server, deadline time.Time) error {
-	if !p.isFinished && len(p.queue) > 0 {
+	if !p.isFinished && p.hasUrgentProbes() {
 		return nil
 	}
 	v := &p.verifier
@@ -142,6 +142,7 @@ func (p *Prober) test(server Server, key string) error {
 
 	// The answers of the templates may just be outdated.
 	if contradicts(implied, actual) {
+		p.queue = nil
 		for _, pr := range covering {
 			if err := p.renew(server, pr); err != nil {
 				return err
