@@ -52,6 +52,7 @@ DURATION    ?= 1h
 SEED        ?=
 SCENARIOS   ?= 2000
 BENCH       ?=
+LAST_RELEASE = 45824022
 
 .DEFAULT_GOAL := build
 .PHONY: help build docs deb rpm packages packages-check image vuln cross run quick test test-long test-race test-user test-bare stress race long \
@@ -179,7 +180,7 @@ race: postfix build
 	@LONG=1 $(AS_BUILT) CGO_ENABLED=1 $(TEST) -- $(RACE) $(TESTFLAGS) -timeout 1h
 
 # Upgrades the .deb of the commit VM_FROM in virtual machines with real systemd. It needs root and Debian; see .ci/vm/run.
-VM_FROM   ?= 45824022
+VM_FROM   ?= $(LAST_RELEASE)
 VM_SUITES ?= bookworm trixie
 vm: build $(VM_SUITES:%=bin/vm/%/root.img)
 	@sh .ci/vm/run '$(VERSION)' '$(VM_FROM)' $(VM_SUITES)
@@ -212,7 +213,7 @@ postfix:
 	@sh .ci/postfix
 
 bench: build
-	@sh .ci/bench
+	@sh .ci/bench $(LAST_RELEASE)
 	@CGO_ENABLED=0 $(GO) build -trimpath -o bin/postraft-bench ./cmd/bench
 	@bin/postraft-bench $(BENCH)
 

@@ -21,11 +21,15 @@ const (
 	fanoutAgents = 5
 )
 
-// hasBaseline reports whether the programs of the baseline exist, and says so if they do not.
 func (b *bench) hasBaseline() bool {
-	_, err := os.Stat(filepath.Join(b.baselineBin, "postraft"))
+	return b.hasPrograms("the baseline", b.baselineBin)
+}
+
+// hasPrograms reports whether a directory has the programs of another version, and says so if it does not.
+func (b *bench) hasPrograms(version, bin string) bool {
+	_, err := os.Stat(filepath.Join(bin, "postraft"))
 	if err != nil {
-		fmt.Fprintf(b.out, "LEFT OUT: the baseline, whose programs are not in %s\n", b.baselineBin)
+		fmt.Fprintf(b.out, "LEFT OUT: %s, whose programs are not in %s\n", version, bin)
 	}
 	return err == nil
 }

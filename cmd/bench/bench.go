@@ -21,7 +21,8 @@ type options struct {
 	messages int           // of each measurement of mail
 	bin      string
 
-	baselineBin string // has the programs of an earlier release
+	baselineBin string // has the programs of a release without the standby
+	releaseBin  string // has the programs of the last release
 }
 
 // A bench holds the files and processes of one scenario.

@@ -18,13 +18,18 @@ const (
 	shareWindow = time.Minute
 )
 
+// panelMessages returns the number of messages in one round, given the option --messages. Each message needs an alias of its own.
+func panelMessages(option int) int {
+	return min(max(option/3, 1), panelMailboxes/10-1)
+}
+
 // fallbackCopies measures a relay whose seven SQL tables have fallback copies.
 func fallbackCopies(b *bench) error {
 	if os.Geteuid() != 0 || !hasMariaDB() {
 		fmt.Fprintln(b.out, "LEFT OUT: this scenario needs root, mariadb-server and postfix-mysql")
 		return nil
 	}
-	b.messages = min(max(b.messages/3, 1), panelMailboxes/10-1) // Each message needs an alias of its own.
+	b.messages = panelMessages(b.messages)
 	panel, err := b.startPanel("up", panelMailboxes)
 	if err != nil {
 		return err

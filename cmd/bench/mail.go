@@ -14,6 +14,8 @@ const (
 	mailSessions  = 8
 	accessEntries = 5000
 	mailRecipient = "user@example.com" // smtp-source -N puts a number before it
+
+	warmUpMessages = 4 * mailSessions
 )
 
 // mailTables are the tables of a relay, by name. Each is both an lmdb database and a raft table.
@@ -146,7 +148,7 @@ func (b *bench) measureInTurn(contenders []*contender) error {
 func (c *contender) measure(b *bench, warmUp bool) error {
 	messages := b.messages
 	if warmUp {
-		messages = 4 * mailSessions
+		messages = warmUpMessages
 	}
 	var cpuBefore time.Duration
 	if c.tableCPU != nil {

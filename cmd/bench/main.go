@@ -26,6 +26,7 @@ var scenarios = []scenario{
 	{"mail", "messages a second through smtpd(8) and cleanup(8), beside the same tables in lmdb with and without proxymap(8)", mail},
 	{"site", "messages of 20 kB a second after adopt --apply, with content checks, beside local files, proxy:mysql: and the baseline", site},
 	{"fallback", "messages a second with fallback copies of seven SQL tables, beside proxy:mysql:, and the cost of the copies", fallbackCopies},
+	{"release", "replies, bounces and costs of a healthy SQL site, beside the last release and plain Postfix", release},
 	{"propagation", "time until a change of one alias in 100000 has reached three relays, beside rsync(1) and postmap(1)", propagation},
 	{"lookups", "lookups a second in a table of 100000 entries, beside the stock proxymap(8) over lmdb", lookups},
 	{"patterns", "lookups a second in large cidr, pcre and regexp tables, beside the stock proxymap(8)", patterns},
@@ -64,6 +65,7 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	flags.IntVar(&o.messages, "messages", 3000, "how many messages are sent in each round; site sends a third of that")
 	flags.StringVar(&o.bin, "bin", "bin", "`directory` of the program postraft")
 	flags.StringVar(&o.baselineBin, "baseline", "bin/baseline", "`directory` of the programs of the release to compare costs with")
+	flags.StringVar(&o.releaseBin, "release", "bin/release", "`directory` of the programs of the last release")
 	flags.Usage = func() {
 		fmt.Fprintf(out, "Usage: postraft-bench [flags]\n\nScenarios:\n")
 		for _, s := range scenarios {
@@ -84,8 +86,9 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 			return fmt.Errorf("unknown scenario or argument %q; see --help", name)
 		}
 	}
-	fmt.Fprintf(out, "%d processors, which clients and servers share. Medians of %d rounds, in brackets the lowest and highest.\n",
-		runtime.NumCPU(), o.rounds)
+	fmt.Fprintf(out, "%d processors (%s), which clients and servers share. Medians of %d rounds, in brackets the lowest and highest.\n",
+		runtime.NumCPU(), processorModel(), o.rounds)
+	fmt.Fprint(out, peerVersions())
 	var failed []error
 	for _, s := range scenarios {
 		if len(*only) > 0 && !slices.Contains(*only, s.name) {
