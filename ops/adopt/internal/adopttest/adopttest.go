@@ -177,12 +177,7 @@ func (p *Postfix) Host() *observe.Host {
 func Agent(t *testing.T, options ...func(*cluster.Config)) *client.Client {
 	t.Helper()
 	n := clustertest.New(t, 1, options...).Nodes[0].Node
-	dir, err := os.MkdirTemp("", "ops") // short enough for a socket
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { os.RemoveAll(dir) })
-	path := filepath.Join(dir, "s")
+	path := socketPath(t)
 	logger := slog.New(slog.DiscardHandler)
 	svc := service.New(service.Config{Node: n, Sources: sourcesync.New(sourcesync.Config{}), Logger: logger})
 	s, err := server.Listen(server.Config{SocketPath: path, Service: svc, Logger: logger})

@@ -113,13 +113,18 @@ func (p *Plan) addObsoleteMirrors(wanted *Wanted) {
 	}
 }
 
-// Redirect makes the way back restore a table under another path.
+// Redirect makes the way back restore a table under another path. Postfix opens that file directly, even if the original had
+// "proxy:", because proxy_read_maps may not approve the new name.
 func (p *Plan) Redirect(t *Table, path string) {
+	delete(p.byName, t.Name.String())
 	t.Name.Map = path
+	p.byName[t.Name.String()] = t
+
 	renames := p.WayBack.renames
 	for _, u := range t.Uses {
 		renames[u.Place] = slices.DeleteFunc(renames[u.Place], func(r maincf.Replacement) bool { return r.From == u.mention.From })
 		renames.add(u.Place, u.mention, t.Name.String())
+		u.Proxied = false
 	}
 }
 

@@ -45,11 +45,20 @@ func (p *Plan) Load(ctx context.Context, postfix proxy.Postfix) error {
 	}
 	p.planFallbacks()
 	for _, t := range p.Tables {
-		if t.whyNoSource != "" && t.Fallback == nil {
-			t.AddNote(t.whyNoSource)
-		}
+		t.noteWhyNoSource()
 	}
 	return p.checkFallbackNames()
+}
+
+// noteWhyNoSource says why a table stays on its server. If it has a fallback copy, the operator is referred to "postraft source check" for
+// the faults of its query. That command does not know in which places the table is used.
+func (t *Table) noteWhyNoSource() {
+	switch {
+	case t.Fallback == nil && t.whyNoSource != "":
+		t.AddNote(t.whyNoSource)
+	case t.Fallback != nil && !t.hasReplaceableUse():
+		t.AddNote(fmt.Sprintf("no source in %s: %s", t.Uses[0].Place, t.Uses[0].StaysBecause))
+	}
 }
 
 // decideByContent excludes a loaded table that must not become a raft table.

@@ -1,0 +1,78 @@
+package adopttest
+
+import (
+	"encoding/json"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"postraft/dict"
+	"postraft/fsm"
+	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/client"
+	"postraft/ops/internal/relay/adopted"
+)
+
+// ScriptedAgent returns a client of an agent whose replies come from a function. That gets requests such as "GET status", one at a time.
+func ScriptedAgent(t *testing.T, reply func(request string) any) *client.Client {
+	t.Helper()
+	socket := socketPath(t)
+	listener, err := net.Listen("unix", socket)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var mu sync.Mutex
+	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		mu.Lock()
+		defer mu.Unlock()
+		w.Header().Set("Content-Type", "application/json")
+		w.Header().Set("Postraft-Api", "1")
+		json.NewEncoder(w).Encode(reply(r.Method + " " + strings.TrimPrefix(r.URL.Path, "/v1/")))
+	})}
+	var serving sync.WaitGroup
+	serving.Go(func() { server.Serve(listener) })
+	t.Cleanup(func() {
+		server.Close()
+		serving.Wait()
+	})
+	return client.New(socket, time.Minute)
+}
+
+// AddAgent gives a host an agent that can be configured, and that has these hash tables. Its files are in a new directory.
+func AddAgent(t *testing.T, host *observe.Host, raftTables ...string) {
+	dir := t.TempDir()
+	host.Agent.AgentPaths = adopted.AgentPaths{
+		RunDir:     dir,
+		DataDir:    dir,
+		ConfigFile: filepath.Join(dir, "postraft.cf"),
+		AdoptFile:  filepath.Join(dir, "postraft-adopt.cf"),
+	}
+	host.Agent.HasFallbacks = true
+	for _, name := range raftTables {
+		host.Agent.Status.Tables = append(host.Agent.Status.Tables, fsm.TableInfo{Name: name, Type: dict.TypeHash})
+	}
+	host.Files = map[string][]byte{}
+}
+
+// TrackOriginals makes the agent of a host list the files from which its tables were migrated.
+func TrackOriginals(t *testing.T, host *observe.Host, originals ...adopted.Original) {
+	t.Helper()
+	list, err := json.Marshal(originals)
+	Must(t, err)
+	Must(t, os.WriteFile(filepath.Join(host.Agent.DataDir, "adopted.json"), list, 0o600))
+}
+
+// socketPath returns a path in a new directory.
+func socketPath(t *testing.T) string {
+	dir, err := os.MkdirTemp("", "ops") // short enough for a socket
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { os.RemoveAll(dir) })
+	return filepath.Join(dir, "s")
+}

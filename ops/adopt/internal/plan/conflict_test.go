@@ -1,0 +1,61 @@
+package plan
+
+import (
+	"testing"
+
+	"postraft/ops/adopt/internal/adopttest"
+	"postraft/ops/adopt/internal/observe"
+)
+
+// TestPlan_CheckConflicts ensures that a table which differs from its raft table is used only after the operator has chosen a side.
+func TestPlan_CheckConflicts(t *testing.T) {
+	for name, test := range map[string]struct {
+		table     Table
+		options   Options
+		wantError string
+	}{
+		"equal":             {},
+		"other entries":     {table: Table{Conflict: &Conflict{Entries: 1}}, wantError: "has different entries"},
+		"kept":              {table: Table{Conflict: &Conflict{Entries: 1, Kept: true}}},
+		"replaced":          {table: Table{Conflict: &Conflict{Entries: 1}}, options: Options{Replace: true}},
+		"other query":       {table: Table{OtherSource: "another query"}, options: Options{Replace: true}, wantError: "another query"},
+		"other query, kept": {table: Table{OtherSource: "another query"}, options: Options{Keep: true}},
+	} {
+		test.table.RaftTable = "t"
+		p := &Plan{Options: test.options, Tables: []*Table{&test.table}}
+		adopttest.WantError(t, name, p.CheckConflicts(), test.wantError)
+		if isUsed := len(p.Verified()) == 1; isUsed != (test.wantError == "") {
+			t.Errorf("%s: the raft table is used: %v", name, isUsed)
+		}
+	}
+}
+
+// TestPlan_ExcludeDifferingAliasFiles ensures that a host keeps its own aliases, unless another parameter needs the raft table too.
+func TestPlan_ExcludeDifferingAliasFiles(t *testing.T) {
+	host := migratedHost(t, "", "alias_maps = hash:/own hash:/equal hash:/both", "virtual_alias_maps = hash:/both")
+	p := mustPlanForApply(t, host, Options{})
+	p.byName["hash:/own"].Conflict = &Conflict{Entries: 1}
+	p.byName["hash:/both"].Conflict = &Conflict{Entries: 1}
+	p.ExcludeDifferingAliasFiles()
+	adopttest.WantLines(t, "outcomes", outcomes(p), "differs from the raft table own", "becomes equal", "becomes both")
+}
+
+func mustPlanForApply(t *testing.T, host *observe.Host, options Options) *Plan {
+	t.Helper()
+	options.MirrorDir = "/m"
+	p, err := ForApply(host, options)
+	adopttest.Must(t, err)
+	return p
+}
+
+// outcomes returns "becomes NAME" or "stays: REASON" for each table.
+func outcomes(p *Plan) (lines []string) {
+	for _, table := range p.Tables {
+		if table.RaftTable != "" {
+			lines = append(lines, "becomes "+table.RaftTable)
+		} else {
+			lines = append(lines, "stays: "+table.StaysBecause)
+		}
+	}
+	return lines
+}
