@@ -109,8 +109,8 @@ func (r *Relay) awaitMirror(ctx context.Context, target string) error {
 	return nil
 }
 
-// isFirstWritePending reports whether the agent has neither written a mirror nor failed to. While the raft table is stale, the mirror never
-// becomes current, so there is nothing to wait for. The lookups through Postfix test it later in any case.
+// isFirstWritePending reports whether the agent has neither written a mirror nor failed to. The agent reports a mirror as stale
+// only in place of current, so a stale one has been written too.
 func isFirstWritePending(mirror api.MirrorState) bool {
 	return !mirror.Current && !mirror.Stale && mirror.Error == ""
 }

@@ -1,0 +1,123 @@
+package importer
+
+import (
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"postraft/dict"
+	"postraft/ops/adopt/internal/adopttest"
+	"postraft/ops/adopt/internal/load"
+	"postraft/ops/adopt/internal/plan"
+	"postraft/ops/api"
+	"postraft/ops/client"
+	"postraft/ops/internal/opstest"
+	"postraft/ops/internal/relay/adopted"
+	"postraft/ops/tables"
+)
+
+// fill replaces the entries of a hash table.
+func fill(t *testing.T, agent *client.Client, table string, keysAndValues ...string) {
+	t.Helper()
+	_, err := agent.Import(t.Context(), table, tables.ImportOptions{Type: dict.TypeHash, Force: true}, opstest.Pairs(keysAndValues...))
+	adopttest.Must(t, err)
+}
+
+// entriesOf returns the entries of a table, as in "a=1 b=2".
+func entriesOf(t *testing.T, agent *client.Client, table string) string {
+	t.Helper()
+	var entries []string
+	adopttest.Must(t, agent.Entries(t.Context(), table, nil, func(key, value []byte) error {
+		entries = append(entries, fmt.Sprintf("%s=%s", key, value))
+		return nil
+	}))
+	return strings.Join(entries, " ")
+}
+
+// TestImport_FurtherRelay ensures that neither a file nor its raft table loses an entry, unless the operator has chosen that.
+func TestImport_FurtherRelay(t *testing.T) {
+	t.Parallel()
+	agent := adopttest.Agent(t)
+	for name, test := range map[string]struct {
+		inFile    string
+		options   plan.Options
+		wantError string
+		want      string
+	}{
+		"equal":    {inFile: "new", want: "ann=new"},
+		"outdated": {inFile: "old", want: "ann=new"},
+		"own":      {inFile: "own", want: "ann=new", wantError: `"ann" has "own" here, "new" in the cluster`},
+		"kept":     {inFile: "own", options: plan.Options{Keep: true}, want: "ann=new"},
+		"replaced": {inFile: "old", options: plan.Options{Replace: true}, want: "ann=old"},
+	} {
+		fill(t, agent, name, "ann", "old")
+		fill(t, agent, name, "ann", "new")
+		p := mustPlan(t, test.options, "virtual_alias_maps = hash:/"+name)
+		p.Tables[0].Source = &load.Source{Type: dict.TypeHash, All: opstest.Pairs("ann", test.inFile)}
+		adopttest.Must(t, Compare(t.Context(), p, agent))
+		adopttest.WantError(t, name, Import(t.Context(), p, agent), test.wantError)
+		if got := entriesOf(t, agent, name); got != test.want {
+			t.Errorf("%s: the raft table has %s", name, got)
+		}
+	}
+
+	p := mustPlan(t, plan.Options{Replace: true}, "virtual_alias_maps = regexp:/equal")
+	adopttest.Must(t, Compare(t.Context(), p, agent))
+	adopttest.WantError(t, "another type", Import(t.Context(), p, agent), "different type")
+}
+
+// TestImport_Cache ensures that the first relay creates a shared cache whose entries expire, and that the second one accepts it.
+func TestImport_Cache(t *testing.T) {
+	t.Parallel()
+	agent := adopttest.Agent(t)
+	for range 2 {
+		p := mustPlan(t, plan.Options{Caches: true}, "address_verify_map = btree:/cache")
+		adopttest.Must(t, Compare(t.Context(), p, agent))
+		adopttest.Must(t, Import(t.Context(), p, agent))
+	}
+	if info, err := agent.Table(t.Context(), "cache"); err != nil || info.Settings.ExpireAfter != cacheLife {
+		t.Errorf("the cache is %+v, %v", info, err)
+	}
+}
+
+// TestFindOriginalEdits ensures that an edit is carried over only for the tables of this run, and never with --keep or from an empty file.
+func TestFindOriginalEdits(t *testing.T) {
+	t.Parallel()
+	agent := adopttest.Agent(t)
+	fill(t, agent, "t", "ann", "1")
+	const usesTable = "virtual_alias_maps hash:/v=t\nmigrated\n"
+	for name, test := range map[string]struct {
+		record  string
+		text    string
+		options plan.Options
+		want    []string
+	}{
+		"edited":              {record: usesTable, text: "bob 2\n", want: []string{"1 added, 0 changed, 0 deleted", `"bob"`, "nothing is deleted"}},
+		"emptied":             {record: usesTable, want: []string{"has no entries"}},
+		"--keep":              {record: usesTable, text: "bob 2\n", options: plan.Options{Keep: true}},
+		"of another instance": {text: "bob 2\n"},
+		"--repair":            {text: "ann 2\n", options: plan.Options{Repair: true}, want: []string{"0 changed", "NOT carried over", "nothing is deleted"}},
+	} {
+		file := api.AdoptedFile{Table: "t", Path: filepath.Join(t.TempDir(), "v"), Type: dict.TypeHash}
+		opstest.WriteOldFile(t, file.Path, test.text, 0o644)
+		p := mustPlan(t, test.options)
+		adopttest.AddAgent(t, p.Observed)
+		adopttest.TrackOriginals(t, p.Observed, adopted.Original{AdoptedFile: file, IsEdited: true}, adopted.Original{AdoptedFile: file})
+		edits, err := FindOriginalEdits(t.Context(), p, adopted.ParseRecord([]byte(test.record)), agent)
+		adopttest.Must(t, err)
+		adopttest.WantLines(t, name, slices.Concat(edits.Descriptions, edits.Warnings), test.want...)
+	}
+}
+
+// TestRecordFiles ensures that the operator learns which files the agent does not watch.
+func TestRecordFiles(t *testing.T) {
+	p := mustPlan(t, plan.Options{}, "virtual_alias_maps = hash:/watched hash:/closed")
+	for _, table := range p.Tables {
+		table.Source = &load.Source{Kind: load.SourceText, All: opstest.Pairs()}
+	}
+	RecordFiles(t.Context(), p, adopttest.ScriptedAgent(t, func(string) any { return map[string]string{"closed": "permission denied"} }))
+	adopttest.WantLines(t, "watched", p.Tables[0].Notes)
+	adopttest.WantLines(t, "closed", p.Tables[1].Notes, "permission denied")
+}

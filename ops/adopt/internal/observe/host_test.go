@@ -1,0 +1,112 @@
+package observe_test
+
+import (
+	"os"
+	"testing"
+
+	"postraft/ops/adopt/internal/adopttest"
+	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/api"
+	"postraft/ops/internal/relay/adopted"
+)
+
+// TestReadHost_Settings ensures that a migration changes only those settings of the agent that would take effect.
+func TestReadHost_Settings(t *testing.T) {
+	instance := adopttest.NewPostfix(t)
+	file := instance.Write("postraft.cf", "")
+	for name, test := range map[string]struct {
+		agent     api.AgentConfiguration
+		wantError string
+	}{
+		"a file":                     {agent: api.AgentConfiguration{File: file, Fixed: []string{"source"}}},
+		"a file that can be created": {agent: api.AgentConfiguration{File: file + ".new"}},
+		"a missing directory":        {agent: api.AgentConfiguration{File: file + ".d/new"}, wantError: "no configuration file"},
+		"a device":                   {agent: api.AgentConfiguration{File: os.DevNull}, wantError: "no configuration file"},
+		"a flag":                     {agent: api.AgentConfiguration{File: file, Fixed: []string{"mirror"}}, wantError: "overrides"},
+		"an old agent":               {wantError: "earlier version"},
+	} {
+		host := readHost(t, instance, test.agent)
+		adopttest.WantError(t, name, host.Agent.CheckWritable([]observe.AgentSetting{{Name: "mirror"}}), test.wantError)
+		if len(host.Unreadable) > 0 {
+			t.Errorf("%s: %v", name, host.Unreadable)
+		}
+	}
+}
+
+func readHost(t *testing.T, instance *adopttest.Postfix, configuration api.AgentConfiguration) *observe.Host {
+	agent := adopttest.ScriptedAgent(t, func(request string) any {
+		if request == "GET configuration" {
+			return configuration
+		}
+		return api.Status{}
+	})
+	host, err := observe.ReadHost(t.Context(), observe.HostConfig{ConfigDir: instance.Dir, RunDir: instance.Dir, Client: agent})
+	adopttest.Must(t, err)
+	return host
+}
+
+// TestReadHost_LostRecord ensures that a missing record counts as lost only if the agent has seen the instance migrated.
+func TestReadHost_LostRecord(t *testing.T) {
+	instance := adopttest.NewPostfix(t)
+	for _, test := range []struct {
+		seen   string
+		record string
+		want   bool
+	}{
+		{seen: "/another/instance"},
+		{seen: instance.Dir, want: true},
+		{seen: instance.Dir, record: "migrated\n"},
+	} {
+		instance.Write("adopted.instances", test.seen)
+		instance.Write(adopted.RecordFile, test.record)
+		if got := readHost(t, instance, api.AgentConfiguration{DataDir: instance.Dir}).HasLostRecord; got != test.want {
+			t.Errorf("%+v: got %v", test, got)
+		}
+	}
+}
+
+// TestHost_AgentDataDir ensures that the tables of an agent that is down are found, and are never those of another agent.
+func TestHost_AgentDataDir(t *testing.T) {
+	for options, want := range map[string]string{
+		"":                            observe.PackagedDataDir,
+		"--data-dir /d":               "/d",
+		"--data-dir=/d":               "/d",
+		"--run-dir /other":            "",
+		"--run-dir /other --data-dir": "",
+	} {
+		if got := adopttest.Host(t, "", "service proxymap unix - - n - 1 postraft_proxymap "+options).AgentDataDir(); got != want {
+			t.Errorf("%q: got %q, want %q", options, got, want)
+		}
+	}
+}
+
+// TestSettings_TemporaryApprovals ensures that the approvals of an interrupted migration are noticed, and hidden from the next plan.
+func TestSettings_TemporaryApprovals(t *testing.T) {
+	s := adopttest.Settings(t, "proxy_read_maps = proxy:hash:/a $postraft_migration_read_maps proxy:hash:/b",
+		"postraft_migration_read_maps = proxy:raft:t")
+	if !s.IsUnfinished() || adopttest.Settings(t).IsUnfinished() {
+		t.Error("only the interrupted migration should be unfinished")
+	}
+	if got := s.Place("proxy_read_maps").Raw; got != "proxy:hash:/a proxy:hash:/b" {
+		t.Errorf("proxy_read_maps = %s", got)
+	}
+	adopttest.WantLines(t, "approvals", s.TemporaryApprovals["proxy_read_maps"], "proxy:raft:t")
+}
+
+// TestSettings_Set ensures that a change reaches the values that refer to it, but not the settings from which these were cloned.
+func TestSettings_Set(t *testing.T) {
+	original := adopttest.Settings(t, "mine = hash:/old", "alias_maps = $mine", "local_recipient_maps = $alias_maps")
+	clone := original.Clone()
+	clone.Set(clone.Place("mine"), "hash:/new")
+	got := []string{original.Value("local_recipient_maps"), clone.Value("local_recipient_maps")}
+	adopttest.WantLines(t, "values", got, "hash:/old", "hash:/new")
+}
+
+// TestSettings_InstanceSuffix ensures that only a secondary instance gets a suffix, and that main.cf can hold it.
+func TestSettings_InstanceSuffix(t *testing.T) {
+	for dir, want := range map[string]string{"/etc/postfix": "", "/etc/postfix-out": "@postfix-out", "/etc/a b,c": "@a_b_c"} {
+		if got := adopttest.Settings(t, "default config_directory = /etc/postfix", "config_directory = "+dir).InstanceSuffix(); got != want {
+			t.Errorf("%s: got %q, want %q", dir, got, want)
+		}
+	}
+}
