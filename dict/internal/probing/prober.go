@@ -55,11 +55,6 @@ type probe struct {
 	urgency urgency
 }
 
-// isDue reports whether there is a reason to ask the probe again.
-func (pr *probe) isDue() bool {
-	return pr.urgency != routine || time.Since(pr.askedAt) >= minAge
-}
-
 // A Prober maintains one copy. The zero value is ready to use. It is not safe for concurrent use.
 type Prober struct {
 	query Query
@@ -214,12 +209,17 @@ func (p *Prober) hasUrgentProbes() bool {
 	return len(p.queue) > 0 && p.queue[0].urgency != routine
 }
 
+// isDue reports whether there is a reason to ask a probe. Age is none during the first pass, because renewals would delay its end.
+func (p *Prober) isDue(pr *probe) bool {
+	return pr.urgency != routine || p.isFinished && time.Since(pr.askedAt) >= minAge
+}
+
 // askQueue asks the probes that are due, until a deadline. Each then has the newest answer, and so moves to the end of the queue.
 func (p *Prober) askQueue(server Server, deadline time.Time) error {
 	for count := range len(p.queue) {
 		next := p.queue[0]
 		isTimeOver := count >= minLookups && !time.Now().Before(deadline)
-		if isTimeOver || !next.isDue() {
+		if isTimeOver || !p.isDue(next) {
 			break
 		}
 		if err := p.renew(server, next); err != nil {
