@@ -57,6 +57,9 @@ func TestImport_FurtherRelay(t *testing.T) {
 		p := mustPlan(t, test.options, "virtual_alias_maps = hash:/"+name)
 		p.Tables[0].Source = &load.Source{Type: dict.TypeHash, All: opstest.Pairs("ann", test.inFile)}
 		adopttest.Must(t, Compare(t.Context(), p, agent))
+		if state := p.Tables[0].State; (state == plan.Equal) != (test.inFile == "new") {
+			t.Errorf("%s: the state is %q", name, state)
+		}
 		adopttest.WantError(t, name, Import(t.Context(), p, agent), test.wantError)
 		if got := entriesOf(t, agent, name); got != test.want {
 			t.Errorf("%s: the raft table has %s", name, got)

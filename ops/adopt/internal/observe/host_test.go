@@ -2,6 +2,7 @@ package observe_test
 
 import (
 	"os"
+	"strings"
 	"testing"
 
 	"postraft/ops/adopt/internal/adopttest"
@@ -107,6 +108,17 @@ func TestSettings_InstanceSuffix(t *testing.T) {
 	for dir, want := range map[string]string{"/etc/postfix": "", "/etc/postfix-out": "@postfix-out", "/etc/a b,c": "@a_b_c"} {
 		if got := adopttest.Settings(t, "default config_directory = /etc/postfix", "config_directory = "+dir).InstanceSuffix(); got != want {
 			t.Errorf("%s: got %q, want %q", dir, got, want)
+		}
+	}
+}
+
+// TestSettings_DatabaseType ensures that a new database gets the site's type only if Postfix can open that.
+func TestSettings_DatabaseType(t *testing.T) {
+	s := adopttest.Settings(t, "default_database_type = hash")
+	for types, want := range map[string]string{"": "hash", "hash lmdb": "hash", "cdb lmdb": "lmdb", "cdb": "cdb"} {
+		s.Types = strings.Fields(types)
+		if got := s.DatabaseType(); got != want {
+			t.Errorf("with the types %q: got %s, want %s", types, got, want)
 		}
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"postraft/ops/adopt/internal/adopttest"
+	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/adopt/internal/verify"
 	"postraft/ops/api"
 	"postraft/ops/internal/relay/adopted"
 )
@@ -138,5 +140,31 @@ func TestPlan_Redirect(t *testing.T) {
 	}
 	if !maps.Equal(p.byName, map[string]*Table{"hash:/a.raft": table}) {
 		t.Errorf("the tables by name are %v", p.byName)
+	}
+}
+
+// TestPlan_FailedOriginal ensures that an original which fails its verification stops the way back, and with --force causes a warning.
+func TestPlan_FailedOriginal(t *testing.T) {
+	record := "transport_maps hash:/good=t\ntransport_maps hash:/bad=u\nmigrated\n"
+	p, err := Back(migratedHost(t, record, "transport_maps = proxy:raft:t proxy:raft:u"), Options{})
+	adopttest.Must(t, err)
+	p.byName["hash:/bad"].Check = &verify.Check{Error: "it cannot be read"}
+	adopttest.WantError(t, "by default", p.CheckOriginals(), "hash:/bad does not work")
+	p.Options.Force = true
+	adopttest.WantError(t, "--force", p.CheckOriginals(), "")
+	adopttest.WantLines(t, "warnings", p.WantedBack().Warnings, "switched to hash:/bad")
+}
+
+// TestPlan_WantedFrontEnd ensures that the standby is turned on for every agent that supports it.
+func TestPlan_WantedFrontEnd(t *testing.T) {
+	for agent, want := range map[adopted.AgentPaths]FrontEnd{
+		{AdoptFile: "/a", DataDir: observe.PackagedDataDir}: {HasStandby: true},
+		{AdoptFile: "/a", DataDir: "/d"}:                    {HasStandby: true, DataDir: "/d"},
+		{DataDir: "/d"}:                                     {},
+	} {
+		p := &Plan{Observed: &observe.Host{}, Options: Options{Apply: true}, Record: &adopted.Record{Agent: agent}}
+		if got := *p.wantedFrontEnd(); got != want {
+			t.Errorf("%+v: got %+v", agent, got)
+		}
 	}
 }

@@ -1,0 +1,32 @@
+package apply
+
+import (
+	"errors"
+	"testing"
+
+	"postraft/dict/testkit"
+	"postraft/ops/adopt/internal/adopttest"
+	"postraft/ops/adopt/internal/plan"
+)
+
+// TestRelay_VerifyServer ensures that the way back stops at a server that proxymap(8) cannot use, unless it is forced.
+func TestRelay_VerifyServer(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		relay := &Relay{postfix: adopttest.Scripted(func(string, []string, string) (string, string, error) {
+			return "", "postmap: fatal: query error\n", errors.New("exit status 1")
+		})}
+		for name, test := range map[string]struct {
+			use       plan.Use
+			options   plan.Options
+			wantError string
+		}{
+			"proxied": {use: plan.Use{Proxied: true}, wantError: "query error"},
+			"forced":  {use: plan.Use{Proxied: true}, options: plan.Options{Force: true}},
+			"direct":  {},
+		} {
+			table := &plan.Table{Uses: []*plan.Use{&test.use}, ProbeKeys: []string{"ann"}, SkipsEntries: true}
+			p := &plan.Plan{Options: test.options, Tables: []*plan.Table{table}}
+			adopttest.WantError(t, name, relay.verifyLookups(t.Context(), p), test.wantError)
+		}
+	})
+}
