@@ -18,6 +18,7 @@ package proxy
 //     unsent replies are still in the buffers of the connection.
 
 import (
+	"cmp"
 	"errors"
 	"os"
 	"sync"
@@ -32,10 +33,10 @@ type eventLoop struct {
 	poller  *epoller
 	running sync.WaitGroup // waits for run
 
-	mu sync.Mutex // guards clients, and is held while the loop uses one of them
-
-	// clients has exactly the descriptors that the poller watches: that of each client, and those on which a client awaits a reply.
-	clients map[int]*loopClient
+	// The poller watches exactly the keys of these maps.
+	mu        sync.Mutex          // guards both, and is held while the loop uses a client
+	clients   map[int]*loopClient // by the client's descriptor
+	upstreams map[int]*loopClient // by the descriptor on which the client's reply from the stock service will arrive
 }
 
 // A loopClient is a connection while the loop serves it.
@@ -51,7 +52,7 @@ func startEventLoop() (*eventLoop, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := &eventLoop{poller: poller, clients: map[int]*loopClient{}}
+	l := &eventLoop{poller: poller, clients: map[int]*loopClient{}, upstreams: map[int]*loopClient{}}
 	l.running.Go(l.run)
 	return l, nil
 }
@@ -159,7 +160,7 @@ func (l *eventLoop) run() {
 func (l *eventLoop) handleReadable(fd int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	c := l.clients[fd]
+	c := cmp.Or(l.clients[fd], l.upstreams[fd])
 	if c == nil {
 		return // The client was removed after the poller had reported it.
 	}

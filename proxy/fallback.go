@@ -3,7 +3,6 @@ package proxy
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"postraft/dict"
@@ -14,27 +13,15 @@ import (
 // This file answers lookups from a fallback copy: a raft table that stands in for an SQL or LDAP table while that table's server is down.
 // Requests are first forwarded to the stock service, which is Postfix's own proxymap(8), so a healthy site's answers do not change. The
 // copy answers only if that service reports a failure, or does not reply (serverwatch.go).
-//
-// A copy lacks the latest changes, so its "not found" must not make Postfix reject a recipient. But Postfix rejects only after several
-// lookups. For example, with a new alias that the copy lacks:
-//
-//	virtual_alias_maps     new@example.com   the copy answers "not found"
-//	virtual_mailbox_maps   new@example.com   "not found" would reject the recipient, and so becomes RETRY
-//
-// The last lookup may be in a table without a copy, or reach a server that has just recovered. So for missLinger after a miss in a copy,
-// every miss is checked against a stale.Rule, which knows the lookups that end in a rejection.
-
-// missLinger is how long a copy's "not found" can still be a part of Postfix's search for a recipient.
-const missLinger = 15 * time.Second
-
-var errNoCopyRule = fmt.Errorf("it is not known whether this miss in its fallback copy would reject a recipient: %w", dict.ErrRetry)
+// A copy lacks the latest changes, so some of its misses become RETRY (copymiss.go).
 
 // Fallbacks gives access to the fallback copies. Its methods may be called from any goroutine, and must not block.
 type Fallbacks interface {
 	// Copies returns the copies of this relay.
 	Copies() fallback.Copies
 
-	// State returns one version of the raft tables, or an error if the named one must not answer now. The name may be empty.
+	// State returns one version of the raft tables, or an error if the named one must not answer now. With an empty name, it
+	// fails only if no table may answer.
 	State(raftTable string) (fallback.Tables, error)
 
 	// Rule returns the rule of a Postfix instance, or nil if that is unknown. instance is Service.Instance.
@@ -49,7 +36,7 @@ type FallbackAuditor interface {
 	// IsDisputed reports whether the server has contradicted an answer of a copy.
 	IsDisputed(c fallback.Copy, key []byte, answer fallback.Answer) bool
 
-	// IsServerSuspect reports whether the reader of a copy has trouble with its server too.
+	// IsServerSuspect reports whether the syncs that fill a copy are failing too.
 	IsServerSuspect(c fallback.Copy) bool
 }
 
@@ -66,22 +53,27 @@ func (c *conn) copyOf(t *table) (copiedTable, bool) {
 	if c.s.cfg.Fallbacks == nil || c.req.op != opLookup && c.req.op != opOpen {
 		return copiedTable{}, false
 	}
-	described, hasCopy := c.s.cfg.Fallbacks.Copies()[t.name]
+	tableCopy, hasCopy := c.s.cfg.Fallbacks.Copies()[t.name]
 	if !hasCopy {
 		return copiedTable{}, false
 	}
-	return copiedTable{table: t, copy: described, health: c.s.health.table(described.Table), server: c.s.health.server(described.Server)}, true
+	return copiedTable{
+		table:  t,
+		copy:   tableCopy,
+		health: c.s.health.table(tableCopy.Table),
+		server: c.s.health.server(tableCopy.Server),
+	}, true
 }
 
 // forwardOrUseCopy answers a request through the stock service, or from the copy if the table's server fails. It returns false if the
 // request was interrupted, and has got no reply.
 func (c *conn) forwardOrUseCopy(t copiedTable, raw []byte) bool {
-	if !c.isServerUsable(t) {
+	if t.isFailing() && !c.recheckServer(t) {
 		c.answerFromCopy(t)
 		return true
 	}
 	start := time.Now()
-	out, err := c.forwardWatched(t, raw)
+	out, err := c.askStockUnlessHung(t, raw)
 	if c.isInterrupted(err) {
 		return false
 	}
@@ -123,18 +115,18 @@ func (c *conn) answerFromCopy(t copiedTable) {
 		c.replyUnavailable(t.name)
 		return
 	}
-	t.health.lastUsed.Store(c.arrived.Unix())
+	t.health.lastUsed.store(c.arrived)
 	answer, err := c.lookUpInCopy(t)
 	if err != nil {
 		t.health.deferred.Add(1)
-		c.warn("no copy", t.name, "the server of table %s fails, and %v", t.name, err)
+		c.warn("copy defers", t.name, "the server of table %s fails, and %v", t.name, err)
 		c.noteDeferral()
 		c.reply(statusRetry, nil, nil)
 		return
 	}
 
 	t.health.answered.Add(1)
-	c.warn("copy", t.name, "the server of table %s fails, so its fallback copy answers", t.name)
+	c.warn("copy answers", t.name, "the server of table %s fails, so its fallback copy answers", t.name)
 	if answer.Found {
 		c.reply(statusOK, nil, []byte(answer.Value))
 		return
@@ -143,7 +135,7 @@ func (c *conn) answerFromCopy(t copiedTable) {
 	c.reply(c.missStatus(t.table), nil, nil)
 }
 
-// lookUpInCopy returns the copy's answer, or an error if that is not safe to give. "Not found" is safe only if a rule covers this copy.
+// lookUpInCopy returns the copy's answer, or an error if that is not safe to give.
 func (c *conn) lookUpInCopy(t copiedTable) (fallback.Answer, error) {
 	fallbacks := c.s.cfg.Fallbacks
 	state, err := fallbacks.State(t.copy.Table)
@@ -158,44 +150,8 @@ func (c *conn) lookUpInCopy(t copiedTable) (fallback.Answer, error) {
 	if auditor, isAudited := fallbacks.(FallbackAuditor); isAudited && auditor.IsDisputed(t.copy, key, answer) {
 		return fallback.Answer{}, errors.New("its fallback copy has an outdated answer for this key")
 	}
-	if rule := c.outageRule(); !answer.Found && (rule == nil || !slices.Contains(rule.Copies, t.copy.Table)) {
-		return fallback.Answer{}, errNoCopyRule
+	if !answer.Found && !c.isCopyInRule(t.copy.Table) {
+		return fallback.Answer{}, errCopyNotInRule
 	}
 	return answer, nil
-}
-
-// outageRule returns the rule that applies while copies answer, or nil.
-func (c *conn) outageRule() *stale.Rule {
-	if rule := c.s.cfg.Fallbacks.Rule(c.svc.Instance); rule != nil {
-		return rule.WithCopies
-	}
-	return nil
-}
-
-// checkMissAfterCopies returns an error if the current miss would reject a recipient, and a copy that may lack that recipient has recently
-// answered "not found".
-func (c *conn) checkMissAfterCopies(t *table) error {
-	health := &c.s.health
-	since := c.arrived.Add(-missLinger)
-	if !health.hasAnyMissedSince(since) {
-		return nil
-	}
-	rule := c.outageRule()
-	if rule == nil {
-		return nil // Without a rule, lookUpInCopy has never told this instance "not found".
-	}
-	fallbacks := c.s.cfg.Fallbacks
-	state, err := fallbacks.State("")
-	if err != nil {
-		return fmt.Errorf("a fallback copy has answered, and the tables have become unavailable since: %w", err)
-	}
-	tables := fallbacks.Copies().Resolving(state)
-	miss := stale.Miss{Table: t.name, RaftTable: t.raftName, Key: c.req.key}
-	targets := func() stale.Targets { return health.targets.get(rule, tables) }
-	for _, name := range rule.RejectsOrBounces(miss, tables, targets) {
-		if slices.Contains(rule.Copies, name) && health.table(name).hasMissedSince(since) {
-			return fmt.Errorf("the fallback copy %s answers in place of its server; %w", name, stale.ErrUnknownRecipient)
-		}
-	}
-	return nil
 }

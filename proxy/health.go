@@ -1,70 +1,35 @@
 package proxy
 
+// This file has what all connections know about the SQL and LDAP tables that have fallback copies: whether their servers work, and how the
+// copies have been used. serverwatch.go explains the two circuit breakers.
+
 import (
 	"cmp"
+	"context"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"postraft/dict/fallback"
-	"postraft/dict/stale"
 	"postraft/proxy/internal/breaker"
 )
 
-// health holds what all connections know about the servers of the tables with fallback copies. Its zero value knows of no failure. The
-// configuration limits its keys.
-type health struct {
-	tables  sync.Map // of *tableHealth, by the raft table of the copy
-	servers sync.Map // of *serverHealth, by fallback.Copy.Server
+// checkValidity is how long a server that has passed a health check needs no further one.
+const checkValidity = 2 * time.Second
 
-	lastMiss atomic.Pointer[time.Time] // the latest of all tables; nil if there was none
-	targets  targetCache
+// A healthRegistry is safe for concurrent use, and its zero value knows of no failure. Its maps need no eviction, because their keys come
+// from the agent's settings and not from clients.
+type healthRegistry struct {
+	tables   sync.Map   // of *tableHealth, by fallback.Copy.Table
+	servers  sync.Map   // of *serverHealth, by fallback.Copy.Server
+	lastMiss atomicTime // when any copy has last answered "not found"
 }
 
-// targetLifetime is how long the targets of aliases are kept. They hardly change while their server is down.
-const targetLifetime = time.Minute
-
-// A targetCache keeps the last result of stale.Rule.Targets, which reads whole tables.
-type targetCache struct {
-	mu      sync.Mutex // guards the fields below
-	rule    *stale.Rule
-	readAt  time.Time
-	targets stale.Targets
-}
-
-func (c *targetCache) get(rule *stale.Rule, tables stale.Lister) stale.Targets {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if rule != c.rule || time.Since(c.readAt) > targetLifetime {
-		c.rule = rule
-		c.readAt = time.Now()
-		c.targets = rule.Targets(tables)
-	}
-	return c.targets
-}
-
-type tableHealth struct {
-	failure  breaker.Breaker
-	lastMiss atomic.Pointer[time.Time] // when the copy has last answered "not found"
-
-	lastUsed atomic.Int64 // Unix time
-	answered atomic.Uint64
-	deferred atomic.Uint64
-}
-
-type serverHealth struct {
-	hang breaker.Breaker
-
-	mu          sync.Mutex // guards the fields below
-	isInControl bool
-	answeredAt  time.Time // the end of the last control lookup that has succeeded
-}
-
-func (h *health) table(raftTable string) *tableHealth {
+func (h *healthRegistry) table(raftTable string) *tableHealth {
 	return loadOrCreate[tableHealth](&h.tables, raftTable)
 }
 
-func (h *health) server(id string) *serverHealth {
+func (h *healthRegistry) server(id string) *serverHealth {
 	return loadOrCreate[serverHealth](&h.servers, id)
 }
 
@@ -76,40 +41,69 @@ func loadOrCreate[T any](m *sync.Map, key string) *T {
 	return value.(*T)
 }
 
-func (h *health) noteMiss(t *tableHealth) {
+// noteMiss records that the copy of a table has answered "not found".
+func (h *healthRegistry) noteMiss(t *tableHealth) {
 	now := time.Now()
-	t.lastMiss.Store(&now)
-	h.lastMiss.Store(&now)
+	t.lastMiss.store(now)
+	h.lastMiss.store(now)
 }
 
-func (h *health) hasAnyMissedSince(start time.Time) bool {
-	last := h.lastMiss.Load()
-	return last != nil && last.After(start)
+// A tableHealth is the state of one table and its copy.
+type tableHealth struct {
+	failure  breaker.Breaker // open while the server refuses the table's query
+	lastMiss atomicTime      // when the copy has last answered "not found"
+
+	// These are reported in a CopyUse.
+	lastUsed atomicTime
+	answered atomic.Uint64
+	deferred atomic.Uint64
 }
 
-func (t *tableHealth) hasMissedSince(start time.Time) bool {
-	last := t.lastMiss.Load()
-	return last != nil && last.After(start)
+// A serverHealth is the state that the tables on one server share.
+type serverHealth struct {
+	hang breaker.Breaker // open while the server does not respond
+
+	checkMu  sync.Mutex // held during a health check; guards passedAt
+	passedAt time.Time
 }
 
-// beginControl reports whether a control lookup is due. The caller must then make one, and call endControl.
-func (s *serverHealth) beginControl() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.isInControl || time.Since(s.answeredAt) < controlInterval {
-		return false
+// checkIfDue makes a health check, and opens the breaker if that fails. One check serves all lookups that are waiting for the server, so
+// checkIfDue does nothing during another check, or shortly after one has passed.
+func (s *serverHealth) checkIfDue(ctx context.Context, check healthCheck, timeout time.Duration) {
+	if !s.checkMu.TryLock() {
+		return
 	}
-	s.isInControl = true
-	return true
+	defer s.checkMu.Unlock()
+	if time.Since(s.passedAt) < checkValidity {
+		return
+	}
+	limited, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	if check.passes(limited) {
+		s.passedAt = time.Now()
+	} else if ctx.Err() == nil { // A check that its caller has abandoned proves nothing.
+		s.hang.Open()
+	}
 }
 
-func (s *serverHealth) endControl(succeeded bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.isInControl = false
-	if succeeded {
-		s.answeredAt = time.Now()
+// An atomicTime holds the zero time until the first store.
+type atomicTime struct {
+	value atomic.Pointer[time.Time]
+}
+
+func (a *atomicTime) store(t time.Time) {
+	a.value.Store(&t)
+}
+
+func (a *atomicTime) load() time.Time {
+	if t := a.value.Load(); t != nil {
+		return *t
 	}
+	return time.Time{}
+}
+
+func (a *atomicTime) isAfter(t time.Time) bool {
+	return a.load().After(t)
 }
 
 // A CopyUse says how a Server has used one fallback copy.
@@ -125,7 +119,7 @@ func (s *Server) UseOf(c fallback.Copy) CopyUse {
 	t := s.health.table(c.Table)
 	return CopyUse{
 		FailingSince: cmp.Or(t.failure.OpenSince(), s.health.server(c.Server).hang.OpenSince()),
-		LastUsed:     time.Unix(t.lastUsed.Load(), 0),
+		LastUsed:     t.lastUsed.load(),
 		Answered:     t.answered.Load(),
 		Deferred:     t.deferred.Load(),
 	}

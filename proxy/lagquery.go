@@ -5,8 +5,8 @@ package proxy
 // mirror. "Found" defers the mail, and "not found" lets it bounce.
 //
 // Invariant: a lag query answers "found" whenever it is in doubt, and never RETRY, because Postfix ignores the errors of such a filter.
-// That is also the reason for its name. A server that does not know lag queries passes a static table on to the stock proxymap(8),
-// which finds every key.
+// The table has the type static for the same reason: an older agent passes it on to the stock proxymap(8), where a static table finds
+// every key.
 
 import (
 	"context"
@@ -28,7 +28,7 @@ type MailboxChecker interface {
 	LacksMailbox(instance, table, address string) bool
 }
 
-// fillLagQuery sets the fields of a table that is the lag query of a raft table. Who may read that table may also query it.
+// fillLagQuery makes t the lag query of a raft table, and decides whether the client may use it. Approval of the raft table is enough.
 func (c *conn) fillLagQuery(t *table, raftTable string) {
 	t.handle = &lagQuery{checker: c.s.cfg.Mailboxes, instance: c.svc.Instance, raftTable: raftTable}
 	approved := c.approved.Allows(t.name) || c.approved.Allows(dict.RaftType+":"+raftTable) || c.approved.allowsAllRaft()

@@ -8,10 +8,13 @@ package proxy
 //  1. forwardLocked sends the lookup on an idle connection to the stock service, and watches that connection.
 //  2. handleReplyLocked reads the reply, and passes it on to the client.
 //
-// In any other case, such as a failure or a reply that is slow or long, the loop hands the client back to its own goroutine.
+// In any other case, such as a failure or a reply that is slow or long, a step returns false. Its caller then hands the client back to its
+// own goroutine, which finds the request still in conn.in, and one of two states:
 //
-// Invariant: between the steps, the request stays in conn.in, and conn.pending has the connection on which it was sent. So the goroutine
-// can take over at any time, and the database still gets only one query.
+//   - conn.pending is zero: the lookup has not been sent, and the goroutine sends it.
+//   - conn.pending is set: the goroutine reads the rest of the reply from that connection, so the database gets only one query.
+//
+// The methods whose names end in Locked need eventLoop.mu.
 
 import (
 	"time"
@@ -29,60 +32,79 @@ func (l *eventLoop) forwardLocked(c *loopClient) (keep bool) {
 	if !ok {
 		return false
 	}
-	upstream, ok := stock.takeIdle(c.arrived)
+	upstream, ok := stock.trySend(c.in, c.arrived)
 	if !ok {
-		return false // Connecting may block.
-	}
-	if err := upstream.makeBare(); err != nil {
-		stock.putIdle(upstream)
 		return false
 	}
-	sent, errno := rawSend(upstream.fd, c.in)
-	if errno != 0 || sent < len(c.in) {
-		upstream.close()
-		return false
-	}
-
 	c.pending = pendingLookup{stock: stock, upstream: upstream}
 	c.waitingSince.Store(0) // A client that waits for the server must not be evicted as idle.
-	if err := l.poller.watch(upstream.fd); err != nil {
-		return false
-	}
-	l.clients[upstream.fd] = c
-	if c.replyTimer == nil {
-		c.replyTimer = time.AfterFunc(loopReplyTimeout, c.socket.wakeOwner)
-	} else {
-		c.replyTimer.Reset(loopReplyTimeout)
-	}
-	return true
+	err := l.watchUpstreamLocked(c)
+	return err == nil
 }
 
-// handleReplyLocked reads once from the stock service, and answers the client. It reports whether the loop can keep the client.
+// handleReplyLocked reads the reply to the pending lookup, and answers the client. It reports whether the loop can keep the client.
 func (l *eventLoop) handleReplyLocked(c *loopClient) (keep bool) {
 	upstream := c.pending.upstream
 	received, errno := rawReceive(upstream.fd, upstream.freeSpace())
 	if errno == unix.EAGAIN {
 		return true // There is nothing to read after all.
 	}
-	if errno != 0 {
+
+	// This must precede relayInline, which returns the connection to the pool, where another goroutine may take it at once.
+	l.unwatchUpstreamLocked(c)
+	if errno != 0 || received == 0 {
+		return false // The stock process has exited.
+	}
+	upstream.in = upstream.in[:len(upstream.in)+received]
+	if isRelayed := c.relayInline(); !isRelayed {
 		return false
 	}
-	upstream.in = upstream.in[:received]
-
-	// relayInline returns the connection to the pool, where another goroutine may take it at once.
-	l.unwatchUpstreamLocked(c)
-	return c.relayInline() && c.sendReplies()
+	return c.sendReplies()
 }
 
-// unwatchUpstreamLocked ends the loop's wait for a reply, if there is such a wait.
+// watchUpstreamLocked makes the loop wait for the reply to the pending lookup, for at most loopReplyTimeout.
+func (l *eventLoop) watchUpstreamLocked(c *loopClient) error {
+	fd := c.pending.upstream.fd
+	if err := l.poller.watch(fd); err != nil {
+		return err
+	}
+	l.upstreams[fd] = c
+	if c.replyTimer == nil {
+		c.replyTimer = time.AfterFunc(loopReplyTimeout, c.socket.wakeOwner)
+	} else {
+		c.replyTimer.Reset(loopReplyTimeout)
+	}
+	return nil
+}
+
+// unwatchUpstreamLocked undoes watchUpstreamLocked. It does nothing if the loop is not waiting for a reply for this client.
 func (l *eventLoop) unwatchUpstreamLocked(c *loopClient) {
 	upstream := c.pending.upstream
-	if upstream == nil || l.clients[upstream.fd] != c {
+	if upstream == nil || l.upstreams[upstream.fd] == nil {
 		return
 	}
 	c.replyTimer.Stop()
-	delete(l.clients, upstream.fd)
+	delete(l.upstreams, upstream.fd)
 	l.poller.unwatch(upstream.fd)
+}
+
+// trySend sends a request on an idle connection, which then belongs to the caller. If that is impossible without blocking, ok is false
+// and the service has received no complete request.
+func (s *Stock) trySend(request []byte, now time.Time) (conn *stockConn, ok bool) {
+	conn, ok = s.takeIdle(now)
+	if !ok {
+		return nil, false
+	}
+	if err := conn.makeBare(); err != nil {
+		s.putIdle(conn)
+		return nil, false
+	}
+	sent, errno := rawSend(conn.fd, request)
+	if errno != 0 || sent < len(request) {
+		conn.close()
+		return nil, false
+	}
+	return conn, true
 }
 
 // makeBare takes the socket from Go's network poller, so that c.fd is valid.

@@ -76,13 +76,6 @@ func (s *Stock) resume(ctx context.Context, conn *stockConn, dst, request []byte
 	return s.Forward(ctx, dst, request)
 }
 
-// forwardAfresh implements freshForwarder.
-func (s *Stock) forwardAfresh(ctx context.Context, request []byte) ([]byte, error) {
-	single := &Stock{Dial: s.Dial, Announce: s.Announce}
-	defer single.Close()
-	return single.Forward(ctx, nil, request)
-}
-
 // roundtrip sends a request, and leaves the reply in conn.in.
 func (s *Stock) roundtrip(ctx context.Context, conn *stockConn, request []byte) error {
 	if conn.isNew && s.Announce {
@@ -99,8 +92,8 @@ func (s *Stock) roundtrip(ctx context.Context, conn *stockConn, request []byte) 
 	return nil
 }
 
-// finish appends the reply in conn.in to dst, and gives up the connection. It is not reused if the end of ctx may have interrupted it,
-// or if a long request may get a second reply (see stockReadSize).
+// finish appends the reply in conn.in to dst, and returns the connection to the pool. It closes it instead if the end of ctx may have
+// interrupted it, or if a long request may get a second reply (see stockReadSize).
 func (s *Stock) finish(ctx context.Context, conn *stockConn, dst, request []byte) []byte {
 	dst = append(dst, conn.in...)
 	if ctx.Err() != nil || len(request) > stockReadSize {

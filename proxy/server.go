@@ -72,6 +72,7 @@ type Service struct {
 
 	approved atomic.Pointer[Approval]
 	frontEnd *master.FrontEnd // set by ServeFrontEnd
+	targets  targetCache
 }
 
 func (s *Service) timeout() time.Duration { return cmp.Or(s.Timeout, time.Hour) }
@@ -123,7 +124,7 @@ type Server struct {
 	warnings *throttle.Throttle
 	counters counters
 	denials  denials
-	health   health
+	health   healthRegistry
 	loop     sharedLoop
 
 	headerBuffers sync.Pool // of *[headerBufferSize]byte

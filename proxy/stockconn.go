@@ -20,7 +20,7 @@ const maxStockAge = 5 * time.Second
 // poller does not watch. The socket keeps the form of its last use, because each conversion costs system calls.
 type stockConn struct {
 	stream stream // nil while the socket is a bare descriptor
-	fd     int    // valid while stream is nil
+	fd     int    // non-blocking; valid while stream is nil
 
 	opened time.Time
 	isNew  bool   // the connection has not completed a request yet
@@ -47,7 +47,7 @@ func (c *stockConn) asStream() stream {
 	return c.stream
 }
 
-// interruptWhenDone makes all reads and writes fail once ctx has ended. The caller must call stop.
+// interruptWhenDone makes all reads and writes fail permanently once ctx has ended. The caller must call stop.
 func (c *stockConn) interruptWhenDone(ctx context.Context) (stop func() bool) {
 	socket := c.asStream()
 	return context.AfterFunc(ctx, func() {

@@ -118,7 +118,7 @@ func (u usage) since(start usage) usage {
 
 // print prints the totals of all rounds, divided by count. Totals include rare work, which a median would hide.
 func (c *costComparison) print(b *bench, name string, count int) {
-	current, baseline := average(c.currentRounds, count), average(c.baselineRounds, count)
+	current, baseline := perOperation(c.currentRounds, count), perOperation(c.baselineRounds, count)
 	b.row(name,
 		fmt.Sprintf("%v, %.2f", round3(current.cpu), float64(current.cpu)/float64(baseline.cpu)),
 		fmt.Sprintf("%.0f, %.2f", current.bytesToDisk, current.bytesToDisk/baseline.bytesToDisk),
@@ -130,8 +130,8 @@ func printCostHeader(b *bench, subject string) {
 	b.row(subject, "CPU time, ratio", "bytes to disk, ratio", "bytes to write(2), ratio")
 }
 
-// average returns the sum of some rounds, divided by count.
-func average(rounds []usage, count int) usage {
+// perOperation returns the sum of some rounds, divided by the number of operations in them.
+func perOperation(rounds []usage, count int) usage {
 	var mean usage
 	for _, round := range rounds {
 		mean.cpu += round.cpu / time.Duration(count)
@@ -147,7 +147,7 @@ func trickle(b *bench) error {
 		return nil
 	}
 	putsPerRound := max(int(trickleFactor*b.time/time.Second), 1)
-	printCostHeader(b, "each put, with entries")
+	printCostHeader(b, "one put; table size")
 	for _, size := range []int{entries, million} {
 		c, err := startBoth(b, fmt.Sprint(size), 1)
 		if err != nil {
@@ -185,7 +185,7 @@ func (c *costComparison) putEachSecond(b *bench, first, count int) error {
 }
 
 // fanout measures what the import of a new table costs each node of a cluster. The work for each node does not depend on their number, so
-// a small cluster is enough. An equally long pause without an import shows how much of that cost is the idle load.
+// a small cluster is enough. The same pause without an import shows how much of that cost is the idle load.
 func fanout(b *bench) error {
 	if !b.hasBaseline() {
 		return nil

@@ -1,5 +1,8 @@
 package main
 
+// The scenario fallback measures fallback copies, the tables that answer while an SQL server is down. It prints how the cost of filling
+// them grows with the site, how much load their upkeep puts on the server, and how much mail a relay handles with them.
+
 import (
 	"fmt"
 	"os"
@@ -18,9 +21,11 @@ const (
 	shareWindow = time.Minute
 )
 
-// panelMessages returns the number of messages in one round, given the option --messages. Each message needs an alias of its own.
+// panelMessages returns the number of messages in one round, given the option --messages.
 func panelMessages(option int) int {
-	return min(max(option/3, 1), panelMailboxes/10-1)
+	const slowdown = 3                    // SQL tables make a message about that much slower.
+	const aliases = panelMailboxes/10 - 1 // Each message needs one of its own.
+	return min(max(option/slowdown, 1), aliases)
 }
 
 // fallbackCopies measures a relay whose seven SQL tables have fallback copies.
@@ -57,7 +62,8 @@ func (b *bench) measureMailWithCopies(panel *panelDatabase, a *agent, up *conten
 	if err != nil {
 		return err
 	}
-	plain, err := b.startPanelRelay("plain", panel.withOtherFiles("plain"), a, "--repair")
+	// With --repair, adopt connects the relay to the agent, but makes no copies. Copies belong to files, so the relay needs its own.
+	noCopies, err := b.startPanelRelay("nocopies", panel.withOtherFiles("nocopies"), a, "--repair")
 	if err != nil {
 		return err
 	}
@@ -71,12 +77,17 @@ func (b *bench) measureMailWithCopies(panel *panelDatabase, a *agent, up *conten
 	}
 	doomed.server.stop()
 
-	if err := b.measureInTurn([]*contender{stock, plain, up, down}); err != nil {
+	if err := b.measureInTurn([]*contender{stock, noCopies, up, down}); err != nil {
 		return err
 	}
 	b.row("relay", "messages", "ratio to proxy:mysql:")
 	b.row("stock proxy:mysql:", fmt.Sprintf("%.0f/s", median(stock.rates)))
-	for _, row := range []pairing{{name: "no copies", ours: plain}, {name: "copies, server up", ours: up}, {name: "copies, server down", ours: down}} {
+	rows := []pairing{
+		{name: "no copies", ours: noCopies},
+		{name: "copies, server up", ours: up},
+		{name: "copies, server down", ours: down},
+	}
+	for _, row := range rows {
 		b.row(row.name, fmt.Sprintf("%.0f/s", median(row.ours.rates)), ratio(row.ours.rates, stock.rates))
 		b.summary.add("proxy:mysql:, "+row.name, ratios(row.ours.rates, stock.rates))
 	}
@@ -88,7 +99,7 @@ func (b *bench) startPanelRelay(name string, panel *panelDatabase, a *agent, ado
 	if err := panel.writeFiles(); err != nil {
 		return nil, err
 	}
-	relay, err := b.startRelay(relayConfig{name: name, tablePrefix: "static:", proxymap: "proxymap", moreSettings: panel.settings()})
+	relay, err := b.startRelay(relayConfig{name: name, tablePrefix: noMailTables, proxymap: "proxymap", moreSettings: panel.settings()})
 	if err != nil {
 		return nil, err
 	}
@@ -98,7 +109,7 @@ func (b *bench) startPanelRelay(name string, panel *panelDatabase, a *agent, ado
 	return &contender{name: name, relay: relay}, err
 }
 
-// measureReaderShare prints for which share of the time the finished copies together keep a connection busy.
+// measureReaderShare prints the time that all syncs of the copies take, as a fraction of the elapsed time.
 func (b *bench) measureReaderShare(a *agent) error {
 	busy := func() (total time.Duration, err error) {
 		states, err := a.api.SourceStates(b.ctx)
@@ -145,7 +156,7 @@ func (b *bench) measureGrowthOfCopies(large *panelDatabase) error {
 
 type fillCost struct {
 	queries int
-	bytes   uint64
+	bytes   int64
 }
 
 // fillCopies fills the copies of a panel in this process, as an agent would.
@@ -180,9 +191,9 @@ func (b *bench) fillCopies(panel *panelDatabase) (fillCost, error) {
 	return fillCost{queries: queries - queriesBefore, bytes: bytes}, err
 }
 
-func liveHeap() uint64 {
+func liveHeap() int64 {
 	runtime.GC()
 	var stats runtime.MemStats
 	runtime.ReadMemStats(&stats)
-	return stats.HeapAlloc
+	return int64(stats.HeapAlloc)
 }

@@ -8,30 +8,47 @@ import (
 	"strings"
 )
 
-// panelSchema is the database of a mail hosting panel. Its arguments are the last numbers of a mailbox and of a domain, and the number of
-// domains. Every tenth domain has an alias domain, and the first mailboxes have an alias in example.com, to which the messages are sent.
-const panelSchema = `CREATE DATABASE mail CHARACTER SET utf8mb4; USE mail;
-CREATE TABLE zone (name VARCHAR(100) PRIMARY KEY, hop VARCHAR(100), is_on INT)
-	SELECT CONCAT('d', seq, '.example') name, 'discard:backend' hop, 1 is_on FROM seq_0_to_%[2]d;
-INSERT INTO zone VALUES ('example.com', 'discard:backend', 1);
-CREATE TABLE twin (name VARCHAR(100) PRIMARY KEY, base VARCHAR(100))
-	SELECT CONCAT('twin', seq, '.example') name, CONCAT('d', seq, '.example') base FROM seq_0_to_%[2]d_step_10;
-CREATE TABLE box (address VARCHAR(100) PRIMARY KEY, is_on INT)
-	SELECT CONCAT('box', seq, '@d', seq %% %[3]d, '.example') address, 1 is_on FROM seq_0_to_%[1]d;
-CREATE TABLE forward (address VARCHAR(100) PRIMARY KEY, target VARCHAR(100), is_on INT)
-	SELECT CONCAT(seq, 'user@example.com') address, CONCAT('box', seq, '@d', seq %% %[3]d, '.example') target, 1 is_on
-	FROM seq_0_to_%[1]d WHERE seq <= %[1]d / 10`
+// panelSchema is the database of a mail hosting panel. The SQL variables @mailboxes and @domains set its size, and MariaDB's built-in table
+// seq_0_to_99999 supplies the numbers. With 200 domains, it has rows like these:
+//
+//	domain         d10.example
+//	alias_domain   alias10.example -> d10.example              for every tenth domain
+//	mailbox        box210@d10.example
+//	alias          210user@example.com -> box210@d10.example   for a tenth of the mailboxes; smtp-source(1) sends to these
+const panelSchema = `CREATE DATABASE mail CHARACTER SET utf8mb4;
+USE mail;
+CREATE TABLE domain (name VARCHAR(100) PRIMARY KEY, transport VARCHAR(100) DEFAULT 'discard:backend', active INT DEFAULT 1);
+CREATE TABLE alias_domain (name VARCHAR(100) PRIMARY KEY, base VARCHAR(100));
+CREATE TABLE mailbox (address VARCHAR(100) PRIMARY KEY, active INT DEFAULT 1);
+CREATE TABLE alias (address VARCHAR(100) PRIMARY KEY, target VARCHAR(100), active INT DEFAULT 1);
 
-// panelQueries returns the queries of the panel, by table. No query for all entries can be derived from any of them.
+INSERT INTO domain (name) VALUES ('example.com');
+INSERT INTO domain (name)
+	SELECT CONCAT('d', seq, '.example')
+	FROM seq_0_to_99999 WHERE seq < @domains;
+INSERT INTO alias_domain (name, base)
+	SELECT CONCAT('alias', seq, '.example'), CONCAT('d', seq, '.example')
+	FROM seq_0_to_99999 WHERE seq < @domains AND seq % 10 = 0;
+INSERT INTO mailbox (address)
+	SELECT CONCAT('box', seq, '@d', seq % @domains, '.example')
+	FROM seq_0_to_99999 WHERE seq < @mailboxes;
+INSERT INTO alias (address, target)
+	SELECT CONCAT(seq, 'user@example.com'), CONCAT('box', seq, '@d', seq % @domains, '.example')
+	FROM seq_0_to_99999 WHERE seq < @mailboxes / 10`
+
+// panelQueries returns Postfix's queries, by the name of their file. Each has a UNION, LIMIT, OR or %d. That keeps "postraft adopt" from
+// importing the table, so Postfix continues to query the server, and the table gets a fallback copy.
 func panelQueries() map[string]string {
 	return map[string]string{
-		"domains":       "SELECT 1 FROM zone WHERE name = '%s' AND is_on = 1 UNION SELECT 1 FROM twin WHERE name = '%s'",
-		"routes":        "SELECT hop FROM zone WHERE name = '%s' LIMIT 1",
-		"boxes":         "SELECT 1 FROM box WHERE address = '%s' AND (is_on = 1 OR is_on = 2)",
-		"twin-boxes":    "SELECT 1 FROM box, twin WHERE name = '%d' AND address = CONCAT('%u', '@', base) AND is_on = 1",
-		"forwards":      "SELECT target FROM forward WHERE address = '%s' AND (is_on = 1 OR is_on = 2)",
-		"twin-forwards": "SELECT target FROM forward, twin WHERE name = '%d' AND address = CONCAT('%u', '@', base) AND is_on = 1",
-		"twin-catchall": "SELECT target FROM forward, twin WHERE name = '%d' AND address = CONCAT('@', base) AND is_on = 1",
+		"domains":    "SELECT 1 FROM domain WHERE name = '%s' AND active = 1 UNION SELECT 1 FROM alias_domain WHERE name = '%s'",
+		"transports": "SELECT transport FROM domain WHERE name = '%s' LIMIT 1",
+		"mailboxes":  "SELECT 1 FROM mailbox WHERE address = '%s' AND (active = 1 OR active = 2)",
+		"aliases":    "SELECT target FROM alias WHERE address = '%s' AND (active = 1 OR active = 2)",
+
+		// These find the addresses in alias domains.
+		"domain-mailboxes": "SELECT 1 FROM mailbox, alias_domain WHERE name = '%d' AND address = CONCAT('%u', '@', base) AND active = 1",
+		"domain-aliases":   "SELECT target FROM alias, alias_domain WHERE name = '%d' AND address = CONCAT('%u', '@', base) AND active = 1",
+		"domain-catchall":  "SELECT target FROM alias, alias_domain WHERE name = '%d' AND address = CONCAT('@', base) AND active = 1",
 	}
 }
 
@@ -50,7 +67,8 @@ func (b *bench) startPanel(name string, mailboxes int) (*panelDatabase, error) {
 		return nil, err
 	}
 	domains := mailboxes * panelDomains / panelMailboxes
-	_, err = querySQL(panel.socket, fmt.Sprintf(panelSchema, mailboxes-1, domains-1, domains))
+	size := fmt.Sprintf("SET @mailboxes = %d, @domains = %d;", mailboxes, domains)
+	_, err = querySQL(panel.socket, size+panelSchema)
 	return panel, err
 }
 
@@ -82,9 +100,9 @@ virtual_alias_domains =
 smtpd_sender_restrictions =
 virtual_transport = error
 virtual_mailbox_domains = %[1]sdomains.cf
-virtual_mailbox_maps = %[1]sboxes.cf %[1]stwin-boxes.cf
-virtual_alias_maps = %[1]sforwards.cf %[1]stwin-forwards.cf %[1]stwin-catchall.cf
-transport_maps = %[1]sroutes.cf
+virtual_mailbox_maps = %[1]smailboxes.cf %[1]sdomain-mailboxes.cf
+virtual_alias_maps = %[1]saliases.cf %[1]sdomain-aliases.cf %[1]sdomain-catchall.cf
+transport_maps = %[1]stransports.cf
 proxy_read_maps = $virtual_mailbox_domains $virtual_mailbox_maps $virtual_alias_maps $transport_maps
 `, "proxy:mysql:"+p.filePrefix)
 }

@@ -64,6 +64,9 @@ type relay struct {
 	delivered int    // messages so far
 }
 
+// noMailTables is the tablePrefix of a relay whose moreSettings replace all the mailTables.
+const noMailTables = "static:"
+
 // A relayConfig has what relays differ in.
 type relayConfig struct {
 	name         string

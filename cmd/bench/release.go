@@ -37,14 +37,29 @@ func release(b *bench) error {
 		return nil
 	}
 	b.messages = panelMessages(b.messages)
-	sites, err := b.startHealthySites()
+	plain, err := b.startHealthySite("plain")
 	if err != nil {
 		return err
 	}
-	plain, last, current := sites[0], sites[1], sites[2]
+	last, err := b.startMigratedSite("last", b.releaseBin)
+	if err != nil {
+		return err
+	}
+	current, err := b.startMigratedSite("current", b.bin)
+	if err != nil {
+		return err
+	}
+	if err := b.compareCosts(plain, last, current); err != nil {
+		return err
+	}
+	return b.compareVerdicts(plain.contender, last.contender, current.contender)
+}
 
+// compareCosts prints what the sites consume while they are idle, and while they receive mail.
+func (b *bench) compareCosts(plain, last, current *healthySite) error {
+	sites := []*healthySite{plain, last, current}
 	idleTime := idleFactor * b.time
-	err = b.printSiteUsage("idle, each second", sites, idleTime.Seconds(), func() error {
+	err := b.printSiteUsage("idle, each second", sites, idleTime.Seconds(), func() error {
 		b.sleep(idleTime)
 		return nil
 	})
@@ -64,45 +79,28 @@ func release(b *bench) error {
 	}
 	b.summary.add("plain Postfix", ratios(current.rates, plain.rates))
 	b.summary.add("the last release", ratios(current.rates, last.rates))
-	return b.compareVerdicts(plain.contender, last.contender, current.contender)
-}
-
-// startHealthySites returns the sites of plain Postfix, the last release and this version, in that order.
-func (b *bench) startHealthySites() ([]*healthySite, error) {
-	plain, err := b.startHealthySite("plain")
-	if err != nil {
-		return nil, err
-	}
-	last, err := b.startMigratedSite("last", b.releaseBin)
-	if err != nil {
-		return nil, err
-	}
-	current, err := b.startMigratedSite("current", b.bin)
-	if err != nil {
-		return nil, err
-	}
-	return []*healthySite{plain, last, current}, nil
+	return nil
 }
 
 // startMigratedSite starts a site, and migrates it with the programs in the directory bin.
 func (b *bench) startMigratedSite(name, bin string) (*healthySite, error) {
-	own, err := b.withPrograms(name, bin)
+	ofVersion, err := b.withPrograms(name, bin)
 	if err != nil {
 		return nil, err
 	}
-	site, err := own.startHealthySite(name)
+	site, err := ofVersion.startHealthySite(name)
 	if err != nil {
 		return nil, err
 	}
-	site.agents, err = own.startAgents(1)
+	site.agents, err = ofVersion.startAgents(1)
 	if err != nil {
 		return nil, err
 	}
 	return site, site.agents[0].postraft("adopt", "--apply", "--yes", "--config-dir", site.relay.dir)
 }
 
-// startHealthySite starts a relay that has every kind of table: the panel's queries, which get fallback copies, a simple query, which
-// becomes a source, an indexed file, and header checks, which get a mirror.
+// startHealthySite starts a relay that has each kind of table that a migration treats differently: complex SQL queries, a simple one,
+// an indexed file, and header checks.
 func (b *bench) startHealthySite(name string) (*healthySite, error) {
 	panel, err := b.startPanel(name, panelMailboxes)
 	if err != nil {
@@ -133,7 +131,7 @@ header_checks = pcre:%[1]s/headers
 recipient_delimiter = +
 proxy_read_maps = $virtual_mailbox_domains $virtual_mailbox_maps $virtual_alias_maps $transport_maps $relocated_maps
 `, b.dir))
-	relay, err := b.startRelay(relayConfig{name: name, tablePrefix: "static:", proxymap: "proxymap", moreSettings: settings})
+	relay, err := b.startRelay(relayConfig{name: name, tablePrefix: noMailTables, proxymap: "proxymap", moreSettings: settings})
 	if err != nil {
 		return nil, err
 	}

@@ -18,8 +18,8 @@ import (
 const verdictRows = `USE mail;
 CREATE TABLE moved (name VARCHAR(100) PRIMARY KEY, value VARCHAR(100));
 INSERT INTO moved VALUES ('left@d0.example', 'elsewhere@example.org');
-INSERT INTO box VALUES ('disabled@d0.example', 0);
-INSERT INTO forward VALUES ('@d10.example', 'box1@d1.example', 1), ('broken@d0.example', 'nobody@unrouted.example', 1)`
+INSERT INTO mailbox VALUES ('disabled@d0.example', 0);
+INSERT INTO alias VALUES ('@d10.example', 'box1@d1.example', 1), ('broken@d0.example', 'nobody@unrouted.example', 1)`
 
 // forbiddenSubject is rejected by the header checks.
 const forbiddenSubject = "prize"
@@ -35,7 +35,7 @@ func sampleMessages() []sampleMessage {
 		{sender: "sender@example.org", recipient: "box0@d0.example", subject: forbiddenSubject},
 	}
 	for _, user := range []string{"box0", "Box0+tag", "1user", "unknown", "disabled", "left", "broken"} {
-		for _, domain := range []string{"d0.example", "twin0.example", "d10.example", "twin10.example", "example.com", "foreign.example"} {
+		for _, domain := range []string{"d0.example", "alias0.example", "d10.example", "alias10.example", "example.com", "foreign.example"} {
 			messages = append(messages, sampleMessage{sender: "sender@example.org", recipient: user + "@" + domain})
 		}
 	}

@@ -98,7 +98,7 @@ func (b *Breaker) endTrial(succeeded, hasTimedOut bool) {
 	switch {
 	case succeeded:
 		b.openedAt.Store(nil)
-		b.lastTrial = time.Time{} // The next failure may concern only one key, and must then end at once.
+		b.lastTrial = time.Time{} // The next failure may concern only one key, so its first trial must not be delayed.
 		b.trialLimit = 0
 	case hasTimedOut:
 		b.trialLimit = min(2*b.trialLimit, maxTrialLimit)
