@@ -19,7 +19,7 @@ func (c *conn) forward(t *table, raw []byte) bool {
 	if copied, hasCopy := c.copyOf(t); hasCopy {
 		return c.forwardOrUseCopy(copied, raw)
 	}
-	out, err := c.askStock(c.forwarding, raw)
+	out, err := c.askStockAroundHangs(c.forwarding, nil, raw)
 	if c.isInterrupted(err) {
 		return false
 	}

@@ -60,7 +60,7 @@ func serveWithStock(t *testing.T, config proxy.Config, reply replyFunc) *harness
 		serving.Wait() // This hangs if the server has leaked a connection.
 	})
 	return serve(t, config, func(svc *proxy.Service) {
-		svc.Approve(proxy.ParseApproval("proxy:mysql:aliases proxy:mysql:boxes"))
+		svc.Approve(proxy.ParseApproval("proxy:mysql:aliases proxy:mysql:boxes proxy:mysql:elsewhere"))
 		svc.Passthrough = stock
 	})
 }
@@ -211,4 +211,27 @@ func TestForward_ServerHangs(t *testing.T) {
 	c.warmUp("boxes")
 	c.send(lookupIn("boxes", "ann@a.test"))
 	c.want(fromCopy)
+}
+
+// TestForward_BehindHungQuery ensures that a lookup in an unrelated table does not wait for a hung server, although its connection leads
+// to a stock process that does.
+func TestForward_BehindHungQuery(t *testing.T) {
+	t.Parallel()
+	var attempts atomic.Int32
+	h := serveWithStock(t, proxy.Config{Fallbacks: &auditedCopies{}}, func(conn net.Conn, key string) {
+		switch {
+		case key == "control@a.test":
+			writeList(conn, retry)
+		case key == "root" && attempts.Add(1) > 1:
+			echo(conn, key)
+		}
+	})
+	bystander := h.dial()
+	bystander.warmUp("elsewhere")
+	bystander.send(lookupIn("elsewhere", "root"))
+	c := h.dial()
+	c.send(lookupIn("boxes", "ann@a.test"))
+
+	c.want(fromCopy)
+	bystander.want(found("root"))
 }

@@ -41,6 +41,16 @@ func loadOrCreate[T any](m *sync.Map, key string) *T {
 	return value.(*T)
 }
 
+// isAnyHungExcept reports whether a server other than the given one, which may be nil, is known to hang.
+func (h *healthRegistry) isAnyHungExcept(excepted *serverHealth) bool {
+	for _, value := range h.servers.Range {
+		if server := value.(*serverHealth); server != excepted && server.hang.IsOpen() {
+			return true
+		}
+	}
+	return false
+}
+
 // noteMiss records that the copy of a table has answered "not found".
 func (h *healthRegistry) noteMiss(t *tableHealth) {
 	now := time.Now()

@@ -47,14 +47,8 @@ func (r *request) encodeSimilarLookup(table, key string) []byte {
 
 // passes reports whether the server answers before ctx ends.
 func (h healthCheck) passes(ctx context.Context) bool {
-	stock := h.stock
-	if pool, isPool := stock.(*Stock); isPool {
-		// A process of the stock service has one thread. A pooled connection may lead to one that is waiting for a slow query.
-		unpooled := &Stock{Dial: pool.Dial, Announce: pool.Announce}
-		defer unpooled.Close()
-		stock = unpooled
-	}
-	reply, err := stock.Forward(ctx, nil, h.request)
+	// A pooled connection may lead to a process that is waiting for a slow query.
+	reply, err := forwardOnNewConn(ctx, h.stock, nil, h.request)
 	return err == nil && parseStockReply(reply).isAnswer()
 }
 

@@ -17,16 +17,10 @@ import (
 	"time"
 )
 
+// A server has patientCheckTimeout to pass a check, or quickCheckTimeout if the syncs of the copy are failing too.
 const (
-	// slowLookup is the time after which a lookup counts as slow, and its server is checked.
-	slowLookup = time.Second
-
-	// A server has patientCheckTimeout to pass a check, or quickCheckTimeout if the syncs of the copy are failing too.
 	patientCheckTimeout = 8 * time.Second
 	quickCheckTimeout   = time.Second
-
-	// hangPollInterval is how often a slow lookup looks at what the checks of other lookups have found.
-	hangPollInterval = 100 * time.Millisecond
 )
 
 // isFailing reports whether one of the two breakers is open.
@@ -64,42 +58,25 @@ func (c *conn) recheckServer(t copiedTable) (shouldForward bool) {
 	return true
 }
 
-// askStockUnlessHung is askStock, but fails if the server is found to hang. After slowLookup, a second goroutine watches the server. That
-// only reads c, and has ended when this function returns.
+// askStockUnlessHung forwards the current request, but fails if the table's server is found to hang.
 func (c *conn) askStockUnlessHung(t copiedTable, raw []byte) ([]byte, error) {
-	ctx, cancel := context.WithCancel(c.forwarding)
-	defer cancel()
-	watcherDoneCh := make(chan struct{})
-	watcher := time.AfterFunc(slowLookup, func() {
-		defer close(watcherDoneCh)
-		if hangs := c.awaitHang(ctx, t); hangs {
-			cancel()
-		}
+	ctx, stop := cancelSlowLookupIf(c.forwarding, func(ctx context.Context) bool {
+		return c.checkForHang(ctx, t)
 	})
-
-	out, err := c.askStock(ctx, raw)
-	if hasStarted := !watcher.Stop(); hasStarted {
-		cancel()
-		<-watcherDoneCh
-	}
-	return out, err
+	defer stop()
+	return c.askStockAroundHangs(ctx, t.server, raw)
 }
 
-// awaitHang returns true when the server is found to hang. It returns false when ctx ends, or at once if the copy could not answer anyway.
-func (c *conn) awaitHang(ctx context.Context, t copiedTable) (hangs bool) {
+// checkForHang reports whether the copy should answer a slow lookup. It runs beside the connection's goroutine, and so only reads c.
+func (c *conn) checkForHang(ctx context.Context, t copiedTable) (hangs bool) {
 	check, isCopyUsable := c.newHealthCheck(t)
 	if !isCopyUsable {
 		return false
 	}
-	for !t.server.hang.IsOpen() {
+	if !t.server.hang.IsOpen() {
 		t.server.checkIfDue(ctx, check, c.checkTimeout(t))
-		select {
-		case <-time.After(hangPollInterval):
-		case <-ctx.Done():
-			return false
-		}
 	}
-	return true
+	return t.server.hang.IsOpen()
 }
 
 // checkTimeout returns the time that the server of a table has to pass a health check.
