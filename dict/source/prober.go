@@ -82,9 +82,10 @@ func (p *Prober) Read(ctx context.Context, from Source, stored iter.Seq2[[]byte,
 	p.roundMu.Lock()
 	defer p.roundMu.Unlock()
 	start := time.Now()
-	round := probing.Round{Query: query, Stored: stored, Reported: p.takeReported()}
+	round := probing.Round{Query: query, Stored: stored}
 	err = f.withProbedServer(ctx, query, find, func(server probing.Server) error {
 		round.Server = server
+		round.Reported = p.takeReported() // They keep waiting while no host accepts a connection.
 		return p.prober.Run(round)
 	})
 	if ctx.Err() != nil {

@@ -51,6 +51,9 @@ func (k Key) LocalPart() string {
 // localForms returns the local part and the templates that cover it, from the most specific to the most general.
 func (k Key) localForms() []string {
 	switch {
+	case k.Delimiter != "" && k.User == "":
+		// Without its extension, +4930@example.com is the catch-all, and not some user.
+		return slices.Compact([]string{k.LocalPart(), k.Delimiter + AnyExtension})
 	case k.Delimiter != "":
 		extension := k.Delimiter + AnyExtension
 		return slices.Compact([]string{k.LocalPart(), k.User + extension, AnyUser + extension})
@@ -96,11 +99,14 @@ func (k Key) Fill(text string) string {
 	return strings.NewReplacer(AnyUser, k.User, AnyExtension, k.Extension, AnyDomain, k.Domain).Replace(text)
 }
 
-// isRegular reports whether a server must treat the key like any other with the same templates. A collation may equate an accented letter
-// with a plain one, or ignore white space. A query may split a key with several separators in another place than Split does.
+// isRegular reports whether a server must treat the key like any other with the same templates. A collation may ignore case, white space or
+// symbols. A query may split a key with several separators in another place than Split does.
 func (k Key) isRegular(header Header) bool {
 	isIrregular := func(r rune) bool {
-		return r <= ' ' || r > '~' || 'A' <= r && r <= 'Z' || strings.ContainsRune(`"\@`, r) || strings.ContainsRune(header.Wildcards, r)
+		if isOutsideASCII(r) {
+			return !hasKnownSpelling(r)
+		}
+		return r <= ' ' || r > '~' || 'A' <= r && r <= 'Z' || r == '\\' || r == '@' || strings.ContainsRune(header.Wildcards, r)
 	}
 	if strings.ContainsFunc(k.LocalPart(), isIrregular) || strings.ContainsFunc(k.Domain, isIrregular) {
 		return false
@@ -109,5 +115,5 @@ func (k Key) isRegular(header Header) bool {
 		return true
 	}
 	otherDelimiters := strings.ReplaceAll(header.Delimiters, k.Delimiter, "")
-	return k.User != "" && k.Extension != "" && !strings.ContainsAny(k.Extension, otherDelimiters)
+	return !strings.ContainsAny(k.Extension, otherDelimiters)
 }

@@ -27,14 +27,14 @@ func (c Copy) Probe(text string) Answer {
 func (c Copy) mostSpecific(key Key) Answer {
 	var forAnyDomain string
 	for _, local := range key.localForms() {
-		forDomain := c.Get(local + key.At + key.Domain)
+		forDomain := c.getOrSimilar(local + key.At + key.Domain)
 		switch {
 		case forDomain != "" && forAnyDomain != "":
 			return Answer{}
 		case forDomain != "":
 			return Decode(forDomain)
 		case forAnyDomain == "" && key.Domain != "":
-			forAnyDomain = c.Get(local + key.At + AnyDomain)
+			forAnyDomain = c.getOrSimilar(local + key.At + AnyDomain)
 		}
 	}
 	return Decode(forAnyDomain)

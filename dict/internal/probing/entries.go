@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"postraft/dict"
 	"postraft/dict/internal/copytable"
 )
 
@@ -91,14 +92,23 @@ func (p *Prober) compress(probes iter.Seq[*probe]) map[string]string {
 	partial := p.asComplete(entries)
 	for _, rank := range slices.Backward(slices.Sorted(maps.Keys(byGenerality))) {
 		for _, pr := range byGenerality[rank] {
-			implied := partial.Probe(pr.key)
-			mayBePassword := p.query.HasSecretValues && implied.Status == copytable.Unknown && rank == 0
-			if implied != pr.answer && !mayBePassword {
-				entries[pr.key] = pr.answer.Encode()
+			if p.needsEntry(pr, partial) {
+				copytable.Store(entries, pr.key, pr.answer)
 			}
 		}
 	}
 	return entries
+}
+
+// needsEntry reports whether a probe must be added to a copy that has all more general ones.
+func (p *Prober) needsEntry(pr *probe, general copytable.Copy) bool {
+	if !dict.IsASCII([]byte(pr.key)) {
+		// A similar key may be stored later, and would take away an implied answer. But a name that is not a key may be a password.
+		return !p.query.HasSecretValues || pr.answer.Status == copytable.Unknown
+	}
+	implied := general.Probe(pr.key)
+	mayBePassword := p.query.HasSecretValues && implied.Status == copytable.Unknown && !copytable.HasMarker(pr.key)
+	return implied != pr.answer && !mayBePassword
 }
 
 // asComplete returns a copy whose templates apply.

@@ -91,13 +91,13 @@ func (p *Prober) Run(round Round) error {
 	if round.Query.Definition != p.query.Definition {
 		*p = Prober{query: round.Query, seed: maphash.MakeSeed(), probes: map[string]*probe{}}
 	}
+	p.takeReports(round.Reported) // This comes first, so that the keys outlast a failure.
 	start := time.Now()
 	if err := p.readRows(round); err != nil {
 		return err
 	}
 	budget := max(time.Since(start), minBudget)
 
-	p.takeReports(round.Reported)
 	p.ensureQueue()
 	switch {
 	case !p.isFinished:

@@ -218,3 +218,39 @@ func TestProber_FailingQuery(t *testing.T) {
 		r.want("first.user7@alias0.example", copytable.Found)
 	})
 }
+
+// TestProber_OutsideASCII ensures that a key outside ASCII has an answer, unless a collation may equate it with a name that has another.
+func TestProber_OutsideASCII(t *testing.T) {
+	testkit.InBubble(t, func(t *testing.T) {
+		s := newSite(1)
+		for _, local := range []string{"rene", "mueller", "søren", "zoe\u0308", "пётр", "さくら"} {
+			s.isEnabled[local+"@d0.example"] = true
+		}
+		r := fill(t, s)
+		for _, domain := range []string{"@d0.example", "@alias0.example"} {
+			r.want("søren"+domain, copytable.Found)
+			for _, local := range []string{"jörg", "jörg+tag", "иван", "用户"} {
+				r.want(local+domain, copytable.NotFound)
+			}
+			for _, local := range []string{"rené", "müller", "sören", "zoë", "петр", "サクラ", "re\u200bne", "JÖRG", "\xff"} {
+				r.want(local+domain, copytable.Unknown)
+			}
+		}
+		r.want("rené@bücher.example", copytable.NotFound)
+	})
+}
+
+// TestProber_ReportBeforeFailure ensures that a reported key is still tested if the round that has received it fails.
+func TestProber_ReportBeforeFailure(t *testing.T) {
+	testkit.InBubble(t, func(t *testing.T) {
+		r := fill(t, newSite(1))
+		r.site.hidden["d0.example"] = "new"
+		r.site.err = errors.New("down")
+		if err := r.tryRound("d0.example"); err == nil {
+			t.Error("the round has succeeded")
+		}
+		r.site.err = nil
+		r.round()
+		r.want("d0.example", copytable.Found)
+	})
+}

@@ -33,8 +33,11 @@ func planProbes(query Query, rows rowSet) (probes map[string]bool, pairs *pairin
 	set := probeSet{query: query, keys: map[string]bool{}}
 	set.addLocalPart(copytable.AnyUser)
 	set.addDomain(copytable.AnyDomain)
-	set.keys["*"] = true  // the wildcard of transport(5)
-	set.keys["<>"] = true // the null sender
+	set.keys["*"] = true    // the wildcard of transport(5)
+	set.keys["<>"] = true   // the null sender
+	set.keys[`"<>"`] = true // the same in the tables that depend on the sender
+	set.addExtensions("", "")
+	set.addExtensions("", "@")
 
 	for _, domain := range query.Domains {
 		set.addDomain(domain)
@@ -96,16 +99,19 @@ func (s probeSet) addDomain(domain string) {
 	if domain != copytable.AnyDomain {
 		s.keys[domain] = true
 	}
-	s.keys["@"+domain] = true
+	s.addWithExtensions("", "@"+domain)
 	s.addWithExtensions(copytable.AnyUser, "@"+domain)
 }
 
 // addWithExtensions adds the key local+suffix, and a template for each delimiter that the query knows.
 func (s probeSet) addWithExtensions(local, suffix string) {
 	s.keys[local+suffix] = true
-	if strings.ContainsAny(local, s.query.Delimiters) {
-		return
+	if !strings.ContainsAny(local, s.query.Delimiters) {
+		s.addExtensions(local, suffix)
 	}
+}
+
+func (s probeSet) addExtensions(local, suffix string) {
 	for _, delimiter := range s.query.Delimiters {
 		s.keys[local+string(delimiter)+copytable.AnyExtension+suffix] = true
 	}

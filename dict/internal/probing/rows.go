@@ -8,10 +8,6 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"golang.org/x/text/runes"
-	"golang.org/x/text/transform"
-	"golang.org/x/text/unicode/norm"
-
 	"postraft/dict"
 	"postraft/dict/internal/copytable"
 )
@@ -57,7 +53,7 @@ func (s rowSet) add(cells []Cell, previous rowSet, seed maphash.Seed) {
 
 	parsed := &row{}
 	for _, cell := range cells {
-		if cell.HasNames {
+		if cell.HasNames || hasInternationalAddress(cell.Value) {
 			for _, name := range namesIn(string(cell.Value)) {
 				parsed.names = append(parsed.names, field{column: cell.Column, text: name})
 			}
@@ -67,6 +63,12 @@ func (s rowSet) add(cells []Cell, previous rowSet, seed maphash.Seed) {
 		}
 	}
 	s[sum] = parsed
+}
+
+// hasInternationalAddress reports whether a value may contain an address outside ASCII. Such a value is asked for even if it is only a
+// result. Otherwise the target of the alias joerg@example.com, jörg@example.com, would have no answer, because the two are similar.
+func hasInternationalAddress(value []byte) bool {
+	return !dict.IsASCII(value) && slices.Contains(value, '@')
 }
 
 // differences returns the rows that only one of two sets has.
@@ -118,20 +120,7 @@ func isAskable(key string) bool {
 
 // withoutAccents returns the ASCII spellings that common collations equate with a name.
 func withoutAccents(name string) []string {
-	if dict.IsASCII([]byte(name)) {
-		return nil
-	}
-	removeMarks := transform.Chain(norm.NFKD, runes.Remove(runes.In(unicode.Mn)), runes.Remove(runes.In(unicode.Cf)))
-	ligatures := strings.NewReplacer("æ", "ae", "œ", "oe", "ø", "o", "đ", "d", "ð", "d", "ł", "l", "ı", "i")
-	umlauts := strings.NewReplacer("ä", "ae", "ö", "oe", "ü", "ue")
-	var spellings []string
-	for _, spelling := range []string{name, umlauts.Replace(name)} {
-		plain, _, err := transform.String(removeMarks, ligatures.Replace(spelling))
-		if err == nil {
-			spellings = append(spellings, plain)
-		}
-	}
-	return spellings
+	return slices.DeleteFunc(copytable.Spellings(name), func(spelling string) bool { return !dict.IsASCII([]byte(spelling)) })
 }
 
 // domainName matches a name that looks more like a domain than like first.last.
