@@ -21,6 +21,9 @@ var (
 	errDistrusted = fmt.Errorf("its fallback copy has differed from the server's answers on this relay: %w", dict.ErrRetry)
 )
 
+// NoAnswer is the value that the raft table of a copy has for a key whose answer is unknown.
+const NoAnswer = copytable.UnknownValue
+
 // A Copy describes the fallback copy of one Postfix table on one relay. It is plain data, so that the front end can use a stored one
 // while the agent is down. The JSON names must therefore not change.
 type Copy struct {

@@ -26,6 +26,9 @@ func (a *agent) newFallbackKeeper() *fallbacks.Keeper {
 		Report: func(ctx context.Context, table string, keys []string) (uint64, error) {
 			return a.coordinator.ReportToReader(ctx, table, keys)
 		},
+		Withhold: func(ctx context.Context, table string, keys []string) error {
+			return a.coordinator.WithholdAnswers(ctx, table, keys)
+		},
 		IsReaderFailing: func(table string) bool { return a.coordinator.IsReaderFailing(table) },
 		UseOf:           func(c fallback.Copy) proxy.CopyUse { return a.proxy.UseOf(c) },
 	})

@@ -6,6 +6,8 @@ import (
 	"iter"
 	"time"
 
+	"postraft/dict"
+	"postraft/dict/fallback"
 	"postraft/dict/source"
 	"postraft/fsm"
 	"postraft/ops/api"
@@ -133,6 +135,28 @@ func (c *Coordinator) ReportToReader(ctx context.Context, table string, keys []s
 		return 0, err
 	}
 	return answered.Syncs, nil
+}
+
+// WithholdAnswers makes a copy give no answer for some keys on all relays, until its next sync. It needs neither the server nor the reader.
+func (c *Coordinator) WithholdAnswers(ctx context.Context, table string, keys []string) error {
+	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	defer cancel()
+	entries, err := dict.LoadRows(func(store func(key, value []byte) error) error {
+		for _, key := range keys {
+			if err := store([]byte(key), []byte(fallback.NoAnswer)); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	// The change counts as a sync, so that a sync which has read the server earlier cannot undo it.
+	request := service.NewImportRequest(table, tables.ImportOptions{Merge: true, Force: true, UTF8: true, Way: fsm.WayServer})
+	request.OverrideSource = true
+	_, err = c.syncer.submit(ctx, c.service, request, entries.All())
+	return err
 }
 
 // takeReport answers a question with a fallbackReport.

@@ -41,7 +41,7 @@ type Answer struct {
 const (
 	foundPrefix   = "OK "
 	notFoundValue = "NOKEY"
-	unknownValue  = "RETRY"
+	UnknownValue  = "RETRY"
 )
 
 // Encode returns the value that a table stores for an answer.
@@ -52,7 +52,7 @@ func (a Answer) Encode() string {
 	case NotFound:
 		return notFoundValue
 	default:
-		return unknownValue
+		return UnknownValue
 	}
 }
 

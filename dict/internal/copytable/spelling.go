@@ -93,7 +93,7 @@ func hasKnownSpelling(r rune) bool {
 func Store(entries map[string]string, probe string, answer Answer) {
 	entries[probe] = answer.Encode()
 	for _, spelling := range Spellings(probe) {
-		entries[similarPrefix+spelling] = unknownValue
+		entries[similarPrefix+spelling] = UnknownValue
 	}
 }
 
@@ -104,7 +104,7 @@ func (c Copy) getOrSimilar(key string) string {
 	}
 	for _, spelling := range Spellings(key) {
 		if c.Get(spelling) != "" || c.Get(similarPrefix+spelling) != "" {
-			return unknownValue
+			return UnknownValue
 		}
 	}
 	return ""

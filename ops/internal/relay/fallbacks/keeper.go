@@ -32,6 +32,9 @@ type Config struct {
 	// Report passes keys to the reader of a copy, and returns the number of syncs that the reader has made.
 	Report func(ctx context.Context, raftTable string, keys []string) (syncs uint64, err error)
 
+	// Withhold makes a copy give no answer for some keys on all relays, until its next sync.
+	Withhold func(ctx context.Context, raftTable string, keys []string) error
+
 	// IsReaderFailing reports whether the reader of a copy cannot read its server. It must not block.
 	IsReaderFailing func(raftTable string) bool
 
@@ -125,9 +128,9 @@ func (k *Keeper) IsDisputed(c fallback.Copy, key []byte, answer fallback.Answer)
 // incomplete copy learns it.
 func (k *Keeper) Compare(c fallback.Copy, key []byte, live fallback.Answer) {
 	d := k.current.Load().disputes[c.Table]
-	copied, ok := k.verdictOf(c, key)
+	copied, _ := k.verdictOf(c, key) // While the tables are unavailable, the copy knows no key.
 	switch {
-	case d == nil || !ok:
+	case d == nil:
 	case copied.isKnown && copied.answer.Agrees(live), !copied.isKnown && !live.Found:
 		d.agree(key)
 	default:
@@ -146,16 +149,35 @@ func (k *Keeper) verdictOf(c fallback.Copy, key []byte) (v verdict, ok bool) {
 	return verdict{isKnown: err == nil, answer: answer}, true
 }
 
-// review ends the disputes that a copy has settled, and reports the new ones to its reader.
+// review ends the disputes that a copy has settled, and passes the others on.
 func (k *Keeper) review(ctx context.Context, c fallback.Copy) {
 	d := k.current.Load().disputes[c.Table]
 	if d == nil {
 		return
 	}
-	d.prune(func(key string, disputed verdict) bool {
-		now, ok := k.verdictOf(c, []byte(key))
-		return ok && now != disputed
-	})
+	d.prune(func(key string) (verdict, bool) { return k.verdictOf(c, []byte(key)) })
+	k.report(ctx, c, d)
+	k.withhold(ctx, c, d)
+}
+
+// withhold stores the open disputes in the copy, if its server fails. The answers of a distrusted copy may be right for other relays.
+func (k *Keeper) withhold(ctx context.Context, c fallback.Copy, d *disputes) {
+	if !k.isFailing(c) {
+		d.resetWithheld()
+		return
+	}
+	keys := d.toWithhold()
+	if len(keys) == 0 || c.IsDistrusted {
+		return
+	}
+	// After an error, the disputes remain, and the next review tries again.
+	if err := k.config.Withhold(ctx, c.Table, keys); err == nil {
+		d.addWithheld(len(keys))
+	}
+}
+
+// report passes the new disputes to the reader.
+func (k *Keeper) report(ctx context.Context, c fallback.Copy, d *disputes) {
 	keys, isWaiting := d.unreported()
 	if !isWaiting {
 		return

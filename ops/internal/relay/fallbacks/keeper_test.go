@@ -2,8 +2,11 @@ package fallbacks_test
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"iter"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -23,6 +26,9 @@ type cluster struct {
 	entries  map[string]string
 	reported []string
 	syncs    uint64
+
+	isReaderFailing atomic.Bool
+	lacksQuorum     atomic.Bool
 }
 
 func (c *cluster) Lookup(_ string, key []byte) (value []byte, found bool, err error) {
@@ -46,8 +52,20 @@ func (c *cluster) report(_ context.Context, _ string, keys []string) (uint64, er
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.reported = append(c.reported, keys...)
-	c.syncs++
+	if !c.isReaderFailing.Load() {
+		c.syncs++
+	}
 	return c.syncs, nil
+}
+
+func (c *cluster) withhold(_ context.Context, _ string, keys []string) error {
+	if c.lacksQuorum.Load() {
+		return errors.New("no leader")
+	}
+	for _, key := range keys {
+		c.set(key, fallback.NoAnswer)
+	}
+	return nil
 }
 
 // withKeeper runs a test on the simulated clock, with a copy that finds nothing.
@@ -64,7 +82,8 @@ func withKeeper(t *testing.T, test func(*fallbacks.Keeper, *cluster)) {
 			State:           func(string) (fallback.Tables, error) { return c, nil },
 			Rule:            func(string) *stale.Rule { return nil },
 			Report:          c.report,
-			IsReaderFailing: func(string) bool { return false },
+			Withhold:        c.withhold,
+			IsReaderFailing: func(string) bool { return c.isReaderFailing.Load() },
 			UseOf:           func(fallback.Copy) proxy.CopyUse { return proxy.CopyUse{} },
 		})
 		keeper.Refresh()
@@ -118,6 +137,71 @@ func TestKeeper_OtherDatabase(t *testing.T) {
 		time.Sleep(time.Hour)
 		if answer, err := keeper.Lookup(table, []byte("other@a.test")); err == nil || !keeper.States()[0].Distrusted {
 			t.Errorf("the copy answers %+v", answer)
+		}
+	})
+}
+
+// TestKeeper_FoundKeyIsNeverMissing ensures that a copy does not report a key as missing after the server has found it.
+func TestKeeper_FoundKeyIsNeverMissing(t *testing.T) {
+	const key = "new@a.test"
+	for name, events := range map[string]func(*fallbacks.Keeper, *cluster){
+		"among very many": func(keeper *fallbacks.Keeper, _ *cluster) {
+			for i := range 5000 {
+				findLive(keeper, fmt.Sprint(i, "@a.test"))
+			}
+			findLive(keeper, key)
+		},
+		"long without a reader": func(keeper *fallbacks.Keeper, c *cluster) {
+			c.lacksQuorum.Store(true)
+			c.isReaderFailing.Store(true)
+			findLive(keeper, key)
+			time.Sleep(20 * time.Minute)
+			findLive(keeper, "later@a.test")
+		},
+		"while the copy is being filled": func(keeper *fallbacks.Keeper, c *cluster) {
+			c.set("{incomplete}", "some reason")
+			findLive(keeper, key)
+			c.set("{incomplete}", "")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withKeeper(t, func(keeper *fallbacks.Keeper, c *cluster) {
+				events(keeper, c)
+				for range 2 {
+					if answer, err := keeper.Lookup(table, []byte(key)); err == nil {
+						t.Errorf("the copy answers %+v", answer)
+					}
+					time.Sleep(5 * time.Second)
+				}
+			})
+		})
+	}
+}
+
+// TestKeeper_OutageDuringDispute ensures that a dispute is stored in the copy itself if the reader cannot settle it.
+func TestKeeper_OutageDuringDispute(t *testing.T) {
+	withKeeper(t, func(keeper *fallbacks.Keeper, c *cluster) {
+		findLive(keeper, "new@a.test")
+		c.isReaderFailing.Store(true)
+		time.Sleep(1500 * time.Millisecond)
+		if answer, err := keeper.Copies()[table].Lookup(c, []byte("new@a.test")); err == nil {
+			t.Errorf("another relay gets %+v", answer)
+		}
+	})
+}
+
+// TestKeeper_OtherEncoding ensures that a lasting difference in text outside ASCII withholds only that answer.
+func TestKeeper_OtherEncoding(t *testing.T) {
+	withKeeper(t, func(keeper *fallbacks.Keeper, c *cluster) {
+		c.set("jörg@a.test", "OK 1")
+		c.set("ann@a.test", "OK jörg")
+		for range 2 {
+			keeper.Compare(keeper.Copies()[table], []byte("jörg@a.test"), fallback.Answer{})
+			findLive(keeper, "ann@a.test")
+			time.Sleep(time.Minute)
+		}
+		if _, err := keeper.Lookup(table, []byte("other@a.test")); err != nil {
+			t.Error(err)
 		}
 	})
 }

@@ -25,7 +25,10 @@ func (k *Keeper) Has(table string) bool {
 
 // IsSuspect reports whether the server of a table fails for the node that fills its copy, or for this relay's own lookups.
 func (k *Keeper) IsSuspect(table string) bool {
-	c := k.Copies()[table]
+	return k.isFailing(k.Copies()[table])
+}
+
+func (k *Keeper) isFailing(c fallback.Copy) bool {
 	return k.IsServerSuspect(c) || !k.config.UseOf(c).FailingSince.IsZero()
 }
 
