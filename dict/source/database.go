@@ -11,7 +11,9 @@ func (s Source) Database() string {
 	var f *file
 	switch {
 	case s.IsFallback():
-		f, _, _ = s.openFallback()
+		if text, path, err := s.fallbackText(); err == nil {
+			f, _ = parseFile(s.FallbackFor().Type, path, text)
+		}
 	case s.IsServer():
 		f, _ = s.open()
 	}

@@ -206,6 +206,7 @@ func (c *Coordinator) watchDefinition(ctx context.Context, own *ownSource) {
 			continue
 		}
 		digest, err := runAbandonable(ctx, &c.syncer.reads, own.table.Table, func() (*string, error) {
+			own.setDatabase(own.table.Source.Database())
 			digest, err := digestOf(own.table, key)
 			return &digest, err
 		})

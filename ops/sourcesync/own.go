@@ -88,6 +88,12 @@ func (o *ownSource) setDigest(digest string, err error) {
 	}
 }
 
+func (o *ownSource) setDatabase(description string) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.state.Database = description
+}
+
 // An attempt is the beginning of a sync.
 type attempt struct {
 	start  time.Time

@@ -32,6 +32,8 @@ type sourceReport struct {
 	Source string `json:"source"`
 	Every  string `json:"every"` // the longest interval
 
+	Database string `json:"database,omitempty"` // see source.Source.Database
+
 	// Digest identifies the definition. Unusable says why it cannot be read at the moment. Both are empty right after a start.
 	Digest   string     `json:"digest,omitempty"`
 	Unusable *api.Error `json:"unusable,omitempty"`

@@ -25,7 +25,7 @@ type sqlRelay struct {
 	smtp    string
 }
 
-func startSQLRelay(t *testing.T) *sqlRelay {
+func startSQLRelay(t *testing.T, agentArgs ...string) *sqlRelay {
 	r := &sqlRelay{t: t, postfix: kit.NewPostfix(t), server: startMariaDB(t), smtp: testkit.FreePort(t)}
 	r.server.exec(mailSchema()...)
 	for name, query := range map[string]string{
@@ -76,6 +76,7 @@ postlog unix-dgram n - n - 1 postlogd
 	r.agent = kit.NewCluster(t, kit.ClusterConfig{Size: 1, Program: kit.Program(t, "postraft")})[0]
 	kit.WriteSettled(t, r.agent.Path("postraft.cf"), "")
 	r.agent.Args = append(r.agent.Args, "--config", r.agent.Path("postraft.cf"), "--postfix-config", r.postfix.Config())
+	r.agent.Args = append(r.agent.Args, agentArgs...)
 	r.agent.Start()
 	r.agent.AwaitReady(1)
 	return r
@@ -155,6 +156,15 @@ func TestFallback_Site(t *testing.T) {
 		t.Errorf("route says:\n%s", trace)
 	}
 
+	r.agent.AwaitStatus("one warning describes the outage", func(status api.Status) error {
+		text := strings.Join(status.Warnings, "\n")
+		if !strings.Contains(text, "4 tables are not synchronized from the mysql database mail") ||
+			strings.Count(text, "fallback copies answer") != 1 || strings.Contains(text, "is stale since") {
+			return errors.New(text)
+		}
+		return nil
+	})
+
 	r.agent.End(syscall.SIGTERM)
 	testkit.Eventually(t, "the standby answers", func() error { return r.send("ann@example.com", "250") })
 	r.wantOutage()
@@ -176,4 +186,26 @@ func TestFallback_Site(t *testing.T) {
 		}
 		return nil
 	})
+}
+
+// TestFallback_NewDomain ensures that a domain which only a live lookup has found is deferred in an outage, even without the agent.
+func TestFallback_NewDomain(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	r := startSQLRelay(t, "--source-interval", "1h")
+	r.adopt("--name", "mysql:"+r.file("domains.cf")+"=domains")
+	r.server.exec("INSERT INTO zone (name, is_on) VALUES ('new.example', 1)", "INSERT INTO box VALUES ('ann@new.example', 'x', 1)")
+	kit.Must(t, r.send("ann@new.example", "250"))
+
+	r.server.kill()
+	kit.Must(t, r.send("bob@new.example", "451"))
+	testkit.Eventually(t, "the copy has an entry for the domain", func() error {
+		if out, code := r.agent.Command("", "get", "domains", "new.example"); code != 0 {
+			return errors.New(out)
+		}
+		return nil
+	})
+	r.agent.End(syscall.SIGTERM)
+	testkit.Eventually(t, "the standby answers", func() error { return r.send("ann@example.com", "250") })
+	kit.Must(t, r.send("cy@new.example", "451"))
 }

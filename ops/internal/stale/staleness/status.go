@@ -64,6 +64,11 @@ func (g *Guard) AddTo(status *api.Status) {
 	}
 }
 
+// EffectOf returns a clause such as "; unknown recipients are deferred" for some stale tables, or "" if no effect on mail is known.
+func (g *Guard) EffectOf(tables []string) string {
+	return g.outlook().effectOf(tables)
+}
+
 // reportLimit adds a limit to the status, as the table at the top of this file shows.
 func reportLimit(status *api.Status, limit forecast.Limit, staleTables []api.StaleTable) {
 	isInEffect := slices.ContainsFunc(staleTables, func(state api.StaleTable) bool { return slices.Contains(limit.DependsOn, state.Table) })
