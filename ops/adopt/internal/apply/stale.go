@@ -7,6 +7,7 @@ import (
 	"os"
 
 	"postraft/dict"
+	"postraft/dict/fallback"
 	"postraft/ops/client"
 	"postraft/ops/internal/relay/mta"
 	"postraft/ops/internal/stale/forecast"
@@ -59,7 +60,13 @@ func (r *Relay) forecast(ctx context.Context) (forecast.Forecast, error) {
 			input.PatternTables = append(input.PatternTables, table.Name)
 		}
 	}
-	made := forecast.Make(input.Setup, stalerule.Derive(input), tables)
+	copies := fallback.Copies{}
+	for _, state := range status.Fallbacks {
+		copies[state.Table] = fallback.Copy{Table: state.Copy}
+	}
+	derived := stalerule.Derive(input)
+	derived.AddCopies(input, copies)
+	made := forecast.Make(input.Setup, derived, tables)
 	return made, tables.err
 }
 

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"postraft/dict/fallback"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/postfix/lagfilter"
 	"postraft/ops/internal/relay/mta"
@@ -79,7 +80,10 @@ func forecastFor(t *testing.T, settings string) forecast.Forecast {
 		"valid":   {"ann@box.test": "OK"},
 		"guarded": {"ann@box.test": "OK", "box.test": "REJECT"},
 	}
-	return forecast.Make(setup, stalerule.Derive(stalerule.Instance{Setup: setup, ReadFile: os.ReadFile}), content)
+	instance := stalerule.Instance{Setup: setup, ReadFile: os.ReadFile}
+	plan := stalerule.Derive(instance)
+	plan.AddCopies(instance, fallback.Copies{"mysql:/copied.cf": {Table: "copy"}})
+	return forecast.Make(setup, plan, content)
 }
 
 // TestMake ensures that a forecast has no limit where the rule defers a new recipient on each way in, and otherwise one that says what
@@ -96,6 +100,11 @@ func TestMake(t *testing.T) {
 		limits    []string // a part of each, with "minor: " before it if it is one
 	}{
 		{deferring: "aliases"},
+		{settings: "virtual_alias_domains = proxy:mysql:/copied.cf", deferring: "aliases"},
+		{
+			settings: "mydestination = localhost; local_recipient_maps = proxy:raft:users; " + accessOf + "valid, reject_non_fqdn_recipient",
+			limits:   []string{"minor: from sendmail(1)"},
+		},
 		{settings: "virtual_transport = error; transport_maps = proxy:raft:routes", deferring: "routes"},
 		{
 			settings:  "transport_maps = proxy:raft:routes proxy:raft:closed",

@@ -1,6 +1,7 @@
 package forecast
 
 import (
+	"cmp"
 	"io/fs"
 	"slices"
 	"strings"
@@ -96,6 +97,10 @@ func (p probe) canAddRecipient(table string, current fate) bool {
 	value := p.valueIn(table)
 	if value == anyTransport {
 		return current == rejected
+	}
+	if value == "OK" {
+		// An access table could exempt user@localhost from reject_non_fqdn_recipient, but that does not make it a list of recipients.
+		return strings.Contains(p.domain.name, ".")
 	}
 	return value != ""
 }
@@ -274,10 +279,10 @@ func (t *assumedTables) existingValue(query route.Query, raftTable string) (valu
 	return "", false
 }
 
-// Lookup implements stale.Tables. It reads a raft table, and adds the invented domain to the table for which that was invented. A table
-// that does not exist yet counts as empty.
+// Lookup implements stale.Tables. It reads a raft table, and adds the invented domain to the table for which that was invented, or to
+// its fallback copy. A table that does not exist yet counts as empty.
 func (t *assumedTables) Lookup(table string, key []byte) (value []byte, found bool, err error) {
-	if list := t.domain.inventedFor; list != nil && list.RaftTable == table && string(key) == inventedDomain {
+	if list := t.domain.inventedFor; list != nil && cmp.Or(list.RaftTable, list.Copy) == table && string(key) == inventedDomain {
 		return []byte("OK"), true, nil
 	}
 	value, found, _ = t.tables.Lookup(table, key)

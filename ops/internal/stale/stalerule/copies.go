@@ -45,6 +45,11 @@ func (plan *Plan) AddCopies(instance Instance, copies fallback.Copies) {
 		}
 	}
 	plan.importAliasDomains(outagePlan)
+	for _, class := range plan.Classes {
+		for i, list := range class.Lists {
+			class.Lists[i].Copy = copies[dict.TrimProxy(list.Table)].Table
+		}
+	}
 
 	for _, gap := range outagePlan.Gaps {
 		gap.DependsOn = slices.DeleteFunc(slices.Clone(gap.DependsOn), func(table string) bool { return !isCopy[table] })

@@ -70,6 +70,7 @@ type DomainSource struct {
 	stale.DomainPattern
 	Table     string // as in main.cf; empty for a domain
 	IsUnknown bool   // the agent cannot list its domains
+	Copy      string // the raft table with the fallback copy of Table, if it has one
 }
 
 // A Gap is a search that still rejects unknown recipients while its tables are stale.
