@@ -17,6 +17,9 @@ import (
 type databaseOutage struct {
 	tables []string
 	faults []api.Warning // one for each table
+
+	// dependents has all tables of that database. Some may not have had a sync since it has failed.
+	dependents []string
 }
 
 // SummarizeOutages rewrites status.Warnings, which must already cover the stale tables and the fallback copies. effectOf returns a clause
@@ -27,10 +30,11 @@ func (c *Coordinator) SummarizeOutages(status *api.Status, effectOf func(tables 
 	summaries := []string{}
 	for _, database := range slices.Sorted(maps.Keys(outages)) {
 		outage := outages[database]
-		if len(outage.tables) == 1 {
-			continue // The fault may be in the query of that table.
+		if len(outage.tables) < 2 {
+			continue // A single fault may be in the query of its table.
 		}
 		all.tables = append(all.tables, outage.tables...)
+		all.dependents = append(all.dependents, outage.dependents...)
 		all.faults = append(all.faults, outage.faults...)
 		summaries = append(summaries, outage.describe(database, status.Fallbacks, effectOf(outage.tables)))
 	}
@@ -52,14 +56,18 @@ func (s *site) databaseOutages(warnings []api.Warning) map[string]databaseOutage
 	outages := map[string]databaseOutage{}
 	for _, table := range slices.Sorted(maps.Keys(s.sources)) {
 		reader, _ := s.sources[table].reader()
-		effect := syncFault(table, reader.Source, nil).Effect
-		i := slices.IndexFunc(warnings, func(warning api.Warning) bool { return warning.Text == effect })
-		if i < 0 || reader.Database == "" || reader.Failure == nil || reader.Failure.Kind != api.Retry {
+		if reader.Database == "" {
 			continue
 		}
 		outage := outages[reader.Database]
-		outage.tables = append(outage.tables, table)
-		outage.faults = append(outage.faults, warnings[i])
+		outage.dependents = append(outage.dependents, table)
+
+		effect := syncFault(table, reader.Source, nil).Effect
+		i := slices.IndexFunc(warnings, func(warning api.Warning) bool { return warning.Text == effect })
+		if i >= 0 && reader.Failure != nil && reader.Failure.Kind == api.Retry {
+			outage.tables = append(outage.tables, table)
+			outage.faults = append(outage.faults, warnings[i])
+		}
 		outages[reader.Database] = outage
 	}
 	return outages
@@ -70,7 +78,7 @@ func (o databaseOutage) describe(database string, copies []api.FallbackState, ef
 	summary := slices.MinFunc(o.faults, func(a, b api.Warning) int { return a.Since.Compare(b.Since) })
 	summary.Text = fmt.Sprintf("%d tables are not synchronized from %s", len(o.tables), database)
 	clauses := []string{summary.String(), "they are stale" + effect}
-	isAnswering := func(state api.FallbackState) bool { return isInUse(state) && slices.Contains(o.tables, state.Copy) }
+	isAnswering := func(state api.FallbackState) bool { return isInUse(state) && slices.Contains(o.dependents, state.Copy) }
 	if slices.ContainsFunc(copies, isAnswering) {
 		clauses = append(clauses, "fallback copies answer in place of the server")
 	}
@@ -84,7 +92,7 @@ func (o databaseOutage) explains(warning api.Warning, copies []api.FallbackState
 	case warning.Kind == api.WarnStaleTable:
 		return slices.Contains(o.tables, warning.Table)
 	case warning.Kind == api.WarnFallback && warning.Table == "": // It lists all copies that are in use.
-		hasOtherCause := func(state api.FallbackState) bool { return isInUse(state) && !slices.Contains(o.tables, state.Copy) }
+		hasOtherCause := func(state api.FallbackState) bool { return isInUse(state) && !slices.Contains(o.dependents, state.Copy) }
 		return !slices.ContainsFunc(copies, hasOtherCause)
 	default:
 		return slices.ContainsFunc(o.faults, func(fault api.Warning) bool { return fault.Text == warning.Text })

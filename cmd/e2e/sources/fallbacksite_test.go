@@ -209,3 +209,19 @@ func TestFallback_NewDomain(t *testing.T) {
 	testkit.Eventually(t, "the standby answers", func() error { return r.send("ann@example.com", "250") })
 	kit.Must(t, r.send("cy@new.example", "451"))
 }
+
+// TestFallback_Verification ensures that adopt says when address verification can reject an alias that a copy lacks.
+func TestFallback_Verification(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	r := startSQLRelay(t)
+	mainCF, err := os.ReadFile(r.file("main.cf"))
+	kit.Must(t, err)
+	kit.WriteSettled(t, r.file("main.cf"), string(mainCF)+`relay_recipient_maps =
+smtpd_recipient_restrictions = reject_unverified_recipient
+unverified_recipient_reject_code = 550
+`)
+	if out := r.adopt(); !strings.Contains(out, "set unverified_recipient_reject_code = 450") {
+		t.Errorf("adopt says:\n%s", out)
+	}
+}

@@ -57,7 +57,7 @@ func simplify(name string) string {
 	var simple []rune
 	for _, r := range baseLetters.Replace(norm.NFKD.String(name)) {
 		switch {
-		case unicode.In(r, unicode.Mn, unicode.Cf):
+		case unicode.In(r, unicode.Mark, unicode.Cf):
 		case isBasic(r):
 			simple = append(simple, r)
 		case len(simple) == 0 || simple[len(simple)-1] != otherLetters:
