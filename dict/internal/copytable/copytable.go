@@ -19,7 +19,7 @@ import (
 )
 
 // Version is a part of each Header.Definition, so that no release reads the entries of another format.
-const Version = "2"
+const Version = "1"
 
 // A Status is one of the three outcomes of a lookup.
 type Status int

@@ -18,7 +18,6 @@ func TestCopy_Lookup(t *testing.T) {
 		"ann+{extension}@a.test":      "NOKEY",
 		"root@{domain}":               "OK admin@{domain}",
 		"josé@a.test":                 "OK jose",
-		"{similar}jose@a.test":        "RETRY",
 	}
 	for key, want := range map[string]string{
 		"ann@a.test":    "OK {user}",

@@ -24,6 +24,9 @@ import (
 const (
 	similarPrefix = "{similar}"
 
+	// spellingsKey marks a copy that has those entries. In any other, no template answers for a key outside ASCII.
+	spellingsKey = "{spellings}"
+
 	// otherLetters stands for a run of letters about whose collation nothing is assumed, except that they differ from ASCII.
 	otherLetters = '\uFFFD'
 )
@@ -89,6 +92,11 @@ func hasKnownSpelling(r rune) bool {
 	return unicode.In(r, unicode.Arabic, unicode.Hebrew, unicode.Devanagari, unicode.Thai, unicode.Hangul, unicode.Hiragana, unicode.Katakana)
 }
 
+// NewEntries returns the entries of an empty complete copy, which the caller must fill only through Store.
+func NewEntries() map[string]string {
+	return map[string]string{spellingsKey: "yes"}
+}
+
 // Store adds the answer for a probe to the entries of a complete copy, and withholds the answers for similar keys.
 func Store(entries map[string]string, probe string, answer Answer) {
 	entries[probe] = answer.Encode()
@@ -103,7 +111,7 @@ func (c Copy) getOrSimilar(key string) string {
 		return stored
 	}
 	for _, spelling := range Spellings(key) {
-		if c.Get(spelling) != "" || c.Get(similarPrefix+spelling) != "" {
+		if c.Get(spellingsKey) == "" || c.Get(spelling) != "" || c.Get(similarPrefix+spelling) != "" {
 			return UnknownValue
 		}
 	}

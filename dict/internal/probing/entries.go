@@ -88,7 +88,7 @@ func (p *Prober) compress(probes iter.Seq[*probe]) map[string]string {
 		byGenerality[rank] = append(byGenerality[rank], pr)
 	}
 
-	entries := map[string]string{}
+	entries := copytable.NewEntries()
 	partial := p.asComplete(entries)
 	for _, rank := range slices.Backward(slices.Sorted(maps.Keys(byGenerality))) {
 		for _, pr := range byGenerality[rank] {
