@@ -92,7 +92,9 @@ func (o databaseOutage) explains(warning api.Warning, copies []api.FallbackState
 	case warning.Kind == api.WarnStaleTable:
 		return slices.Contains(o.tables, warning.Table)
 	case warning.Kind == api.WarnFallback && warning.Table == "": // It lists all copies that are in use.
-		hasOtherCause := func(state api.FallbackState) bool { return isInUse(state) && !slices.Contains(o.dependents, state.Copy) }
+		hasOtherCause := func(state api.FallbackState) bool {
+			return isInUse(state) && !slices.Contains(o.dependents, state.Copy)
+		}
 		return !slices.ContainsFunc(copies, hasOtherCause)
 	default:
 		return slices.ContainsFunc(o.faults, func(fault api.Warning) bool { return fault.Text == warning.Text })
