@@ -2,6 +2,7 @@ package cluster_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"strings"
@@ -12,6 +13,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/cluster/clustertest"
+	"postraft/dict"
 	"postraft/dict/testkit"
 )
 
@@ -98,6 +100,32 @@ func TestNode_TransferToSilent(t *testing.T) {
 		}
 		if events := leader.Status().Events; events[cluster.EventTransferStuck] > 0 || c.Leader() == silent {
 			t.Errorf("events %v, %s leads", events, c.Leader().Config.Name)
+		}
+	})
+}
+
+// TestNode_TransferToSlow ensures that a caller with a long timeout outlasts a successor that does not answer for a while, as on an
+// overloaded host, and that the default timeout of the command still gets an early and certain answer.
+func TestNode_TransferToSlow(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		var links network
+		c := clustertest.New(t, 3, links.Join)
+		leader := c.Leader()
+		slow := c.Followers()[0]
+		transferWithin := func(timeout time.Duration) error {
+			ctx, cancel := context.WithTimeout(t.Context(), timeout)
+			defer cancel()
+			return leader.TransferLeader(ctx, slow.Config.Name)
+		}
+		links.Part(slow)
+		time.AfterFunc(9*time.Second, links.Heal)
+
+		began := time.Now()
+		if err := transferWithin(10 * time.Second); !errors.Is(err, dict.ErrRetry) || time.Since(began) > 4*time.Second {
+			t.Errorf("with the default timeout: got %v after %v", err, time.Since(began))
+		}
+		if err := transferWithin(30 * time.Second); err != nil || c.Leader() != slow {
+			t.Errorf("with a long timeout: got %v, and %s leads", err, c.Leader().Config.Name)
 		}
 	})
 }

@@ -17,9 +17,22 @@ import (
 // only when the successor is known to be healthy and up to date.
 
 const (
-	transferCommandTimeout = 5 * time.Second // for Node.TransferLeader
-	transferTimeout        = 3 * time.Second // for all attempts of one leader
+	transferTimeout = 3 * time.Second // for all attempts of one leader
+
+	// These limit transferPatience.
+	minTransferPatience = 5 * time.Second
+	maxTransferPatience = 30 * time.Second
 )
+
+// transferPatience returns how long Node.TransferLeader tries. A long timeout lets a caller outlast an overloaded successor. Only half
+// of it is used, so that a successor which is down is reported well before the caller gives up.
+func transferPatience(ctx context.Context) time.Duration {
+	deadline, hasDeadline := ctx.Deadline()
+	if !hasDeadline {
+		return minTransferPatience
+	}
+	return min(max(time.Until(deadline)/2, minTransferPatience), maxTransferPatience)
+}
 
 // TransferLeader transfers the leadership to the voter with this name or id, or to any healthy voter if name is empty. The error
 // is ErrRefused if the named server is no voter or cannot write, and dict.ErrUnknownOutcome if the transfer may still happen.
@@ -32,7 +45,8 @@ func (n *Node) TransferLeader(ctx context.Context, name string) error {
 		}
 		target = id
 	}
-	ctx, cancel := context.WithTimeout(ctx, transferCommandTimeout)
+	patience := transferPatience(ctx)
+	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	if err := n.raft.waitForLeader(ctx); err != nil {
 		return fmt.Errorf("%w: %w", ErrNoLeader, err)
@@ -51,7 +65,7 @@ func (n *Node) TransferLeader(ctx context.Context, name string) error {
 			return tried.Failure(err)
 		}
 		// The leader has tried for its whole time. Another attempt would be cut short, and its outcome would be unknown.
-		isHopeless := !tried.MayHaveEffect() && time.Since(began) >= transferTimeout
+		isHopeless := !tried.MayHaveEffect() && time.Since(began) >= max(transferTimeout, patience-transferTimeout)
 		if isHopeless || n.raft.backOff(ctx) != nil {
 			return tried.Failure(fmt.Errorf("%s is still the leader: %w: %w", nameOf(previous), dict.ErrRetry, tried.Reason()))
 		}
