@@ -84,33 +84,34 @@ func (f Files) Contain(text string) bool {
 	return strings.Contains(f.MainCF, text) || strings.Contains(f.MasterCF, text)
 }
 
-// A fileVersion changes whenever a file is written or replaced, or gets other permissions. It is zero for a missing file.
-type fileVersion struct {
+// A FileVersion changes whenever a file is written or replaced, or gets other permissions. It is zero for a missing file.
+type FileVersion struct {
 	inode   uint64
 	size    int64
 	changed unix.Timespec
 }
 
-func versionOf(path string) fileVersion {
+// VersionOf returns the present version of a file.
+func VersionOf(path string) FileVersion {
 	var stat unix.Stat_t
 	if err := unix.Stat(path, &stat); err != nil {
-		return fileVersion{}
+		return FileVersion{}
 	}
-	return fileVersion{inode: stat.Ino, size: stat.Size, changed: stat.Ctim}
+	return FileVersion{inode: stat.Ino, size: stat.Size, changed: stat.Ctim}
 }
 
 // fileVersions has the versions of files that are too large to compare, by path.
-type fileVersions map[string]fileVersion
+type fileVersions map[string]FileVersion
 
 // add records the present version of a file.
 func (v fileVersions) add(path string) {
-	v[path] = versionOf(path)
+	v[path] = VersionOf(path)
 }
 
 // areCurrent reports whether none of the files has changed. It reads none of them.
 func (v fileVersions) areCurrent() bool {
 	for path, version := range v {
-		if versionOf(path) != version {
+		if VersionOf(path) != version {
 			return false
 		}
 	}

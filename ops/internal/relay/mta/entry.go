@@ -41,6 +41,7 @@ type entry struct {
 type model struct {
 	config   *conf.Config
 	snapshot *postfix.Snapshot // the source of config; nil if config only says that Postfix cannot start
+	recent   *recentAnswers    // nil if snapshot is
 }
 
 func (m model) isKnown() bool {
@@ -104,7 +105,7 @@ func (in inputs) faultyModel(reading *postfix.Reading) model {
 }
 
 func (in inputs) newModel(snapshot *postfix.Snapshot) model {
-	return model{config: newConfig(snapshot, in.settings), snapshot: snapshot}
+	return model{config: newConfig(snapshot, in.settings), snapshot: snapshot, recent: &recentAnswers{}}
 }
 
 // isAbsent reports whether there is no instance in a directory, as opposed to one whose main.cf is missing for the moment.

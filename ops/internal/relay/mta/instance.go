@@ -41,10 +41,10 @@ func (in inputs) newInstance(m model, mirrors map[string]string) *Instance {
 		copies:       in.settings.Copies,
 		usedCopies:   map[string]bool{},
 		commands:     proxy.Commands(config.Dir()),
-		postmap:      newPostmapReader(config.Dir()),
 		exists:       make(map[string]bool),
 		files:        make(map[string][]byte),
 	}
+	i.postmap = newPostmapReader(m, i.versionOf)
 	front := in.frontEnds[config.Dir()]
 	switch {
 	case front != nil:

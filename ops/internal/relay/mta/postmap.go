@@ -22,10 +22,14 @@ type postmapReader struct {
 	postfix  proxy.Postfix
 	tables   map[string]*postmapTable
 	batching bool // see Instance.Batch
+
+	recent    *recentAnswers
+	versionOf func(table string) tableVersion
 }
 
 // A postmapTable is what a postmapReader knows about one table.
 type postmapTable struct {
+	version tableVersion             // before the first lookup
 	answers map[string]postmapAnswer // by key
 	pending map[string]bool          // the keys that have been reported missing without a lookup
 	single  bool                     // a batch has failed, and only single lookups can tell for which key
@@ -51,10 +55,12 @@ type postmapAnswer struct {
 	err   error
 }
 
-func newPostmapReader(configDir string) *postmapReader {
+func newPostmapReader(m model, versionOf func(table string) tableVersion) *postmapReader {
 	return &postmapReader{
-		postfix: proxy.Commands(configDir),
-		tables:  make(map[string]*postmapTable),
+		postfix:   proxy.Commands(m.config.Dir()),
+		recent:    m.recent,
+		versionOf: versionOf,
+		tables:    make(map[string]*postmapTable),
 	}
 }
 
@@ -68,6 +74,7 @@ func (r *postmapReader) lookup(ctx context.Context, name, key string) (value str
 	table := r.tables[name]
 	if table == nil {
 		table = &postmapTable{
+			version: r.versionOf(name),
 			answers: make(map[string]postmapAnswer),
 			pending: make(map[string]bool),
 		}
@@ -77,6 +84,10 @@ func (r *postmapReader) lookup(ctx context.Context, name, key string) (value str
 	answer, known := table.answers[key]
 	if known {
 		return answer.value, answer.found, answer.err
+	}
+	if answer, known = r.recent.find(table.version, key); known {
+		table.answers[key] = answer
+		return answer.value, answer.found, nil
 	}
 	if table.failures >= maxFailures {
 		return "", false, table.lastFailure
@@ -89,6 +100,7 @@ func (r *postmapReader) lookup(ctx context.Context, name, key string) (value str
 
 	answer.value, answer.found, answer.err = r.postfix.Lookup(ctx, name, key)
 	table.noteRun(answer.err)
+	r.recent.add(table.version, key, answer)
 	table.answers[key] = answer
 	return answer.value, answer.found, answer.err
 }
@@ -116,6 +128,7 @@ func (r *postmapReader) flush(ctx context.Context) bool {
 				value: value,
 				found: found,
 			}
+			r.recent.add(table.version, key, table.answers[key])
 		}
 	}
 	return flushed
