@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"regexp"
 	"strings"
+	"sync"
 	"time"
 
 	"postraft/ops/api"
@@ -81,6 +82,11 @@ func (v view) InOwnZone(t time.Time) string {
 	return t.In(v.holidayZone).Format("2 Jan 2006, 15:04") + " in " + v.holidayZone.String()
 }
 
+// templates returns the parsed pages. Most agents never serve one, so that work is not part of their start.
+var templates = sync.OnceValue(func() *template.Template {
+	return template.Must(template.New("").Funcs(templateFuncs()).ParseFS(assets, "assets/*.html"))
+})
+
 // templateFuncs returns the functions that templates can call.
 func templateFuncs() template.FuncMap {
 	funcs := theme.Funcs()
@@ -136,7 +142,7 @@ func (c *console) render(r *request, p page, err error) {
 	// The page is buffered so that a failing template does not produce half a page.
 	var body bytes.Buffer
 	memory := r.NewReservation()
-	err = c.templates.ExecuteTemplate(memory.Buffer(&body), p.template()+".html", v)
+	err = templates().ExecuteTemplate(memory.Buffer(&body), p.template()+".html", v)
 	if refusal := memory.Err(); refusal != nil {
 		http.Error(r.Writer, "This page is too large for the free memory of this relay. Try again later.", gate.StatusOf(refusal))
 		return

@@ -10,7 +10,6 @@ package console
 
 import (
 	"embed"
-	"html/template"
 	"log/slog"
 	"maps"
 	"net/http"
@@ -105,10 +104,9 @@ func protectedRoutes() map[string]protectedRoute {
 
 // A console holds what all requests share.
 type console struct {
-	gate      *gate.Gate
-	nodeName  func() string
-	logger    *slog.Logger
-	templates *template.Template
+	gate     *gate.Gate
+	nodeName func() string
+	logger   *slog.Logger
 
 	// largeFormCh is a semaphore. It admits one large form of an anonymous client into memory at a time.
 	largeFormCh chan struct{}
@@ -142,7 +140,6 @@ func NewHandler(g *gate.Gate, nodeName func() string, logger *slog.Logger) http.
 		gate:        g,
 		nodeName:    nodeName,
 		logger:      logger,
-		templates:   template.Must(template.New("").Funcs(templateFuncs()).ParseFS(assets, "assets/*.html")),
 		largeFormCh: make(chan struct{}, 1),
 	}
 	mux := http.NewServeMux()
