@@ -28,7 +28,8 @@ TOOLCHAIN   ?= go1.26.12
 VULNDB      ?=
 # Without debugging information and with fewer garbage collections, the compiler takes a quarter less time. It yields to the
 # tests that are already running, which have deadlines.
-COMPILER     = -toolexec 'nice env GOGC=800 GOMEMLIMIT=1GiB'
+TOOL         = nice env GOGC=800 GOMEMLIMIT=1GiB
+COMPILER     = -toolexec '$(TOOL)'
 SHARED_FLAGS = -trimpath -gcflags=all=-dwarf=false
 # The same commit gives the same bytes, wherever it is built.
 BUILDFLAGS   = $(COMPILER) $(SHARED_FLAGS) -buildvcs=false -ldflags '-s -w -X main.version=$(VERSION) -X main.commit=$(COMMIT)'
@@ -42,7 +43,10 @@ RACE         = -race -tags netgo,osusergo '-gcflags=all=-d=checkptr=0 -dwarf=fal
 # This is "go test" with the slow packages first, and with a summary of the tests that were left out.
 TEST         = $(GO) run $(COMPILER) ./cmd/internal/testrun -go '$(GO)' -packages "$(PKGS)" $(if $(ONLY),-only $(ONLY))
 # Many tests wait for timeouts and other programs, so more of them run at a time than there are processors.
-TESTFLAGS    = $(COMPILER) -vet=off -count=1 -shuffle=on -p 3 -parallel 4 -timeout 20m
+TESTFLAGS    = -vet=off -count=1 -shuffle=on -p 3 -parallel 4 -timeout 20m
+# Nothing is linked twice: the tests use the programs of "make build", and their own programs are kept for the next run.
+WITH_BUILT   = $(AS_BUILT) TEST_BUILT_PROGRAMS="$$(cd '$(BIN)' && pwd)"
+LINK_CACHE   = -toolexec '$(TOOL) sh "$(CURDIR)/.ci/link-cache" "$(CURDIR)/bin/_tests"'
 PKGS        ?= ./...
 ONLY        ?=
 ROUNDS      ?= 10
@@ -128,7 +132,7 @@ vuln:
 
 # Whether the programs compile for other systems; the tests run on Linux.
 cross:
-	@$(AS_BUILT) $(GO) run .ci/typecheck/main.go '$(GO)' linux/arm64 freebsd/amd64 darwin/arm64
+	@$(AS_BUILT) GOGC=400 $(GO) run .ci/typecheck/main.go '$(GO)' linux/arm64 freebsd/amd64 darwin/arm64
 
 run: build
 	@exec bin/postraft dev --demo
@@ -136,14 +140,14 @@ run: build
 # The compiler works while Debian's packages are installed.
 test:
 	@$(MAKE) --no-print-directory -j2 postfix build
-	@$(AS_BUILT) $(TEST) -- $(TESTFLAGS)
+	@$(WITH_BUILT) $(TEST) -- $(LINK_CACHE) $(TESTFLAGS)
 
-test-long: postfix
-	@$(AS_BUILT) $(TEST) -long -- $(TESTFLAGS)
+test-long: postfix build
+	@$(WITH_BUILT) $(TEST) -long -- $(LINK_CACHE) $(TESTFLAGS)
 
 # The end-to-end tests start hundreds of programs, and would take several times as long. "make race" includes them.
 test-race: postfix
-	@$(AS_BUILT) CGO_ENABLED=1 $(TEST) -packages "$$($(GO) list $(PKGS) | grep -Ev '/cmd/(e2e|chaos)')" -- $(RACE) $(TESTFLAGS)
+	@$(AS_BUILT) CGO_ENABLED=1 $(TEST) -packages "$$($(GO) list $(PKGS) | grep -Ev '/cmd/(e2e|chaos)')" -- $(COMPILER) $(RACE) $(TESTFLAGS)
 
 test-user: postfix
 	@sh .ci/user '$(GO)' make test GO='$(GO)' PKGS='$(PKGS)' ONLY=$(ONLY)
@@ -152,14 +156,14 @@ test-bare:
 	@sh .ci/without-servers sh .ci/user '$(GO)' make test GO='$(GO)' PKGS='$(PKGS)' ONLY=$(ONLY)
 
 stress: postfix build
-	@$(AS_BUILT) $(TEST) -only clock -rounds $(ROUNDS) -busy $(BUSY) -- $(TESTFLAGS) $(if $(RUN),-run '$(RUN)')
+	@$(WITH_BUILT) $(TEST) -only clock -rounds $(ROUNDS) -busy $(BUSY) -- $(LINK_CACHE) $(TESTFLAGS) $(if $(RUN),-run '$(RUN)')
 
 site-test: postfix
 	@LONG=1 SITE_DURATION=$(DURATION) SITE_SEED=$(SEED) $(AS_BUILT) $(GO) test -v -count=1 -timeout 0 ./cmd/e2e/site
 
 # With -short, the tests that need several nodes on the real clock are skipped. Most of the others wait rather than compute.
 quick:
-	@$(AS_BUILT) $(GO) test $(COMPILER) -short -vet=off -p 4 -parallel 8 -timeout 2m \
+	@$(AS_BUILT) $(GO) test $(LINK_CACHE) -short -vet=off -p 4 -parallel 8 -timeout 2m \
 	  ./dict/... ./fsm/... ./proxy/... ./cluster/... ./ops/... ./cmd ./cmd/internal/...
 
 long: postfix build
@@ -167,17 +171,17 @@ long: postfix build
 
 vet:
 	@test -z "$$(gofmt -l cmd cluster fsm proxy dict ops)" || { echo 'gofmt would change:'; gofmt -l cmd cluster fsm proxy dict ops; exit 1; }
-	$(AS_BUILT) $(GO) vet ./...
+	$(AS_BUILT) $(GO) vet $(COMPILER) ./...
 	$(GO) mod verify >/dev/null
 	$(GO) mod tidy -diff
 
 staticcheck:
-	@$(AS_BUILT) sh .ci/staticcheck '$(GO)' '$(STATICCHECK)'
+	@$(AS_BUILT) GOGC=400 GOMEMLIMIT=3GiB sh .ci/staticcheck '$(GO)' '$(STATICCHECK)'
 
 lint: vet cross staticcheck
 
 race: postfix build
-	@LONG=1 $(AS_BUILT) CGO_ENABLED=1 $(TEST) -- $(RACE) $(TESTFLAGS) -timeout 1h
+	@LONG=1 $(AS_BUILT) CGO_ENABLED=1 $(TEST) -- $(COMPILER) $(RACE) $(TESTFLAGS) -timeout 1h
 
 # Upgrades the .deb of the commit VM_FROM in virtual machines with real systemd. It needs root and Debian; see .ci/vm/run.
 VM_FROM   ?= $(LAST_RELEASE)

@@ -60,9 +60,12 @@ func New(t testing.TB, n int, edits ...Edit) *Cluster {
 	c := &Cluster{t: t, Secret: trust.NewSecret()}
 	if testkit.IsSimulated() {
 		c.network = simnet.New().Host(netip.MustParseAddr("127.0.0.1"))
-		c.dir = testkit.MemoryDir(t)
-	} else {
+	}
+	// No test here cuts the power, so syncs to a disk would only take time. A benchmark has to include that time.
+	if _, isBenchmark := t.(*testing.B); isBenchmark {
 		c.dir = t.TempDir()
+	} else {
+		c.dir = testkit.MemoryDir(t)
 	}
 	expect := func(cfg *cluster.Config) {
 		cfg.BootstrapExpect = n

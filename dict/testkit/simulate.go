@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 )
@@ -38,8 +39,15 @@ func ignoreAbandonedGoroutines() {
 	}
 }
 
-// MemoryDir returns a temporary directory in memory if the system has one. It is for simulated nodes, which sync every entry.
+// MemoryDir returns a temporary directory in memory if the system has room for one. It is for nodes, which sync every entry.
 func MemoryDir(t testing.TB) string {
+	// A container has only 64 MB there by default. That is enough for simulations, but not for the large tables of other tests.
+	const room = 2 << 30
+	var stat syscall.Statfs_t
+	hasRoom := syscall.Statfs("/dev/shm", &stat) == nil && uint64(stat.Bavail)*uint64(stat.Bsize) >= room
+	if !hasRoom && !IsSimulated() {
+		return t.TempDir()
+	}
 	dir, err := os.MkdirTemp("/dev/shm", "postraft-test-")
 	if err != nil {
 		return t.TempDir()

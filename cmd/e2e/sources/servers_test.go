@@ -1,6 +1,7 @@
 package sources
 
 import (
+	"bytes"
 	"crypto/x509"
 	"database/sql"
 	"fmt"
@@ -184,15 +185,36 @@ func startMariaDB(t *testing.T) *sqlServer {
 	return s
 }
 
+// emptyPostgreSQL has an archive of what initdb has created for the first test. That program takes a second of processor time.
+var emptyPostgreSQL struct {
+	mu      sync.Mutex // guards archive
+	archive []byte
+}
+
+// initPostgreSQL creates the server's data directory, and returns its path.
+func (s *server) initPostgreSQL() string {
+	s.t.Helper()
+	data := filepath.Join(s.dir, "data")
+	emptyPostgreSQL.mu.Lock()
+	defer emptyPostgreSQL.mu.Unlock()
+	if emptyPostgreSQL.archive != nil {
+		s.run(bytes.NewReader(emptyPostgreSQL.archive), "tar", "-xf", "-")
+		return data
+	}
+
+	password := s.write("password", clitest.ServerPassword+"\n")
+	s.run(nil, filepath.Join(filepath.Dir(s.args[0]), "initdb"), "-D", data, "-N", "-A", "scram-sha-256", "--pwfile",
+		password, "--locale=C", "-E", "UTF8", "-U", "mail")
+	archive, err := exec.Command("tar", "-cf", "-", "-C", s.dir, "data").Output()
+	kit.Must(s.t, err)
+	emptyPostgreSQL.archive = archive
+	return data
+}
+
 func startPostgreSQL(t *testing.T) *sqlServer {
 	t.Helper()
 	s := &sqlServer{server: newServer(t, "/usr/lib/postgresql/*/bin/postgres")}
-	data, password := filepath.Join(s.dir, "data"), filepath.Join(s.dir, "password")
-	if err := os.WriteFile(password, []byte(clitest.ServerPassword+"\n"), 0o644); err != nil {
-		t.Fatal(err)
-	}
-	s.run(nil, filepath.Join(filepath.Dir(s.args[0]), "initdb"), "-D", data, "-N", "-A", "scram-sha-256", "--pwfile",
-		password, "--locale=C", "-E", "UTF8", "-U", "mail")
+	data := s.initPostgreSQL()
 	s.args = append(s.args, "-D", data, "-k", s.dir, "-c", "listen_addresses=127.0.0.1", "-c", "port="+s.port(), "-c", "fsync=off",
 		"-c", "dynamic_shared_memory_type=mmap") // else a killed server leaves files in /dev/shm
 	address := url.URL{Scheme: "postgresql", User: url.UserPassword("mail", clitest.ServerPassword), Host: s.address, Path: "postgres"}

@@ -12,6 +12,9 @@ import (
 // programsVariable names the directory that Main has made for the built programs.
 const programsVariable = "TEST_PROGRAMS"
 
+// builtVariable names the directory in which "make test" has just built the programs, so that no package has to link them again.
+const builtVariable = "TEST_BUILT_PROGRAMS"
+
 // Main is the TestMain of a package whose tests call Program. It removes the programs when the tests have ended.
 func Main(m *testing.M) {
 	dir, err := os.MkdirTemp("", "pb")
@@ -20,6 +23,7 @@ func Main(m *testing.M) {
 		os.Exit(1)
 	}
 	os.Setenv(programsVariable, dir)
+	os.Unsetenv("GOGC") // Agents must tune their collector as they do for users.
 	code := m.Run()
 	os.RemoveAll(dir)
 	os.Exit(code)
@@ -53,6 +57,13 @@ func Program(t testing.TB, name string) string {
 func buildPrograms(t testing.TB, dir string) {
 	t.Helper()
 	Must(t, os.Chmod(dir, 0o755))
+	if built := os.Getenv(builtVariable); built != "" {
+		// Other users may be unable to enter the source tree.
+		for _, name := range []string{"postraft", "postraft-proxymap"} {
+			CopyProgram(t, filepath.Join(built, name), filepath.Join(dir, name))
+		}
+		return
+	}
 	build := exec.Command("go", "build", "-trimpath", "-buildvcs=false", "-ldflags=-s -w", "-o", dir,
 		"postraft/cmd/postraft", "postraft/cmd/postraft-proxymap")
 	build.Env = append(os.Environ(), "CGO_ENABLED=0")

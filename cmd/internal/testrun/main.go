@@ -10,6 +10,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
@@ -104,6 +105,8 @@ func (r runner) goTest(args []string) (*report, error) {
 	cmd.Stderr = os.Stderr
 	// A process with the race detector sleeps for a second before it ends, and the tests start hundreds.
 	cmd.Env = append(os.Environ(), "GORACE=atexit_sleep_ms=100 "+os.Getenv("GORACE"))
+	// Most tests have small heaps, which Go would collect every few megabytes. kit.Main keeps this setting from the agents.
+	cmd.Env = append(cmd.Env, "GOGC="+cmp.Or(os.Getenv("GOGC"), "400"))
 	if r.onlyLong {
 		cmd.Env = append(cmd.Env, "LONG=1")
 	}

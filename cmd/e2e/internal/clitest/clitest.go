@@ -34,7 +34,7 @@ func Main(m *testing.M) {
 			Environ:   os.Environ(),
 			Version:   cmp.Or(os.Getenv(AsVersion), "unknown"),
 			Commit:    "unknown",
-			WatchPoll: 20 * time.Millisecond,
+			WatchPoll: 100 * time.Millisecond,
 		}))
 	}
 	os.Setenv(asPostraft, "1") // for child processes
