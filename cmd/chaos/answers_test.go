@@ -35,7 +35,7 @@ func (l *load) awaitAnswersOf(ctx context.Context, n *node, d demand) {
 	for time.Since(failed) < d.steady {
 		if out := l.askOldWrite(c); out != done && out != absent {
 			failed = time.Now()
-			if failed.Sub(began) > d.within && !l.s.stalled(failed.Add(-staleLimit), failed) {
+			if failed.Sub(began) > d.within && !l.s.stalls.overlaps(failed.Add(-staleLimit), failed) {
 				st, err := n.status(ctx)
 				l.s.record.violate("I16", "", "", "a lookup on %s ends with %q after %v of the fault: leader %q, not ready %q, error %v",
 					n.name, out, failed.Sub(began).Round(time.Millisecond), st.Leader, st.NotReady, err)

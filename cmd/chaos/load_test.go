@@ -86,7 +86,6 @@ func (l *load) run(ctx context.Context) {
 	workers.Go(func() { l.writeOrder(ctx) })
 	workers.Go(func() { l.readOrderConsistently(ctx) })
 	workers.Go(func() { l.importGenerations(ctx) })
-	workers.Go(func() { l.s.watchStalls(ctx) })
 	workers.Go(func() { l.s.watchProcesses(ctx) })
 	workers.Go(func() { l.s.writeBack(ctx) })
 	workers.Wait()

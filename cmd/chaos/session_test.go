@@ -67,7 +67,7 @@ func (c *session) timed(limit time.Duration, o operation, request func() (answer
 	o.took = ended.Sub(began)
 	r.add(o)
 	r.checks.Add(1)
-	if o.took > limit && !c.n.hadOutage(began, ended) && !c.s.stalled(began, ended) {
+	if o.took > limit && !c.n.hadOutage(began, ended) && !c.s.stalls.overlaps(began, ended) {
 		r.violate("I7", o.table, o.key, "%s answered %q to %s %s %s after %v, more than %v", c.n.name, o.answer, o.what,
 			o.table, o.key, o.took, limit)
 	}

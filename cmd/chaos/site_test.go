@@ -32,8 +32,7 @@ type site struct {
 
 	gate sync.RWMutex // a worker holds it for reading during each request; healed locks it to pause the load
 
-	mu     sync.Mutex
-	stalls []outage // times at which this process did not run
+	stalls *stallWatch
 
 	// The addresses of the agent that scratch starts.
 	scratchBind   string
@@ -58,7 +57,7 @@ func newSite(ctx context.Context, t *testing.T, rec *record, logs string, m mean
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &site{record: rec, dir: dir, logs: logs, clocks: m.clocks}
+	s := &site{record: rec, dir: dir, logs: logs, clocks: m.clocks, stalls: watchStalls(t)}
 	t.Cleanup(func() {
 		if err := s.close(); err != nil {
 			t.Error(err)
@@ -143,6 +142,9 @@ func build(ctx context.Context, t testing.TB, dir string, clocks bool) string {
 	if path := os.Getenv("CHAOS_BINARY"); path != "" {
 		return path
 	}
+	if !clocks && os.Getenv("CHAOS_RACE") != "1" {
+		return kit.Program(t, "postraft")
+	}
 	path := filepath.Join(dir, "postraft")
 	args := []string{"build", "-trimpath", "-ldflags=-s -w", "-o", path} // as in the Makefile, so that the build cache has most packages
 	env := append(os.Environ(), "CGO_ENABLED=0")
@@ -177,33 +179,6 @@ func (s *site) close() error {
 		s.network.close()
 	}
 	return errors.Join(append(errs, os.RemoveAll(s.dir))...)
-}
-
-// watchStalls records when this process did not run for a while. An answer that arrives then may have been sent in time.
-func (s *site) watchStalls(ctx context.Context) {
-	const tick, most = 20 * time.Millisecond, 200 * time.Millisecond
-	last := time.Now()
-	for ctx.Err() == nil {
-		time.Sleep(tick) // if it takes much longer, the process did not run
-		now := time.Now()
-		if now.Sub(last) > most {
-			s.mu.Lock()
-			s.stalls = append(s.stalls, outage{last, now.Add(time.Second)})
-			s.mu.Unlock()
-		}
-		last = now
-	}
-}
-
-func (s *site) stalled(from, until time.Time) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, o := range s.stalls {
-		if o.from.Before(until) && o.until.After(from) {
-			return true
-		}
-	}
-	return false
 }
 
 // watchProcesses reports a violation if an agent ends unexpectedly.
