@@ -60,7 +60,7 @@ LAST_RELEASE = 45824022
 
 .DEFAULT_GOAL := build
 .PHONY: help build docs deb rpm packages packages-check image vuln cross run quick test test-long test-race test-user test-bare stress race long \
-  vet lint staticcheck vm site site-test postfix-versions testdata exports postfix bench chaos explore growth fuzz install clean
+  race-objects vet lint staticcheck vm site site-test postfix-versions testdata exports postfix bench chaos explore growth fuzz install clean
 
 help:
 	@echo 'build    build bin/postraft and bin/postraft_proxymap (the default)'
@@ -94,7 +94,7 @@ help:
 	@echo 'growth   measure bootstrap, import, failover and restart with 25, 50 and 100 agents that are 20 ms apart'
 	@echo 'fuzz     run each fuzz target for FUZZTIME (default 60s)'
 	@echo 'install  install into DESTDIR and PREFIX (default /usr/local)'
-	@echo 'clean    remove bin, including the packages and the cached test systems'
+	@echo 'clean    remove bin, including the packages and the cached test programs and systems'
 
 build: bin/NOTICES
 	CGO_ENABLED=0 $(GO) build $(BUILDFLAGS) -o $(BIN)/ ./cmd/postraft ./cmd/postraft-proxymap
@@ -148,6 +148,10 @@ test-long: postfix build
 # The end-to-end tests start hundreds of programs, and would take several times as long. "make race" includes them.
 test-race: postfix
 	@$(AS_BUILT) CGO_ENABLED=1 $(TEST) -packages "$$($(GO) list $(PKGS) | grep -Ev '/cmd/(e2e|chaos)')" -- $(COMPILER) $(RACE) $(TESTFLAGS)
+
+# This fills the build cache for test-race; see .ci/run.
+race-objects:
+	@$(AS_BUILT) CGO_ENABLED=1 $(GO) build $(COMPILER) $(RACE) ./cmd/internal/cli
 
 test-user: postfix
 	@sh .ci/user '$(GO)' make test GO='$(GO)' PKGS='$(PKGS)' ONLY=$(ONLY)
