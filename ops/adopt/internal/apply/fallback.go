@@ -144,8 +144,8 @@ func (r *Relay) dropUnusedCopy(ctx context.Context, table string, deadline time.
 		return nil // Another relay still needs the copy.
 	}
 	err := r.config.Agent.AlterTable(ctx, &fsm.Drop{Table: table}, true)
-	if api.HasKind(err, api.NoTable) {
-		return nil
+	if api.HasKind(err, api.NoTable) || api.HasKind(err, api.NotFound) {
+		return nil // The copy was never filled.
 	}
 	return err
 }
