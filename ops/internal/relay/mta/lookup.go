@@ -124,6 +124,10 @@ func (i *Instance) lookupOther(ctx context.Context, table string, proxied bool, 
 	table, path := i.locate(conf.TrimDebug(table))
 	if !i.postmap.hasRead(table) && isUnreadable(path) {
 		// That is usual for a file with an SQL password. postmap(1) would take a second to find it out.
+		if proxied && i.stock.Dial != nil {
+			return route.Answer{}, fmt.Errorf("the agent may not read %s, and Postfix has made no lookup since its last reload; "+
+				`run "postmap -q test proxy:%s" as root, and try again`, path, table)
+		}
 		return route.Answer{}, fmt.Errorf(`the agent may not read %s; run "setfacl -m u:%d:r %[1]s" (package acl), or migrate the relay and prefix `+
 			"the table with proxy:, so that Postfix reads it for the agent", path, os.Getuid())
 	}
