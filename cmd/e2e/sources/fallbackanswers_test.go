@@ -74,10 +74,10 @@ func testKeys(random *rand.Rand) (ordinary, irregular []string) {
 	}
 	// Postfix quotes the null sender when it looks for a relay host.
 	ordinary = append(ordinary, "*", "<>", `"<>"`, "192.0.2.7", "ann+@example.com", "+4930@far.test", "+4930@example.org", "+@all.example",
-		"jörg@example.com", "jörg+tag@twin.example", "jörg@example.org", "jörg@all.example", "иван@far.test", "info@bücher.test")
+		"jörg@example.com", "jörg+tag@twin.example", "jörg@example.org", "jörg@all.example", "иван@far.test")
 	slices.Sort(ordinary)
 	irregular = []string{"josé@example.com", "josè@example.com", "ánn@example.com", "ánn+x@twin.example", "ann@exämple.com", "x@áll.example",
-		"%@example.com"}
+		"info@bücher.test", "%@example.com"}
 	return slices.Compact(ordinary), irregular
 }
 

@@ -14,7 +14,7 @@ func (c Copy) Probe(text string) Answer {
 		return Decode(stored)
 	}
 	key := Split(text, c.Delimiters)
-	if c.Incomplete != "" || !key.isRegular(c.Header) {
+	if c.Incomplete != "" || !key.isRegular(c.Header) || !c.coversDomain(key.Domain) {
 		return Answer{}
 	}
 	answer := c.mostSpecific(key)

@@ -27,6 +27,9 @@ const (
 	// spellingsKey marks a copy that has those entries. In any other, no template answers for a key outside ASCII.
 	spellingsKey = "{spellings}"
 
+	// asciiDomainsKey marks a copy whose server may refuse a domain outside ASCII.
+	asciiDomainsKey = "{ascii-domains}"
+
 	// otherLetters stands for a run of letters about whose collation nothing is assumed, except that they differ from ASCII.
 	otherLetters = '\uFFFD'
 )
@@ -95,6 +98,15 @@ func hasKnownSpelling(r rune) bool {
 // NewEntries returns the entries of an empty complete copy, which the caller must fill only through Store.
 func NewEntries() map[string]string {
 	return map[string]string{spellingsKey: "yes"}
+}
+
+// LimitToASCIIDomains keeps the templates among some entries from answering for a domain outside ASCII.
+func LimitToASCIIDomains(entries map[string]string) {
+	entries[asciiDomainsKey] = "yes"
+}
+
+func (c Copy) coversDomain(domain string) bool {
+	return !strings.ContainsFunc(domain, isOutsideASCII) || c.Get(asciiDomainsKey) == ""
 }
 
 // Store adds the answer for a probe to the entries of a complete copy, and withholds the answers for similar keys.

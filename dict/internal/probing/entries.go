@@ -89,6 +89,9 @@ func (p *Prober) compress(probes iter.Seq[*probe]) map[string]string {
 	}
 
 	entries := copytable.NewEntries()
+	if p.query.HasKeyInDN {
+		copytable.LimitToASCIIDomains(entries)
+	}
 	partial := p.asComplete(entries)
 	for _, rank := range slices.Backward(slices.Sorted(maps.Keys(byGenerality))) {
 		for _, pr := range byGenerality[rank] {

@@ -254,3 +254,19 @@ func TestProber_ReportBeforeFailure(t *testing.T) {
 		r.want("d0.example", copytable.Found)
 	})
 }
+
+// TestProber_DomainInDN ensures that a copy has no answer for a domain that an LDAP server may refuse as a part of the search base.
+func TestProber_DomainInDN(t *testing.T) {
+	testkit.InBubble(t, func(t *testing.T) {
+		r := &reader{t: t, site: newSite(1)}
+		query := probing.Query{Definition: "q", Shape: queryshape.OfLDAP("dc=%d,o=mail", "(uid=%u)", nil)}
+		for !r.prober.IsFinished() {
+			if err := r.prober.Run(probing.Round{Query: query, Server: r.site}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		r.entries = maps.Collect(r.prober.Entries())
+		r.want("ann@bücher.example", copytable.Unknown)
+		r.want("jörg@far.example", copytable.NotFound)
+	})
+}

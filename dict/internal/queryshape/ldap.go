@@ -14,6 +14,7 @@ func OfLDAP(base, filter string, results []string) Shape {
 	shape.notePlaceholders(base + filter)
 	for _, component := range strings.Split(markKey(base), ",") {
 		if _, value, _ := strings.Cut(component, "="); strings.Contains(value, keyMark) {
+			shape.HasKeyInDN = true
 			shape.noteOperand(value)
 		}
 	}

@@ -40,6 +40,9 @@ type Shape struct {
 	// CanQuote says that each placeholder is within single quotes, so that any key can be sent safely.
 	CanQuote bool
 
+	// HasKeyInDN says that the base of an LDAP search depends on the key. A domain outside ASCII is usually a syntax error there.
+	HasKeyInDN bool
+
 	// HasSecretValues says that the query returns a password.
 	HasSecretValues bool
 
