@@ -99,7 +99,10 @@ func fresh(value string) time.Time {
 func TestSharedCaches(t *testing.T) {
 	t.Parallel()
 	kit.NeedPostfix(t)
-	nodes := newCluster(t)
+	// An election rightly interrupts the cleanup scans, and a busy machine causes one with the default timeout.
+	nodes := newClusterWith(t, func(n *kit.Agent) {
+		n.Args = append(n.Args, "--heartbeat-timeout", (testkit.Busy * 500 * time.Millisecond).String())
+	})
 	// A machine that is busy with other tests may take longer than a cache has on its own.
 	nodes[2].Must("", "table", "create", "screen", "--expire-after", "37d", "--max-entries", "1000", "--write-deadline", "3s")
 	nodes[0].Must("", "table", "create", "verify", "--expire-after", "31d", "--write-deadline", "3s")

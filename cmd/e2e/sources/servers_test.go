@@ -46,7 +46,7 @@ func newServer(t *testing.T, pattern string) *server {
 	if len(found) == 0 {
 		t.Skipf("there is no %s", pattern)
 	}
-	s := &server{t: t, dir: kit.ShortDir(t), address: testkit.FreePort(t), args: []string{found[len(found)-1]}}
+	s := &server{t: t, dir: kit.MemoryDir(t), address: testkit.FreePort(t), args: []string{found[len(found)-1]}}
 	if os.Geteuid() == 0 {
 		nobody, err := user.Lookup("nobody")
 		if err != nil {

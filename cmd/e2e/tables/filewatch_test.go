@@ -207,7 +207,7 @@ func TestAgent_WatchFileNewCluster(t *testing.T) {
 	n := clitest.StartAgent(t, "--watch-file", "t="+path)
 	n.Finds("t", "a", "1")
 	n.End(syscall.SIGTERM)
-	dir := kit.ShortDir(t)
+	dir := kit.MemoryDir(t)
 	if err := os.Link(filepath.Join(n.Dir, "secret"), filepath.Join(dir, "secret")); err != nil {
 		t.Fatal(err)
 	}

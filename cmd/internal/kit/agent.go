@@ -81,13 +81,17 @@ type ClusterConfig struct {
 func NewCluster(t testing.TB, config ClusterConfig) []*Agent {
 	t.Helper()
 	secret := []byte(trust.NewSecret() + "\n")
+	newDir := ShortDir
+	if config.Size > 1 {
+		newDir = MemoryDir // Slow syncs would cause elections.
+	}
 	var agents []*Agent
 	var addresses []string
 	for i := range config.Size {
 		a := NewAgent(t, AgentConfig{
 			Program:    config.Program,
 			Name:       fmt.Sprint("n", i+1),
-			Dir:        ShortDir(t),
+			Dir:        newDir(t),
 			SecretFile: config.SecretFile,
 		})
 		Must(t, os.WriteFile(a.Secret, secret, 0o600))

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"postraft/proxy/master"
 )
 
@@ -21,7 +23,26 @@ func Must(t testing.TB, err error) {
 // socket, which has at most 107 bytes.
 func ShortDir(t testing.TB) string {
 	t.Helper()
-	dir, err := os.MkdirTemp("", "pr")
+	return shortDirIn(t, os.TempDir())
+}
+
+// MemoryDir is like ShortDir, but in memory if the system has room there and can run programs from it. It is for servers. On a busy
+// host, the syncs of an agent can otherwise take longer than a follower may lag.
+func MemoryDir(t testing.TB) string {
+	t.Helper()
+	const memory = "/dev/shm"
+	const room = 2 << 30
+	var stat unix.Statfs_t
+	err := unix.Statfs(memory, &stat)
+	if err != nil || stat.Flags&(unix.ST_NOEXEC|unix.ST_RDONLY) != 0 || stat.Bavail*uint64(stat.Bsize) < room {
+		return ShortDir(t)
+	}
+	return shortDirIn(t, memory)
+}
+
+func shortDirIn(t testing.TB, parent string) string {
+	t.Helper()
+	dir, err := os.MkdirTemp(parent, "pr")
 	Must(t, err)
 	t.Cleanup(func() { os.RemoveAll(dir) })
 	Must(t, os.Chmod(dir, 0o755))

@@ -67,7 +67,7 @@ func StartAgent(t *testing.T, args ...string) *Node {
 // StartAgentWithEnv is StartAgent with more environment variables.
 func StartAgentWithEnv(t *testing.T, env []string, args ...string) *Node {
 	t.Helper()
-	dir := kit.ShortDir(t)
+	dir := kit.MemoryDir(t)
 	secret := filepath.Join(dir, "secret")
 	if err := os.WriteFile(secret, []byte(trust.NewSecret()), 0o600); err != nil {
 		t.Fatal(err)
@@ -82,7 +82,7 @@ func JoinAgent(t *testing.T, member *Node, args ...string) *Node {
 	if err != nil {
 		t.Fatal(err)
 	}
-	dir := kit.ShortDir(t)
+	dir := kit.MemoryDir(t)
 	if err := os.WriteFile(filepath.Join(dir, "secret"), secret, 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -186,9 +186,5 @@ func (n *Node) Warns(words ...string) {
 // StartNonvoter starts an agent n2 that joins the cluster of n.
 func (n *Node) StartNonvoter(args ...string) *Node {
 	n.CLI.t.Helper()
-	dir := kit.ShortDir(n.CLI.t)
-	if err := os.Link(filepath.Join(n.Dir, "secret"), filepath.Join(dir, "secret")); err != nil {
-		n.CLI.t.Fatal(err)
-	}
-	return StartAgentIn(n.CLI.t, dir, append([]string{"--name", "n2", "--join", n.Gossip, "--nonvoter"}, args...)...)
+	return JoinAgent(n.CLI.t, n, append([]string{"--name", "n2", "--nonvoter"}, args...)...)
 }
