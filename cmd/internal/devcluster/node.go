@@ -125,7 +125,8 @@ func (n *Node) client(timeout time.Duration) *client.Client {
 
 // checkReady returns nil if the node serves lookups and knows a leader, and otherwise the reason.
 func (n *Node) checkReady(ctx context.Context) error {
-	status, err := n.client(statusTimeout).Status(ctx)
+	// The caller limits the time. On an overloaded host, every answer of a healthy agent can take longer than statusTimeout.
+	status, err := n.client(startTimeout).Status(ctx)
 	switch {
 	case err != nil:
 		return err
