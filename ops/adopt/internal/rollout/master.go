@@ -48,12 +48,21 @@ func (m Master) pidFile() string {
 	return filepath.Join(m.QueueDir, "pid", "master.pid")
 }
 
+// control runs postfix(1). On an overloaded host, the output of a successful run may not be read in time, but nothing needs it.
+func (m Master) control(ctx context.Context, verb string) (stderr string, err error) {
+	stderr, err = proxy.RunPostfix(ctx, m.ConfigDir, "postfix", nil, nil, verb)
+	if errors.Is(err, exec.ErrWaitDelay) {
+		return stderr, nil
+	}
+	return stderr, err
+}
+
 // IsRunning reports whether the instance has been started. It needs root.
 func (m Master) IsRunning(ctx context.Context) (bool, error) {
 	if _, err := os.Stat(m.pidFile()); errors.Is(err, os.ErrNotExist) {
 		return false, nil
 	}
-	_, err := proxy.RunPostfix(ctx, m.ConfigDir, "postfix", nil, nil, "status")
+	_, err := m.control(ctx, "status")
 	if _, hasFailed := errors.AsType[*exec.ExitError](err); hasFailed {
 		return false, nil
 	}
@@ -67,7 +76,7 @@ func (m Master) Reload(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	said, err := proxy.RunPostfix(ctx, m.ConfigDir, "postfix", nil, nil, "reload")
+	said, err := m.control(ctx, "reload")
 	if err != nil {
 		return fmt.Errorf("postfix reload: %w; see the mail log", proxy.CommandError("postfix", said, err))
 	}
