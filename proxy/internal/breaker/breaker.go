@@ -15,7 +15,8 @@ const (
 	// trialInterval is the least time between the starts of two trials.
 	trialInterval = time.Second
 
-	// trialWait is how long the lookup that starts a trial waits for it. So the first lookup after a quiet time finds a server that is back.
+	// trialWait is how long after the start of a trial lookups wait for its result. So they reach a server that is back, or that has
+	// failed for only one key.
 	trialWait = 250 * time.Millisecond
 
 	// firstTrialLimit is how long a trial may hang. Each one that is abandoned may block a process of the stock proxymap(8) until the
@@ -34,10 +35,10 @@ type Runner func(work func(ctx context.Context))
 type Breaker struct {
 	openedAt atomic.Pointer[time.Time] // nil while the Breaker is closed
 
-	mu         sync.Mutex // guards the fields below
-	isInTrial  bool
-	lastTrial  time.Time
-	trialLimit time.Duration
+	mu          sync.Mutex    // guards the fields below
+	trialDoneCh chan struct{} // closed at the end of the running trial; nil if there is none
+	lastTrial   time.Time     // when the last trial has started
+	trialLimit  time.Duration
 }
 
 // Open records a failure.
@@ -58,43 +59,52 @@ func (b *Breaker) IsOpen() bool {
 	return b.openedAt.Load() != nil
 }
 
-// Retry starts a trial if one is due, and waits briefly for its result. It reports whether the Breaker is closed.
+// Retry starts a trial if one is due, and waits briefly for the result of the running one. It reports whether the Breaker is closed.
 func (b *Breaker) Retry(run Runner, trial Trial) bool {
-	limit, isDue := b.beginTrial()
-	if !isDue {
-		return !b.IsOpen()
+	if limit, isDue := b.beginTrial(); isDue {
+		run(func(ctx context.Context) {
+			ctx, cancel := context.WithTimeout(ctx, limit)
+			defer cancel()
+			succeeded := trial(ctx)
+			b.endTrial(succeeded, ctx.Err() == context.DeadlineExceeded)
+		})
 	}
-	doneCh := make(chan struct{})
-	run(func(ctx context.Context) {
-		defer close(doneCh)
-		ctx, cancel := context.WithTimeout(ctx, limit)
-		defer cancel()
-		succeeded := trial(ctx)
-		b.endTrial(succeeded, ctx.Err() == context.DeadlineExceeded)
-	})
-	select {
-	case <-doneCh:
-	case <-time.After(trialWait):
-	}
+	b.awaitTrial()
 	return !b.IsOpen()
 }
 
 func (b *Breaker) beginTrial() (limit time.Duration, isDue bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.isInTrial || time.Since(b.lastTrial) < trialInterval {
+	if b.trialDoneCh != nil || time.Since(b.lastTrial) < trialInterval {
 		return 0, false
 	}
-	b.isInTrial = true
+	b.trialDoneCh = make(chan struct{})
 	b.lastTrial = time.Now()
 	b.trialLimit = max(b.trialLimit, firstTrialLimit)
 	return b.trialLimit, true
 }
 
+// awaitTrial waits until the running trial, if there is one, has ended or is trialWait old.
+func (b *Breaker) awaitTrial() {
+	b.mu.Lock()
+	doneCh := b.trialDoneCh
+	remaining := trialWait - time.Since(b.lastTrial)
+	b.mu.Unlock()
+	if doneCh == nil {
+		return
+	}
+	select {
+	case <-doneCh:
+	case <-time.After(remaining):
+	}
+}
+
 func (b *Breaker) endTrial(succeeded, hasTimedOut bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.isInTrial = false
+	defer close(b.trialDoneCh)
+	b.trialDoneCh = nil
 	switch {
 	case succeeded:
 		b.openedAt.Store(nil)

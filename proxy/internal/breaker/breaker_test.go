@@ -76,3 +76,23 @@ func TestBreaker_HangingServer(t *testing.T) {
 		}
 	})
 }
+
+// TestBreaker_ConcurrentLookups ensures that a lookup which arrives during a quick trial gets its result too. Otherwise the failure of one
+// key would send other lookups to the copy of a healthy server.
+func TestBreaker_ConcurrentLookups(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		run := runnerOf(t)
+		var b Breaker
+		b.Open()
+		run(func(context.Context) {
+			b.Retry(run, func(context.Context) bool {
+				time.Sleep(trialWait / 2)
+				return true
+			})
+		})
+		synctest.Wait()
+		if !b.Retry(run, fail) {
+			t.Error("the second lookup has not waited for the trial")
+		}
+	})
+}
