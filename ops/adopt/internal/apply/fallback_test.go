@@ -1,0 +1,66 @@
+package apply
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"postraft/dict/source"
+	"postraft/ops/adopt/internal/adopttest"
+	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/adopt/internal/plan"
+	"postraft/ops/api"
+)
+
+// tableWithCopy returns an SQL table with the fallback copy "copy", whose file exists.
+func tableWithCopy(t *testing.T) *plan.Table {
+	from, err := source.Parse("fallback:mysql:" + filepath.Join(t.TempDir(), "q.cf"))
+	adopttest.Must(t, err)
+	adopttest.Must(t, os.WriteFile(from.FallbackFile(), nil, 0o600))
+	return &plan.Table{Name: from.FallbackFor(), Fallback: &plan.Fallback{RaftTable: "copy", Source: from}}
+}
+
+// TestRelay_RemoveFallbacks ensures that the file with a password is deleted, even without a quorum, unless another copy needs it.
+func TestRelay_RemoveFallbacks(t *testing.T) {
+	obsolete := tableWithCopy(t)
+	path := obsolete.Fallback.Source.FallbackFile()
+	for name, test := range map[string]struct {
+		remaining *plan.Table
+		wantFile  bool
+	}{
+		"the table has a new copy": {remaining: obsolete, wantFile: true},
+		"the table has no copy":    {remaining: &plan.Table{Name: obsolete.Name}},
+		"another table has a copy": {remaining: tableWithCopy(t)},
+	} {
+		adopttest.Must(t, os.WriteFile(path, nil, 0o600))
+		relay := &Relay{Host: &observe.Host{}}
+		notes := relay.removeFallbacks(t.Context(), &plan.Plan{Tables: []*plan.Table{test.remaining}}, []plan.Fallback{*obsolete.Fallback})
+		adopttest.WantLines(t, name, notes, "was not dropped: the cluster is unavailable")
+		if _, exists := ownerOf(path); exists != test.wantFile {
+			t.Errorf("%s: the file exists: %v", name, exists)
+		}
+	}
+}
+
+// TestRelay_FallbackState ensures that only the state of the right copy counts, and only a failure after the test lookup began.
+func TestRelay_FallbackState(t *testing.T) {
+	start := time.Unix(1_700_000_000, 0)
+	for name, test := range map[string]struct {
+		state      api.FallbackState
+		wantFilled bool
+		wantFailed bool
+	}{
+		"an old failure": {state: api.FallbackState{Table: "mysql:/q", Copy: "copy", Ready: true, FailingSince: start}, wantFilled: true},
+		"a new failure":  {state: api.FallbackState{Table: "mysql:/q", Copy: "copy", FailingSince: start.Add(time.Hour)}, wantFailed: true},
+		"another table":  {state: api.FallbackState{Table: "mysql:/r", Copy: "other", Ready: true, FailingSince: start.Add(time.Hour)}},
+	} {
+		agent := adopttest.ScriptedAgent(t, func(string) any { return api.Status{Fallbacks: []api.FallbackState{test.state}} })
+		relay := &Relay{config: Config{Agent: agent}}
+		isFilled := relay.isFilled(t.Context(), tableWithCopy(t))
+		hasFailed := relay.hasFailedSince(t.Context(), "mysql:/q", start)
+		if isFilled != test.wantFilled || hasFailed != test.wantFailed {
+			t.Errorf("%s: filled: %v, failed: %v", name, isFilled, hasFailed)
+		}
+	}
+}
