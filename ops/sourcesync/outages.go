@@ -62,6 +62,7 @@ func (s *site) databaseOutages(warnings []api.Warning) map[string]databaseOutage
 		outage := outages[reader.Database]
 		outage.dependents = append(outage.dependents, table)
 
+		// The warning of a background task is identified by its effect, whatever the wording of that is.
 		effect := syncFault(table, reader.Source, nil).Effect
 		i := slices.IndexFunc(warnings, func(warning api.Warning) bool { return warning.Text == effect })
 		if i >= 0 && reader.Failure != nil && reader.Failure.Kind == api.Retry {

@@ -176,6 +176,9 @@ func TestAPI_StatusOfOthers(t *testing.T) {
 			s.Aliases, s.Mirrors = []api.Alias{{Name: "hash:/secret", Table: "other"}}, []api.MirrorState{{Table: "other", Error: "secret"}}
 			s.AddWarning(api.Warning{Kind: api.WarnTask, Setting: "watch_file", Text: "a file is not imported into table other",
 				Since: time.Now(), Cause: "bad rule: secret"})
+			s.Fallbacks = []api.FallbackState{{Table: "mysql:/secret.cf", Copy: "other"}}
+			s.Dependencies = []api.Dependency{{Without: "the mysql database secret"}}
+			s.AddWarning(api.Warning{Kind: api.WarnFallback, Text: "fallback copies answer for mysql:/secret.cf"})
 			return s
 		}
 	})

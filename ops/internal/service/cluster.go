@@ -44,15 +44,17 @@ func (s *Session) statusWithAllTables() (api.Status, error) {
 		return status, nil
 	}
 
-	// Aliases, mirrors, notes and the causes of failed tasks can reveal other tables and their entries.
+	// Aliases, mirrors, fallback copies, notes and the causes of failed tasks can reveal other tables, their entries and their servers.
 	status.Aliases = []api.Alias{}
 	status.Mirrors = []api.MirrorState{}
+	status.Fallbacks = nil
+	status.Dependencies = nil
 	status.Notes = nil
 	status.StaleTables = slices.DeleteFunc(status.StaleTables, func(state api.StaleTable) bool { return !s.rights.CanSeeTable(state.Table) })
 	var redacted []api.Warning
 	for _, warning := range status.TypedWarnings {
 		isOfOtherTable := warning.Kind == api.WarnStaleTable && warning.Table != "" && !s.rights.CanSeeTable(warning.Table)
-		if isOfOtherTable || warning.Kind == api.WarnStaleRejects {
+		if isOfOtherTable || warning.Kind == api.WarnStaleRejects || warning.Kind == api.WarnFallback {
 			continue
 		}
 		warning.Cause = ""
