@@ -37,7 +37,7 @@ var errCopyNotInRule = fmt.Errorf("it is not known whether this miss in its fall
 // outageRule returns the rule that applies to the client's Postfix instance while copies answer, or nil if there is none yet.
 func (c *conn) outageRule() *stale.Rule {
 	if rule := c.s.cfg.Fallbacks.Rule(c.svc.Instance); rule != nil {
-		return rule.WithCopies
+		return rule.WithCopies // The outer rule is for stale raft tables alone.
 	}
 	return nil
 }
@@ -64,15 +64,16 @@ func (c *conn) checkMissAfterCopies(t *table) error {
 		return err
 	}
 	for _, raftTable := range candidates {
-		if slices.Contains(rule.Copies, raftTable) && c.s.health.table(raftTable).lastMiss.isAfter(searchStart) {
+		isCopy := slices.Contains(rule.Copies, raftTable)
+		if isCopy && c.s.health.table(raftTable).lastMiss.isAfter(searchStart) {
 			return fmt.Errorf("the fallback copy %s answers in place of its server; %w", raftTable, stale.ErrUnknownRecipient)
 		}
 	}
 	return nil
 }
 
-// tablesThatCouldAccept returns the raft tables in which a new entry would save the recipient whom the current miss in t rejects. The
-// result is empty for a harmless miss.
+// tablesThatCouldAccept returns nothing if the current miss in t is harmless. If Postfix would reject a recipient after it, the result
+// has the raft tables in which a new entry would make that recipient valid.
 func (c *conn) tablesThatCouldAccept(t *table, rule *stale.Rule) ([]string, error) {
 	stored, err := c.s.cfg.Fallbacks.State(anyTable)
 	if err != nil {

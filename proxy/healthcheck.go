@@ -31,8 +31,8 @@ func (c *conn) newHealthCheck(t copiedTable) (check healthCheck, ok bool) {
 	return healthCheck{stock: c.svc.Passthrough, request: c.req.encodeSimilarLookup(t.name, key)}, true
 }
 
-// encodeSimilarLookup returns a lookup with the protocol version and the flags of r. The stock service opens a table once for each set of
-// flags, so the lookup uses the same connection to the database as r.
+// encodeSimilarLookup returns a lookup with the protocol version and the flags of r. The stock service then uses the table that it has
+// opened for r, instead of opening it again with other flags.
 func (r *request) encodeSimilarLookup(table, key string) []byte {
 	encoded := appendBytes(nil, "request", []byte("lookup"))
 	encoded = appendBytes(encoded, "table", []byte(table))

@@ -4,10 +4,9 @@ package proxy
 //
 // There are two circuit breakers. While either is open, the copy answers, and health checks (healthcheck.go) test for a recovery.
 //
-//	breaker   covers                    opens when                                        closes when a check
-//	failure   one table                 a lookup fails at once                            passes
-//	hang      all tables of a server    a lookup fails slowly, or is slow and a check     passes, or fails at once
-//	                                    fails meanwhile
+//   - failure covers one table. It opens when a lookup fails at once, and closes when a check passes.
+//   - hang covers all tables of a server. It opens when a lookup fails slowly, or when a check fails during a slow lookup. It closes when
+//     a check no longer hangs. If the server then refuses connections, the first breaker takes over.
 //
 // The second one is shared so that a message waits for a hung server once, and not for each table. A lookup that is merely slow gets as
 // much time as Postfix would give it, as long as the server passes its checks.

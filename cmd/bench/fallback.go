@@ -1,6 +1,6 @@
 package main
 
-// The scenario fallback measures fallback copies, the tables that answer while an SQL server is down. It prints how the cost of filling
+// This scenario measures fallback copies, the tables that answer while an SQL server is down. It prints how the cost of filling
 // them grows with the site, how much load their upkeep puts on the server, and how much mail a relay handles with them.
 
 import (
@@ -17,8 +17,8 @@ const (
 	panelMailboxes = 20_000
 	panelDomains   = 200
 
-	// shareWindow is how long the reader of the copies is watched.
-	shareWindow = time.Minute
+	// upkeepWindow is how long the syncs of the finished copies are watched.
+	upkeepWindow = time.Minute
 )
 
 // panelMessages returns the number of messages in one round, given the option --messages.
@@ -50,7 +50,7 @@ func fallbackCopies(b *bench) error {
 	if err != nil {
 		return err
 	}
-	if err := b.measureReaderShare(agents[0]); err != nil {
+	if err := b.measureUpkeep(agents[0]); err != nil {
 		return err
 	}
 	return b.measureMailWithCopies(panel, agents[0], up)
@@ -109,8 +109,8 @@ func (b *bench) startPanelRelay(name string, panel *panelDatabase, a *agent, ado
 	return &contender{name: name, relay: relay}, err
 }
 
-// measureReaderShare prints the time that all syncs of the copies take, as a fraction of the elapsed time.
-func (b *bench) measureReaderShare(a *agent) error {
+// measureUpkeep prints the time that all syncs of the copies take, as a fraction of the elapsed time.
+func (b *bench) measureUpkeep(a *agent) error {
 	busy := func() (total time.Duration, err error) {
 		states, err := a.api.SourceStates(b.ctx)
 		for _, state := range states {
@@ -122,12 +122,12 @@ func (b *bench) measureReaderShare(a *agent) error {
 	if err != nil {
 		return err
 	}
-	b.sleep(shareWindow)
+	b.sleep(upkeepWindow)
 	after, err := busy()
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(b.out, "The reader of all copies takes %.3f of one connection's time.\n", float64(after-before)/float64(shareWindow))
+	fmt.Fprintf(b.out, "The reader of all copies takes %.3f of one connection's time.\n", float64(after-before)/float64(upkeepWindow))
 	return nil
 }
 
@@ -178,6 +178,7 @@ func (b *bench) fillCopies(panel *panelDatabase) (fillCost, error) {
 		}
 		prober := &source.Prober{}
 		for !prober.Progress().IsFinished {
+			// There is no stored copy to start from, and no query needs another Postfix table.
 			if _, err := prober.Read(b.ctx, from, nil, nil); err != nil {
 				return fillCost{}, err
 			}

@@ -13,95 +13,119 @@ import (
 // this file gives the operator one warning for the database instead. Status.TypedWarnings keeps the single ones, because the metrics
 // count them, and because a restricted token may see only some.
 
-// A databaseOutage has the tables that cannot be read from one database.
-type databaseOutage struct {
-	tables []string
-	faults []api.Warning // one for each table
+// A database is an SQL or LDAP database from which tables are synchronized.
+type database struct {
+	name      string
+	allTables []string
 
-	// dependents has all tables of that database. Some may not have had a sync since it has failed.
-	dependents []string
+	// failures has the warning about each table whose last sync could not read the database. Other tables may not have tried yet.
+	failures map[string]api.Warning
 }
 
-// SummarizeOutages rewrites status.Warnings, which must already cover the stale tables and the fallback copies. effectOf returns a clause
-// on what it means for mail that some tables are stale.
-func (c *Coordinator) SummarizeOutages(status *api.Status, effectOf func(tables []string) string) {
-	outages := c.site.Load().databaseOutages(status.TypedWarnings)
-	var all databaseOutage
-	summaries := []string{}
-	for _, database := range slices.Sorted(maps.Keys(outages)) {
-		outage := outages[database]
-		if len(outage.tables) < 2 {
-			continue // A single fault may be in the query of its table.
+// isDown reports whether the database itself fails. A single failure may be in the query of its table.
+func (d *database) isDown() bool {
+	return len(d.failures) >= 2
+}
+
+// SummarizeOutages renders status.Warnings again from status.TypedWarnings, with one line for each database that is down. mailEffect
+// returns what stale tables mean for mail, as a suffix such as "; unknown recipients are deferred", or "".
+func (c *Coordinator) SummarizeOutages(status *api.Status, mailEffect func(tables []string) string) {
+	warnings := slices.Clone(status.TypedWarnings)
+	unexplainedCopies := copiesInUse(status.Fallbacks)
+	var summaries []string
+	for _, db := range c.site.Load().databases(warnings) {
+		if !db.isDown() {
+			continue
 		}
-		all.tables = append(all.tables, outage.tables...)
-		all.dependents = append(all.dependents, outage.dependents...)
-		all.faults = append(all.faults, outage.faults...)
-		summaries = append(summaries, outage.describe(database, status.Fallbacks, effectOf(outage.tables)))
+		summaries = append(summaries, db.summary(status.Fallbacks, mailEffect))
+		warnings = slices.DeleteFunc(warnings, db.explains)
+		unexplainedCopies = slices.DeleteFunc(unexplainedCopies, db.hasTable)
 	}
 	if len(summaries) == 0 {
 		return
 	}
+	if len(unexplainedCopies) == 0 {
+		warnings = slices.DeleteFunc(warnings, listsCopiesInUse)
+	}
 
-	status.Warnings = []string{}
-	for _, warning := range status.TypedWarnings {
-		if !all.explains(warning, status.Fallbacks) {
-			status.Warnings = append(status.Warnings, warning.String())
-		}
+	status.Warnings = nil
+	for _, warning := range warnings {
+		status.Warnings = append(status.Warnings, warning.String())
 	}
 	status.Warnings = append(status.Warnings, summaries...)
 }
 
-// databaseOutages groups the warnings about sources that cannot be read, by their databases.
-func (s *site) databaseOutages(warnings []api.Warning) map[string]databaseOutage {
-	outages := map[string]databaseOutage{}
-	for _, table := range slices.Sorted(maps.Keys(s.sources)) {
-		reader, _ := s.sources[table].reader()
+// databases returns the databases of all sources, sorted by name, with their failures among some warnings.
+func (s *site) databases(warnings []api.Warning) []*database {
+	byName := map[string]*database{}
+	for table, source := range s.sources {
+		reader, _ := source.reader()
 		if reader.Database == "" {
-			continue
+			continue // No node reads this source, or it is not in a database.
 		}
-		outage := outages[reader.Database]
-		outage.dependents = append(outage.dependents, table)
+		db := byName[reader.Database]
+		if db == nil {
+			db = &database{name: reader.Database, failures: map[string]api.Warning{}}
+			byName[db.name] = db
+		}
+		db.allTables = append(db.allTables, table)
 
-		// The warning of a background task is identified by its effect, whatever the wording of that is.
-		effect := syncFault(table, reader.Source, nil).Effect
-		i := slices.IndexFunc(warnings, func(warning api.Warning) bool { return warning.Text == effect })
-		if i >= 0 && reader.Failure != nil && reader.Failure.Kind == api.Retry {
-			outage.tables = append(outage.tables, table)
-			outage.faults = append(outage.faults, warnings[i])
+		isUnreadable := reader.Failure != nil && reader.Failure.Kind == api.Retry
+		i := slices.IndexFunc(warnings, syncFault(table, reader.Source, nil).isReportedBy)
+		if isUnreadable && i >= 0 {
+			db.failures[table] = warnings[i]
 		}
-		outages[reader.Database] = outage
 	}
-	return outages
+	return slices.SortedFunc(maps.Values(byName), func(a, b *database) int { return strings.Compare(a.name, b.name) })
 }
 
-// describe returns the warning for an outage, with the cause of its oldest fault.
-func (o databaseOutage) describe(database string, copies []api.FallbackState, effect string) string {
-	summary := slices.MinFunc(o.faults, func(a, b api.Warning) int { return a.Since.Compare(b.Since) })
-	summary.Text = fmt.Sprintf("%d tables are not synchronized from %s", len(o.tables), database)
-	clauses := []string{summary.String(), "they are stale" + effect}
-	isAnswering := func(state api.FallbackState) bool { return isInUse(state) && slices.Contains(o.dependents, state.Copy) }
-	if slices.ContainsFunc(copies, isAnswering) {
-		clauses = append(clauses, "fallback copies answer in place of the server")
-	}
-	clauses = append(clauses, "for each table, see: postraft source list")
-	return strings.Join(clauses, "; ")
+// isReportedBy reports whether a warning is the one for this fault. Package task identifies a warning by the same two fields.
+func (f fault) isReportedBy(warning api.Warning) bool {
+	return warning.Setting == f.Setting && warning.Text == f.Effect
 }
 
-// explains reports whether a warning only repeats a part of the outage.
-func (o databaseOutage) explains(warning api.Warning, copies []api.FallbackState) bool {
-	switch {
-	case warning.Kind == api.WarnStaleTable:
-		return slices.Contains(o.tables, warning.Table)
-	case warning.Kind == api.WarnFallback && warning.Table == "": // It lists all copies that are in use.
-		hasOtherCause := func(state api.FallbackState) bool {
-			return isInUse(state) && !slices.Contains(o.dependents, state.Copy)
+func (d *database) hasTable(table string) bool {
+	return slices.Contains(d.allTables, table)
+}
+
+// summary returns the line for a database that is down, with the time and the cause of its oldest failure.
+func (d *database) summary(copies []api.FallbackState, mailEffect func(tables []string) string) string {
+	failedTables := slices.Sorted(maps.Keys(d.failures))
+	oldest := slices.MinFunc(failedTables, func(a, b string) int { return d.failures[a].Since.Compare(d.failures[b].Since) })
+	warning := d.failures[oldest]
+	warning.Text = fmt.Sprintf("%d tables are not synchronized from %s", len(failedTables), d.name)
+
+	line := warning.String() + "; they are stale" + mailEffect(failedTables)
+	if slices.ContainsFunc(copiesInUse(copies), d.hasTable) {
+		line += "; fallback copies answer in place of the server"
+	}
+	return line + "; for each table, see: postraft source list"
+}
+
+// explains reports whether a warning is one of the two about a failed table of this database.
+func (d *database) explains(warning api.Warning) bool {
+	for table, failure := range d.failures {
+		isStaleWarning := warning.Kind == api.WarnStaleTable && warning.Table == table
+		isFailureWarning := warning.Kind == failure.Kind && warning.Text == failure.Text
+		if isStaleWarning || isFailureWarning {
+			return true
 		}
-		return !slices.ContainsFunc(copies, hasOtherCause)
-	default:
-		return slices.ContainsFunc(o.faults, func(fault api.Warning) bool { return fault.Text == warning.Text })
 	}
+	return false
 }
 
-func isInUse(state api.FallbackState) bool {
-	return state.Ready && !state.Distrusted && !state.FailingSince.IsZero()
+// listsCopiesInUse recognizes the one warning about fallback copies that does not concern a single table.
+func listsCopiesInUse(warning api.Warning) bool {
+	return warning.Kind == api.WarnFallback && warning.Table == ""
+}
+
+// copiesInUse returns the raft tables of the fallback copies that are answering in place of their servers.
+func copiesInUse(states []api.FallbackState) []string {
+	var tables []string
+	for _, state := range states {
+		if state.Ready && !state.Distrusted && !state.FailingSince.IsZero() {
+			tables = append(tables, state.Copy)
+		}
+	}
+	return tables
 }

@@ -9,30 +9,16 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// A server compares text by a collation, which may ignore accents. It may then find the row of "rene" for the key "rené", although no
-// probe has asked for that key. A copy does not know the collation, so it reduces a key to its spellings: what remains when everything
-// is removed that common collations ignore. Two keys are similar if they share a spelling.
+// An SQL or LDAP server compares text by a collation, which may treat "rené" and "rene" as equal. A copy does not know the collation. So
+// this file reduces a name to its spellings: what remains when everything is removed that any common collation ignores.
 //
-// A template does not answer for a key that is similar to a more specific entry. An ASCII entry is its own spelling. Any other entry is
-// accompanied by one for each of its spellings:
+//	rené     rene
+//	müller   mueller, muller, myller
 //
-//	søren@example.com            OK s@example.net
-//	{similar}soren@example.com   RETRY
-//
-// So sören@example.com has no answer, whereas jörg@example.com gets that of {user}@example.com.
+// A server may confuse two names only if they share a spelling.
 
-const (
-	similarPrefix = "{similar}"
-
-	// spellingsKey marks a copy that has those entries. In any other, no template answers for a key outside ASCII.
-	spellingsKey = "{spellings}"
-
-	// asciiDomainsKey marks a copy whose server may refuse a domain outside ASCII.
-	asciiDomainsKey = "{ascii-domains}"
-
-	// otherLetters stands for a run of letters about whose collation nothing is assumed, except that they differ from ASCII.
-	otherLetters = '\uFFFD'
-)
+// otherLetters stands for a run of letters about whose collation nothing is assumed, except that they differ from ASCII.
+const otherLetters = '\uFFFD'
 
 var (
 	// baseLetters has the variants of letters that Unicode does not decompose.
@@ -93,39 +79,4 @@ func hasKnownSpelling(r rune) bool {
 		return unicode.IsLetter(r) && !strings.ContainsRune(simplify(text), otherLetters)
 	}
 	return unicode.In(r, unicode.Arabic, unicode.Hebrew, unicode.Devanagari, unicode.Thai, unicode.Hangul, unicode.Hiragana, unicode.Katakana)
-}
-
-// NewEntries returns the entries of an empty complete copy, which the caller must fill only through Store.
-func NewEntries() map[string]string {
-	return map[string]string{spellingsKey: "yes"}
-}
-
-// LimitToASCIIDomains keeps the templates among some entries from answering for a domain outside ASCII.
-func LimitToASCIIDomains(entries map[string]string) {
-	entries[asciiDomainsKey] = "yes"
-}
-
-func (c Copy) coversDomain(domain string) bool {
-	return !strings.ContainsFunc(domain, isOutsideASCII) || c.Get(asciiDomainsKey) == ""
-}
-
-// Store adds the answer for a probe to the entries of a complete copy, and withholds the answers for similar keys.
-func Store(entries map[string]string, probe string, answer Answer) {
-	entries[probe] = answer.Encode()
-	for _, spelling := range Spellings(probe) {
-		entries[similarPrefix+spelling] = UnknownValue
-	}
-}
-
-// getOrSimilar is Copy.Get, but returns the value for an unknown answer if only a similar key has an entry.
-func (c Copy) getOrSimilar(key string) string {
-	if stored := c.Get(key); stored != "" {
-		return stored
-	}
-	for _, spelling := range Spellings(key) {
-		if c.Get(spellingsKey) == "" || c.Get(spelling) != "" || c.Get(similarPrefix+spelling) != "" {
-			return UnknownValue
-		}
-	}
-	return ""
 }

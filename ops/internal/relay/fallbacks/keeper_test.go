@@ -205,3 +205,16 @@ func TestKeeper_OtherEncoding(t *testing.T) {
 		}
 	})
 }
+
+// TestKeeper_DisputeEnds ensures that a key which the reader has corrected can leave the copy again.
+func TestKeeper_DisputeEnds(t *testing.T) {
+	withKeeper(t, func(keeper *fallbacks.Keeper, c *cluster) {
+		findLive(keeper, "new@a.test")
+		c.set("new@a.test", "OK 1")
+		time.Sleep(5 * time.Second)
+		c.set("new@a.test", "")
+		if answer, err := keeper.Lookup(table, []byte("new@a.test")); err != nil || answer.Found {
+			t.Errorf("got %+v, %v", answer, err)
+		}
+	})
+}
