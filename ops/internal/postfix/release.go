@@ -9,13 +9,11 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"postraft/ops/internal/postfix/parameter"
@@ -53,42 +51,13 @@ func FindRelease(ctx context.Context) (Release, error) {
 	if _, err := os.Stat(postconfPath()); errors.Is(err, fs.ErrNotExist) {
 		return BuiltinRelease(), nil
 	}
-	defaults, err := askDefaults(ctx)
-	if err != nil {
-		return BuiltinRelease(), fmt.Errorf("%w (%w)", ErrPostconf, err)
-	}
-	return Release{Defaults: defaults, IsInstalled: true}, nil
-}
-
-// defaultsValidFor is how long the defaults are reused. A start of the agent or a migration takes many snapshots in that time.
-const defaultsValidFor = 5 * time.Second
-
-// A defaultsAnswer is what one version of postconf(1) has printed. It is immutable.
-type defaultsAnswer struct {
-	postconf FileVersion
-	askedAt  time.Time
-	defaults map[string]string
-}
-
-// latestDefaults is shared by the whole process, like the installation that it describes.
-var latestDefaults atomic.Pointer[defaultsAnswer]
-
-// askDefaults runs postconf(1), unless the same program has just answered. The caller owns the result.
-func askDefaults(ctx context.Context) (map[string]string, error) {
-	version := VersionOf(postconfPath())
-	latest := latestDefaults.Load()
-	if latest != nil && latest.postconf == version && time.Since(latest.askedAt) < defaultsValidFor {
-		return maps.Clone(latest.defaults), nil
-	}
-
 	ctx, cancel := context.WithTimeout(ctx, postconfTimeout)
 	defer cancel()
 	defaults, err := proxy.AskDefaults(ctx, "postconf")
 	if err != nil {
-		return nil, err
+		return BuiltinRelease(), fmt.Errorf("%w (%w)", ErrPostconf, err)
 	}
-	latestDefaults.Store(&defaultsAnswer{postconf: version, askedAt: time.Now(), defaults: defaults})
-	return maps.Clone(defaults), nil
+	return Release{Defaults: defaults, IsInstalled: true}, nil
 }
 
 func postconfPath() string {
