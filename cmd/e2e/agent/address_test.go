@@ -95,8 +95,10 @@ func TestAgent_Address(t *testing.T) {
 				c.WaitFor("the agent is ready", func(s map[string]any) bool { return s["ready"] == true })
 				nodes = append(nodes, c)
 			}
-			nodes[0].OK("table", "create", "t")
-			nodes[0].OK("put", "t", "k", "v")
+			// The new nodes are about to become voters, so a busy machine may hold an election now.
+			patience := "--timeout=" + testkit.Patience.String()
+			nodes[0].OK("table", "create", "t", patience)
+			nodes[0].OK("put", "t", "k", "v", patience)
 			for _, n := range nodes[1:] {
 				testkit.Eventually(t, "the value is on the other nodes", func() error {
 					if r := n.Run("get", "t", "k"); r.Out != "v\n" {

@@ -23,6 +23,10 @@ const (
 	tokenName = "demo"
 
 	headerTimeout = 5 * time.Second
+
+	// See dialAgent.
+	quickDialTimeout   = time.Second
+	patientDialTimeout = 10 * time.Second
 )
 
 // A console serves the agents' web console over plain HTTP on the loopback interface.
@@ -166,11 +170,21 @@ func (c *console) rewriteResponse(response *http.Response) error {
 	return nil
 }
 
-// dialAgent connects to the HTTPS API of the first node that responds.
+// dialAgent connects to the HTTPS API of the first node that responds. A paused node is skipped quickly. If all are that slow, the host
+// is overloaded, and they get more time.
 func (c *console) dialAgent(ctx context.Context, _, _ string) (net.Conn, error) {
+	conn, err := c.dialAnyWithin(ctx, quickDialTimeout)
+	if err == nil {
+		return conn, nil
+	}
+	return c.dialAnyWithin(ctx, patientDialTimeout)
+}
+
+// dialAnyWithin tries the nodes in turn, each with the given timeout.
+func (c *console) dialAnyWithin(ctx context.Context, timeout time.Duration) (net.Conn, error) {
 	var failures []error
 	for _, node := range c.nodes {
-		conn, err := node.dialAPI(ctx)
+		conn, err := node.dialAPI(ctx, timeout)
 		if err == nil {
 			return conn, nil
 		}
@@ -180,8 +194,8 @@ func (c *console) dialAgent(ctx context.Context, _, _ string) (net.Conn, error) 
 }
 
 // dialAPI connects to the node's HTTPS API. It accepts only the certificate that the node reports on its admin socket.
-func (n *Node) dialAPI(ctx context.Context) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
+func (n *Node) dialAPI(ctx context.Context, timeout time.Duration) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 
 	// Connecting first fails at once for a dead node, whereas the client would wait for its restart.
@@ -190,7 +204,7 @@ func (n *Node) dialAPI(ctx context.Context) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	status, err := n.client(statusTimeout).Status(ctx)
+	status, err := n.client(timeout).Status(ctx)
 	if err != nil {
 		conn.Close()
 		return nil, err

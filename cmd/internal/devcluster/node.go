@@ -22,8 +22,6 @@ const (
 	// stopTimeout is how long an agent may take to stop before it is killed. It is longer than
 	// the agent's own limit for a graceful shutdown.
 	stopTimeout = 6 * time.Second
-
-	statusTimeout = time.Second
 )
 
 // A Node is one agent of a Cluster.
@@ -125,7 +123,7 @@ func (n *Node) client(timeout time.Duration) *client.Client {
 
 // checkReady returns nil if the node serves lookups and knows a leader, and otherwise the reason.
 func (n *Node) checkReady(ctx context.Context) error {
-	// The caller limits the time. On an overloaded host, every answer of a healthy agent can take longer than statusTimeout.
+	// The caller limits the time. On an overloaded host, every answer of a healthy agent can take several seconds.
 	status, err := n.client(startTimeout).Status(ctx)
 	switch {
 	case err != nil:

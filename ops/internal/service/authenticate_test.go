@@ -54,3 +54,23 @@ func TestAuthenticate_LaggingNode(t *testing.T) {
 		t.Errorf("a read with a revoked token gets: %v", err)
 	}
 }
+
+// TestAuthenticate_BrieflyBehind ensures that a request waits for a node that is about to catch up, as after a stall of its host.
+func TestAuthenticate_BrieflyBehind(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		c := clustertest.New(t, 3)
+		secret, err := newService(c.Leader().Node).Session(auth.Operator()).CreateToken(t.Context(), api.Token{Name: "script"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		follower := c.Followers()[0]
+		follower.Kill()
+		follower.Start()
+		if follower.CheckServing("") == nil {
+			t.Fatal("the node is current before it has heard of the leader")
+		}
+		if _, err := newService(follower.Node).Authenticate(t.Context(), secret); err != nil {
+			t.Error(err)
+		}
+	})
+}

@@ -84,12 +84,17 @@ func (v Verifier) verifyToken(ctx context.Context, name string, proof tokenProof
 		return Caller{}, ErrWrongToken
 	}
 	caller, err := v.verifyLocally(name, proof)
-	if !api.HasKind(err, api.NoToken) || v.IsStale() {
+	mayBeBehind := api.HasKind(err, api.NoToken) || errors.Is(err, dict.ErrRetry)
+	if !mayBeBehind || v.IsStale() {
 		return caller, err
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, tokenCatchUpTimeout)
 	defer cancel()
+	// After a restart or a stall of its host, the node cannot read any token until the leader has confirmed its tables.
+	if err := v.Node.WaitReady(ctx); err != nil {
+		return Caller{}, errTokenUndecided
+	}
 	catchUpErr := v.Node.CatchUp(ctx)
 	caller, err = v.verifyLocally(name, proof)
 	if errors.Is(err, ErrWrongToken) && catchUpErr != nil && !v.IsStale() {
