@@ -17,21 +17,21 @@ import (
 // only when the successor is known to be healthy and up to date.
 
 const (
-	transferTimeout = 3 * time.Second // for all attempts of one leader
-
-	// These limit transferPatience.
-	minTransferPatience = 5 * time.Second
-	maxTransferPatience = 30 * time.Second
+	transferTimeout      = 3 * time.Second // for all attempts of one leader
+	transferRoundTimeout = 5 * time.Second // for Node.transferOnce
+	maxTransferPatience  = 30 * time.Second
 )
+
+var errStillLeader = errors.New("is still the leader")
 
 // transferPatience returns how long Node.TransferLeader tries. A long timeout lets a caller outlast an overloaded successor. Only half
 // of it is used, so that a successor which is down is reported well before the caller gives up.
 func transferPatience(ctx context.Context) time.Duration {
 	deadline, hasDeadline := ctx.Deadline()
 	if !hasDeadline {
-		return minTransferPatience
+		return transferRoundTimeout
 	}
-	return min(max(time.Until(deadline)/2, minTransferPatience), maxTransferPatience)
+	return min(max(time.Until(deadline)/2, transferRoundTimeout), maxTransferPatience)
 }
 
 // TransferLeader transfers the leadership to the voter with this name or id, or to any healthy voter if name is empty. The error
@@ -45,8 +45,25 @@ func (n *Node) TransferLeader(ctx context.Context, name string) error {
 		}
 		target = id
 	}
-	patience := transferPatience(ctx)
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	lastStart := time.Now().Add(transferPatience(ctx) - transferRoundTimeout)
+	var firstErr error // It names the original obstacle, whereas later errors may only show its consequences.
+	for {
+		err := n.transferOnce(ctx, target)
+		if !errors.Is(err, errStillLeader) {
+			return err
+		}
+		if firstErr == nil {
+			firstErr = err
+		}
+		if time.Now().After(lastStart) || n.raft.backOff(ctx) != nil {
+			return firstErr
+		}
+	}
+}
+
+// transferOnce is one round of TransferLeader. target is a server id, or empty.
+func (n *Node) transferOnce(ctx context.Context, target string) error {
+	ctx, cancel := context.WithTimeout(ctx, transferRoundTimeout)
 	defer cancel()
 	if err := n.raft.waitForLeader(ctx); err != nil {
 		return fmt.Errorf("%w: %w", ErrNoLeader, err)
@@ -65,9 +82,9 @@ func (n *Node) TransferLeader(ctx context.Context, name string) error {
 			return tried.Failure(err)
 		}
 		// The leader has tried for its whole time. Another attempt would be cut short, and its outcome would be unknown.
-		isHopeless := !tried.MayHaveEffect() && time.Since(began) >= max(transferTimeout, patience-transferTimeout)
+		isHopeless := !tried.MayHaveEffect() && time.Since(began) >= transferTimeout
 		if isHopeless || n.raft.backOff(ctx) != nil {
-			return tried.Failure(fmt.Errorf("%s is still the leader: %w: %w", nameOf(previous), dict.ErrRetry, tried.Reason()))
+			return tried.Failure(fmt.Errorf("%s %w: %w: %w", nameOf(previous), errStillLeader, dict.ErrRetry, tried.Reason()))
 		}
 	}
 }
