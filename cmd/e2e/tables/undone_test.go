@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -35,14 +36,23 @@ func TestRestore_Source(t *testing.T) {
 	n.OK("table", "restore", "t", "--at-version", version, "--force")
 	n.Finds("t", "c", "d")
 	n.OK("delete", "t", "c", "--force")
+
+	// The restore of a snapshot starts a sync at once, so only the history is certain to show the restored entry.
+	restoredEntry := regexp.MustCompile(`(?m) put +restore .* d$`)
+	awaitSyncAfter := func(restores int) {
+		t.Helper()
+		n.Finds("t", "c", "")
+		if history := n.OK("history", "t", "c"); len(restoredEntry.FindAllString(history, -1)) != restores {
+			t.Fatalf("want %d restores of the entry:\n%s", restores, history)
+		}
+	}
 	n.Restore(file, "--table", "t", "--force")
-	n.Finds("t", "c", "d")
-	n.OK("delete", "t", "c", "--force")
+	awaitSyncAfter(2)
 	r := n.Run("snapshot", "restore", file)
 	if r.Code != 0 || r.Out != "t: restored\n" || !strings.Contains(r.Err, "table t is synchronized from command:/bin/echo") {
 		t.Errorf("restore of the whole snapshot: %+v", r)
 	}
-	n.Finds("t", "c", "d")
+	awaitSyncAfter(3)
 }
 
 // TestPut_WatchFile ensures that a change of a table which a relay fills from a file is made, and that every relay says where the
