@@ -69,6 +69,7 @@ func TestAdopt_Leave(t *testing.T) {
 	p.start()
 	aged(t, filepath.Join(p.Config(), "main.cf"))
 	configuration := func() string { return tool("postconf", "-n") + tool("postconf", "-M") }
+	tool("postfix", "check") // From Debian 13 on, the first check also fills the chroot, and lists those files.
 	before, complaints := configuration(), tool("postfix", "check")
 	lines := func(args ...string) []string {
 		t.Helper()

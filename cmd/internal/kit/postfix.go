@@ -206,7 +206,8 @@ func (p *Postfix) processes(link, target string) []int {
 			continue
 		}
 		found, err := os.Readlink(filepath.Join("/proc", entry.Name(), link))
-		if err == nil && found == target {
+		// If the test runs in a chroot, the links of a process with mounts of its own begin with the path of that root.
+		if err == nil && strings.HasSuffix(found, target) {
 			pids = append(pids, pid)
 		}
 	}
