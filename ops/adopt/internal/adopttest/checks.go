@@ -30,3 +30,27 @@ func WantLines(t *testing.T, name string, lines []string, texts ...string) {
 		t.Errorf("%s:\n got %q\nwant %q", name, lines, texts)
 	}
 }
+
+// WantEqual fails a test unless two values are equal.
+func WantEqual[T comparable](t *testing.T, name string, got, want T) {
+	t.Helper()
+	if got != want {
+		t.Errorf("%s:\n got %#v\nwant %#v", name, got, want)
+	}
+}
+
+// WantList fails a test unless two lists have equal elements in the same order. Nil equals an empty list.
+func WantList[T comparable](t *testing.T, name string, got, want []T) {
+	t.Helper()
+	if !slices.Equal(got, want) {
+		t.Errorf("%s:\n got %#v\nwant %#v", name, got, want)
+	}
+}
+
+// WantFailure fails a test unless there is an error with exactly this message.
+func WantFailure(t *testing.T, err error, message string) {
+	t.Helper()
+	if err == nil || err.Error() != message {
+		t.Errorf("the error:\n got %v\nwant %s", err, message)
+	}
+}

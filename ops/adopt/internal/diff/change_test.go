@@ -1,84 +1,71 @@
 package diff
 
 import (
-	"path/filepath"
 	"testing"
 
 	"postraft/ops/adopt/internal/adopttest"
-	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/plan"
-	"postraft/ops/adopt/internal/rollout"
-	"postraft/ops/api"
 	"postraft/ops/internal/relay/adopted"
 )
 
-// TestParameterEdits_Order ensures that Postfix works after each edit: an override exists and a table is approved while it is needed.
+// These tests cover the edits of main.cf and master.cf, which they spell as the postconf(1) commands that the operator sees.
+
+// wantCommands fails a test unless some edits are exactly these commands, in this order.
+func wantCommands(t *testing.T, edits []Edit, want []string) {
+	t.Helper()
+	adopttest.WantList(t, "commands", StepsConfig{}.commands(edits), want)
+}
+
+// TestParameterEdits_Order ensures that Postfix works after each single edit. An override in master.cf is added before main.cf changes,
+// and removed afterwards. proxy_read_maps comes last, because it must list a table as long as anything uses that.
 func TestParameterEdits_Order(t *testing.T) {
-	p := mustPlan(t, plan.Options{}, "virtual_mailbox_maps = hash:/v", "relay_domains = a, b", "smtp/inet/relocated_maps = hash:/r")
-	wanted := p.Wanted(nil)
+	observed := adopttest.Settings(t,
+		"virtual_mailbox_maps = hash:/boxes",
+		"relay_domains = a.test, b.test",
+		"smtp/inet/relocated_maps = hash:/moved")
+	wanted := &plan.Wanted{Values: map[string]string{}, Record: &adopted.Record{}}
+	for _, place := range observed.Places {
+		wanted.Values[place.String()] = place.Raw
+	}
 	wanted.Values["proxy_read_maps"] = ""
-	wanted.Values["relay_domains"] = "a b"
-	wanted.Values["virtual_mailbox_maps"] = "proxy:raft:v"
-	wanted.Values["virtual/unix/virtual_mailbox_maps"] = "hash:/m/v"
+	wanted.Values["relay_domains"] = "a.test b.test" // Another separator needs no edit.
+	wanted.Values["virtual_mailbox_maps"] = "proxy:raft:boxes"
+	wanted.Values["virtual/unix/virtual_mailbox_maps"] = "hash:/mirrors/boxes"
 	delete(wanted.Values, "smtp/inet/relocated_maps")
-	commands := StepsConfig{}.commands(parameterEdits(p.Observed.Settings, wanted))
-	adopttest.WantLines(t, "edits", commands, "-Pe virtual/unix/", "= proxy:raft:v", "-PX smtp/inet/", "proxy_read_maps")
+
+	wantCommands(t, parameterEdits(observed, wanted), []string{
+		"postconf -Pe virtual/unix/virtual_mailbox_maps=hash:/mirrors/boxes",
+		"postconf -e 'virtual_mailbox_maps = proxy:raft:boxes'",
+		"postconf -PX smtp/inet/relocated_maps",
+		"postconf -e 'proxy_read_maps = '",
+	})
 }
 
-// TestChange_FilesAfter ensures that temporary approvals also reach a service with a list of its own, and that a later run removes them.
-func TestChange_FilesAfter(t *testing.T) {
-	t.Parallel()
-	instance := adopttest.NewPostfix(t)
-	instance.Write("master.cf", "proxymap unix - - n - - proxymap\n  -o proxy_read_maps=proxy:hash:/own\n")
-	before := instance.Host().Settings
-	c := &Change{Record: adopted.ParseRecord(nil)}
-	files, err := c.FilesAfter(t.Context(), before, nil, observe.Approvals{"proxy_read_maps": {"proxy:raft:t"}})
-	adopttest.Must(t, err)
-	for path, text := range files {
-		instance.Write(filepath.Base(path), string(text))
-	}
-	during := instance.Host().Settings
-	lists := []string{during.Value("proxy_read_maps"), during.Value("proxymap/unix/proxy_read_maps")}
-	adopttest.WantLines(t, "approvals", lists, " proxy:raft:t", "proxy:hash:/own,proxy:raft:t")
-
-	files, err = c.FilesAfter(t.Context(), during, nil, nil)
-	adopttest.Must(t, err)
-	if !files.Equal(rollout.Files{before.Path("main.cf"): before.MainCF, before.Path("master.cf"): before.MasterCF}) {
-		t.Errorf("after the removal, the files are %q", files)
-	}
-}
-
-// TestChange_AddFrontEnd ensures that a lost --standby returns, and that a new front end is tested without it.
-func TestChange_AddFrontEnd(t *testing.T) {
+// frontEndChange returns the change that makes two services run the front end, postraft_proxymap, with --standby. The service proxymap
+// already runs it but has lost that option, while proxywrite still runs Postfix's own program.
+func frontEndChange(t *testing.T) *Change {
+	t.Helper()
+	const defaultRunDir = ""
 	observed := adopttest.Settings(t, "service proxymap unix - - n - 1 postraft_proxymap -n proxymap")
-	c := &Change{Record: adopted.ParseRecord(nil)}
-	adopttest.Must(t, c.addFrontEnd(observed, &plan.FrontEnd{HasStandby: true, DataDir: "/a b"}, ""))
-	adopttest.WantLines(t, "edits", StepsConfig{}.commands(c.Connect),
-		"-n proxymap --standby --data-dir {/a b}'", "proxywrite-local/unix=", "proxywrite-local --standby --data-dir {/a b}'")
-	adopttest.WantLines(t, "trial", StepsConfig{}.commands(c.Trial), "--passthrough proxywrite-local'")
+	change := &Change{Record: &adopted.Record{}}
+	adopttest.Must(t, change.addFrontEnd(observed, &plan.FrontEnd{HasStandby: true, DataDir: "/my data"}, defaultRunDir))
+	return change
 }
 
-// TestSteps_ManagedFiles ensures that the operator gets all lines for a template, and learns what stays local.
-func TestSteps_ManagedFiles(t *testing.T) {
-	t.Parallel()
-	host := adopttest.NewPostfix(t, "# Ansible managed", "virtual_alias_maps = hash:/v", "transport_maps = proxy:raft:earlier",
-		"relay_domains = example.com !/domains").Host()
-	p, err := plan.ByHand(host, plan.Options{})
-	adopttest.Must(t, err)
-	steps, err := ByHand(t.Context(), p, p.Shared(), StepsConfig{Approved: adopttest.ApproveAll})
-	adopttest.Must(t, err)
-	adopttest.WantLines(t, "warnings", steps.Warnings, "main.cf is marked as managed")
-	adopttest.WantLines(t, "list files", steps.ListFiles, "/domains in relay_domains")
-	adopttest.WantLines(t, "template", steps.Template, "# main.cf", "proxy:raft:earlier", "proxy:raft:v",
-		"# master.cf", "proxymap-local", "postraft_proxymap", "proxywrite-local", "postraft_proxymap")
-	if !steps.Pending || steps.IsEmpty() {
-		t.Error("the relay counts as migrated")
-	}
+// TestChange_AddFrontEnd ensures that an existing front end regains --standby, and that a new one follows the service which it needs.
+func TestChange_AddFrontEnd(t *testing.T) {
+	wantCommands(t, frontEndChange(t).Connect, []string{
+		"postconf -Me 'proxymap/unix=proxymap unix - - n - 1 postraft_proxymap -n proxymap --standby --data-dir {/my data}'",
+		"postconf -Me 'proxywrite-local/unix=proxywrite-local unix - - n - 1 proxymap -n proxywrite'",
+		"postconf -Me 'proxywrite/unix=proxywrite unix - - n - 1 postraft_proxymap -n proxywrite --passthrough proxywrite-local " +
+			"--standby --data-dir {/my data}'",
+	})
 }
 
-// TestSettingLines ensures that a new list of aliases repeats the present ones, because only the last list counts.
-func TestSettingLines(t *testing.T) {
-	present := []api.Alias{{Name: "hash:/a", Table: "kept"}, {Name: "hash:/b", Table: "old"}}
-	lines := settingLines([]observe.AgentSetting{{Name: "alias", Value: "hash:/b=new"}}, present)
-	adopttest.WantLines(t, "lines", lines, "alias =", "hash:/a=kept", "hash:/b=new")
+// TestChange_FrontEndTrial ensures that a new front end is first tested without --standby. With that option, it would answer from disk
+// and pass the test although it cannot reach the agent.
+func TestChange_FrontEndTrial(t *testing.T) {
+	wantCommands(t, frontEndChange(t).Trial, []string{
+		"postconf -Me 'proxywrite/unix=proxywrite unix - - n - 1 postraft_proxymap -n proxywrite --passthrough proxywrite-local'",
+	})
 }

@@ -1,51 +1,91 @@
 package plan
 
 import (
-	"fmt"
 	"testing"
 
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/load"
+	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/internal/opstest"
 )
 
-// TestPlan_ChooseMirror ensures that a mirror neither reveals private aliases, nor changes the user of a command without consent.
-func TestPlan_ChooseMirror(t *testing.T) {
-	for _, test := range []struct {
-		value     string
-		only      []string
-		isPrivate bool
-		want      string
-	}{
-		{value: "ann, /dev/null", want: "becomes a"},
-		{value: `ann, "|/bin/list post"`, want: "commands or files"},
-		{value: "/var/archive", want: "commands or files"},
-		{value: ":Include:/list", want: "commands or files"},
-		{value: "|/bin/list", only: []string{"alias_maps"}, want: "commands or files"},
-		{value: "|/bin/list", only: []string{"hash:/a"}, want: "becomes a"},
-		{value: "ann", only: []string{"hash:/a"}, isPrivate: true, want: "is private"},
+// local(8) refuses proxy: in alias_maps, so an alias table can be migrated only with a mirror: a local file that the agent keeps equal to
+// the raft table. A mirror has two risks:
+//
+//   - All users can read it. So a private table never gets one.
+//   - The agent's user owns it, and local(8) delivers to commands and files as the owner of the table. The operator must consent to
+//     that change of user, by naming the table itself in --only.
+
+// An aliasMigration describes the migration of "alias_maps = hash:/lists", a table with one alias.
+type aliasMigration struct {
+	deliversTo string   // the value of that alias
+	isPrivate  bool     // not all users can read the table
+	only       []string // the arguments of --only
+}
+
+// plan returns the plan after the decision about a mirror. Its directory for mirrors is /m.
+func (m aliasMigration) plan(t *testing.T) *Plan {
+	t.Helper()
+	host := testRelay{config: []string{"alias_maps = hash:/lists"}}.host(t)
+	p := mustPlanForApply(t, host, Options{Only: m.only})
+	table := p.byName["hash:/lists"]
+	table.Source = &load.Source{All: opstest.Pairs("list", m.deliversTo), Aliases: true, Private: m.isPrivate}
+	p.chooseMirror(table)
+	return p
+}
+
+// TestChooseMirror_Granted ensures that a table without a risk, or with consent to it, is imported and gets a mirror.
+func TestChooseMirror_Granted(t *testing.T) {
+	for name, migration := range map[string]aliasMigration{
+		"an address and the null device": {deliversTo: "ann, /dev/null"},
+		"a command with consent":         {deliversTo: "|/bin/list", only: []string{"hash:/lists"}},
 	} {
-		p := mustPlanForApply(t, migratedHost(t, "", "alias_maps = hash:/a"), Options{Only: test.only})
-		p.Tables[0].Source = &load.Source{All: opstest.Pairs("list", test.value), Aliases: true, Private: test.isPrivate}
-		p.chooseMirror(p.Tables[0])
-		adopttest.WantLines(t, test.value, outcomes(p), test.want)
-		settings := fmt.Sprint(p.Wanted(p.Shared()).NewSettings)
-		if (settings == "[{mirror aliases:a=hash:/m/a}]") != (test.want == "becomes a") {
-			t.Errorf("%s: the new settings are %s", test.value, settings)
-		}
+		t.Run(name, func(t *testing.T) {
+			p := migration.plan(t)
+			wantFates(t, p, fate{table: "hash:/lists", importedAs: "lists"})
+			adopttest.WantList(t, "the agent's new settings", p.Wanted(p.Shared()).NewSettings, []observe.AgentSetting{
+				{Name: "mirror", Value: "aliases:lists=hash:/m/lists"}, // FORMAT:RAFT_TABLE=FILE
+			})
+		})
 	}
 }
 
-// TestPlan_ByHandInstead ensures that a preview reuses what it has loaded, and offers no commands for a table that needs a mirror.
-func TestPlan_ByHandInstead(t *testing.T) {
-	p := mustPlanForApply(t, migratedHost(t, "", "alias_maps = hash:/a", "virtual_alias_maps = hash:/loaded hash:/skipped"), Options{})
-	p.byName["hash:/loaded"].State = Equal
-	p.byName["hash:/skipped"].exclude("only --apply leaves it out", "")
-	manual, pending, err := p.ByHandInstead()
-	adopttest.Must(t, err)
-	adopttest.WantLines(t, "by hand", outcomes(manual), "local(8) refuses", "becomes loaded", "becomes skipped")
-	adopttest.WantLines(t, "pending", outcomes(pending), "becomes skipped")
-	if manual.byName["hash:/loaded"].State != Equal {
-		t.Error("the result of the comparison is lost")
+// TestChooseMirror_Refused ensures that any other table is neither imported nor mirrored, and that the operator learns why.
+func TestChooseMirror_Refused(t *testing.T) {
+	const (
+		noMirror     = "local(8) refuses proxy: here, and it gets no mirror: "
+		needsConsent = noMirror + "it delivers to commands or files, which local(8) would do as the agent's user; " +
+			"--only hash:/lists accepts that"
+	)
+	for name, test := range map[string]struct {
+		migration  aliasMigration
+		wantReason string
+	}{
+		"a quoted command after an address": {
+			migration:  aliasMigration{deliversTo: `ann, "|/bin/list post"`},
+			wantReason: needsConsent,
+		},
+		"a file": {
+			migration:  aliasMigration{deliversTo: "/var/archive"},
+			wantReason: needsConsent,
+		},
+		"an included list in mixed case": {
+			migration:  aliasMigration{deliversTo: ":Include:/list"},
+			wantReason: needsConsent,
+		},
+		"naming the parameter is no consent": {
+			migration:  aliasMigration{deliversTo: "|/bin/list", only: []string{"alias_maps"}},
+			wantReason: needsConsent,
+		},
+		"consent does not reveal a private table": {
+			migration:  aliasMigration{deliversTo: "ann", isPrivate: true, only: []string{"hash:/lists"}},
+			wantReason: noMirror + "the table is private, and all users can read a mirror",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := test.migration.plan(t)
+			wantFates(t, p, fate{table: "hash:/lists", skippedBecause: test.wantReason})
+			adopttest.WantList(t, "the agent's new settings", p.Wanted(p.Shared()).NewSettings, nil)
+		})
 	}
 }

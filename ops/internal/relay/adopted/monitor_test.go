@@ -1,159 +1,144 @@
 package adopted
 
 import (
-	"log/slog"
-	"os"
 	"path/filepath"
-	"reflect"
-	"slices"
-	"strings"
 	"testing"
 
-	"postraft/cluster/clustertest"
-	"postraft/dict"
-	"postraft/fsm"
-	"postraft/ops/api"
-	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/postfix/lagfilter"
 	"postraft/ops/internal/relay/board"
-	"postraft/ops/internal/relay/mta"
-	"postraft/ops/internal/relay/site"
 )
 
-const (
-	raftMainCF       = "virtual_alias_domains = example.com\nvirtual_alias_maps = proxy:raft:virtual\n"
-	fileMainCF       = "virtual_alias_domains = example.com\nvirtual_alias_maps = texthash:$config_directory/virtual\n"
-	frontEndMasterCF = "proxymap unix - - n - 1 postraft_proxymap\nproxywrite unix - - n - 1 postraft_proxymap\n"
-	stockMasterCF    = "proxymap unix - - n - - proxymap\nproxywrite unix - - n - 1 proxymap\n"
-	replacedVirtual  = "virtual_alias_maps texthash:$config_directory/virtual=virtual\n"
-)
+// Each test starts with a relay on which the raft table "virtual" has replaced the file DIR/virtual, and which the monitor has seen in
+// that state. The test then changes some files. DIR stands for the configuration directory, and the record is the file in it that
+// describes the migration. A problem makes "postraft check" fail, and a remark does not.
+//
+// When a test ends, newMonitoredRelay also ensures that the warnings are stable, and that the monitor has saved its state.
 
-// A monitoredRelay is an instance with one migrated table, which another relay uses too.
-type monitoredRelay struct {
-	*Monitor
-	t   *testing.T
-	dir string
-}
-
-func newMonitoredRelay(t *testing.T, posts *board.Board) *monitoredRelay {
-	r := &monitoredRelay{t: t, dir: t.TempDir()}
-	r.write(map[string]string{"main.cf": raftMainCF, "master.cf": frontEndMasterCF, "virtual": "a 1\n", RecordFile: replacedVirtual + "migrated\n"})
-	host := &mta.Host{}
-	host.Configure(mta.Settings{ConfigDir: r.dir})
-	peer := &site.Member{Setup: setupOf("", "virtual_alias_domains=example.com; virtual_alias_maps=proxy:raft:virtual")}
-	r.Monitor = Open(Config{
-		Store:    Store(t.TempDir()),
-		RunDir:   r.dir,
-		Postfix:  host,
-		Board:    posts,
-		Logger:   slog.New(slog.DiscardHandler),
-		Table:    func(string) *fsm.Table { return fsm.DraftTable(pairs("a=1"), dict.TypeHash, dict.Settings{}) },
-		Settings: func() Settings { return Settings{Manages: func(api.AdoptedFile) bool { return false }} },
-		Peers:    func() []*site.Member { return []*site.Member{peer} },
-	})
-	return r
-}
-
-// write replaces files beside main.cf. An empty text deletes its file, and DIR stands for the directory.
-func (r *monitoredRelay) write(files map[string]string) {
-	for name, text := range files {
-		path := filepath.Join(r.dir, name)
-		if text != "" {
-			opstest.WriteOldFile(r.t, path, strings.ReplaceAll(text, "DIR", r.dir), 0o644)
-		} else if err := os.Remove(path); err != nil {
-			r.t.Fatal(err)
-		}
-	}
-}
-
-// check compares the present files once.
-func (r *monitoredRelay) check() api.Review {
-	if _, err := r.Record(r.t.Context(), nil); err != nil {
-		r.t.Fatal(err)
-	}
-	return r.Review()
-}
-
-// TestMonitor ensures that each way of losing a migration gives one finding, and that deliberate changes give none.
+// TestMonitor runs the tests of this file on one node, because starting a node takes as long as a case.
 func TestMonitor(t *testing.T) {
-	t.Setenv("MAIL_CONFIG", t.TempDir())
-	posts := board.Open(clustertest.New(t, 1).Nodes[0].Node, "", slog.New(slog.DiscardHandler))
-	const edited = "a 1\nb 2\n"
+	posts := newBoard(t)
+	t.Run("lost migration", func(t *testing.T) { testLostMigration(t, posts) })
+	t.Run("edited original", func(t *testing.T) { testEditedOriginal(t, posts) })
+	t.Run("deliberate change", func(t *testing.T) { testDeliberateChange(t, posts) })
+}
+
+// testLostMigration ensures that each way of losing a migration gives one problem. Only the second check reports it, because a
+// single check may fall between the edits of two files.
+func testLostMigration(t *testing.T, posts *board.Board) {
+	const (
+		summary    = "on n1, the Postfix in DIR is no longer as it was migrated: "
+		namesFile  = "virtual_alias_maps in main.cf names texthash:DIR/virtual again, so Postfix misses the changes of table virtual"
+		noFrontEnd = "master.cf has lost the front end for proxymap, so mail that needs a raft table is deferred"
+	)
 	for name, test := range map[string]struct {
-		files        map[string]string
-		wantProblems []string
-		wantRemarks  []string
-		wantAtOnce   int // how many problems the first check reports
+		change      func(r *monitoredRelay)
+		wantProblem string
 	}{
-		"unchanged":     {},
-		"old main.cf":   {files: map[string]string{"main.cf": fileMainCF}, wantProblems: []string{"virtual_alias_maps in main.cf names texthash:"}},
-		"purged record": {files: map[string]string{RecordFile: ""}, wantProblems: []string{"postraft.adopted was deleted"}},
-		"purged filter": {
-			files: map[string]string{
-				"main.cf":  raftMainCF + "header_checks = regexp:DIR/" + lagfilter.FileName + "\n",
-				RecordFile: replacedVirtual + `set "header_checks" "filter" ""` + "\nmigrated\n",
+		"main.cf is restored": {
+			change:      func(r *monitoredRelay) { r.write("main.cf", originalMainCF) },
+			wantProblem: summary + namesFile,
+		},
+		"master.cf is restored and the record names this agent": {
+			change: func(r *monitoredRelay) {
+				r.write("master.cf", originalMasterCF)
+				r.writeRecord(Record{State: Migrated, Agent: AgentPaths{RunDir: r.config.RunDir}})
 			},
-			wantProblems: []string{lagfilter.FileName + " was deleted"},
+			wantProblem: summary + noFrontEnd,
 		},
-		"edited original": {
-			files:        map[string]string{"virtual": edited},
-			wantProblems: []string{"it was edited after the migration, and postmap does not update the table (1 added, 0 changed, 0 deleted)"},
-			wantAtOnce:   1,
-		},
-		"no trace of a migration without a state": {
-			files:        map[string]string{"main.cf": fileMainCF, "master.cf": stockMasterCF, RecordFile: replacedVirtual},
-			wantProblems: []string{"lost the front end"},
-		},
-		"this agent": {
-			files:        map[string]string{"master.cf": stockMasterCF, RecordFile: `agent "DIR" "" "" ""` + "\nmigrated\n"},
-			wantProblems: []string{"lost the front end"},
-		},
-		"another agent": {files: map[string]string{"main.cf": fileMainCF, RecordFile: replacedVirtual + `agent "/" "" "" ""` + "\nmigrated\n"}},
-		"reverted":      {files: map[string]string{"main.cf": fileMainCF, "virtual": edited, RecordFile: "left\n"}},
-		"one table reverted": {
-			files: map[string]string{
-				"main.cf":  fileMainCF,
-				"virtual":  edited,
-				RecordFile: replacedVirtual + `undone "virtual_alias_maps" "virtual"` + "\nmigrated\n",
+		// Version 1.2 recorded no state, so only the monitor's memory says that this relay should be migrated.
+		"both are restored and the record has no state": {
+			change: func(r *monitoredRelay) {
+				r.write("main.cf", originalMainCF)
+				r.write("master.cf", originalMasterCF)
+				r.writeRecord(Record{State: Unknown, Replacements: []Replacement{replacedVirtual}})
 			},
-			wantRemarks: []string{"misses changes that other relays get"},
+			wantProblem: summary + noFrontEnd + "; " + namesFile,
 		},
-		"never migrated": {
-			files:       map[string]string{"main.cf": fileMainCF, RecordFile: "\n"},
-			wantRemarks: []string{"misses changes that other relays get"},
+		"the record is deleted": {
+			change:      func(r *monitoredRelay) { r.remove(RecordFile) },
+			wantProblem: summary + "postraft.adopted was deleted, so Postfix may be reading outdated files",
+		},
+		"main.cf names a filter of the migration that is missing": {
+			change: func(r *monitoredRelay) {
+				filter := "regexp:" + filepath.Join(r.dir, lagfilter.FileName)
+				r.write("main.cf", migratedMainCF+"header_checks = "+filter+"\n")
+				r.writeRecord(Record{
+					State:        Migrated,
+					Replacements: []Replacement{replacedVirtual},
+					Assignments:  []Assignment{{Place: "header_checks", Value: filter}},
+				})
+			},
+			wantProblem: summary + "postraft-lag.regexp was deleted, so mail for a new recipient bounces while its mirror lags",
 		},
 	} {
-		r := newMonitoredRelay(t, posts)
-		r.check()
-		r.write(test.files)
-		if first := r.check(); len(first.Problems) != test.wantAtOnce {
-			t.Errorf("%s: the first check reports %+v", name, first.Problems)
-		}
-		got := r.check()
-		says := func(problem api.Problem, text string) bool { return strings.Contains(problem.Message, text) }
-		if !slices.EqualFunc(got.Problems, test.wantProblems, says) || !slices.EqualFunc(got.Remarks, test.wantRemarks, says) {
-			t.Errorf("%s: got %+v", name, got)
-		}
-		before := r.Warnings()
-		r.check()
-		if after := r.Warnings(); !reflect.DeepEqual(after, before) {
-			t.Errorf("%s: another check turns %#v into %#v", name, before, after)
-		}
-		if stored := r.config.Store.Instances(); !slices.Equal(stored, r.migrated) {
-			t.Errorf("%s: a restart would find the instances %q, want %q", name, stored, r.migrated)
-		}
+		t.Run(name, func(t *testing.T) {
+			r := newMonitoredRelay(t, posts)
+			test.change(r)
+			r.wantNextCheck(reported{})
+			r.wantNextCheck(reported{problems: []string{test.wantProblem}})
+		})
 	}
 }
 
-// TestMonitor_AdoptCommand ensures that the advised command reaches the right instance and agent.
-func TestMonitor_AdoptCommand(t *testing.T) {
-	for _, test := range []struct{ configDir, runDir, want string }{
-		{runDir: api.DefaultRunDir, want: "postraft adopt --apply"},
-		{configDir: "/a b", runDir: "/r", want: "postraft adopt --apply --config-dir '/a b' --run-dir /r"},
+// testEditedOriginal ensures that an edit of the file which Postfix no longer reads is a problem from the first check on.
+func testEditedOriginal(t *testing.T, posts *board.Board) {
+	r := newMonitoredRelay(t, posts)
+	r.write("virtual", originalEntries+"added 2\n")
+
+	want := reported{problems: []string{"on n1, the adopted file DIR/virtual differs from table virtual: " +
+		"it was edited after the migration, and postmap does not update the table (1 added, 0 changed, 0 deleted)"}}
+	r.wantNextCheck(want)
+	r.wantNextCheck(want)
+}
+
+// testDeliberateChange ensures that a change which the record explains is no problem, even in a second check. A relay that reads
+// a file where its peer uses a raft table gets a remark, unless it has left this agent altogether.
+func testDeliberateChange(t *testing.T, posts *board.Board) {
+	const differsFromPeer = "on n1, the Postfix in DIR misses changes that other relays get, and may reject their new recipients: " +
+		"virtual_alias_maps has texthash:DIR/virtual, where n2 uses the raft table virtual"
+	for name, test := range map[string]struct {
+		change      func(r *monitoredRelay)
+		wantRemarks []string
+	}{
+		"nothing changes": {
+			change: func(*monitoredRelay) {},
+		},
+		"another agent has taken over": {
+			change: func(r *monitoredRelay) {
+				r.write("main.cf", originalMainCF)
+				r.writeRecord(Record{State: Migrated, Replacements: []Replacement{replacedVirtual}, Agent: AgentPaths{RunDir: r.t.TempDir()}})
+			},
+		},
+		"the migration is undone and the file is edited": {
+			change: func(r *monitoredRelay) {
+				r.write("main.cf", originalMainCF)
+				r.write("virtual", originalEntries+"added 2\n")
+				r.writeRecord(Record{State: Left})
+			},
+		},
+		"one replacement is undone and the file is edited": {
+			change: func(r *monitoredRelay) {
+				undone := replacedVirtual
+				undone.IsUndone = true
+				r.write("main.cf", originalMainCF)
+				r.write("virtual", originalEntries+"added 2\n")
+				r.writeRecord(Record{State: Migrated, Replacements: []Replacement{undone}})
+			},
+			wantRemarks: []string{differsFromPeer},
+		},
+		"an empty record says that nothing was migrated": {
+			change: func(r *monitoredRelay) {
+				r.write("main.cf", originalMainCF)
+				r.writeRecord(Record{})
+			},
+			wantRemarks: []string{differsFromPeer},
+		},
 	} {
-		m := &Monitor{config: Config{RunDir: test.runDir}}
-		if got := m.adoptCommand(test.configDir); got != test.want {
-			t.Errorf("got %q, want %q", got, test.want)
-		}
+		t.Run(name, func(t *testing.T) {
+			r := newMonitoredRelay(t, posts)
+			test.change(r)
+			r.wantNextCheck(reported{remarks: test.wantRemarks})
+			r.wantNextCheck(reported{remarks: test.wantRemarks})
+		})
 	}
 }

@@ -1,0 +1,45 @@
+package diff
+
+import (
+	"path/filepath"
+	"testing"
+
+	"postraft/dict"
+	"postraft/ops/adopt/internal/adopttest"
+	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/adopt/internal/rollout"
+	"postraft/ops/internal/relay/adopted"
+)
+
+// TestChange_TemporaryApprovals ensures that a table which is approved for the time of a migration is added to every proxy_read_maps,
+// including a service's own list in master.cf, and that a later run removes it without a trace.
+func TestChange_TemporaryApprovals(t *testing.T) {
+	t.Parallel()
+	instance := adopttest.NewPostfix(t)
+	instance.Write("master.cf", "proxymap unix - - n - - proxymap\n  -o proxy_read_maps=proxy:hash:/own\n")
+	before := instance.Host().Settings
+
+	for path, text := range filesApproving(t, before, observe.Approvals{"proxy_read_maps": {"proxy:raft:users"}}) {
+		instance.Write(filepath.Base(path), string(text))
+	}
+	during := instance.Host().Settings
+	defaultList := dict.Words(before.Value("proxy_read_maps"))
+	adopttest.WantList(t, "the list in main.cf", dict.Words(during.Value("proxy_read_maps")), append(defaultList, "proxy:raft:users"))
+	adopttest.WantEqual(t, "the list in master.cf", during.Value("proxymap/unix/proxy_read_maps"), "proxy:hash:/own,proxy:raft:users")
+
+	after := filesApproving(t, during, observe.Approvals{})
+	original := rollout.Files{before.Path("main.cf"): before.MainCF, before.Path("master.cf"): before.MasterCF}
+	if !after.Equal(original) {
+		t.Errorf("the files after the removal:\n got %q\nwant %q", after, original)
+	}
+}
+
+// filesApproving returns the observed main.cf and master.cf with exactly these temporary approvals, and no other change.
+func filesApproving(t *testing.T, observed *observe.Settings, temporary observe.Approvals) rollout.Files {
+	t.Helper()
+	var noEdits []Edit
+	change := &Change{Record: &adopted.Record{}}
+	files, err := change.FilesAfter(t.Context(), observed, noEdits, temporary)
+	adopttest.Must(t, err)
+	return files
+}

@@ -1,0 +1,73 @@
+package plan
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"postraft/dict/source"
+	"postraft/ops/adopt/internal/adopttest"
+	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/internal/opstest"
+	"postraft/ops/internal/relay/adopted"
+)
+
+// A source is an SQL table from which the agent fills a raft table. The agent reads the query and the password from a source file, which
+// the migration puts beside Postfix's own file: users.cf.postraft beside users.cf.
+
+// TestPlan_WhyNoSource ensures that the operator learns when the parameter rules out a source. "source check" would find no fault then.
+func TestPlan_WhyNoSource(t *testing.T) {
+	p := mustPlanForApply(t, unmigratedHost(t, "virtual_mailbox_maps = proxy:"+sqlTable(t)), Options{})
+	adopttest.Must(t, p.Load(t.Context(), nil))
+	adopttest.WantList(t, "notes", p.Tables[0].Notes, []string{"no source in virtual_mailbox_maps: virtual(8) refuses proxy: here"})
+}
+
+// TestPlan_ObsoleteSourceFiles ensures that undoing a migration deletes a source file and its setting, unless another Postfix instance
+// of the host may still need them.
+func TestPlan_ObsoleteSourceFiles(t *testing.T) {
+	table := sqlTable(t) // mysql:DIR/users.cf
+	sourceFile := strings.TrimPrefix(table, "mysql:") + source.CopySuffix
+	opstest.WriteOldFile(t, sourceFile, "", 0o600)
+
+	for name, test := range map[string]struct {
+		otherOriginal string // the table that the other instance has migrated
+		wantObsolete  []observe.AgentSetting
+		wantWarnings  []string
+	}{
+		"kept for the same table": {otherOriginal: "proxy:" + table},
+
+		// The other instance's value of $sql is unknown here, so any users.cf may be the same file.
+		"kept for what may be the same table": {otherOriginal: "mysql:$sql/users.cf"},
+
+		"deleted beside a different table": {
+			otherOriginal: "mysql:/elsewhere/users.cf",
+			wantObsolete:  []observe.AgentSetting{{Name: "source", Value: "people=mysql:" + sourceFile}},
+			wantWarnings: []string{sourceFile + " is deleted, because it has a copy of the server's password; " +
+				"if other relays still use the raft table people, one of them must have its source"},
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			host := testRelay{
+				config:     []string{"virtual_alias_maps = proxy:raft:people"},
+				record:     recordOf(adopted.Replacement{Place: "virtual_alias_maps", Original: table, RaftTable: "people"}),
+				raftTables: []string{"people"},
+			}.host(t)
+			otherRecord := recordOf(adopted.Replacement{Place: "virtual_alias_maps", Original: test.otherOriginal, RaftTable: "people"})
+			addOtherInstance(t, host, otherRecord)
+
+			p, err := Back(host, Options{Apply: true})
+			adopttest.Must(t, err)
+
+			wanted := p.WantedBack()
+			adopttest.WantList(t, "the agent's obsolete settings", wanted.ObsoleteSettings, test.wantObsolete)
+			adopttest.WantList(t, "warnings", wanted.Warnings, test.wantWarnings)
+		})
+	}
+}
+
+// addOtherInstance creates a configuration directory with a record, and puts it on the agent's list of migrated instances.
+func addOtherInstance(t *testing.T, host *observe.Host, record adopted.Record) {
+	dir := t.TempDir()
+	opstest.WriteOldFile(t, filepath.Join(dir, adopted.RecordFile), string(record.Bytes()), 0o644)
+	opstest.WriteOldFile(t, filepath.Join(host.Agent.DataDir, "adopted.instances"), dir+"\n", 0o644)
+}
