@@ -21,7 +21,8 @@ import (
 
 // newStaleLab returns a lab whose table synced is current, and has the one address new@far.test.
 func newStaleLab(t *testing.T) *lab {
-	l := newLab(t, "--source", "synced=command:{dir}/etc/source", "--source-interval", "1s")
+	// The script does not exist yet. As the program, its appearance would be a new definition, which makes the table stale for a moment.
+	l := newLab(t, "--source", "{synced=command:/bin/sh {dir}/etc/source}", "--source-interval", "1s")
 	l.reset()
 	l.repairSource()
 	return l
@@ -49,8 +50,7 @@ func (l *lab) breakSourceAndDefer() api.Status {
 
 // setSource replaces the script of the source, and returns the first status with the expected number of stale tables.
 func (l *lab) setSource(script string, staleTables int) api.Status {
-	next := l.write("source.new", "#!/bin/sh\n"+script+"\n")
-	kit.Must(l.t, os.Chmod(next, 0o755))
+	next := l.write("source.new", script+"\n")
 	kit.Must(l.t, os.Rename(next, l.Path("etc/source")))
 
 	// A table that does not exist yet is not stale either, so the status counts only after the first sync.
