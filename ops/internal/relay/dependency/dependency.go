@@ -44,11 +44,22 @@ func (s obstacleSet) add(obstacle api.Obstacle) {
 	}
 }
 
+// A database is an SQL or LDAP server.
+type database struct {
+	kind        string // mysql, pgsql or ldap
+	description string
+}
+
+// unknownDatabase stands for the servers of all tables of one kind whose files the agent cannot read.
+func unknownDatabase(kind string) database {
+	return database{kind: kind, description: fmt.Sprintf("a %s server whose settings the agent cannot read", kind)}
+}
+
 // Of returns the dependencies of an instance: the quorum, the agent, and then its databases.
 func Of(instance Instance) []api.Dependency {
 	quorum := obstacleSet{}
 	agent := obstacleSet{}
-	databases := map[string]obstacleSet{}
+	databases := map[database]obstacleSet{}
 	for _, service := range instance.Config.UsedServices() {
 		for _, use := range service.Tables() {
 			if use.Write || use.Parameter == "fast_flush_domains" || !instance.delivers(service) {
@@ -56,20 +67,35 @@ func Of(instance Instance) []api.Dependency {
 			}
 			instance.checkQuorum(use, quorum)
 			instance.checkAgent(service, use, agent)
-			if database := instance.databaseOf(use); database != "" {
-				if databases[database] == nil {
-					databases[database] = obstacleSet{}
+			if db, ok := instance.databaseOf(use); ok {
+				if databases[db] == nil {
+					databases[db] = obstacleSet{}
 				}
-				instance.checkDatabase(service, use, databases[database])
+				instance.checkDatabase(service, use, databases[db])
 			}
 		}
 	}
 
 	dependencies := []api.Dependency{instance.describe(api.WithoutQuorum, quorum), instance.describe(api.WithoutAgent, agent)}
-	for _, database := range slices.Sorted(maps.Keys(databases)) {
-		dependencies = append(dependencies, instance.describe(database, databases[database]))
+	byDescription := func(a, b database) int { return cmp.Compare(a.description, b.description) }
+	for _, db := range slices.SortedFunc(maps.Keys(databases), byDescription) {
+		dependencies = append(dependencies, instance.describe(db.description, possibleObstacles(db, databases)))
 	}
 	return dependencies
+}
+
+// possibleObstacles returns the obstacles of a database, and those of an unknown server of its kind, which is usually the same one.
+func possibleObstacles(db database, all map[database]obstacleSet) obstacleSet {
+	unknown := unknownDatabase(db.kind)
+	if db == unknown {
+		return all[db]
+	}
+	obstacles := maps.Clone(all[db])
+	for _, obstacle := range all[unknown] {
+		obstacle.Reason += ", and it may be on this server"
+		obstacles.add(obstacle)
+	}
+	return obstacles
 }
 
 func (i Instance) describe(without string, obstacles obstacleSet) api.Dependency {
@@ -110,18 +136,25 @@ func isProxied(service *conf.Service, use catalog.Use) bool {
 	return dict.TrimProxy(use.Table) != use.Table && !service.OpensDirectly(use.Parameter)
 }
 
-// databaseOf returns the description of the SQL or LDAP server behind a table, or "" if there is none.
-func (i Instance) databaseOf(use catalog.Use) string {
+// databaseOf returns the server behind a table, if it has one.
+func (i Instance) databaseOf(use catalog.Use) (db database, ok bool) {
 	if raftTable := i.RaftTableBehind(use.Table); raftTable != "" {
-		return i.Sources[raftTable].Database()
+		from := i.Sources[raftTable]
+		db.kind, _, _ = strings.Cut(from.String(), ":")
+		db.description = from.Database()
+		return db, db.description != ""
 	}
 	name := dict.TrimProxy(use.Table)
-	kind, _, _ := strings.Cut(name, ":")
-	if !slices.Contains([]string{"mysql", "pgsql", "ldap"}, kind) {
-		return ""
+	db.kind, _, _ = strings.Cut(name, ":")
+	if !slices.Contains([]string{"mysql", "pgsql", "ldap"}, db.kind) {
+		return database{}, false
 	}
 	from, _ := source.Parse("fallback:" + name) // Without a file, the source describes no database.
-	return cmp.Or(from.Database(), fmt.Sprintf("a %s server whose settings the agent cannot read", kind))
+	db.description = from.Database()
+	if db.description == "" {
+		return unknownDatabase(db.kind), true
+	}
+	return db, true
 }
 
 func (i Instance) checkDatabase(service *conf.Service, use catalog.Use, obstacles obstacleSet) {

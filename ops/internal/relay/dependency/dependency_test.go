@@ -1,6 +1,8 @@
 package dependency
 
 import (
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -63,6 +65,32 @@ func TestOf(t *testing.T) {
 		}
 		if hasDatabase := len(test.want) > 2; hasDatabase != (len(Notes(got)) > 0) {
 			t.Errorf("%s: the notes are %q", test.mainCF, Notes(got))
+		}
+	}
+}
+
+// TestOf_UnknownServer ensures that nothing is promised for a database while a table whose file is unreadable may need it too.
+func TestOf_UnknownServer(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "aliases.cf")
+	if err := os.WriteFile(file, []byte("hosts = db\ndbname = mail\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for unreadable, want := range map[string]string{
+		"mysql:/t.cf": "mail is deferred because of mysql:/t.cf (it has no fallback copy, and it may be on this server)",
+		"pgsql:/t.cf": "known mail flows",
+	} {
+		mainCF := "virtual_alias_maps = proxy:mysql:" + file + " proxy:" + unreadable + "\n"
+		loaded, err := mta.LoadOffline(t.Context(), opstest.PostfixConfig(t, mainCF, masterCF))
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := Of(Instance{
+			Setup:     mta.Setup{Config: loaded.Config},
+			Fallbacks: []api.FallbackState{{Table: "mysql:" + file, Ready: true}},
+		})
+		want = "without the mysql database mail on db, " + want
+		if !slices.ContainsFunc(got, func(d api.Dependency) bool { return d.String() == want }) {
+			t.Errorf("with %s:\n got %q\nwant %q", unreadable, got, want)
 		}
 	}
 }
