@@ -206,6 +206,7 @@ func isDiskError(err error) bool {
 // answerTableUses tells another node which Postfix services on this relay use a table.
 func (a *agent) answerTableUses(node *cluster.Node, _ string, table []byte) []byte {
 	uses := api.LocalTableUses(node.Name(), string(table), a.proxy.Counts())
+	uses = append(uses, a.fallbacks.TableUses(node.Name(), string(table))...)
 	answer, _ := json.Marshal(uses) // cannot fail for this type
 	return answer
 }

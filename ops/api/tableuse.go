@@ -28,7 +28,7 @@ type TableUses struct {
 // A TableUse is the last request of one Postfix service for a table.
 type TableUse struct {
 	Node    string `json:"node"`
-	Service string `json:"service"` // as named in master.cf
+	Service string `json:"service"` // as named in master.cf, or "fallback copy"
 	Ago     int64  `json:"ago"`     // seconds since the request
 }
 

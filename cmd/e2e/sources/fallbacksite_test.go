@@ -210,6 +210,36 @@ func TestFallback_NewDomain(t *testing.T) {
 	kit.Must(t, r.send("cy@new.example", "451"))
 }
 
+// TestFallback_DropInOutage ensures that commands warn before they drop a copy on which mail depends.
+func TestFallback_DropInOutage(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	r := startSQLRelay(t)
+	withoutCopies := r.agent.Path("before.snapshot")
+	r.agent.Must("", "snapshot", "save", withoutCopies)
+	r.adopt("--name", "mysql:"+r.file("domains.cf")+"=domains")
+
+	const warning = "Postfix looks up table domains on n1"
+	commands := [][]string{
+		{"snapshot", "restore", withoutCopies, "--dry-run"},
+		{"table", "drop", "domains", "--dry-run"},
+	}
+	kit.Must(t, r.send("ann@example.com", "250"))
+	for _, args := range commands {
+		if out := r.agent.Must("", args...); strings.Contains(out, warning) {
+			t.Errorf("%q warns although the server works:\n%s", args, out)
+		}
+	}
+
+	r.server.kill()
+	r.wantOutage()
+	for _, args := range commands {
+		if out := r.agent.Must("", args...); !strings.Contains(out, warning) {
+			t.Errorf("%q does not warn:\n%s", args, out)
+		}
+	}
+}
+
 // TestFallback_Verification ensures that adopt says when address verification can reject an alias that a copy lacks.
 func TestFallback_Verification(t *testing.T) {
 	testkit.Long(t)

@@ -35,6 +35,23 @@ func (k *Keeper) States() []api.FallbackState {
 	return states
 }
 
+// TableUses returns the use of a raft table on the named node, if that is a copy which answers in place of its server. While the server
+// works, Postfix does not depend on the copy, and the reader would replace it.
+func (k *Keeper) TableUses(node, raftTable string) []api.TableUse {
+	for _, c := range k.Copies() {
+		use := k.config.UseOf(c)
+		if c.Table != raftTable || use.FailingSince.IsZero() || use.LastUsed.IsZero() {
+			continue
+		}
+		return []api.TableUse{{
+			Node:    node,
+			Service: "fallback copy",
+			Ago:     int64(time.Since(use.LastUsed).Seconds()),
+		}}
+	}
+	return nil
+}
+
 // AddTo completes the status of the agent.
 func (k *Keeper) AddTo(status *api.Status) {
 	status.Fallbacks = k.States()
