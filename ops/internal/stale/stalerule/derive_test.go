@@ -35,12 +35,17 @@ func (raftTables) Lookup(table string, key []byte) (value []byte, found bool, er
 
 // derive returns the plan for the base site with some settings, which semicolons separate.
 func derive(t *testing.T, settings string) *stalerule.Plan {
+	return deriveWithService(t, settings, "")
+}
+
+// deriveWithService is like derive, with one more line in master.cf.
+func deriveWithService(t *testing.T, settings, service string) *stalerule.Plan {
 	parameters := map[string]string{}
 	for setting := range strings.SplitSeq(baseMainCF+settings, ";") {
 		name, value, _ := strings.Cut(setting, "=")
 		parameters[strings.TrimSpace(name)] = strings.TrimSpace(value)
 	}
-	config, err := conf.Load(conf.Source{Parameters: parameters, MasterCF: masterCF})
+	config, err := conf.Load(conf.Source{Parameters: parameters, MasterCF: masterCF + service})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -204,6 +209,25 @@ func TestDerive_AccessLists(t *testing.T) {
 		dependsOn := derive(t, settings).Rule.Rejects(missOf("raft:valid/new@"), raftTables{})
 		if slices.Contains(dependsOn, "valid") != want {
 			t.Errorf("%s: got %v, want %v", settings, dependsOn, want)
+		}
+	}
+}
+
+// TestDerive_ServicesDiffer ensures that a gap remains if a service rejects addresses that the tables of another one have. The rule in the
+// aliases serves both, and so must let those addresses pass.
+func TestDerive_ServicesDiffer(t *testing.T) {
+	const withoutDecider = "recipient_bcc_maps = proxy:raft:users"
+	for override, wantGap := range map[string]bool{
+		"relay_recipient_maps=proxy:raft:users":   false,
+		"relay_recipient_maps=":                   false,
+		"relay_recipient_maps=proxy:raft:aliases": true,
+		"relay_recipient_maps=proxy:raft:staff":   true,
+		"virtual_alias_maps=proxy:raft:staff":     true,
+	} {
+		plan := deriveWithService(t, withoutDecider, "submission inet n - n - - smtpd -o "+override)
+		hasGap := slices.ContainsFunc(plan.Gaps, func(gap stalerule.Gap) bool { return gap.Parameter == "relay_recipient_maps" })
+		if hasGap != wantGap {
+			t.Errorf("with -o %s, the gaps are %v", override, plan.Gaps)
 		}
 	}
 }

@@ -190,7 +190,7 @@ func (p *planner) toleratesUnlisted(table string) (knownIn []string, isSafe bool
 	return knownIn, true
 }
 
-// protectClass sets KnownIn and DependsOn of the class whose recipients a parameter lists, and deletes that parameter's gaps from the plan.
+// protectClass sets KnownIn and DependsOn of the class whose recipients a parameter lists, and deletes the gaps that this closes.
 // knownIn is from newUnlisted. After an error, the class and the plan are unchanged.
 func (p *planner) protectClass(class *stale.RecipientClass, parameter string, knownIn []string) error {
 	if len(class.Domains) == 0 {
@@ -220,8 +220,22 @@ func (p *planner) protectClass(class *stale.RecipientClass, parameter string, kn
 	if p.hasErrorTransport(parameter) {
 		class.DependsOn = union(class.DependsOn, transports)
 	}
-	p.plan.Gaps = slices.DeleteFunc(p.plan.Gaps, isOwnGap)
+	if p.servicesAgreeOn(parameter) {
+		p.plan.Gaps = slices.DeleteFunc(p.plan.Gaps, isOwnGap)
+	}
 	return nil
+}
+
+// servicesAgreeOn reports whether all services that validate the recipients of a class accept the same ones. Otherwise the rule lets an
+// address pass because one service knows it, and another service may then reject it.
+func (p *planner) servicesAgreeOn(recipients string) bool {
+	var tables [][]string
+	for _, s := range p.searches {
+		if s.parameter == recipients && !s.acceptsEverybody() {
+			tables = append(tables, s.dependsOn)
+		}
+	}
+	return len(slices.CompactFunc(tables, slices.Equal)) <= 1
 }
 
 // hasErrorTransport reports whether error(8) is the default transport of the class whose recipients a parameter lists.
