@@ -218,6 +218,7 @@ func (e *experiment) compareOffline() {
 	kit.Must(t, json.Unmarshal(out, &fromFiles))
 	fromAgent, err := e.lab.client.Check(t.Context(), nil)
 	kit.Must(t, err)
+	fromAgent.Problems = slices.DeleteFunc(fromAgent.Problems, e.isReusedAddress)
 
 	summarize := func(review api.Review) []string {
 		var lines []string
@@ -229,4 +230,12 @@ func (e *experiment) compareOffline() {
 	if !slices.Equal(summarize(fromFiles), summarize(fromAgent)) {
 		t.Errorf("the offline check finds %v, but the agent %v", fromFiles.Problems, fromAgent.Problems)
 	}
+}
+
+// isReusedAddress reports whether a problem rightly names a mailbox whose address was closed before it was added. Only the history shows
+// that order, so no check of the files can find it.
+func (e *experiment) isReusedAddress(problem api.Problem) bool {
+	hasMailbox := e.site.tables["recipients"][problem.Key] != ""
+	hasEntry := e.site.tables[problem.Table][problem.Key] != ""
+	return hasMailbox && hasEntry && strings.HasSuffix(problem.Message, "has closed the address before")
 }
