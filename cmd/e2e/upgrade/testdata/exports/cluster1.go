@@ -136,6 +136,7 @@ func _() {
 	var _ func() error = (*cluster.Keys)(nil).ReloadCertificates
 	var _ func() cluster_trust.Secrets = (*cluster.Keys)(nil).Secrets
 	var _ func(secrets cluster_trust.Secrets) error = (*cluster.Keys)(nil).SetSecrets
+	var _ func(dir string, name string) []string = cluster.KnownMembers
 	var _ cluster.Member
 	var _ map[cluster.Member]bool
 	var _ *string = &new(cluster.Member).Address
@@ -170,6 +171,7 @@ func _() {
 	var _ func(ctx context.Context) error = (*cluster.Node)(nil).CatchUp
 	var _ func() error = (*cluster.Node)(nil).CheckComplete
 	var _ func(table string) error = (*cluster.Node)(nil).CheckServing
+	var _ func(table string) error = (*cluster.Node)(nil).CheckServingStale
 	var _ func() = (*cluster.Node)(nil).Close
 	var _ func() string = (*cluster.Node)(nil).ClusterID
 	var _ func() cluster.Contact = (*cluster.Node)(nil).Contact
@@ -190,6 +192,7 @@ func _() {
 	var _ func() string = (*cluster.Node)(nil).Name
 	var _ func() time.Time = (*cluster.Node)(nil).Now
 	var _ func() (cluster.Outage, bool) = (*cluster.Node)(nil).Outage
+	var _ func() uint64 = (*cluster.Node)(nil).Outages
 	var _ func(ctx context.Context, name string) error = (*cluster.Node)(nil).Remove
 	var _ func() []cluster.Server = (*cluster.Node)(nil).Servers
 	var _ func(files []cluster.WatchedFile) = (*cluster.Node)(nil).SetWatchedFiles
@@ -222,6 +225,8 @@ func _() {
 	_ = cluster.Recovery{Servers: new(cluster.Recovery).Servers}
 	var _ *uint64 = &new(cluster.Recovery).SnapshotLast
 	_ = cluster.Recovery{SnapshotLast: new(cluster.Recovery).SnapshotLast}
+	var _ *[]string = &new(cluster.Recovery).Voters
+	_ = cluster.Recovery{Voters: new(cluster.Recovery).Voters}
 	var _ func() error = (*cluster.Recovery)(nil).Close
 	var _ func() string = (*cluster.Recovery)(nil).Name
 	var _ func() ([]fsm.TableInfo, error) = (*cluster.Recovery)(nil).Run
@@ -360,7 +365,4 @@ func _() {
 	var _ *string = &new(cluster.WatchedFile).Node
 	_ = cluster.WatchedFile{Node: new(cluster.WatchedFile).Node}
 	var _ *string = &new(cluster.WatchedFile).Path
-	_ = cluster.WatchedFile{Path: new(cluster.WatchedFile).Path}
-	var _ *string = &new(cluster.WatchedFile).Table
-	_ = cluster.WatchedFile{Table: new(cluster.WatchedFile).Table}
 }

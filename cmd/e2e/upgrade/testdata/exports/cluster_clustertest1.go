@@ -40,6 +40,7 @@ func _() {
 	var _ func(ctx context.Context) error = (*cluster_clustertest.Node)(nil).CatchUp
 	var _ func() error = (*cluster_clustertest.Node)(nil).CheckComplete
 	var _ func(table string) error = (*cluster_clustertest.Node)(nil).CheckServing
+	var _ func(table string) error = (*cluster_clustertest.Node)(nil).CheckServingStale
 	var _ func() = (*cluster_clustertest.Node)(nil).Close
 	var _ func() string = (*cluster_clustertest.Node)(nil).ClusterID
 	var _ func() cluster.Contact = (*cluster_clustertest.Node)(nil).Contact
@@ -64,6 +65,7 @@ func _() {
 	var _ func() string = (*cluster_clustertest.Node)(nil).Name
 	var _ func() time.Time = (*cluster_clustertest.Node)(nil).Now
 	var _ func() (cluster.Outage, bool) = (*cluster_clustertest.Node)(nil).Outage
+	var _ func() uint64 = (*cluster_clustertest.Node)(nil).Outages
 	var _ func(table string, key string, value string) = (*cluster_clustertest.Node)(nil).Put
 	var _ func(ctx context.Context, name string) error = (*cluster_clustertest.Node)(nil).Remove
 	var _ func() []cluster.Server = (*cluster_clustertest.Node)(nil).Servers

@@ -7,7 +7,38 @@ import (
 )
 
 func _() {
+	var _ dict_maincf.Assignment
+	var _ *dict_maincf.Span = &new(dict_maincf.Assignment).Argument
+	_ = dict_maincf.Assignment{Argument: new(dict_maincf.Assignment).Argument}
+	var _ *string = &new(dict_maincf.Assignment).File
+	_ = dict_maincf.Assignment{File: new(dict_maincf.Assignment).File}
+	var _ *int = &new(dict_maincf.Assignment).Line
+	_ = dict_maincf.Assignment{Line: new(dict_maincf.Assignment).Line}
+	var _ *string = &new(dict_maincf.Assignment).Name
+	_ = dict_maincf.Assignment{Name: new(dict_maincf.Assignment).Name}
+	var _ *string = &new(dict_maincf.Assignment).Service
+	_ = dict_maincf.Assignment{Service: new(dict_maincf.Assignment).Service}
+	var _ *string = &new(dict_maincf.Assignment).Value
+	_ = dict_maincf.Assignment{Value: new(dict_maincf.Assignment).Value}
+	var _ *int = &new(dict_maincf.Assignment).ValueFrom
+	_ = dict_maincf.Assignment{ValueFrom: new(dict_maincf.Assignment).ValueFrom}
+	var _ *dict_maincf.Words = &new(dict_maincf.Assignment).ValueWords
+	_ = dict_maincf.Assignment{ValueWords: new(dict_maincf.Assignment).ValueWords}
+	var _ *dict_maincf.Words = &new(dict_maincf.Assignment).Words
+	_ = dict_maincf.Assignment{Words: new(dict_maincf.Assignment).Words}
+	var _ dict_maincf.Defaults
+	var _ func(assignments []dict_maincf.Assignment) (*dict_maincf.Parameters, error) = (*dict_maincf.Defaults)(nil).With
 	var _ *error = &dict_maincf.ErrBadLevel
+	var _ dict_maincf.Error
+	var _ map[dict_maincf.Error]bool
+	var _ *error = &new(dict_maincf.Error).Err
+	_ = dict_maincf.Error{Err: new(dict_maincf.Error).Err}
+	var _ *string = &new(dict_maincf.Error).File
+	_ = dict_maincf.Error{File: new(dict_maincf.Error).File}
+	var _ *int = &new(dict_maincf.Error).Line
+	_ = dict_maincf.Error{Line: new(dict_maincf.Error).Line}
+	var _ func() string = (*dict_maincf.Error)(nil).Error
+	var _ func() error = (*dict_maincf.Error)(nil).Unwrap
 	var _ func(text string, value func(name string) string) (expanded string, ok bool) = dict_maincf.Expand
 	var _ func(text string, values map[string]string) (dict_maincf.Expansion, error) = dict_maincf.ExpandTemplate
 	var _ func(text string, lookup dict_maincf.Lookup) (dict_maincf.Expansion, error) = dict_maincf.ExpandValue
@@ -22,6 +53,20 @@ func _() {
 	_ = dict_maincf.Expansion{Undefined: new(dict_maincf.Expansion).Undefined}
 	var _ func(typ string, name string) bool = dict_maincf.IsTable
 	var _ dict_maincf.Lookup
+	var _ dict_maincf.Main
+	var _ *[]dict_maincf.Assignment = &new(dict_maincf.Main).Assignments
+	_ = dict_maincf.Main{Assignments: new(dict_maincf.Main).Assignments}
+	var _ *[]*dict_maincf.Error = &new(dict_maincf.Main).Faults
+	_ = dict_maincf.Main{Faults: new(dict_maincf.Main).Faults}
+	var _ *int = &new(dict_maincf.Main).Orphan
+	_ = dict_maincf.Main{Orphan: new(dict_maincf.Main).Orphan}
+	var _ func(name string) (assignment dict_maincf.Assignment, isSet bool) = (*dict_maincf.Main)(nil).Find
+	var _ dict_maincf.Master
+	var _ *[]*dict_maincf.Error = &new(dict_maincf.Master).Faults
+	_ = dict_maincf.Master{Faults: new(dict_maincf.Master).Faults}
+	var _ *[]dict_maincf.Service = &new(dict_maincf.Master).Services
+	_ = dict_maincf.Master{Services: new(dict_maincf.Master).Services}
+	var _ func(name string) (service dict_maincf.Service, exists bool) = (*dict_maincf.Master)(nil).Find
 	var _ dict_maincf.Mention
 	var _ map[dict_maincf.Mention]bool
 	var _ **dict_maincf.Mention = &new(dict_maincf.Mention).Compound
@@ -38,7 +83,12 @@ func _() {
 	_ = dict_maincf.Mention{To: new(dict_maincf.Mention).To}
 	var _ func(value string) []*dict_maincf.Mention = dict_maincf.Mentions
 	var _ func(value string) map[string]bool = dict_maincf.Names
+	var _ func(configDir string, builtin map[string]string) (dict_maincf.Defaults, error) = dict_maincf.NewDefaults
 	var _ func(word string) (name string, ok bool) = dict_maincf.OnlyReference
+	var _ dict_maincf.Parameters
+	var _ func(name string) (dict_maincf.Expansion, error) = (*dict_maincf.Parameters)(nil).Expand
+	var _ func(file string, text string) dict_maincf.Main = dict_maincf.ParseMain
+	var _ func(file string, text string) dict_maincf.Master = dict_maincf.ParseMaster
 	var _ func(text string) (names []string) = dict_maincf.References
 	var _ func(value string, replacements []dict_maincf.Replacement) string = dict_maincf.Replace
 	var _ dict_maincf.Replacement
@@ -49,6 +99,39 @@ func _() {
 	_ = dict_maincf.Replacement{Text: new(dict_maincf.Replacement).Text}
 	var _ *int = &new(dict_maincf.Replacement).To
 	_ = dict_maincf.Replacement{To: new(dict_maincf.Replacement).To}
+	var _ dict_maincf.Service
+	var _ *[]string = &new(dict_maincf.Service).Arguments
+	_ = dict_maincf.Service{Arguments: new(dict_maincf.Service).Arguments}
+	var _ *string = &new(dict_maincf.Service).Chroot
+	_ = dict_maincf.Service{Chroot: new(dict_maincf.Service).Chroot}
+	var _ *string = &new(dict_maincf.Service).Command
+	_ = dict_maincf.Service{Command: new(dict_maincf.Service).Command}
+	var _ *int = &new(dict_maincf.Service).Line
+	_ = dict_maincf.Service{Line: new(dict_maincf.Service).Line}
+	var _ *string = &new(dict_maincf.Service).Name
+	_ = dict_maincf.Service{Name: new(dict_maincf.Service).Name}
+	var _ *[]dict_maincf.Assignment = &new(dict_maincf.Service).Options
+	_ = dict_maincf.Service{Options: new(dict_maincf.Service).Options}
+	var _ *string = &new(dict_maincf.Service).Private
+	_ = dict_maincf.Service{Private: new(dict_maincf.Service).Private}
+	var _ *string = &new(dict_maincf.Service).ProcessLimit
+	_ = dict_maincf.Service{ProcessLimit: new(dict_maincf.Service).ProcessLimit}
+	var _ *string = &new(dict_maincf.Service).Type
+	_ = dict_maincf.Service{Type: new(dict_maincf.Service).Type}
+	var _ *string = &new(dict_maincf.Service).Unprivileged
+	_ = dict_maincf.Service{Unprivileged: new(dict_maincf.Service).Unprivileged}
+	var _ *string = &new(dict_maincf.Service).Wakeup
+	_ = dict_maincf.Service{Wakeup: new(dict_maincf.Service).Wakeup}
+	var _ *dict_maincf.Words = &new(dict_maincf.Service).Words
+	_ = dict_maincf.Service{Words: new(dict_maincf.Service).Words}
+	var _ func(name string) (option dict_maincf.Assignment, isSet bool) = (*dict_maincf.Service)(nil).Find
+	var _ func() string = (*dict_maincf.Service)(nil).String
+	var _ dict_maincf.Span
+	var _ map[dict_maincf.Span]bool
+	var _ *int = &new(dict_maincf.Span).From
+	_ = dict_maincf.Span{From: new(dict_maincf.Span).From}
+	var _ *int = &new(dict_maincf.Span).To
+	_ = dict_maincf.Span{To: new(dict_maincf.Span).To}
 	var _ dict_maincf.ValueError
 	var _ map[dict_maincf.ValueError]bool
 	var _ *error = &new(dict_maincf.ValueError).Err
@@ -57,4 +140,7 @@ func _() {
 	_ = dict_maincf.ValueError{Name: new(dict_maincf.ValueError).Name}
 	var _ func() string = (*dict_maincf.ValueError)(nil).Error
 	var _ func() error = (*dict_maincf.ValueError)(nil).Unwrap
+	var _ dict_maincf.Words
+	var _ func() dict_maincf.Span = (*dict_maincf.Words)(nil).Extent
+	var _ func(text string) []string = (*dict_maincf.Words)(nil).In
 }

@@ -7,8 +7,10 @@ import (
 	iter "iter"
 	dict "postraft/dict"
 	dict_budget "postraft/dict/budget"
+	dict_fallback "postraft/dict/fallback"
 	dict_source "postraft/dict/source"
 	sync_atomic "sync/atomic"
+	time "time"
 )
 
 func _() {
@@ -23,8 +25,14 @@ func _() {
 	const _ = dict_source.CopySuffix
 	var _ *error = &dict_source.ErrConfig
 	var _ *error = &dict_source.ErrData
+	var _ dict_source.FallbackOptions
+	var _ map[dict_source.FallbackOptions]bool
+	var _ *bool = &new(dict_source.FallbackOptions).HasSecretValues
+	_ = dict_source.FallbackOptions{HasSecretValues: new(dict_source.FallbackOptions).HasSecretValues}
+	const _ = dict_source.FallbackSuffix
 	var _ dict_source.Finder
 	var _ func(kind string, path string, copyPath string) (dict_source.Source, error) = dict_source.FromQuery
+	var _ func(table dict.Name, options dict_source.FallbackOptions) (dict_source.Source, error) = dict_source.NewFallback
 	var _ func(text string) (dict_source.Source, error) = dict_source.Parse
 	var _ dict_source.Pool
 	var _ func(ctx context.Context) = (*dict_source.Pool)(nil).Run
@@ -33,6 +41,23 @@ func _() {
 	_ = dict_source.Probe{Keys: new(dict_source.Probe).Keys}
 	var _ *[]string = &new(dict_source.Probe).Remarks
 	_ = dict_source.Probe{Remarks: new(dict_source.Probe).Remarks}
+	var _ dict_source.Prober
+	var _ func() dict_source.ProberProgress = (*dict_source.Prober)(nil).Progress
+	var _ func(ctx context.Context, from dict_source.Source, stored iter.Seq2[[]byte, []byte], find dict_source.Finder) (*dict_source.Reading, error) = (*dict_source.Prober)(nil).Read
+	var _ func(keys []string) = (*dict_source.Prober)(nil).Report
+	var _ func() = (*dict_source.Prober)(nil).Reset
+	var _ dict_source.ProberProgress
+	var _ map[dict_source.ProberProgress]bool
+	var _ *time.Duration = &new(dict_source.ProberProgress).Busy
+	_ = dict_source.ProberProgress{Busy: new(dict_source.ProberProgress).Busy}
+	var _ *bool = &new(dict_source.ProberProgress).IsFinished
+	_ = dict_source.ProberProgress{IsFinished: new(dict_source.ProberProgress).IsFinished}
+	var _ *time.Time = &new(dict_source.ProberProgress).OldestAnswer
+	_ = dict_source.ProberProgress{OldestAnswer: new(dict_source.ProberProgress).OldestAnswer}
+	var _ *uint64 = &new(dict_source.ProberProgress).Rounds
+	_ = dict_source.ProberProgress{Rounds: new(dict_source.ProberProgress).Rounds}
+	var _ *time.Duration = &new(dict_source.ProberProgress).TotalBusy
+	_ = dict_source.ProberProgress{TotalBusy: new(dict_source.ProberProgress).TotalBusy}
 	var _ dict_source.Reading
 	var _ *dict.Content = &new(dict_source.Reading).Content
 	_ = dict_source.Reading{Content: new(dict_source.Reading).Content}
@@ -65,7 +90,13 @@ func _() {
 	_ = dict_source.Source{Text: new(dict_source.Source).Text}
 	var _ func() bool = (*dict_source.Source)(nil).AsksForAll
 	var _ func() error = (*dict_source.Source)(nil).Check
+	var _ func() string = (*dict_source.Source)(nil).Database
 	var _ func(table string) (string, error) = (*dict_source.Source)(nil).Definition
+	var _ func(table string) (dict_fallback.Copy, error) = (*dict_source.Source)(nil).FallbackCopy
+	var _ func() string = (*dict_source.Source)(nil).FallbackFile
+	var _ func() dict.Name = (*dict_source.Source)(nil).FallbackFor
+	var _ func() bool = (*dict_source.Source)(nil).IsFallback
+	var _ func() bool = (*dict_source.Source)(nil).IsFallbackOutdated
 	var _ func() bool = (*dict_source.Source)(nil).IsRemote
 	var _ func() bool = (*dict_source.Source)(nil).IsServer
 	var _ func(ctx context.Context, reading dict.Content) (dict_source.Probe, error) = (*dict_source.Source)(nil).Probe

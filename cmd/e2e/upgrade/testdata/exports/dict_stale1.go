@@ -3,10 +3,17 @@
 package main
 
 import (
+	iter "iter"
 	dict_stale "postraft/dict/stale"
 )
 
 func _() {
+	var _ dict_stale.AccessList
+	var _ map[dict_stale.AccessList]bool
+	var _ *string = &new(dict_stale.AccessList).RaftTable
+	_ = dict_stale.AccessList{RaftTable: new(dict_stale.AccessList).RaftTable}
+	var _ *bool = &new(dict_stale.AccessList).RejectsOthers
+	_ = dict_stale.AccessList{RejectsOthers: new(dict_stale.AccessList).RejectsOthers}
 	var _ dict_stale.Decider
 	var _ *[]string = &new(dict_stale.Decider).Alternatives
 	_ = dict_stale.Decider{Alternatives: new(dict_stale.Decider).Alternatives}
@@ -29,7 +36,14 @@ func _() {
 	_ = dict_stale.DomainPattern{Negated: new(dict_stale.DomainPattern).Negated}
 	var _ *string = &new(dict_stale.DomainPattern).RaftTable
 	_ = dict_stale.DomainPattern{RaftTable: new(dict_stale.DomainPattern).RaftTable}
+	var _ *bool = &new(dict_stale.DomainPattern).Subdomains
+	_ = dict_stale.DomainPattern{Subdomains: new(dict_stale.DomainPattern).Subdomains}
 	var _ *error = &dict_stale.ErrUnknownRecipient
+	var _ dict_stale.Lister
+	var _ dict_stale.Lister = (interface {
+		Entries(table string) iter.Seq2[[]byte, []byte]
+	})(nil)
+	var _ func(table string) iter.Seq2[[]byte, []byte] = (dict_stale.Lister)(nil).Entries
 	var _ dict_stale.Miss
 	var _ *[]byte = &new(dict_stale.Miss).Key
 	_ = dict_stale.Miss{Key: new(dict_stale.Miss).Key}
@@ -37,15 +51,46 @@ func _() {
 	_ = dict_stale.Miss{RaftTable: new(dict_stale.Miss).RaftTable}
 	var _ *string = &new(dict_stale.Miss).Table
 	_ = dict_stale.Miss{Table: new(dict_stale.Miss).Table}
+	var _ dict_stale.RecipientClass
+	var _ *[]string = &new(dict_stale.RecipientClass).DependsOn
+	_ = dict_stale.RecipientClass{DependsOn: new(dict_stale.RecipientClass).DependsOn}
+	var _ *dict_stale.DomainList = &new(dict_stale.RecipientClass).Domains
+	_ = dict_stale.RecipientClass{Domains: new(dict_stale.RecipientClass).Domains}
+	var _ *[]string = &new(dict_stale.RecipientClass).KnownIn
+	_ = dict_stale.RecipientClass{KnownIn: new(dict_stale.RecipientClass).KnownIn}
 	var _ dict_stale.Rule
+	var _ *map[string]dict_stale.AccessList = &new(dict_stale.Rule).AccessLists
+	_ = dict_stale.Rule{AccessLists: new(dict_stale.Rule).AccessLists}
+	var _ *[]string = &new(dict_stale.Rule).Copies
+	_ = dict_stale.Rule{Copies: new(dict_stale.Rule).Copies}
 	var _ *map[string]dict_stale.Decider = &new(dict_stale.Rule).Deciders
 	_ = dict_stale.Rule{Deciders: new(dict_stale.Rule).Deciders}
+	var _ *string = &new(dict_stale.Rule).Delimiters
+	_ = dict_stale.Rule{Delimiters: new(dict_stale.Rule).Delimiters}
 	var _ *bool = &new(dict_stale.Rule).NoUTF8
 	_ = dict_stale.Rule{NoUTF8: new(dict_stale.Rule).NoUTF8}
+	var _ **dict_stale.Unlisted = &new(dict_stale.Rule).Unlisted
+	_ = dict_stale.Rule{Unlisted: new(dict_stale.Rule).Unlisted}
+	var _ **dict_stale.Rule = &new(dict_stale.Rule).WithCopies
+	_ = dict_stale.Rule{WithCopies: new(dict_stale.Rule).WithCopies}
 	var _ func(miss dict_stale.Miss, tables dict_stale.Tables) (dependsOn []string) = (*dict_stale.Rule)(nil).Rejects
+	var _ func(miss dict_stale.Miss, tables dict_stale.Tables, targets func() dict_stale.Targets) (dependsOn []string) = (*dict_stale.Rule)(nil).RejectsOrBounces
+	var _ func(tables dict_stale.Lister) dict_stale.Targets = (*dict_stale.Rule)(nil).Targets
 	var _ dict_stale.Tables
 	var _ dict_stale.Tables = (interface {
 		Lookup(table string, key []byte) (value []byte, found bool, err error)
 	})(nil)
 	var _ func(table string, key []byte) (value []byte, found bool, err error) = (dict_stale.Tables)(nil).Lookup
+	var _ dict_stale.Targets
+	var _ dict_stale.Unlisted
+	var _ *[]dict_stale.RecipientClass = &new(dict_stale.Unlisted).Classes
+	_ = dict_stale.Unlisted{Classes: new(dict_stale.Unlisted).Classes}
+	var _ *string = &new(dict_stale.Unlisted).Origin
+	_ = dict_stale.Unlisted{Origin: new(dict_stale.Unlisted).Origin}
+	var _ *string = &new(dict_stale.Unlisted).Table
+	_ = dict_stale.Unlisted{Table: new(dict_stale.Unlisted).Table}
+	var _ *[]string = &new(dict_stale.Unlisted).TargetAddresses
+	_ = dict_stale.Unlisted{TargetAddresses: new(dict_stale.Unlisted).TargetAddresses}
+	var _ *[]string = &new(dict_stale.Unlisted).TargetTables
+	_ = dict_stale.Unlisted{TargetTables: new(dict_stale.Unlisted).TargetTables}
 }

@@ -29,6 +29,7 @@ func _() {
 	_ = dict_testkit.Files{Cert: new(dict_testkit.Files).Cert}
 	var _ *string = &new(dict_testkit.Files).Key
 	_ = dict_testkit.Files{Key: new(dict_testkit.Files).Key}
+	var _ func(t testing.TB, path string) = dict_testkit.FillDisk
 	var _ func(t testing.TB) string = dict_testkit.FreePort
 	var _ func(t testing.TB, count int) int = dict_testkit.FreePorts
 	var _ func(t *testing.T, test func(*testing.T)) = dict_testkit.InBubble
@@ -43,5 +44,6 @@ func _() {
 	var _ func(t *testing.T, test func(*testing.T)) = dict_testkit.Simulate
 	var _ func(quick string, long string) string = dict_testkit.Size
 	var _ func(t testing.TB) = dict_testkit.Slow
+	var _ func(t testing.TB, size int) string = dict_testkit.SmallDisk
 	var _ func(t testing.TB, limit time.Duration, what string, check func() error) = dict_testkit.Within
 }

@@ -7,11 +7,16 @@ import (
 	log_slog "log/slog"
 	net "net"
 	dict_throttle "postraft/dict/throttle"
+	time "time"
 )
 
 func _() {
 	var _ func(ctx context.Context, ln net.Listener, serve func(net.Conn), failed func(error)) error = dict_throttle.Accept
 	var _ func(maxCauses int) *dict_throttle.Throttle = dict_throttle.New
+	var _ func(limit int, onLoss func(dropped int)) *dict_throttle.Queue = dict_throttle.NewQueue
+	var _ dict_throttle.Queue
+	var _ func(job func()) = (*dict_throttle.Queue)(nil).Add
+	var _ func(patience time.Duration) = (*dict_throttle.Queue)(nil).Close
 	var _ dict_throttle.Throttle
 	var _ func(cause string) bool = (*dict_throttle.Throttle)(nil).Allow
 	var _ func(to *log_slog.Logger, key string) *log_slog.Logger = (*dict_throttle.Throttle)(nil).Logger

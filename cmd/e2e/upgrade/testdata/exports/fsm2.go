@@ -57,6 +57,7 @@ func _() {
 	var _ *uint64 = &new(fsm.State).Term
 	_ = fsm.State{Term: new(fsm.State).Term}
 	_ = (*fsm.State)(nil).Each
+	var _ func(name string) iter.Seq2[[]byte, []byte] = (*fsm.State)(nil).Entries
 	var _ func() bool = (*fsm.State)(nil).HasUncommittedTail
 	_ = (*fsm.State)(nil).LimitedRules
 	var _ func(name string, key []byte) (value []byte, found bool, err error) = (*fsm.State)(nil).Lookup
@@ -242,6 +243,7 @@ func _() {
 	const _ = fsm.WayRename
 	const _ = fsm.WayRestore
 	const _ = fsm.WayServer
+	const _ = fsm.WaySnapshot
 	const _ = fsm.WayUndo
 	const _ = fsm.WayUnknown
 	const _ = fsm.WayWatchFile

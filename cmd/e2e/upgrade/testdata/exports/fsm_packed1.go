@@ -39,6 +39,7 @@ func _() {
 	var _ func() *fsm_packed.Table = (*fsm_packed.Editor)(nil).Table
 	var _ *error = &fsm_packed.ErrCorrupt
 	const _ = fsm_packed.MaxBlock
+	var _ func(a *fsm_packed.Cursor, b *fsm_packed.Cursor) = fsm_packed.SkipShared
 	var _ fsm_packed.Table
 	var _ map[fsm_packed.Table]bool
 	var _ func(after []byte) iter.Seq2[[]byte, []byte] = (*fsm_packed.Table)(nil).After

@@ -3,6 +3,7 @@
 package main
 
 import (
+	dict_fallback "postraft/dict/fallback"
 	dict_stale "postraft/dict/stale"
 	fsm_standby "postraft/fsm/standby"
 	time "time"
@@ -14,6 +15,7 @@ func _() {
 	var _ *map[string]string = &new(fsm_standby.Copy).Aliases
 	var _ *time.Time = &new(fsm_standby.Copy).Confirmed
 	_ = fsm_standby.Copy{Confirmed: new(fsm_standby.Copy).Confirmed}
+	var _ *dict_fallback.Copies = &new(fsm_standby.Copy).Fallbacks
 	var _ *time.Duration = &new(fsm_standby.Copy).MaxStaleness
 	var _ *map[string]*dict_stale.Rule = &new(fsm_standby.Copy).Rules
 	var _ *fsm_standby.Settings = &new(fsm_standby.Copy).Settings
@@ -29,15 +31,34 @@ func _() {
 	var _ func() error = (*fsm_standby.File)(nil).Close
 	var _ func() (*fsm_standby.Copy, error) = (*fsm_standby.File)(nil).Load
 	var _ func() (fsm_standby.Settings, error) = (*fsm_standby.File)(nil).Settings
+	var _ func() (fsm_standby.Summary, error) = (*fsm_standby.File)(nil).Summary
 	var _ func(dataDir string) (*fsm_standby.Copy, error) = fsm_standby.Load
+	var _ func(dataDir string) *fsm_standby.Writer = fsm_standby.NewWriter
 	var _ func(dataDir string) (*fsm_standby.File, error) = fsm_standby.Open
 	var _ func(dataDir string) string = fsm_standby.Path
 	_ = fsm_standby.Select
 	var _ fsm_standby.Settings
 	var _ *map[string]string = &new(fsm_standby.Settings).Aliases
 	_ = fsm_standby.Settings{Aliases: new(fsm_standby.Settings).Aliases}
+	var _ *dict_fallback.Copies = &new(fsm_standby.Settings).Fallbacks
+	_ = fsm_standby.Settings{Fallbacks: new(fsm_standby.Settings).Fallbacks}
 	var _ *time.Duration = &new(fsm_standby.Settings).MaxStaleness
 	_ = fsm_standby.Settings{MaxStaleness: new(fsm_standby.Settings).MaxStaleness}
 	var _ *map[string]*dict_stale.Rule = &new(fsm_standby.Settings).Rules
 	_ = fsm_standby.Settings{Rules: new(fsm_standby.Settings).Rules}
+	var _ fsm_standby.Summary
+	var _ *map[string]string = &new(fsm_standby.Summary).Aliases
+	var _ *dict_fallback.Copies = &new(fsm_standby.Summary).Fallbacks
+	var _ *uint64 = &new(fsm_standby.Summary).Index
+	_ = fsm_standby.Summary{Index: new(fsm_standby.Summary).Index}
+	var _ *time.Duration = &new(fsm_standby.Summary).MaxStaleness
+	var _ *map[string]*dict_stale.Rule = &new(fsm_standby.Summary).Rules
+	var _ *fsm_standby.Settings = &new(fsm_standby.Summary).Settings
+	_ = fsm_standby.Summary{Settings: new(fsm_standby.Summary).Settings}
+	var _ *map[string]bool = &new(fsm_standby.Summary).Tables
+	_ = fsm_standby.Summary{Tables: new(fsm_standby.Summary).Tables}
+	var _ fsm_standby.Writer
+	var _ map[fsm_standby.Writer]bool
+	var _ func() error = (*fsm_standby.Writer)(nil).Compact
+	var _ func(next *fsm_standby.Copy) error = (*fsm_standby.Writer)(nil).Write
 }

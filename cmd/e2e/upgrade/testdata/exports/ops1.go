@@ -42,6 +42,8 @@ func _() {
 	_ = ops.AutoSnapshots{Dir: new(ops.AutoSnapshots).Dir}
 	var _ *time.Duration = &new(ops.AutoSnapshots).Every
 	_ = ops.AutoSnapshots{Every: new(ops.AutoSnapshots).Every}
+	var _ *string = &new(ops.AutoSnapshots).Group
+	_ = ops.AutoSnapshots{Group: new(ops.AutoSnapshots).Group}
 	var _ *int = &new(ops.AutoSnapshots).Keep
 	_ = ops.AutoSnapshots{Keep: new(ops.AutoSnapshots).Keep}
 	var _ **log_slog.Logger = &new(ops.AutoSnapshots).Logger
@@ -125,6 +127,8 @@ func _() {
 	_ = ops.Client{Local: new(ops.Client).Local}
 	var _ *func(review ops_api.Review) = &new(ops.Client).OnReview
 	_ = ops.Client{OnReview: new(ops.Client).OnReview}
+	var _ *time.Duration = &new(ops.Client).RestartWait
+	_ = ops.Client{RestartWait: new(ops.Client).RestartWait}
 	var _ *string = &new(ops.Client).SudoUser
 	_ = ops.Client{SudoUser: new(ops.Client).SudoUser}
 	var _ *func(text string) = &new(ops.Client).Warn
@@ -145,6 +149,7 @@ func _() {
 	var _ func(ctx context.Context, table string, entries iter.Seq2[[]byte, []byte], emit func(fsm.Change) error) error = (*ops.Client)(nil).Diff
 	var _ func(ctx context.Context, table string, entries iter.Seq2[[]byte, []byte], annotations []dict.Annotation) ([]ops_api.EntryChange, error) = (*ops.Client)(nil).DiffAnnotated
 	var _ func(ctx context.Context, snapshot io.Reader, names []string) (ops_api.RestoreReport, error) = (*ops.Client)(nil).DiffSnapshot
+	var _ func(ctx context.Context, table string, key []byte, edit ops_client.MemberEdit, force bool) error = (*ops.Client)(nil).EditMembers
 	var _ func(ctx context.Context, name string, change ops_api.TokenChange) (ops_api.Token, error) = (*ops.Client)(nil).EditToken
 	var _ func(ctx context.Context, table string, prefix []byte, emit func(key []byte, value []byte) error) error = (*ops.Client)(nil).Entries
 	var _ func(ctx context.Context, table string, w io.Writer) error = (*ops.Client)(nil).Export
@@ -162,6 +167,7 @@ func _() {
 	var _ func(ctx context.Context, table string, keys [][]byte) ([]ops_api.Value, error) = (*ops.Client)(nil).Lookup
 	var _ func(ctx context.Context) ([]cluster.Member, error) = (*ops.Client)(nil).Members
 	var _ func(ctx context.Context, index uint64) ([]cluster.Member, error) = (*ops.Client)(nil).MembersAt
+	var _ func(ctx context.Context) *ops_client.InputLimit = (*ops.Client)(nil).NewInputLimit
 	var _ func(ctx context.Context, table string, key []byte, value []byte, force bool) error = (*ops.Client)(nil).Put
 	var _ func(ctx context.Context, table string, key []byte, value []byte, details ops_api.EntryDetails, force bool) error = (*ops.Client)(nil).PutWithDetails
 	var _ func(ctx context.Context, files []ops_api.AdoptedFile) (map[string]string, error) = (*ops.Client)(nil).RecordAdoptedFiles
@@ -233,6 +239,8 @@ func _() {
 	_ = ops.FileWatch{AdoptedDigest: new(ops.FileWatch).AdoptedDigest}
 	_ = &new(ops.FileWatch).AfterPoll
 	_ = ops.FileWatch{AfterPoll: new(ops.FileWatch).AfterPoll}
+	_ = &new(ops.FileWatch).BeforePoll
+	_ = ops.FileWatch{BeforePoll: new(ops.FileWatch).BeforePoll}
 	var _ **dict_budget.Budget = &new(ops.FileWatch).Budget
 	_ = ops.FileWatch{Budget: new(ops.FileWatch).Budget}
 	var _ *dict_tablefile.Options = &new(ops.FileWatch).Format
@@ -321,6 +329,7 @@ func _() {
 	var _ func(plan *ops_tables.Plan) error = (*ops.MirrorNode)(nil).CheckLimits
 	var _ func(plan *ops_tables.Plan) error = (*ops.MirrorNode)(nil).CheckRuleMemory
 	var _ func(table string) error = (*ops.MirrorNode)(nil).CheckServing
+	var _ func(table string) error = (*ops.MirrorNode)(nil).CheckServingStale
 	var _ func() = (*ops.MirrorNode)(nil).Close
 	var _ func() string = (*ops.MirrorNode)(nil).ClusterID
 	var _ func() cluster.Contact = (*ops.MirrorNode)(nil).Contact
@@ -359,6 +368,7 @@ func _() {
 	var _ func(form ops_tables.CopyForm, name string, signature string, from uint64) *ops_tables.Stepper = (*ops.MirrorNode)(nil).NewStepperFor
 	var _ func() time.Time = (*ops.MirrorNode)(nil).Now
 	var _ func() (cluster.Outage, bool) = (*ops.MirrorNode)(nil).Outage
+	var _ func() uint64 = (*ops.MirrorNode)(nil).Outages
 	var _ func(table string, entries iter.Seq2[[]byte, []byte]) iter.Seq2[[]byte, []byte] = (*ops.MirrorNode)(nil).OwnEntries
 	var _ func(table string) func(key []byte) bool = (*ops.MirrorNode)(nil).Owner
 	var _ func(name string, prefix []byte, after []byte, limit int) (_ []fsm.Entry, _ error) = (*ops.MirrorNode)(nil).Page
@@ -368,17 +378,7 @@ func _() {
 	var _ func(state *fsm.State, info fsm.TableInfo) fsm.TableInfo = (*ops.MirrorNode)(nil).PartInfo
 	var _ func(name string, isCovered func(table string) bool) *ops_tables.Table = (*ops.MirrorNode)(nil).PostfixTable
 	var _ func(name string, key []byte, flags dict.Flags) (ops_tables.Explanation, error) = (*ops.MirrorNode)(nil).Probe
+	var _ func(name string) *ops_tables.Table = (*ops.MirrorNode)(nil).ProxymapTable
 	var _ func(ctx context.Context, name string) error = (*ops.MirrorNode)(nil).Remove
 	var _ func(ctx context.Context, q ops_tables.Replacement, sees func(string, []byte) bool, whyNot func(table string) string) (ops_tables.Replaced, error) = (*ops.MirrorNode)(nil).Replace
-	var _ func(key []byte, item dict.Item) (fsm.Entry, error) = (*ops.MirrorNode)(nil).ReplyEntry
-	var _ func(name string, key []byte) (release func(), err error) = (*ops.MirrorNode)(nil).ReserveMatch
-	var _ func(ctx context.Context, r io.Reader, names []string) ([]string, error) = (*ops.MirrorNode)(nil).RestoreSnapshot
-	var _ func(ctx context.Context, table string, index uint64, dryRun bool) (ops_tables.ImportResult, error) = (*ops.MirrorNode)(nil).RestoreVersion
-	var _ func(_ context.Context, w io.Writer) error = (*ops.MirrorNode)(nil).SaveSnapshot
-	var _ func() []cluster.Server = (*ops.MirrorNode)(nil).Servers
-	var _ func(files []cluster.WatchedFile) = (*ops.MirrorNode)(nil).SetWatchedFiles
-	var _ func(name string) dict.Settings = (*ops.MirrorNode)(nil).SettingsOf
-	var _ func() fsm.SnapshotHeader = (*ops.MirrorNode)(nil).SnapshotHeader
-	var _ func() (*fsm.State, error) = (*ops.MirrorNode)(nil).State
-	var _ func() cluster.Status = (*ops.MirrorNode)(nil).Status
 }

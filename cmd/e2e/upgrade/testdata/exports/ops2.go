@@ -9,6 +9,7 @@ import (
 	net "net"
 	cluster "postraft/cluster"
 	cluster_peer "postraft/cluster/peer"
+	dict "postraft/dict"
 	dict_source "postraft/dict/source"
 	fsm "postraft/fsm"
 	ops "postraft/ops"
@@ -21,6 +22,17 @@ import (
 )
 
 func _() {
+	var _ func(key []byte, item dict.Item) (fsm.Entry, error) = (*ops.MirrorNode)(nil).ReplyEntry
+	var _ func(name string, key []byte) (release func(), err error) = (*ops.MirrorNode)(nil).ReserveMatch
+	var _ func(ctx context.Context, r io.Reader, names []string) ([]string, error) = (*ops.MirrorNode)(nil).RestoreSnapshot
+	var _ func(ctx context.Context, table string, index uint64, dryRun bool) (ops_tables.ImportResult, error) = (*ops.MirrorNode)(nil).RestoreVersion
+	var _ func(_ context.Context, w io.Writer) error = (*ops.MirrorNode)(nil).SaveSnapshot
+	var _ func() []cluster.Server = (*ops.MirrorNode)(nil).Servers
+	var _ func(files []cluster.WatchedFile) = (*ops.MirrorNode)(nil).SetWatchedFiles
+	var _ func(name string) dict.Settings = (*ops.MirrorNode)(nil).SettingsOf
+	var _ func() fsm.SnapshotHeader = (*ops.MirrorNode)(nil).SnapshotHeader
+	var _ func() (*fsm.State, error) = (*ops.MirrorNode)(nil).State
+	var _ func() cluster.Status = (*ops.MirrorNode)(nil).Status
 	var _ func(name string, way fsm.Way) *ops_tables.Table = (*ops.MirrorNode)(nil).Table
 	var _ func() cluster.TableMemory = (*ops.MirrorNode)(nil).TableMemory
 	var _ func(status cluster.Status) []string = (*ops.MirrorNode)(nil).TableWarnings
@@ -69,20 +81,34 @@ func _() {
 	var _ func(dir string) ops.Certificate = ops.OwnCertificate
 	var _ func(text string) (float64, error) = ops.ParsePercent
 	var _ ops.Postfix
+	var _ *time.Duration = &new(ops.Postfix).PollInterval
+	_ = ops.Postfix{PollInterval: new(ops.Postfix).PollInterval}
 	var _ func(front *proxy_master.FrontEnd) = (*ops.Postfix)(nil).AddFrontEnd
+	var _ func() <-chan struct{} = (*ops.Postfix)(nil).Changed
 	_ = (*ops.Postfix)(nil).Configure
 	var _ func(ctx context.Context) []string = (*ops.Postfix)(nil).Directories
 	var _ func(ctx context.Context, mirror string) (dirs []string, isComplete bool) = (*ops.Postfix)(nil).InstancesToReload
+	_ = (*ops.Postfix)(nil).LastGood
+	_ = (*ops.Postfix)(nil).LastGoodIn
 	var _ func(ctx context.Context, mirrors map[string]string) (loaded time.Time, isKnown bool) = (*ops.Postfix)(nil).LoadedAt
 	_ = (*ops.Postfix)(nil).Open
 	_ = (*ops.Postfix)(nil).OpenDir
 	_ = (*ops.Postfix)(nil).OpenInstances
 	_ = (*ops.Postfix)(nil).OpenRaftUsers
+	var _ func(ctx context.Context) error = (*ops.Postfix)(nil).Renew
+	_ = (*ops.Postfix)(nil).Run
+	var _ func(ctx context.Context, update func()) = (*ops.Postfix)(nil).Watch
 	var _ ops.PostfixSettings
 	var _ *proxy.Aliases = &new(ops.PostfixSettings).Aliases
 	_ = ops.PostfixSettings{Aliases: new(ops.PostfixSettings).Aliases}
 	var _ *string = &new(ops.PostfixSettings).ConfigDir
 	_ = ops.PostfixSettings{ConfigDir: new(ops.PostfixSettings).ConfigDir}
+	_ = &new(ops.PostfixSettings).Copies
+	_ = ops.PostfixSettings{Copies: new(ops.PostfixSettings).Copies}
+	var _ *string = &new(ops.PostfixSettings).DataDir
+	_ = ops.PostfixSettings{DataDir: new(ops.PostfixSettings).DataDir}
+	var _ *string = &new(ops.PostfixSettings).MailVersion
+	_ = ops.PostfixSettings{MailVersion: new(ops.PostfixSettings).MailVersion}
 	var _ *bool = &new(ops.PostfixSettings).OwnSockets
 	_ = ops.PostfixSettings{OwnSockets: new(ops.PostfixSettings).OwnSockets}
 	var _ **proxy.Approval = &new(ops.PostfixSettings).SocketApproval
@@ -162,6 +188,8 @@ func _() {
 	var _ func(err error) error = ops.SourceError
 	var _ ops.SourceState
 	var _ map[ops.SourceState]bool
+	var _ *float64 = &new(ops.SourceState).BusySeconds
+	_ = ops.SourceState{BusySeconds: new(ops.SourceState).BusySeconds}
 	var _ *string = &new(ops.SourceState).Definition
 	_ = ops.SourceState{Definition: new(ops.SourceState).Definition}
 	var _ *int = &new(ops.SourceState).Entries
@@ -170,6 +198,8 @@ func _() {
 	_ = ops.SourceState{Error: new(ops.SourceState).Error}
 	var _ *string = &new(ops.SourceState).Every
 	_ = ops.SourceState{Every: new(ops.SourceState).Every}
+	var _ *time.Time = &new(ops.SourceState).OldestAnswer
+	_ = ops.SourceState{OldestAnswer: new(ops.SourceState).OldestAnswer}
 	var _ *time.Time = &new(ops.SourceState).Read
 	_ = ops.SourceState{Read: new(ops.SourceState).Read}
 	var _ *string = &new(ops.SourceState).Reader
@@ -229,6 +259,8 @@ func _() {
 	var _ *time.Time = &new(ops.Status).Certificate
 	var _ *time.Duration = &new(ops.Status).ClockOffset
 	var _ *uint64 = &new(ops.Status).CommitIndex
+	var _ *[]ops_api.Dependency = &new(ops.Status).Dependencies
+	_ = ops.Status{Dependencies: new(ops.Status).Dependencies}
 	var _ *string = &new(ops.Status).Discarded
 	var _ *error = &new(ops.Status).Disk
 	var _ *time.Duration = &new(ops.Status).DiskBusy
@@ -236,6 +268,8 @@ func _() {
 	var _ *map[string]uint64 = &new(ops.Status).Events
 	var _ *[]string = &new(ops.Status).Failed
 	var _ *[]string = &new(ops.Status).FailedIDs
+	var _ *[]ops_api.FallbackState = &new(ops.Status).Fallbacks
+	_ = ops.Status{Fallbacks: new(ops.Status).Fallbacks}
 	var _ *map[string]string = &new(ops.Status).Faults
 	var _ *string = &new(ops.Status).Gossip
 	var _ *int = &new(ops.Status).GossipHealth

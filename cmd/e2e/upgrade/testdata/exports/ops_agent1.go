@@ -27,6 +27,8 @@ func _() {
 	_ = ops_agent.Options{Stderr: new(ops_agent.Options).Stderr}
 	var _ *bool = &new(ops_agent.Options).Supervised
 	_ = ops_agent.Options{Supervised: new(ops_agent.Options).Supervised}
+	var _ *io.Reader = &new(ops_agent.Options).Terminal
+	_ = ops_agent.Options{Terminal: new(ops_agent.Options).Terminal}
 	var _ *string = &new(ops_agent.Options).Version
 	_ = ops_agent.Options{Version: new(ops_agent.Options).Version}
 	var _ *time.Duration = &new(ops_agent.Options).WatchPoll

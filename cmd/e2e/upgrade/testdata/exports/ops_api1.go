@@ -4,12 +4,10 @@ package main
 
 import (
 	context "context"
-	io "io"
 	iter "iter"
 	fsm "postraft/fsm"
 	ops_api "postraft/ops/api"
 	ops_tables "postraft/ops/tables"
-	proxy "postraft/proxy"
 	time "time"
 )
 
@@ -38,6 +36,8 @@ func _() {
 	_ = ops_api.AgentConfiguration{File: new(ops_api.AgentConfiguration).File}
 	var _ *[]string = &new(ops_api.AgentConfiguration).Fixed
 	_ = ops_api.AgentConfiguration{Fixed: new(ops_api.AgentConfiguration).Fixed}
+	var _ *bool = &new(ops_api.AgentConfiguration).HasFallbacks
+	_ = ops_api.AgentConfiguration{HasFallbacks: new(ops_api.AgentConfiguration).HasFallbacks}
 	var _ *[]string = &new(ops_api.AgentConfiguration).UsedBy
 	_ = ops_api.AgentConfiguration{UsedBy: new(ops_api.AgentConfiguration).UsedBy}
 	var _ ops_api.Alias
@@ -79,6 +79,9 @@ func _() {
 	var _ func() bool = (*ops_api.ApplyReply)(nil).IsEmpty
 	var _ func() int = (*ops_api.ApplyReply)(nil).Len
 	var _ func() map[string]ops_tables.Mark = (*ops_api.ApplyReply)(nil).Marks
+	var _ ops_api.BackupContent
+	var _ map[ops_api.BackupContent]bool
+	var _ func(tables []fsm.TableInfo) ops_api.BackupContent = ops_api.BackupContentOf
 	const _ ops_api.Kind = ops_api.BadData
 	var _ ops_api.BanReply
 	var _ *bool = &new(ops_api.BanReply).Changed
@@ -193,6 +196,14 @@ func _() {
 	_ = ops_api.Coverage{Tables: new(ops_api.Coverage).Tables}
 	const _ = ops_api.DefaultRunDir
 	const _ ops_api.Kind = ops_api.Denied
+	var _ ops_api.Dependency
+	var _ *string = &new(ops_api.Dependency).Instance
+	_ = ops_api.Dependency{Instance: new(ops_api.Dependency).Instance}
+	var _ *[]ops_api.Obstacle = &new(ops_api.Dependency).Obstacles
+	_ = ops_api.Dependency{Obstacles: new(ops_api.Dependency).Obstacles}
+	var _ *string = &new(ops_api.Dependency).Without
+	_ = ops_api.Dependency{Without: new(ops_api.Dependency).Without}
+	var _ func() string = (*ops_api.Dependency)(nil).String
 	var _ ops_api.DiffReply
 	var _ *[]ops_api.EntryChange = &new(ops_api.DiffReply).Changes
 	_ = ops_api.DiffReply{Changes: new(ops_api.DiffReply).Changes}
@@ -278,6 +289,24 @@ func _() {
 	var _ func(kind ops_api.Kind, format string, args ...any) *ops_api.Error = ops_api.Errorf
 	const _ ops_api.Kind = ops_api.Exists
 	const _ ops_api.ProblemKind = ops_api.FailingSource
+	var _ ops_api.FallbackState
+	var _ map[ops_api.FallbackState]bool
+	var _ *uint64 = &new(ops_api.FallbackState).Answered
+	_ = ops_api.FallbackState{Answered: new(ops_api.FallbackState).Answered}
+	var _ *string = &new(ops_api.FallbackState).Copy
+	_ = ops_api.FallbackState{Copy: new(ops_api.FallbackState).Copy}
+	var _ *uint64 = &new(ops_api.FallbackState).Deferred
+	_ = ops_api.FallbackState{Deferred: new(ops_api.FallbackState).Deferred}
+	var _ *bool = &new(ops_api.FallbackState).Distrusted
+	_ = ops_api.FallbackState{Distrusted: new(ops_api.FallbackState).Distrusted}
+	var _ *time.Time = &new(ops_api.FallbackState).FailingSince
+	_ = ops_api.FallbackState{FailingSince: new(ops_api.FallbackState).FailingSince}
+	var _ *string = &new(ops_api.FallbackState).Incomplete
+	_ = ops_api.FallbackState{Incomplete: new(ops_api.FallbackState).Incomplete}
+	var _ *bool = &new(ops_api.FallbackState).Ready
+	_ = ops_api.FallbackState{Ready: new(ops_api.FallbackState).Ready}
+	var _ *string = &new(ops_api.FallbackState).Table
+	_ = ops_api.FallbackState{Table: new(ops_api.FallbackState).Table}
 	const _ = ops_api.FeatureApply
 	const _ = ops_api.FeatureDryRun
 	const _ = ops_api.FeatureNotes
@@ -324,8 +353,10 @@ func _() {
 	var _ func(ctx context.Context, table string, opts ops_tables.ImportOptions, entries iter.Seq2[[]byte, []byte]) (ops_tables.ImportResult, error) = (ops_api.Importer)(nil).Import
 	var _ func(ctx context.Context) ([]fsm.TableInfo, error) = (ops_api.Importer)(nil).Tables
 	const _ = ops_api.IndexHeader
+	const _ ops_api.Caution = ops_api.Ineffective
 	const _ ops_api.ProblemKind = ops_api.IneffectiveKey
 	const _ ops_api.ProblemKind = ops_api.IneffectiveSetting
+	const _ = ops_api.InputLimitHeader
 	const _ ops_api.Kind = ops_api.Internal
 	const _ ops_api.ProblemKind = ops_api.InvalidAction
 	const _ ops_api.ProblemKind = ops_api.InvalidAddress
@@ -333,38 +364,5 @@ func _() {
 	const _ ops_api.ProblemKind = ops_api.InvalidNextHop
 	var _ func(err error) *ops_api.Error = ops_api.InvalidText
 	const _ ops_api.ProblemKind = ops_api.InvalidValue
-	var _ func(warnings []ops_api.Warning) string = ops_api.JoinWarnings
-	var _ ops_api.Kind
-	var _ map[ops_api.Kind]bool
-	var _ func(node string, table string, counts proxy.Counts) []ops_api.TableUse = ops_api.LocalTableUses
-	const _ ops_api.ProblemKind = ops_api.MailDiverted
-	const _ ops_api.ProblemKind = ops_api.MailLost
-	const _ = ops_api.MaxBatchSize
-	const _ = ops_api.MaxHeaderBytes
-	const _ = ops_api.MaxPageSize
-	const _ time.Duration = ops_api.MaxTimeout
-	const _ ops_api.ProblemKind = ops_api.MigrationDrift
-	var _ ops_api.MirrorState
-	var _ map[ops_api.MirrorState]bool
-	var _ *bool = &new(ops_api.MirrorState).Current
-	_ = ops_api.MirrorState{Current: new(ops_api.MirrorState).Current}
-	var _ *string = &new(ops_api.MirrorState).Error
-	_ = ops_api.MirrorState{Error: new(ops_api.MirrorState).Error}
-	var _ *bool = &new(ops_api.MirrorState).Stale
-	_ = ops_api.MirrorState{Stale: new(ops_api.MirrorState).Stale}
-	var _ *string = &new(ops_api.MirrorState).Table
-	_ = ops_api.MirrorState{Table: new(ops_api.MirrorState).Table}
-	var _ *string = &new(ops_api.MirrorState).Target
-	_ = ops_api.MirrorState{Target: new(ops_api.MirrorState).Target}
-	var _ *uint64 = &new(ops_api.MirrorState).Version
-	_ = ops_api.MirrorState{Version: new(ops_api.MirrorState).Version}
-	const _ ops_api.ProblemKind = ops_api.MissingTable
-	const _ = ops_api.NeverExpires
-	var _ func(change fsm.Change) ops_api.EntryChange = ops_api.NewEntryChange
-	var _ func(n ops_tables.Node) ops_api.Status = ops_api.NewStatus
-	var _ func(r io.Reader) *ops_api.StepReader = ops_api.NewStepReader
-	const _ ops_api.Kind = ops_api.NoAgent
-	const _ ops_api.Kind = ops_api.NoTable
-	const _ ops_api.Kind = ops_api.NoToken
-	const _ ops_api.Kind = ops_api.NotFound
+	var _ func(table fsm.TableInfo) bool = ops_api.IsCache
 }

@@ -4,7 +4,6 @@ package main
 
 import (
 	io "io"
-	cluster "postraft/cluster"
 	dict "postraft/dict"
 	dict_budget "postraft/dict/budget"
 	dict_tablefile "postraft/dict/tablefile"
@@ -16,7 +15,53 @@ import (
 )
 
 func _() {
+	var _ func(warnings []ops_api.Warning) string = ops_api.JoinWarnings
+	var _ ops_api.Kind
+	var _ map[ops_api.Kind]bool
+	const _ ops_api.Caution = ops_api.LeavesSite
+	var _ func(node string, table string, counts proxy.Counts) []ops_api.TableUse = ops_api.LocalTableUses
+	const _ ops_api.ProblemKind = ops_api.MailDiverted
+	const _ ops_api.ProblemKind = ops_api.MailLost
+	const _ = ops_api.MaxBatchSize
+	const _ = ops_api.MaxHeaderBytes
+	const _ = ops_api.MaxPageSize
+	const _ time.Duration = ops_api.MaxTimeout
+	const _ ops_api.ProblemKind = ops_api.MigrationDrift
+	const _ = ops_api.MinInputLimit
+	var _ ops_api.MirrorState
+	var _ map[ops_api.MirrorState]bool
+	var _ *bool = &new(ops_api.MirrorState).Current
+	_ = ops_api.MirrorState{Current: new(ops_api.MirrorState).Current}
+	var _ *string = &new(ops_api.MirrorState).Error
+	_ = ops_api.MirrorState{Error: new(ops_api.MirrorState).Error}
+	var _ *bool = &new(ops_api.MirrorState).Stale
+	_ = ops_api.MirrorState{Stale: new(ops_api.MirrorState).Stale}
+	var _ *string = &new(ops_api.MirrorState).Table
+	_ = ops_api.MirrorState{Table: new(ops_api.MirrorState).Table}
+	var _ *string = &new(ops_api.MirrorState).Target
+	_ = ops_api.MirrorState{Target: new(ops_api.MirrorState).Target}
+	var _ *uint64 = &new(ops_api.MirrorState).Version
+	_ = ops_api.MirrorState{Version: new(ops_api.MirrorState).Version}
+	const _ ops_api.ProblemKind = ops_api.MissingTable
+	const _ = ops_api.NeverExpires
+	var _ func(change fsm.Change) ops_api.EntryChange = ops_api.NewEntryChange
+	var _ func(n ops_tables.Node) ops_api.Status = ops_api.NewStatus
+	var _ func(r io.Reader) *ops_api.StepReader = ops_api.NewStepReader
+	const _ ops_api.Kind = ops_api.NoAgent
+	const _ ops_api.BackupContent = ops_api.NoEntries
+	const _ ops_api.Kind = ops_api.NoTable
+	const _ ops_api.Kind = ops_api.NoToken
+	const _ ops_api.Kind = ops_api.NotFound
+	var _ ops_api.Obstacle
+	var _ map[ops_api.Obstacle]bool
+	var _ *bool = &new(ops_api.Obstacle).DelaysOnly
+	_ = ops_api.Obstacle{DelaysOnly: new(ops_api.Obstacle).DelaysOnly}
+	var _ *string = &new(ops_api.Obstacle).Reason
+	_ = ops_api.Obstacle{Reason: new(ops_api.Obstacle).Reason}
+	var _ *string = &new(ops_api.Obstacle).Table
+	_ = ops_api.Obstacle{Table: new(ops_api.Obstacle).Table}
 	const _ ops_api.ProblemKind = ops_api.OpenRelay
+	const _ ops_api.BackupContent = ops_api.PermanentEntries
 	var _ ops_api.PersonReply
 	var _ *[]string = &new(ops_api.PersonReply).Accepted
 	var _ *ops_api.BatchReply = &new(ops_api.PersonReply).BatchReply
@@ -265,9 +310,12 @@ func _() {
 	var _ *[]string = &new(ops_api.Scope).Nodes
 	_ = ops_api.Scope{Nodes: new(ops_api.Scope).Nodes}
 	const _ ops_api.ProblemKind = ops_api.ShadowedRule
+	const _ ops_api.Caution = ops_api.SharesMail
 	var _ ops_api.Shift
 	var _ *[]string = &new(ops_api.Shift).Gains
 	_ = ops_api.Shift{Gains: new(ops_api.Shift).Gains}
+	var _ *bool = &new(ops_api.Shift).Internal
+	_ = ops_api.Shift{Internal: new(ops_api.Shift).Internal}
 	var _ *[]string = &new(ops_api.Shift).Loses
 	_ = ops_api.Shift{Loses: new(ops_api.Shift).Loses}
 	var _ *[]string = &new(ops_api.Shift).Recipients
@@ -290,6 +338,8 @@ func _() {
 	_ = ops_api.SnapshotState{Saved: new(ops_api.SnapshotState).Saved}
 	var _ ops_api.SourceState
 	var _ map[ops_api.SourceState]bool
+	var _ *float64 = &new(ops_api.SourceState).BusySeconds
+	_ = ops_api.SourceState{BusySeconds: new(ops_api.SourceState).BusySeconds}
 	var _ *string = &new(ops_api.SourceState).Definition
 	_ = ops_api.SourceState{Definition: new(ops_api.SourceState).Definition}
 	var _ *int = &new(ops_api.SourceState).Entries
@@ -298,6 +348,8 @@ func _() {
 	_ = ops_api.SourceState{Error: new(ops_api.SourceState).Error}
 	var _ *string = &new(ops_api.SourceState).Every
 	_ = ops_api.SourceState{Every: new(ops_api.SourceState).Every}
+	var _ *time.Time = &new(ops_api.SourceState).OldestAnswer
+	_ = ops_api.SourceState{OldestAnswer: new(ops_api.SourceState).OldestAnswer}
 	var _ *time.Time = &new(ops_api.SourceState).Read
 	_ = ops_api.SourceState{Read: new(ops_api.SourceState).Read}
 	var _ *string = &new(ops_api.SourceState).Reader
@@ -313,57 +365,4 @@ func _() {
 	const _ ops_api.ProblemKind = ops_api.StaleDatabase
 	var _ ops_api.StaleTable
 	var _ map[ops_api.StaleTable]bool
-	var _ *string = &new(ops_api.StaleTable).Reason
-	_ = ops_api.StaleTable{Reason: new(ops_api.StaleTable).Reason}
-	var _ *time.Time = &new(ops_api.StaleTable).Since
-	_ = ops_api.StaleTable{Since: new(ops_api.StaleTable).Since}
-	var _ *string = &new(ops_api.StaleTable).Table
-	_ = ops_api.StaleTable{Table: new(ops_api.StaleTable).Table}
-	var _ func() string = (*ops_api.StaleTable)(nil).String
-	var _ ops_api.Status
-	var _ **ops_api.CertificateState = &new(ops_api.Status).APICertificate
-	_ = ops_api.Status{APICertificate: new(ops_api.Status).APICertificate}
-	var _ *string = &new(ops_api.Status).APIFingerprint
-	_ = ops_api.Status{APIFingerprint: new(ops_api.Status).APIFingerprint}
-	var _ *string = &new(ops_api.Status).Address
-	var _ *[]ops_api.Alias = &new(ops_api.Status).Aliases
-	_ = ops_api.Status{Aliases: new(ops_api.Status).Aliases}
-	var _ *[]string = &new(ops_api.Status).Alive
-	var _ *uint64 = &new(ops_api.Status).AppliedIndex
-	var _ *uint64 = &new(ops_api.Status).Behind
-	var _ *time.Time = &new(ops_api.Status).Certificate
-	var _ *time.Duration = &new(ops_api.Status).ClockOffset
-	var _ *uint64 = &new(ops_api.Status).CommitIndex
-	var _ *string = &new(ops_api.Status).Discarded
-	var _ *error = &new(ops_api.Status).Disk
-	var _ *time.Duration = &new(ops_api.Status).DiskBusy
-	var _ *time.Duration = &new(ops_api.Status).DiskSlowest
-	var _ *map[string]uint64 = &new(ops_api.Status).Events
-	var _ *[]string = &new(ops_api.Status).Failed
-	var _ *[]string = &new(ops_api.Status).FailedIDs
-	var _ *map[string]string = &new(ops_api.Status).Faults
-	var _ *string = &new(ops_api.Status).Gossip
-	var _ *int = &new(ops_api.Status).GossipHealth
-	var _ *string = &new(ops_api.Status).ID
-	var _ *int64 = &new(ops_api.Status).LastContactMS
-	_ = ops_api.Status{LastContactMS: new(ops_api.Status).LastContactMS}
-	var _ *float64 = &new(ops_api.Status).LastContactSeconds
-	_ = ops_api.Status{LastContactSeconds: new(ops_api.Status).LastContactSeconds}
-	var _ *uint64 = &new(ops_api.Status).LastLogIndex
-	var _ *string = &new(ops_api.Status).Leader
-	var _ *[]fsm.LimitedRule = &new(ops_api.Status).LimitedRules
-	var _ *[]ops_api.MirrorState = &new(ops_api.Status).Mirrors
-	_ = ops_api.Status{Mirrors: new(ops_api.Status).Mirrors}
-	var _ *[]string = &new(ops_api.Status).Missing
-	_ = ops_api.Status{Missing: new(ops_api.Status).Missing}
-	var _ *string = &new(ops_api.Status).Name
-	var _ *string = &new(ops_api.Status).NotReady
-	var _ *[]string = &new(ops_api.Status).Notes
-	var _ *proxy.Counts = &new(ops_api.Status).Proxymap
-	_ = ops_api.Status{Proxymap: new(ops_api.Status).Proxymap}
-	var _ *bool = &new(ops_api.Status).Ready
-	var _ **cluster.Refusal = &new(ops_api.Status).Refusal
-	var _ *bool = &new(ops_api.Status).Rejoins
-	var _ *string = &new(ops_api.Status).Role
-	var _ **ops_api.SnapshotState = &new(ops_api.Status).Snapshots
 }

@@ -18,6 +18,65 @@ import (
 )
 
 func _() {
+	var _ *string = &new(ops_api.StaleTable).Reason
+	_ = ops_api.StaleTable{Reason: new(ops_api.StaleTable).Reason}
+	var _ *time.Time = &new(ops_api.StaleTable).Since
+	_ = ops_api.StaleTable{Since: new(ops_api.StaleTable).Since}
+	var _ *string = &new(ops_api.StaleTable).Table
+	_ = ops_api.StaleTable{Table: new(ops_api.StaleTable).Table}
+	var _ *bool = &new(ops_api.StaleTable).Transient
+	_ = ops_api.StaleTable{Transient: new(ops_api.StaleTable).Transient}
+	var _ func() string = (*ops_api.StaleTable)(nil).String
+	var _ ops_api.Status
+	var _ **ops_api.CertificateState = &new(ops_api.Status).APICertificate
+	_ = ops_api.Status{APICertificate: new(ops_api.Status).APICertificate}
+	var _ *string = &new(ops_api.Status).APIFingerprint
+	_ = ops_api.Status{APIFingerprint: new(ops_api.Status).APIFingerprint}
+	var _ *string = &new(ops_api.Status).Address
+	var _ *[]ops_api.Alias = &new(ops_api.Status).Aliases
+	_ = ops_api.Status{Aliases: new(ops_api.Status).Aliases}
+	var _ *[]string = &new(ops_api.Status).Alive
+	var _ *uint64 = &new(ops_api.Status).AppliedIndex
+	var _ *uint64 = &new(ops_api.Status).Behind
+	var _ *time.Time = &new(ops_api.Status).Certificate
+	var _ *time.Duration = &new(ops_api.Status).ClockOffset
+	var _ *uint64 = &new(ops_api.Status).CommitIndex
+	var _ *[]ops_api.Dependency = &new(ops_api.Status).Dependencies
+	_ = ops_api.Status{Dependencies: new(ops_api.Status).Dependencies}
+	var _ *string = &new(ops_api.Status).Discarded
+	var _ *error = &new(ops_api.Status).Disk
+	var _ *time.Duration = &new(ops_api.Status).DiskBusy
+	var _ *time.Duration = &new(ops_api.Status).DiskSlowest
+	var _ *map[string]uint64 = &new(ops_api.Status).Events
+	var _ *[]string = &new(ops_api.Status).Failed
+	var _ *[]string = &new(ops_api.Status).FailedIDs
+	var _ *[]ops_api.FallbackState = &new(ops_api.Status).Fallbacks
+	_ = ops_api.Status{Fallbacks: new(ops_api.Status).Fallbacks}
+	var _ *map[string]string = &new(ops_api.Status).Faults
+	var _ *string = &new(ops_api.Status).Gossip
+	var _ *int = &new(ops_api.Status).GossipHealth
+	var _ *string = &new(ops_api.Status).ID
+	var _ *int64 = &new(ops_api.Status).LastContactMS
+	_ = ops_api.Status{LastContactMS: new(ops_api.Status).LastContactMS}
+	var _ *float64 = &new(ops_api.Status).LastContactSeconds
+	_ = ops_api.Status{LastContactSeconds: new(ops_api.Status).LastContactSeconds}
+	var _ *uint64 = &new(ops_api.Status).LastLogIndex
+	var _ *string = &new(ops_api.Status).Leader
+	var _ *[]fsm.LimitedRule = &new(ops_api.Status).LimitedRules
+	var _ *[]ops_api.MirrorState = &new(ops_api.Status).Mirrors
+	_ = ops_api.Status{Mirrors: new(ops_api.Status).Mirrors}
+	var _ *[]string = &new(ops_api.Status).Missing
+	_ = ops_api.Status{Missing: new(ops_api.Status).Missing}
+	var _ *string = &new(ops_api.Status).Name
+	var _ *string = &new(ops_api.Status).NotReady
+	var _ *[]string = &new(ops_api.Status).Notes
+	var _ *proxy.Counts = &new(ops_api.Status).Proxymap
+	_ = ops_api.Status{Proxymap: new(ops_api.Status).Proxymap}
+	var _ *bool = &new(ops_api.Status).Ready
+	var _ **cluster.Refusal = &new(ops_api.Status).Refusal
+	var _ *bool = &new(ops_api.Status).Rejoins
+	var _ *string = &new(ops_api.Status).Role
+	var _ **ops_api.SnapshotState = &new(ops_api.Status).Snapshots
 	_ = ops_api.Status{Snapshots: new(ops_api.Status).Snapshots}
 	var _ *[]ops_api.SourceState = &new(ops_api.Status).Sources
 	_ = ops_api.Status{Sources: new(ops_api.Status).Sources}
@@ -129,6 +188,7 @@ func _() {
 	_ = ops_api.TokenChange{Tables: new(ops_api.TokenChange).Tables}
 	var _ **bool = &new(ops_api.TokenChange).Write
 	_ = ops_api.TokenChange{Write: new(ops_api.TokenChange).Write}
+	const _ ops_api.BackupContent = ops_api.TransientEntries
 	const _ ops_api.ProblemKind = ops_api.UnapprovedTable
 	var _ ops_api.UnbanRequest
 	var _ map[ops_api.UnbanRequest]bool
@@ -140,6 +200,7 @@ func _() {
 	const _ ops_api.Kind = ops_api.UnknownOutcome
 	const _ ops_api.ProblemKind = ops_api.UnknownRecipient
 	const _ ops_api.ProblemKind = ops_api.UnknownTransport
+	const _ ops_api.Caution = ops_api.Unprotected
 	const _ ops_api.ProblemKind = ops_api.UnusableTable
 	const _ ops_api.Kind = ops_api.Usage
 	const _ = ops_api.UserHeader
@@ -159,6 +220,7 @@ func _() {
 	const _ ops_api.WarningKind = ops_api.WarnDisk
 	const _ ops_api.WarningKind = ops_api.WarnEvenVoters
 	const _ ops_api.WarningKind = ops_api.WarnEviction
+	const _ ops_api.WarningKind = ops_api.WarnFallback
 	const _ ops_api.WarningKind = ops_api.WarnFault
 	const _ ops_api.WarningKind = ops_api.WarnFewVoters
 	const _ ops_api.WarningKind = ops_api.WarnFlawedEntry
@@ -170,6 +232,7 @@ func _() {
 	const _ ops_api.WarningKind = ops_api.WarnNoLeader
 	const _ ops_api.WarningKind = ops_api.WarnNotOnlyAliases
 	const _ ops_api.WarningKind = ops_api.WarnQuorumAtRisk
+	const _ ops_api.WarningKind = ops_api.WarnRecipientStays
 	const _ ops_api.WarningKind = ops_api.WarnRefused
 	const _ ops_api.WarningKind = ops_api.WarnRejectedPeer
 	const _ ops_api.WarningKind = ops_api.WarnRejoining
@@ -220,6 +283,8 @@ func _() {
 	_ = ops_api.WatchLine{Error: new(ops_api.WatchLine).Error}
 	var _ **ops_tables.Event = &new(ops_api.WatchLine).Event
 	_ = ops_api.WatchLine{Event: new(ops_api.WatchLine).Event}
+	const _ = ops_api.WithoutAgent
+	const _ = ops_api.WithoutQuorum
 	var _ func(w io.Writer, annotations []dict.Annotation) error = ops_api.WriteAnnotations
 	var _ func(w io.Writer, items iter.Seq2[[]byte, dict.Item]) error = ops_api.WriteItems
 	var _ func(w io.Writer, step ops_tables.Step) error = ops_api.WriteStep

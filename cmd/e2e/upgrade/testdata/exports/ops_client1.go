@@ -40,6 +40,8 @@ func _() {
 	_ = ops_client.Client{Local: new(ops_client.Client).Local}
 	var _ *func(review ops_api.Review) = &new(ops_client.Client).OnReview
 	_ = ops_client.Client{OnReview: new(ops_client.Client).OnReview}
+	var _ *time.Duration = &new(ops_client.Client).RestartWait
+	_ = ops_client.Client{RestartWait: new(ops_client.Client).RestartWait}
 	var _ *string = &new(ops_client.Client).SudoUser
 	_ = ops_client.Client{SudoUser: new(ops_client.Client).SudoUser}
 	var _ *func(text string) = &new(ops_client.Client).Warn
@@ -60,6 +62,7 @@ func _() {
 	var _ func(ctx context.Context, table string, entries iter.Seq2[[]byte, []byte], emit func(fsm.Change) error) error = (*ops_client.Client)(nil).Diff
 	var _ func(ctx context.Context, table string, entries iter.Seq2[[]byte, []byte], annotations []dict.Annotation) ([]ops_api.EntryChange, error) = (*ops_client.Client)(nil).DiffAnnotated
 	var _ func(ctx context.Context, snapshot io.Reader, names []string) (ops_api.RestoreReport, error) = (*ops_client.Client)(nil).DiffSnapshot
+	var _ func(ctx context.Context, table string, key []byte, edit ops_client.MemberEdit, force bool) error = (*ops_client.Client)(nil).EditMembers
 	var _ func(ctx context.Context, name string, change ops_api.TokenChange) (ops_api.Token, error) = (*ops_client.Client)(nil).EditToken
 	var _ func(ctx context.Context, table string, prefix []byte, emit func(key []byte, value []byte) error) error = (*ops_client.Client)(nil).Entries
 	var _ func(ctx context.Context, table string, w io.Writer) error = (*ops_client.Client)(nil).Export
@@ -77,6 +80,7 @@ func _() {
 	var _ func(ctx context.Context, table string, keys [][]byte) ([]ops_api.Value, error) = (*ops_client.Client)(nil).Lookup
 	var _ func(ctx context.Context) ([]cluster.Member, error) = (*ops_client.Client)(nil).Members
 	var _ func(ctx context.Context, index uint64) ([]cluster.Member, error) = (*ops_client.Client)(nil).MembersAt
+	var _ func(ctx context.Context) *ops_client.InputLimit = (*ops_client.Client)(nil).NewInputLimit
 	var _ func(ctx context.Context, table string, key []byte, value []byte, force bool) error = (*ops_client.Client)(nil).Put
 	var _ func(ctx context.Context, table string, key []byte, value []byte, details ops_api.EntryDetails, force bool) error = (*ops_client.Client)(nil).PutWithDetails
 	var _ func(ctx context.Context, files []ops_api.AdoptedFile) (map[string]string, error) = (*ops_client.Client)(nil).RecordAdoptedFiles
@@ -106,7 +110,18 @@ func _() {
 	var _ func(ctx context.Context, index uint64, force bool) (ops_tables.Undone, error) = (*ops_client.Client)(nil).UndoStep
 	var _ func(ctx context.Context, table string, from *uint64, emit func(ops_tables.Event) error, onLost func(error)) error = (*ops_client.Client)(nil).Watch
 	var _ func(timeout time.Duration) *ops_client.Client = (*ops_client.Client)(nil).WithTimeout
+	var _ ops_client.InputLimit
+	var _ func(bytes int64) error = (*ops_client.InputLimit)(nil).Check
+	var _ func() error = (*ops_client.InputLimit)(nil).Err
+	var _ func() *dict_budget.Reservation = (*ops_client.InputLimit)(nil).Memory
+	var _ func(source io.Reader) io.Reader = (*ops_client.InputLimit)(nil).Reader
+	var _ ops_client.MemberEdit
+	var _ *[]string = &new(ops_client.MemberEdit).Add
+	_ = ops_client.MemberEdit{Add: new(ops_client.MemberEdit).Add}
+	var _ *[]string = &new(ops_client.MemberEdit).Remove
+	_ = ops_client.MemberEdit{Remove: new(ops_client.MemberEdit).Remove}
 	var _ func(path string, timeout time.Duration) *ops_client.Client = ops_client.New
+	var _ func() *ops_client.InputLimit = ops_client.NewHostInputLimit
 	var _ func(url string, token string, fingerprints string, timeout time.Duration) *ops_client.Client = ops_client.NewRemote
 	var _ func(text string) (float64, error) = ops_client.ParsePercent
 	var _ func(fingerprints string) *crypto_tls.Config = ops_client.TLSConfig

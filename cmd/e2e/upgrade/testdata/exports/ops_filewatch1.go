@@ -19,6 +19,8 @@ func _() {
 	_ = ops_filewatch.Watcher{AdoptedDigest: new(ops_filewatch.Watcher).AdoptedDigest}
 	_ = &new(ops_filewatch.Watcher).AfterPoll
 	_ = ops_filewatch.Watcher{AfterPoll: new(ops_filewatch.Watcher).AfterPoll}
+	_ = &new(ops_filewatch.Watcher).BeforePoll
+	_ = ops_filewatch.Watcher{BeforePoll: new(ops_filewatch.Watcher).BeforePoll}
 	var _ **dict_budget.Budget = &new(ops_filewatch.Watcher).Budget
 	_ = ops_filewatch.Watcher{Budget: new(ops_filewatch.Watcher).Budget}
 	var _ *dict_tablefile.Options = &new(ops_filewatch.Watcher).Format

@@ -10,6 +10,7 @@ import (
 
 func _() {
 	const _ ops_route.Outcome = ops_route.Accepted
+	var _ func(service *ops_route_conf.Service, address string) []string = ops_route.AddressKeys
 	var _ ops_route.Answer
 	var _ map[ops_route.Answer]bool
 	var _ **ops_route.Entry = &new(ops_route.Answer).Entry

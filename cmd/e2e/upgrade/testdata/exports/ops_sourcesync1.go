@@ -33,7 +33,11 @@ func _() {
 	var _ ops_sourcesync.Coordinator
 	var _ func(ctx context.Context, _ string, encoded []byte) ([]byte, error) = (*ops_sourcesync.Coordinator)(nil).Answer
 	var _ func() ops_api.Importer = (*ops_sourcesync.Coordinator)(nil).FileImporter
+	var _ func(table string) bool = (*ops_sourcesync.Coordinator)(nil).IsReaderFailing
+	var _ func(ctx context.Context, table string, keys []string) (syncs uint64, err error) = (*ops_sourcesync.Coordinator)(nil).ReportToReader
 	var _ func(ctx context.Context) = (*ops_sourcesync.Coordinator)(nil).Run
+	var _ func(status *ops_api.Status, mailEffect func(tables []string) string) = (*ops_sourcesync.Coordinator)(nil).SummarizeOutages
+	var _ func(ctx context.Context, table string, keys []string) error = (*ops_sourcesync.Coordinator)(nil).WithholdAnswers
 	const _ time.Duration = ops_sourcesync.DefaultInterval
 	var _ func(readTime time.Duration) time.Duration = ops_sourcesync.IntervalFor
 	var _ func(config ops_sourcesync.Config) *ops_sourcesync.Syncer = ops_sourcesync.New
@@ -58,10 +62,14 @@ func _() {
 	_ = ops_sourcesync.Stall{Since: new(ops_sourcesync.Stall).Since}
 	var _ *string = &new(ops_sourcesync.Stall).Table
 	_ = ops_sourcesync.Stall{Table: new(ops_sourcesync.Stall).Table}
+	var _ *bool = &new(ops_sourcesync.Stall).Transient
+	_ = ops_sourcesync.Stall{Transient: new(ops_sourcesync.Stall).Transient}
 	var _ func() string = (*ops_sourcesync.Stall)(nil).String
 	var _ ops_sourcesync.Syncer
 	var _ func(_ *cluster.Node, from string, settings []byte) []byte = (*ops_sourcesync.Syncer)(nil).Answer
+	_ = (*ops_sourcesync.Syncer)(nil).BeginFilePoll
 	var _ func(tables []ops_sourcesync.Table, postfixConfigDir string) = (*ops_sourcesync.Syncer)(nil).Configure
+	var _ func() map[string]dict_source.Source = (*ops_sourcesync.Syncer)(nil).FallbackSources
 	var _ func(table string) error = (*ops_sourcesync.Syncer)(nil).Forget
 	var _ func(table string) bool = (*ops_sourcesync.Syncer)(nil).IsSynchronized
 	_ = (*ops_sourcesync.Syncer)(nil).Join

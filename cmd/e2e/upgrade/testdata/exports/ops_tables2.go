@@ -114,6 +114,7 @@ func _() {
 	var _ func(plan *ops_tables.Plan) error = (*ops_tables.Node)(nil).CheckLimits
 	var _ func(plan *ops_tables.Plan) error = (*ops_tables.Node)(nil).CheckRuleMemory
 	var _ func(table string) error = (*ops_tables.Node)(nil).CheckServing
+	var _ func(table string) error = (*ops_tables.Node)(nil).CheckServingStale
 	var _ func() = (*ops_tables.Node)(nil).Close
 	var _ func() string = (*ops_tables.Node)(nil).ClusterID
 	var _ func() cluster.Contact = (*ops_tables.Node)(nil).Contact
@@ -152,6 +153,7 @@ func _() {
 	var _ func(form ops_tables.CopyForm, name string, signature string, from uint64) *ops_tables.Stepper = (*ops_tables.Node)(nil).NewStepperFor
 	var _ func() time.Time = (*ops_tables.Node)(nil).Now
 	var _ func() (cluster.Outage, bool) = (*ops_tables.Node)(nil).Outage
+	var _ func() uint64 = (*ops_tables.Node)(nil).Outages
 	var _ func(table string, entries iter.Seq2[[]byte, []byte]) iter.Seq2[[]byte, []byte] = (*ops_tables.Node)(nil).OwnEntries
 	var _ func(table string) func(key []byte) bool = (*ops_tables.Node)(nil).Owner
 	var _ func(name string, prefix []byte, after []byte, limit int) (_ []fsm.Entry, _ error) = (*ops_tables.Node)(nil).Page
@@ -161,6 +163,7 @@ func _() {
 	var _ func(state *fsm.State, info fsm.TableInfo) fsm.TableInfo = (*ops_tables.Node)(nil).PartInfo
 	var _ func(name string, isCovered func(table string) bool) *ops_tables.Table = (*ops_tables.Node)(nil).PostfixTable
 	var _ func(name string, key []byte, flags dict.Flags) (ops_tables.Explanation, error) = (*ops_tables.Node)(nil).Probe
+	var _ func(name string) *ops_tables.Table = (*ops_tables.Node)(nil).ProxymapTable
 	var _ func(ctx context.Context, name string) error = (*ops_tables.Node)(nil).Remove
 	var _ func(ctx context.Context, q ops_tables.Replacement, sees func(string, []byte) bool, whyNot func(table string) string) (ops_tables.Replaced, error) = (*ops_tables.Node)(nil).Replace
 	var _ func(key []byte, item dict.Item) (fsm.Entry, error) = (*ops_tables.Node)(nil).ReplyEntry
@@ -228,12 +231,16 @@ func _() {
 	var _ func() string = (*ops_tables.Refusal)(nil).Error
 	var _ func() error = (*ops_tables.Refusal)(nil).Unwrap
 	var _ ops_tables.ReplaceRecipient
+	var _ *bool = &new(ops_tables.ReplaceRecipient).ReplacesSpellings
+	_ = ops_tables.ReplaceRecipient{ReplacesSpellings: new(ops_tables.ReplaceRecipient).ReplacesSpellings}
 	var _ *ops_tables.Replacement = &new(ops_tables.ReplaceRecipient).Request
 	_ = ops_tables.ReplaceRecipient{Request: new(ops_tables.ReplaceRecipient).Request}
 	var _ *func(table string, key []byte) bool = &new(ops_tables.ReplaceRecipient).Sees
 	_ = ops_tables.ReplaceRecipient{Sees: new(ops_tables.ReplaceRecipient).Sees}
 	var _ *func(table string) string = &new(ops_tables.ReplaceRecipient).SkipReason
 	_ = ops_tables.ReplaceRecipient{SkipReason: new(ops_tables.ReplaceRecipient).SkipReason}
+	var _ *ops_tables.Spellings = &new(ops_tables.ReplaceRecipient).Spellings
+	_ = ops_tables.ReplaceRecipient{Spellings: new(ops_tables.ReplaceRecipient).Spellings}
 	var _ func() []ops_tables.Target = (*ops_tables.ReplaceRecipient)(nil).Targets
 	var _ ops_tables.Replaced
 	var _ *[]ops_tables.ReplacedEntry = &new(ops_tables.Replaced).Changes
@@ -359,11 +366,4 @@ func _() {
 	var _ *time.Time = &new(ops_tables.Reversal).Time
 	_ = ops_tables.Reversal{Time: new(ops_tables.Reversal).Time}
 	var _ *string = &new(ops_tables.Reversal).Token
-	_ = ops_tables.Reversal{Token: new(ops_tables.Reversal).Token}
-	var _ *string = &new(ops_tables.Reversal).User
-	_ = ops_tables.Reversal{User: new(ops_tables.Reversal).User}
-	var _ *string = &new(ops_tables.Reversal).Way
-	_ = ops_tables.Reversal{Way: new(ops_tables.Reversal).Way}
-	var _ func(earlier fsm.Change, current dict.Item, now time.Time) (revert fsm.Change, ok bool) = ops_tables.Revert
-	var _ ops_tables.Scope
 }

@@ -14,6 +14,13 @@ import (
 )
 
 func _() {
+	_ = ops_tables.Reversal{Token: new(ops_tables.Reversal).Token}
+	var _ *string = &new(ops_tables.Reversal).User
+	_ = ops_tables.Reversal{User: new(ops_tables.Reversal).User}
+	var _ *string = &new(ops_tables.Reversal).Way
+	_ = ops_tables.Reversal{Way: new(ops_tables.Reversal).Way}
+	var _ func(earlier fsm.Change, current dict.Item, now time.Time) (revert fsm.Change, ok bool) = ops_tables.Revert
+	var _ ops_tables.Scope
 	var _ *func(table string, key []byte) bool = &new(ops_tables.Scope).Sees
 	_ = ops_tables.Scope{Sees: new(ops_tables.Scope).Sees}
 	var _ *[]string = &new(ops_tables.Scope).Tables
@@ -38,6 +45,8 @@ func _() {
 	_ = ops_tables.Skipped{Table: new(ops_tables.Skipped).Table}
 	var _ *string = &new(ops_tables.Skipped).Why
 	_ = ops_tables.Skipped{Why: new(ops_tables.Skipped).Why}
+	var _ ops_tables.Spellings
+	var _ func(table string, key string, texts ...string) = (*ops_tables.Spellings)(nil).Add
 	var _ ops_tables.Step
 	var _ map[ops_tables.Step]bool
 	var _ *time.Duration = &new(ops_tables.Step).ClockOffset
@@ -50,6 +59,8 @@ func _() {
 	_ = ops_tables.Step{Put: new(ops_tables.Step).Put}
 	var _ **fsm_packed.Table = &new(ops_tables.Step).Removed
 	_ = ops_tables.Step{Removed: new(ops_tables.Step).Removed}
+	var _ *bool = &new(ops_tables.Step).Stale
+	_ = ops_tables.Step{Stale: new(ops_tables.Step).Stale}
 	var _ **fsm_packed.Table = &new(ops_tables.Step).Temporary
 	_ = ops_tables.Step{Temporary: new(ops_tables.Step).Temporary}
 	var _ *time.Time = &new(ops_tables.Step).Time

@@ -9,6 +9,7 @@ import (
 	log_slog "log/slog"
 	net "net"
 	dict "postraft/dict"
+	dict_fallback "postraft/dict/fallback"
 	dict_stale "postraft/dict/stale"
 	proxy "postraft/proxy"
 	proxy_master "postraft/proxy/master"
@@ -25,14 +26,20 @@ func _() {
 	var _ func() [][]byte = (*proxy.Approval)(nil).Tables
 	var _ func() *proxy.Approval = proxy.ApproveAllRaft
 	var _ func(tables [][]byte) *proxy.Approval = proxy.ApproveTables
+	var _ func(ctx context.Context, configDir string, table dict.Name) (string, error) = proxy.AskDatabaseType
+	var _ func(ctx context.Context, command string) (map[string]string, error) = proxy.AskDefaults
 	var _ func(ctx context.Context, command string, configDir string, overrides []string) (proxy.Instance, error) = proxy.AskPostfix
 	var _ func(version string, major int, minor int) bool = proxy.AtLeast
 	var _ func(command string, said string, err error) error = proxy.CommandError
 	var _ func(configDir string) proxy.Postfix = proxy.Commands
 	var _ proxy.Config
 	var _ map[proxy.Config]bool
+	var _ *proxy.Fallbacks = &new(proxy.Config).Fallbacks
+	_ = proxy.Config{Fallbacks: new(proxy.Config).Fallbacks}
 	var _ **log_slog.Logger = &new(proxy.Config).Logger
 	_ = proxy.Config{Logger: new(proxy.Config).Logger}
+	var _ *proxy.MailboxChecker = &new(proxy.Config).Mailboxes
+	_ = proxy.Config{Mailboxes: new(proxy.Config).Mailboxes}
 	var _ *int = &new(proxy.Config).MaxClients
 	_ = proxy.Config{MaxClients: new(proxy.Config).MaxClients}
 	var _ *int = &new(proxy.Config).MaxMemory
@@ -49,6 +56,16 @@ func _() {
 	_ = proxy.Config{Tables: new(proxy.Config).Tables}
 	var _ *time.Duration = &new(proxy.Config).WriteTimeout
 	_ = proxy.Config{WriteTimeout: new(proxy.Config).WriteTimeout}
+	var _ proxy.CopyUse
+	var _ map[proxy.CopyUse]bool
+	var _ *uint64 = &new(proxy.CopyUse).Answered
+	_ = proxy.CopyUse{Answered: new(proxy.CopyUse).Answered}
+	var _ *uint64 = &new(proxy.CopyUse).Deferred
+	_ = proxy.CopyUse{Deferred: new(proxy.CopyUse).Deferred}
+	var _ *time.Time = &new(proxy.CopyUse).FailingSince
+	_ = proxy.CopyUse{FailingSince: new(proxy.CopyUse).FailingSince}
+	var _ *time.Time = &new(proxy.CopyUse).LastUsed
+	_ = proxy.CopyUse{LastUsed: new(proxy.CopyUse).LastUsed}
 	var _ proxy.Counts
 	var _ *[]proxy.Denial = &new(proxy.Counts).Denials
 	_ = proxy.Counts{Denials: new(proxy.Counts).Denials}
@@ -70,6 +87,24 @@ func _() {
 	_ = proxy.Denial{Reason: new(proxy.Denial).Reason}
 	var _ *string = &new(proxy.Denial).Service
 	_ = proxy.Denial{Service: new(proxy.Denial).Service}
+	var _ proxy.FallbackAuditor
+	var _ proxy.FallbackAuditor = (interface {
+		Compare(c dict_fallback.Copy, key []byte, live dict_fallback.Answer)
+		IsDisputed(c dict_fallback.Copy, key []byte, answer dict_fallback.Answer) bool
+		IsServerSuspect(c dict_fallback.Copy) bool
+	})(nil)
+	var _ func(c dict_fallback.Copy, key []byte, live dict_fallback.Answer) = (proxy.FallbackAuditor)(nil).Compare
+	var _ func(c dict_fallback.Copy, key []byte, answer dict_fallback.Answer) bool = (proxy.FallbackAuditor)(nil).IsDisputed
+	var _ func(c dict_fallback.Copy) bool = (proxy.FallbackAuditor)(nil).IsServerSuspect
+	var _ proxy.Fallbacks
+	var _ proxy.Fallbacks = (interface {
+		Copies() dict_fallback.Copies
+		Rule(instance string) *dict_stale.Rule
+		State(raftTable string) (dict_fallback.Tables, error)
+	})(nil)
+	var _ func() dict_fallback.Copies = (proxy.Fallbacks)(nil).Copies
+	var _ func(instance string) *dict_stale.Rule = (proxy.Fallbacks)(nil).Rule
+	var _ func(raftTable string) (dict_fallback.Tables, error) = (proxy.Fallbacks)(nil).State
 	var _ func(said string, err error) bool = proxy.FoundNothing
 	var _ proxy.Instance
 	var _ map[proxy.Instance]bool
@@ -91,6 +126,7 @@ func _() {
 	_ = proxy.Instance{SMTPUTF8: new(proxy.Instance).SMTPUTF8}
 	var _ *string = &new(proxy.Instance).WriteMaps
 	_ = proxy.Instance{WriteMaps: new(proxy.Instance).WriteMaps}
+	const _ = proxy.LagQueryPrefix
 	var _ proxy.Latency
 	var _ *map[float64]uint64 = &new(proxy.Latency).Buckets
 	_ = proxy.Latency{Buckets: new(proxy.Latency).Buckets}
@@ -99,6 +135,11 @@ func _() {
 	var _ *time.Duration = &new(proxy.Latency).Sum
 	_ = proxy.Latency{Sum: new(proxy.Latency).Sum}
 	var _ func(runDir string) (proxy.Aliases, error) = proxy.LoadAliases
+	var _ proxy.MailboxChecker
+	var _ proxy.MailboxChecker = (interface {
+		LacksMailbox(instance string, table string, address string) bool
+	})(nil)
+	var _ func(instance string, table string, address string) bool = (proxy.MailboxChecker)(nil).LacksMailbox
 	const _ = proxy.MaxList
 	var _ proxy.MissChecker
 	var _ proxy.MissChecker = (interface {
@@ -106,6 +147,7 @@ func _() {
 	})(nil)
 	var _ func(instance string, miss dict_stale.Miss) error = (proxy.MissChecker)(nil).CheckMiss
 	var _ func(cfg proxy.Config) *proxy.Server = proxy.New
+	var _ func(value func(parameter string) string) proxy.Instance = proxy.NewInstance
 	var _ func(hello *proxy_master.Hello) *proxy.Service = proxy.NewService
 	var _ func(lists ...string) *proxy.Approval = proxy.ParseApproval
 	var _ func(output string) iter.Seq2[string, string] = proxy.ParsePostconf
@@ -151,6 +193,7 @@ func _() {
 	var _ func(ctx context.Context, ln net.Listener, svc *proxy.Service) error = (*proxy.Server)(nil).Serve
 	var _ func(ctx context.Context, front *proxy_master.FrontEnd) = (*proxy.Server)(nil).ServeFrontEnd
 	var _ func(a proxy.Aliases) = (*proxy.Server)(nil).SetAliases
+	var _ func(c dict_fallback.Copy) proxy.CopyUse = (*proxy.Server)(nil).UseOf
 	var _ proxy.Service
 	var _ *bool = &new(proxy.Service).Announce
 	_ = proxy.Service{Announce: new(proxy.Service).Announce}

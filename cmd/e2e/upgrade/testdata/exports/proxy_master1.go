@@ -71,6 +71,7 @@ func _() {
 	var _ *int = &new(proxy_master.FrontEnd).PID
 	var _ *bool = &new(proxy_master.FrontEnd).Passthrough
 	var _ *string = &new(proxy_master.FrontEnd).Program
+	var _ *bool = &new(proxy_master.FrontEnd).ReadsJournal
 	var _ *bool = &new(proxy_master.FrontEnd).SMTPUTF8
 	var _ *string = &new(proxy_master.FrontEnd).Service
 	var _ *bool = &new(proxy_master.FrontEnd).Standby
@@ -108,6 +109,8 @@ func _() {
 	_ = proxy_master.Hello{Passthrough: new(proxy_master.Hello).Passthrough}
 	var _ *string = &new(proxy_master.Hello).Program
 	_ = proxy_master.Hello{Program: new(proxy_master.Hello).Program}
+	var _ *bool = &new(proxy_master.Hello).ReadsJournal
+	_ = proxy_master.Hello{ReadsJournal: new(proxy_master.Hello).ReadsJournal}
 	var _ *bool = &new(proxy_master.Hello).SMTPUTF8
 	_ = proxy_master.Hello{SMTPUTF8: new(proxy_master.Hello).SMTPUTF8}
 	var _ *string = &new(proxy_master.Hello).Service
