@@ -66,21 +66,41 @@ func (c *comparison) compareTables(name string, previous, next *table.Table) Tab
 	return change
 }
 
+// compareEntries measures the edits before it encodes them. Growing a buffer up to the limit would leave five times as much garbage, just
+// when an import has doubled the memory of a table.
 func (c *comparison) compareEntries(previous, next *packed.Table) delta {
-	var edits []byte
+	size := measureEdits(previous, next, c.bytesLeft)
+	c.bytesLeft -= size
+	if c.bytesLeft < 0 {
+		return delta{}
+	}
+	edits := make([]byte, 0, size)
 	for change := range diff.Entries(previous, next) {
-		if change.New == nil {
-			edits = wire.AppendBytes(append(edits, kindDelete), change.Key)
-		} else {
-			edits = wire.AppendBytes(append(edits, kindPut), change.Key)
-			edits = wire.AppendBytes(edits, change.New)
-		}
-		if int64(len(edits)) > c.bytesLeft {
+		edits = appendEdit(edits, change)
+	}
+	return delta{edits: edits, digest: next.Digest()}
+}
+
+// measureEdits returns the encoded size of the edits between two versions. It stops counting once the size exceeds limit.
+func measureEdits(previous, next *packed.Table, limit int64) int64 {
+	var size int64
+	var edit []byte
+	for change := range diff.Entries(previous, next) {
+		edit = appendEdit(edit[:0], change)
+		size += int64(len(edit))
+		if size > limit {
 			break
 		}
 	}
-	c.bytesLeft -= int64(len(edits))
-	return delta{edits: edits, digest: next.Digest()}
+	return size
+}
+
+func appendEdit(edits []byte, change diff.Change) []byte {
+	if change.New == nil {
+		return wire.AppendBytes(append(edits, kindDelete), change.Key)
+	}
+	edits = wire.AppendBytes(append(edits, kindPut), change.Key)
+	return wire.AppendBytes(edits, change.New)
 }
 
 // emptyTable returns what precedes the first version of a table. It has no type, so its definition differs from any other.

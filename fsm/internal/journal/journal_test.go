@@ -2,7 +2,9 @@ package journal
 
 import (
 	"errors"
+	"fmt"
 	"maps"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -67,6 +69,30 @@ func TestCompare_Limit(t *testing.T) {
 		if _, ok := Compare(stateOf(1, nil), next, limit); ok != (limit >= 3*bytesPerPut) {
 			t.Errorf("limit %d: ok is %v", limit, ok)
 		}
+	}
+}
+
+// TestCompare_TooLarge ensures that a change beyond the limit is refused before it is encoded. The garbage would otherwise raise the
+// agent's peak memory right after an import, when it holds two versions of the table.
+func TestCompare_TooLarge(t *testing.T) {
+	const limit = 1 << 20
+	value := strings.Repeat("v", 1000)
+	var entries strings.Builder
+	for i := 0; entries.Len() < 2*limit; i++ {
+		fmt.Fprintf(&entries, "key%d=%s ", i, value)
+	}
+	next := stateOf(2, map[string]string{"t": entries.String()})
+
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	_, ok := Compare(stateOf(1, nil), next, limit)
+	runtime.ReadMemStats(&after)
+
+	if ok {
+		t.Error("a change of twice the limit was accepted")
+	}
+	if allocated := after.TotalAlloc - before.TotalAlloc; allocated > limit/10 {
+		t.Errorf("Compare allocated %d bytes, want at most %d", allocated, limit/10)
 	}
 }
 
