@@ -158,9 +158,9 @@ func (p *Pass) NoteUndecided(e model.Entry, why string) {
 func (p *Pass) ReportUndecided() {
 	for _, table := range slices.Sorted(maps.Keys(p.undecided)) {
 		left := p.undecided[table]
-		message := "1 entry was not checked, because it depends on a table that cannot be read"
+		message := "1 entry was not checked, because it depends on a table that cannot be read or listed"
 		if left.count > 1 {
-			message = fmt.Sprintf("%d entries were not checked, because they depend on a table that cannot be read", left.count)
+			message = fmt.Sprintf("%d entries were not checked, because they depend on a table that cannot be read or listed", left.count)
 		}
 		if left.why != "" {
 			message += ": " + left.why
@@ -169,7 +169,7 @@ func (p *Pass) ReportUndecided() {
 			Kind:    api.Unchecked,
 			Table:   table,
 			Message: message,
-			Hint:    `make that table readable, and run "postraft check"`,
+			Hint:    `if that table is out of order, repair it and run "postraft check"; otherwise try some addresses with "postraft route"`,
 			Count:   left.count,
 		}
 		p.AddProblem(problem)
