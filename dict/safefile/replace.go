@@ -89,8 +89,7 @@ func Remove(path string) error {
 	return nil
 }
 
-// A Pending is a temporary file that is going to replace another. A caller that writes several files can prepare all of them
-// before it commits the first, so that a full disk changes none.
+// A Pending is a temporary file that is going to replace another. For several files, use a [Batch].
 type Pending struct {
 	File *os.File // open for reading and writing
 
@@ -180,24 +179,21 @@ func (p *Pending) findModel() (*model, error) {
 	}
 }
 
-// Prepare syncs the temporary file, and describes it as it will be after Commit. Calling it is optional.
-func (p *Pending) Prepare() (fs.FileInfo, error) {
+// sync gives the temporary file its modification time, and writes it to the disk.
+func (p *Pending) sync() error {
 	if !p.options.ModTime.IsZero() {
 		modified := unix.NsecToTimespec(p.options.ModTime.UnixNano())
 		times := []unix.Timespec{modified, modified}
 		if err := unix.UtimesNanoAt(p.target.dir, p.tempName, times, unix.AT_SYMLINK_NOFOLLOW); err != nil {
-			return nil, writeError(p.target.path(), err)
+			return writeError(p.target.path(), err)
 		}
 	}
-	if err := p.File.Sync(); err != nil {
-		return nil, err
-	}
-	return p.File.Stat()
+	return p.File.Sync()
 }
 
 // Commit gives the temporary file its final name. When it returns nil, the change survives a crash.
 func (p *Pending) Commit() error {
-	if _, err := p.Prepare(); err != nil {
+	if err := p.sync(); err != nil {
 		return err
 	}
 	if err := p.publish(); err != nil {
@@ -227,10 +223,14 @@ func (p *Pending) Close() {
 	if p.File != nil {
 		p.File.Close() // Commit has synced the file, so closing it cannot lose data.
 	}
+	p.removeTemp()
+	p.target.close()
+}
+
+func (p *Pending) removeTemp() {
 	if p.tempName != "" {
 		unix.Unlinkat(p.target.dir, p.tempName, 0)
 	}
-	p.target.close()
 }
 
 func writeError(path string, err error) error {

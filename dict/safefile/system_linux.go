@@ -71,11 +71,12 @@ func copyAttribute(fd int, modelPath, name string) error {
 
 // readAttribute returns the value that get reads, or nil if the file or its file system has no such attribute.
 func readAttribute(get func(buffer []byte) (int, error)) ([]byte, error) {
-	buffer := make([]byte, maxAttributeSize)
-	size, err := get(buffer)
-	if errors.Is(err, unix.ENODATA) || errors.Is(err, errors.ErrUnsupported) {
+	// Most files lack the attribute, and need no buffer.
+	if _, err := get(nil); errors.Is(err, unix.ENODATA) || errors.Is(err, errors.ErrUnsupported) {
 		return nil, nil
 	}
+	buffer := make([]byte, maxAttributeSize)
+	size, err := get(buffer)
 	if err != nil {
 		return nil, err
 	}

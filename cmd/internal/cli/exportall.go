@@ -37,27 +37,21 @@ func (c *exportCommand) exportAll(ctx context.Context, dir string) error {
 
 	result := exportAllResult{Files: []string{}, LeftOut: leftOut}
 	// No file is replaced until all are written, because tables depend on each other.
-	var written []*safefile.Pending
+	var batch safefile.Batch
+	defer batch.Close()
+	options := safefile.Options{Mode: 0o666, UseUmask: true}
 	for _, file := range files {
 		// An apply ignores the hidden temporary file, also if it is left behind.
-		pending, err := safefile.Begin(filepath.Join(dir, file.Name), safefile.Options{Mode: 0o666, UseUmask: true})
+		_, err := batch.Add(filepath.Join(dir, file.Name), options, func(out *os.File) error {
+			return c.exportFile(ctx, file, out)
+		})
 		if err != nil {
 			return err
 		}
-		defer pending.Close()
-		if err := c.exportFile(ctx, file, pending.File); err != nil {
-			return err
-		}
-		if _, err := pending.Prepare(); err != nil {
-			return err
-		}
-		written = append(written, pending)
 		result.Files = append(result.Files, file.Name)
 	}
-	for _, pending := range written {
-		if err := pending.Commit(); err != nil {
-			return err
-		}
+	if err := batch.Commit(); err != nil {
+		return err
 	}
 	if len(leftOut) > 0 && !c.json {
 		c.printf("left out, because they are caches or have a source: %s", strings.Join(leftOut, ", "))

@@ -204,7 +204,8 @@ func digestOfFile(path string) ([]byte, error) {
 // modification by somebody else is detected.
 func install(tempPath, path string, suffixes []string, ifExists safefile.IfExists) (map[string]fs.FileInfo, error) {
 	files := map[string]fs.FileInfo{}
-	var copies []*safefile.Pending
+	var batch safefile.Batch
+	defer batch.Close()
 	for _, suffix := range suffixes {
 		built, err := os.Open(tempPath + suffix)
 		if err != nil {
@@ -215,30 +216,24 @@ func install(tempPath, path string, suffixes []string, ifExists safefile.IfExist
 		if err != nil {
 			return nil, err
 		}
-		pending, err := safefile.Begin(path+suffix, safefile.Options{
+		options := safefile.Options{
 			IfExists: ifExists,
 			Mode:     defaultMode,
 			Like:     firstExisting(path, path+suffixes[0]),
 			ModTime:  info.ModTime(), // Postfix compares the times of the text and the database.
 			TempName: "." + filepath.Base(path+suffix) + ".postraft-new",
+		}
+		files[suffix], err = batch.Add(path+suffix, options, func(out *os.File) error {
+			_, err := io.Copy(out, built)
+			return err
 		})
 		if err != nil {
 			return nil, err
 		}
-		defer pending.Close()
-		if _, err := io.Copy(pending.File, built); err != nil {
-			return nil, err
-		}
-		if files[suffix], err = pending.Prepare(); err != nil {
-			return nil, err
-		}
-		copies = append(copies, pending)
 	}
 
-	for _, pending := range copies {
-		if err := pending.Commit(); err != nil {
-			return nil, err
-		}
+	if err := batch.Commit(); err != nil {
+		return nil, err
 	}
 	return files, nil
 }

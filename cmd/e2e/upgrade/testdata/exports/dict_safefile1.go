@@ -11,6 +11,10 @@ import (
 )
 
 func _() {
+	var _ dict_safefile.Batch
+	var _ func(path string, options dict_safefile.Options, write func(*os.File) error) (info io_fs.FileInfo, err error) = (*dict_safefile.Batch)(nil).Add
+	var _ func() = (*dict_safefile.Batch)(nil).Close
+	var _ func() error = (*dict_safefile.Batch)(nil).Commit
 	var _ func(path string, options dict_safefile.Options) (*dict_safefile.Pending, error) = dict_safefile.Begin
 	var _ *error = &dict_safefile.ErrNotRegular
 	var _ *error = &dict_safefile.ErrNotStream
@@ -54,7 +58,6 @@ func _() {
 	_ = dict_safefile.Pending{File: new(dict_safefile.Pending).File}
 	var _ func() = (*dict_safefile.Pending)(nil).Close
 	var _ func() error = (*dict_safefile.Pending)(nil).Commit
-	var _ func() (io_fs.FileInfo, error) = (*dict_safefile.Pending)(nil).Prepare
 	var _ func(path string) error = dict_safefile.Remove
 	const _ dict_safefile.IfExists = dict_safefile.Update
 	var _ func(path string, content []byte, options dict_safefile.Options) error = dict_safefile.Write
