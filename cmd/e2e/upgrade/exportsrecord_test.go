@@ -8,7 +8,6 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 )
@@ -22,9 +21,6 @@ const (
 	statementsPerFile = 350
 )
 
-// compilerName matches the names that the compiler gives to some unnamed results.
-var compilerName = regexp.MustCompile(`#\w+`)
-
 // writeProgram replaces the program in dir with one that uses all exported names of the packages.
 func writeProgram(dir string, packages []*types.Package) error {
 	if err := os.RemoveAll(dir); err != nil {
@@ -33,11 +29,12 @@ func writeProgram(dir string, packages []*types.Package) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
+	g := generator{speller: newSpeller(packages)}
 	for _, pkg := range packages {
 		number := 0
-		for statements := range slices.Chunk(usesOf(pkg), statementsPerFile) {
+		for statements := range slices.Chunk(g.usesOf(pkg), statementsPerFile) {
 			number++
-			name := fmt.Sprintf("%s%d.go", importName(pkg), number)
+			name := fmt.Sprintf("%s%d.go", importName(pkg.Path()), number)
 			if err := writeFile(filepath.Join(dir, name), statements); err != nil {
 				return err
 			}
@@ -46,13 +43,9 @@ func writeProgram(dir string, packages []*types.Package) error {
 	return os.WriteFile(filepath.Join(dir, "main.go"), []byte(header+"func main() {}\n"), 0o644)
 }
 
-func isInternal(path string) bool {
-	return slices.Contains(strings.Split(path, "/"), "internal")
-}
-
-// importName returns a name for a package that no other package has.
-func importName(pkg *types.Package) string {
-	return strings.NewReplacer("postraft/", "", "github.com/", "", "/", "_", ".", "_", "-", "_").Replace(pkg.Path())
+// A generator makes the statements of the program.
+type generator struct {
+	speller speller
 }
 
 // A statement is one line of the program, with the packages that it refers to.
@@ -61,20 +54,25 @@ type statement struct {
 	imports map[string]string // paths by name
 }
 
-func (s *statement) qualify(pkg *types.Package) string {
-	s.imports[importName(pkg)] = pkg.Path()
-	return importName(pkg)
+func (s *statement) addImports(names ...qualifiedName) {
+	for _, name := range names {
+		s.imports[importName(name.path)] = name.path
+	}
 }
 
 // newStatement formats a statement. Arguments that are types or objects are qualified with their packages.
-func newStatement(format string, args ...any) statement {
+func (g generator) newStatement(format string, args ...any) statement {
 	s := statement{imports: map[string]string{}}
 	for i, arg := range args {
 		switch arg := arg.(type) {
 		case types.Type:
-			args[i] = compilerName.ReplaceAllString(types.TypeString(arg, s.qualify), "_")
+			text, names := g.speller.spell(arg)
+			s.addImports(names...)
+			args[i] = text
 		case types.Object:
-			args[i] = s.qualify(arg.Pkg()) + "." + arg.Name()
+			name := qualifiedNameOf(arg)
+			s.addImports(name)
+			args[i] = name.String()
 		}
 	}
 	s.text = fmt.Sprintf(format, args...)
@@ -82,29 +80,15 @@ func newStatement(format string, args ...any) statement {
 }
 
 // assignment assigns an expression to a variable of its type, or to the blank identifier if that type is private.
-func assignment(typ types.Type, format string, args ...any) statement {
-	if !canBeNamed(typ) {
-		return newStatement("_ = "+format, args...)
+func (g generator) assignment(typ types.Type, format string, args ...any) statement {
+	if !g.speller.canSpell(typ) {
+		return g.newStatement("_ = "+format, args...)
 	}
-	return newStatement("var _ %s = "+format, append([]any{typ}, args...)...)
-}
-
-// canBeNamed reports whether another package can spell a type.
-func canBeNamed(typ types.Type) bool {
-	const marker = "\x00"
-	isPublic := true
-	text := types.TypeString(typ, func(pkg *types.Package) string {
-		isPublic = isPublic && !isInternal(pkg.Path())
-		return marker
-	})
-	for _, name := range strings.Split(text, marker+".")[1:] {
-		isPublic = isPublic && token.IsExported(name)
-	}
-	return isPublic && !strings.HasPrefix(text, "untyped ")
+	return g.newStatement("var _ %s = "+format, append([]any{typ}, args...)...)
 }
 
 // usesOf returns statements that use all exported names of a package.
-func usesOf(pkg *types.Package) []statement {
+func (g generator) usesOf(pkg *types.Package) []statement {
 	var uses []statement
 	for _, name := range pkg.Scope().Names() {
 		if !token.IsExported(name) {
@@ -112,25 +96,25 @@ func usesOf(pkg *types.Package) []statement {
 		}
 		switch object := pkg.Scope().Lookup(name).(type) {
 		case *types.Const:
-			if canBeNamed(object.Type()) {
-				uses = append(uses, newStatement("const _ %s = %s", object.Type(), object))
+			if g.speller.canSpell(object.Type()) {
+				uses = append(uses, g.newStatement("const _ %s = %s", object.Type(), object))
 			} else {
-				uses = append(uses, newStatement("const _ = %s", object))
+				uses = append(uses, g.newStatement("const _ = %s", object))
 			}
 		case *types.Var:
-			uses = append(uses, assignment(types.NewPointer(object.Type()), "&%s", object))
+			uses = append(uses, g.assignment(types.NewPointer(object.Type()), "&%s", object))
 		case *types.Func:
-			uses = append(uses, useOfFunction(object))
+			uses = append(uses, g.useOfFunction(object))
 		case *types.TypeName:
-			uses = append(uses, usesOfType(instantiate(object.Type()))...)
+			uses = append(uses, g.usesOfType(instantiate(object.Type()))...)
 		}
 	}
 	return uses
 }
 
-func useOfFunction(function *types.Func) statement {
+func (g generator) useOfFunction(function *types.Func) statement {
 	// The assignment infers the type arguments of a generic function.
-	return assignment(instantiate(function.Type()), "%s", function)
+	return g.assignment(instantiate(function.Type()), "%s", function)
 }
 
 // instantiate replaces the type parameters of a generic type or function with string.
@@ -148,17 +132,17 @@ func instantiate(typ types.Type) types.Type {
 }
 
 // usesOfType returns statements that use a type with its fields and methods, including promoted ones.
-func usesOfType(typ types.Type) []statement {
-	uses := []statement{newStatement("var _ %s", typ)}
+func (g generator) usesOfType(typ types.Type) []statement {
+	uses := []statement{g.newStatement("var _ %s", typ)}
 	receiver := types.Type(types.NewPointer(typ))
 	if iface, ok := typ.Underlying().(*types.Interface); ok {
 		receiver = typ
 		if !slices.ContainsFunc(slices.Collect(iface.Methods()), func(m *types.Func) bool { return !m.Exported() }) {
-			uses = append(uses, newStatement("var _ %s = (%s)(nil)", typ, iface))
+			uses = append(uses, g.newStatement("var _ %s = (%s)(nil)", typ, iface))
 		}
 	}
 	if types.Comparable(typ) && !types.IsInterface(typ) {
-		uses = append(uses, newStatement("var _ map[%s]bool", typ))
+		uses = append(uses, g.newStatement("var _ map[%s]bool", typ))
 	}
 
 	for _, name := range fieldNames(typ, map[types.Type]bool{}) {
@@ -167,14 +151,14 @@ func usesOfType(typ types.Type) []statement {
 		if !ok {
 			continue // the name is ambiguous, or a method hides it
 		}
-		uses = append(uses, assignment(types.NewPointer(field.Type()), "&new(%s).%s", typ, name))
+		uses = append(uses, g.assignment(types.NewPointer(field.Type()), "&new(%s).%s", typ, name))
 		if len(index) == 1 {
-			uses = append(uses, newStatement("_ = %s{%s: new(%s).%[2]s}", typ, name, typ))
+			uses = append(uses, g.newStatement("_ = %s{%s: new(%s).%[2]s}", typ, name, typ))
 		}
 	}
 	for method := range types.NewMethodSet(receiver).Methods() {
 		if method.Obj().Exported() {
-			uses = append(uses, assignment(method.Type(), "(%s)(nil).%s", receiver, method.Obj().Name()))
+			uses = append(uses, g.assignment(method.Type(), "(%s)(nil).%s", receiver, method.Obj().Name()))
 		}
 	}
 	return uses

@@ -11,6 +11,7 @@ import (
 	dict "postraft/dict"
 	fsm "postraft/fsm"
 	fsm_packed "postraft/fsm/packed"
+	ops_tables "postraft/ops/tables"
 	time "time"
 )
 
@@ -29,7 +30,7 @@ func _() {
 	var _ fsm.Base
 	var _ map[fsm.Base]bool
 	var _ func() iter.Seq2[[]byte, dict.Item] = (*fsm.Base)(nil).Dated
-	_ = (*fsm.Base)(nil).Equal
+	var _ func(other *fsm.Base) (_ bool) = (*fsm.Base)(nil).Equal
 	var _ func() bool = (*fsm.Base)(nil).IsKnown
 	var _ func() *fsm_packed.Table = (*fsm.Base)(nil).Records
 	var _ func() string = (*fsm.Base)(nil).Signature
@@ -37,7 +38,7 @@ func _() {
 	var _ fsm.Body
 	var _ func(changes iter.Seq[fsm.Change]) iter.Seq[fsm.Change] = fsm.ByLayer
 	var _ fsm.Change
-	_ = &new(fsm.Change).Items
+	var _ **fsm.ItemChange = &new(fsm.Change).Items
 	_ = fsm.Change{Items: new(fsm.Change).Items}
 	var _ *[]byte = &new(fsm.Change).Key
 	_ = fsm.Change{Key: new(fsm.Change).Key}
@@ -151,17 +152,17 @@ func _() {
 	var _ func() *fsm.State = (*fsm.FSM)(nil).State
 	var _ func(ctx context.Context, index uint64) error = (*fsm.FSM)(nil).WaitIndex
 	var _ fsm.History
-	_ = (*fsm.History)(nil).At
+	var _ func(s *fsm.State, name string, index uint64) (t *fsm.Table, ok bool) = (*fsm.History)(nil).At
 	var _ func() uint64 = (*fsm.History)(nil).CompleteSince
-	_ = (*fsm.History)(nil).Imports
-	_ = (*fsm.History)(nil).Key
-	_ = (*fsm.History)(nil).LastRefresh
-	_ = (*fsm.History)(nil).Losses
+	var _ func(s *fsm.State, name string) (list []ops_tables.Event, entries []int) = (*fsm.History)(nil).Imports
+	var _ func(s *fsm.State, name string, key []byte) fsm.KeyHistory = (*fsm.History)(nil).Key
+	var _ func(name string) ops_tables.Event = (*fsm.History)(nil).LastRefresh
+	var _ func() []fsm.HistoryLoss = (*fsm.History)(nil).Losses
 	var _ func() []string = (*fsm.History)(nil).Names
-	_ = (*fsm.History)(nil).Records
-	_ = (*fsm.History)(nil).RenamedTo
-	_ = (*fsm.History)(nil).Since
-	_ = (*fsm.History)(nil).Versions
+	var _ func(s *fsm.State, name string) (records []ops_tables.Event, begin uint64) = (*fsm.History)(nil).Records
+	var _ func(s *fsm.State, name string) (_ string) = (*fsm.History)(nil).RenamedTo
+	var _ func(s *fsm.State, name string, after uint64) (found []ops_tables.Event, completeSince uint64) = (*fsm.History)(nil).Since
+	var _ func(s *fsm.State, name string) (list []ops_tables.Event, from uint64) = (*fsm.History)(nil).Versions
 	var _ fsm.HistoryLoss
 	var _ map[fsm.HistoryLoss]bool
 	var _ *string = &new(fsm.HistoryLoss).Reason
@@ -191,13 +192,13 @@ func _() {
 	var _ map[fsm.ItemEditor]bool
 	var _ func(key []byte) dict.Item = (*fsm.ItemEditor)(nil).Item
 	var _ func(key []byte, item dict.Item) = (*fsm.ItemEditor)(nil).Set
-	_ = (*fsm.ItemEditor)(nil).Table
+	var _ func() *fsm.Table = (*fsm.ItemEditor)(nil).Table
 	var _ fsm.KeyHistory
 	var _ *uint64 = &new(fsm.KeyHistory).Begin
 	_ = fsm.KeyHistory{Begin: new(fsm.KeyHistory).Begin}
-	_ = &new(fsm.KeyHistory).Events
+	var _ *[]ops_tables.Event = &new(fsm.KeyHistory).Events
 	_ = fsm.KeyHistory{Events: new(fsm.KeyHistory).Events}
-	_ = &new(fsm.KeyHistory).Newest
+	var _ **ops_tables.Event = &new(fsm.KeyHistory).Newest
 	_ = fsm.KeyHistory{Newest: new(fsm.KeyHistory).Newest}
 	var _ *bool = &new(fsm.KeyHistory).Superseded
 	_ = fsm.KeyHistory{Superseded: new(fsm.KeyHistory).Superseded}
@@ -265,26 +266,26 @@ func _() {
 	_ = fsm.Origin{Token: new(fsm.Origin).Token}
 	var _ *string = &new(fsm.Origin).User
 	_ = fsm.Origin{User: new(fsm.Origin).User}
-	_ = &new(fsm.Origin).Way
+	var _ *fsm.Way = &new(fsm.Origin).Way
 	_ = fsm.Origin{Way: new(fsm.Origin).Way}
 	var _ func() string = (*fsm.Origin)(nil).Author
 	var _ func(from io.Reader, emit func(fsm.Change) error) error = fsm.ReadChanges
 	var _ func(r io.Reader) (*fsm.Snapshot, error) = fsm.ReadSnapshot
 	var _ fsm.Record
-	_ = &new(fsm.Record).Before
+	var _ **fsm.Table = &new(fsm.Record).Before
 	_ = fsm.Record{Before: new(fsm.Record).Before}
-	_ = &new(fsm.Record).Change
+	var _ *fsm.Change = &new(fsm.Record).Change
 	_ = fsm.Record{Change: new(fsm.Record).Change}
 	var _ *bool = &new(fsm.Record).Dropped
 	_ = fsm.Record{Dropped: new(fsm.Record).Dropped}
 	var _ *uint64 = &new(fsm.Record).Index
 	_ = fsm.Record{Index: new(fsm.Record).Index}
-	_ = &new(fsm.Record).Items
+	var _ **fsm.ItemChange = &new(fsm.Record).Items
 	var _ *[]byte = &new(fsm.Record).Key
 	var _ *[]byte = &new(fsm.Record).New
 	var _ *string = &new(fsm.Record).Node
 	var _ *[]byte = &new(fsm.Record).Old
-	_ = &new(fsm.Record).Origin
+	var _ *fsm.Origin = &new(fsm.Record).Origin
 	_ = fsm.Record{Origin: new(fsm.Record).Origin}
 	var _ *time.Time = &new(fsm.Record).Time
 	_ = fsm.Record{Time: new(fsm.Record).Time}
@@ -292,13 +293,13 @@ func _() {
 	_ = fsm.Record{Together: new(fsm.Record).Together}
 	var _ *string = &new(fsm.Record).Token
 	var _ *string = &new(fsm.Record).User
-	_ = &new(fsm.Record).Way
+	var _ *fsm.Way = &new(fsm.Record).Way
 	var _ *bool = &new(fsm.Record).Whole
 	_ = fsm.Record{Whole: new(fsm.Record).Whole}
 	var _ func() string = (*fsm.Record)(nil).Author
 	var _ func() bool = (*fsm.Record)(nil).ByCache
 	var _ func() bool = (*fsm.Record)(nil).EndsTemporary
-	_ = (*fsm.Record)(nil).In
+	var _ func(name string) fsm.TableRecord = (*fsm.Record)(nil).In
 	var _ func() bool = (*fsm.Record)(nil).IsEmpty
 	var _ func() ([]byte, error) = (*fsm.Record)(nil).MarshalJSON
 	var _ func() dict.Item = (*fsm.Record)(nil).NewItem
@@ -361,7 +362,7 @@ func _() {
 	var _ map[fsm.SortedEditor]bool
 	var _ func(key []byte) dict.Item = (*fsm.SortedEditor)(nil).Item
 	var _ func(key []byte, item dict.Item) = (*fsm.SortedEditor)(nil).Set
-	_ = (*fsm.SortedEditor)(nil).Table
+	var _ func() *fsm.Table = (*fsm.SortedEditor)(nil).Table
 	var _ fsm.StageAbort
 	var _ map[fsm.StageAbort]bool
 	var _ *fsm.ID = &new(fsm.StageAbort).ID

@@ -9,6 +9,7 @@ import (
 	dict_pattern "postraft/dict/pattern"
 	fsm "postraft/fsm"
 	fsm_packed "postraft/fsm/packed"
+	ops_tables "postraft/ops/tables"
 	time "time"
 )
 
@@ -56,18 +57,18 @@ func _() {
 	_ = fsm.State{Index: new(fsm.State).Index}
 	var _ *uint64 = &new(fsm.State).Term
 	_ = fsm.State{Term: new(fsm.State).Term}
-	_ = (*fsm.State)(nil).Each
+	var _ func() iter.Seq2[string, *fsm.Table] = (*fsm.State)(nil).Each
 	var _ func(name string) iter.Seq2[[]byte, []byte] = (*fsm.State)(nil).Entries
 	var _ func() bool = (*fsm.State)(nil).HasUncommittedTail
-	_ = (*fsm.State)(nil).LimitedRules
+	var _ func() []fsm.LimitedRule = (*fsm.State)(nil).LimitedRules
 	var _ func(name string, key []byte) (value []byte, found bool, err error) = (*fsm.State)(nil).Lookup
 	var _ func(name string, key []byte, flags dict.Flags) (value []byte, found bool, err error) = (*fsm.State)(nil).LookupFlags
 	var _ func(name string, key []byte, flags dict.Flags, budget int) (value []byte, found bool, err error) = (*fsm.State)(nil).LookupWithin
 	var _ func(name string, after []byte) (key []byte, value []byte, found bool, err error) = (*fsm.State)(nil).Next
 	var _ func() int64 = (*fsm.State)(nil).Size
-	_ = (*fsm.State)(nil).Table
-	_ = (*fsm.State)(nil).TableInfo
-	_ = (*fsm.State)(nil).Tables
+	var _ func(name string) (*fsm.Table, bool) = (*fsm.State)(nil).Table
+	var _ func(name string) (fsm.TableInfo, bool) = (*fsm.State)(nil).TableInfo
+	var _ func() []fsm.TableInfo = (*fsm.State)(nil).Tables
 	var _ fsm.Status
 	var _ map[fsm.Status]bool
 	const _ = fsm.StreamBufferSize
@@ -85,21 +86,21 @@ func _() {
 	var _ func(key []byte) bool = (*fsm.Table)(nil).Aged
 	var _ func() iter.Seq2[[]byte, []byte] = (*fsm.Table)(nil).All
 	var _ func() iter.Seq2[[]byte, dict.Item] = (*fsm.Table)(nil).AnnotatedItems
-	_ = (*fsm.Table)(nil).Base
+	var _ func() *fsm.Base = (*fsm.Table)(nil).Base
 	var _ func() iter.Seq[[]byte] = (*fsm.Table)(nil).Blocks
 	var _ func() int64 = (*fsm.Table)(nil).Bytes
 	var _ func() time.Duration = (*fsm.Table)(nil).Clock
 	var _ func() fsm_packed.Digest = (*fsm.Table)(nil).ContentDigest
 	var _ func(next *fsm_packed.Table) (removed int, entries int) = (*fsm.Table)(nil).CountRemoved
 	var _ func() *fsm_packed.Cursor = (*fsm.Table)(nil).Cursor
-	_ = (*fsm.Table)(nil).Deployed
+	var _ func() *fsm.Table = (*fsm.Table)(nil).Deployed
 	var _ func() fsm_packed.Digest = (*fsm.Table)(nil).Digest
-	_ = (*fsm.Table)(nil).DraftMerge
+	var _ func(over *fsm_packed.Table) *fsm.Table = (*fsm.Table)(nil).DraftMerge
 	var _ func() iter.Seq[[]byte] = (*fsm.Table)(nil).Drain
 	var _ func() *fsm_packed.Editor = (*fsm.Table)(nil).Edit
 	var _ func() int64 = (*fsm.Table)(nil).EditBytes
-	_ = (*fsm.Table)(nil).EditItems
-	_ = (*fsm.Table)(nil).EditSorted
+	var _ func() *fsm.ItemEditor = (*fsm.Table)(nil).EditItems
+	var _ func() *fsm.SortedEditor = (*fsm.Table)(nil).EditSorted
 	var _ func() iter.Seq[[]byte] = (*fsm.Table)(nil).EvictionOrder
 	var _ func(key []byte) time.Time = (*fsm.Table)(nil).Expiry
 	var _ func(key []byte) (value []byte, ok bool) = (*fsm.Table)(nil).Get
@@ -107,7 +108,7 @@ func _() {
 	var _ func() bool = (*fsm.Table)(nil).HasMetadata
 	var _ func(key []byte) dict.Item = (*fsm.Table)(nil).Item
 	var _ func() int = (*fsm.Table)(nil).Len
-	_ = (*fsm.Table)(nil).Listing
+	var _ func() *fsm.Table = (*fsm.Table)(nil).Listing
 	var _ func(key []byte, flags dict.Flags) (dict_pattern.Match, error) = (*fsm.Table)(nil).Match
 	var _ func(key []byte, flags dict.Flags, budget int) (dict_pattern.Match, error) = (*fsm.Table)(nil).MatchWithin
 	var _ func(over *fsm_packed.Table) int64 = (*fsm.Table)(nil).MergeSize
@@ -116,7 +117,7 @@ func _() {
 	var _ func() *fsm_packed.Table = (*fsm.Table)(nil).Permanent
 	var _ func() string = (*fsm.Table)(nil).PermanentSignature
 	var _ func(prefix []byte) iter.Seq2[[]byte, []byte] = (*fsm.Table)(nil).Prefix
-	_ = (*fsm.Table)(nil).Reimported
+	var _ func(permanent *fsm_packed.Table) *fsm.Table = (*fsm.Table)(nil).Reimported
 	var _ func() (*dict_pattern.Rules, error) = (*fsm.Table)(nil).Rules
 	var _ func(after []byte, wanted func(prefix []byte, suffix []byte, rest []byte) bool) iter.Seq2[[]byte, []byte] = (*fsm.Table)(nil).Search
 	var _ func(after []byte, wanted func(prefix []byte, suffix []byte, rest []byte) bool) iter.Seq2[[]byte, dict.Item] = (*fsm.Table)(nil).SearchMetadata
@@ -126,7 +127,7 @@ func _() {
 	var _ func() string = (*fsm.Table)(nil).TextSignature
 	var _ func() uint64 = (*fsm.Table)(nil).TopRank
 	var _ func(entries iter.Seq2[[]byte, []byte]) iter.Seq2[[]byte, dict.Item] = (*fsm.Table)(nil).WithItems
-	_ = (*fsm.Table)(nil).WithText
+	var _ func(lines *fsm_packed.Table) *fsm.Table = (*fsm.Table)(nil).WithText
 	var _ fsm.TableCommit
 	var _ map[fsm.TableCommit]bool
 	var _ *fsm.Action = &new(fsm.TableCommit).Action
@@ -157,7 +158,7 @@ func _() {
 	_ = fsm.TableInfo{MetadataDigest: new(fsm.TableInfo).MetadataDigest}
 	var _ *string = &new(fsm.TableInfo).Name
 	_ = fsm.TableInfo{Name: new(fsm.TableInfo).Name}
-	_ = &new(fsm.TableInfo).Settings
+	var _ *fsm.TableSettings = &new(fsm.TableInfo).Settings
 	_ = fsm.TableInfo{Settings: new(fsm.TableInfo).Settings}
 	var _ *int = &new(fsm.TableInfo).Temporary
 	_ = fsm.TableInfo{Temporary: new(fsm.TableInfo).Temporary}
@@ -167,19 +168,19 @@ func _() {
 	_ = fsm.TableInfo{Version: new(fsm.TableInfo).Version}
 	var _ fsm.TableRecord
 	var _ map[fsm.TableRecord]bool
-	_ = &new(fsm.TableRecord).Before
-	_ = &new(fsm.TableRecord).Change
+	var _ **fsm.Table = &new(fsm.TableRecord).Before
+	var _ *fsm.Change = &new(fsm.TableRecord).Change
 	var _ *bool = &new(fsm.TableRecord).Dropped
 	var _ *uint64 = &new(fsm.TableRecord).Index
-	_ = &new(fsm.TableRecord).Items
+	var _ **fsm.ItemChange = &new(fsm.TableRecord).Items
 	var _ *[]byte = &new(fsm.TableRecord).Key
 	var _ *[]byte = &new(fsm.TableRecord).New
 	var _ *string = &new(fsm.TableRecord).Node
 	var _ *[]byte = &new(fsm.TableRecord).Old
 	var _ *string = &new(fsm.TableRecord).Op
 	_ = fsm.TableRecord{Op: new(fsm.TableRecord).Op}
-	_ = &new(fsm.TableRecord).Origin
-	_ = &new(fsm.TableRecord).Record
+	var _ *fsm.Origin = &new(fsm.TableRecord).Origin
+	var _ **ops_tables.Event = &new(fsm.TableRecord).Record
 	_ = fsm.TableRecord{Record: new(fsm.TableRecord).Record}
 	var _ *string = &new(fsm.TableRecord).Table
 	_ = fsm.TableRecord{Table: new(fsm.TableRecord).Table}
@@ -187,12 +188,12 @@ func _() {
 	var _ *uint32 = &new(fsm.TableRecord).Together
 	var _ *string = &new(fsm.TableRecord).Token
 	var _ *string = &new(fsm.TableRecord).User
-	_ = &new(fsm.TableRecord).Way
+	var _ *fsm.Way = &new(fsm.TableRecord).Way
 	var _ *bool = &new(fsm.TableRecord).Whole
 	var _ func() string = (*fsm.TableRecord)(nil).Author
 	var _ func() bool = (*fsm.TableRecord)(nil).ByCache
 	var _ func() bool = (*fsm.TableRecord)(nil).EndsTemporary
-	_ = (*fsm.TableRecord)(nil).In
+	var _ func(name string) fsm.TableRecord = (*fsm.TableRecord)(nil).In
 	var _ func() bool = (*fsm.TableRecord)(nil).IsEmpty
 	var _ func() ([]byte, error) = (*fsm.TableRecord)(nil).MarshalJSON
 	var _ func() dict.Item = (*fsm.TableRecord)(nil).NewItem
@@ -233,20 +234,20 @@ func _() {
 	var _ fsm.Way
 	var _ map[fsm.Way]bool
 	var _ func() string = (*fsm.Way)(nil).String
-	const _ = fsm.WayApply
-	const _ = fsm.WayCommand
-	const _ = fsm.WayExpiry
-	const _ = fsm.WayImport
-	const _ = fsm.WayLimit
-	const _ = fsm.WayMerge
-	const _ = fsm.WayProxywrite
-	const _ = fsm.WayRename
-	const _ = fsm.WayRestore
-	const _ = fsm.WayServer
-	const _ = fsm.WaySnapshot
-	const _ = fsm.WayUndo
-	const _ = fsm.WayUnknown
-	const _ = fsm.WayWatchFile
+	const _ fsm.Way = fsm.WayApply
+	const _ fsm.Way = fsm.WayCommand
+	const _ fsm.Way = fsm.WayExpiry
+	const _ fsm.Way = fsm.WayImport
+	const _ fsm.Way = fsm.WayLimit
+	const _ fsm.Way = fsm.WayMerge
+	const _ fsm.Way = fsm.WayProxywrite
+	const _ fsm.Way = fsm.WayRename
+	const _ fsm.Way = fsm.WayRestore
+	const _ fsm.Way = fsm.WayServer
+	const _ fsm.Way = fsm.WaySnapshot
+	const _ fsm.Way = fsm.WayUndo
+	const _ fsm.Way = fsm.WayUnknown
+	const _ fsm.Way = fsm.WayWatchFile
 	var _ fsm.Write
 	var _ *[]fsm.Op = &new(fsm.Write).Ops
 	_ = fsm.Write{Ops: new(fsm.Write).Ops}

@@ -5,6 +5,7 @@ package main
 import (
 	dict_fallback "postraft/dict/fallback"
 	dict_stale "postraft/dict/stale"
+	fsm "postraft/fsm"
 	fsm_standby "postraft/fsm/standby"
 	time "time"
 )
@@ -20,7 +21,7 @@ func _() {
 	var _ *map[string]*dict_stale.Rule = &new(fsm_standby.Copy).Rules
 	var _ *fsm_standby.Settings = &new(fsm_standby.Copy).Settings
 	_ = fsm_standby.Copy{Settings: new(fsm_standby.Copy).Settings}
-	_ = &new(fsm_standby.Copy).State
+	var _ **fsm.State = &new(fsm_standby.Copy).State
 	_ = fsm_standby.Copy{State: new(fsm_standby.Copy).State}
 	var _ func() string = (*fsm_standby.Copy)(nil).Fingerprint
 	var _ func(dataDir string) error = (*fsm_standby.Copy)(nil).Save
@@ -36,7 +37,7 @@ func _() {
 	var _ func(dataDir string) *fsm_standby.Writer = fsm_standby.NewWriter
 	var _ func(dataDir string) (*fsm_standby.File, error) = fsm_standby.Open
 	var _ func(dataDir string) string = fsm_standby.Path
-	_ = fsm_standby.Select
+	var _ func(all *fsm.State, isLookupTable func(name string) bool) *fsm.State = fsm_standby.Select
 	var _ fsm_standby.Settings
 	var _ *map[string]string = &new(fsm_standby.Settings).Aliases
 	_ = fsm_standby.Settings{Aliases: new(fsm_standby.Settings).Aliases}

@@ -48,9 +48,9 @@ func _() {
 	_ = ops.AutoSnapshots{Keep: new(ops.AutoSnapshots).Keep}
 	var _ **log_slog.Logger = &new(ops.AutoSnapshots).Logger
 	_ = ops.AutoSnapshots{Logger: new(ops.AutoSnapshots).Logger}
-	_ = &new(ops.AutoSnapshots).Source
+	var _ *ops.SnapshotSource = &new(ops.AutoSnapshots).Source
 	_ = ops.AutoSnapshots{Source: new(ops.AutoSnapshots).Source}
-	_ = &new(ops.AutoSnapshots).Warnings
+	var _ **ops.Warnings = &new(ops.AutoSnapshots).Warnings
 	_ = ops.AutoSnapshots{Warnings: new(ops.AutoSnapshots).Warnings}
 	var _ func(ctx context.Context) = (*ops.AutoSnapshots)(nil).Run
 	var _ func() ops_api.SnapshotState = (*ops.AutoSnapshots)(nil).State
@@ -265,7 +265,7 @@ func _() {
 	_ = ops.FileWatch{To: new(ops.FileWatch).To}
 	var _ *string = &new(ops.FileWatch).Type
 	_ = ops.FileWatch{Type: new(ops.FileWatch).Type}
-	_ = &new(ops.FileWatch).Warnings
+	var _ **ops.Warnings = &new(ops.FileWatch).Warnings
 	_ = ops.FileWatch{Warnings: new(ops.FileWatch).Warnings}
 	var _ func(ctx context.Context) = (*ops.FileWatch)(nil).Run
 	const _ ops_api.Kind = ops.Full
@@ -290,7 +290,7 @@ func _() {
 	_ = ops.Mirror{ConfigDir: new(ops.Mirror).ConfigDir}
 	var _ **log_slog.Logger = &new(ops.Mirror).Logger
 	_ = ops.Mirror{Logger: new(ops.Mirror).Logger}
-	_ = &new(ops.Mirror).Node
+	var _ *ops.MirrorSource = &new(ops.Mirror).Node
 	_ = ops.Mirror{Node: new(ops.Mirror).Node}
 	_ = &new(ops.Mirror).Notes
 	_ = ops.Mirror{Notes: new(ops.Mirror).Notes}
@@ -304,7 +304,7 @@ func _() {
 	_ = ops.Mirror{Table: new(ops.Mirror).Table}
 	var _ *dict.Name = &new(ops.Mirror).Target
 	_ = ops.Mirror{Target: new(ops.Mirror).Target}
-	_ = &new(ops.Mirror).Warnings
+	var _ **ops.Warnings = &new(ops.Mirror).Warnings
 	_ = ops.Mirror{Warnings: new(ops.Mirror).Warnings}
 	var _ func(ctx context.Context, applied *fsm.State, index uint64) bool = (*ops.Mirror)(nil).Await
 	var _ func(ctx context.Context) = (*ops.Mirror)(nil).Run

@@ -85,7 +85,7 @@ func _() {
 	_ = ops.Postfix{PollInterval: new(ops.Postfix).PollInterval}
 	var _ func(front *proxy_master.FrontEnd) = (*ops.Postfix)(nil).AddFrontEnd
 	var _ func() <-chan struct{} = (*ops.Postfix)(nil).Changed
-	_ = (*ops.Postfix)(nil).Configure
+	var _ func(settings ops.PostfixSettings) = (*ops.Postfix)(nil).Configure
 	var _ func(ctx context.Context) []string = (*ops.Postfix)(nil).Directories
 	var _ func(ctx context.Context, mirror string) (dirs []string, isComplete bool) = (*ops.Postfix)(nil).InstancesToReload
 	_ = (*ops.Postfix)(nil).LastGood
@@ -96,7 +96,7 @@ func _() {
 	_ = (*ops.Postfix)(nil).OpenInstances
 	_ = (*ops.Postfix)(nil).OpenRaftUsers
 	var _ func(ctx context.Context) error = (*ops.Postfix)(nil).Renew
-	_ = (*ops.Postfix)(nil).Run
+	var _ func(ctx context.Context, warnings *ops.Warnings) = (*ops.Postfix)(nil).Run
 	var _ func(ctx context.Context, update func()) = (*ops.Postfix)(nil).Watch
 	var _ ops.PostfixSettings
 	var _ *proxy.Aliases = &new(ops.PostfixSettings).Aliases
@@ -371,7 +371,7 @@ func _() {
 	_ = ops.Warnings{Logger: new(ops.Warnings).Logger}
 	var _ func() []ops_api.Warning = (*ops.Warnings)(nil).List
 	_ = (*ops.Warnings)(nil).Report
-	_ = (*ops.Warnings)(nil).Scope
+	var _ func() (scope *ops.Warnings, remove func()) = (*ops.Warnings)(nil).Scope
 	var _ func(failure string, err error) = (*ops.Warnings)(nil).Set
 	var _ func() []string = (*ops.Warnings)(nil).Texts
 }

@@ -14,7 +14,7 @@ import (
 )
 
 func _() {
-	const _ = ops_adopt.Absent
+	const _ ops_adopt.State = ops_adopt.Absent
 	var _ ops_adopt.Answer
 	var _ map[ops_adopt.Answer]bool
 	var _ *bool = &new(ops_adopt.Answer).Found
@@ -28,7 +28,7 @@ func _() {
 	_ = ops_adopt.Check{Absent: new(ops_adopt.Check).Absent}
 	var _ *int = &new(ops_adopt.Check).Differ
 	_ = ops_adopt.Check{Differ: new(ops_adopt.Check).Differ}
-	_ = &new(ops_adopt.Check).Differences
+	var _ *[]ops_adopt.Difference = &new(ops_adopt.Check).Differences
 	_ = ops_adopt.Check{Differences: new(ops_adopt.Check).Differences}
 	var _ *string = &new(ops_adopt.Check).Error
 	_ = ops_adopt.Check{Error: new(ops_adopt.Check).Error}
@@ -42,7 +42,7 @@ func _() {
 	var _ func() string = (*ops_adopt.Check)(nil).Failure
 	var _ func(ctx context.Context, postfix proxy.Postfix, table string, moreKeys []string) (*ops_adopt.SourceCheck, error) = ops_adopt.CheckSource
 	var _ ops_adopt.Conflict
-	_ = &new(ops_adopt.Conflict).Differences
+	var _ *[]ops_adopt.Difference = &new(ops_adopt.Conflict).Differences
 	_ = ops_adopt.Conflict{Differences: new(ops_adopt.Conflict).Differences}
 	var _ *int = &new(ops_adopt.Conflict).Entries
 	_ = ops_adopt.Conflict{Entries: new(ops_adopt.Conflict).Entries}
@@ -54,12 +54,12 @@ func _() {
 	var _ map[ops_adopt.Difference]bool
 	var _ *string = &new(ops_adopt.Difference).Key
 	_ = ops_adopt.Difference{Key: new(ops_adopt.Difference).Key}
-	_ = &new(ops_adopt.Difference).Postfix
+	var _ *ops_adopt.Answer = &new(ops_adopt.Difference).Postfix
 	_ = ops_adopt.Difference{Postfix: new(ops_adopt.Difference).Postfix}
-	_ = &new(ops_adopt.Difference).Raft
+	var _ *ops_adopt.Answer = &new(ops_adopt.Difference).Raft
 	_ = ops_adopt.Difference{Raft: new(ops_adopt.Difference).Raft}
-	const _ = ops_adopt.Differs
-	const _ = ops_adopt.Equal
+	const _ ops_adopt.State = ops_adopt.Differs
+	const _ ops_adopt.State = ops_adopt.Equal
 	var _ func(ctx context.Context, config ops_adopt.RelayConfig) (*ops_adopt.Relay, error) = ops_adopt.InspectRelay
 	var _ func(s *ops_adopt.Settings, names map[string]string, aliases []ops_api.Alias) (*ops_adopt.Plan, error) = ops_adopt.NewLeave
 	var _ func(s *ops_adopt.Settings, o ops_adopt.Options, aliases []ops_api.Alias) (*ops_adopt.Plan, error) = ops_adopt.NewLeaveWithOptions
@@ -96,7 +96,7 @@ func _() {
 	_ = ops_adopt.Options{Repair: new(ops_adopt.Options).Repair}
 	var _ *bool = &new(ops_adopt.Options).Replace
 	_ = ops_adopt.Options{Replace: new(ops_adopt.Options).Replace}
-	const _ = ops_adopt.OtherType
+	const _ ops_adopt.State = ops_adopt.OtherType
 	var _ ops_adopt.Outcome
 	var _ *[]string = &new(ops_adopt.Outcome).Backups
 	_ = ops_adopt.Outcome{Backups: new(ops_adopt.Outcome).Backups}
@@ -110,7 +110,7 @@ func _() {
 	_ = ops_adopt.Outcome{Verified: new(ops_adopt.Outcome).Verified}
 	var _ ops_adopt.Pair
 	var _ map[ops_adopt.Pair]bool
-	_ = &new(ops_adopt.Pair).Check
+	var _ **ops_adopt.Check = &new(ops_adopt.Pair).Check
 	_ = ops_adopt.Pair{Check: new(ops_adopt.Pair).Check}
 	var _ *string = &new(ops_adopt.Pair).New
 	_ = ops_adopt.Pair{New: new(ops_adopt.Pair).New}
@@ -172,7 +172,7 @@ func _() {
 	_ = ops_adopt.RelayConfig{Agent: new(ops_adopt.RelayConfig).Agent}
 	var _ *func(name string) = &new(ops_adopt.RelayConfig).OnStage
 	_ = ops_adopt.RelayConfig{OnStage: new(ops_adopt.RelayConfig).OnStage}
-	_ = &new(ops_adopt.RelayConfig).Steps
+	var _ *ops_adopt.StepsConfig = &new(ops_adopt.RelayConfig).Steps
 	_ = ops_adopt.RelayConfig{Steps: new(ops_adopt.RelayConfig).Steps}
 	var _ *time.Duration = &new(ops_adopt.RelayConfig).Wait
 	_ = ops_adopt.RelayConfig{Wait: new(ops_adopt.RelayConfig).Wait}
@@ -200,10 +200,10 @@ func _() {
 	_ = ops_adopt.Source{Warnings: new(ops_adopt.Source).Warnings}
 	var _ ops_adopt.SourceCheck
 	var _ *int = &new(ops_adopt.SourceCheck).Absent
-	_ = &new(ops_adopt.SourceCheck).Check
+	var _ **ops_adopt.Check = &new(ops_adopt.SourceCheck).Check
 	_ = ops_adopt.SourceCheck{Check: new(ops_adopt.SourceCheck).Check}
 	var _ *int = &new(ops_adopt.SourceCheck).Differ
-	_ = &new(ops_adopt.SourceCheck).Differences
+	var _ *[]ops_adopt.Difference = &new(ops_adopt.SourceCheck).Differences
 	var _ *int = &new(ops_adopt.SourceCheck).Entries
 	_ = ops_adopt.SourceCheck{Entries: new(ops_adopt.SourceCheck).Entries}
 	var _ *string = &new(ops_adopt.SourceCheck).Error
@@ -296,7 +296,7 @@ func _() {
 	var _ func() ([]byte, error) = (*ops_adopt.Table)(nil).MarshalJSON
 	var _ func() int = (*ops_adopt.Table)(nil).MissingNotes
 	var _ func() (all bool, some bool) = (*ops_adopt.Table)(nil).Proxied
-	const _ = ops_adopt.Unknown
+	const _ ops_adopt.State = ops_adopt.Unknown
 	var _ ops_adopt.Use
 	var _ map[ops_adopt.Use]bool
 	var _ *bool = &new(ops_adopt.Use).HasOwnList

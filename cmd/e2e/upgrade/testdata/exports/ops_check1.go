@@ -14,9 +14,9 @@ import (
 
 func _() {
 	var _ ops_check.Change
-	_ = &new(ops_check.Change).After
+	var _ *ops_check.Tables = &new(ops_check.Change).After
 	_ = ops_check.Change{After: new(ops_check.Change).After}
-	_ = &new(ops_check.Change).Before
+	var _ *ops_check.Tables = &new(ops_check.Change).Before
 	_ = ops_check.Change{Before: new(ops_check.Change).Before}
 	var _ *map[string]bool = &new(ops_check.Change).Dropped
 	_ = ops_check.Change{Dropped: new(ops_check.Change).Dropped}
@@ -31,13 +31,13 @@ func _() {
 	_ = ops_check.Instance{Mentions: new(ops_check.Instance).Mentions}
 	var _ *func(table string) string = &new(ops_check.Instance).RaftTable
 	_ = ops_check.Instance{RaftTable: new(ops_check.Instance).RaftTable}
-	_ = &new(ops_check.Instance).ReadSource
+	var _ *func(table string) (ops_check.Source, error) = &new(ops_check.Instance).ReadSource
 	_ = ops_check.Instance{ReadSource: new(ops_check.Instance).ReadSource}
-	_ = &new(ops_check.Instance).Relays
+	var _ *[]ops_check.Relay = &new(ops_check.Instance).Relays
 	_ = ops_check.Instance{Relays: new(ops_check.Instance).Relays}
 	var _ *ops_route.Tracer = &new(ops_check.Instance).Tracer
 	_ = ops_check.Instance{Tracer: new(ops_check.Instance).Tracer}
-	_ = (*ops_check.Instance)(nil).TracerAt
+	var _ func(tables ops_check.Tables) ops_route.Tracer = (*ops_check.Instance)(nil).TracerAt
 	var _ func(count int) ops_api.Problems = ops_check.LeftOut
 	var _ func(lists ...ops_api.Problems) ops_api.Problems = ops_check.Merge
 	var _ func(instances []ops_check.Instance, sees func(table string, key string) bool) *ops_check.Site = ops_check.NewSite

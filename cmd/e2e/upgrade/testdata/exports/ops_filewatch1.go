@@ -8,6 +8,7 @@ import (
 	dict "postraft/dict"
 	dict_budget "postraft/dict/budget"
 	dict_tablefile "postraft/dict/tablefile"
+	ops "postraft/ops"
 	ops_api "postraft/ops/api"
 	ops_filewatch "postraft/ops/filewatch"
 	time "time"
@@ -45,7 +46,7 @@ func _() {
 	_ = ops_filewatch.Watcher{To: new(ops_filewatch.Watcher).To}
 	var _ *string = &new(ops_filewatch.Watcher).Type
 	_ = ops_filewatch.Watcher{Type: new(ops_filewatch.Watcher).Type}
-	_ = &new(ops_filewatch.Watcher).Warnings
+	var _ **ops.Warnings = &new(ops_filewatch.Watcher).Warnings
 	_ = ops_filewatch.Watcher{Warnings: new(ops_filewatch.Watcher).Warnings}
 	var _ func(ctx context.Context) = (*ops_filewatch.Watcher)(nil).Run
 }

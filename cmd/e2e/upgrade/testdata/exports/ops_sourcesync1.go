@@ -8,6 +8,7 @@ import (
 	cluster "postraft/cluster"
 	dict_budget "postraft/dict/budget"
 	dict_source "postraft/dict/source"
+	ops "postraft/ops"
 	ops_api "postraft/ops/api"
 	ops_sourcesync "postraft/ops/sourcesync"
 	proxy "postraft/proxy"
@@ -28,7 +29,7 @@ func _() {
 	_ = ops_sourcesync.Config{PostfixConfigDir: new(ops_sourcesync.Config).PostfixConfigDir}
 	var _ *[]ops_sourcesync.Table = &new(ops_sourcesync.Config).Tables
 	_ = ops_sourcesync.Config{Tables: new(ops_sourcesync.Config).Tables}
-	_ = &new(ops_sourcesync.Config).Warnings
+	var _ **ops.Warnings = &new(ops_sourcesync.Config).Warnings
 	_ = ops_sourcesync.Config{Warnings: new(ops_sourcesync.Config).Warnings}
 	var _ ops_sourcesync.Coordinator
 	var _ func(ctx context.Context, _ string, encoded []byte) ([]byte, error) = (*ops_sourcesync.Coordinator)(nil).Answer

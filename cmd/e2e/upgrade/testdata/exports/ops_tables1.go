@@ -180,20 +180,20 @@ func _() {
 	var _ *error = &ops_tables.ErrUndoRestore
 	var _ *error = &ops_tables.ErrUpgradeNeeded
 	var _ ops_tables.Event
-	_ = &new(ops_tables.Event).Before
+	var _ **fsm.Table = &new(ops_tables.Event).Before
 	_ = ops_tables.Event{Before: new(ops_tables.Event).Before}
-	_ = &new(ops_tables.Event).Change
+	var _ *fsm.Change = &new(ops_tables.Event).Change
 	_ = ops_tables.Event{Change: new(ops_tables.Event).Change}
 	var _ *bool = &new(ops_tables.Event).Dropped
 	_ = ops_tables.Event{Dropped: new(ops_tables.Event).Dropped}
 	var _ *uint64 = &new(ops_tables.Event).Index
 	_ = ops_tables.Event{Index: new(ops_tables.Event).Index}
-	_ = &new(ops_tables.Event).Items
+	var _ **fsm.ItemChange = &new(ops_tables.Event).Items
 	var _ *[]byte = &new(ops_tables.Event).Key
 	var _ *[]byte = &new(ops_tables.Event).New
 	var _ *string = &new(ops_tables.Event).Node
 	var _ *[]byte = &new(ops_tables.Event).Old
-	_ = &new(ops_tables.Event).Origin
+	var _ *fsm.Origin = &new(ops_tables.Event).Origin
 	_ = ops_tables.Event{Origin: new(ops_tables.Event).Origin}
 	var _ *time.Time = &new(ops_tables.Event).Time
 	_ = ops_tables.Event{Time: new(ops_tables.Event).Time}
@@ -201,13 +201,13 @@ func _() {
 	_ = ops_tables.Event{Together: new(ops_tables.Event).Together}
 	var _ *string = &new(ops_tables.Event).Token
 	var _ *string = &new(ops_tables.Event).User
-	_ = &new(ops_tables.Event).Way
+	var _ *fsm.Way = &new(ops_tables.Event).Way
 	var _ *bool = &new(ops_tables.Event).Whole
 	_ = ops_tables.Event{Whole: new(ops_tables.Event).Whole}
 	var _ func() string = (*ops_tables.Event)(nil).Author
 	var _ func() bool = (*ops_tables.Event)(nil).ByCache
 	var _ func() bool = (*ops_tables.Event)(nil).EndsTemporary
-	_ = (*ops_tables.Event)(nil).In
+	var _ func(name string) fsm.TableRecord = (*ops_tables.Event)(nil).In
 	var _ func() bool = (*ops_tables.Event)(nil).IsEmpty
 	var _ func() ([]byte, error) = (*ops_tables.Event)(nil).MarshalJSON
 	var _ func() dict.Item = (*ops_tables.Event)(nil).NewItem
@@ -275,7 +275,7 @@ func _() {
 	_ = ops_tables.Filter{Since: new(ops_tables.Filter).Since}
 	var _ *string = &new(ops_tables.Filter).Table
 	_ = ops_tables.Filter{Table: new(ops_tables.Filter).Table}
-	const _ = ops_tables.FlatCopy
+	const _ ops_tables.CopyForm = ops_tables.FlatCopy
 	var _ ops_tables.Found
 	var _ *[]ops_tables.Hit = &new(ops_tables.Found).Entries
 	_ = ops_tables.Found{Entries: new(ops_tables.Found).Entries}

@@ -66,7 +66,7 @@ func _() {
 	_ = ops_tables.Jail{Name: new(ops_tables.Jail).Name}
 	var _ *string = &new(ops_tables.Jail).Node
 	_ = ops_tables.Jail{Node: new(ops_tables.Jail).Node}
-	const _ = ops_tables.LayeredCopy
+	const _ ops_tables.CopyForm = ops_tables.LayeredCopy
 	var _ ops_tables.Leader
 	var _ map[ops_tables.Leader]bool
 	var _ *time.Duration = &new(ops_tables.Leader).StageTimeout

@@ -7,6 +7,7 @@ import (
 	io "io"
 	iter "iter"
 	dict "postraft/dict"
+	dict_budget "postraft/dict/budget"
 	fsm "postraft/fsm"
 	fsm_packed "postraft/fsm/packed"
 	ops_tables "postraft/ops/tables"
@@ -72,8 +73,8 @@ func _() {
 	var _ func() bool = (*ops_tables.Step)(nil).IsEmpty
 	var _ func(previous *fsm_packed.Table) bool = (*ops_tables.Step)(nil).KeepsTemporary
 	var _ ops_tables.Stepper
-	_ = (*ops_tables.Stepper)(nil).Next
-	_ = (*ops_tables.Stepper)(nil).NextWithin
+	var _ func() (ops_tables.Step, error) = (*ops_tables.Stepper)(nil).Next
+	var _ func(memory *dict_budget.Reservation) (ops_tables.Step, error) = (*ops_tables.Stepper)(nil).NextWithin
 	var _ ops_tables.Table
 	var _ func(dst []byte, key []byte) []byte = (*ops_tables.Table)(nil).AppendFold
 	var _ func(ctx context.Context, key []byte, value []byte, accept func(now []byte) bool) error = (*ops_tables.Table)(nil).ChangeIf

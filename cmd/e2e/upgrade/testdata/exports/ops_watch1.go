@@ -32,6 +32,6 @@ func _() {
 	var _ ops_watch.Server
 	var _ map[ops_watch.Server]bool
 	var _ func(ln net.Listener) error = (*ops_watch.Server)(nil).Serve
-	_ = (*ops_watch.Server)(nil).SetAgent
+	var _ func(a ops_watch.Agent) = (*ops_watch.Server)(nil).SetAgent
 	var _ func(ctx context.Context) error = (*ops_watch.Server)(nil).Shutdown
 }
