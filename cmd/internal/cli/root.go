@@ -81,7 +81,7 @@ func (a *app) addGlobalFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&a.fingerprint, "api-fingerprint", a.getenv("POSTRAFT_API_FINGERPRINT"),
 		"`SHA256` fingerprint of the certificate of --api, as shown by status there (default: trust this host's CAs)")
 	flags.DurationVar(&a.timeout, "timeout", defaultTimeout,
-		"how long to wait; by default, large imports and restores get more time")
+		"how long to wait; by default, checks, large imports and restores get more time")
 	flags.BoolVar(&a.json, "json", false,
 		"print the result as one JSON document")
 }

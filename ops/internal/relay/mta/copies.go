@@ -33,7 +33,7 @@ func (i *Instance) hasCopy(table string) bool {
 	return i.copies != nil && i.copies.Has(table)
 }
 
-// lookupOrUseCopy is lookupOther for a proxied table that has a copy.
+// lookupOrUseCopy is lookupInTime for a proxied table that has a copy.
 func (i *Instance) lookupOrUseCopy(ctx context.Context, table, key string, flags dict.Flags) (route.Answer, error) {
 	if !i.usedCopies[table] {
 		isSuspect := i.copies.IsSuspect(table)
@@ -42,8 +42,9 @@ func (i *Instance) lookupOrUseCopy(ctx context.Context, table, key string, flags
 			ctx, cancel = context.WithTimeout(ctx, suspectLimit)
 			defer cancel()
 		}
-		answer, err := i.lookupOther(ctx, table, true, key, flags)
-		if err == nil || !isSuspect && !errors.Is(err, dict.ErrRetry) {
+		answer, err := i.lookupInTime(ctx, "proxy:"+table, key, flags)
+		isServerAtFault := isSuspect || errors.Is(err, dict.ErrRetry) || errors.Is(err, errUnresponsive)
+		if err == nil || !isServerAtFault {
 			return answer, err
 		}
 		i.usedCopies[table] = true

@@ -25,6 +25,9 @@ type Instance struct {
 	copies     Copies          // may be nil
 	usedCopies map[string]bool // by table
 
+	// unresponsive has the tables in which a lookup has timed out, by their names in main.cf.
+	unresponsive map[string]bool
+
 	commands proxy.Postfix
 	postmap  *postmapReader
 	exists   map[string]bool   // by table
@@ -40,6 +43,7 @@ func (in inputs) newInstance(m model, mirrors map[string]string) *Instance {
 		agentIsApart: config.UsesOwnSockets(),
 		copies:       in.settings.Copies,
 		usedCopies:   map[string]bool{},
+		unresponsive: map[string]bool{},
 		commands:     proxy.Commands(config.Dir()),
 		exists:       make(map[string]bool),
 		files:        make(map[string][]byte),

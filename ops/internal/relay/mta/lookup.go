@@ -97,7 +97,7 @@ func (i *Instance) lookup(ctx context.Context, query route.Query) (route.Answer,
 	if proxied && !query.Direct && i.hasCopy(bare) {
 		return i.lookupOrUseCopy(ctx, bare, query.Key, i.flagsOf(query))
 	}
-	answer, err := i.lookupOther(ctx, bare, proxied, query.Key, i.flagsOf(query))
+	answer, err := i.lookupInTime(ctx, query.Table, query.Key, i.flagsOf(query))
 	if strings.HasPrefix(conf.TrimDebug(bare), "unix:") {
 		// Only the name and home directory of an account matter for mail. The other fields are nobody's business.
 		fields := strings.Split(answer.Value, ":")
@@ -109,9 +109,11 @@ func (i *Instance) lookup(ctx context.Context, query route.Query) (route.Answer,
 	return answer, err
 }
 
-// lookupOther looks up a key in a table that is not a raft table. It prefers the stock proxymap(8),
+// lookupOther looks up a key in a table that is not a raft table, by its name in main.cf. It prefers the stock proxymap(8),
 // which has Postfix's permissions, and falls back to postmap(1).
-func (i *Instance) lookupOther(ctx context.Context, table string, proxied bool, key string, flags dict.Flags) (route.Answer, error) {
+func (i *Instance) lookupOther(ctx context.Context, name, key string, flags dict.Flags) (route.Answer, error) {
+	table := dict.TrimProxy(name)
+	proxied := table != name
 	if proxied && i.stock.Dial != nil && !i.postmap.hasRead(table) {
 		value, found, err := i.stock.Lookup(ctx, i.Version, table, key, flags)
 		if err == nil || errors.Is(err, dict.ErrRetry) {
