@@ -189,14 +189,10 @@ func (op *ReplaceRecipient) scanTable(replaced *Replaced, scope Scope, name stri
 	old := op.Request.Old
 	skipReason := op.skipReason(name, table)
 	mayContainOld := textsearch.AddressFilter(old)
-	runFilter := textsearch.AddressRunFilter(old)
-	if len(op.Spellings[name]) > 0 {
-		runFilter = nil // A spelling need not contain the address.
-	}
 	skipped := 0
 	var left leftSpellings
 	first := len(replaced.Changes)
-	for key, item := range valuesOf(table, runFilter) {
+	for key, item := range valuesOf(table, op.Spellings.filterFor(name, old)) {
 		value := item.Current().Value
 		spellings := op.Spellings[name][string(key)]
 		if len(spellings) == 0 && !mayContainOld(value) || !scope.has(name, key) {
@@ -242,8 +238,8 @@ func (op *ReplaceRecipient) scanTable(replaced *Replaced, scope Scope, name stri
 }
 
 // valuesOf yields each value of a table as an item of its own: first the permanent ones, including those that are hidden, and then
-// the temporary ones. wanted is passed to packed.Table.Search.
-func valuesOf(table *fsm.Table, wanted func(prefix, suffix, rest []byte) bool) iter.Seq2[[]byte, dict.Item] {
+// the temporary ones. It skips the runs of permanent values that are not wanted.
+func valuesOf(table *fsm.Table, wanted runFilter) iter.Seq2[[]byte, dict.Item] {
 	return func(yield func([]byte, dict.Item) bool) {
 		for key, value := range table.Permanent().Search(nil, wanted) {
 			if !yield(key, dict.PlainItem(value)) {

@@ -2,10 +2,12 @@ package tables
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
 	"postraft/dict"
+	"postraft/dict/textsearch"
 )
 
 // Only Postfix's configuration tells that erin and erin@old.example mean erin@example.com, and this package does not know it. So the
@@ -20,6 +22,24 @@ func (s Spellings) Add(table, key string, texts ...string) {
 		s[table] = map[string][]string{}
 	}
 	s[table][key] = append(s[table][key], texts...)
+}
+
+// A runFilter tells packed.Table.Search which runs of entries to read. Nil selects all.
+type runFilter func(prefix, suffix, rest []byte) bool
+
+// filterFor selects the runs of a table that may name an address, in any of its spellings.
+func (s Spellings) filterFor(table, address string) runFilter {
+	mayHaveAddress := textsearch.AddressRunFilter(address)
+	if mayHaveAddress == nil {
+		return nil
+	}
+	// A spelling need not contain the address, so its run is recognized by the key of its entry.
+	keys := slices.Sorted(maps.Keys(s[table]))
+	return func(prefix, suffix, rest []byte) bool {
+		next, _ := slices.BinarySearch(keys, string(prefix))
+		mayHaveKey := next < len(keys) && strings.HasPrefix(keys[next], string(prefix))
+		return mayHaveKey || mayHaveAddress(prefix, suffix, rest)
+	}
 }
 
 // leftSpellings collects the values of one table that still name the old recipient after a replacement.
