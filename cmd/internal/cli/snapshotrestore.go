@@ -35,8 +35,8 @@ Before it commits, it warns of what the restore will break. On a terminal it ask
 adds entries and breaks nothing.
 
 Without --table, tables that are not in the snapshot are dropped. With --table, restoring a table that is synchronized
-from a source requires --force. Sources and watched files bring their tables up to date right after a restore, and Postfix
-defers unknown recipients until then.`,
+from a source requires --force. Sources and watched files bring their tables up to date right after a restore. Until then,
+those tables are stale.`,
 		Example: `  postraft snapshot restore before-upgrade.snapshot --dry-run
   postraft snapshot restore before-upgrade.snapshot --table virtual_alias`,
 		Args: exactArgs(1),

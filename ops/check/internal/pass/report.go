@@ -169,7 +169,7 @@ func (p *Pass) ReportUndecided() {
 			Kind:    api.Unchecked,
 			Table:   table,
 			Message: message,
-			Hint:    `if that table is out of order, repair it and run "postraft check"; otherwise try some addresses with "postraft route"`,
+			Hint:    `if that table is unavailable, repair it and run "postraft check"; otherwise try some addresses with "postraft route"`,
 			Count:   left.count,
 		}
 		p.AddProblem(problem)
