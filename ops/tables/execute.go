@@ -24,6 +24,9 @@ const (
 // ErrContended means that an operation has given up, because others kept changing what it had read. Nothing was changed.
 var ErrContended = fmt.Errorf("conflict with other writers: %w", dict.ErrRetry)
 
+// errSlowCheck means that a request has ended while its change was being planned and checked. Nothing was changed.
+var errSlowCheck = fmt.Errorf("the check of the change did not finish (a database hangs, or the timeout is too short): %w", dict.ErrRetry)
+
 // An Operation is a requested change of one or more tables. It may keep state between attempts,
 // so a value must be executed only once.
 type Operation interface {
@@ -200,6 +203,11 @@ func (e execution) attempt(ctx context.Context, kind attemptKind) (Result, error
 	defer plan.memory.Release()
 	err := e.decide(plan)
 	commits := err == nil && !e.opts.DryRun && plan.needsCommit()
+	needsLeader := commits || plan.MayBeStale() || errors.Is(err, fsm.ErrConflict)
+	if needsLeader && ctx.Err() != nil {
+		// A commit or barrier would fail now, and its error would blame the leader.
+		return Result{}, fmt.Errorf("%w: %w", errSlowCheck, context.Cause(ctx))
+	}
 	if plan.MayBeStale() && !commits {
 		// Only a commit verifies what the plan has read. Every other outcome needs current tables.
 		return Result{}, fsm.ErrConflict

@@ -2,11 +2,13 @@ package tables_test
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"testing"
 	"time"
 
+	"postraft/cluster"
 	"postraft/dict"
 	"postraft/dict/testkit"
 	"postraft/fsm"
@@ -164,6 +166,41 @@ func TestDeprecatedMethods(t *testing.T) {
 		nothing := func(func(key, value []byte) bool) {}
 		if _, err := node.Import(ctx, "t", tables.ImportOptions{}, nothing); !errors.Is(err, tables.ErrRemovalLimit) {
 			t.Errorf("an import that empties the table: %v", err)
+		}
+	})
+}
+
+// TestExecute_SlowCheck ensures that a change whose check uses up its time is not made, and that the leader is not blamed for that.
+func TestExecute_SlowCheck(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		node := on(newCluster(t, 1).Leader())
+		execute(t, node, importOp(t, "", "a 1\n", tables.ImportOptions{}))
+		version := currentTable(node).Version
+
+		for _, test := range []struct {
+			op      tables.Operation
+			verdict error
+		}{
+			{op: writeOp("a", "2", tables.Details{})},
+			{op: writeOp("a", "2", tables.Details{}), verdict: errors.New("refused on tables that may be stale")},
+			{op: importOp(t, "", "a 2\n", tables.ImportOptions{})},
+			{op: importOp(t, "", "a 2\n", tables.ImportOptions{}), verdict: fsm.ErrConflict},
+		} {
+			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+			slowCheck := func(*tables.Plan) error {
+				<-ctx.Done()
+				return test.verdict
+			}
+			_, err := node.Execute(ctx, test.op, tables.ExecuteOptions{Check: slowCheck})
+			cancel()
+
+			isTimeout := errors.Is(err, context.DeadlineExceeded) && errors.Is(err, dict.ErrRetry)
+			if !isTimeout || errors.Is(err, cluster.ErrNoLeader) || errors.Is(err, tables.ErrContended) {
+				t.Errorf("%T with the verdict %v: got %v, want a timeout", test.op, test.verdict, err)
+			}
+		}
+		if currentTable(node).Version != version {
+			t.Error("the table has changed")
 		}
 	})
 }
