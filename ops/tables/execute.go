@@ -24,8 +24,8 @@ const (
 // ErrContended means that an operation has given up, because others kept changing what it had read. Nothing was changed.
 var ErrContended = fmt.Errorf("conflict with other writers: %w", dict.ErrRetry)
 
-// errSlowCheck means that a request has ended while its change was being planned and checked. Nothing was changed.
-var errSlowCheck = fmt.Errorf("the check of the change did not finish (a database hangs, or the timeout is too short): %w", dict.ErrRetry)
+// errCheckUnfinished means that a request has timed out or ended while its change was being planned and checked. Nothing was changed.
+var errCheckUnfinished = fmt.Errorf("the change was still being checked, which may wait for a database: %w", dict.ErrRetry)
 
 // An Operation is a requested change of one or more tables. It may keep state between attempts,
 // so a value must be executed only once.
@@ -197,22 +197,24 @@ func (e execution) retry(ctx context.Context) (Result, error) {
 	}
 }
 
-// attempt plans, checks and commits once. It returns fsm.ErrConflict if the plan is outdated.
+// attempt plans, checks and commits once. It returns fsm.ErrConflict if the plan is outdated or may be so. The caller must then try again
+// after a barrier.
 func (e execution) attempt(ctx context.Context, kind attemptKind) (Result, error) {
 	plan := newPlan(e.node, kind)
 	defer plan.memory.Release()
 	err := e.decide(plan)
+
+	// A commit verifies what the plan has read. Nothing verifies any other outcome, such as a refusal, so it must come from current tables.
 	commits := err == nil && !e.opts.DryRun && plan.needsCommit()
-	needsLeader := commits || plan.MayBeStale() || errors.Is(err, fsm.ErrConflict)
-	if needsLeader && ctx.Err() != nil {
-		// A commit or barrier would fail now, and its error would blame the leader.
-		return Result{}, fmt.Errorf("%w: %w", errSlowCheck, context.Cause(ctx))
-	}
-	if plan.MayBeStale() && !commits {
-		// Only a commit verifies what the plan has read. Every other outcome needs current tables.
+	isUnverified := !commits && plan.MayBeStale()
+	needsNewPlan := isUnverified || errors.Is(err, fsm.ErrConflict)
+	switch {
+	case (commits || needsNewPlan) && ctx.Err() != nil:
+		// The commit or the barrier would fail at once, and its error would blame the leader.
+		return Result{}, fmt.Errorf("%w: %w", errCheckUnfinished, context.Cause(ctx))
+	case needsNewPlan:
 		return Result{}, fsm.ErrConflict
-	}
-	if err != nil || e.opts.DryRun {
+	case err != nil || e.opts.DryRun:
 		return plan.result, err
 	}
 

@@ -11,7 +11,7 @@ import (
 )
 
 // Only Postfix's configuration tells that erin and erin@old.example mean erin@example.com, and this package does not know it. So the
-// caller of a replacement supplies those spellings, and this file reports the ones that the replacement leaves in place.
+// caller of a replacement supplies those spellings, and this file helps to find them. It also reports the ones that stay in place.
 
 // Spellings has the folded texts by which entries name one recipient, by table and key.
 type Spellings map[string]map[string][]string
@@ -24,7 +24,8 @@ func (s Spellings) Add(table, key string, texts ...string) {
 	s[table][key] = append(s[table][key], texts...)
 }
 
-// A runFilter tells packed.Table.Search which runs of entries to read. Nil selects all.
+// A runFilter tells packed.Table.Search whether to read a run: a group of adjacent entries that are stored together. All keys of the run
+// begin with prefix and end with suffix, and rest contains its values. A nil filter selects all runs.
 type runFilter func(prefix, suffix, rest []byte) bool
 
 // filterFor selects the runs of a table that may name an address, in any of its spellings.
@@ -33,7 +34,8 @@ func (s Spellings) filterFor(table, address string) runFilter {
 	if mayHaveAddress == nil {
 		return nil
 	}
-	// A spelling need not contain the address, so its run is recognized by the key of its entry.
+	// A spelling need not contain the address, so its run is recognized by the key of its entry. If any of the sorted keys begins with a
+	// prefix, then so does the first key that is not less than that prefix.
 	keys := slices.Sorted(maps.Keys(s[table]))
 	return func(prefix, suffix, rest []byte) bool {
 		next, _ := slices.BinarySearch(keys, string(prefix))

@@ -20,6 +20,7 @@ func TestReplace_SpellingsInLargeTable(t *testing.T) {
 
 		spellings := tables.Spellings{}
 		var want []string
+		// These are both ends of the table, both sides of a change in the keys' prefix, and an ordinary place.
 		for _, position := range []int{0, 999, 1000, 12_345, size - 1} {
 			key := fmt.Sprintf("list%07d@example.com", position)
 			spellings.Add("t", key, "boss")

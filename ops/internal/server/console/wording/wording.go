@@ -83,7 +83,7 @@ func Error(err error, isSave bool) string {
 	case classified.Kind == api.Retry && !isSave:
 		return "This information is temporarily unavailable. Try again in a moment, or check the Relays page."
 	case classified.Kind == api.Retry && classified.Reason != api.ReasonUploadTimeout:
-		return "Nothing was saved: too few relays can confirm a change right now. Try again in a moment."
+		return "Nothing was saved: too few relays can confirm a change right now, or its check took too long. Try again in a moment."
 	}
 
 	message := Sentence(strings.TrimSuffix(classified.Text, ": "+dict.ErrBadSource.Error()))
