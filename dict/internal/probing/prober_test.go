@@ -100,6 +100,20 @@ func (r *reader) round(reported ...string) {
 	}
 }
 
+// runUntilIdle runs rounds until one asks the server only for the control key.
+func (r *reader) runUntilIdle() {
+	r.t.Helper()
+	const maxRounds = 100
+	for range maxRounds {
+		before := r.site.lookups
+		r.round()
+		if r.site.lookups == before+1 {
+			return
+		}
+	}
+	r.t.Fatalf("the reader is still busy after %d rounds", maxRounds)
+}
+
 func fill(t *testing.T, s *site) *reader {
 	r := &reader{t: t, site: s}
 	for !r.prober.IsFinished() {
@@ -184,6 +198,10 @@ func TestProber_Witness(t *testing.T) {
 		r.round()
 		r.want("ghost@far.example", copytable.Found)
 		r.want("first.user7@d0.example", copytable.Found)
+		r.want("stranger@far.example", copytable.Unknown)
+
+		// An incomplete copy has no templates to inherit. Once the reader has asked them all, only the witness keeps the key unknown.
+		r.runUntilIdle()
 		r.want("stranger@far.example", copytable.Unknown)
 
 		clear(r.site.hidden)
