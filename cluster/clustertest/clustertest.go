@@ -253,7 +253,18 @@ func (c *Cluster) Followers() []*Node {
 	return slices.DeleteFunc(slices.Clone(c.Nodes), func(n *Node) bool { return n == leader || !n.running() })
 }
 
-func (n *Node) running() bool { return n.Node != nil && n.Status().State != "shutdown" }
+func (n *Node) running() bool {
+	if n.Node == nil {
+		return false
+	}
+	select {
+	case <-n.Done():
+		// The state alone does not tell: raft sets it back to follower if it handles a message of the leader during its shutdown.
+		return false
+	default:
+		return n.Status().State != "shutdown"
+	}
+}
 
 // Agree waits until all running nodes have equal tables and answer lookups.
 func (c *Cluster) Agree() {
