@@ -56,12 +56,16 @@ func TestLimits_Requests(t *testing.T) {
 	a.whileLookingUp("uploads", func() { a.exceedUploads(writer) })
 	a.whileLookingUp("rules", func() { a.exceedRules(writer) })
 	a.whileLookingUp("streams", func() { a.exceedStreams(writer, a.newToken("reader")) })
+
+	// A warning ends five minutes after the refusal, and the next step can take that long.
+	clitest.Has(t, a.OK("status"), "API requests have been refused", "token reader")
+
 	// TestAgent_TableLimit is the quick form of this step.
 	if testkit.Size(false, true) {
 		a.whileLookingUp("tables and slow readers", func() { a.exceedTables(writer) })
 	}
 
-	clitest.Has(t, a.OK("status"), "refused for lack of memory", "API requests have been refused", "token reader")
+	clitest.Has(t, a.OK("status"), "refused for lack of memory")
 	a.wants(http.StatusOK, "", apiRequest{token: writer, line: "DELETE /v1/tables/virtual/entries/all@example.com"})
 	a.Fails(cli.ExitData, []string{"too long"}, "get", "t", strings.Repeat("a.", 5*dict.MaxKeyLen))
 }
