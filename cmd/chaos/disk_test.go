@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -41,6 +42,7 @@ type disk struct {
 	image   *image
 	sandbox *kit.Thread
 	server  *fuse.Server
+	reads   atomic.Int64 // how many reads the page cache could not serve
 
 	mu       sync.Mutex
 	behavior diskBehavior
@@ -71,6 +73,9 @@ func (d *disk) mount() error {
 			MountOptions: fuse.MountOptions{
 				DirectMountStrict: true, DisableXAttrs: true, FsName: "chaos", Name: "chaos",
 				Logger: log.New(io.Discard, "", 0),
+				// By default, the kernel drops a file's pages when its modification time changes. A read can then cache a page as
+				// it was before a write that is under way. All changes pass through the mount, so the pages may stay.
+				ExplicitDataCacheControl: true,
 			},
 		})
 		if err != nil {
@@ -225,17 +230,7 @@ func (n *diskNode) Create(ctx context.Context, name string, flags, mode uint32,
 		return nil, nil, 0, errno
 	}
 	im.addName(fileInode(f), func() error { return os.RemoveAll(path) })
-	return inode, f, fuseFlags | caching(name), 0
-}
-
-// caching returns how the kernel may cache a file. It must not cache the log: while a page is written and read at the same time,
-// and its file's time is looked up, FUSE's cache can keep the page as it was before the write. bbolt's file must be cached,
-// because bbolt maps it into memory.
-func caching(name string) uint32 {
-	if filepath.Ext(name) == ".wal" {
-		return fuse.FOPEN_DIRECT_IO
-	}
-	return fuse.FOPEN_KEEP_CACHE
+	return inode, f, fuseFlags | fuse.FOPEN_KEEP_CACHE, 0
 }
 
 // Open implements fs.NodeOpener.
@@ -247,7 +242,7 @@ func (n *diskNode) Open(_ context.Context, flags uint32) (fs.FileHandle, uint32,
 	if errno != 0 {
 		return nil, 0, errno
 	}
-	return f, caching(n.path()), 0
+	return f, fuse.FOPEN_KEEP_CACHE, 0
 }
 
 // Mkdir implements fs.NodeMkdirer.

@@ -42,6 +42,7 @@ func fileInode(f *diskFile) uint64 {
 
 // Read implements fs.FileReader.
 func (f *diskFile) Read(_ context.Context, buf []byte, offset int64) (fuse.ReadResult, syscall.Errno) {
+	f.disk.reads.Add(1)
 	n, err := unix.Pread(f.fd, buf, offset)
 	if err != nil {
 		return nil, fs.ToErrno(err)

@@ -10,9 +10,9 @@ import (
 	"postraft/cmd/internal/kit"
 )
 
-// TestDisk_PowerCut ensures that a power cut removes what was not fsynced, and nothing else. Otherwise the test disk would cause
-// violations that are no faults of the agent.
-func TestDisk_PowerCut(t *testing.T) {
+// mountedDisk returns a disk in a sandbox of its own, which lasts until the test ends.
+func mountedDisk(t *testing.T) *disk {
+	t.Helper()
 	m, _ := findMeans()
 	if !m.disks {
 		t.Skip("no FUSE file systems in namespaces of its own")
@@ -21,15 +21,22 @@ func TestDisk_PowerCut(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer k.Close()
+	t.Cleanup(k.Close)
 	d, err := newDisk(k, t.TempDir())
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer d.unmount()
+	t.Cleanup(func() { d.unmount() })
+	return d
+}
+
+// TestDisk_PowerCut ensures that a power cut removes what was not fsynced, and nothing else. Otherwise the test disk would cause
+// violations that are no faults of the agent.
+func TestDisk_PowerCut(t *testing.T) {
+	d := mountedDisk(t)
 	in := func(do func(root *os.Root) error) {
 		t.Helper()
-		if err := k.Do(func() error {
+		if err := d.sandbox.Do(func() error {
 			root, err := os.OpenRoot(d.dir)
 			if err != nil {
 				return err
