@@ -83,6 +83,7 @@ func checkEntry(log *os.File, offset int64, want []byte) error {
 // createLog creates a file on d with room for all entries. The file is closed when the test ends.
 func createLog(t *testing.T, d *disk) *os.File {
 	t.Helper()
+	// The path exists only in the sandbox's mount namespace. Once the file is open, any thread can use it.
 	var log *os.File
 	err := d.sandbox.Do(func() (err error) {
 		log, err = os.Create(filepath.Join(d.dir, "1.wal"))

@@ -34,6 +34,7 @@ func TestExecute_BesideOtherKeys(t *testing.T) {
 		conditional.If = fsm.IfValue([]byte("1"))
 		sync := importOp(t, "", "a 5\n", tables.ImportOptions{})
 
+		// The operations change the key "a" in turn. Each may lose one attempt to the other writer, but must win the second.
 		for i, op := range []tables.Operation{
 			conditional,
 			writeOp("a", "3", tables.Details{Note: new("note")}),
@@ -41,6 +42,7 @@ func TestExecute_BesideOtherKeys(t *testing.T) {
 			&tables.UndoEntry{Table: "t", Key: []byte("a")},
 			sync,
 		} {
+			// A sync keeps what was written after it read its source, which must not include the earlier operations.
 			sync.ReadAt = node.FSM().State()
 			var written []string
 			opts := interfering(t, node, func(attempt int) tables.Operation {
