@@ -2,6 +2,9 @@ module postraft
 
 go 1.26.0
 
+// Samba makes certificates with negative serial numbers, and Postfix's clients accept them.
+godebug x509negativeserial=1
+
 require (
 	github.com/anishathalye/porcupine v1.3.1
 	github.com/chromedp/cdproto v0.160.1

@@ -114,8 +114,7 @@ func (f *file) bindLDAP(ctx context.Context, conn *ldap.Conn, config *tls.Config
 	return err
 }
 
-// ldapTLS returns the TLS settings for a host. Like libldap, it verifies nothing without tls_require_cert, and accepts the common
-// name of a certificate that has no other names.
+// ldapTLS returns the TLS settings for a host. Like libldap, it verifies nothing without tls_require_cert.
 func (f *file) ldapTLS(host string) (*tls.Config, error) {
 	f.noticeIgnored("postraft chooses the cipher", "tls_cipher_suite")
 	config := unverifiedTLS(host)
@@ -132,14 +131,11 @@ func (f *file) ldapTLS(host string) (*tls.Config, error) {
 		return nil, err
 	}
 	config.VerifyConnection = func(state tls.ConnectionState) error {
-		if err := verifyChain(state, roots); err != nil {
+		// With GnuTLS, libldap does not check what a certificate is meant for.
+		if err := verifyChain(state, roots, x509.ExtKeyUsageAny); err != nil {
 			return err
 		}
-		leaf := state.PeerCertificates[0]
-		if host != "" && len(leaf.DNSNames)+len(leaf.IPAddresses) == 0 && strings.EqualFold(leaf.Subject.CommonName, host) {
-			return nil
-		}
-		return leaf.VerifyHostname(host)
+		return verifyLDAPName(state.PeerCertificates[0], host)
 	}
 	return config, nil
 }

@@ -59,12 +59,24 @@ func (f *file) mysqlTLS(options mysqlOptions) mysqlTLS {
 	return t
 }
 
-// mysqlTLSConfig returns the configuration for a host. Like the client library, it verifies the signer of the server's
-// certificate if there are CAs, and the name only on request.
+// verify checks the server of a connection. Like the client library, it verifies the signer of the server's certificate if there
+// are CAs, and the name only on request.
+func (t mysqlTLS) verify(state tls.ConnectionState, config *tls.Config) error {
+	if config.RootCAs == nil && !t.verifiesName {
+		return nil
+	}
+	if err := verifyChain(state, config.RootCAs, x509.ExtKeyUsageServerAuth); err != nil {
+		return err
+	}
+	if !t.verifiesName {
+		return nil
+	}
+	return verifyMySQLName(state.PeerCertificates[0], config.ServerName)
+}
+
+// mysqlTLSConfig returns the configuration for a host. The caller must add a call of mysqlTLS.verify.
 func (f *file) mysqlTLSConfig(t mysqlTLS, host string) (*tls.Config, error) {
 	config := unverifiedTLS(host)
-	config.InsecureSkipVerify = !t.verifiesName
-
 	if err := loadClientCertificate(config, t.certFile, t.keyFile); err != nil {
 		if f.settings["tls_cert_file"] != "" || f.settings["option_file"] != "" {
 			return nil, err
@@ -109,10 +121,7 @@ func (f *file) logInOverTCP(ctx context.Context, config *mysql.Config, options m
 	var usesTLS atomic.Bool // The driver does not tell whether it has fallen back to plain text.
 	tlsConfig.VerifyConnection = func(state tls.ConnectionState) error {
 		usesTLS.Store(true)
-		if tlsConfig.RootCAs == nil {
-			return nil
-		}
-		return verifyChain(state, tlsConfig.RootCAs)
+		return settings.verify(state, tlsConfig)
 	}
 
 	encrypted := config.Clone()

@@ -132,6 +132,7 @@ func (f *file) pgsqlConfig(host string) (*pgx.ConnConfig, error) {
 	if err != nil {
 		return nil, err
 	}
+	verifyLikeLibpq(config)
 	config.ConnectTimeout = cmp.Or(config.ConnectTimeout, connectTimeout)
 	// pgx sends the keywords of libpq that it does not know to the server, which refuses them by name. These change no answer.
 	for _, name := range []string{"keepalives", "keepalives_idle", "keepalives_interval", "keepalives_count", "tcp_user_timeout",

@@ -56,9 +56,14 @@ func addCADirectory(pool *x509.CertPool, dir string) error {
 	return nil
 }
 
-// verifyChain checks that one of the roots has signed the server's certificate. It does not check the name.
-func verifyChain(state tls.ConnectionState, roots *x509.CertPool) error {
-	options := x509.VerifyOptions{Roots: roots, Intermediates: x509.NewCertPool()}
+// verifyChain checks that one of the roots has signed the server's certificate, and that the certificate permits a usage. It does not
+// check the name. Nil roots are those of the system.
+func verifyChain(state tls.ConnectionState, roots *x509.CertPool, usage x509.ExtKeyUsage) error {
+	options := x509.VerifyOptions{
+		Roots:         roots,
+		Intermediates: x509.NewCertPool(),
+		KeyUsages:     []x509.ExtKeyUsage{usage},
+	}
 	for _, certificate := range state.PeerCertificates[1:] {
 		options.Intermediates.AddCert(certificate)
 	}

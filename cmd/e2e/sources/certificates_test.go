@@ -1,0 +1,122 @@
+package sources
+
+import (
+	"cmp"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"postraft/cmd/e2e/internal/clitest"
+	"postraft/cmd/internal/kit"
+	"postraft/dict"
+	"postraft/dict/source"
+	"postraft/dict/testkit"
+)
+
+// An oddCertificate describes a server certificate for openssl(1), which can make those that Go refuses to make.
+type oddCertificate struct {
+	commonName string
+	extensions string // without any, the certificate has version 1
+	serial     string // also of the CA
+
+	mayBeRefused bool // Postfix refuses it with some TLS libraries, and a source need not
+}
+
+// oddCertificates returns certificates for a server that is contacted as 127.0.0.1, by their peculiarity.
+func oddCertificates() map[string]oddCertificate {
+	const notCA = "basicConstraints = CA:FALSE\n"
+	return map[string]oddCertificate{
+		"only a CN":             {commonName: "127.0.0.1", extensions: notCA},
+		"version 1":             {commonName: "127.0.0.1"},
+		"Samba's":               {commonName: "127.0.0.1", extensions: notCA + "extendedKeyUsage = serverAuth", serial: "-4711"},
+		"address as a DNS name": {commonName: "db", extensions: "subjectAltName = DNS:127.0.0.1"},
+		"CN and a DNS name":     {commonName: "127.0.0.1", extensions: "subjectAltName = DNS:db.test"},
+		"CN and an address":     {commonName: "127.0.0.1", extensions: "subjectAltName = IP:192.0.2.1"},
+		"for a client":          {commonName: "127.0.0.1", extensions: "extendedKeyUsage = clientAuth", mayBeRefused: true},
+		"for another host":      {commonName: "db.test", extensions: notCA},
+	}
+}
+
+// install writes ca.pem, cert.pem and key.pem into the directory of a server.
+func (c oddCertificate) install(s *server) {
+	s.t.Helper()
+	serial := cmp.Or(c.serial, "1")
+	openssl := func(args string) { s.run(nil, append([]string{"openssl"}, strings.Fields(args)...)...) }
+	const newKey = " -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes"
+	openssl("req -x509 -subj /CN=CA -keyout ca.key -out ca.pem -set_serial " + serial + newKey)
+	openssl("req -subj /CN=" + c.commonName + " -keyout key.pem -out request.pem" + newKey)
+	sign := "x509 -req -in request.pem -CA ca.pem -CAkey ca.key -out cert.pem -set_serial " + serial
+	if c.extensions != "" {
+		sign += " -extfile " + s.write("extensions", c.extensions+"\n")
+	}
+	openssl(sign)
+}
+
+// compareCertificates restarts a server with each odd certificate. A source must then be able to use the settings exactly if Postfix can.
+func compareCertificates(t *testing.T, s *server, kind string, settings ...string) {
+	postfix := kit.NewPostfix(t)
+	kit.WriteSettled(t, filepath.Join(postfix.Config(), "main.cf"), postfix.BaseSettings())
+	accepted := 0
+	for name, certificate := range oddCertificates() {
+		s.kill()
+		certificate.install(s)
+		s.start()
+		for _, text := range settings {
+			path := filepath.Join(t.TempDir(), "table.cf")
+			kit.WriteSettled(t, path, text+"\n")
+			kit.Must(t, os.Chmod(path, 0o600))
+			said, postfixErr := exec.Command("/usr/sbin/postmap", "-c", postfix.Config(), "-q", "reader", kind+":"+path).CombinedOutput()
+			from, err := source.Parse(kind + ":" + path)
+			kit.Must(t, err)
+			_, err = from.Read(t.Context(), dict.TypeHash, new(atomic.Int64), nil)
+			isTooStrict := err != nil && postfixErr == nil
+			isTooLenient := err == nil && postfixErr != nil && !certificate.mayBeRefused
+			if isTooStrict || isTooLenient {
+				t.Errorf("certificate %s, with\n%s\nthe source says: %v\nPostfix says: %s", name, text, err, said)
+			}
+			if postfixErr == nil {
+				accepted++
+			}
+		}
+	}
+	if accepted == 0 || accepted == len(oddCertificates())*len(settings) {
+		t.Errorf("Postfix has accepted %d connections, so the settings do not test certificates", accepted)
+	}
+}
+
+// TestSource_OddCertificates ensures that a source accepts the certificates that Postfix's client accepts, and no others.
+func TestSource_OddCertificates(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	const queries = "query = SELECT '%s'\ndump_query = SELECT 'k', 'v'\n"
+
+	t.Run("MariaDB", func(t *testing.T) {
+		s := startMariaDB(t)
+		s.args = append(s.args, "--ssl-cert="+s.dir+"/cert.pem", "--ssl-key="+s.dir+"/key.pem")
+		common := loginOf(s, "mail") + queries + "tls_CAfile = " + s.dir + "/ca.pem\n"
+		compareCertificates(t, s.server, "mysql", common+"tls_verify_cert = yes", common+"tls_verify_cert = no")
+	})
+
+	t.Run("PostgreSQL", func(t *testing.T) {
+		s := startPostgreSQL(t)
+		s.args = append(s.args, "-c", "ssl=on", "-c", "ssl_cert_file="+s.dir+"/cert.pem", "-c", "ssl_key_file="+s.dir+"/key.pem")
+		address := url.URL{Scheme: "postgresql", User: url.UserPassword("mail", clitest.ServerPassword), Host: s.address, Path: "postgres"}
+		common := queries + "dbname = postgres\nhosts = " + address.String() + "?sslmode="
+		signer := "&sslrootcert=" + s.dir + "/ca.pem"
+		compareCertificates(t, s.server, "pgsql", common+"require", common+"verify-ca"+signer, common+"verify-full"+signer)
+	})
+
+	t.Run("OpenLDAP", func(t *testing.T) {
+		s := startOpenLDAP(t, readerLDIF)
+		config, err := os.ReadFile(s.dir + "/slapd.conf")
+		kit.Must(t, err)
+		s.write("slapd.conf", "TLSCertificateFile "+s.dir+"/cert.pem\nTLSCertificateKeyFile "+s.dir+"/key.pem\n"+string(config))
+		common := "server_host = " + s.address + "\nversion = 3\nstart_tls = yes\nsearch_base = dc=example,dc=com\n" +
+			"bind_dn = cn=reader,dc=example,dc=com\nbind_pw = " + clitest.ServerPassword + "\nquery_filter = (cn=%s)\nresult_attribute = sn\n"
+		compareCertificates(t, s, "ldap", common, common+"tls_require_cert = yes\ntls_ca_cert_file = "+s.dir+"/ca.pem")
+	})
+}
