@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"postraft/proxy/internal/breaker"
 	"postraft/proxy/master"
 )
 
@@ -33,8 +32,8 @@ type conn struct {
 
 	forwarding context.Context // for requests to the stock service; ends shortly after the server has begun to stop
 
-	runInBackground breaker.Runner // for work that may outlast the connection
-	saving          sync.WaitGroup // waits for savePatterns
+	runInBackground func(work func(context.Context)) // for work that may outlast the connection
+	saving          sync.WaitGroup                   // waits for savePatterns
 
 	small [readSize]byte // holds in, unless a request needs more
 	in    []byte         // received data that is not answered yet

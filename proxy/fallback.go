@@ -3,7 +3,6 @@ package proxy
 import (
 	"errors"
 	"fmt"
-	"time"
 
 	"postraft/dict"
 	"postraft/dict/fallback"
@@ -68,12 +67,7 @@ func (c *conn) copyOf(t *table) (copiedTable, bool) {
 // forwardOrUseCopy answers a request through the stock service, or from the copy if the table's server fails. It returns false if the
 // request was interrupted, and has got no reply.
 func (c *conn) forwardOrUseCopy(t copiedTable, raw []byte) bool {
-	if t.isFailing() && !c.recheckServer(t) {
-		c.answerFromCopy(t)
-		return true
-	}
-	start := time.Now()
-	out, err := c.askStockUnlessHung(t, raw)
+	out, err := c.askServer(t, raw)
 	if c.isInterrupted(err) {
 		return false
 	}
@@ -82,7 +76,6 @@ func (c *conn) forwardOrUseCopy(t copiedTable, raw []byte) bool {
 		reply = parseStockReply(out[len(c.out):]) // The reply has been appended to the output that was pending.
 	}
 	if err != nil || reply.status == statusRetry {
-		t.noteFailure(time.Since(start))
 		c.answerFromCopy(t)
 		return true
 	}

@@ -32,13 +32,13 @@ func (c twoCopies) State(string) (fallback.Tables, error) { return c, nil }
 
 func (twoCopies) Lookup(_ string, key []byte) (value []byte, found bool, err error) {
 	entries := map[string]string{"{definition}": "q", "{control}": "control@a.test", "{user}@{domain}": "NOKEY", "@{domain}": "NOKEY",
-		"ann@a.test": "OK copied"}
+		"ann": "NOKEY", "ann@a.test": "OK copied"}
 	text, found := entries[string(key)]
 	return []byte(text), found, nil
 }
 
 func (twoCopies) Entries(string) iter.Seq2[[]byte, []byte] {
-	return func(func(key, value []byte) bool) {}
+	return func(yield func(key, value []byte) bool) { yield([]byte("ann@a.test"), []byte("OK copied")) }
 }
 
 func (twoCopies) Rule(string) *stale.Rule {
@@ -46,34 +46,46 @@ func (twoCopies) Rule(string) *stale.Rule {
 	return &stale.Rule{WithCopies: &stale.Rule{Copies: both, Deciders: map[string]stale.Decider{"mysql:boxes": {DependsOn: both}}}}
 }
 
-// A stockDatabase implements proxy.Passthrough. It finds every key but the catch-all, and takes a minute for slow@a.test.
+// A stockDatabase implements proxy.Passthrough. It finds every key but the catch-all, and takes a minute for slow@a.test. Like Postfix, it
+// answers a key without a domain itself.
 type stockDatabase struct {
 	isRefusing atomic.Bool
 	isHanging  atomic.Bool
+	isLocked   atomic.Bool // only the table "aliases" hangs
 	requests   atomic.Int64
+	blocked    atomic.Int64 // requests that have hung, each of which would block a process
 }
 
-func (d *stockDatabase) Forward(ctx context.Context, dst, request []byte) ([]byte, error) {
+func (d *stockDatabase) Forward(ctx context.Context, dst, raw []byte) ([]byte, error) {
 	d.requests.Add(1)
+	request := string(raw)
+	reply := func(text string) ([]byte, error) { return append(dst, strings.ReplaceAll(text, "|", "\x00")...), nil }
+	if !strings.Contains(request, "@") {
+		return reply(noKey)
+	}
+	hangs := func() bool { return d.isHanging.Load() || d.isLocked.Load() && strings.Contains(request, "aliases") }
+	if hangs() {
+		d.blocked.Add(1)
+	}
 	start := time.Now()
-	isSlow := strings.Contains(string(request), "slow@")
-	for d.isHanging.Load() || isSlow && time.Since(start) < time.Minute {
+	for hangs() || strings.Contains(request, "slow@") && time.Since(start) < time.Minute {
 		select {
-		case <-time.After(100 * time.Millisecond):
+		case <-time.After(500 * time.Millisecond):
 		case <-ctx.Done():
 			return dst, ctx.Err()
 		}
 	}
-	reply := "status|0|value|live||"
-	if d.isRefusing.Load() {
-		reply = "status|2|value|||"
-	} else if strings.Contains(string(request), "\x00@") {
-		reply = "status|1|value|||"
+	switch {
+	case d.isRefusing.Load() || strings.Contains(request, "control@") || strings.Contains(request, "poison@"):
+		return reply(retry)
+	case strings.Contains(request, "\x00@"):
+		return reply(noKey)
+	default:
+		return reply(fromServer)
 	}
-	return append(dst, strings.ReplaceAll(reply, "|", "\x00")...), nil
 }
 
-// A pipeListener accepts one connection in memory, so that the server can run on the simulated clock.
+// A pipeListener accepts connections in memory, so that the server can run on the simulated clock.
 type pipeListener struct {
 	connCh chan net.Conn
 	close  func()
@@ -101,16 +113,15 @@ const (
 	retry      = "status|2|value|||"
 )
 
-// withCopies runs a test on the simulated clock. Its function want makes a lookup, checks the reply, and returns how long that took.
+// withCopies runs a test on the simulated clock. Its function want makes a lookup on a new connection, checks the reply, and returns
+// how long that took.
 func withCopies(t *testing.T, test func(db *stockDatabase, want func(table, key, reply string) time.Duration)) {
 	testkit.InBubble(t, func(t *testing.T) {
 		db := &stockDatabase{}
 		svc := &proxy.Service{Passthrough: db}
 		svc.Approve(proxy.ParseApproval("proxy:mysql:aliases proxy:mysql:boxes"))
-		client, accepted := net.Pipe()
 		listener := pipeListener{connCh: make(chan net.Conn, 1)}
 		listener.close = sync.OnceFunc(func() { close(listener.connCh) })
-		listener.connCh <- accepted
 
 		ctx, stop := context.WithCancel(t.Context())
 		var serving sync.WaitGroup
@@ -118,10 +129,12 @@ func withCopies(t *testing.T, test func(db *stockDatabase, want func(table, key,
 		defer time.Sleep(time.Minute) // The server's timers expire.
 		defer serving.Wait()
 		defer stop()
-		defer client.Close()
 
 		test(db, func(table, key, want string) time.Duration {
 			t.Helper()
+			client, accepted := net.Pipe()
+			defer client.Close()
+			listener.connCh <- accepted
 			start := time.Now()
 			request := "request|lookup|table|mysql:" + table + "|flags|16384|key|" + key + "||"
 			if _, err := io.WriteString(client, strings.ReplaceAll(request, "|", "\x00")); err != nil {
@@ -191,6 +204,46 @@ func TestFallback_Hang(t *testing.T) {
 		db.isHanging.Store(false)
 		time.Sleep(time.Second)
 		want("aliases", "ann@a.test", fromServer)
+	})
+}
+
+// TestFallback_FailingKey ensures that a key for which the query fails does not take its table from the server.
+func TestFallback_FailingKey(t *testing.T) {
+	withCopies(t, func(_ *stockDatabase, want func(table, key, reply string) time.Duration) {
+		for range 3 {
+			want("aliases", "poison@a.test", noKey)
+		}
+		want("aliases", "new@a.test", fromServer)
+	})
+}
+
+// TestFallback_LongLock ensures that a locked table blocks few processes however many clients need it, that a key which Postfix answers
+// itself does not pass for the end of the lock, and that the other table stays on the server.
+func TestFallback_LongLock(t *testing.T) {
+	withCopies(t, func(db *stockDatabase, want func(table, key, reply string) time.Duration) {
+		db.isLocked.Store(true)
+		var clients sync.WaitGroup
+		for range 100 {
+			clients.Go(func() { want("aliases", "ann@a.test", fromCopy) })
+		}
+		clients.Wait()
+		atFirst := db.blocked.Swap(0)
+
+		for range 720 {
+			time.Sleep(5 * time.Second)
+			want("boxes", "new@a.test", fromServer)
+			want("aliases", "ann", noKey)
+			if took := want("aliases", "ann@a.test", fromCopy); took > time.Second {
+				t.Fatalf("a lookup has taken %v", took)
+			}
+		}
+		if later := db.blocked.Load(); atFirst > 40 || later > 6 {
+			t.Errorf("%d processes were blocked at first, and %d more within an hour", atFirst, later)
+		}
+
+		db.isLocked.Store(false)
+		time.Sleep(time.Second)
+		want("aliases", "new@a.test", fromServer)
 	})
 }
 

@@ -14,10 +14,9 @@ import (
 // A client calls warmUp so that the event loop forwards its next lookup.
 
 const (
-	copiedKey      = "ann@a.test"     // the only address in the copies, which answer it with fromCopy
-	newKey         = "new@a.test"     // an address that the copies lack
-	catchAllKey    = "@a.test"        // the last key that Postfix tries before it rejects a recipient
-	healthCheckKey = "control@a.test" // what the server itself looks up to test the database
+	copiedKey   = "ann@a.test" // the only address in the copies, which answer it with fromCopy
+	newKey      = "new@a.test" // an address that the copies lack
+	catchAllKey = "@a.test"    // the last key that Postfix tries before it rejects a recipient
 )
 
 // auditedCopies adds proxy.FallbackAuditor to twoCopies, and counts the answers that are compared with them.
@@ -29,7 +28,7 @@ type auditedCopies struct {
 func (a *auditedCopies) Compare(fallback.Copy, []byte, fallback.Answer)       { a.compared.Add(1) }
 func (*auditedCopies) IsDisputed(fallback.Copy, []byte, fallback.Answer) bool { return false }
 
-// IsServerSuspect selects the shorter timeout for health checks.
+// IsServerSuspect selects the shorter timeout for noticing a hang.
 func (*auditedCopies) IsServerSuspect(fallback.Copy) bool { return true }
 
 // TestForward_ComparesWithCopy ensures that each answer of a healthy database is compared with the copy, which reveals an outdated one.
@@ -45,7 +44,7 @@ func TestForward_ComparesWithCopy(t *testing.T) {
 
 // TestForward_ServerFails ensures that a recipient is deferred, and not rejected, if a copy has answered a part of the search for it.
 func TestForward_ServerFails(t *testing.T) {
-	replyByKey := map[string]string{newKey: retry, catchAllKey: noKey, healthCheckKey: noKey}
+	replyByKey := map[string]string{newKey: retry, catchAllKey: noKey}
 	stock := func(conn net.Conn, key string) { writeReply(conn, replyByKey[key]) }
 	c := serveWithStock(t, proxy.Config{Fallbacks: &auditedCopies{}}, stock).dial()
 	c.warmUp("boxes")
@@ -61,16 +60,10 @@ func TestForward_ServerFails(t *testing.T) {
 	c.want(retry)
 }
 
-// TestForward_ServerHangs ensures that the copy answers a lookup that gets no reply, once the database has failed a health check too.
+// TestForward_ServerHangs ensures that the copy answers a lookup that gets no reply.
 func TestForward_ServerHangs(t *testing.T) {
 	t.Parallel()
-	stock := func(conn net.Conn, key string) {
-		if key == healthCheckKey {
-			writeReply(conn, retry)
-			return
-		}
-		hang(conn)
-	}
+	stock := func(conn net.Conn, _ string) { hang(conn) }
 	c := serveWithStock(t, proxy.Config{Fallbacks: &auditedCopies{}}, stock).dial()
 	c.warmUp("boxes")
 	c.send(lookupIn("boxes", copiedKey))
@@ -85,8 +78,6 @@ func TestForward_BehindHungQuery(t *testing.T) {
 	var attempts atomic.Int32
 	stock := func(conn net.Conn, key string) {
 		switch key {
-		case healthCheckKey:
-			writeReply(conn, retry)
 		case unrelatedKey:
 			if attempts.Add(1) == 1 {
 				hang(conn) // Only the first attempt reaches the process that is stuck.

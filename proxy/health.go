@@ -1,11 +1,9 @@
 package proxy
 
 // This file has what all connections know about the SQL and LDAP tables that have fallback copies: whether their servers work, and how the
-// copies have been used. serverwatch.go explains the two circuit breakers.
+// copies have been used.
 
 import (
-	"cmp"
-	"context"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -14,8 +12,9 @@ import (
 	"postraft/proxy/internal/breaker"
 )
 
-// checkValidity is how long a server that has passed a health check needs no further one.
-const checkValidity = 2 * time.Second
+// maxServerLookups limits the lookups for one server that may need a new process of the stock service. Until a hang is noticed, each
+// blocks its process, and master(8) starts only 100 by default. The rest must remain for other tables, and for noticing the hang.
+const maxServerLookups = 32
 
 // A healthRegistry is safe for concurrent use, and its zero value knows of no failure. Its maps need no eviction, because their keys come
 // from the agent's settings and not from clients.
@@ -26,17 +25,19 @@ type healthRegistry struct {
 }
 
 func (h *healthRegistry) table(raftTable string) *tableHealth {
-	return loadOrCreate[tableHealth](&h.tables, raftTable)
+	return loadOrCreate(&h.tables, raftTable, func() *tableHealth { return &tableHealth{} })
 }
 
 func (h *healthRegistry) server(id string) *serverHealth {
-	return loadOrCreate[serverHealth](&h.servers, id)
+	return loadOrCreate(&h.servers, id, func() *serverHealth {
+		return &serverHealth{slots: make(chan struct{}, maxServerLookups)}
+	})
 }
 
-func loadOrCreate[T any](m *sync.Map, key string) *T {
+func loadOrCreate[T any](m *sync.Map, key string, create func() *T) *T {
 	value, ok := m.Load(key)
 	if !ok {
-		value, _ = m.LoadOrStore(key, new(T))
+		value, _ = m.LoadOrStore(key, create())
 	}
 	return value.(*T)
 }
@@ -44,7 +45,7 @@ func loadOrCreate[T any](m *sync.Map, key string) *T {
 // isAnyHungExcept reports whether a server other than the given one, which may be nil, is known to hang.
 func (h *healthRegistry) isAnyHungExcept(excepted *serverHealth) bool {
 	for _, value := range h.servers.Range {
-		if server := value.(*serverHealth); server != excepted && server.hang.IsOpen() {
+		if server := value.(*serverHealth); server != excepted && server.breaker.HasHang() {
 			return true
 		}
 	}
@@ -60,8 +61,10 @@ func (h *healthRegistry) noteMiss(t *tableHealth) {
 
 // A tableHealth is the state of one table and its copy.
 type tableHealth struct {
-	failure  breaker.Breaker // open while the server refuses the table's query
-	lastMiss atomicTime      // when the copy has last answered "not found"
+	lastMiss atomicTime // when the copy has last answered "not found"
+
+	checkMu  sync.Mutex // held during a check for a hang; guards passedAt
+	passedAt time.Time
 
 	// These are reported in a CopyUse.
 	lastUsed atomicTime
@@ -71,29 +74,8 @@ type tableHealth struct {
 
 // A serverHealth is the state that the tables on one server share.
 type serverHealth struct {
-	hang breaker.Breaker // open while the server does not respond
-
-	checkMu  sync.Mutex // held during a health check; guards passedAt
-	passedAt time.Time
-}
-
-// checkIfDue makes a health check, and opens the breaker if that fails. One check serves all lookups that are waiting for the server, so
-// checkIfDue does nothing during another check, or shortly after one has passed.
-func (s *serverHealth) checkIfDue(ctx context.Context, check healthCheck, timeout time.Duration) {
-	if !s.checkMu.TryLock() {
-		return
-	}
-	defer s.checkMu.Unlock()
-	if time.Since(s.passedAt) < checkValidity {
-		return
-	}
-	limited, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	if check.passes(limited) {
-		s.passedAt = time.Now()
-	} else if ctx.Err() == nil { // A check that its caller has abandoned proves nothing.
-		s.hang.Open()
-	}
+	breaker breaker.Breaker
+	slots   chan struct{} // has an element for each lookup that counts towards maxServerLookups
 }
 
 // An atomicTime holds the zero time until the first store.
@@ -128,7 +110,7 @@ type CopyUse struct {
 func (s *Server) UseOf(c fallback.Copy) CopyUse {
 	t := s.health.table(c.Table)
 	return CopyUse{
-		FailingSince: cmp.Or(t.failure.OpenSince(), s.health.server(c.Server).hang.OpenSince()),
+		FailingSince: s.health.server(c.Server).breaker.OpenSince(c.Table),
 		LastUsed:     t.lastUsed.load(),
 		Answered:     t.answered.Load(),
 		Deferred:     t.deferred.Load(),

@@ -96,7 +96,7 @@ func (c *conn) stockForInlineLookup() (stock *Stock, ok bool) {
 	if t == nil || t.handle != nil {
 		return nil, false
 	}
-	if copied, hasCopy := c.copyOf(t); hasCopy && copied.isFailing() {
+	if copied, hasCopy := c.copyOf(t); hasCopy && !copied.isHealthy() {
 		return nil, false
 	}
 	return stock, true

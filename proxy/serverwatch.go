@@ -1,84 +1,146 @@
 package proxy
 
-// This file decides when lookups in an SQL or LDAP table switch from its server to its fallback copy, and when they switch back.
+// This file decides whether a lookup in an SQL or LDAP table goes to its server or to its fallback copy.
 //
-// There are two circuit breakers. While either is open, the copy answers, and health checks (healthcheck.go) test for a recovery.
-//
-//   - failure covers one table. It opens when a lookup fails at once, and closes when a check passes.
-//   - hang covers all tables of a server. It opens when a lookup fails slowly, or when a check fails during a slow lookup. It closes when
-//     a check no longer hangs. If the server then refuses connections, the first breaker takes over.
-//
-// The second one is shared so that a message waits for a hung server once, and not for each table. A lookup that is merely slow gets as
-// much time as Postfix would give it, as long as the server passes its checks.
+// Package breaker keeps the state, and trial.go tests for a recovery. What remains here is to notice a hang. A lookup that is merely slow
+// gets as much time as Postfix would give it, as long as the server answers a known key of the same table.
 
 import (
 	"context"
+	"errors"
 	"time"
+
+	"postraft/dict/fallback"
+	"postraft/proxy/internal/breaker"
 )
 
-// A server has patientCheckTimeout to pass a check, or quickCheckTimeout if the syncs of the copy are failing too.
 const (
+	// A server has patientCheckTimeout to answer a known key, or quickCheckTimeout if the syncs of the copy are failing too.
 	patientCheckTimeout = 8 * time.Second
 	quickCheckTimeout   = time.Second
+
+	// checkValidity is how long a table that has passed that check needs no further one.
+	checkValidity = 2 * time.Second
 )
 
-// isFailing reports whether one of the two breakers is open.
-func (t copiedTable) isFailing() bool {
-	return t.server.hang.IsOpen() || t.health.failure.IsOpen()
+var (
+	errServerFails = errors.New("the server of the table fails")
+	errServerHangs = errors.New("the server of the table hangs")
+)
+
+// isHealthy reports whether lookups go to the server without precautions.
+func (t copiedTable) isHealthy() bool {
+	return t.server.breaker.IsClosed(t.copy.Table)
 }
 
-// noteFailure opens the breaker that suits the duration of a failed request.
-func (t copiedTable) noteFailure(took time.Duration) {
-	if took >= slowLookup {
-		t.server.hang.Open()
-	} else {
-		t.health.failure.Open()
-	}
+func (t copiedTable) failingSince() time.Time {
+	return t.server.breaker.OpenSince(t.copy.Table)
 }
 
-// recheckServer reports whether the current request should go to a server that has been failing. If a health check is due, it starts one
-// in the background, and waits a moment for the result.
-func (c *conn) recheckServer(t copiedTable) (shouldForward bool) {
-	check, isCopyUsable := c.newHealthCheck(t)
-	if !isCopyUsable {
-		return true // Even a failing server is the better choice.
-	}
-	if t.server.hang.IsOpen() {
-		if hasRecovered := t.server.hang.Retry(c.runInBackground, check.doesNotHang); !hasRecovered {
-			return false
-		}
+// isCopyUsable reports whether the copy can answer any key. Otherwise even a failing server is the better choice.
+func (c *conn) isCopyUsable(t copiedTable) bool {
+	tables, err := c.s.cfg.Fallbacks.State(t.copy.Table)
+	return err == nil && !t.copy.IsDistrusted && t.copy.State(tables) != fallback.State{}
+}
+
+// askServer is askStock for a table with a copy. It fails if the copy should answer.
+func (c *conn) askServer(t copiedTable, raw []byte) ([]byte, error) {
+	if !c.isCopyUsable(t) {
+		return c.askAndRecord(c.forwarding, t, raw)
 	}
 	if c.req.op == opOpen {
-		return true // Opening a table contacts no server, and only the stock service knows the table's flags.
+		// Opening a table contacts no server, and only the stock service knows the table's flags. But its processes may be blocked.
+		if t.server.breaker.HasHang() {
+			return nil, errServerHangs
+		}
+		return c.askUnlessHung(t, raw)
 	}
-	if t.health.failure.IsOpen() {
-		return t.health.failure.Retry(c.runInBackground, check.passes)
+
+	for {
+		route, trial := t.server.breaker.Admit(t.copy.Table)
+		switch route {
+		case breaker.ToCopy:
+			return nil, errServerFails
+		case breaker.AsTrial:
+			return c.runTrial(t, trial, raw)
+		}
+		// An abandoned lookup is admitted again, because it may only have been stuck behind a query in another table.
+		out, err := c.askUnlessHung(t, raw)
+		if !errors.Is(err, errServerHangs) {
+			return out, err
+		}
 	}
-	return true
 }
 
-// askStockUnlessHung forwards the current request, but fails if the table's server is found to hang.
-func (c *conn) askStockUnlessHung(t copiedTable, raw []byte) ([]byte, error) {
+// askUnlessHung forwards the current request. It returns errServerHangs if the server is found to hang meanwhile.
+func (c *conn) askUnlessHung(t copiedTable, raw []byte) ([]byte, error) {
 	ctx, stop := cancelSlowLookupIf(c.forwarding, func(ctx context.Context) bool {
-		return c.checkForHang(ctx, t)
+		if !t.server.breaker.HasHang() {
+			c.checkForHang(ctx, t)
+		}
+		return t.server.breaker.HasHang()
 	})
 	defer stop()
-	return c.askStockAroundHangs(ctx, t.server, raw)
+
+	if isSent := c.pending.upstream != nil; !isSent {
+		select {
+		case t.server.slots <- struct{}{}:
+			defer func() { <-t.server.slots }()
+		case <-ctx.Done():
+			return nil, errServerHangs
+		}
+		if t.server.breaker.HasHang() {
+			return nil, errServerHangs // The slot is free only because another lookup was abandoned.
+		}
+	}
+	out, err := c.askAndRecord(ctx, t, raw)
+	if err != nil && ctx.Err() != nil && !c.isInterrupted(err) {
+		return nil, errServerHangs
+	}
+	return out, err
 }
 
-// checkForHang reports whether the copy should answer a slow lookup. It runs beside the connection's goroutine, and so only reads c.
-func (c *conn) checkForHang(ctx context.Context, t copiedTable) (hangs bool) {
-	check, isCopyUsable := c.newHealthCheck(t)
-	if !isCopyUsable {
-		return false
+// askAndRecord forwards the current request, and passes the outcome of a lookup to the breaker.
+func (c *conn) askAndRecord(ctx context.Context, t copiedTable, raw []byte) ([]byte, error) {
+	start := time.Now()
+	out, err := c.askStockAroundHangs(ctx, t.server, raw)
+	if c.req.op != opLookup || ctx.Err() != nil || c.isInterrupted(err) {
+		return out, err
 	}
-	if !t.server.hang.IsOpen() {
-		t.server.checkIfDue(ctx, check, c.checkTimeout(t))
+	result := statusRetry
+	if err == nil {
+		result = parseStockReply(out[len(c.out):]).status
 	}
-	return t.server.hang.IsOpen()
+	t.server.breaker.Record(t.copy.Table, outcomeOf(result, time.Since(start)))
+	return out, err
 }
 
-// checkTimeout returns the time that the server of a table has to pass a health check.
+// checkForHang looks up a known key during a slow lookup, and records a hang unless the server answers it in time. One check serves all
+// lookups that are waiting for the table. checkForHang runs beside the connection's goroutine, and so only reads c.
+func (c *conn) checkForHang(ctx context.Context, t copiedTable) {
+	if !t.health.checkMu.TryLock() {
+		return
+	}
+	defer t.health.checkMu.Unlock()
+	if time.Since(t.health.passedAt) < checkValidity {
+		return
+	}
+
+	limited, cancel := context.WithTimeout(ctx, c.checkTimeout(t))
+	defer cancel()
+	request := c.encodeKnownLookup(t)
+	if request == nil {
+		<-limited.Done() // The slow lookup itself gets the time of the check.
+	} else if testKnownLookup(limited, c.svc.Passthrough, request) == breaker.Works {
+		t.health.passedAt = time.Now()
+		return
+	}
+	if ctx.Err() == nil { // A check that its caller has abandoned proves nothing.
+		t.server.breaker.Record(t.copy.Table, breaker.Hung)
+	}
+}
+
+// checkTimeout returns the time that the server of a table has to answer a known key.
 func (c *conn) checkTimeout(t copiedTable) time.Duration {
 	if auditor, isAudited := c.s.cfg.Fallbacks.(FallbackAuditor); isAudited && auditor.IsServerSuspect(t.copy) {
 		return quickCheckTimeout

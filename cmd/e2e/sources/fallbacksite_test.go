@@ -245,9 +245,7 @@ func TestFallback_Verification(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
 	r := startSQLRelay(t)
-	mainCF, err := os.ReadFile(r.file("main.cf"))
-	kit.Must(t, err)
-	kit.WriteSettled(t, r.file("main.cf"), string(mainCF)+`relay_recipient_maps =
+	r.addSettings(`relay_recipient_maps =
 smtpd_recipient_restrictions = reject_unverified_recipient
 unverified_recipient_reject_code = 550
 `)

@@ -1,78 +1,87 @@
 package breaker
 
 import (
-	"context"
-	"sync"
+	"fmt"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"postraft/dict/testkit"
 )
 
-// runnerOf returns a Runner whose goroutines end with the test.
-func runnerOf(t *testing.T) Runner {
-	var running sync.WaitGroup
-	t.Cleanup(running.Wait)
-	return func(work func(context.Context)) {
-		running.Go(func() { work(t.Context()) })
+// admit checks the route of a lookup, and returns its trial.
+func admit(t *testing.T, b *Breaker, table string, want Route) *Trial {
+	t.Helper()
+	route, trial := b.Admit(table)
+	if route != want {
+		t.Fatalf("a lookup in %s has route %d, want %d", table, route, want)
 	}
+	return trial
 }
 
-func succeed(context.Context) bool { return true }
-
-func fail(context.Context) bool { return false }
-
-// TestBreaker_Retry ensures that only a successful trial closes a Breaker, and that only a failed one delays the next.
-func TestBreaker_Retry(t *testing.T) {
+// TestBreaker_Failure ensures that a failure concerns one table, that only a failed trial delays the next, and that an answer ends it.
+func TestBreaker_Failure(t *testing.T) {
 	testkit.Simulate(t, func(t *testing.T) {
-		run := runnerOf(t)
 		var b Breaker
-		b.Open()
 		opened := time.Now()
-		if b.Retry(run, fail) || b.Retry(run, succeed) {
-			t.Fatal("it has closed right after a failed trial")
-		}
-		time.Sleep(trialInterval)
-		b.Open()
-		if !b.OpenSince().Equal(opened) {
+		b.Record("a", Failed)
+		admit(t, &b, "b", ToServer)
+		admit(t, &b, "a", AsTrial).End(Failed)
+		admit(t, &b, "a", ToCopy)
+		time.Sleep(failurePause)
+		if !b.OpenSince("a").Equal(opened) {
 			t.Error("a second failure has moved the start of the outage")
 		}
-		if !b.Retry(run, succeed) || !b.OpenSince().IsZero() {
-			t.Fatal("a successful trial has not closed it")
-		}
-		b.Open()
-		if !b.Retry(run, succeed) {
-			t.Error("the first trial of a new outage was delayed")
-		}
+		admit(t, &b, "a", AsTrial).End(Unproven)
+		admit(t, &b, "a", ToServer)
 	})
 }
 
-// TestBreaker_HangingServer ensures that a lookup waits only briefly, that trials do not overlap, and that their limit doubles.
-func TestBreaker_HangingServer(t *testing.T) {
+// TestBreaker_Hang ensures that only the server's answer in the hung table, or time, ends the precautions for all tables.
+func TestBreaker_Hang(t *testing.T) {
 	testkit.Simulate(t, func(t *testing.T) {
-		run := runnerOf(t)
 		var b Breaker
-		b.Open()
-		for _, minutes := range []time.Duration{1, 2, 4, 8, 16, 32, 60, 60} {
-			start := time.Now()
-			endedCh := make(chan time.Duration, 1)
-			b.Retry(run, func(ctx context.Context) bool {
-				<-ctx.Done()
-				endedCh <- time.Since(start)
-				return false
-			})
-			if waited := time.Since(start); waited != trialWait {
-				t.Fatalf("the lookup has waited for %v", waited)
+		b.Record("a", Hung)
+		admit(t, &b, "b", AsTrial).End(Works)
+		admit(t, &b, "a", AsTrial).End(Unproven)
+		admit(t, &b, "a", AsTrial).End(Works)
+		admit(t, &b, "b", ToServer)
+
+		b.Record("a", Hung)
+		time.Sleep(hangMemory)
+		admit(t, &b, "b", ToServer)
+	})
+}
+
+// TestBreaker_DeadConnection ensures that a trial which never ends does not keep its table off, and that its late failure is ignored.
+func TestBreaker_DeadConnection(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		var b Breaker
+		b.Record("a", Hung)
+		stuck := admit(t, &b, "a", AsTrial)
+		admit(t, &b, "a", ToCopy)
+		time.Sleep(firstRetrial)
+		admit(t, &b, "a", AsTrial).End(Works)
+		stuck.End(Hung)
+		admit(t, &b, "a", ToServer)
+	})
+}
+
+// TestBreaker_ManyTables ensures that the trials of a hung server stay limited for a day, however many tables it has.
+func TestBreaker_ManyTables(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		var b Breaker
+		b.Record("0", Hung)
+		trials := 0
+		for range 24 * 60 {
+			for table := range 18 {
+				if route, _ := b.Admit(fmt.Sprint(table)); route != ToCopy {
+					trials++
+				}
 			}
-			time.Sleep(trialInterval)
-			if b.Retry(run, succeed) {
-				t.Fatal("a second trial has run beside the first")
-			}
-			if limit := <-endedCh; limit != minutes*time.Minute {
-				t.Errorf("the trial has ended after %v, want %v", limit, minutes*time.Minute)
-			}
-			synctest.Wait()
+			time.Sleep(time.Minute)
+		}
+		if trials != maxTrials {
+			t.Errorf("%d lookups have reached the server, want %d", trials, maxTrials)
 		}
 	})
 }
@@ -81,18 +90,10 @@ func TestBreaker_HangingServer(t *testing.T) {
 // key would send other lookups to the copy of a healthy server.
 func TestBreaker_ConcurrentLookups(t *testing.T) {
 	testkit.Simulate(t, func(t *testing.T) {
-		run := runnerOf(t)
 		var b Breaker
-		b.Open()
-		run(func(context.Context) {
-			b.Retry(run, func(context.Context) bool {
-				time.Sleep(trialWait / 2)
-				return true
-			})
-		})
-		synctest.Wait()
-		if !b.Retry(run, fail) {
-			t.Error("the second lookup has not waited for the trial")
-		}
+		b.Record("a", Failed)
+		trial := admit(t, &b, "a", AsTrial)
+		time.AfterFunc(TrialWait/2, func() { trial.End(Works) })
+		admit(t, &b, "a", ToServer)
 	})
 }

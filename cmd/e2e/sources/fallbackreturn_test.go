@@ -1,0 +1,92 @@
+package sources
+
+import (
+	"database/sql"
+	"fmt"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+
+	"postraft/cmd/e2e/internal/clitest"
+	"postraft/cmd/internal/kit"
+	"postraft/dict/testkit"
+)
+
+// addSettings appends lines to main.cf.
+func (r *sqlRelay) addSettings(lines string) {
+	r.t.Helper()
+	mainCF, err := os.ReadFile(r.file("main.cf"))
+	kit.Must(r.t, err)
+	kit.WriteSettled(r.t, r.file("main.cf"), string(mainCF)+lines)
+}
+
+// postfixCommand runs postmap(1) or postfix(1) for the relay, and returns its standard output.
+func (r *sqlRelay) postfixCommand(program string, args ...string) (string, error) {
+	out, err := exec.Command("/usr/sbin/"+program, append([]string{"-c", r.postfix.Config()}, args...)...).Output()
+	return strings.TrimSpace(string(out)), err
+}
+
+// TestFallback_TableOfNetworks ensures that a table returns to its server although its query fails for any key but an IP address.
+func TestFallback_TableOfNetworks(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	r := startSQLRelay(t)
+	pg := startPostgreSQL(t)
+	pg.exec("CREATE TABLE acl (net cidr, action text)", "INSERT INTO acl VALUES ('192.0.2.0/24', 'reject')")
+	kit.WriteSettled(t, r.file("acl.cf"), loginOf(pg, "postgres")+"query = SELECT action FROM acl WHERE net >>= '%s'\n")
+	table := "proxy:pgsql:" + r.file("acl.cf")
+	r.addSettings("postscreen_access_list = " + table + "\nproxy_read_maps = $relay_recipient_maps $postscreen_access_list\n")
+	r.adopt()
+
+	pg.kill()
+	if out, err := r.postfixCommand("postmap", "-q", "192.0.2.1", table); err == nil {
+		t.Fatalf("without the server, the answer is %q", out)
+	}
+	pg.start()
+	_, err := r.postfixCommand("postfix", "reload") // Otherwise Postfix avoids the host for a minute.
+	kit.Must(t, err)
+	testkit.Eventually(t, "the server answers again", func() error {
+		if out, _ := r.postfixCommand("postmap", "-q", "192.0.2.2", table); out != "reject" {
+			return fmt.Errorf("the answer is %q", out)
+		}
+		return nil
+	})
+}
+
+// TestFallback_LockedTable ensures that mail flows while a table is locked, that further messages block no further processes of
+// proxymap(8), and that the tables return to the server afterwards.
+func TestFallback_LockedTable(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	r := startSQLRelay(t, "--source-interval", "1h")
+	r.adopt()
+	db, err := sql.Open("mysql", "mail:"+clitest.ServerPassword+"@tcp("+r.server.address+")/mail")
+	kit.Must(t, err)
+	defer db.Close()
+	locker, err := db.Conn(t.Context())
+	kit.Must(t, err)
+	defer locker.Close()
+	blocked := func() (count int) {
+		const query = "SELECT COUNT(*) FROM information_schema.processlist WHERE state LIKE 'Waiting for table%'"
+		kit.Must(t, db.QueryRow(query).Scan(&count))
+		return count
+	}
+
+	_, err = locker.ExecContext(t.Context(), "LOCK TABLES box WRITE")
+	kit.Must(t, err)
+	r.wantOutage()
+	atFirst := blocked()
+	for range 5 {
+		r.wantOutage()
+	}
+	if now := blocked(); atFirst == 0 || now > atFirst+2 {
+		t.Errorf("%d queries were waiting for the lock at first, and now %d are", atFirst, now)
+	}
+
+	for _, statement := range []string{"INSERT INTO box VALUES ('new@example.com', 'x', 1)", "UNLOCK TABLES"} {
+		_, err = locker.ExecContext(t.Context(), statement)
+		kit.Must(t, err)
+	}
+	testkit.Eventually(t, "the server answers again", func() error { return r.send("new@example.com", "250") })
+}
