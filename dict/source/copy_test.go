@@ -53,7 +53,7 @@ func TestCopy_Update(t *testing.T) {
 			if test.isUnstamped {
 				_, created.Text, _ = strings.Cut(created.Text, "\n")
 			}
-			write(c.path(), created.Text+test.inCopy)
+			write(c.duplicate().Path, created.Text+test.inCopy)
 			if c.IsOutdated() {
 				t.Error("a new copy is outdated")
 			}
@@ -79,7 +79,7 @@ func TestCopy_Update(t *testing.T) {
 					t.Errorf("%s is %q, want %q", name, got.settings[name], want)
 				}
 			}
-			write(c.path(), updated.Text)
+			write(c.duplicate().Path, updated.Text)
 			if again, _, err := c.Update(); err != nil || again.Text != "" || c.IsOutdated() {
 				t.Errorf("the update has not ended the difference: %v", err)
 			}

@@ -5,9 +5,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 
@@ -16,21 +14,10 @@ import (
 	"postraft/dict/internal/copytable"
 	"postraft/dict/internal/probing"
 	"postraft/dict/internal/queryshape"
-	"postraft/dict/private"
 )
 
 // This file defines the source fallback:mysql:FILE. It fills a fallback copy, the raft table that answers for the Postfix table mysql:FILE
-// while its server is down. It needs only Postfix's own query for one key. Three things are involved:
-//
-//	/etc/postfix/alias.cf                     Postfix's file (FallbackFor), which the agent usually may not read
-//	/etc/postfix/alias.cf.postraft-fallback   the agent's duplicate of that file (FallbackFile)
-//	a fallback.Copy                           the description of the raft table (FallbackCopy)
-//
-// The duplicate starts with a stamp, a line that identifies the version of Postfix's file, so that a later edit can be detected. The type
-// Copy of this package, which is a pair of such files and no raft table, handles the stamp.
-
-// FallbackSuffix is appended to the path of Postfix's file to name the agent's duplicate.
-const FallbackSuffix = ".postraft-fallback"
+// while its server is down. It needs only Postfix's own query for one key, which it takes from a duplicate of FILE (duplicate.go).
 
 // secretValuesSetting marks a table whose values are passwords, in the agent's duplicate.
 const secretValuesSetting = "secret_values"
@@ -40,21 +27,33 @@ type FallbackOptions struct {
 	HasSecretValues bool // the copy stores only which keys have a value
 }
 
-// NewFallback returns the source for a fallback copy of a Postfix table. The caller must write its Text to FallbackFile.
+// NewFallback returns the source for a fallback copy of a Postfix table. The caller must write its Text to FallbackFile. If that file
+// exists, the Text has its settings, with the edits of Postfix's file.
 func NewFallback(table dict.Name, options FallbackOptions) (Source, error) {
 	source, err := Parse(kindFallback + ":" + table.String())
 	if err != nil {
 		return Source{}, err
 	}
-	original, err := source.original().read(table.Map)
+	d, _ := source.Duplicate()
+	source, _, err = d.Update()
 	if err != nil {
 		return Source{}, err
 	}
-	source.Text = original.stampLine() + strings.TrimRight(original.text, "\n") + "\n"
-	if options.HasSecretValues {
-		source.Text += secretValuesSetting + " = yes\n"
+	if source.Text == "" {
+		present, err := ReadVersion(d.Path)
+		if err != nil {
+			return Source{}, err
+		}
+		source = d.Source(present.Text)
 	}
-	return source, source.Check()
+	f, _, err := source.openFallback()
+	if err != nil {
+		return Source{}, fmt.Errorf("%w: %w", ErrConfig, err)
+	}
+	if options.HasSecretValues && !f.isYes(secretValuesSetting) {
+		source.Text = strings.TrimRight(source.Text, "\n") + "\n" + secretValuesSetting + " = yes\n"
+	}
+	return source, nil
 }
 
 // IsFallback reports whether the source fills a fallback copy. Only a Prober can read such a source.
@@ -69,15 +68,6 @@ func (s Source) FallbackFor() dict.Name {
 // FallbackFile returns the path of the agent's duplicate, for a source that IsFallback.
 func (s Source) FallbackFile() string {
 	return s.FallbackFor().Map + FallbackSuffix
-}
-
-func (s Source) original() Copy {
-	return Copy{Kind: s.FallbackFor().Type, Original: s.FallbackFor().Map}
-}
-
-// IsFallbackOutdated reports whether Postfix's file has changed since the agent's duplicate was written, for a source that IsFallback.
-func (s Source) IsFallbackOutdated() bool {
-	return s.original().isOutdatedIn(s.FallbackFile())
 }
 
 // FallbackCopy describes the copy that a source which IsFallback keeps in a raft table. Errors are an ErrConfig.
@@ -114,18 +104,10 @@ func (s Source) openFallback() (*file, probing.Query, error) {
 	return f, query, nil
 }
 
-// fallbackText returns the table's settings, and the path to name in errors. It prefers s.Text, then the duplicate, then Postfix's file.
+// fallbackText returns the table's settings, and the path to name in errors. That is Postfix's file, which the operator would correct.
 func (s Source) fallbackText() (text []byte, path string, err error) {
-	path = s.FallbackFile()
-	if s.Text != "" {
-		return []byte(s.Text), s.FallbackFor().Map, nil
-	}
-	text, _, err = private.ReadFile(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		path = s.FallbackFor().Map
-		text, err = os.ReadFile(path)
-	}
-	return text, path, err
+	text, err = s.settingsText()
+	return text, s.FallbackFor().Map, err
 }
 
 // probingQuery describes Postfix's lookups in the table of a file.

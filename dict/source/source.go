@@ -20,7 +20,6 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/budget"
-	"postraft/dict/private"
 )
 
 var (
@@ -49,6 +48,9 @@ type Source struct {
 
 	// Text is used instead of the content of FILE. FromQuery sets it for a file that does not exist yet.
 	Text string
+
+	// Store supplies the settings of a source that has a Duplicate. With nil, they are read from that file.
+	Store Store
 
 	// Memory limits what Read may take. Nil means no limit.
 	Memory *budget.Reservation
@@ -129,13 +131,9 @@ func dumpSetting(kind string) string {
 
 // open parses the file of a server, and checks that it says how to read all entries.
 func (s Source) open() (*file, error) {
-	text := []byte(s.Text)
-	if s.Text == "" {
-		var err error
-		text, _, err = private.ReadFile(s.what)
-		if err != nil {
-			return nil, err
-		}
+	text, err := s.settingsText()
+	if err != nil {
+		return nil, err
 	}
 	f, err := parseFile(s.kind, s.what, text)
 	if err != nil {

@@ -46,6 +46,16 @@ type Hello struct {
 
 	// FirstDeferral is when the first lookup since the last reload of Postfix was deferred. It is zero if none was.
 	FirstDeferral time.Time `json:",omitzero"`
+
+	// TableFiles are Postfix's files for the SQL and LDAP tables that the agent reads. The front end exits when one of them changes.
+	TableFiles []TableFile `json:",omitempty"`
+}
+
+// A TableFile is the file of an SQL or LDAP table, as it was when the front end started. It contains a password.
+type TableFile struct {
+	Path     string
+	Text     []byte
+	Modified time.Time
 }
 
 // A message is sent between front end and agent. An empty one from the agent accepts the sockets; after that it is a
