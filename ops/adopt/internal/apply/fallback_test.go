@@ -10,6 +10,7 @@ import (
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/plan"
+	"postraft/ops/adopt/internal/rollout"
 	"postraft/ops/api"
 )
 
@@ -40,6 +41,30 @@ func TestRelay_RemoveFallbacks(t *testing.T) {
 		if _, exists := ownerOf(path); exists != test.wantFile {
 			t.Errorf("%s: the file exists: %v", name, exists)
 		}
+	}
+}
+
+// TestRelay_FailureRemovesNewFiles ensures that a failed migration deletes the files with passwords that it has written, and no others.
+func TestRelay_FailureRemovesNewFiles(t *testing.T) {
+	existing := tableWithCopy(t)
+	added := tableWithCopy(t)
+	adopttest.Must(t, os.Remove(added.Fallback.Source.FallbackFile()))
+	existing.Fallback.Source.Text = "password = secret\n"
+	added.Fallback.Source.Text = "password = secret\n"
+	host := &observe.Host{}
+	host.Agent.RunDir = t.TempDir()
+	relay := &Relay{Host: host, disk: rollout.NewDisk(rollout.Files{filepath.Join(t.TempDir(), "main.cf"): []byte("deleted since")})}
+
+	_, err := relay.reconfigureWithFiles(t.Context(), &plan.Plan{Tables: []*plan.Table{existing, added}}, nil)
+
+	if !api.HasKind(err, api.Retry) {
+		t.Fatalf("got the error %v, want one about the changed main.cf", err)
+	}
+	if _, exists := ownerOf(added.Fallback.Source.FallbackFile()); exists {
+		t.Error("the new file is left")
+	}
+	if _, exists := ownerOf(existing.Fallback.Source.FallbackFile()); !exists {
+		t.Error("the file of an earlier migration was deleted")
 	}
 }
 
