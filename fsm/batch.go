@@ -3,6 +3,7 @@ package fsm
 import (
 	"time"
 
+	"postraft/dict/fallback"
 	"postraft/fsm/internal/diff"
 	"postraft/fsm/internal/state"
 	"postraft/fsm/internal/table"
@@ -92,6 +93,14 @@ func (b *batch) table(name string) *Table {
 		b.tables.Store(name, e.Table(e.version))
 	}
 	return b.tables.Table(name)
+}
+
+// isCopy reports whether a table is a fallback copy. Unlike table, it keeps the editor for the next entry of the batch.
+func (b *batch) isCopy(name string) bool {
+	if e := b.editors[name]; e != nil {
+		return fallback.IsCopy(name, e.Item)
+	}
+	return fallback.IsCopy(name, b.tables.Table(name).Item)
 }
 
 // replace changes a table as a whole. previous is nil for a new table, and next is nil to remove it.

@@ -74,6 +74,8 @@ func (p *Prober) Read(ctx context.Context, from Source, stored iter.Seq2[[]byte,
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrConfig, err)
 	}
+	// The definition stays the same, so that relays which know other uses of the table can still share the copy.
+	query.HasSecretValues = query.HasSecretValues || from.HasSecretValues
 	f.memory = from.Memory
 	if from.Pool != nil {
 		f.pool = from.Pool

@@ -52,6 +52,9 @@ type Source struct {
 	// Store supplies the settings of a source that has a Duplicate. With nil, they are read from that file.
 	Store Store
 
+	// HasSecretValues makes a Prober store only which keys have a value, even if FILE lacks the setting secret_values.
+	HasSecretValues bool
+
 	// Memory limits what Read may take. Nil means no limit.
 	Memory *budget.Reservation
 

@@ -61,6 +61,7 @@ func (s *Syncer) syncFallback(ctx context.Context, svc *service.Service, own *ow
 		stored = current.Permanent().All()
 	}
 	input := own.table.Source
+	input.HasSecretValues = svc.HasSecretValues(ctx, input.FallbackFor())
 	input.Pool = &own.pool
 	input.Memory = s.config.Budget.NewReservation("")
 	defer input.Memory.Release()

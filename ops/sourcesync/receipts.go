@@ -97,6 +97,10 @@ func (c *Coordinator) wasRestored(state *fsm.State, name string, since uint64) b
 	if table, exists := state.Table(name); exists && table.Version <= since {
 		return false
 	}
-	records, _ := c.node.FSM().History().Since(state, name, since)
+	history := c.node.FSM().History()
+	if last := history.LastRefresh(name); last.Index > since && last.Way == fsm.WaySnapshot {
+		return true // A fallback copy has no records.
+	}
+	records, _ := history.Since(state, name, since)
 	return slices.ContainsFunc(records, func(record fsm.Record) bool { return record.Way == fsm.WaySnapshot })
 }

@@ -58,6 +58,12 @@ func (s *Syncer) syncOnce(ctx context.Context, svc *service.Service, own *ownSou
 		return copier.copyOnce(ctx, opts)
 	}
 
+	if table.Source.IsFallback() && !opts.DryRun {
+		if err := svc.EndTemporaryValues(ctx, table.Table); err != nil {
+			return service.Result{}, err
+		}
+	}
+
 	// A write that follows this state is not undone, because the source may have been read before it got the same change.
 	node := svc.Node()
 	if opts.NewVersion {

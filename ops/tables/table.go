@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/dict/fallback"
 	"postraft/dict/pattern"
 	"postraft/fsm"
 )
@@ -157,6 +158,9 @@ func (t *Table) write(ctx context.Context, op fsm.Op) (fsm.OpStatus, error) {
 	// The state machine would refuse this too, at the cost of a log entry.
 	if t.Kind() == dict.Pattern {
 		return 0, readOnlyError(t.name)
+	}
+	if current, _ := t.node.FSM().State().Table(t.name); fallback.IsCopy(t.name, current.Item) {
+		return 0, fmt.Errorf("table %s: %w: it is a fallback copy, which only its reader changes", t.name, dict.ErrReadOnly)
 	}
 	op.Table = t.name
 	op.Way = t.way

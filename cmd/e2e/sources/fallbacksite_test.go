@@ -253,3 +253,44 @@ unverified_recipient_reject_code = 550
 		t.Errorf("adopt says:\n%s", out)
 	}
 }
+
+// TestFallback_Secrets ensures that a copy loses its values as soon as Postfix uses them as secrets, although its file does not say so.
+// That is also the state of a copy that version 1.4 has set up for such a use.
+func TestFallback_Secrets(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	r := startSQLRelay(t)
+	const secret = "c2VjcmV0"
+	r.server.exec("INSERT INTO vacant (name, hop) VALUES ('mx.example.com', '" + secret + "')")
+	kit.WriteSettled(t, r.file("routes.cf"), loginOf(r.server, "mail")+"query = SELECT hop FROM vacant WHERE name = '%s' LIMIT 1\n")
+	copies := map[string]string{"routes": "tls_server_sni_maps", "excepted": "future_key_maps"}
+	r.adopt("--name", "mysql:"+r.file("routes.cf")+"=routes", "--name", "mysql:"+r.file("excepted.cf")+"=excepted")
+
+	for name := range copies {
+		if entries := r.agent.Must("", "list", name); !strings.Contains(entries, secret) {
+			t.Fatalf("the copy %s lacks an ordinary value:\n%s", name, entries)
+		}
+	}
+	for name, parameter := range copies {
+		mainCF, err := os.ReadFile(r.file("main.cf"))
+		kit.Must(t, err)
+		settings := "transport_maps =\nsmtp_generic_maps =\nproxy_read_maps = $tls_server_sni_maps $future_key_maps\n" +
+			parameter + " = proxy:mysql:" + r.file(name+".cf") + "\n"
+		kit.WriteSettled(t, r.file("main.cf"), string(mainCF)+settings)
+	}
+	wantNoSecret := func() error {
+		for name := range copies {
+			r.agent.Must("", "source", "sync", name)
+			if shown := r.agent.Must("", "list", name) + r.agent.Must("", "history", name, "--json"); strings.Contains(shown, secret) {
+				return errors.New(shown)
+			}
+		}
+		return nil
+	}
+	testkit.Eventually(t, "the copies have no secret", wantNoSecret)
+
+	r.agent.End(syscall.SIGTERM)
+	r.agent.Start()
+	r.agent.AwaitReady(1)
+	testkit.Eventually(t, "the copies have no secret after a restart", wantNoSecret)
+}

@@ -93,7 +93,7 @@ const Unfinished = "it is still being filled"
 
 // The keys of the header. No lookup can find them, because keys with braces have no answer.
 const (
-	definitionKey = "{definition}"
+	DefinitionKey = "{definition}" // also marks a table as a copy; see fallback.IsCopy
 	delimitersKey = "{delimiters}"
 	wildcardsKey  = "{wildcards}"
 	incompleteKey = "{incomplete}"
@@ -104,7 +104,7 @@ const (
 // Entries returns the stored form of a header.
 func (h Header) Entries() map[string]string {
 	return map[string]string{
-		definitionKey: h.Definition,
+		DefinitionKey: h.Definition,
 		delimitersKey: h.Delimiters,
 		wildcardsKey:  h.Wildcards,
 		incompleteKey: h.Incomplete,
@@ -124,7 +124,7 @@ type Copy struct {
 // Open reads the header of a stored copy.
 func Open(get func(key string) string) Copy {
 	header := Header{
-		Definition: get(definitionKey),
+		Definition: get(DefinitionKey),
 		Delimiters: get(delimitersKey),
 		Wildcards:  get(wildcardsKey),
 		Incomplete: get(incompleteKey),

@@ -88,7 +88,7 @@ type Round struct {
 
 // Run does one round. After an error, the copy is as valid as before, and the next round continues the work.
 func (p *Prober) Run(round Round) error {
-	if round.Query.Definition != p.query.Definition {
+	if round.Query.Definition != p.query.Definition || round.Query.HasSecretValues != p.query.HasSecretValues {
 		*p = Prober{query: round.Query, seed: maphash.MakeSeed(), probes: map[string]*probe{}}
 	}
 	p.takeReports(round.Reported) // This comes first, so that the keys outlast a failure.
@@ -177,6 +177,9 @@ func (p *Prober) inherit(stored iter.Seq2[[]byte, []byte]) {
 	}
 	entries := map[string]string{}
 	for key, value := range stored {
+		if p.query.HasSecretValues && copytable.Decode(string(value)).Status == copytable.Found {
+			return // The earlier reader did not know that the values are secret.
+		}
 		entries[string(key)] = string(value)
 	}
 	previous := copytable.Open(func(key string) string { return entries[key] })

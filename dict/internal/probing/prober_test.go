@@ -73,16 +73,20 @@ type reader struct {
 	site    *site
 	prober  probing.Prober
 	entries map[string]string
+
+	hasSecrets bool
 }
 
 func (r *reader) tryRound(reported ...string) error {
 	round := probing.Round{
-		Query:    probing.Query{Definition: "q", Shape: queryshape.Shape{UsesLocalPart: true, UsesDomain: true}},
+		Query:    probing.Query{Definition: "q", Shape: queryshape.Shape{UsesLocalPart: true, UsesDomain: true, HasSecretValues: r.hasSecrets}},
 		Server:   r.site,
 		Reported: reported,
 		Stored: func(yield func(key, value []byte) bool) {
 			for key, value := range r.entries {
-				yield([]byte(key), []byte(value))
+				if !yield([]byte(key), []byte(value)) {
+					return
+				}
 			}
 		},
 	}
@@ -286,5 +290,22 @@ func TestProber_DomainInDN(t *testing.T) {
 		r.entries = maps.Collect(r.prober.Entries())
 		r.want("ann@bücher.example", copytable.Unknown)
 		r.want("jörg@far.example", copytable.NotFound)
+	})
+}
+
+// TestProber_SecretsLeave ensures that one round removes all values that have turned out to be secret, also those of an earlier reader.
+func TestProber_SecretsLeave(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		same := fill(t, newSite(100))
+		successor := &reader{t: t, site: same.site, entries: same.entries}
+		for _, r := range []*reader{same, successor} {
+			r.hasSecrets = true
+			r.round()
+			for key, value := range r.entries {
+				if copytable.Decode(value).Status == copytable.Found {
+					t.Fatalf("the copy still has %s %s", key, value)
+				}
+			}
+		}
 	})
 }

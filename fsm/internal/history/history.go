@@ -25,7 +25,8 @@ type History struct {
 	usage     usage
 	protected map[uint64]*protectedChange // by the index of the log entry
 
-	uncounted []*tableHistory // the tables to which the current log entry has added records
+	uncounted    []*tableHistory // the tables to which the current log entry has added records
+	needsRecount bool            // the current log entry has removed records that were counted
 }
 
 // A tableHistory holds the changes of one table. All changes after the log entry completeSince are there, and some
@@ -60,7 +61,7 @@ func (h *History) Since(s *state.State, name string, after uint64) (found []Reco
 }
 
 // LastRefresh returns the index, the time and the origin of the newest import that has written an entry of a table again with its
-// value. The history has no records of those, and forgets this one at a restart.
+// value, or of the newest change of a fallback copy. The history has no records of those, and forgets this one at a restart.
 func (h *History) LastRefresh(name string) Record {
 	h.mu.Lock()
 	defer h.mu.Unlock()

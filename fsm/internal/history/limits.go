@@ -67,6 +67,10 @@ func (h Recorder) FinishEntry(index uint64, now time.Time) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.countEntryLocked(index)
+	if h.needsRecount {
+		h.recountLocked()
+		h.needsRecount = false
+	}
 	if h.keepAll {
 		return
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"postraft/dict/fallback"
 	"postraft/fsm/internal/state"
 	"postraft/fsm/internal/table"
 )
@@ -15,14 +16,15 @@ func (h Recorder) Restore(decoded Decoded, s *state.State) {
 	tables := map[string]*tableHistory{}
 	completeSince := decoded.completeSince
 	for _, t := range decoded.tables {
+		now, _ := s.Table(t.name)
 		switch {
+		case fallback.IsCopy(t.name, now.Item) || holdsCopy(t.name, t.records): // Version 1.4 kept their history.
 		case t.err != nil:
 			losses = append(losses, Loss{Table: t.name, Reason: "its records are invalid: " + t.err.Error()})
 			completeSince = s.Index
 		case len(t.records) == 0: // Earlier releases wrote this after an import that changed nothing.
 			completeSince = max(completeSince, t.completeSince)
 		default:
-			now, _ := s.Table(t.name)
 			err := t.rebuildRenames(now)
 			if err != nil {
 				losses = append(losses, Loss{Table: t.name, Reason: err.Error()})

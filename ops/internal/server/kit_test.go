@@ -33,6 +33,7 @@ type serverOptions struct {
 	Status    func() api.Status
 	Sources   []sourcesync.Table
 	Postfix   *mta.Host
+	Mirrors   func() map[string]string
 	MaxUpload int64
 	Silence   time.Duration
 	Requests  auth.RequestLimits
@@ -65,6 +66,7 @@ func serverConfig(t testing.TB, n tables.Node, edit func(*serverOptions)) Config
 			Logger:  opts.Logger,
 			Status:  opts.Status,
 			Postfix: opts.Postfix,
+			Mirrors: opts.Mirrors,
 
 			RequestLimits: opts.Requests,
 			Staleness:     opts.Staleness,

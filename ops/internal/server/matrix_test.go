@@ -377,25 +377,34 @@ type matrix struct {
 }
 
 func newMatrix(t *testing.T) *matrix {
+	return newMatrixWith(t, "", func(*serverOptions) {})
+}
+
+// newMatrixWith returns a relay that has more lines in main.cf, and more options.
+func newMatrixWith(t *testing.T, mainCF string, configure func(*serverOptions)) *matrix {
 	node, edit, writeMainCF := newRelay(t)
-	writeMainCF("smtpd_sender_restrictions = check_sender_access proxy:raft:m\nvirtual_alias_domains = my.org $virtual_alias_maps", "")
+	writeMainCF("smtpd_sender_restrictions = check_sender_access proxy:raft:m\nvirtual_alias_domains = my.org $virtual_alias_maps\n"+mainCF, "")
 	m := &matrix{t: t, node: node, secrets: map[string]string{}, sessions: map[string]string{}}
 	m.local, m.remote = serveRemote(t, node, func(opts *serverOptions) {
 		edit(opts)
 		opts.Proxy = newProxyLogin(t)
+		configure(opts)
 	})
 	for _, caller := range matrixCallers {
 		if caller.token != nil {
-			wanted := *caller.token
-			wanted.Name = caller.name
-			m.secrets[caller.name] = token(t, m.local, wanted)
-			if wanted.Expires.IsZero() {
-				m.sessions[caller.name] = m.remote.logIn(m.secrets[caller.name])
-			}
+			m.addCaller(caller.name, *caller.token)
 		}
 	}
 	m.reset()
 	return m
+}
+
+func (m *matrix) addCaller(name string, wanted api.Token) {
+	wanted.Name = name
+	m.secrets[name] = token(m.t, m.local, wanted)
+	if wanted.Expires.IsZero() {
+		m.sessions[name] = m.remote.logIn(m.secrets[name])
+	}
 }
 
 // reset gives the tables the content and the last change that the rows expect.

@@ -80,17 +80,28 @@ func (s *Session) authorizePlan(change submission, plan *tables.Plan) error {
 		if err := s.authorizeTable(change, table.Name); err != nil {
 			return err
 		}
-		if !s.rights.HasDomains() {
-			continue
+		if err := s.authorizeKeys(table); err != nil {
+			return err
 		}
-		if table.Structural {
+		if err := s.authorizeCopy(change, plan, table); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// authorizeKeys returns an error if a change reaches beyond the caller's domains.
+func (s *Session) authorizeKeys(table *tables.TableChange) error {
+	if !s.rights.HasDomains() {
+		return nil
+	}
+	if table.Structural {
+		return s.rights.OtherDomainError()
+	}
+	owns := s.node.Owner(table.Name)
+	for key := range table.Writes() {
+		if !owns(key) {
 			return s.rights.OtherDomainError()
-		}
-		owns := s.node.Owner(table.Name)
-		for key := range table.Writes() {
-			if !owns(key) {
-				return s.rights.OtherDomainError()
-			}
 		}
 	}
 	return nil

@@ -49,7 +49,7 @@ func (s *Session) sourceProblems(names []string) api.Problems {
 	var problems api.Problems
 	for _, problem := range s.service.sources.Problems() {
 		isAsked := len(names) == 0 || slices.Contains(names, problem.Table)
-		if !isAsked || !s.rights.CanSeeTable(problem.Table) {
+		if !isAsked || s.rights.IsRestricted() && !s.rights.CanSeeTable(problem.Table) {
 			continue
 		}
 		if s.rights.IsRestricted() {

@@ -73,7 +73,7 @@ func catalogPolicy(param string) policy {
 	case catalog.SharedCache:
 		return policy{cache: true, note: cacheNotes[param]}
 	case catalog.PrivateKeys:
-		return policy{staysBecause: "built with postmap -F: it holds private keys"}
+		return policy{staysBecause: "built with postmap -F: it holds private keys", hasPasswords: true}
 	case catalog.Password:
 		return policy{hasPasswords: true}
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/dict/fallback"
 	"postraft/ops/api"
 	"postraft/ops/tables"
 )
@@ -149,6 +150,10 @@ func (r Rights) CanSeeTable(table string) bool {
 	}
 	token, ok := r.Token()
 	if !ok || dict.IsReserved(table) {
+		return false
+	}
+	// A fallback copy has the names of all domains, and is no table of the operator's.
+	if current, _ := r.node.FSM().State().Table(table); fallback.IsCopy(table, current.Item) {
 		return false
 	}
 	// The rules of a pattern table belong to no domain.

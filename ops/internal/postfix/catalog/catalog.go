@@ -5,10 +5,13 @@
 // a new parameter of Postfix needs only a line there.
 //
 // An unlisted use gets the zero Entry, which is the most cautious one: nothing is assumed about its keys or values, and a domain
-// token may write nothing.
+// token may write nothing. Its values count as secret.
 package catalog
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // A Use is one place in which Postfix opens a table. The members of a unionmap or pipemap count as separate tables.
 type Use struct {
@@ -18,6 +21,25 @@ type Use struct {
 
 	Restriction string // such as check_sender_access, for an access table
 	InPipeline  bool   // the table is a member of a pipemap, so its keys or values are not those of the parameter
+}
+
+// name returns the restriction or the parameter under which the catalog would list a use.
+func (u Use) name() string {
+	return cmp.Or(u.Restriction, u.Parameter)
+}
+
+// HoldSecrets reports whether a table with these uses has passwords or private keys as its values, or may have. That is assumed if all
+// uses are unlisted. Beside a listed use, which says what the values are, an unlisted one is usually a variable for proxy_read_maps.
+func HoldSecrets(uses ...Use) bool {
+	hasListedUse := false
+	for _, use := range uses {
+		entry, isListed := byName[use.name()]
+		if entry.Values == Password || entry.Values == PrivateKeys || entry.Values == HostCache {
+			return true
+		}
+		hasListedUse = hasListedUse || isListed
+	}
+	return len(uses) > 0 && !hasListedUse
 }
 
 // An Entry is what is known about one kind of use. Callers must not modify its slice.
@@ -59,10 +81,7 @@ var byName = func() map[string]Entry {
 
 // Of returns the entry for a use.
 func Of(use Use) Entry {
-	entry := Named(use.Parameter)
-	if use.Restriction != "" {
-		entry = Named(use.Restriction)
-	}
+	entry := Named(use.name())
 	if use.InPipeline {
 		return Entry{Readers: entry.Readers, NoSubstitution: entry.NoSubstitution}
 	}

@@ -60,3 +60,26 @@ func TestLists_InstalledPostfix(t *testing.T) {
 		}
 	}
 }
+
+func TestHoldSecrets(t *testing.T) {
+	for use, want := range map[catalog.Use]bool{
+		{Parameter: "smtp_sasl_password_maps"}:                                          true,
+		{Parameter: "lmtp_sasl_password_maps", InPipeline: true}:                        true,
+		{Parameter: "tls_server_sni_maps"}:                                              true,
+		{Parameter: "future_key_maps"}:                                                  true,
+		{Parameter: "smtpd_recipient_restrictions", Restriction: "check_future_access"}: true,
+		{Parameter: "virtual_alias_maps"}:                                               false,
+		{Parameter: "virtual_alias_maps", InPipeline: true}:                             false,
+		{Parameter: "insiders_only", Restriction: "check_sender_access"}:                false,
+	} {
+		if got := catalog.HoldSecrets(use); got != want {
+			t.Errorf("%+v: got %v, want %v", use, got, want)
+		}
+	}
+	if catalog.HoldSecrets(catalog.Use{Parameter: "approved_maps"}, catalog.Use{Parameter: "transport_maps"}) {
+		t.Error("a variable makes a table of transports secret")
+	}
+	if !catalog.HoldSecrets(catalog.Use{Parameter: "transport_maps"}, catalog.Use{Parameter: "tls_server_sni_maps"}) {
+		t.Error("a second use makes private keys public")
+	}
+}

@@ -191,6 +191,8 @@ func (i Instance) whyFails(service *conf.Service, use catalog.Use) string {
 		return "its fallback copy answers only the keys that it has asked, because " + state.Incomplete
 	case catalog.Of(use).Values == catalog.Password:
 		return "its fallback copy has no passwords"
+	case catalog.Of(use).Values == catalog.PrivateKeys:
+		return "its fallback copy has no private keys"
 	default:
 		return ""
 	}

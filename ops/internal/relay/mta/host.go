@@ -52,6 +52,8 @@ type Host struct {
 	// PollInterval overrides how often Run looks for changes, unless it is zero. It must be set before Run is called.
 	PollInterval time.Duration
 
+	uses useCache
+
 	mu        sync.Mutex // guards the fields below
 	inputs    inputs
 	state     *state        // nil before the first renewal

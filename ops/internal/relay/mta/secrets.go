@@ -1,0 +1,50 @@
+package mta
+
+import (
+	"context"
+	"sync"
+
+	"postraft/dict"
+	"postraft/ops/internal/postfix/catalog"
+)
+
+// A useCache has the uses of all tables on the host. Finding them takes milliseconds, and each sync of a fallback copy needs them.
+type useCache struct {
+	mu      sync.Mutex // guards the fields below
+	of      *state     // from which byTable was derived
+	byTable map[string][]catalog.Use
+}
+
+// HoldsSecrets reports whether the instances of the host use a table for secrets; see catalog.HoldSecrets. It is also true if ctx ends
+// before the configuration is known. The name of the table is without "proxy:".
+func (h *Host) HoldsSecrets(ctx context.Context, table string) bool {
+	s, err := h.latest(ctx)
+	if err != nil {
+		return true
+	}
+	h.uses.mu.Lock()
+	defer h.uses.mu.Unlock()
+	if h.uses.of != s {
+		h.uses.of = s
+		h.uses.byTable = s.usesByTable()
+	}
+	return catalog.HoldSecrets(h.uses.byTable[table]...)
+}
+
+// usesByTable examines the last good snapshot of each instance.
+func (s *state) usesByTable() map[string][]catalog.Use {
+	byTable := map[string][]catalog.Use{}
+	for _, dir := range s.own {
+		working := s.entries[dir].working
+		if !working.isKnown() {
+			continue
+		}
+		instance := s.newInstance(working, nil)
+		for _, use := range instance.Uses() {
+			table := dict.TrimProxy(use.Table)
+			byTable[table] = append(byTable[table], use)
+		}
+		instance.Close()
+	}
+	return byTable
+}

@@ -1,0 +1,90 @@
+package service
+
+import (
+	"bytes"
+	"context"
+	"slices"
+
+	"postraft/dict"
+	"postraft/dict/fallback"
+	"postraft/dict/source"
+	"postraft/ops/api"
+	"postraft/ops/internal/access/auth"
+	"postraft/ops/tables"
+)
+
+// A fallback copy answers for an SQL or LDAP table while its server is down, so it must have only what that server has said. Three rules
+// keep it private:
+//
+//   - No token can read or write it, whatever its rights; see auth.Rights.CanSeeTable.
+//   - Only its reader, the job that synchronizes it, writes entries. An operator can drop it, and restore it from a snapshot file.
+//   - It has no secret values, because every node and every snapshot file would have them too.
+
+// authorizeCopy returns an error if a part of a plan writes to a fallback copy, unless the caller is its reader. Forcing does not help.
+func (s *Session) authorizeCopy(change submission, plan *tables.Plan, table *tables.TableChange) error {
+	isReader := s.rights.IsJob() && change.OverrideSource
+	if isReader || change.Privilege == tables.OperatesCluster { // The restore of a snapshot file needs that privilege.
+		return nil
+	}
+	if !table.Creates && plan.Peek(table.Name) == nil {
+		return nil // The commit reports the missing table.
+	}
+	// The header of a copy would hide an ordinary table from other tokens, and erase its history.
+	if !s.rights.HasAllRights() && fallback.IsCopy(table.Name, table.After().Item) {
+		return auth.Denied("the token %s may not make table %s a fallback copy", s.rights.Name(), table.Name)
+	}
+	if !s.service.hasFallbackSource(table.Name) || keepsAnswers(plan, table) {
+		return nil
+	}
+	return api.Errorf(api.Refused, "table %s is a fallback copy, which only its reader changes", table.Name).
+		Advise("nothing was changed; make the change in the database")
+}
+
+// hasFallbackSource reports whether some node fills a table as a fallback copy.
+func (s *Service) hasFallbackSource(table string) bool {
+	state, hasSource := s.sources.SourceOf(table)
+	if !hasSource {
+		return false
+	}
+	from, err := source.Parse(state.Source)
+	return err == nil && from.IsFallback()
+}
+
+// keepsAnswers reports whether a copy gives no other answers after a change. A dropped copy gives none at all.
+func keepsAnswers(plan *tables.Plan, table *tables.TableChange) bool {
+	if table.Structural {
+		after := table.After()
+		return after == nil || plan.OnlyConfigures() && !after.Settings.IsCache()
+	}
+	for change := range table.Changes() {
+		if !change.IsEmpty() {
+			return false
+		}
+	}
+	return true
+}
+
+// EndTemporaryValues deletes the temporary values of a fallback copy. Version 1.4 let tokens write them, and an import leaves them in place.
+func (s *Service) EndTemporaryValues(ctx context.Context, name string) error {
+	table, exists := s.node.FSM().State().Table(name)
+	if !exists || table.TemporaryLen() == 0 {
+		return nil
+	}
+	var edits []tables.Edit
+	for key := range table.TemporaryItems() {
+		edits = append(edits, tables.Edit{Table: name, Key: bytes.Clone(key), Details: tables.Details{OnlyTemporary: true}})
+	}
+	for part := range slices.Chunk(edits, tables.MaxEdits) {
+		_, err := s.Session(auth.Job()).Submit(ctx, &tables.EditEntries{Edits: part}, WriteOptions{OverrideSource: true, AcceptProblems: true})
+		if err != nil {
+			return err
+		}
+	}
+	s.logger.Warn("deleted temporary values from a fallback copy; they may have misdirected mail", "table", name, "entries", len(edits))
+	return nil
+}
+
+// HasSecretValues reports whether a Postfix instance of this host uses an SQL or LDAP table for secrets, or for an unknown purpose.
+func (s *Service) HasSecretValues(ctx context.Context, table dict.Name) bool {
+	return s.postfix.HoldsSecrets(ctx, table.String())
+}
