@@ -67,6 +67,7 @@ func (r sourceReport) describe(table string) api.SourceState {
 type site struct {
 	sources map[string]sharedSource // by table
 	faults  []fault                 // from record.Faults
+	servers []string                // the ids of all
 	earlier []string                // names of the servers without a record
 
 	watchers      map[string][]watcher        // by table, sorted by name
@@ -178,6 +179,7 @@ func (r *siteReader) read() *site {
 	assignments := map[string]assignment{}
 	decoded := map[string]decodedRecord{}
 	for _, entry := range r.board.Read(subject) {
+		s.servers = append(s.servers, entry.ID)
 		if entry.Content == nil {
 			s.earlier = append(s.earlier, entry.Name)
 			continue

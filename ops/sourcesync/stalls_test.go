@@ -211,6 +211,42 @@ func TestStalls_VanishedSource(t *testing.T) {
 	})
 }
 
+// TestStalls_RemovedWatcher ensures that a table is stale once the last node that watches its file has been removed, but not once that
+// node has stopped watching.
+func TestStalls_RemovedWatcher(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		s := newSite(t, 3)
+		leader, owner, other := s.Leader(), s.Followers()[0], s.Followers()[1]
+		s.start(leader, "")
+		s.start(owner, "a")
+		s.start(other, "")
+		s.isReadBy(owner)
+		s.agent(owner).Configure(nil, "")
+		files := []cluster.WatchedFile{{Table: "t", Path: "/file"}}
+
+		s.agent(owner).SetWatchedFiles(files)
+		s.agent(owner).ReportFile("t", filestate.Report{State: filestate.Failed})
+		s.allStall("/file")
+		s.agent(owner).SetWatchedFiles(nil)
+		s.allStall(noStalls)
+
+		s.agent(owner).SetWatchedFiles(files)
+		s.agent(owner).ReportFile("t", filestate.Report{State: filestate.Failed})
+		s.allStall("/file")
+		s.kill(owner)
+		time.Sleep(stallLimit)
+		if err := leader.Remove(t.Context(), owner.Name()); err != nil {
+			t.Fatal(err)
+		}
+		s.allStall("no node defines its source")
+		s.allReport("watch_file:/file")
+		if err := s.agent(other).Forget("t"); err != nil {
+			t.Fatal(err)
+		}
+		s.allStall(noStalls)
+	})
+}
+
 // TestStalls_WatchedFiles ensures that all nodes agree on what the states of two copies of a file mean for their table.
 func TestStalls_WatchedFiles(t *testing.T) {
 	testkit.Simulate(t, func(t *testing.T) {

@@ -16,17 +16,24 @@ import (
 // Every node repeats the newest registration of each table in its own record, so a registration lasts as long as any node does. It ends
 // only by a deliberate step: "source forget", dropping the table, or giving the table a watched file instead. A snapshot file
 // carries the registrations to a cluster that is rebuilt from it.
+//
+// A watched file is registered too, together with one node that watches it. That node ends the registration when it stops watching. If it
+// is removed from the cluster first, the file counts as a source that has vanished.
 
-// A registration says that a table has a source. One that has ended is kept with an empty Source, so that a node which was down at the
-// time cannot bring the older one back.
+// A registration says that a table has a source or a watched file. One that has ended is kept without either, so that a node which was
+// down at the time cannot bring the older one back.
 type registration struct {
 	Generation uint64 `json:"generation"` // grows with each change
 	Source     string `json:"source,omitempty"`
+
+	// Version 1.4 drops these fields, and so takes the registration of a watched file for one that has ended.
+	File    string `json:"file,omitempty"`    // its path
+	Watcher string `json:"watcher,omitempty"` // a server id
 }
 
 // compareRegistrations orders registrations by age. Two nodes may have used the same generation, and all must then choose alike.
 func compareRegistrations(a, b registration) int {
-	return cmp.Or(cmp.Compare(a.Generation, b.Generation), cmp.Compare(a.Source, b.Source))
+	return cmp.Or(cmp.Compare(a.Generation, b.Generation), cmp.Compare(a.Source, b.Source), cmp.Compare(a.Watcher, b.Watcher))
 }
 
 func (r registration) ended() registration {
@@ -42,8 +49,21 @@ func (c *Coordinator) revisedRegistrations(known *site) map[string]registration 
 			revised[table] = registration{Generation: revised[table].Generation + 1, Source: reader.Source}
 		}
 	}
+	for table, watchers := range known.watchers {
+		_, hasSource := known.sources[table]
+		isRegistered := slices.ContainsFunc(watchers, func(w watcher) bool { return w.ID == revised[table].Watcher })
+		if !hasSource && !isRegistered {
+			revised[table] = registration{Generation: revised[table].Generation + 1, File: watchers[0].Path, Watcher: watchers[0].ID}
+		}
+	}
+	for table, registered := range revised {
+		hasStoppedWatching := registered.Watcher == c.node.ID() && len(known.watchers[table]) == 0
+		if hasStoppedWatching {
+			revised[table] = registered.ended()
+		}
+	}
 	for table := range c.vanishedSources(known) {
-		if len(known.watchers[table]) > 0 || c.isDropped(table) {
+		if c.isDropped(table) {
 			revised[table] = revised[table].ended()
 		}
 	}
@@ -65,8 +85,13 @@ func (c *Coordinator) vanishedSources(known *site) map[string]string {
 	vanished := map[string]string{}
 	for table, registered := range known.registrations {
 		_, isDefined := known.sources[table]
-		if registered.Source != "" && !isDefined && !c.syncer.earlier.leaderReads(table) {
+		if isDefined || len(known.watchers[table]) > 0 || c.syncer.earlier.leaderReads(table) {
+			continue
+		}
+		if registered.Source != "" {
 			vanished[table] = registered.Source
+		} else if registered.Watcher != "" && !slices.Contains(known.servers, registered.Watcher) {
+			vanished[table] = "watch_file:" + registered.File
 		}
 	}
 	return vanished
@@ -83,7 +108,7 @@ func (c *Coordinator) vanishedFaults(known *site) []fault {
 
 func vanishedError(table string) *api.Error {
 	return api.Errorf(api.Config, "no node defines this source any more").
-		Advise("restore its source line in postraft.cf and reload that agent, or run postraft adopt --apply on a relay where that had added it; "+
+		Advise("restore the setting in postraft.cf and reload that agent, or run postraft adopt --apply on a relay where that had added it; "+
 			"to keep the table without a source, run: postraft source forget %s", table)
 }
 
@@ -137,7 +162,7 @@ func (s *Syncer) Forget(table string) error {
 		return api.Errorf(api.Refused, "the source of table %s is still defined on %s", table, shared.definerNames()).
 			Advise("remove its source line there and reload the agent first; if that node is gone permanently, remove it from the cluster")
 	}
-	if known.registrations[table].Source == "" {
+	if _, hasVanished := c.vanishedSources(known)[table]; !hasVanished {
 		return noSourceError(table)
 	}
 	known.registrations[table] = known.registrations[table].ended()
