@@ -35,34 +35,42 @@ func modelAt(path string) *model {
 	return &model{path: path, stat: &stat}
 }
 
-// copyOwnerAndAccess gives file the owner of the model, and then calls copyAccess. A user other than root cannot give a file
-// away, and keeps it. If such a user cannot choose the group either, the new group gets only the access that all others have.
-func (m *model) copyOwnerAndAccess(file *os.File) error {
+// copyOwnerAndAccess gives the new file the owner of a model, and then calls copyAccess. A user who cannot give the file away keeps it.
+// If that user cannot choose the group either, the new group gets only the access that all others have. For root, both are errors
+// unless Options.MayTakeOver is set.
+func (p *Pending) copyOwnerAndAccess(m *model) error {
 	var current unix.Stat_t
-	if err := unix.Fstat(int(file.Fd()), &current); err != nil {
+	if err := unix.Fstat(int(p.File.Fd()), &current); err != nil {
 		return err
 	}
 	isRoot := os.Geteuid() == 0
+	mayTakeOver := !isRoot || p.options.MayTakeOver
 	if isRoot && current.Uid != m.stat.Uid {
-		if err := file.Chown(int(m.stat.Uid), -1); err != nil {
+		err := p.File.Chown(int(m.stat.Uid), -1)
+		if err != nil && !(mayTakeOver && isChownRefused(err)) {
 			return fmt.Errorf("keep the owner: %w", err)
 		}
 	}
 	if current.Gid == m.stat.Gid {
-		return m.copyAccess(file)
+		return m.copyAccess(p.File)
 	}
-	err := file.Chown(-1, int(m.stat.Gid))
+	err := p.File.Chown(-1, int(m.stat.Gid))
 	switch {
 	case err == nil:
-		return m.copyAccess(file)
-	case isRoot || !errors.Is(err, fs.ErrPermission):
+		return m.copyAccess(p.File)
+	case !mayTakeOver || !isChownRefused(err):
 		return fmt.Errorf("keep the group: %w", err)
 	}
-	if err := m.copyAccess(file); err != nil {
+	if err := m.copyAccess(p.File); err != nil {
 		return err
 	}
 	others := m.mode() & 0o007
-	return file.Chmod(m.mode()&^0o070 | others<<3)
+	return p.File.Chmod(m.mode()&^0o070 | others<<3)
+}
+
+// isChownRefused reports whether the process lacks the right to choose an ID. In a user namespace, an unmapped ID is invalid.
+func isChownRefused(err error) bool {
+	return errors.Is(err, fs.ErrPermission) || errors.Is(err, unix.EINVAL)
 }
 
 // copyAccess gives file the mode, the ACL and the SELinux label of the model.

@@ -46,6 +46,10 @@ type Options struct {
 	// Owner, if it is not nil, overrides the owner that the file would get otherwise.
 	Owner *Owner
 
+	// MayTakeOver lets root replace a file whose owner or group it cannot keep, as in a container without CAP_CHOWN. Root then becomes
+	// the owner, as any other user would. It is for a command's output, and not for a file that a daemon must be able to read.
+	MayTakeOver bool
+
 	// ModTime is the modification time of the file. Zero means the time of writing.
 	ModTime time.Time
 
@@ -151,7 +155,7 @@ func (p *Pending) create() error {
 	case model != nil && p.options.Owner != nil:
 		return model.copyAccess(p.File)
 	case model != nil:
-		return model.copyOwnerAndAccess(p.File)
+		return p.copyOwnerAndAccess(model)
 	case p.options.UseUmask || mode == privateMode:
 		return nil
 	default:

@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"syscall"
 	"testing"
 	"time"
@@ -290,4 +291,26 @@ func TestOpenStream_Pipe(t *testing.T) {
 	if got := <-received; !bytes.Equal(got, sent) {
 		t.Errorf("received %d of %d bytes", len(got), len(sent))
 	}
+}
+
+// TestWrite_WithoutChown ensures that root without the right to chown replaces another user's file only if it may take it over.
+func TestWrite_WithoutChown(t *testing.T) {
+	needRoot(t)
+	path := t.TempDir() + "/file"
+	must(t, os.WriteFile(path, []byte("old"), 0o600), os.Chown(path, stranger, stranger), os.Chmod(path, 0o640))
+
+	// Capabilities belong to a thread. This one ends with the test, because it is never unlocked.
+	runtime.LockOSThread()
+	header := unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}
+	var capabilities [2]unix.CapUserData
+	must(t, unix.Capget(&header, &capabilities[0]))
+	capabilities[0].Effective &^= 1 << unix.CAP_CHOWN
+	must(t, unix.Capset(&header, &capabilities[0]))
+
+	if err := safefile.Write(path, []byte("new"), safefile.Options{}); !errors.Is(err, fs.ErrPermission) {
+		t.Errorf("a daemon would lose its file: %v", err)
+	}
+	wantFile(t, path, "old", 0o640)
+	must(t, safefile.Write(path, []byte("new"), safefile.Options{MayTakeOver: true}))
+	wantFile(t, path, "new", 0o600)
 }

@@ -39,7 +39,7 @@ func (c *exportCommand) exportAll(ctx context.Context, dir string) error {
 	// No file is replaced until all are written, because tables depend on each other.
 	var batch safefile.Batch
 	defer batch.Close()
-	options := safefile.Options{Mode: 0o666, UseUmask: true}
+	options := safefile.Options{Mode: 0o666, UseUmask: true, MayTakeOver: true}
 	for _, file := range files {
 		// An apply ignores the hidden temporary file, also if it is left behind.
 		_, err := batch.Add(filepath.Join(dir, file.Name), options, func(out *os.File) error {

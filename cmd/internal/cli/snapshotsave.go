@@ -66,7 +66,7 @@ func (c *snapshotSaveCommand) run(ctx context.Context, args []string) error {
 }
 
 func (c *snapshotSaveCommand) saveToFile(ctx context.Context, path string) error {
-	pending, err := safefile.Begin(path, safefile.Options{})
+	pending, err := safefile.Begin(path, safefile.Options{MayTakeOver: true})
 	if err != nil {
 		return err
 	}
