@@ -20,7 +20,7 @@ import (
 
 // A File is a copy that is open, but has not been read. The front end opens it as root, and parses it without privileges.
 type File struct {
-	Confirmed time.Time // as in Copy
+	Confirmed time.Time // as in Copy; Load and Summary set it back if the journal is torn
 	file      *os.File
 	size      int64
 }
@@ -64,7 +64,7 @@ func (f *File) Load() (*Copy, error) {
 	if err != nil {
 		return nil, f.readError(err)
 	}
-	records, settings, err := readJournal(in, h.Settings)
+	records, settings, err := f.readJournal(in, h.Settings)
 	if err != nil {
 		return nil, f.readError(err)
 	}
@@ -84,7 +84,7 @@ func (f *File) Summary() (Summary, error) {
 	if err := in.SkipTables(h.Tables); err != nil {
 		return Summary{}, f.readError(err)
 	}
-	records, settings, err := readJournal(in, h.Settings)
+	records, settings, err := f.readJournal(in, h.Settings)
 	if err != nil {
 		return Summary{}, f.readError(err)
 	}
@@ -133,14 +133,18 @@ func (f *File) readHead() (head, *snapshot.Reader, error) {
 }
 
 // readJournal reads what follows the base. It returns the records, and the settings that are in effect after them.
-func readJournal(in *snapshot.Reader, ofBase Settings) ([]*journal.Record, Settings, error) {
+func (f *File) readJournal(in *snapshot.Reader, ofBase Settings) ([]*journal.Record, Settings, error) {
 	encoded, err := in.Rest()
 	if err != nil {
 		return nil, Settings{}, err
 	}
-	records, err := journal.Parse(encoded)
+	records, isTorn, err := journal.Parse(encoded)
 	if err != nil {
 		return nil, Settings{}, err
+	}
+	if isTorn {
+		// Damage can look like a crash. The time of the file may then belong to the lost record, and that of the others is unknown.
+		f.Confirmed = time.Unix(0, 0)
 	}
 	var newest []byte
 	for _, record := range records {

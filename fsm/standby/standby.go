@@ -10,7 +10,7 @@
 // Version 1.3 reads a file without a journal, and refuses one that has a journal.
 //
 // The modification time of the file says when its tables were last known to be current. So the agent can confirm an unchanged copy
-// without writing it again.
+// without writing it again. A copy with an incomplete last record still answers, but counts as arbitrarily old.
 package standby
 
 import (
@@ -32,7 +32,7 @@ import (
 type Copy struct {
 	Settings
 	State     *state.State // an *fsm.State; see Select
-	Confirmed time.Time    // when the tables were last known to be current
+	Confirmed time.Time    // when the tables were last known to be current; the Unix epoch if that is unknown
 }
 
 // Settings are what the front end must know, apart from the tables, to answer as the agent would.

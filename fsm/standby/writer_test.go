@@ -219,12 +219,12 @@ func TestWriter_Crash(t *testing.T) {
 	}
 }
 
-// TestLoad_DamagedJournal ensures that a changed byte before the last record, or a missing record, is an error.
+// TestLoad_DamagedJournal ensures that a changed byte, also in the last record, or a missing record, is an error.
 func TestLoad_DamagedJournal(t *testing.T) {
 	h := newHistory(t)
 	sizes, _ := h.writeJournal()
 	whole := h.content()
-	for i := range sizes[len(sizes)-2] {
+	for i := range whole {
 		damaged := bytes.Clone(whole)
 		damaged[i]++
 		if _, err := h.load(damaged); err == nil {
@@ -233,6 +233,26 @@ func TestLoad_DamagedJournal(t *testing.T) {
 	}
 	if _, err := h.load(slices.Concat(whole[:sizes[1]], whole[sizes[2]:])); err == nil {
 		t.Error("a missing record goes unnoticed")
+	}
+}
+
+// TestLoad_LostTail ensures that a copy whose last record was cut or zeroed does not claim the time at which that record was confirmed.
+func TestLoad_LostTail(t *testing.T) {
+	h := newHistory(t)
+	h.writeJournal()
+	whole := h.content()
+	cut := whole[:len(whole)-10]
+	for _, content := range [][]byte{cut, slices.Concat(cut, make([]byte, 10))} {
+		if err := os.WriteFile(standby.Path(h.dir), content, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		loaded, err := standby.Load(h.dir)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if loaded.Confirmed.Unix() != 0 {
+			t.Errorf("%d of %d bytes count as current at %v", len(content), len(whole), loaded.Confirmed)
+		}
 	}
 }
 

@@ -41,7 +41,9 @@ func (o Outage) String() string {
 	if o.Problem != "" {
 		return text + ", but defers mail: " + o.Problem
 	}
-	if !o.Confirmed.IsZero() {
+	if o.Confirmed.Unix() == 0 {
+		text += ", and answers from tables of unknown age"
+	} else if !o.Confirmed.IsZero() {
 		text += ", and answers from its tables as of " + localTime(o.Confirmed)
 	}
 	if !o.Expires.IsZero() {

@@ -5,7 +5,8 @@
 //	length uint32 (of the record)  CRC-32C uint32 (of the length)  record  CRC-32C uint32 (of the record)
 //
 // The writer must sync each frame before it appends the next. A crash can then tear only the last frame, which a reader ignores.
-// Damage anywhere else is an error. The length has a checksum of its own, because a wrong length could make any frame look like the last.
+// A torn frame is short, or has zeros in place of the bytes that did not reach the disk. Any other damage is an error, also in the last frame.
+// The length has a checksum of its own, because a wrong length could make any frame look like the last.
 package journal
 
 import (
@@ -19,6 +20,7 @@ import (
 const (
 	numberSize = 4 // of a length or a checksum, in bytes
 	headerSize = 2 * numberSize
+	sectorSize = 512 // the smallest unit that a disk writes
 )
 
 // ErrInvalid says that a journal is damaged, or that a newer version of the program has written it.
@@ -35,25 +37,24 @@ func Frame(record *Record) []byte {
 	return appendWithChecksum(frame, encoded)
 }
 
-// Parse returns the records of a journal, without a torn last one. They share memory with the journal.
-func Parse(journal []byte) ([]*Record, error) {
-	var records []*Record
+// Parse returns the records of a journal, and whether it has ignored a torn last one. They share memory with the journal.
+func Parse(journal []byte) (records []*Record, isTorn bool, err error) {
 	for len(journal) > 0 {
 		encoded, rest, err := cutFrame(journal)
 		if errors.Is(err, errTorn) {
-			break
+			return records, true, nil
 		}
 		if err != nil {
-			return nil, fmt.Errorf("%w: record %d: %w", ErrInvalid, len(records)+1, err)
+			return nil, false, fmt.Errorf("%w: record %d: %w", ErrInvalid, len(records)+1, err)
 		}
 		record, ok := decodeRecord(encoded)
 		if !ok {
-			return nil, fmt.Errorf("%w: record %d has an unknown format: written by a newer version?", ErrInvalid, len(records)+1)
+			return nil, false, fmt.Errorf("%w: record %d has an unknown format: written by a newer version?", ErrInvalid, len(records)+1)
 		}
 		records = append(records, record)
 		journal = rest
 	}
-	return records, nil
+	return records, false, nil
 }
 
 // cutFrame returns the encoded record of the first frame, and what follows that frame.
@@ -77,7 +78,8 @@ func cutFrame(journal []byte) (encoded, rest []byte, err error) {
 	if endsWithChecksum(body) {
 		return body[:length], rest, nil
 	}
-	if len(rest) == 0 {
+	hasUnwrittenPart := body[len(body)-1] == 0 || bytes.Contains(body, make([]byte, sectorSize))
+	if len(rest) == 0 && hasUnwrittenPart {
 		return nil, nil, errTorn
 	}
 	return nil, nil, errors.New("checksum mismatch")

@@ -45,7 +45,7 @@ func TestReplay(t *testing.T) {
 	for i, want := range states[1:] {
 		record, _ := Compare(states[i], want, 1000)
 		written = append(written, Frame(record)...)
-		records, err := Parse(written)
+		records, _, err := Parse(written)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -101,13 +101,13 @@ func TestParse_Damage(t *testing.T) {
 	frame := Frame(&Record{Index: 1, Settings: []byte("settings")})
 	for i := range frame {
 		for _, zeros := range []int{0, len(frame) - i} {
-			if records, err := Parse(slices.Concat(frame, frame[:i], make([]byte, zeros))); err != nil || len(records) != 1 {
+			if records, _, err := Parse(slices.Concat(frame, frame[:i], make([]byte, zeros))); err != nil || len(records) != 1 {
 				t.Errorf("torn at byte %d, before %d zeros: %d records, %v", i, zeros, len(records), err)
 			}
 		}
 		damaged := slices.Concat(frame, frame)
 		damaged[i] ^= 0x40
-		if _, err := Parse(damaged); !errors.Is(err, ErrInvalid) {
+		if _, _, err := Parse(damaged); !errors.Is(err, ErrInvalid) {
 			t.Errorf("damaged at byte %d: %v", i, err)
 		}
 	}
