@@ -7,8 +7,12 @@ package proxy
 // Invariant: a lag query answers "found" whenever it is in doubt, and never RETRY, because Postfix ignores the errors of such a filter.
 // The table has the type static for the same reason: an older agent passes it on to the stock proxymap(8), where a static table finds
 // every key.
+//
+// local(8) makes the same query with a name that has no domain. While its mail for one member of an alias is deferred, it forwards to none
+// of the others. So on standby, where nothing is certain, such a name is not found.
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"time"
@@ -25,6 +29,7 @@ var errLagQueryOnlyLookups = fmt.Errorf("%w: this table supports only lookups", 
 type MailboxChecker interface {
 	// LacksMailbox reports whether a raft table is current, and has no entry that virtual(8) would find for an address. It returns
 	// false if it cannot tell. instance is Service.Instance. The event loop never calls it.
+	// For a name without a domain, it reports whether the mirror of an alias table can be trusted to have all aliases of that user.
 	LacksMailbox(instance, table, address string) bool
 }
 
@@ -44,7 +49,8 @@ type lagQuery struct {
 
 func (q *lagQuery) Lookup(address []byte) (value []byte, found bool, err error) {
 	isKnownToLack := len(address) > 0 && q.checker != nil && q.checker.LacksMailbox(q.instance, q.raftTable, string(address))
-	if isKnownToLack {
+	isLocalUserOnStandby := q.checker == nil && len(address) > 0 && !bytes.Contains(address, []byte("@"))
+	if isKnownToLack || isLocalUserOnStandby {
 		return nil, false, nil
 	}
 	return []byte("lag"), true, nil

@@ -16,6 +16,10 @@ const lagQueryTimeout = 5 * time.Second
 // LacksMailbox implements proxy.MailboxChecker. It returns true only if it is certain that a table has no mailbox for an address, because
 // the message then bounces. It returns false in any doubt, as when the table may be out of date.
 func (a *agent) LacksMailbox(configDir, tableName, address string) bool {
+	if !strings.Contains(address, "@") {
+		return !a.mayLackExtendedAlias(configDir, tableName, address)
+	}
+
 	// Staleness is checked before the table is read. In the other order, the node could catch up in between, and an outdated
 	// version of the table would pass for current.
 	if _, isStale := a.staleness.Of(tableName); isStale {
@@ -47,4 +51,20 @@ func (a *agent) LacksMailbox(configDir, tableName, address string) bool {
 	}
 	defer instance.Close()
 	return !mirror.MayHaveMailbox(instance.Config, table, address)
+}
+
+// mayLackExtendedAlias reports whether local(8) may have read a mirror that lacks an alias such as dev-team, given the user "dev".
+func (a *agent) mayLackExtendedAlias(configDir, tableName, user string) bool {
+	table, exists := a.node.FSM().State().Table(tableName)
+	if !exists || !a.tableJobs.hasLaggingMirror(tableName, table.Version) {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), lagQueryTimeout)
+	defer cancel()
+	instance, err := a.postfix.LastGoodIn(ctx, configDir)
+	if err != nil {
+		return true
+	}
+	defer instance.Close()
+	return mirror.HasExtendedAlias(instance.Config, table, user)
 }

@@ -172,6 +172,16 @@ func (j *tableJobs) removeMirror(setting mirrorSetting) {
 	delete(j.mirrors, setting)
 }
 
+// hasLaggingMirror reports whether Postfix may be reading a mirror that is older than a version of its table.
+func (j *tableJobs) hasLaggingMirror(table string, version uint64) bool {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return slices.ContainsFunc(j.settings.mirrors, func(setting mirrorSetting) bool {
+		running := j.mirrors[setting]
+		return setting.table == table && (running == nil || running.MayLag(version))
+	})
+}
+
 // awaitMirrors implements cluster.Config.AwaitMirrors.
 func (j *tableJobs) awaitMirrors(ctx context.Context, applied *fsm.State, index uint64) (behind int) {
 	j.mu.Lock()

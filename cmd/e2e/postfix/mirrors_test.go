@@ -124,6 +124,7 @@ func (r *relay) checkLagDefers() {
 	r.shell("chmod 555 " + r.mirrorDir())
 	r.agent.Must("", "put", "domains", "new.test", "OK")
 	r.agent.Must("", "put", "aliases", "sales", "sales@relay.test")
+	r.agent.Must("", "put", "aliases", "dev-team", "dev@relay.test")
 	out, status := r.agent.Command("", "put", "boxes", "bob@box.test", "bob/", "--wait-all", "--timeout", "2s")
 	if status != 75 || !strings.Contains(out, "mirror not written") {
 		r.t.Errorf("--wait-all exits %d: %s", status, out)
@@ -131,7 +132,7 @@ func (r *relay) checkLagDefers() {
 	r.wantRcpt("a@sender.test", "a@new.test", "250")
 	r.wantRcpt("a@sender.test", "none@box.test", "550")
 	r.wantRcpt("a@sender.test", "none@local.test", "550")
-	for _, recipient := range []string{"bob@box.test", "Bob-news@box.test", "Sales@local.test"} {
+	for _, recipient := range []string{"bob@box.test", "Bob-news@box.test", "Sales@local.test", "Dev-Team@local.test"} {
 		r.mustSend(recipient)
 		r.wantDelivery(recipient, "deferred (unknown user")
 	}
@@ -139,6 +140,7 @@ func (r *relay) checkLagDefers() {
 	r.shell("chmod 755 " + r.mirrorDir())
 	r.wantDelivery("bob@box.test", "sent (filed by the site)")
 	r.wantDelivery("sales@relay.test", "sent")
+	r.wantDelivery("dev@relay.test", "sent")
 	r.quiet("status=bounced", "fatal:", "unsupported dictionary type")
 }
 

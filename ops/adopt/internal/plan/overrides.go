@@ -158,14 +158,21 @@ func (o *overrider) withMirrors(value string) string {
 // addLagFilter makes local(8) or virtual(8) defer mail while the mirror of a table lags. The site's own filters stay first, so they keep
 // their effect.
 func (o *overrider) addLagFilter(service observe.Service, t *Table) {
-	proxied := lagfilter.Query(t.AnsweredBy())
-	filter := lagfilter.ForMailboxTable(t.AnsweredBy())
-	if service.Command() == "local" {
-		proxied = observe.RaftPrefix + t.AnsweredBy()
-		filter = lagfilter.ForAliases(t.Mirror, proxied)
+	raftTable := t.AnsweredBy()
+	if service.Command() != "local" {
+		o.appendFilter(service, lagfilter.ForMailboxTable(raftTable), lagfilter.Query(raftTable))
+		return
 	}
-	o.proxied.Add("proxy_read_maps", proxied)
+	proxied := observe.RaftPrefix + raftTable
+	o.appendFilter(service, lagfilter.ForAliases(t.Mirror, proxied), proxied)
+	if o.expand(service.Name, "$recipient_delimiter") != "" {
+		o.appendFilter(service, lagfilter.ForExtendedAliases(raftTable), lagfilter.Query(raftTable))
+	}
+}
 
+// appendFilter gives a service a delivery status filter unless it has it, and approves the proxied table that the filter looks up.
+func (o *overrider) appendFilter(service observe.Service, filter, proxied string) {
+	o.proxied.Add("proxy_read_maps", proxied)
 	place := o.placeFor(service.Name, service.Command()+"_delivery_status_filter")
 	present := lagfilter.RemoveUnconditional(o.rawValue(place))
 	switch {

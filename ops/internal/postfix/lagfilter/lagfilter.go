@@ -60,6 +60,12 @@ func ForAliases(mirror, raftTable string) string {
 	return inMirror + ", " + inRaftTable
 }
 
+// ForExtendedAliases returns the filter that must follow ForAliases if Postfix has a recipient delimiter. With the delimiter "-", local(8)
+// reports a missing alias dev-team as the unknown user "dev". The agent therefore looks for aliases that begin with that name.
+func ForExtendedAliases(raftTable string) string {
+	return ForMailboxTable(raftTable) // The agent tells the two queries apart by the missing domain.
+}
+
 // anyFilter matches one filter of this package, with the separators before it.
 var anyFilter = regexp.MustCompile(`[,\s]*pipemap:\{` + regexp.QuoteMeta(extractUser) + `,[^{}]*static:\{[^{}]*\}\}`)
 

@@ -1,9 +1,12 @@
 package mirror
 
-// virtual(8) has failed to find an address in a mirror. This file repeats its search in the raft table, which tells a mirror that
-// lags from a mailbox that does not exist. Package lagfilter has the other half, in the configuration of Postfix.
+// virtual(8) or local(8) has failed to find a recipient in a mirror. This file repeats the search in the raft table, which tells a mirror
+// that lags from a recipient that does not exist. Package lagfilter has the other half, in the configuration of Postfix.
 
 import (
+	"bytes"
+	"time"
+
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/route"
@@ -35,4 +38,34 @@ func MayHaveMailbox(instance *conf.Config, table *fsm.Table, address string) boo
 		}
 	}
 	return false
+}
+
+// HasExtendedAlias reports whether a table has a key that consists of a user, a recipient delimiter of local(8), and anything else.
+func HasExtendedAlias(instance *conf.Config, table *fsm.Table, user string) bool {
+	for _, service := range instance.Services() {
+		if service.Command() != "local" {
+			continue
+		}
+		for _, delimiter := range service.Value("recipient_delimiter") {
+			prefix := dict.AppendFoldAs(nil, []byte(user+string(delimiter)), table.Settings.NoUTF8)
+			_, isKey := table.Get(prefix)
+			next, _, hasNext := table.Next(prefix)
+			if isKey || hasNext && bytes.HasPrefix(next, prefix) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// deliveryTime is how long a delivery agent may keep reading a mirror that has been replaced. It reopens its tables between two messages.
+const deliveryTime = 5 * time.Second
+
+// MayLag reports whether a delivery agent may just have read files that lack a version of the table. It is safe for concurrent use.
+func (m *Mirror) MayLag(version uint64) bool {
+	if m.State().Version < version {
+		return true
+	}
+	writtenAt := m.writtenAt.Load()
+	return writtenAt != nil && time.Since(*writtenAt) < deliveryTime
 }

@@ -104,7 +104,8 @@ type Mirror struct {
 	ConfigDir string        // Postfix's configuration directory; empty means the default
 	Poll      time.Duration // longest interval between checks; 0 means one second
 
-	state atomic.Pointer[api.MirrorState] // nil until the first check has finished
+	state     atomic.Pointer[api.MirrorState] // nil until the first check has finished
+	writtenAt atomic.Pointer[time.Time]       // when Run has last replaced the files; nil if it never has
 
 	mu          sync.Mutex    // guards publishedCh
 	publishedCh chan struct{} // closed when state is set; nil while nobody waits

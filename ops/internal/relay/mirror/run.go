@@ -110,6 +110,7 @@ func (r *runner) update(ctx context.Context, table fsm.TableInfo) error {
 		if err != nil {
 			return err
 		}
+		m.writtenAt.Store(new(time.Now()))
 	}
 	if m.hasLostStamp() {
 		m.isStampDue = true
