@@ -31,6 +31,7 @@ type Instance struct {
 	MailOwner         string
 	QueueDirectory    string
 	ConfigDirectory   string
+	DaemonDirectory   string
 	IPCTimeout        time.Duration // zero if ipc_timeout is malformed
 }
 
@@ -110,6 +111,7 @@ func NewInstance(value func(parameter string) string) Instance {
 		MailOwner:         value("mail_owner"),
 		QueueDirectory:    value("queue_directory"),
 		ConfigDirectory:   value("config_directory"),
+		DaemonDirectory:   value("daemon_directory"),
 		IPCTimeout:        parseTimeout(value("ipc_timeout")),
 	}
 	if AtLeast(instance.MailVersion, 3, 11) {

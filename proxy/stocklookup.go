@@ -15,6 +15,8 @@ var (
 
 // Lookup asks the service for a key, as a daemon of this version of Postfix does. It returns dict.ErrRetry if the service says
 // that the table has failed. flags are added to those of an address table. The key must have no NUL.
+//
+// A failed lookup can make the process avoid the table's server, so the service should not be one that answers Postfix.
 func (s *Stock) Lookup(ctx context.Context, mailVersion, table, key string,
 	flags dict.Flags) (value string, found bool, err error) {
 	const lock = 1 << 6 // DICT_FLAG_LOCK

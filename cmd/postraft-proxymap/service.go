@@ -150,6 +150,11 @@ func (s *service) serveAgent(ctx context.Context, agent *master.Agent) error {
 		}
 		return conn, err
 	}
+	if !s.opts.Chroot { // A chroot jail has neither the program nor main.cf.
+		private := newPrivateProxymaps(s.instance.DaemonDirectory, s.opts.Parameters)
+		defer private.close()
+		agent.Private = private
+	}
 	agent.ServeWithDeferrals(ctx, dial, s.warn, s.recordDeferral)
 	return nil
 }

@@ -22,8 +22,17 @@ var ErrNotReady = errors.New("the agent has not caught up with its cluster yet")
 // An Agent is the link to the agent, for use by the front end. While the link is open, the agent accepts connections on the
 // front end's listening sockets.
 type Agent struct {
+	// Private answers FrontEnd.DialPrivate. If it is nil when Serve is called, such requests fail.
+	Private Dialer
+
 	link       link
 	maxSilence time.Duration // see the constant; tests shorten it
+}
+
+// A Dialer connects to a proxymap(8).
+type Dialer interface {
+	// Dial must not block, because the requests for Postfix's mail wait meanwhile.
+	Dial() (net.Conn, error)
 }
 
 // FindAgent connects to the agent at path and sends it the listening sockets. It tries until ctx ends or the agent
@@ -97,7 +106,7 @@ func connect(ctx context.Context, path string, hello *Hello, sockets []int) (*Ag
 
 // offer sends the first message, and returns nil if the agent accepts the sockets.
 func (a *Agent) offer(hello *Hello, sockets []int) error {
-	if err := a.link.send(&message{Hello: hello, HoldsClients: true}, sockets...); err != nil {
+	if err := a.link.send(&message{Hello: hello, HoldsClients: true, OffersPrivate: true}, sockets...); err != nil {
 		return err
 	}
 	reply, fds, err := a.link.receive()
@@ -149,12 +158,21 @@ func (a *Agent) ServeWithDeferrals(ctx context.Context, dial func() (net.Conn, e
 			clients.release(m.Closed)
 		case m.Log != "":
 			warn(m.Log)
+		case m.Dial != 0 && m.Private:
+			a.sendStockConn(m.Dial, a.dialPrivate)
 		case m.Dial != 0:
 			a.sendStockConn(m.Dial, dial)
 		case !m.FirstDeferral.IsZero():
 			deferred(m.FirstDeferral)
 		}
 	}
+}
+
+func (a *Agent) dialPrivate() (net.Conn, error) {
+	if a.Private == nil {
+		return nil, errNoPrivate
+	}
+	return a.Private.Dial()
 }
 
 // sendStockConn sends the agent a connection to the stock service, or the error.

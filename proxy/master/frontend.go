@@ -20,7 +20,10 @@ const maxMainCfAge = time.Second
 // ErrGone means that the front end has ended. master(8) starts another one when a client connects.
 var ErrGone = errors.New("the front end has disconnected")
 
-var errUnresponsive = errors.New("its process does not respond")
+var (
+	errUnresponsive = errors.New("its process does not respond")
+	errNoPrivate    = errors.New("the front end cannot start a proxymap(8) for the agent")
+)
 
 // FrontEnds accepts the links of front ends, which send their listening sockets to this agent.
 type FrontEnds struct {
@@ -48,9 +51,10 @@ type FrontEnd struct {
 
 	deferred atomic.Pointer[time.Time] // see NoteDeferral
 
-	isAgentReady func() bool
-	holdsClients bool          // false for the front end of an earlier release; see ShareClient
-	lastClient   atomic.Uint64 // number of the last connection that was shared
+	isAgentReady  func() bool
+	holdsClients  bool          // false for the front end of an earlier release; see ShareClient
+	offersPrivate bool          // false for the front end of version 1.4 or earlier; see DialPrivate
+	lastClient    atomic.Uint64 // number of the last connection that was shared
 
 	dialTurnCh chan struct{} // has an element during DialStock, so that there is one request at a time
 	lastDial   int           // number of the last request for a connection; guarded by dialTurnCh
@@ -196,6 +200,7 @@ func (f *FrontEnd) readHello() error {
 	}
 	f.Hello = *m.Hello
 	f.holdsClients = m.HoldsClients
+	f.offersPrivate = m.OffersPrivate
 	return nil
 }
 
@@ -239,6 +244,20 @@ func (d stockConn) close() {
 // DialStock returns a connection to the stock proxymap(8), which the front end opens. It returns ErrGone if the link
 // has ended. It waits only a few seconds for a front end that does not respond, because a Postfix process waits meanwhile.
 func (f *FrontEnd) DialStock(ctx context.Context) (net.Conn, error) {
+	return f.dial(ctx, &message{})
+}
+
+// DialPrivate is like DialStock, but the connection leads to a process that serves nobody else, and that ends when the connection is
+// closed. It is for the agent's own lookups, whose failures must not affect mail.
+func (f *FrontEnd) DialPrivate(ctx context.Context) (net.Conn, error) {
+	if !f.offersPrivate {
+		return nil, errNoPrivate
+	}
+	return f.dial(ctx, &message{Private: true})
+}
+
+// dial numbers a request for a connection, sends it, and waits for the reply.
+func (f *FrontEnd) dial(ctx context.Context, request *message) (net.Conn, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, linkTimeout, errUnresponsive)
 	defer cancel()
 	select {
@@ -249,7 +268,8 @@ func (f *FrontEnd) DialStock(ctx context.Context) (net.Conn, error) {
 	}
 
 	f.lastDial++
-	f.outbox.offer(&message{Dial: f.lastDial}) // A request that is refused ends below, like one that gets no reply.
+	request.Dial = f.lastDial
+	f.outbox.offer(request) // A request that is refused ends below, like one that gets no reply.
 	for {
 		select {
 		case <-f.gone:

@@ -82,6 +82,11 @@ type message struct {
 	// number and the connection attached, or with Error.
 	Dial  int    `json:",omitempty"`
 	Error string `json:",omitempty"`
+
+	// OffersPrivate accompanies the Hello of a front end that understands Private. That field turns Dial into a request for a
+	// connection to a proxymap(8) that serves nobody else.
+	OffersPrivate bool `json:",omitempty"`
+	Private       bool `json:",omitempty"`
 }
 
 // A link is the Unix connection between a front end and the agent. On the wire, a message is its length in four bytes

@@ -32,7 +32,7 @@ type Settings struct {
 	// MailVersion is the version of Postfix if that is not installed beside the agent. It may be empty.
 	MailVersion string
 
-	// Stock is the socket of the stock proxymap(8), for an agent without a front end. It may be empty.
+	// Deprecated: Stock has no effect. That service also answers Postfix, so a failed lookup in it could defer mail.
 	Stock string
 
 	Aliases proxy.Aliases

@@ -1,9 +1,6 @@
 package mta
 
 import (
-	"context"
-	"net"
-
 	"postraft/ops/internal/postfix"
 	"postraft/proxy"
 )
@@ -16,7 +13,9 @@ type Instance struct {
 	// Snapshot is what Config was built from. It is nil if Postfix cannot read main.cf, which LastGood and LastGoodIn never return.
 	Snapshot *postfix.Snapshot
 
-	stock proxy.Stock // its Dial is nil if the stock proxymap(8) is out of reach
+	// private leads to a proxymap(8) that serves no mail. Its Dial is nil without a front end.
+	private         proxy.Stock
+	privateFailures map[string]int // of the latest lookups in a row, by table
 
 	// agentIsApart is true if Postfix uses the agent's own sockets. The agent may then run in another container, and see
 	// neither the files nor the processes of Postfix.
@@ -38,36 +37,30 @@ type Instance struct {
 func (in inputs) newInstance(m model, mirrors map[string]string) *Instance {
 	config := m.config
 	i := &Instance{
-		Setup:        Setup{Config: config, Version: config.Value("mail_version"), Aliases: in.settings.Aliases, Mirrors: mirrors},
-		Snapshot:     m.snapshot,
-		agentIsApart: config.UsesOwnSockets(),
-		copies:       in.settings.Copies,
-		usedCopies:   map[string]bool{},
-		unresponsive: map[string]bool{},
-		commands:     proxy.Commands(config.Dir()),
-		exists:       make(map[string]bool),
-		files:        make(map[string][]byte),
+		Setup:           Setup{Config: config, Version: config.Value("mail_version"), Aliases: in.settings.Aliases, Mirrors: mirrors},
+		Snapshot:        m.snapshot,
+		agentIsApart:    config.UsesOwnSockets(),
+		copies:          in.settings.Copies,
+		privateFailures: map[string]int{},
+		usedCopies:      map[string]bool{},
+		unresponsive:    map[string]bool{},
+		commands:        proxy.Commands(config.Dir()),
+		exists:          make(map[string]bool),
+		files:           make(map[string][]byte),
 	}
 	i.postmap = newPostmapReader(m, i.versionOf)
-	front := in.frontEnds[config.Dir()]
-	switch {
-	case front != nil:
+	if front := in.frontEnds[config.Dir()]; front != nil {
 		// The postconf in PATH may belong to another installation of Postfix.
 		i.Version = front.MailVersion
 		if front.Passthrough {
-			i.stock.Dial = front.DialStock
-		}
-	case in.settings.Stock != "":
-		i.stock.Dial = func(ctx context.Context) (net.Conn, error) {
-			var dialer net.Dialer
-			return dialer.DialContext(ctx, "unix", in.settings.Stock)
+			i.private.Dial = front.DialPrivate
 		}
 	}
-	i.stock.Announce = proxy.AtLeast(i.Version, 3, 6)
+	i.private.Announce = proxy.AtLeast(i.Version, 3, 6)
 	return i
 }
 
-// Close releases the connection to the stock proxymap(8), if one was opened.
+// Close ends the private proxymap(8), if one was started.
 func (i *Instance) Close() {
-	i.stock.Close()
+	i.private.Close()
 }

@@ -12,12 +12,17 @@ import (
 	"postraft/dict"
 	"postraft/ops/route"
 	"postraft/ops/route/conf"
+	"postraft/proxy/master"
 )
 
 var (
 	// patternTable matches the tables in which Postfix looks up only whole addresses and names,
 	// never their parts.
 	patternTable = regexp.MustCompile(`^(proxy:|debug:|(union|pipe)map:\{\s*)*(cidr|regexp|pcre|tcp|socketmap|randmap|fail):`)
+
+	// proxiedMember matches the prefix of a member that would send its lookups to Postfix's own proxymap service, as in
+	// unionmap:{proxy:mysql:/etc/postfix/alias.cf}.
+	proxiedMember = regexp.MustCompile(`([{,:\s])proxy:`)
 
 	// substitutingRule matches a rule whose result contains $1, ${1} or $(1).
 	substitutingRule = regexp.MustCompile(`(?m)^\s*[^#\s].*\$[{(]?\d`)
@@ -109,26 +114,38 @@ func (i *Instance) lookup(ctx context.Context, query route.Query) (route.Answer,
 	return answer, err
 }
 
-// lookupOther looks up a key in a table that is not a raft table, by its name in main.cf. It prefers the stock proxymap(8),
-// which has Postfix's permissions, and falls back to postmap(1).
+// lookupOther looks up a key in a table that is not a raft table, by its name in main.cf. It prefers a private proxymap(8), which has
+// Postfix's permissions, and falls back to postmap(1). No lookup may reach a process that also serves mail, because a failed one makes that
+// process avoid the table's server.
 func (i *Instance) lookupOther(ctx context.Context, name, key string, flags dict.Flags) (route.Answer, error) {
 	table := dict.TrimProxy(name)
 	proxied := table != name
-	if proxied && i.stock.Dial != nil && !i.postmap.hasRead(table) {
-		value, found, err := i.stock.Lookup(ctx, i.Version, table, key, flags)
-		if err == nil || errors.Is(err, dict.ErrRetry) {
-			return route.Answer{Found: found, Value: value}, err
+	hasProxiedMember := conf.Members(conf.TrimDebug(table)) != nil && proxiedMember.MatchString(table)
+	if hasProxiedMember {
+		table = proxiedMember.ReplaceAllString(table, "$1")
+	}
+
+	mayAskPrivately := proxied && !hasProxiedMember && i.private.Dial != nil
+	var privateErr error
+	if mayAskPrivately && !i.postmap.hasRead(table) {
+		var answer route.Answer
+		answer, privateErr = i.lookupPrivately(ctx, table, key, flags)
+		if privateErr == nil || errors.Is(privateErr, dict.ErrRetry) {
+			return answer, privateErr
 		}
-		// The service is unreachable after "postfix reload", until mail starts a new front end.
 	}
 
 	// Behind "proxy:", the name may still have the prefix "debug:", which would hide its file.
 	table, path := i.locate(conf.TrimDebug(table))
 	if !i.postmap.hasRead(table) && isUnreadable(path) {
 		// That is usual for a file with an SQL password. postmap(1) would take a second to find it out.
-		if proxied && i.stock.Dial != nil {
+		if errors.Is(privateErr, master.ErrGone) {
 			return route.Answer{}, fmt.Errorf("the agent may not read %s, and Postfix has made no lookup since its last reload; "+
 				`run "postmap -q test proxy:%s" as root, and try again`, path, table)
+		}
+		if privateErr != nil {
+			return route.Answer{}, fmt.Errorf(`the agent may not read %s, and Postfix cannot read it for the agent (%v); `+
+				`run "postfix reload" after an upgrade, or else "setfacl -m u:%d:r %[1]s" (package acl)`, path, privateErr, os.Getuid())
 		}
 		return route.Answer{}, fmt.Errorf(`the agent may not read %s; run "setfacl -m u:%d:r %[1]s" (package acl), or migrate the relay and prefix `+
 			"the table with proxy:, so that Postfix reads it for the agent", path, os.Getuid())
@@ -145,6 +162,23 @@ func (i *Instance) lookupOther(ctx context.Context, name, key string, flags dict
 		return route.Answer{}, errors.New("the table has rules with $number, which Postfix skips here and postmap does not")
 	}
 	return route.Answer{Found: found, Value: value}, nil
+}
+
+// lookupPrivately looks up a key in the private proxymap(8).
+//
+// A failure may be caused by its key, but the process would fail for all other keys too. So the next lookup gets a new process. After
+// maxFailures in a row the server is at fault, and the process stays, which spares that server a login for each key.
+func (i *Instance) lookupPrivately(ctx context.Context, table, key string, flags dict.Flags) (route.Answer, error) {
+	value, found, err := i.private.Lookup(ctx, i.Version, table, key, flags)
+	if err == nil {
+		delete(i.privateFailures, table)
+		return route.Answer{Found: found, Value: value}, nil
+	}
+	i.privateFailures[table]++
+	if i.privateFailures[table] <= maxFailures {
+		i.private.Close()
+	}
+	return route.Answer{}, err
 }
 
 // isUnreadable reports whether the agent lacks the permission to read a regular file.

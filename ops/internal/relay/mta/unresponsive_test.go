@@ -16,7 +16,7 @@ import (
 func hangingInstance(t *testing.T) *Instance {
 	instance := instanceWith(nil)
 	t.Cleanup(instance.Close)
-	instance.stock.Dial = func(context.Context) (net.Conn, error) {
+	instance.private.Dial = func(context.Context) (net.Conn, error) {
 		conn, _ := net.Pipe()
 		return conn, nil
 	}
