@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -161,6 +162,13 @@ func (s *Settings) warn(format string, args ...any) {
 	s.warnings = append(s.warnings, fmt.Sprintf(format, args...))
 }
 
+// warnOfMistake is warn for a line that probably does not do what its author has meant. The status repeats the warning, because the mistake
+// may lose mail, and nobody reads the log after a reload that has succeeded.
+func (s *Settings) warnOfMistake(format string, args ...any) {
+	s.warn(format, args...)
+	s.mistakes = append(s.mistakes, api.Warning{Kind: api.WarnSettings, Text: fmt.Sprintf(format, args...)})
+}
+
 func (s *Settings) logWarnings(log *slog.Logger) {
 	for _, warning := range s.warnings {
 		log.Warn("configuration", "warning", warning)
@@ -208,7 +216,8 @@ func (s *Settings) readFile(path string) (map[string]fileSetting, []error) {
 			continue
 		}
 		if earlier, repeated := settings[setting.flag]; repeated {
-			s.warn("%s: %s overrides line %d", where, settingName(setting.flag), earlier.line)
+			s.warnOfMistake("%s: %s overrides line %d, which has no effect; merge the two lines, or remove one",
+				where, settingName(setting.flag), earlier.line)
 		}
 		settings[setting.flag] = setting
 	}
@@ -230,14 +239,31 @@ func (s *Settings) parseLine(line dict.LogicalLine, where string, scratch *pflag
 	}
 
 	err := flag.Value.Set(text)
-	lookalike := dict.Lookalike([]byte(text))
+	stray, remedy := strayText(text)
 	switch {
-	case err != nil && lookalike != "":
-		return fileSetting{}, configError("%s: %s = %s: %s: %v", where, name, text, lookalike, err)
+	case err != nil && stray != "":
+		return fileSetting{}, configError("%s: %s = %s: the %s is part of the value: %v", where, name, text, stray, err).Advise("%s", remedy)
 	case err != nil:
 		return fileSetting{}, configError("%s: %s = %s: %v", where, name, text, err)
-	case lookalike != "":
-		s.warn("%s: the %s is part of the value of %s", where, lookalike, name)
+	case stray != "":
+		s.warnOfMistake("%s: the %s is part of the value of %s; %s", where, stray, name, remedy)
 	}
 	return fileSetting{flag: flag.Name, text: text, line: line.Line}, nil
+}
+
+// trailingComment matches a # at the start of a word. Only a whole line can be a comment.
+var trailingComment = regexp.MustCompile(`(^|\s)#`)
+
+// strayText describes a part of a value that was probably not meant to belong to it, or returns "".
+func strayText(value string) (stray, remedy string) {
+	if lookalike := dict.Lookalike([]byte(value)); lookalike != "" {
+		return lookalike, "type the line again"
+	}
+	if trailingComment.MatchString(value) {
+		return "text from # onward", "put a comment on a line of its own"
+	}
+	if len(value) > 1 && strings.ContainsAny(value[:1], `"'`) && value[0] == value[len(value)-1] {
+		return "pair of quotes", "remove it"
+	}
+	return "", ""
 }

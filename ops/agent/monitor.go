@@ -39,7 +39,7 @@ func (a *agent) Status() api.Status {
 	for _, warning := range slices.Concat(a.warnings.List(), a.adopted.Warnings(), a.deferralWarnings(), a.service.LimitWarnings()) {
 		status.AddWarning(warning)
 	}
-	for _, warning := range a.reloads.Advice() {
+	for _, warning := range slices.Concat(a.reloads.Advice(), a.tableJobs.currentSettings().mistakes) {
 		status.AddWarning(warning)
 	}
 	if text := a.keyring.Warning(); text != "" {

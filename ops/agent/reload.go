@@ -32,9 +32,11 @@ type reloadable struct {
 	mirrors         []mirrorSetting
 	sources         []sourcesync.Table
 	sourceIntervals []sourceInterval
+
+	mistakes []api.Warning // in the configuration files, as they were last loaded
 }
 
-// reloadableFlags names the flags of the fields of reloadable.
+// reloadableFlags names the flags of the settings in reloadable.
 var reloadableFlags = []string{
 	"log-level", "postfix-config", "alias", "proxy-read-maps", "proxy-write-maps", "approve-all-raft", "stale-recipients",
 	"watch-file", "watch-option", "watch-max-change", "mirror", "source", "source-interval",
@@ -109,7 +111,6 @@ func (a *agent) applyReloadable(settings *Settings, instance proxy.Instance) {
 		ConfigDir:      settings.postfixConfig,
 		DataDir:        a.settings.Node.DataDir,
 		MailVersion:    a.settings.assumedMailVersion(),
-		Stock:          a.settings.passthroughRead,
 		Aliases:        aliases,
 		OwnSockets:     len(a.settings.proxymapSockets) > 0,
 		Copies:         a.fallbacks,

@@ -118,7 +118,8 @@ func TestSettings_Warnings(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := path + " line 2: voters overrides line 1|environment variable POSTRAFT_SERVICE_HOST is not a setting of the agent"
+	want := path + " line 2: voters overrides line 1, which has no effect; merge the two lines, or remove one|" +
+		"environment variable POSTRAFT_SERVICE_HOST is not a setting of the agent"
 	if got := strings.Join(s.warnings, "|"); got != want || s.Node.Voters != 4 {
 		t.Errorf("got %s, %d voters, want %s", got, s.Node.Voters, want)
 	}

@@ -59,6 +59,7 @@ const (
 	WarnRecipientStays   // after a replacement, aliases that it cannot change still lead to the old recipient
 
 	WarnFallback // the fallback copy in Table is in use, or unusable; the text includes advice
+	WarnSettings // a line of postraft.cf probably does not do what was meant; the text includes advice
 )
 
 // A Warning is a condition that somebody should know about, but that does not fail a request.
