@@ -21,6 +21,8 @@ type options struct {
 	messages int           // of each measurement of mail
 	bin      string
 
+	mailboxes int // of an SQL site
+
 	baselineBin string // has the programs of a release without the standby
 	releaseBin  string // has the programs of the last release
 }
@@ -149,13 +151,18 @@ func (p *process) stop() {
 
 // waitFor calls check until it succeeds.
 func (b *bench) waitFor(what string, check func() error) error {
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(5 * time.Millisecond) {
+	return b.poll(what, 5*time.Millisecond, time.Minute, check)
+}
+
+// poll calls check at an interval until it succeeds, or until the limit has passed.
+func (b *bench) poll(what string, interval, limit time.Duration, check func() error) error {
+	for deadline := time.Now().Add(limit); ; time.Sleep(interval) {
 		err := check()
 		if err == nil || b.ctx.Err() != nil {
 			return b.ctx.Err()
 		}
 		if time.Now().After(deadline) {
-			return fmt.Errorf("%s: not within a minute: %w", what, err)
+			return fmt.Errorf("%s: not within %v: %w", what, limit, err)
 		}
 	}
 }

@@ -6,26 +6,17 @@ package main
 import (
 	"fmt"
 	"os"
-	"runtime"
 	"time"
-
-	"postraft/dict/source"
 )
 
-// The size of the site in the scenario fallback.
-const (
-	panelMailboxes = 20_000
-	panelDomains   = 200
+// upkeepWindow is how long the syncs of the finished copies are watched.
+const upkeepWindow = time.Minute
 
-	// upkeepWindow is how long the syncs of the finished copies are watched.
-	upkeepWindow = time.Minute
-)
-
-// panelMessages returns the number of messages in one round, given the option --messages.
-func panelMessages(option int) int {
-	const slowdown = 3                    // SQL tables make a message about that much slower.
-	const aliases = panelMailboxes/10 - 1 // Each message needs one of its own.
-	return min(max(option/slowdown, 1), aliases)
+// panelMessages returns the number of messages in one round through a relay with SQL tables.
+func (o options) panelMessages() int {
+	const slowdown = 3            // SQL tables make a message about that much slower.
+	aliases := o.mailboxes/10 - 1 // Each message needs one of its own.
+	return min(max(o.messages/slowdown, 1), aliases)
 }
 
 // fallbackCopies measures a relay whose seven SQL tables have fallback copies.
@@ -34,8 +25,8 @@ func fallbackCopies(b *bench) error {
 		fmt.Fprintln(b.out, "LEFT OUT: this scenario needs root, mariadb-server and postfix-mysql")
 		return nil
 	}
-	b.messages = panelMessages(b.messages)
-	panel, err := b.startPanel("up", panelMailboxes)
+	b.messages = b.panelMessages()
+	panel, err := b.startPanel("up", b.mailboxes)
 	if err != nil {
 		return err
 	}
@@ -67,7 +58,7 @@ func (b *bench) measureMailWithCopies(panel *panelDatabase, a *agent, up *conten
 	if err != nil {
 		return err
 	}
-	doomed, err := b.startPanel("down", panelMailboxes)
+	doomed, err := b.startPanel("down", b.mailboxes)
 	if err != nil {
 		return err
 	}
@@ -133,68 +124,36 @@ func (b *bench) measureUpkeep(a *agent) error {
 
 // measureGrowthOfCopies compares the cost of filling the copies of a panel with that for a tenth of its mailboxes and domains.
 func (b *bench) measureGrowthOfCopies(large *panelDatabase) error {
-	small, err := b.startPanel("small", panelMailboxes/10)
+	small, err := b.startPanel("small", b.mailboxes/10)
 	if err != nil {
 		return err
 	}
 	defer small.server.stop()
-	smallCost, err := b.fillCopies(small)
+	smallCost, err := b.countFillStatements("small-reader", small)
 	if err != nil {
 		return err
 	}
-	largeCost, err := b.fillCopies(large)
+	largeCost, err := b.countFillStatements("large-reader", large)
 	if err != nil {
 		return err
 	}
-	b.row("mailboxes", "queries for the copies", "memory of the reader")
-	b.row(panelMailboxes/10, smallCost.queries, fmt.Sprintf("%.1f MB", float64(smallCost.bytes)/1e6))
-	b.row(panelMailboxes, largeCost.queries, fmt.Sprintf("%.1f MB", float64(largeCost.bytes)/1e6))
-	b.row("ratio", fmt.Sprintf("%.1f", float64(largeCost.queries)/float64(smallCost.queries)),
-		fmt.Sprintf("%.1f", float64(largeCost.bytes)/float64(smallCost.bytes)))
+	b.row("mailboxes", "queries for the copies")
+	b.row(b.mailboxes/10, smallCost)
+	b.row(b.mailboxes, largeCost)
+	b.row("ratio", fmt.Sprintf("%.1f", float64(largeCost)/float64(smallCost)))
 	return nil
 }
 
-type fillCost struct {
-	queries int
-	bytes   int64
-}
-
-// fillCopies fills the copies of a panel in this process, as an agent would.
-func (b *bench) fillCopies(panel *panelDatabase) (fillCost, error) {
-	if err := panel.writeFiles(); err != nil {
-		return fillCost{}, err
-	}
-	queriesBefore, err := panel.countQueries()
+// countFillStatements returns how many statements a new agent needs to fill the copies of a panel.
+func (b *bench) countFillStatements(name string, panel *panelDatabase) (int, error) {
+	own, err := b.withPrograms(name, b.bin)
 	if err != nil {
-		return fillCost{}, err
+		return 0, err
 	}
-	heapBefore := liveHeap()
-
-	var probers []*source.Prober
-	for name := range panelQueries() {
-		from, err := source.Parse("fallback:" + panel.table(name))
-		if err != nil {
-			return fillCost{}, err
-		}
-		prober := &source.Prober{}
-		for !prober.Progress().IsFinished {
-			// There is no stored copy to start from, and no query needs another Postfix table.
-			if _, err := prober.Read(b.ctx, from, nil, nil); err != nil {
-				return fillCost{}, err
-			}
-		}
-		probers = append(probers, prober)
+	defer own.end()
+	agents, err := own.startAgents(1)
+	if err != nil {
+		return 0, err
 	}
-
-	bytes := liveHeap() - heapBefore
-	runtime.KeepAlive(probers)
-	queries, err := panel.countQueries()
-	return fillCost{queries: queries - queriesBefore, bytes: bytes}, err
-}
-
-func liveHeap() int64 {
-	runtime.GC()
-	var stats runtime.MemStats
-	runtime.ReadMemStats(&stats)
-	return int64(stats.HeapAlloc)
+	return panel.countQueriesDuring(func() error { return own.fillCopies(panel, agents) })
 }

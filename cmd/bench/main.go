@@ -27,6 +27,8 @@ var scenarios = []scenario{
 	{"site", "messages of 20 kB a second after adopt --apply, with content checks, beside local files, proxy:mysql: and the baseline", site},
 	{"fallback", "messages a second with fallback copies of seven SQL tables, beside proxy:mysql:, and the cost of the copies", fallbackCopies},
 	{"release", "replies, bounces and costs of a healthy SQL site, beside the last release and plain Postfix", release},
+	{"idle", "load of an idle SQL site, and the time until a change reaches a source or a copy, beside the last release", idleSite},
+	{"large", "memory and statements for the fallback copies of 200000 mailboxes, beside the last release", largeSite},
 	{"propagation", "time until a change of one alias in 100000 has reached three relays, beside rsync(1) and postmap(1)", propagation},
 	{"lookups", "lookups a second in a table of 100000 entries, beside the stock proxymap(8) over lmdb", lookups},
 	{"patterns", "lookups a second in large cidr, pcre and regexp tables, beside the stock proxymap(8)", patterns},
@@ -63,6 +65,7 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	flags.IntVar(&o.runs, "runs", 1, "how often each scenario is run, with new processes and files")
 	flags.DurationVar(&o.time, "time", 1500*time.Millisecond, "how long lookups and updates are counted in each round")
 	flags.IntVar(&o.messages, "messages", 3000, "how many messages are sent in each round; site sends a third of that")
+	flags.IntVar(&o.mailboxes, "mailboxes", 20_000, "how many mailboxes an SQL site has; large has ten times that")
 	flags.StringVar(&o.bin, "bin", "bin", "`directory` of the program postraft")
 	flags.StringVar(&o.baselineBin, "baseline", "bin/baseline", "`directory` of the programs of the release to compare costs with")
 	flags.StringVar(&o.releaseBin, "release", "bin/release", "`directory` of the programs of the last release")
@@ -80,6 +83,9 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	}
 	if o.runs < 1 || o.rounds < 1 || o.time <= 0 || o.messages < 1 || o.messages >= entries {
 		return fmt.Errorf("--runs, --rounds, --time and --messages must be above 0, and --messages below %d", entries)
+	}
+	if o.mailboxes < minMailboxes {
+		return fmt.Errorf("--mailboxes must be at least %d", minMailboxes)
 	}
 	for _, name := range append(*only, flags.Args()...) {
 		if !slices.ContainsFunc(scenarios, func(s scenario) bool { return s.name == name }) || flags.NArg() > 0 {

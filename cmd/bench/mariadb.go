@@ -14,11 +14,8 @@ dbname = mail
 query = SELECT value FROM %s WHERE name = '%%s'
 `
 
-// hasMariaDB reports whether the server, its client and Postfix's driver for it are installed.
+// hasMariaDB reports whether the server and Postfix's driver for it are installed.
 func hasMariaDB() bool {
-	if _, err := exec.LookPath("mariadb"); err != nil {
-		return false
-	}
 	_, err := exec.LookPath("mariadbd")
 	return err == nil && hasTableType("mysql")
 }

@@ -1,15 +1,25 @@
 package main
 
 import (
+	"database/sql"
+	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"strconv"
 	"strings"
+
+	_ "github.com/go-sql-driver/mysql"
+)
+
+const (
+	mailboxesPerDomain = 100
+
+	// minMailboxes is the size of the smallest panel that has all domains of the sampleMessages.
+	minMailboxes = 2000
 )
 
 // panelSchema is the database of a mail hosting panel. The SQL variables @mailboxes and @domains set its size, and MariaDB's built-in table
-// seq_0_to_99999 supplies the numbers. With 200 domains, it has rows like these:
+// seq_0_to_9999999 supplies the numbers. With 200 domains, it has rows like these:
 //
 //	domain         d10.example
 //	alias_domain   alias10.example -> d10.example              for every tenth domain
@@ -25,16 +35,16 @@ CREATE TABLE alias (address VARCHAR(100) PRIMARY KEY, target VARCHAR(100), activ
 INSERT INTO domain (name) VALUES ('example.com');
 INSERT INTO domain (name)
 	SELECT CONCAT('d', seq, '.example')
-	FROM seq_0_to_99999 WHERE seq < @domains;
+	FROM seq_0_to_9999999 WHERE seq < @domains;
 INSERT INTO alias_domain (name, base)
 	SELECT CONCAT('alias', seq, '.example'), CONCAT('d', seq, '.example')
-	FROM seq_0_to_99999 WHERE seq < @domains AND seq % 10 = 0;
+	FROM seq_0_to_9999999 WHERE seq < @domains AND seq % 10 = 0;
 INSERT INTO mailbox (address)
 	SELECT CONCAT('box', seq, '@d', seq % @domains, '.example')
-	FROM seq_0_to_99999 WHERE seq < @mailboxes;
+	FROM seq_0_to_9999999 WHERE seq < @mailboxes;
 INSERT INTO alias (address, target)
 	SELECT CONCAT(seq, 'user@example.com'), CONCAT('box', seq, '@d', seq % @domains, '.example')
-	FROM seq_0_to_99999 WHERE seq < @mailboxes / 10`
+	FROM seq_0_to_9999999 WHERE seq < @mailboxes / 10`
 
 // panelQueries returns Postfix's queries, by the name of their file. Each has a UNION, LIMIT, OR or %d. That keeps "postraft adopt" from
 // importing the table, so Postfix continues to query the server, and the table gets a fallback copy.
@@ -66,8 +76,7 @@ func (b *bench) startPanel(name string, mailboxes int) (*panelDatabase, error) {
 	if err != nil {
 		return nil, err
 	}
-	domains := mailboxes * panelDomains / panelMailboxes
-	size := fmt.Sprintf("SET @mailboxes = %d, @domains = %d;", mailboxes, domains)
+	size := fmt.Sprintf("SET @mailboxes = %d, @domains = %d;", mailboxes, mailboxes/mailboxesPerDomain)
 	_, err = querySQL(panel.socket, size+panelSchema)
 	return panel, err
 }
@@ -82,10 +91,14 @@ func (p panelDatabase) table(name string) string {
 	return "mysql:" + p.filePrefix + name + ".cf"
 }
 
+// fileWith returns Postfix's file for a query on this database.
+func (p panelDatabase) fileWith(query string) []byte {
+	return []byte("hosts = unix:" + p.socket + "\nuser = postfix\ndbname = mail\nquery = " + query + "\n")
+}
+
 func (p panelDatabase) writeFiles() error {
 	for name, query := range panelQueries() {
-		text := "hosts = unix:" + p.socket + "\nuser = postfix\ndbname = mail\nquery = " + query + "\n"
-		if err := os.WriteFile(strings.TrimPrefix(p.table(name), "mysql:"), []byte(text), 0o644); err != nil {
+		if err := os.WriteFile(strings.TrimPrefix(p.table(name), "mysql:"), p.fileWith(query), 0o644); err != nil {
 			return err
 		}
 	}
@@ -113,14 +126,33 @@ func (p panelDatabase) countQueries() (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	return strconv.Atoi(strings.TrimSpace(out))
+	return strconv.Atoi(out)
 }
 
-// querySQL sends statements to a MariaDB server, and returns their rows.
-func querySQL(socket, statements string) (string, error) {
-	out, err := exec.Command("mariadb", "--no-defaults", "--socket", socket, "--skip-column-names", "--execute", statements).CombinedOutput()
+// countQueriesDuring returns how many statements the server receives during some work.
+func (p panelDatabase) countQueriesDuring(work func() error) (int, error) {
+	before, err := p.countQueries()
 	if err != nil {
-		return "", fmt.Errorf("mariadb: %w: %s", err, out)
+		return 0, err
 	}
-	return string(out), nil
+	if err := work(); err != nil {
+		return 0, err
+	}
+	after, err := p.countQueries()
+	return after - before, err
+}
+
+// querySQL sends statements to a MariaDB server, and returns the only cell of their result, if they have one.
+func querySQL(socket, statements string) (string, error) {
+	db, err := sql.Open("mysql", "root@unix("+socket+")/?multiStatements=true")
+	if err != nil {
+		return "", err
+	}
+	defer db.Close()
+	var cell string
+	err = db.QueryRow(statements).Scan(&cell)
+	if err != nil && !errors.Is(err, sql.ErrNoRows) {
+		return "", fmt.Errorf("query MariaDB: %w", err)
+	}
+	return cell, nil
 }

@@ -29,14 +29,10 @@ type siteUsage struct {
 
 // release compares a healthy site with the last release, and with plain Postfix.
 func release(b *bench) error {
-	if os.Geteuid() != 0 || !hasMariaDB() || !hasTableType("lmdb") || !hasTableType("pcre") {
-		fmt.Fprintln(b.out, "LEFT OUT: this scenario needs root, mariadb-server, postfix-mysql, postfix-lmdb and postfix-pcre")
+	if !b.canRunHealthySites() {
 		return nil
 	}
-	if !b.hasPrograms("the last release", b.releaseBin) {
-		return nil
-	}
-	b.messages = panelMessages(b.messages)
+	b.messages = b.panelMessages()
 	plain, err := b.startHealthySite("plain")
 	if err != nil {
 		return err
@@ -53,6 +49,15 @@ func release(b *bench) error {
 		return err
 	}
 	return b.compareVerdicts(plain.contender, last.contender, current.contender)
+}
+
+// canRunHealthySites reports whether this machine has all that the sites need, and says so if it does not.
+func (b *bench) canRunHealthySites() bool {
+	if os.Geteuid() != 0 || !hasMariaDB() || !hasTableType("lmdb") || !hasTableType("pcre") {
+		fmt.Fprintln(b.out, "LEFT OUT: this scenario needs root, mariadb-server, postfix-mysql, postfix-lmdb and postfix-pcre")
+		return false
+	}
+	return b.hasPrograms("the last release", b.releaseBin)
 }
 
 // compareCosts prints what the sites consume while they are idle, and while they receive mail.
@@ -102,7 +107,7 @@ func (b *bench) startMigratedSite(name, bin string) (*healthySite, error) {
 // startHealthySite starts a relay that has each kind of table that a migration treats differently: complex SQL queries, a simple one,
 // an indexed file, and header checks.
 func (b *bench) startHealthySite(name string) (*healthySite, error) {
-	panel, err := b.startPanel(name, panelMailboxes)
+	panel, err := b.startPanel(name, b.mailboxes)
 	if err != nil {
 		return nil, err
 	}
