@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"postraft/proxy/internal/sharing"
 	"postraft/proxy/master"
 )
 
@@ -42,7 +43,9 @@ type conn struct {
 	list  attrList
 	req   request
 
-	pending pendingLookup // for the request in c.in, if the event loop has already forwarded it
+	pending pendingLookup  // for the request in c.in, if the event loop has already forwarded it
+	query   *sharing.Query // for the current request, if identical lookups may be waiting for its answer
+	search  sharing.Search
 
 	approved *Approval         // tables is valid for this Approval
 	aliases  *Aliases          // and for these Aliases
@@ -195,6 +198,7 @@ func (c *conn) reportMemory() bool {
 // answerReceived answers all complete requests in c.in. It returns false if the connection must end.
 func (c *conn) answerReceived() bool {
 	defer c.abandonPending()
+	defer c.abandonQuery()
 	used := 0
 	for used < len(c.in) {
 		size := c.list.parse(c.in[used:])

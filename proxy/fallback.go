@@ -81,7 +81,7 @@ func (c *conn) forwardOrUseCopy(t copiedTable, raw []byte) bool {
 	}
 
 	c.compareWithCopy(t, reply)
-	c.relay(t.table, out)
+	c.passOn(t.table, out)
 	return true
 }
 

@@ -16,6 +16,10 @@ const stopForwardTimeout = 500 * time.Millisecond
 // It returns false if the server is stopping, or if the front end that connects to the stock service has exited. The connection
 // must then end without a reply. The client repeats its request to the next server, whereas RETRY would defer mail.
 func (c *conn) forward(t *table, raw []byte) bool {
+	defer c.abandonQuery()
+	if c.answerShared(t, raw) {
+		return true
+	}
 	if copied, hasCopy := c.copyOf(t); hasCopy {
 		return c.forwardOrUseCopy(copied, raw)
 	}
@@ -30,7 +34,7 @@ func (c *conn) forward(t *table, raw []byte) bool {
 		c.replyUnavailable(t.name)
 		return true
 	}
-	c.relay(t, out)
+	c.passOn(t, out)
 	return true
 }
 
@@ -65,9 +69,16 @@ func (c *conn) isInterrupted(err error) bool {
 	return err != nil && (errors.Is(err, master.ErrGone) || c.forwarding.Err() != nil)
 }
 
-// relay passes the result of askStock on to the client, unless it is a miss that must be deferred.
-func (c *conn) relay(t *table, out []byte) {
+// passOn gives the result of askStock to the client, and to identical lookups.
+func (c *conn) passOn(t *table, out []byte) {
 	c.counters.passed.Add(1)
+	raw := out[len(c.out):]
+	c.share(t, parseStockReply(raw), raw)
+	c.relay(t, out)
+}
+
+// relay takes over c.out with a reply of the stock service appended, unless that is a miss which must be deferred.
+func (c *conn) relay(t *table, out []byte) {
 	isMiss := c.req.op == opLookup && parseStockReply(out[len(c.out):]).status == statusNoKey
 	if isMiss && c.missStatus(t) == statusRetry {
 		c.reply(statusRetry, nil, nil)

@@ -23,7 +23,7 @@ func (c *conn) fitsEventLoop() bool {
 	if len(c.in) == 0 {
 		return true
 	}
-	_, canForward := c.stockForInlineLookup()
+	_, _, canForward := c.stockForInlineLookup()
 	return canForward
 }
 
@@ -34,7 +34,7 @@ func (c *conn) answerInline() {
 	used := 0
 	for {
 		size := c.list.parse(c.in[used:])
-		if size == 0 || !c.lookupInline() {
+		if size == 0 || !c.lookupInline(c.in[used:used+size]) {
 			break
 		}
 		used += size
@@ -51,12 +51,18 @@ func (c *conn) parseLookup() *table {
 	return c.cachedTable(c.req.table)
 }
 
-// lookupInline answers the request in c.list if it is a cheap lookup that succeeds. Otherwise it does nothing and returns false.
+// lookupInline answers the request in c.list, whose bytes are raw, if it is a cheap lookup that succeeds. Otherwise it returns false.
 // A failure is logged, which may block, so a lookup that fails is left to the general path too.
-func (c *conn) lookupInline() bool {
+func (c *conn) lookupInline(raw []byte) bool {
 	t := c.parseLookup()
+	if t == nil {
+		return false
+	}
+	if t.handle == nil {
+		return c.answerSharedInline(t, raw)
+	}
 	r := &c.req
-	if t == nil || t.handle == nil || r.wantsUTF8() && !utf8.Valid(r.key) {
+	if r.wantsUTF8() && !utf8.Valid(r.key) {
 		return false
 	}
 	value, found, err := c.findCheaply(t, c.foldedKey(t))
@@ -69,6 +75,7 @@ func (c *conn) lookupInline() bool {
 	result := statusNoKey
 	if found {
 		result = statusOK
+		c.noteFound(t)
 	}
 	t.counters.asked.Store(c.arrived.Unix())
 	c.countResult(t, result)
@@ -85,21 +92,21 @@ func (c *conn) findCheaply(t *table, key []byte) (value []byte, found bool, err 
 	return quick.LookupQuickly(key, c.req.instanceFlags)
 }
 
-// stockForInlineLookup returns the stock service if the event loop can forward c.in to it. The buffer must hold exactly one lookup, in a
-// table whose server is not known to fail.
-func (c *conn) stockForInlineLookup() (stock *Stock, ok bool) {
+// stockForInlineLookup returns the stock service and the table if the event loop can forward c.in. The buffer must hold exactly one lookup,
+// in a table whose server is not known to fail.
+func (c *conn) stockForInlineLookup() (stock *Stock, t *table, ok bool) {
 	stock, ok = c.svc.Passthrough.(*Stock)
 	if !ok || c.list.parse(c.in) != len(c.in) {
-		return nil, false
+		return nil, nil, false
 	}
-	t := c.parseLookup()
+	t = c.parseLookup()
 	if t == nil || t.handle != nil {
-		return nil, false
+		return nil, nil, false
 	}
 	if copied, hasCopy := c.copyOf(t); hasCopy && !copied.isHealthy() {
-		return nil, false
+		return nil, nil, false
 	}
-	return stock, true
+	return stock, t, true
 }
 
 // relayInline completes the pending lookup if its whole reply has arrived, and needs no change. Otherwise it does nothing and returns false.
@@ -117,6 +124,7 @@ func (c *conn) relayInline() bool {
 		c.compareWithCopy(copied, reply)
 	}
 	c.counters.passed.Add(1)
+	c.share(t, reply, raw)
 	c.out = append(c.out, raw...)
 	c.consume(len(c.in))
 	c.pending.stock.putIdle(c.pending.upstream)

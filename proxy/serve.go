@@ -181,6 +181,7 @@ func (c *conn) lookup(t *table) (value []byte, s status) {
 		c.warn("value", t.name, "value that is not UTF-8, in table %s", t.name)
 		return nil, statusConfig
 	}
+	c.noteFound(t)
 	return value, statusOK
 }
 

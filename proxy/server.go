@@ -12,6 +12,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/throttle"
+	"postraft/proxy/internal/sharing"
 	"postraft/proxy/master"
 )
 
@@ -73,6 +74,7 @@ type Service struct {
 	approved atomic.Pointer[Approval]
 	frontEnd *master.FrontEnd // set by ServeFrontEnd
 	targets  targetCache
+	answers  sharing.Cache
 }
 
 func (s *Service) timeout() time.Duration { return cmp.Or(s.Timeout, time.Hour) }
@@ -109,6 +111,9 @@ type Config struct {
 
 	// PatternsReadOnly is for a front end, which may not write to the agent's PatternsFile.
 	PatternsReadOnly bool
+
+	// NoSharing sends every lookup in an SQL or LDAP table to the stock service, even if an identical one has just been answered.
+	NoSharing bool
 
 	// NoEventLoop serves each connection from its own goroutine, as on systems other than Linux.
 	NoEventLoop bool

@@ -33,6 +33,10 @@ type Copy struct {
 
 	// IsDistrusted says that the relay keeps getting other answers from its server than the copy has, so the copy gives none.
 	IsDistrusted bool `json:"distrusted,omitempty"`
+
+	// IsShareable says that identical lookups may share an answer of the server, because the query only reads and returns no secret. It is
+	// not stored, because the front end would not notice a change of the query.
+	IsShareable bool `json:"-"`
 }
 
 // An Answer is the result of a lookup that has not failed.

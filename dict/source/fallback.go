@@ -77,10 +77,20 @@ func (s Source) FallbackCopy(table string) (fallback.Copy, error) {
 		return fallback.Copy{}, fmt.Errorf("%w: %w", ErrConfig, err)
 	}
 	return fallback.Copy{
-		Table:      table,
-		Definition: query.Definition,
-		Server:     shortDigest(f.kind, f.publicHosts()),
+		Table:       table,
+		Definition:  query.Definition,
+		Server:      shortDigest(f.kind, f.publicHosts()),
+		IsShareable: f.hasPlainQuery() && !query.HasSecretValues && !s.IsFallbackOutdated(),
 	}, nil
+}
+
+// hasPlainQuery reports whether Postfix's lookups only read. An LDAP search always does.
+func (f *file) hasPlainQuery() bool {
+	if f.kind == kindLDAP {
+		return true
+	}
+	text, err := f.keyQuery()
+	return err == nil && queryshape.IsPlain(text, f.dialect())
 }
 
 func shortDigest(parts ...string) string {

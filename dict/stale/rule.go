@@ -54,6 +54,10 @@ type Rule struct {
 	// a raft table, and Copies lists those that the instance uses.
 	WithCopies *Rule    `json:"with_copies,omitempty"`
 	Copies     []string `json:"copies,omitempty"`
+
+	// In the rule WithCopies, these have the tables whose entries make a recipient or a domain valid, by Miss.Table. They are not stored.
+	RecipientTables []string `json:"-"`
+	DomainTables    []string `json:"-"`
 }
 
 // A Decider is a table whose miss decides that a recipient is unknown, usually the last one in a parameter such as

@@ -39,6 +39,7 @@ type Settings struct {
 	passthroughRead   string
 	passthroughWrite  string
 	mailVersion       string
+	noSharedAnswers   bool
 
 	http               string // ADDR:PORT; empty means off
 	api                string // ADDR:PORT; empty means off
@@ -198,6 +199,8 @@ func (s *Settings) addPostfixFlags() {
 		"configuration directory of the Postfix instance (default: that of postconf)")
 	s.Flags.Var(list(&s.aliases, "TYPE:NAME=TABLE", ParseAlias), "alias",
 		"serve lookups in the table TYPE:NAME from the raft table TABLE (repeatable)")
+	s.addBool(&s.noSharedAnswers, "no-shared-answers",
+		"send every lookup in an SQL or LDAP table to its server, even if an identical one was answered in the last 250ms")
 
 	s.Flags.Var(list(&s.proxymapSockets, "PATH", text()), "proxymap-socket",
 		"serve proxymap on this socket, without master(8) (repeatable)")

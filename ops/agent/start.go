@@ -52,6 +52,7 @@ func (a *agent) open(ctx context.Context) error {
 		Misses:       a,
 		Fallbacks:    a.fallbacks,
 		Mailboxes:    a,
+		NoSharing:    a.settings.noSharedAnswers,
 		Logger:       a.log,
 		PatternsFile: filepath.Join(a.settings.runDir, proxy.PatternsFile),
 	})

@@ -4,8 +4,6 @@ import (
 	"database/sql"
 	"fmt"
 	"os"
-	"os/exec"
-	"strings"
 	"testing"
 
 	"postraft/cmd/e2e/internal/clitest"
@@ -21,12 +19,6 @@ func (r *sqlRelay) addSettings(lines string) {
 	kit.WriteSettled(r.t, r.file("main.cf"), string(mainCF)+lines)
 }
 
-// postfixCommand runs postmap(1) or postfix(1) for the relay, and returns its standard output.
-func (r *sqlRelay) postfixCommand(program string, args ...string) (string, error) {
-	out, err := exec.Command("/usr/sbin/"+program, append([]string{"-c", r.postfix.Config()}, args...)...).Output()
-	return strings.TrimSpace(string(out)), err
-}
-
 // TestFallback_TableOfNetworks ensures that a table returns to its server although its query fails for any key but an IP address.
 func TestFallback_TableOfNetworks(t *testing.T) {
 	testkit.Long(t)
@@ -35,20 +27,21 @@ func TestFallback_TableOfNetworks(t *testing.T) {
 	pg := startPostgreSQL(t)
 	pg.exec("CREATE TABLE acl (net cidr, action text)", "INSERT INTO acl VALUES ('192.0.2.0/24', 'reject')")
 	kit.WriteSettled(t, r.file("acl.cf"), loginOf(pg, "postgres")+"query = SELECT action FROM acl WHERE net >>= '%s'\n")
-	table := "proxy:pgsql:" + r.file("acl.cf")
-	r.addSettings("postscreen_access_list = " + table + "\nproxy_read_maps = $relay_recipient_maps $postscreen_access_list\n")
+	table := "pgsql:" + r.file("acl.cf")
+	r.addSettings("postscreen_access_list = proxy:" + table + "\nproxy_read_maps = $relay_recipient_maps $postscreen_access_list\n")
 	r.adopt()
 
+	client := r.postfix.Proxymap("proxymap")
+
 	pg.kill()
-	if out, err := r.postfixCommand("postmap", "-q", "192.0.2.1", table); err == nil {
-		t.Fatalf("without the server, the answer is %q", out)
+	if status, _, err := client.Lookup(table, "192.0.2.1"); status != kit.StatusRetry {
+		t.Fatalf("without the server, the status is %q (%v)", status, err)
 	}
 	pg.start()
-	_, err := r.postfixCommand("postfix", "reload") // Otherwise Postfix avoids the host for a minute.
-	kit.Must(t, err)
+	r.postfix.Control("reload") // Otherwise Postfix avoids the host for a minute.
 	testkit.Eventually(t, "the server answers again", func() error {
-		if out, _ := r.postfixCommand("postmap", "-q", "192.0.2.2", table); out != "reject" {
-			return fmt.Errorf("the answer is %q", out)
+		if status, value, err := client.Lookup(table, "192.0.2.2"); value != "reject" {
+			return fmt.Errorf("status %q, error %v", status, err)
 		}
 		return nil
 	})

@@ -85,6 +85,7 @@ func (k *Keeper) Refresh() {
 		if err != nil {
 			described = previous.copies[name]
 			described.Table = table
+			described.IsShareable = false // The query may have changed.
 		}
 		next.disputes[table] = previous.disputes[table]
 		if next.disputes[table] == nil {
@@ -162,7 +163,7 @@ func (k *Keeper) review(ctx context.Context, c fallback.Copy) {
 
 // withhold stores the open disputes in the copy, if its server fails. The answers of a distrusted copy may be right for other relays.
 func (k *Keeper) withhold(ctx context.Context, c fallback.Copy, d *disputes) {
-	if !k.isFailing(c) {
+	if !k.isServerFailing(c.Server) {
 		d.resetWithheld()
 		return
 	}
@@ -174,6 +175,16 @@ func (k *Keeper) withhold(ctx context.Context, c fallback.Copy, d *disputes) {
 	if err := k.config.Withhold(ctx, c.Table, keys); err == nil {
 		d.addWithheld(len(keys))
 	}
+}
+
+// isServerFailing reports whether any table of a server fails. The others may not have been asked since.
+func (k *Keeper) isServerFailing(server string) bool {
+	for _, c := range k.Copies() {
+		if c.Server == server && k.isFailing(c) {
+			return true
+		}
+	}
+	return false
 }
 
 // report passes the new disputes to the reader.
