@@ -13,7 +13,8 @@
 //	--data-dir DIR        data directory of the agent, which has that copy; default /var/lib/postraft
 //
 // The service with the name in proxywrite_service_name can write; all others are read-only. The front end takes its
-// settings at its start. postfix reload or a withdrawn approval ends it, and master(8) starts another one for the next client.
+// settings at its start. postfix reload or a withdrawn approval ends it, and master(8) starts another one for the next client. It also
+// passes the agent the files of the SQL and LDAP tables that the agent reads (tablefiles.go).
 //
 // The agent also sends its warnings about the service, such as unapproved tables. They appear in the log of Postfix with
 // the process name of the front end.

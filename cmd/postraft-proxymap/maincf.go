@@ -3,8 +3,8 @@ package main
 // The stock proxymap(8) picks up a changed main.cf without a reload, because its processes exit after some use. A front end could run
 // for months. So it watches main.cf, and exits when its settings are out of date. master(8) then starts the next one.
 //
-// Only withdrawn approvals and ipc_timeout need this. A new approval is noticed when a client asks for the table; see
-// proxy.Service.RefreshApproval.
+// Only withdrawn approvals, ipc_timeout and the files of tablefiles.go need this. A new approval is noticed when a client asks for the
+// table; see proxy.Service.RefreshApproval.
 
 import (
 	"context"
@@ -28,44 +28,29 @@ const (
 	mainCfCoolDown = 2 * time.Second
 )
 
-// A mainCf notices changes of main.cf. It keeps the file open, because the path is not visible from a chroot.
-type mainCf struct {
-	file    *os.File
-	atStart fileVersion
-}
-
-// A fileVersion changes whenever a file is written, renamed or replaced.
-type fileVersion struct {
-	inode uint64
-	ctime unix.Timespec
-}
-
-// openMainCf must be called before the settings are read, so that no change is missed. The caller must close the file.
-func openMainCf(configDir string) (*mainCf, error) {
-	file, err := os.Open(filepath.Join(configDir, "main.cf"))
+// openMainCf must be called before the settings are read, so that no change is missed. The caller must close the result.
+func openMainCf(configDir string) (*watchedFile, error) {
+	path := filepath.Join(configDir, "main.cf")
+	file, err := os.Open(path)
 	if err != nil {
 		return nil, err
 	}
-	m := &mainCf{file: file}
-	m.atStart = m.version()
-	return m, nil
-}
-
-// version returns the version of the file at the path, or else that of the open file. It is zero if both are unknown.
-func (m *mainCf) version() fileVersion {
-	var stat unix.Stat_t
-	if err := unix.Stat(m.file.Name(), &stat); err != nil {
-		unix.Fstat(int(m.file.Fd()), &stat)
-	}
-	return fileVersion{inode: stat.Ino, ctime: stat.Ctim}
+	return newWatchedFile(path, file), nil
 }
 
 // awaitOutdatedSettings returns when the next front end must take over, or when ctx ends.
 func (s *service) awaitOutdatedSettings(ctx context.Context) {
-	checked := s.mainCf.atStart
+	watched := append(s.tableFiles.all(), s.mainCf)
+	var checked []fileVersion
+	for _, file := range watched {
+		checked = append(checked, file.atStart)
+	}
 	for sleep(ctx, mainCfPollInterval) {
-		current := s.mainCf.version()
-		if current == checked {
+		var current []fileVersion
+		for _, file := range watched {
+			current = append(current, file.version())
+		}
+		if slices.Equal(current, checked) {
 			continue
 		}
 		if !sleep(ctx, mainCfCoolDown) || s.settingsAreOutdated(ctx) {
@@ -75,10 +60,10 @@ func (s *service) awaitOutdatedSettings(ctx context.Context) {
 	}
 }
 
-// settingsAreOutdated compares the settings of this process with a changed main.cf. It assumes a difference if only root, or only a
-// process outside the chroot, can read the file.
+// settingsAreOutdated compares the settings of this process with the changed files. It assumes a difference if only root, or only a
+// process outside the chroot, can read main.cf.
 func (s *service) settingsAreOutdated(ctx context.Context) bool {
-	accessErr := unix.Access(s.mainCf.file.Name(), unix.R_OK)
+	accessErr := unix.Access(s.mainCf.path, unix.R_OK)
 	if s.opts.Chroot || errors.Is(accessErr, fs.ErrPermission) {
 		return true
 	}
@@ -89,6 +74,9 @@ func (s *service) settingsAreOutdated(ctx context.Context) bool {
 			s.warn("keeping the previous settings of main.cf: " + err.Error())
 		}
 		return false
+	}
+	if s.tableFiles.areOutdated() {
+		return true
 	}
 	approval := s.approval(instance)
 	wasApproved := proxy.ApproveTables(s.hello.Approved)

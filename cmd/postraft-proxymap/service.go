@@ -41,11 +41,12 @@ type service struct {
 	findAgentTimeout time.Duration // see the constant; tests shorten it
 
 	// These are set by run.
-	status    masterStatus
-	mainCf    *mainCf
-	instance  proxy.Instance
-	hello     *master.Hello
-	deferrals *master.DeferralFile
+	status     masterStatus
+	mainCf     *watchedFile
+	tableFiles tableFiles
+	instance   proxy.Instance
+	hello      *master.Hello
+	deferrals  *master.DeferralFile
 
 	firstDeferral sync.Once      // starts recording
 	recording     sync.WaitGroup // waits for the write to deferrals
@@ -82,7 +83,7 @@ func (s *service) run() error {
 	if err != nil {
 		return err
 	}
-	defer s.mainCf.file.Close()
+	defer s.mainCf.close()
 	s.instance, err = s.askPostfix(ctx)
 	if ctx.Err() != nil {
 		return nil // master(8) reloads or has ended: an error would make it throttle the service
@@ -93,6 +94,11 @@ func (s *service) run() error {
 	s.hello, err = s.newHello(s.instance)
 	if err != nil {
 		return err
+	}
+	if !s.hello.Write {
+		s.tableFiles = openTableFiles(s.env.ConfigDir)
+		defer s.tableFiles.close()
+		s.hello.TableFiles = s.tableFiles.read()
 	}
 	s.openDeferralFile(status)
 	defer s.deferrals.Close()
@@ -124,9 +130,11 @@ func (s *service) serve(ctx context.Context, sockets []int) error {
 	}
 
 	// master(8) would start the next front end only for the next client. But the standby should begin and be logged as soon as the
-	// agent is gone, and an agent that is back should learn of deferred lookups now.
+	// agent is gone, and an agent that is back should learn of deferred lookups now. It should also learn of a new password on an idle
+	// relay, even after the reload that usually follows the edit.
 	hasDeferredAlone := findErr != nil && !s.deferrals.First().IsZero()
-	if ctx.Err() == nil && (s.wantsStandby() || hasDeferredAlone) {
+	passesFiles := len(s.tableFiles.tables) > 0
+	if passesFiles || ctx.Err() == nil && (s.wantsStandby() || hasDeferredAlone) {
 		s.requestSuccessor()
 	}
 	return nil

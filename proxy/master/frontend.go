@@ -137,13 +137,15 @@ func (f *FrontEnds) handle(ctx context.Context, front *FrontEnd) {
 	defer cancel()
 	go func() {
 		defer f.links.Done()
-		defer cancel()
 		defer close(front.gone)
 		front.readStockConns()
 		f.mu.Lock()
 		delete(f.open, front)
 		f.mu.Unlock()
-		front.link.conn.Close()
+
+		// The listeners close before the link, because the front end then connects to them in order to get a successor.
+		cancel()
+		front.close()
 	}()
 	go func() {
 		defer f.links.Done()
