@@ -36,7 +36,7 @@ var layers = map[string]layerRule{
 	"client": {ops: []string{"api", "tables", "route", "keyring", "internal/access/loginuser", "internal/support/hostmemory"}, forbidden: flags},
 
 	"tables": {
-		ops: []string{"tables/internal/changeset", "tables/internal/commit", "tables/internal/replica", "tables/internal/threeway",
+		ops: []string{"tables/internal/changeset", "tables/internal/commit", "tables/internal/replica", "internal/threeway",
 			"internal/hold"},
 		forbidden: slices.Concat(web, flags),
 	},
@@ -44,7 +44,7 @@ var layers = map[string]layerRule{
 	"tables/internal/changeset": {forbidden: []string{"postraft/cluster"}},
 	"tables/internal/commit":    {ops: []string{"tables/internal/changeset"}},
 	"tables/internal/replica":   {ops: []string{"tables/internal/changeset"}},
-	"tables/internal/threeway":  {forbidden: clusters},
+	"internal/threeway":         {forbidden: clusters},
 
 	"route": {
 		ops: []string{"route/conf", "route/restriction", "route/internal/local", "route/internal/mailaddr",
@@ -110,7 +110,8 @@ var layers = map[string]layerRule{
 		"internal/support/filestate"}, forbidden: web},
 	"filewatch": {ops: []string{"internal/support/filestate", "api", "tables", "internal/support/task", "internal/support/fsutil"}, forbidden: web},
 	"internal/relay/adopted": {
-		ops:       []string{"api", "route/restriction", "internal/relay/board", "internal/postfix/cfedit", "internal/postfix", "internal/relay/mta", "internal/relay/site"},
+		ops: []string{"api", "route/restriction", "internal/relay/board", "internal/postfix/cfedit", "internal/postfix", "internal/relay/mta", "internal/relay/site",
+			"internal/threeway"},
 		forbidden: web,
 	},
 	"internal/postfix/cfedit": {forbidden: clusters},
@@ -156,7 +157,11 @@ var layers = map[string]layerRule{
 	"adopt/internal/rollout":    {ops: []string{"api"}, forbidden: web},
 	"internal/relay/fallbacks":  {ops: []string{"api", "internal/support/task"}, forbidden: web},
 	"internal/relay/dependency": {ops: []string{"api", "route/conf", "internal/relay/mta"}, forbidden: web},
-	"agent": {ops: []string{"internal/relay/fallbacks", "internal/relay/dependency", "internal/support/hostmemory",
+	"internal/stale/rehearsal": {
+		ops:       []string{"api", "route", "route/conf", "internal/relay/mta", "internal/relay/dependency", "internal/stale/forecast"},
+		forbidden: web,
+	},
+	"agent": {ops: []string{"internal/stale/rehearsal", "internal/relay/fallbacks", "internal/relay/dependency", "internal/support/hostmemory",
 		"api", "client", "tables", "keyring", "sourcesync", "filewatch", "internal/service", "internal/stale/staleness",
 		"internal/server", "internal/relay/mirror", "internal/relay/autosave", "internal/relay/mta", "internal/server/monitor", "internal/access/apicert",
 		"internal/support/task", "internal/support/fsutil", "internal/relay/adopted", "internal/service/bans", "internal/access/auth", "internal/relay/board",
@@ -192,7 +197,7 @@ func adoptRule(step string) layerRule {
 
 // rooms lists the folders below ops from the lowest to the highest. A package may import only its own room and lower ones.
 var rooms = []string{
-	"internal/postfix", "internal/hold", "tables", "route", "api", "keyring", "internal/support", "internal/access", "client",
+	"internal/postfix", "internal/hold", "internal/threeway", "tables", "route", "api", "keyring", "internal/support", "internal/access", "client",
 	"internal/relay", "internal/stale", "check", "internal/service", "internal/server", "filewatch", "sourcesync", "adopt", "agent",
 }
 

@@ -1,7 +1,7 @@
 package adopted
 
 import (
-	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -9,6 +9,7 @@ import (
 	"postraft/dict/pattern"
 	"postraft/fsm"
 	"postraft/fsm/packed"
+	"postraft/ops/internal/threeway"
 )
 
 // An Edit is what somebody has changed in the original file of a table.
@@ -29,7 +30,7 @@ type Merge struct {
 
 	// These have keys, or the lines of a pattern table.
 	Added, Changed, Deleted []string
-	Conflicts               []string // were changed differently on both sides, and keep the value of the table
+	Conflicts               []string // keys or patterns that were changed differently on both sides, and keep the value of the table
 
 	// Spared has the keys or patterns that a replaced file lacks, and that the table keeps.
 	Spared []string
@@ -61,9 +62,11 @@ func (e Edit) ApplyTo(table *fsm.Table) Merge {
 		e.Base = nil
 	}
 
+	e.Base = cmp.Or(e.Base, new(packed.Table))
+
 	var m Merge
 	if dict.IsPattern(table.Type) {
-		m = e.mergeLines(table.Permanent())
+		m = e.mergeRules(table.Type, table.Permanent())
 	} else {
 		m = e.mergeEntries(table.Permanent())
 	}
@@ -72,18 +75,16 @@ func (e Edit) ApplyTo(table *fsm.Table) Merge {
 }
 
 func (e Edit) mergeEntries(table *packed.Table) Merge {
-	base := e.Base
-	if base == nil {
-		base = new(packed.Table)
-	}
 	var m Merge
 	entries := table.Edit()
-	for change := range fsm.Diff(base, e.File) {
+	for change := range fsm.Diff(e.Base, e.File) {
 		key := string(change.Key)
 		current, _ := table.Get(change.Key)
+		verdict := threeway.CompareValues(change.Old, current, change.New)
 		switch {
-		case bytes.Equal(current, change.New):
-		case !bytes.Equal(current, change.Old):
+		case verdict.Theirs && !verdict.Overwrites:
+			// The table already has this change.
+		case verdict.Conflicts():
 			m.Conflicts = append(m.Conflicts, key)
 		case change.New == nil:
 			entries.Delete(change.Key)
@@ -100,33 +101,15 @@ func (e Edit) mergeEntries(table *packed.Table) Merge {
 	return m
 }
 
-// mergeLines merges the texts of a pattern table. Where both sides have added lines, those of the table come first, and so win.
-func (e Edit) mergeLines(table *packed.Table) Merge {
-	current := linesOf(table)
-	base := current
-	if e.Base != nil {
-		base = linesOf(e.Base)
-	}
-	ofTable := diffOf(base, current)
-	ofFile := diffOf(base, linesOf(e.File))
-	if e.Base == nil {
-		clear(ofFile.isDeleted)
-	}
-
-	var merged []string
-	for i := range len(base) + 1 {
-		merged = append(merged, joinInsertions(ofTable.insertedBefore[i], ofFile.insertedBefore[i])...)
-		if i < len(base) && !ofTable.isDeleted[i] && !ofFile.isDeleted[i] {
-			merged = append(merged, base[i])
-		}
-	}
-
+// mergeRules merges the texts of a pattern table. Where both sides have added rules, those of the table come first, and so win.
+func (e Edit) mergeRules(tableType string, table *packed.Table) Merge {
+	merged := threeway.NewRules(tableType, pattern.Text(e.Base.All()), pattern.Text(table.All()), pattern.Text(e.File.All())).Merge()
 	entries := new(packed.Table).Edit()
-	for i, line := range merged {
-		entries.Put(pattern.LineKey(i+1), []byte(line))
+	for key, line := range pattern.Entries(merged.Text) {
+		entries.Put(key, line)
 	}
-	m := Merge{Entries: entries.Table()}
-	for _, change := range pattern.DiffLines(current, merged) {
+	m := Merge{Entries: entries.Table(), Conflicts: merged.Conflicts}
+	for _, change := range pattern.DiffLines(linesOf(table), linesOf(m.Entries)) {
 		if change.Added {
 			m.Added = append(m.Added, change.Text)
 		} else {
@@ -142,57 +125,4 @@ func linesOf(table *packed.Table) []string {
 		lines = append(lines, string(line))
 	}
 	return lines
-}
-
-// A lineDiff has the changes of a text by the index of a line in its base.
-type lineDiff struct {
-	insertedBefore map[int][]string
-	isDeleted      map[int]bool
-}
-
-func diffOf(base, text []string) lineDiff {
-	diff := lineDiff{insertedBefore: map[int][]string{}, isDeleted: map[int]bool{}}
-	isInserted := map[int]bool{}
-	for _, change := range pattern.DiffLines(base, text) {
-		if change.Added {
-			isInserted[change.Number-1] = true
-		} else {
-			diff.isDeleted[change.Number-1] = true
-		}
-	}
-	next := 0 // the index of the next line of the base that the text has too
-	for i, line := range text {
-		for diff.isDeleted[next] {
-			next++
-		}
-		if isInserted[i] {
-			diff.insertedBefore[next] = append(diff.insertedBefore[next], line)
-		} else {
-			next++
-		}
-	}
-	return diff
-}
-
-// joinInsertions joins two insertions in the same place, unless one includes the other. It never drops single lines that both have,
-// because each "if" needs its own "endif".
-func joinInsertions(ofTable, ofFile []string) []string {
-	switch {
-	case includes(ofTable, ofFile):
-		return ofTable
-	case includes(ofFile, ofTable):
-		return ofFile
-	default:
-		return slices.Concat(ofTable, ofFile)
-	}
-}
-
-// includes reports whether a text has all lines of a part, in their order.
-func includes(text, part []string) bool {
-	for _, line := range text {
-		if len(part) > 0 && line == part[0] {
-			part = part[1:]
-		}
-	}
-	return len(part) == 0
 }

@@ -20,10 +20,10 @@ func pairs(text string) *packed.Table {
 	return entries.Table()
 }
 
-// rules returns the entries of a pattern table with one line for each word.
+// rules returns the entries of a pattern table with one line for each word, in which "_" stands for a space.
 func rules(text string) *packed.Table {
 	entries := new(packed.Table).Edit()
-	for key, line := range pattern.Entries([]byte(strings.ReplaceAll(text, " ", "\n") + "\n")) {
+	for key, line := range pattern.Entries([]byte(strings.NewReplacer(" ", "\n", "_", " ").Replace(text) + "\n")) {
 		entries.Put(key, line)
 	}
 	return entries.Table()
@@ -44,7 +44,16 @@ func TestEdit(t *testing.T) {
 		{"only key is renamed", "hash", "a=1", "b=1", "a=1", "b=1", ""},
 		{"order", "regexp", "a b c", "a new b", "first a b c last", "first a new b last", ""},
 		{"deleted neighbor", "regexp", "a b c", "a b new c", "a c", "a new c", ""},
-		{"two blocks", "regexp", "a", "a if1 x endif", "a if2 y endif", "a if2 y endif if1 x endif", ""},
+		{"two blocks", "regexp", "a", "a if_/1/ x endif", "a if_/2/ y endif", "a if_/2/ y endif if_/1/ x endif", ""},
+		{"one rule in two blocks", "regexp", "a", "a if_/1/ x endif", "a if_/2/ x endif", "a if_/2/ x endif if_/1/ x endif", ""},
+		{"deleted network", "cidr", "::1_A ::2_A", "::1_B ::2_B", "::2_A", "::2_B", "::1"},
+		{"changed network", "cidr", "::1_A ::2_A", "::2_A", "::1_B ::2_A", "::1_B ::2_A", "::1"},
+		{"deleted rule", "regexp", "/a/_A /b/_A", "/a/_B /b/_B", "/b/_A /c/_A", "/b/_B /c/_A", "/a/"},
+		{"changed rule", "pcre", "/a/_A /b/_A", "/a/_B /b/_A", "/a/_C /b/_A", "/a/_C /b/_A", "/a/"},
+		{"file moves", "regexp", "a b", "b a", "a b c", "b c a", ""},
+		{"table moves", "regexp", "a b", "a b c", "b a", "b c a", ""},
+		{"rule would leave its block", "regexp", "if_/1/ /a/_A endif", "if_/2/ /a/_A endif", "if_/1/ /a/_A /b/_A endif",
+			"if_/1/ /a/_A /b/_A endif", "/a/"},
 		{"rules without a base", "regexp", unknown, "a new c", "a b c", "a b new c", ""},
 	} {
 		parse := pairs

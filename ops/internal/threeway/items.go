@@ -1,11 +1,12 @@
 // Package threeway compares three versions of a table, as a merge in git does. It is pure: it reads no clock, history or cluster.
 //
 // The caller wants to turn a base version into a wanted one: that is "our" change. Meanwhile other people have turned the base into
-// the current version: that is "their" change. Two features ask how these relate:
+// the current version: that is "their" change. Three features ask how these relate:
 //
 //	         base                          wanted                   refused if
 //	apply    what the last apply has left  the file                 Verdict.Overwrites
 //	undo     the result of a change        the table before it      Verdict.Conflicts
+//	repair   a file as it was migrated     that file now            never; theirs wins a conflict
 //
 // The unit of comparison is one value: the permanent or the temporary value of a key (Items), or one rule of a pattern table (Rules).
 // So a ban never conflicts with a change of the permanent value underneath it.
@@ -46,6 +47,11 @@ func compare[T any](base, current, wanted T, equal func(a, b T) bool) Verdict {
 		Theirs:     theirs,
 		Overwrites: theirs && !equal(current, wanted),
 	}
+}
+
+// CompareValues compares three versions of one value. Nil stands for a key that is absent.
+func CompareValues(base, current, wanted []byte) Verdict {
+	return compare(base, current, wanted, bytes.Equal)
 }
 
 // Items are the three versions of one key.

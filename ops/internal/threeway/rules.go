@@ -126,8 +126,8 @@ func (r *Rules) losesTheirPrecedence(id ruleID) bool {
 	return wasShadowed != isShadowed
 }
 
-// Merged returns the wanted text with their changes of single networks. In a conflict, theirs wins. ok is false if they have also moved
-// a rule or changed another kind of line, because nobody can tell how that combines with our change.
+// Merged is Merge for a caller that cannot show the result to anybody. ok is false unless they have only changed single networks, because
+// nobody can tell how a move or another kind of line combines with our change.
 func (r *Rules) Merged() (merged []byte, ok bool) {
 	if len(r.current.movedSince(r.base)) > 0 {
 		return nil, false
@@ -138,37 +138,8 @@ func (r *Rules) Merged() (merged []byte, ok bool) {
 		}
 	}
 
-	insertions := r.theirInsertions()
-	merged = insertions[0]
-	for position, wanted := range r.wanted.rules {
-		if !r.isTheirNetwork(wanted.ruleID) {
-			merged = append(merged, wanted.source...)
-		} else if current := r.current.find(wanted.ruleID); current != nil {
-			merged = append(merged, current.source...)
-		}
-		merged = append(merged, insertions[position+1]...)
-	}
-	return merged, r.keepsTheirs(parse(r.typ, merged))
-}
-
-// theirInsertions returns the lines of their networks that the wanted text lacks, by the position of the wanted rule before which they go.
-// Each follows its nearest predecessor that is wanted.
-func (r *Rules) theirInsertions() map[int][]byte {
-	insertions := map[int][]byte{}
-	next := 0
-	for _, current := range r.current.rules {
-		if position, isWanted := r.wanted.positions[current.ruleID]; isWanted && !current.isBlank() {
-			next = position + 1
-		} else if r.isTheirNetwork(current.ruleID) {
-			insertions[next] = append(insertions[next], current.source...)
-		}
-	}
-	return insertions
-}
-
-// isTheirNetwork reports whether they have added, changed or removed the rule for a network.
-func (r *Rules) isTheirNetwork(id ruleID) bool {
-	return id.network.IsValid() && !sameRule(r.base.find(id), r.current.find(id))
+	merge := r.mergeInOrder(r.wanted, r.current)
+	return merge.Text, !merge.isRefused && r.keepsTheirs(parse(r.typ, merge.Text))
 }
 
 // keepsTheirs reports whether a merged text has all their changes. An inserted rule may have landed inside an IF, for example.

@@ -1,10 +1,12 @@
 package threeway
 
 import (
+	"cmp"
 	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 
 	"postraft/dict"
 	"postraft/dict/pattern"
@@ -13,18 +15,21 @@ import (
 // This file splits the text of a pattern table into rules that can be found again in another version of it.
 
 // A ruleID identifies a rule across versions. An unconditional rule of a cidr table is identified by its network, however that is
-// spelled, and its result is its value. Any other line, even a comment, has only its words: editing it removes one rule and adds another.
+// spelled, and any other rule by its pattern. The result is its value. A comment, an IF and an ENDIF have only their words: editing such
+// a line removes one and adds another.
 type ruleID struct {
-	network netip.Prefix // invalid unless the rule is for one network
-	words   string       // of any other line, joined by single spaces
-	repeat  int          // how many earlier rules have the same network or words, as each "endif" does
+	network    netip.Prefix // invalid unless the rule is for one network
+	words      string       // of the pattern or of any other line, joined by single spaces
+	conditions string       // the IF lines that enclose it
+	repeat     int          // how many earlier rules have the same network, words and conditions
 }
 
 // A rule is one line with its continuation lines.
 type rule struct {
 	ruleID
-	result string // only for a network
-	source string // as written, with the final newline
+	pattern string // as written; empty for a comment, an IF or an ENDIF
+	result  string
+	source  string // as written, with the final newline
 }
 
 func (r *rule) isNetwork() bool { return r.network.IsValid() }
@@ -69,6 +74,12 @@ func (t *text) find(id ruleID) *rule {
 // parse reads the source of a table of the given type. Each of its lines must end with a newline.
 func parse(typ string, source []byte) *text {
 	rules, lineNumbers := split(string(source))
+	for parsed := range pattern.RuleTexts(typ, source) {
+		if i, found := slices.BinarySearch(lineNumbers, parsed.Line); found {
+			rules[i].pattern = strings.TrimSpace(parsed.Pattern)
+			rules[i].result = parsed.Result
+		}
+	}
 	if typ == dict.TypeCIDR {
 		for parsed := range pattern.NetworkRules(source) {
 			if i, found := slices.BinarySearch(lineNumbers, parsed.Line); found {
@@ -80,10 +91,15 @@ func parse(typ string, source []byte) *text {
 
 	t := &text{rules: rules, positions: make(map[ruleID]int, len(rules))}
 	repeats := map[ruleID]int{}
+	var open []string // the IF lines without an ENDIF so far
 	for i := range rules {
 		r := &rules[i]
 		if !r.isNetwork() {
-			r.words = strings.Join(strings.Fields(r.source), " ")
+			r.words = strings.Join(strings.Fields(cmp.Or(r.pattern, r.source)), " ")
+		}
+		if !r.isBlank() && !r.isComment() {
+			r.conditions = strings.Join(open, "\n")
+			open = openAfter(open, r)
 		}
 		t.noteKindOf(r)
 		if t.find(r.ruleID) != nil {
@@ -93,6 +109,19 @@ func parse(typ string, source []byte) *text {
 		t.positions[r.ruleID] = i
 	}
 	return t
+}
+
+// openAfter returns the IF lines that are open after a rule, given those that are open before it.
+func openAfter(open []string, r *rule) []string {
+	keyword := r.words[:len(r.words)-len(strings.TrimLeftFunc(r.words, unicode.IsLetter))]
+	switch {
+	case strings.EqualFold(keyword, "if"):
+		return append(open, r.words)
+	case strings.EqualFold(keyword, "endif") && len(open) > 0:
+		return open[:len(open)-1]
+	default:
+		return open
+	}
 }
 
 // noteKindOf updates prefixLengths and hasOtherRules for a rule of the text.
