@@ -104,7 +104,7 @@ func AskDefaults(ctx context.Context, command string) (map[string]string, error)
 func NewInstance(value func(parameter string) string) Instance {
 	instance := Instance{
 		MailVersion:       value("mail_version"),
-		SMTPUTF8:          value("smtputf8_enable") == "yes",
+		SMTPUTF8:          maincf.IsYes(value("smtputf8_enable")),
 		ReadMaps:          value("proxy_read_maps"),
 		WriteMaps:         value("proxy_write_maps"),
 		ProxywriteService: value("proxywrite_service_name"),

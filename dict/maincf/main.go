@@ -86,3 +86,8 @@ func parseAssignment(text string, words Words) (assignment Assignment, ok bool) 
 	}
 	return Assignment{}, false
 }
+
+// IsYes reports whether the value of a boolean parameter is true. Postfix disregards its case.
+func IsYes(value string) bool {
+	return strings.EqualFold(value, "yes")
+}

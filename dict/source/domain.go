@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/dict/maincf"
 )
 
 // maxNesting ends a loop of files that name each other.
@@ -43,19 +44,17 @@ func (f *file) newDomainList() *domainList {
 	return l
 }
 
-// add adds a line of names, files and tables.
-func (l *domainList) add(line string, allow bool, depth int) error {
-	for _, word := range dict.Words(line) {
-		name := strings.TrimLeft(word, "!")
-		allow := allow == ((len(word)-len(name))%2 == 0)
+// add adds a match list of names, files and tables.
+func (l *domainList) add(list string, allow bool, depth int) error {
+	for _, pattern := range maincf.ParseMatchList(list) {
+		name := pattern.Text
+		allow := allow != pattern.IsNegated
 		switch {
-		case word[0] == '#':
-			return nil
-		case strings.HasPrefix(name, "/"):
+		case pattern.IsFile():
 			if err := l.addFile(name, allow, depth+1); err != nil {
 				return err
 			}
-		case strings.Contains(name, ":") && name[0] != '[':
+		case pattern.IsTable():
 			l.tables = append(l.tables, domainRule{allow: allow, table: name})
 		default:
 			name = string(dict.Fold([]byte(name)))
@@ -75,12 +74,7 @@ func (l *domainList) addFile(path string, allow bool, depth int) error {
 	if err != nil {
 		return err
 	}
-	for line := range strings.Lines(string(text)) {
-		if err := l.add(line, allow, depth); err != nil {
-			return err
-		}
-	}
-	return nil
+	return l.add(string(text), allow, depth)
 }
 
 // allows reports whether Postfix would ask the server for a key: see db_common_check_domain. It allows all keys until the tables

@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"postraft/dict"
+	"postraft/dict/maincf"
 	"postraft/ops/route/conf"
 )
 
@@ -51,7 +52,7 @@ func (c *config) isSet(name string) bool {
 
 // enabled reports whether a boolean parameter is "yes".
 func (c *config) enabled(name string) bool {
-	return strings.EqualFold(c.value(name), "yes")
+	return maincf.IsYes(c.value(name))
 }
 
 // number returns the value of an integer parameter. It aborts the trace if the value is not an integer.

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/dict/maincf"
 	"postraft/ops/route/conf"
 	"postraft/ops/route/internal/mailaddr"
 )
@@ -189,15 +190,9 @@ func (l *listMatcher) index(parameter string) *listIndex {
 // parse returns the patterns in text, which is nested in depth files (match_list_parse).
 func (l *listMatcher) parse(parameter, text string, depth int) []listPattern {
 	var patterns []listPattern
-	for _, word := range wordsWithoutComments(text) {
-		name := strings.TrimLeft(word, "!")
-		negations := len(word) - len(name)
-		pattern := listPattern{
-			text:    name,
-			negated: negations%2 == 1,
-		}
-
-		if strings.HasPrefix(name, "/") {
+	for _, parsed := range maincf.ParseMatchList(text) {
+		pattern := listPattern{text: parsed.Text, negated: parsed.IsNegated}
+		if parsed.IsFile() {
 			patterns = append(patterns, l.include(parameter, pattern, depth)...)
 		} else {
 			patterns = append(patterns, pattern)
@@ -230,20 +225,6 @@ func (l *listMatcher) include(parameter string, file listPattern, depth int) []l
 		}
 	}
 	return patterns
-}
-
-// wordsWithoutComments splits text into words. A word that starts with "#" comments out the rest of its line.
-func wordsWithoutComments(text string) []string {
-	var words []string
-	for line := range strings.Lines(text) {
-		for _, word := range dict.Words(line) {
-			if strings.HasPrefix(word, "#") {
-				break
-			}
-			words = append(words, word)
-		}
-	}
-	return words
 }
 
 // A Domain describes how Postfix treats the addresses of a domain.

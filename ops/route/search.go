@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/dict/maincf"
 	"postraft/ops/route/conf"
 )
 
@@ -143,12 +144,11 @@ func (s *searcher) lookup(req search, query Query) (Answer, error) {
 // requireUsableTables returns an error if a table in a parameter fails for every key. It stands in for a search whose keys are
 // not known.
 func (s *searcher) requireUsableTables(parameter string) error {
-	for _, word := range dict.Words(s.service.Value(parameter)) {
-		pattern := listPattern{text: strings.TrimLeft(word, "!")}
-		if !pattern.isTable() {
+	for _, pattern := range maincf.ParseMatchList(s.service.Value(parameter)) {
+		if !pattern.IsTable() {
 			continue
 		}
-		if err := s.requireUsableTable(parameter, pattern.text); err != nil {
+		if err := s.requireUsableTable(parameter, pattern.Text); err != nil {
 			return err
 		}
 	}

@@ -32,9 +32,9 @@ func (s *Snapshot) findLists() fileVersions {
 
 // addListFiles adds the files that a list includes, and those of its tables (match_list.c).
 func (s *Snapshot) addListFiles(lists fileVersions, list string) {
-	for _, word := range dict.Words(list) {
-		path := strings.TrimLeft(word, "!")
-		if _, isKnown := lists[path]; isKnown || !filepath.IsAbs(path) {
+	for _, pattern := range maincf.ParseMatchList(list) {
+		path := pattern.Text
+		if _, isKnown := lists[path]; isKnown || !pattern.IsFile() {
 			continue
 		}
 		lists.add(path)

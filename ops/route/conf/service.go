@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"postraft/dict"
 	"postraft/dict/maincf"
 )
 
@@ -134,7 +133,7 @@ func (s *Service) Tables() []TableUse {
 
 // enabled reports whether a boolean parameter is "yes".
 func (s *Service) enabled(name string) bool {
-	return strings.EqualFold(s.Value(name), "yes")
+	return maincf.IsYes(s.Value(name))
 }
 
 // lookup is like Value, but also reports whether this version of Postfix has the parameter.
@@ -220,12 +219,10 @@ func (c *Config) register(s *Service) {
 
 // isDisabled reports whether a value of master_service_disable matches a service (match_service.c).
 func isDisabled(s *Service, patterns string) bool {
-	for _, word := range dict.Words(patterns) {
-		pattern := strings.TrimLeft(word, "!")
+	for _, pattern := range maincf.ParseMatchList(patterns) {
 		for _, form := range []string{s.typ, s.String(), s.name + "." + s.typ} {
-			if strings.EqualFold(pattern, form) {
-				negations := len(word) - len(pattern)
-				return negations%2 == 0
+			if strings.EqualFold(pattern.Text, form) {
+				return !pattern.IsNegated
 			}
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/dict/maincf"
 	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/route/restriction"
 	"postraft/proxy"
@@ -40,20 +41,27 @@ func (s *Service) findTables() {
 			continue
 		}
 
-		isMixed := catalog.Named(parameter).IsList
-		for _, word := range dict.Words(s.Value(parameter)) {
-			if isMixed && strings.HasPrefix(word, "#") {
-				break
-			}
-			word = strings.TrimLeft(word, "!")
-			if !isMixed || (strings.Contains(word, ":") && !strings.HasPrefix(word, "[")) {
-				s.addTable(TableUse{Parameter: parameter}, word)
-			}
+		for _, table := range s.tablesIn(parameter) {
+			s.addTable(TableUse{Parameter: parameter}, table)
 		}
 	}
 	if s.command == "smtpd" {
 		s.findAccessTables()
 	}
+}
+
+// tablesIn returns the words of a parameter that must be tables. A match list, such as mydestination, has other patterns too.
+func (s *Service) tablesIn(parameter string) []string {
+	if !catalog.Named(parameter).IsList {
+		return dict.Words(s.Value(parameter))
+	}
+	var tables []string
+	for _, pattern := range maincf.ParseMatchList(s.Value(parameter)) {
+		if pattern.IsTable() {
+			tables = append(tables, pattern.Text)
+		}
+	}
+	return tables
 }
 
 // forDaemon returns the names that a map lists for a daemon, deriving those of lmtp(8) from smtp(8).

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/dict/maincf"
 	"postraft/fsm"
 	"postraft/ops/check/internal/model"
 	"postraft/ops/internal/postfix/catalog"
@@ -63,7 +64,7 @@ func newScreen(inst *model.Instance, tracer route.Tracer, tables model.Tables) *
 	size, _ := strconv.Atoi(cleanup.Value("virtual_alias_expansion_limit"))
 	depth, _ := strconv.Atoi(cleanup.Value("virtual_alias_recursion_limit"))
 	origin := ""
-	if cleanup.Value("append_at_myorigin") == "yes" && model.IsPlain(cleanup.Value("myorigin")) {
+	if maincf.IsYes(cleanup.Value("append_at_myorigin")) && model.IsPlain(cleanup.Value("myorigin")) {
 		origin = "@" + cleanup.Value("myorigin")
 	}
 	return &screen{

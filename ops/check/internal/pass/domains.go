@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"postraft/dict"
+	"postraft/dict/maincf"
 	"postraft/ops/api"
 	"postraft/ops/check/internal/findings"
 	"postraft/ops/check/internal/model"
@@ -18,21 +18,17 @@ import (
 
 // LiteralDomains returns the names that a parameter such as relay_domains has itself or in a plain file, without those in tables.
 func (p *Pass) LiteralDomains(parameter string) []string {
-	var words []string
-	for _, word := range dict.Words(p.Config.Value(parameter)) {
-		words = append(words, word)
-		if !strings.HasPrefix(word, "/") || p.TracerAfter.ReadFile == nil {
-			continue
-		}
-		text, _ := p.TracerAfter.ReadFile(word) // A trace reports a missing file.
-		for line := range strings.Lines(string(text)) {
-			line, _, _ = strings.Cut(line, "#")
-			words = append(words, dict.Words(line)...)
+	var patterns []maincf.ListPattern
+	for _, pattern := range maincf.ParseMatchList(p.Config.Value(parameter)) {
+		patterns = append(patterns, pattern)
+		if pattern.IsFile() && !pattern.IsNegated && p.TracerAfter.ReadFile != nil {
+			text, _ := p.TracerAfter.ReadFile(pattern.Text) // A trace reports a missing file.
+			patterns = append(patterns, maincf.ParseMatchList(string(text))...)
 		}
 	}
 	var domains []string
-	for _, word := range words {
-		if name := strings.ToLower(word); model.IsPlain(name) && name[0] != '.' {
+	for _, pattern := range patterns {
+		if name := strings.ToLower(pattern.Text); !pattern.IsNegated && model.IsPlain(name) && name[0] != '.' {
 			domains = append(domains, name)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/dict/maincf"
 	"postraft/ops/api"
 	"postraft/ops/check/internal/findings"
 	"postraft/ops/check/internal/model"
@@ -96,7 +97,7 @@ func trustedClients(server *conf.Service) []route.Mail {
 }
 
 func offersLogin(server *conf.Service) bool {
-	return strings.EqualFold(server.Value("smtpd_sasl_auth_enable"), "yes")
+	return maincf.IsYes(server.Value("smtpd_sasl_auth_enable"))
 }
 
 // askIncoming sends from a stranger to hosted domains.
@@ -258,5 +259,5 @@ func mayTrustOtherHosts(service *conf.Service) bool {
 		return !isNetwork || !addr.IsLoopback()
 	})
 	hasTables := len(usesOf(service, catalog.Access)) > 0 || service.Command() == "postscreen"
-	return hasOtherNetworks || hasTables || offersLogin(server) || strings.EqualFold(server.Value("smtpd_tls_ask_ccert"), "yes")
+	return hasOtherNetworks || hasTables || offersLogin(server) || maincf.IsYes(server.Value("smtpd_tls_ask_ccert"))
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/dict/maincf"
 	"postraft/ops/internal/postfix"
 	"postraft/ops/internal/relay/mta"
 	"postraft/ops/route/conf"
@@ -75,14 +76,13 @@ func inputsOf(instances []*mta.Instance) []profileInput {
 func readListFiles(config *conf.Config) map[string]string {
 	files := map[string]string{}
 	for _, parameter := range postfix.ListParameters() {
-		for _, word := range dict.Words(config.Value(parameter)) {
-			path := strings.TrimLeft(word, "!")
-			if !strings.HasPrefix(path, "/") {
+		for _, pattern := range maincf.ParseMatchList(config.Value(parameter)) {
+			if !pattern.IsFile() {
 				continue
 			}
-			text, err := mta.ReadPublicRecipients(path)
+			text, err := mta.ReadPublicRecipients(pattern.Text)
 			if err == nil && len(text) <= maxProfileFile {
-				files[path] = string(text)
+				files[pattern.Text] = string(text)
 			}
 		}
 	}

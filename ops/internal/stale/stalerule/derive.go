@@ -17,9 +17,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"postraft/dict"
+	"postraft/dict/maincf"
 	"postraft/dict/stale"
 	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/internal/relay/mta"
@@ -195,7 +195,7 @@ func (p *planner) services(daemon string) []*conf.Service {
 }
 
 func isEnabled(service *conf.Service, parameter string) bool {
-	return strings.EqualFold(service.Value(parameter), "yes")
+	return maincf.IsYes(service.Value(parameter))
 }
 
 // union returns the names in a and b, sorted and without duplicates.

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/dict/maincf"
 	"postraft/dict/stale"
 	"postraft/ops/internal/postfix/stamp"
 	"postraft/ops/route/conf"
@@ -73,26 +74,20 @@ func (p *planner) readParameter(parameter string) ([]element, error) {
 // readList returns the elements of a list that is nested in depth files.
 func (p *planner) readList(text string, depth int) []element {
 	var elements []element
-	for line := range strings.Lines(text) {
-		for _, word := range dict.Words(line) {
-			if strings.HasPrefix(word, "#") {
-				break
-			}
-			name := strings.TrimLeft(word, "!")
-			isNegated := (len(word)-len(name))%2 == 1
-			for _, element := range p.readWord(name, depth) {
-				element.Negated = element.Negated != isNegated
-				elements = append(elements, element)
-			}
+	for _, pattern := range maincf.ParseMatchList(text) {
+		for _, element := range p.readPattern(pattern, depth) {
+			element.Negated = element.Negated != pattern.IsNegated
+			elements = append(elements, element)
 		}
 	}
 	return elements
 }
 
-// readWord returns the elements for a /file/name, a type:table or a domain.
-func (p *planner) readWord(word string, depth int) []element {
+// readPattern returns the elements for a /file/name, a type:table or a domain.
+func (p *planner) readPattern(pattern maincf.ListPattern, depth int) []element {
+	word := pattern.Text
 	switch {
-	case strings.HasPrefix(word, "/"):
+	case pattern.IsFile():
 		text, err := p.readFile(word)
 		if err != nil || depth == maxIncludeDepth {
 			// The file may have elements of either sign.
@@ -102,7 +97,7 @@ func (p *planner) readWord(word string, depth int) []element {
 			return []element{unknown, exception}
 		}
 		return p.readList(string(text), depth+1)
-	case strings.Contains(word, ":") && !strings.HasPrefix(word, "["):
+	case pattern.IsTable():
 		var elements []element
 		for _, table := range unionMembers(word) {
 			member := p.readTable(table)
