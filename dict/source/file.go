@@ -29,6 +29,8 @@ type file struct {
 	host    string // see Reading
 	notices messageSet
 	remarks messageSet
+
+	loginNotices []string // those of the connection that has answered
 }
 
 // parseFile parses the text of a file. The path is used only in errors.

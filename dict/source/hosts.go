@@ -172,8 +172,6 @@ func (f *file) useConnection(ctx context.Context, conn *connection, use sessionF
 	}
 	f.pool.recordReading(time.Since(start))
 	f.host = conn.address()
-	for _, notice := range conn.notices {
-		f.notices.add(notice)
-	}
+	f.loginNotices = conn.notices
 	return false, nil
 }

@@ -66,7 +66,7 @@ func (c *ldapConn) search(query ldapQuery, controls ...ldap.Control) (*ldap.Sear
 		return nil, searchErr
 	}
 	if len(result.Referrals) > 0 && c.file.isYes("chase_referrals") {
-		c.file.notice("chase_referrals has no effect: the entries behind a referral are missing, and need a table of their own")
+		c.file.notice(referralsNotChased)
 	}
 	for _, entry := range result.Entries {
 		if err := c.completeRanges(entry); err != nil {

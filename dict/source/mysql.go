@@ -115,12 +115,15 @@ func (f *file) mysqlConfig(host string, options mysqlOptions) (*mysql.Config, er
 	// On a server with autocommit off, the first query would begin a transaction, and all later ones would see the same old rows.
 	config.Params = map[string]string{"autocommit": "1"}
 
+	// A server's sql_select_limit would silently truncate a query for all rows, while Postfix's queries stay below it.
+	config.Params["sql_select_limit"] = "18446744073709551615"
+
 	// If the file names a user but no option_file, the password in the system's my.cnf belongs to somebody else.
 	if f.settings["user"] == "" || f.settings["option_file"] != "" {
 		config.Passwd = cmp.Or(config.Passwd, options["password"])
 		f.secrets = append(f.secrets, options["password"])
 	}
-	if charset := f.settings["charset"]; charset != "" {
+	if charset := cmp.Or(f.settings["charset"], options["default-character-set"]); charset != "" && charset != "auto" {
 		if err := config.Apply(mysql.Charset(charset, "")); err != nil {
 			return nil, fmt.Errorf("charset: %w", err)
 		}

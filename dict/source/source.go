@@ -15,6 +15,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 
@@ -169,6 +170,9 @@ type Reading struct {
 	// contain no keys, so they can be logged.
 	Notices []string
 
+	// Deviations are those of the Notices that concern the answers, and not only the connection.
+	Deviations []string
+
 	// Remarks help a person to interpret a comparison with Postfix. They may name entries, so they must not be logged.
 	Remarks []string
 }
@@ -195,6 +199,9 @@ func (s Source) Read(ctx context.Context, typ string, rows *atomic.Int64, find F
 	if s.Pool != nil {
 		f.pool = s.Pool
 	}
+	if isFromMigration := strings.HasSuffix(s.what, CopySuffix); isFromMigration {
+		f.noticeUncertainSettings()
+	}
 	entries, err := f.collect(ctx, rows, find)
 	if isUnconvertible(err) && f.settings["encoding"] != "" {
 		// Postfix fails only for the key of the offending row, whereas the whole dump fails here.
@@ -209,9 +216,10 @@ func (s Source) Read(ctx context.Context, typ string, rows *atomic.Int64, find F
 		return nil, f.hideSecrets(err)
 	}
 	return &Reading{
-		Content: entries,
-		Host:    f.host,
-		Notices: f.notices.sorted(),
-		Remarks: f.remarks.sorted(),
+		Content:    entries,
+		Host:       f.host,
+		Notices:    slices.Concat(f.notices.sorted(), f.loginNotices),
+		Deviations: f.notices.sorted(),
+		Remarks:    f.remarks.sorted(),
 	}, nil
 }

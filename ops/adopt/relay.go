@@ -2,6 +2,7 @@ package adopt
 
 import (
 	"context"
+	"errors"
 
 	"postraft/ops/adopt/internal/apply"
 	"postraft/ops/adopt/internal/diff"
@@ -81,6 +82,12 @@ func (r *Relay) NewPlan(options Options) (*Plan, error) {
 	return publish(plan.ForApply(r.host, options))
 }
 
+// NewPlanByHand plans a migration by hand, like the function NewPlan. It knows the agent, so its steps also turn the standby on.
+func (r *Relay) NewPlanByHand(options Options) (*Plan, error) {
+	options.Mirrors = r.Status.Mirrors
+	return publish(plan.ByHand(r.host, options))
+}
+
 // NewLeave plans the way back. With names, the operator chooses original tables, as in Options.Names.
 func (r *Relay) NewLeave(names map[string]string) (*Plan, error) {
 	return publish(plan.Back(r.host, Options{Names: names, Apply: r.locked != nil}))
@@ -134,6 +141,9 @@ func (r *Relay) Apply(ctx context.Context, p *Plan, steps *Steps) (*Outcome, err
 		return nil, api.Errorf(api.Usage, "a relay from InspectRelay cannot be changed")
 	}
 	outcome, err := r.locked.Apply(ctx, p.current(), steps)
+	if unfillable, ok := errors.AsType[*apply.UnfillableError](err); ok {
+		outcome, err = r.applyWithout(ctx, p, steps, unfillable)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -143,5 +153,27 @@ func (r *Relay) Apply(ctx context.Context, p *Plan, steps *Steps) (*Outcome, err
 	if p.export != nil {
 		outcome.Notes = append(outcome.Notes, p.export.LateChanges(ctx, r.config.Agent)...)
 	}
+	return outcome, nil
+}
+
+// applyWithout repeats Apply without the fallback copies that the agent cannot fill. It replaces the steps by those that it carries out.
+func (r *Relay) applyWithout(ctx context.Context, p *Plan, steps *Steps, unfillable *apply.UnfillableError) (*Outcome, error) {
+	defer p.refresh()
+	var notes []string
+	for _, t := range p.current().Tables {
+		if cause := unfillable.Causes[t]; cause != nil {
+			notes = append(notes, p.current().WithdrawFallback(t, cause))
+		}
+	}
+	remaining, err := r.Steps(ctx, p)
+	if err != nil {
+		return nil, err
+	}
+	*steps = *remaining
+	outcome, err := r.locked.Apply(ctx, p.current(), steps)
+	if err != nil {
+		return nil, err
+	}
+	outcome.Notes = append(outcome.Notes, notes...)
 	return outcome, nil
 }

@@ -32,6 +32,7 @@ import (
 	"postraft/ops/internal/server"
 	"postraft/ops/internal/server/monitor"
 	"postraft/ops/internal/service"
+	"postraft/ops/internal/stale/rehearsal"
 	"postraft/ops/internal/stale/staleness"
 	"postraft/ops/internal/support/task"
 	"postraft/ops/keyring"
@@ -88,6 +89,7 @@ type agent struct {
 	board         *board.Board
 	staleness     *staleness.Guard
 	fallbacks     *fallbacks.Keeper
+	rehearser     *rehearsal.Rehearser
 	service       *service.Service
 	coordinator   *sourcesync.Coordinator
 	apiServer     *server.Server

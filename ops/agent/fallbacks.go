@@ -7,10 +7,12 @@ import (
 	"postraft/dict/fallback"
 	"postraft/dict/source"
 	"postraft/dict/stale"
+	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/relay/dependency"
 	"postraft/ops/internal/relay/fallbacks"
 	"postraft/ops/internal/relay/mta"
+	"postraft/ops/internal/stale/rehearsal"
 	"postraft/proxy"
 )
 
@@ -34,6 +36,22 @@ func (a *agent) newFallbackKeeper() *fallbacks.Keeper {
 	})
 }
 
+// newRehearser returns what tests the outages of the databases in the background.
+func (a *agent) newRehearser() *rehearsal.Rehearser {
+	return rehearsal.New(rehearsal.Config{
+		Subjects: func(ctx context.Context) []rehearsal.Subject {
+			var subjects []rehearsal.Subject
+			for _, instance := range a.instancesInUse(ctx) {
+				_, subject := a.dependenciesOf(instance, a.fallbacks.States())
+				subjects = append(subjects, subject)
+			}
+			return subjects
+		},
+		State:  func() *fsm.State { return a.node.FSM().State() },
+		Copies: a.fallbacks,
+	})
+}
+
 // dependencyTimeout limits how long the status waits for the first reading of Postfix's configuration.
 const dependencyTimeout = time.Second
 
@@ -42,25 +60,36 @@ const dependencyTimeout = time.Second
 func (a *agent) addDependencies(status *api.Status) {
 	ctx, cancel := context.WithTimeout(context.Background(), dependencyTimeout)
 	defer cancel()
-	settings := a.tableJobs.currentSettings()
-	sources := map[string]source.Source{}
-	for _, table := range settings.sources {
-		sources[table.Table] = table.Source
-	}
-
-	instances, _, _ := a.postfix.LastGood(ctx, mta.InUse, settings.mirroredTables()) // The host warns about a fault of the files.
-	for _, instance := range instances {
-		dependencies := dependency.Of(dependency.Instance{
-			Setup:        instance.Setup,
-			HasStandby:   dependency.HasStandby(instance.Snapshot.Master),
-			Fallbacks:    status.Fallbacks,
-			Sources:      sources,
-			MaxStaleness: a.maxStalenessOf,
-		})
+	for _, instance := range a.instancesInUse(ctx) {
+		dependencies, subject := a.dependenciesOf(instance, status.Fallbacks)
+		a.rehearser.AddTo(dependencies, subject)
 		instance.Close()
 		status.Dependencies = append(status.Dependencies, dependencies...)
 		status.Notes = append(status.Notes, dependency.Notes(dependencies)...)
 	}
+}
+
+// instancesInUse returns the Postfix instances that use this agent. The caller must close them.
+func (a *agent) instancesInUse(ctx context.Context) []*mta.Instance {
+	mirrors := a.tableJobs.currentSettings().mirroredTables()
+	instances, _, _ := a.postfix.LastGood(ctx, mta.InUse, mirrors) // The host warns about a fault of the files.
+	return instances
+}
+
+// dependenciesOf returns the dependencies of an instance as far as its configuration shows them, and what their rehearsal needs.
+func (a *agent) dependenciesOf(instance *mta.Instance, copies []api.FallbackState) ([]api.Dependency, rehearsal.Subject) {
+	sources := map[string]source.Source{}
+	for _, table := range a.tableJobs.currentSettings().sources {
+		sources[table.Table] = table.Source
+	}
+	dependencies, databases := dependency.Of(dependency.Instance{
+		Setup:        instance.Setup,
+		HasStandby:   dependency.HasStandby(instance.Snapshot.Master),
+		Fallbacks:    copies,
+		Sources:      sources,
+		MaxStaleness: a.maxStalenessOf,
+	})
+	return dependencies, rehearsal.Subject{Instance: instance, Databases: databases, Fallbacks: copies}
 }
 
 // maxStalenessOf returns the stricter of the limits of the node and of a table, or zero if neither has one.

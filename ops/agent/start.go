@@ -62,6 +62,7 @@ func (a *agent) open(ctx context.Context) error {
 	banQueue := bans.OpenQueue(filepath.Join(a.settings.Node.DataDir, bansFile), a.warnings)
 	a.board = board.Open(a.node.Node, filepath.Join(a.settings.Node.DataDir, boardFile), a.log)
 	a.staleness = a.newStalenessGuard()
+	a.rehearser = a.newRehearser()
 	a.adopted = a.openMigrationMonitor()
 	a.service = service.New(service.Config{
 		Node:    a.node.Node,
@@ -96,7 +97,7 @@ func (a *agent) open(ctx context.Context) error {
 // createJobs creates the background jobs that the settings ask for.
 func (a *agent) createJobs() {
 	a.jobs = append(a.jobs, func(ctx context.Context) { a.postfix.Run(ctx, a.warnings) })
-	a.jobs = append(a.jobs, a.staleness.Run, a.fallbacks.Run, a.service.PublishProfile, a.checkAdoptedFiles)
+	a.jobs = append(a.jobs, a.staleness.Run, a.fallbacks.Run, a.rehearser.Run, a.service.PublishProfile, a.checkAdoptedFiles)
 	a.jobs = append(a.jobs, a.coordinator.Run, a.runTableJobs, a.reloads.Run, a.publishManualReloads)
 	a.standbyCopy = standbycopy.NewKeeper(standbySource{agent: a}, a.settings.Node.DataDir, a.warnings)
 	a.jobs = append(a.jobs, a.keepStandbyCopy, a.clearOutages)

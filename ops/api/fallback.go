@@ -1,6 +1,7 @@
 package api
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -31,27 +32,60 @@ type Dependency struct {
 	Instance  string     `json:"instance"` // its configuration directory
 	Without   string     `json:"without"`  // WithoutQuorum, WithoutAgent, or the description of a database
 	Obstacles []Obstacle `json:"obstacles,omitempty"`
+
+	// Rehearsal is set for a database. Its obstacles are among the others.
+	Rehearsal *Rehearsal `json:"rehearsal,omitempty"`
 }
 
 // String returns a clause such as "without the agent, known mail flows".
 func (d Dependency) String() string {
-	var deferring, delaying []string
+	var deferring, unknown, delaying []string
 	for _, obstacle := range d.Obstacles {
 		text := obstacle.Table + " (" + obstacle.Reason + ")"
-		if obstacle.DelaysOnly {
+		switch {
+		case obstacle.Unknown:
+			unknown = append(unknown, text)
+		case obstacle.DelaysOnly:
 			delaying = append(delaying, text)
-		} else {
+		default:
 			deferring = append(deferring, text)
 		}
 	}
 	text := "without " + d.Without + ", "
 	switch {
 	case len(deferring) > 0:
-		return text + "mail is deferred because of " + strings.Join(slices.Concat(deferring, delaying), ", ")
+		return text + "mail is deferred because of " + strings.Join(slices.Concat(deferring, unknown, delaying), ", ")
+	case len(unknown) > 0:
+		return text + "the result is not known because of " + strings.Join(slices.Concat(unknown, delaying), ", ")
+	case d.Rehearsal != nil && !d.Rehearsal.hasPassed():
+		return text + "the result is not known: " + d.Rehearsal.String()
 	case len(delaying) > 0:
 		return text + "known mail is accepted, but may wait in the queue because of " + strings.Join(delaying, ", ")
 	default:
 		return text + "known mail flows"
+	}
+}
+
+// A Rehearsal is a test of an outage. It traces sample messages for the site's addresses, once as things are and once without a database.
+type Rehearsal struct {
+	Pending  bool `json:"pending,omitempty"` // the test has not been made for the present configuration
+	Messages int  `json:"messages"`          // the sample messages that Postfix accepts today
+	Accepted int  `json:"accepted"`          // how many of those it accepts without the database
+}
+
+func (r Rehearsal) hasPassed() bool {
+	return r.Messages > 0 && r.Accepted == r.Messages
+}
+
+// String returns a clause with the counts.
+func (r Rehearsal) String() string {
+	switch {
+	case r.Pending:
+		return "the rehearsal has not finished yet"
+	case r.Messages == 0:
+		return "the rehearsal has found no message to test"
+	default:
+		return fmt.Sprintf("in a rehearsal of that outage, %d of %d sample messages were accepted", r.Accepted, r.Messages)
 	}
 }
 
@@ -62,4 +96,7 @@ type Obstacle struct {
 
 	// DelaysOnly says that mail is still accepted, and waits in the queue.
 	DelaysOnly bool `json:"delays_only,omitempty"`
+
+	// Unknown says that the table may or may not fail, because postraft cannot see what it depends on.
+	Unknown bool `json:"unknown,omitempty"`
 }

@@ -90,6 +90,8 @@ type MirrorState struct {
 	Version uint64 `json:"version"`         // version of the table in the files; 0 if unknown
 	Error   string `json:"error,omitempty"` // why the last update failed
 	Stale   bool   `json:"stale,omitempty"` // the table itself may lack recent changes, so Current is false
+
+	FailedAt time.Time `json:"failed_at,omitzero"` // when the update with that Error began
 }
 
 // SourceState describes, from the leader's point of view, a table that is synchronized from a source.

@@ -289,13 +289,13 @@ func (c *adoptCommand) needsAgent() bool {
 
 // planAdoption loads Postfix's tables, and compares them with the raft tables.
 func (c *adoptCommand) planAdoption(ctx context.Context) (*migration, error) {
-	settings, err := c.readPostfixSettings(ctx)
+	relay, err := adopt.InspectRelay(ctx, c.relayConfig())
 	if err != nil {
 		return nil, err
 	}
-	status, agentErr := c.client().Status(ctx)
-	c.options.Mirrors = status.Mirrors
-	plan, err := adopt.NewPlan(settings, c.options)
+	status := relay.Status
+	agentErr := relay.AgentError()
+	plan, err := relay.NewPlanByHand(c.options)
 	if err != nil {
 		return nil, err
 	}

@@ -178,7 +178,7 @@ func (c *adoptCommand) printByHandInstead(p preview) {
 		c.printTableDetails(tables)
 	}
 	if !p.byHand.steps.IsEmpty() {
-		c.printf("\nTo migrate by hand instead, without mirrors and without the standby, --yes imports the tables and verifies them. " +
+		c.printf("\nTo migrate by hand instead, without mirrors and fallback copies, --yes imports the tables and verifies them. " +
 			"The following steps come after that.")
 		c.printCommands(p.byHand)
 	}

@@ -63,9 +63,10 @@ func (r *Relay) prepareMirrorDir(ctx context.Context, p *plan.Plan) error {
 
 // verifyAgent waits until the agent has written the mirrors of a plan, and makes it read the sources once.
 func (r *Relay) verifyAgent(ctx context.Context, p *plan.Plan) error {
+	start := time.Now()
 	for _, t := range p.Tables {
 		if t.Mirror != "" {
-			if err := r.awaitMirror(ctx, t.Mirror); err != nil {
+			if err := r.awaitMirror(ctx, t.Mirror, start); err != nil {
 				return fmt.Errorf("mirror %s: %w", t.Mirror, err)
 			}
 		}
@@ -75,44 +76,42 @@ func (r *Relay) verifyAgent(ctx context.Context, p *plan.Plan) error {
 			}
 		}
 	}
-	return r.verifyStamps(ctx, p)
+	if err := r.verifyStamps(ctx, p); err != nil {
+		return err
+	}
+	return r.verifyFallbacks(ctx, p)
 }
 
-// awaitMirror waits until the agent has tried to write a mirror, and returns the result.
-func (r *Relay) awaitMirror(ctx context.Context, target string) error {
-	var mirrors []api.MirrorState
-	isTarget := func(m api.MirrorState) bool { return m.Target == target }
-
-	// Retry repeats the function until it succeeds, and returns its last error after the timeout.
+// awaitMirror waits until the agent has tried to write a mirror after a given time, and returns the result. An earlier failure does not
+// count, because this run may have removed its cause.
+func (r *Relay) awaitMirror(ctx context.Context, target string, since time.Time) error {
+	var result error
 	err := rollout.Retry(ctx, mirrorTimeout, func() error {
 		status, err := r.config.Agent.Status(ctx)
 		if err != nil {
 			return err
 		}
-		mirrors = status.Mirrors
-		if i := slices.IndexFunc(mirrors, isTarget); i >= 0 && isFirstWritePending(mirrors[i]) {
+		i := slices.IndexFunc(status.Mirrors, func(m api.MirrorState) bool { return m.Target == target })
+		switch {
+		case i < 0:
+			result = errors.New("the agent does not have this setting")
+		case isWritePending(status.Mirrors[i], since):
 			return fmt.Errorf("it was not written within %v", mirrorTimeout)
+		case status.Mirrors[i].Error != "":
+			result = errors.New(status.Mirrors[i].Error)
 		}
 		return nil
 	})
-	if err != nil {
-		return err
-	}
-
-	i := slices.IndexFunc(mirrors, isTarget)
-	if i < 0 {
-		return errors.New("the agent does not have this setting")
-	}
-	if mirrors[i].Error != "" {
-		return errors.New(mirrors[i].Error)
-	}
-	return nil
+	return errors.Join(err, result)
 }
 
-// isFirstWritePending reports whether the agent has neither written a mirror nor failed to. The agent reports a mirror as stale
-// only in place of current, so a stale one has been written too.
-func isFirstWritePending(mirror api.MirrorState) bool {
-	return !mirror.Current && !mirror.Stale && mirror.Error == ""
+// isWritePending reports whether the agent has neither written a mirror, nor failed to since a given time. The agent reports a mirror as
+// stale only in place of current, so a stale one has been written too.
+func isWritePending(mirror api.MirrorState, since time.Time) bool {
+	if mirror.Error != "" {
+		return !mirror.FailedAt.IsZero() && mirror.FailedAt.Before(since) // Agents before version 1.5 do not report the time.
+	}
+	return !mirror.Current && !mirror.Stale
 }
 
 // verifyStamps fails unless Postfix can read the stamps of a plan. A missing one would make all lookups in its list fail.

@@ -3,6 +3,7 @@ package apply
 import (
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/observe"
@@ -13,19 +14,32 @@ import (
 // TestRelay_AwaitMirror ensures that the wait ends with the agent's first attempt to write the mirror, and not before.
 func TestRelay_AwaitMirror(t *testing.T) {
 	const target = "hash:/m/t"
+	earlier := time.Now().Add(-time.Hour)
+	later := time.Now().Add(time.Hour)
 	for name, test := range map[string]struct {
+		first     api.MirrorState
 		second    api.MirrorState
 		wantError string
 	}{
 		"written":                    {second: api.MirrorState{Target: target, Current: true}},
 		"written from a stale table": {second: api.MirrorState{Target: target, Stale: true}},
 		"failed":                     {second: api.MirrorState{Target: target, Error: "disk full"}, wantError: "disk full"},
-		"not configured":             {second: api.MirrorState{Target: "hash:/other"}, wantError: "does not have this setting"},
+		"written after an old failure": {
+			first:  api.MirrorState{Error: "no directory", FailedAt: earlier},
+			second: api.MirrorState{Target: target, Current: true},
+		},
+		"failed again": {
+			first:     api.MirrorState{Error: "no directory", FailedAt: earlier},
+			second:    api.MirrorState{Target: target, Error: "disk full", FailedAt: later},
+			wantError: "disk full",
+		},
+		"not configured": {second: api.MirrorState{Target: "hash:/other"}, wantError: "does not have this setting"},
 	} {
 		var requests atomic.Int32
 		agent := adopttest.ScriptedAgent(t, func(string) any {
 			if requests.Add(1) == 1 {
-				return api.Status{Mirrors: []api.MirrorState{{Target: target}}}
+				test.first.Target = target
+				return api.Status{Mirrors: []api.MirrorState{test.first}}
 			}
 			return api.Status{Mirrors: []api.MirrorState{test.second}}
 		})

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"time"
 
 	"postraft/ops/adopt/internal/diff"
 	"postraft/ops/adopt/internal/importer"
@@ -47,7 +48,12 @@ func (r *Relay) Apply(ctx context.Context, p *plan.Plan, steps *diff.Steps) (*Ou
 		carryErr = edits.Commit(ctx, r.config.OnStage)
 	}
 	obsolete := p.ObsoleteFallbacks()
+	r.unfillable = nil
 	outcome, err := r.reconfigureWithFiles(ctx, p, diff.ChangeOf(steps))
+	if r.unfillable != nil {
+		r.forgetUnfillable(ctx, p)
+		return nil, r.unfillable
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -59,10 +65,31 @@ func (r *Relay) Apply(ctx context.Context, p *plan.Plan, steps *diff.Steps) (*Ou
 	outcome.Changed = outcome.Changed || len(steps.FileEdits) > 0
 	if p.IsWayBack() {
 		outcome.Notes = append(outcome.Notes, r.cleanUp(ctx, p)...)
-	} else if status, err := r.config.Agent.Status(ctx); err == nil {
-		outcome.Dependencies = slices.DeleteFunc(status.Dependencies, func(d api.Dependency) bool { return d.Instance != p.Baseline.Dir() })
+	} else {
+		outcome.Dependencies = r.awaitDependencies(ctx, p)
 	}
 	return outcome, nil
+}
+
+// rehearsalTimeout limits the wait for the agent's rehearsal of an outage.
+const rehearsalTimeout = time.Minute
+
+// awaitDependencies returns what keeps working on the relay, once the agent has rehearsed the outage of each database. After the timeout,
+// the result says that a rehearsal is pending.
+func (r *Relay) awaitDependencies(ctx context.Context, p *plan.Plan) []api.Dependency {
+	var dependencies []api.Dependency
+	rollout.Retry(ctx, rehearsalTimeout, func() error {
+		status, err := r.config.Agent.Status(ctx)
+		if err != nil {
+			return nil // The migration has succeeded all the same.
+		}
+		dependencies = slices.DeleteFunc(status.Dependencies, func(d api.Dependency) bool { return d.Instance != p.Baseline.Dir() })
+		if slices.ContainsFunc(dependencies, func(d api.Dependency) bool { return d.Rehearsal != nil && d.Rehearsal.Pending }) {
+			return errors.New("a rehearsal is pending")
+		}
+		return nil
+	})
+	return dependencies
 }
 
 // reconfigureWithFiles first writes the files of the fallback copies, because the agent reads them with its new settings.

@@ -14,37 +14,82 @@ import (
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/adopt/internal/rollout"
 	"postraft/ops/api"
-	"postraft/ops/internal/relay/adopted"
 	"postraft/ops/tables"
 )
 
-// This file has the steps of a migration that concern fallback copies, the raft tables that answer while an SQL or LDAP server is down:
+// This file has the steps of a migration that concern fallback copies, the raft tables that answer while an SQL or LDAP server is down.
+// In their order, they are:
 //
-//   - verifyNewlyProxied tests the tables that have got the prefix "proxy:". A failure there would stop mail, so it is an error.
-//   - awaitFallbacks waits until the agent has filled the copies, and removeFallbacks cleans up obsolete ones. Postfix does not depend on
-//     a copy while its server works, so these steps only return notes for the operator.
+//  1. verifyFallbacks finds the copies that the agent cannot fill, before Postfix is changed for them.
+//  2. verifyNewlyProxied tests the tables that get the prefix "proxy:". A failure there would stop mail, so it is an error.
+//  3. removeFallbacks cleans up obsolete copies, and awaitFallbacks waits until the agent has filled the others. Postfix does not depend
+//     on a copy while its server works, so these steps only return notes for the operator.
 
-// fillTimeout limits the wait for the agent to fill the copies.
-const fillTimeout = 5 * time.Minute
+const (
+	// firstSyncTimeout limits the wait for the agent's first sync of all copies.
+	firstSyncTimeout = time.Minute
 
-// verifyNewlyProxied fails if proxymap(8) cannot use a table that other daemons have opened so far, for example because its socket is
-// only in their chroot directory. A test lookup may succeed only because the copy has answered it, so the agent's status is checked too.
-func (r *Relay) verifyNewlyProxied(ctx context.Context, p *plan.Plan) error {
-	keys := []string{"postraft@example.invalid"}
+	// fillTimeout limits the wait for the agent to fill the copies.
+	fillTimeout = 5 * time.Minute
+
+	// progressInterval is the pause between two questions about a copy.
+	progressInterval = 200 * time.Millisecond
+)
+
+// An UnfillableError says that the agent cannot read a server that answers Postfix, for example because of peer authentication. Apply
+// has then restored the configuration, and can be repeated without those copies.
+type UnfillableError struct {
+	Causes map[*plan.Table]error
+}
+
+func (e *UnfillableError) Error() string {
+	return fmt.Sprintf("the agent cannot fill %d fallback copies", len(e.Causes))
+}
+
+// verifyFallbacks waits for the first sync of each copy whose server answers Postfix. It returns an UnfillableError if some fail.
+func (r *Relay) verifyFallbacks(ctx context.Context, p *plan.Plan) error {
+	ctx, cancel := context.WithTimeout(ctx, firstSyncTimeout)
+	defer cancel()
+	causes := map[*plan.Table]error{}
 	for _, t := range p.Tables {
+		if t.Fallback == nil || !t.ServerAnswers {
+			continue
+		}
+		hasSynced := func() bool { return r.isFilled(ctx, t) || !r.sourceState(ctx, t).Read.IsZero() }
+		// A sync that is merely slow may still succeed.
+		if err := r.awaitReader(ctx, t, hasSynced); err != nil && ctx.Err() == nil {
+			causes[t] = err
+		}
+	}
+	if len(causes) > 0 {
+		r.unfillable = &UnfillableError{Causes: causes}
+		return r.unfillable
+	}
+	return nil
+}
+
+// forgetUnfillable removes the new copies that have failed from the cluster, which would otherwise warn that nobody synchronizes them.
+// That warning also says what to do if this step fails.
+func (r *Relay) forgetUnfillable(ctx context.Context, p *plan.Plan) {
+	deadline := time.Now().Add(forgetTimeout)
+	for t := range r.unfillable.Causes {
+		if p.Record.Fallbacks[t.Name.String()] != t.Fallback.RaftTable {
+			r.dropUnusedCopy(ctx, t.Fallback.RaftTable, deadline)
+		}
+	}
+}
+
+// verifyNewlyProxied fails if a table whose server has answered before the migration does not answer through proxymap(8). A lookup may
+// succeed only because the copy has answered it, so the agent's status is checked too.
+func (r *Relay) verifyNewlyProxied(ctx context.Context, p *plan.Plan) error {
+	for _, t := range p.Tables {
+		if !t.ServerAnswers || !p.GainsPrefix(t) || p.HasRecordedPrefix(t) {
+			continue
+		}
 		name := t.Name.String()
-		wasProxied := slices.ContainsFunc(p.Record.Prefixes, func(prefix adopted.Prefix) bool { return prefix.Table == name })
-		if !p.GainsPrefix(t) || wasProxied {
-			continue
-		}
 		start := time.Now()
-		_, err := load.Postfix(ctx, r.postfix, "proxy:"+name, keys)
-		if err == nil && !r.hasFailedSince(ctx, name, start) {
-			continue
-		}
-		// If a direct lookup fails too, the server is down, and the prefix is not to blame.
-		_, err = load.Postfix(ctx, r.postfix, name, keys)
-		if worksDirectly := err == nil; worksDirectly {
+		_, err := load.Postfix(ctx, r.postfix, "proxy:"+name, []string{"postraft@example.invalid"})
+		if err != nil || r.hasFailedSince(ctx, name, start) {
 			return fmt.Errorf("proxymap(8) cannot use %s; see the mail log, or leave the table out with --except", name)
 		}
 	}
@@ -61,7 +106,7 @@ func (r *Relay) hasFailedSince(ctx context.Context, table string, start time.Tim
 
 // awaitFallbacks returns when the copies of a plan can answer, or cannot be filled now. It returns notes about the latter.
 func (r *Relay) awaitFallbacks(ctx context.Context, p *plan.Plan) (notes []string) {
-	ctx, cancel := context.WithTimeout(ctx, fillTimeout)
+	ctx, cancel := context.WithTimeoutCause(ctx, fillTimeout, fmt.Errorf("it was not filled within %v", fillTimeout))
 	defer cancel()
 	isAnnounced := false
 	for _, t := range p.Tables {
@@ -72,7 +117,7 @@ func (r *Relay) awaitFallbacks(ctx context.Context, p *plan.Plan) (notes []strin
 			r.config.OnStage("wait for the fallback copies")
 			isAnnounced = true
 		}
-		if err := r.fill(ctx, t); err != nil {
+		if err := r.awaitReader(ctx, t, func() bool { return r.isFilled(ctx, t) }); err != nil {
 			notes = append(notes, fmt.Sprintf("the fallback copy of %s cannot answer yet: %v; the agent keeps trying, "+
 				"and postraft status shows its state", t.Name, err))
 		}
@@ -80,23 +125,35 @@ func (r *Relay) awaitFallbacks(ctx context.Context, p *plan.Plan) (notes []strin
 	return notes
 }
 
-// fill makes the reader of a copy synchronize it until it is finished. That also shows the reader's errors.
-func (r *Relay) fill(ctx context.Context, t *plan.Table) error {
-	for {
-		_, err := r.config.Agent.SyncSource(ctx, t.Fallback.RaftTable, tables.ImportOptions{}, func(int64) {})
-		switch {
-		case r.isFilled(ctx, t):
-			return nil
-		case ctx.Err() != nil:
-			return fmt.Errorf("it was not filled within %v", fillTimeout)
-		case err != nil:
-			return err
+// awaitReader waits until isDone returns true, or returns the error of the agent that reads the server for a table's copy. It leaves the
+// syncs to that agent, because a second series would void the results of the first.
+func (r *Relay) awaitReader(ctx context.Context, t *plan.Table, isDone func() bool) error {
+	for !isDone() {
+		// A failure may be older than the settings that this run has written, so the reader gets one more attempt.
+		if r.sourceState(ctx, t).Error != "" {
+			_, err := r.config.Agent.SyncSource(ctx, t.Fallback.RaftTable, tables.ImportOptions{}, func(int64) {})
+			if err != nil && r.sourceState(ctx, t).Error != "" {
+				return errors.New(api.Classify(err).Text)
+			}
 		}
 		select {
-		case <-time.After(200 * time.Millisecond):
+		case <-time.After(progressInterval):
 		case <-ctx.Done():
+			return context.Cause(ctx)
 		}
 	}
+	return nil
+}
+
+// sourceState returns the state of the syncs that fill a table's copy. It is zero if that is not known.
+func (r *Relay) sourceState(ctx context.Context, t *plan.Table) api.SourceState {
+	states, _ := r.config.Agent.SourceStates(ctx)
+	for _, state := range states {
+		if state.Table == t.Fallback.RaftTable {
+			return state
+		}
+	}
+	return api.SourceState{}
 }
 
 func (r *Relay) isFilled(ctx context.Context, t *plan.Table) bool {

@@ -3,6 +3,8 @@ package apply
 import (
 	"os"
 	"path/filepath"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -86,6 +88,36 @@ func TestRelay_FallbackState(t *testing.T) {
 		hasFailed := relay.hasFailedSince(t.Context(), "mysql:/q", start)
 		if isFilled != test.wantFilled || hasFailed != test.wantFailed {
 			t.Errorf("%s: filled: %v, failed: %v", name, isFilled, hasFailed)
+		}
+	}
+}
+
+// TestRelay_AwaitReader ensures that the syncs of a copy are left to its reader, and that only a failure which persists ends the wait.
+func TestRelay_AwaitReader(t *testing.T) {
+	for name, test := range map[string]struct {
+		readerError string
+		wantSyncs   int32
+		wantError   bool
+	}{
+		"a slow reader":    {},
+		"a failing reader": {readerError: "access denied", wantSyncs: 1, wantError: true},
+	} {
+		var syncs atomic.Int32
+		agent := adopttest.ScriptedAgent(t, func(request string) any {
+			if strings.HasPrefix(request, "POST") {
+				syncs.Add(1)
+				return api.Errorf(api.Config, "%s", test.readerError)
+			}
+			return []api.SourceState{{Table: "copy", Error: test.readerError}}
+		})
+		questions := 0
+		isDone := func() bool {
+			questions++
+			return questions == 3
+		}
+		err := (&Relay{config: Config{Agent: agent}}).awaitReader(t.Context(), tableWithCopy(t), isDone)
+		if (err != nil) != test.wantError || syncs.Load() != test.wantSyncs {
+			t.Errorf("%s: got %v after %d syncs", name, err, syncs.Load())
 		}
 	}
 }

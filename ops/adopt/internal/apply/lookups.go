@@ -45,10 +45,30 @@ func (r *Relay) verifyPrepared(ctx context.Context, p *plan.Plan) error {
 	if err != nil {
 		return err
 	}
+	if err := r.verifyServices(ctx, p); err != nil {
+		return err
+	}
 	if err := r.verifyNewlyProxied(ctx, p); err != nil {
 		return err
 	}
 	return r.verifyLookups(ctx, p)
+}
+
+// verifyServices fails unless chrooted daemons can reach proxymap(8). postmap(1) does not show that, because it may find another socket
+// under the same name.
+func (r *Relay) verifyServices(ctx context.Context, p *plan.Plan) error {
+	settings := p.Baseline
+	for _, service := range settings.Services {
+		usesFrontEnd := settings.ProxymapServiceOf(service) == settings.Value("proxymap_service_name")
+		if !usesFrontEnd || !settings.IsChrooted(service) || p.IsWayBack() {
+			continue
+		}
+		if err := load.TryAsDaemon(ctx, settings, service, probeTable); err != nil {
+			return fmt.Errorf("the chrooted service %s cannot reach proxymap(8): %w", service.Name, err)
+		}
+		return nil // The other services have the same jail.
+	}
+	return nil
 }
 
 // verifyLookups fails unless each table of a plan answers as it should.

@@ -43,6 +43,8 @@ type Relay struct {
 	master  rollout.Master
 	disk    *rollout.Disk
 	lock    *os.File // the configuration directory
+
+	unfillable *UnfillableError // why the present call of Apply is rolled back; nil for any other reason
 }
 
 // Open reads the configurations, and keeps other migrations from changing them until Close. It needs root.

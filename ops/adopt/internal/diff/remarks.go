@@ -4,9 +4,8 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
-	"strings"
 
-	"postraft/dict"
+	"postraft/dict/maincf"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/api"
@@ -40,9 +39,8 @@ func listFiles(settings *observe.Settings) []string {
 		if !listParameterPattern.MatchString(place.Param) || place.Raw == place.Default {
 			continue
 		}
-		for _, word := range dict.Words(place.Expanded) {
-			path := strings.TrimLeft(word, "!")
-			if strings.HasPrefix(path, "/") && !seen[path] {
+		for _, pattern := range maincf.ParseMatchList(place.Expanded) {
+			if path := pattern.Text; pattern.IsFile() && !seen[path] {
 				seen[path] = true
 				lines = append(lines, fmt.Sprintf("%s in %s", path, place))
 			}

@@ -2,13 +2,17 @@ package load
 
 import (
 	"context"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
 
 	"postraft/dict"
+	"postraft/dict/maincf"
 	"postraft/dict/source"
+	"postraft/ops/internal/postfix/cfedit"
 	"postraft/ops/sourcesync"
 	"postraft/proxy"
 )
@@ -67,17 +71,35 @@ func ReadServer(ctx context.Context, postfix proxy.Postfix, agentCopy, original 
 	aboutEntries := slices.Concat(entries.Notices, entries.Remarks)
 	_, path, _ := strings.Cut(agentCopy.String(), ":")
 	return &Source{
-		Kind:      SourceServer,
-		File:      path,
-		Type:      dict.TypeHash,
-		All:       entries.All(),
-		Entries:   entries.Len(),
-		Bytes:     entries.Bytes(),
-		Note:      strings.Join(aboutEntries, "; "),
-		Server:    agentCopy,
-		CopyText:  agentCopy.Text,
-		ReadTime:  readTime,
-		Notices:   slices.Concat(aboutEntries, probe.Remarks),
-		ExtraKeys: probe.Keys,
+		Kind:       SourceServer,
+		File:       path,
+		Type:       dict.TypeHash,
+		All:        entries.All(),
+		Entries:    entries.Len(),
+		Bytes:      entries.Bytes(),
+		Note:       strings.Join(aboutEntries, "; "),
+		Server:     agentCopy,
+		CopyText:   agentCopy.Text,
+		ReadTime:   readTime,
+		Notices:    slices.Concat(aboutEntries, probe.Remarks),
+		Deviations: entries.Deviations,
+		ExtraKeys:  probe.Keys,
 	}, nil
+}
+
+// DomainFiles returns the files that the setting "domain" of an SQL or LDAP table names, as lists or as tables.
+func DomainFiles(table dict.Name) []string {
+	text, _ := os.ReadFile(table.Map) // A file that cannot be read names nothing.
+	var paths []string
+	domains, _ := cfedit.ParseMain(text).Value("domain")
+	for _, pattern := range maincf.ParseMatchList(domains) {
+		path := dict.TrimProxy(pattern.Text)
+		if name, err := dict.ParseName(path); err == nil {
+			path = name.Map + dict.DatabaseSuffix(name.Type)
+		}
+		if filepath.IsAbs(path) {
+			paths = append(paths, path)
+		}
+	}
+	return paths
 }

@@ -59,6 +59,9 @@ type Source struct {
 	ReadTime time.Duration // how long the query for all entries took
 	Notices  []string      // the ways in which its result may differ from Postfix's lookups
 
+	// Deviations are those Notices that keep a migration from making the table a source.
+	Deviations []string
+
 	// These choose the keys with which package verify compares the answers.
 	SkipKeys  int      // how many keys it skips after each that it looks up; 0 tests all, and 9 every tenth
 	ExtraKeys []string // keys that were found independently of All, so that they reveal entries that it lacks

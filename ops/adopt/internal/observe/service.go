@@ -1,6 +1,7 @@
 package observe
 
 import (
+	"cmp"
 	"os"
 	"path/filepath"
 	"slices"
@@ -102,4 +103,19 @@ func (s *Settings) FrontEndProgram() string {
 		return master.FormerProgram
 	}
 	return master.Program
+}
+
+// IsChrooted reports whether the daemon of a service runs in the chroot jail, which is the queue directory.
+func (s *Settings) IsChrooted(service Service) bool {
+	const chrootColumn = 4
+	if len(service.Fields) <= chrootColumn {
+		return false
+	}
+	chroot := service.Fields[chrootColumn]
+	return chroot == "y" || chroot == "-" && s.Value("compatibility_level") == "0" // The default was "y" before Postfix 3.0.
+}
+
+// ProxymapServiceOf returns the name of the service that the daemon of another service asks for its tables with "proxy:".
+func (s *Settings) ProxymapServiceOf(service Service) string {
+	return cmp.Or(s.Value(service.Name+"/proxymap_service_name"), s.Value("proxymap_service_name"))
 }

@@ -90,7 +90,7 @@ func (s *Settings) Value(name string) string {
 
 // UTF8 reports whether Postfix requires keys and values to be UTF-8.
 func (s *Settings) UTF8() bool {
-	return s.Value("smtputf8_enable") == "yes"
+	return maincf.IsYes(s.Value("smtputf8_enable"))
 }
 
 // InstanceSuffix returns what tells the files of this instance from those of others, such as "@postfix-out". It is empty for the default

@@ -53,7 +53,7 @@ func TestPlan_WantedFrontEnd(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			p := &Plan{Observed: &observe.Host{}, Options: Options{Apply: true}, Record: &adopted.Record{Agent: test.agent}}
+			p := &Plan{Observed: &observe.Host{Agent: observe.Agent{AgentPaths: test.agent}}}
 			adopttest.WantEqual(t, "the front end", *p.wantedFrontEnd(), test.want)
 		})
 	}

@@ -2,6 +2,7 @@ package plan
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -10,6 +11,7 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/adopt/internal/load"
+	"postraft/ops/adopt/internal/observe"
 	"postraft/proxy"
 )
 
@@ -27,12 +29,15 @@ func (p *Plan) Load(ctx context.Context, postfix proxy.Postfix) error {
 			continue
 		}
 		source, err := load.Table(ctx, postfix, t.Name, p.Baseline.UTF8())
+		if err == nil && source.Kind == load.SourceServer {
+			err = p.checkHonoured(ctx, t.Name, source)
+		}
 		switch {
 		case ctx.Err() != nil:
 			return ctx.Err()
 		case err != nil && load.IsServerTable(t.Name):
 			t.exclude(onServer, helpPassthrough)
-			t.whyNoSource = err.Error()
+			t.whyNoSource = err
 		case err != nil:
 			t.exclude(fmt.Sprintf("its entries cannot be read: %v", err), "")
 		default:
@@ -44,18 +49,40 @@ func (p *Plan) Load(ctx context.Context, postfix proxy.Postfix) error {
 		}
 	}
 	p.planFallbacks()
+	p.tryServers(ctx)
+	p.planFallbacks()
 	for _, t := range p.Tables {
 		t.noteWhyNoSource()
 	}
 	return p.checkFallbackNames()
 }
 
+var errNotHonoured = errors.New("a source would not honour all its settings")
+
+// checkHonoured returns an error unless the agent is known to honour every setting of an SQL or LDAP table. Equal answers do not show
+// that, because the next row may be the first to depend on a setting.
+func (p *Plan) checkHonoured(ctx context.Context, table dict.Name, source *load.Source) error {
+	if len(source.Deviations) > 0 {
+		return fmt.Errorf("%w: %s", errNotHonoured, strings.Join(source.Deviations, "; "))
+	}
+	agentUser, err := p.Observed.Agent.User()
+	if err != nil {
+		return nil // Without an agent, this is only a preview.
+	}
+	for _, path := range load.DomainFiles(table) {
+		if mayRead, err := agentUser.May(ctx, observe.MayRead, path); err == nil && !mayRead {
+			return fmt.Errorf("%w: the agent's user %s cannot read %s, which domain names", errNotHonoured, agentUser.Name, path)
+		}
+	}
+	return nil
+}
+
 // noteWhyNoSource says why a table stays on its server. If it has a fallback copy, the operator is referred to "postraft source check" for
 // the faults of its query. That command does not know in which places the table is used.
 func (t *Table) noteWhyNoSource() {
 	switch {
-	case t.Fallback == nil && t.whyNoSource != "":
-		t.AddNote(t.whyNoSource)
+	case t.Fallback == nil && t.whyNoSource != nil, errors.Is(t.whyNoSource, errNotHonoured):
+		t.AddNote(t.whyNoSource.Error())
 	case t.Fallback != nil && !t.hasReplaceableUse():
 		t.AddNote(fmt.Sprintf("no source in %s: %s", t.Uses[0].Place, t.Uses[0].StaysBecause))
 	}

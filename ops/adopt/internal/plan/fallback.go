@@ -2,6 +2,7 @@ package plan
 
 import (
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -13,6 +14,7 @@ import (
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
+	"postraft/ops/internal/postfix/cfedit"
 	"postraft/ops/internal/relay/adopted"
 )
 
@@ -79,8 +81,18 @@ func (p *Plan) ExcludeDiffering() {
 			t.Check.Failure(), t.RaftTable))
 		t.exclude(onServer, "")
 		t.Check = nil
+		t.ServerAnswers = true // Its entries have been read.
 	}
 	p.planFallbacks()
+}
+
+// WithdrawFallback leaves a table as it is, because the agent cannot fill its fallback copy. It returns a note for the operator.
+func (p *Plan) WithdrawFallback(t *Table, cause error) string {
+	t.whyNoFallback = fmt.Sprintf("it gets no fallback copy, because the agent cannot read its server: %v; "+
+		"let the agent's user log in as Postfix does, and repeat this command", cause)
+	t.Fallback = nil
+	t.AddNote(t.whyNoFallback)
+	return t.Name.String() + ": " + t.whyNoFallback
 }
 
 // mayGetFallback reports whether a table is of a kind that can have a copy. A migration by hand sets none up.
@@ -97,7 +109,14 @@ func (p *Plan) canAddFallbacks() bool {
 func (p *Plan) planFallbacks() {
 	for _, t := range p.Tables {
 		t.Fallback = nil
-		if p.mayGetFallback(t) && p.wantsFallback(t) && len(p.usesOfCopy(t)) > 0 {
+		if !p.mayGetFallback(t) || !p.wantsFallback(t) {
+			continue
+		}
+		uses, obstacles := p.usesOfFallback(t)
+		for _, obstacle := range obstacles {
+			t.AddNote(obstacle)
+		}
+		if len(uses) > 0 {
 			p.assignCopy(t)
 		}
 	}
@@ -106,7 +125,7 @@ func (p *Plan) planFallbacks() {
 // wantsFallback reports whether the options of this run and of earlier runs select a table for a copy.
 func (p *Plan) wantsFallback(t *Table) bool {
 	name := t.Name.String()
-	if p.hasTableAlias(t) || slices.Contains(p.Record.Excepted, name) {
+	if p.hasTableAlias(t) || slices.Contains(p.Record.Excepted, name) || t.whyNoFallback != "" {
 		return false
 	}
 	if _, hasCopy := p.recordedFallback(name); hasCopy {
@@ -134,6 +153,9 @@ func (p *Plan) assignCopy(t *Table) {
 	recorded, hasCopy := p.recordedFallback(t.Name.String())
 	hasPasswords := slices.ContainsFunc(t.Uses, func(u *Use) bool { return u.hasPasswords })
 	from, err := source.NewFallback(t.Name, source.FallbackOptions{HasSecretValues: hasPasswords})
+	if err == nil {
+		err = checkBind(from)
+	}
 	var name string
 	if err == nil {
 		name, err = p.fallbackName(t, from)
@@ -147,6 +169,14 @@ func (p *Plan) assignCopy(t *Table) {
 	default:
 		t.AddNote(fmt.Sprintf("it gets no fallback copy: %v", err))
 	}
+}
+
+// checkBind returns an error if an LDAP table logs in with SASL, which the agent cannot do.
+func checkBind(from source.Source) error {
+	if bind, _ := cfedit.ParseMain([]byte(from.Text)).Value("bind"); strings.EqualFold(bind, "sasl") {
+		return errors.New("the agent cannot use bind = sasl; use bind = simple, with bind_dn and bind_pw")
+	}
+	return nil
 }
 
 // fallbackName returns the name of the raft table for a copy: that from --name, else one that the operator chose in an earlier run, else

@@ -153,12 +153,18 @@ type refusal struct {
 // applyPolicies completes a use from what its readers do with the table, and from what they accept in its place.
 func (p *Plan) applyPolicies(u *Use, name dict.Name, referrers []*observe.Place) {
 	var refusals []refusal
-	for _, reader := range u.readers(name, referrers) {
+	u.parameters = u.readers(name, referrers)
+	for _, reader := range u.parameters {
 		policy := p.policyIn(cmp.Or(reader.Service, u.Place.Service), reader.Param)
 		u.addTraits(reader, policy)
+		u.Services = append(u.Services, p.servicesReading(reader)...)
 		if policy.staysBecause != "" {
 			refusals = append(refusals, refusal{reader: reader, policy: policy})
 		}
+	}
+	if why := p.whyOtherProxymap(u); why != "" && u.StaysBecause == "" {
+		u.StaysBecause = why
+		u.help = "remove the option proxymap_service_name from that service in master.cf"
 	}
 	isIrreplaceable := u.StaysBecause != ""
 	if !isIrreplaceable && len(refusals) > 0 {

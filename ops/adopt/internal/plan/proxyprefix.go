@@ -12,98 +12,96 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/maincf"
+	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/internal/relay/adopted"
 )
 
-// This file plans the "proxy:" prefixes for tables with a fallback copy, which is a raft table that answers while an SQL or LDAP server is
-// down. A copy can answer only lookups that pass through proxymap(8), so the migration edits main.cf and master.cf:
+// A fallback copy is a raft table that answers for an SQL or LDAP table while its server is down. It can answer only the lookups that pass
+// through proxymap(8). So this file puts "proxy:" before such a table, and approves the new name in proxy_read_maps:
 //
 //	before:  virtual_alias_maps = mysql:/etc/postfix/alias.cf
 //	after:   virtual_alias_maps = proxy:mysql:/etc/postfix/alias.cf
 //
-// It also approves the proxied name in proxy_read_maps. A place is such a parameter, in main.cf or in one service, and a mention is the
-// position of a table's name in its value.
+// The prefix is added only if every program that reads the parameter keeps working. Otherwise the operator is told what is in the way.
 //
-// The migration record lists the added prefixes. Each later run first removes them from its baseline, the in-memory configuration from
-// which it plans, so that it decides about each prefix again.
-//
-// The prefix does no harm to a daemon that refuses proxymap(8), such as virtual(8), which opens the table itself. But it breaks a command
-// that runs as the calling user, so such places are left alone.
+// The file postraft.adopted records the added prefixes. Each later run first removes them in memory, and so decides about each again.
 
-// proxySupport returns whether any program looks a parameter up through proxymap(8), and whether all of them tolerate the prefix.
-func proxySupport(param string) (isUsed, isTolerated bool) {
-	readers := catalog.Named(param).Readers
-	isUsed = len(readers) == 0 // A parameter without listed readers is assumed to have ordinary ones.
-	isTolerated = true
-	for _, reader := range readers {
-		switch reader.Proxy {
-		case catalog.RunsAsCaller, catalog.OpensTooEarly:
-			isTolerated = false
-		case catalog.RefusesProxy:
-			// This reader ignores the prefix, so it neither uses the copy nor fails.
-		default:
-			isUsed = true
-		}
-	}
-	return isUsed, isTolerated
-}
-
-// usesOfCopy returns the uses of a table that no raft table replaces, and that a fallback copy can serve. It may add a note to the table;
-// see canAddPrefix.
-func (p *Plan) usesOfCopy(t *Table) []*Use {
-	referrers := p.Baseline.Referrers()
-	var uses []*Use
+// usesOfFallback returns the uses of a table that a fallback copy can serve, because they have "proxy:" or can get it. For each use that
+// lacks only the prefix, obstacles has a note for the operator.
+func (p *Plan) usesOfFallback(t *Table) (uses []*Use, obstacles []string) {
 	for _, u := range t.Uses {
-		isReplaced := t.RaftTable != "" && u.StaysBecause == ""
-		// Postfix's own proxymap(8) opens the members of proxy:unionmap:{...}, so their lookups never reach the copy.
-		isInProxiedCompound := u.mention != nil && u.mention.Compound != nil && u.mention.Compound.Proxied
-		if isReplaced || isInProxiedCompound || u.IsCache {
+		if !p.needsFallback(t, u) {
 			continue
 		}
-
-		// A name that results only from $name expansion cannot be edited. It counts if it has the prefix already.
-		if u.mention == nil {
-			if strings.Contains(u.Place.Expanded, "proxy:"+t.Name.String()) {
-				uses = append(uses, u)
-			}
+		if why := p.whyNoPrefix(t, u); why != "" {
+			obstacles = append(obstacles, fmt.Sprintf("no fallback copy in %s: %s", u.Place, why))
 			continue
 		}
-
-		// The value is read under its own parameter, and under each that refers to it. A reader that cannot have the prefix is no
-		// obstacle if it can be given a separate list of tables.
-		isUsed := false
-		isTolerated := true
-		for _, reader := range u.readers(t.Name, referrers[u.Place.Param]) {
-			usesProxy, toleratesPrefix := proxySupport(reader.Param)
-			isUsed = isUsed || usesProxy
-			isTolerated = isTolerated && (toleratesPrefix || canGetOwnList(reader, u.Place))
-		}
-		if !isUsed {
-			continue
-		}
-		if u.Proxied || isTolerated && p.canAddPrefix(t, u) {
-			uses = append(uses, u)
-		}
+		uses = append(uses, u)
 	}
-	return uses
+	return uses, obstacles
 }
 
-// canAddPrefix reports whether a place can be edited, and whether proxymap(8) can then open the table. It runs as mail_owner, whereas
-// other daemons open their tables as root. If the file's mode is the obstacle, the table gets a note for the operator.
-func (p *Plan) canAddPrefix(t *Table, u *Use) bool {
-	// A plain -o option in master.cf cannot have white space in its value.
-	if u.Place.Service != "" && strings.ContainsAny(observe.WithCommas(u.Place.Raw), " \t") {
+// needsFallback reports whether a use stays on its server, and whether its lookups would reach a fallback copy if it had "proxy:".
+func (p *Plan) needsFallback(t *Table, u *Use) bool {
+	isReplaced := t.RaftTable != "" && u.StaysBecause == ""
+	// Postfix's own proxymap(8) opens the members of proxy:unionmap:{...}, so their lookups never reach the copy.
+	isInProxiedCompound := u.mention != nil && u.mention.Compound != nil && u.mention.Compound.Proxied
+	if isReplaced || isInProxiedCompound || u.IsCache {
 		return false
 	}
+	return slices.ContainsFunc(u.parameters, func(parameter *observe.Place) bool { return usesProxymap(parameter.Param) })
+}
+
+// usesProxymap reports whether some daemon honours "proxy:" in a parameter. virtual(8), for example, ignores it and opens the table itself.
+func usesProxymap(param string) bool {
+	programs := catalog.Named(param).Readers
+	if len(programs) == 0 {
+		return true // A parameter that the catalog lacks is assumed to be an ordinary one.
+	}
+	return slices.ContainsFunc(programs, func(program catalog.Reader) bool {
+		return program.Proxy != catalog.RefusesProxy && !failsWithProxy(program)
+	})
+}
+
+// failsWithProxy reports whether a program cannot open a table that has "proxy:".
+func failsWithProxy(program catalog.Reader) bool {
+	return program.Proxy == catalog.RunsAsCaller || program.Proxy == catalog.OpensTooEarly
+}
+
+// whyNoPrefix returns why a use cannot get "proxy:", with the remedy. It returns "" if the use can get the prefix, or has it.
+func (p *Plan) whyNoPrefix(t *Table, u *Use) string {
+	if u.Proxied || u.isInExpression() && strings.Contains(u.Place.Expanded, "proxy:"+t.Name.String()) {
+		return ""
+	}
+	if why, _ := u.whyIrreplaceable(); why != "" {
+		return why + "; write proxy: before the table yourself, and repeat this command"
+	}
+	if program, fails := u.programFailingWithProxy(); fails {
+		return fmt.Sprintf("proxy: would break %s; if nobody needs that, write proxy:%s there, and repeat this command", program, t.Name)
+	}
+	// Other daemons open their tables as root, but proxymap(8) has already dropped its privileges.
 	owner := cmp.Or(p.Baseline.Value("mail_owner"), "postfix")
-	if isUnreadableFor(t.Name.Map, owner) {
-		t.AddNote(fmt.Sprintf("for a fallback copy, proxymap(8) must open it as the user %s: let that user's group read the file, "+
-			"and repeat this command", owner))
-		return false
+	for _, path := range append(load.DomainFiles(t.Name), t.Name.Map) {
+		if isUnreadableFor(path, owner) {
+			return fmt.Sprintf("proxymap(8) must open %s as the user %s; let that user's group read it, and repeat this command", path, owner)
+		}
 	}
-	return true
+	return cmp.Or(p.whyOtherProxymap(u), t.whyNotProxied)
+}
+
+// programFailingWithProxy returns a program that "proxy:" would break in this use. One whose parameter can be overridden does not count.
+func (u *Use) programFailingWithProxy() (program string, fails bool) {
+	for _, parameter := range u.parameters {
+		programs := catalog.Named(parameter.Param).Readers
+		i := slices.IndexFunc(programs, failsWithProxy)
+		if i >= 0 && !canGetOwnList(parameter, u.Place) {
+			return programs[i].Program, true
+		}
+	}
+	return "", false
 }
 
 // isUnreadableFor reports whether the mode of a file keeps an account from reading it. The migration tests the lookups later in any case.
@@ -133,7 +131,13 @@ func (p *Plan) prefixedUses(t *Table) []*Use {
 	if t.Fallback == nil {
 		return nil
 	}
-	return slices.DeleteFunc(p.usesOfCopy(t), func(u *Use) bool { return u.Proxied || u.mention == nil })
+	uses, _ := p.usesOfFallback(t)
+	return slices.DeleteFunc(uses, func(u *Use) bool { return u.Proxied || u.isInExpression() })
+}
+
+// HasRecordedPrefix reports whether an earlier run has put "proxy:" before a table.
+func (p *Plan) HasRecordedPrefix(t *Table) bool {
+	return slices.ContainsFunc(p.Record.Prefixes, func(prefix adopted.Prefix) bool { return prefix.Table == t.Name.String() })
 }
 
 // addProxyPrefixes adds the prefixes and their approvals, and records both.

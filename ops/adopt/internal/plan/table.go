@@ -52,6 +52,9 @@ type Table struct {
 	// Fallback is the copy that answers for the table while its server fails, or nil.
 	Fallback *Fallback
 
+	// ServerAnswers is true if the table gets a fallback copy, and a daemon outside the chroot jail has reached its server.
+	ServerAnswers bool
+
 	// SkipsEntries is true if no entries are copied: for a cache, which Postfix fills itself, and on the way back for a table on
 	// a server.
 	SkipsEntries bool
@@ -69,9 +72,11 @@ type Table struct {
 	ProbeKeys    []string            // on the way back, the keys with which a table on a server was tested
 	IsAliasFile  bool                // the way back writes it in the format of aliases(5)
 
-	whyNoSource  string // why its entries cannot be read from its server
-	isChosen     bool   // --only selects it
-	chosenByName bool   // --only names the table itself, not just its parameter
+	whyNoSource   error  // why its entries cannot be read from its server
+	whyNotProxied string // why "proxy:" could make its server unreachable
+	whyNoFallback string // why the agent cannot fill a fallback copy of it
+	isChosen      bool   // --only selects it
+	chosenByName  bool   // --only names the table itself, not just its parameter
 }
 
 // AnsweredBy returns the raft table whose entries Postfix gets for this table after the migration, or "".
@@ -124,6 +129,9 @@ type Use struct {
 	Inside  string // the pipemap or unionmap that contains it, or empty
 	IsCache bool   // Postfix writes to the table here
 
+	// Services are those whose daemons open the table for this use.
+	Services []observe.Service
+
 	StaysBecause  string // why the table has to stay in this place; empty if it can be replaced
 	MirrorBecause string // why some program reads a mirror here; empty if all use proxy:raft:
 
@@ -136,6 +144,9 @@ type Use struct {
 
 	// mention locates the name in the unexpanded value. It is nil if an expression yields the name, which then cannot be replaced.
 	mention *maincf.Mention
+
+	// parameters are those through which Postfix reads the use: its own, and those that refer to that by $name.
+	parameters []*observe.Place
 
 	// These follow from the policies of the parameters through which the table is read.
 	requiresMirror bool   // some program cannot use proxy:raft: here, but could use a mirror

@@ -82,13 +82,13 @@ func (p *Plan) Wanted(tables []*Table) *Wanted {
 	return b.wanted
 }
 
-// wantedFrontEnd leaves the standby out in a migration by hand, and for an agent of version 1.2. That version has no AdoptFile, writes
-// no copy of its tables, and has a front end that refuses the option.
+// wantedFrontEnd leaves the standby out for an agent of version 1.2. That version has no AdoptFile, writes no copy of its tables, and has
+// a front end that refuses the option.
 func (p *Plan) wantedFrontEnd() *FrontEnd {
-	agent := p.Record.Agent
-	isOldAgent := p.Observed.Agent.Err == nil && agent.AdoptFile == ""
+	agent := p.Observed.Agent
+	isOldAgent := agent.Err == nil && agent.AdoptFile == ""
 	switch {
-	case !p.Options.Apply || isOldAgent:
+	case isOldAgent:
 		return &FrontEnd{}
 	case agent.DataDir == observe.PackagedDataDir:
 		return &FrontEnd{HasStandby: true}

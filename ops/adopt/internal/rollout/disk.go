@@ -8,6 +8,7 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"syscall"
 	"time"
 
 	"postraft/dict/safefile"
@@ -116,7 +117,12 @@ func (d *Disk) Write(files Files) error {
 		if err := d.backUp(path); err != nil {
 			return fmt.Errorf("save a copy of %s: %w", path, err)
 		}
-		if err := replace(path, path, files[path]); err != nil {
+		err := replace(path, path, files[path])
+		if errors.Is(err, syscall.EBUSY) {
+			return fmt.Errorf("%s is a mount point, such as a bind-mounted file of a container, and cannot be replaced; "+
+				"mount its directory instead", path)
+		}
+		if err != nil {
 			return fmt.Errorf("write %s: %w", path, err)
 		}
 		d.known[path] = files[path]

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"strings"
+	"syscall"
 	"testing"
 
 	"postraft/dict/testkit"
@@ -36,5 +38,22 @@ func TestDisk_FailedWrite(t *testing.T) {
 				t.Errorf("main.cf has %q (%v)", content, err)
 			}
 		})
+	}
+}
+
+// TestDisk_BindMount ensures that the error for a bind-mounted main.cf names that cause.
+func TestDisk_BindMount(t *testing.T) {
+	path := filepath.Join(testkit.SmallDisk(t, 64<<10), "main.cf")
+	if err := os.WriteFile(path, []byte("before"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	if err := syscall.Mount(path, path, "", syscall.MS_BIND, ""); err != nil {
+		t.Skipf("needs root: %v", err)
+	}
+	defer syscall.Unmount(path, syscall.MNT_DETACH)
+
+	err := rollout.NewDisk(rollout.Files{path: []byte("before")}).Write(rollout.Files{path: []byte("after")})
+	if err == nil || !strings.Contains(err.Error(), "bind-mounted") {
+		t.Errorf("got %v", err)
 	}
 }

@@ -1,5 +1,7 @@
 // Package dependency works out whether a Postfix instance handles known mail without the quorum, without the agent, and without each of
 // its databases. One table that fails defers all mail that needs it, so the answer names every table that is in the way.
+//
+// It finds the obstacles that the configuration shows. Package rehearsal finds the others, by a test.
 package dependency
 
 import (
@@ -44,6 +46,21 @@ func (s obstacleSet) add(obstacle api.Obstacle) {
 	}
 }
 
+// sorted returns the obstacles in the order of their tables.
+func (s obstacleSet) sorted() []api.Obstacle {
+	byTable := func(a, b api.Obstacle) int { return cmp.Compare(a.Table, b.Table) }
+	return slices.SortedFunc(maps.Values(s), byTable)
+}
+
+// Join returns the obstacles of two lists, with one for each table.
+func Join(first, second []api.Obstacle) []api.Obstacle {
+	all := obstacleSet{}
+	for _, obstacle := range slices.Concat(first, second) {
+		all.add(obstacle)
+	}
+	return all.sorted()
+}
+
 // A database is an SQL or LDAP server.
 type database struct {
 	kind        string // mysql, pgsql or ldap
@@ -55,11 +72,14 @@ func unknownDatabase(kind string) database {
 	return database{kind: kind, description: fmt.Sprintf("a %s server whose settings the agent cannot read", kind)}
 }
 
-// Of returns the dependencies of an instance: the quorum, the agent, and then its databases.
-func Of(instance Instance) []api.Dependency {
+// Of returns the dependencies of an instance: the quorum, the agent, and then its databases. tablesOf has the tables that fail with each
+// database, by its description.
+func Of(instance Instance) (dependencies []api.Dependency, tablesOf map[string][]string) {
 	quorum := obstacleSet{}
 	agent := obstacleSet{}
+	opaque := obstacleSet{}
 	databases := map[database]obstacleSet{}
+	tablesOf = map[string][]string{}
 	for _, service := range instance.Config.UsedServices() {
 		for _, use := range service.Tables() {
 			if use.Write || use.Parameter == "fast_flush_domains" || !instance.delivers(service) {
@@ -67,21 +87,60 @@ func Of(instance Instance) []api.Dependency {
 			}
 			instance.checkQuorum(use, quorum)
 			instance.checkAgent(service, use, agent)
+			instance.checkOpaque(use, opaque)
 			if db, ok := instance.databaseOf(use); ok {
 				if databases[db] == nil {
 					databases[db] = obstacleSet{}
 				}
 				instance.checkDatabase(service, use, databases[db])
+				tablesOf[db.description] = instance.withServerTable(tablesOf[db.description], use)
 			}
 		}
 	}
 
-	dependencies := []api.Dependency{instance.describe(api.WithoutQuorum, quorum), instance.describe(api.WithoutAgent, agent)}
+	dependencies = []api.Dependency{instance.describe(api.WithoutQuorum, quorum), instance.describe(api.WithoutAgent, agent)}
 	byDescription := func(a, b database) int { return cmp.Compare(a.description, b.description) }
 	for _, db := range slices.SortedFunc(maps.Keys(databases), byDescription) {
-		dependencies = append(dependencies, instance.describe(db.description, possibleObstacles(db, databases)))
+		dependency := instance.describe(db.description, possibleObstacles(db, databases))
+		dependency.Obstacles = Join(dependency.Obstacles, opaque.sorted())
+		dependencies = append(dependencies, dependency)
 	}
-	return dependencies
+	return dependencies, tablesOf
+}
+
+// withServerTable adds the table of a use to a list, unless the list has it or a raft table answers for it.
+func (i Instance) withServerTable(tables []string, use catalog.Use) []string {
+	name := dict.TrimProxy(use.Table)
+	if i.RaftTableBehind(use.Table) != "" || slices.Contains(tables, name) {
+		return tables
+	}
+	return append(tables, name)
+}
+
+// IsOnServer reports whether a table, given as type:name, is on an SQL or LDAP server.
+func IsOnServer(table string) bool {
+	kind, _, _ := strings.Cut(table, ":")
+	return slices.Contains([]string{"mysql", "pgsql", "ldap"}, kind)
+}
+
+// IsLocal reports whether a table, given as type:name, needs nothing but this host and its name service. A compound table does if all its members do.
+func IsLocal(table string) bool {
+	for _, member := range maincf.Mentions(table) {
+		kind, _, _ := strings.Cut(member.Text, ":")
+		isRemote := slices.Contains([]string{"memcache", "mongodb", "socketmap", "tcp"}, kind)
+		if isRemote || IsOnServer(member.Text) {
+			return false
+		}
+	}
+	return true
+}
+
+// checkOpaque notes a table that may need any database. For example, a memcache table can have an SQL table as its backup.
+func (i Instance) checkOpaque(use catalog.Use, obstacles obstacleSet) {
+	name := dict.TrimProxy(use.Table)
+	if !IsLocal(name) && !IsOnServer(name) && i.RaftTableBehind(use.Table) == "" {
+		obstacles.add(api.Obstacle{Table: name, Reason: "postraft cannot see what it depends on", Unknown: true})
+	}
 }
 
 // possibleObstacles returns the obstacles of a database, and those of an unknown server of its kind, which is usually the same one.
@@ -99,11 +158,7 @@ func possibleObstacles(db database, all map[database]obstacleSet) obstacleSet {
 }
 
 func (i Instance) describe(without string, obstacles obstacleSet) api.Dependency {
-	dependency := api.Dependency{Instance: i.Config.Dir(), Without: without}
-	for _, table := range slices.Sorted(maps.Keys(obstacles)) {
-		dependency.Obstacles = append(dependency.Obstacles, obstacles[table])
-	}
-	return dependency
+	return api.Dependency{Instance: i.Config.Dir(), Without: without, Obstacles: obstacles.sorted()}
 }
 
 // delivers reports whether a service takes part in the usual way of a message. Most sites have virtual(8) in master.cf without using it.
@@ -146,7 +201,7 @@ func (i Instance) databaseOf(use catalog.Use) (db database, ok bool) {
 	}
 	name := dict.TrimProxy(use.Table)
 	db.kind, _, _ = strings.Cut(name, ":")
-	if !slices.Contains([]string{"mysql", "pgsql", "ldap"}, db.kind) {
+	if !IsOnServer(name) {
 		return database{}, false
 	}
 	from, _ := source.Parse("fallback:" + name) // Without a file, the source describes no database.
@@ -179,6 +234,8 @@ func (i Instance) whyFails(service *conf.Service, use catalog.Use) string {
 		return "it has no fallback copy"
 	case name == use.Table:
 		return use.Parameter + " lacks proxy: before it"
+	case i.usesStockProxymap(service):
+		return "the service " + service.String() + " has its own proxymap service"
 	}
 
 	state := i.Fallbacks[index]
@@ -189,6 +246,8 @@ func (i Instance) whyFails(service *conf.Service, use catalog.Use) string {
 		return "its fallback copy differs from this relay's server"
 	case state.Incomplete != "":
 		return "its fallback copy answers only the keys that it has asked, because " + state.Incomplete
+	case i.Sources[state.Copy].IsFallback() && i.Sources[state.Copy].ChoosesAtRandom():
+		return "its fallback copy cannot follow a query that chooses at random"
 	case catalog.Of(use).Values == catalog.Password:
 		return "its fallback copy has no passwords"
 	case catalog.Of(use).Values == catalog.PrivateKeys:
@@ -196,6 +255,12 @@ func (i Instance) whyFails(service *conf.Service, use catalog.Use) string {
 	default:
 		return ""
 	}
+}
+
+// usesStockProxymap reports whether an option in master.cf sends a daemon to Postfix's own proxymap(8), which has no fallback copies.
+func (i Instance) usesStockProxymap(service *conf.Service) bool {
+	proxymap := i.Config.Transport(service.Overrides()["proxymap_service_name"])
+	return proxymap != nil && proxymap.Command() == "proxymap"
 }
 
 // HasStandby reports whether master.cf runs a front end with --standby.
@@ -212,6 +277,9 @@ func Notes(dependencies []api.Dependency) []string {
 	var notes []string
 	for _, d := range dependencies {
 		notes = append(notes, "Postfix in "+d.Instance+": "+d.String())
+		if d.Rehearsal != nil && d.Rehearsal.Messages > 0 {
+			notes = append(notes, "Postfix in "+d.Instance+": "+d.Rehearsal.String())
+		}
 	}
 	return notes
 }

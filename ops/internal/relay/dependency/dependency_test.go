@@ -44,6 +44,9 @@ func TestOf(t *testing.T) {
 		{mainCF: aliases, copy: api.FallbackState{Ready: true, Incomplete: "of patterns"}, want: []string{flows, flows, "of patterns"}},
 		{mainCF: "virtual_alias_maps = mysql:/t.cf", copy: ready, want: []string{flows, flows, "lacks proxy:"}},
 		{mainCF: "virtual_alias_maps = proxy:ldap:/other.cf", want: []string{flows, flows, "no fallback copy"}},
+		{mainCF: aliases + " memcache:/m.cf", copy: ready, want: []string{flows, flows, "not known because of memcache:/m.cf"}},
+		{mainCF: aliases + " proxy:unionmap:{static:a,ldap:/l.cf}", copy: ready, want: []string{flows, flows, "not known"}},
+		{mainCF: aliases + " proxy:unionmap:{static:a,hash:/h}", copy: ready, want: []string{flows, flows, flows}},
 		{mainCF: mailboxes, want: []string{flows, flows, "mail is deferred"}},
 		{mainCF: mailboxes, copy: ready, want: []string{flows, flows, "may wait in the queue"}},
 		{mainCF: mailboxes + "\nvirtual_transport = smtp:store", copy: ready, want: []string{flows, flows, flows}},
@@ -54,7 +57,7 @@ func TestOf(t *testing.T) {
 		}
 		test.copy.Table = "mysql:/t.cf"
 		limits := map[string]time.Duration{"limited": time.Minute}
-		got := Of(Instance{
+		got, _ := Of(Instance{
 			Setup:        mta.Setup{Config: loaded.Config},
 			HasStandby:   test.hasStandby,
 			Fallbacks:    []api.FallbackState{test.copy},
@@ -84,7 +87,7 @@ func TestOf_UnknownServer(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		got := Of(Instance{
+		got, _ := Of(Instance{
 			Setup:     mta.Setup{Config: loaded.Config},
 			Fallbacks: []api.FallbackState{{Table: "mysql:" + file, Ready: true}},
 		})

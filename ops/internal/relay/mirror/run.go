@@ -77,22 +77,24 @@ func (m *Mirror) Run(ctx context.Context) {
 func (r *runner) check(ctx context.Context) {
 	m := r.mirror
 	task.Sleep(ctx, r.writes.delay())
+	start := time.Now()
 	table, err := m.findTable(ctx)
 	if m.state.Load() == nil && api.HasKind(err, api.Retry) {
 		return // The node is still starting, which its own status explains.
 	}
 	if err != nil {
-		m.publishFailure(ctx, err)
+		m.publishFailure(ctx, start, err)
 		return
 	}
 	if err := r.update(ctx, table); err != nil {
-		m.publishFailure(ctx, err)
+		m.publishFailure(ctx, start, err)
 		task.Sleep(ctx, pollsAfterFailure*r.poll)
 		return
 	}
 
 	state := m.State()
 	state.Error = ""
+	state.FailedAt = time.Time{}
 	state.Current = !m.isStampDue
 	if state.Current {
 		state.Version = table.Version
@@ -122,13 +124,14 @@ func (r *runner) update(ctx context.Context, table fsm.TableInfo) error {
 	return m.renewStamp(ctx)
 }
 
-func (m *Mirror) publishFailure(ctx context.Context, err error) {
+func (m *Mirror) publishFailure(ctx context.Context, start time.Time, err error) {
 	if ctx.Err() != nil {
 		return // The mirror is being stopped.
 	}
 	state := m.State()
 	state.Current = false
 	state.Error = err.Error()
+	state.FailedAt = start
 	m.publishState(state, err)
 }
 

@@ -70,7 +70,7 @@ type forecaster struct {
 // Make returns the forecast for an instance and its plan.
 func Make(setup mta.Setup, plan *stalerule.Plan, tables Tables) Forecast {
 	f := &forecaster{setup: setup, plan: plan, tables: tables, uses: setup.RaftTableUses()}
-	entrances := entrancesOf(setup.Config)
+	entrances := Entrances(setup.Config)
 	for _, class := range plan.Classes {
 		for _, domain := range sampleDomains(class, tables) {
 			for _, mail := range entrances {

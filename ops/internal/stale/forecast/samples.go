@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/dict/maincf"
 	"postraft/ops/internal/stale/stalerule"
 	"postraft/ops/route"
 	"postraft/ops/route/conf"
@@ -86,8 +87,8 @@ func hasCatchAll(name string, list stalerule.DomainSource, tables Tables) bool {
 	return found
 }
 
-// entrancesOf returns a message without a recipient for each service that receives mail, and each kind of client that it may have.
-func entrancesOf(config *conf.Config) []route.Mail {
+// Entrances returns a message without a recipient for each service that receives mail, and each kind of client that it may have.
+func Entrances(config *conf.Config) []route.Mail {
 	var entrances []route.Mail
 	for _, service := range config.Services() {
 		switch service.Command() {
@@ -109,7 +110,7 @@ func smtpEntrances(service *conf.Service) []route.Mail {
 	for _, client := range nearbyClients(service.Server()) {
 		entrances = append(entrances, route.Mail{Service: name, Client: client.String()})
 	}
-	if strings.EqualFold(service.Server().Value("smtpd_sasl_auth_enable"), "yes") {
+	if maincf.IsYes(service.Server().Value("smtpd_sasl_auth_enable")) {
 		entrances = append(entrances, route.Mail{Service: name, Login: inventedUser})
 	}
 	return entrances

@@ -1,0 +1,200 @@
+package sources
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"postraft/cmd/e2e/internal/clitest"
+	"postraft/cmd/internal/kit"
+	"postraft/dict/testkit"
+	"postraft/ops/api"
+)
+
+// promise matches the line in which adopt says that a site can do without its database.
+var promise = regexp.MustCompile(`(?m)^without the (mysql|pgsql|LDAP) .*, known mail flows$`)
+
+// TestAdopt_NeverWorse migrates random sites. ADOPT_SEED chooses other ones. The invariants are:
+//
+//  1. Real SMTP sessions get the same replies and routes after the migration as before.
+//  2. If adopt has said that known mail flows without the database, it does.
+func TestAdopt_NeverWorse(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	seed, err := strconv.ParseUint(cmp.Or(os.Getenv("ADOPT_SEED"), "1"), 10, 64)
+	kit.Must(t, err)
+	for number := range testkit.Size(3, 36) {
+		kind := []string{"mysql", "pgsql", "ldap"}[number%3]
+		layout := randomLayout(rand.New(rand.NewPCG(seed, uint64(number))), kind)
+		t.Run(fmt.Sprint(number), func(t *testing.T) {
+			t.Logf("seed %d: %+v", seed, layout)
+			site := newDatabaseSite(t, layout)
+			site.start()
+			site.adoptAndCompare()
+		})
+	}
+}
+
+// randomLayout returns a site that works with plain Postfix.
+func randomLayout(random *rand.Rand, kind string) siteLayout {
+	pick := func(choices ...string) string { return choices[random.IntN(len(choices))] }
+	layout := siteLayout{
+		kind:       kind,
+		transport:  overTCP,
+		isChrooted: random.IntN(2) == 0,
+		isProxied:  random.IntN(2) == 0,
+		options:    pick("", "", "-o proxymap_service_name=otherproxy", "-o relay_recipient_maps=", "-o smtpd_reject_unlisted_sender=yes"),
+	}
+	if random.IntN(2) == 0 {
+		layout.transport = overSocket
+		if layout.isChrooted && !layout.isProxied {
+			layout.transport = overJailSocket
+		}
+	}
+	layout.settings = map[string]string{
+		"mysql": pick("", "expansion_limit = 5", "charset = latin1", "option_group =", "require_result_set = no", "future_setting = 1"),
+		"pgsql": pick("", "expansion_limit = 1", "encoding = LATIN1", "result_format = %s"),
+		"ldap":  pick("", "chase_referrals = yes", "scope = one", "dereference = 3", "size_limit = 5", "timeout = 5"),
+	}[kind]
+	return layout
+}
+
+// adoptAndCompare migrates a site, checks the invariants of TestAdopt_NeverWorse, and returns what adopt has printed. It stops the server.
+func (s *databaseSite) adoptAndCompare() string {
+	s.t.Helper()
+	known := []string{"ann@example.com", "bob@example.com", "info@example.com"}
+	all := append([]string{"nobody@example.com", "ann@foreign.test"}, known...)
+	knownBefore := s.fates(known...)
+	before := s.fates(all...)
+	if !slices.Contains(before, "info@example.com: ann@example.com") {
+		s.t.Fatalf("the site does not work before the migration: %q", before)
+	}
+
+	out := s.adopt()
+	testkit.Eventually(s.t, "the replies are as before", func() error { // A miss is deferred until the first sync of a source.
+		if after := s.fates(all...); !slices.Equal(after, before) {
+			return fmt.Errorf("got %q, want %q; adopt has said:\n%s", after, before, out)
+		}
+		return nil
+	})
+
+	s.server.kill()
+	if promise.MatchString(out) {
+		if inOutage := s.fates(known...); !slices.Equal(inOutage, knownBefore) {
+			s.t.Errorf("in the outage: got %q, want %q; adopt has said:\n%s", inOutage, knownBefore, out)
+		}
+	}
+	return out
+}
+
+// TestAdopt_Obstacles ensures that adopt leaves alone what it would break, names the cause, and promises only what holds.
+func TestAdopt_Obstacles(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	for name, test := range map[string]struct {
+		layout      siteLayout
+		prepare     func(*databaseSite)
+		want        string
+		wantPromise bool
+	}{
+		"none": {
+			layout:      siteLayout{kind: "mysql", transport: overTCP, isChrooted: true},
+			want:        "sample messages were accepted",
+			wantPromise: true,
+		},
+		"a socket in the jail": {
+			layout: siteLayout{kind: "pgsql", transport: overJailSocket, isChrooted: true},
+			prepare: func(s *databaseSite) {
+				s.writeTable("boxes", "query = SELECT name FROM box WHERE name = '%u' AND zone = '%d'\ndomain = example.com")
+			},
+			want: "relay_recipient_maps: its server answers only in the chroot jail",
+		},
+		"another proxymap service": {
+			layout: siteLayout{kind: "ldap", transport: overTCP, isProxied: true, options: "-o proxymap_service_name=otherproxy"},
+			want:   "has its own proxymap service, otherproxy",
+		},
+		"referrals": {
+			layout:      siteLayout{kind: "ldap", transport: overTCP, settings: "chase_referrals = yes"},
+			want:        "aliases.cf: a source would not honour all its settings: chase_referrals",
+			wantPromise: true,
+		},
+		"an unreadable table of domains": {
+			layout: siteLayout{kind: "ldap", transport: overTCP},
+			prepare: func(s *databaseSite) {
+				path := s.postfix.Write("hosted", "example.com OK\n")
+				kit.Must(s.t, os.Chmod(path, 0o600))
+				s.writeTable("aliases", "query_filter = (description=%s)\nresult_attribute = mail\ndomain = texthash:"+path)
+			},
+			want: "which domain names",
+		},
+		"a socket that only Postfix may use": {
+			layout: siteLayout{kind: "mysql", transport: overSocket, settings: "charset = latin1"},
+			prepare: func(s *databaseSite) {
+				s.postfix.Mkdir("socket", "postfix", 0o700)
+			},
+			want: "boxes.cf: it gets no fallback copy, because the agent cannot read its server",
+		},
+		"a random result": {
+			layout: siteLayout{kind: "mysql", transport: overTCP, mainCF: "recipient_canonical_maps = $tables/random.cf"},
+			prepare: func(s *databaseSite) {
+				s.sql.exec("INSERT INTO box VALUES ('team', 'example.com')", "CREATE TABLE duty (address varchar(99), target varchar(99))",
+					"INSERT INTO duty SELECT 'team@example.com', CONCAT('n', seq, '@example.net') FROM seq_1_to_100")
+				s.writeTable("random", "query = SELECT target FROM duty WHERE address = '%s' ORDER BY RAND() LIMIT 1")
+			},
+			want: "random.cf (its fallback copy",
+		},
+		"mydestination": {
+			layout:  siteLayout{kind: "ldap", transport: overTCP, mainCF: "mydestination = $tables/local.cf"},
+			prepare: func(s *databaseSite) { s.writeTable("local", "query_filter = (l=%s)\nresult_attribute = l") },
+			want:    "write proxy:ldap:",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			site := newDatabaseSite(t, test.layout)
+			if test.prepare != nil {
+				test.prepare(site)
+			}
+			site.start()
+			out := site.adoptAndCompare()
+			if !strings.Contains(out, test.want) || promise.MatchString(out) != test.wantPromise {
+				t.Errorf("want %q, and a promise: %v; adopt has said:\n%s", test.want, test.wantPromise, out)
+			}
+		})
+	}
+}
+
+// TestAdopt_StatusFollows ensures that status keeps describing a migrated relay correctly while its database changes.
+func TestAdopt_StatusFollows(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	site := newDatabaseSite(t, siteLayout{kind: "mysql", transport: overTCP, isProxied: true})
+	site.sql.exec("INSERT INTO alias SELECT CONCAT('a', seq, '@example.com'), 'bob@example.com' FROM seq_1_to_9")
+	site.server.kill()
+	site.server.args = append(site.server.args, "--init-connect=SET sql_select_limit = 10")
+	site.server.start()
+	site.start()
+	site.adopt()
+
+	// The server's limit on rows must not truncate the source.
+	site.sql.exec("INSERT INTO alias VALUES ('last@example.com', 'bob@example.com')")
+	site.agent.Must("", "source", "sync", "aliases")
+	clitest.Has(t, site.agent.Must("", "get", "aliases", "last@example.com"), "bob@example.com")
+
+	// An earlier release has made sources from files with settings that it does not honour.
+	path := filepath.Join(site.postfix.Config(), "aliases.cf.postraft")
+	kit.Must(t, os.WriteFile(path, append(clitest.ReadFile(t, path), "charset = latin1\n"...), 0o640))
+	site.agent.AwaitStatus("it names the source", func(status api.Status) error {
+		if text := strings.Join(status.Warnings, "\n"); !strings.Contains(text, "charset is latin1") {
+			return errors.New(text)
+		}
+		return nil
+	})
+}

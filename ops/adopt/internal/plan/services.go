@@ -1,0 +1,97 @@
+package plan
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"postraft/dict"
+	"postraft/ops/adopt/internal/load"
+	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/internal/postfix/catalog"
+)
+
+// Each service in master.cf reaches its tables in its own way, and "proxy:" changes that way. This file finds the tables for which the
+// change would stop mail. There are two causes:
+//
+//	smtp inet n - y - - smtpd                                  The daemon is chrooted, but proxymap(8) is not. A server that
+//	                                                           has its socket only in the jail is then out of reach.
+//	smtp inet n - n - - smtpd -o proxymap_service_name=other   The daemon asks a proxymap service that the migration leaves alone,
+//	                                                           and that has neither raft tables nor fallback copies.
+
+// servicesReading returns the services whose daemons get the value of a parameter from the given line of main.cf or master.cf.
+func (p *Plan) servicesReading(place *observe.Place) []observe.Service {
+	readers := catalog.Named(place.Param).Readers
+	if p.hasRestrictions(place.Param) {
+		readers = []catalog.Reader{{Program: "smtpd"}}
+	}
+
+	var services []observe.Service
+	for _, service := range p.Baseline.Services {
+		runsReader := slices.ContainsFunc(readers, func(reader catalog.Reader) bool { return reader.Program == service.Command() })
+		isOverridden := p.Baseline.ByName[service.Name+"/"+place.Param] != nil
+		if place.Service == service.Name || place.Service == "" && runsReader && !isOverridden {
+			services = append(services, service)
+		}
+	}
+	return services
+}
+
+// hasRestrictions reports whether a parameter is a restriction list or a restriction class of smtpd(8). The catalog has neither.
+func (p *Plan) hasRestrictions(param string) bool {
+	return strings.HasSuffix(param, "_restrictions") || slices.Contains(dict.Words(p.Baseline.Value("smtpd_restriction_classes")), param)
+}
+
+// whyOtherProxymap returns a reason for the operator if some daemon would look a use up through another proxymap service than that
+// of main.cf. Otherwise it returns "".
+func (p *Plan) whyOtherProxymap(u *Use) string {
+	for _, service := range u.Services {
+		name := p.Baseline.ProxymapServiceOf(service)
+		other, _ := p.Baseline.Service(name + "/unix")
+		if name != p.Baseline.Value("proxymap_service_name") && !other.IsFrontEnd() {
+			return fmt.Sprintf("the service %s has its own proxymap service, %s", service.Name, name)
+		}
+	}
+	return ""
+}
+
+// tryServers tests each table that stays on an SQL or LDAP server in the way in which proxymap(8) would reach it. It sets
+// Table.ServerAnswers and Table.whyNotProxied. Only root can make the test.
+func (p *Plan) tryServers(ctx context.Context) {
+	if os.Geteuid() != 0 {
+		return
+	}
+	proxymap, _ := p.Baseline.Service(p.Baseline.Value("proxymap_service_name") + "/unix")
+	for _, t := range p.Tables {
+		if t.Fallback == nil {
+			continue
+		}
+		err := load.TryServerAsDaemon(ctx, p.Baseline, proxymap, t.Name)
+		t.ServerAnswers = err == nil
+		if err != nil {
+			t.whyNotProxied = p.whyJailMatters(ctx, t, err)
+		}
+	}
+}
+
+// whyJailMatters returns why a table must not get "proxy:" after its test outside the chroot jail has failed. It returns "" if no daemon
+// is chrooted: the server then is down for Postfix too, and the prefix makes nothing worse.
+func (p *Plan) whyJailMatters(ctx context.Context, t *Table, outsideErr error) string {
+	for _, u := range t.Uses {
+		i := slices.IndexFunc(u.Services, p.Baseline.IsChrooted)
+		if u.Proxied || i < 0 {
+			continue
+		}
+		if load.TryServerAsDaemon(ctx, p.Baseline, u.Services[i], t.Name) == nil {
+			return fmt.Sprintf("its server answers only in the chroot jail (outside, %v); name an address that proxymap(8) can reach too",
+				outsideErr)
+		}
+		if p.HasRecordedPrefix(t) {
+			return "" // An outage must not undo an earlier migration.
+		}
+		return fmt.Sprintf("it cannot be tested outside the chroot jail (%v); repeat this command when its server answers", outsideErr)
+	}
+	return ""
+}

@@ -1,0 +1,69 @@
+package rehearsal
+
+import (
+	"strings"
+	"testing"
+
+	"postraft/dict"
+	"postraft/dict/fallback"
+	"postraft/dict/stale"
+	"postraft/fsm"
+	"postraft/ops/api"
+	"postraft/ops/internal/opstest"
+	"postraft/ops/internal/relay/mta"
+	"postraft/ops/route"
+)
+
+// The site of these tests relays for one domain, whose recipients are on a server.
+const (
+	boxes  = "mysql:/boxes.cf"
+	mainCF = "compatibility_level = 3.6\nmyhostname = mx.test\nmydestination =\nalias_maps =\nrelay_domains = example.com\n" +
+		"relay_recipient_maps = proxy:" + boxes + "\n"
+	masterCF = "smtp inet n - n - - smtpd\ncleanup unix n - n - 0 cleanup\nqmgr unix n - n 300 1 qmgr\nrewrite unix - - n - - trivial-rewrite\n" +
+		"proxymap unix - - n - - proxymap\nrelay unix - - n - - smtp\nsmtp unix - - n - - smtp\n"
+)
+
+// A scriptedCopy implements Copies for the table boxes.
+type scriptedCopy struct {
+	answer func(key string) (fallback.Answer, error)
+}
+
+func (scriptedCopy) Has(table string) bool                        { return table == boxes }
+func (scriptedCopy) IsSuspect(string) bool                        { return false }
+func (scriptedCopy) Copies() fallback.Copies                      { return nil }
+func (scriptedCopy) CheckMiss(string, stale.Miss, []string) error { return nil }
+func (c scriptedCopy) Lookup(_ string, key []byte) (fallback.Answer, error) {
+	return c.answer(string(key))
+}
+
+func likeServer(key string) (fallback.Answer, error) {
+	return fallback.Answer{Found: key == "postmaster@example.com", Value: "OK"}, nil
+}
+
+// TestSite_Rehearse ensures that known mail is said to flow only if the copy answers it as the server does.
+func TestSite_Rehearse(t *testing.T) {
+	loaded, err := mta.LoadOffline(t.Context(), opstest.PostfixConfig(t, mainCF, masterCF))
+	if err != nil {
+		t.Fatal(err)
+	}
+	state := fsm.New(fsm.Options{}).State()
+	server := func(query route.Query) (route.Answer, error) {
+		answer, err := likeServer(query.Key)
+		return route.Answer{Found: answer.Found, Value: answer.Value}, err
+	}
+	for want, answer := range map[string]func(string) (fallback.Answer, error){
+		"known mail flows":        likeServer,
+		"differs from the server": func(string) (fallback.Answer, error) { return fallback.Answer{}, nil },
+		"has answered no lookup":  func(string) (fallback.Answer, error) { return fallback.Answer{}, dict.ErrRetry },
+	} {
+		s := site{Setup: mta.Setup{Config: loaded.Config}, state: state, copies: scriptedCopy{answer: answer}, others: route.Tracer{Lookup: server}}
+		found := s.rehearse(s.sampleMessages(), []string{boxes})
+		got := api.Dependency{Rehearsal: &found.counts}
+		for _, obstacle := range found.obstacles {
+			got.Obstacles = append(got.Obstacles, obstacle)
+		}
+		if !strings.Contains(got.String(), want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
