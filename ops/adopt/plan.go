@@ -161,3 +161,8 @@ func (p *Plan) Steps(ctx context.Context, tables []*Table, c StepsConfig) (*Step
 func (p *Plan) TemplateLines(steps *Steps) []string {
 	return diff.TemplateLines(p.current(), steps)
 }
+
+// Diff returns the changes that some steps make to main.cf and master.cf. The plan must come from a Relay.
+func (p *Plan) Diff(steps *Steps) []FileDiff {
+	return diff.Files(p.planned.Observed.Settings, steps)
+}

@@ -103,7 +103,9 @@ func (r *Relay) Steps(ctx context.Context, p *Plan) (*Steps, error) {
 		if r.locked != nil {
 			return nil, err
 		}
-		steps.Notes = append(steps.Notes, "--apply would stop: "+api.Classify(err).Text)
+		note := "--apply would stop: " + api.Classify(err).Text
+		steps.Notes = append(steps.Notes, note)
+		steps.Advice = append(steps.Advice, note)
 	}
 	return steps, nil
 }
@@ -148,7 +150,7 @@ func (r *Relay) Apply(ctx context.Context, p *Plan, steps *Steps) (*Outcome, err
 		return nil, err
 	}
 	if !p.current().IsWayBack() {
-		outcome.Notes = append(outcome.Notes, r.locked.StaleLimits(ctx)...)
+		r.locked.AddStaleLimits(ctx, outcome)
 	}
 	if p.export != nil {
 		outcome.Notes = append(outcome.Notes, p.export.LateChanges(ctx, r.config.Agent)...)

@@ -22,6 +22,7 @@ type Table struct {
 	StaysBecause string    `json:"stays_because"` // why it stays as it is; empty if it becomes a raft table
 	Help         string    `json:"help"`          // what the operator can do about that; may be empty
 	Notes        []string  `json:"notes"`
+	Advice       []string  `json:"-"`                  // those of the Notes on which the operator should act
 	Mirror       string    `json:"mirror,omitempty"`   // type:path of the mirror that some of its uses get
 	Fallback     string    `json:"fallback,omitempty"` // the raft table with its fallback copy
 	Cache        bool      `json:"cache"`              // no entries are copied: Postfix writes them itself, or, after NewLeave, a server has them
@@ -75,6 +76,7 @@ func publishTable(planned *plan.Table) Table {
 		StaysBecause: planned.StaysBecause,
 		Help:         planned.Help,
 		Notes:        planned.Notes,
+		Advice:       planned.Advice,
 		Mirror:       planned.Mirror,
 		Cache:        planned.SkipsEntries,
 		Source:       publishSource(planned.Source),

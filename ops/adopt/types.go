@@ -44,6 +44,9 @@ type (
 	// StepsConfig has what the steps need beside the plan.
 	StepsConfig = diff.StepsConfig
 
+	// A FileDiff describes the change of main.cf or master.cf.
+	FileDiff = diff.File
+
 	// RelayConfig is the configuration of a Relay.
 	RelayConfig = apply.Config
 

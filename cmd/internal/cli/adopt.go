@@ -38,6 +38,7 @@ type adoptCommand struct {
 	apply     bool
 	wait      time.Duration
 	verify    bool
+	verbose   bool
 	lines     string // linesChange, linesBack, linesTemplate, or empty to print the whole plan
 
 	// These are derived from the flags by prepare.
@@ -72,8 +73,8 @@ func newAdoptCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "adopt [--leave] [--apply] [--yes] | adopt --verify TABLE=NAME...",
 		Short: "Migrate the tables of a Postfix instance to raft tables, or back",
-		Long: `Lists every table that main.cf and master.cf use, and what --apply would do with it. Without --apply or --yes, it
-changes nothing.
+		Long: `Lists the tables that main.cf and master.cf use, and what --apply would do with them. Without --apply or --yes, it
+changes nothing. On a terminal, it lists only the tables that change, unless --verbose is given.
 
 --apply shows that plan, asks, and migrates this relay while mail flows. It imports and verifies the tables, sets up mirrors
 where Postfix needs them or is faster with them, and edits and reloads the configurations of Postfix and the agent. If a step
@@ -122,6 +123,7 @@ func (c *adoptCommand) addFlags(cmd *cobra.Command) {
 	flags.BoolVar(&c.leave, "leave", false, "migrate back to the original tables, with the current entries")
 	flags.BoolVar(&c.options.Force, "force", false, "with --leave, switch Postfix even to tables that fail their verification")
 	flags.BoolVar(&c.verify, "verify", false, "only compare the given tables with what proxymap answers for their raft tables")
+	flags.BoolVarP(&c.verbose, "verbose", "v", false, "list every table and note, and show a diff of main.cf and master.cf")
 	flags.StringVar(&c.lines, "lines", "",
 		"print only these `lines`: the commands for the \"change\", those for the way \"back\", or the settings for a \"template\"")
 

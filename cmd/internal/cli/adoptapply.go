@@ -13,8 +13,17 @@ func (c *adoptCommand) relayConfig() adopt.RelayConfig {
 		Steps:   c.stepsConfig,
 		Agent:   c.client(),
 		Wait:    c.wait,
-		OnStage: func(name string) { c.printText("Next: %s", name) },
+		OnStage: c.printStage,
 	}
+}
+
+// printStage announces a stage of the migration.
+func (c *adoptCommand) printStage(name string) {
+	if c.isShort() {
+		c.printf("... %s", name)
+		return
+	}
+	c.printText("Next: %s", name)
 }
 
 // printTemplate implements --lines template. The lines are those of a repair, so they are right even after a template has undone the
@@ -74,7 +83,7 @@ func (c *adoptCommand) runApply(ctx context.Context) error {
 		return err
 	}
 
-	m.steps.Notes = append(m.steps.Notes, outcome.Notes...)
+	m.steps.Notes = slices.Concat(m.steps.Notes, outcome.Notes, outcome.Remarks)
 	if c.leave {
 		c.findOtherInstances(ctx, m)
 		m.steps.Notes = append(m.steps.Notes, m.plan.Leftovers(ctx, c.postfix, c.stepsConfig, relay.Status.Mirrors)...)
@@ -109,7 +118,9 @@ func (c *adoptCommand) planApply(ctx context.Context, relay *adopt.Relay) (*migr
 
 // reviewPlan shows the plan, and returns an error unless it can and may be carried out.
 func (c *adoptCommand) reviewPlan(ctx context.Context, relay *adopt.Relay, m *migration) error {
-	if !c.json {
+	if c.isShort() {
+		c.printShortTables(m)
+	} else if !c.json {
 		c.printOverview(m)
 		c.printTableNotes(m)
 	}
@@ -120,7 +131,9 @@ func (c *adoptCommand) reviewPlan(ctx context.Context, relay *adopt.Relay, m *mi
 	if err != nil {
 		return err
 	}
-	if !c.json {
+	if c.isShort() {
+		c.printShortChanges(m, steps)
+	} else if !c.json {
 		c.printChanges(m, steps)
 	}
 
@@ -141,6 +154,11 @@ func (c *adoptCommand) printChanges(m *migration, steps *adopt.Steps) {
 	}
 	c.printSection("This is added to the agent's settings:", steps.PostraftCF)
 	c.printSection("Postfix's configuration is changed as by these commands:", slices.Concat(steps.FrontEnd, steps.Change))
+	if c.verbose {
+		for _, file := range m.plan.Diff(steps) {
+			c.printSection("This is the change of "+file.Name+":", file.Unified)
+		}
+	}
 	c.printSection("These edits of original files are carried over:", steps.FileEdits)
 	c.printRemarks(steps)
 	c.printBlankLine()
@@ -168,7 +186,9 @@ func (c *adoptCommand) copyTables(ctx context.Context, m *migration) error {
 		return err
 	}
 
-	if !c.json {
+	if c.isShort() {
+		c.printDifferences(m)
+	} else if !c.json {
 		c.printOutcomes(m)
 	}
 	for _, table := range m.plan.Tables {
@@ -196,23 +216,17 @@ func (c *adoptCommand) printApplied(m *migration, outcome *adopt.Outcome) error 
 		return c.printJSON(result)
 	}
 
-	c.printBlankLine()
-	switch {
-	case !outcome.Changed:
-		c.printf("There was nothing to change.")
-	case c.leave:
-		c.printf("Postfix uses its original tables again.")
-	case c.options.Repair || len(m.plan.Shared()) == 0 && len(m.steps.FrontEnd) == 0:
-		c.printf("The migration of this relay is up to date.")
-	case len(m.plan.Shared()) == 0 && slices.ContainsFunc(m.plan.Tables, hasFallback):
-		c.printf("Postfix still queries its servers, and uses fallback copies when they fail. To revert, run: postraft adopt --leave --apply")
-	case len(m.plan.Shared()) == 0:
-		c.printf("Postfix is connected to the agent, and can use any raft table as proxy:raft:NAME.")
-	case slices.ContainsFunc(m.plan.Tables, staysOnServer):
-		c.printf("Postfix uses the raft tables, and still queries a server for the others. To revert, run: postraft adopt --leave --apply")
-	default:
-		c.printf("Postfix uses the raft tables, and no longer reads the original files. To revert, run: postraft adopt --leave --apply")
+	if c.isShort() {
+		c.printShortResult(m, outcome)
+		return nil
 	}
+
+	c.printBlankLine()
+	result, canRevert := c.describeResult(m, outcome)
+	if canRevert {
+		result += " " + revertAdvice
+	}
+	c.printf("%s", result)
 	for _, backup := range outcome.Backups {
 		c.printf("The previous configuration is in %s", backup)
 	}
@@ -227,6 +241,28 @@ func (c *adoptCommand) printApplied(m *migration, outcome *adopt.Outcome) error 
 	}
 	c.printSection("What keeps working on this relay:", outages)
 	return nil
+}
+
+const revertAdvice = "To revert, run: postraft adopt --leave --apply"
+
+// describeResult returns a sentence that says what --apply has achieved, and whether that is a new migration.
+func (c *adoptCommand) describeResult(m *migration, outcome *adopt.Outcome) (result string, canRevert bool) {
+	switch {
+	case !outcome.Changed:
+		return "There was nothing to change.", false
+	case c.leave:
+		return "Postfix uses its original tables again.", false
+	case c.options.Repair || len(m.plan.Shared()) == 0 && len(m.steps.FrontEnd) == 0:
+		return "The migration of this relay is up to date.", false
+	case len(m.plan.Shared()) == 0 && slices.ContainsFunc(m.plan.Tables, hasFallback):
+		return "Postfix still queries its servers, and uses fallback copies when they fail.", true
+	case len(m.plan.Shared()) == 0:
+		return "Postfix is connected to the agent, and can use any raft table as proxy:raft:NAME.", false
+	case slices.ContainsFunc(m.plan.Tables, staysOnServer):
+		return "Postfix uses the raft tables, and still queries a server for the others.", true
+	default:
+		return "Postfix uses the raft tables, and no longer reads the original files.", true
+	}
 }
 
 func hasFallback(table *adopt.Table) bool {

@@ -43,6 +43,10 @@ func (c *adoptCommand) runPreview(ctx context.Context) error {
 	if err != nil {
 		automatic.steps = stepsWithNote("the changes of --apply are unknown: " + api.Classify(err).Text)
 	}
+	if c.isShort() {
+		c.printShortPreview(preview{automatic: automatic})
+		return nil
+	}
 	byHand, err := c.planByHandInstead(ctx, relay, automatic)
 	if err != nil {
 		return err
@@ -80,7 +84,14 @@ func (c *adoptCommand) printPreview(p preview) {
 
 // stepsWithNote returns steps that change nothing, with a note that says why. Their lists are not nil, so that JSON shows them as [].
 func stepsWithNote(note string) *adopt.Steps {
-	return &adopt.Steps{FrontEnd: []string{}, Change: []string{}, PostraftCF: []string{}, Back: []string{}, Notes: []string{note}}
+	return &adopt.Steps{
+		FrontEnd:   []string{},
+		Change:     []string{},
+		PostraftCF: []string{},
+		Back:       []string{},
+		Notes:      []string{note},
+		Advice:     []string{note},
+	}
 }
 
 // isPending reports whether --apply would change the configuration, or complete an interrupted migration.

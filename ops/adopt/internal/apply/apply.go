@@ -35,7 +35,8 @@ type Outcome struct {
 	// Dependencies say what keeps working without the quorum, the agent and each database. The way back has none.
 	Dependencies []api.Dependency `json:"dependencies,omitempty"`
 
-	Notes []string `json:"-"`
+	Notes   []string `json:"-"` // the operator should act on these
+	Remarks []string `json:"-"` // these describe limits that most sites have
 }
 
 // Apply changes and reloads the configurations, for a plan whose tables have been copied and verified. If it fails, it restores them.

@@ -18,17 +18,20 @@ import (
 // This file tells the operator, at the end of a migration, where a stale table could still lose mail. The agent finds the same for its
 // status, but only some time after Postfix has reloaded.
 
-// StaleLimits returns a sentence for each case in which the configuration, as it is now, does not defer a new recipient.
-func (r *Relay) StaleLimits(ctx context.Context) []string {
+// AddStaleLimits adds a sentence to an outcome for each case in which the configuration, as it is now, does not defer a new recipient.
+func (r *Relay) AddStaleLimits(ctx context.Context, outcome *Outcome) {
 	made, err := r.forecast(ctx)
 	if err != nil {
-		return []string{"cannot tell what happens to new recipients while a table is stale (" + err.Error() + "); see postraft status"}
+		outcome.Notes = append(outcome.Notes, "cannot tell what happens to new recipients while a table is stale ("+err.Error()+"); see postraft status")
+		return
 	}
-	var sentences []string
 	for _, limit := range made.Limits {
-		sentences = append(sentences, limit.Text)
+		if limit.IsMinor {
+			outcome.Remarks = append(outcome.Remarks, limit.Text)
+		} else {
+			outcome.Notes = append(outcome.Notes, limit.Text)
+		}
 	}
-	return sentences
 }
 
 func (r *Relay) forecast(ctx context.Context) (forecast.Forecast, error) {

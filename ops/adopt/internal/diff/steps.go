@@ -38,6 +38,7 @@ type Steps struct {
 	Verify     string   `json:"verify"`      // the command that compares the answers through proxymap(8) afterwards
 	Back       []string `json:"back"`        // commands that undo FrontEnd and Change
 	Notes      []string `json:"notes"`
+	Advice     []string `json:"-"` // those of the Notes on which the operator should act
 
 	Warnings  []string `json:"warnings,omitempty"`   // what the operator should know before the change
 	Template  []string `json:"template,omitempty"`   // the new lines for the templates of a tool that manages the files
@@ -206,6 +207,7 @@ func stepsOf(p *plan.Plan, wanted *plan.Wanted, c *Change, config StepsConfig) *
 	steps.Change = config.commands(slices.Concat(c.Tables, c.Disconnect))
 	steps.PostraftCF = settingLines(c.AddedSettings, config.Aliases)
 	steps.Notes = append(steps.Notes, wanted.Notes...)
+	steps.Advice = wanted.Advice
 	steps.Warnings = wanted.Warnings
 	if warnings := managedWarnings(p.Observed.Settings, c); len(warnings) > 0 {
 		steps.Warnings = append(steps.Warnings, warnings...)

@@ -46,7 +46,7 @@ func Compare(ctx context.Context, p *plan.Plan, agent *client.Client) error {
 		}
 		conflict.Kept = keepsRaftTable(conflict, p.Options)
 		t.Conflict = conflict
-		t.AddNote(p.ConflictAdvice(t))
+		t.AddAdvice(p.ConflictAdvice(t))
 		t.Notes = append(t.Notes, t.DescribeDifferences(plan.MaxNotedDifferences)...)
 	}
 	p.ExcludeDifferingAliasFiles()
@@ -174,7 +174,7 @@ func compareSources(ctx context.Context, p *plan.Plan, agent *client.Client) err
 		if differs {
 			t.OtherSource = fmt.Sprintf("the raft table %s is synchronized from %s on %s, which selects its entries differently",
 				t.RaftTable, states[i].Source, states[i].Reader)
-			t.Notes = append(t.Notes, t.OtherSource+"; "+t.OtherSourceAdvice())
+			t.AddAdvice(t.OtherSource + "; " + t.OtherSourceAdvice())
 		}
 	}
 	return nil

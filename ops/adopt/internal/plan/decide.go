@@ -59,7 +59,7 @@ func (p *Plan) decide(t *Table) {
 func (t *Table) addNotesOfUses() {
 	for _, u := range t.Uses {
 		if u.note != "" {
-			t.AddNote(u.note)
+			t.AddAdvice(u.note)
 		}
 		if u.StaysBecause != "" {
 			t.AddNote(fmt.Sprintf("stays in %s: %s", u.Place, u.StaysBecause))
@@ -135,7 +135,7 @@ func (p *Plan) noteMisplacedUses(t *Table) {
 		isWrittenInMainCF := u.Place.Service == "" && u.mention != nil
 		isMisplaced := isWrittenInMainCF && u.StaysBecause != ""
 		if isMisplaced && !p.isSolvedByMirror(t, u) {
-			t.AddNote(fmt.Sprintf("should not be in %s: %s; %s", u.Place, u.StaysBecause, cmp.Or(u.help, "use a file")))
+			t.AddAdvice(fmt.Sprintf("should not be in %s: %s; %s", u.Place, u.StaysBecause, cmp.Or(u.help, "use a file")))
 		}
 	}
 }

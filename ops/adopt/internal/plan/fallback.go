@@ -77,7 +77,7 @@ func (p *Plan) ExcludeDiffering() {
 		if !sourceDiffers || needsOperator || !p.canAddFallbacks() {
 			continue
 		}
-		t.AddNote(fmt.Sprintf("it cannot become a source, because %s; the raft table %s is not used, and can be dropped",
+		t.AddAdvice(fmt.Sprintf("it cannot become a source, because %s; the raft table %s is not used, and can be dropped",
 			t.Check.Failure(), t.RaftTable))
 		t.exclude(onServer, "")
 		t.Check = nil
@@ -114,7 +114,7 @@ func (p *Plan) planFallbacks() {
 		}
 		uses, obstacles := p.usesOfFallback(t)
 		for _, obstacle := range obstacles {
-			t.AddNote(obstacle)
+			t.AddAdvice(obstacle)
 		}
 		if len(uses) > 0 {
 			p.assignCopy(t)
@@ -165,9 +165,9 @@ func (p *Plan) assignCopy(t *Table) {
 		t.Fallback = &Fallback{RaftTable: name, Source: from}
 	case hasCopy:
 		t.Fallback = &recorded
-		t.AddNote(fmt.Sprintf("its fallback copy keeps its settings: %v", err))
+		t.AddAdvice(fmt.Sprintf("its fallback copy keeps its settings: %v", err))
 	default:
-		t.AddNote(fmt.Sprintf("it gets no fallback copy: %v", err))
+		t.AddAdvice(fmt.Sprintf("it gets no fallback copy: %v", err))
 	}
 }
 
@@ -233,8 +233,8 @@ func (b *builder) addFallbacks() {
 	if hasNewCopy {
 		b.wanted.Notes = append(b.wanted.Notes, "a fallback copy answers only while its server fails; "+
 			"to see why a table is not a source instead, run: postraft source check TYPE:FILE")
-		b.wanted.Notes = append(b.wanted.Notes, p.newDomainNotes()...)
-		b.wanted.Notes = append(b.wanted.Notes, p.verificationNotes()...)
+		b.wanted.Advice = slices.Concat(p.newDomainNotes(), p.verificationNotes())
+		b.wanted.Notes = append(b.wanted.Notes, b.wanted.Advice...)
 	}
 	for _, obsolete := range p.ObsoleteFallbacks() {
 		b.wanted.ObsoleteSettings = append(b.wanted.ObsoleteSettings, obsolete.setting())

@@ -35,9 +35,10 @@ const (
 
 // A Table is a table that Postfix uses. Exactly one of RaftTable and StaysBecause is set.
 type Table struct {
-	Name  dict.Name
-	Uses  []*Use
-	Notes []string // for the operator
+	Name   dict.Name
+	Uses   []*Use
+	Notes  []string // for the operator
+	Advice []string // those of the Notes on which the operator should act
 
 	RaftTable    string // the name of the raft table that replaces it; on the way back, of the one that it replaces
 	StaysBecause string // why it is not replaced
@@ -103,6 +104,14 @@ func (t *Table) IsKept() bool {
 func (t *Table) AddNote(note string) {
 	if !slices.Contains(t.Notes, note) {
 		t.Notes = append(t.Notes, note)
+	}
+}
+
+// AddAdvice adds a note on which the operator should act.
+func (t *Table) AddAdvice(note string) {
+	t.AddNote(note)
+	if !slices.Contains(t.Advice, note) {
+		t.Advice = append(t.Advice, note)
 	}
 }
 

@@ -89,7 +89,7 @@ func (p *Plan) upgradeRaftTable(t *Table, raftType string) {
 	for _, u := range uses {
 		if t.Mirror == "" {
 			why := cmp.Or(p.whyNoMirrors, "its original is private")
-			t.AddNote(fmt.Sprintf("should not be in %s: %s; it needs a mirror, but %s", u.Place, u.StaysBecause, why))
+			t.AddAdvice(fmt.Sprintf("should not be in %s: %s; it needs a mirror, but %s", u.Place, u.StaysBecause, why))
 		} else if !u.MirrorFitsInOverride {
 			u.UpgradedName = p.mirrorIn(t, u)
 			t.AddNote(fmt.Sprintf("becomes a mirror in %s: %s", u.Place, u.StaysBecause))

@@ -28,6 +28,7 @@ type Wanted struct {
 	Pairs        []string              // the arguments with which "adopt --verify" checks the result
 
 	Notes    []string
+	Advice   []string // those of the Notes on which the operator should act
 	Warnings []string
 }
 

@@ -1,0 +1,187 @@
+package cli
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"postraft/ops/adopt"
+	"postraft/ops/api"
+)
+
+// This file has the short form of adopt, which a person at a terminal gets without --verbose. It says what changes, what was tested, and
+// what to do next. Tables that stay as they are get a count, and notes appear only if the operator can act on them.
+
+const (
+	// shortWidth is the width to which the short form wraps its sentences.
+	shortWidth = 100
+
+	// These limit the lists that grow with the number of tables.
+	maxShortAdvice    = 3
+	maxShortObstacles = 2
+)
+
+// isShort reports whether to print the short form. The way back has none, because all its notes ask for something.
+func (c *adoptCommand) isShort() bool {
+	return isTerminal(c.config.Stdout) && !c.verbose && !c.json && !c.leave
+}
+
+// printSentence prints a text that is wrapped, with its continuation lines indented.
+func (c *adoptCommand) printSentence(text string) {
+	const indent = "  "
+	c.printf("%s", strings.Join(wrap(text, shortWidth-len(indent)), "\n"+indent))
+}
+
+// shortName returns the name of a table without the directory of main.cf, such as hash:virtual for hash:/etc/postfix/virtual.
+func (c *adoptCommand) shortName(m *migration, table *adopt.Table) string {
+	return table.Name.Type + ":" + strings.TrimPrefix(table.Name.Map, c.postfixInfo(m).ConfigDirectory+"/")
+}
+
+// printShortTables prints the tables that change, and what the operator should do about any table.
+func (c *adoptCommand) printShortTables(m *migration) {
+	changing := slices.DeleteFunc(slices.Clone(m.plan.Tables), func(table *adopt.Table) bool { return table.Raft == "" && !hasFallback(table) })
+	copies := len(changing) - len(m.plan.Shared())
+	c.printSentence(fmt.Sprintf("Tables in %s: %d to migrate, %d with a fallback copy, %d unchanged.",
+		c.postfixInfo(m).ConfigDirectory, len(m.plan.Shared()), copies, len(m.plan.Tables)-len(changing)))
+	if m.status == nil {
+		c.printSentence("The raft tables were not checked: " + api.Classify(m.agentErr).Text)
+	}
+
+	if len(changing) > 0 {
+		g := newGrid("TABLE", "ENTRIES", "BECOMES")
+		for _, table := range changing {
+			entries := dash
+			if table.Source != nil {
+				entries = fmt.Sprint(table.Source.Entries)
+			}
+			g.add(c.shortName(m, table), entries, describeShortly(table))
+		}
+		c.printBlankLine()
+		c.printGrid(g)
+	}
+	c.printBlankLine()
+
+	var advice []string
+	for _, table := range m.plan.Tables {
+		for _, sentence := range table.Advice {
+			advice = append(advice, c.shortName(m, table)+": "+sentence)
+		}
+	}
+	c.printShortAdvice(advice)
+}
+
+// describeShortly says what becomes of a table that changes.
+func describeShortly(table *adopt.Table) string {
+	switch {
+	case table.Raft == "":
+		return "stays on its server, with a fallback copy"
+	case !table.Check.Equal():
+		return "nothing, because its answers differ"
+	case table.IsKept():
+		return describeForm(table) + ", as the cluster has it"
+	case table.State == adopt.Differs || table.State == adopt.OtherType:
+		return describeForm(table) + ": CONFLICT"
+	default:
+		return describeForm(table)
+	}
+}
+
+// printShortAdvice prints the first few of some notes, and counts the others.
+func (c *adoptCommand) printShortAdvice(notes []string) {
+	for _, note := range notes[:min(len(notes), maxShortAdvice)] {
+		c.printSentence("Note: " + note)
+	}
+	if len(notes) > maxShortAdvice {
+		c.printf("There are %d more notes; see: postraft adopt --verbose", len(notes)-maxShortAdvice)
+	}
+}
+
+// printShortChanges names the files that the steps change. Warnings and edits that are carried over are never left out.
+func (c *adoptCommand) printShortChanges(m *migration, steps *adopt.Steps) {
+	var changed []string
+	for _, file := range m.plan.Diff(steps) {
+		changed = append(changed, fmt.Sprintf("%s (+%d -%d lines)", file.Name, file.Added, file.Removed))
+	}
+	if len(steps.PostraftCF) > 0 {
+		changed = append(changed, "the agent's settings")
+	}
+	if len(changed) > 0 {
+		c.printSentence("Changes: " + strings.Join(changed, ", ") + ".")
+	}
+	c.printSection("These edits of original files are carried over:", steps.FileEdits)
+	c.printShortAdvice(slices.Concat(steps.Advice, m.plan.Settings.FrontEndNotes(steps)))
+	c.printWarnings(steps)
+}
+
+// printShortPreview prints what --apply would do.
+func (c *adoptCommand) printShortPreview(p preview) {
+	m := p.automatic
+	c.printShortTables(m)
+	c.printDifferences(m)
+	c.printShortChanges(m, m.steps)
+	if !p.isPending() && len(m.plan.Shared()) == 0 {
+		c.printf("There is nothing to change.")
+		return
+	}
+	c.printf("\nNothing was changed. To migrate, add --apply. For a diff and all notes, add --verbose.")
+}
+
+// printDifferences prints the comparisons that have failed.
+func (c *adoptCommand) printDifferences(m *migration) {
+	for _, table := range m.plan.Shared() {
+		if !table.Check.Equal() {
+			c.printComparison(table.Raft, table.Name.String(), table.Check, maxShortAdvice)
+		}
+	}
+}
+
+// printShortResult prints the result of --apply.
+func (c *adoptCommand) printShortResult(m *migration, outcome *adopt.Outcome) {
+	result, canRevert := c.describeResult(m, outcome)
+	c.printf("%s", result)
+	keys := 0
+	for _, table := range m.plan.Shared() {
+		if table.Check != nil {
+			keys += table.Check.Keys
+		}
+	}
+	if keys > 0 {
+		c.printf("Tested: %d keys have the same answers in the original tables and in the raft tables.", keys)
+	}
+	for _, dependency := range outcome.Dependencies {
+		c.printSentence(describeDependencyShortly(dependency))
+		if rehearsal := dependency.Rehearsal; rehearsal != nil && rehearsal.Messages > 0 {
+			c.printf("  %s", rehearsal)
+		}
+	}
+	for _, note := range outcome.Notes {
+		c.printSentence("Note: " + note)
+	}
+	if canRevert {
+		c.printf("Next, migrate any other relays, and run: postraft status")
+		c.printf("%s", revertAdvice)
+	}
+}
+
+// describeDependencyShortly names only the most serious obstacles.
+func describeDependencyShortly(dependency api.Dependency) string {
+	omitted := len(dependency.Obstacles) - maxShortObstacles
+	if omitted <= 0 {
+		return dependency.String()
+	}
+	bySeverity := func(a, b api.Obstacle) int { return cmp.Compare(severityOf(b), severityOf(a)) }
+	dependency.Obstacles = slices.SortedStableFunc(slices.Values(dependency.Obstacles), bySeverity)[:maxShortObstacles]
+	return fmt.Sprintf("%s, and %d more", dependency, omitted)
+}
+
+func severityOf(obstacle api.Obstacle) int {
+	switch {
+	case obstacle.DelaysOnly:
+		return 0
+	case obstacle.Unknown:
+		return 1
+	default:
+		return 2
+	}
+}

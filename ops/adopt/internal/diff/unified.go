@@ -1,0 +1,126 @@
+package diff
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"postraft/dict/pattern"
+	"postraft/ops/adopt/internal/observe"
+)
+
+// contextLines is the number of unchanged lines that a diff shows around each change.
+const contextLines = 2
+
+// A File describes the change of main.cf or master.cf.
+type File struct {
+	Name    string
+	Added   int      // the number of new lines
+	Removed int      // the number of lines that go
+	Unified []string // the lines of a unified diff, which patch(1) accepts
+}
+
+// Files returns the files that some steps change.
+func Files(observed *observe.Settings, steps *Steps) []File {
+	if steps.edits == nil {
+		return nil
+	}
+	after := steps.edits.finalDraft(observed)
+	files := []File{
+		compareFile(observed, "main.cf", observed.MainCF, after.main.Bytes()),
+		compareFile(observed, "master.cf", observed.MasterCF, after.master.Bytes()),
+	}
+	return slices.DeleteFunc(files, func(file File) bool { return file.Added+file.Removed == 0 })
+}
+
+// A diffLine is a line of either version of a file.
+type diffLine struct {
+	mark      string // "-" if it is only in the old version, "+" if only in the new one, and otherwise " "
+	text      string
+	oldNumber int // of this line in the old version, or of the next one that is there
+	newNumber int // likewise
+}
+
+func compareFile(observed *observe.Settings, name string, before, after []byte) File {
+	lines := alignLines(splitLines(before), splitLines(after))
+	file := File{
+		Name:    name,
+		Added:   countMarks(lines, "+"),
+		Removed: countMarks(lines, "-"),
+		Unified: []string{"--- " + observed.Path(name), "+++ " + observed.Path(name)},
+	}
+	for _, hunk := range hunksOf(lines) {
+		oldLength := len(hunk) - countMarks(hunk, "+")
+		newLength := len(hunk) - countMarks(hunk, "-")
+		file.Unified = append(file.Unified, fmt.Sprintf("@@ -%d,%d +%d,%d @@", hunk[0].oldNumber, oldLength, hunk[0].newNumber, newLength))
+		for _, line := range hunk {
+			file.Unified = append(file.Unified, line.mark+line.text)
+		}
+	}
+	return file
+}
+
+func splitLines(text []byte) []string {
+	return strings.Split(strings.TrimSuffix(string(text), "\n"), "\n")
+}
+
+// alignLines returns the lines of both versions in one sequence.
+func alignLines(before, after []string) []diffLine {
+	isRemoved := map[int]bool{}
+	isAdded := map[int]bool{}
+	for _, change := range pattern.DiffLines(before, after) {
+		if change.Added {
+			isAdded[change.Number] = true
+		} else {
+			isRemoved[change.Number] = true
+		}
+	}
+
+	var lines []diffLine
+	oldNumber, newNumber := 1, 1
+	for oldNumber <= len(before) || newNumber <= len(after) {
+		line := diffLine{oldNumber: oldNumber, newNumber: newNumber}
+		switch {
+		case isRemoved[oldNumber]:
+			line.mark, line.text = "-", before[oldNumber-1]
+			oldNumber++
+		case isAdded[newNumber]:
+			line.mark, line.text = "+", after[newNumber-1]
+			newNumber++
+		default:
+			line.mark, line.text = " ", before[oldNumber-1]
+			oldNumber++
+			newNumber++
+		}
+		lines = append(lines, line)
+	}
+	return lines
+}
+
+// hunksOf returns the runs of lines that are changed, or near a change.
+func hunksOf(lines []diffLine) [][]diffLine {
+	var hunks [][]diffLine
+	isInHunk := false
+	for i, line := range lines {
+		nearby := lines[max(i-contextLines, 0):min(i+contextLines+1, len(lines))]
+		isShown := countMarks(nearby, " ") < len(nearby)
+		if isShown && !isInHunk {
+			hunks = append(hunks, nil)
+		}
+		if isShown {
+			hunks[len(hunks)-1] = append(hunks[len(hunks)-1], line)
+		}
+		isInHunk = isShown
+	}
+	return hunks
+}
+
+func countMarks(lines []diffLine, mark string) int {
+	count := 0
+	for _, line := range lines {
+		if line.mark == mark {
+			count++
+		}
+	}
+	return count
+}
