@@ -22,7 +22,7 @@ var (
 )
 
 // NoAnswer is the value that the raft table of a copy has for a key whose answer is unknown.
-const NoAnswer = copytable.UnknownValue
+const NoAnswer = copytable.WithdrawnValue
 
 // A Copy describes the fallback copy of one Postfix table on one relay. It is plain data, so that the front end can use a stored one
 // while the agent is down. The JSON names must therefore not change.

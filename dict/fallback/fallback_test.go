@@ -28,15 +28,17 @@ func (s storedEntries) Entries(string) iter.Seq2[[]byte, []byte] {
 	}
 }
 
-// copyWith returns a copy with a header, in which ann@x is the only address.
+// copyWith returns a copy of release 1.4 with a header, in which ann@x is the only address.
 func copyWith(header copytable.Header) storedEntries {
-	entries := header.Entries()
-	entries["ann@x"] = "OK box"
-	entries["{user}@{domain}"] = "NOKEY"
-	return entries
+	return storedEntries{
+		"{definition}":    header.Definition,
+		"{incomplete}":    header.Incomplete,
+		"ann@x":           "OK box",
+		"{user}@{domain}": "NOKEY",
+	}
 }
 
-// TestCopy_Lookup ensures that a copy gives the server's answer or a temporary error, and never guesses.
+// TestCopy_Lookup ensures that a copy of release 1.4 keeps answering, but only for its own query, and unless it is distrusted.
 func TestCopy_Lookup(t *testing.T) {
 	complete := copytable.Header{Definition: "query"}
 	unfinished := copytable.Header{Definition: "query", Incomplete: copytable.Unfinished}

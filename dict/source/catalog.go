@@ -23,48 +23,35 @@ const (
 		AND has_column_privilege(c.oid, a.attnum, 'SELECT') ORDER BY 1, 2, a.attnum`
 )
 
-// A catalogTable is a table or view, with those of its columns that a query names.
-type catalogTable struct {
-	name    string // quoted, with its schema
-	columns []catalogColumn
-}
-
-type catalogColumn struct {
-	word     string // the name in lower case
-	quoted   string
-	role     queryshape.Role
-	isNumber bool
-}
-
 var numberType = regexp.MustCompile(`^(tiny|small|medium|big)?int(eger)?$|^(decimal|numeric|boolean|bit|uuid|date|datetime|timestamp.*)$`)
 
 // readCatalog returns the tables that the query may read.
-func (t *sqlTable) readCatalog() ([]catalogTable, error) {
+func (t *sqlTable) readCatalog() ([]queryshape.CatalogTable, error) {
 	if len(t.shape.Tables) == 0 {
 		return nil, nil
 	}
-	var tables []catalogTable
-	indexes := map[string]int{}
+	byName := map[string]queryshape.CatalogTable{}
 	err := t.query(t.catalogQuery(), func(row [][]byte) error {
-		column := catalogColumn{
-			word:     strings.ToLower(string(row[2])),
-			quoted:   t.quoteName(row[2]),
-			isNumber: numberType.Match(row[3]),
+		schema, table, column, columnType := row[0], row[1], row[2], row[3]
+		name := t.quoteName(schema) + "." + t.quoteName(table)
+		if _, isKnown := byName[name]; !isKnown {
+			byName[name] = queryshape.CatalogTable{
+				Word:    strings.ToLower(string(table)),
+				Quoted:  name,
+				Columns: map[string]queryshape.CatalogColumn{},
+			}
 		}
-		column.role = t.shape.Columns[column.word]
-		if column.role == 0 || t.shape.HasSecretValues && column.role == queryshape.Watched {
-			return nil
+		byName[name].Columns[strings.ToLower(string(column))] = queryshape.CatalogColumn{
+			Quoted:   t.quoteName(column),
+			IsNumber: numberType.Match(columnType),
 		}
-
-		name := t.quoteName(row[0]) + "." + t.quoteName(row[1])
-		if _, isKnown := indexes[name]; !isKnown {
-			indexes[name] = len(tables)
-			tables = append(tables, catalogTable{name: name})
-		}
-		table := &tables[indexes[name]]
-		table.columns = append(table.columns, column)
 		return nil
 	})
+
+	var tables []queryshape.CatalogTable
+	for _, name := range sortedKeys(byName) {
+		tables = append(tables, byName[name])
+	}
 	return tables, err
 }
 

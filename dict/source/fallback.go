@@ -11,8 +11,8 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/fallback"
+	"postraft/dict/internal/copyfill"
 	"postraft/dict/internal/copytable"
-	"postraft/dict/internal/probing"
 	"postraft/dict/internal/queryshape"
 )
 
@@ -56,7 +56,7 @@ func NewFallback(table dict.Name, options FallbackOptions) (Source, error) {
 	return source, nil
 }
 
-// IsFallback reports whether the source fills a fallback copy. Only a Prober can read such a source.
+// IsFallback reports whether the source fills a fallback copy. Only a Reader can read such a source.
 func (s Source) IsFallback() bool { return s.kind == kindFallback }
 
 // FallbackFor returns the Postfix table of a source that IsFallback.
@@ -98,18 +98,18 @@ func shortDigest(parts ...string) string {
 }
 
 // openFallback parses the file of a source that IsFallback, and examines its query.
-func (s Source) openFallback() (*file, probing.Query, error) {
+func (s Source) openFallback() (*file, copyfill.Query, error) {
 	text, path, err := s.fallbackText()
 	if err != nil {
-		return nil, probing.Query{}, err
+		return nil, copyfill.Query{}, err
 	}
 	f, err := parseFile(s.FallbackFor().Type, path, text)
 	if err != nil {
-		return nil, probing.Query{}, err
+		return nil, copyfill.Query{}, err
 	}
 	query, err := f.probingQuery()
 	if err != nil {
-		return nil, probing.Query{}, fmt.Errorf("%s: %w", path, err)
+		return nil, copyfill.Query{}, fmt.Errorf("%s: %w", path, err)
 	}
 	return f, query, nil
 }
@@ -121,11 +121,11 @@ func (s Source) fallbackText() (text []byte, path string, err error) {
 }
 
 // probingQuery describes Postfix's lookups in the table of a file.
-func (f *file) probingQuery() (probing.Query, error) {
+func (f *file) probingQuery() (copyfill.Query, error) {
 	if err := f.checkFormat(); err != nil {
-		return probing.Query{}, err
+		return copyfill.Query{}, err
 	}
-	var query probing.Query
+	var query copyfill.Query
 
 	// The digest of these settings identifies the copy. It must cover every setting that can change an answer, and none that only says how to
 	// connect. Any change to it makes all existing copies start again.
@@ -137,7 +137,7 @@ func (f *file) probingQuery() (probing.Query, error) {
 	} else {
 		text, err := f.keyQuery()
 		if err != nil {
-			return probing.Query{}, err
+			return copyfill.Query{}, err
 		}
 		query.Shape = queryshape.OfSQL(text, f.dialect())
 		definition = append(definition, squeezeSQL(text), f.databaseName(), f.settings["charset"], f.settings["encoding"])
@@ -148,11 +148,12 @@ func (f *file) probingQuery() (probing.Query, error) {
 
 	domains := f.newDomainList()
 	if domains == nil && f.settings["domain"] != "" {
-		return probing.Query{}, errors.New("a file in the setting domain cannot be read")
+		return copyfill.Query{}, errors.New("a file in the setting domain cannot be read")
 	}
 	if domains != nil {
 		isExcluded := func(name string) bool { return !domains.names[name].allow }
 		query.Domains = slices.DeleteFunc(slices.Sorted(maps.Keys(domains.names)), isExcluded)
+		query.HasDomainSetting = true
 		query.HasDomainTables = domains.hasTables()
 	}
 	return query, nil

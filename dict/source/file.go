@@ -24,7 +24,8 @@ type file struct {
 
 	login    login // has the settings as they were parsed, even if the reading has dropped one
 	pool     *Pool
-	received atomic.Int64 // counts the rows and replies from the server; see cancelWhenIdle
+	pinned   *connection   // if not nil, the reading must use this connection, which is in a snapshot
+	received *atomic.Int64 // counts the rows and replies from the server; see cancelWhenIdle
 
 	host    string // see Reading
 	notices messageSet
@@ -59,6 +60,7 @@ func newFile(l login) *file {
 		secrets:  []string{l.settings["password"], l.settings["bind_pw"]},
 		login:    l,
 		pool:     new(Pool),
+		received: new(atomic.Int64),
 	}
 }
 
@@ -98,14 +100,15 @@ func (f *file) hideSecrets(err error) error {
 			text = strings.ReplaceAll(text, secret, "(password)")
 		}
 	}
-	switch {
-	case errors.Is(err, dict.ErrBadSource):
+	if errors.Is(err, dict.ErrBadSource) {
 		return fmt.Errorf("%w: %s", ErrData, text)
-	case errors.Is(err, ErrConfig):
-		return redactedError{text: text, kind: ErrConfig}
-	default:
-		return errors.New(text)
 	}
+	for _, kind := range []error{ErrConfig, ErrLoginRefused, errUnreachable, budget.ErrExhausted} {
+		if errors.Is(err, kind) {
+			return redactedError{text: text, kind: kind}
+		}
+	}
+	return errors.New(text)
 }
 
 // A redactedError keeps the kind of an error whose text has been replaced.

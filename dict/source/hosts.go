@@ -4,7 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
+	"slices"
+	"strings"
 	"time"
 )
 
@@ -18,6 +19,9 @@ const (
 	// pingTimeout is the time that a host has to answer on an idle connection.
 	pingTimeout = 3 * time.Second
 )
+
+// errUnreachable marks a failure to connect that is no ErrLoginRefused.
+var errUnreachable = errors.New("the server cannot be reached")
 
 // A session is the part of a connection that depends on the kind of server.
 type session interface {
@@ -53,7 +57,24 @@ type connection struct {
 }
 
 func (l login) equal(other login) bool {
-	return l.kind == other.kind && maps.Equal(l.settings, other.settings)
+	return l.key() == other.key()
+}
+
+// key returns the settings that decide whom a connection reaches, as whom, and in which encoding.
+func (l login) key() string {
+	parts := append([]string{l.kind}, l.hosts()...)
+	for _, name := range sortedKeys(l.settings) {
+		if isLoginSetting(name) && l.settings[name] != "" {
+			parts = append(parts, name, l.settings[name])
+		}
+	}
+	return fmt.Sprintf("%q", parts)
+}
+
+func isLoginSetting(name string) bool {
+	hasPrefix := func(prefix string) bool { return strings.HasPrefix(name, prefix) }
+	return slices.ContainsFunc([]string{"tls_", "sasl_", "option_", "bind"}, hasPrefix) ||
+		slices.Contains([]string{"user", "password", "dbname", "charset", "encoding", "server_port", "start_tls"}, name)
 }
 
 // hosts returns the hosts in the order of preference.
@@ -71,8 +92,11 @@ func (l login) connect(ctx context.Context, host string) (*connection, error) {
 	names := f.hostNames(host)
 	addresses, _ := resolve(ctx, names) // The login reports a name that does not resolve.
 	opened, err := f.openSession(ctx, host)
+	if err != nil && isRefusal(l.kind, err) {
+		return nil, refusedError{cause: f.hideSecrets(err)}
+	}
 	if err != nil {
-		return nil, f.hideSecrets(err)
+		return nil, redactedError{text: f.hideSecrets(err).Error(), kind: errUnreachable}
 	}
 	return &connection{
 		session:   opened,
@@ -102,8 +126,20 @@ func (f *file) openSession(ctx context.Context, host string) (session, error) {
 // been passed on, because they cannot be taken back.
 type sessionFunc func(context.Context, session) (canRepeat bool, err error)
 
-// withSession calls use for one host after the other, until it succeeds.
+// A connectionFunc is a sessionFunc that needs the whole connection.
+type connectionFunc func(context.Context, *connection) (canRepeat bool, err error)
+
+// withSession calls use for the pinned connection, or else for one host after the other, until it succeeds.
 func (f *file) withSession(ctx context.Context, use sessionFunc) error {
+	if f.pinned == nil {
+		return f.withConnection(ctx, func(ctx context.Context, conn *connection) (bool, error) { return use(ctx, conn.session) })
+	}
+	_, err := use(ctx, f.pinned.session)
+	f.noteConnection(f.pinned)
+	return err
+}
+
+func (f *file) withConnection(ctx context.Context, use connectionFunc) error {
 	hosts := f.pool.begin(f.login)
 	if len(hosts) == 0 {
 		return errors.New("the list of hosts names no server")
@@ -125,6 +161,9 @@ func (f *file) withSession(ctx context.Context, use sessionFunc) error {
 			f.pool.markDown(host)
 		}
 		failures = errors.Join(failures, err)
+		if f.kind == kindLDAP && errors.Is(err, ErrLoginRefused) {
+			break // The servers of a directory count the failures of an account together.
+		}
 	}
 	return failures
 }
@@ -138,7 +177,7 @@ func (f *file) connectionTo(ctx context.Context, host string) (*connection, erro
 		}
 		conn.close()
 	}
-	return f.login.connect(ctx, host)
+	return f.pool.connect(ctx, f.login, host)
 }
 
 func (c *connection) answers(ctx context.Context) bool {
@@ -148,7 +187,7 @@ func (c *connection) answers(ctx context.Context) bool {
 }
 
 // useUnlessHung is useConnection for a host that has a successor. See hang.go.
-func (f *file) useUnlessHung(ctx context.Context, conn *connection, use sessionFunc) (canRepeat bool, err error) {
+func (f *file) useUnlessHung(ctx context.Context, conn *connection, use connectionFunc) (canRepeat bool, err error) {
 	patience := f.pool.patience()
 	limited, stop := f.cancelWhenIdle(ctx, patience)
 	defer stop()
@@ -161,17 +200,23 @@ func (f *file) useUnlessHung(ctx context.Context, conn *connection, use sessionF
 }
 
 // useConnection calls use, and then returns the connection to the pool.
-func (f *file) useConnection(ctx context.Context, conn *connection, use sessionFunc) (canRepeat bool, err error) {
+func (f *file) useConnection(ctx context.Context, conn *connection, use connectionFunc) (canRepeat bool, err error) {
 	defer f.pool.put(conn)
 	f.secrets = append(f.secrets, conn.secrets...)
 	start := time.Now()
-	canRepeat, err = use(ctx, conn.session)
+	canRepeat, err = use(ctx, conn)
 	if err != nil {
 		conn.maxAge = maxFailedConnectionAge
 		return canRepeat, fmt.Errorf("%s: %w", conn.address(), err)
 	}
 	f.pool.recordReading(time.Since(start))
+	f.pool.closeOthers(conn.host)
+	f.noteConnection(conn)
+	return false, nil
+}
+
+// noteConnection records that a reading has come from a connection.
+func (f *file) noteConnection(conn *connection) {
 	f.host = conn.address()
 	f.loginNotices = conn.notices
-	return false, nil
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/go-ldap/ldap/v3"
 
 	"postraft/dict"
+	"postraft/dict/internal/queryshape"
 )
 
 // A filter is an LDAP filter that depends on the lookup key, such as (&(|(mail=%s)(mailAlias=%s))(status=active)).
@@ -62,7 +63,7 @@ var keyEquality = regexp.MustCompile(`^([\w.;-]+)=([^*\x00]*)\x00([^*\x00]*)$`)
 // parseQueryFilter parses a query_filter. It fails unless the keys that the filter finds can be listed from the entries.
 func parseQueryFilter(text string) (*filter, error) {
 	text = strictFilter(text)
-	if err := checkWholeKey(text); err != nil {
+	if err := queryshape.CheckWholeKey(text); err != nil {
 		return nil, err
 	}
 	text = strings.NewReplacer("%%", "%", "%s", keyMark, "%S", keyMark).Replace(text)

@@ -13,7 +13,6 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/go-sql-driver/mysql"
 )
@@ -34,9 +33,11 @@ func isMySQLError(err error, numbers ...uint16) bool {
 // A mysqlSession is a session with a MySQL or MariaDB server.
 type mysqlSession struct {
 	db   *sql.DB
+	conn *sql.Conn // the only one; db would log in again behind the back of the Pool
 	host string
 
-	isReadOnly bool
+	limits       *accountLimits // nil before the first snapshot
+	isInSnapshot bool
 }
 
 func (f *file) openMySQL(ctx context.Context, host string) (session, error) {
@@ -44,31 +45,28 @@ func (f *file) openMySQL(ctx context.Context, host string) (session, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", host, err)
 	}
-	return &mysqlSession{db: db, host: host}, nil
+	conn, err := db.Conn(ctx)
+	if err != nil {
+		db.Close()
+		return nil, fmt.Errorf("%s: %w", host, err)
+	}
+	return &mysqlSession{db: db, conn: conn, host: host}, nil
 }
 
-func (s *mysqlSession) ping(ctx context.Context) error {
-	s.isReadOnly = false // The driver may replace the connection.
-	return s.db.PingContext(ctx)
-}
+func (s *mysqlSession) ping(ctx context.Context) error { return s.conn.PingContext(ctx) }
+func (s *mysqlSession) address() string                { return s.host }
 
-func (s *mysqlSession) address() string { return s.host }
-func (s *mysqlSession) close()          { s.db.Close() }
+func (s *mysqlSession) close() {
+	s.conn.Close()
+	s.db.Close()
+}
 
 func (s *mysqlSession) query(ctx context.Context, f *file, query string, add addFunc) error {
-	before, _ := statementCounts(ctx, s.db) // The query itself reports a broken connection.
-	defer s.closeIfChanged(ctx, query, before)
-	return f.addRows(ctx, s.db, query, add)
-}
-
-func (s *mysqlSession) readOnly(ctx context.Context, query string, take rowFunc) error {
-	if !s.isReadOnly {
-		if _, err := s.db.ExecContext(ctx, "SET SESSION TRANSACTION READ ONLY"); err != nil {
-			return err
-		}
-		s.isReadOnly = true
+	if !s.isInSnapshot {
+		before, _ := statementCounts(ctx, s.conn) // The query itself reports a broken connection.
+		defer s.closeIfChanged(ctx, query, before)
 	}
-	return queryRows(ctx, s.db, query, take)
+	return f.addRows(ctx, s.conn, query, add)
 }
 
 // connectMySQL logs in to the server that a word of "hosts" names.
@@ -160,34 +158,46 @@ func defaultMySQLSocket() string {
 
 // addRows adds all rows of a query. Keys lose their trailing spaces if the server ignores those in comparisons, because Postfix
 // then finds the row without them.
-func (f *file) addRows(ctx context.Context, db *sql.DB, query string, add addFunc) error {
-	var columns int
-	ignoresSpaces := sync.OnceValues(func() (bool, error) { return ignoresTrailingSpaces(ctx, db, query, columns) })
-
-	return f.queryDump(ctx, db, query, func(row [][]byte) error {
-		columns = len(row)
-		key := row[0]
-		if bytes.HasSuffix(key, []byte(" ")) {
-			ignored, err := ignoresSpaces()
-			if err != nil {
-				return err
-			}
-			if ignored {
-				key = bytes.TrimRight(key, " ")
-			}
+func (f *file) addRows(ctx context.Context, conn *sql.Conn, query string, add addFunc) error {
+	// The server can only be asked about its spaces after the last row. So the rows wait, from the first that depends on the answer.
+	var waiting [][][]byte
+	err := f.queryDump(ctx, conn, query, func(row [][]byte) error {
+		if waiting == nil && !bytes.HasSuffix(row[0], []byte(" ")) {
+			return addValues(row[0], row[1:], add)
 		}
-		for _, value := range row[1:] {
-			if err := add(key, value); err != nil {
-				return err
-			}
+		var kept [][]byte
+		size := 0
+		for _, cell := range row {
+			kept = append(kept, bytes.Clone(cell))
+			size += len(cell)
 		}
-		return nil
+		waiting = append(waiting, kept)
+		f.received.Add(1)
+		return f.memory.Check(int64(size))
 	})
+	if err != nil || waiting == nil {
+		return err
+	}
+
+	ignoresSpaces, err := ignoresTrailingSpaces(ctx, conn, query, len(waiting[0]))
+	if err != nil {
+		return err
+	}
+	for _, row := range waiting {
+		key := row[0]
+		if ignoresSpaces {
+			key = bytes.TrimRight(key, " ")
+		}
+		if err := addValues(key, row[1:], add); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // ignoresTrailingSpaces reports whether the server ignores trailing spaces when it compares the first column of a query. That
 // depends on the column's collation, which the server does not send with the rows, so the server has to compare.
-func ignoresTrailingSpaces(ctx context.Context, db *sql.DB, query string, columns int) (bool, error) {
+func ignoresTrailingSpaces(ctx context.Context, conn *sql.Conn, query string, columns int) (bool, error) {
 	names := "k"
 	for i := 1; i < columns; i++ {
 		names += fmt.Sprintf(", v%d", i)
@@ -196,7 +206,7 @@ func ignoresTrailingSpaces(ctx context.Context, db *sql.DB, query string, column
 		names, strings.TrimRight(query, "; "))
 
 	var ignored bool
-	err := db.QueryRowContext(ctx, test).Scan(&ignored)
+	err := conn.QueryRowContext(ctx, test).Scan(&ignored)
 	if isMySQLError(err, erParseError) {
 		return true, nil // Servers that do not know WITH have only collations that ignore trailing spaces.
 	}

@@ -24,8 +24,8 @@ var errDriverChanged = errors.New("this build has an unsupported version of the 
 type rowFunc func(row [][]byte) error
 
 // queryRows passes the rows of a query's first result set to take, as the server has spelled them.
-func queryRows(ctx context.Context, db *sql.DB, query string, take rowFunc) error {
-	return withRows(ctx, db, query, func(rows driver.Rows) error {
+func queryRows(ctx context.Context, conn *sql.Conn, query string, take rowFunc) error {
+	return withRows(ctx, conn, query, func(rows driver.Rows) error {
 		if err := readAsText(rows, take); err != nil {
 			return err
 		}
@@ -35,8 +35,8 @@ func queryRows(ctx context.Context, db *sql.DB, query string, take rowFunc) erro
 }
 
 // queryDump is queryRows for a dump_query, which must return keys and values in one result set.
-func (f *file) queryDump(ctx context.Context, db *sql.DB, query string, take rowFunc) error {
-	return withRows(ctx, db, query, func(rows driver.Rows) error {
+func (f *file) queryDump(ctx context.Context, conn *sql.Conn, query string, take rowFunc) error {
+	return withRows(ctx, conn, query, func(rows driver.Rows) error {
 		if len(rows.Columns()) < 2 {
 			return errOneColumn
 		}
@@ -52,12 +52,7 @@ func (f *file) queryDump(ctx context.Context, db *sql.DB, query string, take row
 }
 
 // withRows sends a query, and passes the driver's own rows to read.
-func withRows(ctx context.Context, db *sql.DB, query string, read func(driver.Rows) error) error {
-	conn, err := db.Conn(ctx)
-	if err != nil {
-		return err
-	}
-	defer conn.Close()
+func withRows(ctx context.Context, conn *sql.Conn, query string, read func(driver.Rows) error) error {
 	return conn.Raw(func(driverConn any) error {
 		queryer, ok := driverConn.(driver.QueryerContext)
 		if !ok {

@@ -6,17 +6,22 @@ import (
 	"context"
 	"errors"
 	"net/url"
-	"regexp"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
+
+	"postraft/dict/internal/queryshape"
 )
 
 // A pgsqlSession is a session with a PostgreSQL server.
 type pgsqlSession struct {
-	conn *pgconn.PgConn
+	conn     *pgconn.PgConn
+	encoding string // of the login
+
+	limits       *accountLimits // nil before the first snapshot
+	isInSnapshot bool
 }
 
 func (f *file) openPgSQL(ctx context.Context, host string) (session, error) {
@@ -29,63 +34,56 @@ func (f *file) openPgSQL(ctx context.Context, host string) (session, error) {
 	if err != nil {
 		return nil, err // It names the host.
 	}
-	return pgsqlSession{conn: conn}, nil
+	return &pgsqlSession{conn: conn, encoding: conn.ParameterStatus("client_encoding")}, nil
 }
 
-func (s pgsqlSession) ping(ctx context.Context) error {
+func (s *pgsqlSession) ping(ctx context.Context) error {
 	return s.conn.Ping(ctx)
 }
 
 // address comes from the connection, because one URI may list several hosts.
-func (s pgsqlSession) address() string {
+func (s *pgsqlSession) address() string {
 	return s.conn.Conn().RemoteAddr().String()
 }
 
-func (s pgsqlSession) close() {
+func (s *pgsqlSession) close() {
 	ctx, cancel := context.WithTimeout(context.Background(), pingTimeout)
 	defer cancel()
 	s.conn.Close(ctx)
 }
 
-func (s pgsqlSession) query(ctx context.Context, f *file, query string, add addFunc) error {
-	begin := "BEGIN"
-	switch {
-	case s.conn.ParameterStatus("server_encoding") == "SQL_ASCII":
-		// Such a server converts nothing. It only validates, and one bad row would abort the whole query.
-		begin += "; SET LOCAL client_encoding = SQL_ASCII"
-	case f.settings["encoding"] != f.login.settings["encoding"]:
-		// Read has dropped the setting, because a row does not fit it.
-		begin += "; SET LOCAL client_encoding = UTF8"
+func (s *pgsqlSession) query(ctx context.Context, f *file, query string, add addFunc) error {
+	encoding := s.encoding
+	if f.settings["encoding"] == "" {
+		encoding = "UTF8" // Read drops the setting if a row does not fit it.
 	}
-	return s.runAndRollBack(ctx, begin, query, func(results *pgconn.MultiResultReader) error { return f.addResults(results, add) })
+	encoding = s.encodingForAllRows(encoding)
+
+	read := func(results *pgconn.MultiResultReader) error { return f.addResults(results, add) }
+	if s.isInSnapshot {
+		return s.runInSnapshot(ctx, encoding, withSavepoint(query), read)
+	}
+	return s.runAndRollBack(ctx, "BEGIN; "+setEncoding(encoding), query, read)
 }
 
-// readOnly returns the rows of all statements of a query. Postfix takes only those of the last, but the others rarely have any.
-func (s pgsqlSession) readOnly(ctx context.Context, query string, take rowFunc) error {
-	return s.runAndRollBack(ctx, "BEGIN READ ONLY", query, func(results *pgconn.MultiResultReader) error {
-		for results.NextResult() {
-			for rows := results.ResultReader(); rows.NextRow(); {
-				if err := take(rows.Values()); err != nil {
-					return err
-				}
-			}
-		}
-		return results.Close()
-	})
+// encodingForAllRows returns the wanted encoding, unless the server converts nothing. Such a server only validates, and one bad row would
+// abort the whole query.
+func (s *pgsqlSession) encodingForAllRows(wanted string) string {
+	if s.conn.ParameterStatus("server_encoding") == "SQL_ASCII" {
+		return "SQL_ASCII"
+	}
+	return wanted
 }
-
-// outlastsRollback matches a query, without its literals, whose effects on the session a rollback may not undo.
-var outlastsRollback = regexp.MustCompile(`(?i)(^|;)\s*(commit|end|rollback|abort|prepare)\b|advisory_lock`)
 
 // runAndRollBack runs a query in a transaction that is rolled back, so that settings and temporary tables do not reach the next reading.
 // Resetting the session would do that too, but behind a pooler such as PgBouncer, other clients share the session.
-func (s pgsqlSession) runAndRollBack(ctx context.Context, begin, query string, read func(*pgconn.MultiResultReader) error) error {
+func (s *pgsqlSession) runAndRollBack(ctx context.Context, begin, query string, read func(*pgconn.MultiResultReader) error) error {
 	err := read(s.conn.Exec(ctx, begin+";\n"+query+"\n; ROLLBACK"))
 	if !s.conn.IsBusy() && s.conn.TxStatus() == 'E' {
 		// The server has skipped the statements after the error. If this fails too, the session is closed below.
 		_ = s.conn.Exec(ctx, "ROLLBACK").Close()
 	}
-	if s.conn.IsBusy() || s.conn.TxStatus() != 'I' || outlastsRollback.MatchString(stringLiteral.ReplaceAllString(query, "''")) {
+	if s.conn.IsBusy() || s.conn.TxStatus() != 'I' || queryshape.MayChangeSession(query, queryshape.PostgreSQL) {
 		s.close()
 	}
 	return err
@@ -109,10 +107,8 @@ func (f *file) addResults(results *pgconn.MultiResultReader, add addFunc) error 
 			if columns[0].DataTypeOID == pgtype.BPCharOID { // CHAR(n): the server ignores the blanks at its end
 				key = bytes.TrimRight(key, " ")
 			}
-			for _, value := range row[1:] {
-				if err := add(key, value); err != nil {
-					return err
-				}
+			if err := addValues(key, row[1:], add); err != nil {
+				return err
 			}
 		}
 		if _, err := rows.Close(); err != nil {

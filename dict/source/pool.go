@@ -2,6 +2,7 @@ package source
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"sync"
@@ -9,8 +10,8 @@ import (
 )
 
 // A source is read every few seconds. Logging in each time would exhaust an account's hourly limit, and waiting for a dead host each time
-// would delay every new mailbox. A Pool therefore remembers two things about each host between readings: an idle connection, and whether
-// the host is down.
+// would delay every new mailbox. A Pool therefore remembers three things about each host between readings: an idle connection, whether
+// the host is down, and whether it has refused the login (refusal.go).
 //
 // Readings try the hosts that are down last (hosts.go). Meanwhile Run reconnects to them in the background, so that the source returns to
 // its first host without any reading having to wait for it.
@@ -24,9 +25,12 @@ const (
 
 	// maxFailedConnectionAge applies once a query has failed. A new privilege may take effect only with the next login.
 	maxFailedConnectionAge = time.Minute
+
+	// refusalPause is how long a refused login is not repeated. Directories usually forget a failure within half an hour.
+	refusalPause = time.Hour
 )
 
-// A Pool keeps the connections of one SQL or LDAP source between its readings, while Run is running. The zero value is ready to use, and
+// A Pool keeps the connection to one SQL or LDAP database between its readings, while Run is running. The zero value is ready to use, and
 // it is safe for concurrent use.
 type Pool struct {
 	mu        sync.Mutex // guards the fields below
@@ -35,7 +39,37 @@ type Pool struct {
 	idle      map[string]*connection // by host
 	isDown    map[string]bool        // by host
 	hungAt    map[string]time.Time   // by host
+	refusals  map[string]refusal     // by host
 	readTime  time.Duration          // of the last reading that has completed or hung
+}
+
+type refusal struct {
+	err  error
+	time time.Time
+}
+
+// connect logs in to a host, unless that has recently refused the same login.
+func (p *Pool) connect(ctx context.Context, login login, host string) (*connection, error) {
+	p.mu.Lock()
+	last := p.refusals[host]
+	p.mu.Unlock()
+	if last.err != nil && time.Since(last.time) < refusalPause {
+		return nil, last.err
+	}
+
+	conn, err := login.connect(ctx, host)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if errors.Is(err, ErrLoginRefused) && login.equal(p.login) {
+		p.refusals[host] = refusal{err: err, time: time.Now()}
+	}
+	return conn, err
+}
+
+func (p *Pool) forgetRefusals() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	clear(p.refusals)
 }
 
 // Run maintains the connections until ctx ends, and then closes them. The Pool still remembers which hosts are down, and may be run again.
@@ -83,7 +117,7 @@ func (p *Pool) reconnect(ctx context.Context) {
 	p.mu.Unlock()
 
 	for _, host := range preferred {
-		if conn, err := login.connect(ctx, host); err == nil {
+		if conn, err := p.connect(ctx, login, host); err == nil {
 			p.put(conn)
 			return
 		}
@@ -98,6 +132,7 @@ func (p *Pool) begin(login login) []string {
 		p.login = login
 		p.isDown = map[string]bool{}
 		p.hungAt = map[string]time.Time{}
+		p.refusals = map[string]refusal{}
 		p.closeIdleLocked()
 	}
 	maps.DeleteFunc(p.idle, func(_ string, conn *connection) bool {
@@ -137,6 +172,19 @@ func (p *Pool) put(conn *connection) {
 		p.idle[conn.host] = conn
 	} else {
 		conn.close()
+	}
+}
+
+// closeOthers closes the connections to the hosts that come after one which works.
+func (p *Pool) closeOthers(working string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	hosts := p.login.hosts()
+	for _, host := range hosts[slices.Index(hosts, working)+1:] {
+		if conn := p.idle[host]; conn != nil && host != working {
+			conn.close()
+			delete(p.idle, host)
+		}
 	}
 }
 

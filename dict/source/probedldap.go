@@ -4,14 +4,14 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"maps"
+	"iter"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/go-ldap/ldap/v3"
 
-	"postraft/dict/internal/probing"
+	"postraft/dict/internal/copyfill"
 	"postraft/dict/internal/queryshape"
 )
 
@@ -19,39 +19,57 @@ import (
 //
 //	query_filter = (|(mail=%s)(mailAlternateAddress=%s))
 //
-// The copy is filled in two steps. Rows lists the values of the key attributes, here mail and mailAlternateAddress. Package probing calls
-// these values names, and derives candidate keys from them. Then values makes Postfix's own search for each candidate.
-//
-// A doubt is a reason why Rows may have missed names. It marks the copy as incomplete.
+// readRows lists the entries that have one of the key attributes, here mail and mailAlternateAddress, as if they were the rows of a table.
+// values makes Postfix's own search for one key.
 
-// An ldapTable implements serverTable for a directory. It serves one round.
+// membersPrefix begins the name of the table that has the possible members of groups.
+const membersPrefix = "members of "
+
+const hiddenNamesDoubt = "bind_dn may search for names that it may not read"
+
+// An ldapTable implements serverTable for a directory.
 type ldapTable struct {
 	conn  *ldapConn
 	shape queryshape.Shape
+	state *copyState
 }
 
 // keyAttributes returns the attributes that the filter compares with the key.
 func (t *ldapTable) keyAttributes() []string {
-	names := slices.Sorted(maps.Keys(t.shape.Columns))
-	return slices.DeleteFunc(names, func(name string) bool { return t.shape.Columns[name]&queryshape.Name == 0 })
+	return slices.DeleteFunc(sortedKeys(t.shape.Columns), func(name string) bool {
+		return t.shape.Columns[name]&queryshape.Name == 0 || name == queryshape.DNValuesColumn
+	})
 }
 
-// allEntries returns the search for the entries that can have a key. If search_base contains a part of the key, dnHasNames is true: the
-// DNs of the entries must then be read for names too.
-func (t *ldapTable) allEntries() (query ldapQuery, dnHasNames bool) {
-	base, dnHasNames := constantBase(t.conn.file.settings["search_base"])
-	query = ldapQuery{base: base, scope: t.conn.file.ldapScope(), filter: anyEntry}
-	if dnHasNames {
+// allEntries returns the search for the entries that a key can find, without its attributes.
+func (t *ldapTable) allEntries() ldapQuery {
+	base, hasKey := constantBase(t.conn.file.settings["search_base"])
+	query := ldapQuery{base: base, scope: t.conn.file.ldapScope(), filter: anyEntry}
+	if hasKey {
 		query.scope = ldap.ScopeWholeSubtree
-	} else if attributes := t.keyAttributes(); len(attributes) > 0 {
-		query.filter = anyPresentFilter(attributes)
+	} else if t.shape.RequiresKeyAttribute() {
+		query.filter = anyPresentFilter(t.keyAttributes())
 	}
+	return query
+}
 
-	query.attributes = append(t.keyAttributes(), "objectClass") // An empty list would ask for all attributes.
-	if !t.shape.HasSecretValues {
-		query.attributes = slices.AppendSeq(query.attributes, maps.Keys(t.shape.Columns))
+// plan implements serverTable. The name of a table has all that selects its entries, so copies share it only if they select the same.
+func (t *ldapTable) plan() (queryshape.Plan, error) {
+	f := t.conn.file
+	query := t.allEntries()
+	tables := queryshape.LDAPTables{
+		Entries:          fmt.Sprint(query.base, query.scope, query.filter, t.keyAttributes(), f.settings["dereference"]),
+		MemberAttributes: f.resultAttributes().special,
 	}
-	return query, dnHasNames
+	if len(tables.MemberAttributes) > 0 {
+		tables.Members = fmt.Sprint(membersPrefix, query.base, f.resultAttributes().all())
+	}
+	return t.shape.PlanLDAP(tables), nil
+}
+
+// patternDoubt implements serverTable. The patterns of a filter are in its text, so its shape has that doubt already.
+func (t *ldapTable) patternDoubt(queryshape.Plan, map[string]*copyfill.Rows) (string, error) {
+	return "", nil
 }
 
 // constantBase returns the part of a search_base after its last placeholder: "o=mail" for "ou=users,dc=%d,o=mail".
@@ -71,81 +89,62 @@ func anyPresentFilter(attributes []string) string {
 	return "(|(" + strings.Join(attributes, "=*)(") + "=*))"
 }
 
-// Rows implements serverTable. It calls visit with the attribute values of each entry.
-func (t *ldapTable) Rows(visit func([]probing.Cell) error) (doubt string, err error) {
-	query, dnHasNames := t.allEntries()
+// readRows implements serverTable.
+func (t *ldapTable) readRows(table string, columns []string, add func(iter.Seq2[int, []byte]) error) (doubt string, err error) {
+	query := t.allEntries()
+	query.attributes = slices.DeleteFunc(slices.Clone(columns), func(name string) bool { return strings.HasPrefix(name, "(") })
+	query.attributes = append(query.attributes, "objectClass") // An empty list would ask for all attributes.
+	layout := newEntryLayout(columns)
+	if strings.HasPrefix(table, membersPrefix) {
+		return "", t.readMembers(query, layout, add)
+	}
+
 	keyAttributes := t.keyAttributes()
-	isKeyAttribute := map[string]bool{} // by attribute type, including synonyms
 	for _, attribute := range keyAttributes {
-		returned, isHidden, err := t.returnedTypes(query, attribute)
+		types, isHidden, err := t.returnedTypes(query, attribute)
 		if err != nil {
 			return "", fmt.Errorf("read the attribute %s: %w", attribute, err)
 		}
 		if isHidden {
 			doubt = hiddenNamesDoubt
 		}
-		for _, name := range append(returned, attribute) {
-			isKeyAttribute[name] = true
-		}
+		layout.addKeyAttribute(attribute, types)
 	}
 
 	err = t.conn.scan(query, keyAttributes, func(entry *ldap.Entry) error {
-		cells := t.cellsOf(entry, isKeyAttribute)
-		hasNames := slices.ContainsFunc(cells, func(cell probing.Cell) bool { return cell.HasNames })
-		if dnHasNames {
-			cells = append(cells, cellsOfDN(entry.DN)...)
-		} else if !hasNames && len(keyAttributes) > 0 {
+		if query.filter != anyEntry && !layout.hasKeyAttribute(entry) {
 			doubt = hiddenNamesDoubt
 		}
-		return visit(cells)
+		return add(layout.cellsOf(entry))
 	})
 	if errors.Is(err, errIncomplete) {
 		return "the server does not list all entries; " + limitAdvice, nil
 	}
-	if err != nil {
-		return "", fmt.Errorf("read the names: %w", err)
-	}
-	return doubt, nil
+	return doubt, err
 }
 
-const hiddenNamesDoubt = "bind_dn may search for names that it may not read"
-
-// cellsOf returns the values of an entry. An attribute that was not requested is a subtype of one that was, so it may have names too.
-func (t *ldapTable) cellsOf(entry *ldap.Entry, isKeyAttribute map[string]bool) []probing.Cell {
-	var cells []probing.Cell
-	for _, attribute := range entry.Attributes {
-		name := attributeType(attribute)
-		_, isRequested := t.shape.Columns[name]
-		hasNames := isKeyAttribute[name] || !isRequested && name != "objectclass" && !queryshape.IsSecret(name)
-		for _, value := range attribute.ByteValues {
-			cells = append(cells, probing.Cell{Column: name, Value: value, HasNames: hasNames})
-		}
+// readMembers lists the entries that can add a value to a group. If the server limits that list, the renewal finds the other changes.
+func (t *ldapTable) readMembers(query ldapQuery, layout entryLayout, add func(iter.Seq2[int, []byte]) error) error {
+	query.scope = ldap.ScopeWholeSubtree
+	query.filter = anyPresentFilter(t.conn.file.resultAttributes().all())
+	err := t.conn.scan(query, nil, func(entry *ldap.Entry) error { return add(layout.cellsOf(entry)) })
+	if errors.Is(err, errIncomplete) || isServerLimit(err) {
+		return nil
 	}
-	return cells
-}
-
-// cellsOfDN returns the values in a DN.
-func cellsOfDN(text string) []probing.Cell {
-	dn, err := ldap.ParseDN(text)
-	if err != nil {
-		return nil // No search can have such a base.
-	}
-	var cells []probing.Cell
-	for _, rdn := range dn.RDNs {
-		for _, part := range rdn.Attributes {
-			cells = append(cells, probing.Cell{Column: "dn " + part.Type, Value: []byte(part.Value), HasNames: true})
-		}
-	}
-	return cells
+	return err
 }
 
 // returnedTypes returns the types under which the server returns an attribute, such as "mail" for its synonym rfc822Mailbox. isHidden says
 // that an entry has the attribute, but that the server does not return it.
 func (t *ldapTable) returnedTypes(all ldapQuery, attribute string) (types []string, isHidden bool, err error) {
+	if known := t.state.ldapTypes[attribute]; known != nil {
+		return known, false, nil
+	}
 	query := all.and(prefixFilter(attribute, ""))
 	query.attributes = []string{attribute}
 	query.sizeLimit = 1
 	result, err := t.conn.search(query)
+
 	// One entry is enough, so "size limit exceeded" is expected. An error counts only if it comes without a result.
 	if result == nil {
 		return nil, false, err
@@ -155,6 +154,7 @@ func (t *ldapTable) returnedTypes(all ldapQuery, attribute string) (types []stri
 			types = append(types, attributeType(returned))
 		}
 	}
+	t.state.ldapTypes[attribute] = types
 	return types, len(result.Entries) > 0 && len(types) == 0, nil
 }
 
@@ -204,7 +204,7 @@ func (t *ldapTable) search(key string) ([]*ldap.Entry, error) {
 	query.sizeLimit, _ = strconv.Atoi(cmp.Or(f.settings["size_limit"], f.settings["expansion_limit"])) // The default is no limit.
 
 	result, err := t.conn.search(query)
-	baseHasKey := keyPlaceholder.MatchString(f.settings["search_base"])
+	baseHasKey := queryshape.HasKey(f.settings["search_base"])
 	switch {
 	case baseHasKey && ldap.IsErrorWithCode(err, ldap.LDAPResultNoSuchObject):
 		return nil, nil

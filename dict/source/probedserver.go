@@ -2,11 +2,15 @@ package source
 
 import (
 	"bytes"
+	"context"
 	"errors"
+	"iter"
 	"strconv"
+	"time"
 
+	"postraft/dict/internal/copyfill"
 	"postraft/dict/internal/copytable"
-	"postraft/dict/internal/probing"
+	"postraft/dict/internal/queryshape"
 )
 
 // This file looks up one key in an SQL or LDAP table as Postfix does, in order to store the answer in a fallback copy. It applies the
@@ -19,16 +23,30 @@ import (
 // errKeyFails means that the server works, but that Postfix gets an error for one key.
 var errKeyFails = errors.New("the lookup of a key fails")
 
-// A serverTable is the part of a probing.Server that depends on the kind of server.
+// A serverTable has what a fallback copy needs from one kind of server. It serves one step of a round.
 type serverTable interface {
-	// Rows calls visit for each row that may contain keys. doubt says why rows may be missing, and is empty if none are.
-	Rows(visit func([]probing.Cell) error) (doubt string, err error)
+	// plan finds out which rows the query uses.
+	plan() (queryshape.Plan, error)
+
+	// readRows passes each row of one of the plan's tables to add. doubt says why rows may be missing, and is empty if none are.
+	readRows(table string, columns []string, add func(cells iter.Seq2[int, []byte]) error) (doubt string, err error)
+
+	// patternDoubt returns a doubt if the query matches keys against patterns, and the rows have any.
+	patternDoubt(plan queryshape.Plan, tables map[string]*copyfill.Rows) (string, error)
 
 	// values returns the raw values of a key. The error may be errKeyFails.
 	values(key string) ([]string, error)
 }
 
-// A probedServer implements probing.Server.
+// serverTable returns the table of a file on a connection that is in a snapshot.
+func (f *file) serverTable(ctx context.Context, conn *connection, shape queryshape.Shape, state *copyState) serverTable {
+	if directory, isLDAP := conn.session.(ldapSession); isLDAP {
+		return &ldapTable{conn: &ldapConn{file: f, conn: directory.conn}, shape: shape, state: state}
+	}
+	return &sqlTable{ctx: ctx, file: f, session: conn.session.(sqlSession), shape: shape}
+}
+
+// A probedServer implements copyfill.Server.
 type probedServer struct {
 	table   serverTable
 	file    *file
@@ -36,31 +54,39 @@ type probedServer struct {
 
 	hasDomain func(table, domain string) (bool, error) // looks a domain up in a Postfix table
 	verdicts  map[string]bool                          // the results of isAllowedByTables, by domain
+
+	countStatement func(sentAt time.Time)
+	budget         *lookupBudget
 }
 
-func newProbedServer(f *file, table serverTable, hasDomain func(table, domain string) (bool, error)) *probedServer {
-	return &probedServer{table: table, file: f, domains: f.newDomainList(), hasDomain: hasDomain, verdicts: map[string]bool{}}
+func newProbedServer(f *file, table serverTable, hasDomain func(table, domain string) (bool, error), count func(time.Time)) *probedServer {
+	return &probedServer{
+		table:          table,
+		file:           f,
+		domains:        f.newDomainList(),
+		hasDomain:      hasDomain,
+		verdicts:       map[string]bool{},
+		countStatement: count,
+		budget:         &lookupBudget{},
+	}
 }
 
-// Rows implements probing.Server.
-func (s *probedServer) Rows(visit func([]probing.Cell) error) (doubt string, err error) {
-	return s.table.Rows(func(cells []probing.Cell) error {
-		const bytesPerCell = 200 // with its probes
-		if err := s.file.memory.Check(int64(bytesPerCell * len(cells))); err != nil {
-			return err
-		}
-		return visit(cells)
-	})
+// HasBudget implements copyfill.Server.
+func (s *probedServer) HasBudget() bool {
+	return s.budget.isLeft()
 }
 
-// Ask implements probing.Server. The answer is Unknown if Postfix's answer for this key cannot be told. An error means that the server fails.
+// Ask implements copyfill.Server. The answer is Unknown if Postfix's answer for this key cannot be told. An error means that the server fails.
 func (s *probedServer) Ask(key string) (copytable.Answer, error) {
 	notFound := copytable.Answer{Status: copytable.NotFound}
 	unknown := copytable.Answer{Status: copytable.Unknown}
 	if !s.domains.allows([]byte(key)) {
 		return notFound, nil
 	}
+	start := time.Now()
+	defer func() { s.budget.subtract(cost{time: time.Since(start), statements: 1}) }()
 	value, err := s.formattedValue(key)
+	s.countStatement(start)
 	switch {
 	case errors.Is(err, errKeyFails):
 		return unknown, nil
@@ -117,7 +143,7 @@ func (s *probedServer) isAllowedByTables(key string) (isAllowed, isKnown bool) {
 	if local == "" || domain == "" {
 		return false, true
 	}
-	if verdict, isCached := s.verdicts[domain]; isCached || probing.IsInvented(domain) {
+	if verdict, isCached := s.verdicts[domain]; isCached || copyfill.IsInvented(domain) {
 		return verdict, isCached
 	}
 

@@ -3,7 +3,7 @@ package source
 import (
 	"context"
 	"errors"
-	"fmt"
+	"iter"
 	"regexp"
 	"slices"
 	"strings"
@@ -11,11 +11,11 @@ import (
 	"github.com/go-sql-driver/mysql"
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"postraft/dict/internal/probing"
+	"postraft/dict/internal/copyfill"
 	"postraft/dict/internal/queryshape"
 )
 
-// An sqlTable implements serverTable for MySQL and PostgreSQL. It serves one round, which ends with ctx.
+// An sqlTable implements serverTable for MySQL and PostgreSQL. Its statements end with ctx.
 type sqlTable struct {
 	ctx     context.Context
 	file    *file
@@ -25,30 +25,30 @@ type sqlTable struct {
 
 func (t *sqlTable) query(text string, take rowFunc) error {
 	defer t.file.received.Add(1)
-	return t.session.readOnly(t.ctx, text, func(row [][]byte) error {
+	return t.session.readRows(t.ctx, text, func(row [][]byte) error {
 		t.file.received.Add(1)
 		return take(row)
 	})
 }
 
-// Rows implements serverTable. A view is read like a table, because the key cannot reach its definition.
-func (t *sqlTable) Rows(visit func([]probing.Cell) error) (doubt string, err error) {
-	tables, err := t.readCatalog()
+// plan implements serverTable. A view is read like a table, because the key cannot reach its definition.
+func (t *sqlTable) plan() (queryshape.Plan, error) {
+	catalog, err := t.readCatalog()
 	if err != nil {
-		return "", fmt.Errorf("list the columns: %w", err)
+		return queryshape.Plan{}, err
 	}
-	hasValues := map[string]bool{} // by the name of a column
-	for _, table := range tables {
-		if err := t.readTable(table, hasValues, visit); err != nil {
-			return "", fmt.Errorf("read the names in %s: %w", table.name, err)
-		}
-	}
-	if len(tables) == 0 && len(t.shape.Tables) > 0 && !slices.Equal(t.shape.Tables, []string{"dual"}) {
-		return "the server does not show the columns of its query", nil
-	}
+	return t.shape.PlanSQL(catalog), nil
+}
 
+// readRows implements serverTable.
+func (t *sqlTable) readRows(table string, columns []string, add func(iter.Seq2[int, []byte]) error) (doubt string, err error) {
+	return "", t.query("SELECT "+strings.Join(columns, ", ")+" FROM "+table, func(row [][]byte) error { return add(slices.All(row)) })
+}
+
+// patternDoubt implements serverTable.
+func (t *sqlTable) patternDoubt(plan queryshape.Plan, tables map[string]*copyfill.Rows) (string, error) {
 	for _, pattern := range t.shape.Patterns {
-		canMatch, err := t.canMatch(pattern, hasValues)
+		canMatch, err := t.canMatch(pattern, plan, tables)
 		if canMatch || err != nil {
 			return queryshape.PatternDoubt, err
 		}
@@ -56,48 +56,21 @@ func (t *sqlTable) Rows(visit func([]probing.Cell) error) (doubt string, err err
 	return "", nil
 }
 
-func (t *sqlTable) readTable(table catalogTable, hasValues map[string]bool, visit func([]probing.Cell) error) error {
-	var quoted []string
-	cells := make([]probing.Cell, len(table.columns))
-	for i, column := range table.columns {
-		quoted = append(quoted, column.quoted)
-		cells[i] = probing.Cell{
-			Column:   table.name + "." + column.quoted,
-			HasNames: column.role&queryshape.Key != 0 || column.role&queryshape.Name != 0 && !column.isNumber,
-			IsLink:   column.role&queryshape.Link != 0,
-		}
-	}
-	isFilled := make([]bool, len(cells))
-	err := t.query("SELECT "+strings.Join(quoted, ", ")+" FROM "+table.name, func(row [][]byte) error {
-		for i, value := range row {
-			cells[i].Value = value
-			isFilled[i] = isFilled[i] || value != nil
-		}
-		return visit(cells)
-	})
-	for i, column := range table.columns {
-		hasValues[column.word] = hasValues[column.word] || isFilled[i]
-	}
-	return err
-}
-
 // canMatch reports whether a pattern condition can find a row for some key.
-func (t *sqlTable) canMatch(pattern queryshape.Pattern, hasValues map[string]bool) (bool, error) {
+func (t *sqlTable) canMatch(pattern queryshape.Pattern, plan queryshape.Plan, tables map[string]*copyfill.Rows) (bool, error) {
 	if pattern.WithoutKey != "" {
-		hasRows := false
-		err := t.query(pattern.WithoutKey, func([][]byte) error {
-			hasRows = true
-			return nil
-		})
-		return hasRows, err
+		values, err := t.session.lookUp(t.ctx, pattern.WithoutKey)
+		return len(values) > 0, err
 	}
 	hasColumns := false
-	for _, word := range pattern.Columns {
-		isFilled, isColumn := hasValues[word]
-		if isFilled {
+	for table, column := range plan.Columns {
+		if !slices.Contains(pattern.Columns, strings.ToLower(strings.Trim(column, "`\""))) {
+			continue
+		}
+		if tables[table].HasValueIn(column) {
 			return true, nil
 		}
-		hasColumns = hasColumns || isColumn
+		hasColumns = true
 	}
 	return !hasColumns, nil
 }
@@ -107,26 +80,22 @@ var harmlessKey = regexp.MustCompile(`^[\w.@+-]*$`)
 
 // values implements serverTable. Keys come from the database, so one that cannot be quoted safely is never sent.
 func (t *sqlTable) values(key string) ([]string, error) {
-	if strings.Contains(key, `\`) || !t.shape.CanQuote && !harmlessKey.MatchString(key) {
+	hasMixedQuotes := len(t.shape.Quotes) > 1 && strings.ContainsAny(key, t.shape.Quotes)
+	if strings.Contains(key, `\`) || hasMixedQuotes || t.shape.HasBareKey && !harmlessKey.MatchString(key) {
 		return nil, errKeyFails
 	}
 	template, err := t.file.keyQuery()
 	if err != nil {
 		return nil, err
 	}
-	query, err := expandQuoted(template, key, key, func(part string) string { return strings.ReplaceAll(part, "'", "''") })
+	query, err := expandQuoted(template, key, key, t.doubleQuotes)
 	if err != nil || query == nil {
 		return nil, err // Postfix does not ask for a key that lacks a part.
 	}
 
-	var values []string
-	err = t.query(string(query), func(row [][]byte) error {
-		for _, value := range row {
-			values = append(values, string(value))
-		}
-		return nil
-	})
-	if isCausedByKey(err) {
+	values, err := t.session.lookUp(t.ctx, string(query))
+	t.file.received.Add(1)
+	if errors.Is(err, errKeyFails) || isCausedByKey(err) {
 		return nil, errKeyFails
 	}
 	if err != nil {
@@ -134,6 +103,14 @@ func (t *sqlTable) values(key string) ([]string, error) {
 		return nil, errors.New("look up a key: " + strings.ReplaceAll(err.Error(), key, "(key)"))
 	}
 	return values, nil
+}
+
+// doubleQuotes escapes a part of a key for the strings of the query.
+func (t *sqlTable) doubleQuotes(part string) string {
+	for _, quote := range strings.Split(t.shape.Quotes, "") {
+		part = strings.ReplaceAll(part, quote, quote+quote)
+	}
+	return part
 }
 
 // isCausedByKey reports whether a server has refused a query because of the values that it met: too many rows for a subquery, a value of

@@ -2,25 +2,26 @@ package source
 
 import (
 	"context"
-	"fmt"
 	"iter"
-	"slices"
-	"strings"
+	"maps"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"postraft/dict"
-	"postraft/dict/internal/probing"
 )
 
-// maxReported limits the keys that wait for the next reading. A relay reports a key again if it still differs.
+// maxReported limits the keys that wait for the next reading.
 const maxReported = 2000
 
-// A Prober reads a source that IsFallback. Each reading is one round of package probing, which continues the work of the previous one. The
+// A Prober reads one source that IsFallback, and keeps its entries in memory. Each reading is a round of a Reader with only that table. The
 // zero value is ready to use, and it is safe for concurrent use.
+//
+// The agent uses a Reader instead, with which the tables of a database share one connection and show one moment.
 type Prober struct {
-	roundMu sync.Mutex // held during a round; guards prober
-	prober  probing.Prober
+	roundMu sync.Mutex // held during a round; guards reader and entries
+	reader  *Reader
+	entries copyEntries
 
 	mu       sync.Mutex // guards the fields below
 	reported []string
@@ -56,7 +57,8 @@ func (p *Prober) Reset() {
 		return
 	}
 	defer p.roundMu.Unlock()
-	p.prober = probing.Prober{}
+	p.reader = nil
+	p.entries = nil
 }
 
 func (p *Prober) takeReported() []string {
@@ -70,77 +72,87 @@ func (p *Prober) takeReported() []string {
 // Read returns the next version of a copy. stored has the entries of the present one, and is nil if there is none. find is as for
 // Source.Read.
 func (p *Prober) Read(ctx context.Context, from Source, stored iter.Seq2[[]byte, []byte], find Finder) (*Reading, error) {
-	f, query, err := from.openFallback()
-	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrConfig, err)
-	}
-	// The definition stays the same, so that relays which know other uses of the table can still share the copy.
-	query.HasSecretValues = query.HasSecretValues || from.HasSecretValues
-	f.memory = from.Memory
-	if from.Pool != nil {
-		f.pool = from.Pool
-	}
-
 	p.roundMu.Lock()
 	defer p.roundMu.Unlock()
-	start := time.Now()
-	round := probing.Round{Query: query, Stored: stored}
-	err = f.withProbedServer(ctx, query, find, func(server probing.Server) error {
-		round.Server = server
-		round.Reported = p.takeReported() // They keep waiting while no host accepts a connection.
-		return p.prober.Run(round)
-	})
-	if ctx.Err() != nil {
-		return nil, context.Cause(ctx)
+	if p.reader == nil {
+		p.reader = &Reader{}
+		p.entries = newCopyEntries(stored)
 	}
-	if err != nil {
-		return nil, f.hideSecrets(err)
-	}
-	p.recordRound(time.Since(start))
 
-	entries, err := dict.LoadRowsWithin(f.memory, func(store addFunc) error {
-		for key, value := range p.prober.Entries() {
-			if err := store([]byte(key), []byte(value)); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-	if err != nil {
-		return nil, err
+	table := RoundTable{Source: from, Rows: new(atomic.Int64), Stored: p.entries, Reported: p.takeReported()}
+	result := p.reader.Read(ctx, Round{Tables: []RoundTable{table}, Find: find, Effort: AllTables})
+	outcome := result.Outcomes[0]
+	if outcome.Err != nil {
+		p.Report(table.Reported)
+		return nil, outcome.Err
 	}
-	return &Reading{Content: entries, Host: f.host}, nil
+	if outcome.Update != nil {
+		p.entries = p.entries.after(outcome.Update)
+	}
+	p.recordRound(outcome, result.Busy)
+	return &Reading{Content: p.entries, Host: outcome.Host}, nil
 }
 
-func (p *Prober) recordRound(busy time.Duration) {
+func (p *Prober) recordRound(outcome Outcome, busy time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.progress = ProberProgress{
-		Rounds:       p.progress.Rounds + 1,
-		IsFinished:   p.prober.IsFinished(),
-		Busy:         busy,
-		TotalBusy:    p.progress.TotalBusy + busy,
-		OldestAnswer: p.prober.OldestAnswer(),
+	p.progress.Rounds++
+	p.progress.Busy = busy
+	p.progress.TotalBusy += busy
+	p.progress.OldestAnswer = outcome.OldestAnswer
+	if outcome.Update != nil {
+		p.progress.IsFinished = outcome.Update.IsFinished
 	}
 }
 
-// withProbedServer calls use with the first host that works. A round can always be repeated on the next one.
-func (f *file) withProbedServer(ctx context.Context, query probing.Query, find Finder, use func(probing.Server) error) error {
-	if f.kind == kindLDAP && strings.EqualFold(f.settings["bind"], "sasl") {
-		return errSASL
+// copyEntries is one version of a copy. It implements StoredCopy and dict.Content, and keeps each key as it was asked.
+type copyEntries map[string]string
+
+var _ dict.Content = copyEntries(nil)
+
+func newCopyEntries(stored iter.Seq2[[]byte, []byte]) copyEntries {
+	entries := copyEntries{}
+	if stored == nil {
+		return entries
 	}
-	return f.withSession(ctx, func(ctx context.Context, s session) (canRepeat bool, err error) {
-		var table serverTable
-		if directory, isLDAP := s.(ldapSession); isLDAP {
-			defer context.AfterFunc(ctx, s.close)() // A search has no limit of its own.
-			table = &ldapTable{conn: &ldapConn{file: f, conn: directory.conn}, shape: query.Shape}
-		} else {
-			table = &sqlTable{ctx: ctx, file: f, session: s.(sqlSession), shape: query.Shape}
+	for key, value := range stored {
+		entries[string(key)] = string(value)
+	}
+	return entries
+}
+
+func (e copyEntries) after(update *CopyUpdate) copyEntries {
+	next := copyEntries{}
+	if !update.StartsAfresh {
+		maps.Copy(next, e)
+	}
+	maps.Copy(next, update.Edits)
+	maps.DeleteFunc(next, func(_, value string) bool { return value == "" })
+	return next
+}
+
+func (e copyEntries) Get(key []byte) (value []byte, ok bool) {
+	text, ok := e[string(key)]
+	return []byte(text), ok
+}
+
+func (e copyEntries) All() iter.Seq2[[]byte, []byte] {
+	return func(yield func(key, value []byte) bool) {
+		for _, key := range sortedKeys(e) {
+			if !yield([]byte(key), []byte(e[key])) {
+				return
+			}
 		}
-		findOne := func(table, domain string) (bool, error) {
-			found, err := find(ctx, table, []string{domain})
-			return slices.Contains(found, domain), err
-		}
-		return true, use(newProbedServer(f, table, findOne))
-	})
+	}
+}
+
+func (e copyEntries) Len() int      { return len(e) }
+func (e copyEntries) IsBlank() bool { return len(e) == 0 }
+
+func (e copyEntries) Bytes() int64 {
+	var total int64
+	for key, value := range e {
+		total += int64(len(key) + len(value))
+	}
+	return total
 }

@@ -53,7 +53,7 @@ type Source struct {
 	// Store supplies the settings of a source that has a Duplicate. With nil, they are read from that file.
 	Store Store
 
-	// HasSecretValues makes a Prober store only which keys have a value, even if FILE lacks the setting secret_values.
+	// HasSecretValues makes a fallback copy store only which keys have a value, even if FILE lacks the setting secret_values.
 	HasSecretValues bool
 
 	// Memory limits what Read may take. Nil means no limit.
@@ -187,6 +187,22 @@ func (s Source) Read(ctx context.Context, typ string, rows *atomic.Int64, find F
 		return s.runCommand(ctx, typ, rows)
 	}
 
+	f, err := s.openForReading(typ)
+	if err != nil {
+		return nil, err
+	}
+	reading, err := f.read(ctx, rows, find)
+	if ctx.Err() != nil {
+		return nil, context.Cause(ctx)
+	}
+	if err != nil {
+		return nil, f.hideSecrets(err)
+	}
+	return reading, nil
+}
+
+// openForReading opens the file of a server, for a table of the given type.
+func (s Source) openForReading(typ string) (*file, error) {
 	f, err := s.open()
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrConfig, err)
@@ -202,6 +218,11 @@ func (s Source) Read(ctx context.Context, typ string, rows *atomic.Int64, find F
 	if isFromMigration := strings.HasSuffix(s.what, CopySuffix); isFromMigration {
 		f.noticeUncertainSettings()
 	}
+	return f, nil
+}
+
+// read returns all entries of a server. An error may contain a password.
+func (f *file) read(ctx context.Context, rows *atomic.Int64, find Finder) (*Reading, error) {
 	entries, err := f.collect(ctx, rows, find)
 	if isUnconvertible(err) && f.settings["encoding"] != "" {
 		// Postfix fails only for the key of the offending row, whereas the whole dump fails here.
@@ -209,11 +230,8 @@ func (s Source) Read(ctx context.Context, typ string, rows *atomic.Int64, find F
 		delete(f.settings, "encoding")
 		entries, err = f.collect(ctx, rows, find)
 	}
-	if ctx.Err() != nil {
-		return nil, context.Cause(ctx)
-	}
 	if err != nil {
-		return nil, f.hideSecrets(err)
+		return nil, err
 	}
 	return &Reading{
 		Content:    entries,

@@ -16,8 +16,16 @@ type sqlSession interface {
 	// query does the work of querySQL for a file.
 	query(ctx context.Context, f *file, query string, add addFunc) error
 
-	// readOnly passes the rows of a query to take. The server refuses any change of its data.
-	readOnly(ctx context.Context, query string, take rowFunc) error
+	// begin starts a snapshot in which the server refuses any change of its data, and end ends it. A session whose snapshot has been lost
+	// is closed.
+	begin(ctx context.Context) (accountLimits, error)
+	end(ctx context.Context)
+
+	// readRows passes all rows of one of postraft's own queries to take. It needs a snapshot.
+	readRows(ctx context.Context, query string, take rowFunc) error
+
+	// lookUp returns the values that Postfix gets for a query. It needs a snapshot.
+	lookUp(ctx context.Context, query string) ([]string, error)
 }
 
 // querySQL passes the rows of a query to add. The first column is the key, and each other column is a value.
@@ -31,6 +39,15 @@ func (f *file) querySQL(ctx context.Context, query string, add addFunc) error {
 		})
 		return !hasRows, err
 	})
+}
+
+func addValues(key []byte, values [][]byte, add addFunc) error {
+	for _, value := range values {
+		if err := add(key, value); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // sqlHosts returns the words of "hosts". Like Postfix, it prefers servers that are reached through a UNIX-domain socket.

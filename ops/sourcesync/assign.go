@@ -11,7 +11,8 @@ type assignment struct {
 	Digest     string  `json:"digest,omitempty"`  // empty until a sync has succeeded
 	Trouble    trouble `json:"trouble,omitempty"` // why the standbys should try to read
 
-	// Original is the server id of the reader before a failover, or empty. That node gets the source back as soon as it can read.
+	// Original is the server id of the reader before a failover, of the source's home, or empty. That node gets the source as soon as it
+	// can read.
 	Original string `json:"original,omitempty"`
 }
 
@@ -44,6 +45,9 @@ func (s sharedSource) reassign(current trouble) assignment {
 		if _, isDefiner := s.definer(next.Original); !isDefiner {
 			next.Original = ""
 		}
+		if s.home != "" && s.home != next.Reader && next.Digest != "" {
+			next.Original = s.home
+		}
 		if successor, ok := s.successor(next); ok {
 			next = next.handOver(successor)
 		}
@@ -55,6 +59,29 @@ func (s sharedSource) reassign(current trouble) assignment {
 		next.Generation = s.assignment.Generation + 1
 	}
 	return next
+}
+
+// findHomes gives each source in a database its home: the node that reads the most tables of that database, among those that can read
+// this source. The tables of a database thus gather on one node, wherever they were first assigned.
+func findHomes(sources map[string]sharedSource) {
+	type nodeDatabase struct{ id, database string }
+	counts := map[nodeDatabase]int{}
+	for _, shared := range sources {
+		if reader, isAssigned := shared.reader(); isAssigned && reader.Database != "" {
+			counts[nodeDatabase{id: reader.ID, database: reader.Database}]++
+		}
+	}
+	for table, shared := range sources {
+		most := 0
+		for _, d := range shared.definers {
+			count := counts[nodeDatabase{id: d.ID, database: d.Database}]
+			if count > most && d.IsAlive && d.Unusable == nil && shared.assignment.allows(d.Digest) {
+				most = count
+				shared.home = d.ID
+			}
+		}
+		sources[table] = shared
+	}
 }
 
 // successor returns the node that should replace the reader of an assignment now.
@@ -97,6 +124,9 @@ func (s sharedSource) assignAfresh() assignment {
 		digest = ""
 	}
 	best := slices.MaxFunc(candidates, func(a, b definer) int { return a.suitability() - b.suitability() })
+	if home := slices.IndexFunc(candidates, func(d definer) bool { return d.ID == s.home }); home >= 0 {
+		best = candidates[home]
+	}
 	return assignment{Reader: best.ID, Digest: digest}
 }
 

@@ -34,6 +34,12 @@ func digestOf(table Table, key string) (string, error) {
 	return keyedDigest(key, fmt.Sprintln(table.Table, cmp.Or(table.Type, dict.TypeHash), definition)), nil
 }
 
+// loginHint returns a few bits of a digest of a login. They tell nearly all logins apart, and are too few to test a guess of the password.
+func loginHint(key, login string) string {
+	const hexDigits = 3
+	return keyedDigest(key, login)[:hexDigits]
+}
+
 func keyedDigest(key, text string) string {
 	mac := hmac.New(sha256.New, []byte(key))
 	mac.Write([]byte(text))

@@ -1,45 +1,29 @@
 package sourcesync
 
 import (
-	"context"
-	"errors"
-	"iter"
+	"maps"
+	"slices"
 	"time"
 
-	"postraft/dict"
 	"postraft/dict/fallback"
 	"postraft/dict/source"
 	"postraft/fsm"
+	"postraft/fsm/packed"
 	"postraft/ops/api"
-	"postraft/ops/internal/service"
 	"postraft/ops/tables"
-	"postraft/proxy"
 )
 
-// This file synchronizes fallback copies, the raft tables that answer while the server of an SQL or LDAP table is down. As with any other
-// source, one node is the reader, which queries the server, and standbys can take over. A copy differs in three ways:
+// This file turns what a round has read of a fallback copy into the entries to import. A copy stays behind, with its last good answers:
 //
-//   - A sync does only a part of the work, which the next one continues; see source.Prober. The first pass is the series of syncs that
-//     fills the copy.
-//   - The copy must say what the server says, so no guard holds a change back. Postfix already gets the new answers from the server.
-//   - A site has many copies on one server. So the copies of a node share one time budget: the more there are, the longer each pauses.
+//   - if its query fails, or waits for its next attempt;
+//   - if it would lose more answers than a source may, or any while another table of the database is refused for a large loss;
+//   - if it would lose answers that the present reader or host has never delivered, because that may be a replica which lags;
+//   - while its successor for a new query is being filled.
 //
-// The Syncer does the reading, an ownSource keeps the pace of one copy, and the Coordinator passes reports from relays to the reader.
+// Such a copy gives no answer for the keys that have changed since, in any table of the database.
 
-const (
-	// fallbackCostFactor keeps the copies below a tenth of one connection's time, with a margin for early syncs and for a busy server,
-	// on which the faster of two syncs understates the cost.
-	fallbackCostFactor = 20
-
-	// maxFallbackInterval limits the pause after a sync that was slow for a passing reason.
-	maxFallbackInterval = 5 * time.Minute
-)
-
-// A fallbackReport has keys for which a relay has got another answer from the server than from the copy.
-type fallbackReport struct {
-	Table string   `json:"table"`
-	Keys  []string `json:"keys"`
-}
+// minTellingLoss is the size from which the refused loss of one copy casts doubt on the others. A small table is often emptied on purpose.
+const minTellingLoss = 20
 
 // FallbackSources returns the sources of this node that fill fallback copies, by table.
 func (s *Syncer) FallbackSources() map[string]source.Source {
@@ -52,126 +36,185 @@ func (s *Syncer) FallbackSources() map[string]source.Source {
 	return sources
 }
 
-// syncFallback is syncOnce for a fallback copy. state is the state before the read.
-func (s *Syncer) syncFallback(ctx context.Context, svc *service.Service, own *ownSource, opts tables.ImportOptions,
-	state *fsm.State) (service.Result, error) {
-	name := own.table.Table
-	var stored iter.Seq2[[]byte, []byte]
-	if current, exists := state.Table(name); exists {
-		stored = current.Permanent().All()
+// baseOf returns the entries that a round continues: those of the successor that is being filled, or else of the table. It may be nil.
+func (r *round) baseOf(t *tableSync) *packed.Table {
+	if successor := t.own.copy.currentSuccessor(); successor != nil {
+		return successor
 	}
-	input := own.table.Source
-	input.HasSecretValues = svc.HasSecretValues(ctx, input.FallbackFor())
-	input.Pool = &own.pool
-	input.Memory = s.config.Budget.NewReservation("")
-	defer input.Memory.Release()
-	reading, err := runAbandonable(ctx, &s.reads, name, func() (*source.Reading, error) {
-		return own.prober.Read(ctx, input, stored, PostmapFinder(proxy.Commands(own.postfixConfigDir)))
-	})
-	if refusal := input.Memory.Err(); refusal != nil {
-		return service.Result{}, api.Classify(refusal)
+	if table, exists := r.state.Table(t.name()); exists {
+		return table.Permanent()
 	}
-	if err != nil {
-		return service.Result{}, ClassifyError(err)
-	}
-	own.recordRound(len(s.FallbackSources()))
-
-	opts.Way = fsm.WayServer
-	opts.UTF8 = true
-	opts.Force = true // Even a large removal is only what the server says.
-	request := service.NewImportRequest(name, opts)
-	request.OverrideSource = true // The table is closed to other writers.
-	request.ReadAt = state
-	// The read has built on the stored entries, so its result is void if another sync has changed them meanwhile.
-	request.If = tables.IfNoChangeSince(name, state.Index, isSync)
-	return s.importEntries(ctx, svc, request, reading.All())
+	return nil
 }
 
-// A fallbackPace has what decides the interval of a copy.
-type fallbackPace struct {
-	copies     int // the number of copies that share the time
-	isFinished bool
-
-	// These are the times for which the last two syncs have used the connection. They are zero for a sync of the first pass.
-	busy, busyBefore time.Duration
-}
-
-// recordRound records that the prober has read the server.
-func (o *ownSource) recordRound(copies int) {
-	progress := o.prober.Progress()
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	next := fallbackPace{copies: copies, isFinished: progress.IsFinished, busyBefore: o.pace.busy}
-	if o.pace.isFinished {
-		next.busy = progress.Busy
-	}
-	o.pace = next
-}
-
-// fallbackInterval returns the time from the start of a successful sync of a copy to the start of the next. The first pass has no pauses,
-// and a single slow sync does not delay the next.
-func (o *ownSource) fallbackInterval() time.Duration {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	switch {
-	case !o.pace.isFinished:
-		return 0
-	case !o.table.IsAdaptive:
-		return o.table.Every
-	}
-	interval := fallbackCostFactor * time.Duration(o.pace.copies) * min(o.pace.busy, o.pace.busyBefore)
-	return min(max(interval.Round(time.Second/10), minAdaptiveInterval), maxFallbackInterval)
-}
-
-// ReportToReader makes the reader of a copy look at some keys in its next sync. It returns the number of syncs that the reader has made.
-func (c *Coordinator) ReportToReader(ctx context.Context, table string, keys []string) (syncs uint64, err error) {
-	reader, isAssigned := c.site.Load().sources[table].reader()
-	if !isAssigned {
-		return 0, errors.New("the copy has no reader")
-	}
-	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
-	defer cancel()
-	answered, err := c.ask(ctx, reader.ID, question{Report: &fallbackReport{Table: table, Keys: keys}})
-	if err != nil {
-		return 0, err
-	}
-	return answered.Syncs, nil
-}
-
-// WithholdAnswers makes a copy give no answer for some keys on all relays, until its next sync. It needs neither the server nor the reader.
-func (c *Coordinator) WithholdAnswers(ctx context.Context, table string, keys []string) error {
-	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
-	defer cancel()
-	entries, err := dict.LoadRows(func(store func(key, value []byte) error) error {
-		for _, key := range keys {
-			if err := store([]byte(key), []byte(fallback.NoAnswer)); err != nil {
-				return err
-			}
+// prepareCopies guards the copies that have been read, and sets their entries. The sources must have been prepared.
+func (r *round) prepareCopies() {
+	isForced := slices.ContainsFunc(r.tables, func(t *tableSync) bool { return t.options.Force })
+	var copies []*tableSync
+	for _, t := range r.tables {
+		if t.isCopy() && t.err == nil {
+			t.options.Force = isForced // The operator has confirmed that the database is right.
+			t.err = r.guardLoss(t)
+			copies = append(copies, t)
 		}
+	}
+
+	refused := r.tableWithRefusedLoss()
+	for _, t := range copies {
+		update := t.read.Update
+		if t.err == nil && refused != "" && !isForced && update != nil && len(update.Removed) > 0 {
+			t.err = api.Errorf(api.BadData, "the fallback copy keeps its answers, because the database has lost too much of table %s", refused).
+				Because(api.ReasonRemovalLimit).
+				Advise("restore the database; if it is correct, run: postraft source sync %s --force", refused)
+		}
+		if update != nil && update.WasFinished {
+			t.keys = slices.Concat(update.Added, update.Changed)
+		}
+		if t.err == nil {
+			r.prepareCopy(t)
+		}
+	}
+}
+
+// guardLoss refuses an update that loses more answers than the table's max-removal allows.
+func (r *round) guardLoss(t *tableSync) error {
+	update := t.read.Update
+	table, exists := r.state.Table(t.name())
+	if update == nil || !exists || t.options.Force {
 		return nil
-	})
-	if err != nil {
-		return err
 	}
-	// The change counts as a sync, so that a sync which has read the server earlier cannot undo it.
-	request := service.NewImportRequest(table, tables.ImportOptions{Merge: true, Force: true, UTF8: true, Way: fsm.WayServer})
-	request.OverrideSource = true
-	_, err = c.syncer.submit(ctx, c.service, request, entries.All())
-	return err
+	excess := isTooMuch(table.Settings, min(update.Lost, update.Found), update.Found)
+	if excess == "" {
+		return nil
+	}
+	t.isLossRefused = update.Lost >= minTellingLoss
+	return api.Errorf(api.BadData, "the fallback copy keeps its answers, because it would lose %s", excess).
+		Because(api.ReasonRemovalLimit).
+		Advise("restore the database; if it is correct, run: postraft source sync %s --force", t.name())
 }
 
-// takeReport answers a question with a fallbackReport.
-func (c *Coordinator) takeReport(report fallbackReport) answer {
-	own := c.syncer.ownSources()[report.Table]
-	if own == nil {
-		return answer{}
+// tableWithRefusedLoss returns a table of the database that is refused for a large loss, or "".
+func (r *round) tableWithRefusedLoss() string {
+	for _, t := range r.tables {
+		if t.isLossRefused {
+			return t.name()
+		}
 	}
-	own.prober.Report(report.Keys)
-	return answer{Syncs: own.prober.Progress().Rounds}
+	for _, own := range r.resting {
+		if own.hasRefusedLoss() {
+			return own.table.Table
+		}
+	}
+	return ""
 }
 
-// IsReaderFailing reports whether the reader of a table cannot read its source, or hangs. It does not block.
-func (c *Coordinator) IsReaderFailing(table string) bool {
-	reader, isAssigned := c.site.Load().sources[table].reader()
-	return isAssigned && (reader.IsOverdue || reader.cannotRead())
+// prepareCopy sets the entries of a copy that has passed the guards against a loss.
+func (r *round) prepareCopy(t *tableSync) {
+	table, exists := r.state.Table(t.name())
+	if exists {
+		t.result.Import = resultWithoutChange(t.name(), table, t.options)
+	}
+	update := t.read.Update
+	if !t.options.DryRun && r.lacksHeldAnswers(t, table) {
+		t.isBehind = true
+		return
+	}
+	if update == nil {
+		return
+	}
+
+	base := r.baseOf(t)
+	if update.StartsAfresh {
+		base = &packed.Table{}
+	}
+	wanted := withEdits(base, update.Edits)
+	hasPredecessor := exists && (update.ReplacesFinishedCopy || t.own.copy.currentSuccessor() != nil)
+	t.isBehind = hasPredecessor && !update.IsFinished && !update.HasSecretValues
+	if !t.options.DryRun {
+		t.own.copy.recordUpdate(wanted)
+	}
+	if t.isBehind && !t.options.DryRun {
+		t.own.copy.setSuccessor(wanted)
+		return
+	}
+	if !exists || t.options.NewVersion || wanted.Digest() != table.Permanent().Digest() {
+		t.entries = wanted.All()
+	}
+}
+
+// lacksHeldAnswers revises the lineage of a copy, and reports whether its origin lacks answers that it may not have received.
+func (r *round) lacksHeldAnswers(t *tableSync, table *fsm.Table) bool {
+	before := r.openLineage(t, table)
+	if !t.mayLag {
+		return false
+	}
+	var added, removed []string
+	if update := t.read.Update; update != nil && !update.StartsAfresh {
+		added = update.Added
+		removed = update.Removed
+	}
+	t.lineage = new(before.holdAll(r.origin(t), added, removed))
+	return t.lineage.Held > 0
+}
+
+// withEdits returns a table with some entries changed. An empty value deletes its entry.
+func withEdits(table *packed.Table, edits map[string]string) *packed.Table {
+	editor := table.Edit()
+	for _, key := range slices.Sorted(maps.Keys(edits)) {
+		if value := edits[key]; value == "" {
+			editor.Delete([]byte(key))
+		} else {
+			editor.Put([]byte(key), []byte(value))
+		}
+	}
+	return editor.Table()
+}
+
+// withdrawals gives each copy that stays behind the entries without an answer for the keys that have changed. It returns the imports for
+// those that are resting, which are no tables of the round.
+func (r *round) withdrawals() []*tableSync {
+	changed := map[string]string{}
+	for _, t := range r.tables {
+		if t.options.DryRun {
+			return nil
+		}
+		for _, key := range t.keys {
+			changed[key] = fallback.NoAnswer
+		}
+	}
+	if len(changed) == 0 {
+		return nil
+	}
+
+	var resting []*tableSync
+	for _, own := range r.resting {
+		t := newTableSync(own, tables.ImportOptions{})
+		t.isBehind = true
+		resting = append(resting, t)
+	}
+	for _, t := range slices.Concat(r.tables, resting) {
+		table, exists := r.state.Table(t.name())
+		if !exists || !t.isCopy() || t.err == nil && !t.isBehind {
+			continue
+		}
+		if wanted := withEdits(table.Permanent(), changed); wanted.Digest() != table.Permanent().Digest() {
+			t.entries = wanted.All()
+		}
+	}
+	return resting
+}
+
+// concludeCopy records how the sync of a copy has ended.
+func (r *round) concludeCopy(t *tableSync) {
+	switch {
+	case t.err != nil || t.options.DryRun:
+		t.own.copy.recordFailure(t.reported)
+	case t.lineage != nil && t.lineage.Held > 0:
+		t.own.copy.recordFailure(nil)
+	default:
+		if !t.isBehind {
+			t.own.copy.setSuccessor(nil)
+		}
+		t.own.copy.recordRound(t.read.OldestAnswer, r.result.Busy/time.Duration(len(r.tables)))
+	}
 }

@@ -75,6 +75,13 @@ func (s sharedSource) readerFaults() []fault {
 			Cause:  onNode(reader.Name, cause),
 		})
 	}
+	if reader.AccountAdvice != "" {
+		faults = append(faults, fault{
+			Table:  s.table,
+			Effect: fmt.Sprintf("the account for %s has too low a limit", reader.Database),
+			Cause:  api.Errorf(api.Config, "%s", reader.AccountAdvice),
+		})
+	}
 	return faults
 }
 

@@ -19,7 +19,15 @@ const (
 	// readTimesKept is how many reads in a row must be slow to lengthen the interval.
 	readTimesKept = 3
 
-	// minRetryInterval keeps an adaptive source from flooding a server's log with failed logins.
+	// fillCostFactor limits the first fill of a fallback copy to half of the time. It also applies to the agent's own work in a round.
+	fillCostFactor = 2
+
+	// After a failure of a database, the pause is this fraction of the time for which the failure has lasted.
+	retryFraction = 4
+
+	intervalPrecision = 100 * time.Millisecond
+
+	// minRetryInterval is the shortest interval of an adaptive command that fails.
 	minRetryInterval = 5 * time.Second
 
 	// overdueMargin says when a sync counts as hanging: after twice the duration of the previous one, plus this time.
@@ -43,18 +51,50 @@ func (t Table) longestInterval() time.Duration {
 	return t.Every
 }
 
-// intervalAfter returns the time from the start of a sync that has ended with err to the start of the next.
-func (o *ownSource) intervalAfter(began attempt, err error) time.Duration {
+// shortestInterval returns the interval of a source that is cheap to read.
+func (t Table) shortestInterval() time.Duration {
+	if t.IsAdaptive {
+		return min(minAdaptiveInterval, t.Every)
+	}
+	return t.Every
+}
+
+// intervalFor returns the time from the start of a table's sync, which has just ended, to the start of the next. failingSince is when its
+// syncs began to fail.
+func (r *round) intervalFor(t *tableSync, start, failingSince time.Time) time.Duration {
+	took := time.Since(start)
+	update := t.read.Update
+	var interval time.Duration
 	switch {
-	case err == nil && o.table.Source.IsFallback():
-		return o.fallbackInterval()
+	case r.database == nil:
+		return t.own.intervalAfter(took, t.err)
+	case t.err != nil:
+		interval = took + retryPause(time.Since(failingSince))
+	case update != nil && !update.IsFinished:
+		interval = fillCostFactor * took
+	case update != nil && update.Pending > 0:
+		interval = IntervalFor(r.result.Busy) // Withdrawn answers do not wait for source_interval.
+	default:
+		interval = max(t.own.intervalAfter(took, nil), min(fillCostFactor*took, t.own.table.Every))
+	}
+	return max(interval, r.result.MinInterval).Round(intervalPrecision)
+}
+
+// retryPause returns the pause after a failure of a database or of one of its tables, given how long that has lasted.
+func retryPause(failingFor time.Duration) time.Duration {
+	return min(max(failingFor/retryFraction, minAdaptiveInterval), DefaultInterval)
+}
+
+// intervalAfter returns the interval after a sync that has taken some time, and has ended with err.
+func (o *ownSource) intervalAfter(took time.Duration, err error) time.Duration {
+	switch {
 	case !o.table.IsAdaptive:
 		return o.table.Every
 	case err == nil:
 		return min(IntervalFor(o.readCost()), o.table.Every)
 	case api.HasKind(err, api.Retry):
-		return min(max(IntervalFor(time.Since(began.start)), minRetryInterval), o.table.Every)
+		return min(max(IntervalFor(took), minRetryInterval), o.table.Every)
 	default:
-		return o.table.Every // Somebody must fix the error, and each refused import is logged.
+		return o.table.Every // Somebody must fix the error.
 	}
 }

@@ -2,25 +2,29 @@ package sourcesync
 
 import (
 	"context"
-	"maps"
+	"fmt"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
-	"postraft/ops/api"
 	"postraft/ops/internal/support/task"
 	"postraft/ops/tables"
 )
 
-// trialSpacing is the time between the first dry runs of two standbys. The first success usually ends the search, so sixty relays do not
-// query a struggling server at once.
-const trialSpacing = time.Second
+const (
+	// trialSpacing is the time between the first dry runs of two standbys. The first success usually ends the search, so sixty relays do
+	// not query a struggling server at once.
+	trialSpacing = time.Second
 
-// A duty is what this node does about one of its sources.
+	// maxRefusedNodes is the number of nodes that try one login. The second finds out whether the server only refuses the reader's host.
+	maxRefusedNodes = 2
+)
+
+// A duty is what this node does about one database, or about one source of another kind.
 type duty struct {
-	source *ownSource
-	role   role
+	database *databaseReader // nil if source is set
+	source   *ownSource
+	role     role
 }
 
 type role int
@@ -30,123 +34,87 @@ const (
 	trying                  // the node is a standby, and the reader is in trouble or has replaced it
 )
 
-// duties returns what this node should be doing, by table. Without a leader that is nothing, because no sync could commit.
-func (c *Coordinator) duties() map[string]duty {
-	duties := map[string]duty{}
+// roles returns the sources for which this node has a role. Without a leader that is none, because no sync could commit.
+func (c *Coordinator) roles() map[*ownSource]role {
+	roles := map[*ownSource]role{}
 	if _, isSettled := c.settledLeader(); !isSettled {
-		return duties
+		return roles
 	}
 	known := c.site.Load()
 	for table, own := range c.syncer.ownSources() {
 		shared := known.sources[table]
 		isWanted := shared.assignment.Trouble != noTrouble || shared.assignment.Original == c.node.ID()
 		switch {
-		case c.syncer.earlier.leaderReads(table), own.report().isPending():
+		case c.syncer.earlier.leaderReads(table), own.isPending():
 		case shared.assignment.Reader == c.node.ID():
-			duties[table] = duty{source: own, role: reading}
-		case isWanted && slices.ContainsFunc(shared.standbys(), c.isSelf):
-			duties[table] = duty{source: own, role: trying}
+			roles[own] = reading
+		case isWanted && slices.ContainsFunc(shared.standbys(), c.isSelf) && !c.isRefusedElsewhere(shared, own):
+			roles[own] = trying
+		}
+	}
+	return roles
+}
+
+// isRefusedElsewhere reports whether the server has refused this node's login to enough other nodes. If all tried it, they would lock the
+// account.
+func (c *Coordinator) isRefusedElsewhere(shared sharedSource, own *ownSource) bool {
+	hint := loginHint(c.digestKey(), own.currentLogin())
+	refused := 0
+	for _, d := range shared.definers {
+		if d.IsAlive && !c.isSelf(d) && d.RefusedLogin == hint {
+			refused++
+		}
+	}
+	return refused >= maxRefusedNodes
+}
+
+// duties returns what this node should be doing. The names never leave the process.
+func (c *Coordinator) duties() map[string]duty {
+	c.syncer.databases.prune(c.syncer.ownSources())
+	duties := map[string]duty{}
+	for own, assigned := range c.roles() {
+		if database := c.syncer.databases.of(own); database != nil {
+			duties[fmt.Sprint("database ", assigned, " ", database.login)] = duty{database: database, role: assigned}
+		} else {
+			duties[own.table.Table] = duty{source: own, role: assigned}
 		}
 	}
 	return duties
+}
+
+func (d duty) covers(own *ownSource) bool {
+	if d.database == nil {
+		return own == d.source
+	}
+	return own.isInDatabase() && own.currentLogin() == d.database.login
+}
+
+// sourcesOf returns the sources that a duty has now.
+func (c *Coordinator) sourcesOf(ctx context.Context, d duty) []*ownSource {
+	if d.database == nil {
+		return []*ownSource{d.source}
+	}
+	return c.tablesOf(ctx, d.database, d.role)
 }
 
 func (c *Coordinator) isSelf(d definer) bool {
 	return d.ID == c.node.ID()
 }
 
-// perform carries out a duty until ctx ends.
+// perform carries out a duty until ctx ends. Only a reader keeps its connection between two rounds.
 func (c *Coordinator) perform(ctx context.Context, d duty) {
-	var connections sync.WaitGroup
-	defer connections.Wait()
-	connections.Go(func() { d.source.pool.Run(ctx) })
-	defer d.source.prober.Reset()
-
 	switch {
 	case d.role == trying:
-		c.tryReading(ctx, d.source)
+		c.tryReading(ctx, d)
+	case d.database != nil:
+		var connections sync.WaitGroup
+		defer connections.Wait()
+		connections.Go(func() { d.database.reader.Pool.Run(ctx) })
+		c.follow(ctx, d)
 	case d.source.table.Source.IsRemote():
 		c.followCluster(ctx, d.source)
 	default:
-		c.follow(ctx, d.source)
-	}
-}
-
-// follow synchronizes a table on its schedule, and earlier when the table is stale for lack of a sync.
-func (c *Coordinator) follow(ctx context.Context, own *ownSource) {
-	c.waitReady(ctx)
-	table := own.table.Table
-	wasEarly := false
-	for ctx.Err() == nil {
-		began := own.begin(c.beginIndex(ctx, table))
-		versions := c.importedVersions()
-		result, err := c.syncer.syncHere(ctx, c.service, own, tables.ImportOptions{}, new(atomic.Int64))
-		if ctx.Err() != nil {
-			return
-		}
-		own.recordSync(began, result.Import, err)
-
-		interval := own.intervalAfter(began, err)
-		if c.service.Node().SettingsOf(table).ExpireAfter > 0 {
-			interval = own.table.Every // Each sync of such a table is a write.
-		}
-		own.schedule(began.start, interval)
-
-		// A node on a bad link can request one sync after another. So two early syncs keep the distance that the source can afford.
-		ended := time.Now()
-		earliest := ended
-		if wasEarly {
-			earliest = began.start.Add(IntervalFor(ended.Sub(began.start)))
-		}
-		wasEarly = pauseUntil(ctx, began.start.Add(interval), func() bool {
-			isWanted := own.needsSync() || c.isRequested(table, began)
-			if isWanted && time.Now().After(earliest) {
-				return true
-			}
-			return err != nil && time.Since(ended) >= minAdaptiveInterval && c.mayRetry(own, err, versions)
-		})
-		own.expectSyncNow()
-	}
-}
-
-// isRequested reports whether a node has requested a later sync of a table than the given one.
-func (c *Coordinator) isRequested(table string, last attempt) bool {
-	return c.requestedIndex(c.site.Load(), table) > last.index
-}
-
-// mayRetry reports whether the pause after a failed sync should end. That pause can be long, which is safe only while the table is stale.
-// So it ends when a manual sync has succeeded. Problems may also be gone once the importedVersions differ from those before the sync.
-func (c *Coordinator) mayRetry(own *ownSource, failure error, versions map[string]uint64) bool {
-	if !own.hasFailed() {
-		return true
-	}
-	return api.Classify(failure).Reason == api.ReasonProblems && !maps.Equal(c.importedVersions(), versions)
-}
-
-// importedVersions returns the version of each table that has a source or a watched file.
-func (c *Coordinator) importedVersions() map[string]uint64 {
-	state := c.node.FSM().State()
-	versions := map[string]uint64{}
-	for _, name := range c.site.Load().importedTables() {
-		if table, exists := state.Table(name); exists {
-			versions[name] = table.Version
-		}
-	}
-	return versions
-}
-
-// pauseUntil waits until a deadline, or until mayEnd returns true. It reports whether the pause has ended early.
-func pauseUntil(ctx context.Context, deadline time.Time, mayEnd func() bool) (isEarly bool) {
-	ctx, cancel := context.WithDeadline(ctx, deadline)
-	defer cancel()
-	for {
-		task.Sleep(ctx, stepInterval)
-		if ctx.Err() != nil {
-			return false
-		}
-		if mayEnd() {
-			return true
-		}
+		c.follow(ctx, d)
 	}
 }
 
@@ -177,24 +145,66 @@ func (c *Coordinator) waitReady(ctx context.Context) {
 }
 
 // tryReading makes dry runs, to find out whether this node could take over. All standbys together read as often as one reader.
-func (c *Coordinator) tryReading(ctx context.Context, own *ownSource) {
-	defer own.forgetTrial()
-	shared := c.site.Load().sources[own.table.Table]
-	standbys := shared.standbys()
-	if shared.assignment.Original == c.node.ID() {
-		// The original reader does not take turns, so that it gets its source back soon.
-		standbys = slices.DeleteFunc(standbys, func(d definer) bool { return !c.isSelf(d) })
-	}
-	task.Sleep(ctx, time.Duration(slices.IndexFunc(standbys, c.isSelf))*trialSpacing)
-	for ctx.Err() == nil {
-		began := own.begin(c.node.FSM().State().Index)
-		result, err := c.syncer.syncHere(ctx, c.service, own, tables.ImportOptions{DryRun: true}, new(atomic.Int64))
-		if err == nil {
-			err = result.Refusal
+func (c *Coordinator) tryReading(ctx context.Context, d duty) {
+	tried := map[*ownSource]bool{}
+	defer func() {
+		for own := range tried {
+			own.forgetTrial()
 		}
-		own.recordTrial(began, err)
-		task.Sleep(ctx, time.Duration(max(1, len(standbys)))*own.intervalAfter(began, err))
+	}()
+
+	start := time.Now()
+	for ctx.Err() == nil {
+		sources := c.sourcesOf(ctx, d)
+		if len(sources) == 0 {
+			task.Sleep(ctx, stepInterval)
+			continue
+		}
+		turn, standbys := c.turnAmongStandbys(sources[0])
+		if len(tried) == 0 && time.Since(start) < time.Duration(turn)*trialSpacing {
+			task.Sleep(ctx, stepInterval)
+			continue
+		}
+		for _, own := range sources {
+			tried[own] = true
+		}
+		task.Sleep(ctx, time.Duration(standbys)*c.tryOnce(ctx, d, sources, start))
 	}
+}
+
+// turnAmongStandbys returns the place of this node among those that try to read a source, and their number.
+func (c *Coordinator) turnAmongStandbys(own *ownSource) (turn, standbys int) {
+	shared := c.site.Load().sources[own.table.Table]
+	if shared.assignment.Original == c.node.ID() {
+		return 0, 1 // The original reader does not take turns, so that it gets its source back soon.
+	}
+	all := shared.standbys()
+	return max(slices.IndexFunc(all, c.isSelf), 0), max(len(all), 1)
+}
+
+// tryOnce makes one dry run of some sources, which this node has been trying since a time. It returns the pause before the next.
+func (c *Coordinator) tryOnce(ctx context.Context, d duty, sources []*ownSource, since time.Time) time.Duration {
+	start := time.Now()
+	r := &round{syncer: c.syncer, service: c.service, database: d.database}
+	var attempts []attempt
+	for _, own := range sources {
+		r.tables = append(r.tables, newTableSync(own, tables.ImportOptions{DryRun: true}))
+		attempts = append(attempts, own.begin(c.node.FSM().State().Index))
+	}
+	r.run(ctx)
+
+	var pause time.Duration
+	for i, t := range r.tables {
+		if t.err == nil {
+			t.err = t.result.Refusal
+		}
+		r.reportLogin(t)
+		t.own.recordTrial(attempts[i], t.err)
+		if interval := r.intervalFor(t, start, since); i == 0 || interval < pause {
+			pause = interval
+		}
+	}
+	return max(pause, minAdaptiveInterval/2)
 }
 
 // watchDefinition keeps the digest of a source current, because its file may be edited at any time.
@@ -207,6 +217,7 @@ func (c *Coordinator) watchDefinition(ctx context.Context, own *ownSource) {
 		}
 		digest, err := runAbandonable(ctx, &c.syncer.reads, own.table.Table, func() (*string, error) {
 			own.setDatabase(own.table.Source.Database())
+			own.setLogin(own.table.Source.Login())
 			digest, err := digestOf(own.table, key)
 			return &digest, err
 		})

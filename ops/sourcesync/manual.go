@@ -5,6 +5,7 @@ import (
 	"errors"
 	"sync/atomic"
 
+	"postraft/dict/source"
 	"postraft/ops/api"
 	"postraft/ops/internal/service"
 	"postraft/ops/tables"
@@ -45,17 +46,66 @@ func (s *Syncer) syncOnRequest(ctx context.Context, svc *service.Service, name s
 		return service.Result{}, s.notDefinedError(name)
 	}
 	began := own.begin(svc.Node().FSM().State().Index)
-	result, err := s.syncHere(ctx, svc, own, opts, rows)
-	if err != nil && !opts.DryRun {
+	requested := s.syncHere(ctx, svc, own, opts, rows)
+	if opts.DryRun {
+		return requested.result, requested.err
+	}
+	if requested.err != nil {
 		own.recordManualFailure()
 	}
 
 	// The caller may look at the status next, and should find a loss there, and no failure that this sync has ended.
-	if c := s.coordinator.Load(); c != nil && err == nil && !opts.DryRun {
-		own.recordSync(began, result.Import, nil)
+	if c := s.coordinator.Load(); c != nil && requested.err == nil {
+		own.recordSync(began, requested.result.Import, nil)
 		c.update()
 	}
-	return result, err
+	return requested.result, requested.err
+}
+
+// syncHere synchronizes a table on this node. Unless that is a dry run, the other tables that the node reads from the same database follow.
+func (s *Syncer) syncHere(ctx context.Context, svc *service.Service, own *ownSource, opts tables.ImportOptions, rows *atomic.Int64) *tableSync {
+	if own.table.Source.IsRemote() {
+		return s.copyRemoteTable(ctx, svc, own, opts)
+	}
+	requested := newTableSync(own, opts)
+	requested.rows = rows
+	s.refreshLogin(ctx, own)
+	r := &round{syncer: s, service: svc, database: s.databases.of(own), effort: source.OnRequest, tables: []*tableSync{requested}}
+
+	attempts := map[*ownSource]attempt{}
+	if c := s.coordinator.Load(); c != nil && r.database != nil && !opts.DryRun {
+		for _, other := range c.tablesOf(ctx, r.database, reading) {
+			if other != own && svc.Node().SettingsOf(other.table.Table).ExpireAfter == 0 {
+				r.tables = append(r.tables, newTableSync(other, tables.ImportOptions{}))
+				attempts[other] = other.begin(c.node.FSM().State().Index)
+			}
+		}
+	}
+	r.run(ctx)
+
+	for _, t := range r.tables[1:] {
+		if t.err == nil {
+			t.own.recordSync(attempts[t.own], t.result.Import, nil)
+		} else if !t.own.hasFailed() {
+			t.own.recordManualFailure()
+		}
+	}
+	return requested
+}
+
+// copyRemoteTable is syncHere for a table of another cluster.
+func (s *Syncer) copyRemoteTable(ctx context.Context, svc *service.Service, own *ownSource, opts tables.ImportOptions) *tableSync {
+	ctx, cancel := own.table.withSyncTimeout(ctx)
+	defer cancel()
+	copier := &remoteCopier{syncer: s, service: svc, table: own.table}
+	requested := newTableSync(own, opts)
+	for range maxSyncAttempts {
+		requested.result, requested.err = copier.copyOnce(ctx, opts)
+		if !errors.Is(requested.err, tables.ErrChanged) {
+			break
+		}
+	}
+	return requested
 }
 
 func (s *Syncer) notDefinedError(table string) error {

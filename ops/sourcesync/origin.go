@@ -124,6 +124,24 @@ func (l lineage) hold(from origin, table *packed.Table, delivered iter.Seq2[[]by
 	return editor.Table(), lineage{provenance: l.afterSync(from, len(held), added), heldKeys: held}, nil
 }
 
+// holdAll is hold for a fallback copy, which changes either as a whole or not at all. It takes the keys that an update adds and removes, and
+// returns the lineage after it. If that holds any key, the update must not be made.
+func (l lineage) holdAll(from origin, added, removed []string) lineage {
+	held := map[string]bool{}
+	for _, key := range removed {
+		if !l.hasDelivered(from, []byte(key)) {
+			held[key] = true
+		}
+	}
+	var hashes []uint32
+	if len(held) == 0 {
+		for _, key := range added {
+			hashes = append(hashes, hashKey([]byte(key)))
+		}
+	}
+	return lineage{provenance: l.afterSync(from, len(held), hashes), heldKeys: held}
+}
+
 // afterSync returns the provenance after a sync that has held some entries, and has added the keys with the given hashes.
 func (p provenance) afterSync(from origin, held int, added []uint32) provenance {
 	if from == p.Current && held == p.Held && len(added) == 0 {

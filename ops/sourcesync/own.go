@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"postraft/dict"
-	"postraft/dict/source"
 	"postraft/ops/api"
 	"postraft/ops/tables"
 )
@@ -17,18 +16,19 @@ type ownSource struct {
 	table            Table
 	postfixConfigDir string
 	order            orderTracker
-	pool             source.Pool
-	prober           source.Prober // only for a fallback copy
+	copy             ownCopy // only for a fallback copy
 
-	mu        sync.Mutex // guards the fields below
-	state     sourceReport
-	progress  progress
-	pace      fallbackPace
-	receipts  receipts
-	dueBy     time.Time       // when the reader's next sync must have ended; zero before its first
-	allowance time.Duration   // how long that sync may take
-	readTimes []time.Duration // of the latest reads, oldest first
+	mu          sync.Mutex // guards the fields below
+	state       sourceReport
+	progress    progress
+	login       string // see source.Source.Login; it must not leave the process
+	receipts    receipts
+	dueBy       time.Time       // when the reader's next sync must have ended; zero before its first
+	allowance   time.Duration   // how long that sync may take
+	longestSync time.Duration   // of the recent ones; most rounds of a database skip its large tables
+	readTimes   []time.Duration // of the latest reads, oldest first
 
+	isLossRefused    bool // the last sync has been refused for a loss that casts doubt on the whole database
 	hasManualFailure bool // a manual sync has failed since the last scheduled one began
 }
 
@@ -38,7 +38,7 @@ type progress struct {
 	Entries int       `json:"entries"`
 	Every   string    `json:"every"` // the current interval
 
-	// These describe a fallback copy; see source.ProberProgress.
+	// These describe a fallback copy; see ownCopy.
 	OldestAnswer time.Time     `json:"oldest_answer,omitzero"`
 	TotalBusy    time.Duration `json:"total_busy,omitzero"`
 }
@@ -94,6 +94,56 @@ func (o *ownSource) setDatabase(description string) {
 	o.state.Database = description
 }
 
+// setLogin records the login in the source's file. It is empty if that cannot be read, and the last one then remains.
+func (o *ownSource) setLogin(login string) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if login != "" && login != o.login {
+		o.login = login
+		o.state.RefusedLogin = ""
+	}
+}
+
+func (o *ownSource) currentLogin() string {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.login
+}
+
+// recordAccount records what a round has learned about the account; see sourceReport.
+func (o *ownSource) recordAccount(refusedLogin, advice string) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.state.RefusedLogin = refusedLogin
+	o.state.AccountAdvice = advice
+}
+
+func (o *ownSource) setLossRefused(isRefused bool) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.isLossRefused = isRefused
+}
+
+func (o *ownSource) hasRefusedLoss() bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.isLossRefused
+}
+
+// isPending reports whether the node has yet to look at the definition.
+func (o *ownSource) isPending() bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.state.isPending()
+}
+
+// hasNewDefinition reports whether the definition has changed since a sync began.
+func (o *ownSource) hasNewDefinition(last attempt) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.state.Digest != last.digest
+}
+
 // An attempt is the beginning of a sync.
 type attempt struct {
 	start  time.Time
@@ -139,9 +189,7 @@ func (o *ownSource) recordSyncLocked(began attempt, result tables.ImportResult, 
 	if began.start.After(o.progress.Read) {
 		o.progress.Read = began.start
 		o.progress.Entries = result.Imported()
-		probed := o.prober.Progress()
-		o.progress.OldestAnswer = probed.OldestAnswer
-		o.progress.TotalBusy = probed.TotalBusy
+		o.copy.addProgress(&o.progress)
 	}
 }
 
@@ -152,11 +200,17 @@ func (o *ownSource) recordTrial(began attempt, err error) {
 	o.state.CanTakeOver = err == nil && began.digest == o.state.Digest
 }
 
-// recordRead records a successful read: how long it took, and which settings it could not honour.
-func (o *ownSource) recordRead(took time.Duration, notices []string) {
+// recordNotices records which settings the last read could not honour.
+func (o *ownSource) recordNotices(notices []string) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.state.Notices = strings.Join(notices, "; ")
+}
+
+// recordRead records how long a successful read has taken.
+func (o *ownSource) recordRead(took time.Duration) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
 	o.readTimes = append(o.readTimes, took)
 	o.readTimes = o.readTimes[max(0, len(o.readTimes)-readTimesKept):]
 }
@@ -178,7 +232,8 @@ func (o *ownSource) schedule(start time.Time, interval time.Duration) {
 	defer o.mu.Unlock()
 	o.progress.Every = dict.FormatDuration(interval)
 	took := time.Since(start)
-	o.allowance = 2*took + overdueMargin
+	o.allowance = 2*max(took, o.longestSync) + overdueMargin
+	o.longestSync = max(took, o.longestSync*9/10)
 	o.dueBy = start.Add(max(interval, took) + o.allowance)
 }
 
@@ -221,6 +276,7 @@ func (o *ownSource) forgetSyncs() {
 	o.state.Failure = nil
 	o.state.CopiesStaleTable = false
 	o.dueBy = time.Time{}
+	o.copy.setSuccessor(nil)
 }
 
 // forgetTrial is called when the node stops making dry runs.

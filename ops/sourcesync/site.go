@@ -44,6 +44,9 @@ type sourceReport struct {
 	Notices     string     `json:"notices,omitempty"`       // see source.Reading
 	CanTakeOver bool       `json:"can_take_over,omitempty"` // the node is not the reader, and its dry run has succeeded
 
+	RefusedLogin  string `json:"refused_login,omitempty"`  // the loginHint of a login that the server has refused to this node
+	AccountAdvice string `json:"account_advice,omitempty"` // see source.RoundResult
+
 	Receipt          *receipt `json:"receipt,omitempty"`            // nil only from an earlier release
 	CopiesStaleTable bool     `json:"copies_stale_table,omitempty"` // the source is a table of another cluster, and is stale there
 }
@@ -104,6 +107,7 @@ type sharedSource struct {
 	definers   []definer // at least one, sorted by name
 	assignment assignment
 	provenance provenance
+	home       string // see findHomes
 }
 
 // A definer is a node that defines a source.
@@ -210,6 +214,7 @@ func (r *siteReader) read() *site {
 		shared.provenance = s.provenances[table]
 		s.sources[table] = shared
 	}
+	findHomes(s.sources)
 	return s
 }
 

@@ -1,24 +1,31 @@
 // Package copytable defines the entries of a fallback copy, and derives the answer for any key from them.
 //
-// A copy has the answers that a server has given to probes. A probe is a real key, or a template in which a marker stands for any word that
-// the database does not contain. An entry is stored only if a more general one does not imply it:
+// A copy has the answers that a server has given to probes. A probe is a real key, or a template in which a marker stands for any part that
+// the database does not contain. A lookup takes three steps:
 //
-//	{user}@{domain}       NOKEY
-//	{user}@example.com    OK {user}@example.net
-//	ann@example.com       OK ann@example.org
+//  1. It replaces each part of the key that has a word which no row has (rule.go). zoe@example.com becomes {user}@example.com.
+//  2. It computes the stamp of that probe, a digest of the rows that can affect its answer (words.go).
+//  3. It looks for a proof that the probe was asked while the rows had that stamp. Without one, the answer is unknown.
 //
-// Here bob@example.com finds bob@example.net, and bob@example.info is not found.
+// So a key that nobody has thought of asking gets no answer, and a changed row withdraws the answers that it could affect just by changing
+// their stamps. The raft table has these entries:
 //
-// Invariant: the answer is Unknown wherever the entries do not determine it. The format is stored in raft tables, so a change of its
-// meaning must change Version.
+//	{definition}, {rule}, ...   the Header
+//	{words}3fa                  a part of the set of words, each with the digest of its rows
+//	{proofs}3fa                 a part of the set of proofs
+//	ann@example.com             OK ann@example.org
+//	{user}@example.com          OK {user}@example.net
+//
+// A probe that has a proof but no entry was not found. Release 1.4 knows neither words nor proofs; see unproven.go.
 package copytable
 
 import (
+	"encoding/json"
 	"slices"
 	"strings"
 )
 
-// Version is a part of each Header.Definition, so that no release reads the entries of another format.
+// Version is a part of each Header.Definition. A release that changes the meaning of existing entries must change it.
 const Version = "1"
 
 // A Status is one of the three outcomes of a lookup.
@@ -37,11 +44,14 @@ type Answer struct {
 	Value  string // only if Status is Found
 }
 
-// The stored values are named after the replies of proxymap(8).
+// The values of the entries.
 const (
 	foundPrefix   = "OK "
 	notFoundValue = "NOKEY"
-	UnknownValue  = "RETRY"
+	unknownValue  = "UNKNOWN" // the server's answer is a secret or an error
+
+	// WithdrawnValue marks a key whose answer is known to be outdated. It has no proof, so the reader asks for the key again.
+	WithdrawnValue = "RETRY"
 )
 
 // Encode returns the value that a table stores for an answer.
@@ -52,7 +62,7 @@ func (a Answer) Encode() string {
 	case NotFound:
 		return notFoundValue
 	default:
-		return UnknownValue
+		return unknownValue
 	}
 }
 
@@ -67,6 +77,11 @@ func Decode(stored string) Answer {
 	return Answer{}
 }
 
+// IsPositive reports whether a stored value says that the server has something for a key, even if the copy does not know what.
+func IsPositive(stored string) bool {
+	return strings.HasPrefix(stored, foundPrefix) || stored == unknownValue
+}
+
 // Agrees reports whether two answers are equal, apart from the order of their values. A server may vary that between lookups.
 func (a Answer) Agrees(other Answer) bool {
 	if a == other {
@@ -78,39 +93,44 @@ func (a Answer) Agrees(other Answer) bool {
 	return slices.Equal(slices.Sorted(strings.SplitSeq(a.Value, ",")), slices.Sorted(strings.SplitSeq(other.Value, ",")))
 }
 
-// A Header says how to read the entries of a copy. Each field that is not empty is stored as an entry.
+// A Header says how to read the entries of a copy.
 type Header struct {
 	Definition string // the digest of the query; empty in a table that is not a copy
-	Delimiters string // the characters at which the query separates an extension from a local part
-	Wildcards  string // the characters that make the server treat a key as a pattern
-	Incomplete string // why only stored keys have an answer; empty if templates apply
+	Rule       *Rule  // nil in a copy that release 1.4 has written
+	Incomplete string // Unfinished, or else Rule.Doubt
 	ControlKey string // a key for which Postfix has to contact the server
 	Witnesses  string // keys that have proved the templates wrong, separated by spaces
 }
 
-// Unfinished is the value of Header.Incomplete until the first pass over the keys has ended.
+// Unfinished is the value of Header.Incomplete until all probes have been asked once.
 const Unfinished = "it is still being filled"
 
 // The keys of the header. No lookup can find them, because keys with braces have no answer.
 const (
 	DefinitionKey = "{definition}" // also marks a table as a copy; see fallback.IsCopy
-	delimitersKey = "{delimiters}"
-	wildcardsKey  = "{wildcards}"
+	ruleKey       = "{rule}"
 	incompleteKey = "{incomplete}"
 	controlKey    = "{control}"
 	witnessesKey  = "{witnesses}"
 )
 
-// Entries returns the stored form of a header.
+// Entries returns the stored form of a header, which must have a Rule. An empty value means that there is no such entry.
 func (h Header) Entries() map[string]string {
+	rule, _ := json.Marshal(h.Rule) // It cannot fail for this type.
 	return map[string]string{
 		DefinitionKey: h.Definition,
-		delimitersKey: h.Delimiters,
-		wildcardsKey:  h.Wildcards,
+		ruleKey:       string(rule),
 		incompleteKey: h.Incomplete,
 		controlKey:    h.ControlKey,
 		witnessesKey:  h.Witnesses,
+		delimitersKey: h.Rule.Delimiters,
+		wildcardsKey:  h.Rule.Wildcards,
 	}
+}
+
+// IsProbe reports whether the key of an entry is a probe, rather than a part of the header or of a set.
+func IsProbe(key string) bool {
+	return !strings.HasPrefix(key, "{") || strings.HasPrefix(key, AnyUser)
 }
 
 // A Copy is one version of a fallback copy.
@@ -121,15 +141,58 @@ type Copy struct {
 	Get func(key string) string
 }
 
-// Open reads the header of a stored copy.
+// Open reads the header of a stored copy. A copy whose rule cannot be read has no definition, and so answers for no query.
 func Open(get func(key string) string) Copy {
 	header := Header{
 		Definition: get(DefinitionKey),
-		Delimiters: get(delimitersKey),
-		Wildcards:  get(wildcardsKey),
 		Incomplete: get(incompleteKey),
 		ControlKey: get(controlKey),
 		Witnesses:  get(witnessesKey),
 	}
+	if rule := get(ruleKey); rule != "" {
+		if err := json.Unmarshal([]byte(rule), &header.Rule); err != nil {
+			header.Definition = ""
+		}
+	}
 	return Copy{Header: header, Get: get}
+}
+
+// Lookup returns the answer that the server would have given for a key.
+func (c Copy) Lookup(key string) Answer {
+	if key == "" || len(key) > MaxKeyLen || HasMarker(key) {
+		return Answer{}
+	}
+	if c.Rule == nil {
+		return c.lookUpUnproven(key)
+	}
+
+	probe := c.Rule.ProbeFor(key, storedSet{prefix: WordsPrefix, get: c.Get})
+	stored := c.Get(probe.Key)
+	if stored == "" {
+		stored = notFoundValue
+	}
+	proofs := storedSet{prefix: ProofsPrefix, get: c.Get}
+	if proof := probe.Proof(stored); !proofs.Near(proof).Contains(proof) {
+		return Answer{}
+	}
+
+	answer := Decode(stored)
+	if probe.Key == key {
+		return answer
+	}
+	parts := Split(key, c.Rule.Delimiters)
+	if c.isWithdrawn(parts, probe) {
+		return Answer{}
+	}
+	answer.Value = parts.Fill(answer.Value)
+	return answer
+}
+
+// isWithdrawn reports whether a key is known to be newer than the words of the copy, so that its template does not apply.
+func (c Copy) isWithdrawn(key Key, template Probe) bool {
+	replaced := Split(template.Key, c.Rule.Delimiters).markers()
+	return slices.ContainsFunc(key.Forms(), func(form string) bool {
+		keepsReplacedPart := replaced&^Split(form, c.Rule.Delimiters).markers() != 0
+		return keepsReplacedPart && c.Get(form) == WithdrawnValue
+	})
 }

@@ -64,7 +64,7 @@ func (k Key) localForms() []string {
 	}
 }
 
-// Forms returns the key itself and all templates that cover it.
+// Forms returns the key itself, and then the templates that cover it.
 func (k Key) Forms() []string {
 	var forms []string
 	for _, local := range k.localForms() {
@@ -76,19 +76,28 @@ func (k Key) Forms() []string {
 	return forms
 }
 
-// Generality ranks keys, so that each one has a lower rank than the templates that cover it.
-func (k Key) Generality() int {
-	rank := 0
-	if k.Domain == AnyDomain {
-		rank++
+// String is the inverse of Split.
+func (k Key) String() string {
+	return k.User + k.Delimiter + k.Extension + k.At + k.Domain
+}
+
+// parts yields each part that a template can replace, with its marker.
+func (k *Key) parts(yield func(marker string, part *string) bool) {
+	if yield(AnyUser, &k.User) && yield(AnyExtension, &k.Extension) {
+		yield(AnyDomain, &k.Domain)
 	}
-	if k.Extension == AnyExtension {
-		rank += 2
+}
+
+// markers returns a bit for each part that is a marker.
+func (k Key) markers() int {
+	bits := 0
+	for marker, part := range k.parts {
+		bits <<= 1
+		if *part == marker {
+			bits |= 1
+		}
 	}
-	if k.User == AnyUser {
-		rank += 4
-	}
-	return rank
+	return bits
 }
 
 // Fill replaces the markers in a text with the parts of the key.
@@ -97,23 +106,4 @@ func (k Key) Fill(text string) string {
 		return text
 	}
 	return strings.NewReplacer(AnyUser, k.User, AnyExtension, k.Extension, AnyDomain, k.Domain).Replace(text)
-}
-
-// isRegular reports whether a server must treat the key like any other with the same templates. A collation may ignore case, white space or
-// symbols. A query may split a key with several separators in another place than Split does.
-func (k Key) isRegular(header Header) bool {
-	isIrregular := func(r rune) bool {
-		if isOutsideASCII(r) {
-			return !hasKnownSpelling(r)
-		}
-		return r <= ' ' || r > '~' || 'A' <= r && r <= 'Z' || r == '\\' || r == '@' || strings.ContainsRune(header.Wildcards, r)
-	}
-	if strings.ContainsFunc(k.LocalPart(), isIrregular) || strings.ContainsFunc(k.Domain, isIrregular) {
-		return false
-	}
-	if k.Delimiter == "" {
-		return true
-	}
-	otherDelimiters := strings.ReplaceAll(header.Delimiters, k.Delimiter, "")
-	return !strings.ContainsAny(k.Extension, otherDelimiters)
 }

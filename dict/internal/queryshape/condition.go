@@ -31,6 +31,10 @@ type condition struct {
 
 	// hasEmbeddedKey says that such a value comes from a subquery or a CASE.
 	hasEmbeddedKey bool
+
+	// isCaseOperand says that the condition is a value which CASE may compare with the key, as in CASE '%u' WHEN name, or which it passes
+	// on to such a comparison, as in '%s' = CASE WHEN ... THEN name END.
+	isCaseOperand bool
 }
 
 // has reports whether the condition has one of some keywords, functions or symbols.
@@ -138,6 +142,9 @@ func (s *splitter) embed(parent *condition, opening token) {
 
 	// A subquery has clauses of its own, whereas the conditions of a CASE or of (a OR b) stay in the outer clause.
 	isSubquery := slices.ContainsFunc(inner, func(c condition) bool { return c.clause == nestedList || c.clause != outer })
+	if opening.is("case") {
+		markCaseOperands(inner)
+	}
 	for _, c := range inner {
 		// The value of (SELECT LOWER('%s')) is computed from the key. That of (SELECT id FROM t WHERE name LIKE '%s') is not.
 		onlySelectsRows := isSubquery && c.clause == restriction
@@ -147,6 +154,14 @@ func (s *splitter) embed(parent *condition, opening token) {
 		}
 	}
 	s.conditions = append(s.conditions, inner...)
+}
+
+// markCaseOperands sets isCaseOperand in the conditions of a CASE. The values of a CASE in the result are not compared with anything.
+func markCaseOperands(parts []condition) {
+	comparesKey := parts[0].hasKey
+	for i, c := range parts {
+		parts[i].isCaseOperand = !yieldsTruth(c) && !matchesPattern(c) && (comparesKey || c.clause == restriction)
+	}
 }
 
 // yieldsTruth reports whether a condition is a comparison, whose result says nothing more about the key. IF(a = b, '%s', c) contains a

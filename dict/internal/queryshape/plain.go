@@ -47,7 +47,7 @@ func isPlainToken(tokens []token, index int) bool {
 	case t.kind == function:
 		return slices.Contains(plainFunctions(), t.text)
 	default:
-		return !t.is(effectWords()...) && !strings.HasPrefix(t.text, "$")
+		return (t.quote != 0 || !slices.Contains(effectWords(), t.text)) && !strings.HasPrefix(t.text, "$")
 	}
 }
 

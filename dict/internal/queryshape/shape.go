@@ -1,10 +1,11 @@
-// Package queryshape finds out from the text of an SQL query or an LDAP filter how it uses the lookup key.
+// Package queryshape is the only reader of the text of an SQL query or an LDAP filter. It finds out how that text uses the lookup key.
 //
-// A query that only compares the key and its parts for equality treats all names that are not in the database alike, so a finite number of
-// lookups describes it. This package lists the columns that hold those names, and has a doubt about any other use of the key.
+// A query that only compares the key and its parts for equality treats all words that are not in the database alike, so a finite number of
+// lookups describes it. A Shape lists the columns that hold those words, and has a doubt about any other use of the key. A Plan says which
+// rows can affect which keys.
 //
-// It does not parse SQL. It cuts the text into conditions, and checks the words of those that contain the key against a list of harmless
-// ones. An unknown word is a doubt, so an error of judgement makes a copy answer fewer keys.
+// The package has no complete grammar of SQL. It accepts the constructs that it knows to be harmless, and assumes the worst of all others.
+// So an unknown construct makes a fallback copy answer fewer keys, or ask more often.
 package queryshape
 
 import (
@@ -22,6 +23,10 @@ const (
 	Link                     // it may join two tables
 	Name                     // its text may be compared with the key
 	Key                      // it is in a condition on the key, so even a number may be compared with that
+
+	// These two are only hints for the choice of keys to ask.
+	LocalPart // it seems to hold local parts
+	Domain    // it seems to hold domains
 )
 
 // A Shape describes one query.
@@ -32,13 +37,16 @@ type Shape struct {
 
 	Literals []string // the texts in the query with which the key may be compared
 
-	UsesLocalPart bool   // the query may use the local part of the key without its domain
-	UsesDomain    bool   // the query may use the domain without the local part
-	Delimiters    string // see copytable.Header
-	Wildcards     string // see copytable.Header
+	UsesLocalPart bool // the query has %s or %u
+	UsesDomain    bool // the query has %s, %d, or a label of the domain
 
-	// CanQuote says that each placeholder is within single quotes, so that any key can be sent safely.
-	CanQuote bool
+	Separators string // see copytable.Rule
+	Delimiters string // see copytable.Rule
+	Wildcards  string // see copytable.Rule
+
+	// Quotes has the characters that enclose the strings with a placeholder, and HasBareKey says that one is outside any string.
+	Quotes     string
+	HasBareKey bool
 
 	// HasKeyInDN says that the base of an LDAP search depends on the key. A domain outside ASCII is usually a syntax error there.
 	HasKeyInDN bool
@@ -51,6 +59,14 @@ type Shape struct {
 
 	// Doubt says why lookups of the names do not describe the query. It is empty if they do, apart from Patterns.
 	Doubt string
+
+	dialect        Dialect
+	marked         string     // the result of markKey for an SQL query
+	tree           expression // its tokens
+	usesAllColumns bool       // it depends on columns that it does not name
+
+	ldapRoute route // to the entries of an LDAP search
+	hasDNGate bool  // a component of its base is the key's domain
 }
 
 // A Pattern is a condition such as '%s' REGEXP destination.
@@ -72,7 +88,8 @@ var (
 	// placeholder matches what Postfix replaces in a query.
 	placeholder = regexp.MustCompile(`%.`)
 
-	secretName = regexp.MustCompile(`(?i)pass(w|phrase|$|[^a-z])|pwd|(^|_)pw($|_)|secret|token|credential|(^|_)crypt|api_?key`)
+	secretName = regexp.MustCompile(`(?i)passw|passphrase|pwd|credential|api_?key|(secret|token)s?($|[^a-z])|` +
+		`(^|[^a-z]|smtp|sasl|user|relay|auth)(pass|pw)($|[^a-z])|(^|_)crypt`)
 )
 
 // IsSecret reports whether the name of a column or attribute suggests a password.
@@ -93,18 +110,38 @@ func markKey(text string) string {
 	})
 }
 
+// verbsIn returns the letter or digit of each placeholder of the key in a text, in lower case.
+func verbsIn(text string) string {
+	var verbs string
+	for _, match := range placeholder.FindAllString(strings.ToLower(text), -1) {
+		if match != "%%" {
+			verbs += match[1:2]
+		}
+	}
+	return verbs
+}
+
 // notePlaceholders records which parts of the key a text uses.
 func (s *Shape) notePlaceholders(text string) {
-	for _, match := range placeholder.FindAllString(strings.ToLower(text), -1) {
-		switch verb := match[1]; {
-		case verb == 'u':
-			s.UsesLocalPart = true
-		case verb == 'd':
-			s.UsesDomain = true
-		case '1' <= verb && verb <= '9':
-			s.UsesDomain = true
-			s.doubt("its query uses single labels of the domain")
-		}
+	const labels = "123456789"
+	verbs := verbsIn(text)
+	s.UsesLocalPart = strings.ContainsAny(verbs, "su")
+	s.UsesDomain = strings.ContainsAny(verbs, "sd"+labels)
+	if strings.ContainsAny(verbs, "ud"+labels) {
+		s.addSeparator("@")
+	}
+	if strings.ContainsAny(verbs, labels) {
+		s.addSeparator(".")
+		s.doubt("its query uses single labels of the domain")
+	}
+}
+
+// punctuation matches a character that is neither a letter nor a digit, and so can separate two words.
+var punctuation = regexp.MustCompile(`^[[:punct:]]$`)
+
+func (s *Shape) addSeparator(character string) {
+	if punctuation.MatchString(character) && !strings.Contains(s.Separators, character) {
+		s.Separators += character
 	}
 }
 
@@ -116,12 +153,15 @@ func (s *Shape) noteOperand(text string) {
 	if joinsWord.MatchString(text) {
 		s.doubt(joinDoubt)
 	}
-	if strings.Contains(text, "@") {
-		s.UsesDomain = true
-		s.UsesLocalPart = s.UsesLocalPart || !strings.Contains(text, "@"+keyMark)
-	}
-	if literal := strings.ReplaceAll(text, keyMark, ""); literal != "" && !slices.Contains(s.Literals, literal) {
+	for literal := range strings.SplitSeq(text, keyMark) {
+		if literal == "" || slices.Contains(s.Literals, literal) {
+			continue
+		}
 		s.Literals = append(s.Literals, literal)
+
+		// The query may join or split names at either end of a literal, as with the "@" of CONCAT(user, '@example.com').
+		s.addSeparator(literal[:1])
+		s.addSeparator(literal[len(literal)-1:])
 	}
 }
 

@@ -81,3 +81,15 @@ func TestOfLDAP(t *testing.T) {
 		}
 	}
 }
+
+// TestIsSecret ensures that the names of passwords are recognized, and ordinary words that contain such a name are not.
+func TestIsSecret(t *testing.T) {
+	for name, want := range map[string]bool{
+		"userPassword": true, "relay_pass": true, "smtppass": true, "pw": true, "client_secret": true, "token": true, "crypt": true,
+		"bypass_spam": false, "secretary": false, "compass": false, "passenger": false, "encrypt": false,
+	} {
+		if got := queryshape.IsSecret(name); got != want {
+			t.Errorf("%s: got %v", name, got)
+		}
+	}
+}

@@ -6,33 +6,46 @@ import (
 	"strings"
 )
 
-// This file decides whether an SQL table can be copied by probing: by collecting the names in its columns, and looking each up as a key.
-// That finds all entries only if the query compares the key, or its local part and domain, with stored names for equality:
+// This file decides whether the words in the database describe an SQL table. They do only if the query compares the key, or its local part
+// and domain, with stored names for equality:
 //
 //	SELECT goto FROM alias WHERE address = '%s'                    every key is in the column "address"
 //	SELECT goto FROM alias WHERE CONCAT(name, '-request') = '%u'   the keys are in no column
 //
-// For the second query, the Shape records a doubt: a reason why the copy may lack entries. The analysis does not parse SQL. It splits the
-// tokens into conditions (condition.go), and doubts every function and operator that it does not know to be harmless.
+// For the second query, the Shape records a doubt: a reason why the copy can answer only the keys that it has asked. The analysis splits
+// the tokens into conditions (condition.go), and doubts every function and operator that it does not know to be harmless.
 
 // OfSQL returns the shape of a query.
 func OfSQL(query string, dialect Dialect) Shape {
 	marked := markKey(query)
 	tokens := tokenize(marked, dialect)
-	shape := Shape{Columns: map[string]Role{}, CanQuote: true}
+	noteVerbs(tokens, query, marked)
+	shape := Shape{
+		Columns:        map[string]Role{},
+		dialect:        dialect,
+		marked:         marked,
+		tree:           parseTree(tokens),
+		usesAllColumns: slices.ContainsFunc(tokens, func(t token) bool { return t.is("natural") }),
+	}
+	shape.Tables = tablesIn(shape.tree)
 	shape.notePlaceholders(query)
 	for _, t := range tokens {
-		if t.hasKey() && t.quote != '\'' {
-			shape.CanQuote = false
-		}
-		if t.hasKey() && t.kind != literal {
+		switch {
+		case !t.hasKey():
+		case t.kind != literal:
+			shape.HasBareKey = true
 			shape.doubt("its query has the key outside a string")
+		case !strings.Contains(shape.Quotes, string(t.quote)):
+			shape.Quotes += string(t.quote)
 		}
 	}
 
 	// HAVING can compare the key with a column of the result.
 	comparesResult := slices.ContainsFunc(tokens, func(t token) bool { return t.is("having") })
 	for _, c := range splitConditions(tokens) {
+		if c.clause == resultList && selectsAllColumns(c) {
+			shape.usesAllColumns = true
+		}
 		if comparesResult && c.clause == resultList {
 			c.clause = nestedList
 		}
@@ -40,11 +53,21 @@ func OfSQL(query string, dialect Dialect) Shape {
 		switch {
 		case c.hasKey && matchesPattern(c):
 			shape.analyzePattern(c, queryWithoutKey(marked, tokens, c))
-		case c.hasKey || c.clause == nestedList:
+		case c.hasKey || c.clause == nestedList || c.isCaseOperand:
 			shape.analyzeEquality(c)
 		}
 	}
 	return shape
+}
+
+// selectsAllColumns reports whether a result has * or table.*, other than in COUNT(*).
+func selectsAllColumns(c condition) bool {
+	for i, t := range c.tokens {
+		if t.is("*") && (i == 0 || c.tokens[i-1].is(",", ".", "distinct")) {
+			return true
+		}
+	}
+	return false
 }
 
 // matchesPattern reports whether a condition has a pattern operator of MySQL or PostgreSQL.
@@ -64,6 +87,35 @@ func (s *Shape) addWords(c condition) {
 		if c.clause == resultList && IsSecret(name) {
 			s.HasSecretValues = true
 		}
+	}
+	for i, t := range c.tokens {
+		if t.kind == word && role&Name != 0 && !IsSecret(t.text) {
+			s.Columns[t.text] |= addressPartAt(c.tokens, i)
+		}
+	}
+}
+
+// addressPartAt guesses whether the column at an index of a condition holds local parts or domains. It returns 0 if nothing suggests either.
+func addressPartAt(tokens []token, index int) Role {
+	var verbs, before, after string
+	for i, t := range tokens {
+		verbs += t.verbs
+		switch {
+		case t.kind != literal:
+		case i == index+2:
+			after = t.text
+		case i == index-2, i == index-4 && tokens[index-1].is("."):
+			before = t.text
+		}
+	}
+	isFirstAfterSeparator := index >= 4 && slices.ContainsFunc(tokens[max(index-6, 0):index-3], func(t token) bool { return t.is("concat_ws") })
+	switch {
+	case before == "@" && isFirstAfterSeparator, strings.HasPrefix(after, "@"), verbs == "u" && before == "":
+		return LocalPart
+	case strings.HasSuffix(before, "@"), verbs == "d":
+		return Domain
+	default:
+		return 0
 	}
 }
 
@@ -89,7 +141,7 @@ func roleOfColumns(c condition) Role {
 	switch {
 	case c.hasKey && isComparison: // address = '%s'
 		return Name | Key
-	case c.clause == nestedList: // the result of a subquery
+	case c.clause == nestedList, c.isCaseOperand: // the result of a subquery or a CASE
 		return Name | Link
 	case c.clause == restriction && !hasConstants && c.has("=", "in", "("): // alias.domain_id = domain.id
 		return Link
@@ -123,7 +175,7 @@ func harmlessSymbols() []string {
 func (s *Shape) analyzeEquality(c condition) {
 	// An expression such as SELECT CONCAT('%d', '/', '%u') uses the key only to compute the value. It selects no rows, so it may also
 	// format the key.
-	isResultOnly := c.clause == resultList && !yieldsTruth(c) && !c.has("if", "nullif", "find_in_set")
+	isResultOnly := c.clause == resultList && !yieldsTruth(c) && !c.has("if", "nullif", "find_in_set") && !c.isCaseOperand
 	functions := c.texts(function)
 	if isResultOnly {
 		functions = slices.DeleteFunc(c.functionsAroundKey(), func(name string) bool { return slices.Contains(formattingFunctions(), name) })
@@ -171,7 +223,7 @@ func (s *Shape) analyzeConcatenation(c condition) {
 		return
 	}
 	// Without a separator, as in CONCAT(first, last), the result is a new name.
-	if !slices.ContainsFunc(c.tokens, hasConstantText) {
+	if !slices.ContainsFunc(c.tokens, hasConstantText) || joinsValues(parseTree(c.tokens)) {
 		s.doubt(joinDoubt)
 	}
 	for i, t := range c.tokens {
@@ -245,5 +297,6 @@ func (s *Shape) addDelimiter(delimiter string) {
 	if !strings.Contains(s.Delimiters, delimiter) {
 		s.Delimiters += delimiter
 	}
-	s.UsesLocalPart = true
+	s.addSeparator(delimiter)
+	s.addSeparator("@")
 }

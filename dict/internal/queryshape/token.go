@@ -30,7 +30,9 @@ type token struct {
 	kind       tokenKind
 	text       string
 	spelling   string // of a word, in its own case
+	verbs      string // the letter of each keyMark; see noteVerbs
 	quote      byte   // the character that encloses it, or 0
+	isName     bool   // it is spelled like a keyword, but cannot be one in its place
 	start, end int    // its place in the result of markKey
 }
 
@@ -41,12 +43,25 @@ var sqlToken = regexp.MustCompile(`(?s)/\*[^!].*?\*/|--\s.*|` + // comments
 // tokenize splits the result of markKey.
 func tokenize(query string, dialect Dialect) []token {
 	var tokens []token
+	openCases := 0
 	for _, span := range sqlToken.FindAllStringIndex(query, -1) {
 		text := query[span[0]:span[1]]
 		if strings.HasPrefix(text, "/*") || strings.HasPrefix(text, "--") {
 			continue
 		}
+		if startsComment(query[span[0]:], dialect) {
+			break // Postfix joins the lines of a query, so the comment has no end.
+		}
 		t := classify(text, dialect)
+		t.isName = t.kind == word && len(tokens) > 0 && tokens[len(tokens)-1].is(".")
+		switch {
+		case t.is("case"):
+			openCases++
+		case t.is("end") && openCases > 0:
+			openCases--
+		case t.is("end"):
+			t.isName = true
+		}
 		t.start = span[0]
 		t.end = span[1]
 		if last := len(tokens) - 1; t.is("(") && last >= 0 && tokens[last].kind == word && !isKeyword(tokens[last].text) {
@@ -55,6 +70,25 @@ func tokenize(query string, dialect Dialect) []token {
 		tokens = append(tokens, t)
 	}
 	return tokens
+}
+
+func startsComment(text string, dialect Dialect) bool {
+	if dialect == MySQL {
+		return strings.HasPrefix(text, "#")
+	}
+	return strings.HasPrefix(text, "--")
+}
+
+// noteVerbs tells each token which placeholders it has. query is the text before markKey, and marked the text after it.
+func noteVerbs(tokens []token, query, marked string) {
+	verbs := verbsIn(query)
+	for i, t := range tokens {
+		first := strings.Count(marked[:t.start], keyMark)
+		last := first + strings.Count(t.text, keyMark)
+		if last <= len(verbs) {
+			tokens[i].verbs = verbs[first:last]
+		}
+	}
 }
 
 var (
@@ -81,7 +115,7 @@ func classify(text string, dialect Dialect) token {
 
 // is reports whether the token is one of some keywords, functions or symbols.
 func (t token) is(texts ...string) bool {
-	return t.quote == 0 && slices.Contains(texts, t.text)
+	return t.quote == 0 && !t.isName && slices.Contains(texts, t.text)
 }
 
 func (t token) hasKey() bool {

@@ -87,6 +87,9 @@ func (k *Keeper) Refresh() {
 			described.Table = table
 			described.IsShareable = false // The query may have changed.
 		}
+		if old, isKnown := previous.copies[name]; isKnown && old.Table == table && k.isFilledFor(old) {
+			described.Definition = old.Definition // The reader replaces the copy only when it has filled one for the new query.
+		}
 		next.disputes[table] = previous.disputes[table]
 		if next.disputes[table] == nil {
 			next.disputes[table] = newDisputes()
@@ -97,6 +100,12 @@ func (k *Keeper) Refresh() {
 	if !maps.Equal(next.copies, previous.copies) {
 		k.current.Store(next)
 	}
+}
+
+// isFilledFor reports whether the raft table of a copy has been filled for its definition.
+func (k *Keeper) isFilledFor(c fallback.Copy) bool {
+	state, err := k.config.State(c.Table)
+	return err == nil && c.State(state).IsFinished
 }
 
 // Copies implements proxy.Fallbacks.

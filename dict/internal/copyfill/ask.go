@@ -1,21 +1,19 @@
-package probing
+package copyfill
 
 import (
-	"slices"
 	"strings"
 
 	"postraft/dict"
 	"postraft/dict/internal/copytable"
 )
 
-// A Server is a connection for one round.
+// A Server looks up keys in the snapshot from which the rows were read.
 type Server interface {
-	// Rows calls visit for each row of the columns that the query names. The cells are valid only during the call. doubt says why the rows
-	// may not show all names, and is usually empty.
-	Rows(visit func(cells []Cell) error) (doubt string, err error)
-
 	// Ask returns what Postfix gets for a key. A failure that concerns only this key is an unknown answer, and not an error.
 	Ask(key string) (copytable.Answer, error)
+
+	// HasBudget reports whether more keys may be asked in this round. The few tests of verify.go are made regardless.
+	HasBudget() bool
 }
 
 // inventedKeys returns two sets of words that no database contains. They differ in their lengths and at both ends, so that a result which
@@ -28,16 +26,16 @@ func inventedKeys() [2]copytable.Key {
 }
 
 // ask returns the answer for a probe, as a copy stores it.
-func ask(server Server, query Query, probe string) (copytable.Answer, error) {
+func ask(job Job, probe string) (copytable.Answer, error) {
 	if !copytable.HasMarker(probe) {
-		return askKey(server, query, probe)
+		return askKey(job, probe)
 	}
 	invented := inventedKeys()
-	first, err := askTemplate(server, query, probe, invented[0])
+	first, err := askTemplate(job, probe, invented[0])
 	if err != nil || first.Status != copytable.Found {
 		return first, err
 	}
-	second, err := askTemplate(server, query, probe, invented[1])
+	second, err := askTemplate(job, probe, invented[1])
 	if err != nil || first != second {
 		return copytable.Answer{}, err
 	}
@@ -45,8 +43,8 @@ func ask(server Server, query Query, probe string) (copytable.Answer, error) {
 }
 
 // askTemplate asks for a template with invented words, and turns those words in the result back into markers.
-func askTemplate(server Server, query Query, template string, words copytable.Key) (copytable.Answer, error) {
-	answer, err := askKey(server, query, words.Fill(template))
+func askTemplate(job Job, template string, words copytable.Key) (copytable.Answer, error) {
+	answer, err := askKey(job, words.Fill(template))
 	if err != nil || copytable.HasMarker(answer.Value) {
 		return copytable.Answer{}, err
 	}
@@ -56,12 +54,12 @@ func askTemplate(server Server, query Query, template string, words copytable.Ke
 }
 
 // askKey asks for a real key. A value that must not be stored, or cannot be, becomes unknown.
-func askKey(server Server, query Query, key string) (copytable.Answer, error) {
-	answer, err := server.Ask(key)
+func askKey(job Job, key string) (copytable.Answer, error) {
+	answer, err := job.Server.Ask(key)
 	if err != nil {
 		return copytable.Answer{}, err
 	}
-	isSecret := query.HasSecretValues && answer.Status == copytable.Found
+	isSecret := job.Query.HasSecretValues && answer.Status == copytable.Found
 	if isSecret || dict.CheckEntry([]byte(key), []byte(answer.Encode())) != nil {
 		return copytable.Answer{}, nil
 	}
@@ -74,27 +72,11 @@ func IsInvented(domain string) bool {
 	return domain == invented[0].Domain || domain == invented[1].Domain
 }
 
-// controlKey returns a key that passes the tests with which Postfix avoids needless queries.
-func (p *Prober) controlKey() string {
+// ControlKey returns a key that passes the tests with which Postfix avoids needless queries.
+func (q Query) ControlKey() string {
 	invented := inventedKeys()[0]
-	if len(p.query.Domains) > 0 {
-		return invented.User + "@" + p.query.Domains[0]
-	}
-	if p.query.HasDomainTables {
-		if found := p.foundKeys(); len(found) > 0 {
-			return slices.Min(found)
-		}
+	if len(q.Domains) > 0 {
+		return invented.User + "@" + q.Domains[0]
 	}
 	return invented.User + "@a.b.c.d.e.f.g." + invented.Domain // A query may need nine labels.
-}
-
-// foundKeys returns a key for each probe that the server has found.
-func (p *Prober) foundKeys() []string {
-	var found []string
-	for key, pr := range p.probes {
-		if pr.answer.Status == copytable.Found {
-			found = append(found, inventedKeys()[0].Fill(key))
-		}
-	}
-	return found
 }

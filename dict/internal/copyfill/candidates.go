@@ -1,0 +1,230 @@
+package copyfill
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"postraft/dict/internal/copytable"
+	"postraft/dict/internal/queryshape"
+)
+
+// This file chooses the keys that are worth asking. Many of them share a probe, so naming a needless one costs no statement.
+//
+// A query that compares whole keys can only find the names in its own cells. One that takes addresses apart also finds addresses that no
+// row contains. For example, these rows make ann@old.example valid:
+//
+//	mailbox:        ann@example.com
+//	alias_domain:   old.example, example.com
+//
+// On a small site, every local part is therefore combined with every domain. That would be quadratic on a large one, where a local part
+// gets only its own domains and their aliases.
+
+const (
+	// allPairsLimit is the number of combinations of a local part and a domain up to which all are asked.
+	allPairsLimit = 5000
+
+	// Beyond the site's own addresses, the combinations are limited to minExtraPairs, or to pairsPerAddress for each address.
+	minExtraPairs   = 200_000
+	pairsPerAddress = 5
+)
+
+// A chooser passes the candidates for one copy to a function.
+type chooser struct {
+	query Query
+	rule  *copytable.Rule
+	words copytable.Set
+	add   func(key string)
+
+	extensions []string // that are tried with every local part, besides the template
+	extraPairs int      // the number of combinations that may still be added
+}
+
+// chooseKeys calls add for each candidate, which may be a template, and may be repeated.
+func chooseKeys(job Job, rule *copytable.Rule, words copytable.Set, add func(key string)) {
+	c := &chooser{query: job.Query, rule: rule, words: words, add: add}
+	c.addFixedKeys()
+	c.addOwnNames(job.Tables)
+	if rule.SplitsAddresses() || rule.Doubt != "" {
+		c.addSite(job.Names())
+	}
+}
+
+func (c *chooser) addFixedKeys() {
+	c.add("*")    // the wildcard of transport(5)
+	c.add("<>")   // the null sender
+	c.add(`"<>"`) // the same in the tables that depend on the sender
+	c.addWithoutDomain(copytable.AnyUser)
+	c.addWithoutDomain("")
+}
+
+// addOwnNames adds the names that the query compares with the key.
+func (c *chooser) addOwnNames(tables map[string]*Rows) {
+	for _, literal := range c.query.Literals {
+		c.addNamesIn(literal)
+	}
+	if c.rule.HasGate && c.rule.Doubt == "" {
+		return // Only addresses can be found, and addSite has those.
+	}
+	for _, use := range c.query.Plan.Uses {
+		rows := tables[use.Table]
+		hasNames := make([]bool, len(rows.Columns()))
+		for i, column := range rows.Columns() {
+			hasNames[i] = use.Columns[column]&queryshape.Name != 0
+		}
+		for row := range rows.all {
+			for _, cell := range row {
+				if hasNames[cell.Column] {
+					c.addNamesIn(cell.Value)
+				}
+			}
+		}
+	}
+}
+
+func (c *chooser) addNamesIn(value string) {
+	for _, name := range namesIn(value) {
+		c.add(name)
+	}
+}
+
+// addSite adds the addresses of the site, and the parts that Postfix looks up for them.
+func (c *chooser) addSite(site *Names) {
+	constants := c.constantNames()
+	domains := distinct(slices.Concat(slices.Collect(maps.Keys(site.localsOf)), slices.Collect(maps.Keys(constants.localsOf))))
+	lists := slices.Concat(slices.Collect(maps.Values(site.localsOf)), slices.Collect(maps.Values(constants.localsOf)))
+	lists = append(lists, site.loose, constants.loose)
+	all, isSmall := fewLocalParts(lists, allPairsLimit/max(len(domains), 1))
+	if isSmall {
+		c.extensions = c.extensionsIn(all)
+		c.addFixedKeys()
+	}
+
+	for _, locals := range lists {
+		c.extraPairs += pairsPerAddress * len(locals)
+		if c.usesLocalPartAlone() {
+			for _, local := range locals {
+				c.addWithoutDomain(local)
+			}
+		}
+	}
+	c.extraPairs = max(c.extraPairs, minExtraPairs)
+
+	for _, domain := range domains {
+		c.add(domain)
+		c.addAddresses([]string{"", copytable.AnyUser}, domain)
+		switch {
+		case !c.usesBothPartsIn(domain):
+		case isSmall:
+			c.addAddresses(all, domain)
+		default:
+			c.addLikelyAddresses(domain, site, constants)
+		}
+	}
+}
+
+// constantNames returns the names in the query and in its settings.
+func (c *chooser) constantNames() *Names {
+	constants := emptyNames()
+	for _, literal := range c.query.Literals {
+		var names rowNames
+		names.add(literal, 0)
+		constants.addRow(names, nil)
+	}
+	for _, domain := range c.query.Domains {
+		constants.addRow(rowNames{domains: []string{domain}}, nil)
+	}
+	return constants
+}
+
+// fewLocalParts returns the distinct names in some lists, unless they exceed a limit.
+func fewLocalParts(lists [][]string, limit int) (locals []string, areFew bool) {
+	seen := map[string]bool{}
+	for _, list := range lists {
+		for _, local := range list {
+			seen[local] = true
+			if len(seen) > limit {
+				return nil, false
+			}
+		}
+	}
+	return slices.Collect(maps.Keys(seen)), true
+}
+
+// extensionsIn returns the extensions that are words of the database, and so are not covered by a template. That includes the empty one.
+func (c *chooser) extensionsIn(locals []string) []string {
+	const maxExtensions = 10
+	extensions := []string{""}
+	for _, local := range locals {
+		extensions = append(extensions, copytable.Split(local, c.rule.Delimiters).Extension)
+	}
+	extensions = distinct(extensions)
+	return extensions[:min(len(extensions), maxExtensions)]
+}
+
+// usesLocalPartAlone reports whether a local part may have its own answer without a known domain, as that of an outside sender may.
+func (c *chooser) usesLocalPartAlone() bool {
+	return c.rule.Doubt == "" && !c.rule.IgnoresLocalPart && !c.rule.HasGate
+}
+
+// usesBothPartsIn reports whether each address in a domain may have its own answer.
+func (c *chooser) usesBothPartsIn(domain string) bool {
+	if c.rule.Doubt != "" {
+		return true
+	}
+	return !c.rule.IgnoresLocalPart && !c.rule.IgnoresDomain && c.rule.PassesGate(domain, c.words)
+}
+
+// addLikelyAddresses adds the addresses of one domain of a large site.
+func (c *chooser) addLikelyAddresses(domain string, site, constants *Names) {
+	c.addAddresses(site.localsOf[domain], domain)
+	c.addAddresses(constants.localsOf[domain], domain)
+	if !site.hosted[domain] && !constants.hosted[domain] {
+		return
+	}
+
+	extra := [][]string{constants.loose, site.loose}
+	for _, alias := range site.aliasesOf[domain] {
+		extra = append(extra, site.localsOf[alias])
+	}
+	for _, literal := range c.query.Literals {
+		// A query with CONCAT('%u', '@example.com') makes other domains aliases of that one.
+		if base, isDomain := strings.CutPrefix(literal, "@"); isDomain {
+			extra = append(extra, site.localsOf[base])
+		}
+	}
+	for _, locals := range extra {
+		if len(locals) <= c.extraPairs {
+			c.extraPairs -= len(locals)
+			c.addAddresses(locals, domain)
+		}
+	}
+}
+
+func (c *chooser) addAddresses(locals []string, domain string) {
+	suffix := "@" + domain
+	for _, local := range locals {
+		c.addWithExtensions(local, suffix)
+	}
+}
+
+func (c *chooser) addWithoutDomain(local string) {
+	for _, suffix := range []string{"", "@", "@" + copytable.AnyDomain} {
+		c.addWithExtensions(local, suffix)
+	}
+}
+
+// addWithExtensions adds the key local+suffix, and its forms with an extension if the query knows about those.
+func (c *chooser) addWithExtensions(local, suffix string) {
+	c.add(local + suffix)
+	user := copytable.Split(local, c.rule.Delimiters).User
+	if user != local && !strings.Contains(local, "@") {
+		c.add(user + suffix)
+	}
+	for _, delimiter := range strings.Split(c.rule.Delimiters, "") {
+		c.add(user + delimiter + copytable.AnyExtension + suffix)
+		for _, extension := range c.extensions {
+			c.add(user + delimiter + extension + suffix)
+		}
+	}
+}

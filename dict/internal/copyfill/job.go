@@ -1,0 +1,103 @@
+package copyfill
+
+import (
+	"cmp"
+	"iter"
+
+	"postraft/dict/budget"
+	"postraft/dict/internal/copytable"
+	"postraft/dict/internal/queryshape"
+)
+
+// A Query describes the lookups in one Postfix table.
+type Query struct {
+	queryshape.Shape
+	Plan queryshape.Plan
+
+	// Definition is stored in the copy. When it changes, the copy starts afresh.
+	Definition string
+
+	// Domains are the names in the setting "domain", outside of which Postfix asks the server nothing.
+	Domains []string
+
+	// HasDomainSetting says that there is such a setting, and HasDomainTables that it also has tables, whose domains cannot be listed.
+	HasDomainSetting bool
+	HasDomainTables  bool
+}
+
+func (q Query) hasDomainGate() bool {
+	return q.HasDomainSetting && !q.HasDomainTables
+}
+
+// rule returns the rule for the query, without CommonRows. doubt may add to that of its shape.
+func (q Query) rule(doubt string) *copytable.Rule {
+	rule := &copytable.Rule{
+		Separators:       q.Separators,
+		Delimiters:       q.Delimiters,
+		Wildcards:        q.Wildcards,
+		IgnoresLocalPart: !q.UsesLocalPart,
+		IgnoresDomain:    !q.UsesDomain && !q.HasDomainSetting,
+		HasGate:          q.Plan.Gate != nil || q.hasDomainGate(),
+		HasASCIIDomains:  q.HasKeyInDN,
+		HasSecretValues:  q.HasSecretValues,
+		Doubt:            cmp.Or(q.Doubt, q.Plan.Doubt, doubt),
+	}
+	if q.HasDomainSetting && !rule.SplitsAddresses() {
+		rule.Separators += "@"
+	}
+	return rule
+}
+
+// Stored gives access to the entries of a copy. *packed.Table implements it.
+type Stored interface {
+	Get(key []byte) (value []byte, ok bool)
+	All() iter.Seq2[[]byte, []byte] // sorted by key
+}
+
+// A Job is the input of Update.
+type Job struct {
+	Query  Query
+	Server Server
+	Stored Stored // nil if there is no copy yet
+
+	Tables    map[string]*Rows // by name; it has each table of the plan, with the columns of its uses
+	RowsDoubt string           // why the rows may not show all names; usually empty
+	Names     func() *Names    // of the whole database; not every query needs them
+
+	// Reported are keys for which a relay has got another answer from the server than from the copy. They are asked first.
+	Reported []string
+
+	// The probes are renewed whose Position is at most RenewSpan beyond RenewFrom. Positions wrap around.
+	RenewFrom uint64
+	RenewSpan uint64
+
+	Memory *budget.Reservation // may be nil
+}
+
+// A Result is the outcome of Update.
+type Result struct {
+	// Edits has the new value of each entry that changes. An empty one deletes the entry.
+	Edits map[string]string
+
+	// StartsAfresh says that the edits apply to an empty table, because the stored one is missing or of another kind.
+	StartsAfresh bool
+
+	// ReplacesFinishedCopy says that such a stored copy has been filled, for a previous query or by release 1.4. It may keep answering
+	// until its successor is finished too, unless that HasSecretValues.
+	ReplacesFinishedCopy bool
+	HasSecretValues      bool
+
+	WasFinished bool   // before this update
+	IsFinished  bool   // all probes have been asked once
+	HasDoubt    bool   // the copy answers only the keys that it has asked
+	Probes      int    // the number of probes
+	Pending     int    // the number of probes that remain to be asked
+	RenewedSpan uint64 // the part of Job.RenewSpan that has been renewed
+
+	// These list the probes that the server finds now and did not before, finds with another value, and no longer finds.
+	Added, Changed, Removed []string
+
+	// Found is the number of probes that the server had found. Lost estimates how many of those it does not find now, including those that
+	// remain to be asked.
+	Found, Lost int
+}

@@ -1,0 +1,250 @@
+package copyfill
+
+import (
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"postraft/dict"
+	"postraft/dict/internal/copytable"
+	"postraft/dict/internal/queryshape"
+)
+
+// This file collects the addresses and domains of a site from all tables of its database. They are the keys that its mail will cause. A
+// mistake here only means that a key is not asked, and is deferred in an outage.
+
+// maxRelatedDomains limits the domains that one joined value stands for. A customer's ID may join thousands, which are no aliases.
+const maxRelatedDomains = 50
+
+// Names are the addresses and domains of a site. Call NewNames to get some.
+type Names struct {
+	localsOf  map[string][]string // the local parts of the addresses, by domain; it has every domain
+	aliasesOf map[string][]string // the domains that share a row with a domain, or whose rows are joined to its row
+	hosted    map[string]bool     // the domains that are stored on their own, and not only within addresses
+	loose     []string            // the local parts that no row connects with a domain
+}
+
+func emptyNames() *Names {
+	return &Names{localsOf: map[string][]string{}, aliasesOf: map[string][]string{}, hosted: map[string]bool{}}
+}
+
+// NewNames collects the names in the rows that some queries use, and in the entries of some sources.
+func NewNames(queries []Query, tables map[string]*Rows, sources []dict.Content) *Names {
+	n := emptyNames()
+	reader := newNameReader(queries, tables)
+	for table, rows := range tables {
+		for row := range rows.all {
+			n.addRow(reader.namesOf(table, row), reader.relatedDomains(table, row))
+		}
+	}
+	for _, source := range sources {
+		for key, value := range source.All() {
+			var found rowNames
+			found.addAddressesIn(string(key))
+			found.addAddressesIn(string(value))
+			n.addRow(found, nil)
+		}
+	}
+
+	for domain, locals := range n.localsOf {
+		n.localsOf[domain] = distinct(locals)
+	}
+	for domain, aliases := range n.aliasesOf {
+		n.aliasesOf[domain] = distinct(aliases)
+	}
+	n.loose = distinct(n.loose)
+	return n
+}
+
+func distinct(names []string) []string {
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// addRow adds the names of one row. related are the domains of the rows that are joined to it.
+func (n *Names) addRow(row rowNames, related []string) {
+	for _, address := range row.addresses {
+		n.localsOf[address.Domain] = append(n.localsOf[address.Domain], address.User)
+	}
+	domains := slices.Concat(row.domains, related)
+	for _, domain := range row.domains {
+		n.hosted[domain] = true
+		for _, other := range domains[:min(len(domains), maxRelatedDomains)] {
+			if other != domain {
+				n.aliasesOf[domain] = append(n.aliasesOf[domain], other)
+				n.aliasesOf[other] = append(n.aliasesOf[other], domain)
+			}
+		}
+	}
+	for _, domain := range domains {
+		n.localsOf[domain] = append(n.localsOf[domain], row.locals...)
+	}
+	if len(domains) == 0 {
+		n.loose = append(n.loose, row.locals...)
+	}
+}
+
+// rowNames are the names of one row, by their kinds.
+type rowNames struct {
+	addresses []copytable.Key
+	locals    []string
+	domains   []string
+}
+
+// add adds the names in a value that the query compares with the key. The role says what a name without "@" is likely to be.
+func (r *rowNames) add(value string, role queryshape.Role) {
+	for _, name := range namesIn(value) {
+		key := copytable.Split(name, "")
+		hasDot := strings.Contains(name, ".")
+		switch {
+		case key.User != "" && key.Domain != "":
+			r.addresses = append(r.addresses, key)
+		case key.Domain != "":
+			r.domains = append(r.domains, key.Domain)
+		case key.User == "":
+		case key.At != "":
+			r.locals = append(r.locals, key.User)
+		default:
+			isLocal := role&queryshape.LocalPart != 0
+			isDomain := role&queryshape.Domain != 0
+			if isLocal || !isDomain && !hasDot {
+				r.locals = append(r.locals, name)
+			}
+			if isDomain && !isLocal || hasDot && (isDomain || !isLocal) {
+				r.domains = append(r.domains, name)
+			}
+		}
+	}
+}
+
+// addAddressesIn adds the addresses in any other value, such as the targets of an alias. Postfix looks those up too.
+func (r *rowNames) addAddressesIn(value string) {
+	if !strings.Contains(value, "@") {
+		return
+	}
+	for _, name := range namesIn(value) {
+		key := copytable.Split(name, "")
+		if key.User != "" && key.Domain != "" && !strings.ContainsFunc(name, copytable.IsListSeparator) {
+			r.addresses = append(r.addresses, key)
+		}
+	}
+}
+
+// A nameReader finds the names in the rows of all queries of a database.
+type nameReader struct {
+	tables map[string]*Rows
+	roles  map[string][]queryshape.Role // by table and column
+
+	partners  map[string][][2]queryshape.Column         // the joins of each table, with its own column first
+	domainsAt map[queryshape.Column]map[string][]string // the domains of the rows that have a value in a joined column
+}
+
+func newNameReader(queries []Query, tables map[string]*Rows) *nameReader {
+	r := &nameReader{
+		tables:    tables,
+		roles:     map[string][]queryshape.Role{},
+		partners:  map[string][][2]queryshape.Column{},
+		domainsAt: map[queryshape.Column]map[string][]string{},
+	}
+	for table, rows := range tables {
+		r.roles[table] = make([]queryshape.Role, len(rows.Columns()))
+	}
+	var joins [][2]queryshape.Column
+	for _, query := range queries {
+		for _, use := range query.Plan.Uses {
+			for i, column := range tables[use.Table].Columns() {
+				r.roles[use.Table][i] |= use.Columns[column]
+			}
+		}
+		for _, join := range query.Plan.Joins {
+			joins = append(joins, join, [2]queryshape.Column{join[1], join[0]})
+		}
+	}
+	for _, join := range joins {
+		if own := join[0].Table; !slices.Contains(r.partners[own], join) {
+			r.partners[own] = append(r.partners[own], join)
+			r.indexDomains(join[1])
+		}
+	}
+	return r
+}
+
+// indexDomains fills domainsAt for a column, from the rows that describe a domain rather than a user.
+func (r *nameReader) indexDomains(column queryshape.Column) {
+	if r.domainsAt[column] != nil {
+		return
+	}
+	byValue := map[string][]string{}
+	r.domainsAt[column] = byValue
+	rows := r.tables[column.Table]
+	index := rows.index(column.Name)
+	for row := range rows.all {
+		names := r.namesOf(column.Table, row)
+		if len(names.locals) > 0 || len(names.domains) == 0 {
+			continue
+		}
+		for value := range valuesIn(row, index) {
+			if len(byValue[value]) < maxRelatedDomains {
+				byValue[value] = append(byValue[value], names.domains...)
+			}
+		}
+	}
+}
+
+func (r *nameReader) namesOf(table string, row []Cell) rowNames {
+	var names rowNames
+	for _, cell := range row {
+		if role := r.roles[table][cell.Column]; role&queryshape.Name != 0 {
+			names.add(cell.Value, role)
+		} else {
+			names.addAddressesIn(cell.Value)
+		}
+	}
+	return names
+}
+
+// relatedDomains returns the domains of the rows that are joined to a row.
+func (r *nameReader) relatedDomains(table string, row []Cell) []string {
+	var domains []string
+	for _, join := range r.partners[table] {
+		for value := range valuesIn(row, r.tables[table].index(join[0].Name)) {
+			domains = append(domains, r.domainsAt[join[1]][value]...)
+		}
+	}
+	return domains
+}
+
+// namesIn returns the folded keys that a value suggests: the value itself, the items of a list, the end of an item such as
+// smtp:ann@example.com, and the ASCII spellings of all these.
+func namesIn(value string) []string {
+	value = strings.TrimSpace(value)
+	if isPlainName(value) {
+		return []string{value}
+	}
+
+	var names []string
+	for _, form := range append(copytable.LooseSpellings(value), string(dict.Fold([]byte(value)))) {
+		isWhiteSpaceOrComma := func(r rune) bool { return r == ',' || unicode.IsSpace(r) }
+		names = append(names, form)
+		names = append(names, strings.FieldsFunc(form, isWhiteSpaceOrComma)...)
+		for item := range strings.FieldsFuncSeq(form, copytable.IsListSeparator) {
+			names = append(names, item, item[strings.IndexByte(item, '=')+1:])
+		}
+	}
+	return slices.DeleteFunc(distinct(names), func(name string) bool { return !isAskable(name) })
+}
+
+// isPlainName reports whether a value is one folded name, as nearly all are.
+func isPlainName(value string) bool {
+	isOther := func(r rune) bool {
+		return !('a' <= r && r <= 'z' || '0' <= r && r <= '9' || r == '.' || r == '@' || r == '-' || r == '_')
+	}
+	return value != "" && len(value) <= copytable.MaxKeyLen && !strings.ContainsFunc(value, isOther)
+}
+
+// isAskable reports whether a copy can have an entry for a key.
+func isAskable(key string) bool {
+	isUnfit := func(r rune) bool { return unicode.IsControl(r) || r == '\\' || r == utf8.RuneError }
+	return key != "" && len(key) <= copytable.MaxKeyLen && !copytable.HasMarker(key) && !strings.ContainsFunc(key, isUnfit)
+}

@@ -1,0 +1,130 @@
+package copyfill
+
+import (
+	"encoding/binary"
+	"iter"
+	"slices"
+
+	"github.com/zeebo/xxh3"
+)
+
+// Rows holds the cells of an SQL table, or of some LDAP entries, for the time of one round. They are packed into large strings, so they
+// take little more memory than their text. Each cell is its column, its length and its value, and each row begins with its own length.
+type Rows struct {
+	columns  []string
+	chunks   []string
+	pending  []byte // the next chunk
+	count    int
+	checksum uint64
+}
+
+const (
+	chunkSize  = 64 << 10
+	numberSize = 4
+)
+
+// A Cell is one value of a row. A NULL has no cell, and an LDAP attribute has one for each value.
+type Cell struct {
+	Column int // an index of Rows.Columns
+	Value  string
+}
+
+// NewRows returns an empty table with some columns.
+func NewRows(columns []string) *Rows {
+	return &Rows{columns: columns}
+}
+
+// Columns returns the names of the columns.
+func (r *Rows) Columns() []string {
+	return r.columns
+}
+
+// Len returns the number of rows.
+func (r *Rows) Len() int {
+	return r.count
+}
+
+// Checksum changes when a row does. It does not depend on the order of the rows.
+func (r *Rows) Checksum() uint64 {
+	return r.checksum
+}
+
+// Add adds a row, and returns the bytes that it takes.
+func (r *Rows) Add(cells iter.Seq2[int, []byte]) int {
+	start := len(r.pending)
+	r.pending = binary.LittleEndian.AppendUint32(r.pending, 0)
+	for column, value := range cells {
+		if value != nil {
+			r.pending = binary.LittleEndian.AppendUint32(r.pending, uint32(column))
+			r.pending = binary.LittleEndian.AppendUint32(r.pending, uint32(len(value)))
+			r.pending = append(r.pending, value...)
+		}
+	}
+	row := r.pending[start:]
+	binary.LittleEndian.PutUint32(row, uint32(len(row)-numberSize))
+	r.count++
+	r.checksum += xxh3.Hash(row)
+
+	if len(r.pending) >= chunkSize {
+		r.chunks = append(r.chunks, string(r.pending))
+		r.pending = r.pending[:0]
+	}
+	return len(row)
+}
+
+// all yields the cells of each row. The slice is valid only until the next row.
+func (r *Rows) all(yield func([]Cell) bool) {
+	var cells []Cell
+	for _, chunk := range append(slices.Clip(r.chunks), string(r.pending)) {
+		for chunk != "" {
+			var row string
+			row, chunk = cutText(chunk)
+			cells = cells[:0]
+			for row != "" {
+				var cell Cell
+				cell.Column, row = cutNumber(row)
+				cell.Value, row = cutText(row)
+				cells = append(cells, cell)
+			}
+			if !yield(cells) {
+				return
+			}
+		}
+	}
+}
+
+func cutNumber(packed string) (number int, rest string) {
+	return int(binary.LittleEndian.Uint32([]byte(packed[:numberSize]))), packed[numberSize:]
+}
+
+func cutText(packed string) (text, rest string) {
+	length, rest := cutNumber(packed)
+	return rest[:length], rest[length:]
+}
+
+// HasValueIn reports whether a column is not NULL in some row.
+func (r *Rows) HasValueIn(column string) bool {
+	index := r.index(column)
+	for row := range r.all {
+		if slices.ContainsFunc(row, func(cell Cell) bool { return cell.Column == index }) {
+			return true
+		}
+	}
+	return false
+}
+
+// index returns the number of a column, or -1.
+func (r *Rows) index(column string) int {
+	return slices.Index(r.columns, column)
+}
+
+// valuesIn yields the values that a row has in a column.
+func valuesIn(row []Cell, column int) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		for _, cell := range row {
+			if cell.Column == column && !yield(cell.Value) {
+				return
+			}
+		}
+	}
+}

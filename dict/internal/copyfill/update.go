@@ -1,0 +1,250 @@
+package copyfill
+
+import (
+	"cmp"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+
+	"postraft/dict/internal/copytable"
+)
+
+// maxLearned limits the keys that are in a copy only because a live lookup has found them. Strangers choose those.
+const maxLearned = 10_000
+
+// An update holds the state of Update.
+type update struct {
+	job     Job
+	entries *entries
+	rule    *copytable.Rule
+	words   copytable.Set
+
+	oldProofs copytable.Set
+	proofs    map[uint64]uint64 // by the position of each probe that the copy should have; noProof until it has been asked
+
+	pending  []copytable.Probe // those without a proof
+	renewals []copytable.Probe
+	notFound []string // the probes with that answer
+	learned  int
+	err      error // from the memory budget
+
+	witnesses []string
+	templates map[string]copytable.Answer // the answers that verify.go has asked for
+}
+
+const noProof = 0
+
+// Update returns the edits that bring a copy up to date.
+func Update(job Job) (Result, error) {
+	return updateWith(job, chooseKeys)
+}
+
+// A keyChooser calls add for each key that is worth asking. Whatever it chooses, the answers of the copy are right.
+type keyChooser func(job Job, rule *copytable.Rule, words copytable.Set, add func(key string))
+
+func updateWith(job Job, choose keyChooser) (Result, error) {
+	u := &update{
+		job:       job,
+		rule:      job.Query.rule(job.RowsDoubt),
+		proofs:    map[uint64]uint64{},
+		templates: map[string]copytable.Answer{},
+	}
+	u.entries = openEntries(job.Stored, job.Query)
+	u.oldProofs = u.entries.storedSet(copytable.ProofsPrefix)
+	u.words = readWords(job.Query, job.Tables, u.rule)
+	if err := u.testKeys(slices.Concat(strings.Fields(u.entries.header.Witnesses), job.Reported)); err != nil {
+		return Result{}, err
+	}
+
+	choose(job, u.rule, u.words, u.consider)
+	u.considerStored()
+	if u.err != nil {
+		return Result{}, u.err
+	}
+	if err := u.askReported(); err != nil {
+		return Result{}, err
+	}
+	unasked, err := u.askPending()
+	if err != nil {
+		return Result{}, err
+	}
+	renewedSpan, err := u.renew()
+	if err != nil {
+		return Result{}, err
+	}
+
+	result := u.entries.summarize(u.rule, u.words, u.pending[:len(u.pending)-len(unasked)], unasked)
+	result.RenewedSpan = renewedSpan
+	trusted := u.rule.Doubt == ""
+	if err := u.testKeys(u.samples(result)); err != nil {
+		return Result{}, err
+	}
+	if trusted && u.rule.Doubt != "" {
+		result.Pending++ // Without templates, other keys are worth asking.
+	}
+	result.HasDoubt = u.rule.Doubt != ""
+	result.Probes = len(u.proofs)
+	result.HasSecretValues = job.Query.HasSecretValues
+	result.WasFinished = u.entries.wasFinished()
+	result.IsFinished = result.WasFinished || result.Pending == 0
+	u.store(result.IsFinished)
+	result.Edits = u.entries.edits
+	return result, nil
+}
+
+// consider makes the probe for a key a part of the copy.
+func (u *update) consider(key string) {
+	if key == "" || len(key) > copytable.MaxKeyLen || u.err != nil {
+		return
+	}
+	probe := u.rule.ProbeFor(key, u.words)
+	position := probe.Position()
+	if _, isKnown := u.proofs[position]; isKnown || u.isUnused(probe.Key) {
+		return
+	}
+	const bytesPerProbe = 100
+	u.err = u.job.Memory.Check(bytesPerProbe)
+
+	answer := u.entries.answer(probe.Key)
+	proof := probe.Proof(answer)
+	if !u.oldProofs.Contains(proof) {
+		u.proofs[position] = noProof
+		u.pending = append(u.pending, probe)
+		return
+	}
+	u.proofs[position] = proof
+	if !copytable.IsPositive(answer) {
+		u.notFound = append(u.notFound, probe.Key)
+	}
+	if position-u.job.RenewFrom < u.job.RenewSpan {
+		u.renewals = append(u.renewals, probe)
+	}
+}
+
+// isUnused reports whether a probe is a template that no lookup would use.
+func (u *update) isUnused(probe string) bool {
+	return u.rule.Doubt != "" && copytable.HasMarker(probe)
+}
+
+// considerStored keeps the entries that are still probes, whether or not they were chosen this time, and deletes the others.
+func (u *update) considerStored() {
+	for key := range u.entries.storedProbes {
+		if _, isKnown := u.proofs[copytable.Probe{Key: key}.Position()]; isKnown {
+			continue
+		}
+		if u.isUnused(key) || u.rule.ProbeFor(key, u.words).Key != key {
+			u.entries.set(key, "")
+		} else {
+			u.learned++
+		}
+		u.consider(key)
+	}
+}
+
+// askReported asks for the keys that relays have reported, whether or not they have a proof.
+func (u *update) askReported() error {
+	asked := map[string]bool{}
+	for _, key := range slices.Concat(u.witnesses, u.job.Reported) {
+		probe := u.rule.ProbeFor(key, u.words)
+		_, isKnown := u.proofs[probe.Position()]
+		if !isAskable(key) || asked[probe.Key] || !isKnown && u.learned >= maxLearned {
+			continue
+		}
+		if !isKnown {
+			u.learned++
+		}
+		asked[probe.Key] = true
+		if err := u.ask(probe); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// askPending asks the probes without a proof, and returns those for which the budget has not sufficed.
+//
+// Every message needs the most general templates, so they come first. The others begin at a random position. Probes that change all the
+// time thus cannot starve the rest, and those that are asked are a fair sample for Result.Lost.
+func (u *update) askPending() (unasked []copytable.Probe, err error) {
+	start := rand.Uint64()
+	sortByRank(u.pending, func(probe copytable.Probe) uint64 {
+		if copytable.HasMarker(probe.Key) && probe.Stamp == u.rule.CommonRows {
+			return 0
+		}
+		return probe.Position() - start
+	})
+	for i, probe := range u.pending {
+		if u.proofs[probe.Position()] != noProof {
+			continue // It was reported.
+		}
+		if !u.job.Server.HasBudget() {
+			return u.pending[i:], nil
+		}
+		if err := u.ask(probe); err != nil {
+			return nil, err
+		}
+	}
+	return nil, nil
+}
+
+// renew asks the probes in the job's span again, and returns how far it has come.
+func (u *update) renew() (span uint64, err error) {
+	offset := func(probe copytable.Probe) uint64 { return probe.Position() - u.job.RenewFrom }
+	sortByRank(u.renewals, offset)
+	for _, probe := range u.renewals {
+		if !u.job.Server.HasBudget() {
+			return offset(probe), nil
+		}
+		if err := u.ask(probe); err != nil {
+			return 0, err
+		}
+	}
+	return u.job.RenewSpan, nil
+}
+
+func sortByRank(probes []copytable.Probe, rank func(copytable.Probe) uint64) {
+	slices.SortFunc(probes, func(a, b copytable.Probe) int { return cmp.Compare(rank(a), rank(b)) })
+}
+
+// ask asks one probe, and stores its answer and its proof.
+func (u *update) ask(probe copytable.Probe) error {
+	answer, err := ask(u.job, probe.Key)
+	if err != nil {
+		return err
+	}
+	encoded := answer.Encode()
+	u.proofs[probe.Position()] = probe.Proof(encoded)
+	if answer.Status == copytable.NotFound {
+		u.notFound = append(u.notFound, probe.Key)
+		encoded = ""
+	}
+	u.entries.set(probe.Key, encoded)
+	return u.job.Memory.Check(int64(len(encoded)))
+}
+
+// store adds the header, the words and the proofs to the edits.
+func (u *update) store(isFinished bool) {
+	header := copytable.Header{
+		Definition: u.job.Query.Definition,
+		Rule:       u.rule,
+		Incomplete: u.rule.Doubt,
+		ControlKey: u.job.Query.ControlKey(),
+		Witnesses:  strings.Join(u.witnesses, " "),
+	}
+	if !isFinished {
+		header.Incomplete = copytable.Unfinished
+	}
+	for _, probe := range u.notFound {
+		if u.entries.get(probe) == "" && copytable.NeedsEntry(probe, u.rule.Delimiters, u.entries.get) {
+			u.entries.set(probe, u.entries.answer(probe))
+		}
+	}
+	for key, value := range header.Entries() {
+		u.entries.set(key, value)
+	}
+
+	proofs := slices.DeleteFunc(slices.Sorted(maps.Values(u.proofs)), func(proof uint64) bool { return proof == noProof })
+	u.entries.replaceSet(copytable.ProofsPrefix, proofs)
+	u.entries.replaceSet(copytable.WordsPrefix, u.words)
+}

@@ -1,0 +1,76 @@
+package copytable
+
+import (
+	"slices"
+	"strings"
+)
+
+// Release 1.4 answers a key from its own entry, or else from the most specific template, whether or not the database has words of that key.
+// This file keeps both directions of a rolling upgrade working:
+//
+//   - A copy that such a release has written keeps answering in that way, until a reader has filled its successor.
+//   - Such a release can use a new copy, because that has the entries which it needs. See NeedsEntry.
+
+// These entries are only for that rule.
+const (
+	delimitersKey   = "{delimiters}"
+	wildcardsKey    = "{wildcards}"
+	spellingsKey    = "{spellings}"     // the copy has an entry with similarPrefix for each spelling of its keys outside ASCII
+	asciiDomainsKey = "{ascii-domains}" // see Rule.HasASCIIDomains
+	similarPrefix   = "{similar}"
+)
+
+// NeedsEntry reports whether a probe that was not found must have an entry, given the others. Its proof is enough for this release. But
+// release 1.4 needs one for the most general templates, and where it would take a template that was found.
+func NeedsEntry(probe, delimiters string, get func(key string) string) bool {
+	forms := Split(probe, delimiters).Forms()
+	if len(forms) == 1 {
+		return true
+	}
+	return slices.ContainsFunc(forms[1:], func(form string) bool { return IsPositive(get(form)) })
+}
+
+func (c Copy) lookUpUnproven(text string) Answer {
+	if stored := c.Get(text); stored != "" {
+		return Decode(stored)
+	}
+	rule := Rule{Delimiters: c.Get(delimitersKey), Wildcards: c.Get(wildcardsKey), HasASCIIDomains: c.Get(asciiDomainsKey) != ""}
+	key := Split(text, rule.Delimiters)
+	if c.Incomplete != "" || !rule.isRegular(key) {
+		return Answer{}
+	}
+	answer := c.mostSpecific(key)
+	answer.Value = key.Fill(answer.Value)
+	return answer
+}
+
+// mostSpecific returns the entry of the most specific template that covers a key. If one entry is more specific in the local part and
+// another in the domain, as with postmaster@{domain} and {user}@example.com, the server may combine them, so the answer is unknown.
+func (c Copy) mostSpecific(key Key) Answer {
+	var forAnyDomain string
+	for _, local := range key.localForms() {
+		forDomain := c.getOrSimilar(local + key.At + key.Domain)
+		switch {
+		case forDomain != "" && forAnyDomain != "":
+			return Answer{}
+		case forDomain != "":
+			return Decode(forDomain)
+		case forAnyDomain == "" && key.Domain != "":
+			forAnyDomain = c.getOrSimilar(local + key.At + AnyDomain)
+		}
+	}
+	return Decode(forAnyDomain)
+}
+
+// getOrSimilar is Copy.Get, but returns the value for an unknown answer if only a key with the same spelling has an entry.
+func (c Copy) getOrSimilar(key string) string {
+	if stored := c.Get(key); stored != "" || !strings.ContainsFunc(key, isOutsideASCII) {
+		return stored
+	}
+	for _, spelling := range Spellings(key) {
+		if c.Get(spellingsKey) == "" || c.Get(spelling) != "" || c.Get(similarPrefix+spelling) != "" {
+			return unknownValue
+		}
+	}
+	return ""
+}

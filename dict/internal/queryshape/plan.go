@@ -1,0 +1,84 @@
+package queryshape
+
+// When a row changes, a fallback copy must withdraw each answer that the row could affect. Withdrawing all would be safe, but one new
+// mailbox would then cost a lookup of every address. So a Plan says through which cells a key can reach a row. For example:
+//
+//	SELECT 1 FROM mailbox JOIN domain ON domain.id = mailbox.domain_id WHERE address = '%s' AND domain.active = 1
+//
+// A row of mailbox matters only for the keys that share a word with its address. A row of domain matters only for the keys of the
+// mailboxes that are joined to it.
+//
+// Invariant: a Path is recorded only if the query cannot use a row without it. A table without paths matters for every key, so whatever
+// the analysis does not understand costs lookups, and never causes a wrong answer.
+
+// A Plan says which cells decide the answers of a query.
+type Plan struct {
+	// Uses has an element for each time that the query names a table. The parent of a Path precedes the use that has the path.
+	Uses []Use
+
+	// Gate, if not nil, is a column that has the domain of every key for which the query finds a row. The local parts of other domains
+	// then make no difference.
+	Gate *Column
+
+	// Joins are the pairs of columns that the query compares with each other.
+	Joins [][2]Column
+
+	// IsVolatile says that an answer can change while the cells do not, because the query reads the clock or calls an unknown function.
+	IsVolatile bool
+
+	// Doubt is like Shape.Doubt, for what only the catalog shows.
+	Doubt string
+}
+
+// Columns yields the table and the name of each column that the plan needs, some of them repeatedly. A table whose columns do not matter
+// yields the constant 1, because the number of its rows still may.
+func (p Plan) Columns(yield func(table, column string) bool) {
+	for _, use := range p.Uses {
+		if len(use.Columns) == 0 && !yield(use.Table, "1") {
+			return
+		}
+		for column := range use.Columns {
+			if !yield(use.Table, column) {
+				return
+			}
+		}
+	}
+}
+
+// A Column is a column of a table, or an expression to select from it.
+type Column struct {
+	Table string
+	Name  string
+}
+
+// A Use is one occurrence of a table in a query.
+type Use struct {
+	Table string
+
+	// Columns has the columns whose values matter. A condition on the row alone, such as used < quota, takes the place of its columns,
+	// because only its outcome matters.
+	Columns map[string]Role
+
+	// Paths are the ways in which a key can reach a row. Without any, every key may.
+	Paths []Path
+}
+
+// A Path leads from a key to the rows of a table: through a word of the key in a column, or through a join with another use.
+type Path struct {
+	Column string
+
+	// ParentColumn is the column of Plan.Uses[Parent] that Column must equal. It is empty if Column is compared with the key.
+	ParentColumn string
+	Parent       int
+
+	// HasLocalPart says that an address in the column can only match a key with the same local part, so its domain alone is no path.
+	HasLocalPart bool
+
+	// MayBeEmpty says that the row can match although the cell is empty or NULL.
+	MayBeEmpty bool
+}
+
+// IsJoin reports whether the path leads through another table.
+func (p Path) IsJoin() bool {
+	return p.ParentColumn != ""
+}

@@ -1,0 +1,121 @@
+package queryshape_test
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"postraft/dict/internal/queryshape"
+)
+
+// planOf returns the plan of a MySQL query for the tables box(address, zone_id, used, quota, end) and zone(id, name, active).
+func planOf(query string) queryshape.Plan {
+	shape := queryshape.OfSQL(query, queryshape.MySQL)
+	var catalog []queryshape.CatalogTable
+	for name, columns := range map[string]string{"box": "address zone_id used quota end", "zone": "id name active"} {
+		table := queryshape.CatalogTable{Word: name, Quoted: name, Columns: map[string]queryshape.CatalogColumn{}}
+		for _, column := range strings.Fields(columns) {
+			table.Columns[column] = queryshape.CatalogColumn{Quoted: column}
+		}
+		if slices.Contains(shape.Tables, name) {
+			catalog = append(catalog, table)
+		}
+	}
+	return shape.PlanSQL(catalog)
+}
+
+// describePaths returns a text such as "box(address) zone(id=zone_id)". A table without paths has empty parentheses.
+func describePaths(plan queryshape.Plan) string {
+	var uses []string
+	for _, use := range plan.Uses {
+		var paths []string
+		for _, path := range use.Paths {
+			paths = append(paths, strings.TrimSuffix(path.Column+"="+path.ParentColumn, "="))
+		}
+		uses = append(uses, use.Table+"("+strings.Join(paths, " ")+")")
+	}
+	slices.Sort(uses)
+	return strings.Join(uses, " ")
+}
+
+// TestPlanSQL_Paths ensures that a table has a path only if the query cannot use a row without it.
+func TestPlanSQL_Paths(t *testing.T) {
+	for query, want := range map[string]string{
+		"SELECT 1 FROM box WHERE address IN ('%s', '@%d') AND used BETWEEN 1 AND 2":                 "box(address address)",
+		"SELECT 1 FROM box b JOIN mail.zone AS z ON z.id = b.zone_id WHERE b.address = '%s'":        "box(address) zone(id=zone_id)",
+		"SELECT 1 FROM box LEFT JOIN zone ON id = zone_id WHERE address = '%s' AND id IS NULL":      "box(address) zone(id=zone_id)",
+		"SELECT 1 FROM box WHERE address = '%s' AND EXISTS (SELECT 1 FROM zone WHERE id = zone_id)": "box(address) zone(id=zone_id)",
+		"SELECT 1 FROM box WHERE address = '%s' UNION ALL SELECT 1 FROM zone WHERE name = '%d'":     "box(address) zone(name)",
+		"SELECT 1 FROM box a JOIN box b USING (zone_id) WHERE a.address = '%s'":                     "box(address) box(zone_id=zone_id)",
+		"SELECT 1 FROM box a JOIN box b ON a.used = 1, zone WHERE a.address = '%s'":                 "box() box(address) zone()",
+
+		"SELECT 1 FROM box WHERE address = '%s' OR used = 1":                                 "box()",
+		"SELECT 1 FROM box WHERE address = '%s' AND used = 1 || used = 2":                    "box()",
+		"SELECT 1 FROM box WHERE NOT address = '%s'":                                         "box()",
+		"SELECT 1 FROM box WHERE address NOT IN ('%s')":                                      "box()",
+		"SELECT 1 FROM box WHERE address IN ('%s', 'default')":                               "box()",
+		"SELECT 1 FROM box WHERE address = 'u%u'":                                            "box()",
+		"SELECT 1 FROM box WHERE LEFT(address, 3) = '%u'":                                    "box()",
+		"SELECT 1 FROM box WHERE used = 1 # AND address = '%s'":                              "box()",
+		"SELECT 1 FROM zone LEFT JOIN box ON name = '%d' AND address = '%s'":                 "box(address) zone()",
+		"SELECT 1 FROM box RIGHT JOIN zone ON name = '%d'":                                   "box() zone()",
+		"SELECT 1 FROM (SELECT address FROM box LIMIT 1) b WHERE address = '%s'":             "box()",
+		"SELECT 1 FROM (box JOIN zone ON id = zone_id) WHERE address = '%s'":                 "box() zone()",
+		"WITH box AS (SELECT name address FROM zone) SELECT 1 FROM box WHERE address = '%s'": "box() zone()",
+	} {
+		if got := describePaths(planOf(query)); got != want {
+			t.Errorf("%s: got %s, want %s", query, got, want)
+		}
+	}
+}
+
+// TestPlanSQL_Gate ensures that a query has a gate only if it can find no row for another domain.
+func TestPlanSQL_Gate(t *testing.T) {
+	for query, hasGate := range map[string]bool{
+		"SELECT 1 FROM box, zone WHERE (name = '%d' AND address = CONCAT('%u', '@', id))": true,
+		"SELECT 1 FROM box JOIN zone ON LOWER(name) = '%d' WHERE address = '%u'":          true,
+
+		"SELECT 1 FROM box, zone WHERE name = '%d' OR address = '%s'":                       false,
+		"SELECT 1 FROM box LEFT JOIN zone ON name = '%d' WHERE address = '%u'":              false,
+		"SELECT 1 FROM zone WHERE name = '%d' UNION SELECT 1 FROM box WHERE address = '%u'": false,
+		"SELECT IF(COUNT(*) = 0 AND '%u' = 'root', 1, NULL) FROM zone WHERE name = '%d'":    false,
+	} {
+		if got := planOf(query).Gate; (got != nil) != hasGate {
+			t.Errorf("%s: the gate is %v", query, got)
+		}
+	}
+}
+
+// TestPlanSQL_Filters ensures that only the outcome of a condition on one row is read, unless the query needs its columns otherwise.
+func TestPlanSQL_Filters(t *testing.T) {
+	for query, want := range map[string]string{
+		"SELECT 1 FROM box b WHERE address = '%s' AND b.used < b.quota": "CASE WHEN used < quota THEN 1 ELSE 0 END, address",
+		"SELECT quota FROM box WHERE address = '%s' AND used < quota":   "CASE WHEN used < quota THEN 1 ELSE 0 END, address, quota",
+		"SELECT 1 FROM box WHERE end > NOW() AND address = '%s'":        "CASE WHEN end > NOW() THEN 1 ELSE 0 END, address",
+		"SELECT 1 FROM box WHERE address = '%s' AND used / quota < 1":   "address, quota, used",
+		"SELECT * FROM zone WHERE name = '%s'":                          "active, id, name",
+	} {
+		plan := planOf(query)
+		got := strings.Join(slices.Sorted(maps.Keys(plan.Uses[0].Columns)), ", ")
+		if got != want || plan.IsVolatile {
+			t.Errorf("%s: got %s, want %s; volatile: %v", query, got, want, plan.IsVolatile)
+		}
+	}
+}
+
+// TestPlanLDAP_Paths ensures that the entries have a path only if each alternative of the filter compares the key.
+func TestPlanLDAP_Paths(t *testing.T) {
+	for filter, want := range map[string]string{
+		"(&(o=%d)(uid=%u)(active=yes))": "entries(uid)",
+		"(|(mail=%s)(alias=smtp:%s))":   "entries(mail alias)",
+		"(|(mail=%s)(cn=default))":      "entries()",
+		"(!(mail=%s))":                  "entries()",
+		"(mail=%u*)":                    "entries()",
+	} {
+		plan := queryshape.OfLDAP("dc=example", filter, nil).PlanLDAP(queryshape.LDAPTables{Entries: "entries"})
+		if got := describePaths(plan); got != want {
+			t.Errorf("%s: got %s, want %s", filter, got, want)
+		}
+	}
+}

@@ -1,0 +1,58 @@
+package source
+
+import "time"
+
+// The lookups of a round have a budget, so that the sources are soon read again, and the snapshot does not hold its locks for long. The
+// caller pauses between the rounds in proportion to the time that they take.
+
+const (
+	// lookupTime is the time for the lookups of a round. It grows to that of reading the rows, which every round repeats.
+	lookupTime        = time.Second
+	requestLookupTime = 10 * time.Second // in a round that somebody has requested
+
+	maxLookups        = 20_000
+	maxRequestLookups = 100_000
+
+	// An account with an hourly limit spends the reader's share of this time in one round.
+	limitedRoundTime = 20 * time.Second
+)
+
+// A cost is an amount of lookups.
+type cost struct {
+	time       time.Duration
+	statements int
+}
+
+// A lookupBudget limits the lookups of a round, or those of one copy in it.
+type lookupBudget struct {
+	limit cost
+	spent cost
+}
+
+func (r *round) budgetForLookups() lookupBudget {
+	limit := cost{time: max(lookupTime, r.busy), statements: maxLookups}
+	if r.Effort == OnRequest {
+		limit = cost{time: max(requestLookupTime, r.busy), statements: maxRequestLookups}
+	}
+	if each := r.limits.timeFor(1); each > 0 {
+		limit.statements = min(limit.statements, int(limitedRoundTime/each))
+	}
+	return lookupBudget{limit: limit}
+}
+
+// dividedBy returns an equal share of what is left. A share always allows one lookup, so that each copy makes progress.
+func (b *lookupBudget) dividedBy(shares int) lookupBudget {
+	return lookupBudget{limit: cost{
+		time:       max((b.limit.time-b.spent.time)/time.Duration(shares), 1),
+		statements: max((b.limit.statements-b.spent.statements)/shares, 1),
+	}}
+}
+
+func (b *lookupBudget) subtract(spent cost) {
+	b.spent.time += spent.time
+	b.spent.statements += spent.statements
+}
+
+func (b *lookupBudget) isLeft() bool {
+	return b.spent.time < b.limit.time && b.spent.statements < b.limit.statements
+}

@@ -1,0 +1,97 @@
+package sourcesync
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+
+	"postraft/dict/source"
+)
+
+// A database is a list of hosts with one login. This file finds the tables that share one, so that a node reads them with one connection.
+// assign.go makes one node read them all.
+
+// A databaseReader reads one database for this node.
+type databaseReader struct {
+	login   string // see source.Source.Login
+	reader  source.Reader
+	roundCh chan struct{} // holds a value during a round, from its read to its commit
+}
+
+// lock waits for the running round. The reader may be nil, as that of a command is.
+func (d *databaseReader) lock(ctx context.Context) (unlock func(), err error) {
+	if d == nil {
+		return func() {}, nil
+	}
+	select {
+	case d.roundCh <- struct{}{}:
+		return func() { <-d.roundCh }, nil
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
+}
+
+// databaseReaders holds the reader for each login of this node's sources. A reader outlasts the node's duties, because it remembers a
+// refused login. The zero value has none, and it is safe for concurrent use.
+type databaseReaders struct {
+	mu      sync.Mutex // guards byLogin
+	byLogin map[string]*databaseReader
+}
+
+// of returns the reader for a source, or nil if that is not in a database.
+func (r *databaseReaders) of(own *ownSource) *databaseReader {
+	if !own.isInDatabase() {
+		return nil
+	}
+	login := own.currentLogin()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.byLogin == nil {
+		r.byLogin = map[string]*databaseReader{}
+	}
+	if r.byLogin[login] == nil {
+		r.byLogin[login] = &databaseReader{login: login, roundCh: make(chan struct{}, 1)}
+	}
+	return r.byLogin[login]
+}
+
+// prune forgets the readers whose logins no source has any more.
+func (r *databaseReaders) prune(sources map[string]*ownSource) {
+	inUse := map[string]bool{}
+	for _, own := range sources {
+		inUse[own.currentLogin()] = true
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	maps.DeleteFunc(r.byLogin, func(login string, _ *databaseReader) bool { return !inUse[login] })
+}
+
+func (o *ownSource) isInDatabase() bool {
+	return o.table.Source.IsServer() || o.table.Source.IsFallback()
+}
+
+// refreshLogin reads the login of a source again. If its file cannot be read, the last login remains.
+func (s *Syncer) refreshLogin(ctx context.Context, own *ownSource) {
+	login, err := runAbandonable(ctx, &s.reads, own.table.Table, func() (*string, error) { return new(own.table.Source.Login()), nil })
+	if err == nil {
+		own.setLogin(*login)
+	}
+}
+
+// tablesOf returns the sources in a database for which this node has a role, sorted by table.
+func (c *Coordinator) tablesOf(ctx context.Context, database *databaseReader, wanted role) []*ownSource {
+	var found []*ownSource
+	for own, assigned := range c.roles() {
+		if assigned != wanted || !own.isInDatabase() || own.currentLogin() != database.login {
+			continue
+		}
+		c.syncer.refreshLogin(ctx, own)
+		if own.currentLogin() == database.login {
+			found = append(found, own)
+		}
+	}
+	slices.SortFunc(found, func(a, b *ownSource) int { return strings.Compare(a.table.Table, b.table.Table) })
+	return found
+}

@@ -1,0 +1,90 @@
+package sourcesync
+
+import (
+	"sync"
+	"time"
+
+	"postraft/fsm/packed"
+)
+
+// maxReported limits the keys that wait for the next round. A relay reports a key again if it still differs.
+const maxReported = 2000
+
+// An ownCopy is what the reader of a fallback copy keeps between two rounds. The zero value is ready to use, and it is safe for concurrent
+// use.
+type ownCopy struct {
+	mu       sync.Mutex // guards the fields below
+	reported []string
+
+	digest    packed.Digest // of the entries after the last update; zero if that was not committed
+	successor *packed.Table // for a new query, while the table still has the answers for the previous one
+
+	rounds       uint64 // that have succeeded
+	oldestAnswer time.Time
+	totalBusy    time.Duration
+}
+
+// report makes the next round ask for some keys. It returns the number of rounds so far.
+func (c *ownCopy) report(keys []string) (rounds uint64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.reported = append(c.reported, keys[:min(len(keys), maxReported-len(c.reported))]...)
+	return c.rounds
+}
+
+func (c *ownCopy) takeReported() []string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	keys := c.reported
+	c.reported = nil
+	return keys
+}
+
+// isResult reports whether some entries, which may be nil, are those of the last update.
+func (c *ownCopy) isResult(entries *packed.Table) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return entries != nil && entries.Digest() == c.digest
+}
+
+func (c *ownCopy) recordUpdate(entries *packed.Table) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.digest = entries.Digest()
+}
+
+// recordFailure makes the next round update the copy, and ask for the keys that this one has taken.
+func (c *ownCopy) recordFailure(reported []string) {
+	c.report(reported)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.digest = packed.Digest{}
+}
+
+func (c *ownCopy) recordRound(oldestAnswer time.Time, busy time.Duration) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.rounds++
+	c.oldestAnswer = oldestAnswer
+	c.totalBusy += busy
+}
+
+// addProgress completes the progress of the copy's source.
+func (c *ownCopy) addProgress(p *progress) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	p.OldestAnswer = c.oldestAnswer
+	p.TotalBusy = c.totalBusy
+}
+
+func (c *ownCopy) currentSuccessor() *packed.Table {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.successor
+}
+
+func (c *ownCopy) setSuccessor(entries *packed.Table) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.successor = entries
+}
