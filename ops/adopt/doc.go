@@ -1,6 +1,6 @@
 // Package adopt migrates the tables of a Postfix instance to raft tables, and back, and verifies that the answers stay the same.
 //
-// A first migration, a repair and the way back share one model, whose steps are the internal packages:
+// A first migration, a repair and a revert share one model, whose steps are the internal packages:
 //
 //	observe   reads the present state: main.cf, master.cf, the agent, and the record of earlier migrations
 //	plan      decides what becomes of each table, and derives the wanted configuration
@@ -9,6 +9,19 @@
 //
 // Four more deal with the content of the tables: load reads it, importer copies it into the cluster, exporter writes it back to the
 // files, and verify compares the answers. This package only connects them.
+//
+// The packages use Postfix's terms, and these few of their own. The examples are for hash:/etc/postfix/virtual and mysql:/etc/postfix/box.cf.
+//
+//	original        the table before its migration: hash:/etc/postfix/virtual
+//	raft table      the table in the cluster that replaces it: proxy:raft:virtual
+//	use             one occurrence of a table in main.cf or master.cf: the word in virtual_alias_maps
+//	mirror          a local file that the agent keeps equal to a raft table, for programs that cannot use proxymap(8)
+//	source          the query with which the agent synchronizes a raft table from the server of box.cf
+//	fallback copy   a raft table that answers for box.cf only while its server is down
+//	front end       postraft's replacement for proxymap(8) in master.cf
+//	record          the file postraft.adopted, in which each migration lists its changes
+//	drift           an original that a template has put back in place of its raft table
+//	revert          the migration back to the originals, by "adopt --leave"
 //
 // A caller gets a Plan from a Relay, copies the tables with the methods of the Plan, and passes the Steps to Relay.Apply. Without a
 // Relay, NewPlan and NewLeave give plans for a migration by hand.

@@ -13,7 +13,7 @@ import (
 	"postraft/proxy"
 )
 
-// NewLeave plans the way back by hand. The tables of the plan are the original ones, and Table.Raft is the raft table that Postfix
+// NewLeave plans a revert by hand. The tables of the plan are the original ones, and Table.Raft is the raft table that Postfix
 // uses in their place, by its name or by an alias of the agent. With names, the operator chooses originals, as in Options.Names.
 func NewLeave(s *Settings, names map[string]string, aliases []api.Alias) (*Plan, error) {
 	return NewLeaveWithOptions(s, Options{Names: names}, aliases)
@@ -25,7 +25,7 @@ func NewLeaveWithOptions(s *Settings, o Options, aliases []api.Alias) (*Plan, er
 	if err != nil {
 		return nil, err
 	}
-	return publish(plan.BackAsRecorded(host, o, aliases))
+	return publish(plan.ForRevertAsRecorded(host, o, aliases))
 }
 
 // CompareFiles reads the raft tables, and compares the original tables with them, including those on SQL and LDAP servers. It
@@ -58,10 +58,10 @@ func (p *Plan) CheckOriginals() error {
 
 // LeaveSteps returns the commands that make Postfix use the original tables, without postraft. Postfix works after each of them.
 func (p *Plan) LeaveSteps(c StepsConfig) *Steps {
-	return diff.Back(p.current(), c)
+	return diff.ForRevert(p.current(), c)
 }
 
-// Leftovers returns notes about the files that Postfix needs after the way back, and that still depend on postraft.
+// Leftovers returns notes about the files that Postfix needs after a revert, and that still depend on postraft.
 func (p *Plan) Leftovers(ctx context.Context, postfix proxy.Postfix, c StepsConfig, mirrors []api.MirrorState) (notes []string) {
 	return apply.Leftovers(ctx, p.current(), postfix, c, mirrors)
 }

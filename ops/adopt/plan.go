@@ -16,7 +16,7 @@ import (
 
 // A Plan says what happens to each table of a Postfix instance. Its methods must not be called concurrently.
 //
-// For a migration, call Load, Compare, Import, Verify, RecordFiles and WriteCopies, in this order. For the way back, call
+// For a migration, call Load, Compare, Import, Verify, RecordFiles and WriteCopies, in this order. For a revert, call
 // CompareFiles, Export and Verify.
 type Plan struct {
 	Settings *Settings
@@ -122,7 +122,7 @@ func (p *Plan) Import(ctx context.Context, agent *client.Client) error {
 	return importer.Import(ctx, p.current(), agent)
 }
 
-// Verify sets the Check of each table whose entries have been copied, by looking up the same keys in both copies.
+// Verify sets the Check of each table whose entries have been copied, by looking up the same keys in both tables.
 func (p *Plan) Verify(ctx context.Context, postfix proxy.Postfix, agent *client.Client) error {
 	defer p.refresh()
 	if p.export != nil {

@@ -88,9 +88,9 @@ func (r *Relay) NewPlanByHand(options Options) (*Plan, error) {
 	return publish(plan.ByHand(r.host, options))
 }
 
-// NewLeave plans the way back. With names, the operator chooses original tables, as in Options.Names.
+// NewLeave plans a revert. With names, the operator chooses original tables, as in Options.Names.
 func (r *Relay) NewLeave(names map[string]string) (*Plan, error) {
-	return publish(plan.Back(r.host, Options{Names: names, Apply: r.locked != nil}))
+	return publish(plan.ForRevert(r.host, Options{Names: names, Apply: r.locked != nil}))
 }
 
 // Steps returns what Apply would change. If Apply would certainly fail, that is an error, or in a preview a note.
@@ -149,7 +149,7 @@ func (r *Relay) Apply(ctx context.Context, p *Plan, steps *Steps) (*Outcome, err
 	if err != nil {
 		return nil, err
 	}
-	if !p.current().IsWayBack() {
+	if !p.current().IsRevert() {
 		r.locked.AddStaleLimits(ctx, outcome)
 	}
 	if p.export != nil {

@@ -11,49 +11,74 @@ import (
 	"postraft/ops/tables"
 )
 
-// The types of this file are what callers see of a plan, and what "postraft adopt --json" prints. They are copies of the internal
-// ones, which are thus free to change.
+// This file has what callers see of a plan, and what "postraft adopt --json" prints. The names and the JSON are promised to other programs,
+// so these types are separate from those of package plan, and publishTable fills them in.
+//
+// In this example, hash:/etc/aliases is one Table with one Use, whose Place is alias_maps:
+//
+//	before   alias_maps = hash:/etc/aliases
+//	after    alias_maps = proxy:raft:aliases
+//	         local unix - n n - - local -o alias_maps=hash:/var/lib/postraft-mirrors/aliases
+//
+// local(8) refuses proxymap(8), so it reads a mirror: a local file that the agent keeps equal to the raft table.
 
-// A Table is a table that Postfix uses.
+// A Table is a lookup table that Postfix uses, with what becomes of it. Exactly one of Raft and StaysBecause is set.
 type Table struct {
-	Name         dict.Name `json:"table"`
-	Uses         []*Use    `json:"uses"`
-	Raft         string    `json:"raft"`          // name of its raft table; empty if it stays as it is
-	StaysBecause string    `json:"stays_because"` // why it stays as it is; empty if it becomes a raft table
-	Help         string    `json:"help"`          // what the operator can do about that; may be empty
-	Notes        []string  `json:"notes"`
-	Advice       []string  `json:"-"`                  // those of the Notes on which the operator should act
-	Mirror       string    `json:"mirror,omitempty"`   // type:path of the mirror that some of its uses get
-	Fallback     string    `json:"fallback,omitempty"` // the raft table with its fallback copy
-	Cache        bool      `json:"cache"`              // no entries are copied: Postfix writes them itself, or, after NewLeave, a server has them
+	Name dict.Name `json:"table"`
+	Uses []*Use    `json:"uses"`
 
-	*Source                     // nil before Load, and if the content cannot be read
-	State   State               `json:"state"`
-	Counts  tables.ImportResult `json:"import"` // set by Compare to what an import would do, and by Import to what it has done
-	Check   *Check              `json:"check"`  // set by Verify
+	// Raft is the name of the raft table that replaces it, such as "aliases".
+	Raft string `json:"raft"`
 
-	Conflict *Conflict `json:"conflict,omitempty"` // set by Compare if the raft table has other entries
+	// StaysBecause says why no raft table replaces it. Help says what the operator can do about that, and may be empty.
+	StaysBecause string `json:"stays_because"`
+	Help         string `json:"help"`
+
+	// Notes are for the operator. Advice repeats those on which the operator should act.
+	Notes  []string `json:"notes"`
+	Advice []string `json:"-"`
+
+	// Mirror is the type:path of its mirror, or empty if no program needs one.
+	Mirror string `json:"mirror,omitempty"`
+
+	// Fallback names the raft table that answers for an SQL or LDAP table while its server is down. It is empty if there is none.
+	Fallback string `json:"fallback,omitempty"`
+
+	// Cache is true if no entries are transferred. In a migration, that is a cache, which Postfix fills itself. In a plan from NewLeave,
+	// it may also be a table whose server has the entries.
+	Cache bool `json:"cache"`
+
+	// Source describes its content. It is nil before Plan.Load, and if the content cannot be read.
+	*Source
+
+	// The methods of Plan set the remaining fields as they work.
+	State    State               `json:"state"`              // Compare: how the raft table relates to it
+	Counts   tables.ImportResult `json:"import"`             // Compare: what an import would do; Import: what it has done
+	Check    *Check              `json:"check"`              // Verify: the result of looking up the same keys in both
+	Conflict *Conflict           `json:"conflict,omitempty"` // Compare: nil unless the raft table has other entries
 
 	planned      *plan.Table
 	missingNotes int
 }
 
-// A Use is one occurrence of a table in the configuration.
+// A Use is one occurrence of a table in main.cf or master.cf.
 type Use struct {
-	Place         *Place `json:"place"`
-	Proxied       bool   `json:"proxied"`
-	Inside        string `json:"inside,omitempty"`         // the pipemap or unionmap that contains it
-	StaysBecause  string `json:"stays_because,omitempty"`  // why the table has to stay in this place; empty if it can be replaced
-	MirrorBecause string `json:"mirror_because,omitempty"` // why some program reads a mirror here; empty if all use proxy:raft:
+	Place   *Place `json:"place"`            // the parameter that names the table
+	Proxied bool   `json:"proxied"`          // the name has "proxy:" before it
+	Inside  string `json:"inside,omitempty"` // the pipemap or unionmap of which the table is a member, or empty
 
-	// HasOwnList is true if the programs that need the mirror get it through an override, and the place itself gets proxy:raft:.
+	StaysBecause  string `json:"stays_because,omitempty"`  // why this use keeps the original table; empty if it is replaced
+	MirrorBecause string `json:"mirror_because,omitempty"` // why some program reads a mirror; empty if all use proxy:raft:
+
+	// HasOwnList is true if the programs that need the mirror get it through an override, as local(8) does above. The parameter itself
+	// then gets proxy:raft:.
 	HasOwnList bool `json:"-"`
 }
 
-// A Place is a parameter of main.cf, or a parameter that master.cf overrides for one service with -o.
+// A Place identifies a parameter in main.cf, or its override by an option -o in master.cf.
 type Place struct {
-	Service string // name/type in master.cf; empty in main.cf
-	Param   string
+	Service string // name/type in master.cf, such as smtp/inet; empty in main.cf
+	Param   string // the name of the parameter
 }
 
 // A Source describes the content of a Postfix table, and where it was read.
@@ -92,7 +117,7 @@ func publishTable(planned *plan.Table) Table {
 	}
 	for _, u := range planned.Uses {
 		t.Uses = append(t.Uses, &Use{
-			Place:         &Place{Service: u.Place.Service, Param: u.Place.Param},
+			Place:         &Place{Service: u.Parameter.Service, Param: u.Parameter.Name},
 			Proxied:       u.Proxied,
 			Inside:        u.Inside,
 			StaysBecause:  u.StaysBecause,
@@ -159,10 +184,10 @@ func (t *Table) MarshalJSON() ([]byte, error) {
 	})
 }
 
-// String returns the name of the place as postconf(1) prints it.
+// String returns the name of the parameter as postconf(1) prints it.
 func (p *Place) String() string {
-	place := observe.Place{Service: p.Service, Param: p.Param}
-	return place.String()
+	parameter := observe.Parameter{Service: p.Service, Name: p.Param}
+	return parameter.String()
 }
 
 // MarshalText implements encoding.TextMarshaler.

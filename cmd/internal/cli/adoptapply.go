@@ -73,7 +73,7 @@ func (c *adoptCommand) runApply(ctx context.Context) error {
 	if err := c.copyTables(ctx, m); err != nil {
 		return err
 	}
-	// The way back may have chosen another file for a table since the plan was shown.
+	// A revert may have chosen another file for a table since the plan was shown.
 	m.steps, err = relay.Steps(ctx, m.plan)
 	if err != nil {
 		return err

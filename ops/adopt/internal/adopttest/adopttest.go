@@ -59,7 +59,7 @@ func Settings(t *testing.T, lines ...string) *observe.Settings {
 		case first == "service":
 			files.MasterCF += rest + "\n"
 		case strings.Contains(first, "/"):
-			files.MasterCF = withOverride(files.MasterCF, observe.NewPlace(first, strings.TrimPrefix(rest, "= ")))
+			files.MasterCF = withOverride(files.MasterCF, observe.NewParameter(first, strings.TrimPrefix(rest, "= ")))
 		default:
 			files.MainCF += line + "\n"
 		}
@@ -82,12 +82,12 @@ func Settings(t *testing.T, lines ...string) *observe.Settings {
 }
 
 // withOverride adds an override to the last service of master.cf, or to a new one if that has another name.
-func withOverride(masterCF string, place *observe.Place) string {
+func withOverride(masterCF string, parameter *observe.Parameter) string {
 	services := maincf.ParseMaster("", masterCF).Services
-	if services[len(services)-1].String() != place.Service {
-		masterCF += strings.Replace(place.Service, "/", " ", 1) + " n - n - - smtpd\n"
+	if services[len(services)-1].String() != parameter.Service {
+		masterCF += strings.Replace(parameter.Service, "/", " ", 1) + " n - n - - smtpd\n"
 	}
-	return masterCF + fmt.Sprintf("  -o {%s=%s}\n", place.Param, place.Raw)
+	return masterCF + fmt.Sprintf("  -o {%s=%s}\n", parameter.Name, parameter.Raw)
 }
 
 // Host returns a host with these Settings and this record, and without an agent.

@@ -28,7 +28,7 @@ const settingsHeader = "# Written by postraft adopt for this relay. The agent ad
 
 // stagesBeforePostfix returns the stage that provides what Postfix is going to need, or none if that is already in place.
 func (r *Relay) stagesBeforePostfix(p *plan.Plan, c *diff.Change) []rollout.Stage {
-	if p.IsWayBack() {
+	if p.IsRevert() {
 		return nil
 	}
 	files := rollout.Files{r.Host.RecordPath(): r.initialRecord(p, c).Bytes()}
@@ -74,7 +74,7 @@ func (r *Relay) settingsAfter(c *diff.Change) []byte {
 
 // stagesAfterPostfix returns the stages that remove what Postfix no longer needs once a migration is reverted, or none if that is gone.
 func (r *Relay) stagesAfterPostfix(p *plan.Plan, c *diff.Change) []rollout.Stage {
-	if !p.IsWayBack() {
+	if !p.IsRevert() {
 		return nil
 	}
 	removal := rollout.Stage{Name: "remove what Postfix no longer needs", Files: r.filesAfterRemoval(c)}

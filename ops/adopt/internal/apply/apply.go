@@ -16,7 +16,7 @@ import (
 	"postraft/ops/internal/relay/adopted"
 )
 
-// This file carries out a migration or its reversal, and turns the result into an outcome for the operator. The work is a series of stages,
+// This file carries out a migration or its revert, and turns the result into an outcome for the operator. The work is a series of stages,
 // each of which replaces some files, reloads a daemon, and verifies the result:
 //
 //  1. The agent gets what Postfix is going to need (agent.go).
@@ -32,7 +32,7 @@ type Outcome struct {
 	Verified bool     `json:"verified"` // Postfix is running, and has answered as expected
 	Backups  []string `json:"backups"`  // files with the previous configuration
 
-	// Dependencies say what keeps working without the quorum, the agent and each database. The way back has none.
+	// Dependencies say what keeps working without the quorum, the agent and each database. A revert has none.
 	Dependencies []api.Dependency `json:"dependencies,omitempty"`
 
 	Notes   []string `json:"-"` // the operator should act on these
@@ -64,7 +64,7 @@ func (r *Relay) Apply(ctx context.Context, p *plan.Plan, steps *diff.Steps) (*Ou
 		return nil, carryErr
 	}
 	outcome.Changed = outcome.Changed || len(steps.FileEdits) > 0
-	if p.IsWayBack() {
+	if p.IsRevert() {
 		outcome.Notes = append(outcome.Notes, r.cleanUp(ctx, p)...)
 	} else {
 		outcome.Dependencies = r.awaitDependencies(ctx, p)
@@ -128,9 +128,9 @@ func (r *Relay) reconfigure(ctx context.Context, p *plan.Plan, c *diff.Change) (
 		Backups:  append([]string{}, r.disk.Backups()...), // JSON shows this as [] instead of null.
 	}
 	// ErrBusy means that Postfix is switched, but that old sessions still use the previous tables. After a migration that is harmless.
-	// After its reversal those sessions still need the agent, so the command must not report success.
+	// After its revert those sessions still need the agent, so the command must not report success.
 	switch {
-	case errors.Is(err, rollout.ErrBusy) && p.IsWayBack():
+	case errors.Is(err, rollout.ErrBusy) && p.IsRevert():
 		return nil, api.Errorf(api.Retry, "%v", err).
 			Advise("new sessions use the original tables, but keep the agent running, and run the command again to finish")
 	case errors.Is(err, rollout.ErrBusy):

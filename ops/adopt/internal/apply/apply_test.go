@@ -33,7 +33,7 @@ func TestLeftovers_Owner(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	p, err := plan.BackAsRecorded(host, plan.Options{}, nil)
+	p, err := plan.ForRevertAsRecorded(host, plan.Options{}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -17,20 +17,20 @@ import (
 	"postraft/ops/internal/postfix/stamp"
 )
 
-// When the way back has succeeded, nothing reads the mirrors and source files any more, and they are deleted. Postfix already works
+// When a revert has succeeded, nothing reads the mirrors and source files any more, and they are deleted. Postfix already works
 // without postraft by then, so a failure here is only a note for the operator.
 
-// cleanUp removes what the way back has made obsolete, and returns notes for the operator.
+// cleanUp removes what a revert has made obsolete, and returns notes for the operator.
 func (r *Relay) cleanUp(ctx context.Context, p *plan.Plan) []string {
 	notes := slices.Concat(r.deleteMirrors(ctx, p), deleteSourceFiles(p))
-	hasQuorum := r.Host.Agent.Status.Leader != "" && p.WayBack.StaleWarning == ""
+	hasQuorum := r.Host.Agent.Status.Leader != "" && p.Revert.StaleWarning == ""
 	if hasQuorum {
 		r.retireSources(ctx, p)
 	}
 	return notes
 }
 
-// deleteMirrors deletes the files of the mirrors that the way back has removed from the agent. It returns notes about failures.
+// deleteMirrors deletes the files of the mirrors that a revert has removed from the agent. It returns notes about failures.
 func (r *Relay) deleteMirrors(ctx context.Context, p *plan.Plan) (notes []string) {
 	for _, m := range p.ObsoleteMirrors() {
 		target, _ := dict.ParseName(m.Target)                  // The agent has accepted it.

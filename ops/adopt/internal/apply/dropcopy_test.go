@@ -13,5 +13,5 @@ func TestRelay_DropUnfilledCopy(t *testing.T) {
 	t.Parallel()
 	relay := &Relay{Host: &observe.Host{}, config: Config{Agent: adopttest.Agent(t)}}
 	relay.Host.Agent.Status.Leader = "n1"
-	adopttest.Must(t, relay.dropUnusedCopy(t.Context(), "copy", time.Now()))
+	adopttest.Must(t, relay.dropUnusedFallback(t.Context(), "copy", time.Now()))
 }

@@ -74,7 +74,7 @@ func (r *Relay) forgetUnfillable(ctx context.Context, p *plan.Plan) {
 	deadline := time.Now().Add(forgetTimeout)
 	for t := range r.unfillable.Causes {
 		if p.Record.Fallbacks[t.Name.String()] != t.Fallback.RaftTable {
-			r.dropUnusedCopy(ctx, t.Fallback.RaftTable, deadline)
+			r.dropUnusedFallback(ctx, t.Fallback.RaftTable, deadline)
 		}
 	}
 }
@@ -176,7 +176,7 @@ func (r *Relay) removeFallbacks(ctx context.Context, p *plan.Plan, obsolete []pl
 				notes = append(notes, fmt.Sprintf("delete the copy of the server's password yourself: %v", err))
 			}
 		}
-		if err := r.dropUnusedCopy(ctx, f.RaftTable, deadline); err != nil {
+		if err := r.dropUnusedFallback(ctx, f.RaftTable, deadline); err != nil {
 			notes = append(notes, fmt.Sprintf("the fallback copy %s was not dropped: %v; unless another relay uses it, "+
 				"run: postraft table drop %[1]s", f.RaftTable, err))
 		}
@@ -184,9 +184,9 @@ func (r *Relay) removeFallbacks(ctx context.Context, p *plan.Plan, obsolete []pl
 	return notes
 }
 
-// dropUnusedCopy drops the raft table of a copy, unless another relay uses it. The cluster refuses to forget a source that any node still
-// defines. This node's own removal of it takes a moment to become known, so a refusal is final only at the deadline.
-func (r *Relay) dropUnusedCopy(ctx context.Context, table string, deadline time.Time) error {
+// dropUnusedFallback drops the raft table of a copy, unless another relay uses it. The cluster refuses to forget a source that any node
+// still defines. This node's own removal of it takes a moment to become known, so a refusal is final only at the deadline.
+func (r *Relay) dropUnusedFallback(ctx context.Context, table string, deadline time.Time) error {
 	if r.Host.Agent.Err != nil || r.Host.Agent.Status.Leader == "" {
 		return errors.New("the cluster is unavailable")
 	}

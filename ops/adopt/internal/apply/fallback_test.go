@@ -16,8 +16,8 @@ import (
 	"postraft/ops/api"
 )
 
-// tableWithCopy returns an SQL table with the fallback copy "copy", whose file exists.
-func tableWithCopy(t *testing.T) *plan.Table {
+// tableWithFallback returns an SQL table with the fallback copy "copy", whose file exists.
+func tableWithFallback(t *testing.T) *plan.Table {
 	from, err := source.Parse("fallback:mysql:" + filepath.Join(t.TempDir(), "q.cf"))
 	adopttest.Must(t, err)
 	adopttest.Must(t, os.WriteFile(from.FallbackFile(), nil, 0o600))
@@ -26,7 +26,7 @@ func tableWithCopy(t *testing.T) *plan.Table {
 
 // TestRelay_RemoveFallbacks ensures that the file with a password is deleted, even without a quorum, unless another copy needs it.
 func TestRelay_RemoveFallbacks(t *testing.T) {
-	obsolete := tableWithCopy(t)
+	obsolete := tableWithFallback(t)
 	path := obsolete.Fallback.Source.FallbackFile()
 	for name, test := range map[string]struct {
 		remaining *plan.Table
@@ -34,7 +34,7 @@ func TestRelay_RemoveFallbacks(t *testing.T) {
 	}{
 		"the table has a new copy": {remaining: obsolete, wantFile: true},
 		"the table has no copy":    {remaining: &plan.Table{Name: obsolete.Name}},
-		"another table has a copy": {remaining: tableWithCopy(t)},
+		"another table has a copy": {remaining: tableWithFallback(t)},
 	} {
 		adopttest.Must(t, os.WriteFile(path, nil, 0o600))
 		relay := &Relay{Host: &observe.Host{}}
@@ -48,8 +48,8 @@ func TestRelay_RemoveFallbacks(t *testing.T) {
 
 // TestRelay_FailureRemovesNewFiles ensures that a failed migration deletes the files with passwords that it has written, and no others.
 func TestRelay_FailureRemovesNewFiles(t *testing.T) {
-	existing := tableWithCopy(t)
-	added := tableWithCopy(t)
+	existing := tableWithFallback(t)
+	added := tableWithFallback(t)
 	adopttest.Must(t, os.Remove(added.Fallback.Source.FallbackFile()))
 	existing.Fallback.Source.Text = "password = secret\n"
 	added.Fallback.Source.Text = "password = secret\n"
@@ -84,7 +84,7 @@ func TestRelay_FallbackState(t *testing.T) {
 	} {
 		agent := adopttest.ScriptedAgent(t, func(string) any { return api.Status{Fallbacks: []api.FallbackState{test.state}} })
 		relay := &Relay{config: Config{Agent: agent}}
-		isFilled := relay.isFilled(t.Context(), tableWithCopy(t))
+		isFilled := relay.isFilled(t.Context(), tableWithFallback(t))
 		hasFailed := relay.hasFailedSince(t.Context(), "mysql:/q", start)
 		if isFilled != test.wantFilled || hasFailed != test.wantFailed {
 			t.Errorf("%s: filled: %v, failed: %v", name, isFilled, hasFailed)
@@ -115,7 +115,7 @@ func TestRelay_AwaitReader(t *testing.T) {
 			questions++
 			return questions == 3
 		}
-		err := (&Relay{config: Config{Agent: agent}}).awaitReader(t.Context(), tableWithCopy(t), isDone)
+		err := (&Relay{config: Config{Agent: agent}}).awaitReader(t.Context(), tableWithFallback(t), isDone)
 		if (err != nil) != test.wantError || syncs.Load() != test.wantSyncs {
 			t.Errorf("%s: got %v after %d syncs", name, err, syncs.Load())
 		}

@@ -23,10 +23,10 @@ import (
 )
 
 // After a migration has been reverted, the operator is likely to remove postraft's package and user. Postfix may still use files that
-// depend on those, such as a mirror (a local copy of a raft table) that was set up by hand. This file says how to make them independent.
-// It is advice instead of a step, because a running agent would write its mirrors again.
+// depend on those, such as a mirror (a local file with the entries of a raft table) that was set up by hand. This file says how to make
+// them independent. It is advice instead of a step, because a running agent would write its mirrors again.
 
-// Leftovers returns notes about the files that Postfix needs after the way back, and that still depend on postraft.
+// Leftovers returns notes about the files that Postfix needs after a revert, and that still depend on postraft.
 func Leftovers(ctx context.Context, p *plan.Plan, postfix proxy.Postfix, config diff.StepsConfig, mirrors []api.MirrorState) []string {
 	tables := remainingTables(p, mirrors)
 	var notes []string
@@ -65,11 +65,11 @@ func convertAliasesCommand(table dict.Name, configDir string) string {
 	}, " && ")
 }
 
-// remainingTables returns the tables in files that this host has after the way back, without the caches that Postfix owns.
+// remainingTables returns the tables in files that this host has after a revert, without the caches that Postfix owns.
 func remainingTables(p *plan.Plan, mirrors []api.MirrorState) []dict.Name {
 	names := map[string]bool{}
-	for _, place := range p.Baseline.Places {
-		maps.Copy(names, maincf.Names(place.Expanded))
+	for _, parameter := range p.Baseline.Parameters {
+		maps.Copy(names, maincf.Names(parameter.Expanded))
 	}
 	for _, t := range p.Tables {
 		names[t.Name.String()] = true

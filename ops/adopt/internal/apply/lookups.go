@@ -60,7 +60,7 @@ func (r *Relay) verifyServices(ctx context.Context, p *plan.Plan) error {
 	settings := p.Baseline
 	for _, service := range settings.Services {
 		usesFrontEnd := settings.ProxymapServiceOf(service) == settings.Value("proxymap_service_name")
-		if !usesFrontEnd || !settings.IsChrooted(service) || p.IsWayBack() {
+		if !usesFrontEnd || !settings.IsChrooted(service) || p.IsRevert() {
 			continue
 		}
 		if err := load.TryAsDaemon(ctx, settings, service, probeTable); err != nil {
@@ -110,7 +110,7 @@ func liveName(p *plan.Plan, t *plan.Table, u *plan.Use) string {
 	if hasNoKnownEntries := t.SkipsEntries || u.IsCache; hasNoKnownEntries {
 		return ""
 	}
-	if p.IsWayBack() {
+	if p.IsRevert() {
 		return proxiedOriginalName(t, u)
 	}
 	if wasMigratedEarlier := t.MigratedTo != "" || t.Name.Type == dict.RaftType; wasMigratedEarlier {
@@ -146,14 +146,14 @@ func earlierMigrationName(t *plan.Table, u *plan.Use) string {
 	}
 }
 
-// verifyName compares the answers under one name with those of the raft table, or on the way back with those of the file.
+// verifyName compares the answers under one name with those of the raft table, or in a revert with those of the file.
 func (r *Relay) verifyName(ctx context.Context, p *plan.Plan, t *plan.Table, name string) error {
 	sample, err := r.sampleOf(ctx, t)
 	if err != nil {
 		return err
 	}
 	expected := func(keys []string) ([]load.Answer, error) {
-		if p.IsWayBack() {
+		if p.IsRevert() {
 			return load.Postfix(ctx, r.postfix, t.Name.String(), keys)
 		}
 		return load.Raft(ctx, r.config.Agent, t.AnsweredBy(), keys, r.Host.Settings.UTF8())
@@ -193,7 +193,7 @@ func (r *Relay) sampleOf(ctx context.Context, t *plan.Table) (*load.Source, erro
 	return sample, err
 }
 
-// verifyServer fails unless proxymap(8) can use a table on a server to which the way back returns. The table has worked for root, but
+// verifyServer fails unless proxymap(8) can use a table on a server to which a revert returns. The table has worked for root, but
 // proxymap may be unable to read its file, or to reach the server.
 func (r *Relay) verifyServer(ctx context.Context, p *plan.Plan, t *plan.Table) error {
 	if len(t.ProbeKeys) == 0 || !t.IsProxied() || p.Options.Force {

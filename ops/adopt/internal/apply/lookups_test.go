@@ -9,7 +9,7 @@ import (
 	"postraft/ops/adopt/internal/plan"
 )
 
-// TestRelay_VerifyServer ensures that the way back stops at a server that proxymap(8) cannot use, unless it is forced.
+// TestRelay_VerifyServer ensures that a revert stops at a server that proxymap(8) cannot use, unless it is forced.
 func TestRelay_VerifyServer(t *testing.T) {
 	testkit.Simulate(t, func(t *testing.T) {
 		relay := &Relay{postfix: adopttest.Scripted(func(string, []string, string) (string, string, error) {

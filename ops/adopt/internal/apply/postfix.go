@@ -18,7 +18,7 @@ import (
 //	prepare   adds the front end (Change.Connect), which is postraft's proxymap(8), in the form for its test (Change.Trial);
 //	          proxy_read_maps temporarily approves both the old and the new tables
 //	switch    replaces the tables (Change.Tables), and drains Postfix: it waits until the old processes have exited
-//	finish    removes the temporary approvals, and after a reversal the front end (Change.Disconnect)
+//	finish    removes the temporary approvals, and after a revert the front end (Change.Disconnect)
 //
 // If no running process can lose a table, nothing needs draining, and the last stage replaces the tables too. Undoing the stage that has
 // replaced them also drains, because new processes use the new tables by then.
@@ -111,11 +111,11 @@ func removesTablesInUse(p *plan.Plan, c *diff.Change) bool {
 	if p.Baseline.IsUnfinished() {
 		return true
 	}
-	repairsProxiedTable := slices.ContainsFunc(p.Reversions, func(r plan.Reversion) bool { return r.Use.Proxied })
+	repairsProxiedTable := slices.ContainsFunc(p.Drifts, func(r plan.Drift) bool { return r.Use.Proxied })
 	if repairsProxiedTable || p.LosesPrefix() {
 		return true
 	}
-	if p.IsWayBack() {
+	if p.IsRevert() {
 		return len(c.Tables)+len(c.Disconnect) > 0
 	}
 	return slices.ContainsFunc(p.Tables, replacesProxiedTable)
@@ -150,7 +150,7 @@ func temporaryApprovals(p *plan.Plan) observe.Approvals {
 	for _, prefix := range p.Record.Prefixes {
 		approvals.Add("proxy_read_maps", proxiedInMainCF(prefix.Table))
 	}
-	for _, r := range p.Reversions {
+	for _, r := range p.Drifts {
 		if r.Use.Proxied {
 			approvals.Add(r.Use.ApprovalParam(), proxiedInMainCF(r.Table.Name.String()))
 		}
@@ -163,17 +163,17 @@ func proxiedInMainCF(table string) string {
 	return "proxy:" + strings.ReplaceAll(table, "$", "$$")
 }
 
-// earlyEdits returns the edits that give a delivery agent its own list of tables. They must be in effect before main.cf changes,
+// earlyEdits returns the edits that override the tables of a delivery agent. They must be in effect before main.cf changes,
 // because a new process reads main.cf at once, but gets its options only after a reload.
 func earlyEdits(p *plan.Plan, c *diff.Change) []diff.Edit {
-	if p.IsWayBack() {
+	if p.IsRevert() {
 		return nil
 	}
 	var edits []diff.Edit
 	for _, e := range c.Tables {
-		place := observe.NewPlace(e.Target, e.Value)
-		service, _ := p.Baseline.Service(place.Service)
-		if !e.IsGone && place.Param == service.RecipientList() {
+		parameter := observe.NewParameter(e.Target, e.Value)
+		service, _ := p.Baseline.Service(parameter.Service)
+		if !e.IsGone && parameter.Name == service.RecipientList() {
 			edits = append(edits, e)
 		}
 	}

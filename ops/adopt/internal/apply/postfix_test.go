@@ -37,12 +37,12 @@ func TestRemovesTablesInUse(t *testing.T) {
 func TestEarlyEdits(t *testing.T) {
 	inMainCF := diff.Edit{Target: "virtual_mailbox_maps"}
 	otherOverride := diff.Edit{Target: "virtual/unix/virtual_uid_maps"}
-	newOwnList := diff.Edit{Target: "virtual/unix/virtual_mailbox_maps", Value: "hash:/mirrors/boxes"}
-	removedOwnList := diff.Edit{Target: "virtual/unix/virtual_mailbox_maps", IsGone: true}
+	newOverride := diff.Edit{Target: "virtual/unix/virtual_mailbox_maps", Value: "hash:/mirrors/boxes"}
+	removedOverride := diff.Edit{Target: "virtual/unix/virtual_mailbox_maps", IsGone: true}
 
-	got := earlyEdits(planFor(t), &diff.Change{Tables: []diff.Edit{inMainCF, otherOverride, newOwnList, removedOwnList}})
+	got := earlyEdits(planFor(t), &diff.Change{Tables: []diff.Edit{inMainCF, otherOverride, newOverride, removedOverride}})
 
-	if want := []diff.Edit{newOwnList}; !reflect.DeepEqual(got, want) {
+	if want := []diff.Edit{newOverride}; !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 }

@@ -3,7 +3,7 @@
 //  1. The agent gets its new settings, and writes the mirrors.
 //  2. Postfix gets the front end, and approves both the previous and the new tables. The new ones are verified before any use.
 //  3. Postfix switches to the new tables, and its processes with the previous ones exit.
-//  4. What only those processes needed is removed: approvals, and on the way back the front end and the mirrors.
+//  4. What only those processes needed is removed: approvals, and in a revert the front end and the mirrors.
 //
 // If a stage fails, all are undone. If the process is killed, the next run observes how far it came, and does the rest.
 package apply
@@ -115,7 +115,7 @@ func lockDirectory(path string) (*os.File, error) {
 func Preflight(p *plan.Plan, steps *diff.Steps) error {
 	host := p.Observed
 	c := diff.ChangeOf(steps)
-	if p.IsWayBack() {
+	if p.IsRevert() {
 		if err := p.CheckOriginals(); err != nil {
 			return err
 		}

@@ -23,7 +23,7 @@ import (
 // agentSettingsFile has the settings that a migration gives the agent.
 const agentSettingsFile = "postraft-adopt.cf"
 
-// TestRelay_ApplyAndRevert follows one relay through a migration, its repetition and its reversal. The agent must have the mirror for as
+// TestRelay_ApplyAndRevert follows one relay through a migration, its repetition and its revert. The agent must have the mirror for as
 // long as Postfix names it.
 func TestRelay_ApplyAndRevert(t *testing.T) {
 	t.Parallel()
@@ -48,7 +48,7 @@ func TestRelay_ApplyAndRevert(t *testing.T) {
 	adopttest.Must(t, err)
 	adopttest.WantEqual(t, "Changed in the second run", outcome.Changed, false)
 
-	// The reversal configures Postfix first, and restores its files exactly.
+	// The revert configures Postfix first, and restores its files exactly.
 	adopttest.Must(t, s.revert())
 	adopttest.WantList(t, "stages back", s.stages, []string{"configure Postfix", "remove what Postfix no longer needs", "record the removal"})
 	adopttest.WantEqual(t, "main.cf", s.read("main.cf"), mainCF)
@@ -82,7 +82,7 @@ type stoppedRelay struct {
 	*adopttest.Postfix
 	t           *testing.T
 	mirrorError string   // what the agent reports about the mirror; empty means that it was written
-	stages      []string // of the last migration or reversal
+	stages      []string // of the last migration or revert
 }
 
 func newStoppedRelay(t *testing.T) *stoppedRelay {
@@ -107,7 +107,7 @@ func (s *stoppedRelay) migrate() (*Outcome, error) {
 // revert undoes the migration, but exports nothing.
 func (s *stoppedRelay) revert() error {
 	relay := s.open()
-	p, err := plan.Back(relay.Host, s.options())
+	p, err := plan.ForRevert(relay.Host, s.options())
 	adopttest.Must(s.t, err)
 	_, err = s.apply(relay, p)
 	return err

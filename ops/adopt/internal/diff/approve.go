@@ -25,7 +25,7 @@ import (
 //	proxy_read_maps = $virtual_alias_maps $postraft_migration_read_maps
 //	postraft_migration_read_maps = proxy:hash:/etc/postfix/virtual proxy:raft:virtual
 //
-// A service in master.cf can override either list with -o. An observe.Place is such an override, or a parameter of main.cf.
+// A service in master.cf can override either list with -o. An observe.Parameter is such an override, or a parameter of main.cf.
 
 // An approvalList is one of the two lists, with the service of proxymap(8) that enforces it.
 type approvalList struct {
@@ -81,15 +81,15 @@ func (c *Change) approvalsAfter(
 
 // appendToList adds the edit that appends tables to a list: in the override of its service if there is one, and otherwise in main.cf.
 func (c *Change) appendToList(observed *observe.Settings, list approvalList, tables []string) {
-	place := cmp.Or(observed.ByName[unixService(list.service)+"/"+list.param], observed.ByName[list.param])
-	if place == nil {
+	parameter := cmp.Or(observed.ByName[unixService(list.service)+"/"+list.param], observed.ByName[list.param])
+	if parameter == nil {
 		return
 	}
-	value := strings.TrimSpace(place.Raw + " " + strings.Join(tables, " "))
+	value := strings.TrimSpace(parameter.Raw + " " + strings.Join(tables, " "))
 
 	// This edit goes first, because the approval must be in effect before its tables are used.
-	c.Tables = slices.Insert(c.Tables, 0, setParameter(place, value))
-	c.undo = append(c.undo, setParameter(place, place.Raw))
+	c.Tables = slices.Insert(c.Tables, 0, setParameter(parameter, value))
+	c.undo = append(c.undo, setParameter(parameter, parameter.Raw))
 }
 
 // mainCFOverrides returns the options (name=value) with which postconf(1) sees main.cf as it will be after the change: with the new
@@ -100,9 +100,9 @@ func (c *Change) mainCFOverrides(observed *observe.Settings) []string {
 		overrides = append(overrides, observe.TemporaryParam(param)+"=")
 	}
 	for _, edit := range c.Tables {
-		place := observed.Place(edit.Target)
-		isInMainCF := place.Service == ""
-		isApprovalList := slices.Contains(observe.ApprovalParams(), place.Param)
+		parameter := observed.Parameter(edit.Target)
+		isInMainCF := parameter.Service == ""
+		isApprovalList := slices.Contains(observe.ApprovalParams(), parameter.Name)
 		if isInMainCF && !isApprovalList {
 			overrides = append(overrides, edit.Target+"="+edit.Value)
 		}
@@ -113,7 +113,7 @@ func (c *Change) mainCFOverrides(observed *observe.Settings) []string {
 // cleanUpEdits returns the edits that remove the temporary approvals that an interrupted migration has left in the files.
 func cleanUpEdits(observed *observe.Settings) []Edit {
 	var edits []Edit
-	for _, cleaned := range observed.WithoutApprovals { // Each place already has the value that it should get.
+	for _, cleaned := range observed.WithoutApprovals { // Each parameter already has the value that it should get.
 		edits = append(edits, setParameter(cleaned, cleaned.Raw))
 	}
 	return edits
@@ -126,16 +126,16 @@ func (d *draft) temporaryApprovalEdits(observed *observe.Settings, temporary obs
 		temporaryParam := observe.TemporaryParam(param)
 		list, isSet := d.main.Value(param)
 		if !isSet {
-			list = observed.Place(param).Default
+			list = observed.Parameter(param).Default
 		}
 		edits = append(edits,
-			setParameter(observed.Place(param), list+" $"+temporaryParam),
-			setParameter(observe.NewPlace(temporaryParam, ""), strings.Join(temporary[param], " ")))
+			setParameter(observed.Parameter(param), list+" $"+temporaryParam),
+			setParameter(observe.NewParameter(temporaryParam, ""), strings.Join(temporary[param], " ")))
 
 		// A service that overrides the list does not see the one in main.cf.
 		for _, service := range servicesWithApprovals(observed) {
 			if override, isSet := d.master.Override(service, param); isSet {
-				edits = append(edits, setParameter(observed.Place(service+"/"+param), override+",$"+temporaryParam))
+				edits = append(edits, setParameter(observed.Parameter(service+"/"+param), override+",$"+temporaryParam))
 			}
 		}
 	}

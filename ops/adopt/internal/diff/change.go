@@ -13,7 +13,7 @@ import (
 )
 
 // A Change has the edits of main.cf and master.cf that lead from the observed configuration to the wanted one. A migration has the
-// groups Connect and Tables, and its reversal has Tables and Disconnect. For example:
+// groups Connect and Tables, and its revert has Tables and Disconnect. For example:
 //
 //	Connect  postconf -Me "proxymap/unix=proxymap unix - - n - 1 postraft_proxymap ..."
 //	Tables   postconf -e "virtual_alias_maps = proxy:raft:virtual"
@@ -54,16 +54,15 @@ func newChange(observed *observe.Settings, wanted *plan.Wanted) *Change {
 	return c
 }
 
-// restoreParameter returns the edit that gives a place its observed value again. A place that was not observed is a new override.
+// restoreParameter returns the edit that gives a parameter its observed value again. One that was not observed is a new override.
 func restoreParameter(observed *observe.Settings, name string) Edit {
-	if place := observed.ByName[name]; place != nil {
-		return setParameter(place, place.Raw)
+	if parameter := observed.ByName[name]; parameter != nil {
+		return setParameter(parameter, parameter.Raw)
 	}
-	return removeOverride(observe.NewPlace(name, ""))
+	return removeOverride(observe.NewParameter(name, ""))
 }
 
-// parameterEdits returns the edits that give all places their wanted values. A place is a parameter of main.cf, or its override by an
-// option -o in master.cf. Two rules decide the order:
+// parameterEdits returns the edits that give all parameters their wanted values. Two rules decide their order:
 //
 //   - A daemon that refuses proxy: must have its override whenever main.cf has the raft table. So overrides are added before the
 //     values change, and removed afterwards.
@@ -72,33 +71,34 @@ func parameterEdits(observed *observe.Settings, wanted *plan.Wanted) []Edit {
 	var added, changed, removed, withdrawn []Edit
 	for _, name := range slices.Sorted(maps.Keys(wanted.Values)) {
 		if observed.ByName[name] == nil {
-			added = append(added, setParameter(observe.NewPlace(name, ""), wanted.Values[name]))
+			added = append(added, setParameter(observe.NewParameter(name, ""), wanted.Values[name]))
 		}
 	}
-	for _, place := range observed.Places {
-		value, isWanted := wanted.Values[place.String()]
+	for _, parameter := range observed.Parameters {
+		value, isWanted := wanted.Values[parameter.String()]
 		switch {
 		case !isWanted:
-			removed = append(removed, removeOverride(place))
-		case observe.WithCommas(value) == observe.WithCommas(place.Raw):
+			removed = append(removed, removeOverride(parameter))
+		case observe.WithCommas(value) == observe.WithCommas(parameter.Raw):
 			continue
-		case observe.IsListOfUnusedTables(place.Param):
-			withdrawn = append(withdrawn, changeParameter(place, value, wanted.Record))
+		case observe.IsListOfUnusedTables(parameter.Name):
+			withdrawn = append(withdrawn, editExisting(parameter, value, wanted.Record))
 		default:
-			changed = append(changed, changeParameter(place, value, wanted.Record))
+			changed = append(changed, editExisting(parameter, value, wanted.Record))
 		}
 	}
 	return slices.Concat(added, changed, removed, withdrawn)
 }
 
-// changeParameter returns the edit for a place that exists. A parameter that the migration assigns keeps its line in main.cf even
-// for the default value, so that the way back finds the line where it was.
-func changeParameter(place *observe.Place, value string, record *adopted.Record) Edit {
-	isAssigned := slices.ContainsFunc(record.Assignments, func(a adopted.Assignment) bool { return a.Place == place.String() })
-	if isAssigned && place.Service == "" {
-		return writeParameter(place.Param, value)
+// editExisting returns the edit that gives an observed parameter another value. Usually the line goes if that value is the default. It stays
+// if the migration has derived the value, as for alias_database, because a revert could not put the line back where it was.
+func editExisting(parameter *observe.Parameter, value string, record *adopted.Record) Edit {
+	isForParameter := func(assignment adopted.Assignment) bool { return assignment.Place == parameter.String() }
+	isDerived := slices.ContainsFunc(record.Assignments, isForParameter)
+	if isDerived && parameter.Service == "" {
+		return writeMainCFLine(parameter.Name, value)
 	}
-	return setParameter(place, value)
+	return setParameter(parameter, value)
 }
 
 // all returns the edits that lead from the observed files to their final form.
@@ -111,8 +111,8 @@ func (c *Change) all(observed *observe.Settings) []Edit {
 func (c *Change) recordExplicitDefaults(observed *observe.Settings) {
 	mainCF := cfedit.ParseMain(observed.MainCF)
 	for _, param := range c.paramsToRecord(observed) {
-		place := observed.Place(param)
-		if place.Raw != place.Default {
+		parameter := observed.Parameter(param)
+		if parameter.Raw != parameter.Default {
 			continue
 		}
 		c.Record.ExplicitDefaults = without(c.Record.ExplicitDefaults, param)

@@ -24,8 +24,8 @@ func TestParameterEdits_Order(t *testing.T) {
 		"relay_domains = a.test, b.test",
 		"smtp/inet/relocated_maps = hash:/moved")
 	wanted := &plan.Wanted{Values: map[string]string{}, Record: &adopted.Record{}}
-	for _, place := range observed.Places {
-		wanted.Values[place.String()] = place.Raw
+	for _, parameter := range observed.Parameters {
+		wanted.Values[parameter.String()] = parameter.Raw
 	}
 	wanted.Values["proxy_read_maps"] = ""
 	wanted.Values["relay_domains"] = "a.test b.test" // Another separator needs no edit.

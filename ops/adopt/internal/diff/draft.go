@@ -125,8 +125,8 @@ func (d *draft) askPostconf(ctx context.Context) (postconfView, error) {
 		shown[service.String()] = strings.Join(service.Words.In(printed.MasterCF), " ")
 	}
 	for _, assignment := range postfix.Written(maincf.ParseMain("main.cf", printed.MainCF), master) {
-		place := observe.Place{Service: assignment.Service, Param: assignment.Name}
-		shown[place.String()] = assignment.Value
+		parameter := observe.Parameter{Service: assignment.Service, Name: assignment.Name}
+		shown[parameter.String()] = assignment.Value
 	}
 	delete(shown, "config_directory") // This is the temporary directory, which differs each time.
 	return shown, nil
@@ -150,7 +150,7 @@ func (d *draft) confirm(ctx context.Context, before postconfView) error {
 	}
 	for _, target := range slices.Concat(slices.Sorted(maps.Keys(before)), slices.Sorted(maps.Keys(after))) {
 		_, isEdited := d.edits[target]
-		_, isServiceEdited := d.edits[observe.NewPlace(target, "").Service]
+		_, isServiceEdited := d.edits[observe.NewParameter(target, "").Service]
 		if !isEdited && !isServiceEdited && !d.isSame(target, before[target], after[target]) {
 			return fmt.Errorf("%s would change too", target)
 		}

@@ -25,7 +25,7 @@ func TestDraft_Confirm(t *testing.T) {
 		"master.cf":      func(d *draft) { d.master.SetService([]string{"too", "short"}) },
 	} {
 		d := newDraft(s, nil)
-		d.apply([]Edit{setParameter(s.Place("relocated_maps"), "proxy:raft:moved")})
+		d.apply([]Edit{setParameter(s.Parameter("relocated_maps"), "proxy:raft:moved")})
 		damage(d)
 		if err := d.confirm(t.Context(), before); (err == nil) != (want == "") || !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("error %v, want one about %q", err, want)
@@ -41,8 +41,8 @@ func TestNewChange_AssignedDefault(t *testing.T) {
 		Values: map[string]string{},
 		Record: &adopted.Record{Assignments: []adopted.Assignment{{Place: "alias_database", Value: "hash:/a", Before: "$alias_maps"}}},
 	}
-	for _, place := range observed.Places {
-		wanted.Values[place.String()] = place.Raw
+	for _, parameter := range observed.Parameters {
+		wanted.Values[parameter.String()] = parameter.Raw
 	}
 	wanted.Values["alias_database"] = "hash:/a"
 

@@ -18,30 +18,30 @@ type Edit struct {
 	apply    func(d *draft)
 
 	// These say what postconf must show afterwards.
-	Target string // a place, or the name/type of a service
-	Value  string // the value of the place, or the line of the service
+	Target string // a parameter, or the name/type of a service
+	Value  string // the value of the parameter, or the line of the service
 	IsGone bool   // the files need no longer have the target
 }
 
-// setParameter returns the edit that gives a place this value.
-func setParameter(place *observe.Place, value string) Edit {
-	e := Edit{Target: place.String(), Value: value}
+// setParameter returns the edit that gives a parameter this value. In main.cf, it removes the line if that is the default.
+func setParameter(parameter *observe.Parameter, value string) Edit {
+	e := Edit{Target: parameter.String(), Value: value}
 	switch {
-	case place.Service != "":
-		e.postconf = []string{"-Pe", place.String() + "=" + observe.WithCommas(value)}
-		e.apply = func(d *draft) { d.master.SetOverride(place.Service, place.Param, value) }
-	case value == place.Default:
-		e.postconf = []string{"-X", place.Param}
-		e.apply = func(d *draft) { d.restoreDefault(place.Param, value) }
+	case parameter.Service != "":
+		e.postconf = []string{"-Pe", parameter.String() + "=" + observe.WithCommas(value)}
+		e.apply = func(d *draft) { d.master.SetOverride(parameter.Service, parameter.Name, value) }
+	case value == parameter.Default:
+		e.postconf = []string{"-X", parameter.Name}
+		e.apply = func(d *draft) { d.restoreDefault(parameter.Name, value) }
 		e.IsGone = true
 	default:
-		return writeParameter(place.Param, value)
+		return writeMainCFLine(parameter.Name, value)
 	}
 	return e
 }
 
-// writeParameter returns the edit that gives main.cf a line with this value, even if that is the default.
-func writeParameter(param, value string) Edit {
+// writeMainCFLine returns the edit that gives main.cf a line with this value, even if that is the default.
+func writeMainCFLine(param, value string) Edit {
 	return Edit{
 		postconf: []string{"-e", param + " = " + value},
 		apply:    func(d *draft) { d.main.Set(param, value) },
@@ -51,11 +51,11 @@ func writeParameter(param, value string) Edit {
 }
 
 // removeOverride returns the edit that removes an option -o from its service.
-func removeOverride(place *observe.Place) Edit {
+func removeOverride(parameter *observe.Parameter) Edit {
 	return Edit{
-		postconf: []string{"-PX", place.String()},
-		apply:    func(d *draft) { d.master.UnsetOverride(place.Service, place.Param) },
-		Target:   place.String(),
+		postconf: []string{"-PX", parameter.String()},
+		apply:    func(d *draft) { d.master.UnsetOverride(parameter.Service, parameter.Name) },
+		Target:   parameter.String(),
 		IsGone:   true,
 	}
 }

@@ -35,14 +35,14 @@ func (s *Steps) addPending(p *plan.Plan, aliases []api.Alias) {
 func listFiles(settings *observe.Settings) []string {
 	var lines []string
 	seen := map[string]bool{}
-	for _, place := range settings.Places {
-		if !listParameterPattern.MatchString(place.Param) || place.Raw == place.Default {
+	for _, parameter := range settings.Parameters {
+		if !listParameterPattern.MatchString(parameter.Name) || parameter.Raw == parameter.Default {
 			continue
 		}
-		for _, pattern := range maincf.ParseMatchList(place.Expanded) {
+		for _, pattern := range maincf.ParseMatchList(parameter.Expanded) {
 			if path := pattern.Text; pattern.IsFile() && !seen[path] {
 				seen[path] = true
-				lines = append(lines, fmt.Sprintf("%s in %s", path, place))
+				lines = append(lines, fmt.Sprintf("%s in %s", path, parameter))
 			}
 		}
 	}

@@ -25,12 +25,12 @@ import (
 //
 //	ByHand     a migration whose commands the operator runs
 //	ForApply   a migration that package apply carries out; only these steps have FileEdits
-//	Back       the reversal of a migration; its commands are in Steps.Change, and Steps.Back is empty
+//	ForRevert  a revert; its commands are in Steps.Change, and Steps.Back is empty
 
 // notMigratedLine is the line of the record which says that the relay no longer uses postraft.
 const notMigratedLine = string(adopted.Left)
 
-// Steps are the commands, notes and warnings for one migration or its reversal. The JSON names are part of the output of adopt --json.
+// Steps are the commands, notes and warnings for one migration or its revert. The JSON names are part of the output of adopt --json.
 type Steps struct {
 	FrontEnd   []string `json:"front_end"`   // commands that add the front end to master.cf; none if it is there
 	Change     []string `json:"change"`      // commands that replace the tables in main.cf and master.cf
@@ -104,8 +104,8 @@ func ByHand(ctx context.Context, p *plan.Plan, tables []*plan.Table, config Step
 // ForApply returns the steps that package apply carries out. Unlike those of ByHand, they add the front end even if there is no table to
 // migrate, and they repair what has been undone of an earlier migration.
 func ForApply(ctx context.Context, p *plan.Plan, agent *client.Client, config StepsConfig) (*Steps, error) {
-	if p.IsWayBack() {
-		return Back(p, config), nil
+	if p.IsRevert() {
+		return ForRevert(p, config), nil
 	}
 	wanted := p.Wanted(p.Verified())
 	if err := p.AddLostSettings(ctx, agent, wanted); err != nil {
@@ -184,9 +184,9 @@ func (s *Steps) addRecordCommands(p *plan.Plan, replacements []adopted.Replaceme
 	s.Back = append(s.Back, appendCommand(p.Observed.RecordPath(), undone...))
 }
 
-// Back returns the steps that make Postfix use its original tables again, without postraft.
-func Back(p *plan.Plan, config StepsConfig) *Steps {
-	wanted := p.WantedBack()
+// ForRevert returns the steps that make Postfix use its original tables again, without postraft.
+func ForRevert(p *plan.Plan, config StepsConfig) *Steps {
+	wanted := p.WantedAfterRevert()
 	c := newChange(p.Observed.Settings, wanted)
 	c.removeFrontEnd(p.Observed.Settings)
 	c.recordExplicitDefaults(p.Observed.Settings)
@@ -199,7 +199,7 @@ func Back(p *plan.Plan, config StepsConfig) *Steps {
 	return steps
 }
 
-// stepsOf turns a change into commands, and adds the notes and warnings that both a migration and its reversal have.
+// stepsOf turns a change into commands, and adds the notes and warnings that both a migration and its revert have.
 func stepsOf(p *plan.Plan, wanted *plan.Wanted, c *Change, config StepsConfig) *Steps {
 	steps := newSteps()
 	steps.edits = c

@@ -71,7 +71,7 @@ postconf -e 'virtual_alias_maps = proxy:hash:/v proxy:raft:w'`},
 	}
 }
 
-// TestSteps_Approval ensures that what proxymap would deny is added to its list, and taken from it on the way back.
+// TestSteps_Approval ensures that what proxymap would deny is added to its list, and taken from it in a revert.
 func TestSteps_Approval(t *testing.T) {
 	p := mustPlan(t, plan.Options{Caches: true}, "smtpd_data_restrictions = check_sender_access hash:/s",
 		"address_verify_map = btree:/var/cache", "smtpd_etrn_restrictions = cidr:/c")
@@ -172,9 +172,9 @@ func TestSteps_FormerName(t *testing.T) {
 	}
 }
 
-// TestBack ensures that main.cf and master.cf become what they were before the steps of an adoption, also where main.cf
+// TestForRevert ensures that main.cf and master.cf become what they were before the steps of an adoption, also where main.cf
 // has changed since.
-func TestBack(t *testing.T) {
+func TestForRevert(t *testing.T) {
 	host := adopttest.Host(t, `virtual_alias_maps hash:$config_directory/old=v
 virtual_alias_maps proxy:hash:/v=v
 address_verify_map btree:/cache=cache
@@ -192,7 +192,8 @@ relocated_maps proxy:mysql:/m=m
 		"service proxymap unix - - n - 1 postraft-proxymap --run-dir /run/x -n proxymap --passthrough proxymap-local",
 		"service proxywrite unix - - n - 1 /usr/lib/postraft-proxymap",
 		"service proxymap-local unix - - y - 7 proxymap -v -n proxymap")
-	p, err := plan.BackAsRecorded(host, plan.Options{}, []api.Alias{{Name: "hash:/aliased", Table: "a"}, {Name: "hash:/unused", Table: "u"}})
+	p, err := plan.ForRevertAsRecorded(host, plan.Options{},
+		[]api.Alias{{Name: "hash:/aliased", Table: "a"}, {Name: "hash:/unused", Table: "u"}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -203,7 +204,7 @@ relocated_maps proxy:mysql:/m=m
 	if got := strings.Join(sorted(tables), " "); got != "a=hash:/aliased c=cidr:/c cache=btree:/cache m=mysql:/m v=hash:/v" {
 		t.Errorf("tables: %s", got)
 	}
-	steps := Back(p, StepsConfig{})
+	steps := ForRevert(p, StepsConfig{})
 	change := "printf '%s\\n' left >>" + host.RecordPath() + `
 postconf -X proxy_read_maps
 postconf -Me 'proxymap/unix=proxymap unix - - y - 7 proxymap -v'

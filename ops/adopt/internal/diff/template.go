@@ -60,11 +60,11 @@ func TemplateLines(p *plan.Plan, steps *Steps) []string {
 	final := steps.edits.finalDraft(p.Observed.Settings)
 	var params []string
 	services := final.proxymapServices(p.Observed.Settings)
-	for _, name := range migratedPlaces(p, steps.edits) {
-		if place := observe.NewPlace(name, ""); place.Service == "" {
+	for _, name := range migratedParameters(p, steps.edits) {
+		if parameter := observe.NewParameter(name, ""); parameter.Service == "" {
 			params = append(params, name)
 		} else {
-			services = append(services, place.Service)
+			services = append(services, parameter.Service)
 		}
 	}
 
@@ -100,14 +100,14 @@ func nonEmptyLines(text string) []string {
 	return strings.FieldsFunc(text, func(r rune) bool { return r == '\r' || r == '\n' })
 }
 
-// migratedPlaces returns the names of the places that a change or an earlier one has set. Some may be repeated.
-func migratedPlaces(p *plan.Plan, c *Change) []string {
+// migratedParameters returns the names of the parameters that a change or an earlier one has set. Some may be repeated.
+func migratedParameters(p *plan.Plan, c *Change) []string {
 	var names []string
 	for _, edit := range c.Tables {
 		names = append(names, edit.Target)
 	}
 
-	// The record has the places of earlier runs: those whose tables were replaced, and those that got a derived value.
+	// The record has the parameters of earlier runs: those whose tables were replaced, and those that got a derived value.
 	for _, replacement := range c.Record.ActiveReplacements() {
 		names = append(names, replacement.Place)
 	}
@@ -115,21 +115,21 @@ func migratedPlaces(p *plan.Plan, c *Change) []string {
 		names = append(names, assignment.Place)
 	}
 
-	for _, place := range p.Observed.Settings.Places {
-		if dependsOnAgent(p, place) {
-			names = append(names, place.String())
+	for _, parameter := range p.Observed.Settings.Parameters {
+		if dependsOnAgent(p, parameter) {
+			names = append(names, parameter.String())
 		}
 	}
 	return names
 }
 
-// dependsOnAgent reports whether a place names a raft table, a mirror or the filter for a lagging mirror. The record lacks the places
+// dependsOnAgent reports whether a parameter names a raft table, a mirror or the filter for a lagging mirror. The record lacks the parameters
 // that were set by hand.
-func dependsOnAgent(p *plan.Plan, place *observe.Place) bool {
+func dependsOnAgent(p *plan.Plan, parameter *observe.Parameter) bool {
 	for _, m := range p.Options.Mirrors {
-		if strings.Contains(place.Raw, m.Target) {
+		if strings.Contains(parameter.Raw, m.Target) {
 			return true
 		}
 	}
-	return strings.Contains(place.Raw, observe.RaftPrefix) || strings.Contains(place.Raw, lagfilter.FileName)
+	return strings.Contains(parameter.Raw, observe.RaftPrefix) || strings.Contains(parameter.Raw, lagfilter.FileName)
 }

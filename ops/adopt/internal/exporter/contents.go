@@ -23,7 +23,7 @@ import (
 //
 // The entries of a pattern table (cidr, regexp, pcre) are its lines, with the line numbers as keys.
 
-// contents is what the way back writes to the files of one table. It is a mirror.Source.
+// contents is what a revert writes to the files of one table. It is a mirror.Source.
 type contents struct {
 	name    string            // of the raft table
 	table   *fsm.Table        // the raft table

@@ -12,7 +12,7 @@ import (
 	"postraft/ops/adopt/internal/load"
 )
 
-// A table file is kept by hand for years, and has headings, disabled entries and an order of its own. So the way back does not
+// A table file is kept by hand for years, and has headings, disabled entries and an order of its own. So a revert does not
 // regenerate it, but edits it as a careful operator would:
 //
 //   - A changed entry gets its new value where it stands.

@@ -58,7 +58,7 @@ func Prepare(ctx context.Context, p *plan.Plan, postfix proxy.Postfix, agent *cl
 		if err != nil {
 			return nil, err
 		}
-		p.WayBack.StaleWarning = e.cluster.warning
+		p.Revert.StaleWarning = e.cluster.warning
 	}
 	for _, t := range e.files {
 		if err := e.chooseContents(ctx, t); err != nil {

@@ -16,11 +16,11 @@ import (
 	"postraft/ops/tables"
 )
 
-// wayBack plans the way back for a relay whose raft table "t" has replaced an original table.
-func wayBack(t *testing.T, original string) *plan.Plan {
+// revert plans a revert for a relay whose raft table "t" has replaced an original table.
+func revert(t *testing.T, original string) *plan.Plan {
 	t.Helper()
 	host := adopttest.Host(t, "virtual_alias_maps "+original+"=t\n", "virtual_alias_maps = proxy:raft:t", "smtputf8_enable = yes")
-	p, err := plan.BackAsRecorded(host, plan.Options{Apply: true}, nil)
+	p, err := plan.ForRevertAsRecorded(host, plan.Options{Apply: true}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -59,7 +59,7 @@ func TestExport_Write(t *testing.T) {
 		postfix.Postmap("hash:" + link)
 		importTable(t, agent, test.entries)
 
-		p := wayBack(t, "hash:"+link)
+		p := revert(t, "hash:"+link)
 		export, err := Prepare(t.Context(), p, postfix.Run, agent)
 		if err != nil {
 			t.Fatal(err)
@@ -88,27 +88,27 @@ func TestExport_Write(t *testing.T) {
 	}
 }
 
-// TestExport_UnwritableEntry ensures that an entry which a file cannot hold stops the way back, unless it is forced.
+// TestExport_UnwritableEntry ensures that an entry which a file cannot hold stops a revert, unless it is forced.
 func TestExport_UnwritableEntry(t *testing.T) {
 	t.Parallel()
 	agent := adopttest.Agent(t)
 	importTable(t, agent, map[string]string{"a": "1", "b": "two\nlines"})
 	for _, isForced := range []bool{false, true} {
 		postfix := adopttest.NewPostfix(t)
-		p := wayBack(t, "hash:"+filepath.Join(postfix.Dir, "virtual"))
+		p := revert(t, "hash:"+filepath.Join(postfix.Dir, "virtual"))
 		p.Options.Force = isForced
 		export, err := Prepare(t.Context(), p, postfix.Run, agent)
 		if err != nil {
 			t.Fatal(err)
 		}
 		err = export.Write(t.Context(), postfix.Dir)
-		if (err == nil) != isForced || isForced && !strings.Contains(fmt.Sprint(p.WantedBack().Warnings), `"b"`) {
-			t.Errorf("forced %v: %v, warnings %q", isForced, err, p.WantedBack().Warnings)
+		if (err == nil) != isForced || isForced && !strings.Contains(fmt.Sprint(p.WantedAfterRevert().Warnings), `"b"`) {
+			t.Errorf("forced %v: %v, warnings %q", isForced, err, p.WantedAfterRevert().Warnings)
 		}
 	}
 }
 
-// TestPrepare_Server ensures that the way back stops at a table on a server that Postfix cannot use, and that forcing it keeps the
+// TestPrepare_Server ensures that a revert stops at a table on a server that Postfix cannot use, and that forcing it keeps the
 // agent's copy of the file.
 func TestPrepare_Server(t *testing.T) {
 	t.Parallel()
@@ -134,7 +134,7 @@ func TestPrepare_Server(t *testing.T) {
 			}
 			return test.stdout, "", nil
 		})
-		p := wayBack(t, "proxy:mysql:"+file)
+		p := revert(t, "proxy:mysql:"+file)
 		if _, err := Prepare(t.Context(), p, postfix, agent); err != nil {
 			t.Fatal(err)
 		}

@@ -14,7 +14,7 @@ import (
 	"postraft/ops/client"
 )
 
-// The way back is needed most when postraft is in trouble. So it works on one state of the tables in memory, and takes the newest
+// A revert is needed most when postraft is in trouble. So it works on one state of the tables in memory, and takes the newest
 // that this host can get:
 //
 //  1. that of the cluster,

@@ -22,7 +22,7 @@ import (
 // depend on what they have now:
 //
 //   - main.cf may name the file again already, for example because configuration management has overwritten the migrated main.cf. The
-//     plan calls that a Reversion. Such a file keeps the edits that it has had since the migration.
+//     plan calls that a Drift. Such a file keeps the edits that it has had since the migration.
 //   - An alias file that local(8) never stopped reading is not overwritten. The entries of the raft table go to a new file beside it,
 //     such as /etc/aliases.raft, so that both local(8) and the users of the raft table keep their answers.
 
@@ -52,7 +52,7 @@ func (e *Export) chooseContents(ctx context.Context, t *plan.Table) error {
 
 // isBackInUse reports whether main.cf or master.cf already names an original table again, in place of its raft table.
 func (e *Export) isBackInUse(t *plan.Table) bool {
-	return slices.ContainsFunc(e.plan.Reversions, func(r plan.Reversion) bool { return r.Table.Name == t.Name })
+	return slices.ContainsFunc(e.plan.Drifts, func(r plan.Drift) bool { return r.Table.Name == t.Name })
 }
 
 // trackedOriginal returns what the agent knows about the file of a table. It is zero if that is nothing, or cannot be read.

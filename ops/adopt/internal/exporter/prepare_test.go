@@ -31,7 +31,7 @@ func TestExport_FilesInUse(t *testing.T) {
 		original := "texthash:" + postfix.Write("file", "own local\n")
 		host := adopttest.Host(t, "virtual_alias_maps "+original+"=t\nmigrated\n", "virtual_alias_maps = proxy:raft:t", test.param+" = "+original)
 		adopttest.AddAgent(t, host)
-		p, err := plan.BackAsRecorded(host, plan.Options{}, nil)
+		p, err := plan.ForRevertAsRecorded(host, plan.Options{}, nil)
 		adopttest.Must(t, err)
 		export, err := Prepare(t.Context(), p, postfix.Run, agent)
 		adopttest.Must(t, err)
@@ -61,26 +61,26 @@ func wordsOfEntries(text string) string {
 	return strings.Join(words, " ")
 }
 
-// TestPrepare_Unavailable ensures that the way back stops if it lacks the entries, and reports a change that it has missed.
+// TestPrepare_Unavailable ensures that a revert stops if it lacks the entries, and reports a change that it has missed.
 func TestPrepare_Unavailable(t *testing.T) {
 	t.Parallel()
 	agent := adopttest.Agent(t)
 	postfix := adopttest.NewPostfix(t)
 	path := postfix.Write("file", "")
-	_, err := Prepare(t.Context(), wayBack(t, "texthash:"+path), postfix.Run, agent)
+	_, err := Prepare(t.Context(), revert(t, "texthash:"+path), postfix.Run, agent)
 	adopttest.WantError(t, "no table", err, "it is missing")
 
 	importTable(t, agent, map[string]string{"ann": "1"})
-	_, err = Prepare(t.Context(), wayBack(t, "regexp:"+path), postfix.Run, agent)
+	_, err = Prepare(t.Context(), revert(t, "regexp:"+path), postfix.Run, agent)
 	adopttest.WantError(t, "rules", err, "different type")
 
-	down := wayBack(t, "texthash:"+path)
+	down := revert(t, "texthash:"+path)
 	down.Observed.Agent.Err = errors.New("no agent")
 	down.Observed.Agent.DataDir = t.TempDir()
 	_, err = Prepare(t.Context(), down, postfix.Run, agent)
 	adopttest.WantError(t, "no agent", err, "no usable copy")
 
-	export, err := Prepare(t.Context(), wayBack(t, "texthash:"+path), postfix.Run, agent)
+	export, err := Prepare(t.Context(), revert(t, "texthash:"+path), postfix.Run, agent)
 	adopttest.Must(t, err)
 	adopttest.WantLines(t, "unchanged", export.LateChanges(t.Context(), agent))
 	importTable(t, agent, map[string]string{"ann": "2"})

@@ -12,7 +12,7 @@ import (
 	"postraft/ops/adopt/internal/verify"
 )
 
-// An SQL or LDAP table gets no entries on the way back, because its server has them. But Postfix has not used its file for that table
+// An SQL or LDAP table gets no entries in a revert, because its server has them. But Postfix has not used its file for that table
 // since the migration. The password may have been changed only in the agent's copy, or Postfix's driver may have been removed. After
 // the switch, every lookup would then fail. So the table is tested first, with Postfix's own file and driver.
 

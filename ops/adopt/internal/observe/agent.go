@@ -111,7 +111,7 @@ func canHoldFile(path string) bool {
 }
 
 // WhyReadOnly returns why a migration cannot change the setting with this name, or "" if it can. An agent that is down must not
-// block the way back, and a preview assumes that it will be started as usual.
+// block a revert, and a preview assumes that it will be started as usual.
 func (a Agent) WhyReadOnly(name string) string {
 	switch {
 	case a.Err != nil:

@@ -43,28 +43,28 @@ func (a Approvals) Add(param, table string) {
 	}
 }
 
-// hideTemporaryApprovals removes the temporary approvals from Places, and keeps their tables in TemporaryApprovals. WithoutApprovals gets
-// each place whose line has to be cleaned, with the value that it should get. For a temporary parameter, that is the empty value.
+// hideTemporaryApprovals removes the temporary approvals from Parameters, and keeps their tables in TemporaryApprovals. WithoutApprovals gets
+// each parameter whose line has to be cleaned, with the value that it should get. For a temporary parameter, that is the empty value.
 //
 // Only the unexpanded values are changed, because edits are derived from those.
 func (s *Settings) hideTemporaryApprovals() {
 	s.TemporaryApprovals = Approvals{}
-	for _, place := range s.Places {
-		if !slices.Contains(ApprovalParams(), place.Param) {
+	for _, parameter := range s.Parameters {
+		if !slices.Contains(ApprovalParams(), parameter.Name) {
 			continue
 		}
-		before, after, found := strings.Cut(place.Raw, "$"+TemporaryParam(place.Param))
+		before, after, found := strings.Cut(parameter.Raw, "$"+TemporaryParam(parameter.Name))
 		if found {
 			withoutSeparator := before[:max(len(before)-1, 0)]
-			place.Raw = withoutSeparator + after
-			s.WithoutApprovals = append(s.WithoutApprovals, place)
+			parameter.Raw = withoutSeparator + after
+			s.WithoutApprovals = append(s.WithoutApprovals, parameter)
 		}
 	}
 	for _, param := range ApprovalParams() {
-		if place := s.ByName[TemporaryParam(param)]; place != nil {
-			s.TemporaryApprovals[param] = dict.Words(place.Raw)
-			s.WithoutApprovals = append(s.WithoutApprovals, NewPlace(place.Param, ""))
-			s.Places = slices.DeleteFunc(s.Places, func(other *Place) bool { return other == place })
+		if parameter := s.ByName[TemporaryParam(param)]; parameter != nil {
+			s.TemporaryApprovals[param] = dict.Words(parameter.Raw)
+			s.WithoutApprovals = append(s.WithoutApprovals, NewParameter(parameter.Name, ""))
+			s.Parameters = slices.DeleteFunc(s.Parameters, func(other *Parameter) bool { return other == parameter })
 		}
 	}
 }

@@ -88,7 +88,7 @@ func TestSettings_TemporaryApprovals(t *testing.T) {
 	if !s.IsUnfinished() || adopttest.Settings(t).IsUnfinished() {
 		t.Error("only the interrupted migration should be unfinished")
 	}
-	if got := s.Place("proxy_read_maps").Raw; got != "proxy:hash:/a proxy:hash:/b" {
+	if got := s.Parameter("proxy_read_maps").Raw; got != "proxy:hash:/a proxy:hash:/b" {
 		t.Errorf("proxy_read_maps = %s", got)
 	}
 	adopttest.WantLines(t, "approvals", s.TemporaryApprovals["proxy_read_maps"], "proxy:raft:t")
@@ -98,7 +98,7 @@ func TestSettings_TemporaryApprovals(t *testing.T) {
 func TestSettings_Set(t *testing.T) {
 	original := adopttest.Settings(t, "mine = hash:/old", "alias_maps = $mine", "local_recipient_maps = $alias_maps")
 	clone := original.Clone()
-	clone.Set(clone.Place("mine"), "hash:/new")
+	clone.Set(clone.Parameter("mine"), "hash:/new")
 	got := []string{original.Value("local_recipient_maps"), clone.Value("local_recipient_maps")}
 	adopttest.WantLines(t, "values", got, "hash:/old", "hash:/new")
 }

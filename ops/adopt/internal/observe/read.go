@@ -17,7 +17,7 @@ import (
 )
 
 // Package postfix parses and expands the configuration. A migration also needs each value as it is written, and its default, because it
-// edits values and must be able to restore them. This file puts the three together as Places.
+// edits values and must be able to restore them. This file puts the three together as Parameters.
 
 // ReadInstance reads the settings of the instance in a directory, or of the default instance if configDir is empty. A main.cf that was
 // copied from another instance may have a config_directory that names that one. Like Postfix, the result disregards it.
@@ -111,7 +111,7 @@ func runPostconf(ctx context.Context, commands proxy.Postfix, option string) (ou
 // FromSnapshot returns the settings of a snapshot, without MainCF and MasterCF.
 func FromSnapshot(snapshot *postfix.Snapshot) *Settings {
 	s := &Settings{
-		ByName:    map[string]*Place{},
+		ByName:    map[string]*Parameter{},
 		Unused:    map[string]string{},
 		Types:     snapshot.TableTypes,
 		configDir: snapshot.Dir,
@@ -125,7 +125,7 @@ func FromSnapshot(snapshot *postfix.Snapshot) *Settings {
 	return s
 }
 
-// addParameters adds the places of main.cf.
+// addParameters adds the parameters of main.cf.
 func (s *Settings) addParameters(snapshot *postfix.Snapshot) {
 	written := map[string]string{}
 	for _, assignment := range snapshot.Main.Assignments {
@@ -135,25 +135,25 @@ func (s *Settings) addParameters(snapshot *postfix.Snapshot) {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(snapshot.Parameters)) {
-		place := &Place{Param: name, Expanded: snapshot.Parameters[name], Default: snapshot.Release.Defaults[name]}
-		place.Raw = place.Default
+		parameter := &Parameter{Name: name, Expanded: snapshot.Parameters[name], Default: snapshot.Release.Defaults[name]}
+		parameter.Raw = parameter.Default
 		if value, isWritten := written[name]; isWritten {
-			place.Raw = value
-		} else if place.Default == "" || name == "config_directory" {
+			parameter.Raw = value
+		} else if parameter.Default == "" || name == "config_directory" {
 			// The default depends on the host or the instance, so only its result is known.
-			place.Raw = strings.ReplaceAll(place.Expanded, "$", "$$")
+			parameter.Raw = strings.ReplaceAll(parameter.Expanded, "$", "$$")
 		}
-		s.add(place)
+		s.add(parameter)
 	}
 }
 
-// addService adds a service of master.cf with the places of its overrides. It replaces an earlier service with the same name.
+// addService adds a service of master.cf with the parameters of its overrides. It replaces an earlier service with the same name.
 func (s *Settings) addService(snapshot *postfix.Snapshot, service maincf.Service) {
 	name := service.String()
 	s.Services = append(s.Services, Service{Name: name, Fields: service.Words.In(snapshot.MasterCF)})
-	for _, place := range slices.Clone(s.Places) {
-		if place.Service == name {
-			s.Remove(place)
+	for _, parameter := range slices.Clone(s.Parameters) {
+		if parameter.Service == name {
+			s.Remove(parameter)
 		}
 	}
 
@@ -163,15 +163,15 @@ func (s *Settings) addService(snapshot *postfix.Snapshot, service maincf.Service
 	}
 	expanded := snapshot.Overrides(options)
 	for _, option := range service.Options {
-		s.add(&Place{Service: name, Param: option.Name, Raw: option.Value, Expanded: expanded[option.Name]})
+		s.add(&Parameter{Service: name, Name: option.Name, Raw: option.Value, Expanded: expanded[option.Name]})
 	}
 }
 
-// add appends a place, instead of an earlier one with its name.
-func (s *Settings) add(place *Place) {
-	if earlier := s.ByName[place.String()]; earlier != nil {
+// add appends a parameter, instead of an earlier one with its name.
+func (s *Settings) add(parameter *Parameter) {
+	if earlier := s.ByName[parameter.String()]; earlier != nil {
 		s.Remove(earlier)
 	}
-	s.Places = append(s.Places, place)
-	s.ByName[place.String()] = place
+	s.Parameters = append(s.Parameters, parameter)
+	s.ByName[parameter.String()] = parameter
 }

@@ -37,8 +37,8 @@ func TestReadInstance_AsPostconf(t *testing.T) {
 	for _, settings := range []*observe.Settings{instance.Host().Settings, fromCommands} {
 		for _, name := range []string{"config_directory", "indexed", "transport_maps", "proxy_read_maps", "alias_maps", "mydestination",
 			"smtp/inet/relocated_maps", "smtp/inet/smtpd_client_restrictions"} {
-			if place := settings.Place(name); place.Raw != raw[name] || place.Expanded != expanded[name] {
-				t.Errorf("%s is %q, expanded %q; postconf says %q and %q", name, place.Raw, place.Expanded, raw[name], expanded[name])
+			if parameter := settings.Parameter(name); parameter.Raw != raw[name] || parameter.Expanded != expanded[name] {
+				t.Errorf("%s is %q, expanded %q; postconf says %q and %q", name, parameter.Raw, parameter.Expanded, raw[name], expanded[name])
 			}
 		}
 		if settings.Dir() != instance.Dir || settings.ByName["abandoned"] != nil || !settings.Has("abandoned") {

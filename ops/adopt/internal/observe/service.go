@@ -73,9 +73,9 @@ func (s *Settings) Service(name string) (Service, bool) {
 
 // Overrides returns the -o options of a service of the type unix, each as name=value.
 func (s *Settings) Overrides(service string) (options []string) {
-	for _, place := range s.Places {
-		if place.Service == service+"/unix" {
-			options = append(options, place.Param+"="+place.Raw)
+	for _, parameter := range s.Parameters {
+		if parameter.Service == service+"/unix" {
+			options = append(options, parameter.Name+"="+parameter.Raw)
 		}
 	}
 	return options

@@ -10,41 +10,41 @@ import (
 	"postraft/dict/maincf"
 )
 
-// Postfix takes a parameter from main.cf, unless the service's line in master.cf overrides it with -o. A migration treats both alike,
-// as places that have a value. It edits values without expanding them, so that a $name in them survives.
+// Postfix takes a parameter from main.cf, unless the service's line in master.cf overrides it with -o. A migration treats both alike.
+// It edits values without expanding them, so that a $name in them survives.
 
-// A Place is a parameter of main.cf, or a parameter that master.cf overrides for one service with -o.
-type Place struct {
+// A Parameter is a name with its value, either in main.cf or in an option -o of one service in master.cf.
+type Parameter struct {
 	Service string // name/type in master.cf; empty in main.cf
-	Param   string
+	Name    string
 
 	Raw      string // the value as it is written
 	Expanded string // the value with each $name replaced
 	Default  string // the default of Postfix
 }
 
-// NewPlace returns the place with a name as postconf(1) prints it.
-func NewPlace(name, raw string) *Place {
+// NewParameter returns the parameter with a name as postconf(1) prints it.
+func NewParameter(name, raw string) *Parameter {
 	at := strings.LastIndexByte(name, '/')
-	return &Place{Service: name[:max(at, 0)], Param: name[at+1:], Raw: raw}
+	return &Parameter{Service: name[:max(at, 0)], Name: name[at+1:], Raw: raw}
 }
 
-// String returns the name of the place as postconf(1) prints it, such as smtp/inet/mynetworks.
-func (p *Place) String() string {
+// String returns the name of the parameter as postconf(1) prints it, such as smtp/inet/mynetworks.
+func (p *Parameter) String() string {
 	if p.Service != "" {
-		return p.Service + "/" + p.Param
+		return p.Service + "/" + p.Name
 	}
-	return p.Param
+	return p.Name
 }
 
 // Settings are the parameters and services of a Postfix instance.
 type Settings struct {
-	Places    []*Place          // those of main.cf ordered by name, then those of master.cf
-	ByName    map[string]*Place // the same, by Place.String
-	Services  []Service
-	Unused    map[string]string // values of the parameters of main.cf to which nothing refers, without expansion
-	NameParts map[string]bool   // parameters that hold a part of the name of a table, as in ${indexed}transport
-	Types     []string          // of the tables that Postfix can open
+	Parameters []*Parameter          // those of main.cf ordered by name, then those of master.cf
+	ByName     map[string]*Parameter // the same, by Parameter.String
+	Services   []Service
+	Unused     map[string]string // values of the parameters of main.cf to which nothing refers, without expansion
+	NameParts  map[string]bool   // parameters that hold a part of the name of a table, as in ${indexed}transport
+	Types      []string          // of the tables that Postfix can open
 
 	// The texts of the files are set only by ReadInstance.
 	MainCF   []byte
@@ -54,7 +54,7 @@ type Settings struct {
 
 	// These describe an unfinished migration; see approvals.go.
 	TemporaryApprovals Approvals
-	WithoutApprovals   []*Place // the places that have them in the files, with their values once they are removed
+	WithoutApprovals   []*Parameter // the parameters that have them in the files, with their values once they are removed
 }
 
 // Dir returns the directory of main.cf.
@@ -67,9 +67,9 @@ func (s *Settings) Path(name string) string {
 	return filepath.Join(s.Dir(), name)
 }
 
-// Place returns the place with this name. That of an override that master.cf lacks has an empty value.
-func (s *Settings) Place(name string) *Place {
-	return cmp.Or(s.ByName[name], NewPlace(name, ""))
+// Parameter returns the parameter with this name. That of an override that master.cf lacks has an empty value.
+func (s *Settings) Parameter(name string) *Parameter {
+	return cmp.Or(s.ByName[name], NewParameter(name, ""))
 }
 
 // rawValue returns the value of a parameter of main.cf without expansion.
@@ -108,24 +108,24 @@ func (s *Settings) IsAliasFile(table dict.Name) bool {
 	return maincf.Names(s.Value("alias_maps") + " " + s.Value("alias_database"))[table.String()]
 }
 
-// Clone returns settings with places of their own.
+// Clone returns settings with parameters of their own.
 func (s *Settings) Clone() *Settings {
 	copied := *s
-	copied.Places = nil
-	copied.ByName = map[string]*Place{}
-	for _, place := range s.Places {
-		own := *place
-		copied.Places = append(copied.Places, &own)
+	copied.Parameters = nil
+	copied.ByName = map[string]*Parameter{}
+	for _, parameter := range s.Parameters {
+		own := *parameter
+		copied.Parameters = append(copied.Parameters, &own)
 		copied.ByName[own.String()] = &own
 	}
 	return &copied
 }
 
-// Set gives a place another raw value, and expands the values that depend on it again.
-func (s *Settings) Set(place *Place, raw string) {
-	place.Raw = raw
+// Set gives a parameter another raw value, and expands the values that depend on it again.
+func (s *Settings) Set(parameter *Parameter, raw string) {
+	parameter.Raw = raw
 	lookup := func(name string) (string, bool) { return cmp.Or(s.rawValue(name), s.Unused[name]), true }
-	for _, affected := range append(s.Referrers()[place.Param], place) {
+	for _, affected := range append(s.Referrers()[parameter.Name], parameter) {
 		// After an error, the earlier expansion is the best that is known.
 		if expansion, err := maincf.ExpandValue(affected.Raw, lookup); err == nil {
 			affected.Expanded = expansion.Text
@@ -133,10 +133,10 @@ func (s *Settings) Set(place *Place, raw string) {
 	}
 }
 
-// Remove removes a place.
-func (s *Settings) Remove(place *Place) {
-	delete(s.ByName, place.String())
-	s.Places = slices.DeleteFunc(s.Places, func(other *Place) bool { return other == place })
+// Remove removes a parameter.
+func (s *Settings) Remove(parameter *Parameter) {
+	delete(s.ByName, parameter.String())
+	s.Parameters = slices.DeleteFunc(s.Parameters, func(other *Parameter) bool { return other == parameter })
 }
 
 // WithCommas separates the words of a list by commas instead of white space, which postconf does not accept in master.cf.

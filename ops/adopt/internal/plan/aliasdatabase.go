@@ -15,7 +15,7 @@ import (
 //	alias_database = $alias_maps
 //
 // Packages and list managers run newaliases, and fail with it. So such a reference is replaced by the original tables. Like every
-// override, that is recorded, and undone on the way back.
+// override, that is recorded, and undone in a revert.
 
 // keepAliasDatabase gives alias_database the original tables in place of raft tables and mirrors. One whose original is unknown is
 // left out. replacements are those of this migration, which the record does not have yet.
@@ -24,11 +24,11 @@ func (o *overrider) keepAliasDatabase(replacements []adopted.Replacement) {
 	for _, replacement := range replacements {
 		record.AddReplacement(replacement)
 	}
-	place := o.plan.Baseline.Place("alias_database")
+	parameter := o.plan.Baseline.Parameter("alias_database")
 
 	var tables []string
 	isChanged := false
-	for _, table := range dict.Words(o.expand("", o.rawValue(place))) {
+	for _, table := range dict.Words(o.expand("", o.rawValue(parameter))) {
 		raftTable := o.raftTableBehind(table)
 		if raftTable == "" {
 			tables = append(tables, strings.ReplaceAll(table, "$", "$$"))
@@ -40,7 +40,7 @@ func (o *overrider) keepAliasDatabase(replacements []adopted.Replacement) {
 		}
 	}
 	if isChanged {
-		o.set(place, strings.Join(tables, ", "))
+		o.set(parameter, strings.Join(tables, ", "))
 	}
 }
 

@@ -9,13 +9,13 @@ import (
 	"postraft/ops/internal/relay/adopted"
 )
 
-// This file derives the baseline, from which a first migration, a repair, an upgrade and the reversal of a migration are all planned.
+// This file derives the baseline, from which a first migration, a repair, an upgrade and a revert are all planned.
 // The baseline is a copy of the observed main.cf and master.cf with two corrections. Both come from the record, which is the file in
 // which each migration lists its changes.
 //
 //  1. Assignments are undone. An assignment is a value that a migration has derived from the tables, such as an option -o for a
 //     delivery agent. Each plan derives these again.
-//  2. Reversions are undone. A reversion is an original table that a template has restored in place of its raft table. The plan must not
+//  2. Drifts are undone. A drift is an original table that a template has restored in place of its raft table. The plan must not
 //     depend on that original, which may be outdated or deleted.
 //
 // The wanted configuration is derived from the baseline, and the edits are its difference from the observed one. A repair therefore needs
@@ -58,33 +58,33 @@ func (p *Plan) Live(aliases []api.Alias) adopted.Live {
 	return live
 }
 
-// undoAssignments gives each assigned place its previous value in the baseline, and removes the assignments from the plan's record.
+// undoAssignments gives each assigned parameter its previous value in the baseline, and removes the assignments from the plan's record.
 func (p *Plan) undoAssignments() {
 	for _, assigned := range p.Record.Assignments {
-		place := p.Baseline.ByName[assigned.Place]
-		if place == nil || observe.WithCommas(place.Raw) != observe.WithCommas(assigned.Value) {
+		parameter := p.Baseline.ByName[assigned.Place]
+		if parameter == nil || observe.WithCommas(parameter.Raw) != observe.WithCommas(assigned.Value) {
 			continue // The operator has changed the value since, so it stays.
 		}
 		if assigned.IsNew {
-			p.Baseline.Remove(place)
+			p.Baseline.Remove(parameter)
 		} else {
-			p.Baseline.Set(place, assigned.Before)
+			p.Baseline.Set(parameter, assigned.Before)
 		}
 	}
 	p.Record.Assignments = nil
 }
 
-// A Reversion is a use of an original table in a place that should have its raft table.
-type Reversion struct {
+// A Drift is a use of an original table in a parameter that should have its raft table.
+type Drift struct {
 	Table     *Table // the original table
 	Use       *Use
 	raftTable string // the name of the raft table that it has displaced
 }
 
-// findReversions returns the reversions of the baseline. If several raft tables have replaced one use over time, the latest counts.
-func (p *Plan) findReversions(live adopted.Live) []Reversion {
+// findDrifts returns the drifts of the baseline. If several raft tables have replaced one use over time, the latest counts.
+func (p *Plan) findDrifts(live adopted.Live) []Drift {
 	tablesByName := p.scanTables()
-	var found []Reversion
+	var found []Drift
 	isFound := map[*Use]bool{}
 	for _, replacement := range slices.Backward(p.Record.ActiveReplacements()) {
 		original := tablesByName[live.RevertedTo(p.Record, replacement)]
@@ -92,10 +92,10 @@ func (p *Plan) findReversions(live adopted.Live) []Reversion {
 			continue
 		}
 		for _, use := range original.Uses {
-			isInPlace := use.Place.String() == replacement.Place && !use.isInExpression()
-			if isInPlace && !isFound[use] {
+			isInParameter := use.Parameter.String() == replacement.Place && !use.isInExpression()
+			if isInParameter && !isFound[use] {
 				isFound[use] = true
-				found = append(found, Reversion{Table: original, Use: use, raftTable: replacement.RaftTable})
+				found = append(found, Drift{Table: original, Use: use, raftTable: replacement.RaftTable})
 			}
 		}
 	}
@@ -112,23 +112,23 @@ func (p *Plan) scanTables() map[string]*Table {
 	return scratch.byName
 }
 
-// undoReversions puts the raft tables back in the baseline, and updates the plan's record to the originals as they are spelled now.
-func (p *Plan) undoReversions(reversions []Reversion) {
+// undoDrifts puts the raft tables back in the baseline, and updates the plan's record to the originals as they are spelled now.
+func (p *Plan) undoDrifts(drifts []Drift) {
 	renames := renames{}
-	for _, r := range reversions {
-		renames.add(r.Use.Place, r.Use.mention, p.migratedName(r))
+	for _, r := range drifts {
+		renames.add(r.Use.Parameter, r.Use.word, p.migratedName(r))
 		// A later --leave should restore the original as the template spells it.
 		p.Record.AddReplacement(r.Use.replacedBy(r.raftTable))
 	}
-	for place, value := range renames.values() {
-		p.Baseline.Set(place, value)
+	for parameter, value := range renames.values() {
+		p.Baseline.Set(parameter, value)
 	}
-	p.Reversions = reversions
+	p.Drifts = drifts
 }
 
-// migratedName returns the table that a place had before its reversion. The record does not say whether that was proxy:raft: or a mirror,
+// migratedName returns the table that a parameter had before its drift. The record does not say whether that was proxy:raft: or a mirror,
 // so the migration's choice is repeated.
-func (p *Plan) migratedName(r Reversion) string {
+func (p *Plan) migratedName(r Drift) string {
 	cannotUseProxy := r.Use.requiresMirror && !r.Use.MirrorFitsInOverride
 	isLookedUpOften := r.Use.lookups > 0
 	prefersMirror := cannotUseProxy || isLookedUpOften
@@ -141,8 +141,8 @@ func (p *Plan) migratedName(r Reversion) string {
 // replacedBy returns the entry for the record which says that a raft table has replaced this use.
 func (u *Use) replacedBy(raftTable string) adopted.Replacement {
 	return adopted.Replacement{
-		Place:     u.Place.String(),
-		Original:  u.Place.Raw[u.mention.From:u.mention.To],
+		Place:     u.Parameter.String(),
+		Original:  u.Parameter.Raw[u.word.From:u.word.To],
 		RaftTable: raftTable,
 	}
 }

@@ -78,13 +78,13 @@ func (p *Plan) checkHonoured(ctx context.Context, table dict.Name, source *load.
 }
 
 // noteWhyNoSource says why a table stays on its server. If it has a fallback copy, the operator is referred to "postraft source check" for
-// the faults of its query. That command does not know in which places the table is used.
+// the faults of its query. That command does not know in which parameters the table is used.
 func (t *Table) noteWhyNoSource() {
 	switch {
 	case t.Fallback == nil && t.whyNoSource != nil, errors.Is(t.whyNoSource, errNotHonoured):
 		t.AddNote(t.whyNoSource.Error())
 	case t.Fallback != nil && !t.hasReplaceableUse():
-		t.AddNote(fmt.Sprintf("no source in %s: %s", t.Uses[0].Place, t.Uses[0].StaysBecause))
+		t.AddNote(fmt.Sprintf("no source in %s: %s", t.Uses[0].Parameter, t.Uses[0].StaysBecause))
 	}
 }
 

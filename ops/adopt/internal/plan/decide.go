@@ -62,7 +62,7 @@ func (t *Table) addNotesOfUses() {
 			t.AddAdvice(u.note)
 		}
 		if u.StaysBecause != "" {
-			t.AddNote(fmt.Sprintf("stays in %s: %s", u.Place, u.StaysBecause))
+			t.AddNote(fmt.Sprintf("stays in %s: %s", u.Parameter, u.StaysBecause))
 		}
 	}
 }
@@ -77,7 +77,7 @@ func (p *Plan) excludeMigrated(t *Table) bool {
 	if t.Name.Type == dict.RaftType {
 		t.exclude("already a raft table", "")
 		t.MigratedTo = t.Name.Map
-		p.noteMisplacedUses(t)
+		p.noteUnusableUses(t)
 		return true
 	}
 	if raftTable := p.runningMirrorOf(name); raftTable != "" {
@@ -129,13 +129,13 @@ func (p *Plan) expectedMirrorOf(table dict.Name) string {
 	return raftTable
 }
 
-// noteMisplacedUses warns of the parameters of main.cf that name a raft table although a program that reads them cannot use it.
-func (p *Plan) noteMisplacedUses(t *Table) {
+// noteUnusableUses warns of the parameters of main.cf that name a raft table although a program that reads them cannot use it.
+func (p *Plan) noteUnusableUses(t *Table) {
 	for _, u := range t.Uses {
-		isWrittenInMainCF := u.Place.Service == "" && u.mention != nil
-		isMisplaced := isWrittenInMainCF && u.StaysBecause != ""
-		if isMisplaced && !p.isSolvedByMirror(t, u) {
-			t.AddAdvice(fmt.Sprintf("should not be in %s: %s; %s", u.Place, u.StaysBecause, cmp.Or(u.help, "use a file")))
+		isWrittenInMainCF := u.Parameter.Service == "" && u.word != nil
+		isUnusable := isWrittenInMainCF && u.StaysBecause != ""
+		if isUnusable && !p.isSolvedByMirror(t, u) {
+			t.AddAdvice(fmt.Sprintf("should not be in %s: %s; %s", u.Parameter, u.StaysBecause, cmp.Or(u.help, "use a file")))
 		}
 	}
 }

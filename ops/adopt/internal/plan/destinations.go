@@ -18,7 +18,7 @@ import (
 //
 //	--name hash:/etc/postfix/virtual=virtual
 
-// checkDestinations returns an error if the way back lacks the destination of a raft table. Mirrors alone do not block it, because
+// checkDestinations returns an error if a revert lacks the destination of a raft table. Mirrors alone do not block it, because
 // Postfix can continue to read them.
 func (p *Plan) checkDestinations() error {
 	options := map[string]string{} // by raft table
@@ -46,8 +46,8 @@ func (p *Plan) checkDestinations() error {
 
 // hasDestination reports whether the record or --name says to which table a raft table is exported.
 func (p *Plan) hasDestination(raftTable string) bool {
-	const anyPlace = ""
-	return p.originalFor(anyPlace, raftTable) != ""
+	const anyParameter = ""
+	return p.originalFor(anyParameter, raftTable) != ""
 }
 
 // proposeType returns a type of local table that can hold a raft table.

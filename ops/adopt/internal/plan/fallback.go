@@ -62,10 +62,10 @@ func (p *Plan) recordedFallback(table string) (Fallback, bool) {
 // site answers, so the operator has to request that: by naming the table in --only, or by writing a query that lists all its entries
 // into a file beside the table's own.
 func (p *Plan) keepsFallback(t *Table) bool {
-	_, hasCopy := p.recordedFallback(t.Name.String())
+	_, hasFallback := p.recordedFallback(t.Name.String())
 	_, err := os.Stat(t.Name.Map + source.CopySuffix)
 	hasListingQuery := err == nil
-	return hasCopy && !t.chosenByName && !hasListingQuery
+	return hasFallback && !t.chosenByName && !hasListingQuery
 }
 
 // ExcludeDiffering leaves those SQL and LDAP tables on their servers whose sources have failed the comparison with Postfix.
@@ -117,7 +117,7 @@ func (p *Plan) planFallbacks() {
 			t.AddAdvice(obstacle)
 		}
 		if len(uses) > 0 {
-			p.assignCopy(t)
+			p.assignFallback(t)
 		}
 	}
 }
@@ -128,7 +128,7 @@ func (p *Plan) wantsFallback(t *Table) bool {
 	if p.hasTableAlias(t) || slices.Contains(p.Record.Excepted, name) || t.whyNoFallback != "" {
 		return false
 	}
-	if _, hasCopy := p.recordedFallback(name); hasCopy {
+	if _, hasFallback := p.recordedFallback(name); hasFallback {
 		return true // An existing copy stays, whichever tables this run is about.
 	}
 	isSelected := len(p.Options.Only) == 0 || t.isChosen
@@ -148,9 +148,9 @@ func (p *Plan) hasTableAlias(t *Table) bool {
 	return isRecorded || isPlanned
 }
 
-// assignCopy sets the Fallback of a table from its configuration file. If that fails, an existing copy stays as it is.
-func (p *Plan) assignCopy(t *Table) {
-	recorded, hasCopy := p.recordedFallback(t.Name.String())
+// assignFallback sets the Fallback of a table from its configuration file. If that fails, an existing copy stays as it is.
+func (p *Plan) assignFallback(t *Table) {
+	recorded, hasFallback := p.recordedFallback(t.Name.String())
 	hasPasswords := slices.ContainsFunc(t.Uses, func(u *Use) bool { return u.hasPasswords })
 	from, err := source.NewFallback(t.Name, source.FallbackOptions{HasSecretValues: hasPasswords})
 	if err == nil {
@@ -163,7 +163,7 @@ func (p *Plan) assignCopy(t *Table) {
 	switch {
 	case err == nil:
 		t.Fallback = &Fallback{RaftTable: name, Source: from}
-	case hasCopy:
+	case hasFallback:
 		t.Fallback = &recorded
 		t.AddAdvice(fmt.Sprintf("its fallback copy keeps its settings: %v", err))
 	default:
@@ -219,7 +219,7 @@ func (b *builder) addFallbacks() {
 	p := b.plan
 	record := b.wanted.Record
 	clear(record.Fallbacks)
-	hasNewCopy := false
+	hasNewFallback := false
 	for _, t := range p.Tables {
 		if t.Fallback == nil {
 			continue
@@ -227,10 +227,10 @@ func (b *builder) addFallbacks() {
 		record.Fallbacks[t.Name.String()] = t.Fallback.RaftTable
 		if setting := t.Fallback.setting(); !p.Observed.FileHas(p.Observed.Agent.SettingsFile(), setting) {
 			b.wanted.addSetting(setting)
-			hasNewCopy = true
+			hasNewFallback = true
 		}
 	}
-	if hasNewCopy {
+	if hasNewFallback {
 		b.wanted.Notes = append(b.wanted.Notes, "a fallback copy answers only while its server fails; "+
 			"to see why a table is not a source instead, run: postraft source check TYPE:FILE")
 		b.wanted.Advice = slices.Concat(p.newDomainNotes(), p.verificationNotes())
@@ -259,14 +259,14 @@ func (p *Plan) ObsoleteFallbacks() []Fallback {
 		recorded, isValid := p.recordedFallback(table)
 		t := p.byName[table]
 		isKept := t != nil && t.Fallback != nil && t.Fallback.RaftTable == recorded.RaftTable
-		if isValid && !isKept && !p.isCopyOfOtherInstance(table, recorded.RaftTable) {
+		if isValid && !isKept && !p.isFallbackOfOtherInstance(table, recorded.RaftTable) {
 			obsolete = append(obsolete, recorded)
 		}
 	}
 	return obsolete
 }
 
-func (p *Plan) isCopyOfOtherInstance(table, raft string) bool {
+func (p *Plan) isFallbackOfOtherInstance(table, raft string) bool {
 	return slices.ContainsFunc(adopted.Store(p.Observed.AgentDataDir()).Instances(), func(dir string) bool {
 		record, err := adopted.ReadRecord(dir)
 		return dir != p.Baseline.Dir() && err == nil && record.State != adopted.Left && record.Fallbacks[table] == raft

@@ -30,7 +30,7 @@ func TestPlan_CheckFallbackNames(t *testing.T) {
 	}
 }
 
-// TestPlan_ObsoleteFallbacks ensures that the way back keeps a copy exactly if another migrated instance uses it.
+// TestPlan_ObsoleteFallbacks ensures that a revert keeps a copy exactly if another migrated instance uses it.
 func TestPlan_ObsoleteFallbacks(t *testing.T) {
 	const ownCopy = `fallback "mysql:/q" "copy"` + "\nmigrated\n"
 	for ofOther, want := range map[string]int{ownCopy: 0, ownCopy + "left\n": 1, `fallback "mysql:/q" "other"`: 1} {
@@ -38,7 +38,7 @@ func TestPlan_ObsoleteFallbacks(t *testing.T) {
 		other := t.TempDir()
 		opstest.WriteOldFile(t, filepath.Join(other, adopted.RecordFile), ofOther, 0o644)
 		opstest.WriteOldFile(t, filepath.Join(host.Agent.DataDir, "adopted.instances"), other+"\n", 0o644)
-		p, err := Back(host, Options{Apply: true})
+		p, err := ForRevert(host, Options{Apply: true})
 		adopttest.Must(t, err)
 		if got := p.ObsoleteFallbacks(); len(got) != want {
 			t.Errorf("beside %q: got %v", ofOther, got)

@@ -12,11 +12,10 @@ import (
 	"postraft/ops/internal/postfix/cost"
 )
 
-// This file finds the tables that the configuration uses, and decides for each use what can replace it. It has these terms:
+// This file finds the tables that the configuration uses, and decides for each use what can replace it.
 //
-//   - A place is a parameter of main.cf, or its override by an option -o in master.cf.
-//   - A use is one table in one place. Its mention is the text that names the table there, which a migration replaces.
-//   - The readers of a use are its place, and the places that refer to that by $name.
+// A use is one table in one parameter. Postfix reads it under that parameter, and under each that refers to that one by $name. Those are
+// the readers of the use.
 //
 // In this example, hash:/etc/aliases has one use, in "mine", with the readers "mine" and "alias_maps":
 //
@@ -24,38 +23,38 @@ import (
 //	alias_maps = $mine
 //
 // A replacement must suit all readers. It is proxy:raft:NAME if they all accept that. Otherwise it is a mirror, which is a local file
-// that the agent keeps equal to the raft table. If that is not possible either, the table stays in this place.
+// that the agent keeps equal to the raft table. If that is not possible either, the table stays in this parameter.
 
 // findAllTables adds the tables in which Postfix looks up keys to the plan.
 func (p *Plan) findAllTables() {
 	referrers := p.Baseline.Referrers()
-	for _, place := range p.Baseline.Places {
-		isOnlyListed := observe.IsListOfUnusedTables(place.Param) // as in proxy_read_maps
-		isPartOfName := p.Baseline.NameParts[place.Param]         // as "indexed" is in ${indexed}transport
+	for _, parameter := range p.Baseline.Parameters {
+		isOnlyListed := observe.IsListOfUnusedTables(parameter.Name) // as in proxy_read_maps
+		isPartOfName := p.Baseline.NameParts[parameter.Name]         // as "indexed" is in ${indexed}transport
 		if !isOnlyListed && !isPartOfName {
-			p.findTables(place, referrers[place.Param])
+			p.findTables(parameter, referrers[parameter.Name])
 		}
 	}
 }
 
-// findTables adds the uses of tables in one place. referrers are the places whose values refer to it by $name.
-func (p *Plan) findTables(place *observe.Place, referrers []*observe.Place) {
-	tables := simpleTables(place.Expanded)
-	hasUse := p.inheritedTables(place)
-	add := func(table string, mention *maincf.Mention) {
+// findTables adds the uses of tables in one parameter. referrers are the parameters whose values refer to it by $name.
+func (p *Plan) findTables(parameter *observe.Parameter, referrers []*observe.Parameter) {
+	tables := simpleTables(parameter.Expanded)
+	hasUse := p.inheritedTables(parameter)
+	add := func(table string, word *maincf.Mention) {
 		if name, err := dict.ParseName(table); err == nil {
-			p.addUse(p.tableNamed(name), place, mention, referrers)
+			p.addUse(p.tableNamed(name), parameter, word, referrers)
 		}
 	}
 
-	for _, mention := range p.Baseline.Mentions(place) {
-		table, isUnderstood := p.Baseline.Expand(mention.Text)
-		if isUnderstood && mention.Leaf && slices.Contains(tables, table) {
+	for _, word := range p.Baseline.TableWords(parameter) {
+		table, isUnderstood := p.Baseline.Expand(word.Text)
+		if isUnderstood && word.Leaf && slices.Contains(tables, table) {
 			hasUse[table] = true
-			add(table, mention)
+			add(table, word)
 		}
 	}
-	// The remaining tables come from expressions such as ${stress?hash:/etc/postfix/strict}, and have no mention.
+	// The remaining tables come from expressions such as ${stress?hash:/etc/postfix/strict}, so no word names them.
 	for _, table := range tables {
 		if !hasUse[table] {
 			add(table, nil)
@@ -75,12 +74,12 @@ func simpleTables(value string) []string {
 	return tables
 }
 
-// inheritedTables returns the tables that a place gets from the parameters to which it refers. Their uses are in those parameters.
-func (p *Plan) inheritedTables(place *observe.Place) map[string]bool {
+// inheritedTables returns the tables that a parameter gets from the parameters to which it refers. Their uses are in those parameters.
+func (p *Plan) inheritedTables(parameter *observe.Parameter) map[string]bool {
 	inherited := map[string]bool{}
-	for _, name := range maincf.References(place.Raw) {
+	for _, name := range maincf.References(parameter.Raw) {
 		param := p.Baseline.ByName[name]
-		if param == nil || param == place {
+		if param == nil || param == parameter {
 			continue
 		}
 		for table := range maincf.Names(param.Expanded) {
@@ -101,14 +100,14 @@ func (p *Plan) tableNamed(name dict.Name) *Table {
 	return t
 }
 
-// addUse adds a use to a table, and returns it. mention is nil if the value has the table only after expansion.
-func (p *Plan) addUse(t *Table, place *observe.Place, mention *maincf.Mention, referrers []*observe.Place) *Use {
-	u := &Use{Place: place, mention: mention}
-	if mention != nil {
-		u.Proxied = mention.Proxied
+// addUse adds a use to a table, and returns it. word is nil if the value has the table only after expansion.
+func (p *Plan) addUse(t *Table, parameter *observe.Parameter, word *maincf.Mention, referrers []*observe.Parameter) *Use {
+	u := &Use{Parameter: parameter, word: word}
+	if word != nil {
+		u.Proxied = word.Proxied
 	}
-	if mention != nil && mention.Compound != nil {
-		u.Inside = mention.Compound.Text
+	if word != nil && word.Compound != nil {
+		u.Inside = word.Compound.Text
 	}
 	u.StaysBecause, u.help = u.whyIrreplaceable()
 	p.applyPolicies(u, t.Name, referrers)
@@ -116,15 +115,15 @@ func (p *Plan) addUse(t *Table, place *observe.Place, mention *maincf.Mention, r
 	return u
 }
 
-// whyIrreplaceable returns why the syntax of its place keeps a use from being replaced, and what the operator can do about that. Both
+// whyIrreplaceable returns why the syntax of its parameter keeps a use from being replaced, and what the operator can do about that. Both
 // are empty if it can be replaced.
 func (u *Use) whyIrreplaceable() (why, help string) {
 	switch {
-	case u.Place.Service != "" && strings.ContainsAny(observe.WithCommas(u.Place.Raw), " \t"):
+	case u.Parameter.Service != "" && strings.ContainsAny(observe.WithCommas(u.Parameter.Raw), " \t"):
 		return "postconf cannot change a value with white space in master.cf", "put the value into a parameter of main.cf, and refer to that"
-	case u.mention == nil:
+	case u.word == nil:
 		return "named by an expression with $ that postraft cannot analyze", "write the name of the table without the expression"
-	case u.mention.Compound != nil && u.mention.Compound.Proxied:
+	case u.word.Compound != nil && u.word.Compound.Proxied:
 		return "inside a table that is proxied as a whole, which proxymap(8) assembles",
 			"write proxy: before the tables inside, and not before " + u.Inside
 	default:
@@ -132,12 +131,12 @@ func (u *Use) whyIrreplaceable() (why, help string) {
 	}
 }
 
-// readers returns the place of a use, and those of its referrers that get the table from it.
-func (u *Use) readers(table dict.Name, referrers []*observe.Place) []*observe.Place {
-	readers := []*observe.Place{u.Place}
+// readers returns the parameter of a use, and those of its referrers that get the table from it.
+func (u *Use) readers(table dict.Name, referrers []*observe.Parameter) []*observe.Parameter {
+	readers := []*observe.Parameter{u.Parameter}
 	for _, referrer := range referrers {
 		// A condition may leave the reference out, as with $mydestination in the default of relay_domains.
-		if u.Place.Service != "" || strings.Contains(referrer.Expanded, table.String()) {
+		if u.Parameter.Service != "" || strings.Contains(referrer.Expanded, table.String()) {
 			readers = append(readers, referrer)
 		}
 	}
@@ -146,16 +145,16 @@ func (u *Use) readers(table dict.Name, referrers []*observe.Place) []*observe.Pl
 
 // A refusal says why one reader of a use cannot have proxy:raft:NAME.
 type refusal struct {
-	reader *observe.Place
+	reader *observe.Parameter
 	policy policy
 }
 
 // applyPolicies completes a use from what its readers do with the table, and from what they accept in its place.
-func (p *Plan) applyPolicies(u *Use, name dict.Name, referrers []*observe.Place) {
+func (p *Plan) applyPolicies(u *Use, name dict.Name, referrers []*observe.Parameter) {
 	var refusals []refusal
 	u.parameters = u.readers(name, referrers)
 	for _, reader := range u.parameters {
-		policy := p.policyIn(cmp.Or(reader.Service, u.Place.Service), reader.Param)
+		policy := p.policyIn(cmp.Or(reader.Service, u.Parameter.Service), reader.Name)
 		u.addTraits(reader, policy)
 		u.Services = append(u.Services, p.servicesReading(reader)...)
 		if policy.staysBecause != "" {
@@ -177,7 +176,7 @@ func (p *Plan) applyPolicies(u *Use, name dict.Name, referrers []*observe.Place)
 func (p *Plan) mirrorOrKeep(u *Use, name dict.Name, refusals []refusal) {
 	first := refusals[0]
 	reason := first.policy.staysBecause
-	if first.reader != u.Place {
+	if first.reader != u.Parameter {
 		reason = fmt.Sprintf("%s uses it: %s", first.reader, reason)
 	}
 	u.help = first.policy.help
@@ -188,9 +187,9 @@ func (p *Plan) mirrorOrKeep(u *Use, name dict.Name, refusals []refusal) {
 		return
 	}
 
-	needsMirrorInPlace := func(r refusal) bool { return !canGetOwnList(r.reader, u.Place) }
+	needsMirrorForAll := func(r refusal) bool { return !canOverride(r.reader, u.Parameter) }
 	u.requiresMirror = true
-	u.MirrorFitsInOverride = !slices.ContainsFunc(refusals, needsMirrorInPlace)
+	u.MirrorFitsInOverride = !slices.ContainsFunc(refusals, needsMirrorForAll)
 	if p.canMirror(name) {
 		u.MirrorBecause = reason
 		return
@@ -202,11 +201,11 @@ func (p *Plan) mirrorOrKeep(u *Use, name dict.Name, refusals []refusal) {
 }
 
 // addTraits adds to a use what one of its readers does with the table. A use has a trait if any reader has it.
-func (u *Use) addTraits(reader *observe.Place, policy policy) {
-	u.noRegSub = u.noRegSub || refusesSubstitution(reader.Param)
+func (u *Use) addTraits(reader *observe.Parameter, policy policy) {
+	u.noRegSub = u.noRegSub || refusesSubstitution(reader.Name)
 	u.IsCache = u.IsCache || policy.cache
 	u.hasPasswords = u.hasPasswords || policy.hasPasswords
-	u.isInAliasMaps = u.isInAliasMaps || reader.Param == "alias_maps"
-	u.lookups = max(u.lookups, cost.Lookups(reader.Param))
+	u.isInAliasMaps = u.isInAliasMaps || reader.Name == "alias_maps"
+	u.lookups = max(u.lookups, cost.Lookups(reader.Name))
 	u.note = cmp.Or(u.note, policy.note)
 }

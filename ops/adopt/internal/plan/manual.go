@@ -26,7 +26,7 @@ func (p *Plan) ByHandInstead() (manual, pending *Plan, err error) {
 			unloaded = append(unloaded, t)
 			continue
 		}
-		t.copyResults(loaded)
+		t.takeResults(loaded)
 		if t.Source != nil {
 			manual.decideByContent(t)
 		}
@@ -34,9 +34,9 @@ func (p *Plan) ByHandInstead() (manual, pending *Plan, err error) {
 	return manual, manual.withOnly(unloaded), nil
 }
 
-// copyResults takes over the content of a table, and all results of its comparison with the raft table. The decisions and notes are not
+// takeResults takes over the content of a table, and all results of its comparison with the raft table. The decisions and notes are not
 // copied, because they depend on the plan.
-func (t *Table) copyResults(from *Table) {
+func (t *Table) takeResults(from *Table) {
 	t.Source = from.Source
 	t.State = from.State
 	t.Counts = from.Counts

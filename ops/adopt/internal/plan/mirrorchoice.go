@@ -13,7 +13,7 @@ import (
 
 // A mirror is a local file that the agent keeps equal to a raft table. A use gets one instead of proxy:raft: for either of two reasons:
 //
-//   - It is required, because some program cannot use proxymap(8) in that place. That is known from the configuration.
+//   - It is required, because some program cannot use proxymap(8) in that parameter. That is known from the configuration.
 //   - It is faster, because Postfix looks up every line of a message there. That depends on the size of the table.
 //
 // The content can also forbid a mirror, because all users can read one, and the agent's user owns it.
@@ -44,7 +44,7 @@ func (p *Plan) chooseMirror(t *Table) {
 
 // addMirrorNotes tells the operator why a use gets a mirror, and what follows from that.
 func (t *Table) addMirrorNotes(u *Use) {
-	note := fmt.Sprintf("a mirror in %s, because %s", u.Place, u.MirrorBecause)
+	note := fmt.Sprintf("a mirror in %s, because %s", u.Parameter, u.MirrorBecause)
 	if u.MirrorFitsInOverride {
 		note += "; smtpd(8) gets proxy:raft:"
 	}
@@ -61,12 +61,12 @@ func (p *Plan) chooseByCost(t *Table, u *Use, obstacle string) {
 	canHaveMirror := obstacle == "" && p.canMirror(t.Name) && !keepsItsName
 	switch {
 	case !estimate.PrefersMirror():
-		t.AddNote(fmt.Sprintf("proxy:raft: in %s, because %s", u.Place, estimate))
+		t.AddNote(fmt.Sprintf("proxy:raft: in %s, because %s", u.Parameter, estimate))
 	case !p.Options.Apply:
-		t.AddNote(fmt.Sprintf("faster as a mirror in %s, which --apply sets up: %s", u.Place, estimate))
+		t.AddNote(fmt.Sprintf("faster as a mirror in %s, which --apply sets up: %s", u.Parameter, estimate))
 	case !canHaveMirror:
 		why := cmp.Or(obstacle, p.whyNoMirrors, "it cannot have one")
-		t.AddNote(fmt.Sprintf("a mirror would be faster in %s, but %s: %s", u.Place, why, estimate))
+		t.AddNote(fmt.Sprintf("a mirror would be faster in %s, but %s: %s", u.Parameter, why, estimate))
 	default:
 		u.MirrorBecause = estimate.String()
 	}
@@ -97,14 +97,14 @@ func deliversToCommandOrFile(s *load.Source) bool {
 	return false
 }
 
-// dropRequiredMirror keeps the original table in the places that require a mirror. If no other use is left, it excludes the table.
+// dropRequiredMirror keeps the original table in the parameters that require a mirror. If no other use is left, it excludes the table.
 func (t *Table) dropRequiredMirror(why string) {
 	var notes []string
 	for _, u := range t.Uses {
 		if u.requiresMirror && u.StaysBecause == "" {
 			u.StaysBecause = fmt.Sprintf("%s, and it gets no mirror: %s", u.MirrorBecause, why)
 			u.MirrorBecause = ""
-			notes = append(notes, fmt.Sprintf("stays in %s: %s", u.Place, u.StaysBecause))
+			notes = append(notes, fmt.Sprintf("stays in %s: %s", u.Parameter, u.StaysBecause))
 		}
 	}
 	if !slices.ContainsFunc(t.Uses, (*Use).isMirrored) {

@@ -123,10 +123,10 @@ func (b *builder) addMirrors(tables []*Table) {
 	}
 }
 
-// ObsoleteMirrors returns the mirrors that the migration has added, and that Postfix does not use after the way back.
+// ObsoleteMirrors returns the mirrors that the migration has added, and that Postfix does not use after a revert.
 func (p *Plan) ObsoleteMirrors() []api.MirrorState {
 	return slices.DeleteFunc(slices.Clone(p.Options.Mirrors), func(m api.MirrorState) bool {
-		return !p.Record.HasMirror(m.Target, m.Table) || p.WayBack.stillInUse[m.Target]
+		return !p.Record.HasMirror(m.Target, m.Table) || p.Revert.stillInUse[m.Target]
 	})
 }
 

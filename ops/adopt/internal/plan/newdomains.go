@@ -14,7 +14,7 @@ import (
 
 // newDomainNotes returns a note for each list of restrictions that rejects mail for a domain that a fallback copy lacks.
 func (p *Plan) newDomainNotes() []string {
-	if !p.hasCopyOfDomains() || strings.HasPrefix(p.expanded("relay_domains_reject_code"), "4") {
+	if !p.hasFallbackForDomains() || strings.HasPrefix(p.expanded("relay_domains_reject_code"), "4") {
 		return nil
 	}
 	var notes []string
@@ -27,8 +27,8 @@ func (p *Plan) newDomainNotes() []string {
 	return notes
 }
 
-// hasCopyOfDomains reports whether a table with a fallback copy decides which domains Postfix accepts mail for.
-func (p *Plan) hasCopyOfDomains() bool {
+// hasFallbackForDomains reports whether a table with a fallback copy decides which domains Postfix accepts mail for.
+func (p *Plan) hasFallbackForDomains() bool {
 	for _, param := range []string{"mydestination", "relay_domains", "virtual_alias_domains", "virtual_mailbox_domains"} {
 		for _, word := range dict.Words(p.expanded(param)) {
 			if t := p.byName[dict.TrimProxy(word)]; t != nil && t.Fallback != nil {

@@ -13,37 +13,37 @@ import (
 	"postraft/ops/internal/relay/mirror"
 )
 
-// This file plans the reversal of a migration (adopt --leave) for each table that main.cf or master.cf names. The original of a raft table
+// This file plans a revert (adopt --leave) for each table that main.cf or master.cf names. The original of a raft table
 // is the table that it has replaced. A mirror is a local file that the agent keeps equal to a raft table, and its stamp is an empty
 // database that makes Postfix notice changes of it.
 //
-//	proxy:raft:virtual                         a raft table: its original takes its place
+//	proxy:raft:virtual                         a raft table: its original replaces it
 //	cidr:/var/lib/postraft-mirrors/nets        a mirror: likewise, unless the operator has set it up by hand
 //	hash:/var/lib/postraft-mirrors/nets.stamp  the stamp of such a mirror: it is removed
 //	proxy:hash:/etc/postfix/virtual            a name that an alias in the agent maps to a raft table: it stays
 //
 // Any other table stays as it is. The originals come from the record of the migration, unless the operator names others with --name.
 //
-// There are two results. WayBack.renames has the edits of the values, and Plan.Tables the originals that must get the current entries.
+// There are two results. Revert.renames has the edits of the values, and Plan.Tables the originals that must get the current entries.
 
-// An occurrence is a table as one place names it.
+// An occurrence is a table as one parameter names it.
 type occurrence struct {
-	place   *observe.Place
-	mention *maincf.Mention
-	table   string // the expanded type:name, without "proxy:"
+	parameter *observe.Parameter
+	word      *maincf.Mention
+	table     string // the expanded type:name, without "proxy:"
 }
 
-// revertAll plans the reversal for each table that the configuration names.
+// revertAll plans the revert for each table that the configuration names.
 func (p *Plan) revertAll(aliases []api.Alias) error {
 	isSpelledOut := map[string]bool{}
-	for _, place := range p.Baseline.Places {
-		for _, mention := range p.Baseline.Mentions(place) {
-			table, _ := p.Baseline.Expand(mention.Text)
+	for _, parameter := range p.Baseline.Parameters {
+		for _, word := range p.Baseline.TableWords(parameter) {
+			table, _ := p.Baseline.Expand(word.Text)
 			isSpelledOut[table] = true
-			if p.Baseline.NameParts[place.Param] {
+			if p.Baseline.NameParts[parameter.Name] {
 				continue
 			}
-			if err := p.revert(occurrence{place: place, mention: mention, table: table}, aliases); err != nil {
+			if err := p.revert(occurrence{parameter: parameter, word: word, table: table}, aliases); err != nil {
 				return err
 			}
 		}
@@ -54,33 +54,33 @@ func (p *Plan) revertAll(aliases []api.Alias) error {
 // checkExpressions deals with the tables that only an expression such as ${stress?...} yields, and that therefore cannot be replaced. A
 // raft table among them is an error. The others remain in use, which protects a mirror from being deleted.
 func (p *Plan) checkExpressions(isSpelledOut map[string]bool) error {
-	for _, place := range p.Baseline.Places {
-		if observe.IsListOfUnusedTables(place.Param) && p.Baseline.IsUnfinished() {
+	for _, parameter := range p.Baseline.Parameters {
+		if observe.IsListOfUnusedTables(parameter.Name) && p.Baseline.IsUnfinished() {
 			continue // The list has the temporary approvals of an interrupted migration, which are removed anyway.
 		}
-		for table := range maincf.Names(place.Expanded) {
+		for table := range maincf.Names(parameter.Expanded) {
 			if isSpelledOut[table] {
 				continue
 			}
 			if strings.HasPrefix(table, dict.RaftType+":") {
-				return api.Errorf(api.Config, "%s names proxy:%s by an expression with $ that postraft cannot analyze", place, table).
+				return api.Errorf(api.Config, "%s names proxy:%s by an expression with $ that postraft cannot analyze", parameter, table).
 					Advise("write the name of the table without the expression")
 			}
 			// Postfix looks nothing up in the tables of proxy_read_maps. That list was also expanded before the overrides of the
 			// migration were undone, so it may still have their mirrors.
-			if place.Param != "proxy_read_maps" {
-				p.WayBack.stillInUse[table] = true
+			if parameter.Name != "proxy_read_maps" {
+				p.Revert.stillInUse[table] = true
 			}
 		}
 	}
 	return nil
 }
 
-// revert plans the reversal for one occurrence, according to its kind.
+// revert plans the revert for one occurrence, according to its kind.
 func (p *Plan) revert(o occurrence, aliases []api.Alias) error {
 	raftTable, isRaft := strings.CutPrefix(o.table, dict.RaftType+":")
-	if isOnlyListed := observe.IsListOfUnusedTables(o.place.Param); isOnlyListed { // as in proxy_read_maps
-		if isRaft || p.isRecordedPrefix(o.place, o.mention) {
+	if isOnlyListed := observe.IsListOfUnusedTables(o.parameter.Name); isOnlyListed { // as in proxy_read_maps
+		if isRaft || p.isRecordedPrefix(o.parameter, o.word) {
 			p.removeApproval(o)
 		}
 		return nil
@@ -98,8 +98,8 @@ func (p *Plan) revert(o occurrence, aliases []api.Alias) error {
 		}
 	}
 	for _, alias := range aliases {
-		if alias.Name == o.table && o.mention.Proxied {
-			p.WayBack.aliases = append(p.WayBack.aliases, alias)
+		if alias.Name == o.table && o.word.Proxied {
+			p.Revert.aliases = append(p.Revert.aliases, alias)
 			_, err := p.addExport(o, "proxy:"+o.table, alias.Table)
 			return err
 		}
@@ -109,8 +109,8 @@ func (p *Plan) revert(o occurrence, aliases []api.Alias) error {
 
 // removeApproval removes a table from its list, together with the blank that the migration has put before it.
 func (p *Plan) removeApproval(o occurrence) {
-	blankBefore := max(o.mention.From-1, 0)
-	p.WayBack.renames.remove(o.place, blankBefore, o.mention.To)
+	blankBefore := max(o.word.From-1, 0)
+	p.Revert.renames.remove(o.parameter, blankBefore, o.word.To)
 }
 
 // isStamp reports whether a table is the stamp of a recorded mirror.
@@ -125,20 +125,21 @@ func (p *Plan) isStamp(table string) bool {
 
 // removeStamp removes a stamp, together with any pipemap that shields it, and with the separator before its mirror.
 func (p *Plan) removeStamp(o occurrence) {
-	mention := o.mention
-	if mention.Compound != nil && mention.Compound.Text == stamp.Shielded(mention.Text) {
-		mention = mention.Compound
+	word := o.word
+	if word.Compound != nil && word.Compound.Text == stamp.Shielded(word.Text) {
+		word = word.Compound
 	}
-	fromMirrorOn := strings.TrimLeft(o.place.Raw[mention.To:], dict.Separators)
-	startOfMirror := len(o.place.Raw) - len(fromMirrorOn)
-	p.WayBack.renames.remove(o.place, mention.From, startOfMirror)
+	fromMirrorOn := strings.TrimLeft(o.parameter.Raw[word.To:], dict.Separators)
+	startOfMirror := len(o.parameter.Raw) - len(fromMirrorOn)
+	p.Revert.renames.remove(o.parameter, word.From, startOfMirror)
 }
 
 // revertRaftTable replaces a raft table by its original, which must be known.
 func (p *Plan) revertRaftTable(o occurrence, raftTable string) error {
-	original := p.originalFor(o.place.String(), raftTable)
+	original := p.originalFor(o.parameter.String(), raftTable)
 	if original == "" {
-		return api.Errorf(api.Config, "%s uses proxy:%s, and %s does not record the original table", o.place, o.table, p.Observed.RecordPath()).
+		return api.Errorf(api.Config, "%s uses proxy:%s, and %s does not record the original table",
+			o.parameter, o.table, p.Observed.RecordPath()).
 			Advise("name the table to export it to, as in: --name %s:%s=%s", p.proposeType(raftTable), p.Baseline.Path(raftTable), raftTable)
 	}
 	return p.replaceByOriginal(o, original, raftTable)
@@ -146,28 +147,28 @@ func (p *Plan) revertRaftTable(o occurrence, raftTable string) error {
 
 // revertMirror replaces a mirror by the original of its raft table, if a migration has put it there. Otherwise the mirror stays in use.
 func (p *Plan) revertMirror(o occurrence, raftTable string) error {
-	isFromMigration := p.Record.HasMirror(o.table, raftTable) || p.Record.OriginalIn(o.place.String(), raftTable) != ""
-	original := p.originalFor(o.place.String(), raftTable)
+	isFromMigration := p.Record.HasMirror(o.table, raftTable) || p.Record.OriginalIn(o.parameter.String(), raftTable) != ""
+	original := p.originalFor(o.parameter.String(), raftTable)
 	expanded, _ := p.Baseline.Expand(original)
 	isWrittenToOriginal := expanded == o.table
 	if !isFromMigration || original == "" || isWrittenToOriginal {
-		p.WayBack.stillInUse[o.table] = true
+		p.Revert.stillInUse[o.table] = true
 		return nil
 	}
 	return p.replaceByOriginal(o, original, raftTable)
 }
 
-// originalFor returns the table that should replace a raft table in a place, as main.cf would spell it, or "" if that is unknown.
-func (p *Plan) originalFor(place, raftTable string) string {
+// originalFor returns the table that should replace a raft table in a parameter, as main.cf would spell it, or "" if that is unknown.
+func (p *Plan) originalFor(parameter, raftTable string) string {
 	for table, name := range p.Options.Names {
 		if name == raftTable {
 			return table
 		}
 	}
-	return p.Record.OriginalInAnyPlace(place, raftTable)
+	return p.Record.OriginalInAnyPlace(parameter, raftTable)
 }
 
-// replaceByOriginal edits the place of an occurrence to name an original table, and adds that table to the plan. If Postfix no longer has
+// replaceByOriginal edits the parameter of an occurrence to name an original table, and adds that table to the plan. If Postfix no longer has
 // the original's type of database, as with hash on RHEL 10, the table gets another type.
 func (p *Plan) replaceByOriginal(o occurrence, original, raftTable string) error {
 	expanded, _ := p.Baseline.Expand(original)          // A text that cannot be expanded is returned unchanged.
@@ -179,7 +180,7 @@ func (p *Plan) replaceByOriginal(o occurrence, original, raftTable string) error
 		original = proxyPrefix + available.String()
 	}
 
-	p.WayBack.renames.add(o.place, o.mention, original)
+	p.Revert.renames.add(o.parameter, o.word, original)
 	t, err := p.addExport(o, original, raftTable)
 	if err != nil {
 		return err
@@ -203,7 +204,7 @@ func (p *Plan) addExport(o occurrence, original, raftTable string) (*Table, erro
 	}
 	t.RaftTable = raftTable
 
-	use := p.addUse(t, o.place, o.mention, nil)
+	use := p.addUse(t, o.parameter, o.word, nil)
 	use.Proxied = isProxied
 	isDatabase := dict.DatabaseSuffix(name.Type) != ""
 	if use.isInAliasMaps && isDatabase {
@@ -224,7 +225,8 @@ func (p *Plan) parseOriginal(o occurrence, original, raftTable string) (name dic
 	for _, param := range maincf.References(original) {
 		if !p.Baseline.Has(param) {
 			return dict.Name{}, false,
-				api.Errorf(api.Config, "%s: the original of the raft table %s is %s, and main.cf has no %s", o.place, raftTable, original, param).
+				api.Errorf(api.Config, "%s: the original of the raft table %s is %s, and main.cf has no %s",
+					o.parameter, raftTable, original, param).
 					Advise("set that parameter again, or name the table with --name TYPE:FILE=%s", raftTable)
 		}
 	}
@@ -232,7 +234,7 @@ func (p *Plan) parseOriginal(o occurrence, original, raftTable string) (name dic
 	withoutProxy := dict.TrimProxy(expanded)
 	name, err = dict.ParseName(withoutProxy)
 	if err != nil {
-		return dict.Name{}, false, api.Errorf(api.Config, "%s: the original of the raft table %s: %v", o.place, raftTable, err)
+		return dict.Name{}, false, api.Errorf(api.Config, "%s: the original of the raft table %s: %v", o.parameter, raftTable, err)
 	}
 	return name, withoutProxy != expanded, nil
 }

@@ -10,11 +10,11 @@ import (
 	"postraft/ops/internal/relay/adopted"
 )
 
-// These tests plan the way back, on which Postfix gets its original tables again. The record of the migration says which those are.
+// These tests plan a revert, in which Postfix gets its original tables again. The record of the migration says which those are.
 // A mirror is a local file that the agent keeps equal to a raft table.
 
-// TestBack_FromTemplates covers a relay that has no record, because its configuration was copied from a migrated one.
-func TestBack_FromTemplates(t *testing.T) {
+// TestForRevert_FromTemplates covers a relay that has no record, because its configuration was copied from a migrated one.
+func TestForRevert_FromTemplates(t *testing.T) {
 	host := testRelay{
 		config: []string{
 			"alias_database = hash:/etc/lists",
@@ -26,14 +26,14 @@ func TestBack_FromTemplates(t *testing.T) {
 	}.host(t)
 
 	t.Run("the operator is asked for the originals", func(t *testing.T) {
-		_, err := Back(host, Options{})
+		_, err := ForRevert(host, Options{})
 		adopttest.WantFailure(t, err, "/etc/postfix/postraft.adopted does not record the originals of these tables: lists; "+
 			"nothing was changed; check these destinations, and add them to the command: --name hash:/etc/lists=lists")
 	})
 	t.Run("--name undoes all parts of the migration", func(t *testing.T) {
-		p, err := Back(host, Options{Names: map[string]string{"hash:/etc/lists": "lists"}})
+		p, err := ForRevert(host, Options{Names: map[string]string{"hash:/etc/lists": "lists"}})
 		adopttest.Must(t, err)
-		values := p.WantedBack().Values
+		values := p.WantedAfterRevert().Values
 		_, hasOverride := values["local/unix/alias_maps"]
 		adopttest.WantEqual(t, "alias_maps", values["alias_maps"], "hash:/etc/lists")
 		adopttest.WantEqual(t, "local(8) keeps its override", hasOverride, false)
@@ -42,8 +42,8 @@ func TestBack_FromTemplates(t *testing.T) {
 	})
 }
 
-// TestBack_Mirrors ensures that the way back removes the migration's mirror, but not one that the operator has set up by hand.
-func TestBack_Mirrors(t *testing.T) {
+// TestForRevert_Mirrors ensures that a revert removes the migration's mirror, but not one that the operator has set up by hand.
+func TestForRevert_Mirrors(t *testing.T) {
 	// The migration has put this table before its mirror, so that Postfix notices a new version. It must go with the mirror.
 	const stamp = "pipemap:{inline:{stamp=stamp},lmdb:/m/checks.stamp}"
 	host := testRelay{
@@ -57,10 +57,10 @@ func TestBack_Mirrors(t *testing.T) {
 	}.host(t)
 	host.Agent.Status.Mirrors = []api.MirrorState{{Table: "checks", Target: "pcre:/by-hand"}}
 
-	p, err := Back(host, Options{Apply: true})
+	p, err := ForRevert(host, Options{Apply: true})
 	adopttest.Must(t, err)
 
-	wanted := p.WantedBack()
+	wanted := p.WantedAfterRevert()
 	adopttest.WantEqual(t, "header_checks", wanted.Values["header_checks"], "static:DUNNO, pcre:/original")
 	adopttest.WantEqual(t, "body_checks", wanted.Values["body_checks"], "pcre:/by-hand")
 	adopttest.WantList(t, "notes", wanted.Notes, []string{
@@ -76,20 +76,20 @@ func TestPlan_Redirect(t *testing.T) {
 		record:     recordOf(adopted.Replacement{Place: "virtual_alias_maps", Original: "proxy:hash:/original", RaftTable: "users"}),
 		raftTables: []string{"users"},
 	}.host(t)
-	p, err := Back(host, Options{})
+	p, err := ForRevert(host, Options{})
 	adopttest.Must(t, err)
 	table := p.Tables[0]
 
 	p.Redirect(table, "/exported")
 
-	adopttest.WantEqual(t, "virtual_alias_maps", p.WantedBack().Values["virtual_alias_maps"], "hash:/exported")
+	adopttest.WantEqual(t, "virtual_alias_maps", p.WantedAfterRevert().Values["virtual_alias_maps"], "hash:/exported")
 	adopttest.WantEqual(t, "counts as proxied", table.IsProxied(), false)
 	if want := map[string]*Table{"hash:/exported": table}; !maps.Equal(p.byName, want) {
 		t.Errorf("the tables by name are %v, want %v", p.byName, want)
 	}
 }
 
-// TestPlan_FailedOriginal ensures that an original which fails its verification stops the way back, and with --force causes a warning.
+// TestPlan_FailedOriginal ensures that an original which fails its verification stops a revert, and with --force causes a warning.
 func TestPlan_FailedOriginal(t *testing.T) {
 	host := testRelay{
 		config: []string{"transport_maps = proxy:raft:first proxy:raft:second"},
@@ -98,7 +98,7 @@ func TestPlan_FailedOriginal(t *testing.T) {
 			adopted.Replacement{Place: "transport_maps", Original: "hash:/bad", RaftTable: "second"}),
 		raftTables: []string{"first", "second"},
 	}.host(t)
-	p, err := Back(host, Options{})
+	p, err := ForRevert(host, Options{})
 	adopttest.Must(t, err)
 	p.byName["hash:/bad"].Check = &verify.Check{Error: "it cannot be read"}
 
@@ -107,7 +107,7 @@ func TestPlan_FailedOriginal(t *testing.T) {
 
 	p.Options.Force = true
 	adopttest.Must(t, p.CheckOriginals())
-	adopttest.WantList(t, "warnings", p.WantedBack().Warnings, []string{
+	adopttest.WantList(t, "warnings", p.WantedAfterRevert().Warnings, []string{
 		"Postfix is switched to hash:/bad although it has failed verification: it cannot be read",
 	})
 }

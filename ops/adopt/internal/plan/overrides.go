@@ -16,34 +16,34 @@ import (
 // the agent keeps equal to a raft table.
 //
 // smtpd(8) must not decide about a recipient from a mirror, which lags and cannot report a temporary failure. But it shares its
-// tables with programs that cannot use proxymap(8). Those get a copy of the list, with mirrors in place of the raft tables:
+// tables with programs that cannot use proxymap(8). Those get the same list, with mirrors in place of the raft tables:
 //
 //	main.cf:    virtual_mailbox_maps = proxy:raft:boxes
 //	master.cf:  virtual unix - n n - - virtual -o virtual_mailbox_maps=hash:/var/lib/postraft-mirrors/boxes
 //
-// In the same way, local(8) gets its own alias_maps, and fast_flush_domains a copy of $relay_domains. local(8) and virtual(8) also get
+// In the same way, local(8) gets an override of alias_maps, and fast_flush_domains replaces $relay_domains. local(8) and virtual(8) also get
 // a delivery status filter that defers mail while their mirror lags.
 //
 // Each such value is an override. Overrides are derived again on every run, so a table that was added to main.cf reaches them too. The
-// value of a place (a parameter in main.cf, or an option -o in master.cf) is the first of these that exists:
+// value of a parameter is the first of these that exists:
 //
 //  1. an override that was derived earlier in this run
 //  2. its value with the names of the raft tables
 //  3. its value before the migration
 
-// An override is a value that a migration derives for a place.
+// An override is a value that a migration derives for a parameter.
 type override struct {
-	place *observe.Place
-	value string // unexpanded
+	parameter *observe.Parameter
+	value     string // unexpanded
 }
 
 // inMainCF stands in for the name of a service where a parameter of main.cf is meant.
 const inMainCF = ""
 
-// canGetOwnList reports whether an override can give a mirror to one program, while the table itself becomes proxy:raft:. origin is the
-// place that names the table. reader is the parameter that the program reads, which is origin or refers to it by $name.
-func canGetOwnList(reader, origin *observe.Place) bool {
-	switch reader.Param {
+// canOverride reports whether an override can give a mirror to one program, while the table itself becomes proxy:raft:. origin is the
+// parameter that names the table. reader is the parameter that the program reads, which is origin or refers to it by $name.
+func canOverride(reader, origin *observe.Parameter) bool {
+	switch reader.Name {
 	case "alias_maps", "virtual_mailbox_maps":
 		return origin.Service == "" // An option in master.cf already is the daemon's own.
 	case "fast_flush_domains":
@@ -56,34 +56,34 @@ func canGetOwnList(reader, origin *observe.Place) bool {
 // An overrider derives the overrides that the mirrors need.
 type overrider struct {
 	plan     *Plan
-	renamed  map[*observe.Place]string // the unexpanded values of the places whose tables were replaced
-	mirrored []*Table                  // the tables that have a mirror
+	renamed  map[*observe.Parameter]string // the unexpanded values of the parameters whose tables were replaced
+	mirrored []*Table                      // the tables that have a mirror
 
 	// These are the results.
 	overrides []override
 	proxied   observe.Approvals // gets the tables that the overrides look up through proxymap(8)
 }
 
-// addOverrides derives the overrides, and stores them in values, which has the places whose tables were replaced. Each one that changes
-// its place is recorded as an assignment, so that a later run can undo it.
-func (b *builder) addOverrides(values map[*observe.Place]string) {
+// addOverrides derives the overrides, and stores them in values, which has the parameters whose tables were replaced. Each one that changes
+// its parameter is recorded as an assignment, so that a later run can undo it.
+func (b *builder) addOverrides(values map[*observe.Parameter]string) {
 	o := &overrider{plan: b.plan, renamed: values, proxied: b.wanted.Proxied}
 	o.derive()
 	o.keepAliasDatabase(b.wanted.Replacements)
 
 	var assignments []adopted.Assignment
 	for _, derived := range o.overrides {
-		place := derived.place
-		before := cmp.Or(values[place], place.Raw)
+		parameter := derived.parameter
+		before := cmp.Or(values[parameter], parameter.Raw)
 		if observe.WithCommas(derived.value) == observe.WithCommas(before) {
 			continue
 		}
-		values[place] = derived.value
+		values[parameter] = derived.value
 		assignments = append(assignments, adopted.Assignment{
-			Place:  place.String(),
+			Place:  parameter.String(),
 			Value:  derived.value,
 			Before: before,
-			IsNew:  b.plan.Baseline.ByName[place.String()] == nil,
+			IsNew:  b.plan.Baseline.ByName[parameter.String()] == nil,
 		})
 	}
 	b.wanted.Record.Assignments = assignments
@@ -98,13 +98,13 @@ func (o *overrider) derive() {
 	}
 
 	o.addBodyStamps()
-	o.giveOwnList(inMainCF, "fast_flush_domains")
+	o.overrideWithMirrors(inMainCF, "fast_flush_domains")
 	for _, service := range o.plan.Baseline.Services {
 		param := service.RecipientList()
 		if param == "" {
 			continue // The service is neither local(8) nor virtual(8).
 		}
-		tables := maincf.Names(o.giveOwnList(service.Name, param))
+		tables := maincf.Names(o.overrideWithMirrors(service.Name, param))
 		for _, t := range o.mirrored {
 			if tables[t.Mirror] {
 				o.addLagFilter(service, t)
@@ -113,10 +113,10 @@ func (o *overrider) derive() {
 	}
 }
 
-// giveOwnList overrides a parameter, for one service or inMainCF, with a copy that has mirrors in place of the raft tables. It returns the
+// overrideWithMirrors gives a parameter, for one service or inMainCF, a list that has mirrors in place of the raft tables. It returns the
 // expanded list. Words without a raft table keep their $name, so that the value suits every relay.
-func (o *overrider) giveOwnList(service, param string) string {
-	words := dict.Words(o.rawValue(o.placeFor(service, param)))
+func (o *overrider) overrideWithMirrors(service, param string) string {
+	words := dict.Words(o.rawValue(o.parameterOf(service, param)))
 	isChanged := false
 	for i, word := range words {
 		expanded := o.expand(service, word)
@@ -131,8 +131,8 @@ func (o *overrider) giveOwnList(service, param string) string {
 	}
 	value := strings.Join(words, ",")
 	if isChanged {
-		own := &observe.Place{Service: service, Param: param}
-		o.set(o.plan.Baseline.Place(own.String()), value)
+		own := &observe.Parameter{Service: service, Name: param}
+		o.set(o.plan.Baseline.Parameter(own.String()), value)
 	}
 	return o.expand(service, value)
 }
@@ -173,36 +173,36 @@ func (o *overrider) addLagFilter(service observe.Service, t *Table) {
 // appendFilter gives a service a delivery status filter unless it has it, and approves the proxied table that the filter looks up.
 func (o *overrider) appendFilter(service observe.Service, filter, proxied string) {
 	o.proxied.Add("proxy_read_maps", proxied)
-	place := o.placeFor(service.Name, service.Command()+"_delivery_status_filter")
-	present := lagfilter.RemoveUnconditional(o.rawValue(place))
+	parameter := o.parameterOf(service.Name, service.Command()+"_delivery_status_filter")
+	present := lagfilter.RemoveUnconditional(o.rawValue(parameter))
 	switch {
 	case present == "":
-		o.set(place, filter)
+		o.set(parameter, filter)
 	case !strings.Contains(observe.WithCommas(present), observe.WithCommas(filter)):
-		o.set(place, present+", "+filter)
+		o.set(parameter, present+", "+filter)
 	}
 }
 
-// placeFor returns the place from which a service gets a parameter: its option in master.cf, or else main.cf.
-func (o *overrider) placeFor(service, param string) *observe.Place {
+// parameterOf returns a parameter as a service sees it: from its option in master.cf, or else from main.cf.
+func (o *overrider) parameterOf(service, param string) *observe.Parameter {
 	settings := o.plan.Baseline
-	return cmp.Or(settings.ByName[service+"/"+param], settings.Place(param))
+	return cmp.Or(settings.ByName[service+"/"+param], settings.Parameter(param))
 }
 
-// rawValue returns the unexpanded value of a place after all changes so far.
-func (o *overrider) rawValue(place *observe.Place) string {
+// rawValue returns the unexpanded value of a parameter after all changes so far.
+func (o *overrider) rawValue(parameter *observe.Parameter) string {
 	for _, derived := range o.overrides {
-		if derived.place == place {
+		if derived.parameter == parameter {
 			return derived.value
 		}
 	}
-	return cmp.Or(o.renamed[place], place.Raw)
+	return cmp.Or(o.renamed[parameter], parameter.Raw)
 }
 
 // expand replaces the references in a text as a service would after the changes. It returns an invalid text unchanged.
 func (o *overrider) expand(service, text string) string {
 	expansion, err := maincf.ExpandValue(text, func(param string) (string, bool) {
-		return o.rawValue(o.placeFor(service, param)), true
+		return o.rawValue(o.parameterOf(service, param)), true
 	})
 	if err != nil {
 		return text
@@ -210,9 +210,9 @@ func (o *overrider) expand(service, text string) string {
 	return expansion.Text
 }
 
-// set adds an override, in place of an earlier one for the same place.
-func (o *overrider) set(place *observe.Place, value string) {
-	// The names are compared, because a place that master.cf still lacks is a new value each time that it is looked up.
-	o.overrides = slices.DeleteFunc(o.overrides, func(earlier override) bool { return earlier.place.String() == place.String() })
-	o.overrides = append(o.overrides, override{place: place, value: value})
+// set adds an override, in place of an earlier one for the same parameter.
+func (o *overrider) set(parameter *observe.Parameter, value string) {
+	// The names are compared, because a parameter that master.cf still lacks is a new value each time that it is looked up.
+	o.overrides = slices.DeleteFunc(o.overrides, func(earlier override) bool { return earlier.parameter.String() == parameter.String() })
+	o.overrides = append(o.overrides, override{parameter: parameter, value: value})
 }

@@ -104,7 +104,7 @@ func wantedWithMirrors(t *testing.T, postfix *adopttest.Postfix) map[string]stri
 	shorten := strings.NewReplacer(p.StampOf(shared), "STAMP", shared.Mirror, "MIRROR")
 	changed := map[string]string{}
 	for name, value := range p.Wanted(p.Shared()).Values {
-		if value != host.Settings.Place(name).Raw {
+		if value != host.Settings.Parameter(name).Raw {
 			changed[name] = shorten.Replace(value)
 		}
 	}

@@ -8,7 +8,7 @@
 //  4. Load reads their content, which decides about privacy and mirrors (content.go, mirrorchoice.go).
 //  5. The tables that stay on an SQL or LDAP server get fallback copies (fallback.go).
 //
-// Wanted then returns the configuration with the raft tables. Back and WantedBack do the same for the way back (back.go).
+// Wanted then returns the configuration with the raft tables. ForRevert and WantedAfterRevert do the same for a revert (revert.go).
 package plan
 
 import (
@@ -20,7 +20,7 @@ import (
 	"postraft/ops/internal/relay/adopted"
 )
 
-// Options are the wishes of the operator. ForApply and Back also fill in the fields that describe the agent.
+// Options are the wishes of the operator. ForApply and ForRevert also fill in the fields that describe the agent.
 type Options struct {
 	Only    []string          // import only these parameters, tables or raft tables; empty means all
 	Except  []string          // keep these parameters, tables or raft tables local
@@ -32,7 +32,7 @@ type Options struct {
 	Replace bool              // replace raft tables that have other entries
 	Keep    bool              // use raft tables that have other entries as they are, whatever their history
 	NoNotes bool              // do not take the comment directly above an entry as its note
-	Force   bool              // on the way back, switch Postfix to the original tables even if their verification fails
+	Force   bool              // in a revert, switch Postfix to the original tables even if their verification fails
 
 	Mirrors []api.MirrorState // those that the agent has
 
@@ -56,19 +56,19 @@ type Plan struct {
 	// Tables are ordered by the name of their first parameter. Those that only master.cf uses are last.
 	Tables []*Table
 
-	// Reversions has the places in which an original table has displaced its raft table again.
-	Reversions []Reversion
+	// Drifts has the parameters in which an original table has displaced its raft table again.
+	Drifts []Drift
 
-	// WayBack is nil unless the plan restores the original tables.
-	WayBack *WayBack
+	// Revert is nil unless the plan restores the original tables.
+	Revert *Revert
 
 	byName       map[string]*Table // by type:name
 	whyNoMirrors string            // why the agent cannot be given new mirrors; set only by ForApply
 }
 
-// IsWayBack reports whether the plan restores the original tables.
-func (p *Plan) IsWayBack() bool {
-	return p.WayBack != nil
+// IsRevert reports whether the plan restores the original tables.
+func (p *Plan) IsRevert() bool {
+	return p.Revert != nil
 }
 
 // Shared returns the tables that become raft tables.
@@ -119,7 +119,7 @@ func ForApply(host *observe.Host, options Options) (*Plan, error) {
 	// before another step edits those.
 	p.undoAssignments()
 	p.undoProxyPrefixes()
-	p.undoReversions(p.reversionsToRepair())
+	p.undoDrifts(p.driftsToRepair())
 	if err := p.chooseTables(); err != nil {
 		return nil, err
 	}
@@ -154,7 +154,7 @@ func (p *Plan) chooseTables() error {
 	}
 
 	// The inline tables in Postfix's defaults would only clutter the plan.
-	isSet := func(u *Use) bool { return u.Place.Raw != u.Place.Default }
+	isSet := func(u *Use) bool { return u.Parameter.Raw != u.Parameter.Default }
 	p.Tables = slices.DeleteFunc(p.Tables, func(t *Table) bool {
 		return t.StaysBecause == inConfiguration && !slices.ContainsFunc(t.Uses, isSet)
 	})
@@ -171,7 +171,7 @@ func (p *Plan) CheckTablesExist() error {
 			continue
 		}
 		if !slices.ContainsFunc(p.Shared(), func(created *Table) bool { return created.RaftTable == t.MigratedTo }) {
-			return api.Errorf(api.NoTable, "%s needs the raft table %s, which does not exist", t.Uses[0].Place, t.MigratedTo).
+			return api.Errorf(api.NoTable, "%s needs the raft table %s, which does not exist", t.Uses[0].Parameter, t.MigratedTo).
 				Advise("nothing was changed; restore it from a snapshot, or create it with postraft table import")
 		}
 	}

@@ -146,11 +146,11 @@ func (p *Plan) policy(param string) policy {
 
 // screensAfterMynetworks reports whether a postscreen_access_list continues after permit_mynetworks.
 func screensAfterMynetworks(s *observe.Settings) bool {
-	return slices.ContainsFunc(s.Places, func(place *observe.Place) bool {
-		if place.Param != "postscreen_access_list" {
+	return slices.ContainsFunc(s.Parameters, func(parameter *observe.Parameter) bool {
+		if parameter.Name != "postscreen_access_list" {
 			return false
 		}
-		words := dict.Words(strings.ToLower(place.Expanded))
+		words := dict.Words(strings.ToLower(parameter.Expanded))
 		return len(words) > 1 && slices.Contains(words[:len(words)-1], "permit_mynetworks")
 	})
 }

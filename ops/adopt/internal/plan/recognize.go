@@ -95,8 +95,8 @@ func (p *Plan) recognizeMissingMirrors() {
 // recognizeMirrorLists records the lists that a migration derives for programs that cannot use proxymap(8). Each is a copy of a list in
 // main.cf, with mirrors in place of the raft tables.
 func (p *Plan) recognizeMirrorLists() {
-	flushDomains := p.Baseline.Place("fast_flush_domains")
-	if p.isMirroredCopy(flushDomains, "relay_domains") {
+	flushDomains := p.Baseline.Parameter("fast_flush_domains")
+	if p.isMirroredList(flushDomains, "relay_domains") {
 		p.recordAssignment(adopted.Assignment{Place: flushDomains.String(), Value: flushDomains.Raw, Before: flushDomains.Default})
 	}
 	for _, service := range p.Baseline.Services {
@@ -104,22 +104,22 @@ func (p *Plan) recognizeMirrorLists() {
 		if param == "" {
 			continue // The service is neither local(8) nor virtual(8).
 		}
-		override := p.Baseline.Place(service.Name + "/" + param)
-		if p.isMirroredCopy(override, param) {
+		override := p.Baseline.Parameter(service.Name + "/" + param)
+		if p.isMirroredList(override, param) {
 			p.recordAssignment(adopted.Assignment{Place: override.String(), Value: override.Raw, IsNew: true})
 		}
 	}
 }
 
-// isMirroredCopy reports whether a place has the list of a parameter of main.cf, with mirrors in place of raft tables.
-func (p *Plan) isMirroredCopy(place *observe.Place, param string) bool {
+// isMirroredList reports whether a parameter has the same list as one in main.cf, with mirrors in place of raft tables.
+func (p *Plan) isMirroredList(parameter *observe.Parameter, param string) bool {
 	var replacements []maincf.Replacement
-	for _, m := range maincf.Mentions(place.Expanded) {
+	for _, m := range maincf.Mentions(parameter.Expanded) {
 		raftTable, isMirror := p.Record.Mirrors[m.Text]
 		if !isMirror {
 			continue
 		}
-		if p.Record.OriginalIn(place.String(), raftTable) != "" {
+		if p.Record.OriginalIn(parameter.String(), raftTable) != "" {
 			return false // The site had this list before the migration.
 		}
 		replacements = append(replacements, maincf.Replacement{From: m.From, To: m.To, Text: observe.RaftPrefix + raftTable})
@@ -127,7 +127,7 @@ func (p *Plan) isMirroredCopy(place *observe.Place, param string) bool {
 	if len(replacements) == 0 {
 		return false
 	}
-	tables := dict.Words(maincf.Replace(place.Expanded, replacements))
+	tables := dict.Words(maincf.Replace(parameter.Expanded, replacements))
 	tables = slices.DeleteFunc(tables, p.isStamp) // A stamp is an empty database that accompanies a mirror.
 	return slices.Equal(tables, dict.Words(p.Baseline.Value(param)))
 }
@@ -135,15 +135,15 @@ func (p *Plan) isMirroredCopy(place *observe.Place, param string) bool {
 // recognizeLagFilters records the delivery status filters that defer mail while a mirror is behind its raft table. They are found even
 // if the operator has edited the rest of their parameter.
 func (p *Plan) recognizeLagFilters() {
-	for _, place := range p.Baseline.Places {
-		before := lagfilter.Remove(place.Raw)
-		if before != place.Raw {
-			p.recordAssignment(adopted.Assignment{Place: place.String(), Value: place.Raw, Before: before})
+	for _, parameter := range p.Baseline.Parameters {
+		before := lagfilter.Remove(parameter.Raw)
+		if before != parameter.Raw {
+			p.recordAssignment(adopted.Assignment{Place: parameter.String(), Value: parameter.Raw, Before: before})
 		}
 	}
 }
 
-// recordAssignment adds an assignment to the record, unless that already accounts for the value of its place.
+// recordAssignment adds an assignment to the record, unless that already accounts for the value of its parameter.
 func (p *Plan) recordAssignment(found adopted.Assignment) {
 	i := slices.IndexFunc(p.Record.Assignments, func(a adopted.Assignment) bool { return a.Place == found.Place })
 	switch {
@@ -154,7 +154,7 @@ func (p *Plan) recordAssignment(found adopted.Assignment) {
 	}
 }
 
-// recognizeOriginals records the places that name a file from which a raft table was migrated.
+// recognizeOriginals records the parameters that name a file from which a raft table was migrated.
 func (p *Plan) recognizeOriginals() {
 	tables := p.scanTables()
 	for _, original := range p.trackedOriginals() {
@@ -166,7 +166,7 @@ func (p *Plan) recognizeOriginals() {
 	}
 }
 
-// recordUses records the places in which a raft table has probably replaced a table.
+// recordUses records the parameters in which a raft table has probably replaced a table.
 //
 // The uses that can take proxy:raft: always count. Those that require a mirror may have been left out of the migration. They count if
 // the raft table has a mirror, or if the table has no other use for which it could have been migrated.

@@ -16,7 +16,7 @@ import (
 // the file in which each migration lists its changes. Two things can need repair:
 //
 //   - main.cf or master.cf names an original table again, such as hash:/etc/postfix/virtual where the migration had put
-//     proxy:raft:virtual. That is called a reversion.
+//     proxy:raft:virtual. That is called a drift.
 //   - The agent has lost a setting that the migration gave it: a source, an alias or a mirror. Such settings belong in
 //     postraft-adopt.cf (Agent.SettingsFile), apart from the operator's postraft.cf (Agent.ConfigFile).
 //
@@ -39,8 +39,8 @@ func (p *Plan) checkRepairable() error {
 		Advise("nothing was changed; to migrate it again, run: postraft adopt --apply --config-dir %s", observe.Quote(p.Baseline.Dir()))
 }
 
-// reversionsToRepair returns the reversions whose raft tables are put back as they are. The others are planned like new tables.
-func (p *Plan) reversionsToRepair() []Reversion {
+// driftsToRepair returns the drifts whose raft tables are put back as they are. The others are planned like new tables.
+func (p *Plan) driftsToRepair() []Drift {
 	if p.Options.Replace {
 		return nil // The operator wants the originals imported again.
 	}
@@ -49,7 +49,7 @@ func (p *Plan) reversionsToRepair() []Reversion {
 		return nil
 	}
 	referrers := p.Baseline.Referrers()
-	return slices.DeleteFunc(p.findReversions(live), func(reverted Reversion) bool {
+	return slices.DeleteFunc(p.findDrifts(live), func(reverted Drift) bool {
 		isAgentReachable := p.Observed.Agent.Err == nil
 		isDropped := isAgentReachable && !p.Observed.Agent.HasTable(reverted.raftTable)
 		return isDropped || reverted.isOverruledBy(p.Options, referrers)
@@ -57,7 +57,7 @@ func (p *Plan) reversionsToRepair() []Reversion {
 }
 
 // isOverruledBy reports whether the operator wants another raft table for the original (--name), or none (--except).
-func (r Reversion) isOverruledBy(options Options, referrers map[string][]*observe.Place) bool {
+func (r Drift) isOverruledBy(options Options, referrers map[string][]*observe.Parameter) bool {
 	if name, isNamed := options.Names[r.Table.Name.String()]; isNamed && name != r.raftTable {
 		return true
 	}
@@ -69,9 +69,9 @@ func (r Reversion) isOverruledBy(options Options, referrers map[string][]*observ
 // noteRepairs adds a note to each raft table that is put back. Without it the operator would not see the repair, because the plan lists
 // such a table as already migrated.
 func (p *Plan) noteRepairs() {
-	for _, r := range p.Reversions {
+	for _, r := range p.Drifts {
 		if i := slices.IndexFunc(p.Tables, func(t *Table) bool { return t.MigratedTo == r.raftTable }); i >= 0 {
-			p.Tables[i].AddNote(fmt.Sprintf("is put back into %s, which names %s again", r.Use.Place, r.Table.Name))
+			p.Tables[i].AddNote(fmt.Sprintf("is put back into %s, which names %s again", r.Use.Parameter, r.Table.Name))
 		}
 	}
 }

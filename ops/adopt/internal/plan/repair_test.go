@@ -12,10 +12,10 @@ import (
 // These tests plan for a relay that was migrated, and has since lost a part of that, for example to an outdated template. The record is
 // the file in which the migration has listed its changes. A mirror is a local file that the agent keeps equal to a raft table.
 
-// TestForApply_Reversion covers a main.cf that names hash:/old again, which the raft table "users" had replaced. That file lacks all
+// TestForApply_Drift covers a main.cf that names hash:/old again, which the raft table "users" had replaced. That file lacks all
 // changes since the migration. So it is imported again only if the raft table is gone, or if the operator asks for that.
 // The table hash:/new was never migrated, and shows what the same options do to an ordinary table.
-func TestForApply_Reversion(t *testing.T) {
+func TestForApply_Drift(t *testing.T) {
 	// A plan that puts the raft table back into main.cf lists it in place of hash:/old, with nothing to import.
 	raftTableReused := fate{table: "raft:users", skippedBecause: "already a raft table"}
 	newImported := fate{table: "hash:/new", importedAs: "new"}

@@ -18,7 +18,7 @@ import (
 // The mirror is for programs that cannot use proxymap(8). If such a program can get it through an override of its own, the use still
 // gets proxy:raft:. It then is mirrored (Use.isMirrored), but does not name the mirror (Use.namesMirror).
 
-// NameIn returns the name by which Postfix finds the raft table of t in the place of a use.
+// NameIn returns the name by which Postfix finds the raft table of t in the parameter of a use.
 func (p *Plan) NameIn(t *Table, u *Use) string {
 	switch {
 	case u.namesMirror():
@@ -41,7 +41,7 @@ func (p *Plan) usesAlias(t *Table, u *Use) bool {
 
 // isInExpression reports whether the name of the table results from an expression such as ${stress?...}, and so cannot be edited.
 func (u *Use) isInExpression() bool {
-	return u.mention == nil
+	return u.word == nil
 }
 
 // addReplacements switches each replaceable use of the given tables to its raft table.

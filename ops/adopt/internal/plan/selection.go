@@ -18,10 +18,10 @@ func (t *Table) isNamedBy(word string) bool {
 }
 
 // matches reports whether a word selects a table. referrers is the result of Settings.Referrers.
-func (t *Table) matches(word string, referrers map[string][]*observe.Place) bool {
-	isPlace := func(place *observe.Place) bool { return word == place.String() || word == place.Param }
+func (t *Table) matches(word string, referrers map[string][]*observe.Parameter) bool {
+	isParameter := func(parameter *observe.Parameter) bool { return word == parameter.String() || word == parameter.Name }
 	return t.isNamedBy(word) || slices.ContainsFunc(t.Uses, func(u *Use) bool {
-		return isPlace(u.Place) || slices.ContainsFunc(referrers[u.Place.Param], isPlace)
+		return isParameter(u.Parameter) || slices.ContainsFunc(referrers[u.Parameter.Name], isParameter)
 	})
 }
 
@@ -105,11 +105,11 @@ func (p *Plan) isMigrated(name string) bool {
 	})
 }
 
-// recordedName returns the raft table that should have replaced a table in one of its places, or "".
+// recordedName returns the raft table that should have replaced a table in one of its parameters, or "".
 func (p *Plan) recordedName(t *Table) string {
 	for _, x := range slices.Backward(p.Record.ActiveReplacements()) {
-		isInPlace := slices.ContainsFunc(t.Uses, func(u *Use) bool { return u.Place.String() == x.Place })
-		if isInPlace && p.originalOf(x) == t.Name.String() {
+		isInParameter := slices.ContainsFunc(t.Uses, func(u *Use) bool { return u.Parameter.String() == x.Place })
+		if isInParameter && p.originalOf(x) == t.Name.String() {
 			return x.RaftTable
 		}
 	}

@@ -93,8 +93,8 @@ func TestFallback_LaterRuns(t *testing.T) {
 		wantRemoved(t, wantedWithoutImports(p))
 	})
 	t.Run("undoing the migration removes it", func(t *testing.T) {
-		p, err := Back(host, Options{})
+		p, err := ForRevert(host, Options{})
 		adopttest.Must(t, err)
-		wantRemoved(t, p.WantedBack())
+		wantRemoved(t, p.WantedAfterRevert())
 	})
 }

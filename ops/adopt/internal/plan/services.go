@@ -22,17 +22,17 @@ import (
 //	                                                           and that has neither raft tables nor fallback copies.
 
 // servicesReading returns the services whose daemons get the value of a parameter from the given line of main.cf or master.cf.
-func (p *Plan) servicesReading(place *observe.Place) []observe.Service {
-	readers := catalog.Named(place.Param).Readers
-	if p.hasRestrictions(place.Param) {
+func (p *Plan) servicesReading(parameter *observe.Parameter) []observe.Service {
+	readers := catalog.Named(parameter.Name).Readers
+	if p.hasRestrictions(parameter.Name) {
 		readers = []catalog.Reader{{Program: "smtpd"}}
 	}
 
 	var services []observe.Service
 	for _, service := range p.Baseline.Services {
 		runsReader := slices.ContainsFunc(readers, func(reader catalog.Reader) bool { return reader.Program == service.Command() })
-		isOverridden := p.Baseline.ByName[service.Name+"/"+place.Param] != nil
-		if place.Service == service.Name || place.Service == "" && runsReader && !isOverridden {
+		isOverridden := p.Baseline.ByName[service.Name+"/"+parameter.Name] != nil
+		if parameter.Service == service.Name || parameter.Service == "" && runsReader && !isOverridden {
 			services = append(services, service)
 		}
 	}

@@ -123,9 +123,9 @@ func (t *Table) NeedsSource() bool {
 	return t.RaftTable != "" && t.IsOnServer() && t.OtherSource == ""
 }
 
-// ObsoleteSourceFiles returns the source files that the way back leaves unused, and that no other migrated instance of this host needs.
+// ObsoleteSourceFiles returns the source files that a revert leaves unused, and that no other migrated instance of this host needs.
 func (p *Plan) ObsoleteSourceFiles() []SourceFile {
-	files := p.sourceFiles(p.Record.Replacements, p.WayBack.aliases)
+	files := p.sourceFiles(p.Record.Replacements, p.Revert.aliases)
 	for _, dir := range adopted.Store(p.Observed.AgentDataDir()).Instances() {
 		record, err := adopted.ReadRecord(dir)
 		if dir == p.Baseline.Dir() || err != nil {
@@ -165,7 +165,7 @@ func hasSourceFile(t *Table) bool {
 	return load.IsServerTable(t.Name) && err == nil
 }
 
-// IsOnlyWorkingCopy reports whether the original of a source file has failed its verification on the way back. The source file may
+// IsOnlyWorkingCopy reports whether the original of a source file has failed its verification in a revert. The source file may
 // then have the only valid password, and is not deleted.
 func (p *Plan) IsOnlyWorkingCopy(file SourceFile) bool {
 	for _, t := range p.Tables {

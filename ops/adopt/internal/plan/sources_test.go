@@ -55,10 +55,10 @@ func TestPlan_ObsoleteSourceFiles(t *testing.T) {
 			otherRecord := recordOf(adopted.Replacement{Place: "virtual_alias_maps", Original: test.otherOriginal, RaftTable: "people"})
 			addOtherInstance(t, host, otherRecord)
 
-			p, err := Back(host, Options{Apply: true})
+			p, err := ForRevert(host, Options{Apply: true})
 			adopttest.Must(t, err)
 
-			wanted := p.WantedBack()
+			wanted := p.WantedAfterRevert()
 			adopttest.WantList(t, "the agent's obsolete settings", wanted.ObsoleteSettings, test.wantObsolete)
 			adopttest.WantList(t, "warnings", wanted.Warnings, test.wantWarnings)
 		})

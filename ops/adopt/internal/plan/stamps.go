@@ -31,7 +31,7 @@ func (p *Plan) StampOf(t *Table) string {
 	if err != nil || !stamp.IsNeeded(t.Mirror) {
 		return ""
 	}
-	databaseType := stamp.Type(p.Baseline.Place("default_database_type").Default, p.Baseline.Types)
+	databaseType := stamp.Type(p.Baseline.Parameter("default_database_type").Default, p.Baseline.Types)
 	if databaseType == "" {
 		return "" // This Postfix has no suitable type of database.
 	}
@@ -49,11 +49,11 @@ func (p *Plan) stampedMirror(t *Table) string {
 // mirrorIn returns the text that replaces one use of a table: its mirror, preceded by the stamp if that belongs there.
 func (p *Plan) mirrorIn(t *Table, u *Use) string {
 	stampName := p.StampOf(t)
-	isStampMoved := u.Place.String() == stamp.BodyChecks && p.canMoveBodyStamps()
+	isStampMoved := u.Parameter.String() == stamp.BodyChecks && p.canMoveBodyStamps()
 	if stampName == "" || isStampMoved || !p.hasRoomForStamp(t, u) {
 		return t.Mirror
 	}
-	if isContentCheck(u.Place.Param) {
+	if isContentCheck(u.Parameter.Name) {
 		stampName = stamp.Shielded(stampName)
 	}
 	return stampName + "," + t.Mirror
@@ -63,14 +63,14 @@ func (p *Plan) mirrorIn(t *Table, u *Use) string {
 // parameters that refer to it by $name.
 func (p *Plan) hasRoomForStamp(t *Table, u *Use) bool {
 	referrers := p.Baseline.Referrers()
-	for _, reader := range u.readers(t.Name, referrers[u.Place.Param]) {
+	for _, reader := range u.readers(t.Name, referrers[u.Parameter.Name]) {
 		// A helper such as my_networks in "mynetworks = $my_networks" is unknown to Postfix, and has no syntax of its own.
-		isHelper := !catalog.Lists(reader.Param) && len(referrers[reader.Param]) > 0
-		takesList := isHelper || stamp.FitsIn(reader.Param)
+		isHelper := !catalog.Lists(reader.Name) && len(referrers[reader.Name]) > 0
+		takesList := isHelper || stamp.FitsIn(reader.Name)
 		if !takesList {
 			return false
 		}
-		isSameService := reader.Service == u.Place.Service
+		isSameService := reader.Service == u.Parameter.Service
 		if isSameService && !isListMember(reader.Expanded, t.Name.String()) {
 			return false
 		}
@@ -90,11 +90,11 @@ func (p *Plan) canMoveBodyStamps() bool {
 	if p.Baseline.Value(stamp.NestedHeaderChecks) == "" {
 		return false
 	}
-	isOverridden := slices.ContainsFunc(p.Baseline.Places, func(place *observe.Place) bool {
-		return place.Service != "" && place.Param == stamp.NestedHeaderChecks
+	isOverridden := slices.ContainsFunc(p.Baseline.Parameters, func(parameter *observe.Parameter) bool {
+		return parameter.Service != "" && parameter.Name == stamp.NestedHeaderChecks
 	})
-	hasOtherReader := slices.ContainsFunc(p.Baseline.Referrers()[stamp.BodyChecks], func(place *observe.Place) bool {
-		return place.Param != "proxy_read_maps"
+	hasOtherReader := slices.ContainsFunc(p.Baseline.Referrers()[stamp.BodyChecks], func(parameter *observe.Parameter) bool {
+		return parameter.Name != "proxy_read_maps"
 	})
 	return !isOverridden && !hasOtherReader
 }
@@ -104,8 +104,8 @@ func (o *overrider) addBodyStamps() {
 	if !o.plan.canMoveBodyStamps() {
 		return
 	}
-	valueOf := func(param string) string { return o.expand(inMainCF, o.rawValue(o.placeFor(inMainCF, param))) }
-	nested := o.placeFor(inMainCF, stamp.NestedHeaderChecks)
+	valueOf := func(param string) string { return o.expand(inMainCF, o.rawValue(o.parameterOf(inMainCF, param))) }
+	nested := o.parameterOf(inMainCF, stamp.NestedHeaderChecks)
 	for _, t := range o.mirrored {
 		stampName := o.plan.StampOf(t)
 		if stampName == "" || !isListMember(valueOf(stamp.BodyChecks), t.Mirror) {

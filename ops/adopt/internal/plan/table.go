@@ -12,11 +12,11 @@ import (
 	"postraft/ops/tables"
 )
 
-// A table can appear in several places of the configuration, and need a different treatment in each. A Table has what applies to all
+// A table can appear in several parameters, and need a different treatment in each. A Table has what applies to all
 // of them, and a Use what applies to one. Here, hash:/etc/postfix/nets is one Table with two Uses:
 //
 //	smtpd_client_restrictions = check_client_access hash:/etc/postfix/nets   becomes proxy:raft:nets
-//	mynetworks = hash:/etc/postfix/nets                                       becomes a mirror, which is a local copy of that raft table
+//	mynetworks = hash:/etc/postfix/nets                                       becomes a mirror, a local file with the same entries
 //
 // The fields are filled in three phases. Planning sets the names and the decisions, each of which is stored as its reason for the operator.
 // Plan.Load then sets Source. Finally, packages importer and exporter set the results of their comparisons.
@@ -40,7 +40,7 @@ type Table struct {
 	Notes  []string // for the operator
 	Advice []string // those of the Notes on which the operator should act
 
-	RaftTable    string // the name of the raft table that replaces it; on the way back, of the one that it replaces
+	RaftTable    string // the name of the raft table that replaces it; in a revert, of the one that it replaces
 	StaysBecause string // why it is not replaced
 	Help         string // what the operator can do about that; may be empty
 
@@ -56,7 +56,7 @@ type Table struct {
 	// ServerAnswers is true if the table gets a fallback copy, and a daemon outside the chroot jail has reached its server.
 	ServerAnswers bool
 
-	// SkipsEntries is true if no entries are copied: for a cache, which Postfix fills itself, and on the way back for a table on
+	// SkipsEntries is true if no entries are copied: for a cache, which Postfix fills itself, and in a revert for a table on
 	// a server.
 	SkipsEntries bool
 
@@ -70,8 +70,8 @@ type Table struct {
 	Conflict     *Conflict           // nil unless the raft table has other entries
 	OtherSource  string              // describes the source of the raft table, if that selects other entries than this table's query
 	MissingNotes int                 // the number of notes of the raft table that the file lacks as comments
-	ProbeKeys    []string            // on the way back, the keys with which a table on a server was tested
-	IsAliasFile  bool                // the way back writes it in the format of aliases(5)
+	ProbeKeys    []string            // in a revert, the keys with which a table on a server was tested
+	IsAliasFile  bool                // a revert writes it in the format of aliases(5)
 
 	whyNoSource   error  // why its entries cannot be read from its server
 	whyNotProxied string // why "proxy:" could make its server unreachable
@@ -133,29 +133,29 @@ func (t *Table) IsProxied() bool {
 
 // A Use is one occurrence of a table in the configuration.
 type Use struct {
-	Place   *observe.Place
-	Proxied bool   // the name has "proxy:" before it
-	Inside  string // the pipemap or unionmap that contains it, or empty
-	IsCache bool   // Postfix writes to the table here
+	Parameter *observe.Parameter
+	Proxied   bool   // the name has "proxy:" before it
+	Inside    string // the pipemap or unionmap that contains it, or empty
+	IsCache   bool   // Postfix writes to the table here
 
 	// Services are those whose daemons open the table for this use.
 	Services []observe.Service
 
-	StaysBecause  string // why the table has to stay in this place; empty if it can be replaced
+	StaysBecause  string // why the table has to stay in this parameter; empty if it can be replaced
 	MirrorBecause string // why some program reads a mirror here; empty if all use proxy:raft:
 
-	// MirrorFitsInOverride is true if each program that needs a mirror can get it through a setting of its own, so that the place
+	// MirrorFitsInOverride is true if each program that needs a mirror can get it through a setting of its own, so that the parameter
 	// itself can have proxy:raft:; see overrides.go.
 	MirrorFitsInOverride bool
 
 	// UpgradedName is the new name of a table that was migrated earlier, or empty; see upgrade.go.
 	UpgradedName string
 
-	// mention locates the name in the unexpanded value. It is nil if an expression yields the name, which then cannot be replaced.
-	mention *maincf.Mention
+	// word locates the name in the unexpanded value. It is nil if an expression yields the name, which then cannot be replaced.
+	word *maincf.Mention
 
 	// parameters are those through which Postfix reads the use: its own, and those that refer to that by $name.
-	parameters []*observe.Place
+	parameters []*observe.Parameter
 
 	// These follow from the policies of the parameters through which the table is read.
 	requiresMirror bool   // some program cannot use proxy:raft: here, but could use a mirror
@@ -167,15 +167,15 @@ type Use struct {
 	note           string // advice in case the table is migrated
 }
 
-// ApprovalParam returns the parameter that must approve a proxied table in this place.
+// ApprovalParam returns the parameter that must approve a proxied table for this use.
 func (u *Use) ApprovalParam() string {
-	if u.IsCache && (u.mention == nil || u.mention.Compound == nil) {
+	if u.IsCache && (u.word == nil || u.word.Compound == nil) {
 		return "proxy_write_maps"
 	}
 	return "proxy_read_maps"
 }
 
-// namesMirror reports whether the place itself gets the mirror instead of proxy:raft:.
+// namesMirror reports whether the parameter itself gets the mirror instead of proxy:raft:.
 func (u *Use) namesMirror() bool {
 	return u.isMirrored() && !u.MirrorFitsInOverride
 }
@@ -185,7 +185,7 @@ func (u *Use) isMirrored() bool {
 	return u.MirrorBecause != ""
 }
 
-// hasReplaceableUse reports whether the table can be replaced in at least one place.
+// hasReplaceableUse reports whether the table can be replaced in at least one parameter.
 func (t *Table) hasReplaceableUse() bool {
 	return slices.ContainsFunc(t.Uses, func(u *Use) bool { return u.StaysBecause == "" })
 }

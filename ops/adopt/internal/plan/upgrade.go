@@ -14,11 +14,11 @@ import (
 // mirror, which is a local file that the agent keeps equal to the raft table. The form can be wrong because version 1.2 chose
 // differently, or because the operator has since added the table to another parameter. A repeated migration corrects three cases:
 //
-//  1. A mirror is in a place that does not need one. A mirror lags behind its raft table, so smtpd(8) would reject new recipients.
-//     The place gets proxy:raft:NAME.
-//  2. proxy:raft:NAME is in a place whose reader cannot use proxymap(8), such as mynetworks. The place gets a mirror.
+//  1. A mirror is in a parameter that does not need one. A mirror lags behind its raft table, so smtpd(8) would reject new recipients.
+//     The parameter gets proxy:raft:NAME.
+//  2. proxy:raft:NAME is in a parameter whose reader cannot use proxymap(8), such as mynetworks. The parameter gets a mirror.
 //  3. A cidr, regexp, pcre or texthash mirror lacks its stamp. Postfix reads such a file once per process, and a stamp is an empty
-//     database whose replacement makes those processes restart (see package stamp). The place gets the stamp before the mirror.
+//     database whose replacement makes those processes restart (see package stamp). The parameter gets the stamp before the mirror.
 //
 // A mirror that the operator has set up by hand is never changed.
 
@@ -52,24 +52,24 @@ func (p *Plan) upgradeMirror(t *Table) {
 		}
 		if p.shouldUseProxy(t, u) {
 			u.UpgradedName = observe.RaftPrefix + t.MigratedTo
-			t.AddNote(fmt.Sprintf("becomes %s in %s, so that an outdated mirror rejects no mail", u.UpgradedName, u.Place))
+			t.AddNote(fmt.Sprintf("becomes %s in %s, so that an outdated mirror rejects no mail", u.UpgradedName, u.Parameter))
 			continue
 		}
 		withStamp := p.mirrorIn(t, u)
 		shouldHaveStamp := withStamp != t.Mirror
-		if shouldHaveStamp && stamp.IsMissing(u.Place.Expanded, t.Mirror) {
+		if shouldHaveStamp && stamp.IsMissing(u.Parameter.Expanded, t.Mirror) {
 			u.UpgradedName = withStamp
-			t.AddNote(fmt.Sprintf("gets a stamp in %s, so that its changes need no reload of Postfix", u.Place))
+			t.AddNote(fmt.Sprintf("gets a stamp in %s, so that its changes need no reload of Postfix", u.Parameter))
 		}
 	}
 }
 
-// shouldUseProxy reports whether proxy:raft:NAME should replace a mirror in the place of a use.
+// shouldUseProxy reports whether proxy:raft:NAME should replace a mirror in the parameter of a use.
 func (p *Plan) shouldUseProxy(mirror *Table, u *Use) bool {
 	if u.MirrorFitsInOverride {
 		return true // The one program that needs the mirror gets it through an override.
 	}
-	wasSetByMigration := p.Record.OriginalIn(u.Place.String(), mirror.MigratedTo) != ""
+	wasSetByMigration := p.Record.OriginalIn(u.Parameter.String(), mirror.MigratedTo) != ""
 	needsFile := u.requiresMirror || u.StaysBecause != ""
 	isLookedUpOften := u.lookups > 0
 	return wasSetByMigration && !needsFile && !isLookedUpOften
@@ -89,10 +89,10 @@ func (p *Plan) upgradeRaftTable(t *Table, raftType string) {
 	for _, u := range uses {
 		if t.Mirror == "" {
 			why := cmp.Or(p.whyNoMirrors, "its original is private")
-			t.AddAdvice(fmt.Sprintf("should not be in %s: %s; it needs a mirror, but %s", u.Place, u.StaysBecause, why))
+			t.AddAdvice(fmt.Sprintf("should not be in %s: %s; it needs a mirror, but %s", u.Parameter, u.StaysBecause, why))
 		} else if !u.MirrorFitsInOverride {
 			u.UpgradedName = p.mirrorIn(t, u)
-			t.AddNote(fmt.Sprintf("becomes a mirror in %s: %s", u.Place, u.StaysBecause))
+			t.AddNote(fmt.Sprintf("becomes a mirror in %s: %s", u.Parameter, u.StaysBecause))
 		}
 	}
 }

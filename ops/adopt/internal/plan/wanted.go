@@ -9,9 +9,9 @@ import (
 )
 
 // Wanted is the configuration that a relay should have once a plan is carried out. It describes only the result. Package diff
-// compares it with the observed configuration, so a first migration, a repair and the way back differ only in what they want.
+// compares it with the observed configuration, so a first migration, a repair and a revert differ only in what they want.
 type Wanted struct {
-	// Values has the unexpanded value of every place, by the name of the place. An override that it lacks is to be removed.
+	// Values has the unexpanded value of every parameter, by the name of the parameter. An override that it lacks is to be removed.
 	Values map[string]string
 
 	// Proxied has the tables that proxymap(8) must approve afterwards.
@@ -98,7 +98,7 @@ func (p *Plan) wantedFrontEnd() *FrontEnd {
 	}
 }
 
-// recordUnchangedTables makes the record agree with the tables that keep their names. The agent warns when a place lacks a raft table
+// recordUnchangedTables makes the record agree with the tables that keep their names. The agent warns when a parameter lacks a raft table
 // that the record lists as active there. So a table that the operator keeps local with --except is marked as undone, and a raft table
 // or mirror that is already in place is marked as active.
 func (b *builder) recordUnchangedTables() {
@@ -108,10 +108,10 @@ func (b *builder) recordUnchangedTables() {
 		isManagedMirror := t.Mirror == name || record.HasMirror(name, t.MigratedTo)
 		for _, u := range t.Uses {
 			if slices.Contains(record.Excepted, name) {
-				record.MarkUndone(u.Place.String(), b.plan.recordedName(t))
+				record.MarkUndone(u.Parameter.String(), b.plan.recordedName(t))
 			}
 			if t.Name.Type == dict.RaftType || isManagedMirror {
-				record.MarkActive(u.Place.String(), t.MigratedTo)
+				record.MarkActive(u.Parameter.String(), t.MigratedTo)
 			}
 		}
 	}
@@ -119,7 +119,7 @@ func (b *builder) recordUnchangedTables() {
 
 // rename gives one use of a table another name. A proxied table also needs an approval under that name.
 func (b *builder) rename(u *Use, name string) {
-	b.renames.add(u.Place, u.mention, name)
+	b.renames.add(u.Parameter, u.word, name)
 	if name != dict.TrimProxy(name) {
 		b.wanted.Proxied.Add(u.ApprovalParam(), name)
 	}
@@ -132,14 +132,14 @@ func (w *Wanted) addSetting(setting observe.AgentSetting) {
 	}
 }
 
-// baselineWith returns the values of all places of the baseline, of which the given ones take precedence.
-func (p *Plan) baselineWith(values map[*observe.Place]string) map[string]string {
+// baselineWith returns the values of all parameters of the baseline, of which the given ones take precedence.
+func (p *Plan) baselineWith(values map[*observe.Parameter]string) map[string]string {
 	all := map[string]string{}
-	for _, place := range p.Baseline.Places {
-		all[place.String()] = place.Raw
+	for _, parameter := range p.Baseline.Parameters {
+		all[parameter.String()] = parameter.Raw
 	}
-	for place, value := range values {
-		all[place.String()] = value
+	for parameter, value := range values {
+		all[parameter.String()] = value
 	}
 	return all
 }

@@ -80,15 +80,15 @@ func TestWanted_Values(t *testing.T) {
 		},
 	} {
 		wanted := mustWant(t, migratedHost(t, test.record, test.lines...))
-		for place, want := range test.want {
-			if got := wanted.Values[place]; got != want {
-				t.Errorf("%s: %s = %q, want %q", name, place, got, want)
+		for parameter, want := range test.want {
+			if got := wanted.Values[parameter]; got != want {
+				t.Errorf("%s: %s = %q, want %q", name, parameter, got, want)
 			}
 		}
 	}
 }
 
-// TestForApply_RepairAfterLeaving ensures that a repair does not undo the way back, unless Postfix needs the agent again anyway.
+// TestForApply_RepairAfterLeaving ensures that a repair does not undo a revert, unless Postfix needs the agent again anyway.
 func TestForApply_RepairAfterLeaving(t *testing.T) {
 	const original = "virtual_alias_maps = hash:/v"
 	for name, test := range map[string]struct {
@@ -109,16 +109,16 @@ func TestForApply_RepairAfterLeaving(t *testing.T) {
 	}
 }
 
-// TestWantedBack_AliasDatabase ensures that the way back gives alias_database its reference again.
-func TestWantedBack_AliasDatabase(t *testing.T) {
+// TestWantedAfterRevert_AliasDatabase ensures that a revert gives alias_database its reference again.
+func TestWantedAfterRevert_AliasDatabase(t *testing.T) {
 	first := mustWant(t, migratedHost(t, "", "alias_maps = hash:/t", "alias_database = $alias_maps"))
 	host := migratedHost(t, string(first.Record.Bytes()),
 		"alias_maps = "+first.Values["alias_maps"], "alias_database = "+first.Values["alias_database"])
-	p, err := Back(host, Options{})
+	p, err := ForRevert(host, Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if values := p.WantedBack().Values; values["alias_maps"] != "hash:/t" || values["alias_database"] != "$alias_maps" {
+	if values := p.WantedAfterRevert().Values; values["alias_maps"] != "hash:/t" || values["alias_database"] != "$alias_maps" {
 		t.Errorf("alias_maps = %s, alias_database = %s", values["alias_maps"], values["alias_database"])
 	}
 }

@@ -20,7 +20,7 @@ func TestExpand_AsPostconf(t *testing.T) {
 		t.Fatal(err)
 	}
 	expanded := 0
-	for _, p := range s.Places {
+	for _, p := range s.Parameters {
 		name := p.String()
 		if p.Raw == p.Default || name == "process_id" { // that of postconf itself
 			continue

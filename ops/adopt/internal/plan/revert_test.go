@@ -8,9 +8,9 @@ import (
 	"postraft/ops/adopt/internal/adopttest"
 )
 
-// TestBack_Unknown ensures that a raft table of which nobody knows what it was is an error that says what to do, and that the
+// TestForRevert_Unknown ensures that a raft table of which nobody knows what it was is an error that says what to do, and that the
 // operator's choice counts.
-func TestBack_Unknown(t *testing.T) {
+func TestForRevert_Unknown(t *testing.T) {
 	for _, test := range []struct {
 		line, want string
 		names      map[string]string
@@ -22,7 +22,7 @@ func TestBack_Unknown(t *testing.T) {
 		{"virtual_alias_maps = ${mail_name?{proxy:raft:v}}", "expression with $", nil},
 	} {
 		host := adopttest.Host(t, "virtual_alias_maps hash:/k=known\n", "mail_name = Postfix", "default_database_type = lmdb", test.line)
-		p, err := BackAsRecorded(host, Options{Names: test.names}, nil)
+		p, err := ForRevertAsRecorded(host, Options{Names: test.names}, nil)
 		if err != nil && (test.want == "" || !strings.Contains(err.Error(), test.want)) || err == nil && test.want != "" {
 			t.Errorf("%s, %v: %v, want %q", test.line, test.names, err, test.want)
 		}
@@ -32,12 +32,12 @@ func TestBack_Unknown(t *testing.T) {
 	}
 }
 
-// TestIsOnlyWorkingCopy_Repeated ensures that a forced way back keeps a source file also when it is repeated to finish.
+// TestIsOnlyWorkingCopy_Repeated ensures that a forced revert keeps a source file also when it is repeated to finish.
 func TestIsOnlyWorkingCopy_Repeated(t *testing.T) {
 	host := adopttest.Host(t, "virtual_alias_maps mysql:/v.cf=v\nleft\n", "virtual_alias_maps = mysql:/v.cf")
 	file := SourceFile{RaftTable: "v", Name: dict.Name{Type: "mysql", Map: "/v.cf.postraft"}}
 	for _, isForced := range []bool{false, true} {
-		p, err := BackAsRecorded(host, Options{Force: isForced}, nil)
+		p, err := ForRevertAsRecorded(host, Options{Force: isForced}, nil)
 		if err != nil {
 			t.Fatal(err)
 		}

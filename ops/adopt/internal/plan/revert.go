@@ -11,21 +11,21 @@ import (
 	"postraft/ops/api"
 )
 
-// This file plans the reversal of a migration (adopt --leave), which is called the way back. It replaces each raft table by its original,
+// This file plans a revert, which is what "adopt --leave" does. It replaces each raft table by its original,
 // whose name the record of the migration has:
 //
 //	virtual_alias_maps = proxy:raft:virtual   becomes   virtual_alias_maps = hash:/etc/postfix/virtual
 //
 // A caller takes these steps:
 //
-//  1. Back returns a plan whose tables are the originals; see originals.go.
+//  1. ForRevert returns a plan whose tables are the originals; see originals.go.
 //  2. Package exporter writes the current entries to them, and CheckOriginals fails unless they work.
-//  3. WantedBack returns the new configuration. It also lists the settings that the agent no longer needs: sources, fallback copies,
+//  3. WantedAfterRevert returns the new configuration. It also lists the settings that the agent no longer needs: sources, fallback copies,
 //     aliases and mirrors.
 
-// A WayBack is the part of a plan that only the migration back to the original tables has. In such a plan, each Table is an original
+// A Revert is the part of a plan that only the migration back to the original tables has. In such a plan, each Table is an original
 // table, and its RaftTable is the raft table that Postfix uses in its place.
-type WayBack struct {
+type Revert struct {
 	// StaleWarning is set by package exporter if the original tables get entries that may be outdated.
 	StaleWarning string
 
@@ -34,34 +34,34 @@ type WayBack struct {
 	stillInUse map[string]bool // tables that could not be replaced, by type:path; a mirror among them must be kept
 }
 
-// Back plans the way back for a host from observe.ReadHost. Of the options, it uses Names, Force and Apply.
-func Back(host *observe.Host, options Options) (*Plan, error) {
+// ForRevert plans a revert for a host from observe.ReadHost. Of the options, it uses Names, Force and Apply.
+func ForRevert(host *observe.Host, options Options) (*Plan, error) {
 	options.Mirrors = host.Agent.Status.Mirrors
 	p := newBaseline(host, options)
 	p.completeRecord()
 	if err := p.checkDestinations(); err != nil {
 		return nil, err
 	}
-	if err := p.planWayBack(host.Agent.Status.Aliases); err != nil {
+	if err := p.planRevert(host.Agent.Status.Aliases); err != nil {
 		return nil, err
 	}
 	return p, nil
 }
 
-// BackAsRecorded is like Back for a host whose agent was not observed. The caller gives the agent's mirrors and aliases, and the
+// ForRevertAsRecorded is like ForRevert for a host whose agent was not observed. The caller gives the agent's mirrors and aliases, and the
 // record is taken as it is.
-func BackAsRecorded(host *observe.Host, options Options, aliases []api.Alias) (*Plan, error) {
+func ForRevertAsRecorded(host *observe.Host, options Options, aliases []api.Alias) (*Plan, error) {
 	p := newBaseline(host, options)
-	if err := p.planWayBack(aliases); err != nil {
+	if err := p.planRevert(aliases); err != nil {
 		return nil, err
 	}
 	return p, nil
 }
 
-// WantedBack returns the configuration in which Postfix uses its original tables, without postraft.
-func (p *Plan) WantedBack() *Wanted {
+// WantedAfterRevert returns the configuration in which Postfix uses its original tables, without postraft.
+func (p *Plan) WantedAfterRevert() *Wanted {
 	wanted := &Wanted{
-		Values:   p.baselineWith(p.WayBack.renames.values()),
+		Values:   p.baselineWith(p.Revert.renames.values()),
 		Record:   p.Record.Clone(),
 		Warnings: p.exportWarnings(),
 	}
@@ -69,7 +69,7 @@ func (p *Plan) WantedBack() *Wanted {
 
 	p.addObsoleteSources(wanted)
 	p.addObsoleteFallbacks(wanted)
-	for _, alias := range p.WayBack.aliases {
+	for _, alias := range p.Revert.aliases {
 		wanted.ObsoleteSettings = append(wanted.ObsoleteSettings, AliasSetting(alias))
 	}
 	p.addObsoleteMirrors(wanted)
@@ -79,8 +79,8 @@ func (p *Plan) WantedBack() *Wanted {
 // exportWarnings returns the warnings about original tables that may be outdated, or that are used only because of --force.
 func (p *Plan) exportWarnings() []string {
 	var warnings []string
-	if p.WayBack.StaleWarning != "" {
-		warnings = append(warnings, p.WayBack.StaleWarning)
+	if p.Revert.StaleWarning != "" {
+		warnings = append(warnings, p.Revert.StaleWarning)
 	}
 	for _, t := range p.Tables {
 		if !t.Check.Equal() && p.Options.Force {
@@ -113,29 +113,29 @@ func (p *Plan) addObsoleteMirrors(wanted *Wanted) {
 	}
 }
 
-// Redirect makes the way back restore a table under another path. Postfix opens that file directly, even if the original had
+// Redirect makes a revert restore a table under another path. Postfix opens that file directly, even if the original had
 // "proxy:", because proxy_read_maps may not approve the new name.
 func (p *Plan) Redirect(t *Table, path string) {
 	delete(p.byName, t.Name.String())
 	t.Name.Map = path
 	p.byName[t.Name.String()] = t
 
-	renames := p.WayBack.renames
+	renames := p.Revert.renames
 	for _, u := range t.Uses {
-		renames[u.Place] = slices.DeleteFunc(renames[u.Place], func(r maincf.Replacement) bool { return r.From == u.mention.From })
-		renames.add(u.Place, u.mention, t.Name.String())
+		renames[u.Parameter] = slices.DeleteFunc(renames[u.Parameter], func(r maincf.Replacement) bool { return r.From == u.word.From })
+		renames.add(u.Parameter, u.word, t.Name.String())
 		u.Proxied = false
 	}
 }
 
-// planWayBack derives the baseline, and adds the original tables. A file that a template has already restored is among them,
+// planRevert derives the baseline, and adds the original tables. A file that a template has already restored is among them,
 // because it needs the current entries too.
-func (p *Plan) planWayBack(aliases []api.Alias) error {
-	p.WayBack = &WayBack{renames: renames{}, stillInUse: map[string]bool{}}
+func (p *Plan) planRevert(aliases []api.Alias) error {
+	p.Revert = &Revert{renames: renames{}, stillInUse: map[string]bool{}}
 	p.undoAssignments()
 	p.undoProxyPrefixes()
 	if live := p.Live(aliases); live.IsMigrated(p.Record) {
-		p.undoReversions(p.findReversions(live))
+		p.undoDrifts(p.findDrifts(live))
 	}
 
 	// The agent may be down, or may have lost its settings, so the record adds to what it has reported.

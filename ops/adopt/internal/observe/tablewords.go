@@ -8,8 +8,8 @@ import (
 	"postraft/dict/maincf"
 )
 
-// A migration must replace the name of a table in the value that spells it out, and nowhere else. This file finds those spots, which are
-// called mentions. In this example, only the last two lines have one:
+// A migration must replace the name of a table in the value that spells it out, and nowhere else. This file finds the words that name
+// tables. In this example, only the last two lines have one:
 //
 //	indexed = hash:/etc/postfix/             a name part: it looks like a table, but is only the start of one
 //	relay_domains = $domains                 a referrer: its table is replaced in "domains"
@@ -32,14 +32,14 @@ func (s *Settings) Expand(text string) (expanded string, ok bool) {
 	return expansion.Text, true
 }
 
-// Mentions returns the tables that can be replaced in the value of a place.
-func (s *Settings) Mentions(place *Place) []*maincf.Mention {
-	return s.mentionsGiven(place, s.NameParts)
+// TableWords returns the words in the value of a parameter that name tables, and that can be replaced.
+func (s *Settings) TableWords(parameter *Parameter) []*maincf.Mention {
+	return s.tableWordsGiven(parameter, s.NameParts)
 }
 
-// mentionsGiven returns the mentions in a place, given the parameters that are name parts. A word is expanded to see whether it is a
-// table, unless it only refers to another parameter, in which that table has its mention.
-func (s *Settings) mentionsGiven(place *Place, nameParts map[string]bool) []*maincf.Mention {
+// tableWordsGiven is TableWords, given the parameters that are name parts. A word is expanded to see whether it is a
+// table, unless it only refers to another parameter, whose value then has the word to replace.
+func (s *Settings) tableWordsGiven(parameter *Parameter, nameParts map[string]bool) []*maincf.Mention {
 	var expandWord maincf.Expander = func(word string) string {
 		param, isOnlyReference := maincf.OnlyReference(dict.TrimProxy(word))
 		if isOnlyReference && !nameParts[param] {
@@ -48,19 +48,19 @@ func (s *Settings) mentionsGiven(place *Place, nameParts map[string]bool) []*mai
 		expanded, _ := s.Expand(word) // A word with a condition stays as it is.
 		return expanded
 	}
-	return expandWord.Mentions(place.Raw)
+	return expandWord.Mentions(parameter.Raw)
 }
 
 // findNameParts sets NameParts to the parameters that occur inside the name of a table. Their values must not be replaced, because that
 // would corrupt each name that is built from them.
 func (s *Settings) findNameParts() {
 	parts := map[string]bool{}
-	for _, place := range s.Places {
-		for _, mention := range s.mentionsGiven(place, nil) {
+	for _, parameter := range s.Parameters {
+		for _, word := range s.tableWordsGiven(parameter, nil) {
 			// A $name inside a table such as pipemap:{...} or inline:{...} is a member or an entry, and no part of a name.
-			isSimpleTable := mention.Leaf && !strings.Contains(mention.Text, ":{")
+			isSimpleTable := word.Leaf && !strings.Contains(word.Text, ":{")
 			if isSimpleTable {
-				s.collectReferences(place.Raw[mention.From:mention.To], parts)
+				s.collectReferences(parameter.Raw[word.From:word.To], parts)
 			}
 		}
 	}
@@ -80,17 +80,17 @@ func (s *Settings) collectReferences(text string, names map[string]bool) {
 	}
 }
 
-// Referrers returns, for each parameter, the places that read its tables by referring to it, directly or through other parameters.
-func (s *Settings) Referrers() map[string][]*Place {
-	referrers := map[string][]*Place{}
-	for _, place := range s.Places {
-		if IsListOfUnusedTables(place.Param) {
+// Referrers returns, for each parameter, the parameters that read its tables by referring to it, directly or through other parameters.
+func (s *Settings) Referrers() map[string][]*Parameter {
+	referrers := map[string][]*Parameter{}
+	for _, parameter := range s.Parameters {
+		if IsListOfUnusedTables(parameter.Name) {
 			continue
 		}
 		names := map[string]bool{}
-		s.collectReferences(place.Raw, names)
+		s.collectReferences(parameter.Raw, names)
 		for name := range names {
-			referrers[name] = append(referrers[name], place)
+			referrers[name] = append(referrers[name], parameter)
 		}
 	}
 	return referrers
