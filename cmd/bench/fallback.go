@@ -14,9 +14,8 @@ const upkeepWindow = time.Minute
 
 // panelMessages returns the number of messages in one round through a relay with SQL tables.
 func (o options) panelMessages() int {
-	const slowdown = 3            // SQL tables make a message about that much slower.
-	aliases := o.mailboxes/10 - 1 // Each message needs one of its own.
-	return min(max(o.messages/slowdown, 1), aliases)
+	const slowdown = 3 // SQL tables make a message about that much slower.
+	return max(o.messages/slowdown, 1)
 }
 
 // fallbackCopies measures a relay whose seven SQL tables have fallback copies.
@@ -97,7 +96,7 @@ func (b *bench) startPanelRelay(name string, panel *panelDatabase, a *agent, ado
 	if a != nil {
 		err = a.postraft(append([]string{"adopt", "--apply", "--yes", "--config-dir", relay.dir}, adoptArgs...)...)
 	}
-	return &contender{name: name, relay: relay}, err
+	return &contender{name: name, relay: relay, traffic: newTraffic(b.mailboxes)}, err
 }
 
 // measureUpkeep prints the time that all syncs of the copies take, as a fraction of the elapsed time.

@@ -58,7 +58,8 @@ type contender struct {
 	relay    *relay
 	tableCPU func() time.Duration // of the processes that serve the tables; nil if there are none
 
-	messageFile string // empty means the short message of smtp-source(1)
+	messageFile string   // empty means the short message of smtp-source(1)
+	traffic     *traffic // sent in place of the messages of smtp-source(1), unless it is nil
 
 	rates []float64       // messages a second, in each round
 	cpu   []time.Duration // of tableCPU for each message, in each round
@@ -144,6 +145,19 @@ func (b *bench) measureInTurn(contenders []*contender) error {
 	return nil
 }
 
+// send returns when the relay has accepted some messages.
+func (c *contender) send(b *bench, messages int) error {
+	if c.traffic != nil {
+		return c.traffic.send(c.relay.address, messages)
+	}
+	args := []string{"-s", fmt.Sprint(mailSessions), "-m", fmt.Sprint(messages), "-d", "-N",
+		"-f", "sender@example.org", "-t", mailRecipient}
+	if c.messageFile != "" {
+		args = append(args, "-F", c.messageFile)
+	}
+	return b.command("smtp-source", append(args, c.relay.address)...)
+}
+
 // measure sends one round of messages. The warm-up round starts Postfix's daemons, and is not recorded.
 func (c *contender) measure(b *bench, warmUp bool) error {
 	messages := b.messages
@@ -155,13 +169,8 @@ func (c *contender) measure(b *bench, warmUp bool) error {
 		cpuBefore = c.tableCPU()
 	}
 	postfixBefore := c.relay.cpuTimeOf(allDaemons)
-	args := []string{"-s", fmt.Sprint(mailSessions), "-m", fmt.Sprint(messages), "-d", "-N",
-		"-f", "sender@example.org", "-t", mailRecipient}
-	if c.messageFile != "" {
-		args = append(args, "-F", c.messageFile)
-	}
 	began := time.Now()
-	err := b.command("smtp-source", append(args, c.relay.address)...)
+	err := c.send(b, messages)
 	took := time.Since(began)
 	if err != nil {
 		return err

@@ -24,7 +24,7 @@ const (
 //	domain         d10.example
 //	alias_domain   alias10.example -> d10.example              for every tenth domain
 //	mailbox        box210@d10.example
-//	alias          210user@example.com -> box210@d10.example   for a tenth of the mailboxes; smtp-source(1) sends to these
+//	alias          210user@example.com -> box210@d10.example   for a tenth of the mailboxes
 const panelSchema = `CREATE DATABASE mail CHARACTER SET utf8mb4;
 USE mail;
 CREATE TABLE domain (name VARCHAR(100) PRIMARY KEY, transport VARCHAR(100) DEFAULT 'discard:backend', active INT DEFAULT 1);
@@ -111,7 +111,7 @@ func (p panelDatabase) settings() string {
 relay_recipient_maps =
 virtual_alias_domains =
 smtpd_sender_restrictions =
-virtual_transport = error
+virtual_transport = discard:backend
 virtual_mailbox_domains = %[1]sdomains.cf
 virtual_mailbox_maps = %[1]smailboxes.cf %[1]sdomain-mailboxes.cf
 virtual_alias_maps = %[1]saliases.cf %[1]sdomain-aliases.cf %[1]sdomain-catchall.cf

@@ -140,7 +140,8 @@ proxy_read_maps = $virtual_mailbox_domains $virtual_mailbox_maps $virtual_alias_
 	if err != nil {
 		return nil, err
 	}
-	return &healthySite{contender: &contender{name: name, relay: relay}, panel: panel}, nil
+	sender := &contender{name: name, relay: relay, traffic: newTraffic(b.mailboxes)}
+	return &healthySite{contender: sender, panel: panel}, nil
 }
 
 // printSiteUsage prints what each site consumes during some work, divided by count.

@@ -1,0 +1,89 @@
+package main
+
+import (
+	"io"
+	"net"
+	"os"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"postraft/proxy/master"
+)
+
+// roundTrip is what a farLink adds to the time of each statement.
+const roundTrip = time.Millisecond
+
+// A farLink passes connections on to a MariaDB server, as a network between two data centres would.
+type farLink struct {
+	socket string
+	server string // the server's own socket
+
+	// postfixQueries counts the statements of Postfix. It leaves out those of the agent, which runs as root here.
+	postfixQueries atomic.Int64
+}
+
+// startFarLink starts a link that lasts until the scenario ends.
+func (b *bench) startFarLink(name, server string) (*farLink, error) {
+	link := &farLink{socket: b.path(name + ".sock"), server: server}
+	listener, err := net.Listen("unix", link.socket)
+	if err != nil {
+		return nil, err
+	}
+	var passing sync.WaitGroup
+	passing.Go(func() {
+		var clients []net.Conn
+		for {
+			client, err := listener.Accept()
+			if err != nil {
+				break
+			}
+			clients = append(clients, client)
+			passing.Go(func() { link.pass(client) })
+		}
+		for _, client := range clients {
+			client.Close()
+		}
+	})
+	b.atEnd = append(b.atEnd, func() {
+		listener.Close()
+		passing.Wait()
+	})
+	return link, os.Chmod(link.socket, 0o666)
+}
+
+// pass serves one connection. Its errors reach the client as a closed connection.
+func (l *farLink) pass(client net.Conn) {
+	defer client.Close()
+	uid, _, err := master.Peer(client)
+	if err != nil {
+		return
+	}
+	server, err := net.Dial("unix", l.server)
+	if err != nil {
+		return
+	}
+	var replying sync.WaitGroup
+	defer replying.Wait()
+	defer server.Close()
+	replying.Go(func() {
+		io.Copy(client, server)
+		client.Close()
+	})
+
+	// A client waits for each reply, so one read is one packet. The packet of a statement has the sequence number 0 and the command 3.
+	packet := make([]byte, 64<<10)
+	for {
+		size, err := client.Read(packet)
+		if err != nil {
+			return
+		}
+		if isStatement := size > 4 && packet[3] == 0 && packet[4] == 3; isStatement && uid != 0 {
+			l.postfixQueries.Add(1)
+		}
+		time.Sleep(roundTrip)
+		if _, err := server.Write(packet[:size]); err != nil {
+			return
+		}
+	}
+}
