@@ -32,7 +32,7 @@ type LogicalLine struct {
 func LogicalLines(r io.Reader) iter.Seq2[LogicalLine, error] {
 	return func(yield func(LogicalLine, error) bool) {
 		sc := bufio.NewScanner(r)
-		sc.Buffer(make([]byte, 64<<10), MaxLineLen)
+		sc.Buffer(nil, MaxLineLen)
 		var last []byte // what the scanner has of the next line
 		sc.Split(func(data []byte, atEOF bool) (int, []byte, error) {
 			last = data

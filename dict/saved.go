@@ -13,7 +13,13 @@ const byteOrderMark = "\ufeff"
 
 // Clean returns the text of r without what editors add: byte order marks at the start of a line, and carriage returns as
 // line ends. Reading a text in UTF-16 or UTF-32 fails with an *EncodingError.
-func Clean(r io.Reader) io.Reader { return &cleaner{in: bufio.NewReaderSize(r, 64<<10)} }
+func Clean(r io.Reader) io.Reader {
+	size := 64 << 10
+	if text, isInMemory := r.(*bytes.Reader); isInMemory {
+		size = min(size, text.Len()+1) // The agent parses many small files every second.
+	}
+	return &cleaner{in: bufio.NewReaderSize(r, size)}
+}
 
 // An EncodingError says that a text is in UTF-16 or UTF-32. It is an ErrBadSource.
 type EncodingError struct {
