@@ -36,9 +36,9 @@ func startLoggingRelay(t *testing.T, queries map[string]string, agentArgs ...str
 	setting := "recipient_bcc_maps ="
 	for name, query := range queries {
 		kit.WriteSettled(t, r.file(name), loginOf(r.server, "mail")+"query = "+query+"\n")
-		setting += " mysql:" + r.file(name)
+		setting += " proxy:mysql:" + r.file(name)
 	}
-	r.addSettings(setting + "\n")
+	r.addSettings(setting + "\nproxy_read_maps = $relay_recipient_maps $recipient_bcc_maps\n")
 	r.adopt()
 
 	return loggingRelay{sqlRelay: r, client: r.postfix.Proxymap("proxymap")}
@@ -88,7 +88,8 @@ func TestSharing_Site(t *testing.T) {
 	r := startLoggingRelay(t, queries)
 	r.agent.AwaitStatus("the agent knows all queries", func(status api.Status) error {
 		for name := range queries {
-			if !slices.ContainsFunc(status.Fallbacks, func(s api.FallbackState) bool { return s.Table == "mysql:"+r.file(name) }) {
+			hasCopy := slices.ContainsFunc(status.Fallbacks, func(s api.FallbackState) bool { return s.Table == "mysql:"+r.file(name) })
+			if !hasCopy && name != "sequence" { // The reader may not advance a sequence, so adopt cannot fill that copy.
 				return fmt.Errorf("the table %s has no copy", name)
 			}
 		}
