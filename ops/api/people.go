@@ -15,6 +15,10 @@ type Effect struct {
 	Unknown bool `json:"unknown,omitempty"`
 
 	Caution Caution `json:"caution,omitempty"`
+
+	// SameAs is set if the address is a twin: the same user has the same shifts in another domain, as with an alias domain. It is the
+	// Address of that other effect, which is no twin itself.
+	SameAs string `json:"same_as,omitempty"`
 }
 
 // A Shift compares the final recipients of a message before and after a change. Each list is sorted.

@@ -140,7 +140,7 @@ func (d desk) putBack() {
 
 func (d desk) newAlias() {
 	d.press("New alias").keys("Address", "Team@alias.test").keys("Recipients", "a@c.test\rb@c.test\rc@c")
-	d.press("Save").wants("“c@c” is not an email address").add("Recipients", ".test").press("Save").wants("Saved. Mail for team@alias.test now goes to a@c.test, b@c.test, c@c.test.")
+	d.press("Save").wants("“c@c” is not an email address").add("Recipients", ".test").press("Save").wants("Saved. Mail for team@alias.test now goes to a@c.test, b@c.test and c@c.test.")
 	d.postfixGets("team", "a@c.test, b@c.test, c@c.test")
 }
 
@@ -155,7 +155,7 @@ func (d desk) forward() {
 
 func (d desk) takeOut() {
 	d.press("Search").keys("Search all", "BOB@corp.test").press("Find").wants("everybody@", "sales@").lacks("info@")
-	d.press("Remove or replace this recipient").wants("would change 3 aliases", "1 of them would have no recipient left")
+	d.press("Remove or replace this recipient").wants("would change 3 entries", "1 alias would have no recipient left")
 	d.postfixGets("bob", "bob@corp.test")
 	d.keys("Replacement", "eve@corp.test").keys("Delete the aliases", " ").press("Remove BOB")
 	d.wants("edited the form since its preview", "Replace with eve@corp.test")

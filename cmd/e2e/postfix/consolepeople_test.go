@@ -48,7 +48,7 @@ func (d desk) followCareer() {
 	d.relay.Must("", "token", "create", "ida@alias.test")
 	d.press("This person is leaving").press("Preview changes").wants("Loses: ida@corp.test")
 	d.wantsPreviewInView()
-	d.keys("End these", " ").keys("Revoke the token", " ").press("Remove ida").wants("Saved.").press("Tokens").lacks("ida@")
+	d.lacks("End these").keys("Revoke the token", " ").press("Remove ida").wants("Saved.").press("Tokens").lacks("ida@")
 	d.postfix.wantRcpt("a@b.test", "ida@alias.test", "550")
 }
 
@@ -64,7 +64,7 @@ func (d desk) wantsPreviewInView() {
 
 func (d desk) mistypeHoliday() {
 	d.press("Holiday forward").keys("Address", "bbo@alias.test").keys("Forward to", "eve@corp.test").keys("Last day", "01012099")
-	d.keys("Keep a copy", " ").press("Save the forward").wants("Is it mistyped?", "Nobody gets it")
+	d.keys("Keep a copy", " ").press("Save the forward").wants("Is it mistyped?", "After the expiry, nobody gets it")
 	d.postfixGets("bbo", "")
 }
 
@@ -110,7 +110,7 @@ func (d desk) addUmlautDomain() {
 
 	d.open("/tables/senders/block").keys("Sender", "x@bücher.test").press("Block this").wants("both spellings").press("Block this")
 	d.postfix.wantRcpt("x@"+ascii, "info@alias.test", "554")
-	d.press("Undo").keys("Delete that many", " ").press("Undo the change").wants("Undone.")
+	d.press("Undo").lacks("Delete that many").press("Undo the change").wants("Undone.")
 	d.open("/domains/remove?name=" + ascii).press("Remove xn--").wants("Mail for postmaster@bücher.test now goes to nobody")
 }
 

@@ -105,7 +105,7 @@ func TestConsole_OnlyAliases(t *testing.T) {
 	}
 	const path = "/replace?old=ann@example.org&new=eve@example.org"
 	r.shows(true, "entries of logins</a>: Postfix does not use", path)
-	r.send(303, "Saved.", "/replace", hidden(r.shows(true, "change 2 aliases", path))...)
+	r.send(303, "Saved.", "/replace", hidden(r.shows(true, "change 2 entries", path))...)
 	rest, err := local.Replace(t.Context(), tables.Replacement{Old: "ann@example.org", New: "eve@example.org"})
 	if err != nil || len(rest.Changes) != 3 {
 		t.Errorf("the command changes %v, %v; want bcc, canonical and logins", rest.Changes, err)

@@ -92,7 +92,7 @@ func TestConsole_DepartureRejects(t *testing.T) {
 	r.shows(false, "Temporary until", "/tables/aliases/entry?key=info@example.com")
 
 	undo := undoLink(t, done)
-	r.send(303, "Undone.", undo, hidden(r.send(200, "would get the mail for board@example.com", undo), "shares", "on")...)
+	r.send(303, "Undone.", undo, hidden(r.send(200, "board@example.com", undo))...)
 	r.wants(200, before, "GET", "/tables/aliases/download?format=csv", "")
 	r.hasValue("recipients", anna, "OK")
 }

@@ -57,6 +57,7 @@ func TestConsole_UndoIsPreviewed(t *testing.T) {
 	}
 	r.wants(200, "", "PUT", "/v1/tables/domains?merge", text.String())
 	undo := undoLink(t, r.shows(true, "Undo", "/changes?table=domains"))
+	r.put("aliases", "later@example.com", anna) // The undo of the newest change would ask nothing.
 	preview := r.send(200, "To be undone: 40 entries", undo)
 	r.send(422, "deletes much of the table", undo, hidden(preview)...)
 	r.hasValue("domains", "d7.example", "OK")
@@ -109,7 +110,9 @@ func TestConsole_KeepCopy(t *testing.T) {
 	r.hasValue("aliases", "anna.berg@example.com", "anna.berg@example.com, bob@example.com, eve@elsewhere.example")
 	const path = "/tables/aliases/entry?exact&key=anna.berg@example.com"
 	r.send(422, "bob@example.com gets this mail again", path, hidden(r.shows(true, "Temporary", path), "value", "eve@elsewhere.example")...)
-	forward(r, 303, "Saved.", "bob@example.net", "keep_copy", "on")
+	twin := []string{"address", "bob@example.net", "to", "eve@elsewhere.example", "until", "7d", "keep_copy", "on", "mailbox", "on"}
+	asked := r.send(422, "Mail for bob@example.com would not be forwarded", "/tables/aliases/forward", twin...)
+	r.send(303, "Saved.", "/tables/aliases/forward", hidden(asked, twin...)...)
 	r.hasValue("aliases", "bob@example.net", "bob@example.com, eve@elsewhere.example")
 }
 
@@ -217,7 +220,7 @@ func TestConsole_PreviewEqualsCommit(t *testing.T) {
 		return slices.Sorted(slices.Values(regexp.MustCompile(`(?s)<td class="before".*?(<tr>|</tbody>)`).FindAllString(
 			strings.ReplaceAll(page, "</tbody>", "<tr>"), -1)))
 	}
-	preview := r.shows(true, "would change 3 aliases", "/replace?old=a@x.example")
+	preview := r.shows(true, "would change 3 entries", "/replace?old=a@x.example")
 	undo := undoLink(t, r.send(303, "changed 3 entries", "/replace", hidden(preview)...))
 	saved := r.shows(true, "Before", strings.Replace(undo, "undo", "change", 1))
 	if len(rowsOf(saved)) != 3 || !slices.Equal(rowsOf(preview), rowsOf(saved)) {

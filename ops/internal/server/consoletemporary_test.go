@@ -26,7 +26,7 @@ func TestConsole_DeleteTemporary(t *testing.T) {
 	r.wants(200, "", "PUT", entryPath("virtual", "ann@example.com"), `{"value":"eve@example.org","expires":"1h"}`)
 	const path = "/tables/virtual/delete"
 	r.send(200, "would delete 2 entries", path, "all", "on", "domain", "example.com")
-	preview := r.send(200, "would delete 1 entry", path, "all", "on", "show", "temporary")
+	preview := r.send(200, "would change 1 entry", path, "all", "on", "show", "temporary")
 	r.send(303, "Saved.", path, hidden(preview)...)
 	r.hasValue("virtual", "ann@example.com", "ann@example.org")
 }

@@ -53,7 +53,7 @@ func TestConsole_DepartureEndsToken(t *testing.T) {
 	own.wants(200, "", "GET", "/v1/tables", "")
 	undo := undoLink(t, r.send(303, "Saved.", "/departure", hidden(preview, "outcome", "moved", "revoke", anna)...))
 	own.wants(401, "", "GET", "/v1/tables", "")
-	r.send(303, "may keep doing so", undo, hidden(r.send(200, "may keep doing so", undo), "force", "on")...)
+	r.send(303, "may keep doing so", undo, hidden(r.send(200, "To be undone", undo))...)
 }
 
 // TestAPI_DepartureAsPreviewed ensures that the digest of a dry run stands for exactly its changes.

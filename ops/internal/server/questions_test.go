@@ -72,7 +72,7 @@ func TestConsole_SameQuestions(t *testing.T) {
 	for _, test := range []struct{ path, fields, want, text string }{
 		{"/tables/aliases/forward", "address bob@example.com to x@far.example until 7d", "shares", "would get the mail for info@example.com"},
 		{"/tables/aliases/import", "text bob@example.com\tbob@example.com,x@far.example", "shares", "info@example.com"},
-		{"/tables/aliases/forward", "address " + anna + " to x@far.example until 7d", "", "Gains:"},
+		{"/tables/aliases/forward", "address " + anna + " to x@far.example until 7d", "", "Gains until the expiry:"},
 		{"/tables/aliases/forward", "address " + anna + " to eve@example.com until 7d", "ineffective", "would go to x@far.example"},
 		{"/tables/aliases/entry", "key fixed@example.com value " + anna, "ineffective", "would go to bob@example.com"},
 		{"/tables/aliases/entry", "key open@example.com value board@example.com", "protection", "Anybody could write to open@"},
@@ -120,7 +120,7 @@ func TestReplace_Spellings(t *testing.T) {
 		r.wants(200, list+`@example.com\" has`, "POST", "/v1/replace?dry_run", `{"old":"bob@example.com","new":"x@far.example"}`)
 	}
 
-	r.send(303, "Saved.", "/replace", hidden(r.shows(true, "change 5 aliases", "/replace?old=bob@example.com"), "force", "on")...)
+	r.send(303, "Saved.", "/replace", hidden(r.shows(true, "change 5 entries", "/replace?old=bob@example.com"), "force", "on")...)
 	for list := range members {
 		r.hasValue("aliases", list+"@example.com", anna)
 	}
@@ -141,4 +141,110 @@ func TestCheck_ClosedMailbox(t *testing.T) {
 	r.shows(true, said, "/problems")
 	r.send(303, "now goes to "+anna, "/arrival", hidden(r.send(200, "was closed", "/arrival", "address", anna))...)
 	r.shows(true, "No problems were found", "/problems")
+}
+
+// newTwinDesk returns a site with two alias domains, nested lists, a nickname and a protected list.
+func newTwinDesk(t *testing.T) *remote {
+	_, r := newSiteDeskWith(t, "smtpd_recipient_restrictions = check_recipient_access proxy:raft:inhouse\n"+
+		"virtual_alias_domains = old.example, older.example, spare.example", "inhouse")
+	for _, mailbox := range []string{"carl.stone", "dora", "eve"} {
+		r.put("recipients", mailbox+"@example.com", "OK")
+	}
+	for key, value := range map[string]string{
+		"@old.example":      "@example.com",
+		"@older.example":    "@example.com",
+		"carl@example.com":  "carl.stone@example.com",
+		"sales@example.com": "dora@example.com, bob@example.com",
+		"legal@example.com": "dora@example.com",
+		"all@example.com":   "sales@example.com, legal@example.com",
+		"board@example.com": "dora@example.com, chair@far.example",
+	} {
+		r.put("aliases", key, value)
+	}
+	for _, domain := range []string{"example.com", "old.example", "older.example"} {
+		r.put("inhouse", "board@"+domain, "REJECT")
+	}
+	return r
+}
+
+// TestConsole_OnlySurprises ensures that the console asks about what a person cannot have expected, and about nothing else.
+func TestConsole_OnlySurprises(t *testing.T) {
+	t.Parallel()
+	r := newTwinDesk(t)
+	const entry, forward = "/tables/aliases/entry", "/tables/aliases/forward"
+	for _, test := range []struct{ path, fields, want, text string }{
+		{"/tables/aliases/import", "text sales@example.com\tdora@example.com,bob@example.com,eve@example.com", "", "all@example.com"},
+		{"/arrival", "address kim@example.com lists sales@example.com,legal@example.com", "", "all@example.com"},
+		{"/replace", "old bob@example.com new eve@example.com", "", "all@example.com"},
+		{"/departure", "address carl.stone@example.com outcome reject", "", "carl@example.com"},
+		{forward, "address carl.stone@example.com to eve@example.com until 7d", "", "carl@example.com"},
+		{forward, "address dora@example.com to eve@example.com until 7d", "shares", "would get the mail for board@example.com"},
+		{forward, "address carl@example.com to eve@example.com until 7d", "mailbox", "Use carl.stone@example.com"},
+		{forward, "address carl@old.example to eve@example.com until 7d", "mailbox", "Use carl.stone@example.com"},
+		{entry, "key @spare.example value @example.com", "protection", "Anybody could write to board@spare.example"},
+		{entry, "key @spare.example value board@example.com", "protection", "any unlisted address in spare.example"},
+		{entry, "key @spare.example value @far.example", "", "would go to the same name in far.example"},
+		{"/tables/inhouse/entry", "key legal@example.com value REJECT", "protection", "Anybody could write to legal@old.example"},
+	} {
+		page := r.send(200, test.text, test.path, append(strings.Split(test.fields, " "), "preview", "")...)
+		if got := questionsOf(page); got != test.want {
+			t.Errorf("%s %s asks %q, want %q", test.path, test.fields, got, test.want)
+		}
+	}
+}
+
+// TestConsole_UndoQuestions ensures that an undo asks only if the tables have changed since, and never whether people may get their mail back.
+func TestConsole_UndoQuestions(t *testing.T) {
+	t.Parallel()
+	r := newTwinDesk(t)
+	const undoRule = "/tables/inhouse/undo?key=board@older.example"
+	if got := questionsOf(r.send(200, "", undoRule, "preview", "")); got != "" {
+		t.Errorf("the undo of the newest change asks %q", got)
+	}
+	r.put("aliases", "dora@example.com", "dora@example.com, eve@example.com")
+	r.put("aliases", "dora@example.com", "dora@example.com")
+	r.put("aliases", "other@example.com", "eve@example.com")
+	if got := questionsOf(r.send(200, "", undoRule, "preview", "")); got != "protection" {
+		t.Errorf("the undo of an older rule asks %q", got)
+	}
+	r.send(303, "Undone.", "/tables/aliases/undo?key=dora@example.com")
+}
+
+// TestNearMiss_AcceptedOnce ensures that a partner's domain is questioned only until an entry names it.
+func TestNearMiss_AcceptedOnce(t *testing.T) {
+	t.Parallel()
+	_, r := newSiteDesk(t)
+	const entry = "/tables/aliases/entry"
+	r.put("aliases", "z@example.com", "x@exmaple.com.far.example")
+	question := r.send(422, "Is this domain mistyped?", entry, "key", "a@example.com", "value", "x@exmaple.com")
+	r.send(303, "Saved.", entry, hidden(question, "key", "a@example.com", "value", "x@exmaple.com", "foreign", "on")...)
+
+	r.send(303, "Saved.", entry, "key", "b@example.com", "value", "y@Exmaple.com")
+	r.send(422, "Is this domain mistyped?", entry, "key", "c@example.com", "value", "y@example.con")
+}
+
+// TestPreview_AboutPeople ensures that a preview opens with a summary, names each address once, and folds the entries.
+func TestPreview_AboutPeople(t *testing.T) {
+	t.Parallel()
+	r := newTwinDesk(t)
+	page := r.send(200, "", "/departure", "address", "carl.stone@example.com", "outcome", "forward", "successor", "eve@example.com",
+		"until", "7d", "preview", "")
+	_, preview, _ := strings.Cut(page, "Preview</h2>")
+	unfolded, _, isFolded := strings.Cut(preview, `<details class="entries">`)
+	const summary = "eve@example.com would get the mail for carl.stone@example.com and carl@example.com until the expiry. " +
+		"carl.stone@example.com would no longer get the mail for carl.stone@example.com and carl@example.com."
+	if !isFolded || !strings.Contains(unfolded, summary) || !strings.Contains(unfolded, "Also in old.example and older.example") ||
+		strings.Count(unfolded, "<tr><td") != 1 {
+		t.Errorf("the preview is: %s", preview)
+	}
+
+	// Postfix hands mail over even for a mailbox that does not exist, as for new@old.example. Bob's mail does not change.
+	for _, line := range []string{"new@example.com eve@example.com", "sales@example.com bob@example.com, ghost@example.com"} {
+		page := r.send(200, "", "/tables/aliases/import", "text", line, "preview", "")
+		for _, named := range regexp.MustCompile(`(Gains|Loses):</strong>[^<]*`).FindAllString(page, -1) {
+			if strings.Contains(named, "new@") || strings.Contains(named, "ghost@") || strings.Contains(named, "bob@") {
+				t.Errorf("the preview of %q has %q", line, named)
+			}
+		}
+	}
 }

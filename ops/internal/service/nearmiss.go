@@ -8,14 +8,18 @@ import (
 	"slices"
 	"strings"
 
+	"postraft/dict"
+	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/postfix/nearmiss"
 	"postraft/ops/internal/postfix/role"
 	"postraft/ops/internal/service/domains"
+	"postraft/ops/internal/service/listing"
 )
 
 // An alias to bob@exmaple.com is valid, and no trace finds fault with it: Postfix sends the mail to whoever owns that domain. This file
-// finds the targets of a change whose domain is a near miss of a hosted one, and adds them to its flaws.
+// finds the targets of a change whose domain is a near miss of a hosted one, and adds them to its flaws. A partner may have such a
+// domain, so one that another entry already names is accepted.
 //
 // It runs for every write, so it must not read whole tables. It collects candidates cheaply, and asks Postfix's configuration about the
 // two domains only once it has found a resemblance.
@@ -65,6 +69,9 @@ func (s *Session) addNearMisses(ctx context.Context, found *Validation) {
 			typed := domainOf(to.address)
 			if _, isKnown := meant[typed]; !isKnown && len(meant) < maxSuspectedDomains {
 				meant[typed] = finder.meantBy(typed)
+				if meant[typed] != "" && s.sendsMailTo(found.before, append(site.AddressTables(), to.entry.Table), typed) {
+					meant[typed] = ""
+				}
 			}
 			if meant[typed] != "" {
 				found.addFlaw(newNearMissFlaw(to, meant[typed]))
@@ -72,6 +79,24 @@ func (s *Session) addNearMisses(ctx context.Context, found *Validation) {
 		}
 		return nil
 	})
+}
+
+// sendsMailTo reports whether one of the caller's entries in some tables has a recipient in a domain. Somebody has then accepted that domain.
+func (s *Session) sendsMailTo(state *fsm.State, names []string, domain string) bool {
+	isInDomain := func(recipient string) bool { return domainOf(recipient) == domain }
+	for _, name := range names {
+		table, exists := state.Table(name)
+		if !exists {
+			continue
+		}
+		for _, item := range listing.Select(s.node, name, table, listing.Filter{Text: "@" + domain}).Items() {
+			values := strings.ToLower(string(item.Permanent.Value) + " " + string(item.Temporary.Value))
+			if slices.ContainsFunc(dict.BareRecipients(values), isInDomain) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 func newNearMissFlaw(to target, hosted string) EntryFlaw {

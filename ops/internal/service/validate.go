@@ -33,8 +33,9 @@ type Validation struct {
 	Flaws    []EntryFlaw
 	Unlisted int // the number of further flaws
 
-	guessed []string // the tables whose use is only a guess
-	targets []target // see addNearMisses
+	guessed []string   // the tables whose use is only a guess
+	targets []target   // see addNearMisses
+	before  *fsm.State // the tables without the change
 }
 
 // An EntryFlaw is a flaw with the entry that has it.
@@ -56,6 +57,7 @@ func (s *Session) validate(ctx context.Context, plan *tables.Plan, opts WriteOpt
 	if opts.DryRun {
 		limit = maxValidatedInDryRun
 	}
+	found.before = s.node.FSM().State()
 	roles := s.Roles(ctx)
 	for _, table := range plan.Tables {
 		// The use of a table that no relay names has to be guessed from its entries, which is too slow for every write.

@@ -35,6 +35,23 @@ func (p *entriesPreview) showResult(r *request, result service.Result, input ...
 	return p.assess(r, result)
 }
 
+// Verb says what the change does to all of its entries: add, delete or change.
+func (p *entriesPreview) Verb() string {
+	isAdded := p.Difference.More == 0 && !slices.ContainsFunc(p.Difference.Rows, func(row differenceRow) bool { return row.Before != nil })
+	deleted := 0
+	for _, count := range p.Difference.deleted {
+		deleted += count
+	}
+	switch {
+	case deleted == p.Entries:
+		return "delete"
+	case isAdded:
+		return "add"
+	default:
+		return "change"
+	}
+}
+
 // remarkOnDeployed names the tables of a change that come from git. The page of a table has that notice at its top already.
 func (v *review) remarkOnDeployed(r *request, result service.Result) {
 	seen := map[string]bool{r.Table: true}

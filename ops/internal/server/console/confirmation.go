@@ -61,6 +61,9 @@ func describeEffects(effects []api.Effect, records []fsm.TableRecord) []string {
 	}
 	var direct, indirect []string
 	for _, effect := range effects {
+		if effect.SameAs != "" {
+			continue
+		}
 		if isChanged[effect.Address] {
 			direct = append(direct, wording.Confirmation(effect))
 		} else {

@@ -3,6 +3,7 @@ package console
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"postraft/ops/internal/service/people"
 )
@@ -81,7 +82,20 @@ func (p *departurePage) preview(r *request) (*review, error) {
 	}
 	p.Event.Until = details.Expires
 	e := p.Event
-	return p.previewEvent(r, e, e.Address, string(e.Outcome), e.Successor, p.Until, string(p.Zone), fmt.Sprint(e.HandOver, e.SamePerson))
+	current, err := p.previewEvent(r, e, e.Address, string(e.Outcome), e.Successor, p.Until, string(p.Zone), fmt.Sprint(e.HandOver, e.SamePerson))
+	if err != nil {
+		return nil, err
+	}
+
+	// That anna@ ends with anna.berg@ surprises nobody, but jobs@ may still be needed.
+	isNickname := func(address string) bool { return people.SharesName(address, strings.ToLower(e.Address)) }
+	p.warnIfAny(&warning{
+		Field:   "others",
+		Title:   "These addresses end too, unless you hand them over",
+		Items:   slices.DeleteFunc(slices.Clone(p.Report.Ending), isNickname),
+		Confirm: "End these addresses",
+	})
+	return current, nil
 }
 
 func (p *departurePage) commit(r *request) (response, error) {

@@ -50,14 +50,8 @@ func (p *eventPreview) send(r *request, event people.Event, opts service.WriteOp
 	})
 }
 
-// warnOfRemainders adds the warnings about what else the change ends, and what it cannot end.
+// warnOfRemainders adds the warnings about what the change cannot end.
 func (p *eventPreview) warnOfRemainders() {
-	p.warnIfAny(&warning{
-		Field:   "others",
-		Title:   "These addresses end too, unless you hand them over",
-		Items:   p.Report.Ending,
-		Confirm: "End these addresses",
-	})
 	p.warnIfAny(&warning{
 		Field:   "staying",
 		Title:   "These entries stay, because you cannot change them here",

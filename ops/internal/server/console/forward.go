@@ -2,6 +2,7 @@ package console
 
 import (
 	"fmt"
+	"slices"
 
 	"postraft/ops/api"
 	"postraft/ops/internal/server/console/wording"
@@ -67,6 +68,12 @@ func (p *forwardPage) preview(r *request) (*review, error) {
 		confirm:  "Create it until the last day",
 		describe: func(effect api.Effect) string { return effect.Address },
 	})
+	if plan.MissedMailbox != "" {
+		missed := &warning{Field: "mailbox", Title: "This is not the person's mailbox", Confirm: "Forward only this address"}
+		missed.add(fmt.Sprintf("%s is an alias. Mail for %s would not be forwarded.", edit.Key, plan.MissedMailbox))
+		missed.offerCorrection(r, p.Address, plan.MissedMailbox)
+		p.Warnings = slices.Insert(p.Warnings, 0, missed)
+	}
 	p.warnIfAny(&warning{
 		Field:   "namesakes",
 		Title:   "This forward may also take a colleague's mail",

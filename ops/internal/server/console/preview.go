@@ -51,6 +51,10 @@ type review struct {
 	Effects     []api.Effect
 	MoreEffects bool
 	Remarks     []string
+
+	// Lead has the sentences with which the preview opens, and Mail the details. Both are empty if no mail is known to move.
+	Lead string
+	Mail []wording.MailRow
 }
 
 // A warning is one reason to think twice. It has a checkbox of its own, so that confirming it confirms nothing else.

@@ -24,8 +24,11 @@ type question struct {
 	describe func(api.Effect) string
 }
 
-// protectionField is the checkbox for a lost protection.
-const protectionField = "protection"
+// These are the checkboxes of the questions that some forms adapt.
+const (
+	protectionField = "protection"
+	sharesField     = "shares"
+)
 
 // questions returns those that every form asks, in the order in which a page shows them.
 func questions() []question {
@@ -39,7 +42,7 @@ func questions() []question {
 		},
 		{
 			caution:  api.SharesMail,
-			field:    "shares",
+			field:    sharesField,
 			title:    "Somebody also gains the mail for other addresses",
 			confirm:  "They may read this mail",
 			describe: wording.Gain,
@@ -47,7 +50,7 @@ func questions() []question {
 		{
 			caution:  api.Unprotected,
 			field:    protectionField,
-			title:    "A protection is lost",
+			title:    "Strangers could get around a protection",
 			confirm:  "Give up this protection",
 			describe: wording.LostProtection,
 		},
@@ -99,12 +102,14 @@ func (v *review) assess(r *request, result service.Result) error {
 	if preview := result.Review.Preview; preview != nil {
 		v.Effects = preview.Effects
 		v.MoreEffects = preview.MoreEffects
+		v.Lead = wording.Summary(preview.Effects)
+		v.Mail = wording.MailRows(preview.Effects)
 	}
 	for _, q := range questions() {
 		v.ask(q)
 	}
 	for _, warning := range result.Warnings {
-		if warning.Kind == api.WarnCachedRejection || warning.Kind == api.WarnNotOnlyAliases {
+		if warning.Kind == api.WarnNotOnlyAliases {
 			v.Remarks = append(v.Remarks, wording.Warning(warning))
 		}
 	}
@@ -122,8 +127,13 @@ func (v *review) assess(r *request, result service.Result) error {
 // ask adds the warning of a question, if an effect has its caution.
 func (v *review) ask(q question) {
 	w := &warning{Field: q.field, Title: q.title, Confirm: q.confirm}
+	hasCaution := map[string]bool{}
 	for _, effect := range v.Effects {
-		if effect.Caution == q.caution {
+		hasCaution[effect.Address] = effect.Caution == q.caution
+	}
+	for _, effect := range v.Effects {
+		isRepeated := effect.SameAs != "" && hasCaution[effect.SameAs]
+		if effect.Caution == q.caution && !isRepeated {
 			w.add(q.describe(effect))
 		}
 	}
@@ -169,11 +179,4 @@ func correctionOf(mistake, suggestion string) string {
 		return ""
 	}
 	return mistake + " " + suggestion
-}
-
-// TracedEffects returns the effects that name who gains and loses mail, as opposed to those about a sender or a whole domain.
-func (v review) TracedEffects() []api.Effect {
-	return slices.DeleteFunc(slices.Clone(v.Effects), func(effect api.Effect) bool {
-		return effect.Caution == api.BlocksDomain || effect.Caution == people.SenderAccepted
-	})
 }

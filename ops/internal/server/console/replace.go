@@ -68,7 +68,7 @@ func (p *replacePage) preview(r *request) (*review, error) {
 			emptied.add(string(change.Key))
 		}
 	}
-	emptied.Title = wording.Number(len(emptied.Items)+emptied.More) + " of them would have no recipient left. Enter a replacement to keep them"
+	emptied.Title = wording.Count(len(emptied.Items)+emptied.More, "alias", "aliases") + " would have no recipient left, unless you enter a replacement"
 	p.warnIfAny(emptied)
 
 	staying := &warning{

@@ -94,6 +94,7 @@ func templateFuncs() template.FuncMap {
 	funcs["count"] = wording.Count
 	funcs["when"] = wording.Time
 	funcs["shorten"] = shorten
+	funcs["unbroken"] = unbroken
 	funcs["segments"] = regexp.MustCompile(`[^:/]*[:/]?`).FindAllString // A line may be broken after each.
 	funcs["ordinal"] = func(index int) int { return index + 1 }
 	return funcs

@@ -1,8 +1,10 @@
 package console
 
 import (
+	"bytes"
 	"context"
 	"fmt"
+	"slices"
 
 	"postraft/fsm"
 	"postraft/ops/api"
@@ -56,10 +58,39 @@ func (p *undoPage) preview(r *request) (*review, error) {
 		p.KeptFirst = append(p.KeptFirst, tables.Hit{Table: kept.Table, Entry: entry})
 	}
 	p.IsSingle = p.key != nil || p.Entries == 1 && p.Kept == 0
-	if p.IsSingle || refusal != nil {
+	if refusal != nil {
 		return &p.review, refusal
 	}
-	return &p.review, p.warnOfRemoval(r, p.Difference)
+	if !p.IsSingle {
+		if err := p.warnOfRemoval(r, p.Difference); err != nil {
+			return nil, err
+		}
+	}
+	return &p.review, p.dropNeedlessQuestions(r)
+}
+
+// dropNeedlessQuestions removes the warnings about what an undo is for. People are meant to get back the mail that they had. And the undo of
+// the newest change restores the tables exactly, so that only their problems are worth a question.
+func (p *undoPage) dropNeedlessQuestions(r *request) error {
+	newest, err := r.Session.Changes(tables.Filter{NoCaches: true, Limit: 1})
+	if err != nil {
+		return err
+	}
+	isNewest := len(newest) > 0 && p.undoes(r, newest[0])
+	p.Warnings = slices.DeleteFunc(p.Warnings, func(w *warning) bool {
+		return w.Field == sharesField || isNewest && w.Problems == nil
+	})
+	return nil
+}
+
+// undoes reports whether the page undoes the whole change of which a record is a part.
+func (p *undoPage) undoes(r *request, record fsm.TableRecord) bool {
+	if p.key == nil {
+		return record.Index == p.index
+	}
+	records, err := r.Session.RecordsAt(record.Index)
+	isOnlyEntry := err == nil && len(records) == 1 && record.Table == r.Table && bytes.Equal(record.Key, p.key)
+	return isOnlyEntry && (p.index == 0 || p.index == record.Index)
 }
 
 func (p *undoPage) commit(r *request) (response, error) {

@@ -53,6 +53,7 @@ func (e Arrival) Plan(d *Directory) (Plan, error) {
 	if len(plan.Edits) == 0 {
 		return Plan{}, api.Errorf(api.Exists, "the relays already accept %s, and there is nothing to add", e.Address)
 	}
+	plan.Intent = Intent{JoinedLists: e.Lists}
 	return plan, nil
 }
 

@@ -152,7 +152,8 @@ func (r *cautionReview) sharesMail(effect api.Effect) bool {
 	if !hadRecipients && !leadsToChangedAddress {
 		return false // The change only makes the address valid, as when a domain is added or a block is lifted.
 	}
-	return slices.ContainsFunc(newRecipientsOf(effect), func(gainer string) bool { return !r.isEntitled(gainer, address) })
+	isStranger := func(gainer string) bool { return !r.isEntitled(gainer, address) }
+	return slices.ContainsFunc(newRecipientsOf(effect), isStranger) && !r.isExpectedToFollow(address)
 }
 
 // newRecipientsOf returns who gains mail, permanently or for some time. It leaves out permanent recipients who merely get their mail back

@@ -3,6 +3,7 @@ package people
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -41,15 +42,24 @@ type comparison struct {
 	before Draft
 	after  Draft
 
-	seen      map[string]bool // the addresses that have ever been queued
-	referrers map[string]bool // the addresses that step 3 has found
-	pending   []string        // the addresses for the next round
-	searched  int             // the entries read so far; see maxSearchedEntries
-	isPartial bool            // some affected addresses may have been left out
+	seen      map[string]bool     // the addresses that have ever been queued
+	referrers map[string]bool     // the addresses that step 3 has found
+	leadsTo   map[string][]string // for a referrer or an address in an alias domain, the addresses because of which it was queued
+	pending   []string            // the addresses for the next round
+	searched  int                 // the entries read so far; see maxSearchedEntries
+	tested    int                 // the addresses tested for a protection so far; see maxTestedForProtection
+	isPartial bool                // some affected addresses may have been left out
 }
 
 func (d *Directory) newComparison(before, after Draft) *comparison {
-	return &comparison{Directory: d, before: before, after: after, seen: map[string]bool{}, referrers: map[string]bool{}}
+	return &comparison{
+		Directory: d,
+		before:    before,
+		after:     after,
+		seen:      map[string]bool{},
+		referrers: map[string]bool{},
+		leadsTo:   map[string][]string{},
+	}
 }
 
 // Effects returns the addresses whose mail a planned change sends elsewhere, and those that deserve a caution. They are sorted.
@@ -103,8 +113,25 @@ func notable(effects []api.Effect) []api.Effect {
 	effects = slices.DeleteFunc(effects, func(effect api.Effect) bool {
 		return !effect.Unknown && effect.Caution == "" && !movesMail(effect)
 	})
+	markTwins(effects)
 	slices.SortStableFunc(effects, func(a, b api.Effect) int { return cmp.Compare(a.Address, b.Address) })
 	return effects
+}
+
+// markTwins sets api.Effect.SameAs. The effects must be in the order of their traces, in which an address precedes those that lead to it.
+func markTwins(effects []api.Effect) {
+	originals := map[string]string{}
+	for i, effect := range effects {
+		if !isUserAddress(effect.Address) || effect.Caution == SenderAccepted {
+			continue
+		}
+		likeness := fmt.Sprint(userOf(effect.Address), effect.Unknown, effect.Now, permanentShift(effect))
+		if original, isTwin := originals[likeness]; isTwin {
+			effects[i].SameAs = original
+		} else {
+			originals[likeness] = effect.Address
+		}
+	}
 }
 
 // CanHaveEffects reports whether Effects looks at the entries of a table with this use.
@@ -132,6 +159,7 @@ func (c *comparison) add(address string) {
 	c.seen[address] = true
 	c.pending = append(c.pending, address)
 	for _, form := range c.aliasDomainForms(address) {
+		c.leadsTo[form] = append(c.leadsTo[form], address)
 		c.add(form)
 	}
 	for _, namesake := range c.namesakes(address) {
@@ -178,6 +206,7 @@ func (c *comparison) addBareKey(at api.Place) {
 // addDomain queues @DOMAIN, and a sample of the addresses that have entries in that domain.
 func (c *comparison) addDomain(atDomain string) {
 	c.add(atDomain)
+	c.addProtectedTwins(atDomain)
 	tables := distinct(c.RecipientTables(), c.ListTables)
 	if !c.reserveSearch(tables) {
 		return
@@ -208,6 +237,7 @@ func (c *comparison) addReferrers(address string) {
 	}
 	for _, referrer := range referrers {
 		c.referrers[referrer] = true
+		c.leadsTo[referrer] = append(c.leadsTo[referrer], address)
 		c.add(referrer)
 	}
 }

@@ -30,6 +30,9 @@ type Intent struct {
 	OldName string
 	NewName string
 
+	// JoinedLists are the aliases that are meant to get a new member.
+	JoinedLists []string
+
 	// BlockedSender is an address or a domain whose mail is meant to be refused.
 	BlockedSender string
 }

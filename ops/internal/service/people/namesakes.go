@@ -118,7 +118,23 @@ func (d *Directory) PlanForward(forward tables.Edit) Plan {
 	plan := p.finish()
 	plan.Edits = slices.Insert(plan.Edits, 0, forward)
 	plan.Intent = Intent{Diverted: []string{address}}
+	d.Batch(func() { plan.MissedMailbox = d.mailboxBehind(address) })
 	return plan
+}
+
+// mailboxBehind returns the listed mailbox that is the only recipient of an alias, or "".
+func (d *Directory) mailboxBehind(address string) string {
+	way := d.soleWay(address)
+	if len(way) == 0 {
+		return ""
+	}
+	last := d.permanentHop(way[len(way)-1])
+	// Nobody writes to the UNIX account bob@localhost, to which bob@example.com delivers.
+	isOwnAccount := last.IsLocal && userOf(last.Address) == userOf(address)
+	if last.Mailbox != route.MailboxListed || isOwnAccount || last.Address == d.withoutExtension(address) {
+		return ""
+	}
+	return last.Address
 }
 
 // spareFromForward protects one namesake. It prefers a permanent alias, which still holds if somebody extends the forward.

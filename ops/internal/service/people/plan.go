@@ -40,6 +40,9 @@ type Plan struct {
 	// Intent says what the edits are for, so that a preview can tell whether they achieve it.
 	Intent Intent
 
+	// MissedMailbox is set if a forward is for a nickname such as bob@. It is the person's mailbox, whose own mail is not forwarded.
+	MissedMailbox string
+
 	// Logins are the names that a token of a departing person can have. Revoke has the names of the tokens to revoke.
 	Logins []string
 	Revoke []string

@@ -3,12 +3,14 @@ package people
 import (
 	"slices"
 
+	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/route"
 )
 
 // Many sites keep strangers from writing to a list such as board@, with check_recipient_access. smtpd(8) applies that rule to the
 // recipient as the client has sent it, before any alias. So the protection is lost in three ways: its rule goes, the list gets a new
-// name, or another address leads to the list. This file notices all three by tracing, whatever kind of table has the rule.
+// name, or another address leads to the list, perhaps through an alias domain. This file notices all three by tracing, whatever kind of
+// table has the rule.
 
 const (
 	// stranger is a sender that no site's rules know.
@@ -16,9 +18,12 @@ const (
 
 	// maxExaminedRecipients limits the new recipients of one alias that are tested for a protection.
 	maxExaminedRecipients = 20
+
+	// maxTestedForProtection limits the addresses that one comparison tests because an alias domain leads to them.
+	maxTestedForProtection = 500
 )
 
-// losesProtection reports whether the change lets strangers write through an address to recipients who were protected from them.
+// losesProtection reports whether the change lets strangers write through an address to recipients who are protected from them.
 func (r *cautionReview) losesProtection(address string) bool {
 	if !r.isOpen(r.after.Current, address) {
 		return false
@@ -29,28 +34,76 @@ func (r *cautionReview) losesProtection(address string) bool {
 	if address == r.intent.NewName {
 		return r.isProtected(r.before.Current, r.intent.OldName)
 	}
-	return slices.ContainsFunc(r.addedRecipients(address), func(recipient string) bool {
+	return slices.ContainsFunc(r.exposedRecipients(address), func(recipient string) bool {
 		// A domain that is closed as a whole, such as localhost, is meant to be reached through aliases.
 		return r.isProtected(r.after.Current, recipient) && !r.isRefusedByRule(r.after.Current, "@"+domainOf(recipient))
 	})
 }
 
-// addedRecipients returns the first recipients that the change adds to the alias of an address.
-func (r *cautionReview) addedRecipients(address string) []string {
-	if _, isWritten := r.writtenAlias(address); !isWritten {
+// exposedRecipients returns the first recipients of an open address that it did not expose to strangers before the change.
+func (r *cautionReview) exposedRecipients(address string) []string {
+	hop := r.hop(r.after.Current, traceable(address))
+	exposed := hop.Next
+	if r.isOpen(r.before.Current, address) {
+		old := r.hop(r.before.Current, traceable(address)).Next
+		// A new rule for board@example.com is of no use while board@old.example stays open.
+		if hop.KeepsUser && len(old) == 1 && !r.isProtected(r.before.Current, old[0]) {
+			old = nil
+		}
+		exposed = without(hop.Next, distinct(old))
+	}
+	// The lists of a person who changes their name have led to that person all along.
+	exposed = slices.DeleteFunc(exposed, func(recipient string) bool { return r.withoutExtension(recipient) == r.intent.NewName })
+	return exposed[:min(len(exposed), maxExaminedRecipients)]
+}
+
+// addProtectedTwins queues the addresses of an alias domain that lead to protected ones. After the change "@old.example @example.com",
+// board@old.example has no entry that could reveal it.
+func (c *comparison) addProtectedTwins(atDomain string) {
+	var hop route.Hop
+	c.Batch(func() { hop = c.hop(c.after.Current, traceable(atDomain)) })
+	if !hop.KeepsUser || len(hop.Next) != 1 {
+		return
+	}
+	candidates := c.mayBeProtectedIn(domainOf(hop.Next[0]))
+	var protected []string
+	c.Batch(func() {
+		protected = slices.DeleteFunc(slices.Clone(candidates), func(address string) bool { return !c.isProtected(c.after.Current, address) })
+	})
+	for _, address := range protected {
+		c.add(userOf(address) + atDomain)
+	}
+}
+
+// mayBeProtectedIn returns the addresses of a domain that have an access rule, and then its aliases, for which a pattern or a file may
+// have one.
+func (c *comparison) mayBeProtectedIn(domain string) []string {
+	hasRecipientKeys := func(use catalog.Use) bool { return catalog.Of(use).Keys == catalog.RecipientKeys }
+	tables := slices.Concat(c.tablesWhere(hasRecipientKeys), c.ListTables)
+	if !c.reserveSearch(tables) {
 		return nil
 	}
-	old := r.hop(r.before.Current, address).Next
-	added := without(r.hop(r.after.Current, address).Next, distinct(old))
-	// The lists of a person who changes their name have led to that person all along.
-	added = slices.DeleteFunc(added, func(recipient string) bool { return r.withoutExtension(recipient) == r.intent.NewName })
-	return added[:min(len(added), maxExaminedRecipients)]
+	var addresses []string
+	for _, table := range tables {
+		for key := range c.Containing(table, "@"+domain) {
+			if !isUserAddress(string(key)) || domainOf(string(key)) != domain {
+				continue
+			}
+			if c.tested == maxTestedForProtection {
+				c.isPartial = true
+				return addresses
+			}
+			c.tested++
+			addresses = append(addresses, string(key))
+		}
+	}
+	return addresses
 }
 
 // isOpen reports whether a stranger's message for an address reaches anybody.
 func (d *Directory) isOpen(version Version, address string) bool {
 	result := d.traceFrom(version, stranger, address)
-	return result.Result == route.Accepted && len(reached(result.Destinations)) > 0
+	return result.Result == route.Accepted && len(existing(result.Destinations)) > 0
 }
 
 // isProtected reports whether a hosted address has recipients, but a rule keeps strangers from reaching them.

@@ -53,8 +53,8 @@ func (c *comparison) traceShift(address string, oldVersion, newVersion Version) 
 	if oldTrace.Result == route.Unknown || newTrace.Result == route.Unknown {
 		return api.Shift{}, false
 	}
-	oldRecipients := reached(oldTrace.Destinations)
-	newRecipients := reached(newTrace.Destinations)
+	oldRecipients := existing(oldTrace.Destinations)
+	newRecipients := existing(newTrace.Destinations)
 	if len(newRecipients) > 0 || isDomainWide(address) {
 		return shiftBetween(oldRecipients, newRecipients), true
 	}
@@ -105,6 +105,15 @@ func reached(destinations []route.Destination) []string {
 		}
 	}
 	return distinct(addresses)
+}
+
+// existing is reached without the addresses that the tables of recipients lack. Postfix hands their copies over, but nobody is there.
+// anyUser remains, because it stands for all users of a domain.
+func existing(destinations []route.Destination) []string {
+	isUnlisted := func(to route.Destination) bool {
+		return to.Cause == route.CauseUnlistedRecipient && userOf(to.Address) != anyUser
+	}
+	return reached(slices.DeleteFunc(slices.Clone(destinations), isUnlisted))
 }
 
 // recipientsForLocalSender returns the existing recipients of a message that is submitted on the relay, past all SMTP restrictions.

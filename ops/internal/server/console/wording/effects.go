@@ -68,7 +68,7 @@ func Gain(effect api.Effect) string {
 
 // LostProtection says that strangers could write through an address.
 func LostProtection(effect api.Effect) string {
-	return "Anybody could write to " + addressee(effect) + ", and so reach recipients whom a rule has protected from strangers."
+	return "Anybody could write to " + addressee(effect) + ", and so reach recipients whom a rule protects from strangers."
 }
 
 // addressee returns the address of an effect, or describes the addresses that @DOMAIN stands for.
@@ -81,12 +81,32 @@ func addressee(effect api.Effect) string {
 
 // recipients joins the first of some addresses.
 func recipients(addresses []string) string {
-	switch {
-	case len(addresses) == 0:
+	if len(addresses) == 0 {
 		return "nobody"
-	case len(addresses) > maxNamedRecipients:
-		return strings.Join(addresses[:maxNamedRecipients], ", ") + " and " + Number(len(addresses)-maxNamedRecipients) + " more"
+	}
+	return firstOf(recipientNames(addresses), maxNamedRecipients)
+}
+
+// recipientNames describes the recipients of the form @DOMAIN, to which an alias domain leads.
+func recipientNames(addresses []string) []string {
+	names := slices.Clone(addresses)
+	for i, address := range names {
+		if domain, isDomain := strings.CutPrefix(address, "@"); isDomain {
+			names[i] = "the same name in " + domain
+		}
+	}
+	return names
+}
+
+// firstOf joins up to limit names, and counts the others.
+func firstOf(names []string, limit int) string {
+	last := len(names) - 1
+	switch {
+	case len(names) > limit:
+		return strings.Join(names[:limit], ", ") + " and " + Number(len(names)-limit) + " more"
+	case last > 0:
+		return strings.Join(names[:last], ", ") + " and " + names[last]
 	default:
-		return strings.Join(addresses, ", ")
+		return strings.Join(names, "")
 	}
 }

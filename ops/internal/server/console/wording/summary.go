@@ -1,0 +1,124 @@
+package wording
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"postraft/ops/api"
+)
+
+// A preview opens with at most two sentences, which say who gains mail and who loses it. For a departure with a successor:
+//
+//	tom@example.com would get the mail for anna@example.com until the expiry.
+//	anna@example.com would no longer get the mail for 8 addresses.
+
+// maxNamedInSummary is how many recipients, and how many addresses, such a sentence names. It counts larger numbers.
+const maxNamedInSummary = 2
+
+// A period says for how long a recipient gains or loses mail, in the words that end a sentence.
+type period string
+
+// The periods. The expiry is that of the last temporary entry on the way.
+const (
+	permanently period = ""
+	untilExpiry period = " until the expiry"
+	afterExpiry period = " after the expiry"
+)
+
+// A side selects those who gain or those who lose mail.
+type side func(api.Shift) []string
+
+func gainers(shift api.Shift) []string { return shift.Gains }
+func losers(shift api.Shift) []string  { return shift.Loses }
+
+// byPeriod returns the sorted recipients on one side of an effect.
+func byPeriod(effect api.Effect, of side) map[period][]string {
+	now := of(effect.Now)
+	later := now
+	if effect.AfterExpiry != nil {
+		later = of(*effect.AfterExpiry)
+	}
+	found := map[period][]string{}
+	for _, recipient := range now {
+		when := untilExpiry
+		if _, stays := slices.BinarySearch(later, recipient); stays {
+			when = permanently
+		}
+		found[when] = append(found[when], recipient)
+	}
+	for _, recipient := range later {
+		if _, isNow := slices.BinarySearch(now, recipient); !isNow {
+			found[afterExpiry] = append(found[afterExpiry], recipient)
+		}
+	}
+	return found
+}
+
+// Summary says who would gain and who would lose mail. It is empty if nobody is known to.
+func Summary(effects []api.Effect) string {
+	gains := cmp.Or(summarizeAliasDomain(effects), summarize(effects, gainers, "would get"))
+	return strings.TrimSpace(gains + " " + summarize(effects, losers, "would no longer get"))
+}
+
+// summarizeAliasDomain returns the sentence about a change that only maps one domain to another, or "". Its effects are mere samples.
+func summarizeAliasDomain(effects []api.Effect) string {
+	for _, mapping := range effects {
+		if !strings.HasPrefix(mapping.Address, "@") || len(mapping.Now.Gains) != 1 || !strings.HasPrefix(mapping.Now.Gains[0], "@") {
+			continue
+		}
+		isElsewhere := func(effect api.Effect) bool { return !strings.HasSuffix(effect.Address, mapping.Address) }
+		if !slices.ContainsFunc(effects, isElsewhere) {
+			return "Mail for " + addressee(mapping) + " would go to " + recipients(mapping.Now.Gains) + "."
+		}
+	}
+	return ""
+}
+
+// summarize returns the sentence about one side, or "".
+func summarize(effects []api.Effect, of side, verb string) string {
+	var addresses []string
+	counts := map[string]int{} // of those addresses, by recipient
+	var periods []period
+	for _, effect := range effects {
+		found := byPeriod(effect, of)
+		if effect.SameAs != "" || len(found) == 0 {
+			continue
+		}
+		addresses = append(addresses, addressee(effect))
+		for when, recipients := range found {
+			periods = append(periods, when)
+			for _, recipient := range recipients {
+				counts[recipient]++
+			}
+		}
+	}
+	if len(addresses) == 0 {
+		return ""
+	}
+
+	people := slices.Sorted(maps.Keys(counts))
+	mail := "the mail for " + nameOrCount(addresses, "addresses")
+	if slices.ContainsFunc(people, func(recipient string) bool { return counts[recipient] < len(addresses) }) {
+		mail = "some of " + mail
+	} else if slices.Equal(people, addresses) {
+		mail = "their own mail"
+	}
+	if len(slices.Compact(periods)) == 1 {
+		mail += string(periods[0])
+	}
+
+	sentence := nameOrCount(recipientNames(people), "recipients") + " " + verb + " " + mail
+	if strings.HasPrefix(people[0], "@") {
+		return Sentence(sentence)
+	}
+	return sentence + "." // It starts with an address, which keeps its case.
+}
+
+func nameOrCount(names []string, plural string) string {
+	if len(names) > maxNamedInSummary {
+		return Number(len(names)) + " " + plural
+	}
+	return firstOf(names, maxNamedInSummary)
+}

@@ -1,0 +1,95 @@
+package people
+
+import (
+	"slices"
+	"strings"
+	"unicode"
+
+	"postraft/ops/route"
+)
+
+// People who are asked about what they have expected learn to confirm without reading. This file recognizes the addresses that are expected
+// to follow a change:
+//
+//   - Whoever joins sales@ gets all that reaches this list, including the mail for all@.
+//   - Whoever stands in for anna.berg@ also gets the mail for her nickname anna@.
+//
+// By contrast, it is a surprise that a stand-in gets the mail for payroll@, because nobody has thought of the lists that Anna is on.
+
+const (
+	// minEmbeddedName is the length from which a name counts as a part of a longer word, as "berg" does in aberg@.
+	minEmbeddedName = 4
+
+	// maxSoleWay limits a chain of aliases, which a pattern table can make endless.
+	maxSoleWay = 10
+)
+
+// isExpectedToFollow reports whether an address only leads to changed aliases of which it is known to be a part.
+func (r *cautionReview) isExpectedToFollow(address string) bool {
+	changed := r.changedAliasesBehind(address)
+	isSurprising := func(alias string) bool { return !r.isList(alias) && !r.isNicknameOf(address, alias) }
+	return len(changed) > 0 && !slices.ContainsFunc(changed, isSurprising)
+}
+
+// changedAliasesBehind returns the addresses with a changed alias to which an address leads, including the address itself.
+func (r *cautionReview) changedAliasesBehind(address string) []string {
+	var changed []string
+	way := []string{address}
+	for i := 0; i < len(way); i++ {
+		if _, isChanged := r.aliasOf[way[i]]; isChanged {
+			changed = append(changed, way[i])
+		}
+		for _, next := range r.leadsTo[way[i]] {
+			if !slices.Contains(way, next) {
+				way = append(way, next)
+			}
+		}
+	}
+	return changed
+}
+
+// isList reports whether the change edits the members of a list, as opposed to forwarding a person's mail. An alias with one recipient
+// may be either, so only the intent can make it a list.
+func (r *cautionReview) isList(address string) bool {
+	if _, isWritten := r.writtenAlias(address); !isWritten || slices.Contains(r.intent.Diverted, address) {
+		return false
+	}
+	if slices.Contains(r.intent.JoinedLists, address) {
+		return true
+	}
+	hop := r.hop(r.before.Permanent, address)
+	return hop.HasOwnAlias() && hop.Mailbox != route.MailboxListed && len(hop.Next) > 1 && !slices.Contains(hop.Next, address)
+}
+
+// isNicknameOf reports whether an address is another spelling of a person's name, and leads only to that person.
+func (r *cautionReview) isNicknameOf(address, person string) bool {
+	return address != person && SharesName(address, person) && slices.Contains(r.soleWay(address), person)
+}
+
+// soleWay returns the addresses through which the mail for an address passes as long as there is neither a mailbox nor a second recipient.
+// For example, bob@old.example may pass through bob@example.com to the mailbox bob.stone@example.com. Temporary values do not count.
+func (d *Directory) soleWay(address string) []string {
+	var way []string
+	for {
+		hop := d.permanentHop(address)
+		if hop.Mailbox == route.MailboxListed || len(hop.Next) != 1 || slices.Contains(way, hop.Next[0]) || len(way) == maxSoleWay {
+			return way
+		}
+		address = hop.Next[0]
+		way = append(way, address)
+	}
+}
+
+// SharesName reports whether the local part of an address has a part of a person's name, as anna@ and aberg@ do of anna.berg@.
+func SharesName(address, person string) bool {
+	wordsOf := func(address string) []string {
+		return strings.FieldsFunc(userOf(address), func(c rune) bool { return !unicode.IsLetter(c) && !unicode.IsDigit(c) })
+	}
+	for _, name := range wordsOf(person) {
+		isWord := len(name) > 1 && slices.Contains(wordsOf(address), name)
+		if isWord || len(name) >= minEmbeddedName && strings.Contains(userOf(address), name) {
+			return true
+		}
+	}
+	return false
+}
