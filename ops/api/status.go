@@ -108,6 +108,9 @@ type SourceState struct {
 	OldestAnswer time.Time `json:"oldest_answer,omitzero"`
 	BusySeconds  float64   `json:"busy_seconds,omitzero"`
 
+	// AccountAdvice says why the limits of the database's account are too low for the reader beside Postfix. It is usually empty.
+	AccountAdvice string `json:"account_advice,omitempty"`
+
 	Reader     string `json:"reader,omitzero"`     // name of the node that reads the source
 	Definition string `json:"definition,omitzero"` // an opaque digest of the definition in effect
 	Vanished   bool   `json:"vanished,omitzero"`   // no node defines the source any more

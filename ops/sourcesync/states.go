@@ -103,6 +103,7 @@ func (c *Coordinator) states() []api.SourceState {
 		state := shared.describe()
 		reader, _ := shared.reader()
 		state.Definition = definitionID(key, cmp.Or(shared.assignment.Digest, reader.Digest))
+		state.AccountAdvice = reader.AccountAdvice
 		if err := shared.failure(); err != nil {
 			state.Error = err.Error()
 		}

@@ -69,6 +69,9 @@ func updateWith(job Job, choose keyChooser) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
+	if err := u.checkFinalSize(unasked); err != nil {
+		return Result{}, err
+	}
 	renewedSpan, err := u.renew()
 	if err != nil {
 		return Result{}, err
@@ -186,6 +189,24 @@ func (u *update) askPending() (unasked []copytable.Probe, err error) {
 		}
 	}
 	return nil, nil
+}
+
+// checkFinalSize refuses a copy in its first round if the memory will not suffice for the last, judging by the answers so far.
+func (u *update) checkFinalSize(unasked []copytable.Probe) error {
+	asked := len(u.pending) - len(unasked)
+	if u.entries.wasFinished() || asked == 0 || len(unasked) == 0 {
+		return nil
+	}
+	const bytesPerHash = 11 // in a bucket
+	answerBytes := 0
+	for key, value := range u.entries.edits {
+		answerBytes += len(key) + len(value)
+	}
+	growth := len(unasked) * (answerBytes/asked + bytesPerHash)
+
+	// A commit holds the previous version of the table, the edited one, and the one that the import builds.
+	const versions = 3
+	return u.job.Memory.Reserve(int64(versions*growth + bytesPerHash*len(u.words)))
 }
 
 // renew asks the probes in the job's span again, and returns how far it has come.

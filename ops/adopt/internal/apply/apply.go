@@ -58,7 +58,7 @@ func (r *Relay) Apply(ctx context.Context, p *plan.Plan, steps *diff.Steps) (*Ou
 	if err != nil {
 		return nil, err
 	}
-	outcome.Notes = slices.Concat(outcome.Notes, r.removeFallbacks(ctx, p, obsolete), r.awaitFallbacks(ctx, p))
+	outcome.Notes = slices.Concat(outcome.Notes, r.removeFallbacks(ctx, p, obsolete), r.awaitFallbacks(ctx, p), r.accountNotes(ctx))
 	r.askForCheck(ctx)
 	if carryErr != nil {
 		return nil, carryErr

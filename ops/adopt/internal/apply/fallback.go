@@ -145,6 +145,18 @@ func (r *Relay) awaitReader(ctx context.Context, t *plan.Table, isDone func() bo
 	return nil
 }
 
+// accountNotes returns a note for each database account whose limits are too low for the agent beside Postfix.
+func (r *Relay) accountNotes(ctx context.Context) (notes []string) {
+	states, _ := r.config.Agent.SourceStates(ctx) // The status has the same warning.
+	for _, state := range states {
+		note := "a database account has too low a limit: " + state.AccountAdvice
+		if state.AccountAdvice != "" && !slices.Contains(notes, note) {
+			notes = append(notes, note)
+		}
+	}
+	return notes
+}
+
 // sourceState returns the state of the syncs that fill a table's copy. It is zero if that is not known.
 func (r *Relay) sourceState(ctx context.Context, t *plan.Table) api.SourceState {
 	states, _ := r.config.Agent.SourceStates(ctx)
