@@ -171,7 +171,31 @@ func TestAdopt_Obstacles(t *testing.T) {
 	}
 }
 
-// TestAdopt_StatusFollows ensures that status keeps describing a migrated relay correctly while its database changes.
+// TestAdopt_ServerDown ensures that a server which is down does not stop a migration, and that mail flows again when it is back.
+func TestAdopt_ServerDown(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	for want, layout := range map[string]siteLayout{
+		"cannot answer yet":                        {kind: "ldap", transport: overTCP},
+		"cannot be tested outside the chroot jail": {kind: "ldap", transport: overJailSocket, isChrooted: true},
+	} {
+		site := newDatabaseSite(t, layout)
+		site.start()
+		site.server.kill()
+		if out := site.adopt(); !strings.Contains(out, want) || promise.MatchString(out) {
+			t.Errorf("want %q and no promise; adopt has said:\n%s", want, out)
+		}
+		site.server.start()
+		testkit.Eventually(t, "mail flows", func() error {
+			if fate := site.fateOf(site.ports[0], "info@example.com"); fate != "ann@example.com" {
+				return errors.New(fate)
+			}
+			return nil
+		})
+	}
+}
+
+// TestAdopt_StatusFollows ensures that a source survives a server's limit on rows, and that status names one with an uncertain setting.
 func TestAdopt_StatusFollows(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()

@@ -25,11 +25,12 @@ const (
 
 // A scriptedCopy implements Copies for the table boxes.
 type scriptedCopy struct {
-	answer func(key string) (fallback.Answer, error)
+	answer    func(key string) (fallback.Answer, error)
+	isSuspect bool // the server is not asked
 }
 
 func (scriptedCopy) Has(table string) bool                        { return table == boxes }
-func (scriptedCopy) IsSuspect(string) bool                        { return false }
+func (c scriptedCopy) IsSuspect(string) bool                      { return c.isSuspect }
 func (scriptedCopy) Copies() fallback.Copies                      { return nil }
 func (scriptedCopy) CheckMiss(string, stale.Miss, []string) error { return nil }
 func (c scriptedCopy) Lookup(_ string, key []byte) (fallback.Answer, error) {
