@@ -111,7 +111,7 @@ var layers = map[string]layerRule{
 	"filewatch": {ops: []string{"internal/support/filestate", "api", "tables", "internal/support/task", "internal/support/fsutil"}, forbidden: web},
 	"internal/relay/adopted": {
 		ops: []string{"api", "route/restriction", "internal/relay/board", "internal/postfix/cfedit", "internal/postfix", "internal/relay/mta", "internal/relay/site",
-			"internal/threeway"},
+			"internal/threeway", "internal/relay/dbsettings"},
 		forbidden: web,
 	},
 	"internal/postfix/cfedit": {forbidden: clusters},
@@ -155,6 +155,7 @@ var layers = map[string]layerRule{
 	"adopt/internal/adopttest": {ops: []string{"client", "sourcesync", "internal/server", "internal/service", "internal/relay/adopted",
 		"internal/postfix", "adopt/internal/observe"}},
 	"adopt/internal/rollout":    {ops: []string{"api"}, forbidden: web},
+	"internal/relay/dbsettings": {ops: []string{"internal/support/task"}, forbidden: web},
 	"internal/relay/fallbacks":  {ops: []string{"api", "internal/support/task"}, forbidden: web},
 	"internal/relay/dependency": {ops: []string{"api", "route/conf", "internal/relay/mta"}, forbidden: web},
 	"internal/stale/rehearsal": {
@@ -162,6 +163,7 @@ var layers = map[string]layerRule{
 		forbidden: web,
 	},
 	"agent": {ops: []string{"internal/stale/rehearsal", "internal/relay/fallbacks", "internal/relay/dependency", "internal/support/hostmemory",
+		"internal/relay/dbsettings",
 		"api", "client", "tables", "keyring", "sourcesync", "filewatch", "internal/service", "internal/stale/staleness",
 		"internal/server", "internal/relay/mirror", "internal/relay/autosave", "internal/relay/mta", "internal/server/monitor", "internal/access/apicert",
 		"internal/support/task", "internal/support/fsutil", "internal/relay/adopted", "internal/service/bans", "internal/access/auth", "internal/relay/board",
@@ -185,7 +187,8 @@ func checkRule(siblings ...string) layerRule {
 func adoptRule(step string) layerRule {
 	rule := layerRule{
 		ops: []string{"api", "client", "tables", "sourcesync", "internal/relay/mirror", "internal/relay/adopted", "internal/postfix/cost",
-			"internal/postfix/cfedit", "internal/postfix", "internal/relay/mta", "internal/stale/stalerule", "internal/stale/forecast"},
+			"internal/postfix/cfedit", "internal/postfix", "internal/relay/mta", "internal/stale/stalerule", "internal/stale/forecast",
+			"internal/relay/dbsettings"},
 		forbidden: slices.Concat(web, flags),
 	}
 	steps := []string{"rollout", "observe", "load", "verify", "plan", "importer", "exporter", "diff", "apply", ""}

@@ -26,7 +26,8 @@ func newMigratedDir(t *testing.T) migratedDir {
 	m := migratedDir{t: t, dir: t.TempDir()}
 	m.write(recordFile, fmt.Sprintf("agent \"/run\" \"/data\" %q %q\nmigrated\n", m.path("postraft.cf"), m.path("postraft-adopt.cf")))
 	m.write("postraft.cf", "source = own=mysql:"+m.path("other.cf")+", run=command:"+m.path("other.cf")+source.CopySuffix+"\n")
-	m.write("postraft-adopt.cf", "source =\n    a=mysql:"+m.path("a.cf")+source.CopySuffix+"\n    { b = fallback:ldap:"+m.path("b b.cf")+" }\n")
+	m.write("postraft-adopt.cf", "source =\n    a=mysql:"+m.path("a.cf")+source.CopySuffix+"\n"+
+		"    { b = fallback:ldap:"+m.path("b b.cf")+" }\n")
 	for _, name := range []string{"a.cf", "b b.cf", "other.cf"} {
 		m.write(name, name)
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/dict/source"
 	"postraft/ops/api"
 	"postraft/ops/sourcesync"
 )
@@ -33,6 +34,7 @@ func (s *Settings) loadAdoptFile() []error {
 		"mirror": s.hasMirrorFor,
 		"source": s.hasImportFor,
 	}
+	ownSources := len(s.sources)
 	file, errs := s.readFile(path)
 	for _, name := range slices.Sorted(maps.Keys(file)) {
 		if isConfigured[name] == nil {
@@ -50,7 +52,16 @@ func (s *Settings) loadAdoptFile() []error {
 		}
 		s.origin[name] = strings.TrimPrefix(s.origin[name]+" and "+path, " and ")
 	}
+	s.adoptedSources = slices.Clone(s.sources[ownSources:])
 	return errs
+}
+
+// isFromMigration reports whether one of the sources in that file reads a duplicate.
+func (s *Settings) isFromMigration(d source.Duplicate) bool {
+	return slices.ContainsFunc(s.adoptedSources, func(t sourcesync.Table) bool {
+		duplicate, _ := t.Source.Duplicate()
+		return duplicate == d
+	})
 }
 
 // hasAliasFor reports whether the Postfix table of a valid alias already has one.

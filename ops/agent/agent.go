@@ -25,6 +25,7 @@ import (
 	"postraft/ops/internal/relay/adopted"
 	"postraft/ops/internal/relay/autosave"
 	"postraft/ops/internal/relay/board"
+	"postraft/ops/internal/relay/dbsettings"
 	"postraft/ops/internal/relay/fallbacks"
 	"postraft/ops/internal/relay/mirror"
 	"postraft/ops/internal/relay/mta"
@@ -78,8 +79,10 @@ type agent struct {
 	sources  *sourcesync.Syncer
 	postfix  mta.Host
 
-	tableJobs *tableJobs
-	reloads   *mirror.Reloads
+	dbSettings *dbsettings.Store
+	follower   *dbsettings.Follower
+	tableJobs  *tableJobs
+	reloads    *mirror.Reloads
 
 	// These are set by open. After a failed open, some are still zero.
 	formatAtStart int // of the data directory
@@ -177,8 +180,10 @@ func newAgent(settings *Settings, options Options, logging *logging) *agent {
 	a.postfix.PollInterval = options.WatchPoll
 	a.budget = a.newBudget()
 	a.reloads = a.newReloads()
+	a.dbSettings = a.newSettingsStore()
+	a.follower = a.newFollower()
 	a.sources = sourcesync.New(sourcesync.Config{
-		Tables:           settings.sourceTables(),
+		Tables:           settings.sourceTables(a.dbSettings),
 		Logger:           log,
 		Warnings:         warnings,
 		Budget:           a.budget,

@@ -302,10 +302,8 @@ func (c *checker) checkTableFiles() {
 			c.warn("watch_file: open %s: %v: table %s is left unchanged until the file can be read", file.path, err, file.table)
 		}
 	}
-	for _, table := range c.settings.sources {
-		if err := table.Source.Check(); err != nil {
-			c.fail("source: %v", err)
-		}
+	for _, err := range c.settings.checkSources() {
+		c.fail("source: %v", err)
 	}
 }
 

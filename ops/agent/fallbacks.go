@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"postraft/dict/fallback"
-	"postraft/dict/source"
 	"postraft/dict/stale"
 	"postraft/fsm"
 	"postraft/ops/api"
@@ -78,15 +77,11 @@ func (a *agent) instancesInUse(ctx context.Context) []*mta.Instance {
 
 // dependenciesOf returns the dependencies of an instance as far as its configuration shows them, and what their rehearsal needs.
 func (a *agent) dependenciesOf(instance *mta.Instance, copies []api.FallbackState) ([]api.Dependency, rehearsal.Subject) {
-	sources := map[string]source.Source{}
-	for _, table := range a.tableJobs.currentSettings().sources {
-		sources[table.Table] = table.Source
-	}
 	dependencies, databases := dependency.Of(dependency.Instance{
 		Setup:        instance.Setup,
 		HasStandby:   dependency.HasStandby(instance.Snapshot.Master),
 		Fallbacks:    copies,
-		Sources:      sources,
+		Sources:      a.sourcesByTable(),
 		MaxStaleness: a.maxStalenessOf,
 	})
 	return dependencies, rehearsal.Subject{Instance: instance, Databases: databases, Fallbacks: copies}

@@ -92,6 +92,8 @@ func (a *agent) openMigrationMonitor() *adopted.Monitor {
 		Table:    a.currentTable,
 		Settings: a.migrationSettings,
 		Peers:    func() []*site.Member { return a.service.OtherRelays() }, // The service is created later.
+
+		FailedEdits: a.follower.Failures,
 	})
 }
 

@@ -38,8 +38,8 @@ func (s *Settings) fileChecker() func() []error {
 		}
 		c.add(err)
 		c.Errors = append(c.Errors, restartErrors(context.Background(), c.settings)...) // Each of its waits has a time limit.
-		for _, table := range c.settings.sources {
-			c.add(table.Source.Check())
+		for _, err := range c.settings.checkSources() {
+			c.add(err)
 		}
 		return c.Errors
 	}

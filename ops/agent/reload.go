@@ -33,6 +33,8 @@ type reloadable struct {
 	sources         []sourcesync.Table
 	sourceIntervals []sourceInterval
 
+	adoptedSources []sourcesync.Table // those of the sources that come from postraft-adopt.cf
+
 	mistakes []api.Warning // in the configuration files, as they were last loaded
 }
 
@@ -103,9 +105,9 @@ func (a *agent) applyReloadable(settings *Settings, instance proxy.Instance) {
 	a.saveAliases(aliases)
 	a.approveTables(settings)
 
-	a.sources.Configure(settings.sourceTables(), settings.postfixConfig)
+	a.tableJobs.configure(settings) // The store of the sources' settings consults it.
+	a.sources.Configure(settings.sourceTables(a.dbSettings), settings.postfixConfig)
 	a.fallbacks.Refresh()
-	a.tableJobs.configure(settings)
 	// This makes the users of the snapshots start over, so it follows the mirrors and the policy that they read.
 	a.postfix.Configure(mta.Settings{
 		ConfigDir:      settings.postfixConfig,

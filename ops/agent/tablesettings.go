@@ -189,14 +189,15 @@ func parseSourceInterval(word string) (sourceInterval, error) {
 	return sourceInterval{table: table, every: every}, nil
 }
 
-// sourceTables returns the tables that are synchronized from a source, with their intervals.
-func (s *Settings) sourceTables() []sourcesync.Table {
+// sourceTables returns the tables that are synchronized from a source, with their intervals and the store of their settings.
+func (s *Settings) sourceTables(store source.Store) []sourcesync.Table {
 	intervals := map[string]time.Duration{}
 	for _, interval := range s.sourceIntervals {
 		intervals[interval.table] = interval.every
 	}
 	tables := slices.Clone(s.sources)
 	for i := range tables {
+		tables[i].Source.Store = store
 		every := cmp.Or(intervals[tables[i].Table], intervals[""])
 		tables[i].Every = cmp.Or(every, sourcesync.DefaultInterval)
 		// The time that a command takes says little about its cost: it may call a service with a quota.

@@ -13,8 +13,8 @@ import (
 	"postraft/proxy/master"
 )
 
-// TestAdopt_EditedServerFile ensures that a new password or query in Postfix's original file is reported, and that adopt takes it over
-// once it works.
+// TestAdopt_EditedServerFile ensures that a new password or query in Postfix's original file is reported while it fails, and that
+// adopt takes it over once it works.
 func TestAdopt_EditedServerFile(t *testing.T) {
 	testkit.Long(t)
 	if os.Geteuid() != 0 {

@@ -64,7 +64,7 @@ func deleteSourceFiles(p *plan.Plan) (notes []string) {
 				notes = append(notes, fmt.Sprintf("%s had: %s = %s", file.Name.Map, name, value))
 			}
 		}
-		if err := os.Remove(file.Name.Map); err != nil {
+		if err := os.Remove(file.Name.Map); err != nil && !errors.Is(err, os.ErrNotExist) {
 			notes = append(notes, fmt.Sprintf("delete the copy of the server's password yourself: %v", err))
 		}
 	}

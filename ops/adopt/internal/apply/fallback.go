@@ -48,6 +48,9 @@ func (e *UnfillableError) Error() string {
 
 // verifyFallbacks waits for the first sync of each copy whose server answers Postfix. It returns an UnfillableError if some fail.
 func (r *Relay) verifyFallbacks(ctx context.Context, p *plan.Plan) error {
+	if p.Options.Repair {
+		return nil // A repair sets up no copy, and must not remove one for a failure that may pass.
+	}
 	ctx, cancel := context.WithTimeout(ctx, firstSyncTimeout)
 	defer cancel()
 	causes := map[*plan.Table]error{}

@@ -14,6 +14,7 @@ import (
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/adopt/internal/rollout"
 	"postraft/ops/api"
+	"postraft/ops/internal/relay/adopted"
 )
 
 // tableWithFallback returns an SQL table with the fallback copy "copy", whose file exists.
@@ -57,7 +58,8 @@ func TestRelay_FailureRemovesNewFiles(t *testing.T) {
 	host.Agent.RunDir = t.TempDir()
 	relay := &Relay{Host: host, disk: rollout.NewDisk(rollout.Files{filepath.Join(t.TempDir(), "main.cf"): []byte("deleted since")})}
 
-	_, err := relay.reconfigureWithFiles(t.Context(), &plan.Plan{Tables: []*plan.Table{existing, added}}, nil)
+	p := &plan.Plan{Tables: []*plan.Table{existing, added}, Record: &adopted.Record{}}
+	_, err := relay.reconfigureWithFiles(t.Context(), p, nil)
 
 	if !api.HasKind(err, api.Retry) {
 		t.Fatalf("got the error %v, want one about the changed main.cf", err)

@@ -122,7 +122,7 @@ func ForApply(ctx context.Context, p *plan.Plan, agent *client.Client, config St
 	if err != nil {
 		return nil, err
 	}
-	steps.addOriginalEdits(p, originalEdits)
+	steps.addOriginalEdits(originalEdits)
 	return steps, nil
 }
 
@@ -137,14 +137,9 @@ func (s *Steps) addAccessWarnings(ctx context.Context, host *observe.Host) {
 }
 
 // addOriginalEdits adds the edits that somebody has made in Postfix's files since their migration, and that --apply carries over.
-func (s *Steps) addOriginalEdits(p *plan.Plan, edits *importer.OriginalEdits) {
+func (s *Steps) addOriginalEdits(edits *importer.OriginalEdits) {
 	s.originalEdits = edits
 	s.FileEdits = edits.Descriptions
-	for _, t := range p.Tables {
-		if t.Fallback != nil && t.Fallback.IsFileOutdated() {
-			s.FileEdits = append(s.FileEdits, t.Name.Map+" to its fallback copy")
-		}
-	}
 	s.Warnings = append(s.Warnings, edits.Warnings...)
 }
 

@@ -22,7 +22,7 @@ import (
 //   - FindOriginalEdits and Commit carry the edits over in a repeated migration.
 //
 // An edit is either a change of the entries in a table file (fileedits.go), or a new password or query in the file of an SQL or LDAP
-// table, of which the agent has a copy (sourcefiles.go).
+// table, of which the agent has a duplicate (duplicates.go).
 
 // OriginalEdits has the edits of original files that the cluster lacks.
 type OriginalEdits struct {
@@ -31,9 +31,10 @@ type OriginalEdits struct {
 
 	postfix proxy.Postfix
 	agent   *client.Client
+	runDir  string // of the agent
 
-	copyUpdates []copyUpdate // for SQL and LDAP tables
-	fileEdits   []fileEdit   // for table files
+	duplicateUpdates []duplicateUpdate // for SQL and LDAP tables
+	fileEdits        []fileEdit        // for table files
 }
 
 // FindOriginalEdits returns the edits for the tables that a relay uses according to the wanted record. It changes nothing.
@@ -41,12 +42,14 @@ func FindOriginalEdits(ctx context.Context, p *plan.Plan, wanted *adopted.Record
 	edits := &OriginalEdits{
 		postfix: proxy.Commands(p.Baseline.Dir()),
 		agent:   agent.WithTimeout(load.TransferTimeout),
+		runDir:  p.Observed.Agent.RunDir,
 	}
+	edits.findFallbackUpdates(p)
 	if p.Options.Keep {
 		// With --keep, the raft tables must stay as they are. Both kinds of edits could change them: a new query does at the next sync.
 		return edits, nil
 	}
-	edits.findCopyUpdates(p)
+	edits.findSourceUpdates(p)
 	if p.Observed.Agent.Err != nil {
 		return edits, nil // Only the agent knows which table files were edited.
 	}
@@ -59,7 +62,7 @@ func FindOriginalEdits(ctx context.Context, p *plan.Plan, wanted *adopted.Record
 
 // Commit carries the edits over, and calls report before each. One that fails does not hold up the others.
 func (o *OriginalEdits) Commit(ctx context.Context, report func(step string)) error {
-	copyErr := o.updateCopies(ctx, report)
+	copyErr := o.updateDuplicates(ctx, report)
 	fileErr := o.commitFileEdits(ctx, report)
 	if copyErr != nil {
 		return copyErr

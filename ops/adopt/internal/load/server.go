@@ -47,7 +47,12 @@ func loadServer(ctx context.Context, postfix proxy.Postfix, name dict.Name) (*So
 // SourceOfCopy returns the agent's copy of a table's file, as it should be now. If the file on disk is missing or outdated, the result
 // carries the right text, and can be read all the same.
 func SourceOfCopy(name dict.Name) (source.Source, error) {
-	agentCopy, _, err := source.Copy{Kind: name.Type, Original: name.Map}.Update() // Update only computes the text.
+	from, err := source.Parse(name.String() + source.CopySuffix)
+	if err != nil {
+		return source.Source{}, err
+	}
+	duplicate, _ := from.Duplicate()
+	agentCopy, _, err := duplicate.Update() // Update only computes the text.
 	return agentCopy, err
 }
 

@@ -28,7 +28,8 @@ import (
 //	source = fallback.alias.3f9c01=fallback:mysql:/etc/postfix/alias.cf
 //
 // The digest in that name depends on the query, the hosts and the path. So relays share a copy only if those are equal, without asking
-// each other. The migration record lists the copies of earlier runs.
+// each other. The migration record lists the copies of earlier runs. They keep their names after an edit of the file, because a copy
+// with a new name would be empty until its server works.
 
 // fallbackPrefix starts the name of a copy, unless the operator has chosen one.
 const fallbackPrefix = "fallback."
@@ -45,10 +46,9 @@ func (f Fallback) setting() observe.AgentSetting {
 	return observe.AgentSetting{Name: "source", Value: f.RaftTable + "=" + f.Source.String()}
 }
 
-// IsFileOutdated reports whether the agent's duplicate exists, and has to be replaced.
-func (f Fallback) IsFileOutdated() bool {
-	present, err := os.ReadFile(f.Source.FallbackFile())
-	return err == nil && f.Source.Text != "" && string(present) != f.Source.Text
+// HasRecordedFallback reports whether an earlier run has given a table a copy.
+func (p *Plan) HasRecordedFallback(t *Table) bool {
+	return p.Record.Fallbacks[t.Name.String()] != ""
 }
 
 // recordedFallback returns the copy that an earlier run has given a table.
@@ -179,22 +179,20 @@ func checkBind(from source.Source) error {
 	return nil
 }
 
-// fallbackName returns the name of the raft table for a copy: that from --name, else one that the operator chose in an earlier run, else
-// a generated one.
+// fallbackName returns the name of the raft table for a copy: that from --name, else that of an earlier run, else a generated one.
 func (p *Plan) fallbackName(t *Table, from source.Source) (string, error) {
 	if chosen := p.Options.Names[t.Name.String()]; chosen != "" && t.RaftTable == "" {
 		return chosen, dict.CheckTableName(chosen)
 	}
-	prefix := p.Options.Prefix + fallbackPrefix
-	if recorded := p.Record.Fallbacks[t.Name.String()]; recorded != "" && !strings.HasPrefix(recorded, prefix) {
-		return recorded, nil
+	if p.HasRecordedFallback(t) {
+		return p.Record.Fallbacks[t.Name.String()], nil
 	}
 	described, err := from.FallbackCopy("")
 	if err != nil {
 		return "", err
 	}
 	digest := sha256.Sum256([]byte(described.Definition + described.Server + t.Name.Map))
-	name := fmt.Sprintf("%s%.80s.%.3x", prefix, candidateNames(t.Name)[0], digest)
+	name := fmt.Sprintf("%s%.80s.%.3x", p.Options.Prefix+fallbackPrefix, candidateNames(t.Name)[0], digest)
 	return name, dict.CheckTableName(name)
 }
 

@@ -38,14 +38,27 @@ func (file SourceFile) setting() observe.AgentSetting {
 	return observe.AgentSetting{Name: "source", Value: file.RaftTable + "=" + file.Name.String()}
 }
 
-// selectsSameEntriesAs reports whether the file has the same query as a source of the cluster. An unreadable file does not.
+// Source returns the source that reads the file.
+func (file SourceFile) Source() source.Source {
+	from, _ := source.Parse(file.Name.String()) // findSourceFile has checked the name.
+	return from
+}
+
+// selectsSameEntriesAs reports whether the file has the same query as a source of the cluster, now or once it has got the edits of its
+// original. The agents may have followed those by themselves. An unreadable file does not.
 func (file SourceFile) selectsSameEntriesAs(state api.SourceState) bool {
-	from, err := source.Parse(file.Name.String())
-	if err != nil || state.Table != file.RaftTable {
+	if state.Table != file.RaftTable {
 		return false
 	}
-	differs, err := sourcesync.Table{Table: file.RaftTable, Source: from}.Differs(state)
-	return err == nil && !differs
+	versions := []source.Source{file.Source()}
+	duplicate, _ := file.Source().Duplicate()
+	if updated, _, err := duplicate.Update(); err == nil {
+		versions = append(versions, updated)
+	}
+	return slices.ContainsFunc(versions, func(from source.Source) bool {
+		differs, err := sourcesync.Table{Table: file.RaftTable, Source: from}.Differs(state)
+		return err == nil && !differs
+	})
 }
 
 // mayBeCopyOf reports whether the file may be the copy of an original table, as the main.cf of another instance spells that. Its
@@ -63,12 +76,12 @@ func (p *Plan) ActiveSourceFiles() []SourceFile {
 	return p.sourceFiles(p.Record.ActiveReplacements(), p.recordedAliases())
 }
 
-// sourceFiles returns the existing source files for the original tables of some replacements and aliases, each once.
+// sourceFiles returns the source files for the original tables of some replacements and aliases, each once.
 func (p *Plan) sourceFiles(replacements []adopted.Replacement, aliases []api.Alias) []SourceFile {
 	var files []SourceFile
 	add := func(original, raftTable string) {
-		file, exists := findSourceFile(original, raftTable)
-		if exists && !slices.Contains(files, file) {
+		file, isFound := p.findSourceFile(original, raftTable)
+		if isFound && !slices.Contains(files, file) {
 			files = append(files, file)
 		}
 	}
@@ -81,16 +94,16 @@ func (p *Plan) sourceFiles(replacements []adopted.Replacement, aliases []api.Ali
 	return files
 }
 
-// findSourceFile returns the source file of an original table, which is given as type:path.
-func findSourceFile(original, raftTable string) (file SourceFile, exists bool) {
+// findSourceFile returns the source file of an original table, which is given as type:path. A file that is lost counts as long as the
+// agent's settings name it.
+func (p *Plan) findSourceFile(original, raftTable string) (file SourceFile, isFound bool) {
 	name, err := dict.ParseName(original + source.CopySuffix)
 	if err != nil || !load.IsServerTable(name) {
 		return SourceFile{}, false
 	}
-	if _, err := os.Stat(name.Map); err != nil {
-		return SourceFile{}, false
-	}
-	return SourceFile{RaftTable: raftTable, Name: name}, true
+	file = SourceFile{RaftTable: raftTable, Name: name}
+	_, err = os.Stat(name.Map)
+	return file, err == nil || p.isInSettingsFile(file.setting()) || p.Observed.FileHas(p.Observed.Agent.ConfigFile, file.setting())
 }
 
 // addSources asks for the sources that synchronize raft tables from their servers, and says how soon they do.

@@ -135,7 +135,7 @@ func (m *Monitor) postLocked(findings []finding) error {
 			continue
 		}
 		findings[i].Since = time.Now()
-		m.config.Logger.Warn("this relay is not completely migrated", "what", f.Summary, "details", f.Details, "advice", f.Advice)
+		m.config.Logger.Warn("this relay differs from its migration", "what", f.Summary, "details", f.Details, "advice", f.Advice)
 	}
 	m.posted = findings
 	return board.Post(m.config.Board, subject, findings)

@@ -14,6 +14,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/internal/postfix/cfedit"
 	"postraft/ops/internal/relay/board"
+	"postraft/ops/internal/relay/dbsettings"
 	"postraft/ops/internal/relay/mta"
 	"postraft/ops/internal/relay/site"
 )
@@ -34,6 +35,9 @@ type Config struct {
 
 	// Peers returns the Postfix instances of the other nodes. One may stand for several with equal settings.
 	Peers func() []*site.Member
+
+	// FailedEdits is dbsettings.Follower.Failures.
+	FailedEdits func() []dbsettings.Failure
 }
 
 // Settings are those of the agent that matter to a migration.
@@ -138,7 +142,7 @@ func (m *Monitor) checkLocked(ctx context.Context) error {
 	m.discoverOriginalsLocked(instances)
 	m.retireOriginalsLocked(instances, dirByTable)
 	trackErr := m.originals.check(settings.Manages)
-	findings := slices.Concat(m.compareLocked(instances), m.copyFindingsLocked(instances))
+	findings := slices.Concat(m.compareLocked(instances), m.serverFileFindings(dirByTable))
 	findings = append(findings, m.compareWithPeersLocked(ctx, settings)...)
 	for _, f := range m.originals.sorted() {
 		if f.IsEdited {
@@ -228,6 +232,9 @@ func (m *Monitor) dirsByTableLocked(instances []instance) map[string]string {
 	dirByTable := map[string]string{}
 	for _, in := range instances {
 		for _, raft := range in.record.Aliases {
+			dirByTable[raft] = in.dir
+		}
+		for _, raft := range in.record.Fallbacks {
 			dirByTable[raft] = in.dir
 		}
 		for _, replacement := range m.replacementsLocked(in) {

@@ -16,6 +16,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/relay/board"
+	"postraft/ops/internal/relay/dbsettings"
 	"postraft/ops/internal/relay/mta"
 	"postraft/ops/internal/relay/site"
 )
@@ -37,6 +38,8 @@ type monitoredRelay struct {
 	*Monitor
 	t   *testing.T
 	dir string // the configuration directory
+
+	failedEdits []dbsettings.Failure
 }
 
 // newBoard starts the node n1, and returns the board on which a monitor posts its findings. Relays can use it one after another.
@@ -67,6 +70,8 @@ func newMonitoredRelay(t *testing.T, posts *board.Board) *monitoredRelay {
 		Table:    func(string) *fsm.Table { return fsm.DraftTable(pairs("a=1"), dict.TypeHash, dict.Settings{}) },
 		Settings: func() Settings { return Settings{Manages: func(api.AdoptedFile) bool { return false }} },
 		Peers:    func() []*site.Member { return []*site.Member{peer} },
+
+		FailedEdits: func() []dbsettings.Failure { return r.failedEdits },
 	})
 	r.check()
 	t.Cleanup(func() {

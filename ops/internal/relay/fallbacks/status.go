@@ -55,7 +55,7 @@ func (k *Keeper) TableUses(node, raftTable string) []api.TableUse {
 // AddTo completes the status of the agent.
 func (k *Keeper) AddTo(status *api.Status) {
 	status.Fallbacks = k.States()
-	for _, warning := range slices.Concat(k.outageWarnings(status.Fallbacks), k.fileWarnings(), distrustWarnings(status.Fallbacks)) {
+	for _, warning := range slices.Concat(k.outageWarnings(status.Fallbacks), distrustWarnings(status.Fallbacks)) {
 		status.AddWarning(warning)
 	}
 }
@@ -80,20 +80,6 @@ func (k *Keeper) outageWarnings(states []api.FallbackState) []api.Warning {
 	}
 	text := fmt.Sprintf("a server fails, so fallback copies answer for %s; see the mail log", strings.Join(tables, ", "))
 	return []api.Warning{{Kind: api.WarnFallback, Since: since, Text: text}}
-}
-
-// fileWarnings returns a warning for each of Postfix's files that has changed since the agent got its duplicate.
-func (k *Keeper) fileWarnings() []api.Warning {
-	var warnings []api.Warning
-	sources := k.config.Sources()
-	for _, table := range slices.Sorted(maps.Keys(sources)) {
-		if from := sources[table]; from.IsFallbackOutdated() {
-			text := from.FallbackFor().Map + " has changed, but its fallback copy still uses the previous settings; " +
-				"run: postraft adopt --apply --repair"
-			warnings = append(warnings, api.Warning{Kind: api.WarnFallback, Table: table, Text: text})
-		}
-	}
-	return warnings
 }
 
 func distrustWarnings(states []api.FallbackState) []api.Warning {

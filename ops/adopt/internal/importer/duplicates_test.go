@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"postraft/dict/source"
+	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/plan"
 )
@@ -51,20 +52,50 @@ func TestWriteCopies_Private(t *testing.T) {
 	}
 }
 
-// TestUpdateCopy_Private ensures that a copy is still private after an edit of its original was carried over.
-func TestUpdateCopy_Private(t *testing.T) {
+// TestUpdateDuplicates_Private ensures that a copy is still private after an edit of its original was carried over.
+func TestUpdateDuplicates_Private(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "virtual.cf.postraft")
 	if err := os.WriteFile(path, nil, 0o644); err != nil {
 		t.Fatal(err)
 	}
-	update := copyUpdate{
-		copyPath: path,
-		newCopy:  source.Source{Text: "password = new\n"},
+	update := duplicateUpdate{
+		duplicate: source.Duplicate{Path: path},
+		updated:   source.Source{Text: "password = new\n"},
 	}
-	if err := new(OriginalEdits).updateCopy(t.Context(), update); err != nil {
+	edits := OriginalEdits{runDir: t.TempDir(), duplicateUpdates: []duplicateUpdate{update}}
+	if err := edits.updateDuplicates(t.Context(), func(string) {}); err != nil {
 		t.Fatal(err)
 	}
 	if info, err := os.Stat(path); err != nil || info.Mode() != 0o640 || info.Size() == 0 {
 		t.Errorf("the copy is %+v, %v", info, err)
+	}
+}
+
+// TestWriteFallbackFiles ensures that only a new copy gets untested settings, and that a rollback would delete only a new duplicate.
+func TestWriteFallbackFiles(t *testing.T) {
+	dir := t.TempDir()
+	table := "mysql:" + filepath.Join(dir, "q.cf")
+	from, err := source.Parse("fallback:" + table)
+	adopttest.Must(t, err)
+	for _, step := range []struct {
+		name, text  string
+		recorded    string // the copy from an earlier run
+		want        string
+		wantCreated []string
+	}{
+		{name: "new", text: "first", want: "first", wantCreated: []string{from.FallbackFile()}},
+		{name: "after an interrupted run", text: "second", want: "second"},
+		{name: "in use", text: "third", recorded: "copy", want: "second"},
+	} {
+		from.Text = step.text
+		p := mustPlan(t, plan.Options{}, "virtual_alias_maps = "+table)
+		p.Tables[0].Fallback = &plan.Fallback{Source: from}
+		p.Record.Fallbacks[table] = step.recorded
+		created, err := WriteFallbackFiles(p, dir)
+		adopttest.Must(t, err)
+		adopttest.WantLines(t, step.name, created, step.wantCreated...)
+		if got, _ := os.ReadFile(from.FallbackFile()); string(got) != step.want {
+			t.Errorf("%s: got %q, want %q", step.name, got, step.want)
+		}
 	}
 }

@@ -1,0 +1,203 @@
+package sources
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"postraft/cmd/e2e/internal/clitest"
+	"postraft/cmd/internal/kit"
+	"postraft/dict/source"
+	"postraft/dict/testkit"
+	"postraft/ops/api"
+)
+
+// An editedRelay is a migrated relay whose agent may not read Postfix's SQL files. The table alias has a source, and boxes a fallback copy.
+type editedRelay struct {
+	*sqlRelay
+
+	// These are written to the files by deploy.
+	hosts, password, aliasCondition string
+}
+
+func startEditedRelay(t *testing.T) *editedRelay {
+	r := &editedRelay{
+		sqlRelay:       &sqlRelay{t: t, postfix: kit.NewPostfix(t), server: startMariaDB(t), smtp: testkit.FreePort(t)},
+		password:       clitest.ServerPassword,
+		aliasCondition: "state = 1",
+	}
+	r.hosts = r.server.address
+	r.server.exec("CREATE TABLE box (address VARCHAR(99))", "INSERT INTO box VALUES ('ann@example.com')",
+		"CREATE TABLE alias (address VARCHAR(99), goto VARCHAR(99), state INT)",
+		"INSERT INTO alias VALUES ('info@example.com', 'ann@example.com', 1), ('paused@example.com', 'ann@example.com', 2)")
+	r.deploy()
+	kit.WriteSettled(t, r.file("main.cf"), r.postfix.BaseSettings()+`compatibility_level = 3.6
+myhostname = mx.test
+mydestination =
+mynetworks = 192.0.2.1
+alias_maps =
+inet_protocols = ipv4
+smtpd_peername_lookup = no
+relay_transport = discard
+relay_domains = example.com
+relay_recipient_maps = proxy:mysql:$config_directory/boxes.cf
+virtual_alias_maps = mysql:$config_directory/alias.cf
+`)
+	kit.WriteSettled(t, r.file("master.cf"), r.smtp+` inet n - n - - smtpd
+cleanup unix n - n - 0 cleanup
+qmgr unix n - n 300 1 qmgr
+rewrite unix - - n - - trivial-rewrite
+bounce unix - - n - 0 bounce
+defer unix - - n - 0 bounce
+trace unix - - n - 0 bounce
+discard unix - - n - - discard
+anvil unix - - n - 1 anvil
+proxymap unix - - n - - proxymap
+proxywrite unix - - n - 1 proxymap
+postlog unix-dgram n - n - 1 postlogd
+`)
+	r.postfix.Start()
+
+	r.agent = kit.NewCluster(t, kit.ClusterConfig{Size: 1, Program: kit.Program(t, "postraft")})[0]
+	r.agent.RunAs("daemon")
+	kit.WriteSettled(t, r.agent.Path("postraft.cf"), "")
+	r.agent.Args = append(r.agent.Args, "--config", r.agent.Path("postraft.cf"), "--postfix-config", r.postfix.Config())
+	r.agent.Start()
+	r.agent.AwaitReady(1)
+	r.adopt("--only", "mysql:"+r.file("alias.cf"))
+	r.adopt()
+	return r
+}
+
+// deploy replaces both files, as a panel does. Only root can read that of the source, and also Postfix that of the proxied table.
+func (r *editedRelay) deploy() {
+	login := fmt.Sprintf("hosts = %s\nuser = mail\npassword = %s\ndbname = mail\n", r.hosts, r.password)
+	replace := func(name, query string, group int) {
+		next := r.file(name + ".new")
+		kit.Must(r.t, os.WriteFile(next, []byte(login+"query = "+query+"\n"), 0o640))
+		kit.Must(r.t, os.Chown(next, 0, group))
+		kit.Must(r.t, os.Rename(next, r.file(name)))
+	}
+	replace("alias.cf", "SELECT goto FROM alias WHERE address = '%s' AND "+r.aliasCondition, 0)
+	replace("boxes.cf", "SELECT 1 FROM box WHERE address = '%s' LIMIT 1", kit.LookupAccount(r.t, "postfix").GID)
+}
+
+// changePassword sets a new password on the server, and ends the connections that have used the previous one.
+func (r *editedRelay) changePassword() {
+	r.server.exec("SET PASSWORD = PASSWORD('"+r.password+"')", `BEGIN NOT ATOMIC
+		DECLARE CONTINUE HANDLER FOR SQLEXCEPTION BEGIN END;
+		FOR other IN (SELECT id FROM information_schema.processlist WHERE id <> CONNECTION_ID() AND user = 'mail') DO
+			EXECUTE IMMEDIATE CONCAT('KILL ', other.id);
+		END FOR;
+	END`)
+}
+
+// awaitEditWarnings waits until the status has so many warnings about edits, each of them with the given words.
+func (r *editedRelay) awaitEditWarnings(want int, words ...string) {
+	r.t.Helper()
+	r.agent.AwaitStatus("the warnings about edits", func(status api.Status) error {
+		warnings := slices.DeleteFunc(status.Warnings, func(text string) bool { return !strings.Contains(text, "the previous settings") })
+		isMissing := func(word string) bool { return !strings.Contains(strings.Join(warnings, "\n"), word) }
+		if len(warnings) != want || slices.ContainsFunc(words, isMissing) {
+			return fmt.Errorf("got %q", warnings)
+		}
+		return nil
+	})
+}
+
+// awaitAlias waits until the raft table has an alias. It sends no mail, so Postfix stays idle.
+func (r *editedRelay) awaitAlias(address string) {
+	r.t.Helper()
+	testkit.Eventually(r.t, "the source has "+address, func() error {
+		if out, code := r.agent.Command("", "get", "alias", address); code != 0 {
+			return errors.New(out)
+		}
+		return nil
+	})
+}
+
+// awaitCopy waits until the fallback copy can be synchronized.
+func (r *editedRelay) awaitCopy() {
+	r.t.Helper()
+	status, err := r.agent.Status()
+	kit.Must(r.t, err)
+	testkit.Eventually(r.t, "the copy is synchronized", func() error {
+		if out, code := r.agent.Command("", "source", "sync", status.Fallbacks[0].Copy); code != 0 {
+			return errors.New(out)
+		}
+		return nil
+	})
+}
+
+// TestFollow_NewPasswordAndQuery ensures that edits take effect without a command, on an idle relay, even if the duplicates are lost.
+func TestFollow_NewPasswordAndQuery(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	r := startEditedRelay(t)
+
+	// The operator edits the files first, and changes the password on the server afterwards.
+	r.password = "second"
+	r.deploy()
+	r.postfix.Control("reload")
+	r.awaitEditWarnings(1, "alias.cf", "boxes.cf", "Access denied")
+	r.server.exec("INSERT INTO alias VALUES ('before@example.com', 'ann@example.com', 1)")
+	r.awaitAlias("before@example.com")
+	r.changePassword()
+	r.server.exec("INSERT INTO alias VALUES ('after@example.com', 'ann@example.com', 1)")
+	r.awaitAlias("after@example.com")
+	r.awaitCopy()
+	r.awaitEditWarnings(0)
+
+	// A panel writes its directory again while the agent is down, and does not reload Postfix.
+	r.agent.End(syscall.SIGTERM)
+	duplicates := []string{r.file("alias.cf") + source.CopySuffix, r.file("boxes.cf") + source.FallbackSuffix}
+	for _, path := range duplicates {
+		kit.Must(t, os.Remove(path))
+	}
+	r.password = "third"
+	r.aliasCondition = "state <> 0"
+	r.changePassword()
+	r.deploy()
+	r.agent.Start()
+	r.awaitAlias("paused@example.com")
+	r.awaitCopy()
+
+	r.adopt("--repair")
+	for _, path := range duplicates {
+		if text, err := os.ReadFile(path); err != nil || !strings.Contains(string(text), "password = third") {
+			t.Errorf("the repair has not restored %s: %v", path, err)
+		}
+	}
+
+	// The way back does not need the duplicates either.
+	for _, path := range duplicates {
+		kit.Must(t, os.Remove(path))
+	}
+	r.adopt("--leave")
+	if text, _ := os.ReadFile(r.agent.Path("postraft-adopt.cf")); strings.Contains(string(text), "mysql:") {
+		t.Errorf("the agent still has sources:\n%s", text)
+	}
+}
+
+// TestFollow_BadEditInOutage ensures that neither the agent nor a repair gives up a working copy for settings that do not work.
+func TestFollow_BadEditInOutage(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	r := startEditedRelay(t)
+	r.server.kill()
+	r.hosts = testkit.FreePort(t)
+	r.deploy()
+	r.postfix.Control("reload")
+	r.awaitEditWarnings(1, "boxes.cf", r.hosts, "adopt --apply --repair")
+	kit.Must(t, r.send("ann@example.com", "250"))
+
+	out, code := r.agent.Command("", "adopt", "--apply", "--repair", "--yes", "--config-dir", r.postfix.Config())
+	if code == 0 || !strings.Contains(out, "boxes.cf was not taken over") {
+		t.Errorf("the repair exits %d:\n%s", code, out)
+	}
+	kit.Must(t, errors.Join(r.send("ann@example.com", "250"), r.send("info@example.com", "250")))
+}

@@ -1,0 +1,211 @@
+package importer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"strings"
+	"syscall"
+
+	"postraft/dict/safefile"
+	"postraft/dict/source"
+	"postraft/ops/adopt/internal/plan"
+	"postraft/ops/adopt/internal/verify"
+	"postraft/ops/api"
+	"postraft/ops/internal/relay/dbsettings"
+	"postraft/ops/sourcesync"
+)
+
+// This file writes the agent's duplicates of Postfix's files for SQL and LDAP tables; see source.Duplicate.
+//
+// The agent follows later edits of those originals by itself. A repeated migration still updates the duplicates, and restores lost ones,
+// because an agent that cannot see an original, or that has lost its data directory, depends on them.
+//
+// Invariant: a duplicate that is in use gets new settings only if they have just worked. If they make a source select other entries than
+// before, they must also give the answers that Postfix gets from the original.
+
+// WriteCopies writes the duplicates for new sources. The group of the agent's runDir can read them.
+func WriteCopies(p *plan.Plan, runDir string) error {
+	for _, t := range p.Verified() {
+		if t.Source == nil || t.Source.CopyText == "" {
+			continue
+		}
+		if err := writeDuplicate(t.Source.File, t.Source.CopyText, runDir); err != nil {
+			return fmt.Errorf("copy the file of %s: %w", t.Name, err)
+		}
+	}
+	return nil
+}
+
+// WriteFallbackFiles is WriteCopies for new fallback copies. It returns the paths that did not exist, even after an error.
+func WriteFallbackFiles(p *plan.Plan, runDir string) (created []string, err error) {
+	for _, t := range p.Tables {
+		if t.Fallback == nil || p.HasRecordedFallback(t) {
+			continue
+		}
+		path := t.Fallback.Source.FallbackFile()
+		isNew := isMissing(path)
+		if err := writeDuplicate(path, t.Fallback.Source.Text, runDir); err != nil {
+			return created, fmt.Errorf("copy the file of %s: %w", t.Name, err)
+		}
+		if isNew {
+			created = append(created, path)
+		}
+	}
+	return created, nil
+}
+
+// writeDuplicate replaces a file atomically, because the agent reads it every second. It contains a password, so only its owner and the
+// group of runDir can read it at any time.
+func writeDuplicate(path, text, runDir string) error {
+	info, err := os.Stat(runDir)
+	if err != nil {
+		return err
+	}
+	return safefile.Write(path, []byte(text), safefile.Options{
+		IfExists: safefile.Overwrite,
+		Mode:     0o640,
+		Owner:    &safefile.Owner{UID: os.Geteuid(), GID: int(info.Sys().(*syscall.Stat_t).Gid)},
+	})
+}
+
+func isMissing(path string) bool {
+	_, err := os.Stat(path)
+	return errors.Is(err, fs.ErrNotExist)
+}
+
+// A duplicateUpdate is the pending update of one duplicate.
+type duplicateUpdate struct {
+	raftTable string
+	duplicate source.Duplicate
+	isLost    bool
+
+	// needsTest is true even if no setting differs from the duplicate. The agent may have followed an edit that was undone since.
+	needsTest bool
+
+	updated source.Source // its Text is what the duplicate gets
+	edited  []string      // the names of the settings that change; none if the original was rewritten with the same values
+	err     error         // why the update is not made
+}
+
+// newDuplicateUpdate derives the new version of a source's duplicate from its original, in memory.
+func newDuplicateUpdate(raftTable string, from source.Source) duplicateUpdate {
+	d, _ := from.Duplicate() // Each source of a migration has one.
+	u := duplicateUpdate{raftTable: raftTable, duplicate: d, isLost: isMissing(d.Path)}
+	u.updated, u.edited, u.err = d.Update()
+	u.needsTest = u.updated.Text != ""
+	return u
+}
+
+// findSourceUpdates adds an update for each source whose duplicate is lost, or older than its original.
+func (o *OriginalEdits) findSourceUpdates(p *plan.Plan) {
+	for _, file := range p.ActiveSourceFiles() {
+		u := newDuplicateUpdate(file.RaftTable, file.Source())
+		switch {
+		case u.isLost && u.err != nil:
+			// The agent normally still has the settings, so this must not make every later run fail.
+			o.Warnings = append(o.Warnings, fmt.Sprintf("%s is missing, and cannot be restored: %v", u.duplicate.Path, u.err))
+		case u.err != nil || u.updated.Text != "":
+			o.addUpdate(u, "the source of "+u.raftTable)
+		}
+	}
+}
+
+// findFallbackUpdates is findSourceUpdates for the fallback copies of earlier runs.
+func (o *OriginalEdits) findFallbackUpdates(p *plan.Plan) {
+	for _, t := range p.Tables {
+		if t.Fallback == nil || t.Fallback.Source.Text == "" || !p.HasRecordedFallback(t) {
+			continue
+		}
+		u := newDuplicateUpdate(t.Fallback.RaftTable, t.Fallback.Source)
+		u.updated = t.Fallback.Source // The plan may have added secret_values.
+		if present, _ := os.ReadFile(u.duplicate.Path); string(present) != u.updated.Text {
+			o.addUpdate(u, "its fallback copy")
+		}
+	}
+}
+
+func (o *OriginalEdits) addUpdate(u duplicateUpdate, target string) {
+	o.duplicateUpdates = append(o.duplicateUpdates, u)
+	o.Descriptions = append(o.Descriptions, fmt.Sprintf("%s to %s: %s", u.duplicate.Original.Map, target, u.summary()))
+}
+
+func (u duplicateUpdate) summary() string {
+	switch {
+	case u.err != nil:
+		return fmt.Sprintf("not possible: %v", u.err)
+	case u.isLost:
+		return fmt.Sprintf("all settings, because %s is missing", u.duplicate.Path)
+	case len(u.edited) == 0:
+		return "it was rewritten, but needs no new setting"
+	default:
+		return strings.Join(u.edited, ", ")
+	}
+}
+
+// updateDuplicates replaces the duplicates whose new settings work. One that fails does not hold up the others.
+func (o *OriginalEdits) updateDuplicates(ctx context.Context, report func(step string)) error {
+	for _, u := range o.duplicateUpdates {
+		report("carry over the edit of " + u.duplicate.Original.Map)
+	}
+	o.testUpdates(ctx)
+
+	var failures []string
+	for _, u := range o.duplicateUpdates {
+		err := u.err
+		if err == nil {
+			err = writeDuplicate(u.duplicate.Path, u.updated.Text, o.runDir)
+		}
+		if err != nil {
+			failures = append(failures, fmt.Sprintf("the edit of %s was not taken over: %v", u.duplicate.Original.Map, err))
+		}
+	}
+	if len(failures) == 0 {
+		return nil
+	}
+	return api.Errorf(api.Config, "%s", strings.Join(failures, "; ")).
+		Advise("the agent keeps its previous settings; fix the cause, and repeat the command")
+}
+
+// testUpdates sets the error of each update whose settings do not work.
+func (o *OriginalEdits) testUpdates(ctx context.Context) {
+	var tested []*duplicateUpdate
+	var candidates []source.Source
+	for i := range o.duplicateUpdates {
+		u := &o.duplicateUpdates[i]
+		if u.needsTest {
+			tested = append(tested, u)
+			candidates = append(candidates, u.updated)
+		}
+	}
+	tester := dbsettings.Tester{Find: sourcesync.PostmapFinder(o.postfix)}
+	for i, err := range tester.Test(ctx, candidates) {
+		u := tested[i]
+		u.err = err
+		if err == nil && !u.updated.IsFallback() && !u.selectsSameEntries() {
+			u.err = o.compareWithPostfix(ctx, u)
+		}
+	}
+}
+
+// selectsSameEntries reports whether an update is known to change only the connection settings, such as the address or the password.
+func (u duplicateUpdate) selectsSameEntries() bool {
+	before, errBefore := u.duplicate.Source(nil).Definition(u.raftTable)
+	after, errAfter := u.updated.Definition(u.raftTable)
+	return errBefore == nil && errAfter == nil && before == after
+}
+
+// compareWithPostfix returns an error unless the updated source gives the answers of the original.
+func (o *OriginalEdits) compareWithPostfix(ctx context.Context, u *duplicateUpdate) error {
+	// verify.Server derives the same settings from the original.
+	check, err := verify.Server(ctx, o.postfix, u.duplicate.Original.String(), nil)
+	if err != nil {
+		return err
+	}
+	if check.Differ > 0 {
+		return fmt.Errorf("compared with Postfix, %s", check.Failure())
+	}
+	return nil
+}

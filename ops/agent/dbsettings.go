@@ -1,0 +1,53 @@
+package agent
+
+import (
+	"context"
+
+	"postraft/dict/source"
+	"postraft/ops/internal/relay/dbsettings"
+	"postraft/ops/sourcesync"
+	"postraft/proxy"
+)
+
+// newSettingsStore returns the store of the settings of SQL and LDAP tables.
+func (a *agent) newSettingsStore() *dbsettings.Store {
+	return dbsettings.NewStore(a.settings.Node.DataDir, func(d source.Duplicate) bool {
+		return a.tableJobs.currentSettings().isFromMigration(d)
+	})
+}
+
+// newFollower returns what puts the edits of Postfix's files for SQL and LDAP tables into effect.
+func (a *agent) newFollower() *dbsettings.Follower {
+	return dbsettings.NewFollower(dbsettings.Config{
+		Store:    a.dbSettings,
+		Logger:   a.log,
+		Warnings: a.warnings,
+		Sources:  a.sourcesByTable,
+		Test: func(ctx context.Context, candidates []source.Source) []error {
+			postfix := proxy.Commands(a.tableJobs.currentSettings().postfixConfig)
+			tester := dbsettings.Tester{Find: sourcesync.PostmapFinder(postfix), Budget: a.budget}
+			return tester.Test(ctx, candidates)
+		},
+		IsFailing: func(table string) bool { return a.coordinator.IsReaderFailing(table) }, // The coordinator is created later.
+	})
+}
+
+// sourcesByTable returns the sources of this node, with their settings in effect.
+func (a *agent) sourcesByTable() map[string]source.Source {
+	sources := map[string]source.Source{}
+	for _, table := range a.tableJobs.currentSettings().sourceTables(a.dbSettings) {
+		sources[table.Table] = table.Source
+	}
+	return sources
+}
+
+// checkSources returns an error for each source that an agent with these settings could not read. It does not contact a server.
+func (s *Settings) checkSources() []error {
+	var errs []error
+	for _, table := range s.sourceTables(dbsettings.NewStore(s.Node.DataDir, s.isFromMigration)) {
+		if err := table.Source.Check(); err != nil {
+			errs = append(errs, err)
+		}
+	}
+	return errs
+}

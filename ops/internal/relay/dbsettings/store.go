@@ -1,0 +1,150 @@
+// Package dbsettings makes a new password, host or query in Postfix's file for an SQL or LDAP table take effect in the agent.
+//
+// The agent reads such a table for a source or a fallback copy. Its settings come from a duplicate of Postfix's file, which is called the
+// original; see source.Duplicate. Each relay follows its own originals:
+//
+//  1. The Follower notices that an original was edited. If the agent may not read it, the front end passes it on (follower.go).
+//  2. It merges the edit into the settings in effect, and tests the result on the server (trial.go).
+//  3. Only if that works, the Store makes the result the settings in effect, and saves them in the data directory (store.go).
+//
+// Invariant: an edit of an original never replaces the settings in effect with some that have not worked, and neither does the loss of a
+// file. An edit of the duplicate takes effect at once, because the operator has written it for the agent.
+package dbsettings
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"postraft/dict/private"
+	"postraft/dict/source"
+)
+
+// storeFile is the name of the Store's file in the data directory. It contains passwords.
+const storeFile = "dbsettings.json"
+
+// A Store has the settings in effect. It implements source.Store, and is safe for concurrent use. Only a Follower makes it write its file,
+// so a check of the configuration can use one beside a running agent.
+type Store struct {
+	path            string
+	isFromMigration func(source.Duplicate) bool
+
+	mu      sync.Mutex       // guards the fields below
+	entries map[string]entry // by the path of the duplicate; nil until the file has been read
+	isDirty bool             // entries differs from the file
+}
+
+// An entry has the settings of one duplicate.
+type entry struct {
+	Duplicate source.Version `json:"duplicate"` // as it was last read; empty if there has never been one
+	Settings  source.Version `json:"settings"`  // those in effect
+}
+
+// NewStore returns the Store in a data directory, which need not exist yet. isFromMigration reports whether "postraft adopt" has defined
+// the source of a duplicate.
+func NewStore(dataDir string, isFromMigration func(source.Duplicate) bool) *Store {
+	return &Store{path: filepath.Join(dataDir, storeFile), isFromMigration: isFromMigration}
+}
+
+// SettingsOf implements source.Store.
+func (s *Store) SettingsOf(d source.Duplicate) ([]byte, error) {
+	settings, err := s.current(d)
+	return settings.Text, err
+}
+
+// current returns the settings in effect, after it has applied any edit of the duplicate to them.
+func (s *Store) current(d source.Duplicate) (source.Version, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.loadLocked()
+	known, isKnown := s.entries[d.Path]
+	latest, err := d.Read()
+	isLost := errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission)
+
+	next := entry{Duplicate: latest, Settings: latest}
+	switch {
+	case isKnown && isLost, isKnown && err == nil && bytes.Equal(latest.Text, known.Duplicate.Text):
+		return known.Settings, nil
+	case errors.Is(err, fs.ErrNotExist):
+		next.Settings, err = s.settingsWithoutDuplicate(d, err)
+	case isKnown && err == nil:
+		next.Settings.Text, err = d.MergeDuplicate(known.Settings, known.Duplicate, latest)
+	}
+	if err != nil {
+		return source.Version{}, err
+	}
+	s.entries[d.Path] = next
+	s.isDirty = true
+	return next.Settings, nil
+}
+
+// settingsWithoutDuplicate returns the first settings of a fallback copy that the operator has defined by hand, which needs no duplicate.
+// The original cannot replace any other duplicate, because that may have had secret_values, or a handwritten query for all entries.
+func (s *Store) settingsWithoutDuplicate(d source.Duplicate, missing error) (source.Version, error) {
+	if s.isFromMigration(d) {
+		return source.Version{}, fmt.Errorf("%w; to restore it, run: postraft adopt --apply --repair", missing)
+	}
+	if !d.Source(nil).IsFallback() {
+		return source.Version{}, missing
+	}
+	text, err := d.Derive()
+	if err != nil {
+		return source.Version{}, err
+	}
+	return source.Version{Text: text, Modified: time.Now()}, nil
+}
+
+// loadLocked reads the file once. If that is missing or damaged, the settings come from the duplicates again.
+func (s *Store) loadLocked() {
+	if s.entries != nil {
+		return
+	}
+	var entries map[string]entry
+	data, err := os.ReadFile(s.path)
+	if err != nil || json.Unmarshal(data, &entries) != nil || entries == nil {
+		entries = map[string]entry{}
+	}
+	s.entries = entries
+}
+
+// replace puts new settings into effect, unless the previous ones have been replaced meanwhile.
+func (s *Store) replace(d source.Duplicate, previous source.Version, text []byte) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	known, isKnown := s.entries[d.Path]
+	if !isKnown || !bytes.Equal(known.Settings.Text, previous.Text) || bytes.Equal(known.Settings.Text, text) {
+		return
+	}
+	known.Settings = source.Version{Text: text, Modified: time.Now()}
+	s.entries[d.Path] = known
+	s.isDirty = true
+}
+
+// save forgets the passwords of the duplicates that are no longer in use, and writes the file if anything has changed.
+func (s *Store) save(isInUse func(duplicatePath string) bool) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.loadLocked()
+	count := len(s.entries)
+	maps.DeleteFunc(s.entries, func(path string, _ entry) bool { return !isInUse(path) })
+	s.isDirty = s.isDirty || len(s.entries) < count
+	if !s.isDirty {
+		return nil
+	}
+	data, err := json.Marshal(s.entries)
+	if err != nil {
+		return err
+	}
+	if err := private.WriteFile(s.path, data); err != nil {
+		return err
+	}
+	s.isDirty = false
+	return nil
+}
