@@ -10,6 +10,7 @@ import (
 	"net/netip"
 	"net/url"
 	"regexp"
+	"slices"
 	"strings"
 
 	"postraft/cmd/internal/kit"
@@ -20,11 +21,16 @@ import (
 const consoleAddress = "127.0.0.1:7953"
 
 var (
-	hiddenField   = regexp.MustCompile(`type="hidden" name="(seen|previewed)" value="([^"]*)"`)
-	questionBox   = regexp.MustCompile(`(?s)<div class="box warn"><h2>.*?type="checkbox" name="(\w+)"`)
-	undoButton    = regexp.MustCompile(`action="[./]*(/[^"]*undo\?[^"]*)"`)
-	previewedRow  = regexp.MustCompile(`(?s)<tr><td>(\S+)\n<td data-label="Now">.*?<div class="muted">(?:Goes to )?([^<]*)</div>`)
-	confirmedMail = regexp.MustCompile(`Mail for (\S+) now (?:goes to |is refused)(.*?)\.(?: After|</p>)`)
+	hiddenField = regexp.MustCompile(`type="hidden" name="(seen|previewed)" value="([^"]*)"`)
+	questionBox = regexp.MustCompile(`(?s)<div class="box warn"><h2>.*?type="checkbox" name="(\w+)"`)
+	undoButton  = regexp.MustCompile(`action="[./]*(/[^"]*undo\?[^"]*)"`)
+
+	markup        = regexp.MustCompile(`</?(span|wbr)[^>]*>`)
+	mailAddress   = regexp.MustCompile(`[^\s<>,]+@[\w.]*\w`)
+	previewedRow  = regexp.MustCompile(`(?s)<td data-label="Mail for">(.*?)<td>([^\n]*)`)
+	previewedGain = regexp.MustCompile(`Gains(?: until the expiry)?:</strong>([^<]*)`)
+	previewedLoss = regexp.MustCompile(`Loses(?: until the expiry)?:</strong>([^<]*)`)
+	confirmedMail = regexp.MustCompile(`Mail for (\S+) now (?:goes to |is refused)(.*?)\.((?: After| The same).*?)?</p>`)
 )
 
 // A console is a logged-in user of a lab's console.
@@ -115,22 +121,48 @@ func hiddenFields(page string) url.Values {
 	return fields
 }
 
-func previewedDeliveries(page string) deliveries {
-	return deliveriesIn(page, previewedRow)
-}
-
-func confirmedDeliveries(page string) deliveries {
-	return deliveriesIn(page, confirmedMail)
-}
-
-// deliveriesIn returns what a page says about a stranger's mail. The groups of the pattern are an address and its recipients.
-func deliveriesIn(page string, claim *regexp.Regexp) deliveries {
+// previewedDeliveries returns what a preview says about a stranger's mail. It names only the differences from the mail before.
+func previewedDeliveries(page string, before deliveries) deliveries {
 	said := deliveries{}
-	for _, match := range claim.FindAllStringSubmatch(html.UnescapeString(page), -1) {
-		said[match[1]] = nil
-		if strings.Contains(match[2], "@") && !strings.Contains(match[2], "if a stranger sends it") {
-			said[match[1]] = strings.Split(match[2], ", ")
+	for _, row := range previewedRow.FindAllStringSubmatch(withoutMarkup(page), -1) {
+		gains := mailAddress.FindAllString(strings.Join(previewedGain.FindAllString(row[2], -1), " "), -1)
+		losses := mailAddress.FindAllString(strings.Join(previewedLoss.FindAllString(row[2], -1), " "), -1)
+		for _, address := range withTwins(mailAddress.FindAllString(row[1], -1), row[1]) {
+			said[address] = nil
+			if !strings.Contains(row[2], "Strangers are refused") {
+				said[address] = slices.Sorted(slices.Values(append(missingFrom(losses, before[address]), gains...)))
+			}
 		}
 	}
 	return said
+}
+
+// confirmedDeliveries returns what a confirmation says about a stranger's mail.
+func confirmedDeliveries(page string) deliveries {
+	said := deliveries{}
+	for _, match := range confirmedMail.FindAllStringSubmatch(withoutMarkup(page), -1) {
+		for _, address := range withTwins([]string{match[1]}, match[3]) {
+			said[address] = nil
+			if !strings.Contains(match[2], "if a stranger sends it") {
+				said[address] = mailAddress.FindAllString(match[2], -1)
+			}
+		}
+	}
+	return said
+}
+
+// withTwins adds the same users in the site's alias domain, if a text says that they share the claim.
+func withTwins(addresses []string, text string) []string {
+	if !strings.Contains(text, "Also in old.test") && !strings.Contains(text, "The same holds in old.test") {
+		return addresses
+	}
+	for _, address := range slices.Clone(addresses) {
+		user, _, _ := strings.Cut(address, "@")
+		addresses = append(addresses, user+"@old.test")
+	}
+	return addresses
+}
+
+func withoutMarkup(page string) string {
+	return html.UnescapeString(markup.ReplaceAllString(page, ""))
 }

@@ -38,7 +38,8 @@ func (s *staffTrial) forwardMember() {
 	done := s.submitAndCompare("/tables/virtual/forward", "to=heir@far.test&until=2099-01-08&address="+name+"@corp.test")
 	for address, got := range s.mail {
 		isGained := slices.ContainsFunc(got, isHeir) && !slices.ContainsFunc(done.before[address], isHeir)
-		if isGained && !strings.HasPrefix(address, name+"@") && !strings.Contains(done.preview, "would get the mail for "+address) {
+		question := "<li>heir@far.test would get the mail for " + strings.Replace(address, "@old.test", "@corp.test", 1)
+		if isGained && !strings.HasPrefix(address, name+"@") && !strings.Contains(done.preview, question) {
 			s.lab.t.Errorf("the stand-in of %s gains the mail for %s without a question", name, address)
 		}
 	}
@@ -133,17 +134,18 @@ func (s *staffTrial) submitAndCompare(path, fields string) formResult {
 	if strings.Contains(done.confirmation, "the domain") {
 		s.restartPostfix() // smtpd(8) caches the class of an address.
 	}
+	s.reachedBefore = s.reached
 	s.observe()
 
 	claims := map[string]deliveries{"confirmation": confirmedDeliveries(done.confirmation)}
 	if done.preview != "" {
-		claims["preview"] = previewedDeliveries(done.preview)
+		claims["preview"] = previewedDeliveries(done.preview, s.reachedBefore)
 	}
 	for page, said := range claims {
-		for address, got := range s.mail {
+		for address, got := range s.reached {
 			want, isMentioned := said[address]
 			if !isMentioned {
-				want = done.before[address]
+				want = s.reachedBefore[address]
 			}
 			if !slices.Equal(got, want) {
 				s.lab.t.Errorf("after %s %s, mail for %s goes to %v, but by the %s to %v", path, fields, address, got, page, want)

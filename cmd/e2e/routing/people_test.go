@@ -33,6 +33,10 @@ type staffTrial struct {
 	*staffSite
 	console console
 	mail    deliveries // as last observed
+
+	// reached is mail without the recipients who do not exist, and whom no page may name. reachedBefore precedes the last change.
+	reached       deliveries
+	reachedBefore deliveries
 }
 
 // TestPeople_LikePostfix ensures for every form of the console, and for arrivals, changes of name and departures, on untidy sites that
@@ -92,9 +96,15 @@ func (s *staffTrial) restartPostfix() {
 
 // observe sends a message to every address.
 func (s *staffTrial) observe() {
+	mailboxes := strings.Fields(s.lab.agent.Must("", "list", "recipients") + s.texts["mailboxes"])
+	isUnlisted := func(recipient string) bool {
+		return strings.HasSuffix(recipient, "@corp.test") && !slices.Contains(mailboxes, strings.Replace(recipient, "+x@", "@", 1))
+	}
 	s.mail = deliveries{}
+	s.reached = deliveries{}
 	for address, got := range s.sendToAll(s.addresses()) {
 		s.mail[address] = slices.Sorted(maps.Keys(got.copies))
+		s.reached[address] = slices.DeleteFunc(slices.Clone(s.mail[address]), isUnlisted)
 	}
 }
 
@@ -156,7 +166,7 @@ func (s *staffTrial) depart() {
 		s.lab.agent.Command("", "delete", "virtual", name+"@corp.test", "--temporary") // An alias in the file has no such entry.
 	}
 	s.observe()
-	s.compare(before, dryRun.Preview, func(effect api.Effect) api.Shift { return *cmp.Or(effect.AfterExpiry, &effect.Now) })
+	s.compare(dryRun.Preview, func(effect api.Effect) api.Shift { return *cmp.Or(effect.AfterExpiry, &effect.Now) })
 	if got := s.mail[postmasterAddress]; person.has(postmasterAddress) && !slices.ContainsFunc(got, isHeir) {
 		s.lab.t.Errorf("after the forward for %s has expired, mail for the postmaster goes to %v", person.mailbox, got)
 	}
@@ -182,8 +192,9 @@ func (s *staffTrial) carryOut(person *employee, event, body string) (before deli
 		s.restartPostfix() // No other event changes a transport here.
 	}
 	before = s.mail
+	s.reachedBefore = s.reached
 	s.observe()
-	s.compare(before, dryRun.Preview, func(effect api.Effect) api.Shift { return effect.Now })
+	s.compare(dryRun.Preview, func(effect api.Effect) api.Shift { return effect.Now })
 
 	// Those to whom the person has forwarded mail may lose it with the person.
 	forwardedTo := before[person.mailbox+"@corp.test"]
@@ -204,13 +215,13 @@ func (s *staffTrial) carryOut(person *employee, event, body string) (before deli
 }
 
 // compare ensures that the mail has changed as a preview says, and not at all for the addresses that it omits.
-func (s *staffTrial) compare(before deliveries, preview *api.Preview, shiftOf func(api.Effect) api.Shift) {
+func (s *staffTrial) compare(preview *api.Preview, shiftOf func(api.Effect) api.Shift) {
 	said := map[string]api.Shift{}
 	for _, effect := range preview.Effects {
 		said[effect.Address] = shiftOf(effect)
 	}
-	for address, got := range s.mail {
-		was, wasObserved := before[address]
+	for address, got := range s.reached {
+		was, wasObserved := s.reachedBefore[address]
 		shift, isMentioned := said[address]
 		isRight := slices.Equal(shift.Gains, missingFrom(was, got)) && slices.Equal(shift.Loses, missingFrom(got, was))
 		if wasObserved && !isRight || isMentioned && !slices.Equal(shift.Recipients, got) {

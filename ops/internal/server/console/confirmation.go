@@ -59,15 +59,20 @@ func describeEffects(effects []api.Effect, records []fsm.TableRecord) []string {
 	for _, record := range records {
 		isChanged[string(record.Key)] = true
 	}
+	twinDomains := wording.TwinDomains(effects)
 	var direct, indirect []string
 	for _, effect := range effects {
 		if effect.SameAs != "" {
 			continue
 		}
+		sentence := wording.Confirmation(effect)
+		if domains := twinDomains[effect.Address]; domains != "" {
+			sentence += " The same holds in " + domains + "."
+		}
 		if isChanged[effect.Address] {
-			direct = append(direct, wording.Confirmation(effect))
+			direct = append(direct, sentence)
 		} else {
-			indirect = append(indirect, wording.Confirmation(effect))
+			indirect = append(indirect, sentence)
 		}
 	}
 	return append(direct, indirect...)

@@ -23,20 +23,29 @@ type MailLine struct {
 	Text  string
 }
 
-// MailRows returns the rows of the table of who gains and who loses mail.
-func MailRows(effects []api.Effect) []MailRow {
-	twinDomains := map[string][]string{}
+// TwinDomains names the domains in which an address has twins with the same effect, by that address.
+func TwinDomains(effects []api.Effect) map[string]string {
+	domains := map[string][]string{}
 	for _, effect := range effects {
 		if effect.SameAs != "" {
 			domain := effect.Address[strings.LastIndexByte(effect.Address, '@')+1:]
-			twinDomains[effect.SameAs] = append(twinDomains[effect.SameAs], domain)
+			domains[effect.SameAs] = append(domains[effect.SameAs], domain)
 		}
 	}
+	named := map[string]string{}
+	for address, all := range domains {
+		named[address] = firstOf(all, maxNamedDomains)
+	}
+	return named
+}
 
+// MailRows returns the rows of the table of who gains and who loses mail.
+func MailRows(effects []api.Effect) []MailRow {
+	twinDomains := TwinDomains(effects)
 	var rows []MailRow
 	positions := map[string]int{} // in rows, by what the addresses of a row have in common
 	for _, effect := range effects {
-		row := MailRow{AlsoIn: firstOf(twinDomains[effect.Address], maxNamedDomains), Lines: linesOf(effect)}
+		row := MailRow{AlsoIn: twinDomains[effect.Address], Lines: linesOf(effect)}
 		if effect.SameAs != "" || len(row.Lines) == 0 {
 			continue
 		}
@@ -60,8 +69,8 @@ func linesOf(effect api.Effect) []MailLine {
 	switch later := effect.AfterExpiry; {
 	case len(lines) == 0:
 		return nil
-	case len(effect.Now.Recipients) == 0 && effect.Now.Internal:
-		return append(lines, MailLine{Text: "Only strangers are refused."})
+	case effect.Now.Internal && len(effect.Now.Recipients) == len(effect.Now.Gains): // Otherwise that is no news.
+		return append(lines, MailLine{Text: "Strangers are refused."})
 	case len(effect.Now.Recipients) == 0:
 		return append(lines, MailLine{Text: "Nobody gets it."})
 	case later != nil && len(later.Recipients) == 0 && !later.Internal:
