@@ -41,8 +41,9 @@ func (l accountLimits) advice(kind string, copies, idleStatements int, interval 
 			setting, l.connections, copies, needed)
 	}
 	if l.timeFor(idleStatements) > interval {
+		roundsPerHour := int((time.Hour + interval - 1) / interval)
 		return fmt.Sprintf("its max_queries_per_hour is %d, of which postraft takes a quarter, so changes arrive late; raise it to at least %d",
-			l.statementsPerHour, accountShare*idleStatements*int(time.Hour/interval))
+			l.statementsPerHour, accountShare*idleStatements*roundsPerHour)
 	}
 	return ""
 }

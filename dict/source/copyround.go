@@ -15,7 +15,11 @@ import (
 	"postraft/dict/internal/copyfill"
 )
 
-// This file has the steps of a round for its fallback copies. Copies that use the same table share one reading of it.
+// This file has the steps of a round for its fallback copies:
+//
+//  1. Each copy gets its plan, which lists the tables and columns that its query uses.
+//  2. The small tables are read. Copies that use the same table share one reading of it.
+//  3. If there is a reason, the large tables are read too, and each copy whose rows have changed is updated by package copyfill.
 
 const (
 	// maxSmallRows is the size up to which a table is read in every round. A domain that a copy lacks is rejected, and tables of domains
@@ -29,21 +33,21 @@ const (
 	maxLargePause  = 30 * time.Second
 )
 
-// A copyRound holds the state of round.updateCopies.
+// A copyRound holds the state of roundRun.updateCopies.
 type copyRound struct {
-	*round
-	copies []*member
+	*roundRun
+	copies []*member // the members that are fallback copies
 
 	tables map[string]*copyfill.Rows // those that have been read, by name
 	doubts map[string]string         // why their rows may be incomplete
 }
 
 // updateCopies sets the outcomes of the copies. An error means that the connection is lost.
-func (r *round) updateCopies(ctx context.Context, copies []*member) error {
+func (r *roundRun) updateCopies(ctx context.Context, copies []*member) error {
 	if len(copies) == 0 {
 		return nil
 	}
-	c := &copyRound{round: r, copies: copies, tables: map[string]*copyfill.Rows{}, doubts: map[string]string{}}
+	c := &copyRound{roundRun: r, copies: copies, tables: map[string]*copyfill.Rows{}, doubts: map[string]string{}}
 	for _, m := range copies {
 		if err := r.step(ctx, m, func(ctx context.Context) error { return c.prepare(ctx, m) }); err != nil {
 			return err
@@ -54,7 +58,7 @@ func (r *round) updateCopies(ctx context.Context, copies []*member) error {
 	if err := c.readTables(ctx, isSmall); err != nil {
 		return err
 	}
-	hasChanged := c.noteChanges()
+	hasChanged := c.differsFromLastRound()
 	isDue := r.Effort != WhatIsDue || time.Now().After(r.known.largeDueAt)
 	if hasChanged || isDue || slices.ContainsFunc(copies, c.hasWork) {
 		if err := c.readLargeTables(ctx); err != nil {
@@ -69,12 +73,13 @@ func (r *round) updateCopies(ctx context.Context, copies []*member) error {
 		if m.outcome.Err != nil {
 			delete(r.known.copies, m.Name) // The next round reads the catalog again, and tests the query.
 		} else {
-			m.outcome.OldestAnswer = c.stateOf(m).oldestAnswer()
+			m.outcome.OldestAnswer = c.stateOf(m).renewal.oldestAnswer()
 		}
 	}
 	return nil
 }
 
+// stateOf returns what the Reader knows of a copy. After a change of its query, that is nothing.
 func (c *copyRound) stateOf(m *member) *copyState {
 	state := c.known.copies[m.Name]
 	if state == nil || state.definition != m.query.Definition || state.hasSecretValues != m.query.HasSecretValues {
@@ -87,7 +92,7 @@ func (c *copyRound) stateOf(m *member) *copyState {
 // prepare gives the query of a copy its plan. It also tests the query, so that a wrong one cannot spoil the tables that it shares.
 func (c *copyRound) prepare(ctx context.Context, m *member) error {
 	state := c.stateOf(m)
-	if state.plan == nil || state.isRenewalDue() || c.Effort == OnRequest {
+	if state.plan == nil || state.renewal.isDue() || c.Effort == OnRequest {
 		server := c.serverOf(ctx, m)
 		if _, err := server.Ask(m.query.ControlKey()); err != nil {
 			return err
@@ -169,25 +174,34 @@ func (c *copyRound) readLargeTables(ctx context.Context) error {
 	if err := c.readTables(ctx, func(string) bool { return true }); err != nil {
 		return err
 	}
-	c.noteChanges()
+	c.rememberChecksums()
 	took := c.busy - busyBefore
 	c.known.largeDueAt = time.Now().Add(min(idleCostFactor*took, max(maxLargePause, minCostFactor*took)))
 	return nil
 }
 
-// noteChanges remembers the checksums of what has been read so far, and reports whether any differs from that of the previous round.
-func (c *copyRound) noteChanges() (hasChanged bool) {
+// differsFromLastRound reports whether a source or a table that has been read so far has changed.
+func (c *copyRound) differsFromLastRound() bool {
 	for name, content := range c.sourceContents() {
-		checksum := checksumOf(content)
-		hasChanged = hasChanged || checksum != c.known.sources[name]
-		c.known.sources[name] = checksum
+		if checksumOf(content) != c.known.sources[name] {
+			return true
+		}
 	}
 	for name, rows := range c.tables {
-		current := tableState{rows: rows.Len(), checksum: rows.Checksum()}
-		hasChanged = hasChanged || current != c.known.tables[name]
-		c.known.tables[name] = current
+		if rows.Checksum() != c.known.tables[name].checksum {
+			return true
+		}
 	}
-	return hasChanged
+	return false
+}
+
+func (c *copyRound) rememberChecksums() {
+	for name, content := range c.sourceContents() {
+		c.known.sources[name] = checksumOf(content)
+	}
+	for name, rows := range c.tables {
+		c.known.tables[name] = tableState{rows: rows.Len(), checksum: rows.Checksum()}
+	}
 }
 
 // hasWork reports whether a copy must be updated although its rows are as before.
@@ -196,7 +210,7 @@ func (c *copyRound) hasWork(m *member) bool {
 		return false
 	}
 	state := c.stateOf(m)
-	return m.IsEdited || len(m.Reported) > 0 || state.pending > 0 || state.isRenewalDue() || c.Effort == OnRequest
+	return m.IsEdited || len(m.Reported) > 0 || !state.isUpdated || state.pending > 0 || state.renewal.isDue() || c.Effort == OnRequest
 }
 
 // inputOf returns a checksum of all that decides the probes of a copy.
@@ -254,7 +268,6 @@ func (c *copyRound) update(ctx context.Context, m *member, names func() *copyfil
 		doubt = cmp.Or(doubt, c.doubts[use.Table])
 	}
 
-	state.usesSiteNames = false
 	job := copyfill.Job{
 		Query:     m.query,
 		Server:    server,
@@ -263,12 +276,9 @@ func (c *copyRound) update(ctx context.Context, m *member, names func() *copyfil
 		RowsDoubt: doubt,
 		Reported:  m.Reported,
 		Memory:    m.file.memory,
-		Names: func() *copyfill.Names {
-			state.usesSiteNames = true
-			return names()
-		},
+		Names:     names,
 	}
-	job.RenewFrom, job.RenewSpan = state.dueForRenewal(c.Effort)
+	job.RenewFrom, job.RenewSpan = state.renewal.due(c.Effort)
 	result, err := copyfill.Update(job)
 	if err != nil {
 		return err

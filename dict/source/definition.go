@@ -16,12 +16,12 @@ import (
 // It leaves out how a host reaches the data: addresses, credentials, TLS and the path of the file. So a server's loopback address on one
 // host equals its public address on another. The text has the query, and must not leave the host. Errors are an ErrConfig.
 func (s Source) Definition(table string) (string, error) {
-	if err := s.Check(); err != nil {
-		return "", err
-	}
 	var parts []string
 	switch s.kind {
 	case kindCommand:
+		if err := s.Check(); err != nil {
+			return "", err
+		}
 		parts = argumentsWithoutCredentials(strings.Fields(s.what))
 	case kindFallback:
 		_, query, err := s.openFallback()

@@ -80,7 +80,7 @@ func (s Source) FallbackCopy(table string) (fallback.Copy, error) {
 		Table:       table,
 		Definition:  query.Definition,
 		Server:      shortDigest(f.kind, f.publicHosts()),
-		IsShareable: f.hasPlainQuery() && !query.HasSecretValues && !s.IsFallbackOutdated(),
+		IsShareable: f.hasPlainQuery() && !query.HasSecretValues && !s.lacksEdit(),
 	}, nil
 }
 
@@ -91,6 +91,16 @@ func (f *file) hasPlainQuery() bool {
 	}
 	text, err := f.keyQuery()
 	return err == nil && queryshape.IsPlain(text, f.dialect())
+}
+
+// lacksEdit reports whether Postfix's file has been written since the settings in effect were taken from it.
+func (s Source) lacksEdit() bool {
+	text, _ := s.settingsText()
+	if _, hasStamp := parseStamp(text); !hasStamp {
+		return s.IsFallbackOutdated()
+	}
+	d, _ := s.Duplicate()
+	return d.IsRewrittenSince(Version{Text: text})
 }
 
 func shortDigest(parts ...string) string {

@@ -29,7 +29,7 @@ type lookupBudget struct {
 	spent cost
 }
 
-func (r *round) budgetForLookups() lookupBudget {
+func (r *roundRun) budgetForLookups() lookupBudget {
 	limit := cost{time: max(lookupTime, r.busy), statements: maxLookups}
 	if r.Effort == OnRequest {
 		limit = cost{time: max(requestLookupTime, r.busy), statements: maxRequestLookups}

@@ -100,7 +100,7 @@ func (d Duplicate) MergeOriginal(settings, original Version) (text []byte, edite
 	}
 	edited = withoutProtected(edited, inUse, inOriginal)
 
-	merged := newFile(inUse.login)
+	merged := newFile(inUse.login) // This is a copy of the settings in use.
 	for _, name := range edited {
 		merged.settings[name] = inOriginal.settings[name]
 	}
@@ -133,14 +133,14 @@ func (d Duplicate) MergeDuplicate(settings, before, after Version) ([]byte, erro
 		return nil, err
 	}
 	inBefore, err := parseFile(d.Original.Type, d.Path, before.Text)
-	if err != nil || bytes.Equal(settings.Text, before.Text) && isSameStamp(before, after) {
-		return after.Text, nil // The settings have nothing that the duplicate lacks.
-	}
-	if isSameStamp(before, after) {
+	if isEditedByHand := err == nil && isSameStamp(before, after); isEditedByHand {
+		if bytes.Equal(settings.Text, before.Text) {
+			return after.Text, nil // The settings have nothing that the duplicate lacks.
+		}
 		return withSettings(settings.Text, differingNames(inBefore.settings, inAfter.settings), inAfter.settings), nil
 	}
 
-	// A migration has written the duplicate again, from the present original. So it replaces the settings.
+	// A migration has written the duplicate again from the present original, or the previous one was unusable. So it replaces the settings.
 	inUse, err := parseFile(d.Original.Type, d.Path, settings.Text)
 	if err == nil && inUse.isYes(secretValuesSetting) {
 		return withSettings(after.Text, []string{secretValuesSetting}, inUse.settings), nil

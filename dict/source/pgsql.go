@@ -79,11 +79,11 @@ func (s *pgsqlSession) encodingForAllRows(wanted string) string {
 // Resetting the session would do that too, but behind a pooler such as PgBouncer, other clients share the session.
 func (s *pgsqlSession) runAndRollBack(ctx context.Context, begin, query string, read func(*pgconn.MultiResultReader) error) error {
 	err := read(s.conn.Exec(ctx, begin+";\n"+query+"\n; ROLLBACK"))
-	if !s.conn.IsBusy() && s.conn.TxStatus() == 'E' {
+	if !s.conn.IsBusy() && s.conn.TxStatus() == inFailedTransaction {
 		// The server has skipped the statements after the error. If this fails too, the session is closed below.
 		_ = s.conn.Exec(ctx, "ROLLBACK").Close()
 	}
-	if s.conn.IsBusy() || s.conn.TxStatus() != 'I' || queryshape.MayChangeSession(query, queryshape.PostgreSQL) {
+	if s.conn.IsBusy() || s.conn.TxStatus() != outsideTransaction || queryshape.MayChangeSession(query, queryshape.PostgreSQL) {
 		s.close()
 	}
 	return err

@@ -12,8 +12,20 @@ import (
 // savepoint. A new savepoint follows each table that is read, because returning to one releases the locks that were taken after it. Without
 // those, a TRUNCATE could empty a table between its rows and the lookups.
 
-// pgsqlBegin starts the snapshot. Its lock_timeout is below the usual deadlock_timeout, so the reader always gives way in a deadlock.
-const pgsqlBegin = "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SET LOCAL lock_timeout = 900; SAVEPOINT postraft"
+const (
+	setSavepoint      = "SAVEPOINT postraft"
+	returnToSavepoint = "ROLLBACK TO postraft"
+
+	// pgsqlBegin starts the snapshot. Its lock_timeout is below the usual deadlock_timeout, so the reader gives way in a deadlock.
+	pgsqlBegin = "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SET LOCAL lock_timeout = 900; " + setSavepoint
+)
+
+// The states of a session that pgconn.PgConn.TxStatus reports.
+const (
+	outsideTransaction  = 'I'
+	inTransaction       = 'T'
+	inFailedTransaction = 'E'
+)
 
 var errEndsTransaction = errors.New("the query ends the transaction")
 
@@ -37,17 +49,21 @@ func (s *pgsqlSession) end(ctx context.Context) {
 
 // runInSnapshot runs a query with a client encoding. The session is closed if the snapshot is lost.
 func (s *pgsqlSession) runInSnapshot(ctx context.Context, encoding, query string, read func(*pgconn.MultiResultReader) error) error {
+	var err error
 	if !strings.EqualFold(s.conn.ParameterStatus("client_encoding"), encoding) {
-		query = setEncoding(encoding) + ";\n" + query
+		// This needs a message of its own, because the server decodes a whole message before it runs the first statement.
+		err = s.conn.Exec(ctx, setEncoding(encoding)).Close()
 	}
-	results := s.conn.Exec(ctx, query)
-	err := read(results)
-	results.Close() // This skips what remains after an error.
+	if err == nil {
+		results := s.conn.Exec(ctx, query)
+		err = read(results)
+		results.Close() // This skips what remains after an error.
+	}
 
-	if s.conn.TxStatus() == 'E' {
-		_ = s.conn.Exec(ctx, "ROLLBACK TO postraft").Close() // If this fails too, the session is closed below.
+	if s.conn.TxStatus() == inFailedTransaction {
+		_ = s.conn.Exec(ctx, returnToSavepoint).Close() // If this fails too, the session is closed below.
 	}
-	if s.conn.TxStatus() != 'T' {
+	if s.conn.TxStatus() != inTransaction {
 		s.close()
 		if err == nil {
 			return errEndsTransaction
@@ -62,10 +78,10 @@ func setEncoding(encoding string) string {
 
 // withSavepoint returns a query after which the session keeps its locks, whatever fails later.
 func withSavepoint(query string) string {
-	return query + "\n; SAVEPOINT postraft"
+	return query + "\n; " + setSavepoint
 }
 
-// readRows reads in an encoding that every row fits. Postfix fails only for the key of a row that does not fit its own.
+// readRows ignores the file's encoding. One row that it cannot represent would fail the whole table, whereas for Postfix only that key fails.
 func (s *pgsqlSession) readRows(ctx context.Context, query string, take rowFunc) error {
 	return s.runInSnapshot(ctx, s.encodingForAllRows("UTF8"), withSavepoint(query), func(results *pgconn.MultiResultReader) error {
 		for results.NextResult() {
@@ -82,8 +98,10 @@ func (s *pgsqlSession) readRows(ctx context.Context, query string, take rowFunc)
 // lookUp returns the values of the last statement of a query, as libpq does for Postfix.
 func (s *pgsqlSession) lookUp(ctx context.Context, query string) ([]string, error) {
 	var values []string
+	statements := 0
 	err := s.runInSnapshot(ctx, s.encoding, query, func(results *pgconn.MultiResultReader) error {
 		for results.NextResult() {
+			statements++
 			values = nil
 			for rows := results.ResultReader(); rows.NextRow(); {
 				for _, value := range rows.Values() {
@@ -93,9 +111,9 @@ func (s *pgsqlSession) lookUp(ctx context.Context, query string) ([]string, erro
 		}
 		return results.Close()
 	})
-	if err == nil && strings.Contains(strings.TrimRight(query, "; "), ";") {
+	if err == nil && statements > 1 {
 		// An earlier statement may have changed a setting, which must not reach the other tables.
-		err = s.conn.Exec(ctx, "ROLLBACK TO postraft").Close()
+		err = s.conn.Exec(ctx, returnToSavepoint).Close()
 	}
 	return values, err
 }

@@ -82,7 +82,7 @@ type Effort int
 const (
 	WhatIsDue Effort = iota
 	AllTables        // it reads the large tables too
-	OnRequest        // it also repeats a refused login, renews the answers that depend on more than rows, and asks for longer
+	OnRequest        // it also repeats a refused login, renews the answers that depend on more than rows, and has a larger budget
 )
 
 // A RoundResult is the result of Reader.Read.
@@ -127,7 +127,8 @@ func (r *Reader) Read(ctx context.Context, request Round) RoundResult {
 	}
 	copies := 0
 	for _, m := range current.members {
-		if ctx.Err() != nil || m.outcome.Err == nil && !m.isDone {
+		wasReached := m.isDone || m.outcome.Err != nil
+		if !wasReached || ctx.Err() != nil {
 			m.outcome = Outcome{Err: result.Err}
 		}
 		result.Outcomes = append(result.Outcomes, m.outcome)
@@ -138,8 +139,8 @@ func (r *Reader) Read(ctx context.Context, request Round) RoundResult {
 
 	result.Busy = current.busy
 	result.MinInterval = current.limits.timeFor(current.statements)
-	if current.login != nil && request.Interval > 0 {
-		result.Advice = current.limits.advice(current.login.kind, copies, current.idleStatements(), request.Interval)
+	if current.dialer != nil && request.Interval > 0 {
+		result.Advice = current.limits.advice(current.dialer.kind, copies, current.idleStatements(), request.Interval)
 	}
 	return result
 }

@@ -16,23 +16,30 @@ import (
 	"postraft/dict/internal/queryshape"
 )
 
+// This file reads the sources of a round, and deals with its failures. There are two kinds:
+//
+//   - A table fails, for example because its query is wrong. That becomes the outcome of its member, and the round continues.
+//   - The connection fails. The functions here return that as an error, all outcomes are discarded, and the next host is tried.
+
 // stepPatience is how long the server may send nothing for one table while others are waiting.
 const stepPatience = 30 * time.Second
 
+// errAllFailed makes a round try the next host, although the connection works.
 var errAllFailed = errors.New("no table can be read")
 
-// A round holds the state of Reader.Read.
-type round struct {
+// A roundRun holds the state of Reader.Read.
+type roundRun struct {
 	Round
 	known   *readerState
 	members []*member
-	login   *file // connects for all members; nil if none has usable settings
+	dialer  *file // has the common login, and opens the connection; nil if no member has usable settings
 
 	// These belong to the attempt on one host.
-	conn    *connection
-	limits  accountLimits
-	culprit *member // the one during whose step the connection was lost
+	conn       *connection
+	limits     accountLimits
+	lostDuring *member // the one during whose step the connection was lost
 
+	attempts   int
 	statements int
 	busy       time.Duration
 }
@@ -44,11 +51,11 @@ type member struct {
 	query copyfill.Query // of a copy
 
 	outcome Outcome
-	isDone  bool // the outcome is a success
+	isDone  bool // the outcome is a success; without this or an error, the round has not reached the member
 }
 
-func newRound(request Round, pool *Pool, known *readerState) *round {
-	r := &round{Round: request, known: known}
+func newRound(request Round, pool *Pool, known *readerState) *roundRun {
+	r := &roundRun{Round: request, known: known}
 	for _, table := range request.Tables {
 		m := &member{RoundTable: table}
 		r.members = append(r.members, m)
@@ -56,15 +63,15 @@ func newRound(request Round, pool *Pool, known *readerState) *round {
 			m.outcome.Err = err
 			continue
 		}
-		if r.login == nil {
-			r.login = newFile(m.file.login)
-			r.login.pool = pool
+		if r.dialer == nil {
+			r.dialer = newFile(m.file.login)
+			r.dialer.pool = pool
 		}
-		if !m.file.login.equal(r.login.login) {
+		if !m.file.login.equal(r.dialer.login) {
 			m.outcome.Err = errors.New("its login has just changed")
 		}
 		m.file.pool = pool
-		m.file.received = r.login.received
+		m.file.received = r.dialer.received
 	}
 	return r
 }
@@ -85,9 +92,10 @@ func (m *member) open() (err error) {
 	return nil
 }
 
-// discardOutcome forgets what an attempt on one host has found out. The Reader must then not count on the update of a copy.
+// discardOutcome forgets what a failed attempt has found out. The Reader may already have recorded its rows as seen, so a copy must be
+// updated even if the next attempt finds the same.
 func (m *member) discardOutcome() {
-	m.IsEdited = m.IsEdited || m.outcome.Update != nil
+	m.IsEdited = true
 	m.outcome = Outcome{}
 	m.isDone = false
 }
@@ -103,7 +111,7 @@ func escapePercent(query string) string {
 }
 
 // run sets the outcomes of the members. An error means that the database has failed.
-func (r *round) run(ctx context.Context) error {
+func (r *roundRun) run(ctx context.Context) error {
 	var shared []*member
 	for _, m := range r.members {
 		if m.outcome.Err != nil {
@@ -120,43 +128,48 @@ func (r *round) run(ctx context.Context) error {
 	}
 
 	err := r.readTogether(ctx, shared)
-	if culprit := r.culprit; err != nil && culprit != nil && len(shared) > 1 && ctx.Err() == nil {
-		// One table may hang, or break the connection, each time. The others get a second chance without it.
-		culprit.outcome = Outcome{Err: err}
-		err = r.readTogether(ctx, slices.DeleteFunc(shared, func(m *member) bool { return m == culprit }))
+	suspect := r.lostDuring
+	if err == nil || suspect == nil || len(shared) == 1 || ctx.Err() != nil {
+		return err
 	}
-	return err
+
+	// One table may hang, or break the connection, each time. The others get a second chance without it.
+	suspect.outcome = Outcome{Err: err}
+	return r.readTogether(ctx, slices.DeleteFunc(shared, func(m *member) bool { return m == suspect }))
 }
 
 // readTogether reads some members from one snapshot, on the first host where any of them can be read.
-func (r *round) readTogether(ctx context.Context, members []*member) error {
+func (r *roundRun) readTogether(ctx context.Context, members []*member) error {
 	if len(members) == 0 {
 		return nil
 	}
-	r.culprit = nil
-	var lastAttempt error
-	err := r.login.withSnapshot(ctx, func(ctx context.Context, conn *connection, limits accountLimits) error {
+	r.lostDuring = nil
+	var lastErr error // of the last host that has accepted a connection
+	err := r.dialer.withSnapshot(ctx, func(ctx context.Context, conn *connection, limits accountLimits) error {
 		r.conn = conn
 		r.limits = limits
-		lastAttempt = r.readSnapshot(ctx, members)
-		return lastAttempt
+		lastErr = r.readSnapshot(ctx, members)
+		return lastErr
 	})
-	if err == nil || errors.Is(lastAttempt, errAllFailed) {
-		return nil
+	if err == nil || errors.Is(lastErr, errAllFailed) {
+		return nil // Each member has its outcome.
 	}
 	for _, m := range members {
 		m.discardOutcome()
 	}
-	return r.login.hideSecrets(err)
+	return r.dialer.hideSecrets(err)
 }
 
 // readSnapshot takes the steps of a round on one host.
-func (r *round) readSnapshot(ctx context.Context, members []*member) error {
+func (r *roundRun) readSnapshot(ctx context.Context, members []*member) error {
 	const beginAndEnd = 2
 	r.statements += beginAndEnd
-	r.culprit = nil
+	r.attempts++
+	r.lostDuring = nil
 	for _, m := range members {
-		m.discardOutcome()
+		if r.attempts > 1 {
+			m.discardOutcome()
+		}
 		m.file.pinned = r.conn
 	}
 
@@ -190,14 +203,14 @@ func (r *round) readSnapshot(ctx context.Context, members []*member) error {
 
 // step does a part of the work for a member, unless that has failed already. A failure becomes the member's outcome. step returns it only
 // if the connection is lost, because that ends the snapshot for all.
-func (r *round) step(ctx context.Context, m *member, work func(context.Context) error) error {
+func (r *roundRun) step(ctx context.Context, m *member, work func(context.Context) error) error {
 	if m.outcome.Err != nil {
 		return nil
 	}
 	limited := ctx
 	if len(r.members) > 1 {
 		var stop func()
-		limited, stop = r.login.cancelWhenIdle(ctx, stepPatience)
+		limited, stop = r.dialer.cancelWhenIdle(ctx, stepPatience)
 		defer stop()
 	}
 	err := work(limited)
@@ -208,7 +221,7 @@ func (r *round) step(ctx context.Context, m *member, work func(context.Context) 
 		err = context.Cause(limited)
 	}
 	if limited.Err() != nil || !r.conn.answers(ctx) {
-		r.culprit = m
+		r.lostDuring = m
 		return err
 	}
 	m.outcome = Outcome{Err: fmt.Errorf("%s: %w", r.conn.address(), err)}
@@ -216,9 +229,9 @@ func (r *round) step(ctx context.Context, m *member, work func(context.Context) 
 }
 
 // finish completes the outcome of a member.
-func (r *round) finish(m *member, err error) {
+func (r *roundRun) finish(m *member, err error) {
 	if err != nil {
-		m.file.secrets = append(m.file.secrets, r.login.secrets...)
+		m.file.secrets = append(m.file.secrets, r.dialer.secrets...)
 		m.outcome = Outcome{Err: m.file.hideSecrets(err)}
 		return
 	}
@@ -228,7 +241,7 @@ func (r *round) finish(m *member, err error) {
 	}
 }
 
-func (r *round) readSource(ctx context.Context, m *member) error {
+func (r *roundRun) readSource(ctx context.Context, m *member) error {
 	defer r.countStatement(time.Now())
 	m.Rows.Store(0)
 	reading, err := m.file.read(ctx, m.Rows, r.Find)
@@ -240,18 +253,18 @@ func (r *round) readSource(ctx context.Context, m *member) error {
 }
 
 // countStatement records a statement that was sent at the given time, and has just been answered.
-func (r *round) countStatement(sentAt time.Time) {
+func (r *roundRun) countStatement(sentAt time.Time) {
 	r.statements++
 	r.busy += time.Since(sentAt)
 }
 
 // idleStatements returns about how many statements a round takes if nothing has changed.
-func (r *round) idleStatements() int {
+func (r *roundRun) idleStatements() int {
 	return len(r.members) + 2
 }
 
 // sourceContents returns the sources that the round has read, by name.
-func (r *round) sourceContents() map[string]dict.Content {
+func (r *roundRun) sourceContents() map[string]dict.Content {
 	contents := map[string]dict.Content{}
 	for _, m := range r.members {
 		if m.outcome.Reading != nil {

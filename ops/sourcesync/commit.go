@@ -18,7 +18,7 @@ import (
 // commit imports the entries of all tables of a round, and sets their results.
 func (r *round) commit(ctx context.Context) {
 	var joint, single []*tableSync
-	for _, t := range slices.Concat(r.tables, r.withdrawals()) {
+	for _, t := range slices.Concat(r.tables, r.withdrawChangedKeys()) {
 		switch {
 		case t.entries == nil:
 		case r.needsOwnImport(t):
@@ -28,10 +28,14 @@ func (r *round) commit(ctx context.Context) {
 		}
 	}
 
-	if len(joint) < 2 || !r.commitJointly(ctx, joint) {
-		single = append(single, joint...)
+	if len(joint) > 1 {
+		result, err := r.submitJointly(ctx, joint)
+		if !isRefusedByGuard(err) {
+			r.finishJointImport(joint, result, err)
+			joint = nil
+		}
 	}
-	for _, t := range single {
+	for _, t := range slices.Concat(single, joint) {
 		r.commitAlone(ctx, t)
 	}
 }
@@ -71,47 +75,52 @@ func isSync(event tables.Event) bool {
 	return event.Way == fsm.WayServer
 }
 
-// commitJointly imports several tables as one change. It returns false if a guard has refused that.
-func (r *round) commitJointly(ctx context.Context, joint []*tableSync) (isDecided bool) {
-	// The Force of the first import applies to all, and the copies need it. The sources have passed their removal limits already.
-	if i := slices.IndexFunc(joint, (*tableSync).isCopy); i > 0 {
-		joint[0], joint[i] = joint[i], joint[0]
-	}
-	op := &tables.ImportTables{}
+// submitJointly imports several tables as one change.
+//
+// The Force of the first import applies to the whole change, and a copy needs it. So the copies go first. That does not let a source
+// exceed its removal limit, because such a source has isLossRefused, and is imported alone.
+func (r *round) submitJointly(ctx context.Context, joint []*tableSync) (service.Result, error) {
+	var copies, sources []*tables.ImportTable
 	var preconditions []tables.Precondition
 	for _, t := range joint {
-		if t.isCopy() {
-			table, _ := r.state.Table(t.name())
-			t.compareWith(table)
-		}
 		request := r.request(t)
-		op.Imports = append(op.Imports, importOf(request, t.entries))
 		preconditions = append(preconditions, request.If)
-	}
-
-	options := service.WriteOptions{OverrideSource: true, If: tables.IfAll(preconditions...)}
-	result, err := r.service.Session(auth.Job()).Submit(ctx, op, options)
-	if err != nil && !errors.Is(err, tables.ErrChanged) && isVerdict(err) {
-		return false
-	}
-
-	state := r.service.Node().FSM().State()
-	for _, t := range joint {
-		own := result
-		own.Import = t.counts
-		own.Import.Index = result.Import.Index
-		if table, exists := state.Table(t.name()); exists {
-			own.Import.Version = table.Version
+		if t.isCopy() {
+			copies = append(copies, importOf(request, t.entries))
+		} else {
+			sources = append(sources, importOf(request, t.entries))
 		}
-		r.syncer.proposals.withdraw(t.name())
-		r.finishImport(t, own, err)
 	}
-	return true
+	op := &tables.ImportTables{Imports: slices.Concat(copies, sources)}
+	options := service.WriteOptions{OverrideSource: true, If: tables.IfAll(preconditions...)} // The sources may not introduce problems.
+	return r.service.Session(auth.Job()).Submit(ctx, op, options)
 }
 
-// isVerdict reports whether an import has failed for its content, rather than for the state of the cluster.
-func isVerdict(err error) bool {
+// isRefusedByGuard reports whether an import has failed for its content, rather than for the state of the cluster.
+func isRefusedByGuard(err error) bool {
+	if err == nil || errors.Is(err, tables.ErrChanged) {
+		return false
+	}
 	return slices.Contains([]api.Kind{api.BadData, api.Refused, api.Full}, api.Classify(err).Kind)
+}
+
+// finishJointImport gives each table of a joint change its own counts, which the result has only for the first.
+func (r *round) finishJointImport(joint []*tableSync, result service.Result, err error) {
+	state := r.service.Node().FSM().State()
+	index := result.Import.Index
+	for _, t := range joint {
+		if t.isCopy() {
+			before, _ := r.state.Table(t.name())
+			t.compareWith(before) // A source has done that for its guard.
+		}
+		result.Import = t.counts
+		result.Import.Index = index
+		if table, exists := state.Table(t.name()); exists {
+			result.Import.Version = table.Version
+		}
+		r.syncer.proposals.withdraw(t.name())
+		r.finishImport(t, result, err)
+	}
 }
 
 func (r *round) commitAlone(ctx context.Context, t *tableSync) {

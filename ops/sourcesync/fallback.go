@@ -5,25 +5,27 @@ import (
 	"slices"
 	"time"
 
-	"postraft/dict/fallback"
 	"postraft/dict/source"
 	"postraft/fsm"
 	"postraft/fsm/packed"
-	"postraft/ops/api"
-	"postraft/ops/tables"
 )
 
-// This file turns what a round has read of a fallback copy into the entries to import. A copy stays behind, with its last good answers:
+// This file turns what a round has read of a fallback copy into the entries to import. A copy keeps its last good answers instead:
 //
-//   - if its query fails, or waits for its next attempt;
-//   - if it would lose more answers than a source may, or any while another table of the database is refused for a large loss;
-//   - if it would lose answers that the present reader or host has never delivered, because that may be a replica which lags;
-//   - while its successor for a new query is being filled.
+//   - if it would lose too many of them, because the database may be in the middle of a restore (copyguards.go);
+//   - if it would lose some to a replica that lags (origin.go);
+//   - while its successor, the copy for a new query, is being filled in the reader's memory.
 //
-// Such a copy gives no answer for the keys that have changed since, in any table of the database.
+// The first case is an error. The other two are a holdReason. In all three, withdraw.go keeps the copy from answering for changed keys.
 
-// minTellingLoss is the size from which the refused loss of one copy casts doubt on the others. A small table is often emptied on purpose.
-const minTellingLoss = 20
+// A holdReason says why a copy keeps its answers although its sync has succeeded.
+type holdReason int
+
+const (
+	notHeld holdReason = iota
+	heldForLag
+	heldForSuccessor
+)
 
 // FallbackSources returns the sources of this node that fill fallback copies, by table.
 func (s *Syncer) FallbackSources() map[string]source.Source {
@@ -36,7 +38,7 @@ func (s *Syncer) FallbackSources() map[string]source.Source {
 	return sources
 }
 
-// baseOf returns the entries that a round continues: those of the successor that is being filled, or else of the table. It may be nil.
+// baseOf returns the entries that the update of a copy builds on: those of its successor, or else of its table. It may return nil.
 func (r *round) baseOf(t *tableSync) *packed.Table {
 	if successor := t.own.copy.currentSuccessor(); successor != nil {
 		return successor
@@ -49,112 +51,81 @@ func (r *round) baseOf(t *tableSync) *packed.Table {
 
 // prepareCopies guards the copies that have been read, and sets their entries. The sources must have been prepared.
 func (r *round) prepareCopies() {
-	isForced := slices.ContainsFunc(r.tables, func(t *tableSync) bool { return t.options.Force })
-	var copies []*tableSync
-	for _, t := range r.tables {
-		if t.isCopy() && t.err == nil {
-			t.options.Force = isForced // The operator has confirmed that the database is right.
-			t.err = r.guardLoss(t)
-			copies = append(copies, t)
-		}
-	}
+	copies := slices.DeleteFunc(slices.Clone(r.tables), func(t *tableSync) bool { return !t.isCopy() || t.err != nil })
+	r.guardCopies(copies)
 
-	refused := r.tableWithRefusedLoss()
 	for _, t := range copies {
-		update := t.read.Update
-		if t.err == nil && refused != "" && !isForced && update != nil && len(update.Removed) > 0 {
-			t.err = api.Errorf(api.BadData, "the fallback copy keeps its answers, because the database has lost too much of table %s", refused).
-				Because(api.ReasonRemovalLimit).
-				Advise("restore the database; if it is correct, run: postraft source sync %s --force", refused)
+		update := t.outcome.Update
+		if update != nil && update.WasFinished { // During the first fill, an added key is no change of the database.
+			t.changedKeys = slices.Concat(update.Added, update.Changed)
 		}
-		if update != nil && update.WasFinished {
-			t.keys = slices.Concat(update.Added, update.Changed)
+		if t.err != nil {
+			continue
 		}
-		if t.err == nil {
-			r.prepareCopy(t)
+		table, _ := r.state.Table(t.name())
+		if table != nil {
+			t.result.Import = resultWithoutChange(t.name(), table, t.options)
+		}
+		if t.options.DryRun {
+			r.previewCopy(t)
+		} else {
+			r.advanceCopy(t, table)
 		}
 	}
 }
 
-// guardLoss refuses an update that loses more answers than the table's max-removal allows.
-func (r *round) guardLoss(t *tableSync) error {
-	update := t.read.Update
-	table, exists := r.state.Table(t.name())
-	if update == nil || !exists || t.options.Force {
-		return nil
+// previewCopy sets the entries of a copy for a dry run, which remembers nothing.
+func (r *round) previewCopy(t *tableSync) {
+	if t.outcome.Update != nil {
+		t.entries = r.updatedEntries(t).All()
 	}
-	excess := isTooMuch(table.Settings, min(update.Lost, update.Found), update.Found)
-	if excess == "" {
-		return nil
-	}
-	t.isLossRefused = update.Lost >= minTellingLoss
-	return api.Errorf(api.BadData, "the fallback copy keeps its answers, because it would lose %s", excess).
-		Because(api.ReasonRemovalLimit).
-		Advise("restore the database; if it is correct, run: postraft source sync %s --force", t.name())
 }
 
-// tableWithRefusedLoss returns a table of the database that is refused for a large loss, or "".
-func (r *round) tableWithRefusedLoss() string {
-	for _, t := range r.tables {
-		if t.isLossRefused {
-			return t.name()
-		}
-	}
-	for _, own := range r.resting {
-		if own.hasRefusedLoss() {
-			return own.table.Table
-		}
-	}
-	return ""
-}
-
-// prepareCopy sets the entries of a copy that has passed the guards against a loss.
-func (r *round) prepareCopy(t *tableSync) {
-	table, exists := r.state.Table(t.name())
-	if exists {
-		t.result.Import = resultWithoutChange(t.name(), table, t.options)
-	}
-	update := t.read.Update
-	if !t.options.DryRun && r.lacksHeldAnswers(t, table) {
-		t.isBehind = true
+// advanceCopy sets the entries of a copy, or the reason to hold it. table is nil if the copy does not exist yet.
+func (r *round) advanceCopy(t *tableSync, table *fsm.Table) {
+	r.reviseLineageOfCopy(t, table)
+	if t.lineage.Held > 0 {
+		t.hold = heldForLag
 		return
 	}
+	update := t.outcome.Update
 	if update == nil {
 		return
 	}
 
-	base := r.baseOf(t)
-	if update.StartsAfresh {
-		base = &packed.Table{}
-	}
-	wanted := withEdits(base, update.Edits)
-	hasPredecessor := exists && (update.ReplacesFinishedCopy || t.own.copy.currentSuccessor() != nil)
-	t.isBehind = hasPredecessor && !update.IsFinished && !update.HasSecretValues
-	if !t.options.DryRun {
-		t.own.copy.recordUpdate(wanted)
-	}
-	if t.isBehind && !t.options.DryRun {
+	wanted := r.updatedEntries(t)
+	t.own.copy.recordUpdate(wanted)
+	hasWorkingCopy := table != nil && (update.ReplacesFinishedCopy || t.own.copy.currentSuccessor() != nil)
+	if hasWorkingCopy && !update.IsFinished && !update.HasSecretValues { // The working copy may have secrets, which must go at once.
+		t.hold = heldForSuccessor
 		t.own.copy.setSuccessor(wanted)
 		return
 	}
-	if !exists || t.options.NewVersion || wanted.Digest() != table.Permanent().Digest() {
+	if table == nil || t.options.NewVersion || wanted.Digest() != table.Permanent().Digest() {
 		t.entries = wanted.All()
 	}
 }
 
-// lacksHeldAnswers revises the lineage of a copy, and reports whether its origin lacks answers that it may not have received.
-func (r *round) lacksHeldAnswers(t *tableSync, table *fsm.Table) bool {
+// reviseLineageOfCopy sets t.lineage, whose Held counts the answers that the present reader or host lacks and may never have received.
+func (r *round) reviseLineageOfCopy(t *tableSync, table *fsm.Table) {
 	before := r.openLineage(t, table)
 	if !t.mayLag {
-		return false
+		return
 	}
 	var added, removed []string
-	if update := t.read.Update; update != nil && !update.StartsAfresh {
+	if update := t.outcome.Update; update != nil && !update.StartsAfresh {
 		added = update.Added
 		removed = update.Removed
 	}
 	t.lineage = new(before.holdAll(r.origin(t), added, removed))
-	return t.lineage.Held > 0
+}
+
+// updatedEntries returns the entries of a copy after the update that the round has read.
+func (r *round) updatedEntries(t *tableSync) *packed.Table {
+	if t.outcome.Update.StartsAfresh {
+		return withEdits(&packed.Table{}, t.outcome.Update.Edits)
+	}
+	return withEdits(r.baseOf(t), t.outcome.Update.Edits)
 }
 
 // withEdits returns a table with some entries changed. An empty value deletes its entry.
@@ -170,51 +141,15 @@ func withEdits(table *packed.Table, edits map[string]string) *packed.Table {
 	return editor.Table()
 }
 
-// withdrawals gives each copy that stays behind the entries without an answer for the keys that have changed. It returns the imports for
-// those that are resting, which are no tables of the round.
-func (r *round) withdrawals() []*tableSync {
-	changed := map[string]string{}
-	for _, t := range r.tables {
-		if t.options.DryRun {
-			return nil
-		}
-		for _, key := range t.keys {
-			changed[key] = fallback.NoAnswer
-		}
-	}
-	if len(changed) == 0 {
-		return nil
-	}
-
-	var resting []*tableSync
-	for _, own := range r.resting {
-		t := newTableSync(own, tables.ImportOptions{})
-		t.isBehind = true
-		resting = append(resting, t)
-	}
-	for _, t := range slices.Concat(r.tables, resting) {
-		table, exists := r.state.Table(t.name())
-		if !exists || !t.isCopy() || t.err == nil && !t.isBehind {
-			continue
-		}
-		if wanted := withEdits(table.Permanent(), changed); wanted.Digest() != table.Permanent().Digest() {
-			t.entries = wanted.All()
-		}
-	}
-	return resting
-}
-
 // concludeCopy records how the sync of a copy has ended.
 func (r *round) concludeCopy(t *tableSync) {
-	switch {
-	case t.err != nil || t.options.DryRun:
+	if t.err != nil || t.options.DryRun || t.hold == heldForLag {
 		t.own.copy.recordFailure(t.reported)
-	case t.lineage != nil && t.lineage.Held > 0:
-		t.own.copy.recordFailure(nil)
-	default:
-		if !t.isBehind {
-			t.own.copy.setSuccessor(nil)
-		}
-		t.own.copy.recordRound(t.read.OldestAnswer, r.result.Busy/time.Duration(len(r.tables)))
+		return
 	}
+	if t.hold == notHeld {
+		t.own.copy.setSuccessor(nil)
+	}
+	shareOfTime := r.readResult.Busy / time.Duration(len(r.tables))
+	t.own.copy.recordRound(t.outcome.OldestAnswer, shareOfTime)
 }

@@ -11,26 +11,32 @@ import (
 	"postraft/ops/tables"
 )
 
-// A follower synchronizes the tables of one duty on their schedule, and earlier when a table is stale for lack of a sync. A round begins
-// when any table is due. It includes all others, except those that rest after a failure of their own.
+// A follower runs the rounds of one duty: the tables of a database, or one command.
+//
+// Each table has a time for its next sync, and a round begins when the first of them is due. It then includes all tables, so that they
+// show one moment, except those with a schedule of their own. A round also begins early if a table is urgent, which means that it is
+// stale only for lack of a sync.
 type follower struct {
 	*Coordinator
 	duty duty
 
-	last     map[*ownSource]lastSync
-	earliest time.Time // before which no round may begin early
+	last          map[*ownSource]lastSync
+	earliestStart time.Time // before which no round may begin early
 }
 
 // A lastSync is what a follower remembers of the last sync of a table.
 type lastSync struct {
-	began    attempt
+	began    attempt // when, and with which definition
 	ended    time.Time
 	next     time.Time
 	err      error
 	versions map[string]uint64 // see importedVersions
 
 	failingSince time.Time // zero after a success
-	isResting    bool      // the table takes no part in rounds until it is due itself
+
+	// hasOwnSchedule keeps the table out of the rounds until it is due itself. Its query may fail while the database works, or its entries
+	// may expire, so that each sync is a write.
+	hasOwnSchedule bool
 }
 
 // follow carries out the duty of a reader until ctx ends.
@@ -43,11 +49,11 @@ func (c *Coordinator) follow(ctx context.Context, d duty) {
 		minInterval := f.runRound(ctx, isEarly)
 
 		// A node on a bad link can request one sync after another. So two early rounds keep the distance that the source can afford.
-		f.earliest = start.Add(minInterval)
+		f.earliestStart = start.Add(minInterval)
 		if isEarly {
-			f.earliest = start.Add(max(minInterval, IntervalFor(time.Since(start))))
+			f.earliestStart = start.Add(max(minInterval, IntervalFor(time.Since(start))))
 		}
-		isEarly = pauseUntil(ctx, f.nextRound(), f.isAnyWanted)
+		isEarly = pauseUntil(ctx, f.nextRound(), f.isAnyUrgent)
 	}
 }
 
@@ -62,8 +68,8 @@ func (f *follower) runRound(ctx context.Context, isEarly bool) (minInterval time
 	for _, own := range f.sourcesOf(ctx, f.duty) {
 		last := previous[own]
 		f.last[own] = last
-		if last.isResting && time.Now().Before(last.next) && !f.isWanted(own, last) {
-			r.resting = append(r.resting, own)
+		if last.hasOwnSchedule && time.Now().Before(last.next) && !f.isUrgent(own, last) {
+			r.skipped = append(r.skipped, own)
 			continue
 		}
 		if !last.ended.IsZero() {
@@ -85,7 +91,7 @@ func (f *follower) runRound(ctx context.Context, isEarly bool) (minInterval time
 	for _, t := range r.tables {
 		f.record(r, t, versions)
 	}
-	return r.result.MinInterval
+	return r.readResult.MinInterval
 }
 
 // record stores the outcome of a table's sync, and schedules the next.
@@ -102,10 +108,10 @@ func (f *follower) record(r *round, t *tableSync, versions map[string]uint64) {
 	}
 
 	interval := r.intervalFor(t, last.began.start, last.failingSince)
-	last.isResting = t.err != nil && r.result.Err == nil
+	last.hasOwnSchedule = t.err != nil && r.readResult.Err == nil
 	if f.service.Node().SettingsOf(t.name()).ExpireAfter > 0 {
-		interval = t.own.table.Every // Each sync of such a table is a write.
-		last.isResting = true
+		interval = t.own.table.Every
+		last.hasOwnSchedule = true
 	}
 	last.next = last.began.start.Add(interval)
 	t.own.schedule(last.began.start, interval)
@@ -123,23 +129,24 @@ func (f *follower) nextRound() time.Time {
 	return next
 }
 
-// isAnyWanted reports whether a round should begin now, ahead of the schedule.
-func (f *follower) isAnyWanted() bool {
-	if time.Now().Before(f.earliest) {
+// isAnyUrgent reports whether a round should begin now, ahead of the schedule.
+func (f *follower) isAnyUrgent() bool {
+	if time.Now().Before(f.earliestStart) {
 		return false
 	}
 	for own, assigned := range f.roles() {
 		if assigned != reading || !f.duty.covers(own) {
 			continue
 		}
-		if last, isKnown := f.last[own]; !isKnown || f.isWanted(own, last) {
+		if last, isKnown := f.last[own]; !isKnown || f.isUrgent(own, last) {
 			return true
 		}
 	}
 	return false
 }
 
-func (f *follower) isWanted(own *ownSource, last lastSync) bool {
+// isUrgent reports whether the last sync of a table does not count any more, or whether the cause of its failure may be gone.
+func (f *follower) isUrgent(own *ownSource, last lastSync) bool {
 	if own.needsSync() || own.hasNewDefinition(last.began) || f.isRequested(own.table.Table, last.began) {
 		return true
 	}

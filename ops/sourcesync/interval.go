@@ -63,7 +63,7 @@ func (t Table) shortestInterval() time.Duration {
 // syncs began to fail.
 func (r *round) intervalFor(t *tableSync, start, failingSince time.Time) time.Duration {
 	took := time.Since(start)
-	update := t.read.Update
+	update := t.outcome.Update
 	var interval time.Duration
 	switch {
 	case r.database == nil:
@@ -73,11 +73,11 @@ func (r *round) intervalFor(t *tableSync, start, failingSince time.Time) time.Du
 	case update != nil && !update.IsFinished:
 		interval = fillCostFactor * took
 	case update != nil && update.Pending > 0:
-		interval = IntervalFor(r.result.Busy) // Withdrawn answers do not wait for source_interval.
+		interval = IntervalFor(r.readResult.Busy) // Withdrawn answers do not wait for source_interval.
 	default:
 		interval = max(t.own.intervalAfter(took, nil), min(fillCostFactor*took, t.own.table.Every))
 	}
-	return max(interval, r.result.MinInterval).Round(intervalPrecision)
+	return max(interval, r.readResult.MinInterval).Round(intervalPrecision)
 }
 
 // retryPause returns the pause after a failure of a database or of one of its tables, given how long that has lasted.

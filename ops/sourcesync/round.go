@@ -8,20 +8,18 @@ import (
 	"sync/atomic"
 	"time"
 
-	"postraft/dict/budget"
 	"postraft/dict/source"
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/service"
 	"postraft/ops/tables"
-	"postraft/proxy"
 )
 
 // The sources and fallback copies of one database are synchronized together, in rounds. The output of a command has a round of its own.
 //
-//  1. Read all tables from one snapshot of the database; see source.Reader.
+//  1. Read all tables from one snapshot of the database (read.go).
 //  2. Guard each table against mass deletion, and against a replica that lags (sync.go, fallback.go).
-//  3. Withdraw the keys that have changed from each copy that stays behind, so that it answers RETRY instead of an older moment.
+//  3. Withdraw the keys that have changed from each copy that stays behind, so that it answers RETRY for them (withdraw.go).
 //  4. Commit all tables as one change (commit.go).
 
 const (
@@ -40,38 +38,41 @@ type round struct {
 	effort   source.Effort
 
 	tables  []*tableSync
-	resting []*ownSource // the other tables of the database, which wait for their next attempt
+	skipped []*ownSource // the other tables of the database, which are not due; see lastSync.hasOwnSchedule
 
-	state  *fsm.State // before the read
-	result source.RoundResult
+	state      *fsm.State // before the read
+	readResult source.RoundResult
 }
 
 // A tableSync is the part of one table in a round.
 type tableSync struct {
 	own     *ownSource
 	options tables.ImportOptions
-	rows    *atomic.Int64
+	rows    *atomic.Int64 // counts the rows that are read
 
-	tableOutcome
+	syncState
 }
 
-// A tableOutcome is what one attempt of a round has made of a table.
-type tableOutcome struct {
-	read     source.Outcome
-	memory   *budget.Reservation
-	reported []string
+// A syncState has what the steps of a round find out about a table. A repeated round starts with the zero value.
+type syncState struct {
+	// err is set by the first step that fails. Later steps then leave the table alone, except that a copy may have keys withdrawn.
+	err error
 
-	entries iter.Seq2[[]byte, []byte] // to import; nil if the table stays as it is
-	counts  tables.ImportResult       // what that import changes
-	keys    []string                  // the keys that the database has added or changed
-	lineage *lineage                  // after the sync; nil if it stays as it is
-	mayLag  bool                      // the read comes from another origin than the table
+	// Step 1 sets these.
+	outcome  source.Outcome
+	reported []string // the keys that a copy has taken from the relays' reports
 
-	isLossRefused bool // see ownSource.isLossRefused
-	isBehind      bool // a copy keeps its previous answers, although the sync has not failed
+	// Step 2 sets these.
+	entries       iter.Seq2[[]byte, []byte] // to import; nil if the table stays as it is
+	counts        tables.ImportResult       // what that import changes
+	changedKeys   []string                  // the keys that the database has added or changed
+	mayLag        bool                      // another reader or host than before has delivered the table; see origin.go
+	lineage       *lineage                  // which of those have delivered its keys after this sync; nil in a dry run
+	isLossRefused bool                      // the table has lost so much that the whole database is in doubt
+	hold          holdReason
 
+	// Step 4 sets this, unless the table stays as it is.
 	result service.Result
-	err    error
 }
 
 func newTableSync(own *ownSource, options tables.ImportOptions) *tableSync {
@@ -98,7 +99,7 @@ func (r *round) run(ctx context.Context) {
 
 	isConflict := func(t *tableSync) bool { return errors.Is(t.err, tables.ErrChanged) }
 	for range maxSyncAttempts {
-		r.attempt(ctx)
+		r.runOnce(ctx)
 		if !slices.ContainsFunc(r.tables, isConflict) {
 			return
 		}
@@ -117,18 +118,22 @@ func (r *round) failAll(err error) {
 	}
 }
 
-func (r *round) attempt(ctx context.Context) {
+func (r *round) runOnce(ctx context.Context) {
 	ctx, cancel := r.tables[0].own.table.withSyncTimeout(ctx)
 	defer cancel()
 	for _, t := range r.tables {
-		t.tableOutcome = tableOutcome{}
+		t.syncState = syncState{}
 	}
 	if err := r.loadState(ctx); err != nil {
 		r.failAll(err)
 		return
 	}
 
-	r.read(ctx)
+	if r.database == nil {
+		r.readCommand(ctx)
+	} else {
+		r.readDatabase(ctx)
+	}
 	for _, t := range r.tables {
 		if t.err == nil && !t.isCopy() {
 			t.err = r.prepareSource(ctx, t)
@@ -152,18 +157,18 @@ func (t Table) withSyncTimeout(ctx context.Context) (context.Context, context.Ca
 	return context.WithTimeoutCause(ctx, timeout, tooSlow)
 }
 
-// loadState sets r.state. A write that follows this state is not undone, because the database may have been read before it got the same
-// change.
+// loadState sets r.state, the version of the tables on which the round builds. A key that somebody writes after it keeps that value,
+// because the database may have been read before it got the same change.
 func (r *round) loadState(ctx context.Context) (err error) {
 	node := r.service.Node()
 	for _, t := range r.tables {
 		t.options.Type = node.TypeOf(t.name(), t.own.table.Type)
-		if t.isCopy() && !t.options.DryRun {
+		if t.isCopy() && !t.options.DryRun { // Release 1.4 has let tokens write temporary values into a copy.
 			if err := r.service.EndTemporaryValues(ctx, t.name()); err != nil {
 				return err
 			}
 		}
-		if t.options.NewVersion {
+		if t.options.NewVersion { // A requested sync must see all that was committed before the request.
 			if err := node.Barrier(ctx); err != nil {
 				return err
 			}
@@ -171,70 +176,6 @@ func (r *round) loadState(ctx context.Context) (err error) {
 	}
 	r.state, err = node.State()
 	return err
-}
-
-// read sets the outcome of the read for each table, or its error.
-func (r *round) read(ctx context.Context) {
-	first := r.tables[0]
-	if r.database == nil {
-		start := time.Now()
-		first.read.Reading, first.err = r.syncer.read(ctx, first.own, first.options.Type, first.rows, nil)
-		r.result = source.RoundResult{Busy: time.Since(start)}
-		if first.err != nil {
-			first.err = ClassifyError(first.err)
-		}
-		return
-	}
-
-	request := source.Round{
-		Find:     PostmapFinder(proxy.Commands(first.own.postfixConfigDir)),
-		Effort:   r.effort,
-		Interval: first.own.table.shortestInterval(),
-	}
-	for _, t := range r.tables {
-		t.memory = r.syncer.config.Budget.NewReservation("")
-		defer t.memory.Release()
-		request.Tables = append(request.Tables, r.roundTable(ctx, t))
-	}
-	result, err := runAbandonable(ctx, &r.syncer.reads, first.name(), func() (*source.RoundResult, error) {
-		return new(r.database.reader.Read(ctx, request)), nil
-	})
-	if err != nil {
-		r.result = source.RoundResult{Err: err}
-		r.failAll(ClassifyError(err))
-		return
-	}
-
-	r.result = *result
-	for i, t := range r.tables {
-		t.read = result.Outcomes[i]
-		if refusal := t.memory.Err(); refusal != nil {
-			t.err = api.Classify(refusal)
-		} else if errors.Is(t.read.Err, source.ErrLoginRefused) {
-			t.err = api.Errorf(api.Retry, "%v", t.read.Err).Advise("so that the account is not locked, this login is repeated only once an hour; "+
-				"correct it in the table's file, or correct the account and run: postraft source sync %s", t.name())
-		} else if t.read.Err != nil {
-			t.err = ClassifyError(t.read.Err)
-		}
-	}
-}
-
-func (r *round) roundTable(ctx context.Context, t *tableSync) source.RoundTable {
-	table := source.RoundTable{Name: t.name(), Source: t.own.table.Source, Type: t.options.Type, Rows: t.rows}
-	table.Source.Memory = t.memory
-	if !t.isCopy() {
-		return table
-	}
-
-	table.Source.HasSecretValues = r.service.HasSecretValues(ctx, table.Source.FallbackFor())
-	t.reported = t.own.copy.takeReported()
-	table.Reported = t.reported
-	base := r.baseOf(t)
-	table.IsEdited = !t.own.copy.isResult(base)
-	if base != nil {
-		table.Stored = base
-	}
-	return table
 }
 
 // conclude stores what the next sync of a table must know of this one.
@@ -261,9 +202,9 @@ func (r *round) conclude(t *tableSync) {
 
 // report publishes the outcome of a table's scheduled sync.
 func (r *round) report(t *tableSync, began attempt) {
-	isFilling := func(t *tableSync) bool { return t.read.Update != nil && !t.read.Update.IsFinished }
+	isFilling := func(t *tableSync) bool { return t.outcome.Update != nil && !t.outcome.Update.IsFinished }
 	if t.err == nil && !slices.ContainsFunc(r.tables, isFilling) {
-		t.own.recordRead(r.result.Busy)
+		t.own.recordRead(r.readResult.Busy)
 	}
 	r.reportLogin(t)
 	t.own.recordSync(began, t.result.Import, t.err)
@@ -272,13 +213,13 @@ func (r *round) report(t *tableSync, began attempt) {
 // reportLogin publishes what the round has learned about the account of a table.
 func (r *round) reportLogin(t *tableSync) {
 	var refusedLogin string
-	if c := r.syncer.coordinator.Load(); c != nil && errors.Is(r.result.Err, source.ErrLoginRefused) {
+	if c := r.syncer.coordinator.Load(); c != nil && errors.Is(r.readResult.Err, source.ErrLoginRefused) {
 		refusedLogin = loginHint(c.digestKey(), r.database.login)
 	}
-	t.own.recordAccount(refusedLogin, r.result.Advice)
+	t.own.recordAccount(refusedLogin, r.readResult.Advice)
 }
 
 // origin returns where a table has been read.
 func (r *round) origin(t *tableSync) origin {
-	return origin{Reader: r.service.Node().ID(), Host: t.read.Host}
+	return origin{Reader: r.service.Node().ID(), Host: t.outcome.Host}
 }

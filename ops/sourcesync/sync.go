@@ -20,7 +20,7 @@ import (
 
 // prepareSource sets the entries of a source that has been read.
 func (r *round) prepareSource(ctx context.Context, t *tableSync) error {
-	reading := t.read.Reading
+	reading := t.outcome.Reading
 	t.own.recordNotices(reading.Notices)
 	t.options.MayBeEmpty = !reading.IsBlank()
 	t.entries = reading.All()
@@ -31,7 +31,7 @@ func (r *round) prepareSource(ctx context.Context, t *tableSync) error {
 		t.entries, err = t.own.order.settle(ctx, orderCheck{
 			table:    current.Permanent(),
 			reading:  reading,
-			readTime: r.result.Busy,
+			readTime: r.readResult.Busy,
 			reread: func() (dict.Content, error) {
 				return r.syncer.read(ctx, t.own, t.options.Type, new(atomic.Int64), &r.database.reader.Pool)
 			},
@@ -52,15 +52,15 @@ func (r *round) prepareSource(ctx context.Context, t *tableSync) error {
 		t.entries = nil
 		return nil
 	}
-	if len(r.tables)+len(r.resting) > 1 {
+	if len(r.tables)+len(r.skipped) > 1 {
 		t.compareWith(current)
-		t.isLossRefused = exists && !t.options.Force && isTooMuch(current.Settings, t.counts.Removed, current.Permanent().Len()) != ""
+		t.isLossRefused = exists && !t.options.Force && excessRemoval(current.Settings, t.counts.Removed, current.Permanent().Len()) != ""
 	}
 	return nil
 }
 
-// isTooMuch returns why the settings of a table do not allow a removal, or "" if they do.
-func isTooMuch(settings dict.Settings, removed, entries int) string {
+// excessRemoval returns why the settings of a table do not allow a removal, or "" if they do.
+func excessRemoval(settings dict.Settings, removed, entries int) string {
 	if !settings.HasRemovalLimit() {
 		return ""
 	}
@@ -87,7 +87,7 @@ func (t *tableSync) compareWith(table *fsm.Table) {
 			continue
 		}
 		if table != nil && !t.isCopy() && !bytes.Contains(key, []byte("{")) { // A copy has no answer for a key with a brace.
-			t.keys = append(t.keys, string(key))
+			t.changedKeys = append(t.changedKeys, string(key))
 		}
 	}
 	t.counts.Removed = before.Len() - t.counts.Changed - t.counts.Unchanged

@@ -45,7 +45,7 @@ func chooseKeys(job Job, rule *copytable.Rule, words copytable.Set, add func(key
 	c := &chooser{query: job.Query, rule: rule, words: words, add: add}
 	c.addFixedKeys()
 	c.addOwnNames(job.Tables)
-	if rule.SplitsAddresses() || rule.Doubt != "" {
+	if usesSiteNames(rule) {
 		c.addSite(job.Names())
 	}
 }
@@ -88,39 +88,56 @@ func (c *chooser) addNamesIn(value string) {
 	}
 }
 
+// usesSiteNames reports whether the query may find keys that are not in its own cells.
+func usesSiteNames(rule *copytable.Rule) bool {
+	return rule.SplitsAddresses() || rule.Doubt != ""
+}
+
 // addSite adds the addresses of the site, and the parts that Postfix looks up for them.
 func (c *chooser) addSite(site *Names) {
 	constants := c.constantNames()
-	domains := distinct(slices.Concat(slices.Collect(maps.Keys(site.localsOf)), slices.Collect(maps.Keys(constants.localsOf))))
-	lists := slices.Concat(slices.Collect(maps.Values(site.localsOf)), slices.Collect(maps.Values(constants.localsOf)))
-	lists = append(lists, site.loose, constants.loose)
-	all, isSmall := fewLocalParts(lists, allPairsLimit/max(len(domains), 1))
-	if isSmall {
-		c.extensions = c.extensionsIn(all)
-		c.addFixedKeys()
+	domains := distinct(slices.Concat(site.domains(), constants.domains()))
+	localParts := slices.Concat(site.localParts(), constants.localParts())
+	if all, isSmall := fewLocalParts(localParts, allPairsLimit/max(len(domains), 1)); isSmall {
+		c.addSmallSite(all, domains)
+	} else {
+		c.addLargeSite(localParts, domains, site, constants)
 	}
+}
 
-	for _, locals := range lists {
-		c.extraPairs += pairsPerAddress * len(locals)
-		if c.usesLocalPartAlone() {
-			for _, local := range locals {
-				c.addWithoutDomain(local)
-			}
+// addSmallSite adds each combination of a local part, an extension and a domain.
+func (c *chooser) addSmallSite(locals, domains []string) {
+	c.extensions = c.extensionsIn(locals)
+	c.addFixedKeys() // Its templates now get those extensions too.
+	c.addLocalPartsAlone(locals)
+	for _, domain := range domains {
+		c.addDomain(domain)
+		if c.usesBothPartsIn(domain) {
+			c.addAddresses(locals, domain)
 		}
 	}
-	c.extraPairs = max(c.extraPairs, minExtraPairs)
+}
 
+// addLargeSite adds the addresses that are likely to exist.
+func (c *chooser) addLargeSite(localParts [][]string, domains []string, site, constants *Names) {
+	addresses := 0
+	for _, locals := range localParts {
+		addresses += len(locals)
+		c.addLocalPartsAlone(locals)
+	}
+	c.extraPairs = max(pairsPerAddress*addresses, minExtraPairs)
 	for _, domain := range domains {
-		c.add(domain)
-		c.addAddresses([]string{"", copytable.AnyUser}, domain)
-		switch {
-		case !c.usesBothPartsIn(domain):
-		case isSmall:
-			c.addAddresses(all, domain)
-		default:
+		c.addDomain(domain)
+		if c.usesBothPartsIn(domain) {
 			c.addLikelyAddresses(domain, site, constants)
 		}
 	}
+}
+
+// addDomain adds example.com, @example.com, and the template for its unknown users.
+func (c *chooser) addDomain(domain string) {
+	c.add(domain)
+	c.addAddresses([]string{"", copytable.AnyUser}, domain)
 }
 
 // constantNames returns the names in the query and in its settings.
@@ -128,7 +145,7 @@ func (c *chooser) constantNames() *Names {
 	constants := emptyNames()
 	for _, literal := range c.query.Literals {
 		var names rowNames
-		names.add(literal, 0)
+		names.add(literal, queryshape.Name)
 		constants.addRow(names, nil)
 	}
 	for _, domain := range c.query.Domains {
@@ -162,9 +179,15 @@ func (c *chooser) extensionsIn(locals []string) []string {
 	return extensions[:min(len(extensions), maxExtensions)]
 }
 
-// usesLocalPartAlone reports whether a local part may have its own answer without a known domain, as that of an outside sender may.
-func (c *chooser) usesLocalPartAlone() bool {
-	return c.rule.Doubt == "" && !c.rule.IgnoresLocalPart && !c.rule.HasGate
+// addLocalPartsAlone adds local parts without a known domain, such as the info of the outside sender info@far.example. That is needless if
+// they all share one template, and useless if templates are in doubt.
+func (c *chooser) addLocalPartsAlone(locals []string) {
+	if c.rule.IgnoresLocalPart || c.rule.HasGate || c.rule.Doubt != "" {
+		return
+	}
+	for _, local := range locals {
+		c.addWithoutDomain(local)
+	}
 }
 
 // usesBothPartsIn reports whether each address in a domain may have its own answer.
@@ -179,11 +202,11 @@ func (c *chooser) usesBothPartsIn(domain string) bool {
 func (c *chooser) addLikelyAddresses(domain string, site, constants *Names) {
 	c.addAddresses(site.localsOf[domain], domain)
 	c.addAddresses(constants.localsOf[domain], domain)
-	if !site.hosted[domain] && !constants.hosted[domain] {
+	if !site.isOwnDomain[domain] && !constants.isOwnDomain[domain] {
 		return
 	}
 
-	extra := [][]string{constants.loose, site.loose}
+	extra := [][]string{constants.withoutDomain, site.withoutDomain}
 	for _, alias := range site.aliasesOf[domain] {
 		extra = append(extra, site.localsOf[alias])
 	}

@@ -9,6 +9,9 @@ import (
 	"postraft/dict/internal/queryshape"
 )
 
+// Three terms come from package copytable. A probe is a key to ask, or a template such as {user}@example.com. A doubt is a reason not to
+// trust templates. A gate is a list of domains outside of which the query finds nothing.
+
 // A Query describes the lookups in one Postfix table.
 type Query struct {
 	queryshape.Shape
@@ -38,7 +41,7 @@ func (q Query) rule(doubt string) *copytable.Rule {
 		IgnoresLocalPart: !q.UsesLocalPart,
 		IgnoresDomain:    !q.UsesDomain && !q.HasDomainSetting,
 		HasGate:          q.Plan.Gate != nil || q.hasDomainGate(),
-		HasASCIIDomains:  q.HasKeyInDN,
+		HasASCIIDomains:  q.HasKeyInDN, // A DN may not allow other characters.
 		HasSecretValues:  q.HasSecretValues,
 		Doubt:            cmp.Or(q.Doubt, q.Plan.Doubt, doubt),
 	}
@@ -87,12 +90,13 @@ type Result struct {
 	ReplacesFinishedCopy bool
 	HasSecretValues      bool
 
-	WasFinished bool   // before this update
-	IsFinished  bool   // all probes have been asked once
-	HasDoubt    bool   // the copy answers only the keys that it has asked
-	Probes      int    // the number of probes
-	Pending     int    // the number of probes that remain to be asked
-	RenewedSpan uint64 // the part of Job.RenewSpan that has been renewed
+	WasFinished   bool   // before this update
+	IsFinished    bool   // all probes have been asked once
+	HasDoubt      bool   // the copy answers only the keys that it has asked
+	UsesSiteNames bool   // the probes depend on Job.Names
+	Probes        int    // the number of probes
+	Pending       int    // the number of probes that remain to be asked
+	RenewedSpan   uint64 // the part of Job.RenewSpan that has been renewed
 
 	// These list the probes that the server finds now and did not before, finds with another value, and no longer finds.
 	Added, Changed, Removed []string

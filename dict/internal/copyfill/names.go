@@ -1,6 +1,7 @@
 package copyfill
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"unicode"
@@ -14,19 +15,19 @@ import (
 // This file collects the addresses and domains of a site from all tables of its database. They are the keys that its mail will cause. A
 // mistake here only means that a key is not asked, and is deferred in an outage.
 
-// maxRelatedDomains limits the domains that one joined value stands for. A customer's ID may join thousands, which are no aliases.
+// maxRelatedDomains limits the domains that count as related to one row. A customer's ID may join thousands, which are no aliases.
 const maxRelatedDomains = 50
 
 // Names are the addresses and domains of a site. Call NewNames to get some.
 type Names struct {
-	localsOf  map[string][]string // the local parts of the addresses, by domain; it has every domain
-	aliasesOf map[string][]string // the domains that share a row with a domain, or whose rows are joined to its row
-	hosted    map[string]bool     // the domains that are stored on their own, and not only within addresses
-	loose     []string            // the local parts that no row connects with a domain
+	localsOf      map[string][]string // the local parts of the addresses, by domain; it has every domain
+	aliasesOf     map[string][]string // the domains that share a row with a domain, or whose rows are joined to its row
+	isOwnDomain   map[string]bool     // the domains that are stored on their own, and not only within addresses
+	withoutDomain []string            // the local parts that no row connects with a domain
 }
 
 func emptyNames() *Names {
-	return &Names{localsOf: map[string][]string{}, aliasesOf: map[string][]string{}, hosted: map[string]bool{}}
+	return &Names{localsOf: map[string][]string{}, aliasesOf: map[string][]string{}, isOwnDomain: map[string]bool{}}
 }
 
 // NewNames collects the names in the rows that some queries use, and in the entries of some sources.
@@ -53,8 +54,17 @@ func NewNames(queries []Query, tables map[string]*Rows, sources []dict.Content) 
 	for domain, aliases := range n.aliasesOf {
 		n.aliasesOf[domain] = distinct(aliases)
 	}
-	n.loose = distinct(n.loose)
+	n.withoutDomain = distinct(n.withoutDomain)
 	return n
+}
+
+func (n *Names) domains() []string {
+	return slices.Collect(maps.Keys(n.localsOf))
+}
+
+// localParts returns lists that together have all local parts.
+func (n *Names) localParts() [][]string {
+	return append(slices.Collect(maps.Values(n.localsOf)), n.withoutDomain)
 }
 
 func distinct(names []string) []string {
@@ -69,7 +79,7 @@ func (n *Names) addRow(row rowNames, related []string) {
 	}
 	domains := slices.Concat(row.domains, related)
 	for _, domain := range row.domains {
-		n.hosted[domain] = true
+		n.isOwnDomain[domain] = true
 		for _, other := range domains[:min(len(domains), maxRelatedDomains)] {
 			if other != domain {
 				n.aliasesOf[domain] = append(n.aliasesOf[domain], other)
@@ -81,7 +91,7 @@ func (n *Names) addRow(row rowNames, related []string) {
 		n.localsOf[domain] = append(n.localsOf[domain], row.locals...)
 	}
 	if len(domains) == 0 {
-		n.loose = append(n.loose, row.locals...)
+		n.withoutDomain = append(n.withoutDomain, row.locals...)
 	}
 }
 
@@ -92,29 +102,44 @@ type rowNames struct {
 	domains   []string
 }
 
-// add adds the names in a value that the query compares with the key. The role says what a name without "@" is likely to be.
+// add adds the names in a value that the query compares with the key.
 func (r *rowNames) add(value string, role queryshape.Role) {
 	for _, name := range namesIn(value) {
 		key := copytable.Split(name, "")
-		hasDot := strings.Contains(name, ".")
 		switch {
+		case key.At == "":
+			r.addBareName(name, role)
 		case key.User != "" && key.Domain != "":
 			r.addresses = append(r.addresses, key)
 		case key.Domain != "":
 			r.domains = append(r.domains, key.Domain)
-		case key.User == "":
-		case key.At != "":
+		case key.User != "":
 			r.locals = append(r.locals, key.User)
-		default:
-			isLocal := role&queryshape.LocalPart != 0
-			isDomain := role&queryshape.Domain != 0
-			if isLocal || !isDomain && !hasDot {
-				r.locals = append(r.locals, name)
-			}
-			if isDomain && !isLocal || hasDot && (isDomain || !isLocal) {
-				r.domains = append(r.domains, name)
-			}
 		}
+	}
+}
+
+// addBareName adds a name without "@". The query may say what its column holds. Otherwise, a name with a dot is taken for a domain.
+func (r *rowNames) addBareName(name string, role queryshape.Role) {
+	hasDot := strings.Contains(name, ".")
+	var isLocal, isDomain bool
+	switch role & (queryshape.LocalPart | queryshape.Domain) {
+	case queryshape.LocalPart:
+		isLocal = true
+	case queryshape.Domain:
+		isDomain = true
+	case 0:
+		isLocal = !hasDot
+		isDomain = hasDot
+	default: // Two tables have a column of this name.
+		isLocal = true
+		isDomain = hasDot
+	}
+	if isLocal {
+		r.locals = append(r.locals, name)
+	}
+	if isDomain {
+		r.domains = append(r.domains, name)
 	}
 }
 
@@ -131,12 +156,17 @@ func (r *rowNames) addAddressesIn(value string) {
 	}
 }
 
+// A join compares a column of one table with a column of another.
+type join struct {
+	own, other queryshape.Column
+}
+
 // A nameReader finds the names in the rows of all queries of a database.
 type nameReader struct {
 	tables map[string]*Rows
 	roles  map[string][]queryshape.Role // by table and column
 
-	partners  map[string][][2]queryshape.Column         // the joins of each table, with its own column first
+	joinsOf   map[string][]join                         // the joins of each table
 	domainsAt map[queryshape.Column]map[string][]string // the domains of the rows that have a value in a joined column
 }
 
@@ -144,27 +174,27 @@ func newNameReader(queries []Query, tables map[string]*Rows) *nameReader {
 	r := &nameReader{
 		tables:    tables,
 		roles:     map[string][]queryshape.Role{},
-		partners:  map[string][][2]queryshape.Column{},
+		joinsOf:   map[string][]join{},
 		domainsAt: map[queryshape.Column]map[string][]string{},
 	}
 	for table, rows := range tables {
 		r.roles[table] = make([]queryshape.Role, len(rows.Columns()))
 	}
-	var joins [][2]queryshape.Column
+	var joins []join
 	for _, query := range queries {
 		for _, use := range query.Plan.Uses {
 			for i, column := range tables[use.Table].Columns() {
 				r.roles[use.Table][i] |= use.Columns[column]
 			}
 		}
-		for _, join := range query.Plan.Joins {
-			joins = append(joins, join, [2]queryshape.Column{join[1], join[0]})
+		for _, columns := range query.Plan.Joins {
+			joins = append(joins, join{own: columns[0], other: columns[1]}, join{own: columns[1], other: columns[0]})
 		}
 	}
-	for _, join := range joins {
-		if own := join[0].Table; !slices.Contains(r.partners[own], join) {
-			r.partners[own] = append(r.partners[own], join)
-			r.indexDomains(join[1])
+	for _, j := range joins {
+		if table := j.own.Table; !slices.Contains(r.joinsOf[table], j) {
+			r.joinsOf[table] = append(r.joinsOf[table], j)
+			r.indexDomains(j.other)
 		}
 	}
 	return r
@@ -207,9 +237,9 @@ func (r *nameReader) namesOf(table string, row []Cell) rowNames {
 // relatedDomains returns the domains of the rows that are joined to a row.
 func (r *nameReader) relatedDomains(table string, row []Cell) []string {
 	var domains []string
-	for _, join := range r.partners[table] {
-		for value := range valuesIn(row, r.tables[table].index(join[0].Name)) {
-			domains = append(domains, r.domainsAt[join[1]][value]...)
+	for _, j := range r.joinsOf[table] {
+		for value := range valuesIn(row, r.tables[table].index(j.own.Name)) {
+			domains = append(domains, r.domainsAt[j.other][value]...)
 		}
 	}
 	return domains

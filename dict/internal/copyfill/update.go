@@ -10,6 +10,10 @@ import (
 	"postraft/dict/internal/copytable"
 )
 
+// This file has the steps of an update. A probe is a key or a template that the copy should have an answer for, and its proof records
+// that it was asked while its rows were as they are now; see package copytable. An update lists all probes, keeps the proofs that still
+// hold, and asks for the others.
+
 // maxLearned limits the keys that are in a copy only because a live lookup has found them. Strangers choose those.
 const maxLearned = 10_000
 
@@ -17,19 +21,18 @@ const maxLearned = 10_000
 type update struct {
 	job     Job
 	entries *entries
-	rule    *copytable.Rule
+	rule    *copytable.Rule // verify.go may add a doubt to it
 	words   copytable.Set
 
+	// listProbes sets these, and the steps that ask complete them.
 	oldProofs copytable.Set
-	proofs    map[uint64]uint64 // by the position of each probe that the copy should have; noProof until it has been asked
+	proofs    map[uint64]uint64 // by the position of each probe; noProof until it has been asked
+	pending   []copytable.Probe // those that had no proof
+	renewals  []copytable.Probe // those that have one, and are due for renewal
+	notFound  []string          // those with that answer
+	learned   int               // the number of probes that only a live lookup has suggested
 
-	pending  []copytable.Probe // those without a proof
-	renewals []copytable.Probe
-	notFound []string // the probes with that answer
-	learned  int
-	err      error // from the memory budget
-
-	witnesses []string
+	witnesses []string                    // see verify.go
 	templates map[string]copytable.Answer // the answers that verify.go has asked for
 }
 
@@ -46,22 +49,50 @@ type keyChooser func(job Job, rule *copytable.Rule, words copytable.Set, add fun
 func updateWith(job Job, choose keyChooser) (Result, error) {
 	u := &update{
 		job:       job,
+		entries:   openEntries(job.Stored, job.Query),
 		rule:      job.Query.rule(job.RowsDoubt),
 		proofs:    map[uint64]uint64{},
 		templates: map[string]copytable.Answer{},
 	}
-	u.entries = openEntries(job.Stored, job.Query)
-	u.oldProofs = u.entries.storedSet(copytable.ProofsPrefix)
 	u.words = readWords(job.Query, job.Tables, u.rule)
-	if err := u.testKeys(slices.Concat(strings.Fields(u.entries.header.Witnesses), job.Reported)); err != nil {
+
+	// A doubt changes which keys are probes, so the keys that may raise one are tested first.
+	suspects := slices.Concat(strings.Fields(u.entries.previous.Witnesses), job.Reported)
+	if err := u.seekWitnesses(suspects); err != nil {
+		return Result{}, err
+	}
+	listedWithDoubt := u.rule.Doubt != ""
+	if err := u.listProbes(choose); err != nil {
+		return Result{}, err
+	}
+	result, err := u.askProbes()
+	if err != nil {
+		return Result{}, err
+	}
+	if err := u.seekWitnesses(u.samples(result)); err != nil {
 		return Result{}, err
 	}
 
-	choose(job, u.rule, u.words, u.consider)
-	u.considerStored()
-	if u.err != nil {
-		return Result{}, u.err
+	result.HasDoubt = u.rule.Doubt != ""
+	if result.HasDoubt && !listedWithDoubt {
+		result.Pending = max(result.Pending, 1) // The next update must list the probes again.
 	}
+	result.IsFinished = result.WasFinished || result.Pending == 0
+	u.store(result.IsFinished)
+	result.Edits = u.entries.edits
+	return result, nil
+}
+
+// listProbes finds all probes, and sorts them into those with and without a valid proof.
+func (u *update) listProbes(choose keyChooser) error {
+	u.oldProofs = u.entries.storedSet(copytable.ProofsPrefix)
+	choose(u.job, u.rule, u.words, u.consider)
+	u.considerStored()
+	return u.job.Memory.Err()
+}
+
+// askProbes asks as many probes as the budget allows, and describes the changes of the answers.
+func (u *update) askProbes() (Result, error) {
 	if err := u.askReported(); err != nil {
 		return Result{}, err
 	}
@@ -77,28 +108,23 @@ func updateWith(job Job, choose keyChooser) (Result, error) {
 		return Result{}, err
 	}
 
-	result := u.entries.summarize(u.rule, u.words, u.pending[:len(u.pending)-len(unasked)], unasked)
-	result.RenewedSpan = renewedSpan
-	trusted := u.rule.Doubt == ""
-	if err := u.testKeys(u.samples(result)); err != nil {
-		return Result{}, err
+	result := Result{
+		StartsAfresh:         u.entries.startsAfresh(),
+		ReplacesFinishedCopy: u.entries.startsAfresh() && u.entries.wasPreviousFinished(),
+		HasSecretValues:      u.job.Query.HasSecretValues,
+		WasFinished:          !u.entries.startsAfresh() && u.entries.wasPreviousFinished(),
+		UsesSiteNames:        usesSiteNames(u.rule),
+		Probes:               len(u.proofs),
+		Pending:              len(unasked),
+		RenewedSpan:          renewedSpan,
 	}
-	if trusted && u.rule.Doubt != "" {
-		result.Pending++ // Without templates, other keys are worth asking.
-	}
-	result.HasDoubt = u.rule.Doubt != ""
-	result.Probes = len(u.proofs)
-	result.HasSecretValues = job.Query.HasSecretValues
-	result.WasFinished = u.entries.wasFinished()
-	result.IsFinished = result.WasFinished || result.Pending == 0
-	u.store(result.IsFinished)
-	result.Edits = u.entries.edits
+	u.describeChanges(&result, unasked)
 	return result, nil
 }
 
 // consider makes the probe for a key a part of the copy.
 func (u *update) consider(key string) {
-	if key == "" || len(key) > copytable.MaxKeyLen || u.err != nil {
+	if key == "" || len(key) > copytable.MaxKeyLen {
 		return
 	}
 	probe := u.rule.ProbeFor(key, u.words)
@@ -107,7 +133,9 @@ func (u *update) consider(key string) {
 		return
 	}
 	const bytesPerProbe = 100
-	u.err = u.job.Memory.Check(bytesPerProbe)
+	if err := u.job.Memory.Check(bytesPerProbe); err != nil {
+		return // The reservation keeps the error for listProbes.
+	}
 
 	answer := u.entries.answer(probe.Key)
 	proof := probe.Proof(answer)
@@ -120,7 +148,7 @@ func (u *update) consider(key string) {
 	if !copytable.IsPositive(answer) {
 		u.notFound = append(u.notFound, probe.Key)
 	}
-	if position-u.job.RenewFrom < u.job.RenewSpan {
+	if u.renewalOffset(probe) < u.job.RenewSpan {
 		u.renewals = append(u.renewals, probe)
 	}
 }
@@ -194,7 +222,8 @@ func (u *update) askPending() (unasked []copytable.Probe, err error) {
 // checkFinalSize refuses a copy in its first round if the memory will not suffice for the last, judging by the answers so far.
 func (u *update) checkFinalSize(unasked []copytable.Probe) error {
 	asked := len(u.pending) - len(unasked)
-	if u.entries.wasFinished() || asked == 0 || len(unasked) == 0 {
+	isFirstFill := u.entries.startsAfresh() || !u.entries.wasPreviousFinished()
+	if !isFirstFill || asked == 0 || len(unasked) == 0 {
 		return nil
 	}
 	const bytesPerHash = 11 // in a bucket
@@ -211,17 +240,21 @@ func (u *update) checkFinalSize(unasked []copytable.Probe) error {
 
 // renew asks the probes in the job's span again, and returns how far it has come.
 func (u *update) renew() (span uint64, err error) {
-	offset := func(probe copytable.Probe) uint64 { return probe.Position() - u.job.RenewFrom }
-	sortByRank(u.renewals, offset)
+	sortByRank(u.renewals, u.renewalOffset)
 	for _, probe := range u.renewals {
 		if !u.job.Server.HasBudget() {
-			return offset(probe), nil
+			return u.renewalOffset(probe), nil
 		}
 		if err := u.ask(probe); err != nil {
 			return 0, err
 		}
 	}
 	return u.job.RenewSpan, nil
+}
+
+// renewalOffset returns how far a probe is beyond the start of the renewal. The subtraction wraps around, as positions do.
+func (u *update) renewalOffset(probe copytable.Probe) uint64 {
+	return probe.Position() - u.job.RenewFrom
 }
 
 func sortByRank(probes []copytable.Probe, rank func(copytable.Probe) uint64) {

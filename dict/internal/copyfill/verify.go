@@ -21,13 +21,13 @@ const (
 	maxWitnesses = 8
 )
 
-// testKeys compares the server's answers for some keys with those of their templates. If there is a witness, the rule gets a doubt.
-func (u *update) testKeys(keys []string) error {
+// seekWitnesses compares the server's answers for some keys with those of their templates. If there is a witness, the rule gets a doubt.
+func (u *update) seekWitnesses(keys []string) error {
 	if u.rule.Doubt != "" {
 		return nil
 	}
 	for _, key := range keys {
-		isWitness, err := u.contradictsTemplate(key)
+		isWitness, err := u.testAgainstTemplate(key)
 		if err != nil {
 			return err
 		}
@@ -42,8 +42,8 @@ func (u *update) testKeys(keys []string) error {
 	return nil
 }
 
-// contradictsTemplate reports whether a key would get a definite answer from a template, and gets another one from the server.
-func (u *update) contradictsTemplate(key string) (bool, error) {
+// testAgainstTemplate asks for a key and for its template. It reports whether the key would get a definite answer from a template, and gets another one from the server.
+func (u *update) testAgainstTemplate(key string) (bool, error) {
 	template := u.rule.ProbeFor(key, u.words).Key
 	if !isAskable(key) || template == key {
 		return false, nil
@@ -73,21 +73,24 @@ func (u *update) samples(result Result) []string {
 	if result.StartsAfresh {
 		keys = []string{"192.0.2.1", "2001:db8::1", "a.b.invalid", ".invalid", "a-b@c-d.invalid", "a+b@c.invalid", "a.b@c.invalid", "0@0.invalid"}
 	}
-	if result.StartsAfresh || result.Found < variedKeys {
+	if hasFewTests := result.StartsAfresh || result.Found < variedKeys; hasFewTests {
 		found = choose(result.Added, variedKeys)
 	}
 	isFound := func(probe copytable.Probe) bool { return copytable.IsPositive(u.entries.get(probe.Key)) }
 	if i := slices.IndexFunc(u.renewals, isFound); i >= 0 {
 		found = append(found, u.renewals[i].Key)
 	}
-	for _, key := range found {
-		keys = append(keys, variations(inventedKeys()[0].Fill(key))...)
+
+	for _, probe := range found {
+		key := inventedKeys()[0].Fill(probe) // This turns a template into a key.
+		keys = append(keys, variations(key)...)
 	}
 	return keys
 }
 
 // variations returns keys that a pattern, or a function of the key, might not tell from the given one. They have a character removed, or
-// a delimiter or the arbitrary letter "q" added: ann@example.com yields annq@example.com and a.nn@example.com, among others.
+// a delimiter or the arbitrary letter "q" added: ann@example.com yields annq@example.com and a.nn@example.com, among others. The key
+// must not be empty. A variation that cuts a character in half is not askable, and so is skipped.
 func variations(key string) []string {
 	varied := []string{"q" + key, key + "q", key + ".q", "q." + key, key[:len(key)-1]}
 	local, domain, isAddress := strings.Cut(key, "@")

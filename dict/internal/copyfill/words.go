@@ -1,6 +1,7 @@
 package copyfill
 
 import (
+	"iter"
 	"slices"
 	"strings"
 
@@ -24,120 +25,132 @@ type wordReader struct {
 	rule  *copytable.Rule
 	words copytable.WordList
 
-	// joined has the rows that are joined to each use of a table. It has an element for each of Plan.Uses.
-	joined [][]joinedRows
+	// children has the hashes that have travelled to each of Plan.Uses through joins.
+	children [][]joinedHashes
 }
 
-// joinedRows has the sum of the hashes of some rows, by the value that a column of their parent must have.
-type joinedRows struct {
+// joinedHashes has the sum of the hashes of some rows, by the value that a column of their parent must have.
+type joinedHashes struct {
 	parentColumn string
 	byValue      map[uint64]uint64
 }
 
+// noRows is the digest of a word that leads to no row.
+const noRows = 0
+
 // readWords returns the words of a query's rows and literals, and sets rule.CommonRows.
 func readWords(query Query, tables map[string]*Rows, rule *copytable.Rule) copytable.Set {
-	r := &wordReader{rule: rule, joined: make([][]joinedRows, len(query.Plan.Uses))}
-	for i, use := range slices.Backward(query.Plan.Uses) { // A parent comes after the rows that are joined to it.
-		r.readUse(use, r.joined[i], tables[use.Table])
+	r := &wordReader{rule: rule, children: make([][]joinedHashes, len(query.Plan.Uses))}
+
+	// A plan lists each parent before its children, and needs their hashes, so it is read backwards.
+	for i, use := range slices.Backward(query.Plan.Uses) {
+		r.readUse(use, r.children[i], tables[use.Table])
 	}
 	for _, literal := range query.Literals {
-		r.addWords(literal, 0)
+		r.addWords(literal, noRows)
 	}
 	for _, domain := range query.Domains {
-		r.addWords(domain, xxh3.HashString(domain))
+		r.addWords(domain, xxh3.HashString(domain)) // Adding a domain to the setting changes its answers, as a row would.
 	}
-
-	if gate := query.Plan.Gate; gate != nil {
-		rows := tables[gate.Table]
-		column := rows.index(gate.Name)
-		for row := range rows.all {
-			for domain := range valuesIn(row, column) {
-				r.addToGate(domain)
-			}
-		}
-	} else if query.hasDomainGate() {
-		for _, domain := range query.Domains {
-			r.addToGate(domain)
-		}
-	}
+	r.readGate(query, tables)
 	return r.words.Set()
 }
 
-func (r *wordReader) addWords(text string, rows uint64) {
+func (r *wordReader) addWords(text string, digest uint64) {
 	for word := range r.rule.Words(text) {
-		r.words.Add(word, rows)
+		r.words.Add(word, digest)
 	}
 }
 
-func (r *wordReader) addToGate(domain string) {
-	for word := range r.rule.Words(domain) {
-		r.words.AddToGate(word)
+// readGate marks the only domains in which the query can find anything, if it has such a column or the setting "domain".
+func (r *wordReader) readGate(query Query, tables map[string]*Rows) {
+	var domains []string
+	if gate := query.Plan.Gate; gate != nil {
+		rows := tables[gate.Table]
+		for row := range rows.all {
+			domains = slices.AppendSeq(domains, valuesIn(row, rows.index(gate.Name)))
+		}
+	} else if query.hasDomainGate() {
+		domains = query.Domains
+	}
+	for _, domain := range domains {
+		for word := range r.rule.Words(domain) {
+			r.words.AddToGate(word)
+		}
 	}
 }
 
 // readUse adds the words of one use of a table, and sends the hash of each row along its paths.
-func (r *wordReader) readUse(use queryshape.Use, joined []joinedRows, rows *Rows) {
-	roles := make([]queryshape.Role, len(rows.Columns()))
-	seeds := make([]uint64, len(roles))
+func (r *wordReader) readUse(use queryshape.Use, children []joinedHashes, rows *Rows) {
+	roles := make([]queryshape.Role, len(rows.Columns())) // Zero marks a column that only other queries use.
 	for i, name := range rows.Columns() {
 		roles[i] = use.Columns[name]
-		seeds[i] = xxh3.HashString(name)
 	}
-	var followers []func(row []Cell, hash uint64)
-	for _, path := range use.Paths {
-		followers = append(followers, r.followerOf(path, rows))
+	joins := make([]joinedHashes, len(use.Paths))
+	for i, path := range use.Paths {
+		if path.IsJoin() {
+			joins[i] = joinedHashes{parentColumn: path.ParentColumn, byValue: map[uint64]uint64{}}
+			r.children[path.Parent] = append(r.children[path.Parent], joins[i])
+		}
 	}
 
 	for row := range rows.all {
-		var sum uint64
 		for _, cell := range row {
-			if roles[cell.Column] != 0 {
-				sum += scramble(seeds[cell.Column] ^ xxh3.HashString(cell.Value))
-			}
 			if roles[cell.Column]&queryshape.Name != 0 {
-				r.addWords(cell.Value, 0)
+				r.addWords(cell.Value, noRows)
 			}
 		}
-		for _, others := range joined {
-			for value := range valuesIn(row, rows.index(others.parentColumn)) {
-				for _, spelling := range joinValues(value) {
-					sum += others.byValue[spelling]
-				}
-			}
-		}
-
-		hash := scramble(sum)
-		if len(followers) == 0 {
+		hash := hashOfRow(row, rows, roles, children)
+		if len(use.Paths) == 0 {
 			r.rule.CommonRows += hash
 		}
-		for _, follow := range followers {
-			follow(row, hash)
-		}
-	}
-}
-
-// followerOf returns a function that sends the hash of a row along a path.
-func (r *wordReader) followerOf(path queryshape.Path, rows *Rows) func(row []Cell, hash uint64) {
-	column := rows.index(path.Column)
-	if !path.IsJoin() {
-		return func(row []Cell, hash uint64) { r.followKeyPath(path, row, column, hash) }
-	}
-
-	byValue := map[uint64]uint64{}
-	r.joined[path.Parent] = append(r.joined[path.Parent], joinedRows{parentColumn: path.ParentColumn, byValue: byValue})
-	return func(row []Cell, hash uint64) {
-		for value := range valuesIn(row, column) {
-			for _, spelling := range joinValues(value) {
-				byValue[spelling] += hash
+		for i, path := range use.Paths {
+			values := valuesIn(row, rows.index(path.Column))
+			if path.IsJoin() {
+				joins[i].add(values, hash)
+			} else {
+				r.followKeyPath(path, values, hash)
 			}
 		}
 	}
 }
 
-// followKeyPath adds the hash of a row to the words in one of its columns. If the row can match without a word, it concerns every key.
-func (r *wordReader) followKeyPath(path queryshape.Path, row []Cell, column int, hash uint64) {
+// hashOfRow returns a hash of the cells that have a role, and of the rows that are joined to the row.
+func hashOfRow(row []Cell, rows *Rows, roles []queryshape.Role, children []joinedHashes) uint64 {
+	var sum uint64
+	for _, cell := range row {
+		if roles[cell.Column] != 0 {
+			sum += xxh3.HashStringSeed(cell.Value, xxh3.HashString(rows.Columns()[cell.Column]))
+		}
+	}
+	for _, child := range children {
+		for value := range valuesIn(row, rows.index(child.parentColumn)) {
+			for _, spelling := range joinValues(value) {
+				sum += child.byValue[spelling]
+			}
+		}
+	}
+	return scramble(sum)
+}
+
+func (j joinedHashes) add(values iter.Seq[string], hash uint64) {
+	for value := range values {
+		for _, spelling := range joinValues(value) {
+			j.byValue[spelling] += hash
+		}
+	}
+}
+
+// followKeyPath adds the hash of a row to the words in the values of one of its columns. A row that can match a key without any word in
+// common, through a value such as "<>" or an empty part of a concatenation, concerns every key.
+func (r *wordReader) followKeyPath(path queryshape.Path, values iter.Seq[string], hash uint64) {
 	isEmpty := true
-	for value := range valuesIn(row, column) {
+	hasWordlessValue := false
+	for value := range values {
+		if strings.TrimSpace(value) == "" {
+			continue
+		}
+		isEmpty = false
 		hasWord := false
 		for word := range r.rule.Words(value) {
 			if !word.FollowsLocalPart || !path.HasLocalPart {
@@ -145,15 +158,9 @@ func (r *wordReader) followKeyPath(path queryshape.Path, row []Cell, column int,
 				hasWord = true
 			}
 		}
-		if strings.TrimSpace(value) == "" {
-			continue
-		}
-		isEmpty = false
-		if !hasWord {
-			r.rule.CommonRows += hash
-		}
+		hasWordlessValue = hasWordlessValue || !hasWord
 	}
-	if isEmpty && path.MayBeEmpty {
+	if hasWordlessValue || isEmpty && path.MayBeEmpty {
 		r.rule.CommonRows += hash
 	}
 }

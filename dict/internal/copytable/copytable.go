@@ -16,7 +16,7 @@
 //	ann@example.com             OK ann@example.org
 //	{user}@example.com          OK {user}@example.net
 //
-// A probe that has a proof but no entry was not found. Release 1.4 knows neither words nor proofs; see unproven.go.
+// A probe that has a proof but no entry was not found. Release 1.4 knows neither words nor proofs; see release14.go.
 package copytable
 
 import (
@@ -107,24 +107,24 @@ const Unfinished = "it is still being filled"
 
 // The keys of the header. No lookup can find them, because keys with braces have no answer.
 const (
-	DefinitionKey = "{definition}" // also marks a table as a copy; see fallback.IsCopy
-	ruleKey       = "{rule}"
-	incompleteKey = "{incomplete}"
-	controlKey    = "{control}"
-	witnessesKey  = "{witnesses}"
+	DefinitionKey   = "{definition}" // also marks a table as a copy; see fallback.IsCopy
+	ruleKey         = "{rule}"
+	incompleteKey   = "{incomplete}"
+	controlEntryKey = "{control}"
+	witnessesKey    = "{witnesses}"
 )
 
 // Entries returns the stored form of a header, which must have a Rule. An empty value means that there is no such entry.
 func (h Header) Entries() map[string]string {
 	rule, _ := json.Marshal(h.Rule) // It cannot fail for this type.
 	return map[string]string{
-		DefinitionKey: h.Definition,
-		ruleKey:       string(rule),
-		incompleteKey: h.Incomplete,
-		controlKey:    h.ControlKey,
-		witnessesKey:  h.Witnesses,
-		delimitersKey: h.Rule.Delimiters,
-		wildcardsKey:  h.Rule.Wildcards,
+		DefinitionKey:   h.Definition,
+		ruleKey:         string(rule),
+		incompleteKey:   h.Incomplete,
+		controlEntryKey: h.ControlKey,
+		witnessesKey:    h.Witnesses,
+		delimitersKey:   h.Rule.Delimiters,
+		wildcardsKey:    h.Rule.Wildcards,
 	}
 }
 
@@ -146,7 +146,7 @@ func Open(get func(key string) string) Copy {
 	header := Header{
 		Definition: get(DefinitionKey),
 		Incomplete: get(incompleteKey),
-		ControlKey: get(controlKey),
+		ControlKey: get(controlEntryKey),
 		Witnesses:  get(witnessesKey),
 	}
 	if rule := get(ruleKey); rule != "" {
@@ -163,7 +163,7 @@ func (c Copy) Lookup(key string) Answer {
 		return Answer{}
 	}
 	if c.Rule == nil {
-		return c.lookUpUnproven(key)
+		return c.lookUpAsRelease14(key)
 	}
 
 	probe := c.Rule.ProbeFor(key, storedSet{prefix: WordsPrefix, get: c.Get})
@@ -188,11 +188,11 @@ func (c Copy) Lookup(key string) Answer {
 	return answer
 }
 
-// isWithdrawn reports whether a key is known to be newer than the words of the copy, so that its template does not apply.
-func (c Copy) isWithdrawn(key Key, template Probe) bool {
-	replaced := Split(template.Key, c.Rule.Delimiters).markers()
+// isWithdrawn reports whether a key is known to be newer than the words of the copy, so that its template does not apply. The template
+// {user}@{domain} does not apply to zoe@new.example, for example, if that key or {user}@new.example has been withdrawn.
+func (c Copy) isWithdrawn(key Key, probe Probe) bool {
+	template := Split(probe.Key, c.Rule.Delimiters)
 	return slices.ContainsFunc(key.Forms(), func(form string) bool {
-		keepsReplacedPart := replaced&^Split(form, c.Rule.Delimiters).markers() != 0
-		return keepsReplacedPart && c.Get(form) == WithdrawnValue
+		return Split(form, c.Rule.Delimiters).hasPartOf(template) && c.Get(form) == WithdrawnValue
 	})
 }

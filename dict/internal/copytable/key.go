@@ -81,23 +81,11 @@ func (k Key) String() string {
 	return k.User + k.Delimiter + k.Extension + k.At + k.Domain
 }
 
-// parts yields each part that a template can replace, with its marker.
-func (k *Key) parts(yield func(marker string, part *string) bool) {
-	if yield(AnyUser, &k.User) && yield(AnyExtension, &k.Extension) {
-		yield(AnyDomain, &k.Domain)
-	}
-}
-
-// markers returns a bit for each part that is a marker.
-func (k Key) markers() int {
-	bits := 0
-	for marker, part := range k.parts {
-		bits <<= 1
-		if *part == marker {
-			bits |= 1
-		}
-	}
-	return bits
+// hasPartOf reports whether the key has a real part where a template has a marker.
+func (k Key) hasPartOf(template Key) bool {
+	return template.User == AnyUser && k.User != AnyUser ||
+		template.Extension == AnyExtension && k.Extension != AnyExtension ||
+		template.Domain == AnyDomain && k.Domain != AnyDomain
 }
 
 // Fill replaces the markers in a text with the parts of the key.

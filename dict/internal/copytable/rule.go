@@ -2,9 +2,20 @@ package copytable
 
 import (
 	"strings"
+	"unicode"
 
 	"github.com/zeebo/xxh3"
 )
+
+// This file maps a key to its probe: the key or template whose stored answer applies to it. A part of a key is absent if it has a word
+// that no row has (words.go). The server cannot tell one absent part from another, so a marker takes its place:
+//
+//	key               the rows have       probe
+//	ann@example.com   both words          ann@example.com
+//	zoe@example.com   no "zoe"            {user}@example.com
+//	ann@far.example   no "far.example"    ann@{domain}
+//
+// If the query compares only whole keys, an address is a single word, and the last two keys both have the probe {user}@{domain}.
 
 // A Rule says which keys a query cannot tell apart. It is stored with the copy, so the JSON names must not change.
 type Rule struct {
@@ -36,7 +47,7 @@ type Rule struct {
 // A Probe is a key or a template to ask, with the state of the rows that can affect its answer.
 type Probe struct {
 	Key   string
-	Stamp uint64
+	Stamp uint64 // the sum of Rule.CommonRows and the digests of its words
 }
 
 // Proof returns the hash which records that the probe was asked, and has got the encoded answer.
@@ -67,8 +78,8 @@ func (r *Rule) ProbeFor(text string, words Index) Probe {
 		return r.probeForParts(key, words)
 	}
 
-	digest, isAbsent := r.search(text, words, 0)
-	if mayReplace && (isAbsent || HasMarker(text)) {
+	digest, isPresent := r.findWords(text, words)
+	if mayReplace && (!isPresent || HasMarker(text)) {
 		return r.probeForAny(key)
 	}
 	return Probe{Key: text, Stamp: r.CommonRows + digest}
@@ -76,35 +87,45 @@ func (r *Rule) ProbeFor(text string, words Index) Probe {
 
 // probeForAny returns the template that has the form of a key, and none of its parts.
 func (r *Rule) probeForAny(key Key) Probe {
-	for marker, part := range key.parts {
-		if *part != "" {
-			*part = marker
-		}
-	}
+	key.User = markerFor(key.User, AnyUser)
+	key.Extension = markerFor(key.Extension, AnyExtension)
+	key.Domain = markerFor(key.Domain, AnyDomain)
 	return Probe{Key: key.String(), Stamp: r.CommonRows}
 }
 
-// probeForParts replaces each part of a key that is absent from the rows, or that the query ignores.
+// markerFor leaves an empty part empty, because a query can tell @example.com from any address.
+func markerFor(part, marker string) string {
+	if part == "" {
+		return ""
+	}
+	return marker
+}
+
+// probeForParts replaces each part of a key that the query ignores, or that is absent.
 func (r *Rule) probeForParts(key Key, words Index) Probe {
 	if !r.PassesGate(key.Domain, words) {
 		return r.probeForAny(key)
 	}
-	stamp := r.CommonRows
-	for marker, part := range key.parts {
-		if *part == "" || *part == marker {
-			continue
-		}
-		isIgnored := r.IgnoresLocalPart
-		if marker == AnyDomain {
-			isIgnored = r.IgnoresDomain
-		}
-		digest, isAbsent := r.search(*part, words, 0)
-		if isIgnored || isAbsent {
-			*part = marker
-		} else {
-			stamp += digest
-		}
+	if r.IgnoresLocalPart {
+		key.User = markerFor(key.User, AnyUser)
+		key.Extension = markerFor(key.Extension, AnyExtension)
 	}
+	if r.IgnoresDomain {
+		key.Domain = markerFor(key.Domain, AnyDomain)
+	}
+
+	stamp := r.CommonRows
+	keepIfPresent := func(part, marker string) string {
+		digest, isPresent := r.findWords(part, words)
+		if part == marker || !isPresent {
+			return marker
+		}
+		stamp += digest
+		return part
+	}
+	key.User = keepIfPresent(key.User, AnyUser)
+	key.Extension = keepIfPresent(key.Extension, AnyExtension)
+	key.Domain = keepIfPresent(key.Domain, AnyDomain)
 	return Probe{Key: key.String(), Stamp: stamp}
 }
 
@@ -116,8 +137,7 @@ func (r *Rule) PassesGate(domain string, words Index) bool {
 	if domain == "" || domain == AnyDomain {
 		return false
 	}
-	_, isAbsent := r.search(domain, words, gateSalt)
-	return !isAbsent
+	return r.isInGate(domain, words)
 }
 
 // isRegular reports whether a server must treat the key like any other with the same template. A collation may ignore case, white space or
@@ -127,7 +147,8 @@ func (r *Rule) isRegular(key Key) bool {
 		if isOutsideASCII(c) {
 			return !hasKnownSpelling(c)
 		}
-		return c <= ' ' || c > '~' || 'A' <= c && c <= 'Z' || c == '\\' || c == '@' || strings.ContainsRune(r.Wildcards, c)
+		isSpecial := c == '\\' || c == '@' || strings.ContainsRune(r.Wildcards, c)
+		return isSpecial || c == ' ' || unicode.IsControl(c) || unicode.IsUpper(c)
 	}
 	if strings.ContainsFunc(key.LocalPart(), isIrregular) || strings.ContainsFunc(key.Domain, isIrregular) {
 		return false

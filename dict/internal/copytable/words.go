@@ -32,15 +32,15 @@ const (
 
 // IsListSeparator reports whether a character separates words for every query.
 func IsListSeparator(r rune) bool {
-	return !isLetterOrDigit(r) && (r < ' ' || unicode.IsSpace(r) || strings.ContainsRune(listSeparators, r))
+	return !isSmallLetterOrDigit(r) && (r < ' ' || unicode.IsSpace(r) || strings.ContainsRune(listSeparators, r))
 }
 
-func isLetterOrDigit(r rune) bool {
+func isSmallLetterOrDigit(r rune) bool {
 	return 'a' <= r && r <= 'z' || '0' <= r && r <= '9'
 }
 
 func (r *Rule) isSeparator(character rune) bool {
-	if isLetterOrDigit(character) {
+	if isSmallLetterOrDigit(character) {
 		return false // This is the common case, and the other tests are slower.
 	}
 	return IsListSeparator(character) || strings.ContainsRune(r.Separators, character)
@@ -69,7 +69,7 @@ func (r *Rule) Words(text string) iter.Seq[Word] {
 			switch character {
 			case '@':
 				isInDomain = start < i
-			case '.', '-':
+			case '.', '-': // If these are separators, a domain has several words.
 			default:
 				isInDomain = false
 			}
@@ -127,17 +127,26 @@ type WordList struct {
 	numbers []uint64
 }
 
-// Add adds a word. rows is a hash of the rows that it leads to, or 0 if it leads to none.
-func (l *WordList) Add(word Word, rows uint64) {
+// pack returns the number for a word with a hash and a digest.
+func pack(hash, digest uint64) uint64 {
+	return hash&^digestMask | digest&digestMask
+}
+
+func isSameWord(a, b uint64) bool {
+	return a>>digestBits == b>>digestBits
+}
+
+// Add adds a word, with a digest of some rows that it leads to.
+func (l *WordList) Add(word Word, digest uint64) {
 	for hash := range word.hashes {
-		l.numbers = append(l.numbers, hash&^digestMask|rows&digestMask)
+		l.numbers = append(l.numbers, pack(hash, digest))
 	}
 }
 
-// AddToGate adds a word of the gate.
+// AddToGate adds a word of a domain in the gate.
 func (l *WordList) AddToGate(word Word) {
 	for hash := range word.hashes {
-		l.numbers = append(l.numbers, (hash^gateSalt)&^digestMask)
+		l.numbers = append(l.numbers, pack(hash^gateSalt, 0))
 	}
 }
 
@@ -147,37 +156,45 @@ func (l *WordList) Set() Set {
 	slices.Sort(l.numbers)
 	merged := l.numbers[:0]
 	for _, number := range l.numbers {
-		last := len(merged) - 1
-		if last < 0 || merged[last]&^digestMask != number&^digestMask {
+		if last := len(merged) - 1; last >= 0 && isSameWord(merged[last], number) {
+			merged[last] = pack(number, merged[last]+number)
+		} else {
 			merged = append(merged, number)
-			continue
 		}
-		merged[last] = number&^digestMask | (merged[last]+number)&digestMask
 	}
 	return merged
 }
 
-// findWord returns the digest of the word with a hash.
-func findWord(words Index, hash uint64) (digest uint64, found bool) {
+// findHash returns the digest of the word with a hash.
+func findHash(words Index, hash uint64) (digest uint64, found bool) {
 	near := words.Near(hash)
-	i, _ := slices.BinarySearch(near, hash&^digestMask)
-	if i == len(near) || near[i]&^digestMask != hash&^digestMask {
+	i, _ := slices.BinarySearch(near, pack(hash, 0))
+	if i == len(near) || !isSameWord(near[i], hash) {
 		return 0, false
 	}
 	return near[i] & digestMask, true
 }
 
-// search looks for the words of a text, whose hashes are combined with a salt. It returns the sum of their digests, and whether a word is
-// missing in all of its spellings.
-func (r *Rule) search(text string, words Index, salt uint64) (digest uint64, isAbsent bool) {
+// findWords returns the sum of the digests of a text's words. allPresent says that each word is in the set, in at least one spelling.
+func (r *Rule) findWords(text string, words Index) (digest uint64, allPresent bool) {
+	return r.findSalted(text, words, 0)
+}
+
+func (r *Rule) isInGate(domain string, words Index) bool {
+	_, allPresent := r.findSalted(domain, words, gateSalt)
+	return allPresent
+}
+
+func (r *Rule) findSalted(text string, words Index, salt uint64) (digest uint64, allPresent bool) {
+	allPresent = true
 	for word := range r.Words(text) {
 		isPresent := false
 		for hash := range word.hashes {
-			rows, found := findWord(words, hash^salt)
-			digest += rows
+			ofSpelling, found := findHash(words, hash^salt)
+			digest += ofSpelling
 			isPresent = isPresent || found
 		}
-		isAbsent = isAbsent || !isPresent
+		allPresent = allPresent && isPresent
 	}
-	return digest, isAbsent
+	return digest, allPresent
 }

@@ -44,12 +44,13 @@ func DumpQuery(query string, dialect Dialect) (string, error) {
 		return "", errors.New("its query has no condition column = '%s'")
 	}
 
-	results := 1
-	if tokens[results].is("distinct") {
-		results++
+	firstResult := 1
+	if tokens[firstResult].is("distinct") {
+		firstResult++
 	}
-	keyColumn := marked[tokens[first+1].start:tokens[key-2].end]
-	edits := []textEdit{{start: tokens[results].start, end: tokens[results].start, text: keyColumn + ", "}}
+	columnTokens := tokens[first+1 : key-1] // between the keyword and "="
+	keyColumn := marked[columnTokens[0].start:columnTokens[len(columnTokens)-1].end]
+	edits := []textEdit{{start: tokens[firstResult].start, end: tokens[firstResult].start, text: keyColumn + ", "}}
 
 	// The comparison goes together with the AND after it, or else with the keyword before it.
 	switch next := key + 1; {
@@ -75,7 +76,9 @@ func checkDumpable(marked string, tokens []token) error {
 			return fmt.Errorf("its query has %s", strings.ReplaceAll(marked[tokens[where].start:t.end], keyMark, "%s"))
 		}
 		combinesRows := t.is("union", "intersect", "except", "group", "having", "count", "min", "max", "group_concat", "string_agg")
-		if combinesRows || t.is("or", "limit", "fetch", "top") || t.is("select") && i > 0 {
+		isOtherAggregate := t.kind == function && t.is("sum", "avg", "array_agg", "bool_or", "bool_and")
+		isSubquery := t.is("select") && i > 0
+		if combinesRows || isOtherAggregate || isSubquery || t.is("or", "limit", "fetch", "top") {
 			return fmt.Errorf("its query has %s", t.spelling)
 		}
 	}
@@ -139,9 +142,7 @@ func KeyColumnQueries(query string, dialect Dialect) []string {
 	var queries []string
 	for _, c := range splitConditions(tokens) {
 		for i, t := range c.tokens {
-			isType := i > 0 && c.tokens[i-1].is("::", "as", "collate")
-			isOperator := isKeyword(t.text) || t.is("is", "null", "collate")
-			if !c.hasKey || t.kind != word || t.hasKey() || isType || isOperator || hasTextAt(c.tokens, i+1, ".") {
+			if !c.hasKey || !mayBeColumn(c.tokens, i) {
 				continue
 			}
 			for _, table := range p.tableItems {
@@ -152,6 +153,16 @@ func KeyColumnQueries(query string, dialect Dialect) []string {
 	}
 	slices.Sort(queries)
 	return slices.Compact(queries)
+}
+
+// mayBeColumn reports whether the token at an index is a name, but neither a keyword, nor a type, nor the qualifier of another name.
+func mayBeColumn(tokens []token, index int) bool {
+	t := tokens[index]
+	if t.kind != word || t.hasKey() || isKeyword(t.text) || t.is("is", "null", "collate") {
+		return false
+	}
+	isType := index > 0 && tokens[index-1].is("::", "as", "collate")
+	return !isType && !hasTextAt(tokens, index+1, ".")
 }
 
 // MayChangeSession reports whether a query without placeholders may leave something in its session that a rollback does not remove, such

@@ -48,7 +48,7 @@ type filterRenderer struct {
 	table *occurrence // of the columns so far
 }
 
-// render adds an expression, and reports whether that may be a part of a filter.
+// render adds an expression, and reports whether that may be a part of a filter. A name that addColumn does not take must be a keyword.
 func (r *filterRenderer) render(e expression) bool {
 	for len(e) > 0 {
 		name, rest := e.qualifiedName()
@@ -67,7 +67,9 @@ func (r *filterRenderer) render(e expression) bool {
 // addColumn adds a name if it is a column of the same occurrence as the previous ones.
 func (r *filterRenderer) addColumn(name []string) bool {
 	column, isColumn := r.scope.resolve(name)
-	if !isColumn || r.table != nil && r.table != column.in || isFilterKeyword(column.name) && len(name) == 1 {
+	isOfOtherTable := r.table != nil && r.table != column.in
+	mayBeKeyword := len(name) == 1 && isFilterKeyword(column.name)
+	if !isColumn || isOfOtherTable || mayBeKeyword {
 		return false
 	}
 	r.table = column.in

@@ -9,6 +9,8 @@ import (
 // columnMark stands for the value of a column in the text of an operand, as keyMark does for the key.
 const columnMark = "\x01"
 
+const marks = keyMark + columnMark
+
 // An operand is one side of a comparison that only joins or splits texts, so that their words stay recognizable. The operand
 // CONCAT('%u', '@', target) has the text keyMark + "@" + columnMark, and the column "target".
 type operand struct {
@@ -20,7 +22,7 @@ type operand struct {
 
 var (
 	// gluesWords matches the text of an operand in which the key or a column touches another word.
-	gluesWords = regexp.MustCompile(`[\pL\d\x00\x01][\x00\x01]|[\x00\x01][\pL\d]`)
+	gluesWords = regexp.MustCompile(`[\pL\d` + marks + `][` + marks + `]|[` + marks + `][\pL\d]`)
 
 	// listSeparator matches the texts at which an operand may be split.
 	listSeparator = regexp.MustCompile(`^[[:punct:]\s]+$`)
@@ -110,12 +112,18 @@ func joinOperands(parts []expression, separator string) (joined operand, ok bool
 func splitOperand(whole expression, separator string) (part operand, ok bool) {
 	part, ok = parseOperand(whole)
 	part.splitAt += separator
-	return part, ok && len(part.text) == 1 && listSeparator.MatchString(separator)
+	isOneValue := part.text == keyMark || part.text == columnMark
+	return part, ok && isOneValue && listSeparator.MatchString(separator)
 }
 
 // isColumn reports whether the operand is the whole value of one column.
 func (o operand) isColumn() bool {
 	return o.text == columnMark && o.splitAt == ""
+}
+
+// isDomainOfKey reports whether the operand is '%d', and nothing else.
+func (o operand) isDomainOfKey() bool {
+	return o.text == keyMark && o.verbs == "d" && o.splitAt == ""
 }
 
 // A comparison is a condition that holds only if two operands are equal.
@@ -143,13 +151,22 @@ func parseEquality(condition expression) []comparison {
 	case operator.is("in"):
 		return parseAlternatives(left, after.unwrap().split(","))
 	default:
-		pattern, _ := parseOperand(after)
-		if strings.HasPrefix(pattern.text, "%@") {
-			pattern.text = keyMark
-			left.splitAt += "@"
-		}
-		return comparisonsIf(len(after) == 1 && keyAsPattern.MatchString(after[0].text), left, pattern)
+		return parseLike(left, after)
 	}
+}
+
+// parseLike accepts the patterns that only ask for equality; see pattern.go.
+func parseLike(left operand, pattern expression) []comparison {
+	if len(pattern) != 1 || !keyAsPattern.MatchString(pattern[0].text) {
+		return nil
+	}
+	right, isOperand := parseOperand(pattern)
+	if strings.HasPrefix(right.text, "%@") {
+		// The pattern '%%@%d' compares the key with the part of the value after its "@".
+		right.text = keyMark
+		left.splitAt += "@"
+	}
+	return comparisonsIf(isOperand, left, right)
 }
 
 func parseAlternatives(left operand, alternatives []expression) []comparison {

@@ -54,7 +54,8 @@ func (p *planner) routeTo(target *occurrence) route {
 	for _, condition := range target.scope.required {
 		found := p.routeIn(condition, target)
 
-		// A row that fails the condition still suppresses the row of NULLs that its outer join would add, and that row may meet it.
+		// If no row of the target joins, LEFT JOIN supplies NULLs. Should those be able to meet the condition, then a row that fails it
+		// matters too, because it prevents them.
 		mayBeNull := slices.ContainsFunc(found.paths, func(path Path) bool { return path.MayBeEmpty })
 		if target.on == nil || !mayBeNull {
 			best = best.narrower(found)
@@ -63,6 +64,7 @@ func (p *planner) routeTo(target *occurrence) route {
 	return best
 }
 
+// routeIn returns the route to a target that one condition implies.
 func (p *planner) routeIn(condition expression, target *occurrence) route {
 	condition = condition.unwrap()
 	if p.isOpaque(condition) {
@@ -74,7 +76,7 @@ func (p *planner) routeIn(condition expression, target *occurrence) route {
 	switch {
 	case len(parts) == 1:
 		for _, compared := range parseEquality(condition) {
-			alternatives = append(alternatives, compared.routeTo(target))
+			alternatives = append(alternatives, compared.route(target))
 		}
 	case condition.has("or"):
 		for _, part := range parts {
@@ -90,7 +92,7 @@ func (p *planner) routeIn(condition expression, target *occurrence) route {
 	return either(alternatives)
 }
 
-// storedAndKey returns the operands of a comparison, the one with the key last.
+// storedAndKey returns the operands of a comparison. If one has the key, that is the second.
 func (c comparison) storedAndKey() (stored, key operand) {
 	if c.left.verbs != "" {
 		return c.right, c.left
@@ -98,7 +100,8 @@ func (c comparison) storedAndKey() (stored, key operand) {
 	return c.left, c.right
 }
 
-func (c comparison) routeTo(target *occurrence) route {
+// route returns the route to a target through a comparison with the key or with another table.
+func (c comparison) route(target *occurrence) route {
 	stored, key := c.storedAndKey()
 	switch {
 	case stored.verbs != "":
@@ -121,24 +124,28 @@ func joinRoute(own, other operand, target *occurrence) route {
 	return route{paths: []Path{path}, breadth: throughJoin}
 }
 
-// keyRoute returns the route through a comparison with the key. That needs a cell which shares a word with the key.
+// keyRoute returns the route through a comparison with the key. That needs a cell which shares a word with the key, as in these two cases:
+//
+//	address = CONCAT('%u', '@', base)   the stored side is one cell, which contains the key
+//	CONCAT(user, '@', domain) = '%s'    the other side is only the key, which contains each of the cells
 func keyRoute(stored, key operand, target *occurrence) route {
-	// If the stored side is one cell, that contains the key. If the other side is only the key, that contains each of the cells.
-	isOneCell := stored.text == columnMark
-	if !isOneCell && (key.text != keyMark || stored.splitAt != "") {
+	var path Path
+	switch {
+	case stored.text == columnMark:
+		path.HasLocalPart = key.suppliesLocalPart() && !strings.Contains(stored.splitAt, "@")
+		path.MayBeEmpty = key.splitAt != "" // A part of the key may be empty, such as the user of +tag@example.com.
+	case key.text == keyMark && stored.splitAt == "":
+		path.HasLocalPart = true
+		path.MayBeEmpty = true // The other cells may make up the whole key.
+	default:
 		return route{}
 	}
+
 	for _, name := range stored.columns {
-		column, isColumn := target.scope.readable(name)
-		if !isColumn || column.in != target {
-			continue
+		if column, isColumn := target.scope.readable(name); isColumn && column.in == target {
+			path.Column = column.column().Name
+			return route{paths: []Path{path}, breadth: key.breadth()}
 		}
-		path := Path{
-			Column:       column.column().Name,
-			HasLocalPart: !isOneCell || key.suppliesLocalPart() && !strings.Contains(stored.splitAt, "@"),
-			MayBeEmpty:   !isOneCell || key.splitAt != "",
-		}
-		return route{paths: []Path{path}, breadth: key.breadth()}
 	}
 	return route{}
 }

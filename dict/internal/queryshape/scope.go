@@ -2,7 +2,12 @@ package queryshape
 
 import "slices"
 
-// This file finds the SELECTs in a query, and the tables that each of them reads.
+// This file finds the SELECTs in a query, and the tables that each of them reads. For example:
+//
+//	SELECT 1 FROM box b LEFT JOIN zone ON id = b.zone_id WHERE address = '%s' AND EXISTS (SELECT 1 FROM box)
+//
+// has two scopes. The outer one has the occurrences "b" and "zone", and the inner one another occurrence of box. A table in a construct
+// that this file does not know is unanalyzed: it gets an occurrence without a scope, on which every key may depend.
 
 // A scope is one SELECT.
 type scope struct {
@@ -55,7 +60,8 @@ func (p *planner) readGroups(e expression, outer *scope) {
 	}
 }
 
-// noteWithNames records the tables that WITH defines, which hide real tables of the same names.
+// noteWithNames records the tables that WITH defines, which hide real tables of the same names. It takes all words outside the
+// parentheses, because a needless one only leaves a table unanalyzed.
 func (p *planner) noteWithNames(e expression) {
 	if !e.startsWith("with") {
 		return
@@ -87,38 +93,47 @@ func (p *planner) readTables(within *scope, tables expression) {
 	// With these joins, a row can be in the result although it fails an earlier ON.
 	keepsAllRows := tables.has("right", "full")
 
-	isLeftJoin := false
-	for _, item := range tables.split(",", "join", "straight_join") {
-		item, nextIsLeftJoin := withoutJoinType(item)
-		item, on, hasOn := item.cut("on")
-		item, using, hasUsing := item.cut("using")
-		added := p.addOccurrence(within, item)
-		if hasUsing && len(within.tables) == 2 {
-			on = usingCondition(within.tables[0].alias, added.alias, using)
-			hasOn = true
+	for _, item := range splitTables(tables) {
+		added := p.addOccurrence(within, item.table)
+		on := item.on
+		if item.using != nil && len(within.tables) == 2 {
+			on = usingCondition(within.tables[0].alias, added.alias, item.using)
 		}
-
-		if hasOn {
-			within.conditions = append(within.conditions, on)
+		if on == nil {
+			continue
 		}
-		switch {
-		case !hasOn || keepsAllRows:
-		case isLeftJoin:
+		within.conditions = append(within.conditions, on)
+		if keepsAllRows {
+			continue
+		}
+		if item.isLeftJoin {
 			added.on = on
-		default:
+		} else {
 			within.required = append(within.required, on)
 		}
-		isLeftJoin = nextIsLeftJoin
 	}
 }
 
-// withoutJoinType removes the words such as LEFT OUTER from the end of an item, which belong to the next JOIN.
-func withoutJoinType(item expression) (rest expression, isLeft bool) {
-	for len(item) > 0 && item[len(item)-1].is("left", "right", "full", "inner", "outer", "cross", "natural") {
-		isLeft = isLeft || item[len(item)-1].is("left")
-		item = item[:len(item)-1]
+// A tableItem is one of the tables after FROM, with the way in which it is joined to those before it.
+type tableItem struct {
+	table      expression // with its alias
+	isLeftJoin bool
+	on, using  expression // nil without that keyword
+}
+
+func splitTables(tables expression) []tableItem {
+	parts := tables.split(",", "join", "straight_join")
+	items := make([]tableItem, len(parts))
+	for i, part := range parts {
+		// Words such as LEFT OUTER stand before JOIN, so they are at the end of the previous table's part.
+		for i+1 < len(parts) && part.endsWith("left", "right", "full", "inner", "outer", "cross", "natural") {
+			items[i+1].isLeftJoin = items[i+1].isLeftJoin || part.endsWith("left")
+			part = part[:len(part)-1]
+		}
+		part, items[i].on, _ = part.cut("on")
+		items[i].table, items[i].using, _ = part.cut("using")
 	}
-	return item, isLeft
+	return items
 }
 
 // usingCondition returns the condition that USING stands for, given the aliases of the two tables. Only its first column is considered.

@@ -41,29 +41,38 @@ type planner struct {
 func (s Shape) PlanSQL(catalog []CatalogTable) Plan {
 	p := &planner{shape: s, catalog: catalog}
 	p.readQuery(s.tree, nil)
-	for i := range catalog {
-		isFound := func(o *occurrence) bool { return o.table == &catalog[i] }
-		if !slices.ContainsFunc(p.occurrences, isFound) {
-			p.addUnanalyzed(catalog[i].Word)
-		}
-	}
+	p.addMissedTables()
 	for _, found := range p.selects {
 		for _, condition := range found.conditions {
 			p.noteConditions(found, condition)
 		}
 	}
 
-	for _, name := range p.tableNames {
-		isListed := slices.ContainsFunc(catalog, func(table CatalogTable) bool { return table.Word == name })
-		if !isListed && name != "dual" && name != "lateral" && !slices.Contains(p.withNames, name) {
-			p.plan.Doubt = "the server does not show the columns of its query"
+	// The filters are now known, which decide the columns of each use, and whether the clock matters.
+	p.addUses()
+	p.plan.IsVolatile = s.tree.count(p.isVolatile) > 0
+	p.plan.Gate = p.findGate()
+	if slices.ContainsFunc(p.tableNames, p.isHidden) {
+		p.plan.Doubt = "the server does not show the columns of its query"
+	}
+	return p.plan
+}
+
+// addMissedTables adds the tables that the query names in a place that readQuery does not know.
+func (p *planner) addMissedTables() {
+	for i, table := range p.catalog {
+		isFound := func(o *occurrence) bool { return o.table == &p.catalog[i] }
+		if !slices.ContainsFunc(p.occurrences, isFound) {
+			p.addUnanalyzed(table.Word)
 		}
 	}
+}
 
-	p.addUses()
-	p.plan.Gate = p.findGate()
-	p.plan.IsVolatile = s.tree.count(p.isVolatile) > 0
-	return p.plan
+// isHidden reports whether a name after FROM or JOIN is a table that the catalog lacks.
+func (p *planner) isHidden(name string) bool {
+	isListed := slices.ContainsFunc(p.catalog, func(table CatalogTable) bool { return table.Word == name })
+	isKeyword := name == "dual" || name == "lateral"
+	return !isListed && !isKeyword && !slices.Contains(p.withNames, name)
 }
 
 // tablesIn returns the names that follow FROM and JOIN in a query.
@@ -149,19 +158,19 @@ func (p *planner) addUse(o *occurrence, paths []Path) {
 
 // roleOf returns the role of a column, or 0 if it need not or must not be read.
 func (p *planner) roleOf(name string, column CatalogColumn) Role {
-	role := p.shape.Columns[name]
-	isNeeded := func(t token) bool { return t.kind == word && t.text == name && !p.isFiltered(t) }
-	if p.shape.tree.count(isNeeded) == 0 {
-		role = 0
+	var role Role
+	isUsedOutsideFilters := p.shape.tree.count(func(t token) bool { return t.kind == word && t.text == name && !p.isFiltered(t) }) > 0
+	if isUsedOutsideFilters {
+		role = p.shape.Columns[name]
 	}
 	if p.shape.usesAllColumns && !IsSecret(name) {
 		role |= Watched
 	}
 	if column.IsNumber && role&Key == 0 {
-		role &^= Name
+		role &^= Name // A subquery that returns IDs would otherwise make each of them a word.
 	}
 	if p.shape.HasSecretValues && role == Watched {
-		return 0
+		return 0 // The column may be the secret, whatever its name.
 	}
 	return role
 }
@@ -209,7 +218,7 @@ func (p *planner) gateIn(within *scope, condition expression) *Column {
 	}
 	stored, key := compared[0].storedAndKey()
 	gate, isColumn := within.wholeColumn(stored)
-	if !isColumn || key.text != keyMark || key.verbs != "d" || key.splitAt != "" {
+	if !isColumn || !key.isDomainOfKey() {
 		return nil
 	}
 	return new(gate.column())

@@ -56,6 +56,10 @@ func (e expression) startsWith(texts ...string) bool {
 	return len(e) > 0 && e[0].is(texts...)
 }
 
+func (e expression) endsWith(texts ...string) bool {
+	return len(e) > 0 && e[len(e)-1].is(texts...)
+}
+
 // cut is like strings.Cut.
 func (e expression) cut(texts ...string) (before, after expression, found bool) {
 	i := e.index(texts...)

@@ -11,7 +11,7 @@ import (
 //   - A copy that such a release has written keeps answering in that way, until a reader has filled its successor.
 //   - Such a release can use a new copy, because that has the entries which it needs. See NeedsEntry.
 
-// These entries are only for that rule.
+// Only the lookup of release 1.4 reads these entries.
 const (
 	delimitersKey   = "{delimiters}"
 	wildcardsKey    = "{wildcards}"
@@ -20,8 +20,10 @@ const (
 	similarPrefix   = "{similar}"
 )
 
-// NeedsEntry reports whether a probe that was not found must have an entry, given the others. Its proof is enough for this release. But
-// release 1.4 needs one for the most general templates, and where it would take a template that was found.
+// NeedsEntry reports whether a probe that was not found must be stored as NOKEY. get returns the other entries.
+//
+// This release reads "not found" from a proof without an entry. Release 1.4 would turn to a template instead. So it needs an entry if there
+// is no more general template, or if one of those has been found, as a catch-all has.
 func NeedsEntry(probe, delimiters string, get func(key string) string) bool {
 	forms := Split(probe, delimiters).Forms()
 	if len(forms) == 1 {
@@ -30,7 +32,8 @@ func NeedsEntry(probe, delimiters string, get func(key string) string) bool {
 	return slices.ContainsFunc(forms[1:], func(form string) bool { return IsPositive(get(form)) })
 }
 
-func (c Copy) lookUpUnproven(text string) Answer {
+// lookUpAsRelease14 is Lookup for a copy that has no Rule.
+func (c Copy) lookUpAsRelease14(text string) Answer {
 	if stored := c.Get(text); stored != "" {
 		return Decode(stored)
 	}
@@ -67,8 +70,11 @@ func (c Copy) getOrSimilar(key string) string {
 	if stored := c.Get(key); stored != "" || !strings.ContainsFunc(key, isOutsideASCII) {
 		return stored
 	}
+	if knowsSpellings := c.Get(spellingsKey) != ""; !knowsSpellings {
+		return unknownValue
+	}
 	for _, spelling := range Spellings(key) {
-		if c.Get(spellingsKey) == "" || c.Get(spelling) != "" || c.Get(similarPrefix+spelling) != "" {
+		if c.Get(spelling) != "" || c.Get(similarPrefix+spelling) != "" {
 			return unknownValue
 		}
 	}

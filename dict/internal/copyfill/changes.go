@@ -1,0 +1,67 @@
+package copyfill
+
+import "postraft/dict/internal/copytable"
+
+// This file tells the caller what an update does to the answers, so that it can refuse one that loses too many. It must run while the
+// edits have only answers, and not yet the header and the sets.
+
+// describeChanges sets the fields Added, Changed, Removed, Found and Lost. unasked are the pending probes that the budget has not reached.
+func (u *update) describeChanges(result *Result, unasked []copytable.Probe) {
+	for key, value := range u.entries.edits {
+		wasPositive := copytable.IsPositive(u.entries.getStored(key))
+		switch {
+		case wasPositive && copytable.IsPositive(value):
+			result.Changed = append(result.Changed, key)
+		case copytable.IsPositive(value):
+			result.Added = append(result.Added, key)
+		case wasPositive && !u.isMerelyNeedless(key):
+			result.Removed = append(result.Removed, key)
+		}
+	}
+
+	result.Found = u.entries.found
+	if !result.StartsAfresh {
+		result.Lost = len(result.Removed) + u.expectedLoss(unasked)
+		return
+	}
+
+	// A new query may well find fewer keys. But if it finds none, the database is probably empty. Secrets must be dropped regardless.
+	findsNothing := len(result.Added) == 0 && len(unasked) == 0
+	if findsNothing && !result.HasSecretValues {
+		result.Lost = result.Found
+	}
+}
+
+// isMerelyNeedless reports whether an entry was deleted although the server still finds it. A copy with a doubt has no templates, and
+// stores single keys instead. So one kind of entry gives way to the other when a doubt begins or ends.
+func (u *update) isMerelyNeedless(key string) bool {
+	if u.rule.Doubt != "" {
+		return copytable.HasMarker(key)
+	}
+	template := u.rule.ProbeFor(key, u.words).Key
+	implied := copytable.Decode(u.entries.answer(template))
+	implied.Value = copytable.Split(key, u.rule.Delimiters).Fill(implied.Value)
+	return implied.Agrees(copytable.Decode(u.entries.getStored(key)))
+}
+
+// expectedLoss estimates how many of the unasked probes are no longer found. If 9 of 10 that had been found are gone, then so are about
+// nine tenths of the rest, because the pending probes are asked in random order.
+func (u *update) expectedLoss(unasked []copytable.Probe) int {
+	wasFound := func(probe copytable.Probe) bool { return copytable.IsPositive(u.entries.getStored(probe.Key)) }
+	var sample, lost, remaining int
+	for _, probe := range u.pending[:len(u.pending)-len(unasked)] {
+		if !wasFound(probe) {
+			continue
+		}
+		sample++
+		if !copytable.IsPositive(u.entries.get(probe.Key)) {
+			lost++
+		}
+	}
+	for _, probe := range unasked {
+		if wasFound(probe) {
+			remaining++
+		}
+	}
+	return remaining * lost / max(sample, 1)
+}
