@@ -81,9 +81,10 @@ var layers = map[string]layerRule{
 		ops: []string{"api", "check", "tables", "route", "keyring", "internal/relay/mta", "internal/postfix/role", "internal/postfix/nearmiss",
 			"internal/support/task", "internal/relay/fallbacks",
 			"internal/access/tenant", "internal/service/listing", "internal/service/domains", "internal/service/bans", "internal/access/auth", "internal/relay/board",
-			"internal/service/review", "internal/stale/staleness", "internal/relay/site", "internal/service/people", "internal/relay/adopted"},
+			"internal/service/verdict", "internal/service/review", "internal/stale/staleness", "internal/relay/site", "internal/service/people", "internal/relay/adopted"},
 		forbidden: slices.Concat(web, flags),
 	},
+	"internal/service/verdict": {ops: []string{"api"}, forbidden: slices.Concat(web, flags)},
 	"internal/service/review": {
 		ops: []string{"internal/relay/fallbacks",
 			"api", "check", "tables", "route", "internal/access/auth", "internal/relay/mta", "internal/relay/site", "internal/stale/staleness"},

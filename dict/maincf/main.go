@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+
+	"postraft/dict"
 )
 
 // An Assignment gives a parameter a value: in a logical line of main.cf, or with an option -o in master.cf.
@@ -23,6 +25,9 @@ type Assignment struct {
 
 // fault returns an error in the value.
 func (a Assignment) fault(err error) error {
+	if stray, _ := dict.StrayText(a.Value); stray != "" {
+		err = fmt.Errorf("%w (the %s is part of the value)", err, stray)
+	}
 	return &Error{File: a.File, Line: a.Line, Err: fmt.Errorf("%s: %w", a.Name, err)}
 }
 
@@ -41,6 +46,9 @@ func ParseMain(file, text string) Main {
 		assignment, ok := parseAssignment(text, line.words)
 		if !ok {
 			err := errors.New(`expected "name = value"; indent a line that continues the previous one`)
+			if lookalike := dict.Lookalike([]byte(line.words.join(text))); lookalike != "" {
+				err = fmt.Errorf(`expected "name = value", but the line has a %s, which is not white space for Postfix`, lookalike)
+			}
 			main.Faults = append(main.Faults, &Error{File: file, Line: line.number, Err: err})
 			continue
 		}

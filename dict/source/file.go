@@ -100,6 +100,7 @@ func (f *file) hideSecrets(err error) error {
 			text = strings.ReplaceAll(text, secret, "(password)")
 		}
 	}
+	text += f.strayText()
 	if errors.Is(err, dict.ErrBadSource) {
 		return fmt.Errorf("%w: %s", ErrData, text)
 	}
@@ -109,6 +110,16 @@ func (f *file) hideSecrets(err error) error {
 		}
 	}
 	return errors.New(text)
+}
+
+// strayText returns a remark for the end of an error, if a setting has text that is the likely cause. Otherwise it returns "".
+func (f *file) strayText() string {
+	for _, name := range slices.Sorted(maps.Keys(f.login.settings)) {
+		if stray, _ := dict.StrayText(f.login.settings[name]); stray != "" {
+			return fmt.Sprintf(" (the %s is part of the value of %s)", stray, name)
+		}
+	}
+	return ""
 }
 
 // A redactedError keeps the kind of an error whose text has been replaced.

@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"log/slog"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -239,7 +238,7 @@ func (s *Settings) parseLine(line dict.LogicalLine, where string, scratch *pflag
 	}
 
 	err := flag.Value.Set(text)
-	stray, remedy := strayText(text)
+	stray, remedy := dict.StrayText(text)
 	switch {
 	case err != nil && stray != "":
 		return fileSetting{}, configError("%s: %s = %s: the %s is part of the value: %v", where, name, text, stray, err).Advise("%s", remedy)
@@ -249,21 +248,4 @@ func (s *Settings) parseLine(line dict.LogicalLine, where string, scratch *pflag
 		s.warnOfMistake("%s: the %s is part of the value of %s; %s", where, stray, name, remedy)
 	}
 	return fileSetting{flag: flag.Name, text: text, line: line.Line}, nil
-}
-
-// trailingComment matches a # at the start of a word. Only a whole line can be a comment.
-var trailingComment = regexp.MustCompile(`(^|\s)#`)
-
-// strayText describes a part of a value that was probably not meant to belong to it, or returns "".
-func strayText(value string) (stray, remedy string) {
-	if lookalike := dict.Lookalike([]byte(value)); lookalike != "" {
-		return lookalike, "type the line again"
-	}
-	if trailingComment.MatchString(value) {
-		return "text from # onward", "put a comment on a line of its own"
-	}
-	if len(value) > 1 && strings.ContainsAny(value[:1], `"'`) && value[0] == value[len(value)-1] {
-		return "pair of quotes", "remove it"
-	}
-	return "", ""
 }

@@ -26,13 +26,25 @@ func (s *Settings) startErrors(version string) []error {
 	}
 	if _, err := os.Stat(s.runDir); err == nil {
 		if err := checkRunDirOwner(s.runDir); err != nil {
-			errs = append(errs, err)
+			errs = append(errs, s.blameMissingDataDir(err))
 		}
 	}
 	if err := s.checkDataFormat(version); err != nil {
 		errs = append(errs, err)
 	}
 	return errs
+}
+
+// blameMissingDataDir corrects an error about the owner of the run directory. Root becomes the owner of the data directory before that is
+// checked, so if the data directory is missing, root has merely stayed root.
+func (s *Settings) blameMissingDataDir(runDirErr error) error {
+	info, err := os.Stat(s.runDir)
+	if err != nil || statOf(info).Uid == 0 || os.Geteuid() != 0 || !isMissing(s.Node.DataDir) {
+		return runDirErr
+	}
+	return configError("the data directory %s does not exist", s.Node.DataDir).
+		Advise("start the service, which creates it; without systemd, run: install -d -o %d -g %d %s",
+			statOf(info).Uid, statOf(info).Gid, s.Node.DataDir)
 }
 
 // newKeyring returns the keyring of the agent, without a logger.

@@ -122,7 +122,7 @@ func warningAdvice(w Warning) string {
 	case WarnNoCluster:
 		return "check that the members in join are reachable, and have a leader and the same secret"
 	case WarnNoLeader:
-		return quorumLossAdvice(w)
+		return startVotersAdvice(w) + "; " + quorumLossAdvice(w)
 	case WarnRefused:
 		return "compare the secrets on both sides with: postraft keyring list; correct the file that is wrong, and run there: " +
 			"systemctl reload postraft; but if the other side was reinstalled, keep this node's secret and data: " + quorumLossAdvice(w)
@@ -151,6 +151,13 @@ func evictionAdvice(w Warning) string {
 	return advice
 }
 
+func startVotersAdvice(w Warning) string {
+	if w.isOneOfTwoVoters {
+		return "start the other voter, or repair the network to it: systemctl start postraft"
+	}
+	return "start the other voters, or repair the network to them: systemctl start postraft"
+}
+
 func quorumLossAdvice(w Warning) string {
 	if w.isOneOfTwoVoters {
 		return "only if the other voter has lost its data or will never return, continue without it: " +
@@ -166,6 +173,9 @@ func missingTableAdvice(w Warning) string {
 			dict.RaftType, w.RenamedTo, w.RenamedTo, w.Table)
 	case w.Version != 0:
 		return fmt.Sprintf("restore it with: postraft table restore %s --at-version %d", w.Table, w.Version)
+	case w.isClusterEmpty:
+		return fmt.Sprintf("if you are rebuilding the cluster, run: postraft snapshot restore FILE; "+
+			"only on a new site, create it with: postraft table import %s FILE", w.Table)
 	default:
 		return fmt.Sprintf("correct its name in main.cf, or create it with: postraft table import %s FILE", w.Table)
 	}

@@ -13,6 +13,9 @@ type StaleTable struct {
 
 	// Transient says that the cause is recent and usually passes by itself, as after a restart. The status has no warning about it yet.
 	Transient bool `json:"transient,omitempty"`
+
+	// IsImporterDown says that the node which reads the source or watches the file is unreachable.
+	IsImporterDown bool `json:"-"`
 }
 
 // String describes the state in one line.

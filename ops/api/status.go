@@ -15,6 +15,9 @@ type Status struct {
 	Aliases       []Alias       `json:"aliases"`
 	Mirrors       []MirrorState `json:"mirrors"`
 
+	// Incidents is set only in the status for a caller. It has one element for each cause of the warnings.
+	Incidents []Incident `json:"incidents,omitempty"`
+
 	StaleTables []StaleTable `json:"stale_tables,omitempty"`
 
 	Fallbacks    []FallbackState `json:"fallbacks,omitempty"`
@@ -33,6 +36,7 @@ type Status struct {
 
 	// The remaining fields are available only inside the agent, for metrics and the console.
 	TypedWarnings []Warning     `json:"-"` // what Warnings was rendered from; see AddWarning
+	ServesStale   bool          `json:"-"` // the node is not Ready, but Postfix still gets answers
 	Proxymap      proxy.Counts  `json:"-"`
 	Missing       []string      `json:"-"` // tables that Postfix looks up but that do not exist
 	Sources       []SourceState `json:"-"` // nil unless this node is the leader

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/fsm"
 	"postraft/ops/tables"
 	"postraft/proxy"
 )
@@ -110,6 +111,8 @@ func missingTableWarning(n tables.Node, name string, lastUse time.Time) Warning 
 	warning.Table = name
 
 	state := n.FSM().State()
+	hasData := func(table fsm.TableInfo) bool { return table.Entries > 0 && !table.Settings.IsCache() }
+	warning.isClusterEmpty = !slices.ContainsFunc(state.Tables(), hasData)
 	history := n.FSM().History()
 	warning.RenamedTo = history.RenamedTo(state, name)
 	versions, _ := history.Versions(state, name)

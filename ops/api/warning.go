@@ -31,7 +31,7 @@ const (
 	WarnMissingTable // Postfix looks up Table, which does not exist
 	WarnTask         // a background task fails
 	WarnSecretFile   // the secret file contains a key that was removed; the text includes advice
-	WarnAdoptedFile  // the configuration of Nodes, or the original file of Table, differs from its migration; the advice is in Cause
+	WarnAdoptedFile  // the configuration of Nodes, or the original file of Table, differs from its migration
 	WarnDeferred     // the Postfix instance in ConfigDir may still answer from cached failures
 
 	WarnMemory          // work has recently been refused for lack of memory; the details are in Cause
@@ -75,6 +75,9 @@ type Warning struct {
 	// For WarnNoLeader and WarnRefused. Each of two voters has every acknowledged write, so either can recover the cluster alone.
 	isOneOfTwoVoters bool
 
+	// For WarnMissingTable: the cluster has no entries yet, as during a rebuild.
+	isClusterEmpty bool
+
 	// For WarnDeferred: the configuration directory of the Postfix instance.
 	ConfigDir string
 
@@ -87,6 +90,20 @@ type Warning struct {
 	Setting string
 	Since   time.Time
 	Cause   string
+
+	// Advice replaces the usual advice for the kind, unless it is empty. It is as confidential as Cause.
+	Advice string
+
+	Origin Origin
+	Impact Impact // empty if it follows from the kind
+}
+
+// Action returns what an operator should do. It is empty if Text includes the advice, or if there is none.
+func (w Warning) Action() string {
+	if w.Advice != "" {
+		return w.Advice
+	}
+	return warningAdvice(w)
 }
 
 // String renders the warning for an operator, as one line with advice.
@@ -98,7 +115,7 @@ func (w Warning) String() string {
 	if w.Cause != "" {
 		text = fmt.Sprintf("%s, since %s: %s", text, w.Since.Format(time.DateTime), w.Cause)
 	}
-	if advice := warningAdvice(w); advice != "" {
+	if advice := w.Action(); advice != "" {
 		text += "; " + advice
 	}
 	return text

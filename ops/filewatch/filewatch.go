@@ -208,6 +208,7 @@ func (w *Watcher) report(ctx context.Context, err error) {
 	w.Warnings.Report(task.Failure{
 		Setting: "watch_file",
 		Effect:  fmt.Sprintf("cannot import %s into table %s", w.Path, w.Table),
+		Table:   w.Table,
 	}, err)
 }
 

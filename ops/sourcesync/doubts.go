@@ -117,7 +117,9 @@ func (d doubt) withUpdatedStall(seen observation) doubt {
 func (d doubts) stalls() []Stall {
 	var stalls []Stall
 	for _, table := range slices.Sorted(maps.Keys(d)) {
-		stalls = append(stalls, d[table].stall)
+		stall := d[table].stall
+		stall.IsImporterDown = d[table].symptom.isUnreachable
+		stalls = append(stalls, stall)
 	}
 	return stalls
 }

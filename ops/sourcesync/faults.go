@@ -22,6 +22,8 @@ type fault struct {
 	Effect  string     `json:"effect"`
 	Cause   *api.Error `json:"cause"`
 	Until   time.Time  `json:"until,omitzero"` // when it expires, even if its node is down; zero means never
+
+	Origin api.Origin `json:"-"` // Only the faults that each node derives itself have one.
 }
 
 // faults returns the current faults of the cluster.
@@ -61,11 +63,26 @@ func (s sharedSource) failure() *api.Error {
 	}
 }
 
+// failureOrigin returns what a source that fails may have in common with others.
+func (s sharedSource) failureOrigin() api.Origin {
+	reader, _ := s.reader()
+	switch {
+	case s.assignment.Trouble == readerDown:
+		return api.Origin{Kind: api.OriginMembers}
+	case reader.Database != "" && reader.cannotRead():
+		return api.Origin{Kind: api.OriginDatabase, Name: reader.Database}
+	default:
+		return api.Origin{}
+	}
+}
+
 func (s sharedSource) readerFaults() []fault {
 	reader, _ := s.reader()
 	var faults []fault
 	if cause := s.failure(); cause != nil {
-		faults = append(faults, syncFault(s.table, reader.Source, cause))
+		failed := syncFault(s.table, reader.Source, cause)
+		failed.Origin = s.failureOrigin()
+		faults = append(faults, failed)
 	}
 	if reader.Notices != "" {
 		cause := api.Errorf(api.Config, "%s", reader.Notices).Advise("fix that, or remove the setting from the source's file")
@@ -73,6 +90,7 @@ func (s sharedSource) readerFaults() []fault {
 			Table:  s.table,
 			Effect: fmt.Sprintf("table %s is synchronized from %s, but not with all of its settings", s.table, reader.Source),
 			Cause:  onNode(reader.Name, cause),
+			Origin: api.Origin{Kind: api.OriginOther, Name: reader.Notices}, // The files of one database usually have the same settings.
 		})
 	}
 	if reader.AccountAdvice != "" {
@@ -102,6 +120,7 @@ func (s sharedSource) standbyFaults() []fault {
 				Setting: sourceSetting,
 				Effect:  fmt.Sprintf("%s cannot use its source of table %s", d.Name, s.table),
 				Cause:   d.Unusable,
+				Origin:  api.Origin{Kind: api.OriginOther, Name: d.ID},
 			})
 		case !s.assignment.allows(d.Digest):
 			differing = append(differing, d.Name)
@@ -140,7 +159,10 @@ func onNode(name string, err *api.Error) *api.Error {
 func (c *Coordinator) showLocked(faults []fault) {
 	shown := map[task.Failure]bool{}
 	for _, f := range faults {
-		failure := task.Failure{Setting: f.Setting, Effect: f.Effect}
+		failure := task.Failure{Setting: f.Setting, Effect: f.Effect, Origin: f.Origin}
+		if f.Setting == sourceSetting {
+			failure.Table = f.Table
+		}
 		if !shown[failure] {
 			shown[failure] = true
 			c.syncer.config.Warnings.Report(failure, f.Cause)

@@ -70,9 +70,8 @@ func (s *site) databases(warnings []api.Warning) []*database {
 		}
 		db.allTables = append(db.allTables, table)
 
-		isUnreadable := reader.Failure != nil && reader.Failure.Kind == api.Retry
 		i := slices.IndexFunc(warnings, syncFault(table, reader.Source, nil).isReportedBy)
-		if isUnreadable && i >= 0 {
+		if reader.cannotRead() && i >= 0 {
 			db.failures[table] = warnings[i]
 		}
 	}

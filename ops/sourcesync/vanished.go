@@ -101,15 +101,17 @@ func (c *Coordinator) vanishedFaults(known *site) []fault {
 	vanished := c.vanishedSources(known)
 	var faults []fault
 	for _, table := range slices.Sorted(maps.Keys(vanished)) {
-		faults = append(faults, syncFault(table, vanished[table], vanishedError(table)))
+		lost := syncFault(table, vanished[table], vanishedError(table))
+		lost.Origin = api.Origin{Kind: api.OriginLostSources}
+		faults = append(faults, lost)
 	}
 	return faults
 }
 
 func vanishedError(table string) *api.Error {
 	return api.Errorf(api.Config, "no node defines this source any more").
-		Advise("restore the setting in postraft.cf and reload that agent, or run postraft adopt --apply on a relay where that had added it; "+
-			"to keep the table without a source, run: postraft source forget %s", table)
+		Advise("restore the setting in postraft.cf and reload that agent; if adopt had added it, run there: postraft adopt --apply --keep; "+
+			"only if the source is gone permanently, run: postraft source forget %s", table)
 }
 
 // Registered implements service.Sources.

@@ -2,6 +2,7 @@ package sources
 
 import (
 	"errors"
+	"fmt"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -9,6 +10,7 @@ import (
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
+	"postraft/ops/api"
 )
 
 // TestSource_RebuiltCluster ensures that a table does not freeze unnoticed in a cluster that was rebuilt without its source.
@@ -58,4 +60,33 @@ func TestSource_RebuiltCluster(t *testing.T) {
 	if r := clitest.StartAgent(t).Run("snapshot", "restore", backup); !strings.Contains(r.Err, advice) {
 		t.Errorf("the restore of an automatic file does not warn of the missing source: %+v", r)
 	}
+}
+
+// TestFallback_RebuiltCluster ensures that a restore has one short warning for all tables, and that the migration of the rebuilt relay
+// leaves none of the old copies, whose names depend on the server's address.
+func TestFallback_RebuiltCluster(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	lost := startSQLRelay(t)
+	lost.adopt()
+	backup := lost.agent.Path("backup")
+	lost.agent.Must("", "snapshot", "save", backup)
+
+	rebuilt := startSQLRelay(t)
+	for line := range strings.Lines(rebuilt.agent.Must("", "snapshot", "restore", backup)) {
+		if strings.Contains(line, "warning") && (len(line) > 400 || !strings.Contains(line, "postraft adopt --apply --keep")) {
+			t.Errorf("the warning is long, or lacks the next step: %s", line)
+		}
+	}
+	if out, _ := rebuilt.agent.Command("", "status", "--check"); !strings.HasPrefix(out, "1 problem") {
+		t.Errorf("five lost sources are not one problem:\n%s", out)
+	}
+
+	rebuilt.adopt("--keep")
+	rebuilt.agent.AwaitStatus("only the new copies", func(status api.Status) error {
+		if len(status.Tables) != len(status.Fallbacks) || len(status.Warnings) > 0 {
+			return fmt.Errorf("%d tables, %d copies, warnings %q", len(status.Tables), len(status.Fallbacks), status.Warnings)
+		}
+		return nil
+	})
 }

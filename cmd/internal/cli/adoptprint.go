@@ -218,7 +218,7 @@ func describeRaftTable(table *adopt.Table, imported bool) string {
 	case !table.Check.Equal():
 		return ": left out, answers differ"
 	case table.IsKept():
-		return fmt.Sprintf(": there and kept, %d entries differ", table.Conflict.Entries)
+		return ": there and kept, with a difference in " + formatEntryCount(table.Conflict.Entries)
 	case imported && table.Cache:
 		return ": there"
 	case imported:

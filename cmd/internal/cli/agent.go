@@ -85,12 +85,12 @@ func (c *agentCommand) printReport(report *agent.Report) error {
 		c.printf("the other nodes reach this one at %s", report.Advertised)
 	}
 	for _, warning := range report.Warnings {
-		c.printf("warning: %s", warning)
+		c.printItem("warning: ", warning)
 	}
 
 	var messages []string
 	for _, err := range report.Errors {
-		c.printf("error: %s", err)
+		c.printItem("error: ", err.Error())
 		messages = append(messages, err.Error())
 	}
 	if len(messages) > 0 {

@@ -144,7 +144,7 @@ func (c *checkCommand) printReview(review api.Review) error {
 		c.warnf("%s", oneLine(remark.String()))
 	}
 	for _, problem := range review.Problems {
-		c.printf("%s", oneLine(problem.String()))
+		c.printItem("", problem.String())
 	}
 	if len(review.Problems) == 0 && review.Checked != nil && isTerminal(c.config.Stdout) {
 		c.printf("%s", describeCoverage(*review.Checked))

@@ -2,13 +2,12 @@
 //
 // Each command is a struct that holds its flags, with a constructor that describes it to cobra and
 // a run method. Results go to standard output, as text or with --json as one JSON document; both
-// are stable interfaces for scripts. Warnings and errors go to standard error, one line each.
+// are stable interfaces for scripts. Warnings and errors go to standard error, one line each, which only a terminal wraps.
 package cli
 
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"io"
 	"path/filepath"
 	"strings"
@@ -48,7 +47,7 @@ func Run(ctx context.Context, args []string, config Config) int {
 	}
 	message, code := describeError(cmd, err)
 	if message != "" {
-		fmt.Fprintln(config.Stderr, agent.ErrorPrefix(config.Stderr, config.Environ)+oneLine(message))
+		printMessage(config.Stderr, agent.ErrorPrefix(config.Stderr, config.Environ)+message)
 	}
 	return code
 }

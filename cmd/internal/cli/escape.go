@@ -3,6 +3,7 @@ package cli
 import (
 	"fmt"
 	"io"
+	"strings"
 	"unicode"
 	"unicode/utf8"
 )
@@ -29,7 +30,22 @@ func escapeControls(text string) string {
 	return string(escaped)
 }
 
-// resultWriter returns the writer for standard output. Only a terminal gets escapes, because an export must stay exact.
+// escapeBidi replaces the characters that change the direction of a text, with which an address could be made to read like another.
+func escapeBidi(text string) string {
+	var escaped strings.Builder
+	for len(text) > 0 {
+		r, size := utf8.DecodeRuneInString(text)
+		if unicode.Is(unicode.Bidi_Control, r) {
+			fmt.Fprintf(&escaped, `\u%04x`, r)
+		} else {
+			escaped.WriteString(text[:size])
+		}
+		text = text[size:]
+	}
+	return escaped.String()
+}
+
+// resultWriter returns the writer for results and previews. Only a terminal gets escapes, because an export must stay exact.
 func resultWriter(stdout io.Writer) io.Writer {
 	if isTerminal(stdout) {
 		return &escapingWriter{out: stdout}
@@ -37,7 +53,7 @@ func resultWriter(stdout io.Writer) io.Writer {
 	return stdout
 }
 
-// An escapingWriter applies escapeControls to everything that is written. It holds back a character that is split between two
+// An escapingWriter applies escapeControls and escapeBidi to everything that is written. It holds back a character that is split between two
 // writes. All output ends with a newline, so nothing is left at the end.
 type escapingWriter struct {
 	out     io.Writer
@@ -49,7 +65,7 @@ func (w *escapingWriter) Write(p []byte) (int, error) {
 	text := w.partial + string(p)
 	end := completeLength(text)
 	w.partial = text[end:]
-	if _, err := io.WriteString(w.out, escapeControls(text[:end])); err != nil {
+	if _, err := io.WriteString(w.out, escapeBidi(escapeControls(text[:end]))); err != nil {
 		return 0, err
 	}
 	return len(p), nil

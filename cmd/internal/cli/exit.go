@@ -30,6 +30,7 @@ type silentExit int
 const (
 	errNotFound  silentExit = ExitNotFound
 	errDifferent silentExit = ExitNotFound
+	errUnhealthy silentExit = ExitNotFound
 	errUndecided silentExit = ExitTempFail
 )
 

@@ -182,6 +182,6 @@ func (c *historyCommand) pointToEntryChanges(ctx context.Context) {
 	if len(latest) == 0 || len(latest[0].Key) == 0 {
 		return
 	}
-	fmt.Fprintf(c.config.Stderr, "postraft: changes of single entries, such as change %d, are not versions; "+
-		"list them with: postraft history %s --limit 20\n", latest[0].Index, c.filter.Table)
+	printMessage(c.config.Stderr, fmt.Sprintf("postraft: changes of single entries, such as change %d, are not versions; "+
+		"list them with: postraft history %s --limit 20", latest[0].Index, c.filter.Table))
 }

@@ -178,8 +178,8 @@ func (a *app) printImportReply(reply api.ImportReply) error {
 	reply.Review = a.review
 	// Scripts expect standard output to have only the counts, and standard error to be empty without a reason.
 	if a.review.Preview != nil && !a.json && (a.review.Preview.AffectsMail || a.isInteractive()) {
-		a.writePreviewEntries(a.config.Stderr)
-		a.writePreviewRoutes(a.config.Stderr)
+		a.writePreviewEntries(resultWriter(a.config.Stderr))
+		a.writePreviewRoutes(resultWriter(a.config.Stderr))
 	}
 	if result.Refused != "" {
 		a.warnf("without --dry-run this would be refused: %s", result.Refused)

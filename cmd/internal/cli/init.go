@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -17,6 +17,8 @@ import (
 	"golang.org/x/term"
 
 	"postraft/cmd/internal/setup"
+	"postraft/dict"
+	"postraft/dict/maincf"
 	"postraft/ops/agent"
 	"postraft/ops/api"
 )
@@ -166,7 +168,7 @@ func (c *initCommand) promptForInvitation(ctx context.Context, terminal *os.File
 
 func (c *initCommand) noteVoters(voters int) {
 	if voters == 2 {
-		fmt.Fprintln(c.config.Stderr, "postraft: note: with two voters, tables cannot change while either is down; a third node avoids that")
+		printMessage(c.config.Stderr, "postraft: note: with two voters, tables cannot change while either is down; a third node avoids that")
 	}
 }
 
@@ -180,9 +182,25 @@ func (c *initCommand) printStarted(result setup.Result) error {
 	if c.json {
 		return c.printJSON(result)
 	}
-	fmt.Fprintf(c.stdout, `%s is running and has caught up. The voters are: %s
-To add a relay, run:      postraft invite | ssh HOST postraft init --join -
-To migrate this one, run: postraft adopt --apply
-`, result.Name, strings.Join(result.Voters, " "))
+	c.printf("%s is running and has caught up. The voters are: %s", result.Name, strings.Join(result.Voters, " "))
+	c.printf("To add a relay, run:      postraft invite | ssh HOST postraft init --join -")
+	if !c.isMigrated() {
+		c.printf("To migrate this one, run: postraft adopt --apply")
+		return nil
+	}
+	c.printf("Postfix on this host already looks up raft tables.")
+	if !c.flags.Changed("join") {
+		c.printf("To rebuild the cluster, run: postraft snapshot restore FILE")
+	}
+	c.printf("Once it has the tables, run: postraft adopt --apply --keep")
 	return nil
+}
+
+// isMigrated reports whether the main.cf of this host names a raft table, as it does when a lost cluster is rebuilt.
+func (c *initCommand) isMigrated() bool {
+	dir := cmp.Or(c.settings.Lookup("postfix-config").Value.String(), c.getenv("MAIL_CONFIG"), "/etc/postfix")
+	text, _ := os.ReadFile(filepath.Join(dir, "main.cf")) // A host need not have Postfix.
+	return slices.ContainsFunc(maincf.ParseMain("main.cf", string(text)).Assignments, func(setting maincf.Assignment) bool {
+		return strings.Contains(setting.Value, "proxy:"+dict.RaftType+":")
+	})
 }

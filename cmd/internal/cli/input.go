@@ -103,7 +103,7 @@ func (a *app) loadFile(ctx context.Context, name, tableType string, text dict.So
 
 	reading := api.ReadingOf(file)
 	for _, line := range reading.Summary {
-		fmt.Fprintln(a.config.Stderr, oneLine(fmt.Sprintf("postraft: %s: %s", describeInput(name), line)))
+		printMessage(a.config.Stderr, fmt.Sprintf("postraft: %s: %s", describeInput(name), line))
 	}
 	for _, warning := range reading.Warnings {
 		a.warnf("%s: %s", describeInput(name), warning)

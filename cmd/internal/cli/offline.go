@@ -3,7 +3,6 @@ package cli
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -46,5 +45,5 @@ func isMissingMainCF(err *fs.PathError) bool {
 
 // stateAssumptions prints on standard error what an offline result takes for granted.
 func (a *app) stateAssumptions(site *check.Offline) {
-	fmt.Fprintf(a.config.Stderr, "assumed: %s\n", oneLine(strings.Join(site.Assumed(), " ")))
+	printMessage(a.config.Stderr, "assumed: "+strings.Join(site.Assumed(), " "))
 }

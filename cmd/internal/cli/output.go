@@ -37,7 +37,7 @@ func (a *app) printBlankLine() {
 
 // warnf prints one line on standard error.
 func (a *app) warnf(format string, args ...any) {
-	fmt.Fprintln(a.config.Stderr, "postraft: warning: "+oneLine(fmt.Sprintf(format, args...)))
+	printMessage(a.config.Stderr, "postraft: warning: "+fmt.Sprintf(format, args...))
 }
 
 // printJSON prints the document that is the result of a command with --json.

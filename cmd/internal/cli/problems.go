@@ -122,7 +122,7 @@ func (a *app) writePreviewRoutes(out io.Writer) {
 		fmt.Fprintf(out, "mail for %s\n  before: %s\n  after:  %s\n", oneLine(route.Address), oneLine(route.Before), oneLine(route.After))
 	}
 	if a.isInteractive() {
-		a.writeEffects(a.config.Stderr)
+		a.writeEffects(resultWriter(a.config.Stderr))
 	}
 }
 

@@ -119,7 +119,7 @@ func (c *replaceCommand) run(ctx context.Context, args []string) error {
 		}
 	} else {
 		c.printText(result)
-		c.writePreviewRoutes(c.config.Stderr)
+		c.writePreviewRoutes(resultWriter(c.config.Stderr))
 	}
 
 	if result.Refused != "" {

@@ -23,6 +23,8 @@ type statusCommand struct {
 	waitIndex uint64
 	all       bool
 	ready     bool
+	check     bool
+	verbose   bool
 }
 
 func newStatusCommand(a *app) *cobra.Command {
@@ -30,13 +32,17 @@ func newStatusCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "status",
 		Short: "Show the status of this node",
-		Long: `Shows the status of the node on this host, starting with its warnings. In the list of tables, EARLIEST is the earliest
-version that "postraft table restore" can restore.
+		Long: `Shows the status of the node on this host. On a terminal it starts with OK or the number of problems, and says for each
+problem what it does to mail and what to do. --verbose adds the details, which are also what a pipe gets. In their list of
+tables, EARLIEST is the earliest version that "postraft table restore" can restore.
+
+--check is for monitoring. It prints only the verdict and the problems, and exits 1 if there are any.
 
 With --wait-index, it first waits until this node has applied that raft index, and with --all until every live member has.
 After --timeout it lists the members that lag and exits 75. Commands that change tables print the index with --json.
 --all alone shows how far each member is behind.`,
 		Example: `  postraft status
+  postraft status --check
   postraft status --wait-index 1234 --all`,
 		Args: exactArgs(0),
 		RunE: a.runE(c.run),
@@ -45,14 +51,21 @@ After --timeout it lists the members that lag and exits 75. Commands that change
 	c.flags.Uint64Var(&c.waitIndex, "wait-index", 0, "wait until this raft `index` is applied")
 	c.flags.BoolVar(&c.all, "all", false, "wait for every live member, or show how far each is behind")
 	c.flags.BoolVar(&c.ready, "ready", false, "health check: print nothing, and exit 75 unless this node serves lookups")
-	cmd.MarkFlagsMutuallyExclusive("ready", "all")
+	c.flags.BoolVar(&c.check, "check", false, "print only the verdict and the problems, and exit 1 if there are any")
+	c.flags.BoolVarP(&c.verbose, "verbose", "v", false, "on a terminal, add all warnings, notes, mirrors and tables")
+	cmd.MarkFlagsMutuallyExclusive("ready", "all", "check")
+	cmd.MarkFlagsMutuallyExclusive("check", "verbose")
 	cmd.MarkFlagsMutuallyExclusive("ready", "wait-index")
 	return cmd
 }
 
 func (c *statusCommand) run(ctx context.Context, _ []string) error {
-	err := c.report(ctx)
-	// The usual advice for a temporary failure is to run this command. It arrives from the agent without its reason.
+	return withStatusAdvice(c.report(ctx))
+}
+
+// withStatusAdvice replaces the usual advice for a temporary failure, which is to run this command. That advice arrives from the agent
+// without its reason.
+func withStatusAdvice(err error) error {
 	usualAdvice := api.ForOperator(dict.ErrRetry).Next
 	if api.HasKind(err, api.Retry) && api.ForOperator(err).Next == usualAdvice {
 		return api.Classify(err).Advise("the agent may be hung, overloaded or restarting; read its log")
@@ -94,30 +107,60 @@ func (c *statusCommand) showStatus(ctx context.Context) error {
 	agent := c.client()
 	status, err := agent.Status(ctx)
 	if err != nil {
-		c.reportStandby()
-		return err
+		return c.reportFailure(err)
 	}
 
 	// Listing the members probes them, so it notices a dead process seconds before gossip does.
 	members, err := agent.Members(ctx)
 	if err != nil {
-		return err
+		return c.reportFailure(err)
 	}
-	status.Alive = []string{}
-	status.Failed = []string{}
+	alive := []string{}
+	failed := []string{}
 	for _, member := range members {
 		if member.Alive == cluster.Alive {
-			status.Alive = append(status.Alive, member.Name)
+			alive = append(alive, member.Name)
 		} else {
-			status.Failed = append(status.Failed, member.Name)
+			failed = append(failed, member.Name)
 		}
 	}
+	incidents := incidentsOf(status, failed)
+	status.Alive = alive
+	status.Failed = failed
 
-	if c.json {
+	switch {
+	case c.check:
+		return c.printCheck(incidents)
+	case c.json:
+		status.Incidents = nil // Only --check has them.
 		return c.printJSON(status)
+	case !isTerminal(c.config.Stdout):
+		c.printText(status)
+		return nil
 	}
-	c.printText(status)
+	c.printVerdict(incidents)
+	c.printBlankLine()
+	if c.verbose {
+		c.printText(status)
+	} else {
+		c.printOverview(status)
+	}
 	return nil
+}
+
+// reportFailure handles a request that has failed. For a person and for --check, an agent that does not answer is a problem like any other.
+func (c *statusCommand) reportFailure(err error) error {
+	isDown := api.HasKind(err, api.NoAgent) || api.HasKind(err, api.Retry)
+	switch {
+	case isDown && c.check:
+		return c.printCheck([]api.Incident{c.agentIncident(err)})
+	case isDown && !c.json && isTerminal(c.config.Stdout):
+		c.printVerdict([]api.Incident{c.agentIncident(err)})
+		return silentExit(exitCode(api.Classify(err).Kind))
+	default:
+		c.reportStandby()
+		return err
+	}
 }
 
 // reportStandby tells whether Postfix on this host is served without the agent.
@@ -140,7 +183,7 @@ func (c *statusCommand) printText(status api.Status) {
 
 func (c *statusCommand) printWarnings(status api.Status) {
 	for _, warning := range status.Warnings {
-		c.printf("WARNING: %s", warning)
+		c.printItem("WARNING: ", warning)
 	}
 	if len(status.Warnings) > 0 {
 		c.printBlankLine()
@@ -156,10 +199,6 @@ func (c *statusCommand) printNode(status api.Status) {
 	if !status.Ready {
 		lookups = "not answered: " + status.NotReady
 	}
-	members := fmt.Sprintf("%d alive", len(status.Alive))
-	if len(status.Failed) > 0 {
-		members += fmt.Sprintf(", %d failed: %s", len(status.Failed), strings.Join(status.Failed, " "))
-	}
 
 	g := &grid{}
 	g.add("node", fmt.Sprintf("%s (%s), postraft %s", status.Name, status.ID, status.Version))
@@ -169,7 +208,7 @@ func (c *statusCommand) printNode(status api.Status) {
 	g.add("behind", fmt.Sprintf("%d entries (applied %d, committed %d, last in the log %d)",
 		status.Behind, status.AppliedIndex, status.CommitIndex, status.LastLogIndex))
 	g.add("voters", strings.Join(status.Voters, " "))
-	g.add("members", members)
+	g.add("members", describeMembers(status))
 	g.add("address", status.Address+", gossip "+status.Gossip)
 	if status.Snapshots != nil {
 		g.add("snapshots", describeSnapshots(*status.Snapshots))
@@ -179,6 +218,14 @@ func (c *statusCommand) printNode(status api.Status) {
 		g.add("note", note)
 	}
 	c.printGrid(g)
+}
+
+func describeMembers(status api.Status) string {
+	text := fmt.Sprintf("%d alive", len(status.Alive))
+	if len(status.Failed) > 0 {
+		text += fmt.Sprintf(", %d failed: %s", len(status.Failed), strings.Join(status.Failed, " "))
+	}
+	return text
 }
 
 func describeSnapshots(snapshots api.SnapshotState) string {

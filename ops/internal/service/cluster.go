@@ -11,6 +11,7 @@ import (
 	"postraft/dict"
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
+	"postraft/ops/internal/service/verdict"
 	"postraft/ops/keyring"
 )
 
@@ -41,6 +42,7 @@ func (s *Session) statusWithAllTables() (api.Status, error) {
 	}
 	status := s.service.status()
 	if !s.rights.IsRestricted() {
+		status.Incidents = verdict.Incidents(status)
 		return status, nil
 	}
 
@@ -58,9 +60,14 @@ func (s *Session) statusWithAllTables() (api.Status, error) {
 			continue
 		}
 		warning.Cause = ""
+		warning.Advice = ""
+		if warning.Origin.Kind == api.OriginDatabase {
+			warning.Origin.Name = ""
+		}
 		redacted = append(redacted, warning)
 	}
 	status.SetWarnings(redacted)
+	status.Incidents = verdict.Incidents(status)
 	return status, nil
 }
 

@@ -6,6 +6,7 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"strings"
 
 	"postraft/fsm"
 	"postraft/ops/api"
@@ -37,11 +38,9 @@ func (s *Session) RestoreSnapshot(ctx context.Context, snapshot io.Reader, names
 	result.Tables = op.Restored()
 	// The usual warnings speak of the next sync or the next change of the file, but these do not wait after a restore.
 	result.Warnings = slices.DeleteFunc(result.Warnings, func(warning api.Warning) bool { return warning.Kind == api.WarnWatchedFile })
-	for _, table := range result.Tables {
-		result.Warnings = append(result.Warnings, s.service.reimportWarnings(table)...)
-		if !isForced {
-			result.Warnings = append(result.Warnings, s.service.resyncWarnings(table)...)
-		}
+	result.Warnings = append(result.Warnings, s.service.reimportWarnings(result.Tables)...)
+	if !isForced {
+		result.Warnings = append(result.Warnings, s.service.resyncWarnings(result.Tables)...)
 	}
 	if !opts.DryRun {
 		result.Warnings = append(result.Warnings, s.service.rememberSources(op.Sources())...)
@@ -49,47 +48,72 @@ func (s *Session) RestoreSnapshot(ctx context.Context, snapshot io.Reader, names
 	return result, nil
 }
 
-// reimportWarnings warns if a watched file will replace the entries that a snapshot has given a table.
-func (s *Service) reimportWarnings(table string) []api.Warning {
-	files := s.watchedFilesOf(table)
-	if files == "" {
+// reimportWarnings warns if watched files will replace the entries that a snapshot has given some tables.
+func (s *Service) reimportWarnings(restored []string) []api.Warning {
+	watched := slices.DeleteFunc(slices.Clone(restored), func(table string) bool { return s.watchedFilesOf(table) == "" })
+	if len(watched) == 0 {
 		return nil
 	}
-	return []api.Warning{{
-		Kind:  api.WarnWatchedFile,
-		Table: table,
-		Text:  fmt.Sprintf("table %s is imported from the file %s, which replaces the restored entries at once", table, files),
-	}}
+	subject := countTables(watched) + " are imported from watched files, which replace"
+	if len(watched) == 1 {
+		subject = fmt.Sprintf("table %s is imported from the file %s, which replaces", watched[0], s.watchedFilesOf(watched[0]))
+	}
+	return []api.Warning{{Kind: api.WarnWatchedFile, Table: watched[0], Text: subject + " the restored entries at once"}}
 }
 
-// resyncWarnings warns if a source will replace the entries that a snapshot has given a table.
-func (s *Service) resyncWarnings(table string) []api.Warning {
-	source, ok := s.sources.SourceOf(table)
-	if !ok {
+// resyncWarnings warns if sources will replace the entries that a snapshot has given some tables.
+func (s *Service) resyncWarnings(restored []string) []api.Warning {
+	var synchronized []string
+	var subject string
+	for _, table := range restored {
+		if source, hasSource := s.sources.SourceOf(table); hasSource {
+			synchronized = append(synchronized, table)
+			subject = fmt.Sprintf("table %s is synchronized from %s, which replaces", table, source.Source)
+		}
+	}
+	if len(synchronized) == 0 {
 		return nil
+	}
+	if len(synchronized) > 1 {
+		subject = countTables(synchronized) + " are synchronized from sources, which replace"
+	}
+	return []api.Warning{{Kind: api.WarnSourceOwned, Table: synchronized[0], Text: subject + " the restored entries at once"}}
+}
+
+// rememberSources keeps restored tables from freezing unnoticed in a cluster that lacks their sources. It returns one warning for all.
+func (s *Service) rememberSources(sources map[string]string) []api.Warning {
+	var lost []string
+	for _, table := range slices.Sorted(maps.Keys(sources)) {
+		if s.sources.Remember(table, sources[table]) {
+			lost = append(lost, table)
+		}
+	}
+	if len(lost) == 0 {
+		return nil
+	}
+	facts := countTables(lost) + " had sources, and are stale until a node defines those again"
+	example := "TABLE"
+	if len(lost) == 1 {
+		facts = fmt.Sprintf("table %s was synchronized from %s, and is stale until a node defines that again", lost[0], sources[lost[0]])
+		example = lost[0]
 	}
 	return []api.Warning{{
 		Kind:  api.WarnSourceOwned,
-		Table: table,
-		Text:  fmt.Sprintf("table %s is synchronized from %s, which replaces the restored entries at once", table, source.Source),
+		Table: lost[0],
+		Text:  facts,
+		Advice: "to finish a rebuild, run on each relay: postraft adopt --apply --keep; then add what is still missing in: " +
+			"postraft source list; only if a source is gone permanently, run: postraft source forget " + example,
 	}}
 }
 
-// rememberSources keeps restored tables from freezing unnoticed in a cluster that lacks their sources. It returns a warning for each.
-func (s *Service) rememberSources(sources map[string]string) []api.Warning {
-	var warnings []api.Warning
-	for _, table := range slices.Sorted(maps.Keys(sources)) {
-		if !s.sources.Remember(table, sources[table]) {
-			continue
-		}
-		warnings = append(warnings, api.Warning{
-			Kind:  api.WarnSourceOwned,
-			Table: table,
-			Text: fmt.Sprintf("table %s was synchronized from %s, and is stale until a node defines its source again; "+
-				"to keep the table without a source, run: postraft source forget %[1]s", table, sources[table]),
-		})
+// countTables returns a phrase such as "5 tables (a, b, c and others)".
+func countTables(names []string) string {
+	const maxNamed = 3
+	list := strings.Join(names[:min(len(names), maxNamed)], ", ")
+	if len(names) > maxNamed {
+		list += " and others"
 	}
-	return warnings
+	return fmt.Sprintf("%d tables (%s)", len(names), list)
 }
 
 // SaveSnapshot writes a snapshot of all tables to w, with the names of their sources.

@@ -238,10 +238,10 @@ func (s *Service) notListening(client netip.Addr) *Problem {
 	case parseListener(s.name).host == "":
 		problem.Parameter = "inet_interfaces"
 		problem.Message = fmt.Sprintf("the service %s listens only on inet_interfaces = %s", s, s.config.Value("inet_interfaces"))
-		problem.Hint = "add an address that the client can reach, or trace a client on this host"
+		problem.Hint = "add an address that the client can reach, or trace a client on this host, as with --client 127.0.0.1"
 	default:
 		problem.Message = fmt.Sprintf("the service %s listens on no address that the client can reach", s)
-		problem.Hint = "change its address in master.cf, or trace a client on this host"
+		problem.Hint = "change its address in master.cf, or trace a client on this host, as with --client 127.0.0.1"
 	}
 	return problem
 }

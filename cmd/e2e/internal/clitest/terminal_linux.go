@@ -52,7 +52,14 @@ func (term *Terminal) Close() string {
 // Result.Out has everything that was displayed.
 func (c CLI) RunOnTerminal(answer string, args ...string) Result {
 	c.t.Helper()
+	return c.RunOnWindow(0, answer, args...)
+}
+
+// RunOnWindow is RunOnTerminal for a terminal with a number of columns. 0 means that it does not know its size.
+func (c CLI) RunOnWindow(columns uint16, answer string, args ...string) Result {
+	c.t.Helper()
 	terminal := OpenTerminal(c.t)
+	kit.Must(c.t, unix.IoctlSetWinsize(int(terminal.user.Fd()), unix.TIOCSWINSZ, &unix.Winsize{Col: columns}))
 	const endOfInput = "\x04"
 	if answer != "" {
 		answer += "\n"

@@ -26,6 +26,8 @@ func ForFlag(command, typed string, flags []string) string {
 		return "give the " + typed + " as an argument, without a flag"
 	case command == "table export" && isOneOf(typed, "o out output"):
 		return howToExport
+	case isOneOf(typed, "o ojson output format") && slices.Contains(flags, "json"):
+		return "for JSON, use --json; for a file, redirect the output"
 	case command == "adopt" && typed == "dry-run":
 		return "without --apply, adopt only prints its plan"
 	case isOneOf(command, "get put delete find"):

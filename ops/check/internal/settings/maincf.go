@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -28,7 +29,8 @@ import (
 // AuditMainCF checks main.cf and the options in master.cf as they are written.
 func (c *Checker) AuditMainCF() {
 	if len(c.Config.Services()) == 0 {
-		return // Postfix cannot read the files, which has been reported.
+		c.reportEmptyMasterCF()
+		return
 	}
 	written, err := mta.ReadSettings(c.Config.Dir())
 	if fault, isFault := errors.AsType[*maincf.Error](err); isFault {
@@ -42,12 +44,25 @@ func (c *Checker) AuditMainCF() {
 	c.checkRepeated(written)
 	c.checkUnused(written)
 	c.checkIndented(written)
-	c.checkComments(written)
+	c.checkStrayText(written)
+	c.checkTableFiles()
 	c.checkReferences(written)
 	c.checkMilters(written)
 	c.checkUnreachable(written)
 	c.checkLiteralDomains(written)
 	c.checkOriginFile(written)
+}
+
+// reportEmptyMasterCF explains an instance without services, unless Postfix cannot read its files, which has been reported.
+func (c *Checker) reportEmptyMasterCF() {
+	if c.Config.HasMasterCF() && len(c.Config.Check(nil)) == 0 {
+		c.AddProblem(api.Problem{
+			Kind:    api.InvalidConfig,
+			File:    filepath.Join(c.Config.Dir(), "master.cf"),
+			Message: "master.cf has no services, so Postfix handles no mail",
+			Hint:    "restore the file",
+		})
+	}
 }
 
 // remark records a setting that is untidy, but is not known to harm mail.
@@ -78,6 +93,9 @@ func (c *Checker) checkUnused(written mta.WrittenSettings) {
 		if slices.Contains(names, setting.Name) || parameter.IsModelled(setting.Name) || written.Defines(setting.Name, c.Config) {
 			continue
 		}
+		if dict.Lookalike([]byte(setting.Name)) != "" {
+			continue // checkStrayText names the cause.
+		}
 		message := fmt.Sprintf("Postfix has no parameter %s, and ignores it", findings.Shorten(setting.Name))
 		closest := spelling.Closest(setting.Name, names)
 		switch {
@@ -104,15 +122,6 @@ func (c *Checker) checkIndented(written mta.WrittenSettings) {
 				message := fmt.Sprintf("Postfix takes the setting of %s for a part of the value of %s", name, setting.Name)
 				c.remark(setting, message, "start a line with "+name+", without white space before it")
 			}
-		}
-	}
-}
-
-// checkComments finds a comment after a value. Postfix knows only comments that fill a line.
-func (c *Checker) checkComments(written mta.WrittenSettings) {
-	for _, setting := range written {
-		if slices.ContainsFunc(dict.Words(setting.Value), func(word string) bool { return strings.HasPrefix(word, "#") }) {
-			c.remark(setting, "the text from # onward is part of the value of "+setting.Name, "put a comment on a line of its own")
 		}
 	}
 }

@@ -161,12 +161,14 @@ func (m *Monitor) Warnings() []api.Warning {
 	var warnings []api.Warning
 	for relay, f := range m.allFindings {
 		warnings = append(warnings, api.Warning{
-			Kind:  api.WarnAdoptedFile,
-			Text:  fmt.Sprintf("on %s, %s", relay, f.Summary),
-			Nodes: []string{relay},
-			Table: f.Table,
-			Since: f.Since.Local(),
-			Cause: f.Details + "; " + f.Advice,
+			Kind:   api.WarnAdoptedFile,
+			Text:   fmt.Sprintf("on %s, %s", relay, f.Summary),
+			Nodes:  []string{relay},
+			Table:  f.Table,
+			Since:  f.Since.Local(),
+			Cause:  f.Details,
+			Advice: f.Advice,
+			Origin: api.Origin{Kind: api.OriginOther, Name: f.Summary}, // It identifies a finding, also on other relays.
 		})
 	}
 	return warnings

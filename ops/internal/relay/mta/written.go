@@ -34,16 +34,17 @@ func ReadSettings(dir string) (WrittenSettings, error) {
 
 // checkEncodings returns a *maincf.Error if an editor has saved one of the files in a form which Postfix misreads.
 func checkEncodings(files postfix.Files) error {
-	if err := checkEncoding(files.MainCF); err != nil {
+	if err := CheckEncoding(files.MainCF); err != nil {
 		return &maincf.Error{File: files.MainPath(), Line: 1, Err: err}
 	}
-	if err := checkEncoding(files.MasterCF); err != nil {
+	if err := CheckEncoding(files.MasterCF); err != nil {
 		return &maincf.Error{File: files.MasterPath(), Line: 1, Err: err}
 	}
 	return nil
 }
 
-func checkEncoding(text string) error {
+// CheckEncoding returns an error if Postfix would misread the text of a file with settings.
+func CheckEncoding(text string) error {
 	start := text[:min(len(text), 2)]
 	switch {
 	case start == "\xff\xfe" || start == "\xfe\xff" || strings.Contains(start, "\x00"):

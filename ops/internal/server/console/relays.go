@@ -63,7 +63,7 @@ func newRelaysPage(r *request) (relaysPage, error) {
 	page := relaysPage{
 		Members:   members,
 		HasLeader: health.Leader != "",
-		Warnings:  wording.Warnings(health.TypedWarnings),
+		Warnings:  wording.Incidents(health.Incidents),
 	}
 	for _, member := range members {
 		if member.Alive == cluster.Alive {

@@ -75,7 +75,7 @@ func (c *Change) enforce(ctx context.Context, plan *tables.Plan) error {
 		return c.refusal()
 	}
 	if err := context.Cause(ctx); err != nil {
-		return fmt.Errorf("check the change of table %s for problems: %w", c.policy.refusingTable, err)
+		return fmt.Errorf("the change was still being checked, which may wait for a database: %w", err)
 	}
 	if c.attempts > c.policy.conditionalAttempts() {
 		return nil

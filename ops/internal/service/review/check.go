@@ -82,7 +82,7 @@ func (r *Reviewer) Check(ctx context.Context, viewer Viewer, names []string, own
 		found.Checked.NoOpenRelay = false // Only a relay can search its local tables for senders that they permit.
 	}
 	if err := context.Cause(ctx); err != nil {
-		return api.Review{}, api.Errorf(api.Retry, "the check did not finish: %v", err).Advise("allow it more time, or name fewer tables")
+		return api.Review{}, api.Errorf(api.Retry, "the check did not finish: %v", err).Advise("allow it more time with --timeout, or name fewer tables")
 	}
 
 	for _, name := range names {

@@ -40,6 +40,7 @@ func (g *Guard) Tables() []api.StaleTable {
 func (g *Guard) AddTo(status *api.Status) {
 	status.StaleTables = g.Tables()
 	if status.NotReady != "" && slices.ContainsFunc(status.StaleTables, g.answersPostfix) {
+		status.ServesStale = true
 		status.NotReady += " (Postfix still gets answers, from stale tables)"
 	}
 
@@ -89,17 +90,29 @@ func (g *Guard) tableWarnings(forecasts outlook, states []api.StaleTable) []api.
 	for _, state := range states {
 		names = append(names, state.Table)
 		text := state.String() + forecasts.effectOf([]string{state.Table})
-		warnings = append(warnings, api.Warning{Kind: api.WarnStaleTable, Text: text, Table: state.Table})
+		origin := api.Origin{Kind: api.OriginOther, Name: state.Reason}
+		if state.IsImporterDown {
+			origin = api.Origin{Kind: api.OriginMembers}
+		}
+		warnings = append(warnings, api.Warning{
+			Kind:   api.WarnStaleTable,
+			Text:   text,
+			Table:  state.Table,
+			Origin: origin,
+			Impact: forecasts.impactOf([]string{state.Table}),
+		})
 	}
 	outage, isCutOff := g.config.Node.Outage()
 	if !isCutOff || len(states) == 0 {
 		return warnings
 	}
 	return []api.Warning{{
-		Kind:  api.WarnStaleTable,
-		Text:  "all tables may be stale, because " + outage.Reason,
-		Since: outage.Since,
-		Cause: "this affects " + strings.Join(names, ", ") + forecasts.effectOf(names),
+		Kind:   api.WarnStaleTable,
+		Text:   "all tables may be stale, because " + outage.Reason,
+		Since:  outage.Since,
+		Cause:  "this affects " + strings.Join(names, ", ") + forecasts.effectOf(names),
+		Origin: api.Origin{Kind: api.OriginLeader},
+		Impact: forecasts.impactOf(names),
 	}}
 }
 
@@ -148,25 +161,31 @@ func (g *Guard) forecastOf(current *plans, dir string) forecast.Forecast {
 	return g.forecasts.get(setup, plan, state, func() forecast.Forecast { return forecast.Make(setup, plan, state) })
 }
 
-// effectOf returns a clause on what it means for this relay's mail that some tables are stale, or "" if no effect is known.
-func (o outlook) effectOf(tables []string) string {
-	if o.policy == Reject {
-		return "; new recipients may be rejected (stale_recipients = reject)"
-	}
-	hasMinorLimit := false
-	for _, limit := range o.limits {
-		if !overlap(limit.DependsOn, tables) {
-			continue
-		}
-		if !limit.IsMinor {
-			return "; mail for new recipients may be rejected or bounce"
-		}
-		hasMinorLimit = true
-	}
+// impactOf returns what it means for this relay's mail that some tables are stale.
+func (o outlook) impactOf(tables []string) api.Impact {
+	rejects := slices.ContainsFunc(o.limits, func(limit forecast.Limit) bool { return !limit.IsMinor && overlap(limit.DependsOn, tables) })
 	switch {
-	case !overlap(o.deferring, tables):
+	case o.policy == Reject || rejects:
+		return api.ImpactRejected
+	case overlap(o.deferring, tables):
+		return api.ImpactNewDeferred
+	default:
+		return api.ImpactOutdated
+	}
+}
+
+// effectOf returns impactOf as a clause to append to a warning, or "" if no effect on recipients is known.
+func (o outlook) effectOf(tables []string) string {
+	impact := o.impactOf(tables)
+	hasLimit := slices.ContainsFunc(o.limits, func(limit forecast.Limit) bool { return overlap(limit.DependsOn, tables) })
+	switch {
+	case o.policy == Reject:
+		return "; new recipients may be rejected (stale_recipients = reject)"
+	case impact == api.ImpactRejected:
+		return "; mail for new recipients may be rejected or bounce"
+	case impact == api.ImpactOutdated:
 		return ""
-	case hasMinorLimit:
+	case hasLimit:
 		return "; unknown recipients are deferred, except where a note says otherwise"
 	default:
 		return "; unknown recipients are deferred"

@@ -43,6 +43,9 @@ type Failure struct {
 	// Effect describes the consequence, such as "no snapshots are saved in /var/backups". It is
 	// shown to every token, so it must not contain keys or values.
 	Effect string
+
+	Table  string     // the table that misses changes because of the failure; may be empty
+	Origin api.Origin // the cause that the failure shares with others; may be zero
 }
 
 // Warnings holds the current failures of background tasks. It is safe for concurrent use.
@@ -68,12 +71,13 @@ func (w *Warnings) Scope() (scope *Warnings, remove func()) {
 }
 
 // Report records the outcome of a task's latest attempt. A non-nil err adds or updates the warning
-// for the failure, and is logged unless it repeats the previous error. A nil err clears the warning.
+// for the failure, and is logged unless it repeats the previous error, or an earlier failure has the same origin.
+// A nil err clears the warning.
 func (w *Warnings) Report(failure Failure, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	matches := func(warning api.Warning) bool {
-		return warning.Setting == failure.Setting && warning.Text == failure.Effect
+		return warning.Setting == failure.Setting && warning.Text == failure.Effect && warning.Origin == failure.Origin
 	}
 	if err == nil {
 		w.active = slices.DeleteFunc(w.active, matches)
@@ -87,22 +91,50 @@ func (w *Warnings) Report(failure Failure, err error) {
 			Kind:    api.WarnTask,
 			Setting: failure.Setting,
 			Text:    failure.Effect,
+			Table:   failure.Table,
+			Origin:  failure.Origin,
 			Since:   time.Now(),
 		})
 	}
-	cause := strings.ReplaceAll(Describe(err), "\n", "; ")
-	if w.active[index].Cause == cause {
+	warning := &w.active[index]
+	cause, advice := explain(err)
+	if warning.Cause == cause && warning.Advice == advice {
 		return
 	}
-	w.active[index].Cause = cause
+	warning.Cause = cause
+	warning.Advice = advice
+
+	hasSameOrigin := func(earlier api.Warning) bool { return earlier.Origin == failure.Origin }
+	if failure.Origin == (api.Origin{}) || !slices.ContainsFunc(w.active[:index], hasSameOrigin) {
+		w.log(*warning, err)
+	}
+}
+
+// log logs a new or changed warning.
+func (w *Warnings) log(warning api.Warning, err error) {
+	text := strings.ReplaceAll(Describe(err), "\n", "; ")
+	if warning.Origin.Kind == api.OriginDatabase {
+		w.Logger.Warn("cannot synchronize tables from a database", "database", warning.Origin.Name, "err", text)
+		return
+	}
 
 	// A transient error needs nobody's attention.
 	level := slog.LevelWarn
 	if api.HasKind(err, api.Retry) {
 		level = slog.LevelInfo
 	}
-	name := api.Warning{Setting: failure.Setting, Text: failure.Effect}.String()
-	w.Logger.Log(context.Background(), level, "background task failed", "task", name, "err", cause)
+	name := api.Warning{Setting: warning.Setting, Text: warning.Text}.String()
+	w.Logger.Log(context.Background(), level, "background task failed", "task", name, "err", text)
+}
+
+// explain returns the two parts of Describe, on one line each.
+func explain(err error) (cause, advice string) {
+	advice = api.ForOperator(err).Next
+	cause, hasAdvice := strings.CutSuffix(Describe(err), "; "+advice)
+	if !hasAdvice {
+		advice = "" // There is none, or err joins several errors, each with its own.
+	}
+	return strings.ReplaceAll(cause, "\n", "; "), strings.ReplaceAll(advice, "\n", "; ")
 }
 
 // Describe returns the text of a task's error, followed by advice for the operator if there is any.

@@ -114,7 +114,7 @@ func Warning(warning api.Warning) string {
 	case api.WarnQuorumAtRisk:
 		return "If one more relay fails, changes cannot be saved."
 	case api.WarnFewVoters:
-		return fmt.Sprintf("Only %d relays confirm changes, which is fewer than configured.", warning.Voters)
+		return "Fewer relays confirm changes than are configured."
 	case api.WarnWatchedFile:
 		return Sentence("the "+warning.Text) + " Update the file as well."
 	case api.WarnSourceOwned:
@@ -122,7 +122,7 @@ func Warning(warning api.Warning) string {
 	case api.WarnStaleRejects:
 		return "This relay may reject recipients that were added recently."
 	case api.WarnStaleTable:
-		if warning.Table != "" {
+		if warning.Since.IsZero() {
 			return Sentence(warning.Text)
 		}
 		return fmt.Sprintf("Since %s: %s.", Time(warning.Since), warning.Text)
@@ -138,6 +138,19 @@ func Warnings(warnings []api.Warning) []string {
 	var messages []string
 	for _, warning := range warnings {
 		messages = append(messages, Warning(warning))
+	}
+	return messages
+}
+
+// Incidents returns a message for each incident, with its effect on mail if that is known.
+func Incidents(incidents []api.Incident) []string {
+	var messages []string
+	for _, incident := range incidents {
+		message := Warning(api.Warning{Kind: incident.Kind, Text: incident.Summary, Nodes: incident.Nodes, Since: incident.Since})
+		if incident.Impact != api.ImpactNone && incident.Impact != api.ImpactUnknown {
+			message += " " + Sentence(incident.Mail)
+		}
+		messages = append(messages, message)
 	}
 	return messages
 }

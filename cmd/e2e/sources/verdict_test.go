@@ -1,0 +1,143 @@
+package sources
+
+// These tests keep what "postraft status" shows on a terminal in testdata/verdict. The files have no wrapped lines, because the length of
+// a temporary path varies. After a deliberate change, run the tests with UPDATE_GOLDEN=1, and read the difference.
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"unicode/utf8"
+
+	"postraft/cmd/e2e/internal/clitest"
+	"postraft/cmd/internal/kit"
+	"postraft/dict/testkit"
+)
+
+// withoutVariables replaces what differs between two runs.
+func withoutVariables(screen string) string {
+	for _, variable := range []struct{ pattern, name string }{
+		{pattern: `(\d{4}-\d\d-\d\d )?\d\d:\d\d:\d\d`, name: "TIME"},
+		{pattern: `127\.0\.0\.1:\d+`, name: "127.0.0.1:PORT"},
+		{pattern: `/\S*/(etc|run)/`, name: "DIR/"},
+		{pattern: `(?m)^(node .*, postraft).*$`, name: "$1 VERSION"},
+		{pattern: `the leader is n\d`, name: "the leader is NODE"},
+		{pattern: `fallback\.\w+\.[0-9a-f]{6}`, name: "fallback.NAME"},
+		{pattern: `\d+ notes`, name: "N notes"},
+		{pattern: `(start it with:) [^,]*`, name: "$1 COMMAND"}, // It depends on the init system.
+	} {
+		screen = regexp.MustCompile(variable.pattern).ReplaceAllString(screen, variable.name)
+	}
+	return screen
+}
+
+// wantScreen waits until the status on a terminal equals a golden file. The verdict must also fit the first screen, and agree with --check.
+func wantScreen(t *testing.T, agent *kit.Agent, name, mustHave string) {
+	t.Helper()
+	command := clitest.NewCLI(t, agent.Path("run"))
+	golden := filepath.Join("testdata", "verdict", name+".txt")
+	testkit.Eventually(t, "the screen "+name, func() error {
+		got := withoutVariables(command.RunOnTerminal("", "status").Out)
+		if os.Getenv("UPDATE_GOLDEN") != "" && regexp.MustCompile(mustHave).MatchString(got) {
+			clitest.WriteFile(t, golden, []byte(got))
+		}
+		if want, _ := os.ReadFile(golden); got != string(want) {
+			return fmt.Errorf("got:\n%s\nwant:\n%s", got, want)
+		}
+		return nil
+	})
+
+	const columns, rows = 80, 24
+	screen := command.RunOnWindow(columns, "", "status").Out
+	isTooWide := func(line string) bool { return utf8.RuneCountInString(line) > columns }
+	if lines := strings.Split(screen, "\n"); len(lines) > rows || slices.ContainsFunc(lines, isTooWide) {
+		t.Errorf("%s does not fit the first screen:\n%s", name, screen)
+	}
+
+	wantCode := 1
+	if strings.HasPrefix(screen, "OK") {
+		wantCode = 0
+	}
+	verdict, _, _ := strings.Cut(screen, "\n")
+	if checked := command.Run("status", "--check"); checked.Code != wantCode || !strings.HasPrefix(checked.Out, verdict) {
+		t.Errorf("%s: --check gives %+v", name, checked)
+	}
+	if piped, _ := agent.Command("", "status"); strings.Contains(piped, verdict) {
+		t.Errorf("%s: a pipe gets the verdict:\n%s", name, piped)
+	}
+}
+
+// TestVerdict_Relay ensures that each failure on a relay with five SQL tables is one problem, in the status and in the log.
+func TestVerdict_Relay(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	r := startSQLRelay(t)
+	r.adopt()
+	kit.Must(t, r.send("ann@example.com", "250"))
+	wantScreen(t, r.agent, "healthy", "^OK")
+
+	r.agent.End(syscall.SIGTERM)
+	kit.Must(t, r.send("ann@example.com", "250"))
+	wantScreen(t, r.agent, "agent-down", "standby")
+	r.agent.Start()
+	r.agent.AwaitReady(1)
+	wantScreen(t, r.agent, "healthy", "^OK")
+
+	r.server.kill()
+	kit.Must(t, r.send("ann@example.com", "250"))
+	wantScreen(t, r.agent, "database-down", "^1 problem(?s:.*)5 tables.*(?s:.*)refused")
+	kit.Must(t, r.agent.Said("cannot synchronize tables from a database"))
+	if r.agent.Said("background task failed") == nil {
+		t.Error("the log reports single tables")
+	}
+}
+
+// TestVerdict_Password ensures that a changed password is one problem, however many tables it affects.
+func TestVerdict_Password(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	r := startSQLRelay(t)
+	r.adopt()
+	wantScreen(t, r.agent, "healthy", "^OK")
+	r.server.exec("SET PASSWORD = PASSWORD('changed')", "KILL USER mail")
+	wantScreen(t, r.agent, "password-changed", "^1 problem(?s:.*)5 tables.*(?s:.*)denied")
+}
+
+// TestVerdict_Cluster ensures that nodes which are down are one problem, together with the tables that are stale because of them.
+func TestVerdict_Cluster(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	agents := kit.NewCluster(t, kit.ClusterConfig{Size: 3, Program: kit.Program(t, "postraft")})
+	agents[2].Args = append(agents[2].Args, "--source", "a={command:/bin/echo k v}", "--source", "b={command:/bin/echo k v}")
+	agents[0].Args = append(agents[0].Args, "--source", "changing={command:/bin/date +k%t%N}")
+	for _, agent := range agents {
+		agent.Start()
+	}
+	for _, agent := range agents {
+		agent.AwaitReady(3)
+	}
+	agents[2].Must("", "source", "sync", "a")
+	agents[2].Must("", "source", "sync", "b")
+	agents[0].Must("", "source", "sync", "changing")
+
+	agents[2].Kill()
+	wantScreen(t, agents[0], "node-down", "^1 problem: known(?s:.*)quorum")
+	agents[1].Kill()
+	wantScreen(t, agents[0], "no-leader", "^1 problem(?s:.*)no leader.*n2, n3")
+}
+
+// TestVerdict_MissingTable ensures that mail at risk is the first thing that the status says.
+func TestVerdict_MissingTable(t *testing.T) {
+	t.Parallel()
+	socket := filepath.Join(kit.ShortDir(t), "proxymap")
+	n := clitest.StartAgent(t, "--proxymap-socket", socket, "--approve-all-raft", "--mail-version", "3.7")
+	for _, table := range []string{"raft:aliases", "raft:domains"} {
+		clitest.DialProxymap(t, socket).Lookup(table, "key")
+	}
+	wantScreen(t, n.Agent, "missing-tables", "2 tables that")
+}

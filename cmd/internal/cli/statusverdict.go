@@ -1,0 +1,164 @@
+package cli
+
+// This file prints the status for a person: the verdict first, then each problem with its effect on mail and what to do, and then a few
+// lines about the site. Output to a pipe has none of this, unless --check asks for the verdict.
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"postraft/dict"
+	"postraft/ops/api"
+	"postraft/proxy/master"
+)
+
+// A checkResult is the JSON result of "status --check".
+type checkResult struct {
+	OK       bool           `json:"ok"`
+	Problems []api.Incident `json:"problems"`
+}
+
+// incidentsOf returns the problems of a status. probedDown names the members that have just failed to answer.
+func incidentsOf(status api.Status, probedDown []string) []api.Incident {
+	incidents := status.Incidents
+	if len(incidents) == 0 {
+		// An agent of version 1.4 or earlier sends only warnings.
+		for _, warning := range status.Warnings {
+			incidents = append(incidents, newIncident(warning, api.ImpactUnknown))
+		}
+		if !status.Ready && len(incidents) == 0 {
+			incidents = append(incidents, newIncident("this node does not answer lookups: "+status.NotReady, api.ImpactUnknown))
+		}
+	}
+
+	// The agent learns from gossip that a member is down, which takes a few seconds longer than the probe.
+	if len(probedDown) > 0 && len(status.Failed) == 0 && status.Leader != "" {
+		incident := newIncident("unreachable members: "+strings.Join(probedDown, ", "), api.ImpactNone)
+		incident.Action = "on " + strings.Join(probedDown, " and ") + ", run: systemctl start postraft"
+		incidents = append(incidents, incident)
+	}
+	return incidents
+}
+
+func newIncident(summary string, impact api.Impact) api.Incident {
+	return api.Incident{Summary: summary, Impact: impact, Mail: impact.Describe()}
+}
+
+// agentIncident returns the problem of an agent that has not answered.
+func (c *statusCommand) agentIncident(err error) api.Incident {
+	failure := api.ForOperator(withStatusAdvice(err))
+	incident := newIncident("the agent does not answer", api.ImpactUnknown)
+	incident.Cause = failure.Text
+	incident.Action = failure.Next
+
+	outage, isOnStandby := master.ReadOutage(c.runDir)
+	if !isOnStandby || c.apiURL != "" {
+		return incident
+	}
+	incident.Since = outage.Since
+	hasExpired := !outage.Expires.IsZero() && time.Now().After(outage.Expires)
+	if outage.Problem != "" || hasExpired {
+		incident.Impact = api.ImpactDeferred
+		incident.Mail = outage.String()
+	} else {
+		incident.Impact = api.ImpactNewDeferred
+		incident.Mail = "known mail flows from the standby copy; unknown recipients are deferred"
+	}
+	return incident
+}
+
+// printCheck prints the result of --check, and returns the error that sets its exit code.
+func (c *statusCommand) printCheck(incidents []api.Incident) error {
+	if c.json {
+		result := checkResult{OK: len(incidents) == 0, Problems: append([]api.Incident{}, incidents...)}
+		if err := c.printJSON(result); err != nil {
+			return err
+		}
+	} else {
+		c.printVerdict(incidents)
+	}
+	if len(incidents) > 0 {
+		return errUnhealthy
+	}
+	return nil
+}
+
+// printVerdict prints the first line, and the problems.
+func (c *statusCommand) printVerdict(incidents []api.Incident) {
+	if len(incidents) == 0 {
+		c.printf("OK: this node answers lookups, and reports no problem")
+		return
+	}
+	var worst api.Impact
+	for _, incident := range incidents {
+		worst = worst.Worse(incident.Impact)
+	}
+	c.printf("%s: %s", countOf(len(incidents), "problem"), describeRisk(worst))
+
+	for i, incident := range incidents {
+		c.printBlankLine()
+		c.printItem(fmt.Sprintf("%d. ", i+1), incident.Summary)
+		if !incident.Since.IsZero() {
+			c.printItem("   since  ", incident.Since.Local().Format(time.DateTime))
+		}
+		c.printItem("   cause  ", incident.Cause)
+		c.printItem("   mail   ", incident.Mail)
+		c.printItem("   do     ", incident.Action)
+	}
+}
+
+func describeRisk(impact api.Impact) string {
+	switch impact {
+	case api.ImpactNone:
+		return "mail is not affected"
+	case api.ImpactOutdated, api.ImpactNewDeferred:
+		return "known mail flows"
+	case api.ImpactDeferred, api.ImpactRejected:
+		return "mail is at risk"
+	default:
+		return "mail may be at risk"
+	}
+}
+
+// printOverview prints one line for each part of the site.
+func (c *statusCommand) printOverview(status api.Status) {
+	c.printItem("node       ", fmt.Sprintf("%s, postraft %s", status.Name, status.Version))
+	c.printItem("members    ", describeMembers(status)+"; the leader is "+cmp.Or(status.Leader, "unknown"))
+	c.printItem("tables     ", describeTables(status))
+	if status.Snapshots != nil {
+		c.printItem("snapshots  ", describeSnapshots(*status.Snapshots))
+	}
+	c.printItem("API        ", status.APIFingerprint)
+
+	details := "postraft status --verbose"
+	if len(status.Notes) > 0 {
+		details += ", which has " + countOf(len(status.Notes), "note")
+	}
+	c.printItem("details    ", details)
+}
+
+// describeTables returns a text such as "12 tables with 840 entries, 3 fallback copies, 1 mirror".
+func describeTables(status api.Status) string {
+	tables := 0
+	entries := 0
+	for _, table := range status.Tables {
+		isCopy := slices.ContainsFunc(status.Fallbacks, func(state api.FallbackState) bool { return state.Copy == table.Name })
+		if !isCopy && !dict.IsReserved(table.Name) {
+			tables++
+			entries += table.Entries
+		}
+	}
+	text := countOf(tables, "table") + " with " + formatEntryCount(entries)
+	if len(status.Fallbacks) == 1 {
+		text += ", 1 fallback copy"
+	} else if len(status.Fallbacks) > 1 {
+		text += fmt.Sprintf(", %d fallback copies", len(status.Fallbacks))
+	}
+	if len(status.Mirrors) > 0 {
+		text += ", " + countOf(len(status.Mirrors), "mirror")
+	}
+	return text
+}

@@ -1,0 +1,82 @@
+package cli
+
+// A message is one line, because scripts and logs expect that. Only on a terminal is it wrapped to the width of the window.
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"unicode/utf8"
+
+	"golang.org/x/term"
+)
+
+// minWrapWidth is the least room for text that is worth wrapping into.
+const minWrapWidth = 20
+
+// widthOf returns the number of columns of a terminal. It returns 0 for any other stream, and for a terminal that does not know its size.
+func widthOf(stream io.Writer) int {
+	file, isFile := stream.(*os.File)
+	if !isFile {
+		return 0
+	}
+	width, _, err := term.GetSize(int(file.Fd()))
+	if err != nil {
+		return 0
+	}
+	return width
+}
+
+// printMessage prints an error, a warning or a hint on standard error.
+func printMessage(stderr io.Writer, message string) {
+	fmt.Fprintln(stderr, wrapMessage("", escapeBidi(oneLine(message)), widthOf(stderr)))
+}
+
+// printItem prints a label, which may be empty, and a text on standard output. It prints nothing if the text is empty.
+func (a *app) printItem(label, text string) {
+	if text != "" {
+		a.printf("%s", wrapMessage(label, oneLine(text), widthOf(a.config.Stdout)))
+	}
+}
+
+// wrapMessage returns a label and a text in lines of at most width columns. Further lines are indented to the end of the label, or a
+// little if there is none. A word that is too long, such as a path, stays whole. With a width of 0, the result is one line.
+func wrapMessage(label, text string, width int) string {
+	indent := strings.Repeat(" ", max(len(label), 2))
+	room := width - len(indent)
+	if room < minWrapWidth {
+		return label + text
+	}
+
+	var lines []string
+	line := label
+	isEmpty := true
+	for _, piece := range splitToFit(text, room, []string{"; ", ": ", " "}) {
+		if !isEmpty && columns(line+piece) > width {
+			lines = append(lines, strings.TrimRight(line, " "))
+			line = indent
+		}
+		line += piece
+		isEmpty = false
+	}
+	return strings.Join(append(lines, line), "\n")
+}
+
+// splitToFit splits a text after the first of the separators, and any piece that is still too wide after the next. So a line ends between
+// two clauses where it can, and a command to copy stays on one line.
+func splitToFit(text string, width int, separators []string) []string {
+	if columns(text) <= width || len(separators) == 0 {
+		return []string{text}
+	}
+	var pieces []string
+	for piece := range strings.SplitAfterSeq(text, separators[0]) {
+		pieces = append(pieces, splitToFit(piece, width, separators[1:])...)
+	}
+	return pieces
+}
+
+// columns returns the width of a text, without the spaces at its end.
+func columns(text string) int {
+	return utf8.RuneCountInString(strings.TrimRight(text, " "))
+}

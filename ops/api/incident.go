@@ -1,0 +1,78 @@
+package api
+
+import "time"
+
+// An Incident is one cause of trouble, however many tables and relays it affects. "postraft status" and the console call it a problem.
+// In this package, a Problem is a finding of a check.
+type Incident struct {
+	Summary string    `json:"summary"`
+	Since   time.Time `json:"since,omitzero"`
+	Cause   string    `json:"cause,omitempty"` // the underlying error; it may contain keys and values of any table
+	Impact  Impact    `json:"impact"`
+	Mail    string    `json:"mail"`             // a clause that describes the impact
+	Action  string    `json:"action,omitempty"` // empty if the summary has the advice, or if there is none
+
+	// Kind and Nodes are those of the incident's main warning. They let the console choose its own words.
+	Kind  WarningKind `json:"-"`
+	Nodes []string    `json:"-"`
+}
+
+// An Impact says what an incident does to the mail of one relay.
+type Impact string
+
+// The impacts, from the mildest to the worst. Their values are part of the API.
+const (
+	ImpactNone        Impact = "none"
+	ImpactOutdated    Impact = "outdated"     // known mail flows, but Postfix may lack recent changes
+	ImpactNewDeferred Impact = "new_deferred" // known mail flows, and unknown recipients are deferred
+	ImpactUnknown     Impact = "unknown"
+	ImpactDeferred    Impact = "deferred" // known mail is deferred too
+	ImpactRejected    Impact = "rejected" // mail for new recipients may be rejected or bounce
+)
+
+// Worse returns the worse of two impacts. The empty value is milder than all others.
+func (i Impact) Worse(other Impact) Impact {
+	for _, impact := range []Impact{ImpactRejected, ImpactDeferred, ImpactUnknown, ImpactNewDeferred, ImpactOutdated, ImpactNone} {
+		if impact == i || impact == other {
+			return impact
+		}
+	}
+	return i
+}
+
+// Describe returns the usual text for Incident.Mail.
+func (i Impact) Describe() string {
+	switch i {
+	case ImpactNone:
+		return "not affected on this relay"
+	case ImpactOutdated:
+		return "known mail flows, but recent changes may be missing"
+	case ImpactNewDeferred:
+		return "known mail flows; unknown recipients are deferred"
+	case ImpactDeferred:
+		return "mail is deferred"
+	case ImpactRejected:
+		return "known mail flows, but mail for new recipients may be rejected or bounce"
+	default:
+		return "the effect is not known"
+	}
+}
+
+// An Origin names what has failed. Warnings with the same Origin belong to one Incident. The zero value means that a warning stands alone.
+type Origin struct {
+	Kind OriginKind
+	Name string // tells several origins of one kind apart
+}
+
+// An OriginKind is a kind of Origin.
+type OriginKind int
+
+// The kinds of origins. They are not sent to clients, so their values may change.
+const (
+	OriginLeader        OriginKind = iota + 1 // this node has no leader, or has lost contact with it
+	OriginMembers                             // other nodes are unreachable
+	OriginDatabase                            // the SQL or LDAP database Name cannot be read
+	OriginLostSources                         // no node defines some sources any more
+	OriginMissingTables                       // tables do not exist
+	OriginOther                               // any other cause that warnings share; Name is never shown
+)

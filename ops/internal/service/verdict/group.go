@@ -1,0 +1,88 @@
+package verdict
+
+// This file decides which warnings have the same cause. The component that reports a warning sets its Origin if it knows one. The rules
+// here add what no single component knows, such as that a table is stale because its source fails.
+
+import (
+	"slices"
+	"time"
+
+	"postraft/ops/api"
+)
+
+// A group is the warnings with one origin, in the order of the status. It has at least one.
+type group struct {
+	origin   api.Origin
+	warnings []api.Warning
+}
+
+// groupWarnings returns the groups in the order of their first warnings.
+func groupWarnings(status api.Status) []*group {
+	warnings := status.TypedWarnings
+	lastContact := time.Now().Add(-status.Staleness)
+	isLeaderless := slices.ContainsFunc(warnings, func(w api.Warning) bool { return isAboutLeader(w.Kind) })
+	var groups []*group
+	for _, warning := range warnings {
+		origin := originOf(warning)
+		// Members that are down are why there is no leader, and without a leader no import can commit.
+		isNewImportFailure := warning.Kind == api.WarnTask && warning.Table != "" && warning.Since.After(lastContact)
+		if isLeaderless && (origin.Kind == api.OriginMembers || isNewImportFailure) {
+			origin = api.Origin{Kind: api.OriginLeader}
+		}
+
+		i := slices.IndexFunc(groups, func(g *group) bool { return g.explains(warning) })
+		if i < 0 && origin != (api.Origin{}) {
+			i = slices.IndexFunc(groups, func(g *group) bool { return g.origin == origin })
+		}
+		if i < 0 {
+			i = len(groups)
+			groups = append(groups, &group{origin: origin})
+		}
+		groups[i].warnings = append(groups[i].warnings, warning)
+	}
+	return groups
+}
+
+// originOf returns the origin that follows from a warning alone.
+func originOf(warning api.Warning) api.Origin {
+	switch {
+	case isAboutLeader(warning.Kind):
+		return api.Origin{Kind: api.OriginLeader}
+	case warning.Kind == api.WarnUnreachable, warning.Kind == api.WarnQuorumAtRisk:
+		return api.Origin{Kind: api.OriginMembers}
+	case warning.Kind == api.WarnMissingTable:
+		return api.Origin{Kind: api.OriginMissingTables}
+	default:
+		return warning.Origin
+	}
+}
+
+// isAboutLeader reports whether a kind of warning says that this node has no leader.
+func isAboutLeader(kind api.WarningKind) bool {
+	return kind == api.WarnNoLeader || kind == api.WarnRefused || kind == api.WarnRejoining || kind == api.WarnNoCluster
+}
+
+// explains reports whether a warning is a consequence of what the group already has.
+func (g *group) explains(warning api.Warning) bool {
+	switch {
+	case warning.Kind == api.WarnStaleTable && warning.Table != "":
+		return g.has(func(w api.Warning) bool { return w.Kind == api.WarnTask && w.Table == warning.Table })
+	case warning.Kind == api.WarnStaleRejects:
+		return g.has(func(w api.Warning) bool { return w.Kind == api.WarnStaleTable })
+	case warning.Kind == api.WarnFewVoters:
+		return g.has(func(w api.Warning) bool { return w.Kind == api.WarnUnreachable })
+	case listsCopiesInUse(warning):
+		return g.origin.Kind == api.OriginDatabase
+	default:
+		return false
+	}
+}
+
+func (g *group) has(matches func(api.Warning) bool) bool {
+	return slices.ContainsFunc(g.warnings, matches)
+}
+
+// listsCopiesInUse recognizes the one warning about fallback copies that does not concern a single table.
+func listsCopiesInUse(warning api.Warning) bool {
+	return warning.Kind == api.WarnFallback && warning.Table == ""
+}

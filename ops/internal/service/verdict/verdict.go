@@ -1,0 +1,196 @@
+// Package verdict turns the warnings of a status into incidents: one for each cause, with its effect on mail and what to do.
+//
+// A database that fails has two warnings for each of its tables, and one for its fallback copies. An operator should see one problem. So
+// each warning is given an origin (group.go), and the warnings with the same origin are described together. The first of them is the main
+// one, because the status lists causes before their consequences. Only typed fields decide, and never the text of a message.
+package verdict
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"postraft/ops/api"
+)
+
+// Incidents returns the incidents of a status, with the worst impact first. It uses only what the status shows, so a status that was
+// redacted for a token yields incidents that the token may see.
+func Incidents(status api.Status) []api.Incident {
+	var incidents []api.Incident
+	for _, g := range groupWarnings(status) {
+		incidents = append(incidents, g.describe(status))
+	}
+	incidents = withReadiness(incidents, status)
+	incidents = withoutPrematureReload(incidents)
+	slices.SortStableFunc(incidents, func(a, b api.Incident) int {
+		if a.Impact == b.Impact {
+			return 0
+		}
+		if a.Impact.Worse(b.Impact) == a.Impact {
+			return -1
+		}
+		return 1
+	})
+	return incidents
+}
+
+// withReadiness accounts for a node that does not answer Postfix. A missing leader is the likely cause, if there is such an incident.
+func withReadiness(incidents []api.Incident, status api.Status) []api.Incident {
+	if status.Ready || status.ServesStale {
+		return incidents
+	}
+	i := slices.IndexFunc(incidents, func(incident api.Incident) bool { return isAboutLeader(incident.Kind) })
+	if i < 0 {
+		i = len(incidents)
+		incidents = append(incidents, api.Incident{
+			Summary: "this node does not answer lookups",
+			Action:  "if that lasts, read the agent's log: journalctl -u postraft",
+		})
+	}
+	incidents[i].Impact = api.ImpactDeferred
+	incidents[i].Mail = "lookups in raft tables are deferred: " + status.NotReady
+	return incidents
+}
+
+// withoutPrematureReload leaves out the advice to reload Postfix after deferred lookups, while another incident still defers some.
+func withoutPrematureReload(incidents []api.Incident) []api.Incident {
+	isReload := func(incident api.Incident) bool { return incident.Kind == api.WarnDeferred }
+	stillDefers := slices.ContainsFunc(incidents, func(incident api.Incident) bool {
+		return !isReload(incident) && (incident.Impact == api.ImpactDeferred || incident.Impact == api.ImpactNewDeferred)
+	})
+	if !stillDefers {
+		return incidents
+	}
+	return slices.DeleteFunc(incidents, isReload)
+}
+
+// describe returns the incident of a group.
+func (g *group) describe(status api.Status) api.Incident {
+	main := g.warnings[0]
+	incident := api.Incident{
+		Summary: g.summary(),
+		Since:   main.Since,
+		Cause:   main.Cause,
+		Action:  cmp.Or(main.Action(), g.defaultAction()),
+		Kind:    main.Kind,
+		Nodes:   main.Nodes,
+	}
+	for _, warning := range g.warnings {
+		incident.Impact = incident.Impact.Worse(impactOf(warning))
+	}
+	incident.Mail = incident.Impact.Describe()
+	if g.origin.Kind == api.OriginDatabase {
+		addObstacles(&incident, g.origin.Name, status.Dependencies)
+	}
+	return incident
+}
+
+// summary says what is wrong.
+func (g *group) summary() string {
+	main := g.warnings[0]
+	alike := slices.DeleteFunc(slices.Clone(g.warnings), func(w api.Warning) bool { return w.Kind != main.Kind })
+	switch {
+	case g.origin.Kind == api.OriginLeader || g.origin.Kind == api.OriginMembers:
+		return g.membershipSummary()
+	case len(alike) == 1:
+		return main.Text
+	case g.origin.Kind == api.OriginDatabase:
+		return fmt.Sprintf("%d tables are not synchronized from %s", len(alike), cmp.Or(g.origin.Name, "a database"))
+	case g.origin.Kind == api.OriginLostSources:
+		return fmt.Sprintf("%d tables are no longer synchronized from their sources", len(alike))
+	case main.Kind == api.WarnMissingTable:
+		return fmt.Sprintf("Postfix looks up %d tables that do not exist, such as %s", len(alike), main.Table)
+	default:
+		return fmt.Sprintf("%s (and %d more like it)", main.Text, len(alike)-1)
+	}
+}
+
+// membershipSummary adds to the main warning which members are down, and what that means for the quorum.
+func (g *group) membershipSummary() string {
+	texts := []string{g.warnings[0].Text}
+	for _, warning := range g.warnings[1:] {
+		if warning.Kind == api.WarnUnreachable || warning.Kind == api.WarnQuorumAtRisk {
+			texts = append(texts, warning.Text)
+		}
+	}
+	return strings.Join(texts, "; ")
+}
+
+// defaultAction returns the advice for a group whose main warning has none.
+func (g *group) defaultAction() string {
+	main := g.warnings[0]
+	switch {
+	case main.Kind == api.WarnUnreachable:
+		return fmt.Sprintf("on %s, run: systemctl start postraft; if that host is gone permanently, run here: postraft remove %s",
+			strings.Join(main.Nodes, " and "), main.Nodes[0])
+	case g.origin.Kind == api.OriginDatabase:
+		return "repair the database, or the settings of its tables; to test that, run: postraft source sync " + main.Table
+	case g.origin.Kind == api.OriginLeader:
+		return "check the network to the other nodes: postraft members"
+	case main.Kind == api.WarnStaleTable:
+		return "for the error, run on the node that imports the table: postraft status"
+	default:
+		return ""
+	}
+}
+
+// addObstacles corrects the incident of a database without which this relay cannot handle known mail. The agent's failure to read the
+// database does not prove that Postfix fails too.
+func addObstacles(incident *api.Incident, database string, dependencies []api.Dependency) {
+	for _, dependency := range dependencies {
+		for _, obstacle := range dependency.Obstacles {
+			if dependency.Without == database && !obstacle.DelaysOnly {
+				incident.Impact = incident.Impact.Worse(api.ImpactDeferred)
+				incident.Mail = fmt.Sprintf("if Postfix cannot use the database either, mail is deferred because of %s (%s)",
+					obstacle.Table, obstacle.Reason)
+				return
+			}
+		}
+	}
+}
+
+// impactOf returns what the condition behind one warning does to mail.
+func impactOf(warning api.Warning) api.Impact {
+	if warning.Impact != "" {
+		return warning.Impact
+	}
+	switch warning.Kind {
+	case api.WarnUnreachable, api.WarnQuorumAtRisk, api.WarnFewVoters, api.WarnFault, api.WarnRejectedPeer, api.WarnDiscarded,
+		api.WarnSecretFile, api.WarnMemory, api.WarnTooManyRequests:
+		return api.ImpactNone
+	case api.WarnNoLeader, api.WarnRefused, api.WarnDisk, api.WarnMirrorNotLoaded:
+		return api.ImpactOutdated
+	case api.WarnFallback:
+		return impactOfFallback(warning)
+	case api.WarnMissingTable, api.WarnDeniedTable:
+		return api.ImpactDeferred
+	case api.WarnStaleRejects:
+		return api.ImpactRejected
+	case api.WarnTask:
+		return impactOfTask(warning.Setting)
+	default:
+		return api.ImpactUnknown
+	}
+}
+
+func impactOfFallback(warning api.Warning) api.Impact {
+	if listsCopiesInUse(warning) {
+		return api.ImpactNewDeferred
+	}
+	return api.ImpactNone // A copy that cannot be used matters only once its server fails.
+}
+
+// impactOfTask returns the impact of a background task that fails, by its setting in postraft.cf.
+func impactOfTask(setting string) api.Impact {
+	switch setting {
+	case "proxymap_socket":
+		return api.ImpactDeferred
+	case "proxywrite_socket", "postfix_config":
+		return api.ImpactUnknown
+	case "mirror":
+		return api.ImpactOutdated
+	default:
+		return api.ImpactNone // If a source or a watched file leaves its table stale, that has a warning of its own.
+	}
+}

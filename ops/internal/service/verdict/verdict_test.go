@@ -1,0 +1,71 @@
+package verdict_test
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"postraft/ops/api"
+	"postraft/ops/internal/service/verdict"
+)
+
+// failingTable returns the two warnings about a table whose database has been failing for some time.
+func failingTable(table, database string, age time.Duration) []api.Warning {
+	origin := api.Origin{Kind: api.OriginDatabase, Name: database}
+	return []api.Warning{
+		{Kind: api.WarnTask, Setting: "source", Table: table, Origin: origin, Since: time.Now().Add(-age)},
+		{Kind: api.WarnStaleTable, Table: table, Impact: api.ImpactNewDeferred},
+	}
+}
+
+// TestIncidents ensures that each cause is one incident with the worst impact of its warnings, and that the worst comes first.
+func TestIncidents(t *testing.T) {
+	noLeader := []api.Warning{{Kind: api.WarnNoLeader}, {Kind: api.WarnUnreachable, Nodes: []string{"mx2"}}}
+	reload := []api.Warning{{Kind: api.WarnDeferred}}
+	for name, test := range map[string]struct {
+		warnings   []api.Warning
+		obstacleIn string // a database
+		isNotReady bool
+		want       []api.Impact
+	}{
+		"healthy": {},
+		"two databases, of which mail needs the second": {
+			warnings:   slices.Concat(failingTable("a", "one", 0), failingTable("b", "one", 0), failingTable("c", "two", 0)),
+			obstacleIn: "two",
+			want:       []api.Impact{api.ImpactDeferred, api.ImpactNewDeferred},
+		},
+		"a stale table that rejects": {
+			warnings: append(failingTable("a", "one", 0), api.Warning{Kind: api.WarnStaleRejects}),
+			want:     []api.Impact{api.ImpactRejected},
+		},
+		"a sync that fails for lack of a leader": {
+			warnings: slices.Concat(noLeader, failingTable("a", "one", 0)),
+			want:     []api.Impact{api.ImpactNewDeferred},
+		},
+		"a database that has failed before the leader": {
+			warnings: slices.Concat(noLeader, failingTable("a", "one", time.Hour)),
+			want:     []api.Impact{api.ImpactNewDeferred, api.ImpactOutdated},
+		},
+		"no answers without a leader":  {warnings: noLeader, isNotReady: true, want: []api.Impact{api.ImpactDeferred}},
+		"no answers without a warning": {isNotReady: true, want: []api.Impact{api.ImpactDeferred}},
+		"a reload that must wait": {
+			warnings: append([]api.Warning{{Kind: api.WarnMissingTable}}, reload...),
+			want:     []api.Impact{api.ImpactDeferred},
+		},
+		"a reload that is due": {warnings: reload, want: []api.Impact{api.ImpactUnknown}},
+	} {
+		var status api.Status
+		status.Ready = !test.isNotReady
+		status.Staleness = time.Minute
+		status.Dependencies = []api.Dependency{{Without: test.obstacleIn, Obstacles: []api.Obstacle{{Table: "mysql:/etc/a.cf"}}}}
+		status.SetWarnings(test.warnings)
+
+		var got []api.Impact
+		for _, incident := range verdict.Incidents(status) {
+			got = append(got, incident.Impact)
+		}
+		if !slices.Equal(got, test.want) {
+			t.Errorf("%s: got %q, want %q", name, got, test.want)
+		}
+	}
+}
