@@ -1,0 +1,81 @@
+package copytable_test
+
+import (
+	"maps"
+	"testing"
+
+	"postraft/dict/internal/copytable"
+)
+
+func wordsOf(rule *copytable.Rule, cells ...string) copytable.Set {
+	var list copytable.WordList
+	for _, cell := range cells {
+		for word := range rule.Words(cell) {
+			list.Add(word, 1)
+		}
+	}
+	return list.Set()
+}
+
+// TestRule_ProbeFor ensures that a part is replaced only if no collation could find it in a cell, or in a list in a cell.
+func TestRule_ProbeFor(t *testing.T) {
+	cells := []string{`{Ann.Lee,"o'hara"}`, "smtp:info@example.com", "Müller", "stra\xdfe"}
+	byParts := &copytable.Rule{Separators: "@+", Delimiters: "+", Wildcards: "_"}
+	whole := &copytable.Rule{}
+	for _, test := range []struct {
+		rule      *copytable.Rule
+		key, want string
+	}{
+		{rule: byParts, key: "ann.lee@example.com", want: "ann.lee@example.com"},
+		{rule: byParts, key: "ann@example.com", want: "{user}@example.com"},
+		{rule: byParts, key: "o'hara+x@far.test", want: "o'hara+{extension}@{domain}"},
+		{rule: byParts, key: "@far.test", want: "@{domain}"},
+		{rule: byParts, key: "mueller", want: "mueller"},
+		{rule: byParts, key: "muller", want: "muller"},
+		{rule: byParts, key: "strase", want: "strase"},
+		{rule: byParts, key: "a_n@far.test", want: "a_n@far.test"},
+		{rule: byParts, key: "Zoe@far.test", want: "Zoe@far.test"},
+		{rule: whole, key: "info@example.com", want: "info@example.com"},
+		{rule: whole, key: "ann.lee@example.com", want: "{user}@{domain}"},
+		{rule: &copytable.Rule{Doubt: "patterns"}, key: "zoe@far.test", want: "zoe@far.test"},
+	} {
+		if got := test.rule.ProbeFor(test.key, wordsOf(test.rule, cells...)).Key; got != test.want {
+			t.Errorf("%s: got %s, want %s", test.key, got, test.want)
+		}
+	}
+}
+
+// TestCopy_Lookup ensures that an answer needs a proof for its value and for the present rows.
+func TestCopy_Lookup(t *testing.T) {
+	rule := &copytable.Rule{}
+	words := wordsOf(rule, "ann@example.com", "bob@example.com")
+	entries := copytable.Header{Definition: "q", Rule: rule}.Entries()
+	entries["ann@example.com"] = "OK box"
+	maps.Insert(entries, words.Buckets(copytable.WordsPrefix))
+	maps.Insert(entries, copytable.Set{rule.ProbeFor("ann@example.com", words).Proof("OK box")}.Buckets(copytable.ProofsPrefix))
+	lookUp := func(entries map[string]string, key string) copytable.Answer {
+		return copytable.Open(func(key string) string { return entries[key] }).Lookup(key)
+	}
+
+	if got := lookUp(entries, "ann@example.com"); got != (copytable.Answer{Status: copytable.Found, Value: "box"}) {
+		t.Errorf("the asked key has %+v", got)
+	}
+	for _, key := range []string{"bob@example.com", "zoe@example.com", "{definition}"} {
+		if got := lookUp(entries, key); got.Status != copytable.Unknown {
+			t.Errorf("%s was never asked, but has %+v", key, got)
+		}
+	}
+	for name, change := range map[string]map[string]string{
+		"another value": {"ann@example.com": "OK other"},
+		"a lost entry":  {"ann@example.com": ""},
+		"another row":   maps.Collect(wordsOf(rule, "ann@example.com", "ann@example.com").Buckets(copytable.WordsPrefix)),
+		"a later rule":  {"{rule}": "[]"},
+	} {
+		changed := maps.Clone(entries)
+		maps.Copy(changed, change)
+		opened := copytable.Open(func(key string) string { return changed[key] })
+		if got := opened.Lookup("ann@example.com"); got.Status != copytable.Unknown && opened.Definition != "" {
+			t.Errorf("after %s, the key has %+v", name, got)
+		}
+	}
+}
