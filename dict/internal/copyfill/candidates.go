@@ -36,8 +36,8 @@ type chooser struct {
 	words copytable.Set
 	add   func(key string)
 
-	extensions []string // that are tried with every local part, besides the template
-	extraPairs int      // the number of combinations that may still be added
+	isSmall    bool // the site has few enough names for unlikely keys to be asked too
+	extraPairs int  // the number of combinations that may still be added
 }
 
 // chooseKeys calls add for each candidate, which may be a template, and may be repeated.
@@ -105,10 +105,10 @@ func (c *chooser) addSite(site *Names) {
 	}
 }
 
-// addSmallSite adds each combination of a local part, an extension and a domain.
+// addSmallSite adds each combination of a local part and a domain.
 func (c *chooser) addSmallSite(locals, domains []string) {
-	c.extensions = c.extensionsIn(locals)
-	c.addFixedKeys() // Its templates now get those extensions too.
+	c.isSmall = true
+	c.addFixedKeys() // Its templates now get an empty extension too.
 	c.addLocalPartsAlone(locals)
 	for _, domain := range domains {
 		c.addDomain(domain)
@@ -166,17 +166,6 @@ func fewLocalParts(lists [][]string, limit int) (locals []string, areFew bool) {
 		}
 	}
 	return slices.Collect(maps.Keys(seen)), true
-}
-
-// extensionsIn returns the extensions that are words of the database, and so are not covered by a template. That includes the empty one.
-func (c *chooser) extensionsIn(locals []string) []string {
-	const maxExtensions = 10
-	extensions := []string{""}
-	for _, local := range locals {
-		extensions = append(extensions, copytable.Split(local, c.rule.Delimiters).Extension)
-	}
-	extensions = distinct(extensions)
-	return extensions[:min(len(extensions), maxExtensions)]
 }
 
 // addLocalPartsAlone adds local parts without a known domain, such as the info of the outside sender info@far.example. That is needless if
@@ -240,14 +229,14 @@ func (c *chooser) addWithoutDomain(local string) {
 // addWithExtensions adds the key local+suffix, and its forms with an extension if the query knows about those.
 func (c *chooser) addWithExtensions(local, suffix string) {
 	c.add(local + suffix)
-	user := copytable.Split(local, c.rule.Delimiters).User
-	if user != local && !strings.Contains(local, "@") {
-		c.add(user + suffix)
+	parts := copytable.Split(local, c.rule.Delimiters)
+	if parts.User != local && !strings.Contains(local, "@") {
+		c.add(parts.User + suffix)
 	}
 	for _, delimiter := range strings.Split(c.rule.Delimiters, "") {
-		c.add(user + delimiter + copytable.AnyExtension + suffix)
-		for _, extension := range c.extensions {
-			c.add(user + delimiter + extension + suffix)
+		c.add(parts.User + delimiter + copytable.AnyExtension + suffix)
+		if parts.Extension != "" || c.isSmall { // No template covers an empty extension, as in ann+@example.com.
+			c.add(parts.User + delimiter + parts.Extension + suffix)
 		}
 	}
 }

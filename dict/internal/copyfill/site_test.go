@@ -312,6 +312,16 @@ func tables() map[string]table {
 				return values
 			},
 		},
+		"with or without extension": {
+			query: "SELECT target FROM alias WHERE source = '%s' OR source = CONCAT(SUBSTRING_INDEX('%u', '+', 1), '@%d')",
+			find: func(db database, key, user, domain string) []string {
+				found := db.where("alias", "source", key)
+				if plain, _, hasExtension := strings.Cut(user, "+"); hasExtension {
+					found = append(found, db.where("alias", "source", plain+"@"+domain)...)
+				}
+				return valuesOf(found, "target")
+			},
+		},
 		"global setting": {
 			query: "SELECT mode FROM setting, zone WHERE name = '%d'",
 			find: func(db database, _, _, domain string) (values []string) {

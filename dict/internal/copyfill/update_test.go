@@ -21,7 +21,7 @@ func (i inventor) pick(names ...string) string {
 }
 
 func (i inventor) local() string {
-	return i.pick("ann", "ann.lee", "lee", "Bob", "rené", "rene", "o'hara", "sales-eu", "a+b", "example.com", "7")
+	return i.pick("ann", "ann.lee", "lee", "Bob", "rené", "rene", "o'hara", "sales-eu", "a+b", "ann+lee", "example.com", "7")
 }
 
 func (i inventor) domain() string {
@@ -71,7 +71,7 @@ func (i inventor) change(db database) {
 }
 
 func (i inventor) key() string {
-	local := i.pick(i.local(), i.local(), "zoe", "ann_lee", "")
+	local := i.pick(i.local(), i.local(), "zoe", "ann_lee", "lee+ann", "")
 	domain := i.pick(i.domain(), i.domain(), "far.test", "koln.example")
 	key := i.pick(local+"@"+domain, local+"@"+domain, local+"@", domain, "."+domain)
 	if i.IntN(10) == 0 {
@@ -177,6 +177,23 @@ func TestUpdate_LargeSite(t *testing.T) {
 			}
 		})
 	}
+}
+
+// TestUpdate_ExtensionThatIsAName ensures that an extension needs no lookup of its own just because some address has that name.
+func TestUpdate_ExtensionThatIsAName(t *testing.T) {
+	db := database{}
+	for _, local := range []string{"ann", "news", "fax", "scan+fax"} {
+		db["alias"] = append(db["alias"], row{"source": local + "@example.com", "target": local + "@example.net"})
+	}
+	s := newSite(t, db, tables()["with or without extension"])
+	s.round(unlimited)
+	s.wantAnswers("ann+news@example.com", "ann+fax@example.com", "scan+fax@example.com", "scan+news@example.com", "zoe+news@far.test")
+
+	s.db["alias"] = append(s.db["alias"], row{"source": "ann+news@example.com", "target": "reader@example.net"})
+	s.round(0)
+	s.wantNoAnswer("ann+news@example.com")
+	s.round(unlimited)
+	s.wantAnswers("ann+news@example.com")
 }
 
 // TestUpdate_Withdraws ensures that a change withdraws its answers even in a round that asks nothing, and leaves the others.

@@ -114,6 +114,13 @@ func (r *Rule) probeForParts(key Key, words Index) Probe {
 		key.Domain = markerFor(key.Domain, AnyDomain)
 	}
 
+	// A query can only compare an extension together with its user.
+	if key.Extension != "" {
+		if _, isPresent := r.findWords(key.LocalPart(), words); !isPresent {
+			key.Extension = AnyExtension
+		}
+	}
+
 	stamp := r.CommonRows
 	keepIfPresent := func(part, marker string) string {
 		digest, isPresent := r.findWords(part, words)

@@ -16,6 +16,9 @@ import (
 // ann.lee@example.com and bob, or ann.lee, example.com and bob if the query takes addresses apart. Keys and cells are split alike, so a
 // key that has a word which no cell has can equal neither a cell nor an item of a list in a cell.
 //
+// If the query knows about address extensions, two words with a delimiter between them also form a word. The local part scan+fax has the
+// words scan, fax and scan+fax. So ann+fax is absent, although both of its parts are present.
+//
 // The set of words has one number for each word. Its upper bits are a hash of the word, and its lower bits are a digest of the rows that
 // the word leads to. Two words with the same hash share one number, which only withholds more answers.
 
@@ -59,12 +62,29 @@ func (r *Rule) Words(text string) iter.Seq[Word] {
 	return func(yield func(Word) bool) {
 		start := 0
 		isInDomain := false
+		beforeDelimiter := "" // the previous word, if a delimiter follows it
+		yieldUpTo := func(end int) bool {
+			word := Word{Text: text[start:end], FollowsLocalPart: isInDomain}
+			if !yield(word) {
+				return false
+			}
+			if beforeDelimiter == "" {
+				return true
+			}
+			word.Text = beforeDelimiter + "+" + word.Text // The query may treat all its delimiters alike.
+			return yield(word)
+		}
+
 		for i, character := range text {
 			if !r.isSeparator(character) {
 				continue
 			}
-			if start < i && !yield(Word{Text: text[start:i], FollowsLocalPart: isInDomain}) {
+			if start < i && !yieldUpTo(i) {
 				return
+			}
+			beforeDelimiter = ""
+			if strings.ContainsRune(r.Delimiters, character) {
+				beforeDelimiter = text[start:i]
 			}
 			switch character {
 			case '@':
@@ -76,7 +96,7 @@ func (r *Rule) Words(text string) iter.Seq[Word] {
 			start = i + utf8.RuneLen(character)
 		}
 		if start < len(text) {
-			yield(Word{Text: text[start:], FollowsLocalPart: isInDomain})
+			yieldUpTo(len(text))
 		}
 	}
 }

@@ -64,6 +64,7 @@ type Shape struct {
 	marked         string     // the result of markKey for an SQL query
 	tree           expression // its tokens
 	usesAllColumns bool       // it depends on columns that it does not name
+	joinsAt        string     // the characters that it may put next to a cell
 
 	ldapRoute route // to the entries of an LDAP search
 	hasDNGate bool  // a component of its base is the key's domain

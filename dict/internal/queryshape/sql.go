@@ -57,6 +57,11 @@ func OfSQL(query string, dialect Dialect) Shape {
 			shape.analyzeEquality(c)
 		}
 	}
+
+	// A copy ignores an extension unless one cell has it together with its user.
+	if strings.ContainsAny(shape.joinsAt, shape.Delimiters) {
+		shape.doubt(joinDoubt)
+	}
 	return shape
 }
 
@@ -198,6 +203,7 @@ func (s *Shape) analyzeEquality(c condition) {
 
 	s.analyzeSplitting(c)
 	s.analyzeConcatenation(c)
+	s.noteJoiningCharacters(c)
 	for _, text := range c.texts(literal) {
 		s.noteOperand(text)
 	}
@@ -238,6 +244,30 @@ func (s *Shape) analyzeConcatenation(c condition) {
 	}
 }
 
+// noteJoiningCharacters records the ends of the constants that a condition may join with a cell, as in CONCAT_WS('+', login, tag).
+func (s *Shape) noteJoiningCharacters(c condition) {
+	if !c.has("concat", "concat_ws", "||", "group_concat", "string_agg", "replace") {
+		return
+	}
+	for i, t := range c.tokens {
+		if t.kind == literal && t.text != "" && !t.hasKey() && !helpsRemoveExtension(c.tokens, i) {
+			s.joinsAt += t.text[:1] + t.text[len(t.text)-1:]
+		}
+	}
+}
+
+// helpsRemoveExtension reports whether the token at an index is one of the delimiters in SUBSTRING_INDEX(REPLACE('%u', '-', '+'), '+', 1).
+func helpsRemoveExtension(tokens []token, index int) bool {
+	isDelimiterAt := func(i int) bool {
+		return i >= 0 && i < len(tokens) && tokens[i].kind == literal && extensionDelimiter.MatchString(tokens[i].text)
+	}
+	if isMiddleArgument(tokens, index) {
+		field := index + 2
+		return isDelimiterAt(field) || field < len(tokens) && tokens[field].text == "1"
+	}
+	return isDelimiterAt(index-2) && isMiddleArgument(tokens, index-2)
+}
+
 // hasConstantText reports whether a token is a literal with more than the key.
 func hasConstantText(t token) bool {
 	return t.kind == literal && t.text != keyMark
@@ -268,7 +298,8 @@ func (s *Shape) analyzeSplitting(c condition) {
 		field := i + 2
 		isReplacement := field < len(c.tokens) && c.tokens[field].kind == literal && !c.tokens[field].hasKey()
 		selectsUser := field < len(c.tokens) && c.tokens[field].text == "1"
-		if !c.hasKey || !extensionDelimiter.MatchString(t.text) || !(selectsUser || isReplacement) {
+		splitsDomain := i >= 2 && c.tokens[i-2].verbs == "d"
+		if !c.hasKey || splitsDomain || !extensionDelimiter.MatchString(t.text) || !(selectsUser || isReplacement) {
 			s.doubt(rewriteDoubt)
 			continue
 		}
