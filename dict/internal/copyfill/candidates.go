@@ -18,7 +18,7 @@ import (
 //	alias_domain:   old.example, example.com
 //
 // On a small site, every local part is therefore combined with every domain. That would be quadratic on a large one, where a local part
-// gets only its own domains and their aliases.
+// gets only its own domains and their aliases, and those of namesakes.go.
 
 const (
 	// allPairsLimit is the number of combinations of a local part and a domain up to which all are asked.
@@ -132,6 +132,7 @@ func (c *chooser) addLargeSite(localParts [][]string, domains []string, site, co
 			c.addLikelyAddresses(domain, site, constants)
 		}
 	}
+	c.addNamesakes(site, localParts, domains)
 }
 
 // addDomain adds example.com, @example.com, and the template for its unknown users.

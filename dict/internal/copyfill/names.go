@@ -23,11 +23,17 @@ type Names struct {
 	localsOf      map[string][]string // the local parts of the addresses, by domain; it has every domain
 	aliasesOf     map[string][]string // the domains that share a row with a domain, or whose rows are joined to its row
 	isOwnDomain   map[string]bool     // the domains that are stored on their own, and not only within addresses
+	hasCatchAll   map[string]bool     // the domains that seem to take mail for any local part
 	withoutDomain []string            // the local parts that no row connects with a domain
 }
 
 func emptyNames() *Names {
-	return &Names{localsOf: map[string][]string{}, aliasesOf: map[string][]string{}, isOwnDomain: map[string]bool{}}
+	return &Names{
+		localsOf:    map[string][]string{},
+		aliasesOf:   map[string][]string{},
+		isOwnDomain: map[string]bool{},
+		hasCatchAll: map[string]bool{},
+	}
 }
 
 // NewNames collects the names in the rows that some queries use, and in the entries of some sources.
@@ -42,7 +48,9 @@ func NewNames(queries []Query, tables map[string]*Rows, sources []dict.Content) 
 	for _, source := range sources {
 		for key, value := range source.All() {
 			var found rowNames
-			found.addAddressesIn(string(key))
+			if strings.Contains(string(key), "@") {
+				found.add(string(key), queryshape.Name)
+			}
 			found.addAddressesIn(string(value))
 			n.addRow(found, nil)
 		}
@@ -77,6 +85,9 @@ func (n *Names) addRow(row rowNames, related []string) {
 	for _, address := range row.addresses {
 		n.localsOf[address.Domain] = append(n.localsOf[address.Domain], address.User)
 	}
+	for _, domain := range row.catchAlls {
+		n.hasCatchAll[domain] = true
+	}
 	domains := slices.Concat(row.domains, related)
 	for _, domain := range row.domains {
 		n.isOwnDomain[domain] = true
@@ -100,6 +111,7 @@ type rowNames struct {
 	addresses []copytable.Key
 	locals    []string
 	domains   []string
+	catchAlls []string // those of the domains for which the row seems to be a catch-all
 }
 
 // add adds the names in a value that the query compares with the key.
@@ -113,6 +125,7 @@ func (r *rowNames) add(value string, role queryshape.Role) {
 			r.addresses = append(r.addresses, key)
 		case key.Domain != "":
 			r.domains = append(r.domains, key.Domain)
+			r.catchAlls = append(r.catchAlls, key.Domain)
 		case key.User != "":
 			r.locals = append(r.locals, key.User)
 		}
@@ -143,14 +156,19 @@ func (r *rowNames) addBareName(name string, role queryshape.Role) {
 	}
 }
 
-// addAddressesIn adds the addresses in any other value, such as the targets of an alias. Postfix looks those up too.
+// addAddressesIn adds the addresses in any other value, such as the targets of an alias. Postfix looks those up too. A target such as
+// @example.com makes an alias domain.
 func (r *rowNames) addAddressesIn(value string) {
 	if !strings.Contains(value, "@") {
 		return
 	}
 	for _, name := range namesIn(value) {
 		key := copytable.Split(name, "")
-		if key.User != "" && key.Domain != "" && !strings.ContainsFunc(name, copytable.IsListSeparator) {
+		switch {
+		case key.Domain == "" || strings.ContainsFunc(name, copytable.IsListSeparator):
+		case key.User == "":
+			r.domains = append(r.domains, key.Domain)
+		default:
 			r.addresses = append(r.addresses, key)
 		}
 	}
@@ -223,14 +241,21 @@ func (r *nameReader) indexDomains(column queryshape.Column) {
 }
 
 func (r *nameReader) namesOf(table string, row []Cell) rowNames {
-	var names rowNames
+	var names, targets rowNames
 	for _, cell := range row {
 		if role := r.roles[table][cell.Column]; role&queryshape.Name != 0 {
 			names.add(cell.Value, role)
 		} else {
-			names.addAddressesIn(cell.Value)
+			targets.addAddressesIn(cell.Value)
 		}
 	}
+
+	// Some sites store a catch-all as a row that leads from the bare domain to an address.
+	if len(names.addresses)+len(names.locals) == 0 && len(targets.addresses) > 0 {
+		names.catchAlls = append(names.catchAlls, names.domains...)
+	}
+	names.addresses = append(names.addresses, targets.addresses...)
+	names.domains = append(names.domains, targets.domains...)
 	return names
 }
 

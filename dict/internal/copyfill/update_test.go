@@ -179,6 +179,28 @@ func TestUpdate_LargeSite(t *testing.T) {
 	}
 }
 
+// TestUpdate_Namesakes ensures that a large site has answers for a local part of one domain in another that has a catch-all, and at a
+// provider whose addresses are in the rows.
+func TestUpdate_Namesakes(t *testing.T) {
+	db := largeDatabase(8)
+	db["box"] = append(db["box"], row{"address": "info@d3.berlin"}, row{"address": "somebody@provider.test"})
+	db["alias"] = []row{{"source": "@d0.berlin", "target": "first.last0@d0.berlin"}}
+	s := newSite(t, db, tables()["catch-all unless a mailbox"])
+	s.round(unlimited)
+	s.wantAnswers("info@d0.berlin", "first.last700@d0.berlin", "info@provider.test")
+}
+
+// TestNewNames_DomainAsTarget ensures that an alias from one domain to another relates them, so that they get the same local parts.
+func TestNewNames_DomainAsTarget(t *testing.T) {
+	db := database{"alias": {{"source": "@former.berlin", "target": "@d1.berlin"}}}
+	s := newSite(t, db, tables()["catch-all unless a mailbox"])
+	query := s.query()
+	names := NewNames([]Query{query}, s.read(query), nil)
+	if aliases := names.aliasesOf["former.berlin"]; !slices.Equal(aliases, []string{"d1.berlin"}) {
+		t.Errorf("the domain is an alias of %q", aliases)
+	}
+}
+
 // TestUpdate_ExtensionThatIsAName ensures that an extension needs no lookup of its own just because some address has that name.
 func TestUpdate_ExtensionThatIsAName(t *testing.T) {
 	db := database{}

@@ -1,0 +1,81 @@
+package copyfill
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"postraft/dict/internal/copytable"
+)
+
+// A namesake is an address that no row has, although the rows have both its local part and its domain. If a site has info@example.com,
+// then info@example.net is one. No template covers it, and a large site has too many to ask them all. This file chooses those that occur
+// in real mail: recipients in a domain with a catch-all, and senders at the large providers to which the site forwards mail.
+
+const (
+	maxNamesakeRecipients = 20_000
+	maxNamesakeSenders    = 10_000
+	maxProviders          = 10
+)
+
+// addNamesakes adds the namesakes of a large site.
+func (c *chooser) addNamesakes(site *Names, localParts [][]string, domains []string) {
+	var open, providers []string
+	for _, domain := range domains {
+		switch {
+		case !c.hasNamesakesIn(domain):
+		case !site.isOwnDomain[domain]:
+			providers = append(providers, domain)
+		case site.takesAnyRecipient(domain):
+			open = append(open, domain)
+		}
+	}
+	if len(open)+len(providers) == 0 {
+		return
+	}
+	slices.SortStableFunc(providers, func(a, b string) int { return cmp.Compare(len(site.localsOf[b]), len(site.localsOf[a])) })
+
+	locals := mostCommonFirst(localParts)
+	c.addEvenly(locals, open, maxNamesakeRecipients)
+	c.addEvenly(locals, providers[:min(len(providers), maxProviders)], maxNamesakeSenders)
+}
+
+// hasNamesakesIn reports whether a known local part needs a probe of its own in a domain.
+func (c *chooser) hasNamesakesIn(domain string) bool {
+	if c.rule.Doubt != "" || !c.usesBothPartsIn(domain) {
+		return false
+	}
+	template := copytable.AnyUser + "@" + domain
+	return c.rule.ProbeFor(template, c.words).Key == template
+}
+
+// takesAnyRecipient reports whether a domain or one of its aliases has a catch-all. It is also true if none of them has an address, as with
+// the domains of a backup MX.
+func (n *Names) takesAnyRecipient(domain string) bool {
+	related := append([]string{domain}, n.aliasesOf[domain]...)
+	hasCatchAll := slices.ContainsFunc(related, func(name string) bool { return n.hasCatchAll[name] })
+	hasAddress := slices.ContainsFunc(related, func(name string) bool { return len(n.localsOf[name]) > 0 })
+	return hasCatchAll || !hasAddress
+}
+
+// mostCommonFirst returns the distinct names in some lists, ordered by the number of lists that have them.
+func mostCommonFirst(lists [][]string) []string {
+	counts := map[string]int{}
+	for _, list := range lists {
+		for _, name := range list {
+			counts[name]++
+		}
+	}
+
+	// Ties must fall the same way in each round. Of two names, the shorter is more often somebody else's too.
+	return slices.SortedFunc(maps.Keys(counts), func(a, b string) int {
+		return cmp.Or(cmp.Compare(counts[b], counts[a]), cmp.Compare(len(a), len(b)), cmp.Compare(a, b))
+	})
+}
+
+// addEvenly combines each domain with as many of the first local parts as a limit for all the combinations allows.
+func (c *chooser) addEvenly(locals, domains []string, limit int) {
+	for _, domain := range domains {
+		c.addAddresses(locals[:min(len(locals), limit/len(domains))], domain)
+	}
+}
