@@ -148,6 +148,8 @@ func parseEquality(condition expression) []comparison {
 	case operator.is("="):
 		right, isOperand := parseOperand(after)
 		return comparisonsIf(isOperand, left, right)
+	case operator.is("in") && after.unwrap().startsWith("select"):
+		return parseSelectedKey(left, after.unwrap())
 	case operator.is("in"):
 		return parseAlternatives(left, after.unwrap().split(","))
 	default:
@@ -167,6 +169,16 @@ func parseLike(left operand, pattern expression) []comparison {
 		left.splitAt += "@"
 	}
 	return comparisonsIf(isOperand, left, right)
+}
+
+// parseSelectedKey accepts address IN (SELECT CONCAT('%u', '@', base) FROM ...), whose subquery only returns values that contain the key.
+func parseSelectedKey(left operand, subquery expression) []comparison {
+	if left.verbs != "" || subquery.has("union", "intersect", "except") {
+		return nil
+	}
+	result, _, _ := subquery[1:].cut("from")
+	right, isOperand := parseOperand(result)
+	return comparisonsIf(isOperand && right.verbs != "", left, right)
 }
 
 func parseAlternatives(left operand, alternatives []expression) []comparison {

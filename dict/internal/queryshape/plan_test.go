@@ -70,6 +70,22 @@ func TestPlanSQL_Paths(t *testing.T) {
 	}
 }
 
+// TestPlanSQL_PathThroughSubquery ensures that a subquery gives a path only if each of its values has the key.
+func TestPlanSQL_PathThroughSubquery(t *testing.T) {
+	for condition, want := range map[string]string{
+		"address IN (SELECT CONCAT('%u', '@', id) FROM zone WHERE name = '%d')":     "box(address address) zone(name)",
+		"address NOT IN (SELECT CONCAT('%u', '@', id) FROM zone WHERE name = '%d')": "box() zone(name)",
+		"address IN (SELECT id FROM zone WHERE name = '%d')":                        "box() zone(name)",
+		"address IN (SELECT '%s' FROM zone UNION SELECT 'default')":                 "box() zone()",
+		"address IN (SELECT '%s' FROM zone) IS NOT TRUE":                            "box() zone()",
+		"'%s' IN (SELECT address FROM zone)":                                        "box() zone()",
+	} {
+		if got := describePaths(planOf("SELECT 1 FROM box WHERE address = '%s' OR " + condition)); got != want {
+			t.Errorf("%s: got %s, want %s", condition, got, want)
+		}
+	}
+}
+
 // TestPlanSQL_Gate ensures that a query has a gate only if it can find no row for another domain.
 func TestPlanSQL_Gate(t *testing.T) {
 	for query, hasGate := range map[string]bool{
