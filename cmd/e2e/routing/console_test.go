@@ -125,30 +125,42 @@ func hiddenFields(page string) url.Values {
 func previewedDeliveries(page string, before deliveries) deliveries {
 	said := deliveries{}
 	for _, row := range previewedRow.FindAllStringSubmatch(withoutMarkup(page), -1) {
-		gains := mailAddress.FindAllString(strings.Join(previewedGain.FindAllString(row[2], -1), " "), -1)
-		losses := mailAddress.FindAllString(strings.Join(previewedLoss.FindAllString(row[2], -1), " "), -1)
+		gains := strings.Join(previewedGain.FindAllString(row[2], -1), " ")
+		losses := strings.Join(previewedLoss.FindAllString(row[2], -1), " ")
 		for _, address := range withTwins(mailAddress.FindAllString(row[1], -1), row[1]) {
 			said[address] = nil
 			if !strings.Contains(row[2], "Strangers are refused") {
-				said[address] = slices.Sorted(slices.Values(append(missingFrom(losses, before[address]), gains...)))
+				said[address] = shifted(before[address], gains, losses)
 			}
 		}
 	}
 	return said
 }
 
-// confirmedDeliveries returns what a confirmation says about a stranger's mail.
-func confirmedDeliveries(page string) deliveries {
+// confirmedDeliveries returns what a confirmation says about a stranger's mail. For a long list, it too names only the differences.
+func confirmedDeliveries(page string, before deliveries) deliveries {
 	said := deliveries{}
 	for _, match := range confirmedMail.FindAllStringSubmatch(withoutMarkup(page), -1) {
 		for _, address := range withTwins([]string{match[1]}, match[3]) {
-			said[address] = nil
-			if !strings.Contains(match[2], "if a stranger sends it") {
+			gains, losses, _ := strings.Cut(match[2], "but no longer")
+			switch {
+			case strings.Contains(match[2], "if a stranger sends it"):
+				said[address] = nil
+			case strings.Contains(match[2], " recipients"):
+				said[address] = shifted(before[address], gains, losses)
+			default:
 				said[address] = mailAddress.FindAllString(match[2], -1)
 			}
 		}
 	}
 	return said
+}
+
+// shifted returns some recipients with those that one text names, and without those that another does.
+func shifted(recipients []string, gains, losses string) []string {
+	result := append(missingFrom(mailAddress.FindAllString(losses, -1), recipients), mailAddress.FindAllString(gains, -1)...)
+	slices.Sort(result)
+	return result
 }
 
 // withTwins adds the same users in the site's alias domain, if a text says that they share the claim.

@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"maps"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -38,8 +39,9 @@ func (s *staffTrial) forwardMember() {
 	done := s.submitAndCompare("/tables/virtual/forward", "to=heir@far.test&until=2099-01-08&address="+name+"@corp.test")
 	for address, got := range s.mail {
 		isGained := slices.ContainsFunc(got, isHeir) && !slices.ContainsFunc(done.before[address], isHeir)
-		question := "<li>heir@far.test would get the mail for " + strings.Replace(address, "@old.test", "@corp.test", 1)
-		if isGained && !strings.HasPrefix(address, name+"@") && !strings.Contains(done.preview, question) {
+		// A question does not repeat itself for the twin in the alias domain.
+		question := regexp.MustCompile(`<li>[^<]* would get the mail for ` + strings.Replace(address, "@old.test", "@(old|corp).test", 1))
+		if isGained && !strings.HasPrefix(address, name+"@") && !question.MatchString(withoutMarkup(done.preview)) {
 			s.lab.t.Errorf("the stand-in of %s gains the mail for %s without a question", name, address)
 		}
 	}
@@ -137,7 +139,7 @@ func (s *staffTrial) submitAndCompare(path, fields string) formResult {
 	s.reachedBefore = s.reached
 	s.observe()
 
-	claims := map[string]deliveries{"confirmation": confirmedDeliveries(done.confirmation)}
+	claims := map[string]deliveries{"confirmation": confirmedDeliveries(done.confirmation, s.reachedBefore)}
 	if done.preview != "" {
 		claims["preview"] = previewedDeliveries(done.preview, s.reachedBefore)
 	}

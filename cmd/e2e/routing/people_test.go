@@ -98,7 +98,7 @@ func (s *staffTrial) restartPostfix() {
 func (s *staffTrial) observe() {
 	mailboxes := strings.Fields(s.lab.agent.Must("", "list", "recipients") + s.texts["mailboxes"])
 	isUnlisted := func(recipient string) bool {
-		return strings.HasSuffix(recipient, "@corp.test") && !slices.Contains(mailboxes, strings.Replace(recipient, "+x@", "@", 1))
+		return strings.HasSuffix(recipient, "@corp.test") && !slices.Contains(mailboxes, strings.ReplaceAll(recipient, "+x", ""))
 	}
 	s.mail = deliveries{}
 	s.reached = deliveries{}
