@@ -10,34 +10,43 @@ import (
 
 // A namesake is an address that no row has, although the rows have both its local part and its domain. If a site has info@example.com,
 // then info@example.net is one. No template covers it, and a large site has too many to ask them all. This file chooses those that occur
-// in real mail: recipients in a domain with a catch-all, and senders at the large providers to which the site forwards mail.
+// in real mail: recipients in a domain with a catch-all or in one that is relayed, and senders at the providers to which the site forwards.
 
 const (
-	maxNamesakeRecipients = 20_000
-	maxNamesakeSenders    = 10_000
-	maxProviders          = 10
+	// These limit the number of namesakes in all domains of one kind.
+	maxInCatchAllDomains = 20_000
+	maxInRelayedDomains  = 5000
+	maxAtProviders       = 10_000
+
+	maxProviders = 10
+
+	// A domain with at most this many local parts may be relayed, so that its mailboxes are in another database.
+	maxRelayedLocalParts = 5
 )
 
 // addNamesakes adds the namesakes of a large site.
 func (c *chooser) addNamesakes(site *Names, localParts [][]string, domains []string) {
-	var open, providers []string
+	var catchAlls, relayed, providers []string
 	for _, domain := range domains {
 		switch {
 		case !c.hasNamesakesIn(domain):
 		case !site.isOwnDomain[domain]:
 			providers = append(providers, domain)
-		case site.takesAnyRecipient(domain):
-			open = append(open, domain)
+		case site.reachesCatchAll(domain):
+			catchAlls = append(catchAlls, domain)
+		case site.countLocalParts(domain) <= maxRelayedLocalParts:
+			relayed = append(relayed, domain)
 		}
 	}
-	if len(open)+len(providers) == 0 {
+	if len(catchAlls)+len(relayed)+len(providers) == 0 {
 		return
 	}
 	slices.SortStableFunc(providers, func(a, b string) int { return cmp.Compare(len(site.localsOf[b]), len(site.localsOf[a])) })
 
 	locals := mostCommonFirst(localParts)
-	c.addEvenly(locals, open, maxNamesakeRecipients)
-	c.addEvenly(locals, providers[:min(len(providers), maxProviders)], maxNamesakeSenders)
+	c.addEvenly(locals, catchAlls, maxInCatchAllDomains)
+	c.addEvenly(locals, relayed, maxInRelayedDomains)
+	c.addEvenly(locals, providers[:min(len(providers), maxProviders)], maxAtProviders)
 }
 
 // hasNamesakesIn reports whether a known local part needs a probe of its own in a domain.
@@ -49,13 +58,18 @@ func (c *chooser) hasNamesakesIn(domain string) bool {
 	return c.rule.ProbeFor(template, c.words).Key == template
 }
 
-// takesAnyRecipient reports whether a domain or one of its aliases has a catch-all. It is also true if none of them has an address, as with
-// the domains of a backup MX.
-func (n *Names) takesAnyRecipient(domain string) bool {
-	related := append([]string{domain}, n.aliasesOf[domain]...)
-	hasCatchAll := slices.ContainsFunc(related, func(name string) bool { return n.hasCatchAll[name] })
-	hasAddress := slices.ContainsFunc(related, func(name string) bool { return len(n.localsOf[name]) > 0 })
-	return hasCatchAll || !hasAddress
+// reachesCatchAll reports whether a domain or one of its aliases has a catch-all.
+func (n *Names) reachesCatchAll(domain string) bool {
+	return n.hasCatchAll[domain] || slices.ContainsFunc(n.aliasesOf[domain], func(alias string) bool { return n.hasCatchAll[alias] })
+}
+
+// countLocalParts returns the number of addresses in a domain and its aliases.
+func (n *Names) countLocalParts(domain string) int {
+	count := len(n.localsOf[domain])
+	for _, alias := range n.aliasesOf[domain] {
+		count += len(n.localsOf[alias])
+	}
+	return count
 }
 
 // mostCommonFirst returns the distinct names in some lists, ordered by the number of lists that have them.

@@ -190,6 +190,16 @@ func TestUpdate_Namesakes(t *testing.T) {
 	s.wantAnswers("info@d0.berlin", "first.last700@d0.berlin", "info@provider.test")
 }
 
+// TestUpdate_NamesakesInRelayedDomain ensures the same for a domain that has only a few of its mailboxes in the database.
+func TestUpdate_NamesakesInRelayedDomain(t *testing.T) {
+	db := largeDatabase(8)
+	db["zone"] = append(db["zone"], row{"id": "99", "name": "relayed.berlin"})
+	db["box"] = append(db["box"], row{"login": "postmaster", "zone_id": "99"}, row{"login": "info", "zone_id": "3"})
+	s := newSite(t, db, tables()["login and domain"])
+	s.round(unlimited)
+	s.wantAnswers("info@relayed.berlin", "first.last700@relayed.berlin")
+}
+
 // TestNewNames_DomainAsTarget ensures that an alias from one domain to another relates them, so that they get the same local parts.
 func TestNewNames_DomainAsTarget(t *testing.T) {
 	db := database{"alias": {{"source": "@former.berlin", "target": "@d1.berlin"}}}
