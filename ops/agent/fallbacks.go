@@ -31,6 +31,7 @@ func (a *agent) newFallbackKeeper() *fallbacks.Keeper {
 			return a.coordinator.WithholdAnswers(ctx, table, keys)
 		},
 		IsReaderFailing: func(table string) bool { return a.coordinator.IsReaderFailing(table) },
+		IsLoginRefused:  func(table string) bool { return a.coordinator.IsLoginRefused(table) },
 		UseOf:           func(c fallback.Copy) proxy.CopyUse { return a.proxy.UseOf(c) },
 	})
 }

@@ -64,3 +64,9 @@ func (c *Coordinator) IsReaderFailing(table string) bool {
 	reader, isAssigned := c.site.Load().sources[table].reader()
 	return isAssigned && (reader.IsOverdue || reader.cannotRead())
 }
+
+// IsLoginRefused reports whether the server of a table refuses the login of its reader. It does not block.
+func (c *Coordinator) IsLoginRefused(table string) bool {
+	reader, _ := c.site.Load().sources[table].reader()
+	return reader.RefusedLogin != "" && reader.Failure != nil
+}

@@ -1,6 +1,7 @@
 package tables
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -9,8 +10,10 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/budget"
+	"postraft/dict/fallback"
 	"postraft/dict/pattern"
 	"postraft/fsm"
+	"postraft/fsm/packed"
 	"postraft/ops/tables/internal/changeset"
 	"postraft/ops/tables/internal/commit"
 )
@@ -40,7 +43,7 @@ type LoadSnapshot struct {
 	Snapshot io.Reader
 
 	// Tables names the tables to restore. If it is empty, all are restored, and tables that are
-	// not in the snapshot are dropped.
+	// not in the snapshot are dropped. Existing fallback copies then keep their entries.
 	Tables []string
 
 	// Memory limits the verification of pattern tables, which precedes the plan. Nil means no limit.
@@ -108,13 +111,17 @@ func (op *LoadSnapshot) validate() error {
 func (op *LoadSnapshot) plan(p *Plan) error {
 	p.Forced = true
 	p.way = fsm.WaySnapshot
-	for _, name := range op.restored {
-		p.addRestoredTable(name, op.content[name])
-	}
 	p.dropsOthers = len(op.Tables) == 0
+	copies, err := p.copiesToKeep()
+	if err != nil {
+		return err
+	}
+	for _, name := range op.restored {
+		p.addRestoredTable(name, cmp.Or(copies[name], op.content[name]))
+	}
 	for _, info := range p.state.Tables() {
 		if p.dropsOthers && !slices.Contains(op.restored, info.Name) {
-			p.addRestoredTable(info.Name, nil)
+			p.addRestoredTable(info.Name, copies[info.Name])
 		}
 	}
 
@@ -129,6 +136,23 @@ func (op *LoadSnapshot) plan(p *Plan) error {
 		return nil
 	}
 	return nil
+}
+
+// copiesToKeep returns the present fallback copies, by name, if a restore replaces all tables. A copy is nobody's work, so it cannot have
+// the mistake that the restore repairs. But an older one would misroute mail if its server is down, and it has no history for an undo.
+func (p *Plan) copiesToKeep() (map[string]*fsm.Table, error) {
+	copies := map[string]*fsm.Table{}
+	for name, table := range p.state.Each() {
+		if !p.dropsOthers || !fallback.IsCopy(name, table.Item) {
+			continue
+		}
+		entries, err := packed.Build(table.Permanent().All()) // The commit consumes the entries that it sends.
+		if err != nil {
+			return nil, err
+		}
+		copies[name] = table.Reimported(entries)
+	}
+	return copies, nil
 }
 
 // A RestoredTable describes the effect of a snapshot on one table.

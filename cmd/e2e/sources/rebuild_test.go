@@ -90,3 +90,26 @@ func TestFallback_RebuiltCluster(t *testing.T) {
 		return nil
 	})
 }
+
+// TestFallback_RestoreInOutage ensures that the restore of an older snapshot leaves the copies alone. Neither a sync nor an undo could bring
+// their newer answers back while the server is down.
+func TestFallback_RestoreInOutage(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	r := startSQLRelay(t)
+	r.adopt()
+	backup := r.agent.Path("backup")
+	r.agent.Must("", "snapshot", "save", backup)
+
+	r.server.exec("INSERT INTO zone (id, name, is_on) VALUES (9, 'new.example', 1)", "INSERT INTO box VALUES ('fay@new.example', 'x', 1)")
+	status := r.agent.AwaitStatus("the copies", func(status api.Status) error {
+		if len(status.Fallbacks) == 0 {
+			return errors.New("there are none")
+		}
+		return nil
+	})
+	r.agent.Must("", "source", "sync", status.Fallbacks[0].Copy)
+	r.server.kill()
+	r.agent.Must("", "snapshot", "restore", backup, "--yes")
+	testkit.Eventually(t, "the new mailbox is accepted", func() error { return r.send("fay@new.example", "250") })
+}

@@ -38,13 +38,17 @@ type Config struct {
 	// IsReaderFailing reports whether the reader of a copy cannot read its server. It must not block.
 	IsReaderFailing func(raftTable string) bool
 
+	// IsLoginRefused reports whether that is because the server refuses its login. It must not block.
+	IsLoginRefused func(raftTable string) bool
+
 	// UseOf is proxy.Server.UseOf.
 	UseOf func(fallback.Copy) proxy.CopyUse
 }
 
 // A Keeper implements proxy.Fallbacks and proxy.FallbackAuditor. It is safe for concurrent use.
 type Keeper struct {
-	config Config
+	config        Config
+	failedLookups failedLookups
 
 	refreshMu sync.Mutex // serializes Refresh
 	current   atomic.Pointer[snapshot]
@@ -69,6 +73,7 @@ func (k *Keeper) Run(ctx context.Context) {
 		for _, c := range k.Copies() {
 			k.review(ctx, c)
 		}
+		k.forgetExplainedFailures()
 		k.Refresh()
 	})
 }

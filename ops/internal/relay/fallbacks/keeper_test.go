@@ -28,6 +28,7 @@ type cluster struct {
 	syncs    uint64
 
 	isReaderFailing atomic.Bool
+	isLoginRefused  atomic.Bool
 	lacksQuorum     atomic.Bool
 }
 
@@ -84,6 +85,7 @@ func withKeeper(t *testing.T, test func(*fallbacks.Keeper, *cluster)) {
 			Report:          c.report,
 			Withhold:        c.withhold,
 			IsReaderFailing: func(string) bool { return c.isReaderFailing.Load() },
+			IsLoginRefused:  func(string) bool { return c.isLoginRefused.Load() },
 			UseOf:           func(fallback.Copy) proxy.CopyUse { return proxy.CopyUse{} },
 		})
 		keeper.Refresh()
@@ -216,5 +218,29 @@ func TestKeeper_DisputeEnds(t *testing.T) {
 		if answer, err := keeper.Lookup(table, []byte("new@a.test")); err != nil || answer.Found {
 			t.Errorf("got %+v, %v", answer, err)
 		}
+	})
+}
+
+// TestKeeper_MustAvoid ensures that the agent's own lookups leave a server alone while its login may be refused, and no longer.
+func TestKeeper_MustAvoid(t *testing.T) {
+	withKeeper(t, func(keeper *fallbacks.Keeper, c *cluster) {
+		want := func(mustAvoid bool, when string) {
+			t.Helper()
+			if keeper.MustAvoid(table) != mustAvoid {
+				t.Errorf("%s: got %v", when, !mustAvoid)
+			}
+		}
+		want(false, "at first")
+		keeper.NoteFailure(table)
+		want(true, "after a failure that the reader does not have")
+		time.Sleep(time.Minute)
+		want(false, "a minute later")
+
+		keeper.NoteFailure(table)
+		c.isReaderFailing.Store(true)
+		time.Sleep(1500 * time.Millisecond)
+		want(false, "while the server is down")
+		c.isLoginRefused.Store(true)
+		want(true, "while it refuses the reader")
 	})
 }

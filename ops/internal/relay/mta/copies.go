@@ -29,12 +29,25 @@ type Copies interface {
 	Lookup(table string, key []byte) (fallback.Answer, error)
 }
 
+// A LoginGuard is a Copies that keeps the agent's lookups from locking an account with a wrong password.
+type LoginGuard interface {
+	// MustAvoid reports whether the server of a table must not be asked.
+	MustAvoid(table string) bool
+
+	// NoteFailure records that the server of a table has failed.
+	NoteFailure(table string)
+}
+
 func (i *Instance) hasCopy(table string) bool {
 	return i.copies != nil && i.copies.Has(table)
 }
 
 // lookupOrUseCopy is lookupInTime for a proxied table that has a copy.
 func (i *Instance) lookupOrUseCopy(ctx context.Context, table, key string, flags dict.Flags) (route.Answer, error) {
+	guard, isGuarded := i.copies.(LoginGuard)
+	if isGuarded && guard.MustAvoid(table) {
+		i.usedCopies[table] = true
+	}
 	if !i.usedCopies[table] {
 		isSuspect := i.copies.IsSuspect(table)
 		if isSuspect {
@@ -46,6 +59,9 @@ func (i *Instance) lookupOrUseCopy(ctx context.Context, table, key string, flags
 		isServerAtFault := isSuspect || errors.Is(err, dict.ErrRetry) || errors.Is(err, errUnresponsive)
 		if err == nil || !isServerAtFault {
 			return answer, err
+		}
+		if isGuarded && errors.Is(err, dict.ErrRetry) {
+			guard.NoteFailure(table)
 		}
 		i.usedCopies[table] = true
 	}
