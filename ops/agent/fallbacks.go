@@ -47,8 +47,9 @@ func (a *agent) newRehearser() *rehearsal.Rehearser {
 			}
 			return subjects
 		},
-		State:  func() *fsm.State { return a.node.FSM().State() },
-		Copies: a.fallbacks,
+		State:           func() *fsm.State { return a.node.FSM().State() },
+		Copies:          a.fallbacks,
+		HasUntestedEdit: a.follower.HasUntestedEdit,
 	})
 }
 

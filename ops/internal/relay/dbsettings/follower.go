@@ -130,6 +130,26 @@ func (f *Follower) Failures() []Failure {
 	return failures
 }
 
+// HasUntestedEdit reports whether the original of a Postfix table, such as mysql:/etc/postfix/alias.cf, has an edit that has not passed its
+// test. It looks at the file itself, because Postfix may use an edit before the next check has noticed it.
+func (f *Follower) HasUntestedEdit(table string) bool {
+	for _, from := range f.config.Sources() {
+		d, ok := from.Duplicate()
+		if !ok || d.Original.String() != table {
+			continue
+		}
+		settings, err := f.config.Store.current(d)
+		if err == nil && d.IsRewrittenSince(settings) {
+			return true
+		}
+		// If the agent may not even see the file, it knows an edit only from the front end.
+		if slices.ContainsFunc(f.Failures(), func(failure Failure) bool { return failure.Original == d.Original.Map }) {
+			return true
+		}
+	}
+	return false
+}
+
 // Run follows the originals until ctx ends.
 func (f *Follower) Run(ctx context.Context) {
 	task.Every(ctx, checkInterval, func() { f.check(ctx) })

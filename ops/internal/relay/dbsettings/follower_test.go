@@ -352,3 +352,27 @@ func TestStore_RemovedSource(t *testing.T) {
 		}
 	})
 }
+
+// TestFollower_HasUntestedEdit ensures that an edit counts as untested from the moment it is written until its test has passed.
+func TestFollower_HasUntestedEdit(t *testing.T) {
+	withRelay(t, func(r *relay) {
+		want := func(when, table string, isUntested bool) {
+			if got := r.follower.HasUntestedEdit("mysql:" + r.path(table)); got != isUntested {
+				r.t.Errorf("%s: got %t for %s, want %t", when, got, table, isUntested)
+			}
+		}
+		want("at first", withCopy, false)
+
+		r.setOutcome(source.ErrLoginRefused)
+		r.edit(withCopy, "password = wrong\n")
+		want("before the test", withCopy, true)
+		r.settle()
+		want("after a refusal", withCopy, true)
+		want("after a refusal", withSource, false)
+
+		r.setOutcome(nil)
+		r.edit(withCopy, "password = right\n")
+		r.settle()
+		want("after a success", withCopy, false)
+	})
+}

@@ -42,6 +42,8 @@ type site struct {
 	state  *fsm.State
 	copies Copies
 	others route.Tracer // reads the files, and the tables that are not raft tables
+
+	spared []string // the tables whose servers must not be asked; see Rehearser.tablesToSpare
 }
 
 // A result is the outcome of the rehearsal for one database.
@@ -120,8 +122,9 @@ func (s site) lookupToday(query route.Query) (route.Answer, error) {
 
 	// Only Postfix's proxymap(8) may ask a server, so that the agent never logs in on its own. A server in trouble is left alone.
 	isProxied := table != query.Table
-	mayAsk := dependency.IsLocal(table) || dependency.IsOnServer(table) && isProxied && !s.copies.IsSuspect(table)
-	if mayAsk {
+	isSpared := slices.Contains(s.spared, table) || s.copies.IsSuspect(table)
+	mayAskServer := dependency.IsOnServer(table) && isProxied && !isSpared
+	if dependency.IsLocal(table) || mayAskServer {
 		query.Direct = false
 		if answer, err := s.others.Lookup(query); err == nil {
 			return answer, nil

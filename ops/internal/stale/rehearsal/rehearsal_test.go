@@ -25,12 +25,12 @@ const (
 
 // A scriptedCopy implements Copies for the table boxes.
 type scriptedCopy struct {
-	answer    func(key string) (fallback.Answer, error)
-	isSuspect bool // the server is not asked
+	answer  func(key string) (fallback.Answer, error)
+	suspect string // the table whose server is in trouble, if any
 }
 
 func (scriptedCopy) Has(table string) bool                        { return table == boxes }
-func (c scriptedCopy) IsSuspect(string) bool                      { return c.isSuspect }
+func (c scriptedCopy) IsSuspect(table string) bool                { return table == c.suspect }
 func (scriptedCopy) Copies() fallback.Copies                      { return nil }
 func (scriptedCopy) CheckMiss(string, stale.Miss, []string) error { return nil }
 func (c scriptedCopy) Lookup(_ string, key []byte) (fallback.Answer, error) {

@@ -42,6 +42,9 @@ type Config struct {
 	Subjects func(ctx context.Context) []Subject // the Rehearser closes their instances
 	State    func() *fsm.State
 	Copies   Copies
+
+	// HasUntestedEdit reports whether Postfix's file for an SQL or LDAP table has an edit that has not passed its test.
+	HasUntestedEdit func(table string) bool
 }
 
 // A Rehearser rehearses the outages of the databases of all instances of a host. It is safe for concurrent use.
@@ -154,6 +157,7 @@ func (r *Rehearser) makeReport(ctx context.Context, subject Subject, answers *an
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	s := site{Setup: subject.Setup, state: r.config.State(), copies: r.config.Copies, others: subject.Tracer(ctx)}
+	s.spared = r.tablesToSpare(subject)
 	s.others.Lookup = answers.around(s.others.Lookup)
 
 	made := &report{version: subject.version(), index: s.state.Index, results: map[string]result{}, answers: answers}
@@ -162,6 +166,18 @@ func (r *Rehearser) makeReport(ctx context.Context, subject Subject, answers *an
 		made.results[database] = s.rehearse(messages, tables)
 	}
 	return made
+}
+
+// tablesToSpare returns the tables of each database that may refuse Postfix's login. A lookup through proxymap(8) would repeat that login,
+// and a server locks an account after a few failures. The tables of a database usually share the account, so one in doubt is enough.
+func (r *Rehearser) tablesToSpare(subject Subject) []string {
+	var spared []string
+	for _, tables := range subject.Databases {
+		if slices.ContainsFunc(tables, r.config.Copies.IsSuspect) || slices.ContainsFunc(tables, r.config.HasUntestedEdit) {
+			spared = append(spared, tables...)
+		}
+	}
+	return spared
 }
 
 func (r *report) hasOldAnswers() bool {

@@ -14,6 +14,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/relay/mta"
+	"postraft/ops/route"
 )
 
 // TestRehearser ensures that nothing is promised before a rehearsal, and that the promise ends when a copy loses its answers.
@@ -32,12 +33,13 @@ func TestRehearser(t *testing.T) {
 	rehearser := New(Config{
 		Subjects: func(context.Context) []Subject { return []Subject{subject} },
 		State:    func() *fsm.State { return node.FSM().State() },
-		Copies: scriptedCopy{isSuspect: true, answer: func(key string) (fallback.Answer, error) {
+		Copies: scriptedCopy{suspect: boxes, answer: func(key string) (fallback.Answer, error) {
 			if hasLostAnswers.Load() {
 				return fallback.Answer{}, dict.ErrRetry
 			}
 			return likeServer(key)
 		}},
+		HasUntestedEdit: func(string) bool { return false },
 	})
 	says := func(want string) error {
 		dependencies := []api.Dependency{{Without: "the database"}}
@@ -58,4 +60,49 @@ func TestRehearser(t *testing.T) {
 	opstest.Import(t, node, "copy", opstest.Pairs("key", "value"))
 	rehearser.wake() // This only saves the wait for the next check.
 	testkit.Eventually(t, "the obstacle", func() error { return says("mail is deferred because of " + boxes) })
+}
+
+// TestRehearser_SparesDatabase ensures that no table of a database is looked up on its server while the login may be refused.
+func TestRehearser_SparesDatabase(t *testing.T) {
+	const aliases, elsewhere = "mysql:/aliases.cf", "ldap:/elsewhere.cf"
+	loaded, err := mta.LoadOffline(t.Context(), opstest.PostfixConfig(t, mainCF, masterCF))
+	if err != nil {
+		t.Fatal(err)
+	}
+	subject := Subject{Databases: map[string][]string{"the database": {aliases, boxes}, "the directory": {elsewhere}}}
+	for name, test := range map[string]struct {
+		failing, edited string
+		wantLookups     bool
+	}{
+		"all is well":                       {wantLookups: true},
+		"its reader fails":                  {failing: boxes},
+		"the reader of another table fails": {failing: aliases},
+		"its file was edited":               {edited: boxes},
+		"another table's file was edited":   {edited: aliases},
+		"another database is in trouble":    {failing: elsewhere, edited: elsewhere, wantLookups: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			copies := scriptedCopy{answer: likeServer, suspect: test.failing}
+			rehearser := New(Config{Copies: copies, HasUntestedEdit: func(table string) bool { return table == test.edited }})
+			lookups := 0
+			server := func(query route.Query) (route.Answer, error) {
+				if dict.TrimProxy(query.Table) == boxes {
+					lookups++
+				}
+				answer, err := likeServer(query.Key)
+				return route.Answer{Found: answer.Found, Value: answer.Value}, err
+			}
+			s := site{
+				Setup:  mta.Setup{Config: loaded.Config},
+				state:  fsm.New(fsm.Options{}).State(),
+				copies: copies,
+				others: route.Tracer{Lookup: server},
+				spared: rehearser.tablesToSpare(subject),
+			}
+			s.rehearse(s.sampleMessages(), []string{boxes})
+			if hasLookups := lookups > 0; hasLookups != test.wantLookups {
+				t.Errorf("the server got %d lookups, want some: %t", lookups, test.wantLookups)
+			}
+		})
+	}
 }
