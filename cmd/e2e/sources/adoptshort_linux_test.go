@@ -1,6 +1,7 @@
 package sources
 
 import (
+	"database/sql"
 	"fmt"
 	"strings"
 	"testing"
@@ -46,5 +47,64 @@ func TestAdopt_OnTerminal(t *testing.T) {
 				t.Errorf("this line has %d columns: %s", len(line), line)
 			}
 		}
+	}
+}
+
+// newSiteWithCopies returns a MariaDB site with nine more tables that get fallback copies. settings are added to the file of each table.
+func newSiteWithCopies(t *testing.T, settings string) *databaseSite {
+	var tables []string
+	for i := range 9 {
+		tables = append(tables, fmt.Sprintf("mysql:$config_directory/moved%d.cf", i))
+	}
+	site := newDatabaseSite(t, siteLayout{
+		kind:      "mysql",
+		transport: overTCP,
+		settings:  settings,
+		mainCF:    "relocated_maps = " + strings.Join(tables, " "),
+	})
+	for i := range tables {
+		site.writeTable(fmt.Sprint("moved", i), "query = SELECT name FROM box WHERE zone = '%u' AND name = '%d'")
+	}
+	return site
+}
+
+// TestAdopt_LowLimitOnTerminal ensures that the short form keeps the note about an account that allows too few connections.
+func TestAdopt_LowLimitOnTerminal(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	site := newSiteWithCopies(t, "")
+	site.server.kill()
+	site.server.args = append(site.server.args, "--max-user-connections=18")
+	site.server.start()
+	site.start()
+	terminal := clitest.NewCLI(t, site.agent.Path("run"))
+	applied := terminal.RunOnTerminal("yes", "adopt", "--config-dir", site.postfix.Config(), "--apply").Out
+	clitest.Has(t, applied, "Note: a database account has too low a limit", "max_user_connections is 18")
+}
+
+// TestAdopt_WrongPassword ensures that the refused logins of a preview do not grow with the number of tables.
+func TestAdopt_WrongPassword(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	site := newSiteWithCopies(t, "password = wrong")
+	site.start()
+	db, err := sql.Open("mysql", "mail:"+clitest.ServerPassword+"@tcp("+site.server.address+")/mail")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Close()
+	refusals := func() (count int) {
+		const query = "SELECT variable_value FROM information_schema.global_status WHERE variable_name = 'Aborted_connects'"
+		if err := db.QueryRow(query).Scan(&count); err != nil {
+			t.Fatal(err)
+		}
+		return count
+	}
+	before := refusals()
+	clitest.NewCLI(t, site.agent.Path("run")).RunOnTerminal("", "adopt", "--config-dir", site.postfix.Config())
+
+	// A preview has two plans, each of which tries to read the tables. One of them also tries Postfix's client.
+	if got := refusals() - before; got < 1 || got > 3 {
+		t.Errorf("the server has refused %d logins, want 1 to 3", got)
 	}
 }

@@ -107,17 +107,38 @@ func TryServerAsDaemon(ctx context.Context, settings *observe.Settings, service 
 	if err != nil {
 		return err
 	}
-	file := cfedit.ParseMain(text)
-	if _, hasDomain := file.Value("domain"); !hasDomain {
+	if _, hasDomain := cfedit.ParseMain(text).Value("domain"); !hasDomain {
 		return TryAsDaemon(ctx, settings, service, table.String())
 	}
+	return tryWithoutDomain(ctx, settings, service, table, text)
+}
 
+// TryLoginAsDaemon is TryServerAsDaemon with a query that any server can answer. A failure is therefore one of the connection or the
+// login, and applies to all tables that have the same.
+func TryLoginAsDaemon(ctx context.Context, settings *observe.Settings, service observe.Service, table dict.Name) error {
+	text, err := os.ReadFile(table.Map)
+	if err != nil {
+		return err
+	}
+	file := cfedit.ParseMain(text)
+	if table.Type == "ldap" {
+		file.Set("query_filter", "(cn=%s)")
+		file.Set("scope", "base") // A server may refuse a wider search for an attribute that has no index.
+	} else {
+		file.Set("query", "SELECT '%s'")
+	}
+	return tryWithoutDomain(ctx, settings, service, table, file.Bytes())
+}
+
+// tryWithoutDomain is TryAsDaemon for a temporary file in place of the table's own. It has the given text, but no setting "domain".
+func tryWithoutDomain(ctx context.Context, settings *observe.Settings, service observe.Service, table dict.Name, text []byte) error {
 	dir, err := os.MkdirTemp("", "postraft-adopt")
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(dir)
 	table.Map = filepath.Join(dir, filepath.Base(table.Map))
+	file := cfedit.ParseMain(text)
 	file.Set("domain", "")
 	if err := os.WriteFile(table.Map, file.Bytes(), 0o600); err != nil {
 		return err

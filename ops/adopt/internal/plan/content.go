@@ -20,6 +20,7 @@ import (
 
 // Load reads the content of the tables. A table stays as it is if its content cannot be read or verified, or is private.
 func (p *Plan) Load(ctx context.Context, postfix proxy.Postfix) error {
+	refused := refusedLogins{}
 	for _, t := range p.Tables {
 		if t.SkipsEntries || t.StaysBecause != "" {
 			continue
@@ -28,7 +29,7 @@ func (p *Plan) Load(ctx context.Context, postfix proxy.Postfix) error {
 			t.exclude(onServer, "")
 			continue
 		}
-		source, err := load.Table(ctx, postfix, t.Name, p.Baseline.UTF8())
+		source, err := refused.load(ctx, postfix, p.Baseline, t.Name)
 		if err == nil && source.Kind == load.SourceServer {
 			err = p.checkHonoured(ctx, t.Name, source)
 		}

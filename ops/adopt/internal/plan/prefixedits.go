@@ -16,23 +16,35 @@ import (
 //	virtual_alias_maps = proxy:mysql:/etc/postfix/alias.cf
 //	proxy_read_maps = ... proxy:mysql:/etc/postfix/alias.cf
 //
-// The record is the file postraft.adopted. It tells these prefixes from those that the operator has written. Each later run first removes
-// them from its baseline, which is the configuration in memory from which it plans. So it decides about each prefix again, and a revert
-// needs no step of its own.
+// The first line has a prefix, and the second its approval, without which proxymap(8) would not open the table. The record, which is
+// the file postraft.adopted, lists both as an adopted.Prefix, and so tells them from those that the operator has written.
+//
+// A run goes from the old record to the new one in two steps:
+//
+//  1. undoProxyPrefixes removes the prefixes of the old record (Plan.Record) from the baseline, the configuration in memory from which
+//     the run plans. So each run decides about each prefix again, and a revert needs no step of its own.
+//  2. addProxyPrefixes adds the chosen prefixes to the wanted configuration, and lists them in the new record (Wanted.Record).
+//
+// An approval stays, in main.cf and in the record, until the migration is reverted. Running processes may still need it.
+
+// readApprovals is the parameter that lists the tables which proxymap(8) may open for lookups.
+const readApprovals = "proxy_read_maps"
 
 // addProxyPrefixes adds the prefixes and their approvals, and records both.
 func (b *builder) addProxyPrefixes() {
-	const approvalParam = "proxy_read_maps"
+	// The new record starts as a clone of the old one, of which only the approvals carry over.
 	record := b.wanted.Record
-	record.Prefixes = slices.DeleteFunc(record.Prefixes, func(prefix adopted.Prefix) bool { return prefix.Place != approvalParam })
+	record.Prefixes = slices.DeleteFunc(record.Prefixes, func(prefix adopted.Prefix) bool { return prefix.Place != readApprovals })
+
 	for _, t := range b.plan.Tables {
 		name := t.Name.String()
 		for _, u := range b.plan.prefixedUses(t) {
 			b.renames.add(u.Parameter, u.word, "proxy:"+u.Parameter.Raw[u.word.From:u.word.To])
-			b.wanted.Proxied.Add(approvalParam, "proxy:"+name)
 			record.AddPrefix(adopted.Prefix{Place: u.Parameter.String(), Table: name})
-			if !strings.Contains(b.plan.Baseline.Parameter(approvalParam).Raw, name) {
-				record.AddPrefix(adopted.Prefix{Place: approvalParam, Table: name})
+
+			b.wanted.Proxied.Add(readApprovals, "proxy:"+name)
+			if !b.plan.isNamedInApprovals(name) { // A revert must not remove an approval that the operator has written.
+				record.AddPrefix(adopted.Prefix{Place: readApprovals, Table: name})
 			}
 		}
 	}
@@ -42,8 +54,16 @@ func (b *builder) addProxyPrefixes() {
 	})
 }
 
-// undoProxyPrefixes removes the recorded prefixes from the baseline. It leaves the approvals in proxy_read_maps, which are removed only
-// when the migration is reverted.
+// isNamedInApprovals reports whether proxy_read_maps already names a table itself, rather than through another parameter.
+func (p *Plan) isNamedInApprovals(table string) bool {
+	words := p.Baseline.TableWords(p.Baseline.Parameter(readApprovals))
+	return slices.ContainsFunc(words, func(word *maincf.Mention) bool {
+		named, _ := p.Baseline.Expand(word.Text) // A word that cannot be expanded stays as it is.
+		return named == table
+	})
+}
+
+// undoProxyPrefixes removes the prefixes of the old record from the baseline. It leaves the approvals.
 func (p *Plan) undoProxyPrefixes() {
 	renames := renames{}
 	for _, parameter := range p.Baseline.Parameters {
@@ -58,7 +78,7 @@ func (p *Plan) undoProxyPrefixes() {
 	}
 }
 
-// isRecordedPrefix reports whether a migration has added the prefix of a table, or in proxy_read_maps the table itself.
+// isRecordedPrefix reports whether the old record lists a word of a parameter, as a prefix or as an approval.
 func (p *Plan) isRecordedPrefix(parameter *observe.Parameter, word *maincf.Mention) bool {
 	table, _ := p.Baseline.Expand(word.Text)
 	return slices.Contains(p.Record.Prefixes, adopted.Prefix{Place: parameter.String(), Table: table})

@@ -1,12 +1,17 @@
 package plan
 
 import (
+	"fmt"
+	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/internal/opstest"
+	"postraft/ops/internal/relay/adopted"
 )
 
 // An SQL table that no raft table replaces can get a fallback copy, which answers while the server is down. The table then also gets the
@@ -97,4 +102,67 @@ func TestFallback_LaterRuns(t *testing.T) {
 		adopttest.Must(t, err)
 		wantRemoved(t, p.WantedAfterRevert())
 	})
+}
+
+// TestFallback_RecordsApproval ensures that the record claims an approval, which a revert removes, unless the operator has written it.
+func TestFallback_RecordsApproval(t *testing.T) {
+	table := sqlTable(t)
+	for approved, wantRecorded := range map[string]bool{
+		table:                 false,
+		"mysql:$dir/users.cf": false,
+		table + ".old":        true,
+	} {
+		dir := filepath.Dir(strings.TrimPrefix(table, "mysql:"))
+		host := unmigratedHost(t, "virtual_mailbox_maps = "+table, "dir = "+dir, "proxy_read_maps = proxy:"+approved)
+		record := wantedWithoutImports(mustPlanForApply(t, host, Options{})).Record
+		isRecorded := slices.Contains(record.Prefixes, adopted.Prefix{Place: "proxy_read_maps", Table: table})
+		adopttest.WantEqual(t, "is recorded beside "+approved, isRecorded, wantRecorded)
+	}
+}
+
+// scriptedDaemon stands for trivial-rewrite(8). It notes each refused login in a file beside itself.
+const scriptedDaemon = `#!/bin/sh
+PATH=/usr/bin:/bin
+file=$(echo "$@" | sed 's/.*relocated_maps=mysql:\([^,]*\),.*/\1/')
+if grep -q 'password = wrong' "$file"; then echo refused >>"$0.log"; exit 1; fi
+if grep -q 'FROM missing' "$file"; then exit 1; fi
+printf 'flags\0000\000\000'
+`
+
+// TestPlan_TryServers ensures that a refused login is not repeated, and that a failing query does not count against other tables.
+func TestPlan_TryServers(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("needs root")
+	}
+	dir := t.TempDir()
+	daemon := filepath.Join(dir, "trivial-rewrite")
+	opstest.WriteOldFile(t, daemon, scriptedDaemon, 0o755)
+	var names []string
+	wantAnswers := map[string]bool{}
+	for i, table := range []struct {
+		password, from string
+		answers        bool
+	}{
+		{password: "wrong", from: "users"},
+		{password: "right", from: "missing"},
+		{password: "wrong", from: "aliases"},
+		{password: "right", from: "users", answers: true},
+		{password: "wrong", from: "domains"},
+	} {
+		path := filepath.Join(dir, fmt.Sprintf("table%d.cf", i))
+		const format = "hosts = unix:%s/socket\ndbname = mail\npassword = %s\nquery = SELECT v FROM %s WHERE k = '%%s'\n"
+		opstest.WriteOldFile(t, path, fmt.Sprintf(format, dir, table.password, table.from), 0o644)
+		names = append(names, "mysql:"+path)
+		wantAnswers["mysql:"+path] = table.answers
+	}
+
+	host := unmigratedHost(t, "daemon_directory = "+dir, "virtual_mailbox_maps = "+strings.Join(names, " "))
+	p := mustPlanForApply(t, host, Options{})
+	p.tryServers(t.Context())
+	for name, want := range wantAnswers {
+		adopttest.WantEqual(t, "the server answers for "+name, p.byName[name].ServerAnswers, want)
+	}
+	refusals, err := os.ReadFile(daemon + ".log")
+	adopttest.Must(t, err)
+	adopttest.WantEqual(t, "the refused logins", string(refusals), "refused\n")
 }

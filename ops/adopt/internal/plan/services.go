@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"postraft/dict"
-	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/internal/postfix/catalog"
 )
@@ -64,27 +63,28 @@ func (p *Plan) tryServers(ctx context.Context) {
 		return
 	}
 	proxymap, _ := p.Baseline.Service(p.Baseline.Value("proxymap_service_name") + "/unix")
+	trials := newServerTrials(p.Baseline)
 	for _, t := range p.Tables {
 		if t.Fallback == nil {
 			continue
 		}
-		err := load.TryServerAsDaemon(ctx, p.Baseline, proxymap, t.Name)
+		err := trials.try(ctx, proxymap, t)
 		t.ServerAnswers = err == nil
 		if err != nil {
-			t.whyNotProxied = p.whyJailMatters(ctx, t, err)
+			t.whyNotProxied = p.whyJailMatters(ctx, trials, t, err)
 		}
 	}
 }
 
 // whyJailMatters returns why a table must not get "proxy:" after its test outside the chroot jail has failed. It returns "" if no daemon
 // is chrooted: the server then is down for Postfix too, and the prefix makes nothing worse.
-func (p *Plan) whyJailMatters(ctx context.Context, t *Table, outsideErr error) string {
+func (p *Plan) whyJailMatters(ctx context.Context, trials *serverTrials, t *Table, outsideErr error) string {
 	for _, u := range t.Uses {
 		i := slices.IndexFunc(u.Services, p.Baseline.IsChrooted)
 		if u.Proxied || i < 0 {
 			continue
 		}
-		if load.TryServerAsDaemon(ctx, p.Baseline, u.Services[i], t.Name) == nil {
+		if trials.try(ctx, u.Services[i], t) == nil {
 			return fmt.Sprintf("its server answers only in the chroot jail (outside, %v); name an address that proxymap(8) can reach too",
 				outsideErr)
 		}
