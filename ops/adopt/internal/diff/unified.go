@@ -36,9 +36,9 @@ func Files(observed *observe.Settings, steps *Steps) []File {
 // A diffLine is a line of either version of a file.
 type diffLine struct {
 	mark      string // "-" if it is only in the old version, "+" if only in the new one, and otherwise " "
-	text      string
-	oldNumber int // of this line in the old version, or of the next one that is there
-	newNumber int // likewise
+	text      string // with its newline, which only the last line of a file can lack
+	oldNumber int    // of this line in the old version, or of the next one that is there
+	newNumber int    // likewise
 }
 
 func compareFile(observed *observe.Settings, name string, before, after []byte) File {
@@ -50,18 +50,37 @@ func compareFile(observed *observe.Settings, name string, before, after []byte) 
 		Unified: []string{"--- " + observed.Path(name), "+++ " + observed.Path(name)},
 	}
 	for _, hunk := range hunksOf(lines) {
-		oldLength := len(hunk) - countMarks(hunk, "+")
-		newLength := len(hunk) - countMarks(hunk, "-")
-		file.Unified = append(file.Unified, fmt.Sprintf("@@ -%d,%d +%d,%d @@", hunk[0].oldNumber, oldLength, hunk[0].newNumber, newLength))
-		for _, line := range hunk {
-			file.Unified = append(file.Unified, line.mark+line.text)
-		}
+		file.Unified = append(file.Unified, formatHunk(hunk)...)
 	}
 	return file
 }
 
+// formatHunk returns the header and the lines of a hunk, without newlines.
+func formatHunk(hunk []diffLine) []string {
+	oldRange := formatRange(hunk[0].oldNumber, len(hunk)-countMarks(hunk, "+"))
+	newRange := formatRange(hunk[0].newNumber, len(hunk)-countMarks(hunk, "-"))
+	formatted := []string{fmt.Sprintf("@@ -%s +%s @@", oldRange, newRange)}
+	for _, line := range hunk {
+		text, hasNewline := strings.CutSuffix(line.text, "\n")
+		formatted = append(formatted, line.mark+text)
+		if !hasNewline {
+			formatted = append(formatted, `\ No newline at end of file`)
+		}
+	}
+	return formatted
+}
+
+// formatRange describes the lines that a hunk has of one version. An empty range is named by the line before it, as in diff(1).
+func formatRange(first, length int) string {
+	if length == 0 {
+		first--
+	}
+	return fmt.Sprintf("%d,%d", first, length)
+}
+
+// splitLines keeps the newlines, so that a line which only gains one counts as changed.
 func splitLines(text []byte) []string {
-	return strings.Split(strings.TrimSuffix(string(text), "\n"), "\n")
+	return slices.Collect(strings.Lines(string(text)))
 }
 
 // alignLines returns the lines of both versions in one sequence.

@@ -18,3 +18,20 @@ func TestCompareFile(t *testing.T) {
 	adopttest.WantEqual(t, "the added lines", file.Added, 3)
 	adopttest.WantEqual(t, "the removed lines", file.Removed, 1)
 }
+
+// TestCompareFile_Ends ensures that an empty file and a missing final newline are described as patch(1) expects.
+func TestCompareFile_Ends(t *testing.T) {
+	const noNewline = `\ No newline at end of file`
+	for name, test := range map[string]struct {
+		before, after string
+		want          []string
+	}{
+		"it was empty":         {before: "", after: "a\n", want: []string{"@@ -0,0 +1,1 @@", "+a"}},
+		"it becomes empty":     {before: "a\n", after: "", want: []string{"@@ -1,1 +0,0 @@", "-a"}},
+		"it gains the newline": {before: "a", after: "a\nb\n", want: []string{"@@ -1,1 +1,2 @@", "-a", noNewline, "+a", "+b"}},
+		"it never has one":     {before: "a\nb", after: "A\nb", want: []string{"@@ -1,2 +1,2 @@", "-a", "+A", " b", noNewline}},
+	} {
+		file := compareFile(adopttest.Settings(t), "main.cf", []byte(test.before), []byte(test.after))
+		adopttest.WantList(t, name, file.Unified[2:], test.want)
+	}
+}
