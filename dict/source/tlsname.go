@@ -9,7 +9,6 @@ import (
 	"crypto/x509"
 	"net"
 	"os"
-	"path"
 	"slices"
 	"strings"
 )
@@ -67,7 +66,8 @@ func verifyAlternativeName(leaf *x509.Certificate, host string) error {
 	return leaf.VerifyHostname(host)
 }
 
-// matchesHost reports whether a name in a certificate is for a host. Its first label may have a wildcard, as in db*.example.com.
+// matchesHost reports whether a name in a certificate is for a host. Its first label may have one "*", as in db*.example.com.
+// No other character is special.
 func matchesHost(name, host string) bool {
 	if name != "" && strings.EqualFold(name, host) {
 		return true
@@ -77,6 +77,7 @@ func matchesHost(name, host string) bool {
 	if nameDomain == "" || nameDomain != hostDomain || net.ParseIP(host) != nil {
 		return false
 	}
-	matches, err := path.Match(pattern, label)
-	return err == nil && matches
+	prefix, suffix, hasWildcard := strings.Cut(pattern, "*")
+	rest, hasPrefix := strings.CutPrefix(label, prefix)
+	return hasWildcard && hasPrefix && strings.HasSuffix(rest, suffix)
 }
