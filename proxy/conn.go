@@ -44,7 +44,7 @@ type conn struct {
 	req   request
 
 	pending pendingLookup  // for the request in c.in, if the event loop has already forwarded it
-	query   *sharing.Query // for the current request, if identical lookups may be waiting for its answer
+	flight  *sharing.Query // the current lookup, while identical ones may be waiting for its answer; see share.go
 	search  sharing.Search
 
 	approved *Approval         // tables is valid for this Approval
@@ -198,7 +198,7 @@ func (c *conn) reportMemory() bool {
 // answerReceived answers all complete requests in c.in. It returns false if the connection must end.
 func (c *conn) answerReceived() bool {
 	defer c.abandonPending()
-	defer c.abandonQuery()
+	defer c.abandonFlight()
 	used := 0
 	for used < len(c.in) {
 		size := c.list.parse(c.in[used:])

@@ -16,7 +16,7 @@ const stopForwardTimeout = 500 * time.Millisecond
 // It returns false if the server is stopping, or if the front end that connects to the stock service has exited. The connection
 // must then end without a reply. The client repeats its request to the next server, whereas RETRY would defer mail.
 func (c *conn) forward(t *table, raw []byte) bool {
-	defer c.abandonQuery()
+	defer c.abandonFlight()
 	if c.answerShared(t, raw) {
 		return true
 	}

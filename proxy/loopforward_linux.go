@@ -29,7 +29,7 @@ const loopReplyTimeout = 100 * time.Millisecond
 // forwardLocked sends the request in c.in to the stock service. It reports whether the loop can keep the client.
 func (l *eventLoop) forwardLocked(c *loopClient) (keep bool) {
 	stock, t, ok := c.stockForInlineLookup()
-	if !ok || !c.announceInline(t) {
+	if !ok || c.beginFlightInline(t) == leaveToGoroutine {
 		return false
 	}
 	upstream, ok := stock.trySend(c.in, c.arrived)

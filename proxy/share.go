@@ -1,7 +1,15 @@
 package proxy
 
 // This file connects the lookups that are forwarded to the stock service with package sharing, which lets identical ones share an answer.
-// Only a table whose fallback copy says that its query is plain takes part, because the query of any other table is unknown.
+// Only a table whose fallback copy calls it shareable takes part, because the SQL or LDAP query of any other table is unknown.
+//
+// A flight is a lookup that is on its way to the server, and for whose answer identical lookups wait. A connection has at most one, in
+// conn.flight, and must end it before its next request:
+//
+//	it begins in      answerShared, on the connection's goroutine, or beginFlightInline, on the event loop
+//	it ends in        share, if the server has answered, and otherwise in abandonFlight, which the goroutine defers
+//
+// If the event loop hands a slow lookup over to the goroutine, the flight goes with it.
 //
 // A shared reply is treated like one of the stock service, so a miss still becomes RETRY where it could reject a new recipient (miss.go).
 
@@ -24,24 +32,27 @@ func (c *conn) sharesAnswers() bool {
 	return !c.s.cfg.NoSharing && c.s.cfg.Fallbacks != nil && len(c.s.cfg.Fallbacks.Copies()) > 0
 }
 
-// answerShared answers the current request with a shared reply, for which it may wait briefly. If there is none, it returns false, and
-// the caller must ask the server.
-func (c *conn) answerShared(t *table, raw []byte) bool {
+// answerShared answers the current request with a shared reply, for which it may wait briefly. If there is none, the caller must ask the
+// server, and a flight may have begun.
+func (c *conn) answerShared(t *table, raw []byte) (isAnswered bool) {
+	if c.flight != nil {
+		return false // The event loop has begun the flight, so this lookup would wait for itself.
+	}
 	lookup, ok := c.sharedLookup(t, raw)
-	if !ok || c.query != nil { // The event loop may have announced the query already.
+	if !ok {
 		return false
 	}
-	reply, query := c.svc.answers.GetOrBegin(lookup)
+	reply, flight := c.svc.answers.GetOrBegin(lookup)
 	if reply == nil {
-		c.query = query
+		c.flight = flight
 		return false
 	}
 	c.relay(t, append(c.out, reply...))
 	return true
 }
 
-// answerSharedInline is answerShared for the event loop. It neither waits nor announces a query, and leaves a miss that must be deferred.
-func (c *conn) answerSharedInline(t *table, raw []byte) bool {
+// answerSharedInline is answerShared for the event loop. It neither waits nor begins a flight, and leaves a miss that must be deferred.
+func (c *conn) answerSharedInline(t *table, raw []byte) (isAnswered bool) {
 	lookup, ok := c.sharedLookup(t, raw)
 	if !ok {
 		return false
@@ -57,36 +68,46 @@ func (c *conn) answerSharedInline(t *table, raw []byte) bool {
 	return true
 }
 
-// announceInline announces the lookup in c.in, which the event loop is about to forward. It returns false if the lookup should wait for an
-// identical one instead, which only the connection's goroutine can do.
-func (c *conn) announceInline(t *table) (shouldForward bool) {
+// An inlineStep is what the event loop does next with a lookup.
+type inlineStep int
+
+const (
+	forwardInline    inlineStep = iota + 1
+	leaveToGoroutine            // it should wait for an identical lookup, and the event loop must not wait
+)
+
+// beginFlightInline begins a flight for the lookup in c.in, if that may share its answer and no identical one is under way.
+func (c *conn) beginFlightInline(t *table) inlineStep {
 	lookup, ok := c.sharedLookup(t, c.in)
 	if !ok {
-		return true
+		return forwardInline
 	}
-	c.query = c.svc.answers.TryBegin(lookup)
-	return c.query != nil
+	c.flight = c.svc.answers.TryBegin(lookup)
+	if c.flight == nil {
+		return leaveToGoroutine
+	}
+	return forwardInline
 }
 
-// share offers a reply of the stock service, whose bytes are raw, to identical lookups.
+// share ends the flight with a reply of the stock service, whose bytes are raw, unless that reply is a failure.
 func (c *conn) share(t *table, reply stockReply, raw []byte) {
 	if c.req.op != opLookup || !reply.isAnswer() {
 		return
 	}
-	if c.query != nil {
-		c.query.Finish(sharing.Answer{Reply: raw, IsNegative: reply.status == statusNoKey || sharing.IsRefusal(reply.value)})
-		c.query = nil
+	if c.flight != nil {
+		c.flight.Finish(sharing.Answer{Reply: raw, IsNegative: reply.status == statusNoKey || sharing.IsRefusal(reply.value)})
+		c.flight = nil
 	}
 	if reply.status == statusOK {
 		c.noteFound(t)
 	}
 }
 
-// abandonQuery ends the announced query if it has got no answer.
-func (c *conn) abandonQuery() {
-	if c.query != nil {
-		c.query.Abandon()
-		c.query = nil
+// abandonFlight ends a flight that has got no answer, so that no lookup keeps waiting for it.
+func (c *conn) abandonFlight() {
+	if c.flight != nil {
+		c.flight.Abandon()
+		c.flight = nil
 	}
 }
 

@@ -1,11 +1,13 @@
 package source
 
 // The agent usually may not read Postfix's file for an SQL or LDAP table, and it needs settings that Postfix does not know. So a
-// migration writes a duplicate beside that original:
+// migration writes a second file with those settings. Postfix's file is called the original, and the agent's file its duplicate:
 //
 //	/etc/postfix/alias.cf                     the original, with a login and a query for one key
 //	/etc/postfix/alias.cf.postraft            the duplicate for a source, which adds a query for all entries
 //	/etc/postfix/alias.cf.postraft-fallback   the duplicate for a fallback copy, which may add secret_values
+//
+// A duplicate is thus always a file of settings. A fallback copy is no file, but a raft table with the server's answers (fallback.go).
 //
 // Either file can be edited later: the original by a panel that sets a new password, and the duplicate by an operator who writes a
 // dump_query. The functions here apply such an edit to the settings that are in use, and keep all other settings. They neither test nor
@@ -24,7 +26,8 @@ import (
 )
 
 const (
-	// CopySuffix is appended to the path of Postfix's file to name the duplicate for a source.
+	// CopySuffix is appended to the path of Postfix's file to name the duplicate for a source. The name dates from when a
+	// duplicate was called a copy, and has nothing to do with fallback copies.
 	CopySuffix = ".postraft"
 
 	// FallbackSuffix is appended to the path of Postfix's file to name the duplicate for a fallback copy.
@@ -59,12 +62,12 @@ type Store interface {
 	SettingsOf(Duplicate) ([]byte, error)
 }
 
-// A Duplicate is the agent's duplicate of one of Postfix's files. Neither file need exist.
+// A Duplicate names the agent's file of settings, and the original from which it is derived. Neither file need exist.
 type Duplicate struct {
 	Original dict.Name // Postfix's table
 	Path     string
 
-	isFallback bool
+	isFallback bool // the settings are for a fallback copy
 }
 
 // Duplicate returns the duplicate that a source reads. ok is false if the source is not derived from a file of Postfix.
@@ -79,12 +82,12 @@ func (s Source) Duplicate() (d Duplicate, ok bool) {
 	return Duplicate{Original: dict.Name{Type: s.kind, Map: original}, Path: s.what}, true
 }
 
-// Source returns the source that reads the duplicate, with settings as its Text.
-func (d Duplicate) Source(settings []byte) Source {
+// Source returns the source that has the duplicate's settings. It takes them from text, or from the file if text is empty.
+func (d Duplicate) Source(text []byte) Source {
 	if d.isFallback {
-		return Source{kind: kindFallback, what: d.Original.String(), Text: string(settings)}
+		return Source{kind: kindFallback, what: d.Original.String(), Text: string(text)}
 	}
-	return Source{kind: d.Original.Type, what: d.Path, Text: string(settings)}
+	return Source{kind: d.Original.Type, what: d.Path, Text: string(text)}
 }
 
 // Read returns the duplicate. It fails if others than the owner and the group can access the file.
@@ -107,7 +110,7 @@ func (d Duplicate) Derive() ([]byte, error) {
 		return nil, err
 	}
 	if d.isFallback {
-		return stamped(original, f.settings, f.settings), nil
+		return withStamp(original, f.settings), nil // A fallback copy uses Postfix's own query.
 	}
 	derived, err := FromQuery(d.Original.Type, d.Original.Map, d.Path)
 	if err != nil {
@@ -117,47 +120,50 @@ func (d Duplicate) Derive() ([]byte, error) {
 }
 
 // Update returns the source that the duplicate should describe, and the names of the settings that it takes from an edit of the original.
-// Unless the source's Text is empty, the caller must write that to the duplicate, which may not exist yet.
+// It writes nothing, and has three outcomes:
+//
+//	the duplicate is missing          the source's Text is a new duplicate, for the caller to write
+//	the original has been rewritten   the source's Text is the duplicate with the edits, for the caller to write
+//	the duplicate is up to date       the source has no Text, and so reads the file as it is
 func (d Duplicate) Update() (updated Source, edited []string, err error) {
-	settings, err := ReadVersion(d.Path)
-	if errors.Is(err, fs.ErrNotExist) {
-		text, err := d.Derive()
-		if err != nil {
-			return Source{}, nil, err
-		}
-		return d.Source(text), nil, nil
-	}
-	if err != nil {
+	var text []byte
+	present, err := ReadVersion(d.Path)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		text, err = d.Derive()
+	case err != nil:
 		return Source{}, nil, err
+	case d.IsRewrittenSince(present):
+		text, edited, err = d.mergePresentOriginal(present)
+	default:
+		_, err = parseFile(d.Original.Type, d.Path, present.Text) // Only the syntax is left to check.
 	}
-	if !d.IsRewrittenSince(settings) {
-		if _, err := parseFile(d.Original.Type, d.Path, settings.Text); err != nil {
-			return Source{}, nil, err
-		}
-		return d.Source(nil), nil, nil
-	}
-	original, err := ReadVersion(d.Original.Map)
-	if err != nil {
-		return Source{}, nil, err
-	}
-	text, edited, err := d.MergeOriginal(settings, original)
 	if err != nil {
 		return Source{}, nil, err
 	}
 	return d.Source(text), edited, nil
 }
 
-// IsRewrittenSince reports whether the original has been written since some settings were taken from it. That needs no right to read the
-// original. The result is false if it is missing.
-func (d Duplicate) IsRewrittenSince(settings Version) bool {
+// mergePresentOriginal is MergeOriginal with the original as it is now.
+func (d Duplicate) mergePresentOriginal(current Version) (text []byte, edited []string, err error) {
+	original, err := ReadVersion(d.Original.Map)
+	if err != nil {
+		return nil, nil, err
+	}
+	return d.MergeOriginal(current, original)
+}
+
+// IsRewrittenSince reports whether the original has been written since a version of the duplicate was taken from it. That needs no right
+// to read the original. The result is false if it is missing.
+func (d Duplicate) IsRewrittenSince(taken Version) bool {
 	info, err := os.Stat(d.Original.Map)
 	if err != nil {
 		return false
 	}
-	if base, ok := parseStamp(settings.Text); ok {
+	if base, ok := parseStamp(taken.Text); ok {
 		return info.Size() != base.Size || info.ModTime().UnixNano() != base.Modified
 	}
-	return info.ModTime().After(settings.Modified)
+	return info.ModTime().After(taken.Modified)
 }
 
 // settingsText returns the settings of an SQL or LDAP source, or of a fallback copy.

@@ -62,10 +62,10 @@ func digestsOf(settings map[string]string) map[string]string {
 	return digests
 }
 
-// stamped returns the text of a duplicate with the wanted settings. inOriginal has those of the original.
-func stamped(original Version, inOriginal, wanted map[string]string) []byte {
-	text := slices.Concat([]byte(stampLine(original, inOriginal)), original.Text)
-	return withSettings(text, differingNames(wanted, inOriginal), wanted)
+// withStamp returns the text of an original below its stamp. settings are those of that original.
+func withStamp(original Version, settings map[string]string) []byte {
+	text := stampLine(original, settings) + string(original.Text)
+	return []byte(strings.TrimRight(text, "\n") + "\n")
 }
 
 // withSettings returns a text in which the named settings have other values. It appends them, because the last line for a name counts.
@@ -77,9 +77,10 @@ func withSettings(text []byte, names []string, values map[string]string) []byte 
 	return []byte(result)
 }
 
-// MergeOriginal applies the edits of the original to some settings. It returns their new text, and the names of the edited ones.
-func (d Duplicate) MergeOriginal(settings, original Version) (text []byte, edited []string, err error) {
-	inUse, err := parseFile(d.Original.Type, d.Path, settings.Text)
+// MergeOriginal applies the edits of the original to current, which has the settings in use. It returns their new text, and the names of
+// the edited ones.
+func (d Duplicate) MergeOriginal(current, original Version) (text []byte, edited []string, err error) {
+	inUse, err := parseFile(d.Original.Type, d.Path, current.Text)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -87,18 +88,7 @@ func (d Duplicate) MergeOriginal(settings, original Version) (text []byte, edite
 	if err != nil {
 		return nil, nil, err
 	}
-
-	edited = differingNames(inOriginal.settings, inUse.settings)
-	if base, hasStamp := parseStamp(settings.Text); hasStamp {
-		digests := digestsOf(inOriginal.settings)
-		edited = slices.DeleteFunc(edited, func(name string) bool { return digests[name] == base.Settings[name] })
-	} else if original.Modified.After(settings.Modified) {
-		// Without a stamp, any difference in a setting that Postfix knows may be an edit.
-		edited = slices.DeleteFunc(edited, isDumpSetting)
-	} else {
-		edited = nil
-	}
-	edited = withoutProtected(edited, inUse, inOriginal)
+	edited = withoutProtected(editedNames(current, original, inUse, inOriginal), inUse, inOriginal)
 
 	merged := newFile(inUse.login) // This is a copy of the settings in use.
 	for _, name := range edited {
@@ -110,7 +100,26 @@ func (d Duplicate) MergeOriginal(settings, original Version) (text []byte, edite
 				d.Original.Map, err, dumpSetting(d.Original.Type), d.Path)
 		}
 	}
-	return stamped(original, inOriginal.settings, merged.settings), edited, nil
+
+	// The new text is that of the original, followed by the settings in which the agent differs from it.
+	ownNames := differingNames(merged.settings, inOriginal.settings)
+	return withSettings(withStamp(original, inOriginal.settings), ownNames, merged.settings), edited, nil
+}
+
+// editedNames returns the settings that differ because somebody has edited the original. inUse and inOriginal are the two versions, parsed.
+func editedNames(current, original Version, inUse, inOriginal *file) []string {
+	differing := differingNames(inOriginal.settings, inUse.settings)
+	base, hasStamp := parseStamp(current.Text)
+	switch {
+	case hasStamp:
+		digests := digestsOf(inOriginal.settings)
+		return slices.DeleteFunc(differing, func(name string) bool { return digests[name] == base.Settings[name] })
+	case original.Modified.After(current.Modified):
+		// Without a stamp, any difference in a setting that Postfix knows may be an edit.
+		return slices.DeleteFunc(differing, isDumpSetting)
+	default:
+		return nil // The original is the older file, so the differences are on purpose.
+	}
 }
 
 // withoutProtected removes the edits that must not be applied: one that turns secret_values off, and a new password for Postfix's
@@ -122,26 +131,30 @@ func withoutProtected(edited []string, inUse, inOriginal *file) []string {
 	}
 	hasOwnAccount := inUse.settings[account] != inOriginal.settings[account] && !slices.Contains(edited, account)
 	return slices.DeleteFunc(edited, func(name string) bool {
-		return name == password && hasOwnAccount || name == secretValuesSetting && inUse.isYes(secretValuesSetting)
+		isOtherPassword := name == password && hasOwnAccount
+		exposesSecrets := name == secretValuesSetting && inUse.isYes(secretValuesSetting)
+		return isOtherPassword || exposesSecrets
 	})
 }
 
-// MergeDuplicate applies the change from one version of the duplicate to the next to some settings, and returns their new text.
-func (d Duplicate) MergeDuplicate(settings, before, after Version) ([]byte, error) {
+// MergeDuplicate applies the change from one version of the duplicate to the next to current, which has the settings in use. It returns
+// their new text.
+func (d Duplicate) MergeDuplicate(current, before, after Version) ([]byte, error) {
 	inAfter, err := parseFile(d.Original.Type, d.Path, after.Text)
 	if err != nil {
 		return nil, err
 	}
 	inBefore, err := parseFile(d.Original.Type, d.Path, before.Text)
-	if isEditedByHand := err == nil && isSameStamp(before, after); isEditedByHand {
-		if bytes.Equal(settings.Text, before.Text) {
+	isEditedByHand := err == nil && isSameStamp(before, after)
+	if isEditedByHand {
+		if bytes.Equal(current.Text, before.Text) {
 			return after.Text, nil // The settings have nothing that the duplicate lacks.
 		}
-		return withSettings(settings.Text, differingNames(inBefore.settings, inAfter.settings), inAfter.settings), nil
+		return withSettings(current.Text, differingNames(inBefore.settings, inAfter.settings), inAfter.settings), nil
 	}
 
 	// A migration has written the duplicate again from the present original, or the previous one was unusable. So it replaces the settings.
-	inUse, err := parseFile(d.Original.Type, d.Path, settings.Text)
+	inUse, err := parseFile(d.Original.Type, d.Path, current.Text)
 	if err == nil && inUse.isYes(secretValuesSetting) {
 		return withSettings(after.Text, []string{secretValuesSetting}, inUse.settings), nil
 	}

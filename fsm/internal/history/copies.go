@@ -17,32 +17,47 @@ func (h Recorder) ForgetCopies(index uint64, isCopy func(name string) bool) {
 	if h.keepAll {
 		return
 	}
-	changed := len(h.uncounted)
-	h.uncounted = slices.DeleteFunc(h.uncounted, func(t *tableHistory) bool {
-		added := recordsAt(t.records, index)
-		if !isCopy(t.name) && !holdsCopy(t.name, added) {
-			return false
-		}
-		h.lastRefresh[t.name] = Record{Index: index, Time: added[0].Time, Origin: added[0].Origin}
-		h.needsRecount = h.needsRecount || len(added) < len(t.records)
-		delete(h.tables, t.name)
-		return true
-	})
 
-	// The rest of a change of several tables, such as the restore of a snapshot file, can still be undone.
-	forgotten := uint32(changed - len(h.uncounted))
-	if forgotten == 0 {
-		return
-	}
-	for _, t := range h.uncounted {
+	// Until FinishEntry, h.uncounted lists the tables to which this log entry has added records.
+	touched := h.uncounted
+	kept := touched[:0]
+	for _, t := range touched {
 		added := recordsAt(t.records, index)
-		for i := range added {
-			added[i].Together -= min(forgotten, added[i].Together)
+		if isCopy(t.name) || holdsCopy(t.name, added) {
+			h.forgetLocked(t, added)
+		} else {
+			kept = append(kept, t)
+		}
+	}
+	clear(touched[len(kept):])
+	h.uncounted = kept
+
+	if forgotten := len(touched) - len(kept); forgotten > 0 {
+		for _, t := range kept {
+			shrinkChange(recordsAt(t.records, index), uint32(forgotten))
 		}
 	}
 }
 
-// holdsCopy reports whether one of some records has a previous version that is a fallback copy.
+// forgetLocked removes the history of a table, and remembers only when and by whom it was written. added has its records from the current
+// log entry. There is at least one, because Add lists a table in h.uncounted only together with a record.
+func (h *History) forgetLocked(t *tableHistory, added []Record) {
+	h.lastRefresh[t.name] = Record{Index: added[0].Index, Time: added[0].Time, Origin: added[0].Origin}
+	if len(t.records) > len(added) {
+		h.needsRecount = true // The older records have been counted towards the limits.
+	}
+	delete(h.tables, t.name)
+}
+
+// shrinkChange takes the forgotten tables out of a change of several tables, such as the restore of a snapshot file. Record.Together is
+// the number of tables in that change, and an undo is refused if it finds the records of fewer.
+func shrinkChange(records []Record, forgotten uint32) {
+	for i := range records {
+		records[i].Together -= min(forgotten, records[i].Together)
+	}
+}
+
+// holdsCopy reports whether a table was a fallback copy before one of some records, as it is when a copy is dropped.
 func holdsCopy(name string, records []Record) bool {
 	return slices.ContainsFunc(records, func(r Record) bool { return r.Before != nil && fallback.IsCopy(name, r.Before.Item) })
 }

@@ -2,63 +2,95 @@ package threeway
 
 import "slices"
 
-// This file merges the changes that both sides have made to a pattern table. Like a key of a hash table, a pattern that both sides have
-// changed is a conflict, and theirs wins. In this example they have deleted /a/ and added /c/, while we have reworded both rules:
+// This file merges two edits of one pattern table. Both started from the base version:
 //
-//	base         current    wanted            merged
-//	/a/ REJECT   /b/ OK     /a/ REJECT spam   /b/ HOLD
-//	/b/ OK       /c/ OK     /b/ HOLD          /c/ OK
+//   - "Our" edit has made the wanted version, which the caller would like to store.
+//   - "Their" edit has made the current version, which is stored now.
 //
-// One of the two texts supplies the order, and the rules that only the other has are inserted after their predecessors.
+// A rule is recognized in all versions by its ruleID: its pattern and the IF lines around it, but not its result. So a new result changes a
+// rule, whereas a new pattern or another IF removes one rule and adds another. If both sides have changed a rule, that is a conflict, and
+// their version wins. In this example they have deleted /a/ and added /c/, while we have changed both results:
+//
+//	base         current (theirs)   wanted (ours)     merged
+//	/a/ REJECT   /b/ OK             /a/ REJECT spam   /b/ HOLD
+//	/b/ OK       /c/ OK             /b/ HOLD          /c/ OK
+//
+// One side supplies the order, and the rules that only the other has are inserted after their predecessors.
 
 // A Merge is the result of Rules.Merge.
 type Merge struct {
 	Text      []byte
 	Conflicts []string // the patterns for which Text lacks our change
 
-	isRefused bool // Text is the current one, because the changes cannot be combined
+	isRefused bool // Text is the current version, because the changes cannot be combined
 }
 
-// Merge returns a text with the changes of both sides. If nobody can tell under which IF a rule belongs, the result is the current text,
+// Merge returns a text with the changes of both sides. If nobody can tell under which IF a rule belongs, the result is the current version,
 // and all our changes are conflicts.
 func (r *Rules) Merge() Merge {
-	onlyWeHaveMoved := len(r.wanted.movedSince(r.base)) > 0 && len(r.current.movedSince(r.base)) == 0
-	isOrderedAlike := len(r.current.movedSince(r.wanted)) == 0
+	ours, theirs := r.wanted, r.current
+	onlyWeHaveMoved := len(ours.movedSince(r.base)) > 0 && len(theirs.movedSince(r.base)) == 0
+	isOrderedAlike := len(theirs.movedSince(ours)) == 0
 	if onlyWeHaveMoved || isOrderedAlike {
-		return r.mergeInOrder(r.wanted, r.current)
+		return r.mergeInOrder(ours, theirs)
 	}
-	return r.mergeInOrder(r.current, r.wanted)
+	return r.mergeInOrder(theirs, ours)
 }
 
-// mergeInOrder is Merge with the order of the first text.
+// mergeInOrder is Merge with the order of the first version.
 func (r *Rules) mergeInOrder(first, second *text) Merge {
-	merged := interleave(first, second, func(id ruleID) *rule {
-		if r.isTheirs(id) {
-			return r.current.find(id)
-		}
-		return r.wanted.find(id)
-	})
-	text := join(merged)
-
 	pending := r.ourPendingChanges()
-	haveBothChanged := len(pending) > 0 && slices.ContainsFunc(slices.Concat(r.base.rules, r.current.rules), func(line rule) bool {
-		return r.isTheirs(line.ruleID)
-	})
+
+	// A rule that one side has put under another IF has a new ruleID, so a change that the other side has made to it would be lost.
+	haveBothChanged := len(pending) > 0 && r.haveTheyChangedAny()
 	hasNewConditions := r.wanted.changesConditionsOf(r.base) || r.current.changesConditionsOf(r.base)
-	if haveBothChanged && hasNewConditions || !hasSameConditions(merged, parse(r.typ, text)) {
-		current := interleave(r.current, r.current, r.current.find)
-		return Merge{Text: join(current), Conflicts: patternsOf(pending), isRefused: true}
+	if haveBothChanged && hasNewConditions {
+		return r.refuse(pending)
 	}
-	conflicting := slices.DeleteFunc(pending, func(ours *rule) bool { return !r.isTheirs(ours.ruleID) })
-	return Merge{Text: text, Conflicts: patternsOf(conflicting)}
+
+	// An inserted rule may land inside an IF that only the other side has, and would then match other keys.
+	rules := interleave(first, second, r.winningRule)
+	merged := join(rules)
+	if !hasSameConditions(rules, parse(r.typ, merged)) {
+		return r.refuse(pending)
+	}
+
+	conflicts := slices.DeleteFunc(pending, func(ours *rule) bool { return !r.haveTheyChanged(ours.ruleID) })
+	return Merge{Text: merged, Conflicts: patternsOf(conflicts)}
 }
 
-// isTheirs reports whether they have added, changed or removed a rule.
-func (r *Rules) isTheirs(id ruleID) bool {
+// refuse returns the Merge that keeps the current version, and reports our pending changes as conflicts.
+func (r *Rules) refuse(pending []*rule) Merge {
+	var current []byte
+	for _, line := range r.current.rules {
+		current = append(current, line.source...)
+	}
+	return Merge{Text: current, Conflicts: patternsOf(pending), isRefused: true}
+}
+
+// winningRule returns their version of a rule if they have changed it, and otherwise ours. It returns nil if that side lacks the rule.
+func (r *Rules) winningRule(id ruleID) *rule {
+	if r.haveTheyChanged(id) {
+		return r.current.find(id)
+	}
+	return r.wanted.find(id)
+}
+
+// haveTheyChanged reports whether they have added or removed a rule, or changed its result.
+func (r *Rules) haveTheyChanged(id ruleID) bool {
 	return !sameRule(r.base.find(id), r.current.find(id))
 }
 
-// ourPendingChanges returns the rules that we have added or changed, unless the current text has them, and those that we have removed.
+func (r *Rules) haveTheyChangedAny() bool {
+	for line := range r.currentAndRemoved() {
+		if r.haveTheyChanged(line.ruleID) {
+			return true
+		}
+	}
+	return false
+}
+
+// ourPendingChanges returns the rules that we have added, changed or removed, unless they have done the same.
 func (r *Rules) ourPendingChanges() []*rule {
 	var changes []*rule
 	for i := range r.wanted.rules {
@@ -128,12 +160,13 @@ func interleave(first, second *text, choose func(ruleID) *rule) []*rule {
 	return rules
 }
 
+// join returns the lines of some rules, as they were written.
 func join(rules []*rule) []byte {
-	var text []byte
+	var joined []byte
 	for _, line := range rules {
-		text = append(text, line.source...)
+		joined = append(joined, line.source...)
 	}
-	return text
+	return joined
 }
 
 // hasSameConditions reports whether each rule is under the same IF lines in a text that was joined from them as it was before.
