@@ -132,6 +132,12 @@ func (r *rowNames) add(value string, role queryshape.Role) {
 	}
 }
 
+// areAllDomains reports whether each name may be a domain. One with a dot may have been added as a local part too.
+func (r *rowNames) areAllDomains() bool {
+	isNoDomain := func(local string) bool { return !slices.Contains(r.domains, local) }
+	return len(r.addresses) == 0 && !slices.ContainsFunc(r.locals, isNoDomain)
+}
+
 // addBareName adds a name without "@". The query may say what its column holds. Otherwise, a name with a dot is taken for a domain.
 func (r *rowNames) addBareName(name string, role queryshape.Role) {
 	hasDot := strings.Contains(name, ".")
@@ -251,7 +257,7 @@ func (r *nameReader) namesOf(table string, row []Cell) rowNames {
 	}
 
 	// Some sites store a catch-all as a row that leads from the bare domain to an address.
-	if len(names.addresses)+len(names.locals) == 0 && len(targets.addresses) > 0 {
+	if names.areAllDomains() && len(targets.addresses) > 0 {
 		names.catchAlls = append(names.catchAlls, names.domains...)
 	}
 	names.addresses = append(names.addresses, targets.addresses...)

@@ -211,6 +211,18 @@ func TestNewNames_DomainAsTarget(t *testing.T) {
 	}
 }
 
+// TestNewNames_BareDomainAsCatchAll ensures that an alias for a domain without "@" counts as its catch-all, even if the query suggests that
+// the column also has local parts.
+func TestNewNames_BareDomainAsCatchAll(t *testing.T) {
+	db := database{"alias": {{"source": "open.berlin", "target": "ann@far.test"}, {"source": "ann@closed.berlin", "target": "ann@far.test"}}}
+	s := newSite(t, db, table{query: "SELECT target FROM alias WHERE source = '%d' OR source = '%u'"})
+	query := s.query()
+	names := NewNames([]Query{query}, s.read(query), nil)
+	if !names.hasCatchAll["open.berlin"] || len(names.hasCatchAll) != 1 {
+		t.Errorf("the domains with a catch-all are %v", names.hasCatchAll)
+	}
+}
+
 // TestUpdate_ExtensionThatIsAName ensures that an extension needs no lookup of its own just because some address has that name.
 func TestUpdate_ExtensionThatIsAName(t *testing.T) {
 	db := database{}
