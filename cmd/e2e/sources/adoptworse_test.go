@@ -110,6 +110,16 @@ func TestAdopt_Obstacles(t *testing.T) {
 			want:        "sample messages were accepted",
 			wantPromise: true,
 		},
+		"none with PostgreSQL": {
+			layout:      siteLayout{kind: "pgsql", transport: overTCP, isChrooted: true},
+			want:        "sample messages were accepted",
+			wantPromise: true,
+		},
+		"none with LDAP": {
+			layout:      siteLayout{kind: "ldap", transport: overTCP, isChrooted: true},
+			want:        "sample messages were accepted",
+			wantPromise: true,
+		},
 		"a socket in the jail": {
 			layout: siteLayout{kind: "pgsql", transport: overJailSocket, isChrooted: true},
 			prepare: func(s *databaseSite) {
