@@ -248,10 +248,11 @@ func (c *copyRound) updateAll(ctx context.Context) error {
 	left := c.budgetForLookups()
 	for i, m := range due {
 		share := left.dividedBy(len(due) - i)
+		granted := share.limit.time // What the copy adds to that is not at the expense of the others.
 		if err := c.step(ctx, m, func(ctx context.Context) error { return c.update(ctx, m, names, &share) }); err != nil {
 			return err
 		}
-		left.subtract(share.spent)
+		left.subtract(cost{time: min(share.spent.time, granted), statements: share.spent.statements})
 	}
 	return nil
 }

@@ -6,11 +6,12 @@ import "time"
 // caller pauses between the rounds in proportion to the time that they take.
 
 const (
-	// lookupTime is the time for the lookups of a round. It grows to that of reading the rows, which every round repeats.
+	// lookupTime is the time for the lookups of a round. Every round reads the rows and lists the probes again. On a large site, the time
+	// grows by what that takes, so that at least half of a round makes progress.
 	lookupTime        = time.Second
 	requestLookupTime = 10 * time.Second // in a round that somebody has requested
 
-	maxLookups        = 20_000
+	maxLookups        = 50_000
 	maxRequestLookups = 100_000
 
 	// An account with an hourly limit spends the reader's share of this time in one round.
@@ -46,6 +47,10 @@ func (b *lookupBudget) dividedBy(shares int) lookupBudget {
 		time:       max((b.limit.time-b.spent.time)/time.Duration(shares), 1),
 		statements: max((b.limit.statements-b.spent.statements)/shares, 1),
 	}}
+}
+
+func (b *lookupBudget) extend(extra time.Duration) {
+	b.limit.time += extra
 }
 
 func (b *lookupBudget) subtract(spent cost) {

@@ -57,6 +57,7 @@ type probedServer struct {
 
 	countStatement func(sentAt time.Time)
 	budget         *lookupBudget
+	preparingSince time.Time // until the first call of HasBudget; see lookupTime
 }
 
 func newProbedServer(f *file, table serverTable, hasDomain func(table, domain string) (bool, error), count func(time.Time)) *probedServer {
@@ -68,11 +69,16 @@ func newProbedServer(f *file, table serverTable, hasDomain func(table, domain st
 		verdicts:       map[string]bool{},
 		countStatement: count,
 		budget:         &lookupBudget{},
+		preparingSince: time.Now(),
 	}
 }
 
 // HasBudget implements copyfill.Server.
 func (s *probedServer) HasBudget() bool {
+	if !s.preparingSince.IsZero() {
+		s.budget.extend(time.Since(s.preparingSince))
+		s.preparingSince = time.Time{}
+	}
 	return s.budget.isLeft()
 }
 

@@ -83,7 +83,10 @@ func (r *round) previewCopy(t *tableSync) {
 
 // advanceCopy sets the entries of a copy, or the reason to hold it. table is nil if the copy does not exist yet.
 func (r *round) advanceCopy(t *tableSync, table *fsm.Table) {
-	r.reviseLineageOfCopy(t, table)
+	before := r.openLineage(t, table)
+	if t.mayLag {
+		t.lineage = new(lineageAfterUpdate(before, r.origin(t), t.outcome.Update))
+	}
 	if t.lineage.Held > 0 {
 		t.hold = heldForLag
 		return
@@ -106,18 +109,13 @@ func (r *round) advanceCopy(t *tableSync, table *fsm.Table) {
 	}
 }
 
-// reviseLineageOfCopy sets t.lineage, whose Held counts the answers that the present reader or host lacks and may never have received.
-func (r *round) reviseLineageOfCopy(t *tableSync, table *fsm.Table) {
-	before := r.openLineage(t, table)
-	if !t.mayLag {
-		return
+// lineageAfterUpdate returns the lineage of a copy after an update, which may be nil. Its Held counts the answers that the origin lacks, and
+// may never have received.
+func lineageAfterUpdate(before lineage, from origin, update *source.CopyUpdate) lineage {
+	if update == nil || update.StartsAfresh {
+		return before.holdAll(from, nil, nil)
 	}
-	var added, removed []string
-	if update := t.outcome.Update; update != nil && !update.StartsAfresh {
-		added = update.Added
-		removed = update.Removed
-	}
-	t.lineage = new(before.holdAll(r.origin(t), added, removed))
+	return before.holdAll(from, update.Added, update.Removed)
 }
 
 // updatedEntries returns the entries of a copy after the update that the round has read.
@@ -144,7 +142,7 @@ func withEdits(table *packed.Table, edits map[string]string) *packed.Table {
 // concludeCopy records how the sync of a copy has ended.
 func (r *round) concludeCopy(t *tableSync) {
 	if t.err != nil || t.options.DryRun || t.hold == heldForLag {
-		t.own.copy.recordFailure(t.reported)
+		t.own.copy.discardUpdate(t.reported)
 		return
 	}
 	if t.hold == notHeld {

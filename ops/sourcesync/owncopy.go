@@ -53,8 +53,8 @@ func (c *ownCopy) recordUpdate(entries *packed.Table) {
 	c.digest = entries.Digest()
 }
 
-// recordFailure makes the next round update the copy, and ask for the keys that this one has taken.
-func (c *ownCopy) recordFailure(reported []string) {
+// discardUpdate makes the next round update the copy, and ask for the keys that this one has taken.
+func (c *ownCopy) discardUpdate(reported []string) {
 	c.report(reported)
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -90,6 +90,6 @@ func mostCommonFirst(lists [][]string) []string {
 // addEvenly combines each domain with as many of the first local parts as a limit for all the combinations allows.
 func (c *chooser) addEvenly(locals, domains []string, limit int) {
 	for _, domain := range domains {
-		c.addAddresses(locals[:min(len(locals), limit/len(domains))], domain)
+		c.addAddresses(locals[:min(len(locals), max(limit/len(domains), 1))], domain)
 	}
 }

@@ -257,8 +257,20 @@ func (u *update) renewalOffset(probe copytable.Probe) uint64 {
 	return probe.Position() - u.job.RenewFrom
 }
 
+// sortByRank computes each rank only once, because a large copy has hundreds of thousands of probes.
 func sortByRank(probes []copytable.Probe, rank func(copytable.Probe) uint64) {
-	slices.SortFunc(probes, func(a, b copytable.Probe) int { return cmp.Compare(rank(a), rank(b)) })
+	type rankedProbe struct {
+		copytable.Probe
+		rank uint64
+	}
+	ranked := make([]rankedProbe, len(probes))
+	for i, probe := range probes {
+		ranked[i] = rankedProbe{Probe: probe, rank: rank(probe)}
+	}
+	slices.SortFunc(ranked, func(a, b rankedProbe) int { return cmp.Compare(a.rank, b.rank) })
+	for i := range ranked {
+		probes[i] = ranked[i].Probe
+	}
 }
 
 // ask asks one probe, and stores its answer and its proof.

@@ -90,7 +90,6 @@ func (r *wordReader) readUse(use queryshape.Use, children []joinedHashes, rows *
 	for i, path := range use.Paths {
 		if path.IsJoin() {
 			joins[i] = joinedHashes{parentColumn: path.ParentColumn, byValue: map[uint64]uint64{}}
-			r.children[path.Parent] = append(r.children[path.Parent], joins[i])
 		}
 	}
 
@@ -111,6 +110,11 @@ func (r *wordReader) readUse(use queryshape.Use, children []joinedHashes, rows *
 			} else {
 				r.followKeyPath(path, values, hash)
 			}
+		}
+	}
+	for i, path := range use.Paths {
+		if path.IsJoin() {
+			r.children[path.Parent] = append(r.children[path.Parent], joins[i])
 		}
 	}
 }
@@ -153,7 +157,9 @@ func (r *wordReader) followKeyPath(path queryshape.Path, values iter.Seq[string]
 		isEmpty = false
 		hasWord := false
 		for word := range r.rule.Words(value) {
-			if !word.FollowsLocalPart || !path.HasLocalPart {
+			// A key must have the local part of such an address to match it, so the other keys of its domain are not concerned.
+			isMereDomain := word.FollowsLocalPart && path.HasLocalPart
+			if !isMereDomain {
 				r.words.Add(word, hash)
 				hasWord = true
 			}

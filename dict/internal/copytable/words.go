@@ -43,8 +43,12 @@ func isSmallLetterOrDigit(r rune) bool {
 }
 
 func (r *Rule) isSeparator(character rune) bool {
+	// These are the common cases, for which the general test is too slow.
 	if isSmallLetterOrDigit(character) {
-		return false // This is the common case, and the other tests are slower.
+		return false
+	}
+	if character == '.' || character == '@' {
+		return strings.IndexByte(r.Separators, byte(character)) >= 0
 	}
 	return IsListSeparator(character) || strings.ContainsRune(r.Separators, character)
 }
