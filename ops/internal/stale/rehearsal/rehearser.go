@@ -12,7 +12,6 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/internal/relay/dependency"
 	"postraft/ops/internal/relay/mta"
-	"postraft/ops/route"
 	"postraft/ops/route/conf"
 )
 
@@ -158,14 +157,20 @@ func (r *Rehearser) makeReport(ctx context.Context, subject Subject, answers *an
 	defer cancel()
 	s := site{Setup: subject.Setup, state: r.config.State(), copies: r.config.Copies, others: subject.Tracer(ctx)}
 	s.spared = r.tablesToSpare(subject)
-	s.others.Lookup = answers.around(s.others.Lookup)
+	lookup := s.others.Lookup
+	s.others.Lookup = answers.around(lookup)
 
 	made := &report{version: subject.version(), index: s.state.Index, results: map[string]result{}, answers: answers}
 	messages := s.sampleMessages()
-	for database, tables := range subject.Databases {
-		made.results[database] = s.rehearse(messages, tables)
+	for {
+		for database, tables := range subject.Databases {
+			made.results[database] = s.rehearse(messages, tables)
+		}
+		if len(answers.postponed) == 0 {
+			return made
+		}
+		answers.askPostponed(lookup, subject.Close)
 	}
-	return made
 }
 
 // tablesToSpare returns the tables of each database that may refuse Postfix's login. A lookup through proxymap(8) would repeat that login,
@@ -195,31 +200,4 @@ func (r *report) hasNewObstacle(previous *report) bool {
 		}
 	}
 	return false
-}
-
-// An answerCache remembers the results of lookups, including their failures.
-type answerCache struct {
-	created time.Time
-	answers map[route.Query]cachedAnswer
-}
-
-type cachedAnswer struct {
-	answer route.Answer
-	err    error
-}
-
-func newAnswerCache() *answerCache {
-	return &answerCache{created: time.Now(), answers: map[route.Query]cachedAnswer{}}
-}
-
-// around returns a function that calls lookup only for the queries that are not in the cache.
-func (c *answerCache) around(lookup func(route.Query) (route.Answer, error)) func(route.Query) (route.Answer, error) {
-	return func(query route.Query) (route.Answer, error) {
-		cached, isCached := c.answers[query]
-		if !isCached {
-			cached.answer, cached.err = lookup(query)
-			c.answers[query] = cached
-		}
-		return cached.answer, cached.err
-	}
 }

@@ -1,0 +1,63 @@
+package rehearsal
+
+import (
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"postraft/dict"
+	"postraft/ops/internal/relay/dependency"
+	"postraft/ops/route"
+)
+
+// A proxymap(8) keeps one connection for each SQL or LDAP table that it has used, and those count against the limit of Postfix's account.
+// A trace alternates between all tables. So a rehearsal postpones its lookups on servers, and meanwhile uses the answers of the copies.
+// It then makes those lookups table by table, over one connection at a time, and repeats its traces.
+
+var errPostponed = errors.New("the server has not been asked yet")
+
+// An answerCache remembers the results of lookups, including their failures.
+type answerCache struct {
+	created   time.Time
+	answers   map[route.Query]cachedAnswer
+	postponed map[string][]route.Query // by table
+}
+
+type cachedAnswer struct {
+	answer route.Answer
+	err    error
+}
+
+func newAnswerCache() *answerCache {
+	return &answerCache{created: time.Now(), answers: map[route.Query]cachedAnswer{}, postponed: map[string][]route.Query{}}
+}
+
+// around returns a function that answers from the cache. It calls lookup for the other queries, or postpones them if they need a server.
+func (c *answerCache) around(lookup func(route.Query) (route.Answer, error)) func(route.Query) (route.Answer, error) {
+	return func(query route.Query) (route.Answer, error) {
+		cached, isCached := c.answers[query]
+		switch {
+		case isCached:
+		case dependency.IsOnServer(dict.TrimProxy(query.Table)):
+			cached.err = errPostponed
+			c.postponed[query.Table] = append(c.postponed[query.Table], query)
+		default:
+			cached.answer, cached.err = lookup(query)
+		}
+		c.answers[query] = cached
+		return cached.answer, cached.err
+	}
+}
+
+// askPostponed makes the postponed lookups, and calls disconnect after those of each table.
+func (c *answerCache) askPostponed(lookup func(route.Query) (route.Answer, error), disconnect func()) {
+	for _, table := range slices.Sorted(maps.Keys(c.postponed)) {
+		for _, query := range c.postponed[table] {
+			answer, err := lookup(query)
+			c.answers[query] = cachedAnswer{answer: answer, err: err}
+		}
+		disconnect()
+	}
+	clear(c.postponed)
+}
