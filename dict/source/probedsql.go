@@ -80,15 +80,15 @@ var harmlessKey = regexp.MustCompile(`^[\w.@+-]*$`)
 
 // values implements serverTable. Keys come from the database, so one that cannot be quoted safely is never sent.
 func (t *sqlTable) values(key string) ([]string, error) {
-	hasMixedQuotes := len(t.shape.Quotes) > 1 && strings.ContainsAny(key, t.shape.Quotes)
-	if strings.Contains(key, `\`) || hasMixedQuotes || t.shape.HasBareKey && !harmlessKey.MatchString(key) {
+	isQuoteUnclear := len(t.shape.Quotes) > 1 && t.shape.QuoteOfEach == "" && strings.ContainsAny(key, t.shape.Quotes)
+	if strings.Contains(key, `\`) || isQuoteUnclear || t.shape.HasBareKey && !harmlessKey.MatchString(key) {
 		return nil, errKeyFails
 	}
 	template, err := t.file.keyQuery()
 	if err != nil {
 		return nil, err
 	}
-	query, err := expandQuoted(template, key, key, t.doubleQuotes)
+	query, err := expandQuoted(template, key, key, t.newEscaper())
 	if err != nil || query == nil {
 		return nil, err // Postfix does not ask for a key that lacks a part.
 	}
@@ -105,12 +105,20 @@ func (t *sqlTable) values(key string) ([]string, error) {
 	return values, nil
 }
 
-// doubleQuotes escapes a part of a key for the strings of the query.
-func (t *sqlTable) doubleQuotes(part string) string {
-	for _, quote := range strings.Split(t.shape.Quotes, "") {
-		part = strings.ReplaceAll(part, quote, quote+quote)
+// newEscaper returns a function that escapes a part of a key for one placeholder after the other, by doubling the quote that encloses
+// it. Where that quote is not known, it doubles each one that the query uses.
+func (t *sqlTable) newEscaper() func(part string) string {
+	remaining := t.shape.QuoteOfEach
+	return func(part string) string {
+		quotes := t.shape.Quotes
+		if remaining != "" {
+			quotes, remaining = remaining[:1], remaining[1:]
+		}
+		for quote := range strings.SplitSeq(quotes, "") {
+			part = strings.ReplaceAll(part, quote, quote+quote)
+		}
+		return part
 	}
-	return part
 }
 
 // isCausedByKey reports whether a server has refused a query because of the values that it met: too many rows for a subquery, a value of

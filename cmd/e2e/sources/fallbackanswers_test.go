@@ -198,6 +198,7 @@ func TestFallback_AnswersOfMariaDB(t *testing.T) {
 	server.exec(mailSchema()...)
 	server.exec("CREATE FUNCTION hidden(k TEXT) RETURNS TEXT RETURN (SELECT MIN(target) FROM box WHERE address = k)")
 	compareCopies(t, "mysql", loginOf(server, "mail"), append(commonSQLCases(),
+		copyCase{name: "both quotes", settings: `query = SELECT CONCAT('%u', '/', state) FROM box WHERE address = "%s" AND state = 1`},
 		copyCase{name: "extension", settings: "query = SELECT target FROM mail.`box` " +
 			"WHERE address = CONCAT(SUBSTRING_INDEX('%u', '+', 1), '@%d') AND state = 1"},
 		copyCase{name: "regexp", isPartial: true, settings: "query = SELECT id FROM zone WHERE '%s' REGEXP name ORDER BY id"}))

@@ -48,6 +48,9 @@ type Shape struct {
 	Quotes     string
 	HasBareKey bool
 
+	// QuoteOfEach has the enclosing character for each placeholder, in their order. It is empty if that is uncertain for any of them.
+	QuoteOfEach string
+
 	// HasKeyInDN says that the base of an LDAP search depends on the key. A domain outside ASCII is usually a syntax error there.
 	HasKeyInDN bool
 

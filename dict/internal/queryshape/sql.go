@@ -40,6 +40,8 @@ func OfSQL(query string, dialect Dialect) Shape {
 		}
 	}
 
+	shape.QuoteOfEach = quoteOfEach(tokens, query)
+
 	// HAVING can compare the key with a column of the result.
 	comparesResult := slices.ContainsFunc(tokens, func(t token) bool { return t.is("having") })
 	for _, c := range splitConditions(tokens) {
@@ -63,6 +65,20 @@ func OfSQL(query string, dialect Dialect) Shape {
 		shape.doubt(joinDoubt)
 	}
 	return shape
+}
+
+// quoteOfEach returns Shape.QuoteOfEach. Whether a backslash escapes a quote depends on the settings of the server.
+func quoteOfEach(tokens []token, query string) string {
+	var quotes string
+	for _, t := range tokens {
+		if t.kind == literal {
+			quotes += strings.Repeat(string(t.quote), strings.Count(t.text, keyMark))
+		}
+	}
+	if len(quotes) != len(verbsIn(query)) || strings.Contains(query, `\`) {
+		return ""
+	}
+	return quotes
 }
 
 // selectsAllColumns reports whether a result has * or table.*, other than in COUNT(*).
