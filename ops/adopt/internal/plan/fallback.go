@@ -89,7 +89,7 @@ func (p *Plan) ExcludeDiffering() {
 // WithdrawFallback leaves a table as it is, because the agent cannot fill its fallback copy. It returns a note for the operator.
 func (p *Plan) WithdrawFallback(t *Table, cause error) string {
 	t.whyNoFallback = fmt.Sprintf("it gets no fallback copy, because the agent cannot read its server: %v; "+
-		"let the agent's user log in as Postfix does, and repeat this command", cause)
+		"let the agent's user log in as Postfix does, or raise max_memory if the copy does not fit, and repeat this command", cause)
 	t.Fallback = nil
 	t.AddNote(t.whyNoFallback)
 	return t.Name.String() + ": " + t.whyNoFallback
