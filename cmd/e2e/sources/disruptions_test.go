@@ -1,0 +1,328 @@
+package sources
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"postraft/cmd/internal/kit"
+	"postraft/dict"
+	"postraft/dict/testkit"
+)
+
+// TestDatabase_Disruptions sends mail through two relays while their database is stopped, emptied, restored, locked, moved and given a new
+// password, in a random order. A plain Postfix with an account of its own is the judge. These are the invariants:
+//
+//   - A relay never rejects a message that the judge accepts or defers.
+//   - A relay delivers a message only to where the judge does, or did when the database last worked.
+//   - Known mail flows while the database is stopped or locked.
+//   - The relays recover without a repair, and never lock Postfix out of its account.
+func TestDatabase_Disruptions(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	for _, kind := range hostingKinds() {
+		t.Run(kind, func(t *testing.T) {
+			t.Parallel()
+			random := rand.New(rand.NewPCG(testSeed(t), 0))
+			s := startJudgedSite(t, kind, random)
+			disruptions := map[string]func(){
+				"stopped":      s.stopDatabase,
+				"emptied":      s.emptyDatabase,
+				"locked":       s.lockDatabase,
+				"moved":        s.moveDatabase,
+				"new password": s.changePassword,
+			}
+			for range testkit.Size(1, 5) {
+				for _, name := range shuffledCopy(random, slices.Sorted(maps.Keys(disruptions))) {
+					t.Log(name)
+					s.growSite()
+					disruptions[name]()
+					s.wantRecovery()
+				}
+			}
+		})
+	}
+}
+
+// judgedQueries returns the tables of the site, by name. The aliases can become a source, and most others cannot.
+func judgedQueries(kind string) map[string]string {
+	if kind == "ldap" {
+		return map[string]string{
+			"domains":      "query_filter = (&(objectClass=organization)(o=%s)(st=1))\nresult_attribute = o",
+			"aliases":      "query_filter = (&(objectClass=device)(cn=%s))\nresult_attribute = l",
+			"boxes":        "query_filter = (&(uid=%u)(ou=%d)(st=1))\nresult_attribute = street",
+			"twin_aliases": "query_filter = (&(uid=%u)(businessCategory=%d)(st=1))\nresult_attribute = cn",
+			"twin_boxes":   "query_filter = (&(uid=%u)(businessCategory=%d)(st=1))\nresult_attribute = street",
+		}
+	}
+	const fromTwins = " FROM person p, twin t WHERE t.name = '%d' AND p.address = CONCAT('%u', '@', t.base) AND p.is_on = 1"
+	return map[string]string{
+		"domains":      "SELECT 1 FROM zone WHERE name = '%s' AND is_on = 1 UNION SELECT 1 FROM twin WHERE name = '%s'",
+		"aliases":      "SELECT target FROM forward WHERE address = '%s'",
+		"boxes":        "SELECT 1 FROM person p JOIN zone z ON z.id = p.zone_id WHERE p.login = '%u' AND z.name = '%d' AND p.is_on = 1",
+		"twin_aliases": "SELECT p.address" + fromTwins,
+		"twin_boxes":   "SELECT 1" + fromTwins,
+	}
+}
+
+// A tableFiles is a directory with Postfix's files for the judgedQueries.
+type tableFiles struct {
+	kind    string
+	dir     string
+	account databaseAccount
+}
+
+func (f tableFiles) table(name string) string {
+	return f.kind + ":" + filepath.Join(f.dir, name+".cf")
+}
+
+func (f tableFiles) write(t *testing.T, server hostingServer) {
+	for name, query := range judgedQueries(f.kind) {
+		kit.WriteSettled(t, filepath.Join(f.dir, name+".cf"), server.fileFor(f.account, query))
+	}
+}
+
+// settings returns the lines for main.cf.
+func (f tableFiles) settings() string {
+	return "relay_domains = proxy:" + f.table("domains") + "\n" +
+		"relay_recipient_maps = proxy:" + f.table("boxes") + " proxy:" + f.table("twin_boxes") + "\n" +
+		"virtual_alias_maps = proxy:" + f.table("aliases") + " proxy:" + f.table("twin_aliases") + "\n"
+}
+
+// A judgedSite has a database, two migrated relays, and the judge.
+type judgedSite struct {
+	t      *testing.T
+	data   *hostingEditor
+	server hostingServer
+
+	relays     []*hostingRelay
+	relayFiles tableFiles // The relays share them, because relays share a copy only if their files have the same path.
+	judge      *hostingRelay
+	judgeFiles tableFiles
+
+	// expected has the recipients of the test's messages, with what the judge has done while the database last worked.
+	expected map[string]fate
+
+	// unsynced has the recipients that the reader may not have seen yet. The relays may defer their mail in an outage.
+	unsynced []string
+}
+
+func startJudgedSite(t *testing.T, kind string, random *rand.Rand) *judgedSite {
+	kit.NeedPostfix(t)
+	s := &judgedSite{
+		t:          t,
+		data:       newHostingEditor(random),
+		server:     startHostingServer(t, kind, plainLayout()),
+		relayFiles: tableFiles{kind: kind, dir: kit.ShortDir(t), account: databaseAccount{name: "relays", password: "first"}},
+		judgeFiles: tableFiles{kind: kind, dir: kit.ShortDir(t), account: databaseAccount{name: "judge", password: "judge"}},
+	}
+	s.server.store(s.data.hosting)
+	s.server.addAccount(s.judgeFiles.account, 100)
+	// Each relay needs a connection for each table. That leaves one for the reader, and one for adopt or postmap(1).
+	s.server.addAccount(s.relayFiles.account, 2*len(judgedQueries(kind))+2)
+	s.judgeFiles.write(t, s.server)
+	s.relayFiles.write(t, s.server)
+
+	s.judge = startHostingRelay(t, s.judgeFiles.settings())
+	for range 2 {
+		s.relays = append(s.relays, startHostingRelay(t, s.relayFiles.settings()))
+	}
+	startAgentsFor(t, len(s.relays), s.relays)
+	for _, relay := range s.relays {
+		relay.adopt()
+	}
+
+	// On a healthy site, the relays also reject what the judge rejects.
+	s.chooseRecipients()
+	for _, fates := range s.sendThroughRelays() {
+		if !maps.Equal(fates, s.expected) {
+			t.Fatalf("a healthy relay has\n%+v\nbut the judge has\n%+v", fates, s.expected)
+		}
+	}
+	return s
+}
+
+// chooseRecipients selects the recipients of the next messages: some known ones, an unknown one, and those that are given.
+func (s *judgedSite) chooseRecipients(more ...string) {
+	known := slices.DeleteFunc(s.data.knownAddresses(), func(address string) bool {
+		return !dict.IsASCII([]byte(address)) || strings.HasPrefix(address, "@")
+	})
+	recipients := shuffledCopy(s.data.random, known)[:4]
+	recipients[0] = strings.Replace(recipients[0], "@", "+news@", 1)
+	recipients = append(recipients, "nobody@"+pickOne(s.data.random, s.data.domainNames()))
+
+	s.expected = map[string]fate{}
+	s.unsynced = nil
+	s.addRecipients(append(recipients, more...)...)
+}
+
+// addRecipients records what the judge does with further recipients while the database works.
+func (s *judgedSite) addRecipients(recipients ...string) {
+	fates, err := s.judge.deliver(recipients...)
+	kit.Must(s.t, err)
+	for recipient, judged := range fates {
+		if judged.outcome == deferred {
+			s.t.Fatalf("the judge defers mail for %s although the database works", recipient)
+		}
+		s.expected[recipient] = judged
+	}
+}
+
+// addMailbox creates a user in a domain that has an alias domain, and returns both addresses.
+func (s *judgedSite) addMailbox() []string {
+	twin := pickOne(s.data.random, s.data.twins)
+	login := fmt.Sprint("new.user", s.data.nextSerial())
+	return []string{s.data.addUserTo(s.data.domainOf(twin.baseID), login), login + "@" + twin.name}
+}
+
+// growSite adds a domain, a mailbox and an alias, and lets the reader see them.
+func (s *judgedSite) growSite() {
+	domain := hostedDomain{id: s.data.nextSerial(), name: s.data.newDomainName(), isActive: true}
+	s.data.domains = append(s.data.domains, domain)
+	added := append(s.addMailbox(), s.data.addAlias(), s.data.addUserTo(domain, "ann.lee"))
+	s.server.store(s.data.hosting)
+	syncCompletely(s.t, pickOne(s.data.random, s.relays).agent, "aliases")
+	s.chooseRecipients(added...)
+}
+
+// addUnsyncedMailbox adds a mailbox just before a failure.
+func (s *judgedSite) addUnsyncedMailbox() {
+	s.unsynced = s.addMailbox()
+	s.server.store(s.data.hosting)
+	s.addRecipients(s.unsynced...)
+}
+
+func (s *judgedSite) recipients() []string {
+	return slices.Sorted(maps.Keys(s.expected))
+}
+
+// sendThroughRelays sends to all recipients through both relays at the same time, and returns the fates for each relay.
+func (s *judgedSite) sendThroughRelays() []map[string]fate {
+	fates := make([]map[string]fate, len(s.relays))
+	errs := make([]error, len(s.relays))
+	var senders sync.WaitGroup
+	for i, relay := range s.relays {
+		senders.Go(func() { fates[i], errs[i] = relay.deliver(s.recipients()...) })
+	}
+	senders.Wait()
+	kit.Must(s.t, errors.Join(errs...))
+	return fates
+}
+
+// askJudge returns what the judge does with the messages now.
+func (s *judgedSite) askJudge() map[string]fate {
+	fates, err := s.judge.deliver(s.recipients()...)
+	kit.Must(s.t, err)
+	return fates
+}
+
+// judgeRelays ends the test if a relay rejects or misroutes a message that the judge has not rejected. It returns an error if known mail
+// was deferred.
+func (s *judgedSite) judgeRelays(judged map[string]fate) error {
+	s.t.Helper()
+	var deferrals []error
+	for i, fates := range s.sendThroughRelays() {
+		for recipient, got := range fates {
+			want := s.expected[recipient]
+			switch {
+			case judged[recipient].outcome == rejected:
+			case got.outcome == rejected, got.outcome == delivered && got != want:
+				s.t.Fatalf("relay %d has %+v for %s; the judge has %+v, and had %+v", i+1, got, recipient, judged[recipient], want)
+			case got != want && want.outcome == delivered && !slices.Contains(s.unsynced, recipient):
+				deferrals = append(deferrals, fmt.Errorf("relay %d defers mail for %s", i+1, recipient))
+			}
+		}
+	}
+	return errors.Join(deferrals...)
+}
+
+func (s *judgedSite) wantKnownMailToFlow(judged map[string]fate) {
+	s.t.Helper()
+	testkit.Eventually(s.t, "known mail flows", func() error { return s.judgeRelays(judged) })
+}
+
+// reloadRelays makes all Postfix instances read their files, and try the server again.
+func (s *judgedSite) reloadRelays() {
+	s.judge.restartPostfix()
+	for _, relay := range s.relays {
+		relay.postfix.Control("reload")
+	}
+}
+
+// wantRecovery ensures that the reader resumes by itself, and that Postfix's account still works.
+func (s *judgedSite) wantRecovery() {
+	s.t.Helper()
+	s.reloadRelays()
+	s.unsynced = nil
+	s.wantKnownMailToFlow(s.askJudge())
+
+	// An alias reaches the relays only through a sync.
+	alias := s.data.addAlias()
+	s.server.store(s.data.hosting)
+	for _, relay := range s.relays {
+		awaitEntry(s.t, relay.agent, "aliases", alias)
+	}
+	domain := s.data.domains[0].name
+	if askPostmap(s.t, s.judge.postfix.Config(), s.relayFiles.table("domains"), []string{domain})[domain] == "" {
+		s.t.Fatalf("the account of the relays does not find %s", domain)
+	}
+}
+
+func (s *judgedSite) stopDatabase() {
+	s.addUnsyncedMailbox()
+	s.server.stop()
+	s.wantKnownMailToFlow(s.askJudge())
+	s.server.start()
+}
+
+// emptyDatabase lets the database come back without rows. It is then stopped again, and restored.
+func (s *judgedSite) emptyDatabase() {
+	s.server.stop()
+	s.server.startWithData(hosting{})
+	s.reloadRelays()
+	if out, code := s.relays[0].agent.Command("", "source", "sync", "aliases"); code == 0 {
+		s.t.Fatalf("the sync of an empty database was not refused:\n%s", out)
+	}
+	// Postfix has seen the database deny these recipients, so from now on the relays may defer them.
+	_ = s.judgeRelays(s.askJudge())
+	s.server.stop()
+	_ = s.judgeRelays(s.askJudge())
+	s.server.startWithData(s.data.hosting)
+}
+
+// lockDatabase does not ask the judge, which would wait for the end of the lock, and so rejects nothing.
+func (s *judgedSite) lockDatabase() {
+	s.addUnsyncedMailbox()
+	unlock := s.server.lock()
+	defer unlock()
+	s.wantKnownMailToFlow(nil)
+}
+
+// moveDatabase changes Postfix's files before the server has started at its new address.
+func (s *judgedSite) moveDatabase() {
+	s.server.stop()
+	s.server.move()
+	s.judgeFiles.write(s.t, s.server)
+	s.relayFiles.write(s.t, s.server)
+	s.reloadRelays()
+	s.wantKnownMailToFlow(s.askJudge())
+	s.server.start()
+}
+
+// changePassword changes Postfix's files only after the server has refused the reader. The restart ends the reader's session.
+func (s *judgedSite) changePassword() {
+	s.relayFiles.account.password = fmt.Sprint("password", s.data.nextSerial())
+	s.server.setPassword(s.relayFiles.account)
+	s.server.stop()
+	s.server.start()
+	if out, code := s.relays[0].agent.Command("", "source", "sync", "aliases"); code == 0 {
+		s.t.Fatalf("a sync with the previous password has succeeded:\n%s", out)
+	}
+	s.relayFiles.write(s.t, s.server)
+}

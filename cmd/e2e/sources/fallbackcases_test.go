@@ -1,0 +1,239 @@
+package sources
+
+// These tests cover the states of a database that the random ones do not reach.
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+
+	"postraft/cmd/e2e/internal/clitest"
+	"postraft/cmd/internal/kit"
+	"postraft/dict/testkit"
+)
+
+// A copiedSite is one relay whose domains and mailboxes are on an SQL server. Its reader syncs only when the test says so.
+type copiedSite struct {
+	*hostingRelay
+	data   *hostingEditor
+	server hostingServer
+	dir    string // has Postfix's files for the tables
+}
+
+func siteAccount() databaseAccount {
+	return databaseAccount{name: "relay", password: "first"}
+}
+
+func startSiteDatabase(t *testing.T, kind string, data hosting) hostingServer {
+	kit.NeedPostfix(t)
+	server := startHostingServer(t, kind, plainLayout())
+	server.store(data)
+	server.addAccount(siteAccount(), 50)
+	return server
+}
+
+// startCopiedSite starts the server, Postfix and the agent, but does not migrate the relay.
+func startCopiedSite(t *testing.T, kind string, data *hostingEditor) *copiedSite {
+	s := &copiedSite{data: data, server: startSiteDatabase(t, kind, data.hosting), dir: kit.ShortDir(t)}
+	for name, query := range map[string]string{
+		"domains": "SELECT 1 FROM zone WHERE name = '%s' LIMIT 1",
+		"boxes":   "SELECT 1 FROM person p JOIN zone z ON z.id = p.zone_id WHERE p.address = '%s' AND z.is_on = 1 LIMIT 1",
+	} {
+		kit.WriteSettled(t, s.file(name), s.server.fileFor(siteAccount(), query))
+	}
+	s.hostingRelay = startHostingRelay(t, fmt.Sprintf("relay_domains = proxy:%[1]s:%[2]s\nrelay_recipient_maps = proxy:%[1]s:%[3]s\n",
+		kind, s.file("domains"), s.file("boxes")))
+	startAgentsFor(t, 1, []*hostingRelay{s.hostingRelay}, "--source-interval", "1h")
+	return s
+}
+
+func (s *copiedSite) file(name string) string {
+	return filepath.Join(s.dir, name+".cf")
+}
+
+// TestFallback_ChangesInRestart ensures that a restart costs few statements, and that the next sync finds what has changed meanwhile,
+// also behind a join. The site is too large for a sync to renew all answers.
+func TestFallback_ChangesInRestart(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	data := newFixedHosting()
+	size := testkit.Size(1000, 5000)
+	for range size {
+		data.addDomain()
+	}
+	enabled, disabled := &data.domains[size/2], &data.domains[size/2+1]
+	enabled.isActive = false
+	gained := []string{data.addUserTo(*enabled, "guest")}
+	lost := data.addUserTo(*disabled, "guest")
+	s := startCopiedSite(t, "mysql", data)
+	server := s.server.(hostingMariaDB)
+	server.exec("CREATE INDEX by_name ON zone (name)", "CREATE INDEX by_address ON person (address)")
+	s.adopt()
+	copies := awaitCurrentCopies(t, s.agent, 2).Fallbacks
+
+	before := server.countStatements()
+	restartAgent(s.agent, 1, func() {
+		enabled.isActive, disabled.isActive = true, false
+		for range 5 {
+			data.addDomain()
+			gained = append(gained, data.addressOf(data.users[len(data.users)-1]))
+		}
+		// The statements of the test are not counted.
+		beforeStore := server.countStatements()
+		server.store(data.hosting)
+		before += server.countStatements() - beforeStore
+	})
+	awaitCurrentCopies(t, s.agent, 2)
+	syncCompletely(t, s.agent, copies[0].Copy)
+	if statements := server.countStatements() - before; statements > size/2 {
+		t.Errorf("the server has got %d statements since the restart, for %d domains", statements, size)
+	}
+
+	server.stop()
+	s.wantOutcome(delivered, gained...)
+	s.wantOutcome(deferred, lost)
+}
+
+// countStatements returns how many statements the server has received.
+func (s hostingMariaDB) countStatements() int {
+	var name string
+	var count int
+	kit.Must(s.t, s.admin.QueryRow("SHOW GLOBAL STATUS LIKE 'Questions'").Scan(&name, &count))
+	return count
+}
+
+// TestFallback_LaggingReplica ensures that a copy does not lose a new domain when the reader switches to a replica that lacks it.
+func TestFallback_LaggingReplica(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	s := startCopiedSite(t, "pgsql", newFixedHosting())
+	replica := startSiteDatabase(t, "pgsql", s.data.hosting)
+	for _, name := range []string{"domains", "boxes"} {
+		text := string(clitest.ReadFile(t, s.file(name)))
+		primary := s.server.hostAndPort()
+		kit.WriteSettled(t, s.file(name), strings.Replace(text, primary, primary+" "+replica.hostAndPort(), 1))
+	}
+	s.adopt()
+	table := awaitCurrentCopies(t, s.agent, 2).Fallbacks[0].Copy
+
+	s.data.addDomain()
+	address := s.data.addressOf(s.data.users[len(s.data.users)-1])
+	s.server.store(s.data.hosting)
+	syncCompletely(t, s.agent, table)
+	s.server.stop()
+	out, _ := s.agent.Command("", "source", "sync", table) // The sync may be refused, or keep the missing rows.
+	t.Log(out)
+	replica.stop()
+	s.wantOutcome(delivered, address)
+}
+
+// TestFallback_Capitals ensures that a lookup with capitals outside ASCII, which Postfix does not fold without SMTPUTF8, leaves the
+// value in the copy as it was.
+func TestFallback_Capitals(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	server := startSiteDatabase(t, "mysql", hosting{forwards: []hostedForward{{address: "jörg@example.com", target: "box@store.test"}}})
+	file := filepath.Join(kit.ShortDir(t), "aliases.cf")
+	kit.WriteSettled(t, file, server.fileFor(siteAccount(), "SELECT target FROM forward WHERE address = '%s' LIMIT 1"))
+	relay := startHostingRelay(t, "smtputf8_enable = no\nrelay_domains = example.com\nvirtual_alias_maps = proxy:mysql:"+file+"\n")
+	startAgentsFor(t, 1, []*hostingRelay{relay}, "--source-interval", "1h")
+	relay.adopt()
+	table := awaitCurrentCopies(t, relay.agent, 1).Fallbacks[0].Copy
+
+	want := fate{outcome: delivered, route: "box@store.test outside"}
+	wantRoute := func(recipient string) {
+		fates, err := relay.deliver(recipient)
+		kit.Must(t, err)
+		if got := fates[recipient]; got != want {
+			t.Fatalf("%s has %+v, want %+v", recipient, got, want)
+		}
+	}
+	wantRoute("JÖRG@example.com")
+	testkit.Eventually(t, "the copy learns the spelling", func() error {
+		relay.agent.Must("", "source", "sync", table)
+		if out := relay.agent.Must("", "table", "export", table); strings.Count(out, "box@store.test") < 2 {
+			return fmt.Errorf("it has\n%s", out)
+		}
+		return nil
+	})
+	server.stop()
+	wantRoute("jörg@example.com")
+	wantRoute("JÖRG@example.com")
+}
+
+// TestFallback_TooLarge ensures that a copy which exceeds max_memory is refused, that adopt says so, and that the source beside it
+// continues.
+func TestFallback_TooLarge(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	const limitMB = 64
+	data := newFixedHosting()
+	server := startSiteDatabase(t, "mysql", data.hosting).(hostingMariaDB)
+	server.exec("CREATE TABLE crowd (address VARCHAR(99) PRIMARY KEY) ENGINE MyISAM " +
+		"SELECT CONCAT('user', seq, '@example.net') AS address FROM seq_1000000_to_1500000")
+	dir := kit.ShortDir(t)
+	aliases := writeSettled(t, filepath.Join(dir, "aliases.cf"),
+		server.fileFor(siteAccount(), "SELECT target FROM forward WHERE address = '%s'"), 0o644)
+	crowd := writeSettled(t, filepath.Join(dir, "crowd.cf"),
+		server.fileFor(siteAccount(), "SELECT 1 FROM crowd WHERE address = '%s' LIMIT 1"), 0o644)
+	relay := startHostingRelay(t, "virtual_alias_maps = proxy:mysql:"+aliases+"\nrelay_recipient_maps = proxy:mysql:"+crowd+"\n")
+	startAgentsFor(t, 1, []*hostingRelay{relay}, "--max-memory", fmt.Sprint(limitMB, "M"))
+
+	if out := relay.adopt(); !strings.Contains(out, "memory") || !strings.Contains(out, "crowd.cf: it gets no fallback copy") {
+		t.Errorf("adopt does not say that the copy is too large:\n%s", out)
+	}
+	address := data.addAlias()
+	server.store(data.hosting)
+	awaitEntry(t, relay.agent, "aliases", address)
+
+	// The mapped program does not count, because the kernel can evict it.
+	if peak := memoryMB(t, relay.agent, "VmHWM:") - memoryMB(t, relay.agent, "RssFile:"); peak > limitMB {
+		t.Errorf("the agent has used %d MB of %d", peak, limitMB)
+	}
+}
+
+// memoryMB returns a field of /proc/PID/status.
+func memoryMB(t *testing.T, agent *kit.Agent, field string) int {
+	status := clitest.ReadFile(t, fmt.Sprintf("/proc/%d/status", agent.Cmd.Process.Pid))
+	_, rest, _ := strings.Cut(string(status), field)
+	number, _, _ := strings.Cut(rest, "kB")
+	kilobytes, err := strconv.Atoi(strings.TrimSpace(number))
+	kit.Must(t, err)
+	return kilobytes >> 10
+}
+
+// TestFallback_Upgrade ensures that the copies of release 1.4.0 answer until their successors can. That release has written the data
+// directory in testdata, with the tables and the arguments of this test.
+func TestFallback_Upgrade(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	data := &hostingEditor{random: fixedRandom()}
+	data.domains = []hostedDomain{{id: data.nextSerial(), name: "example.com", isActive: true}}
+	known := []string{data.addUserTo(data.domains[0], "ann"), data.addUserTo(data.domains[0], "bob.ross")}
+	s := startCopiedSite(t, "mysql", data)
+	s.adopt("--repair") // This only connects Postfix to the agent.
+
+	s.agent.End(syscall.SIGTERM)
+	s.agent.Args = append(s.agent.Args,
+		"--source", "domains=fallback:mysql:"+s.file("domains"), "--source", "boxes=fallback:mysql:"+s.file("boxes"))
+	s.server.stop()
+	kit.Must(t, os.RemoveAll(s.agent.Path("data")))
+	kit.Must(t, os.CopyFS(s.agent.Path("data"), os.DirFS("testdata/e15fb4bc")))
+	s.agent.Start()
+	s.agent.AwaitReady(1)
+	s.wantOutcome(delivered, known...)
+	s.wantOutcome(deferred, "nobody@example.com")
+
+	s.server.start()
+	known = append(known, data.addUserTo(data.domains[0], "cy"))
+	s.server.store(data.hosting)
+	syncCompletely(t, s.agent, "boxes")
+	awaitCurrentCopies(t, s.agent, 2)
+	s.server.stop()
+	s.wantOutcome(delivered, known...)
+	s.wantOutcome(deferred, "nobody@example.com")
+}
