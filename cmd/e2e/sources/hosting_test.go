@@ -205,8 +205,12 @@ func (e *hostingEditor) retargetUser() {
 	e.someUser().target = e.newTarget()
 }
 
+// changeDeputy chooses an older user, because Postfix fails at a cycle of references in a directory.
 func (e *hostingEditor) changeDeputy() {
-	e.someUser().deputyID = e.someUser().id
+	user, deputy := e.someUser(), e.someUser()
+	if deputy.id < user.id {
+		user.deputyID = deputy.id
+	}
 }
 
 func (e *hostingEditor) blockUser() {

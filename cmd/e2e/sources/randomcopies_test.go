@@ -1,0 +1,282 @@
+package sources
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"postraft/cmd/internal/kit"
+	"postraft/dict"
+	"postraft/dict/testkit"
+	"postraft/ops/api"
+)
+
+// TestFallback_RandomSites takes the copies of random queries through live lookups, syncs, a restart, an election and changes, and then
+// stops the server. These are the invariants:
+//
+//   - Each answer in the outage is RETRY, or what postmap(1) got from the server after the last sync.
+//   - No key that Postfix looks up for known mail gets RETRY, unless the query hides which keys it finds.
+func TestFallback_RandomSites(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	for _, kind := range hostingKinds() {
+		t.Run(kind, func(t *testing.T) {
+			t.Parallel()
+			random := rand.New(rand.NewPCG(testSeed(t), 0))
+			s := startRandomSite(t, kind, random)
+			for range testkit.Size(2, 20) {
+				for _, step := range shuffledCopy(random, []func(){s.change, s.lookUpLive, s.sync, s.restartReader, s.replaceLeader}) {
+					step()
+				}
+				s.change()
+				s.sync()
+				syncCompletely(t, s.relay.agent, "copy0", "--force")
+				s.compareInOutage()
+			}
+		})
+	}
+}
+
+// A randomSite has a database, and three agents that define a copy of each query. The first agent runs beside a Postfix.
+type randomSite struct {
+	t       *testing.T
+	kind    string
+	data    *hostingEditor
+	server  hostingServer
+	agents  []*kit.Agent
+	relay   *hostingRelay
+	queries []randomQuery
+	tables  []string // for each query, its name in Postfix
+
+	// domains has all names that a domain of the site has ever had.
+	domains []string
+}
+
+func startRandomSite(t *testing.T, kind string, random *rand.Rand) *randomSite {
+	kit.NeedPostfix(t)
+	layout := randomSQLLayout(random)
+	t.Logf("%+v", layout)
+	s := &randomSite{t: t, kind: kind, data: newHostingEditor(random), server: startHostingServer(t, kind, layout)}
+	s.store()
+	account := databaseAccount{name: "relays", password: "first"}
+	s.server.addAccount(account, 90)
+
+	if kind == "ldap" {
+		s.queries = randomSearches(random)
+	} else {
+		s.queries = randomSQLQueries(random, kind, layout)
+	}
+	// With this interval, the test decides what the last sync has seen.
+	agentArgs := []string{"--source-interval", "1h"}
+	dir := kit.ShortDir(t)
+	for i, query := range s.queries {
+		file := writeSettled(t, filepath.Join(dir, fmt.Sprint(i, ".cf")), s.server.fileFor(account, query.text), 0o644)
+		s.tables = append(s.tables, kind+":"+file)
+		agentArgs = append(agentArgs, "--source", fmt.Sprintf("copy%d=fallback:%s:%s", i, kind, file))
+	}
+
+	// No miss in relocated_maps rejects a recipient, so the relay passes all answers of the copies on unchanged.
+	s.relay = startHostingRelay(t, "relocated_maps = proxy:"+strings.Join(s.tables, " proxy:")+"\n")
+	s.agents = startAgentsFor(t, 3, []*hostingRelay{s.relay}, agentArgs...)
+	s.relay.adopt("--repair") // This connects Postfix to the agent, and makes no table a source.
+	syncCompletely(t, s.relay.agent, "copy0")
+	awaitCurrentCopies(s.t, s.relay.agent, len(s.tables))
+	return s
+}
+
+func (s *randomSite) store() {
+	s.server.store(s.data.hosting)
+	s.domains = slices.Compact(slices.Sorted(slices.Values(append(s.domains, s.data.domainNames()...))))
+}
+
+func (s *randomSite) change() {
+	s.data.change(6)
+	s.store()
+}
+
+// sync runs one round while a column keeps changing. It is forced, because the rows that were deleted while the reader was replaced
+// look like the lag of a replica.
+func (s *randomSite) sync() {
+	table := fmt.Sprint("copy", s.data.random.IntN(len(s.tables)))
+	s.whileRowsChange(func() { syncOnce(s.t, s.relay.agent, table, "--force") })
+}
+
+// whileRowsChange does some work while a column changes all the time.
+func (s *randomSite) whileRowsChange(work func()) {
+	doneCh := make(chan struct{})
+	var writer sync.WaitGroup
+	defer writer.Wait()
+	defer close(doneCh)
+	writer.Go(func() {
+		for {
+			if err := s.server.touch(); err != nil {
+				s.t.Error(err)
+				return
+			}
+			select {
+			case <-doneCh:
+				return
+			case <-time.After(20 * time.Millisecond):
+			}
+		}
+	})
+	work()
+}
+
+// lookUpLive looks up some keys while the server works, from which the copies may learn.
+func (s *randomSite) lookUpLive() {
+	client := s.relay.postfix.Proxymap("proxymap")
+	defer client.Close()
+	keys := s.allKeys()
+	for _, table := range s.tables {
+		for range 20 {
+			_, _, err := client.Lookup(table, pickOne(s.data.random, keys))
+			kit.Must(s.t, err)
+		}
+	}
+}
+
+// restartReader changes the data while the reader restarts.
+func (s *randomSite) restartReader() {
+	var reader string
+	testkit.Eventually(s.t, "the copies have a reader", func() error {
+		states, err := s.relay.agent.Admin(testkit.Patience).SourceStates(s.t.Context())
+		if err != nil {
+			return err
+		}
+		if len(states) == 0 || states[0].Reader == "" {
+			return fmt.Errorf("their states are %+v", states)
+		}
+		reader = states[0].Reader
+		return nil
+	})
+	s.restart(reader, s.change)
+}
+
+// replaceLeader changes the data while the others elect a new leader.
+func (s *randomSite) replaceLeader() {
+	var leader *kit.Agent
+	testkit.Eventually(s.t, "an agent leads", func() error {
+		for _, agent := range s.agents {
+			if status, err := agent.Status(); err == nil && status.State == "leader" {
+				leader = agent
+				return nil
+			}
+		}
+		return fmt.Errorf("none of %d does", len(s.agents))
+	})
+	follower := s.agents[(slices.Index(s.agents, leader)+1)%len(s.agents)]
+	s.restart(leader.Name, func() {
+		s.change()
+		follower.AwaitStatus("another agent leads", func(status api.Status) error {
+			if status.Leader == "" || status.Leader == leader.Name {
+				return fmt.Errorf("the leader is %q", status.Leader)
+			}
+			return nil
+		})
+	})
+}
+
+// restart restarts the agent with a name.
+func (s *randomSite) restart(name string, meanwhile func()) {
+	i := slices.IndexFunc(s.agents, func(agent *kit.Agent) bool { return agent.Name == name })
+	if i < 0 {
+		s.t.Fatalf("there is no agent %q", name)
+	}
+	restartAgent(s.agents[i], len(s.agents), meanwhile)
+}
+
+// knownKeys returns what Postfix looks up for messages to the known addresses.
+func (s *randomSite) knownKeys() []string {
+	var keys []string
+	for _, address := range s.data.knownAddresses() {
+		local, domain, _ := strings.Cut(address, "@")
+		keys = append(keys, address, "@"+domain, domain)
+		if local != "" {
+			keys = append(keys, local+"+news@"+domain, strings.ToUpper(address))
+		}
+	}
+	return append(keys, "stranger@far.test", "far.test")
+}
+
+// allKeys returns the known keys, and many that resemble them or were known earlier.
+func (s *randomSite) allKeys() []string {
+	lookalikes := []string{"jose", "JOSÈ", "joerg", "jorg", "ánn", "annlee", "ann-lee", "lee", "ann.lee.x", "bob.lee", "a.n", "04711", "%",
+		"nobody", "busy", "info,jobs", anyLogin}
+	logins := slices.Concat(asciiLogins(), internationalLogins(), aliasLogins(), lookalikes)
+	keys := slices.Concat(s.knownKeys(), logins)
+	for _, domain := range slices.Concat(s.domains, []string{"far.test", "berlin", "exämple.com"}) {
+		keys = append(keys, domain, "@"+domain, "."+domain, "sub."+domain)
+		for _, login := range logins {
+			keys = append(keys, login+"@"+domain)
+		}
+	}
+	slices.Sort(keys)
+	return slices.Compact(keys)
+}
+
+// compareInOutage asks the server for all keys, stops it, and then asks the relay.
+func (s *randomSite) compareInOutage() {
+	keys := s.allKeys()
+	if s.kind == "pgsql" && kit.PostfixIsBefore(s.t, 3, 8) {
+		// Such a Postfix finds no international address in PostgreSQL. The manual says that the copy does.
+		keys = slices.DeleteFunc(keys, func(key string) bool { return !dict.IsASCII([]byte(key)) })
+	}
+	var values []map[string]string
+	for _, table := range s.tables {
+		values = append(values, askPostmap(s.t, s.relay.postfix.Config(), table, keys))
+	}
+	awaitCurrentCopies(s.t, s.relay.agent, len(s.tables))
+
+	s.server.stop()
+	for i, table := range s.tables {
+		if faults := s.compareCopy(table, s.queries[i], keys, values[i]); len(faults) > 0 {
+			s.t.Errorf("copy%d has %d faults for %s\n%s", i, len(faults), s.queries[i].text, strings.Join(faults[:min(len(faults), 5)], "\n"))
+		}
+	}
+	if s.t.Failed() {
+		s.t.Fatalf("the data is %+v\n%s", s.data.hosting, s.relay.agent.Must("", "status"))
+	}
+	s.server.start()
+	s.relay.postfix.Control("reload") // Otherwise Postfix avoids the server for a minute.
+}
+
+// compareCopy describes each key for which the relay's answer breaks an invariant. values has what the server has found.
+func (s *randomSite) compareCopy(table string, query randomQuery, keys []string, values map[string]string) (faults []string) {
+	client := s.relay.postfix.Proxymap("proxymap")
+	defer client.Close()
+	known := s.knownKeys()
+	for _, key := range keys {
+		status, value, err := client.Lookup(table, asDaemonSends(key))
+		kit.Must(s.t, err)
+		want, isFound := values[key]
+		switch {
+		case status == kit.StatusOK && isFound && sortedValues(value) == sortedValues(want):
+		case status == kit.StatusNoKey && !isFound:
+		case status != kit.StatusRetry:
+			faults = append(faults, fmt.Sprintf("WRONG: %s has status %s and the value %q, but the server had %q", key, status, value, want))
+		case !query.mayDefer && slices.Contains(known, key) && dict.IsASCII([]byte(key)):
+			faults = append(faults, fmt.Sprintf("%s is deferred, but the server had %q", key, want))
+		}
+	}
+	slices.Sort(faults)
+	return faults
+}
+
+// asDaemonSends folds a key outside ASCII, as Postfix's daemons do before they send it to proxymap(8).
+func asDaemonSends(key string) string {
+	if dict.IsASCII([]byte(key)) {
+		return key
+	}
+	return string(dict.Fold([]byte(key)))
+}
+
+// sortedValues removes the differences in order that a server may show between two lookups.
+func sortedValues(list string) string {
+	return strings.Join(slices.Sorted(strings.SplitSeq(list, ",")), ",")
+}
