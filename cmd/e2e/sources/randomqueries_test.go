@@ -98,10 +98,10 @@ func randomSQLQueries(random *rand.Rand, kind string, layout sqlLayout) []random
 		frame := frames[(i+i/len(results))%len(frames)]
 		inner := []string{"SELECT", result.text, "AS result FROM person p", match.join, filter.join, result.join,
 			"WHERE", match.text, "AND", filter.text}
-		queries = append(queries, randomQuery{
-			text:     strings.Replace(frame, "INNER", strings.Join(inner, " "), 1),
-			mayDefer: strings.Contains(result.text, "%u") && strings.Contains(frame, "MIN("), // The query calls a function of the key.
-		})
+
+		// The manual lists this limit: a subquery that joins names with other text may build names that no row shows.
+		buildsNames := strings.HasPrefix(result.text, "CONCAT") && strings.Contains(frame, "(INNER)")
+		queries = append(queries, randomQuery{text: strings.Replace(frame, "INNER", strings.Join(inner, " "), 1), mayDefer: buildsNames})
 	}
 	return append(queries,
 		randomQuery{text: "SELECT name FROM zone WHERE name = '%s' AND is_on = 1 UNION SELECT base FROM twin WHERE name = '%s'"},
