@@ -94,13 +94,15 @@ func (f *file) noticeIgnored(why string, names ...string) {
 
 // hideSecrets returns an error with the text of err, but without passwords. It cannot wrap err, whose text still has them.
 func (f *file) hideSecrets(err error) error {
-	text := err.Error()
+	// An error may pass here several times, as that of a login does. The remark belongs at the end, once.
+	remark := f.strayText()
+	text := strings.ReplaceAll(err.Error(), remark, "")
 	for _, secret := range f.secrets {
 		if secret != "" {
 			text = strings.ReplaceAll(text, secret, "(password)")
 		}
 	}
-	text += f.strayText()
+	text += remark
 	if errors.Is(err, dict.ErrBadSource) {
 		return fmt.Errorf("%w: %s", ErrData, text)
 	}

@@ -50,6 +50,9 @@ const (
 	WarningHeader = "Postraft-Warning"
 )
 
+// WarningSeparator separates the warnings in WarningHeader. It has a tab, because one warning may contain a semicolon and a space.
+const WarningSeparator = ";\t"
+
 // The words in FeaturesHeader.
 const (
 	// FeatureDryRun means that no request with the parameter dry_run changes a table. Older agents with this feature

@@ -125,7 +125,7 @@ func (w Warning) String() string {
 func JoinWarnings(warnings []Warning) string {
 	texts := make([]string, len(warnings))
 	for i, warning := range warnings {
-		texts[i] = warning.String()
+		texts[i] = strings.ReplaceAll(warning.String(), WarningSeparator, "; ")
 	}
-	return strings.Join(texts, "; ")
+	return strings.Join(texts, WarningSeparator)
 }

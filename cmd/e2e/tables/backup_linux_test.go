@@ -94,6 +94,40 @@ func TestSnapshotRestore_AsksFirst(t *testing.T) {
 	}
 }
 
+// TestSnapshotRestore_SaysEachThingOnce ensures that a terminal gets each count and each warning once, and no line for an unchanged table.
+func TestSnapshotRestore_SaysEachThingOnce(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	backup := filepath.Join(dir, "backup")
+	file := filepath.Join(dir, "file")
+	clitest.WriteFile(t, file, []byte("a 1\n"))
+	n := clitest.StartAgent(t, "--source", "synced={command:/bin/echo a 1}", "--watch-file", "watched="+file)
+	n.OK("source", "sync", "synced")
+	testkit.Eventually(t, "the file is imported", func() error {
+		if r := n.Run("get", "watched", "a"); r.Code != cli.ExitOK {
+			return fmt.Errorf("%+v", r)
+		}
+		return nil
+	})
+	n.RunIn("a 1\n", "table", "import", "edited", "-")
+	n.RunIn("a 1\n", "table", "import", "untouched", "-")
+	n.OK("snapshot", "save", backup)
+
+	for _, flags := range [][]string{nil, {"--yes"}} {
+		n.OK("put", "edited", "b", "2")
+		r := n.RunOnTerminal("yes", append([]string{"snapshot", "restore", backup}, flags...)...)
+		for _, want := range []string{"edited: 0 added, 0 changed, 1 removed", "warning: table synced is", "warning: table watched is",
+			"Restored 4 tables.", "To undo this restore"} {
+			if strings.Count(r.Out, want) != 1 {
+				t.Errorf("%v: want %q once: %+v", flags, want, r)
+			}
+		}
+		if r.Code != cli.ExitOK || strings.Contains(r.Out, "untouched") {
+			t.Errorf("%v: %+v", flags, r)
+		}
+	}
+}
+
 // A runaway is an input that never ends.
 type runaway struct {
 	format string // of a line, with a verb for its number

@@ -77,6 +77,31 @@ func TestMessages_Terminal(t *testing.T) {
 	}
 }
 
+// TestMessages_WrappedResults ensures that the sentences which put and check print only on a terminal fit its width.
+func TestMessages_WrappedResults(t *testing.T) {
+	t.Parallel()
+	n := clitest.StartAgent(t)
+	n.RunIn("team@example.com ann@example.com, bob@example.com\n", "table", "import", "t", "-")
+	dir := t.TempDir()
+	clitest.WriteFile(t, filepath.Join(dir, "master.cf"), []byte("cleanup unix n - n - 0 cleanup\n"))
+	clitest.WriteFile(t, filepath.Join(dir, "main.cf"),
+		[]byte("compatibility_level = 3.6\nmyhostname = mx.example.com\nmydestination =\nalias_maps =\nlocal_recipient_maps =\n"))
+
+	const columns = 60
+	for want, args := range map[string][]string{
+		"postraft undo --index": {"put", "t", "team@example.com", "carol@example.com"},
+		"No problems":           {"check", "--offline", "--config-dir", dir},
+	} {
+		shown := n.RunOnWindow(columns, "", args...).Out
+		clitest.Has(t, shown, want)
+		for line := range strings.SplitSeq(shown, "\n") {
+			if utf8.RuneCountInString(line) > columns && !strings.Contains(line, dir) {
+				t.Errorf("the line is too wide: %s", line)
+			}
+		}
+	}
+}
+
 // TestMessages_SourceWithStrayText ensures that the failure of a source names its likely cause.
 func TestMessages_SourceWithStrayText(t *testing.T) {
 	t.Parallel()
@@ -84,5 +109,7 @@ func TestMessages_SourceWithStrayText(t *testing.T) {
 	file := filepath.Join(dir, "sql.cf")
 	clitest.WriteFile(t, file, []byte("hosts = unix:"+dir+"/socket\nuser = \"mail\"\ndbname = mail\nquery = SELECT v FROM t WHERE k = '%s'\n"))
 	result := clitest.NewCLI(t, dir).Run("source", "check", "mysql:"+file)
-	clitest.Has(t, result.Err, "the pair of quotes is part of the value of user")
+	if strings.Count(result.Err, "the pair of quotes is part of the value of user") != 1 {
+		t.Errorf("want the cause once: %s", result.Err)
+	}
 }

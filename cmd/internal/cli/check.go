@@ -147,9 +147,9 @@ func (c *checkCommand) printReview(review api.Review) error {
 		c.printItem("", problem.String())
 	}
 	if len(review.Problems) == 0 && review.Checked != nil && isTerminal(c.config.Stdout) {
-		c.printf("%s", describeCoverage(*review.Checked))
+		c.printItem("", describeCoverage(*review.Checked))
 		if len(review.Remarks) > len(review.Remarks.Faults()) {
-			c.printf("What is named above as unreadable was not checked.")
+			c.printItem("", "What is named above as unreadable was not checked.")
 		}
 	}
 	return nil

@@ -74,7 +74,7 @@ type app struct {
 
 	review api.Review // of the command's change; see reviewed
 
-	// agentWarning limits the agent's warnings to one, although a command may send many requests.
+	// agentWarning limits the agent's warnings to those of one reply, although a command may send many requests.
 	agentWarning sync.Once
 }
 
@@ -100,7 +100,11 @@ func (a *app) client() *client.Client {
 	agent.Local = a.local
 	agent.SudoUser = cmp.Or(a.getenv("SUDO_USER"), a.getenv("DOAS_USER"))
 	agent.Warn = func(text string) {
-		a.agentWarning.Do(func() { a.warnf("%s", text) })
+		a.agentWarning.Do(func() {
+			for warning := range strings.SplitSeq(text, api.WarningSeparator) {
+				a.warnf("%s", warning)
+			}
+		})
 	}
 	return agent
 }

@@ -162,7 +162,7 @@ func (c *writeCommand) printReplaced(ctx context.Context, table string, key []by
 		if dropsMembers(string(event.Old), string(event.New)) {
 			advice += "; to add a member instead, use --member"
 		}
-		c.printf("%s: replaced %s; %s", formatField(key), formatLastField(event.Old), advice)
+		c.printItem("", fmt.Sprintf("%s: replaced %s; %s", formatField(key), formatLastField(event.Old), advice))
 		return
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -21,15 +22,19 @@ type snapshotRestoreCommand struct {
 	force  bool
 	dryRun bool
 	yes    bool
+
+	// shown has the counts and the agent's warnings that have been printed. The restore repeats most of what its preview has said.
+	shown map[string]bool
 }
 
 func newSnapshotRestoreCommand(a *app) *cobra.Command {
-	c := &snapshotRestoreCommand{app: a}
+	c := &snapshotRestoreCommand{app: a, shown: map[string]bool{}}
 	cmd := &cobra.Command{
 		Use:   "restore FILE|-",
 		Short: "Restore the tables of a snapshot file on all nodes",
 		Long: `Verifies a snapshot file, and then atomically restores its tables on all nodes, with their types, entries and settings.
 For each table it reports on standard error how many entries were added, changed and removed, and how to undo that.
+On a terminal it lists only the tables whose entries change.
 
 Before it commits, it warns of what the restore will break. On a terminal it asks for confirmation, unless the restore only
 adds entries and breaks nothing.
@@ -67,8 +72,10 @@ func (c *snapshotRestoreCommand) run(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
+	agent := c.reviewed(c.bulkClient(snapshot.Size()))
+	agent.Warn = c.showNewWarnings
 	upload, finish := c.startUpload("sending", snapshot)
-	report, err := c.reviewed(c.bulkClient(snapshot.Size())).RestoreSnapshotReport(ctx, upload, c.tables, c.force)
+	report, err := agent.RestoreSnapshotReport(ctx, upload, c.tables, c.force)
 	finish()
 	if err != nil {
 		return err
@@ -77,7 +84,13 @@ func (c *snapshotRestoreCommand) run(ctx context.Context, args []string) error {
 	if c.json {
 		return c.printJSON(report)
 	}
-	c.printRestored(report)
+	if isTerminal(c.config.Stdout) {
+		c.showNewCounts(report)
+		c.printf("Restored %s.", countOf(len(report.Tables), "table"))
+	} else {
+		c.printRestored(report)
+	}
+	c.printUndo(report)
 	return nil
 }
 
@@ -128,9 +141,7 @@ func (c *snapshotRestoreCommand) announce(ctx context.Context, snapshot *io.Sect
 
 	asks := mayAsk && (len(report.Problems) > 0 || slices.ContainsFunc(report.Changes, losesData))
 	if asks {
-		for _, table := range report.Changes {
-			c.printf("%s", describeRestoredTable(table))
-		}
+		c.showNewCounts(report)
 	}
 	c.warnOfDroppedTables(ctx, report)
 	c.warnOfProblems(report.Review)
@@ -138,12 +149,34 @@ func (c *snapshotRestoreCommand) announce(ctx context.Context, snapshot *io.Sect
 		return report.Review, nil
 	}
 	if agentWarning != "" {
-		c.warnf("%s", agentWarning)
+		c.showNewWarnings(agentWarning)
 	}
 	if slices.ContainsFunc(report.Changes, changesTokens) {
 		c.warnf("the tokens are restored too: newer ones stop working, and revoked ones work again")
 	}
-	return report.Review, c.confirm("Restore these tables on all nodes?")
+	return report.Review, c.confirm(fmt.Sprintf("Restore %s on all nodes?", countOf(len(report.Tables), "table")))
+}
+
+// showNewCounts prints the counts of each table whose entries change, unless the same counts have been shown.
+func (c *snapshotRestoreCommand) showNewCounts(report api.RestoreReport) {
+	for _, table := range report.Changes {
+		counts := describeRestoredTable(table)
+		isChanged := table.Created || table.Added > 0 || losesData(table)
+		if isChanged && !c.shown[counts] {
+			c.shown[counts] = true
+			c.printItem("", counts)
+		}
+	}
+}
+
+// showNewWarnings prints those warnings of a reply that have not been shown.
+func (c *snapshotRestoreCommand) showNewWarnings(text string) {
+	for warning := range strings.SplitSeq(text, api.WarningSeparator) {
+		if !c.shown[warning] {
+			c.shown[warning] = true
+			c.warnf("%s", warning)
+		}
+	}
 }
 
 // warnOfDroppedTables names the relays that have looked up a table which the restore drops. That also covers a Postfix whose
@@ -218,6 +251,9 @@ func (c *snapshotRestoreCommand) printRestored(report api.RestoreReport) {
 	for _, table := range report.Changes {
 		fmt.Fprintln(c.config.Stderr, describeRestoredTable(table))
 	}
+}
+
+func (c *snapshotRestoreCommand) printUndo(report api.RestoreReport) {
 	undo := undoCommands(report)
 	if len(undo) > 0 {
 		fmt.Fprintln(c.config.Stderr, "To undo this restore:")

@@ -3,8 +3,12 @@ package server
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"postraft/ops/api"
+	"postraft/ops/internal/opstest"
+	"postraft/ops/internal/relay/mta"
+	"postraft/ops/sourcesync"
 )
 
 const anna = "anna.berg@example.com"
@@ -155,4 +159,50 @@ func TestConsole_DepartureWithFewRights(t *testing.T) {
 	r.depart("outcome", "reject", "accepted", "on")
 	r.hasValue("aliases", "bob@example.com", "")
 	r.shows(true, "Accepted for bob@example.com", "/?address=info@example.com")
+}
+
+// newDepartureDesk returns the desk of a site where jobs@ leads to anna. lines are added to main.cf, and the named tables have a source.
+func newDepartureDesk(t *testing.T, lines string, synchronized ...string) *remote {
+	const discardService = "discard unix - - n - - discard\n"
+	host := &mta.Host{}
+	host.Configure(mta.Settings{ConfigDir: opstest.PostfixConfig(t, opstest.SiteMainCF+lines, opstest.SiteMasterCF+discardService)})
+	n := opstest.NewNode(t, nil)
+	for _, table := range []string{"transport", "access", "clients", "headers"} {
+		opstest.Import(t, n, table, opstest.Pairs())
+	}
+	opstest.Import(t, n, "domains", opstest.Pairs("example.com", "OK"))
+	opstest.Import(t, n, "recipients", opstest.Pairs(anna, "OK"))
+	opstest.Import(t, n, "aliases", opstest.Pairs("jobs@example.com", anna))
+	local, r := serveRemote(t, n, func(opts *serverOptions) {
+		opts.Postfix = host
+		for _, table := range synchronized {
+			opts.Sources = append(opts.Sources, sourcesync.Table{Table: table, Every: time.Minute})
+		}
+	})
+	r.token = token(t, local, api.Token{Name: "desk", Write: true})
+	return r
+}
+
+// TestConsole_DepartureWithoutDelivery ensures that a preview opens with a sentence and folds its entries, even if all mail is discarded.
+func TestConsole_DepartureWithoutDelivery(t *testing.T) {
+	t.Parallel()
+	r := newDepartureDesk(t, "relay_transport = discard\n")
+	preview := r.send(200, "This would remove "+anna, "/departure", "address", anna, "outcome", "reject")
+	if !strings.Contains(preview, `<details class="entries">`) {
+		t.Errorf("the entries are not folded: %s", preview)
+	}
+}
+
+// TestConsole_DepartureWithAliasFromSource ensures that an alias which the console cannot change is not offered for a handover.
+func TestConsole_DepartureWithAliasFromSource(t *testing.T) {
+	t.Parallel()
+	for want, synchronized := range map[string][]string{
+		"jobs@example.com in aliases</ul>":                            {"aliases"},
+		"jobs@example.com in aliases (the address ends nevertheless)": {"aliases", "recipients"},
+	} {
+		preview := newDepartureDesk(t, "", synchronized...).send(200, want, "/departure", "address", anna, "outcome", "reject")
+		if strings.Contains(preview, "These addresses end too") {
+			t.Errorf("the alias both stays and ends: %s", preview)
+		}
+	}
 }

@@ -2,10 +2,13 @@ package verify
 
 import (
 	"context"
+	"fmt"
+	"os"
 	"slices"
 	"strings"
 
 	"postraft/dict"
+	"postraft/dict/maincf"
 	"postraft/dict/source"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/observe"
@@ -65,7 +68,7 @@ func Server(ctx context.Context, postfix proxy.Postfix, table string, moreKeys [
 	askSource := func(keys []string) ([]load.Answer, error) { return content.Lookup(keys, settings.UTF8()) }
 	check, err := Compare(content, nil, AskPostfix(ctx, postfix, table), askSource)
 	if err != nil {
-		return nil, explainFailedLookup(err, content, tableType)
+		return nil, explainFailedLookup(err, content, dict.Name{Type: tableType, Map: path})
 	}
 
 	result := &SourceCheck{
@@ -86,12 +89,34 @@ func keysToSkip(entries int) int {
 }
 
 // explainFailedLookup adds the probable cause to an error of postmap(1), given that the source could read the server.
-func explainFailedLookup(err error, content *load.Source, tableType string) error {
+func explainFailedLookup(err error, content *load.Source, table dict.Name) error {
 	if content.Note != "" {
 		// postmap gives up at a key that exceeds a limit, which the note then explains.
 		return api.Errorf(api.Config, "%v; in the source, %s", err, content.Note)
 	}
+	if cause := findFalseSpace(table.Map); cause != "" {
+		return api.Errorf(api.Config, "%v; %s", err, cause).Advise("type the line again")
+	}
 	return api.Errorf(api.Config, "%v", err).
 		Advise("the source has read %d entries, but Postfix also needs its driver for %s, the query for one key in the file, "+
-			"and TLS settings there if the server requires TLS", content.Entries, tableType)
+			"and TLS settings there if the server requires TLS", content.Entries, table.Type)
+}
+
+// findFalseSpace describes the first character in a table's file that a source trims as white space, but Postfix does not. It returns ""
+// if there is none. It never quotes a value, which may be a password.
+func findFalseSpace(path string) string {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return "" // The error of postmap(1) says that the file is unreadable.
+	}
+	for _, setting := range maincf.ParseMain(path, string(text)).Assignments {
+		for _, part := range []string{setting.Name, setting.Value} {
+			trimmed := strings.Replace(part, strings.TrimSpace(part), "", 1)
+			if character := dict.Lookalike([]byte(trimmed)); character != "" {
+				return fmt.Sprintf("%s:%d: for Postfix, the %s is part of the setting %s",
+					path, setting.Line, character, strings.TrimSpace(setting.Name))
+			}
+		}
+	}
+	return ""
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"postraft/ops/api"
 	"postraft/ops/internal/service/people"
 )
 
@@ -87,12 +88,19 @@ func (p *departurePage) preview(r *request) (*review, error) {
 		return nil, err
 	}
 
-	// That anna@ ends with anna.berg@ surprises nobody, but jobs@ may still be needed.
-	isNickname := func(address string) bool { return people.SharesName(address, strings.ToLower(e.Address)) }
+	if p.Lead == "" {
+		p.Lead = "This would remove " + e.Address + ". Nobody is known to gain or lose mail by that."
+	}
+
+	// That anna@ ends with anna.berg@ surprises nobody, but jobs@ may still be needed. An entry that stays has a warning of its own.
+	needsNoQuestion := func(address string) bool {
+		stays := slices.ContainsFunc(p.Report.Staying, func(at api.Place) bool { return at.Key == address })
+		return stays || people.SharesName(address, strings.ToLower(e.Address))
+	}
 	p.warnIfAny(&warning{
 		Field:   "others",
 		Title:   "These addresses end too, unless you hand them over",
-		Items:   slices.DeleteFunc(slices.Clone(p.Report.Ending), isNickname),
+		Items:   slices.DeleteFunc(slices.Clone(p.Report.Ending), needsNoQuestion),
 		Confirm: "End these addresses",
 	})
 	return current, nil

@@ -3,6 +3,7 @@ package console
 import (
 	"context"
 	"net/url"
+	"slices"
 
 	"postraft/ops/api"
 	"postraft/ops/internal/service"
@@ -55,7 +56,7 @@ func (p *eventPreview) warnOfRemainders() {
 	p.warnIfAny(&warning{
 		Field:   "staying",
 		Title:   "These entries stay, because you cannot change them here",
-		Items:   describePlaces(p.Report.Staying),
+		Items:   describeStaying(p.Report),
 		Confirm: "Change the others anyway",
 	})
 	p.warnIfAny(&warning{
@@ -70,6 +71,17 @@ func (p *eventPreview) warnOfRemainders() {
 		Items:   p.Report.Accepted,
 		Confirm: "Leave it at that",
 	})
+}
+
+// describeStaying names the entries that stay, and marks those whose address ends nevertheless.
+func describeStaying(report api.PersonReport) []string {
+	texts := describePlaces(report.Staying)
+	for i, at := range report.Staying {
+		if slices.Contains(report.Ending, at.Key) && !slices.Contains(report.Accepted, at.Key) {
+			texts[i] += " (the address ends nevertheless)"
+		}
+	}
+	return texts
 }
 
 func describePlaces(places []api.Place) []string {

@@ -52,7 +52,7 @@ type review struct {
 	MoreEffects bool
 	Remarks     []string
 
-	// Lead has the sentences with which the preview opens, and Mail the details. Both are empty if no mail is known to move.
+	// Lead has the sentences with which the preview opens, and Mail the details. Both may be empty if no mail is known to move.
 	Lead string
 	Mail []wording.MailRow
 }

@@ -119,7 +119,7 @@ func (r *Request) SetWarnings(warnings []api.Warning) {
 	}
 	text := api.JoinWarnings(warnings)
 	if earlier := r.Writer.Header().Get(api.WarningHeader); earlier != "" {
-		text = earlier + "; " + text
+		text = earlier + api.WarningSeparator + text
 	}
 	r.Writer.Header().Set(api.WarningHeader, text)
 }

@@ -18,7 +18,7 @@ func Confirmation(effect api.Effect) string {
 		return "Where the mail for " + addressee(effect) + " goes now is not known here."
 	}
 	sentence := "Mail for " + addressee(effect) + " now " + describeShift(effect.Now) + "."
-	if effect.AfterExpiry != nil {
+	if effect.AfterExpiry != nil && describeShift(*effect.AfterExpiry) != describeShift(effect.Now) {
 		sentence += " After the expiry, it " + describeShift(*effect.AfterExpiry) + "."
 	}
 	return sentence

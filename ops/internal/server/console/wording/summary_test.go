@@ -26,3 +26,16 @@ func TestSummary(t *testing.T) {
 		}
 	}
 }
+
+// TestConfirmation_Expiry ensures that an expiry is mentioned only if it changes where the mail goes.
+func TestConfirmation_Expiry(t *testing.T) {
+	for want, later := range map[string]api.Shift{
+		"Mail for l@x now goes to nobody.":                                   {},
+		"Mail for l@x now goes to nobody. After the expiry, it goes to b@x.": {Recipients: []string{"b@x"}},
+	} {
+		effect := api.Effect{Address: "l@x", Now: api.Shift{Loses: []string{"a@x"}}, AfterExpiry: &later}
+		if got := Confirmation(effect); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
