@@ -57,7 +57,7 @@ func (a *agent) newRehearser() *rehearsal.Rehearser {
 const dependencyTimeout = time.Second
 
 // addDependencies adds what keeps working without the quorum, the agent and each database. That is also a note for an instance that has a
-// database. The status must already have the fallback copies.
+// database, and a warning for each raft table that it needs and lacks. The status must already have the fallback copies.
 func (a *agent) addDependencies(status *api.Status) {
 	ctx, cancel := context.WithTimeout(context.Background(), dependencyTimeout)
 	defer cancel()
@@ -67,6 +67,12 @@ func (a *agent) addDependencies(status *api.Status) {
 		instance.Close()
 		status.Dependencies = append(status.Dependencies, dependencies...)
 		status.Notes = append(status.Notes, dependency.Notes(dependencies)...)
+		for _, use := range instance.Uses() {
+			// The first write creates a cache, and a mirror keeps answering without its raft table.
+			if table := instance.RaftTable(use.Table); table != "" && !use.Write {
+				status.AddNeededTable(a.node, table)
+			}
+		}
 	}
 }
 

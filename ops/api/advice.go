@@ -173,11 +173,10 @@ func missingTableAdvice(w Warning) string {
 			dict.RaftType, w.RenamedTo, w.RenamedTo, w.Table)
 	case w.Version != 0:
 		return fmt.Sprintf("restore it with: postraft table restore %s --at-version %d", w.Table, w.Version)
-	case w.isClusterEmpty:
-		return fmt.Sprintf("if you are rebuilding the cluster, run: postraft snapshot restore FILE; "+
-			"only on a new site, create it with: postraft table import %s FILE", w.Table)
 	default:
-		return fmt.Sprintf("correct its name in main.cf, or create it with: postraft table import %s FILE", w.Table)
+		// Sources refill their tables by themselves, so the tables that exist do not tell a rebuild from a mistake.
+		return fmt.Sprintf("if you are rebuilding the cluster, run: postraft snapshot restore FILE; "+
+			"otherwise correct its name in main.cf, or create it with: postraft table import %s FILE", w.Table)
 	}
 }
 

@@ -40,6 +40,29 @@ func (i Impact) Worse(other Impact) Impact {
 	return i
 }
 
+// WorstImpact returns the worst impact of some incidents, or the empty value if there are none.
+func WorstImpact(incidents []Incident) Impact {
+	var worst Impact
+	for _, incident := range incidents {
+		worst = worst.Worse(incident.Impact)
+	}
+	return worst
+}
+
+// Risk returns the words with which "postraft status" and the console sum up an impact.
+func (i Impact) Risk() string {
+	switch i {
+	case ImpactNone:
+		return "mail is not affected"
+	case ImpactOutdated, ImpactNewDeferred:
+		return "known mail flows"
+	case ImpactDeferred, ImpactRejected:
+		return "mail is at risk"
+	default:
+		return "mail may be at risk"
+	}
+}
+
 // Describe returns the usual text for Incident.Mail.
 func (i Impact) Describe() string {
 	switch i {

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"postraft/dict"
-	"postraft/fsm"
 	"postraft/ops/tables"
 	"postraft/proxy"
 )
@@ -61,20 +60,30 @@ func (s *Status) AddProxymap(n tables.Node, counts proxy.Counts) {
 			s.AddWarning(deniedTableWarning(denial))
 		}
 	}
+	lastUse := lastUseByTable(counts)
+	for _, name := range slices.Sorted(maps.Keys(lastUse)) {
+		if time.Since(lastUse[name]) <= tableWarningPeriod {
+			s.addIfMissing(n, name, lastUse[name])
+		}
+	}
+}
+
+// AddNeededTable adds a warning if a table that the configuration of Postfix names does not exist. Postfix may not have requested it yet.
+func (s *Status) AddNeededTable(n tables.Node, name string) {
+	s.addIfMissing(n, name, time.Time{})
+}
+
+// addIfMissing reports a table that does not exist, but only once. lastUse is zero if Postfix has not requested it recently.
+func (s *Status) addIfMissing(n tables.Node, name string, lastUse time.Time) {
 	if !s.Ready {
 		// A node that is catching up may not know about a new table yet.
 		return
 	}
-	state := n.FSM().State()
-	lastUse := lastUseByTable(counts)
-	for _, name := range slices.Sorted(maps.Keys(lastUse)) {
-		_, exists := state.Table(name)
-		if exists || time.Since(lastUse[name]) > tableWarningPeriod {
-			continue
-		}
-		s.Missing = append(s.Missing, name)
-		s.AddWarning(missingTableWarning(n, name, lastUse[name]))
+	if _, exists := n.FSM().State().Table(name); exists || slices.Contains(s.Missing, name) {
+		return
 	}
+	s.Missing = append(s.Missing, name)
+	s.AddWarning(missingTableWarning(n, name, lastUse))
 }
 
 // deniedTableWarning returns the warning about a table that Postfix cannot open.
@@ -106,13 +115,13 @@ func lastUseByTable(counts proxy.Counts) map[string]time.Time {
 // missingTableWarning returns the warning about a missing table, with what the history knows about
 // its fate.
 func missingTableWarning(n tables.Node, name string, lastUse time.Time) Warning {
-	warning := newWarning(WarnMissingTable, "Postfix looks up table %s, which does not exist, so mail is deferred (last at %s)",
-		name, lastUse.Format(time.TimeOnly))
+	warning := newWarning(WarnMissingTable, "Postfix looks up table %s, which does not exist, so mail is deferred", name)
+	if !lastUse.IsZero() {
+		warning.Text += " (last at " + lastUse.Format(time.TimeOnly) + ")"
+	}
 	warning.Table = name
 
 	state := n.FSM().State()
-	hasData := func(table fsm.TableInfo) bool { return table.Entries > 0 && !table.Settings.IsCache() }
-	warning.isClusterEmpty = !slices.ContainsFunc(state.Tables(), hasData)
 	history := n.FSM().History()
 	warning.RenamedTo = history.RenamedTo(state, name)
 	versions, _ := history.Versions(state, name)

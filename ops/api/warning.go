@@ -75,9 +75,6 @@ type Warning struct {
 	// For WarnNoLeader and WarnRefused. Each of two voters has every acknowledged write, so either can recover the cluster alone.
 	isOneOfTwoVoters bool
 
-	// For WarnMissingTable: the cluster has no entries yet, as during a rebuild.
-	isClusterEmpty bool
-
 	// For WarnDeferred: the configuration directory of the Postfix instance.
 	ConfigDir string
 

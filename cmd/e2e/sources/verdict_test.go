@@ -141,3 +141,23 @@ func TestVerdict_MissingTable(t *testing.T) {
 	}
 	wantScreen(t, n.Agent, "missing-tables", "2 tables that")
 }
+
+// TestVerdict_Rebuild ensures that a table which main.cf names is missed before any lookup, although sources have filled other tables.
+func TestVerdict_Rebuild(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	r := startSQLRelay(t)
+	r.adopt()
+	wantScreen(t, r.agent, "healthy", "^OK")
+	settings, err := os.ReadFile(r.file("main.cf"))
+	kit.Must(t, err)
+	kit.WriteSettled(t, r.file("main.cf"), string(settings)+"relocated_maps = proxy:raft:moved\n")
+	command := clitest.NewCLI(t, r.agent.Path("run"))
+	testkit.Eventually(t, "the missing table", func() error {
+		got := command.Run("status", "--check").Out
+		if !strings.Contains(got, "mail is at risk") || !strings.Contains(got, "postraft snapshot restore FILE") {
+			return fmt.Errorf("got:\n%s", got)
+		}
+		return nil
+	})
+}

@@ -92,11 +92,7 @@ func (c *statusCommand) printVerdict(incidents []api.Incident) {
 		c.printf("OK: this node answers lookups, and reports no problem")
 		return
 	}
-	var worst api.Impact
-	for _, incident := range incidents {
-		worst = worst.Worse(incident.Impact)
-	}
-	c.printf("%s: %s", countOf(len(incidents), "problem"), describeRisk(worst))
+	c.printf("%s: %s", countOf(len(incidents), "problem"), api.WorstImpact(incidents).Risk())
 
 	for i, incident := range incidents {
 		c.printBlankLine()
@@ -107,19 +103,6 @@ func (c *statusCommand) printVerdict(incidents []api.Incident) {
 		c.printItem("   cause  ", incident.Cause)
 		c.printItem("   mail   ", incident.Mail)
 		c.printItem("   do     ", incident.Action)
-	}
-}
-
-func describeRisk(impact api.Impact) string {
-	switch impact {
-	case api.ImpactNone:
-		return "mail is not affected"
-	case api.ImpactOutdated, api.ImpactNewDeferred:
-		return "known mail flows"
-	case api.ImpactDeferred, api.ImpactRejected:
-		return "mail is at risk"
-	default:
-		return "mail may be at risk"
 	}
 }
 

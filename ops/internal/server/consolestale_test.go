@@ -51,3 +51,29 @@ func TestConsole_StaleTable(t *testing.T) {
 		reader.shows(false, reason, page)
 	}
 }
+
+// TestConsole_Verdict ensures that the overview opens with the verdict, without the tables and fallback copies that a token may not see.
+func TestConsole_Verdict(t *testing.T) {
+	t.Parallel()
+	local, r := serveRemote(t, opstest.NewNode(t, nil), func(opts *serverOptions) {
+		opts.Status = func() api.Status {
+			var status api.Status
+			status.Ready = true
+			status.Fallbacks = []api.FallbackState{{Table: "mysql:/boxes.cf", Copy: "fallback.boxes"}}
+			status.AddWarning(api.Warning{Kind: api.WarnMissingTable, Table: "payroll", Text: "table payroll does not exist"})
+			status.AddWarning(api.Warning{Kind: api.WarnTask, Table: "fallback.boxes", Text: "table fallback.boxes is not synchronized"})
+			status.AddWarning(api.Warning{Kind: api.WarnTask, Setting: "mirror", Text: "a file is out of sync with table payroll"})
+			status.AddWarning(api.Warning{Kind: api.WarnUnreachable, Nodes: []string{"mx2"}})
+			return status
+		}
+	})
+	reader := r.as(local, api.Token{Name: "reader"})
+	reader.shows(true, "4 problems: mail is at risk", "/")
+	reader.shows(true, "payroll does not exist", "/")
+
+	stranger := r.as(local, api.Token{Name: "stranger", Tables: []string{"other"}})
+	stranger.shows(true, "1 problem: mail is not affected", "/")
+	stranger.shows(false, "payroll", "/")
+	stranger.shows(false, "fallback", "/")
+	r.as(local, api.Token{Name: "customer", Domains: []string{"example.com"}}).shows(false, "fallback", "/")
+}

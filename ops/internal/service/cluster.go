@@ -47,6 +47,12 @@ func (s *Session) statusWithAllTables() (api.Status, error) {
 	}
 
 	// Aliases, mirrors, fallback copies, notes and the causes of failed tasks can reveal other tables, their entries and their servers.
+	copies := status.Fallbacks
+	isHidden := func(table string) bool {
+		isCopy := slices.ContainsFunc(copies, func(state api.FallbackState) bool { return state.Copy == table })
+		return isCopy || !s.rights.CanSeeTable(table)
+	}
+	status.Missing = slices.DeleteFunc(status.Missing, isHidden)
 	status.Aliases = []api.Alias{}
 	status.Mirrors = []api.MirrorState{}
 	status.Fallbacks = nil
@@ -55,8 +61,9 @@ func (s *Session) statusWithAllTables() (api.Status, error) {
 	status.StaleTables = slices.DeleteFunc(status.StaleTables, func(state api.StaleTable) bool { return !s.rights.CanSeeTable(state.Table) })
 	var redacted []api.Warning
 	for _, warning := range status.TypedWarnings {
-		isOfOtherTable := warning.Kind == api.WarnStaleTable && warning.Table != "" && !s.rights.CanSeeTable(warning.Table)
-		if isOfOtherTable || warning.Kind == api.WarnStaleRejects || warning.Kind == api.WarnFallback {
+		isOfOtherTable := warning.Table != "" && isHidden(warning.Table)
+		isOfMirror := warning.Kind == api.WarnTask && warning.Setting == "mirror"
+		if isOfOtherTable || isOfMirror || warning.Kind == api.WarnStaleRejects || warning.Kind == api.WarnFallback {
 			continue
 		}
 		warning.Cause = ""

@@ -49,6 +49,7 @@ type Config struct {
 type Keeper struct {
 	config        Config
 	failedLookups failedLookups
+	recoveries    recoveries
 
 	refreshMu sync.Mutex // serializes Refresh
 	current   atomic.Pointer[snapshot]
@@ -72,6 +73,9 @@ func (k *Keeper) Run(ctx context.Context) {
 	task.Every(ctx, refreshInterval, func() {
 		for _, c := range k.Copies() {
 			k.review(ctx, c)
+			if k.seemsToWork(c) {
+				k.recoveries.add(c.Table)
+			}
 		}
 		k.forgetExplainedFailures()
 		k.Refresh()

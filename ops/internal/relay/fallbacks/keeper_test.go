@@ -14,6 +14,7 @@ import (
 	"postraft/dict/source"
 	"postraft/dict/stale"
 	"postraft/dict/testkit"
+	"postraft/ops/api"
 	"postraft/ops/internal/relay/fallbacks"
 	"postraft/proxy"
 )
@@ -30,6 +31,7 @@ type cluster struct {
 	isReaderFailing atomic.Bool
 	isLoginRefused  atomic.Bool
 	lacksQuorum     atomic.Bool
+	use             atomic.Pointer[proxy.CopyUse]
 }
 
 func (c *cluster) Lookup(_ string, key []byte) (value []byte, found bool, err error) {
@@ -78,6 +80,7 @@ func withKeeper(t *testing.T, test func(*fallbacks.Keeper, *cluster)) {
 		}
 		from.Text = "query = SELECT 1 FROM box WHERE address = '%s'"
 		c := &cluster{entries: map[string]string{"{user}@{domain}": "NOKEY"}}
+		c.use.Store(&proxy.CopyUse{})
 		keeper := fallbacks.New(fallbacks.Config{
 			Sources:         func() map[string]source.Source { return map[string]source.Source{"copy": from} },
 			State:           func(string) (fallback.Tables, error) { return c, nil },
@@ -86,7 +89,7 @@ func withKeeper(t *testing.T, test func(*fallbacks.Keeper, *cluster)) {
 			Withhold:        c.withhold,
 			IsReaderFailing: func(string) bool { return c.isReaderFailing.Load() },
 			IsLoginRefused:  func(string) bool { return c.isLoginRefused.Load() },
-			UseOf:           func(fallback.Copy) proxy.CopyUse { return proxy.CopyUse{} },
+			UseOf:           func(fallback.Copy) proxy.CopyUse { return *c.use.Load() },
 		})
 		keeper.Refresh()
 		c.set("{definition}", keeper.Copies()[table].Definition)
@@ -242,5 +245,38 @@ func TestKeeper_MustAvoid(t *testing.T) {
 		want(false, "while the server is down")
 		c.isLoginRefused.Store(true)
 		want(true, "while it refuses the reader")
+	})
+}
+
+// TestKeeper_EndedOutage ensures that an outage ends without another lookup, and that a later failure of the reader does not revive it.
+func TestKeeper_EndedOutage(t *testing.T) {
+	withKeeper(t, func(keeper *fallbacks.Keeper, c *cluster) {
+		warningsAfter := func(pause time.Duration) []api.Warning {
+			time.Sleep(pause)
+			var status api.Status
+			keeper.AddTo(&status)
+			return status.TypedWarnings
+		}
+		time.Sleep(time.Minute + time.Millisecond)
+		first := time.Now()
+		c.isReaderFailing.Store(true)
+		c.use.Store(&proxy.CopyUse{FailingSince: first, LastUsed: first})
+		if got := warningsAfter(5 * time.Minute); len(got) != 1 || !got[0].Since.Equal(first) {
+			t.Errorf("during the outage: %+v", got)
+		}
+
+		c.isReaderFailing.Store(false)
+		if got := warningsAfter(5 * time.Minute); len(got) != 0 {
+			t.Errorf("after the outage: %+v", got)
+		}
+		c.isReaderFailing.Store(true)
+		if got := warningsAfter(time.Minute); len(got) != 0 {
+			t.Errorf("while only the reader fails: %+v", got)
+		}
+
+		c.use.Store(&proxy.CopyUse{FailingSince: first, LastUsed: time.Now()})
+		if got := warningsAfter(time.Second); len(got) != 1 || !got[0].Since.After(first) {
+			t.Errorf("during a second outage: %+v", got)
+		}
 	})
 }

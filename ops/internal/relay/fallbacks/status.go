@@ -66,13 +66,16 @@ func (k *Keeper) outageWarnings(states []api.FallbackState) []api.Warning {
 	since := time.Now()
 	for _, state := range states {
 		isInUse := state.Ready && !state.Distrusted && !state.FailingSince.IsZero()
-		// Postfix notices that a server is back only with the next lookup, but the reader does so by itself.
-		if !isInUse || !k.config.IsReaderFailing(state.Copy) && !k.hasFailedRecently(state) {
+		if !isInUse {
+			continue
+		}
+		start, isOngoing := k.outageOf(k.Copies()[state.Table])
+		if !isOngoing {
 			continue
 		}
 		tables = append(tables, state.Table)
-		if state.FailingSince.Before(since) {
-			since = state.FailingSince
+		if start.Before(since) {
+			since = start
 		}
 	}
 	if len(tables) == 0 {
@@ -92,9 +95,4 @@ func distrustWarnings(states []api.FallbackState) []api.Warning {
 		}
 	}
 	return warnings
-}
-
-// hasFailedRecently reports whether a lookup has needed the copy within the last minute.
-func (k *Keeper) hasFailedRecently(state api.FallbackState) bool {
-	return time.Since(k.config.UseOf(k.Copies()[state.Table]).LastUsed) < time.Minute
 }

@@ -179,5 +179,6 @@ func (m *Mirror) findTable(ctx context.Context) (fsm.TableInfo, error) {
 		return table, nil
 	}
 	return fsm.TableInfo{}, api.Errorf(api.NotFound, "there is no such raft table, so %s is left unchanged", m.Target.Map).
-		Advise("create it with: postraft table import %s FILE (for an alias file add: --type aliases)", m.Table)
+		Advise("if you are rebuilding the cluster, run: postraft snapshot restore FILE; "+
+			"otherwise create it with: postraft table import %s FILE (for an alias file add: --type aliases)", m.Table)
 }

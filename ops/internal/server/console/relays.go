@@ -19,6 +19,8 @@ type relaysPage struct {
 	HasLeader bool     // changes can be saved
 	Warnings  []string // for the person to pass on to an operator
 
+	Impact api.Impact // the worst one behind Warnings
+
 	Configurations api.Relays // only on the page of the relays
 }
 
@@ -28,6 +30,11 @@ func (relaysPage) title() string    { return "Relays" }
 // AllWell reports whether nothing needs attention.
 func (p relaysPage) AllWell() bool {
 	return len(p.Warnings) == 0 && p.Answering == len(p.Members)
+}
+
+// IsMailAtRisk reports whether known mail is deferred, or mail may be rejected.
+func (p relaysPage) IsMailAtRisk() bool {
+	return p.Impact == api.ImpactDeferred || p.Impact == api.ImpactRejected
 }
 
 // showRelays shows the members of the cluster and the warnings of this relay. It works without a leader.
@@ -64,6 +71,7 @@ func newRelaysPage(r *request) (relaysPage, error) {
 		Members:   members,
 		HasLeader: health.Leader != "",
 		Warnings:  wording.Incidents(health.Incidents),
+		Impact:    api.WorstImpact(health.Incidents),
 	}
 	for _, member := range members {
 		if member.Alive == cluster.Alive {

@@ -1,0 +1,56 @@
+package fallbacks
+
+import (
+	"sync"
+	"time"
+
+	"postraft/dict/fallback"
+)
+
+// The proxymap server notices that a server is back only with the next lookup, which never comes for a table that has left main.cf.
+// The reader notices it by itself. This file remembers that, so that a later failure of the reader does not revive the old outage.
+
+// recentUse is how long a lookup that has needed a copy counts as proof that its server fails.
+const recentUse = time.Minute
+
+// recoveries remembers when the server of each table last showed no sign of failure. The zero value is ready to use, and it is safe for
+// concurrent use.
+type recoveries struct {
+	mu      sync.Mutex           // guards byTable
+	byTable map[string]time.Time // by fallback.Copy.Table
+}
+
+func (r *recoveries) add(table string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.byTable == nil {
+		r.byTable = map[string]time.Time{}
+	}
+	r.byTable[table] = time.Now()
+}
+
+func (r *recoveries) last(table string) time.Time {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.byTable[table]
+}
+
+// seemsToWork reports whether the reader of a copy works, and no lookup has needed the copy recently.
+func (k *Keeper) seemsToWork(c fallback.Copy) bool {
+	return !k.config.IsReaderFailing(c.Table) && time.Since(k.config.UseOf(c).LastUsed) >= recentUse
+}
+
+// outageOf returns the start of the outage in which the last lookup has failed, unless the server has recovered since that lookup.
+func (k *Keeper) outageOf(c fallback.Copy) (start time.Time, isOngoing bool) {
+	use := k.config.UseOf(c)
+	recovered := k.recoveries.last(c.Table)
+	switch {
+	case use.FailingSince.IsZero() || k.seemsToWork(c):
+		return time.Time{}, false
+	case use.FailingSince.After(recovered):
+		return use.FailingSince, true
+	default:
+		// FailingSince is from an earlier outage, so only a newer lookup shows that the server fails again.
+		return recovered, use.LastUsed.After(recovered)
+	}
+}
