@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 
 	"postraft/dict"
-	"postraft/dict/internal/copytable"
+	"postraft/dict/internal/database/copytable"
 	"postraft/dict/stale"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"postraft/dict"
-	"postraft/dict/internal/copytable"
+	"postraft/dict/internal/database/copytable"
 )
 
 // storedEntries implements Tables. All tables have these entries.

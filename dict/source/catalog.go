@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"strings"
 
-	"postraft/dict/internal/queryshape"
+	"postraft/dict/internal/database/queryshape"
 )
 
 // The server's catalog says which words of a query are tables and columns. It lists only the columns that the account may read, and the

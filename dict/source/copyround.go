@@ -12,7 +12,7 @@ import (
 
 	"github.com/zeebo/xxh3"
 
-	"postraft/dict/internal/copyfill"
+	"postraft/dict/internal/database/copyfill"
 )
 
 // This file has the steps of a round for its fallback copies:

@@ -1,8 +1,8 @@
 package source
 
 import (
-	"postraft/dict/internal/copyfill"
-	"postraft/dict/internal/queryshape"
+	"postraft/dict/internal/database/copyfill"
+	"postraft/dict/internal/database/queryshape"
 )
 
 // A copyState is what a Reader remembers of a fallback copy. It only saves work, so losing it does no harm.

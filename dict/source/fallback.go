@@ -11,9 +11,9 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/fallback"
-	"postraft/dict/internal/copyfill"
-	"postraft/dict/internal/copytable"
-	"postraft/dict/internal/queryshape"
+	"postraft/dict/internal/database/copyfill"
+	"postraft/dict/internal/database/copytable"
+	"postraft/dict/internal/database/queryshape"
 )
 
 // This file defines the source fallback:mysql:FILE. It fills a fallback copy, the raft table that answers for the Postfix table mysql:FILE

@@ -12,7 +12,7 @@ import (
 	"github.com/go-ldap/ldap/v3"
 
 	"postraft/dict"
-	"postraft/dict/internal/queryshape"
+	"postraft/dict/internal/database/queryshape"
 )
 
 // A filter is an LDAP filter that depends on the lookup key, such as (&(|(mail=%s)(mailAlias=%s))(status=active)).

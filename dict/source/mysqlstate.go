@@ -4,7 +4,7 @@ import (
 	"context"
 	"database/sql"
 
-	"postraft/dict/internal/queryshape"
+	"postraft/dict/internal/database/queryshape"
 )
 
 // A query can leave variables, temporary tables and locks in its MySQL session, and the driver cannot reset one. So a session is closed

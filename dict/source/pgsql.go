@@ -12,7 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
 
-	"postraft/dict/internal/queryshape"
+	"postraft/dict/internal/database/queryshape"
 )
 
 // A pgsqlSession is a session with a PostgreSQL server.

@@ -11,8 +11,8 @@ import (
 
 	"github.com/go-ldap/ldap/v3"
 
-	"postraft/dict/internal/copyfill"
-	"postraft/dict/internal/queryshape"
+	"postraft/dict/internal/database/copyfill"
+	"postraft/dict/internal/database/queryshape"
 )
 
 // This file reads an LDAP table for a fallback copy. Postfix's settings describe only the search for one key, for example:

@@ -8,9 +8,9 @@ import (
 	"strconv"
 	"time"
 
-	"postraft/dict/internal/copyfill"
-	"postraft/dict/internal/copytable"
-	"postraft/dict/internal/queryshape"
+	"postraft/dict/internal/database/copyfill"
+	"postraft/dict/internal/database/copytable"
+	"postraft/dict/internal/database/queryshape"
 )
 
 // This file looks up one key in an SQL or LDAP table as Postfix does, in order to store the answer in a fallback copy. It applies the

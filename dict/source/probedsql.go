@@ -11,8 +11,8 @@ import (
 	"github.com/go-sql-driver/mysql"
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"postraft/dict/internal/copyfill"
-	"postraft/dict/internal/queryshape"
+	"postraft/dict/internal/database/copyfill"
+	"postraft/dict/internal/database/queryshape"
 )
 
 // An sqlTable implements serverTable for MySQL and PostgreSQL. Its statements end with ctx.

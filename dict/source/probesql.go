@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strings"
 
-	"postraft/dict/internal/queryshape"
+	"postraft/dict/internal/database/queryshape"
 )
 
 // probeSQL adds the values of the columns that a lookup query compares with the key. It fails if it cannot read any of them.

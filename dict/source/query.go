@@ -7,7 +7,7 @@ import (
 	"os"
 	"strings"
 
-	"postraft/dict/internal/queryshape"
+	"postraft/dict/internal/database/queryshape"
 )
 
 // FromQuery returns a source for all entries of a Postfix table, whose file is at path. It derives the query for all entries

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"postraft/dict/internal/copyfill"
+	"postraft/dict/internal/database/copyfill"
 )
 
 // A database is a list of hosts with one login. A Reader reads all its sources and fallback copies over one connection, in rounds:

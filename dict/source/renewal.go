@@ -4,7 +4,7 @@ import (
 	"math"
 	"time"
 
-	"postraft/dict/internal/copyfill"
+	"postraft/dict/internal/database/copyfill"
 )
 
 // An answer whose rows have not changed is still asked again now and then, because a query may depend on more than its rows.

@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"postraft/dict/internal/copyfill"
-	"postraft/dict/internal/queryshape"
+	"postraft/dict/internal/database/copyfill"
+	"postraft/dict/internal/database/queryshape"
 	"postraft/dict/testkit"
 )
 

@@ -12,8 +12,8 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"postraft/dict"
-	"postraft/dict/internal/copyfill"
-	"postraft/dict/internal/queryshape"
+	"postraft/dict/internal/database/copyfill"
+	"postraft/dict/internal/database/queryshape"
 )
 
 // This file reads the sources of a round, and deals with its failures. There are two kinds:

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"postraft/dict/internal/copytable"
+	"postraft/dict/internal/database/copytable"
 )
 
 // A template is right only if the server compares keys with the rows as the text of the query suggests. It may instead cut the key to the

@@ -1,6 +1,6 @@
 package copyfill
 
-import "postraft/dict/internal/copytable"
+import "postraft/dict/internal/database/copytable"
 
 // This file tells the caller what an update does to the answers, so that it can refuse one that loses too many. It must run while the
 // edits have only answers, and not yet the header and the sets.

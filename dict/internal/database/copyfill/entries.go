@@ -3,7 +3,7 @@ package copyfill
 import (
 	"bytes"
 
-	"postraft/dict/internal/copytable"
+	"postraft/dict/internal/database/copytable"
 )
 
 // entries is a stored copy together with the edits of one update.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"postraft/dict/internal/queryshape"
+	"postraft/dict/internal/database/queryshape"
 )
 
 // planOf returns the plan of a MySQL query for the tables box(address, zone_id, used, quota, end) and zone(id, name, active).

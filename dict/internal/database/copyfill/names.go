@@ -8,8 +8,8 @@ import (
 	"unicode/utf8"
 
 	"postraft/dict"
-	"postraft/dict/internal/copytable"
-	"postraft/dict/internal/queryshape"
+	"postraft/dict/internal/database/copytable"
+	"postraft/dict/internal/database/queryshape"
 )
 
 // This file collects the addresses and domains of a site from all tables of its database. They are the keys that its mail will cause. A

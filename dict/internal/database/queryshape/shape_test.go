@@ -3,7 +3,7 @@ package queryshape_test
 import (
 	"testing"
 
-	"postraft/dict/internal/queryshape"
+	"postraft/dict/internal/database/queryshape"
 )
 
 // TestOfSQL_Equality ensures that queries which only compare for equality raise no doubt, whatever their structure.

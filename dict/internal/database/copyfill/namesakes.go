@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"postraft/dict/internal/copytable"
+	"postraft/dict/internal/database/copytable"
 )
 
 // A namesake is an address that no row has, although the rows have both its local part and its domain. If a site has info@example.com,

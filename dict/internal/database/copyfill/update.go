@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"postraft/dict/internal/copytable"
+	"postraft/dict/internal/database/copytable"
 )
 
 // This file has the steps of an update. A probe is a key or a template that the copy should have an answer for, and its proof records

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"testing"
 
-	"postraft/dict/internal/copytable"
+	"postraft/dict/internal/database/copytable"
 )
 
 func wordsOf(rule *copytable.Rule, cells ...string) copytable.Set {

@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"postraft/dict"
-	"postraft/dict/internal/copytable"
+	"postraft/dict/internal/database/copytable"
 )
 
 // A Server looks up keys in the snapshot from which the rows were read.

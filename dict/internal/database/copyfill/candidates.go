@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"postraft/dict/internal/copytable"
-	"postraft/dict/internal/queryshape"
+	"postraft/dict/internal/database/copytable"
+	"postraft/dict/internal/database/queryshape"
 )
 
 // This file chooses the keys that are worth asking. Many of them share a probe, so naming a needless one costs no statement.

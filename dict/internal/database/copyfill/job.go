@@ -5,8 +5,8 @@ import (
 	"iter"
 
 	"postraft/dict/budget"
-	"postraft/dict/internal/copytable"
-	"postraft/dict/internal/queryshape"
+	"postraft/dict/internal/database/copytable"
+	"postraft/dict/internal/database/queryshape"
 )
 
 // Three terms come from package copytable. A probe is a key to ask, or a template such as {user}@example.com. A doubt is a reason not to

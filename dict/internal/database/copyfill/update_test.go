@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"postraft/dict/internal/copytable"
+	"postraft/dict/internal/database/copytable"
 	"postraft/dict/testkit"
 )
 

@@ -8,8 +8,8 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"postraft/dict"
-	"postraft/dict/internal/copytable"
-	"postraft/dict/internal/queryshape"
+	"postraft/dict/internal/database/copytable"
+	"postraft/dict/internal/database/queryshape"
 )
 
 // This file derives the set of words from the rows. The hash of each row travels along the paths of the query's plan:

@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"postraft/dict"
-	"postraft/dict/internal/copytable"
-	"postraft/dict/internal/queryshape"
+	"postraft/dict/internal/database/copytable"
+	"postraft/dict/internal/database/queryshape"
 )
 
 // A row has the value of each column. A filter is a column too, named after the column that it tests.
