@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"postraft/cmd/internal/kit"
+	"postraft/dict/testkit"
 	"postraft/dict"
 )
 
@@ -72,10 +73,10 @@ func hostedDomainNames() []string {
 	return []string{"example.com", "example.berlin", "example.photography", "mail.example.co.uk", "ann.lee", "my-shop.example", "lee.example"}
 }
 
-// testSeed returns the seed of a random test. SOURCES_SEED repeats an earlier run.
+// testSeed returns the seed of a random test, which differs from run to run only at full size. SOURCES_SEED repeats an earlier run.
 func testSeed(t *testing.T) uint64 {
 	t.Helper()
-	seed := rand.Uint64N(1_000_000)
+	seed := testkit.Size(1, rand.Uint64N(1_000_000))
 	if text := os.Getenv("SOURCES_SEED"); text != "" {
 		var err error
 		seed, err = strconv.ParseUint(text, 10, 64)

@@ -121,10 +121,6 @@ func (e expression) count(matches func(token) bool) int {
 	return total
 }
 
-func (e expression) hasKey() bool {
-	return e.count(token.hasKey) > 0
-}
-
 // call returns the name and the arguments of an expression that is one function call.
 func (e expression) call() (name string, arguments []expression, isCall bool) {
 	if len(e) != 2 || !e[1].is("(") || e[0].kind != function && !e[0].is("any") {
