@@ -112,6 +112,12 @@ func TestSnapshotRestore_SaysEachThingOnce(t *testing.T) {
 	n.RunIn("a 1\n", "table", "import", "edited", "-")
 	n.RunIn("a 1\n", "table", "import", "untouched", "-")
 	n.OK("snapshot", "save", backup)
+	testkit.Eventually(t, "the leader has reported the watched file", func() error {
+		if r := n.Run("snapshot", "restore", backup, "--dry-run"); !strings.Contains(r.Err, "table watched is") {
+			return fmt.Errorf("%+v", r)
+		}
+		return nil
+	})
 
 	for _, flags := range [][]string{nil, {"--yes"}} {
 		n.OK("put", "edited", "b", "2")

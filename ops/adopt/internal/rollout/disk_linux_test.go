@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"syscall"
 	"testing"
@@ -43,12 +44,21 @@ func TestDisk_FailedWrite(t *testing.T) {
 
 // TestDisk_BindMount ensures that the error for a bind-mounted main.cf names that cause.
 func TestDisk_BindMount(t *testing.T) {
-	path := filepath.Join(testkit.SmallDisk(t, 64<<10), "main.cf")
+	path := filepath.Join(t.TempDir(), "main.cf")
 	if err := os.WriteFile(path, []byte("before"), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if err := syscall.Mount(path, path, "", syscall.MS_BIND, ""); err != nil {
+
+	// Only this thread sees the mount. It stays locked, so that it ends with the test.
+	runtime.LockOSThread()
+	if err := syscall.Unshare(syscall.CLONE_NEWNS); err != nil {
 		t.Skipf("needs root: %v", err)
+	}
+	if err := syscall.Mount("", "/", "", syscall.MS_REC|syscall.MS_PRIVATE, ""); err != nil {
+		t.Fatal(err)
+	}
+	if err := syscall.Mount(path, path, "", syscall.MS_BIND, ""); err != nil {
+		t.Fatal(err)
 	}
 	defer syscall.Unmount(path, syscall.MNT_DETACH)
 
