@@ -210,7 +210,8 @@ func TestFallback_NewDomain(t *testing.T) {
 	kit.Must(t, r.send("cy@new.example", "451"))
 }
 
-// TestFallback_DropInOutage ensures that commands warn before they drop a copy on which mail depends.
+// TestFallback_DropInOutage ensures that "table drop" warns before it drops a copy on which mail depends, and that the restore of a snapshot
+// without the copy keeps it.
 func TestFallback_DropInOutage(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
@@ -220,24 +221,20 @@ func TestFallback_DropInOutage(t *testing.T) {
 	r.adopt("--name", "mysql:"+r.file("domains.cf")+"=domains")
 
 	const warning = "Postfix looks up table domains on n1"
-	commands := [][]string{
-		{"snapshot", "restore", withoutCopies, "--dry-run"},
-		{"table", "drop", "domains", "--dry-run"},
-	}
 	kit.Must(t, r.send("ann@example.com", "250"))
-	for _, args := range commands {
-		if out := r.agent.Must("", args...); strings.Contains(out, warning) {
-			t.Errorf("%q warns although the server works:\n%s", args, out)
-		}
+	if out := r.agent.Must("", "table", "drop", "domains", "--dry-run"); strings.Contains(out, warning) {
+		t.Errorf("table drop warns although the server works:\n%s", out)
 	}
 
 	r.server.kill()
 	r.wantOutage()
-	for _, args := range commands {
-		if out := r.agent.Must("", args...); !strings.Contains(out, warning) {
-			t.Errorf("%q does not warn:\n%s", args, out)
-		}
+	if out := r.agent.Must("", "table", "drop", "domains", "--dry-run"); !strings.Contains(out, warning) {
+		t.Errorf("table drop does not warn:\n%s", out)
 	}
+
+	r.agent.Must("", "snapshot", "restore", withoutCopies, "--yes")
+	r.agent.Must("", "get", "domains", "example.com")
+	kit.Must(t, r.send("ann@example.com", "250"))
 }
 
 // TestFallback_Verification ensures that adopt says when address verification can reject an alias that a copy lacks.

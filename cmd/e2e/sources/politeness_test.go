@@ -74,7 +74,7 @@ func (d *watchedDatabase) wantNewAlias() {
 }
 
 // wantFewAttempts breaks the reader's connection, and ensures that it then makes too few new ones to get an account locked.
-func (d *watchedDatabase) wantFewAttempts(after string) {
+func (d *watchedDatabase) wantFewAttempts() {
 	d.t.Helper()
 	before := d.cutter.accepted.Load()
 	d.cutter.cutAfter(0)
@@ -90,8 +90,36 @@ func (d *watchedDatabase) wantFewAttempts(after string) {
 		attempts /= 2 // A login first asks for TLS, on a connection of its own.
 	}
 	if attempts >= maxFailedLogins {
-		d.t.Errorf("the agents have tried to log in %d times after %s", attempts, after)
+		d.t.Errorf("the agents have tried to log in %d times after a refused login", attempts)
 	}
+}
+
+// wantFewFailedHandshakes adds settings with which the handshake fails, and ensures that the agents do not repeat it. The server does the
+// counting, because the copies keep their previous settings and may log in with them meanwhile.
+func (d *watchedDatabase) wantFewFailedHandshakes(settings string) {
+	d.t.Helper()
+	server := d.server.(hostingMariaDB)
+	before := server.abortedConnects()
+	d.writeFiles(settings)
+	testkit.Eventually(d.t, "a handshake fails", func() error {
+		if server.abortedConnects() == before {
+			return errors.New("no agent has tried")
+		}
+		return nil
+	})
+	time.Sleep(retryWindow)
+	if failed := server.abortedConnects() - before; failed >= maxFailedLogins {
+		d.t.Errorf("%d handshakes have failed", failed)
+	}
+}
+
+// abortedConnects returns the number of logins that MariaDB has refused, or whose handshake has failed.
+func (s hostingMariaDB) abortedConnects() int {
+	s.t.Helper()
+	const query = "SELECT variable_value FROM information_schema.global_status WHERE variable_name = 'Aborted_connects'"
+	var count int
+	kit.Must(s.t, s.admin.QueryRow(query).Scan(&count))
+	return count
 }
 
 // openConnections returns the number of clients that are connected.
@@ -131,14 +159,13 @@ func TestDatabase_Connections(t *testing.T) {
 
 			d.account.password = "second"
 			d.server.setPassword(d.account)
-			d.wantFewAttempts("a refused login")
+			d.wantFewAttempts()
 			d.writeFiles("")
 			d.wantNewAlias()
 
 			// Only MySQL and MariaDB block a host for failed handshakes. This server has no TLS.
 			if kind == "mysql" {
-				d.writeFiles("tls_verify_cert = yes\ntls_CAfile = " + testkit.NewCA(t).Issue("server", nil).CA + "\n")
-				d.wantFewAttempts("a failed handshake")
+				d.wantFewFailedHandshakes("tls_verify_cert = yes\ntls_CAfile = " + testkit.NewCA(t).Issue("server", nil).CA + "\n")
 				d.writeFiles("")
 				d.wantNewAlias()
 			}
