@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"postraft/cmd/internal/kit"
-	"postraft/dict/testkit"
 	"postraft/dict"
+	"postraft/dict/testkit"
 )
 
 // A hosting is the content of a site's database. The zero value is an empty database.
