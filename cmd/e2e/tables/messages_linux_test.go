@@ -7,6 +7,7 @@ import (
 	"unicode/utf8"
 
 	"postraft/cmd/e2e/internal/clitest"
+	"postraft/cmd/internal/kit"
 )
 
 // TestMessages_StrayText ensures that a check names what an editor or a habit has put into a file, and shows no password.
@@ -104,6 +105,7 @@ func TestMessages_WrappedResults(t *testing.T) {
 
 // TestMessages_SourceWithStrayText ensures that the failure of a source names its likely cause.
 func TestMessages_SourceWithStrayText(t *testing.T) {
+	kit.NeedPostfixCommands(t)
 	t.Parallel()
 	dir := t.TempDir()
 	file := filepath.Join(dir, "sql.cf")
