@@ -50,6 +50,7 @@ type Keeper struct {
 	config        Config
 	failedLookups failedLookups
 	recoveries    recoveries
+	targets       targetCache
 
 	refreshMu sync.Mutex // serializes Refresh
 	current   atomic.Pointer[snapshot]
@@ -78,6 +79,7 @@ func (k *Keeper) Run(ctx context.Context) {
 			}
 		}
 		k.forgetExplainedFailures()
+		k.targets.clear()
 		k.Refresh()
 	})
 }

@@ -58,14 +58,16 @@ func (k *Keeper) CheckMiss(instance string, miss stale.Miss, tables []string) er
 	if err != nil {
 		return err
 	}
-	copies := k.Copies()
-	raftTables := copies.Resolving(state) // In this view, a copy reads like an ordinary table.
-	targets := func() stale.Targets { return outageRule.Targets(raftTables) }
+	current := k.current.Load()
+	raftTables := current.copies.Resolving(state) // In this view, a copy reads like an ordinary table.
+	targets := func() stale.Targets {
+		return k.targets.get(targetInputs{rule: outageRule, state: state, snapshot: current})
+	}
 
 	// An entry in one of these raft tables would have made the recipient valid.
 	decisive := outageRule.RejectsOrBounces(miss, raftTables, targets)
 	for _, table := range tables {
-		if slices.Contains(decisive, copies[table].Table) {
+		if slices.Contains(decisive, current.copies[table].Table) {
 			return fmt.Errorf("a fallback copy answers in place of its server; %w", stale.ErrUnknownRecipient)
 		}
 	}
