@@ -155,7 +155,7 @@ func TestFallback_Capitals(t *testing.T) {
 	wantRoute("JÖRG@example.com")
 	testkit.Eventually(t, "the copy learns the spelling", func() error {
 		relay.agent.Must("", "source", "sync", table)
-		if out := relay.agent.Must("", "table", "export", table); strings.Count(out, "box@store.test") < 2 {
+		if out := relay.agent.Must("", "table", "export", table); !strings.Contains(out, "jÖrg@example.com") {
 			return fmt.Errorf("it has\n%s", out)
 		}
 		return nil
