@@ -33,7 +33,7 @@ func NewPlan(s *Settings, o Options) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	return publish(plan.ByHand(host, o))
+	return publish(plan.New(host, o))
 }
 
 // publish returns the public form of a new plan, or else the error with which it was returned.
@@ -147,7 +147,7 @@ func (p *Plan) WriteCopies(runDir string) error {
 	return importer.WriteCopies(p.current(), runDir)
 }
 
-// Steps returns the commands that migrate these tables of the plan by hand.
+// Steps returns the commands that migrate these tables of the plan by hand. They set up no mirrors and no fallback copies.
 func (p *Plan) Steps(ctx context.Context, tables []*Table, c StepsConfig) (*Steps, error) {
 	var planned []*plan.Table
 	for _, t := range tables {

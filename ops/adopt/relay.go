@@ -6,7 +6,6 @@ import (
 
 	"postraft/ops/adopt/internal/apply"
 	"postraft/ops/adopt/internal/diff"
-	"postraft/ops/adopt/internal/importer"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/api"
@@ -79,13 +78,18 @@ func (r *Relay) NewPlan(options Options) (*Plan, error) {
 	if r.locked != nil && r.AgentError() != nil {
 		return nil, r.AgentError()
 	}
-	return publish(plan.ForApply(r.host, options))
+	planned, err := plan.ForApply(r.host, options)
+	if err == nil && r.locked != nil {
+		planned.ExcludeUnsyncable()
+	}
+	return publish(planned, err)
 }
 
-// NewPlanByHand plans a migration by hand, like the function NewPlan. It knows the agent, so its steps also turn the standby on.
+// NewPlanByHand is like NewPlan, but leaves out what only Apply can do. Import then copies no table that Plan.Steps would not use.
 func (r *Relay) NewPlanByHand(options Options) (*Plan, error) {
+	options.Apply = false
 	options.Mirrors = r.Status.Mirrors
-	return publish(plan.ByHand(r.host, options))
+	return publish(plan.New(r.host, options))
 }
 
 // NewLeave plans a revert. With names, the operator chooses original tables, as in Options.Names.
@@ -110,30 +114,33 @@ func (r *Relay) Steps(ctx context.Context, p *Plan) (*Steps, error) {
 	return steps, nil
 }
 
-// PlanByHand returns the plan for a migration by hand, with the options of a plan from NewPlan. It loads the tables that only it
-// migrates, and unless agent is nil, compares and verifies them. The result is nil if the options suit only Apply, as when they
-// select a table that needs a mirror.
+// PlanByHand returns a loaded plan from NewPlanByHand, with the options of p. Unless agent is nil, its tables are compared and verified.
+// The result is nil if the options suit only Apply, as when they select a table that needs a mirror.
+//
+// Deprecated: Call p.Steps, which returns the commands for a migration by hand without reading the tables again.
 func (r *Relay) PlanByHand(ctx context.Context, p *Plan, agent *client.Client) (*Plan, error) {
-	manual, remainder, err := p.current().ByHandInstead()
+	byHand, err := r.NewPlanByHand(p.Options)
 	if api.HasKind(err, api.Usage) {
 		return nil, nil
 	}
 	if err != nil {
 		return nil, err
 	}
+	byHand.ExcludeAliased(r.Status.Aliases)
 	postfix := proxy.Commands(r.config.Steps.ConfigDir)
-	if err := remainder.Load(ctx, postfix); err != nil {
+	if err := byHand.Load(ctx, postfix); err != nil {
 		return nil, err
 	}
-	if agent != nil && len(remainder.Shared()) > 0 {
-		if err := importer.Compare(ctx, remainder, agent); err != nil {
-			return nil, err
-		}
-		if err := importer.Verify(ctx, remainder, postfix, agent); err != nil {
-			return nil, err
-		}
+	if agent == nil {
+		return byHand, nil
 	}
-	return publish(manual, nil)
+	if err := byHand.Compare(ctx, agent); err != nil {
+		return nil, err
+	}
+	if err := byHand.Verify(ctx, postfix, agent); err != nil {
+		return nil, err
+	}
+	return byHand, nil
 }
 
 // Apply changes and reloads the configurations, for a plan whose tables have been imported or exported, and verified. Mail keeps

@@ -295,36 +295,39 @@ func (c *adoptCommand) planAdoption(ctx context.Context) (*migration, error) {
 	if err != nil {
 		return nil, err
 	}
-	status := relay.Status
-	agentErr := relay.AgentError()
 	plan, err := relay.NewPlanByHand(c.options)
 	if err != nil {
 		return nil, err
 	}
-	if err := plan.Load(ctx, c.postfix); err != nil {
+	m, err := c.loadAndCompare(ctx, relay, plan)
+	if err != nil {
 		return nil, err
-	}
-
-	if agentErr == nil {
-		agentErr = c.compareWithAgent(ctx, plan, status)
-	}
-	if agentErr != nil && c.needsAgent() {
-		return nil, agentErr
 	}
 	if c.lines == linesChange && !c.yes {
 		if err := checkAlreadyImported(plan); err != nil {
 			return nil, err
 		}
 	}
-	m := &migration{plan: plan}
-	m.setAgent(status, agentErr)
 	return m, nil
 }
 
-// compareWithAgent records in the plan how each table compares with its raft table.
-func (c *adoptCommand) compareWithAgent(ctx context.Context, plan *adopt.Plan, status api.Status) error {
-	plan.ExcludeAliased(status.Aliases)
-	return plan.Compare(ctx, c.bulkClient(plan.TotalBytes()))
+// loadAndCompare reads the tables of a plan, and records how each compares with its raft table. An agent that cannot answer is an error
+// only if needsAgent says so.
+func (c *adoptCommand) loadAndCompare(ctx context.Context, relay *adopt.Relay, plan *adopt.Plan) (*migration, error) {
+	if err := plan.Load(ctx, c.postfix); err != nil {
+		return nil, err
+	}
+	agentErr := relay.AgentError()
+	if agentErr == nil {
+		plan.ExcludeAliased(relay.Status.Aliases)
+		agentErr = plan.Compare(ctx, c.bulkClient(plan.TotalBytes()))
+	}
+	if agentErr != nil && c.needsAgent() {
+		return nil, agentErr
+	}
+	m := &migration{plan: plan}
+	m.setAgent(relay.Status, agentErr)
+	return m, nil
 }
 
 // checkAlreadyImported returns an error unless every raft table has the entries that it should.

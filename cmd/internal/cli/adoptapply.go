@@ -103,17 +103,11 @@ func (c *adoptCommand) planApply(ctx context.Context, relay *adopt.Relay) (*migr
 	if c.leave {
 		return c.planLeave(ctx, relay)
 	}
-	m := &migration{}
-	m.setAgent(relay.Status, relay.AgentError())
-	var err error
-	m.plan, err = relay.NewPlan(c.options)
+	plan, err := relay.NewPlan(c.options)
 	if err != nil {
 		return nil, err
 	}
-	if err := m.plan.Load(ctx, c.postfix); err != nil {
-		return nil, err
-	}
-	return m, c.compareWithAgent(ctx, m.plan, relay.Status)
+	return c.loadAndCompare(ctx, relay, plan)
 }
 
 // reviewPlan shows the plan, and returns an error unless it can and may be carried out.

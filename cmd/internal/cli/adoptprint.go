@@ -316,13 +316,12 @@ func (c *adoptCommand) printSteps(m *migration) {
 		c.printf("Nothing was changed. --apply carries out the whole migration.")
 		c.printf("To migrate by hand instead, --yes %s and verifies them. The following steps come after that.", action)
 	}
-	c.printCommands(m)
+	c.printCommands(steps)
 	c.printGeneralNotes(m)
 }
 
 // printCommands prints the commands of a migration by hand.
-func (c *adoptCommand) printCommands(m *migration) {
-	steps := m.steps
+func (c *adoptCommand) printCommands(steps *adopt.Steps) {
 	change := c.script(steps.FrontEnd, steps.Change)
 	target := "the raft tables"
 	if c.leave {

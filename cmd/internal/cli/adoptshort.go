@@ -22,7 +22,7 @@ const (
 	maxShortObstacles = 2
 )
 
-// isShort reports whether to print the short form. The way back has none, because all its notes ask for something.
+// isShort reports whether to print the short form. A revert has none, because all its notes ask for something.
 func (c *adoptCommand) isShort() bool {
 	return isTerminal(c.config.Stdout) && !c.verbose && !c.json && !c.leave
 }
@@ -115,12 +115,11 @@ func (c *adoptCommand) printShortChanges(m *migration, steps *adopt.Steps) {
 }
 
 // printShortPreview prints what --apply would do.
-func (c *adoptCommand) printShortPreview(p preview) {
-	m := p.automatic
+func (c *adoptCommand) printShortPreview(m *migration) {
 	c.printShortTables(m)
 	c.printDifferences(m)
 	c.printShortChanges(m, m.steps)
-	if !p.isPending() && len(m.plan.Shared()) == 0 {
+	if !m.isPending() && len(m.plan.Shared()) == 0 {
 		c.printf("There is nothing to change.")
 		return
 	}

@@ -75,7 +75,7 @@ func TestPrepareMirrorDir(t *testing.T) {
 // no temporary approval is left.
 func TestStagesWhileRunning(t *testing.T) {
 	host := adopttest.NewPostfix(t, "alias_maps =", "virtual_alias_maps = proxy:texthash:/virtual").Host()
-	p, err := plan.ByHand(host, plan.Options{})
+	p, err := plan.New(host, plan.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -84,9 +84,10 @@ func (s *Steps) IsEmpty() bool {
 // ByHand returns the steps with which an operator migrates the given tables of a plan.
 func ByHand(ctx context.Context, p *plan.Plan, tables []*plan.Table, config StepsConfig) (*Steps, error) {
 	steps := newSteps()
-	if len(tables) > 0 {
+	wanted := p.WantedByHand(tables)
+	if len(wanted.Replacements) > 0 || len(wanted.NewSettings) > 0 {
 		var err error
-		steps, err = migrationSteps(ctx, p, p.Wanted(tables), config)
+		steps, err = migrationSteps(ctx, p, wanted, config)
 		if err != nil {
 			return nil, err
 		}
@@ -95,7 +96,7 @@ func ByHand(ctx context.Context, p *plan.Plan, tables []*plan.Table, config Step
 	steps.FrontEnd = afterFinalNewline(observed.Path("master.cf"), observed.MasterCF, steps.FrontEnd)
 	steps.Change = afterFinalNewline(observed.Path("main.cf"), observed.MainCF, steps.Change)
 	steps.ListFiles = listFiles(p.Baseline)
-	if !p.Options.Apply && observed.MasterCF != nil {
+	if observed.MasterCF != nil {
 		steps.addPending(p, config.Aliases)
 	}
 	return steps, nil
@@ -107,7 +108,7 @@ func ForApply(ctx context.Context, p *plan.Plan, agent *client.Client, config St
 	if p.IsRevert() {
 		return ForRevert(p, config), nil
 	}
-	wanted := p.Wanted(p.Verified())
+	wanted := p.Wanted(p.Applicable())
 	if err := p.AddLostSettings(ctx, agent, wanted); err != nil {
 		return nil, err
 	}
@@ -172,7 +173,8 @@ func (s *Steps) addRecordCommands(p *plan.Plan, replacements []adopted.Replaceme
 		done = append(done, replacement.Line())
 		undone = append(undone, replacement.UndoLine())
 	}
-	if isFirstMigration := len(p.Record.ActiveReplacements()) == 0; isFirstMigration {
+	isFirstMigration := len(p.Observed.Record.ActiveReplacements()) == 0
+	if isFirstMigration {
 		undone = []string{notMigratedLine}
 	}
 	s.Change = slices.Insert(s.Change, 0, appendCommand(p.Observed.RecordPath(), done...))

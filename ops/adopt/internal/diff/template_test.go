@@ -19,7 +19,7 @@ func TestSteps_ManagedFiles(t *testing.T) {
 		"virtual_alias_maps = hash:/virtual",
 		"transport_maps = proxy:raft:earlier",
 		"relay_domains = example.com !/domains")
-	p, err := plan.ByHand(instance.Host(), plan.Options{})
+	p, err := plan.New(instance.Host(), plan.Options{})
 	adopttest.Must(t, err)
 	steps, err := ByHand(t.Context(), p, p.Shared(), StepsConfig{Approved: adopttest.ApproveAll})
 	adopttest.Must(t, err)

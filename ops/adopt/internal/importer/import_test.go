@@ -92,7 +92,7 @@ func TestVerify_TemporaryValues(t *testing.T) {
 // mustPlan plans a migration by hand; see adopttest.Settings for the lines.
 func mustPlan(t *testing.T, o plan.Options, lines ...string) *plan.Plan {
 	t.Helper()
-	p, err := plan.ByHand(adopttest.Host(t, "", lines...), o)
+	p, err := plan.New(adopttest.Host(t, "", lines...), o)
 	if err != nil {
 		t.Fatal(err)
 	}

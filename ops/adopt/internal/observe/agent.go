@@ -31,7 +31,7 @@ type AgentSetting struct {
 	Value string
 }
 
-// A Agent is what a migration knows about the agent on this host.
+// An Agent is what a migration knows about the agent on this host.
 type Agent struct {
 	adopted.AgentPaths // those that are unknown are empty
 
@@ -116,6 +116,8 @@ func (a Agent) WhyReadOnly(name string) string {
 	switch {
 	case a.Err != nil:
 		return ""
+	case a.RunDir == "":
+		return "the agent was not asked"
 	case a.ConfigFile == "":
 		return "the agent runs an earlier version"
 	case len(a.Files()) == 0:

@@ -83,7 +83,7 @@ type Drift struct {
 
 // findDrifts returns the drifts of the baseline. If several raft tables have replaced one use over time, the latest counts.
 func (p *Plan) findDrifts(live adopted.Live) []Drift {
-	tablesByName := p.scanTables()
+	tablesByName := p.scanTables(p.Baseline)
 	var found []Drift
 	isFound := map[*Use]bool{}
 	for _, replacement := range slices.Backward(p.Record.ActiveReplacements()) {
@@ -102,10 +102,11 @@ func (p *Plan) findDrifts(live adopted.Live) []Drift {
 	return found
 }
 
-// scanTables returns the tables that the baseline names so far, by type:name, without adding them to the plan.
-func (p *Plan) scanTables() map[string]*Table {
-	// findAllTables writes only to these two fields, so the scratch plan can share the others.
+// scanTables returns the tables that some settings name, by type:name, without adding them to the plan.
+func (p *Plan) scanTables(settings *observe.Settings) map[string]*Table {
+	// findAllTables writes only to Tables and byName, so the scratch plan can share the other fields.
 	scratch := *p
+	scratch.Baseline = settings
 	scratch.Tables = nil
 	scratch.byName = map[string]*Table{}
 	scratch.findAllTables()

@@ -25,7 +25,7 @@ func (p *Plan) Load(ctx context.Context, postfix proxy.Postfix) error {
 		if t.SkipsEntries || t.StaysBecause != "" {
 			continue
 		}
-		if p.Options.Apply && p.keepsFallback(t) {
+		if p.keepsFallback(t) {
 			t.exclude(onServer, "")
 			continue
 		}

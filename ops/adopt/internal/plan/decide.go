@@ -162,16 +162,3 @@ func (p *Plan) ExcludeAliased(aliases []api.Alias) {
 		}
 	}
 }
-
-// excludeUnsyncable leaves SQL and LDAP tables as they are if the agent cannot be given their sources.
-func (p *Plan) excludeUnsyncable() {
-	why := p.Observed.Agent.WhyReadOnly("source")
-	if why == "" {
-		return
-	}
-	for _, t := range p.Shared() {
-		if load.IsServerTable(t.Name) {
-			t.exclude("the agent needs a source for it, but "+why, helpPassthrough)
-		}
-	}
-}

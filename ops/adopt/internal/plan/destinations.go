@@ -23,7 +23,7 @@ import (
 func (p *Plan) checkDestinations() error {
 	options := map[string]string{} // by raft table
 	isBlocked := false
-	for name, t := range p.scanTables() {
+	for name, t := range p.scanTables(p.Baseline) {
 		raftTable, isRaft := strings.CutPrefix(name, dict.RaftType+":")
 		if !isRaft {
 			raftTable = p.Record.Mirrors[name]

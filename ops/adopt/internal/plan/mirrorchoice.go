@@ -62,8 +62,6 @@ func (p *Plan) chooseByCost(t *Table, u *Use, obstacle string) {
 	switch {
 	case !estimate.PrefersMirror():
 		t.AddNote(fmt.Sprintf("proxy:raft: in %s, because %s", u.Parameter, estimate))
-	case !p.Options.Apply:
-		t.AddNote(fmt.Sprintf("faster as a mirror in %s, which --apply sets up: %s", u.Parameter, estimate))
 	case !canHaveMirror:
 		why := cmp.Or(obstacle, p.whyNoMirrors, "it cannot have one")
 		t.AddNote(fmt.Sprintf("a mirror would be faster in %s, but %s: %s", u.Parameter, why, estimate))

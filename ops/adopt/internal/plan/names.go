@@ -37,9 +37,16 @@ func (p *Plan) nameRaftTables() error {
 		}
 		taken[t.RaftTable] = t
 	}
+	return nil
+}
+
+// checkChosenNames returns an error if --name is given for a table that has no use for a name.
+func (p *Plan) checkChosenNames() error {
 	for table := range p.Options.Names {
+		t := p.byName[table]
+		needsName := t != nil && (t.RaftTable != "" || p.mayGetFallback(t))
 		isRepeated := p.Options.Apply && p.isMigrated(table)
-		if t := p.byName[table]; (t == nil || t.RaftTable == "" && !p.mayGetFallback(t)) && !isRepeated {
+		if !needsName && !isRepeated {
 			return api.Errorf(api.Usage, "--name %s: no shareable table has this name", table)
 		}
 	}

@@ -92,7 +92,8 @@ func TestWanted_Mirrors(t *testing.T) {
 func wantedWithMirrors(t *testing.T, postfix *adopttest.Postfix) map[string]string {
 	t.Helper()
 	host := postfix.Host()
-	p, err := ByHand(host, Options{Apply: true, MirrorDir: "/mirrors", Only: []string{"t"}})
+	adopttest.AddAgent(t, host)
+	p, err := ForApply(host, Options{MirrorDir: "/mirrors", Only: []string{"t"}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,7 +8,8 @@
 //  4. Load reads their content, which decides about privacy and mirrors (content.go, mirrorchoice.go).
 //  5. The tables that stay on an SQL or LDAP server get fallback copies (fallback.go).
 //
-// Wanted then returns the configuration with the raft tables. ForRevert and WantedAfterRevert do the same for a revert (revert.go).
+// Wanted then returns the configuration with the raft tables, and WantedByHand the part of it that shell commands can reach (byhand.go).
+// ForRevert and WantedAfterRevert do the same for a revert (revert.go).
 package plan
 
 import (
@@ -36,9 +37,8 @@ type Options struct {
 
 	Mirrors []api.MirrorState // those that the agent has
 
-	// Mirrors need a change of postraft.cf, so only ForApply makes plans with new ones.
-	Apply     bool   // package apply will carry out the plan; set by ForApply
-	MirrorDir string // directory for new mirrors; for ForApply, empty means the default
+	Apply     bool   // package apply will carry out the plan, which may thus have new mirrors and fallback copies; set by ForApply
+	MirrorDir string // directory for new mirrors; empty means the default
 	NoMirrors bool   // leave the tables that require a mirror as they are, and use proxy:raft: for all others
 }
 
@@ -63,7 +63,7 @@ type Plan struct {
 	Revert *Revert
 
 	byName       map[string]*Table // by type:name
-	whyNoMirrors string            // why the agent cannot be given new mirrors; set only by ForApply
+	whyNoMirrors string            // why the agent cannot be given new mirrors
 }
 
 // IsRevert reports whether the plan restores the original tables.
@@ -102,11 +102,16 @@ func (p *Plan) TotalBytes() (bytes int64) {
 	return bytes
 }
 
-// ForApply plans a migration that package apply carries out. It also repairs and upgrades what earlier migrations have done. The
-// plan knows only the configuration, until Load reads the tables. Planning changes neither files nor the cluster.
+// ForApply is New for a migration that package apply carries out.
 func ForApply(host *observe.Host, options Options) (*Plan, error) {
 	options.Apply = true
 	options.Mirrors = host.Mirrors()
+	return New(host, options)
+}
+
+// New plans a migration. With Options.Apply, it also repairs and upgrades what earlier migrations have done. The plan knows only the
+// configuration, until Load reads the tables. Planning changes neither files nor the cluster.
+func New(host *observe.Host, options Options) (*Plan, error) {
 	p := newBaseline(host, options)
 	if err := p.chooseMirrorDir(); err != nil {
 		return nil, err
@@ -123,6 +128,9 @@ func ForApply(host *observe.Host, options Options) (*Plan, error) {
 	if err := p.chooseTables(); err != nil {
 		return nil, err
 	}
+	if !options.Apply {
+		return p, nil
+	}
 	if err := p.checkRepairable(); err != nil {
 		return nil, err
 	}
@@ -131,18 +139,8 @@ func ForApply(host *observe.Host, options Options) (*Plan, error) {
 	p.noteRepairs()
 	p.planUpgrades()
 	p.ExcludeAliased(p.recordedAliases())
-	p.excludeUnsyncable()
+	p.noteUnsyncable()
 	p.planFallbacks()
-	return p, nil
-}
-
-// ByHand plans a migration that the operator carries out with shell commands. Those cannot configure the agent first, so the
-// plan has no new mirrors, and it repairs nothing.
-func ByHand(host *observe.Host, options Options) (*Plan, error) {
-	p := newBaseline(host, options)
-	if err := p.chooseTables(); err != nil {
-		return nil, err
-	}
 	return p, nil
 }
 
@@ -159,6 +157,14 @@ func (p *Plan) chooseTables() error {
 		return t.StaysBecause == inConfiguration && !slices.ContainsFunc(t.Uses, isSet)
 	})
 	if err := p.nameRaftTables(); err != nil {
+		return err
+	}
+
+	// The mirrors go only now, so that a table gets the same name by hand as with --apply.
+	if !p.Options.Apply {
+		p.dropNewMirrors()
+	}
+	if err := p.checkChosenNames(); err != nil {
 		return err
 	}
 	return p.applySelection()

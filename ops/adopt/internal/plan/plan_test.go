@@ -11,7 +11,7 @@ import (
 // mustPlan plans a migration by hand; see adopttest.Settings for the lines.
 func mustPlan(t *testing.T, o Options, lines ...string) *Plan {
 	t.Helper()
-	p, err := ByHand(adopttest.Host(t, "", lines...), o)
+	p, err := New(adopttest.Host(t, "", lines...), o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -129,7 +129,7 @@ func TestPlan_Refused(t *testing.T) {
 		"hash:/v and hash:/w would both":   {Names: map[string]string{"hash:/w": "v"}},
 		"/: only A-Z a-z 0-9 . _ - are al": {Prefix: "a/"},
 	} {
-		_, err := ByHand(adopttest.Host(t, "", "alias_maps = hash:/etc/aliases", "virtual_alias_maps = hash:/v hash:/w"), o)
+		_, err := New(adopttest.Host(t, "", "alias_maps = hash:/etc/aliases", "virtual_alias_maps = hash:/v hash:/w"), o)
 		if err == nil || !strings.Contains(strings.ReplaceAll(err.Error(), `"a/v"`, "/"), want) {
 			t.Errorf("%+v: %v, want %q", o, err, want)
 		}

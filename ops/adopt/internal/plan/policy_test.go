@@ -29,7 +29,7 @@ func TestPlan_Policies(t *testing.T) {
 	} {
 		g := adopttest.NewPostfix(t, strings.ReplaceAll(lines, "TABLE", table))
 		g.Write("t", "/(.*)/ smtp:$1\n")
-		p, err := ByHand(g.Host(), Options{})
+		p, err := New(g.Host(), Options{})
 		if err == nil {
 			err = p.Load(t.Context(), g.Run)
 		}

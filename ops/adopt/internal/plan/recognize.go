@@ -81,7 +81,7 @@ func (p *Plan) recognizeMissingMirrors() {
 		isWritten[m.Target] = true
 	}
 	dir := filepath.Clean(cmp.Or(p.Options.MirrorDir, p.Observed.Agent.MirrorDir()))
-	for target, t := range p.scanTables() {
+	for target, t := range p.scanTables(p.Baseline) {
 		if isWritten[target] || filepath.Dir(t.Name.Map) != dir {
 			continue
 		}
@@ -156,7 +156,7 @@ func (p *Plan) recordAssignment(found adopted.Assignment) {
 
 // recognizeOriginals records the parameters that name a file from which a raft table was migrated.
 func (p *Plan) recognizeOriginals() {
-	tables := p.scanTables()
+	tables := p.scanTables(p.Baseline)
 	for _, original := range p.trackedOriginals() {
 		for name, t := range tables {
 			if original.Path == t.Name.Map || original.Database == name {

@@ -44,6 +44,9 @@ func (p *Plan) driftsToRepair() []Drift {
 	if p.Options.Replace {
 		return nil // The operator wants the originals imported again.
 	}
+	if !p.Options.Apply {
+		return nil // Only --apply carries over the edits of an original, so by hand it has to be compared again.
+	}
 	live := p.Live(p.Observed.Agent.Status.Aliases)
 	if !live.IsMigrated(p.Record) {
 		return nil
@@ -156,15 +159,16 @@ func (p *Plan) lostSources(ctx context.Context, agent *client.Client) ([]observe
 
 // DifferencesFromRecord returns what has been undone of an earlier migration, if there was one.
 func (p *Plan) DifferencesFromRecord(aliases []api.Alias) []adopted.Difference {
+	record := p.Observed.Record
 	live := p.Live(aliases)
 	wasAgentAsked := p.Options.Mirrors != nil
 	if !wasAgentAsked {
 		// The agent's settings are unknown, so they are assumed to be as recorded.
-		live.Mirrors = p.Record.Mirrors
-		live.Aliases = p.Record.Aliases
+		live.Mirrors = record.Mirrors
+		live.Aliases = record.Aliases
 	}
-	if !live.IsMigrated(p.Record) {
+	if !live.IsMigrated(record) {
 		return nil
 	}
-	return adopted.Compare(p.Record, live)
+	return adopted.Compare(record, live)
 }

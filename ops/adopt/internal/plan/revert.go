@@ -61,7 +61,7 @@ func ForRevertAsRecorded(host *observe.Host, options Options, aliases []api.Alia
 // WantedAfterRevert returns the configuration in which Postfix uses its original tables, without postraft.
 func (p *Plan) WantedAfterRevert() *Wanted {
 	wanted := &Wanted{
-		Values:   p.baselineWith(p.Revert.renames.values()),
+		Values:   valuesWith(p.Baseline, p.Revert.renames.values()),
 		Record:   p.Record.Clone(),
 		Warnings: p.exportWarnings(),
 	}

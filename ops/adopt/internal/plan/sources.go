@@ -121,10 +121,6 @@ func (b *builder) addSources(tables []*Table) {
 	if len(delays) == 0 {
 		return
 	}
-	if !b.plan.Options.Apply {
-		b.wanted.Notes = append(b.wanted.Notes,
-			"if postraft.cf already has a source line, add these tables to it: only the last one takes effect")
-	}
 	b.wanted.Notes = append(b.wanted.Notes,
 		"one relay with this source is enough; defining it on more relays gives failover",
 		"a change on the server reaches Postfix with the next sync, and mail for a new address is rejected until then; "+

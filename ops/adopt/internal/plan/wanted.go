@@ -46,37 +46,38 @@ type builder struct {
 	renames renames
 }
 
-// Wanted returns the configuration in which raft tables replace the given tables. These are usually the Verified ones.
-//
-// Each kind of treatment that a table can get contributes one step below. A step may rename uses of tables, ask for approvals, add
-// settings for the agent, and note what it did in the record.
-func (p *Plan) Wanted(tables []*Table) *Wanted {
-	b := &builder{
+// newBuilder returns a builder that wants only the front end so far. It works on a clone of the record.
+func (p *Plan) newBuilder(record *adopted.Record) *builder {
+	return &builder{
 		plan:    p,
 		renames: renames{},
 		wanted: &Wanted{
 			Proxied:  observe.Approvals{},
 			FrontEnd: p.wantedFrontEnd(),
-			Record:   p.Record.Clone(),
+			Record:   record.Clone(),
 		},
 	}
+}
+
+// Wanted returns the configuration in which raft tables replace the given tables. These are usually the Verified ones.
+//
+// Each kind of treatment that a table can get contributes one step below. A step may rename uses of tables, ask for approvals, add
+// settings for the agent, and note what it did in the record.
+func (p *Plan) Wanted(tables []*Table) *Wanted {
+	b := p.newBuilder(p.Record)
 	b.wanted.Record.State = adopted.Migrated
 	b.recordUnchangedTables()
 
 	b.addReplacements(tables)
 	b.addSources(tables)
 	b.addMirrors(tables)
-	if p.Options.Apply {
-		b.addUpgrades()
-		b.addFallbacks()
-	}
+	b.addUpgrades()
+	b.addFallbacks()
 
 	// The overrides are derived from the values with the new names, so they come last.
 	values := b.renames.values()
-	if p.Options.Apply {
-		b.addOverrides(values)
-	}
-	b.wanted.Values = p.baselineWith(values)
+	b.addOverrides(values)
+	b.wanted.Values = valuesWith(p.Baseline, values)
 	for _, replacement := range b.wanted.Replacements {
 		b.wanted.Record.AddReplacement(replacement)
 	}
@@ -132,10 +133,10 @@ func (w *Wanted) addSetting(setting observe.AgentSetting) {
 	}
 }
 
-// baselineWith returns the values of all parameters of the baseline, of which the given ones take precedence.
-func (p *Plan) baselineWith(values map[*observe.Parameter]string) map[string]string {
+// valuesWith returns the unexpanded values of all parameters, of which the given ones take precedence.
+func valuesWith(settings *observe.Settings, values map[*observe.Parameter]string) map[string]string {
 	all := map[string]string{}
-	for _, parameter := range p.Baseline.Parameters {
+	for _, parameter := range settings.Parameters {
 		all[parameter.String()] = parameter.Raw
 	}
 	for parameter, value := range values {
