@@ -26,7 +26,7 @@ func (n *Node) newMembers() *gossip.Members {
 		Led:       func() bool { return n.raft.leaderID() != "" },
 		Answers:   func(id string) bool { return slices.Contains(n.report.Load().Answering, id) },
 		Changed:   n.logMemberChange,
-		Conflict:  func(id, address string) { n.survey.setCopyAddress(id, address) },
+		Conflict:  func(id, address string) { n.survey.setCloneAddress(id, address) },
 		Network:   n.cfg.Network,
 		Logger:    n.logger,
 		Library:   logbridge.Gossip(n.logger, n.port.CountStranger),

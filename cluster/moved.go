@@ -47,7 +47,7 @@ func (n *Node) sendAddress() {
 		n.lookups.expectsLeader.Store(others.Led && n.raft.leaderID() == "")
 		if others.Other != "" && n.ctx.Err() == nil {
 			otherAt = time.Now()
-			n.survey.setCopyAddress(n.id, others.Other) // if an agent answers there, one of the two stops
+			n.survey.setCloneAddress(n.id, others.Other) // if an agent answers there, one of the two stops
 			n.members.Announce()
 		}
 		if n.raft.leaderID() != "" && time.Since(otherAt) > gossip.OverrideFor {

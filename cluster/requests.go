@@ -50,7 +50,7 @@ func (n *Node) serveRequest(ctx context.Context, from string, kind byte, payload
 	case askTransfer:
 		return nil, leader.transferTo(ctx, string(payload))
 	case askAddress:
-		n.survey.setCopyAddress(from, string(payload))
+		n.survey.setCloneAddress(from, string(payload))
 		return n.peers.serveAddress(ctx, from, string(payload))
 	case askCheckpoints:
 		return json.Marshal(n.fsm.Checkpoints())

@@ -34,7 +34,7 @@ type survey struct {
 	unlisted atomic.Bool // in the latest answers, the leader of this node's cluster does not list this node
 	reporter string      // id of the leader that the latest answers have named; only run uses it
 
-	copyAddress  atomic.Pointer[string]      // where another agent with this node's server id may run; nil if nowhere
+	cloneAddress atomic.Pointer[string]      // where another agent with this node's server id may run; nil if nowhere
 	leaderFault  atomic.Pointer[leaderFault] // nil if the latest request to the leader was answered
 	refusal      atomic.Pointer[Refusal]     // nil if no member has refused this node in the latest round
 	silentLeader lasting                     // id of the leader while that does not answer
@@ -113,16 +113,16 @@ func (s *survey) timeWithoutLeader() time.Duration {
 	return min(s.raft.sinceContact(), s.uptime())
 }
 
-// setCopyAddress is called when two agents may have the same server id. It must not block.
-func (s *survey) setCopyAddress(id, address string) {
+// setCloneAddress is called when two agents may have the same server id. It must not block.
+func (s *survey) setCloneAddress(id, address string) {
 	if id == s.id && address != s.peers.port.Address() {
-		s.copyAddress.Store(&address)
+		s.cloneAddress.Store(&address)
 	}
 }
 
 // findConflict compares the claim of this node with the answers, and sets unlisted.
 func (s *survey) findConflict(answers map[string]peerStatus) error {
-	if reason := s.checkCopy(); reason != nil {
+	if reason := s.checkClone(); reason != nil {
 		return reason
 	}
 	own := s.ownClaim()
@@ -138,9 +138,9 @@ func (s *survey) findConflict(answers map[string]peerStatus) error {
 	return nil
 }
 
-// checkCopy asks the agent at copyAddress, once, and returns the conflict if this node has to give way to it.
-func (s *survey) checkCopy() error {
-	address := s.copyAddress.Swap(nil)
+// checkClone asks the agent at cloneAddress, once, and returns the conflict if this node has to give way to it.
+func (s *survey) checkClone() error {
+	address := s.cloneAddress.Swap(nil)
 	if address == nil {
 		return nil
 	}

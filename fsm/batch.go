@@ -95,8 +95,8 @@ func (b *batch) table(name string) *Table {
 	return b.tables.Table(name)
 }
 
-// isCopy reports whether a table is a fallback copy. Unlike table, it keeps the editor for the next entry of the batch.
-func (b *batch) isCopy(name string) bool {
+// isFallback reports whether a table is a fallback copy. Unlike table, it keeps the editor for the next entry of the batch.
+func (b *batch) isFallback(name string) bool {
 	if e := b.editors[name]; e != nil {
 		return fallback.IsCopy(name, e.Item)
 	}

@@ -163,7 +163,7 @@ func (f *FSM) ApplyBatch(logs []*raft.Log) []any {
 			}
 			b.index, b.time = log.Index, log.AppendedAt
 			responses[i] = b.applyOnce(&command)
-			f.history.ForgetCopies(b.index, b.isCopy)
+			f.history.ForgetFallbacks(b.index, b.isFallback)
 			f.history.FinishEntry(b.index, b.time)
 		}
 		b.index, b.term = log.Index, log.Term

@@ -12,7 +12,7 @@ import (
 // This file answers lookups from a fallback copy: a raft table that stands in for an SQL or LDAP table while that table's server is down.
 // Requests are first forwarded to the stock service, which is Postfix's own proxymap(8), so a healthy site's answers do not change. The
 // copy answers only if that service reports a failure, or does not reply (serverwatch.go).
-// A copy lacks the latest changes, so some of its misses become RETRY (copymiss.go).
+// A copy lacks the latest changes, so some of its misses become RETRY (fallbackmiss.go).
 
 // Fallbacks gives access to the fallback copies. Its methods may be called from any goroutine, and must not block.
 type Fallbacks interface {
@@ -47,26 +47,26 @@ type copiedTable struct {
 	server *serverHealth
 }
 
-// copyOf returns the copy that can answer the current request, if there is one.
-func (c *conn) copyOf(t *table) (copiedTable, bool) {
+// fallbackOf returns the copy that can answer the current request, if there is one.
+func (c *conn) fallbackOf(t *table) (copiedTable, bool) {
 	if c.s.cfg.Fallbacks == nil || c.req.op != opLookup && c.req.op != opOpen {
 		return copiedTable{}, false
 	}
-	tableCopy, hasCopy := c.s.cfg.Fallbacks.Copies()[t.name]
-	if !hasCopy {
+	tableFallback, hasFallback := c.s.cfg.Fallbacks.Copies()[t.name]
+	if !hasFallback {
 		return copiedTable{}, false
 	}
 	return copiedTable{
 		table:  t,
-		copy:   tableCopy,
-		health: c.s.health.table(tableCopy.Table),
-		server: c.s.health.server(tableCopy.Server),
+		copy:   tableFallback,
+		health: c.s.health.table(tableFallback.Table),
+		server: c.s.health.server(tableFallback.Server),
 	}, true
 }
 
-// forwardOrUseCopy answers a request through the stock service, or from the copy if the table's server fails. It returns false if the
+// forwardOrFallBack answers a request through the stock service, or from the copy if the table's server fails. It returns false if the
 // request was interrupted, and has got no reply.
-func (c *conn) forwardOrUseCopy(t copiedTable, raw []byte) bool {
+func (c *conn) forwardOrFallBack(t copiedTable, raw []byte) bool {
 	out, err := c.askServer(t, raw)
 	if c.isInterrupted(err) {
 		return false
@@ -76,17 +76,17 @@ func (c *conn) forwardOrUseCopy(t copiedTable, raw []byte) bool {
 		reply = parseStockReply(out[len(c.out):]) // The reply has been appended to the output that was pending.
 	}
 	if err != nil || reply.status == statusRetry {
-		c.answerFromCopy(t)
+		c.answerFromFallback(t)
 		return true
 	}
 
-	c.compareWithCopy(t, reply)
+	c.compareWithFallback(t, reply)
 	c.passOn(t.table, out)
 	return true
 }
 
-// compareWithCopy shows the server's answer to the FallbackAuditor, if there is one.
-func (c *conn) compareWithCopy(t copiedTable, reply stockReply) {
+// compareWithFallback shows the server's answer to the FallbackAuditor, if there is one.
+func (c *conn) compareWithFallback(t copiedTable, reply stockReply) {
 	auditor, isAudited := c.s.cfg.Fallbacks.(FallbackAuditor)
 	if isAudited && c.req.op == opLookup && reply.isAnswer() {
 		auditor.Compare(t.copy, c.keyForServer(), fallback.Answer{Found: reply.status == statusOK, Value: string(reply.value)})
@@ -102,14 +102,14 @@ func (c *conn) keyForServer() []byte {
 	return c.fold
 }
 
-// answerFromCopy answers the current request without the stock service.
-func (c *conn) answerFromCopy(t copiedTable) {
+// answerFromFallback answers the current request without the stock service.
+func (c *conn) answerFromFallback(t copiedTable) {
 	if c.req.op == opOpen {
 		c.replyUnavailable(t.name)
 		return
 	}
 	t.health.lastUsed.store(c.arrived)
-	answer, err := c.lookUpInCopy(t)
+	answer, err := c.lookUpInFallback(t)
 	if err != nil {
 		t.health.deferred.Add(1)
 		c.warn("copy defers", t.name, "the server of table %s fails, and %v", t.name, err)
@@ -128,8 +128,8 @@ func (c *conn) answerFromCopy(t copiedTable) {
 	c.reply(c.missStatus(t.table), nil, nil)
 }
 
-// lookUpInCopy returns the copy's answer, or an error if that is not safe to give.
-func (c *conn) lookUpInCopy(t copiedTable) (fallback.Answer, error) {
+// lookUpInFallback returns the copy's answer, or an error if that is not safe to give.
+func (c *conn) lookUpInFallback(t copiedTable) (fallback.Answer, error) {
 	fallbacks := c.s.cfg.Fallbacks
 	state, err := fallbacks.State(t.copy.Table)
 	if err != nil {
@@ -143,8 +143,8 @@ func (c *conn) lookUpInCopy(t copiedTable) (fallback.Answer, error) {
 	if auditor, isAudited := fallbacks.(FallbackAuditor); isAudited && auditor.IsDisputed(t.copy, key, answer) {
 		return fallback.Answer{}, errors.New("its fallback copy has an outdated answer for this key")
 	}
-	if !answer.Found && !c.isCopyInRule(t.copy.Table) {
-		return fallback.Answer{}, errCopyNotInRule
+	if !answer.Found && !c.isFallbackInRule(t.copy.Table) {
+		return fallback.Answer{}, errFallbackNotInRule
 	}
 	return answer, nil
 }

@@ -20,8 +20,8 @@ func (c *conn) forward(t *table, raw []byte) bool {
 	if c.answerShared(t, raw) {
 		return true
 	}
-	if copied, hasCopy := c.copyOf(t); hasCopy {
-		return c.forwardOrUseCopy(copied, raw)
+	if copied, hasFallback := c.fallbackOf(t); hasFallback {
+		return c.forwardOrFallBack(copied, raw)
 	}
 	out, err := c.askStockAroundHangs(c.forwarding, nil, raw)
 	if c.isInterrupted(err) {

@@ -103,7 +103,7 @@ func (c *conn) stockForInlineLookup() (stock *Stock, t *table, ok bool) {
 	if t == nil || t.handle != nil {
 		return nil, nil, false
 	}
-	if copied, hasCopy := c.copyOf(t); hasCopy && !copied.isHealthy() {
+	if copied, hasFallback := c.fallbackOf(t); hasFallback && !copied.isHealthy() {
 		return nil, nil, false
 	}
 	return stock, t, true
@@ -120,8 +120,8 @@ func (c *conn) relayInline() bool {
 	if reply.status == statusNoKey && c.checkMiss(t) != nil {
 		return false
 	}
-	if copied, hasCopy := c.copyOf(t); hasCopy {
-		c.compareWithCopy(copied, reply)
+	if copied, hasFallback := c.fallbackOf(t); hasFallback {
+		c.compareWithFallback(copied, reply)
 	}
 	c.counters.passed.Add(1)
 	c.share(t, reply, raw)

@@ -17,7 +17,7 @@ type MissChecker interface {
 
 // checkMiss returns an error if the current lookup, which has found nothing in t, must be answered with RETRY.
 func (c *conn) checkMiss(t *table) error {
-	if err := c.checkMissAfterCopies(t); err != nil {
+	if err := c.checkMissAfterFallback(t); err != nil {
 		return err
 	}
 	if c.s.cfg.Misses == nil {

@@ -37,15 +37,15 @@ func (t copiedTable) failingSince() time.Time {
 	return t.server.breaker.OpenSince(t.copy.Table)
 }
 
-// isCopyUsable reports whether the copy can answer any key. Otherwise even a failing server is the better choice.
-func (c *conn) isCopyUsable(t copiedTable) bool {
+// isFallbackUsable reports whether the copy can answer any key. Otherwise even a failing server is the better choice.
+func (c *conn) isFallbackUsable(t copiedTable) bool {
 	tables, err := c.s.cfg.Fallbacks.State(t.copy.Table)
 	return err == nil && !t.copy.IsDistrusted && t.copy.State(tables) != fallback.State{}
 }
 
 // askServer is askStock for a table with a copy. It fails if the copy should answer.
 func (c *conn) askServer(t copiedTable, raw []byte) ([]byte, error) {
-	if !c.isCopyUsable(t) {
+	if !c.isFallbackUsable(t) {
 		return c.askAndRecord(c.forwarding, t, raw)
 	}
 	if c.req.op == opOpen {
@@ -59,7 +59,7 @@ func (c *conn) askServer(t copiedTable, raw []byte) ([]byte, error) {
 	for {
 		route, trial := t.server.breaker.Admit(t.copy.Table)
 		switch route {
-		case breaker.ToCopy:
+		case breaker.ToFallback:
 			return nil, errServerFails
 		case breaker.AsTrial:
 			return c.runTrial(t, trial, raw)

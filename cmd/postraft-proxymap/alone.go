@@ -27,14 +27,14 @@ import (
 // of the agent without root. The next front end would probably have the same problem.
 const refusedWait = 10 * time.Second
 
-// wantsStandby reports whether this service answers from the copy. proxywrite does not, because the copy has no caches and
+// wantsStandby reports whether this service answers from the standby copy. proxywrite does not, because the copy has no caches and
 // cannot change.
 func (s *service) wantsStandby() bool {
 	return s.opts.Standby && !s.hello.Write
 }
 
-// hasCopy reports whether the agent has left a standby copy, intact or not.
-func (s *service) hasCopy() bool {
+// hasStandbyCopy reports whether the agent has left a standby copy, intact or not.
+func (s *service) hasStandbyCopy() bool {
 	_, err := os.Lstat(standby.Path(s.dataDir()))
 	return err == nil
 }
@@ -81,9 +81,9 @@ func listen(sockets []int) ([]net.Listener, error) {
 	return listeners, nil
 }
 
-// newOwnServer drops the privileges of the process, loads the copy if it is wanted, and logs what Postfix can expect.
+// newOwnServer drops the privileges of the process, loads the standby copy if it is wanted, and logs what Postfix can expect.
 func (s *service) newOwnServer(why error) (*proxy.Server, error) {
-	stored := openStoredCopy(s.dataDir())
+	stored := openStandbyFile(s.dataDir())
 	defer stored.close()
 	var outage *master.OutageRecord
 	if s.wantsStandby() {

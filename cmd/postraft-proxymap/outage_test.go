@@ -26,7 +26,7 @@ func TestCopyTables_Describe(t *testing.T) {
 		},
 	} {
 		stored.MaxStaleness = test.limit
-		tables := &copyTables{copy: stored, rule: test.rule}
+		tables := &standbyTables{copy: stored, rule: test.rule}
 		if got := tables.describe(time.Time{}); !reflect.DeepEqual(got, test.want) {
 			t.Errorf("%s: got %+v, want %+v", name, got, test.want)
 		}

@@ -108,7 +108,7 @@ func (s *service) run() error {
 // serve passes the sockets to the agent, or else answers on them itself.
 func (s *service) serve(ctx context.Context, sockets []int) error {
 	s.hello.FirstDeferral = s.deferrals.First()
-	s.hello.Standby = s.wantsStandby() && s.hasCopy()
+	s.hello.Standby = s.wantsStandby() && s.hasStandbyCopy()
 	s.hello.ReadsJournal = true
 
 	findCtx, stop := context.WithTimeout(ctx, s.findAgentTimeout)

@@ -29,16 +29,16 @@ func (l accountLimits) timeFor(statements int) time.Duration {
 }
 
 // advice says why the limits are too low for the reader beside Postfix, or returns "". Each proxymap(8) process has a connection for each of
-// the copies, and a round without any change takes idleStatements.
-func (l accountLimits) advice(kind string, copies, idleStatements int, interval time.Duration) string {
+// the fallback copies, and a round without any change takes idleStatements.
+func (l accountLimits) advice(kind string, fallbacks, idleStatements int, interval time.Duration) string {
 	const usualProcesses = 2
-	if needed := usualProcesses*copies + 1; l.connections > 0 && l.connections < needed {
+	if needed := usualProcesses*fallbacks + 1; l.connections > 0 && l.connections < needed {
 		setting := "max_user_connections"
 		if kind == kindPgSQL {
 			setting = "CONNECTION LIMIT"
 		}
 		return fmt.Sprintf("its %s is %d, but postraft needs one connection, and each proxymap(8) process needs %d; raise it to at least %d",
-			setting, l.connections, copies, needed)
+			setting, l.connections, fallbacks, needed)
 	}
 	if l.timeFor(idleStatements) > interval {
 		roundsPerHour := int((time.Hour + interval - 1) / interval)

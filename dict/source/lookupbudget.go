@@ -24,7 +24,7 @@ type cost struct {
 	statements int
 }
 
-// A lookupBudget limits the lookups of a round, or those of one copy in it.
+// A lookupBudget limits the lookups of a round, or those of one fallback copy in it.
 type lookupBudget struct {
 	limit cost
 	spent cost
@@ -41,7 +41,7 @@ func (r *roundRun) budgetForLookups() lookupBudget {
 	return lookupBudget{limit: limit}
 }
 
-// dividedBy returns an equal share of what is left. A share always allows one lookup, so that each copy makes progress.
+// dividedBy returns an equal share of what is left. A share always allows one lookup, so that each fallback copy makes progress.
 func (b *lookupBudget) dividedBy(shares int) lookupBudget {
 	return lookupBudget{limit: cost{
 		time:       max((b.limit.time-b.spent.time)/time.Duration(shares), 1),

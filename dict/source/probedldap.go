@@ -31,7 +31,7 @@ const hiddenNamesDoubt = "bind_dn may search for names that it may not read"
 type ldapTable struct {
 	conn  *ldapConn
 	shape queryshape.Shape
-	state *copyState
+	state *fallbackState
 }
 
 // keyAttributes returns the attributes that the filter compares with the key.

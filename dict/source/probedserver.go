@@ -39,7 +39,7 @@ type serverTable interface {
 }
 
 // serverTable returns the table of a file on a connection that is in a snapshot.
-func (f *file) serverTable(ctx context.Context, conn *connection, shape queryshape.Shape, state *copyState) serverTable {
+func (f *file) serverTable(ctx context.Context, conn *connection, shape queryshape.Shape, state *fallbackState) serverTable {
 	if directory, isLDAP := conn.session.(ldapSession); isLDAP {
 		return &ldapTable{conn: &ldapConn{file: f, conn: directory.conn}, shape: shape, state: state}
 	}

@@ -21,7 +21,7 @@ const maxReported = 2000
 type Prober struct {
 	roundMu sync.Mutex // held during a round; guards reader and entries
 	reader  *Reader
-	entries copyEntries
+	entries fallbackEntries
 
 	mu       sync.Mutex // guards the fields below
 	reported []string
@@ -44,14 +44,15 @@ func (p *Prober) Progress() ProberProgress {
 	return p.progress
 }
 
-// Report makes the next reading look at keys for which the server has given another answer than the copy.
+// Report makes the next reading look at keys for which the server has given another answer than the fallback copy.
 func (p *Prober) Report(keys []string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.reported = append(p.reported, keys[:min(len(keys), maxReported-len(p.reported))]...)
 }
 
-// Reset frees what the Prober knows. The next reading starts from the stored copy. Reset does nothing during a reading, which may hang.
+// Reset frees what the Prober knows. The next reading starts from the stored fallback copy. Reset does nothing during a reading, which may
+// hang.
 func (p *Prober) Reset() {
 	if !p.roundMu.TryLock() {
 		return
@@ -69,14 +70,14 @@ func (p *Prober) takeReported() []string {
 	return keys
 }
 
-// Read returns the next version of a copy. stored has the entries of the present one, and is nil if there is none. find is as for
+// Read returns the next version of a fallback copy. stored has the entries of the present one, and is nil if there is none. find is as for
 // Source.Read.
 func (p *Prober) Read(ctx context.Context, from Source, stored iter.Seq2[[]byte, []byte], find Finder) (*Reading, error) {
 	p.roundMu.Lock()
 	defer p.roundMu.Unlock()
 	if p.reader == nil {
 		p.reader = &Reader{}
-		p.entries = newCopyEntries(stored)
+		p.entries = newFallbackEntries(stored)
 	}
 
 	table := RoundTable{Source: from, Rows: new(atomic.Int64), Stored: p.entries, Reported: p.takeReported()}
@@ -105,13 +106,13 @@ func (p *Prober) recordRound(outcome Outcome, busy time.Duration) {
 	}
 }
 
-// copyEntries is one version of a copy. It implements StoredCopy and dict.Content, and keeps each key as it was asked.
-type copyEntries map[string]string
+// fallbackEntries is one version of a fallback copy. It implements StoredFallback and dict.Content, and keeps each key as it was asked.
+type fallbackEntries map[string]string
 
-var _ dict.Content = copyEntries(nil)
+var _ dict.Content = fallbackEntries(nil)
 
-func newCopyEntries(stored iter.Seq2[[]byte, []byte]) copyEntries {
-	entries := copyEntries{}
+func newFallbackEntries(stored iter.Seq2[[]byte, []byte]) fallbackEntries {
+	entries := fallbackEntries{}
 	if stored == nil {
 		return entries
 	}
@@ -121,8 +122,8 @@ func newCopyEntries(stored iter.Seq2[[]byte, []byte]) copyEntries {
 	return entries
 }
 
-func (e copyEntries) after(update *CopyUpdate) copyEntries {
-	next := copyEntries{}
+func (e fallbackEntries) after(update *FallbackUpdate) fallbackEntries {
+	next := fallbackEntries{}
 	if !update.StartsAfresh {
 		maps.Copy(next, e)
 	}
@@ -131,12 +132,12 @@ func (e copyEntries) after(update *CopyUpdate) copyEntries {
 	return next
 }
 
-func (e copyEntries) Get(key []byte) (value []byte, ok bool) {
+func (e fallbackEntries) Get(key []byte) (value []byte, ok bool) {
 	text, ok := e[string(key)]
 	return []byte(text), ok
 }
 
-func (e copyEntries) All() iter.Seq2[[]byte, []byte] {
+func (e fallbackEntries) All() iter.Seq2[[]byte, []byte] {
 	return func(yield func(key, value []byte) bool) {
 		for _, key := range sortedKeys(e) {
 			if !yield([]byte(key), []byte(e[key])) {
@@ -146,10 +147,10 @@ func (e copyEntries) All() iter.Seq2[[]byte, []byte] {
 	}
 }
 
-func (e copyEntries) Len() int      { return len(e) }
-func (e copyEntries) IsBlank() bool { return len(e) == 0 }
+func (e fallbackEntries) Len() int      { return len(e) }
+func (e fallbackEntries) IsBlank() bool { return len(e) == 0 }
 
-func (e copyEntries) Bytes() int64 {
+func (e fallbackEntries) Bytes() int64 {
 	var total int64
 	for key, value := range e {
 		total += int64(len(key) + len(value))

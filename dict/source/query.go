@@ -11,9 +11,9 @@ import (
 )
 
 // FromQuery returns a source for all entries of a Postfix table, whose file is at path. It derives the query for all entries
-// from the file's query for one key. The source refers to a copy of the file that has both queries; the caller must write Text to
-// copyPath.
-func FromQuery(kind, path, copyPath string) (Source, error) {
+// from the file's query for one key. The source refers to a duplicate of the file that has both queries; the caller must write Text to
+// duplicatePath.
+func FromQuery(kind, path, duplicatePath string) (Source, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return Source{}, err
@@ -29,16 +29,16 @@ func FromQuery(kind, path, copyPath string) (Source, error) {
 	settings, err := f.deriveDumpSettings()
 	if err != nil {
 		return Source{}, fmt.Errorf("%s cannot be turned into a query for all entries: %w; write a copy with %s to %s: "+
-			"see SOURCES in postraft.cf(5)", path, err, dumpSetting(kind), copyPath)
+			"see SOURCES in postraft.cf(5)", path, err, dumpSetting(kind), duplicatePath)
 	}
 	return Source{
 		kind: kind,
-		what: copyPath,
+		what: duplicatePath,
 		Text: strings.TrimRight(string(text), "\n") + "\n" + settings + "\n",
 	}, nil
 }
 
-// deriveDumpSettings returns the lines that a copy of the file needs to select all entries.
+// deriveDumpSettings returns the lines that a duplicate of the file needs to select all entries.
 func (f *file) deriveDumpSettings() (string, error) {
 	if f.kind == kindLDAP {
 		return deriveDumpFilter(f.queryFilter())
@@ -78,11 +78,11 @@ func (f *file) lookupQuery() (string, error) {
 		s["select_field"], s["table"], s["where_field"], s["additional_conditions"]), nil
 }
 
-// derivedFilterComment takes the place of dump_filter in a copy whose query_filter needs no help.
+// derivedFilterComment takes the place of dump_filter in a duplicate whose query_filter needs no help.
 const derivedFilterComment = "# Without dump_filter, postraft lists the keys that query_filter finds."
 
 // deriveDumpFilter returns the lines for the entries that an LDAP filter finds for all keys. It spells out a filter with a
-// single condition on the key, because agents of earlier versions can then read the copy too.
+// single condition on the key, because agents of earlier versions can then read the duplicate too.
 func deriveDumpFilter(text string) (string, error) {
 	parsed, err := parseQueryFilter(text)
 	if err != nil {

@@ -16,7 +16,7 @@ import (
 //
 //  1. It starts a snapshot, where the server has snapshots, and reads the sources and the small tables (round.go).
 //  2. If those are as before, no copy has work to do, and the large tables are not due, the round ends. That is the usual case.
-//  3. Otherwise it reads the remaining tables, and updates each copy whose rows have changed (copyround.go).
+//  3. Otherwise it reads the remaining tables, and updates each copy whose rows have changed (fallbackround.go).
 //
 // So whatever a round changes shows one moment of the database. The caller guards the outcomes, and commits them together.
 
@@ -32,10 +32,10 @@ type Reader struct {
 
 // A readerState is what a Reader remembers from one round to the next. It only saves work.
 type readerState struct {
-	sources    map[string]uint64     // the checksum of each source, by RoundTable.Name
-	copies     map[string]*copyState // by RoundTable.Name
-	tables     map[string]tableState // by the name on the server
-	largeDueAt time.Time             // when the large tables must be read although nothing else has changed
+	sources    map[string]uint64         // the checksum of each source, by RoundTable.Name
+	fallbacks  map[string]*fallbackState // by RoundTable.Name
+	tables     map[string]tableState     // by the name on the server
+	largeDueAt time.Time                 // when the large tables must be read although nothing else has changed
 }
 
 // A tableState is what a Reader remembers of a table on the server.
@@ -44,11 +44,11 @@ type tableState struct {
 	checksum uint64
 }
 
-// A StoredCopy gives access to the entries of a fallback copy.
-type StoredCopy = copyfill.Stored
+// A StoredFallback gives access to the entries of a fallback copy.
+type StoredFallback = copyfill.Stored
 
-// A CopyUpdate has the edits that bring a fallback copy up to date.
-type CopyUpdate = copyfill.Result
+// A FallbackUpdate has the edits that bring a fallback copy up to date.
+type FallbackUpdate = copyfill.Result
 
 // A RoundTable is a source or a fallback copy to read.
 type RoundTable struct {
@@ -59,10 +59,10 @@ type RoundTable struct {
 	Type string
 	Rows *atomic.Int64
 
-	// The remaining fields are for a copy.
-	Stored   StoredCopy // nil if there is none yet
-	IsEdited bool       // Stored is not the result of the last update
-	Reported []string   // keys for which a relay has got another answer from the server than from the copy
+	// The remaining fields are for a fallback copy.
+	Stored   StoredFallback // nil if there is none yet
+	IsEdited bool           // Stored is not the result of the last update
+	Reported []string       // keys for which a relay has got another answer from the server than from the fallback copy
 }
 
 // A Round is the input of Reader.Read.
@@ -102,17 +102,17 @@ type Outcome struct {
 	Err  error
 	Host string // see Reading
 
-	Reading *Reading    // of a source
-	Update  *CopyUpdate // of a copy; nil if that is up to date
+	Reading *Reading        // of a source
+	Update  *FallbackUpdate // of a fallback copy; nil if that is up to date
 
-	OldestAnswer time.Time // when the oldest answer of a copy was given, at the earliest
+	OldestAnswer time.Time // when the oldest answer of a fallback copy was given, at the earliest
 }
 
 // Read runs one round. A table that fails does not keep the others from being read.
 func (r *Reader) Read(ctx context.Context, request Round) RoundResult {
 	state := r.state.Swap(nil)
 	if state == nil {
-		state = &readerState{sources: map[string]uint64{}, copies: map[string]*copyState{}, tables: map[string]tableState{}}
+		state = &readerState{sources: map[string]uint64{}, fallbacks: map[string]*fallbackState{}, tables: map[string]tableState{}}
 	}
 	if request.Effort == OnRequest {
 		r.Pool.forgetRefusals()
@@ -125,7 +125,7 @@ func (r *Reader) Read(ctx context.Context, request Round) RoundResult {
 	} else {
 		r.state.Store(state)
 	}
-	copies := 0
+	fallbacks := 0
 	for _, m := range current.members {
 		wasReached := m.isDone || m.outcome.Err != nil
 		if !wasReached || ctx.Err() != nil {
@@ -133,14 +133,14 @@ func (r *Reader) Read(ctx context.Context, request Round) RoundResult {
 		}
 		result.Outcomes = append(result.Outcomes, m.outcome)
 		if m.Source.IsFallback() {
-			copies++
+			fallbacks++
 		}
 	}
 
 	result.Busy = current.busy
 	result.MinInterval = current.limits.timeFor(current.statements)
 	if current.dialer != nil && request.Interval > 0 {
-		result.Advice = current.limits.advice(current.dialer.kind, copies, current.idleStatements(), request.Interval)
+		result.Advice = current.limits.advice(current.dialer.kind, fallbacks, current.idleStatements(), request.Interval)
 	}
 	return result
 }
@@ -155,7 +155,8 @@ func (s Source) Login() string {
 	return f.login.key()
 }
 
-// Test runs the query of a source or a copy once, to find out whether its settings work. It logs in, unless s.Pool has a connection.
+// Test runs the query of a source or a fallback copy once, to find out whether its settings work. It logs in, unless s.Pool has a
+// connection.
 func (s Source) Test(ctx context.Context) error {
 	if !s.IsFallback() {
 		noTables := func(context.Context, string, []string) ([]string, error) { return nil, nil }
@@ -171,7 +172,7 @@ func (s Source) Test(ctx context.Context) error {
 		f.pool = s.Pool
 	}
 	err = f.withSnapshot(ctx, func(ctx context.Context, conn *connection, _ accountLimits) error {
-		_, err := f.serverTable(ctx, conn, query.Shape, &copyState{}).values(query.ControlKey())
+		_, err := f.serverTable(ctx, conn, query.Shape, &fallbackState{}).values(query.ControlKey())
 		if errors.Is(err, errKeyFails) {
 			return nil
 		}

@@ -27,7 +27,7 @@ const (
 	wholeCircle = math.MaxUint64
 )
 
-// A renewal is the cursor of one copy. The zero value has not started.
+// A renewal is the cursor of one fallback copy. The zero value has not started.
 type renewal struct {
 	isVolatile bool
 	period     time.Duration
@@ -35,7 +35,7 @@ type renewal struct {
 	cursor uint64    // additions wrap around
 	dueAt  time.Time // when the cursor should have been where it is; earlier than its last move if the budget has not sufficed
 
-	filledSince time.Time // when this reader has begun to fill the copy; zero if another one has
+	filledSince time.Time // when this reader has begun to fill the fallback copy; zero if another one has
 }
 
 func (r *renewal) isDue() bool {
@@ -67,7 +67,7 @@ func (r *renewal) timeOf(span uint64) time.Duration {
 	return time.Duration(float64(span) / wholeCircle * float64(r.period))
 }
 
-// record moves the cursor as far as an update has renewed, and adapts the period to the copy.
+// record moves the cursor as far as an update has renewed, and adapts the period to the fallback copy.
 func (r *renewal) record(job copyfill.Job, result copyfill.Result) {
 	now := time.Now()
 	if result.StartsAfresh {
@@ -92,7 +92,7 @@ func (r *renewal) record(job copyfill.Job, result copyfill.Result) {
 	}
 }
 
-// oldestAnswer returns the time before which no answer of the copy was given.
+// oldestAnswer returns the time before which no answer of the fallback copy was given.
 func (r *renewal) oldestAnswer() time.Time {
 	oldest := r.dueAt.Add(-r.period)
 	if r.filledSince.After(oldest) {

@@ -173,17 +173,17 @@ func (r *roundRun) readSnapshot(ctx context.Context, members []*member) error {
 		m.file.pinned = r.conn
 	}
 
-	var copies []*member
+	var fallbacks []*member
 	for _, m := range members {
 		if m.Source.IsFallback() {
-			copies = append(copies, m)
+			fallbacks = append(fallbacks, m)
 			continue
 		}
 		if err := r.step(ctx, m, func(ctx context.Context) error { return r.readSource(ctx, m) }); err != nil {
 			return err
 		}
 	}
-	if err := r.updateCopies(ctx, copies); err != nil {
+	if err := r.updateFallbacks(ctx, fallbacks); err != nil {
 		return err
 	}
 

@@ -87,8 +87,8 @@ func isSettingName(name string) bool {
 // randomFunction matches a call of the function for random numbers in MySQL and in PostgreSQL.
 var randomFunction = regexp.MustCompile(`(?i)\b(rand|random)\s*\(`)
 
-// ChoosesAtRandom reports whether the query of a source that IsFallback can give different answers for the same rows. The copy then gives
-// no answer for the keys for which it has seen that.
+// ChoosesAtRandom reports whether the query of a source that IsFallback can give different answers for the same rows. The fallback copy
+// then gives no answer for the keys for which it has seen that.
 func (s Source) ChoosesAtRandom() bool {
 	f, _, err := s.openFallback()
 	return err == nil && randomFunction.MatchString(f.settings["query"])

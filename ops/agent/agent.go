@@ -108,7 +108,7 @@ type agent struct {
 	stopBoard     func() // set by serve
 	standbyCopy   *standbycopy.Keeper
 
-	// hasOldFrontEnd says that the last front end with a standby could not read the journal of the copy.
+	// hasOldFrontEnd says that the last front end with a standby could not read the journal of the standby copy.
 	hasOldFrontEnd atomic.Bool
 
 	serviceReadyCh chan struct{}     // closed once service is set

@@ -84,15 +84,15 @@ func (a *agent) instancesInUse(ctx context.Context) []*mta.Instance {
 }
 
 // dependenciesOf returns the dependencies of an instance as far as its configuration shows them, and what their rehearsal needs.
-func (a *agent) dependenciesOf(instance *mta.Instance, copies []api.FallbackState) ([]api.Dependency, rehearsal.Subject) {
+func (a *agent) dependenciesOf(instance *mta.Instance, fallbacks []api.FallbackState) ([]api.Dependency, rehearsal.Subject) {
 	dependencies, databases := dependency.Of(dependency.Instance{
 		Setup:        instance.Setup,
 		HasStandby:   dependency.HasStandby(instance.Snapshot.Master),
-		Fallbacks:    copies,
+		Fallbacks:    fallbacks,
 		Sources:      a.sourcesByTable(),
 		MaxStaleness: a.maxStalenessOf,
 	})
-	return dependencies, rehearsal.Subject{Instance: instance, Databases: databases, Fallbacks: copies}
+	return dependencies, rehearsal.Subject{Instance: instance, Databases: databases, Fallbacks: fallbacks}
 }
 
 // maxStalenessOf returns the stricter of the limits of the node and of a table, or zero if neither has one.

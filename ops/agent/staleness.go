@@ -8,12 +8,12 @@ import (
 // newStalenessGuard returns the guard for the open node.
 func (a *agent) newStalenessGuard() *staleness.Guard {
 	return staleness.New(staleness.Config{
-		Node:    a.node.Node,
-		Postfix: &a.postfix,
-		Stalls:  a.sources.Stalls,
-		Mirrors: func() map[string]string { return a.tableJobs.currentSettings().mirroredTables() },
-		Copies:  a.fallbacks.Copies,
-		Policy:  func() staleness.Policy { return staleness.Policy(a.tableJobs.currentSettings().staleRecipients) },
+		Node:         a.node.Node,
+		Postfix:      &a.postfix,
+		StaleImports: a.sources.StaleTables,
+		Mirrors:      func() map[string]string { return a.tableJobs.currentSettings().mirroredTables() },
+		Fallbacks:    a.fallbacks.Copies,
+		Policy:       func() staleness.Policy { return staleness.Policy(a.tableJobs.currentSettings().staleRecipients) },
 	})
 }
 

@@ -1,6 +1,6 @@
 package agent
 
-// This file has the agent's part in the standby. It keeps the copy from which a front end answers while the agent is down, and it
+// This file has the agent's part in the standby. It keeps the standby copy from which a front end answers while the agent is down, and it
 // decides when the agent takes over again.
 
 import (
@@ -61,7 +61,7 @@ func (s standbySource) CanUseJournal() bool {
 	return !s.hasOldFrontEnd.Load()
 }
 
-// closeStandbyCopy leaves the copy ready for any next agent or front end. That can take seconds, so it must be called after the
+// closeStandbyCopy leaves the standby copy ready for any next agent or front end. That can take seconds, so it must be called after the
 // front ends have been released.
 func (a *agent) closeStandbyCopy() {
 	if err := a.standbyCopy.Compact(); err != nil {
@@ -69,11 +69,11 @@ func (a *agent) closeStandbyCopy() {
 	}
 }
 
-// keepStandbyCopy maintains the copy until ctx ends.
+// keepStandbyCopy maintains the standby copy until ctx ends.
 func (a *agent) keepStandbyCopy(ctx context.Context) {
 	a.standbyCopy.Run(ctx)
 
-	// A node restarts without its data when its tables have turned out to be wrong. The copy is then wrong too.
+	// A node restarts without its data when its tables have turned out to be wrong. The standby copy is then wrong too.
 	dataDir := a.settings.Node.DataDir
 	if errors.Is(a.node.Err(), cluster.ErrRestart) && store.Dir(dataDir).Has(store.DiscardMark) {
 		err := os.Remove(standby.Path(dataDir))
@@ -83,13 +83,13 @@ func (a *agent) keepStandbyCopy(ctx context.Context) {
 	}
 }
 
-// saveAliases leaves the aliases in the run directory, for a front end that has no copy.
+// saveAliases leaves the aliases in the run directory, for a front end that has no standby copy.
 func (a *agent) saveAliases(aliases proxy.Aliases) {
 	failure := task.Failure{Setting: "run_dir", Effect: "Postfix may bypass the alias settings while the agent is down"}
 	a.warnings.Report(failure, aliases.Save(a.settings.runDir))
 }
 
-// canEndStandby reports whether the agent serves Postfix at least as well as the copy would. After max_staleness, neither answers.
+// canEndStandby reports whether the agent serves Postfix at least as well as the standby copy would. After max_staleness, neither answers.
 func (a *agent) canEndStandby() bool {
 	err := a.node.CheckServing("")
 	return err == nil || errors.Is(err, cluster.ErrStale)

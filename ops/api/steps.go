@@ -14,7 +14,7 @@ import (
 	"postraft/ops/tables"
 )
 
-// Another cluster keeps its copy of a table current by reading a stream of steps. Each step is a
+// Another cluster keeps its replica of a table current by reading a stream of steps. Each step is a
 // line of JSON followed by two entry streams, Step.Put and Step.Removed. Empty lines between steps
 // are keepalives.
 //

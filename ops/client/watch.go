@@ -140,7 +140,7 @@ func (c *Client) Steps(ctx context.Context, table, signature string, from uint64
 	return c.StepsFor(ctx, tables.FlatCopy, table, signature, from, apply)
 }
 
-// StepsFor calls apply with each step that keeps a copy of a table up to date, until apply returns
+// StepsFor calls apply with each step that keeps a replica of a table up to date, until apply returns
 // false or the connection ends. See tables.Node.NewStepperFor for signature and from. The first step
 // includes every change that any node had applied before the call. An agent of an earlier release
 // always sends the steps for a tables.FlatCopy.

@@ -42,7 +42,7 @@ func (r *round) commit(ctx context.Context) {
 
 // needsOwnImport reports whether the import of a table has options or guards that cannot apply to a joint change.
 func (r *round) needsOwnImport(t *tableSync) bool {
-	if t.isCopy() {
+	if t.isFallback() {
 		return t.options.DryRun
 	}
 	table, exists := r.state.Table(t.name())
@@ -62,8 +62,8 @@ func (r *round) request(t *tableSync) service.ImportRequest {
 	request.ReadAt = r.state
 	request.If = tables.IfNoChangeSince(t.name(), r.state.Index, isSync)
 
-	// The guards of a copy have judged its answers. Its entries also hold words and proofs, to which the limits do not apply.
-	if t.isCopy() {
+	// The guards of a fallback copy have judged its answers. Its entries also hold words and proofs, to which the limits do not apply.
+	if t.isFallback() {
 		request.Options.Force = true
 		request.AcceptProblems = true
 	}
@@ -77,21 +77,21 @@ func isSync(event tables.Event) bool {
 
 // submitJointly imports several tables as one change.
 //
-// The Force of the first import applies to the whole change, and a copy needs it. So the copies go first. That does not let a source
-// exceed its removal limit, because such a source has isLossRefused, and is imported alone.
+// The Force of the first import applies to the whole change, and a fallback copy needs it. So the copies go first. That does not let a
+// source exceed its removal limit, because such a source has isLossRefused, and is imported alone.
 func (r *round) submitJointly(ctx context.Context, joint []*tableSync) (service.Result, error) {
-	var copies, sources []*tables.ImportTable
+	var fallbacks, sources []*tables.ImportTable
 	var preconditions []tables.Precondition
 	for _, t := range joint {
 		request := r.request(t)
 		preconditions = append(preconditions, request.If)
-		if t.isCopy() {
-			copies = append(copies, importOf(request, t.entries))
+		if t.isFallback() {
+			fallbacks = append(fallbacks, importOf(request, t.entries))
 		} else {
 			sources = append(sources, importOf(request, t.entries))
 		}
 	}
-	op := &tables.ImportTables{Imports: slices.Concat(copies, sources)}
+	op := &tables.ImportTables{Imports: slices.Concat(fallbacks, sources)}
 	options := service.WriteOptions{OverrideSource: true, If: tables.IfAll(preconditions...)} // The sources may not introduce problems.
 	return r.service.Session(auth.Job()).Submit(ctx, op, options)
 }
@@ -109,7 +109,7 @@ func (r *round) finishJointImport(joint []*tableSync, result service.Result, err
 	state := r.service.Node().FSM().State()
 	index := result.Import.Index
 	for _, t := range joint {
-		if t.isCopy() {
+		if t.isFallback() {
 			before, _ := r.state.Table(t.name())
 			t.compareWith(before) // A source has done that for its guard.
 		}
@@ -128,7 +128,8 @@ func (r *round) commitAlone(ctx context.Context, t *tableSync) {
 	r.finishImport(t, result, err)
 }
 
-// finishImport records the outcome of an import. A copy that stays behind has only had keys withdrawn, and keeps the error that it has.
+// finishImport records the outcome of an import. A fallback copy that stays behind has only had keys withdrawn, and keeps the error that it
+// has.
 func (r *round) finishImport(t *tableSync, result service.Result, err error) {
 	if err == nil || !t.own.hasFailed() { // A refusal is logged once, and not at each retry.
 		r.service.LogImport(r.request(t), result.Import, err)

@@ -34,14 +34,14 @@ type Coordinator struct {
 	board        *board.Board
 	actingLeader func() (cluster.Server, bool) // see board.Board.ActingLeader
 
-	site       atomic.Pointer[site]       // never nil
-	assessment atomic.Pointer[assessment] // never nil
-	readers    readerStates
-	forwarded  forwardedSyncs
+	site      atomic.Pointer[site]      // never nil
+	published atomic.Pointer[staleList] // never nil
+	readers   readerStates
+	forwarded forwardedSyncs
 
 	mu           sync.Mutex // serializes update, and guards the fields below
 	records      siteReader
-	doubts       doubts
+	staleStates  staleStates
 	troubleSince map[string]time.Time // by table and reader; only on the leader
 	shown        map[task.Failure]bool
 }
@@ -62,10 +62,10 @@ func (s *Syncer) join(svc *service.Service, b *board.Board, actingLeader func() 
 	}
 	known := c.records.read()
 	c.site.Store(known)
-	c.doubts = resumeDoubts(known.stalls[c.node.ID()])
-	c.assessment.Store(&assessment{})
+	c.staleStates = resumeStaleStates(known.stale[c.node.ID()])
+	c.published.Store(&staleList{})
 	s.files.resume(known, c.node.ID())
-	c.update() // The first lookup must already find the tables of this node stalled.
+	c.update() // The first lookup must already find the tables of this node stale.
 	s.coordinator.Store(c)
 	return c
 }
@@ -104,7 +104,7 @@ func (c *Coordinator) pause() time.Duration {
 	isImporter := len(c.syncer.ownSources()) > 0 || !c.syncer.files.isEmpty()
 	known := c.site.Load()
 	hasNothingToAssign := isKnown && len(known.sources)+len(known.watchers)+len(known.registrations)+len(known.earlier) == 0
-	if (isFollower || hasNothingToAssign) && !isImporter && len(c.syncer.Stalls()) == 0 {
+	if (isFollower || hasNothingToAssign) && !isImporter && len(c.syncer.StaleTables()) == 0 {
 		return observerInterval
 	}
 	return stepInterval
@@ -150,8 +150,8 @@ func (c *Coordinator) postLocked(known *site) error {
 		Files:         c.syncer.files.reports(func(table string) uint64 { return c.requestedIndex(known, table) }),
 		Registrations: c.revisedRegistrations(known),
 		Provenances:   known.provenancesWithEarlierReaders(),
-		Stalls:        c.doubts.stallsToPost(),
-		Requests:      c.doubts.requests(),
+		StaleTables:   c.staleStates.toPost(),
+		Requests:      c.staleStates.requests(),
 	}
 	for table, source := range c.syncer.ownSources() {
 		if own.Assignments[table].Reader != c.node.ID() {
@@ -166,14 +166,14 @@ func (c *Coordinator) postLocked(known *site) error {
 		return err
 	}
 
-	// The warnings, the registrations and the stalls depend on the record that was just posted.
+	// The warnings, the registrations and the stale tables depend on the record that was just posted.
 	known = c.records.read()
 	c.site.Store(known)
 	c.showLocked(c.faults())
-	c.assessLocked(known)
+	c.updateStaleLocked(known)
 	own.Registrations = c.revisedRegistrations(known)
-	own.Stalls = c.doubts.stallsToPost()
-	own.Requests = c.doubts.requests()
+	own.StaleTables = c.staleStates.toPost()
+	own.Requests = c.staleStates.requests()
 	if err := board.Post(c.board, subject, own); err != nil {
 		return err
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"postraft/cluster"
+	"postraft/ops/api"
 	"postraft/ops/internal/relay/board"
 	"postraft/ops/internal/service"
 	"postraft/ops/internal/support/task"
@@ -37,4 +38,16 @@ func (s *Syncer) Run(ctx context.Context, node *cluster.Node) {
 			s.askEarlierLeader(ctx, node)
 		}
 	})
+}
+
+// A Stall says that a table may lack changes of its source or watched file.
+//
+// Deprecated: Use [api.StaleTable].
+type Stall = api.StaleTable
+
+// Stalls returns the stale tables.
+//
+// Deprecated: Use [Syncer.StaleTables].
+func (s *Syncer) Stalls() []Stall {
+	return s.StaleTables()
 }

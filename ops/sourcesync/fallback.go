@@ -12,7 +12,7 @@ import (
 
 // This file turns what a round has read of a fallback copy into the entries to import. A copy keeps its last good answers instead:
 //
-//   - if it would lose too many of them, because the database may be in the middle of a restore (copyguards.go);
+//   - if it would lose too many of them, because the database may be in the middle of a restore (fallbackguards.go);
 //   - if it would lose some to a replica that lags (origin.go);
 //   - while its successor, the copy for a new query, is being filled in the reader's memory.
 //
@@ -40,7 +40,7 @@ func (s *Syncer) FallbackSources() map[string]source.Source {
 
 // baseOf returns the entries that the update of a copy builds on: those of its successor, or else of its table. It may return nil.
 func (r *round) baseOf(t *tableSync) *packed.Table {
-	if successor := t.own.copy.currentSuccessor(); successor != nil {
+	if successor := t.own.fallback.currentSuccessor(); successor != nil {
 		return successor
 	}
 	if table, exists := r.state.Table(t.name()); exists {
@@ -49,12 +49,12 @@ func (r *round) baseOf(t *tableSync) *packed.Table {
 	return nil
 }
 
-// prepareCopies guards the copies that have been read, and sets their entries. The sources must have been prepared.
-func (r *round) prepareCopies() {
-	copies := slices.DeleteFunc(slices.Clone(r.tables), func(t *tableSync) bool { return !t.isCopy() || t.err != nil })
-	r.guardCopies(copies)
+// prepareFallbacks guards the copies that have been read, and sets their entries. The sources must have been prepared.
+func (r *round) prepareFallbacks() {
+	fallbacks := slices.DeleteFunc(slices.Clone(r.tables), func(t *tableSync) bool { return !t.isFallback() || t.err != nil })
+	r.guardFallbacks(fallbacks)
 
-	for _, t := range copies {
+	for _, t := range fallbacks {
 		update := t.outcome.Update
 		if update != nil && update.WasFinished { // During the first fill, an added key is no change of the database.
 			t.changedKeys = slices.Concat(update.Added, update.Changed)
@@ -67,22 +67,22 @@ func (r *round) prepareCopies() {
 			t.result.Import = resultWithoutChange(t.name(), table, t.options)
 		}
 		if t.options.DryRun {
-			r.previewCopy(t)
+			r.previewFallback(t)
 		} else {
-			r.advanceCopy(t, table)
+			r.advanceFallback(t, table)
 		}
 	}
 }
 
-// previewCopy sets the entries of a copy for a dry run, which remembers nothing.
-func (r *round) previewCopy(t *tableSync) {
+// previewFallback sets the entries of a copy for a dry run, which remembers nothing.
+func (r *round) previewFallback(t *tableSync) {
 	if t.outcome.Update != nil {
 		t.entries = r.updatedEntries(t).All()
 	}
 }
 
-// advanceCopy sets the entries of a copy, or the reason to hold it. table is nil if the copy does not exist yet.
-func (r *round) advanceCopy(t *tableSync, table *fsm.Table) {
+// advanceFallback sets the entries of a copy, or the reason to hold it. table is nil if the copy does not exist yet.
+func (r *round) advanceFallback(t *tableSync, table *fsm.Table) {
 	before := r.openLineage(t, table)
 	if t.mayLag {
 		t.lineage = new(lineageAfterUpdate(before, r.origin(t), t.outcome.Update))
@@ -97,11 +97,11 @@ func (r *round) advanceCopy(t *tableSync, table *fsm.Table) {
 	}
 
 	wanted := r.updatedEntries(t)
-	t.own.copy.recordUpdate(wanted)
-	hasWorkingCopy := table != nil && (update.ReplacesFinishedCopy || t.own.copy.currentSuccessor() != nil)
+	t.own.fallback.recordUpdate(wanted)
+	hasWorkingCopy := table != nil && (update.ReplacesFinishedCopy || t.own.fallback.currentSuccessor() != nil)
 	if hasWorkingCopy && !update.IsFinished && !update.HasSecretValues { // The working copy may have secrets, which must go at once.
 		t.hold = heldForSuccessor
-		t.own.copy.setSuccessor(wanted)
+		t.own.fallback.setSuccessor(wanted)
 		return
 	}
 	if table == nil || t.options.NewVersion || wanted.Digest() != table.Permanent().Digest() {
@@ -111,7 +111,7 @@ func (r *round) advanceCopy(t *tableSync, table *fsm.Table) {
 
 // lineageAfterUpdate returns the lineage of a copy after an update, which may be nil. Its Held counts the answers that the origin lacks, and
 // may never have received.
-func lineageAfterUpdate(before lineage, from origin, update *source.CopyUpdate) lineage {
+func lineageAfterUpdate(before lineage, from origin, update *source.FallbackUpdate) lineage {
 	if update == nil || update.StartsAfresh {
 		return before.holdAll(from, nil, nil)
 	}
@@ -139,15 +139,15 @@ func withEdits(table *packed.Table, edits map[string]string) *packed.Table {
 	return editor.Table()
 }
 
-// concludeCopy records how the sync of a copy has ended.
-func (r *round) concludeCopy(t *tableSync) {
+// concludeFallback records how the sync of a copy has ended.
+func (r *round) concludeFallback(t *tableSync) {
 	if t.err != nil || t.options.DryRun || t.hold == heldForLag {
-		t.own.copy.discardUpdate(t.reported)
+		t.own.fallback.discardUpdate(t.reported)
 		return
 	}
 	if t.hold == notHeld {
-		t.own.copy.setSuccessor(nil)
+		t.own.fallback.setSuccessor(nil)
 	}
 	shareOfTime := r.readResult.Busy / time.Duration(len(r.tables))
-	t.own.copy.recordRound(t.outcome.OldestAnswer, shareOfTime)
+	t.own.fallback.recordRound(t.outcome.OldestAnswer, shareOfTime)
 }

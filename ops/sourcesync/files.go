@@ -10,8 +10,8 @@ import (
 	"postraft/ops/internal/support/filestate"
 )
 
-// A watched file can stall its table just as a source can. Package filewatch knows only its own host, so this file puts the state of each
-// watcher into the node's record, and judges the watchers of all nodes together.
+// A watched file can make its table stale just as a source can. Package filewatch knows only its own host, so this file puts the state of
+// each watcher into the node's record, and judges the watchers of all nodes together.
 
 // A fileReport is what a node says about a file that it watches.
 type fileReport struct {
@@ -149,50 +149,50 @@ type watcher struct {
 	fileReport
 }
 
-// evidenceOfWatchers returns the receipts and the most urgent symptom of the nodes that watch copies of one table's file.
+// statusOfWatchers returns the receipts and the most urgent cause of the nodes that watch a file for one table. Each has its own file.
 //
-// An edit that one node cannot import counts even if the other copies are in order, because they may lack that edit. A node that is down
-// or has no copy in use counts only if no other node does the job.
-func evidenceOfWatchers(watchers []watcher) evidence {
-	var found evidence
+// An edit that one node cannot import counts even if the other files are in order, because they may lack that edit. A node that is down
+// or has no file in use counts only if no other node does the job.
+func statusOfWatchers(watchers []watcher) importStatus {
+	var found importStatus
 	for _, w := range watchers {
-		if w.symptom() == (symptom{}) {
+		if w.cause() == (cause{}) {
 			found.receipts = append(found.receipts, receiptOrAssumed(w.Receipt))
 		}
 	}
-	hasWorkingCopy := len(found.receipts) > 0
+	hasWorkingWatcher := len(found.receipts) > 0
 	for _, w := range watchers {
-		current := w.symptom()
-		if current == (symptom{}) || hasWorkingCopy && !w.hasCopyInUse() {
+		current := w.cause()
+		if current == (cause{}) || hasWorkingWatcher && !w.hasFileInUse() {
 			continue
 		}
-		if found.symptom == (symptom{}) || current.warningDelay < found.symptom.warningDelay {
-			found.symptom = current
+		if found.cause == (cause{}) || current.warningDelay < found.cause.warningDelay {
+			found.cause = current
 		}
 	}
 	return found
 }
 
-func (w watcher) hasCopyInUse() bool {
+func (w watcher) hasFileInUse() bool {
 	return w.IsAlive && w.State != filestate.Missing && w.State != filestate.Outdated
 }
 
-func (w watcher) symptom() symptom {
+func (w watcher) cause() cause {
 	file := fmt.Sprintf("its watched file %s on %s", w.Path, w.Name)
 	switch {
 	case !w.IsAlive:
 		return unreachable(w.Name + ", which watches its file,")
 	case w.IsOverdue:
-		return symptom{reason: "the import of " + file + " is overdue"}
+		return cause{reason: "the import of " + file + " is overdue"}
 	case w.State == filestate.Imported:
-		return symptom{}
+		return cause{}
 	case w.State == filestate.Unread:
-		return symptom{reason: file + " has not yet been read", warningDelay: firstSyncWarningDelay}
+		return cause{reason: file + " has not yet been read", warningDelay: firstSyncWarningDelay}
 	case w.State == filestate.Missing:
-		return symptom{reason: file + " is missing", warningDelay: takeoverWarningDelay}
+		return cause{reason: file + " is missing", warningDelay: takeoverWarningDelay}
 	case w.State == filestate.Delayed:
-		return symptom{reason: "the import of " + file + " is delayed", warningDelay: takeoverWarningDelay}
+		return cause{reason: "the import of " + file + " is delayed", warningDelay: takeoverWarningDelay}
 	default:
-		return symptom{reason: file + " cannot be imported"}
+		return cause{reason: file + " cannot be imported"}
 	}
 }

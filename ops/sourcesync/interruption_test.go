@@ -27,7 +27,7 @@ func (s *site) staleUntilDelivered(nodes ...*clustertest.Node) {
 	for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(5 * time.Millisecond) {
 		current := 0
 		for _, node := range nodes {
-			if _, isCutOff := node.Outage(); isCutOff || len(s.agent(node).Stalls()) > 0 {
+			if _, isCutOff := node.Outage(); isCutOff || len(s.agent(node).StaleTables()) > 0 {
 				continue
 			}
 			if _, found, _ := node.FSM().State().Lookup("t", []byte("new")); !found {
@@ -102,7 +102,7 @@ func withEachImporter(t *testing.T, test func(s importingSite)) {
 				s.start(s.leader, "")
 				s.start(s.other, "")
 				s.startImporter()
-				s.allStall(noStalls)
+				s.allStale(noneStale)
 				test(s)
 			})
 		})
@@ -120,7 +120,7 @@ func (s importingSite) restoreWithoutNewEntry() (restore func()) {
 	s.write("a", "k a\nnew a\n")
 	s.other.Start()
 	s.start(s.other, "")
-	s.allStall(noStalls)
+	s.allStale(noneStale)
 	s.other.Want("t", "new", "a")
 	return func() {
 		if _, err := svc.Session(auth.Job()).RestoreSnapshot(s.Context(), &snapshot, nil, service.WriteOptions{}); err != nil {
@@ -142,7 +142,7 @@ func TestInterruption_RestartOfAnotherNode(t *testing.T) {
 func TestInterruption_ImporterReturns(t *testing.T) {
 	withEachImporter(t, func(s importingSite) {
 		s.kill(s.importer)
-		s.allStall("is unreachable")
+		s.allStale("is unreachable")
 		s.write("a", "k a\nnew a\n")
 		s.importer.Start()
 		s.startImporter()
@@ -186,9 +186,9 @@ func TestInterruption_SparesOtherNodes(t *testing.T) {
 		s.kill(s.other)
 		s.other.Start()
 		s.start(s.other, "")
-		for end := time.Now().Add(stallLimit); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
-			if stalls := append(s.agent(s.leader).Stalls(), s.agent(s.importer).Stalls()...); len(stalls) > 0 {
-				s.Fatalf("the other nodes have the stalls %v", stalls)
+		for end := time.Now().Add(staleWithin); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
+			if stale := append(s.agent(s.leader).StaleTables(), s.agent(s.importer).StaleTables()...); len(stale) > 0 {
+				s.Fatalf("the other nodes have the stale tables %v", stale)
 			}
 		}
 		s.allCurrent()

@@ -124,8 +124,8 @@ func (c *Coordinator) perform(ctx context.Context, d duty) {
 func (c *Coordinator) followCluster(ctx context.Context, own *ownSource) {
 	c.waitReady(ctx)
 	table := own.table.Table
-	copier := &remoteCopier{syncer: c.syncer, service: c.service, table: own.table}
-	copier.run(ctx, func() stepReporter {
+	replicator := &replicator{syncer: c.syncer, service: c.service, table: own.table}
+	replicator.run(ctx, func() stepReporter {
 		index := c.beginIndex(ctx, table)
 		return func(outcome stepOutcome) (mayContinue bool) {
 			began := own.begin(index)

@@ -38,10 +38,10 @@ func TestSite_ScheduleResumesAfterManualSync(t *testing.T) {
 		sources[0].IsAdaptive = true
 		sources[0].Every = time.Minute
 		s.agent(node).Configure(sources, "")
-		s.allStall(noStalls)
+		s.allStale(noneStale)
 
 		s.write("a", "")
-		s.allStall("was refused")
+		s.allStale("was refused")
 		if _, err := s.sync(node, tables.ImportOptions{Force: true}); err != nil {
 			t.Fatal(err)
 		}

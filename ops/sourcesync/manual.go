@@ -65,7 +65,7 @@ func (s *Syncer) syncOnRequest(ctx context.Context, svc *service.Service, name s
 // syncHere synchronizes a table on this node. Unless that is a dry run, the other tables that the node reads from the same database follow.
 func (s *Syncer) syncHere(ctx context.Context, svc *service.Service, own *ownSource, opts tables.ImportOptions, rows *atomic.Int64) *tableSync {
 	if own.table.Source.IsRemote() {
-		return s.copyRemoteTable(ctx, svc, own, opts)
+		return s.syncRemoteTable(ctx, svc, own, opts)
 	}
 	requested := newTableSync(own, opts)
 	requested.rows = rows
@@ -93,14 +93,14 @@ func (s *Syncer) syncHere(ctx context.Context, svc *service.Service, own *ownSou
 	return requested
 }
 
-// copyRemoteTable is syncHere for a table of another cluster.
-func (s *Syncer) copyRemoteTable(ctx context.Context, svc *service.Service, own *ownSource, opts tables.ImportOptions) *tableSync {
+// syncRemoteTable is syncHere for a table of another cluster.
+func (s *Syncer) syncRemoteTable(ctx context.Context, svc *service.Service, own *ownSource, opts tables.ImportOptions) *tableSync {
 	ctx, cancel := own.table.withSyncTimeout(ctx)
 	defer cancel()
-	copier := &remoteCopier{syncer: s, service: svc, table: own.table}
+	replicator := &replicator{syncer: s, service: svc, table: own.table}
 	requested := newTableSync(own, opts)
 	for range maxSyncAttempts {
-		requested.result, requested.err = copier.copyOnce(ctx, opts)
+		requested.result, requested.err = replicator.syncOnce(ctx, opts)
 		if !errors.Is(requested.err, tables.ErrChanged) {
 			break
 		}

@@ -13,11 +13,11 @@ import (
 	"postraft/ops/api"
 )
 
-// After a failover, a source is read by another node or from another database host. That copy of the data may lag, and a mailbox that it
+// After a failover, a source is read by another node or from another database host. That host may lag, and a mailbox that it
 // has not yet received looks just like one that was deleted. Removing it would bounce its mail.
 //
 // Invariant: a sync removes only entries that its own origin has delivered before. Other missing entries are held: they stay in the
-// table, which counts as stalled. For example, with a primary and a replica:
+// table, which counts as stale. For example, with a primary and a replica:
 //
 //	origin   delivers   table   held
 //	primary  a b c      a b c
@@ -34,7 +34,7 @@ import (
 // maxAddedKeys limits provenance.Added, which every node posts.
 const maxAddedKeys = 500
 
-// An origin is one copy of a source's data.
+// An origin is a place where a source's data has been read.
 type origin struct {
 	Reader string `json:"reader"`         // server id
 	Host   string `json:"host,omitempty"` // see source.Reading

@@ -31,7 +31,7 @@ func (d *database) isDown() bool {
 // returns what stale tables mean for mail, as a suffix such as "; unknown recipients are deferred", or "".
 func (c *Coordinator) SummarizeOutages(status *api.Status, mailEffect func(tables []string) string) {
 	warnings := slices.Clone(status.TypedWarnings)
-	unexplainedCopies := copiesInUse(status.Fallbacks)
+	unexplained := fallbacksInUse(status.Fallbacks)
 	var summaries []string
 	for _, db := range c.site.Load().databases(warnings) {
 		if !db.isDown() {
@@ -39,13 +39,13 @@ func (c *Coordinator) SummarizeOutages(status *api.Status, mailEffect func(table
 		}
 		summaries = append(summaries, db.summary(status.Fallbacks, mailEffect))
 		warnings = slices.DeleteFunc(warnings, db.explains)
-		unexplainedCopies = slices.DeleteFunc(unexplainedCopies, db.hasTable)
+		unexplained = slices.DeleteFunc(unexplained, db.hasTable)
 	}
 	if len(summaries) == 0 {
 		return
 	}
-	if len(unexplainedCopies) == 0 {
-		warnings = slices.DeleteFunc(warnings, listsCopiesInUse)
+	if len(unexplained) == 0 {
+		warnings = slices.DeleteFunc(warnings, listsFallbacksInUse)
 	}
 
 	status.Warnings = nil
@@ -88,14 +88,14 @@ func (d *database) hasTable(table string) bool {
 }
 
 // summary returns the line for a database that is down, with the time and the cause of its oldest failure.
-func (d *database) summary(copies []api.FallbackState, mailEffect func(tables []string) string) string {
+func (d *database) summary(fallbacks []api.FallbackState, mailEffect func(tables []string) string) string {
 	failedTables := slices.Sorted(maps.Keys(d.failures))
 	oldest := slices.MinFunc(failedTables, func(a, b string) int { return d.failures[a].Since.Compare(d.failures[b].Since) })
 	warning := d.failures[oldest]
 	warning.Text = fmt.Sprintf("%d tables are not synchronized from %s", len(failedTables), d.name)
 
 	line := warning.String() + "; they are stale" + mailEffect(failedTables)
-	if slices.ContainsFunc(copiesInUse(copies), d.hasTable) {
+	if slices.ContainsFunc(fallbacksInUse(fallbacks), d.hasTable) {
 		line += "; fallback copies answer in place of the server"
 	}
 	return line + "; for each table, see: postraft source list"
@@ -113,13 +113,13 @@ func (d *database) explains(warning api.Warning) bool {
 	return false
 }
 
-// listsCopiesInUse recognizes the one warning about fallback copies that does not concern a single table.
-func listsCopiesInUse(warning api.Warning) bool {
+// listsFallbacksInUse recognizes the one warning about fallback copies that does not concern a single table.
+func listsFallbacksInUse(warning api.Warning) bool {
 	return warning.Kind == api.WarnFallback && warning.Table == ""
 }
 
-// copiesInUse returns the raft tables of the fallback copies that are answering in place of their servers.
-func copiesInUse(states []api.FallbackState) []string {
+// fallbacksInUse returns the raft tables of the fallback copies that are answering in place of their servers.
+func fallbacksInUse(states []api.FallbackState) []string {
 	var tables []string
 	for _, state := range states {
 		if state.Ready && !state.Distrusted && !state.FailingSince.IsZero() {

@@ -16,7 +16,7 @@ type ownSource struct {
 	table            Table
 	postfixConfigDir string
 	order            orderTracker
-	copy             ownCopy // only for a fallback copy
+	fallback         ownFallback // only for a fallback copy
 
 	mu          sync.Mutex // guards the fields below
 	state       sourceReport
@@ -28,7 +28,7 @@ type ownSource struct {
 	longestSync time.Duration   // of the recent ones; most rounds of a database skip its large tables
 	readTimes   []time.Duration // of the latest reads, oldest first
 
-	isLossRefused    bool // the last sync has been refused for a loss that casts doubt on the whole database
+	isLossRefused    bool // the last sync has been refused for a loss that suggests a fault of the whole database
 	hasManualFailure bool // a manual sync has failed since the last scheduled one began
 }
 
@@ -38,7 +38,7 @@ type progress struct {
 	Entries int       `json:"entries"`
 	Every   string    `json:"every"` // the current interval
 
-	// These describe a fallback copy; see ownCopy.
+	// These describe a fallback copy; see ownFallback.
 	OldestAnswer time.Time     `json:"oldest_answer,omitzero"`
 	TotalBusy    time.Duration `json:"total_busy,omitzero"`
 }
@@ -167,12 +167,12 @@ func (o *ownSource) recordStep(began attempt, outcome stepOutcome) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.recordSyncLocked(began, outcome.result, outcome.err)
-	o.state.CopiesStaleTable = outcome.isStale
+	o.state.IsRemoteStale = outcome.isStale
 }
 
 func (o *ownSource) recordSyncLocked(began attempt, result tables.ImportResult, err error) {
 	isOverdue := o.isOverdueLocked()
-	wasHealthy := o.state.HasRead && o.state.Failure == nil && !o.state.CopiesStaleTable && !isOverdue
+	wasHealthy := o.state.HasRead && o.state.Failure == nil && !o.state.IsRemoteStale && !isOverdue
 	o.state.Failure = publishable(err)
 	if err != nil {
 		return
@@ -189,7 +189,7 @@ func (o *ownSource) recordSyncLocked(began attempt, result tables.ImportResult, 
 	if began.start.After(o.progress.Read) {
 		o.progress.Read = began.start
 		o.progress.Entries = result.Imported()
-		o.copy.addProgress(&o.progress)
+		o.fallback.addProgress(&o.progress)
 	}
 }
 
@@ -274,9 +274,9 @@ func (o *ownSource) forgetSyncs() {
 	defer o.mu.Unlock()
 	o.state.HasRead = false
 	o.state.Failure = nil
-	o.state.CopiesStaleTable = false
+	o.state.IsRemoteStale = false
 	o.dueBy = time.Time{}
-	o.copy.setSuccessor(nil)
+	o.fallback.setSuccessor(nil)
 }
 
 // forgetTrial is called when the node stops making dry runs.

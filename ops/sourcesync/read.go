@@ -56,15 +56,15 @@ func (r *round) readDatabase(ctx context.Context) {
 func (r *round) roundTable(ctx context.Context, t *tableSync) source.RoundTable {
 	table := source.RoundTable{Name: t.name(), Source: t.own.table.Source, Type: t.options.Type, Rows: t.rows}
 	table.Source.Memory = r.syncer.config.Budget.NewReservation("")
-	if !t.isCopy() {
+	if !t.isFallback() {
 		return table
 	}
 
 	table.Source.HasSecretValues = r.service.HasSecretValues(ctx, table.Source.FallbackFor())
-	t.reported = t.own.copy.takeReported()
+	t.reported = t.own.fallback.takeReported()
 	table.Reported = t.reported
 	base := r.baseOf(t)
-	table.IsEdited = !t.own.copy.isResult(base)
+	table.IsEdited = !t.own.fallback.isResult(base)
 	if base != nil {
 		table.Stored = base
 	}

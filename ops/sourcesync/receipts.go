@@ -8,14 +8,14 @@ import (
 	"postraft/fsm"
 )
 
-// After an interruption, a node needs evidence that a table has received what its source or watched file has gained in the meantime. The
+// After an interruption, a node needs to know that a table has received what its source or watched file has gained in the meantime. The
 // clocks of two hosts cannot show that a sync began after the interruption, but raft indexes can:
 //
 //  1. When the interruption ends, the node posts a request: the index that follows the one that it has applied.
 //  2. The importer, which is the reader of the source or a watcher of the file, waits until the log has reached that index, if necessary
 //     with an empty write. Then it synchronizes, ahead of its schedule.
 //  3. The importer posts a receipt, with the index at which that sync began and the resulting version of the table.
-//  4. The node withdraws its request when the receipt is for that index or a later one, and it has applied that version (doubts.go).
+//  4. The node withdraws its request when the receipt is for that index or a later one, and it has applied that version (stalestate.go).
 //
 // For example, a node that has applied index 100 requests 101. The importer begins a sync at 101, which writes the table at 102, and posts
 // the receipt {Began: 101, Version: 102}. The node is satisfied once it has applied 102.
@@ -77,9 +77,9 @@ func (c *Coordinator) beginIndex(ctx context.Context, table string) uint64 {
 		return c.node.FSM().State().Index // Nothing can be written.
 	}
 
-	// Outages is a counter. If the doubts have not seen its present value, an outage has just ended, and this node is about to post a
+	// Outages is a counter. If the staleList does not have its present value, an outage has just ended, and this node is about to post a
 	// request itself. Posting that now lets the same sync satisfy it.
-	hasUnseenOutage := c.assessment.Load().outages != c.node.Outages()
+	hasUnseenOutage := c.published.Load().outages != c.node.Outages()
 	if hasUnseenOutage {
 		c.update()
 	}

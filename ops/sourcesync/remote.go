@@ -27,7 +27,7 @@ const (
 	maxPauseAfterOtherError = 15 * time.Second // somebody must fix the error
 )
 
-// maxBacklog is how far the copier may fall behind the stream before it reconnects. A new connection
+// maxBacklog is how far the replicator may fall behind the stream before it reconnects. A new connection
 // delivers all pending changes as a single step.
 const maxBacklog = 3 * api.StepInterval
 
@@ -35,12 +35,12 @@ const maxBacklog = 3 * api.StepInterval
 // takes to arrive looks like such a difference.
 const clockTolerance = 5 * time.Second
 
-// A remoteCopier keeps a table equal to a table of another cluster. It is not safe for concurrent use.
+// A replicator keeps a table equal to a table of another cluster. It is not safe for concurrent use.
 //
-// The copy never goes back in time, even if another node has synchronized it in between: the first step
+// The replica never goes back in time, even if another node has synchronized it in between: the first step
 // of a connection is at least as new as anything read before, and a step is applied only if nobody else
 // has changed a permanent value since the previous one.
-type remoteCopier struct {
+type replicator struct {
 	syncer  *Syncer
 	service *service.Service
 	table   Table
@@ -68,7 +68,7 @@ type stepReporter func(outcome stepOutcome) (mayContinue bool)
 
 // run follows the other cluster until ctx ends. It calls newReporter before each connection. It reports each step, and each failure
 // that no other relay has made up for.
-func (c *remoteCopier) run(ctx context.Context, newReporter func() stepReporter) {
+func (c *replicator) run(ctx context.Context, newReporter func() stepReporter) {
 	pause := minReconnectPause
 	for ctx.Err() == nil {
 		report := newReporter()
@@ -91,7 +91,7 @@ func (c *remoteCopier) run(ctx context.Context, newReporter func() stepReporter)
 }
 
 // newFollowHandler returns the stepHandler for one connection of run.
-func (c *remoteCopier) newFollowHandler(report stepReporter) stepHandler {
+func (c *replicator) newFollowHandler(report stepReporter) stepHandler {
 	connectedAt := time.Now()
 	isFirstStep := true
 	var backlog time.Duration
@@ -115,8 +115,8 @@ func (c *remoteCopier) newFollowHandler(report stepReporter) stepHandler {
 	}
 }
 
-// copyOnce brings the table up to date with a single step.
-func (c *remoteCopier) copyOnce(ctx context.Context, opts tables.ImportOptions) (service.Result, error) {
+// syncOnce brings the table up to date with a single step.
+func (c *replicator) syncOnce(ctx context.Context, opts tables.ImportOptions) (service.Result, error) {
 	var first service.Result
 	err := c.connect(ctx, opts, func(result service.Result, _ time.Duration) bool {
 		first = result
@@ -127,7 +127,7 @@ func (c *remoteCopier) copyOnce(ctx context.Context, opts tables.ImportOptions) 
 
 // connect applies the steps of the first relay that sends any, until handle returns false or the connection
 // ends. The error is tables.ErrChanged if somebody else has changed the table meanwhile.
-func (c *remoteCopier) connect(ctx context.Context, opts tables.ImportOptions, handle stepHandler) error {
+func (c *replicator) connect(ctx context.Context, opts tables.ImportOptions, handle stepHandler) error {
 	remote, err := runAbandonable(ctx, &c.syncer.reads, c.table.Table, c.table.Source.Remote)
 	if err != nil {
 		return ClassifyError(err)
@@ -136,7 +136,7 @@ func (c *remoteCopier) connect(ctx context.Context, opts tables.ImportOptions, h
 	if err != nil {
 		return err
 	}
-	stream := &stepStream{copier: c, remote: remote, opts: opts, handle: handle}
+	stream := &stepStream{replicator: c, remote: remote, opts: opts, handle: handle}
 	if local, exists := state.Table(c.table.Table); exists {
 		stream.version = local.Version
 		// Without a signature, the relay sends the whole table, which counts as written again.
@@ -172,11 +172,11 @@ func (c *remoteCopier) connect(ctx context.Context, opts tables.ImportOptions, h
 
 // A stepStream applies the steps of one connection.
 type stepStream struct {
-	copier    *remoteCopier
-	remote    *source.Remote
-	opts      tables.ImportOptions
-	handle    stepHandler
-	signature string // of the local table at the start
+	replicator *replicator
+	remote     *source.Remote
+	opts       tables.ImportOptions
+	handle     stepHandler
+	signature  string // of the local table at the start
 
 	version  uint64 // of the local table after the previous step
 	received bool   // at least one step has arrived
@@ -190,12 +190,12 @@ type stepStream struct {
 
 // readFrom applies the steps from one relay. It returns only errors of the connection.
 func (s *stepStream) readFrom(ctx context.Context, url string) error {
-	remoteTable := cmp.Or(s.remote.Table, s.copier.table.Table)
+	remoteTable := cmp.Or(s.remote.Table, s.replicator.table.Table)
 	relay := newRemoteClient(s.remote, url)
-	relay.Budget = s.copier.syncer.config.Budget
-	return relay.StepsFor(ctx, tables.LayeredCopy, remoteTable, s.signature, s.copier.lastIndex, func(step tables.Step) bool {
+	relay.Budget = s.replicator.syncer.config.Budget
+	return relay.StepsFor(ctx, tables.LayeredCopy, remoteTable, s.signature, s.replicator.lastIndex, func(step tables.Step) bool {
 		s.received = true
-		s.copier.logNewRelay(url)
+		s.replicator.logNewRelay(url)
 		start := time.Now()
 		result, err := s.apply(ctx, step)
 		if err != nil {
@@ -208,14 +208,14 @@ func (s *stepStream) readFrom(ctx context.Context, url string) error {
 
 // apply submits one step to the write path.
 func (s *stepStream) apply(ctx context.Context, step tables.Step) (service.Result, error) {
-	copier := s.copier
-	ctx, cancel := context.WithTimeout(ctx, copier.table.syncTimeout())
+	replicator := s.replicator
+	ctx, cancel := context.WithTimeout(ctx, replicator.table.syncTimeout())
 	defer cancel()
 
-	request := service.NewImportRequest(copier.table.Table, s.opts)
+	request := service.NewImportRequest(replicator.table.Table, s.opts)
 	request.Options.Way = fsm.WayServer
 	request.OverrideSource = true
-	request.If = tables.IfNoChangeSince(request.Table, s.version, concernsCopy)
+	request.If = tables.IfNoChangeSince(request.Table, s.version, concernsReplica)
 	if step.Temporary == nil {
 		// An older relay sends its temporary values as permanent ones. They replace those that a newer relay has sent.
 		step.Temporary = &packed.Table{}
@@ -228,9 +228,9 @@ func (s *stepStream) apply(ctx context.Context, step tables.Step) (service.Resul
 		step.Temporary = nil
 	}
 
-	result, err := copier.service.Session(auth.Job()).ApplyStep(ctx, request, step)
+	result, err := replicator.service.Session(auth.Job()).ApplyStep(ctx, request, step)
 	if err != nil {
-		return result, explainImportError(copier.table.Table, err)
+		return result, explainImportError(replicator.table.Table, err)
 	}
 	isUnchanged := result.Import.Version == s.version
 	s.settled = nil
@@ -238,21 +238,21 @@ func (s *stepStream) apply(ctx context.Context, step tables.Step) (service.Resul
 		s.settled = temporary
 	}
 	s.version = result.Import.Version
-	copier.lastIndex = step.Index
-	copier.isStale = step.Stale
+	replicator.lastIndex = step.Index
+	replicator.isStale = step.Stale
 
 	// In a stream of single changes, removing one entry from a small table is no loss.
 	if result.Lost > 1 && !s.opts.DryRun && !s.opts.Force {
 		loss := result.Import
 		loss.Removed = result.Lost
-		copier.syncer.losses.record(loss)
+		replicator.syncer.losses.record(loss)
 	}
 	return result, nil
 }
 
 // measureClockOffset keeps a wrong clock in either cluster from ending copied values early or late. sentAt is the time of a step.
 func (s *stepStream) measureClockOffset(sentAt time.Time) {
-	offset := s.copier.service.Node().Now().Sub(sentAt)
+	offset := s.replicator.service.Node().Now().Sub(sentAt)
 	if (offset - s.clockOffset).Abs() > clockTolerance {
 		s.clockOffset = offset.Round(time.Second)
 		s.settled = nil
@@ -262,18 +262,18 @@ func (s *stepStream) measureClockOffset(sentAt time.Time) {
 // isSettled reports whether the local table is known to have the temporary values of a step. An idle stream then need not compare
 // them all every second.
 func (s *stepStream) isSettled(step tables.Step) bool {
-	local, exists := s.copier.service.Node().FSM().State().Table(s.copier.table.Table)
+	local, exists := s.replicator.service.Node().FSM().State().Table(s.replicator.table.Table)
 	return exists && local.Version == s.version && step.IsEmpty() && step.KeepsTemporary(s.settled)
 }
 
-// concernsCopy reports whether a local change makes the table differ from what the other cluster believes it has sent. A note or a
+// concernsReplica reports whether a local change makes the table differ from what the other cluster believes it has sent. A note or a
 // temporary value does not.
-func concernsCopy(event tables.Event) bool {
+func concernsReplica(event tables.Event) bool {
 	return event.Whole || isSync(event) || !bytes.Equal(event.OldItem().Permanent.Value, event.NewItem().Permanent.Value)
 }
 
 // logNewRelay logs the relay that has sent a step, unless it also sent the previous one.
-func (c *remoteCopier) logNewRelay(url string) {
+func (c *replicator) logNewRelay(url string) {
 	if url == c.lastURL {
 		return
 	}

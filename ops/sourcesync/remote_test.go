@@ -14,7 +14,7 @@ import (
 	"postraft/ops/tables"
 )
 
-// TestSteps_ForcedEntries ensures that a copy takes the entries that the site has taken by force, but keeps its max-removal.
+// TestSteps_ForcedEntries ensures that a replica takes the entries that the site has taken by force, but keeps its max-removal.
 func TestSteps_ForcedEntries(t *testing.T) {
 	t.Parallel()
 	n := opstest.NewNode(t, nil)

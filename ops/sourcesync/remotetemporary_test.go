@@ -24,9 +24,9 @@ import (
 
 // A link copies the table "t" of one cluster to another. The steps pass through their wire format, but need no server.
 type link struct {
-	t          *testing.T
-	site, copy tables.Node
-	copier     *remoteCopier
+	t             *testing.T
+	site, replica tables.Node
+	replicator    *replicator
 
 	// These belong to the current connection.
 	stepper *tables.Stepper
@@ -36,7 +36,7 @@ type link struct {
 	stream  *stepStream
 }
 
-// newLink starts both clusters. The clock of the copy is ahead by skew. It must be called in a simulation.
+// newLink starts both clusters. The clock of the replica is ahead by skew. It must be called in a simulation.
 func newLink(t *testing.T, typ string, skew time.Duration) *link {
 	start := func(skew time.Duration) tables.Node {
 		nodes := clustertest.New(t, 1, func(cfg *cluster.Config) {
@@ -45,9 +45,9 @@ func newLink(t *testing.T, typ string, skew time.Duration) *link {
 		}).Nodes
 		return tables.Node{Node: nodes[0].Node}
 	}
-	l := &link{t: t, site: start(0), copy: start(skew)}
-	syncer, svc := newSyncer(l.copy, Table{Table: "t"})
-	l.copier = &remoteCopier{syncer: syncer, service: svc, table: Table{Table: "t"}}
+	l := &link{t: t, site: start(0), replica: start(skew)}
+	syncer, svc := newSyncer(l.replica, Table{Table: "t"})
+	l.replicator = &replicator{syncer: syncer, service: svc, table: Table{Table: "t"}}
 	create := &fsm.Create{Table: "t", Type: fsm.TableType(typ)}
 	opstest.Alter(t, l.site, create)
 	l.connect(tables.LayeredCopy)
@@ -57,12 +57,12 @@ func newLink(t *testing.T, typ string, skew time.Duration) *link {
 
 // connect starts a connection. With a FlatCopy, the site behaves like one of an earlier release.
 func (l *link) connect(form tables.CopyForm) {
-	l.stream = &stepStream{copier: l.copier}
-	if local, exists := l.copy.FSM().State().Table("t"); exists {
+	l.stream = &stepStream{replicator: l.replicator}
+	if local, exists := l.replica.FSM().State().Table("t"); exists {
 		l.stream.version = local.Version
 		l.stream.signature = tables.CopySignature(local)
 	}
-	l.stepper = l.site.NewStepperFor(form, "t", l.stream.signature, l.copier.lastIndex)
+	l.stepper = l.site.NewStepperFor(form, "t", l.stream.signature, l.replicator.lastIndex)
 	l.wire = &bytes.Buffer{}
 	l.reader = api.NewStepReader(l.wire)
 	l.sent = nil
@@ -111,9 +111,9 @@ func (l *link) lookup(n tables.Node, key string) string {
 	return string(value)
 }
 
-func (l *link) wantInCopy(key, want string) {
+func (l *link) wantInReplica(key, want string) {
 	l.t.Helper()
-	if got := l.lookup(l.copy, key); got != want {
+	if got := l.lookup(l.replica, key); got != want {
 		l.t.Fatalf("the copy has %q for %s, want %q", got, key, want)
 	}
 }
@@ -127,8 +127,8 @@ func forEachType(t *testing.T, test func(t *testing.T, typ string)) {
 	}
 }
 
-// TestCopy_ExpiriesAreNoRemovals ensures that temporary entries may end in any number, but that max-removal still protects the others.
-func TestCopy_ExpiriesAreNoRemovals(t *testing.T) {
+// TestReplica_ExpiriesAreNoRemovals ensures that temporary entries may end in any number, but that max-removal still protects the others.
+func TestReplica_ExpiriesAreNoRemovals(t *testing.T) {
 	forEachType(t, func(t *testing.T, typ string) {
 		l := newLink(t, typ, 0)
 		l.put(l.site, "10.0.0.1", "OK", 0)
@@ -136,18 +136,18 @@ func TestCopy_ExpiriesAreNoRemovals(t *testing.T) {
 			l.put(l.site, fmt.Sprint("10.1.0.", i), "REJECT", time.Duration(1+i%2)*5*time.Second)
 		}
 		l.sync()
-		l.wantInCopy("10.1.0.0", "REJECT")
+		l.wantInReplica("10.1.0.0", "REJECT")
 
 		time.Sleep(7 * time.Second)
-		l.wantInCopy("10.1.0.0", "") // No step was needed for that.
+		l.wantInReplica("10.1.0.0", "") // No step was needed for that.
 		for i := 1; i < 20; i += 2 {
 			opstest.Execute(t, l.site, &tables.WriteEntry{Table: "t", Key: fmt.Append(nil, "10.1.0.", i)})
 		}
 		l.put(l.site, "10.0.0.2", "OK", 0)
 		l.sync()
-		l.wantInCopy("10.1.0.1", "")
-		l.wantInCopy("10.0.0.2", "OK")
-		if warnings := l.copier.syncer.config.Warnings.Texts(); len(warnings) > 0 {
+		l.wantInReplica("10.1.0.1", "")
+		l.wantInReplica("10.0.0.2", "OK")
+		if warnings := l.replicator.syncer.config.Warnings.Texts(); len(warnings) > 0 {
 			t.Errorf("the copy warns: %q", warnings)
 		}
 
@@ -161,8 +161,8 @@ func TestCopy_ExpiriesAreNoRemovals(t *testing.T) {
 	})
 }
 
-// TestCopy_Upgrade ensures that a copy keeps following when its temporary entries change between the two forms.
-func TestCopy_Upgrade(t *testing.T) {
+// TestReplica_Upgrade ensures that a replica keeps following when its temporary entries change between the two forms.
+func TestReplica_Upgrade(t *testing.T) {
 	forEachType(t, func(t *testing.T, typ string) {
 		l := newLink(t, typ, 0)
 		for i := range 20 {
@@ -171,62 +171,62 @@ func TestCopy_Upgrade(t *testing.T) {
 		for _, form := range []tables.CopyForm{tables.FlatCopy, tables.LayeredCopy, tables.FlatCopy, tables.LayeredCopy} {
 			l.connect(form)
 			l.sync()
-			l.wantInCopy("10.1.0.7", "REJECT")
-			item := l.copy.Item("t", []byte("10.1.0.7"))
+			l.wantInReplica("10.1.0.7", "REJECT")
+			item := l.replica.Item("t", []byte("10.1.0.7"))
 			if isLayered := form == tables.LayeredCopy; item.IsTemporary() != isLayered || (item.Permanent.Value == nil) != isLayered {
 				t.Fatalf("form %d: the copy has %+v", form, item)
 			}
 		}
 		time.Sleep(7 * time.Second)
 		l.sync()
-		l.wantInCopy("10.1.0.7", "")
+		l.wantInReplica("10.1.0.7", "")
 	})
 }
 
-// TestCopy_OwnTemporaryValue ensures that the copy's own temporary values outlast steps, and that it cannot end a copied one.
-func TestCopy_OwnTemporaryValue(t *testing.T) {
+// TestReplica_OwnTemporaryValue ensures that the replica's own temporary values outlast steps, and that it cannot end a copied one.
+func TestReplica_OwnTemporaryValue(t *testing.T) {
 	forEachType(t, func(t *testing.T, typ string) {
 		l := newLink(t, typ, 0)
 		l.put(l.site, "10.0.0.1", "SITE", time.Hour)
 		l.sync()
 		end := &tables.WriteEntry{Table: "t", Key: []byte("10.0.0.1"), Details: tables.Details{OnlyTemporary: true}}
-		_, err := l.copier.service.Session(auth.Operator()).Submit(t.Context(), end, service.WriteOptions{})
+		_, err := l.replicator.service.Session(auth.Operator()).Submit(t.Context(), end, service.WriteOptions{})
 		if !api.HasKind(err, api.Refused) {
 			t.Errorf("ending a copied value: %v", err)
 		}
 
-		l.put(l.copy, "10.0.0.1", "OWN", 5*time.Second)
-		l.put(l.copy, "10.0.0.2", "OWN", time.Hour)
+		l.put(l.replica, "10.0.0.1", "OWN", 5*time.Second)
+		l.put(l.replica, "10.0.0.2", "OWN", time.Hour)
 		l.put(l.site, "10.0.0.3", "OK", 0)
 		for range 3 {
 			l.sync()
 		}
-		l.wantInCopy("10.0.0.1", "OWN")
+		l.wantInReplica("10.0.0.1", "OWN")
 		time.Sleep(7 * time.Second)
 		l.sync()
-		l.wantInCopy("10.0.0.1", "SITE")
-		l.wantInCopy("10.0.0.2", "OWN")
+		l.wantInReplica("10.0.0.1", "SITE")
+		l.wantInReplica("10.0.0.2", "OWN")
 	})
 }
 
-// TestCopy_WrongClock ensures that a copied value lasts as long as its original if the clocks of the clusters differ.
-func TestCopy_WrongClock(t *testing.T) {
+// TestReplica_WrongClock ensures that a copied value lasts as long as its original if the clocks of the clusters differ.
+func TestReplica_WrongClock(t *testing.T) {
 	for _, skew := range []time.Duration{time.Hour, -time.Hour} {
 		testkit.Simulate(t, func(t *testing.T) {
 			l := newLink(t, dict.TypeHash, skew)
 			l.put(l.site, "key", "value", 10*time.Second)
 			l.sync()
 			time.Sleep(8 * time.Second)
-			l.wantInCopy("key", "value")
+			l.wantInReplica("key", "value")
 			time.Sleep(4 * time.Second)
-			l.wantInCopy("key", "")
+			l.wantInReplica("key", "")
 		})
 	}
 }
 
-// TestCopy_SameAnswers ensures that a copy answers like its site after random writes of overlapping networks, imports, expiries and
+// TestReplica_SameAnswers ensures that a replica answers like its site after random writes of overlapping networks, imports, expiries and
 // new connections.
-func TestCopy_SameAnswers(t *testing.T) {
+func TestReplica_SameAnswers(t *testing.T) {
 	keys := []string{"10.0.0.0/8", "10.1.0.0/16", "10.1.1.0/24", "10.1.1.1", "10.1.1.2", "10.2.0.1"}
 	probes := append(keys, "10.1.1.3", "10.1.2.1", "10.3.0.1")
 	forEachType(t, func(t *testing.T, typ string) {
@@ -260,7 +260,7 @@ func TestCopy_SameAnswers(t *testing.T) {
 			l.stream.opts.Force = true
 			l.sync()
 			for _, key := range probes {
-				l.wantInCopy(key, l.lookup(l.site, key))
+				l.wantInReplica(key, l.lookup(l.site, key))
 			}
 		}
 	})

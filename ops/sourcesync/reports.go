@@ -13,13 +13,14 @@ import (
 
 // Each relay compares the live answers of a server with its fallback copy; see package fallbacks. This file passes the differences on.
 
-// A fallbackReport has keys for which a relay has got another answer from the server than from the copy.
+// A fallbackReport has keys for which a relay has got another answer from the server than from the fallback copy.
 type fallbackReport struct {
 	Table string   `json:"table"`
 	Keys  []string `json:"keys"`
 }
 
-// ReportToReader makes the reader of a copy look at some keys in its next sync. It returns the number of syncs that the reader has made.
+// ReportToReader makes the reader of a fallback copy look at some keys in its next sync. It returns the number of syncs that the reader has
+// made.
 func (c *Coordinator) ReportToReader(ctx context.Context, table string, keys []string) (syncs uint64, err error) {
 	reader, isAssigned := c.site.Load().sources[table].reader()
 	if !isAssigned {
@@ -34,7 +35,8 @@ func (c *Coordinator) ReportToReader(ctx context.Context, table string, keys []s
 	return answered.Syncs, nil
 }
 
-// WithholdAnswers makes a copy give no answer for some keys on all relays, until its next sync. It needs neither the server nor the reader.
+// WithholdAnswers makes a fallback copy give no answer for some keys on all relays, until its next sync. It needs neither the server nor
+// the reader.
 func (c *Coordinator) WithholdAnswers(ctx context.Context, table string, keys []string) error {
 	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
@@ -56,7 +58,7 @@ func (c *Coordinator) takeReport(report fallbackReport) answer {
 	if own == nil {
 		return answer{}
 	}
-	return answer{Syncs: own.copy.report(report.Keys)}
+	return answer{Syncs: own.fallback.report(report.Keys)}
 }
 
 // IsReaderFailing reports whether the reader of a table cannot read its source, or hangs. It does not block.

@@ -55,12 +55,12 @@ type tableSync struct {
 
 // A syncState has what the steps of a round find out about a table. A repeated round starts with the zero value.
 type syncState struct {
-	// err is set by the first step that fails. Later steps then leave the table alone, except that a copy may have keys withdrawn.
+	// err is set by the first step that fails. Later steps then leave the table alone, except that a fallback copy may have keys withdrawn.
 	err error
 
 	// Step 1 sets these.
 	outcome  source.Outcome
-	reported []string // the keys that a copy has taken from the relays' reports
+	reported []string // the keys that a fallback copy has taken from the relays' reports
 
 	// Step 2 sets these.
 	entries       iter.Seq2[[]byte, []byte] // to import; nil if the table stays as it is
@@ -68,7 +68,7 @@ type syncState struct {
 	changedKeys   []string                  // the keys that the database has added or changed
 	mayLag        bool                      // another reader or host than before has delivered the table; see origin.go
 	lineage       *lineage                  // which of those have delivered its keys after this sync; nil in a dry run
-	isLossRefused bool                      // the table has lost so much that the whole database is in doubt
+	isLossRefused bool                      // the table has lost so much that the whole database is suspect
 	hold          holdReason
 
 	// Step 4 sets this, unless the table stays as it is.
@@ -83,7 +83,7 @@ func (t *tableSync) name() string {
 	return t.own.table.Table
 }
 
-func (t *tableSync) isCopy() bool {
+func (t *tableSync) isFallback() bool {
 	return t.own.table.Source.IsFallback()
 }
 
@@ -135,11 +135,11 @@ func (r *round) runOnce(ctx context.Context) {
 		r.readDatabase(ctx)
 	}
 	for _, t := range r.tables {
-		if t.err == nil && !t.isCopy() {
+		if t.err == nil && !t.isFallback() {
 			t.err = r.prepareSource(ctx, t)
 		}
 	}
-	r.prepareCopies()
+	r.prepareFallbacks()
 	r.commit(ctx)
 	for _, t := range r.tables {
 		r.conclude(t)
@@ -163,7 +163,7 @@ func (r *round) loadState(ctx context.Context) (err error) {
 	node := r.service.Node()
 	for _, t := range r.tables {
 		t.options.Type = node.TypeOf(t.name(), t.own.table.Type)
-		if t.isCopy() && !t.options.DryRun { // Release 1.4 has let tokens write temporary values into a copy.
+		if t.isFallback() && !t.options.DryRun { // Release 1.4 has let tokens write temporary values into a fallback copy.
 			if err := r.service.EndTemporaryValues(ctx, t.name()); err != nil {
 				return err
 			}
@@ -180,8 +180,8 @@ func (r *round) loadState(ctx context.Context) (err error) {
 
 // conclude stores what the next sync of a table must know of this one.
 func (r *round) conclude(t *tableSync) {
-	if t.isCopy() {
-		r.concludeCopy(t)
+	if t.isFallback() {
+		r.concludeFallback(t)
 	}
 	if t.options.DryRun {
 		return
@@ -195,7 +195,7 @@ func (r *round) conclude(t *tableSync) {
 	if t.lineage != nil {
 		r.syncer.lineages.store(t.name(), *t.lineage)
 	}
-	if !t.isCopy() {
+	if !t.isFallback() {
 		r.recordLoss(t)
 	}
 }

@@ -20,11 +20,11 @@ type record struct {
 	Assignments map[string]assignment   `json:"assignments,omitempty"` // the newest that the node knows, by table
 	Faults      []fault                 `json:"faults,omitempty"`      // that others cannot derive from the records
 
-	Files         map[string]fileReport   `json:"files,omitempty"`         // that the node watches, by table
-	Registrations map[string]registration `json:"registrations,omitempty"` // the newest that the node knows, by table
-	Provenances   map[string]provenance   `json:"provenances,omitempty"`   // likewise
-	Stalls        map[string]Stall        `json:"stalls,omitempty"`        // by table
-	Requests      map[string]uint64       `json:"requests,omitempty"`      // by table; see receipts.go
+	Files         map[string]fileReport     `json:"files,omitempty"`         // that the node watches, by table
+	Registrations map[string]registration   `json:"registrations,omitempty"` // the newest that the node knows, by table
+	Provenances   map[string]provenance     `json:"provenances,omitempty"`   // likewise
+	StaleTables   map[string]api.StaleTable `json:"stalls,omitempty"`        // that deserve a warning, by table
+	Requests      map[string]uint64         `json:"requests,omitempty"`      // by table; see receipts.go
 }
 
 // A sourceReport is what a node says about a source that it defines.
@@ -47,8 +47,8 @@ type sourceReport struct {
 	RefusedLogin  string `json:"refused_login,omitempty"`  // the loginHint of a login that the server has refused to this node
 	AccountAdvice string `json:"account_advice,omitempty"` // see source.RoundResult
 
-	Receipt          *receipt `json:"receipt,omitempty"`            // nil only from an earlier release
-	CopiesStaleTable bool     `json:"copies_stale_table,omitempty"` // the source is a table of another cluster, and is stale there
+	Receipt       *receipt `json:"receipt,omitempty"`            // nil only from an earlier release
+	IsRemoteStale bool     `json:"copies_stale_table,omitempty"` // the source is a table of another cluster, and is stale there
 }
 
 // isPending reports whether the node has yet to look at its definition.
@@ -73,11 +73,11 @@ type site struct {
 	servers []string                // the ids of all
 	earlier []string                // names of the servers without a record
 
-	watchers      map[string][]watcher        // by table, sorted by name
-	registrations map[string]registration     // by table
-	provenances   map[string]provenance       // by table
-	stalls        map[string]map[string]Stall // by server id and table
-	requests      map[string][]uint64         // by table
+	watchers      map[string][]watcher                 // by table, sorted by name
+	registrations map[string]registration              // by table
+	provenances   map[string]provenance                // by table
+	stale         map[string]map[string]api.StaleTable // by server id and table
+	requests      map[string][]uint64                  // by table
 
 	lacksOthers bool // the cluster has other servers, but the board has no record from any of them, as on a node that has just joined
 }
@@ -177,7 +177,7 @@ func (r *siteReader) read() *site {
 		watchers:      map[string][]watcher{},
 		registrations: map[string]registration{},
 		provenances:   map[string]provenance{},
-		stalls:        map[string]map[string]Stall{},
+		stale:         map[string]map[string]api.StaleTable{},
 		requests:      map[string][]uint64{},
 	}
 	assignments := map[string]assignment{}
@@ -200,7 +200,7 @@ func (r *siteReader) read() *site {
 		keepNewest(assignments, posted.Assignments, compareAssignments)
 		keepNewest(s.registrations, posted.Registrations, compareRegistrations)
 		keepNewest(s.provenances, posted.Provenances, compareProvenances)
-		s.stalls[entry.ID] = posted.Stalls
+		s.stale[entry.ID] = posted.StaleTables
 		for table, index := range posted.Requests {
 			s.requests[table] = append(s.requests[table], index)
 		}

@@ -86,7 +86,7 @@ func (t *tableSync) compareWith(table *fsm.Table) {
 			t.counts.Unchanged++
 			continue
 		}
-		if table != nil && !t.isCopy() && !bytes.Contains(key, []byte("{")) { // A copy has no answer for a key with a brace.
+		if table != nil && !t.isFallback() && !bytes.Contains(key, []byte("{")) { // A fallback copy has no answer for a key with a brace.
 			t.changedKeys = append(t.changedKeys, string(key))
 		}
 	}

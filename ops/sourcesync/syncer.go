@@ -14,11 +14,20 @@
 //  2. The leader (see board.Board.ActingLeader) assigns a reader (assign.go). Every node repeats the assignments in its own record, so
 //     they outlast an election.
 //  3. If the reader fails or is down, the nodes with the same definition try a dry run (jobs.go). The first to succeed becomes the reader,
-//     until the original one can read again. Meanwhile, a copy of the data that lags removes no entries (origin.go).
+//     until the original one can read again. Meanwhile, a database host that lags removes no entries (origin.go).
 //  4. Every node derives the same warnings from the records (faults.go), and passes "source sync" on to the reader (manual.go).
 //
-// The records also tell every node which tables may lack changes (stalls.go), including those of watched files (files.go) and of sources
-// that nobody defines any more (vanished.go). Imports that are refused alone may be committed together (together.go).
+// Imports that are refused alone may be committed together (together.go).
+//
+// # Stale tables
+//
+// The records also tell every node which tables may lack changes, including those of watched files (files.go) and of sources that nobody
+// defines any more (vanished.go). There are three terms:
+//
+//   - A table is stale while it may lack recent changes, and current otherwise (stale.go, stalestate.go).
+//   - A cause is a present fault that makes a table stale, such as "its source fails on mx1" (causes.go).
+//   - A receipt reports a successful sync, such as "began at index 101, wrote version 102". After a restart, an outage or a restore, a
+//     table stays stale without any cause until there is a new receipt (receipts.go).
 //
 // A Syncer does the work of one node, and its Coordinator talks to the others. For nodes of earlier releases, see earlier.go.
 package sourcesync

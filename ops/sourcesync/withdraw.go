@@ -9,7 +9,8 @@ import (
 // mailbox by one table, and miss its alias in that copy. So each key that changes anywhere in the database is withdrawn from such a copy,
 // which answers RETRY for it until it has caught up.
 
-// withdrawChangedKeys sets the entries of the copies that stay behind. It returns syncs for those among them that the round has skipped.
+// withdrawChangedKeys sets the entries of the fallback copies that stay behind. It returns syncs for those among them that the round has
+// skipped.
 func (r *round) withdrawChangedKeys() (skipped []*tableSync) {
 	withdrawn := map[string]string{}
 	for _, t := range r.tables {
@@ -37,10 +38,10 @@ func (r *round) withdrawChangedKeys() (skipped []*tableSync) {
 	return skipped
 }
 
-// withdraw sets the entries of a table to its present ones with some edits, if it is a copy and that changes anything.
+// withdraw sets the entries of a table to its present ones with some edits, if it is a fallback copy and that changes anything.
 func (r *round) withdraw(t *tableSync, edits map[string]string) {
 	table, exists := r.state.Table(t.name())
-	if !exists || !t.isCopy() {
+	if !exists || !t.isFallback() {
 		return
 	}
 	if wanted := withEdits(table.Permanent(), edits); wanted.Digest() != table.Permanent().Digest() {

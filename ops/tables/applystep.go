@@ -8,7 +8,7 @@ import (
 	"postraft/ops/tables/internal/replica"
 )
 
-// ApplyStep is the Operation that applies a Step to the local copy of a table. Unless the step is
+// ApplyStep is the Operation that applies a Step to the local replica of a table. Unless the step is
 // Whole, its cost does not depend on the number of permanent entries.
 type ApplyStep struct {
 	Table   string
@@ -32,7 +32,7 @@ func (op *ApplyStep) validate() error {
 	op.Options.NoUTF8 = op.Step.NoUTF8
 	op.Options.UTF8 = !op.Step.NoUTF8
 	op.Options.MayBeEmpty = true
-	op.Options.isCopy = true
+	op.Options.isReplica = true
 	if !op.Step.Whole {
 		return nil
 	}

@@ -39,7 +39,7 @@ func (n Node) Import(ctx context.Context, name string, opts ImportOptions,
 	return result.Import, nil
 }
 
-// TakeStep applies a step to the copy of a table.
+// TakeStep applies a step to the replica of a table.
 //
 // Deprecated: Execute an ApplyStep.
 func (n Node) TakeStep(ctx context.Context, name string, opts ImportOptions, step Step) (ImportResult, error) {

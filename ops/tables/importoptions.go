@@ -47,7 +47,7 @@ type ImportOptions struct {
 	// Way is recorded in the history. Zero means fsm.WayImport.
 	Way fsm.Way
 
-	isCopy bool // another cluster has accepted the entries, so their content is not checked
+	isReplica bool // another cluster has accepted the entries, so their content is not checked
 }
 
 // TakesBytes reports whether a table with the given settings has NoUTF8 after the import.

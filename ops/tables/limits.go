@@ -56,8 +56,8 @@ func newImportLimits(opts ImportOptions, current *fsm.Table, next *packed.Table,
 		entriesAfter: counts.Added - counts.Removed,
 	}
 	// An empty value in a pattern table is an empty line, and another cluster has already
-	// accepted the entries of a copy.
-	if !dict.IsPattern(opts.Type) && !opts.isCopy {
+	// accepted the entries of a replica.
+	if !dict.IsPattern(opts.Type) && !opts.isReplica {
 		limits.empty = counts.Empty
 	}
 	if current == nil {

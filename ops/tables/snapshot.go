@@ -112,16 +112,16 @@ func (op *LoadSnapshot) plan(p *Plan) error {
 	p.Forced = true
 	p.way = fsm.WaySnapshot
 	p.dropsOthers = len(op.Tables) == 0
-	copies, err := p.copiesToKeep()
+	fallbacks, err := p.fallbacksToKeep()
 	if err != nil {
 		return err
 	}
 	for _, name := range op.restored {
-		p.addRestoredTable(name, cmp.Or(copies[name], op.content[name]))
+		p.addRestoredTable(name, cmp.Or(fallbacks[name], op.content[name]))
 	}
 	for _, info := range p.state.Tables() {
 		if p.dropsOthers && !slices.Contains(op.restored, info.Name) {
-			p.addRestoredTable(info.Name, copies[info.Name])
+			p.addRestoredTable(info.Name, fallbacks[info.Name])
 		}
 	}
 
@@ -138,10 +138,10 @@ func (op *LoadSnapshot) plan(p *Plan) error {
 	return nil
 }
 
-// copiesToKeep returns the present fallback copies, by name, if a restore replaces all tables. A copy is nobody's work, so it cannot have
-// the mistake that the restore repairs. But an older one would misroute mail if its server is down, and it has no history for an undo.
-func (p *Plan) copiesToKeep() (map[string]*fsm.Table, error) {
-	copies := map[string]*fsm.Table{}
+// fallbacksToKeep returns the present fallback copies, by name, if a restore replaces all tables. A copy is nobody's work, so it cannot
+// have the mistake that the restore repairs. But an older one would misroute mail if its server is down, and it has no history for an undo.
+func (p *Plan) fallbacksToKeep() (map[string]*fsm.Table, error) {
+	fallbacks := map[string]*fsm.Table{}
 	for name, table := range p.state.Each() {
 		if !p.dropsOthers || !fallback.IsCopy(name, table.Item) {
 			continue
@@ -150,9 +150,9 @@ func (p *Plan) copiesToKeep() (map[string]*fsm.Table, error) {
 		if err != nil {
 			return nil, err
 		}
-		copies[name] = table.Reimported(entries)
+		fallbacks[name] = table.Reimported(entries)
 	}
-	return copies, nil
+	return fallbacks, nil
 }
 
 // A RestoredTable describes the effect of a snapshot on one table.

@@ -8,17 +8,17 @@ import (
 // This file exports the sending side of package replica, which copies a table to another cluster. ApplyStep is the receiving side.
 
 type (
-	// A Step brings the copy of a table in another cluster up to date as of an index.
+	// A Step brings the replica of a table in another cluster up to date as of an index.
 	Step = replica.Step
 
-	// A Stepper produces the steps for one copy of a table. It assumes that each is applied; after a lost step, make a new Stepper.
+	// A Stepper produces the steps for one replica of a table. It assumes that each is applied; after a lost step, make a new Stepper.
 	Stepper = replica.Stepper
 
-	// A CopyForm says how a copy holds the temporary values of its original.
+	// A CopyForm says how a replica holds the temporary values of its original.
 	CopyForm = replica.CopyForm
 )
 
-// The forms of a copy.
+// The forms of a replica.
 const (
 	FlatCopy    = replica.FlatCopy    // as permanent ones; releases before 1.2.0 know no other form
 	LayeredCopy = replica.LayeredCopy // as temporary ones
@@ -36,7 +36,7 @@ func (n Node) NewStepper(name, signature string, from uint64) *Stepper {
 	return n.NewStepperFor(FlatCopy, name, signature, from)
 }
 
-// NewStepperFor returns the Stepper for a copy with the given CopySignature, whose last step had the index from. Its steps contain only
+// NewStepperFor returns the Stepper for a replica with the given CopySignature, whose last step had the index from. Its steps contain only
 // keys of Node.Domains.
 func (n Node) NewStepperFor(form CopyForm, name, signature string, from uint64) *Stepper {
 	original := replica.Original{Node: n.Node, Table: name}

@@ -128,8 +128,8 @@ func describeTables(status api.Status) string {
 	tables := 0
 	entries := 0
 	for _, table := range status.Tables {
-		isCopy := slices.ContainsFunc(status.Fallbacks, func(state api.FallbackState) bool { return state.Copy == table.Name })
-		if !isCopy && !dict.IsReserved(table.Name) {
+		isFallback := slices.ContainsFunc(status.Fallbacks, func(state api.FallbackState) bool { return state.Copy == table.Name })
+		if !isFallback && !dict.IsReserved(table.Name) {
 			tables++
 			entries += table.Entries
 		}

@@ -18,7 +18,7 @@ func (h Recorder) Restore(decoded Decoded, s *state.State) {
 	for _, t := range decoded.tables {
 		now, _ := s.Table(t.name)
 		switch {
-		case fallback.IsCopy(t.name, now.Item) || holdsCopy(t.name, t.records): // Version 1.4 kept their history.
+		case fallback.IsCopy(t.name, now.Item) || holdsFallback(t.name, t.records): // Version 1.4 kept their history.
 		case t.err != nil:
 			losses = append(losses, Loss{Table: t.name, Reason: "its records are invalid: " + t.err.Error()})
 			completeSince = s.Index

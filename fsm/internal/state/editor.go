@@ -13,7 +13,7 @@ import (
 type Editor struct {
 	original *State
 	tables   map[string]*table.Table
-	isCopy   bool // no State has the map
+	ownsMap  bool // no State has the map
 }
 
 // Edit returns an Editor that starts with the tables of s.
@@ -29,9 +29,9 @@ func (e *Editor) Names() iter.Seq[string] { return maps.Keys(e.tables) }
 
 // Store puts a table in place, or removes it if t is nil.
 func (e *Editor) Store(name string, t *table.Table) {
-	if !e.isCopy {
+	if !e.ownsMap {
 		e.tables = maps.Clone(e.tables)
-		e.isCopy = true
+		e.ownsMap = true
 	}
 	if t == nil {
 		delete(e.tables, name)
@@ -42,6 +42,6 @@ func (e *Editor) Store(name string, t *table.Table) {
 
 // State returns the tables as they are after a log entry. Later changes do not affect the result.
 func (e *Editor) State(index, term uint64) *State {
-	e.isCopy = false
+	e.ownsMap = false
 	return InheritTail(New(index, term, e.tables), e.original)
 }

@@ -19,14 +19,14 @@ func TestConsole_StaleTable(t *testing.T) {
 	for _, table := range []string{"users", "other"} {
 		opstest.Import(t, node, table, opstest.Pairs(anna, "OK"))
 	}
-	var stalls atomic.Pointer[[]api.StaleTable]
-	stalls.Store(&[]api.StaleTable{{Table: "users", Reason: reason, Since: time.Now()}})
+	var staleImports atomic.Pointer[[]api.StaleTable]
+	staleImports.Store(&[]api.StaleTable{{Table: "users", Reason: reason, Since: time.Now()}})
 	guard := staleness.New(staleness.Config{
-		Node:    node,
-		Postfix: &mta.Host{},
-		Stalls:  func() []api.StaleTable { return *stalls.Load() },
-		Mirrors: func() map[string]string { return nil },
-		Policy:  func() staleness.Policy { return staleness.Defer },
+		Node:         node,
+		Postfix:      &mta.Host{},
+		StaleImports: func() []api.StaleTable { return *staleImports.Load() },
+		Mirrors:      func() map[string]string { return nil },
+		Policy:       func() staleness.Policy { return staleness.Defer },
 	})
 	local, r := serveRemote(t, node, func(opts *serverOptions) {
 		opts.Staleness = guard
@@ -46,7 +46,7 @@ func TestConsole_StaleTable(t *testing.T) {
 	}
 	reader.shows(false, reason, "/tables/other")
 
-	stalls.Store(new([]api.StaleTable))
+	staleImports.Store(new([]api.StaleTable))
 	for _, page := range pages {
 		reader.shows(false, reason, page)
 	}

@@ -83,7 +83,7 @@ func (s *Session) authorizePlan(change submission, plan *tables.Plan) error {
 		if err := s.authorizeKeys(table); err != nil {
 			return err
 		}
-		if err := s.authorizeCopy(change, plan, table); err != nil {
+		if err := s.authorizeFallback(change, plan, table); err != nil {
 			return err
 		}
 	}

@@ -47,10 +47,10 @@ func (s *Session) statusWithAllTables() (api.Status, error) {
 	}
 
 	// Aliases, mirrors, fallback copies, notes and the causes of failed tasks can reveal other tables, their entries and their servers.
-	copies := status.Fallbacks
+	fallbacks := status.Fallbacks
 	isHidden := func(table string) bool {
-		isCopy := slices.ContainsFunc(copies, func(state api.FallbackState) bool { return state.Copy == table })
-		return isCopy || !s.rights.CanSeeTable(table)
+		isFallback := slices.ContainsFunc(fallbacks, func(state api.FallbackState) bool { return state.Copy == table })
+		return isFallback || !s.rights.CanSeeTable(table)
 	}
 	status.Missing = slices.DeleteFunc(status.Missing, isHidden)
 	status.Aliases = []api.Alias{}

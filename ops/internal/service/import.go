@@ -138,7 +138,7 @@ func (r Result) ImportReport() tables.ImportResult {
 	return report
 }
 
-// ApplyStep applies a step from another cluster to the local copy of its table.
+// ApplyStep applies a step from another cluster to the local replica of its table.
 func (s *Session) ApplyStep(ctx context.Context, req ImportRequest, step tables.Step) (Result, error) {
 	result, err := s.Submit(ctx, &tables.ApplyStep{Table: req.Table, Options: req.Options, Step: step}, req.WriteOptions)
 	// Other steps arrive several times per second.

@@ -51,7 +51,7 @@ func (s *Session) Watch(ctx context.Context, req WatchRequest) error {
 	return s.node.Watch(ctx, req.Table, req.From, onEvent, onProgress)
 }
 
-// A Feed produces the steps with which another cluster keeps its copy of a table current. It is not
+// A Feed produces the steps with which another cluster keeps its replica of a table current. It is not
 // safe for concurrent use.
 type Feed struct {
 	// Form may be set before the first call of Next.
@@ -65,7 +65,7 @@ type Feed struct {
 	memory    *budget.Reservation // of the last step
 }
 
-// OpenFeed returns the feed for a copy of a table. See tables.Node.NewStepper for signature and from. The
+// OpenFeed returns the feed for a replica of a table. See tables.Node.NewStepper for signature and from. The
 // caller must close it.
 func (s *Session) OpenFeed(table, signature string, from uint64) (*Feed, error) {
 	if err := s.Require(auth.ReadTable, table); err != nil {

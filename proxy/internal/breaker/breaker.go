@@ -48,7 +48,7 @@ type Route int
 const (
 	ToServer Route = iota
 	AsTrial
-	ToCopy
+	ToFallback
 )
 
 // A Breaker is safe for concurrent use. In its zero value, all circuits are closed.
@@ -123,12 +123,12 @@ func (b *Breaker) Admit(table string) (Route, *Trial) {
 	arrived := time.Now()
 	for {
 		route, trial := b.tryAdmit(table)
-		if route != ToCopy || trial == nil {
+		if route != ToFallback || trial == nil {
 			return route, trial
 		}
 		remaining := TrialWait - max(time.Since(arrived), time.Since(trial.started))
 		if remaining <= 0 {
-			return ToCopy, nil
+			return ToFallback, nil
 		}
 		select {
 		case <-trial.endedCh:
@@ -137,7 +137,7 @@ func (b *Breaker) Admit(table string) (Route, *Trial) {
 	}
 }
 
-// tryAdmit is Admit without waiting. With ToCopy, it returns the trial that is in the way, if there is one.
+// tryAdmit is Admit without waiting. With ToFallback, it returns the trial that is in the way, if there is one.
 func (b *Breaker) tryAdmit(table string) (Route, *Trial) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -148,11 +148,11 @@ func (b *Breaker) tryAdmit(table string) (Route, *Trial) {
 	if running := len(c.trials); running > 0 {
 		newest := c.trials[running-1]
 		if b.trials >= maxTrials || time.Since(newest.started) < firstRetrial<<(running-1) {
-			return ToCopy, newest
+			return ToFallback, newest
 		}
 	}
 	if time.Now().Before(c.pausedUntil) {
-		return ToCopy, nil
+		return ToFallback, nil
 	}
 	trial := &Trial{
 		breaker: b,

@@ -26,7 +26,7 @@ func TestBreaker_Failure(t *testing.T) {
 		b.Record("a", Failed)
 		admit(t, &b, "b", ToServer)
 		admit(t, &b, "a", AsTrial).End(Failed)
-		admit(t, &b, "a", ToCopy)
+		admit(t, &b, "a", ToFallback)
 		time.Sleep(failurePause)
 		if !b.OpenSince("a").Equal(opened) {
 			t.Error("a second failure has moved the start of the outage")
@@ -58,7 +58,7 @@ func TestBreaker_DeadConnection(t *testing.T) {
 		var b Breaker
 		b.Record("a", Hung)
 		stuck := admit(t, &b, "a", AsTrial)
-		admit(t, &b, "a", ToCopy)
+		admit(t, &b, "a", ToFallback)
 		time.Sleep(firstRetrial)
 		admit(t, &b, "a", AsTrial).End(Works)
 		stuck.End(Hung)
@@ -74,7 +74,7 @@ func TestBreaker_ManyTables(t *testing.T) {
 		trials := 0
 		for range 24 * 60 {
 			for table := range 18 {
-				if route, _ := b.Admit(fmt.Sprint(table)); route != ToCopy {
+				if route, _ := b.Admit(fmt.Sprint(table)); route != ToFallback {
 					trials++
 				}
 			}

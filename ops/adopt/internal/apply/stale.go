@@ -25,7 +25,7 @@ func (r *Relay) AddStaleLimits(ctx context.Context, outcome *Outcome) {
 		outcome.Notes = append(outcome.Notes, "cannot tell what happens to new recipients while a table is stale ("+err.Error()+"); see postraft status")
 		return
 	}
-	for _, limit := range made.Limits {
+	for _, limit := range made.Gaps {
 		if limit.IsMinor {
 			outcome.Remarks = append(outcome.Remarks, limit.Text)
 		} else {
@@ -68,7 +68,7 @@ func (r *Relay) forecast(ctx context.Context) (forecast.Forecast, error) {
 		copies[state.Table] = fallback.Copy{Table: state.Copy}
 	}
 	derived := stalerule.Derive(input)
-	derived.AddCopies(input, copies)
+	derived.AddFallbacks(input, copies)
 	made := forecast.Make(input.Setup, derived, tables)
 	return made, tables.err
 }

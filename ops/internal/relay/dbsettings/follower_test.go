@@ -24,8 +24,8 @@ const (
 	newQuery      = "query = SELECT goto FROM other WHERE address = '%s'\n"
 
 	// A relay has these tables. The first has a source, and the second a fallback copy whose values are passwords.
-	withSource = "alias"
-	withCopy   = "sasl"
+	withSource   = "alias"
+	withFallback = "sasl"
 )
 
 // A relay runs a Follower on the simulated clock, and plays the server.
@@ -49,12 +49,12 @@ func withRelay(t *testing.T, test func(*relay)) {
 	testkit.InBubble(t, func(t *testing.T) {
 		r := &relay{t: t, dir: t.TempDir()}
 		r.edit(withSource, "")
-		r.edit(withCopy, "")
+		r.edit(withFallback, "")
 		from, err := source.Parse("mysql:" + r.path(withSource) + source.CopySuffix)
 		r.must(err)
-		copied, err := source.Parse("fallback:mysql:" + r.path(withCopy))
+		copied, err := source.Parse("fallback:mysql:" + r.path(withFallback))
 		r.must(err)
-		r.sources = map[string]source.Source{withSource: from, withCopy: copied}
+		r.sources = map[string]source.Source{withSource: from, withFallback: copied}
 		r.migrate()
 		r.start()
 		defer func() { r.stop() }()
@@ -101,7 +101,7 @@ func (r *relay) migrate() {
 	text, err := r.duplicate(withSource).Derive()
 	r.must(err)
 	r.write(r.duplicate(withSource).Path, string(text))
-	copied, err := source.NewFallback(dict.Name{Type: "mysql", Map: r.path(withCopy)}, source.FallbackOptions{HasSecretValues: true})
+	copied, err := source.NewFallback(dict.Name{Type: "mysql", Map: r.path(withFallback)}, source.FallbackOptions{HasSecretValues: true})
 	r.must(err)
 	r.write(copied.FallbackFile(), copied.Text)
 }
@@ -202,10 +202,10 @@ func TestFollower_Edits(t *testing.T) {
 	}{
 		"a comment":          {table: withSource, inOriginal: "# x\n", want: "password = old"},
 		"a password":         {table: withSource, inOriginal: newPassword, want: newPassword, wantTests: 1},
-		"a host":             {table: withCopy, inOriginal: "hosts = other\n", want: "hosts = other\nsecret_values = yes", wantTests: 1},
+		"a host":             {table: withFallback, inOriginal: "hosts = other\n", want: "hosts = other\nsecret_values = yes", wantTests: 1},
 		"a source's query":   {table: withSource, inOriginal: newQuery, want: "dump_query = SELECT address, goto FROM other", wantTests: 1},
-		"a copy's query":     {table: withCopy, inOriginal: newQuery, want: newQuery + "secret_values = yes", wantTests: 1},
-		"secret_values":      {table: withCopy, inOriginal: "secret_values = no\n", want: "secret_values = yes"},
+		"a copy's query":     {table: withFallback, inOriginal: newQuery, want: newQuery + "secret_values = yes", wantTests: 1},
+		"secret_values":      {table: withFallback, inOriginal: "secret_values = no\n", want: "secret_values = yes"},
 		"the agent's host":   {table: withSource, inDuplicate: ownHost, inOriginal: newPassword, want: ownHost + newPassword, wantTests: 1},
 		"the agent's user":   {table: withSource, inDuplicate: "user = own\npassword = own\n", inOriginal: newPassword, want: "password = own"},
 		"a handwritten dump": {table: withSource, inDuplicate: byHand, inOriginal: newQuery, want: byHand, wantFailures: 1},
@@ -227,7 +227,7 @@ func TestFollower_Edits(t *testing.T) {
 // TestFollower_RefusedLogin ensures that a refused login is tried once for all its tables, and again only for a reason.
 func TestFollower_RefusedLogin(t *testing.T) {
 	for name, reason := range map[string]func(*relay){
-		"another edit":          func(r *relay) { r.edit(withCopy, newPassword+"# again\n") },
+		"another edit":          func(r *relay) { r.edit(withFallback, newPassword+"# again\n") },
 		"the old login's end":   (*relay).failReader,
 		"a long time has ended": func(*relay) { time.Sleep(minRefusalPause / 2) },
 	} {
@@ -236,7 +236,7 @@ func TestFollower_RefusedLogin(t *testing.T) {
 				r.setOutcome(source.ErrLoginRefused)
 				r.edit(withSource, newPassword)
 				r.settle()
-				r.edit(withCopy, newPassword)
+				r.edit(withFallback, newPassword)
 				r.settle()
 				r.edit(withSource, newPassword) // This is a rewrite with the same content.
 				time.Sleep(minRefusalPause / 2)
@@ -249,7 +249,7 @@ func TestFollower_RefusedLogin(t *testing.T) {
 				r.settle()
 				r.wantFailures(0)
 				r.wantSettings(withSource, newPassword)
-				r.wantSettings(withCopy, newPassword)
+				r.wantSettings(withFallback, newPassword)
 			})
 		})
 	}
@@ -270,13 +270,13 @@ func TestFollower_BothLoginsRefused(t *testing.T) {
 func TestFollower_ServerDown(t *testing.T) {
 	withRelay(t, func(r *relay) {
 		r.setOutcome(errors.New("connection refused"))
-		r.edit(withCopy, "hosts = next\n")
+		r.edit(withFallback, "hosts = next\n")
 		time.Sleep(time.Minute)
 		r.wantTests(5) // after 2, 4, 8, 16 and 32 seconds
 		r.wantFailures(1)
-		r.wantSettings(withCopy, "hosts = db")
+		r.wantSettings(withFallback, "hosts = db")
 
-		r.edit(withCopy, "")
+		r.edit(withFallback, "")
 		time.Sleep(2 * maxFailurePause)
 		r.wantTests(5)
 		r.wantFailures(0)
@@ -294,7 +294,7 @@ func TestStore_LostFiles(t *testing.T) {
 		r.start()
 		r.wantTests(1)
 		r.wantSettings(withSource, newPassword+"dump_query = SELECT address, goto FROM alias")
-		r.wantSettings(withCopy, newPassword+"secret_values = yes")
+		r.wantSettings(withFallback, newPassword+"secret_values = yes")
 
 		info, err := os.Stat(filepath.Join(r.dir, storeFile))
 		r.must(err)
@@ -308,18 +308,18 @@ func TestStore_LostFiles(t *testing.T) {
 func TestStore_NothingLeft(t *testing.T) {
 	withRelay(t, func(r *relay) {
 		r.stop()
-		r.must(errors.Join(os.Remove(r.duplicate(withCopy).Path), os.Remove(filepath.Join(r.dir, storeFile))))
+		r.must(errors.Join(os.Remove(r.duplicate(withFallback).Path), os.Remove(filepath.Join(r.dir, storeFile))))
 		r.start()
-		if _, err := r.store.SettingsOf(r.duplicate(withCopy)); err == nil || !strings.Contains(err.Error(), "adopt --apply --repair") {
+		if _, err := r.store.SettingsOf(r.duplicate(withFallback)); err == nil || !strings.Contains(err.Error(), "adopt --apply --repair") {
 			t.Errorf("after a migration, got the error %v", err)
 		}
 
 		r.stop()
 		r.isByHand = true
 		r.start()
-		r.edit(withCopy, newPassword)
+		r.edit(withFallback, newPassword)
 		r.settle()
-		r.wantSettings(withCopy, newPassword)
+		r.wantSettings(withFallback, newPassword)
 	})
 }
 
@@ -361,18 +361,18 @@ func TestFollower_HasUntestedEdit(t *testing.T) {
 				r.t.Errorf("%s: got %t for %s, want %t", when, got, table, isUntested)
 			}
 		}
-		want("at first", withCopy, false)
+		want("at first", withFallback, false)
 
 		r.setOutcome(source.ErrLoginRefused)
-		r.edit(withCopy, "password = wrong\n")
-		want("before the test", withCopy, true)
+		r.edit(withFallback, "password = wrong\n")
+		want("before the test", withFallback, true)
 		r.settle()
-		want("after a refusal", withCopy, true)
+		want("after a refusal", withFallback, true)
 		want("after a refusal", withSource, false)
 
 		r.setOutcome(nil)
-		r.edit(withCopy, "password = right\n")
+		r.edit(withFallback, "password = right\n")
 		r.settle()
-		want("after a success", withCopy, false)
+		want("after a success", withFallback, false)
 	})
 }

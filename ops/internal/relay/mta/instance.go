@@ -21,8 +21,8 @@ type Instance struct {
 	// neither the files nor the processes of Postfix.
 	agentIsApart bool
 
-	copies     Copies          // may be nil
-	usedCopies map[string]bool // by table
+	fallbacks     Copies          // may be nil
+	usedFallbacks map[string]bool // by table
 
 	// unresponsive has the tables in which a lookup has timed out, by their names in main.cf.
 	unresponsive map[string]bool
@@ -40,9 +40,9 @@ func (in inputs) newInstance(m model, mirrors map[string]string) *Instance {
 		Setup:           Setup{Config: config, Version: config.Value("mail_version"), Aliases: in.settings.Aliases, Mirrors: mirrors},
 		Snapshot:        m.snapshot,
 		agentIsApart:    config.UsesOwnSockets(),
-		copies:          in.settings.Copies,
+		fallbacks:       in.settings.Copies,
 		privateFailures: map[string]int{},
-		usedCopies:      map[string]bool{},
+		usedFallbacks:   map[string]bool{},
 		unresponsive:    map[string]bool{},
 		commands:        proxy.Commands(config.Dir()),
 		exists:          make(map[string]bool),

@@ -99,8 +99,8 @@ func (i *Instance) lookup(ctx context.Context, query route.Query) (route.Answer,
 		return route.Answer{}, errors.New("the key contains a NUL byte")
 	}
 
-	if proxied && !query.Direct && i.hasCopy(bare) {
-		return i.lookupOrUseCopy(ctx, bare, query.Key, i.flagsOf(query))
+	if proxied && !query.Direct && i.hasFallback(bare) {
+		return i.lookupOrFallBack(ctx, bare, query.Key, i.flagsOf(query))
 	}
 	answer, err := i.lookupInTime(ctx, query.Table, query.Key, i.flagsOf(query))
 	if strings.HasPrefix(conf.TrimDebug(bare), "unix:") {

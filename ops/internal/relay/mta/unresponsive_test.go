@@ -61,7 +61,7 @@ func TestInstance_Unresponsive(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 			defer cancel()
 			instance := hangingInstance(t)
-			instance.copies = oneCopy{table: "ldap:copied"}
+			instance.fallbacks = oneCopy{table: "ldap:copied"}
 
 			began := time.Now()
 			for _, key := range []string{"ann", "bob", "carol"} {

@@ -149,14 +149,14 @@ func (d *Directory) tablesWhere(matches func(catalog.Use) bool) []string {
 	return distinct(names)
 }
 
-// copyTables returns the tables that send somebody a blind copy.
-func (d *Directory) copyTables() []string {
+// bccTables returns the tables that send somebody a blind copy.
+func (d *Directory) bccTables() []string {
 	return d.tablesUsedAs("recipient_bcc_maps", "sender_bcc_maps")
 }
 
 // ForwardingTables returns the tables whose values get mail.
 func (d *Directory) ForwardingTables() []string {
-	return distinct(d.ListTables, d.copyTables(), d.tablesUsedAs("canonical_maps", "recipient_canonical_maps"))
+	return distinct(d.ListTables, d.bccTables(), d.tablesUsedAs("canonical_maps", "recipient_canonical_maps"))
 }
 
 // mailboxTables returns the tables of recipients that do not double as tables of aliases.

@@ -158,8 +158,8 @@ func (d *Directory) isOutside(hop route.Hop) bool {
 	if hop.Key == "" {
 		return false
 	}
-	copyTables := d.copyTables()
+	bccTables := d.bccTables()
 	return !slices.ContainsFunc(d.entriesOf(d.ForwardingTables(), hop.Key), func(entry Entry) bool {
-		return entry.Permanent.Value != nil && !slices.Contains(copyTables, entry.Table)
+		return entry.Permanent.Value != nil && !slices.Contains(bccTables, entry.Table)
 	})
 }

@@ -61,7 +61,7 @@ func (d *Directory) addEntry(person *Person, entry Entry) {
 
 // relationOf returns the closest relation between a person and an entry. address is what the key of the entry stands for.
 func (d *Directory) relationOf(person *Person, entry Entry, address string) relation {
-	if slices.Contains(d.copyTables(), entry.Table) {
+	if slices.Contains(d.bccTables(), entry.Table) {
 		if person.has(address) || slices.ContainsFunc(allRecipientsOf(entry.Item), person.has) {
 			return blindCopy
 		}

@@ -13,8 +13,8 @@ import (
 	"postraft/ops/route"
 )
 
-// withCopyRule returns a tracer that defers an unknown recipient once a fallback copy has answered for the instance.
-func (r *Reviewer) withCopyRule(instance *mta.Instance, tracer route.Tracer) route.Tracer {
+// withFallbackRule returns a tracer that defers an unknown recipient once a fallback copy has answered for the instance.
+func (r *Reviewer) withFallbackRule(instance *mta.Instance, tracer route.Tracer) route.Tracer {
 	if r.config.Fallbacks == nil {
 		return tracer
 	}
@@ -30,8 +30,8 @@ func (r *Reviewer) withCopyRule(instance *mta.Instance, tracer route.Tracer) rou
 	return tracer
 }
 
-// copyRemarks returns the remark that fallback copies have answered a trace, if any has.
-func copyRemarks(viewer Viewer, instance *mta.Instance) []string {
+// fallbackRemarks returns the remark that fallback copies have answered a trace, if any has.
+func fallbackRemarks(viewer Viewer, instance *mta.Instance) []string {
 	tables := instance.UsedCopies()
 	if len(tables) == 0 || viewer.IsRestricted() {
 		return nil

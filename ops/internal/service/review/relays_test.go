@@ -69,11 +69,11 @@ func startRelays(t *testing.T, mainCFs ...string) []relay {
 		posts := board.Open(node.Node, filepath.Join(c.TempDir(), "board"), logger)
 		sources := sourcesync.New(sourcesync.Config{Logger: logger, Warnings: &task.Warnings{Logger: logger}})
 		guard := staleness.New(staleness.Config{
-			Node:    node.Node,
-			Postfix: host,
-			Stalls:  r.stalls,
-			Mirrors: func() map[string]string { return nil },
-			Policy:  func() staleness.Policy { return staleness.Defer },
+			Node:         node.Node,
+			Postfix:      host,
+			StaleImports: r.staleImports,
+			Mirrors:      func() map[string]string { return nil },
+			Policy:       func() staleness.Policy { return staleness.Defer },
 		})
 		r.service = service.New(service.Config{Node: node.Node, Sources: sources, Logger: logger, Postfix: host, Board: posts, Staleness: guard})
 		c.Handle(node, cluster.TopicBoard, posts.Answer)
@@ -96,7 +96,7 @@ func startRelays(t *testing.T, mainCFs ...string) []relay {
 	return relays
 }
 
-func (r relay) stalls() []api.StaleTable {
+func (r relay) staleImports() []api.StaleTable {
 	if !r.sourceFails.Load() {
 		return nil
 	}

@@ -73,11 +73,11 @@ func (r *Reviewer) routeHere(ctx context.Context, viewer Viewer, mail route.Mail
 		files.ReadRecipients = mta.ReadPublicRecipients
 	}
 	tracer := r.withStaleRule(viewer, instance.Setup, viewer.Tracer(instance.Setup, files))
-	tracer = r.withCopyRule(instance, tracer)
+	tracer = r.withFallbackRule(instance, tracer)
 	var result route.Result
 	instance.Batch(ctx, func() { result, err = tracer.Trace(mail) })
 	result.Node = r.config.Node.Name()
-	result.Remarks = append(result.Remarks, copyRemarks(viewer, instance)...)
+	result.Remarks = append(result.Remarks, fallbackRemarks(viewer, instance)...)
 	if instance.IsStopped() {
 		result.Remarks = append(result.Remarks, "Postfix is not running. The answer holds once it has been started.")
 	}

@@ -71,7 +71,7 @@ func (g *group) explains(warning api.Warning) bool {
 		return g.has(func(w api.Warning) bool { return w.Kind == api.WarnStaleTable })
 	case warning.Kind == api.WarnFewVoters:
 		return g.has(func(w api.Warning) bool { return w.Kind == api.WarnUnreachable })
-	case listsCopiesInUse(warning):
+	case listsFallbacksInUse(warning):
 		return g.origin.Kind == api.OriginDatabase
 	default:
 		return false
@@ -82,7 +82,7 @@ func (g *group) has(matches func(api.Warning) bool) bool {
 	return slices.ContainsFunc(g.warnings, matches)
 }
 
-// listsCopiesInUse recognizes the one warning about fallback copies that does not concern a single table.
-func listsCopiesInUse(warning api.Warning) bool {
+// listsFallbacksInUse recognizes the one warning about fallback copies that does not concern a single table.
+func listsFallbacksInUse(warning api.Warning) bool {
 	return warning.Kind == api.WarnFallback && warning.Table == ""
 }

@@ -175,7 +175,7 @@ func impactOf(warning api.Warning) api.Impact {
 }
 
 func impactOfFallback(warning api.Warning) api.Impact {
-	if listsCopiesInUse(warning) {
+	if listsFallbacksInUse(warning) {
 		return api.ImpactNewDeferred
 	}
 	return api.ImpactNone // A copy that cannot be used matters only once its server fails.

@@ -8,7 +8,7 @@
 //  3. For each of those, it traces the address again, under the rule, and with only that table stale.
 //
 // The outcome of a trace is the message's fate. A message is lost if it is rejected or may bounce. If it is still lost in step 3, that is
-// a Limit of the protection. A stalerule.Gap, which is known from the configuration alone, becomes a Limit too.
+// a gap in the protection. The forecast also includes the gaps that package stalerule knows from the configuration alone.
 //
 // A forecast reads no file and asks no server (probe.go), so it takes milliseconds.
 package forecast
@@ -34,19 +34,19 @@ type Tables interface {
 // A Forecast is what staleness does to the new recipients of one Postfix instance.
 type Forecast struct {
 	Deferring []string // the raft tables whose staleness was seen to defer an unknown recipient
-	Limits    []Limit
+	Gaps      []Gap
 }
 
-// A Limit is a case in which a stale table can still lose the mail for a new recipient.
-type Limit struct {
+// A Gap is a case in which a stale table can still lose the mail for a new recipient.
+type Gap struct {
 	DependsOn []string // the raft tables
 	Text      string   // one sentence, with the remedy if there is one
 
-	// IsMinor says that the limit concerns only mail from sendmail(1), or mail that the next server decides about. Most sites have one.
+	// IsMinor says that the gap concerns only mail from sendmail(1), or mail that the next server decides about. Most sites have one.
 	IsMinor bool
 }
 
-// A loss is a Limit whose text is not yet assembled.
+// A loss is a Gap whose text is not yet assembled.
 type loss struct {
 	domainsParameter string // names the address class, such as relay_domains
 	fate             fate
@@ -84,10 +84,10 @@ func Make(setup mta.Setup, plan *stalerule.Plan, tables Tables) Forecast {
 	dir := setup.Config.Dir()
 	for _, gap := range plan.Gaps {
 		text := fmt.Sprintf("while a table is stale, %s of %s still rejects unknown recipients: %s", gap.Parameter, dir, gap.Reason)
-		forecast.Limits = append(forecast.Limits, Limit{DependsOn: gap.DependsOn, Text: text})
+		forecast.Gaps = append(forecast.Gaps, Gap{DependsOn: gap.DependsOn, Text: text})
 	}
 	for _, lost := range f.losses {
-		forecast.Limits = append(forecast.Limits, lost.limit(dir))
+		forecast.Gaps = append(forecast.Gaps, lost.gap(dir))
 	}
 	return forecast
 }
@@ -170,14 +170,14 @@ func (f *forecaster) addLoss(lost loss, mail route.Mail, table string) {
 	f.losses[i].dependsOn = withName(f.losses[i].dependsOn, table)
 }
 
-func (l loss) limit(dir string) Limit {
+func (l loss) gap(dir string) Gap {
 	text := fmt.Sprintf("while table %s is stale, mail from %s for a new recipient in %s of %s %s",
 		strings.Join(l.dependsOn, " or "), strings.Join(l.services, " or "), l.domainsParameter, dir, l.fate)
 	if l.remedy != "" {
 		text += "; to defer it, " + l.remedy
 	}
 	isOnlyLocalMail := slices.Equal(l.services, []string{sendmail})
-	return Limit{DependsOn: l.dependsOn, Text: text, IsMinor: l.fate == handedOver || isOnlyLocalMail}
+	return Gap{DependsOn: l.dependsOn, Text: text, IsMinor: l.fate == handedOver || isOnlyLocalMail}
 }
 
 // withName returns a list that has a name once.

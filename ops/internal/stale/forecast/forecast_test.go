@@ -82,11 +82,11 @@ func forecastFor(t *testing.T, settings string) forecast.Forecast {
 	}
 	instance := stalerule.Instance{Setup: setup, ReadFile: os.ReadFile}
 	plan := stalerule.Derive(instance)
-	plan.AddCopies(instance, fallback.Copies{"mysql:/copied.cf": {Table: "copy"}})
+	plan.AddFallbacks(instance, fallback.Copies{"mysql:/copied.cf": {Table: "copy"}})
 	return forecast.Make(setup, plan, content)
 }
 
-// TestMake ensures that a forecast has no limit where the rule defers a new recipient on each way in, and otherwise one that says what
+// TestMake ensures that a forecast has no gap where the rule defers a new recipient on each way in, and otherwise one that says what
 // happens and what to do.
 func TestMake(t *testing.T) {
 	const (
@@ -97,67 +97,67 @@ func TestMake(t *testing.T) {
 	for _, test := range []struct {
 		settings  string
 		deferring string   // a table whose staleness defers a recipient
-		limits    []string // a part of each, with "minor: " before it if it is one
+		gaps      []string // a part of each, with "minor: " before it if it is one
 	}{
 		{deferring: "aliases"},
 		{settings: "virtual_alias_domains = proxy:mysql:/copied.cf", deferring: "aliases"},
 		{
 			settings: "mydestination = localhost; local_recipient_maps = proxy:raft:users; " + accessOf + "valid, reject_non_fqdn_recipient",
-			limits:   []string{"minor: from sendmail(1)"},
+			gaps:     []string{"minor: from sendmail(1)"},
 		},
 		{settings: "virtual_transport = error; transport_maps = proxy:raft:routes", deferring: "routes"},
 		{
 			settings:  "transport_maps = proxy:raft:routes proxy:raft:closed",
 			deferring: "aliases",
-			limits:    []string{"while table routes is stale, mail from smtp/inet for"},
+			gaps:      []string{"while table routes is stale, mail from smtp/inet for"},
 		},
 		{settings: accessOf + "valid, reject", deferring: "valid"},
 		{settings: accessOf + "guarded", deferring: "guarded"},
 		{settings: "smtpd_recipient_restrictions = reject_unverified_recipient; unverified_recipient_reject_code = 550", deferring: "aliases"},
 		{
 			settings: "virtual_mailbox_maps = ldap:/users proxy:raft:boxes",
-			limits: []string{
+			gaps: []string{
 				"probably refused by the next server; to defer it, set smtpd_reject_unlisted_recipient = yes",
 				"minor: to defer it, replace ldap:/users in virtual_mailbox_maps",
 			},
 		},
 		{
 			settings: "mydestination = local.test; local_recipient_maps = proxy:raft:users",
-			limits:   []string{"is accepted, and then bounces; to defer it, set smtpd_reject_unlisted_recipient = yes", "minor: from sendmail(1)"},
+			gaps:     []string{"is accepted, and then bounces; to defer it, set smtpd_reject_unlisted_recipient = yes", "minor: from sendmail(1)"},
 		},
 		{
 			settings: "mydestination = local.test; virtual_alias_maps =; alias_maps = hash:/names; local_recipient_maps = proxy:raft:names; " +
 				"mynetworks = 192.0.2.0/24; smtpd_reject_unlisted_recipient = no; smtpd_client_restrictions = permit_mynetworks reject",
-			limits: []string{"while table names is stale, mail from smtp/inet for", "minor: while table names is stale, mail from sendmail(1)"},
+			gaps: []string{"while table names is stale, mail from smtp/inet for", "minor: while table names is stale, mail from sendmail(1)"},
 		},
-		{settings: mirroredBoxes, limits: []string{"then bounces", "minor: while table boxes is stale, mail from sendmail(1)"}},
+		{settings: mirroredBoxes, gaps: []string{"then bounces", "minor: while table boxes is stale, mail from sendmail(1)"}},
 		{settings: mirroredBoxes + "; virtual_delivery_status_filter = " + lagfilter.ForMailboxTable("boxes"), deferring: "boxes"},
 		{
 			settings: noBoxes + "virtual_transport = error; transport_maps = proxy:raft:routes",
-			limits:   []string{"is still rejected; to defer it, list the valid recipients in virtual_mailbox_maps", "then bounces"},
+			gaps:     []string{"is still rejected; to defer it, list the valid recipients in virtual_mailbox_maps", "then bounces"},
 		},
 		{
 			settings: accessOf + "valid, permit_mynetworks, reject",
-			limits:   []string{"in virtual_alias_domains of", "use table valid only in"},
+			gaps:     []string{"in virtual_alias_domains of", "use table valid only in"},
 		},
 		{
 			settings: noBoxes + "smtpd_recipient_restrictions = reject_unverified_recipient; unverified_recipient_reject_code = 550",
-			limits:   []string{"rejected by address verification; to defer it, set unverified_recipient_reject_code = 450", "minor: next server"},
+			gaps:     []string{"rejected by address verification; to defer it, set unverified_recipient_reject_code = 450", "minor: next server"},
 		},
 	} {
 		made := forecastFor(t, test.settings)
 		if test.deferring != "" && !slices.Contains(made.Deferring, test.deferring) {
 			t.Errorf("%s: only %v defer", test.settings, made.Deferring)
 		}
-		if !matchLimits(made.Limits, test.limits) {
-			t.Errorf("%s:\ngot the limits %+v\nwant %q", test.settings, made.Limits, test.limits)
+		if !matchGaps(made.Gaps, test.gaps) {
+			t.Errorf("%s:\ngot the gaps %+v\nwant %q", test.settings, made.Gaps, test.gaps)
 		}
 	}
 }
 
-func matchLimits(limits []forecast.Limit, parts []string) bool {
-	return slices.EqualFunc(limits, parts, func(limit forecast.Limit, part string) bool {
+func matchGaps(gaps []forecast.Gap, parts []string) bool {
+	return slices.EqualFunc(gaps, parts, func(gap forecast.Gap, part string) bool {
 		part, isMinor := strings.CutPrefix(part, "minor: ")
-		return limit.IsMinor == isMinor && strings.Contains(limit.Text, part)
+		return gap.IsMinor == isMinor && strings.Contains(gap.Text, part)
 	})
 }

@@ -179,13 +179,13 @@ func fateOf(result route.Result) fate {
 		}
 		return deferred
 	default:
-		return fateOfCopies(result.Destinations)
+		return fateOfDestinations(result.Destinations)
 	}
 }
 
-// fateOfCopies returns the fate of the copy for the invented address. An alias leaves no such copy.
-func fateOfCopies(copies []route.Destination) fate {
-	for _, each := range copies {
+// fateOfDestinations returns the fate of the copy for the invented address. An alias leaves no such copy.
+func fateOfDestinations(destinations []route.Destination) fate {
+	for _, each := range destinations {
 		switch {
 		case !strings.HasPrefix(each.Address, inventedUser+"@"), each.Cause == route.CauseDiscarded:
 		case each.Status == route.StatusBounced:
@@ -209,7 +209,7 @@ func verifies(result route.Result) bool {
 // fateOfVerification returns the fate of a message whose recipient is verified. The probe of verify(8) passes through the aliases, and
 // fails where a message would be lost.
 func (p probe) fateOfVerification(tracer route.Tracer, result route.Result) fate {
-	if !fateOfCopies(tracer.Destinations(p.mail.To)).isLost() {
+	if !fateOfDestinations(tracer.Destinations(p.mail.To)).isLost() {
 		return fateOf(result)
 	}
 	server := p.setup.Config.Listener(conf.Client{Service: p.mail.Service}).Service.Server()

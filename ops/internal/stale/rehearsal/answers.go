@@ -12,8 +12,8 @@ import (
 )
 
 // A proxymap(8) keeps one connection for each SQL or LDAP table that it has used, and those count against the limit of Postfix's account.
-// A trace alternates between all tables. So a rehearsal postpones its lookups on servers, and meanwhile uses the answers of the copies.
-// It then makes those lookups table by table, over one connection at a time, and repeats its traces.
+// A trace alternates between all tables. So a rehearsal postpones its lookups on servers, and meanwhile uses the answers of the fallback
+// copies. It then makes those lookups table by table, over one connection at a time, and repeats its traces.
 
 var errPostponed = errors.New("the server has not been asked yet")
 

@@ -147,7 +147,7 @@ func (r *Rehearser) renew(ctx context.Context, subject Subject) *report {
 	}
 	next := r.makeReport(ctx, subject, previous.answers)
 	if next.hasNewObstacle(previous) {
-		return r.makeReport(ctx, subject, newAnswerCache()) // The remembered answers may be outdated, and the copy right.
+		return r.makeReport(ctx, subject, newAnswerCache()) // The remembered answers may be outdated, and the fallback copy right.
 	}
 	return next
 }

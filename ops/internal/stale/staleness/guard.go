@@ -1,11 +1,19 @@
 // Package staleness decides whether a table may lack recent changes, and keeps Postfix from rejecting a recipient because of that.
 //
-// Guard.Of is the one answer to the first question. A table is current only on two pieces of evidence: the leader has proved that
-// this node has the cluster's changes (cluster.Outage), and the table's source or watched file, if any, has delivered since the last
-// interruption (package sourcesync). No timer makes a table current.
+// This package and its siblings use four terms:
 //
-// Guard.CheckMiss applies the rule of package stale to Postfix's lookups. The rules are derived in the background (plans.go), so a
-// lookup never waits for Postfix's files. status.go tells the operator.
+//   - A table is stale while it may lack recent changes, for example because the node has lost contact with the leader. Otherwise it is
+//     current.
+//   - The rule says which misses to answer with RETRY while a table is stale, such as that of @example.com in virtual_mailbox_maps.
+//   - A gap is a case that the rule does not protect, such as a relay_recipient_maps whose last table postraft does not serve.
+//   - A forecast is the result of tracing invented recipients under the rule: the tables that defer them, and the gaps.
+//
+// Guard.Of says whether a table is stale. It is current only if the leader has proved that this node has the cluster's changes
+// (cluster.Outage), and its source or watched file, if any, has delivered since the last interruption (package sourcesync). No timer makes
+// a table current.
+//
+// Guard.CheckMiss applies the rule to Postfix's lookups. The rules are derived in the background (plans.go), so a lookup never waits for
+// Postfix's files. status.go tells the operator.
 package staleness
 
 import (
@@ -46,19 +54,19 @@ const (
 	Reject Policy = "reject"
 )
 
-// Config is the configuration of a Guard. All fields but Copies are required.
+// Config is the configuration of a Guard. All fields but Fallbacks are required.
 type Config struct {
 	Node    Node
 	Postfix *mta.Host
 
-	// Stalls returns the tables that may lack changes of their source or watched file. It is called for each miss, so it must be cheap.
-	Stalls func() []api.StaleTable
+	// StaleImports returns the tables that may lack changes of their source or watched file. Each miss calls it, so it must be cheap.
+	StaleImports func() []api.StaleTable
 
 	// Mirrors returns the raft table of each mirror on this host, by its type:path.
 	Mirrors func() map[string]string
 
-	// Copies returns the fallback copies of this host. It may be nil.
-	Copies func() fallback.Copies
+	// Fallbacks returns the fallback copies of this host. It may be nil.
+	Fallbacks func() fallback.Copies
 
 	// Policy returns the current setting.
 	Policy func() Policy
@@ -101,12 +109,12 @@ func (g *Guard) causeOf(table string) (state api.StaleTable, isStale bool) {
 		isTransient := time.Since(outage.Since) < outageWarningDelay
 		return api.StaleTable{Table: table, Reason: outage.Reason, Since: outage.Since, Transient: isTransient}, true
 	}
-	stalls := g.config.Stalls()
-	i := slices.IndexFunc(stalls, func(stall api.StaleTable) bool { return stall.Table == table })
+	imports := g.config.StaleImports()
+	i := slices.IndexFunc(imports, func(imported api.StaleTable) bool { return imported.Table == table })
 	if i < 0 {
 		return api.StaleTable{}, false
 	}
-	return stalls[i], true
+	return imports[i], true
 }
 
 // firstStale is Of for the first stale one among some tables.
@@ -121,7 +129,7 @@ func (g *Guard) firstStale(tables []string) (state api.StaleTable, isStale bool)
 
 func (g *Guard) areAllCurrent() bool {
 	_, isCutOff := g.config.Node.Outage()
-	return !isCutOff && len(g.config.Stalls()) == 0 && g.searches.isEmpty()
+	return !isCutOff && len(g.config.StaleImports()) == 0 && g.searches.isEmpty()
 }
 
 // CheckMiss returns an error if Postfix must get RETRY instead of "not found". instance is the configuration directory of the Postfix
@@ -150,7 +158,7 @@ func (g *Guard) CheckMiss(instance string, miss stale.Miss) error {
 	}
 
 	tables := g.config.Node.FSM().State()
-	dependsOn := plan.Rule.RejectsOrBounces(miss, current.copies.Resolving(tables), func() stale.Targets {
+	dependsOn := plan.Rule.RejectsOrBounces(miss, current.fallbacks.Resolving(tables), func() stale.Targets {
 		return g.targets.get(current.setups[current.dirOf(instance)], plan, tables, func() stale.Targets { return plan.Rule.Targets(tables) })
 	})
 	if state, isStale := g.firstStale(dependsOn); isStale {

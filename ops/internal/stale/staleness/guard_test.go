@@ -32,7 +32,7 @@ type relay struct {
 
 	isCutOff   atomic.Bool
 	incomplete error
-	stalls     atomic.Pointer[[]api.StaleTable]
+	imports    atomic.Pointer[[]api.StaleTable]
 }
 
 func (r *relay) Outage() (cluster.Outage, bool) {
@@ -49,16 +49,16 @@ func (r *relay) CheckComplete() error {
 // startRelay returns a relay whose Postfix has its configuration in dir, and uses the agent's own sockets.
 func startRelay(t testing.TB, dir string, policy staleness.Policy) *relay {
 	r := &relay{Node: opstest.NewNode(t, nil)}
-	r.stalls.Store(new([]api.StaleTable))
+	r.imports.Store(new([]api.StaleTable))
 	opstest.Import(t, r.Node, "aliases", opstest.Pairs("alias.test", "x"))
 	host := &mta.Host{}
 	host.Configure(mta.Settings{ConfigDir: dir})
 	r.guard = staleness.New(staleness.Config{
-		Node:    r,
-		Postfix: host,
-		Stalls:  func() []api.StaleTable { return *r.stalls.Load() },
-		Mirrors: func() map[string]string { return nil },
-		Policy:  func() staleness.Policy { return policy },
+		Node:         r,
+		Postfix:      host,
+		StaleImports: func() []api.StaleTable { return *r.imports.Load() },
+		Mirrors:      func() map[string]string { return nil },
+		Policy:       func() staleness.Policy { return policy },
 	})
 	var running sync.WaitGroup
 	running.Go(func() { r.guard.Run(t.Context()) })
@@ -101,18 +101,18 @@ func (r *relay) expectWarning(t *testing.T, text string) {
 	}
 }
 
-// TestGuard_Stall ensures that a failing source defers only the recipients that depend on its table.
-func TestGuard_Stall(t *testing.T) {
+// TestGuard_FailingSource ensures that a failing source defers only the recipients that depend on its table.
+func TestGuard_FailingSource(t *testing.T) {
 	t.Parallel()
 	r := startRelay(t, siteConfig(t), staleness.Defer)
-	r.stalls.Store(&[]api.StaleTable{{Table: "transport"}})
+	r.imports.Store(&[]api.StaleTable{{Table: "transport"}})
 	r.expect(t, "recipients", "@relay.test", nil)
 
-	r.stalls.Store(&[]api.StaleTable{{Table: "recipients"}})
+	r.imports.Store(&[]api.StaleTable{{Table: "recipients"}})
 	r.expect(t, "recipients", "@relay.test", stale.ErrUnknownRecipient)
 	r.expect(t, "aliases", "@alias.test", nil)
 
-	r.stalls.Store(&[]api.StaleTable{{Table: "aliases", Reason: "its source fails"}})
+	r.imports.Store(&[]api.StaleTable{{Table: "aliases", Reason: "its source fails"}})
 	r.expect(t, "aliases", "@alias.test", stale.ErrUnknownRecipient)
 	r.expectWarning(t, "its source fails; unknown recipients are deferred")
 }
@@ -122,9 +122,9 @@ func TestGuard_RecoveryDuringSearch(t *testing.T) {
 	t.Parallel()
 	r := startRelay(t, siteConfig(t), staleness.Defer)
 	testkit.Simulate(t, func(t *testing.T) {
-		r.stalls.Store(&[]api.StaleTable{{Table: "recipients"}})
+		r.imports.Store(&[]api.StaleTable{{Table: "recipients"}})
 		r.expect(t, "recipients", "new@relay.test", nil)
-		r.stalls.Store(new([]api.StaleTable))
+		r.imports.Store(new([]api.StaleTable))
 		r.expect(t, "recipients", "@relay.test", stale.ErrUnknownRecipient)
 
 		time.Sleep(time.Second)
@@ -132,11 +132,11 @@ func TestGuard_RecoveryDuringSearch(t *testing.T) {
 	})
 }
 
-// TestGuard_TransientStall ensures that a table which is about to recover defers unknown recipients, and is a note instead of a warning.
-func TestGuard_TransientStall(t *testing.T) {
+// TestGuard_TransientCause ensures that a table which is about to recover defers unknown recipients, and is a note instead of a warning.
+func TestGuard_TransientCause(t *testing.T) {
 	t.Parallel()
 	r := startRelay(t, siteConfig(t), staleness.Defer)
-	r.stalls.Store(&[]api.StaleTable{{Table: "aliases", Transient: true}})
+	r.imports.Store(&[]api.StaleTable{{Table: "aliases", Transient: true}})
 	r.expect(t, "aliases", "@alias.test", stale.ErrUnknownRecipient)
 	status := r.status()
 	if len(status.StaleTables) != 1 || len(status.Warnings) > 0 || !strings.Contains(fmt.Sprint(status.Notes), "catching up: aliases") {
@@ -149,9 +149,9 @@ func TestGuard_BeforeFirstPlan(t *testing.T) {
 	t.Parallel()
 	r := &relay{Node: opstest.NewNode(t, nil)}
 	r.guard = staleness.New(staleness.Config{
-		Node:   r,
-		Stalls: func() []api.StaleTable { return []api.StaleTable{{Table: "recipients"}} },
-		Policy: func() staleness.Policy { return staleness.Defer },
+		Node:         r,
+		StaleImports: func() []api.StaleTable { return []api.StaleTable{{Table: "recipients"}} },
+		Policy:       func() staleness.Policy { return staleness.Defer },
 	})
 	r.expect(t, "recipients", "@relay.test", dict.ErrRetry)
 }

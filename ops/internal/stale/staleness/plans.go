@@ -55,7 +55,7 @@ type plans struct {
 	// A plan is derived again only when one of these changes.
 	setups        map[string]mta.Setup // by directory
 	mirrors       map[string]string
-	copies        fallback.Copies
+	fallbacks     fallback.Copies
 	patternTables []string
 }
 
@@ -182,8 +182,8 @@ func (g *Guard) refresh(ctx context.Context, clients []string) {
 		mirrors:       g.config.Mirrors(),
 		patternTables: g.patternTables(),
 	}
-	if g.config.Copies != nil {
-		next.copies = g.config.Copies()
+	if g.config.Fallbacks != nil {
+		next.fallbacks = g.config.Fallbacks()
 	}
 	// The host warns about a fault of the files.
 	instances, _, _ := g.config.Postfix.LastGood(ctx, mta.InUse, next.mirrors)
@@ -223,7 +223,7 @@ func (p *plans) reuseOrDerive(instance *mta.Instance, previous *plans) *stalerul
 func (p *plans) hasSameInputs(other *plans) bool {
 	return p.policy == other.policy &&
 		maps.Equal(p.mirrors, other.mirrors) &&
-		maps.Equal(p.copies, other.copies) &&
+		maps.Equal(p.fallbacks, other.fallbacks) &&
 		slices.Equal(p.patternTables, other.patternTables)
 }
 
@@ -247,7 +247,7 @@ func (p *plans) derive(instance *mta.Instance) *stalerule.Plan {
 		ReadSource:    instance.ReadSource,
 	}
 	plan := stalerule.Derive(input)
-	plan.AddCopies(input, p.copies)
+	plan.AddFallbacks(input, p.fallbacks)
 	if p.policy == Reject {
 		return plan.WithoutDeferrals()
 	}

@@ -11,14 +11,14 @@ import (
 )
 
 // This file adds staleness to the status of the agent. A raft table is stale while it may lack recent changes. Postfix's lookups then
-// defer unknown recipients instead of rejecting them, but some configurations have cases in which that does not work. Package forecast
-// finds those cases, and calls them limits. A minor limit neither refuses an SMTP client nor certainly bounces its mail.
+// defer unknown recipients instead of rejecting them, but some configurations have gaps: cases in which that does not work.
+// Package forecast finds them. A minor gap neither refuses an SMTP client nor certainly bounces its mail.
 //
-// A limit is reported according to the tables on which it depends:
+// A gap is reported according to the tables on which it depends:
 //
 //	                 all current or catching up   one is stale
-//	ordinary limit   note                         warning
-//	minor limit      nothing                      note
+//	ordinary gap     note                         warning
+//	minor gap        nothing                      note
 
 // Tables returns the stale tables, sorted by name. Caches are left out, because a missing entry in one harms no mail.
 func (g *Guard) Tables() []api.StaleTable {
@@ -53,38 +53,38 @@ func (g *Guard) AddTo(status *api.Status) {
 			lasting = append(lasting, state)
 		}
 	}
-	forecasts := g.outlook()
+	forecasts := g.hostForecast()
 	for _, warning := range g.tableWarnings(forecasts, lasting) {
 		status.AddWarning(warning)
 	}
 	if len(catchingUp) > 0 {
 		status.Notes = append(status.Notes, "these tables are catching up: "+strings.Join(catchingUp, ", ")+forecasts.effectOf(catchingUp))
 	}
-	for _, limit := range forecasts.limits {
-		reportLimit(status, limit, lasting)
+	for _, gap := range forecasts.gaps {
+		reportGap(status, gap, lasting)
 	}
 }
 
 // EffectOf returns a clause such as "; unknown recipients are deferred" for some stale tables, or "" if no effect on mail is known.
 func (g *Guard) EffectOf(tables []string) string {
-	return g.outlook().effectOf(tables)
+	return g.hostForecast().effectOf(tables)
 }
 
-// reportLimit adds a limit to the status, as the table at the top of this file shows.
-func reportLimit(status *api.Status, limit forecast.Limit, staleTables []api.StaleTable) {
-	isInEffect := slices.ContainsFunc(staleTables, func(state api.StaleTable) bool { return slices.Contains(limit.DependsOn, state.Table) })
-	if limit.IsMinor && !isInEffect {
+// reportGap adds a gap to the status, as the table at the top of this file shows.
+func reportGap(status *api.Status, gap forecast.Gap, staleTables []api.StaleTable) {
+	isInEffect := slices.ContainsFunc(staleTables, func(state api.StaleTable) bool { return slices.Contains(gap.DependsOn, state.Table) })
+	if gap.IsMinor && !isInEffect {
 		return
 	}
-	if limit.IsMinor || !isInEffect {
-		status.Notes = append(status.Notes, limit.Text)
+	if gap.IsMinor || !isInEffect {
+		status.Notes = append(status.Notes, gap.Text)
 		return
 	}
-	status.AddWarning(api.Warning{Kind: api.WarnStaleRejects, Text: limit.Text})
+	status.AddWarning(api.Warning{Kind: api.WarnStaleRejects, Text: gap.Text})
 }
 
 // tableWarnings returns a warning for each stale table, or a single one if an outage affects them all.
-func (g *Guard) tableWarnings(forecasts outlook, states []api.StaleTable) []api.Warning {
+func (g *Guard) tableWarnings(forecasts hostForecast, states []api.StaleTable) []api.Warning {
 	var names []string
 	var warnings []api.Warning
 	for _, state := range states {
@@ -121,34 +121,34 @@ func (g *Guard) answersPostfix(state api.StaleTable) bool {
 	return g.Covers(state.Table) && g.config.Node.CheckServingStale(state.Table) == nil
 }
 
-// An outlook combines the forecasts of all instances of the host.
-type outlook struct {
+// A hostForecast combines the forecasts of all instances of the host.
+type hostForecast struct {
 	policy    Policy
 	deferring []string // the raft tables whose staleness defers unknown recipients
-	limits    []forecast.Limit
+	gaps      []forecast.Gap
 }
 
-// outlook returns the combined forecast. An instance whose configuration cannot be read has no plan, which is a limit for all tables.
-func (g *Guard) outlook() outlook {
+// hostForecast returns the combined forecast. An instance whose configuration cannot be read has no plan, which is a gap for all tables.
+func (g *Guard) hostForecast() hostForecast {
 	current := g.plans.Load()
-	combined := outlook{policy: current.policy}
+	combined := hostForecast{policy: current.policy}
 	if current.policy == Reject {
 		return combined
 	}
 	for _, dir := range slices.Sorted(maps.Keys(current.byDir)) {
 		ofInstance := g.forecastOf(current, dir)
 		combined.deferring = append(combined.deferring, ofInstance.Deferring...)
-		combined.limits = append(combined.limits, ofInstance.Limits...)
+		combined.gaps = append(combined.gaps, ofInstance.Gaps...)
 	}
 	for _, instance := range current.clients {
 		if current.find(instance) != nil {
 			continue
 		}
-		limit := forecast.Limit{Text: "while a table is stale, Postfix still rejects unknown recipients: " + whyNoPlan(instance)}
+		gap := forecast.Gap{Text: "while a table is stale, Postfix still rejects unknown recipients: " + whyNoPlan(instance)}
 		for table := range g.config.Node.FSM().State().Each() {
-			limit.DependsOn = append(limit.DependsOn, table)
+			gap.DependsOn = append(gap.DependsOn, table)
 		}
-		combined.limits = append(combined.limits, limit)
+		combined.gaps = append(combined.gaps, gap)
 	}
 	return combined
 }
@@ -162,8 +162,8 @@ func (g *Guard) forecastOf(current *plans, dir string) forecast.Forecast {
 }
 
 // impactOf returns what it means for this relay's mail that some tables are stale.
-func (o outlook) impactOf(tables []string) api.Impact {
-	rejects := slices.ContainsFunc(o.limits, func(limit forecast.Limit) bool { return !limit.IsMinor && overlap(limit.DependsOn, tables) })
+func (o hostForecast) impactOf(tables []string) api.Impact {
+	rejects := slices.ContainsFunc(o.gaps, func(gap forecast.Gap) bool { return !gap.IsMinor && overlap(gap.DependsOn, tables) })
 	switch {
 	case o.policy == Reject || rejects:
 		return api.ImpactRejected
@@ -175,9 +175,9 @@ func (o outlook) impactOf(tables []string) api.Impact {
 }
 
 // effectOf returns impactOf as a clause to append to a warning, or "" if no effect on recipients is known.
-func (o outlook) effectOf(tables []string) string {
+func (o hostForecast) effectOf(tables []string) string {
 	impact := o.impactOf(tables)
-	hasLimit := slices.ContainsFunc(o.limits, func(limit forecast.Limit) bool { return overlap(limit.DependsOn, tables) })
+	hasGap := slices.ContainsFunc(o.gaps, func(gap forecast.Gap) bool { return overlap(gap.DependsOn, tables) })
 	switch {
 	case o.policy == Reject:
 		return "; new recipients may be rejected (stale_recipients = reject)"
@@ -185,7 +185,7 @@ func (o outlook) effectOf(tables []string) string {
 		return "; mail for new recipients may be rejected or bounce"
 	case impact == api.ImpactOutdated:
 		return ""
-	case hasLimit:
+	case hasGap:
 		return "; unknown recipients are deferred, except where a note says otherwise"
 	default:
 		return "; unknown recipients are deferred"

@@ -7,8 +7,8 @@ import (
 	"postraft/ops/internal/stale/forecast"
 )
 
-// TestReportLimit ensures that a limit is a warning only while it can lose mail, and that the effect on mail is stated accordingly.
-func TestReportLimit(t *testing.T) {
+// TestReportGap ensures that a gap is a warning only while it can lose mail, and that the effect on mail is stated accordingly.
+func TestReportGap(t *testing.T) {
 	for _, test := range []struct {
 		isMinor      bool
 		table        string // the stale one
@@ -16,15 +16,15 @@ func TestReportLimit(t *testing.T) {
 		wantWarnings int
 		wantEffect   string
 	}{
-		{table: "limited", wantWarnings: 1, wantEffect: "; mail for new recipients may be rejected or bounce"},
-		{table: "limited", isMinor: true, wantNotes: 1, wantEffect: "; unknown recipients are deferred, except where a note says otherwise"},
+		{table: "exposed", wantWarnings: 1, wantEffect: "; mail for new recipients may be rejected or bounce"},
+		{table: "exposed", isMinor: true, wantNotes: 1, wantEffect: "; unknown recipients are deferred, except where a note says otherwise"},
 		{table: "protected", wantNotes: 1, wantEffect: "; unknown recipients are deferred"},
 		{table: "unrelated", isMinor: true},
 	} {
-		limit := forecast.Limit{DependsOn: []string{"limited"}, Text: "a limit", IsMinor: test.isMinor}
+		gap := forecast.Gap{DependsOn: []string{"exposed"}, Text: "a gap", IsMinor: test.isMinor}
 		var status api.Status
-		reportLimit(&status, limit, []api.StaleTable{{Table: test.table}})
-		forecasts := outlook{policy: Defer, deferring: []string{"limited", "protected"}, limits: []forecast.Limit{limit}}
+		reportGap(&status, gap, []api.StaleTable{{Table: test.table}})
+		forecasts := hostForecast{policy: Defer, deferring: []string{"exposed", "protected"}, gaps: []forecast.Gap{gap}}
 		effect := forecasts.effectOf([]string{test.table})
 		if len(status.Notes) != test.wantNotes || len(status.Warnings) != test.wantWarnings || effect != test.wantEffect {
 			t.Errorf("%+v: got %v, %v, %q", test, status.Notes, status.Warnings, effect)

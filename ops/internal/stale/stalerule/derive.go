@@ -36,7 +36,7 @@ type Instance struct {
 	ReadSource func(table string) (path string, text []byte, err error)
 }
 
-// A Plan is the rule of an instance, with its limits.
+// A Plan is the rule of an instance, with its gaps.
 type Plan struct {
 	Rule stale.Rule
 	Gaps []Gap

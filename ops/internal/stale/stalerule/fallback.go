@@ -18,22 +18,22 @@ import (
 //
 // While MySQL is down, a mailbox that was added after the last sync is missing from the copy. That miss must be RETRY, not a rejection.
 //
-// Derive can already do this for table aliases (proxy.Aliases), under whose name a raft table always answers. So AddCopies calls it for
+// Derive can already do this for table aliases (proxy.Aliases), under whose name a raft table always answers. So AddFallbacks calls it for
 // an instance in which each copy is such a table alias. The result is kept as a separate rule, because a working server may have a
 // catch-all that its copy lacks.
 //
 // A decider is the table whose miss becomes RETRY. A gap is a parameter for which Derive has found no safe decider.
 
-// AddCopies sets Rule.WithCopies, the rule that applies while fallback copies answer, and adds its gaps to the plan.
-func (plan *Plan) AddCopies(instance Instance, copies fallback.Copies) {
-	if len(copies) == 0 {
+// AddFallbacks sets Rule.WithCopies, the rule that applies while fallback copies answer, and adds its gaps to the plan.
+func (plan *Plan) AddFallbacks(instance Instance, fallbacks fallback.Copies) {
+	if len(fallbacks) == 0 {
 		return
 	}
 	tableAliases := proxy.Aliases{}
-	isCopy := map[string]bool{} // by raft table
-	for name, fallbackCopy := range copies {
+	isFallback := map[string]bool{} // by raft table
+	for name, fallbackCopy := range fallbacks {
 		tableAliases[name] = fallbackCopy.Table
-		isCopy[fallbackCopy.Table] = true
+		isFallback[fallbackCopy.Table] = true
 	}
 	maps.Copy(tableAliases, instance.Aliases) // A real table alias takes precedence.
 	instance.Aliases = tableAliases
@@ -41,7 +41,7 @@ func (plan *Plan) AddCopies(instance Instance, copies fallback.Copies) {
 
 	rule := &outagePlan.Rule
 	for _, table := range outagePlan.LookedUp {
-		if isCopy[table] {
+		if isFallback[table] {
 			rule.Copies = append(rule.Copies, table)
 		}
 	}
@@ -49,16 +49,16 @@ func (plan *Plan) AddCopies(instance Instance, copies fallback.Copies) {
 	plan.importAliasDomains(outagePlan)
 	for _, class := range plan.Classes {
 		for i, list := range class.Lists {
-			class.Lists[i].Copy = copies[dict.TrimProxy(list.Table)].Table
+			class.Lists[i].Copy = fallbacks[dict.TrimProxy(list.Table)].Table
 		}
 	}
 
 	for _, gap := range outagePlan.Gaps {
-		gap.DependsOn = slices.DeleteFunc(slices.Clone(gap.DependsOn), func(table string) bool { return !isCopy[table] })
+		gap.DependsOn = slices.DeleteFunc(slices.Clone(gap.DependsOn), func(table string) bool { return !isFallback[table] })
 		if len(gap.DependsOn) == 0 {
 			continue // No copy causes this gap.
 		}
-		decider, found := lastResortDecider(instance, gap.Parameter, copies)
+		decider, found := lastResortDecider(instance, gap.Parameter, fallbacks)
 		if !found {
 			plan.Gaps = append(plan.Gaps, gap)
 			continue
@@ -102,11 +102,11 @@ func (plan *Plan) importAliasDomains(outagePlan *Plan) {
 		return
 	}
 
-	isClosedByCopies := func(gap Gap) bool {
+	isClosedByFallback := func(gap Gap) bool {
 		remains := slices.ContainsFunc(outagePlan.Gaps, func(other Gap) bool { return other.Reason == gap.Reason })
 		return gap.Parameter == aliasMaps && !remains
 	}
-	plan.Gaps = slices.DeleteFunc(plan.Gaps, isClosedByCopies)
+	plan.Gaps = slices.DeleteFunc(plan.Gaps, isClosedByFallback)
 }
 
 // WithoutDeferrals returns the plan of an instance that rejects unknown recipients even while its tables are stale.
@@ -124,14 +124,14 @@ func (plan *Plan) WithoutDeferrals() *Plan {
 
 // lastResortDecider returns the last proxied table of a parameter that has a copy. As a decider it may defer some valid mail too. That
 // is still no worse than plain Postfix, which defers all mail that needs a table whose server is down.
-func lastResortDecider(instance Instance, parameter string, copies fallback.Copies) (table string, found bool) {
+func lastResortDecider(instance Instance, parameter string, fallbacks fallback.Copies) (table string, found bool) {
 	if parameter == aliasMaps {
 		return "", false // Every message to a mailbox misses in these tables, so all mail would be deferred.
 	}
 	for _, word := range slices.Backward(dict.Words(instance.Config.Value(parameter))) {
 		name := dict.TrimProxy(word)
 		isProxied := name != word
-		if _, hasCopy := copies[name]; hasCopy && isProxied {
+		if _, hasFallback := fallbacks[name]; hasFallback && isProxied {
 			return name, true
 		}
 	}

@@ -9,9 +9,9 @@ import (
 // A fallback copy keeps no history. Only its reader writes it, so there is nothing to undo, and its earlier versions would preserve the
 // secret values that a sync has dropped.
 
-// ForgetCopies removes the records of the fallback copies that the log entry at index has changed or dropped. It must precede
-// FinishEntry. isCopy judges a table as that entry has left it.
-func (h Recorder) ForgetCopies(index uint64, isCopy func(name string) bool) {
+// ForgetFallbacks removes the records of the fallback copies that the log entry at index has changed or dropped. It must precede
+// FinishEntry. isFallback judges a table as that entry has left it.
+func (h Recorder) ForgetFallbacks(index uint64, isFallback func(name string) bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.keepAll {
@@ -23,7 +23,7 @@ func (h Recorder) ForgetCopies(index uint64, isCopy func(name string) bool) {
 	kept := touched[:0]
 	for _, t := range touched {
 		added := recordsAt(t.records, index)
-		if isCopy(t.name) || holdsCopy(t.name, added) {
+		if isFallback(t.name) || holdsFallback(t.name, added) {
 			h.forgetLocked(t, added)
 		} else {
 			kept = append(kept, t)
@@ -57,7 +57,7 @@ func shrinkChange(records []Record, forgotten uint32) {
 	}
 }
 
-// holdsCopy reports whether a table was a fallback copy before one of some records, as it is when a copy is dropped.
-func holdsCopy(name string, records []Record) bool {
+// holdsFallback reports whether a table was a fallback copy before one of some records, as it is when a copy is dropped.
+func holdsFallback(name string, records []Record) bool {
 	return slices.ContainsFunc(records, func(r Record) bool { return r.Before != nil && fallback.IsCopy(name, r.Before.Item) })
 }

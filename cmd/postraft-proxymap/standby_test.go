@@ -29,7 +29,7 @@ func TestStricterLimit(t *testing.T) {
 func TestCopyTable_Age(t *testing.T) {
 	testkit.Simulate(t, func(t *testing.T) {
 		for age, want := range map[time.Duration]error{time.Hour: nil, time.Hour + 1: errTooOld, -time.Minute: nil, -2 * time.Hour: errTooOld} {
-			table := &copyTable{copy: &standby.Copy{}, maxAge: time.Hour}
+			table := &standbyTable{copy: &standby.Copy{}, maxAge: time.Hour}
 			table.copy.Confirmed = time.Now().Add(-age)
 			if err := table.check(); !errors.Is(err, want) {
 				t.Errorf("at the age %v: got %v, want %v", age, err, want)
@@ -40,7 +40,7 @@ func TestCopyTable_Age(t *testing.T) {
 
 // TestCopyTable_Unavailable ensures that every way of using a missing table is a temporary failure, and has no result.
 func TestCopyTable_Unavailable(t *testing.T) {
-	table := &copyTable{unavailable: errNotInCopy}
+	table := &standbyTable{unavailable: errNotInStandby}
 	key := []byte("ann")
 	expectRetry := func(operation string, found bool, err error) {
 		if found || !errors.Is(err, dict.ErrRetry) {

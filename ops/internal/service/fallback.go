@@ -20,23 +20,24 @@ import (
 //   - Only its reader, the job that synchronizes it, writes entries. An operator can drop it, and restore it from a snapshot file.
 //   - It has no secret values, because every node and every snapshot file would have them too.
 
-// authorizeCopy returns an error if a part of a plan makes or changes a fallback copy without the right to do so. Forcing does not help.
-func (s *Session) authorizeCopy(change submission, plan *tables.Plan, table *tables.TableChange) error {
+// authorizeFallback returns an error if a part of a plan makes or changes a fallback copy without the right to do so. Forcing does not
+// help.
+func (s *Session) authorizeFallback(change submission, plan *tables.Plan, table *tables.TableChange) error {
 	isReader := s.rights.IsJob() && change.OverrideSource
 	mayBeRestore := change.Privilege == tables.OperatesCluster  // The restore of a snapshot file needs that privilege.
 	isMissing := !table.Creates && plan.Peek(table.Name) == nil // The commit will fail, and say so.
 	if isReader || mayBeRestore || isMissing {
 		return nil
 	}
-	if err := s.denyNewCopy(table); err != nil {
+	if err := s.denyNewFallback(table); err != nil {
 		return err
 	}
 	return s.service.refuseNewAnswers(plan, table)
 }
 
-// denyNewCopy returns an error if a token would give a table the name or the header of a copy. That would hide an ordinary table from other
-// tokens, and erase its history.
-func (s *Session) denyNewCopy(table *tables.TableChange) error {
+// denyNewFallback returns an error if a token would give a table the name or the header of a fallback copy. That would hide an ordinary
+// table from other tokens, and erase its history.
+func (s *Session) denyNewFallback(table *tables.TableChange) error {
 	after := table.After() // It is nil after a drop, and Item then finds nothing.
 	if !s.rights.HasAllRights() && fallback.IsCopy(table.Name, after.Item) {
 		return auth.Denied("the token %s may not make table %s a fallback copy", s.rights.Name(), table.Name)
@@ -44,7 +45,7 @@ func (s *Session) denyNewCopy(table *tables.TableChange) error {
 	return nil
 }
 
-// refuseNewAnswers returns an error if a change would make a copy give answers that its server has not given.
+// refuseNewAnswers returns an error if a change would make a fallback copy give answers that its server has not given.
 func (s *Service) refuseNewAnswers(plan *tables.Plan, table *tables.TableChange) error {
 	if s.hasFallbackSource(table.Name) && !keepsAnswers(plan, table) {
 		return api.Errorf(api.Refused, "table %s is a fallback copy, which only its reader changes", table.Name).
@@ -63,7 +64,7 @@ func (s *Service) hasFallbackSource(table string) bool {
 	return err == nil && from.IsFallback()
 }
 
-// keepsAnswers reports whether every answer that a copy gives after a change is one that it gave before.
+// keepsAnswers reports whether every answer that a fallback copy gives after a change is one that it gave before.
 func keepsAnswers(plan *tables.Plan, table *tables.TableChange) bool {
 	// A structural change concerns the table as a whole, so its list of changed keys does not show all of its effect.
 	if table.Structural {

@@ -19,13 +19,13 @@ const suspectLimit = time.Second
 
 // Copies gives access to the fallback copies of the host, by the maptype:mapname of their tables. It must be safe for concurrent use.
 type Copies interface {
-	// Has reports whether a table has a copy.
+	// Has reports whether a table has a fallback copy.
 	Has(table string) bool
 
 	// IsSuspect reports whether the server of such a table is known to have trouble.
 	IsSuspect(table string) bool
 
-	// Lookup returns the answer of the copy for a folded key.
+	// Lookup returns the answer of the fallback copy for a folded key.
 	Lookup(table string, key []byte) (fallback.Answer, error)
 }
 
@@ -38,18 +38,18 @@ type LoginGuard interface {
 	NoteFailure(table string)
 }
 
-func (i *Instance) hasCopy(table string) bool {
-	return i.copies != nil && i.copies.Has(table)
+func (i *Instance) hasFallback(table string) bool {
+	return i.fallbacks != nil && i.fallbacks.Has(table)
 }
 
-// lookupOrUseCopy is lookupInTime for a proxied table that has a copy.
-func (i *Instance) lookupOrUseCopy(ctx context.Context, table, key string, flags dict.Flags) (route.Answer, error) {
-	guard, isGuarded := i.copies.(LoginGuard)
+// lookupOrFallBack is lookupInTime for a proxied table that has a fallback copy.
+func (i *Instance) lookupOrFallBack(ctx context.Context, table, key string, flags dict.Flags) (route.Answer, error) {
+	guard, isGuarded := i.fallbacks.(LoginGuard)
 	if isGuarded && guard.MustAvoid(table) {
-		i.usedCopies[table] = true
+		i.usedFallbacks[table] = true
 	}
-	if !i.usedCopies[table] {
-		isSuspect := i.copies.IsSuspect(table)
+	if !i.usedFallbacks[table] {
+		isSuspect := i.fallbacks.IsSuspect(table)
 		if isSuspect {
 			var cancel context.CancelFunc
 			ctx, cancel = context.WithTimeout(ctx, suspectLimit)
@@ -63,13 +63,13 @@ func (i *Instance) lookupOrUseCopy(ctx context.Context, table, key string, flags
 		if isGuarded && errors.Is(err, dict.ErrRetry) {
 			guard.NoteFailure(table)
 		}
-		i.usedCopies[table] = true
+		i.usedFallbacks[table] = true
 	}
-	answer, err := i.copies.Lookup(table, dict.Fold([]byte(key)))
+	answer, err := i.fallbacks.Lookup(table, dict.Fold([]byte(key)))
 	return route.Answer{Found: answer.Found, Value: answer.Value}, err
 }
 
 // UsedCopies returns the tables whose servers have failed, and whose fallback copies the Instance has asked instead.
 func (i *Instance) UsedCopies() []string {
-	return slices.Sorted(maps.Keys(i.usedCopies))
+	return slices.Sorted(maps.Keys(i.usedFallbacks))
 }

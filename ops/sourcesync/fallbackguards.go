@@ -12,25 +12,26 @@ import (
 // A small table can lose most of its rows within that limit. So while one table of a database is refused for a large loss, its copies
 // may lose nothing at all.
 
-// minLargeLoss is the number of lost answers from which a refused copy casts doubt on the others. A small table is often emptied on purpose.
+// minLargeLoss is the number of lost answers from which a refused fallback copy also stops the others. A small table is often emptied on
+// purpose.
 const minLargeLoss = 20
 
-// guardCopies sets the error of each copy that must keep its answers. Forcing the sync of any table of the database lifts both guards,
-// because the operator has then confirmed that the database is right.
-func (r *round) guardCopies(copies []*tableSync) {
+// guardFallbacks sets the error of each fallback copy that must keep its answers. Forcing the sync of any table of the database lifts both
+// guards, because the operator has then confirmed that the database is right.
+func (r *round) guardFallbacks(fallbacks []*tableSync) {
 	isForced := slices.ContainsFunc(r.tables, func(t *tableSync) bool { return t.options.Force })
-	for _, t := range copies {
+	for _, t := range fallbacks {
 		t.options.Force = isForced
 	}
 	if isForced {
 		return
 	}
 
-	for _, t := range copies {
+	for _, t := range fallbacks {
 		r.checkRemovalLimit(t)
 	}
 	refused := r.tableWithLargeLoss()
-	for _, t := range copies {
+	for _, t := range fallbacks {
 		losesAnswers := t.outcome.Update != nil && len(t.outcome.Update.Removed) > 0
 		if t.err == nil && losesAnswers && refused != "" {
 			t.err = lossError("the database has lost too much of table "+refused, refused)

@@ -33,22 +33,22 @@ const (
 	maxLargePause  = 30 * time.Second
 )
 
-// A copyRound holds the state of roundRun.updateCopies.
-type copyRound struct {
+// A fallbackRound holds the state of roundRun.updateFallbacks.
+type fallbackRound struct {
 	*roundRun
-	copies []*member // the members that are fallback copies
+	fallbacks []*member // the members that are fallback copies
 
 	tables map[string]*copyfill.Rows // those that have been read, by name
 	doubts map[string]string         // why their rows may be incomplete
 }
 
-// updateCopies sets the outcomes of the copies. An error means that the connection is lost.
-func (r *roundRun) updateCopies(ctx context.Context, copies []*member) error {
-	if len(copies) == 0 {
+// updateFallbacks sets the outcomes of the copies. An error means that the connection is lost.
+func (r *roundRun) updateFallbacks(ctx context.Context, fallbacks []*member) error {
+	if len(fallbacks) == 0 {
 		return nil
 	}
-	c := &copyRound{roundRun: r, copies: copies, tables: map[string]*copyfill.Rows{}, doubts: map[string]string{}}
-	for _, m := range copies {
+	c := &fallbackRound{roundRun: r, fallbacks: fallbacks, tables: map[string]*copyfill.Rows{}, doubts: map[string]string{}}
+	for _, m := range fallbacks {
 		if err := r.step(ctx, m, func(ctx context.Context) error { return c.prepare(ctx, m) }); err != nil {
 			return err
 		}
@@ -60,7 +60,7 @@ func (r *roundRun) updateCopies(ctx context.Context, copies []*member) error {
 	}
 	hasChanged := c.differsFromLastRound()
 	isDue := r.Effort != WhatIsDue || time.Now().After(r.known.largeDueAt)
-	if hasChanged || isDue || slices.ContainsFunc(copies, c.hasWork) {
+	if hasChanged || isDue || slices.ContainsFunc(fallbacks, c.hasWork) {
 		if err := c.readLargeTables(ctx); err != nil {
 			return err
 		}
@@ -69,9 +69,9 @@ func (r *roundRun) updateCopies(ctx context.Context, copies []*member) error {
 		}
 	}
 
-	for _, m := range copies {
+	for _, m := range fallbacks {
 		if m.outcome.Err != nil {
-			delete(r.known.copies, m.Name) // The next round reads the catalog again, and tests the query.
+			delete(r.known.fallbacks, m.Name) // The next round reads the catalog again, and tests the query.
 		} else {
 			m.outcome.OldestAnswer = c.stateOf(m).renewal.oldestAnswer()
 		}
@@ -80,17 +80,17 @@ func (r *roundRun) updateCopies(ctx context.Context, copies []*member) error {
 }
 
 // stateOf returns what the Reader knows of a copy. After a change of its query, that is nothing.
-func (c *copyRound) stateOf(m *member) *copyState {
-	state := c.known.copies[m.Name]
+func (c *fallbackRound) stateOf(m *member) *fallbackState {
+	state := c.known.fallbacks[m.Name]
 	if state == nil || state.definition != m.query.Definition || state.hasSecretValues != m.query.HasSecretValues {
-		state = newCopyState(m.query)
-		c.known.copies[m.Name] = state
+		state = newFallbackState(m.query)
+		c.known.fallbacks[m.Name] = state
 	}
 	return state
 }
 
 // prepare gives the query of a copy its plan. It also tests the query, so that a wrong one cannot spoil the tables that it shares.
-func (c *copyRound) prepare(ctx context.Context, m *member) error {
+func (c *fallbackRound) prepare(ctx context.Context, m *member) error {
 	state := c.stateOf(m)
 	if state.plan == nil || state.renewal.isDue() || c.Effort == OnRequest {
 		server := c.serverOf(ctx, m)
@@ -108,7 +108,7 @@ func (c *copyRound) prepare(ctx context.Context, m *member) error {
 	return nil
 }
 
-func (c *copyRound) serverOf(ctx context.Context, m *member) *probedServer {
+func (c *fallbackRound) serverOf(ctx context.Context, m *member) *probedServer {
 	hasDomain := func(table, domain string) (bool, error) {
 		found, err := c.Find(ctx, table, []string{domain})
 		return slices.Contains(found, domain), err
@@ -118,12 +118,12 @@ func (c *copyRound) serverOf(ctx context.Context, m *member) *probedServer {
 }
 
 // working returns the copies that have not failed so far.
-func (c *copyRound) working() []*member {
-	return slices.DeleteFunc(slices.Clone(c.copies), func(m *member) bool { return m.outcome.Err != nil })
+func (c *fallbackRound) working() []*member {
+	return slices.DeleteFunc(slices.Clone(c.fallbacks), func(m *member) bool { return m.outcome.Err != nil })
 }
 
 // readTables reads the wanted tables that some copy uses. If one cannot be read, all copies that use it fail.
-func (c *copyRound) readTables(ctx context.Context, isWanted func(table string) bool) error {
+func (c *fallbackRound) readTables(ctx context.Context, isWanted func(table string) bool) error {
 	columns := map[string]map[string]bool{}
 	users := map[string][]*member{}
 	for _, m := range c.working() {
@@ -155,7 +155,7 @@ func (c *copyRound) readTables(ctx context.Context, isWanted func(table string) 
 	return nil
 }
 
-func (c *copyRound) readTable(ctx context.Context, user *member, table string, columns []string) error {
+func (c *fallbackRound) readTable(ctx context.Context, user *member, table string, columns []string) error {
 	defer c.countStatement(time.Now())
 	rows := copyfill.NewRows(columns)
 	doubt, err := c.serverOf(ctx, user).table.readRows(table, columns, func(cells iter.Seq2[int, []byte]) error {
@@ -169,7 +169,7 @@ func (c *copyRound) readTable(ctx context.Context, user *member, table string, c
 	return nil
 }
 
-func (c *copyRound) readLargeTables(ctx context.Context) error {
+func (c *fallbackRound) readLargeTables(ctx context.Context) error {
 	busyBefore := c.busy
 	if err := c.readTables(ctx, func(string) bool { return true }); err != nil {
 		return err
@@ -181,7 +181,7 @@ func (c *copyRound) readLargeTables(ctx context.Context) error {
 }
 
 // differsFromLastRound reports whether a source or a table that has been read so far has changed.
-func (c *copyRound) differsFromLastRound() bool {
+func (c *fallbackRound) differsFromLastRound() bool {
 	for name, content := range c.sourceContents() {
 		if checksumOf(content) != c.known.sources[name] {
 			return true
@@ -195,7 +195,7 @@ func (c *copyRound) differsFromLastRound() bool {
 	return false
 }
 
-func (c *copyRound) rememberChecksums() {
+func (c *fallbackRound) rememberChecksums() {
 	for name, content := range c.sourceContents() {
 		c.known.sources[name] = checksumOf(content)
 	}
@@ -205,7 +205,7 @@ func (c *copyRound) rememberChecksums() {
 }
 
 // hasWork reports whether a copy must be updated although its rows are as before.
-func (c *copyRound) hasWork(m *member) bool {
+func (c *fallbackRound) hasWork(m *member) bool {
 	if m.outcome.Err != nil {
 		return false
 	}
@@ -214,7 +214,7 @@ func (c *copyRound) hasWork(m *member) bool {
 }
 
 // inputOf returns a checksum of all that decides the probes of a copy.
-func (c *copyRound) inputOf(m *member) uint64 {
+func (c *fallbackRound) inputOf(m *member) uint64 {
 	sum := xxh3.HashString(fmt.Sprint(m.query.Domains))
 	for _, use := range m.query.Plan.Uses {
 		sum += c.tables[use.Table].Checksum()
@@ -231,7 +231,7 @@ func (c *copyRound) inputOf(m *member) uint64 {
 }
 
 // updateAll updates the copies that need it. Those with the fewest probes come first, and leave their unused budget to the others.
-func (c *copyRound) updateAll(ctx context.Context) error {
+func (c *fallbackRound) updateAll(ctx context.Context) error {
 	var queries []copyfill.Query
 	var due []*member
 	for _, m := range c.working() {
@@ -257,7 +257,7 @@ func (c *copyRound) updateAll(ctx context.Context) error {
 	return nil
 }
 
-func (c *copyRound) update(ctx context.Context, m *member, names func() *copyfill.Names, share *lookupBudget) error {
+func (c *fallbackRound) update(ctx context.Context, m *member, names func() *copyfill.Names, share *lookupBudget) error {
 	state := c.stateOf(m)
 	server := c.serverOf(ctx, m)
 	server.budget = share

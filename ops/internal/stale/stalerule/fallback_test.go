@@ -22,7 +22,7 @@ func TestAddCopies(t *testing.T) {
 		}
 		instance := stalerule.Instance{Setup: mta.Setup{Config: config}}
 		plan := stalerule.Derive(instance)
-		plan.AddCopies(instance, fallback.Copies{table: {Table: copyTable}})
+		plan.AddFallbacks(instance, fallback.Copies{table: {Table: copyTable}})
 
 		if len(plan.Rule.Deciders) > 0 {
 			t.Errorf("%s: while the server works, the deciders are %v", recipients, plan.Rule.Deciders)

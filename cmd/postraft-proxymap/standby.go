@@ -24,36 +24,36 @@ import (
 )
 
 var (
-	errNotInCopy = fmt.Errorf("the agent is down, and the standby copy does not have this table: %w", dict.ErrRetry)
-	errTooOld    = fmt.Errorf("the agent is down, and the standby copy is older than max_staleness: %w", dict.ErrRetry)
-	errReadOnly  = fmt.Errorf("tables cannot change while the agent is down: %w", dict.ErrRetry)
-	errNoRule    = errors.New("the agent had not read the main.cf of this Postfix instance, so any missing key may be a new recipient")
+	errNotInStandby = fmt.Errorf("the agent is down, and the standby copy does not have this table: %w", dict.ErrRetry)
+	errTooOld       = fmt.Errorf("the agent is down, and the standby copy is older than max_staleness: %w", dict.ErrRetry)
+	errReadOnly     = fmt.Errorf("tables cannot change while the agent is down: %w", dict.ErrRetry)
+	errNoRule       = errors.New("the agent had not read the main.cf of this Postfix instance, so any missing key may be a new recipient")
 
 	errUnknownRecipient = fmt.Errorf("this relay is on standby, so its tables may be stale: %w", stale.ErrUnknownRecipient)
 )
 
-// A storedCopy is the result of opening the copy as root.
-type storedCopy struct {
+// A standbyFile is the result of opening the copy as root.
+type standbyFile struct {
 	file *standby.File // nil if err is set
 	err  error
 }
 
-func openStoredCopy(dataDir string) storedCopy {
+func openStandbyFile(dataDir string) standbyFile {
 	file, err := standby.Open(dataDir)
 	if errors.Is(err, fs.ErrNotExist) {
 		err = fmt.Errorf("%w (master.cf needs --data-dir if the agent has another data directory)", err)
 	}
-	return storedCopy{file: file, err: err}
+	return standbyFile{file: file, err: err}
 }
 
-func (s storedCopy) close() {
+func (s standbyFile) close() {
 	if s.err == nil {
 		s.file.Close()
 	}
 }
 
 // aliases returns the agent's aliases, or nil if the copy does not tell.
-func (s storedCopy) aliases() proxy.Aliases {
+func (s standbyFile) aliases() proxy.Aliases {
 	if s.err != nil {
 		return nil
 	}
@@ -62,7 +62,7 @@ func (s storedCopy) aliases() proxy.Aliases {
 }
 
 // load parses the copy for the Postfix instance in configDir.
-func (s storedCopy) load(configDir string) *copyTables {
+func (s standbyFile) load(configDir string) *standbyTables {
 	if s.err != nil {
 		return unavailableTables(fmt.Errorf("there is no standby copy: %w", s.err))
 	}
@@ -72,11 +72,11 @@ func (s storedCopy) load(configDir string) *copyTables {
 	}
 	rule := loaded.Rules[filepath.Clean(configDir)]
 	targets := sync.OnceValue(func() stale.Targets { return rule.Targets(loaded.State) })
-	return &copyTables{copy: loaded, rule: rule, targets: targets}
+	return &standbyTables{copy: loaded, rule: rule, targets: targets}
 }
 
-// copyTables implements proxy.Tables and proxy.MissChecker. It is immutable.
-type copyTables struct {
+// standbyTables implements proxy.Tables and proxy.MissChecker. It is immutable.
+type standbyTables struct {
 	unavailable error // why there is no copy; the other fields are nil if it is set
 
 	copy    *standby.Copy
@@ -85,12 +85,12 @@ type copyTables struct {
 }
 
 // unavailableTables returns tables in which every lookup fails for the given reason.
-func unavailableTables(reason error) *copyTables {
-	return &copyTables{unavailable: reason}
+func unavailableTables(reason error) *standbyTables {
+	return &standbyTables{unavailable: reason}
 }
 
 // describe returns the report on a standby that uses these tables.
-func (c *copyTables) describe(since time.Time) master.Outage {
+func (c *standbyTables) describe(since time.Time) master.Outage {
 	if c.unavailable != nil {
 		return master.Outage{Since: since, Problem: c.unavailable.Error()}
 	}
@@ -117,7 +117,7 @@ func stricterLimit(a, b time.Duration) time.Duration {
 }
 
 // CheckMiss implements proxy.MissChecker.
-func (c *copyTables) CheckMiss(_ string, miss stale.Miss) error {
+func (c *standbyTables) CheckMiss(_ string, miss stale.Miss) error {
 	if c.rule == nil {
 		if miss.RaftTable == "" {
 			return nil // Other table types do not depend on the agent.
@@ -131,15 +131,15 @@ func (c *copyTables) CheckMiss(_ string, miss stale.Miss) error {
 }
 
 // Table implements proxy.Tables.
-func (c *copyTables) Table(name string) proxy.Table {
+func (c *standbyTables) Table(name string) proxy.Table {
 	if c.unavailable != nil {
-		return &copyTable{unavailable: c.unavailable}
+		return &standbyTable{unavailable: c.unavailable}
 	}
 	table, ok := c.copy.State.Table(name)
 	if !ok {
-		return &copyTable{unavailable: errNotInCopy}
+		return &standbyTable{unavailable: errNotInStandby}
 	}
-	return &copyTable{
+	return &standbyTable{
 		copy:      c.copy,
 		name:      name,
 		isPattern: dict.IsPattern(table.Type),
@@ -149,15 +149,15 @@ func (c *copyTables) Table(name string) proxy.Table {
 }
 
 // Copies implements proxy.Fallbacks.
-func (c *copyTables) Copies() fallback.Copies {
+func (c *standbyTables) Copies() fallback.Copies {
 	if c.unavailable != nil {
 		return nil
 	}
 	return c.copy.Fallbacks
 }
 
-// State implements proxy.Fallbacks. It is called only if there are copies.
-func (c *copyTables) State(raftTable string) (fallback.Tables, error) {
+// State implements proxy.Fallbacks. It is called only if there are fallback copies.
+func (c *standbyTables) State(raftTable string) (fallback.Tables, error) {
 	if raftTable == "" {
 		return c.copy.State, nil
 	}
@@ -166,12 +166,12 @@ func (c *copyTables) State(raftTable string) (fallback.Tables, error) {
 }
 
 // Rule implements proxy.Fallbacks.
-func (c *copyTables) Rule(string) *stale.Rule {
+func (c *standbyTables) Rule(string) *stale.Rule {
 	return c.rule
 }
 
-// A copyTable is one table of the copy.
-type copyTable struct {
+// A standbyTable is one table of the copy.
+type standbyTable struct {
 	refuseWrites
 	unavailable error // why the table cannot answer; the other fields are zero if it is set
 
@@ -183,7 +183,7 @@ type copyTable struct {
 }
 
 // check returns an error if the table must not answer now.
-func (t *copyTable) check() error {
+func (t *standbyTable) check() error {
 	// A copy from the future means that the clock was set back. Its age is then unknown.
 	if t.maxAge > 0 && time.Since(t.copy.Confirmed).Abs() > t.maxAge {
 		return errTooOld
@@ -192,12 +192,12 @@ func (t *copyTable) check() error {
 }
 
 // Lookup implements dict.Reader.
-func (t *copyTable) Lookup(key []byte) (value []byte, found bool, err error) {
+func (t *standbyTable) Lookup(key []byte) (value []byte, found bool, err error) {
 	return t.LookupFlags(key, 0)
 }
 
 // LookupFlags implements dict.FlagReader.
-func (t *copyTable) LookupFlags(key []byte, flags dict.Flags) (value []byte, found bool, err error) {
+func (t *standbyTable) LookupFlags(key []byte, flags dict.Flags) (value []byte, found bool, err error) {
 	if err := t.check(); err != nil {
 		return nil, false, err
 	}
@@ -205,7 +205,7 @@ func (t *copyTable) LookupFlags(key []byte, flags dict.Flags) (value []byte, fou
 }
 
 // LookupQuickly implements dict.QuickReader.
-func (t *copyTable) LookupQuickly(key []byte, flags dict.Flags) (value []byte, found bool, err error) {
+func (t *standbyTable) LookupQuickly(key []byte, flags dict.Flags) (value []byte, found bool, err error) {
 	if err := t.check(); err != nil {
 		return nil, false, err
 	}
@@ -213,7 +213,7 @@ func (t *copyTable) LookupQuickly(key []byte, flags dict.Flags) (value []byte, f
 }
 
 // Next implements dict.Reader.
-func (t *copyTable) Next(after []byte) (key, value []byte, found bool, err error) {
+func (t *standbyTable) Next(after []byte) (key, value []byte, found bool, err error) {
 	if err := t.check(); err != nil {
 		return nil, nil, false, err
 	}
@@ -224,7 +224,7 @@ func (t *copyTable) Next(after []byte) (key, value []byte, found bool, err error
 }
 
 // Kind implements dict.Reader.
-func (t *copyTable) Kind() dict.Flags {
+func (t *standbyTable) Kind() dict.Flags {
 	if t.isPattern {
 		return dict.Pattern
 	}
@@ -232,7 +232,7 @@ func (t *copyTable) Kind() dict.Flags {
 }
 
 // AppendFold implements dict.Folder.
-func (t *copyTable) AppendFold(dst, key []byte) []byte {
+func (t *standbyTable) AppendFold(dst, key []byte) []byte {
 	return dict.AppendFoldAs(dst, key, t.noUTF8)
 }
 

@@ -32,7 +32,7 @@ const (
 	anyTable = ""
 )
 
-var errCopyNotInRule = fmt.Errorf("it is not known whether this miss in its fallback copy would reject a recipient: %w", dict.ErrRetry)
+var errFallbackNotInRule = fmt.Errorf("it is not known whether this miss in its fallback copy would reject a recipient: %w", dict.ErrRetry)
 
 // outageRule returns the rule that applies to the client's Postfix instance while copies answer, or nil if there is none yet.
 func (c *conn) outageRule() *stale.Rule {
@@ -42,30 +42,30 @@ func (c *conn) outageRule() *stale.Rule {
 	return nil
 }
 
-// isCopyInRule reports whether the rule knows how Postfix uses the copy in a raft table. Only then may that copy answer "not found".
-func (c *conn) isCopyInRule(raftTable string) bool {
+// isFallbackInRule reports whether the rule knows how Postfix uses the copy in a raft table. Only then may that copy answer "not found".
+func (c *conn) isFallbackInRule(raftTable string) bool {
 	rule := c.outageRule()
 	return rule != nil && slices.Contains(rule.Copies, raftTable)
 }
 
-// checkMissAfterCopies returns an error if the current miss would reject a recipient, and a copy that may lack that recipient has recently
-// answered "not found".
-func (c *conn) checkMissAfterCopies(t *table) error {
+// checkMissAfterFallback returns an error if the current miss would reject a recipient, and a copy that may lack that recipient has
+// recently answered "not found".
+func (c *conn) checkMissAfterFallback(t *table) error {
 	searchStart := c.arrived.Add(-maxSearchTime)
 	if !c.s.health.lastMiss.isAfter(searchStart) {
 		return nil
 	}
 	rule := c.outageRule()
 	if rule == nil {
-		return nil // No copy has told this instance "not found"; see isCopyInRule.
+		return nil // No copy has told this instance "not found"; see isFallbackInRule.
 	}
 	candidates, err := c.tablesThatCouldAccept(t, rule)
 	if err != nil {
 		return err
 	}
 	for _, raftTable := range candidates {
-		isCopy := slices.Contains(rule.Copies, raftTable)
-		if isCopy && c.s.health.table(raftTable).lastMiss.isAfter(searchStart) {
+		isFallback := slices.Contains(rule.Copies, raftTable)
+		if isFallback && c.s.health.table(raftTable).lastMiss.isAfter(searchStart) {
 			return fmt.Errorf("the fallback copy %s answers in place of its server; %w", raftTable, stale.ErrUnknownRecipient)
 		}
 	}

@@ -5,8 +5,8 @@ import (
 	"postraft/dict/internal/database/queryshape"
 )
 
-// A copyState is what a Reader remembers of a fallback copy. It only saves work, so losing it does no harm.
-type copyState struct {
+// A fallbackState is what a Reader remembers of a fallback copy. It only saves work, so losing it does no harm.
+type fallbackState struct {
 	definition      string
 	hasSecretValues bool
 
@@ -15,18 +15,18 @@ type copyState struct {
 
 	// These describe the last update, if isUpdated says that there has been one.
 	isUpdated     bool
-	input         uint64 // see copyRound.inputOf
+	input         uint64 // see fallbackRound.inputOf
 	usesSiteNames bool   // its keys are chosen from all tables of the database
 	pending       int    // the probes that it has not asked for lack of budget
 
 	renewal renewal
 }
 
-func newCopyState(query copyfill.Query) *copyState {
-	return &copyState{definition: query.Definition, hasSecretValues: query.HasSecretValues, ldapTypes: map[string][]string{}}
+func newFallbackState(query copyfill.Query) *fallbackState {
+	return &fallbackState{definition: query.Definition, hasSecretValues: query.HasSecretValues, ldapTypes: map[string][]string{}}
 }
 
-func (s *copyState) recordUpdate(job copyfill.Job, result copyfill.Result) {
+func (s *fallbackState) recordUpdate(job copyfill.Job, result copyfill.Result) {
 	s.isUpdated = true
 	s.usesSiteNames = result.UsesSiteNames
 	s.pending = result.Pending
