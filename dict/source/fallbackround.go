@@ -1,291 +1,209 @@
 package source
 
+// A fallback copy holds the answers that an SQL or LDAP server has given to one Postfix query, for the time when that server is down. This
+// file brings the copies of one database up to date, as the last step of a round (round.go).
+//
+// A round runs every few seconds, and usually nothing has changed. Looking up every key again would cost too much, so the round reads the
+// rows that the queries use, and updates a copy only if those differ:
+//
+//  1. Each copy gets the plan of its query, which lists the server's tables and columns that the query uses.
+//  2. The small ones among those tables are read. If they are as before, and nothing else is due, the round ends here.
+//  3. The large tables are read too (serverrows.go).
+//  4. Package copyfill updates each copy whose rows have changed, or that has lookups left to make.
+//
+// Invariant: a copy is updated only after all tables of its plan have been read, in the snapshot in which its keys are looked up.
+//
+// As in round.go, a method returns an error only if the connection is lost, unless it is called through runStep.
+
 import (
 	"cmp"
 	"context"
 	"fmt"
-	"iter"
 	"maps"
 	"slices"
 	"sync"
 	"time"
 
-	"github.com/zeebo/xxh3"
-
 	"postraft/dict/internal/database/copyfill"
 )
 
-// This file has the steps of a round for its fallback copies:
-//
-//  1. Each copy gets its plan, which lists the tables and columns that its query uses.
-//  2. The small tables are read. Copies that use the same table share one reading of it.
-//  3. If there is a reason, the large tables are read too, and each copy whose rows have changed is updated by package copyfill.
-
-const (
-	// maxSmallRows is the size up to which a table is read in every round. A domain that a copy lacks is rejected, and tables of domains
-	// are small.
-	maxSmallRows = 5000
-
-	// While nothing else changes, the pause between two readings of the large tables is idleCostFactor times as long as they take. It is
-	// shortened to maxLargePause as long as it remains minCostFactor times as long.
-	idleCostFactor = 400
-	minCostFactor  = 20
-	maxLargePause  = 30 * time.Second
-)
-
-// A fallbackRound holds the state of roundRun.updateFallbacks.
+// A fallbackRound holds the state of round.updateFallbacks.
 type fallbackRound struct {
-	*roundRun
-	fallbacks []*member // the members that are fallback copies
+	*round
+	fallbacks []*tableRead
 
-	tables map[string]*copyfill.Rows // those that have been read, by name
-	doubts map[string]string         // why their rows may be incomplete
+	// These describe the server's tables that have been read, by their names on the server.
+	rows        map[string]*copyfill.Rows
+	missingRows map[string]string // why the account may not see all rows; usually empty
 }
 
-// updateFallbacks sets the outcomes of the copies. An error means that the connection is lost.
-func (r *roundRun) updateFallbacks(ctx context.Context, fallbacks []*member) error {
+// updateFallbacks takes the four steps, and sets the outcome of each fallback copy.
+func (r *round) updateFallbacks(ctx context.Context, fallbacks []*tableRead) error {
 	if len(fallbacks) == 0 {
 		return nil
 	}
-	c := &fallbackRound{roundRun: r, fallbacks: fallbacks, tables: map[string]*copyfill.Rows{}, doubts: map[string]string{}}
-	for _, m := range fallbacks {
-		if err := r.step(ctx, m, func(ctx context.Context) error { return c.prepare(ctx, m) }); err != nil {
+	f := &fallbackRound{
+		round:       r,
+		fallbacks:   fallbacks,
+		rows:        map[string]*copyfill.Rows{},
+		missingRows: map[string]string{},
+	}
+	for _, t := range fallbacks {
+		if err := f.runStep(ctx, t, f.loadPlan); err != nil {
 			return err
 		}
 	}
-
-	isSmall := func(table string) bool { return r.known.tables[table].rows <= maxSmallRows }
-	if err := c.readTables(ctx, isSmall); err != nil {
+	if err := f.readSmallTables(ctx); err != nil {
 		return err
 	}
-	hasChanged := c.differsFromLastRound()
-	isDue := r.Effort != WhatIsDue || time.Now().After(r.known.largeDueAt)
-	if hasChanged || isDue || slices.ContainsFunc(fallbacks, c.hasWork) {
-		if err := c.readLargeTables(ctx); err != nil {
+	if f.needsLargeTables() {
+		if err := f.readLargeTables(ctx); err != nil {
 			return err
 		}
-		if err := c.updateAll(ctx); err != nil {
+		if err := f.updateOutdated(ctx); err != nil {
 			return err
 		}
 	}
 
-	for _, m := range fallbacks {
-		if m.outcome.Err != nil {
-			delete(r.known.fallbacks, m.Name) // The next round reads the catalog again, and tests the query.
+	for _, t := range fallbacks {
+		if t.hasFailed() {
+			delete(f.state.fallbacks, t.Name) // The failure may be due to an outdated plan, so the next round makes a new one.
 		} else {
-			m.outcome.OldestAnswer = c.stateOf(m).renewal.oldestAnswer()
+			t.outcome.OldestAnswer = f.stateOf(t).renewal.oldestAnswer()
 		}
 	}
 	return nil
 }
 
-// stateOf returns what the Reader knows of a copy. After a change of its query, that is nothing.
-func (c *fallbackRound) stateOf(m *member) *fallbackState {
-	state := c.known.fallbacks[m.Name]
-	if state == nil || state.definition != m.query.Definition || state.hasSecretValues != m.query.HasSecretValues {
-		state = newFallbackState(m.query)
-		c.known.fallbacks[m.Name] = state
+// stateOf returns what the Reader remembers of a copy from earlier rounds. After a change of the query, it starts with an empty state.
+func (f *fallbackRound) stateOf(t *tableRead) *fallbackState {
+	state := f.state.fallbacks[t.Name]
+	if state == nil || !state.isFor(t.query) {
+		state = newFallbackState(t.query)
+		f.state.fallbacks[t.Name] = state
 	}
 	return state
 }
 
-// prepare gives the query of a copy its plan. It also tests the query, so that a wrong one cannot spoil the tables that it shares.
-func (c *fallbackRound) prepare(ctx context.Context, m *member) error {
-	state := c.stateOf(m)
-	if state.plan == nil || state.renewal.isDue() || c.Effort == OnRequest {
-		server := c.serverOf(ctx, m)
-		if _, err := server.Ask(m.query.ControlKey()); err != nil {
-			return err
-		}
-		defer c.countStatement(time.Now())
-		plan, err := server.table.plan()
-		if err != nil {
-			return fmt.Errorf("list the columns: %w", err)
-		}
-		state.plan = &plan
-	}
-	m.query.Plan = *state.plan
-	return nil
-}
-
-func (c *fallbackRound) serverOf(ctx context.Context, m *member) *probedServer {
-	hasDomain := func(table, domain string) (bool, error) {
-		found, err := c.Find(ctx, table, []string{domain})
-		return slices.Contains(found, domain), err
-	}
-	table := m.file.serverTable(ctx, c.conn, m.query.Shape, c.stateOf(m))
-	return newProbedServer(m.file, table, hasDomain, c.countStatement)
-}
-
-// working returns the copies that have not failed so far.
-func (c *fallbackRound) working() []*member {
-	return slices.DeleteFunc(slices.Clone(c.fallbacks), func(m *member) bool { return m.outcome.Err != nil })
-}
-
-// readTables reads the wanted tables that some copy uses. If one cannot be read, all copies that use it fail.
-func (c *fallbackRound) readTables(ctx context.Context, isWanted func(table string) bool) error {
-	columns := map[string]map[string]bool{}
-	users := map[string][]*member{}
-	for _, m := range c.working() {
-		for table, column := range m.query.Plan.Columns {
-			if columns[table] == nil {
-				columns[table] = map[string]bool{}
-			}
-			columns[table][column] = true
-			if !slices.Contains(users[table], m) {
-				users[table] = append(users[table], m)
-			}
-		}
+// loadPlan gives the query of a copy its plan. A new plan needs the server's catalog, so the previous one is reused most of the time.
+func (f *fallbackRound) loadPlan(ctx context.Context, t *tableRead) error {
+	state := f.stateOf(t)
+	canReuse := state.plan != nil && !state.renewal.isDue() && f.request.Effort != OnRequest
+	if canReuse {
+		t.query.Plan = *state.plan
+		return nil
 	}
 
-	for _, table := range sortedKeys(columns) {
-		working := slices.DeleteFunc(users[table], func(m *member) bool { return m.outcome.Err != nil })
-		if c.tables[table] != nil || !isWanted(table) || len(working) == 0 {
-			continue
-		}
-		first := working[0]
-		read := func(ctx context.Context) error { return c.readTable(ctx, first, table, sortedKeys(columns[table])) }
-		if err := c.step(ctx, first, read); err != nil {
-			return err
-		}
-		for _, m := range working {
-			m.outcome.Err = first.outcome.Err
-		}
-	}
-	return nil
-}
-
-func (c *fallbackRound) readTable(ctx context.Context, user *member, table string, columns []string) error {
-	defer c.countStatement(time.Now())
-	rows := copyfill.NewRows(columns)
-	doubt, err := c.serverOf(ctx, user).table.readRows(table, columns, func(cells iter.Seq2[int, []byte]) error {
-		return user.file.memory.Check(int64(rows.Add(cells)))
-	})
-	if err != nil {
-		return fmt.Errorf("read the names: %w", err)
-	}
-	c.tables[table] = rows
-	c.doubts[table] = doubt
-	return nil
-}
-
-func (c *fallbackRound) readLargeTables(ctx context.Context) error {
-	busyBefore := c.busy
-	if err := c.readTables(ctx, func(string) bool { return true }); err != nil {
+	// Several copies share one reading of a table, which a wrong query could make fail for all. So the query is tried first.
+	server := f.serverFor(ctx, t)
+	if _, err := server.Ask(t.query.ControlKey()); err != nil {
 		return err
 	}
-	c.rememberChecksums()
-	took := c.busy - busyBefore
-	c.known.largeDueAt = time.Now().Add(min(idleCostFactor*took, max(maxLargePause, minCostFactor*took)))
+	defer f.countStatement(time.Now())
+	plan, err := server.table.plan()
+	if err != nil {
+		return fmt.Errorf("list the columns: %w", err)
+	}
+	state.plan = &plan
+	t.query.Plan = plan
 	return nil
 }
 
-// differsFromLastRound reports whether a source or a table that has been read so far has changed.
-func (c *fallbackRound) differsFromLastRound() bool {
-	for name, content := range c.sourceContents() {
-		if checksumOf(content) != c.known.sources[name] {
-			return true
-		}
-	}
-	for name, rows := range c.tables {
-		if rows.Checksum() != c.known.tables[name].checksum {
-			return true
-		}
-	}
-	return false
+// needsLargeTables decides step 2: it reports whether the round must continue after the small tables.
+func (f *fallbackRound) needsLargeTables() bool {
+	isDue := f.request.Effort != WhatIsDue || time.Now().After(f.state.largeDueAt)
+	return isDue || f.differsFromLastRound() || slices.ContainsFunc(withoutFailed(f.fallbacks), f.hasLookupsDue)
 }
 
-func (c *fallbackRound) rememberChecksums() {
-	for name, content := range c.sourceContents() {
-		c.known.sources[name] = checksumOf(content)
-	}
-	for name, rows := range c.tables {
-		c.known.tables[name] = tableState{rows: rows.Len(), checksum: rows.Checksum()}
-	}
+// hasLookupsDue reports whether a copy must be updated even if its rows are as before.
+func (f *fallbackRound) hasLookupsDue(t *tableRead) bool {
+	state := f.stateOf(t)
+	isRequested := f.request.Effort == OnRequest
+	mayBeWrong := t.IsEdited || len(t.Reported) > 0
+	isIncomplete := !state.isUpdated || state.pending > 0
+	return isRequested || mayBeWrong || isIncomplete || state.renewal.isDue()
 }
 
-// hasWork reports whether a copy must be updated although its rows are as before.
-func (c *fallbackRound) hasWork(m *member) bool {
-	if m.outcome.Err != nil {
-		return false
-	}
-	state := c.stateOf(m)
-	return m.IsEdited || len(m.Reported) > 0 || !state.isUpdated || state.pending > 0 || state.renewal.isDue() || c.Effort == OnRequest
-}
-
-// inputOf returns a checksum of all that decides the probes of a copy.
-func (c *fallbackRound) inputOf(m *member) uint64 {
-	sum := xxh3.HashString(fmt.Sprint(m.query.Domains))
-	for _, use := range m.query.Plan.Uses {
-		sum += c.tables[use.Table].Checksum()
-	}
-	if c.stateOf(m).usesSiteNames {
-		for _, rows := range c.tables {
-			sum += rows.Checksum()
-		}
-		for name := range c.sourceContents() {
-			sum += c.known.sources[name]
-		}
-	}
-	return sum
-}
-
-// updateAll updates the copies that need it. Those with the fewest probes come first, and leave their unused budget to the others.
-func (c *fallbackRound) updateAll(ctx context.Context) error {
+// updateOutdated is step 4. The lookups of a round have a budget, of which each copy gets an equal share. The copies with the fewest
+// pending lookups go first, so that what they leave unused benefits the others.
+func (f *fallbackRound) updateOutdated(ctx context.Context) error {
 	var queries []copyfill.Query
-	var due []*member
-	for _, m := range c.working() {
-		queries = append(queries, m.query)
-		if c.hasWork(m) || c.inputOf(m) != c.stateOf(m).input {
-			due = append(due, m)
+	var outdated []*tableRead
+	for _, t := range withoutFailed(f.fallbacks) {
+		queries = append(queries, t.query)
+		if f.hasLookupsDue(t) || f.inputChecksum(t) != f.stateOf(t).inputChecksum {
+			outdated = append(outdated, t)
 		}
 	}
-	slices.SortStableFunc(due, func(a, b *member) int { return cmp.Compare(c.stateOf(a).pending, c.stateOf(b).pending) })
-	names := sync.OnceValue(func() *copyfill.Names {
-		return copyfill.NewNames(queries, c.tables, slices.Collect(maps.Values(c.sourceContents())))
+	slices.SortStableFunc(outdated, func(a, b *tableRead) int {
+		return cmp.Compare(f.stateOf(a).pending, f.stateOf(b).pending)
 	})
 
-	left := c.budgetForLookups()
-	for i, m := range due {
-		share := left.dividedBy(len(due) - i)
-		granted := share.limit.time // What the copy adds to that is not at the expense of the others.
-		if err := c.step(ctx, m, func(ctx context.Context) error { return c.update(ctx, m, names, &share) }); err != nil {
+	// Only some queries need the users and domains of the whole database, so those are collected on demand.
+	names := sync.OnceValue(func() *copyfill.Names {
+		sources := slices.Collect(maps.Values(f.sourceContents()))
+		return copyfill.NewNames(queries, f.rows, sources)
+	})
+
+	budget := f.budgetForLookups()
+	for i, t := range outdated {
+		share := budget.dividedBy(len(outdated) - i)
+		grantedTime := share.limit.time
+		err := f.runStep(ctx, t, func(ctx context.Context, t *tableRead) error {
+			return f.update(ctx, t, names, &share)
+		})
+		if err != nil {
 			return err
 		}
-		left.subtract(cost{time: min(share.spent.time, granted), statements: share.spent.statements})
+		// An update extends its share by the time that it takes to list its keys. The other copies are not charged for that.
+		budget.subtract(cost{time: min(share.spent.time, grantedTime), statements: share.spent.statements})
 	}
 	return nil
 }
 
-func (c *fallbackRound) update(ctx context.Context, m *member, names func() *copyfill.Names, share *lookupBudget) error {
-	state := c.stateOf(m)
-	server := c.serverOf(ctx, m)
-	server.budget = share
-	doubt, err := server.table.patternDoubt(m.query.Plan, c.tables)
+// update computes the edits of one copy, and stores them in its outcome.
+func (f *fallbackRound) update(ctx context.Context, t *tableRead, names func() *copyfill.Names, budget *lookupBudget) error {
+	state := f.stateOf(t)
+	server := f.serverFor(ctx, t)
+	server.budget = budget
+
+	// A copy normally infers that a key which occurs in no row is not found. That does not hold if a row is a pattern, or if the account
+	// cannot see all rows. Such a reason is called a doubt, and limits the copy to the keys that it has looked up.
+	doubt, err := server.table.patternDoubt(t.query.Plan, f.rows)
 	if err != nil {
 		return err
 	}
-	for _, use := range m.query.Plan.Uses {
-		doubt = cmp.Or(doubt, c.doubts[use.Table])
+	for _, use := range t.query.Plan.Uses {
+		doubt = cmp.Or(doubt, f.missingRows[use.Table])
 	}
 
 	job := copyfill.Job{
-		Query:     m.query,
+		Query:     t.query,
 		Server:    server,
-		Stored:    m.Stored,
-		Tables:    c.tables,
+		Stored:    t.Stored,
+		Tables:    f.rows,
 		RowsDoubt: doubt,
-		Reported:  m.Reported,
-		Memory:    m.file.memory,
+		Reported:  t.Reported,
+		Memory:    t.file.memory,
 		Names:     names,
 	}
-	job.RenewFrom, job.RenewSpan = state.renewal.due(c.Effort)
+	job.RenewFrom, job.RenewSpan = state.renewal.due(f.request.Effort)
 	result, err := copyfill.Update(job)
 	if err != nil {
 		return err
 	}
 	state.recordUpdate(job, result)
-	state.input = c.inputOf(m)
-	m.outcome.Update = &result
+	state.inputChecksum = f.inputChecksum(t)
+	t.outcome.Update = &result
 	return nil
+}
+
+// serverFor returns the server as a copy sees it: it runs that copy's query on the connection of the round.
+func (f *fallbackRound) serverFor(ctx context.Context, t *tableRead) *probedServer {
+	hasDomain := func(table, domain string) (bool, error) {
+		found, err := f.request.Find(ctx, table, []string{domain})
+		return slices.Contains(found, domain), err
+	}
+	table := t.file.serverTable(ctx, f.conn, t.query.Shape, f.stateOf(t))
+	return newProbedServer(t.file, table, hasDomain, f.countStatement)
 }

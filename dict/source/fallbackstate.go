@@ -15,7 +15,7 @@ type fallbackState struct {
 
 	// These describe the last update, if isUpdated says that there has been one.
 	isUpdated     bool
-	input         uint64 // see fallbackRound.inputOf
+	inputChecksum uint64 // see fallbackRound.inputChecksum
 	usesSiteNames bool   // its keys are chosen from all tables of the database
 	pending       int    // the probes that it has not asked for lack of budget
 
@@ -24,6 +24,10 @@ type fallbackState struct {
 
 func newFallbackState(query copyfill.Query) *fallbackState {
 	return &fallbackState{definition: query.Definition, hasSecretValues: query.HasSecretValues, ldapTypes: map[string][]string{}}
+}
+
+func (s *fallbackState) isFor(query copyfill.Query) bool {
+	return s.definition == query.Definition && s.hasSecretValues == query.HasSecretValues
 }
 
 func (s *fallbackState) recordUpdate(job copyfill.Job, result copyfill.Result) {

@@ -30,9 +30,9 @@ type lookupBudget struct {
 	spent cost
 }
 
-func (r *roundRun) budgetForLookups() lookupBudget {
+func (r *round) budgetForLookups() lookupBudget {
 	limit := cost{time: max(lookupTime, r.busy), statements: maxLookups}
-	if r.Effort == OnRequest {
+	if r.request.Effort == OnRequest {
 		limit = cost{time: max(requestLookupTime, r.busy), statements: maxRequestLookups}
 	}
 	if each := r.limits.timeFor(1); each > 0 {

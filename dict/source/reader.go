@@ -126,13 +126,13 @@ func (r *Reader) Read(ctx context.Context, request Round) RoundResult {
 		r.state.Store(state)
 	}
 	fallbacks := 0
-	for _, m := range current.members {
-		wasReached := m.isDone || m.outcome.Err != nil
+	for _, t := range current.tables {
+		wasReached := t.hasSucceeded || t.hasFailed()
 		if !wasReached || ctx.Err() != nil {
-			m.outcome = Outcome{Err: result.Err}
+			t.outcome = Outcome{Err: result.Err}
 		}
-		result.Outcomes = append(result.Outcomes, m.outcome)
-		if m.Source.IsFallback() {
+		result.Outcomes = append(result.Outcomes, t.outcome)
+		if t.Source.IsFallback() {
 			fallbacks++
 		}
 	}

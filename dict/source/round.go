@@ -1,185 +1,161 @@
 package source
 
+// A round reads all tables that postraft takes from one SQL or LDAP database. Postfix combines several tables to route one message, so they
+// must show the same moment. Otherwise it might accept a new mailbox by one table, and miss its alias in another. A round therefore reads
+// them over one connection, from one snapshot:
+//
+//  1. It connects to a host of the database, and begins a read-only transaction.
+//  2. It reads each source, which is a table that is imported whole.
+//  3. It updates each fallback copy, which holds the server's answers for the time of an outage (fallbackround.go).
+//
+// There are two kinds of failure:
+//
+//   - One table fails, for example because its query is wrong. The error becomes the outcome of that table, and the round continues.
+//   - The connection fails. The methods here return that as an error, and the steps begin again on the next host.
+//
+// Invariant: the outcomes of two attempts are never mixed, because two hosts may show different moments. The only tables from outside the
+// snapshot are those whose queries cannot run in a read-only transaction.
+
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
-
-	"github.com/zeebo/xxh3"
-
-	"postraft/dict"
-	"postraft/dict/internal/database/copyfill"
-	"postraft/dict/internal/database/queryshape"
 )
 
-// This file reads the sources of a round, and deals with its failures. There are two kinds:
-//
-//   - A table fails, for example because its query is wrong. That becomes the outcome of its member, and the round continues.
-//   - The connection fails. The functions here return that as an error, all outcomes are discarded, and the next host is tried.
+const (
+	// stepIdleTimeout is how long the server may send nothing for one table while others are waiting.
+	stepIdleTimeout = 30 * time.Second
 
-// stepPatience is how long the server may send nothing for one table while others are waiting.
-const stepPatience = 30 * time.Second
+	// transactionStatements is the number of statements that begin and end a transaction.
+	transactionStatements = 2
+)
 
 // errAllFailed makes a round try the next host, although the connection works.
 var errAllFailed = errors.New("no table can be read")
 
-// A roundRun holds the state of Reader.Read.
-type roundRun struct {
-	Round
-	known   *readerState
-	members []*member
-	dialer  *file // has the common login, and opens the connection; nil if no member has usable settings
+// A round holds the state of one call of Reader.Read.
+type round struct {
+	request Round
+	state   *readerState // what the Reader remembers from earlier rounds
+	tables  []*tableRead // one for each of request.Tables
+	dialer  *file        // connects with the login that all tables share; nil if none of them has usable settings
 
-	// These belong to the attempt on one host.
-	conn       *connection
-	limits     accountLimits
-	lostDuring *member // the one during whose step the connection was lost
+	// These belong to the current attempt, which is the work on one host.
+	conn        *connection
+	limits      accountLimits
+	interrupted *tableRead // the table that was being read when the connection was lost, or nil
 
+	// These are totals of all attempts.
 	attempts   int
-	statements int
-	busy       time.Duration
+	statements int           // sent to the server
+	busy       time.Duration // spent waiting for the server
 }
 
-// A member is a table of a round.
-type member struct {
-	RoundTable
-	file  *file
-	query copyfill.Query // of a copy
-
-	outcome Outcome
-	isDone  bool // the outcome is a success; without this or an error, the round has not reached the member
-}
-
-func newRound(request Round, pool *Pool, known *readerState) *roundRun {
-	r := &roundRun{Round: request, known: known}
-	for _, table := range request.Tables {
-		m := &member{RoundTable: table}
-		r.members = append(r.members, m)
-		if err := m.open(); err != nil {
-			m.outcome.Err = err
+// newRound reads the settings of each table. A table with unusable settings fails at once.
+func newRound(request Round, pool *Pool, state *readerState) *round {
+	r := &round{request: request, state: state}
+	for _, requested := range request.Tables {
+		t := &tableRead{RoundTable: requested}
+		r.tables = append(r.tables, t)
+		if err := t.open(); err != nil {
+			t.outcome.Err = err
 			continue
 		}
 		if r.dialer == nil {
-			r.dialer = newFile(m.file.login)
+			r.dialer = newFile(t.file.login)
 			r.dialer.pool = pool
 		}
-		if !m.file.login.equal(r.dialer.login) {
-			m.outcome.Err = errors.New("its login has just changed")
+		if !t.file.login.equal(r.dialer.login) {
+			t.outcome.Err = errors.New("its login has just changed") // The caller has grouped the tables by their previous logins.
 		}
-		m.file.pool = pool
-		m.file.received = r.dialer.received
+		t.file.pool = pool
+		t.file.received = r.dialer.received
 	}
 	return r
 }
 
-func (m *member) open() (err error) {
-	if !m.Source.IsFallback() {
-		m.file, err = m.Source.openForReading(m.Type)
+// run sets the outcomes of the tables. An error means that the database as a whole has failed.
+func (r *round) run(ctx context.Context) error {
+	var shared []*tableRead
+	for _, t := range withoutFailed(r.tables) {
+		if t.canShareSnapshot() {
+			shared = append(shared, t)
+		} else if err := r.readAlone(ctx, t); err != nil {
+			return err
+		}
+	}
+
+	err := r.readOnAnyHost(ctx, shared)
+	culprit := r.interrupted
+	if err == nil || culprit == nil || len(shared) == 1 || ctx.Err() != nil {
 		return err
 	}
-	m.file, m.query, err = m.Source.openFallback()
-	if err != nil {
-		return fmt.Errorf("%w: %w", ErrConfig, err)
-	}
-	m.file.memory = m.Source.Memory
 
-	// The definition stays the same, so that relays which know other uses of the table can still share the copy.
-	m.query.HasSecretValues = m.query.HasSecretValues || m.Source.HasSecretValues
+	// The query of one table may hang, or break the connection, on every host. So that table fails, and the others are read without it.
+	culprit.outcome = Outcome{Err: err}
+	others := slices.DeleteFunc(shared, func(t *tableRead) bool { return t == culprit })
+	return r.readOnAnyHost(ctx, others)
+}
+
+// readAlone reads a source outside the snapshot. It returns an error only if the other tables would fail in the same way.
+func (r *round) readAlone(ctx context.Context, t *tableRead) error {
+	t.outcome.Err = r.readSource(ctx, t)
+	r.finish(t)
+	if errors.Is(t.outcome.Err, errUnreachable) || errors.Is(t.outcome.Err, ErrLoginRefused) {
+		return t.outcome.Err
+	}
 	return nil
 }
 
-// discardOutcome forgets what a failed attempt has found out. The Reader may already have recorded its rows as seen, so a copy must be
-// updated even if the next attempt finds the same.
-func (m *member) discardOutcome() {
-	m.IsEdited = true
-	m.outcome = Outcome{}
-	m.isDone = false
-}
-
-// fitsSnapshot reports whether a member can share a read-only transaction. A source with a procedure or a variable cannot.
-func (m *member) fitsSnapshot() bool {
-	return m.Source.IsFallback() || m.file.kind == kindLDAP || queryshape.IsPlain(escapePercent(m.file.settings["dump_query"]), m.file.dialect())
-}
-
-// escapePercent turns a query without placeholders into the form of Postfix's queries.
-func escapePercent(query string) string {
-	return strings.ReplaceAll(query, "%", "%%")
-}
-
-// run sets the outcomes of the members. An error means that the database has failed.
-func (r *roundRun) run(ctx context.Context) error {
-	var shared []*member
-	for _, m := range r.members {
-		if m.outcome.Err != nil {
-			continue
-		}
-		if m.fitsSnapshot() {
-			shared = append(shared, m)
-			continue
-		}
-		r.finish(m, r.readSource(ctx, m))
-		if errors.Is(m.outcome.Err, errUnreachable) || errors.Is(m.outcome.Err, ErrLoginRefused) {
-			return m.outcome.Err
-		}
-	}
-
-	err := r.readTogether(ctx, shared)
-	suspect := r.lostDuring
-	if err == nil || suspect == nil || len(shared) == 1 || ctx.Err() != nil {
-		return err
-	}
-
-	// One table may hang, or break the connection, each time. The others get a second chance without it.
-	suspect.outcome = Outcome{Err: err}
-	return r.readTogether(ctx, slices.DeleteFunc(shared, func(m *member) bool { return m == suspect }))
-}
-
-// readTogether reads some members from one snapshot, on the first host where any of them can be read.
-func (r *roundRun) readTogether(ctx context.Context, members []*member) error {
-	if len(members) == 0 {
+// readOnAnyHost makes an attempt on one host after the other, until at least one table has been read. After an error, none of the tables
+// has an outcome.
+func (r *round) readOnAnyHost(ctx context.Context, tables []*tableRead) error {
+	if len(tables) == 0 {
 		return nil
 	}
-	r.lostDuring = nil
-	var lastErr error // of the last host that has accepted a connection
+	r.interrupted = nil
+	var lastAttemptErr error
 	err := r.dialer.withSnapshot(ctx, func(ctx context.Context, conn *connection, limits accountLimits) error {
-		r.conn = conn
-		r.limits = limits
-		lastErr = r.readSnapshot(ctx, members)
-		return lastErr
+		r.beginAttempt(conn, limits, tables)
+		lastAttemptErr = r.readSnapshot(ctx, tables)
+		return lastAttemptErr
 	})
-	if err == nil || errors.Is(lastErr, errAllFailed) {
-		return nil // Each member has its outcome.
+	if err == nil {
+		return nil
 	}
-	for _, m := range members {
-		m.discardOutcome()
+	if errors.Is(lastAttemptErr, errAllFailed) {
+		return nil // The database works, and each table has an error of its own.
+	}
+	for _, t := range tables {
+		t.discardOutcome()
 	}
 	return r.dialer.hideSecrets(err)
 }
 
-// readSnapshot takes the steps of a round on one host.
-func (r *roundRun) readSnapshot(ctx context.Context, members []*member) error {
-	const beginAndEnd = 2
-	r.statements += beginAndEnd
+// beginAttempt makes the tables use a connection, and discards the outcomes of any earlier attempt.
+func (r *round) beginAttempt(conn *connection, limits accountLimits, tables []*tableRead) {
+	r.conn = conn
+	r.limits = limits
+	r.interrupted = nil
 	r.attempts++
-	r.lostDuring = nil
-	for _, m := range members {
+	r.statements += transactionStatements
+	for _, t := range tables {
 		if r.attempts > 1 {
-			m.discardOutcome()
+			t.discardOutcome()
 		}
-		m.file.pinned = r.conn
+		t.file.pinned = conn
 	}
+}
 
-	var fallbacks []*member
-	for _, m := range members {
-		if m.Source.IsFallback() {
-			fallbacks = append(fallbacks, m)
-			continue
-		}
-		if err := r.step(ctx, m, func(ctx context.Context) error { return r.readSource(ctx, m) }); err != nil {
+// readSnapshot takes steps 2 and 3. It returns errAllFailed, or the error with which the connection was lost, or nil.
+func (r *round) readSnapshot(ctx context.Context, tables []*tableRead) error {
+	var fallbacks []*tableRead
+	for _, t := range tables {
+		if t.Source.IsFallback() {
+			fallbacks = append(fallbacks, t)
+		} else if err := r.runStep(ctx, t, r.readSource); err != nil {
 			return err
 		}
 	}
@@ -187,121 +163,79 @@ func (r *roundRun) readSnapshot(ctx context.Context, members []*member) error {
 		return err
 	}
 
-	failures := 0
-	for _, m := range members {
-		r.finish(m, m.outcome.Err)
-		if !m.isDone {
-			failures++
-			r.conn.maxAge = maxFailedConnectionAge
+	for _, t := range tables {
+		r.finish(t)
+		if t.hasFailed() {
+			r.conn.maxAge = maxFailedConnectionAge // A missing privilege may be granted, but take effect only with the next login.
 		}
 	}
-	if failures == len(members) {
+	if len(withoutFailed(tables)) == 0 {
 		return errAllFailed
 	}
 	return nil
 }
 
-// step does a part of the work for a member, unless that has failed already. A failure becomes the member's outcome. step returns it only
-// if the connection is lost, because that ends the snapshot for all.
-func (r *roundRun) step(ctx context.Context, m *member, work func(context.Context) error) error {
-	if m.outcome.Err != nil {
+// runStep does some work for a table, unless that has failed already, and tells the two kinds of failure apart. If the connection still
+// works, an error becomes the outcome of the table. Otherwise runStep returns it.
+func (r *round) runStep(ctx context.Context, t *tableRead, work func(context.Context, *tableRead) error) error {
+	if t.hasFailed() {
 		return nil
 	}
-	limited := ctx
-	if len(r.members) > 1 {
+	stepCtx := ctx
+	if len(r.tables) > 1 {
 		var stop func()
-		limited, stop = r.dialer.cancelWhenIdle(ctx, stepPatience)
+		stepCtx, stop = r.dialer.cancelWhenIdle(ctx, stepIdleTimeout)
 		defer stop()
 	}
-	err := work(limited)
-	if err == nil {
+
+	err := work(stepCtx, t)
+	switch {
+	case err == nil:
+		return nil
+	case stepCtx.Err() != nil: // A connection is unusable after a cancelled query.
+		r.interrupted = t
+		return context.Cause(stepCtx)
+	case !r.conn.answers(ctx):
+		r.interrupted = t
+		return err
+	default:
+		t.outcome = Outcome{Err: fmt.Errorf("%s: %w", r.conn.address(), err)}
 		return nil
 	}
-	if limited.Err() != nil {
-		err = context.Cause(limited)
-	}
-	if limited.Err() != nil || !r.conn.answers(ctx) {
-		r.lostDuring = m
+}
+
+// readSource reads all entries of a source into its outcome.
+func (r *round) readSource(ctx context.Context, t *tableRead) error {
+	defer r.countStatement(time.Now())
+	t.Rows.Store(0)
+	reading, err := t.file.read(ctx, t.Rows, r.request.Find)
+	if err != nil {
 		return err
 	}
-	m.outcome = Outcome{Err: fmt.Errorf("%s: %w", r.conn.address(), err)}
+	t.outcome = Outcome{Reading: reading, Host: reading.Host}
 	return nil
 }
 
-// finish completes the outcome of a member.
-func (r *roundRun) finish(m *member, err error) {
-	if err != nil {
-		m.file.secrets = append(m.file.secrets, r.dialer.secrets...)
-		m.outcome = Outcome{Err: m.file.hideSecrets(err)}
+// finish completes the outcome of a table. A failure loses any password that the server has quoted, and a success gets its host.
+func (r *round) finish(t *tableRead) {
+	if t.hasFailed() {
+		t.file.secrets = append(t.file.secrets, r.dialer.secrets...)
+		t.outcome = Outcome{Err: t.file.hideSecrets(t.outcome.Err)}
 		return
 	}
-	m.isDone = true
-	if m.outcome.Host == "" {
-		m.outcome.Host = r.conn.address()
+	t.hasSucceeded = true
+	if t.outcome.Host == "" {
+		t.outcome.Host = r.conn.address()
 	}
-}
-
-func (r *roundRun) readSource(ctx context.Context, m *member) error {
-	defer r.countStatement(time.Now())
-	m.Rows.Store(0)
-	reading, err := m.file.read(ctx, m.Rows, r.Find)
-	if err != nil {
-		return err
-	}
-	m.outcome = Outcome{Reading: reading, Host: reading.Host}
-	return nil
 }
 
 // countStatement records a statement that was sent at the given time, and has just been answered.
-func (r *roundRun) countStatement(sentAt time.Time) {
+func (r *round) countStatement(sentAt time.Time) {
 	r.statements++
 	r.busy += time.Since(sentAt)
 }
 
 // idleStatements returns about how many statements a round takes if nothing has changed.
-func (r *roundRun) idleStatements() int {
-	return len(r.members) + 2
-}
-
-// sourceContents returns the sources that the round has read, by name.
-func (r *roundRun) sourceContents() map[string]dict.Content {
-	contents := map[string]dict.Content{}
-	for _, m := range r.members {
-		if m.outcome.Reading != nil {
-			contents[m.Name] = m.outcome.Reading
-		}
-	}
-	return contents
-}
-
-// checksumOf ignores the order of the values of a key, which some servers vary.
-func checksumOf(content dict.Content) uint64 {
-	var sum uint64
-	for key, values := range content.All() {
-		factor := xxh3.Hash(key) | 1
-		for value := range bytes.SplitSeq(values, []byte(",")) {
-			sum += factor * xxh3.Hash(value)
-		}
-	}
-	return sum
-}
-
-// withSnapshot calls use within a snapshot of one host after the other, until it succeeds. An LDAP server has no snapshots.
-func (f *file) withSnapshot(ctx context.Context, use func(context.Context, *connection, accountLimits) error) error {
-	if f.kind == kindLDAP && strings.EqualFold(f.settings["bind"], "sasl") {
-		return errSASL
-	}
-	return f.withConnection(ctx, func(ctx context.Context, conn *connection) (canRepeat bool, err error) {
-		server, isSQL := conn.session.(sqlSession)
-		if !isSQL {
-			defer context.AfterFunc(ctx, conn.close)() // A search has no limit of its own.
-			return true, use(ctx, conn, accountLimits{})
-		}
-		limits, err := server.begin(ctx)
-		if err != nil {
-			return true, fmt.Errorf("start a transaction: %w", err)
-		}
-		defer server.end(ctx)
-		return true, use(ctx, conn, limits)
-	})
+func (r *round) idleStatements() int {
+	return len(r.tables) + transactionStatements
 }

@@ -80,7 +80,7 @@ type agent struct {
 	postfix  mta.Host
 
 	dbSettings *dbsettings.Store
-	follower   *dbsettings.Follower
+	dbWatcher  *dbsettings.Watcher
 	tableJobs  *tableJobs
 	reloads    *mirror.Reloads
 
@@ -181,7 +181,7 @@ func newAgent(settings *Settings, options Options, logging *logging) *agent {
 	a.budget = a.newBudget()
 	a.reloads = a.newReloads()
 	a.dbSettings = a.newSettingsStore()
-	a.follower = a.newFollower()
+	a.dbWatcher = a.newDBWatcher()
 	a.sources = sourcesync.New(sourcesync.Config{
 		Tables:           settings.sourceTables(a.dbSettings),
 		Logger:           log,

@@ -16,9 +16,9 @@ func (a *agent) newSettingsStore() *dbsettings.Store {
 	})
 }
 
-// newFollower returns what puts the edits of Postfix's files for SQL and LDAP tables into effect.
-func (a *agent) newFollower() *dbsettings.Follower {
-	return dbsettings.NewFollower(dbsettings.Config{
+// newDBWatcher returns what puts the edits of Postfix's files for SQL and LDAP tables into effect.
+func (a *agent) newDBWatcher() *dbsettings.Watcher {
+	return dbsettings.NewWatcher(dbsettings.Config{
 		Store:    a.dbSettings,
 		Logger:   a.log,
 		Warnings: a.warnings,

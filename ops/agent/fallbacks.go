@@ -49,7 +49,7 @@ func (a *agent) newRehearser() *rehearsal.Rehearser {
 		},
 		State:           func() *fsm.State { return a.node.FSM().State() },
 		Copies:          a.fallbacks,
-		HasUntestedEdit: a.follower.HasUntestedEdit,
+		HasUntestedEdit: a.dbWatcher.HasUntestedEdit,
 	})
 }
 

@@ -93,7 +93,7 @@ func (a *agent) openMigrationMonitor() *adopted.Monitor {
 		Settings: a.migrationSettings,
 		Peers:    func() []*site.Member { return a.service.OtherRelays() }, // The service is created later.
 
-		FailedEdits: a.follower.Failures,
+		FailedEdits: a.dbWatcher.Failures,
 	})
 }
 

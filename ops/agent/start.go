@@ -98,7 +98,7 @@ func (a *agent) open(ctx context.Context) error {
 func (a *agent) createJobs() {
 	a.jobs = append(a.jobs, func(ctx context.Context) { a.postfix.Run(ctx, a.warnings) })
 	a.jobs = append(a.jobs, a.staleness.Run, a.fallbacks.Run, a.rehearser.Run, a.service.PublishProfile, a.checkAdoptedFiles)
-	a.jobs = append(a.jobs, a.coordinator.Run, a.follower.Run, a.runTableJobs, a.reloads.Run, a.publishManualReloads)
+	a.jobs = append(a.jobs, a.coordinator.Run, a.dbWatcher.Run, a.runTableJobs, a.reloads.Run, a.publishManualReloads)
 	a.standbyCopy = standbycopy.NewKeeper(standbySource{agent: a}, a.settings.Node.DataDir, a.warnings)
 	a.jobs = append(a.jobs, a.keepStandbyCopy, a.clearOutages)
 	if a.settings.snapshotDir != "" {
@@ -143,7 +143,7 @@ func (a *agent) openProxymap(ctx context.Context) error {
 		Serve: func(ctx context.Context, frontEnd *master.FrontEnd) {
 			a.postfix.AddFrontEnd(frontEnd)
 			a.noteFrontEnd(frontEnd.Hello)
-			a.follower.Receive(frontEnd.TableFiles)
+			a.dbWatcher.Receive(frontEnd.TableFiles)
 			if !frontEnd.Write {
 				a.staleness.Prepare(ctx, frontEnd.ConfigDir)
 			}

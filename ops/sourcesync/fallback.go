@@ -1,5 +1,20 @@
 package sourcesync
 
+// A fallback copy is a raft table with the answers of an SQL or LDAP table, which Postfix gets while the server is down. Each round reads
+// an update for it: the entries to add, change and delete. This file decides whether that update is committed, because a copy that has lost
+// answers would reject valid mail in the next outage. The copy keeps its present answers in three cases:
+//
+//  1. The update deletes too many answers, as when the database is being restored. The sync fails (fallbackguards.go).
+//  2. The update comes from another database host than before, and deletes answers that this host has never had. The host may be a replica
+//     that lags, so the update is dropped (origin.go).
+//  3. The query has changed. Filling a copy takes several rounds, so the updates are collected in the reader's memory. That table is the
+//     replacement, and it is committed once it is complete.
+//
+// Invariant: a copy that keeps its answers gives none for a key that has since changed in the database. This file lists such keys in
+// tableSync.changedKeys, and withdraw.go makes the copy answer RETRY for them.
+//
+// A round calls prepareFallbacks before its commit, and concludeFallback after it.
+
 import (
 	"maps"
 	"slices"
@@ -10,38 +25,110 @@ import (
 	"postraft/fsm/packed"
 )
 
-// This file turns what a round has read of a fallback copy into the entries to import. A copy keeps its last good answers instead:
-//
-//   - if it would lose too many of them, because the database may be in the middle of a restore (fallbackguards.go);
-//   - if it would lose some to a replica that lags (origin.go);
-//   - while its successor, the copy for a new query, is being filled in the reader's memory.
-//
-// The first case is an error. The other two are a holdReason. In all three, withdraw.go keeps the copy from answering for changed keys.
-
 // A holdReason says why a copy keeps its answers although its sync has succeeded.
 type holdReason int
 
 const (
-	notHeld holdReason = iota
-	heldForLag
-	heldForSuccessor
+	notHeld            holdReason = iota
+	heldForLag                    // case 2
+	heldForReplacement            // case 3
 )
 
-// FallbackSources returns the sources of this node that fill fallback copies, by table.
-func (s *Syncer) FallbackSources() map[string]source.Source {
-	sources := map[string]source.Source{}
-	for table, own := range s.ownSources() {
-		if own.table.Source.IsFallback() {
-			sources[table] = own.table.Source
+// prepareFallbacks sets tableSync.entries, which the round commits, for each copy that may change. The round must have prepared its other
+// tables, because a mass deletion in one of those also stops the copies.
+func (r *round) prepareFallbacks() {
+	var fallbacks []*tableSync
+	for _, t := range r.tables {
+		if t.isFallback() && t.err == nil {
+			fallbacks = append(fallbacks, t)
 		}
 	}
-	return sources
+	r.guardFallbacks(fallbacks) // This sets the error in case 1.
+
+	for _, t := range fallbacks {
+		t.changedKeys = keysChangedInDatabase(t.outcome.Update)
+		if t.err == nil {
+			r.prepareFallback(t)
+		}
+	}
 }
 
-// baseOf returns the entries that the update of a copy builds on: those of its successor, or else of its table. It may return nil.
-func (r *round) baseOf(t *tableSync) *packed.Table {
-	if successor := t.own.fallback.currentSuccessor(); successor != nil {
-		return successor
+// keysChangedInDatabase returns the keys whose answers the database has added or changed. update is nil if the copy is up to date.
+func keysChangedInDatabase(update *source.FallbackUpdate) []string {
+	if update == nil || !update.WasFinished {
+		return nil // While a copy is being filled, an added key is new only to the copy.
+	}
+	return slices.Concat(update.Added, update.Changed)
+}
+
+// prepareFallback sets either the entries to commit, or the reason to hold the copy, or neither if nothing has changed.
+func (r *round) prepareFallback(t *tableSync) {
+	update := t.outcome.Update
+	table, _ := r.state.Table(t.name()) // It is nil before the first commit.
+	if table != nil {
+		t.result.Import = resultWithoutChange(t.name(), table, t.options) // A commit overwrites this.
+	}
+	if t.options.DryRun {
+		if update != nil {
+			t.entries = r.updatedEntries(t).All()
+		}
+		return
+	}
+
+	r.recordOrigin(t, table)
+	if t.lineage.Held > 0 {
+		t.hold = heldForLag
+		return
+	}
+	if update == nil {
+		return
+	}
+
+	updated := r.updatedEntries(t)
+	t.own.fallback.recordUpdate(updated)
+	if table != nil && isUnfinishedReplacement(t) {
+		t.hold = heldForReplacement
+		t.own.fallback.setReplacement(updated)
+		return
+	}
+	hasChanged := table == nil || updated.Digest() != table.Permanent().Digest()
+	if hasChanged || t.options.NewVersion {
+		t.entries = updated.All()
+	}
+}
+
+// recordOrigin sets t.lineage, which says which database hosts have delivered the answers of the copy. Afterwards, t.lineage.Held counts
+// the answers that the update would delete although its host has never delivered them.
+func (r *round) recordOrigin(t *tableSync, table *fsm.Table) {
+	before := r.openLineage(t, table)
+	if !t.mayLag {
+		return // There has been no failover, so the lineage that openLineage has set, with Held at zero, is right.
+	}
+	var added, removed []string
+	if update := t.outcome.Update; update != nil && !update.StartsAfresh {
+		added = update.Added
+		removed = update.Removed
+	}
+	after := before.holdAll(r.origin(t), added, removed)
+	t.lineage = &after
+}
+
+// isUnfinishedReplacement reports whether the update of a copy belongs to a replacement that must wait for more rounds.
+func isUnfinishedReplacement(t *tableSync) bool {
+	update := t.outcome.Update
+	if update.HasSecretValues {
+		return false // The values have turned out to be passwords. The committed copy may contain them, so it is replaced at once.
+	}
+	beginsReplacement := update.ReplacesFinishedCopy
+	continuesReplacement := t.own.fallback.currentReplacement() != nil
+	return (beginsReplacement || continuesReplacement) && !update.IsFinished
+}
+
+// entriesBeforeUpdate returns the entries that the update of a copy builds on: its replacement if it has one, or else the committed table.
+// It returns nil if there is neither.
+func (r *round) entriesBeforeUpdate(t *tableSync) *packed.Table {
+	if replacement := t.own.fallback.currentReplacement(); replacement != nil {
+		return replacement
 	}
 	if table, exists := r.state.Table(t.name()); exists {
 		return table.Permanent()
@@ -49,81 +136,13 @@ func (r *round) baseOf(t *tableSync) *packed.Table {
 	return nil
 }
 
-// prepareFallbacks guards the copies that have been read, and sets their entries. The sources must have been prepared.
-func (r *round) prepareFallbacks() {
-	fallbacks := slices.DeleteFunc(slices.Clone(r.tables), func(t *tableSync) bool { return !t.isFallback() || t.err != nil })
-	r.guardFallbacks(fallbacks)
-
-	for _, t := range fallbacks {
-		update := t.outcome.Update
-		if update != nil && update.WasFinished { // During the first fill, an added key is no change of the database.
-			t.changedKeys = slices.Concat(update.Added, update.Changed)
-		}
-		if t.err != nil {
-			continue
-		}
-		table, _ := r.state.Table(t.name())
-		if table != nil {
-			t.result.Import = resultWithoutChange(t.name(), table, t.options)
-		}
-		if t.options.DryRun {
-			r.previewFallback(t)
-		} else {
-			r.advanceFallback(t, table)
-		}
-	}
-}
-
-// previewFallback sets the entries of a copy for a dry run, which remembers nothing.
-func (r *round) previewFallback(t *tableSync) {
-	if t.outcome.Update != nil {
-		t.entries = r.updatedEntries(t).All()
-	}
-}
-
-// advanceFallback sets the entries of a copy, or the reason to hold it. table is nil if the copy does not exist yet.
-func (r *round) advanceFallback(t *tableSync, table *fsm.Table) {
-	before := r.openLineage(t, table)
-	if t.mayLag {
-		t.lineage = new(lineageAfterUpdate(before, r.origin(t), t.outcome.Update))
-	}
-	if t.lineage.Held > 0 {
-		t.hold = heldForLag
-		return
-	}
-	update := t.outcome.Update
-	if update == nil {
-		return
-	}
-
-	wanted := r.updatedEntries(t)
-	t.own.fallback.recordUpdate(wanted)
-	hasWorkingCopy := table != nil && (update.ReplacesFinishedCopy || t.own.fallback.currentSuccessor() != nil)
-	if hasWorkingCopy && !update.IsFinished && !update.HasSecretValues { // The working copy may have secrets, which must go at once.
-		t.hold = heldForSuccessor
-		t.own.fallback.setSuccessor(wanted)
-		return
-	}
-	if table == nil || t.options.NewVersion || wanted.Digest() != table.Permanent().Digest() {
-		t.entries = wanted.All()
-	}
-}
-
-// lineageAfterUpdate returns the lineage of a copy after an update, which may be nil. Its Held counts the answers that the origin lacks, and
-// may never have received.
-func lineageAfterUpdate(before lineage, from origin, update *source.FallbackUpdate) lineage {
-	if update == nil || update.StartsAfresh {
-		return before.holdAll(from, nil, nil)
-	}
-	return before.holdAll(from, update.Added, update.Removed)
-}
-
 // updatedEntries returns the entries of a copy after the update that the round has read.
 func (r *round) updatedEntries(t *tableSync) *packed.Table {
-	if t.outcome.Update.StartsAfresh {
-		return withEdits(&packed.Table{}, t.outcome.Update.Edits)
+	update := t.outcome.Update
+	if update.StartsAfresh {
+		return withEdits(&packed.Table{}, update.Edits)
 	}
-	return withEdits(r.baseOf(t), t.outcome.Update.Edits)
+	return withEdits(r.entriesBeforeUpdate(t), update.Edits)
 }
 
 // withEdits returns a table with some entries changed. An empty value deletes its entry.
@@ -139,14 +158,15 @@ func withEdits(table *packed.Table, edits map[string]string) *packed.Table {
 	return editor.Table()
 }
 
-// concludeFallback records how the sync of a copy has ended.
+// concludeFallback stores what the next round must know about a copy.
 func (r *round) concludeFallback(t *tableSync) {
-	if t.err != nil || t.options.DryRun || t.hold == heldForLag {
-		t.own.fallback.discardUpdate(t.reported)
+	isUpdateDropped := t.err != nil || t.options.DryRun || t.hold == heldForLag
+	if isUpdateDropped {
+		t.own.fallback.discardUpdate(t.reported) // The next round repeats the update.
 		return
 	}
 	if t.hold == notHeld {
-		t.own.fallback.setSuccessor(nil)
+		t.own.fallback.setReplacement(nil) // Any replacement has been committed.
 	}
 	shareOfTime := r.readResult.Busy / time.Duration(len(r.tables))
 	t.own.fallback.recordRound(t.outcome.OldestAnswer, shareOfTime)

@@ -110,11 +110,11 @@ func (c *Coordinator) perform(ctx context.Context, d duty) {
 		var connections sync.WaitGroup
 		defer connections.Wait()
 		connections.Go(func() { d.database.reader.Pool.Run(ctx) })
-		c.follow(ctx, d)
+		c.runRounds(ctx, d)
 	case d.source.table.Source.IsRemote():
 		c.followCluster(ctx, d.source)
 	default:
-		c.follow(ctx, d)
+		c.runRounds(ctx, d)
 	}
 }
 

@@ -276,7 +276,7 @@ func (o *ownSource) forgetSyncs() {
 	o.state.Failure = nil
 	o.state.IsRemoteStale = false
 	o.dueBy = time.Time{}
-	o.fallback.setSuccessor(nil)
+	o.fallback.setReplacement(nil)
 }
 
 // forgetTrial is called when the node stops making dry runs.

@@ -16,8 +16,8 @@ type ownFallback struct {
 	mu       sync.Mutex // guards the fields below
 	reported []string
 
-	digest    packed.Digest // of the entries after the last update; zero if that was not committed
-	successor *packed.Table // for a new query, while the table still has the answers for the previous one
+	digest      packed.Digest // of the entries after the last update; zero if that was not committed
+	replacement *packed.Table // for a new query, while the table still has the answers for the previous one
 
 	rounds       uint64 // that have succeeded
 	oldestAnswer time.Time
@@ -77,14 +77,14 @@ func (c *ownFallback) addProgress(p *progress) {
 	p.TotalBusy = c.totalBusy
 }
 
-func (c *ownFallback) currentSuccessor() *packed.Table {
+func (c *ownFallback) currentReplacement() *packed.Table {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.successor
+	return c.replacement
 }
 
-func (c *ownFallback) setSuccessor(entries *packed.Table) {
+func (c *ownFallback) setReplacement(entries *packed.Table) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.successor = entries
+	c.replacement = entries
 }

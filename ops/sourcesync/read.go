@@ -63,7 +63,7 @@ func (r *round) roundTable(ctx context.Context, t *tableSync) source.RoundTable 
 	table.Source.HasSecretValues = r.service.HasSecretValues(ctx, table.Source.FallbackFor())
 	t.reported = t.own.fallback.takeReported()
 	table.Reported = t.reported
-	base := r.baseOf(t)
+	base := r.entriesBeforeUpdate(t)
 	table.IsEdited = !t.own.fallback.isResult(base)
 	if base != nil {
 		table.Stored = base

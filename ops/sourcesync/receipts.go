@@ -70,6 +70,11 @@ func (c *Coordinator) requestedIndex(known *site, table string) uint64 {
 	return highest
 }
 
+// isRequested reports whether a node has requested a later sync of a table than the given one.
+func (c *Coordinator) isRequested(table string, last attempt) bool {
+	return c.requestedIndex(c.site.Load(), table) > last.index
+}
+
 // beginIndex returns the receipt.Began of a sync that begins now. This is step 2: if a request is ahead of the log, beginIndex first
 // commits an empty write, and may block for up to troubleDelay.
 func (c *Coordinator) beginIndex(ctx context.Context, table string) uint64 {

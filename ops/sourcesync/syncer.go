@@ -150,3 +150,14 @@ func (s *Syncer) SourceOf(table string) (api.SourceState, bool) {
 	state, isDefined := s.earlier.leaderSources()[table]
 	return state, isDefined
 }
+
+// FallbackSources returns the sources of this node that fill fallback copies, by table.
+func (s *Syncer) FallbackSources() map[string]source.Source {
+	sources := map[string]source.Source{}
+	for table, own := range s.ownSources() {
+		if own.table.Source.IsFallback() {
+			sources[table] = own.table.Source
+		}
+	}
+	return sources
+}

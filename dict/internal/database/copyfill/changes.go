@@ -35,7 +35,7 @@ func (u *update) describeChanges(result *Result, unasked []copytable.Probe) {
 // isMerelyNeedless reports whether an entry was deleted although the server still finds it. A copy with a doubt has no templates, and
 // stores single keys instead. So one kind of entry gives way to the other when a doubt begins or ends.
 func (u *update) isMerelyNeedless(key string) bool {
-	if u.rule.Doubt != "" {
+	if u.hasDoubt() {
 		return copytable.HasMarker(key)
 	}
 	template := u.rule.ProbeFor(key, u.words).Key

@@ -9,9 +9,6 @@ import (
 	"postraft/dict/internal/database/queryshape"
 )
 
-// Three terms come from package copytable. A probe is a key to ask, or a template such as {user}@example.com. A doubt is a reason not to
-// trust templates. A gate is a list of domains outside of which the query finds nothing.
-
 // A Query describes the lookups in one Postfix table.
 type Query struct {
 	queryshape.Shape

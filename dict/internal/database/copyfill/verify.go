@@ -23,7 +23,7 @@ const (
 
 // seekWitnesses compares the server's answers for some keys with those of their templates. If there is a witness, the rule gets a doubt.
 func (u *update) seekWitnesses(keys []string) error {
-	if u.rule.Doubt != "" {
+	if u.hasDoubt() {
 		return nil
 	}
 	for _, key := range keys {
@@ -42,7 +42,7 @@ func (u *update) seekWitnesses(keys []string) error {
 	return nil
 }
 
-// testAgainstTemplate asks for a key and for its template. It reports whether the key would get a definite answer from a template, and gets another one from the server.
+// testAgainstTemplate reports whether the server contradicts the definite answer that a template gives for a key.
 func (u *update) testAgainstTemplate(key string) (bool, error) {
 	template := u.rule.ProbeFor(key, u.words).Key
 	if !isAskable(key) || template == key {

@@ -1,5 +1,25 @@
 package copyfill
 
+// A fallback copy stores the answers of an SQL or LDAP query. When a row of the database changes, the copy must stop giving each answer
+// that the row could affect, but it does not know what the query means. This file gives it an index for that purpose.
+//
+// A word is a name that occurs in the rows, such as "ann" or "example.com". Each word has a digest, which is a sum of hashes of rows. An
+// answer is valid only while the words of its key have the digests that they had when the server gave it.
+//
+// Invariant: the hash of each row is a part of the digest of some word in every key that the row can affect. If there is no such word, it
+// is a part of Rule.CommonRows, which all answers depend on. A hash in too many digests only causes needless lookups.
+//
+// The plan of the query has paths, which say how a key can reach the rows of each table. For example:
+//
+//	SELECT 1 FROM mailbox JOIN domain ON domain.id = domain_id, settings WHERE address = '%s' AND active AND NOT maintenance
+//
+//	table     row                             path                  the hash of the row is added to
+//	domain    id = 7, active = 1              a join with mailbox   the hash of each mailbox with domain_id = 7
+//	mailbox   ann@example.com, domain_id = 7  the key, in address   the digest of the word "ann"
+//	settings  maintenance = 0                 none                  Rule.CommonRows
+//
+// Disabling the domain thus changes the hash of the mailbox, and so the digest of "ann", which invalidates the answer for ann@example.com.
+
 import (
 	"iter"
 	"slices"
@@ -7,147 +27,107 @@ import (
 
 	"github.com/zeebo/xxh3"
 
-	"postraft/dict"
 	"postraft/dict/internal/database/copytable"
 	"postraft/dict/internal/database/queryshape"
 )
 
-// This file derives the set of words from the rows. The hash of each row travels along the paths of the query's plan:
-//
-//	domain    id = 7, active = 1              the path is a join, so the hash is added to that of each mailbox with domain_id = 7
-//	mailbox   ann@example.com, domain_id = 7  the path is the key, so the hash is added to the digest of the word "ann"
-//	settings  maintenance = 0                 there is no path, so the hash is added to the rule's CommonRows
-//
-// Disabling the domain thus changes the digest of "ann", and with it the stamp of each key that has this word.
+// noDigest adds a word to the set without making it depend on a row.
+const noDigest = 0
 
-// A wordReader holds the state of readWords.
-type wordReader struct {
-	rule  *copytable.Rule
+// A wordCollector holds the state of collectWords.
+type wordCollector struct {
+	rule  *copytable.Rule // splits a text into words
 	words copytable.WordList
 
-	// children has the hashes that have travelled to each of Plan.Uses through joins.
-	children [][]joinedHashes
+	// joinedTo has an element for each of Plan.Uses: the hashes of the rows of other tables that are joined to that table.
+	joinedTo [][]joinIndex
 }
 
-// joinedHashes has the sum of the hashes of some rows, by the value that a column of their parent must have.
-type joinedHashes struct {
-	parentColumn string
-	byValue      map[uint64]uint64
-}
+// collectWords returns the words of a query's rows with their digests, and sets rule.CommonRows.
+func collectWords(query Query, tables map[string]*Rows, rule *copytable.Rule) copytable.Set {
+	c := &wordCollector{rule: rule, joinedTo: make([][]joinIndex, len(query.Plan.Uses))}
 
-// noRows is the digest of a word that leads to no row.
-const noRows = 0
-
-// readWords returns the words of a query's rows and literals, and sets rule.CommonRows.
-func readWords(query Query, tables map[string]*Rows, rule *copytable.Rule) copytable.Set {
-	r := &wordReader{rule: rule, children: make([][]joinedHashes, len(query.Plan.Uses))}
-
-	// A plan lists each parent before its children, and needs their hashes, so it is read backwards.
+	// In the example, a mailbox can be hashed only after its domain. A plan lists mailbox first, so it is read backwards.
 	for i, use := range slices.Backward(query.Plan.Uses) {
-		r.readUse(use, r.children[i], tables[use.Table])
+		c.addTable(use, tables[use.Table], c.joinedTo[i])
 	}
 	for _, literal := range query.Literals {
-		r.addWords(literal, noRows)
+		c.addWords(literal, noDigest) // The query itself names it, as in '%u' = 'postmaster'.
 	}
 	for _, domain := range query.Domains {
-		r.addWords(domain, xxh3.HashString(domain)) // Adding a domain to the setting changes its answers, as a row would.
+		c.addWords(domain, xxh3.HashString(domain)) // Adding a domain to Postfix's setting "domain" changes its answers, as a row would.
 	}
-	r.readGate(query, tables)
-	return r.words.Set()
+	for _, domain := range gateDomains(query, tables) {
+		for word := range rule.Words(domain) {
+			c.words.AddToGate(word)
+		}
+	}
+	return c.words.Set()
 }
 
-func (r *wordReader) addWords(text string, digest uint64) {
-	for word := range r.rule.Words(text) {
-		r.words.Add(word, digest)
+// gateDomains returns the only domains in which the query can find anything, which are called its gate. They are the values of a column,
+// as in WHERE name = '%d', or else those of Postfix's setting "domain". The result is nil if the query has no gate.
+func gateDomains(query Query, tables map[string]*Rows) []string {
+	gate := query.Plan.Gate
+	if gate == nil {
+		if query.hasDomainGate() {
+			return query.Domains
+		}
+		return nil
 	}
-}
-
-// readGate marks the only domains in which the query can find anything, if it has such a column or the setting "domain".
-func (r *wordReader) readGate(query Query, tables map[string]*Rows) {
 	var domains []string
-	if gate := query.Plan.Gate; gate != nil {
-		rows := tables[gate.Table]
-		for row := range rows.all {
-			domains = slices.AppendSeq(domains, valuesIn(row, rows.index(gate.Name)))
-		}
-	} else if query.hasDomainGate() {
-		domains = query.Domains
+	rows := tables[gate.Table]
+	for row := range rows.all {
+		domains = slices.AppendSeq(domains, valuesIn(row, rows.index(gate.Name)))
 	}
-	for _, domain := range domains {
-		for word := range r.rule.Words(domain) {
-			r.words.AddToGate(word)
-		}
+	return domains
+}
+
+func (c *wordCollector) addWords(text string, digest uint64) {
+	for word := range c.rule.Words(text) {
+		c.words.Add(word, digest)
 	}
 }
 
-// readUse adds the words of one use of a table, and sends the hash of each row along its paths.
-func (r *wordReader) readUse(use queryshape.Use, children []joinedHashes, rows *Rows) {
-	roles := make([]queryshape.Role, len(rows.Columns())) // Zero marks a column that only other queries use.
-	for i, name := range rows.Columns() {
-		roles[i] = use.Columns[name]
-	}
-	joins := make([]joinedHashes, len(use.Paths))
+// addTable adds the words of one table, and adds the hash of each row wherever the table's paths say. joined has the hashes of the rows
+// that are joined to it.
+func (c *wordCollector) addTable(use queryshape.Use, rows *Rows, joined []joinIndex) {
+	hasher := newRowHasher(use, rows, joined)
+	joins := make([]joinIndex, len(use.Paths)) // by path; unused for a path that is no join
 	for i, path := range use.Paths {
 		if path.IsJoin() {
-			joins[i] = joinedHashes{parentColumn: path.ParentColumn, byValue: map[uint64]uint64{}}
+			joins[i] = newJoinIndex(path.ParentColumn)
+			c.joinedTo[path.Parent] = append(c.joinedTo[path.Parent], joins[i])
 		}
 	}
 
 	for row := range rows.all {
 		for _, cell := range row {
-			if roles[cell.Column]&queryshape.Name != 0 {
-				r.addWords(cell.Value, noRows)
+			if hasher.isName(cell) {
+				c.addWords(cell.Value, noDigest)
 			}
 		}
-		hash := hashOfRow(row, rows, roles, children)
+		hash := hasher.hash(row)
 		if len(use.Paths) == 0 {
-			r.rule.CommonRows += hash
+			c.rule.CommonRows += hash
 		}
 		for i, path := range use.Paths {
 			values := valuesIn(row, rows.index(path.Column))
 			if path.IsJoin() {
 				joins[i].add(values, hash)
 			} else {
-				r.followKeyPath(path, values, hash)
+				c.addKeyColumn(path, values, hash)
 			}
 		}
 	}
-	for i, path := range use.Paths {
-		if path.IsJoin() {
-			r.children[path.Parent] = append(r.children[path.Parent], joins[i])
-		}
-	}
 }
 
-// hashOfRow returns a hash of the cells that have a role, and of the rows that are joined to the row.
-func hashOfRow(row []Cell, rows *Rows, roles []queryshape.Role, children []joinedHashes) uint64 {
-	var sum uint64
-	for _, cell := range row {
-		if roles[cell.Column] != 0 {
-			sum += xxh3.HashStringSeed(cell.Value, xxh3.HashString(rows.Columns()[cell.Column]))
-		}
-	}
-	for _, child := range children {
-		for value := range valuesIn(row, rows.index(child.parentColumn)) {
-			for _, spelling := range joinValues(value) {
-				sum += child.byValue[spelling]
-			}
-		}
-	}
-	return scramble(sum)
-}
-
-func (j joinedHashes) add(values iter.Seq[string], hash uint64) {
-	for value := range values {
-		for _, spelling := range joinValues(value) {
-			j.byValue[spelling] += hash
-		}
-	}
-}
-
-// followKeyPath adds the hash of a row to the words in the values of one of its columns. A row that can match a key without any word in
-// common, through a value such as "<>" or an empty part of a concatenation, concerns every key.
-func (r *wordReader) followKeyPath(path queryshape.Path, values iter.Seq[string], hash uint64) {
+// addKeyColumn adds the hash of a row to the words of a column that the query compares with the key. The column has no value if it is NULL,
+// and may have several in LDAP.
+//
+// This relies on a matching key sharing a word with the value. Two kinds of row can match without that, and so concern every key: one whose
+// value has no word, such as "<>", and one whose empty column the query concatenates with others.
+func (c *wordCollector) addKeyColumn(path queryshape.Path, values iter.Seq[string], hash uint64) {
 	isEmpty := true
 	hasWordlessValue := false
 	for value := range values {
@@ -155,40 +135,24 @@ func (r *wordReader) followKeyPath(path queryshape.Path, values iter.Seq[string]
 			continue
 		}
 		isEmpty = false
-		hasWord := false
-		for word := range r.rule.Words(value) {
-			// A key must have the local part of such an address to match it, so the other keys of its domain are not concerned.
-			isMereDomain := word.FollowsLocalPart && path.HasLocalPart
-			if !isMereDomain {
-				r.words.Add(word, hash)
-				hasWord = true
-			}
+		if added := c.addKeyValue(path, value, hash); added == 0 {
+			hasWordlessValue = true
 		}
-		hasWordlessValue = hasWordlessValue || !hasWord
 	}
-	if hasWordlessValue || isEmpty && path.MayBeEmpty {
-		r.rule.CommonRows += hash
+	if hasWordlessValue || (isEmpty && path.MayBeEmpty) {
+		c.rule.CommonRows += hash
 	}
 }
 
-// joinValues returns hashes of which two values share one if a server may find them equal. It may ignore case, accents and spaces, or
-// compare 007 with 7 as numbers.
-func joinValues(value string) []uint64 {
-	value = strings.TrimLeft(strings.ReplaceAll(value, " ", ""), "0")
-	if dict.IsASCII([]byte(value)) {
-		return []uint64{xxh3.HashString(strings.ToLower(value))}
+// addKeyValue adds the hash of a row to the words of one value, and returns their number.
+func (c *wordCollector) addKeyValue(path queryshape.Path, value string, hash uint64) (added int) {
+	for word := range c.rule.Words(value) {
+		// Only a key with the local part "ann" can match ann@example.com, so the row does not concern the other keys in example.com.
+		if path.HasLocalPart && word.FollowsLocalPart {
+			continue
+		}
+		c.words.Add(word, hash)
+		added++
 	}
-	var hashes []uint64
-	for _, spelling := range copytable.LooseSpellings(value) {
-		hashes = append(hashes, xxh3.HashString(spelling))
-	}
-	return hashes
-}
-
-// scramble makes a hash of a sum of hashes. Without it, two rows that swap a value would leave the total as it was.
-func scramble(sum uint64) uint64 {
-	const multiplier = 0xff51afd7ed558ccd
-	sum = (sum ^ sum>>33 + 1) * multiplier
-	sum = (sum ^ sum>>33) * multiplier
-	return sum ^ sum>>33
+	return added
 }

@@ -21,7 +21,7 @@ var ldapCondition = regexp.MustCompile(`^([^=:~<>]*)([^=]*=)(.*)$`)
 func OfLDAP(base, filter string, results []string) Shape {
 	shape := Shape{Columns: map[string]Role{}}
 	shape.notePlaceholders(base + filter)
-	shape.ldapRoute, _ = shape.readFilter(filter)
+	shape.ldapPaths, _ = shape.readFilter(filter)
 	for _, component := range strings.Split(base, ",") {
 		_, value, _ := strings.Cut(component, "=")
 		if verbsIn(value) == "" {
@@ -41,8 +41,8 @@ func OfLDAP(base, filter string, results []string) Shape {
 	return shape
 }
 
-// readFilter records the filter with which a text begins. It returns the route to the entries that match, and the rest of the text.
-func (s *Shape) readFilter(text string) (found route, rest string) {
+// readFilter records the filter with which a text begins. It returns the paths to the entries that match, and the rest of the text.
+func (s *Shape) readFilter(text string) (found pathSet, rest string) {
 	_, text, _ = strings.Cut(text, "(")
 	text = strings.TrimSpace(text)
 	if text == "" || !strings.Contains("&|!", text[:1]) {
@@ -52,35 +52,33 @@ func (s *Shape) readFilter(text string) (found route, rest string) {
 
 	operator := text[0]
 	rest = strings.TrimSpace(text[1:])
-	var operands []route
+	var operands []pathSet
 	for strings.HasPrefix(rest, "(") {
-		var next route
+		var next pathSet
 		next, rest = s.readFilter(rest)
 		rest = strings.TrimSpace(rest)
 		operands = append(operands, next)
 	}
 	switch operator {
 	case '&':
-		for _, next := range operands {
-			found = found.narrower(next)
-		}
+		found = allOf(operands...)
 	case '|':
-		found = either(operands)
+		found = anyOf(operands...)
 	}
 	return found, strings.TrimPrefix(rest, ")")
 }
 
-func (s *Shape) readLDAPCondition(condition string) route {
+func (s *Shape) readLDAPCondition(condition string) pathSet {
 	match := ldapCondition.FindStringSubmatch(condition)
 	if match == nil {
-		return route{}
+		return pathSet{}
 	}
 	attribute := strings.ToLower(strings.TrimSpace(match[1]))
 	operator := match[2]
 	value := operand{text: markKey(match[3]), verbs: verbsIn(match[3])}
 	if value.verbs == "" {
 		s.addColumn(attribute, Watched)
-		return route{}
+		return pathSet{}
 	}
 	switch match[3] {
 	case "%u":
@@ -102,14 +100,14 @@ func (s *Shape) readLDAPCondition(condition string) route {
 	}
 	s.noteOperand(value.text)
 	if !isEquality || gluesWords.MatchString(value.text) || IsSecret(attribute) {
-		return route{}
+		return pathSet{}
 	}
-	return route{paths: []Path{path}, breadth: value.breadth()}
+	return pathSet{paths: []Path{path}, breadth: value.breadth()}
 }
 
 // RequiresKeyAttribute reports whether an entry can match the filter only if it has an attribute that is compared with the key.
 func (s Shape) RequiresKeyAttribute() bool {
-	return s.ldapRoute.paths != nil
+	return s.ldapPaths.isKnown()
 }
 
 // LDAPTables names the sets of entries that a search depends on.
@@ -132,7 +130,7 @@ func (s Shape) PlanLDAP(tables LDAPTables) Plan {
 		columns[strings.ToLower(attribute)] |= Watched
 	}
 
-	plan := Plan{Uses: []Use{{Table: tables.Entries, Columns: columns, Paths: s.ldapRoute.paths}}}
+	plan := Plan{Uses: []Use{{Table: tables.Entries, Columns: columns, Paths: s.ldapPaths.paths}}}
 	if s.hasDNGate {
 		plan.Gate = &Column{Table: tables.Entries, Name: DNValuesColumn}
 	}

@@ -217,3 +217,7 @@ func joinsValues(e expression) bool {
 	}
 	return false
 }
+
+func (o operand) hasKey() bool {
+	return o.verbs != ""
+}

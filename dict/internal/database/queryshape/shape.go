@@ -69,8 +69,8 @@ type Shape struct {
 	usesAllColumns bool       // it depends on columns that it does not name
 	joinsAt        string     // the characters that it may put next to a cell
 
-	ldapRoute route // to the entries of an LDAP search
-	hasDNGate bool  // a component of its base is the key's domain
+	ldapPaths pathSet // to the entries of an LDAP search
+	hasDNGate bool    // a component of its base is the key's domain
 }
 
 // A Pattern is a condition such as '%s' REGEXP destination.

@@ -122,13 +122,13 @@ func (p *planner) isOpaque(condition expression) bool {
 func (p *planner) addUses() {
 	remaining := slices.DeleteFunc(slices.Clone(p.occurrences), func(o *occurrence) bool { return o.table == nil })
 	for {
-		next := slices.IndexFunc(remaining, func(o *occurrence) bool { return p.routeTo(o).paths != nil })
+		next := slices.IndexFunc(remaining, func(o *occurrence) bool { return p.pathsTo(o).isKnown() })
 		if next < 0 {
 			break
 		}
 		reached := remaining[next]
 		remaining = slices.Delete(remaining, next, next+1)
-		p.addUse(reached, p.routeTo(reached).paths)
+		p.addUse(reached, p.pathsTo(reached).paths)
 		reached.isReached = true
 	}
 	for _, unreached := range remaining {
@@ -216,7 +216,10 @@ func (p *planner) gateIn(within *scope, condition expression) *Column {
 	if len(compared) != 1 {
 		return nil
 	}
-	stored, key := compared[0].storedAndKey()
+	stored, key := compared[0].left, compared[0].right
+	if stored.hasKey() {
+		stored, key = key, stored
+	}
 	gate, isColumn := within.wholeColumn(stored)
 	if !isColumn || !key.isDomainOfKey() {
 		return nil

@@ -36,7 +36,7 @@ type Config struct {
 	// Peers returns the Postfix instances of the other nodes. One may stand for several with equal settings.
 	Peers func() []*site.Member
 
-	// FailedEdits is dbsettings.Follower.Failures.
+	// FailedEdits is dbsettings.Watcher.Failures.
 	FailedEdits func() []dbsettings.Failure
 }
 

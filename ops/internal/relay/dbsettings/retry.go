@@ -49,16 +49,16 @@ type refusal struct {
 }
 
 // dueEdits returns the edits to test now.
-func (f *Follower) dueEdits() []*edit {
+func (w *Watcher) dueEdits() []*edit {
 	var waiting []*edit
-	for _, e := range f.edits {
+	for _, e := range w.edits {
 		if e.state == awaitingTest {
 			waiting = append(waiting, e)
 		}
 	}
 
-	isFailing := f.failingLogins(waiting)
-	for login, refused := range f.refusals {
+	isFailing := w.failingLogins(waiting)
+	for login, refused := range w.refusals {
 		if isFailing[login] && !refused.wasFailing {
 			refused.due = time.Now()
 		}
@@ -67,7 +67,7 @@ func (f *Follower) dueEdits() []*edit {
 
 	var due []*edit
 	for _, e := range waiting {
-		refused := f.refusals[e.login]
+		refused := w.refusals[e.login]
 		switch {
 		case refused != nil && !refused.isDue():
 			e.err = refused.err
@@ -79,21 +79,21 @@ func (f *Follower) dueEdits() []*edit {
 }
 
 // failingLogins returns the logins of those edits whose tables cannot be read with the settings in effect.
-func (f *Follower) failingLogins(edits []*edit) map[string]bool {
+func (w *Watcher) failingLogins(edits []*edit) map[string]bool {
 	isFailing := map[string]bool{}
 	for _, e := range edits {
-		if f.config.IsFailing(e.table) {
+		if w.config.IsFailing(e.table) {
 			isFailing[e.login] = true
 		}
 	}
 	return isFailing
 }
 
-// scheduleRetries records the errors of a test, one for each edit. wasFailing has the failingLogins from before the test.
-func (f *Follower) scheduleRetries(edits []*edit, errs []error, wasFailing map[string]bool) {
+// scheduleRetries decides when to repeat the test of each edit that has just failed it. wasFailing has the failingLogins from before the
+// test.
+func (w *Watcher) scheduleRetries(edits []*edit, wasFailing map[string]bool) {
 	refusals := map[string]*refusal{} // by login
-	for i, e := range edits {
-		e.err = errs[i]
+	for _, e := range edits {
 		if errors.Is(e.err, source.ErrLoginRefused) {
 			refusals[e.login] = &refusal{err: e.err, wasFailing: wasFailing[e.login]}
 		} else if e.err != nil {
@@ -101,13 +101,13 @@ func (f *Follower) scheduleRetries(edits []*edit, errs []error, wasFailing map[s
 		}
 	}
 	for login, refused := range refusals {
-		if previous := f.refusals[login]; previous != nil {
+		if previous := w.refusals[login]; previous != nil {
 			refused.backoff = previous.backoff
 		}
 		refused.extend(minRefusalPause, maxRefusalPause)
 	}
 	for _, e := range edits {
-		delete(f.refusals, e.login)
+		delete(w.refusals, e.login)
 	}
-	maps.Copy(f.refusals, refusals)
+	maps.Copy(w.refusals, refusals)
 }

@@ -1,9 +1,9 @@
 // Package dbsettings makes a new password, host or query in Postfix's file for an SQL or LDAP table take effect in the agent.
 //
 // The agent reads such a table for a source or a fallback copy. Its settings come from a duplicate of Postfix's file, which is called the
-// original; see source.Duplicate. Each relay follows its own originals:
+// original; see source.Duplicate. Each relay watches its own originals:
 //
-//  1. The Follower notices that an original was edited. If the agent may not read it, the front end passes it on (follower.go).
+//  1. The Watcher notices that an original was edited. If the agent may not read it, the front end passes it on (watcher.go).
 //  2. It merges the edit into the settings in effect, and tests the result on the server (trial.go).
 //  3. Only if that works, the Store makes the result the settings in effect, and saves them in the data directory (store.go).
 //
@@ -30,7 +30,7 @@ import (
 // storeFile is the name of the Store's file in the data directory. It contains passwords.
 const storeFile = "dbsettings.json"
 
-// A Store has the settings in effect. It implements source.Store, and is safe for concurrent use. Only a Follower makes it write its file,
+// A Store has the settings in effect. It implements source.Store, and is safe for concurrent use. Only a Watcher makes it write its file,
 // so a check of the configuration can use one beside a running agent.
 type Store struct {
 	path            string

@@ -4,7 +4,7 @@ package mta
 // or master.cf has a fault, such as a typing error:
 //
 //   - onDisk describes the files as they are now. "postraft check" and "postraft route" use it, because they must show the fault.
-//   - working describes the last version without a fault, with which the running daemons presumably started. Background jobs use it, so
+//   - lastGood describes the last version without a fault, with which the running daemons presumably started. Background jobs use it, so
 //     that an unfinished edit does not disturb them.
 //
 // Both are derived from a postfix.Reading, which is the result of reading the files: their parsed snapshot, their fault, and the last good
@@ -33,7 +33,7 @@ import (
 type entry struct {
 	reading  *postfix.Reading
 	onDisk   model
-	working  model // if the files have never been good, it has as much of them as could be parsed
+	lastGood model // if the files have never been good, it has as much of them as could be parsed
 	isAbsent bool  // there is no instance in the directory, as on a host without Postfix
 }
 
@@ -77,10 +77,10 @@ func (in inputs) nextEntry(ctx context.Context, old *entry, retryAge time.Durati
 func (in inputs) newEntry(reading *postfix.Reading) *entry {
 	e := &entry{reading: reading, isAbsent: in.isAbsent(reading)}
 	if best := reading.Best(); best != nil && !e.isAbsent {
-		e.working = in.newModel(best)
+		e.lastGood = in.newModel(best)
 	}
 	if reading.Fault == nil {
-		e.onDisk = e.working
+		e.onDisk = e.lastGood
 	} else {
 		e.onDisk = in.faultyModel(reading)
 	}
@@ -140,11 +140,11 @@ func (e *entry) unreadable() error {
 
 // secondaries returns the directories of the instances that this one manages, as postmulti(1) sets it up.
 func (e *entry) secondaries() []string {
-	if !e.working.isKnown() {
+	if !e.lastGood.isKnown() {
 		return nil
 	}
 	var dirs []string
-	for _, dir := range dict.Words(e.working.config.Value("multi_instance_directories")) {
+	for _, dir := range dict.Words(e.lastGood.config.Value("multi_instance_directories")) {
 		dirs = append(dirs, filepath.Clean(dir))
 	}
 	return dirs

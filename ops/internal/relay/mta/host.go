@@ -17,7 +17,7 @@ import (
 	"postraft/proxy/master"
 )
 
-// maxRequestedDirs bounds the number of instances that are followed only because a caller has named them.
+// maxRequestedDirs bounds the number of instances that are scanned only because a caller has named them.
 const maxRequestedDirs = 16
 
 // Settings are the agent's settings that say where Postfix is and how it gets its tables.
@@ -47,7 +47,7 @@ type Settings struct {
 	SocketApproval *proxy.Approval
 }
 
-// A Host follows the Postfix instances of this relay. The zero value uses the default instance. A Host is safe for concurrent use.
+// A Host tracks the Postfix instances of this relay. The zero value uses the default instance. A Host is safe for concurrent use.
 type Host struct {
 	// PollInterval overrides how often Run looks for changes, unless it is zero. It must be set before Run is called.
 	PollInterval time.Duration
@@ -56,9 +56,9 @@ type Host struct {
 
 	mu        sync.Mutex // guards the fields below
 	inputs    inputs
-	state     *state        // nil before the first renewal
+	state     *state        // nil before the first scan
 	changedCh chan struct{} // see Changed; may be nil
-	renewalCh chan struct{} // has an element during a renewal; may be nil
+	scanCh    chan struct{} // has an element during a scan; may be nil
 }
 
 // inputs is what the agent has told a Host. The map and the slice are replaced, never modified.
@@ -96,8 +96,8 @@ func (h *Host) AddFrontEnd(front *master.FrontEnd) {
 	})
 }
 
-// follow makes the next renewal read the instance in dir, even if it does not belong to this agent.
-func (h *Host) follow(dir string) {
+// addRequestedDir makes the next scan read the instance in dir, even if it does not belong to this agent.
+func (h *Host) addRequestedDir(dir string) {
 	h.update(func(in *inputs) {
 		newest := in.requested[max(len(in.requested)-maxRequestedDirs+1, 0):]
 		in.requested = append(slices.Clone(newest), dir)

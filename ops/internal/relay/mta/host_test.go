@@ -61,7 +61,7 @@ func (r *relay) remove(name string) {
 	}
 }
 
-// lastGood returns the instance after a renewal, and the fault of its files.
+// lastGood returns the instance after a scan, and the fault of its files.
 func (r *relay) lastGood() (*mta.Instance, error) {
 	r.t.Helper()
 	if err := r.host.Renew(r.t.Context()); err != nil {

@@ -18,7 +18,7 @@ type useCache struct {
 // HoldsSecrets reports whether the instances of the host use a table for secrets; see catalog.HoldSecrets. It is also true if ctx ends
 // before the configuration is known. The name of the table is without "proxy:".
 func (h *Host) HoldsSecrets(ctx context.Context, table string) bool {
-	s, err := h.latest(ctx)
+	s, err := h.lastScan(ctx)
 	if err != nil {
 		return true
 	}
@@ -35,11 +35,11 @@ func (h *Host) HoldsSecrets(ctx context.Context, table string) bool {
 func (s *state) usesByTable() map[string][]catalog.Use {
 	byTable := map[string][]catalog.Use{}
 	for _, dir := range s.own {
-		working := s.entries[dir].working
-		if !working.isKnown() {
+		lastGood := s.entries[dir].lastGood
+		if !lastGood.isKnown() {
 			continue
 		}
-		instance := s.newInstance(working, nil)
+		instance := s.newInstance(lastGood, nil)
 		for _, use := range instance.Uses() {
 			table := dict.TrimProxy(use.Table)
 			byTable[table] = append(byTable[table], use)

@@ -25,7 +25,7 @@ func (h *Host) Run(ctx context.Context, warnings *task.Warnings) {
 	var handled *state // the latest state that has been both reported and saved
 	var reported map[task.Failure]error
 	task.Every(ctx, cmp.Or(h.PollInterval, defaultPollInterval), func() {
-		s, err := h.renew(ctx, retryAfterAWhile)
+		s, err := h.scan(ctx, retryAfterAWhile)
 		if err != nil || s == handled {
 			return
 		}
@@ -80,7 +80,7 @@ func (s *state) failures() map[task.Failure]error {
 func (e *entry) effect() string {
 	subject := "the configuration of Postfix in " + e.reading.Dir
 	switch {
-	case !e.working.isKnown():
+	case !e.lastGood.isKnown():
 		return subject + " is not known, so changes are not checked against it, stale tables reject new recipients, " +
 			"and the standby cannot answer for it"
 	case e.reading.LastGood == nil:

@@ -28,12 +28,12 @@ const (
 	withFallback = "sasl"
 )
 
-// A relay runs a Follower on the simulated clock, and plays the server.
+// A relay runs a Watcher on the simulated clock, and plays the server.
 type relay struct {
 	t        *testing.T
 	dir      string
 	store    *Store
-	follower *Follower
+	watcher  *Watcher
 	sources  map[string]source.Source
 	isByHand bool // the operator has defined the sources
 	stop     func()
@@ -109,7 +109,7 @@ func (r *relay) migrate() {
 func (r *relay) start() {
 	log := slog.New(slog.DiscardHandler)
 	r.store = NewStore(r.dir, func(source.Duplicate) bool { return !r.isByHand })
-	r.follower = NewFollower(Config{
+	r.watcher = NewWatcher(Config{
 		Store:     r.store,
 		Logger:    log,
 		Warnings:  &task.Warnings{Logger: log},
@@ -119,7 +119,7 @@ func (r *relay) start() {
 	})
 	ctx, cancel := context.WithCancel(r.t.Context())
 	var running sync.WaitGroup
-	running.Go(func() { r.follower.Run(ctx) })
+	running.Go(func() { r.watcher.Run(ctx) })
 	r.stop = func() {
 		cancel()
 		running.Wait()
@@ -185,13 +185,13 @@ func (r *relay) wantSettings(table, lines string) {
 
 func (r *relay) wantFailures(want int) {
 	r.t.Helper()
-	if got := r.follower.Failures(); len(got) != want {
+	if got := r.watcher.Failures(); len(got) != want {
 		r.t.Errorf("got the failures %v, want %d", got, want)
 	}
 }
 
-// TestFollower_Edits ensures that an edit of an original takes effect, and that the duplicate's own settings survive it.
-func TestFollower_Edits(t *testing.T) {
+// TestWatcher_Edits ensures that an edit of an original takes effect, and that the duplicate's own settings survive it.
+func TestWatcher_Edits(t *testing.T) {
 	const ownHost = "hosts = own\n"
 	const byHand = "dump_query = CALL everything()\n"
 	for name, test := range map[string]struct {
@@ -224,8 +224,8 @@ func TestFollower_Edits(t *testing.T) {
 	}
 }
 
-// TestFollower_RefusedLogin ensures that a refused login is tried once for all its tables, and again only for a reason.
-func TestFollower_RefusedLogin(t *testing.T) {
+// TestWatcher_RefusedLogin ensures that a refused login is tried once for all its tables, and again only for a reason.
+func TestWatcher_RefusedLogin(t *testing.T) {
 	for name, reason := range map[string]func(*relay){
 		"another edit":          func(r *relay) { r.edit(withFallback, newPassword+"# again\n") },
 		"the old login's end":   (*relay).failReader,
@@ -255,8 +255,8 @@ func TestFollower_RefusedLogin(t *testing.T) {
 	}
 }
 
-// TestFollower_BothLoginsRefused ensures that a reader which keeps failing is no reason to repeat a refused login.
-func TestFollower_BothLoginsRefused(t *testing.T) {
+// TestWatcher_BothLoginsRefused ensures that a reader which keeps failing is no reason to repeat a refused login.
+func TestWatcher_BothLoginsRefused(t *testing.T) {
 	withRelay(t, func(r *relay) {
 		r.setOutcome(source.ErrLoginRefused)
 		r.failReader()
@@ -266,8 +266,8 @@ func TestFollower_BothLoginsRefused(t *testing.T) {
 	})
 }
 
-// TestFollower_ServerDown ensures that other failures are retried soon and then less often, and that undoing the edit ends that.
-func TestFollower_ServerDown(t *testing.T) {
+// TestWatcher_ServerDown ensures that other failures are retried soon and then less often, and that undoing the edit ends that.
+func TestWatcher_ServerDown(t *testing.T) {
 	withRelay(t, func(r *relay) {
 		r.setOutcome(errors.New("connection refused"))
 		r.edit(withFallback, "hosts = next\n")
@@ -353,11 +353,11 @@ func TestStore_RemovedSource(t *testing.T) {
 	})
 }
 
-// TestFollower_HasUntestedEdit ensures that an edit counts as untested from the moment it is written until its test has passed.
-func TestFollower_HasUntestedEdit(t *testing.T) {
+// TestWatcher_HasUntestedEdit ensures that an edit counts as untested from the moment it is written until its test has passed.
+func TestWatcher_HasUntestedEdit(t *testing.T) {
 	withRelay(t, func(r *relay) {
 		want := func(when, table string, isUntested bool) {
-			if got := r.follower.HasUntestedEdit("mysql:" + r.path(table)); got != isUntested {
+			if got := r.watcher.HasUntestedEdit("mysql:" + r.path(table)); got != isUntested {
 				r.t.Errorf("%s: got %t for %s, want %t", when, got, table, isUntested)
 			}
 		}

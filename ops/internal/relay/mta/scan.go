@@ -1,7 +1,7 @@
 package mta
 
-// A renewal finds the instances of the host, and gives each a new reading if one of its files has changed. It builds a new state and
-// publishes that at once, so readers never wait for a file or for postconf(1). Renewals do not overlap.
+// A scan finds the instances of the host, and gives each a new reading if one of its files has changed. It builds a new state and
+// publishes that at once, so readers never wait for a file or for postconf(1). Scans do not overlap.
 
 import (
 	"context"
@@ -16,7 +16,7 @@ import (
 	"postraft/ops/internal/postfix"
 )
 
-// Some faults can go away without a change of a file, such as a network interface that is down. These are the ages at which a renewal
+// Some faults can go away without a change of a file, such as a network interface that is down. These are the ages at which a scan
 // tries such an instance again.
 const (
 	retryAtOnce      time.Duration = 0
@@ -24,7 +24,7 @@ const (
 	retryNever       time.Duration = math.MaxInt64
 )
 
-// A state is the result of a renewal. It is immutable.
+// A state is the result of a scan. It is immutable.
 type state struct {
 	inputs
 	defaultDir string
@@ -34,17 +34,17 @@ type state struct {
 
 // Renew looks for changed files now, for a caller that cannot wait for Run. It fails only if ctx ends.
 func (h *Host) Renew(ctx context.Context) error {
-	_, err := h.renew(ctx, retryNever)
+	_, err := h.scan(ctx, retryNever)
 	return err
 }
 
-// latest returns the current state. It reads no file, unless the agent has changed the inputs since the last renewal.
-func (h *Host) latest(ctx context.Context) (*state, error) {
+// lastScan returns the current state. It reads no file, unless the agent has changed the inputs since the last scan.
+func (h *Host) lastScan(ctx context.Context) (*state, error) {
 	in, s := h.current()
 	if s != nil && s.revision == in.revision {
 		return s, nil
 	}
-	return h.renew(ctx, retryNever)
+	return h.scan(ctx, retryNever)
 }
 
 func (h *Host) current() (inputs, *state) {
@@ -53,18 +53,18 @@ func (h *Host) current() (inputs, *state) {
 	return h.inputs, h.state
 }
 
-// renew brings the state up to date and returns it. It fails only if ctx ends.
-func (h *Host) renew(ctx context.Context, retryAge time.Duration) (*state, error) {
-	// renewalCh is a lock for which a caller can stop waiting when ctx ends. It is made here so that the zero Host is usable.
+// scan brings the state up to date and returns it. It fails only if ctx ends.
+func (h *Host) scan(ctx context.Context, retryAge time.Duration) (*state, error) {
+	// scanCh is a lock for which a caller can stop waiting when ctx ends. It is made here so that the zero Host is usable.
 	h.mu.Lock()
-	if h.renewalCh == nil {
-		h.renewalCh = make(chan struct{}, 1)
+	if h.scanCh == nil {
+		h.scanCh = make(chan struct{}, 1)
 	}
-	renewalCh := h.renewalCh
+	scanCh := h.scanCh
 	h.mu.Unlock()
 	select {
-	case renewalCh <- struct{}{}:
-		defer func() { <-renewalCh }()
+	case scanCh <- struct{}{}:
+		defer func() { <-scanCh }()
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
 	}
@@ -89,7 +89,7 @@ func nextState(ctx context.Context, in inputs, previous *state, retryAge time.Du
 	if previous == nil {
 		previous = &state{}
 	}
-	r := &renewal{
+	r := &scanner{
 		previous:       previous,
 		next:           &state{inputs: in, defaultDir: previous.defaultDir, entries: map[string]*entry{}},
 		retryAge:       retryAge,
@@ -105,8 +105,8 @@ func nextState(ctx context.Context, in inputs, previous *state, retryAge time.Du
 	return r.next
 }
 
-// A renewal builds one state from the previous one.
-type renewal struct {
+// A scanner builds one state from the previous one.
+type scanner struct {
 	previous       *state
 	next           *state
 	retryAge       time.Duration
@@ -114,7 +114,7 @@ type renewal struct {
 }
 
 // read adds the entry for a directory to the next state, unless that has it already, and returns it.
-func (r *renewal) read(ctx context.Context, dir string) *entry {
+func (r *scanner) read(ctx context.Context, dir string) *entry {
 	if e := r.next.entries[dir]; e != nil {
 		return e
 	}
@@ -129,7 +129,7 @@ func (r *renewal) read(ctx context.Context, dir string) *entry {
 
 // ownDirs reads the instances of this agent, and returns their directories: the one in the settings, those whose front end has connected,
 // the default one, and those that any of these lists in multi_instance_directories.
-func (r *renewal) ownDirs(ctx context.Context) []string {
+func (r *scanner) ownDirs(ctx context.Context) []string {
 	configured := r.next.settings.ConfigDir
 	queue := slices.Sorted(maps.Keys(r.next.frontEnds))
 	if configured != "" {

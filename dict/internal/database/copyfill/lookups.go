@@ -1,0 +1,154 @@
+package copyfill
+
+// This file is step 4 of an update (update.go). It asks the server for probes, in the order of their urgency:
+//
+//  1. Those for which a relay has seen the copy differ from the server. They are asked whatever the budget says.
+//  2. Those without a proof, for which the copy has no answer.
+//  3. Those that are due for renewal. Their rows are unchanged, but a query may depend on more than its rows, such as the date.
+
+import (
+	"cmp"
+	"math/rand/v2"
+	"slices"
+
+	"postraft/dict/internal/database/copytable"
+)
+
+// maxLearned limits the keys that are in a copy only because Postfix has looked them up. Anybody who sends mail can choose those.
+const maxLearned = 10_000
+
+// askProbes asks as many probes as the budget allows. It returns the pending ones that it has not reached, and Result.RenewedSpan.
+func (u *update) askProbes() (unasked []copytable.Probe, renewedSpan uint64, err error) {
+	if err := u.askReported(); err != nil {
+		return nil, 0, err
+	}
+	unasked, err = u.askPending()
+	if err != nil {
+		return nil, 0, err
+	}
+	if err := u.reserveFinalSize(unasked); err != nil {
+		return nil, 0, err
+	}
+	renewedSpan, err = u.renew()
+	return unasked, renewedSpan, err
+}
+
+// askReported asks for the witnesses and for the keys that relays have reported, whether or not they have a proof.
+func (u *update) askReported() error {
+	asked := map[string]bool{}
+	for _, key := range slices.Concat(u.witnesses, u.job.Reported) {
+		probe := u.rule.ProbeFor(key, u.words)
+		if !isAskable(key) || asked[probe.Key] {
+			continue
+		}
+		if !u.isListed(probe) {
+			if u.learned >= maxLearned {
+				continue
+			}
+			u.learned++
+		}
+		asked[probe.Key] = true
+		if err := u.ask(probe); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// askPending asks the probes without a proof, and returns those for which the budget has not sufficed.
+//
+// Every message needs the most general templates, so they come first. The others begin at a random position. Probes that change all the
+// time thus cannot starve the rest, and those that are asked are a fair sample for Result.Lost.
+func (u *update) askPending() (unasked []copytable.Probe, err error) {
+	start := rand.Uint64()
+	sortByRank(u.pending, func(probe copytable.Probe) uint64 {
+		isGeneralTemplate := copytable.HasMarker(probe.Key) && probe.Stamp == u.rule.CommonRows // It has no word with rows of its own.
+		if isGeneralTemplate {
+			return 0
+		}
+		return probe.Position() - start
+	})
+	for i, probe := range u.pending {
+		if u.proofs[probe.Position()] != noProof {
+			continue // askReported has asked it.
+		}
+		if !u.job.Server.HasBudget() {
+			return u.pending[i:], nil
+		}
+		if err := u.ask(probe); err != nil {
+			return nil, err
+		}
+	}
+	return nil, nil
+}
+
+// reserveFinalSize makes a copy that will not fit into memory fail early, instead of after many rounds of lookups. It estimates the size of
+// the remaining answers from those so far.
+func (u *update) reserveFinalSize(unasked []copytable.Probe) error {
+	asked := len(u.pending) - len(unasked)
+	isFirstFill := u.entries.startsAfresh() || !u.entries.wasPreviousFinished()
+	if !isFirstFill || asked == 0 || len(unasked) == 0 {
+		return nil
+	}
+	const bytesPerHash = 11 // of a stored proof or word
+	answerBytes := 0
+	for key, value := range u.entries.edits {
+		answerBytes += len(key) + len(value)
+	}
+	growth := len(unasked) * (answerBytes/asked + bytesPerHash)
+
+	// A commit holds the previous version of the table, the edited one, and the one that the import builds.
+	const versions = 3
+	return u.job.Memory.Reserve(int64(versions*growth + bytesPerHash*len(u.words)))
+}
+
+// renew asks the probes in the job's span again, and returns how much of the span it has covered.
+func (u *update) renew() (span uint64, err error) {
+	sortByRank(u.renewals, u.renewalOffset)
+	for _, probe := range u.renewals {
+		if !u.job.Server.HasBudget() {
+			return u.renewalOffset(probe), nil
+		}
+		if err := u.ask(probe); err != nil {
+			return 0, err
+		}
+	}
+	return u.job.RenewSpan, nil
+}
+
+// renewalOffset returns how far a probe is beyond the start of the renewal. The subtraction wraps around, as positions do.
+func (u *update) renewalOffset(probe copytable.Probe) uint64 {
+	return probe.Position() - u.job.RenewFrom
+}
+
+// ask asks one probe, and stores its answer and its proof.
+func (u *update) ask(probe copytable.Probe) error {
+	answer, err := ask(u.job, probe.Key)
+	if err != nil {
+		return err
+	}
+	encoded := answer.Encode()
+	u.proofs[probe.Position()] = probe.Proof(encoded)
+	if answer.Status == copytable.NotFound {
+		u.notFound = append(u.notFound, probe.Key)
+		encoded = "" // A proof without an entry means "not found".
+	}
+	u.entries.set(probe.Key, encoded)
+	return u.job.Memory.Check(int64(len(encoded)))
+}
+
+// sortByRank computes each rank only once, because a large copy has hundreds of thousands of probes.
+func sortByRank(probes []copytable.Probe, rank func(copytable.Probe) uint64) {
+	type rankedProbe struct {
+		copytable.Probe
+		rank uint64
+	}
+	ranked := make([]rankedProbe, len(probes))
+	for i, probe := range probes {
+		ranked[i] = rankedProbe{Probe: probe, rank: rank(probe)}
+	}
+	slices.SortFunc(ranked, func(a, b rankedProbe) int { return cmp.Compare(a.rank, b.rank) })
+	for i := range ranked {
+		probes[i] = ranked[i].Probe
+	}
+}

@@ -1,0 +1,73 @@
+package copyfill
+
+// This file is step 3 of an update (update.go). It lists the probes of the copy, and finds out which of them must be asked. They come from
+// the keys that the rows suggest, and from the entries that the copy already has.
+
+import "postraft/dict/internal/database/copytable"
+
+// bytesPerProbe is about the memory that an update needs for one probe.
+const bytesPerProbe = 100
+
+// listProbes enters every probe in u.proofs, and in u.pending or u.renewals if it must be asked.
+func (u *update) listProbes(choose keyChooser) error {
+	u.oldProofs = u.entries.storedSet(copytable.ProofsPrefix)
+	choose(u.job, u.rule, u.words, u.addProbeFor)
+	u.addStoredProbes()
+	return u.job.Memory.Err()
+}
+
+// addProbeFor lists the probe that has the answer for a key.
+func (u *update) addProbeFor(key string) {
+	if key == "" || len(key) > copytable.MaxKeyLen {
+		return
+	}
+	probe := u.rule.ProbeFor(key, u.words)
+	if u.isListed(probe) || u.isUselessTemplate(probe.Key) {
+		return
+	}
+	if err := u.job.Memory.Check(bytesPerProbe); err != nil {
+		return // The reservation keeps the error for listProbes.
+	}
+
+	answer := u.entries.answer(probe.Key)
+	proof := probe.Proof(answer)
+	if !u.oldProofs.Contains(proof) {
+		u.proofs[probe.Position()] = noProof
+		u.pending = append(u.pending, probe)
+		return
+	}
+	u.proofs[probe.Position()] = proof
+	if !copytable.IsPositive(answer) {
+		u.notFound = append(u.notFound, probe.Key)
+	}
+	if u.renewalOffset(probe) < u.job.RenewSpan {
+		u.renewals = append(u.renewals, probe)
+	}
+}
+
+// addStoredProbes deals with the stored answers that the rows have not suggested. One that is still a probe stays, because Postfix has
+// looked it up at some time. Any other is deleted, such as that for ann@example.com once "ann" is in no row, so that a template covers it.
+func (u *update) addStoredProbes() {
+	for key := range u.entries.storedProbes {
+		if u.isListed(copytable.Probe{Key: key}) {
+			continue
+		}
+		isStillProbe := !u.isUselessTemplate(key) && u.rule.ProbeFor(key, u.words).Key == key
+		if isStillProbe {
+			u.learned++
+		} else {
+			u.entries.set(key, "")
+		}
+		u.addProbeFor(key)
+	}
+}
+
+func (u *update) isListed(probe copytable.Probe) bool {
+	_, isListed := u.proofs[probe.Position()]
+	return isListed
+}
+
+// isUselessTemplate reports whether a probe is a template that no lookup would use, because the rule has a doubt.
+func (u *update) isUselessTemplate(probe string) bool {
+	return u.hasDoubt() && copytable.HasMarker(probe)
+}
