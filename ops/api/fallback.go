@@ -66,6 +66,19 @@ func (d Dependency) String() string {
 	}
 }
 
+// RehearsalResult returns a clause with the counts of the rehearsal, or "" if that has tested no message.
+func (d Dependency) RehearsalResult() string {
+	if d.Rehearsal == nil || d.Rehearsal.Messages == 0 {
+		return ""
+	}
+	// A table without a fallback copy supplies no addresses for the sample, so the counts alone could contradict the obstacles.
+	mayStopMail := slices.ContainsFunc(d.Obstacles, func(obstacle Obstacle) bool { return !obstacle.DelaysOnly })
+	if mayStopMail && d.Rehearsal.hasPassed() {
+		return d.Rehearsal.String() + ", but the sample may lack the mail that needs the tables in the way"
+	}
+	return d.Rehearsal.String()
+}
+
 // A Rehearsal is a test of an outage. It traces sample messages for the site's addresses, once as things are and once without a database.
 type Rehearsal struct {
 	Pending  bool `json:"pending,omitempty"` // the test has not been made for the present configuration

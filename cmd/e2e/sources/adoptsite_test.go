@@ -213,12 +213,13 @@ postlog unix-dgram n - n - 1 postlogd
 `, "CHROOT", chroot))
 }
 
-// start starts Postfix and the agent.
-func (s *databaseSite) start() {
+// start starts Postfix, and the agent with further flags.
+func (s *databaseSite) start(flags ...string) {
 	kit.Must(s.t, s.postfix.TryStart()) // Start would object to the settings that this version of Postfix ignores.
 	s.agent = kit.NewCluster(s.t, kit.ClusterConfig{Size: 1, Program: kit.Program(s.t, "postraft")})[0]
 	kit.WriteSettled(s.t, s.agent.Path("postraft.cf"), "")
 	s.agent.Args = append(s.agent.Args, "--config", s.agent.Path("postraft.cf"), "--postfix-config", s.postfix.Config())
+	s.agent.Args = append(s.agent.Args, flags...)
 	s.agent.RunAs("nobody")
 	s.agent.Start()
 	s.agent.AwaitReady(1)

@@ -25,7 +25,8 @@ var promise = regexp.MustCompile(`(?m)^without the (mysql|pgsql|LDAP) .*, known 
 // TestAdopt_NeverWorse migrates random sites. ADOPT_SEED chooses other ones. The invariants are:
 //
 //  1. Real SMTP sessions get the same replies and routes after the migration as before.
-//  2. If adopt has said that known mail flows without the database, it does.
+//  2. If adopt has said that known mail flows without the database, it does. Otherwise such mail may be deferred, but is never rejected
+//     or sent elsewhere.
 func TestAdopt_NeverWorse(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
@@ -87,9 +88,11 @@ func (s *databaseSite) adoptAndCompare() string {
 	})
 
 	s.server.kill()
-	if promise.MatchString(out) {
-		if inOutage := s.fates(known...); !slices.Equal(inOutage, knownBefore) {
-			s.t.Errorf("in the outage: got %q, want %q; adopt has said:\n%s", inOutage, knownBefore, out)
+	for i, fate := range s.fates(known...) {
+		mayBeDeferred := !promise.MatchString(out)
+		isDeferred := strings.Contains(fate, ": 4")
+		if fate != knownBefore[i] && !(mayBeDeferred && isDeferred) {
+			s.t.Errorf("in the outage: got %q, want %q; adopt has said:\n%s", fate, knownBefore[i], out)
 		}
 	}
 	return out
@@ -231,4 +234,25 @@ func TestAdopt_StatusFollows(t *testing.T) {
 		}
 		return nil
 	})
+}
+
+// TestAdopt_CopyTooLarge ensures that adopt finds out before it changes Postfix that a fallback copy does not fit into the agent's memory.
+func TestAdopt_CopyTooLarge(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	site := newDatabaseSite(t, siteLayout{kind: "mysql", transport: overTCP})
+	site.sql.exec("CREATE INDEX by_name ON box (name)", "INSERT INTO box SELECT CONCAT('user', seq), 'example.com' FROM seq_1_to_300000")
+	site.start("--max-memory", "48M")
+
+	out := site.adopt()
+	clitest.Has(t, out, "boxes.cf: it gets no fallback copy, because that does not fit into the agent's memory", "raise max_memory",
+		"but the sample may lack the mail")
+	if promise.MatchString(out) {
+		t.Errorf("want no promise; adopt has said:\n%s", out)
+	}
+	mainCF := string(clitest.ReadFile(t, filepath.Join(site.postfix.Config(), "main.cf")))
+	clitest.Has(t, mainCF, "relay_recipient_maps = mysql:", "virtual_alias_maps = proxy:raft:aliases")
+	if fate := site.fateOf(site.ports[0], "user7@example.com"); fate != "user7@example.com" {
+		t.Errorf("the mail for a mailbox gets %s", fate)
+	}
 }

@@ -229,8 +229,8 @@ func (c *adoptCommand) printApplied(m *migration, outcome *adopt.Outcome) error 
 	var outages []string
 	for _, dependency := range outcome.Dependencies {
 		outages = append(outages, dependency.String())
-		if rehearsal := dependency.Rehearsal; rehearsal != nil && rehearsal.Messages > 0 {
-			outages = append(outages, "    "+rehearsal.String())
+		if rehearsal := dependency.RehearsalResult(); rehearsal != "" {
+			outages = append(outages, "    "+rehearsal)
 		}
 	}
 	c.printSection("What keeps working on this relay:", outages)

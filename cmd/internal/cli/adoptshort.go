@@ -150,7 +150,7 @@ func (c *adoptCommand) printShortResult(m *migration, outcome *adopt.Outcome) {
 	}
 	for _, dependency := range outcome.Dependencies {
 		c.printSentence(describeDependencyShortly(dependency))
-		if rehearsal := dependency.Rehearsal; rehearsal != nil && rehearsal.Messages > 0 {
+		if rehearsal := dependency.RehearsalResult(); rehearsal != "" {
 			c.printf("  %s", rehearsal)
 		}
 	}

@@ -36,8 +36,8 @@ const (
 	progressInterval = 200 * time.Millisecond
 )
 
-// An UnfillableError says that the agent cannot read a server that answers Postfix, for example because of peer authentication. Apply
-// has then restored the configuration, and can be repeated without those copies.
+// An UnfillableError says that the agent cannot fill the copies of some tables whose server answers Postfix, for example because of peer
+// authentication, or for lack of memory. Apply has then restored the configuration, and can be repeated without those copies.
 type UnfillableError struct {
 	Causes map[*plan.Table]error
 }
@@ -121,8 +121,8 @@ func (r *Relay) awaitFallbacks(ctx context.Context, p *plan.Plan) (notes []strin
 			isAnnounced = true
 		}
 		if err := r.awaitReader(ctx, t, func() bool { return r.isFilled(ctx, t) }); err != nil {
-			notes = append(notes, fmt.Sprintf("the fallback copy of %s cannot answer yet: %v; the agent keeps trying, "+
-				"and postraft status shows its state", t.Name, err))
+			notes = append(notes, fmt.Sprintf("the fallback copy of %s cannot answer yet: %s; the agent keeps trying, "+
+				"and postraft status shows its state", t.Name, api.Classify(err).Text))
 		}
 	}
 	return notes
@@ -136,7 +136,7 @@ func (r *Relay) awaitReader(ctx context.Context, t *plan.Table, isDone func() bo
 		if r.sourceState(ctx, t).Error != "" {
 			_, err := r.config.Agent.SyncSource(ctx, t.Fallback.RaftTable, tables.ImportOptions{}, func(int64) {})
 			if err != nil && r.sourceState(ctx, t).Error != "" {
-				return errors.New(api.Classify(err).Text)
+				return err
 			}
 		}
 		select {

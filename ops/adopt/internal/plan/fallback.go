@@ -88,8 +88,13 @@ func (p *Plan) ExcludeDiffering() {
 
 // WithdrawFallback leaves a table as it is, because the agent cannot fill its fallback copy. It returns a note for the operator.
 func (p *Plan) WithdrawFallback(t *Table, cause error) string {
-	t.whyNoFallback = fmt.Sprintf("it gets no fallback copy, because the agent cannot read its server: %v; "+
-		"let the agent's user log in as Postfix does, or raise max_memory if the copy does not fit, and repeat this command", cause)
+	failure := api.Classify(cause)
+	t.whyNoFallback = fmt.Sprintf("it gets no fallback copy, because the agent cannot read its server: %s; "+
+		"let the agent's user log in as Postfix does, and repeat this command", failure.Text)
+	if failure.Kind == api.Full {
+		t.whyNoFallback = fmt.Sprintf("it gets no fallback copy, because that does not fit into the agent's memory: %s; "+
+			"raise max_memory or max_table_bytes, and repeat this command", failure.Text)
+	}
 	t.Fallback = nil
 	t.AddNote(t.whyNoFallback)
 	return t.Name.String() + ": " + t.whyNoFallback
@@ -229,7 +234,8 @@ func (b *builder) addFallbacks() {
 		}
 	}
 	if hasNewFallback {
-		b.wanted.Notes = append(b.wanted.Notes, "a fallback copy answers only while its server fails; "+
+		b.wanted.Notes = append(b.wanted.Notes, "a fallback copy answers only while its server fails, "+
+			"and is left out if the agent cannot log in or lacks the memory for it, which --apply tests before it changes Postfix; "+
 			"to see why a table is not a source instead, run: postraft source check TYPE:FILE")
 		b.wanted.Advice = slices.Concat(p.newDomainNotes(), p.verificationNotes())
 		b.wanted.Notes = append(b.wanted.Notes, b.wanted.Advice...)

@@ -277,8 +277,8 @@ func Notes(dependencies []api.Dependency) []string {
 	var notes []string
 	for _, d := range dependencies {
 		notes = append(notes, "Postfix in "+d.Instance+": "+d.String())
-		if d.Rehearsal != nil && d.Rehearsal.Messages > 0 {
-			notes = append(notes, "Postfix in "+d.Instance+": "+d.Rehearsal.String())
+		if result := d.RehearsalResult(); result != "" {
+			notes = append(notes, "Postfix in "+d.Instance+": "+result)
 		}
 	}
 	return notes
