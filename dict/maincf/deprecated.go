@@ -9,3 +9,22 @@ func Expand(text string, value func(name string) string) (expanded string, ok bo
 	})
 	return result.Text, err == nil && !result.Computed
 }
+
+// Mention is the previous name of TableWord.
+//
+// Deprecated: Use TableWord.
+type Mention = TableWord
+
+// Mentions is the previous name of TableWords.
+//
+// Deprecated: Use TableWords.
+func Mentions(value string) []*TableWord {
+	return TableWords(value)
+}
+
+// Mentions is the previous name of Expander.TableWords.
+//
+// Deprecated: Use Expander.TableWords.
+func (expand Expander) Mentions(value string) []*TableWord {
+	return expand.TableWords(value)
+}

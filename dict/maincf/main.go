@@ -99,3 +99,8 @@ func parseAssignment(text string, words Words) (assignment Assignment, ok bool) 
 func IsYes(value string) bool {
 	return strings.EqualFold(value, "yes")
 }
+
+// IsNo reports whether the value of a boolean parameter is false. The empty value of a parameter that Postfix lacks is neither.
+func IsNo(value string) bool {
+	return strings.EqualFold(value, "no")
+}

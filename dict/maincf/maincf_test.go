@@ -36,8 +36,8 @@ func TestExpand(t *testing.T) {
 	}
 }
 
-// TestMentions ensures that tables are found where they stand in a value, and nothing else is taken for one.
-func TestMentions(t *testing.T) {
+// TestTableWords ensures that tables are found where they stand in a value, and nothing else is taken for one.
+func TestTableWords(t *testing.T) {
 	for _, test := range []struct {
 		value string
 		want  []string // "proxy(x)" has the prefix proxy:, and "x<pipe" is inside a pipemap
@@ -62,7 +62,7 @@ func TestMentions(t *testing.T) {
 		{"{ a", nil},
 	} {
 		var got []string
-		for _, m := range Mentions(test.value) {
+		for _, m := range TableWords(test.value) {
 			text := m.Text
 			if m.Proxied {
 				text = "proxy(" + text + ")"
@@ -82,11 +82,11 @@ func TestMentions(t *testing.T) {
 	}
 }
 
-// FuzzMentions ensures that no value makes the search for tables fail.
-func FuzzMentions(f *testing.F) {
+// FuzzTableWords ensures that no value makes the search for tables fail.
+func FuzzTableWords(f *testing.F) {
 	f.Add("a, !proxy:pipemap:{hash:/a {b c}} ${x?{y}:{z}} $$ {static:x")
 	f.Fuzz(func(t *testing.T, value string) {
-		for _, m := range Mentions(value) {
+		for _, m := range TableWords(value) {
 			if !strings.HasSuffix(value[m.From:m.To], m.Text) {
 				t.Errorf("%q: %q stands at %q", value, m.Text, value[m.From:m.To])
 			}

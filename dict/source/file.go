@@ -13,6 +13,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/budget"
+	"postraft/dict/maincf"
 )
 
 // A file holds the settings of mysql_table(5), pgsql_table(5) or ldap_table(5), and what one reading has to report about them.
@@ -70,7 +71,7 @@ func (f *file) words(name, fallback string) []string {
 }
 
 func (f *file) isYes(name string) bool {
-	return strings.EqualFold(f.settings[name], "yes")
+	return maincf.IsYes(f.settings[name])
 }
 
 // notice adds to Reading.Notices.

@@ -17,6 +17,7 @@
 //	use             one occurrence of a table in main.cf or master.cf: the word in virtual_alias_maps
 //	mirror          a local file that the agent keeps equal to a raft table, for programs that cannot use proxymap(8)
 //	source          the query with which the agent synchronizes a raft table from the server of box.cf
+//	duplicate       the agent's own version of box.cf, with that query: box.cf.postraft
 //	fallback copy   a raft table that answers for box.cf only while its server is down
 //	front end       postraft's replacement for proxymap(8) in master.cf
 //	record          the file postraft.adopted, in which each migration lists its changes

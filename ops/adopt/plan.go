@@ -142,9 +142,9 @@ func (p *Plan) RecordFiles(ctx context.Context, agent *client.Client) {
 	importer.RecordFiles(ctx, p.current(), agent)
 }
 
-// WriteCopies writes the agent's copies of the files of SQL and LDAP tables. The group of runDir can read them.
+// WriteCopies writes the agent's duplicates of the files of SQL and LDAP tables. The group of runDir can read them.
 func (p *Plan) WriteCopies(runDir string) error {
-	return importer.WriteCopies(p.current(), runDir)
+	return importer.WriteDuplicates(p.current(), runDir)
 }
 
 // Steps returns the commands that migrate these tables of the plan by hand. They set up no mirrors and no fallback copies.

@@ -242,7 +242,7 @@ func (c *cleanup) expand(rcpt recipient) {
 func (c *cleanup) write(rcpt recipient) {
 	c.searcher.tables.charge(len(rcpt.address))
 	key := recipient{address: c.config.fold(rcpt.address)}
-	if !c.config.hasWord("enable_original_recipient", "no") {
+	if !c.config.disabled("enable_original_recipient") {
 		key.origin = c.config.fold(rcpt.origin)
 	}
 	if !c.seen[key] {

@@ -55,6 +55,11 @@ func (c *config) enabled(name string) bool {
 	return maincf.IsYes(c.value(name))
 }
 
+// disabled reports whether a boolean parameter is "no".
+func (c *config) disabled(name string) bool {
+	return maincf.IsNo(c.value(name))
+}
+
 // number returns the value of an integer parameter. It aborts the trace if the value is not an integer.
 func (c *config) number(name string) int {
 	n, err := strconv.Atoi(c.value(name))

@@ -335,7 +335,7 @@ func (r *resolver) applyRelocatedMaps(dest *destination, address string) error {
 // relocatedDiagnostic returns the status code and text with which mail bounces for a relocated(5) value.
 func (r *resolver) relocatedDiagnostic(value string) string {
 	// Postfix before 3.11 lacks relocated_prefix_enable and always adds the prefix, so only "no" disables it.
-	if !strings.EqualFold(r.config.value("relocated_prefix_enable"), "no") {
+	if !r.config.disabled("relocated_prefix_enable") {
 		return smtp.StatusMailboxMoved.Prefix("User has moved to " + value)
 	}
 

@@ -153,7 +153,7 @@ func (s *smtpServer) skipMilters() {
 
 // openQueueFileEarly connects to cleanup(8) after MAIL FROM, if smtpd_delay_open_until_valid_rcpt is off.
 func (s *smtpServer) openQueueFileEarly() *rejection {
-	if !s.config.hasWord("smtpd_delay_open_until_valid_rcpt", "no") {
+	if !s.config.disabled("smtpd_delay_open_until_valid_rcpt") {
 		return nil
 	}
 	return s.openQueueFile()

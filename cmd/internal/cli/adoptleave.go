@@ -12,7 +12,7 @@ import (
 	"postraft/ops/client"
 )
 
-// runLeave implements "postraft adopt --leave" without --apply. It prints the way back, and with --yes writes the files.
+// runLeave implements "postraft adopt --leave" without --apply. It prints the commands of a revert, and with --yes writes the files.
 func (c *adoptCommand) runLeave(ctx context.Context) error {
 	relay, err := adopt.InspectRelay(ctx, c.relayConfig())
 	if err != nil {
@@ -47,7 +47,7 @@ func (c *adoptCommand) runLeave(ctx context.Context) error {
 	return nil
 }
 
-// planLeave plans the way back, and compares the original tables with the raft tables. It changes nothing.
+// planLeave plans the revert, and compares the original tables with the raft tables. It changes nothing.
 func (c *adoptCommand) planLeave(ctx context.Context, relay *adopt.Relay) (*migration, error) {
 	plan, err := relay.NewLeave(c.options.Names)
 	if err != nil {
@@ -72,7 +72,7 @@ func (c *adoptCommand) findOtherInstances(ctx context.Context, m *migration) {
 	m.otherInstances = slices.DeleteFunc(instances, func(name string) bool { return name == own || !filepath.IsAbs(name) })
 }
 
-// leaveNotes says what remains to be done after the way back.
+// leaveNotes says what remains to be done after the revert.
 func (c *adoptCommand) leaveNotes(m *migration) []string {
 	var notes []string
 	if !c.apply {
@@ -134,7 +134,7 @@ func checkAlreadyExported(plan *adopt.Plan) error {
 func leaveGrid(plan *adopt.Plan) *grid {
 	g := newGrid("TABLE", "IN", "BECOMES", "ITS FILES")
 	for _, table := range plan.Tables {
-		g.add(postfixName(table.Raft), describePlaces(table), table.Name, describeFiles(table))
+		g.add(postfixName(table.Raft), describeParameters(table), table.Name, describeFiles(table))
 	}
 	return g
 }

@@ -164,7 +164,7 @@ func adoptGrid(m *migration) *grid {
 		} else if table.Fallback != "" {
 			outcome += "; a fallback copy where it stays"
 		}
-		g.add(table.Name, describePlaces(table), describeProxied(table), entries, size, kind, outcome)
+		g.add(table.Name, describeParameters(table), describeProxied(table), entries, size, kind, outcome)
 	}
 	return g
 }
@@ -184,17 +184,17 @@ func describeForm(table *adopt.Table) string {
 	}
 }
 
-// describePlaces names the first place in Postfix's configuration that uses a table, and counts the others.
-func describePlaces(table *adopt.Table) string {
-	places := map[string]bool{}
+// describeParameters names the first parameter in Postfix's configuration that uses a table, and counts the others.
+func describeParameters(table *adopt.Table) string {
+	parameters := map[string]bool{}
 	for _, use := range table.Uses {
-		places[use.Place.String()] = true
+		parameters[use.Place.String()] = true
 	}
 	first := table.Uses[0].Place.String()
-	if len(places) == 1 {
+	if len(parameters) == 1 {
 		return first
 	}
-	return fmt.Sprintf("%s and %d more", first, len(places)-1)
+	return fmt.Sprintf("%s and %d more", first, len(parameters)-1)
 }
 
 func describeProxied(table *adopt.Table) string {

@@ -45,7 +45,7 @@ func (s *Snapshot) addListFiles(lists fileVersions, list string) {
 		}
 	}
 
-	for _, table := range maincf.Mentions(list) {
+	for _, table := range maincf.TableWords(list) {
 		typ, path, _ := strings.Cut(table.Text, ":")
 		suffix := dict.DatabaseSuffix(typ)
 		if suffix == "" && typ != "texthash" {

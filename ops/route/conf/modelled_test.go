@@ -22,7 +22,7 @@ const addToList = "add it to ops/internal/postfix/parameter/modelled.txt"
 var modelDirs = []string{"..", "../../check", "../../internal/relay/mta"}
 
 // readers are the methods whose first argument is the name of a parameter.
-var readers = strings.Fields("Value value peek isSet enabled number words hasWord HasWord Parameter")
+var readers = strings.Fields("Value value peek isSet enabled disabled number words hasWord HasWord Parameter")
 
 // notRead lists the parameters that the code names without reading them from the Config of another host.
 var notRead = strings.Fields(`config_directory syslog_name mynetworks_style command_execution_directory default_rbl_reply

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/dict/maincf"
 	"postraft/ops/route/internal/mailaddr"
 	"postraft/ops/route/restriction"
 )
@@ -49,7 +50,7 @@ var valueTypes = []struct {
 }
 
 func isBoolean(value string) bool {
-	return strings.EqualFold(value, "yes") || strings.EqualFold(value, "no")
+	return maincf.IsYes(value) || maincf.IsNo(value)
 }
 
 func isNumber(value string, minimum int64) bool {

@@ -37,11 +37,11 @@ func (r *Relay) stagesBeforePostfix(p *plan.Plan, c *diff.Change) []rollout.Stag
 	}
 	verify := func(ctx context.Context) error { return r.verifyAgent(ctx, p) }
 
-	if changesSettings := len(c.AddedSettings)+len(c.RemovedSettings) > 0; changesSettings {
+	if len(c.AddedSettings)+len(c.RemovedSettings) > 0 {
 		files[r.Host.Agent.SettingsFile()] = r.settingsAfter(c)
 		return []rollout.Stage{{Name: "configure the agent", Files: files, Reload: r.config.Agent.Reload, Verify: verify}}
 	}
-	if isOnDisk := r.disk.Has(files); isOnDisk {
+	if r.disk.Has(files) {
 		return nil
 	}
 	return []rollout.Stage{{Name: "record the original tables", Files: files, Verify: verify}}
@@ -81,7 +81,7 @@ func (r *Relay) stagesAfterPostfix(p *plan.Plan, c *diff.Change) []rollout.Stage
 	if len(c.RemovedSettings) == 0 && r.disk.Has(removal.Files) {
 		return nil
 	}
-	if isAgentRunning := r.Host.Agent.Err == nil; isAgentRunning {
+	if r.Host.Agent.Err == nil {
 		removal.Reload = r.config.Agent.Reload
 	}
 

@@ -60,7 +60,7 @@ func (r *Relay) Apply(ctx context.Context, p *plan.Plan, steps *diff.Steps) (*Ou
 	}
 	outcome.Notes = slices.Concat(outcome.Notes, r.removeFallbacks(ctx, p, obsolete), r.awaitFallbacks(ctx, p), r.accountNotes(ctx))
 	r.askForCheck(ctx)
-	outcome.Notes = append(outcome.Notes, r.dropOrphanedCopies(ctx)...)
+	outcome.Notes = append(outcome.Notes, r.dropOrphanedFallbacks(ctx)...)
 	if carryErr != nil {
 		return nil, carryErr
 	}

@@ -17,12 +17,12 @@ import (
 	"postraft/ops/internal/postfix/stamp"
 )
 
-// When a revert has succeeded, nothing reads the mirrors and source files any more, and they are deleted. Postfix already works
+// When a revert has succeeded, nothing reads the mirrors and duplicates any more, and they are deleted. Postfix already works
 // without postraft by then, so a failure here is only a note for the operator.
 
 // cleanUp removes what a revert has made obsolete, and returns notes for the operator.
 func (r *Relay) cleanUp(ctx context.Context, p *plan.Plan) []string {
-	notes := slices.Concat(r.deleteMirrors(ctx, p), deleteSourceFiles(p))
+	notes := slices.Concat(r.deleteMirrors(ctx, p), deleteDuplicates(p))
 	hasQuorum := r.Host.Agent.Status.Leader != "" && p.Revert.StaleWarning == ""
 	if hasQuorum {
 		r.retireSources(ctx, p)
@@ -51,10 +51,10 @@ func (r *Relay) deleteMirrors(ctx context.Context, p *plan.Plan) (notes []string
 // forgetTimeout limits the wait for the cluster to learn that this node no longer has a source.
 const forgetTimeout = 3 * time.Second
 
-// deleteSourceFiles deletes the agent's copies of the files of SQL and LDAP tables, and returns notes for the operator.
-func deleteSourceFiles(p *plan.Plan) (notes []string) {
-	for _, file := range p.ObsoleteSourceFiles() {
-		if p.IsOnlyWorkingCopy(file) {
+// deleteDuplicates deletes the agent's duplicates of the files of SQL and LDAP tables, and returns notes for the operator.
+func deleteDuplicates(p *plan.Plan) (notes []string) {
+	for _, file := range p.ObsoleteDuplicates() {
+		if p.HasOnlyWorkingLogin(file) {
 			continue
 		}
 		// The operator may have written the query for all entries, and would need it for another migration.
@@ -79,14 +79,20 @@ func (r *Relay) retireSources(ctx context.Context, p *plan.Plan) {
 		if !load.IsServerTable(t.Name) || r.mayBeUsedElsewhere(ctx, t.RaftTable) {
 			continue
 		}
-		// The cluster refuses until it has learned that this node no longer has the source.
-		rollout.Retry(ctx, forgetTimeout, func() error {
-			if err := r.config.Agent.ForgetSource(ctx, t.RaftTable); api.HasKind(err, api.Refused) {
-				return err
-			}
-			return nil
-		})
+		r.forgetSource(ctx, t.RaftTable, time.Now().Add(forgetTimeout))
 	}
+}
+
+// forgetSource runs "source forget", and reports whether the cluster has refused because some node still defines the source. This node's
+// own removal of it takes a moment to become known, so a refusal is final only at the deadline. Other failures are not reported.
+func (r *Relay) forgetSource(ctx context.Context, table string, deadline time.Time) (isRefused bool) {
+	refusal := rollout.Retry(ctx, time.Until(deadline), func() error {
+		if err := r.config.Agent.ForgetSource(ctx, table); api.HasKind(err, api.Refused) {
+			return err
+		}
+		return nil
+	})
+	return refusal != nil
 }
 
 // mayBeUsedElsewhere reports whether another node uses a raft table, or whether that is unknown.

@@ -12,7 +12,6 @@ import (
 	"postraft/fsm"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/plan"
-	"postraft/ops/adopt/internal/rollout"
 	"postraft/ops/api"
 	"postraft/ops/tables"
 )
@@ -199,20 +198,13 @@ func (r *Relay) removeFallbacks(ctx context.Context, p *plan.Plan, obsolete []pl
 	return notes
 }
 
-// dropUnusedFallback drops the raft table of a copy, unless another relay uses it. The cluster refuses to forget a source that any node
-// still defines. This node's own removal of it takes a moment to become known, so a refusal is final only at the deadline.
+// dropUnusedFallback drops the raft table of a copy, unless another relay uses it.
 func (r *Relay) dropUnusedFallback(ctx context.Context, table string, deadline time.Time) error {
 	if r.Host.Agent.Err != nil || r.Host.Agent.Status.Leader == "" {
 		return errors.New("the cluster is unavailable")
 	}
-	// Only a refusal is retried. After any other error, the drop is attempted, and reports its own failure.
-	refusal := rollout.Retry(ctx, time.Until(deadline), func() error {
-		if err := r.config.Agent.ForgetSource(ctx, table); api.HasKind(err, api.Refused) {
-			return err
-		}
-		return nil
-	})
-	if refusal != nil {
+	isRefused := r.forgetSource(ctx, table, deadline)
+	if isRefused {
 		return nil // Another relay still needs the copy.
 	}
 	err := r.config.Agent.AlterTable(ctx, &fsm.Drop{Table: table}, true)

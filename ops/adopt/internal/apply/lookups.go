@@ -107,16 +107,16 @@ func liveNames(p *plan.Plan, t *plan.Table) []string {
 
 // liveName returns the name to verify for one use, or "" if there is none.
 func liveName(p *plan.Plan, t *plan.Table, u *plan.Use) string {
-	if hasNoKnownEntries := t.SkipsEntries || u.IsCache; hasNoKnownEntries {
+	if t.SkipsEntries || u.IsCache {
 		return ""
 	}
 	if p.IsRevert() {
 		return proxiedOriginalName(t, u)
 	}
-	if wasMigratedEarlier := t.MigratedTo != "" || t.Name.Type == dict.RaftType; wasMigratedEarlier {
+	if t.MigratedTo != "" {
 		return earlierMigrationName(t, u)
 	}
-	if isReplaced := t.RaftTable != "" && u.StaysBecause == ""; isReplaced {
+	if t.RaftTable != "" && u.StaysBecause == "" {
 		return p.NameIn(t, u)
 	}
 	return ""

@@ -11,9 +11,9 @@ import (
 	"postraft/dict/source"
 )
 
-// dropOrphanedCopies drops the fallback copies that no node defines, and returns notes for the operator. No relay answers from such a
+// dropOrphanedFallbacks drops the fallback copies that no node defines, and returns notes for the operator. No relay answers from such a
 // copy, and one that is migrated later fills its own again.
-func (r *Relay) dropOrphanedCopies(ctx context.Context) (notes []string) {
+func (r *Relay) dropOrphanedFallbacks(ctx context.Context) (notes []string) {
 	states, err := r.config.Agent.SourceStates(ctx)
 	if err != nil {
 		return nil // The status warns of any orphan, and the next migration drops it.

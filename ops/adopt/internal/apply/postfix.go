@@ -111,7 +111,7 @@ func removesTablesInUse(p *plan.Plan, c *diff.Change) bool {
 	if p.Baseline.IsUnfinished() {
 		return true
 	}
-	repairsProxiedTable := slices.ContainsFunc(p.Drifts, func(r plan.Drift) bool { return r.Use.Proxied })
+	repairsProxiedTable := slices.ContainsFunc(p.Drifts, func(drift plan.Drift) bool { return drift.Use.Proxied })
 	if repairsProxiedTable || p.LosesPrefix() {
 		return true
 	}
@@ -150,9 +150,9 @@ func temporaryApprovals(p *plan.Plan) observe.Approvals {
 	for _, prefix := range p.Record.Prefixes {
 		approvals.Add("proxy_read_maps", proxiedInMainCF(prefix.Table))
 	}
-	for _, r := range p.Drifts {
-		if r.Use.Proxied {
-			approvals.Add(r.Use.ApprovalParam(), proxiedInMainCF(r.Table.Name.String()))
+	for _, drift := range p.Drifts {
+		if drift.Use.Proxied {
+			approvals.Add(drift.Use.ApprovalParam(), proxiedInMainCF(drift.Table.Name.String()))
 		}
 	}
 	return approvals

@@ -32,7 +32,7 @@ func TestRemovesTablesInUse(t *testing.T) {
 	}
 }
 
-// TestEarlyEdits ensures that only a delivery agent's own list of recipients is set before main.cf changes. A new process reads main.cf
+// TestEarlyEdits ensures that only the override of a delivery agent's recipients is set before main.cf changes. A new process reads main.cf
 // at once, but gets its overrides from master.cf only after a reload.
 func TestEarlyEdits(t *testing.T) {
 	inMainCF := diff.Edit{Target: "virtual_mailbox_maps"}

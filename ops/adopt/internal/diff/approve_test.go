@@ -12,7 +12,7 @@ import (
 )
 
 // TestChange_TemporaryApprovals ensures that a table which is approved for the time of a migration is added to every proxy_read_maps,
-// including a service's own list in master.cf, and that a later run removes it without a trace.
+// including an override in master.cf, and that a later run removes it without a trace.
 func TestChange_TemporaryApprovals(t *testing.T) {
 	t.Parallel()
 	instance := adopttest.NewPostfix(t)

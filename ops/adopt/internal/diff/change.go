@@ -93,7 +93,7 @@ func parameterEdits(observed *observe.Settings, wanted *plan.Wanted) []Edit {
 // editExisting returns the edit that gives an observed parameter another value. Usually the line goes if that value is the default. It stays
 // if the migration has derived the value, as for alias_database, because a revert could not put the line back where it was.
 func editExisting(parameter *observe.Parameter, value string, record *adopted.Record) Edit {
-	isForParameter := func(assignment adopted.Assignment) bool { return assignment.Place == parameter.String() }
+	isForParameter := func(assignment adopted.Assignment) bool { return assignment.Parameter == parameter.String() }
 	isDerived := slices.ContainsFunc(record.Assignments, isForParameter)
 	if isDerived && parameter.Service == "" {
 		return writeMainCFLine(parameter.Name, value)

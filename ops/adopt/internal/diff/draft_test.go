@@ -39,7 +39,7 @@ func TestNewChange_AssignedDefault(t *testing.T) {
 	observed.MainCF = []byte("alias_database = $alias_maps\nmyhostname = mx\n")
 	wanted := &plan.Wanted{
 		Values: map[string]string{},
-		Record: &adopted.Record{Assignments: []adopted.Assignment{{Place: "alias_database", Value: "hash:/a", Before: "$alias_maps"}}},
+		Record: &adopted.Record{Assignments: []adopted.Assignment{{Parameter: "alias_database", Value: "hash:/a", Before: "$alias_maps"}}},
 	}
 	for _, parameter := range observed.Parameters {
 		wanted.Values[parameter.String()] = parameter.Raw

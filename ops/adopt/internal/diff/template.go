@@ -109,10 +109,10 @@ func migratedParameters(p *plan.Plan, c *Change) []string {
 
 	// The record has the parameters of earlier runs: those whose tables were replaced, and those that got a derived value.
 	for _, replacement := range c.Record.ActiveReplacements() {
-		names = append(names, replacement.Place)
+		names = append(names, replacement.Parameter)
 	}
 	for _, assignment := range c.Record.Assignments {
-		names = append(names, assignment.Place)
+		names = append(names, assignment.Parameter)
 	}
 
 	for _, parameter := range p.Observed.Settings.Parameters {

@@ -52,7 +52,7 @@ func (e *Export) chooseContents(ctx context.Context, t *plan.Table) error {
 
 // isBackInUse reports whether main.cf or master.cf already names an original table again, in place of its raft table.
 func (e *Export) isBackInUse(t *plan.Table) bool {
-	return slices.ContainsFunc(e.plan.Drifts, func(r plan.Drift) bool { return r.Table.Name == t.Name })
+	return slices.ContainsFunc(e.plan.Drifts, func(drift plan.Drift) bool { return drift.Table.Name == t.Name })
 }
 
 // trackedOriginal returns what the agent knows about the file of a table. It is zero if that is nothing, or cannot be read.

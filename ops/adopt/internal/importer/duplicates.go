@@ -26,20 +26,20 @@ import (
 // Invariant: a duplicate that is in use gets new settings only if they have just worked. If they make a source select other entries than
 // before, they must also give the answers that Postfix gets from the original.
 
-// WriteCopies writes the duplicates for new sources. The group of the agent's runDir can read them.
-func WriteCopies(p *plan.Plan, runDir string) error {
+// WriteDuplicates writes the duplicates for new sources. The group of the agent's runDir can read them.
+func WriteDuplicates(p *plan.Plan, runDir string) error {
 	for _, t := range p.Verified() {
-		if t.Source == nil || t.Source.CopyText == "" {
+		if t.Source == nil || t.Source.DuplicateText == "" {
 			continue
 		}
-		if err := writeDuplicate(t.Source.File, t.Source.CopyText, runDir); err != nil {
+		if err := writeDuplicate(t.Source.File, t.Source.DuplicateText, runDir); err != nil {
 			return fmt.Errorf("copy the file of %s: %w", t.Name, err)
 		}
 	}
 	return nil
 }
 
-// WriteFallbackFiles is WriteCopies for new fallback copies. It returns the paths that did not exist, even after an error.
+// WriteFallbackFiles is WriteDuplicates for new fallback copies. It returns the paths that did not exist, even after an error.
 func WriteFallbackFiles(p *plan.Plan, runDir string) (created []string, err error) {
 	for _, t := range p.Tables {
 		if t.Fallback == nil || p.HasRecordedFallback(t) {
@@ -101,7 +101,7 @@ func newDuplicateUpdate(raftTable string, from source.Source) duplicateUpdate {
 
 // findSourceUpdates adds an update for each source whose duplicate is lost, or older than its original.
 func (o *OriginalEdits) findSourceUpdates(p *plan.Plan) {
-	for _, file := range p.ActiveSourceFiles() {
+	for _, file := range p.ActiveDuplicates() {
 		u := newDuplicateUpdate(file.RaftTable, file.Source())
 		switch {
 		case u.isLost && u.err != nil:

@@ -13,9 +13,9 @@ import (
 	"postraft/ops/adopt/internal/plan"
 )
 
-// TestWriteCopies_Private ensures that other users cannot read the copy of a password, whatever was in its place before, and that
+// TestWriteDuplicates_Private ensures that other users cannot read the copy of a password, whatever was in its place before, and that
 // the agent's group can.
-func TestWriteCopies_Private(t *testing.T) {
+func TestWriteDuplicates_Private(t *testing.T) {
 	const text = "password = secret\n"
 	for name, prepare := range map[string]func(path string) error{
 		"nothing":       func(string) error { return nil },
@@ -38,8 +38,8 @@ func TestWriteCopies_Private(t *testing.T) {
 		}
 
 		p := mustPlan(t, plan.Options{}, "virtual_alias_maps = mysql:/virtual.cf")
-		p.Tables[0].Source = &load.Source{Kind: load.SourceServer, File: path, CopyText: text}
-		if err := WriteCopies(p, runDir); err != nil {
+		p.Tables[0].Source = &load.Source{Kind: load.SourceServer, File: path, DuplicateText: text}
+		if err := WriteDuplicates(p, runDir); err != nil {
 			t.Fatal(err)
 		}
 		info, err := os.Lstat(path)

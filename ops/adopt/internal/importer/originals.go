@@ -62,10 +62,10 @@ func FindOriginalEdits(ctx context.Context, p *plan.Plan, wanted *adopted.Record
 
 // Commit carries the edits over, and calls report before each. One that fails does not hold up the others.
 func (o *OriginalEdits) Commit(ctx context.Context, report func(step string)) error {
-	copyErr := o.updateDuplicates(ctx, report)
+	duplicateErr := o.updateDuplicates(ctx, report)
 	fileErr := o.commitFileEdits(ctx, report)
-	if copyErr != nil {
-		return copyErr
+	if duplicateErr != nil {
+		return duplicateErr
 	}
 	return fileErr
 }

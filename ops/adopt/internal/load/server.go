@@ -20,10 +20,10 @@ import (
 // This file reads all entries of an SQL or LDAP table from its server, as the agent will after the migration. Two files describe such a
 // table, and a source.Source stands for each:
 //
-//	the original   /etc/postfix/virtual.cf            Postfix's file, with a query for one key
-//	the copy       /etc/postfix/virtual.cf.postraft   the agent's file, which adds a query for all entries
+//	the original    /etc/postfix/virtual.cf            Postfix's file, with a query for one key
+//	the duplicate   /etc/postfix/virtual.cf.postraft   the agent's file, which adds a query for all entries
 //
-// The copy need not exist yet, and nothing is written here. Its text is derived in memory, and returned in Source.CopyText.
+// The duplicate need not exist yet, and nothing is written here. Its text is derived in memory, and returned in Source.DuplicateText.
 
 // IsServerTable reports whether a raft table can be synchronized from the server of a Postfix table.
 func IsServerTable(name dict.Name) bool {
@@ -37,31 +37,31 @@ func loadServer(ctx context.Context, postfix proxy.Postfix, name dict.Name) (*So
 	if err != nil {
 		return nil, err
 	}
-	agentCopy, err := SourceOfCopy(name)
+	duplicate, err := Duplicate(name)
 	if err != nil {
 		return nil, err
 	}
-	return ReadServer(ctx, postfix, agentCopy, original)
+	return ReadServer(ctx, postfix, duplicate, original)
 }
 
-// SourceOfCopy returns the agent's copy of a table's file, as it should be now. If the file on disk is missing or outdated, the result
+// Duplicate returns the agent's duplicate of a table's file, as it should be now. If the file on disk is missing or outdated, the result
 // carries the right text, and can be read all the same.
-func SourceOfCopy(name dict.Name) (source.Source, error) {
+func Duplicate(name dict.Name) (source.Source, error) {
 	from, err := source.Parse(name.String() + source.CopySuffix)
 	if err != nil {
 		return source.Source{}, err
 	}
 	duplicate, _ := from.Duplicate()
-	agentCopy, _, err := duplicate.Update() // Update only computes the text.
-	return agentCopy, err
+	updated, _, err := duplicate.Update() // Update only computes the text.
+	return updated, err
 }
 
-// ReadServer reads all entries with the query of agentCopy. It also uses the query of original to find keys that those entries may lack,
+// ReadServer reads all entries with the query of duplicate. It also uses the query of original to find keys that those entries may lack,
 // so that a later comparison with Postfix tests them.
-func ReadServer(ctx context.Context, postfix proxy.Postfix, agentCopy, original source.Source) (*Source, error) {
+func ReadServer(ctx context.Context, postfix proxy.Postfix, duplicate, original source.Source) (*Source, error) {
 	start := time.Now()
 	progress := new(atomic.Int64) // Nothing displays it here.
-	entries, err := agentCopy.Read(ctx, dict.TypeHash, progress, sourcesync.PostmapFinder(postfix))
+	entries, err := duplicate.Read(ctx, dict.TypeHash, progress, sourcesync.PostmapFinder(postfix))
 	if err != nil {
 		return nil, err
 	}
@@ -74,21 +74,21 @@ func ReadServer(ctx context.Context, postfix proxy.Postfix, agentCopy, original 
 	// Notices call for a correction, and remarks help to interpret a comparison. The operator sees both. The note of the table has
 	// only those about the entries, and the report of a comparison also those about the test keys.
 	aboutEntries := slices.Concat(entries.Notices, entries.Remarks)
-	_, path, _ := strings.Cut(agentCopy.String(), ":")
+	_, path, _ := strings.Cut(duplicate.String(), ":")
 	return &Source{
-		Kind:       SourceServer,
-		File:       path,
-		Type:       dict.TypeHash,
-		All:        entries.All(),
-		Entries:    entries.Len(),
-		Bytes:      entries.Bytes(),
-		Note:       strings.Join(aboutEntries, "; "),
-		Server:     agentCopy,
-		CopyText:   agentCopy.Text,
-		ReadTime:   readTime,
-		Notices:    slices.Concat(aboutEntries, probe.Remarks),
-		Deviations: entries.Deviations,
-		ExtraKeys:  probe.Keys,
+		Kind:          SourceServer,
+		File:          path,
+		Type:          dict.TypeHash,
+		All:           entries.All(),
+		Entries:       entries.Len(),
+		Bytes:         entries.Bytes(),
+		Note:          strings.Join(aboutEntries, "; "),
+		Server:        duplicate,
+		DuplicateText: duplicate.Text,
+		ReadTime:      readTime,
+		Notices:       slices.Concat(aboutEntries, probe.Remarks),
+		Deviations:    entries.Deviations,
+		ExtraKeys:     probe.Keys,
 	}, nil
 }
 

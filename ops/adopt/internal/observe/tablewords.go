@@ -33,13 +33,13 @@ func (s *Settings) Expand(text string) (expanded string, ok bool) {
 }
 
 // TableWords returns the words in the value of a parameter that name tables, and that can be replaced.
-func (s *Settings) TableWords(parameter *Parameter) []*maincf.Mention {
+func (s *Settings) TableWords(parameter *Parameter) []*maincf.TableWord {
 	return s.tableWordsGiven(parameter, s.NameParts)
 }
 
 // tableWordsGiven is TableWords, given the parameters that are name parts. A word is expanded to see whether it is a
 // table, unless it only refers to another parameter, whose value then has the word to replace.
-func (s *Settings) tableWordsGiven(parameter *Parameter, nameParts map[string]bool) []*maincf.Mention {
+func (s *Settings) tableWordsGiven(parameter *Parameter, nameParts map[string]bool) []*maincf.TableWord {
 	var expandWord maincf.Expander = func(word string) string {
 		param, isOnlyReference := maincf.OnlyReference(dict.TrimProxy(word))
 		if isOnlyReference && !nameParts[param] {
@@ -48,7 +48,7 @@ func (s *Settings) tableWordsGiven(parameter *Parameter, nameParts map[string]bo
 		expanded, _ := s.Expand(word) // A word with a condition stays as it is.
 		return expanded
 	}
-	return expandWord.Mentions(parameter.Raw)
+	return expandWord.TableWords(parameter.Raw)
 }
 
 // findNameParts sets NameParts to the parameters that occur inside the name of a table. Their values must not be replaced, because that

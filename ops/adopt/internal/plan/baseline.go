@@ -61,7 +61,7 @@ func (p *Plan) Live(aliases []api.Alias) adopted.Live {
 // undoAssignments gives each assigned parameter its previous value in the baseline, and removes the assignments from the plan's record.
 func (p *Plan) undoAssignments() {
 	for _, assigned := range p.Record.Assignments {
-		parameter := p.Baseline.ByName[assigned.Place]
+		parameter := p.Baseline.ByName[assigned.Parameter]
 		if parameter == nil || observe.WithCommas(parameter.Raw) != observe.WithCommas(assigned.Value) {
 			continue // The operator has changed the value since, so it stays.
 		}
@@ -92,7 +92,7 @@ func (p *Plan) findDrifts(live adopted.Live) []Drift {
 			continue
 		}
 		for _, use := range original.Uses {
-			isInParameter := use.Parameter.String() == replacement.Place && !use.isInExpression()
+			isInParameter := use.Parameter.String() == replacement.Parameter && !use.isInExpression()
 			if isInParameter && !isFound[use] {
 				isFound[use] = true
 				found = append(found, Drift{Table: original, Use: use, raftTable: replacement.RaftTable})
@@ -116,10 +116,10 @@ func (p *Plan) scanTables(settings *observe.Settings) map[string]*Table {
 // undoDrifts puts the raft tables back in the baseline, and updates the plan's record to the originals as they are spelled now.
 func (p *Plan) undoDrifts(drifts []Drift) {
 	renames := renames{}
-	for _, r := range drifts {
-		renames.add(r.Use.Parameter, r.Use.word, p.migratedName(r))
+	for _, drift := range drifts {
+		renames.add(drift.Use.Parameter, drift.Use.word, p.migratedName(drift))
 		// A later --leave should restore the original as the template spells it.
-		p.Record.AddReplacement(r.Use.replacedBy(r.raftTable))
+		p.Record.AddReplacement(drift.Use.replacedBy(drift.raftTable))
 	}
 	for parameter, value := range renames.values() {
 		p.Baseline.Set(parameter, value)
@@ -129,20 +129,20 @@ func (p *Plan) undoDrifts(drifts []Drift) {
 
 // migratedName returns the table that a parameter had before its drift. The record does not say whether that was proxy:raft: or a mirror,
 // so the migration's choice is repeated.
-func (p *Plan) migratedName(r Drift) string {
-	cannotUseProxy := r.Use.requiresMirror && !r.Use.MirrorFitsInOverride
-	isLookedUpOften := r.Use.lookups > 0
+func (p *Plan) migratedName(drift Drift) string {
+	cannotUseProxy := drift.Use.requiresMirror && !drift.Use.MirrorFitsInOverride
+	isLookedUpOften := drift.Use.lookups > 0
 	prefersMirror := cannotUseProxy || isLookedUpOften
-	if mirror := p.recordedMirror(r.raftTable); mirror != "" && prefersMirror {
+	if mirror := p.recordedMirror(drift.raftTable); mirror != "" && prefersMirror {
 		return mirror
 	}
-	return observe.RaftPrefix + r.raftTable
+	return observe.RaftPrefix + drift.raftTable
 }
 
 // replacedBy returns the entry for the record which says that a raft table has replaced this use.
 func (u *Use) replacedBy(raftTable string) adopted.Replacement {
 	return adopted.Replacement{
-		Place:     u.Parameter.String(),
+		Parameter: u.Parameter.String(),
 		Original:  u.Parameter.Raw[u.word.From:u.word.To],
 		RaftTable: raftTable,
 	}

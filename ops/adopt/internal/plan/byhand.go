@@ -1,18 +1,14 @@
 package plan
 
-import (
-	"slices"
-
-	"postraft/ops/adopt/internal/load"
-)
+import "slices"
 
 // An operator can carry out a plan by hand, with the postconf(1) commands that adopt prints. Those commands only switch Postfix from the
 // original tables to proxy:raft:NAME:
 //
 //	postconf -e "virtual_alias_maps = proxy:raft:virtual"
 //
-// They set up neither mirrors nor fallback copies, and leave existing ones alone, because a script cannot wait until the agent has filled
-// them. In one respect the operator can do more than --apply, and that is to give a source to an agent without a configuration file.
+// They set up neither mirrors, which are local files for programs that cannot use proxymap(8), nor fallback copies of SQL and LDAP tables.
+// Existing ones are left alone too. The agent has to fill those before Postfix may use them, and the commands do not wait for it.
 
 // WantedByHand returns the configuration in which proxy:raft:NAME replaces the given tables wherever no program requires a mirror.
 // Everything else stays as it is.
@@ -27,7 +23,8 @@ func (p *Plan) WantedByHand(tables []*Table) *Wanted {
 	}
 	b.addSources(tables)
 	if slices.ContainsFunc(tables, (*Table).NeedsSource) {
-		b.wanted.Notes = append(b.wanted.Notes, "if postraft.cf already has a source line, add these tables to it: only the last one takes effect")
+		b.wanted.Notes = append(b.wanted.Notes,
+			"if postraft.cf already has a source line, add these tables to it: only the last one takes effect")
 	}
 	b.wanted.Values = valuesWith(p.Observed.Settings, b.renames.values())
 	return b.wanted
@@ -62,36 +59,4 @@ func (p *Plan) dropNewMirrors() {
 	for _, t := range p.Shared() {
 		t.dropRequiredMirror(p.whyNoMirrors)
 	}
-}
-
-// whyUnsyncable returns why --apply cannot give the agent the source for an SQL or LDAP table. It is empty for all other tables.
-func (p *Plan) whyUnsyncable(t *Table) string {
-	why := p.Observed.Agent.WhyReadOnly("source")
-	if why == "" || !load.IsServerTable(t.Name) {
-		return ""
-	}
-	return "the agent needs a source for it, but " + why
-}
-
-// noteUnsyncable tells the operator which tables can be migrated only by hand.
-func (p *Plan) noteUnsyncable() {
-	for _, t := range p.Shared() {
-		if why := p.whyUnsyncable(t); why != "" {
-			t.AddAdvice("--apply leaves it as it is, so it can be migrated only by hand: " + why)
-		}
-	}
-}
-
-// ExcludeUnsyncable excludes the tables that can be migrated only by hand. A preview keeps them, because it shows both ways.
-func (p *Plan) ExcludeUnsyncable() {
-	for _, t := range p.Shared() {
-		if why := p.whyUnsyncable(t); why != "" {
-			t.exclude(why, helpPassthrough)
-		}
-	}
-}
-
-// Applicable returns the Verified tables that --apply can migrate.
-func (p *Plan) Applicable() []*Table {
-	return slices.DeleteFunc(p.Verified(), func(t *Table) bool { return p.whyUnsyncable(t) != "" })
 }

@@ -25,7 +25,7 @@ func TestPlan_WantedByHand(t *testing.T) {
 		"a template has restored an original": {
 			relay: testRelay{
 				config:     []string{"virtual_alias_maps = hash:/virtual", "relocated_maps = proxy:raft:moved"},
-				record:     recordOf(adopted.Replacement{Place: "virtual_alias_maps", Original: "hash:/virtual", RaftTable: "people"}),
+				record:     recordOf(adopted.Replacement{Parameter: "virtual_alias_maps", Original: "hash:/virtual", RaftTable: "people"}),
 				raftTables: []string{"people", "moved"},
 			},
 			want: map[string]string{"virtual_alias_maps": "proxy:raft:people"},
@@ -36,7 +36,7 @@ func TestPlan_WantedByHand(t *testing.T) {
 				record: adopted.Record{
 					State:     adopted.Migrated,
 					Fallbacks: map[string]string{"mysql:/alias.cf": "fallback.alias"},
-					Prefixes:  []adopted.Prefix{{Place: "virtual_alias_maps", Table: "mysql:/alias.cf"}},
+					Prefixes:  []adopted.Prefix{{Parameter: "virtual_alias_maps", Table: "mysql:/alias.cf"}},
 				},
 			},
 			want: map[string]string{"virtual_alias_maps": "proxy:mysql:/alias.cf proxy:raft:virtual"},

@@ -81,10 +81,10 @@ func (p *Plan) proposePath(t *Table, raftTable string) string {
 // aliasFileNamed returns the file in alias_database that has the given base name, such as /etc/aliases for "aliases".
 func (p *Plan) aliasFileNamed(name string) (path string, found bool) {
 	// With postmulti(1), secondary instances inherit the default of alias_database, but that file belongs to the primary instance.
-	if isSecondary := p.Baseline.InstanceSuffix() != ""; isSecondary {
+	if p.Baseline.InstanceSuffix() != "" {
 		return "", false
 	}
-	for _, table := range maincf.Mentions(p.Baseline.Value("alias_database")) {
+	for _, table := range maincf.TableWords(p.Baseline.Value("alias_database")) {
 		if _, path, _ := strings.Cut(table.Text, ":"); filepath.Base(path) == name {
 			return path, true
 		}

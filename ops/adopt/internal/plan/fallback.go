@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 
@@ -60,12 +59,10 @@ func (p *Plan) recordedFallback(table string) (Fallback, bool) {
 
 // keepsFallback reports whether a table that has a copy should not become a source. A repeated migration must not change how a healthy
 // site answers, so the operator has to request that: by naming the table in --only, or by writing a query that lists all its entries
-// into a file beside the table's own.
+// into a duplicate of its file.
 func (p *Plan) keepsFallback(t *Table) bool {
 	_, hasFallback := p.recordedFallback(t.Name.String())
-	_, err := os.Stat(t.Name.Map + source.CopySuffix)
-	hasListingQuery := err == nil
-	return hasFallback && !t.chosenByName && !hasListingQuery
+	return hasFallback && !t.chosenByName && !hasDuplicate(t)
 }
 
 // ExcludeDiffering leaves those SQL and LDAP tables on their servers whose sources have failed the comparison with Postfix.

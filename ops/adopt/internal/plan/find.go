@@ -9,6 +9,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/maincf"
 	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/internal/postfix/cost"
 )
 
@@ -41,7 +42,7 @@ func (p *Plan) findAllTables() {
 func (p *Plan) findTables(parameter *observe.Parameter, referrers []*observe.Parameter) {
 	tables := simpleTables(parameter.Expanded)
 	hasUse := p.inheritedTables(parameter)
-	add := func(table string, word *maincf.Mention) {
+	add := func(table string, word *maincf.TableWord) {
 		if name, err := dict.ParseName(table); err == nil {
 			p.addUse(p.tableNamed(name), parameter, word, referrers)
 		}
@@ -101,7 +102,7 @@ func (p *Plan) tableNamed(name dict.Name) *Table {
 }
 
 // addUse adds a use to a table, and returns it. word is nil if the value has the table only after expansion.
-func (p *Plan) addUse(t *Table, parameter *observe.Parameter, word *maincf.Mention, referrers []*observe.Parameter) *Use {
+func (p *Plan) addUse(t *Table, parameter *observe.Parameter, word *maincf.TableWord, referrers []*observe.Parameter) *Use {
 	u := &Use{Parameter: parameter, word: word}
 	if word != nil {
 		u.Proxied = word.Proxied
@@ -181,7 +182,7 @@ func (p *Plan) mirrorOrKeep(u *Use, name dict.Name, refusals []refusal) {
 	}
 	u.help = first.policy.help
 
-	refusesMirror := func(r refusal) bool { return !r.policy.mirror }
+	refusesMirror := func(r refusal) bool { return !r.policy.acceptsMirror }
 	if slices.ContainsFunc(refusals, refusesMirror) {
 		u.StaysBecause = reason
 		return
@@ -202,8 +203,8 @@ func (p *Plan) mirrorOrKeep(u *Use, name dict.Name, refusals []refusal) {
 
 // addTraits adds to a use what one of its readers does with the table. A use has a trait if any reader has it.
 func (u *Use) addTraits(reader *observe.Parameter, policy policy) {
-	u.noRegSub = u.noRegSub || refusesSubstitution(reader.Name)
-	u.IsCache = u.IsCache || policy.cache
+	u.skipsSubstitutions = u.skipsSubstitutions || catalog.Named(reader.Name).NoSubstitution
+	u.IsCache = u.IsCache || policy.isCache
 	u.hasPasswords = u.hasPasswords || policy.hasPasswords
 	u.isInAliasMaps = u.isInAliasMaps || reader.Name == "alias_maps"
 	u.lookups = max(u.lookups, cost.Lookups(reader.Name))

@@ -36,7 +36,7 @@ func sourceLogin(table dict.Name) string {
 	if !load.IsServerTable(table) {
 		return ""
 	}
-	from, err := load.SourceOfCopy(table)
+	from, err := load.Duplicate(table)
 	if err != nil {
 		return ""
 	}

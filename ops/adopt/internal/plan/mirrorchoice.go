@@ -27,7 +27,7 @@ func (p *Plan) chooseMirror(t *Table) {
 	if obstacle != "" {
 		t.dropRequiredMirror(obstacle)
 	}
-	if isExcluded := t.RaftTable == ""; isExcluded {
+	if t.RaftTable == "" {
 		return // All its uses required a mirror.
 	}
 	for _, u := range t.Uses {

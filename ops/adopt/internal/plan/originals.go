@@ -29,7 +29,7 @@ import (
 // An occurrence is a table as one parameter names it.
 type occurrence struct {
 	parameter *observe.Parameter
-	word      *maincf.Mention
+	word      *maincf.TableWord
 	table     string // the expanded type:name, without "proxy:"
 }
 
@@ -79,7 +79,7 @@ func (p *Plan) checkExpressions(isSpelledOut map[string]bool) error {
 // revert plans the revert for one occurrence, according to its kind.
 func (p *Plan) revert(o occurrence, aliases []api.Alias) error {
 	raftTable, isRaft := strings.CutPrefix(o.table, dict.RaftType+":")
-	if isOnlyListed := observe.IsListOfUnusedTables(o.parameter.Name); isOnlyListed { // as in proxy_read_maps
+	if observe.IsListOfUnusedTables(o.parameter.Name) { // as in proxy_read_maps
 		if isRaft || p.isRecordedPrefix(o.parameter, o.word) {
 			p.removeApproval(o)
 		}
@@ -165,7 +165,7 @@ func (p *Plan) originalFor(parameter, raftTable string) string {
 			return table
 		}
 	}
-	return p.Record.OriginalInAnyPlace(parameter, raftTable)
+	return p.Record.OriginalAnywhere(parameter, raftTable)
 }
 
 // replaceByOriginal edits the parameter of an occurrence to name an original table, and adds that table to the plan. If Postfix no longer has

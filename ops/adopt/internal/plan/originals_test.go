@@ -50,7 +50,7 @@ func TestForRevert_Mirrors(t *testing.T) {
 		config: []string{"header_checks = static:DUNNO, " + stamp + ",pcre:/m/checks", "body_checks = pcre:/by-hand"},
 		record: adopted.Record{
 			State:        adopted.Migrated,
-			Replacements: []adopted.Replacement{{Place: "header_checks", Original: "pcre:/original", RaftTable: "checks"}},
+			Replacements: []adopted.Replacement{{Parameter: "header_checks", Original: "pcre:/original", RaftTable: "checks"}},
 			Mirrors:      map[string]string{"pcre:/m/checks": "checks"},
 		},
 		raftTables: []string{"checks"},
@@ -73,7 +73,7 @@ func TestForRevert_Mirrors(t *testing.T) {
 func TestPlan_Redirect(t *testing.T) {
 	host := testRelay{
 		config:     []string{"virtual_alias_maps = proxy:raft:users"},
-		record:     recordOf(adopted.Replacement{Place: "virtual_alias_maps", Original: "proxy:hash:/original", RaftTable: "users"}),
+		record:     recordOf(adopted.Replacement{Parameter: "virtual_alias_maps", Original: "proxy:hash:/original", RaftTable: "users"}),
 		raftTables: []string{"users"},
 	}.host(t)
 	p, err := ForRevert(host, Options{})
@@ -94,8 +94,8 @@ func TestPlan_FailedOriginal(t *testing.T) {
 	host := testRelay{
 		config: []string{"transport_maps = proxy:raft:first proxy:raft:second"},
 		record: recordOf(
-			adopted.Replacement{Place: "transport_maps", Original: "hash:/good", RaftTable: "first"},
-			adopted.Replacement{Place: "transport_maps", Original: "hash:/bad", RaftTable: "second"}),
+			adopted.Replacement{Parameter: "transport_maps", Original: "hash:/good", RaftTable: "first"},
+			adopted.Replacement{Parameter: "transport_maps", Original: "hash:/bad", RaftTable: "second"}),
 		raftTables: []string{"first", "second"},
 	}.host(t)
 	p, err := ForRevert(host, Options{})

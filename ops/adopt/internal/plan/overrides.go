@@ -80,10 +80,10 @@ func (b *builder) addOverrides(values map[*observe.Parameter]string) {
 		}
 		values[parameter] = derived.value
 		assignments = append(assignments, adopted.Assignment{
-			Place:  parameter.String(),
-			Value:  derived.value,
-			Before: before,
-			IsNew:  b.plan.Baseline.ByName[parameter.String()] == nil,
+			Parameter: parameter.String(),
+			Value:     derived.value,
+			Before:    before,
+			IsNew:     b.plan.Baseline.ByName[parameter.String()] == nil,
 		})
 	}
 	b.wanted.Record.Assignments = assignments
@@ -140,17 +140,17 @@ func (o *overrider) overrideWithMirrors(service, param string) string {
 // withMirrors returns an expanded value with mirrors in place of the raft tables that have one.
 func (o *overrider) withMirrors(value string) string {
 	var replacements []maincf.Replacement
-	for _, m := range maincf.Mentions(value) {
-		i := slices.IndexFunc(o.mirrored, func(t *Table) bool { return "proxy:"+m.Text == observe.RaftPrefix+t.AnsweredBy() })
+	for _, word := range maincf.TableWords(value) {
+		i := slices.IndexFunc(o.mirrored, func(t *Table) bool { return "proxy:"+word.Text == observe.RaftPrefix+t.AnsweredBy() })
 		if i < 0 {
 			continue
 		}
 		name := o.mirrored[i].Mirror
-		if isListMember(value, m.Text) {
+		if isListMember(value, word.Text) {
 			// In a plain list, there is room for the stamp that makes Postfix notice a change of the mirror.
 			name = o.plan.stampedMirror(o.mirrored[i])
 		}
-		replacements = append(replacements, maincf.Replacement{From: m.From, To: m.To, Text: name})
+		replacements = append(replacements, maincf.Replacement{From: word.From, To: word.To, Text: name})
 	}
 	return maincf.Replace(value, replacements)
 }

@@ -43,19 +43,19 @@ func whyStays(t dict.Name) (why, help string) {
 
 // A policy says whether the tables in a parameter can become raft tables.
 type policy struct {
-	staysBecause string // why they cannot; empty if they can
-	help         string // what the operator can do about that
-	mirror       bool   // a mirror can take their place
-	cache        bool   // a cache that Postfix daemons write; its raft table starts empty
-	note         string // advice for tables that can become raft tables
-	hasPasswords bool   // the values are secret, whatever the permissions of the file
+	staysBecause  string // why they cannot; empty if they can
+	help          string // what the operator can do about that
+	acceptsMirror bool   // a mirror can replace them
+	isCache       bool   // a cache that Postfix daemons write; its raft table starts empty
+	note          string // advice for tables that can become raft tables
+	hasPasswords  bool   // the values are secret, whatever the permissions of the file
 }
 
 const (
-	helpMirror   = "a mirror can keep the file in sync with a raft table; see --apply, and MIRRORS in postraft.cf(5)"
-	helpCommands = "with a mirror, anyone who can change the raft table could run commands on this host"
-	hostCache    = "a per-host cache"
-	endsList     = "postscreen(8) skips the rest of its access list when a lookup fails, and lets denied clients in"
+	helpMirror      = "a mirror can keep the file in sync with a raft table; see --apply, and MIRRORS in postraft.cf(5)"
+	helpCommands    = "with a mirror, anyone who can change the raft table could run commands on this host"
+	hostCache       = "a per-host cache"
+	admitsOnFailure = "postscreen(8) skips the rest of its access list when a lookup fails, and lets denied clients in"
 )
 
 // cacheNotes has advice for the caches that Postfix cleans up itself.
@@ -71,7 +71,7 @@ func catalogPolicy(param string) policy {
 	case catalog.HostCache:
 		return policy{staysBecause: hostCache}
 	case catalog.SharedCache:
-		return policy{cache: true, note: cacheNotes[param]}
+		return policy{isCache: true, note: cacheNotes[param]}
 	case catalog.PrivateKeys:
 		return policy{staysBecause: "built with postmap -F: it holds private keys", hasPasswords: true}
 	case catalog.Password:
@@ -87,7 +87,7 @@ func catalogPolicy(param string) policy {
 		case entry.Values == catalog.Command:
 			return policy{staysBecause: whyNoProxy(reader), help: helpCommands}
 		default:
-			return policy{staysBecause: whyNoProxy(reader), help: helpMirror, mirror: true}
+			return policy{staysBecause: whyNoProxy(reader), help: helpMirror, acceptsMirror: true}
 		}
 	}
 	return policy{}
@@ -101,7 +101,7 @@ func whyNoProxy(reader catalog.Reader) string {
 	case catalog.OpensTooEarly:
 		return "Postfix opens it before proxy: is available"
 	case catalog.AdmitsOnFailure:
-		return endsList
+		return admitsOnFailure
 	case catalog.ExitsOnFailure:
 		return reader.Program + "(8) does not start when a lookup fails"
 	default:
@@ -114,7 +114,7 @@ func whyNoProxy(reader catalog.Reader) string {
 func (p *Plan) policyIn(service, param string) policy {
 	general := p.policy(param)
 	s, isService := p.Baseline.Service(service)
-	if !isService || !general.mirror {
+	if !isService || !general.acceptsMirror {
 		return general
 	}
 	needsFile := slices.ContainsFunc(catalog.Named(param).Readers, func(reader catalog.Reader) bool {
@@ -129,8 +129,11 @@ func (p *Plan) policyIn(service, param string) policy {
 // policy returns the policy for a parameter, which may depend on other settings.
 func (p *Plan) policy(param string) policy {
 	if param == "fast_flush_domains" {
-		return policy{staysBecause: "postqueue -s reads it as the calling user, who cannot connect to proxymap(8)",
-			help: helpMirror + "; or, if nobody needs ETRN or postqueue -s, make fast_flush_domains empty", mirror: true}
+		return policy{
+			staysBecause:  "postqueue -s reads it as the calling user, who cannot connect to proxymap(8)",
+			help:          helpMirror + "; or, if nobody needs ETRN or postqueue -s, make fast_flush_domains empty",
+			acceptsMirror: true,
+		}
 	}
 	if param == "virtual_mailbox_maps" {
 		name, _, _ := strings.Cut(p.Baseline.Value("virtual_transport"), ":")
@@ -139,7 +142,7 @@ func (p *Plan) policy(param string) policy {
 		}
 	}
 	if param == "mynetworks" && screensAfterMynetworks(p.Baseline) {
-		return policy{staysBecause: "permit_mynetworks uses it: " + endsList, help: helpMirror, mirror: true}
+		return policy{staysBecause: "permit_mynetworks uses it: " + admitsOnFailure, help: helpMirror, acceptsMirror: true}
 	}
 	return catalogPolicy(param)
 }
@@ -155,13 +158,14 @@ func screensAfterMynetworks(s *observe.Settings) bool {
 	})
 }
 
-// refusesSubstitution reports whether Postfix skips the rules with $number in the tables of a parameter.
-func refusesSubstitution(param string) bool {
-	return catalog.Named(param).NoSubstitution
-}
-
 // gainsRules reports whether Postfix skips rules of a loaded table that it would use behind "proxy:", as it does before 3.11.
 func (p *Plan) gainsRules(t *Table) bool {
-	return t.Source.Rules != nil && t.Source.Rules.Substitutes() && !proxy.AtLeast(p.Baseline.Value("mail_version"), 3, 11) &&
-		slices.ContainsFunc(t.Uses, func(u *Use) bool { return u.noRegSub && !u.Proxied && u.StaysBecause == "" && !u.namesMirror() })
+	hasSubstitutions := t.Source.Rules != nil && t.Source.Rules.Substitutes()
+	if !hasSubstitutions || proxy.AtLeast(p.Baseline.Value("mail_version"), 3, 11) {
+		return false
+	}
+	return slices.ContainsFunc(t.Uses, func(u *Use) bool {
+		becomesProxied := !u.Proxied && u.StaysBecause == "" && !u.namesMirror()
+		return u.skipsSubstitutions && becomesProxied
+	})
 }

@@ -34,30 +34,30 @@ const readApprovals = "proxy_read_maps"
 func (b *builder) addProxyPrefixes() {
 	// The new record starts as a clone of the old one, of which only the approvals carry over.
 	record := b.wanted.Record
-	record.Prefixes = slices.DeleteFunc(record.Prefixes, func(prefix adopted.Prefix) bool { return prefix.Place != readApprovals })
+	record.Prefixes = slices.DeleteFunc(record.Prefixes, func(prefix adopted.Prefix) bool { return prefix.Parameter != readApprovals })
 
 	for _, t := range b.plan.Tables {
 		name := t.Name.String()
 		for _, u := range b.plan.prefixedUses(t) {
 			b.renames.add(u.Parameter, u.word, "proxy:"+u.Parameter.Raw[u.word.From:u.word.To])
-			record.AddPrefix(adopted.Prefix{Place: u.Parameter.String(), Table: name})
+			record.AddPrefix(adopted.Prefix{Parameter: u.Parameter.String(), Table: name})
 
 			b.wanted.Proxied.Add(readApprovals, "proxy:"+name)
 			if !b.plan.isNamedInApprovals(name) { // A revert must not remove an approval that the operator has written.
-				record.AddPrefix(adopted.Prefix{Place: readApprovals, Table: name})
+				record.AddPrefix(adopted.Prefix{Parameter: readApprovals, Table: name})
 			}
 		}
 	}
 	// A repeated run must arrive at the same record.
 	slices.SortFunc(record.Prefixes, func(a, b adopted.Prefix) int {
-		return cmp.Or(cmp.Compare(a.Place, b.Place), cmp.Compare(a.Table, b.Table))
+		return cmp.Or(cmp.Compare(a.Parameter, b.Parameter), cmp.Compare(a.Table, b.Table))
 	})
 }
 
 // isNamedInApprovals reports whether proxy_read_maps already names a table itself, rather than through another parameter.
 func (p *Plan) isNamedInApprovals(table string) bool {
 	words := p.Baseline.TableWords(p.Baseline.Parameter(readApprovals))
-	return slices.ContainsFunc(words, func(word *maincf.Mention) bool {
+	return slices.ContainsFunc(words, func(word *maincf.TableWord) bool {
 		named, _ := p.Baseline.Expand(word.Text) // A word that cannot be expanded stays as it is.
 		return named == table
 	})
@@ -79,9 +79,9 @@ func (p *Plan) undoProxyPrefixes() {
 }
 
 // isRecordedPrefix reports whether the old record lists a word of a parameter, as a prefix or as an approval.
-func (p *Plan) isRecordedPrefix(parameter *observe.Parameter, word *maincf.Mention) bool {
+func (p *Plan) isRecordedPrefix(parameter *observe.Parameter, word *maincf.TableWord) bool {
 	table, _ := p.Baseline.Expand(word.Text)
-	return slices.Contains(p.Record.Prefixes, adopted.Prefix{Place: parameter.String(), Table: table})
+	return slices.Contains(p.Record.Prefixes, adopted.Prefix{Parameter: parameter.String(), Table: table})
 }
 
 // LosesPrefix reports whether the plan removes a prefix that an earlier run has added. Postfix processes that are already running will
@@ -89,14 +89,14 @@ func (p *Plan) isRecordedPrefix(parameter *observe.Parameter, word *maincf.Menti
 func (p *Plan) LosesPrefix() bool {
 	return slices.ContainsFunc(p.Record.Prefixes, func(prefix adopted.Prefix) bool {
 		t := p.byName[prefix.Table]
-		return !observe.IsListOfUnusedTables(prefix.Place) && t != nil && !p.GainsPrefix(t)
+		return !observe.IsListOfUnusedTables(prefix.Parameter) && t != nil && !p.GainsPrefix(t)
 	})
 }
 
 // withoutPrefixes returns an expanded value without the prefixes that the plan adds.
 func (p *Plan) withoutPrefixes(value string) string {
 	var replacements []maincf.Replacement
-	for _, word := range maincf.Mentions(value) {
+	for _, word := range maincf.TableWords(value) {
 		if t := p.byName[word.Text]; t != nil && p.GainsPrefix(t) {
 			replacements = append(replacements, maincf.Replacement{From: word.From, To: word.To, Text: dict.TrimProxy(word.Text)})
 		}

@@ -23,7 +23,7 @@ import (
 //     hash:/var/lib/postraft-mirrors/boxes is the mirror of the raft table "boxes".
 //  2. An assignment, which is a value that the migration has derived for the sake of a mirror, by deriving it again:
 //     "-o virtual_mailbox_maps=hash:/var/lib/postraft-mirrors/boxes" is one if main.cf has "virtual_mailbox_maps = proxy:raft:boxes".
-//  3. An original file that main.cf names again, because the agent has its own list of the files that were migrated.
+//  3. An original file that main.cf names again, because the agent tracks the files that were migrated.
 //
 // The mirrors come first, because the other two steps look them up in the record. Only Plan.Record is changed here.
 
@@ -97,7 +97,7 @@ func (p *Plan) recognizeMissingMirrors() {
 func (p *Plan) recognizeMirrorLists() {
 	flushDomains := p.Baseline.Parameter("fast_flush_domains")
 	if p.isMirroredList(flushDomains, "relay_domains") {
-		p.recordAssignment(adopted.Assignment{Place: flushDomains.String(), Value: flushDomains.Raw, Before: flushDomains.Default})
+		p.recordAssignment(adopted.Assignment{Parameter: flushDomains.String(), Value: flushDomains.Raw, Before: flushDomains.Default})
 	}
 	for _, service := range p.Baseline.Services {
 		param := service.RecipientList()
@@ -106,7 +106,7 @@ func (p *Plan) recognizeMirrorLists() {
 		}
 		override := p.Baseline.Parameter(service.Name + "/" + param)
 		if p.isMirroredList(override, param) {
-			p.recordAssignment(adopted.Assignment{Place: override.String(), Value: override.Raw, IsNew: true})
+			p.recordAssignment(adopted.Assignment{Parameter: override.String(), Value: override.Raw, IsNew: true})
 		}
 	}
 }
@@ -114,15 +114,15 @@ func (p *Plan) recognizeMirrorLists() {
 // isMirroredList reports whether a parameter has the same list as one in main.cf, with mirrors in place of raft tables.
 func (p *Plan) isMirroredList(parameter *observe.Parameter, param string) bool {
 	var replacements []maincf.Replacement
-	for _, m := range maincf.Mentions(parameter.Expanded) {
-		raftTable, isMirror := p.Record.Mirrors[m.Text]
+	for _, word := range maincf.TableWords(parameter.Expanded) {
+		raftTable, isMirror := p.Record.Mirrors[word.Text]
 		if !isMirror {
 			continue
 		}
 		if p.Record.OriginalIn(parameter.String(), raftTable) != "" {
 			return false // The site had this list before the migration.
 		}
-		replacements = append(replacements, maincf.Replacement{From: m.From, To: m.To, Text: observe.RaftPrefix + raftTable})
+		replacements = append(replacements, maincf.Replacement{From: word.From, To: word.To, Text: observe.RaftPrefix + raftTable})
 	}
 	if len(replacements) == 0 {
 		return false
@@ -138,14 +138,14 @@ func (p *Plan) recognizeLagFilters() {
 	for _, parameter := range p.Baseline.Parameters {
 		before := lagfilter.Remove(parameter.Raw)
 		if before != parameter.Raw {
-			p.recordAssignment(adopted.Assignment{Place: parameter.String(), Value: parameter.Raw, Before: before})
+			p.recordAssignment(adopted.Assignment{Parameter: parameter.String(), Value: parameter.Raw, Before: before})
 		}
 	}
 }
 
 // recordAssignment adds an assignment to the record, unless that already accounts for the value of its parameter.
 func (p *Plan) recordAssignment(found adopted.Assignment) {
-	i := slices.IndexFunc(p.Record.Assignments, func(a adopted.Assignment) bool { return a.Place == found.Place })
+	i := slices.IndexFunc(p.Record.Assignments, func(a adopted.Assignment) bool { return a.Parameter == found.Parameter })
 	switch {
 	case i < 0:
 		p.Record.Assignments = append(p.Record.Assignments, found)

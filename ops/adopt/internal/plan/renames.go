@@ -15,8 +15,8 @@ import (
 type renames map[*observe.Parameter][]maincf.Replacement
 
 // add replaces the word that names a table.
-func (r renames) add(parameter *observe.Parameter, m *maincf.Mention, name string) {
-	r[parameter] = append(r[parameter], maincf.Replacement{From: m.From, To: m.To, Text: name})
+func (r renames) add(parameter *observe.Parameter, word *maincf.TableWord, name string) {
+	r[parameter] = append(r[parameter], maincf.Replacement{From: word.From, To: word.To, Text: name})
 }
 
 // remove deletes the bytes from one offset up to another from the unexpanded value of a parameter.

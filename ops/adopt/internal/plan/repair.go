@@ -52,29 +52,29 @@ func (p *Plan) driftsToRepair() []Drift {
 		return nil
 	}
 	referrers := p.Baseline.Referrers()
-	return slices.DeleteFunc(p.findDrifts(live), func(reverted Drift) bool {
+	return slices.DeleteFunc(p.findDrifts(live), func(drift Drift) bool {
 		isAgentReachable := p.Observed.Agent.Err == nil
-		isDropped := isAgentReachable && !p.Observed.Agent.HasTable(reverted.raftTable)
-		return isDropped || reverted.isOverruledBy(p.Options, referrers)
+		isDropped := isAgentReachable && !p.Observed.Agent.HasTable(drift.raftTable)
+		return isDropped || drift.isOverruledBy(p.Options, referrers)
 	})
 }
 
 // isOverruledBy reports whether the operator wants another raft table for the original (--name), or none (--except).
-func (r Drift) isOverruledBy(options Options, referrers map[string][]*observe.Parameter) bool {
-	if name, isNamed := options.Names[r.Table.Name.String()]; isNamed && name != r.raftTable {
+func (drift Drift) isOverruledBy(options Options, referrers map[string][]*observe.Parameter) bool {
+	if name, isNamed := options.Names[drift.Table.Name.String()]; isNamed && name != drift.raftTable {
 		return true
 	}
 	return slices.ContainsFunc(options.Except, func(word string) bool {
-		return word == r.raftTable || r.Table.matches(word, referrers)
+		return word == drift.raftTable || drift.Table.matches(word, referrers)
 	})
 }
 
 // noteRepairs adds a note to each raft table that is put back. Without it the operator would not see the repair, because the plan lists
 // such a table as already migrated.
 func (p *Plan) noteRepairs() {
-	for _, r := range p.Drifts {
-		if i := slices.IndexFunc(p.Tables, func(t *Table) bool { return t.MigratedTo == r.raftTable }); i >= 0 {
-			p.Tables[i].AddNote(fmt.Sprintf("is put back into %s, which names %s again", r.Use.Parameter, r.Table.Name))
+	for _, drift := range p.Drifts {
+		if i := slices.IndexFunc(p.Tables, func(t *Table) bool { return t.MigratedTo == drift.raftTable }); i >= 0 {
+			p.Tables[i].AddNote(fmt.Sprintf("is put back into %s, which names %s again", drift.Use.Parameter, drift.Table.Name))
 		}
 	}
 }
@@ -140,7 +140,7 @@ func (p *Plan) mirrorsInConfigFile() []observe.AgentSetting {
 // lostSources returns the settings for SQL and LDAP sources that postraft-adopt.cf lacks, although the cluster still lists the same
 // query. A source that was ended or replaced on purpose must not return, because its next sync would delete entries.
 func (p *Plan) lostSources(ctx context.Context, agent *client.Client) ([]observe.AgentSetting, error) {
-	unconfigured := slices.DeleteFunc(p.ActiveSourceFiles(), func(file SourceFile) bool { return p.isInSettingsFile(file.setting()) })
+	unconfigured := slices.DeleteFunc(p.ActiveDuplicates(), func(file Duplicate) bool { return p.isInSettingsFile(file.setting()) })
 	if len(unconfigured) == 0 {
 		return nil, nil
 	}

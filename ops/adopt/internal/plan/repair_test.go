@@ -71,7 +71,7 @@ func TestForApply_Drift(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			relay := testRelay{
 				config:     []string{"virtual_alias_maps = hash:/old hash:/new"},
-				record:     recordOf(adopted.Replacement{Place: "virtual_alias_maps", Original: "hash:/old", RaftTable: "users"}),
+				record:     recordOf(adopted.Replacement{Parameter: "virtual_alias_maps", Original: "hash:/old", RaftTable: "users"}),
 				raftTables: []string{"users"},
 			}
 			if test.isRaftTableGone {

@@ -84,7 +84,8 @@ func (p *Plan) exportWarnings() []string {
 	}
 	for _, t := range p.Tables {
 		if !t.Check.Equal() && p.Options.Force {
-			warnings = append(warnings, fmt.Sprintf("Postfix is switched to %s although it has failed verification: %s", t.Name, t.Check.Failure()))
+			warnings = append(warnings,
+				fmt.Sprintf("Postfix is switched to %s although it has failed verification: %s", t.Name, t.Check.Failure()))
 		}
 	}
 	return warnings
@@ -161,8 +162,8 @@ func (p *Plan) CheckOriginals() error {
 			continue
 		}
 		fix := "correct the table"
-		if hasSourceFile(t) {
-			fix = fmt.Sprintf("check the server, and compare %s with the agent's copy %[1]s%s", t.Name.Map, source.CopySuffix)
+		if hasDuplicate(t) {
+			fix = fmt.Sprintf("check the server, and compare %s with the agent's duplicate %[1]s%s", t.Name.Map, source.CopySuffix)
 		}
 		return api.Errorf(api.Config, "%s does not work in place of the raft table %s: %s", t.Name, t.RaftTable, t.Check.Failure()).
 			Advise("Postfix still uses the raft tables; %s, or in an emergency switch anyway with --force", fix)

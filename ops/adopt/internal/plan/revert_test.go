@@ -32,16 +32,16 @@ func TestForRevert_Unknown(t *testing.T) {
 	}
 }
 
-// TestIsOnlyWorkingCopy_Repeated ensures that a forced revert keeps a source file also when it is repeated to finish.
-func TestIsOnlyWorkingCopy_Repeated(t *testing.T) {
+// TestHasOnlyWorkingLogin_Repeated ensures that a forced revert keeps a duplicate also when it is repeated to finish.
+func TestHasOnlyWorkingLogin_Repeated(t *testing.T) {
 	host := adopttest.Host(t, "virtual_alias_maps mysql:/v.cf=v\nleft\n", "virtual_alias_maps = mysql:/v.cf")
-	file := SourceFile{RaftTable: "v", Name: dict.Name{Type: "mysql", Map: "/v.cf.postraft"}}
+	file := Duplicate{RaftTable: "v", Name: dict.Name{Type: "mysql", Map: "/v.cf.postraft"}}
 	for _, isForced := range []bool{false, true} {
 		p, err := ForRevertAsRecorded(host, Options{Force: isForced}, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if isKept := p.IsOnlyWorkingCopy(file); isKept != isForced {
+		if isKept := p.HasOnlyWorkingLogin(file); isKept != isForced {
 			t.Errorf("forced %v: kept %v", isForced, isKept)
 		}
 	}

@@ -100,24 +100,24 @@ func (p *Plan) recordException(word string) error {
 
 // isMigrated reports whether an earlier run has migrated the table or raft table with this name.
 func (p *Plan) isMigrated(name string) bool {
-	return slices.ContainsFunc(p.Record.Replacements, func(x adopted.Replacement) bool {
-		return name == x.RaftTable || dict.TrimProxy(name) == p.originalOf(x)
+	return slices.ContainsFunc(p.Record.Replacements, func(replacement adopted.Replacement) bool {
+		return name == replacement.RaftTable || dict.TrimProxy(name) == p.originalOf(replacement)
 	})
 }
 
 // recordedName returns the raft table that should have replaced a table in one of its parameters, or "".
 func (p *Plan) recordedName(t *Table) string {
-	for _, x := range slices.Backward(p.Record.ActiveReplacements()) {
-		isInParameter := slices.ContainsFunc(t.Uses, func(u *Use) bool { return u.Parameter.String() == x.Place })
-		if isInParameter && p.originalOf(x) == t.Name.String() {
-			return x.RaftTable
+	for _, replacement := range slices.Backward(p.Record.ActiveReplacements()) {
+		isInParameter := slices.ContainsFunc(t.Uses, func(u *Use) bool { return u.Parameter.String() == replacement.Parameter })
+		if isInParameter && p.originalOf(replacement) == t.Name.String() {
+			return replacement.RaftTable
 		}
 	}
 	return ""
 }
 
 // originalOf returns the expanded type:name of an original table.
-func (p *Plan) originalOf(x adopted.Replacement) string {
-	table, _ := p.Baseline.Expand(x.Original)
+func (p *Plan) originalOf(replacement adopted.Replacement) string {
+	table, _ := p.Baseline.Expand(replacement.Original)
 	return dict.TrimProxy(table)
 }

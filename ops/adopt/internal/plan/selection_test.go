@@ -12,7 +12,7 @@ import (
 func partlyMigratedHost(t *testing.T) *observe.Host {
 	return testRelay{
 		config:     []string{"transport_maps = hash:/routes", "virtual_alias_maps = proxy:raft:users"},
-		record:     recordOf(adopted.Replacement{Place: "virtual_alias_maps", Original: "hash:/virtual", RaftTable: "users"}),
+		record:     recordOf(adopted.Replacement{Parameter: "virtual_alias_maps", Original: "hash:/virtual", RaftTable: "users"}),
 		raftTables: []string{"users"},
 	}.host(t)
 }

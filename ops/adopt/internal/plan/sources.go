@@ -18,35 +18,35 @@ import (
 )
 
 // This file plans the sources of the raft tables that come from SQL and LDAP tables. A source is a setting that makes the agent
-// synchronize a raft table from the server. It names a source file, which is the agent's copy of Postfix's original file:
+// synchronize a raft table from the server. It names the duplicate, which is the agent's own version of Postfix's file:
 //
 //	original   mysql:/etc/postfix/virtual.cf
 //	setting    source = virtual=mysql:/etc/postfix/virtual.cf.postraft
 //
-// The source file has the server's password. Nobody would think of it when a password is rotated or a host is handed on, so reverting
+// The duplicate has the server's password. Nobody would think of it when a password is rotated or a host is handed on, so reverting
 // the migration removes both the setting and the file. There are two exceptions: another Postfix instance may still need the file, and
 // it may have the only password that works.
 
-// A SourceFile is the copy that the agent has of Postfix's file for an SQL or LDAP table. It contains the server's password.
-type SourceFile struct {
+// A Duplicate is the agent's own version of Postfix's file for an SQL or LDAP table. It contains the server's password.
+type Duplicate struct {
 	RaftTable string
-	Name      dict.Name // the type and the path of the copy
+	Name      dict.Name // the type and the path of the file
 }
 
 // setting returns the agent's setting that makes the file the source of its raft table.
-func (file SourceFile) setting() observe.AgentSetting {
+func (file Duplicate) setting() observe.AgentSetting {
 	return observe.AgentSetting{Name: "source", Value: file.RaftTable + "=" + file.Name.String()}
 }
 
 // Source returns the source that reads the file.
-func (file SourceFile) Source() source.Source {
-	from, _ := source.Parse(file.Name.String()) // findSourceFile has checked the name.
+func (file Duplicate) Source() source.Source {
+	from, _ := source.Parse(file.Name.String()) // findDuplicate has checked the name.
 	return from
 }
 
 // selectsSameEntriesAs reports whether the file has the same query as a source of the cluster, now or once it has got the edits of its
 // original. The agents may have followed those by themselves. An unreadable file does not.
-func (file SourceFile) selectsSameEntriesAs(state api.SourceState) bool {
+func (file Duplicate) selectsSameEntriesAs(state api.SourceState) bool {
 	if state.Table != file.RaftTable {
 		return false
 	}
@@ -61,26 +61,26 @@ func (file SourceFile) selectsSameEntriesAs(state api.SourceState) bool {
 	})
 }
 
-// mayBeCopyOf reports whether the file may be the copy of an original table, as the main.cf of another instance spells that. Its
+// mayBeDuplicateOf reports whether the file may be the duplicate of an original table, as the main.cf of another instance spells that. Its
 // parameters are not known here, so for a name such as mysql:$sql/alias.cf only the base name is compared.
-func (file SourceFile) mayBeCopyOf(original string) bool {
-	copyName := original + source.CopySuffix
+func (file Duplicate) mayBeDuplicateOf(original string) bool {
+	name := original + source.CopySuffix
 	if strings.Contains(original, "$") {
-		return strings.HasSuffix(copyName, filepath.Base(file.Name.Map))
+		return strings.HasSuffix(name, filepath.Base(file.Name.Map))
 	}
-	return strings.HasSuffix(copyName, file.Name.String()) // The original may have "proxy:" in front.
+	return strings.HasSuffix(name, file.Name.String()) // The original may have "proxy:" in front.
 }
 
-// ActiveSourceFiles returns the source files of the tables that the instance should use now.
-func (p *Plan) ActiveSourceFiles() []SourceFile {
-	return p.sourceFiles(p.Record.ActiveReplacements(), p.recordedAliases())
+// ActiveDuplicates returns the duplicates of the tables that the instance should use now.
+func (p *Plan) ActiveDuplicates() []Duplicate {
+	return p.duplicates(p.Record.ActiveReplacements(), p.recordedAliases())
 }
 
-// sourceFiles returns the source files for the original tables of some replacements and aliases, each once.
-func (p *Plan) sourceFiles(replacements []adopted.Replacement, aliases []api.Alias) []SourceFile {
-	var files []SourceFile
+// duplicates returns the duplicates for the original tables of some replacements and aliases, each once.
+func (p *Plan) duplicates(replacements []adopted.Replacement, aliases []api.Alias) []Duplicate {
+	var files []Duplicate
 	add := func(original, raftTable string) {
-		file, isFound := p.findSourceFile(original, raftTable)
+		file, isFound := p.findDuplicate(original, raftTable)
 		if isFound && !slices.Contains(files, file) {
 			files = append(files, file)
 		}
@@ -94,14 +94,14 @@ func (p *Plan) sourceFiles(replacements []adopted.Replacement, aliases []api.Ali
 	return files
 }
 
-// findSourceFile returns the source file of an original table, which is given as type:path. A file that is lost counts as long as the
+// findDuplicate returns the duplicate of an original table, which is given as type:path. A file that is lost counts as long as the
 // agent's settings name it.
-func (p *Plan) findSourceFile(original, raftTable string) (file SourceFile, isFound bool) {
+func (p *Plan) findDuplicate(original, raftTable string) (file Duplicate, isFound bool) {
 	name, err := dict.ParseName(original + source.CopySuffix)
 	if err != nil || !load.IsServerTable(name) {
-		return SourceFile{}, false
+		return Duplicate{}, false
 	}
-	file = SourceFile{RaftTable: raftTable, Name: name}
+	file = Duplicate{RaftTable: raftTable, Name: name}
 	_, err = os.Stat(name.Map)
 	return file, err == nil || p.isInSettingsFile(file.setting()) || p.Observed.FileHas(p.Observed.Agent.ConfigFile, file.setting())
 }
@@ -113,8 +113,8 @@ func (b *builder) addSources(tables []*Table) {
 		if !t.NeedsSource() {
 			continue
 		}
-		copied := SourceFile{RaftTable: t.RaftTable, Name: dict.Name{Type: t.Name.Type, Map: t.Source.File}}
-		b.wanted.addSetting(copied.setting())
+		file := Duplicate{RaftTable: t.RaftTable, Name: dict.Name{Type: t.Name.Type, Map: t.Source.File}}
+		b.wanted.addSetting(file.setting())
 		delay := sourcesync.IntervalFor(t.Source.ReadTime) + t.Source.ReadTime.Round(time.Second)
 		delays = append(delays, fmt.Sprintf("%s for %s", dict.FormatDuration(delay), t.RaftTable))
 	}
@@ -132,28 +132,28 @@ func (t *Table) NeedsSource() bool {
 	return t.RaftTable != "" && t.IsOnServer() && t.OtherSource == ""
 }
 
-// ObsoleteSourceFiles returns the source files that a revert leaves unused, and that no other migrated instance of this host needs.
-func (p *Plan) ObsoleteSourceFiles() []SourceFile {
-	files := p.sourceFiles(p.Record.Replacements, p.Revert.aliases)
+// ObsoleteDuplicates returns the duplicates that a revert leaves unused, and that no other migrated instance of this host needs.
+func (p *Plan) ObsoleteDuplicates() []Duplicate {
+	files := p.duplicates(p.Record.Replacements, p.Revert.aliases)
 	for _, dir := range adopted.Store(p.Observed.AgentDataDir()).Instances() {
 		record, err := adopted.ReadRecord(dir)
 		if dir == p.Baseline.Dir() || err != nil {
 			continue
 		}
 		for _, replacement := range record.ActiveReplacements() {
-			files = slices.DeleteFunc(files, func(file SourceFile) bool {
-				return file.mayBeCopyOf(replacement.Original)
+			files = slices.DeleteFunc(files, func(file Duplicate) bool {
+				return file.mayBeDuplicateOf(replacement.Original)
 			})
 		}
 	}
 	return files
 }
 
-// addObsoleteSources removes the settings for the ObsoleteSourceFiles, and tells the operator what becomes of each file.
+// addObsoleteSources removes the settings for the ObsoleteDuplicates, and tells the operator what becomes of each file.
 func (p *Plan) addObsoleteSources(wanted *Wanted) {
-	for _, file := range p.ObsoleteSourceFiles() {
+	for _, file := range p.ObsoleteDuplicates() {
 		wanted.ObsoleteSettings = append(wanted.ObsoleteSettings, file.setting())
-		if p.IsOnlyWorkingCopy(file) {
+		if p.HasOnlyWorkingLogin(file) {
 			wanted.Notes = append(wanted.Notes, fmt.Sprintf("%s is kept, because it may have the only working settings; "+
 				"it has a password, so delete it once the original works", file.Name.Map))
 			continue
@@ -168,15 +168,15 @@ func (p *Plan) addObsoleteSources(wanted *Wanted) {
 	}
 }
 
-// hasSourceFile reports whether the agent has a copy of a table's file.
-func hasSourceFile(t *Table) bool {
+// hasDuplicate reports whether the agent has a duplicate of a table's file.
+func hasDuplicate(t *Table) bool {
 	_, err := os.Stat(t.Name.Map + source.CopySuffix)
 	return load.IsServerTable(t.Name) && err == nil
 }
 
-// IsOnlyWorkingCopy reports whether the original of a source file has failed its verification in a revert. The source file may
+// HasOnlyWorkingLogin reports whether the original of a duplicate has failed its verification in a revert. The duplicate may
 // then have the only valid password, and is not deleted.
-func (p *Plan) IsOnlyWorkingCopy(file SourceFile) bool {
+func (p *Plan) HasOnlyWorkingLogin(file Duplicate) bool {
 	for _, t := range p.Tables {
 		if t.Name.Map+source.CopySuffix == file.Name.Map {
 			return !t.Check.Equal()

@@ -12,7 +12,7 @@ import (
 	"postraft/ops/internal/relay/adopted"
 )
 
-// A source is an SQL table from which the agent fills a raft table. The agent reads the query and the password from a source file, which
+// A source is an SQL table from which the agent fills a raft table. The agent reads the query and the password from a duplicate, which
 // the migration puts beside Postfix's own file: users.cf.postraft beside users.cf.
 
 // TestPlan_WhyNoSource ensures that the operator learns when the parameter rules out a source. "source check" would find no fault then.
@@ -22,9 +22,9 @@ func TestPlan_WhyNoSource(t *testing.T) {
 	adopttest.WantList(t, "notes", p.Tables[0].Notes, []string{"no source in virtual_mailbox_maps: virtual(8) refuses proxy: here"})
 }
 
-// TestPlan_ObsoleteSourceFiles ensures that undoing a migration deletes a source file and its setting, unless another Postfix instance
+// TestPlan_ObsoleteDuplicates ensures that undoing a migration deletes a duplicate and its setting, unless another Postfix instance
 // of the host may still need them.
-func TestPlan_ObsoleteSourceFiles(t *testing.T) {
+func TestPlan_ObsoleteDuplicates(t *testing.T) {
 	table := sqlTable(t) // mysql:DIR/users.cf
 	sourceFile := strings.TrimPrefix(table, "mysql:") + source.CopySuffix
 	opstest.WriteOldFile(t, sourceFile, "", 0o600)
@@ -49,10 +49,10 @@ func TestPlan_ObsoleteSourceFiles(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			host := testRelay{
 				config:     []string{"virtual_alias_maps = proxy:raft:people"},
-				record:     recordOf(adopted.Replacement{Place: "virtual_alias_maps", Original: table, RaftTable: "people"}),
+				record:     recordOf(adopted.Replacement{Parameter: "virtual_alias_maps", Original: table, RaftTable: "people"}),
 				raftTables: []string{"people"},
 			}.host(t)
-			otherRecord := recordOf(adopted.Replacement{Place: "virtual_alias_maps", Original: test.otherOriginal, RaftTable: "people"})
+			otherRecord := recordOf(adopted.Replacement{Parameter: "virtual_alias_maps", Original: test.otherOriginal, RaftTable: "people"})
 			addOtherInstance(t, host, otherRecord)
 
 			p, err := ForRevert(host, Options{Apply: true})

@@ -152,19 +152,19 @@ type Use struct {
 	UpgradedName string
 
 	// word locates the name in the unexpanded value. It is nil if an expression yields the name, which then cannot be replaced.
-	word *maincf.Mention
+	word *maincf.TableWord
 
 	// parameters are those through which Postfix reads the use: its own, and those that refer to that by $name.
 	parameters []*observe.Parameter
 
 	// These follow from the policies of the parameters through which the table is read.
-	requiresMirror bool   // some program cannot use proxy:raft: here, but could use a mirror
-	isInAliasMaps  bool   // local(8) looks up aliases in it
-	hasPasswords   bool   // its values are passwords
-	noRegSub       bool   // Postfix skips its rules with $number
-	lookups        int    // the number of lookups per message, if they are many; see cost.Lookups
-	help           string // what the operator can do about StaysBecause
-	note           string // advice in case the table is migrated
+	requiresMirror     bool   // some program cannot use proxy:raft: here, but could use a mirror
+	isInAliasMaps      bool   // local(8) looks up aliases in it
+	hasPasswords       bool   // its values are passwords
+	skipsSubstitutions bool   // Postfix skips its rules with $number
+	lookups            int    // the number of lookups per message, if they are many; see cost.Lookups
+	help               string // what the operator can do about StaysBecause
+	note               string // advice in case the table is migrated
 }
 
 // ApprovalParam returns the parameter that must approve a proxied table for this use.

@@ -125,7 +125,7 @@ func (p *Plan) newMirror(raftTable, raftType string) string {
 
 // hasPrivateOriginal reports whether a raft table came from a file that other users cannot read. A mirror would reveal its entries.
 func (p *Plan) hasPrivateOriginal(raftTable string) bool {
-	original, _ := p.Baseline.Expand(p.Record.OriginalInAnyPlace("", raftTable))
+	original, _ := p.Baseline.Expand(p.Record.OriginalAnywhere("", raftTable))
 	name, err := dict.ParseName(dict.TrimProxy(original))
 	if err != nil {
 		return false

@@ -52,8 +52,8 @@ func Server(ctx context.Context, postfix proxy.Postfix, table string, moreKeys [
 	tableType, path, _ := strings.Cut(table, ":")
 	queryForAll := original
 	if !original.AsksForAll() {
-		// A migration would add that query in the agent's copy of the file.
-		queryForAll, err = load.SourceOfCopy(dict.Name{Type: tableType, Map: path})
+		// A migration would add that query in the agent's duplicate of the file.
+		queryForAll, err = load.Duplicate(dict.Name{Type: tableType, Map: path})
 		if err != nil {
 			return nil, api.Errorf(api.Config, "%v", err)
 		}
@@ -77,8 +77,8 @@ func Server(ctx context.Context, postfix proxy.Postfix, table string, moreKeys [
 		Notices: append([]string{}, content.Notices...), // This encodes as [] instead of null.
 		Check:   check,
 	}
-	if isOnlyInMemory := content.CopyText != ""; isOnlyInMemory {
-		result.Source = table // The copy was derived from this file, and has not been written.
+	if content.DuplicateText != "" {
+		result.Source = table // The duplicate was derived from this file, and has not been written.
 	}
 	return result, nil
 }

@@ -82,11 +82,11 @@ func couldHaveStamp(u model.Use) bool {
 func missingMirrors(inst *model.Instance) []mirrorFinding {
 	var faults []mirrorFinding
 	for _, parameter := range catalog.Parameters(func(entry catalog.Entry) bool { return commandOf(entry) != "" }) {
-		for _, mention := range maincf.Mentions(inst.Config.Value(parameter)) {
-			name, isRaft := strings.CutPrefix(mention.Text, dict.RaftType+":")
+		for _, word := range maincf.TableWords(inst.Config.Value(parameter)) {
+			name, isRaft := strings.CutPrefix(word.Text, dict.RaftType+":")
 			if isRaft {
 				command := commandOf(catalog.Named(parameter))
-				effect := fmt.Sprintf("%s fails for ordinary users, because it cannot open proxy:%s in %s", command, mention.Text, parameter)
+				effect := fmt.Sprintf("%s fails for ordinary users, because it cannot open proxy:%s in %s", command, word.Text, parameter)
 				faults = append(faults, mirrorFinding{table: name, effect: effect})
 			}
 		}

@@ -39,7 +39,7 @@ func Compare(record *Record, live Live) []Difference {
 		compareStandby(record, live),
 		compareReplacements(record, live),
 		compareAssignments(record, live),
-		compareOwnLists(record, live),
+		compareOverrides(record, live),
 		compareAgent(record, live))
 }
 
@@ -68,7 +68,8 @@ func compareReplacements(record *Record, live Live) []Difference {
 	var differences []Difference
 	for _, x := range record.ActiveReplacements() {
 		if table := live.RevertedTo(record, x); table != "" {
-			text := fmt.Sprintf("%s in %s names %s again, so Postfix misses the changes of table %s", x.Place, fileOf(x.Place), table, x.RaftTable)
+			text := fmt.Sprintf("%s in %s names %s again, so Postfix misses the changes of table %s",
+				x.Parameter, fileOf(x.Parameter), table, x.RaftTable)
 			differences = append(differences, Difference{Table: x.RaftTable, Text: text})
 		}
 	}
@@ -78,12 +79,12 @@ func compareReplacements(record *Record, live Live) []Difference {
 func compareAssignments(record *Record, live Live) []Difference {
 	var differences []Difference
 	for _, a := range record.Assignments {
-		service, _ := splitPlace(a.Place)
+		service, _ := splitService(a.Parameter)
 		if service != "" && live.Master.Command(service) == nil {
 			continue
 		}
-		if slices.Equal(dict.Words(live.value(a.Place)), dict.Words(live.expand(a.Before))) {
-			text := fmt.Sprintf("%s has lost the value of %s that the migration has set", fileOf(a.Place), a.Place)
+		if slices.Equal(dict.Words(live.value(a.Parameter)), dict.Words(live.expand(a.Before))) {
+			text := fmt.Sprintf("%s has lost the value of %s that the migration has set", fileOf(a.Parameter), a.Parameter)
 			differences = append(differences, Difference{Text: text})
 		}
 	}
@@ -126,17 +127,17 @@ func (l Live) OriginalOf(x Replacement) dict.Name {
 	return name
 }
 
-// RevertedTo returns the original table if its place names it instead of the raft table, and otherwise "". The type may have changed,
+// RevertedTo returns the original table if its parameter names it instead of the raft table, and otherwise "". The type may have changed,
 // as when a template has moved from hash to lmdb.
 func (l Live) RevertedTo(record *Record, x Replacement) string {
 	if l.isInEffect(record, x) {
 		return ""
 	}
-	for _, mention := range maincf.Mentions(l.value(x.Place)) {
-		_, path, _ := strings.Cut(mention.Text, ":")
-		isServed := l.Mirrors[mention.Text] != "" || mention.Proxied && l.Aliases[mention.Text] != ""
+	for _, word := range maincf.TableWords(l.value(x.Parameter)) {
+		_, path, _ := strings.Cut(word.Text, ":")
+		isServed := l.Mirrors[word.Text] != "" || word.Proxied && l.Aliases[word.Text] != ""
 		if l.isOriginal(x, path) && !isServed {
-			return mention.Text
+			return word.Text
 		}
 	}
 	return ""
@@ -150,9 +151,9 @@ func (l Live) isOriginal(x Replacement, path string) bool {
 	return path == l.OriginalOf(x).Map
 }
 
-// isInEffect reports whether the place of a replacement names its raft table, or a mirror of it.
+// isInEffect reports whether the parameter of a replacement names its raft table, or a mirror of it.
 func (l Live) isInEffect(record *Record, x Replacement) bool {
-	for table := range maincf.Names(l.value(x.Place)) {
+	for table := range maincf.Names(l.value(x.Parameter)) {
 		if table == dict.RaftType+":"+x.RaftTable || record.HasMirror(table, x.RaftTable) {
 			return true
 		}
@@ -160,11 +161,11 @@ func (l Live) isInEffect(record *Record, x Replacement) bool {
 	return false
 }
 
-// reads reports whether a recorded place names a mirror.
+// reads reports whether a recorded parameter names a mirror.
 func (l Live) reads(record *Record, mirror string) bool {
-	names := func(place string) bool { return maincf.Names(l.value(place))[mirror] }
-	return slices.ContainsFunc(record.Replacements, func(x Replacement) bool { return names(x.Place) }) ||
-		slices.ContainsFunc(record.Assignments, func(a Assignment) bool { return names(a.Place) })
+	names := func(parameter string) bool { return maincf.Names(l.value(parameter))[mirror] }
+	return slices.ContainsFunc(record.Replacements, func(x Replacement) bool { return names(x.Parameter) }) ||
+		slices.ContainsFunc(record.Assignments, func(a Assignment) bool { return names(a.Parameter) })
 }
 
 func (l Live) proxymapServices() []string {
@@ -181,13 +182,13 @@ func IsFrontEnd(command string) bool {
 	return slices.Contains([]string{master.Program, master.FormerProgram, master.DamagedProgram}, filepath.Base(command))
 }
 
-// value returns the expanded value of a place. That of a missing override is empty.
-func (l Live) value(place string) string {
-	service, parameter := splitPlace(place)
+// value returns the expanded value of a parameter. That of a missing override is empty.
+func (l Live) value(parameter string) string {
+	service, name := splitService(parameter)
 	if service == "" {
-		return l.Parameter(parameter)
+		return l.Parameter(name)
 	}
-	value, _ := l.Master.Override(service, parameter)
+	value, _ := l.Master.Override(service, name)
 	return l.expand(value)
 }
 
@@ -202,14 +203,14 @@ func (l Live) expand(text string) string {
 	return expansion.Text
 }
 
-// splitPlace returns the name/type of a place's service, which is empty for main.cf, and its parameter.
-func splitPlace(place string) (service, parameter string) {
-	at := strings.LastIndexByte(place, '/')
-	return place[:max(at, 0)], place[at+1:]
+// splitService returns the name/type of a parameter's service, which is empty for main.cf, and its plain name.
+func splitService(parameter string) (service, name string) {
+	at := strings.LastIndexByte(parameter, '/')
+	return parameter[:max(at, 0)], parameter[at+1:]
 }
 
-func fileOf(place string) string {
-	if strings.Contains(place, "/") {
+func fileOf(parameter string) string {
+	if strings.Contains(parameter, "/") {
 		return "master.cf"
 	}
 	return "main.cf"

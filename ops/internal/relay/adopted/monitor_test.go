@@ -65,7 +65,7 @@ func testLostMigration(t *testing.T, posts *board.Board) {
 				r.writeRecord(Record{
 					State:        Migrated,
 					Replacements: []Replacement{replacedVirtual},
-					Assignments:  []Assignment{{Place: "header_checks", Value: filter}},
+					Assignments:  []Assignment{{Parameter: "header_checks", Value: filter}},
 				})
 			},
 			wantProblem: summary + "postraft-lag.regexp was deleted, so mail for a new recipient bounces while its mirror lags",

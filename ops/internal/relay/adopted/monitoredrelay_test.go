@@ -31,7 +31,7 @@ const (
 )
 
 // replacedVirtual is how the record describes the change from originalMainCF to migratedMainCF.
-var replacedVirtual = Replacement{Place: "virtual_alias_maps", Original: "texthash:$config_directory/virtual", RaftTable: "virtual"}
+var replacedVirtual = Replacement{Parameter: "virtual_alias_maps", Original: "texthash:$config_directory/virtual", RaftTable: "virtual"}
 
 // A monitoredRelay is a Postfix instance on the node n1, with one migrated table. Its peer n2 uses that table too.
 type monitoredRelay struct {

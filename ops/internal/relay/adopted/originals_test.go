@@ -5,12 +5,12 @@ import (
 	"testing"
 )
 
-// TestRecord_OriginalInAnyPlace ensures that the way back restores the latest known original of the right table.
-func TestRecord_OriginalInAnyPlace(t *testing.T) {
+// TestRecord_OriginalAnywhere ensures that a revert restores the latest known original of the right table.
+func TestRecord_OriginalAnywhere(t *testing.T) {
 	record := ParseRecord([]byte("a hash:/old=t\na hash:/new=t\nb hash:/b=t\nb hash:/u=u\n" + `uses "c" "t"`))
-	for place, want := range map[string]string{"a": "hash:/new", "b": "hash:/b", "c": "hash:/b", "d": "hash:/b"} {
-		if got := record.OriginalInAnyPlace(place, "t"); got != want {
-			t.Errorf("%s: got %q, want %q", place, got, want)
+	for parameter, want := range map[string]string{"a": "hash:/new", "b": "hash:/b", "c": "hash:/b", "d": "hash:/b"} {
+		if got := record.OriginalAnywhere(parameter, "t"); got != want {
+			t.Errorf("%s: got %q, want %q", parameter, got, want)
 		}
 	}
 }
@@ -24,17 +24,17 @@ func TestRecord_UsesTable(t *testing.T) {
 		}
 	}
 	record.MarkActive("transport_maps", "own")
-	want := Replacement{Place: "transport_maps", Original: "hash:/own", RaftTable: "own"}
+	want := Replacement{Parameter: "transport_maps", Original: "hash:/own", RaftTable: "own"}
 	if got := record.Replacements[len(record.Replacements)-1]; got != want {
 		t.Errorf("after a second migration: got %+v, want %+v", got, want)
 	}
 }
 
-// TestRecord_KeepsAdditions ensures that the file keeps what the way back has to remove.
+// TestRecord_KeepsAdditions ensures that the file keeps what a revert has to remove.
 func TestRecord_KeepsAdditions(t *testing.T) {
 	want := ParseRecord(nil)
 	want.Fallbacks["mysql:/q"] = "copy"
-	want.Prefixes = []Prefix{{Place: "relay_domains", Table: "mysql:/q"}}
+	want.Prefixes = []Prefix{{Parameter: "relay_domains", Table: "mysql:/q"}}
 	want.ExplicitDefaults = []string{"alias_maps", "relay_domains"}
 	want.AddedServices = []string{"proxywrite"}
 	if got := ParseRecord(want.Bytes()); !reflect.DeepEqual(got, want) {

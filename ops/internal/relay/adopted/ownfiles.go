@@ -22,7 +22,7 @@ func hasLostRecord(dir string) bool {
 // compareOwnFiles returns a difference if a migrated instance lacks one of the two files.
 func compareOwnFiles(in instance) []Difference {
 	needsFilter := slices.ContainsFunc(in.record.Assignments, func(a Assignment) bool {
-		return strings.Contains(in.live.value(a.Place), lagfilter.FileName)
+		return strings.Contains(in.live.value(a.Parameter), lagfilter.FileName)
 	})
 	switch {
 	case hasLostRecord(in.dir):

@@ -113,8 +113,8 @@ func decidesRecipients(parameter string) bool {
 func localFilesOnlyIn(own, peer mta.Setup, parameter string) []string {
 	ofPeer := tableFileNames(peer, parameter)
 	var files []string
-	for _, mention := range maincf.Mentions(own.Config.Value(parameter)) {
-		table := mention.Text
+	for _, word := range maincf.TableWords(own.Config.Value(parameter)) {
+		table := word.Text
 		isRaftTable := own.RaftTableBehind("proxy:"+table) != ""
 		if isTableFile(table) && !isRaftTable && !slices.Contains(ofPeer, fileNameOf(table)) {
 			files = append(files, table)
@@ -126,9 +126,9 @@ func localFilesOnlyIn(own, peer mta.Setup, parameter string) []string {
 // tableFileNames returns the names of the files behind the tables in a parameter, without their directories.
 func tableFileNames(setup mta.Setup, parameter string) []string {
 	var names []string
-	for _, mention := range maincf.Mentions(setup.Config.Value(parameter)) {
-		if strings.Contains(mention.Text, ":/") {
-			names = append(names, fileNameOf(mention.Text))
+	for _, word := range maincf.TableWords(setup.Config.Value(parameter)) {
+		if strings.Contains(word.Text, ":/") {
+			names = append(names, fileNameOf(word.Text))
 		}
 	}
 	return names

@@ -6,8 +6,8 @@ package adopted
 //	before:  virtual_alias_maps = hash:/etc/postfix/virtual
 //	after:   virtual_alias_maps = proxy:raft:virtual
 //
-// The record then has a Replacement whose Place is "virtual_alias_maps", whose Original is "hash:/etc/postfix/virtual", and whose
-// RaftTable is "virtual". A place is a parameter of main.cf, or an override in master.cf such as "local/unix/alias_maps".
+// The record then has a Replacement whose Parameter is "virtual_alias_maps", whose Original is "hash:/etc/postfix/virtual", and whose
+// RaftTable is "virtual". An override in master.cf is named as postconf(1) names it, as in "local/unix/alias_maps".
 //
 // Undoing a migration needs the original tables, so a record keeps two invariants:
 //
@@ -69,34 +69,34 @@ const (
 	Left State = "left"
 )
 
-// A Replacement says that a raft table, or its mirror, has replaced an original table in one place.
+// A Replacement says that a raft table, or its mirror, has replaced an original table in one parameter.
 type Replacement struct {
-	Place     string
+	Parameter string
 	Original  string // as it was written, for example "proxy:hash:$config_directory/virtual"
 	RaftTable string // the name of the table, without "raft:"
 	IsUndone  bool   // the operator has deliberately put the original back
 }
 
-// unknownOriginal is the Original of a raft table that its place already named before the migration. That happens on a new relay, whose
+// unknownOriginal is the Original of a raft table that its parameter already named before the migration. That happens on a new relay, whose
 // main.cf comes from the template of a migrated one.
 const unknownOriginal = "unknown"
 
-func (x Replacement) matches(place, raftTable string) bool {
-	return x.Place == place && x.RaftTable == raftTable
+func (x Replacement) matches(parameter, raftTable string) bool {
+	return x.Parameter == parameter && x.RaftTable == raftTable
 }
 
 // An Assignment is any other value that the migration has set, such as an override in master.cf that gives one daemon a mirror.
 type Assignment struct {
-	Place  string
-	Value  string
-	Before string // the previous value, which is the default if main.cf did not set the parameter
-	IsNew  bool   // the place is an override that master.cf did not have, so Before is empty
+	Parameter string
+	Value     string
+	Before    string // the previous value, which is the default if main.cf did not set the parameter
+	IsNew     bool   // the parameter is an override that master.cf did not have, so Before is empty
 }
 
 // A Prefix says that the migration has put "proxy:" before a table, for its fallback copy. In proxy_read_maps, it may have added the table.
 type Prefix struct {
-	Place string
-	Table string // type:name, expanded
+	Parameter string
+	Table     string // type:name, expanded
 }
 
 // AddPrefix records a prefix once.
@@ -125,7 +125,7 @@ func (r *Record) ActiveReplacements() []Replacement {
 	return active
 }
 
-// UsesTable reports whether the instance should be using a raft table, either in a place or under an alias.
+// UsesTable reports whether the instance should be using a raft table, either in a parameter or under an alias.
 func (r *Record) UsesTable(raftTable string) bool {
 	for _, x := range r.ActiveReplacements() {
 		if x.RaftTable == raftTable {
@@ -146,20 +146,20 @@ func (r *Record) HasMirror(mirror, raftTable string) bool {
 	return exists && mirrored == raftTable
 }
 
-// OriginalIn returns the table that a raft table has most recently replaced in a place. It returns "" if none is known.
-func (r *Record) OriginalIn(place, raftTable string) string {
+// OriginalIn returns the table that a raft table has most recently replaced in a parameter. It returns "" if none is known.
+func (r *Record) OriginalIn(parameter, raftTable string) string {
 	for _, x := range slices.Backward(r.Replacements) {
-		if x.matches(place, raftTable) && x.Original != unknownOriginal {
+		if x.matches(parameter, raftTable) && x.Original != unknownOriginal {
 			return x.Original
 		}
 	}
 	return ""
 }
 
-// OriginalInAnyPlace is like OriginalIn, but searches the other places if the preferred one has no original. That is the case if the
+// OriginalAnywhere is like OriginalIn, but searches the other parameters if the preferred one has no original. That is the case if the
 // operator has added the raft table to a further parameter after the migration.
-func (r *Record) OriginalInAnyPlace(preferredPlace, raftTable string) string {
-	if original := r.OriginalIn(preferredPlace, raftTable); original != "" {
+func (r *Record) OriginalAnywhere(preferred, raftTable string) string {
+	if original := r.OriginalIn(preferred, raftTable); original != "" {
 		return original
 	}
 	for _, x := range slices.Backward(r.Replacements) {
@@ -176,7 +176,7 @@ func (r *Record) OriginalInAnyPlace(preferredPlace, raftTable string) string {
 // is recorded.
 func (r *Record) AddReplacement(added Replacement) {
 	if mirrored, isMirror := r.Mirrors[added.Original]; isMirror {
-		added.Original = r.OriginalInAnyPlace(added.Place, mirrored)
+		added.Original = r.OriginalAnywhere(added.Parameter, mirrored)
 	}
 	if added.Original == "" {
 		return
@@ -184,30 +184,30 @@ func (r *Record) AddReplacement(added Replacement) {
 
 	// An earlier replacement can be dropped only if it knows no other original (invariant 1).
 	isRedundant := func(x Replacement) bool {
-		return x.matches(added.Place, added.RaftTable) && (x.Original == added.Original || x.Original == unknownOriginal)
+		return x.matches(added.Parameter, added.RaftTable) && (x.Original == added.Original || x.Original == unknownOriginal)
 	}
 	r.Replacements = slices.DeleteFunc(r.Replacements, isRedundant)
 	r.Replacements = append(r.Replacements, added)
 }
 
-// MarkActive records that a place names a raft table, and should continue to. It adds a replacement if the record has none for them.
-func (r *Record) MarkActive(place, raftTable string) {
+// MarkActive records that a parameter names a raft table, and should continue to. It adds a replacement if the record has none for them.
+func (r *Record) MarkActive(parameter, raftTable string) {
 	isRecorded := false
 	for i, x := range r.Replacements {
-		if x.matches(place, raftTable) {
+		if x.matches(parameter, raftTable) {
 			r.Replacements[i].IsUndone = false
 			isRecorded = true
 		}
 	}
 	if !isRecorded {
-		r.AddReplacement(Replacement{Place: place, Original: unknownOriginal, RaftTable: raftTable})
+		r.AddReplacement(Replacement{Parameter: parameter, Original: unknownOriginal, RaftTable: raftTable})
 	}
 }
 
 // MarkUndone records that the operator has deliberately put the original back in place of a raft table.
-func (r *Record) MarkUndone(place, raftTable string) {
+func (r *Record) MarkUndone(parameter, raftTable string) {
 	for i, x := range r.Replacements {
-		if x.matches(place, raftTable) {
+		if x.matches(parameter, raftTable) {
 			r.Replacements[i].IsUndone = true
 		}
 	}

@@ -65,7 +65,7 @@ func (r *Record) parseLine(line string) {
 	case strings.HasPrefix(rest, `"`):
 		r.parseQuoted(keyword, unquoteAll(rest))
 	case isPair:
-		r.AddReplacement(Replacement{Place: keyword, Original: original, RaftTable: raft})
+		r.AddReplacement(Replacement{Parameter: keyword, Original: original, RaftTable: raft})
 		if r.State != Migrated {
 			r.State = Unknown // A new migration by hand has begun.
 		}
@@ -83,11 +83,11 @@ func (r *Record) parseQuoted(keyword string, args []string) {
 	case keyword == "fallback" && len(args) == 2:
 		r.Fallbacks[args[0]] = args[1]
 	case keyword == "proxied" && len(args) == 2:
-		r.AddPrefix(Prefix{Place: args[0], Table: args[1]})
+		r.AddPrefix(Prefix{Parameter: args[0], Table: args[1]})
 	case keyword == "set" && len(args) == 2:
-		r.Assignments = append(r.Assignments, Assignment{Place: args[0], Value: args[1], IsNew: true})
+		r.Assignments = append(r.Assignments, Assignment{Parameter: args[0], Value: args[1], IsNew: true})
 	case keyword == "set" && len(args) == 3:
-		r.Assignments = append(r.Assignments, Assignment{Place: args[0], Value: args[1], Before: args[2]})
+		r.Assignments = append(r.Assignments, Assignment{Parameter: args[0], Value: args[1], Before: args[2]})
 	case keyword == "agent" && len(args) == 4:
 		r.Agent = AgentPaths{RunDir: args[0], DataDir: args[1], ConfigFile: args[2], AdoptFile: args[3]}
 	case keyword == "except":
@@ -138,21 +138,21 @@ func quotedLine(keyword string, args ...string) string {
 // Line returns the line that records a replacement.
 func (x Replacement) Line() string {
 	if x.Original == unknownOriginal {
-		return quotedLine("uses", x.Place, x.RaftTable)
+		return quotedLine("uses", x.Parameter, x.RaftTable)
 	}
-	return fmt.Sprintf("%s %s=%s", x.Place, x.Original, x.RaftTable)
+	return fmt.Sprintf("%s %s=%s", x.Parameter, x.Original, x.RaftTable)
 }
 
 // UndoLine returns the line that marks a recorded replacement as undone.
 func (x Replacement) UndoLine() string {
-	return quotedLine("undone", x.Place, x.RaftTable)
+	return quotedLine("undone", x.Parameter, x.RaftTable)
 }
 
 func (a Assignment) line() string {
 	if a.IsNew {
-		return quotedLine("set", a.Place, a.Value)
+		return quotedLine("set", a.Parameter, a.Value)
 	}
-	return quotedLine("set", a.Place, a.Value, a.Before)
+	return quotedLine("set", a.Parameter, a.Value, a.Before)
 }
 
 // Bytes returns the text of the record.
@@ -174,7 +174,7 @@ func (r *Record) Bytes() []byte {
 		lines = append(lines, quotedLine("fallback", name, r.Fallbacks[name]))
 	}
 	for _, prefix := range r.Prefixes {
-		lines = append(lines, quotedLine("proxied", prefix.Place, prefix.Table))
+		lines = append(lines, quotedLine("proxied", prefix.Parameter, prefix.Table))
 	}
 	for _, a := range r.Assignments {
 		lines = append(lines, a.line())

@@ -125,7 +125,7 @@ func IsOnServer(table string) bool {
 
 // IsLocal reports whether a table, given as type:name, needs nothing but this host and its name service. A compound table does if all its members do.
 func IsLocal(table string) bool {
-	for _, member := range maincf.Mentions(table) {
+	for _, member := range maincf.TableWords(table) {
 		kind, _, _ := strings.Cut(member.Text, ":")
 		isRemote := slices.Contains([]string{"memcache", "mongodb", "socketmap", "tcp"}, kind)
 		if isRemote || IsOnServer(member.Text) {

@@ -74,8 +74,8 @@ func (s Setup) RaftTablesOf(parameter string) []string {
 // RaftTablesIn returns the raft tables that the value of a parameter names, in order.
 func (s Setup) RaftTablesIn(value string) []string {
 	var names []string
-	for _, mention := range maincf.Mentions(value) {
-		if name := s.raftTableOf(tableOf(mention)); name != "" {
+	for _, word := range maincf.TableWords(value) {
+		if name := s.raftTableOf(tableOf(word)); name != "" {
 			names = append(names, name)
 		}
 	}
@@ -133,17 +133,17 @@ func (s setting) tables() []string {
 
 func (s setting) uses() []catalog.Use {
 	var uses []catalog.Use
-	for _, mention := range maincf.Mentions(s.value) {
-		outermost := mention
-		if mention.Compound != nil {
-			outermost = mention.Compound
+	for _, word := range maincf.TableWords(s.value) {
+		outermost := word
+		if word.Compound != nil {
+			outermost = word.Compound
 		}
 		uses = append(uses, catalog.Use{
 			Parameter:   s.parameter,
-			Table:       tableOf(mention),
+			Table:       tableOf(word),
 			Write:       catalog.Named(s.parameter).IsCache(),
 			Restriction: s.restrictionAt(outermost.To),
-			InPipeline:  mention != outermost && strings.Contains(outermost.Text, "pipemap:"),
+			InPipeline:  word != outermost && strings.Contains(outermost.Text, "pipemap:"),
 		})
 	}
 	return uses
@@ -169,10 +169,10 @@ func restrictionListOf(parameter string) (list restriction.List, isList bool) {
 	return restriction.List{}, false
 }
 
-// tableOf returns the table of a mention, with "proxy:" if proxymap(8) opens it.
-func tableOf(mention *maincf.Mention) string {
-	if mention.Proxied {
-		return "proxy:" + mention.Text
+// tableOf returns the table of a word, with "proxy:" if proxymap(8) opens it.
+func tableOf(word *maincf.TableWord) string {
+	if word.Proxied {
+		return "proxy:" + word.Text
 	}
-	return mention.Text
+	return word.Text
 }

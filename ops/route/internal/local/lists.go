@@ -61,14 +61,14 @@ func (d *delivery) expandsName(s state, name string) bool {
 
 // withOwnerOf returns the state with the owner of an alias, who becomes the sender of forwarded copies.
 func (d *delivery) withOwnerOf(s state, name string) (state, error) {
-	if d.system.HasWord("owner_request_special", "yes") {
+	if maincf.IsYes(d.system.Parameter("owner_request_special")) {
 		owner := "owner-" + name
 		target, found, err := d.system.Find("alias_maps", owner)
 		if err != nil {
 			return s, err
 		}
 		if found {
-			if d.system.HasWord("expand_owner_alias", "yes") {
+			if maincf.IsYes(d.system.Parameter("expand_owner_alias")) {
 				owner = target
 			}
 			s.owner = d.system.Standardize(owner)
@@ -76,7 +76,7 @@ func (d *delivery) withOwnerOf(s state, name string) (state, error) {
 			return s, nil
 		}
 	}
-	if d.system.HasWord("reset_owner_alias", "yes") {
+	if maincf.IsYes(d.system.Parameter("reset_owner_alias")) {
 		s.owner = ""
 	}
 	return s, nil
@@ -84,7 +84,7 @@ func (d *delivery) withOwnerOf(s state, name string) (state, error) {
 
 // withDeliveredTo returns the state in which forwarded copies name the current address, if frozen_delivered_to is off.
 func (d *delivery) withDeliveredTo(s state) state {
-	if d.system.HasWord("frozen_delivered_to", "no") {
+	if maincf.IsNo(d.system.Parameter("frozen_delivered_to")) {
 		s.deliveredTo = s.address
 	}
 	return s

@@ -1,5 +1,5 @@
 // Package maincf is the parser of Postfix's main.cf and master.cf. It reads their syntax ([ParseMain], [ParseMaster]), expands
-// parameters as postconf(1) does ([Defaults]), and finds the tables in a value ([Mentions]). It opens no file and runs no program.
+// parameters as postconf(1) does ([Defaults]), and finds the tables in a value ([TableWords]). It opens no file and runs no program.
 package maincf
 
 import (
@@ -10,14 +10,14 @@ import (
 	"postraft/dict"
 )
 
-// A Mention is the occurrence of a table in the value of a parameter.
-type Mention struct {
+// A TableWord is a word that names a table in the value of a parameter, as "hash:/a" does in "check_client_access hash:/a".
+type TableWord struct {
 	From, To int    // its position in the value, with "proxy:"
 	Text     string // the table without "proxy:"; expanded only if its type comes from a parameter
 	Proxied  bool   // it or the compound table that contains it has "proxy:"
 	Leaf     bool   // not a pipemap, a unionmap, or a debug table behind "proxy:"
 
-	Compound *Mention // the outermost compound table that contains it; nil if none
+	Compound *TableWord // the outermost compound table that contains it; nil if none
 }
 
 // types has the table types of Postfix, and raft.
@@ -32,39 +32,39 @@ func IsTable(typ, name string) bool {
 	return slices.Contains(types, typ) && name != ""
 }
 
-// Mentions finds the tables in a value. A compound table comes before its members. It splits words like Postfix. In a
+// TableWords finds the tables in a value. A compound table comes before its members. It splits words like Postfix. In a
 // word with braces, such as { hash:/v, a = b }, only the first word is a table.
-func Mentions(value string) []*Mention {
-	return Expander(func(word string) string { return word }).Mentions(value)
+func TableWords(value string) []*TableWord {
+	return Expander(func(word string) string { return word }).TableWords(value)
 }
 
 // An Expander returns a word with its references to parameters expanded, or unchanged.
 type Expander func(word string) string
 
-// Mentions is like the function Mentions. It also finds the words that expand to one table, such as ${indexed}transport.
-func (expand Expander) Mentions(value string) []*Mention {
-	var found []*Mention
-	eachWord(value, 0, func(word string, at int) { found = expand.mentionsIn(found, word, at, nil) })
+// TableWords is like the function TableWords. It also finds the words that expand to one table, such as ${indexed}transport.
+func (expand Expander) TableWords(value string) []*TableWord {
+	var found []*TableWord
+	eachWord(value, 0, func(word string, at int) { found = expand.appendTables(found, word, at, nil) })
 	return found
 }
 
-// mentionsIn appends the tables in one word to found. at is the position of the word in the value.
-func (expand Expander) mentionsIn(found []*Mention, word string, at int, compound *Mention) []*Mention {
+// appendTables appends the tables in one word to found. at is the position of the word in the value.
+func (expand Expander) appendTables(found []*TableWord, word string, at int, compound *TableWord) []*TableWord {
 	if inner, ok := braced(word); ok && compound == nil {
 		first, _ := dict.NextWord(inner)
-		return expand.mentionsIn(found, first, at+1+len(inner)-len(strings.TrimLeft(inner, dict.Separators)), nil)
+		return expand.appendTables(found, first, at+1+len(inner)-len(strings.TrimLeft(inner, dict.Separators)), nil)
 	}
 	text := strings.TrimLeft(word, "!")
 	for strings.HasPrefix(text, "debug:") { // since Postfix 3.11; it logs the lookups in the table that follows
 		text = text[len("debug:"):]
 	}
 	at += len(word) - len(text)
-	m := &Mention{From: at, To: at + len(text), Text: dict.TrimProxy(text), Compound: compound}
+	m := &TableWord{From: at, To: at + len(text), Text: dict.TrimProxy(text), Compound: compound}
 	m.Proxied = m.Text != text || compound != nil && compound.Proxied
 	typ, name, ok := strings.Cut(m.Text, ":")
 	if !ok || !IsTable(typ, name) {
 		if whole := expand(text); whole != text {
-			if in := Mentions(whole); len(in) == 1 && in[0].To-in[0].From == len(whole) {
+			if in := TableWords(whole); len(in) == 1 && in[0].To-in[0].From == len(whole) {
 				m.Text, m.Proxied, m.Leaf = in[0].Text, m.Proxied || in[0].Proxied, in[0].Leaf
 				return append(found, m)
 			}
@@ -77,10 +77,10 @@ func (expand Expander) mentionsIn(found []*Mention, word string, at int, compoun
 	}
 	outer := cmp.Or(compound, m)
 	if typ == "debug" {
-		return expand.mentionsIn(found, name, m.To-len(name), outer)
+		return expand.appendTables(found, name, m.To-len(name), outer)
 	}
 	if inner, ok := braced(name); ok {
-		eachWord(inner, m.To-len(name)+1, func(word string, at int) { found = expand.mentionsIn(found, word, at, outer) })
+		eachWord(inner, m.To-len(name)+1, func(word string, at int) { found = expand.appendTables(found, word, at, outer) })
 	}
 	return found
 }
@@ -105,10 +105,10 @@ func braced(s string) (inner string, ok bool) {
 	return s[1 : len(s)-1], true
 }
 
-// Names returns the tables in a value, without "proxy:". The map value is Mention.Leaf.
+// Names returns the tables in a value, without "proxy:". The map value is TableWord.Leaf.
 func Names(value string) map[string]bool {
 	names := map[string]bool{}
-	for _, m := range Mentions(value) {
+	for _, m := range TableWords(value) {
 		names[m.Text] = m.Leaf
 	}
 	return names

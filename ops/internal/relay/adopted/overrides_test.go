@@ -6,8 +6,8 @@ import (
 	"postraft/ops/internal/postfix/cfedit"
 )
 
-// TestCompare_OwnLists ensures that only a table which is missing from a copy of the list in main.cf is reported.
-func TestCompare_OwnLists(t *testing.T) {
+// TestCompare_Overrides ensures that only a table which is missing from a copy of the list in main.cf is reported.
+func TestCompare_Overrides(t *testing.T) {
 	record := &Record{Mirrors: map[string]string{"hash:/m/aliases": "aliases"}}
 	for aliasMaps, want := range map[string]int{
 		"proxy:raft:aliases nis:mail.aliases":       0,
