@@ -16,7 +16,7 @@ import (
 
 // Fallbacks gives access to the fallback copies. Its methods may be called from any goroutine, and must not block.
 type Fallbacks interface {
-	// Copies returns the copies of this relay.
+	// Copies returns the fallback copies of this relay.
 	Copies() fallback.Copies
 
 	// State returns one version of the raft tables, or an error if the named one must not answer now. With an empty name, it
@@ -27,15 +27,15 @@ type Fallbacks interface {
 	Rule(instance string) *stale.Rule
 }
 
-// A FallbackAuditor is a Fallbacks that compares the copies with their servers. Its methods must not keep the key.
+// A FallbackAuditor is a Fallbacks that compares the fallback copies with their servers. Its methods must not keep the key.
 type FallbackAuditor interface {
-	// Compare is called with each answer from the server of a table that has a copy.
+	// Compare is called with each answer from the server of a table that has a fallback copy.
 	Compare(c fallback.Copy, key []byte, live fallback.Answer)
 
-	// IsDisputed reports whether the server has contradicted an answer of a copy.
+	// IsDisputed reports whether the server has contradicted an answer of a fallback copy.
 	IsDisputed(c fallback.Copy, key []byte, answer fallback.Answer) bool
 
-	// IsServerSuspect reports whether the syncs that fill a copy are failing too.
+	// IsServerSuspect reports whether the syncs that fill a fallback copy are failing too.
 	IsServerSuspect(c fallback.Copy) bool
 }
 
@@ -47,7 +47,7 @@ type copiedTable struct {
 	server *serverHealth
 }
 
-// fallbackOf returns the copy that can answer the current request, if there is one.
+// fallbackOf returns the fallback copy that can answer the current request, if there is one.
 func (c *conn) fallbackOf(t *table) (copiedTable, bool) {
 	if c.s.cfg.Fallbacks == nil || c.req.op != opLookup && c.req.op != opOpen {
 		return copiedTable{}, false
@@ -64,8 +64,8 @@ func (c *conn) fallbackOf(t *table) (copiedTable, bool) {
 	}, true
 }
 
-// forwardOrFallBack answers a request through the stock service, or from the copy if the table's server fails. It returns false if the
-// request was interrupted, and has got no reply.
+// forwardOrFallBack answers a request through the stock service, or from the fallback copy if the table's server fails. It returns false if
+// the request was interrupted, and has got no reply.
 func (c *conn) forwardOrFallBack(t copiedTable, raw []byte) bool {
 	out, err := c.askServer(t, raw)
 	if c.isInterrupted(err) {
@@ -128,7 +128,7 @@ func (c *conn) answerFromFallback(t copiedTable) {
 	c.reply(c.missStatus(t.table), nil, nil)
 }
 
-// lookUpInFallback returns the copy's answer, or an error if that is not safe to give.
+// lookUpInFallback returns the fallback copy's answer, or an error if that is not safe to give.
 func (c *conn) lookUpInFallback(t copiedTable) (fallback.Answer, error) {
 	fallbacks := c.s.cfg.Fallbacks
 	state, err := fallbacks.State(t.copy.Table)

@@ -21,7 +21,7 @@ const maxServerLookups = 32
 type healthRegistry struct {
 	tables   sync.Map   // of *tableHealth, by fallback.Copy.Table
 	servers  sync.Map   // of *serverHealth, by fallback.Copy.Server
-	lastMiss atomicTime // when any copy has last answered "not found"
+	lastMiss atomicTime // when any fallback copy has last answered "not found"
 }
 
 func (h *healthRegistry) table(raftTable string) *tableHealth {
@@ -52,16 +52,16 @@ func (h *healthRegistry) isAnyHungExcept(excepted *serverHealth) bool {
 	return false
 }
 
-// noteMiss records that the copy of a table has answered "not found".
+// noteMiss records that the fallback copy of a table has answered "not found".
 func (h *healthRegistry) noteMiss(t *tableHealth) {
 	now := time.Now()
 	t.lastMiss.store(now)
 	h.lastMiss.store(now)
 }
 
-// A tableHealth is the state of one table and its copy.
+// A tableHealth is the state of one table and its fallback copy.
 type tableHealth struct {
-	lastMiss atomicTime // when the copy has last answered "not found"
+	lastMiss atomicTime // when the fallback copy has last answered "not found"
 
 	checkMu  sync.Mutex // held during a check for a hang; guards passedAt
 	passedAt time.Time
@@ -101,12 +101,12 @@ func (a *atomicTime) isAfter(t time.Time) bool {
 // A CopyUse says how a Server has used one fallback copy.
 type CopyUse struct {
 	FailingSince time.Time // zero unless the last lookup has found the server of the table failing
-	LastUsed     time.Time // when a lookup has last needed the copy
-	Answered     uint64    // lookups that the copy has answered
+	LastUsed     time.Time // when a lookup has last needed the fallback copy
+	Answered     uint64    // lookups that the fallback copy has answered
 	Deferred     uint64    // lookups for which it had no answer
 }
 
-// UseOf returns how the Server has used a copy since its start.
+// UseOf returns how the Server has used a fallback copy since its start.
 func (s *Server) UseOf(c fallback.Copy) CopyUse {
 	t := s.health.table(c.Table)
 	return CopyUse{

@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	// A server has patientCheckTimeout to answer a known key, or quickCheckTimeout if the syncs of the copy are failing too.
+	// A server has patientCheckTimeout to answer a known key, or quickCheckTimeout if the syncs of the fallback copy are failing too.
 	patientCheckTimeout = 8 * time.Second
 	quickCheckTimeout   = time.Second
 
@@ -37,13 +37,13 @@ func (t copiedTable) failingSince() time.Time {
 	return t.server.breaker.OpenSince(t.copy.Table)
 }
 
-// isFallbackUsable reports whether the copy can answer any key. Otherwise even a failing server is the better choice.
+// isFallbackUsable reports whether the fallback copy can answer any key. Otherwise even a failing server is the better choice.
 func (c *conn) isFallbackUsable(t copiedTable) bool {
 	tables, err := c.s.cfg.Fallbacks.State(t.copy.Table)
 	return err == nil && !t.copy.IsDistrusted && t.copy.State(tables) != fallback.State{}
 }
 
-// askServer is askStock for a table with a copy. It fails if the copy should answer.
+// askServer is askStock for a table with a fallback copy. It fails if the copy should answer.
 func (c *conn) askServer(t copiedTable, raw []byte) ([]byte, error) {
 	if !c.isFallbackUsable(t) {
 		return c.askAndRecord(c.forwarding, t, raw)

@@ -1,7 +1,17 @@
 // Package fallback answers lookups from a fallback copy: a raft table that describes a mysql:, pgsql: or ldap: table, for the times when
 // its server fails. Package source fills the copy, and package proxy decides when to use it.
 //
-// A copy gives the answer that the server has given or would have given, or else an error. It never guesses.
+// A copy gives the answer that the server has given or would have given, or else an error. It never guesses. For example, the raft table
+// fallback.alias.3f9c01 answers for mysql:/etc/postfix/alias.cf.
+//
+// Only this package and those that fill or check fallback copies call one just a "copy". Other things that hold the content of a table
+// have names of their own:
+//
+//   - A source is a table outside the cluster that is imported whole. Postfix then looks up only the raft table.
+//   - A mirror is a local file, such as hash:/etc/postfix/aliases, that the agent keeps equal to a raft table.
+//   - The standby copy is the file with all raft tables from which the front end answers while the agent is down.
+//   - A replica is a raft table whose source is a table of another cluster.
+//   - A snapshot file is what "postraft snapshot save" writes.
 package fallback
 
 import (

@@ -15,7 +15,7 @@
 // validate the recipient (unlisted.go).
 //
 // A Rule says which miss that is in one Postfix instance. The agent derives it from main.cf and master.cf. It is plain data, so that
-// the front end can apply a stored copy while the agent is down. The JSON names must therefore not change.
+// the front end can apply a stored rule while the agent is down. The JSON names must therefore not change.
 package stale
 
 import (

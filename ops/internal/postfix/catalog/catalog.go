@@ -117,3 +117,14 @@ func OpenedBy(program string) []string {
 		return slices.ContainsFunc(entry.Readers, func(reader Reader) bool { return reader.Program == program })
 	})
 }
+
+// ConcernsRecipients reports whether the entries of a table can decide what becomes of a recipient. Those of a list of clients cannot.
+func ConcernsRecipients(use Use) bool {
+	entry := Of(use)
+	switch entry.Keys {
+	case AddressKeys, TransportKeys, RecipientKeys:
+		return true
+	default:
+		return entry.Role == Domains || entry.Role == LocalAliases
+	}
+}

@@ -25,7 +25,7 @@ import (
 type Instance struct {
 	mta.Setup
 
-	// HasStandby says that the front end answers from a copy of the tables while the agent is down.
+	// HasStandby says that the front end answers from the standby copy while the agent is down.
 	HasStandby bool
 
 	Fallbacks []api.FallbackState

@@ -48,8 +48,8 @@ type Config struct {
 // A Keeper implements proxy.Fallbacks and proxy.FallbackAuditor. It is safe for concurrent use.
 type Keeper struct {
 	config        Config
-	failedLookups failedLookups
-	recoveries    recoveries
+	failedLookups eventTimes // when one of the agent's own lookups has failed, by fallback.Copy.Server
+	recoveries    eventTimes // when the server showed no sign of failure, by fallback.Copy.Table
 	targets       targetCache
 
 	refreshMu sync.Mutex // serializes Refresh
@@ -75,7 +75,7 @@ func (k *Keeper) Run(ctx context.Context) {
 		for _, c := range k.Copies() {
 			k.review(ctx, c)
 			if k.seemsToWork(c) {
-				k.recoveries.add(c.Table)
+				k.recoveries.record(c.Table)
 			}
 		}
 		k.forgetExplainedFailures()

@@ -1,9 +1,6 @@
 package fallbacks
 
-import (
-	"sync"
-	"time"
-)
+import "time"
 
 // Each trace, check or page of the console looks keys up in a proxymap(8) of its own, which logs in to the server. With a wrong password,
 // a few of those would lock the account. So they use the copy, and leave the server alone, while its login may be refused:
@@ -14,42 +11,15 @@ import (
 // avoidPause is how long a server is left alone after such a failure. Postfix's retry_interval has the same default.
 const avoidPause = time.Minute
 
-// failedLookups remembers when a lookup has last failed on each server. The zero value is ready to use, and it is safe for concurrent use.
-type failedLookups struct {
-	mu       sync.Mutex           // guards byServer
-	byServer map[string]time.Time // by fallback.Copy.Server
-}
-
-func (f *failedLookups) add(server string) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.byServer == nil {
-		f.byServer = map[string]time.Time{}
-	}
-	f.byServer[server] = time.Now()
-}
-
-func (f *failedLookups) remove(server string) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	delete(f.byServer, server)
-}
-
-func (f *failedLookups) isRecent(server string) bool {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return time.Since(f.byServer[server]) < avoidPause
-}
-
 // MustAvoid reports whether the agent's own lookups must not log in to the server of a table.
 func (k *Keeper) MustAvoid(table string) bool {
 	c := k.Copies()[table]
-	return k.config.IsLoginRefused(c.Table) || k.failedLookups.isRecent(c.Server)
+	return k.config.IsLoginRefused(c.Table) || time.Since(k.failedLookups.last(c.Server)) < avoidPause
 }
 
 // NoteFailure records that one of the agent's own lookups has failed on the server of a table.
 func (k *Keeper) NoteFailure(table string) {
-	k.failedLookups.add(k.Copies()[table].Server)
+	k.failedLookups.record(k.Copies()[table].Server)
 	k.forgetExplainedFailures()
 }
 
@@ -58,7 +28,7 @@ func (k *Keeper) NoteFailure(table string) {
 func (k *Keeper) forgetExplainedFailures() {
 	for _, c := range k.Copies() {
 		if k.config.IsReaderFailing(c.Table) {
-			k.failedLookups.remove(c.Server)
+			k.failedLookups.forget(c.Server)
 		}
 	}
 }

@@ -1,7 +1,6 @@
 package fallbacks
 
 import (
-	"sync"
 	"time"
 
 	"postraft/dict/fallback"
@@ -12,28 +11,6 @@ import (
 
 // recentUse is how long a lookup that has needed a copy counts as proof that its server fails.
 const recentUse = time.Minute
-
-// recoveries remembers when the server of each table last showed no sign of failure. The zero value is ready to use, and it is safe for
-// concurrent use.
-type recoveries struct {
-	mu      sync.Mutex           // guards byTable
-	byTable map[string]time.Time // by fallback.Copy.Table
-}
-
-func (r *recoveries) add(table string) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.byTable == nil {
-		r.byTable = map[string]time.Time{}
-	}
-	r.byTable[table] = time.Now()
-}
-
-func (r *recoveries) last(table string) time.Time {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.byTable[table]
-}
 
 // seemsToWork reports whether the reader of a copy works, and no lookup has needed the copy recently.
 func (k *Keeper) seemsToWork(c fallback.Copy) bool {

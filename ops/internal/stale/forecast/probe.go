@@ -183,7 +183,7 @@ func fateOf(result route.Result) fate {
 	}
 }
 
-// fateOfDestinations returns the fate of the copy for the invented address. An alias leaves no such copy.
+// fateOfDestinations returns the fate of the destination for the invented address. An alias leaves no such destination.
 func fateOfDestinations(destinations []route.Destination) fate {
 	for _, each := range destinations {
 		switch {

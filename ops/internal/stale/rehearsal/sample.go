@@ -77,7 +77,7 @@ func (s site) sampleNames() names {
 	var all names
 	var seenTables []string
 	for _, use := range s.Uses() {
-		if !concernsRecipients(use) || slices.Contains(seenTables, use.Table) {
+		if !catalog.ConcernsRecipients(use) || slices.Contains(seenTables, use.Table) {
 			continue
 		}
 		seenTables = append(seenTables, use.Table)
@@ -96,16 +96,6 @@ func (s site) sampleNames() names {
 	return all
 }
 
-func concernsRecipients(use catalog.Use) bool {
-	entry := catalog.Of(use)
-	switch entry.Keys {
-	case catalog.AddressKeys, catalog.TransportKeys, catalog.RecipientKeys:
-		return true
-	default:
-		return entry.Role == catalog.Domains || entry.Role == catalog.LocalAliases
-	}
-}
-
 // keysOf returns the first keys of a raft table, or of the fallback copy of a table. There are none for other tables.
 func (s site) keysOf(table string) []string {
 	copies := s.copies.Copies()
@@ -118,7 +108,7 @@ func (s site) keysOf(table string) []string {
 		}
 	}
 
-	// The keys for which a copy has no answer are the likeliest obstacles.
+	// The keys for which a fallback copy has no answer are the likeliest obstacles.
 	scanned := 0
 	for key, value := range s.state.Entries(raftTable) {
 		if string(value) == fallback.NoAnswer {

@@ -97,7 +97,7 @@ func Derive(instance Instance) *Plan {
 	p.plan.Covered = map[string]bool{}
 	for table, uses := range p.RaftTableUses() {
 		p.plan.Covered[table] = true
-		if slices.ContainsFunc(uses, concernsRecipients) {
+		if slices.ContainsFunc(uses, catalog.ConcernsRecipients) {
 			p.plan.RecipientTables = union(p.plan.RecipientTables, []string{table})
 		}
 	}
@@ -117,12 +117,6 @@ func Derive(instance Instance) *Plan {
 	p.addAccessLists()
 	p.addClasses()
 	return &p.plan
-}
-
-func concernsRecipients(use catalog.Use) bool {
-	entry := catalog.Of(use)
-	hasAddresses := slices.Contains([]catalog.KeyForm{catalog.AddressKeys, catalog.RecipientKeys, catalog.TransportKeys}, entry.Keys)
-	return hasAddresses || entry.Role == catalog.Domains || entry.Role == catalog.LocalAliases
 }
 
 // addDecider adds the decider of a search to the rule, or returns why it has none.

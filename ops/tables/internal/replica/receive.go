@@ -10,8 +10,8 @@ import (
 	"postraft/fsm/packed"
 )
 
-// This file works out what a Step does to the copy that receives it. A step carries the permanent and the temporary values separately,
-// but the copy stores both in one item. So the two sorted lists are merged into one change for each key.
+// This file works out what a Step does to the replica that receives it. A step carries the permanent and the temporary values separately,
+// but the replica stores both in one item. So the two sorted lists are merged into one change for each key.
 
 // Changes yields what a step that is not Whole changes in a table, ordered by key. temporary is the result of TemporaryChanges.
 func Changes(s Step, table *fsm.Table, temporary []fsm.Change) iter.Seq[fsm.Change] {

@@ -16,7 +16,7 @@ import (
 
 func emptyTable() *fsm.Table { return fsm.DraftTable(&packed.Table{}, dict.TypeHash, dict.Settings{}) }
 
-// receive returns a copy after a step.
+// receive returns a replica after a step.
 func receive(t *testing.T, copied *fsm.Table, step Step, now time.Time) *fsm.Table {
 	t.Helper()
 	temporary, err := TemporaryChanges(step, copied, now)
@@ -30,7 +30,8 @@ func receive(t *testing.T, copied *fsm.Table, step Step, now time.Time) *fsm.Tab
 	return editor.Table()
 }
 
-// TestStepper_KeepsCopyEqual ensures that a copy gets exactly the visible keys, and the whole table only once, also across interruptions.
+// TestStepper_KeepsCopyEqual ensures that a replica gets exactly the visible keys, and the whole table only once, also across
+// interruptions.
 func TestStepper_KeepsCopyEqual(t *testing.T) {
 	testkit.Simulate(t, func(t *testing.T) {
 		node := clustertest.New(t, 1).Leader().Node

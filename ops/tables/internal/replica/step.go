@@ -1,8 +1,8 @@
-// Package replica keeps the copy of a table in another cluster up to date.
+// Package replica keeps the replica of a table in another cluster up to date.
 //
 // In the cluster that has the original, a Stepper turns each new version of the table into a Step: the whole table at first, and then
-// only what has changed. The other cluster turns each Step into changes of its copy (receive.go). Neither side stores anything about the
-// other: after an interruption, the Signature of the copy tells the Stepper where to resume.
+// only what has changed. The other cluster turns each Step into changes of its replica (receive.go). Neither side stores anything about the
+// other: after an interruption, the Signature of the replica tells the Stepper where to resume.
 package replica
 
 import (
@@ -13,7 +13,7 @@ import (
 	"postraft/fsm/packed"
 )
 
-// A Step brings the copy of a table in another cluster up to date as of an index. A step for a LayeredCopy has a Temporary, and a step
+// A Step brings the replica of a table in another cluster up to date as of an index. A step for a LayeredCopy has a Temporary, and a step
 // for a FlatCopy has none.
 type Step struct {
 	Index  uint64 `json:"index"`
@@ -21,7 +21,7 @@ type Step struct {
 	NoUTF8 bool   `json:"no_utf8"`
 	Whole  bool   `json:"whole"` // Put contains all entries
 
-	// Stale says that the original may itself lack recent changes, for example because its source fails. Then so does the copy.
+	// Stale says that the original may itself lack recent changes, for example because its source fails. Then so does the replica.
 	Stale bool `json:"stale,omitempty"`
 
 	// Put and Removed concern the permanent values for a LayeredCopy, and the values that lookups see for a FlatCopy.
@@ -69,11 +69,11 @@ func signatureOf(t *fsm.Table, digest packed.Digest) string {
 	return fmt.Sprintf("%s,%t,%s", t.Type, t.Settings.NoUTF8, digest)
 }
 
-// A CopyForm says how a copy holds the temporary values of its original.
+// A CopyForm says how a replica holds the temporary values of its original.
 type CopyForm int
 
 const (
-	// FlatCopy holds the values that lookups see, all as permanent ones. To such a copy, an expiry looks like a deletion.
+	// FlatCopy holds the values that lookups see, all as permanent ones. To such a replica, an expiry looks like a deletion.
 	// Releases before 1.2.0 know no other form.
 	FlatCopy CopyForm = iota
 
@@ -81,7 +81,7 @@ const (
 	LayeredCopy
 )
 
-// entriesOf returns what a copy has as its permanent entries when it equals a table.
+// entriesOf returns what a replica has as its permanent entries when it equals a table.
 func (f CopyForm) entriesOf(t *fsm.Table) *fsm.Table {
 	if f == FlatCopy {
 		return t.Listing()

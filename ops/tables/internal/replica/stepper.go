@@ -56,20 +56,20 @@ func (o Original) visibleEntries(memory *budget.Reservation, table *fsm.Table) (
 	return changeset.Pack(memory, o.visible(table))
 }
 
-// A Stepper produces the steps for one copy of a table.
+// A Stepper produces the steps for one replica of a table.
 //
-// The Stepper remembers what the copy has, and assumes that each step is applied. After a lost step, make a new Stepper.
+// The Stepper remembers what the replica has, and assumes that each step is applied. After a lost step, make a new Stepper.
 type Stepper struct {
 	original Original
 	form     CopyForm
 
-	copied *fsm.Table // the entries that the copy has, with the keys of all domains; nil if unknown
+	copied *fsm.Table // the entries that the replica has, with the keys of all domains; nil if unknown
 	index  uint64     // the raft index at which the table was equal to copied
 
 	temporary *packed.Table // Step.Temporary for the version of copied; nil before the first step
 }
 
-// NewStepper returns the Stepper for a copy with the given CopySignature. from is the index of the
+// NewStepper returns the Stepper for a replica with the given CopySignature. from is the index of the
 // copy's last step, or 0. If the table had this signature neither then nor now, the first step
 // contains the whole table.
 func NewStepper(original Original, form CopyForm, signature string, from uint64) *Stepper {
@@ -86,7 +86,7 @@ func NewStepper(original Original, form CopyForm, signature string, from uint64)
 	return s
 }
 
-// resume makes the steps start from the table as it was at an index, if the copy has that content. table may be nil.
+// resume makes the steps start from the table as it was at an index, if the replica has that content. table may be nil.
 func (s *Stepper) resume(table *fsm.Table, index uint64, signature string) (matches bool) {
 	if table == nil || signature == "" {
 		return false
@@ -154,7 +154,7 @@ func (s *Stepper) NextWithin(memory *budget.Reservation) (Step, error) {
 	return step, nil
 }
 
-// contentOf returns the entries and the temporary values that the copy has when it equals a table. Both take time to derive, so those
+// contentOf returns the entries and the temporary values that the replica has when it equals a table. Both take time to derive, so those
 // of the last step are reused while the table has the same version.
 func (s *Stepper) contentOf(memory *budget.Reservation, table *fsm.Table) (entries *fsm.Table, temporary *packed.Table, err error) {
 	if s.copied != nil && s.copied.Version == table.Version {
@@ -169,7 +169,7 @@ func (s *Stepper) contentOf(memory *budget.Reservation, table *fsm.Table) (entri
 	return entries, temporary, err
 }
 
-// needsWholeTable reports whether changes of single keys cannot turn the copy into current.
+// needsWholeTable reports whether changes of single keys cannot turn the replica into current.
 func (s *Stepper) needsWholeTable(current *fsm.Table) bool {
 	if s.copied == nil || dict.IsPattern(current.Type) {
 		return true
@@ -207,7 +207,7 @@ func (s *Stepper) recordedChanges(state *fsm.State, current *fsm.Table) (changes
 	}
 	slices.Sort(keys)
 
-	// The history may have evicted records. If replaying these keys on the copy gives the current digest, none that matters is missing.
+	// The history may have evicted records. If replaying these keys on the replica gives the current digest, none that matters is missing.
 	replay := s.copied.Edit()
 	for _, key := range slices.Compact(keys) {
 		change := fsm.Change{Key: []byte(key), New: current.Item([]byte(key)).Current().Value}

@@ -16,10 +16,10 @@ import (
 	"postraft/ops/tables/internal/changeset"
 )
 
-// This file carries temporary values from a table to its copy in another cluster. They are temporary there too, so they end on time
+// This file carries temporary values from a table to its replica in another cluster. They are temporary there too, so they end on time
 // even if the connection is down by then.
 //
-// The copy may also have temporary values of its own, which take precedence. It tells the two kinds apart by their notes.
+// The replica may also have temporary values of its own, which take precedence. It tells the two kinds apart by their notes.
 
 // copiedNote returns the note of a copied value. A write inherits the note of the value that it replaces, so the note names the
 // expiry, and no longer fits once somebody has written another.
@@ -76,7 +76,7 @@ type networkRule struct {
 }
 
 // exceptionsIn returns the permanent rules of a cidr table that precede an overlapping temporary rule, such as an address that was
-// allowed while its network was banned. In a copy, the permanent rules are text, which all temporary rules precede. So the copy needs
+// allowed while its network was banned. In a replica, the permanent rules are text, which all temporary rules precede. So the replica needs
 // these rules as temporary ones too. Each is returned with the latest expiry among the rules that it overrides.
 func exceptionsIn(table *fsm.Table) []networkRule {
 	var temporary, permanent []networkRule
