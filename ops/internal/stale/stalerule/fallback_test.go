@@ -10,8 +10,8 @@ import (
 	"postraft/ops/route/conf"
 )
 
-// TestAddCopies ensures that a copy decides about recipients only in the rule for an outage, even if a file follows it.
-func TestAddCopies(t *testing.T) {
+// TestAddFallbacks ensures that a copy decides about recipients only in the rule for an outage, even if a file follows it.
+func TestAddFallbacks(t *testing.T) {
 	const table, copyTable = "mysql:/boxes.cf", "fallback.boxes"
 	for _, recipients := range []string{"proxy:" + table, "proxy:" + table + " hash:/more"} {
 		config, err := conf.Load(conf.Source{MasterCF: masterCF, Parameters: map[string]string{
