@@ -38,7 +38,7 @@ func (n *Node) ruleWarnings() []string {
 	for _, rule := range n.fsm.State().LimitedRules() {
 		if time.Since(rule.Last) < dict.Day {
 			warnings = append(warnings, fmt.Sprintf("table %s, line %d: the rule has exceeded the work limit, so mail is deferred "+
-				"(failed lookups: %d, the last at %s): rewrite it so that it backtracks less; see PATTERN TABLES in postraft(1)",
+				"(failed lookups: %d, the last at %s): rewrite it so that it backtracks less; see Pattern tables under MANAGING TABLES in postraft(1)",
 				rule.Table, rule.Line, rule.Lookups, rule.Last.Format(time.DateTime)))
 		}
 	}

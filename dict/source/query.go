@@ -29,7 +29,7 @@ func FromQuery(kind, path, duplicatePath string) (Source, error) {
 	settings, err := f.deriveDumpSettings()
 	if err != nil {
 		return Source{}, fmt.Errorf("%s cannot be turned into a query for all entries: %w; write a copy with %s to %s: "+
-			"see SOURCES in postraft.cf(5)", path, err, dumpSetting(kind), duplicatePath)
+			"see SQL AND LDAP TABLES in postraft.cf(5)", path, err, dumpSetting(kind), duplicatePath)
 	}
 	return Source{
 		kind: kind,

@@ -31,15 +31,15 @@ var manPages = []manPage{
 		section: 1,
 		volume:  "User Commands",
 		whatis:  "postraft - replicated lookup tables for Postfix",
-		pages: []string{"commands.md", "tables.md", "notes.md", "fail2ban.md", "csv.md", "patterns.md", "caches.md", "history.md",
-			"route.md", "problems.md"},
+		pages: []string{"commands.md", "tables.md", "fail2ban.md", "caches.md",
+			"problems.md"},
 	},
 	{
 		name:    "postraft.cf",
 		section: 5,
 		volume:  "File Formats",
 		whatis:  "postraft.cf - configuration of the postraft agent",
-		pages:   []string{"settings.md", "watched-files.md", "sources.md", "sql.md", "ldap.md", "fallback.md", "cluster-sources.md", "mirrors.md"},
+		pages:   []string{"settings.md", "databases.md", "sql.md", "ldap.md", "cluster-sources.md", "mirrors.md"},
 	},
 	{
 		name:    "postraft-operations",

@@ -16,48 +16,32 @@ func sectionOn(topic string) string {
 	switch strings.ToLower(topic) {
 	case "mirror", "mirrors":
 		return "MIRRORS in postraft.cf(5)"
-	case "sources", "sql", "mysql", "pgsql", "ldap":
-		return "SOURCES in postraft.cf(5)"
-	case "fallback":
-		return "FALLBACK COPIES in postraft.cf(5)"
+	case "databases", "sources", "fallback", "sql", "mysql", "pgsql", "ldap":
+		return "SQL AND LDAP TABLES in postraft.cf(5)"
 	case "settings", "config", "postraft.cf":
 		return "DESCRIPTION in postraft.cf(5)"
-	case "standby":
-		return "MAIL WITHOUT THE AGENT in postraft-proxymap(8)"
-	case "tables":
+	case "tables", "patterns", "cidr", "regexp", "pcre", "notes", "csv", "rollback":
 		return "MANAGING TABLES in postraft(1)"
-	case "patterns", "cidr", "regexp", "pcre":
-		return "PATTERN TABLES in postraft(1)"
-	case "notes":
-		return "NOTES AND TEMPORARY ENTRIES in postraft(1)"
 	case "fail2ban", "bans":
 		return "SHARING BANS WITH FAIL2BAN in postraft(1)"
-	case "csv":
-		return "CSV FILES in postraft(1)"
 	case "cache", "caches":
 		return "SHARED CACHES in postraft(1)"
-	case "rollback":
-		return "HISTORY AND UNDO in postraft(1)"
-	case "stale", "guarantees":
-		return "GUARANTEES in postraft-operations(7)"
+	case "failures", "alerts", "stale", "standby", "guarantees", "troubleshooting":
+		return "FAILURES AND ALERTS in postraft-operations(7)"
 	case "migration":
 		return "MIGRATING A SITE in postraft-operations(7)"
-	case "nodes":
+	case "nodes", "quorum", "split brain":
 		return "MANAGING NODES in postraft-operations(7)"
-	case "quorum", "split brain":
-		return "RECOVERING FROM QUORUM LOSS in postraft-operations(7)"
 	case "backup":
 		return "BACKUP AND RESTORE in postraft-operations(7)"
 	case "upgrade", "downgrade":
 		return "UPGRADING AND DOWNGRADING in postraft-operations(7)"
 	case "monitoring", "metrics":
-		return "MONITORING in postraft-operations(7)"
+		return "DESCRIPTION in postraft-metrics(7)"
 	case "security":
 		return "SECURITY in postraft-operations(7)"
 	case "console":
 		return "THE CONSOLE in postraft-operations(7)"
-	case "troubleshooting":
-		return "TROUBLESHOOTING in postraft-operations(7)"
 	default:
 		return ""
 	}

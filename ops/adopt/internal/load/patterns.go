@@ -26,7 +26,7 @@ func loadPatterns(ctx context.Context, postfix proxy.Postfix, name dict.Name) (*
 	}
 	rules, warnings, err := pattern.CompileLenient(name.Type, text)
 	if errors.Is(err, dict.ErrUnsupported) {
-		return nil, fmt.Errorf("%s, %w: Postfix accepts it, but postraft does not; see PATTERN TABLES in postraft(1)",
+		return nil, fmt.Errorf("%s, %w: Postfix accepts it, but postraft does not; see Pattern tables under MANAGING TABLES in postraft(1)",
 			name.Map, err)
 	}
 	if err == nil {
@@ -46,7 +46,7 @@ func loadPatterns(ctx context.Context, postfix proxy.Postfix, name dict.Name) (*
 	}
 	ours = slices.Compact(ours)
 	if theirs := warnedLines(lookup.Warnings); !slices.Equal(theirs, ours) {
-		return nil, fmt.Errorf("this Postfix ignores the lines %v of %s, and postraft %v: see PATTERN TABLES in postraft(1)",
+		return nil, fmt.Errorf("this Postfix ignores the lines %v of %s, and postraft %v: see Pattern tables under MANAGING TABLES in postraft(1)",
 			theirs, name.Map, ours)
 	}
 	return &Source{
