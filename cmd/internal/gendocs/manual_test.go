@@ -249,6 +249,25 @@ func TestAPI_Endpoints(t *testing.T) {
 	}
 }
 
+// TestFailures_ListsAlerts ensures that failures.md has a row for each alert rule, and none for an alert that does not exist.
+func TestFailures_ListsAlerts(t *testing.T) {
+	defined := sortedCaptures(`- alert: (\w+)`, readFile(t, "ops/dist/prometheus/postraft.rules.yml"))
+	listed := sortedCaptures("(?m)^\\| `(Postraft\\w+)` \\| [^|]", mustReadPages(t)["failures.md"])
+	if len(defined) == 0 || !slices.Equal(listed, defined) {
+		t.Errorf("failures.md lists the alerts\n%v\nbut the rules define\n%v", listed, defined)
+	}
+}
+
+// sortedCaptures returns the first group of each match of a regular expression.
+func sortedCaptures(expression, text string) []string {
+	var captures []string
+	for _, match := range regexp.MustCompile(expression).FindAllStringSubmatch(text, -1) {
+		captures = append(captures, match[1])
+	}
+	slices.Sort(captures)
+	return captures
+}
+
 // TestSourcePaths_Exist ensures that the pages for developers name only files and packages that exist.
 func TestSourcePaths_Exist(t *testing.T) {
 	sourcePath := regexp.MustCompile(`^(cluster|cmd|dict|fsm|ops|proxy)/[\w./]+$`)
