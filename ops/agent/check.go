@@ -170,7 +170,7 @@ func (c *checker) checkWritable(setting, dir string) {
 	}
 	if isMissing(dir) && c.isLeftToService(dir) {
 		c.warn("%s: %s does not exist yet: the service creates it when it starts; without a service, "+
-			"see INSTALLATION in postraft-operations(7)", setting, dir)
+			"see PACKAGES AND FILES in postraft-operations(7)", setting, dir)
 		return
 	}
 	info, err := os.Stat(dir)

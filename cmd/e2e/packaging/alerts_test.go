@@ -33,7 +33,7 @@ func TestAlerts(t *testing.T) {
 // TestAlerts_ManualLoadsThem ensures that the Prometheus configuration in the manual is valid, and loads every rule.
 func TestAlerts_ManualLoadsThem(t *testing.T) {
 	t.Parallel()
-	_, example, _ := strings.Cut(distFile(t, "../docs/monitoring.md"), "```yaml\n")
+	_, example, _ := strings.Cut(distFile(t, "../docs/installation.md"), "```yaml\n")
 	example, _, _ = strings.Cut(example, "```")
 	rules := distFile(t, "prometheus/postraft.rules.yml")
 	dir := t.TempDir()

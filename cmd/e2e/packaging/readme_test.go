@@ -19,7 +19,7 @@ import (
 	"postraft/dict/testkit"
 )
 
-// The tests in this file take the shell commands from the README and the installation page, and run them as they are printed.
+// The tests in this file take the shell commands from the README and the pages on installation, and run them as they are printed.
 
 // A section is the text below one heading of a page.
 type section struct{ page, heading string }
@@ -27,28 +27,26 @@ type section struct{ page, heading string }
 const (
 	readme       = "README.md"
 	installation = "ops/docs/installation.md"
+	packages     = "ops/docs/packages.md"
 )
 
-// readCommands returns the commands in the code blocks of both pages, without their comments.
+// readCommands returns the commands in the shell blocks of these pages, without their comments.
 func readCommands(t *testing.T) map[section][]string {
 	commands := map[section][]string{}
-	for _, page := range []string{readme, installation} {
+	for _, page := range []string{readme, installation, packages} {
 		current := section{page: page}
-		isInBlock := false
-		prompt := "" // begins the commands of a block that also shows their output
+		fence := "" // the line that has opened the current block
 		for line := range strings.Lines(string(clitest.ReadFile(t, filepath.Join(moduleRoot, page)))) {
 			line = strings.TrimSpace(line)
 			switch {
-			case strings.HasPrefix(line, "```"):
-				isInBlock = !isInBlock
-				prompt = ""
-				if line == "```console" {
-					prompt = "$ "
-				}
-			case !isInBlock && strings.HasPrefix(line, "#"):
+			case fence == "" && strings.HasPrefix(line, "```"):
+				fence = line
+			case line == "```":
+				fence = ""
+			case fence == "" && strings.HasPrefix(line, "#"):
 				current.heading = strings.TrimLeft(line, "# ")
-			case isInBlock && line != "" && strings.HasPrefix(line, prompt):
-				command, _, _ := strings.Cut(strings.TrimPrefix(line, prompt), " # ")
+			case fence == "```sh" && line != "", fence == "```console" && strings.HasPrefix(line, "$ "):
+				command, _, _ := strings.Cut(strings.TrimPrefix(line, "$ "), " # ")
 				commands[current] = append(commands[current], strings.TrimSpace(command))
 			}
 		}
@@ -72,14 +70,22 @@ const (
 
 // relaySections are the sections whose commands testdata/deploy runs, by the name under which it finds them.
 var relaySections = map[section]string{
-	{page: readme, heading: "Deploy it"}:                   "readme_deploy",
-	{page: readme, heading: "How it works"}:                "readme_use",
-	{page: installation, heading: "Install the package"}:   "install_package",
-	{page: installation, heading: "Set up the nodes"}:      "set_up",
-	{page: installation, heading: "Migrate the relays"}:    "migrate",
-	{page: installation, heading: "Check the result"}:      "check_result",
-	{page: installation, heading: "Other ways to install"}: "without_systemd",
+	{page: readme, heading: "Deploy it"}:                               "readme_deploy",
+	{page: readme, heading: "How it works"}:                            "readme_use",
+	{page: installation, heading: "Install the package"}:               "install_package",
+	{page: installation, heading: "Set up the nodes"}:                  "set_up",
+	{page: installation, heading: "Migrate the relays"}:                "migrate",
+	{page: installation, heading: "Check the result"}:                  "check_result",
+	{page: installation, heading: "Test an outage"}:                    "outage",
+	{page: installation, heading: "Set up backups"}:                    "backups",
+	{page: installation, heading: "Restore a backup"}:                  "restore",
+	{page: installation, heading: "If all nodes have lost their data"}: "rebuild",
+	{page: installation, heading: "Set up monitoring"}:                 "monitoring",
+	{page: packages, heading: "Other ways to install"}:                 "without_systemd",
 }
+
+// relayPrograms are the programs that testdata/deploy can run.
+var relayPrograms = []string{"postraft", "apt", "install", "ssh", "systemctl", "echo", "mv", "sed"}
 
 func placeOf(where section, command string) place {
 	program, _, _ := strings.Cut(command, " ")
@@ -96,7 +102,7 @@ func placeOf(where section, command string) place {
 		return threeRelays
 	case program == "pw" || program == "sysrc":
 		return freeBSD
-	case relaySections[where] != "" && slices.Contains([]string{"postraft", "apt", "install", "ssh"}, program):
+	case relaySections[where] != "" && slices.Contains(relayPrograms, program):
 		return relay
 	default:
 		return untested
@@ -202,7 +208,7 @@ func browse(t *testing.T, url string) string {
 	return string(page)
 }
 
-// TestReadme_Deploy ensures that the package from "make deb" serves a real Postfix after the commands of either page.
+// TestReadme_Deploy ensures that the package from "make deb" serves a real Postfix after the commands of each page.
 func TestReadme_Deploy(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
@@ -222,7 +228,7 @@ func TestReadme_Deploy(t *testing.T) {
 	}
 	script.Write(clitest.ReadFile(t, "testdata/deploy"))
 	clitest.WriteFile(t, filepath.Join(c.dir, "steps"), script.Bytes())
-	for _, way := range []string{"readme", "installation", "without-systemd"} {
+	for _, way := range []string{"readme", "without-systemd", "installation"} {
 		c.install("bin/packages/*.deb bin/packages/*.deb", "STEPS=steps", "WAY="+way)
 	}
 }

@@ -15,7 +15,7 @@ import (
 func TestSource_SecondMXQueries(t *testing.T) {
 	t.Parallel()
 	server := startMariaDB(t)
-	manual := string(clitest.ReadFile(t, "../../../ops/docs/second-mx.md"))
+	manual := string(clitest.ReadFile(t, "../../../ops/docs/recipes.md"))
 	selects := func(heading, keys string) {
 		t.Helper()
 		_, block, _ := strings.Cut(manual, "# /etc/postraft/"+heading+"\n")

@@ -17,7 +17,7 @@ var firstDayHints = map[int]map[string]string{
 		"import t FILE --merge":        "table import",
 		"improt t FILE":                "table import",
 		"help import":                  "table import",
-		"help mirrors":                 "MIRRORS in postraft.cf(5)",
+		"help mirrors":                 "MIRRORS in postraft-proxymap(8)",
 		"leave --apply":                "adopt --leave --apply",
 		"export virtual":               "table export",
 		"create t":                     "table create",

@@ -31,15 +31,14 @@ var manPages = []manPage{
 		section: 1,
 		volume:  "User Commands",
 		whatis:  "postraft - replicated lookup tables for Postfix",
-		pages: []string{"commands.md", "tables.md", "fail2ban.md", "caches.md",
-			"problems.md"},
+		pages:   []string{"commands.md", "tables.md", "problems.md"},
 	},
 	{
 		name:    "postraft.cf",
 		section: 5,
 		volume:  "File Formats",
 		whatis:  "postraft.cf - configuration of the postraft agent",
-		pages:   []string{"settings.md", "databases.md", "sql.md", "ldap.md", "cluster-sources.md", "mirrors.md"},
+		pages:   []string{"settings.md", "databases.md", "sql.md", "ldap.md"},
 	},
 	{
 		name:    "postraft-operations",
@@ -47,9 +46,8 @@ var manPages = []manPage{
 		volume:  "Miscellaneous",
 		whatis:  "postraft-operations - install, operate and troubleshoot a postraft cluster",
 		pages: []string{
-			"concepts.md", "tutorial.md", "guarantees.md", "limits.md", "installation.md", "migration.md", "nodes.md",
-			"quorum-loss.md", "monitoring.md", "backup.md", "upgrading.md", "security.md", "tokens.md", "console.md", "api.md",
-			"git.md", "second-mx.md", "faq.md", "troubleshooting.md", "benchmarks.md",
+			"concepts.md", "tutorial.md", "installation.md", "migration.md", "packages.md", "failures.md", "nodes.md", "backup.md",
+			"upgrading.md", "security.md", "console.md", "api.md", "git.md", "recipes.md", "limits.md", "benchmarks.md",
 		},
 	},
 	{
@@ -71,7 +69,7 @@ var manPages = []manPage{
 		section: 8,
 		volume:  "System Administration",
 		whatis:  "postraft_proxymap, postraft-proxymap - Postfix proxymap service for replicated tables",
-		pages:   []string{"postfix.md", "standby.md"},
+		pages:   []string{"postfix.md"},
 	},
 }
 

@@ -15,7 +15,7 @@ func ForTopic(topic string) string {
 func sectionOn(topic string) string {
 	switch strings.ToLower(topic) {
 	case "mirror", "mirrors":
-		return "MIRRORS in postraft.cf(5)"
+		return "MIRRORS in postraft-proxymap(8)"
 	case "databases", "sources", "fallback", "sql", "mysql", "pgsql", "ldap":
 		return "SQL AND LDAP TABLES in postraft.cf(5)"
 	case "settings", "config", "postraft.cf":
@@ -23,9 +23,9 @@ func sectionOn(topic string) string {
 	case "tables", "patterns", "cidr", "regexp", "pcre", "notes", "csv", "rollback":
 		return "MANAGING TABLES in postraft(1)"
 	case "fail2ban", "bans":
-		return "SHARING BANS WITH FAIL2BAN in postraft(1)"
+		return "RECIPES in postraft-operations(7)"
 	case "cache", "caches":
-		return "SHARED CACHES in postraft(1)"
+		return "SHARED CACHES in postraft-proxymap(8)"
 	case "failures", "alerts", "stale", "standby", "guarantees", "troubleshooting":
 		return "FAILURES AND ALERTS in postraft-operations(7)"
 	case "migration":

@@ -52,7 +52,7 @@ type policy struct {
 }
 
 const (
-	helpMirror      = "a mirror can keep the file in sync with a raft table; see --apply, and MIRRORS in postraft.cf(5)"
+	helpMirror      = "a mirror can keep the file in sync with a raft table; see --apply, and MIRRORS in postraft-proxymap(8)"
 	helpCommands    = "with a mirror, anyone who can change the raft table could run commands on this host"
 	hostCache       = "a per-host cache"
 	admitsOnFailure = "postscreen(8) skips the rest of its access list when a lookup fails, and lets denied clients in"

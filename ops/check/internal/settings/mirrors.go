@@ -31,7 +31,7 @@ func MirrorAdvice(site *model.Site, names []string) []string {
 			}
 			reported = append(reported, found.table)
 			notices = append(notices, fmt.Sprintf(`%s; on %s, run "postraft adopt --apply --repair --config-dir %s", or for a mirror `+
-				"that was set up by hand, see MIRRORS in postraft.cf(5)", found.effect, relays, inst.Config.Dir()))
+				"that was set up by hand, see MIRRORS in postraft-proxymap(8)", found.effect, relays, inst.Config.Dir()))
 		}
 	}
 	return notices

@@ -26,7 +26,7 @@ func (p *planner) remedy(s search, obstacle error) string {
 	// Version 1.2 gave mirrors to smtpd(8). Repeating the migration replaces them with their raft tables.
 	last := s.tables[len(s.tables)-1]
 	if _, isMirror := p.Mirrors[last.name]; isMirror {
-		return repair + ", or for a mirror that was set up by hand, see MIRRORS in postraft.cf(5)"
+		return repair + ", or for a mirror that was set up by hand, see MIRRORS in postraft-proxymap(8)"
 	}
 
 	var steps []string
