@@ -87,10 +87,7 @@ func (c *adoptCommand) printPreview(p preview) {
 	for _, warning := range p.warningsOnlyByHand() {
 		c.warnf("%s", warning)
 	}
-	if notes := c.previewNotes(p); len(notes) > 0 {
-		c.printBlankLine()
-		c.printNotes(notes)
-	}
+	c.printFinalNotes(c.previewNotes(p))
 }
 
 // stepsWithNote returns steps that change nothing, with a note that says why. Their lists are not nil, so that JSON shows them as [].

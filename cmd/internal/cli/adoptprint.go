@@ -317,7 +317,7 @@ func (c *adoptCommand) printSteps(m *migration) {
 		c.printf("To migrate by hand instead, --yes %s and verifies them. The following steps come after that.", action)
 	}
 	c.printCommands(steps)
-	c.printGeneralNotes(m)
+	c.printFinalNotes(c.generalNotes(m))
 }
 
 // printCommands prints the commands of a migration by hand.
@@ -336,8 +336,8 @@ func (c *adoptCommand) printCommands(steps *adopt.Steps) {
 		c.script(steps.Back))
 }
 
-func (c *adoptCommand) printGeneralNotes(m *migration) {
-	notes := c.generalNotes(m)
+// printFinalNotes prints notes below a blank line, or nothing if there are none.
+func (c *adoptCommand) printFinalNotes(notes []string) {
 	if len(notes) > 0 {
 		c.printBlankLine()
 		c.printNotes(notes)

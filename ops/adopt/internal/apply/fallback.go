@@ -2,14 +2,10 @@ package apply
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 	"slices"
 	"time"
 
-	"postraft/fsm"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/api"
@@ -21,8 +17,8 @@ import (
 //
 //  1. verifyFallbacks finds the copies that the agent cannot fill, before Postfix is changed for them.
 //  2. verifyNewlyProxied tests the tables that get the prefix "proxy:". A failure there would stop mail, so it is an error.
-//  3. removeFallbacks cleans up obsolete copies, and awaitFallbacks waits until the agent has filled the others. Postfix does not depend
-//     on a copy while its server works, so these steps only return notes for the operator.
+//  3. awaitFallbacks waits until the agent has filled the copies. Postfix does not depend on a copy while its server works, so this
+//     step only returns notes for the operator.
 
 const (
 	// firstSyncTimeout limits the wait for the agent's first sync of all copies.
@@ -68,17 +64,6 @@ func (r *Relay) verifyFallbacks(ctx context.Context, p *plan.Plan) error {
 		return r.unfillable
 	}
 	return nil
-}
-
-// forgetUnfillable removes the new copies that have failed from the cluster, which would otherwise warn that nobody synchronizes them.
-// That warning also says what to do if this step fails.
-func (r *Relay) forgetUnfillable(ctx context.Context, p *plan.Plan) {
-	deadline := time.Now().Add(forgetTimeout)
-	for t := range r.unfillable.Causes {
-		if p.Record.Fallbacks[t.Name.String()] != t.Fallback.RaftTable {
-			r.dropUnusedFallback(ctx, t.Fallback.RaftTable, deadline)
-		}
-	}
 }
 
 // verifyNewlyProxied fails if a table whose server has answered before the migration does not answer through proxymap(8). A lookup may
@@ -175,41 +160,4 @@ func (r *Relay) isFilled(ctx context.Context, t *plan.Table) bool {
 	return err == nil && slices.ContainsFunc(status.Fallbacks, func(state api.FallbackState) bool {
 		return state.Copy == t.Fallback.RaftTable && state.Ready
 	})
-}
-
-// removeFallbacks deletes the files of obsolete copies, which have passwords, and drops those copies that no other relay has a source
-// for. It returns notes about failures.
-func (r *Relay) removeFallbacks(ctx context.Context, p *plan.Plan, obsolete []plan.Fallback) (notes []string) {
-	deadline := time.Now().Add(forgetTimeout)
-	for _, f := range obsolete {
-		isFileInUse := slices.ContainsFunc(p.Tables, func(t *plan.Table) bool {
-			return t.Fallback != nil && t.Name == f.Source.FallbackFor()
-		})
-		if !isFileInUse {
-			if err := os.Remove(f.Source.FallbackFile()); err != nil && !errors.Is(err, fs.ErrNotExist) {
-				notes = append(notes, fmt.Sprintf("delete the copy of the server's password yourself: %v", err))
-			}
-		}
-		if err := r.dropUnusedFallback(ctx, f.RaftTable, deadline); err != nil {
-			notes = append(notes, fmt.Sprintf("the fallback copy %s was not dropped: %v; unless another relay uses it, "+
-				"run: postraft table drop %[1]s", f.RaftTable, err))
-		}
-	}
-	return notes
-}
-
-// dropUnusedFallback drops the raft table of a copy, unless another relay uses it.
-func (r *Relay) dropUnusedFallback(ctx context.Context, table string, deadline time.Time) error {
-	if r.Host.Agent.Err != nil || r.Host.Agent.Status.Leader == "" {
-		return errors.New("the cluster is unavailable")
-	}
-	isRefused := r.forgetSource(ctx, table, deadline)
-	if isRefused {
-		return nil // Another relay still needs the copy.
-	}
-	err := r.config.Agent.AlterTable(ctx, &fsm.Drop{Table: table}, true)
-	if api.HasKind(err, api.NoTable) || api.HasKind(err, api.NotFound) {
-		return nil // The copy was never filled.
-	}
-	return err
 }

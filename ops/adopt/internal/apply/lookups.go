@@ -107,27 +107,20 @@ func liveNames(p *plan.Plan, t *plan.Table) []string {
 
 // liveName returns the name to verify for one use, or "" if there is none.
 func liveName(p *plan.Plan, t *plan.Table, u *plan.Use) string {
-	if t.SkipsEntries || u.IsCache {
-		return ""
-	}
-	if p.IsRevert() {
-		return proxiedOriginalName(t, u)
-	}
-	if t.MigratedTo != "" {
+	switch {
+	case t.SkipsEntries || u.IsCache:
+		return "" // Its entries are not known.
+	case p.IsRevert() && u.Proxied:
+		return "proxy:" + t.Name.String()
+	case p.IsRevert():
+		return "" // The file was tested as it was written.
+	case t.MigratedTo != "":
 		return earlierMigrationName(t, u)
-	}
-	if t.RaftTable != "" && u.StaysBecause == "" {
+	case t.RaftTable != "" && u.StaysBecause == "":
 		return p.NameIn(t, u)
-	}
-	return ""
-}
-
-// proxiedOriginalName returns the name of an original table if Postfix reads it through proxymap(8), and otherwise "".
-func proxiedOriginalName(t *plan.Table, u *plan.Use) string {
-	if !u.Proxied {
+	default:
 		return ""
 	}
-	return "proxy:" + t.Name.String()
 }
 
 // earlierMigrationName returns the name for a use of a table that is already a raft table or a mirror. This run may change the one into

@@ -101,11 +101,6 @@ func editExisting(parameter *observe.Parameter, value string, record *adopted.Re
 	return setParameter(parameter, value)
 }
 
-// all returns the edits that lead from the observed files to their final form.
-func (c *Change) all(observed *observe.Settings) []Edit {
-	return slices.Concat(cleanUpEdits(observed), c.Connect, c.Tables, c.Disconnect)
-}
-
 // recordExplicitDefaults records which parameters main.cf sets to their default value explicitly, among those that the change may edit.
 // When the migration is reverted, such a line must stay, while a line that the migration has added must go.
 func (c *Change) recordExplicitDefaults(observed *observe.Settings) {

@@ -123,7 +123,9 @@ func ForApply(ctx context.Context, p *plan.Plan, agent *client.Client, config St
 	if err != nil {
 		return nil, err
 	}
-	steps.addOriginalEdits(originalEdits)
+	steps.originalEdits = originalEdits
+	steps.FileEdits = originalEdits.Descriptions
+	steps.Warnings = append(steps.Warnings, originalEdits.Warnings...)
 	return steps, nil
 }
 
@@ -135,13 +137,6 @@ func (s *Steps) addAccessWarnings(ctx context.Context, host *observe.Host) {
 	if len(host.Unreadable) > 0 {
 		s.Warnings = append(s.Warnings, fmt.Sprintf("the agent's settings were not checked, which needs root: %v", host.Unreadable[0]))
 	}
-}
-
-// addOriginalEdits adds the edits that somebody has made in Postfix's files since their migration, and that --apply carries over.
-func (s *Steps) addOriginalEdits(edits *importer.OriginalEdits) {
-	s.originalEdits = edits
-	s.FileEdits = edits.Descriptions
-	s.Warnings = append(s.Warnings, edits.Warnings...)
 }
 
 // migrationSteps returns the steps to a configuration with raft tables.

@@ -40,7 +40,7 @@ func managedWarnings(observed *observe.Settings, c *Change) []string {
 // finalDraft returns the files as they are after the change.
 func (c *Change) finalDraft(observed *observe.Settings) *draft {
 	d := newDraft(observed, c.Record)
-	d.apply(c.all(observed))
+	d.apply(slices.Concat(cleanUpEdits(observed), c.Connect, c.Tables, c.Disconnect))
 	return d
 }
 

@@ -24,7 +24,7 @@ import (
 	"postraft/proxy"
 )
 
-// An Export brings the original tables of a plan from plan.Back up to date.
+// An Export brings the original tables of a plan from plan.ForRevert up to date.
 type Export struct {
 	plan    *plan.Plan
 	postfix proxy.Postfix

@@ -97,21 +97,15 @@ func RecordFiles(ctx context.Context, p *plan.Plan, agent *client.Client) {
 	failures, err := agent.RecordAdoptedFiles(ctx, files)
 	for name, t := range byName {
 		why := failures[name]
-		if err != nil {
-			why = describeRecordError(err)
+		if api.HasKind(err, api.Usage) { // This is the reply to a request that the agent does not know.
+			why = "it runs an earlier version"
+		} else if err != nil {
+			why = api.Classify(err).Text
 		}
 		if why != "" {
 			t.Notes = append(t.Notes, fmt.Sprintf("the agent will not warn if the file changes later: %s", why))
 		}
 	}
-}
-
-// describeRecordError says why the agent has recorded no file at all.
-func describeRecordError(err error) string {
-	if api.HasKind(err, api.Usage) { // This is the reply to a request that the agent does not know.
-		return "it runs an earlier version"
-	}
-	return api.Classify(err).Text
 }
 
 // adoptedFile describes the text of a table, or its database if there is no text.

@@ -121,9 +121,16 @@ func (h *Host) Mirrors() []api.MirrorState {
 	if h.Agent.Err == nil {
 		return h.Agent.Status.Mirrors
 	}
-	var mirrors []api.MirrorState
-	for _, target := range slices.Sorted(maps.Keys(h.Record.Mirrors)) {
-		mirrors = append(mirrors, api.MirrorState{Table: h.Record.Mirrors[target], Target: target})
+	return WithRecordedMirrors(nil, h.Record)
+}
+
+// WithRecordedMirrors returns the given mirrors, and those that only a record has.
+func WithRecordedMirrors(mirrors []api.MirrorState, record *adopted.Record) []api.MirrorState {
+	all := slices.Clone(mirrors)
+	for _, target := range slices.Sorted(maps.Keys(record.Mirrors)) {
+		if !slices.ContainsFunc(mirrors, func(m api.MirrorState) bool { return m.Target == target }) {
+			all = append(all, api.MirrorState{Table: record.Mirrors[target], Target: target})
+		}
 	}
-	return mirrors
+	return all
 }

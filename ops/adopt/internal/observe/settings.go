@@ -72,20 +72,9 @@ func (s *Settings) Parameter(name string) *Parameter {
 	return cmp.Or(s.ByName[name], NewParameter(name, ""))
 }
 
-// rawValue returns the value of a parameter of main.cf without expansion.
-func (s *Settings) rawValue(name string) string {
-	if p := s.ByName[name]; p != nil {
-		return p.Raw
-	}
-	return ""
-}
-
 // Value returns the expanded value of a parameter of main.cf.
 func (s *Settings) Value(name string) string {
-	if p := s.ByName[name]; p != nil {
-		return p.Expanded
-	}
-	return ""
+	return s.Parameter(name).Expanded
 }
 
 // UTF8 reports whether Postfix requires keys and values to be UTF-8.
@@ -124,7 +113,7 @@ func (s *Settings) Clone() *Settings {
 // Set gives a parameter another raw value, and expands the values that depend on it again.
 func (s *Settings) Set(parameter *Parameter, raw string) {
 	parameter.Raw = raw
-	lookup := func(name string) (string, bool) { return cmp.Or(s.rawValue(name), s.Unused[name]), true }
+	lookup := func(name string) (string, bool) { return cmp.Or(s.Parameter(name).Raw, s.Unused[name]), true }
 	for _, affected := range append(s.Referrers()[parameter.Name], parameter) {
 		// After an error, the earlier expansion is the best that is known.
 		if expansion, err := maincf.ExpandValue(affected.Raw, lookup); err == nil {

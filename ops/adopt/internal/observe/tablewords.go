@@ -75,7 +75,7 @@ func (s *Settings) collectReferences(text string, names map[string]bool) {
 		}
 		names[name] = true
 		if !IsListOfUnusedTables(name) {
-			s.collectReferences(s.rawValue(name), names)
+			s.collectReferences(s.Parameter(name).Raw, names)
 		}
 	}
 }

@@ -243,16 +243,6 @@ func (b *builder) addFallbacks() {
 	b.addProxyPrefixes()
 }
 
-// verificationNotes returns a note if the next server, and no table, rejects the recipients that a copy lacks.
-func (p *Plan) verificationNotes() []string {
-	verifies := slices.Contains(dict.Words(p.expanded("smtpd_recipient_restrictions")), "reject_unverified_recipient")
-	if !verifies || !strings.HasPrefix(p.expanded("unverified_recipient_reject_code"), "5") {
-		return nil
-	}
-	return []string{"while a fallback copy answers, address verification can reject an alias that was added since its last sync; " +
-		"to defer its mail, set unverified_recipient_reject_code = 450"}
-}
-
 // ObsoleteFallbacks returns the recorded copies that neither the plan nor another instance of this host needs.
 func (p *Plan) ObsoleteFallbacks() []Fallback {
 	var obsolete []Fallback

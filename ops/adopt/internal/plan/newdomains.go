@@ -11,6 +11,7 @@ import (
 // A fallback copy must answer "not found" for a domain that it lacks, because Postfix also looks up the domain of each sender. A domain
 // that was added since the last sync therefore looks like a foreign one, whereas Postfix without the copy would defer its mail. This file
 // tells the operator if that mail is rejected permanently, which only the restrictions of smtpd(8) can prevent.
+// Address verification can reject a new alias in the same way.
 
 // newDomainNotes returns a note for each list of restrictions that rejects mail for a domain that a fallback copy lacks.
 func (p *Plan) newDomainNotes() []string {
@@ -25,6 +26,16 @@ func (p *Plan) newDomainNotes() []string {
 		}
 	}
 	return notes
+}
+
+// verificationNotes returns a note if the next server, and no table, rejects the recipients that a copy lacks.
+func (p *Plan) verificationNotes() []string {
+	verifies := slices.Contains(dict.Words(p.expanded("smtpd_recipient_restrictions")), "reject_unverified_recipient")
+	if !verifies || !strings.HasPrefix(p.expanded("unverified_recipient_reject_code"), "5") {
+		return nil
+	}
+	return []string{"while a fallback copy answers, address verification can reject an alias that was added since its last sync; " +
+		"to defer its mail, set unverified_recipient_reject_code = 450"}
 }
 
 // hasFallbackForDomains reports whether a table with a fallback copy decides which domains Postfix accepts mail for.

@@ -94,10 +94,8 @@ func (p *Plan) Sources() []*load.Source {
 
 // TotalBytes returns the size of the content of all shared tables.
 func (p *Plan) TotalBytes() (bytes int64) {
-	for _, t := range p.Shared() {
-		if t.Source != nil {
-			bytes += t.Source.Bytes
-		}
+	for _, source := range p.Sources() {
+		bytes += source.Bytes
 	}
 	return bytes
 }

@@ -41,11 +41,9 @@ func (p *Plan) checkRepairable() error {
 
 // driftsToRepair returns the drifts whose raft tables are put back as they are. The others are planned like new tables.
 func (p *Plan) driftsToRepair() []Drift {
-	if p.Options.Replace {
-		return nil // The operator wants the originals imported again.
-	}
-	if !p.Options.Apply {
-		return nil // Only --apply carries over the edits of an original, so by hand it has to be compared again.
+	// --replace imports the originals again. By hand, they must be compared again, because only --apply carries their edits over.
+	if p.Options.Replace || !p.Options.Apply {
+		return nil
 	}
 	live := p.Live(p.Observed.Agent.Status.Aliases)
 	if !live.IsMigrated(p.Record) {

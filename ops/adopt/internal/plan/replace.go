@@ -48,8 +48,7 @@ func (u *Use) isInExpression() bool {
 func (b *builder) addReplacements(tables []*Table) {
 	for _, t := range tables {
 		for _, u := range t.Uses {
-			isReplaceable := u.StaysBecause == "" && !u.isInExpression()
-			if isReplaceable {
+			if u.StaysBecause == "" {
 				b.replace(t, u)
 			}
 		}

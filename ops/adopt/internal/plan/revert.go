@@ -2,7 +2,6 @@ package plan
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 
 	"postraft/dict/maincf"
@@ -140,19 +139,8 @@ func (p *Plan) planRevert(aliases []api.Alias) error {
 	}
 
 	// The agent may be down, or may have lost its settings, so the record adds to what it has reported.
-	p.Options.Mirrors = p.withRecordedMirrors(p.Options.Mirrors)
+	p.Options.Mirrors = observe.WithRecordedMirrors(p.Options.Mirrors, p.Record)
 	return p.revertAll(slices.Concat(aliases, p.recordedAliases()))
-}
-
-// withRecordedMirrors returns the given mirrors, and those that only the record has.
-func (p *Plan) withRecordedMirrors(mirrors []api.MirrorState) []api.MirrorState {
-	all := slices.Clone(mirrors)
-	for _, target := range slices.Sorted(maps.Keys(p.Record.Mirrors)) {
-		if !slices.ContainsFunc(mirrors, func(m api.MirrorState) bool { return m.Target == target }) {
-			all = append(all, api.MirrorState{Table: p.Record.Mirrors[target], Target: target})
-		}
-	}
-	return all
 }
 
 // CheckOriginals returns an error for the first original table that has failed its verification, unless Options.Force accepts that.

@@ -64,7 +64,7 @@ func Server(ctx context.Context, postfix proxy.Postfix, table string, moreKeys [
 	}
 
 	content.ExtraKeys = slices.Concat(moreKeys, content.ExtraKeys)
-	content.SkipKeys = keysToSkip(content.Entries)
+	content.SkipKeys = (content.Entries - 1) / sampleKeys // This spreads the sample evenly over all entries.
 	askSource := func(keys []string) ([]load.Answer, error) { return content.Lookup(keys, settings.UTF8()) }
 	check, err := Compare(content, nil, AskPostfix(ctx, postfix, table), askSource)
 	if err != nil {
@@ -81,11 +81,6 @@ func Server(ctx context.Context, postfix proxy.Postfix, table string, moreKeys [
 		result.Source = table // The duplicate was derived from this file, and has not been written.
 	}
 	return result, nil
-}
-
-// keysToSkip returns how many keys to skip after each tested one, so that at most sampleKeys are spread evenly over all entries.
-func keysToSkip(entries int) int {
-	return (entries - 1) / sampleKeys
 }
 
 // explainFailedLookup adds the probable cause to an error of postmap(1), given that the source could read the server.
