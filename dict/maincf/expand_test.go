@@ -2,14 +2,11 @@ package maincf
 
 import (
 	"errors"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
-	"time"
 )
 
 // parameters are those to which the expressions refer.
@@ -101,24 +98,13 @@ func TestExpandValue(t *testing.T) {
 
 // TestExpandValue_Postconf ensures that the expected results are those of postconf(1).
 func TestExpandValue_Postconf(t *testing.T) {
-	defaults, err := exec.Command("postconf", "-d").Output()
-	if err != nil {
-		t.Skipf("not compared with the genuine postconf: %v", err)
-	}
+	defaults := postconfDefaults(t)
 	tables := []map[string]string{expressions}
-	if strings.Contains(string(defaults), "domain_to_ascii") {
+	if strings.Contains(defaults, "domain_to_ascii") {
 		tables = append(tables, functions)
 	}
 
-	dir := t.TempDir()
-	mainCF := filepath.Join(dir, "main.cf")
-	if err := os.WriteFile(mainCF, nil, 0o644); err != nil {
-		t.Fatal(err)
-	}
-	past := time.Now().Add(-time.Hour) // postconf(1) waits for a file that has just been written.
-	if err := os.Chtimes(mainCF, past, past); err != nil {
-		t.Fatal(err)
-	}
+	dir := configDir(t, "", "")
 	args := []string{"-c", dir, "-x", "-h"}
 	for name, value := range parameters {
 		args = append(args, "-o", name+"="+value)
