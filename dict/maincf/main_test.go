@@ -31,6 +31,9 @@ var mainCases = map[string]struct {
 		text: "myorigin = a\rbiff = no\r",
 		want: []string{"myorigin = a biff = no"},
 	},
+	"with carriage returns alone, a comment hides the whole file": {
+		text: "# comment\rbiff = no\r",
+	},
 	"continuation past comments and empty lines": {
 		text: "myorigin = a,\n# one\n\n  # two\n \t\n\tb\n\fc\n",
 		want: []string{"myorigin = a, b c"},

@@ -7,9 +7,12 @@ package maincf
 
 import (
 	"errors"
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
+
+	"postraft/dict"
 )
 
 // columns is the number of fields with which each service starts.
@@ -67,6 +70,9 @@ func ParseMaster(file, text string) Master {
 	for _, line := range lines {
 		service, err := parseService(file, text, line)
 		if err != nil {
+			if lookalike := dict.Lookalike([]byte(line.words.join(text))); lookalike != "" {
+				err = fmt.Errorf("%w; Postfix takes its %s for part of a word", err, lookalike)
+			}
 			master.Faults = append(master.Faults, &Error{File: file, Line: line.number, Err: err})
 			continue
 		}

@@ -147,6 +147,14 @@ func TestParseMaster_Postconf(t *testing.T) {
 	}
 }
 
+// TestParseMaster_Lookalike ensures that an error names a cause that an editor does not show.
+func TestParseMaster_Lookalike(t *testing.T) {
+	faults := ParseMaster("master.cf", "smtp\u00a0inet n - y - - smtpd -v\n").Faults
+	if len(faults) != 1 || !strings.Contains(faults[0].Error(), "no-break space") {
+		t.Errorf("got %q, want one error about the no-break space", faults)
+	}
+}
+
 // TestMaster_Find ensures that the last of several entries counts, and that the type is part of the name.
 func TestMaster_Find(t *testing.T) {
 	master := ParseMaster("master.cf", smtpd+"\nsmtp inet n - y - 1 postscreen\nsmtp unix - n n - - pipe argv=a { b  c }\n")
