@@ -82,6 +82,8 @@ const minLogSize = 32 << 20
 
 // limitLog cuts the log when it is large beside the tables, because a start reads all of it. Raft itself only counts entries, and
 // those of an import are a thousand times larger than others. The entries after the last snapshot but one stay.
+//
+// The disk space in ops/docs/limits.md follows from this rule, and from the limits of the history, which each snapshot contains.
 func (r *raftNode) limitLog() {
 	for usual := r.ReloadableConfig(); r.ctx.Err() == nil; wait.Sleep(r.ctx, 5*time.Second) {
 		snapshots, err := r.disk.Snapshots.List()
