@@ -16,6 +16,8 @@ const (
 )
 
 // A grid is text output in aligned columns.
+//
+// Packages such as text/tabwriter pad every row to the widest cell. One alias with a thousand members would then make all rows unreadable.
 type grid struct {
 	rows [][]string
 }

@@ -35,6 +35,9 @@ type event struct {
 var message = regexp.MustCompile(`(?m)^    \w+\.go:\d+: (.*)`)
 
 // A report turns the events of a run into text. It holds the output of each test back until the test has failed.
+//
+// gotestsum cannot fail a run for a skipped test, and lists each long test on its own instead of by reason. The events would thus
+// still have to be read here, and compiling gotestsum would slow down the first run.
 type report struct {
 	out io.Writer
 

@@ -1,4 +1,7 @@
 // Package hostmemory finds out how much memory this process may use, and how large an input it can therefore read.
+//
+// The library automemlimit does not read memory.high, which systemd's MemoryHigh= sets. An agent that ignored that limit would be throttled
+// until lookups time out.
 package hostmemory
 
 import (

@@ -38,6 +38,9 @@ func Tolerance(word string) int {
 
 // Distance returns the number of typing errors between two texts (their optimal string alignment distance), or limit
 // if there are at least that many.
+//
+// A check makes up to half a million comparisons in each table, mostly of unrelated addresses. The library go-edlib cannot stop at a
+// limit and takes five times as long, and agnivade/levenshtein counts a swap as two errors.
 func Distance(a, b string, limit int) int {
 	if max(len(a)-len(b), len(b)-len(a)) >= limit || len(b) > MaxLength {
 		return limit
