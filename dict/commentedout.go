@@ -3,6 +3,7 @@ package dict
 import (
 	"bytes"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -22,13 +23,13 @@ var (
 
 // looksLikeEntry reports whether a comment, without its "#", is a commented-out entry.
 func looksLikeEntry(comment []byte, isAliases bool) bool {
-	text := bytes.Trim(comment, Blanks)
-	end := bytes.IndexAny(text, Blanks)
+	text := trimBlanks(comment)
+	end := slices.IndexFunc(text, IsBlank)
 	if end < 0 {
 		return false
 	}
 	key := text[:end]
-	value := bytes.TrimLeft(text[end:], Blanks)
+	value := skipBlanks(text[end:])
 	switch {
 	case string(key) == "nocheck:":
 		return false

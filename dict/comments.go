@@ -17,6 +17,7 @@ import (
 type commentTracker struct {
 	isAliases bool           // the text has the format of aliases(5)
 	blocks    []commentBlock // in the order of the text
+	spare     []byte         // the memory of a finished block, for the next one
 }
 
 // A commentBlock is a run of adjacent comment lines.
@@ -29,6 +30,9 @@ type commentBlock struct {
 // observe must be called with each line, after noteAbove.
 func (t *commentTracker) observe(line LogicalLine) {
 	if !line.Comment {
+		if len(t.blocks) > 0 && t.blocks[0].lastLine < line.Line {
+			t.spare = t.blocks[0].text[:0]
+		}
 		t.blocks = slices.DeleteFunc(t.blocks, func(block commentBlock) bool { return block.lastLine < line.Line })
 		return
 	}
@@ -42,14 +46,15 @@ func (t *commentTracker) observe(line LogicalLine) {
 		return
 	}
 	if last < 0 || t.blocks[last].lastLine != line.Line-1 {
-		t.blocks = append(t.blocks, commentBlock{})
+		t.blocks = append(t.blocks, commentBlock{text: t.spare})
+		t.spare = nil
 		last++
 	}
 	block := &t.blocks[last]
 	block.lastLine = line.Line
 
-	comment := bytes.TrimLeft(bytes.TrimLeft(line.Text, Blanks), "#")
-	text := bytes.Trim(comment, Blanks)
+	comment := bytes.TrimLeft(skipBlanks(line.Text), "#")
+	text := trimBlanks(comment)
 	block.inEntry = !hasQuotedNote && (looksLikeEntry(comment, t.isAliases) || block.inEntry && looksLikeContinuation(comment))
 	switch {
 	case hasQuotedNote:

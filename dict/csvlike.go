@@ -49,7 +49,7 @@ func (s *csvSign) add(line int) {
 func (t *csvTally) add(line LogicalLine) {
 	text := line.Text
 	if line.Comment {
-		t.declaredText = t.declaredText || string(bytes.Trim(text, Blanks)) == TextDirective
+		t.declaredText = t.declaredText || string(trimBlanks(text)) == TextDirective
 		if line.Line == 1 && bytes.HasPrefix(text, []byte("#TYPE ")) && bytes.Count(text, []byte(" ")) == 1 &&
 			bytes.Contains(text, []byte(".")) {
 			t.preamble.add(line.Line)
@@ -67,12 +67,12 @@ func (t *csvTally) add(line LogicalLine) {
 	if t.lines <= maxHeaderLine && isHeaderRow(text) {
 		t.header.add(line.Line)
 	}
-	t.addEntry(line.Line, bytes.TrimLeft(text, Blanks))
+	t.addEntry(line.Line, skipBlanks(text))
 }
 
 func (t *csvTally) addEntry(line int, text []byte) {
 	end, _ := keyEnd(text)
-	key, value := text[:end], bytes.Trim(text[end:], Blanks)
+	key, value := text[:end], trimBlanks(text[end:])
 	isTabbed := end < len(text) && text[end] == '\t'
 	if isTabbed {
 		t.tabbedLines++

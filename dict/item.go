@@ -142,22 +142,45 @@ var errItemEncoding = fmt.Errorf("the encoding of an entry's note or expiry is i
 
 // Encode returns the encoding that DecodeItem reads. Equal items have equal encodings.
 func (i Item) Encode() []byte {
-	encoded := make([]byte, 1, 32+len(i.Permanent.Note)+len(i.Permanent.Value)+len(i.Temporary.Note)+len(i.Temporary.Value))
+	size := 32 + len(i.Permanent.Note) + len(i.Permanent.Value) + len(i.Temporary.Note) + len(i.Temporary.Value)
+	return i.append(make([]byte, 0, size))
+}
+
+func (i Item) append(dst []byte) []byte {
+	flagsAt := len(dst)
+	dst = append(dst, 0)
 	if i.Permanent.Value != nil {
-		encoded[0] |= hasPermanent
-		encoded = i.Permanent.append(encoded)
+		dst[flagsAt] |= hasPermanent
+		dst = i.Permanent.append(dst)
 	}
 	if i.IsTemporary() {
-		encoded[0] |= hasTemporary
-		encoded = binary.AppendUvarint(encoded, uint64(i.Expires.Unix()))
-		encoded = i.Temporary.append(encoded)
+		dst[flagsAt] |= hasTemporary
+		dst = binary.AppendUvarint(dst, uint64(i.Expires.Unix()))
+		dst = i.Temporary.append(dst)
 	}
-	return encoded
+	return dst
 }
 
 // EncodeMetadata is Encode with an empty current value, for storing next to that value. WithValue completes the decoded item.
 func (i Item) EncodeMetadata() []byte {
 	return i.WithValue([]byte{}).Encode()
+}
+
+// AppendMetadata appends the result of EncodeMetadata to dst.
+func (i Item) AppendMetadata(dst []byte) []byte {
+	return i.WithValue([]byte{}).append(dst)
+}
+
+// AppendItem appends to dst the encoding of the item that has this metadata and this current value. metadata is the result of
+// EncodeMetadata, or nil for a plain item.
+func AppendItem(dst, metadata, value []byte) []byte {
+	if metadata == nil {
+		return PlainItem(value).append(dst)
+	}
+	// The current value is the last field, so the last byte of the metadata is its length, zero.
+	dst = append(dst, metadata[:len(metadata)-1]...)
+	dst = binary.AppendUvarint(dst, uint64(len(value)))
+	return append(dst, value...)
 }
 
 func (l Layer) append(dst []byte) []byte {

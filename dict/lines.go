@@ -43,7 +43,7 @@ func LogicalLines(r io.Reader) iter.Seq2[LogicalLine, error] {
 		for sc.Scan() {
 			n++
 			raw := sc.Bytes()
-			trimmed := bytes.TrimLeft(raw, Blanks)
+			trimmed := skipBlanks(raw)
 			switch {
 			case len(trimmed) == 0:
 			case trimmed[0] == '#':
@@ -84,7 +84,7 @@ func LogicalLines(r io.Reader) iter.Seq2[LogicalLine, error] {
 
 // firstWord quotes the first word of a line for an error message.
 func firstWord(line []byte) string {
-	line = bytes.TrimLeft(line, Blanks)
+	line = skipBlanks(line)
 	end, _ := keyEnd(line)
 	return quoteShort(line[:end])
 }
@@ -94,6 +94,22 @@ const Blanks = " \t\n\v\f\r"
 
 // IsBlank reports whether c is one of Blanks.
 func IsBlank(c byte) bool { return c == ' ' || '\t' <= c && c <= '\r' }
+
+// skipBlanks is bytes.TrimLeft with Blanks, which would build a set of them again for each line of a table.
+func skipBlanks(text []byte) []byte {
+	for len(text) > 0 && IsBlank(text[0]) {
+		text = text[1:]
+	}
+	return text
+}
+
+// trimBlanks removes Blanks from both ends of a text.
+func trimBlanks(text []byte) []byte {
+	for len(text) > 0 && IsBlank(text[len(text)-1]) {
+		text = text[:len(text)-1]
+	}
+	return skipBlanks(text)
+}
 
 // scanNewlines is bufio.ScanLines, except that a CR stays: Postfix counts it as white space.
 func scanNewlines(data []byte, atEOF bool) (advance int, token []byte, err error) {

@@ -154,7 +154,7 @@ func Doubt(line []byte) string {
 	if IsASCII(line) && bytes.IndexByte(line, 0x1a) < 0 && bytes.IndexByte(line, 0x1b) < 0 {
 		return ""
 	}
-	if bytes.HasPrefix(bytes.TrimLeft(line, Blanks), []byte("#")) {
+	if bytes.HasPrefix(skipBlanks(line), []byte("#")) {
 		return ""
 	}
 	words := bytes.FieldsFunc(line, func(r rune) bool { return r == ' ' || r == '\t' })

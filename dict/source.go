@@ -193,7 +193,7 @@ func (o SourceOptions) split(text []byte) (key, value []byte, why string) {
 		return nil, nil, "unbalanced quote in the key"
 	}
 	key = text[:end]
-	value = bytes.Trim(text[end:], Blanks)
+	value = trimBlanks(text[end:])
 	if len(value) == 0 && bytes.Count(key, []byte(":")) == 1 {
 		return nil, nil, "expected a key, white space and a value (an alias file must be imported with the type aliases)"
 	}

@@ -116,6 +116,14 @@ func DiffItems(from, to *Table) iter.Seq[Change] { return table.DiffItems(from, 
 // DiffForCounting is a faster DiffItems whose changes may lack the notes. Neither table may be nil.
 func DiffForCounting(from, to *Table) iter.Seq[Change] { return table.DiffForCounting(from, to) }
 
+// An EncodedChange is the change of one key as a command has it.
+type EncodedChange = table.EncodedChange
+
+// DiffForSending is a faster DiffItems for hash tables with many notes. ok is false for other tables. Neither table may be nil.
+func DiffForSending(from, to *Table) (changes iter.Seq[EncodedChange], ok bool) {
+	return table.DiffForSending(from, to)
+}
+
 // DiffMetadata yields the changes of those keys whose note, temporary value or rank differs, sorted by key. A table may be nil.
 func DiffMetadata(from, to *Table) iter.Seq[Change] { return table.DiffMetadata(from, to) }
 

@@ -3,6 +3,7 @@ package tables
 import (
 	"bytes"
 	"cmp"
+	"encoding/binary"
 	"iter"
 	"slices"
 	"time"
@@ -21,15 +22,27 @@ const annotationCopies = 2
 
 // sortAnnotations sets op.annotations. Those of one key keep the order of their lines.
 func (op *ImportTable) sortAnnotations() {
-	given := op.Options.Annotations
-	positions := make([]int, len(given))
-	for i := range positions {
-		positions[i] = i
+	// The first eight bytes of the keys decide most comparisons, which then need not fetch the annotations.
+	type sortKey struct {
+		prefix   uint64
+		position int
 	}
-	slices.SortFunc(positions, func(a, b int) int { return cmp.Or(bytes.Compare(given[a].Key, given[b].Key), a-b) })
+	given := op.Options.Annotations
+	order := make([]sortKey, len(given))
+	for i := range given {
+		var prefix [8]byte
+		copy(prefix[:], given[i].Key)
+		order[i] = sortKey{prefix: binary.BigEndian.Uint64(prefix[:]), position: i}
+	}
+	slices.SortFunc(order, func(a, b sortKey) int {
+		if a.prefix != b.prefix {
+			return cmp.Compare(a.prefix, b.prefix)
+		}
+		return cmp.Or(bytes.Compare(given[a.position].Key, given[b.position].Key), a.position-b.position)
+	})
 	op.annotations = make([]*dict.Annotation, len(given))
-	for i, position := range positions {
-		op.annotations[i] = &given[position]
+	for i, key := range order {
+		op.annotations[i] = &given[key.position]
 	}
 }
 

@@ -78,6 +78,7 @@ func (p *Plan) addContent(c content) (*TableChange, changeset.Counts, error) {
 		table = p.addEdit(c.table, changes)
 		if !p.node.hasDomains() {
 			table.payload.After = c.after
+			table.payload.WritesAllChanges = !c.before.Settings.IsCache() // The writes to a cache may get evictions later.
 		}
 		if p.attempt != afterConflict {
 			p.dependOnPermanent(c.table)

@@ -55,13 +55,15 @@ func (c Change) NewItem() dict.Item {
 // IsEmpty reports whether the change leaves the item as it is.
 func (c Change) IsEmpty() bool {
 	if c.Items == nil {
-		return sameValue(c.Old, c.New)
+		return SameValue(c.Old, c.New)
 	}
 	return c.Items.Old.Equal(c.Items.New)
 }
 
-// sameValue compares two values. Nil stands for no entry, which differs from an empty value.
-func sameValue(a, b []byte) bool { return bytes.Equal(a, b) && (a == nil) == (b == nil) }
+// SameValue compares two values. Nil stands for no entry, which differs from an empty value.
+func SameValue(a, b []byte) bool {
+	return bytes.Equal(a, b) && (a == nil) == (b == nil)
+}
 
 // ByLayer splits each change into that of the permanent value and that of the temporary one, and yields those that are not empty.
 // A change without Items is yielded as it is.

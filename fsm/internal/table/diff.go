@@ -26,11 +26,40 @@ func DiffItems(from, to *Table) iter.Seq[diff.Change] {
 // DiffForCounting yields the same keys and values as DiffItems, but may leave out the notes, whose decoding takes most of the time. Old
 // and New are then equal where only the note differs. Neither table may be nil.
 func DiffForCounting(from, to *Table) iter.Seq[diff.Change] {
-	hasOnlyNotes := isHash(from) && isHash(to) && from.TemporaryLen()+to.TemporaryLen() == 0
-	if hasOnlyNotes && hasDenseMetadata(to) && from.Digest() != to.Digest() {
+	if canSkipDecoding(from, to) {
 		return diffRows(from, to, row.valueChangeTo)
 	}
 	return DiffItems(from, to)
+}
+
+// An EncodedChange is the change of one key as a command has it. Its key and its item are valid until the next one is yielded.
+type EncodedChange struct {
+	Key   []byte
+	Item  []byte // the result of dict.Item.Encode; nil if writing the bare value gives the key its new item
+	Value []byte // that bare value; nil deletes the key
+}
+
+// DiffForSending yields the changes of DiffItems without decoding their notes. Neither table may be nil. ok is false if the tables do not
+// allow that, or if it would not be faster.
+func DiffForSending(from, to *Table) (changes iter.Seq[EncodedChange], ok bool) {
+	if !canSkipDecoding(from, to) {
+		return nil, false
+	}
+	var item []byte
+	encode := func(before, after row) EncodedChange {
+		if after.value == nil || bytes.Equal(before.metadata, after.metadata) {
+			return EncodedChange{Key: after.key, Value: after.value}
+		}
+		item = dict.AppendItem(item[:0], after.metadata, after.value)
+		return EncodedChange{Key: after.key, Item: item}
+	}
+	return diffRows(from, to, encode), true
+}
+
+// canSkipDecoding reports whether two hash tables with different entries have many notes, and no other metadata.
+func canSkipDecoding(from, to *Table) bool {
+	hasOnlyNotes := isHash(from) && isHash(to) && from.TemporaryLen()+to.TemporaryLen() == 0
+	return hasOnlyNotes && hasDenseMetadata(to) && from.Digest() != to.Digest()
 }
 
 // isHash reports whether a table is a hash table, or is nil and so counts as an empty one.

@@ -96,6 +96,7 @@ func ReplaceItems(t *Table, items *packed.Table) *Table {
 		return t
 	}
 	e := t.EditSorted()
+	e.rebuildIfMany(items.Len())
 	for key, encoded := range items.After(nil) {
 		e.Set(key, decodeStored(encoded))
 	}

@@ -104,8 +104,8 @@ func compareKeys(a, b []byte) int {
 }
 
 // diffRows is DiffItems for hash tables. It reads both completely, and calls describe only for the rows that differ.
-func diffRows(from, to *Table, describe func(before, after row) diff.Change) iter.Seq[diff.Change] {
-	return func(yield func(diff.Change) bool) {
+func diffRows[C diff.Change | EncodedChange](from, to *Table, describe func(before, after row) C) iter.Seq[C] {
+	return func(yield func(C) bool) {
 		oldRows := newRowCursor(from)
 		newRows := newRowCursor(to)
 		for !oldRows.done || !newRows.done {

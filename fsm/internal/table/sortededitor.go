@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/fsm/internal/diff"
 	"postraft/fsm/packed"
 )
 
@@ -45,7 +46,12 @@ func (e *SortedEditor) Set(key []byte, item dict.Item) {
 	}
 	e.single.Set(key, item)
 	e.writes++
-	if original := &e.single.next; original.Type == dict.TypeHash && e.writes > original.Len()/rebuildShare {
+	e.rebuildIfMany(e.writes)
+}
+
+// rebuildIfMany starts the rebuilder if that is faster for this number of writes.
+func (e *SortedEditor) rebuildIfMany(writes int) {
+	if original := &e.single.next; original.Type == dict.TypeHash && writes > original.Len()/rebuildShare {
 		edited := e.single.Table()
 		e.rebuilder = &rebuilder{original: edited, rows: newRowCursor(edited)}
 	}
@@ -66,9 +72,10 @@ type rebuilder struct {
 	original *Table
 	rows     *rowCursor
 
-	entries   packed.Builder
+	entries   *packed.Builder // nil until a value changes, so that new notes alone do not copy the entries
 	metadata  packed.Builder
 	deadlines [][]byte // the deadlineKey of each temporary item, unsorted
+	buffer    []byte   // memory for encoding the next item
 }
 
 // seek copies the rows before a key, and returns the row of that key, which is zero if there is none.
@@ -93,14 +100,30 @@ func (r *rebuilder) copyRow() {
 }
 
 func (r *rebuilder) set(key []byte, item dict.Item) {
-	if replaced := r.seek(key); replaced.key != nil {
+	replaced := r.seek(key)
+	next := row{key: key, value: item.Current().Value}
+	if r.entries == nil && !diff.SameValue(replaced.value, next.value) {
+		r.copyEntriesBefore(key)
+	}
+	if replaced.key != nil {
 		r.rows.advance()
 	}
-	next := row{key: key, value: item.Current().Value}
 	if !item.IsPlain() {
-		next.metadata = item.EncodeMetadata()
+		r.buffer = item.AppendMetadata(r.buffer[:0])
+		next.metadata = r.buffer
 	}
 	r.add(next, item.Expires)
+}
+
+// copyEntriesBefore starts the new entries at the first key whose value changes.
+func (r *rebuilder) copyEntriesBefore(changed []byte) {
+	r.entries = &packed.Builder{}
+	for key, value := range r.original.After(nil) {
+		if bytes.Compare(key, changed) >= 0 {
+			return
+		}
+		r.entries.Add(key, value)
+	}
 }
 
 // add appends a row, unless it has no value. expires is zero for a permanent value.
@@ -108,7 +131,9 @@ func (r *rebuilder) add(next row, expires time.Time) {
 	if next.value == nil {
 		return
 	}
-	r.entries.Add(next.key, next.value)
+	if r.entries != nil {
+		r.entries.Add(next.key, next.value)
+	}
 	if next.metadata != nil {
 		r.metadata.Add(next.key, next.metadata)
 	}
@@ -122,7 +147,9 @@ func (r *rebuilder) finish() *Table {
 		r.copyRow()
 	}
 	next := *r.original
-	next.Table = builtOr(&r.entries, r.original.Table)
+	if r.entries != nil {
+		next.Table = builtOr(r.entries, r.original.Table)
+	}
 	next.meta = nil
 	items := builtOr(&r.metadata, Metadata(r.original))
 	if items.Len() == 0 {

@@ -3,6 +3,7 @@ package service
 import (
 	"fmt"
 	"runtime"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -34,10 +35,11 @@ func cpuOfApply(b *testing.B, s *Session, name, text string) (cost time.Duration
 	return cost, reply, err
 }
 
+// reportRatio compares the costs of one round.
 func reportRatio(b *testing.B, cost, peer time.Duration, limit float64) {
 	ratio := float64(cost) / float64(peer)
 	b.ReportMetric(ratio, "ratio")
-	b.ReportMetric(float64(cost.Milliseconds())/float64(b.N), "cpu-ms")
+	b.ReportMetric(float64(cost.Milliseconds()), "cpu-ms")
 	if ratio > limit {
 		b.Errorf("it takes %v instead of %v, want at most %g times as long", cost, peer, limit)
 	}
@@ -64,6 +66,9 @@ func BenchmarkImport_Notes(b *testing.B) {
 }
 
 // compareNotes compares a change of 100,000 entries that have notes with one of entries that have none.
+//
+// Each side counts with its cheapest round. Every few seconds the node writes a snapshot with the history of both tables, which costs more
+// than a change without notes. A sum would charge that to whichever side happens to be running.
 func compareNotes(b *testing.B, write func(s *Session, table, text string) error) {
 	const entry = "u%[1]d@example.com v%[2]d-%[1]d@example.net\n"
 	for name, comment := range map[string]string{"same-notes": "# ticket %[1]d\n", "new-notes": "# ticket %[1]d, revision %[2]d\n"} {
@@ -84,12 +89,12 @@ func compareNotes(b *testing.B, write func(s *Session, table, text string) error
 			}
 			deploy("plain", entry)
 			deploy("noted", comment+entry)
-			var without, with time.Duration
+			var without, with []time.Duration
 			for b.Loop() {
-				without += deploy("plain", entry)
-				with += deploy("noted", comment+entry)
+				without = append(without, deploy("plain", entry))
+				with = append(with, deploy("noted", comment+entry))
 			}
-			reportRatio(b, with, without, 4)
+			reportRatio(b, slices.Min(with), slices.Min(without), 4)
 		})
 	}
 }
@@ -124,5 +129,5 @@ func BenchmarkApply_CIDRDrift(b *testing.B) {
 		}
 		refusals += cost
 	}
-	reportRatio(b, refusals, applies, 3)
+	reportRatio(b, refusals/time.Duration(b.N), applies/time.Duration(b.N), 3)
 }

@@ -69,6 +69,9 @@ type Table struct {
 	// concurrent writers of that key do not conflict.
 	IsBlind bool
 
+	// WritesAllChanges is true for an edit whose Writes are exactly the difference between Before and After.
+	WritesAllChanges bool
+
 	IsBulk bool // Writes has many thousands of keys
 }
 

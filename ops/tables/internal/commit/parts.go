@@ -1,6 +1,8 @@
 package commit
 
 import (
+	"iter"
+
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/fsm/packed"
@@ -145,36 +147,59 @@ type packedChanges struct {
 
 // packChanges partitions the writes of a table in one pass, because each pass may compare two large tables.
 func (c *Change) packChanges(t *Table) (packedChanges, error) {
-	var items packed.Builder
+	var deletes, values, items packed.Builder
 	input := c.Memory.NewInput()
-	bareValues := func(yield func(fsm.Change) bool) {
-		for change := range t.Writes {
-			if t.sendsValueOnly(change) {
-				if !yield(change) {
-					return
-				}
-				continue
-			}
-			encoded := change.NewItem().Encode()
-			if input.AddEntry(change.Key, encoded) != nil {
-				return // The reservation remembers the refusal.
-			}
-			items.Add(change.Key, encoded)
+	for change := range t.encodedWrites() {
+		builder, content := &values, change.Value
+		if change.Item != nil {
+			builder, content = &items, change.Item
+		} else if change.Value == nil {
+			builder = &deletes
 		}
-	}
-	values, deletes, err := changeset.PackChanges(c.Memory, bareValues)
-	if err != nil {
-		return packedChanges{}, err
+		if err := input.AddEntry(change.Key, content); err != nil {
+			return packedChanges{}, err
+		}
+		builder.Add(change.Key, content)
 	}
 	if err := c.Memory.Err(); err != nil {
 		return packedChanges{}, err
 	}
-	changes := packedChanges{deletes: deletes, values: values}
+
+	var changes packedChanges
+	var err error
+	if changes.deletes, err = deletes.Table(); err != nil {
+		return packedChanges{}, err
+	}
+	if changes.values, err = values.Table(); err != nil {
+		return packedChanges{}, err
+	}
 	wholeItems, err := items.Table()
 	if err == nil && wholeItems.Len() > 0 {
 		changes.items = wholeItems
 	}
 	return changes, err
+}
+
+// encodedWrites yields Writes in the form in which they are sent.
+func (t *Table) encodedWrites() iter.Seq[fsm.EncodedChange] {
+	if t.WritesAllChanges {
+		if changes, ok := fsm.DiffForSending(t.Before, t.After); ok {
+			return changes
+		}
+	}
+	return func(yield func(fsm.EncodedChange) bool) {
+		for change := range t.Writes {
+			encoded := fsm.EncodedChange{Key: change.Key}
+			if t.sendsValueOnly(change) {
+				encoded.Value = change.New
+			} else {
+				encoded.Item = change.NewItem().Encode()
+			}
+			if !yield(encoded) {
+				return
+			}
+		}
+	}
 }
 
 // sendsValueOnly reports whether writing or deleting the bare value gives a key its new item. That is shorter, and every release
