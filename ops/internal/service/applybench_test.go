@@ -90,9 +90,17 @@ func compareNotes(b *testing.B, write func(s *Session, table, text string) error
 			deploy("plain", entry)
 			deploy("noted", comment+entry)
 			var without, with []time.Duration
-			for b.Loop() {
+			round := func() {
 				without = append(without, deploy("plain", entry))
 				with = append(with, deploy("noted", comment+entry))
+			}
+			// By default the loop runs only once, which is too little on a busy machine.
+			const extraRounds = 8
+			for range extraRounds {
+				round()
+			}
+			for b.Loop() {
+				round()
 			}
 			reportRatio(b, slices.Min(with), slices.Min(without), 4)
 		})
