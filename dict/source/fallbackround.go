@@ -30,23 +30,23 @@ import (
 // A fallbackRound holds the state of round.updateFallbacks.
 type fallbackRound struct {
 	*round
-	fallbacks []*tableRead
+	fallbacks []*tableTask
 
 	// These describe the server's tables that have been read, by their names on the server.
-	rows        map[string]*copyfill.Rows
-	missingRows map[string]string // why the account may not see all rows; usually empty
+	rows          map[string]*copyfill.Rows
+	whyRowsHidden map[string]string // why the account may not see all rows; usually empty
 }
 
 // updateFallbacks takes the four steps, and sets the outcome of each fallback copy.
-func (r *round) updateFallbacks(ctx context.Context, fallbacks []*tableRead) error {
+func (r *round) updateFallbacks(ctx context.Context, fallbacks []*tableTask) error {
 	if len(fallbacks) == 0 {
 		return nil
 	}
 	f := &fallbackRound{
-		round:       r,
-		fallbacks:   fallbacks,
-		rows:        map[string]*copyfill.Rows{},
-		missingRows: map[string]string{},
+		round:         r,
+		fallbacks:     fallbacks,
+		rows:          map[string]*copyfill.Rows{},
+		whyRowsHidden: map[string]string{},
 	}
 	for _, t := range fallbacks {
 		if err := f.runStep(ctx, t, f.loadPlan); err != nil {
@@ -57,7 +57,7 @@ func (r *round) updateFallbacks(ctx context.Context, fallbacks []*tableRead) err
 		return err
 	}
 	if f.needsLargeTables() {
-		if err := f.readLargeTables(ctx); err != nil {
+		if err := f.readRemainingTables(ctx); err != nil {
 			return err
 		}
 		if err := f.updateOutdated(ctx); err != nil {
@@ -67,36 +67,36 @@ func (r *round) updateFallbacks(ctx context.Context, fallbacks []*tableRead) err
 
 	for _, t := range fallbacks {
 		if t.hasFailed() {
-			delete(f.state.fallbacks, t.Name) // The failure may be due to an outdated plan, so the next round makes a new one.
+			delete(f.readerState.fallbacks, t.Name) // The plan may be outdated, so the next round makes a new one.
 		} else {
-			t.outcome.OldestAnswer = f.stateOf(t).renewal.oldestAnswer()
+			t.outcome.OldestAnswer = f.copyStateOf(t).renewal.oldestAnswer()
 		}
 	}
 	return nil
 }
 
-// stateOf returns what the Reader remembers of a copy from earlier rounds. After a change of the query, it starts with an empty state.
-func (f *fallbackRound) stateOf(t *tableRead) *fallbackState {
-	state := f.state.fallbacks[t.Name]
-	if state == nil || !state.isFor(t.query) {
-		state = newFallbackState(t.query)
-		f.state.fallbacks[t.Name] = state
+// copyStateOf returns what the Reader remembers of a copy from earlier rounds. A change of the query empties that state.
+func (f *fallbackRound) copyStateOf(t *tableTask) *fallbackState {
+	copyState := f.readerState.fallbacks[t.Name]
+	if copyState == nil || !copyState.isFor(t.query) {
+		copyState = newFallbackState(t.query)
+		f.readerState.fallbacks[t.Name] = copyState
 	}
-	return state
+	return copyState
 }
 
 // loadPlan gives the query of a copy its plan. A new plan needs the server's catalog, so the previous one is reused most of the time.
-func (f *fallbackRound) loadPlan(ctx context.Context, t *tableRead) error {
-	state := f.stateOf(t)
-	canReuse := state.plan != nil && !state.renewal.isDue() && f.request.Effort != OnRequest
+func (f *fallbackRound) loadPlan(ctx context.Context, t *tableTask) error {
+	copyState := f.copyStateOf(t)
+	canReuse := copyState.plan != nil && !copyState.renewal.isDue() && f.request.Effort != OnRequest
 	if canReuse {
-		t.query.Plan = *state.plan
+		t.query.Plan = *copyState.plan
 		return nil
 	}
 
 	// Several copies share one reading of a table, which a wrong query could make fail for all. So the query is tried first.
 	server := f.serverFor(ctx, t)
-	if _, err := server.Ask(t.query.ControlKey()); err != nil {
+	if _, err := server.Ask(t.query.KeyForServerTest()); err != nil {
 		return err
 	}
 	defer f.countStatement(time.Now())
@@ -104,39 +104,40 @@ func (f *fallbackRound) loadPlan(ctx context.Context, t *tableRead) error {
 	if err != nil {
 		return fmt.Errorf("list the columns: %w", err)
 	}
-	state.plan = &plan
+	copyState.plan = &plan
 	t.query.Plan = plan
 	return nil
 }
 
 // needsLargeTables decides step 2: it reports whether the round must continue after the small tables.
 func (f *fallbackRound) needsLargeTables() bool {
-	isDue := f.request.Effort != WhatIsDue || time.Now().After(f.state.largeDueAt)
-	return isDue || f.differsFromLastRound() || slices.ContainsFunc(withoutFailed(f.fallbacks), f.hasLookupsDue)
+	areRequested := f.request.Effort != WhatIsDue // Each greater effort includes the large tables.
+	areDue := time.Now().After(f.readerState.largeDueAt)
+	return areRequested || areDue || f.differsFromLastRound() || slices.ContainsFunc(withoutFailed(f.fallbacks), f.hasLookupsDue)
 }
 
 // hasLookupsDue reports whether a copy must be updated even if its rows are as before.
-func (f *fallbackRound) hasLookupsDue(t *tableRead) bool {
-	state := f.stateOf(t)
+func (f *fallbackRound) hasLookupsDue(t *tableTask) bool {
+	copyState := f.copyStateOf(t)
 	isRequested := f.request.Effort == OnRequest
-	mayBeWrong := t.IsEdited || len(t.Reported) > 0
-	isIncomplete := !state.isUpdated || state.pending > 0
-	return isRequested || mayBeWrong || isIncomplete || state.renewal.isDue()
+	mayBeWrong := t.IsEdited || t.wasDiscarded || len(t.Reported) > 0
+	isIncomplete := !copyState.isUpdated || copyState.pending > 0
+	return isRequested || mayBeWrong || isIncomplete || copyState.renewal.isDue()
 }
 
 // updateOutdated is step 4. The lookups of a round have a budget, of which each copy gets an equal share. The copies with the fewest
 // pending lookups go first, so that what they leave unused benefits the others.
 func (f *fallbackRound) updateOutdated(ctx context.Context) error {
 	var queries []copyfill.Query
-	var outdated []*tableRead
+	var outdated []*tableTask
 	for _, t := range withoutFailed(f.fallbacks) {
 		queries = append(queries, t.query)
-		if f.hasLookupsDue(t) || f.inputChecksum(t) != f.stateOf(t).inputChecksum {
+		if f.hasLookupsDue(t) || f.inputChecksum(t) != f.copyStateOf(t).inputChecksum {
 			outdated = append(outdated, t)
 		}
 	}
-	slices.SortStableFunc(outdated, func(a, b *tableRead) int {
-		return cmp.Compare(f.stateOf(a).pending, f.stateOf(b).pending)
+	slices.SortStableFunc(outdated, func(a, b *tableTask) int {
+		return cmp.Compare(f.copyStateOf(a).pending, f.copyStateOf(b).pending)
 	})
 
 	// Only some queries need the users and domains of the whole database, so those are collected on demand.
@@ -148,33 +149,26 @@ func (f *fallbackRound) updateOutdated(ctx context.Context) error {
 	budget := f.budgetForLookups()
 	for i, t := range outdated {
 		share := budget.dividedBy(len(outdated) - i)
-		grantedTime := share.limit.time
-		err := f.runStep(ctx, t, func(ctx context.Context, t *tableRead) error {
+		err := f.runStep(ctx, t, func(ctx context.Context, t *tableTask) error {
 			return f.update(ctx, t, names, &share)
 		})
 		if err != nil {
 			return err
 		}
-		// An update extends its share by the time that it takes to list its keys. The other copies are not charged for that.
-		budget.subtract(cost{time: min(share.spent.time, grantedTime), statements: share.spent.statements})
+		budget.chargeFor(share)
 	}
 	return nil
 }
 
 // update computes the edits of one copy, and stores them in its outcome.
-func (f *fallbackRound) update(ctx context.Context, t *tableRead, names func() *copyfill.Names, budget *lookupBudget) error {
-	state := f.stateOf(t)
+func (f *fallbackRound) update(ctx context.Context, t *tableTask, names func() *copyfill.Names, budget *lookupBudget) error {
+	copyState := f.copyStateOf(t)
 	server := f.serverFor(ctx, t)
 	server.budget = budget
 
-	// A copy normally infers that a key which occurs in no row is not found. That does not hold if a row is a pattern, or if the account
-	// cannot see all rows. Such a reason is called a doubt, and limits the copy to the keys that it has looked up.
-	doubt, err := server.table.patternDoubt(t.query.Plan, f.rows)
+	whyKeysHidden, err := f.whyRowsHideKeys(server, t)
 	if err != nil {
 		return err
-	}
-	for _, use := range t.query.Plan.Uses {
-		doubt = cmp.Or(doubt, f.missingRows[use.Table])
 	}
 
 	job := copyfill.Job{
@@ -182,28 +176,41 @@ func (f *fallbackRound) update(ctx context.Context, t *tableRead, names func() *
 		Server:    server,
 		Stored:    t.Stored,
 		Tables:    f.rows,
-		RowsDoubt: doubt,
+		RowsDoubt: whyKeysHidden,
 		Reported:  t.Reported,
-		Memory:    t.file.memory,
+		Memory:    t.config.memory,
 		Names:     names,
 	}
-	job.RenewFrom, job.RenewSpan = state.renewal.due(f.request.Effort)
+	job.RenewFrom, job.RenewSpan = copyState.renewal.due(f.request.Effort)
 	result, err := copyfill.Update(job)
 	if err != nil {
 		return err
 	}
-	state.recordUpdate(job, result)
-	state.inputChecksum = f.inputChecksum(t)
+	copyState.recordUpdate(job, result)
+	copyState.inputChecksum = f.inputChecksum(t)
 	t.outcome.Update = &result
 	return nil
 }
 
+// whyRowsHideKeys returns why the server may find a key that occurs in no row that was read: a row is a pattern, or the account cannot see
+// all rows. The copy then answers only for the keys that it has looked up. The result is usually empty.
+func (f *fallbackRound) whyRowsHideKeys(server *probedServer, t *tableTask) (string, error) {
+	why, err := server.table.patternDoubt(t.query.Plan, f.rows)
+	if err != nil {
+		return "", err
+	}
+	for _, use := range t.query.Plan.Uses {
+		why = cmp.Or(why, f.whyRowsHidden[use.Table])
+	}
+	return why, nil
+}
+
 // serverFor returns the server as a copy sees it: it runs that copy's query on the connection of the round.
-func (f *fallbackRound) serverFor(ctx context.Context, t *tableRead) *probedServer {
+func (f *fallbackRound) serverFor(ctx context.Context, t *tableTask) *probedServer {
 	hasDomain := func(table, domain string) (bool, error) {
 		found, err := f.request.Find(ctx, table, []string{domain})
 		return slices.Contains(found, domain), err
 	}
-	table := t.file.serverTable(ctx, f.conn, t.query.Shape, f.stateOf(t))
-	return newProbedServer(t.file, table, hasDomain, f.countStatement)
+	table := t.config.serverTable(ctx, f.conn, t.query.Shape, f.copyStateOf(t))
+	return newProbedServer(t.config, table, hasDomain, f.countStatement)
 }

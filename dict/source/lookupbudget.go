@@ -26,8 +26,9 @@ type cost struct {
 
 // A lookupBudget limits the lookups of a round, or those of one fallback copy in it.
 type lookupBudget struct {
-	limit cost
-	spent cost
+	limit     cost
+	spent     cost
+	extraTime time.Duration // granted beyond the limit, for listing the keys
 }
 
 func (r *round) budgetForLookups() lookupBudget {
@@ -50,7 +51,7 @@ func (b *lookupBudget) dividedBy(shares int) lookupBudget {
 }
 
 func (b *lookupBudget) extend(extra time.Duration) {
-	b.limit.time += extra
+	b.extraTime += extra
 }
 
 func (b *lookupBudget) subtract(spent cost) {
@@ -58,6 +59,11 @@ func (b *lookupBudget) subtract(spent cost) {
 	b.spent.statements += spent.statements
 }
 
+// chargeFor subtracts what a share has spent. Time beyond the share's limit is left out, so that the other copies do not pay for it.
+func (b *lookupBudget) chargeFor(share lookupBudget) {
+	b.subtract(cost{time: min(share.spent.time, share.limit.time), statements: share.spent.statements})
+}
+
 func (b *lookupBudget) isLeft() bool {
-	return b.spent.time < b.limit.time && b.spent.statements < b.limit.statements
+	return b.spent.time < b.limit.time+b.extraTime && b.spent.statements < b.limit.statements
 }

@@ -32,14 +32,14 @@ type Reader struct {
 
 // A readerState is what a Reader remembers from one round to the next. It only saves work.
 type readerState struct {
-	sources    map[string]uint64         // the checksum of each source, by RoundTable.Name
-	fallbacks  map[string]*fallbackState // by RoundTable.Name
-	tables     map[string]tableState     // by the name on the server
-	largeDueAt time.Time                 // when the large tables must be read although nothing else has changed
+	sources      map[string]uint64           // the checksum of each source, by RoundTable.Name
+	fallbacks    map[string]*fallbackState   // by RoundTable.Name
+	serverTables map[string]serverTableState // by the name on the server
+	largeDueAt   time.Time                   // when the large tables must be read although nothing else has changed
 }
 
-// A tableState is what a Reader remembers of a table on the server.
-type tableState struct {
+// A serverTableState is what a Reader remembers of a table on the server.
+type serverTableState struct {
 	rows     int
 	checksum uint64
 }
@@ -112,7 +112,11 @@ type Outcome struct {
 func (r *Reader) Read(ctx context.Context, request Round) RoundResult {
 	state := r.state.Swap(nil)
 	if state == nil {
-		state = &readerState{sources: map[string]uint64{}, fallbacks: map[string]*fallbackState{}, tables: map[string]tableState{}}
+		state = &readerState{
+			sources:      map[string]uint64{},
+			fallbacks:    map[string]*fallbackState{},
+			serverTables: map[string]serverTableState{},
+		}
 	}
 	if request.Effort == OnRequest {
 		r.Pool.forgetRefusals()
@@ -172,7 +176,7 @@ func (s Source) Test(ctx context.Context) error {
 		f.pool = s.Pool
 	}
 	err = f.withSnapshot(ctx, func(ctx context.Context, conn *connection, _ accountLimits) error {
-		_, err := f.serverTable(ctx, conn, query.Shape, &fallbackState{}).values(query.ControlKey())
+		_, err := f.serverTable(ctx, conn, query.Shape, &fallbackState{}).values(query.KeyForServerTest())
 		if errors.Is(err, errKeyFails) {
 			return nil
 		}

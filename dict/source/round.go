@@ -37,15 +37,15 @@ var errAllFailed = errors.New("no table can be read")
 
 // A round holds the state of one call of Reader.Read.
 type round struct {
-	request Round
-	state   *readerState // what the Reader remembers from earlier rounds
-	tables  []*tableRead // one for each of request.Tables
-	dialer  *file        // connects with the login that all tables share; nil if none of them has usable settings
+	request     Round
+	readerState *readerState // what the Reader remembers from earlier rounds
+	tables      []*tableTask // one for each of request.Tables
+	dialer      *file        // connects with the login that all tables share; nil if none of them has usable settings
 
 	// These belong to the current attempt, which is the work on one host.
 	conn        *connection
 	limits      accountLimits
-	interrupted *tableRead // the table that was being read when the connection was lost, or nil
+	interrupted *tableTask // the table that was being read when the connection was lost, or nil
 
 	// These are totals of all attempts.
 	attempts   int
@@ -55,30 +55,30 @@ type round struct {
 
 // newRound reads the settings of each table. A table with unusable settings fails at once.
 func newRound(request Round, pool *Pool, state *readerState) *round {
-	r := &round{request: request, state: state}
+	r := &round{request: request, readerState: state}
 	for _, requested := range request.Tables {
-		t := &tableRead{RoundTable: requested}
+		t := &tableTask{RoundTable: requested}
 		r.tables = append(r.tables, t)
 		if err := t.open(); err != nil {
 			t.outcome.Err = err
 			continue
 		}
 		if r.dialer == nil {
-			r.dialer = newFile(t.file.login)
+			r.dialer = newFile(t.config.login)
 			r.dialer.pool = pool
 		}
-		if !t.file.login.equal(r.dialer.login) {
+		if !t.config.login.equal(r.dialer.login) {
 			t.outcome.Err = errors.New("its login has just changed") // The caller has grouped the tables by their previous logins.
 		}
-		t.file.pool = pool
-		t.file.received = r.dialer.received
+		t.config.pool = pool
+		t.config.received = r.dialer.received
 	}
 	return r
 }
 
 // run sets the outcomes of the tables. An error means that the database as a whole has failed.
 func (r *round) run(ctx context.Context) error {
-	var shared []*tableRead
+	var shared []*tableTask
 	for _, t := range withoutFailed(r.tables) {
 		if t.canShareSnapshot() {
 			shared = append(shared, t)
@@ -95,12 +95,12 @@ func (r *round) run(ctx context.Context) error {
 
 	// The query of one table may hang, or break the connection, on every host. So that table fails, and the others are read without it.
 	culprit.outcome = Outcome{Err: err}
-	others := slices.DeleteFunc(shared, func(t *tableRead) bool { return t == culprit })
+	others := slices.DeleteFunc(shared, func(t *tableTask) bool { return t == culprit })
 	return r.readOnAnyHost(ctx, others)
 }
 
 // readAlone reads a source outside the snapshot. It returns an error only if the other tables would fail in the same way.
-func (r *round) readAlone(ctx context.Context, t *tableRead) error {
+func (r *round) readAlone(ctx context.Context, t *tableTask) error {
 	t.outcome.Err = r.readSource(ctx, t)
 	r.finish(t)
 	if errors.Is(t.outcome.Err, errUnreachable) || errors.Is(t.outcome.Err, ErrLoginRefused) {
@@ -111,7 +111,7 @@ func (r *round) readAlone(ctx context.Context, t *tableRead) error {
 
 // readOnAnyHost makes an attempt on one host after the other, until at least one table has been read. After an error, none of the tables
 // has an outcome.
-func (r *round) readOnAnyHost(ctx context.Context, tables []*tableRead) error {
+func (r *round) readOnAnyHost(ctx context.Context, tables []*tableTask) error {
 	if len(tables) == 0 {
 		return nil
 	}
@@ -135,7 +135,7 @@ func (r *round) readOnAnyHost(ctx context.Context, tables []*tableRead) error {
 }
 
 // beginAttempt makes the tables use a connection, and discards the outcomes of any earlier attempt.
-func (r *round) beginAttempt(conn *connection, limits accountLimits, tables []*tableRead) {
+func (r *round) beginAttempt(conn *connection, limits accountLimits, tables []*tableTask) {
 	r.conn = conn
 	r.limits = limits
 	r.interrupted = nil
@@ -145,13 +145,13 @@ func (r *round) beginAttempt(conn *connection, limits accountLimits, tables []*t
 		if r.attempts > 1 {
 			t.discardOutcome()
 		}
-		t.file.pinned = conn
+		t.config.pinned = conn
 	}
 }
 
 // readSnapshot takes steps 2 and 3. It returns errAllFailed, or the error with which the connection was lost, or nil.
-func (r *round) readSnapshot(ctx context.Context, tables []*tableRead) error {
-	var fallbacks []*tableRead
+func (r *round) readSnapshot(ctx context.Context, tables []*tableTask) error {
+	var fallbacks []*tableTask
 	for _, t := range tables {
 		if t.Source.IsFallback() {
 			fallbacks = append(fallbacks, t)
@@ -177,7 +177,7 @@ func (r *round) readSnapshot(ctx context.Context, tables []*tableRead) error {
 
 // runStep does some work for a table, unless that has failed already, and tells the two kinds of failure apart. If the connection still
 // works, an error becomes the outcome of the table. Otherwise runStep returns it.
-func (r *round) runStep(ctx context.Context, t *tableRead, work func(context.Context, *tableRead) error) error {
+func (r *round) runStep(ctx context.Context, t *tableTask, work func(context.Context, *tableTask) error) error {
 	if t.hasFailed() {
 		return nil
 	}
@@ -205,10 +205,10 @@ func (r *round) runStep(ctx context.Context, t *tableRead, work func(context.Con
 }
 
 // readSource reads all entries of a source into its outcome.
-func (r *round) readSource(ctx context.Context, t *tableRead) error {
+func (r *round) readSource(ctx context.Context, t *tableTask) error {
 	defer r.countStatement(time.Now())
 	t.Rows.Store(0)
-	reading, err := t.file.read(ctx, t.Rows, r.request.Find)
+	reading, err := t.config.read(ctx, t.Rows, r.request.Find)
 	if err != nil {
 		return err
 	}
@@ -217,10 +217,10 @@ func (r *round) readSource(ctx context.Context, t *tableRead) error {
 }
 
 // finish completes the outcome of a table. A failure loses any password that the server has quoted, and a success gets its host.
-func (r *round) finish(t *tableRead) {
+func (r *round) finish(t *tableTask) {
 	if t.hasFailed() {
-		t.file.secrets = append(t.file.secrets, r.dialer.secrets...)
-		t.outcome = Outcome{Err: t.file.hideSecrets(t.outcome.Err)}
+		t.config.secrets = append(t.config.secrets, r.dialer.secrets...)
+		t.outcome = Outcome{Err: t.config.hideSecrets(t.outcome.Err)}
 		return
 	}
 	t.hasSucceeded = true

@@ -131,7 +131,7 @@ func (r *round) commitAlone(ctx context.Context, t *tableSync) {
 // finishImport records the outcome of an import. A fallback copy that stays behind has only had keys withdrawn, and keeps the error that it
 // has.
 func (r *round) finishImport(t *tableSync, result service.Result, err error) {
-	if err == nil || !t.own.hasFailed() { // A refusal is logged once, and not at each retry.
+	if err == nil || !t.src.hasFailed() { // A refusal is logged once, and not at each retry.
 		r.service.LogImport(r.request(t), result.Import, err)
 	}
 	t.result = result

@@ -77,16 +77,16 @@ func (c *Coordinator) Run(ctx context.Context) {
 	asking.Go(func() { task.Every(ctx, c.syncer.compareInterval(), func() { c.askOthers(ctx) }) })
 	defer c.forwarded.stop()
 
-	var definitions task.Jobs[*ownSource]
+	var definitions task.Jobs[*trackedSource]
 	defer definitions.Stop()
-	var duties task.Jobs[duty]
-	defer duties.Stop()
+	var jobs task.Jobs[syncJob]
+	defer jobs.Stop()
 	for ctx.Err() == nil {
 		changedCh := c.board.Changed()
 		leaderChangedCh := c.node.LeaderChanged()
-		definitions.Reconcile(ctx, c.syncer.ownSources(), c.watchDefinition)
+		definitions.Reconcile(ctx, c.syncer.trackedSources(), c.watchDefinition)
 		c.update()
-		duties.Reconcile(ctx, c.duties(), c.perform)
+		jobs.Reconcile(ctx, c.syncJobs(), c.perform)
 		select {
 		case <-changedCh:
 		case <-leaderChangedCh:
@@ -101,7 +101,7 @@ func (c *Coordinator) Run(ctx context.Context) {
 func (c *Coordinator) pause() time.Duration {
 	actingLeader, isKnown := c.actingLeader()
 	isFollower := isKnown && actingLeader.IsLeader && actingLeader.ID != c.node.ID()
-	isImporter := len(c.syncer.ownSources()) > 0 || !c.syncer.files.isEmpty()
+	isImporter := len(c.syncer.trackedSources()) > 0 || !c.syncer.files.isEmpty()
 	known := c.site.Load()
 	hasNothingToAssign := isKnown && len(known.sources)+len(known.watchers)+len(known.registrations)+len(known.earlier) == 0
 	if (isFollower || hasNothingToAssign) && !isImporter && len(c.syncer.StaleTables()) == 0 {
@@ -153,7 +153,7 @@ func (c *Coordinator) postLocked(known *site) error {
 		StaleTables:   c.staleStates.toPost(),
 		Requests:      c.staleStates.requests(),
 	}
-	for table, source := range c.syncer.ownSources() {
+	for table, source := range c.syncer.trackedSources() {
 		if own.Assignments[table].Reader != c.node.ID() {
 			source.forgetSyncs()
 			c.syncer.proposals.withdraw(table)

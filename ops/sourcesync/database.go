@@ -33,7 +33,7 @@ func (d *databaseReader) lock(ctx context.Context) (unlock func(), err error) {
 	}
 }
 
-// databaseReaders holds the reader for each login of this node's sources. A reader outlasts the node's duties, because it remembers a
+// databaseReaders holds the reader for each login of this node's sources. A reader outlasts the node's jobs, because it remembers a
 // refused login. The zero value has none, and it is safe for concurrent use.
 type databaseReaders struct {
 	mu      sync.Mutex // guards byLogin
@@ -41,11 +41,11 @@ type databaseReaders struct {
 }
 
 // of returns the reader for a source, or nil if that is not in a database.
-func (r *databaseReaders) of(own *ownSource) *databaseReader {
-	if !own.isInDatabase() {
+func (r *databaseReaders) of(src *trackedSource) *databaseReader {
+	if !src.isInDatabase() {
 		return nil
 	}
-	login := own.currentLogin()
+	login := src.currentLogin()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.byLogin == nil {
@@ -58,40 +58,40 @@ func (r *databaseReaders) of(own *ownSource) *databaseReader {
 }
 
 // prune forgets the readers whose logins no source has any more.
-func (r *databaseReaders) prune(sources map[string]*ownSource) {
+func (r *databaseReaders) prune(sources map[string]*trackedSource) {
 	inUse := map[string]bool{}
-	for _, own := range sources {
-		inUse[own.currentLogin()] = true
+	for _, src := range sources {
+		inUse[src.currentLogin()] = true
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	maps.DeleteFunc(r.byLogin, func(login string, _ *databaseReader) bool { return !inUse[login] })
 }
 
-func (o *ownSource) isInDatabase() bool {
+func (o *trackedSource) isInDatabase() bool {
 	return o.table.Source.IsServer() || o.table.Source.IsFallback()
 }
 
 // refreshLogin reads the login of a source again. If its file cannot be read, the last login remains.
-func (s *Syncer) refreshLogin(ctx context.Context, own *ownSource) {
-	login, err := runAbandonable(ctx, &s.reads, own.table.Table, func() (*string, error) { return new(own.table.Source.Login()), nil })
+func (s *Syncer) refreshLogin(ctx context.Context, src *trackedSource) {
+	login, err := runAbandonable(ctx, &s.reads, src.table.Table, func() (*string, error) { return new(src.table.Source.Login()), nil })
 	if err == nil {
-		own.setLogin(*login)
+		src.setLogin(*login)
 	}
 }
 
 // tablesOf returns the sources in a database for which this node has a role, sorted by table.
-func (c *Coordinator) tablesOf(ctx context.Context, database *databaseReader, wanted role) []*ownSource {
-	var found []*ownSource
-	for own, assigned := range c.roles() {
-		if assigned != wanted || !own.isInDatabase() || own.currentLogin() != database.login {
+func (c *Coordinator) tablesOf(ctx context.Context, database *databaseReader, wanted role) []*trackedSource {
+	var found []*trackedSource
+	for src, assigned := range c.rolesBySource() {
+		if assigned != wanted || !src.isInDatabase() || src.currentLogin() != database.login {
 			continue
 		}
-		c.syncer.refreshLogin(ctx, own)
-		if own.currentLogin() == database.login {
-			found = append(found, own)
+		c.syncer.refreshLogin(ctx, src)
+		if src.currentLogin() == database.login {
+			found = append(found, src)
 		}
 	}
-	slices.SortFunc(found, func(a, b *ownSource) int { return strings.Compare(a.table.Table, b.table.Table) })
+	slices.SortFunc(found, func(a, b *trackedSource) int { return strings.Compare(a.table.Table, b.table.Table) })
 	return found
 }

@@ -31,8 +31,8 @@ type earlierNodes struct {
 func (s *Syncer) askEarlierLeader(ctx context.Context, node *cluster.Node) error {
 	// The leader compares the lines with its own. The arguments of a command are withheld, although it then warns of a difference.
 	var lines []string
-	for table, own := range s.ownSources() {
-		lines = append(lines, table+"="+own.table.Source.String())
+	for table, src := range s.trackedSources() {
+		lines = append(lines, table+"="+src.table.Source.String())
 	}
 	slices.Sort(lines)
 
@@ -179,8 +179,8 @@ func (c *Coordinator) hasLine(known *site, table, setting string) bool {
 		return false
 	}
 	// A line without arguments may come from a node that withholds them.
-	if own := c.syncer.ownSources()[table]; own != nil && setting != theirs.String() {
-		return own.table.Setting == setting
+	if src := c.syncer.trackedSources()[table]; src != nil && setting != theirs.String() {
+		return src.table.Setting == setting
 	}
 	return slices.ContainsFunc(known.sources[table].definers, func(d definer) bool { return d.Source == theirs.String() })
 }

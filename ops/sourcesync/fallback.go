@@ -7,8 +7,8 @@ package sourcesync
 //  1. The update deletes too many answers, as when the database is being restored. The sync fails (fallbackguards.go).
 //  2. The update comes from another database host than before, and deletes answers that this host has never had. The host may be a replica
 //     that lags, so the update is dropped (origin.go).
-//  3. The query has changed. Filling a copy takes several rounds, so the updates are collected in the reader's memory. That table is the
-//     replacement, and it is committed once it is complete.
+//  3. The query has changed. Filling a copy takes several rounds, after which it is called finished. Until then, the updates are collected
+//     in the reader's memory (fallbackState). That table is the replacement, and it is committed once it is finished.
 //
 // Invariant: a copy that keeps its answers gives none for a key that has since changed in the database. This file lists such keys in
 // tableSync.changedKeys, and withdraw.go makes the copy answer RETRY for them.
@@ -25,13 +25,13 @@ import (
 	"postraft/fsm/packed"
 )
 
-// A holdReason says why a copy keeps its answers although its sync has succeeded.
-type holdReason int
+// A keepReason says why a copy keeps its answers although its sync has succeeded.
+type keepReason int
 
 const (
-	notHeld            holdReason = iota
-	heldForLag                    // case 2
-	heldForReplacement            // case 3
+	notKept            keepReason = iota
+	keptForLag                    // case 2
+	keptForReplacement            // case 3
 )
 
 // prepareFallbacks sets tableSync.entries, which the round commits, for each copy that may change. The round must have prepared its other
@@ -55,13 +55,13 @@ func (r *round) prepareFallbacks() {
 
 // keysChangedInDatabase returns the keys whose answers the database has added or changed. update is nil if the copy is up to date.
 func keysChangedInDatabase(update *source.FallbackUpdate) []string {
-	if update == nil || !update.WasFinished {
+	if update == nil || !update.ContinuesFinishedCopy {
 		return nil // While a copy is being filled, an added key is new only to the copy.
 	}
 	return slices.Concat(update.Added, update.Changed)
 }
 
-// prepareFallback sets either the entries to commit, or the reason to hold the copy, or neither if nothing has changed.
+// prepareFallback sets either the entries to commit, or the reason to keep the present answers, or neither if nothing has changed.
 func (r *round) prepareFallback(t *tableSync) {
 	update := t.outcome.Update
 	table, _ := r.state.Table(t.name()) // It is nil before the first commit.
@@ -75,9 +75,10 @@ func (r *round) prepareFallback(t *tableSync) {
 		return
 	}
 
-	r.recordOrigin(t, table)
-	if t.lineage.Held > 0 {
-		t.hold = heldForLag
+	t.lineage = new(r.lineageAfterUpdate(t, table))
+	deletesUndeliveredAnswers := t.lineage.Held > 0
+	if deletesUndeliveredAnswers {
+		t.keepReason = keptForLag
 		return
 	}
 	if update == nil {
@@ -85,10 +86,10 @@ func (r *round) prepareFallback(t *tableSync) {
 	}
 
 	updated := r.updatedEntries(t)
-	t.own.fallback.recordUpdate(updated)
+	t.src.fallbackState.recordUpdate(updated)
 	if table != nil && isUnfinishedReplacement(t) {
-		t.hold = heldForReplacement
-		t.own.fallback.setReplacement(updated)
+		t.keepReason = keptForReplacement
+		t.src.fallbackState.setReplacement(updated)
 		return
 	}
 	hasChanged := table == nil || updated.Digest() != table.Permanent().Digest()
@@ -97,20 +98,18 @@ func (r *round) prepareFallback(t *tableSync) {
 	}
 }
 
-// recordOrigin sets t.lineage, which says which database hosts have delivered the answers of the copy. Afterwards, t.lineage.Held counts
-// the answers that the update would delete although its host has never delivered them.
-func (r *round) recordOrigin(t *tableSync, table *fsm.Table) {
-	before := r.openLineage(t, table)
-	if !t.mayLag {
-		return // There has been no failover, so the lineage that openLineage has set, with Held at zero, is right.
+// lineageAfterUpdate returns the lineage of a copy, which says which database hosts have delivered its answers, as the update leaves it.
+func (r *round) lineageAfterUpdate(t *tableSync, table *fsm.Table) lineage {
+	check := r.checkOrigin(t, table)
+	if !check.mayLag {
+		return check.restarted // There has been no failover.
 	}
 	var added, removed []string
 	if update := t.outcome.Update; update != nil && !update.StartsAfresh {
 		added = update.Added
 		removed = update.Removed
 	}
-	after := before.holdAll(r.origin(t), added, removed)
-	t.lineage = &after
+	return check.before.afterUpdate(r.origin(t), added, removed)
 }
 
 // isUnfinishedReplacement reports whether the update of a copy belongs to a replacement that must wait for more rounds.
@@ -119,15 +118,14 @@ func isUnfinishedReplacement(t *tableSync) bool {
 	if update.HasSecretValues {
 		return false // The values have turned out to be passwords. The committed copy may contain them, so it is replaced at once.
 	}
-	beginsReplacement := update.ReplacesFinishedCopy
-	continuesReplacement := t.own.fallback.currentReplacement() != nil
-	return (beginsReplacement || continuesReplacement) && !update.IsFinished
+	isReplacement := update.ReplacesFinishedCopy || t.src.fallbackState.currentReplacement() != nil
+	return isReplacement && !update.IsFinished
 }
 
 // entriesBeforeUpdate returns the entries that the update of a copy builds on: its replacement if it has one, or else the committed table.
 // It returns nil if there is neither.
 func (r *round) entriesBeforeUpdate(t *tableSync) *packed.Table {
-	if replacement := t.own.fallback.currentReplacement(); replacement != nil {
+	if replacement := t.src.fallbackState.currentReplacement(); replacement != nil {
 		return replacement
 	}
 	if table, exists := r.state.Table(t.name()); exists {
@@ -160,14 +158,14 @@ func withEdits(table *packed.Table, edits map[string]string) *packed.Table {
 
 // concludeFallback stores what the next round must know about a copy.
 func (r *round) concludeFallback(t *tableSync) {
-	isUpdateDropped := t.err != nil || t.options.DryRun || t.hold == heldForLag
+	isUpdateDropped := t.err != nil || t.options.DryRun || t.keepReason == keptForLag
 	if isUpdateDropped {
-		t.own.fallback.discardUpdate(t.reported) // The next round repeats the update.
+		t.src.fallbackState.discardUpdate(t.reported) // The next round repeats the update.
 		return
 	}
-	if t.hold == notHeld {
-		t.own.fallback.setReplacement(nil) // Any replacement has been committed.
+	if t.keepReason == notKept {
+		t.src.fallbackState.setReplacement(nil) // Any replacement has been committed.
 	}
 	shareOfTime := r.readResult.Busy / time.Duration(len(r.tables))
-	t.own.fallback.recordRound(t.outcome.OldestAnswer, shareOfTime)
+	t.src.fallbackState.recordRound(t.outcome.OldestAnswer, shareOfTime)
 }

@@ -58,9 +58,9 @@ func (r *round) tableWithLargeLoss() string {
 			return t.name()
 		}
 	}
-	for _, own := range r.skipped {
-		if own.hasRefusedLoss() {
-			return own.table.Table
+	for _, src := range r.skipped {
+		if src.hasRefusedLoss() {
+			return src.table.Table
 		}
 	}
 	return ""

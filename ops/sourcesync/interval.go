@@ -67,7 +67,7 @@ func (r *round) intervalFor(t *tableSync, start, failingSince time.Time) time.Du
 	var interval time.Duration
 	switch {
 	case r.database == nil:
-		return t.own.intervalAfter(took, t.err)
+		return t.src.intervalAfter(took, t.err)
 	case t.err != nil:
 		interval = took + retryPause(time.Since(failingSince))
 	case update != nil && !update.IsFinished:
@@ -75,7 +75,7 @@ func (r *round) intervalFor(t *tableSync, start, failingSince time.Time) time.Du
 	case update != nil && update.Pending > 0:
 		interval = IntervalFor(r.readResult.Busy) // Withdrawn answers do not wait for source_interval.
 	default:
-		interval = max(t.own.intervalAfter(took, nil), min(fillCostFactor*took, t.own.table.Every))
+		interval = max(t.src.intervalAfter(took, nil), min(fillCostFactor*took, t.src.table.Every))
 	}
 	return max(interval, r.readResult.MinInterval).Round(intervalPrecision)
 }
@@ -86,7 +86,7 @@ func retryPause(failingFor time.Duration) time.Duration {
 }
 
 // intervalAfter returns the interval after a sync that has taken some time, and has ended with err.
-func (o *ownSource) intervalAfter(took time.Duration, err error) time.Duration {
+func (o *trackedSource) intervalAfter(took time.Duration, err error) time.Duration {
 	switch {
 	case !o.table.IsAdaptive:
 		return o.table.Every

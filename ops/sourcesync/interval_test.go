@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// TestOwnSource_SlowReads ensures that only several slow reads in a row lengthen the interval, also just after a start.
-func TestOwnSource_SlowReads(t *testing.T) {
-	source := &ownSource{table: Table{IsAdaptive: true, Every: time.Minute}}
+// TestTrackedSource_SlowReads ensures that only several slow reads in a row lengthen the interval, also just after a start.
+func TestTrackedSource_SlowReads(t *testing.T) {
+	source := &trackedSource{table: Table{IsAdaptive: true, Every: time.Minute}}
 	for i, want := range []time.Duration{2 * time.Second, 2 * time.Second, 40 * time.Second} {
 		source.recordRead(4 * time.Second)
 		if got := source.intervalAfter(0, nil); got != want {

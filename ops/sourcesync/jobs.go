@@ -20,10 +20,10 @@ const (
 	maxRefusedNodes = 2
 )
 
-// A duty is what this node does about one database, or about one source of another kind.
-type duty struct {
+// A syncJob is what this node does about one database, or about one source of another kind.
+type syncJob struct {
 	database *databaseReader // nil if source is set
-	source   *ownSource
+	source   *trackedSource
 	role     role
 }
 
@@ -34,22 +34,22 @@ const (
 	trying                  // the node is a standby, and the reader is in trouble or has replaced it
 )
 
-// roles returns the sources for which this node has a role. Without a leader that is none, because no sync could commit.
-func (c *Coordinator) roles() map[*ownSource]role {
-	roles := map[*ownSource]role{}
+// rolesBySource returns the sources for which this node has a role. Without a leader that is none, because no sync could commit.
+func (c *Coordinator) rolesBySource() map[*trackedSource]role {
+	roles := map[*trackedSource]role{}
 	if _, isSettled := c.settledLeader(); !isSettled {
 		return roles
 	}
 	known := c.site.Load()
-	for table, own := range c.syncer.ownSources() {
+	for table, src := range c.syncer.trackedSources() {
 		shared := known.sources[table]
 		isWanted := shared.assignment.Trouble != noTrouble || shared.assignment.Original == c.node.ID()
 		switch {
-		case c.syncer.earlier.leaderReads(table), own.isPending():
+		case c.syncer.earlier.leaderReads(table), src.isPending():
 		case shared.assignment.Reader == c.node.ID():
-			roles[own] = reading
-		case isWanted && slices.ContainsFunc(shared.standbys(), c.isSelf) && !c.isRefusedElsewhere(shared, own):
-			roles[own] = trying
+			roles[src] = reading
+		case isWanted && slices.ContainsFunc(shared.standbys(), c.isSelf) && !c.isRefusedElsewhere(shared, src):
+			roles[src] = trying
 		}
 	}
 	return roles
@@ -57,8 +57,8 @@ func (c *Coordinator) roles() map[*ownSource]role {
 
 // isRefusedElsewhere reports whether the server has refused this node's login to enough other nodes. If all tried it, they would lock the
 // account.
-func (c *Coordinator) isRefusedElsewhere(shared sharedSource, own *ownSource) bool {
-	hint := loginHint(c.digestKey(), own.currentLogin())
+func (c *Coordinator) isRefusedElsewhere(shared sharedSource, src *trackedSource) bool {
+	hint := loginHint(c.digestKey(), src.currentLogin())
 	refused := 0
 	for _, d := range shared.definers {
 		if d.IsAlive && !c.isSelf(d) && d.RefusedLogin == hint {
@@ -68,70 +68,70 @@ func (c *Coordinator) isRefusedElsewhere(shared sharedSource, own *ownSource) bo
 	return refused >= maxRefusedNodes
 }
 
-// duties returns what this node should be doing. The names never leave the process.
-func (c *Coordinator) duties() map[string]duty {
-	c.syncer.databases.prune(c.syncer.ownSources())
-	duties := map[string]duty{}
-	for own, assigned := range c.roles() {
-		if database := c.syncer.databases.of(own); database != nil {
-			duties[fmt.Sprint("database ", assigned, " ", database.login)] = duty{database: database, role: assigned}
+// syncJobs returns what this node should be doing. The names never leave the process.
+func (c *Coordinator) syncJobs() map[string]syncJob {
+	c.syncer.databases.prune(c.syncer.trackedSources())
+	jobs := map[string]syncJob{}
+	for src, assigned := range c.rolesBySource() {
+		if database := c.syncer.databases.of(src); database != nil {
+			jobs[fmt.Sprint("database ", assigned, " ", database.login)] = syncJob{database: database, role: assigned}
 		} else {
-			duties[own.table.Table] = duty{source: own, role: assigned}
+			jobs[src.table.Table] = syncJob{source: src, role: assigned}
 		}
 	}
-	return duties
+	return jobs
 }
 
-func (d duty) covers(own *ownSource) bool {
-	if d.database == nil {
-		return own == d.source
+func (job syncJob) covers(src *trackedSource) bool {
+	if job.database == nil {
+		return src == job.source
 	}
-	return own.isInDatabase() && own.currentLogin() == d.database.login
+	return src.isInDatabase() && src.currentLogin() == job.database.login
 }
 
-// sourcesOf returns the sources that a duty has now.
-func (c *Coordinator) sourcesOf(ctx context.Context, d duty) []*ownSource {
-	if d.database == nil {
-		return []*ownSource{d.source}
+// sourcesOf returns the sources that a job has now.
+func (c *Coordinator) sourcesOf(ctx context.Context, job syncJob) []*trackedSource {
+	if job.database == nil {
+		return []*trackedSource{job.source}
 	}
-	return c.tablesOf(ctx, d.database, d.role)
+	return c.tablesOf(ctx, job.database, job.role)
 }
 
 func (c *Coordinator) isSelf(d definer) bool {
 	return d.ID == c.node.ID()
 }
 
-// perform carries out a duty until ctx ends. Only a reader keeps its connection between two rounds.
-func (c *Coordinator) perform(ctx context.Context, d duty) {
+// perform carries out a job until ctx ends. Only a reader keeps its connection between two rounds.
+func (c *Coordinator) perform(ctx context.Context, job syncJob) {
 	switch {
-	case d.role == trying:
-		c.tryReading(ctx, d)
-	case d.database != nil:
+	case job.role == trying:
+		c.tryReading(ctx, job)
+	case job.database != nil:
 		var connections sync.WaitGroup
 		defer connections.Wait()
-		connections.Go(func() { d.database.reader.Pool.Run(ctx) })
-		c.runRounds(ctx, d)
-	case d.source.table.Source.IsRemote():
-		c.followCluster(ctx, d.source)
+		connections.Go(func() { job.database.reader.Pool.Run(ctx) })
+		c.runRounds(ctx, job)
+	case job.source.table.Source.IsRemote():
+		c.followCluster(ctx, job.source)
 	default:
-		c.runRounds(ctx, d)
+		c.runRounds(ctx, job)
 	}
 }
 
 // followCluster keeps a table equal to that of another cluster.
 //
 // A step may have waited in a buffer for any time, so only a new connection answers a request for a sync.
-func (c *Coordinator) followCluster(ctx context.Context, own *ownSource) {
+func (c *Coordinator) followCluster(ctx context.Context, src *trackedSource) {
 	c.waitReady(ctx)
-	table := own.table.Table
-	replicator := &replicator{syncer: c.syncer, service: c.service, table: own.table}
+	table := src.table.Table
+	replicator := &replicator{syncer: c.syncer, service: c.service, table: src.table}
 	replicator.run(ctx, func() stepReporter {
 		index := c.beginIndex(ctx, table)
 		return func(outcome stepOutcome) (mayContinue bool) {
-			began := own.begin(index)
-			began.start = outcome.start
-			own.recordStep(began, outcome)
-			own.schedule(outcome.start, remoteInterval)
+			began := src.begin(index)
+			began.at = outcome.start
+			src.recordStep(began, outcome)
+			src.schedule(outcome.start, remoteInterval)
 			return !c.isRequested(table, began)
 		}
 	})
@@ -145,17 +145,17 @@ func (c *Coordinator) waitReady(ctx context.Context) {
 }
 
 // tryReading makes dry runs, to find out whether this node could take over. All standbys together read as often as one reader.
-func (c *Coordinator) tryReading(ctx context.Context, d duty) {
-	tried := map[*ownSource]bool{}
+func (c *Coordinator) tryReading(ctx context.Context, job syncJob) {
+	tried := map[*trackedSource]bool{}
 	defer func() {
-		for own := range tried {
-			own.forgetTrial()
+		for src := range tried {
+			src.forgetTrial()
 		}
 	}()
 
 	start := time.Now()
 	for ctx.Err() == nil {
-		sources := c.sourcesOf(ctx, d)
+		sources := c.sourcesOf(ctx, job)
 		if len(sources) == 0 {
 			task.Sleep(ctx, stepInterval)
 			continue
@@ -165,16 +165,16 @@ func (c *Coordinator) tryReading(ctx context.Context, d duty) {
 			task.Sleep(ctx, stepInterval)
 			continue
 		}
-		for _, own := range sources {
-			tried[own] = true
+		for _, src := range sources {
+			tried[src] = true
 		}
-		task.Sleep(ctx, time.Duration(standbys)*c.tryOnce(ctx, d, sources, start))
+		task.Sleep(ctx, time.Duration(standbys)*c.tryOnce(ctx, job, sources, start))
 	}
 }
 
 // turnAmongStandbys returns the place of this node among those that try to read a source, and their number.
-func (c *Coordinator) turnAmongStandbys(own *ownSource) (turn, standbys int) {
-	shared := c.site.Load().sources[own.table.Table]
+func (c *Coordinator) turnAmongStandbys(src *trackedSource) (turn, standbys int) {
+	shared := c.site.Load().sources[src.table.Table]
 	if shared.assignment.Original == c.node.ID() {
 		return 0, 1 // The original reader does not take turns, so that it gets its source back soon.
 	}
@@ -183,13 +183,13 @@ func (c *Coordinator) turnAmongStandbys(own *ownSource) (turn, standbys int) {
 }
 
 // tryOnce makes one dry run of some sources, which this node has been trying since a time. It returns the pause before the next.
-func (c *Coordinator) tryOnce(ctx context.Context, d duty, sources []*ownSource, since time.Time) time.Duration {
+func (c *Coordinator) tryOnce(ctx context.Context, job syncJob, sources []*trackedSource, since time.Time) time.Duration {
 	start := time.Now()
-	r := &round{syncer: c.syncer, service: c.service, database: d.database}
-	var attempts []attempt
-	for _, own := range sources {
-		r.tables = append(r.tables, newTableSync(own, tables.ImportOptions{DryRun: true}))
-		attempts = append(attempts, own.begin(c.node.FSM().State().Index))
+	r := &round{syncer: c.syncer, service: c.service, database: job.database}
+	var starts []syncStart
+	for _, src := range sources {
+		r.tables = append(r.tables, newTableSync(src, tables.ImportOptions{DryRun: true}))
+		starts = append(starts, src.begin(c.node.FSM().State().Index))
 	}
 	r.run(ctx)
 
@@ -199,7 +199,7 @@ func (c *Coordinator) tryOnce(ctx context.Context, d duty, sources []*ownSource,
 			t.err = t.result.Refusal
 		}
 		r.reportLogin(t)
-		t.own.recordTrial(attempts[i], t.err)
+		t.src.recordTrial(starts[i], t.err)
 		if interval := r.intervalFor(t, start, since); i == 0 || interval < pause {
 			pause = interval
 		}
@@ -208,25 +208,25 @@ func (c *Coordinator) tryOnce(ctx context.Context, d duty, sources []*ownSource,
 }
 
 // watchDefinition keeps the digest of a source current, because its file may be edited at any time.
-func (c *Coordinator) watchDefinition(ctx context.Context, own *ownSource) {
+func (c *Coordinator) watchDefinition(ctx context.Context, src *trackedSource) {
 	for ctx.Err() == nil {
 		key := c.digestKey()
 		if key == "" {
 			task.Sleep(ctx, stepInterval)
 			continue
 		}
-		digest, err := runAbandonable(ctx, &c.syncer.reads, own.table.Table, func() (*string, error) {
-			own.setDatabase(own.table.Source.Database())
-			own.setLogin(own.table.Source.Login())
-			digest, err := digestOf(own.table, key)
+		digest, err := runAbandonable(ctx, &c.syncer.reads, src.table.Table, func() (*string, error) {
+			src.setDatabase(src.table.Source.Database())
+			src.setLogin(src.table.Source.Login())
+			digest, err := digestOf(src.table, key)
 			return &digest, err
 		})
 		switch {
 		case ctx.Err() != nil:
 		case err != nil:
-			own.setDigest("", ClassifyError(err))
+			src.setDigest("", ClassifyError(err))
 		default:
-			own.setDigest(*digest, nil)
+			src.setDigest(*digest, nil)
 		}
 		task.Sleep(ctx, c.syncer.compareInterval())
 	}

@@ -41,43 +41,45 @@ func (s *Syncer) Sync(ctx context.Context, svc *service.Service, name string, op
 // syncOnRequest synchronizes a table on this node, outside of its schedule.
 func (s *Syncer) syncOnRequest(ctx context.Context, svc *service.Service, name string, opts tables.ImportOptions,
 	rows *atomic.Int64) (service.Result, error) {
-	own := s.ownSources()[name]
-	if own == nil {
+	src := s.trackedSources()[name]
+	if src == nil {
 		return service.Result{}, s.notDefinedError(name)
 	}
-	began := own.begin(svc.Node().FSM().State().Index)
-	requested := s.syncHere(ctx, svc, own, opts, rows)
+	began := src.begin(svc.Node().FSM().State().Index)
+	requested := s.syncHere(ctx, svc, src, opts, rows)
 	if opts.DryRun {
 		return requested.result, requested.err
 	}
 	if requested.err != nil {
-		own.recordManualFailure()
+		src.recordManualFailure()
 	}
 
 	// The caller may look at the status next, and should find a loss there, and no failure that this sync has ended.
 	if c := s.coordinator.Load(); c != nil && requested.err == nil {
-		own.recordSync(began, requested.result.Import, nil)
+		src.recordSync(began, requested.result.Import, nil)
 		c.update()
 	}
 	return requested.result, requested.err
 }
 
 // syncHere synchronizes a table on this node. Unless that is a dry run, the other tables that the node reads from the same database follow.
-func (s *Syncer) syncHere(ctx context.Context, svc *service.Service, own *ownSource, opts tables.ImportOptions, rows *atomic.Int64) *tableSync {
-	if own.table.Source.IsRemote() {
-		return s.syncRemoteTable(ctx, svc, own, opts)
+func (s *Syncer) syncHere(
+	ctx context.Context, svc *service.Service, src *trackedSource, opts tables.ImportOptions, rows *atomic.Int64,
+) *tableSync {
+	if src.table.Source.IsRemote() {
+		return s.syncRemoteTable(ctx, svc, src, opts)
 	}
-	requested := newTableSync(own, opts)
+	requested := newTableSync(src, opts)
 	requested.rows = rows
-	s.refreshLogin(ctx, own)
-	r := &round{syncer: s, service: svc, database: s.databases.of(own), effort: source.OnRequest, tables: []*tableSync{requested}}
+	s.refreshLogin(ctx, src)
+	r := &round{syncer: s, service: svc, database: s.databases.of(src), effort: source.OnRequest, tables: []*tableSync{requested}}
 
-	attempts := map[*ownSource]attempt{}
+	starts := map[*trackedSource]syncStart{}
 	if c := s.coordinator.Load(); c != nil && r.database != nil && !opts.DryRun {
 		for _, other := range c.tablesOf(ctx, r.database, reading) {
-			if other != own && svc.Node().SettingsOf(other.table.Table).ExpireAfter == 0 {
+			if other != src && svc.Node().SettingsOf(other.table.Table).ExpireAfter == 0 {
 				r.tables = append(r.tables, newTableSync(other, tables.ImportOptions{}))
-				attempts[other] = other.begin(c.node.FSM().State().Index)
+				starts[other] = other.begin(c.node.FSM().State().Index)
 			}
 		}
 	}
@@ -85,20 +87,20 @@ func (s *Syncer) syncHere(ctx context.Context, svc *service.Service, own *ownSou
 
 	for _, t := range r.tables[1:] {
 		if t.err == nil {
-			t.own.recordSync(attempts[t.own], t.result.Import, nil)
-		} else if !t.own.hasFailed() {
-			t.own.recordManualFailure()
+			t.src.recordSync(starts[t.src], t.result.Import, nil)
+		} else if !t.src.hasFailed() {
+			t.src.recordManualFailure()
 		}
 	}
 	return requested
 }
 
 // syncRemoteTable is syncHere for a table of another cluster.
-func (s *Syncer) syncRemoteTable(ctx context.Context, svc *service.Service, own *ownSource, opts tables.ImportOptions) *tableSync {
-	ctx, cancel := own.table.withSyncTimeout(ctx)
+func (s *Syncer) syncRemoteTable(ctx context.Context, svc *service.Service, src *trackedSource, opts tables.ImportOptions) *tableSync {
+	ctx, cancel := src.table.withSyncTimeout(ctx)
 	defer cancel()
-	replicator := &replicator{syncer: s, service: svc, table: own.table}
-	requested := newTableSync(own, opts)
+	replicator := &replicator{syncer: s, service: svc, table: src.table}
+	requested := newTableSync(src, opts)
 	for range maxSyncAttempts {
 		requested.result, requested.err = replicator.syncOnce(ctx, opts)
 		if !errors.Is(requested.err, tables.ErrChanged) {

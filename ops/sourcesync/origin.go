@@ -124,9 +124,9 @@ func (l lineage) hold(from origin, table *packed.Table, delivered iter.Seq2[[]by
 	return editor.Table(), lineage{provenance: l.afterSync(from, len(held), added), heldKeys: held}, nil
 }
 
-// holdAll is hold for a fallback copy, which changes either as a whole or not at all. It takes the keys that an update adds and removes, and
-// returns the lineage after it. If that holds any key, the update must not be made.
-func (l lineage) holdAll(from origin, added, removed []string) lineage {
+// afterUpdate does the work of hold for a fallback copy, which changes as a whole or not at all. It takes the keys that an update adds
+// and removes, and returns the lineage after it. If that holds any key, the update must not be made.
+func (l lineage) afterUpdate(from origin, added, removed []string) lineage {
 	held := map[string]bool{}
 	for _, key := range removed {
 		if !l.hasDelivered(from, []byte(key)) {

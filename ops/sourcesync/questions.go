@@ -53,8 +53,8 @@ func (c *Coordinator) answer(ctx context.Context, asked question) answer {
 		return answer{Sync: c.forwarded.await(ctx, asked.Await)}
 	}
 	byTable := map[string]progress{}
-	for table, own := range c.syncer.ownSources() {
-		byTable[table] = own.currentProgress()
+	for table, src := range c.syncer.trackedSources() {
+		byTable[table] = src.currentProgress()
 	}
 	return answer{Progress: byTable}
 }

@@ -15,7 +15,7 @@ import (
 func (r *round) readCommand(ctx context.Context) {
 	t := r.tables[0]
 	start := time.Now()
-	content, err := r.syncer.read(ctx, t.own, t.options.Type, t.rows, nil)
+	content, err := r.syncer.read(ctx, t.src, t.options.Type, t.rows, nil)
 	r.readResult = source.RoundResult{Busy: time.Since(start)}
 	if err != nil {
 		t.err = ClassifyError(err)
@@ -25,7 +25,7 @@ func (r *round) readCommand(ctx context.Context) {
 }
 
 func (r *round) readDatabase(ctx context.Context) {
-	first := r.tables[0].own // The settings below are the same for all sources of a node.
+	first := r.tables[0].src // The settings below are the same for all sources of a node.
 	request := source.Round{
 		Find:     PostmapFinder(proxy.Commands(first.postfixConfigDir)),
 		Effort:   r.effort,
@@ -54,17 +54,17 @@ func (r *round) readDatabase(ctx context.Context) {
 
 // roundTable describes a table for the reader. The caller must release the memory of its source.
 func (r *round) roundTable(ctx context.Context, t *tableSync) source.RoundTable {
-	table := source.RoundTable{Name: t.name(), Source: t.own.table.Source, Type: t.options.Type, Rows: t.rows}
+	table := source.RoundTable{Name: t.name(), Source: t.src.table.Source, Type: t.options.Type, Rows: t.rows}
 	table.Source.Memory = r.syncer.config.Budget.NewReservation("")
 	if !t.isFallback() {
 		return table
 	}
 
 	table.Source.HasSecretValues = r.service.HasSecretValues(ctx, table.Source.FallbackFor())
-	t.reported = t.own.fallback.takeReported()
+	t.reported = t.src.fallbackState.takeReported()
 	table.Reported = t.reported
 	base := r.entriesBeforeUpdate(t)
-	table.IsEdited = !t.own.fallback.isResult(base)
+	table.IsEdited = !t.src.fallbackState.isResult(base)
 	if base != nil {
 		table.Stored = base
 	}

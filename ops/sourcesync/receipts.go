@@ -71,7 +71,7 @@ func (c *Coordinator) requestedIndex(known *site, table string) uint64 {
 }
 
 // isRequested reports whether a node has requested a later sync of a table than the given one.
-func (c *Coordinator) isRequested(table string, last attempt) bool {
+func (c *Coordinator) isRequested(table string, last syncStart) bool {
 	return c.requestedIndex(c.site.Load(), table) > last.index
 }
 

@@ -54,11 +54,11 @@ func (c *Coordinator) WithholdAnswers(ctx context.Context, table string, keys []
 
 // takeReport answers a question with a fallbackReport.
 func (c *Coordinator) takeReport(report fallbackReport) answer {
-	own := c.syncer.ownSources()[report.Table]
-	if own == nil {
+	src := c.syncer.trackedSources()[report.Table]
+	if src == nil {
 		return answer{}
 	}
-	return answer{Syncs: own.fallback.report(report.Keys)}
+	return answer{Syncs: src.fallbackState.report(report.Keys)}
 }
 
 // IsReaderFailing reports whether the reader of a table cannot read its source, or hangs. It does not block.

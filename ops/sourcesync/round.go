@@ -38,7 +38,7 @@ type round struct {
 	effort   source.Effort
 
 	tables  []*tableSync
-	skipped []*ownSource // the other tables of the database, which are not due; see lastSync.hasOwnSchedule
+	skipped []*trackedSource // the other tables of the database, which are not due; see lastSync.hasOwnSchedule
 
 	state      *fsm.State // before the read
 	readResult source.RoundResult
@@ -46,7 +46,7 @@ type round struct {
 
 // A tableSync is the part of one table in a round.
 type tableSync struct {
-	own     *ownSource
+	src     *trackedSource
 	options tables.ImportOptions
 	rows    *atomic.Int64 // counts the rows that are read
 
@@ -69,22 +69,22 @@ type syncState struct {
 	mayLag        bool                      // another reader or host than before has delivered the table; see origin.go
 	lineage       *lineage                  // which of those have delivered its keys after this sync; nil in a dry run
 	isLossRefused bool                      // the table has lost so much that the whole database is suspect
-	hold          holdReason
+	keepReason    keepReason
 
 	// Step 4 sets this, unless the table stays as it is.
 	result service.Result
 }
 
-func newTableSync(own *ownSource, options tables.ImportOptions) *tableSync {
-	return &tableSync{own: own, options: options, rows: new(atomic.Int64)}
+func newTableSync(src *trackedSource, options tables.ImportOptions) *tableSync {
+	return &tableSync{src: src, options: options, rows: new(atomic.Int64)}
 }
 
 func (t *tableSync) name() string {
-	return t.own.table.Table
+	return t.src.table.Table
 }
 
 func (t *tableSync) isFallback() bool {
-	return t.own.table.Source.IsFallback()
+	return t.src.table.Source.IsFallback()
 }
 
 // run sets the result or the error of each table. A table that another sync has changed meanwhile is read again, because that sync may
@@ -119,7 +119,7 @@ func (r *round) failAll(err error) {
 }
 
 func (r *round) runOnce(ctx context.Context) {
-	ctx, cancel := r.tables[0].own.table.withSyncTimeout(ctx)
+	ctx, cancel := r.tables[0].src.table.withSyncTimeout(ctx)
 	defer cancel()
 	for _, t := range r.tables {
 		t.syncState = syncState{}
@@ -162,7 +162,7 @@ func (t Table) withSyncTimeout(ctx context.Context) (context.Context, context.Ca
 func (r *round) loadState(ctx context.Context) (err error) {
 	node := r.service.Node()
 	for _, t := range r.tables {
-		t.options.Type = node.TypeOf(t.name(), t.own.table.Type)
+		t.options.Type = node.TypeOf(t.name(), t.src.table.Type)
 		if t.isFallback() && !t.options.DryRun { // Release 1.4 has let tokens write temporary values into a fallback copy.
 			if err := r.service.EndTemporaryValues(ctx, t.name()); err != nil {
 				return err
@@ -187,7 +187,7 @@ func (r *round) conclude(t *tableSync) {
 		return
 	}
 	if t.err == nil || t.isLossRefused {
-		t.own.setLossRefused(t.isLossRefused)
+		t.src.setLossRefused(t.isLossRefused)
 	}
 	if t.err != nil {
 		return
@@ -201,13 +201,13 @@ func (r *round) conclude(t *tableSync) {
 }
 
 // report publishes the outcome of a table's scheduled sync.
-func (r *round) report(t *tableSync, began attempt) {
+func (r *round) report(t *tableSync, began syncStart) {
 	isFilling := func(t *tableSync) bool { return t.outcome.Update != nil && !t.outcome.Update.IsFinished }
 	if t.err == nil && !slices.ContainsFunc(r.tables, isFilling) {
-		t.own.recordRead(r.readResult.Busy)
+		t.src.recordRead(r.readResult.Busy)
 	}
 	r.reportLogin(t)
-	t.own.recordSync(began, t.result.Import, t.err)
+	t.src.recordSync(began, t.result.Import, t.err)
 }
 
 // reportLogin publishes what the round has learned about the account of a table.
@@ -216,7 +216,7 @@ func (r *round) reportLogin(t *tableSync) {
 	if c := r.syncer.coordinator.Load(); c != nil && errors.Is(r.readResult.Err, source.ErrLoginRefused) {
 		refusedLogin = loginHint(c.digestKey(), r.database.login)
 	}
-	t.own.recordAccount(refusedLogin, r.readResult.Advice)
+	t.src.recordAccount(refusedLogin, r.readResult.Advice)
 }
 
 // origin returns where a table has been read.

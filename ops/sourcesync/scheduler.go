@@ -11,7 +11,7 @@ package sourcesync
 //
 // Invariant: an urgent table never makes a round begin sooner than the limits of the database account allow.
 //
-// A source that is a command is scheduled in the same way, as a database with one table.
+// Each table is known by its source (trackedSource). A source that is a command is scheduled as a database with one table.
 
 import (
 	"context"
@@ -27,15 +27,14 @@ import (
 // A scheduler runs the rounds of one database or command. Only one goroutine uses it.
 type scheduler struct {
 	*Coordinator
-	duty duty // says which database or command
+	job syncJob // names the database or command
 
-	lastSyncs      map[*ownSource]lastSync // has the tables that the last round has included or skipped
-	earlyNotBefore time.Time               // no round may begin early before this time
+	lastSyncs map[*trackedSource]lastSync // has the tables that the last round has included or skipped
 }
 
 // A lastSync is what a scheduler remembers of the last sync of a table. The zero value means that there has been none.
 type lastSync struct {
-	began   attempt // when, at which raft index, and with which definition of the source
+	start   syncStart // when, at which raft index, and with which definition of the source
 	ended   time.Time
 	nextDue time.Time
 
@@ -48,39 +47,38 @@ type lastSync struct {
 	hasOwnSchedule bool
 }
 
-// A startKind says why a round begins.
-type startKind int
+// A roundCause says why a round begins.
+type roundCause int
 
 const (
-	onSchedule startKind = iota // a table is due
-	early                       // a table is urgent
+	onSchedule roundCause = iota // a table is due
+	early                        // a table is urgent
 )
 
 // runRounds synchronizes the tables of a database or command until ctx ends.
-func (c *Coordinator) runRounds(ctx context.Context, d duty) {
+func (c *Coordinator) runRounds(ctx context.Context, job syncJob) {
 	c.waitReady(ctx)
-	s := &scheduler{Coordinator: c, duty: d}
-	kind := onSchedule
+	s := &scheduler{Coordinator: c, job: job}
+	cause := onSchedule
 	for ctx.Err() == nil {
 		start := time.Now()
-		spacing := s.runRound(ctx, kind)
-		if kind == early {
+		spacing := s.runRound(ctx, cause)
+		if cause == early {
 			// A node on a bad link can make tables urgent again and again. So after an early round, the next keeps the usual distance.
 			spacing = max(spacing, IntervalFor(time.Since(start)))
 		}
-		s.earlyNotBefore = start.Add(spacing)
-		kind = s.awaitNextRound(ctx)
+		cause = s.awaitNextRound(ctx, start.Add(spacing))
 	}
 }
 
 // runRound runs one round, and schedules the next sync of its tables. It returns how soon after its start the limits of the database
 // account allow another round.
-func (s *scheduler) runRound(ctx context.Context, kind startKind) (minInterval time.Duration) {
+func (s *scheduler) runRound(ctx context.Context, cause roundCause) (minInterval time.Duration) {
 	r := s.beginRound(ctx)
 	if len(r.tables) == 0 {
 		return 0
 	}
-	if kind == early {
+	if cause == early {
 		r.effort = source.AllTables // A table counts as current after this round, so the round must not leave out the large tables.
 	}
 
@@ -90,7 +88,7 @@ func (s *scheduler) runRound(ctx context.Context, kind startKind) (minInterval t
 		return 0
 	}
 	for _, t := range r.tables {
-		r.report(t, s.lastSyncs[t.own].began)
+		r.report(t, s.lastSyncs[t.src].start)
 		s.scheduleNextSync(r, t, versions)
 	}
 	return r.readResult.MinInterval
@@ -99,29 +97,29 @@ func (s *scheduler) runRound(ctx context.Context, kind startKind) (minInterval t
 // beginRound returns a round with the tables that take part, and records that their syncs have begun. It forgets the tables that this node
 // no longer reads.
 func (s *scheduler) beginRound(ctx context.Context) *round {
-	r := &round{syncer: s.syncer, service: s.service, database: s.duty.database}
+	r := &round{syncer: s.syncer, service: s.service, database: s.job.database}
 	previous := s.lastSyncs
-	s.lastSyncs = map[*ownSource]lastSync{}
-	for _, own := range s.sourcesOf(ctx, s.duty) {
-		last := previous[own]
-		isSkipped := last.hasOwnSchedule && time.Now().Before(last.nextDue) && !s.isUrgent(own, last)
+	s.lastSyncs = map[*trackedSource]lastSync{}
+	for _, src := range s.sourcesOf(ctx, s.job) {
+		last := previous[src]
+		isSkipped := last.hasOwnSchedule && time.Now().Before(last.nextDue) && !s.isUrgent(src, last)
 		if isSkipped {
-			r.skipped = append(r.skipped, own)
+			r.skipped = append(r.skipped, src)
 		} else {
 			if !last.ended.IsZero() {
-				own.expectSyncNow() // The sync counts as overdue from its real start, which may be earlier than planned.
+				src.expectSyncNow() // The sync counts as overdue from its real start, which may be earlier than planned.
 			}
-			last.began = own.begin(s.beginIndex(ctx, own.table.Table))
-			r.tables = append(r.tables, newTableSync(own, tables.ImportOptions{}))
+			last.start = src.begin(s.beginIndex(ctx, src.table.Table))
+			r.tables = append(r.tables, newTableSync(src, tables.ImportOptions{}))
 		}
-		s.lastSyncs[own] = last
+		s.lastSyncs[src] = last
 	}
 	return r
 }
 
 // scheduleNextSync records how the sync of a table has ended, and when the next one is due.
 func (s *scheduler) scheduleNextSync(r *round, t *tableSync, versions map[string]uint64) {
-	last := s.lastSyncs[t.own]
+	last := s.lastSyncs[t.src]
 	last.ended = time.Now()
 	last.err = t.err
 	last.versions = versions
@@ -135,17 +133,17 @@ func (s *scheduler) scheduleNextSync(r *round, t *tableSync, versions map[string
 	hasExpiringEntries := s.service.Node().SettingsOf(t.name()).ExpireAfter > 0
 	last.hasOwnSchedule = failsAlone || hasExpiringEntries
 
-	interval := r.intervalFor(t, last.began.start, last.failingSince)
+	interval := r.intervalFor(t, last.start.at, last.failingSince)
 	if hasExpiringEntries {
-		interval = t.own.table.Every // This is the longest interval that the operator allows.
+		interval = t.src.table.Every // This is the longest interval that the operator allows.
 	}
-	last.nextDue = last.began.start.Add(interval)
-	t.own.schedule(last.began.start, interval)
-	s.lastSyncs[t.own] = last
+	last.nextDue = last.start.at.Add(interval)
+	t.src.schedule(last.start.at, interval)
+	s.lastSyncs[t.src] = last
 }
 
-// awaitNextRound waits until a table is due or urgent, or until ctx ends.
-func (s *scheduler) awaitNextRound(ctx context.Context) startKind {
+// awaitNextRound waits until a table is due or urgent, or until ctx ends. An urgent table does not count before earliest.
+func (s *scheduler) awaitNextRound(ctx context.Context, earliest time.Time) roundCause {
 	firstDue := time.Now().Add(DefaultInterval)
 	for _, last := range s.lastSyncs {
 		if last.nextDue.Before(firstDue) {
@@ -160,7 +158,7 @@ func (s *scheduler) awaitNextRound(ctx context.Context) startKind {
 		if ctx.Err() != nil {
 			return onSchedule
 		}
-		if !time.Now().Before(s.earlyNotBefore) && s.isAnyUrgent() {
+		if !time.Now().Before(earliest) && s.isAnyUrgent() {
 			return early
 		}
 	}
@@ -168,12 +166,12 @@ func (s *scheduler) awaitNextRound(ctx context.Context) startKind {
 
 // isAnyUrgent reports whether one of the scheduler's tables is urgent, or has been added since the last round.
 func (s *scheduler) isAnyUrgent() bool {
-	for own, assigned := range s.roles() {
-		if assigned != reading || !s.duty.covers(own) {
+	for src, nodeRole := range s.rolesBySource() {
+		if nodeRole != reading || !s.job.covers(src) {
 			continue
 		}
-		last, isKnown := s.lastSyncs[own]
-		if !isKnown || s.isUrgent(own, last) {
+		last, isKnown := s.lastSyncs[src]
+		if !isKnown || s.isUrgent(src, last) {
 			return true
 		}
 	}
@@ -181,21 +179,23 @@ func (s *scheduler) isAnyUrgent() bool {
 }
 
 // isUrgent reports whether a table should be synchronized before it is due.
-func (s *scheduler) isUrgent(own *ownSource, last lastSync) bool {
-	if own.needsSync() || own.hasNewDefinition(last.began) {
+func (s *scheduler) isUrgent(src *trackedSource, last lastSync) bool {
+	if src.needsSync() || src.hasNewDefinition(last.start) {
 		return true // What the last sync has found out no longer applies.
 	}
-	if s.isRequested(own.table.Table, last.began) {
+	if s.isRequested(src.table.Table, last.start) {
 		return true
 	}
 	mayRetry := last.err != nil && time.Since(last.ended) >= minAdaptiveInterval
-	return mayRetry && s.mayHaveRecovered(own, last)
+	return mayRetry && s.mayHaveRecovered(src, last)
 }
 
 // mayHaveRecovered reports whether the cause of a failed sync may be gone, so that the pause after it should end.
-func (s *scheduler) mayHaveRecovered(own *ownSource, failed lastSync) bool {
-	// The pause can be long, which is safe only while the table is stale. A successful "postraft source sync" has made it current.
-	if !own.hasFailed() {
+func (s *scheduler) mayHaveRecovered(src *trackedSource, failed lastSync) bool {
+	// A failed sync leaves the table stale, so Postfix defers unknown recipients, and a long pause bounces no mail. Once a manual sync has
+	// cleared the failure, Postfix rejects them again, so new mailboxes must be read promptly.
+	isFailureCleared := !src.hasFailed()
+	if isFailureCleared {
 		return true
 	}
 	// Entries can be refused for what another table lacks, as is an alias to a missing mailbox. That table may have been imported since.

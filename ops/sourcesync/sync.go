@@ -21,19 +21,19 @@ import (
 // prepareSource sets the entries of a source that has been read.
 func (r *round) prepareSource(ctx context.Context, t *tableSync) error {
 	reading := t.outcome.Reading
-	t.own.recordNotices(reading.Notices)
+	t.src.recordNotices(reading.Notices)
 	t.options.MayBeEmpty = !reading.IsBlank()
 	t.entries = reading.All()
 
 	current, exists := r.state.Table(t.name())
 	if exists && r.database != nil {
 		var err error
-		t.entries, err = t.own.order.settle(ctx, orderCheck{
+		t.entries, err = t.src.order.settle(ctx, orderCheck{
 			table:    current.Permanent(),
 			reading:  reading,
 			readTime: r.readResult.Busy,
 			reread: func() (dict.Content, error) {
-				return r.syncer.read(ctx, t.own, t.options.Type, new(atomic.Int64), &r.database.reader.Pool)
+				return r.syncer.read(ctx, t.src, t.options.Type, new(atomic.Int64), &r.database.reader.Pool)
 			},
 			thorough: t.options.NewVersion,
 		})
@@ -100,11 +100,13 @@ func (r *round) holdMissingEntries(t *tableSync, table *fsm.Table) error {
 	if t.options.DryRun {
 		return nil
 	}
-	before := r.openLineage(t, table)
+	check := r.checkOrigin(t, table)
+	t.mayLag = check.mayLag
+	t.lineage = &check.restarted
 	if !t.mayLag || dict.IsPattern(table.Type) {
 		return nil
 	}
-	completed, revised, err := before.hold(r.origin(t), table.Permanent(), t.entries)
+	completed, revised, err := check.before.hold(r.origin(t), table.Permanent(), t.entries)
 	if err != nil {
 		return err
 	}
@@ -113,15 +115,23 @@ func (r *round) holdMissingEntries(t *tableSync, table *fsm.Table) error {
 	return nil
 }
 
-// openLineage returns the lineage of a table, which may be nil, before the sync. It sets t.mayLag, and t.lineage for a sync that holds
-// nothing.
-func (r *round) openLineage(t *tableSync, table *fsm.Table) lineage {
+// An originCheck compares the origin of a sync with those of the earlier ones.
+type originCheck struct {
+	mayLag    bool    // another origin has delivered entries that this one may lack
+	before    lineage // before the sync
+	restarted lineage // after the sync, if that holds no entry
+}
+
+// checkOrigin examines the origin of a sync. table is nil before the first commit.
+func (r *round) checkOrigin(t *tableSync, table *fsm.Table) originCheck {
 	from := r.origin(t)
-	definition := t.own.report().Digest // It is empty in the first moment after a start.
+	definition := t.src.report().Digest // It is empty in the first moment after a start.
 	before := r.syncer.lineageOf(t.name()).withHostOf(from)
-	t.mayLag = table != nil && !t.options.Force && before.covers(definition) && !before.isSettledAt(from)
-	t.lineage = new(before.restartAt(from, cmp.Or(definition, before.Definition)))
-	return before
+	return originCheck{
+		mayLag:    table != nil && !t.options.Force && before.covers(definition) && !before.isSettledAt(from),
+		before:    before,
+		restarted: before.restartAt(from, cmp.Or(definition, before.Definition)),
+	}
 }
 
 func (s *Syncer) lineageOf(table string) lineage {
@@ -143,9 +153,9 @@ func (r *round) recordLoss(t *tableSync) {
 }
 
 // read reads the whole source of a table, outside of any snapshot. pool is nil for a command.
-func (s *Syncer) read(ctx context.Context, own *ownSource, typ string, rows *atomic.Int64, pool *source.Pool) (*source.Reading, error) {
-	table := own.table
-	finder := PostmapFinder(proxy.Commands(own.postfixConfigDir))
+func (s *Syncer) read(ctx context.Context, src *trackedSource, typ string, rows *atomic.Int64, pool *source.Pool) (*source.Reading, error) {
+	table := src.table
+	finder := PostmapFinder(proxy.Commands(src.postfixConfigDir))
 	memory := s.config.Budget.NewReservation("")
 	defer memory.Release()
 	table.Source.Memory = memory

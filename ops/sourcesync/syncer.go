@@ -90,7 +90,7 @@ type Syncer struct {
 	earlier     earlierNodes
 	coordinator atomic.Pointer[Coordinator] // nil without one
 
-	own atomic.Pointer[map[string]*ownSource] // by table; the map is never modified
+	tracked atomic.Pointer[map[string]*trackedSource] // by table; the map is never modified
 
 	configureMu  sync.Mutex    // serializes Configure
 	configuredCh chan struct{} // wakes the Coordinator after Configure and SetWatchedFiles
@@ -99,7 +99,7 @@ type Syncer struct {
 // New returns a Syncer. It synchronizes only on request, until the Coordinator from Join runs.
 func New(config Config) *Syncer {
 	s := &Syncer{config: config, configuredCh: make(chan struct{}, 1)}
-	s.own.Store(&map[string]*ownSource{})
+	s.tracked.Store(&map[string]*trackedSource{})
 	s.Configure(config.Tables, config.PostfixConfigDir)
 	return s
 }
@@ -113,15 +113,15 @@ func (s *Syncer) Configure(tables []Table, postfixConfigDir string) {
 	if c := s.coordinator.Load(); c != nil {
 		c.update()
 	}
-	next := map[string]*ownSource{}
+	next := map[string]*trackedSource{}
 	for _, table := range tables {
-		own := s.ownSources()[table.Table]
-		if own == nil || own.table != table || own.postfixConfigDir != postfixConfigDir {
-			own = &ownSource{table: table, postfixConfigDir: postfixConfigDir}
+		src := s.trackedSources()[table.Table]
+		if src == nil || src.table != table || src.postfixConfigDir != postfixConfigDir {
+			src = &trackedSource{table: table, postfixConfigDir: postfixConfigDir}
 		}
-		next[table.Table] = own
+		next[table.Table] = src
 	}
-	s.own.Store(&next)
+	s.tracked.Store(&next)
 	s.wakeCoordinator()
 }
 
@@ -132,9 +132,9 @@ func (s *Syncer) wakeCoordinator() {
 	}
 }
 
-// ownSources returns the sources that this node defines, by table.
-func (s *Syncer) ownSources() map[string]*ownSource {
-	return *s.own.Load()
+// trackedSources returns the sources that this node defines, by table.
+func (s *Syncer) trackedSources() map[string]*trackedSource {
+	return *s.tracked.Load()
 }
 
 // SourceOf implements service.Sources.
@@ -144,8 +144,8 @@ func (s *Syncer) SourceOf(table string) (api.SourceState, bool) {
 			return shared.describe(), true
 		}
 	}
-	if own := s.ownSources()[table]; own != nil {
-		return own.report().describe(table), true
+	if src := s.trackedSources()[table]; src != nil {
+		return src.report().describe(table), true
 	}
 	state, isDefined := s.earlier.leaderSources()[table]
 	return state, isDefined
@@ -154,9 +154,9 @@ func (s *Syncer) SourceOf(table string) (api.SourceState, bool) {
 // FallbackSources returns the sources of this node that fill fallback copies, by table.
 func (s *Syncer) FallbackSources() map[string]source.Source {
 	sources := map[string]source.Source{}
-	for table, own := range s.ownSources() {
-		if own.table.Source.IsFallback() {
-			sources[table] = own.table.Source
+	for table, src := range s.trackedSources() {
+		if src.table.Source.IsFallback() {
+			sources[table] = src.table.Source
 		}
 	}
 	return sources

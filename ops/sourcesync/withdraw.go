@@ -26,12 +26,12 @@ func (r *round) withdrawChangedKeys() (skipped []*tableSync) {
 	}
 
 	for _, t := range r.tables {
-		if t.err != nil || t.hold != notHeld {
+		if t.err != nil || t.keepReason != notKept {
 			r.withdraw(t, withdrawn)
 		}
 	}
-	for _, own := range r.skipped {
-		t := newTableSync(own, tables.ImportOptions{})
+	for _, src := range r.skipped {
+		t := newTableSync(src, tables.ImportOptions{})
 		r.withdraw(t, withdrawn)
 		skipped = append(skipped, t)
 	}

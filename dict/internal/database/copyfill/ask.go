@@ -25,8 +25,8 @@ func inventedKeys() [2]copytable.Key {
 	}
 }
 
-// ask returns the answer for a probe, as a copy stores it.
-func ask(job Job, probe string) (copytable.Answer, error) {
+// fetchAnswer returns the answer for a probe, as a copy stores it.
+func fetchAnswer(job Job, probe string) (copytable.Answer, error) {
 	if !copytable.HasMarker(probe) {
 		return askKey(job, probe)
 	}
@@ -72,8 +72,8 @@ func IsInvented(domain string) bool {
 	return domain == invented[0].Domain || domain == invented[1].Domain
 }
 
-// ControlKey returns a key that passes the tests with which Postfix avoids needless queries.
-func (q Query) ControlKey() string {
+// KeyForServerTest returns a key that passes the tests with which Postfix avoids needless queries.
+func (q Query) KeyForServerTest() string {
 	invented := inventedKeys()[0]
 	if len(q.Domains) > 0 {
 		return invented.User + "@" + q.Domains[0]

@@ -50,7 +50,7 @@ func (e *entries) startsAfresh() bool {
 	return e.stored == nil
 }
 
-func (e *entries) wasPreviousFinished() bool {
+func (e *entries) isStoredCopyFinished() bool {
 	return e.previous.Definition != "" && e.previous.Incomplete != copytable.Unfinished
 }
 

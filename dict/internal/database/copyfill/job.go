@@ -87,13 +87,13 @@ type Result struct {
 	ReplacesFinishedCopy bool
 	HasSecretValues      bool
 
-	WasFinished   bool   // before this update
-	IsFinished    bool   // all probes have been asked once
-	HasDoubt      bool   // the copy answers only the keys that it has asked
-	UsesSiteNames bool   // the probes depend on Job.Names
-	Probes        int    // the number of probes
-	Pending       int    // the number of probes that remain to be asked
-	RenewedSpan   uint64 // the part of Job.RenewSpan that has been renewed
+	ContinuesFinishedCopy bool   // the edits apply to a stored copy that was already finished
+	IsFinished            bool   // all probes have been asked once
+	HasDoubt              bool   // the copy answers only the keys that it has asked
+	UsesSiteNames         bool   // the probes depend on Job.Names
+	Probes                int    // the number of probes
+	Pending               int    // the number of probes that remain to be asked; a lower bound after a new doubt
+	RenewedSpan           uint64 // the part of Job.RenewSpan that has been renewed
 
 	// These list the probes that the server finds now and did not before, finds with another value, and no longer finds.
 	Added, Changed, Removed []string

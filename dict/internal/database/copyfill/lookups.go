@@ -1,10 +1,15 @@
 package copyfill
 
-// This file is step 4 of an update (update.go). It asks the server for probes, in the order of their urgency:
+// This file is step 4 of the update of a fallback copy (update.go): it looks up probes on the server. A probe is a key, or a template such
+// as {user}@example.com, which stands for many keys. Each answer is stored with a proof, a hash that stops matching when the rows behind
+// the answer change. An update has a budget for lookups, so the most urgent probes come first:
 //
-//  1. Those for which a relay has seen the copy differ from the server. They are asked whatever the budget says.
-//  2. Those without a proof, for which the copy has no answer.
-//  3. Those that are due for renewal. Their rows are unchanged, but a query may depend on more than its rows, such as the date.
+//  1. Reported probes, for which the server has contradicted the copy. They are looked up whatever the budget says.
+//  2. Pending probes, which have no matching proof, so that the copy has no answer for them.
+//  3. Renewals. Their rows are unchanged, but a query may depend on more than its rows, such as the date.
+//
+// Each probe has a position, which is the hash of its text. An update renews only a span, that is a range of positions, so that the
+// renewals are spread over many updates.
 
 import (
 	"cmp"
@@ -17,7 +22,7 @@ import (
 // maxLearned limits the keys that are in a copy only because Postfix has looked them up. Anybody who sends mail can choose those.
 const maxLearned = 10_000
 
-// askProbes asks as many probes as the budget allows. It returns the pending ones that it has not reached, and Result.RenewedSpan.
+// askProbes looks up as many probes as the budget allows. It returns the pending ones that are left, and the span that it has renewed.
 func (u *update) askProbes() (unasked []copytable.Probe, renewedSpan uint64, err error) {
 	if err := u.askReported(); err != nil {
 		return nil, 0, err
@@ -33,7 +38,7 @@ func (u *update) askProbes() (unasked []copytable.Probe, renewedSpan uint64, err
 	return unasked, renewedSpan, err
 }
 
-// askReported asks for the witnesses and for the keys that relays have reported, whether or not they have a proof.
+// askReported looks up the keys for which a relay or an earlier test (u.witnesses) has seen the server contradict the copy.
 func (u *update) askReported() error {
 	asked := map[string]bool{}
 	for _, key := range slices.Concat(u.witnesses, u.job.Reported) {
@@ -48,34 +53,34 @@ func (u *update) askReported() error {
 			u.learned++
 		}
 		asked[probe.Key] = true
-		if err := u.ask(probe); err != nil {
+		if err := u.lookUp(probe); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// askPending asks the probes without a proof, and returns those for which the budget has not sufficed.
+// askPending looks up the pending probes, and returns those for which the budget has not sufficed.
 //
-// Every message needs the most general templates, so they come first. The others begin at a random position. Probes that change all the
-// time thus cannot starve the rest, and those that are asked are a fair sample for Result.Lost.
+// General templates, such as {user}@{domain}, come first, because they answer for all strangers, and nearly every message involves one.
+// The others begin at a random position. Probes that change all the time thus cannot starve the rest, and the share of answers that are
+// lost can be estimated from the probes that were reached.
 func (u *update) askPending() (unasked []copytable.Probe, err error) {
 	start := rand.Uint64()
 	sortByRank(u.pending, func(probe copytable.Probe) uint64 {
-		isGeneralTemplate := copytable.HasMarker(probe.Key) && probe.Stamp == u.rule.CommonRows // It has no word with rows of its own.
-		if isGeneralTemplate {
+		if u.isGeneralTemplate(probe) {
 			return 0
 		}
 		return probe.Position() - start
 	})
 	for i, probe := range u.pending {
 		if u.proofs[probe.Position()] != noProof {
-			continue // askReported has asked it.
+			continue // askReported has looked it up.
 		}
 		if !u.job.Server.HasBudget() {
 			return u.pending[i:], nil
 		}
-		if err := u.ask(probe); err != nil {
+		if err := u.lookUp(probe); err != nil {
 			return nil, err
 		}
 	}
@@ -86,7 +91,7 @@ func (u *update) askPending() (unasked []copytable.Probe, err error) {
 // the remaining answers from those so far.
 func (u *update) reserveFinalSize(unasked []copytable.Probe) error {
 	asked := len(u.pending) - len(unasked)
-	isFirstFill := u.entries.startsAfresh() || !u.entries.wasPreviousFinished()
+	isFirstFill := u.entries.startsAfresh() || !u.entries.isStoredCopyFinished()
 	if !isFirstFill || asked == 0 || len(unasked) == 0 {
 		return nil
 	}
@@ -102,14 +107,14 @@ func (u *update) reserveFinalSize(unasked []copytable.Probe) error {
 	return u.job.Memory.Reserve(int64(versions*growth + bytesPerHash*len(u.words)))
 }
 
-// renew asks the probes in the job's span again, and returns how much of the span it has covered.
+// renew looks up the probes in the job's span again, and returns how much of the span it has covered.
 func (u *update) renew() (span uint64, err error) {
 	sortByRank(u.renewals, u.renewalOffset)
 	for _, probe := range u.renewals {
 		if !u.job.Server.HasBudget() {
 			return u.renewalOffset(probe), nil
 		}
-		if err := u.ask(probe); err != nil {
+		if err := u.lookUp(probe); err != nil {
 			return 0, err
 		}
 	}
@@ -121,9 +126,9 @@ func (u *update) renewalOffset(probe copytable.Probe) uint64 {
 	return probe.Position() - u.job.RenewFrom
 }
 
-// ask asks one probe, and stores its answer and its proof.
-func (u *update) ask(probe copytable.Probe) error {
-	answer, err := ask(u.job, probe.Key)
+// lookUp looks up one probe on the server, and stores its answer and its proof.
+func (u *update) lookUp(probe copytable.Probe) error {
+	answer, err := fetchAnswer(u.job, probe.Key)
 	if err != nil {
 		return err
 	}

@@ -1,13 +1,15 @@
 package copyfill
 
 // A fallback copy stores the answers of an SQL or LDAP server, for the time when that server is down. An update brings it in line with the
-// server's present rows, with as few lookups as possible. It uses four terms of package copytable:
+// server's present rows, with as few lookups as possible. It uses these terms:
 //
+//   - A word is a name that occurs in the rows, such as "ann" or "example.com". It links a key to the rows that can affect its answer.
 //   - A probe is what the copy stores an answer for. It is a key, such as ann@example.com, or a template, such as {user}@example.com, which
 //     stands for all users that occur in no row.
 //   - A proof is a hash of a probe, its answer, and the rows that can affect that answer. It stops matching when one of those rows changes.
 //   - A doubt is a reason not to trust templates, such as a query with LIKE. With a doubt, only keys are probes.
 //   - A witness is a key for which the server has contradicted a template. It causes a doubt.
+//   - A copy is finished once all its probes have been asked. It stays finished when later changes make some of them pending again.
 //
 // Invariant: the copy answers only for a probe with a matching proof, and gives a temporary error otherwise. So an update that runs out of
 // its budget for lookups leaves the copy incomplete, but never wrong. The next update continues the work.
@@ -71,34 +73,41 @@ func updateWith(job Job, choose keyChooser) (Result, error) {
 		proofs:    map[uint64]uint64{},
 		templates: map[string]copytable.Answer{},
 	}
-	u.words = collectWords(job.Query, job.Tables, u.rule)
 
+	// Step 1: index the rows.
+	u.words, u.rule.CommonRows = collectWords(job.Query, job.Tables, u.rule)
+
+	// Step 2: test the possible witnesses.
 	previousWitnesses := strings.Fields(u.entries.previous.Witnesses)
 	if err := u.seekWitnesses(slices.Concat(previousWitnesses, job.Reported)); err != nil {
 		return Result{}, err
 	}
 
-	hadDoubtBeforeListing := u.hasDoubt()
+	// Step 3: list the probes.
+	hasListedTemplates := !u.hasDoubt()
 	if err := u.listProbes(choose); err != nil {
 		return Result{}, err
 	}
 
+	// Step 4: ask the server.
 	unasked, renewedSpan, err := u.askProbes()
 	if err != nil {
 		return Result{}, err
 	}
 	result := u.summarize(unasked, renewedSpan)
 
+	// Step 5: look for new witnesses.
 	if err := u.seekWitnesses(u.samples(result)); err != nil {
 		return Result{}, err
 	}
 	result.HasDoubt = u.hasDoubt()
-	if result.HasDoubt && !hadDoubtBeforeListing {
-		// Step 3 has relied on templates that are now useless. A pending probe makes the caller run another update, which lists keys.
+	if result.HasDoubt && hasListedTemplates {
+		// The keys that must replace the templates are pending too. Only the next update lists them, so the count is a lower bound.
 		result.Pending = max(result.Pending, 1)
 	}
-	result.IsFinished = result.WasFinished || result.Pending == 0
+	result.IsFinished = result.ContinuesFinishedCopy || result.Pending == 0
 
+	// Step 6: complete the edits.
 	u.storeNotFound()
 	u.storeHeader(result)
 	u.storeSets()
@@ -113,16 +122,16 @@ func (u *update) hasDoubt() bool {
 // summarize returns what is known after step 4. unasked are the pending probes that the budget has not reached.
 func (u *update) summarize(unasked []copytable.Probe, renewedSpan uint64) Result {
 	startsAfresh := u.entries.startsAfresh()
-	wasStoredFinished := u.entries.wasPreviousFinished()
+	isStoredCopyFinished := u.entries.isStoredCopyFinished()
 	result := Result{
-		StartsAfresh:         startsAfresh,
-		ReplacesFinishedCopy: wasStoredFinished && startsAfresh,
-		WasFinished:          wasStoredFinished && !startsAfresh,
-		HasSecretValues:      u.job.Query.HasSecretValues,
-		UsesSiteNames:        usesSiteNames(u.rule),
-		Probes:               len(u.proofs),
-		Pending:              len(unasked),
-		RenewedSpan:          renewedSpan,
+		StartsAfresh:          startsAfresh,
+		ReplacesFinishedCopy:  isStoredCopyFinished && startsAfresh,
+		ContinuesFinishedCopy: isStoredCopyFinished && !startsAfresh,
+		HasSecretValues:       u.job.Query.HasSecretValues,
+		UsesSiteNames:         usesSiteNames(u.rule), // whether the probes depend on tables that the query does not use
+		Probes:                len(u.proofs),
+		Pending:               len(unasked),
+		RenewedSpan:           renewedSpan, // how far the renewal of old answers has advanced
 	}
 	u.describeChanges(&result, unasked)
 	return result
@@ -145,7 +154,7 @@ func (u *update) storeHeader(result Result) {
 		Definition: u.job.Query.Definition,
 		Rule:       u.rule,
 		Incomplete: u.rule.Doubt,
-		ControlKey: u.job.Query.ControlKey(),
+		ControlKey: u.job.Query.KeyForServerTest(),
 		Witnesses:  strings.Join(u.witnesses, " "),
 	}
 	if !result.IsFinished {

@@ -51,7 +51,7 @@ func (u *update) testAgainstTemplate(key string) (bool, error) {
 	implied, isKnown := u.templates[template]
 	if !isKnown {
 		var err error
-		implied, err = ask(u.job, template)
+		implied, err = fetchAnswer(u.job, template)
 		if err != nil {
 			return false, err
 		}

@@ -6,8 +6,9 @@ package copyfill
 // A word is a name that occurs in the rows, such as "ann" or "example.com". Each word has a digest, which is a sum of hashes of rows. An
 // answer is valid only while the words of its key have the digests that they had when the server gave it.
 //
-// Invariant: the hash of each row is a part of the digest of some word in every key that the row can affect. If there is no such word, it
-// is a part of Rule.CommonRows, which all answers depend on. A hash in too many digests only causes needless lookups.
+// Invariant: if a row can affect the answer for a key, then changing the row changes the digest of at least one word of that key. A row
+// that shares no word with such keys goes into Rule.CommonRows instead, a digest on which all answers depend. Adding a row to more digests
+// than necessary is safe, and only causes needless lookups.
 //
 // The plan of the query has paths, which say how a key can reach the rows of each table. For example:
 //
@@ -36,20 +37,23 @@ const noDigest = 0
 
 // A wordCollector holds the state of collectWords.
 type wordCollector struct {
-	rule  *copytable.Rule // splits a text into words
-	words copytable.WordList
-
-	// joinedTo has an element for each of Plan.Uses: the hashes of the rows of other tables that are joined to that table.
-	joinedTo [][]joinIndex
+	rule       *copytable.Rule // splits a text into words
+	words      copytable.WordList
+	commonRows uint64
 }
 
-// collectWords returns the words of a query's rows with their digests, and sets rule.CommonRows.
-func collectWords(query Query, tables map[string]*Rows, rule *copytable.Rule) copytable.Set {
-	c := &wordCollector{rule: rule, joinedTo: make([][]joinIndex, len(query.Plan.Uses))}
+// collectWords returns the words of a query's rows with their digests, and the value for Rule.CommonRows.
+func collectWords(query Query, tables map[string]*Rows, rule *copytable.Rule) (words copytable.Set, commonRows uint64) {
+	c := &wordCollector{rule: rule}
 
 	// In the example, a mailbox can be hashed only after its domain. A plan lists mailbox first, so it is read backwards.
+	joinedTo := make([][]joinIndex, len(query.Plan.Uses)) // for each table, the hashes of the rows that are joined to it
 	for i, use := range slices.Backward(query.Plan.Uses) {
-		c.addTable(use, tables[use.Table], c.joinedTo[i])
+		for pathIndex, hashes := range c.addTable(use, tables[use.Table], joinedTo[i]) {
+			if path := use.Paths[pathIndex]; path.IsJoin() {
+				joinedTo[path.Parent] = append(joinedTo[path.Parent], hashes)
+			}
+		}
 	}
 	for _, literal := range query.Literals {
 		c.addWords(literal, noDigest) // The query itself names it, as in '%u' = 'postmaster'.
@@ -62,7 +66,7 @@ func collectWords(query Query, tables map[string]*Rows, rule *copytable.Rule) co
 			c.words.AddToGate(word)
 		}
 	}
-	return c.words.Set()
+	return c.words.Set(), c.commonRows
 }
 
 // gateDomains returns the only domains in which the query can find anything, which are called its gate. They are the values of a column,
@@ -90,14 +94,13 @@ func (c *wordCollector) addWords(text string, digest uint64) {
 }
 
 // addTable adds the words of one table, and adds the hash of each row wherever the table's paths say. joined has the hashes of the rows
-// that are joined to it.
-func (c *wordCollector) addTable(use queryshape.Use, rows *Rows, joined []joinIndex) {
+// that are joined to it. The result has an element for each path: the hashes of its own rows if that is a join, or else the zero value.
+func (c *wordCollector) addTable(use queryshape.Use, rows *Rows, joined []joinIndex) []joinIndex {
 	hasher := newRowHasher(use, rows, joined)
-	joins := make([]joinIndex, len(use.Paths)) // by path; unused for a path that is no join
+	joins := make([]joinIndex, len(use.Paths))
 	for i, path := range use.Paths {
 		if path.IsJoin() {
 			joins[i] = newJoinIndex(path.ParentColumn)
-			c.joinedTo[path.Parent] = append(c.joinedTo[path.Parent], joins[i])
 		}
 	}
 
@@ -109,7 +112,7 @@ func (c *wordCollector) addTable(use queryshape.Use, rows *Rows, joined []joinIn
 		}
 		hash := hasher.hash(row)
 		if len(use.Paths) == 0 {
-			c.rule.CommonRows += hash
+			c.commonRows += hash
 		}
 		for i, path := range use.Paths {
 			values := valuesIn(row, rows.index(path.Column))
@@ -120,6 +123,7 @@ func (c *wordCollector) addTable(use queryshape.Use, rows *Rows, joined []joinIn
 			}
 		}
 	}
+	return joins
 }
 
 // addKeyColumn adds the hash of a row to the words of a column that the query compares with the key. The column has no value if it is NULL,
@@ -140,7 +144,7 @@ func (c *wordCollector) addKeyColumn(path queryshape.Path, values iter.Seq[strin
 		}
 	}
 	if hasWordlessValue || (isEmpty && path.MayBeEmpty) {
-		c.rule.CommonRows += hash
+		c.commonRows += hash
 	}
 }
 

@@ -61,9 +61,9 @@ func (s *Shape) readFilter(text string) (found pathSet, rest string) {
 	}
 	switch operator {
 	case '&':
-		found = allOf(operands...)
+		found = narrowestOf(operands...)
 	case '|':
-		found = anyOf(operands...)
+		found = unionOf(operands...)
 	}
 	return found, strings.TrimPrefix(rest, ")")
 }

@@ -221,3 +221,30 @@ func joinsValues(e expression) bool {
 func (o operand) hasKey() bool {
 	return o.verbs != ""
 }
+
+// isColumnAlone reports whether an operand is one column, or a piece of it, with nothing concatenated.
+func (o operand) isColumnAlone() bool {
+	return o.text == columnMark
+}
+
+// isKeyAlone reports whether an operand is the key, or a piece of it, with nothing concatenated.
+func (o operand) isKeyAlone() bool {
+	return o.text == keyMark
+}
+
+// isSplit reports whether a function such as SUBSTRING_INDEX takes the value apart.
+func (o operand) isSplit() bool {
+	return o.splitAt != ""
+}
+
+func (o operand) isSplitAt(separator string) bool {
+	return strings.Contains(o.splitAt, separator)
+}
+
+// fixedLocalPart matches the text of an operand in which something other than the key stands before "@", as in 'postmaster@%d'.
+var fixedLocalPart = regexp.MustCompile(`[^` + keyMark + `]@`)
+
+// suppliesLocalPart reports whether an address that equals an operand with the key must have its local part from the key.
+func (o operand) suppliesLocalPart() bool {
+	return !fixedLocalPart.MatchString(o.text)
+}

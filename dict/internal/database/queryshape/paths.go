@@ -11,14 +11,16 @@ package queryshape
 //	WHERE address = '%s' OR is_catchall    no path, because a row with is_catchall matches every key
 //	JOIN domain ON domain.id = domain_id   one path to the table domain: id
 //
-// Invariant: a table has paths only if a row that a key reaches through none of them cannot affect the answer for that key. Returning no
-// path is always safe, because each change of the table then withdraws all answers. So that is the result for anything not understood here.
+// Invariant: if a table has paths, every row that can affect the answer for a key is reached from that key through one of them. Returning
+// no path is always safe, because each change of the table then withdraws all answers. So that is the result for anything not understood.
+//
+// A path is narrow if few keys reach one row through it: an address is narrower than a domain, and that is narrower than a join. Where
+// there is a choice, the narrowest wins, because it withdraws the fewest answers.
 //
 // The functions below descend from a table (pathsTo) through AND and OR (pathsIn) to a single comparison (pathsThrough). Their target is
 // the table in question. It is an occurrence, because a query can name one table twice, with different conditions.
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 )
@@ -44,7 +46,7 @@ func (p *planner) pathsTo(target *occurrence) pathSet {
 		}
 		candidates = append(candidates, found)
 	}
-	return allOf(candidates...)
+	return narrowestOf(candidates...)
 }
 
 // pathsIn returns the paths that one condition gives to a table. An empty condition gives none.
@@ -61,16 +63,16 @@ func (p *planner) pathsIn(condition expression, target *occurrence) pathSet {
 		for _, compared := range parseEquality(condition) {
 			operands = append(operands, pathsThrough(compared, target))
 		}
-		return anyOf(operands...)
+		return unionOf(operands...)
 	}
 
 	for _, part := range parts {
 		operands = append(operands, p.pathsIn(part, target))
 	}
 	if condition.has("or") {
-		return anyOf(operands...)
+		return unionOf(operands...) // A row may match through any part.
 	}
-	return allOf(operands...)
+	return narrowestOf(operands...) // A row must match all parts, so the paths of one are enough.
 }
 
 // pathsThrough returns the path that a comparison for equality gives to a table, if it gives one.
@@ -84,7 +86,7 @@ func pathsThrough(c comparison, target *occurrence) pathSet {
 		return keyPath(c.left, c.right, target)
 	default:
 		// This may be a join, with the target on either side.
-		return allOf(joinPath(c.left, c.right, target), joinPath(c.right, c.left, target))
+		return narrowestOf(joinPath(c.left, c.right, target), joinPath(c.right, c.left, target))
 	}
 }
 
@@ -114,17 +116,14 @@ func joinPath(own, other operand, target *occurrence) pathSet {
 //	address = CONCAT('%u', '@', base)   one column, which therefore contains the key's part
 //	CONCAT(user, '@', domain) = '%s'    only the key, which therefore contains each of the columns
 func keyPath(stored, key operand, target *occurrence) pathSet {
-	isOneColumn := stored.text == columnMark
-	isOnlyKey := key.text == keyMark && stored.splitAt == ""
-
 	var path Path
 	switch {
-	case isOneColumn:
+	case stored.isColumnAlone():
 		// SUBSTRING_INDEX(address, '@', -1) = '%d' drops the local part of the column, which then says nothing about the key.
-		keepsLocalPart := !strings.Contains(stored.splitAt, "@")
+		keepsLocalPart := !stored.isSplitAt("@")
 		path.HasLocalPart = keepsLocalPart && key.suppliesLocalPart()
-		path.MayBeEmpty = key.splitAt != "" // A piece of the key may be empty, such as the user of +tag@example.com.
-	case isOnlyKey:
+		path.MayBeEmpty = key.isSplit() // A piece of the key may be empty, such as the user of +tag@example.com.
+	case key.isKeyAlone() && !stored.isSplit():
 		path.HasLocalPart = true
 		path.MayBeEmpty = true // The other columns may make up the whole key.
 	default:
@@ -142,15 +141,7 @@ func keyPath(stored, key operand, target *occurrence) pathSet {
 	return pathSet{}
 }
 
-// fixedLocalPart matches the text of an operand in which something other than the key stands before "@", as in 'postmaster@%d'.
-var fixedLocalPart = regexp.MustCompile(`[^` + keyMark + `]@`)
-
-// suppliesLocalPart reports whether an address that equals an operand with the key must have its local part from the key.
-func (o operand) suppliesLocalPart() bool {
-	return !fixedLocalPart.MatchString(o.text)
-}
-
-// breadth returns the breadth of a path through a comparison with an operand that has the key.
+// breadth says whether an operand with the key selects the rows of one address, or those of a whole domain.
 func (o operand) breadth() breadth {
 	hasLocalPart := strings.ContainsAny(o.verbs, "su") // The operand has %s or %u.
 	if hasLocalPart {

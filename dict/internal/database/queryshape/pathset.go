@@ -20,8 +20,8 @@ func (s pathSet) isKnown() bool {
 	return s.paths != nil
 }
 
-// allOf returns the paths for conditions that must all hold. The paths of any one would be right, so it returns the first narrowest set.
-func allOf(operands ...pathSet) pathSet {
+// narrowestOf returns the first narrowest of the known sets. That suits conditions that must all hold, as the paths of any one are right.
+func narrowestOf(operands ...pathSet) pathSet {
 	var best pathSet
 	for _, operand := range operands {
 		if operand.isKnown() && (!best.isKnown() || operand.breadth < best.breadth) {
@@ -31,8 +31,8 @@ func allOf(operands ...pathSet) pathSet {
 	return best
 }
 
-// anyOf returns the paths for conditions of which one must hold. That needs the paths of each, so one without any leaves none.
-func anyOf(operands ...pathSet) pathSet {
+// unionOf returns the paths for conditions of which one must hold. That needs the paths of each, so one without any leaves none.
+func unionOf(operands ...pathSet) pathSet {
 	var union pathSet
 	for _, operand := range operands {
 		if !operand.isKnown() {

@@ -88,8 +88,8 @@ func (c *Change) appendToList(observed *observe.Settings, list approvalList, tab
 	value := strings.TrimSpace(parameter.Raw + " " + strings.Join(tables, " "))
 
 	// This edit goes first, because the approval must be in effect before its tables are used.
-	c.Tables = slices.Insert(c.Tables, 0, setParameter(parameter, value))
-	c.undo = append(c.undo, setParameter(parameter, parameter.Raw))
+	c.Tables = slices.Insert(c.Tables, 0, setOrResetParameter(parameter, value))
+	c.undo = append(c.undo, setOrResetParameter(parameter, parameter.Raw))
 }
 
 // mainCFOverrides returns the options (name=value) with which postconf(1) sees main.cf as it will be after the change: with the new
@@ -114,7 +114,7 @@ func (c *Change) mainCFOverrides(observed *observe.Settings) []string {
 func cleanUpEdits(observed *observe.Settings) []Edit {
 	var edits []Edit
 	for _, cleaned := range observed.WithoutApprovals { // Each parameter already has the value that it should get.
-		edits = append(edits, setParameter(cleaned, cleaned.Raw))
+		edits = append(edits, setOrResetParameter(cleaned, cleaned.Raw))
 	}
 	return edits
 }
@@ -129,13 +129,13 @@ func (d *draft) temporaryApprovalEdits(observed *observe.Settings, temporary obs
 			list = observed.Parameter(param).Default
 		}
 		edits = append(edits,
-			setParameter(observed.Parameter(param), list+" $"+temporaryParam),
-			setParameter(observe.NewParameter(temporaryParam, ""), strings.Join(temporary[param], " ")))
+			setOrResetParameter(observed.Parameter(param), list+" $"+temporaryParam),
+			setOrResetParameter(observe.NewParameter(temporaryParam, ""), strings.Join(temporary[param], " ")))
 
 		// A service that overrides the list does not see the one in main.cf.
 		for _, service := range servicesWithApprovals(observed) {
 			if override, isSet := d.master.Override(service, param); isSet {
-				edits = append(edits, setParameter(observed.Parameter(service+"/"+param), override+",$"+temporaryParam))
+				edits = append(edits, setOrResetParameter(observed.Parameter(service+"/"+param), override+",$"+temporaryParam))
 			}
 		}
 	}

@@ -39,8 +39,8 @@ type Change struct {
 	RemovedSettings []observe.AgentSetting
 }
 
-// newChange returns the change that gives the parameters their wanted values. The caller adds the edits for new approvals and for the
-// front end.
+// newChange returns the change that gives the parameters their wanted values. The caller adds the edits for the front end, and those
+// that add tables to proxy_read_maps and proxy_write_maps.
 func newChange(observed *observe.Settings, wanted *plan.Wanted) *Change {
 	c := &Change{
 		Tables:          parameterEdits(observed, wanted),
@@ -57,7 +57,7 @@ func newChange(observed *observe.Settings, wanted *plan.Wanted) *Change {
 // restoreParameter returns the edit that gives a parameter its observed value again. One that was not observed is a new override.
 func restoreParameter(observed *observe.Settings, name string) Edit {
 	if parameter := observed.ByName[name]; parameter != nil {
-		return setParameter(parameter, parameter.Raw)
+		return setOrResetParameter(parameter, parameter.Raw)
 	}
 	return removeOverride(observe.NewParameter(name, ""))
 }
@@ -68,10 +68,10 @@ func restoreParameter(observed *observe.Settings, name string) Edit {
 //     values change, and removed afterwards.
 //   - proxy_read_maps must list a table as long as anything uses it. So such lists are edited last.
 func parameterEdits(observed *observe.Settings, wanted *plan.Wanted) []Edit {
-	var added, changed, removed, withdrawn []Edit
+	var added, changed, removed, tableLists []Edit
 	for _, name := range slices.Sorted(maps.Keys(wanted.Values)) {
 		if observed.ByName[name] == nil {
-			added = append(added, setParameter(observe.NewParameter(name, ""), wanted.Values[name]))
+			added = append(added, setOrResetParameter(observe.NewParameter(name, ""), wanted.Values[name]))
 		}
 	}
 	for _, parameter := range observed.Parameters {
@@ -81,24 +81,24 @@ func parameterEdits(observed *observe.Settings, wanted *plan.Wanted) []Edit {
 			removed = append(removed, removeOverride(parameter))
 		case observe.WithCommas(value) == observe.WithCommas(parameter.Raw):
 			continue
-		case observe.IsListOfUnusedTables(parameter.Name):
-			withdrawn = append(withdrawn, editExisting(parameter, value, wanted.Record))
+		case observe.OnlyListsTables(parameter.Name):
+			tableLists = append(tableLists, editExisting(parameter, value, wanted.Record))
 		default:
 			changed = append(changed, editExisting(parameter, value, wanted.Record))
 		}
 	}
-	return slices.Concat(added, changed, removed, withdrawn)
+	return slices.Concat(added, changed, removed, tableLists)
 }
 
-// editExisting returns the edit that gives an observed parameter another value. Usually the line goes if that value is the default. It stays
-// if the migration has derived the value, as for alias_database, because a revert could not put the line back where it was.
+// editExisting returns the edit that gives an observed parameter another value.
 func editExisting(parameter *observe.Parameter, value string, record *adopted.Record) Edit {
 	isForParameter := func(assignment adopted.Assignment) bool { return assignment.Parameter == parameter.String() }
-	isDerived := slices.ContainsFunc(record.Assignments, isForParameter)
-	if isDerived && parameter.Service == "" {
+	isAssignedByMigration := slices.ContainsFunc(record.Assignments, isForParameter) // as alias_database may be
+	if isAssignedByMigration && parameter.Service == "" {
+		// The line stays even if the value is the default, because a revert could not put it back where it was.
 		return writeMainCFLine(parameter.Name, value)
 	}
-	return setParameter(parameter, value)
+	return setOrResetParameter(parameter, value) // This removes the line from main.cf if the value is the default.
 }
 
 // recordExplicitDefaults records which parameters main.cf sets to their default value explicitly, among those that the change may edit.

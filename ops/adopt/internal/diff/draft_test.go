@@ -25,7 +25,7 @@ func TestDraft_Confirm(t *testing.T) {
 		"master.cf":      func(d *draft) { d.master.SetService([]string{"too", "short"}) },
 	} {
 		d := newDraft(s, nil)
-		d.apply([]Edit{setParameter(s.Parameter("relocated_maps"), "proxy:raft:moved")})
+		d.apply([]Edit{setOrResetParameter(s.Parameter("relocated_maps"), "proxy:raft:moved")})
 		damage(d)
 		if err := d.confirm(t.Context(), before); (err == nil) != (want == "") || !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("error %v, want one about %q", err, want)

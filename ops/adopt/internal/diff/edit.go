@@ -23,8 +23,8 @@ type Edit struct {
 	IsGone bool   // the files need no longer have the target
 }
 
-// setParameter returns the edit that gives a parameter this value. In main.cf, it removes the line if that is the default.
-func setParameter(parameter *observe.Parameter, value string) Edit {
+// setOrResetParameter returns the edit that gives a parameter this value. In main.cf, it removes the line if that is the default.
+func setOrResetParameter(parameter *observe.Parameter, value string) Edit {
 	e := Edit{Target: parameter.String(), Value: value}
 	switch {
 	case parameter.Service != "":

@@ -84,7 +84,7 @@ func (s *Steps) IsEmpty() bool {
 // ByHand returns the steps with which an operator migrates the given tables of a plan.
 func ByHand(ctx context.Context, p *plan.Plan, tables []*plan.Table, config StepsConfig) (*Steps, error) {
 	steps := newSteps()
-	wanted := p.WantedByHand(tables)
+	wanted := p.WantedForManualEdits(tables)
 	if len(wanted.Replacements) > 0 || len(wanted.NewSettings) > 0 {
 		var err error
 		steps, err = migrationSteps(ctx, p, wanted, config)

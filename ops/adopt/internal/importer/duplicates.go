@@ -18,7 +18,7 @@ import (
 	"postraft/ops/sourcesync"
 )
 
-// This file writes the agent's duplicates of Postfix's files for SQL and LDAP tables; see source.Duplicate.
+// The agent reads an SQL or LDAP table with its own file of settings, which is a duplicate of Postfix's original. This file writes those.
 //
 // The agent follows later edits of those originals by itself. A repeated migration still updates the duplicates, and restores lost ones,
 // because an agent that cannot see an original, or that has lost its data directory, depends on them.
@@ -39,7 +39,7 @@ func WriteDuplicates(p *plan.Plan, runDir string) error {
 	return nil
 }
 
-// WriteFallbackFiles is WriteDuplicates for new fallback copies. It returns the paths that did not exist, even after an error.
+// WriteFallbackFiles writes the duplicates for new fallback copies. It returns the paths that did not exist, even after an error.
 func WriteFallbackFiles(p *plan.Plan, runDir string) (created []string, err error) {
 	for _, t := range p.Tables {
 		if t.Fallback == nil || p.HasRecordedFallback(t) {
@@ -82,8 +82,9 @@ type duplicateUpdate struct {
 	duplicate source.Duplicate
 	isLost    bool
 
-	// needsTest is true even if no setting differs from the duplicate. The agent may have followed an edit that was undone since.
-	needsTest bool
+	// rereadsOriginal says that the update takes settings from the original, because the duplicate is lost or older. Such an update is
+	// tested even if no setting differs from the duplicate: the agent may have followed an edit that was undone since.
+	rereadsOriginal bool
 
 	updated source.Source // its Text is what the duplicate gets
 	edited  []string      // the names of the settings that change; none if the original was rewritten with the same values
@@ -95,7 +96,7 @@ func newDuplicateUpdate(raftTable string, from source.Source) duplicateUpdate {
 	d, _ := from.Duplicate() // Each source of a migration has one.
 	u := duplicateUpdate{raftTable: raftTable, duplicate: d, isLost: isMissing(d.Path)}
 	u.updated, u.edited, u.err = d.Update()
-	u.needsTest = u.updated.Text != ""
+	u.rereadsOriginal = u.updated.Text != "" // Update returns no text for a duplicate that is up to date, or after an error.
 	return u
 }
 
@@ -107,20 +108,22 @@ func (o *OriginalEdits) findSourceUpdates(p *plan.Plan) {
 		case u.isLost && u.err != nil:
 			// The agent normally still has the settings, so this must not make every later run fail.
 			o.Warnings = append(o.Warnings, fmt.Sprintf("%s is missing, and cannot be restored: %v", u.duplicate.Path, u.err))
-		case u.err != nil || u.updated.Text != "":
+		case u.err != nil || u.rereadsOriginal:
 			o.addUpdate(u, "the source of "+u.raftTable)
 		}
 	}
 }
 
-// findFallbackUpdates is findSourceUpdates for the fallback copies of earlier runs.
+// findFallbackUpdates adds an update for each existing fallback copy whose duplicate differs from the text that the plan has for it.
 func (o *OriginalEdits) findFallbackUpdates(p *plan.Plan) {
 	for _, t := range p.Tables {
-		if t.Fallback == nil || t.Fallback.Source.Text == "" || !p.HasRecordedFallback(t) {
+		hasPlannedText := t.Fallback != nil && t.Fallback.Source.Text != "" // A copy whose original is unusable keeps its settings.
+		if !hasPlannedText || !p.HasRecordedFallback(t) {
 			continue
 		}
 		u := newDuplicateUpdate(t.Fallback.RaftTable, t.Fallback.Source)
-		u.updated = t.Fallback.Source // The plan may have added secret_values.
+		// The plan has derived the same text, but may have added secret_values. That setting cannot make a query fail, so it needs no test.
+		u.updated = t.Fallback.Source
 		if present, _ := os.ReadFile(u.duplicate.Path); string(present) != u.updated.Text {
 			o.addUpdate(u, "its fallback copy")
 		}
@@ -175,7 +178,7 @@ func (o *OriginalEdits) testUpdates(ctx context.Context) {
 	var candidates []source.Source
 	for i := range o.duplicateUpdates {
 		u := &o.duplicateUpdates[i]
-		if u.needsTest {
+		if u.rereadsOriginal {
 			tested = append(tested, u)
 			candidates = append(candidates, u.updated)
 		}

@@ -37,16 +37,16 @@ func loadServer(ctx context.Context, postfix proxy.Postfix, name dict.Name) (*So
 	if err != nil {
 		return nil, err
 	}
-	duplicate, err := Duplicate(name)
+	duplicate, err := AgentSource(name)
 	if err != nil {
 		return nil, err
 	}
 	return ReadServer(ctx, postfix, duplicate, original)
 }
 
-// Duplicate returns the agent's duplicate of a table's file, as it should be now. If the file on disk is missing or outdated, the result
+// AgentSource returns the source that reads a table with the agent's duplicate of its file. If that is missing or outdated, the result
 // carries the right text, and can be read all the same.
-func Duplicate(name dict.Name) (source.Source, error) {
+func AgentSource(name dict.Name) (source.Source, error) {
 	from, err := source.Parse(name.String() + source.CopySuffix)
 	if err != nil {
 		return source.Source{}, err

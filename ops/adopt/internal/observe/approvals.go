@@ -27,9 +27,9 @@ func TemporaryParam(approvalParam string) string {
 	return "postraft_migration_" + strings.TrimPrefix(approvalParam, "proxy_")
 }
 
-// IsListOfUnusedTables reports whether a parameter only lists tables, and causes no lookup in them. alias_database says which tables
+// OnlyListsTables reports whether a parameter only lists tables, and causes no lookup in them. alias_database says which tables
 // newaliases(1) builds, and the other two say which ones proxymap(8) may open.
-func IsListOfUnusedTables(param string) bool {
+func OnlyListsTables(param string) bool {
 	return param == "alias_database" || slices.Contains(ApprovalParams(), param)
 }
 

@@ -74,7 +74,7 @@ func (s *Settings) collectReferences(text string, names map[string]bool) {
 			continue
 		}
 		names[name] = true
-		if !IsListOfUnusedTables(name) {
+		if !OnlyListsTables(name) {
 			s.collectReferences(s.Parameter(name).Raw, names)
 		}
 	}
@@ -84,7 +84,7 @@ func (s *Settings) collectReferences(text string, names map[string]bool) {
 func (s *Settings) Referrers() map[string][]*Parameter {
 	referrers := map[string][]*Parameter{}
 	for _, parameter := range s.Parameters {
-		if IsListOfUnusedTables(parameter.Name) {
+		if OnlyListsTables(parameter.Name) {
 			continue
 		}
 		names := map[string]bool{}

@@ -121,7 +121,7 @@ func (p *Plan) undoDrifts(drifts []Drift) {
 		// A later --leave should restore the original as the template spells it.
 		p.Record.AddReplacement(drift.Use.replacedBy(drift.raftTable))
 	}
-	for parameter, value := range renames.values() {
+	for parameter, value := range renames.editedValues() {
 		p.Baseline.Set(parameter, value)
 	}
 	p.Drifts = drifts

@@ -10,13 +10,14 @@ import "slices"
 // They set up neither mirrors, which are local files for programs that cannot use proxymap(8), nor fallback copies of SQL and LDAP tables.
 // Existing ones are left alone too. The agent has to fill those before Postfix may use them, and the commands do not wait for it.
 
-// WantedByHand returns the configuration in which proxy:raft:NAME replaces the given tables wherever no program requires a mirror.
-// Everything else stays as it is.
-func (p *Plan) WantedByHand(tables []*Table) *Wanted {
-	// The edits start from the files as they are, because the baseline lacks the overrides and prefixes of earlier migrations.
+// WantedForManualEdits returns the configuration that those commands produce. It has proxy:raft:NAME in place of the given tables, except
+// where a program requires a mirror. Everything else stays as it is.
+func (p *Plan) WantedForManualEdits(tables []*Table) *Wanted {
+	// The commands edit the files as they are (p.Observed). Starting from p.Baseline would undo a part of earlier migrations, because it
+	// omits the options in master.cf and the "proxy:" prefixes that those have added.
 	b := p.newBuilder(p.Observed.Record)
 	observed := p.scanTables(p.Observed.Settings)
-	for _, t := range p.withDriftedOriginals(tables) {
+	for _, t := range p.withRestoredOriginals(tables) {
 		for _, u := range observed[t.Name.String()].usesWithoutMirror() {
 			b.replace(t, u)
 		}
@@ -26,12 +27,13 @@ func (p *Plan) WantedByHand(tables []*Table) *Wanted {
 		b.wanted.Notes = append(b.wanted.Notes,
 			"if postraft.cf already has a source line, add these tables to it: only the last one takes effect")
 	}
-	b.wanted.Values = valuesWith(p.Observed.Settings, b.renames.values())
+	b.wanted.Values = allValuesAfterEdits(p.Observed.Settings, b.renames.editedValues())
 	return b.wanted
 }
 
-// withDriftedOriginals returns the given tables, and the originals that a template has put back in place of their raft tables.
-func (p *Plan) withDriftedOriginals(tables []*Table) []*Table {
+// withRestoredOriginals returns the given tables, and those whose migration has been overwritten (p.Drifts). That happens when a tool such
+// as Ansible writes main.cf again, with hash:/etc/postfix/virtual in place of proxy:raft:virtual.
+func (p *Plan) withRestoredOriginals(tables []*Table) []*Table {
 	all := slices.Clone(tables)
 	for _, drift := range p.Drifts {
 		isListed := slices.ContainsFunc(all, func(t *Table) bool { return t.Name == drift.Table.Name })
@@ -50,13 +52,4 @@ func (t *Table) usesWithoutMirror() []*Use {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(t.Uses), func(u *Use) bool { return u.StaysBecause != "" || u.requiresMirror })
-}
-
-// dropNewMirrors keeps the original tables wherever they would require a mirror, so that nothing is imported in vain.
-func (p *Plan) dropNewMirrors() {
-	p.whyNoMirrors = "only --apply sets one up"
-	p.Options.MirrorDir = ""
-	for _, t := range p.Shared() {
-		t.dropRequiredMirror(p.whyNoMirrors)
-	}
 }

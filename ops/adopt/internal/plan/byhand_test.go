@@ -8,8 +8,8 @@ import (
 	"postraft/ops/internal/relay/adopted"
 )
 
-// TestPlan_WantedByHand ensures that a preview, whose plan has mirrors, prints the same changes as "adopt --yes", whose plan has none.
-func TestPlan_WantedByHand(t *testing.T) {
+// TestPlan_WantedForManualEdits ensures that a preview, whose plan has mirrors, prints the same changes as "adopt --yes", which has none.
+func TestPlan_WantedForManualEdits(t *testing.T) {
 	for name, test := range map[string]struct {
 		relay testRelay
 		want  map[string]string // the parameters that change
@@ -54,7 +54,7 @@ func TestPlan_WantedByHand(t *testing.T) {
 					}
 				}
 
-				changed := p.WantedByHand(files).Values
+				changed := p.WantedForManualEdits(files).Values
 				maps.DeleteFunc(changed, func(name, value string) bool { return host.Settings.ByName[name].Raw == value })
 				if !maps.Equal(changed, test.want) {
 					t.Errorf("with Apply = %t, the changes are %v, want %v", options.Apply, changed, test.want)
@@ -70,7 +70,7 @@ func TestPlan_Unsyncable(t *testing.T) {
 	host.Agent.ConfigFile = "/dev/null"
 	p := mustPlanForApply(t, host, Options{})
 
-	adopttest.WantEqual(t, "by hand", p.WantedByHand(p.Verified()).Values["virtual_alias_maps"], "proxy:raft:alias")
+	adopttest.WantEqual(t, "by hand", p.WantedForManualEdits(p.Verified()).Values["virtual_alias_maps"], "proxy:raft:alias")
 	adopttest.WantEqual(t, "with --apply", p.Wanted(p.Applicable()).Values["virtual_alias_maps"], "mysql:/alias.cf")
 	adopttest.WantLines(t, "the advice", p.Tables[0].Advice, "only by hand")
 

@@ -30,8 +30,8 @@ import (
 func (p *Plan) findAllTables() {
 	referrers := p.Baseline.Referrers()
 	for _, parameter := range p.Baseline.Parameters {
-		isOnlyListed := observe.IsListOfUnusedTables(parameter.Name) // as in proxy_read_maps
-		isPartOfName := p.Baseline.NameParts[parameter.Name]         // as "indexed" is in ${indexed}transport
+		isOnlyListed := observe.OnlyListsTables(parameter.Name) // as in proxy_read_maps
+		isPartOfName := p.Baseline.NameParts[parameter.Name]    // as "indexed" is in ${indexed}transport
 		if !isOnlyListed && !isPartOfName {
 			p.findTables(parameter, referrers[parameter.Name])
 		}
@@ -110,15 +110,15 @@ func (p *Plan) addUse(t *Table, parameter *observe.Parameter, word *maincf.Table
 	if word != nil && word.Compound != nil {
 		u.Inside = word.Compound.Text
 	}
-	u.StaysBecause, u.help = u.whyIrreplaceable()
+	u.StaysBecause, u.help = u.syntaxObstacle()
 	p.applyPolicies(u, t.Name, referrers)
 	t.Uses = append(t.Uses, u)
 	return u
 }
 
-// whyIrreplaceable returns why the syntax of its parameter keeps a use from being replaced, and what the operator can do about that. Both
+// syntaxObstacle returns why the syntax of its parameter keeps a use from being replaced, and what the operator can do about that. Both
 // are empty if it can be replaced.
-func (u *Use) whyIrreplaceable() (why, help string) {
+func (u *Use) syntaxObstacle() (why, help string) {
 	switch {
 	case u.Parameter.Service != "" && strings.ContainsAny(observe.WithCommas(u.Parameter.Raw), " \t"):
 		return "postconf cannot change a value with white space in master.cf", "put the value into a parameter of main.cf, and refer to that"
@@ -153,8 +153,8 @@ type refusal struct {
 // applyPolicies completes a use from what its readers do with the table, and from what they accept in its place.
 func (p *Plan) applyPolicies(u *Use, name dict.Name, referrers []*observe.Parameter) {
 	var refusals []refusal
-	u.parameters = u.readers(name, referrers)
-	for _, reader := range u.parameters {
+	u.readThrough = u.readers(name, referrers)
+	for _, reader := range u.readThrough {
 		policy := p.policyIn(cmp.Or(reader.Service, u.Parameter.Service), reader.Name)
 		u.addTraits(reader, policy)
 		u.Services = append(u.Services, p.servicesReading(reader)...)
@@ -162,7 +162,7 @@ func (p *Plan) applyPolicies(u *Use, name dict.Name, referrers []*observe.Parame
 			refusals = append(refusals, refusal{reader: reader, policy: policy})
 		}
 	}
-	if why := p.whyOtherProxymap(u); why != "" && u.StaysBecause == "" {
+	if why := p.proxymapServiceObstacle(u); why != "" && u.StaysBecause == "" {
 		u.StaysBecause = why
 		u.help = "remove the option proxymap_service_name from that service in master.cf"
 	}

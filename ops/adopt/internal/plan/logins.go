@@ -13,14 +13,17 @@ import (
 )
 
 // A server locks an account after a few failed logins, and the tables of a site usually share one account. This file therefore keeps a
-// plan from repeating a failed login for each table. Two logins are equal if source.Source.Login says so.
+// plan from repeating a failed login for each table. A login is a string made of the hosts, the account and the password.
+//
+// A table has two files of settings, whose logins may differ: Postfix's original, and the agent's duplicate of it, in which the operator
+// can name another account.
 
 // refusedLogins has the error of each login that a server has refused to this process.
 type refusedLogins map[string]error
 
 // load is load.Table, but it returns the earlier error if the table's login has been refused.
 func (r refusedLogins) load(ctx context.Context, postfix proxy.Postfix, settings *observe.Settings, table dict.Name) (*load.Source, error) {
-	login := sourceLogin(table)
+	login := agentLogin(table)
 	if err := r[login]; err != nil {
 		return nil, err
 	}
@@ -31,12 +34,12 @@ func (r refusedLogins) load(ctx context.Context, postfix proxy.Postfix, settings
 	return loaded, err
 }
 
-// sourceLogin returns the login with which the entries of a table are read, or "" if it has none.
-func sourceLogin(table dict.Name) string {
+// agentLogin returns the login with which the agent reads a table, or "" if it has none.
+func agentLogin(table dict.Name) string {
 	if !load.IsServerTable(table) {
 		return ""
 	}
-	from, err := load.Duplicate(table)
+	from, err := load.AgentSource(table)
 	if err != nil {
 		return ""
 	}
@@ -68,14 +71,15 @@ func (s *serverTrials) try(ctx context.Context, service observe.Service, t *Tabl
 	return load.TryServerAsDaemon(ctx, s.settings, service, t.Name)
 }
 
-// tryLogin tests the login in Postfix's file for a table, or returns the outcome of the earlier test. The agent's login may be another.
+// tryLogin tests the login in Postfix's file for a table, or returns the outcome of the earlier test.
 func (s *serverTrials) tryLogin(ctx context.Context, service observe.Service, t *Table) error {
 	original, err := os.ReadFile(t.Name.Map)
 	if err != nil {
 		return err
 	}
-	duplicate, _ := t.Fallback.Source.Duplicate()
-	key := daemonLogin{login: duplicate.Source(original).Login(), isChrooted: s.settings.IsChrooted(service)}
+	agentFile, _ := t.Fallback.Source.Duplicate()
+	postfixLogin := agentFile.Source(original).Login() // This parses the text of Postfix's file in place of the agent's.
+	key := daemonLogin{login: postfixLogin, isChrooted: s.settings.IsChrooted(service)}
 	if key.login == "" {
 		return nil // The file cannot be parsed, and the test of the table will say why.
 	}

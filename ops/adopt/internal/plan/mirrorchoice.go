@@ -114,3 +114,13 @@ func (t *Table) dropRequiredMirror(why string) {
 	}
 	t.exclude(t.Uses[0].StaysBecause, "")
 }
+
+// dropNewMirrors is for a migration by hand, which sets up no mirror. It keeps the original tables wherever they would require one, so
+// that nothing is imported in vain.
+func (p *Plan) dropNewMirrors() {
+	p.whyNoMirrors = "only --apply sets one up"
+	p.Options.MirrorDir = ""
+	for _, t := range p.Shared() {
+		t.dropRequiredMirror(p.whyNoMirrors)
+	}
+}

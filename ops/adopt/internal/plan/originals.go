@@ -55,7 +55,7 @@ func (p *Plan) revertAll(aliases []api.Alias) error {
 // raft table among them is an error. The others remain in use, which protects a mirror from being deleted.
 func (p *Plan) checkExpressions(isSpelledOut map[string]bool) error {
 	for _, parameter := range p.Baseline.Parameters {
-		if observe.IsListOfUnusedTables(parameter.Name) && p.Baseline.IsUnfinished() {
+		if observe.OnlyListsTables(parameter.Name) && p.Baseline.IsUnfinished() {
 			continue // The list has the temporary approvals of an interrupted migration, which are removed anyway.
 		}
 		for table := range maincf.Names(parameter.Expanded) {
@@ -79,8 +79,8 @@ func (p *Plan) checkExpressions(isSpelledOut map[string]bool) error {
 // revert plans the revert for one occurrence, according to its kind.
 func (p *Plan) revert(o occurrence, aliases []api.Alias) error {
 	raftTable, isRaft := strings.CutPrefix(o.table, dict.RaftType+":")
-	if observe.IsListOfUnusedTables(o.parameter.Name) { // as in proxy_read_maps
-		if isRaft || p.isRecordedPrefix(o.parameter, o.word) {
+	if observe.OnlyListsTables(o.parameter.Name) { // as in proxy_read_maps
+		if _, isRecorded := p.recordedEntry(o.parameter, o.word); isRaft || isRecorded {
 			p.removeApproval(o)
 		}
 		return nil

@@ -8,7 +8,7 @@
 //  4. Load reads their content, which decides about privacy and mirrors (content.go, mirrorchoice.go).
 //  5. The tables that stay on an SQL or LDAP server get fallback copies (fallback.go).
 //
-// Wanted then returns the configuration with the raft tables, and WantedByHand the part of it that shell commands can reach (byhand.go).
+// Wanted then returns the configuration with the raft tables, and WantedForManualEdits what shell commands can do (byhand.go).
 // ForRevert and WantedAfterRevert do the same for a revert (revert.go).
 package plan
 

@@ -13,11 +13,11 @@ import (
 
 // This file writes the "proxy:" prefixes that proxyprefix.go has chosen into the wanted configuration, and records them:
 //
-//	virtual_alias_maps = proxy:mysql:/etc/postfix/alias.cf
-//	proxy_read_maps = ... proxy:mysql:/etc/postfix/alias.cf
+//	virtual_alias_maps = proxy:mysql:/etc/postfix/alias.cf    a prefix, which sends the lookups to proxymap(8)
+//	proxy_read_maps = ... proxy:mysql:/etc/postfix/alias.cf   an approval, which allows proxymap(8) to open the table
 //
-// The first line has a prefix, and the second its approval, without which proxymap(8) would not open the table. The record, which is
-// the file postraft.adopted, lists both as an adopted.Prefix, and so tells them from those that the operator has written.
+// The record is the file postraft.adopted. It lists what postraft has written, as opposed to the operator. Record.Prefixes has both kinds
+// of entry, and isApproval tells them apart.
 //
 // A run goes from the old record to the new one in two steps:
 //
@@ -30,11 +30,15 @@ import (
 // readApprovals is the parameter that lists the tables which proxymap(8) may open for lookups.
 const readApprovals = "proxy_read_maps"
 
+func isApproval(entry adopted.Prefix) bool {
+	return entry.Parameter == readApprovals
+}
+
 // addProxyPrefixes adds the prefixes and their approvals, and records both.
 func (b *builder) addProxyPrefixes() {
 	// The new record starts as a clone of the old one, of which only the approvals carry over.
 	record := b.wanted.Record
-	record.Prefixes = slices.DeleteFunc(record.Prefixes, func(prefix adopted.Prefix) bool { return prefix.Parameter != readApprovals })
+	record.Prefixes = slices.DeleteFunc(record.Prefixes, func(entry adopted.Prefix) bool { return !isApproval(entry) })
 
 	for _, t := range b.plan.Tables {
 		name := t.Name.String()
@@ -68,28 +72,29 @@ func (p *Plan) undoProxyPrefixes() {
 	renames := renames{}
 	for _, parameter := range p.Baseline.Parameters {
 		for _, word := range p.Baseline.TableWords(parameter) {
-			if p.isRecordedPrefix(parameter, word) && !observe.IsListOfUnusedTables(parameter.Name) {
+			if entry, isRecorded := p.recordedEntry(parameter, word); isRecorded && !isApproval(entry) {
 				renames.add(parameter, word, strings.TrimPrefix(parameter.Raw[word.From:word.To], "proxy:"))
 			}
 		}
 	}
-	for parameter, value := range renames.values() {
+	for parameter, value := range renames.editedValues() {
 		p.Baseline.Set(parameter, value)
 	}
 }
 
-// isRecordedPrefix reports whether the old record lists a word of a parameter, as a prefix or as an approval.
-func (p *Plan) isRecordedPrefix(parameter *observe.Parameter, word *maincf.TableWord) bool {
+// recordedEntry returns the prefix or approval for a word of a parameter, and whether the old record lists it.
+func (p *Plan) recordedEntry(parameter *observe.Parameter, word *maincf.TableWord) (entry adopted.Prefix, isRecorded bool) {
 	table, _ := p.Baseline.Expand(word.Text)
-	return slices.Contains(p.Record.Prefixes, adopted.Prefix{Parameter: parameter.String(), Table: table})
+	entry = adopted.Prefix{Parameter: parameter.String(), Table: table}
+	return entry, slices.Contains(p.Record.Prefixes, entry)
 }
 
 // LosesPrefix reports whether the plan removes a prefix that an earlier run has added. Postfix processes that are already running will
 // keep looking that table up through proxymap(8) until they exit.
 func (p *Plan) LosesPrefix() bool {
-	return slices.ContainsFunc(p.Record.Prefixes, func(prefix adopted.Prefix) bool {
-		t := p.byName[prefix.Table]
-		return !observe.IsListOfUnusedTables(prefix.Parameter) && t != nil && !p.GainsPrefix(t)
+	return slices.ContainsFunc(p.Record.Prefixes, func(entry adopted.Prefix) bool {
+		t := p.byName[entry.Table]
+		return !isApproval(entry) && t != nil && !p.GainsPrefix(t)
 	})
 }
 

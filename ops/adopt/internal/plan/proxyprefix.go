@@ -33,16 +33,19 @@ func (p *Plan) usesOfFallback(t *Table) (uses []*Use, obstacles []string) {
 		if !p.needsFallback(t, u) {
 			continue
 		}
-		if why := p.whyNoPrefix(t, u); why != "" {
+		if u.hasProxyPrefix(t) {
+			uses = append(uses, u)
+		} else if why := p.prefixObstacle(t, u); why != "" {
 			obstacles = append(obstacles, fmt.Sprintf("no fallback copy in %s: %s", u.Parameter, why))
-			continue
+		} else {
+			uses = append(uses, u)
 		}
-		uses = append(uses, u)
 	}
 	return uses, obstacles
 }
 
-// needsFallback reports whether a use stays on its server, and whether its lookups would reach a fallback copy if it had "proxy:".
+// needsFallback reports whether Postfix will still query the server for a use after the migration, in lookups that "proxy:" would lead
+// to a fallback copy.
 func (p *Plan) needsFallback(t *Table, u *Use) bool {
 	isReplaced := t.RaftTable != "" && u.StaysBecause == ""
 	// Postfix's own proxymap(8) opens the members of proxy:unionmap:{...}, so their lookups never reach the copy.
@@ -50,7 +53,7 @@ func (p *Plan) needsFallback(t *Table, u *Use) bool {
 	if isReplaced || isInProxiedCompound || u.IsCache {
 		return false
 	}
-	return slices.ContainsFunc(u.parameters, func(parameter *observe.Parameter) bool { return usesProxymap(parameter.Name) })
+	return slices.ContainsFunc(u.readThrough, func(parameter *observe.Parameter) bool { return usesProxymap(parameter.Name) })
 }
 
 // usesProxymap reports whether some daemon honours "proxy:" in a parameter. virtual(8), for example, ignores it and opens the table itself.
@@ -69,12 +72,14 @@ func failsWithProxy(program catalog.Reader) bool {
 	return program.Proxy == catalog.RunsAsCaller || program.Proxy == catalog.OpensTooEarly
 }
 
-// whyNoPrefix returns why a use cannot get "proxy:", with the remedy. It returns "" if the use can get the prefix, or has it.
-func (p *Plan) whyNoPrefix(t *Table, u *Use) string {
-	if u.Proxied || u.isInExpression() && strings.Contains(u.Parameter.Expanded, "proxy:"+t.Name.String()) {
-		return ""
-	}
-	if why, _ := u.whyIrreplaceable(); why != "" {
+// hasProxyPrefix reports whether a use has "proxy:" already, either as it is written or once its parameter is expanded.
+func (u *Use) hasProxyPrefix(t *Table) bool {
+	return u.Proxied || (u.isInExpression() && strings.Contains(u.Parameter.Expanded, "proxy:"+t.Name.String()))
+}
+
+// prefixObstacle returns the first reason why a use cannot get "proxy:", with the remedy. It returns "" if there is none.
+func (p *Plan) prefixObstacle(t *Table, u *Use) string {
+	if why, _ := u.syntaxObstacle(); why != "" {
 		return why + "; write proxy: before the table yourself, and repeat this command"
 	}
 	if program, fails := u.programFailingWithProxy(); fails {
@@ -87,15 +92,19 @@ func (p *Plan) whyNoPrefix(t *Table, u *Use) string {
 			return fmt.Sprintf("proxymap(8) must open %s as the user %s; let that user's group read it, and repeat this command", path, owner)
 		}
 	}
-	return cmp.Or(p.whyOtherProxymap(u), t.whyNotProxied)
+	if why := p.proxymapServiceObstacle(u); why != "" {
+		return why
+	}
+	return t.chrootObstacle // tryServers has set it if the server may be out of reach for proxymap(8).
 }
 
-// programFailingWithProxy returns a program that "proxy:" would break in this use. One whose parameter can be overridden does not count.
+// programFailingWithProxy returns a program that "proxy:" would break in this use. A program is safe if it can be given a setting of its
+// own without the prefix (overrides.go).
 func (u *Use) programFailingWithProxy() (program string, fails bool) {
-	for _, parameter := range u.parameters {
-		programs := catalog.Named(parameter.Name).Readers
+	for _, readParameter := range u.readThrough { // These are u.Parameter, and those that refer to it by $name.
+		programs := catalog.Named(readParameter.Name).Readers
 		i := slices.IndexFunc(programs, failsWithProxy)
-		if i >= 0 && !canOverride(parameter, u.Parameter) {
+		if i >= 0 && !canOverride(readParameter, u.Parameter) {
 			return programs[i].Program, true
 		}
 	}

@@ -24,8 +24,8 @@ func (r renames) remove(parameter *observe.Parameter, from, to int) {
 	r[parameter] = append(r[parameter], maincf.Replacement{From: from, To: to})
 }
 
-// values returns the raw values of the parameters with the new names.
-func (r renames) values() map[*observe.Parameter]string {
+// editedValues returns the raw values of the parameters with the new names.
+func (r renames) editedValues() map[*observe.Parameter]string {
 	values := map[*observe.Parameter]string{}
 	for parameter, replacements := range r {
 		slices.SortFunc(replacements, func(a, b maincf.Replacement) int { return cmp.Compare(a.From, b.From) })

@@ -60,7 +60,7 @@ func ForRevertAsRecorded(host *observe.Host, options Options, aliases []api.Alia
 // WantedAfterRevert returns the configuration in which Postfix uses its original tables, without postraft.
 func (p *Plan) WantedAfterRevert() *Wanted {
 	wanted := &Wanted{
-		Values:   valuesWith(p.Baseline, p.Revert.renames.values()),
+		Values:   allValuesAfterEdits(p.Baseline, p.Revert.renames.editedValues()),
 		Record:   p.Record.Clone(),
 		Warnings: p.exportWarnings(),
 	}

@@ -23,7 +23,7 @@ import (
 // servicesReading returns the services whose daemons get the value of a parameter from the given line of main.cf or master.cf.
 func (p *Plan) servicesReading(parameter *observe.Parameter) []observe.Service {
 	readers := catalog.Named(parameter.Name).Readers
-	if p.hasRestrictions(parameter.Name) {
+	if p.isRestrictionList(parameter.Name) {
 		readers = []catalog.Reader{{Program: "smtpd"}}
 	}
 
@@ -31,21 +31,23 @@ func (p *Plan) servicesReading(parameter *observe.Parameter) []observe.Service {
 	for _, service := range p.Baseline.Services {
 		runsReader := slices.ContainsFunc(readers, func(reader catalog.Reader) bool { return reader.Program == service.Command() })
 		isOverridden := p.Baseline.ByName[service.Name+"/"+parameter.Name] != nil
-		if parameter.Service == service.Name || parameter.Service == "" && runsReader && !isOverridden {
+		isOwnOption := parameter.Service == service.Name
+		inheritsFromMainCF := parameter.Service == "" && runsReader && !isOverridden
+		if isOwnOption || inheritsFromMainCF {
 			services = append(services, service)
 		}
 	}
 	return services
 }
 
-// hasRestrictions reports whether a parameter is a restriction list or a restriction class of smtpd(8). The catalog has neither.
-func (p *Plan) hasRestrictions(param string) bool {
+// isRestrictionList reports whether a parameter is a restriction list or a restriction class of smtpd(8). The catalog has neither.
+func (p *Plan) isRestrictionList(param string) bool {
 	return strings.HasSuffix(param, "_restrictions") || slices.Contains(dict.Words(p.Baseline.Value("smtpd_restriction_classes")), param)
 }
 
-// whyOtherProxymap returns a reason for the operator if some daemon would look a use up through another proxymap service than that
-// of main.cf. Otherwise it returns "".
-func (p *Plan) whyOtherProxymap(u *Use) string {
+// proxymapServiceObstacle checks the daemons that open a table for the second cause above. It returns a reason for the operator if one
+// has its own proxymap_service_name, and postraft does not serve that name. Otherwise it returns "".
+func (p *Plan) proxymapServiceObstacle(u *Use) string {
 	for _, service := range u.Services {
 		name := p.Baseline.ProxymapServiceOf(service)
 		other, _ := p.Baseline.Service(name + "/unix")
@@ -57,7 +59,7 @@ func (p *Plan) whyOtherProxymap(u *Use) string {
 }
 
 // tryServers tests each table that stays on an SQL or LDAP server in the way in which proxymap(8) would reach it. It sets
-// Table.ServerAnswers and Table.whyNotProxied. Only root can make the test.
+// Table.ServerAnswers and Table.chrootObstacle. Only root can make the test.
 func (p *Plan) tryServers(ctx context.Context) {
 	if os.Geteuid() != 0 {
 		return
@@ -71,27 +73,33 @@ func (p *Plan) tryServers(ctx context.Context) {
 		err := trials.try(ctx, proxymap, t)
 		t.ServerAnswers = err == nil
 		if err != nil {
-			t.whyNotProxied = p.whyJailMatters(ctx, trials, t, err)
+			t.chrootObstacle = p.findChrootObstacle(ctx, trials, t, err)
 		}
 	}
 }
 
-// whyJailMatters returns why a table must not get "proxy:" after its test outside the chroot jail has failed. It returns "" if no daemon
-// is chrooted: the server then is down for Postfix too, and the prefix makes nothing worse.
-func (p *Plan) whyJailMatters(ctx context.Context, trials *serverTrials, t *Table, outsideErr error) string {
-	for _, u := range t.Uses {
-		i := slices.IndexFunc(u.Services, p.Baseline.IsChrooted)
-		if u.Proxied || i < 0 {
-			continue
-		}
-		if trials.try(ctx, u.Services[i], t) == nil {
-			return fmt.Sprintf("its server answers only in the chroot jail (outside, %v); name an address that proxymap(8) can reach too",
-				outsideErr)
-		}
-		if p.HasRecordedPrefix(t) {
-			return "" // An outage must not undo an earlier migration.
-		}
+// findChrootObstacle returns why a table must not get "proxy:" after its test outside the chroot jail has failed, or "" if it may.
+func (p *Plan) findChrootObstacle(ctx context.Context, trials *serverTrials, t *Table, outsideErr error) string {
+	service, isChrooted := p.chrootedServiceOpening(t)
+	switch {
+	case !isChrooted:
+		return "" // The server is down for Postfix too, so the prefix makes nothing worse.
+	case trials.try(ctx, service, t) == nil:
+		return fmt.Sprintf("its server answers only in the chroot jail (outside, %v); name an address that proxymap(8) can reach too",
+			outsideErr)
+	case p.HasRecordedPrefix(t):
+		return "" // The server is down, and an outage must not undo an earlier migration.
+	default:
 		return fmt.Sprintf("it cannot be tested outside the chroot jail (%v); repeat this command when its server answers", outsideErr)
 	}
-	return ""
+}
+
+// chrootedServiceOpening returns the first chrooted service that opens a table itself, without "proxy:".
+func (p *Plan) chrootedServiceOpening(t *Table) (service observe.Service, exists bool) {
+	for _, u := range t.Uses {
+		if i := slices.IndexFunc(u.Services, p.Baseline.IsChrooted); i >= 0 && !u.Proxied {
+			return u.Services[i], true
+		}
+	}
+	return observe.Service{}, false
 }

@@ -73,11 +73,11 @@ type Table struct {
 	ProbeKeys    []string            // in a revert, the keys with which a table on a server was tested
 	IsAliasFile  bool                // a revert writes it in the format of aliases(5)
 
-	whyNoSource   error  // why its entries cannot be read from its server
-	whyNotProxied string // why "proxy:" could make its server unreachable
-	whyNoFallback string // why the agent cannot fill a fallback copy of it
-	isChosen      bool   // --only selects it
-	chosenByName  bool   // --only names the table itself, not just its parameter
+	whyNoSource    error  // why its entries cannot be read from its server
+	chrootObstacle string // why "proxy:" could make its server unreachable
+	whyNoFallback  string // why the agent cannot fill a fallback copy of it
+	isChosen       bool   // --only selects it
+	chosenByName   bool   // --only names the table itself, not just its parameter
 }
 
 // AnsweredBy returns the raft table whose entries Postfix gets for this table after the migration, or "".
@@ -154,8 +154,8 @@ type Use struct {
 	// word locates the name in the unexpanded value. It is nil if an expression yields the name, which then cannot be replaced.
 	word *maincf.TableWord
 
-	// parameters are those through which Postfix reads the use: its own, and those that refer to that by $name.
-	parameters []*observe.Parameter
+	// readThrough has the parameters through which Postfix reads the use: its own, and those that refer to that by $name.
+	readThrough []*observe.Parameter
 
 	// These follow from the policies of the parameters through which the table is read.
 	requiresMirror     bool   // some program cannot use proxy:raft: here, but could use a mirror

@@ -75,9 +75,9 @@ func (p *Plan) Wanted(tables []*Table) *Wanted {
 	b.addFallbacks()
 
 	// The overrides are derived from the values with the new names, so they come last.
-	values := b.renames.values()
+	values := b.renames.editedValues()
 	b.addOverrides(values)
-	b.wanted.Values = valuesWith(p.Baseline, values)
+	b.wanted.Values = allValuesAfterEdits(p.Baseline, values)
 	for _, replacement := range b.wanted.Replacements {
 		b.wanted.Record.AddReplacement(replacement)
 	}
@@ -133,8 +133,8 @@ func (w *Wanted) addSetting(setting observe.AgentSetting) {
 	}
 }
 
-// valuesWith returns the unexpanded values of all parameters, of which the given ones take precedence.
-func valuesWith(settings *observe.Settings, values map[*observe.Parameter]string) map[string]string {
+// allValuesAfterEdits returns the unexpanded values of all parameters, of which the given ones take precedence.
+func allValuesAfterEdits(settings *observe.Settings, values map[*observe.Parameter]string) map[string]string {
 	all := map[string]string{}
 	for _, parameter := range settings.Parameters {
 		all[parameter.String()] = parameter.Raw

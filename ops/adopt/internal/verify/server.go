@@ -53,7 +53,7 @@ func Server(ctx context.Context, postfix proxy.Postfix, table string, moreKeys [
 	queryForAll := original
 	if !original.AsksForAll() {
 		// A migration would add that query in the agent's duplicate of the file.
-		queryForAll, err = load.Duplicate(dict.Name{Type: tableType, Map: path})
+		queryForAll, err = load.AgentSource(dict.Name{Type: tableType, Map: path})
 		if err != nil {
 			return nil, api.Errorf(api.Config, "%v", err)
 		}

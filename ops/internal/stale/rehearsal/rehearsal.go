@@ -12,7 +12,6 @@ package rehearsal
 
 import (
 	"errors"
-	"maps"
 	"slices"
 
 	"postraft/dict"
@@ -25,11 +24,11 @@ import (
 	"postraft/ops/route"
 )
 
-// Copies gives access to the fallback copies of the host, by the names of their Postfix tables. *fallbacks.Keeper implements it.
-type Copies interface {
+// A CopyKeeper gives access to the fallback copies of the host, by the names of their Postfix tables. *fallbacks.Keeper implements it.
+type CopyKeeper interface {
 	mta.Copies
 
-	// Copies describes all of them.
+	// Copies describes each fallback copy of the host.
 	Copies() fallback.Copies
 
 	// CheckMiss returns an error if a miss is deferred once the copies of the given tables have answered.
@@ -39,9 +38,9 @@ type Copies interface {
 // A site is one Postfix instance with everything that answers its lookups.
 type site struct {
 	mta.Setup
-	state  *fsm.State
-	copies Copies
-	others route.Tracer // reads the files, and the tables that are not raft tables
+	state         *fsm.State
+	copies        CopyKeeper
+	nonRaftTracer route.Tracer // reads the files, and the tables that are not raft tables
 
 	spared []string // the tables whose servers must not be asked; see Rehearser.tablesToSpare
 }
@@ -56,36 +55,35 @@ type result struct {
 func (s site) rehearse(messages []route.Mail, failing []string) result {
 	down := &outage{site: s, failing: failing, hasAnswered: map[string]bool{}}
 	today := s.tracer(s.lookupToday)
-	inOutage := s.tracer(down.lookup)
-	found := result{obstacles: map[string]api.Obstacle{}}
+	down.outageTracer = s.tracer(down.lookup)
+	rehearsed := result{obstacles: map[string]api.Obstacle{}}
 	for _, message := range messages {
 		before, err := today.TraceTables(message)
 		if err != nil {
 			continue // A key of some table was no address after all.
 		}
-		down.usedCopies = nil
-		down.fault = nil
-		after, _ := inOutage.TraceTables(message) // The message is well-formed.
+		// A message that Postfix refuses is traced too, because its lookups show which copies can answer at all.
+		after, fault := down.trace(message)
 		if before.Result != route.Accepted {
 			continue
 		}
 
-		found.counts.Messages++
+		rehearsed.counts.Messages++
 		if after.Result == route.Accepted {
-			found.counts.Accepted++
+			rehearsed.counts.Accepted++
 		}
-		if down.fault != nil && (after.Result != route.Accepted || countUndelivered(after) > countUndelivered(before)) {
-			found.add(*down.fault, after)
+		if fault != nil && (after.Result != route.Accepted || countUndelivered(after) > countUndelivered(before)) {
+			rehearsed.add(*fault, after)
 		}
 	}
 
 	// A copy without any answer supplies no addresses, so no known message may have needed it.
-	for _, table := range slices.Sorted(maps.Keys(down.hasAnswered)) {
-		if !down.hasAnswered[table] {
-			found.obstacles[table] = api.Obstacle{Table: table, Reason: "its fallback copy has answered no lookup"}
+	for table, hasAnswered := range down.hasAnswered {
+		if !hasAnswered {
+			rehearsed.obstacles[table] = api.Obstacle{Table: table, Reason: "its fallback copy has answered no lookup"}
 		}
 	}
-	return found
+	return rehearsed
 }
 
 // add records the obstacle of a message. One that defers mail takes precedence over one that only delays its delivery.
@@ -108,7 +106,7 @@ func countUndelivered(traced route.Result) int {
 
 // tracer returns a tracer whose lookups go to a function.
 func (s site) tracer(lookup func(route.Query) (route.Answer, error)) route.Tracer {
-	tracer := route.Tracer{Config: s.Config, Lookup: lookup, ReadFile: s.others.ReadFile}
+	tracer := route.Tracer{Config: s.Config, Lookup: lookup, ReadFile: s.nonRaftTracer.ReadFile}
 	return tracer.WithListCache()
 }
 
@@ -121,12 +119,12 @@ func (s site) lookupToday(query route.Query) (route.Answer, error) {
 	}
 
 	// Only Postfix's proxymap(8) may ask a server, so that the agent never logs in on its own. A server in trouble is left alone.
-	isProxied := table != query.Table
+	hasProxyPrefix := table != query.Table
 	isSpared := slices.Contains(s.spared, table) || s.copies.IsSuspect(table)
-	mayAskServer := dependency.IsOnServer(table) && isProxied && !isSpared
+	mayAskServer := dependency.IsOnServer(table) && hasProxyPrefix && !isSpared
 	if dependency.IsLocal(table) || mayAskServer {
 		query.Direct = false
-		if answer, err := s.others.Lookup(query); err == nil {
+		if answer, err := s.nonRaftTracer.Lookup(query); err == nil {
 			return answer, nil
 		}
 	}
@@ -152,26 +150,35 @@ func (s site) lookupInRaftTable(name string, query route.Query) route.Answer {
 // An outage answers lookups as if some tables failed.
 type outage struct {
 	site
-	failing     []string
-	hasAnswered map[string]bool // for each copy that was asked, whether it had an answer at least once
+	outageTracer route.Tracer // sends its lookups to the method lookup
+	failing      []string
+	hasAnswered  map[string]bool // for each copy that was asked, whether it had an answer at least once
 
-	// These describe the present trace.
+	// trace resets these, and its lookups set them.
 	usedCopies []string
-	fault      *api.Obstacle // the first lookup in which a copy has not replaced its server
+	fault      *api.Obstacle
+}
+
+// trace traces a well-formed message in the outage. fault is the first lookup in which a copy has not replaced its server, or nil.
+func (o *outage) trace(message route.Mail) (traced route.Result, fault *api.Obstacle) {
+	o.usedCopies = nil
+	o.fault = nil
+	traced, _ = o.outageTracer.TraceTables(message)
+	return traced, o.fault
 }
 
 // lookup answers a query as the agent would in the outage.
 func (o *outage) lookup(query route.Query) (route.Answer, error) {
 	table := dict.TrimProxy(query.Table)
-	isProxied := table != query.Table && !query.Direct
+	reachesAgent := table != query.Table && !query.Direct // It has "proxy:", and the daemon honours that.
 	answer, err := o.lookupToday(query)
 	if slices.Contains(o.failing, table) {
-		if !isProxied || !o.copies.Has(table) {
+		if !reachesAgent || !o.copies.Has(table) {
 			return route.Answer{}, dict.ErrRetry // Package dependency reports this obstacle, because the configuration shows it.
 		}
 		answer, err = o.lookupInCopy(table, query.Key, answer)
 	}
-	if err != nil || answer.Found || answer.Skipped || !isProxied {
+	if err != nil || answer.Found || answer.Skipped || !reachesAgent {
 		return answer, err
 	}
 

@@ -23,7 +23,7 @@ const (
 		"proxymap unix - - n - - proxymap\nrelay unix - - n - - smtp\nsmtp unix - - n - - smtp\n"
 )
 
-// A scriptedCopy implements Copies for the table boxes.
+// A scriptedCopy implements CopyKeeper for the table boxes.
 type scriptedCopy struct {
 	answer  func(key string) (fallback.Answer, error)
 	suspect string // the table whose server is in trouble, if any
@@ -57,7 +57,12 @@ func TestSite_Rehearse(t *testing.T) {
 		"differs from the server": func(string) (fallback.Answer, error) { return fallback.Answer{}, nil },
 		"has answered no lookup":  func(string) (fallback.Answer, error) { return fallback.Answer{}, dict.ErrRetry },
 	} {
-		s := site{Setup: mta.Setup{Config: loaded.Config}, state: state, copies: scriptedCopy{answer: answer}, others: route.Tracer{Lookup: server}}
+		s := site{
+			Setup:         mta.Setup{Config: loaded.Config},
+			state:         state,
+			copies:        scriptedCopy{answer: answer},
+			nonRaftTracer: route.Tracer{Lookup: server},
+		}
 		found := s.rehearse(s.sampleMessages(), []string{boxes})
 		got := api.Dependency{Rehearsal: &found.counts}
 		for _, obstacle := range found.obstacles {

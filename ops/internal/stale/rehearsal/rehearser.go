@@ -40,7 +40,7 @@ type Subject struct {
 type Config struct {
 	Subjects func(ctx context.Context) []Subject // the Rehearser closes their instances
 	State    func() *fsm.State
-	Copies   Copies
+	Copies   CopyKeeper
 
 	// HasUntestedEdit reports whether Postfix's file for an SQL or LDAP table has an edit that has not passed its test.
 	HasUntestedEdit func(table string) bool
@@ -155,10 +155,10 @@ func (r *Rehearser) renew(ctx context.Context, subject Subject) *report {
 func (r *Rehearser) makeReport(ctx context.Context, subject Subject, answers *answerCache) *report {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
-	s := site{Setup: subject.Setup, state: r.config.State(), copies: r.config.Copies, others: subject.Tracer(ctx)}
+	s := site{Setup: subject.Setup, state: r.config.State(), copies: r.config.Copies, nonRaftTracer: subject.Tracer(ctx)}
 	s.spared = r.tablesToSpare(subject)
-	lookup := s.others.Lookup
-	s.others.Lookup = answers.around(lookup)
+	lookup := s.nonRaftTracer.Lookup
+	s.nonRaftTracer.Lookup = answers.around(lookup)
 
 	made := &report{version: subject.version(), index: s.state.Index, results: map[string]result{}, answers: answers}
 	messages := s.sampleMessages()

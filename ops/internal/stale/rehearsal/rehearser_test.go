@@ -93,11 +93,11 @@ func TestRehearser_SparesDatabase(t *testing.T) {
 				return route.Answer{Found: answer.Found, Value: answer.Value}, err
 			}
 			s := site{
-				Setup:  mta.Setup{Config: loaded.Config},
-				state:  fsm.New(fsm.Options{}).State(),
-				copies: copies,
-				others: route.Tracer{Lookup: server},
-				spared: rehearser.tablesToSpare(subject),
+				Setup:         mta.Setup{Config: loaded.Config},
+				state:         fsm.New(fsm.Options{}).State(),
+				copies:        copies,
+				nonRaftTracer: route.Tracer{Lookup: server},
+				spared:        rehearser.tablesToSpare(subject),
 			}
 			s.rehearse(s.sampleMessages(), []string{boxes})
 			if hasLookups := lookups > 0; hasLookups != test.wantLookups {

@@ -11,12 +11,12 @@ import (
 	"postraft/ops/tables"
 )
 
-// An ownSource is a source that this node defines, with what the node has learned about it. It is safe for concurrent use.
-type ownSource struct {
+// A trackedSource is a source that this node defines, with what the node has learned about it. It is safe for concurrent use.
+type trackedSource struct {
 	table            Table
 	postfixConfigDir string
 	order            orderTracker
-	fallback         ownFallback // only for a fallback copy
+	fallbackState    fallbackState // only for a fallback copy
 
 	mu          sync.Mutex // guards the fields below
 	state       sourceReport
@@ -38,13 +38,13 @@ type progress struct {
 	Entries int       `json:"entries"`
 	Every   string    `json:"every"` // the current interval
 
-	// These describe a fallback copy; see ownFallback.
+	// These describe a fallback copy; see fallbackState.
 	OldestAnswer time.Time     `json:"oldest_answer,omitzero"`
 	TotalBusy    time.Duration `json:"total_busy,omitzero"`
 }
 
 // report returns what the other nodes should know.
-func (o *ownSource) report() sourceReport {
+func (o *trackedSource) report() sourceReport {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	report := o.state
@@ -59,25 +59,25 @@ func (o *ownSource) report() sourceReport {
 	return report
 }
 
-func (o *ownSource) isOverdueLocked() bool {
+func (o *trackedSource) isOverdueLocked() bool {
 	return !o.dueBy.IsZero() && time.Now().After(o.dueBy)
 }
 
 // serveRequest lets the report answer a request for a sync at an index, if there has been such a sync.
-func (o *ownSource) serveRequest(index uint64) {
+func (o *trackedSource) serveRequest(index uint64) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.receipts.serve(index)
 }
 
-func (o *ownSource) currentProgress() progress {
+func (o *trackedSource) currentProgress() progress {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.progress
 }
 
 // setDigest records the outcome of reading the definition. After an error, the last digest remains.
-func (o *ownSource) setDigest(digest string, err error) {
+func (o *trackedSource) setDigest(digest string, err error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.state.Unusable = publishable(err)
@@ -88,14 +88,14 @@ func (o *ownSource) setDigest(digest string, err error) {
 	}
 }
 
-func (o *ownSource) setDatabase(description string) {
+func (o *trackedSource) setDatabase(description string) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.state.Database = description
 }
 
 // setLogin records the login in the source's file. It is empty if that cannot be read, and the last one then remains.
-func (o *ownSource) setLogin(login string) {
+func (o *trackedSource) setLogin(login string) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if login != "" && login != o.login {
@@ -104,73 +104,73 @@ func (o *ownSource) setLogin(login string) {
 	}
 }
 
-func (o *ownSource) currentLogin() string {
+func (o *trackedSource) currentLogin() string {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.login
 }
 
 // recordAccount records what a round has learned about the account; see sourceReport.
-func (o *ownSource) recordAccount(refusedLogin, advice string) {
+func (o *trackedSource) recordAccount(refusedLogin, advice string) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.state.RefusedLogin = refusedLogin
 	o.state.AccountAdvice = advice
 }
 
-func (o *ownSource) setLossRefused(isRefused bool) {
+func (o *trackedSource) setLossRefused(isRefused bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.isLossRefused = isRefused
 }
 
-func (o *ownSource) hasRefusedLoss() bool {
+func (o *trackedSource) hasRefusedLoss() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.isLossRefused
 }
 
 // isPending reports whether the node has yet to look at the definition.
-func (o *ownSource) isPending() bool {
+func (o *trackedSource) isPending() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.state.isPending()
 }
 
 // hasNewDefinition reports whether the definition has changed since a sync began.
-func (o *ownSource) hasNewDefinition(last attempt) bool {
+func (o *trackedSource) hasNewDefinition(last syncStart) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.state.Digest != last.digest
 }
 
-// An attempt is the beginning of a sync.
-type attempt struct {
-	start  time.Time
+// A syncStart describes the beginning of a sync.
+type syncStart struct {
+	at     time.Time
 	digest string // of the definition at that time
 	index  uint64 // see receipt.Began
 }
 
-func (o *ownSource) begin(index uint64) attempt {
-	return attempt{start: time.Now(), digest: o.report().Digest, index: index}
+func (o *trackedSource) begin(index uint64) syncStart {
+	return syncStart{at: time.Now(), digest: o.report().Digest, index: index}
 }
 
 // recordSync records the outcome of a sync by the reader.
-func (o *ownSource) recordSync(began attempt, result tables.ImportResult, err error) {
+func (o *trackedSource) recordSync(began syncStart, result tables.ImportResult, err error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.recordSyncLocked(began, result, err)
 }
 
 // recordStep is recordSync for a step from another cluster.
-func (o *ownSource) recordStep(began attempt, outcome stepOutcome) {
+func (o *trackedSource) recordStep(began syncStart, outcome stepOutcome) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.recordSyncLocked(began, outcome.result, outcome.err)
 	o.state.IsRemoteStale = outcome.isStale
 }
 
-func (o *ownSource) recordSyncLocked(began attempt, result tables.ImportResult, err error) {
+func (o *trackedSource) recordSyncLocked(began syncStart, result tables.ImportResult, err error) {
 	isOverdue := o.isOverdueLocked()
 	wasHealthy := o.state.HasRead && o.state.Failure == nil && !o.state.IsRemoteStale && !isOverdue
 	o.state.Failure = publishable(err)
@@ -179,36 +179,36 @@ func (o *ownSource) recordSyncLocked(began attempt, result tables.ImportResult, 
 	}
 
 	// A sync that has hung may have read its entries long ago, so it does not count.
-	hasHung := isOverdue && began.start.Before(o.dueBy)
+	hasHung := isOverdue && began.at.Before(o.dueBy)
 	o.state.HasRead = began.digest == o.state.Digest && !hasHung
 	// A manual sync may have begun later, and ended earlier.
 	o.receipts.latest = receipt{Began: max(began.index, o.receipts.latest.Began), Version: result.Version}
 	if !wasHealthy {
 		o.receipts.posted = o.receipts.latest
 	}
-	if began.start.After(o.progress.Read) {
-		o.progress.Read = began.start
+	if began.at.After(o.progress.Read) {
+		o.progress.Read = began.at
 		o.progress.Entries = result.Imported()
-		o.fallback.addProgress(&o.progress)
+		o.fallbackState.addProgress(&o.progress)
 	}
 }
 
 // recordTrial records the outcome of a dry run by a node that is not the reader.
-func (o *ownSource) recordTrial(began attempt, err error) {
+func (o *trackedSource) recordTrial(began syncStart, err error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.state.CanTakeOver = err == nil && began.digest == o.state.Digest
 }
 
 // recordNotices records which settings the last read could not honour.
-func (o *ownSource) recordNotices(notices []string) {
+func (o *trackedSource) recordNotices(notices []string) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.state.Notices = strings.Join(notices, "; ")
 }
 
 // recordRead records how long a successful read has taken.
-func (o *ownSource) recordRead(took time.Duration) {
+func (o *trackedSource) recordRead(took time.Duration) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.readTimes = append(o.readTimes, took)
@@ -217,7 +217,7 @@ func (o *ownSource) recordRead(took time.Duration) {
 
 // readCost returns how long a read takes when nothing delays it, or 0 until that is known. The first read of a cold server
 // must not delay new mailboxes for a minute.
-func (o *ownSource) readCost() time.Duration {
+func (o *trackedSource) readCost() time.Duration {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if len(o.readTimes) < readTimesKept {
@@ -227,7 +227,7 @@ func (o *ownSource) readCost() time.Duration {
 }
 
 // schedule records that the next sync begins an interval after the last one, which began at start and has just ended.
-func (o *ownSource) schedule(start time.Time, interval time.Duration) {
+func (o *trackedSource) schedule(start time.Time, interval time.Duration) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.progress.Every = dict.FormatDuration(interval)
@@ -238,7 +238,7 @@ func (o *ownSource) schedule(start time.Time, interval time.Duration) {
 }
 
 // expectSyncNow records that the next sync begins now, which may be earlier than scheduled.
-func (o *ownSource) expectSyncNow() {
+func (o *trackedSource) expectSyncNow() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.dueBy = time.Now().Add(o.allowance)
@@ -247,7 +247,7 @@ func (o *ownSource) expectSyncNow() {
 
 // recordManualFailure brings the next scheduled sync forward. That sync decides whether the table is stale, because a manual one can also
 // fail for its own options, or because its caller has left.
-func (o *ownSource) recordManualFailure() {
+func (o *trackedSource) recordManualFailure() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.hasManualFailure = true
@@ -255,32 +255,32 @@ func (o *ownSource) recordManualFailure() {
 
 // needsSync reports whether the last sync has succeeded, but does not count. Its definition may have changed, for example, or a
 // manual sync may have failed since.
-func (o *ownSource) needsSync() bool {
+func (o *trackedSource) needsSync() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.state.Failure == nil && (!o.state.HasRead || o.hasManualFailure)
 }
 
 // hasFailed reports whether the last recorded sync has failed.
-func (o *ownSource) hasFailed() bool {
+func (o *trackedSource) hasFailed() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.state.Failure != nil
 }
 
 // forgetSyncs is called while another node is the reader, because nothing would correct the outcome of this node's last sync.
-func (o *ownSource) forgetSyncs() {
+func (o *trackedSource) forgetSyncs() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.state.HasRead = false
 	o.state.Failure = nil
 	o.state.IsRemoteStale = false
 	o.dueBy = time.Time{}
-	o.fallback.setReplacement(nil)
+	o.fallbackState.setReplacement(nil)
 }
 
 // forgetTrial is called when the node stops making dry runs.
-func (o *ownSource) forgetTrial() {
+func (o *trackedSource) forgetTrial() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.state.CanTakeOver = false

@@ -10,9 +10,9 @@ import (
 // maxReported limits the keys that wait for the next round. A relay reports a key again if it still differs.
 const maxReported = 2000
 
-// An ownFallback is what the reader of a fallback copy keeps between two rounds. The zero value is ready to use, and it is safe for
+// A fallbackState is what the reader of a fallback copy keeps between two rounds. The zero value is ready to use, and it is safe for
 // concurrent use.
-type ownFallback struct {
+type fallbackState struct {
 	mu       sync.Mutex // guards the fields below
 	reported []string
 
@@ -25,14 +25,14 @@ type ownFallback struct {
 }
 
 // report makes the next round ask for some keys. It returns the number of rounds so far.
-func (c *ownFallback) report(keys []string) (rounds uint64) {
+func (c *fallbackState) report(keys []string) (rounds uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.reported = append(c.reported, keys[:min(len(keys), maxReported-len(c.reported))]...)
 	return c.rounds
 }
 
-func (c *ownFallback) takeReported() []string {
+func (c *fallbackState) takeReported() []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	keys := c.reported
@@ -41,27 +41,27 @@ func (c *ownFallback) takeReported() []string {
 }
 
 // isResult reports whether some entries, which may be nil, are those of the last update.
-func (c *ownFallback) isResult(entries *packed.Table) bool {
+func (c *fallbackState) isResult(entries *packed.Table) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return entries != nil && entries.Digest() == c.digest
 }
 
-func (c *ownFallback) recordUpdate(entries *packed.Table) {
+func (c *fallbackState) recordUpdate(entries *packed.Table) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.digest = entries.Digest()
 }
 
 // discardUpdate makes the next round update the copy, and ask for the keys that this one has taken.
-func (c *ownFallback) discardUpdate(reported []string) {
+func (c *fallbackState) discardUpdate(reported []string) {
 	c.report(reported)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.digest = packed.Digest{}
 }
 
-func (c *ownFallback) recordRound(oldestAnswer time.Time, busy time.Duration) {
+func (c *fallbackState) recordRound(oldestAnswer time.Time, busy time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.rounds++
@@ -70,20 +70,20 @@ func (c *ownFallback) recordRound(oldestAnswer time.Time, busy time.Duration) {
 }
 
 // addProgress completes the progress of the copy's source.
-func (c *ownFallback) addProgress(p *progress) {
+func (c *fallbackState) addProgress(p *progress) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	p.OldestAnswer = c.oldestAnswer
 	p.TotalBusy = c.totalBusy
 }
 
-func (c *ownFallback) currentReplacement() *packed.Table {
+func (c *fallbackState) currentReplacement() *packed.Table {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.replacement
 }
 
-func (c *ownFallback) setReplacement(entries *packed.Table) {
+func (c *fallbackState) setReplacement(entries *packed.Table) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.replacement = entries
