@@ -9,6 +9,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/maincf"
+	"postraft/ops/api"
 	"postraft/ops/internal/postfix/cfedit"
 	"postraft/proxy/master"
 )
@@ -29,6 +30,26 @@ type Live struct {
 type Difference struct {
 	Table string // the raft table that is affected; may be empty
 	Text  string // a clause that says what differs, and what that does to mail
+
+	Impact api.Impact // empty if it is not known
+}
+
+// impactOf returns the impact of some differences together. The milder impacts say that known mail flows, and so cannot stand for a
+// difference that may defer it.
+func impactOf(differences []Difference) api.Impact {
+	var worst api.Impact
+	isKnown := true
+	for _, d := range differences {
+		if d.Impact == api.ImpactDeferred {
+			return api.ImpactDeferred
+		}
+		isKnown = isKnown && d.Impact != ""
+		worst = worst.Worse(d.Impact)
+	}
+	if !isKnown {
+		return api.ImpactUnknown
+	}
+	return worst
 }
 
 // Compare returns what has been undone of a migration. It reports only what has returned to its state before the migration, because
@@ -47,7 +68,7 @@ func compareFrontEnds(live Live) []Difference {
 	for _, service := range live.proxymapServices() {
 		if !live.UsesAgentSockets && !live.isFrontEnd(service) {
 			text := fmt.Sprintf("master.cf has lost the front end for %s, so mail that needs a raft table is deferred", service)
-			return []Difference{{Text: text}}
+			return []Difference{{Text: text, Impact: api.ImpactDeferred}}
 		}
 	}
 	return nil
@@ -61,7 +82,7 @@ func compareStandby(record *Record, live Live) []Difference {
 		return nil
 	}
 	text := fmt.Sprintf("master.cf has lost the option --standby for %s, so mail is deferred whenever the agent is down", service)
-	return []Difference{{Text: text}}
+	return []Difference{{Text: text, Impact: api.ImpactNone}}
 }
 
 func compareReplacements(record *Record, live Live) []Difference {
@@ -70,7 +91,7 @@ func compareReplacements(record *Record, live Live) []Difference {
 		if table := live.RevertedTo(record, x); table != "" {
 			text := fmt.Sprintf("%s in %s names %s again, so Postfix misses the changes of table %s",
 				x.Parameter, fileOf(x.Parameter), table, x.RaftTable)
-			differences = append(differences, Difference{Table: x.RaftTable, Text: text})
+			differences = append(differences, Difference{Table: x.RaftTable, Text: text, Impact: api.ImpactRejected})
 		}
 	}
 	return differences
@@ -96,7 +117,7 @@ func compareAgent(record *Record, live Live) []Difference {
 	for _, target := range slices.Sorted(maps.Keys(record.Mirrors)) {
 		if live.Mirrors[target] == "" && live.reads(record, target) {
 			text := fmt.Sprintf("the agent has lost the setting for the mirror %s, so that file is frozen", target)
-			differences = append(differences, Difference{Table: record.Mirrors[target], Text: text})
+			differences = append(differences, Difference{Table: record.Mirrors[target], Text: text, Impact: api.ImpactRejected})
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(record.Aliases)) {

@@ -30,6 +30,9 @@ type finding struct {
 	Advice  string    `json:"advice"`
 	Since   time.Time `json:"since"`
 
+	// Impact is that on the mail of the relay that has posted the finding. It is empty if it is not known.
+	Impact api.Impact `json:"impact,omitempty"`
+
 	// IsSuspicion is true if the relay may differ on purpose. Such a finding does not make "postraft check" fail.
 	IsSuspicion bool `json:"suspicion,omitempty"`
 }
@@ -59,6 +62,7 @@ func (m *Monitor) configurationFinding(dir string, differences []Difference) fin
 		Summary: fmt.Sprintf("the Postfix in %s is no longer as it was migrated", dir),
 		Details: joinFirst(texts),
 		Advice:  fmt.Sprintf(`run "%s" on that relay, and update any template that has caused this`, command),
+		Impact:  impactOf(differences),
 	}
 }
 
@@ -168,6 +172,7 @@ func (m *Monitor) Warnings() []api.Warning {
 			Since:  f.Since.Local(),
 			Cause:  f.Details,
 			Advice: f.Advice,
+			Impact: f.Impact,
 			Origin: api.Origin{Kind: api.OriginOther, Name: f.Summary}, // It identifies a finding, also on other relays.
 		})
 	}

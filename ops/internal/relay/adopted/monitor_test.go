@@ -4,6 +4,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"postraft/ops/api"
 	"postraft/ops/internal/postfix/lagfilter"
 	"postraft/ops/internal/relay/board"
 )
@@ -33,10 +34,12 @@ func testLostMigration(t *testing.T, posts *board.Board) {
 	for name, test := range map[string]struct {
 		change      func(r *monitoredRelay)
 		wantProblem string
+		wantImpact  api.Impact
 	}{
 		"main.cf is restored": {
 			change:      func(r *monitoredRelay) { r.write("main.cf", originalMainCF) },
 			wantProblem: summary + namesFile,
+			wantImpact:  api.ImpactRejected,
 		},
 		"master.cf is restored and the record names this agent": {
 			change: func(r *monitoredRelay) {
@@ -44,6 +47,7 @@ func testLostMigration(t *testing.T, posts *board.Board) {
 				r.writeRecord(Record{State: Migrated, Agent: AgentPaths{RunDir: r.config.RunDir}})
 			},
 			wantProblem: summary + noFrontEnd,
+			wantImpact:  api.ImpactDeferred,
 		},
 		// Version 1.2 recorded no state, so only the monitor's memory says that this relay should be migrated.
 		"both are restored and the record has no state": {
@@ -53,10 +57,12 @@ func testLostMigration(t *testing.T, posts *board.Board) {
 				r.writeRecord(Record{State: Unknown, Replacements: []Replacement{replacedVirtual}})
 			},
 			wantProblem: summary + noFrontEnd + "; " + namesFile,
+			wantImpact:  api.ImpactDeferred,
 		},
 		"the record is deleted": {
 			change:      func(r *monitoredRelay) { r.remove(RecordFile) },
 			wantProblem: summary + "postraft.adopted was deleted, so Postfix may be reading outdated files",
+			wantImpact:  api.ImpactUnknown,
 		},
 		"main.cf names a filter of the migration that is missing": {
 			change: func(r *monitoredRelay) {
@@ -69,6 +75,7 @@ func testLostMigration(t *testing.T, posts *board.Board) {
 				})
 			},
 			wantProblem: summary + "postraft-lag.regexp was deleted, so mail for a new recipient bounces while its mirror lags",
+			wantImpact:  api.ImpactRejected,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -76,6 +83,11 @@ func testLostMigration(t *testing.T, posts *board.Board) {
 			test.change(r)
 			r.wantNextCheck(reported{})
 			r.wantNextCheck(reported{problems: []string{test.wantProblem}})
+			for _, warning := range r.Warnings() {
+				if warning.Impact != test.wantImpact {
+					t.Errorf("the impact is %q, want %q", warning.Impact, test.wantImpact)
+				}
+			}
 		})
 	}
 }

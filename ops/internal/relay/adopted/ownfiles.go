@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"postraft/ops/api"
 	"postraft/ops/internal/postfix/lagfilter"
 )
 
@@ -28,7 +29,8 @@ func compareOwnFiles(in instance) []Difference {
 	case hasLostRecord(in.dir):
 		return []Difference{{Text: RecordFile + " was deleted, so Postfix may be reading outdated files"}}
 	case needsFilter && isMissing(in.dir, lagfilter.FileName):
-		return []Difference{{Text: lagfilter.FileName + " was deleted, so mail for a new recipient bounces while its mirror lags"}}
+		text := lagfilter.FileName + " was deleted, so mail for a new recipient bounces while its mirror lags"
+		return []Difference{{Text: text, Impact: api.ImpactRejected}}
 	default:
 		return nil
 	}

@@ -47,10 +47,11 @@ type Config struct {
 
 // A Keeper implements proxy.Fallbacks and proxy.FallbackAuditor. It is safe for concurrent use.
 type Keeper struct {
-	config        Config
-	failedLookups eventTimes // when one of the agent's own lookups has failed, by fallback.Copy.Server
-	recoveries    eventTimes // when the server showed no sign of failure, by fallback.Copy.Table
-	targets       targetCache
+	config         Config
+	failedLookups  eventTimes // when one of the agent's own lookups has failed, by fallback.Copy.Server
+	recoveries     eventTimes // when the server showed no sign of failure, by fallback.Copy.Table
+	readerFailures eventTimes // when the reader was seen failing, by fallback.Copy.Table
+	targets        targetCache
 
 	refreshMu sync.Mutex // serializes Refresh
 	current   atomic.Pointer[snapshot]
@@ -74,9 +75,7 @@ func (k *Keeper) Run(ctx context.Context) {
 	task.Every(ctx, refreshInterval, func() {
 		for _, c := range k.Copies() {
 			k.review(ctx, c)
-			if k.seemsToWork(c) {
-				k.recoveries.record(c.Table)
-			}
+			k.watchServer(c)
 		}
 		k.forgetExplainedFailures()
 		k.targets.clear()

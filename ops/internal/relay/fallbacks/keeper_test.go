@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -277,6 +278,34 @@ func TestKeeper_EndedOutage(t *testing.T) {
 		c.use.Store(&proxy.CopyUse{FailingSince: first, LastUsed: time.Now()})
 		if got := warningsAfter(time.Second); len(got) != 1 || !got[0].Since.After(first) {
 			t.Errorf("during a second outage: %+v", got)
+		}
+	})
+}
+
+// TestKeeper_ReaderRecovers ensures that the warning ends as soon as the reader works again. If a later lookup still needs the copy, the
+// warning reports that as past, and names a remedy.
+func TestKeeper_ReaderRecovers(t *testing.T) {
+	withKeeper(t, func(keeper *fallbacks.Keeper, c *cluster) {
+		warnings := func() []api.Warning {
+			var status api.Status
+			keeper.AddTo(&status)
+			return status.TypedWarnings
+		}
+		first := time.Now()
+		c.isReaderFailing.Store(true)
+		c.use.Store(&proxy.CopyUse{FailingSince: first, LastUsed: first})
+		time.Sleep(2500 * time.Millisecond)
+		c.isReaderFailing.Store(false)
+		time.Sleep(2 * time.Second)
+		if got := warnings(); len(got) != 0 {
+			t.Errorf("after the outage: %+v", got)
+		}
+
+		c.use.Store(&proxy.CopyUse{FailingSince: first, LastUsed: time.Now()})
+		time.Sleep(30 * time.Second)
+		got := warnings()
+		if len(got) != 1 || !strings.Contains(got[0].Text, "within the last minute") || !strings.Contains(got[0].Advice, "postfix reload") {
+			t.Errorf("after Postfix has avoided the server: %+v", got)
 		}
 	})
 }

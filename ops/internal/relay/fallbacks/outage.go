@@ -12,9 +12,24 @@ import (
 // recentUse is how long a lookup that has needed a copy counts as proof that its server fails.
 const recentUse = time.Minute
 
-// seemsToWork reports whether the reader of a copy works, and no lookup has needed the copy recently.
+// watchServer records the present state of the server of a copy.
+func (k *Keeper) watchServer(c fallback.Copy) {
+	if k.config.IsReaderFailing(c.Table) {
+		k.readerFailures.record(c.Table)
+	}
+	if k.seemsToWork(c) {
+		k.recoveries.record(c.Table)
+	}
+}
+
+// seemsToWork reports whether the reader of a copy works, and no recent lookup has needed the copy. A lookup from before the reader's
+// recovery does not count.
 func (k *Keeper) seemsToWork(c fallback.Copy) bool {
-	return !k.config.IsReaderFailing(c.Table) && time.Since(k.config.UseOf(c).LastUsed) >= recentUse
+	if k.config.IsReaderFailing(c.Table) {
+		return false
+	}
+	lastUsed := k.config.UseOf(c).LastUsed
+	return time.Since(lastUsed) >= recentUse || lastUsed.Before(k.readerFailures.last(c.Table))
 }
 
 // outageOf returns the start of the outage in which the last lookup has failed, unless the server has recovered since that lookup.

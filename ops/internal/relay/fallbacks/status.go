@@ -64,6 +64,7 @@ func (k *Keeper) AddTo(status *api.Status) {
 func (k *Keeper) outageWarnings(states []api.FallbackState) []api.Warning {
 	var tables []string
 	since := time.Now()
+	isReaderFailing := false
 	for _, state := range states {
 		isInUse := state.Ready && !state.Distrusted && !state.FailingSince.IsZero()
 		if !isInUse {
@@ -74,6 +75,7 @@ func (k *Keeper) outageWarnings(states []api.FallbackState) []api.Warning {
 			continue
 		}
 		tables = append(tables, state.Table)
+		isReaderFailing = isReaderFailing || k.config.IsReaderFailing(state.Copy)
 		if start.Before(since) {
 			since = start
 		}
@@ -81,8 +83,16 @@ func (k *Keeper) outageWarnings(states []api.FallbackState) []api.Warning {
 	if len(tables) == 0 {
 		return nil
 	}
-	text := fmt.Sprintf("a server fails, so fallback copies answer for %s; see the mail log", strings.Join(tables, ", "))
-	return []api.Warning{{Kind: api.WarnFallback, Since: since, Text: text}}
+	names := strings.Join(tables, ", ")
+	warning := api.Warning{Kind: api.WarnFallback, Since: since}
+	if isReaderFailing {
+		warning.Text = fmt.Sprintf("a server fails, so fallback copies answer for %s; see the mail log", names)
+	} else {
+		// Only the next lookup in each table can tell whether Postfix reaches the server too.
+		warning.Text = fmt.Sprintf("fallback copies answered for %s within the last minute, but their server may be back", names)
+		warning.Advice = "this ends a minute after the last failed lookup; if it stays, see the mail log, and run: postfix reload"
+	}
+	return []api.Warning{warning}
 }
 
 func distrustWarnings(states []api.FallbackState) []api.Warning {

@@ -80,6 +80,10 @@ func (g *group) describe(status api.Status) api.Incident {
 		incident.Impact = incident.Impact.Worse(impactOf(warning))
 	}
 	incident.Mail = incident.Impact.Describe()
+	if listsFallbacksInUse(main) {
+		// No sync fails, or that would be the main warning. So the server may be back.
+		incident.Mail = "known mail flows; unknown recipients are deferred only while the server fails"
+	}
 	if g.origin.Kind == api.OriginDatabase {
 		addObstacles(&incident, g.origin.Name, status.Dependencies)
 	}
@@ -138,16 +142,26 @@ func (g *group) defaultAction() string {
 // addObstacles corrects the incident of a database without which this relay cannot handle known mail. The agent's failure to read the
 // database does not prove that Postfix fails too.
 func addObstacles(incident *api.Incident, database string, dependencies []api.Dependency) {
+	var obstacles []api.Obstacle
 	for _, dependency := range dependencies {
-		for _, obstacle := range dependency.Obstacles {
-			if dependency.Without == database && !obstacle.DelaysOnly {
-				incident.Impact = incident.Impact.Worse(api.ImpactDeferred)
-				incident.Mail = fmt.Sprintf("if Postfix cannot use the database either, mail is deferred because of %s (%s)",
-					obstacle.Table, obstacle.Reason)
-				return
-			}
+		if dependency.Without == database {
+			obstacles = append(obstacles, dependency.Obstacles...)
 		}
 	}
+	if len(obstacles) == 0 {
+		return
+	}
+	obstacle := obstacles[0]
+	effect := "known mail is accepted, but may wait in the queue"
+	if i := slices.IndexFunc(obstacles, func(o api.Obstacle) bool { return !o.DelaysOnly }); i >= 0 {
+		obstacle = obstacles[i]
+		effect = "mail is deferred"
+	}
+	incident.Mail = fmt.Sprintf("if Postfix cannot use the database either, %s because of %s (%s)", effect, obstacle.Table, obstacle.Reason)
+	if incident.Impact == api.ImpactRejected {
+		incident.Mail += "; mail for new recipients may be rejected or bounce"
+	}
+	incident.Impact = incident.Impact.Worse(api.ImpactDeferred)
 }
 
 // impactOf returns what the condition behind one warning does to mail.

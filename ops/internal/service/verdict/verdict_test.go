@@ -2,6 +2,7 @@ package verdict_test
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -66,6 +67,26 @@ func TestIncidents(t *testing.T) {
 		}
 		if !slices.Equal(got, test.want) {
 			t.Errorf("%s: got %q, want %q", name, got, test.want)
+		}
+	}
+}
+
+// TestIncidents_MailWaitsInQueue ensures that the verdict does not say that known mail flows if its delivery needs the database.
+func TestIncidents_MailWaitsInQueue(t *testing.T) {
+	delays := api.Obstacle{Table: "mysql:/boxes.cf", DelaysOnly: true}
+	defers := api.Obstacle{Table: "mysql:/alias.cf"}
+	for want, obstacles := range map[string][]api.Obstacle{
+		"may wait in the queue because of mysql:/boxes.cf": {delays},
+		"mail is deferred because of mysql:/alias.cf":      {delays, defers},
+	} {
+		var status api.Status
+		status.Ready = true
+		status.Dependencies = []api.Dependency{{Without: "one", Obstacles: obstacles}}
+		status.SetWarnings(failingTable("a", "one", 0))
+
+		got := verdict.Incidents(status)[0]
+		if got.Impact != api.ImpactDeferred || !strings.Contains(got.Mail, want) {
+			t.Errorf("got %+v, want %q", got, want)
 		}
 	}
 }
