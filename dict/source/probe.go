@@ -31,6 +31,9 @@ type Probe struct {
 	Keys []string
 
 	Remarks []string // see Reading
+
+	// IgnoresAccents is true if the collation of a key column does, unlike a raft table. A remark names the collation.
+	IgnoresAccents bool
 }
 
 // Probe looks for keys that a dump of an SQL or LDAP server may have missed. The source must name the file that Postfix uses.
@@ -71,7 +74,9 @@ func (s Source) Probe(ctx context.Context, reading dict.Content) (Probe, error) 
 			"because the server's keys could not be listed independently: %v", f.hideSecrets(err)))
 	}
 	if s.kind != kindLDAP {
-		probe.Remarks = append(probe.Remarks, f.collationRemarks(ctx)...)
+		collations := f.collationRemarks(ctx)
+		probe.Remarks = append(probe.Remarks, collations...)
+		probe.IgnoresAccents = len(collations) > 0
 	}
 	return probe, nil
 }

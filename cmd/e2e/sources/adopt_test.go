@@ -174,6 +174,17 @@ func TestAdopt_Import(t *testing.T) {
 	clitest.Has(t, adopt(), "CONFLICT, there as another type")
 }
 
+// TestAdopt_ByHandLeavesAliases ensures that the script for a migration by hand comes with a warning if other relays share the alias file.
+func TestAdopt_ByHandLeavesAliases(t *testing.T) {
+	t.Parallel()
+	site := newSite(t)
+	n := clitest.StartAgent(t)
+	n.OK("table", "create", "aliases")
+	result := n.Run("adopt", "--config-dir", site, "--yes", "--keep", "--lines", "change")
+	clitest.Has(t, result.Out, "virtual_alias_maps = proxy:raft:virtual")
+	clitest.Has(t, result.Err, "Postfix keeps reading hash:"+site+"/aliases")
+}
+
 // TestAdopt_Verify ensures that answers that differ are shown with their key and exit 1, and that aliases have to be
 // in effect.
 func TestAdopt_Verify(t *testing.T) {

@@ -113,10 +113,12 @@ func (c *adoptCommand) printChangeScript(m *migration) {
 			c.warnf("%s: %s", table.Name, m.plan.ConflictAdvice(table))
 		}
 	}
+	notes := m.steps.Advice
 	if c.leave {
-		for _, note := range m.steps.Notes {
-			c.warnf("%s", note)
-		}
+		notes = m.steps.Notes
+	}
+	for _, note := range notes {
+		c.warnf("%s", note)
 	}
 	c.printWarnings(m.steps)
 	for _, line := range m.steps.PostraftCF {

@@ -192,7 +192,8 @@ func (c *initCommand) printStarted(result setup.Result) error {
 	if !c.flags.Changed("join") {
 		c.printf("To rebuild the cluster, run: postraft snapshot restore FILE")
 	}
-	c.printf("Once it has the tables, run: postraft adopt --apply --keep")
+	c.printf("If you have kept or restored %s, it needs no new migration.", filepath.Dir(result.Config))
+	c.printf("Otherwise, once it has the tables, run: postraft adopt --apply --keep")
 	return nil
 }
 

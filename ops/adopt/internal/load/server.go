@@ -76,19 +76,20 @@ func ReadServer(ctx context.Context, postfix proxy.Postfix, duplicate, original 
 	aboutEntries := slices.Concat(entries.Notices, entries.Remarks)
 	_, path, _ := strings.Cut(duplicate.String(), ":")
 	return &Source{
-		Kind:          SourceServer,
-		File:          path,
-		Type:          dict.TypeHash,
-		All:           entries.All(),
-		Entries:       entries.Len(),
-		Bytes:         entries.Bytes(),
-		Note:          strings.Join(aboutEntries, "; "),
-		Server:        duplicate,
-		DuplicateText: duplicate.Text,
-		ReadTime:      readTime,
-		Notices:       slices.Concat(aboutEntries, probe.Remarks),
-		Deviations:    entries.Deviations,
-		ExtraKeys:     probe.Keys,
+		Kind:           SourceServer,
+		File:           path,
+		Type:           dict.TypeHash,
+		All:            entries.All(),
+		Entries:        entries.Len(),
+		Bytes:          entries.Bytes(),
+		Note:           strings.Join(aboutEntries, "; "),
+		Server:         duplicate,
+		DuplicateText:  duplicate.Text,
+		ReadTime:       readTime,
+		Notices:        slices.Concat(aboutEntries, probe.Remarks),
+		IgnoresAccents: probe.IgnoresAccents,
+		Deviations:     entries.Deviations,
+		ExtraKeys:      probe.Keys,
 	}, nil
 }
 

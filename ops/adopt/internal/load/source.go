@@ -59,6 +59,9 @@ type Source struct {
 	ReadTime      time.Duration // how long the query for all entries took
 	Notices       []string      // the ways in which its result may differ from Postfix's lookups
 
+	// IgnoresAccents is true if the server finds a key under spellings with other accents, which the raft table will not.
+	IgnoresAccents bool
+
 	// Deviations are those Notices that keep a migration from making the table a source.
 	Deviations []string
 

@@ -1,6 +1,13 @@
 package plan
 
-import "slices"
+import (
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"postraft/fsm"
+	"postraft/ops/adopt/internal/load"
+)
 
 // An operator can carry out a plan by hand, with the postconf(1) commands that adopt prints. Those commands only switch Postfix from the
 // original tables to proxy:raft:NAME:
@@ -22,6 +29,7 @@ func (p *Plan) WantedForManualEdits(tables []*Table) *Wanted {
 			b.replace(t, u)
 		}
 	}
+	b.adviseOfUnsharedFiles()
 	b.addSources(tables)
 	if slices.ContainsFunc(tables, (*Table).NeedsSource) {
 		b.wanted.Notes = append(b.wanted.Notes,
@@ -29,6 +37,30 @@ func (p *Plan) WantedForManualEdits(tables []*Table) *Wanted {
 	}
 	b.wanted.Values = allValuesAfterEdits(p.Observed.Settings, b.renames.editedValues())
 	return b.wanted
+}
+
+// adviseOfUnsharedFiles names the files that other relays share, but that stay local here for lack of a mirror. The agent does not
+// report an alias file later, because that may belong to one host.
+func (b *builder) adviseOfUnsharedFiles() {
+	var files []string
+	for _, t := range b.plan.Tables {
+		isLocalFile := t.MigratedTo == "" && filepath.IsAbs(t.Name.Map) && !load.IsServerTable(t.Name)
+		requiresMirror := slices.ContainsFunc(t.Uses, func(u *Use) bool { return u.requiresMirror })
+		if isLocalFile && requiresMirror && b.plan.clusterHasTableFor(t) {
+			files = append(files, t.Name.String())
+		}
+	}
+	if len(files) > 0 {
+		b.wanted.addAdvice("after a migration by hand, Postfix keeps reading " + strings.Join(files, ", ") + ", which only a mirror " +
+			"can replace; it misses their changes in the cluster, and status does not warn of an alias file; --apply sets up mirrors")
+	}
+}
+
+// clusterHasTableFor reports whether a raft table is named after the file of a table, perhaps with a prefix.
+func (p *Plan) clusterHasTableFor(t *Table) bool {
+	return slices.ContainsFunc(p.Observed.Agent.Status.Tables, func(info fsm.TableInfo) bool {
+		return strings.HasSuffix(info.Name, filepath.Base(t.Name.Map))
+	})
 }
 
 // withRestoredOriginals returns the given tables, and those whose migration has been overwritten (p.Drifts). That happens when a tool such

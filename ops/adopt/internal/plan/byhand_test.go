@@ -77,3 +77,20 @@ func TestPlan_Unsyncable(t *testing.T) {
 	p.ExcludeUnsyncable()
 	wantFates(t, p, fate{table: "mysql:/alias.cf", skippedBecause: "the agent needs a source for it, but the agent has no configuration file"})
 }
+
+// TestPlan_FilesLeftByHand ensures that the operator learns of shared files that the commands leave local for lack of a mirror.
+func TestPlan_FilesLeftByHand(t *testing.T) {
+	host := testRelay{
+		config: []string{
+			"alias_maps = hash:/aliases hash:/own",
+			"virtual_mailbox_maps = hash:/boxes",
+			"virtual_alias_maps = hash:/virtual",
+		},
+		raftTables: []string{"aliases", "mx_boxes", "virtual"},
+	}.host(t)
+	for _, options := range []Options{{Apply: true}, {Apply: false}} {
+		p, err := New(host, options)
+		adopttest.Must(t, err)
+		adopttest.WantLines(t, "the advice", p.WantedForManualEdits(p.Shared()).Advice, "keeps reading hash:/aliases, hash:/boxes, which")
+	}
+}

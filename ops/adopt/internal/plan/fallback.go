@@ -234,8 +234,10 @@ func (b *builder) addFallbacks() {
 		b.wanted.Notes = append(b.wanted.Notes, "a fallback copy answers only while its server fails, "+
 			"and is left out if the agent cannot log in or lacks the memory for it, which --apply tests before it changes Postfix; "+
 			"to see why a table is not a source instead, run: postraft source check TYPE:FILE")
-		b.wanted.Advice = slices.Concat(p.newDomainNotes(), p.verificationNotes())
-		b.wanted.Notes = append(b.wanted.Notes, b.wanted.Advice...)
+		b.wanted.addAdvice(p.verificationNotes()...)
+	}
+	if hasNewFallback || slices.ContainsFunc(p.Tables, (*Table).NeedsSource) {
+		b.wanted.addAdvice(p.newDomainNotes()...)
 	}
 	for _, obsolete := range p.ObsoleteFallbacks() {
 		b.wanted.ObsoleteSettings = append(b.wanted.ObsoleteSettings, obsolete.setting())

@@ -11,17 +11,17 @@ import (
 // A fallback copy must answer "not found" for a domain that it lacks, because Postfix also looks up the domain of each sender. A domain
 // that was added since the last sync therefore looks like a foreign one, whereas Postfix without the copy would defer its mail. This file
 // tells the operator if that mail is rejected permanently, which only the restrictions of smtpd(8) can prevent.
-// Address verification can reject a new alias in the same way.
+// A stale table with a source lacks new domains too. Address verification can reject a new alias in the same way.
 
-// newDomainNotes returns a note for each list of restrictions that rejects mail for a domain that a fallback copy lacks.
+// newDomainNotes returns a note for each list of restrictions that rejects mail for a domain that was added since the last sync.
 func (p *Plan) newDomainNotes() []string {
-	if !p.hasFallbackForDomains() || strings.HasPrefix(p.expanded("relay_domains_reject_code"), "4") {
+	if !p.syncsDomains() || strings.HasPrefix(p.expanded("relay_domains_reject_code"), "4") {
 		return nil
 	}
 	var notes []string
 	for _, param := range []string{"smtpd_relay_restrictions", "smtpd_recipient_restrictions"} {
 		if slices.Contains(dict.Words(p.expanded(param)), "reject_unauth_destination") {
-			notes = append(notes, fmt.Sprintf("while a fallback copy answers, mail for a domain that was added since its last sync can be "+
+			notes = append(notes, fmt.Sprintf("while a table is stale, mail for a domain that was added since its last sync can be "+
 				"rejected permanently; to defer it, replace reject_unauth_destination with defer_unauth_destination in %s", param))
 		}
 	}
@@ -38,11 +38,11 @@ func (p *Plan) verificationNotes() []string {
 		"to defer its mail, set unverified_recipient_reject_code = 450"}
 }
 
-// hasFallbackForDomains reports whether a table with a fallback copy decides which domains Postfix accepts mail for.
-func (p *Plan) hasFallbackForDomains() bool {
+// syncsDomains reports whether a table with a fallback copy or a new source decides which domains Postfix accepts mail for.
+func (p *Plan) syncsDomains() bool {
 	for _, param := range []string{"mydestination", "relay_domains", "virtual_alias_domains", "virtual_mailbox_domains"} {
 		for _, word := range dict.Words(p.expanded(param)) {
-			if t := p.byName[dict.TrimProxy(word)]; t != nil && t.Fallback != nil {
+			if t := p.byName[dict.TrimProxy(word)]; t != nil && (t.Fallback != nil || t.NeedsSource()) {
 				return true
 			}
 		}

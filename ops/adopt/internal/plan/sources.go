@@ -125,6 +125,10 @@ func (b *builder) addSources(tables []*Table) {
 		"one relay with this source is enough; defining it on more relays gives failover",
 		"a change on the server reaches Postfix with the next sync, and mail for a new address is rejected until then; "+
 			"unless source_interval is set, that takes up to about "+strings.Join(delays, ", "))
+	if slices.ContainsFunc(tables, func(t *Table) bool { return t.NeedsSource() && t.Source.IgnoresAccents }) {
+		b.wanted.addAdvice("the database ignores accents, but raft tables do not, so josé@ no longer finds jose@; " +
+			"to keep a table on its server, without a fallback copy, add --except TYPE:FILE")
+	}
 }
 
 // NeedsSource reports whether this relay's agent is to synchronize the raft table from the table's server.

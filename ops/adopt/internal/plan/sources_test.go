@@ -7,6 +7,7 @@ import (
 
 	"postraft/dict/source"
 	"postraft/ops/adopt/internal/adopttest"
+	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/relay/adopted"
@@ -70,4 +71,15 @@ func addOtherInstance(t *testing.T, host *observe.Host, record adopted.Record) {
 	dir := t.TempDir()
 	opstest.WriteOldFile(t, filepath.Join(dir, adopted.RecordFile), string(record.Bytes()), 0o644)
 	opstest.WriteOldFile(t, filepath.Join(host.Agent.DataDir, "adopted.instances"), dir+"\n", 0o644)
+}
+
+// TestPlan_AdviceOnSources ensures that the limits of sources are advice, which the short form of adopt prints, and that it has each once.
+func TestPlan_AdviceOnSources(t *testing.T) {
+	p := mustPlanForApply(t, unmigratedHost(t, "virtual_alias_maps = mysql:/alias.cf", "relay_domains = proxy:mysql:/domains.cf",
+		"smtpd_relay_restrictions = reject_unauth_destination"), Options{})
+	for _, table := range p.Shared() {
+		table.Source = &load.Source{Kind: load.SourceServer, File: table.Name.Map + source.CopySuffix, IgnoresAccents: true}
+		table.Fallback = nil
+	}
+	adopttest.WantLines(t, "the advice", p.Wanted(p.Shared()).Advice, "ignores accents", "while a table is stale")
 }

@@ -32,6 +32,12 @@ type Wanted struct {
 	Warnings []string
 }
 
+// addAdvice adds notes on which the operator should act.
+func (w *Wanted) addAdvice(notes ...string) {
+	w.Notes = append(w.Notes, notes...)
+	w.Advice = append(w.Advice, notes...)
+}
+
 // FrontEnd describes the program that connects Postfix's proxymap services to the agent.
 type FrontEnd struct {
 	HasStandby bool   // it answers from the agent's last copy of the tables while the agent is down
