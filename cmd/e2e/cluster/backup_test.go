@@ -37,7 +37,14 @@ func TestBackups_OnEveryNode(t *testing.T) {
 			}
 			return nil
 		})
-		clitest.Has(t, relay.OK("status"), "the newest in "+dirs[relay.Name]+" is ")
+		// The agent counts a file only once its directory is synced, which is after the file has appeared.
+		testkit.Eventually(t, relay.Name+" shows the age of the file", func() error {
+			status := relay.OK("status")
+			if !strings.Contains(status, "the newest in "+dirs[relay.Name]+" is ") {
+				return fmt.Errorf("its status is:\n%s", status)
+			}
+			return nil
+		})
 	}
 
 	restarted := relays[2]
