@@ -23,8 +23,7 @@ type options struct {
 
 	mailboxes int // of an SQL site
 
-	baselineBin string // has the programs of a release without the standby
-	releaseBin  string // has the programs of the last release
+	releaseBin string // has the programs of the last release
 }
 
 // A bench holds the files and processes of one scenario.

@@ -33,7 +33,7 @@ func TestRun_Scenarios(t *testing.T) {
 		var out strings.Builder
 		args := []string{"--bin", bin, "--only", test.only, "--rounds", "1", "--time", "50ms", "--messages", "50", "--mailboxes", "2000"}
 		if test.only == "fanout" {
-			args = append(args, "--baseline", bin)
+			args = append(args, "--release", bin)
 		}
 		err := run(t.Context(), args, &out)
 		t.Log(out.String())

@@ -1,6 +1,6 @@
 // Command bench measures what a site notices of postraft, beside the programs that would do the same work.
 //
-//	make bench                                       all scenarios, in a few minutes
+//	make bench                                       all scenarios
 //	make bench BENCH='--only lookups --rounds 3'     some of them
 //	make bench BENCH=--help                          what there is
 //

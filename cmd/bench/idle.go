@@ -27,7 +27,7 @@ const (
 
 // idleSite compares the reader of this version with that of the last release.
 func idleSite(b *bench) error {
-	if !b.canRunHealthySites() {
+	if !b.canRunSQLSite() || !b.hasLastRelease() {
 		return nil
 	}
 	last, err := b.startMigratedSite("last", b.releaseBin)

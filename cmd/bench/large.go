@@ -41,7 +41,7 @@ func largeSite(b *bench) error {
 		fmt.Fprintln(b.out, "LEFT OUT: this scenario needs root, mariadb-server and postfix-mysql")
 		return nil
 	}
-	if !b.hasPrograms("the last release", b.releaseBin) {
+	if !b.hasLastRelease() {
 		return nil
 	}
 	panel, err := b.startPanel("large", largeFactor*b.mailboxes)

@@ -24,12 +24,13 @@ type scenario struct {
 
 var scenarios = []scenario{
 	{"mail", "messages a second through smtpd(8) and cleanup(8), beside the same tables in lmdb with and without proxymap(8)", mail},
-	{"site", "messages of 20 kB a second after adopt --apply, with content checks, beside local files, proxy:mysql: and the baseline", site},
+	{"site", "messages of 20 kB a second after adopt --apply, with content checks, beside local files, proxy:mysql: and the last release", site},
 	{"sql", "messages a second and queries for each, with seven SQL tables on a near and on a far server, beside plain Postfix", sqlSite},
 	{"fallback", "messages a second with fallback copies of seven SQL tables, beside proxy:mysql:, and the cost of the copies", fallbackCopies},
 	{"release", "replies, bounces and costs of a healthy SQL site, beside the last release and plain Postfix", release},
 	{"idle", "load of an idle SQL site, and the time until a change reaches a source or a copy, beside the last release", idleSite},
 	{"large", "memory and statements for the fallback copies of 200000 mailboxes, beside the last release", largeSite},
+	{"soak", "memory of the agent of an SQL site during ten minutes of mail, changed rows and temporary entries", soak},
 	{"propagation", "time until a change of one alias in 100000 has reached three relays, beside rsync(1) and postmap(1)", propagation},
 	{"lookups", "lookups a second in a table of 100000 entries, beside the stock proxymap(8) over lmdb", lookups},
 	{"patterns", "lookups a second in large cidr, pcre and regexp tables, beside the stock proxymap(8)", patterns},
@@ -42,8 +43,8 @@ var scenarios = []scenario{
 	{"restart", "time from the start of an agent with a million entries until it answers a lookup", restart},
 	{"standby", "messages a second while the agent is stopped, beside the same relay with its agent", standbyMail},
 	{"takeover", "time until the first answer on standby with a million entries, beside a restart of the agent", standbyStart},
-	{"trickle", "disk writes and CPU time at one put a second in a large table, beside the baseline", trickle},
-	{"fanout", "CPU time of each of five agents for an import of 100000 lines, beside the baseline", fanout},
+	{"trickle", "disk writes and CPU time at one put a second in a large table, beside the last release", trickle},
+	{"fanout", "CPU time of each of five agents for an import of 100000 lines, beside the last release", fanout},
 	{"failover", "time without updates when the leader is killed, for a client of another agent", failover},
 	{"forming", "time until sixty new agents that are started together are ready in one cluster", forming},
 	{"loaded", "elections and failed updates while all processors are busy and a million lines are imported", loaded},
@@ -68,7 +69,6 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	flags.IntVar(&o.messages, "messages", 3000, "how many messages are sent in each round; site sends a third of that")
 	flags.IntVar(&o.mailboxes, "mailboxes", 20_000, "how many mailboxes an SQL site has; large has ten times that")
 	flags.StringVar(&o.bin, "bin", "bin", "`directory` of the program postraft")
-	flags.StringVar(&o.baselineBin, "baseline", "bin/baseline", "`directory` of the programs of the release to compare costs with")
 	flags.StringVar(&o.releaseBin, "release", "bin/release", "`directory` of the programs of the last release")
 	flags.Usage = func() {
 		fmt.Fprintf(out, "Usage: postraft-bench [flags]\n\nScenarios:\n")

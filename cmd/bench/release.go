@@ -29,7 +29,7 @@ type siteUsage struct {
 
 // release compares a healthy site with the last release, and with plain Postfix.
 func release(b *bench) error {
-	if !b.canRunHealthySites() {
+	if !b.canRunSQLSite() || !b.hasLastRelease() {
 		return nil
 	}
 	b.messages = b.panelMessages()
@@ -51,13 +51,13 @@ func release(b *bench) error {
 	return b.compareVerdicts(plain.contender, last.contender, current.contender)
 }
 
-// canRunHealthySites reports whether this machine has all that the sites need, and says so if it does not.
-func (b *bench) canRunHealthySites() bool {
+// canRunSQLSite reports whether this machine has all that a healthySite needs, and says so if it does not.
+func (b *bench) canRunSQLSite() bool {
 	if os.Geteuid() != 0 || !hasMariaDB() || !hasTableType("lmdb") || !hasTableType("pcre") {
 		fmt.Fprintln(b.out, "LEFT OUT: this scenario needs root, mariadb-server, postfix-mysql, postfix-lmdb and postfix-pcre")
 		return false
 	}
-	return b.hasPrograms("the last release", b.releaseBin)
+	return true
 }
 
 // compareCosts prints what the sites consume while they are idle, and while they receive mail.

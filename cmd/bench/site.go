@@ -73,13 +73,13 @@ func (b *bench) startSites() ([]*contender, []pairing, error) {
 	}
 	contenders := []*contender{manyRules.theirs, manyRules.ours, fewRules.theirs, fewRules.ours}
 	pairings := []pairing{fewRules, manyRules}
-	if b.hasBaseline() {
-		earlier, err := b.startBaselineSite(few)
+	if b.hasLastRelease() {
+		earlier, err := b.startLastReleaseSite(few)
 		if err != nil {
 			return nil, nil, err
 		}
 		contenders = append(contenders, earlier)
-		pairings = append(pairings, pairing{name: "few, the baseline", ours: fewRules.ours, theirs: earlier})
+		pairings = append(pairings, pairing{name: "few, the last release", ours: fewRules.ours, theirs: earlier})
 	}
 	if !hasMariaDB() {
 		fmt.Fprintln(b.out, "LEFT OUT: MariaDB, which needs mariadb-server and postfix-mysql")
@@ -111,9 +111,9 @@ func (b *bench) startBeforeAndAfter(a *agent, name, checks string) (pairing, err
 	return pairing{name: name + ", local files", ours: after, theirs: before}, nil
 }
 
-// startBaselineSite starts a relay that the baseline has migrated.
-func (b *bench) startBaselineSite(checks string) (*contender, error) {
-	earlier, err := b.withPrograms("baseline", b.baselineBin)
+// startLastReleaseSite starts a relay that the last release has migrated.
+func (b *bench) startLastReleaseSite(checks string) (*contender, error) {
+	earlier, err := b.withPrograms("last", b.releaseBin)
 	if err != nil {
 		return nil, err
 	}
@@ -121,7 +121,7 @@ func (b *bench) startBaselineSite(checks string) (*contender, error) {
 	if err != nil {
 		return nil, err
 	}
-	site, err := earlier.startAdoptedSite(agents[0], "baseline", "lmdb:"+b.dir+"/", checks)
+	site, err := earlier.startAdoptedSite(agents[0], "last", "lmdb:"+b.dir+"/", checks)
 	if err != nil {
 		return nil, err
 	}

@@ -1,6 +1,6 @@
 package main
 
-// These scenarios compare what a healthy relay costs with an earlier release, the baseline. Both versions run at the same time, and
+// These scenarios compare what a healthy relay costs with the last release. Both versions run at the same time, and
 // the figures are bytes and CPU time, so other load on the machine hardly affects the ratios.
 
 import (
@@ -21,15 +21,11 @@ const (
 	fanoutAgents = 5
 )
 
-func (b *bench) hasBaseline() bool {
-	return b.hasPrograms("the baseline", b.baselineBin)
-}
-
-// hasPrograms reports whether a directory has the programs of another version, and says so if it does not.
-func (b *bench) hasPrograms(version, bin string) bool {
-	_, err := os.Stat(filepath.Join(bin, "postraft"))
+// hasLastRelease reports whether the programs of the last release are there, and says so if they are not.
+func (b *bench) hasLastRelease() bool {
+	_, err := os.Stat(filepath.Join(b.releaseBin, "postraft"))
 	if err != nil {
-		fmt.Fprintf(b.out, "LEFT OUT: %s, whose programs are not in %s\n", version, bin)
+		fmt.Fprintf(b.out, "LEFT OUT: the last release, whose programs are not in %s\n", b.releaseBin)
 	}
 	return err == nil
 }
@@ -71,8 +67,8 @@ func usageOf(agents []*agent) usage {
 
 // A costComparison has one cluster of each version, and what they have consumed in each round.
 type costComparison struct {
-	current, baseline             []*agent
-	currentRounds, baselineRounds []usage
+	current, last             []*agent
+	currentRounds, lastRounds []usage
 }
 
 // startBoth starts one cluster of each version, in the subdirectories with the given suffix.
@@ -85,11 +81,11 @@ func startBoth(b *bench, suffix string, agents int) (*costComparison, error) {
 	if c.current, err = currentBench.startAgents(agents); err != nil {
 		return nil, err
 	}
-	baselineBench, err := b.withPrograms("baseline"+suffix, b.baselineBin)
+	lastBench, err := b.withPrograms("last"+suffix, b.releaseBin)
 	if err != nil {
 		return nil, err
 	}
-	c.baseline, err = baselineBench.startAgents(agents)
+	c.last, err = lastBench.startAgents(agents)
 	return c, err
 }
 
@@ -98,17 +94,17 @@ func (c *costComparison) onBoth(work func(*agent) error) error {
 	if err := work(c.current[0]); err != nil {
 		return err
 	}
-	return work(c.baseline[0])
+	return work(c.last[0])
 }
 
 // measure records what both clusters consume during one round.
 func (c *costComparison) measure(round func() error) error {
-	current, baseline := usageOf(c.current), usageOf(c.baseline)
+	current, last := usageOf(c.current), usageOf(c.last)
 	if err := round(); err != nil {
 		return err
 	}
 	c.currentRounds = append(c.currentRounds, usageOf(c.current).since(current))
-	c.baselineRounds = append(c.baselineRounds, usageOf(c.baseline).since(baseline))
+	c.lastRounds = append(c.lastRounds, usageOf(c.last).since(last))
 	return nil
 }
 
@@ -118,12 +114,12 @@ func (u usage) since(start usage) usage {
 
 // print prints the totals of all rounds, divided by count. Totals include rare work, which a median would hide.
 func (c *costComparison) print(b *bench, name string, count int) {
-	current, baseline := perOperation(c.currentRounds, count), perOperation(c.baselineRounds, count)
+	current, last := perOperation(c.currentRounds, count), perOperation(c.lastRounds, count)
 	b.row(name,
-		fmt.Sprintf("%v, %.2f", round3(current.cpu), float64(current.cpu)/float64(baseline.cpu)),
-		fmt.Sprintf("%.0f, %.2f", current.bytesToDisk, current.bytesToDisk/baseline.bytesToDisk),
-		fmt.Sprintf("%.0f, %.2f", current.bytesWritten, current.bytesWritten/baseline.bytesWritten))
-	b.summary.add("the baseline's CPU time, "+name, []float64{float64(current.cpu) / float64(baseline.cpu)})
+		fmt.Sprintf("%v, %.2f", round3(current.cpu), float64(current.cpu)/float64(last.cpu)),
+		fmt.Sprintf("%.0f, %.2f", current.bytesToDisk, current.bytesToDisk/last.bytesToDisk),
+		fmt.Sprintf("%.0f, %.2f", current.bytesWritten, current.bytesWritten/last.bytesWritten))
+	b.summary.add("the last release's CPU time, "+name, []float64{float64(current.cpu) / float64(last.cpu)})
 }
 
 func printCostHeader(b *bench, subject string) {
@@ -143,7 +139,7 @@ func perOperation(rounds []usage, count int) usage {
 
 // trickle makes one put a second in a large table, as a stream of bans would.
 func trickle(b *bench) error {
-	if !b.hasBaseline() {
+	if !b.hasLastRelease() {
 		return nil
 	}
 	putsPerRound := max(int(trickleFactor*b.time/time.Second), 1)
@@ -187,7 +183,7 @@ func (c *costComparison) putEachSecond(b *bench, first, count int) error {
 // fanout measures what the import of a new table costs each node of a cluster. The work for each node does not depend on their number, so
 // a small cluster is enough. The same pause without an import shows how much of that cost is the idle load.
 func fanout(b *bench) error {
-	if !b.hasBaseline() {
+	if !b.hasLastRelease() {
 		return nil
 	}
 	c, err := startBoth(b, "", fanoutAgents)
@@ -197,7 +193,7 @@ func fanout(b *bench) error {
 	b.sleep(settleFactor * b.time)
 	printCostHeader(b, "each node")
 
-	idle := &costComparison{current: c.current, baseline: c.baseline}
+	idle := &costComparison{current: c.current, last: c.last}
 	for round := range b.rounds {
 		if err := writeSource(b.path("source"), entries, round); err != nil {
 			return err
