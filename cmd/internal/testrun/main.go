@@ -1,6 +1,6 @@
 // Command testrun runs "go test" so that no test is left out in silence:
 //
-//	testrun [-go GO] [-packages PATTERNS] [-only TRAIT] [-long] [-rounds N [-busy N]] -- FLAG...
+//	testrun [-go GO] [-packages PATTERNS] [-only TRAIT] [-long] [-ahead] [-rounds N [-busy N]] -- FLAG...
 //
 // It prints one line for each package and the output of each failed test. It ends with one summary of the skipped tests, grouped by
 // their reasons. Root in continuous integration (CI=true) has all that a test can need, so there a skipped test fails the run, unless
@@ -30,6 +30,7 @@ func main() {
 	flag.StringVar(&r.patterns, "packages", "./...", "the packages, as patterns separated by spaces")
 	flag.Var(&r.only, "only", "run only the packages with this trait: clock, goroutines or host")
 	flag.BoolVar(&r.onlyLong, "long", false, "run only the long tests")
+	flag.BoolVar(&r.compileAhead, "ahead", false, "compile later tests while the processors are idle")
 	flag.IntVar(&r.rounds, "rounds", 0, "run the tests so many times, and list the failures with their rates")
 	flag.IntVar(&r.busyLoops, "busy", 0, "the number of busy loops that run beside those rounds")
 	flag.Parse()
@@ -43,14 +44,15 @@ var errSkipped = errors.New("tests were left out that no other stage of CI runs"
 
 // A runner has the settings of one run. See the flags in main.
 type runner struct {
-	goCommand   string
-	patterns    string
-	only        trait // empty for all packages
-	onlyLong    bool
-	rounds      int // zero for an ordinary run
-	busyLoops   int
-	forbidSkips bool
-	out         io.Writer
+	goCommand    string
+	patterns     string
+	only         trait // empty for all packages
+	onlyLong     bool
+	compileAhead bool
+	rounds       int // zero for an ordinary run
+	busyLoops    int
+	forbidSkips  bool
+	out          io.Writer
 }
 
 // run calls "go test" with the flags, and prints the report.
@@ -79,6 +81,13 @@ func (r runner) run(flags []string) error {
 		return r.stress(args)
 	}
 
+	if r.compileAhead {
+		stop, err := r.startCompilingAhead(flags, importPaths)
+		if err != nil {
+			return err
+		}
+		defer stop()
+	}
 	report, err := r.goTest(args)
 	report.printSummary()
 	if err != nil {

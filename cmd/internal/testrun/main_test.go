@@ -38,6 +38,11 @@ func TestSometimes(t *testing.T) {
 		t.Error("bad luck")
 	}
 }
+func TestOnlyOnce(t *testing.T) {
+	if err := os.Mkdir("has-run", 0o700); err != nil {
+		t.Error(err)
+	}
+}
 func TestCrash(t *testing.T) { println("last words"); os.Exit(3) }
 `
 
@@ -70,6 +75,7 @@ func TestRunner(t *testing.T) {
 		"a build error":      {runner: runner{patterns: "./broken"}, want: "undefined: missing", wantError: true},
 		"a mistyped package": {runner: runner{patterns: "./brokn"}, wantError: true},
 		"no such trait":      {runner: runner{only: usesHost}, want: "has no tests for this run"},
+		"compiling ahead":    {runner: runner{compileAhead: true}, args: "-run OnlyOnce", want: "\n1 passed, 0 failed"},
 		"stress": {
 			runner:    runner{rounds: 2, busyLoops: 1},
 			args:      "-count=1 -run Pass|Sometimes",
