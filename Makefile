@@ -60,7 +60,7 @@ LAST_RELEASE = e15fb4bc
 
 .DEFAULT_GOAL := build
 .PHONY: help build docs deb rpm packages packages-check image vuln cross run quick test test-long test-race test-user test-bare stress race long \
-  race-objects vet lint staticcheck vm site site-test postfix-versions testdata exports postfix bench chaos explore growth fuzz install clean
+  race-objects release-check vet lint staticcheck vm site site-test postfix-versions testdata exports postfix bench chaos explore growth fuzz install clean
 
 help:
 	@echo 'build    build bin/postraft and bin/postraft_proxymap (the default)'
@@ -72,7 +72,7 @@ help:
 	@echo 'vuln     list the known vulnerabilities that the programs in the packages and the image can reach'
 	@echo 'run      build, then run a three-node demo with a sample site and the console, until Ctrl-C'
 	@echo 'quick    run the unit tests in under a minute, without the race detector and without servers'
-	@echo 'test     run all but the long tests, with a real Postfix (under ten minutes); PKGS=./fsm/... selects packages'
+	@echo 'test     run all but the long tests, with a real Postfix (under eight minutes); PKGS=./fsm/... selects packages'
 	@echo 'test-long  run the long tests'
 	@echo 'test-race  run all but the long and the end-to-end tests with the race detector'
 	@echo 'test-user  as root, run make test as the user nobody'
@@ -87,12 +87,13 @@ help:
 	@echo 'postfix-versions  run the Postfix and routing tests with the Postfix of Debian 13 and of Debian testing'
 	@echo 'vm       upgrade, reboot and remove the .deb on Debian 12 and 13, in virtual machines with systemd'
 	@echo 'site     take three containers with systemd and Postfix to a migrated site and back, while mail flows'
-	@echo 'bench    compare postraft with the stock proxymap, etcd and postmap (35 minutes). To run a subset:'
+	@echo 'bench    compare postraft with the stock proxymap, etcd and postmap (an hour). To run a subset:'
 	@echo '         make bench BENCH="--only lookups --rounds 3"; BENCH=--help lists the options'
 	@echo 'chaos    run five agents under random fault injection for DURATION (default 1h); SEED repeats a run'
 	@echo 'explore  run SCENARIOS (default 2000) random membership changes and failures on a simulated network, starting at SEED'
 	@echo 'growth   measure bootstrap, import, failover and restart with 25, 50 and 100 agents that are 20 ms apart'
 	@echo 'fuzz     run each fuzz target for FUZZTIME (default 60s)'
+	@echo 'release-check  run all checks before a release, one at a time (under two hours)'
 	@echo 'install  install into DESTDIR and PREFIX (default /usr/local)'
 	@echo 'clean    remove bin, including the packages and the cached test programs and systems'
 
@@ -140,7 +141,7 @@ run: build
 # The compiler works while Debian's packages are installed.
 test:
 	@$(MAKE) --no-print-directory -j2 postfix build
-	@$(WITH_BUILT) $(TEST) -- $(LINK_CACHE) $(TESTFLAGS)
+	@$(WITH_BUILT) $(TEST) -ahead -- $(LINK_CACHE) $(TESTFLAGS)
 
 test-long: postfix build
 	@$(WITH_BUILT) $(TEST) -long -- $(LINK_CACHE) $(TESTFLAGS)
@@ -208,6 +209,9 @@ bin/site/%/root:
 POSTFIX_SUITES ?= trixie testing
 postfix-versions: build
 	@$(AS_BUILT) sh .ci/postfix-versions '$(GO)' $(POSTFIX_SUITES)
+
+release-check:
+	@bash .ci/release-check
 
 # What this version leaves for later ones to read: see cmd/e2e/upgrade. Run it once more before a release.
 testdata:
