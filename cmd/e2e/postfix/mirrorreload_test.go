@@ -54,12 +54,21 @@ func TestMirror_NeedsReload(t *testing.T) {
 		return nil
 	})
 
-	put := []string{"put", "clients", "198.51.100.1", "reject"}
-	ban := []string{"ban", "clients", "198.51.100.2", "reject", "--for", "1h", "--jail", "sasl", "--host", "mx1"}
-	for _, change := range [][]string{put, ban} {
-		if out := other.Must("", change...); !strings.Contains(out, "on n1 only after a reload") {
-			t.Errorf("%v says: %s", change, out)
+	// The other node learns of the relay's mirror in the background. Only a real change gets the notice, so each attempt has a new key.
+	const notice = "on n1 only after a reload"
+	var put []string
+	attempts := 0
+	testkit.Eventually(t, "a put names the relay", func() error {
+		attempts++
+		put = []string{"put", "clients", fmt.Sprintf("2001:db8::%x", attempts), "reject"}
+		if out := other.Must("", put...); !strings.Contains(out, notice) {
+			return fmt.Errorf("it says: %s", out)
 		}
+		return nil
+	})
+	ban := []string{"ban", "clients", "198.51.100.2", "reject", "--for", "1h", "--jail", "sasl", "--host", "mx1"}
+	if out := other.Must("", ban...); !strings.Contains(out, notice) {
+		t.Errorf("a ban says: %s", out)
 	}
 	if out := other.Must("", put...); strings.Contains(out, "reload") {
 		t.Errorf("a change without effect says: %s", out)

@@ -54,7 +54,25 @@ func newMixedSite(t *testing.T, bareArgs ...string) *mixedSite {
 		s.nodes[2].Must("", "table", "set", table, "--on-problem", "refuse")
 	}
 	s.mx.start()
+	s.awaitConfigurations()
 	return s
+}
+
+// awaitConfigurations waits until each node knows the configurations of all others. They are not in the raft log, so no write waits for them.
+func (s *mixedSite) awaitConfigurations() {
+	s.t.Helper()
+	for _, n := range s.nodes {
+		testkit.Eventually(s.t, n.Name+" knows both relays", func() error {
+			relays, err := n.Admin(testkit.Patience).Relays(s.t.Context())
+			if err != nil {
+				return err
+			}
+			if len(relays.Groups) != 2 || len(relays.Unknown) > 0 {
+				return fmt.Errorf("it knows %+v", relays)
+			}
+			return nil
+		})
+	}
 }
 
 func (s *mixedSite) addPostfix(n *kit.Agent) *postfix {
