@@ -278,6 +278,12 @@ func TestAgent_WithoutDNS(t *testing.T) {
 	c.OK("put", "t", "k", "v")
 	clitest.WriteFile(t, hosts, []byte("127.0.0.1 localhost\n198.51.100.1 mx1.example.com\n"))
 	c.WaitFor("the agent uses the address of the name", at("198.51.100.1"))
+	testkit.Eventually(t, "the agent has finished its second start", func() error {
+		if log := agent.Out.String(); strings.Count(log, agentStarted) < 2 {
+			return fmt.Errorf("it says %q", log)
+		}
+		return nil
+	})
 	if got := c.OK("get", "t", "k"); got != "v\n" {
 		t.Errorf("get: %q", got)
 	}

@@ -18,6 +18,16 @@ import (
 	"postraft/ops/api"
 )
 
+// agentStarted is what an agent logs at the end of each start.
+const agentStarted = `msg="agent started"`
+
+// awaitStart waits for the end of an agent's start. The status can be ready earlier: the agent then has yet to open the HTTPS API, to
+// report what it cannot open, and to pass its state to the metrics and health checks.
+func awaitStart(t *testing.T, agent *kit.Child) {
+	t.Helper()
+	testkit.Eventually(t, "the agent has finished its start", func() error { return agent.Said(agentStarted) })
+}
+
 // TestAgent_LifeAndSockets ensures that an agent serves its direct sockets, tells systemd, reloads a changed
 // configuration on SIGHUP, ends cleanly on SIGTERM, and finds its tables again.
 func TestAgent_LifeAndSockets(t *testing.T) {

@@ -48,6 +48,7 @@ func startCappedAgent(t *testing.T, memory int64, args ...string) *cappedAgent {
 	}
 	a.Node = clitest.StartAgentWithEnv(t, []string{"GODEBUG=gctrace=1"}, append(args, "--max-memory", fmt.Sprint(memory/megabyte, "M"),
 		"--api", a.api, "--proxymap-socket", a.proxymap, "--approve-all-raft", "--mail-version", "3.7")...)
+	awaitStart(t, a.Child)
 	a.WaitFor("the API has a certificate", func(status map[string]any) bool { return status["api_fingerprint"] != nil })
 	a.tls = client.TLSConfig(a.Object("status")["api_fingerprint"].(string))
 	a.importText("t", "probe answered\n")

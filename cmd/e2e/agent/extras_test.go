@@ -118,6 +118,7 @@ func TestAgent_Extras(t *testing.T) {
 			clitest.WriteFile(t, filepath.Join(dir, "secret"), []byte(trust.NewSecret()))
 			e := prepare(t, dir)
 			n := clitest.StartAgentIn(t, dir, append([]string{"--bootstrap-expect", "1"}, e.args...)...)
+			awaitStart(t, n.Child)
 			n.OK("table", "create", "t")
 			n.OK("put", "t", "k", "v")
 			if got := n.OK("get", "t", "k"); got != "v\n" {

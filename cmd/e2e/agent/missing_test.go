@@ -25,6 +25,7 @@ func TestMissingTable_IsTold(t *testing.T) {
 	socket := filepath.Join(dir, "proxymap")
 	n := clitest.StartAgent(t, "--http", address, "--proxymap-socket", socket, "--mail-version", "3.7",
 		"--proxy-read-maps", "proxy:raft:dropped proxy:raft:renamed proxy:raft:misspelt")
+	awaitStart(t, n.Child)
 	postfix := clitest.DialProxymap(t, socket)
 	for _, table := range []string{"dropped", "renamed"} {
 		if r := n.RunIn("a 1\n", "table", "import", table, "-"); r.Code != 0 {

@@ -54,6 +54,9 @@ func TestReverseProxy(t *testing.T) {
 		clitest.JoinAgent(t, leader, flags(1, "--nonvoter")...),
 		clitest.JoinAgent(t, leader, flags(2, "--nonvoter")...),
 	}
+	for _, node := range nodes {
+		awaitStart(t, node.Child)
+	}
 
 	var clusters []*proxiedCluster
 	for name, site := range map[string]string{"plain": plainSite, "documented": documentedSite(t)} {

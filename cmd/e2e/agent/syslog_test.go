@@ -164,11 +164,11 @@ func TestSyslog_Missing(t *testing.T) {
 	c := startWithSyslog(t, dir, dev)
 	n := clitest.NewCLI(t, filepath.Join(dir, "run"))
 	n.WaitFor("the agent is ready", func(s map[string]any) bool { return s["ready"] == true })
+	awaitStart(t, c) // This also shows that standard error has the log.
 	const warning = "WARNING: syslog: logging to standard error, since "
 	if out := n.OK("status"); !strings.Contains(out, warning) {
 		t.Errorf("there is no warning in\n%s", out)
 	}
-	testkit.Eventually(t, "standard error has the log", func() error { return c.Said(`msg="agent started"`) })
 	said := newDevLog(t, filepath.Join(dev, "log"))
 	testkit.Eventually(t, "the warning is gone", func() error {
 		if out := n.OK("status"); strings.Contains(out, warning) {

@@ -20,6 +20,7 @@ func TestWarnings_OfTasks(t *testing.T) {
 	backups, mirrors, source := filepath.Join(dir, "backups"), filepath.Join(dir, "mirrors"), filepath.Join(dir, "source")
 	n := clitest.StartAgent(t, "--http", address, "--snapshot-dir", backups, "--snapshot-every", "1s",
 		"--mirror", "t=texthash:"+mirrors+"/t", "--watch-file", "watched="+source)
+	awaitStart(t, n.Child)
 	n.OK("table", "create", "t")
 	warnings := []string{
 		"snapshot_dir: cannot save snapshots in " + backups + ", since 2",

@@ -16,6 +16,7 @@ func TestHTTP_OfAnAgent(t *testing.T) {
 	address := testkit.FreePort(t)
 	socket := filepath.Join(kit.ShortDir(t), "proxywrite")
 	n := clitest.StartAgent(t, "--http", address, "--proxywrite-socket", socket, "--approve-all-raft", "--mail-version", "3.7")
+	awaitStart(t, n.Child)
 	n.OK("table", "create", "t")
 	n.OK("put", "t", "user@example.com", "value@example.com")
 	p := clitest.DialProxymap(t, socket)

@@ -67,7 +67,7 @@ func TestReset_OneOfTwo(t *testing.T) {
 		}
 		return nil
 	})
-	kit.Must(t, other.Said("without a quorum"))
+	testkit.Eventually(t, "the log has the warning", func() error { return other.Said("without a quorum") })
 	survivor.End(syscall.SIGTERM)
 	survivor.OK("recover", "--yes", "--data-dir", survivor.Path("data"))
 	survivor.Start()

@@ -126,6 +126,8 @@ func TestAgent_WatchFileRestart(t *testing.T) {
 		n = clitest.StartAgentIn(t, n.Dir, "--watch-file", "t="+path, "--log-level", "debug")
 	}
 	has("a\t1\nb\t1\n")
+	// An agent that is stopped before it has learned the outcome of an import repeats that import.
+	testkit.Eventually(t, "the agent knows of its import", func() error { return n.Child.Said(`msg="table imported" file=`) })
 	n.Run("put", "t", "c", "3") // it warns of the file
 	again()
 	leaves(n, "file has not changed since it was imported", "a\t1\nb\t1\nc\t3\n")

@@ -85,9 +85,7 @@ func TestImport_Guard(t *testing.T) {
 		`level=INFO msg="table imported" table=t way=import added=0 changed=0 removed=10 entries=10`,
 		`level=WARN msg="import refused" table=t way=import err="import into t refused: it would delete 20 of 20 entries`,
 	} {
-		if err := n.Child.Said(line); err != nil {
-			t.Errorf("the log has no line %s: %v", line, err)
-		}
+		testkit.Eventually(t, "the log has the line "+line, func() error { return n.Child.Said(line) })
 	}
 }
 

@@ -93,6 +93,7 @@ func TestPut_WatchFile(t *testing.T) {
 func TestPut_SourceElsewhere(t *testing.T) {
 	t.Parallel()
 	first := clitest.StartAgent(t, "--source", "t={command:/bin/echo a b}", "--source-interval", "1h")
+	first.Finds("t", "a", "b")
 	second := first.StartNonvoter()
 	testkit.Eventually(t, "the put is refused", func() error {
 		if r := second.Run("put", "t", "c", "d"); r.Code != cli.ExitUsage || !strings.Contains(r.Err, "is synchronized from command:/bin/echo") {

@@ -83,8 +83,8 @@ func (c *Child) Said(text string) error {
 
 // A Transcript has the standard output and the standard error of a process.
 //
-// The process writes directly to a file, so a test that has received a reply also sees what was logged before that reply. A pipe
-// would not ensure this, because another goroutine has to empty it.
+// The process writes directly to a file, so a test sees everything that it has written. An agent queues the lines of its log, however,
+// so a line may appear after the reply or the status that it belongs to.
 type Transcript struct {
 	t    testing.TB
 	path string
