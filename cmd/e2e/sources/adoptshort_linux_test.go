@@ -96,18 +96,11 @@ func TestAdopt_WrongPassword(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer db.Close()
-	refusals := func() (count int) {
-		const query = "SELECT variable_value FROM information_schema.global_status WHERE variable_name = 'Aborted_connects'"
-		if err := db.QueryRow(query).Scan(&count); err != nil {
-			t.Fatal(err)
-		}
-		return count
-	}
-	before := refusals()
+	before := abortedConnects(t, db)
 	clitest.NewCLI(t, site.agent.Path("run")).RunOnTerminal("", "adopt", "--config-dir", site.postfix.Config())
 
 	// A preview has two plans, each of which tries to read the tables. One of them also tries Postfix's client.
-	if got := refusals() - before; got < 1 || got > 3 {
+	if got := abortedConnects(t, db) - before; got < 1 || got > 3 {
 		t.Errorf("the server has refused %d logins, want 1 to 3", got)
 	}
 }

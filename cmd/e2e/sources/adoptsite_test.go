@@ -193,24 +193,19 @@ func (s *databaseSite) writeMasterCF() {
 	if s.layout.isChrooted {
 		chroot = "y"
 	}
-	s.postfix.Write("master.cf", strings.ReplaceAll(s.ports[0]+` inet n - CHROOT - - smtpd
-`+s.ports[1]+` inet n - CHROOT - - smtpd `+s.layout.options+`
-cleanup unix n - CHROOT - 0 cleanup
-qmgr unix n - n 300 1 qmgr
-rewrite unix - - CHROOT - - trivial-rewrite
-bounce unix - - n - 0 bounce
-defer unix - - n - 0 bounce
-trace unix - - n - 0 bounce
-smtp unix - - n - - smtp
-relay unix - - n - - smtp
-retry unix - - n - - error
-anvil unix - - n - 1 anvil
-scache unix - - n - 1 scache
-proxymap unix - - n - - proxymap
-proxywrite unix - - n - 1 proxymap
-otherproxy unix - - n - - proxymap -n proxymap
-postlog unix-dgram n - n - 1 postlogd
-`, "CHROOT", chroot))
+	text := masterCFWith(
+		s.ports[0]+" inet n - CHROOT - - smtpd",
+		s.ports[1]+" inet n - CHROOT - - smtpd "+s.layout.options,
+		"cleanup unix n - CHROOT - 0 cleanup",
+		"rewrite unix - - CHROOT - - trivial-rewrite",
+		"smtp unix - - n - - smtp",
+		"relay unix - - n - - smtp",
+		"retry unix - - n - - error",
+		"anvil unix - - n - 1 anvil",
+		"scache unix - - n - 1 scache",
+		"otherproxy unix - - n - - proxymap -n proxymap",
+	)
+	s.postfix.Write("master.cf", strings.ReplaceAll(text, "CHROOT", chroot))
 }
 
 // start starts Postfix, and the agent with further flags.

@@ -87,6 +87,7 @@ func TestFallback_ChangesInRestart(t *testing.T) {
 		server.store(data.hosting)
 		before += server.countStatements() - beforeStore
 	})
+	s.awaitFrontEnd()
 	awaitCurrentCopies(t, s.agent, 2)
 	syncCompletely(t, s.agent, copies[0].Copy)
 	if statements := server.countStatements() - before; statements > size/2 {
@@ -225,6 +226,7 @@ func TestFallback_Upgrade(t *testing.T) {
 	kit.Must(t, os.CopyFS(s.agent.Path("data"), os.DirFS("testdata/e15fb4bc")))
 	s.agent.Start()
 	s.agent.AwaitReady(1)
+	s.awaitFrontEnd()
 	s.wantOutcome(delivered, known...)
 	s.wantOutcome(deferred, "nobody@example.com")
 

@@ -57,20 +57,12 @@ transport_maps = ${sql}/routes.cf
 smtp_generic_maps = ${sql}/excepted.cf
 proxy_read_maps = $relay_recipient_maps $relay_domains
 `)
-	kit.WriteSettled(t, r.file("master.cf"), r.smtp+` inet n - n - - smtpd
-cleanup unix n - n - 0 cleanup
-qmgr unix n - n 300 1 qmgr
-rewrite unix - - n - - trivial-rewrite
-bounce unix - - n - 0 bounce
-defer unix - - n - 0 bounce
-trace unix - - n - 0 bounce
-discard unix - - n - - discard
-smtp unix - - n - - smtp
-anvil unix - - n - 1 anvil
-proxymap unix - - n - - proxymap
-proxywrite unix - - n - 1 proxymap
-postlog unix-dgram n - n - 1 postlogd
-`)
+	r.postfix.Write("master.cf", masterCFWith(
+		r.smtp+" inet n - n - - smtpd",
+		"discard unix - - n - - discard",
+		"smtp unix - - n - - smtp",
+		"anvil unix - - n - 1 anvil",
+	))
 	r.postfix.Start()
 
 	r.agent = kit.NewCluster(t, kit.ClusterConfig{Size: 1, Program: kit.Program(t, "postraft")})[0]

@@ -46,20 +46,16 @@ default_transport = discard:outside
 
 // hostingMasterCF starts a new smtpd(8) for each session, because that daemon remembers the class of each address. With one proxymap(8),
 // Postfix has one connection for each table.
-const hostingMasterCF = ` inet n - n - - smtpd -o max_use=1
-cleanup unix n - n - 0 cleanup
-qmgr unix n - n 300 1 qmgr
-rewrite unix - - n - - trivial-rewrite
-bounce unix - - n - 0 bounce
-defer unix - - n - 0 bounce
-trace unix - - n - 0 bounce
-discard unix - - n - - discard
-error unix - - n - - error
-retry unix - - n - - error
-proxymap unix - - n - 1 proxymap
-proxywrite unix - - n - 1 proxymap
-postlog unix-dgram y - n - 1 postlogd
-`
+func hostingMasterCF(smtpAddress string) string {
+	return masterCFWith(
+		smtpAddress+" inet n - n - - smtpd -o max_use=1",
+		"discard unix - - n - - discard",
+		"error unix - - n - - error",
+		"retry unix - - n - - error",
+		"proxymap unix - - n - 1 proxymap",
+		"postlog unix-dgram y - n - 1 postlogd",
+	)
+}
 
 // A hostingRelay is a running Postfix.
 type hostingRelay struct {
@@ -73,7 +69,7 @@ type hostingRelay struct {
 func startHostingRelay(t *testing.T, settings string) *hostingRelay {
 	r := &hostingRelay{t: t, postfix: kit.NewPostfix(t), smtp: testkit.FreePort(t)}
 	r.postfix.Write("main.cf", r.postfix.BaseSettings()+hostingMainCF+settings)
-	r.postfix.Write("master.cf", r.smtp+hostingMasterCF)
+	r.postfix.Write("master.cf", hostingMasterCF(r.smtp))
 	r.postfix.ReplacePostlogd()
 	r.postfix.Start()
 	return r
@@ -104,6 +100,12 @@ func restartAgent(agent *kit.Agent, voters int, meanwhile func()) {
 	meanwhile()
 	agent.Start()
 	agent.AwaitReady(voters)
+}
+
+// awaitFrontEnd waits until a restarted agent serves Postfix. The front end stays on standby for a moment after the agent is ready.
+func (r *hostingRelay) awaitFrontEnd() {
+	r.t.Helper()
+	testkit.Eventually(r.t, "the agent serves Postfix", func() error { return r.agent.Said("front end connected") })
 }
 
 // awaitCurrentCopies waits until an agent has a number of filled copies, and no stale table.

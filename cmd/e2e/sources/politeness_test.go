@@ -1,6 +1,7 @@
 package sources
 
 import (
+	"database/sql"
 	"errors"
 	"fmt"
 	"net"
@@ -98,27 +99,27 @@ func (d *watchedDatabase) wantFewAttempts() {
 // counting, because the copies keep their previous settings and may log in with them meanwhile.
 func (d *watchedDatabase) wantFewFailedHandshakes(settings string) {
 	d.t.Helper()
-	server := d.server.(hostingMariaDB)
-	before := server.abortedConnects()
+	admin := d.server.(hostingMariaDB).admin
+	before := abortedConnects(d.t, admin)
 	d.writeFiles(settings)
 	testkit.Eventually(d.t, "a handshake fails", func() error {
-		if server.abortedConnects() == before {
+		if abortedConnects(d.t, admin) == before {
 			return errors.New("no agent has tried")
 		}
 		return nil
 	})
 	time.Sleep(retryWindow)
-	if failed := server.abortedConnects() - before; failed >= maxFailedLogins {
+	if failed := abortedConnects(d.t, admin) - before; failed >= maxFailedLogins {
 		d.t.Errorf("%d handshakes have failed", failed)
 	}
 }
 
-// abortedConnects returns the number of logins that MariaDB has refused, or whose handshake has failed.
-func (s hostingMariaDB) abortedConnects() int {
-	s.t.Helper()
+// abortedConnects returns the number of logins that a MariaDB server has refused, or whose handshake has failed.
+func abortedConnects(t *testing.T, db *sql.DB) int {
+	t.Helper()
 	const query = "SELECT variable_value FROM information_schema.global_status WHERE variable_name = 'Aborted_connects'"
 	var count int
-	kit.Must(s.t, s.admin.QueryRow(query).Scan(&count))
+	kit.Must(t, db.QueryRow(query).Scan(&count))
 	return count
 }
 
