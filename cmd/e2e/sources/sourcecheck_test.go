@@ -91,9 +91,12 @@ func TestSource_Loss(t *testing.T) {
 	}
 	n.OK(strings.Fields(command[1])...)
 	n.Finds("t", "k89", "v")
-	if log := n.Child.Out.String(); !regexp.MustCompile("WARN.*" + command[1]).MatchString(log) {
-		t.Errorf("log: %s", log)
-	}
+	testkit.Eventually(t, "the log has the warning", func() error {
+		if log := n.Child.Out.String(); !regexp.MustCompile("WARN.*" + command[1]).MatchString(log) {
+			return fmt.Errorf("log: %s", log)
+		}
+		return nil
+	})
 }
 
 // TestSource_Nothing ensures that a source without an entry makes no table either, unless its command prints a comment.

@@ -92,7 +92,7 @@ func TestVerdict_Relay(t *testing.T) {
 	r.server.kill()
 	kit.Must(t, r.send("ann@example.com", "250"))
 	wantScreen(t, r.agent, "database-down", "^1 problem(?s:.*)5 tables.*(?s:.*)refused")
-	kit.Must(t, r.agent.Said("cannot synchronize tables from a database"))
+	testkit.Eventually(t, "the log has the failure", func() error { return r.agent.Said("cannot synchronize tables from a database") })
 	if r.agent.Said("background task failed") == nil {
 		t.Error("the log reports single tables")
 	}
