@@ -28,6 +28,7 @@ func _() {
 	var _ func() int = (*dict.Annotation)(nil).Size
 	var _ func(dst []byte, key []byte) []byte = dict.AppendFold
 	var _ func(dst []byte, key []byte, noUTF8 bool) []byte = dict.AppendFoldAs
+	var _ func(dst []byte, metadata []byte, value []byte) []byte = dict.AppendItem
 	var _ func(list string) (bare []string) = dict.BareRecipients
 	const _ = dict.Blanks
 	const _ time.Duration = dict.CacheWriteDeadline
@@ -125,6 +126,7 @@ func _() {
 	_ = dict.Item{Permanent: new(dict.Item).Permanent}
 	var _ *dict.Layer = &new(dict.Item).Temporary
 	_ = dict.Item{Temporary: new(dict.Item).Temporary}
+	var _ func(dst []byte) []byte = (*dict.Item)(nil).AppendMetadata
 	var _ func(now time.Time) dict.Item = (*dict.Item)(nil).At
 	var _ func() dict.Layer = (*dict.Item)(nil).Current
 	var _ func() []byte = (*dict.Item)(nil).Encode
@@ -332,6 +334,7 @@ func _() {
 	_ = dict.SourceWriter{Options: new(dict.SourceWriter).Options}
 	var _ func(key []byte, value []byte) error = (*dict.SourceWriter)(nil).Entry
 	var _ func(key []byte, value []byte, note string) error = (*dict.SourceWriter)(nil).EntryWithNote
+	var _ func(value string) (stray string, remedy string) = dict.StrayText
 	const _ dict.Flags = dict.Surrogate
 	const _ dict.Flags = dict.SyncUpdate
 	const _ = dict.TemporaryComment

@@ -4,6 +4,7 @@ package main
 
 import (
 	iter "iter"
+	dict "postraft/dict"
 	dict_fallback "postraft/dict/fallback"
 	dict_stale "postraft/dict/stale"
 )
@@ -24,12 +25,15 @@ func _() {
 	_ = dict_fallback.Copy{Definition: new(dict_fallback.Copy).Definition}
 	var _ *bool = &new(dict_fallback.Copy).IsDistrusted
 	_ = dict_fallback.Copy{IsDistrusted: new(dict_fallback.Copy).IsDistrusted}
+	var _ *bool = &new(dict_fallback.Copy).IsShareable
+	_ = dict_fallback.Copy{IsShareable: new(dict_fallback.Copy).IsShareable}
 	var _ *string = &new(dict_fallback.Copy).Server
 	_ = dict_fallback.Copy{Server: new(dict_fallback.Copy).Server}
 	var _ *string = &new(dict_fallback.Copy).Table
 	_ = dict_fallback.Copy{Table: new(dict_fallback.Copy).Table}
 	var _ func(tables dict_stale.Tables, key []byte) (dict_fallback.Answer, error) = (*dict_fallback.Copy)(nil).Lookup
 	var _ func(tables dict_stale.Tables) dict_fallback.State = (*dict_fallback.Copy)(nil).State
+	var _ func(name string, item func(key []byte) dict.Item) bool = dict_fallback.IsCopy
 	const _ = dict_fallback.NoAnswer
 	var _ dict_fallback.State
 	var _ map[dict_fallback.State]bool

@@ -43,7 +43,8 @@ func _() {
 	var _ func(text string, values map[string]string) (dict_maincf.Expansion, error) = dict_maincf.ExpandTemplate
 	var _ func(text string, lookup dict_maincf.Lookup) (dict_maincf.Expansion, error) = dict_maincf.ExpandValue
 	var _ dict_maincf.Expander
-	var _ func(value string) []*dict_maincf.Mention = (*dict_maincf.Expander)(nil).Mentions
+	var _ func(value string) []*dict_maincf.TableWord = (*dict_maincf.Expander)(nil).Mentions
+	var _ func(value string) []*dict_maincf.TableWord = (*dict_maincf.Expander)(nil).TableWords
 	var _ dict_maincf.Expansion
 	var _ *bool = &new(dict_maincf.Expansion).Computed
 	_ = dict_maincf.Expansion{Computed: new(dict_maincf.Expansion).Computed}
@@ -51,7 +52,17 @@ func _() {
 	_ = dict_maincf.Expansion{Text: new(dict_maincf.Expansion).Text}
 	var _ *[]string = &new(dict_maincf.Expansion).Undefined
 	_ = dict_maincf.Expansion{Undefined: new(dict_maincf.Expansion).Undefined}
+	var _ func(value string) bool = dict_maincf.IsNo
 	var _ func(typ string, name string) bool = dict_maincf.IsTable
+	var _ func(value string) bool = dict_maincf.IsYes
+	var _ dict_maincf.ListPattern
+	var _ map[dict_maincf.ListPattern]bool
+	var _ *bool = &new(dict_maincf.ListPattern).IsNegated
+	_ = dict_maincf.ListPattern{IsNegated: new(dict_maincf.ListPattern).IsNegated}
+	var _ *string = &new(dict_maincf.ListPattern).Text
+	_ = dict_maincf.ListPattern{Text: new(dict_maincf.ListPattern).Text}
+	var _ func() bool = (*dict_maincf.ListPattern)(nil).IsFile
+	var _ func() bool = (*dict_maincf.ListPattern)(nil).IsTable
 	var _ dict_maincf.Lookup
 	var _ dict_maincf.Main
 	var _ *[]dict_maincf.Assignment = &new(dict_maincf.Main).Assignments
@@ -69,7 +80,7 @@ func _() {
 	var _ func(name string) (service dict_maincf.Service, exists bool) = (*dict_maincf.Master)(nil).Find
 	var _ dict_maincf.Mention
 	var _ map[dict_maincf.Mention]bool
-	var _ **dict_maincf.Mention = &new(dict_maincf.Mention).Compound
+	var _ **dict_maincf.TableWord = &new(dict_maincf.Mention).Compound
 	_ = dict_maincf.Mention{Compound: new(dict_maincf.Mention).Compound}
 	var _ *int = &new(dict_maincf.Mention).From
 	_ = dict_maincf.Mention{From: new(dict_maincf.Mention).From}
@@ -81,7 +92,7 @@ func _() {
 	_ = dict_maincf.Mention{Text: new(dict_maincf.Mention).Text}
 	var _ *int = &new(dict_maincf.Mention).To
 	_ = dict_maincf.Mention{To: new(dict_maincf.Mention).To}
-	var _ func(value string) []*dict_maincf.Mention = dict_maincf.Mentions
+	var _ func(value string) []*dict_maincf.TableWord = dict_maincf.Mentions
 	var _ func(value string) map[string]bool = dict_maincf.Names
 	var _ func(configDir string, builtin map[string]string) (dict_maincf.Defaults, error) = dict_maincf.NewDefaults
 	var _ func(word string) (name string, ok bool) = dict_maincf.OnlyReference
@@ -89,6 +100,7 @@ func _() {
 	var _ func(name string) (dict_maincf.Expansion, error) = (*dict_maincf.Parameters)(nil).Expand
 	var _ func(file string, text string) dict_maincf.Main = dict_maincf.ParseMain
 	var _ func(file string, text string) dict_maincf.Master = dict_maincf.ParseMaster
+	var _ func(text string) []dict_maincf.ListPattern = dict_maincf.ParseMatchList
 	var _ func(text string) (names []string) = dict_maincf.References
 	var _ func(value string, replacements []dict_maincf.Replacement) string = dict_maincf.Replace
 	var _ dict_maincf.Replacement
@@ -132,6 +144,21 @@ func _() {
 	_ = dict_maincf.Span{From: new(dict_maincf.Span).From}
 	var _ *int = &new(dict_maincf.Span).To
 	_ = dict_maincf.Span{To: new(dict_maincf.Span).To}
+	var _ dict_maincf.TableWord
+	var _ map[dict_maincf.TableWord]bool
+	var _ **dict_maincf.TableWord = &new(dict_maincf.TableWord).Compound
+	_ = dict_maincf.TableWord{Compound: new(dict_maincf.TableWord).Compound}
+	var _ *int = &new(dict_maincf.TableWord).From
+	_ = dict_maincf.TableWord{From: new(dict_maincf.TableWord).From}
+	var _ *bool = &new(dict_maincf.TableWord).Leaf
+	_ = dict_maincf.TableWord{Leaf: new(dict_maincf.TableWord).Leaf}
+	var _ *bool = &new(dict_maincf.TableWord).Proxied
+	_ = dict_maincf.TableWord{Proxied: new(dict_maincf.TableWord).Proxied}
+	var _ *string = &new(dict_maincf.TableWord).Text
+	_ = dict_maincf.TableWord{Text: new(dict_maincf.TableWord).Text}
+	var _ *int = &new(dict_maincf.TableWord).To
+	_ = dict_maincf.TableWord{To: new(dict_maincf.TableWord).To}
+	var _ func(value string) []*dict_maincf.TableWord = dict_maincf.TableWords
 	var _ dict_maincf.ValueError
 	var _ map[dict_maincf.ValueError]bool
 	var _ *error = &new(dict_maincf.ValueError).Err

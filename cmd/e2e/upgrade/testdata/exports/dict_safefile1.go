@@ -28,6 +28,7 @@ func _() {
 	var _ *string = &new(dict_safefile.LinkError).Target
 	_ = dict_safefile.LinkError{Target: new(dict_safefile.LinkError).Target}
 	var _ func() string = (*dict_safefile.LinkError)(nil).Error
+	var _ func(path string) (*os.File, error) = dict_safefile.Open
 	var _ func(ctx context.Context, path string) (*os.File, error) = dict_safefile.OpenStream
 	var _ dict_safefile.Options
 	var _ map[dict_safefile.Options]bool
@@ -35,6 +36,8 @@ func _() {
 	_ = dict_safefile.Options{IfExists: new(dict_safefile.Options).IfExists}
 	var _ *string = &new(dict_safefile.Options).Like
 	_ = dict_safefile.Options{Like: new(dict_safefile.Options).Like}
+	var _ *bool = &new(dict_safefile.Options).MayTakeOver
+	_ = dict_safefile.Options{MayTakeOver: new(dict_safefile.Options).MayTakeOver}
 	var _ *time.Time = &new(dict_safefile.Options).ModTime
 	_ = dict_safefile.Options{ModTime: new(dict_safefile.Options).ModTime}
 	var _ *io_fs.FileMode = &new(dict_safefile.Options).Mode

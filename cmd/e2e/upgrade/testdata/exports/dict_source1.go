@@ -14,6 +14,7 @@ import (
 )
 
 func _() {
+	const _ dict_source.Effort = dict_source.AllTables
 	var _ dict_source.Copy
 	var _ map[dict_source.Copy]bool
 	var _ *string = &new(dict_source.Copy).Kind
@@ -23,20 +24,84 @@ func _() {
 	var _ func() bool = (*dict_source.Copy)(nil).IsOutdated
 	var _ func() (updated dict_source.Source, edited []string, err error) = (*dict_source.Copy)(nil).Update
 	const _ = dict_source.CopySuffix
+	var _ dict_source.Duplicate
+	var _ map[dict_source.Duplicate]bool
+	var _ *dict.Name = &new(dict_source.Duplicate).Original
+	_ = dict_source.Duplicate{Original: new(dict_source.Duplicate).Original}
+	var _ *string = &new(dict_source.Duplicate).Path
+	_ = dict_source.Duplicate{Path: new(dict_source.Duplicate).Path}
+	var _ func() ([]byte, error) = (*dict_source.Duplicate)(nil).Derive
+	var _ func(taken dict_source.Version) bool = (*dict_source.Duplicate)(nil).IsRewrittenSince
+	var _ func(current dict_source.Version, before dict_source.Version, after dict_source.Version) ([]byte, error) = (*dict_source.Duplicate)(nil).MergeDuplicate
+	var _ func(current dict_source.Version, original dict_source.Version) (text []byte, edited []string, err error) = (*dict_source.Duplicate)(nil).MergeOriginal
+	var _ func() (dict_source.Version, error) = (*dict_source.Duplicate)(nil).Read
+	var _ func(text []byte) dict_source.Source = (*dict_source.Duplicate)(nil).Source
+	var _ func() (updated dict_source.Source, edited []string, err error) = (*dict_source.Duplicate)(nil).Update
+	var _ dict_source.Effort
+	var _ map[dict_source.Effort]bool
 	var _ *error = &dict_source.ErrConfig
 	var _ *error = &dict_source.ErrData
+	var _ *error = &dict_source.ErrLoginRefused
 	var _ dict_source.FallbackOptions
 	var _ map[dict_source.FallbackOptions]bool
 	var _ *bool = &new(dict_source.FallbackOptions).HasSecretValues
 	_ = dict_source.FallbackOptions{HasSecretValues: new(dict_source.FallbackOptions).HasSecretValues}
 	const _ = dict_source.FallbackSuffix
+	var _ dict_source.FallbackUpdate
+	var _ *[]string = &new(dict_source.FallbackUpdate).Added
+	_ = dict_source.FallbackUpdate{Added: new(dict_source.FallbackUpdate).Added}
+	var _ *[]string = &new(dict_source.FallbackUpdate).Changed
+	_ = dict_source.FallbackUpdate{Changed: new(dict_source.FallbackUpdate).Changed}
+	var _ *bool = &new(dict_source.FallbackUpdate).ContinuesFinishedCopy
+	_ = dict_source.FallbackUpdate{ContinuesFinishedCopy: new(dict_source.FallbackUpdate).ContinuesFinishedCopy}
+	var _ *map[string]string = &new(dict_source.FallbackUpdate).Edits
+	_ = dict_source.FallbackUpdate{Edits: new(dict_source.FallbackUpdate).Edits}
+	var _ *int = &new(dict_source.FallbackUpdate).Found
+	_ = dict_source.FallbackUpdate{Found: new(dict_source.FallbackUpdate).Found}
+	var _ *bool = &new(dict_source.FallbackUpdate).HasDoubt
+	_ = dict_source.FallbackUpdate{HasDoubt: new(dict_source.FallbackUpdate).HasDoubt}
+	var _ *bool = &new(dict_source.FallbackUpdate).HasSecretValues
+	_ = dict_source.FallbackUpdate{HasSecretValues: new(dict_source.FallbackUpdate).HasSecretValues}
+	var _ *bool = &new(dict_source.FallbackUpdate).IsFinished
+	_ = dict_source.FallbackUpdate{IsFinished: new(dict_source.FallbackUpdate).IsFinished}
+	var _ *int = &new(dict_source.FallbackUpdate).Lost
+	_ = dict_source.FallbackUpdate{Lost: new(dict_source.FallbackUpdate).Lost}
+	var _ *int = &new(dict_source.FallbackUpdate).Pending
+	_ = dict_source.FallbackUpdate{Pending: new(dict_source.FallbackUpdate).Pending}
+	var _ *int = &new(dict_source.FallbackUpdate).Probes
+	_ = dict_source.FallbackUpdate{Probes: new(dict_source.FallbackUpdate).Probes}
+	var _ *[]string = &new(dict_source.FallbackUpdate).Removed
+	_ = dict_source.FallbackUpdate{Removed: new(dict_source.FallbackUpdate).Removed}
+	var _ *uint64 = &new(dict_source.FallbackUpdate).RenewedSpan
+	_ = dict_source.FallbackUpdate{RenewedSpan: new(dict_source.FallbackUpdate).RenewedSpan}
+	var _ *bool = &new(dict_source.FallbackUpdate).ReplacesFinishedCopy
+	_ = dict_source.FallbackUpdate{ReplacesFinishedCopy: new(dict_source.FallbackUpdate).ReplacesFinishedCopy}
+	var _ *bool = &new(dict_source.FallbackUpdate).StartsAfresh
+	_ = dict_source.FallbackUpdate{StartsAfresh: new(dict_source.FallbackUpdate).StartsAfresh}
+	var _ *bool = &new(dict_source.FallbackUpdate).UsesSiteNames
+	_ = dict_source.FallbackUpdate{UsesSiteNames: new(dict_source.FallbackUpdate).UsesSiteNames}
 	var _ dict_source.Finder
-	var _ func(kind string, path string, copyPath string) (dict_source.Source, error) = dict_source.FromQuery
+	var _ func(kind string, path string, duplicatePath string) (dict_source.Source, error) = dict_source.FromQuery
 	var _ func(table dict.Name, options dict_source.FallbackOptions) (dict_source.Source, error) = dict_source.NewFallback
+	const _ dict_source.Effort = dict_source.OnRequest
+	var _ dict_source.Outcome
+	var _ map[dict_source.Outcome]bool
+	var _ *error = &new(dict_source.Outcome).Err
+	_ = dict_source.Outcome{Err: new(dict_source.Outcome).Err}
+	var _ *string = &new(dict_source.Outcome).Host
+	_ = dict_source.Outcome{Host: new(dict_source.Outcome).Host}
+	var _ *time.Time = &new(dict_source.Outcome).OldestAnswer
+	_ = dict_source.Outcome{OldestAnswer: new(dict_source.Outcome).OldestAnswer}
+	var _ **dict_source.Reading = &new(dict_source.Outcome).Reading
+	_ = dict_source.Outcome{Reading: new(dict_source.Outcome).Reading}
+	var _ **dict_source.FallbackUpdate = &new(dict_source.Outcome).Update
+	_ = dict_source.Outcome{Update: new(dict_source.Outcome).Update}
 	var _ func(text string) (dict_source.Source, error) = dict_source.Parse
 	var _ dict_source.Pool
 	var _ func(ctx context.Context) = (*dict_source.Pool)(nil).Run
 	var _ dict_source.Probe
+	var _ *bool = &new(dict_source.Probe).IgnoresAccents
+	_ = dict_source.Probe{IgnoresAccents: new(dict_source.Probe).IgnoresAccents}
 	var _ *[]string = &new(dict_source.Probe).Keys
 	_ = dict_source.Probe{Keys: new(dict_source.Probe).Keys}
 	var _ *[]string = &new(dict_source.Probe).Remarks
@@ -58,9 +123,16 @@ func _() {
 	_ = dict_source.ProberProgress{Rounds: new(dict_source.ProberProgress).Rounds}
 	var _ *time.Duration = &new(dict_source.ProberProgress).TotalBusy
 	_ = dict_source.ProberProgress{TotalBusy: new(dict_source.ProberProgress).TotalBusy}
+	var _ func(path string) (dict_source.Version, error) = dict_source.ReadVersion
+	var _ dict_source.Reader
+	var _ *dict_source.Pool = &new(dict_source.Reader).Pool
+	_ = dict_source.Reader{Pool: new(dict_source.Reader).Pool}
+	var _ func(ctx context.Context, request dict_source.Round) dict_source.RoundResult = (*dict_source.Reader)(nil).Read
 	var _ dict_source.Reading
 	var _ *dict.Content = &new(dict_source.Reading).Content
 	_ = dict_source.Reading{Content: new(dict_source.Reading).Content}
+	var _ *[]string = &new(dict_source.Reading).Deviations
+	_ = dict_source.Reading{Deviations: new(dict_source.Reading).Deviations}
 	var _ *string = &new(dict_source.Reading).Host
 	_ = dict_source.Reading{Host: new(dict_source.Reading).Host}
 	var _ *[]string = &new(dict_source.Reading).Notices
@@ -80,18 +152,59 @@ func _() {
 	_ = dict_source.Remote{Token: new(dict_source.Remote).Token}
 	var _ *[]string = &new(dict_source.Remote).URLs
 	_ = dict_source.Remote{URLs: new(dict_source.Remote).URLs}
+	var _ dict_source.Round
+	var _ *dict_source.Effort = &new(dict_source.Round).Effort
+	_ = dict_source.Round{Effort: new(dict_source.Round).Effort}
+	var _ *dict_source.Finder = &new(dict_source.Round).Find
+	_ = dict_source.Round{Find: new(dict_source.Round).Find}
+	var _ *time.Duration = &new(dict_source.Round).Interval
+	_ = dict_source.Round{Interval: new(dict_source.Round).Interval}
+	var _ *[]dict_source.RoundTable = &new(dict_source.Round).Tables
+	_ = dict_source.Round{Tables: new(dict_source.Round).Tables}
+	var _ dict_source.RoundResult
+	var _ *string = &new(dict_source.RoundResult).Advice
+	_ = dict_source.RoundResult{Advice: new(dict_source.RoundResult).Advice}
+	var _ *time.Duration = &new(dict_source.RoundResult).Busy
+	_ = dict_source.RoundResult{Busy: new(dict_source.RoundResult).Busy}
+	var _ *error = &new(dict_source.RoundResult).Err
+	_ = dict_source.RoundResult{Err: new(dict_source.RoundResult).Err}
+	var _ *time.Duration = &new(dict_source.RoundResult).MinInterval
+	_ = dict_source.RoundResult{MinInterval: new(dict_source.RoundResult).MinInterval}
+	var _ *[]dict_source.Outcome = &new(dict_source.RoundResult).Outcomes
+	_ = dict_source.RoundResult{Outcomes: new(dict_source.RoundResult).Outcomes}
+	var _ dict_source.RoundTable
+	var _ *bool = &new(dict_source.RoundTable).IsEdited
+	_ = dict_source.RoundTable{IsEdited: new(dict_source.RoundTable).IsEdited}
+	var _ *string = &new(dict_source.RoundTable).Name
+	_ = dict_source.RoundTable{Name: new(dict_source.RoundTable).Name}
+	var _ *[]string = &new(dict_source.RoundTable).Reported
+	_ = dict_source.RoundTable{Reported: new(dict_source.RoundTable).Reported}
+	var _ **sync_atomic.Int64 = &new(dict_source.RoundTable).Rows
+	_ = dict_source.RoundTable{Rows: new(dict_source.RoundTable).Rows}
+	var _ *dict_source.Source = &new(dict_source.RoundTable).Source
+	_ = dict_source.RoundTable{Source: new(dict_source.RoundTable).Source}
+	var _ *dict_source.StoredFallback = &new(dict_source.RoundTable).Stored
+	_ = dict_source.RoundTable{Stored: new(dict_source.RoundTable).Stored}
+	var _ *string = &new(dict_source.RoundTable).Type
+	_ = dict_source.RoundTable{Type: new(dict_source.RoundTable).Type}
 	var _ dict_source.Source
 	var _ map[dict_source.Source]bool
+	var _ *bool = &new(dict_source.Source).HasSecretValues
+	_ = dict_source.Source{HasSecretValues: new(dict_source.Source).HasSecretValues}
 	var _ **dict_budget.Reservation = &new(dict_source.Source).Memory
 	_ = dict_source.Source{Memory: new(dict_source.Source).Memory}
 	var _ **dict_source.Pool = &new(dict_source.Source).Pool
 	_ = dict_source.Source{Pool: new(dict_source.Source).Pool}
+	var _ *dict_source.Store = &new(dict_source.Source).Store
+	_ = dict_source.Source{Store: new(dict_source.Source).Store}
 	var _ *string = &new(dict_source.Source).Text
 	_ = dict_source.Source{Text: new(dict_source.Source).Text}
 	var _ func() bool = (*dict_source.Source)(nil).AsksForAll
 	var _ func() error = (*dict_source.Source)(nil).Check
+	var _ func() bool = (*dict_source.Source)(nil).ChoosesAtRandom
 	var _ func() string = (*dict_source.Source)(nil).Database
 	var _ func(table string) (string, error) = (*dict_source.Source)(nil).Definition
+	var _ func() (d dict_source.Duplicate, ok bool) = (*dict_source.Source)(nil).Duplicate
 	var _ func(table string) (dict_fallback.Copy, error) = (*dict_source.Source)(nil).FallbackCopy
 	var _ func() string = (*dict_source.Source)(nil).FallbackFile
 	var _ func() dict.Name = (*dict_source.Source)(nil).FallbackFor
@@ -99,8 +212,28 @@ func _() {
 	var _ func() bool = (*dict_source.Source)(nil).IsFallbackOutdated
 	var _ func() bool = (*dict_source.Source)(nil).IsRemote
 	var _ func() bool = (*dict_source.Source)(nil).IsServer
+	var _ func() string = (*dict_source.Source)(nil).Login
 	var _ func(ctx context.Context, reading dict.Content) (dict_source.Probe, error) = (*dict_source.Source)(nil).Probe
 	var _ func(ctx context.Context, typ string, rows *sync_atomic.Int64, find dict_source.Finder) (*dict_source.Reading, error) = (*dict_source.Source)(nil).Read
 	var _ func() (_ *dict_source.Remote, _ error) = (*dict_source.Source)(nil).Remote
 	var _ func() string = (*dict_source.Source)(nil).String
+	var _ func(ctx context.Context) error = (*dict_source.Source)(nil).Test
+	var _ dict_source.Store
+	var _ dict_source.Store = (interface {
+		SettingsOf(dict_source.Duplicate) ([]byte, error)
+	})(nil)
+	var _ func(dict_source.Duplicate) ([]byte, error) = (dict_source.Store)(nil).SettingsOf
+	var _ dict_source.StoredFallback
+	var _ dict_source.StoredFallback = (interface {
+		All() iter.Seq2[[]byte, []byte]
+		Get(key []byte) (value []byte, ok bool)
+	})(nil)
+	var _ func() iter.Seq2[[]byte, []byte] = (dict_source.StoredFallback)(nil).All
+	var _ func(key []byte) (value []byte, ok bool) = (dict_source.StoredFallback)(nil).Get
+	var _ dict_source.Version
+	var _ *time.Time = &new(dict_source.Version).Modified
+	_ = dict_source.Version{Modified: new(dict_source.Version).Modified}
+	var _ *[]byte = &new(dict_source.Version).Text
+	_ = dict_source.Version{Text: new(dict_source.Version).Text}
+	const _ dict_source.Effort = dict_source.WhatIsDue
 }

@@ -67,8 +67,12 @@ func _() {
 	_ = dict_stale.Rule{Deciders: new(dict_stale.Rule).Deciders}
 	var _ *string = &new(dict_stale.Rule).Delimiters
 	_ = dict_stale.Rule{Delimiters: new(dict_stale.Rule).Delimiters}
+	var _ *[]string = &new(dict_stale.Rule).DomainTables
+	_ = dict_stale.Rule{DomainTables: new(dict_stale.Rule).DomainTables}
 	var _ *bool = &new(dict_stale.Rule).NoUTF8
 	_ = dict_stale.Rule{NoUTF8: new(dict_stale.Rule).NoUTF8}
+	var _ *[]string = &new(dict_stale.Rule).RecipientTables
+	_ = dict_stale.Rule{RecipientTables: new(dict_stale.Rule).RecipientTables}
 	var _ **dict_stale.Unlisted = &new(dict_stale.Rule).Unlisted
 	_ = dict_stale.Rule{Unlisted: new(dict_stale.Rule).Unlisted}
 	var _ **dict_stale.Rule = &new(dict_stale.Rule).WithCopies

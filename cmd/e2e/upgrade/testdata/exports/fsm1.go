@@ -88,6 +88,7 @@ func _() {
 	var _ func(entry []byte) (c fsm.Command, err error) = fsm.DecodeCommand
 	var _ func(from *fsm_packed.Table, to *fsm_packed.Table) iter.Seq[fsm.Change] = fsm.Diff
 	var _ func(from *fsm.Table, to *fsm.Table) iter.Seq[fsm.Change] = fsm.DiffForCounting
+	var _ func(from *fsm.Table, to *fsm.Table) (changes iter.Seq[fsm.EncodedChange], ok bool) = fsm.DiffForSending
 	var _ func(from *fsm.Table, to *fsm.Table) iter.Seq[fsm.Change] = fsm.DiffItems
 	var _ func(from *fsm.Table, to *fsm.Table) iter.Seq[fsm.Change] = fsm.DiffMetadata
 	var _ func(entries *fsm_packed.Table, typ string, settings dict.Settings) *fsm.Table = fsm.DraftTable
@@ -96,6 +97,13 @@ func _() {
 	var _ *string = &new(fsm.Drop).Table
 	_ = fsm.Drop{Table: new(fsm.Drop).Table}
 	var _ func(c *fsm.Command) []byte = fsm.EncodeCommand
+	var _ fsm.EncodedChange
+	var _ *[]byte = &new(fsm.EncodedChange).Item
+	_ = fsm.EncodedChange{Item: new(fsm.EncodedChange).Item}
+	var _ *[]byte = &new(fsm.EncodedChange).Key
+	_ = fsm.EncodedChange{Key: new(fsm.EncodedChange).Key}
+	var _ *[]byte = &new(fsm.EncodedChange).Value
+	_ = fsm.EncodedChange{Value: new(fsm.EncodedChange).Value}
 	var _ fsm.Entry
 	var _ map[fsm.Entry]bool
 	var _ *time.Time = &new(fsm.Entry).Expires
@@ -358,12 +366,4 @@ func _() {
 	_ = fsm.SnapshotHeader{Program: new(fsm.SnapshotHeader).Program}
 	var _ *uint64 = &new(fsm.SnapshotHeader).Term
 	_ = fsm.SnapshotHeader{Term: new(fsm.SnapshotHeader).Term}
-	var _ fsm.SortedEditor
-	var _ map[fsm.SortedEditor]bool
-	var _ func(key []byte) dict.Item = (*fsm.SortedEditor)(nil).Item
-	var _ func(key []byte, item dict.Item) = (*fsm.SortedEditor)(nil).Set
-	var _ func() *fsm.Table = (*fsm.SortedEditor)(nil).Table
-	var _ fsm.StageAbort
-	var _ map[fsm.StageAbort]bool
-	var _ *fsm.ID = &new(fsm.StageAbort).ID
 }

@@ -14,6 +14,14 @@ import (
 )
 
 func _() {
+	var _ fsm.SortedEditor
+	var _ map[fsm.SortedEditor]bool
+	var _ func(key []byte) dict.Item = (*fsm.SortedEditor)(nil).Item
+	var _ func(key []byte, item dict.Item) = (*fsm.SortedEditor)(nil).Set
+	var _ func() *fsm.Table = (*fsm.SortedEditor)(nil).Table
+	var _ fsm.StageAbort
+	var _ map[fsm.StageAbort]bool
+	var _ *fsm.ID = &new(fsm.StageAbort).ID
 	_ = fsm.StageAbort{ID: new(fsm.StageAbort).ID}
 	var _ fsm.StageChunk
 	var _ *fsm.ID = &new(fsm.StageChunk).ID

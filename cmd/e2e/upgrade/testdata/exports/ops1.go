@@ -307,6 +307,7 @@ func _() {
 	var _ **ops.Warnings = &new(ops.Mirror).Warnings
 	_ = ops.Mirror{Warnings: new(ops.Mirror).Warnings}
 	var _ func(ctx context.Context, applied *fsm.State, index uint64) bool = (*ops.Mirror)(nil).Await
+	var _ func(version uint64) bool = (*ops.Mirror)(nil).MayLag
 	var _ func(ctx context.Context) = (*ops.Mirror)(nil).Run
 	var _ func() ops_api.MirrorState = (*ops.Mirror)(nil).State
 	var _ func(ctx context.Context) error = (*ops.Mirror)(nil).Write
@@ -380,5 +381,4 @@ func _() {
 	var _ func(name string, key []byte, flags dict.Flags) (ops_tables.Explanation, error) = (*ops.MirrorNode)(nil).Probe
 	var _ func(name string) *ops_tables.Table = (*ops.MirrorNode)(nil).ProxymapTable
 	var _ func(ctx context.Context, name string) error = (*ops.MirrorNode)(nil).Remove
-	var _ func(ctx context.Context, q ops_tables.Replacement, sees func(string, []byte) bool, whyNot func(table string) string) (ops_tables.Replaced, error) = (*ops.MirrorNode)(nil).Replace
 }

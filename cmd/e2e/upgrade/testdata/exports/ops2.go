@@ -22,6 +22,7 @@ import (
 )
 
 func _() {
+	var _ func(ctx context.Context, q ops_tables.Replacement, sees func(string, []byte) bool, whyNot func(table string) string) (ops_tables.Replaced, error) = (*ops.MirrorNode)(nil).Replace
 	var _ func(key []byte, item dict.Item) (fsm.Entry, error) = (*ops.MirrorNode)(nil).ReplyEntry
 	var _ func(name string, key []byte) (release func(), err error) = (*ops.MirrorNode)(nil).ReserveMatch
 	var _ func(ctx context.Context, r io.Reader, names []string) ([]string, error) = (*ops.MirrorNode)(nil).RestoreSnapshot
@@ -62,6 +63,8 @@ func _() {
 	_ = ops.MirrorState{Current: new(ops.MirrorState).Current}
 	var _ *string = &new(ops.MirrorState).Error
 	_ = ops.MirrorState{Error: new(ops.MirrorState).Error}
+	var _ *time.Time = &new(ops.MirrorState).FailedAt
+	_ = ops.MirrorState{FailedAt: new(ops.MirrorState).FailedAt}
 	var _ *bool = &new(ops.MirrorState).Stale
 	_ = ops.MirrorState{Stale: new(ops.MirrorState).Stale}
 	var _ *string = &new(ops.MirrorState).Table
@@ -87,6 +90,7 @@ func _() {
 	var _ func() <-chan struct{} = (*ops.Postfix)(nil).Changed
 	var _ func(settings ops.PostfixSettings) = (*ops.Postfix)(nil).Configure
 	var _ func(ctx context.Context) []string = (*ops.Postfix)(nil).Directories
+	var _ func(ctx context.Context, table string) bool = (*ops.Postfix)(nil).HoldsSecrets
 	var _ func(ctx context.Context, mirror string) (dirs []string, isComplete bool) = (*ops.Postfix)(nil).InstancesToReload
 	_ = (*ops.Postfix)(nil).LastGood
 	_ = (*ops.Postfix)(nil).LastGoodIn
@@ -188,6 +192,8 @@ func _() {
 	var _ func(err error) error = ops.SourceError
 	var _ ops.SourceState
 	var _ map[ops.SourceState]bool
+	var _ *string = &new(ops.SourceState).AccountAdvice
+	_ = ops.SourceState{AccountAdvice: new(ops.SourceState).AccountAdvice}
 	var _ *float64 = &new(ops.SourceState).BusySeconds
 	_ = ops.SourceState{BusySeconds: new(ops.SourceState).BusySeconds}
 	var _ *string = &new(ops.SourceState).Definition
@@ -274,6 +280,8 @@ func _() {
 	var _ *string = &new(ops.Status).Gossip
 	var _ *int = &new(ops.Status).GossipHealth
 	var _ *string = &new(ops.Status).ID
+	var _ *[]ops_api.Incident = &new(ops.Status).Incidents
+	_ = ops.Status{Incidents: new(ops.Status).Incidents}
 	var _ *int64 = &new(ops.Status).LastContactMS
 	_ = ops.Status{LastContactMS: new(ops.Status).LastContactMS}
 	var _ *float64 = &new(ops.Status).LastContactSeconds
@@ -294,6 +302,8 @@ func _() {
 	var _ **cluster.Refusal = &new(ops.Status).Refusal
 	var _ *bool = &new(ops.Status).Rejoins
 	var _ *string = &new(ops.Status).Role
+	var _ *bool = &new(ops.Status).ServesStale
+	_ = ops.Status{ServesStale: new(ops.Status).ServesStale}
 	var _ **ops_api.SnapshotState = &new(ops.Status).Snapshots
 	_ = ops.Status{Snapshots: new(ops.Status).Snapshots}
 	var _ *[]ops_api.SourceState = &new(ops.Status).Sources
@@ -319,6 +329,7 @@ func _() {
 	var _ *[]string = &new(ops.Status).Voters
 	var _ *int = &new(ops.Status).VotersWanted
 	var _ *[]string = &new(ops.Status).Warnings
+	var _ func(n ops_tables.Node, name string) = (*ops.Status)(nil).AddNeededTable
 	var _ func(n ops_tables.Node, counts proxy.Counts) = (*ops.Status)(nil).AddProxymap
 	var _ func(warning ops_api.Warning) = (*ops.Status)(nil).AddWarning
 	var _ func(warnings []ops_api.Warning) = (*ops.Status)(nil).SetWarnings
@@ -367,11 +378,4 @@ func _() {
 	var _ *[]byte = &new(ops.Value).Value
 	_ = ops.Value{Value: new(ops.Value).Value}
 	var _ ops.Warnings
-	var _ **log_slog.Logger = &new(ops.Warnings).Logger
-	_ = ops.Warnings{Logger: new(ops.Warnings).Logger}
-	var _ func() []ops_api.Warning = (*ops.Warnings)(nil).List
-	_ = (*ops.Warnings)(nil).Report
-	var _ func() (scope *ops.Warnings, remove func()) = (*ops.Warnings)(nil).Scope
-	var _ func(failure string, err error) = (*ops.Warnings)(nil).Set
-	var _ func() []string = (*ops.Warnings)(nil).Texts
 }

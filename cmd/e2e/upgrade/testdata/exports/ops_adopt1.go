@@ -60,6 +60,15 @@ func _() {
 	_ = ops_adopt.Difference{Raft: new(ops_adopt.Difference).Raft}
 	const _ ops_adopt.State = ops_adopt.Differs
 	const _ ops_adopt.State = ops_adopt.Equal
+	var _ ops_adopt.FileDiff
+	var _ *int = &new(ops_adopt.FileDiff).Added
+	_ = ops_adopt.FileDiff{Added: new(ops_adopt.FileDiff).Added}
+	var _ *string = &new(ops_adopt.FileDiff).Name
+	_ = ops_adopt.FileDiff{Name: new(ops_adopt.FileDiff).Name}
+	var _ *int = &new(ops_adopt.FileDiff).Removed
+	_ = ops_adopt.FileDiff{Removed: new(ops_adopt.FileDiff).Removed}
+	var _ *[]string = &new(ops_adopt.FileDiff).Unified
+	_ = ops_adopt.FileDiff{Unified: new(ops_adopt.FileDiff).Unified}
 	var _ func(ctx context.Context, config ops_adopt.RelayConfig) (*ops_adopt.Relay, error) = ops_adopt.InspectRelay
 	var _ func(s *ops_adopt.Settings, names map[string]string, aliases []ops_api.Alias) (*ops_adopt.Plan, error) = ops_adopt.NewLeave
 	var _ func(s *ops_adopt.Settings, o ops_adopt.Options, aliases []ops_api.Alias) (*ops_adopt.Plan, error) = ops_adopt.NewLeaveWithOptions
@@ -106,6 +115,8 @@ func _() {
 	_ = ops_adopt.Outcome{Dependencies: new(ops_adopt.Outcome).Dependencies}
 	var _ *[]string = &new(ops_adopt.Outcome).Notes
 	_ = ops_adopt.Outcome{Notes: new(ops_adopt.Outcome).Notes}
+	var _ *[]string = &new(ops_adopt.Outcome).Remarks
+	_ = ops_adopt.Outcome{Remarks: new(ops_adopt.Outcome).Remarks}
 	var _ *bool = &new(ops_adopt.Outcome).Verified
 	_ = ops_adopt.Outcome{Verified: new(ops_adopt.Outcome).Verified}
 	var _ ops_adopt.Pair
@@ -138,6 +149,7 @@ func _() {
 	var _ func(ctx context.Context, agent *ops_client.Client) error = (*ops_adopt.Plan)(nil).Compare
 	var _ func(ctx context.Context, postfix proxy.Postfix, agent *ops_client.Client) error = (*ops_adopt.Plan)(nil).CompareFiles
 	var _ func(t *ops_adopt.Table) string = (*ops_adopt.Plan)(nil).ConflictAdvice
+	var _ func(steps *ops_adopt.Steps) []ops_adopt.FileDiff = (*ops_adopt.Plan)(nil).Diff
 	var _ func(aliases []ops_api.Alias) = (*ops_adopt.Plan)(nil).ExcludeAliased
 	var _ func(ctx context.Context, postfix proxy.Postfix, agent *ops_client.Client, configDir string) error = (*ops_adopt.Plan)(nil).Export
 	var _ func(ctx context.Context, agent *ops_client.Client) error = (*ops_adopt.Plan)(nil).Import
@@ -165,6 +177,7 @@ func _() {
 	var _ func() = (*ops_adopt.Relay)(nil).Close
 	var _ func(names map[string]string) (*ops_adopt.Plan, error) = (*ops_adopt.Relay)(nil).NewLeave
 	var _ func(options ops_adopt.Options) (*ops_adopt.Plan, error) = (*ops_adopt.Relay)(nil).NewPlan
+	var _ func(options ops_adopt.Options) (*ops_adopt.Plan, error) = (*ops_adopt.Relay)(nil).NewPlanByHand
 	var _ func(ctx context.Context, p *ops_adopt.Plan, agent *ops_client.Client) (*ops_adopt.Plan, error) = (*ops_adopt.Relay)(nil).PlanByHand
 	var _ func(ctx context.Context, p *ops_adopt.Plan) (*ops_adopt.Steps, error) = (*ops_adopt.Relay)(nil).Steps
 	var _ ops_adopt.RelayConfig
@@ -222,6 +235,8 @@ func _() {
 	var _ ops_adopt.State
 	var _ map[ops_adopt.State]bool
 	var _ ops_adopt.Steps
+	var _ *[]string = &new(ops_adopt.Steps).Advice
+	_ = ops_adopt.Steps{Advice: new(ops_adopt.Steps).Advice}
 	var _ *[]string = &new(ops_adopt.Steps).Back
 	_ = ops_adopt.Steps{Back: new(ops_adopt.Steps).Back}
 	var _ *[]string = &new(ops_adopt.Steps).Change
@@ -256,6 +271,8 @@ func _() {
 	_ = ops_adopt.StepsConfig{RunDir: new(ops_adopt.StepsConfig).RunDir}
 	var _ func() string = (*ops_adopt.StepsConfig)(nil).Reload
 	var _ ops_adopt.Table
+	var _ *[]string = &new(ops_adopt.Table).Advice
+	_ = ops_adopt.Table{Advice: new(ops_adopt.Table).Advice}
 	var _ *bool = &new(ops_adopt.Table).Aliases
 	var _ *int64 = &new(ops_adopt.Table).Bytes
 	var _ *bool = &new(ops_adopt.Table).Cache

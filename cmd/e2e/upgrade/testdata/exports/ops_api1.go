@@ -3,8 +3,6 @@
 package main
 
 import (
-	context "context"
-	iter "iter"
 	fsm "postraft/fsm"
 	ops_api "postraft/ops/api"
 	ops_tables "postraft/ops/tables"
@@ -201,8 +199,11 @@ func _() {
 	_ = ops_api.Dependency{Instance: new(ops_api.Dependency).Instance}
 	var _ *[]ops_api.Obstacle = &new(ops_api.Dependency).Obstacles
 	_ = ops_api.Dependency{Obstacles: new(ops_api.Dependency).Obstacles}
+	var _ **ops_api.Rehearsal = &new(ops_api.Dependency).Rehearsal
+	_ = ops_api.Dependency{Rehearsal: new(ops_api.Dependency).Rehearsal}
 	var _ *string = &new(ops_api.Dependency).Without
 	_ = ops_api.Dependency{Without: new(ops_api.Dependency).Without}
+	var _ func() string = (*ops_api.Dependency)(nil).RehearsalResult
 	var _ func() string = (*ops_api.Dependency)(nil).String
 	var _ ops_api.DiffReply
 	var _ *[]ops_api.EntryChange = &new(ops_api.DiffReply).Changes
@@ -222,6 +223,8 @@ func _() {
 	_ = ops_api.Effect{Caution: new(ops_api.Effect).Caution}
 	var _ *ops_api.Shift = &new(ops_api.Effect).Now
 	_ = ops_api.Effect{Now: new(ops_api.Effect).Now}
+	var _ *string = &new(ops_api.Effect).SameAs
+	_ = ops_api.Effect{SameAs: new(ops_api.Effect).SameAs}
 	var _ *bool = &new(ops_api.Effect).Unknown
 	_ = ops_api.Effect{Unknown: new(ops_api.Effect).Unknown}
 	const _ = ops_api.EntriesMediaType
@@ -315,6 +318,17 @@ func _() {
 	var _ func(err error) *ops_api.Error = ops_api.ForOperator
 	const _ ops_api.Kind = ops_api.Full
 	var _ func(err error, kind ops_api.Kind) bool = ops_api.HasKind
+	var _ ops_api.Impact
+	var _ map[ops_api.Impact]bool
+	var _ func() string = (*ops_api.Impact)(nil).Describe
+	var _ func() string = (*ops_api.Impact)(nil).Risk
+	var _ func(other ops_api.Impact) ops_api.Impact = (*ops_api.Impact)(nil).Worse
+	const _ ops_api.Impact = ops_api.ImpactDeferred
+	const _ ops_api.Impact = ops_api.ImpactNewDeferred
+	const _ ops_api.Impact = ops_api.ImpactNone
+	const _ ops_api.Impact = ops_api.ImpactOutdated
+	const _ ops_api.Impact = ops_api.ImpactRejected
+	const _ ops_api.Impact = ops_api.ImpactUnknown
 	var _ ops_api.ImportReply
 	var _ *int = &new(ops_api.ImportReply).Added
 	var _ *int = &new(ops_api.ImportReply).Changed
@@ -346,23 +360,4 @@ func _() {
 	var _ func() bool = (*ops_api.ImportReply)(nil).IsEmpty
 	var _ func() int = (*ops_api.ImportReply)(nil).Modified
 	var _ ops_api.Importer
-	var _ ops_api.Importer = (interface {
-		Import(ctx context.Context, table string, opts ops_tables.ImportOptions, entries iter.Seq2[[]byte, []byte]) (ops_tables.ImportResult, error)
-		Tables(ctx context.Context) ([]fsm.TableInfo, error)
-	})(nil)
-	var _ func(ctx context.Context, table string, opts ops_tables.ImportOptions, entries iter.Seq2[[]byte, []byte]) (ops_tables.ImportResult, error) = (ops_api.Importer)(nil).Import
-	var _ func(ctx context.Context) ([]fsm.TableInfo, error) = (ops_api.Importer)(nil).Tables
-	const _ = ops_api.IndexHeader
-	const _ ops_api.Caution = ops_api.Ineffective
-	const _ ops_api.ProblemKind = ops_api.IneffectiveKey
-	const _ ops_api.ProblemKind = ops_api.IneffectiveSetting
-	const _ = ops_api.InputLimitHeader
-	const _ ops_api.Kind = ops_api.Internal
-	const _ ops_api.ProblemKind = ops_api.InvalidAction
-	const _ ops_api.ProblemKind = ops_api.InvalidAddress
-	const _ ops_api.ProblemKind = ops_api.InvalidConfig
-	const _ ops_api.ProblemKind = ops_api.InvalidNextHop
-	var _ func(err error) *ops_api.Error = ops_api.InvalidText
-	const _ ops_api.ProblemKind = ops_api.InvalidValue
-	var _ func(table fsm.TableInfo) bool = ops_api.IsCache
 }

@@ -3,7 +3,9 @@
 package main
 
 import (
+	context "context"
 	io "io"
+	iter "iter"
 	dict "postraft/dict"
 	dict_budget "postraft/dict/budget"
 	dict_tablefile "postraft/dict/tablefile"
@@ -15,6 +17,42 @@ import (
 )
 
 func _() {
+	var _ ops_api.Importer = (interface {
+		Import(ctx context.Context, table string, opts ops_tables.ImportOptions, entries iter.Seq2[[]byte, []byte]) (ops_tables.ImportResult, error)
+		Tables(ctx context.Context) ([]fsm.TableInfo, error)
+	})(nil)
+	var _ func(ctx context.Context, table string, opts ops_tables.ImportOptions, entries iter.Seq2[[]byte, []byte]) (ops_tables.ImportResult, error) = (ops_api.Importer)(nil).Import
+	var _ func(ctx context.Context) ([]fsm.TableInfo, error) = (ops_api.Importer)(nil).Tables
+	var _ ops_api.Incident
+	var _ *string = &new(ops_api.Incident).Action
+	_ = ops_api.Incident{Action: new(ops_api.Incident).Action}
+	var _ *string = &new(ops_api.Incident).Cause
+	_ = ops_api.Incident{Cause: new(ops_api.Incident).Cause}
+	var _ *ops_api.Impact = &new(ops_api.Incident).Impact
+	_ = ops_api.Incident{Impact: new(ops_api.Incident).Impact}
+	var _ *ops_api.WarningKind = &new(ops_api.Incident).Kind
+	_ = ops_api.Incident{Kind: new(ops_api.Incident).Kind}
+	var _ *string = &new(ops_api.Incident).Mail
+	_ = ops_api.Incident{Mail: new(ops_api.Incident).Mail}
+	var _ *[]string = &new(ops_api.Incident).Nodes
+	_ = ops_api.Incident{Nodes: new(ops_api.Incident).Nodes}
+	var _ *time.Time = &new(ops_api.Incident).Since
+	_ = ops_api.Incident{Since: new(ops_api.Incident).Since}
+	var _ *string = &new(ops_api.Incident).Summary
+	_ = ops_api.Incident{Summary: new(ops_api.Incident).Summary}
+	const _ = ops_api.IndexHeader
+	const _ ops_api.Caution = ops_api.Ineffective
+	const _ ops_api.ProblemKind = ops_api.IneffectiveKey
+	const _ ops_api.ProblemKind = ops_api.IneffectiveSetting
+	const _ = ops_api.InputLimitHeader
+	const _ ops_api.Kind = ops_api.Internal
+	const _ ops_api.ProblemKind = ops_api.InvalidAction
+	const _ ops_api.ProblemKind = ops_api.InvalidAddress
+	const _ ops_api.ProblemKind = ops_api.InvalidConfig
+	const _ ops_api.ProblemKind = ops_api.InvalidNextHop
+	var _ func(err error) *ops_api.Error = ops_api.InvalidText
+	const _ ops_api.ProblemKind = ops_api.InvalidValue
+	var _ func(table fsm.TableInfo) bool = ops_api.IsCache
 	var _ func(warnings []ops_api.Warning) string = ops_api.JoinWarnings
 	var _ ops_api.Kind
 	var _ map[ops_api.Kind]bool
@@ -34,6 +72,8 @@ func _() {
 	_ = ops_api.MirrorState{Current: new(ops_api.MirrorState).Current}
 	var _ *string = &new(ops_api.MirrorState).Error
 	_ = ops_api.MirrorState{Error: new(ops_api.MirrorState).Error}
+	var _ *time.Time = &new(ops_api.MirrorState).FailedAt
+	_ = ops_api.MirrorState{FailedAt: new(ops_api.MirrorState).FailedAt}
 	var _ *bool = &new(ops_api.MirrorState).Stale
 	_ = ops_api.MirrorState{Stale: new(ops_api.MirrorState).Stale}
 	var _ *string = &new(ops_api.MirrorState).Table
@@ -60,7 +100,23 @@ func _() {
 	_ = ops_api.Obstacle{Reason: new(ops_api.Obstacle).Reason}
 	var _ *string = &new(ops_api.Obstacle).Table
 	_ = ops_api.Obstacle{Table: new(ops_api.Obstacle).Table}
+	var _ *bool = &new(ops_api.Obstacle).Unknown
+	_ = ops_api.Obstacle{Unknown: new(ops_api.Obstacle).Unknown}
 	const _ ops_api.ProblemKind = ops_api.OpenRelay
+	var _ ops_api.Origin
+	var _ map[ops_api.Origin]bool
+	var _ *ops_api.OriginKind = &new(ops_api.Origin).Kind
+	_ = ops_api.Origin{Kind: new(ops_api.Origin).Kind}
+	var _ *string = &new(ops_api.Origin).Name
+	_ = ops_api.Origin{Name: new(ops_api.Origin).Name}
+	const _ ops_api.OriginKind = ops_api.OriginDatabase
+	var _ ops_api.OriginKind
+	var _ map[ops_api.OriginKind]bool
+	const _ ops_api.OriginKind = ops_api.OriginLeader
+	const _ ops_api.OriginKind = ops_api.OriginLostSources
+	const _ ops_api.OriginKind = ops_api.OriginMembers
+	const _ ops_api.OriginKind = ops_api.OriginMissingTables
+	const _ ops_api.OriginKind = ops_api.OriginOther
 	const _ ops_api.BackupContent = ops_api.PermanentEntries
 	var _ ops_api.PersonReply
 	var _ *[]string = &new(ops_api.PersonReply).Accepted
@@ -247,6 +303,15 @@ func _() {
 	const _ ops_api.Reason = ops_api.ReasonUpgradeNeeded
 	const _ ops_api.Reason = ops_api.ReasonUploadTimeout
 	const _ ops_api.Kind = ops_api.Refused
+	var _ ops_api.Rehearsal
+	var _ map[ops_api.Rehearsal]bool
+	var _ *int = &new(ops_api.Rehearsal).Accepted
+	_ = ops_api.Rehearsal{Accepted: new(ops_api.Rehearsal).Accepted}
+	var _ *int = &new(ops_api.Rehearsal).Messages
+	_ = ops_api.Rehearsal{Messages: new(ops_api.Rehearsal).Messages}
+	var _ *bool = &new(ops_api.Rehearsal).Pending
+	_ = ops_api.Rehearsal{Pending: new(ops_api.Rehearsal).Pending}
+	var _ func() string = (*ops_api.Rehearsal)(nil).String
 	var _ ops_api.RelayDifference
 	var _ *string = &new(ops_api.RelayDifference).Parameter
 	_ = ops_api.RelayDifference{Parameter: new(ops_api.RelayDifference).Parameter}
@@ -305,64 +370,4 @@ func _() {
 	_ = ops_api.Review{Unchecked: new(ops_api.Review).Unchecked}
 	var _ func() bool = (*ops_api.Review)(nil).IsEmpty
 	var _ ops_api.Scope
-	var _ *[]string = &new(ops_api.Scope).Examples
-	_ = ops_api.Scope{Examples: new(ops_api.Scope).Examples}
-	var _ *[]string = &new(ops_api.Scope).Nodes
-	_ = ops_api.Scope{Nodes: new(ops_api.Scope).Nodes}
-	const _ ops_api.ProblemKind = ops_api.ShadowedRule
-	const _ ops_api.Caution = ops_api.SharesMail
-	var _ ops_api.Shift
-	var _ *[]string = &new(ops_api.Shift).Gains
-	_ = ops_api.Shift{Gains: new(ops_api.Shift).Gains}
-	var _ *bool = &new(ops_api.Shift).Internal
-	_ = ops_api.Shift{Internal: new(ops_api.Shift).Internal}
-	var _ *[]string = &new(ops_api.Shift).Loses
-	_ = ops_api.Shift{Loses: new(ops_api.Shift).Loses}
-	var _ *[]string = &new(ops_api.Shift).Recipients
-	_ = ops_api.Shift{Recipients: new(ops_api.Shift).Recipients}
-	var _ ops_api.SnapshotState
-	var _ map[ops_api.SnapshotState]bool
-	var _ **float64 = &new(ops_api.SnapshotState).AgeSeconds
-	_ = ops_api.SnapshotState{AgeSeconds: new(ops_api.SnapshotState).AgeSeconds}
-	var _ *time.Time = &new(ops_api.SnapshotState).Current
-	_ = ops_api.SnapshotState{Current: new(ops_api.SnapshotState).Current}
-	var _ *string = &new(ops_api.SnapshotState).Dir
-	_ = ops_api.SnapshotState{Dir: new(ops_api.SnapshotState).Dir}
-	var _ *time.Duration = &new(ops_api.SnapshotState).Every
-	_ = ops_api.SnapshotState{Every: new(ops_api.SnapshotState).Every}
-	var _ *uint64 = &new(ops_api.SnapshotState).Failed
-	_ = ops_api.SnapshotState{Failed: new(ops_api.SnapshotState).Failed}
-	var _ *time.Time = &new(ops_api.SnapshotState).Newest
-	_ = ops_api.SnapshotState{Newest: new(ops_api.SnapshotState).Newest}
-	var _ *uint64 = &new(ops_api.SnapshotState).Saved
-	_ = ops_api.SnapshotState{Saved: new(ops_api.SnapshotState).Saved}
-	var _ ops_api.SourceState
-	var _ map[ops_api.SourceState]bool
-	var _ *float64 = &new(ops_api.SourceState).BusySeconds
-	_ = ops_api.SourceState{BusySeconds: new(ops_api.SourceState).BusySeconds}
-	var _ *string = &new(ops_api.SourceState).Definition
-	_ = ops_api.SourceState{Definition: new(ops_api.SourceState).Definition}
-	var _ *int = &new(ops_api.SourceState).Entries
-	_ = ops_api.SourceState{Entries: new(ops_api.SourceState).Entries}
-	var _ *string = &new(ops_api.SourceState).Error
-	_ = ops_api.SourceState{Error: new(ops_api.SourceState).Error}
-	var _ *string = &new(ops_api.SourceState).Every
-	_ = ops_api.SourceState{Every: new(ops_api.SourceState).Every}
-	var _ *time.Time = &new(ops_api.SourceState).OldestAnswer
-	_ = ops_api.SourceState{OldestAnswer: new(ops_api.SourceState).OldestAnswer}
-	var _ *time.Time = &new(ops_api.SourceState).Read
-	_ = ops_api.SourceState{Read: new(ops_api.SourceState).Read}
-	var _ *string = &new(ops_api.SourceState).Reader
-	_ = ops_api.SourceState{Reader: new(ops_api.SourceState).Reader}
-	var _ *time.Time = &new(ops_api.SourceState).Since
-	_ = ops_api.SourceState{Since: new(ops_api.SourceState).Since}
-	var _ *string = &new(ops_api.SourceState).Source
-	_ = ops_api.SourceState{Source: new(ops_api.SourceState).Source}
-	var _ *string = &new(ops_api.SourceState).Table
-	_ = ops_api.SourceState{Table: new(ops_api.SourceState).Table}
-	var _ *bool = &new(ops_api.SourceState).Vanished
-	_ = ops_api.SourceState{Vanished: new(ops_api.SourceState).Vanished}
-	const _ ops_api.ProblemKind = ops_api.StaleDatabase
-	var _ ops_api.StaleTable
-	var _ map[ops_api.StaleTable]bool
 }

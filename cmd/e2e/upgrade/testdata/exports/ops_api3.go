@@ -18,6 +18,70 @@ import (
 )
 
 func _() {
+	var _ *[]string = &new(ops_api.Scope).Examples
+	_ = ops_api.Scope{Examples: new(ops_api.Scope).Examples}
+	var _ *[]string = &new(ops_api.Scope).Nodes
+	_ = ops_api.Scope{Nodes: new(ops_api.Scope).Nodes}
+	const _ ops_api.ProblemKind = ops_api.ShadowedRule
+	const _ ops_api.Caution = ops_api.SharesMail
+	var _ ops_api.Shift
+	var _ *[]string = &new(ops_api.Shift).Gains
+	_ = ops_api.Shift{Gains: new(ops_api.Shift).Gains}
+	var _ *bool = &new(ops_api.Shift).Internal
+	_ = ops_api.Shift{Internal: new(ops_api.Shift).Internal}
+	var _ *[]string = &new(ops_api.Shift).Loses
+	_ = ops_api.Shift{Loses: new(ops_api.Shift).Loses}
+	var _ *[]string = &new(ops_api.Shift).Recipients
+	_ = ops_api.Shift{Recipients: new(ops_api.Shift).Recipients}
+	var _ ops_api.SnapshotState
+	var _ map[ops_api.SnapshotState]bool
+	var _ **float64 = &new(ops_api.SnapshotState).AgeSeconds
+	_ = ops_api.SnapshotState{AgeSeconds: new(ops_api.SnapshotState).AgeSeconds}
+	var _ *time.Time = &new(ops_api.SnapshotState).Current
+	_ = ops_api.SnapshotState{Current: new(ops_api.SnapshotState).Current}
+	var _ *string = &new(ops_api.SnapshotState).Dir
+	_ = ops_api.SnapshotState{Dir: new(ops_api.SnapshotState).Dir}
+	var _ *time.Duration = &new(ops_api.SnapshotState).Every
+	_ = ops_api.SnapshotState{Every: new(ops_api.SnapshotState).Every}
+	var _ *uint64 = &new(ops_api.SnapshotState).Failed
+	_ = ops_api.SnapshotState{Failed: new(ops_api.SnapshotState).Failed}
+	var _ *time.Time = &new(ops_api.SnapshotState).Newest
+	_ = ops_api.SnapshotState{Newest: new(ops_api.SnapshotState).Newest}
+	var _ *uint64 = &new(ops_api.SnapshotState).Saved
+	_ = ops_api.SnapshotState{Saved: new(ops_api.SnapshotState).Saved}
+	var _ ops_api.SourceState
+	var _ map[ops_api.SourceState]bool
+	var _ *string = &new(ops_api.SourceState).AccountAdvice
+	_ = ops_api.SourceState{AccountAdvice: new(ops_api.SourceState).AccountAdvice}
+	var _ *float64 = &new(ops_api.SourceState).BusySeconds
+	_ = ops_api.SourceState{BusySeconds: new(ops_api.SourceState).BusySeconds}
+	var _ *string = &new(ops_api.SourceState).Definition
+	_ = ops_api.SourceState{Definition: new(ops_api.SourceState).Definition}
+	var _ *int = &new(ops_api.SourceState).Entries
+	_ = ops_api.SourceState{Entries: new(ops_api.SourceState).Entries}
+	var _ *string = &new(ops_api.SourceState).Error
+	_ = ops_api.SourceState{Error: new(ops_api.SourceState).Error}
+	var _ *string = &new(ops_api.SourceState).Every
+	_ = ops_api.SourceState{Every: new(ops_api.SourceState).Every}
+	var _ *time.Time = &new(ops_api.SourceState).OldestAnswer
+	_ = ops_api.SourceState{OldestAnswer: new(ops_api.SourceState).OldestAnswer}
+	var _ *time.Time = &new(ops_api.SourceState).Read
+	_ = ops_api.SourceState{Read: new(ops_api.SourceState).Read}
+	var _ *string = &new(ops_api.SourceState).Reader
+	_ = ops_api.SourceState{Reader: new(ops_api.SourceState).Reader}
+	var _ *time.Time = &new(ops_api.SourceState).Since
+	_ = ops_api.SourceState{Since: new(ops_api.SourceState).Since}
+	var _ *string = &new(ops_api.SourceState).Source
+	_ = ops_api.SourceState{Source: new(ops_api.SourceState).Source}
+	var _ *string = &new(ops_api.SourceState).Table
+	_ = ops_api.SourceState{Table: new(ops_api.SourceState).Table}
+	var _ *bool = &new(ops_api.SourceState).Vanished
+	_ = ops_api.SourceState{Vanished: new(ops_api.SourceState).Vanished}
+	const _ ops_api.ProblemKind = ops_api.StaleDatabase
+	var _ ops_api.StaleTable
+	var _ map[ops_api.StaleTable]bool
+	var _ *bool = &new(ops_api.StaleTable).IsImporterDown
+	_ = ops_api.StaleTable{IsImporterDown: new(ops_api.StaleTable).IsImporterDown}
 	var _ *string = &new(ops_api.StaleTable).Reason
 	_ = ops_api.StaleTable{Reason: new(ops_api.StaleTable).Reason}
 	var _ *time.Time = &new(ops_api.StaleTable).Since
@@ -56,6 +120,8 @@ func _() {
 	var _ *string = &new(ops_api.Status).Gossip
 	var _ *int = &new(ops_api.Status).GossipHealth
 	var _ *string = &new(ops_api.Status).ID
+	var _ *[]ops_api.Incident = &new(ops_api.Status).Incidents
+	_ = ops_api.Status{Incidents: new(ops_api.Status).Incidents}
 	var _ *int64 = &new(ops_api.Status).LastContactMS
 	_ = ops_api.Status{LastContactMS: new(ops_api.Status).LastContactMS}
 	var _ *float64 = &new(ops_api.Status).LastContactSeconds
@@ -76,6 +142,8 @@ func _() {
 	var _ **cluster.Refusal = &new(ops_api.Status).Refusal
 	var _ *bool = &new(ops_api.Status).Rejoins
 	var _ *string = &new(ops_api.Status).Role
+	var _ *bool = &new(ops_api.Status).ServesStale
+	_ = ops_api.Status{ServesStale: new(ops_api.Status).ServesStale}
 	var _ **ops_api.SnapshotState = &new(ops_api.Status).Snapshots
 	_ = ops_api.Status{Snapshots: new(ops_api.Status).Snapshots}
 	var _ *[]ops_api.SourceState = &new(ops_api.Status).Sources
@@ -101,6 +169,7 @@ func _() {
 	var _ *[]string = &new(ops_api.Status).Voters
 	var _ *int = &new(ops_api.Status).VotersWanted
 	var _ *[]string = &new(ops_api.Status).Warnings
+	var _ func(n ops_tables.Node, name string) = (*ops_api.Status)(nil).AddNeededTable
 	var _ func(n ops_tables.Node, counts proxy.Counts) = (*ops_api.Status)(nil).AddProxymap
 	var _ func(warning ops_api.Warning) = (*ops_api.Status)(nil).AddWarning
 	var _ func(warnings []ops_api.Warning) = (*ops_api.Status)(nil).SetWarnings
@@ -238,6 +307,7 @@ func _() {
 	const _ ops_api.WarningKind = ops_api.WarnRejoining
 	const _ ops_api.WarningKind = ops_api.WarnReloadNeeded
 	const _ ops_api.WarningKind = ops_api.WarnSecretFile
+	const _ ops_api.WarningKind = ops_api.WarnSettings
 	const _ ops_api.WarningKind = ops_api.WarnSourceOwned
 	const _ ops_api.WarningKind = ops_api.WarnStale
 	const _ ops_api.WarningKind = ops_api.WarnStaleRejects
@@ -249,14 +319,20 @@ func _() {
 	const _ ops_api.WarningKind = ops_api.WarnUnreachable
 	const _ ops_api.WarningKind = ops_api.WarnWatchedFile
 	var _ ops_api.Warning
+	var _ *string = &new(ops_api.Warning).Advice
+	_ = ops_api.Warning{Advice: new(ops_api.Warning).Advice}
 	var _ *string = &new(ops_api.Warning).Cause
 	_ = ops_api.Warning{Cause: new(ops_api.Warning).Cause}
 	var _ *string = &new(ops_api.Warning).ConfigDir
 	_ = ops_api.Warning{ConfigDir: new(ops_api.Warning).ConfigDir}
+	var _ *ops_api.Impact = &new(ops_api.Warning).Impact
+	_ = ops_api.Warning{Impact: new(ops_api.Warning).Impact}
 	var _ *ops_api.WarningKind = &new(ops_api.Warning).Kind
 	_ = ops_api.Warning{Kind: new(ops_api.Warning).Kind}
 	var _ *[]string = &new(ops_api.Warning).Nodes
 	_ = ops_api.Warning{Nodes: new(ops_api.Warning).Nodes}
+	var _ *ops_api.Origin = &new(ops_api.Warning).Origin
+	_ = ops_api.Warning{Origin: new(ops_api.Warning).Origin}
 	var _ *string = &new(ops_api.Warning).RenamedTo
 	_ = ops_api.Warning{RenamedTo: new(ops_api.Warning).RenamedTo}
 	var _ *string = &new(ops_api.Warning).Setting
@@ -271,10 +347,12 @@ func _() {
 	_ = ops_api.Warning{Version: new(ops_api.Warning).Version}
 	var _ *int = &new(ops_api.Warning).Voters
 	_ = ops_api.Warning{Voters: new(ops_api.Warning).Voters}
+	var _ func() string = (*ops_api.Warning)(nil).Action
 	var _ func() string = (*ops_api.Warning)(nil).String
 	const _ = ops_api.WarningHeader
 	var _ ops_api.WarningKind
 	var _ map[ops_api.WarningKind]bool
+	const _ = ops_api.WarningSeparator
 	var _ ops_api.WatchLine
 	var _ map[ops_api.WatchLine]bool
 	var _ *uint64 = &new(ops_api.WatchLine).At
@@ -285,6 +363,7 @@ func _() {
 	_ = ops_api.WatchLine{Event: new(ops_api.WatchLine).Event}
 	const _ = ops_api.WithoutAgent
 	const _ = ops_api.WithoutQuorum
+	var _ func(incidents []ops_api.Incident) ops_api.Impact = ops_api.WorstImpact
 	var _ func(w io.Writer, annotations []dict.Annotation) error = ops_api.WriteAnnotations
 	var _ func(w io.Writer, items iter.Seq2[[]byte, dict.Item]) error = ops_api.WriteItems
 	var _ func(w io.Writer, step ops_tables.Step) error = ops_api.WriteStep

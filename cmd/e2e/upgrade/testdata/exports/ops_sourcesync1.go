@@ -34,6 +34,7 @@ func _() {
 	var _ ops_sourcesync.Coordinator
 	var _ func(ctx context.Context, _ string, encoded []byte) ([]byte, error) = (*ops_sourcesync.Coordinator)(nil).Answer
 	var _ func() ops_api.Importer = (*ops_sourcesync.Coordinator)(nil).FileImporter
+	var _ func(table string) bool = (*ops_sourcesync.Coordinator)(nil).IsLoginRefused
 	var _ func(table string) bool = (*ops_sourcesync.Coordinator)(nil).IsReaderFailing
 	var _ func(ctx context.Context, table string, keys []string) (syncs uint64, err error) = (*ops_sourcesync.Coordinator)(nil).ReportToReader
 	var _ func(ctx context.Context) = (*ops_sourcesync.Coordinator)(nil).Run
@@ -57,6 +58,8 @@ func _() {
 	_ = ops_sourcesync.RemoteCheck{URL: new(ops_sourcesync.RemoteCheck).URL}
 	var _ ops_sourcesync.Stall
 	var _ map[ops_sourcesync.Stall]bool
+	var _ *bool = &new(ops_sourcesync.Stall).IsImporterDown
+	_ = ops_sourcesync.Stall{IsImporterDown: new(ops_sourcesync.Stall).IsImporterDown}
 	var _ *string = &new(ops_sourcesync.Stall).Reason
 	_ = ops_sourcesync.Stall{Reason: new(ops_sourcesync.Stall).Reason}
 	var _ *time.Time = &new(ops_sourcesync.Stall).Since
@@ -83,6 +86,7 @@ func _() {
 	var _ func(ctx context.Context, node *cluster.Node) = (*ops_sourcesync.Syncer)(nil).Run
 	var _ func(files []cluster.WatchedFile) = (*ops_sourcesync.Syncer)(nil).SetWatchedFiles
 	var _ func(table string) (ops_api.SourceState, bool) = (*ops_sourcesync.Syncer)(nil).SourceOf
+	var _ func() []ops_api.StaleTable = (*ops_sourcesync.Syncer)(nil).StaleTables
 	var _ func() []ops_sourcesync.Stall = (*ops_sourcesync.Syncer)(nil).Stalls
 	var _ func() []ops_api.SourceState = (*ops_sourcesync.Syncer)(nil).States
 	_ = (*ops_sourcesync.Syncer)(nil).Sync

@@ -48,6 +48,8 @@ func _() {
 	_ = proxy.Config{Misses: new(proxy.Config).Misses}
 	var _ *bool = &new(proxy.Config).NoEventLoop
 	_ = proxy.Config{NoEventLoop: new(proxy.Config).NoEventLoop}
+	var _ *bool = &new(proxy.Config).NoSharing
+	_ = proxy.Config{NoSharing: new(proxy.Config).NoSharing}
 	var _ *string = &new(proxy.Config).PatternsFile
 	_ = proxy.Config{PatternsFile: new(proxy.Config).PatternsFile}
 	var _ *bool = &new(proxy.Config).PatternsReadOnly
@@ -110,6 +112,8 @@ func _() {
 	var _ map[proxy.Instance]bool
 	var _ *string = &new(proxy.Instance).ConfigDirectory
 	_ = proxy.Instance{ConfigDirectory: new(proxy.Instance).ConfigDirectory}
+	var _ *string = &new(proxy.Instance).DaemonDirectory
+	_ = proxy.Instance{DaemonDirectory: new(proxy.Instance).DaemonDirectory}
 	var _ *time.Duration = &new(proxy.Instance).IPCTimeout
 	_ = proxy.Instance{IPCTimeout: new(proxy.Instance).IPCTimeout}
 	var _ *string = &new(proxy.Instance).MailOwner

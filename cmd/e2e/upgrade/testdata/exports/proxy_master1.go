@@ -20,6 +20,8 @@ func _() {
 	_ = proxy_master.Account{UID: new(proxy_master.Account).UID}
 	var _ proxy_master.Agent
 	var _ map[proxy_master.Agent]bool
+	var _ *proxy_master.Dialer = &new(proxy_master.Agent).Private
+	_ = proxy_master.Agent{Private: new(proxy_master.Agent).Private}
 	var _ func() = (*proxy_master.Agent)(nil).Close
 	var _ func(ctx context.Context, dial func() (net.Conn, error), warn func(text string)) = (*proxy_master.Agent)(nil).Serve
 	var _ func(ctx context.Context, dial func() (net.Conn, error), warn func(text string), deferred func(at time.Time)) = (*proxy_master.Agent)(nil).ServeWithDeferrals
@@ -36,6 +38,9 @@ func _() {
 	var _ func() = (*proxy_master.DeferralFile)(nil).Close
 	var _ func() time.Time = (*proxy_master.DeferralFile)(nil).First
 	var _ func(at time.Time) error = (*proxy_master.DeferralFile)(nil).Record
+	var _ proxy_master.Dialer
+	var _ proxy_master.Dialer = (interface{ Dial() (net.Conn, error) })(nil)
+	var _ func() (net.Conn, error) = (proxy_master.Dialer)(nil).Dial
 	var _ func(account *proxy_master.Account, root string) error = proxy_master.DropPrivileges
 	var _ func(runDir string) error = proxy_master.EndOutage
 	var _ proxy_master.Environment
@@ -75,7 +80,9 @@ func _() {
 	var _ *bool = &new(proxy_master.FrontEnd).SMTPUTF8
 	var _ *string = &new(proxy_master.FrontEnd).Service
 	var _ *bool = &new(proxy_master.FrontEnd).Standby
+	var _ *[]proxy_master.TableFile = &new(proxy_master.FrontEnd).TableFiles
 	var _ *bool = &new(proxy_master.FrontEnd).Write
+	var _ func(ctx context.Context) (net.Conn, error) = (*proxy_master.FrontEnd)(nil).DialPrivate
 	var _ func(ctx context.Context) (net.Conn, error) = (*proxy_master.FrontEnd)(nil).DialStock
 	var _ func() bool = (*proxy_master.FrontEnd)(nil).EndIfOld
 	var _ func() = (*proxy_master.FrontEnd)(nil).NoteDeferral
@@ -117,6 +124,8 @@ func _() {
 	_ = proxy_master.Hello{Service: new(proxy_master.Hello).Service}
 	var _ *bool = &new(proxy_master.Hello).Standby
 	_ = proxy_master.Hello{Standby: new(proxy_master.Hello).Standby}
+	var _ *[]proxy_master.TableFile = &new(proxy_master.Hello).TableFiles
+	_ = proxy_master.Hello{TableFiles: new(proxy_master.Hello).TableFiles}
 	var _ *bool = &new(proxy_master.Hello).Write
 	_ = proxy_master.Hello{Write: new(proxy_master.Hello).Write}
 	var _ func(env proxy_master.Environment, opts proxy_master.Options) (status *proxy_master.Status, sockets []int, err error) = proxy_master.Inherit
@@ -196,6 +205,13 @@ func _() {
 	var _ func() <-chan struct{} = (*proxy_master.Status)(nil).Done
 	var _ func() bool = (*proxy_master.Status)(nil).IsDone
 	var _ func() error = (*proxy_master.Status)(nil).ReportServed
+	var _ proxy_master.TableFile
+	var _ *time.Time = &new(proxy_master.TableFile).Modified
+	_ = proxy_master.TableFile{Modified: new(proxy_master.TableFile).Modified}
+	var _ *string = &new(proxy_master.TableFile).Path
+	_ = proxy_master.TableFile{Path: new(proxy_master.TableFile).Path}
+	var _ *[]byte = &new(proxy_master.TableFile).Text
+	_ = proxy_master.TableFile{Text: new(proxy_master.TableFile).Text}
 	var _ func(ctx context.Context, path string) = proxy_master.WaitForAgent
 	var _ func(ctx context.Context, path string) = proxy_master.WaitForReadyAgent
 }
