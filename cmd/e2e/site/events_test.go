@@ -46,7 +46,7 @@ func loseQuorum(s *site, _ *relay) {
 	}
 }
 
-// changePassword acts as a control panel, which knows only Postfix's original file.
+// changePassword acts as a control panel, which knows only Postfix's original file. The site must recover without a repair.
 func changePassword(s *site, _ *relay) {
 	s.db.password = s.newName()
 	s.db.exec("ALTER USER postfix IDENTIFIED BY '%s'", s.db.password)
@@ -55,9 +55,6 @@ func changePassword(s *site, _ *relay) {
 		s.db.writeMapFile(r)
 	}
 	s.checkDuringFailure(s.addMailbox())
-	for _, r := range s.relays {
-		r.followAdvice(r.awaitWarning(`/etc/postfix/mailboxes\.cf.*adopt --apply`))
-	}
 }
 
 func hangDatabase(s *site, _ *relay) {
