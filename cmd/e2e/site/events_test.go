@@ -1,5 +1,7 @@
 package site
 
+import "strings"
+
 // An event causes a failure, checks the mail while it lasts, and repairs it. If it strikes one relay, that is the victim.
 type event func(s *site, victim *relay)
 
@@ -118,9 +120,13 @@ func damageData(s *site, victim *relay) {
 
 // recoverQuorum lets the survivor accept a new node after another one has lost its data.
 func recoverQuorum(s *site, survivor *relay) {
-	if !s.toleratesFailure() {
-		survivor.followAdvice(survivor.awaitWarning("postraft recover"))
+	if s.toleratesFailure() {
+		return
 	}
+	// The warning first advises to start the other voter, which cannot help here.
+	warning := survivor.awaitWarning("has lost its data.*postraft recover")
+	_, advice, _ := strings.Cut(warning, "has lost its data")
+	survivor.followAdvice(advice)
 }
 
 // restorePostfixTemplate acts as configuration management that knows nothing about the migration. Postfix then no longer asks
