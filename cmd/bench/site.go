@@ -47,10 +47,6 @@ func site(b *bench) error {
 }
 
 func (b *bench) startSites() ([]*contender, []pairing, error) {
-	agents, err := b.startAgents(1)
-	if err != nil {
-		return nil, nil, err
-	}
 	if err := b.writeMailTables(); err != nil {
 		return nil, nil, err
 	}
@@ -63,18 +59,18 @@ func (b *bench) startSites() ([]*contender, []pairing, error) {
 	many := fmt.Sprintf("header_checks = pcre:%s\nsmtpd_client_restrictions = check_client_access cidr:%s\n",
 		b.path("many_headers"), b.path("networks"))
 
-	fewRules, err := b.startBeforeAndAfter(agents[0], "few", few)
+	fewRules, err := b.startBeforeAndAfter("few", few)
 	if err != nil {
 		return nil, nil, err
 	}
-	manyRules, err := b.startBeforeAndAfter(agents[0], "many", many)
+	manyRules, err := b.startBeforeAndAfter("many", many)
 	if err != nil {
 		return nil, nil, err
 	}
 	contenders := []*contender{manyRules.theirs, manyRules.ours, fewRules.theirs, fewRules.ours}
 	pairings := []pairing{fewRules, manyRules}
 	if b.hasLastRelease() {
-		earlier, err := b.startLastReleaseSite(few)
+		earlier, err := b.startAdoptedSite("last", b.releaseBin, few)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -99,44 +95,36 @@ func (b *bench) startSites() ([]*contender, []pairing, error) {
 }
 
 // startBeforeAndAfter starts two equal relays with local files, and migrates one of them.
-func (b *bench) startBeforeAndAfter(a *agent, name, checks string) (pairing, error) {
+func (b *bench) startBeforeAndAfter(name, checks string) (pairing, error) {
 	before, err := b.startSite(name+"-local", "lmdb:"+b.dir+"/", checks)
 	if err != nil {
 		return pairing{}, err
 	}
-	after, err := b.startAdoptedSite(a, name+"-adopted", "lmdb:"+b.dir+"/", checks)
+	after, err := b.startAdoptedSite(name+"-adopted", b.bin, checks)
 	if err != nil {
 		return pairing{}, err
 	}
 	return pairing{name: name + ", local files", ours: after, theirs: before}, nil
 }
 
-// startLastReleaseSite starts a relay that the last release has migrated.
-func (b *bench) startLastReleaseSite(checks string) (*contender, error) {
-	earlier, err := b.withPrograms("last", b.releaseBin)
+// startAdoptedSite starts a relay with local files, and migrates it with the programs in the directory bin. Each relay has an agent of its
+// own, so that none pays for the tables of another.
+func (b *bench) startAdoptedSite(name, bin, checks string) (*contender, error) {
+	version, err := b.withPrograms(name, bin)
 	if err != nil {
 		return nil, err
 	}
-	agents, err := earlier.startAgents(1)
+	agents, err := version.startAgents(1)
 	if err != nil {
 		return nil, err
 	}
-	site, err := earlier.startAdoptedSite(agents[0], "last", "lmdb:"+b.dir+"/", checks)
+	site, err := version.startSite(name, "lmdb:"+b.dir+"/", checks)
 	if err != nil {
 		return nil, err
 	}
 	site.messageFile = b.path("message")
-	return site, nil
-}
-
-// startAdoptedSite starts a relay with local files, and migrates it.
-func (b *bench) startAdoptedSite(a *agent, name, tablePrefix, checks string) (*contender, error) {
-	site, err := b.startSite(name, tablePrefix, checks)
-	if err != nil {
-		return nil, err
-	}
-	site.tableCPU = func() time.Duration { return cpuTime(a.Process.Pid) }
-	return site, a.postraft("adopt", "--apply", "--yes", "--config-dir", site.relay.dir)
+	site.tableCPU = func() time.Duration { return cpuTime(agents[0].Process.Pid) }
+	return site, agents[0].postraft("adopt", "--apply", "--yes", "--config-dir", site.relay.dir)
 }
 
 func (b *bench) startSite(name, tablePrefix, checks string) (*contender, error) {
