@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"postraft/cmd/e2e/internal/clitest"
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 )
 
@@ -33,7 +34,7 @@ func TestAgent_Frozen(t *testing.T) {
 		for range 20 {
 			clients = append(clients, clitest.DialProxymap(t, filepath.Join(frozen.RunDir, "proxymap")))
 		}
-		frozen.Cmd.Process.Signal(syscall.SIGSTOP)
+		kit.Suspend(t, frozen.Cmd.Process.Pid)
 		writer.OK("put", "t", key, "v")
 		time.Sleep(3 * time.Second)
 		for _, c := range clients {

@@ -10,6 +10,7 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
+	"postraft/cmd/internal/kit"
 )
 
 // TestReads_ShowEveryAnsweredChange ensures that what was answered on one relay is shown on every other one at once, by each
@@ -96,7 +97,7 @@ func TestWaitAll_NamesThoseThatLag(t *testing.T) {
 	}
 	commands := [][]string{{"put", "t", "k", "v"}, {"delete", "t", "k"}, {"table", "import", "t", "-"}, {"apply", dir}, {"apply", dir}}
 	for _, args := range commands {
-		stopped.Cmd.Process.Signal(syscall.SIGSTOP) // only briefly: nobody waits for a member that gossip calls failed
+		kit.Suspend(t, stopped.Cmd.Process.Pid) // only briefly: nobody waits for a member that gossip calls failed
 		r := relays[0].RunIn("k w\n", append(args, "--wait-all", "--timeout", "1s")...)
 		relays[0].Failed(r, cli.ExitTempFail, []string{"the change is committed, but ", stopped.Name + " (no answer)",
 			"status --all --wait-index "}, args...)

@@ -292,7 +292,7 @@ func TestMail_AgentStopped(t *testing.T) {
 		agent.Start()
 		testkit.Eventually(t, "recovery", works)
 	}
-	agent.Signal(syscall.SIGSTOP)
+	kit.Suspend(t, agent.Cmd.Process.Pid)
 	fresh := p.Proxymap("proxymap")
 	defer fresh.Close()
 	fresh.Timeout = time.Minute

@@ -22,9 +22,7 @@ import (
 // suspend stops a process until resume is called or the test ends.
 func suspend(t *testing.T, pid int) (resume func()) {
 	t.Helper()
-	if err := syscall.Kill(pid, syscall.SIGSTOP); err != nil {
-		t.Fatal(err)
-	}
+	kit.Suspend(t, pid)
 	resume = sync.OnceFunc(func() { syscall.Kill(pid, syscall.SIGCONT) })
 	t.Cleanup(resume)
 	return resume

@@ -139,7 +139,7 @@ func TestFallback_Site(t *testing.T) {
 	r.server.exec("INSERT INTO box VALUES ('new@example.com', 'x', 1)")
 	kit.Must(t, errors.Join(r.send("new@example.com", "250"), r.send("nobody@example.com", "550")))
 
-	kit.Must(t, r.server.cmd.Process.Signal(syscall.SIGSTOP))
+	kit.Suspend(t, r.server.cmd.Process.Pid)
 	r.wantOutage()
 	r.server.kill()
 	r.wantOutage()

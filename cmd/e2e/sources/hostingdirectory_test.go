@@ -179,7 +179,7 @@ func (d *hostingDirectory) fileFor(account databaseAccount, settings string) str
 
 // lock suspends the server, because readers of a directory never wait for a writer.
 func (d *hostingDirectory) lock() (unlock func()) {
-	kit.Must(d.t, d.cmd.Process.Signal(syscall.SIGSTOP))
+	kit.Suspend(d.t, d.cmd.Process.Pid)
 	return func() { kit.Must(d.t, d.cmd.Process.Signal(syscall.SIGCONT)) }
 }
 

@@ -100,7 +100,7 @@ func TestSource_OtherCluster(t *testing.T) {
 
 	dying.End(syscall.SIGKILL)
 	change("a relay is dead")
-	hanging.Cmd.Process.Signal(syscall.SIGSTOP)
+	kit.Suspend(t, hanging.Cmd.Process.Pid)
 	change("a relay hangs")
 	hanging.End(syscall.SIGKILL)
 	if count := strings.Count(partner.Out.String(), "table imported"); count != 4 {
