@@ -165,19 +165,23 @@ func (c *Change) packChanges(t *Table) (packedChanges, error) {
 		return packedChanges{}, err
 	}
 
-	var changes packedChanges
-	var err error
-	if changes.deletes, err = deletes.Table(); err != nil {
+	packedDeletes, err := deletes.Table()
+	if err != nil {
 		return packedChanges{}, err
 	}
-	if changes.values, err = values.Table(); err != nil {
+	packedValues, err := values.Table()
+	if err != nil {
 		return packedChanges{}, err
 	}
-	wholeItems, err := items.Table()
-	if err == nil && wholeItems.Len() > 0 {
-		changes.items = wholeItems
+	packedItems, err := items.Table()
+	if err != nil {
+		return packedChanges{}, err
 	}
-	return changes, err
+	changes := packedChanges{deletes: packedDeletes, values: packedValues}
+	if packedItems.Len() > 0 {
+		changes.items = packedItems
+	}
+	return changes, nil
 }
 
 // encodedWrites yields Writes in the form in which they are sent.
