@@ -19,6 +19,7 @@ import (
 	"postraft/ops/sourcesync"
 	"postraft/ops/tables"
 	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // Errorf calls api.Errorf.
@@ -78,7 +79,7 @@ func CheckRemote(ctx context.Context, from source.Source) ([]RemoteCheck, error)
 }
 
 // PostmapFinder calls sourcesync.PostmapFinder.
-func PostmapFinder(postfix proxy.Postfix) source.Finder {
+func PostmapFinder(postfix postcmd.Postfix) source.Finder {
 	return sourcesync.PostmapFinder(postfix)
 }
 

@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"postraft/proxy/master"
+	"postraft/proxy/postcmd"
 )
 
 // NewService returns the service that a front end describes, without a Passthrough and without callbacks.
@@ -21,6 +22,12 @@ func NewService(hello *master.Hello) *Service {
 	svc.SetVersion(hello.MailVersion)
 	svc.Approve(ApproveTables(hello.Approved))
 	return svc
+}
+
+// SetVersion sets the fields that depend on the version of Postfix.
+func (s *Service) SetVersion(mailVersion string) {
+	s.Announce = postcmd.AtLeast(mailVersion, 3, 6)
+	s.Postfix311 = postcmd.AtLeast(mailVersion, 3, 11)
 }
 
 // shareClient lets the service's front end, if it has one, disconnect a client in case this process hangs. The caller must call

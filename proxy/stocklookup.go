@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"postraft/dict"
+	"postraft/proxy/postcmd"
 )
 
 var (
@@ -22,7 +23,7 @@ func (s *Stock) Lookup(ctx context.Context, mailVersion, table, key string,
 	const lock = 1 << 6 // DICT_FLAG_LOCK
 	flags |= lock | dict.FoldFix | dict.UTF8Request
 	request := appendBytes(appendBytes(nil, "request", []byte("lookup")), "table", []byte(table))
-	if AtLeast(mailVersion, 3, 11) {
+	if postcmd.AtLeast(mailVersion, 3, 11) {
 		request = appendUint(request, "instance_flags", uint32(flags))
 
 		// The flags of a request replace those of the table. Without its own, a table would not even fold the key.

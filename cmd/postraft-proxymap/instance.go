@@ -11,25 +11,26 @@ import (
 	"postraft/dict/maincf"
 	"postraft/proxy"
 	"postraft/proxy/master"
+	"postraft/proxy/postcmd"
 )
 
 const postconfTimeout = 20 * time.Second
 
 // askPostfix reads the settings of the Postfix instance, with the -o options of this service.
-func (s *service) askPostfix(ctx context.Context) (proxy.Instance, error) {
+func (s *service) askPostfix(ctx context.Context) (postcmd.Instance, error) {
 	ctx, cancel := context.WithTimeout(ctx, postconfTimeout)
 	defer cancel()
 	var overrides []string
 	for _, p := range s.opts.Parameters {
 		overrides = append(overrides, p.Name+"="+p.Value)
 	}
-	return proxy.AskPostfix(ctx, postconfPath(s.env.ConfigDir), s.env.ConfigDir, overrides)
+	return postcmd.AskPostfix(ctx, postconfPath(s.env.ConfigDir), s.env.ConfigDir, overrides)
 }
 
 // postconfPath returns the path of postconf(1). master(8) sets no PATH, and main.cf has command_directory only if it is
 // not the default.
 func postconfPath(configDir string) string {
-	text, _ := os.ReadFile(filepath.Join(configDir, "main.cf")) // proxy.AskPostfix reports the error.
+	text, _ := os.ReadFile(filepath.Join(configDir, "main.cf")) // postcmd.AskPostfix reports the error.
 	dir, _ := maincf.ParseMain("main.cf", string(text)).Find("command_directory")
 	if !filepath.IsAbs(dir.Value) {
 		return "/usr/sbin/postconf"
@@ -38,7 +39,7 @@ func postconfPath(configDir string) string {
 }
 
 // approval returns the tables that main.cf approves for this service.
-func (s *service) approval(instance proxy.Instance) *proxy.Approval {
+func (s *service) approval(instance postcmd.Instance) *proxy.Approval {
 	if s.opts.Name == instance.ProxywriteService {
 		return proxy.ParseApproval(instance.WriteMaps)
 	}
@@ -46,7 +47,7 @@ func (s *service) approval(instance proxy.Instance) *proxy.Approval {
 }
 
 // newHello returns what the agent must know about this service.
-func (s *service) newHello(instance proxy.Instance) (*master.Hello, error) {
+func (s *service) newHello(instance postcmd.Instance) (*master.Hello, error) {
 	stock, passthrough := s.opts.LongOptions["passthrough"]
 	if passthrough && (stock == "" || strings.Contains(stock, "/") || stock == s.opts.Name) {
 		return nil, fmt.Errorf("--passthrough %s: want the name of another service in master.cf", stock)

@@ -11,8 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"postraft/proxy"
 	"postraft/proxy/master"
+	"postraft/proxy/postcmd"
 )
 
 const (
@@ -44,7 +44,7 @@ type service struct {
 	status     masterStatus
 	mainCf     *watchedFile
 	tableFiles tableFiles
-	instance   proxy.Instance
+	instance   postcmd.Instance
 	hello      *master.Hello
 	deferrals  *master.DeferralFile
 

@@ -25,6 +25,7 @@ import (
 	"postraft/fsm/standby"
 	"postraft/proxy"
 	"postraft/proxy/master"
+	"postraft/proxy/postcmd"
 )
 
 // A fixture plays master(8) for one service, whose front end runs in this process. It needs no Postfix.
@@ -71,7 +72,7 @@ func newFixture(t *testing.T) *fixture {
 		deferrals:        &master.DeferralFile{},
 	}
 	t.Cleanup(f.service.log.close)
-	f.service.hello, err = f.service.newHello(proxy.Instance{
+	f.service.hello, err = f.service.newHello(postcmd.Instance{
 		MailVersion:       "3.7.11",
 		ProxywriteService: "proxywrite",
 		ReadMaps:          "proxy:raft:recipients proxy:raft:senders proxy:raft:missing proxy:hash:/old",
@@ -355,7 +356,7 @@ func TestServe_Proxywrite(t *testing.T) {
 	f := newFixture(t)
 	f.must(f.newCopy().Save(f.dir))
 	f.service.opts.Name = "proxywrite"
-	hello, err := f.service.newHello(proxy.Instance{MailVersion: "3.7.11", ProxywriteService: "proxywrite", WriteMaps: "proxy:raft:senders"})
+	hello, err := f.service.newHello(postcmd.Instance{MailVersion: "3.7.11", ProxywriteService: "proxywrite", WriteMaps: "proxy:raft:senders"})
 	f.must(err)
 	f.service.hello = hello
 	f.start()
@@ -386,7 +387,7 @@ func TestServe_NewApproval(t *testing.T) {
 func TestNewHello_Passthrough(t *testing.T) {
 	for stock, isValid := range map[string]bool{"proxymap-local": true, "proxymap": false, "../x": false, "": false} {
 		s := &service{opts: master.Options{Name: "proxymap", LongOptions: map[string]string{"passthrough": stock}}}
-		hello, err := s.newHello(proxy.Instance{})
+		hello, err := s.newHello(postcmd.Instance{})
 		if (err == nil) != isValid || isValid && !hello.Passthrough {
 			t.Errorf("--passthrough %q: %+v, %v", stock, hello, err)
 		}

@@ -10,7 +10,7 @@ import (
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/api"
 	"postraft/ops/client"
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // NewLeave plans a revert by hand. The tables of the plan are the original ones, and Table.Raft is the raft table that Postfix
@@ -30,7 +30,7 @@ func NewLeaveWithOptions(s *Settings, o Options, aliases []api.Alias) (*Plan, er
 
 // CompareFiles reads the raft tables, and compares the original tables with them, including those on SQL and LDAP servers. It
 // needs neither quorum nor a running agent.
-func (p *Plan) CompareFiles(ctx context.Context, postfix proxy.Postfix, agent *client.Client) error {
+func (p *Plan) CompareFiles(ctx context.Context, postfix postcmd.Postfix, agent *client.Client) error {
 	defer p.refresh()
 	export, err := exporter.Prepare(ctx, p.current(), postfix, agent)
 	if err != nil {
@@ -41,7 +41,7 @@ func (p *Plan) CompareFiles(ctx context.Context, postfix proxy.Postfix, agent *c
 }
 
 // Export writes the entries of the raft tables to the files of the original tables. It keeps the old files under other names.
-func (p *Plan) Export(ctx context.Context, postfix proxy.Postfix, agent *client.Client, configDir string) error {
+func (p *Plan) Export(ctx context.Context, postfix postcmd.Postfix, agent *client.Client, configDir string) error {
 	defer p.refresh()
 	if p.export == nil {
 		if err := p.CompareFiles(ctx, postfix, agent); err != nil {
@@ -62,6 +62,6 @@ func (p *Plan) LeaveSteps(c StepsConfig) *Steps {
 }
 
 // Leftovers returns notes about the files that Postfix needs after a revert, and that still depend on postraft.
-func (p *Plan) Leftovers(ctx context.Context, postfix proxy.Postfix, c StepsConfig, mirrors []api.MirrorState) (notes []string) {
+func (p *Plan) Leftovers(ctx context.Context, postfix postcmd.Postfix, c StepsConfig, mirrors []api.MirrorState) (notes []string) {
 	return apply.Leftovers(ctx, p.current(), postfix, c, mirrors)
 }

@@ -11,7 +11,7 @@ import (
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/api"
 	"postraft/ops/client"
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // A Plan says what happens to each table of a Postfix instance. Its methods must not be called concurrently.
@@ -89,7 +89,7 @@ func (p *Plan) TotalBytes() (bytes int64) {
 }
 
 // Load reads the content of the tables. A table stays as it is if its content cannot be read or verified, or is private.
-func (p *Plan) Load(ctx context.Context, postfix proxy.Postfix) error {
+func (p *Plan) Load(ctx context.Context, postfix postcmd.Postfix) error {
 	defer p.refresh()
 	return p.current().Load(ctx, postfix)
 }
@@ -123,7 +123,7 @@ func (p *Plan) Import(ctx context.Context, agent *client.Client) error {
 }
 
 // Verify sets the Check of each table whose entries have been copied, by looking up the same keys in both tables.
-func (p *Plan) Verify(ctx context.Context, postfix proxy.Postfix, agent *client.Client) error {
+func (p *Plan) Verify(ctx context.Context, postfix postcmd.Postfix, agent *client.Client) error {
 	defer p.refresh()
 	if p.export != nil {
 		return p.export.Verify(ctx)

@@ -10,7 +10,7 @@ import (
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/api"
 	"postraft/ops/client"
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // A Relay is one Postfix instance together with the agent on its host. Its methods are called in this order:
@@ -127,7 +127,7 @@ func (r *Relay) PlanByHand(ctx context.Context, p *Plan, agent *client.Client) (
 		return nil, err
 	}
 	byHand.ExcludeAliased(r.Status.Aliases)
-	postfix := proxy.Commands(r.config.Steps.ConfigDir)
+	postfix := postcmd.Commands(r.config.Steps.ConfigDir)
 	if err := byHand.Load(ctx, postfix); err != nil {
 		return nil, err
 	}

@@ -5,7 +5,7 @@ import (
 
 	"postraft/ops/adopt/internal/diff"
 	"postraft/ops/adopt/internal/observe"
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // Settings are the parameters and services of a Postfix instance.
@@ -14,7 +14,7 @@ type Settings struct {
 }
 
 // Read reads the settings with postconf(1). It trusts the parameter config_directory; see ReadInstance.
-func Read(ctx context.Context, postfix proxy.Postfix) (*Settings, error) {
+func Read(ctx context.Context, postfix postcmd.Postfix) (*Settings, error) {
 	observed, err := observe.Read(ctx, postfix)
 	if err != nil {
 		return nil, err

@@ -5,7 +5,7 @@ import (
 
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/verify"
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // These types describe the comparison of two tables. The internal packages document their fields.
@@ -32,12 +32,12 @@ func ParsePair(word string) (*Pair, error) {
 }
 
 // VerifyPairs sets the Check of each pair, by looking up the same keys in both tables. utf8 is the result of Settings.UTF8.
-func VerifyPairs(ctx context.Context, postfix proxy.Postfix, pairs []*Pair, utf8 bool) error {
+func VerifyPairs(ctx context.Context, postfix postcmd.Postfix, pairs []*Pair, utf8 bool) error {
 	return verify.Pairs(ctx, postfix, pairs, utf8)
 }
 
 // CheckSource reads all entries of a table on an SQL or LDAP server, and compares a sample of them, and moreKeys, with the answers
 // that Postfix gets with the same file.
-func CheckSource(ctx context.Context, postfix proxy.Postfix, table string, moreKeys []string) (*SourceCheck, error) {
+func CheckSource(ctx context.Context, postfix postcmd.Postfix, table string, moreKeys []string) (*SourceCheck, error) {
 	return verify.Server(ctx, postfix, table, moreKeys)
 }

@@ -41,6 +41,7 @@ import (
 	"postraft/ops/tables"
 	"postraft/proxy"
 	"postraft/proxy/master"
+	"postraft/proxy/postcmd"
 )
 
 // watchdogInterval is how often the agent reports to systemd's watchdog (WatchdogSec=).
@@ -102,8 +103,8 @@ type agent struct {
 	handoff       net.Listener // accepts front ends
 	frontEnds     *master.FrontEnds
 	sockets       []*socketService
-	instance      proxy.Instance  // what the own sockets know of Postfix
-	autosave      *autosave.Saver // nil if automatic snapshots are off
+	instance      postcmd.Instance // what the own sockets know of Postfix
+	autosave      *autosave.Saver  // nil if automatic snapshots are off
 	jobs          []func(context.Context)
 	stopBoard     func() // set by serve
 	standbyCopy   *standbycopy.Keeper

@@ -6,7 +6,7 @@ import (
 	"postraft/dict/source"
 	"postraft/ops/internal/relay/dbsettings"
 	"postraft/ops/sourcesync"
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // newSettingsStore returns the store of the settings of SQL and LDAP tables.
@@ -24,7 +24,7 @@ func (a *agent) newDBWatcher() *dbsettings.Watcher {
 		Warnings: a.warnings,
 		Sources:  a.sourcesByTable,
 		Test: func(ctx context.Context, candidates []source.Source) []error {
-			postfix := proxy.Commands(a.tableJobs.currentSettings().postfixConfig)
+			postfix := postcmd.Commands(a.tableJobs.currentSettings().postfixConfig)
 			tester := dbsettings.Tester{Find: sourcesync.PostmapFinder(postfix), Budget: a.budget}
 			return tester.Test(ctx, candidates)
 		},

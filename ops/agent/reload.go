@@ -12,7 +12,7 @@ import (
 	"postraft/ops/internal/relay/mta"
 	"postraft/ops/internal/support/task"
 	"postraft/ops/sourcesync"
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // reloadable holds the settings that take effect without a restart.
@@ -94,8 +94,8 @@ func (a *agent) reloadSettings(ctx context.Context) error {
 
 // applyReloadable puts the reloadable settings into effect. instance is zero if Postfix's
 // configuration is not known. The previous one then remains in use.
-func (a *agent) applyReloadable(settings *Settings, instance proxy.Instance) {
-	if instance != (proxy.Instance{}) {
+func (a *agent) applyReloadable(settings *Settings, instance postcmd.Instance) {
+	if instance != (postcmd.Instance{}) {
 		a.instance = instance
 	}
 	a.logging.level.Set(settings.logLevel)

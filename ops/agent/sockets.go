@@ -13,6 +13,7 @@ import (
 	"postraft/ops/internal/support/task"
 	"postraft/proxy"
 	"postraft/proxy/master"
+	"postraft/proxy/postcmd"
 )
 
 // fallbackMailVersion is the version of Postfix that is assumed if none is installed.
@@ -54,12 +55,12 @@ func unbraceAll(words []string) []string {
 
 // approval returns the tables that are approved for reading or writing on the agent's own sockets.
 // A list in postraft.cf takes precedence over that of Postfix.
-func (s *Settings) approval(write bool, instance proxy.Instance) *proxy.Approval {
+func (s *Settings) approval(write bool, instance postcmd.Instance) *proxy.Approval {
 	ownList, postfixList := s.readMaps, instance.ReadMaps
 	if write {
 		ownList, postfixList = s.writeMaps, instance.WriteMaps
 	}
-	if ownList == "" && instance != (proxy.Instance{}) {
+	if ownList == "" && instance != (postcmd.Instance{}) {
 		return proxy.ParseApproval(postfixList)
 	}
 	approval := proxy.ParseApproval(ownList)
@@ -69,32 +70,32 @@ func (s *Settings) approval(write bool, instance proxy.Instance) *proxy.Approval
 
 // postfixInstance returns the settings of this host's Postfix. Only the agent's own sockets need them, so the result is zero if there are
 // none. It fails only if those sockets would then deny every table; otherwise the running agent warns.
-func (s *Settings) postfixInstance(ctx context.Context, host *mta.Host) (proxy.Instance, error) {
+func (s *Settings) postfixInstance(ctx context.Context, host *mta.Host) (postcmd.Instance, error) {
 	if len(s.proxymapSockets) == 0 && len(s.proxywriteSockets) == 0 {
-		return proxy.Instance{}, nil
+		return postcmd.Instance{}, nil
 	}
 	instance, err := s.readPostfixInstance(ctx, host)
 	if err != nil && s.ownReadApproval() == nil {
-		return proxy.Instance{}, err
+		return postcmd.Instance{}, err
 	}
 	return instance, nil
 }
 
 // readPostfixInstance returns the settings in the last good snapshot of postfix_config. Without that setting it reads the default
 // instance, and returns a zero Instance if there is none.
-func (s *Settings) readPostfixInstance(ctx context.Context, host *mta.Host) (proxy.Instance, error) {
+func (s *Settings) readPostfixInstance(ctx context.Context, host *mta.Host) (postcmd.Instance, error) {
 	if err := host.Renew(ctx); err != nil {
-		return proxy.Instance{}, configError("read the configuration of Postfix: %v", err)
+		return postcmd.Instance{}, configError("read the configuration of Postfix: %v", err)
 	}
 	instance, err := host.LastGoodIn(ctx, s.postfixConfig)
 	if err != nil && s.postfixConfig == "" {
-		return proxy.Instance{}, nil
+		return postcmd.Instance{}, nil
 	}
 	if err != nil {
-		return proxy.Instance{}, configError("postfix_config: %s", api.Classify(err).Text)
+		return postcmd.Instance{}, configError("postfix_config: %s", api.Classify(err).Text)
 	}
 	defer instance.Close()
-	return proxy.NewInstance(instance.Config.Value), nil
+	return postcmd.NewInstance(instance.Config.Value), nil
 }
 
 // newPostfixHost returns the host for a caller that has no running agent. It saves nothing.
@@ -120,7 +121,7 @@ type socketService struct {
 }
 
 // newSocketService returns a service whose sockets are not open yet. mailVersion may be empty.
-func newSocketService(settings socketSettings, instance proxy.Instance, mailVersion string) *socketService {
+func newSocketService(settings socketSettings, instance postcmd.Instance, mailVersion string) *socketService {
 	s := &socketService{paths: settings.paths}
 	s.Name = settings.name
 	s.Write = settings.write

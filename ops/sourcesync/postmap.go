@@ -9,7 +9,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/source"
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // postmapTimeout limits the queries of one table. The rest of minSyncTimeout remains for reading and
@@ -18,14 +18,14 @@ const postmapTimeout = 30 * time.Second
 
 // PostmapFinder returns a source.Finder that runs "postmap -q". Its errors omit postmap's own messages,
 // which may contain keys.
-func PostmapFinder(postfix proxy.Postfix) source.Finder {
+func PostmapFinder(postfix postcmd.Postfix) source.Finder {
 	return func(ctx context.Context, table string, keys []string) ([]string, error) {
 		return findKeys(ctx, postfix, table, keys)
 	}
 }
 
 // findKeys returns those of the keys that exist in one of Postfix's tables.
-func findKeys(ctx context.Context, postfix proxy.Postfix, table string, keys []string) ([]string, error) {
+func findKeys(ctx context.Context, postfix postcmd.Postfix, table string, keys []string) ([]string, error) {
 	if len(keys) == 0 {
 		return nil, nil
 	}
@@ -36,7 +36,7 @@ func findKeys(ctx context.Context, postfix proxy.Postfix, table string, keys []s
 	table = dict.TrimProxy(table)
 
 	// Postfix has folded the domain already, and does not fold the table's keys.
-	result, err := postfix.Query(ctx, proxy.Query{Table: table, Keys: keys, KeepCase: true})
+	result, err := postfix.Query(ctx, postcmd.Query{Table: table, Keys: keys, KeepCase: true})
 	if err != nil {
 		// The name of an inline table includes its keys.
 		name, _, _ := strings.Cut(table, "{")

@@ -7,7 +7,7 @@ import (
 
 	"postraft/dict/source"
 	"postraft/ops/api"
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // This file has the first step of a round, which sets the outcome or the error of each table.
@@ -27,7 +27,7 @@ func (r *round) readCommand(ctx context.Context) {
 func (r *round) readDatabase(ctx context.Context) {
 	first := r.tables[0].src // The settings below are the same for all sources of a node.
 	request := source.Round{
-		Find:     PostmapFinder(proxy.Commands(first.postfixConfigDir)),
+		Find:     PostmapFinder(postcmd.Commands(first.postfixConfigDir)),
 		Effort:   r.effort,
 		Interval: first.table.shortestInterval(),
 	}

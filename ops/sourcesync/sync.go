@@ -13,7 +13,7 @@ import (
 	"postraft/fsm/packed"
 	"postraft/ops/api"
 	"postraft/ops/tables"
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // This file turns what a round has read of a source into the entries to import.
@@ -155,7 +155,7 @@ func (r *round) recordLoss(t *tableSync) {
 // read reads the whole source of a table, outside of any snapshot. pool is nil for a command.
 func (s *Syncer) read(ctx context.Context, src *trackedSource, typ string, rows *atomic.Int64, pool *source.Pool) (*source.Reading, error) {
 	table := src.table
-	finder := PostmapFinder(proxy.Commands(src.postfixConfigDir))
+	finder := PostmapFinder(postcmd.Commands(src.postfixConfigDir))
 	memory := s.config.Budget.NewReservation("")
 	defer memory.Release()
 	table.Source.Memory = memory

@@ -19,7 +19,7 @@ import (
 	"postraft/cmd/internal/cli"
 	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // A demo is a running "postraft dev --demo".
@@ -140,7 +140,7 @@ func TestDemo_LoginLink(t *testing.T) {
 // TestDemo_Route ensures that route follows the demo's main.cf, and gives the same answers with and without Postfix.
 func TestDemo_Route(t *testing.T) {
 	t.Parallel()
-	postconf := proxy.PostfixCommand("postconf")
+	postconf := postcmd.PostfixCommand("postconf")
 	if _, err := os.Stat(postconf); err != nil {
 		t.Skipf("Postfix is not installed: %v", err)
 	}

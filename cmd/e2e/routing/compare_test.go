@@ -13,7 +13,7 @@ import (
 	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 	"postraft/ops/route"
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // maxHangs is how many messages one site gets for which no reply is expected. Each takes time and blocks a process.
@@ -146,7 +146,7 @@ func (c *comparison) finish() {
 
 // flushLog waits until the log has all lines so far. postlogd(8) writes them in the order of their arrival, so they precede a marker.
 func (l *lab) flushLog(marker string) {
-	_, err := proxy.RunPostfix(l.t.Context(), l.Path("etc"), "postlog", nil, nil, marker)
+	_, err := postcmd.RunPostfix(l.t.Context(), l.Path("etc"), "postlog", nil, nil, marker)
 	kit.Must(l.t, err)
 	testkit.Eventually(l.t, "the marker", func() error {
 		if !strings.Contains(l.Log(), marker) {

@@ -10,7 +10,7 @@ import (
 	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 	"postraft/ops/client"
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // labSettings adapts Postfix to the lab. A site's main.cf follows it. {dir} stands for the directory of the lab.
@@ -135,7 +135,7 @@ func (l *lab) raftTable(name, typ, text string) string {
 // compile writes a file and builds its database with postmap or postalias. It returns type:path.
 func (l *lab) compile(program, typ, name, text string) string {
 	table := typ + ":" + l.write(name, text)
-	stderr, err := proxy.RunPostfix(l.t.Context(), l.Path("etc"), program, nil, nil, table)
+	stderr, err := postcmd.RunPostfix(l.t.Context(), l.Path("etc"), program, nil, nil, table)
 	if err != nil {
 		l.t.Fatalf("%s %s: %v: %s", program, table, err, stderr)
 	}
@@ -164,5 +164,5 @@ func (l *lab) startPostfix() {
 		return
 	}
 	// The agent reads private tables through the front end, which starts with the first lookup, even a refused one.
-	proxy.Postmap(l.t.Context(), l.Config(), "proxy:unix:passwd.byname", "root")
+	postcmd.Commands(l.Config()).Lookup(l.t.Context(), "proxy:unix:passwd.byname", "root")
 }

@@ -19,7 +19,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"postraft/cmd/internal/kit"
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // The addresses of a lab.
@@ -79,7 +79,7 @@ func configureNetwork(resolvConf string) error {
 		return fmt.Errorf("replace resolv.conf: %w", err)
 	}
 
-	ip := exec.Command(proxy.PostfixCommand("ip"), "-batch", "-")
+	ip := exec.Command(postcmd.PostfixCommand("ip"), "-batch", "-")
 	ip.Stdin = strings.NewReader("link set lo up\n" +
 		"address add " + publicAddress + "/32 dev lo\n" +
 		"address add " + internalAddress + "/32 dev lo\n" +

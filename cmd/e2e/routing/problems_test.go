@@ -18,7 +18,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/route"
 	"postraft/ops/tables"
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // An experience is what Postfix has done with one real message.
@@ -259,7 +259,7 @@ func (e *experiment) awaitQueue() {
 
 	// postlogd(8) writes lines in the order of their arrival.
 	marker := endOfRound(e.round)
-	_, err := proxy.RunPostfix(l.t.Context(), l.Path("etc"), "postlog", nil, nil, marker)
+	_, err := postcmd.RunPostfix(l.t.Context(), l.Path("etc"), "postlog", nil, nil, marker)
 	kit.Must(l.t, err)
 	testkit.Eventually(l.t, "the marker", func() error {
 		if !strings.Contains(l.Log(), marker) {

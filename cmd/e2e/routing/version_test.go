@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"postraft/cmd/internal/kit"
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // versionSite is the start of main.cf in each versionCase.
@@ -144,7 +144,7 @@ var versionCases = []versionCase{
 func TestRoute_NewerVersions(t *testing.T) {
 	t.Parallel()
 	version := installedVersion(t)
-	if !proxy.AtLeast(version, 3, 9) {
+	if !postcmd.AtLeast(version, 3, 9) {
 		return
 	}
 
@@ -158,7 +158,7 @@ func TestRoute_NewerVersions(t *testing.T) {
 
 	for _, tc := range versionCases {
 		tc.start(l)
-		applies := proxy.AtLeast(version, 3, tc.since)
+		applies := postcmd.AtLeast(version, 3, tc.since)
 		tc.compare(l, applies)
 		if applies {
 			tc.checkProblems(l)
@@ -174,7 +174,7 @@ func TestRoute_NewerVersions(t *testing.T) {
 // The postconf(1) of Postfix 3.10 and 3.11 does not.
 func TestRoute_FreshConfiguration(t *testing.T) {
 	t.Parallel()
-	if !proxy.AtLeast(installedVersion(t), 3, 10) {
+	if !postcmd.AtLeast(installedVersion(t), 3, 10) {
 		return
 	}
 	l := newLab(t)
@@ -192,7 +192,7 @@ func TestRoute_FreshConfiguration(t *testing.T) {
 // installedVersion returns the version of the system's Postfix.
 func installedVersion(t *testing.T) string {
 	kit.NeedPostfix(t)
-	defaults, err := proxy.Postconf(t.Context(), "", "-d", "mail_version")
+	defaults, err := postcmd.Postconf(t.Context(), "", "-d", "mail_version")
 	kit.Must(t, err)
 	return defaults["mail_version"]
 }

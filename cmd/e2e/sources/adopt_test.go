@@ -12,7 +12,7 @@ import (
 	"postraft/cmd/internal/cli"
 	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // newSite makes the configuration of a Postfix instance that nobody runs, with tables.
@@ -45,7 +45,7 @@ header_checks = pcre:$config_directory/odd
 		}
 	}
 	for _, table := range [][2]string{{"postmap", "virtual"}, {"postalias", "aliases"}} {
-		if out, err := exec.Command(proxy.PostfixCommand(table[0]), "-c", dir,
+		if out, err := exec.Command(postcmd.PostfixCommand(table[0]), "-c", dir,
 			"hash:"+filepath.Join(dir, table[1])).CombinedOutput(); err != nil {
 			t.Fatalf("%s: %v", out, err)
 		}

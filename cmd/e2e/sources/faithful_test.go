@@ -13,7 +13,7 @@ import (
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
 	"postraft/dict/testkit"
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // writeSettled writes a file with an old date, because Postfix waits before it uses a new one.
@@ -31,7 +31,7 @@ func writeSettled(t *testing.T, path, text string, mode os.FileMode) string {
 // postmapQuery returns what Postfix answers, as "postraft get" would print it.
 func postmapQuery(t *testing.T, site, key, table string) string {
 	t.Helper()
-	out, err := exec.Command(proxy.PostfixCommand("postmap"), "-c", site, "-q", key, table).Output()
+	out, err := exec.Command(postcmd.PostfixCommand("postmap"), "-c", site, "-q", key, table).Output()
 	if err != nil {
 		t.Fatalf("postmap -q %s %s: %v", key, table, err)
 	}

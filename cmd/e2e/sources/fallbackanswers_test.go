@@ -16,7 +16,7 @@ import (
 	"postraft/dict/source"
 	"postraft/dict/testkit"
 	"postraft/ops/sourcesync"
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // A copyCase is the query of one table, and what its fallback copy must achieve.
@@ -47,7 +47,7 @@ func fillCopy(t *testing.T, site, table string) (fallback.Copy, copyEntries) {
 	var prober source.Prober
 	var reading *source.Reading
 	for !prober.Progress().IsFinished {
-		reading, err = prober.Read(t.Context(), from, nil, sourcesync.PostmapFinder(proxy.Commands(site)))
+		reading, err = prober.Read(t.Context(), from, nil, sourcesync.PostmapFinder(postcmd.Commands(site)))
 		kit.Must(t, err)
 	}
 	entries := copyEntries{}

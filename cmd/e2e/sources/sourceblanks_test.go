@@ -12,7 +12,7 @@ import (
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
 	"postraft/dict/testkit"
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // TestSource_Blanks ensures that a raft table has the answers of Postfix's own SQL table if keys on the server end in blanks. It
@@ -21,7 +21,7 @@ func TestSource_Blanks(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
 	site := newSite(t)
-	types, err := exec.Command(proxy.PostfixCommand("postconf"), "-m").Output()
+	types, err := exec.Command(postcmd.PostfixCommand("postconf"), "-m").Output()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -86,7 +86,7 @@ func TestSource_Blanks(t *testing.T) {
 			return nil
 		})
 		for _, key := range []string{"plain@x", "only@x", "both@x", `"in ner"@x`, "case@x", "none@x"} {
-			want, _ := exec.Command(proxy.PostfixCommand("postmap"), "-c", site, "-q", key, genuine).Output()
+			want, _ := exec.Command(postcmd.PostfixCommand("postmap"), "-c", site, "-q", key, genuine).Output()
 			var got clitest.Result
 			testkit.Eventually(t, "an answer", func() error {
 				if got = n.Run("get", table, key); got.Code == cli.ExitTempFail {

@@ -19,7 +19,7 @@ import (
 	"postraft/dict/source"
 	"postraft/dict/testkit"
 	"postraft/ops/sourcesync"
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 const (
@@ -79,7 +79,7 @@ func (f sqlFile) compare(t *testing.T, cases ...sqlCase) {
 		if err != nil || strings.Contains(text, "dump_query") {
 			s, _ = source.Parse(f.kind + ":" + f.write("table.cf", "dump_query = SELECT address, goto FROM alias\n"+text))
 		}
-		content, err := s.Read(t.Context(), dict.TypeHash, new(atomic.Int64), sourcesync.PostmapFinder(proxy.Commands(f.site)))
+		content, err := s.Read(t.Context(), dict.TypeHash, new(atomic.Int64), sourcesync.PostmapFinder(postcmd.Commands(f.site)))
 		if c.refused != "" {
 			if err == nil || !strings.Contains(strings.ReplaceAll(err.Error(), f.dir, ""), c.refused) {
 				t.Errorf("%q: error %v, want %s", c.lines, err, c.refused)
@@ -100,7 +100,7 @@ func (f sqlFile) compare(t *testing.T, cases ...sqlCase) {
 			if err := os.Chtimes(path, time.Time{}, time.Now().Add(-time.Hour)); err != nil { // Postfix waits for new files
 				t.Fatal(err)
 			}
-			postmap := exec.Command(proxy.PostfixCommand("postmap"), "-c", f.site, "-q", "-", f.kind+":"+path)
+			postmap := exec.Command(postcmd.PostfixCommand("postmap"), "-c", f.site, "-q", "-", f.kind+":"+path)
 			postmap.Stdin, postmap.Stderr = strings.NewReader("@example.com\na@example.com\nb@sub.example.org\nbare\n"), &said
 			want, _ = postmap.Output()
 		}

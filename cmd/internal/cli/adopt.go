@@ -16,6 +16,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/client"
 	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // The values of --lines.
@@ -42,7 +43,7 @@ type adoptCommand struct {
 	lines     string // linesChange, linesBack, linesTemplate, or empty to print the whole plan
 
 	// These are derived from the flags by prepare.
-	postfix     proxy.Postfix
+	postfix     postcmd.Postfix
 	stepsConfig adopt.StepsConfig
 }
 
@@ -205,7 +206,7 @@ func (c *adoptCommand) prepare() error {
 		}
 		c.configDir = dir
 	}
-	c.postfix = proxy.Commands(c.configDir)
+	c.postfix = postcmd.Commands(c.configDir)
 	if c.options.MirrorDir != "" {
 		dir, err := filepath.Abs(c.options.MirrorDir)
 		if err != nil {
@@ -237,7 +238,7 @@ func (c *adoptCommand) prepare() error {
 // approvedTables asks Postfix which tables proxymap and proxywrite would approve if main.cf had
 // the given overrides.
 func (c *adoptCommand) approvedTables(ctx context.Context, overrides []string) (read, write func(string) bool, err error) {
-	instance, err := proxy.AskPostfix(ctx, proxy.PostfixCommand("postconf"), c.configDir, overrides)
+	instance, err := postcmd.AskPostfix(ctx, postcmd.PostfixCommand("postconf"), c.configDir, overrides)
 	if err != nil {
 		return nil, nil, api.Errorf(api.Config, "%v", err)
 	}

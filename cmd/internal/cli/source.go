@@ -13,7 +13,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/sourcesync"
 	"postraft/ops/tables"
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // maxCheckArgs limits the keys or tables that one comparison takes on the command line.
@@ -182,7 +182,7 @@ func (c *sourceCheckCommand) run(ctx context.Context, args []string) error {
 
 // checkServer compares an SQL or LDAP source with Postfix.
 func (c *sourceCheckCommand) checkServer(ctx context.Context, setting string, keys []string) error {
-	result, err := adopt.CheckSource(ctx, proxy.Commands(c.configDir), setting, keys)
+	result, err := adopt.CheckSource(ctx, postcmd.Commands(c.configDir), setting, keys)
 	if err != nil {
 		return err
 	}

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // PostfixSource returns the directory in which another version of Postfix was built, if $E2E_POSTFIX names one. Otherwise it returns
@@ -21,7 +21,7 @@ func PostfixCommand(name string) string {
 	if PostfixSource() != "" {
 		return filepath.Join(PostfixSource(), "bin", name)
 	}
-	return proxy.PostfixCommand(name)
+	return postcmd.PostfixCommand(name)
 }
 
 // HasPostfix reports whether Postfix is installed.
@@ -49,7 +49,7 @@ func NeedPostfix(t testing.TB) {
 // PostfixIsBefore reports whether Postfix is older than a version.
 func PostfixIsBefore(t testing.TB, major, minor int) bool {
 	t.Helper()
-	return !proxy.AtLeast(postfixDefault(t, "mail_version"), major, minor)
+	return !postcmd.AtLeast(postfixDefault(t, "mail_version"), major, minor)
 }
 
 // NewStockProxymap returns a client with the dialect of the installed Postfix. The stock proxymap(8) understands no other.
@@ -58,9 +58,9 @@ func NewStockProxymap(t testing.TB, socket string) *Proxymap {
 	c := NewProxymap(socket)
 	version := postfixDefault(t, "mail_version")
 	switch {
-	case proxy.AtLeast(version, 3, 11):
+	case postcmd.AtLeast(version, 3, 11):
 		c.Dialect = Postfix311
-	case !proxy.AtLeast(version, 3, 6):
+	case !postcmd.AtLeast(version, 3, 6):
 		c.Dialect = Postfix35
 	}
 	return c

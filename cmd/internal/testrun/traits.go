@@ -34,7 +34,7 @@ func (t *trait) String() string {
 
 // signsOf returns the beginnings of the qualified names that give a package a trait, whether its code or its tests use them.
 func signsOf(t trait) []string {
-	processes := []string{"exec.", "kit.", "clitest.", "opstest.Postfix", "proxy.Post", "proxy.Commands", "proxy.RunPostfix"}
+	processes := []string{"exec.", "kit.", "clitest.", "opstest.Postfix", "postcmd.Post", "postcmd.Commands", "postcmd.RunPostfix"}
 	clusters := []string{"clustertest.", "opstest.New"}
 	switch t {
 	case usesClock:

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // SiteMainCF is a main.cf that gives each role to a raft table of that name.
@@ -49,7 +49,7 @@ mailman unix - n n - - pipe user=nobody argv=/bin/true
 // has no Postfix.
 func PostfixConfig(t testing.TB, mainCF, masterCF string) string {
 	t.Helper()
-	_, err := os.Stat(proxy.PostfixCommand("postconf"))
+	_, err := os.Stat(postcmd.PostfixCommand("postconf"))
 	if err != nil {
 		t.Skip("needs Postfix")
 	}

@@ -12,7 +12,7 @@ import (
 	"postraft/dict/maincf"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/postfix"
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // A generator writes random configurations in all the layouts that Postfix accepts.
@@ -164,7 +164,7 @@ func TestSnapshot_RandomDamage(t *testing.T) {
 		}
 		// postconf sleeps for a second after an error, so all run at once.
 		running.Go(func() {
-			if _, refusal := proxy.Postconf(t.Context(), files.Dir, "-x"); isFaulty != (refusal != nil) {
+			if _, refusal := postcmd.Postconf(t.Context(), files.Dir, "-x"); isFaulty != (refusal != nil) {
 				t.Errorf("%q: faulty is %t, but postconf says %v", *damaged, isFaulty, refusal)
 			}
 		})

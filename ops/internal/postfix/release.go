@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"postraft/ops/internal/postfix/parameter"
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // StandardDir is the configuration directory on a host without Postfix.
@@ -53,7 +53,7 @@ func FindRelease(ctx context.Context) (Release, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, postconfTimeout)
 	defer cancel()
-	defaults, err := proxy.AskDefaults(ctx, "postconf")
+	defaults, err := postcmd.AskDefaults(ctx, "postconf")
 	if err != nil {
 		return BuiltinRelease(), fmt.Errorf("%w (%w)", ErrPostconf, err)
 	}
@@ -61,7 +61,7 @@ func FindRelease(ctx context.Context) (Release, error) {
 }
 
 func postconfPath() string {
-	return proxy.PostfixCommand("postconf")
+	return postcmd.PostfixCommand("postconf")
 }
 
 // Version returns the version of Postfix, such as 3.7.11.
@@ -94,13 +94,13 @@ func TableTypes(ctx context.Context, mainCF string) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, postconfTimeout)
 	defer cancel()
 	var out strings.Builder
-	stderr, err := proxy.RunPostfix(ctx, dir, "postconf", nil, &out, "-m")
+	stderr, err := postcmd.RunPostfix(ctx, dir, "postconf", nil, &out, "-m")
 	if exit, hasExited := errors.AsType[*exec.ExitError](err); hasExited && exit.ExitCode() == 1 {
-		reason := proxy.CommandError("postconf", stderr, err).Error()
+		reason := postcmd.CommandError("postconf", stderr, err).Error()
 		return nil, fmt.Errorf("%w: %s", ErrRefused, strings.ReplaceAll(reason, dir+string(filepath.Separator), ""))
 	}
 	if err != nil {
-		return nil, proxy.CommandError("postconf", stderr, err)
+		return nil, postcmd.CommandError("postconf", stderr, err)
 	}
 	return slices.Sorted(strings.FieldsSeq(out.String())), nil
 }

@@ -11,7 +11,7 @@ import (
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/postfix"
 	"postraft/ops/internal/postfix/parameter"
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // buildDependent lists the parameters whose defaults a distribution chooses, and those whose defaults depend on them.
@@ -93,7 +93,7 @@ func requireRelease(t *testing.T) postfix.Release {
 // variableDefaults returns the parameters whose built-in default need not be that of the installed release.
 func variableDefaults(installed postfix.Release) map[string]bool {
 	names := slices.Clone(buildDependent)
-	if !proxy.AtLeast(installed.Version(), 3, 11) {
+	if !postcmd.AtLeast(installed.Version(), 3, 11) {
 		names = append(names, changedBy311...)
 		for name := range parameter.Defaults() {
 			_, exists := installed.Defaults[name]
@@ -221,7 +221,7 @@ func compareParameters(t *testing.T, place string, got, want map[string]string) 
 
 func postconf(t *testing.T, dir string, args ...string) map[string]string {
 	t.Helper()
-	values, err := proxy.Postconf(t.Context(), dir, args...)
+	values, err := postcmd.Postconf(t.Context(), dir, args...)
 	if err != nil {
 		t.Fatal(err)
 	}

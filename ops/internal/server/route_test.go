@@ -18,6 +18,7 @@ import (
 	"postraft/ops/route"
 	"postraft/ops/tables"
 	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // relayCF is the main.cf of Debian with the tables of a relay.
@@ -47,7 +48,7 @@ smtp inet n - y - - smtpd `
 // newRelay returns a node with the tables of relayCF, and a function that writes that main.cf with more lines, and a master.cf
 // with options for the SMTP server.
 func newRelay(t testing.TB) (n tables.Node, edit func(*serverOptions), write func(lines, options string)) {
-	if _, err := os.Stat(proxy.PostfixCommand("postconf")); err != nil {
+	if _, err := os.Stat(postcmd.PostfixCommand("postconf")); err != nil {
 		t.Skip("needs Postfix")
 	}
 	n, dir, p := opstest.NewNode(t, nil), t.TempDir(), &mta.Host{}

@@ -12,7 +12,7 @@ import (
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/relay/mta"
 	"postraft/ops/route"
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // relayWithFilter is a main.cf with raft tables only.
@@ -44,7 +44,7 @@ smtp unix - - n - - smtp
 
 // newRelaySession returns the operator's session on a relay with that configuration and 10,000 aliases of two members.
 func newRelaySession(t testing.TB) (*Session, *mta.Host) {
-	if _, err := os.Stat(proxy.PostfixCommand("postconf")); err != nil {
+	if _, err := os.Stat(postcmd.PostfixCommand("postconf")); err != nil {
 		t.Skip("needs Postfix")
 	}
 	dir := t.TempDir()

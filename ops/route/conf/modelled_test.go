@@ -13,7 +13,7 @@ import (
 	"strings"
 	"testing"
 
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 const addToList = "add it to ops/internal/postfix/parameter/modelled.txt"
@@ -94,9 +94,9 @@ func TestIsModelled_Source(t *testing.T) {
 		t:     t,
 		files: token.NewFileSet(),
 	}
-	_, err := os.Stat(proxy.PostfixCommand("postconf"))
+	_, err := os.Stat(postcmd.PostfixCommand("postconf"))
 	if err == nil {
-		scan.known, err = proxy.Postconf(t.Context(), "", "-d")
+		scan.known, err = postcmd.Postconf(t.Context(), "", "-d")
 		if err != nil {
 			t.Fatal(err)
 		}

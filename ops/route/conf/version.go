@@ -5,12 +5,12 @@ import (
 	"slices"
 	"strings"
 
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // atLeast reports whether the daemon belongs to Postfix major.minor or a later version.
 func (s *Service) atLeast(major, minor int) bool {
-	return proxy.AtLeast(s.Value("mail_version"), major, minor)
+	return postcmd.AtLeast(s.Value("mail_version"), major, minor)
 }
 
 // replacements lists the restrictions that Postfix 3.9 has removed, each with the one that it recommends instead.

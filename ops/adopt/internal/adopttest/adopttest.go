@@ -25,7 +25,7 @@ import (
 	"postraft/ops/internal/server"
 	"postraft/ops/internal/service"
 	"postraft/ops/sourcesync"
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // Settings returns the settings of an instance without needing Postfix. Each line has one of these forms:
@@ -55,7 +55,7 @@ func Settings(t *testing.T, lines ...string) *observe.Settings {
 		first, rest, _ := strings.Cut(line, " ")
 		switch {
 		case first == "default":
-			maps.Insert(defaults, proxy.ParsePostconf(rest))
+			maps.Insert(defaults, postcmd.ParsePostconf(rest))
 		case first == "service":
 			files.MasterCF += rest + "\n"
 		case strings.Contains(first, "/"):
@@ -103,7 +103,7 @@ func ApproveAll(context.Context, []string) (read, write func(string) bool, err e
 }
 
 // Scripted returns a Postfix whose commands are answered by a function.
-func Scripted(answer func(command string, args []string, stdin string) (stdout, stderr string, err error)) proxy.Postfix {
+func Scripted(answer func(command string, args []string, stdin string) (stdout, stderr string, err error)) postcmd.Postfix {
 	return func(_ context.Context, command string, stdin io.Reader, args ...string) ([]byte, string, error) {
 		var input strings.Builder
 		if stdin != nil {
@@ -119,7 +119,7 @@ func Scripted(answer func(command string, args []string, stdin string) (stdout, 
 // A Postfix is the installed Postfix with a configuration directory of its own. It is never started.
 type Postfix struct {
 	Dir string
-	Run proxy.Postfix
+	Run postcmd.Postfix
 
 	t *testing.T
 }
@@ -127,11 +127,11 @@ type Postfix struct {
 // NewPostfix returns an instance with these additional lines of main.cf. It skips the test if Postfix is not installed.
 func NewPostfix(t *testing.T, lines ...string) *Postfix {
 	t.Helper()
-	if _, err := os.Stat(proxy.PostfixCommand("postconf")); err != nil {
+	if _, err := os.Stat(postcmd.PostfixCommand("postconf")); err != nil {
 		t.Skip("needs Postfix")
 	}
 	dir := t.TempDir()
-	p := &Postfix{Dir: dir, Run: proxy.Commands(dir), t: t}
+	p := &Postfix{Dir: dir, Run: postcmd.Commands(dir), t: t}
 	p.Write("main.cf", "compatibility_level = 3.6\nmyhostname = mx.test\nmynetworks = 127.0.0.0/8\n"+strings.Join(lines, "\n")+"\n")
 	p.Write("master.cf", "smtp inet n - n - - smtpd\nproxymap unix - - n - - proxymap\n")
 	return p

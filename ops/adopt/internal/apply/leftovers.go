@@ -19,7 +19,7 @@ import (
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/api"
 	"postraft/ops/internal/postfix/stamp"
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // After a migration has been reverted, the operator is likely to remove postraft's package and user. Postfix may still use files that
@@ -27,7 +27,7 @@ import (
 // them independent. It is advice instead of a step, because a running agent would write its mirrors again.
 
 // Leftovers returns notes about the files that Postfix needs after a revert, and that still depend on postraft.
-func Leftovers(ctx context.Context, p *plan.Plan, postfix proxy.Postfix, config diff.StepsConfig, mirrors []api.MirrorState) []string {
+func Leftovers(ctx context.Context, p *plan.Plan, postfix postcmd.Postfix, config diff.StepsConfig, mirrors []api.MirrorState) []string {
 	tables := remainingTables(p, mirrors)
 	var notes []string
 	if owned := filesOfAgent(ctx, postfix, config, tables); len(owned) > 0 {
@@ -93,7 +93,7 @@ func remainingTables(p *plan.Plan, mirrors []api.MirrorState) []dict.Name {
 
 // filesOfAgent returns the files of some tables that the agent's user owns. Their directories are not among them: the agent must be
 // able to write there, for other instances and after another migration.
-func filesOfAgent(ctx context.Context, postfix proxy.Postfix, config diff.StepsConfig, tables []dict.Name) []string {
+func filesOfAgent(ctx context.Context, postfix postcmd.Postfix, config diff.StepsConfig, tables []dict.Name) []string {
 	// The agent creates its socket itself, so that shows its user.
 	const rootUID = 0
 	agentUID, hasSocket := ownerOf(filepath.Join(cmp.Or(config.RunDir, api.DefaultRunDir), "admin.sock"))
@@ -126,7 +126,7 @@ func ownerOf(path string) (uid uint32, exists bool) {
 }
 
 // hasWrongAliasFormat reports whether a table is an alias database whose text was written for postmap(1), as a mirror's can be.
-func hasWrongAliasFormat(ctx context.Context, p *plan.Plan, postfix proxy.Postfix, table dict.Name) bool {
+func hasWrongAliasFormat(ctx context.Context, p *plan.Plan, postfix postcmd.Postfix, table dict.Name) bool {
 	if !p.Baseline.IsAliasFile(table) || dict.DatabaseSuffix(table.Type) == "" {
 		return false
 	}

@@ -22,7 +22,7 @@ import (
 	"postraft/ops/adopt/internal/rollout"
 	"postraft/ops/api"
 	"postraft/ops/client"
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // Config is the configuration of a Relay. All fields are required.
@@ -39,7 +39,7 @@ type Relay struct {
 	Host *observe.Host // as Open has observed it
 
 	config  Config
-	postfix proxy.Postfix
+	postfix postcmd.Postfix
 	master  rollout.Master
 	disk    *rollout.Disk
 	lock    *os.File // the configuration directory
@@ -72,7 +72,7 @@ func Open(ctx context.Context, config Config) (*Relay, error) {
 	return &Relay{
 		Host:    host,
 		config:  config,
-		postfix: proxy.Commands(config.Steps.ConfigDir),
+		postfix: postcmd.Commands(config.Steps.ConfigDir),
 		master:  rollout.Master{ConfigDir: dir, QueueDir: host.Settings.Value("queue_directory")},
 		disk:    rollout.NewDisk(host.Files),
 		lock:    lock,

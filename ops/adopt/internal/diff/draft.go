@@ -19,7 +19,7 @@ import (
 	"postraft/ops/internal/postfix/cfedit"
 	"postraft/ops/internal/postfix/lagfilter"
 	"postraft/ops/internal/relay/adopted"
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // A running Postfix exits if it loads a malformed master.cf. So the edited files are first made in memory, as a draft. No draft is
@@ -112,7 +112,7 @@ func (d *draft) askPostconf(ctx context.Context) (postconfView, error) {
 		}
 	}
 
-	printed, err := observe.AskPostconf(ctx, proxy.Commands(dir))
+	printed, err := observe.AskPostconf(ctx, postcmd.Commands(dir))
 	if err != nil {
 		return nil, err
 	}

@@ -21,13 +21,13 @@ import (
 	"postraft/ops/adopt/internal/verify"
 	"postraft/ops/api"
 	"postraft/ops/client"
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // An Export brings the original tables of a plan from plan.ForRevert up to date.
 type Export struct {
 	plan    *plan.Plan
-	postfix proxy.Postfix
+	postfix postcmd.Postfix
 
 	// cluster has the raft tables, in the most recent state that this host can get.
 	cluster lastState
@@ -38,7 +38,7 @@ type Export struct {
 
 // Prepare reads the raft tables, sets the State of each original file, and sets the Check of each table on a server. It changes
 // nothing, and needs neither quorum nor a running agent.
-func Prepare(ctx context.Context, p *plan.Plan, postfix proxy.Postfix, agent *client.Client) (*Export, error) {
+func Prepare(ctx context.Context, p *plan.Plan, postfix postcmd.Postfix, agent *client.Client) (*Export, error) {
 	e := &Export{plan: p, postfix: postfix, contents: map[*plan.Table]*contents{}}
 	var onServers []*plan.Table
 	for _, t := range p.Tables {

@@ -14,7 +14,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/client"
 	"postraft/ops/tables"
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // An import replaces the whole content of a raft table, which other relays may be using. So it starts only when all conflicts of the
@@ -115,7 +115,7 @@ func fitsUTF8Table(s *load.Source) bool {
 //
 // A kept raft table is known to differ, and so is one with temporary values, such as bans, which no original table has. For those,
 // the Postfix table is compared with its own entries, as postraft has read them.
-func Verify(ctx context.Context, p *plan.Plan, postfix proxy.Postfix, agent *client.Client) error {
+func Verify(ctx context.Context, p *plan.Plan, postfix postcmd.Postfix, agent *client.Client) error {
 	all := p.Sources()
 	for _, t := range p.Shared() {
 		isReady := t.State == plan.Equal || t.IsKept()

@@ -12,7 +12,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/client"
 	"postraft/ops/internal/relay/adopted"
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // The original of a raft table is the file that it has replaced, such as /etc/postfix/virtual. Postfix no longer reads it after a
@@ -29,7 +29,7 @@ type OriginalEdits struct {
 	Descriptions []string // what Commit will do, for the operator
 	Warnings     []string // the edits that it cannot carry over
 
-	postfix proxy.Postfix
+	postfix postcmd.Postfix
 	agent   *client.Client
 	runDir  string // of the agent
 
@@ -40,7 +40,7 @@ type OriginalEdits struct {
 // FindOriginalEdits returns the edits for the tables that a relay uses according to the wanted record. It changes nothing.
 func FindOriginalEdits(ctx context.Context, p *plan.Plan, wanted *adopted.Record, agent *client.Client) (*OriginalEdits, error) {
 	edits := &OriginalEdits{
-		postfix: proxy.Commands(p.Baseline.Dir()),
+		postfix: postcmd.Commands(p.Baseline.Dir()),
 		agent:   agent.WithTimeout(load.TransferTimeout),
 		runDir:  p.Observed.Agent.RunDir,
 	}

@@ -10,7 +10,7 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm/packed"
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // This file loads a table with fixed keys, as opposed to patterns. A table such as hash:/etc/postfix/virtual has a text file, from which
@@ -25,7 +25,7 @@ import (
 //	any           fails in another way            see rescueText
 
 // Fixed loads a table with fixed keys. smtputf8 is the value of Postfix's parameter smtputf8_enable.
-func Fixed(ctx context.Context, postfix proxy.Postfix, name dict.Name, smtputf8 bool) (*Source, error) {
+func Fixed(ctx context.Context, postfix postcmd.Postfix, name dict.Name, smtputf8 bool) (*Source, error) {
 	opts := dict.SourceOptions{Lenient: true, Verbatim: true, NoUTF8: !smtputf8, Notes: true}
 	hasDatabase := dict.DatabaseSuffix(name.Type) != ""
 	if !hasDatabase {
@@ -49,7 +49,7 @@ func Fixed(ctx context.Context, postfix proxy.Postfix, name dict.Name, smtputf8 
 }
 
 // isAliasDatabase reports whether postalias(1) has built a database, which it marks with the entry "@".
-func isAliasDatabase(ctx context.Context, postfix proxy.Postfix, name dict.Name) bool {
+func isAliasDatabase(ctx context.Context, postfix postcmd.Postfix, name dict.Name) bool {
 	marker, _, _ := postfix.Lookup(ctx, name.String(), "@") // If postmap fails here, listDatabase reports the same failure.
 	return marker == "@"
 }
@@ -133,13 +133,13 @@ func CutKey(line, ends string) (key, rest string) {
 var errNoListing = errors.New("databases of this type cannot be listed")
 
 // listDatabase returns all entries of a database, byte for byte, or an error. It leaves out only those that postalias(1) adds.
-func listDatabase(ctx context.Context, postfix proxy.Postfix, name dict.Name, opts dict.SourceOptions) (*Source, error) {
+func listDatabase(ctx context.Context, postfix postcmd.Postfix, name dict.Name, opts dict.SourceOptions) (*Source, error) {
 	out, stderr, err := postfix(ctx, "postmap", nil, "-s", name.String())
 	if err != nil {
 		if strings.Contains(stderr, "sequence operation is not supported") { // dict_alloc.c
 			return nil, errNoListing
 		}
-		return nil, proxy.CommandError("postmap", stderr, err)
+		return nil, postcmd.CommandError("postmap", stderr, err)
 	}
 	typ, err := postfix.DatabaseType(ctx, name)
 	if err != nil {

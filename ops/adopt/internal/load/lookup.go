@@ -12,7 +12,7 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/client"
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // A migration is verified by looking up the same keys in two tables. This file makes those lookups: in a table of Postfix with
@@ -51,10 +51,10 @@ var errNoAnswer = errors.New("lookup timed out; if Postfix reads the table throu
 
 // Postfix looks up keys in a Postfix table with "postmap -q -". That reads one key per line, so no key may be empty, or
 // contain a newline or a null byte.
-func Postfix(ctx context.Context, postfix proxy.Postfix, table string, keys []string) ([]Answer, error) {
+func Postfix(ctx context.Context, postfix postcmd.Postfix, table string, keys []string) ([]Answer, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, baseTimeout+time.Duration(len(keys))*timeoutPerKey, errNoAnswer)
 	defer cancel()
-	result, err := postfix.Query(ctx, proxy.Query{Table: table, Keys: keys})
+	result, err := postfix.Query(ctx, postcmd.Query{Table: table, Keys: keys})
 	if err != nil {
 		return nil, fmt.Errorf("postmap -q - %s: %w", table, err)
 	}

@@ -11,7 +11,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/pattern"
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // The rules of a cidr, regexp or pcre table are compiled by postraft's own engine. Postfix skips a rule that it cannot compile, so a
@@ -19,7 +19,7 @@ import (
 
 // loadPatterns reads a pattern table. Postfix and postraft both skip bad lines with a warning. If they do not skip the
 // same lines, the table cannot be imported.
-func loadPatterns(ctx context.Context, postfix proxy.Postfix, name dict.Name) (*Source, error) {
+func loadPatterns(ctx context.Context, postfix postcmd.Postfix, name dict.Name) (*Source, error) {
 	text, err := os.ReadFile(name.Map)
 	if err != nil {
 		return nil, err
@@ -36,7 +36,7 @@ func loadPatterns(ctx context.Context, postfix proxy.Postfix, name dict.Name) (*
 		return nil, err
 	}
 	// Any lookup makes Postfix read the rules.
-	lookup, err := postfix.Query(ctx, proxy.Query{Table: name.String(), Keys: []string{"postraft"}})
+	lookup, err := postfix.Query(ctx, postcmd.Query{Table: name.String(), Keys: []string{"postraft"}})
 	if err != nil {
 		return nil, err
 	}

@@ -14,7 +14,7 @@ import (
 	"postraft/dict/source"
 	"postraft/ops/internal/postfix/cfedit"
 	"postraft/ops/sourcesync"
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // This file reads all entries of an SQL or LDAP table from its server, as the agent will after the migration. Two files describe such a
@@ -32,7 +32,7 @@ func IsServerTable(name dict.Name) bool {
 }
 
 // loadServer reads all entries of a table on an SQL or LDAP server, as the agent will.
-func loadServer(ctx context.Context, postfix proxy.Postfix, name dict.Name) (*Source, error) {
+func loadServer(ctx context.Context, postfix postcmd.Postfix, name dict.Name) (*Source, error) {
 	original, err := source.Parse(name.String())
 	if err != nil {
 		return nil, err
@@ -58,7 +58,7 @@ func AgentSource(name dict.Name) (source.Source, error) {
 
 // ReadServer reads all entries with the query of duplicate. It also uses the query of original to find keys that those entries may lack,
 // so that a later comparison with Postfix tests them.
-func ReadServer(ctx context.Context, postfix proxy.Postfix, duplicate, original source.Source) (*Source, error) {
+func ReadServer(ctx context.Context, postfix postcmd.Postfix, duplicate, original source.Source) (*Source, error) {
 	start := time.Now()
 	progress := new(atomic.Int64) // Nothing displays it here.
 	entries, err := duplicate.Read(ctx, dict.TypeHash, progress, sourcesync.PostmapFinder(postfix))

@@ -14,7 +14,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/pattern"
 	"postraft/dict/source"
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // Values of Source.Kind.
@@ -93,7 +93,7 @@ func (s *Source) Builder() string {
 }
 
 // Table reads the content of a table. smtputf8 is the value of Postfix's parameter smtputf8_enable.
-func Table(ctx context.Context, postfix proxy.Postfix, name dict.Name, smtputf8 bool) (*Source, error) {
+func Table(ctx context.Context, postfix postcmd.Postfix, name dict.Name, smtputf8 bool) (*Source, error) {
 	if !filepath.IsAbs(name.Map) {
 		return nil, errors.New("its name is relative, and the directory depends on the program; write it with an absolute path")
 	}

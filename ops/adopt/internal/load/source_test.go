@@ -11,7 +11,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/testkit"
 	"postraft/ops/adopt/internal/adopttest"
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // TestLoad_Genuine ensures that what a genuine Postfix would answer is what is taken: the text only where the database
@@ -99,7 +99,7 @@ func TestLoad_Listing(t *testing.T) {
 
 // TestLookupPostfix ensures that answers find their keys, whatever the keys hold, and that failures are errors.
 func TestLookupPostfix(t *testing.T) {
-	answer := func(out, said string, err error) proxy.Postfix {
+	answer := func(out, said string, err error) postcmd.Postfix {
 		return adopttest.Scripted(func(string, []string, string) (string, string, error) { return out, said, err })
 	}
 	keys := []string{"a", "a\tb", "none", "A b", "z"}
@@ -112,7 +112,7 @@ func TestLookupPostfix(t *testing.T) {
 	if got, err := Postfix(t.Context(), warned, "hash:x", keys); err != nil || got[0].Found {
 		t.Errorf("nothing found: %v, %v", got, err)
 	}
-	for _, bad := range []proxy.Postfix{answer("", "postmap: fatal: table x: query error\n", exit), answer("a\t1\n", "", exit),
+	for _, bad := range []postcmd.Postfix{answer("", "postmap: fatal: table x: query error\n", exit), answer("a\t1\n", "", exit),
 		answer("q\t1\n", "", nil), answer("", "", errors.New("it does not run"))} {
 		if got, err := Postfix(t.Context(), bad, "hash:x", keys); err == nil {
 			t.Errorf("%v", got)

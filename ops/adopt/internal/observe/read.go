@@ -13,7 +13,7 @@ import (
 
 	"postraft/dict/maincf"
 	"postraft/ops/internal/postfix"
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // Package postfix parses and expands the configuration. A migration also needs each value as it is written, and its default, because it
@@ -23,7 +23,7 @@ import (
 // copied from another instance may have a config_directory that names that one. Like Postfix, the result disregards it.
 func ReadInstance(ctx context.Context, configDir string) (*Settings, error) {
 	// A snapshot can do without Postfix and master.cf, but a migration cannot.
-	if _, err := os.Stat(proxy.PostfixCommand("postconf")); err != nil {
+	if _, err := os.Stat(postcmd.PostfixCommand("postconf")); err != nil {
 		return nil, fmt.Errorf("find Postfix: %w", err)
 	}
 	dir, err := InstanceDir(ctx, configDir)
@@ -56,7 +56,7 @@ func InstanceDir(ctx context.Context, configDir string) (string, error) {
 }
 
 // Read is like ReadInstance for a caller that can only run Postfix's commands. It trusts the parameter config_directory.
-func Read(ctx context.Context, commands proxy.Postfix) (*Settings, error) {
+func Read(ctx context.Context, commands postcmd.Postfix) (*Settings, error) {
 	files, err := AskPostconf(ctx, commands)
 	if err != nil {
 		return nil, fmt.Errorf("read the configuration of Postfix: %w", err)
@@ -69,7 +69,7 @@ func Read(ctx context.Context, commands proxy.Postfix) (*Settings, error) {
 	if err != nil {
 		return nil, err
 	}
-	release := postfix.Release{Defaults: maps.Collect(proxy.ParsePostconf(defaults)), IsInstalled: true}
+	release := postfix.Release{Defaults: maps.Collect(postcmd.ParsePostconf(defaults)), IsInstalled: true}
 	files.Dir = cmp.Or(files.Dir, release.DefaultDir())
 	snapshot, err := postfix.NewSnapshot(files, release)
 	if err != nil {
@@ -84,7 +84,7 @@ func Read(ctx context.Context, commands proxy.Postfix) (*Settings, error) {
 var unusedParameter = regexp.MustCompile(`main\.cf: unused parameter: (\w+=.*)`)
 
 // AskPostconf returns main.cf and master.cf as postconf(1) prints them. Dir is empty unless it prints a config_directory.
-func AskPostconf(ctx context.Context, commands proxy.Postfix) (postfix.Files, error) {
+func AskPostconf(ctx context.Context, commands postcmd.Postfix) (postfix.Files, error) {
 	mainCF, warnings, err := runPostconf(ctx, commands, "-n")
 	if err != nil {
 		return postfix.Files{}, err
@@ -100,10 +100,10 @@ func AskPostconf(ctx context.Context, commands proxy.Postfix) (postfix.Files, er
 	return postfix.Files{Dir: dir.Value, MainCF: mainCF, MasterCF: masterCF}, nil
 }
 
-func runPostconf(ctx context.Context, commands proxy.Postfix, option string) (output, warnings string, err error) {
+func runPostconf(ctx context.Context, commands postcmd.Postfix, option string) (output, warnings string, err error) {
 	stdout, stderr, err := commands(ctx, "postconf", nil, option)
 	if err != nil {
-		return "", "", proxy.CommandError("postconf", stderr, err)
+		return "", "", postcmd.CommandError("postconf", stderr, err)
 	}
 	return string(stdout), stderr, nil
 }

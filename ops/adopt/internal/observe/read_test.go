@@ -6,7 +6,7 @@ import (
 
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/observe"
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // TestReadInstance_AsPostconf ensures that the settings have the values that postconf(1) prints, with and without expansion, whether
@@ -28,7 +28,7 @@ func TestReadInstance_AsPostconf(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			maps.Insert(values, proxy.ParsePostconf(string(output)))
+			maps.Insert(values, postcmd.ParsePostconf(string(output)))
 		}
 		return values
 	}

@@ -12,14 +12,14 @@ import (
 	"postraft/dict"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/observe"
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // Some decisions need the content of a table, above all whether it is secret. Every Postfix process can look up a raft table, and every
 // node stores it. A table that is secret on this host is therefore migrated only if the operator names it.
 
 // Load reads the content of the tables. A table stays as it is if its content cannot be read or verified, or is private.
-func (p *Plan) Load(ctx context.Context, postfix proxy.Postfix) error {
+func (p *Plan) Load(ctx context.Context, postfix postcmd.Postfix) error {
 	refused := refusedLogins{}
 	for _, t := range p.Tables {
 		if t.SkipsEntries || t.StaysBecause != "" {

@@ -9,7 +9,7 @@ import (
 	"postraft/dict/source"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/observe"
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // A server locks an account after a few failed logins, and the tables of a site usually share one account. This file therefore keeps a
@@ -22,7 +22,7 @@ import (
 type refusedLogins map[string]error
 
 // load is load.Table, but it returns the earlier error if the table's login has been refused.
-func (r refusedLogins) load(ctx context.Context, postfix proxy.Postfix, settings *observe.Settings, table dict.Name) (*load.Source, error) {
+func (r refusedLogins) load(ctx context.Context, postfix postcmd.Postfix, settings *observe.Settings, table dict.Name) (*load.Source, error) {
 	login := agentLogin(table)
 	if err := r[login]; err != nil {
 		return nil, err

@@ -7,7 +7,7 @@ import (
 	"postraft/dict"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/internal/postfix/catalog"
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // Not every program of Postfix can use proxy:raft:. Some refuse proxy:, some run as the calling user, and some misbehave when a lookup
@@ -161,7 +161,7 @@ func screensAfterMynetworks(s *observe.Settings) bool {
 // gainsRules reports whether Postfix skips rules of a loaded table that it would use behind "proxy:", as it does before 3.11.
 func (p *Plan) gainsRules(t *Table) bool {
 	hasSubstitutions := t.Source.Rules != nil && t.Source.Rules.Substitutes()
-	if !hasSubstitutions || proxy.AtLeast(p.Baseline.Value("mail_version"), 3, 11) {
+	if !hasSubstitutions || postcmd.AtLeast(p.Baseline.Value("mail_version"), 3, 11) {
 		return false
 	}
 	return slices.ContainsFunc(t.Uses, func(u *Use) bool {

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"postraft/ops/adopt/internal/adopttest"
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // TestPlan_Policies ensures, with the defaults of a genuine Postfix, that a table stays where "proxy:" would do harm.
@@ -36,7 +36,7 @@ func TestPlan_Policies(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if want == "$number" && proxy.AtLeast(p.Baseline.Value("mail_version"), 3, 11) {
+		if want == "$number" && postcmd.AtLeast(p.Baseline.Value("mail_version"), 3, 11) {
 			want = ""
 		}
 		found := p.Tables[slices.IndexFunc(p.Tables, func(t *Table) bool { return t.Name.Map == "t" || t.Name.Type == "regexp" })]

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 const (
@@ -50,7 +50,7 @@ func (m Master) pidFile() string {
 
 // control runs postfix(1). On an overloaded host, the output of a successful run may not be read in time, but nothing needs it.
 func (m Master) control(ctx context.Context, verb string) (stderr string, err error) {
-	stderr, err = proxy.RunPostfix(ctx, m.ConfigDir, "postfix", nil, nil, verb)
+	stderr, err = postcmd.RunPostfix(ctx, m.ConfigDir, "postfix", nil, nil, verb)
 	if errors.Is(err, exec.ErrWaitDelay) {
 		return stderr, nil
 	}
@@ -78,7 +78,7 @@ func (m Master) Reload(ctx context.Context) error {
 	}
 	said, err := m.control(ctx, "reload")
 	if err != nil {
-		return fmt.Errorf("postfix reload: %w; see the mail log", proxy.CommandError("postfix", said, err))
+		return fmt.Errorf("postfix reload: %w; see the mail log", postcmd.CommandError("postfix", said, err))
 	}
 	if err := awaitExit(ctx, pids, reloadTimeout); err != nil {
 		return fmt.Errorf("postfix reload has not restarted proxymap(8): %w", err)

@@ -10,20 +10,20 @@ import (
 	"strings"
 
 	"postraft/ops/adopt/internal/load"
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // A Lookup looks up keys in one table, and returns an answer for each.
 type Lookup func(keys []string) ([]load.Answer, error)
 
 // AskPostfix returns the Lookup for a table of Postfix.
-func AskPostfix(ctx context.Context, postfix proxy.Postfix, table string) Lookup {
+func AskPostfix(ctx context.Context, postfix postcmd.Postfix, table string) Lookup {
 	return func(keys []string) ([]load.Answer, error) { return load.Postfix(ctx, postfix, table, keys) }
 }
 
 // AskOriginal is like AskPostfix for the table from which a source was read. It also works if that table is a very large
 // pattern table, or of a type that Postfix no longer has.
-func AskOriginal(ctx context.Context, s *load.Source, postfix proxy.Postfix, table string) Lookup {
+func AskOriginal(ctx context.Context, s *load.Source, postfix postcmd.Postfix, table string) Lookup {
 	return func(keys []string) ([]load.Answer, error) { return lookupOriginal(ctx, s, postfix, table, keys) }
 }
 

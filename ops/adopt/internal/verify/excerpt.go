@@ -9,7 +9,7 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/adopt/internal/load"
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // Postfix tries the rules of a pattern table one by one, and a comparison has several keys for each rule. Looking all of them
@@ -35,7 +35,7 @@ type excerpt struct {
 }
 
 // lookupOriginal looks up distinct keys in the Postfix table from which the source was read.
-func lookupOriginal(ctx context.Context, s *load.Source, postfix proxy.Postfix, table string, keys []string) ([]load.Answer, error) {
+func lookupOriginal(ctx context.Context, s *load.Source, postfix postcmd.Postfix, table string, keys []string) ([]load.Answer, error) {
 	if s.RebuildAs != "" {
 		return lookupRebuilt(ctx, s, postfix, keys)
 	}
@@ -70,7 +70,7 @@ func lookupOriginal(ctx context.Context, s *load.Source, postfix proxy.Postfix, 
 
 // confirmInExcerpts returns the answers on which Postfix, reading an excerpt, agrees with postraft.
 func confirmInExcerpts(
-	ctx context.Context, s *load.Source, postfix proxy.Postfix, table string, keys []string,
+	ctx context.Context, s *load.Source, postfix postcmd.Postfix, table string, keys []string,
 ) (map[string]load.Answer, error) {
 	dir, err := os.MkdirTemp("", "postraft-adopt-")
 	if err != nil {
@@ -149,7 +149,7 @@ func withoutSample(keys []string) map[string]bool {
 }
 
 // lookupRebuilt looks up keys in a temporary database that Postfix builds from the source text.
-func lookupRebuilt(ctx context.Context, s *load.Source, postfix proxy.Postfix, keys []string) ([]load.Answer, error) {
+func lookupRebuilt(ctx context.Context, s *load.Source, postfix postcmd.Postfix, keys []string) ([]load.Answer, error) {
 	dir, err := os.MkdirTemp("", "postraft-adopt-")
 	if err != nil {
 		return nil, err
@@ -166,7 +166,7 @@ func lookupRebuilt(ctx context.Context, s *load.Source, postfix proxy.Postfix, k
 
 	table := s.RebuildAs + ":" + path
 	if _, stderr, err := postfix(ctx, s.Builder(), nil, table); err != nil {
-		return nil, fmt.Errorf("build a temporary database from %s: %w", s.File, proxy.CommandError(s.Builder(), stderr, err))
+		return nil, fmt.Errorf("build a temporary database from %s: %w", s.File, postcmd.CommandError(s.Builder(), stderr, err))
 	}
 	return load.Postfix(ctx, postfix, table, keys)
 }

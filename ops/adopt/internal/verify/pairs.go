@@ -10,7 +10,7 @@ import (
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // After a migration by hand, "adopt --verify" compares each original table with its replacement. Both are looked up through Postfix,
@@ -54,7 +54,7 @@ func ParsePair(word string) (*Pair, error) {
 func (p *Pair) NeedsAlias() bool { return p.New == "proxy:"+p.Old }
 
 // Pairs looks up the same keys in both tables of each pair.
-func Pairs(ctx context.Context, postfix proxy.Postfix, pairs []*Pair, utf8 bool) error {
+func Pairs(ctx context.Context, postfix postcmd.Postfix, pairs []*Pair, utf8 bool) error {
 	var all []*load.Source
 	for _, pair := range pairs {
 		name, err := dict.ParseName(pair.Old)

@@ -14,7 +14,7 @@ import (
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
 	"postraft/ops/sourcesync"
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // This file checks whether a raft table can replace an SQL or LDAP table. The agent would fill the raft table with one query for all
@@ -39,7 +39,7 @@ type SourceCheck struct {
 
 // Server compares the source of an SQL or LDAP table, given as type:path, with the answers that Postfix gets. It looks up a sample of
 // the entries, keys that the source may have missed, and moreKeys.
-func Server(ctx context.Context, postfix proxy.Postfix, table string, moreKeys []string) (*SourceCheck, error) {
+func Server(ctx context.Context, postfix postcmd.Postfix, table string, moreKeys []string) (*SourceCheck, error) {
 	original, err := source.Parse(table)
 	if err != nil || !original.IsServer() {
 		return nil, api.Errorf(api.Usage, "%q: want mysql:FILE, pgsql:FILE or ldap:FILE, with an absolute path", table)

@@ -12,7 +12,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/check"
 	"postraft/ops/check/internal/checktest"
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 func TestOffline_Checkout(t *testing.T) {
@@ -45,7 +45,7 @@ func TestOffline_SyntaxErrors(t *testing.T) {
 
 // TestOffline_Host ensures that on a host the databases are compared with their text, and accounts come from the name service switch.
 func TestOffline_Host(t *testing.T) {
-	if _, err := os.Stat(proxy.PostfixCommand("postalias")); err != nil {
+	if _, err := os.Stat(postcmd.PostfixCommand("postalias")); err != nil {
 		t.Skip("needs Postfix")
 	}
 	dir := t.TempDir()
@@ -67,7 +67,7 @@ func TestOffline_Host(t *testing.T) {
 	}
 
 	expect("info: directoryuser\n", "stale-database")
-	if stderr, err := proxy.RunPostfix(t.Context(), dir, "postalias", nil, nil, table); err != nil {
+	if stderr, err := postcmd.RunPostfix(t.Context(), dir, "postalias", nil, nil, table); err != nil {
 		t.Fatal(err, stderr)
 	}
 	expect("info: directoryuser\n", "")

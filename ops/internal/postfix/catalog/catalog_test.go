@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"postraft/ops/internal/postfix/catalog"
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // TestOf_Cautious ensures that nothing is assumed about a use whose keys and values the catalog does not know.
@@ -42,10 +42,10 @@ func TestParameters_Consistent(t *testing.T) {
 
 // TestLists_InstalledPostfix ensures that the catalog has each parameter for which the installed Postfix approves proxy:.
 func TestLists_InstalledPostfix(t *testing.T) {
-	if _, err := os.Stat(proxy.PostfixCommand("postconf")); err != nil {
+	if _, err := os.Stat(postcmd.PostfixCommand("postconf")); err != nil {
 		t.Skip("needs Postfix")
 	}
-	defaults, err := proxy.Postconf(t.Context(), "", "-d")
+	defaults, err := postcmd.Postconf(t.Context(), "", "-d")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,7 +13,7 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/internal/postfix/cfedit"
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // A typist lays out configuration files in all the ways that Postfix accepts.
@@ -149,7 +149,7 @@ func askPostconf(t *testing.T, main *cfedit.Main, master *cfedit.Master) map[str
 	}
 	all := map[string]string{}
 	for _, option := range []string{"-n", "-P", "-F"} {
-		values, err := proxy.Postconf(t.Context(), dir, option)
+		values, err := postcmd.Postconf(t.Context(), dir, option)
 		if err != nil {
 			t.Fatalf("%v in\n%s\n%s", err, main.Bytes(), master.Bytes())
 		}
@@ -163,7 +163,7 @@ func askPostconf(t *testing.T, main *cfedit.Main, master *cfedit.Master) map[str
 
 // TestEdit_AsPostconf ensures that Postfix reads the edited files as intended.
 func TestEdit_AsPostconf(t *testing.T) {
-	if _, err := os.Stat(proxy.PostfixCommand("postconf")); err != nil {
+	if _, err := os.Stat(postcmd.PostfixCommand("postconf")); err != nil {
 		t.Skip("needs Postfix")
 	}
 	for seed := range uint64(15) {

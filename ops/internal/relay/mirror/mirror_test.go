@@ -16,7 +16,7 @@ import (
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/support/task"
 	"postraft/ops/tables"
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // oddTable starts a node with a table of four entries, of which postmap(1) reads two.
@@ -140,7 +140,7 @@ func TestMirror_RemovedAtOnce(t *testing.T) {
 // that version, so that the test also runs with an older one.
 func TestMirror_Redirected(t *testing.T) {
 	t.Parallel()
-	if _, err := os.Stat(proxy.PostfixCommand("postconf")); err != nil {
+	if _, err := os.Stat(postcmd.PostfixCommand("postconf")); err != nil {
 		t.Skip("needs Postfix")
 	}
 	node := NodeSource{oddTable(t)}
@@ -160,7 +160,7 @@ func TestMirror_Redirected(t *testing.T) {
 		if err := m.Write(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		if out, said, err := proxy.Commands(dir)(t.Context(), "postmap", nil, "-q", "a", "lmdb:"+dir+"/v"); string(out) != "v\n" {
+		if out, said, err := postcmd.Commands(dir)(t.Context(), "postmap", nil, "-q", "a", "lmdb:"+dir+"/v"); string(out) != "v\n" {
 			t.Errorf("%s: %q, %v: %s", typ, out, err, said)
 		}
 	}

@@ -14,14 +14,14 @@ import (
 	"postraft/fsm"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/support/task"
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // TestMirror_SkipsLongKeys ensures that a key which lmdb cannot store is skipped with a warning, until it is deleted.
 func TestMirror_SkipsLongKeys(t *testing.T) {
 	testkit.Slow(t)
 	t.Parallel()
-	if _, err := os.Stat(proxy.PostfixCommand("postconf")); err != nil {
+	if _, err := os.Stat(postcmd.PostfixCommand("postconf")); err != nil {
 		t.Skip("needs Postfix")
 	}
 	dir, past := t.TempDir(), time.Now().Add(-time.Hour) // Postfix waits while main.cf is new
@@ -51,7 +51,7 @@ func TestMirror_SkipsLongKeys(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, key := range []string{"a", longest, "z"} {
-		out, said, err := proxy.Commands(dir)(t.Context(), "postmap", nil, "-q", key, m.Target.String())
+		out, said, err := postcmd.Commands(dir)(t.Context(), "postmap", nil, "-q", key, m.Target.String())
 		if string(out) != "v\n" {
 			t.Errorf("the key of %d bytes: %q, %v: %s", len(key), out, err, said)
 		}

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"postraft/dict"
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // buildDatabase builds the database for a text file with the given number of entries, and verifies
@@ -67,7 +67,7 @@ func (m *Mirror) countEntries(ctx context.Context, program string, target dict.N
 // runPostfix runs one of Postfix's programs. If it fails, the error includes the last line of its
 // standard error, which has the fatal message.
 func (m *Mirror) runPostfix(ctx context.Context, program string, stdout io.Writer, args ...string) error {
-	stderr, err := proxy.RunPostfix(ctx, m.ConfigDir, program, nil, stdout, args...)
+	stderr, err := postcmd.RunPostfix(ctx, m.ConfigDir, program, nil, stdout, args...)
 	if err == nil {
 		return nil
 	}

@@ -20,7 +20,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/safefile"
 	"postraft/ops/internal/postfix/stamp"
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // stampSuffixes returns the suffixes, such as ".db", of the files that the stamp has on disk.
@@ -97,11 +97,11 @@ func replaceWithCopies(tempPath, path string, suffixes []string) error {
 
 // createStamp builds an empty database at tempPath, and moves it to path.
 func (m *Mirror) createStamp(ctx context.Context, tempPath, path string) error {
-	defaults, err := proxy.AskDefaults(ctx, "postconf")
+	defaults, err := postcmd.AskDefaults(ctx, "postconf")
 	if err != nil {
 		return err
 	}
-	types, err := proxy.Postconf(ctx, m.ConfigDir, "-m")
+	types, err := postcmd.Postconf(ctx, m.ConfigDir, "-m")
 	if err != nil {
 		return err
 	}
@@ -109,7 +109,7 @@ func (m *Mirror) createStamp(ctx context.Context, tempPath, path string) error {
 	if temp.Type == "" {
 		return errors.New("no type of database is installed")
 	}
-	temp.Type, err = proxy.AskDatabaseType(ctx, m.ConfigDir, temp)
+	temp.Type, err = postcmd.AskDatabaseType(ctx, m.ConfigDir, temp)
 	if err != nil {
 		return err
 	}

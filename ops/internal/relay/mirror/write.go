@@ -19,7 +19,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/internal/postfix/stamp"
 	"postraft/ops/internal/support/fsutil"
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 const (
@@ -61,7 +61,7 @@ func (m *Mirror) write(ctx context.Context, table fsm.TableInfo) (*snapshot, err
 		return nil, err
 	}
 	// Postfix 3.11 can redirect hash and btree to another database type.
-	databaseType, err := proxy.AskDatabaseType(ctx, m.ConfigDir, m.Target)
+	databaseType, err := postcmd.AskDatabaseType(ctx, m.ConfigDir, m.Target)
 	if err != nil {
 		return nil, fmt.Errorf("ask Postfix for the type of the database: %w", err)
 	}

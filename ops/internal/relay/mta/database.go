@@ -15,7 +15,7 @@ import (
 	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/internal/postfix/stamp"
 	"postraft/ops/route/conf"
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // A Database is a table that postmap(1) or postalias(1) compiles from a text.
@@ -143,7 +143,7 @@ func (d Database) hasSameEntries(ctx context.Context) (bool, error) {
 		return false, err
 	}
 	args := append(slices.Clone(d.compiler[1:]), d.typ+":"+copied)
-	if _, err := proxy.RunPostfix(ctx, d.config.Dir(), d.compiler[0], nil, nil, args...); err != nil {
+	if _, err := postcmd.RunPostfix(ctx, d.config.Dir(), d.compiler[0], nil, nil, args...); err != nil {
 		return false, err
 	}
 
@@ -161,7 +161,7 @@ func (d Database) hasSameEntries(ctx context.Context) (bool, error) {
 // listEntries returns the sorted entries in the database of a text, without the time and the host that postalias(1) adds for NIS.
 func (d Database) listEntries(ctx context.Context, source string) ([]string, error) {
 	var out strings.Builder
-	if _, err := proxy.RunPostfix(ctx, d.config.Dir(), "postmap", nil, &out, "-s", d.typ+":"+source); err != nil {
+	if _, err := postcmd.RunPostfix(ctx, d.config.Dir(), "postmap", nil, &out, "-s", d.typ+":"+source); err != nil {
 		return nil, err
 	}
 	lines := slices.Sorted(strings.Lines(out.String()))

@@ -11,7 +11,7 @@ import (
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/relay/mta"
 	"postraft/ops/route/conf"
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // configOf returns the configuration that two texts describe.
@@ -46,7 +46,7 @@ func TestDatabases(t *testing.T) {
 
 // TestDatabase_State ensures that a forgotten postmap(1) is reported only if the entries differ.
 func TestDatabase_State(t *testing.T) {
-	if _, err := os.Stat(proxy.PostfixCommand("postmap")); err != nil {
+	if _, err := os.Stat(postcmd.PostfixCommand("postmap")); err != nil {
 		t.Skip("needs Postfix")
 	}
 	path := filepath.Join(t.TempDir(), "virtual")
@@ -56,7 +56,7 @@ func TestDatabase_State(t *testing.T) {
 	if got := database.State(t.Context()); got != mta.NeverCompiled {
 		t.Errorf("before postmap: got %v", got)
 	}
-	if _, err := proxy.RunPostfix(t.Context(), config.Dir(), "postmap", nil, nil, database.Table); err != nil {
+	if _, err := postcmd.RunPostfix(t.Context(), config.Dir(), "postmap", nil, nil, database.Table); err != nil {
 		t.Fatal(err)
 	}
 	compiled := time.Unix(1_700_000_000, 0)

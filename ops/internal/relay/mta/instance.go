@@ -3,6 +3,7 @@ package mta
 import (
 	"postraft/ops/internal/postfix"
 	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // An Instance is the configuration of a Postfix instance, together with the means to query its
@@ -27,7 +28,7 @@ type Instance struct {
 	// unresponsive has the tables in which a lookup has timed out, by their names in main.cf.
 	unresponsive map[string]bool
 
-	commands proxy.Postfix
+	commands postcmd.Postfix
 	postmap  *postmapReader
 	exists   map[string]bool   // by table
 	files    map[string][]byte // by path
@@ -44,7 +45,7 @@ func (in inputs) newInstance(m model, mirrors map[string]string) *Instance {
 		privateFailures: map[string]int{},
 		usedFallbacks:   map[string]bool{},
 		unresponsive:    map[string]bool{},
-		commands:        proxy.Commands(config.Dir()),
+		commands:        postcmd.Commands(config.Dir()),
 		exists:          make(map[string]bool),
 		files:           make(map[string][]byte),
 	}
@@ -56,7 +57,7 @@ func (in inputs) newInstance(m model, mirrors map[string]string) *Instance {
 			i.private.Dial = front.DialPrivate
 		}
 	}
-	i.private.Announce = proxy.AtLeast(i.Version, 3, 6)
+	i.private.Announce = postcmd.AtLeast(i.Version, 3, 6)
 	return i
 }
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // singleLookups is how many keys of a table are looked up one by one before the rest is batched. An ordinary trace stays
@@ -19,7 +19,7 @@ const maxFailures = 2
 
 // A postmapReader looks up keys with postmap(1), and remembers the answers.
 type postmapReader struct {
-	postfix  proxy.Postfix
+	postfix  postcmd.Postfix
 	tables   map[string]*postmapTable
 	batching bool // see Instance.Batch
 
@@ -57,7 +57,7 @@ type postmapAnswer struct {
 
 func newPostmapReader(m model, versionOf func(table string) tableVersion) *postmapReader {
 	return &postmapReader{
-		postfix:   proxy.Commands(m.config.Dir()),
+		postfix:   postcmd.Commands(m.config.Dir()),
 		recent:    m.recent,
 		versionOf: versionOf,
 		tables:    make(map[string]*postmapTable),
@@ -116,7 +116,7 @@ func (r *postmapReader) flush(ctx context.Context) bool {
 
 		keys := slices.Collect(maps.Keys(table.pending))
 		clear(table.pending)
-		result, err := r.postfix.Query(ctx, proxy.Query{Table: name, Keys: keys})
+		result, err := r.postfix.Query(ctx, postcmd.Query{Table: name, Keys: keys})
 		table.noteRun(err)
 		if err != nil {
 			table.single = true

@@ -8,6 +8,7 @@ import (
 	"postraft/ops/route"
 	"postraft/ops/route/conf"
 	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // A Setup is the configuration of an instance, together with the names under which it gets raft tables. It is immutable, and may describe
@@ -72,7 +73,7 @@ func (s Setup) WithRaftTables(others route.Tracer, raft RaftTables) route.Tracer
 // flagsOf returns the flags that reach the table. Before Postfix 3.11, the proxymap protocol dropped NoRegSub.
 func (s Setup) flagsOf(query route.Query) dict.Flags {
 	isProxied := dict.TrimProxy(query.Table) != query.Table && !query.Direct
-	if query.NoRegSub && (!isProxied || proxy.AtLeast(s.Version, 3, 11)) {
+	if query.NoRegSub && (!isProxied || postcmd.AtLeast(s.Version, 3, 11)) {
 		return dict.NoRegSub
 	}
 	return 0

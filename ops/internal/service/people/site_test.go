@@ -16,7 +16,7 @@ import (
 	"postraft/ops/internal/service"
 	"postraft/ops/internal/service/people"
 	"postraft/ops/tables"
-	"postraft/proxy"
+	"postraft/proxy/postcmd"
 )
 
 // mainCF describes an untidy site. {dir} has the tables outside postraft.
@@ -61,7 +61,7 @@ func newSite(t testing.TB) site {
 	masterCF := opstest.SiteMasterCF + "local unix - n n - - local\n"
 	host := &mta.Host{}
 	configDir := opstest.PostfixConfig(t, strings.ReplaceAll(mainCF, "{dir}", dir), masterCF)
-	if stderr, err := proxy.RunPostfix(t.Context(), configDir, "postalias", nil, nil, "hash:"+dir+"/local"); err != nil {
+	if stderr, err := postcmd.RunPostfix(t.Context(), configDir, "postalias", nil, nil, "hash:"+dir+"/local"); err != nil {
 		t.Fatalf("postalias: %v: %s", err, stderr)
 	}
 	host.Configure(mta.Settings{ConfigDir: configDir})

@@ -1,17 +1,13 @@
-package proxy
+package postcmd
 
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"io"
 	"iter"
 	"maps"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -148,53 +144,6 @@ func AtLeast(version string, major, minor int) bool {
 	return have > major || have == major && haveMinor >= minor
 }
 
-// SetVersion sets the fields that depend on the version of Postfix.
-func (s *Service) SetVersion(mailVersion string) {
-	s.Announce = AtLeast(mailVersion, 3, 6)
-	s.Postfix311 = AtLeast(mailVersion, 3, 11)
-}
-
-// failure matches the line in which a Postfix command says why it failed. The line begins with the command's name or path.
-var failure = regexp.MustCompile(`(?m)^[^:\n]*: (?:fatal|panic|error): (.*)`)
-
-// CommandError returns the reason that a failed Postfix command wrote to standard error, or else err.
-func CommandError(command, said string, err error) error {
-	if reason := failure.FindStringSubmatch(said); reason != nil {
-		return errors.New(reason[1])
-	}
-	if line, _, _ := strings.Cut(strings.TrimSpace(said), "\n"); line != "" {
-		return fmt.Errorf("%s: %w: %s", command, err, line)
-	}
-	return fmt.Errorf("%s: %w", command, err)
-}
-
-// PostfixCommand returns the path of a Postfix command. It also looks in /usr/sbin, which is often not in the PATH of
-// services and users.
-func PostfixCommand(name string) string {
-	if path, err := exec.LookPath(name); err == nil {
-		return path
-	}
-	return filepath.Join("/usr/sbin", name)
-}
-
-// RunPostfix runs a Postfix command for the instance with this configuration directory; empty means the default. said is what
-// the command wrote to standard error.
-func RunPostfix(ctx context.Context, configDir, command string, in io.Reader, out io.Writer,
-	args ...string) (said string, err error) {
-	if configDir != "" {
-		args = append([]string{"-c", configDir}, args...)
-		if filepath.Base(command) == "postconf" {
-			awaitCoolDown(ctx, configDir)
-		}
-	}
-	cmd := exec.CommandContext(ctx, PostfixCommand(command), args...)
-	cmd.WaitDelay = time.Second
-	var stderr strings.Builder
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = in, out, &stderr
-	err = cmd.Run()
-	return stderr.String(), cmp.Or(ctx.Err(), err)
-}
-
 // Postconf returns the lines "name = value" that postconf(1) prints with these arguments.
 func Postconf(ctx context.Context, configDir string, args ...string) (map[string]string, error) {
 	var out strings.Builder
@@ -215,17 +164,4 @@ func ParsePostconf(output string) iter.Seq2[string, string] {
 			}
 		}
 	}
-}
-
-// FoundNothing reports whether "postmap -q" has ended with err only because it found no key. A failure has the same exit status.
-func FoundNothing(said string, err error) bool {
-	exit, ok := errors.AsType[*exec.ExitError](err)
-	return ok && exit.ExitCode() == 1 && !failure.MatchString(said)
-}
-
-// Postmap looks up a key with postmap(1).
-//
-// Deprecated: Use Postfix.Lookup.
-func Postmap(ctx context.Context, configDir, table, key string) (value string, found bool, err error) {
-	return Commands(configDir).Lookup(ctx, table, key)
 }

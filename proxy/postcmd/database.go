@@ -1,27 +1,12 @@
-package proxy
+package postcmd
 
 import (
-	"bytes"
 	"context"
-	"io"
 	"maps"
 	"strings"
 
 	"postraft/dict"
 )
-
-// A Postfix runs postconf or postmap for a Postfix instance. said is what the command wrote to standard error. err is an
-// *exec.ExitError if the exit status was not 0.
-type Postfix func(ctx context.Context, command string, stdin io.Reader, args ...string) (stdout []byte, said string, err error)
-
-// Commands runs the commands of the installed Postfix. An empty configDir means postconf's default.
-func Commands(configDir string) Postfix {
-	return func(ctx context.Context, command string, stdin io.Reader, args ...string) ([]byte, string, error) {
-		var stdout bytes.Buffer
-		said, err := RunPostfix(ctx, configDir, command, stdin, &stdout, args...)
-		return stdout.Bytes(), said, err
-	}
-}
 
 // redirectedBy has the parameter with the type that replaces each type of Berkeley DB.
 var redirectedBy = map[string]string{"hash": "default_database_type", "btree": "default_cache_db_type"}

@@ -1,0 +1,76 @@
+// Package postcmd runs postconf(1) and postmap(1) of the installed Postfix, and interprets what they print.
+package postcmd
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"time"
+)
+
+// A Postfix runs postconf or postmap for a Postfix instance. said is what the command wrote to standard error. err is an
+// *exec.ExitError if the exit status was not 0.
+type Postfix func(ctx context.Context, command string, stdin io.Reader, args ...string) (stdout []byte, said string, err error)
+
+// Commands runs the commands of the installed Postfix. An empty configDir means postconf's default.
+func Commands(configDir string) Postfix {
+	return func(ctx context.Context, command string, stdin io.Reader, args ...string) ([]byte, string, error) {
+		var stdout bytes.Buffer
+		said, err := RunPostfix(ctx, configDir, command, stdin, &stdout, args...)
+		return stdout.Bytes(), said, err
+	}
+}
+
+// failure matches the line in which a Postfix command says why it failed. The line begins with the command's name or path.
+var failure = regexp.MustCompile(`(?m)^[^:\n]*: (?:fatal|panic|error): (.*)`)
+
+// CommandError returns the reason that a failed Postfix command wrote to standard error, or else err.
+func CommandError(command, said string, err error) error {
+	if reason := failure.FindStringSubmatch(said); reason != nil {
+		return errors.New(reason[1])
+	}
+	if line, _, _ := strings.Cut(strings.TrimSpace(said), "\n"); line != "" {
+		return fmt.Errorf("%s: %w: %s", command, err, line)
+	}
+	return fmt.Errorf("%s: %w", command, err)
+}
+
+// PostfixCommand returns the path of a Postfix command. It also looks in /usr/sbin, which is often not in the PATH of
+// services and users.
+func PostfixCommand(name string) string {
+	if path, err := exec.LookPath(name); err == nil {
+		return path
+	}
+	return filepath.Join("/usr/sbin", name)
+}
+
+// RunPostfix runs a Postfix command for the instance with this configuration directory; empty means the default. said is what
+// the command wrote to standard error.
+func RunPostfix(ctx context.Context, configDir, command string, in io.Reader, out io.Writer,
+	args ...string) (said string, err error) {
+	if configDir != "" {
+		args = append([]string{"-c", configDir}, args...)
+		if filepath.Base(command) == "postconf" {
+			awaitCoolDown(ctx, configDir)
+		}
+	}
+	cmd := exec.CommandContext(ctx, PostfixCommand(command), args...)
+	cmd.WaitDelay = time.Second
+	var stderr strings.Builder
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = in, out, &stderr
+	err = cmd.Run()
+	return stderr.String(), cmp.Or(ctx.Err(), err)
+}
+
+// FoundNothing reports whether "postmap -q" has ended with err only because it found no key. A failure has the same exit status.
+func FoundNothing(said string, err error) bool {
+	exit, ok := errors.AsType[*exec.ExitError](err)
+	return ok && exit.ExitCode() == 1 && !failure.MatchString(said)
+}
