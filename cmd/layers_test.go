@@ -115,6 +115,8 @@ var layers = map[string]layerRule{
 			"internal/threeway", "internal/relay/dbsettings"},
 		forbidden: web,
 	},
+	"internal/postfix/localtarget": {forbidden: clusters},
+
 	"internal/postfix/cfedit": {forbidden: clusters},
 	"internal/service/bans":   {ops: []string{"internal/hold", "api", "tables", "internal/support/task"}, forbidden: web},
 	"internal/relay/mirror":   {ops: []string{"api", "tables", "route", "route/conf", "internal/support/task", "internal/support/fsutil"}, forbidden: web},
@@ -275,7 +277,8 @@ func TestImports_Layers(t *testing.T) {
 		rule := layers[strings.TrimPrefix(file.pkg, "postraft/ops/")]
 		for _, name := range file.imports {
 			relative, isOps := strings.CutPrefix(name, "postraft/ops/")
-			isOpenToAll := slices.Contains([]string{"internal/postfix", "internal/postfix/catalog", "internal/postfix/stamp", "internal/postfix/lagfilter"}, relative)
+			isOpenToAll := slices.Contains([]string{"internal/postfix", "internal/postfix/catalog", "internal/postfix/stamp", "internal/postfix/lagfilter",
+				"internal/postfix/localtarget"}, relative)
 			if isOps && !isOpenToAll && !slices.Contains(rule.ops, relative) || under(name, rule.forbidden...) {
 				t.Errorf("%s imports %s, which its package must not know", file.path, name)
 			}

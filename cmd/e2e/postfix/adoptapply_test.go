@@ -442,7 +442,7 @@ func testApplyNoMirrors(t *testing.T) {
 		"pcre:headers": strings.Repeat("/^Subject: spam/ REJECT\n", 1000),
 		"pcre:body":    "/^lottery/ REJECT\n",
 	})
-	r.apply("", "", 64, "it delivers to commands or files", "proxy:raft: in header_checks, because about 30 lookups")
+	r.apply("", "", 64, "it delivers to commands", "proxy:raft: in header_checks, because about 30 lookups")
 	r.apply("", "--only lmdb:"+r.path("aliases"), 64, "raft:aliases and its mirror")
 
 	r.agent.End(syscall.SIGTERM)

@@ -275,3 +275,22 @@ func TestAdopt_UnmigratedMember(t *testing.T) {
 	relays[1].Start()
 	relays[1].wantRcpt("a@sender.test", "new@alias.test", "250")
 }
+
+// TestAdoptRepair_CommandInAliases ensures that a repair, like the first migration, needs consent to let the agent's user run a command.
+func TestAdoptRepair_CommandInAliases(t *testing.T) {
+	t.Parallel()
+	r := newManagedRelay(t)
+	r.apply("", "--yes --only alias_maps", 0)
+	r.write(r.path("aliases"), r.read(r.path("aliases"))+"choir: \"|/usr/bin/list-post choir\"\n")
+
+	r.apply("", "--yes --repair", 65, "NOT carried over", "as the agent's user", "--only aliases")
+	if out, code := r.agent.Command("", "get", "aliases", "choir"); code != 1 {
+		t.Errorf("the table has got the command: %s", out)
+	}
+	status, _ := r.agent.Command("", "status")
+	wantAll(t, status, "as the agent's user")
+
+	r.apply("", "--yes --repair --only aliases", 0, "as the agent's user")
+	wantAll(t, r.agent.Must("", "get", "aliases", "choir"), "list-post")
+	wantAll(t, r.agent.Must("", "put", "aliases", "team", ":include:/home/ann/members"), "as the agent's user", "bounces")
+}

@@ -1,15 +1,11 @@
 package service
 
 import (
-	"bytes"
 	"context"
 	"fmt"
-	"os"
 	"strings"
 
 	"postraft/ops/api"
-	"postraft/ops/internal/access/auth"
-	"postraft/ops/internal/access/tenant"
 	"postraft/ops/internal/service/review"
 	"postraft/ops/tables"
 )
@@ -53,32 +49,6 @@ func (r *inspection) eachTable(check func(table *tables.TableChange) error) erro
 		}
 	}
 	return nil
-}
-
-// guardLocalTargets keeps ordinary tokens from naming commands and files in the aliases of local(8). It would use them as the owner of the
-// mirror, who can read the secret of the cluster.
-func guardLocalTargets(r *inspection) error {
-	token, isToken := r.session.rights.Token()
-	if !isToken || token.Manage {
-		return nil
-	}
-	relays := r.session.service.site.View(r.ctx)
-	if r.ctx.Err() != nil {
-		return context.Cause(r.ctx)
-	}
-	return r.eachTable(func(table *tables.TableChange) error {
-		if !relays.HasLocalAliasesIn(table.Name) {
-			return nil
-		}
-		for key, value := range table.Writes() {
-			isKept := bytes.Equal(value, r.plan.Peek(table.Name).Item(key).Permanent.Value)
-			if !isKept && string(value) != os.DevNull && tenant.NamesLocalTarget(string(value)) {
-				return auth.Denied("the token %s may not name a command or a file in table %s, which is in alias_maps", token.Name, table.Name).
-					Advise("make the change on a relay, or use a token with --manage")
-			}
-		}
-		return nil
-	})
 }
 
 // guardSourceOwnership refuses a change that the next sync of its table would overwrite. Notes and temporary values survive that.

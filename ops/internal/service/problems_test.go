@@ -8,6 +8,7 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/api"
+	"postraft/ops/internal/access/auth"
 	"postraft/ops/tables"
 )
 
@@ -359,5 +360,28 @@ func TestCheck_SaysWhatATokenMisses(t *testing.T) {
 		if hasNotice != test.wantNotice {
 			t.Errorf("%s: the notices are %q", test.name, found.Notices)
 		}
+	}
+}
+
+// TestSubmit_FirstCommandNeedsAnOperator ensures that a watched file or a source cannot give migrated aliases their first command, file or
+// :include: list, and that an operator who does is told whose rights it gets.
+func TestSubmit_FirstCommandNeedsAnOperator(t *testing.T) {
+	t.Parallel()
+	for _, value := range []string{`"|/bin/true"`, "root, /var/mail/shared", ":include:/etc/list"} {
+		s := newSite(t, "alias_maps = hash:/nonexistent/mirror\n")
+		s.mirrors = map[string]string{"hash:/nonexistent/mirror": "local"}
+		job := *s
+		job.Session = s.service.Session(auth.Job())
+		job.must(job.importText("local", "root ann@example.com, /dev/null", tables.ImportOptions{}))
+		text := "root ann@example.com\nfirst " + value
+		if _, err := job.importText("local", text, tables.ImportOptions{}); !api.HasKind(err, api.BadData) {
+			t.Errorf("a job that adds %s gets %v", value, err)
+		}
+
+		warnings := api.JoinWarnings(s.must(s.write("local first "+value, false)).Warnings)
+		if !strings.Contains(warnings, "as the agent's user") {
+			t.Errorf("an operator who adds %s is told %q", value, warnings)
+		}
+		job.must(job.importText("local", text+"\nsecond "+value, tables.ImportOptions{}))
 	}
 }

@@ -96,7 +96,7 @@ func (s *Session) Submit(ctx context.Context, op tables.Operation, opts WriteOpt
 			return err
 		}
 		refusal := s.runGuards(&inspection{session: s, options: opts, plan: plan, ctx: ctx, problems: problems})
-		result.Warnings = s.cachedRejectionsOf(ctx, plan)
+		result.Warnings = slices.Concat(s.localTargetWarnings(ctx, plan), s.cachedRejectionsOf(ctx, plan))
 		result.Validation = s.validate(ctx, plan, opts)
 		closedMailboxes = s.closedMailboxesIn(ctx, plan)
 		if !opts.DryRun || s.Memory().Err() != nil {

@@ -2,6 +2,7 @@ package importer
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"postraft/dict"
@@ -11,6 +12,7 @@ import (
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/adopt/internal/verify"
 	"postraft/ops/api"
+	"postraft/ops/internal/postfix/localtarget"
 	"postraft/ops/internal/relay/adopted"
 	"postraft/ops/tables"
 )
@@ -32,6 +34,9 @@ const mergeAttempts = 5
 type fileEdit struct {
 	adopted.Edit                 // the entries of the base and of the file
 	original     api.AdoptedFile // the path of the file, and the name of its raft table
+
+	hasLocalAliases bool // local(8) looks up aliases in the raft table
+	isNamed         bool // --only names the table, which accepts commands and files in it
 }
 
 // findFileEdits adds the table files that the agent has found edited.
@@ -56,13 +61,18 @@ func (o *OriginalEdits) findFileEdits(ctx context.Context, p *plan.Plan, wanted 
 			o.Warnings = append(o.Warnings, original.Path+" has no entries, which is not carried over; if it is no longer in use, rename it")
 			continue
 		}
-		e := fileEdit{Edit: adopted.Edit{Base: store.Base(original), File: entries}, original: original.AdoptedFile}
+		e := fileEdit{
+			Edit:            adopted.Edit{Base: store.Base(original), File: entries},
+			original:        original.AdoptedFile,
+			hasLocalAliases: original.Type == dict.TypeAliases || p.HasLocalAliasesIn(original.Table),
+			isNamed:         p.IsNamedByOnly(original.Table),
+		}
 		table, err := o.fetchTable(ctx, original.Table)
 		if err != nil {
 			return err
 		}
 		o.fileEdits = append(o.fileEdits, e)
-		o.Descriptions = append(o.Descriptions, e.describe(e.ApplyTo(table))...)
+		o.Descriptions = append(o.Descriptions, e.describe(table)...)
 	}
 	return nil
 }
@@ -97,7 +107,11 @@ func (o *OriginalEdits) fetchTable(ctx context.Context, name string) (*fsm.Table
 }
 
 // describe returns lines that say what the edit does to its table.
-func (e fileEdit) describe(m adopted.Merge) []string {
+func (e fileEdit) describe(table *fsm.Table) []string {
+	m := e.ApplyTo(table)
+	if e.needsConsent(table, m) {
+		return []string{fmt.Sprintf("%s is NOT carried over, because %v", e.original.Path, errLocalTargets)}
+	}
 	lines := []string{fmt.Sprintf("%s to the raft table %s: %s", e.original.Path, e.original.Table, m.Counts())}
 	list := func(label string, keys []string) {
 		if len(keys) > 0 {
@@ -109,10 +123,21 @@ func (e fileEdit) describe(m adopted.Merge) []string {
 	list("deleted", m.Deleted)
 	list("NOT carried over, because the table has a change of its own (to overwrite it, use put or delete)", m.Conflicts)
 	list("NOT deleted, because the file lacks most of its entries and may have been replaced (to remove them, use delete)", m.Spared)
+	if e.hasLocalAliases {
+		list("each of these "+localtarget.Consequence, m.LocalTargets())
+	}
 	if e.Base == nil {
 		lines = append(lines, "    the file was recreated, or its earlier content is unknown, so all that the table lacks is added, and nothing is deleted")
 	}
 	return lines
+}
+
+// errLocalTargets is why an edit of an alias file is refused; see package localtarget.
+var errLocalTargets = api.Errorf(api.BadData, "it now %s", localtarget.Consequence)
+
+// needsConsent reports whether a merge adds the first alias that delivers to a command or a file, without the operator's consent.
+func (e fileEdit) needsConsent(table *fsm.Table, m adopted.Merge) bool {
+	return e.hasLocalAliases && !e.isNamed && localtarget.AreIntroduced(table.Permanent().All(), m.Entries.All())
 }
 
 // commitFileEdits commits the edits, and returns the first failure. The guards of an ordinary import apply, such as the removal limit.
@@ -126,8 +151,13 @@ func (o *OriginalEdits) commitFileEdits(ctx context.Context, report func(step st
 		}
 		if err != nil && failure == nil {
 			cause := api.Classify(err)
+			advice := "fix the cause and repeat the command, make the change with put and delete, or rename the file to discard the edit"
+			if errors.Is(err, errLocalTargets) {
+				advice = "move such aliases to a file that is not migrated, add that to alias_maps, and repeat the command; " +
+					"or accept that user with --only " + e.original.Table
+			}
 			failure = api.Errorf(cause.Kind, "the configuration is in order, but the edit of %s was not carried over: %s", e.original.Path, cause.Text).
-				Advise("fix the cause and repeat the command, make the change with put and delete, or rename the file to discard the edit")
+				Advise("%s", advice)
 		}
 	}
 	return failure
@@ -139,8 +169,12 @@ func (o *OriginalEdits) commitEdit(ctx context.Context, e fileEdit) error {
 	if err != nil {
 		return err
 	}
+	merge := e.ApplyTo(table)
+	if e.needsConsent(table, merge) {
+		return errLocalTargets
+	}
 	options := tables.ImportOptions{Type: table.Type, IfDigest: table.ContentDigest().String()}
-	if _, err := o.agent.Import(ctx, e.original.Table, options, e.ApplyTo(table).Entries.All()); err != nil {
+	if _, err := o.agent.Import(ctx, e.original.Table, options, merge.Entries.All()); err != nil {
 		return err
 	}
 

@@ -4,11 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"postraft/dict"
-	"postraft/ops/adopt/internal/load"
 	"postraft/ops/internal/postfix/cost"
+	"postraft/ops/internal/postfix/localtarget"
 )
 
 // A mirror is a local file that the agent keeps equal to a raft table. A use gets one instead of proxy:raft: for either of two reasons:
@@ -75,24 +74,11 @@ func (p *Plan) mirrorObstacle(t *Table) string {
 	switch {
 	case t.Source.Private:
 		return "the table is private, and all users can read a mirror"
-	case t.IsAliasTable() && !t.chosenByName && deliversToCommandOrFile(t.Source):
-		return fmt.Sprintf("it delivers to commands or files, which local(8) would do as the agent's user; --only %s accepts that", t.Name)
+	case t.IsAliasTable() && !t.chosenByName && localtarget.AnyNeedsRights(t.Source.All):
+		return fmt.Sprintf("it %s; --only %s accepts that", localtarget.Consequence, t.Name)
 	default:
 		return ""
 	}
-}
-
-// deliversToCommandOrFile reports whether an alias names a command or a file. local(8) uses those with the rights of the table's owner.
-func deliversToCommandOrFile(s *load.Source) bool {
-	for _, value := range s.All {
-		for _, member := range dict.Words(strings.ReplaceAll(string(value), `"`, " ")) {
-			isFile := strings.HasPrefix(member, "/") && member != "/dev/null"
-			if isFile || strings.HasPrefix(member, "|") || strings.Contains(strings.ToLower(member), ":include:") {
-				return true
-			}
-		}
-	}
-	return false
 }
 
 // dropRequiredMirror keeps the original table in the parameters that require a mirror. If no other use is left, it excludes the table.

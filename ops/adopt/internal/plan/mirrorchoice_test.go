@@ -54,7 +54,7 @@ func TestChooseMirror_Granted(t *testing.T) {
 func TestChooseMirror_Refused(t *testing.T) {
 	const (
 		noMirror     = "local(8) refuses proxy: here, and it gets no mirror: "
-		needsConsent = noMirror + "it delivers to commands or files, which local(8) would do as the agent's user; " +
+		needsConsent = noMirror + "it delivers to commands, files or :include: lists, which local(8) would use as the agent's user; " +
 			"--only hash:/lists accepts that"
 	)
 	for name, test := range map[string]struct {

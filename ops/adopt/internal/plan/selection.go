@@ -121,3 +121,17 @@ func (p *Plan) originalOf(replacement adopted.Replacement) string {
 	table, _ := p.Baseline.Expand(replacement.Original)
 	return dict.TrimProxy(table)
 }
+
+// IsNamedByOnly reports whether --only names a raft table that an earlier run has migrated, or its original.
+func (p *Plan) IsNamedByOnly(raftTable string) bool {
+	return slices.ContainsFunc(p.Options.Only, func(word string) bool {
+		return word == raftTable || slices.ContainsFunc(p.Record.Replacements, func(replacement adopted.Replacement) bool {
+			return replacement.RaftTable == raftTable && dict.TrimProxy(word) == p.originalOf(replacement)
+		})
+	})
+}
+
+// HasLocalAliasesIn reports whether local(8) looks up aliases in a raft table that an earlier run has migrated.
+func (p *Plan) HasLocalAliasesIn(raftTable string) bool {
+	return slices.ContainsFunc(p.Tables, func(t *Table) bool { return t.AnsweredBy() == raftTable && t.IsAliasTable() })
+}

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"unicode"
 
-	"postraft/dict"
 	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/internal/postfix/localtarget"
 )
 
 var (
@@ -60,7 +60,7 @@ func checkAnyValue(value string) error {
 	if action == "421" || action == "521" {
 		return errDisconnect
 	}
-	if NamesLocalTarget(value) {
+	if localtarget.IsIn(value) {
 		return errLocalTarget
 	}
 	return nil
@@ -74,31 +74,6 @@ func cutAction(value string) (action, text string) {
 		end = len(value)
 	}
 	return strings.ToUpper(value[:end]), strings.TrimSpace(value[end:])
-}
-
-// NamesLocalTarget reports whether local(8) would find a command, a file or an include in a value.
-func NamesLocalTarget(value string) bool {
-	// No ordinary address has these, so it does not matter where Postfix would split the list.
-	if strings.Contains(value, "|") || strings.Contains(strings.ToLower(value), ":include:") {
-		return true
-	}
-	if !strings.ContainsAny(value, "/:") {
-		return false
-	}
-	return slices.ContainsFunc(dict.BareRecipients(value), func(recipient string) bool {
-		// A source route such as @relay: is removed before delivery.
-		if strings.HasPrefix(recipient, "@") {
-			_, recipient, _ = strings.Cut(recipient, ":")
-		}
-		// So is a host! before the name, and a backslash only prevents alias expansion.
-		for part := range strings.SplitSeq(recipient, "!") {
-			part = strings.TrimLeft(part, `\`)
-			if strings.HasPrefix(part, "/") || strings.HasPrefix(part, ":include:") {
-				return true
-			}
-		}
-		return false
-	})
 }
 
 // checkAction allows only the actions of access(5) that concern the current recipient. Restrictions and restriction classes are

@@ -9,6 +9,7 @@ import (
 	"postraft/dict/pattern"
 	"postraft/fsm"
 	"postraft/fsm/packed"
+	"postraft/ops/internal/postfix/localtarget"
 	"postraft/ops/internal/threeway"
 )
 
@@ -51,6 +52,14 @@ func (m Merge) Counts() string {
 		text += fmt.Sprintf(", %d kept although the file lacks them", len(m.Spared))
 	}
 	return text
+}
+
+// LocalTargets returns the added and changed keys whose values name a command, a file or an :include: list.
+func (m Merge) LocalTargets() []string {
+	return slices.DeleteFunc(slices.Concat(m.Added, m.Changed), func(key string) bool {
+		value, _ := m.Entries.Get([]byte(key))
+		return !localtarget.NeedsRights(string(value))
+	})
 }
 
 // ApplyTo merges the edit with the permanent entries of a table.

@@ -10,6 +10,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/tablefile"
 	"postraft/ops/api"
+	"postraft/ops/internal/postfix/localtarget"
 	"postraft/ops/internal/relay/board"
 )
 
@@ -107,8 +108,12 @@ func (m *Monitor) editFinding(f *trackedFile, configDir string) finding {
 	advice := fmt.Sprintf(`to merge only those changes into the table, run "%s" on that relay; to discard them, rename the file`,
 		m.adoptCommand(configDir, "--repair"))
 
-	// A watched file replaces the whole table, which loses nothing only while nobody else has changed that.
-	if f.edit.File != nil && f.merge.Entries.Digest() == f.edit.File.Digest() {
+	switch {
+	case f.Type == dict.TypeAliases && len(f.merge.LocalTargets()) > 0:
+		details += "; a new alias " + localtarget.Consequence
+		advice = "move such aliases to a file that is not migrated, and add that to alias_maps; then, " + advice
+	case f.edit.File != nil && f.merge.Entries.Digest() == f.edit.File.Digest():
+		// A watched file replaces the whole table, which loses nothing only while nobody else has changed that.
 		advice += "; to let the file replace the table whenever it changes, reload the agent with this in postraft.cf: " + watchSetting(f)
 	}
 	return finding{
