@@ -44,10 +44,11 @@ func TestAlerts_ManualLoadsThem(t *testing.T) {
 	clitest.Has(t, output, fmt.Sprintf("%d rules found", strings.Count(rules, "- alert:")))
 }
 
-// These types are the parts of promtool's test files that TestDashboard_OnlyAgents writes.
+// These types are the parts of promtool's test files that our tests write.
 type (
 	promtoolFile struct {
-		Tests []promtoolTest `json:"tests"`
+		RuleFiles []string       `json:"rule_files,omitempty"`
+		Tests     []promtoolTest `json:"tests"`
 	}
 	promtoolTest struct {
 		Interval string           `json:"interval"`

@@ -243,6 +243,38 @@ tests:
         exp_samples:
           - {labels: '{alertname="PostraftTableStale"}', value: 1}
 
+  - name: unknown recipients are deferred by healthy tables, beside two that have a fault
+    interval: 1m
+    input_series:
+      - series: 'postraft_table_stale_seconds{job="postraft", instance="mx1", table="aliases", reason="its source fails on mx1"}'
+        values: 0+10x10 stale
+      - series: 'postraft_fallback_active{job="postraft", instance="mx2", table="mysql:/etc/postfix/boxes.cf"}'
+        values: 1x10 0x10
+      - series: 'postraft_lookups_total{job="postraft", instance="mx1", table="healthy", result="retry"}'
+        values: 0+5x10 50x10
+      - series: 'postraft_lookups_total{job="postraft", instance="mx1", table="healthy", result="miss"}'
+        values: 0+20x20
+      - series: 'postraft_lookups_total{job="postraft", instance="mx2", table="healthy", result="retry"}'
+        values: 0+5x10 50x10
+      - series: 'postraft_lookups_total{job="postraft", instance="mx2", table="healthy", result="miss"}'
+        values: 0+20x20
+      - series: 'postraft_lookups_total{job="postraft", instance="mx1", table="too_old", result="retry"}'
+        values: 0+5x10 50x10
+      - series: 'postraft_lookups_total{job="postraft", instance="mx1", table="too_old", result="miss"}'
+        values: 7x20
+      - series: 'postraft_lookups_total{job="postraft", instance="mx1", table="slow", result="retry"}'
+        values: 0+5x10 50x10
+      - series: 'postraft_lookups_total{job="postraft", instance="mx1", table="slow", result="miss"}'
+        values: 0+20x20
+      - series: 'postraft_table_rule_limit_exceeded_total{job="postraft", instance="mx1", table="slow", line="2"}'
+        values: 0+5x10 50x10
+    promql_expr_test:
+      - expr: 'group by (instance, table) (max_over_time(ALERTS{alertname="PostraftLookupRetries", alertstate="firing"}[20m]))'
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{instance="mx1", table="too_old"}', value: 1}
+          - {labels: '{instance="mx1", table="slow"}', value: 1}
+
   - name: a missing table raises only one alert
     interval: 1m
     input_series:
