@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"postraft/ops/adopt"
@@ -94,7 +95,7 @@ func (c *adoptCommand) runApply(ctx context.Context) error {
 // printText prints a line, unless the output is JSON.
 func (c *adoptCommand) printText(format string, args ...any) {
 	if !c.json {
-		c.printf(format, args...)
+		c.printWrapped(fmt.Sprintf(format, args...))
 	}
 }
 
@@ -143,7 +144,8 @@ func (c *adoptCommand) reviewPlan(ctx context.Context, relay *adopt.Relay, m *mi
 
 func (c *adoptCommand) printChanges(m *migration, steps *adopt.Steps) {
 	if !c.leave && len(m.plan.Shared()) > 0 {
-		c.printf("\nUnless a reason is given above, a table is looked up only a few times per message. " +
+		c.printBlankLine()
+		c.printWrapped("Unless a reason is given above, a table is looked up only a few times per message. " +
 			"As proxy:raft: it then costs little, and its changes take effect at once.")
 	}
 	c.printSection("This is added to the agent's settings:", steps.PostraftCF)
@@ -192,12 +194,12 @@ func (c *adoptCommand) copyTables(ctx context.Context, m *migration) error {
 	}
 	for _, table := range m.plan.Shared() {
 		if !table.Check.Equal() && !c.options.Force {
-			alternative := "leave it out with --except"
+			alternative := "as a last resort keep it out of the cluster with --except"
 			if c.leave {
 				alternative = "switch anyway with --force"
 			}
 			return api.Errorf(api.NotFound, "%s and the raft table %s: %s", table.Name, table.Raft, table.Check.Failure()).
-				Advise("the configuration was not changed; correct the table, or %s", alternative)
+				Advise("the configuration was not changed; correct the table and repeat the command, or %s", alternative)
 		}
 	}
 	return nil
@@ -220,7 +222,7 @@ func (c *adoptCommand) printApplied(m *migration, outcome *adopt.Outcome) error 
 	if canRevert {
 		result += " " + revertAdvice
 	}
-	c.printf("%s", result)
+	c.printWrapped(result)
 	for _, backup := range outcome.Backups {
 		c.printf("The previous configuration is in %s", backup)
 	}

@@ -80,7 +80,8 @@ func (c *adoptCommand) printPreview(p preview) {
 	}
 
 	if !p.byHand.IsEmpty() {
-		c.printf("\nTo migrate by hand instead, without mirrors and fallback copies, --yes imports the tables and verifies them. " +
+		c.printBlankLine()
+		c.printWrapped("To migrate by hand instead, without mirrors and fallback copies, --yes imports the tables and verifies them. " +
 			"The following steps come after that.")
 		c.printCommands(p.byHand)
 	}

@@ -138,12 +138,12 @@ func (c *adoptCommand) printOverview(m *migration) {
 		agent = "the raft tables were not checked: " + api.Classify(m.agentErr).Text
 	}
 	postfix := c.postfixInfo(m)
-	c.printf("Postfix %s, configuration in %s; %s", postfix.MailVersion, postfix.ConfigDirectory, agent)
+	c.printWrapped(fmt.Sprintf("Postfix %s, configuration in %s; %s", postfix.MailVersion, postfix.ConfigDirectory, agent))
 	c.printBlankLine()
 	if c.leave {
-		c.printGrid(leaveGrid(m.plan))
+		c.printFittedGrid(leaveGrid(m.plan))
 	} else {
-		c.printGrid(adoptGrid(m))
+		c.printFittedGrid(adoptGrid(m))
 	}
 }
 
@@ -249,7 +249,9 @@ func (c *adoptCommand) printTableNotes(m *migration) {
 	}
 	if len(lines) > 0 {
 		c.printBlankLine()
-		c.printLines(lines)
+	}
+	for _, line := range lines {
+		c.printWrapped(line)
 	}
 }
 
@@ -316,7 +318,7 @@ func (c *adoptCommand) printSteps(m *migration) {
 	if !m.copied {
 		c.printBlankLine()
 		c.printf("Nothing was changed. --apply carries out the whole migration.")
-		c.printf("To migrate by hand instead, --yes %s and verifies them. The following steps come after that.", action)
+		c.printWrapped("To migrate by hand instead, --yes " + action + " and verifies them. The following steps come after that.")
 	}
 	c.printCommands(steps)
 	c.printFinalNotes(c.generalNotes(m))
@@ -359,18 +361,20 @@ func (c *adoptCommand) printWarnings(steps *adopt.Steps) {
 	}
 }
 
-// printSection prints lines under a heading, or nothing if there are no lines.
+// printSection prints lines under a heading, or nothing if there are no lines. The lines are not wrapped, because most are commands.
 func (c *adoptCommand) printSection(heading string, lines []string) {
 	if len(lines) == 0 {
 		return
 	}
-	c.printf("\n%s\n", heading)
+	c.printBlankLine()
+	c.printWrapped(heading)
+	c.printBlankLine()
 	c.printLines(lines)
 }
 
 func (c *adoptCommand) printNotes(notes []string) {
 	for _, note := range notes {
-		c.printf("Note: %s", note)
+		c.printWrapped("Note: " + note)
 	}
 }
 

@@ -13,11 +13,8 @@ import (
 // This file has the short form of adopt, which a person at a terminal gets without --verbose. It says what changes, what was tested, and
 // what to do next. Tables that stay as they are get a count, and notes appear only if the operator can act on them.
 
+// These limit the lists that grow with the number of tables.
 const (
-	// shortWidth is the width to which the short form wraps its sentences.
-	shortWidth = 100
-
-	// These limit the lists that grow with the number of tables.
 	maxShortAdvice    = 3
 	maxShortObstacles = 2
 )
@@ -25,12 +22,6 @@ const (
 // isShort reports whether to print the short form. A revert has none, because all its notes ask for something.
 func (c *adoptCommand) isShort() bool {
 	return isTerminal(c.config.Stdout) && !c.verbose && !c.json && !c.leave
-}
-
-// printSentence prints a text that is wrapped, with its continuation lines indented.
-func (c *adoptCommand) printSentence(text string) {
-	const indent = "  "
-	c.printf("%s", strings.Join(wrap(text, shortWidth-len(indent)), "\n"+indent))
 }
 
 // shortName returns the name of a table without the directory of main.cf, such as hash:virtual for hash:/etc/postfix/virtual.
@@ -42,10 +33,10 @@ func (c *adoptCommand) shortName(m *migration, table *adopt.Table) string {
 func (c *adoptCommand) printShortTables(m *migration) {
 	changing := slices.DeleteFunc(slices.Clone(m.plan.Tables), func(table *adopt.Table) bool { return table.Raft == "" && !hasFallback(table) })
 	copies := len(changing) - len(m.plan.Shared())
-	c.printSentence(fmt.Sprintf("Tables in %s: %d to migrate, %d with a fallback copy, %d unchanged.",
+	c.printWrapped(fmt.Sprintf("Tables in %s: %d to migrate, %d with a fallback copy, %d unchanged.",
 		c.postfixInfo(m).ConfigDirectory, len(m.plan.Shared()), copies, len(m.plan.Tables)-len(changing)))
 	if m.status == nil {
-		c.printSentence("The raft tables were not checked: " + api.Classify(m.agentErr).Text)
+		c.printWrapped("The raft tables were not checked: " + api.Classify(m.agentErr).Text)
 	}
 
 	if len(changing) > 0 {
@@ -58,7 +49,7 @@ func (c *adoptCommand) printShortTables(m *migration) {
 			g.add(c.shortName(m, table), entries, describeShortly(table))
 		}
 		c.printBlankLine()
-		c.printGrid(g)
+		c.printFittedGrid(g)
 	}
 	c.printBlankLine()
 
@@ -90,7 +81,7 @@ func describeShortly(table *adopt.Table) string {
 // printShortAdvice prints the first few of some notes, and counts the others.
 func (c *adoptCommand) printShortAdvice(notes []string) {
 	for _, note := range notes[:min(len(notes), maxShortAdvice)] {
-		c.printSentence("Note: " + note)
+		c.printWrapped("Note: " + note)
 	}
 	if len(notes) > maxShortAdvice {
 		c.printf("There are %d more notes; see: postraft adopt --verbose", len(notes)-maxShortAdvice)
@@ -107,7 +98,7 @@ func (c *adoptCommand) printShortChanges(m *migration, steps *adopt.Steps) {
 		changed = append(changed, "the agent's settings")
 	}
 	if len(changed) > 0 {
-		c.printSentence("Changes: " + strings.Join(changed, ", ") + ".")
+		c.printWrapped("Changes: " + strings.Join(changed, ", ") + ".")
 	}
 	c.printSection("These edits of original files are carried over:", steps.FileEdits)
 	c.printShortAdvice(slices.Concat(steps.Advice, m.plan.Settings.FrontEndNotes(steps)))
@@ -123,7 +114,8 @@ func (c *adoptCommand) printShortPreview(m *migration) {
 		c.printf("There is nothing to change.")
 		return
 	}
-	c.printf("\nNothing was changed. To migrate, add --apply. For a diff and all notes, add --verbose.")
+	c.printBlankLine()
+	c.printWrapped("Nothing was changed. To migrate, add --apply. For a diff and all notes, add --verbose.")
 }
 
 // printDifferences prints the comparisons that have failed.
@@ -138,7 +130,7 @@ func (c *adoptCommand) printDifferences(m *migration) {
 // printShortResult prints the result of --apply.
 func (c *adoptCommand) printShortResult(m *migration, outcome *adopt.Outcome) {
 	result, canRevert := c.describeResult(m, outcome)
-	c.printf("%s", result)
+	c.printWrapped(result)
 	keys := 0
 	for _, table := range m.plan.Shared() {
 		if table.Check != nil {
@@ -146,16 +138,16 @@ func (c *adoptCommand) printShortResult(m *migration, outcome *adopt.Outcome) {
 		}
 	}
 	if keys > 0 {
-		c.printf("Tested: %d keys have the same answers in the original tables and in the raft tables.", keys)
+		c.printWrapped(fmt.Sprintf("Tested: %d keys have the same answers in the original tables and in the raft tables.", keys))
 	}
 	for _, dependency := range outcome.Dependencies {
-		c.printSentence(describeDependencyShortly(dependency))
+		c.printWrapped(describeDependencyShortly(dependency))
 		if rehearsal := dependency.RehearsalResult(); rehearsal != "" {
-			c.printf("  %s", rehearsal)
+			c.printWrapped("  " + rehearsal)
 		}
 	}
 	for _, note := range outcome.Notes {
-		c.printSentence("Note: " + note)
+		c.printWrapped("Note: " + note)
 	}
 	if canRevert {
 		c.printf("Next, migrate any other relays, and run: postraft status")

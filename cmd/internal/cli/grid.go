@@ -19,7 +19,8 @@ const (
 //
 // Packages such as text/tabwriter pad every row to the widest cell. One alias with a thousand members would then make all rows unreadable.
 type grid struct {
-	rows [][]string
+	rows    [][]string
+	details map[int][]detail // by row; only printFittedGrid shows them
 }
 
 // newGrid returns a grid with a row of headings.

@@ -33,7 +33,8 @@ which every version is available. "postraft table restore" can restore all of th
 
 Without a table, or with --by, --since, --no-caches or --limit, lists changes, newest first.
 
-The column WAY says how a change was made. On a terminal, a line below the list explains its values.`,
+The column WAY says how a change was made. On a terminal, a line below the list explains its values, and a changed list
+of recipients shows who was added and removed.`,
 		Example: `  postraft history --since 7d --no-caches
   postraft history virtual_alias info@example.com`,
 		Args:              rangeArgs(0, 2),
@@ -119,30 +120,29 @@ func (c *historyCommand) showChanges(ctx context.Context) error {
 		return c.printJSON(changes)
 	}
 
-	g := newGrid("INDEX", "TIME", "CHANGE", "WAY", "NODE", "TABLE", "KEY", "BEFORE", "AFTER")
+	g := c.newChangeGrid("INDEX", "TIME", "CHANGE", "WAY", "NODE", "TABLE", "KEY")
 	ways := map[string]bool{}
 	for _, change := range changes {
 		ways[change.Way.String()] = true
-		g.add(change.Index, timeOrDash(change.Time), change.Op,
+		c.addChange(g, change.OldItem(), change.NewItem(), change.Index, timeOrDash(change.Time), change.Op,
 			textOrDash(change.Way.String()), formatAuthor(change.Node, change.Author()),
-			change.Table, textOrDash(formatField(change.Key)), itemOrDash(change.OldItem()), itemOrDash(change.NewItem()))
+			change.Table, textOrDash(formatField(change.Key)))
 	}
-	c.printGrid(g)
+	c.printFittedGrid(g)
 	c.explainWays(ways)
 	return nil
 }
 
 // printEvents prints the changes of a key, and says if earlier ones may be missing.
 func (c *historyCommand) printEvents(history tables.History) {
-	g := newGrid("INDEX", "TIME", "CHANGE", "WAY", "NODE", "BEFORE", "AFTER")
+	g := c.newChangeGrid("INDEX", "TIME", "CHANGE", "WAY", "NODE")
 	ways := map[string]bool{}
 	for _, event := range history.Events {
 		ways[event.Way.String()] = true
-		g.add(event.Index, timeOrDash(event.Time), event.Op(),
-			textOrDash(event.Way.String()), formatAuthor(event.Node, event.Author()),
-			itemOrDash(event.OldItem()), itemOrDash(event.NewItem()))
+		c.addChange(g, event.OldItem(), event.NewItem(), event.Index, timeOrDash(event.Time), event.Op(),
+			textOrDash(event.Way.String()), formatAuthor(event.Node, event.Author()))
 	}
-	c.printGrid(g)
+	c.printFittedGrid(g)
 	c.explainWays(ways)
 
 	if history.Begin == 0 {
@@ -163,13 +163,13 @@ func (c *historyCommand) printVersions(history tables.History) {
 		g.add(version.Version, version.Entries, timeOrDash(version.Until),
 			textOrDash(version.Way), formatAuthor(version.Node, cmp.Or(version.Token, version.User)))
 	}
-	c.printGrid(g)
+	c.printFittedGrid(g)
 	c.explainWays(ways)
 	if len(history.Versions) == 0 {
 		c.printf("table restore can return the table to any index from %d on", history.From)
 		return
 	}
-	c.printf("table restore can bring these back, and what the table was at any index from %d on", history.From)
+	c.printWrapped(fmt.Sprintf("table restore can bring these back, and what the table was at any index from %d on", history.From))
 }
 
 // pointToEntryChanges says where to find the latest change of the table, if that was to a single entry and so made no version.

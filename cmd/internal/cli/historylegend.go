@@ -28,7 +28,8 @@ func meaningOfWay(way string) string {
 // explainWays prints the legend for the values that a list has shown, if it went to a terminal.
 func (c *historyCommand) explainWays(ways map[string]bool) {
 	if legend := legendOfWays(ways); legend != "" && isTerminal(c.config.Stdout) {
-		c.printf("\n%s", legend)
+		c.printBlankLine()
+		c.printWrapped(legend)
 	}
 }
 

@@ -301,9 +301,9 @@ func (c *routeCommand) printSteps(steps []route.Step) {
 	}
 }
 
-// printLine prints text from tables, which may contain control characters, as one line.
+// printLine prints text from tables, which may contain control characters, as one line. Only a terminal gets it wrapped.
 func (c *routeCommand) printLine(format string, args ...any) {
-	c.printf("%s", oneLine(fmt.Sprintf(format, args...)))
+	c.printWrapped(oneLine(fmt.Sprintf(format, args...)))
 }
 
 // describeStepMatch names the key or rule that has matched, and its last change if that is known.

@@ -61,7 +61,7 @@ func (a *app) runSourceList(ctx context.Context, _ []string) error {
 		}
 		g.add(state.Table, state.Source, textOrDash(state.Every), lastSync, state.Entries, textOrDash(state.Reader), describeSourceState(state))
 	}
-	a.printGrid(g)
+	a.printFittedGrid(g)
 	return nil
 }
 

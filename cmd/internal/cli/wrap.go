@@ -3,6 +3,7 @@ package cli
 // A message is one line, because scripts and logs expect that. Only on a terminal is it wrapped to the width of the window.
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"os"
@@ -12,8 +13,13 @@ import (
 	"golang.org/x/term"
 )
 
-// minWrapWidth is the least room for text that is worth wrapping into.
-const minWrapWidth = 20
+const (
+	// minWrapWidth is the least room for text that is worth wrapping into.
+	minWrapWidth = 20
+
+	// maxResultWidth is the width of results on a terminal that is wider, or that does not know its size.
+	maxResultWidth = 100
+)
 
 // widthOf returns the number of columns of a terminal. It returns 0 for any other stream, and for a terminal that does not know its size.
 func widthOf(stream io.Writer) int {
@@ -26,6 +32,22 @@ func widthOf(stream io.Writer) int {
 		return 0
 	}
 	return width
+}
+
+// resultWidth returns the width that results must fit. It is 0 unless standard output is a terminal.
+func (a *app) resultWidth() int {
+	if !isTerminal(a.config.Stdout) {
+		return 0
+	}
+	return min(cmp.Or(widthOf(a.config.Stdout), maxResultWidth), maxResultWidth)
+}
+
+// printWrapped prints a line of a result. On a terminal it is wrapped, and its further lines are indented a little more than the first.
+func (a *app) printWrapped(line string) {
+	text := strings.TrimLeft(line, " ")
+	margin := line[:len(line)-len(text)]
+	wrapped := wrapMessage("", text, a.resultWidth()-len(margin))
+	a.printf("%s%s", margin, strings.ReplaceAll(wrapped, "\n", "\n"+margin))
 }
 
 // printMessage prints an error, a warning or a hint on standard error.
@@ -43,7 +65,7 @@ func (a *app) printItem(label, text string) {
 // wrapMessage returns a label and a text in lines of at most width columns. Further lines are indented to the end of the label, or a
 // little if there is none. A word that is too long, such as a path, stays whole. With a width of 0, the result is one line.
 func wrapMessage(label, text string, width int) string {
-	indent := strings.Repeat(" ", max(len(label), 2))
+	indent := strings.Repeat(" ", max(utf8.RuneCountInString(label), 2))
 	room := width - len(indent)
 	if room < minWrapWidth {
 		return label + text
@@ -52,7 +74,7 @@ func wrapMessage(label, text string, width int) string {
 	var lines []string
 	line := label
 	isEmpty := true
-	for _, piece := range splitToFit(text, room, []string{"; ", ": ", " "}) {
+	for _, piece := range splitToFit(text, room, []string{"; ", ": ", " ", ","}) {
 		if !isEmpty && columns(line+piece) > width {
 			lines = append(lines, strings.TrimRight(line, " "))
 			line = indent
