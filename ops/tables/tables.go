@@ -327,24 +327,6 @@ func (n Node) Probe(name string, key []byte, flags dict.Flags) (Explanation, err
 	}, err
 }
 
-// LastChange returns the newest change of the entry that a lookup has found. For a rule, it is the
-// newest change of the table. The Event is zero if the history may lack the newest change.
-func (n Node) LastChange(e Explanation) Event {
-	state := n.FSM().State()
-	events, completeAfter := n.FSM().History().Records(state, e.Table)
-	if !dict.IsPattern(e.Type) {
-		events = n.keyHistory(state, e.Table, []byte(e.Asked)).Events
-	}
-	if len(events) == 0 {
-		return Event{}
-	}
-	newest := events[len(events)-1]
-	if newest.Index < completeAfter {
-		return Event{}
-	}
-	return newest
-}
-
 const (
 	// cheapMatchSteps is the work up to which a lookup in a pattern table needs no memory worth reserving.
 	cheapMatchSteps = 20_000
