@@ -30,6 +30,8 @@ type report struct {
 	Faults    map[string]string `json:"faults,omitempty"`    // what is wrong with members, in words for an operator, by server id
 	Answering []string          `json:"answering,omitempty"` // ids of the servers that answer the leader
 
+	FailingDisks []string `json:"failing_disks,omitempty"` // ids of the servers that cannot write
+
 	AllWatched []WatchedFile            `json:"all_watched,omitempty"` // of all servers
 	Silent     map[string]time.Duration `json:"silent,omitempty"`      // for how long the other servers have not answered, by id
 }
@@ -47,6 +49,9 @@ func (l *leader) publishFaults(found map[string]string) {
 	l.faulty.set(slices.Collect(maps.Keys(found)))
 	for _, id := range l.faulty.longerThan(faultAfter) {
 		r.Faults[id] = found[id]
+		if l.healthOf(id).status.Disk != "" {
+			r.FailingDisks = append(r.FailingDisks, id)
+		}
 		if _, known := l.report.Load().Faults[id]; !known {
 			l.logger.Warn("member is unhealthy", "member", nameOf(id), "fault", found[id])
 		}

@@ -65,20 +65,20 @@ func largestInventory(inventories []*Inventory) *Inventory {
 
 // compareClusters says what this node's cluster and another one with the same secret contain, and how to end up with one cluster.
 // other is nil if its agents are too old to tell.
-func compareClusters(own Inventory, other *Inventory) string {
+func compareClusters(own Inventory, other *Inventory) (contents, advice string) {
 	const reset = "and start each once with: postraft agent --reset"
 	const choose = "run \"postraft snapshot save FILE\" on both, decide which to keep, stop all agents of the other one, " + reset
 	if other == nil {
-		return fmt.Sprintf("this cluster has %v, and that one has tables of its own; %s", own, choose)
+		return fmt.Sprintf("this cluster has %v, and that one has tables of its own", own), choose
 	}
 
-	contents := fmt.Sprintf("this cluster has %v, and that one has %v", own, *other)
+	contents = fmt.Sprintf("this cluster has %v, and that one has %v", own, *other)
 	switch {
 	case own.IsEmpty() == other.IsEmpty():
-		return contents + "; " + choose
+		return contents, choose
 	case own.IsEmpty():
-		return contents + "; to join it, stop all agents of this cluster, " + reset
+		return contents, "to join it, stop all agents of this cluster, " + reset
 	default:
-		return contents + "; keep this node's data; to make the empty cluster join, stop all of its agents, " + reset
+		return contents, "keep this node's data; to make the empty cluster join, stop all of its agents, " + reset
 	}
 }

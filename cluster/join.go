@@ -66,8 +66,9 @@ func (n *Node) Join(ctx context.Context, addresses []string) error {
 	}
 	for id, other := range answered(n.peers.askMembers(ctx, n.peers.excludes)) {
 		if other.Excludes {
+			contents, advice := compareClusters(n.inventory(), other.Inventory)
 			return fmt.Errorf("%w: this node already belongs to a cluster, and %s to another: %s",
-				ErrRefused, nameOf(id), compareClusters(n.inventory(), other.Inventory))
+				ErrRefused, nameOf(id), Condition{Text: contents, Advice: advice})
 		}
 	}
 	return nil

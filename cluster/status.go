@@ -39,6 +39,9 @@ type Status struct {
 	TooSmall     []TableMemory   `json:"-"`        // of the nonvoters whose limit the tables exceed
 	Warnings     []string        `json:"warnings"` // the packages above add more
 
+	// Conditions is what the node's own Warnings were rendered from.
+	Conditions []Condition `json:"-"`
+
 	// Notes are advice that needs no action. Unlike warnings, they fire no alert, and a healthy cluster may have some.
 	Notes []string `json:"notes,omitempty"`
 
@@ -52,6 +55,9 @@ type Status struct {
 
 	// Faults are what the leader has found wrong with members, by server id.
 	Faults map[string]string `json:"-"`
+
+	// FailingDisks has the server ids whose fault is that they cannot write to their disks.
+	FailingDisks []string `json:"-"`
 
 	// LimitedRules are the pattern rules that have exceeded the work limit on this node.
 	LimitedRules []fsm.LimitedRule `json:"-"`
@@ -85,7 +91,7 @@ func (n *Node) Status() Status {
 		Tables: state.Tables(), TableMemory: n.TableMemory(), GossipHealth: n.members.HealthScore(),
 		Disk: n.disk.Err(), DiskBusy: disk.Busy, DiskSlowest: disk.Slowest, Certificate: n.identity.CertificateEnd(),
 		Started: n.openedAt, Discarded: n.disk.Discarded, Rejoins: !n.raft.formed() && n.disk.Dir.Has(store.RejoinMark),
-		Strangers: n.port.Strangers(), Events: n.events.Counts(), Warnings: n.warnings(), LimitedRules: state.LimitedRules(),
+		Strangers: n.port.Strangers(), Events: n.events.Counts(), Conditions: n.conditions(), LimitedRules: state.LimitedRules(),
 		Voters: []string{}, Alive: []string{}, Failed: []string{}, // in JSON, an empty list is not null
 	}
 	err := n.CheckServing("")
@@ -100,6 +106,10 @@ func (n *Node) Status() Status {
 	s.ClockOffset = n.clockOffset()
 	s.Refusal = n.survey.activeRefusal()
 	s.Notes = n.notes()
+	s.FailingDisks = n.report.Load().FailingDisks
+	for _, condition := range s.Conditions {
+		s.Warnings = append(s.Warnings, condition.String())
+	}
 	n.addServers(&s)
 	return s
 }

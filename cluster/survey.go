@@ -275,7 +275,7 @@ func (s *survey) foreignMembers() []string {
 }
 
 // warnings tells the operator what to do about other clusters, if there are any.
-func (s *survey) warnings() []string {
+func (s *survey) warnings() []Condition {
 	var names []string
 	for _, id := range s.foreignMembers() {
 		names = append(names, nameOf(id))
@@ -283,14 +283,17 @@ func (s *survey) warnings() []string {
 	if names == nil {
 		return nil
 	}
-	return []string{fmt.Sprintf("another cluster with the same secret is running on %s and shares no data with this one: %s",
-		strings.Join(names, ", "), compareClusters(s.ownInventory(), s.foreignInventory.Load()))}
+	contents, advice := compareClusters(s.ownInventory(), s.foreignInventory.Load())
+	return []Condition{{
+		Text:   fmt.Sprintf("another cluster with the same secret is running on %s and shares no data with this one: %s", strings.Join(names, ", "), contents),
+		Advice: advice,
+	}}
 }
 
 // logWarnings logs what is wrong in every round. The logger drops repeated warnings.
 func (s *survey) logWarnings() {
 	for _, warning := range s.warnings() {
-		s.logger.Warn(warning)
+		s.logger.Warn(warning.String())
 	}
 	if !s.raft.formed() || s.raft.leaderID() != "" || s.timeWithoutLeader() <= freshness.LeaderWait {
 		return

@@ -11,8 +11,25 @@ import (
 	"postraft/dict"
 )
 
-// warnings returns what this node has found wrong with the cluster and with its own configuration.
-func (n *Node) warnings() []string {
+// A Condition is something that is wrong with a node, its configuration or its cluster.
+type Condition struct {
+	Text   string // the facts
+	Advice string // what an operator should do; may be empty
+
+	DefersMail  bool // lookups fail, also for known mail
+	NeedsLeader bool // it ends by itself when the node follows a leader again
+}
+
+// String returns the text with its advice.
+func (c Condition) String() string {
+	if c.Advice == "" {
+		return c.Text
+	}
+	return c.Text + "; " + c.Advice
+}
+
+// conditions returns what this node has found wrong with the cluster and with its own configuration.
+func (n *Node) conditions() []Condition {
 	return slices.Concat(
 		n.lagWarnings(),
 		n.ruleWarnings(),
@@ -20,48 +37,64 @@ func (n *Node) warnings() []string {
 		n.nameWarnings(),
 		n.rejoinWarnings(),
 		n.joinWarnings(),
-		n.identity.Warnings(),
+		n.certificateWarnings(),
 	)
 }
 
-func (n *Node) lagWarnings() []string {
+func (n *Node) certificateWarnings() []Condition {
+	var warnings []Condition
+	for _, text := range n.identity.Warnings() {
+		warnings = append(warnings, Condition{Text: text, Advice: "renew the certificate; then run: systemctl reload postraft"})
+	}
+	return warnings
+}
+
+func (n *Node) lagWarnings() []Condition {
 	if !n.lookups.isKnownBehind() || n.raft.leaderID() != "" && n.disk.Err() == nil {
 		return nil // A node that follows a leader catches up in a moment, or the leader reports why it does not.
 	}
-	return []string{"other members have newer tables than this node, so it defers lookups until it has caught up"}
+	return []Condition{{
+		Text:        "other members have newer tables than this node, so it defers lookups until it has caught up",
+		NeedsLeader: true,
+	}}
 }
 
 // ruleWarnings reports the pattern rules that have deferred a lookup within the last day. A sender retries a deferred message
 // more often than that.
-func (n *Node) ruleWarnings() []string {
-	var warnings []string
+func (n *Node) ruleWarnings() []Condition {
+	var warnings []Condition
 	for _, rule := range n.fsm.State().LimitedRules() {
 		if time.Since(rule.Last) < dict.Day {
-			warnings = append(warnings, fmt.Sprintf("table %s, line %d: the rule has exceeded the work limit, so mail is deferred "+
-				"(failed lookups: %d, the last at %s): rewrite it so that it backtracks less; see Pattern tables under MANAGING TABLES in postraft(1)",
-				rule.Table, rule.Line, rule.Lookups, rule.Last.Format(time.DateTime)))
+			warnings = append(warnings, Condition{
+				Text: fmt.Sprintf("table %s, line %d: the rule has exceeded the work limit, so mail is deferred (failed lookups: %d, the last at %s)",
+					rule.Table, rule.Line, rule.Lookups, rule.Last.Format(time.DateTime)),
+				Advice:     "rewrite it so that it backtracks less; see Pattern tables under MANAGING TABLES in postraft(1)",
+				DefersMail: true,
+			})
 		}
 	}
 	return warnings
 }
 
 // nameWarnings reports servers that share a name.
-func (n *Node) nameWarnings() []string {
-	var warnings []string
+func (n *Node) nameWarnings() []Condition {
+	var warnings []Condition
 	byName := groupByName(n.raft.serverIDs())
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
 		ids := byName[name]
 		if len(ids) > 1 {
-			warnings = append(warnings, fmt.Sprintf("%d members have the same name %s (%s): address them by ID, as in "+
-				"\"postraft remove ID\"; to rename one, run \"postraft leave\" on it, set a unique name in postraft.cf, and start it "+
-				"once with: postraft agent --reset", len(ids), name, strings.Join(ids, ", ")))
+			warnings = append(warnings, Condition{
+				Text: fmt.Sprintf("%d members have the same name %s (%s)", len(ids), name, strings.Join(ids, ", ")),
+				Advice: `address them by ID, as in "postraft remove ID"; to rename one, run "postraft leave" on it, ` +
+					"set a unique name in postraft.cf, and start it once with: postraft agent --reset",
+			})
 		}
 	}
 	return warnings
 }
 
 // rejoinWarnings reports that a node which was one of two has been reset. The other one cannot admit it without a quorum.
-func (n *Node) rejoinWarnings() []string {
+func (n *Node) rejoinWarnings() []Condition {
 	if n.raft.formed() || !n.disk.Dir.Has(store.RejoinMark) {
 		return nil
 	}
@@ -69,18 +102,21 @@ func (n *Node) rejoinWarnings() []string {
 	if len(others) != 1 {
 		return nil
 	}
-	return []string{fmt.Sprintf("this node was one of two, so %s may have lost the quorum that it needs to admit this node again; "+
-		"if \"postraft status\" there shows no leader, run there: systemctl stop postraft && postraft recover --yes && "+
-		"systemctl start postraft", others[0])}
+	return []Condition{{
+		Text:   fmt.Sprintf("this node was one of two, so %s may have lost the quorum that it needs to admit this node again", others[0]),
+		Advice: `if "postraft status" there shows no leader, run there: systemctl stop postraft && postraft recover --yes && systemctl start postraft`,
+	}}
 }
 
 // joinWarnings reports the names in Config.Join that do not resolve.
-func (n *Node) joinWarnings() []string {
-	var warnings []string
+func (n *Node) joinWarnings() []Condition {
+	var warnings []Condition
 	unresolved := n.members.Unresolved()
 	for _, name := range slices.Sorted(maps.Keys(unresolved)) {
-		warnings = append(warnings, fmt.Sprintf("the join address %s does not resolve (%v): correct the join setting or the DNS record",
-			name, unresolved[name]))
+		warnings = append(warnings, Condition{
+			Text:   fmt.Sprintf("the join address %s does not resolve (%v)", name, unresolved[name]),
+			Advice: "correct the join setting or the DNS record",
+		})
 	}
 	return warnings
 }

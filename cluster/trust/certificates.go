@@ -150,8 +150,8 @@ func (c *certificates) warnings(now time.Time) []string {
 	if c.end.IsZero() || left > warnBefore {
 		return nil
 	}
-	return []string{fmt.Sprintf("the certificate in %s, or one in its chain, expires on %s, in %d days; renew it, then run: "+
-		"systemctl reload postraft", c.file, day(c.end), left/(24*time.Hour))}
+	return []string{fmt.Sprintf("the certificate in %s, or one in its chain, expires on %s, in %d days",
+		c.file, day(c.end), left/(24*time.Hour))}
 }
 
 func day(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 MST") }

@@ -31,10 +31,10 @@ func (a *agent) serveMonitor(ctx context.Context) {
 func (a *agent) Status() api.Status {
 	status := api.NewStatus(a.node)
 	status.Events = a.pastEvents.plus(status.Events)
-	status.AddProxymap(a.node, a.proxy.Counts())
+	a.addProxymap(&status)
 	a.addStandbyWarning(&status)
 	for _, text := range a.frontEnds.Warnings() {
-		status.AddWarning(api.Warning{Kind: api.WarnFrontEnd, Text: text})
+		status.AddWarning(api.Warning{Kind: api.WarnFrontEnd, Text: text, Advice: "edit master.cf; then run: postfix reload", Impact: api.ImpactNone})
 	}
 	for _, warning := range slices.Concat(a.warnings.List(), a.adopted.Warnings(), a.deferralWarnings(), a.service.LimitWarnings()) {
 		status.AddWarning(warning)
@@ -42,8 +42,8 @@ func (a *agent) Status() api.Status {
 	for _, warning := range slices.Concat(a.reloads.Advice(), a.tableJobs.currentSettings().mistakes) {
 		status.AddWarning(warning)
 	}
-	if text := a.keyring.Warning(); text != "" {
-		status.AddWarning(api.Warning{Kind: api.WarnSecretFile, Text: text})
+	if condition, isOutdated := a.keyring.Outdated(); isOutdated {
+		status.AddWarning(api.Warning{Kind: api.WarnSecretFile, Text: condition.Text, Advice: condition.Advice})
 	}
 	a.staleness.AddTo(&status)
 	a.fallbacks.AddTo(&status)

@@ -128,6 +128,11 @@ func (a *agent) addStandbyWarning(status *api.Status) {
 		return
 	}
 	if outage, ok := master.ReadOutage(a.settings.runDir); ok {
-		status.AddWarning(api.Warning{Kind: api.WarnFrontEnd, Text: outage.String()})
+		status.AddWarning(api.Warning{
+			Kind:   api.WarnFrontEnd,
+			Text:   outage.String(),
+			Origin: api.Origin{Kind: api.OriginLeader}, // The agent has no tables until it has caught up.
+			Impact: api.ImpactNewDeferred,
+		})
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/dict/tablefile"
 )
 
 // This file has the advice for operators. The HTTP API, the postraft command and the agent's status
@@ -85,7 +86,7 @@ func errorAdvice(reason Reason, subject Subject) string {
 		return fmt.Sprintf("the command that wrote it may have failed; to create an empty table, run: "+
 			"postraft table create %s --type %s", subject.Table, subject.Type)
 	case ReasonRemovalLimit:
-		return "nothing was changed; use --force if this is intended, or raise the limit: " + RaiseRemovalLimit(subject)
+		return "nothing was changed; --dry-run shows what would be deleted; if that is intended, use --force, or raise the limit: " + RaiseRemovalLimit(subject)
 	case ReasonFileFormat:
 		if subject.Format != nil {
 			return "nothing was changed; " + subject.Format.Advice(spellQueryParameter)
@@ -110,15 +111,22 @@ func spellQueryParameter(option, value string) string {
 	return fmt.Sprintf("the query parameter %s=%s", option, strings.ReplaceAll(url.QueryEscape(value), "%2C", ","))
 }
 
+// endsAfterFiveMinutes completes the advice for a warning about a past event, which stays although its cause is gone.
+const endsAfterFiveMinutes = "this warning ends five minutes later, or when you run: systemctl restart postraft"
+
 // warningAdvice returns what an operator should do about a warning, or "" if there is no advice.
 func warningAdvice(w Warning) string {
 	switch w.Kind {
 	case WarnMemory:
-		return "if that work is legitimate, give the agent more memory"
+		return "if that work is legitimate, give the agent more memory or raise max_memory; then run: systemctl restart postraft"
 	case WarnTooManyRequests:
-		return "find the client that opens them, or spread the clients over more tokens and relays"
+		return "find the client that opens them, or spread the clients over more tokens and relays; " + endsAfterFiveMinutes
+	case WarnRejectedPeer:
+		return "give that host the secret of this cluster, or block it; " + endsAfterFiveMinutes
+	case WarnDiscarded:
+		return "nothing needs repair, but keep the agent's log; this warning ends after a day, or when you run: systemctl restart postraft"
 	case WarnRejoining:
-		return "to specify one, run: postraft join HOST"
+		return "start the other members, or name one that runs: postraft join HOST"
 	case WarnNoCluster:
 		return "check that the members in join are reachable, and have a leader and the same secret"
 	case WarnNoLeader:
@@ -131,6 +139,8 @@ func warningAdvice(w Warning) string {
 			strings.Join(w.Nodes, ", "))
 	case WarnMissingTable:
 		return missingTableAdvice(w)
+	case WarnDeniedTable:
+		return deniedTableAdvice(w)
 	case WarnEviction:
 		return evictionAdvice(w)
 	case WarnWatchedFile:
@@ -141,6 +151,13 @@ func warningAdvice(w Warning) string {
 		return "once lookups work again, run: " + postfixReloadCommand(w.ConfigDir)
 	}
 	return ""
+}
+
+func deniedTableAdvice(w Warning) string {
+	if w.ConfigDir == "" { // The agent has its own sockets, and its own list of approved tables.
+		return "make that change; then run: systemctl restart postraft"
+	}
+	return "make that change in main.cf; then run: " + postfixReloadCommand(w.ConfigDir)
 }
 
 func evictionAdvice(w Warning) string {
@@ -175,8 +192,8 @@ func missingTableAdvice(w Warning) string {
 		return fmt.Sprintf("restore it with: postraft table restore %s --at-version %d", w.Table, w.Version)
 	default:
 		// Sources refill their tables by themselves, so the tables that exist do not tell a rebuild from a mistake.
-		return fmt.Sprintf("if you are rebuilding the cluster, run: postraft snapshot restore FILE; "+
-			"otherwise correct its name in main.cf, or create it with: postraft table import %s FILE", w.Table)
+		return fmt.Sprintf("correct its name in main.cf, or create it with: postraft table import %s FILE; "+
+			"only if you are rebuilding the cluster, replace all tables instead: postraft snapshot restore FILE", w.Table)
 	}
 }
 
@@ -185,5 +202,5 @@ func postfixReloadCommand(configDir string) string {
 	if configDir == "/etc/postfix" {
 		return "postfix reload"
 	}
-	return "postfix reload (for this instance: postfix -c " + configDir + " reload)"
+	return "postfix -c " + tablefile.ShellQuote(configDir) + " reload"
 }

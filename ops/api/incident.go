@@ -2,8 +2,8 @@ package api
 
 import "time"
 
-// An Incident is one cause of trouble, however many tables and relays it affects. "postraft status" and the console call it a problem.
-// In this package, a Problem is a finding of a check.
+// An Incident is one cause of trouble, however many tables and relays it affects. In this package, a Problem is a finding of a check.
+// "postraft status" and the console call both problems, and count them together.
 type Incident struct {
 	Summary string    `json:"summary"`
 	Since   time.Time `json:"since,omitzero"`
@@ -98,4 +98,5 @@ const (
 	OriginLostSources                         // no node defines some sources any more
 	OriginMissingTables                       // tables do not exist
 	OriginOther                               // any other cause that warnings share; Name is never shown
+	OriginDisk                                // the node Name cannot write to its disk; without a Name, it is this node
 )

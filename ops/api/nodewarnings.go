@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"postraft/cluster"
+	"postraft/cluster/trust"
 	"postraft/dict"
 )
 
@@ -35,10 +36,22 @@ func nodeWarnings(status cluster.Status) []Warning {
 			"a connection from %s was refused at %s: the peer does not have this cluster's secret, or its certificate is not accepted",
 			status.Strangers.From, status.Strangers.Last.Format(time.TimeOnly)))
 	}
-	for _, text := range status.Warnings {
-		warnings = append(warnings, Warning{Kind: WarnCluster, Text: text})
+	for _, condition := range status.Conditions {
+		warnings = append(warnings, conditionWarning(WarnCluster, condition))
 	}
 	return warnings
+}
+
+// conditionWarning returns the warning for a condition that a lower package has found.
+func conditionWarning(kind WarningKind, condition cluster.Condition) Warning {
+	warning := Warning{Kind: kind, Text: condition.Text, Advice: condition.Advice, Impact: ImpactNone}
+	if condition.DefersMail {
+		warning.Impact = ImpactDeferred
+	}
+	if condition.NeedsLeader {
+		warning.Origin = Origin{Kind: OriginLeader}
+	}
+	return warning
 }
 
 // membershipWarnings reports a node that has no cluster or no leader.
@@ -96,7 +109,12 @@ func memberWarnings(status cluster.Status) []Warning {
 		if id == status.ID && status.Disk != nil {
 			continue // storageWarnings has reported it
 		}
-		warnings = append(warnings, Warning{Kind: WarnFault, Text: status.Faults[id]})
+		name := trust.NameOf(id)
+		warning := Warning{Kind: WarnFault, Text: status.Faults[id], Nodes: []string{name}}
+		if slices.Contains(status.FailingDisks, id) {
+			warning.Origin = Origin{Kind: OriginDisk, Name: name}
+		}
+		warnings = append(warnings, warning)
 	}
 	if len(status.Failed) > 0 {
 		warning := newWarning(WarnUnreachable, "unreachable members: %s", strings.Join(status.Failed, ", "))

@@ -40,7 +40,7 @@ func TestNodeWarnings(t *testing.T) {
 		{func(s *status) { s.Refusal = refusal }, ""},
 		{func(s *status) { *s = status{} }, ".* not joined a cluster yet; .* the same secret"},
 		{func(s *status) { *s = status{Rejoins: true} }, ".* discarded its data and is waiting .*"},
-		{func(s *status) { s.Discarded, s.Started = "tables differ", now }, ".* from the cluster again: tables differ"},
+		{func(s *status) { s.Discarded, s.Started = "tables differ", now }, ".* from the cluster again: tables differ; nothing needs repair, .*"},
 		{func(s *status) { s.Discarded, s.Started = "tables differ", now.Add(-dict.Day) }, ""},
 		{func(s *status) { s.Discarded, s.Started = ResetMarkPrefix+"--reset", now }, ""},
 		{func(s *status) { s.Disk, s.Faults = errors.New("no room"), map[string]string{"a/1": "no room"} }, "no room"},

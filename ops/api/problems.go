@@ -104,6 +104,11 @@ func (p Problem) OnNodes(nodes ...string) Problem {
 
 // String renders the problem for an operator. It quotes entries, so it must not be logged.
 func (p Problem) String() string {
+	return fmt.Sprintf("%s; %s [%s]", p.Fact(), p.Hint, p.Kind)
+}
+
+// Fact returns the place of the problem and its message.
+func (p Problem) Fact() string {
 	place := p.Table
 	switch {
 	case p.File != "" && p.Line > 0:
@@ -116,7 +121,7 @@ func (p Problem) String() string {
 	if place != "" {
 		place += ": "
 	}
-	return fmt.Sprintf("%s%s; %s [%s]", place, p.Message, p.Hint, p.Kind)
+	return place + p.Message
 }
 
 // Problems is a list whose JSON is never null.
@@ -206,4 +211,14 @@ type PreviewRoute struct {
 	Address string `json:"address"`
 	Before  string `json:"before"`
 	After   string `json:"after"`
+}
+
+// Beside returns the faults that the incidents of a status do not report too. Together with those, they are the problems that "postraft
+// status" and the console count.
+func (p Problems) Beside(status Status) Problems {
+	return slices.DeleteFunc(p.Faults(), func(problem Problem) bool {
+		isOnThisRelay := len(problem.NodeNames()) == 0 || slices.Contains(problem.NodeNames(), status.Name)
+		isWatched := problem.Kind == FailingSource || problem.Kind == MigrationDrift || problem.Kind == MissingTable && isOnThisRelay
+		return isWatched && len(status.Incidents) > 0
+	})
 }

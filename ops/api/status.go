@@ -59,8 +59,8 @@ func NewStatus(n tables.Node) Status {
 	}
 
 	status.SetWarnings(nodeWarnings(node))
-	for _, text := range n.TableWarnings(node) {
-		status.AddWarning(Warning{Kind: WarnTables, Text: text})
+	for _, condition := range n.TableConditions(node) {
+		status.AddWarning(conditionWarning(WarnTables, condition))
 	}
 	return status
 }

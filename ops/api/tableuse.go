@@ -96,6 +96,7 @@ func deniedTableWarning(denial proxy.Denial) Warning {
 		service, denial.Last.Format(time.TimeOnly))
 	warning.Since = denial.First
 	warning.Cause = denial.Reason
+	warning.ConfigDir = denial.Instance
 	return warning
 }
 

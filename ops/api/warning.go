@@ -11,10 +11,9 @@ type WarningKind int
 
 // The kinds of warnings. They are not sent to clients, so their values may change.
 const (
-	// WarnCluster, WarnFault and WarnFrontEnd pass on a message from a lower package. Unlike the
-	// text of other warnings, theirs may include advice for operators.
+	// WarnCluster, WarnFault and WarnFrontEnd pass on a message from a lower package.
 	WarnCluster  WarningKind = iota + 1 // about certificates or a second cluster
-	WarnFault                           // the leader has found a member faulty
+	WarnFault                           // the leader has found Nodes faulty; the text may include advice
 	WarnFrontEnd                        // about the connection to Postfix
 
 	WarnRejoining    // the node has discarded its data and waits for its cluster
@@ -30,7 +29,7 @@ const (
 	WarnTables       // about the memory or the freshness of the tables
 	WarnMissingTable // Postfix looks up Table, which does not exist
 	WarnTask         // a background task fails
-	WarnSecretFile   // the secret file contains a key that was removed; the text includes advice
+	WarnSecretFile   // the secret file contains a key that was removed
 	WarnAdoptedFile  // the configuration of Nodes, or the original file of Table, differs from its migration
 	WarnDeferred     // the Postfix instance in ConfigDir may still answer from cached failures
 
@@ -48,7 +47,7 @@ const (
 	WarnDeniedTable // Postfix requests a table that it may not open; the table and the advice are in Cause
 
 	WarnReloadNeeded    // a change of Table takes effect on Nodes only after a reload of Postfix
-	WarnMirrorNotLoaded // Postfix has not been reloaded since mirrors changed; their paths and the advice are in Cause
+	WarnMirrorNotLoaded // Postfix has not been reloaded since mirrors changed; their paths are in Cause
 
 	WarnEviction // a change deletes other entries of Table, which is full; Version is its index, or 0 in a dry run
 
@@ -75,7 +74,7 @@ type Warning struct {
 	// For WarnNoLeader and WarnRefused. Each of two voters has every acknowledged write, so either can recover the cluster alone.
 	isOneOfTwoVoters bool
 
-	// For WarnDeferred: the configuration directory of the Postfix instance.
+	// For WarnDeferred and WarnDeniedTable: the configuration directory of the Postfix instance.
 	ConfigDir string
 
 	// For WarnMissingTable: the new name of a renamed table, or the last version of a dropped one.

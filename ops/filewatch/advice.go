@@ -44,8 +44,9 @@ func (w *Watcher) explainImportError(err error) error {
 	if refusal.Reason != api.ReasonRemovalLimit {
 		return err
 	}
-	return refusal.Advise("nothing was changed; if the file is correct, run: %s --force, or raise the limit: %s",
-		w.tableCommand("import"), api.RaiseRemovalLimit(refusal.Subject))
+	return refusal.Advise("nothing was changed; to see what the file lacks, run: %s; put that back into the file; "+
+		"only if the file is correct, run: %s --force; or raise the limit: %s",
+		w.tableCommand("diff"), w.tableCommand("import"), api.RaiseRemovalLimit(refusal.Subject))
 }
 
 // tableCommand returns a subcommand of "postraft table" that reads the file as the Watcher does.

@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 
+	"postraft/cluster"
 	"postraft/cluster/trust"
 	"postraft/dict/private"
 )
@@ -156,20 +157,28 @@ func (r *Ring) recordLocked(o order) error {
 
 // Warning returns a message for the operator if the secret file still contains a removed key, and otherwise "".
 func (r *Ring) Warning() string {
+	condition, _ := r.Outdated()
+	return condition.String()
+}
+
+// Outdated is Warning with the advice apart from the facts.
+func (r *Ring) Outdated() (condition cluster.Condition, isOutdated bool) {
 	saved, err := r.readOverride()
 	if err != nil || len(saved.Removed) == 0 {
-		return ""
+		return cluster.Condition{}, false
 	}
 	inFile, err := ReadFile(r.File)
 	if err != nil {
-		return ""
+		return cluster.Condition{}, false
 	}
 	secrets := saved.applyTo(inFile)
 	if len(secrets) == len(inFile) {
-		return ""
+		return cluster.Condition{}, false
 	}
-	return fmt.Sprintf("%s still contains a removed key, so this node could not rejoin with an empty data directory; %s",
-		r.File, updateAdvice(trust.Fingerprint(secrets[0])))
+	return cluster.Condition{
+		Text:   r.File + " still contains a removed key, so this node could not rejoin with an empty data directory",
+		Advice: updateAdvice(trust.Fingerprint(secrets[0])),
+	}, true
 }
 
 // updateAdvice says how to bring a secret file up to date after a rotation to a key.

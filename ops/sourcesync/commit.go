@@ -145,8 +145,13 @@ func explainImportError(table string, err error) error {
 	if errors.Is(err, fsm.ErrTooMuch) {
 		// The usual advice, to force an import, would not last beyond the next sync.
 		refusal := api.Classify(err)
-		return refusal.Advise("nothing was changed; if the source is correct, run: postraft source sync %s --force, or raise the limit: %s",
+		return refusal.Advise("nothing was changed; restore the entries in the source, and run: postraft source sync %s; "+
+			"only if the source is correct, run: postraft source sync %[1]s --force; or raise the limit: %s",
 			table, api.RaiseRemovalLimit(refusal.Subject))
+	}
+	if api.HasKind(err, api.Retry) || api.HasKind(err, api.UnknownOutcome) {
+		// Without this, the status would advise repairing the database.
+		return api.Classify(err).Advise("the source works, but that node cannot store its entries; for the reason, run there: postraft status")
 	}
 	return err
 }

@@ -38,6 +38,7 @@ type Coordinator struct {
 	published atomic.Pointer[staleList] // never nil
 	readers   readerStates
 	forwarded forwardedSyncs
+	edits     definitionEdits
 
 	mu           sync.Mutex // serializes update, and guards the fields below
 	records      siteReader

@@ -23,18 +23,21 @@ type fault struct {
 	Cause   *api.Error `json:"cause"`
 	Until   time.Time  `json:"until,omitzero"` // when it expires, even if its node is down; zero means never
 
-	Origin api.Origin `json:"-"` // Only the faults that each node derives itself have one.
+	// Only the faults that each node derives itself have these.
+	Origin api.Origin `json:"-"`
+	Reader string     `json:"-"` // the name of the node whose sync has failed
 }
 
 // faults returns the current faults of the cluster.
 func (c *Coordinator) faults() []fault {
-	known := c.site.Load()
+	known, replaced := c.edits.observe(&c.site)
 	faults := c.syncer.earlier.leaderFaults(known)
 	for _, table := range slices.Sorted(maps.Keys(known.sources)) {
 		if !c.syncer.earlier.leaderReads(table) {
 			faults = append(faults, known.sources[table].readerFaults()...)
 		}
 		faults = append(faults, known.sources[table].standbyFaults()...)
+		faults = append(faults, known.sources[table].definitionFaults(replaced[table])...)
 	}
 	faults = append(faults, c.vanishedFaults(known)...)
 	for _, posted := range known.faults {
@@ -82,6 +85,7 @@ func (s sharedSource) readerFaults() []fault {
 	if cause := s.failure(); cause != nil {
 		failed := syncFault(s.table, reader.Source, cause)
 		failed.Origin = s.failureOrigin()
+		failed.Reader = reader.Name
 		faults = append(faults, failed)
 	}
 	if reader.Notices != "" {
@@ -103,40 +107,26 @@ func (s sharedSource) readerFaults() []fault {
 	return faults
 }
 
-// standbyFaults reports the nodes that define a source, but could never take over.
+// standbyFaults reports the nodes that cannot use their definition of a source, and so could never take over.
 func (s sharedSource) standbyFaults() []fault {
 	reader, isAssigned := s.reader()
 	if !isAssigned {
 		return nil
 	}
 	var faults []fault
-	var differing []string
 	for _, d := range s.definers {
-		switch {
-		case d.ID == reader.ID, d.isPending():
-		case d.Unusable != nil:
-			faults = append(faults, fault{
-				Table:   s.table,
-				Setting: sourceSetting,
-				Effect:  fmt.Sprintf("%s cannot use its source of table %s", d.Name, s.table),
-				Cause:   d.Unusable,
-				Origin:  api.Origin{Kind: api.OriginOther, Name: d.ID},
-			})
-		case !s.assignment.allows(d.Digest):
-			differing = append(differing, d.Name)
+		if d.ID == reader.ID || d.Unusable == nil {
+			continue
 		}
+		faults = append(faults, fault{
+			Table:   s.table,
+			Setting: sourceSetting,
+			Effect:  fmt.Sprintf("%s cannot use its source of table %s", d.Name, s.table),
+			Cause:   d.Unusable,
+			Origin:  api.Origin{Kind: api.OriginOther, Name: d.ID},
+		})
 	}
-	if len(differing) == 0 {
-		return faults
-	}
-	return append(faults, fault{
-		Table:   s.table,
-		Setting: sourceSetting,
-		Effect:  fmt.Sprintf("the source of table %s is defined differently on %s", s.table, strings.Join(differing, ", ")),
-		Cause: api.Errorf(api.Config, "the query, command or other selection of entries differs from that of %s, which reads %s for all relays",
-			reader.Name, reader.Source).
-			Advise("make the definitions equal, remove the others, or give each its own table"),
-	})
+	return faults
 }
 
 func syncFault(table, source string, cause *api.Error) fault {
@@ -165,6 +155,7 @@ func (c *Coordinator) showLocked(faults []fault) {
 		}
 		if !shown[failure] {
 			shown[failure] = true
+			failure.Node = f.Reader // A warning stays the same one when another node takes over.
 			c.syncer.config.Warnings.Report(failure, f.Cause)
 		}
 	}

@@ -71,7 +71,7 @@ type Refusal struct {
 	Text   string
 
 	Table string // the table concerned, if there is exactly one
-	Type  string // the type of that table; set for ErrNothing
+	Type  string // the type of that table; set for ErrNothing, and usually for ErrRemovalLimit
 	Index uint64 // the change that cannot be undone, unless the reason says otherwise
 
 	// Percent is the smallest max-removal that would allow the import, or 0 if that is unknown. It

@@ -166,6 +166,7 @@ func removalLimitError(table, excess string, limits *importLimits) error {
 		Table:  table,
 	}
 	if limits != nil {
+		refusal.Type = limits.typ
 		refusal.Percent = (100*limits.removed + limits.entries - 1) / max(limits.entries, 1)
 	}
 	return refusal

@@ -3,6 +3,7 @@ package tables
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"postraft/cluster"
@@ -20,50 +21,80 @@ func (n Node) Status() cluster.Status {
 	return status
 }
 
-// TableWarnings returns the warnings about the tables of a node with the given status.
+// TableWarnings returns TableConditions as text.
 func (n Node) TableWarnings(status cluster.Status) []string {
-	warnings := n.servingWarnings(status)
-	warnings = append(warnings, memoryWarnings(status)...)
-	for _, loss := range n.FSM().History().Losses() {
-		if time.Since(loss.Time) < historyLossPeriod {
-			warnings = append(warnings, describeLoss(loss))
-		}
+	var warnings []string
+	for _, condition := range n.TableConditions(status) {
+		warnings = append(warnings, condition.String())
 	}
 	return warnings
 }
 
-// servingWarnings explains why the node defers some lookups.
-func (n Node) servingWarnings(status cluster.Status) []string {
-	var warnings []string
+// TableConditions returns what is wrong with the tables of a node with the given status.
+func (n Node) TableConditions(status cluster.Status) []cluster.Condition {
+	conditions := slices.Concat(n.servingConditions(status), memoryConditions(status))
+	for _, loss := range n.FSM().History().Losses() {
+		if time.Since(loss.Time) < historyLossPeriod {
+			conditions = append(conditions, cluster.Condition{
+				Text:   describeLoss(loss),
+				Advice: "nothing needs repair; this warning ends after a day, or when you run: systemctl restart postraft",
+			})
+		}
+	}
+	return conditions
+}
+
+// servingConditions explains why the node defers some lookups.
+func (n Node) servingConditions(status cluster.Status) []cluster.Condition {
+	var conditions []cluster.Condition
 	if err := n.FSM().Err(); err != nil {
-		warnings = append(warnings, err.Error())
+		conditions = append(conditions, cluster.Condition{
+			Text:       err.Error(),
+			Advice:     "install the version that the other relays run",
+			DefersMail: true,
+		})
 	}
 	if n.FSM().State().HasUncommittedTail() {
-		warnings = append(warnings, "the newest log entries may be uncommitted: lookups of the keys that they change wait for a leader")
+		conditions = append(conditions, cluster.Condition{
+			Text:        "the newest log entries may be uncommitted: lookups of the keys that they change wait for a leader",
+			NeedsLeader: true,
+		})
 	}
 	for _, table := range status.Tables {
 		if table.Settings.MaxStaleness > 0 && errors.Is(n.CheckServing(table.Name), cluster.ErrStale) {
-			warning := fmt.Sprintf("no leader for longer than max-staleness of table %s: lookups in it are deferred", table.Name)
-			warnings = append(warnings, warning)
+			conditions = append(conditions, cluster.Condition{
+				Text:        fmt.Sprintf("no leader for longer than max-staleness of table %s: lookups in it are deferred", table.Name),
+				DefersMail:  true,
+				NeedsLeader: true,
+			})
 		}
 	}
-	return warnings
+	return conditions
 }
 
-// memoryWarnings reports tables that approach the memory limit, or exceed that of a member.
-func memoryWarnings(status cluster.Status) []string {
-	var warnings []string
+// memoryConditions reports tables that approach the memory limit, or exceed that of a member.
+func memoryConditions(status cluster.Status) []cluster.Condition {
+	var conditions []cluster.Condition
 	memory := status.TableMemory
 	nearlyFull := memory.Limit / 5 * 4
 	if memory.Limit > 0 && memory.Taken >= nearlyFull {
-		warnings = append(warnings, fmt.Sprintf("the tables are nearly full: %v; writes beyond the limit are refused", memory))
+		conditions = append(conditions, cluster.Condition{
+			Text:   fmt.Sprintf("the tables are nearly full: %v; writes beyond the limit are refused", memory),
+			Advice: raiseLimitAdvice(memory.Node),
+		})
 	}
 	for _, member := range status.TooSmall {
-		warning := fmt.Sprintf("%s has too little memory for the tables: %v; it keeps serving as a non-voter, but may run out of memory: "+
-			"add memory, or raise that limit", member.Node, member)
-		warnings = append(warnings, warning)
+		conditions = append(conditions, cluster.Condition{
+			Text: fmt.Sprintf("%s has too little memory for the tables: %v; it keeps serving as a non-voter, but may run out of memory",
+				member.Node, member),
+			Advice: raiseLimitAdvice(member.Node),
+		})
 	}
-	return warnings
+	return conditions
+}
+
+func raiseLimitAdvice(node string) string {
+	return fmt.Sprintf("on %s, add memory or raise max_table_bytes; then run there: systemctl restart postraft", node)
 }
 
 func describeLoss(loss fsm.HistoryLoss) string {

@@ -15,7 +15,7 @@ import (
 
 // missingWarning matches the warning about a table that Postfix asks for in vain. Its groups are the table and the command that
 // helps.
-var missingWarning = regexp.MustCompile(`(?m)^WARNING: Postfix looks up table (\S+), which does not exist.*: postraft (.*)$`)
+var missingWarning = regexp.MustCompile(`(?m)^WARNING: Postfix looks up table (\S+), which does not exist.*?: postraft ([^;\n]*)`)
 
 // TestMissingTable_IsTold ensures that the status, /readyz and the metrics name each table that Postfix asks for in vain, until
 // the command that they tell has brought it back. The node stays ready: a misspelt name must not take all relays out of service.

@@ -33,10 +33,11 @@ func newStatusCommand(a *app) *cobra.Command {
 		Use:   "status",
 		Short: "Show the status of this node",
 		Long: `Shows the status of the node on this host. On a terminal it starts with OK or the number of problems, and says for each
-problem what it does to mail and what to do. --verbose adds the details, which are also what a pipe gets. In their list of
+problem what it does to mail and what to do. Those include what "postraft check" finds within three seconds. --verbose adds the details, which are also what a pipe gets. In their list of
 tables, EARLIEST is the earliest version that "postraft table restore" can restore.
 
---check is for monitoring. It prints only the verdict and the problems, and exits 1 if there are any.
+--check is for monitoring. It prints only the verdict and the problems, and exits 1 if the agent reports one. What
+"postraft check" finds appears only on a terminal, and does not change the exit code.
 
 With --wait-index, it first waits until this node has applied that raft index, and with --all until every live member has.
 After --timeout it lists the members that lag and exits 75. Commands that change tables print the index with --json.
@@ -51,7 +52,7 @@ After --timeout it lists the members that lag and exits 75. Commands that change
 	c.flags.Uint64Var(&c.waitIndex, "wait-index", 0, "wait until this raft `index` is applied")
 	c.flags.BoolVar(&c.all, "all", false, "wait for every live member, or show how far each is behind")
 	c.flags.BoolVar(&c.ready, "ready", false, "health check: print nothing, and exit 75 unless this node serves lookups")
-	c.flags.BoolVar(&c.check, "check", false, "print only the verdict and the problems, and exit 1 if there are any")
+	c.flags.BoolVar(&c.check, "check", false, "print only the verdict and the problems, and exit 1 if the agent reports one")
 	c.flags.BoolVarP(&c.verbose, "verbose", "v", false, "on a terminal, add all warnings, notes, mirrors and tables")
 	cmd.MarkFlagsMutuallyExclusive("ready", "all", "check")
 	cmd.MarkFlagsMutuallyExclusive("check", "verbose")
@@ -130,7 +131,7 @@ func (c *statusCommand) showStatus(ctx context.Context) error {
 
 	switch {
 	case c.check:
-		return c.printCheck(incidents)
+		return c.printCheck(incidents, c.quickCheck(ctx, status))
 	case c.json:
 		status.Incidents = nil // Only --check has them.
 		return c.printJSON(status)
@@ -138,7 +139,7 @@ func (c *statusCommand) showStatus(ctx context.Context) error {
 		c.printText(status)
 		return nil
 	}
-	c.printVerdict(incidents)
+	c.printVerdict(incidents, c.quickCheck(ctx, status))
 	c.printBlankLine()
 	if c.verbose {
 		c.printText(status)
@@ -153,9 +154,9 @@ func (c *statusCommand) reportFailure(err error) error {
 	isDown := api.HasKind(err, api.NoAgent) || api.HasKind(err, api.Retry)
 	switch {
 	case isDown && c.check:
-		return c.printCheck([]api.Incident{c.agentIncident(err)})
+		return c.printCheck([]api.Incident{c.agentIncident(err)}, findings{})
 	case isDown && !c.json && isTerminal(c.config.Stdout):
-		c.printVerdict([]api.Incident{c.agentIncident(err)})
+		c.printVerdict([]api.Incident{c.agentIncident(err)}, findings{})
 		return silentExit(exitCode(api.Classify(err).Kind))
 	default:
 		c.reportStandby()

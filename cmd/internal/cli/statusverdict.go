@@ -71,14 +71,14 @@ func (c *statusCommand) agentIncident(err error) api.Incident {
 }
 
 // printCheck prints the result of --check, and returns the error that sets its exit code.
-func (c *statusCommand) printCheck(incidents []api.Incident) error {
+func (c *statusCommand) printCheck(incidents []api.Incident, found findings) error {
 	if c.json {
 		result := checkResult{OK: len(incidents) == 0, Problems: append([]api.Incident{}, incidents...)}
 		if err := c.printJSON(result); err != nil {
 			return err
 		}
 	} else {
-		c.printVerdict(incidents)
+		c.printVerdict(incidents, found)
 	}
 	if len(incidents) > 0 {
 		return errUnhealthy
@@ -87,16 +87,21 @@ func (c *statusCommand) printCheck(incidents []api.Incident) error {
 }
 
 // printVerdict prints the first line, and the problems.
-func (c *statusCommand) printVerdict(incidents []api.Incident) {
-	if len(incidents) == 0 {
-		c.printf("OK: this node answers lookups, and reports no problem")
-		return
+func (c *statusCommand) printVerdict(incidents []api.Incident, found findings) {
+	const allWell = "OK: this node answers lookups, and reports no problem"
+	count := len(incidents) + len(found.problems)
+	switch {
+	case count > 0:
+		c.printf("%s: %s", countOf(count, "problem"), api.WorstImpact(incidents).Worse(found.impact()).Risk())
+	case found.isChecked:
+		c.printf(allWell)
+	default:
+		c.printItem("", allWell+"; to check the entries and settings too, run: postraft check")
 	}
-	c.printf("%s: %s", countOf(len(incidents), "problem"), api.WorstImpact(incidents).Risk())
 
 	for i, incident := range incidents {
 		c.printBlankLine()
-		c.printItem(fmt.Sprintf("%d. ", i+1), incident.Summary)
+		c.printItem(itemNumber(i+1), incident.Summary)
 		if !incident.Since.IsZero() {
 			c.printItem("   since  ", incident.Since.Local().Format(time.DateTime))
 		}
@@ -104,6 +109,11 @@ func (c *statusCommand) printVerdict(incidents []api.Incident) {
 		c.printItem("   mail   ", incident.Mail)
 		c.printItem("   do     ", incident.Action)
 	}
+	c.printFindings(found, len(incidents)+1)
+}
+
+func itemNumber(number int) string {
+	return fmt.Sprintf("%d. ", number)
 }
 
 // printOverview prints one line for each part of the site.
@@ -111,6 +121,11 @@ func (c *statusCommand) printOverview(status api.Status) {
 	c.printItem("node       ", fmt.Sprintf("%s, postraft %s", status.Name, status.Version))
 	c.printItem("members    ", describeMembers(status)+"; the leader is "+cmp.Or(status.Leader, "unknown"))
 	c.printItem("tables     ", describeTables(status))
+	for _, dependency := range status.Dependencies {
+		if len(dependency.Obstacles) > 0 {
+			c.printItem("outage     ", describeDependencyShortly(dependency))
+		}
+	}
 	if status.Snapshots != nil {
 		c.printItem("snapshots  ", describeSnapshots(*status.Snapshots))
 	}

@@ -20,6 +20,9 @@ type AdoptedFiles interface {
 	// Warnings and Review describe the differences of all relays. Those of a configuration have no table.
 	Warnings() []api.Warning
 	Review() api.Review
+
+	// UnusedWarnings returns a warning for each of some changed tables that a relay's Postfix should use, but does not.
+	UnusedWarnings(changed []string) []api.Warning
 }
 
 // RecordAdoptedFiles makes the agent warn when one of the files changes; see AdoptedFiles.Record.
@@ -54,6 +57,14 @@ func (s *Session) AdoptedFileWarnings() []api.Warning {
 		}
 	}
 	return visible
+}
+
+// UnusedTableWarnings warns about each of the changed tables that some relay ignores, for example because its main.cf was reverted.
+func (s *Session) UnusedTableWarnings(changed ...string) []api.Warning {
+	if s.service.adopted == nil {
+		return nil
+	}
+	return s.service.adopted.UnusedWarnings(changed)
 }
 
 // migrationReview returns the differences that concern the named tables, or all. A caller with restrictions cannot repair them.

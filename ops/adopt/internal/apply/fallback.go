@@ -77,7 +77,8 @@ func (r *Relay) verifyNewlyProxied(ctx context.Context, p *plan.Plan) error {
 		start := time.Now()
 		_, err := load.Postfix(ctx, r.postfix, "proxy:"+name, []string{"postraft@example.invalid"})
 		if err != nil || r.hasFailedSince(ctx, name, start) {
-			return fmt.Errorf("proxymap(8) cannot use %s; see the mail log, or leave the table out with --except", name)
+			return fmt.Errorf("proxymap(8) cannot use %s; correct the error that the mail log shows, and repeat the command; "+
+				"--except is the last resort, because mail that needs the table is then deferred whenever its server is down", name)
 		}
 	}
 	return nil

@@ -1,6 +1,7 @@
 package adopted
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"path/filepath"
@@ -28,26 +29,21 @@ type Live struct {
 
 // A Difference is one respect in which a relay is no longer as it was migrated.
 type Difference struct {
-	Table string // the raft table that is affected; may be empty
+	Table string // the raft table whose changes Postfix misses; may be empty
 	Text  string // a clause that says what differs, and what that does to mail
 
 	Impact api.Impact // empty if it is not known
 }
 
-// impactOf returns the impact of some differences together. The milder impacts say that known mail flows, and so cannot stand for a
-// difference that may defer it.
+// impactOf returns the impact of some differences together. One whose impact is not known hides only the milder impacts, which say that
+// mail flows.
 func impactOf(differences []Difference) api.Impact {
 	var worst api.Impact
-	isKnown := true
 	for _, d := range differences {
 		if d.Impact == api.ImpactDeferred {
-			return api.ImpactDeferred
+			return api.ImpactDeferred // Mail that is deferred is not rejected.
 		}
-		isKnown = isKnown && d.Impact != ""
-		worst = worst.Worse(d.Impact)
-	}
-	if !isKnown {
-		return api.ImpactUnknown
+		worst = worst.Worse(cmp.Or(d.Impact, api.ImpactUnknown))
 	}
 	return worst
 }
@@ -123,7 +119,7 @@ func compareAgent(record *Record, live Live) []Difference {
 	for _, name := range slices.Sorted(maps.Keys(record.Aliases)) {
 		if live.Aliases[name] == "" {
 			text := fmt.Sprintf("the agent has lost the alias for %s, so Postfix reads that table again", name)
-			differences = append(differences, Difference{Table: record.Aliases[name], Text: text})
+			differences = append(differences, Difference{Table: record.Aliases[name], Text: text, Impact: api.ImpactRejected})
 		}
 	}
 	return differences

@@ -34,6 +34,9 @@ type finding struct {
 	// Impact is that on the mail of the relay that has posted the finding. It is empty if it is not known.
 	Impact api.Impact `json:"impact,omitempty"`
 
+	// Unused lists the raft tables whose changes do not reach the relay's Postfix.
+	Unused []string `json:"unused,omitempty"`
+
 	// IsSuspicion is true if the relay may differ on purpose. Such a finding does not make "postraft check" fail.
 	IsSuspicion bool `json:"suspicion,omitempty"`
 }
@@ -54,32 +57,39 @@ func (m *Monitor) adoptCommand(configDir string, flags ...string) string {
 }
 
 func (m *Monitor) configurationFinding(dir string, differences []Difference) finding {
-	var texts []string
+	var texts, unused []string
 	for _, d := range differences {
 		texts = append(texts, d.Text)
+		if d.Table != "" {
+			unused = append(unused, d.Table)
+		}
 	}
 	command := m.adoptCommand(dir, "--repair", "--keep", "--yes")
 	return finding{
 		Summary: fmt.Sprintf("the Postfix in %s is no longer as it was migrated", dir),
 		Details: joinFirst(texts),
-		Advice:  fmt.Sprintf(`run "%s" on that relay, and update any template that has caused this`, command),
+		Advice:  fmt.Sprintf("run there: %s; then update any template that has caused this", command),
 		Impact:  impactOf(differences),
+		Unused:  unused,
 	}
 }
 
 func (m *Monitor) peerFinding(dir string, unshared []unsharedTable) finding {
-	var texts, flags []string
+	var texts, flags, unused []string
 	for _, u := range unshared {
 		texts = append(texts, fmt.Sprintf("%s has %s, where %s uses the raft table %s", u.parameter, u.local, u.peer, u.raftTable))
+		unused = append(unused, u.raftTable)
 		if fileNameOf(u.local) != u.raftTable {
 			flags = append(flags, "--name", tablefile.ShellQuote(u.local+"="+u.raftTable))
 		}
 	}
 	return finding{
-		Summary: fmt.Sprintf("the Postfix in %s misses changes that other relays get, and may reject their new recipients", dir),
+		Summary: fmt.Sprintf("the Postfix in %s still reads files that other relays have migrated", dir),
 		Details: joinFirst(texts),
-		Advice: fmt.Sprintf(`run "%s" on that relay; to keep a table local on purpose, add --except with its name`,
+		Advice: fmt.Sprintf("to finish the migration, run there: %s; only if a table belongs to that host alone, add --except with its name",
 			m.adoptCommand(dir, flags...)),
+		Impact:      api.ImpactOutdated,
+		Unused:      unused,
 		IsSuspicion: true,
 	}
 }
@@ -105,7 +115,7 @@ func (m *Monitor) editFinding(f *trackedFile, configDir string) finding {
 	if f.edit.File != nil {
 		details += fmt.Sprintf(" (%s)", f.merge.Counts())
 	}
-	advice := fmt.Sprintf(`to merge only those changes into the table, run "%s" on that relay; to discard them, rename the file`,
+	advice := fmt.Sprintf("to merge only those changes into the table, run there: %s; to discard them, rename the file",
 		m.adoptCommand(configDir, "--repair"))
 
 	switch {
@@ -121,6 +131,7 @@ func (m *Monitor) editFinding(f *trackedFile, configDir string) finding {
 		Summary: fmt.Sprintf("the adopted file %s differs from table %s", f.Path, f.Table),
 		Details: details,
 		Advice:  advice,
+		Impact:  api.ImpactOutdated,
 	}
 }
 
@@ -165,20 +176,52 @@ func (m *Monitor) allFindings(yield func(relay string, f finding) bool) {
 	}
 }
 
-// Warnings returns the differences of all relays, for the status. It does not wait for a Check.
+// Warnings returns the differences of all relays, for the status. Relays with the same difference and the same remedy share a warning.
+// It does not wait for a Check.
 func (m *Monitor) Warnings() []api.Warning {
 	var warnings []api.Warning
 	for relay, f := range m.allFindings {
+		origin := api.Origin{Kind: api.OriginOther, Name: f.Summary} // The summary identifies a finding, also on other relays.
+		i := slices.IndexFunc(warnings, func(w api.Warning) bool { return w.Origin == origin && w.Advice == f.Advice })
+		if i < 0 {
+			i = len(warnings)
+			warnings = append(warnings, api.Warning{
+				Kind:   api.WarnAdoptedFile,
+				Table:  f.Table,
+				Since:  f.Since.Local(),
+				Cause:  f.Details,
+				Advice: f.Advice,
+				Origin: origin,
+			})
+		}
+		warning := &warnings[i]
+		warning.Nodes = append(warning.Nodes, relay)
+		warning.Text = fmt.Sprintf("on %s, %s", strings.Join(warning.Nodes, " and "), f.Summary)
+		warning.Impact = warning.Impact.Worse(f.Impact)
+	}
+	return warnings
+}
+
+// UnusedWarnings returns a warning for each of some changed tables that a relay's Postfix should use, but does not.
+func (m *Monitor) UnusedWarnings(changed []string) []api.Warning {
+	relaysByTable := map[string][]string{}
+	for relay, f := range m.allFindings {
+		for _, table := range f.Unused {
+			relaysByTable[table] = append(relaysByTable[table], relay)
+		}
+	}
+	var warnings []api.Warning
+	for _, table := range changed {
+		relays := slices.Compact(relaysByTable[table])
+		if len(relays) == 0 {
+			continue
+		}
 		warnings = append(warnings, api.Warning{
 			Kind:   api.WarnAdoptedFile,
-			Text:   fmt.Sprintf("on %s, %s", relay, f.Summary),
-			Nodes:  []string{relay},
-			Table:  f.Table,
-			Since:  f.Since.Local(),
-			Cause:  f.Details,
-			Advice: f.Advice,
-			Impact: f.Impact,
-			Origin: api.Origin{Kind: api.OriginOther, Name: f.Summary}, // It identifies a finding, also on other relays.
+			Text:   fmt.Sprintf("the change has no effect on %s, where Postfix does not read table %s", strings.Join(relays, " and "), table),
+			Nodes:  relays,
+			Table:  table,
+			Advice: "for the remedy, run: postraft status",
 		})
 	}
 	return warnings

@@ -106,7 +106,7 @@ func testEditedOriginal(t *testing.T, posts *board.Board) {
 // testDeliberateChange ensures that a change which the record explains is no problem, even in a second check. A relay that reads
 // a file where its peer uses a raft table gets a remark, unless it has left this agent altogether.
 func testDeliberateChange(t *testing.T, posts *board.Board) {
-	const differsFromPeer = "on n1, the Postfix in DIR misses changes that other relays get, and may reject their new recipients: " +
+	const differsFromPeer = "on n1, the Postfix in DIR still reads files that other relays have migrated: " +
 		"virtual_alias_maps has texthash:DIR/virtual, where n2 uses the raft table virtual"
 	for name, test := range map[string]struct {
 		change      func(r *monitoredRelay)

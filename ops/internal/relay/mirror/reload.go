@@ -195,9 +195,10 @@ func (r *Reloads) checkPostfix(ctx context.Context) *api.Warning {
 	}
 	slices.Sort(targets)
 	return &api.Warning{
-		Kind:  api.WarnMirrorNotLoaded,
-		Text:  "changed mirrors need a reload of Postfix",
-		Since: slices.MaxFunc(slices.Collect(maps.Values(r.written)), time.Time.Compare),
-		Cause: fmt.Sprintf("running processes keep the previous content of %s; %s", strings.Join(targets, ", "), advice),
+		Kind:   api.WarnMirrorNotLoaded,
+		Text:   "changed mirrors need a reload of Postfix",
+		Since:  slices.MaxFunc(slices.Collect(maps.Values(r.written)), time.Time.Compare),
+		Cause:  "running processes keep the previous content of " + strings.Join(targets, ", "),
+		Advice: advice,
 	}
 }

@@ -86,16 +86,32 @@ func importTable(r *gate.Request) (api.ImportReply, error) {
 		result, reading, err = importText(r, request)
 	}
 	if err != nil {
-		return api.ImportReply{}, err
+		return api.ImportReply{}, withMergeAdvice(err)
 	}
 
 	for _, warning := range result.Warnings {
-		if warning.Kind == api.WarnFlawedEntry || warning.Kind == api.WarnCachedRejection {
+		if warning.Kind == api.WarnFlawedEntry || warning.Kind == api.WarnCachedRejection || warning.Kind == api.WarnAdoptedFile {
 			r.SetWarnings([]api.Warning{warning})
 		}
 	}
 	setImportETag(r, result.Import.Version)
 	return api.ImportReply{ImportResult: result.ImportReport(), Reading: reading, Review: result.Review}, nil
+}
+
+// withMergeAdvice improves the advice for an import that would delete too much. Its file often has only the new entries, and forcing it
+// would then empty the table.
+func withMergeAdvice(err error) error {
+	refusal := api.Classify(err)
+	switch {
+	case refusal.Reason != api.ReasonRemovalLimit:
+		return err
+	case dict.IsPattern(refusal.Subject.Type):
+		return refusal.Advise("nothing was changed; an import replaces all rules, so add yours to the output of: postraft table export %s; "+
+			"only to delete the others, use --force, or raise the limit: %s", refusal.Subject.Table, api.RaiseRemovalLimit(refusal.Subject))
+	default:
+		return refusal.Advise("nothing was changed; to add the entries and keep the others, import with --merge; "+
+			"only to delete the others, use --force, or raise the limit: %s", api.RaiseRemovalLimit(refusal.Subject))
+	}
 }
 
 func importText(r *gate.Request, request service.ImportRequest) (service.Result, api.Reading, error) {

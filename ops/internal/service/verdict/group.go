@@ -18,18 +18,16 @@ type group struct {
 
 // groupWarnings returns the groups in the order of their first warnings.
 func groupWarnings(status api.Status) []*group {
-	warnings := status.TypedWarnings
-	lastContact := time.Now().Add(-status.Staleness)
-	isLeaderless := slices.ContainsFunc(warnings, func(w api.Warning) bool { return isAboutLeader(w.Kind) })
+	// A disk that fails comes first, because a node that cannot write also loses its leader.
+	warnings := slices.Clone(status.TypedWarnings)
+	if i := slices.IndexFunc(warnings, isOwnDisk); i >= 0 {
+		disk := warnings[i]
+		warnings = slices.Insert(slices.Delete(warnings, i, i+1), 0, disk)
+	}
+
 	var groups []*group
 	for _, warning := range warnings {
-		origin := originOf(warning)
-		// Members that are down are why there is no leader, and without a leader no import can commit.
-		isNewImportFailure := warning.Kind == api.WarnTask && warning.Table != "" && warning.Since.After(lastContact)
-		if isLeaderless && (origin.Kind == api.OriginMembers || isNewImportFailure) {
-			origin = api.Origin{Kind: api.OriginLeader}
-		}
-
+		origin := originIn(status, warning)
 		i := slices.IndexFunc(groups, func(g *group) bool { return g.explains(warning) })
 		if i < 0 && origin != (api.Origin{}) {
 			i = slices.IndexFunc(groups, func(g *group) bool { return g.origin == origin })
@@ -43,11 +41,37 @@ func groupWarnings(status api.Status) []*group {
 	return groups
 }
 
+// originIn returns the origin of a warning, given the other warnings of its status.
+func originIn(status api.Status, warning api.Warning) api.Origin {
+	origin := originOf(warning)
+	isLeaderless := slices.ContainsFunc(status.TypedWarnings, func(w api.Warning) bool { return isAboutLeader(w.Kind) })
+	hasDiskFailure := slices.ContainsFunc(status.TypedWarnings, isOwnDisk)
+	lastContact := time.Now().Add(-status.Staleness)
+	isNewImportFailure := warning.Kind == api.WarnTask && warning.Table != "" && warning.Since.After(lastContact)
+	switch {
+	case hasDiskFailure && (origin.Kind == api.OriginLeader && warning.Kind != api.WarnRefused || warning.Setting == "data_dir"):
+		return api.Origin{Kind: api.OriginDisk}
+	case hasDiskFailure && (isNewImportFailure || slices.Contains(warning.Nodes, status.Name) && warning.Kind == api.WarnTask):
+		return api.Origin{Kind: api.OriginDisk}
+	case isLeaderless && !hasDiskFailure && (origin.Kind == api.OriginMembers || isNewImportFailure):
+		// Members that are down are why there is no leader, and without a leader no import can commit.
+		return api.Origin{Kind: api.OriginLeader}
+	default:
+		return origin
+	}
+}
+
+func isOwnDisk(warning api.Warning) bool {
+	return warning.Kind == api.WarnDisk
+}
+
 // originOf returns the origin that follows from a warning alone.
 func originOf(warning api.Warning) api.Origin {
 	switch {
 	case isAboutLeader(warning.Kind):
 		return api.Origin{Kind: api.OriginLeader}
+	case isOwnDisk(warning):
+		return api.Origin{Kind: api.OriginDisk}
 	case warning.Kind == api.WarnUnreachable, warning.Kind == api.WarnQuorumAtRisk:
 		return api.Origin{Kind: api.OriginMembers}
 	case warning.Kind == api.WarnMissingTable:
@@ -67,10 +91,16 @@ func (g *group) explains(warning api.Warning) bool {
 	switch {
 	case warning.Kind == api.WarnStaleTable && warning.Table != "":
 		return g.has(func(w api.Warning) bool { return w.Kind == api.WarnTask && w.Table == warning.Table })
+	case warning.Kind == api.WarnTask && len(warning.Nodes) > 0:
+		return g.origin == api.Origin{Kind: api.OriginDisk, Name: warning.Nodes[0]} // A node that cannot write cannot synchronize a table.
 	case warning.Kind == api.WarnStaleRejects:
 		return g.has(func(w api.Warning) bool { return w.Kind == api.WarnStaleTable })
+	case warning.Kind == api.WarnRejectedPeer:
+		return g.has(func(w api.Warning) bool { return w.Kind == api.WarnRefused })
+	case warning.Kind == api.WarnDiscarded:
+		return g.has(func(w api.Warning) bool { return w.Kind == api.WarnRejoining })
 	case warning.Kind == api.WarnFewVoters:
-		return g.has(func(w api.Warning) bool { return w.Kind == api.WarnUnreachable })
+		return g.has(func(w api.Warning) bool { return w.Kind == api.WarnUnreachable || w.Kind == api.WarnFault })
 	case listsFallbacksInUse(warning):
 		return g.origin.Kind == api.OriginDatabase
 	default:

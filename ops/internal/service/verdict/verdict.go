@@ -40,7 +40,7 @@ func withReadiness(incidents []api.Incident, status api.Status) []api.Incident {
 	if status.Ready || status.ServesStale {
 		return incidents
 	}
-	i := slices.IndexFunc(incidents, func(incident api.Incident) bool { return isAboutLeader(incident.Kind) })
+	i := slices.IndexFunc(incidents, func(incident api.Incident) bool { return isAboutLeader(incident.Kind) || incident.Kind == api.WarnDisk })
 	if i < 0 {
 		i = len(incidents)
 		incidents = append(incidents, api.Incident{
@@ -72,22 +72,36 @@ func (g *group) describe(status api.Status) api.Incident {
 		Summary: g.summary(),
 		Since:   main.Since,
 		Cause:   main.Cause,
-		Action:  cmp.Or(main.Action(), g.defaultAction()),
+		Action:  g.action(status.Name),
 		Kind:    main.Kind,
 		Nodes:   main.Nodes,
 	}
 	for _, warning := range g.warnings {
 		incident.Impact = incident.Impact.Worse(impactOf(warning))
 	}
-	incident.Mail = incident.Impact.Describe()
-	if listsFallbacksInUse(main) {
-		// No sync fails, or that would be the main warning. So the server may be back.
-		incident.Mail = "known mail flows; unknown recipients are deferred only while the server fails"
-	}
+	incident.Mail = describeMail(main, incident.Impact)
 	if g.origin.Kind == api.OriginDatabase {
 		addObstacles(&incident, g.origin.Name, status.Dependencies)
 	}
 	return incident
+}
+
+// describeMail returns the effect on mail of a group with a main warning and an impact.
+func describeMail(main api.Warning, impact api.Impact) string {
+	relays := strings.Join(main.Nodes, " and ")
+	switch {
+	case listsFallbacksInUse(main):
+		// No sync fails, or that would be the main warning. So the server may be back.
+		return "known mail flows; unknown recipients are deferred only while the server fails"
+	case main.Kind == api.WarnDeferred:
+		return "mail for the addresses whose lookups have failed may still be deferred"
+	case main.Kind == api.WarnAdoptedFile && impact == api.ImpactRejected:
+		return "on " + relays + ", changes do not take effect, and mail for new recipients is rejected or bounces"
+	case main.Kind == api.WarnAdoptedFile && impact == api.ImpactOutdated:
+		return "known mail flows, but Postfix on " + relays + " misses changes, and rejects the recipients that those add"
+	default:
+		return impact.Describe()
+	}
 }
 
 // summary says what is wrong.
@@ -97,7 +111,7 @@ func (g *group) summary() string {
 	switch {
 	case g.origin.Kind == api.OriginLeader || g.origin.Kind == api.OriginMembers:
 		return g.membershipSummary()
-	case len(alike) == 1:
+	case len(alike) == 1 || main.Kind == api.WarnFault:
 		return main.Text
 	case g.origin.Kind == api.OriginDatabase:
 		return fmt.Sprintf("%d tables are not synchronized from %s", len(alike), cmp.Or(g.origin.Name, "a database"))
@@ -119,24 +133,6 @@ func (g *group) membershipSummary() string {
 		}
 	}
 	return strings.Join(texts, "; ")
-}
-
-// defaultAction returns the advice for a group whose main warning has none.
-func (g *group) defaultAction() string {
-	main := g.warnings[0]
-	switch {
-	case main.Kind == api.WarnUnreachable:
-		return fmt.Sprintf("on %s, run: systemctl start postraft; if that host is gone permanently, run here: postraft remove %s",
-			strings.Join(main.Nodes, " and "), main.Nodes[0])
-	case g.origin.Kind == api.OriginDatabase:
-		return "repair the database, or the settings of its tables; to test that, run: postraft source sync " + main.Table
-	case g.origin.Kind == api.OriginLeader:
-		return "check the network to the other nodes: postraft members"
-	case main.Kind == api.WarnStaleTable:
-		return "for the error, run on the node that imports the table: postraft status"
-	default:
-		return ""
-	}
 }
 
 // addObstacles corrects the incident of a database without which this relay cannot handle known mail. The agent's failure to read the

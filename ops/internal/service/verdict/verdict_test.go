@@ -90,3 +90,34 @@ func TestIncidents_MailWaitsInQueue(t *testing.T) {
 		}
 	}
 }
+
+// TestIncidents_FullDisk ensures that a disk is one incident with everything that follows from it, on its own node and on the others.
+func TestIncidents_FullDisk(t *testing.T) {
+	readByMX3 := failingTable("a", "one", time.Hour)
+	readByMX3[0].Nodes = []string{"mx3"}
+	fault := api.Warning{Kind: api.WarnFault, Nodes: []string{"mx3"}, Origin: api.Origin{Kind: api.OriginDisk, Name: "mx3"}}
+	for node, warnings := range map[string][]api.Warning{
+		"mx1": append([]api.Warning{fault}, readByMX3...),
+		"mx3": append([]api.Warning{
+			{Kind: api.WarnNoLeader},
+			{Kind: api.WarnDisk},
+			{Kind: api.WarnTask, Setting: "data_dir"},
+			{Kind: api.WarnStaleTable, Origin: api.Origin{Kind: api.OriginLeader}},
+		}, readByMX3...),
+	} {
+		var status api.Status
+		status.Name = node
+		status.Ready = node == "mx1"
+		status.SetWarnings(warnings)
+		if got := verdict.Incidents(status); len(got) != 1 || !strings.HasPrefix(got[0].Action, "free some space on mx3") {
+			t.Errorf("%s: got %+v", node, got)
+		}
+
+		readByMX2 := failingTable("b", "two", time.Hour)
+		readByMX2[0].Nodes = []string{"mx2"}
+		status.SetWarnings(slices.Concat(warnings, readByMX2))
+		if got := verdict.Incidents(status); len(got) != 2 {
+			t.Errorf("%s: a database that another node reads is not a problem of its own: %+v", node, got)
+		}
+	}
+}

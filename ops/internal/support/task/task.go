@@ -4,10 +4,12 @@ package task
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"postraft/ops/api"
@@ -46,14 +48,44 @@ type Failure struct {
 
 	Table  string     // the table that misses changes because of the failure; may be empty
 	Origin api.Origin // the cause that the failure shares with others; may be zero
+	Node   string     // the node on which the task runs, if all nodes report its failure
+}
+
+// An activeFailure is a Failure with its latest error.
+type activeFailure struct {
+	Failure
+	since      time.Time
+	cause      string
+	advice     string
+	lacksSpace bool
+}
+
+func (f activeFailure) warning() api.Warning {
+	warning := api.Warning{
+		Kind:    api.WarnTask,
+		Setting: f.Setting,
+		Text:    f.Effect,
+		Table:   f.Table,
+		Origin:  f.Origin,
+		Since:   f.since,
+		Cause:   f.cause,
+		Advice:  f.advice,
+	}
+	if f.Node != "" {
+		warning.Nodes = []string{f.Node}
+	}
+	if f.lacksSpace {
+		warning.Origin = api.Origin{Kind: api.OriginDisk}
+	}
+	return warning
 }
 
 // Warnings holds the current failures of background tasks. It is safe for concurrent use.
 type Warnings struct {
 	Logger *slog.Logger
 
-	mu     sync.Mutex    // guards the fields below
-	active []api.Warning // oldest first
+	mu     sync.Mutex      // guards the fields below
+	active []activeFailure // oldest first
 	scopes []*Warnings
 }
 
@@ -76,8 +108,8 @@ func (w *Warnings) Scope() (scope *Warnings, remove func()) {
 func (w *Warnings) Report(failure Failure, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	matches := func(warning api.Warning) bool {
-		return warning.Setting == failure.Setting && warning.Text == failure.Effect && warning.Origin == failure.Origin
+	matches := func(active activeFailure) bool {
+		return active.Setting == failure.Setting && active.Effect == failure.Effect && active.Origin == failure.Origin
 	}
 	if err == nil {
 		w.active = slices.DeleteFunc(w.active, matches)
@@ -87,26 +119,21 @@ func (w *Warnings) Report(failure Failure, err error) {
 	index := slices.IndexFunc(w.active, matches)
 	if index < 0 {
 		index = len(w.active)
-		w.active = append(w.active, api.Warning{
-			Kind:    api.WarnTask,
-			Setting: failure.Setting,
-			Text:    failure.Effect,
-			Table:   failure.Table,
-			Origin:  failure.Origin,
-			Since:   time.Now(),
-		})
+		w.active = append(w.active, activeFailure{since: time.Now()})
 	}
-	warning := &w.active[index]
+	active := &w.active[index]
+	active.Failure = failure
 	cause, advice := explain(err)
-	if warning.Cause == cause && warning.Advice == advice {
+	if active.cause == cause && active.advice == advice {
 		return
 	}
-	warning.Cause = cause
-	warning.Advice = advice
+	active.cause = cause
+	active.advice = advice
+	active.lacksSpace = errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 
-	hasSameOrigin := func(earlier api.Warning) bool { return earlier.Origin == failure.Origin }
+	hasSameOrigin := func(earlier activeFailure) bool { return earlier.Origin == failure.Origin }
 	if failure.Origin == (api.Origin{}) || !slices.ContainsFunc(w.active[:index], hasSameOrigin) {
-		w.log(*warning, err)
+		w.log(active.warning(), err)
 	}
 }
 
@@ -153,7 +180,10 @@ func Describe(err error) string {
 func (w *Warnings) List() []api.Warning {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	list := slices.Clone(w.active)
+	var list []api.Warning
+	for _, active := range w.active {
+		list = append(list, active.warning())
+	}
 	for _, scope := range w.scopes {
 		list = append(list, scope.List()...)
 	}

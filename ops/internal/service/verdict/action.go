@@ -1,0 +1,58 @@
+package verdict
+
+// This file says what to do about a group of warnings with one cause. People type what it says, so the harmless step comes first. A
+// command follows a colon, and ends at a semicolon or with the text.
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"postraft/ops/api"
+)
+
+// action returns the advice for a group in the status of the named node. It is never empty.
+func (g *group) action(node string) string {
+	main := g.warnings[0]
+	switch {
+	case g.origin.Kind == api.OriginDisk:
+		return fmt.Sprintf("free some space on %s, or repair its disk if that is not full; the agent then recovers by itself",
+			cmp.Or(g.origin.Name, node))
+	case main.Kind == api.WarnTask && main.Setting == "config":
+		return "correct the settings; then run: systemctl reload postraft"
+	case main.Action() != "":
+		return main.Action()
+	case g.origin.Kind == api.OriginDatabase:
+		return "repair the database, or the settings of its tables; to test that, run: postraft source sync " + main.Table
+	case g.origin.Kind == api.OriginLeader:
+		return "check the network to the other nodes: postraft members"
+	default:
+		return actionForKind(main)
+	}
+}
+
+// actionForKind returns the advice for a warning that has none of its own.
+func actionForKind(warning api.Warning) string {
+	nodes := strings.Join(warning.Nodes, " and ")
+	switch {
+	case warning.Kind == api.WarnUnreachable:
+		return fmt.Sprintf("on %s, run: systemctl start postraft; if that host is gone permanently, run here: postraft remove %s",
+			nodes, warning.Nodes[0])
+	case warning.Kind == api.WarnFault:
+		return "correct that for " + nodes + ", which then recovers by itself; to watch it, run: postraft members"
+	case warning.Kind == api.WarnFewVoters:
+		return "wait for a non-voter to catch up, or correct its fault; to see them, run: postraft members"
+	case warning.Kind == api.WarnStaleTable:
+		return "for the error, run on the node that imports the table: postraft status"
+	case warning.Kind == api.WarnSettings:
+		return "correct that line; then run: systemctl reload postraft"
+	case warning.Kind == api.WarnFallback:
+		return "repair the server that the mail log names"
+	case warning.Kind == api.WarnTask && warning.Setting == "source" && warning.Table != "":
+		return "repair the source; to test that, run: postraft source sync " + warning.Table
+	case warning.Kind == api.WarnTask:
+		return "remove that cause; the agent then tries again by itself"
+	default:
+		return "correct that, and then run: postraft status"
+	}
+}
