@@ -112,7 +112,7 @@ var layers = map[string]layerRule{
 	"filewatch": {ops: []string{"internal/support/filestate", "api", "tables", "internal/support/task", "internal/support/fsutil"}, forbidden: web},
 	"internal/relay/adopted": {
 		ops: []string{"api", "route/restriction", "internal/relay/board", "internal/postfix/cfedit", "internal/postfix", "internal/relay/mta", "internal/relay/site",
-			"internal/threeway", "internal/relay/dbsettings"},
+			"internal/threeway", "internal/relay/dbsettings", "route/conf"},
 		forbidden: web,
 	},
 	"internal/postfix/localtarget": {forbidden: clusters},
@@ -191,7 +191,7 @@ func adoptRule(step string) layerRule {
 	rule := layerRule{
 		ops: []string{"api", "client", "tables", "sourcesync", "internal/relay/mirror", "internal/relay/adopted", "internal/postfix/cost",
 			"internal/postfix/cfedit", "internal/postfix", "internal/relay/mta", "internal/stale/stalerule", "internal/stale/forecast",
-			"internal/relay/dbsettings"},
+			"internal/relay/dbsettings", "route/conf"},
 		forbidden: slices.Concat(web, flags),
 	}
 	steps := []string{"rollout", "observe", "load", "verify", "plan", "importer", "exporter", "diff", "apply", ""}

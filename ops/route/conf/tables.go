@@ -172,8 +172,11 @@ func (s *Service) whyUnusable(parameter, opened string) (fault, hint string) {
 
 	switch {
 	case (isRaft || isRemote) && s.OpensDirectly(parameter):
-		return "is not available to " + s.command + "(8), which does not trust another process with this table",
-			`use a local file, such as one that "mirror" in postraft.cf keeps up to date`
+		hint = `use a local file, such as one that "mirror" in postraft.cf keeps up to date`
+		if isRaft {
+			hint = `give it a mirror: run "postraft adopt --apply --repair" on each relay, or ` + hint
+		}
+		return "is not available to " + s.command + "(8), which does not trust another process with this table", hint
 	case isRaft && bare == opened:
 		return `lacks "proxy:"`, "write proxy:" + bare
 	case isRaft && s.config.stockProxymap:

@@ -121,6 +121,12 @@ func (r *Relay) reconfigure(ctx context.Context, p *plan.Plan, c *diff.Change) (
 		return nil, err
 	}
 
+	if !p.IsRevert() { // A revert restores the site's own settings, and must work without the agent.
+		if err := r.addDeliveryCheck(ctx, postfixStages); err != nil {
+			return nil, err
+		}
+	}
+
 	stages := slices.Concat(r.stagesBeforePostfix(p, c), postfixStages, r.stagesAfterPostfix(p, c))
 	err = rollout.Run(ctx, r.disk, stages, r.config.OnStage)
 	outcome := &Outcome{

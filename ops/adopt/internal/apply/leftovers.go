@@ -125,9 +125,11 @@ func ownerOf(path string) (uid uint32, exists bool) {
 	return info.Sys().(*syscall.Stat_t).Uid, true
 }
 
-// hasWrongAliasFormat reports whether a table is an alias database whose text was written for postmap(1), as a mirror's can be.
+// hasWrongAliasFormat reports whether a table is an alias database whose text a mirror has written for postmap(1). The site's own tables
+// have kept the format that it uses.
 func hasWrongAliasFormat(ctx context.Context, p *plan.Plan, postfix postcmd.Postfix, table dict.Name) bool {
-	if !p.Baseline.IsAliasFile(table) || dict.DatabaseSuffix(table.Type) == "" {
+	isMirror := slices.ContainsFunc(p.Options.Mirrors, func(m api.MirrorState) bool { return m.Target == table.String() })
+	if !isMirror || !p.Baseline.IsAliasFile(table) || dict.DatabaseSuffix(table.Type) == "" {
 		return false
 	}
 	source, err := load.Table(ctx, postfix, table, p.Baseline.UTF8())

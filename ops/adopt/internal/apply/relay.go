@@ -88,6 +88,7 @@ func Observe(ctx context.Context, config Config) (*observe.Host, error) {
 	if err != nil {
 		return nil, api.Errorf(api.Config, "%v", err).Advise("correct the configuration, or choose another with --config-dir")
 	}
+	host.Virtual = findVirtualUse(ctx, host, config.Agent)
 	return host, nil
 }
 

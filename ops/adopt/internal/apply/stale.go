@@ -9,10 +9,8 @@ import (
 	"postraft/dict"
 	"postraft/dict/fallback"
 	"postraft/ops/client"
-	"postraft/ops/internal/relay/mta"
 	"postraft/ops/internal/stale/forecast"
 	"postraft/ops/internal/stale/stalerule"
-	"postraft/proxy"
 )
 
 // This file tells the operator, at the end of a migration, where a stale table could still lose mail. The agent finds the same for its
@@ -39,13 +37,7 @@ func (r *Relay) forecast(ctx context.Context) (forecast.Forecast, error) {
 	if err != nil {
 		return forecast.Forecast{}, err
 	}
-	aliases := proxy.Aliases{}
-	for _, alias := range status.Aliases {
-		aliases[alias.Name] = alias.Table
-	}
-	var host mta.Host
-	host.Configure(mta.Settings{ConfigDir: r.master.ConfigDir, Aliases: aliases})
-	instance, err := host.Open(ctx)
+	instance, err := openInstance(ctx, r.master.ConfigDir, status)
 	if err != nil {
 		return forecast.Forecast{}, err
 	}

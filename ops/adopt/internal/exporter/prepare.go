@@ -113,9 +113,13 @@ func (e *Export) compareEntries(ctx context.Context, t *plan.Table) error {
 	t.State = plan.Differs
 	current, err := load.Table(ctx, e.postfix, t.Name, e.plan.Baseline.UTF8())
 	if err != nil {
-		return nil // The file is missing or unreadable, and will be replaced.
+		// The file is missing or unreadable, and will be replaced. The agent may remember its format.
+		if original := e.trackedOriginal(t); original.Type != "" {
+			t.IsAliasFile = original.Type == dict.TypeAliases
+		}
+		return nil
 	}
-	t.IsAliasFile = t.IsAliasFile || current.Aliases
+	t.IsAliasFile = current.Aliases // A site may build its aliases with postmap(1), which would take a colon for part of the name.
 	if current.Kind != load.SourceText && !e.plan.Baseline.IsAliasFile(t.Name) {
 		return nil // No text file agrees with the database, so both will be replaced.
 	}

@@ -2,6 +2,7 @@ package plan
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"postraft/dict"
@@ -11,6 +12,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/internal/postfix/stamp"
 	"postraft/ops/internal/relay/mirror"
+	"postraft/proxy"
 )
 
 // This file plans a revert (adopt --leave) for each table that main.cf or master.cf names. The original of a raft table
@@ -80,7 +82,7 @@ func (p *Plan) checkExpressions(isSpelledOut map[string]bool) error {
 func (p *Plan) revert(o occurrence, aliases []api.Alias) error {
 	raftTable, isRaft := strings.CutPrefix(o.table, dict.RaftType+":")
 	if observe.OnlyListsTables(o.parameter.Name) { // as in proxy_read_maps
-		if _, isRecorded := p.recordedEntry(o.parameter, o.word); isRaft || isRecorded {
+		if _, isRecorded := p.recordedEntry(o.parameter, o.word); isRaft || isRecorded || p.isUnusedLagQuery(o.table) {
 			p.removeApproval(o)
 		}
 		return nil
@@ -105,6 +107,14 @@ func (p *Plan) revert(o occurrence, aliases []api.Alias) error {
 		}
 	}
 	return nil
+}
+
+// isUnusedLagQuery reports whether a table is one of package lagfilter, and no filter has it any more. The baseline lacks the filters
+// that the migration has set, unless the operator has edited them.
+func (p *Plan) isUnusedLagQuery(table string) bool {
+	return strings.HasPrefix(table, proxy.LagQueryPrefix) && !slices.ContainsFunc(p.Baseline.Parameters, func(parameter *observe.Parameter) bool {
+		return !observe.OnlyListsTables(parameter.Name) && maincf.Names(parameter.Raw)[table]
+	})
 }
 
 // removeApproval removes a table from its list, together with the blank that the migration has put before it.

@@ -7,6 +7,7 @@ import (
 	"postraft/dict"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/internal/relay/adopted"
 	"postraft/proxy/postcmd"
 )
 
@@ -135,16 +136,28 @@ func (p *Plan) policy(param string) policy {
 			acceptsMirror: true,
 		}
 	}
-	if param == "virtual_mailbox_maps" {
-		name, _, _ := strings.Cut(p.Baseline.Value("virtual_transport"), ":")
-		if s, ok := p.Baseline.Service(name + "/unix"); ok && s.Command() != "virtual" {
-			return policy{note: "virtual(8) refuses proxy: here. It is not the virtual_transport; make sure that no transport table names it"}
+	if param == "virtual_mailbox_maps" && !p.needsVirtualDaemon() {
+		if p.Observed.Virtual == observe.NotExamined {
+			return policy{note: "virtual(8) refuses proxy: here. It is not the virtual_transport, but the transport tables were not read"}
 		}
+		return policy{}
 	}
 	if param == "mynetworks" && screensAfterMynetworks(p.Baseline) {
 		return policy{staysBecause: "permit_mynetworks uses it: " + admitsOnFailure, help: helpMirror, acceptsMirror: true}
 	}
 	return catalogPolicy(param)
+}
+
+// needsVirtualDaemon reports whether virtual(8) must be able to read its mailboxes. Once it has a mirror, it keeps that, because the queue
+// may still have mail for it.
+func (p *Plan) needsVirtualDaemon() bool {
+	name, _, _ := strings.Cut(p.Baseline.Value("virtual_transport"), ":")
+	service, exists := p.Baseline.Service(name + "/unix")
+	isDefault := !exists || service.Command() == "virtual"
+	hasMirror := slices.ContainsFunc(p.Observed.Record.Assignments, func(assigned adopted.Assignment) bool {
+		return strings.HasSuffix(assigned.Parameter, "/virtual_mailbox_maps")
+	})
+	return isDefault || hasMirror || p.Observed.Virtual == observe.InUse
 }
 
 // screensAfterMynetworks reports whether a postscreen_access_list continues after permit_mynetworks.

@@ -71,7 +71,7 @@ func ParseSource(source Source, name string, config *conf.Config) (*fsm.Table, [
 	}
 	typ, _, _ := strings.Cut(name, ":")
 	// postalias(1) compiles an alias database, but local(8) reads the text of any other type itself.
-	isAliases := dict.DatabaseSuffix(typ) != "" && mta.IsAliasDatabase(config, name)
+	isAliases := dict.DatabaseSuffix(typ) != "" && mta.HasAliasFormat(config, name, source.Path, source.Text)
 	if !dict.IsPattern(typ) {
 		typ = dict.TypeHash
 	}

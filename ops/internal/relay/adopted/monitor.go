@@ -60,6 +60,7 @@ type Monitor struct {
 	migrated  []string        // the configuration directories of the migrated instances, sorted
 	differed  map[string]bool // the directories of those that differed in the previous check
 	peers     *peerComparer
+	routes    map[string]*routeCache // by directory
 	posted    []finding
 	isFailing bool // the previous Check has failed, so a further failure is not logged
 }
@@ -69,6 +70,7 @@ type instance struct {
 	dir    string
 	record *Record
 	live   Live
+	setup  mta.Setup
 }
 
 // Open returns a Monitor that knows what earlier runs have stored.
@@ -82,6 +84,7 @@ func Open(config Config) *Monitor {
 		originals: originals,
 		migrated:  config.Store.Instances(),
 		peers:     newPeerComparer(config.Table),
+		routes:    map[string]*routeCache{},
 	}
 }
 
@@ -205,7 +208,9 @@ func (m *Monitor) readInstanceLocked(ctx context.Context, dir string, settings S
 		Aliases:          settings.Aliases,
 		UsesAgentSockets: opened.Config.UsesOwnSockets(),
 	}
-	return instance{dir: dir, record: record, live: live}, nil
+	setup := opened.Setup
+	setup.Mirrors = settings.Mirrors
+	return instance{dir: dir, record: record, live: live, setup: setup}, nil
 }
 
 // isOfOtherAgent reports whether an instance was migrated to another agent on this host.
@@ -282,7 +287,7 @@ func (m *Monitor) compareLocked(instances []instance) []finding {
 		if !slices.Contains(m.migrated, in.dir) {
 			continue
 		}
-		differences := slices.Concat(compareOwnFiles(in), Compare(in.record, in.live))
+		differences := slices.Concat(compareOwnFiles(in), Compare(in.record, in.live), m.compareDeliveryLocked(in))
 		differs[in.dir] = len(differences) > 0
 		if differs[in.dir] && m.differed[in.dir] {
 			findings = append(findings, m.configurationFinding(in.dir, differences))

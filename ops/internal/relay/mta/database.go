@@ -4,11 +4,13 @@ package mta
 // file finds out whether that was forgotten. A newer text alone proves nothing, because a deployment may have copied the same entries.
 
 import (
+	"bytes"
 	"context"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"postraft/dict"
 	"postraft/ops/internal/postfix"
@@ -67,8 +69,36 @@ func Databases(config *conf.Config) []Database {
 	return databases
 }
 
-// IsAliasDatabase reports whether the text of the table type:path has the format of aliases(5), whichever parameter reads the database.
-func IsAliasDatabase(config *conf.Config, name string) bool {
+// HasAliasFormat reports whether the text of the table type:path is meant for postalias(1). path is where that text was read.
+//
+// local(8) also accepts a database that postmap(1) has built from lines without a colon. For such a text, the database tells which program
+// the site uses. Without one, postmap is assumed unless newaliases(1) builds the table, or some line has a colon.
+func HasAliasFormat(config *conf.Config, name, path string, text []byte) bool {
+	if !isAliasDatabase(config, name) {
+		return false
+	}
+	aliases, skipped, err := dict.LoadSource(bytes.NewReader(text), dict.SourceOptions{Lenient: true, Verbatim: true, Aliases: true})
+	if err != nil || len(skipped) == 0 || dict.IsAliasText(bytes.NewReader(text)) {
+		return true
+	}
+
+	ctx, cancel := context.WithTimeout(context.Background(), markerTimeout)
+	defer cancel()
+	typ, _, _ := strings.Cut(name, ":")
+	if !isMissing(path + dict.DatabaseSuffix(typ)) {
+		// postalias(1) marks its databases with the entry "@".
+		if marker, _, err := postcmd.Commands(config.Dir()).Lookup(ctx, typ+":"+path, "@"); err == nil {
+			return marker == "@"
+		}
+	}
+	return aliases.Len() > 0 || isBuiltByNewaliases(config, name)
+}
+
+// markerTimeout limits the wait for a database that somebody is rebuilding.
+const markerTimeout = 5 * time.Second
+
+// isAliasDatabase reports whether local(8) reads the table type:path, or newaliases(1) builds it.
+func isAliasDatabase(config *conf.Config, name string) bool {
 	isTable := func(table string) bool { return dict.TrimProxy(conf.TrimDebug(table)) == name }
 	return isBuiltByNewaliases(config, name) || slices.ContainsFunc(config.UsedServices(), func(service *conf.Service) bool {
 		return slices.ContainsFunc(dict.Words(service.Value("alias_maps")), isTable)
@@ -80,9 +110,19 @@ func isBuiltByNewaliases(config *conf.Config, name string) bool {
 	return slices.Contains(dict.Words(config.Parameters()["alias_database"]), name)
 }
 
+// isBuiltByPostalias is HasAliasFormat for a table on this host.
+func isBuiltByPostalias(config *conf.Config, name string) bool {
+	if !isAliasDatabase(config, name) {
+		return false
+	}
+	_, path, _ := strings.Cut(name, ":")
+	text, err := os.ReadFile(path)
+	return err != nil || HasAliasFormat(config, name, path, text)
+}
+
 func compilerOf(use catalog.Use, config *conf.Config) []string {
 	switch {
-	case IsAliasDatabase(config, dict.TrimProxy(use.Table)):
+	case isBuiltByPostalias(config, dict.TrimProxy(use.Table)):
 		return []string{"postalias"}
 	case catalog.Of(use).Values == catalog.PrivateKeys:
 		return []string{"postmap", "-F"}
