@@ -116,6 +116,8 @@ var layers = map[string]layerRule{
 		forbidden: web,
 	},
 	"internal/postfix/localtarget": {forbidden: clusters},
+	"internal/postfix/dbfile":      {forbidden: clusters},
+	"internal/support/acl":         {forbidden: clusters},
 
 	"internal/postfix/cfedit": {forbidden: clusters},
 	"internal/service/bans":   {ops: []string{"internal/hold", "api", "tables", "internal/support/task"}, forbidden: web},
@@ -278,7 +280,7 @@ func TestImports_Layers(t *testing.T) {
 		for _, name := range file.imports {
 			relative, isOps := strings.CutPrefix(name, "postraft/ops/")
 			isOpenToAll := slices.Contains([]string{"internal/postfix", "internal/postfix/catalog", "internal/postfix/stamp", "internal/postfix/lagfilter",
-				"internal/postfix/localtarget"}, relative)
+				"internal/postfix/localtarget", "internal/postfix/dbfile", "internal/support/acl"}, relative)
 			if isOps && !isOpenToAll && !slices.Contains(rule.ops, relative) || under(name, rule.forbidden...) {
 				t.Errorf("%s imports %s, which its package must not know", file.path, name)
 			}

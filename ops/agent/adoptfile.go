@@ -14,8 +14,8 @@ import (
 	"postraft/ops/sourcesync"
 )
 
-// "postraft adopt" gives the agent mirrors, sources and aliases. These differ between relays, so it keeps them in a file of its own,
-// and one postraft.cf can be deployed everywhere. The lists of both files are joined. Where they configure the same thing,
+// "postraft adopt" gives the agent mirrors, sources, watched files and aliases. These differ between relays, so it keeps them in a
+// file of its own, and one postraft.cf can be deployed everywhere. The lists of both files are joined. Where they configure the same thing,
 // postraft.cf wins, and the command line and the environment override both.
 
 // adoptFileFor returns the path of that file: postraft-adopt.cf for postraft.cf.
@@ -33,6 +33,8 @@ func (s *Settings) loadAdoptFile() []error {
 		"alias":  s.hasAliasFor,
 		"mirror": s.hasMirrorFor,
 		"source": s.hasImportFor,
+
+		"watch-file": s.hasImportFor,
 	}
 	ownSources := len(s.sources)
 	file, errs := s.readFile(path)
@@ -76,9 +78,9 @@ func (s *Settings) hasMirrorFor(word string) bool {
 	return slices.ContainsFunc(s.mirrors, func(m mirrorSetting) bool { return m.target.Map == added.target.Map })
 }
 
-// hasImportFor reports whether the table of a valid source already has a source or a watched file.
+// hasImportFor reports whether the table of a valid source or watched file already has one of these.
 func (s *Settings) hasImportFor(word string) bool {
-	added, _ := parseSource(word)
-	return slices.ContainsFunc(s.sources, func(t sourcesync.Table) bool { return t.Table == added.Table }) ||
-		slices.ContainsFunc(s.watchFiles, func(file watchedFile) bool { return file.table == added.Table })
+	added, _ := parseWatchFile(word) // A source has the same syntax.
+	return slices.ContainsFunc(s.sources, func(t sourcesync.Table) bool { return t.Table == added.table }) ||
+		slices.ContainsFunc(s.watchFiles, func(file watchedFile) bool { return file.table == added.table })
 }

@@ -18,6 +18,7 @@ import (
 	"postraft/cluster/store"
 	"postraft/cluster/trust"
 	"postraft/ops/api"
+	"postraft/ops/internal/postfix/dbfile"
 	"postraft/ops/internal/support/fsutil"
 )
 
@@ -298,7 +299,7 @@ func (c *checker) checkTableFiles() {
 		c.checkWritable("mirror", filepath.Dir(m.target.Map))
 	}
 	for _, file := range c.settings.watchFiles {
-		if err := unix.Access(file.path, unix.R_OK); err != nil {
+		if err := unix.Access(dbfile.FileOf(file.path), unix.R_OK); err != nil {
 			c.warn("watch_file: open %s: %v: table %s is left unchanged until the file can be read", file.path, err, file.table)
 		}
 	}

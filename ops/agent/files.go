@@ -56,6 +56,8 @@ func (a *agent) newFileWatcher(ctx context.Context, settings *Settings, file wat
 		Format:  format,
 		Options: dict.SourceOptions{Clock: agreedClock{ctx: ctx, node: a.node.Node}},
 		Budget:  a.budget,
+
+		ConfigDir: settings.postfixConfig,
 		To: client.ChangeLimit{
 			Importer: a.coordinator.FileImporter(),
 			Percent:  settings.watchMaxChange,
@@ -124,7 +126,7 @@ func (a *agent) currentTable(name string) *fsm.Table {
 // managesFile reports whether the agent imports an adopted file, or writes it as a mirror.
 func (s *Settings) managesFile(file api.AdoptedFile) bool {
 	isWatched := slices.ContainsFunc(s.watchFiles, func(watched watchedFile) bool {
-		return watched.table == file.Table && filepath.Clean(watched.path) == filepath.Clean(file.Path)
+		return watched.table == file.Table && adopted.IsWatchedAs(file, watched.path)
 	})
 	isMirror := slices.ContainsFunc(s.mirrors, func(m mirrorSetting) bool {
 		return m.target.Map == filepath.Clean(file.Path) || m.target.String() == file.Database

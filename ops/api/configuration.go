@@ -15,4 +15,7 @@ type AgentConfiguration struct {
 
 	// HasFallbacks says that the agent supports fallback copies, as it does after version 1.3.
 	HasFallbacks bool `json:"has_fallbacks,omitempty"`
+
+	// Watchers names the nodes of the cluster that watch a file, by its table.
+	Watchers map[string][]string `json:"watchers,omitempty"`
 }

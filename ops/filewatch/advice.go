@@ -8,6 +8,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/tablefile"
 	"postraft/ops/api"
+	"postraft/ops/internal/postfix/dbfile"
 )
 
 // explainSyntaxError adds advice for the operator to the error of a file that cannot be parsed.
@@ -51,6 +52,9 @@ func (w *Watcher) explainImportError(err error) error {
 
 // tableCommand returns a subcommand of "postraft table" that reads the file as the Watcher does.
 func (w *Watcher) tableCommand(subcommand string) string {
+	if _, isDatabase := dbfile.ParseName(w.Path); isDatabase {
+		return fmt.Sprintf("postmap -s %s | postraft table %s %s -", tablefile.ShellQuote(w.Path), subcommand, w.Table)
+	}
 	words := []string{"postraft table", subcommand, w.Table, tablefile.ShellQuote(w.Path)}
 	if w.Type == dict.TypeAliases {
 		words = append(words, "--type", w.Type)

@@ -4,6 +4,8 @@
 // while, and never while somebody has it open for writing. A file that keeps changing is sampled; see
 // busy.go. A file with errors changes nothing. Several nodes may watch identical files for the same
 // table, because an import without differences writes nothing.
+//
+// The file may also be a database of Postfix that has no source text; see database.go.
 package filewatch
 
 import (
@@ -22,6 +24,7 @@ import (
 	"postraft/fsm"
 	"postraft/fsm/packed"
 	"postraft/ops/api"
+	"postraft/ops/internal/postfix/dbfile"
 	"postraft/ops/internal/support/filestate"
 	"postraft/ops/internal/support/fsutil"
 	"postraft/ops/internal/support/task"
@@ -44,7 +47,7 @@ const pollsPerTableCheck = 3
 // A Watcher keeps one table equal to one file. Set the exported fields before calling Run.
 type Watcher struct {
 	Table   string
-	Path    string
+	Path    string // of the file, or the type:path of a database of Postfix
 	Options dict.SourceOptions
 	To      api.Importer
 	Logger  *slog.Logger
@@ -52,6 +55,9 @@ type Watcher struct {
 	// Type is the type of the table, or dict.TypeAliases. Empty means the type of the existing
 	// table, or hash if there is none.
 	Type string
+
+	// ConfigDir is the configuration directory with which postmap(1) reads a database. Empty means the default.
+	ConfigDir string
 
 	// Budget limits the memory for reading the file. Nil means no limit.
 	Budget *budget.Budget
@@ -135,7 +141,7 @@ func (w *Watcher) prepare(poll filestate.Poll) {
 
 // poll checks the file once, and imports it if that is due.
 func (w *Watcher) poll(ctx context.Context) {
-	info, err := os.Stat(w.Path)
+	info, err := os.Stat(dbfile.FileOf(w.Path))
 	if err != nil {
 		w.lastSeen = nil
 		w.sawCreation = true

@@ -16,6 +16,7 @@ import (
 	"postraft/fsm"
 	"postraft/fsm/packed"
 	"postraft/ops/api"
+	"postraft/ops/internal/postfix/dbfile"
 	"postraft/ops/internal/support/fsutil"
 	"postraft/ops/tables"
 )
@@ -50,7 +51,7 @@ func (w *Watcher) readVersion(ctx context.Context, isBusy bool) (*version, error
 		textOptions.NoUTF8 = true
 	}
 
-	file, err := open(w.Path)
+	file, err := open(dbfile.FileOf(w.Path))
 	if err != nil {
 		return nil, err
 	}
@@ -60,19 +61,25 @@ func (w *Watcher) readVersion(ctx context.Context, isBusy bool) (*version, error
 	textOptions.Memory = memory
 
 	var text io.Reader = file
-	if isBusy {
+	format := w.Format
+	database, isDatabase := dbfile.ParseName(w.Path)
+	switch {
+	case isDatabase:
+		format = tablefile.Options{Format: tablefile.Text}
+		text, textOptions, err = w.listDatabase(ctx, database, textOptions)
+	case isBusy:
 		text, err = file.copyWholeLines(memory)
-		if err != nil {
-			return nil, err
-		}
 	}
-	parsed, parseErr := tablefile.Load(text, w.Path, typ, textOptions, w.Format)
+	if err != nil {
+		return nil, err
+	}
+	parsed, parseErr := tablefile.Load(text, w.Path, typ, textOptions, format)
 	if refusal := memory.Err(); refusal != nil {
 		return nil, refusal
 	}
 
 	// A concurrent write invalidates the result, whether or not the text could be parsed.
-	if !isBusy && file.hasChanged() {
+	if (!isBusy || isDatabase) && file.hasChanged() {
 		return nil, errBeingWritten
 	}
 	if parseErr != nil {
@@ -118,6 +125,8 @@ func open(path string) (openFile, error) {
 	case err != nil:
 	case !info.Mode().IsRegular():
 		err = fmt.Errorf("%s is not a regular file", path)
+	case isBorrowedThroughLink(path, info):
+		err = api.Errorf(api.Config, "it is a symbolic link to a private file of another user").Advise("watch that file itself")
 	case isOpenForWriting(file):
 		err = errBeingWritten
 	default:
@@ -125,6 +134,18 @@ func open(path string) (openFile, error) {
 	}
 	file.Close()
 	return openFile{}, err
+}
+
+// isBorrowedThroughLink reports whether a link leads to a file that its owner may be unable to read. A list manager could otherwise
+// replace its file by a link to the agent's settings, and have their passwords imported.
+func isBorrowedThroughLink(path string, target fs.FileInfo) bool {
+	const othersMayRead = 0o004
+	link, err := os.Lstat(path)
+	if err != nil || link.Mode()&fs.ModeSymlink == 0 || target.Mode()&othersMayRead != 0 {
+		return false
+	}
+	owner := link.Sys().(*syscall.Stat_t).Uid
+	return owner != 0 && int(owner) != os.Geteuid() && owner != target.Sys().(*syscall.Stat_t).Uid
 }
 
 // hasChanged reports whether somebody has written to the file since it was opened.

@@ -81,6 +81,9 @@ changes nothing. On a terminal, it lists only the tables that change, unless --v
 where Postfix needs them or is faster with them, and edits and reloads the configurations of Postfix and the agent. If a step
 fails, it restores them. On a relay without tables to migrate, it only connects Postfix to the agent.
 
+If a list manager or a panel keeps writing a table, --watch makes the agent import each change, and lets it read the file. On a
+terminal, --apply offers that for the files that seem to be generated.
+
 Repeating --apply repairs the relay. It puts back what a template has undone in main.cf, master.cf or the agent's settings. If
 an original file was edited, it carries only that edit over to the raft table. --lines template prints what the templates need.
 
@@ -108,6 +111,7 @@ func (c *adoptCommand) addFlags(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.StringArrayVar(&c.options.Only, "only", nil, "migrate only this `parameter`, table or raft table (repeatable)")
 	flags.StringArrayVar(&c.options.Except, "except", nil, "keep this `table` or parameter local; --apply remembers that (repeatable)")
+	flags.StringArrayVar(&c.options.Watch, "watch", nil, "with --apply, import each later change of the file of this `table` (repeatable)")
 	flags.StringVar(&c.options.Prefix, "prefix", "", "`prefix` for the names of the raft tables")
 	flags.StringArrayVar(&c.names, "name", nil, "`TABLE=NAME` names a raft table, which by default is named after the file (repeatable)")
 	flags.BoolVar(&c.options.Alias, "alias", false, "keep the names of proxied tables in main.cf, and print aliases for postraft.cf")
@@ -135,7 +139,7 @@ func (c *adoptCommand) addFlags(cmd *cobra.Command) {
 		cmd.MarkFlagsMutuallyExclusive("verify", name)
 	}
 	for _, name := range []string{
-		"only", "except", "repair", "prefix", "alias", "caches", "replace", "keep", "no-notes", "mirror-dir", "no-mirrors",
+		"only", "except", "watch", "repair", "prefix", "alias", "caches", "replace", "keep", "no-notes", "mirror-dir", "no-mirrors",
 	} {
 		cmd.MarkFlagsMutuallyExclusive("leave", name)
 	}
@@ -143,7 +147,7 @@ func (c *adoptCommand) addFlags(cmd *cobra.Command) {
 
 func (c *adoptCommand) checkArgs(cmd *cobra.Command, args []string) error {
 	isByHand := !c.apply && (c.yes || c.verify || c.leave || c.lines != "")
-	for _, name := range []string{"mirror-dir", "no-mirrors", "wait", "repair"} {
+	for _, name := range []string{"mirror-dir", "no-mirrors", "wait", "repair", "watch"} {
 		if cmd.Flags().Changed(name) && isByHand {
 			return fmt.Errorf("--%s needs --apply", name)
 		}

@@ -386,7 +386,7 @@ func (c *adoptCommand) generalNotes(m *migration) []string {
 	}
 	notes = append(notes, m.plan.Settings.FrontEndNotes(m.steps)...)
 	for _, table := range m.plan.Verified() {
-		if table.Mirror != "" && table.Source.Aliases {
+		if table.Mirror != "" && table.Source.Aliases && !isToBeWatched(m, table) {
 			notes = append(notes, fmt.Sprintf("after the migration, editing %s and running newaliases has no effect, "+
 				"and postraft status warns of it; instead run: postraft put %s NAME VALUE", table.Name.Map, table.Raft))
 		}
@@ -394,7 +394,7 @@ func (c *adoptCommand) generalNotes(m *migration) []string {
 
 	var watchFiles []string
 	for _, table := range m.plan.Verified() {
-		if isWatchable(table) {
+		if isWatchable(table) && !isToBeWatched(m, table) {
 			watchFiles = append(watchFiles, table.Raft+"="+table.Source.File)
 		}
 	}
@@ -404,6 +404,11 @@ func (c *adoptCommand) generalNotes(m *migration) []string {
 			strings.Join(watchFiles, ", "))
 	}
 	return notes
+}
+
+// isToBeWatched reports whether --watch or the operator's answer names a table.
+func isToBeWatched(m *migration, table *adopt.Table) bool {
+	return slices.Contains(m.plan.Options.Watch, table.Raft) || slices.Contains(m.plan.Options.Watch, table.Name.String())
 }
 
 // isWatchable reports whether a plain watch_file would import the text of a table as it is.

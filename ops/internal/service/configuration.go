@@ -23,7 +23,15 @@ func (s *Session) Configuration() (api.AgentConfiguration, error) {
 	if s.service.configuration == nil {
 		return api.AgentConfiguration{Fixed: []string{}}, nil
 	}
-	return s.service.configuration.Describe()
+	described, err := s.service.configuration.Describe()
+	if err != nil {
+		return api.AgentConfiguration{}, err
+	}
+	described.Watchers = map[string][]string{}
+	for _, file := range s.node.WatchedFiles() {
+		described.Watchers[file.Table] = append(described.Watchers[file.Table], file.Node)
+	}
+	return described, nil
 }
 
 // Reload makes the agent read its settings again.

@@ -116,6 +116,9 @@ func (r *Relay) reconfigure(ctx context.Context, p *plan.Plan, c *diff.Change) (
 	if err := r.prepareMirrorDir(ctx, p); err != nil {
 		return nil, api.Errorf(api.Config, "prepare the directory for mirrors: %v", err).Advise("choose another one with --mirror-dir")
 	}
+	if err := r.openWatchedFiles(ctx, c.Watches); err != nil {
+		return nil, err
+	}
 	postfixStages, isRunning, err := r.postfixStages(ctx, p, c)
 	if err != nil {
 		return nil, err

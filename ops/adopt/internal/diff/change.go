@@ -8,6 +8,7 @@ import (
 
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/plan"
+	"postraft/ops/api"
 	"postraft/ops/internal/postfix/cfedit"
 	"postraft/ops/internal/relay/adopted"
 )
@@ -37,6 +38,9 @@ type Change struct {
 	// These are the changes to the agent's own configuration.
 	AddedSettings   []observe.AgentSetting
 	RemovedSettings []observe.AgentSetting
+
+	// Watches are the files that the agent must be able to read because of AddedSettings.
+	Watches []api.AdoptedFile
 }
 
 // newChange returns the change that gives the parameters their wanted values. The caller adds the edits for the front end, and those
@@ -47,6 +51,7 @@ func newChange(observed *observe.Settings, wanted *plan.Wanted) *Change {
 		Record:          wanted.Record,
 		AddedSettings:   wanted.NewSettings,
 		RemovedSettings: wanted.ObsoleteSettings,
+		Watches:         wanted.Watches,
 	}
 	for _, edit := range c.Tables {
 		c.undo = append(c.undo, restoreParameter(observed, edit.Target))

@@ -12,6 +12,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/client"
 	"postraft/ops/internal/relay/adopted"
+	"postraft/ops/internal/relay/mta"
 )
 
 // This file presents a Change to the operator as Steps, which are shell commands with notes and warnings:
@@ -45,6 +46,9 @@ type Steps struct {
 	ListFiles []string `json:"list_files,omitempty"` // describes the plain list files, which stay local
 	FileEdits []string `json:"file_edits,omitempty"` // describes the edits of original files that are carried over
 	Pending   bool     `json:"pending"`              // the configuration is not completely migrated; set only for a preview
+
+	// Generated names the tables that a program seems to write. The operator can add them to Options.Watch.
+	Generated []string `json:"-"`
 
 	// Package apply works from these instead of the commands.
 	edits         *Change                 // nil if there is no table to migrate by hand
@@ -112,15 +116,23 @@ func ForApply(ctx context.Context, p *plan.Plan, agent *client.Client, config St
 	if err := p.AddLostSettings(ctx, agent, wanted); err != nil {
 		return nil, err
 	}
+	if err := p.AddWatches(wanted); err != nil {
+		return nil, err
+	}
 	steps, err := migrationSteps(ctx, p, wanted, config)
 	if err != nil {
 		return nil, err
 	}
 	steps.ListFiles = listFiles(p.Baseline)
+	steps.Generated = wanted.Generated
 	steps.addAccessWarnings(ctx, p.Observed)
+	steps.addOtherReaders(ctx, p, wanted)
 
 	originalEdits, err := importer.FindOriginalEdits(ctx, p, wanted.Record, agent)
 	if err != nil {
+		return nil, err
+	}
+	if err := originalEdits.CheckWatches(ctx, p, wanted.Watches); err != nil {
 		return nil, err
 	}
 	steps.originalEdits = originalEdits
@@ -136,6 +148,15 @@ func (s *Steps) addAccessWarnings(ctx context.Context, host *observe.Host) {
 	}
 	if len(host.Unreadable) > 0 {
 		s.Warnings = append(s.Warnings, fmt.Sprintf("the agent's settings were not checked, which needs root: %v", host.Unreadable[0]))
+	}
+}
+
+// addOtherReaders warns of the other Postfix instances on this host that keep reading a migrated file. A watched file stays current.
+func (s *Steps) addOtherReaders(ctx context.Context, p *plan.Plan, wanted *plan.Wanted) {
+	var host mta.Host
+	host.Configure(mta.Settings{ConfigDir: p.Baseline.Dir()})
+	for _, reader := range adopted.FindOtherReaders(ctx, &host, p.FrozenOriginals(wanted), p.Baseline.Dir()) {
+		s.Warnings = append(s.Warnings, fmt.Sprintf("%s: %s; %s", reader.Summary(), reader.Details(), reader.Advice(p.Observed.Agent.RunDir)))
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"postraft/dict"
 	"postraft/fsm/packed"
 	"postraft/ops/adopt/internal/load"
+	"postraft/ops/internal/postfix/dbfile"
 )
 
 // A table file is kept by hand for years, and has headings, disabled entries and an order of its own. So a revert does not
@@ -133,9 +134,9 @@ func hasNote(comment, note string) bool {
 // cutKey splits a line into its key as it is written, and the rest after the separator.
 func (e *textEditor) cutKey(line string) (key, rest string) {
 	if e.format.Aliases {
-		return load.CutKey(line, ":")
+		return dbfile.CutKey(line, ":")
 	}
-	return load.CutKey(line, dict.Blanks)
+	return dbfile.CutKey(line, dict.Blanks)
 }
 
 // keyOf returns the key of a line as the database has it.

@@ -22,7 +22,8 @@ import (
 // depend on what they have now:
 //
 //   - main.cf may name the file again already, for example because configuration management has overwritten the migrated main.cf. The
-//     plan calls that a Drift. Such a file keeps the edits that it has had since the migration.
+//     plan calls that a Drift. Such a file keeps the edits that it has had since the migration. So does a file that the agent watches,
+//     whose latest change may not be imported yet.
 //   - An alias file that local(8) never stopped reading is not overwritten. The entries of the raft table go to a new file beside it,
 //     such as /etc/aliases.raft, so that both local(8) and the users of the raft table keep their answers.
 
@@ -38,7 +39,7 @@ func (e *Export) chooseContents(ctx context.Context, t *plan.Table) error {
 	}
 
 	entries := raftTable.Permanent()
-	if e.isBackInUse(t) {
+	if e.isBackInUse(t) || e.plan.IsWatched(t.RaftTable) {
 		entries = e.mergeFileEdits(ctx, t, raftTable)
 	} else if e.trackedOriginal(t).IsEdited {
 		t.AddNote("its file has an edit that the raft table lacks, and that stays only in a backup; to keep it, first run --apply --repair")

@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"postraft/dict"
 	"postraft/fsm"
-	"postraft/fsm/packed"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/adopt/internal/verify"
@@ -52,7 +52,7 @@ func (o *OriginalEdits) findFileEdits(ctx context.Context, p *plan.Plan, wanted 
 		if !original.IsEdited || !isInScope {
 			continue
 		}
-		entries, err := o.readOriginal(ctx, original.AdoptedFile)
+		entries, err := adopted.ReadOriginal(ctx, o.postfix, original.AdoptedFile)
 		if err != nil {
 			o.Warnings = append(o.Warnings, fmt.Sprintf("the edit of %s cannot be carried over: %v", original.Path, err))
 			continue
@@ -77,20 +77,46 @@ func (o *OriginalEdits) findFileEdits(ctx context.Context, p *plan.Plan, wanted 
 	return nil
 }
 
-// readOriginal returns the entries that a file has now. A database without a text file is read through Postfix.
-func (o *OriginalEdits) readOriginal(ctx context.Context, file api.AdoptedFile) (*packed.Table, error) {
-	if file.Database == "" {
-		return adopted.ReadEntries(file)
+// warnOfKeptEdits names the edited files that --keep leaves out. A hook would otherwise report that all is well.
+func (o *OriginalEdits) warnOfKeptEdits(ctx context.Context, p *plan.Plan) {
+	if p.Observed.Agent.Err != nil {
+		return
 	}
-	name, err := dict.ParseName(file.Database)
-	if err != nil {
-		return nil, err
+	AskForCheck(ctx, o.agent)
+	originals, _ := adopted.Store(p.Observed.Agent.DataDir).Originals() // The agent's status has the same warning.
+	for _, original := range originals {
+		if original.IsEdited {
+			o.Warnings = append(o.Warnings, fmt.Sprintf("%s has changes that Postfix does not see, and --keep does not carry them over; "+
+				"repeat the command without --keep, and to import all later changes too, add --watch %s", original.Path, original.Table))
+		}
 	}
-	source, err := load.Fixed(ctx, o.postfix, name, !file.NoUTF8)
-	if err != nil {
-		return nil, err
+}
+
+// CheckWatches returns an error if a file that is to be watched would overwrite changes that its raft table has had since the migration.
+func (o *OriginalEdits) CheckWatches(ctx context.Context, p *plan.Plan, files []api.AdoptedFile) error {
+	for _, file := range files {
+		isImportedNow := slices.ContainsFunc(p.Shared(), func(t *plan.Table) bool { return t.RaftTable == file.Table })
+		if isImportedNow {
+			continue
+		}
+		inFile, err := adopted.ReadOriginal(ctx, o.postfix, file)
+		if err != nil {
+			return api.Errorf(api.Config, "--watch %s: read %s: %v", file.Table, file.Path, err)
+		}
+		table, err := o.fetchTable(ctx, file.Table)
+		if err != nil {
+			return err
+		}
+		inTable := table.Permanent()
+		if i := slices.IndexFunc(o.fileEdits, func(e fileEdit) bool { return e.original.Table == file.Table }); i >= 0 {
+			inTable = o.fileEdits[i].ApplyTo(table).Entries
+		}
+		if inTable.Digest() != inFile.Digest() {
+			return api.Errorf(api.BadData, "--watch %s: the raft table has other entries than %s, which would overwrite them", file.Table, file.Path).
+				Advise("nothing was changed; make the two equal, and repeat the command without --keep")
+		}
 	}
-	return packed.Build(source.All)
+	return nil
 }
 
 // fetchTable returns the current version of a raft table, with its entries.

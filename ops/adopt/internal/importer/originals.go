@@ -3,9 +3,7 @@ package importer
 import (
 	"context"
 	"fmt"
-	"os"
 
-	"postraft/dict"
 	"postraft/fsm/packed"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/plan"
@@ -47,6 +45,7 @@ func FindOriginalEdits(ctx context.Context, p *plan.Plan, wanted *adopted.Record
 	edits.findFallbackUpdates(p)
 	if p.Options.Keep {
 		// With --keep, the raft tables must stay as they are. Both kinds of edits could change them: a new query does at the next sync.
+		edits.warnOfKeptEdits(ctx, p)
 		return edits, nil
 	}
 	edits.findSourceUpdates(p)
@@ -85,8 +84,10 @@ func RecordFiles(ctx context.Context, p *plan.Plan, agent *client.Client) {
 	var files []api.AdoptedFile
 	byName := map[string]*plan.Table{}
 	for _, t := range p.Verified() {
-		if t.Source != nil && t.Source.Kind != load.SourceServer {
-			files = append(files, adoptedFile(t))
+		if t.HasOriginalFile() {
+			file := t.Original()
+			file.Digest = packed.DigestOf(t.Source.All).String()
+			files = append(files, file)
 			byName[t.RaftTable] = t
 		}
 	}
@@ -106,23 +107,4 @@ func RecordFiles(ctx context.Context, p *plan.Plan, agent *client.Client) {
 			t.Notes = append(t.Notes, fmt.Sprintf("the agent will not warn if the file changes later: %s", why))
 		}
 	}
-}
-
-// adoptedFile describes the text of a table, or its database if there is no text.
-func adoptedFile(t *plan.Table) api.AdoptedFile {
-	file := api.AdoptedFile{
-		Table:  t.RaftTable,
-		Path:   t.Name.Map,
-		Type:   t.Source.Type,
-		NoUTF8: t.Source.NoUTF8,
-		Digest: packed.DigestOf(t.Source.All).String(),
-	}
-	if t.Source.Aliases {
-		file.Type = dict.TypeAliases
-	}
-	if _, err := os.Stat(t.Name.Map); err != nil {
-		file.Path = t.Source.File
-		file.Database = t.Name.String()
-	}
-	return file
 }

@@ -10,6 +10,7 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm/packed"
+	"postraft/ops/internal/postfix/dbfile"
 	"postraft/proxy/postcmd"
 )
 
@@ -32,10 +33,10 @@ func Fixed(ctx context.Context, postfix postcmd.Postfix, name dict.Name, smtputf
 		return readText(name.Map, opts)
 	}
 
-	opts.Aliases = isAliasDatabase(ctx, postfix, name)
+	opts.Aliases = dbfile.IsAliases(ctx, postfix, name)
 	fromText, textErr := readText(name.Map, opts)
 	fromDatabase, err := listDatabase(ctx, postfix, name, opts)
-	if errors.Is(err, errNoListing) && textErr == nil {
+	if errors.Is(err, dbfile.ErrNoListing) && textErr == nil {
 		fromText.Note = "databases of this type cannot be listed: entries that are only in the database would be missed"
 		return fromText, nil
 	}
@@ -46,12 +47,6 @@ func Fixed(ctx context.Context, postfix postcmd.Postfix, name dict.Name, smtputf
 		return fromDatabase, nil
 	}
 	return preferText(name, fromText, fromDatabase), nil
-}
-
-// isAliasDatabase reports whether postalias(1) has built a database, which it marks with the entry "@".
-func isAliasDatabase(ctx context.Context, postfix postcmd.Postfix, name dict.Name) bool {
-	marker, _, _ := postfix.Lookup(ctx, name.String(), "@") // If postmap fails here, listDatabase reports the same failure.
-	return marker == "@"
 }
 
 // preferText returns the content of the text if the database agrees with it. Otherwise it returns that of the database, with the
@@ -102,44 +97,18 @@ func readText(path string, opts dict.SourceOptions) (*Source, error) {
 		ends += ":"
 	}
 	for line := range strings.Lines(string(text)) {
-		if key, _ := CutKey(line, ends); key != "" && key[0] != '#' {
+		if key, _ := dbfile.CutKey(line, ends); key != "" && key[0] != '#' {
 			s.ExtraKeys = append(s.ExtraKeys, key)
 		}
 	}
 	return s, nil
 }
 
-// CutKey cuts a line at the first of the characters in ends that is neither quoted nor escaped. If there is none, for example because a
-// quote is never closed, it cuts at the first such character anywhere.
-func CutKey(line, ends string) (key, rest string) {
-	quoted := false
-	for i := 0; i < len(line); i++ {
-		switch c := line[i]; {
-		case c == '\\':
-			i++
-		case c == '"':
-			quoted = !quoted
-		case !quoted && strings.IndexByte(ends, c) >= 0:
-			return line[:i], line[i+1:]
-		}
-	}
-	if i := strings.IndexAny(line, ends); i >= 0 {
-		return line[:i], line[i+1:]
-	}
-	return line, ""
-}
-
-// errNoListing means that Postfix cannot list databases of this type.
-var errNoListing = errors.New("databases of this type cannot be listed")
-
 // listDatabase returns all entries of a database, byte for byte, or an error. It leaves out only those that postalias(1) adds.
 func listDatabase(ctx context.Context, postfix postcmd.Postfix, name dict.Name, opts dict.SourceOptions) (*Source, error) {
-	out, stderr, err := postfix(ctx, "postmap", nil, "-s", name.String())
+	text, err := dbfile.Text(ctx, postfix, name, opts)
 	if err != nil {
-		if strings.Contains(stderr, "sequence operation is not supported") { // dict_alloc.c
-			return nil, errNoListing
-		}
-		return nil, postcmd.CommandError("postmap", stderr, err)
+		return nil, err
 	}
 	typ, err := postfix.DatabaseType(ctx, name)
 	if err != nil {
@@ -148,26 +117,11 @@ func listDatabase(ctx context.Context, postfix postcmd.Postfix, name dict.Name, 
 
 	// The entries pass through the parser for source text, so that they meet the same limits as those of a file. None may be skipped.
 	opts.Lenient = false
-	s, err := parseFixed(SourceDatabase, name.Map+dict.DatabaseSuffix(typ), sourceTextOf(string(out), opts), opts)
+	s, err := parseFixed(SourceDatabase, name.Map+dict.DatabaseSuffix(typ), text, opts)
 	if err != nil {
 		return nil, fmt.Errorf("a raft table cannot hold all entries that postmap -s %s lists: %w", name, err)
 	}
 	return s, nil
-}
-
-// sourceTextOf converts the output of "postmap -s" to source text. The two look alike, but a listed key can begin with #, for example.
-func sourceTextOf(listing string, opts dict.SourceOptions) []byte {
-	var text bytes.Buffer
-	w := dict.NewSourceWriter(&text)
-	w.Options = opts
-	for line := range strings.Lines(listing) {
-		key, value := CutKey(strings.TrimSuffix(line, "\n"), "\t")
-		isMarker := opts.Aliases && dict.IsAliasMarker([]byte(key))
-		if !isMarker {
-			w.Entry([]byte(key), []byte(value)) // A bytes.Buffer does not fail.
-		}
-	}
-	return text.Bytes()
 }
 
 // IsStoredAs reports whether postalias(1) turns a value into the stored one. It normalizes blanks and quotes, so that "a,b" is

@@ -56,8 +56,9 @@ type Permission string
 
 // The permissions that User.May can test.
 const (
-	MayRead  Permission = "-r"
-	MayWrite Permission = "-w"
+	MayRead   Permission = "-r"
+	MayWrite  Permission = "-w"
+	MaySearch Permission = "-x"
 )
 
 // May reports whether the user has a permission for a file. The caller must be root or that user.

@@ -40,6 +40,8 @@ type Agent struct {
 
 	HasFallbacks bool // it supports fallback copies
 
+	Watchers map[string][]string // see api.AgentConfiguration
+
 	overridden []string // the names of the settings that its command line or environment gives, so that files have no effect
 }
 
@@ -60,7 +62,13 @@ func findAgent(ctx context.Context, config HostConfig, record *adopted.Record) A
 		ConfigFile: described.File,
 		AdoptFile:  described.AdoptFile,
 	}
-	return Agent{AgentPaths: paths, Status: status, HasFallbacks: described.HasFallbacks, overridden: described.Fixed}
+	return Agent{
+		AgentPaths:   paths,
+		Status:       status,
+		HasFallbacks: described.HasFallbacks,
+		Watchers:     described.Watchers,
+		overridden:   described.Fixed,
+	}
 }
 
 // Table returns the description of a raft table, and whether the agent has it.

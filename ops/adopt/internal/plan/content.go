@@ -97,7 +97,7 @@ func (p *Plan) decideByContent(t *Table) {
 	case p.gainsRules(t):
 		t.exclude("Postfix skips its rules with $number here, but would use them behind proxy:",
 			"remove these rules, or write proxy: before the table if they should route mail")
-	case t.Source.Private && !t.chosenByName:
+	case t.Source.Private && !t.chosenByName && !slices.ContainsFunc(p.Options.Watch, t.isNamedBy):
 		t.exclude("private: "+whyPrivate,
 			fmt.Sprintf("every Postfix process can look up a raft table; to share it anyway, use --only %s", t.Name))
 	case t.Source.Kind == load.SourceServer && t.Source.Entries == 0:

@@ -25,6 +25,7 @@ import (
 type Options struct {
 	Only    []string          // import only these parameters, tables or raft tables; empty means all
 	Except  []string          // keep these parameters, tables or raft tables local
+	Watch   []string          // make the agent import the later changes of the files of these tables or raft tables
 	Repair  bool              // migrate no table that an earlier run has not migrated
 	Prefix  string            // prefix of the names of raft tables
 	Names   map[string]string // names of raft tables, by maptype:mapname of the Postfix table

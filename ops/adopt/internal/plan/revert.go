@@ -72,6 +72,7 @@ func (p *Plan) WantedAfterRevert() *Wanted {
 		wanted.ObsoleteSettings = append(wanted.ObsoleteSettings, AliasSetting(alias))
 	}
 	p.addObsoleteMirrors(wanted)
+	p.addObsoleteWatches(wanted)
 	return wanted
 }
 

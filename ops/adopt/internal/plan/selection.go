@@ -124,10 +124,13 @@ func (p *Plan) originalOf(replacement adopted.Replacement) string {
 
 // IsNamedByOnly reports whether --only names a raft table that an earlier run has migrated, or its original.
 func (p *Plan) IsNamedByOnly(raftTable string) bool {
-	return slices.ContainsFunc(p.Options.Only, func(word string) bool {
-		return word == raftTable || slices.ContainsFunc(p.Record.Replacements, func(replacement adopted.Replacement) bool {
-			return replacement.RaftTable == raftTable && dict.TrimProxy(word) == p.originalOf(replacement)
-		})
+	return slices.ContainsFunc(p.Options.Only, func(word string) bool { return p.namesMigrated(word, raftTable) })
+}
+
+// namesMigrated reports whether a word is the name of a raft table that an earlier run has migrated, or of its original.
+func (p *Plan) namesMigrated(word, raftTable string) bool {
+	return word == raftTable || slices.ContainsFunc(p.Record.Replacements, func(replacement adopted.Replacement) bool {
+		return replacement.RaftTable == raftTable && dict.TrimProxy(word) == p.originalOf(replacement)
 	})
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/api"
 	"postraft/ops/internal/relay/adopted"
 )
 
@@ -22,6 +23,9 @@ type Wanted struct {
 
 	NewSettings      []observe.AgentSetting // the agent needs these, and lacks them
 	ObsoleteSettings []observe.AgentSetting // the agent may have these, and should not
+
+	Watches   []api.AdoptedFile // the original files that NewSettings make the agent watch
+	Generated []string          // the type:name of the tables that a program seems to write, and that the agent could watch
 
 	Record       *adopted.Record
 	Replacements []adopted.Replacement // those that Record gains

@@ -46,12 +46,16 @@ type finding struct {
 // The flags may include --yes only together with --keep. Otherwise the command carries over the edits of all original files, as they
 // are when it runs, and so can delete entries on every relay. The operator must see that plan first.
 func (m *Monitor) adoptCommand(configDir string, flags ...string) string {
+	return adoptCommand(m.config.RunDir, configDir, flags)
+}
+
+func adoptCommand(runDir, configDir string, flags []string) string {
 	words := append([]string{"postraft", "adopt", "--apply"}, flags...)
 	if configDir != "" {
 		words = append(words, "--config-dir", tablefile.ShellQuote(configDir))
 	}
-	if m.config.RunDir != api.DefaultRunDir {
-		words = append(words, "--run-dir", tablefile.ShellQuote(m.config.RunDir))
+	if runDir != api.DefaultRunDir && runDir != "" {
+		words = append(words, "--run-dir", tablefile.ShellQuote(runDir))
 	}
 	return strings.Join(words, " ")
 }
@@ -124,7 +128,8 @@ func (m *Monitor) editFinding(f *trackedFile, configDir string) finding {
 		advice = "move such aliases to a file that is not migrated, and add that to alias_maps; then, " + advice
 	case f.edit.File != nil && f.merge.Entries.Digest() == f.edit.File.Digest():
 		// A watched file replaces the whole table, which loses nothing only while nobody else has changed that.
-		advice += "; to let the file replace the table whenever it changes, reload the agent with this in postraft.cf: " + watchSetting(f)
+		advice += "; to let the file replace the table whenever it changes, reload the agent with this in postraft.cf: watch_file = " +
+			WatchSetting(f.AdoptedFile)
 	}
 	return finding{
 		Table:   f.Table,
@@ -133,17 +138,6 @@ func (m *Monitor) editFinding(f *trackedFile, configDir string) finding {
 		Advice:  advice,
 		Impact:  api.ImpactOutdated,
 	}
-}
-
-func watchSetting(f *trackedFile) string {
-	word := f.Table + "=" + f.Path
-	if f.Type == dict.TypeAliases {
-		word = f.Type + ":" + word
-	}
-	if strings.ContainsAny(word, dict.Separators) {
-		word = "{" + word + "}"
-	}
-	return "watch_file = " + word
 }
 
 // postLocked replaces this relay's findings on the board, and logs the new ones.

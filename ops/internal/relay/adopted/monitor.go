@@ -6,17 +6,18 @@ import (
 	"errors"
 	"log/slog"
 	"os"
-	"path/filepath"
 	"slices"
 	"sync"
 
 	"postraft/fsm"
+	"postraft/fsm/packed"
 	"postraft/ops/api"
 	"postraft/ops/internal/postfix/cfedit"
 	"postraft/ops/internal/relay/board"
 	"postraft/ops/internal/relay/dbsettings"
 	"postraft/ops/internal/relay/mta"
 	"postraft/ops/internal/relay/site"
+	"postraft/proxy/postcmd"
 )
 
 // Config is the configuration of a Monitor. All fields are required.
@@ -110,7 +111,7 @@ func (m *Monitor) Digest(table, path string) string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	f := m.originals.files[table]
-	if f == nil || filepath.Clean(f.Path) != filepath.Clean(path) {
+	if f == nil || !IsWatchedAs(f.AdoptedFile, path) {
 		return ""
 	}
 	return f.Digest
@@ -144,9 +145,15 @@ func (m *Monitor) checkLocked(ctx context.Context) error {
 	dirByTable := m.dirsByTableLocked(instances)
 	m.discoverOriginalsLocked(instances)
 	m.retireOriginalsLocked(instances, dirByTable)
+	m.originals.read = func(file api.AdoptedFile) (*packed.Table, error) {
+		return ReadOriginal(ctx, postcmd.Commands(settings.ConfigDir), file)
+	}
 	trackErr := m.originals.check(settings.Manages)
 	findings := slices.Concat(m.compareLocked(instances), m.serverFileFindings(dirByTable))
-	findings = append(findings, m.compareWithPeersLocked(ctx, settings)...)
+	findings = slices.Concat(findings, m.compareWithPeersLocked(ctx, settings), m.otherReaderFindingsLocked(ctx, dirByTable, settings))
+	for _, in := range instances {
+		findings = append(findings, unreadableMirrorFindings(in)...)
+	}
 	for _, f := range m.originals.sorted() {
 		if f.IsEdited {
 			findings = append(findings, m.editFinding(f, cmp.Or(dirByTable[f.Table], settings.ConfigDir)))

@@ -1,6 +1,8 @@
 package adopted
 
 import (
+	"bytes"
+	"context"
 	"errors"
 	"io/fs"
 	"maps"
@@ -13,6 +15,8 @@ import (
 	"postraft/fsm"
 	"postraft/fsm/packed"
 	"postraft/ops/api"
+	"postraft/ops/internal/postfix/dbfile"
+	"postraft/proxy/postcmd"
 )
 
 // A tracker notices the edits of original files that their tables lack.
@@ -34,6 +38,9 @@ type tracker struct {
 	table func(name string) *fsm.Table // see Config.Table
 	files map[string]*trackedFile      // by table
 	saved []Original                   // as the store has them
+
+	// read returns the entries that a file has now.
+	read func(api.AdoptedFile) (*packed.Table, error)
 }
 
 // A trackedFile is an Original with what the tracker keeps in memory only.
@@ -56,7 +63,7 @@ type pendingEdit struct {
 // openTracker returns a tracker with the files of earlier runs. After an error, it is usable but empty.
 func openTracker(store Store, table func(string) *fsm.Table) (*tracker, error) {
 	saved, err := store.Originals()
-	t := &tracker{store: store, table: table, files: map[string]*trackedFile{}, saved: saved}
+	t := &tracker{store: store, table: table, files: map[string]*trackedFile{}, saved: saved, read: ReadEntries}
 	for _, o := range saved {
 		t.files[o.Table] = &trackedFile{Original: o, isBaseUnsaved: !store.hasBase(o.Table)}
 	}
@@ -155,8 +162,8 @@ func (t *tracker) checkFile(f *trackedFile, table *fsm.Table) error {
 	}
 
 	switch {
-	case f.Database != "" && hasTableChanged:
-		// The agent cannot read a database, so sites import it from a job. The next change of the table must count as that import.
+	case f.Database != "" && f.edit.File == nil && hasTableChanged:
+		// The agent cannot read this database, so the site imports it from a job. The next change of the table must count as that import.
 		f.rebase("")
 	case f.edit.File != nil && !f.hasNewsFor(table):
 		f.rebase(f.edit.File.Digest().String())
@@ -173,7 +180,7 @@ func (t *tracker) saveBase(f *trackedFile, table *fsm.Table) error {
 	if !f.isBaseUnsaved {
 		return nil
 	}
-	if base := f.findBase(table); base != nil {
+	if base := t.findBase(f, table); base != nil {
 		if err := t.store.saveBase(f.Table, base); err != nil {
 			return err
 		}
@@ -183,11 +190,11 @@ func (t *tracker) saveBase(f *trackedFile, table *fsm.Table) error {
 }
 
 // findBase returns the entries of the base, or nil if neither the table nor the file still has them.
-func (f *trackedFile) findBase(table *fsm.Table) *packed.Table {
+func (t *tracker) findBase(f *trackedFile, table *fsm.Table) *packed.Table {
 	if entries := table.Permanent(); f.isBase(entries) {
 		return entries
 	}
-	if entries, err := ReadEntries(f.AdoptedFile); err == nil && f.isBase(entries) {
+	if entries, err := t.read(f.AdoptedFile); err == nil && f.isBase(entries) {
 		return entries
 	}
 	return nil
@@ -199,7 +206,7 @@ func (f *trackedFile) isBase(entries *packed.Table) bool {
 
 // readEdit reads a new version of a file. One that the agent cannot read counts as an edit too, because root may be able to carry it over.
 func (t *tracker) readEdit(f *trackedFile, current stamp) {
-	entries, _ := ReadEntries(f.AdoptedFile)
+	entries, _ := t.read(f.AdoptedFile)
 	f.pendingEdit = pendingEdit{
 		editStamp: current,
 		edit:      Edit{Base: t.store.Base(f.Original), File: entries},
@@ -237,6 +244,24 @@ func stampOf(path string) (stamp, error) {
 		return stamp{}, err
 	}
 	return stamp{Size: info.Size(), Modified: info.ModTime().UnixNano()}, nil
+}
+
+// ReadOriginal is like ReadEntries, but also reads a database without source text.
+func ReadOriginal(ctx context.Context, postfix postcmd.Postfix, file api.AdoptedFile) (*packed.Table, error) {
+	name, isDatabase := dbfile.ParseName(file.Database)
+	if !isDatabase {
+		return ReadEntries(file)
+	}
+	format := dict.SourceOptions{Verbatim: true, NoUTF8: file.NoUTF8, Aliases: dbfile.IsAliases(ctx, postfix, name)}
+	text, err := dbfile.Text(ctx, postfix, name, format)
+	if err != nil {
+		return nil, err
+	}
+	content, _, err := dict.LoadSource(bytes.NewReader(text), format)
+	if err != nil {
+		return nil, err
+	}
+	return packed.Build(content.All())
 }
 
 // ReadEntries returns the entries that Postfix would get from the text of a file.

@@ -224,6 +224,9 @@ func install(tempPath, path string, suffixes []string, ifExists safefile.IfExist
 			TempName: "." + filepath.Base(path+suffix) + ".postraft-new",
 		}
 		files[suffix], err = batch.Add(path+suffix, options, func(out *os.File) error {
+			if err := keepGroupAccess(out, options.Like); err != nil {
+				return err
+			}
 			_, err := io.Copy(out, built)
 			return err
 		})

@@ -1,0 +1,99 @@
+package apply
+
+// The agent does not run as root, and a list manager usually hides its files from other users. This file lets the agent read a file that
+// it is to watch. It uses access control lists, because a group would also let it write, and would take effect only after its restart.
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"syscall"
+
+	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/api"
+	"postraft/ops/internal/support/acl"
+)
+
+// openWatchedFiles makes sure that the agent can read some files.
+func (r *Relay) openWatchedFiles(ctx context.Context, files []api.AdoptedFile) error {
+	for _, file := range files {
+		agent, err := r.Host.Agent.User()
+		if err != nil {
+			return err
+		}
+		if err := openTo(ctx, agent, file.Path); err != nil {
+			return api.Errorf(api.Config, "let the agent's user %s read %s: %v", agent.Name, file.Path, err).
+				Advise("the configuration was not changed; give that user access yourself, and repeat the command")
+		}
+	}
+	return nil
+}
+
+// openTo grants a user what it lacks to read a file: the right to search each directory on the way, and to read the file itself.
+func openTo(ctx context.Context, agent observe.User, path string) error {
+	dir, err := filepath.EvalSymlinks(filepath.Dir(path))
+	if err != nil {
+		return err
+	}
+	var dirs []string
+	for parent := dir; parent != filepath.Dir(parent); parent = filepath.Dir(parent) {
+		dirs = append(dirs, parent)
+	}
+	for _, parent := range slices.Backward(dirs) {
+		maySearch, err := agent.May(ctx, observe.MaySearch, parent)
+		if err != nil {
+			return err
+		}
+		if !maySearch {
+			if err := grant(agent, parent, acl.Search); err != nil {
+				return err
+			}
+		}
+	}
+
+	mayRead, err := agent.May(ctx, observe.MayRead, path)
+	if err != nil || mayRead {
+		return err
+	}
+	if err := grantSuccessors(agent, dir, path); err != nil { // This takes the mode of the file before the grant widens its mask.
+		return err
+	}
+	return grant(agent, path, acl.Read)
+}
+
+// grant follows no symbolic link, with which the owner of the directory could have any file of the host opened to the agent.
+func grant(agent observe.User, path string, rights acl.Rights) error {
+	file, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, 0)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	if err := acl.Grant(file, acl.User(agent.UID), rights); err != nil {
+		return fmt.Errorf("%s: %w", path, err)
+	}
+	return nil
+}
+
+// grantSuccessors lets the user read the files that a generator renames into the place of the present one. That concerns all new files of
+// the directory, so it is done only in the generator's own, and never in one of root such as /etc/postfix.
+func grantSuccessors(agent observe.User, dirPath, path string) error {
+	dir, err := os.OpenFile(dirPath, os.O_RDONLY|syscall.O_DIRECTORY|syscall.O_NOFOLLOW, 0)
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	dirInfo, err := dir.Stat()
+	if err != nil {
+		return err
+	}
+	if dirInfo.Sys().(*syscall.Stat_t).Uid == 0 {
+		return nil
+	}
+	info, err := os.Stat(path)
+	if err != nil {
+		return err
+	}
+	return acl.GrantNewFiles(dir, acl.User(agent.UID), info.Mode().Perm())
+}

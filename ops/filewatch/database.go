@@ -1,0 +1,26 @@
+package filewatch
+
+// Some panels change a database of Postfix in place, and keep no source text. The path of such a watched file is the name of its table,
+// such as hash:/var/spool/postfix/plesk/virtual. The Watcher looks at virtual.db for changes, and has postmap(1) list it.
+
+import (
+	"bytes"
+	"context"
+	"io"
+
+	"postraft/dict"
+	"postraft/ops/internal/postfix/dbfile"
+	"postraft/proxy/postcmd"
+)
+
+// listDatabase returns the entries of a database as source text, and the options with which to parse that.
+func (w *Watcher) listDatabase(ctx context.Context, name dict.Name, options dict.SourceOptions) (io.Reader, dict.SourceOptions, error) {
+	postfix := postcmd.Commands(w.ConfigDir)
+	options.Verbatim = true
+	options.Aliases = dbfile.IsAliases(ctx, postfix, name)
+	text, err := dbfile.Text(ctx, postfix, name, options)
+	if err != nil {
+		return nil, options, unreadableError(err)
+	}
+	return bytes.NewReader(text), options, nil
+}

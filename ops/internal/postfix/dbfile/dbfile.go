@@ -1,0 +1,86 @@
+// Package dbfile reads the entries of a Postfix database, such as virtual.db for the table hash:/etc/postfix/virtual.
+//
+// Postfix reads only that file. It may be older than its source text, and a panel such as Plesk writes it without any text. This package
+// lists it with postmap(1), and turns the listing into source text, so that its entries meet the same parser and limits as all others.
+package dbfile
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"path/filepath"
+	"strings"
+
+	"postraft/dict"
+	"postraft/proxy/postcmd"
+)
+
+// ErrNoListing means that Postfix cannot list databases of this type.
+var ErrNoListing = errors.New("databases of this type cannot be listed")
+
+// ParseName returns the table that a text of the form type:/path names. isDatabase is false for any other text, such as a plain path.
+func ParseName(text string) (name dict.Name, isDatabase bool) {
+	name, err := dict.ParseName(text)
+	return name, err == nil && dict.DatabaseSuffix(name.Type) != "" && filepath.IsAbs(name.Map)
+}
+
+// FileOf returns the file of the database that a text names. It returns any other text unchanged.
+func FileOf(text string) string {
+	if name, isDatabase := ParseName(text); isDatabase {
+		return name.Map + dict.DatabaseSuffix(name.Type)
+	}
+	return text
+}
+
+// IsAliases reports whether postalias(1) has built a database, which it marks with the entry "@".
+func IsAliases(ctx context.Context, postfix postcmd.Postfix, name dict.Name) bool {
+	marker, _, _ := postfix.Lookup(ctx, name.String(), "@") // If postmap fails here, Text reports the same failure.
+	return marker == "@"
+}
+
+// Text returns all entries of a database as source text in the given format. It leaves out only those that postalias(1) adds.
+func Text(ctx context.Context, postfix postcmd.Postfix, name dict.Name, format dict.SourceOptions) ([]byte, error) {
+	out, stderr, err := postfix(ctx, "postmap", nil, "-s", name.String())
+	if err == nil {
+		return sourceTextOf(string(out), format), nil
+	}
+	if strings.Contains(stderr, "sequence operation is not supported") { // dict_alloc.c
+		return nil, ErrNoListing
+	}
+	return nil, postcmd.CommandError("postmap", stderr, err)
+}
+
+// sourceTextOf converts the output of "postmap -s" to source text. The two look alike, but a listed key can begin with #, for example.
+func sourceTextOf(listing string, opts dict.SourceOptions) []byte {
+	var text bytes.Buffer
+	w := dict.NewSourceWriter(&text)
+	w.Options = opts
+	for line := range strings.Lines(listing) {
+		key, value := CutKey(strings.TrimSuffix(line, "\n"), "\t")
+		isMarker := opts.Aliases && dict.IsAliasMarker([]byte(key))
+		if !isMarker {
+			w.Entry([]byte(key), []byte(value)) // A bytes.Buffer does not fail.
+		}
+	}
+	return text.Bytes()
+}
+
+// CutKey cuts a line at the first of the characters in ends that is neither quoted nor escaped. If there is none, for example because a
+// quote is never closed, it cuts at the first such character anywhere.
+func CutKey(line, ends string) (key, rest string) {
+	quoted := false
+	for i := 0; i < len(line); i++ {
+		switch c := line[i]; {
+		case c == '\\':
+			i++
+		case c == '"':
+			quoted = !quoted
+		case !quoted && strings.IndexByte(ends, c) >= 0:
+			return line[:i], line[i+1:]
+		}
+	}
+	if i := strings.IndexAny(line, ends); i >= 0 {
+		return line[:i], line[i+1:]
+	}
+	return line, ""
+}

@@ -1,0 +1,39 @@
+package adopted
+
+// The agent can watch the original file of a table, and then imports each of its changes. This file relates an original to the setting
+// watch_file, which names either its text or its database:
+//
+//	watch_file = lists=/var/lib/mailman3/data/postfix_lmtp
+//	watch_file = virtual=hash:/var/spool/postfix/plesk/virtual
+
+import (
+	"path/filepath"
+	"strings"
+
+	"postraft/dict"
+	"postraft/ops/api"
+	"postraft/ops/internal/postfix/dbfile"
+)
+
+// WatchSetting returns the value of watch_file for an original.
+func WatchSetting(file api.AdoptedFile) string {
+	word := file.Table + "=" + file.Path
+	switch {
+	case file.Database != "":
+		word = file.Table + "=" + file.Database
+	case file.Type == dict.TypeAliases:
+		word = file.Type + ":" + word
+	}
+	if strings.ContainsAny(word, dict.Separators) {
+		return "{" + word + "}"
+	}
+	return word
+}
+
+// IsWatchedAs reports whether the path in a watch_file names the text or the database of an original.
+func IsWatchedAs(file api.AdoptedFile, path string) bool {
+	if name, isDatabase := dbfile.ParseName(path); isDatabase {
+		return path == file.Database || filepath.Clean(name.Map) == filepath.Clean(file.Path)
+	}
+	return filepath.Clean(path) == filepath.Clean(file.Path)
+}
