@@ -99,7 +99,7 @@ func TestFindOriginalEdits(t *testing.T) {
 	}{
 		"edited":              {record: usesTable, text: "bob 2\n", want: []string{"1 added, 0 changed, 0 deleted", `"bob"`, "nothing is deleted"}},
 		"emptied":             {record: usesTable, want: []string{"has no entries"}},
-		"--keep":              {record: usesTable, text: "bob 2\n", options: plan.Options{Keep: true}},
+		"--keep":              {record: usesTable, text: "bob 2\n", options: plan.Options{Keep: true}, want: []string{"--keep does not carry"}},
 		"of another instance": {text: "bob 2\n"},
 		"--repair":            {text: "ann 2\n", options: plan.Options{Repair: true}, want: []string{"0 changed", "NOT carried over", "nothing is deleted"}},
 	} {

@@ -109,6 +109,7 @@ func (c *checker) auditInstance(scope pass.Scope) {
 		configuration := settings.New(c.Pass)
 		configuration.AuditMainCF()
 		configuration.AuditMasterCF()
+		configuration.AuditNextHopTables()
 	}
 	if !c.Site.IsRestricted() {
 		c.services.Audit(scope)

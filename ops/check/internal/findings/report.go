@@ -115,7 +115,7 @@ func OncePerLine(problems api.Problems) api.Problems {
 	}
 	hasBadKey := map[location]bool{}
 	for _, problem := range problems {
-		if problem.Kind == api.IneffectiveKey && problem.File != "" {
+		if problem.Kind == api.IneffectiveKey && problem.File != "" && problem.Key != "" {
 			hasBadKey[location{file: problem.File, line: problem.Line}] = true
 		}
 	}

@@ -86,7 +86,12 @@ func (p *Pass) sourceOf(table string) *model.File {
 
 // Accepts reports whether an entry has "nocheck: KIND" in its note, or in the comment above it.
 func (p *Pass) Accepts(e model.Entry, kind api.ProblemKind) bool {
-	for _, match := range acceptance.FindAllStringSubmatch(p.remarksOn(e), -1) {
+	return IsAcceptedBy(p.remarksOn(e), kind)
+}
+
+// IsAcceptedBy reports whether a note or a comment has "nocheck: KIND".
+func IsAcceptedBy(remarks string, kind api.ProblemKind) bool {
+	for _, match := range acceptance.FindAllStringSubmatch(remarks, -1) {
 		if slices.Contains(dict.Words(strings.ToLower(match[1])), string(kind)) {
 			return true
 		}

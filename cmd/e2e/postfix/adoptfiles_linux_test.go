@@ -1,0 +1,81 @@
+package postfix
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"postraft/cmd/e2e/internal/clitest"
+	"postraft/cmd/internal/kit"
+	"postraft/dict/testkit"
+)
+
+// pipeLayout is a site on which virtual(8) gets no mail.
+func pipeLayout() fileLayout {
+	return fileLayout{database: "lmdb", virtualTransport: "deliver", aliasBuilder: "postalias", listFormat: "text", listMode: 0o644}
+}
+
+// TestAdopt_LaterRouteToVirtual ensures that a route to a daemon without its mirror is a problem until a repair, and that the mirror stays
+// readable for that daemon, or is a problem too.
+func TestAdopt_LaterRouteToVirtual(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	s := newFileSite(t, pipeLayout())
+	s.Start()
+	s.apply("", "--yes --only boxes --only routes", 0)
+	if strings.Contains(s.files(), "-o virtual_mailbox_maps") {
+		t.Error("virtual(8) has got a mirror although it gets no mail")
+	}
+	wantAll(t, s.agent.Must("", "put", "routes", "other.test", "virtual:"), "stays in the queue", "--repair")
+	s.followWarning("virtual(8) has no mirror of table boxes")
+	s.wantDeliveries(s.postfix, "after the repair", map[string]string{"bob@other.test": "bob as " + mailboxUser})
+
+	mirrors, err := filepath.Glob(s.agent.Path("*-mirrors/boxes*"))
+	kit.Must(t, err)
+	s.shell("chgrp postfix " + strings.Join(mirrors, " ") + " && chmod 640 " + strings.Join(mirrors, " "))
+	for _, name := range []string{"carl", "dora"} {
+		s.agent.Must("", "put", "--wait-all", "boxes", name+"@other.test", name+"/")
+		s.wantDeliveries(s.postfix, "with the mode 640", map[string]string{name + "@other.test": name + " as " + mailboxUser})
+	}
+	if info, err := os.Stat(mirrors[0]); err != nil || info.Mode().Perm() != 0o640 {
+		t.Errorf("the mirror has lost its mode: %v, %v", info, err)
+	}
+	s.agent.Must("", "status", "--check")
+
+	s.shell("chmod 600 " + strings.Join(mirrors, " "))
+	s.awaitStatus("virtual(8) cannot read the mirror")
+}
+
+// TestAdopt_OffersToWatch ensures that only a person is asked about a generated file, and that --yes warns instead.
+func TestAdopt_OffersToWatch(t *testing.T) {
+	t.Parallel()
+	s := newFileSite(t, pipeLayout())
+	terminal := clitest.NewCLI(t, s.agent.Path("run"))
+	args := []string{"adopt", "--apply", "--config-dir", s.Config(), "--only", "addresses"}
+	wantAll(t, terminal.RunOnTerminal("no\nno", args...).Out, "Watch these files", "--watch addresses", "not confirmed")
+	s.apply("", "--only addresses", 64, "seems to be generated")
+
+	wantAll(t, terminal.RunOnTerminal("yes\nyes", args...).Out, "Watch these files", "Postfix uses the raft tables")
+	wantAll(t, s.files(), "addresses="+s.Path("lists/addresses"))
+}
+
+// TestAdoptRepair_DatabaseWithoutText ensures that the hook of a panel carries the changes of a database over, also after a change in the
+// cluster, and that a file is not watched later if it would overwrite that change.
+func TestAdoptRepair_DatabaseWithoutText(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	layout := pipeLayout()
+	layout.listFormat = "database"
+	s := newFileSite(t, layout)
+	s.apply("", "--yes --only addresses", 0, "it has no source text")
+	s.generateLists("two")
+	s.apply("", "--yes --repair --keep", 0, "--keep does not carry them over")
+	s.agent.Must("", "put", "addresses", "own@relay.test", "deliver:")
+	s.apply("", "--yes --repair", 0, `added: "two@relay.test"`)
+	s.agent.Must("", "get", "addresses", "own@relay.test")
+
+	s.apply("", "--yes --repair --watch addresses", 65, "would overwrite them")
+	s.agent.Must("", "delete", "addresses", "own@relay.test")
+	s.apply("", "--yes --repair --watch addresses", 0, "addresses="+s.listTable())
+}

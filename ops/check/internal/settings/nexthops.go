@@ -1,0 +1,191 @@
+package settings
+
+// smtp(8) looks up its password and its TLS policy by the next hop, exactly as the route spells it. With
+//
+//	relayhost = [smtp.example.com]:587
+//
+// the keys "[smtp.example.com]" and "smtp.example.com:587" are never found, and mail is sent without the login or the policy. Only for a
+// password, smtp(8) also tries the bare name of the host. This file reports such keys. passwords.go has the other faults of a login.
+//
+// A key counts only if it names the host of a next hop that has no entry at all. Many sites list several spellings, to be safe.
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+
+	"postraft/dict"
+	"postraft/fsm"
+	"postraft/ops/api"
+	"postraft/ops/check/internal/model"
+	"postraft/ops/check/internal/pass"
+	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/internal/relay/mta"
+	"postraft/ops/route"
+)
+
+// The parameters whose keys are next hops.
+const (
+	passwordMaps  = "smtp_sasl_password_maps"
+	tlsPolicyMaps = "smtp_tls_policy_maps"
+)
+
+// nextHopForm matches a next hop, and captures its host with or without brackets. It is strict about the port, because a key that is
+// printed must not be the beginning of a misplaced "user:password".
+var nextHopForm = regexp.MustCompile(`^(?:\[([^\]\s]+)\]|([^\[\]:@\s]+))(?::(?:\d{1,5}|smtps?|ssmtp|submissions?))?$`)
+
+// hostOf returns the host of a next hop, or "" if the text is none.
+func hostOf(nextHop string) string {
+	parts := nextHopForm.FindStringSubmatch(nextHop)
+	if parts == nil {
+		return ""
+	}
+	return cmp.Or(parts[1], parts[2])
+}
+
+// A readTable is the content of a raft table or of a file.
+type readTable struct {
+	*fsm.Table
+	name    string         // as in api.Problem.Table
+	file    *model.File    // nil for a raft table
+	skipped []dict.Problem // the lines of a table of passwords that Postfix ignores; their texts are secret
+}
+
+// read returns the content of a table as main.cf names it. isRead is false if that is not known.
+func (c *Checker) read(table string) (content readTable, isRead bool) {
+	if name := c.RaftTable(table); name != "" {
+		return readTable{Table: c.After(name), name: name, file: cmp.Or(c.Files[name], c.Site.Sources[name])}, c.After(name) != nil
+	}
+	name := dict.TrimProxy(table)
+	if !model.HasSourceText(name) {
+		return readTable{}, false
+	}
+	source, err := c.ReadSource(name)
+	if err != nil {
+		return readTable{}, false // Usually only root can read the passwords.
+	}
+	parsed, skipped, err := model.ParseSource(source, name, c.Config)
+	if err != nil {
+		return readTable{}, false
+	}
+	return readTable{Table: parsed, name: name, file: &model.File{Source: source, Table: parsed}, skipped: skipped}, true
+}
+
+// A keyedByNextHop is the tables of one of the two parameters.
+type keyedByNextHop struct {
+	parameter  string
+	uses       []model.Use
+	tables     []readTable
+	isComplete bool // all of them were read
+}
+
+func (c *Checker) readParameter(parameter string) keyedByNextHop {
+	list := keyedByNextHop{parameter: parameter, isComplete: true}
+	isSeen := map[string]bool{}
+	for _, service := range c.Config.UsedServices() {
+		for _, use := range service.Tables() {
+			if use.Parameter != parameter || use.InPipeline {
+				continue
+			}
+			list.uses = append(list.uses, model.NewUse(use, service))
+			if isSeen[use.Table] {
+				continue
+			}
+			isSeen[use.Table] = true
+			if content, isRead := c.read(use.Table); isRead {
+				list.tables = append(list.tables, content)
+			} else {
+				list.isComplete = false
+			}
+		}
+	}
+	return list
+}
+
+// AuditNextHopTables reports the passwords and TLS policies that do not fit the relay hosts.
+func (c *Checker) AuditNextHopTables() {
+	if c.Site.IsRestricted() {
+		return
+	}
+	passwords := c.readParameter(passwordMaps)
+	policies := c.readParameter(tlsPolicyMaps)
+	if len(passwords.tables)+len(policies.tables) == 0 {
+		return
+	}
+	routes := mta.FindRoutes(c.Config, func(use catalog.Use) (mta.Listing, bool) {
+		content, isRead := c.read(use.Table)
+		if !isRead {
+			return mta.Listing{}, false
+		}
+		return mta.Listing{Type: content.Type, Entries: content.After(nil)}, true
+	})
+	c.auditKeys(passwords, routes)
+	c.auditKeys(policies, routes)
+	c.auditLogins(passwords)
+}
+
+// auditKeys reports the keys that miss a next hop because of their brackets or their port.
+func (c *Checker) auditKeys(list keyedByNextHop, routes mta.Routes) {
+	hops := routes.NextHops()
+	unserved := map[string]string{} // the next hops without an entry, by host
+	for _, hop := range hops {
+		if host := hostOf(hop); host != "" && !list.serves(hop) {
+			unserved[host] = hop
+		}
+	}
+
+	for _, table := range list.tables {
+		for e := range model.EntriesOf(table.name, table.Table) {
+			hop, isMissed := unserved[hostOf(e.Key)]
+			if _, isNextHop := slices.BinarySearch(hops, e.Key); e.IsRule() || !isMissed || isNextHop {
+				continue
+			}
+			problem := api.Problem{
+				Kind: api.IneffectiveKey,
+				Key:  e.Key,
+				Message: fmt.Sprintf("the key %s in %s does not match the next hop %s, because the brackets and the port must be the same",
+					e.Key, list.parameter, hop),
+				Hint: "write " + hop,
+			}
+			// Without a relay host, a bare name is also the next hop of the mail for that domain.
+			mayBeDomain := e.Key == hostOf(e.Key) && c.Config.Value("relayhost") == ""
+			if routes.IsComplete && list.isComplete && !mayBeDomain {
+				c.report(table, e.Key, problem, c.AddProblem)
+			} else {
+				c.report(table, e.Key, problem, c.AddRemark)
+			}
+		}
+	}
+}
+
+// serves reports whether smtp(8) finds an entry for a next hop.
+func (list keyedByNextHop) serves(hop string) bool {
+	keys := []string{hop}
+	if list.parameter == passwordMaps {
+		keys = append(keys, hostOf(hop))
+	}
+	for _, table := range list.tables {
+		for _, key := range keys {
+			if answer, err := model.LookupRaft(table.Table, route.Query{Key: key}); err != nil || answer.Found {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// report completes a problem by the place of an entry, and passes it to add unless that entry accepts it. The key is not printed.
+func (c *Checker) report(table readTable, key string, problem api.Problem, add func(api.Problem)) {
+	problem.Table = table.name
+	remarks := table.Item([]byte(key)).Permanent.Note
+	if table.file != nil {
+		place := table.file.PlaceOf(key)
+		problem.File = table.file.Path
+		problem.Line = place.Line
+		remarks += "\n" + place.Comment
+	}
+	if !pass.IsAcceptedBy(remarks, problem.Kind) {
+		add(problem)
+	}
+}

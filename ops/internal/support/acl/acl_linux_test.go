@@ -1,0 +1,60 @@
+package acl
+
+import (
+	"os"
+	"os/user"
+	"path/filepath"
+	"testing"
+)
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// TestGrant ensures that a grant opens a file to one user or group and to nobody else, and that new files inherit a default.
+func TestGrant(t *testing.T) {
+	const (
+		uid = 54321
+		gid = 54322
+	)
+	granted := &user.User{Uid: "54321", Gid: "1"}
+	inGroup := &user.User{Uid: "54323", Gid: "54322"}
+	stranger := &user.User{Uid: "54324", Gid: "54324"}
+	dirPath := t.TempDir()
+	must(t, os.Chmod(filepath.Dir(dirPath), 0o755))
+	must(t, os.Chmod(dirPath, 0o700))
+	path := filepath.Join(dirPath, "table")
+	must(t, os.WriteFile(path, nil, 0o600))
+	dir, err := os.Open(dirPath)
+	must(t, err)
+	defer dir.Close()
+	file, err := os.Open(path)
+	must(t, err)
+	defer file.Close()
+	want := func(path string, account *user.User, obstacle string) {
+		t.Helper()
+		if got := FindObstacle(path, account); got != obstacle {
+			t.Errorf("the obstacle of user %s is %q, want %q", account.Uid, got, obstacle)
+		}
+	}
+
+	want(path, granted, path)
+	must(t, Grant(file, Group(gid), Read))
+	must(t, Grant(file, User(uid), Read))
+	want(path, granted, dirPath)
+	want(path, inGroup, dirPath)
+	must(t, Grant(dir, User(uid), Search))
+	want(path, granted, "")
+	want(path, stranger, path)
+	must(t, os.Chmod(path, 0o600)) // This clears the mask.
+	want(path, granted, path)
+
+	must(t, GrantNewFiles(dir, User(uid), 0o640))
+	successor := filepath.Join(dirPath, "successor")
+	must(t, os.WriteFile(successor, nil, 0o666))
+	want(successor, granted, "")
+	want(successor, stranger, successor)
+}
