@@ -1,8 +1,10 @@
 package postfix
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -58,6 +60,13 @@ func TestAdopt_OffersToWatch(t *testing.T) {
 
 	wantAll(t, terminal.RunOnTerminal("yes\nyes", args...).Out, "Watch these files", "Postfix uses the raft tables")
 	wantAll(t, s.files(), "addresses="+s.Path("lists/addresses"))
+	testkit.Eventually(t, "what a further relay would learn", func() error {
+		described, err := s.agent.Admin(testkit.LongPatience).Configuration(t.Context())
+		if !slices.Equal(described.Watchers["addresses"], []string{"n1"}) {
+			return fmt.Errorf("the watchers are %v, %v", described.Watchers, err)
+		}
+		return nil
+	})
 }
 
 // TestAdoptRepair_DatabaseWithoutText ensures that the hook of a panel carries the changes of a database over, also after a change in the

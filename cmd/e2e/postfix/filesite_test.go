@@ -90,7 +90,8 @@ func newFileSite(t *testing.T, layout fileLayout) *fileSite {
 	s.writeTable("postmap", "boxes", "ann@box.test ann/\nbob@other.test bob/\n")
 	separator := map[string]string{"postalias": ": ", "postmap": " "}[layout.aliasBuilder]
 	s.writeTable(layout.aliasBuilder, "aliases", "help"+separator+localUser+"\n")
-	s.asListManager(fmt.Sprintf(`echo 'choir: "|%s choir"' >commands && postalias -c %s %s:commands`, s.Path("deliver"), s.Config(), layout.database))
+	s.asListManager(fmt.Sprintf(`echo 'choir: "|%s choir"' >commands && postalias -c %s %s:commands`,
+		s.Path("deliver"), s.Config(), layout.database))
 	s.generateLists("one")
 	return s
 }

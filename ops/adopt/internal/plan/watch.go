@@ -109,8 +109,9 @@ func (p *Plan) IsWatched(raftTable string) bool {
 func (p *Plan) adviseOnWriter(wanted *Wanted, t *Table) {
 	file := t.Original()
 	if nodes := p.Observed.Agent.Watchers[t.RaftTable]; len(nodes) > 0 {
-		wanted.Warnings = append(wanted.Warnings, fmt.Sprintf("%s watches the file of the raft table %s, so changes of %s on this host will have no effect",
-			strings.Join(nodes, " and "), t.RaftTable, file.Path))
+		warning := fmt.Sprintf("%s watches the file of the raft table %s, so changes of %s on this host will have no effect",
+			strings.Join(nodes, " and "), t.RaftTable, file.Path)
+		wanted.Warnings = append(wanted.Warnings, warning)
 		return
 	}
 	why := p.whyGenerated(file)
