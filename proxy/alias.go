@@ -1,12 +1,9 @@
 package proxy
 
 import (
-	"encoding/json"
-	"os"
 	"path/filepath"
 
 	"postraft/dict"
-	"postraft/dict/safefile"
 )
 
 // aliasesFile is the file in the agent's run directory from which a front end learns the aliases while the agent is down.
@@ -24,21 +21,12 @@ func (s *Server) Aliases() Aliases { return *s.aliases.Load() }
 
 // Save writes the aliases to a run directory, for LoadAliases.
 func (a Aliases) Save(runDir string) error {
-	options := safefile.Options{IfExists: safefile.Overwrite, Mode: 0o644}
-	return safefile.WriteFunc(filepath.Join(runDir, aliasesFile), options, func(file *os.File) error {
-		return json.NewEncoder(file).Encode(a)
-	})
+	return saveJSON(filepath.Join(runDir, aliasesFile), a)
 }
 
 // LoadAliases returns the aliases that were last saved in a run directory.
 func LoadAliases(runDir string) (Aliases, error) {
-	text, err := os.ReadFile(filepath.Join(runDir, aliasesFile))
-	if err != nil {
-		return nil, err
-	}
-	var aliases Aliases
-	err = json.Unmarshal(text, &aliases)
-	return aliases, err
+	return loadJSON[Aliases](filepath.Join(runDir, aliasesFile))
 }
 
 // resolve returns the name of the raft table that answers for name. ok is false if no raft table does.

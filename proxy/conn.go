@@ -43,6 +43,8 @@ type conn struct {
 	list  attrList
 	req   request
 
+	confirmation []byte // buffer for the request that confirms a miss; see confirm.go
+
 	pending pendingLookup  // for the request in c.in, if the event loop has already forwarded it
 	flight  *sharing.Query // the current lookup, while identical ones may be waiting for its answer; see share.go
 	search  sharing.Search

@@ -54,6 +54,13 @@ func lookupIn(table, key string) string {
 
 // serveWithStock starts a server whose stock service has a real socket, which the event loop needs.
 func serveWithStock(t *testing.T, config proxy.Config, reply replyFunc) *harness {
+	return serveWithStockAs(t, config, reply, func(svc *proxy.Service) {
+		svc.Approve(proxy.ParseApproval("proxy:mysql:aliases proxy:mysql:boxes proxy:mysql:elsewhere"))
+	})
+}
+
+// serveWithStockAs is serveWithStock with a function that configures the service.
+func serveWithStockAs(t *testing.T, config proxy.Config, reply replyFunc, configure func(*proxy.Service)) *harness {
 	path := filepath.Join(t.TempDir(), "s")
 	listener, err := net.Listen("unix", path)
 	if err != nil {
@@ -76,7 +83,7 @@ func serveWithStock(t *testing.T, config proxy.Config, reply replyFunc) *harness
 		serving.Wait() // This hangs if the server has leaked a connection.
 	})
 	return serve(t, config, func(svc *proxy.Service) {
-		svc.Approve(proxy.ParseApproval("proxy:mysql:aliases proxy:mysql:boxes proxy:mysql:elsewhere"))
+		configure(svc)
 		svc.Passthrough = stock
 	})
 }

@@ -39,56 +39,84 @@ type FallbackAuditor interface {
 	IsServerSuspect(c fallback.Copy) bool
 }
 
-// A copiedTable is a table of the stock service that has a fallback copy, for the time of one request.
-type copiedTable struct {
-	*table
-	copy   fallback.Copy
+// A serverTable is an SQL or LDAP table in whose place a raft table can answer, for the time of one request. It is of one of two kinds:
+//
+//   - The client has asked for it by name, and it has a fallback copy.
+//   - The client has asked for a raft table, and it is the original that confirms the miss (confirm.go).
+type serverTable struct {
+	*table           // the one that the client has asked for
+	stockName string // the maptype:mapname under which the stock service knows it
+	standIn   string // the raft table that can answer in its place
+
+	copy   fallback.Copy // zero for an original
 	health *tableHealth
 	server *serverHealth
 }
 
-// fallbackOf returns the fallback copy that can answer the current request, if there is one.
-func (c *conn) fallbackOf(t *table) (copiedTable, bool) {
+func (t serverTable) isOriginal() bool {
+	return t.handle != nil
+}
+
+// serverTableOf returns the table on a server to which the current request is forwarded, if a raft table can answer in its place.
+func (c *conn) serverTableOf(t *table) (serverTable, bool) {
 	if c.s.cfg.Fallbacks == nil || c.req.op != opLookup && c.req.op != opOpen {
-		return copiedTable{}, false
+		return serverTable{}, false
 	}
+	if t.handle != nil {
+		original, isConfirmed := c.originalOf(t.raftName)
+		if !isConfirmed {
+			return serverTable{}, false
+		}
+		return serverTable{
+			table:     t,
+			stockName: original.Name,
+			standIn:   t.raftName,
+			health:    c.s.health.table(t.raftName),
+			server:    c.s.health.server(original.Server),
+		}, true
+	}
+
 	tableFallback, hasFallback := c.s.cfg.Fallbacks.Copies()[t.name]
 	if !hasFallback {
-		return copiedTable{}, false
+		return serverTable{}, false
 	}
-	return copiedTable{
-		table:  t,
-		copy:   tableFallback,
-		health: c.s.health.table(tableFallback.Table),
-		server: c.s.health.server(tableFallback.Server),
+	return serverTable{
+		table:     t,
+		stockName: t.name,
+		standIn:   tableFallback.Table,
+		copy:      tableFallback,
+		health:    c.s.health.table(tableFallback.Table),
+		server:    c.s.health.server(tableFallback.Server),
 	}, true
 }
 
-// forwardOrFallBack answers a request through the stock service, or from the fallback copy if the table's server fails. It returns false if
+// forwardOrFallBack answers a request through the stock service, or from the raft table if the table's server fails. It returns false if
 // the request was interrupted, and has got no reply.
-func (c *conn) forwardOrFallBack(t copiedTable, raw []byte) bool {
+func (c *conn) forwardOrFallBack(t serverTable, raw []byte) bool {
 	out, err := c.askServer(t, raw)
 	if c.isInterrupted(err) {
 		return false
 	}
-	var reply stockReply
+	reply := stockReply{status: statusRetry}
 	if err == nil {
 		reply = parseStockReply(out[len(c.out):]) // The reply has been appended to the output that was pending.
 	}
-	if err != nil || reply.status == statusRetry {
+	switch {
+	case t.isOriginal() && !reply.isAnswer():
+		c.answerUnconfirmed(t)
+	case reply.status == statusRetry:
 		c.answerFromFallback(t)
-		return true
+	default:
+		c.compareWithFallback(t, reply)
+		c.passOn(t.table, out)
 	}
-
-	c.compareWithFallback(t, reply)
-	c.passOn(t.table, out)
 	return true
 }
 
 // compareWithFallback shows the server's answer to the FallbackAuditor, if there is one.
-func (c *conn) compareWithFallback(t copiedTable, reply stockReply) {
+func (c *conn) compareWithFallback(t serverTable, reply stockReply) {
 	auditor, isAudited := c.s.cfg.Fallbacks.(FallbackAuditor)
-	if isAudited && c.req.op == opLookup && reply.isAnswer() {
+	if isAudited && !t.isOriginal() && c.req.op == opLookup && reply.isAnswer() {
 		auditor.Compare(t.copy, c.keyForServer(), fallback.Answer{Found: reply.status == statusOK, Value: string(reply.value)})
 	}
 }
@@ -103,7 +131,7 @@ func (c *conn) keyForServer() []byte {
 }
 
 // answerFromFallback answers the current request without the stock service.
-func (c *conn) answerFromFallback(t copiedTable) {
+func (c *conn) answerFromFallback(t serverTable) {
 	if c.req.op == opOpen {
 		c.replyUnavailable(t.name)
 		return
@@ -129,7 +157,7 @@ func (c *conn) answerFromFallback(t copiedTable) {
 }
 
 // lookUpInFallback returns the fallback copy's answer, or an error if that is not safe to give.
-func (c *conn) lookUpInFallback(t copiedTable) (fallback.Answer, error) {
+func (c *conn) lookUpInFallback(t serverTable) (fallback.Answer, error) {
 	fallbacks := c.s.cfg.Fallbacks
 	state, err := fallbacks.State(t.copy.Table)
 	if err != nil {

@@ -48,9 +48,9 @@ func (c *conn) isFallbackInRule(raftTable string) bool {
 	return rule != nil && slices.Contains(rule.Copies, raftTable)
 }
 
-// checkMissAfterFallback returns an error if the current miss would reject a recipient, and a copy that may lack that recipient has
+// checkMissAfterFallback returns an error if a miss would reject a recipient, and a copy that may lack that recipient has
 // recently answered "not found".
-func (c *conn) checkMissAfterFallback(t *table) error {
+func (c *conn) checkMissAfterFallback(miss stale.Miss) error {
 	searchStart := c.arrived.Add(-maxSearchTime)
 	if !c.s.health.lastMiss.isAfter(searchStart) {
 		return nil
@@ -59,7 +59,7 @@ func (c *conn) checkMissAfterFallback(t *table) error {
 	if rule == nil {
 		return nil // No copy has told this instance "not found"; see isFallbackInRule.
 	}
-	candidates, err := c.tablesThatCouldAccept(t, rule)
+	candidates, err := c.tablesThatCouldAccept(miss, rule)
 	if err != nil {
 		return err
 	}
@@ -72,9 +72,9 @@ func (c *conn) checkMissAfterFallback(t *table) error {
 	return nil
 }
 
-// tablesThatCouldAccept returns nothing if the current miss in t is harmless. If Postfix would reject a recipient after it, the result
+// tablesThatCouldAccept returns nothing if a miss is harmless. If Postfix would reject a recipient after it, the result
 // has the raft tables in which a new entry would make that recipient valid.
-func (c *conn) tablesThatCouldAccept(t *table, rule *stale.Rule) ([]string, error) {
+func (c *conn) tablesThatCouldAccept(miss stale.Miss, rule *stale.Rule) ([]string, error) {
 	stored, err := c.s.cfg.Fallbacks.State(anyTable)
 	if err != nil {
 		return nil, fmt.Errorf("a fallback copy has answered, and the tables have become unavailable since: %w", err)
@@ -84,7 +84,6 @@ func (c *conn) tablesThatCouldAccept(t *table, rule *stale.Rule) ([]string, erro
 	targets := func() stale.Targets {
 		return c.svc.targets.get(rule, decoded)
 	}
-	miss := stale.Miss{Table: t.name, RaftTable: t.raftName, Key: c.req.key}
 	return rule.RejectsOrBounces(miss, decoded, targets), nil
 }
 

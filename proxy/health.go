@@ -1,7 +1,7 @@
 package proxy
 
-// This file has what all connections know about the SQL and LDAP tables that have fallback copies: whether their servers work, and how the
-// copies have been used.
+// This file has what all connections know about the SQL and LDAP tables that have fallback copies, or that confirm the misses of a raft
+// table: whether their servers work, and when a raft table has answered in their place.
 
 import (
 	"sync"
@@ -19,9 +19,11 @@ const maxServerLookups = 32
 // A healthRegistry is safe for concurrent use, and its zero value knows of no failure. Its maps need no eviction, because their keys come
 // from the agent's settings and not from clients.
 type healthRegistry struct {
-	tables   sync.Map   // of *tableHealth, by fallback.Copy.Table
+	tables   sync.Map   // of *tableHealth, by raft table
 	servers  sync.Map   // of *serverHealth, by fallback.Copy.Server
 	lastMiss atomicTime // when any fallback copy has last answered "not found"
+
+	lastUnconfirmed atomicTime // when any raft table has last had a miss that its original could not confirm
 }
 
 func (h *healthRegistry) table(raftTable string) *tableHealth {
@@ -59,9 +61,24 @@ func (h *healthRegistry) noteMiss(t *tableHealth) {
 	h.lastMiss.store(now)
 }
 
-// A tableHealth is the state of one table and its fallback copy.
+// noteUnconfirmed records that a raft table has had a miss which its original could not confirm.
+func (h *healthRegistry) noteUnconfirmed(t *tableHealth) {
+	now := time.Now()
+	t.lastMiss.store(now)
+	h.lastUnconfirmed.store(now)
+}
+
+// hasAddedSince reports whether a confirmation has found a key that a raft table lacks after some time. A client chooses the name, so this
+// adds no table.
+func (h *healthRegistry) hasAddedSince(raftTable string, since time.Time) bool {
+	t, isKnown := h.tables.Load(raftTable)
+	return isKnown && t.(*tableHealth).lastAdded.isAfter(since)
+}
+
+// A tableHealth is the state of one table on a server, and of the raft table that can answer in its place.
 type tableHealth struct {
-	lastMiss atomicTime // when the fallback copy has last answered "not found"
+	lastMiss  atomicTime // when the raft table has last answered "not found" in place of the server
+	lastAdded atomicTime // when a confirmation has last found a key that the raft table lacks
 
 	checkMu  sync.Mutex // held during a check for a hang; guards passedAt
 	passedAt time.Time

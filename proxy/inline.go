@@ -23,7 +23,7 @@ func (c *conn) fitsEventLoop() bool {
 	if len(c.in) == 0 {
 		return true
 	}
-	_, _, canForward := c.stockForInlineLookup()
+	_, canForward := c.inlineForwardOf()
 	return canForward
 }
 
@@ -61,52 +61,65 @@ func (c *conn) lookupInline(raw []byte) bool {
 	if t.handle == nil {
 		return c.answerSharedInline(t, raw)
 	}
-	r := &c.req
-	if r.wantsUTF8() && !utf8.Valid(r.key) {
+	value, found, err := c.findCheaply(t)
+	if err != nil || len(c.out)+len(value) > maxInlineReplies || c.req.wantsUTF8() && !utf8.Valid(value) {
 		return false
 	}
-	value, found, err := c.findCheaply(t, c.foldedKey(t))
-	if err != nil || len(c.out)+len(value) > maxInlineReplies || r.wantsUTF8() && !utf8.Valid(value) {
-		return false
-	}
-	if !found && c.checkMiss(t) != nil {
-		return false
-	}
-	result := statusNoKey
 	if found {
-		result = statusOK
 		c.noteFound(t)
+		c.answerLookup(t, statusOK, value)
+		return true
 	}
-	t.counters.asked.Store(c.arrived.Unix())
-	c.countResult(t, result)
-	c.reply(result, nil, value)
+	if confirmation := c.confirmationOf(t); confirmation != nil {
+		return c.answerSharedInline(t, confirmation)
+	}
+	if !c.isHarmlessMiss(t) {
+		return false
+	}
+	c.answerLookup(t, statusNoKey, nil)
 	return true
 }
 
-// findCheaply is find for lookups that take microseconds. It fails for all others.
-func (c *conn) findCheaply(t *table, key []byte) (value []byte, found bool, err error) {
+// findCheaply looks up the current key in a raft table, if that takes microseconds and needs no warning. Otherwise it fails.
+func (c *conn) findCheaply(t *table) (value []byte, found bool, err error) {
 	quick, ok := t.handle.(dict.QuickReader)
-	if !ok {
+	if !ok || c.req.wantsUTF8() && !utf8.Valid(c.req.key) {
 		return nil, false, errors.ErrUnsupported
 	}
-	return quick.LookupQuickly(key, c.req.instanceFlags)
+	return quick.LookupQuickly(c.foldedKey(t), c.req.instanceFlags)
 }
 
-// stockForInlineLookup returns the stock service and the table if the event loop can forward c.in. The buffer must hold exactly one lookup,
-// in a table whose server is not known to fail.
-func (c *conn) stockForInlineLookup() (stock *Stock, t *table, ok bool) {
-	stock, ok = c.svc.Passthrough.(*Stock)
+// An inlineForward is a lookup that the event loop can forward.
+type inlineForward struct {
+	stock   *Stock
+	table   *table
+	request []byte // what the stock service gets: the client's own request, or the confirmation of a miss
+}
+
+// inlineForwardOf reports whether the event loop can forward c.in. The buffer must hold exactly one lookup, for a server that is not known
+// to fail.
+func (c *conn) inlineForwardOf() (forward inlineForward, ok bool) {
+	stock, ok := c.svc.Passthrough.(*Stock)
 	if !ok || c.list.parse(c.in) != len(c.in) {
-		return nil, nil, false
+		return inlineForward{}, false
 	}
-	t = c.parseLookup()
-	if t == nil || t.handle != nil {
-		return nil, nil, false
+	t := c.parseLookup()
+	if t == nil {
+		return inlineForward{}, false
 	}
-	if copied, hasFallback := c.fallbackOf(t); hasFallback && !copied.isHealthy() {
-		return nil, nil, false
+	if onServer, hasStandIn := c.serverTableOf(t); hasStandIn && !onServer.isHealthy() {
+		return inlineForward{}, false
 	}
-	return stock, t, true
+	if t.handle == nil {
+		return inlineForward{stock: stock, table: t, request: c.in}, true
+	}
+
+	confirmation := c.confirmationOf(t)
+	if confirmation == nil {
+		return inlineForward{}, false
+	}
+	_, found, err := c.findCheaply(t)
+	return inlineForward{stock: stock, table: t, request: confirmation}, err == nil && !found
 }
 
 // relayInline completes the pending lookup if its whole reply has arrived, and needs no change. Otherwise it does nothing and returns false.
@@ -114,20 +127,34 @@ func (c *conn) relayInline() bool {
 	raw := c.pending.upstream.in
 	reply := parseStockReply(raw)
 	t := c.cachedTable(c.req.table)
-	if t == nil || !reply.isAnswer() {
+	if t == nil || !reply.isAnswer() || !c.answerInlineWith(t, raw) {
 		return false
 	}
-	if reply.status == statusNoKey && c.checkMiss(t) != nil {
-		return false
-	}
-	if copied, hasFallback := c.fallbackOf(t); hasFallback {
-		c.compareWithFallback(copied, reply)
+	if onServer, hasStandIn := c.serverTableOf(t); hasStandIn {
+		c.compareWithFallback(onServer, reply)
 	}
 	c.counters.passed.Add(1)
 	c.share(t, reply, raw)
-	c.out = append(c.out, raw...)
 	c.consume(len(c.in))
 	c.pending.stock.putIdle(c.pending.upstream)
 	c.pending = pendingLookup{}
+	c.observeLatency()
+	return true
+}
+
+// answerInlineWith is relay for the event loop. raw is an answer of the stock service. A miss that may have to be deferred is left to the
+// connection's goroutine.
+func (c *conn) answerInlineWith(t *table, raw []byte) (isAnswered bool) {
+	reply := parseStockReply(raw)
+	switch {
+	case reply.status == statusNoKey && !c.isHarmlessMiss(t):
+		return false
+	case t.handle == nil:
+		c.out = append(c.out, raw...)
+	case reply.status == statusNoKey:
+		c.answerLookup(t, statusNoKey, nil)
+	default:
+		c.answerConfirmed(t, reply)
+	}
 	return true
 }

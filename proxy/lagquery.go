@@ -23,6 +23,9 @@ import (
 // LagQueryPrefix, followed by the name of a raft table, is the name of its lag query.
 const LagQueryPrefix = "static:postraft-lag-"
 
+// mirrorDelay is how long a new entry on an SQL or LDAP server may take to reach its raft table, whose syncs can be a minute apart.
+const mirrorDelay = 2 * time.Minute
+
 var errLagQueryOnlyLookups = fmt.Errorf("%w: this table supports only lookups", dict.ErrConfig)
 
 // A MailboxChecker answers lag queries.
@@ -35,7 +38,12 @@ type MailboxChecker interface {
 
 // fillLagQuery makes t the lag query of a raft table, and decides whether the client may use it. Approval of the raft table is enough.
 func (c *conn) fillLagQuery(t *table, raftTable string) {
-	t.handle = &lagQuery{checker: c.s.cfg.Mailboxes, instance: c.svc.Instance, raftTable: raftTable}
+	t.handle = &lagQuery{
+		checker:   c.s.cfg.Mailboxes,
+		health:    &c.s.health,
+		instance:  c.svc.Instance,
+		raftTable: raftTable,
+	}
 	approved := c.approved.Allows(t.name) || c.approved.Allows(dict.RaftType+":"+raftTable) || c.approved.allowsAllRaft()
 	t.denied = !approved
 }
@@ -43,14 +51,18 @@ func (c *conn) fillLagQuery(t *table, raftTable string) {
 // A lagQuery implements Table.
 type lagQuery struct {
 	checker   MailboxChecker // nil if nothing is certain, as on standby
+	health    *healthRegistry
 	instance  string
 	raftTable string
 }
 
 func (q *lagQuery) Lookup(address []byte) (value []byte, found bool, err error) {
 	isKnownToLack := len(address) > 0 && q.checker != nil && q.checker.LacksMailbox(q.instance, q.raftTable, string(address))
-	isLocalUserOnStandby := q.checker == nil && len(address) > 0 && !bytes.Contains(address, []byte("@"))
-	if isKnownToLack || isLocalUserOnStandby {
+	isLocalUser := len(address) > 0 && !bytes.Contains(address, []byte("@"))
+	// The server cannot be asked for all aliases that begin with a name. But smtpd(8) has accepted a new one only after a confirmation.
+	mayBeNewOnServer := isLocalUser && q.health.hasAddedSince(q.raftTable, time.Now().Add(-mirrorDelay))
+	isLocalUserOnStandby := isLocalUser && q.checker == nil
+	if (isKnownToLack || isLocalUserOnStandby) && !mayBeNewOnServer {
 		return nil, false, nil
 	}
 	return []byte("lag"), true, nil

@@ -26,17 +26,17 @@ import (
 // timeouts, and tests whether the database hangs.
 const loopReplyTimeout = 100 * time.Millisecond
 
-// forwardLocked sends the request in c.in to the stock service. It reports whether the loop can keep the client.
+// forwardLocked sends the lookup in c.in, or the confirmation of its miss, to the stock service. It reports whether the loop can keep the client.
 func (l *eventLoop) forwardLocked(c *loopClient) (keep bool) {
-	stock, t, ok := c.stockForInlineLookup()
-	if !ok || c.beginFlightInline(t) == leaveToGoroutine {
+	forward, ok := c.inlineForwardOf()
+	if !ok || c.beginFlightInline(forward.table, forward.request) == leaveToGoroutine {
 		return false
 	}
-	upstream, ok := stock.trySend(c.in, c.arrived)
+	upstream, ok := forward.stock.trySend(forward.request, c.arrived)
 	if !ok {
 		return false
 	}
-	c.pending = pendingLookup{stock: stock, upstream: upstream}
+	c.pending = pendingLookup{stock: forward.stock, upstream: upstream}
 	c.waitingSince.Store(0) // A client that waits for the server must not be evicted as idle.
 	err := l.watchUpstreamLocked(c)
 	return err == nil

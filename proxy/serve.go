@@ -37,6 +37,8 @@ func (c *conn) answerRequest(raw []byte) bool {
 		c.reply(statusDeny, nil, nil)
 	case t.handle == nil:
 		return c.forward(t, raw)
+	case r.op == opLookup:
+		return c.serveLookup(t)
 	default:
 		c.serveTable(t)
 	}
@@ -82,6 +84,7 @@ func (c *conn) noteDeferral() {
 	}
 }
 
+// serveTable answers a request other than a lookup in a raft table.
 func (c *conn) serveTable(t *table) {
 	r := &c.req
 	var key, value []byte
@@ -91,8 +94,6 @@ func (c *conn) serveTable(t *table) {
 	case opOpen:
 		c.openTable(t)
 		return
-	case opLookup:
-		value, s = c.lookup(t)
 	case opUpdate:
 		s = c.update(t)
 	case opDelete:
@@ -166,23 +167,37 @@ func (c *conn) writeContext(t *table) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(context.Background(), min(c.s.cfg.WriteTimeout, t.handle.WriteWithin()))
 }
 
-func (c *conn) lookup(t *table) (value []byte, s status) {
+// serveLookup answers a lookup in a raft table. Like forward, it returns false if the connection must end without a reply.
+func (c *conn) serveLookup(t *table) bool {
 	key, valid := c.lookupKey(t)
 	if !valid {
-		return nil, statusNoKey
+		c.answerLookup(t, statusNoKey, nil)
+		return true
 	}
 	value, found, err := c.find(t, key)
 	switch {
 	case err != nil:
-		return nil, c.errorStatus(t, err)
+		c.answerLookup(t, c.errorStatus(t, err), nil)
 	case !found:
-		return nil, c.missStatus(t)
+		if confirmation := c.confirmationOf(t); confirmation != nil {
+			return c.forward(t, confirmation)
+		}
+		c.answerLookup(t, c.missStatus(t), nil)
 	case c.req.wantsUTF8() && !utf8.Valid(value):
 		c.warn("value", t.name, "value that is not UTF-8, in table %s", t.name)
-		return nil, statusConfig
+		c.answerLookup(t, statusConfig, nil)
+	default:
+		c.noteFound(t)
+		c.answerLookup(t, statusOK, value)
 	}
-	c.noteFound(t)
-	return value, statusOK
+	return true
+}
+
+// answerLookup counts the result of a lookup in a raft table, and appends the reply.
+func (c *conn) answerLookup(t *table, s status, value []byte) {
+	t.counters.asked.Store(c.arrived.Unix())
+	c.countResult(t, s)
+	c.reply(s, nil, value)
 }
 
 // find looks up a key. proxymap(8) obeys NoRegSub only among the flags with which it opens a table. Clients before Postfix 3.11

@@ -1,9 +1,10 @@
 package proxy
 
-// This file decides whether a lookup in an SQL or LDAP table goes to its server or to its fallback copy.
+// This file decides whether a lookup in an SQL or LDAP table goes to its server, or to the raft table that can answer in its place.
 //
-// Package breaker keeps the state, and trial.go tests for a recovery. What remains here is to notice a hang. A lookup that is merely slow
-// gets as much time as Postfix would give it, as long as the server answers a known key of the same table.
+// Package breaker keeps the state, and trial.go tests for a recovery. What remains here is to notice a hang. In a table with a fallback
+// copy, a lookup that is merely slow gets as much time as Postfix would give it, as long as the server answers a known key of the same
+// table. A lookup that only confirms the miss of a raft table counts as hung after confirmTimeout.
 
 import (
 	"context"
@@ -29,23 +30,31 @@ var (
 )
 
 // isHealthy reports whether lookups go to the server without precautions.
-func (t copiedTable) isHealthy() bool {
-	return t.server.breaker.IsClosed(t.copy.Table)
+func (t serverTable) isHealthy() bool {
+	return t.server.breaker.IsClosed(t.standIn)
 }
 
-func (t copiedTable) failingSince() time.Time {
-	return t.server.breaker.OpenSince(t.copy.Table)
+func (t serverTable) failingSince() time.Time {
+	return t.server.breaker.OpenSince(t.standIn)
+}
+
+// trialWait returns how long a lookup waits for a trial.
+func (t serverTable) trialWait() time.Duration {
+	if t.isOriginal() && t.server.breaker.HasHang() {
+		return hungTrialWait
+	}
+	return breaker.TrialWait
 }
 
 // isFallbackUsable reports whether the fallback copy can answer any key. Otherwise even a failing server is the better choice.
-func (c *conn) isFallbackUsable(t copiedTable) bool {
+func (c *conn) isFallbackUsable(t serverTable) bool {
 	tables, err := c.s.cfg.Fallbacks.State(t.copy.Table)
 	return err == nil && !t.copy.IsDistrusted && t.copy.State(tables) != fallback.State{}
 }
 
-// askServer is askStock for a table with a fallback copy. It fails if the copy should answer.
-func (c *conn) askServer(t copiedTable, raw []byte) ([]byte, error) {
-	if !c.isFallbackUsable(t) {
+// askServer is askStock for a serverTable. It fails if the raft table should answer.
+func (c *conn) askServer(t serverTable, raw []byte) ([]byte, error) {
+	if !t.isOriginal() && !c.isFallbackUsable(t) {
 		return c.askAndRecord(c.forwarding, t, raw)
 	}
 	if c.req.op == opOpen {
@@ -57,7 +66,7 @@ func (c *conn) askServer(t copiedTable, raw []byte) ([]byte, error) {
 	}
 
 	for {
-		route, trial := t.server.breaker.Admit(t.copy.Table)
+		route, trial := t.server.breaker.Admit(t.standIn, t.trialWait())
 		switch route {
 		case breaker.ToFallback:
 			return nil, errServerFails
@@ -73,13 +82,8 @@ func (c *conn) askServer(t copiedTable, raw []byte) ([]byte, error) {
 }
 
 // askUnlessHung forwards the current request. It returns errServerHangs if the server is found to hang meanwhile.
-func (c *conn) askUnlessHung(t copiedTable, raw []byte) ([]byte, error) {
-	ctx, stop := cancelSlowLookupIf(c.forwarding, func(ctx context.Context) bool {
-		if !t.server.breaker.HasHang() {
-			c.checkForHang(ctx, t)
-		}
-		return t.server.breaker.HasHang()
-	})
+func (c *conn) askUnlessHung(t serverTable, raw []byte) ([]byte, error) {
+	ctx, stop := c.cancelIfHung(t)
 	defer stop()
 
 	if isSent := c.pending.upstream != nil; !isSent {
@@ -100,8 +104,24 @@ func (c *conn) askUnlessHung(t copiedTable, raw []byte) ([]byte, error) {
 	return out, err
 }
 
+// cancelIfHung returns the context for a lookup, which ends when the server is found to hang. The caller must call stop.
+func (c *conn) cancelIfHung(t serverTable) (ctx context.Context, stop func()) {
+	if t.isOriginal() {
+		return cancelLookupIf(c.forwarding, confirmTimeout, func(context.Context) bool {
+			t.server.breaker.Record(t.standIn, breaker.Hung)
+			return true
+		})
+	}
+	return cancelLookupIf(c.forwarding, slowLookup, func(ctx context.Context) bool {
+		if !t.server.breaker.HasHang() {
+			c.checkForHang(ctx, t)
+		}
+		return t.server.breaker.HasHang()
+	})
+}
+
 // askAndRecord forwards the current request, and passes the outcome of a lookup to the breaker.
-func (c *conn) askAndRecord(ctx context.Context, t copiedTable, raw []byte) ([]byte, error) {
+func (c *conn) askAndRecord(ctx context.Context, t serverTable, raw []byte) ([]byte, error) {
 	start := time.Now()
 	out, err := c.askStockAroundHangs(ctx, t.server, raw)
 	if c.req.op != opLookup || ctx.Err() != nil || c.isInterrupted(err) {
@@ -111,13 +131,13 @@ func (c *conn) askAndRecord(ctx context.Context, t copiedTable, raw []byte) ([]b
 	if err == nil {
 		result = parseStockReply(out[len(c.out):]).status
 	}
-	t.server.breaker.Record(t.copy.Table, outcomeOf(result, time.Since(start)))
+	t.server.breaker.Record(t.standIn, outcomeOf(result, time.Since(start)))
 	return out, err
 }
 
 // checkForHang looks up a known key during a slow lookup, and records a hang unless the server answers it in time. One check serves all
 // lookups that are waiting for the table. checkForHang runs beside the connection's goroutine, and so only reads c.
-func (c *conn) checkForHang(ctx context.Context, t copiedTable) {
+func (c *conn) checkForHang(ctx context.Context, t serverTable) {
 	if !t.health.checkMu.TryLock() {
 		return
 	}
@@ -136,12 +156,12 @@ func (c *conn) checkForHang(ctx context.Context, t copiedTable) {
 		return
 	}
 	if ctx.Err() == nil { // A check that its caller has abandoned proves nothing.
-		t.server.breaker.Record(t.copy.Table, breaker.Hung)
+		t.server.breaker.Record(t.standIn, breaker.Hung)
 	}
 }
 
 // checkTimeout returns the time that the server of a table has to answer a known key.
-func (c *conn) checkTimeout(t copiedTable) time.Duration {
+func (c *conn) checkTimeout(t serverTable) time.Duration {
 	if auditor, isAudited := c.s.cfg.Fallbacks.(FallbackAuditor); isAudited && auditor.IsServerSuspect(t.copy) {
 		return quickCheckTimeout
 	}

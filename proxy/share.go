@@ -1,7 +1,7 @@
 package proxy
 
 // This file connects the lookups that are forwarded to the stock service with package sharing, which lets identical ones share an answer.
-// Only a table whose fallback copy calls it shareable takes part, because the SQL or LDAP query of any other table is unknown.
+// Only a table that has a fallback copy or confirms misses can take part, because the SQL or LDAP query of any other table is unknown.
 //
 // A flight is a lookup that is on its way to the server, and for whose answer identical lookups wait. A connection has at most one, in
 // conn.flight, and must end it before its next request:
@@ -20,16 +20,26 @@ import (
 	"postraft/proxy/internal/sharing"
 )
 
-// sharedLookup describes the current request, whose bytes are raw. ok is false unless that is a lookup which may share an answer.
+// sharedLookup describes the current request, for which the stock service would get raw. ok is false unless it may share an answer.
 func (c *conn) sharedLookup(t *table, raw []byte) (lookup sharing.Lookup, ok bool) {
-	if !c.sharesAnswers() || c.req.op != opLookup || !c.s.cfg.Fallbacks.Copies()[t.name].IsShareable {
+	if !c.sharesAnswers() || c.req.op != opLookup || !c.isShareable(t) {
 		return sharing.Lookup{}, false
 	}
 	return sharing.Lookup{Request: raw, Subject: c.search.Subject(c.req.key)}, true
 }
 
 func (c *conn) sharesAnswers() bool {
-	return !c.s.cfg.NoSharing && c.s.cfg.Fallbacks != nil && len(c.s.cfg.Fallbacks.Copies()) > 0
+	if c.s.cfg.NoSharing || c.s.cfg.Fallbacks == nil {
+		return false
+	}
+	return len(c.s.cfg.Fallbacks.Copies()) > 0 || len(c.s.originals()) > 0
+}
+
+func (c *conn) isShareable(t *table) bool {
+	if t.handle != nil {
+		return c.s.originals()[t.raftName].IsShareable
+	}
+	return c.s.cfg.Fallbacks.Copies()[t.name].IsShareable
 }
 
 // answerShared answers the current request with a shared reply, for which it may wait briefly. If there is none, the caller must ask the
@@ -61,11 +71,7 @@ func (c *conn) answerSharedInline(t *table, raw []byte) (isAnswered bool) {
 	if reply == nil || len(c.out)+len(reply) > maxInlineReplies {
 		return false
 	}
-	if parseStockReply(reply).status == statusNoKey && c.checkMiss(t) != nil {
-		return false
-	}
-	c.out = append(c.out, reply...)
-	return true
+	return c.answerInlineWith(t, reply)
 }
 
 // An inlineStep is what the event loop does next with a lookup.
@@ -76,9 +82,9 @@ const (
 	leaveToGoroutine            // it should wait for an identical lookup, and the event loop must not wait
 )
 
-// beginFlightInline begins a flight for the lookup in c.in, if that may share its answer and no identical one is under way.
-func (c *conn) beginFlightInline(t *table) inlineStep {
-	lookup, ok := c.sharedLookup(t, c.in)
+// beginFlightInline begins a flight for the current lookup, if that may share its answer and no identical one is under way.
+func (c *conn) beginFlightInline(t *table, raw []byte) inlineStep {
+	lookup, ok := c.sharedLookup(t, raw)
 	if !ok {
 		return forwardInline
 	}
@@ -117,7 +123,7 @@ func (c *conn) noteFound(t *table) {
 	if !c.sharesAnswers() {
 		return
 	}
-	rule := c.outageRule()
+	rule := c.s.cfg.Fallbacks.Rule(c.svc.Instance)
 	if rule == nil {
 		return
 	}

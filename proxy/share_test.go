@@ -25,7 +25,7 @@ func (p plainCopies) Copies() fallback.Copies {
 
 func (p plainCopies) Rule(instance string) *stale.Rule {
 	rule := p.twoCopies.Rule(instance)
-	rule.WithCopies.RecipientTables = []string{"mysql:boxes"}
+	rule.RecipientTables = []string{"mysql:boxes"}
 	return rule
 }
 
@@ -95,4 +95,23 @@ func TestShare_Failure(t *testing.T) {
 	c.want("status|5|value|||")
 	c.send(lookupIn("boxes", newKey))
 	c.want(found(newKey))
+}
+
+// TestShare_Refusal ensures that a value which refuses mail is not shared, because the next lookup may be for the address just created.
+func TestShare_Refusal(t *testing.T) {
+	for _, refusal := range []string{"REJECT unknown user", "defer_if_permit", "550 no such user", "error:no such user", "retry:later"} {
+		var queries atomic.Int32
+		c := serveWithStock(t, proxy.Config{Fallbacks: plainCopies{}}, func(conn net.Conn, _ string) {
+			if queries.Add(1) == 1 {
+				writeReply(conn, found(refusal))
+				return
+			}
+			writeReply(conn, found("OK"))
+		}).dial()
+		c.warmUp("aliases")
+		c.send(lookupIn("aliases", newKey))
+		c.want(found(refusal))
+		c.send(lookupIn("aliases", newKey))
+		c.want(found("OK"))
+	}
 }

@@ -25,7 +25,7 @@ func (c *conn) askStockAroundHangs(parent context.Context, own *serverHealth, ra
 	if c.req.op != opLookup && c.req.op != opOpen {
 		return c.askStock(parent, raw) // Other requests are not safe to repeat.
 	}
-	ctx, stop := cancelSlowLookupIf(parent, func(context.Context) bool {
+	ctx, stop := cancelLookupIf(parent, slowLookup, func(context.Context) bool {
 		return c.s.health.isAnyHungExcept(own)
 	})
 	defer stop()
@@ -51,12 +51,12 @@ func forwardOnNewConn(ctx context.Context, stock Passthrough, dst, request []byt
 	return unpooled.Forward(ctx, dst, request)
 }
 
-// cancelSlowLookupIf returns the context for a lookup. After slowLookup, a goroutine starts to poll isHopeless, and cancels the context
+// cancelLookupIf returns the context for a lookup. After a delay, a goroutine starts to poll isHopeless, and cancels the context
 // when that returns true. The caller must call stop, which waits for the goroutine.
-func cancelSlowLookupIf(parent context.Context, isHopeless func(context.Context) bool) (ctx context.Context, stop func()) {
+func cancelLookupIf(parent context.Context, delay time.Duration, isHopeless func(context.Context) bool) (ctx context.Context, stop func()) {
 	ctx, cancel := context.WithCancel(parent)
 	doneCh := make(chan struct{})
-	poller := time.AfterFunc(slowLookup, func() {
+	poller := time.AfterFunc(delay, func() {
 		defer close(doneCh)
 		for !isHopeless(ctx) {
 			select {

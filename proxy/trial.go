@@ -5,7 +5,7 @@ package proxy
 // need no password, and the front end can make them without the agent.
 //
 // Postfix answers "not found" for some keys without contacting the server, for example if the query needs a domain and the key has none.
-// Where that matters, a known key decides: one for which the table's fallback copy has a value, so that the server has found it before.
+// Where that matters, a known key decides: one that has a value in the raft table which stands in, so that the server has found it.
 
 import (
 	"bytes"
@@ -17,8 +17,8 @@ import (
 )
 
 // runTrial sends the current lookup to the server as a trial, and returns c.out with the reply appended. If the reply takes longer than
-// breaker.TrialWait, runTrial fails, and the trial continues in the background.
-func (c *conn) runTrial(t copiedTable, trial *breaker.Trial, raw []byte) ([]byte, error) {
+// t.trialWait, runTrial fails, and the trial continues in the background.
+func (c *conn) runTrial(t serverTable, trial *breaker.Trial, raw []byte) ([]byte, error) {
 	stock := c.svc.Passthrough
 	request := bytes.Clone(raw)
 	var knownLookup []byte
@@ -42,7 +42,7 @@ func (c *conn) runTrial(t copiedTable, trial *breaker.Trial, raw []byte) ([]byte
 			return nil, errServerFails
 		}
 		return append(c.out, reply...), nil
-	case <-time.After(breaker.TrialWait):
+	case <-time.After(t.trialWait()):
 		return nil, errServerFails
 	}
 }
@@ -82,23 +82,23 @@ func outcomeOf(s status, took time.Duration) breaker.Outcome {
 	}
 }
 
-// encodeKnownLookup returns the lookup of a known key, or nil if the table's copy has none.
-func (c *conn) encodeKnownLookup(t copiedTable) []byte {
+// encodeKnownLookup returns the lookup of a known key, or nil if there is none.
+func (c *conn) encodeKnownLookup(t serverTable) []byte {
 	fallbacks := c.s.cfg.Fallbacks
-	stored, err := fallbacks.State(t.copy.Table)
+	stored, err := fallbacks.State(t.standIn)
 	if err != nil {
 		return nil
 	}
-	for key := range fallbacks.Copies().Resolving(stored).Entries(t.copy.Table) {
-		return c.req.encodeSimilarLookup(t.name, key)
+	for key := range fallbacks.Copies().Resolving(stored).Entries(t.standIn) {
+		return c.req.appendSimilarLookup(nil, t.stockName, key)
 	}
 	return nil
 }
 
-// encodeSimilarLookup returns a lookup with the protocol version and the flags of r. The stock service then uses the table that it has
+// appendSimilarLookup appends a lookup with the protocol version and the flags of r. The stock service then uses the table that it has
 // opened for r, instead of opening it again with other flags.
-func (r *request) encodeSimilarLookup(table string, key []byte) []byte {
-	encoded := appendBytes(nil, "request", []byte("lookup"))
+func (r *request) appendSimilarLookup(dst []byte, table string, key []byte) []byte {
+	encoded := appendBytes(dst, "request", []byte("lookup"))
 	encoded = appendBytes(encoded, "table", []byte(table))
 	if r.postfix311 { // Postfix 3.11 has added this attribute.
 		encoded = appendUint(encoded, "instance_flags", uint32(r.instanceFlags))

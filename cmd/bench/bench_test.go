@@ -25,6 +25,7 @@ func TestRun_Scenarios(t *testing.T) {
 		{os.Getenv("PATH"), "propagation", `(?m)^  \d\S*s \(`},
 		{os.Getenv("PATH"), "site", `(?m)^  many, local files +[1-9]\d*/s |^LEFT OUT: this scenario needs root`},
 		{os.Getenv("PATH"), "sql", `(?m)^  queries a message, at 1/s +[1-9]|^LEFT OUT: this scenario needs root`},
+		{os.Getenv("PATH"), "postfixadmin", `(?m)^  queries a message, at 1/s +[1-9]|^LEFT OUT: this scenario needs root`},
 		{os.Getenv("PATH"), "standby", `(?m)^  [1-9]\d*/s +[1-9]\d*/s |^LEFT OUT: this scenario needs root`},
 		{os.Getenv("PATH"), "fanout", `(?m)^  the pause alone +[1-9]`},
 		{bin, "updates", `(?m)^  256 +[1-9]\d*/s, p99 `}, // without etcd

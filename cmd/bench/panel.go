@@ -66,11 +66,12 @@ func panelQueries() map[string]string {
 type panelDatabase struct {
 	server     *process
 	socket     string
-	filePrefix string // of Postfix's files
+	filePrefix string            // of Postfix's files
+	queries    map[string]string // by the name of their file
 }
 
 func (b *bench) startPanel(name string, mailboxes int) (*panelDatabase, error) {
-	panel := &panelDatabase{socket: b.path(name + ".sock"), filePrefix: b.path(name + "-")}
+	panel := &panelDatabase{socket: b.path(name + ".sock"), filePrefix: b.path(name + "-"), queries: panelQueries()}
 	var err error
 	panel.server, err = b.startDatabaseServer(name+"-db", panel.socket)
 	if err != nil {
@@ -97,7 +98,7 @@ func (p panelDatabase) fileWith(query string) []byte {
 }
 
 func (p panelDatabase) writeFiles() error {
-	for name, query := range panelQueries() {
+	for name, query := range p.queries {
 		if err := os.WriteFile(strings.TrimPrefix(p.table(name), "mysql:"), p.fileWith(query), 0o644); err != nil {
 			return err
 		}

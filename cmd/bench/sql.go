@@ -15,6 +15,11 @@ const slowMessagesPerRound = 3
 
 // sqlSite compares a relay whose tables stay on their server with plain Postfix.
 func sqlSite(b *bench) error {
+	return b.compareSQLSite(func(*panelDatabase) error { return nil })
+}
+
+// compareSQLSite compares a migrated relay with plain Postfix. customize may change the rows and the queries of the panel first.
+func (b *bench) compareSQLSite(customize func(*panelDatabase) error) error {
 	if os.Geteuid() != 0 || !hasMariaDB() {
 		fmt.Fprintln(b.out, "LEFT OUT: this scenario needs root, mariadb-server and postfix-mysql")
 		return nil
@@ -22,6 +27,9 @@ func sqlSite(b *bench) error {
 	b.messages = b.panelMessages()
 	panel, err := b.startPanel("db", b.mailboxes)
 	if err != nil {
+		return err
+	}
+	if err := customize(panel); err != nil {
 		return err
 	}
 	link, err := b.startFarLink("far", panel.socket)

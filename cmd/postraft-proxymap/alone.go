@@ -99,6 +99,7 @@ func (s *service) newOwnServer(why error) (*proxy.Server, error) {
 	tables := unavailableTables(errors.New("the agent is down"))
 	if s.wantsStandby() {
 		tables = stored.load(s.env.ConfigDir)
+		tables.originals, _ = proxy.LoadOriginals(s.runDir()) // After a reboot, the standby copy answers alone.
 		outage.Outage = tables.describe(outage.Since)
 		s.warnIfUnrecorded(outage.Save())
 		s.warn(outage.String() + "; " + withAdvice(why))

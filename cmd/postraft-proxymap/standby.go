@@ -82,6 +82,8 @@ type standbyTables struct {
 	copy    *standby.Copy
 	rule    *stale.Rule // nil if the copy has none for this Postfix instance
 	targets func() stale.Targets
+
+	originals fallback.Originals // the SQL and LDAP tables that confirm the misses of raft tables
 }
 
 // unavailableTables returns tables in which every lookup fails for the given reason.
@@ -156,7 +158,12 @@ func (c *standbyTables) Copies() fallback.Copies {
 	return c.copy.Fallbacks
 }
 
-// State implements proxy.Fallbacks. It is called only if there are fallback copies.
+// Originals implements proxy.Confirmer.
+func (c *standbyTables) Originals() fallback.Originals {
+	return c.originals
+}
+
+// State implements proxy.Fallbacks. It is called only if the standby copy is available.
 func (c *standbyTables) State(raftTable string) (fallback.Tables, error) {
 	if raftTable == "" {
 		return c.copy.State, nil

@@ -34,6 +34,9 @@ type Miss struct {
 	Table     string // as Postfix names it, without "proxy:": raft:virtual or unix:passwd.byname
 	RaftTable string // the raft table that has answered; empty if the stock proxymap(8) has
 	Key       []byte // need not be folded
+
+	// IsInOriginal reports whether the SQL or LDAP table that a raft table has replaced has a key. It may block, and may be nil.
+	IsInOriginal func(raftTable string, key []byte) bool
 }
 
 // Tables reads the raft tables from which the miss was answered. *fsm.State implements it.
@@ -55,7 +58,7 @@ type Rule struct {
 	WithCopies *Rule    `json:"with_copies,omitempty"`
 	Copies     []string `json:"copies,omitempty"`
 
-	// In the rule WithCopies, these have the tables whose entries make a recipient or a domain valid, by Miss.Table. They are not stored.
+	// These have the tables whose entries make a recipient or a domain valid, by Miss.Table. They are not stored.
 	RecipientTables []string `json:"-"`
 	DomainTables    []string `json:"-"`
 }

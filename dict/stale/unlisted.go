@@ -64,16 +64,31 @@ func (r *Rule) RejectsOrBounces(miss Miss, tables Tables, targets func() Targets
 
 	class := r.Unlisted.Classes[i]
 	catchAll := address[len(user):]
-	isOrigin := string(domain) == r.Unlisted.Origin // Postfix then also looks up the bare user name.
-	for _, table := range class.KnownIn {
-		if has(tables, table, address) || has(tables, table, catchAll) || isOrigin && has(tables, table, user) {
-			return nil
-		}
+	keys := [][]byte{address, catchAll}
+	if string(domain) == r.Unlisted.Origin {
+		keys = append(keys, user) // Postfix then also looks up the bare user name.
 	}
-	if targets().contains(address) {
+	isInRaftTable := func(table string, key []byte) bool { return has(tables, table, key) }
+	if class.hasAny(keys, isInRaftTable) || targets().contains(address) {
+		return nil
+	}
+	// A recipient that only the server has so far is known too. That is asked last, because it takes queries.
+	if miss.IsInOriginal != nil && class.hasAny(keys, miss.IsInOriginal) {
 		return nil
 	}
 	return class.DependsOn
+}
+
+// hasAny reports whether one of the KnownIn tables has one of the keys.
+func (c RecipientClass) hasAny(keys [][]byte, has func(table string, key []byte) bool) bool {
+	for _, key := range keys {
+		for _, table := range c.KnownIn {
+			if has(table, key) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // A Lister yields the entries of raft tables. *fsm.State implements it.

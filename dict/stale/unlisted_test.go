@@ -50,6 +50,8 @@ func TestRule_Unlisted(t *testing.T) {
 		"new@box.test":       true,
 		"New@Sub.Box.test":   true,
 		"bare@sub.box.test":  true,
+		"newer@box.test":     false, // Only the server has this mailbox.
+		"new@newer.box.test": false, // Likewise for this catch-all.
 		"new+x@box.test":     false, // Postfix continues without the extension.
 		"new@local.box.test": false,
 		"new@outside.test":   false,
@@ -65,6 +67,9 @@ func TestRule_Unlisted(t *testing.T) {
 		"box.test":           false,
 	} {
 		miss := stale.Miss{Table: "raft:aliases", Key: []byte(key)}
+		miss.IsInOriginal = func(table string, key []byte) bool {
+			return table == "boxes" && string(key) == "newer@box.test" || table == "aliases" && string(key) == "@newer.box.test"
+		}
 		dependsOn := rule.RejectsOrBounces(miss, tables, func() stale.Targets { return rule.Targets(tables) })
 		if (len(dependsOn) > 0) != want {
 			t.Errorf("%s: got %v, want %v", key, dependsOn, want)

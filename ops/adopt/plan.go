@@ -128,11 +128,7 @@ func (p *Plan) Verify(ctx context.Context, postfix postcmd.Postfix, agent *clien
 	if p.export != nil {
 		return p.export.Verify(ctx)
 	}
-	if err := importer.Verify(ctx, p.current(), postfix, agent); err != nil {
-		return err
-	}
-	p.planned.ExcludeDiffering()
-	return nil
+	return importer.Verify(ctx, p.current(), postfix, agent)
 }
 
 // RecordFiles tells the agent which files the verified tables came from, so that it can warn when one of them changes. A failure

@@ -165,6 +165,15 @@ func (r *Relay) Apply(ctx context.Context, p *Plan, steps *Steps) (*Outcome, err
 	return outcome, nil
 }
 
+// Discard removes the raft tables and sources that a migration has created, after its import or Apply has failed. It returns notes about
+// what it could not remove.
+func (r *Relay) Discard(ctx context.Context, p *Plan) []string {
+	if r.locked == nil {
+		return nil
+	}
+	return r.locked.Discard(ctx, p.current())
+}
+
 // applyWithout repeats Apply without the fallback copies that the agent cannot fill. It replaces the steps by those that it carries out.
 func (r *Relay) applyWithout(ctx context.Context, p *Plan, steps *Steps, unfillable *apply.UnfillableError) (*Outcome, error) {
 	defer p.refresh()

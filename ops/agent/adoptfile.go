@@ -55,6 +55,11 @@ func (s *Settings) loadAdoptFile() []error {
 		s.origin[name] = strings.TrimPrefix(s.origin[name]+" and "+path, " and ")
 	}
 	s.adoptedSources = slices.Clone(s.sources[ownSources:])
+	for _, word := range dict.Words(file["source"].text) {
+		if listed, err := parseSource(word); err == nil {
+			s.migratedSources = append(s.migratedSources, listed)
+		}
+	}
 	return errs
 }
 

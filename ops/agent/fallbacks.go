@@ -19,7 +19,9 @@ import (
 // other parts of the agent only when it is called.
 func (a *agent) newFallbackKeeper() *fallbacks.Keeper {
 	return fallbacks.New(fallbacks.Config{
-		Sources: a.sources.FallbackSources,
+		Sources:           a.sources.FallbackSources,
+		ConfirmedSources:  a.confirmedSources,
+		UnconfirmedTables: func() map[string]time.Time { return a.proxy.UnconfirmedTables() },
 		State: func(table string) (fallback.Tables, error) {
 			return a.node.FSM().State(), a.node.CheckServingStale(table)
 		},
@@ -67,6 +69,7 @@ func (a *agent) addDependencies(status *api.Status) {
 		instance.Close()
 		status.Dependencies = append(status.Dependencies, dependencies...)
 		status.Notes = append(status.Notes, dependency.Notes(dependencies)...)
+		status.Notes = append(status.Notes, unconfirmedNotes(instance)...)
 		for _, use := range instance.Uses() {
 			// The first write creates a cache, and a mirror keeps answering without its raft table.
 			if table := instance.RaftTable(use.Table); table != "" && !use.Write {

@@ -8,6 +8,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/stale"
 	"postraft/ops/internal/relay/mirror"
+	"postraft/ops/internal/relay/mta"
 )
 
 // lagQueryTimeout limits how long virtual(8) waits if the agent has yet to read its configuration. Its mail is deferred after that.
@@ -50,7 +51,23 @@ func (a *agent) LacksMailbox(configDir, tableName, address string) bool {
 		return false // The status reports an unreadable configuration.
 	}
 	defer instance.Close()
-	return !mirror.MayHaveMailbox(instance.Config, table, address)
+	return !mirror.MayHaveMailbox(instance.Config, table, address) && !mayBeOnServer(ctx, instance, tableName, address)
+}
+
+// mayBeOnServer reports whether the SQL or LDAP table that a raft table has replaced may have a mailbox for an address. smtpd(8) accepts
+// such a recipient before the next sync.
+func mayBeOnServer(ctx context.Context, instance *mta.Instance, tableName, address string) bool {
+	original := instance.OriginalOf(tableName)
+	if original == "" {
+		return false
+	}
+	for _, key := range mirror.MailboxKeys(instance.Config, address) {
+		answer, err := instance.LookUpOriginal(ctx, original, key)
+		if err != nil || answer.Found {
+			return true
+		}
+	}
+	return false
 }
 
 // mayLackExtendedAlias reports whether local(8) may have read a mirror that lacks an alias such as dev-team, given the user "dev".

@@ -32,8 +32,10 @@ type reloadable struct {
 	mirrors         []mirrorSetting
 	sources         []sourcesync.Table
 	sourceIntervals []sourceInterval
+	unconfirmed     []string // raft tables, or allTables
 
-	adoptedSources []sourcesync.Table // those of the sources that come from postraft-adopt.cf
+	adoptedSources  []sourcesync.Table // those of the sources that come from postraft-adopt.cf
+	migratedSources []sourcesync.Table // all in that file, including those that postraft.cf repeats or overrides
 
 	mistakes []api.Warning // in the configuration files, as they were last loaded
 }
@@ -41,7 +43,7 @@ type reloadable struct {
 // reloadableFlags names the flags of the settings in reloadable.
 var reloadableFlags = []string{
 	"log-level", "postfix-config", "alias", "proxy-read-maps", "proxy-write-maps", "approve-all-raft", "stale-recipients",
-	"watch-file", "watch-option", "watch-max-change", "mirror", "source", "source-interval",
+	"watch-file", "watch-option", "watch-max-change", "mirror", "source", "source-interval", "no-confirmation",
 }
 
 // reload handles SIGHUP. After an error, the previous values stay in effect, and the status has a
@@ -108,6 +110,7 @@ func (a *agent) applyReloadable(settings *Settings, instance postcmd.Instance) {
 	a.tableJobs.configure(settings) // The store of the sources' settings consults it.
 	a.sources.Configure(settings.sourceTables(a.dbSettings), settings.postfixConfig)
 	a.fallbacks.Refresh()
+	a.saveOriginals()
 	// This makes the users of the snapshots start over, so it follows the mirrors and the policy that they read.
 	a.postfix.Configure(mta.Settings{
 		ConfigDir:      settings.postfixConfig,

@@ -2,6 +2,7 @@ package agent
 
 import (
 	"postraft/dict/stale"
+	"postraft/ops/api"
 	"postraft/ops/internal/stale/staleness"
 )
 
@@ -10,7 +11,7 @@ func (a *agent) newStalenessGuard() *staleness.Guard {
 	return staleness.New(staleness.Config{
 		Node:         a.node.Node,
 		Postfix:      &a.postfix,
-		StaleImports: a.sources.StaleTables,
+		StaleImports: func() []api.StaleTable { return a.fallbacks.WithUnconfirmed(a.sources.StaleTables()) },
 		Mirrors:      func() map[string]string { return a.tableJobs.currentSettings().mirroredTables() },
 		Fallbacks:    a.fallbacks.Copies,
 		Policy:       func() staleness.Policy { return staleness.Policy(a.tableJobs.currentSettings().staleRecipients) },

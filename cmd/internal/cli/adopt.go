@@ -373,7 +373,7 @@ func (c *adoptCommand) importAndVerify(ctx context.Context, m *migration) error 
 // verifyPlan records in the plan whether each table answers like its raft table.
 func (c *adoptCommand) verifyPlan(ctx context.Context, plan *adopt.Plan, agent *client.Client) error {
 	if err := plan.Verify(ctx, c.postfix, agent); err != nil {
-		return api.Errorf(api.Classify(err).Kind, "the tables exist, but could not be verified: %v", err).
+		return api.Errorf(api.Classify(err).Kind, "the tables could not be verified: %v", err).
 			Advise("Postfix is not affected; try again")
 	}
 	return nil

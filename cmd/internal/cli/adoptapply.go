@@ -72,16 +72,11 @@ func (c *adoptCommand) runApply(ctx context.Context) error {
 	if err := c.reviewPlan(ctx, relay, m); err != nil {
 		return err
 	}
-	if err := c.copyTables(ctx, m); err != nil {
-		return err
-	}
-	// A revert may have chosen another file for a table since the plan was shown.
-	m.steps, err = relay.Steps(ctx, m.plan)
+	outcome, err := c.carryOut(ctx, relay, m)
 	if err != nil {
-		return err
-	}
-	outcome, err := relay.Apply(ctx, m.plan, m.steps)
-	if err != nil {
+		for _, note := range relay.Discard(ctx, m.plan) {
+			c.warnf("%s", note)
+		}
 		return err
 	}
 
@@ -91,6 +86,20 @@ func (c *adoptCommand) runApply(ctx context.Context) error {
 		m.steps.Notes = append(m.steps.Notes, m.plan.Leftovers(ctx, c.postfix, c.stepsConfig, relay.Status.Mirrors)...)
 	}
 	return c.printApplied(m, outcome)
+}
+
+// carryOut copies the tables, and changes the configurations.
+func (c *adoptCommand) carryOut(ctx context.Context, relay *adopt.Relay, m *migration) (*adopt.Outcome, error) {
+	if err := c.copyTables(ctx, m); err != nil {
+		return nil, err
+	}
+	// A revert may have chosen another file for a table since the plan was shown.
+	steps, err := relay.Steps(ctx, m.plan)
+	if err != nil {
+		return nil, err
+	}
+	m.steps = steps
+	return relay.Apply(ctx, m.plan, steps)
 }
 
 // printText prints a line, unless the output is JSON.

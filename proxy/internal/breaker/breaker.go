@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	// TrialWait is how long after the start of a trial lookups wait for its result. After that time the trial is overdue.
+	// TrialWait is how long after the start of a trial lookups may wait for its result. After that time the trial is overdue.
 	TrialWait = 250 * time.Millisecond
 
 	// failurePause is the time between a trial that has failed at once and the next one.
@@ -118,15 +118,16 @@ func (b *Breaker) OpenSince(table string) time.Time {
 	return c.openedAt
 }
 
-// Admit returns the route of a lookup, and for AsTrial also the trial. It waits up to TrialWait for the result of another trial.
-func (b *Breaker) Admit(table string) (Route, *Trial) {
+// Admit returns the route of a lookup, and for AsTrial also the trial. If another trial is in the way, it waits for the result until that
+// trial is as old as wait, which is at most TrialWait.
+func (b *Breaker) Admit(table string, wait time.Duration) (Route, *Trial) {
 	arrived := time.Now()
 	for {
 		route, trial := b.tryAdmit(table)
 		if route != ToFallback || trial == nil {
 			return route, trial
 		}
-		remaining := TrialWait - max(time.Since(arrived), time.Since(trial.started))
+		remaining := wait - max(time.Since(arrived), time.Since(trial.started))
 		if remaining <= 0 {
 			return ToFallback, nil
 		}

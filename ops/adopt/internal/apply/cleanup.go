@@ -101,8 +101,13 @@ func (r *Relay) mayBeUsedElsewhere(ctx context.Context, table string) bool {
 	if err != nil || len(relays.Unknown) > 0 {
 		return true
 	}
+	return r.isUsedElsewhere(relays.Groups, table)
+}
+
+// isUsedElsewhere reports whether another node is known to use a raft table.
+func (r *Relay) isUsedElsewhere(groups []api.RelayGroup, table string) bool {
 	isOther := func(node string) bool { return node != r.Host.Agent.Status.Name }
-	return slices.ContainsFunc(relays.Groups, func(group api.RelayGroup) bool {
+	return slices.ContainsFunc(groups, func(group api.RelayGroup) bool {
 		return slices.Contains(group.Tables, table) && slices.ContainsFunc(group.Nodes, isOther)
 	})
 }

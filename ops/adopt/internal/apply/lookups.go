@@ -151,7 +151,11 @@ func (r *Relay) verifyName(ctx context.Context, p *plan.Plan, t *plan.Table, nam
 		}
 		return load.Raft(ctx, r.config.Agent, t.AnsweredBy(), keys, r.Host.Settings.UTF8())
 	}
-	check, err := verify.Compare(sample, nil, verify.AskPostfix(ctx, r.postfix, name), expected)
+	actual := verify.AskPostfix(ctx, r.postfix, name)
+	if _, hasOriginal := p.Originals(p.Shared())[t.AnsweredBy()]; hasOriginal && !p.IsRevert() {
+		actual = onlyKeysOf(expected, actual)
+	}
+	check, err := verify.Compare(sample, nil, actual, expected)
 	if err != nil {
 		return err
 	}
@@ -159,6 +163,33 @@ func (r *Relay) verifyName(ctx context.Context, p *plan.Plan, t *plan.Table, nam
 		return fmt.Errorf("%s: %s", name, check.Failure())
 	}
 	return nil
+}
+
+// onlyKeysOf returns a lookup that asks Postfix only for the keys that a raft table has. For any other key, Postfix gets the answer of the
+// SQL or LDAP table that the raft table has replaced, which may have more.
+func onlyKeysOf(askRaft, askPostfix verify.Lookup) verify.Lookup {
+	return func(keys []string) ([]load.Answer, error) {
+		answers, err := askRaft(keys)
+		if err != nil {
+			return nil, err
+		}
+		var foundKeys []string
+		var positions []int
+		for i, answer := range answers {
+			if answer.Found {
+				foundKeys = append(foundKeys, keys[i])
+				positions = append(positions, i)
+			}
+		}
+		fromPostfix, err := askPostfix(foundKeys)
+		if err != nil {
+			return nil, err
+		}
+		for i, position := range positions {
+			answers[position] = fromPostfix[i]
+		}
+		return answers, nil
+	}
 }
 
 // sampleOf returns a Source whose keys are a sample of a table.

@@ -32,6 +32,7 @@ func WriteDuplicates(p *plan.Plan, runDir string) error {
 		if t.Source == nil || t.Source.DuplicateText == "" {
 			continue
 		}
+		t.HasNewDuplicate = isMissing(t.Source.File)
 		if err := writeDuplicate(t.Source.File, t.Source.DuplicateText, runDir); err != nil {
 			return fmt.Errorf("copy the file of %s: %w", t.Name, err)
 		}

@@ -49,6 +49,7 @@ func Import(ctx context.Context, p *plan.Plan, agent *client.Client) error {
 			failure.Text = fmt.Sprintf("import %s into the raft table %s: %s", t.Name, t.RaftTable, failure.Text)
 			return &failure
 		}
+		t.IsCreated = t.State == plan.Absent
 		t.State = plan.Equal
 	}
 	return nil
@@ -119,7 +120,7 @@ func Verify(ctx context.Context, p *plan.Plan, postfix postcmd.Postfix, agent *c
 	all := p.Sources()
 	for _, t := range p.Shared() {
 		isReady := t.State == plan.Equal || t.IsKept()
-		if t.SkipsEntries || !isReady {
+		if t.SkipsEntries || t.IsCompared || !isReady {
 			continue
 		}
 

@@ -42,6 +42,9 @@ type Agent struct {
 
 	Watchers map[string][]string // see api.AgentConfiguration
 
+	// Sources are those of the whole cluster, as far as the agent knows them.
+	Sources []api.SourceState
+
 	overridden []string // the names of the settings that its command line or environment gives, so that files have no effect
 }
 
@@ -62,11 +65,17 @@ func findAgent(ctx context.Context, config HostConfig, record *adopted.Record) A
 		ConfigFile: described.File,
 		AdoptFile:  described.AdoptFile,
 	}
+	var sources []api.SourceState
+	if status.Leader != "" {
+		// An error must not block a revert or a preview. A migration asks again before it imports a source.
+		sources, _ = config.Client.SourceStates(ctx)
+	}
 	return Agent{
 		AgentPaths:   paths,
 		Status:       status,
 		HasFallbacks: described.HasFallbacks,
 		Watchers:     described.Watchers,
+		Sources:      sources,
 		overridden:   described.Fixed,
 	}
 }

@@ -37,8 +37,7 @@ func (p *Plan) Load(ctx context.Context, postfix postcmd.Postfix) error {
 		case ctx.Err() != nil:
 			return ctx.Err()
 		case err != nil && load.IsServerTable(t.Name):
-			t.exclude(onServer, helpPassthrough)
-			t.whyNoSource = err
+			p.excludeUnreadable(t, err)
 		case err != nil:
 			t.exclude(fmt.Sprintf("its entries cannot be read: %v", err), "")
 		default:
@@ -48,6 +47,10 @@ func (p *Plan) Load(ctx context.Context, postfix postcmd.Postfix) error {
 				p.chooseMirror(t)
 			}
 		}
+	}
+	p.recoverOriginals(ctx, postfix, refused)
+	if err := p.chooseSources(ctx, postfix); err != nil {
+		return err
 	}
 	p.planFallbacks()
 	p.tryServers(ctx)
@@ -100,7 +103,7 @@ func (p *Plan) decideByContent(t *Table) {
 	case t.Source.Private && !t.chosenByName && !slices.ContainsFunc(p.Options.Watch, t.isNamedBy):
 		t.exclude("private: "+whyPrivate,
 			fmt.Sprintf("every Postfix process can look up a raft table; to share it anyway, use --only %s", t.Name))
-	case t.Source.Kind == load.SourceServer && t.Source.Entries == 0:
+	case t.Source.Kind == load.SourceServer && t.Source.Entries == 0 && !p.clusterHasSource(t):
 		t.exclude("the server returns no entries, so there is nothing to verify",
 			fmt.Sprintf("to see whether Postfix finds any, run: postraft source check %s", t.Name))
 	case t.Source.Kind == load.SourceServer:

@@ -57,32 +57,6 @@ func (p *Plan) recordedFallback(table string) (Fallback, bool) {
 	return Fallback{RaftTable: raft, Source: from}, raft != "" && err == nil
 }
 
-// keepsFallback reports whether a table that has a copy should not become a source. A repeated migration must not change how a healthy
-// site answers, so the operator has to request that: by naming the table in --only, or by writing a query that lists all its entries
-// into a duplicate of its file.
-func (p *Plan) keepsFallback(t *Table) bool {
-	_, hasFallback := p.recordedFallback(t.Name.String())
-	return hasFallback && !t.chosenByName && !hasDuplicate(t)
-}
-
-// ExcludeDiffering leaves those SQL and LDAP tables on their servers whose sources have failed the comparison with Postfix.
-func (p *Plan) ExcludeDiffering() {
-	for _, t := range p.Shared() {
-		sourceDiffers := t.NeedsSource() && !t.Check.Equal()
-		// A conflict, or the failure of a table that --only names, is for the operator to resolve.
-		needsOperator := t.Conflict != nil || t.chosenByName
-		if !sourceDiffers || needsOperator || !p.canAddFallbacks() {
-			continue
-		}
-		t.AddAdvice(fmt.Sprintf("it cannot become a source, because %s; the raft table %s is not used, and can be dropped",
-			t.Check.Failure(), t.RaftTable))
-		t.exclude(onServer, "")
-		t.Check = nil
-		t.ServerAnswers = true // Its entries have been read.
-	}
-	p.planFallbacks()
-}
-
 // WithdrawFallback leaves a table as it is, because the agent cannot fill its fallback copy. It returns a note for the operator.
 func (p *Plan) WithdrawFallback(t *Table, cause error) string {
 	failure := api.Classify(cause)
@@ -153,24 +127,30 @@ func (p *Plan) hasTableAlias(t *Table) bool {
 // assignFallback sets the Fallback of a table from its configuration file. If that fails, an existing copy stays as it is.
 func (p *Plan) assignFallback(t *Table) {
 	recorded, hasFallback := p.recordedFallback(t.Name.String())
-	hasPasswords := slices.ContainsFunc(t.Uses, func(u *Use) bool { return u.hasPasswords })
-	from, err := source.NewFallback(t.Name, source.FallbackOptions{HasSecretValues: hasPasswords})
-	if err == nil {
-		err = checkBind(from)
-	}
-	var name string
-	if err == nil {
-		name, err = p.fallbackName(t, from)
-	}
+	planned, err := p.newFallback(t)
 	switch {
 	case err == nil:
-		t.Fallback = &Fallback{RaftTable: name, Source: from}
+		t.Fallback = &planned
 	case hasFallback:
 		t.Fallback = &recorded
 		t.AddAdvice(fmt.Sprintf("its fallback copy keeps its settings: %v", err))
 	default:
 		t.AddAdvice(fmt.Sprintf("it gets no fallback copy: %v", err))
 	}
+}
+
+// newFallback derives the copy of a table from its configuration file.
+func (p *Plan) newFallback(t *Table) (Fallback, error) {
+	hasPasswords := slices.ContainsFunc(t.Uses, func(u *Use) bool { return u.hasPasswords })
+	from, err := source.NewFallback(t.Name, source.FallbackOptions{HasSecretValues: hasPasswords})
+	if err != nil {
+		return Fallback{}, err
+	}
+	if err := checkBind(from); err != nil {
+		return Fallback{}, err
+	}
+	name, err := p.fallbackName(t, from)
+	return Fallback{RaftTable: name, Source: from}, err
 }
 
 // checkBind returns an error if an LDAP table logs in with SASL, which the agent cannot do.

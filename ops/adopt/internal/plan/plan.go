@@ -65,6 +65,8 @@ type Plan struct {
 
 	byName       map[string]*Table // by type:name
 	whyNoMirrors string            // why the agent cannot be given new mirrors
+
+	recoveredSources []string // the raft tables whose sources this relay gets from the cluster; see templatesources.go
 }
 
 // IsRevert reports whether the plan restores the original tables.

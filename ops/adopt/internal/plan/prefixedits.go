@@ -45,17 +45,21 @@ func (b *builder) addProxyPrefixes() {
 		for _, u := range b.plan.prefixedUses(t) {
 			b.renames.add(u.Parameter, u.word, "proxy:"+u.Parameter.Raw[u.word.From:u.word.To])
 			record.AddPrefix(adopted.Prefix{Parameter: u.Parameter.String(), Table: name})
-
-			b.wanted.Proxied.Add(readApprovals, "proxy:"+name)
-			if !b.plan.isNamedInApprovals(name) { // A revert must not remove an approval that the operator has written.
-				record.AddPrefix(adopted.Prefix{Parameter: readApprovals, Table: name})
-			}
+			b.approve(name)
 		}
 	}
 	// A repeated run must arrive at the same record.
 	slices.SortFunc(record.Prefixes, func(a, b adopted.Prefix) int {
 		return cmp.Or(cmp.Compare(a.Parameter, b.Parameter), cmp.Compare(a.Table, b.Table))
 	})
+}
+
+// approve asks for the approval of a table, given as type:name, and records it.
+func (b *builder) approve(table string) {
+	b.wanted.Proxied.Add(readApprovals, "proxy:"+table)
+	if !b.plan.isNamedInApprovals(table) { // A revert must not remove an approval that the operator has written.
+		b.wanted.Record.AddPrefix(adopted.Prefix{Parameter: readApprovals, Table: table})
+	}
 }
 
 // isNamedInApprovals reports whether proxy_read_maps already names a table itself, rather than through another parameter.

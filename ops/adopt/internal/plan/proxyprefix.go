@@ -10,6 +10,7 @@ import (
 	"strings"
 	"syscall"
 
+	"postraft/dict"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/internal/postfix/catalog"
@@ -85,17 +86,29 @@ func (p *Plan) prefixObstacle(t *Table, u *Use) string {
 	if program, fails := u.programFailingWithProxy(); fails {
 		return fmt.Sprintf("proxy: would break %s; if nobody needs that, write proxy:%s there, and repeat this command", program, t.Name)
 	}
-	// Other daemons open their tables as root, but proxymap(8) has already dropped its privileges.
-	owner := cmp.Or(p.Baseline.Value("mail_owner"), "postfix")
-	for _, path := range append(load.DomainFiles(t.Name), t.Name.Map) {
-		if isUnreadableFor(path, owner) {
-			return fmt.Sprintf("proxymap(8) must open %s as the user %s; let that user's group read it, and repeat this command", path, owner)
-		}
+	if why := p.fileObstacle(t.Name); why != "" {
+		return why
 	}
 	if why := p.proxymapServiceObstacle(u); why != "" {
 		return why
 	}
 	return t.chrootObstacle // tryServers has set it if the server may be out of reach for proxymap(8).
+}
+
+// fileObstacle returns why proxymap(8) cannot read the files of a table, with the remedy, or "". Other daemons open their tables as root,
+// but that one has already dropped its privileges.
+func (p *Plan) fileObstacle(table dict.Name) string {
+	owner := p.mailOwner()
+	for _, path := range append(load.DomainFiles(table), table.Map) {
+		if isUnreadableFor(path, owner) {
+			return fmt.Sprintf("proxymap(8) must open %s as the user %s; let that user's group read it, and repeat this command", path, owner)
+		}
+	}
+	return ""
+}
+
+func (p *Plan) mailOwner() string {
+	return cmp.Or(p.Baseline.Value("mail_owner"), "postfix")
 }
 
 // programFailingWithProxy returns a program that "proxy:" would break in this use. A program is safe if it can be given a setting of its
@@ -111,8 +124,13 @@ func (u *Use) programFailingWithProxy() (program string, fails bool) {
 	return "", false
 }
 
-// isUnreadableFor reports whether the mode of a file keeps an account from reading it. The migration tests the lookups later in any case.
+// isUnreadableFor reports whether the mode of a file keeps an account from reading it.
 func isUnreadableFor(path, name string) bool {
+	return lacksPermission(name, path, othersMayRead)
+}
+
+// lacksPermission reports whether an existing file denies an account a permission, which is given as the bit for other users.
+func lacksPermission(name, path string, permission os.FileMode) bool {
 	account, err := user.Lookup(name)
 	if err != nil {
 		return false
@@ -121,12 +139,11 @@ func isUnreadableFor(path, name string) bool {
 	if err != nil {
 		return false
 	}
-	const groupMayRead = 0o040
+	const groupShift = 3
 	owner := info.Sys().(*syscall.Stat_t)
 	isOwner := strconv.Itoa(int(owner.Uid)) == account.Uid
-	readsAsGroup := strconv.Itoa(int(owner.Gid)) == account.Gid && info.Mode()&groupMayRead != 0
-	readsAsOther := info.Mode()&othersMayRead != 0
-	return !isOwner && !readsAsGroup && !readsAsOther
+	hasAsGroup := strconv.Itoa(int(owner.Gid)) == account.Gid && info.Mode()&(permission<<groupShift) != 0
+	return !isOwner && !hasAsGroup && info.Mode()&permission == 0
 }
 
 // GainsPrefix reports whether the plan puts "proxy:" before a table in some parameter.

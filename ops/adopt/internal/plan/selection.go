@@ -73,6 +73,7 @@ func (p *Plan) resolveOnly() (map[*Table]bool, error) {
 			}
 			chosen[t] = true
 			t.isChosen = true
+			t.wasExcepted = slices.Contains(p.Record.Excepted, t.Name.String())
 			t.chosenByName = t.chosenByName || t.isNamedBy(word)
 		}
 	}

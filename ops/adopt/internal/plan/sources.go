@@ -102,8 +102,10 @@ func (p *Plan) findDuplicate(original, raftTable string) (file Duplicate, isFoun
 		return Duplicate{}, false
 	}
 	file = Duplicate{RaftTable: raftTable, Name: name}
-	_, err = os.Stat(name.Map)
-	return file, err == nil || p.isInSettingsFile(file.setting()) || p.Observed.FileHas(p.Observed.Agent.ConfigFile, file.setting())
+	if _, err := os.Stat(name.Map); err == nil || slices.Contains(p.recoveredSources, raftTable) {
+		return file, true
+	}
+	return file, p.isInSettingsFile(file.setting()) || p.Observed.FileHas(p.Observed.Agent.ConfigFile, file.setting())
 }
 
 // addSources asks for the sources that synchronize raft tables from their servers, and says how soon they do.
@@ -122,13 +124,9 @@ func (b *builder) addSources(tables []*Table) {
 		return
 	}
 	b.wanted.Notes = append(b.wanted.Notes,
-		"one relay with this source is enough; defining it on more relays gives failover",
-		"a change on the server reaches Postfix with the next sync, and mail for a new address is rejected until then; "+
+		"one relay reads a source for all; migrating more relays gives failover",
+		"a changed or deleted entry reaches Postfix with the next sync; "+
 			"unless source_interval is set, that takes up to about "+strings.Join(delays, ", "))
-	if slices.ContainsFunc(tables, func(t *Table) bool { return t.NeedsSource() && t.Source.IgnoresAccents }) {
-		b.wanted.addAdvice("the database ignores accents, but raft tables do not, so josé@ no longer finds jose@; " +
-			"to keep a table on its server, without a fallback copy, add --except TYPE:FILE")
-	}
 }
 
 // NeedsSource reports whether this relay's agent is to synchronize the raft table from the table's server.

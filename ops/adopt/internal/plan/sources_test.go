@@ -2,6 +2,7 @@ package plan
 
 import (
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -73,13 +74,33 @@ func addOtherInstance(t *testing.T, host *observe.Host, record adopted.Record) {
 	opstest.WriteOldFile(t, filepath.Join(host.Agent.DataDir, "adopted.instances"), dir+"\n", 0o644)
 }
 
-// TestPlan_AdviceOnSources ensures that the limits of sources are advice, which the short form of adopt prints, and that it has each once.
-func TestPlan_AdviceOnSources(t *testing.T) {
-	p := mustPlanForApply(t, unmigratedHost(t, "virtual_alias_maps = mysql:/alias.cf", "relay_domains = proxy:mysql:/domains.cf",
-		"smtpd_relay_restrictions = reject_unauth_destination"), Options{})
+// planWithSources returns a plan in which each SQL table has been loaded, from a server that ignores accents.
+func planWithSources(t *testing.T, mainCF ...string) *Plan {
+	p := mustPlanForApply(t, unmigratedHost(t, mainCF...), Options{})
 	for _, table := range p.Shared() {
 		table.Source = &load.Source{Kind: load.SourceServer, File: table.Name.Map + source.CopySuffix, IgnoresAccents: true}
 		table.Fallback = nil
 	}
+	return p
+}
+
+// TestPlan_AdviceOnSources ensures that the limits of sources are advice, which the short form of adopt prints, and that it has each once.
+func TestPlan_AdviceOnSources(t *testing.T) {
+	p := planWithSources(t, "virtual_alias_maps = proxy:"+sqlTable(t), "relay_domains = proxy:"+sqlTable(t),
+		"smtpd_relay_restrictions = reject_unauth_destination")
 	adopttest.WantLines(t, "the advice", p.Wanted(p.Shared()).Advice, "ignores accents", "while a table is stale")
+	adopttest.WantLines(t, "the advice by hand", p.WantedForManualEdits(p.Shared()).Advice, "ignores accents")
+}
+
+// TestPlan_ApprovesOriginals ensures that an original stays approved if proxymap(8) can use it, and that the operator is told otherwise.
+func TestPlan_ApprovesOriginals(t *testing.T) {
+	usable := sqlTable(t)
+	p := planWithSources(t, "virtual_alias_maps = proxy:"+usable, "relay_recipient_maps = proxy:mysql:/missing.cf")
+	wanted := p.Wanted(p.Shared())
+
+	isOriginal := func(table string) bool { return strings.HasPrefix(table, "proxy:mysql:") }
+	approved := slices.DeleteFunc(wanted.Proxied[readApprovals], func(table string) bool { return !isOriginal(table) })
+	adopttest.WantList(t, "the approved originals", approved, []string{"proxy:" + usable})
+	adopttest.WantList(t, "what a revert removes", wanted.Record.Prefixes, []adopted.Prefix{{Parameter: readApprovals, Table: usable}})
+	adopttest.WantLines(t, "the advice", wanted.Advice, "restore /missing.cf", "ignores accents")
 }

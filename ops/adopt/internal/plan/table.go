@@ -63,6 +63,13 @@ type Table struct {
 	// Source is its content. It is nil until Plan.Load, and if the content cannot be read.
 	Source *load.Source
 
+	// IsCompared is true if Plan.Load has already compared the entries of an SQL or LDAP table with Postfix's answers.
+	IsCompared bool
+
+	// IsCreated and HasNewDuplicate say that this run has created the raft table, and the agent's duplicate of the table's file.
+	IsCreated       bool
+	HasNewDuplicate bool
+
 	// Packages importer and exporter set these as they compare and copy the content.
 	State        State
 	Counts       tables.ImportResult // what an import of the table would do, or has done
@@ -78,6 +85,7 @@ type Table struct {
 	whyNoFallback  string // why the agent cannot fill a fallback copy of it
 	isChosen       bool   // --only selects it
 	chosenByName   bool   // --only names the table itself, not just its parameter
+	wasExcepted    bool   // an earlier run has kept it local with --except
 }
 
 // AnsweredBy returns the raft table whose entries Postfix gets for this table after the migration, or "".

@@ -1,6 +1,7 @@
 // Package fallbacks is the agent's part in fallback copies. Package sourcesync fills them, and package proxy decides when they answer.
 // This package tells the proxymap server which copies the relay has (keeper.go), compares them with the answers that Postfix gets from
-// the servers (disputes.go), and describes them in the status (status.go).
+// the servers (disputes.go), and describes them in the status (status.go). It also tells the proxymap server which SQL and
+// LDAP tables confirm the misses of raft tables (originals.go).
 package fallbacks
 
 import (
@@ -25,6 +26,12 @@ type Config struct {
 	// Sources returns the sources of the relay that fill fallback copies, by raft table.
 	Sources func() map[string]source.Source
 
+	// ConfirmedSources returns the SQL and LDAP sources whose misses are confirmed, by raft table. Each must have a Store.
+	ConfirmedSources func() map[string]source.Source
+
+	// UnconfirmedTables is proxy.Server.UnconfirmedTables.
+	UnconfirmedTables func() map[string]time.Time
+
 	// State and Rule are as in proxy.Fallbacks.
 	State func(raftTable string) (fallback.Tables, error)
 	Rule  func(instance string) *stale.Rule
@@ -45,7 +52,7 @@ type Config struct {
 	UseOf func(fallback.Copy) proxy.CopyUse
 }
 
-// A Keeper implements proxy.Fallbacks and proxy.FallbackAuditor. It is safe for concurrent use.
+// A Keeper implements proxy.Fallbacks, proxy.FallbackAuditor and proxy.Confirmer. It is safe for concurrent use.
 type Keeper struct {
 	config         Config
 	failedLookups  eventTimes // when one of the agent's own lookups has failed, by fallback.Copy.Server
@@ -61,6 +68,8 @@ type Keeper struct {
 type snapshot struct {
 	copies   fallback.Copies
 	disputes map[string]*disputes // by raft table
+
+	originals fallback.Originals
 }
 
 // New returns a Keeper, which has no copies until Refresh is called.
@@ -107,7 +116,8 @@ func (k *Keeper) Refresh() {
 		described.IsDistrusted = next.disputes[table].isAnyConfirmed()
 		next.copies[name] = described
 	}
-	if !maps.Equal(next.copies, previous.copies) {
+	next.originals = k.readOriginals(previous.originals)
+	if !maps.Equal(next.copies, previous.copies) || !maps.Equal(next.originals, previous.originals) {
 		k.current.Store(next)
 	}
 }

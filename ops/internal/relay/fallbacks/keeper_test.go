@@ -83,14 +83,15 @@ func withKeeper(t *testing.T, test func(*fallbacks.Keeper, *cluster)) {
 		c := &cluster{entries: map[string]string{"{user}@{domain}": "NOKEY"}}
 		c.use.Store(&proxy.CopyUse{})
 		keeper := fallbacks.New(fallbacks.Config{
-			Sources:         func() map[string]source.Source { return map[string]source.Source{"copy": from} },
-			State:           func(string) (fallback.Tables, error) { return c, nil },
-			Rule:            func(string) *stale.Rule { return nil },
-			Report:          c.report,
-			Withhold:        c.withhold,
-			IsReaderFailing: func(string) bool { return c.isReaderFailing.Load() },
-			IsLoginRefused:  func(string) bool { return c.isLoginRefused.Load() },
-			UseOf:           func(fallback.Copy) proxy.CopyUse { return *c.use.Load() },
+			Sources:          func() map[string]source.Source { return map[string]source.Source{"copy": from} },
+			ConfirmedSources: func() map[string]source.Source { return nil },
+			State:            func(string) (fallback.Tables, error) { return c, nil },
+			Rule:             func(string) *stale.Rule { return nil },
+			Report:           c.report,
+			Withhold:         c.withhold,
+			IsReaderFailing:  func(string) bool { return c.isReaderFailing.Load() },
+			IsLoginRefused:   func(string) bool { return c.isLoginRefused.Load() },
+			UseOf:            func(fallback.Copy) proxy.CopyUse { return *c.use.Load() },
 		})
 		keeper.Refresh()
 		c.set("{definition}", keeper.Copies()[table].Definition)

@@ -13,13 +13,13 @@ const avoidPause = time.Minute
 
 // MustAvoid reports whether the agent's own lookups must not log in to the server of a table.
 func (k *Keeper) MustAvoid(table string) bool {
-	c := k.Copies()[table]
+	c := k.describe(table)
 	return k.config.IsLoginRefused(c.Table) || time.Since(k.failedLookups.last(c.Server)) < avoidPause
 }
 
 // NoteFailure records that one of the agent's own lookups has failed on the server of a table.
 func (k *Keeper) NoteFailure(table string) {
-	k.failedLookups.record(k.Copies()[table].Server)
+	k.failedLookups.record(k.describe(table).Server)
 	k.forgetExplainedFailures()
 }
 
@@ -29,6 +29,11 @@ func (k *Keeper) forgetExplainedFailures() {
 	for _, c := range k.Copies() {
 		if k.config.IsReaderFailing(c.Table) {
 			k.failedLookups.forget(c.Server)
+		}
+	}
+	for raftTable, original := range k.Originals() {
+		if k.config.IsReaderFailing(raftTable) {
+			k.failedLookups.forget(original.Server)
 		}
 	}
 }

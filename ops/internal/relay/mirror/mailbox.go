@@ -13,15 +13,21 @@ import (
 	"postraft/ops/route/conf"
 )
 
-// MayHaveMailbox reports whether a virtual(8) service of an instance could find an address in a table. It also returns true if a
-// lookup fails, or if the instance has no such service.
-func MayHaveMailbox(instance *conf.Config, table *fsm.Table, address string) bool {
+// MailboxKeys returns the keys with which the virtual(8) services of an instance search for an address.
+func MailboxKeys(instance *conf.Config, address string) []string {
 	var keys []string
 	for _, service := range instance.Services() {
 		if service.Command() == "virtual" {
 			keys = append(keys, route.AddressKeys(service, address)...)
 		}
 	}
+	return keys
+}
+
+// MayHaveMailbox reports whether a virtual(8) service of an instance could find an address in a table. It also returns true if a
+// lookup fails, or if the instance has no such service.
+func MayHaveMailbox(instance *conf.Config, table *fsm.Table, address string) bool {
+	keys := MailboxKeys(instance, address)
 	if len(keys) == 0 {
 		return true
 	}

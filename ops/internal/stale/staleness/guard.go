@@ -10,7 +10,7 @@
 //
 // Guard.Of says whether a table is stale. It is current only if the leader has proved that this node has the cluster's changes
 // (cluster.Outage), and its source or watched file, if any, has delivered since the last interruption (package sourcesync). No timer makes
-// a table current.
+// a table current. A table is also stale while its server cannot confirm a miss (package proxy).
 //
 // Guard.CheckMiss applies the rule to Postfix's lookups. The rules are derived in the background (plans.go), so a lookup never waits for
 // Postfix's files. status.go tells the operator.
@@ -133,10 +133,16 @@ func (g *Guard) areAllCurrent() bool {
 }
 
 // CheckMiss returns an error if Postfix must get RETRY instead of "not found". instance is the configuration directory of the Postfix
-// that asks, or OwnSockets. CheckMiss allocates nothing while all tables are current. It waits for no disk or network, but the first
-// unknown recipient after a change of stale aliases has it read all of them.
+// that asks, or OwnSockets. CheckMiss allocates nothing while all tables are current. It waits for no disk or network outside
+// miss.IsInOriginal, but the first unknown recipient after a change of stale aliases has it read all of them.
 func (g *Guard) CheckMiss(instance string, miss stale.Miss) error {
-	if g.areAllCurrent() {
+	return g.CheckMissAssuming(instance, miss, nil)
+}
+
+// CheckMissAssuming is CheckMiss for a trace, which has found the servers of some raft tables failing. Postfix's own lookups would make
+// those tables stale.
+func (g *Guard) CheckMissAssuming(instance string, miss stale.Miss, failing []string) error {
+	if len(failing) == 0 && g.areAllCurrent() {
 		return nil
 	}
 	current := g.plans.Load()
@@ -163,6 +169,11 @@ func (g *Guard) CheckMiss(instance string, miss stale.Miss) error {
 	})
 	if state, isStale := g.firstStale(dependsOn); isStale {
 		return fmt.Errorf("%s; %w", state, stale.ErrUnknownRecipient)
+	}
+	for _, table := range failing {
+		if slices.Contains(dependsOn, table) {
+			return fmt.Errorf("the server of table %s does not answer; %w", table, stale.ErrUnknownRecipient)
+		}
 	}
 	return nil
 }

@@ -116,7 +116,23 @@ func Derive(instance Instance) *Plan {
 	}
 	p.addAccessLists()
 	p.addClasses()
+	addValidatingTables(&p.plan.Rule, p.uses)
 	return &p.plan
+}
+
+// addValidatingTables records the tables whose entries make a recipient or a domain valid.
+func addValidatingTables(rule *stale.Rule, uses []catalog.Use) {
+	for _, use := range uses {
+		entry := catalog.Of(use)
+		name := []string{dict.TrimProxy(use.Table)}
+		switch {
+		case use.InPipeline: // A later member may still drop the key.
+		case entry.Miss == catalog.RejectsRecipient:
+			rule.RecipientTables = union(rule.RecipientTables, name)
+		case entry.Role == catalog.Domains:
+			rule.DomainTables = union(rule.DomainTables, name)
+		}
+	}
 }
 
 // addDecider adds the decider of a search to the rule, or returns why it has none.

@@ -7,7 +7,6 @@ import (
 	"postraft/dict"
 	"postraft/dict/fallback"
 	"postraft/dict/stale"
-	"postraft/ops/internal/postfix/catalog"
 	"postraft/proxy"
 )
 
@@ -45,7 +44,6 @@ func (plan *Plan) AddFallbacks(instance Instance, fallbacks fallback.Copies) {
 			rule.Copies = append(rule.Copies, table)
 		}
 	}
-	addValidatingTables(rule, instance.Uses())
 	plan.importAliasDomains(outagePlan)
 	for _, class := range plan.Classes {
 		for i, list := range class.Lists {
@@ -66,21 +64,6 @@ func (plan *Plan) AddFallbacks(instance Instance, fallbacks fallback.Copies) {
 		rule.Deciders[decider] = stale.Decider{DependsOn: union(rule.Deciders[decider].DependsOn, gap.DependsOn)}
 	}
 	plan.Rule.WithCopies = rule
-}
-
-// addValidatingTables records the tables whose entries make a recipient or a domain valid.
-func addValidatingTables(rule *stale.Rule, uses []catalog.Use) {
-	for _, use := range uses {
-		entry := catalog.Of(use)
-		name := []string{dict.TrimProxy(use.Table)}
-		switch {
-		case use.InPipeline: // A later member may still drop the key.
-		case entry.Miss == catalog.RejectsRecipient:
-			rule.RecipientTables = union(rule.RecipientTables, name)
-		case entry.Role == catalog.Domains:
-			rule.DomainTables = union(rule.DomainTables, name)
-		}
-	}
 }
 
 // importAliasDomains gives the plan's deciders the lists of virtual alias domains from the plan for an outage.
@@ -112,12 +95,10 @@ func (plan *Plan) importAliasDomains(outagePlan *Plan) {
 // WithoutDeferrals returns the plan of an instance that rejects unknown recipients even while its tables are stale.
 func (plan *Plan) WithoutDeferrals() *Plan {
 	bare := &Plan{LookedUp: plan.LookedUp, Covered: plan.Covered}
+	bare.Rule.RecipientTables = plan.Rule.RecipientTables
+	bare.Rule.DomainTables = plan.Rule.DomainTables
 	if rule := plan.Rule.WithCopies; rule != nil {
-		bare.Rule.WithCopies = &stale.Rule{
-			Copies:          rule.Copies,
-			RecipientTables: rule.RecipientTables,
-			DomainTables:    rule.DomainTables,
-		}
+		bare.Rule.WithCopies = &stale.Rule{Copies: rule.Copies}
 	}
 	return bare
 }

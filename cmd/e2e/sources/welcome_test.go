@@ -1,0 +1,445 @@
+package sources
+
+// This file tests the sites whose SQL and LDAP tables have become sources. A source is seconds old, so its misses are confirmed with the server.
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"postraft/cmd/e2e/internal/clitest"
+	"postraft/cmd/internal/kit"
+	"postraft/dict/testkit"
+	"postraft/ops/api"
+)
+
+// panelQueries returns the tables of a panel, by name. Each can become a source.
+func panelQueries(kind string) map[string]string {
+	if kind == "ldap" {
+		return map[string]string{
+			"domains": "query_filter = (&(objectClass=organization)(o=%s))\nresult_attribute = st",
+			"aliases": "query_filter = (&(objectClass=device)(cn=%s))\nresult_attribute = l",
+			"boxes":   "query_filter = (&(objectClass=inetOrgPerson)(cn=%s)(st=1))\nresult_attribute = street",
+		}
+	}
+	return map[string]string{
+		"domains": "SELECT is_on FROM zone WHERE name = '%s'",
+		"aliases": "SELECT target FROM forward WHERE address = '%s'",
+		"boxes":   "SELECT target FROM person WHERE address = '%s' AND is_on = 1",
+	}
+}
+
+// A panelSite is a database with the tables of a panel, and the Postfix instances that use it.
+type panelSite struct {
+	t      *testing.T
+	kind   string
+	dir    string // has Postfix's files for the tables
+	data   *hostingEditor
+	server hostingServer
+}
+
+// startPanelSite starts a database with two domains, of which the second has a catch-all.
+func startPanelSite(t *testing.T, kind string, random *rand.Rand) *panelSite {
+	s := &panelSite{t: t, kind: kind, dir: kit.NewPostfix(t).Config(), data: &hostingEditor{random: random}}
+	s.server = startHostingServer(t, kind, plainLayout())
+	account := databaseAccount{name: "relay", password: "secret"}
+	s.server.addAccount(account, 100)
+	for name, query := range panelQueries(kind) {
+		kit.WriteSettled(t, s.file(name), s.server.fileFor(account, query))
+	}
+	s.addDomain()
+	s.addCatchAllDomain()
+	s.server.store(s.data.hosting)
+	return s
+}
+
+func (s *panelSite) file(name string) string {
+	return filepath.Join(s.dir, name+".cf")
+}
+
+func (s *panelSite) table(name string) string {
+	return s.kind + ":" + s.file(name)
+}
+
+// startRelay starts a plain Postfix. The table of domains has no "proxy:", as on many sites.
+func (s *panelSite) startRelay() *hostingRelay {
+	return startHostingRelay(s.t, "relay_domains =\nvirtual_mailbox_domains = "+s.table("domains")+"\n"+
+		"virtual_mailbox_maps = proxy:"+s.table("boxes")+"\nvirtual_alias_maps = proxy:"+s.table("aliases")+"\n"+
+		"virtual_transport = discard:inside\nsmtputf8_enable = yes\n")
+}
+
+// These functions change the data in memory, and return an address that should get mail once it is stored.
+
+func (s *panelSite) addDomain() string {
+	s.data.domains = append(s.data.domains, hostedDomain{id: s.data.nextSerial(), name: s.data.newDomainName(), isActive: true})
+	return s.addMailboxTo(s.data.domains[len(s.data.domains)-1], "first")
+}
+
+func (s *panelSite) addCatchAllDomain() string {
+	_, domain, _ := strings.Cut(s.addDomain(), "@")
+	s.data.forwards = append(s.data.forwards, hostedForward{address: "@" + domain, target: s.data.newTarget()})
+	return "anybody@" + domain
+}
+
+func (s *panelSite) addMailbox() string {
+	return s.addMailboxTo(*s.data.someDomain(), fmt.Sprint("rene", s.data.nextSerial()))
+}
+
+// addMailboxTo also adds the alias with which a panel keeps a catch-all from getting the mail of a mailbox.
+func (s *panelSite) addMailboxTo(domain hostedDomain, login string) string {
+	address := s.data.addUserTo(domain, login)
+	s.data.forwards = append(s.data.forwards, hostedForward{address: address, target: address})
+	return address
+}
+
+// addAccentedMailbox returns a spelling that only the collation of MariaDB accepts.
+func (s *panelSite) addAccentedMailbox() string {
+	return strings.Replace(s.addMailbox(), "rene", "rené", 1)
+}
+
+// addPlainMailbox adds a mailbox without an alias to the first domain.
+func (s *panelSite) addPlainMailbox() string {
+	return s.data.addUserTo(s.data.domains[0], fmt.Sprint("box", s.data.nextSerial()))
+}
+
+func (s *panelSite) unknownAddress() string {
+	return fmt.Sprintf("nobody%d@%s", s.data.nextSerial(), s.data.domains[0].name)
+}
+
+// welcome creates one entry of each kind, and sends mail for it without any pause. Each relay must do what the judge does.
+func (s *panelSite) welcome(judge *hostingRelay, relays ...*hostingRelay) {
+	s.t.Helper()
+	kinds := []func() string{s.addDomain, s.addCatchAllDomain, s.addMailbox, s.addAccentedMailbox, s.addPlainMailbox, s.data.addAlias}
+	for _, create := range shuffledCopy(s.data.random, kinds) {
+		address := create()
+		s.server.store(s.data.hosting)
+		var fates []fate
+		for _, relay := range append(shuffledCopy(s.data.random, relays), judge) {
+			sent, err := relay.deliver(address)
+			kit.Must(s.t, err)
+			fates = append(fates, sent[address])
+		}
+		want := fates[len(relays)]
+		if want.outcome != delivered && !strings.Contains(address, "é") {
+			s.t.Fatalf("plain Postfix has not delivered the mail for %s: %v", address, want)
+		}
+		for _, got := range fates {
+			if got != want && (want.outcome == delivered || got.outcome == delivered) {
+				s.t.Errorf("the mail for %s is %v, but plain Postfix has it %v", address, got, want)
+			}
+		}
+	}
+}
+
+// awaitSources waits until an agent has a raft table for each table of the panel, and none is stale.
+func awaitSources(agent *kit.Agent) {
+	agent.AwaitStatus("all tables are current sources", func(status api.Status) error {
+		if len(status.Tables) != len(panelQueries("")) || len(status.Fallbacks) > 0 || len(status.StaleTables) > 0 {
+			return fmt.Errorf("the copies are %+v, and the stale tables %+v", status.Fallbacks, status.StaleTables)
+		}
+		return nil
+	})
+}
+
+// TestWelcome_Failures sends mail for new domains, mailboxes and aliases through two relays, while the quorum, the reader and the database
+// fail and return in a random order. A plain Postfix is the judge. These are the invariants:
+//
+//   - While the database is up, a relay delivers what the judge delivers, to the same place.
+//   - While it is down or hangs, known mail flows, and an unknown recipient is deferred from the first message on.
+func TestWelcome_Failures(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	for _, kind := range hostingKinds() {
+		t.Run(kind, func(t *testing.T) {
+			t.Parallel()
+			random := rand.New(rand.NewPCG(testSeed(t), 0))
+			s := startPanelSite(t, kind, random)
+			judge := s.startRelay()
+			relays := []*hostingRelay{s.startRelay(), s.startRelay()}
+			const voters = 5
+			agents := startAgentsFor(t, voters, relays)
+			for _, relay := range relays {
+				relay.adopt()
+				awaitSources(relay.agent)
+			}
+			known := s.data.addressOf(s.data.users[0])
+
+			withoutAgents := func(stopped ...*kit.Agent) {
+				for _, agent := range stopped {
+					agent.Kill()
+				}
+				if len(stopped) > 1 {
+					awaitStaleTables(agents[0])
+				}
+				s.welcome(judge, relays...)
+				for _, agent := range stopped {
+					agent.Start()
+				}
+				for _, agent := range stopped {
+					agent.AwaitReady(voters)
+				}
+			}
+			withoutDatabase := func(fail func() (repair func())) {
+				repair := fail()
+				for _, relay := range relays {
+					relay.wantOutcome(deferred, s.unknownAddress())
+					relay.wantOutcome(delivered, known)
+				}
+				repair()
+				// Postfix avoids a failed host for a minute, and the relays take a second to try again.
+				for _, relay := range append(relays, judge) {
+					relay.restartPostfix()
+					s.awaitConfirmations(relay)
+				}
+			}
+			failures := []func(){
+				func() { withoutAgents(agents[2:]...) },
+				func() { withoutAgents(readerAmong(t, agents)) },
+				func() { withoutDatabase(s.server.lock) },
+				func() {
+					withoutDatabase(func() func() {
+						s.server.stop()
+						return s.server.start
+					})
+				},
+			}
+			for range testkit.Size(1, 5) {
+				for _, failure := range shuffledCopy(random, failures) {
+					s.welcome(judge, relays...)
+					failure()
+				}
+			}
+			s.welcome(judge, relays...)
+		})
+	}
+}
+
+func awaitStaleTables(agent *kit.Agent) {
+	agent.AwaitStatus("the tables are stale", func(status api.Status) error {
+		if len(status.StaleTables) == 0 {
+			return fmt.Errorf("none is, and the leader is %q", status.Leader)
+		}
+		return nil
+	})
+}
+
+// readerAmong returns the agent that reads the database.
+func readerAmong(t *testing.T, agents []*kit.Agent) *kit.Agent {
+	var reader *kit.Agent
+	testkit.Eventually(t, "the database has a reader", func() error {
+		states, err := agents[0].Admin(testkit.Patience).SourceStates(t.Context())
+		for _, agent := range agents {
+			if len(states) > 0 && agent.Name == states[0].Reader {
+				reader = agent
+				return nil
+			}
+		}
+		return fmt.Errorf("the sources are %v: %v", states, err)
+	})
+	return reader
+}
+
+// awaitConfirmations waits until a relay asks the server of each table again.
+func (s *panelSite) awaitConfirmations(relay *hostingRelay) {
+	testkit.Eventually(s.t, "a new domain works at once", func() error {
+		_, domain, _ := strings.Cut(s.addDomain(), "@")
+		mailbox := s.data.addUserTo(s.data.domains[len(s.data.domains)-1], "plain")
+		s.data.forwards = append(s.data.forwards, hostedForward{address: "info@" + domain, target: s.data.newTarget()})
+		s.server.store(s.data.hosting)
+		fates, err := relay.deliver(mailbox, "info@"+domain)
+		if err == nil && (fates[mailbox].outcome != delivered || fates["info@"+domain].outcome != delivered) {
+			return fmt.Errorf("the fates are %v", fates)
+		}
+		return err
+	})
+}
+
+// startUnsyncedRelay starts and migrates a relay whose sources are read only once.
+func (s *panelSite) startUnsyncedRelay() *hostingRelay {
+	relay := s.startRelay()
+	startAgentsFor(s.t, 1, []*hostingRelay{relay}, "--source-interval", "1h")
+	relay.adopt()
+	awaitSources(relay.agent)
+	return relay
+}
+
+// configure replaces the agent's own settings.
+func (r *hostingRelay) configure(settings string) {
+	kit.WriteSettled(r.t, r.agent.Path("postraft.cf"), settings)
+	kit.Must(r.t, r.agent.Admin(testkit.Patience).Reload(r.t.Context()))
+}
+
+// TestWelcome_Relay ensures that a new mailbox works at once, that route says why, and that the setting and proxy_read_maps turn that off.
+func TestWelcome_Relay(t *testing.T) {
+	t.Parallel()
+	s := startPanelSite(t, "mysql", fixedRandom())
+	relay := s.startUnsyncedRelay()
+	address := s.addPlainMailbox()
+	s.server.store(s.data.hosting)
+
+	relay.wantOutcome(delivered, address)
+	relay.wantOutcome(rejected, s.unknownAddress())
+	clitest.Has(t, relay.agent.Must("", "route", address), "came from the server")
+	if output, code := relay.agent.Command("", "get", "boxes", address); code == 0 {
+		t.Errorf("get has asked the server: %s", output)
+	}
+
+	for settings, want := range map[string]outcome{"*": rejected, "boxes": rejected, "aliases, domains": delivered} {
+		relay.configure("no_confirmation = " + settings + "\n")
+		relay.wantOutcome(want, address)
+	}
+	relay.configure("")
+
+	// Version 1.5 has not approved the originals.
+	relay.postconf("-X", "proxy_read_maps")
+	relay.postfix.Control("reload")
+	hasNote := func(status api.Status) bool {
+		return slices.ContainsFunc(status.Notes, func(note string) bool { return strings.Contains(note, "--repair") })
+	}
+	relay.agent.AwaitStatus("a note recommends a repair", func(status api.Status) error {
+		if !hasNote(status) {
+			return fmt.Errorf("the notes are %q", status.Notes)
+		}
+		return nil
+	})
+	relay.agent.Must("", "status", "--check")
+	relay.adopt("--repair")
+	relay.wantOutcome(delivered, address)
+
+	s.server.stop()
+	traced, _ := relay.agent.Command("", "route", s.unknownAddress())
+	clitest.Has(t, traced, "451", "does not answer")
+	relay.wantOutcome(deferred, s.unknownAddress())
+	awaitStaleTables(relay.agent) // No sync has failed, so only the confirmation can have shown that.
+}
+
+// TestWelcome_FromTemplate ensures that a relay whose main.cf comes from a migrated one also accepts a new mailbox at once.
+func TestWelcome_FromTemplate(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	s := startPanelSite(t, "mysql", fixedRandom())
+	first, second := s.startRelay(), s.startRelay()
+	startAgentsFor(t, 2, []*hostingRelay{first, second}, "--source-interval", "1h")
+	first.adopt()
+	awaitSources(second.agent)
+
+	for _, name := range []string{"virtual_alias_maps", "virtual_mailbox_domains", "virtual_mailbox_maps", "proxy_read_maps"} {
+		setting, _ := first.postfix.Command("postconf", name)
+		second.postconf("-e", strings.TrimSpace(setting))
+	}
+	for name := range panelQueries(s.kind) {
+		kit.Must(t, os.Remove(s.file(name)+".postraft")) // The relays share the directory, but a template has only Postfix's files.
+	}
+	second.adopt()
+	awaitSources(second.agent)
+
+	address := s.addPlainMailbox()
+	s.server.store(s.data.hosting)
+	second.wantOutcome(delivered, address)
+}
+
+func (r *hostingRelay) postconf(args ...string) {
+	r.t.Helper()
+	if output, code := r.postfix.Command("postconf", args...); code != 0 {
+		r.t.Fatal(output)
+	}
+}
+
+// TestWelcome_Mirror ensures that virtual(8), which reads a mirror, defers the mail for a new mailbox, and bounces that for an unknown one.
+func TestWelcome_Mirror(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	s := startPanelSite(t, "mysql", fixedRandom())
+	relay := s.startUnsyncedRelay()
+	relay.postconf("-M", "virtual/unix=virtual unix - n n - - virtual")
+	relay.postconf("-e", "virtual_transport=virtual", "virtual_mailbox_base="+relay.postfix.Path("mail"), "virtual_uid_maps=static:65534",
+		"virtual_gid_maps=static:65534")
+	relay.adopt("--repair")
+
+	address := s.addPlainMailbox()
+	s.data.forwards = append(s.data.forwards, hostedForward{address: "gone@" + s.data.domains[0].name, target: s.unknownAddress()})
+	s.server.store(s.data.hosting)
+	relay.wantOutcome(deferred, address)
+	relay.wantOutcome(rejected, "gone@"+s.data.domains[0].name)
+}
+
+// tableNames returns the names of the raft tables and of the sources that the cluster knows.
+func tableNames(t *testing.T, agent *kit.Agent) (tables, sources []string) {
+	status, err := agent.Status()
+	kit.Must(t, err)
+	for _, table := range status.Tables {
+		tables = append(tables, table.Name)
+	}
+	states, err := agent.Admin(testkit.Patience).SourceStates(t.Context())
+	kit.Must(t, err)
+	for _, state := range states {
+		sources = append(sources, state.Table)
+	}
+	return tables, sources
+}
+
+// TestAdopt_SamePlan ensures that a further relay follows the plan of the first whatever the rows are by then, that a table which cannot
+// become a source leaves no raft table, and that it can get its copy after --except.
+func TestAdopt_SamePlan(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	s := startPanelSite(t, "pgsql", fixedRandom())
+	relays := []*hostingRelay{s.startRelay(), s.startRelay()}
+	agents := startAgentsFor(t, 2, relays)
+
+	// Postfix looks up keys in lower case, so PostgreSQL never finds a row in capitals, whereas a raft table would.
+	s.data.domains = append(s.data.domains, hostedDomain{id: s.data.nextSerial(), name: "ALL", isActive: true})
+	s.server.store(s.data.hosting)
+	relays[0].adopt("--except", s.table("domains"))
+	relays[0].adopt("--only", s.table("domains"))
+
+	s.data.domains = s.data.domains[:len(s.data.domains)-1]
+	s.data.forwards = append(s.data.forwards, hostedForward{address: "INFO@" + s.data.domains[0].name, target: s.data.newTarget()})
+	s.server.store(s.data.hosting)
+	for _, name := range []string{"aliases", "boxes"} {
+		kit.Must(t, os.Rename(s.file(name)+".postraft", s.file(name)+".saved")) // The second relay has only Postfix's files.
+	}
+	relays[1].adopt("--keep")
+
+	for _, relay := range relays {
+		settings, _ := relay.postfix.Command("postconf", "-h", "virtual_alias_maps", "virtual_mailbox_domains", "virtual_mailbox_maps")
+		if want := "proxy:raft:aliases\nproxy:" + s.table("domains") + "\nproxy:raft:boxes"; strings.TrimSpace(settings) != want {
+			t.Errorf("the tables are\n%s\nwant\n%s", settings, want)
+		}
+	}
+	if tables, _ := tableNames(t, agents[0]); len(tables) != 3 || slices.Contains(tables, "domains") {
+		t.Errorf("the raft tables are %q", tables)
+	}
+}
+
+// TestAdopt_RollbackLeavesNothing ensures that a migration that fails after its import leaves no table, source or password behind.
+func TestAdopt_RollbackLeavesNothing(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	s := startPanelSite(t, "mysql", fixedRandom())
+	const needsCopy = " UNION SELECT 1 FROM twin WHERE name = '%s'\n"
+	kit.WriteSettled(t, s.file("domains"), strings.TrimSpace(string(clitest.ReadFile(t, s.file("domains"))))+needsCopy)
+	relay := s.startRelay()
+	agent := startAgentsFor(t, 1, []*hostingRelay{relay})[0]
+
+	// The front end cannot start, so the verification of Postfix fails, when the agent already has its sources.
+	frontEnd := relay.postfix.Path("sbin/postraft_proxymap")
+	kit.Must(t, os.Remove(frontEnd))
+	kit.Must(t, os.Symlink("/bin/false", frontEnd))
+	output, code := agent.Command("", "adopt", "--apply", "--yes", "--config-dir", relay.postfix.Config())
+	if code == 0 {
+		t.Fatalf("the migration has succeeded:\n%s", output)
+	}
+	clitest.Has(t, output, "restore the previous configuration")
+
+	if tables, sources := tableNames(t, agent); len(tables)+len(sources) > 0 {
+		t.Errorf("the tables %q and the sources %q remain", tables, sources)
+	}
+	if duplicates, _ := filepath.Glob(filepath.Join(s.dir, "*.postraft*")); len(duplicates) > 0 {
+		t.Errorf("the files %q remain", duplicates)
+	}
+}

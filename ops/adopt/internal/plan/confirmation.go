@@ -1,0 +1,119 @@
+package plan
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"postraft/dict"
+	"postraft/dict/source"
+	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/internal/relay/adopted"
+)
+
+// A raft table that replaces an SQL or LDAP table is a few seconds old. So the agent confirms each of its misses with the original table,
+// through Postfix's own proxymap(8). That program opens only approved tables, and main.cf no longer names the original anywhere else. This
+// file therefore keeps it approved, which is also what turns the confirmation on:
+//
+//	virtual_alias_maps = proxy:raft:alias
+//	proxy_read_maps = ... proxy:mysql:/etc/postfix/alias.cf
+
+// Originals returns the SQL and LDAP tables that this relay's sources replace, by raft table. tables are those that this run migrates.
+func (p *Plan) Originals(tables []*Table) map[string]dict.Name {
+	originals := map[string]dict.Name{}
+	for _, file := range p.ActiveDuplicates() {
+		originals[file.RaftTable] = dict.Name{Type: file.Name.Type, Map: strings.TrimSuffix(file.Name.Map, source.CopySuffix)}
+	}
+	for _, t := range tables {
+		if t.NeedsSource() {
+			originals[t.RaftTable] = t.Name
+		}
+	}
+	return originals
+}
+
+// addConfirmations approves the originals of new and earlier sources, or says what is in the way.
+func (b *builder) addConfirmations(tables []*Table) {
+	p := b.plan
+	originals := p.Originals(tables)
+	for _, raftTable := range slices.Sorted(maps.Keys(originals)) {
+		original := originals[raftTable]
+		if why := p.confirmationObstacle(original); why != "" {
+			b.wanted.addAdvice(fmt.Sprintf("mail for a new address in %s is rejected until the next sync, because its misses cannot be "+
+				"confirmed with the server: %s", raftTable, why))
+			continue
+		}
+		if !p.hasOwnApprovals() {
+			b.approve(original.String())
+		}
+	}
+	if slices.ContainsFunc(tables, (*Table).NeedsSource) {
+		b.wanted.Notes = append(b.wanted.Notes, "a key that a source lacks is looked up on the server, so a new address works at once; "+
+			"the setting no_confirmation turns that off")
+	}
+	if slices.ContainsFunc(tables, (*Table).hasSourceIgnoringAccents) {
+		b.wanted.addAdvice("the database ignores accents, but raft tables do not, so josé@ finds jose@ only while the server answers")
+	}
+}
+
+// hasOwnApprovals reports whether master.cf gives the proxymap service its own list of approved tables. The service then has two lines with
+// that list, which a migration does not edit.
+func (p *Plan) hasOwnApprovals() bool {
+	return p.ownApprovals() != nil
+}
+
+func (p *Plan) ownApprovals() *observe.Parameter {
+	return p.Baseline.ByName[p.Baseline.Value("proxymap_service_name")+"/unix/"+readApprovals]
+}
+
+// confirmationObstacle returns why proxymap(8) could not use an original, with the remedy. It returns "" if nothing is known to be in the way.
+func (p *Plan) confirmationObstacle(original dict.Name) string {
+	if list := p.ownApprovals(); list != nil && !strings.Contains(list.Raw, "proxy:"+original.String()) {
+		return fmt.Sprintf("add proxy:%s to the options %s in master.cf, and reload Postfix", original, readApprovals)
+	}
+	if _, err := os.Stat(original.Map); errors.Is(err, fs.ErrNotExist) {
+		return fmt.Sprintf("restore %s, and repeat this command", original.Map)
+	}
+	if p.wasProxied(original) {
+		return ""
+	}
+	proxymap, _ := p.Baseline.Service(p.Baseline.Value("proxymap_service_name") + "/unix")
+	if p.Baseline.IsChrooted(proxymap) {
+		return "proxymap(8) cannot open its file in the chroot jail; turn that off for its services in master.cf, and repeat this command"
+	}
+	for dir := filepath.Dir(original.Map); dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		if lacksPermission(p.mailOwner(), dir, othersMaySearch) {
+			return fmt.Sprintf("proxymap(8) must enter %s as the user %s; allow that to its group, and repeat this command", dir, p.mailOwner())
+		}
+	}
+	return p.fileObstacle(original)
+}
+
+// wasProxied reports whether Postfix has used a table through proxymap(8) until its migration.
+func (p *Plan) wasProxied(original dict.Name) bool {
+	if t := p.byName[original.String()]; t != nil && t.IsProxied() {
+		return true
+	}
+	return slices.ContainsFunc(p.Record.ActiveReplacements(), func(replacement adopted.Replacement) bool {
+		expanded, _ := p.Baseline.Expand(replacement.Original)
+		return expanded == "proxy:"+original.String()
+	})
+}
+
+// adviseOfUnconfirmedSources is for a migration by hand, whose sources the agent treats like the operator's own.
+func (b *builder) adviseOfUnconfirmedSources(tables []*Table) {
+	b.wanted.Notes = append(b.wanted.Notes, "after a migration by hand, mail for a new address is rejected until the next sync; "+
+		"postraft adopt --apply --repair has such a miss confirmed with the server")
+	if slices.ContainsFunc(tables, (*Table).hasSourceIgnoringAccents) {
+		b.wanted.addAdvice("the database ignores accents, but raft tables do not, so after a migration by hand josé@ no longer finds jose@")
+	}
+}
+
+func (t *Table) hasSourceIgnoringAccents() bool {
+	return t.NeedsSource() && t.Source.IgnoresAccents
+}

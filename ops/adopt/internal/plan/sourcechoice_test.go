@@ -1,0 +1,51 @@
+package plan
+
+import (
+	"testing"
+
+	"postraft/fsm"
+	"postraft/ops/adopt/internal/adopttest"
+	"postraft/ops/adopt/internal/verify"
+	"postraft/ops/internal/relay/adopted"
+)
+
+// TestPlan_FollowsCopyOfCluster ensures that a relay gives a table the copy that another relay has, unless the operator wants a source.
+func TestPlan_FollowsCopyOfCluster(t *testing.T) {
+	table := sqlTable(t)
+	host := unmigratedHost(t, "virtual_alias_maps = proxy:"+table)
+	first := mustPlanForApply(t, host, Options{})
+	adopttest.WantEqual(t, "the first relay keeps a copy", first.keepsFallback(first.byName[table]), false)
+
+	planned, err := first.newFallback(first.byName[table])
+	adopttest.Must(t, err)
+	host.Agent.Status.Tables = append(host.Agent.Status.Tables, fsm.TableInfo{Name: planned.RaftTable})
+	second := mustPlanForApply(t, host, Options{})
+	adopttest.WantEqual(t, "the second relay keeps a copy", second.keepsFallback(second.byName[table]), true)
+	insisting := mustPlanForApply(t, host, Options{Only: []string{table}})
+	adopttest.WantEqual(t, "--only keeps a copy", insisting.keepsFallback(insisting.byName[table]), false)
+}
+
+// TestPlan_DifferingSource ensures that a table whose source would differ gets a copy, unless --only has requested the source. After
+// --except, that option requests no source.
+func TestPlan_DifferingSource(t *testing.T) {
+	table := sqlTable(t)
+	for name, test := range map[string]struct {
+		only     []string
+		excepted []string
+		wantCopy bool
+	}{
+		"by default":            {wantCopy: true},
+		"--only":                {only: []string{table}, wantCopy: false},
+		"--only after --except": {only: []string{table}, excepted: []string{table}, wantCopy: true},
+	} {
+		record := adopted.Record{Excepted: test.excepted}
+		host := adopttest.Host(t, string(record.Bytes()), "virtual_alias_maps = proxy:"+table)
+		adopttest.AddAgent(t, host)
+		p := mustPlanForApply(t, host, Options{Only: test.only})
+
+		p.chooseSource(p.byName[table], &verify.Check{Error: "the answers differ"})
+		p.planFallbacks()
+		adopttest.WantEqual(t, name+": has a copy", p.byName[table].Fallback != nil, test.wantCopy)
+		adopttest.WantEqual(t, name+": is imported", len(p.Shared()) > 0, !test.wantCopy)
+	}
+}

@@ -1,0 +1,70 @@
+package plan
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"postraft/dict"
+	"postraft/dict/source"
+	"postraft/ops/api"
+	"postraft/ops/internal/relay/adopted"
+	"postraft/proxy/postcmd"
+)
+
+// A new relay may get its main.cf from the template of a migrated one. It then uses raft tables from the start, and has no record of the
+// tables that those have replaced:
+//
+//	virtual_alias_maps = proxy:raft:alias
+//	proxy_read_maps = ... proxy:mysql:/etc/postfix/alias.cf
+//
+// Without a source of its own, its agent would not confirm misses with the server, and so reject new addresses. The cluster knows that
+// "alias" is synchronized from mysql:/etc/postfix/alias.cf.postraft, which names the original. This file adds that original to the record.
+// The source and its file then count as lost, and the repair restores them.
+
+// recoverOriginals records the original of each raft table for which this relay has Postfix's file, an approval, and access to the server.
+func (p *Plan) recoverOriginals(ctx context.Context, postfix postcmd.Postfix, logins refusedLogins) {
+	if !p.canAddFallbacks() {
+		return
+	}
+	for _, t := range p.Tables {
+		original, isKnown := p.originalInCluster(t)
+		if !isKnown {
+			continue
+		}
+		_, err := logins.load(ctx, postfix, p.Baseline, original)
+		if err != nil {
+			t.AddAdvice(fmt.Sprintf("mail for a new address is rejected until the next sync, because this relay cannot read %s: %v", original, err))
+			continue
+		}
+		for _, u := range t.Uses {
+			p.Record.AddReplacement(adopted.Replacement{
+				Parameter: u.Parameter.String(),
+				Original:  "proxy:" + original.String(),
+				RaftTable: t.MigratedTo,
+			})
+		}
+		p.recoveredSources = append(p.recoveredSources, t.MigratedTo)
+	}
+}
+
+// originalInCluster returns the table that a raft table has replaced on other relays, if this relay could use it but has no record of it.
+func (p *Plan) originalInCluster(t *Table) (original dict.Name, isKnown bool) {
+	if t.Name.Type != dict.RaftType || p.Record.OriginalAnywhere("", t.MigratedTo) != "" {
+		return dict.Name{}, false
+	}
+	sources := p.Observed.Agent.Sources
+	i := slices.IndexFunc(sources, func(state api.SourceState) bool { return state.Table == t.MigratedTo })
+	if i < 0 {
+		return dict.Name{}, false
+	}
+	name, isFromMigration := strings.CutSuffix(sources[i].Source, source.CopySuffix)
+	original, err := dict.ParseName(name)
+	if err != nil || !isFromMigration || !p.isNamedInApprovals(name) {
+		return dict.Name{}, false
+	}
+	_, err = os.Stat(original.Map)
+	return original, err == nil && p.clusterHasSource(&Table{Name: original, RaftTable: t.MigratedTo})
+}

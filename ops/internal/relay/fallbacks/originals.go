@@ -1,0 +1,96 @@
+package fallbacks
+
+// This file describes the originals of a relay. An original is the SQL or LDAP table that a migration has replaced with a raft table and its
+// source, as mysql:/etc/postfix/alias.cf is replaced with raft:alias. The proxymap server confirms each miss of the raft table with it.
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"postraft/dict/fallback"
+	"postraft/dict/source"
+	"postraft/ops/api"
+)
+
+// failureWarningDelay is how long an original may fail before the status has a warning.
+const failureWarningDelay = 5 * time.Second
+
+// Originals implements proxy.Confirmer.
+func (k *Keeper) Originals() fallback.Originals {
+	return k.current.Load().originals
+}
+
+// readOriginals describes the original of each source whose misses are confirmed.
+func (k *Keeper) readOriginals(previous fallback.Originals) fallback.Originals {
+	originals := fallback.Originals{}
+	for raftTable, from := range k.config.ConfirmedSources() {
+		duplicate, hasOriginal := from.Duplicate()
+		if !hasOriginal {
+			continue
+		}
+		// An original whose settings are unusable for the agent may still work for Postfix. Its query is unknown, so it shares no answers.
+		original := fallback.Original{Name: duplicate.Original.String(), Server: previous[raftTable].Server}
+		if described, err := describeQuery(from, duplicate); err == nil {
+			original.Server = described.Server
+			original.IsShareable = described.IsShareable
+		}
+		originals[raftTable] = original
+	}
+	return originals
+}
+
+// describeQuery examines Postfix's query in the settings of a source, in the same way as for a fallback copy. The tables of one server thus
+// have the same Server, whichever of the two they have.
+func describeQuery(from source.Source, duplicate source.Duplicate) (fallback.Copy, error) {
+	settings, err := from.Store.SettingsOf(duplicate)
+	if err != nil {
+		return fallback.Copy{}, err
+	}
+	asCopy, err := source.Parse("fallback:" + duplicate.Original.String())
+	if err != nil {
+		return fallback.Copy{}, err
+	}
+	asCopy.Text = string(settings)
+	return asCopy.FallbackCopy("")
+}
+
+// describe returns the raft table and the server of a table that has a fallback copy, or is an original.
+func (k *Keeper) describe(table string) fallback.Copy {
+	if c, hasCopy := k.Copies()[table]; hasCopy {
+		return c
+	}
+	for raftTable, original := range k.Originals() {
+		if original.Name == table {
+			return fallback.Copy{Table: raftTable, Server: original.Server}
+		}
+	}
+	return fallback.Copy{}
+}
+
+// WithUnconfirmed adds to a list of stale tables those in which a miss could not be confirmed. It does not modify the list, and does not
+// block.
+func (k *Keeper) WithUnconfirmed(stale []api.StaleTable) []api.StaleTable {
+	unconfirmed := k.config.UnconfirmedTables()
+	if len(unconfirmed) == 0 {
+		return stale
+	}
+	all := slices.Clone(stale)
+	for table, failingSince := range unconfirmed {
+		// The failure of a sync says more, because it has the server's error.
+		if slices.ContainsFunc(stale, func(state api.StaleTable) bool { return state.Table == table }) {
+			continue
+		}
+		if failingSince.IsZero() {
+			failingSince = time.Now() // The original works again, so this state is about to end.
+		}
+		all = append(all, api.StaleTable{
+			Table:     table,
+			Reason:    "its original " + k.Originals()[table].Name + " does not answer on this relay; see the mail log",
+			Since:     failingSince.UTC(),
+			Transient: time.Since(failingSince) < failureWarningDelay,
+		})
+	}
+	slices.SortFunc(all, func(a, b api.StaleTable) int { return strings.Compare(a.Table, b.Table) })
+	return all
+}
