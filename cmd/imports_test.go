@@ -15,7 +15,7 @@ import (
 // import. The standard library is open to all. cmd puts the packages together and may import everything.
 var mayImport = map[string][]string{
 	"dict": {"golang.org/x/text", "golang.org/x/net/idna", "golang.org/x/sys/unix", "github.com/go-sql-driver/mysql",
-		"github.com/jackc/pgx/v5", "github.com/go-ldap/ldap/v3", "github.com/zeebo/xxh3"},
+		"github.com/jackc/pgx/v5", "github.com/go-ldap/ldap/v3", "github.com/go-asn1-ber/asn1-ber", "github.com/zeebo/xxh3"},
 	"fsm":     {"postraft/dict", "github.com/hashicorp/raft", "github.com/zeebo/xxh3"},
 	"cluster": {"postraft/fsm", "postraft/dict", "github.com/hashicorp", "go.etcd.io/bbolt", "golang.org/x"},
 	"proxy":   {"postraft/dict", "golang.org/x/sys", "github.com/spf13/pflag"},

@@ -169,7 +169,10 @@ func originalsOfSources(settings string) []string {
 			table, hasOriginal = strings.CutSuffix(source, duplicateSuffix)
 		}
 		kind, path, _ := strings.Cut(table, ":")
-		if hasOriginal && slices.Contains([]string{"mysql", "pgsql", "ldap"}, kind) && filepath.IsAbs(path) {
+
+		// The agent has checked the kind. Naming the two that are no database keeps the drivers out of this program.
+		isDatabase := kind != "command" && kind != "postraft"
+		if hasOriginal && isDatabase && filepath.IsAbs(path) {
 			paths = append(paths, path)
 		}
 	}

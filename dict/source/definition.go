@@ -4,11 +4,9 @@ import (
 	"cmp"
 	"fmt"
 	"regexp"
-	"slices"
-	"strconv"
 	"strings"
 
-	"postraft/dict"
+	"postraft/dict/internal/database/conn"
 )
 
 // Definition returns a text that is equal for two sources of a table if they select the same entries from the same data.
@@ -26,7 +24,7 @@ func (s Source) Definition(table string) (string, error) {
 	case kindFallback:
 		_, query, err := s.openFallback()
 		if err != nil {
-			return "", fmt.Errorf("%w: %w", ErrConfig, err)
+			return "", configError(err)
 		}
 		parts = []string{query.Definition}
 	case kindRemote:
@@ -36,68 +34,17 @@ func (s Source) Definition(table string) (string, error) {
 		}
 		parts = []string{cmp.Or(remote.Table, table)}
 	default:
-		f, err := s.open()
+		opened, dump, err := s.openSource()
 		if err != nil {
-			return "", fmt.Errorf("%w: %w", ErrConfig, err)
+			return "", configError(err)
 		}
-		parts = f.selection()
+		parts = append([]string{string(opened.Format()), opened.File.List("domain")}, dump.Definition...)
 	}
 	return fmt.Sprintf("%s %q", s.kind, parts), nil
 }
 
-// selection returns the settings that decide which entries a server's file yields.
-func (f *file) selection() []string {
-	common := []string{f.resultFormat(), f.list("domain")}
-	query := strings.TrimRight(squeezeSQL(f.settings["dump_query"]), "; ")
-	switch f.kind {
-	case kindMySQL:
-		return append(common, query, f.settings["dbname"], f.settings["charset"])
-	case kindPgSQL:
-		return append(common, query, f.pgsqlDatabases(), cmp.Or(f.settings["encoding"], "UTF8"))
-	}
-	return append(common,
-		f.settings["search_base"],
-		strconv.Itoa(f.ldapScope()),
-		cmp.Or(f.settings["dereference"], "0"),
-		strings.Join(strings.Fields(cmp.Or(f.settings["dump_filter"], f.settings["query_filter"])), " "),
-		f.list("key_attribute"),
-		f.settings["key_prefix"],
-		fmt.Sprint(f.resultAttributes()),
-	)
-}
-
-// list returns the words of a setting, however they are separated.
-func (f *file) list(name string) string {
-	return strings.Join(dict.Words(f.settings[name]), " ")
-}
-
-// pgsqlDatabases returns the names of the databases, which may be a part of a URI.
-func (f *file) pgsqlDatabases() string {
-	var names []string
-	for _, host := range f.sqlHosts() {
-		if config, err := f.pgsqlConfig(host); err == nil {
-			names = append(names, cmp.Or(config.Database, config.User))
-		}
-	}
-	slices.Sort(names)
-	return strings.Join(slices.Compact(names), " ")
-}
-
-var literalOrSpace = regexp.MustCompile(`'[^']*'|"[^"]*"|\s+`)
-
-// squeezeSQL makes a query independent of its indentation.
-func squeezeSQL(query string) string {
-	return literalOrSpace.ReplaceAllStringFunc(query, func(match string) string {
-		return cmp.Or(strings.TrimSpace(match), " ")
-	})
-}
-
-var (
-	// credentialOption matches an argument such as --password or API_TOKEN=x, and captures its name and the equals sign.
-	credentialOption = regexp.MustCompile(`(?i)^([\w-]*(?:pass|password|passwd|secret|token|api[_-]?key))(=|$)`)
-
-	urlLogin = regexp.MustCompile(`://[^/]*@`)
-)
+// credentialOption matches an argument such as --password or API_TOKEN=x, and captures its name and the equals sign.
+var credentialOption = regexp.MustCompile(`(?i)^([\w-]*(?:pass|password|passwd|secret|token|api[_-]?key))(=|$)`)
 
 // argumentsWithoutCredentials removes what is recognizable as a password from a command line.
 func argumentsWithoutCredentials(words []string) []string {
@@ -111,7 +58,7 @@ func argumentsWithoutCredentials(words []string) []string {
 			kept = append(kept, option[1])
 			i++
 		default:
-			kept = append(kept, urlLogin.ReplaceAllString(words[i], "://"))
+			kept = append(kept, conn.WithoutLogin(words[i]))
 		}
 	}
 	return kept

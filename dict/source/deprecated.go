@@ -1,6 +1,10 @@
 package source
 
-import "postraft/dict"
+import (
+	"context"
+
+	"postraft/dict"
+)
 
 // A Copy is the duplicate of one of Postfix's files for a source.
 //
@@ -33,11 +37,14 @@ func (s Source) IsFallbackOutdated() bool {
 	return d.isOutdated()
 }
 
-func (d Duplicate) isOutdated() bool {
-	settings, err := ReadVersion(d.Path)
-	if err != nil || !d.IsRewrittenSince(settings) {
-		return false
-	}
-	_, edited, err := d.Update()
-	return err != nil || len(edited) > 0
+// A Probe has the material for testing a Reading against Postfix.
+//
+// Deprecated: Use [KeySample].
+type Probe = KeySample
+
+// Probe looks for keys that a dump of an SQL or LDAP server may have missed.
+//
+// Deprecated: Use [Source.SampleKeys].
+func (s Source) Probe(ctx context.Context, reading dict.Content) (Probe, error) {
+	return s.SampleKeys(ctx, reading)
 }

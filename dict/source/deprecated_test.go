@@ -44,7 +44,7 @@ func TestCopy_Update(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			c := Copy{Kind: kindMySQL, Original: filepath.Join(t.TempDir(), "alias.cf")}
+			c := Copy{Kind: "mysql", Original: filepath.Join(t.TempDir(), "alias.cf")}
 			write(c.Original, original)
 			created, _, err := c.Update()
 			if err != nil {
@@ -69,14 +69,14 @@ func TestCopy_Update(t *testing.T) {
 			if err != nil {
 				return
 			}
-			got, err := updated.open()
+			got, err := updated.openTable()
 			if err != nil {
 				t.Fatal(err)
 			}
 			for line := range strings.Lines(test.want) {
 				name, want, _ := strings.Cut(strings.TrimSpace(line), " = ")
-				if got.settings[name] != want {
-					t.Errorf("%s is %q, want %q", name, got.settings[name], want)
+				if got.File.Get(name) != want {
+					t.Errorf("%s is %q, want %q", name, got.File.Get(name), want)
 				}
 			}
 			write(c.duplicate().Path, updated.Text)

@@ -214,8 +214,8 @@ func TestLDAP_LargeDynamicGroup(t *testing.T) {
 	}
 }
 
-// TestLDAP_Probe ensures that the test keys for a comparison include those that the source itself misses.
-func TestLDAP_Probe(t *testing.T) {
+// TestLDAP_SampleKeys ensures that the test keys for a comparison include those that the source itself misses.
+func TestLDAP_SampleKeys(t *testing.T) {
 	t.Parallel()
 	d := newDirectory()
 	d.add("zoe", "mail: zoe@x", "mailAlias: smtp:sales@x", "uid: zed", "forward: zoe@y", "st: on")
@@ -231,7 +231,7 @@ func TestLDAP_Probe(t *testing.T) {
 	} {
 		settings := tooNarrow + "query_filter = " + filter
 		_, reading := readSite(t, fill, settings)
-		probe, err := siteSource(fill, settings).Probe(t.Context(), reading.Content)
+		probe, err := siteSource(fill, settings).SampleKeys(t.Context(), reading.Content)
 		if err != nil {
 			t.Fatal(err)
 		}

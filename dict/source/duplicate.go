@@ -1,27 +1,23 @@
 package source
 
-// The agent usually may not read Postfix's file for an SQL or LDAP table, and it needs settings that Postfix does not know. So a
-// migration writes a second file with those settings. Postfix's file is called the original, and the agent's file its duplicate:
+// The agent usually may not read Postfix's file for an SQL or LDAP table, and it needs settings that Postfix does not know. So a migration
+// writes a second file. Postfix's file is called the original, and the agent's file its duplicate:
 //
 //	/etc/postfix/alias.cf                     the original, with a login and a query for one key
 //	/etc/postfix/alias.cf.postraft            the duplicate for a source, which adds a query for all entries
-//	/etc/postfix/alias.cf.postraft-fallback   the duplicate for a fallback copy, which may add secret_values
+//	/etc/postfix/alias.cf.postraft-fallback   the duplicate for a fallback copy, which needs no further query
 //
-// A duplicate is thus always a file of settings. A fallback copy is no file, but a raft table with the server's answers (fallback.go).
-//
-// Either file can be edited later: the original by a panel that sets a new password, and the duplicate by an operator who writes a
-// dump_query. The functions here apply such an edit to the settings that are in use, and keep all other settings. They neither test nor
-// store the result. merge.go tells which settings were edited.
+// This file connects a Source with its duplicate. Package duplicate applies the edits of either file.
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"strings"
-	"time"
 
 	"postraft/dict"
+	"postraft/dict/internal/database/duplicate"
+	"postraft/dict/internal/database/settings"
 	"postraft/dict/private"
 )
 
@@ -34,26 +30,12 @@ const (
 	FallbackSuffix = ".postraft-fallback"
 )
 
-// A Version is the content of a file at one time.
-type Version struct {
-	Text     []byte    `json:"text"`
-	Modified time.Time `json:"modified"`
-}
+// A Version is the text of a file at one time, and the time of its modification.
+type Version = duplicate.Version
 
 // ReadVersion reads a regular file. It takes the time first, so that a concurrent edit is noticed later.
 func ReadVersion(path string) (Version, error) {
-	info, err := os.Stat(path)
-	if err != nil {
-		return Version{}, err
-	}
-	if !info.Mode().IsRegular() {
-		return Version{}, fmt.Errorf("%s is not a regular file", path)
-	}
-	text, err := os.ReadFile(path)
-	if err != nil {
-		return Version{}, err
-	}
-	return Version{Text: text, Modified: info.ModTime()}, nil
+	return duplicate.ReadVersion(path)
 }
 
 // A Store supplies the settings in effect for the sources that have a Duplicate. Any goroutine may call it.
@@ -67,13 +49,13 @@ type Duplicate struct {
 	Original dict.Name // Postfix's table
 	Path     string
 
-	isFallback bool // the settings are for a fallback copy
+	purpose duplicate.Purpose
 }
 
 // Duplicate returns the duplicate that a source reads. ok is false if the source is not derived from a file of Postfix.
 func (s Source) Duplicate() (d Duplicate, ok bool) {
 	if s.IsFallback() {
-		return Duplicate{Original: s.FallbackFor(), Path: s.FallbackFile(), isFallback: true}, true
+		return Duplicate{Original: s.FallbackFor(), Path: s.FallbackFile(), purpose: duplicate.ForFallback}, true
 	}
 	original, hasSuffix := strings.CutSuffix(s.what, CopySuffix)
 	if !s.IsServer() || !hasSuffix {
@@ -82,9 +64,37 @@ func (s Source) Duplicate() (d Duplicate, ok bool) {
 	return Duplicate{Original: dict.Name{Type: s.kind, Map: original}, Path: s.what}, true
 }
 
+// FromQuery returns a source for all entries of a Postfix table, whose file is at path. It derives the query for all entries
+// from the file's query for one key. The source refers to a duplicate of the file that has both queries; the caller must write Text to
+// duplicatePath.
+func FromQuery(kind, path, duplicatePath string) (Source, error) {
+	d := Duplicate{Original: dict.Name{Type: kind, Map: path}, Path: duplicatePath}
+	pair, err := d.pair()
+	if err != nil {
+		return Source{}, err
+	}
+	original, err := os.ReadFile(path)
+	if err != nil {
+		return Source{}, err
+	}
+	text, err := pair.WithDump(original)
+	if err != nil {
+		return Source{}, err
+	}
+	return d.Source(text), nil
+}
+
+func (d Duplicate) pair() (duplicate.Pair, error) {
+	driver, err := driverFor(d.Original.Type)
+	if err != nil {
+		return duplicate.Pair{}, err
+	}
+	return duplicate.Pair{Driver: driver, Original: d.Original.Map, Duplicate: d.Path, Purpose: d.purpose}, nil
+}
+
 // Source returns the source that has the duplicate's settings. It takes them from text, or from the file if text is empty.
 func (d Duplicate) Source(text []byte) Source {
-	if d.isFallback {
+	if d.purpose == duplicate.ForFallback {
 		return Source{kind: kindFallback, what: d.Original.String(), Text: string(text)}
 	}
 	return Source{kind: d.Original.Type, what: d.Path, Text: string(text)}
@@ -101,22 +111,11 @@ func (d Duplicate) Read() (Version, error) {
 
 // Derive returns the text of a new duplicate.
 func (d Duplicate) Derive() ([]byte, error) {
-	original, err := ReadVersion(d.Original.Map)
+	pair, err := d.pair()
 	if err != nil {
 		return nil, err
 	}
-	f, err := parseFile(d.Original.Type, d.Original.Map, original.Text)
-	if err != nil {
-		return nil, err
-	}
-	if d.isFallback {
-		return withStamp(original, f.settings), nil // A fallback copy uses Postfix's own query.
-	}
-	derived, err := FromQuery(d.Original.Type, d.Original.Map, d.Path)
-	if err != nil {
-		return nil, err
-	}
-	return []byte(stampLine(original, f.settings) + derived.Text), nil
+	return pair.Derive()
 }
 
 // Update returns the source that the duplicate should describe, and the names of the settings that it takes from an edit of the original.
@@ -136,7 +135,7 @@ func (d Duplicate) Update() (updated Source, edited []string, err error) {
 	case d.IsRewrittenSince(present):
 		text, edited, err = d.mergePresentOriginal(present)
 	default:
-		_, err = parseFile(d.Original.Type, d.Path, present.Text) // Only the syntax is left to check.
+		_, err = settings.Parse(d.Path, present.Text) // Only the syntax is left to check.
 	}
 	if err != nil {
 		return Source{}, nil, err
@@ -153,34 +152,40 @@ func (d Duplicate) mergePresentOriginal(current Version) (text []byte, edited []
 	return d.MergeOriginal(current, original)
 }
 
+// MergeOriginal applies the edits of the original to current, which has the settings in use. It returns their new text, and the names of
+// the edited ones. It refuses an edit by another user than root that would give that user a right of the agent.
+func (d Duplicate) MergeOriginal(current, original Version) (text []byte, edited []string, err error) {
+	pair, err := d.pair()
+	if err != nil {
+		return nil, nil, err
+	}
+	return pair.MergeOriginal(current, original)
+}
+
+// MergeDuplicate applies the change from one version of the duplicate to the next to current, which has the settings in use. It returns
+// their new text.
+func (d Duplicate) MergeDuplicate(current, before, after Version) ([]byte, error) {
+	pair, err := d.pair()
+	if err != nil {
+		return nil, err
+	}
+	return pair.MergeDuplicate(current, before, after)
+}
+
 // IsRewrittenSince reports whether the original has been written since a version of the duplicate was taken from it. That needs no right
 // to read the original. The result is false if it is missing.
 func (d Duplicate) IsRewrittenSince(taken Version) bool {
-	info, err := os.Stat(d.Original.Map)
-	if err != nil {
-		return false
-	}
-	if base, ok := parseStamp(taken.Text); ok {
-		return info.Size() != base.Size || info.ModTime().UnixNano() != base.Modified
-	}
-	return info.ModTime().After(taken.Modified)
+	pair := duplicate.Pair{Original: d.Original.Map}
+	return pair.IsRewrittenSince(taken)
 }
 
-// settingsText returns the settings of an SQL or LDAP source, or of a fallback copy.
-func (s Source) settingsText() ([]byte, error) {
-	d, hasDuplicate := s.Duplicate()
-	switch {
-	case s.Text != "":
-		return []byte(s.Text), nil
-	case !hasDuplicate:
-		text, _, err := private.ReadFile(s.what)
-		return text, err
-	case s.Store != nil:
-		return s.Store.SettingsOf(d)
+// isOutdated reports whether the original has an edit that the duplicate's file lacks. If the caller cannot read the original, any rewrite
+// counts as one. The result is false if either file is missing.
+func (d Duplicate) isOutdated() bool {
+	present, err := ReadVersion(d.Path)
+	if err != nil || !d.IsRewrittenSince(present) {
+		return false
 	}
-	stored, err := d.Read()
-	if errors.Is(err, fs.ErrNotExist) && s.IsFallback() {
-		stored, err = ReadVersion(d.Original.Map)
-	}
-	return stored.Text, err
+	_, edited, err := d.Update()
+	return err != nil || len(edited) > 0
 }

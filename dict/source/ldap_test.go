@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/dict/internal/database/conn"
 	"postraft/dict/testkit"
 )
 
@@ -275,7 +276,7 @@ func TestLDAP_Timeout(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer silent.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), connectTimeout)
+	ctx, cancel := context.WithTimeout(t.Context(), conn.ConnectTimeout)
 	defer cancel()
 	text := fill.Replace("server_host = " + silent.Addr().String() + " <address>\ntimeout = 2\nstart_tls = yes\n" +
 		"search_base = cn=few,o=x\ndump_filter = (mail=*)\nkey_attribute = mail\n")

@@ -1,24 +1,39 @@
 package source
 
+// A database is a list of hosts with one login. A Reader reads its sources and fallback copies together, in a round, so that they show one
+// moment of the database. This file opens their settings, and leaves the rest to package reader.
+
 import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"sync/atomic"
 	"time"
 
+	"postraft/dict"
+	"postraft/dict/internal/database/conn"
 	"postraft/dict/internal/database/copyfill"
+	"postraft/dict/internal/database/reader"
 )
 
-// A database is a list of hosts with one login. A Reader reads all its sources and fallback copies over one connection, in rounds:
-//
-//  1. It starts a snapshot, where the server has snapshots, and reads the sources and the small tables (round.go).
-//  2. If those are as before, no copy has work to do, and the large tables are not due, the round ends. That is the usual case.
-//  3. Otherwise it reads the remaining tables, and updates each copy whose rows have changed (fallbackround.go).
-//
-// So whatever a round changes shows one moment of the database. The caller guards the outcomes, and commits them together.
+// A Pool keeps the connection to one SQL or LDAP database between its readings, while Run is running. It also remembers which hosts are down,
+// and a login that was refused. The zero value is ready to use, and it is safe for concurrent use.
+type Pool struct {
+	hosts conn.Pool
+}
+
+// Run maintains the connections until ctx ends, and then closes them. The Pool still remembers which hosts are down, and may be run again.
+func (p *Pool) Run(ctx context.Context) {
+	p.hosts.Run(ctx)
+}
+
+// hosts returns the source's pool, or else one that keeps no connection.
+func (s Source) hosts() *conn.Pool {
+	if s.Pool == nil {
+		return new(conn.Pool)
+	}
+	return &s.Pool.hosts
+}
 
 // A Reader reads the tables of one database. The zero value is ready to use, and it is safe for concurrent use. The caller should run one
 // round at a time, because another one would need a second connection, and read everything.
@@ -26,22 +41,7 @@ type Reader struct {
 	// Pool keeps the connection between two rounds while it runs. It also remembers a refused login.
 	Pool Pool
 
-	// A round takes the state, and returns it at its end. So one that hangs in the kernel holds no lock.
-	state atomic.Pointer[readerState]
-}
-
-// A readerState is what a Reader remembers from one round to the next. It only saves work.
-type readerState struct {
-	sources      map[string]uint64           // the checksum of each source, by RoundTable.Name
-	fallbacks    map[string]*fallbackState   // by RoundTable.Name
-	serverTables map[string]serverTableState // by the name on the server
-	largeDueAt   time.Time                   // when the large tables must be read although nothing else has changed
-}
-
-// A serverTableState is what a Reader remembers of a table on the server.
-type serverTableState struct {
-	rows     int
-	checksum uint64
+	rounds reader.Reader
 }
 
 // A StoredFallback gives access to the entries of a fallback copy.
@@ -73,121 +73,102 @@ type Round struct {
 
 	// Interval is the time between two rounds that the caller would like. It only affects RoundResult.Advice.
 	Interval time.Duration
+
+	// StatementLimit is how long one query may take, before its table fails with ErrTooSlow. Zero leaves it to the context's deadline.
+	StatementLimit time.Duration
+
+	// UnreadSources has the present entries of the database's other sources, by name. Their addresses are worth looking up for a copy.
+	UnreadSources map[string]dict.Content
 }
 
 // An Effort says how much a round does beyond what is due.
-type Effort int
+type Effort = reader.Effort
 
 // The efforts.
 const (
-	WhatIsDue Effort = iota
-	AllTables        // it reads the large tables too
-	OnRequest        // it also repeats a refused login, renews the answers that depend on more than rows, and has a larger budget
+	WhatIsDue = reader.WhatIsDue
+	AllTables = reader.AllTables // it reads the large tables too
+	OnRequest = reader.OnRequest // it also repeats a refused login, renews the answers that depend on more than rows, and has a larger budget
 )
 
-// A RoundResult is the result of Reader.Read.
-type RoundResult struct {
-	Outcomes []Outcome // one for each of Round.Tables
+// A RoundResult is the result of Reader.Read. It has an Outcome for each of Round.Tables.
+type RoundResult = reader.Result
 
-	// Err says that the database itself has failed. The outcomes of the tables that it has kept from being read repeat it.
-	Err error
-
-	Busy        time.Duration // how long the round has waited for the server
-	MinInterval time.Duration // how long after its start the account's limits allow the next round
-	Advice      string        // why the account's limits are too low; usually empty
-}
-
-// An Outcome is what a round has found out about one table.
-type Outcome struct {
-	Err  error
-	Host string // see Reading
-
-	Reading *Reading        // of a source
-	Update  *FallbackUpdate // of a fallback copy; nil if that is up to date
-
-	OldestAnswer time.Time // when the oldest answer of a fallback copy was given, at the earliest
-}
+// An Outcome is what a round has found out about one table: an error, the Reading of a source, or the FallbackUpdate of a copy.
+type Outcome = reader.Outcome
 
 // Read runs one round. A table that fails does not keep the others from being read.
-func (r *Reader) Read(ctx context.Context, request Round) RoundResult {
-	state := r.state.Swap(nil)
-	if state == nil {
-		state = &readerState{
-			sources:      map[string]uint64{},
-			fallbacks:    map[string]*fallbackState{},
-			serverTables: map[string]serverTableState{},
-		}
+func (r *Reader) Read(ctx context.Context, round Round) RoundResult {
+	request := reader.Request{
+		Pool:           &r.Pool.hosts,
+		Find:           round.Find,
+		Effort:         round.Effort,
+		UnreadSources:  round.UnreadSources,
+		StatementLimit: round.StatementLimit,
+		Interval:       round.Interval,
 	}
-	if request.Effort == OnRequest {
-		r.Pool.forgetRefusals()
+	outcomes := make([]Outcome, len(round.Tables))
+	var opened []int // for each table of the request, its index in the round
+	for i, requested := range round.Tables {
+		table, err := requested.open()
+		if err == nil && len(opened) > 0 && table.Login() != request.Tables[0].Login() {
+			err = errors.New("its login has just changed") // The caller has grouped the tables by their previous logins.
+		}
+		if err != nil {
+			outcomes[i].Err = err
+			continue
+		}
+		request.Tables = append(request.Tables, table)
+		opened = append(opened, i)
 	}
 
-	current := newRound(request, &r.Pool, state)
-	result := RoundResult{Err: current.run(ctx)}
-	if ctx.Err() != nil {
-		result.Err = context.Cause(ctx)
-	} else {
-		r.state.Store(state)
+	result := r.rounds.Read(ctx, request)
+	for i, outcome := range result.Outcomes {
+		outcomes[opened[i]] = outcome
 	}
-	fallbacks := 0
-	for _, t := range current.tables {
-		wasReached := t.hasSucceeded || t.hasFailed()
-		if !wasReached || ctx.Err() != nil {
-			t.outcome = Outcome{Err: result.Err}
-		}
-		result.Outcomes = append(result.Outcomes, t.outcome)
-		if t.Source.IsFallback() {
-			fallbacks++
-		}
-	}
-
-	result.Busy = current.busy
-	result.MinInterval = current.limits.timeFor(current.statements)
-	if current.dialer != nil && request.Interval > 0 {
-		result.Advice = current.limits.advice(current.dialer.kind, fallbacks, current.idleStatements(), request.Interval)
-	}
+	result.Outcomes = outcomes
 	return result
 }
 
-// Login returns a text that is equal for the sources and copies of one database: those with the same hosts, account and password. It must
-// not leave the process. It is empty for other sources, and if the settings cannot be read.
-func (s Source) Login() string {
-	f := s.serverFile()
-	if f == nil {
-		return ""
+// open reads the settings of the table. Errors are an ErrConfig.
+func (t RoundTable) open() (reader.Table, error) {
+	opened := reader.Table{
+		Name:     t.Name,
+		Memory:   t.Source.Memory,
+		Rows:     t.Rows,
+		Stored:   t.Stored,
+		IsEdited: t.IsEdited,
+		Reported: t.Reported,
 	}
-	return f.login.key()
-}
-
-// Test runs the query of a source or a fallback copy once, to find out whether its settings work. It logs in, unless s.Pool has a
-// connection.
-func (s Source) Test(ctx context.Context) error {
-	if !s.IsFallback() {
-		noTables := func(context.Context, string, []string) ([]string, error) { return nil, nil }
-		_, err := s.Read(ctx, "hash", new(atomic.Int64), noTables)
-		return err
-	}
-
-	f, query, err := s.openFallback()
-	if err != nil {
-		return fmt.Errorf("%w: %w", ErrConfig, err)
-	}
-	if s.Pool != nil {
-		f.pool = s.Pool
-	}
-	err = f.withSnapshot(ctx, func(ctx context.Context, conn *connection, _ accountLimits) error {
-		_, err := f.serverTable(ctx, conn, query.Shape, &fallbackState{}).values(query.KeyForServerTest())
-		if errors.Is(err, errKeyFails) {
-			return nil
+	if t.Source.IsFallback() {
+		table, query, err := t.Source.openFallback()
+		if err != nil {
+			return reader.Table{}, configError(err)
 		}
-		return err
-	})
-	if err != nil {
-		return f.hideSecrets(err)
-	}
-	return nil
-}
 
-func sortedKeys[V any](byName map[string]V) []string {
-	return slices.Sorted(maps.Keys(byName))
+		// Besides the file, this relay's use of the table can show that its values are passwords. Another relay may use it differently, so
+		// this is kept out of query.Definition, which must be equal on all relays that share the copy.
+		if t.Source.HasSecretValues {
+			query.HasSecretValues = true
+		}
+		opened.Table = table
+		opened.Notes = table.NewNotes()
+		opened.Query = query
+		return opened, nil
+	}
+
+	table, dump, err := t.Source.openSource()
+	if err != nil {
+		return reader.Table{}, configError(err)
+	}
+	if dict.IsPattern(t.Type) {
+		return reader.Table{}, fmt.Errorf("%w: the source of a %s table must be a command", ErrConfig, t.Type)
+	}
+	opened.Table = table
+	opened.Notes = table.NewNotes()
+	opened.Access = t.Source.access(table, dump)
+	if t.Source.isFromMigration() {
+		table.NoticeDeviations(opened.Notes)
+	}
+	return opened, nil
 }

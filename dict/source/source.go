@@ -6,36 +6,45 @@
 // Where a table cannot reproduce Postfix's behaviour, the reading has a notice or fails.
 //
 // Files are parsed again for each reading, so a new password needs no restart. Errors and names never contain a password.
+//
+// For databases, this package is a thin layer over those below postraft/dict/internal/database.
 package source
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync/atomic"
 
-	"postraft/dict"
 	"postraft/dict/budget"
+	"postraft/dict/internal/database"
+	"postraft/dict/internal/database/conn"
+	"postraft/dict/internal/database/drivers"
+	"postraft/dict/internal/database/reader"
+	"postraft/dict/internal/database/settings"
 )
 
 var (
 	// ErrConfig means that the configuration of a source is wrong.
-	ErrConfig = errors.New("invalid source configuration")
+	ErrConfig = database.ErrConfig
 
 	// ErrData means that a table cannot hold the entries of a source.
-	ErrData = errors.New("invalid entries")
+	ErrData = database.ErrData
+
+	// ErrLoginRefused means that a server has refused the login, or that the handshake has failed. Trying again may lock Postfix out.
+	ErrLoginRefused = database.ErrLoginRefused
+
+	// ErrWrites means that Postfix's query, or one that is derived from it, has tried to change the database.
+	ErrWrites = database.ErrWrites
+
+	// ErrTooSlow means that a query has exceeded Round.StatementLimit.
+	ErrTooSlow = database.ErrTooSlow
 )
 
-// The kinds of sources.
+// These are the kinds of sources besides the databases, which package drivers lists.
 const (
-	kindMySQL    = "mysql"
-	kindPgSQL    = "pgsql"
-	kindLDAP     = "ldap"
 	kindCommand  = "command"
 	kindRemote   = "postraft"
 	kindFallback = "fallback"
@@ -61,7 +70,16 @@ type Source struct {
 
 	// Pool keeps the connection to a server between calls of Read. With nil, each call logs in.
 	Pool *Pool
+
+	// Driver replaces the driver for the source's kind of database. It is nil except in tests; see package sourcetest.
+	Driver conn.Driver
 }
+
+// A Reading is the content of a source, with the server that has answered and what the operator should know about it.
+type Reading = reader.Reading
+
+// A Finder returns those of the keys that a Postfix table has. Its error names no key.
+type Finder = settings.Finder
 
 // Parse checks only the syntax of a source; see Check for the rest.
 func Parse(text string) (Source, error) {
@@ -69,20 +87,35 @@ func Parse(text string) (Source, error) {
 	source := Source{kind: kind, what: what}
 	if source.IsFallback() {
 		if server, err := Parse(what); err != nil || !server.IsServer() {
-			return Source{}, errors.New("want fallback: before mysql:FILE, pgsql:FILE or ldap:FILE, with an absolute path")
+			return Source{}, fmt.Errorf("want fallback: before one of %s, with an absolute path", serverForms())
 		}
 		return source, nil
 	}
 	isKnown := source.IsServer() || source.IsRemote() || kind == kindCommand
 	if !isKnown || !filepath.IsAbs(what) {
-		return Source{}, errors.New("want mysql:FILE, pgsql:FILE, ldap:FILE, postraft:FILE or command:PROGRAM, with an absolute path")
+		return Source{}, fmt.Errorf("want %s, postraft:FILE or command:PROGRAM, with an absolute path", serverForms())
 	}
 	return source, nil
 }
 
+// serverForms returns the syntax of the sources on a server, as in "mysql:FILE, pgsql:FILE".
+func serverForms() string {
+	var forms []string
+	for _, driver := range drivers.All() {
+		forms = append(forms, driver.Traits().Type+":FILE")
+	}
+	return strings.Join(forms, ", ")
+}
+
+// IsServerType reports whether postraft can read the SQL or LDAP tables of one of Postfix's types, such as "mysql".
+func IsServerType(tableType string) bool {
+	_, hasDriver := drivers.For(tableType)
+	return hasDriver
+}
+
 // IsServer reports whether the source is an SQL or LDAP server.
 func (s Source) IsServer() bool {
-	return s.kind == kindMySQL || s.kind == kindPgSQL || s.kind == kindLDAP
+	return IsServerType(s.kind)
 }
 
 // String returns the source without the arguments of a command, which may be secret.
@@ -95,86 +128,26 @@ func (s Source) String() string {
 
 // Check returns an ErrConfig if the source cannot be read as it is configured. It does not contact a server.
 func (s Source) Check() error {
-	if s.IsRemote() {
-		_, err := s.Remote()
-		return err
-	}
-
 	var err error
 	switch s.kind {
+	case kindRemote:
+		_, err = s.Remote()
+		return err
 	case kindCommand:
 		_, err = exec.LookPath(s.program())
 	case kindFallback:
 		_, _, err = s.openFallback()
 	default:
-		_, err = s.open()
+		_, _, err = s.openSource()
 	}
 	if err != nil {
-		return fmt.Errorf("%w: %w", ErrConfig, err)
+		return configError(err)
 	}
 	return nil
 }
 
-// AsksForAll reports whether the source's file has dump_query or dump_filter.
-func (s Source) AsksForAll() bool {
-	text, err := os.ReadFile(s.what)
-	if err != nil {
-		return false
-	}
-	f, err := parseFile(s.kind, s.what, text)
-	return err == nil && f.settings[dumpSetting(s.kind)] != ""
-}
-
-// dumpSetting returns the name of the setting that selects all entries on a kind of server.
-func dumpSetting(kind string) string {
-	if kind == kindLDAP {
-		return "dump_filter"
-	}
-	return "dump_query"
-}
-
-// open parses the file of a server, and checks that it says how to read all entries.
-func (s Source) open() (*file, error) {
-	text, err := s.settingsText()
-	if err != nil {
-		return nil, err
-	}
-	f, err := parseFile(s.kind, s.what, text)
-	if err != nil {
-		return nil, err
-	}
-	if err := f.checkFormat(); err != nil {
-		return nil, err
-	}
-
-	switch {
-	case f.settings[dumpSetting(s.kind)] != "":
-		return f, nil
-	case s.kind != kindLDAP || f.settings["query_filter"] == "" || f.settings["key_attribute"] != "":
-		return nil, fmt.Errorf("%s has no %s, which selects all entries", s.what, dumpSetting(s.kind))
-	}
-	if _, err := parseQueryFilter(f.settings["query_filter"]); err != nil {
-		return nil, fmt.Errorf("%s has no dump_filter, and needs one because %w", s.what, err)
-	}
-	return f, nil
-}
-
-// A Reading is the content of a source.
-type Reading struct {
-	dict.Content
-
-	// Host is the SQL or LDAP server that has answered. It is empty for a command.
-	Host string
-
-	// Notices describe where the table differs from what Postfix would do with the same file. They call for a correction, and
-	// contain no keys, so they can be logged.
-	Notices []string
-
-	// Deviations are those of the Notices that concern the answers, and not only the connection.
-	Deviations []string
-
-	// Remarks help a person to interpret a comparison with Postfix. They may name entries, so they must not be logged.
-	Remarks []string
+func configError(err error) error {
+	return fmt.Errorf("%w: %w", ErrConfig, err)
 }
 
 // Read returns the content for a table of the given type. It never returns a part of the content. It counts its progress in
@@ -187,57 +160,11 @@ func (s Source) Read(ctx context.Context, typ string, rows *atomic.Int64, find F
 		return s.runCommand(ctx, typ, rows)
 	}
 
-	f, err := s.openForReading(typ)
+	table, err := RoundTable{Source: s, Type: typ, Rows: rows}.open()
 	if err != nil {
 		return nil, err
 	}
-	reading, err := f.read(ctx, rows, find)
-	if ctx.Err() != nil {
-		return nil, context.Cause(ctx)
-	}
-	if err != nil {
-		return nil, f.hideSecrets(err)
-	}
-	return reading, nil
-}
-
-// openForReading opens the file of a server, for a table of the given type.
-func (s Source) openForReading(typ string) (*file, error) {
-	f, err := s.open()
-	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrConfig, err)
-	}
-	if dict.IsPattern(typ) {
-		return nil, fmt.Errorf("%w: the source of a %s table must be a command", ErrConfig, typ)
-	}
-
-	f.memory = s.Memory
-	if s.Pool != nil {
-		f.pool = s.Pool
-	}
-	if isFromMigration := strings.HasSuffix(s.what, CopySuffix); isFromMigration {
-		f.noticeUncertainSettings()
-	}
-	return f, nil
-}
-
-// read returns all entries of a server. An error may contain a password.
-func (f *file) read(ctx context.Context, rows *atomic.Int64, find Finder) (*Reading, error) {
-	entries, err := f.collect(ctx, rows, find)
-	if isUnconvertible(err) && f.settings["encoding"] != "" {
-		// Postfix fails only for the key of the offending row, whereas the whole dump fails here.
-		f.noticeIgnored("it cannot represent a character in one of the rows, so all rows are read as UTF8", "encoding")
-		delete(f.settings, "encoding")
-		entries, err = f.collect(ctx, rows, find)
-	}
-	if err != nil {
-		return nil, err
-	}
-	return &Reading{
-		Content:    entries,
-		Host:       f.host,
-		Notices:    slices.Concat(f.notices.sorted(), f.loginNotices),
-		Deviations: f.notices.sorted(),
-		Remarks:    f.remarks.sorted(),
-	}, nil
+	var once reader.Reader
+	result := once.Read(ctx, reader.Request{Tables: []reader.Table{table}, Pool: s.hosts(), Find: find})
+	return result.Outcomes[0].Reading, result.Outcomes[0].Err
 }

@@ -13,23 +13,6 @@ import (
 	"postraft/dict"
 )
 
-// TestExpand ensures that result_format has the meaning that it has in Postfix.
-func TestExpand(t *testing.T) {
-	for _, c := range []struct{ template, value, want string }{
-		{"%s", "a@b", "a@b"}, {"smtp:[%d]", "a@b", "smtp:[b]"}, {"%u+%U@%D %S%%", "a@b", "a+k@x k@x%"}, {"%u", "plain", "plain"},
-		{"%d", "plain", ""}, {"%u", "@b", ""}, {"OK", "a", "OK"},
-	} {
-		if got, err := expand(c.template, "k@x", c.value); err != nil || string(got) != c.want {
-			t.Errorf("%s of %s: %q, %v", c.template, c.value, got, err)
-		}
-	}
-	for _, bad := range []string{"%0", "100%"} {
-		if _, err := expand(bad, "k@x", "a@b"); err == nil {
-			t.Errorf("%s is accepted", bad)
-		}
-	}
-}
-
 // TestFromQuery ensures that a query for one key becomes one for all entries, and that a query which then could miss some is
 // refused.
 func TestFromQuery(t *testing.T) {
@@ -65,8 +48,8 @@ func TestFromQuery(t *testing.T) {
 		{"ldap", "query_filter = (&\n  (cn=a b)\n  (! (o=x) )\n  ( mail=%s)\n  )",
 			"dump_filter = (&(cn=a b)(!(o=x))(mail=*))\nkey_attribute = mail"},
 		{"ldap", "query_filter = mail=%s", "dump_filter = (mail=*)\nkey_attribute = mail"},
-		{"ldap", "query_filter = (|(mail=%s)(other=%s))", derivedFilterComment},
-		{"ldap", "query_filter = (mail=%s@example.com)", derivedFilterComment},
+		{"ldap", "query_filter = (|(mail=%s)(other=%s))", "# Without dump_filter, postraft lists the keys that query_filter finds."},
+		{"ldap", "query_filter = (mail=%s@example.com)", "# Without dump_filter, postraft lists the keys that query_filter finds."},
 		{"ldap", "query_filter = (mail=*%s)", "ERROR not of the form (attribute=%s)"},
 		{"ldap", "query_filter = (|(mail=%s)(uid=%u))", "ERROR %u, a part of the key"},
 		{"ldap", "query_filter = (|(mail=%s)(cn=catchall))", "ERROR regardless of the key"},

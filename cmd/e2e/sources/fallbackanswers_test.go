@@ -2,6 +2,8 @@ package sources
 
 import (
 	"fmt"
+	"iter"
+	"maps"
 	"math/rand/v2"
 	"os/exec"
 	"path/filepath"
@@ -36,6 +38,33 @@ func (e copyEntries) Lookup(_ string, key []byte) (value []byte, found bool, err
 	return []byte(text), found, nil
 }
 
+func (e copyEntries) Get(key []byte) (value []byte, found bool) {
+	text, found := e[string(key)]
+	return []byte(text), found
+}
+
+func (e copyEntries) All() iter.Seq2[[]byte, []byte] {
+	return func(yield func(key, value []byte) bool) {
+		for _, key := range slices.Sorted(maps.Keys(e)) {
+			if !yield([]byte(key), []byte(e[key])) {
+				return
+			}
+		}
+	}
+}
+
+// apply makes the edits of an update, which may be nil.
+func (e copyEntries) apply(update *source.FallbackUpdate) {
+	if update == nil {
+		return
+	}
+	if update.StartsAfresh {
+		clear(e)
+	}
+	maps.Copy(e, update.Edits)
+	maps.DeleteFunc(e, func(_, value string) bool { return value == "" })
+}
+
 // fillCopy reads the fallback copy of a table until it is finished.
 func fillCopy(t *testing.T, site, table string) (fallback.Copy, copyEntries) {
 	t.Helper()
@@ -44,17 +73,20 @@ func fillCopy(t *testing.T, site, table string) (fallback.Copy, copyEntries) {
 	described, err := from.FallbackCopy("copy")
 	kit.Must(t, err)
 
-	var prober source.Prober
-	var reading *source.Reading
-	for !prober.Progress().IsFinished {
-		reading, err = prober.Read(t.Context(), from, nil, sourcesync.PostmapFinder(postcmd.Commands(site)))
-		kit.Must(t, err)
-	}
+	var reader source.Reader
 	entries := copyEntries{}
-	for key, value := range reading.All() {
-		entries[string(key)] = string(value)
+	for {
+		result := reader.Read(t.Context(), source.Round{
+			Tables: []source.RoundTable{{Source: from, Stored: entries}},
+			Find:   sourcesync.PostmapFinder(postcmd.Commands(site)),
+		})
+		outcome := result.Outcomes[0]
+		kit.Must(t, outcome.Err)
+		entries.apply(outcome.Update)
+		if outcome.Update.IsFinished {
+			return described, entries
+		}
 	}
-	return described, entries
 }
 
 // testKeys returns ordinary keys, most of which no copy has asked for, and a few that a collation may treat specially.

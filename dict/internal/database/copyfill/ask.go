@@ -1,5 +1,12 @@
 package copyfill
 
+// This file gets the answer for one probe from the server. A probe is a key, such as ann@example.com, or a template, such as
+// {user}@example.com, which stands for all users that occur in no row.
+//
+// The server knows nothing of templates. So a template is asked as a key with invented words, such as postraftprobe7q@example.com. If the
+// result contains those words, they are turned back into markers. A second set of words must then give the same result, which shows that the
+// query treats all unknown words alike.
+
 import (
 	"strings"
 
@@ -7,10 +14,13 @@ import (
 	"postraft/dict/internal/database/copytable"
 )
 
-// A Server looks up keys in the snapshot from which the rows were read.
+// A Server looks up keys in the database from which the rows of a Job were read.
 type Server interface {
 	// Ask returns what Postfix gets for a key. A failure that concerns only this key is an unknown answer, and not an error.
-	Ask(key string) (copytable.Answer, error)
+	//
+	// The lookup may happen in a later transaction than the last one. If the tables of the job differ there, Ask first passes their new
+	// rows to noteRows.
+	Ask(key string, noteRows func(tables map[string]*Rows)) (copytable.Answer, error)
 
 	// HasBudget reports whether more keys may be asked in this round. The few tests of verify.go are made regardless.
 	HasBudget() bool
@@ -25,43 +35,52 @@ func inventedKeys() [2]copytable.Key {
 	}
 }
 
-// fetchAnswer returns the answer for a probe, as a copy stores it.
-func fetchAnswer(job Job, probe string) (copytable.Answer, error) {
+// fetchAnswer returns the answer for a probe, as a copy stores it. The error may be errRowsChanged.
+func (u *update) fetchAnswer(probe string) (copytable.Answer, error) {
 	if !copytable.HasMarker(probe) {
-		return askKey(job, probe)
+		return u.askKey(probe)
 	}
 	invented := inventedKeys()
-	first, err := askTemplate(job, probe, invented[0])
+	first, err := u.askTemplate(probe, invented[0])
 	if err != nil || first.Status != copytable.Found {
 		return first, err
 	}
-	second, err := askTemplate(job, probe, invented[1])
-	if err != nil || first != second {
+	second, err := u.askTemplate(probe, invented[1])
+	if err != nil {
 		return copytable.Answer{}, err
+	}
+	if first != second {
+		return copytable.Answer{Status: copytable.Unknown}, nil
 	}
 	return first, nil
 }
 
 // askTemplate asks for a template with invented words, and turns those words in the result back into markers.
-func askTemplate(job Job, template string, words copytable.Key) (copytable.Answer, error) {
-	answer, err := askKey(job, words.Fill(template))
-	if err != nil || copytable.HasMarker(answer.Value) {
+func (u *update) askTemplate(template string, words copytable.Key) (copytable.Answer, error) {
+	answer, err := u.askKey(words.Fill(template))
+	if err != nil {
 		return copytable.Answer{}, err
+	}
+	if copytable.HasMarker(answer.Value) {
+		return copytable.Answer{Status: copytable.Unknown}, nil // A lookup would mistake that text for a marker of ours.
 	}
 	toMarkers := strings.NewReplacer(words.User, copytable.AnyUser, words.Extension, copytable.AnyExtension, words.Domain, copytable.AnyDomain)
 	answer.Value = toMarkers.Replace(answer.Value)
 	return answer, nil
 }
 
-// askKey asks for a real key. A value that must not be stored, or cannot be, becomes unknown.
-func askKey(job Job, key string) (copytable.Answer, error) {
-	answer, err := job.Server.Ask(key)
+// askKey asks for a real key. A value that must not be stored, or cannot be, becomes unknown. The error may be errRowsChanged.
+func (u *update) askKey(key string) (copytable.Answer, error) {
+	answer, err := u.job.Server.Ask(key, u.noteLaterRows)
 	if err != nil {
 		return copytable.Answer{}, err
 	}
-	isSecret := job.Query.HasSecretValues && answer.Status == copytable.Found
+	if u.haveRowsChangedFor(key) {
+		return copytable.Answer{}, errRowsChanged
+	}
+	isSecret := u.job.Query.HasSecretValues && answer.Status == copytable.Found
 	if isSecret || dict.CheckEntry([]byte(key), []byte(answer.Encode())) != nil {
-		return copytable.Answer{}, nil
+		return copytable.Answer{Status: copytable.Unknown}, nil
 	}
 	return answer, nil
 }

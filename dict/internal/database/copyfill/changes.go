@@ -1,9 +1,12 @@
 package copyfill
 
-import "postraft/dict/internal/database/copytable"
+// A database that comes back empty must not wipe its fallback copies. So this file tells the caller of Update what the edits do to the
+// answers, and the caller refuses an update that loses too many.
+//
+// An answer belongs to a probe, which is a key or a template such as {user}@example.com. It is positive if the server has found the probe.
+// The functions here must run while the edits have only answers, and not yet the copy's other entries.
 
-// This file tells the caller what an update does to the answers, so that it can refuse one that loses too many. It must run while the
-// edits have only answers, and not yet the header and the sets.
+import "postraft/dict/internal/database/copytable"
 
 // describeChanges sets the fields Added, Changed, Removed, Found and Lost. unasked are the pending probes that the budget has not reached.
 func (u *update) describeChanges(result *Result, unasked []copytable.Probe) {

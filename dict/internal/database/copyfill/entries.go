@@ -1,5 +1,9 @@
 package copyfill
 
+// The entries of a fallback copy are its answers, a header that describes its query, and two sets of hashes: the words of the rows, and the
+// proofs of the answers. A set is too large for one entry, so it is split into buckets, whose keys share a prefix. Package copytable defines
+// their format. This file lets an update read those entries as if its edits had been made, and records only the edits that change something.
+
 import (
 	"bytes"
 

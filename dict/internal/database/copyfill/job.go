@@ -9,6 +9,9 @@ import (
 	"postraft/dict/internal/database/queryshape"
 )
 
+// This file has the input and the output of Update. They speak of probes, which are the keys and templates for which a fallback copy stores
+// an answer: ann@example.com is a key, and {user}@example.com is the template for all users that occur in no row. update.go has an example.
+
 // A Query describes the lookups in one Postfix table.
 type Query struct {
 	queryshape.Shape
@@ -25,6 +28,7 @@ type Query struct {
 	HasDomainTables  bool
 }
 
+// hasDomainGate reports whether the setting "domain" lists all domains in which the query can find anything.
 func (q Query) hasDomainGate() bool {
 	return q.HasDomainSetting && !q.HasDomainTables
 }

@@ -13,6 +13,7 @@ package copyfill
 
 import (
 	"cmp"
+	"errors"
 	"math/rand/v2"
 	"slices"
 
@@ -128,7 +129,11 @@ func (u *update) renewalOffset(probe copytable.Probe) uint64 {
 
 // lookUp looks up one probe on the server, and stores its answer and its proof.
 func (u *update) lookUp(probe copytable.Probe) error {
-	answer, err := fetchAnswer(u.job, probe.Key)
+	answer, err := u.fetchAnswer(probe.Key)
+	if errors.Is(err, errRowsChanged) {
+		u.postponed++
+		return nil
+	}
 	if err != nil {
 		return err
 	}

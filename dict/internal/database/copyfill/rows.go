@@ -52,16 +52,8 @@ func (r *Rows) Checksum() uint64 {
 // Add adds a row, and returns the bytes that it takes.
 func (r *Rows) Add(cells iter.Seq2[int, []byte]) int {
 	start := len(r.pending)
-	r.pending = binary.LittleEndian.AppendUint32(r.pending, 0)
-	for column, value := range cells {
-		if value != nil {
-			r.pending = binary.LittleEndian.AppendUint32(r.pending, uint32(column))
-			r.pending = binary.LittleEndian.AppendUint32(r.pending, uint32(len(value)))
-			r.pending = append(r.pending, value...)
-		}
-	}
+	r.pending = appendRow(r.pending, cells)
 	row := r.pending[start:]
-	binary.LittleEndian.PutUint32(row, uint32(len(row)-numberSize))
 	r.count++
 	r.checksum += xxh3.Hash(row)
 
@@ -70,6 +62,38 @@ func (r *Rows) Add(cells iter.Seq2[int, []byte]) int {
 		r.pending = r.pending[:0]
 	}
 	return len(row)
+}
+
+// appendRow appends the packed form of a row.
+func appendRow(packed []byte, cells iter.Seq2[int, []byte]) []byte {
+	start := len(packed)
+	packed = binary.LittleEndian.AppendUint32(packed, 0) // The length of the row is filled in below.
+	for column, value := range cells {
+		if value != nil {
+			packed = binary.LittleEndian.AppendUint32(packed, uint32(column))
+			packed = binary.LittleEndian.AppendUint32(packed, uint32(len(value)))
+			packed = append(packed, value...)
+		}
+	}
+	binary.LittleEndian.PutUint32(packed[start:], uint32(len(packed)-start-numberSize))
+	return packed
+}
+
+// A Checksummer computes Rows.Checksum without keeping the rows. The zero value has seen none.
+type Checksummer struct {
+	sum    uint64
+	buffer []byte
+}
+
+// Add adds a row.
+func (c *Checksummer) Add(cells iter.Seq2[int, []byte]) {
+	c.buffer = appendRow(c.buffer[:0], cells)
+	c.sum += xxh3.Hash(c.buffer)
+}
+
+// Checksum returns the checksum of the rows so far.
+func (c *Checksummer) Checksum() uint64 {
+	return c.sum
 }
 
 // all yields the cells of each row. The slice is valid only until the next row.

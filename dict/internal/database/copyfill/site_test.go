@@ -113,7 +113,7 @@ func (s *site) HasBudget() bool {
 	return s.budget > 0
 }
 
-func (s *site) Ask(key string) (copytable.Answer, error) {
+func (s *site) Ask(key string, _ func(map[string]*Rows)) (copytable.Answer, error) {
 	s.budget--
 	s.lookups++
 	return s.liveAnswer(key), nil

@@ -1,27 +1,25 @@
 package copyfill
 
 // A fallback copy stores the answers of an SQL or LDAP server, for the time when that server is down. An update brings it in line with the
-// server's present rows, with as few lookups as possible. It uses these terms:
+// server's present rows, with as few lookups as possible.
 //
-//   - A word is a name that occurs in the rows, such as "ann" or "example.com". It links a key to the rows that can affect its answer.
-//   - A probe is what the copy stores an answer for. It is a key, such as ann@example.com, or a template, such as {user}@example.com, which
-//     stands for all users that occur in no row.
-//   - A proof is a hash of a probe, its answer, and the rows that can affect that answer. It stops matching when one of those rows changes.
-//   - A doubt is a reason not to trust templates, such as a query with LIKE. With a doubt, only keys are probes.
-//   - A witness is a key for which the server has contradicted a template. It causes a doubt.
-//   - A copy is finished once all its probes have been asked. It stays finished when later changes make some of them pending again.
+// Take the query SELECT goto FROM alias WHERE user = '%u' AND domain = '%d', and a table with the one row (ann, example.com, bob).
+//
+//  1. The update indexes the rows by their words, which are the names in them: "ann" and "example.com" (words.go). Only a key with one of
+//     those words can find the row.
+//  2. It tests the keys for which the server has ever contradicted the copy, which are called witnesses (verify.go). A witness causes a
+//     doubt, and so does a query with LIKE, for example. A copy with a doubt answers only for the very keys that it has asked.
+//  3. It lists the probes, for which the copy stores answers (probes.go). A probe is a key, such as ann@example.com, or a template, such as
+//     {user}@example.com, which stands for all users that occur in no row. A copy with a doubt has no templates.
+//  4. It asks the server for each probe that lacks a valid proof, and for a few old ones (lookups.go). A proof is a hash of the probe, its
+//     answer, and the rows with its words. If the row's target changes from bob to eve, the proof of ann@example.com no longer matches.
+//  5. It tests variations of the keys that were found, such as annq@example.com, which may turn out to be new witnesses.
+//  6. It adds the words and the proofs to the edits, so that a lookup in the copy can check them.
 //
 // Invariant: the copy answers only for a probe with a matching proof, and gives a temporary error otherwise. So an update that runs out of
 // its budget for lookups leaves the copy incomplete, but never wrong. The next update continues the work.
 //
-// The steps are:
-//
-//  1. Index the rows by the words in them, from which proofs are computed (words.go).
-//  2. Test the keys that may be witnesses (verify.go). This comes before step 3, because a doubt changes what the probes are.
-//  3. List all probes, and keep the proofs that still match (probes.go).
-//  4. Ask the server for the other probes, and renew some old answers (lookups.go).
-//  5. Test variations of the keys that were found, which may reveal new witnesses.
-//  6. Add the header, the words and the proofs to the edits.
+// A copy is called finished once all its probes have been asked. It stays finished when later changes make some of them pending again.
 
 import (
 	"maps"
@@ -40,8 +38,9 @@ type update struct {
 	entries *entries        // the stored copy, with the edits so far
 	rule    *copytable.Rule // maps a key to its probe; steps 2 and 5 may add a doubt to it
 
-	// Step 1 sets this.
-	words copytable.Set
+	// words describes the rows of the job. laterRows is nil unless a lookup has seen other rows; see laterrows.go.
+	words     copytable.Set
+	laterRows *rowIndex
 
 	// Steps 2 and 5 set these.
 	witnesses []string
@@ -54,6 +53,7 @@ type update struct {
 	renewals  []copytable.Probe // the probes that have one, but are due to be asked again
 	notFound  []string          // the probes whose answer is "not found"
 	learned   int               // the number of probes that come from Postfix's lookups instead of the rows
+	postponed int               // the number of answers that were dropped, because their rows had changed
 }
 
 // Update returns the edits that bring a copy up to date.
@@ -130,15 +130,15 @@ func (u *update) summarize(unasked []copytable.Probe, renewedSpan uint64) Result
 		HasSecretValues:       u.job.Query.HasSecretValues,
 		UsesSiteNames:         usesSiteNames(u.rule), // whether the probes depend on tables that the query does not use
 		Probes:                len(u.proofs),
-		Pending:               len(unasked),
+		Pending:               len(unasked) + u.postponed,
 		RenewedSpan:           renewedSpan, // how far the renewal of old answers has advanced
 	}
 	u.describeChanges(&result, unasked)
 	return result
 }
 
-// storeNotFound writes "not found" for the probes that need it. This release infers that answer from a proof without an entry. But a node
-// of release 1.4 may read the copy too, and would take the answer of a more general template.
+// storeNotFound writes "not found" for the probes that need it. Usually a proof without an entry implies that answer. But a node of
+// release 1.4 knows no proofs. Without an entry for ann@example.com, it would take the answer of the template {user}@example.com.
 func (u *update) storeNotFound() {
 	for _, probe := range u.notFound {
 		hasEntry := u.entries.get(probe) != ""

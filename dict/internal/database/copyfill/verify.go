@@ -1,6 +1,7 @@
 package copyfill
 
 import (
+	"errors"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -8,6 +9,8 @@ import (
 	"postraft/dict/internal/database/copytable"
 )
 
+// A fallback copy answers for unknown keys with templates, such as {user}@example.com for all users that occur in no row.
+//
 // A template is right only if the server compares keys with the rows as the text of the query suggests. It may instead cut the key to the
 // length of a type, or take it for a number. So the server is also asked for sample keys, and for those that relays have reported.
 //
@@ -28,6 +31,9 @@ func (u *update) seekWitnesses(keys []string) error {
 	}
 	for _, key := range keys {
 		isWitness, err := u.testAgainstTemplate(key)
+		if errors.Is(err, errRowsChanged) {
+			continue // The key may have just been created, which contradicts nothing.
+		}
 		if err != nil {
 			return err
 		}
@@ -51,7 +57,7 @@ func (u *update) testAgainstTemplate(key string) (bool, error) {
 	implied, isKnown := u.templates[template]
 	if !isKnown {
 		var err error
-		implied, err = fetchAnswer(u.job, template)
+		implied, err = u.fetchAnswer(template)
 		if err != nil {
 			return false, err
 		}
@@ -62,7 +68,7 @@ func (u *update) testAgainstTemplate(key string) (bool, error) {
 	}
 	implied.Value = copytable.Split(key, u.rule.Delimiters).Fill(implied.Value)
 
-	actual, err := askKey(u.job, key)
+	actual, err := u.askKey(key)
 	return !implied.Agrees(actual), err
 }
 

@@ -66,7 +66,7 @@ func ReadServer(ctx context.Context, postfix postcmd.Postfix, duplicate, origina
 		return nil, err
 	}
 	readTime := time.Since(start)
-	probe, err := original.Probe(ctx, entries.Content)
+	sample, err := original.SampleKeys(ctx, entries.Content)
 	if err != nil {
 		return nil, err
 	}
@@ -86,10 +86,10 @@ func ReadServer(ctx context.Context, postfix postcmd.Postfix, duplicate, origina
 		Server:         duplicate,
 		DuplicateText:  duplicate.Text,
 		ReadTime:       readTime,
-		Notices:        slices.Concat(aboutEntries, probe.Remarks),
-		IgnoresAccents: probe.IgnoresAccents,
+		Notices:        slices.Concat(aboutEntries, sample.Remarks),
+		IgnoresAccents: sample.IgnoresAccents,
 		Deviations:     entries.Deviations,
-		ExtraKeys:      probe.Keys,
+		ExtraKeys:      sample.Keys,
 	}, nil
 }
 

@@ -120,7 +120,7 @@ func (i Instance) withServerTable(tables []string, use catalog.Use) []string {
 // IsOnServer reports whether a table, given as type:name, is on an SQL or LDAP server.
 func IsOnServer(table string) bool {
 	kind, _, _ := strings.Cut(table, ":")
-	return slices.Contains([]string{"mysql", "pgsql", "ldap"}, kind)
+	return source.IsServerType(kind)
 }
 
 // IsLocal reports whether a table, given as type:name, needs nothing but this host and its name service. A compound table does if all its members do.

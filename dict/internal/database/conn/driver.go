@@ -1,0 +1,95 @@
+// Package conn defines what postraft needs from a kind of database, and chooses among the hosts of one.
+//
+// A Driver understands the file of a table, and opens a Session with one host. A Session runs transactions, in which a TableReader runs the
+// queries of one table. A Pool keeps a session between two readings, and remembers which hosts are down.
+//
+// Two queries can describe a table:
+//
+//	the lookup   Postfix's query for one key   SELECT goto FROM alias WHERE address = '%s'
+//	the dump     a query for all entries       SELECT address, goto FROM alias
+//
+// A source is a raft table with the result of the dump. A fallback copy is a raft table with the results of many lookups.
+package conn
+
+import (
+	"context"
+
+	"postraft/dict/internal/database/queryshape"
+	"postraft/dict/internal/database/settings"
+)
+
+// A Driver implements one of Postfix's table types. It has no state, and any goroutine may call it. Only Open contacts a server.
+type Driver interface {
+	// Traits returns the constant facts about the table type.
+	Traits() Traits
+
+	// Hosts returns the hosts of a file, in the order of preference. Each may be a URI with a password.
+	Hosts(file *settings.File) []string
+
+	// HostNames returns the DNS names that Open resolves for one of the hosts. A socket has none.
+	HostNames(file *settings.File, host string) []string
+
+	// Describe names the database for a person, without its hosts, as in "the mysql database mail on".
+	Describe(file *settings.File) string
+
+	// UsesProcessRights reports whether a login may depend on who makes it, or reach other files than the named ones. That is so for a
+	// socket, whose server can see the user, and for a password that the client library takes from a file of its own.
+	UsesProcessRights(file *settings.File) bool
+
+	// Lookup describes Postfix's query for one key.
+	Lookup(file *settings.File) (Lookup, error)
+
+	// Dump describes the query for all entries. The error says what the file lacks, as in "has no dump_query".
+	Dump(file *settings.File) (Dump, error)
+
+	// DeriveDump turns the lookup into a dump, and returns the lines that add it to the file.
+	DeriveDump(file *settings.File) (lines string, err error)
+
+	// NoticeDeviations adds a notice for each known setting whose value may give Postfix other answers than the dump has.
+	NoticeDeviations(file *settings.File, notes *settings.Notes)
+
+	// Open logs in to one of the hosts, within ConnectTimeout unless the file says otherwise. It adds any password that it takes from
+	// elsewhere to the notes. An error names the host, and is a database.ErrLoginRefused if it counts against the account.
+	Open(ctx context.Context, file *settings.File, host string, notes *settings.Notes) (Session, error)
+}
+
+// Traits are the constant facts about a table type. Most of them are the names of settings.
+type Traits struct {
+	Type string // as in main.cf, such as "mysql"
+
+	Account  string   // the setting with the name of the account
+	Password string   // the setting with its password
+	Address  []string // the settings that select the servers, and the database on them
+	Format   []string // the names of result_format, of which the first one that is set counts
+
+	Lookup []string // the settings that make up the lookup
+	Dump   []string // the settings that make up the dump, with the main one first; Postfix ignores them
+
+	Plain []string // the other known settings whose values name no file
+	Files []string // the settings that select a file to read
+
+	// HasTransactions says that a transaction shows one moment of the database, and holds locks until its end.
+	HasTransactions bool
+
+	// SharesFailedLogins says that the servers count the failed logins of an account together, as those of a directory do.
+	SharesFailedLogins bool
+}
+
+// A Lookup describes Postfix's query for one key.
+type Lookup struct {
+	Text    string // the query or the filter, with its placeholders
+	Shape   queryshape.Shape
+	IsPlain bool // it only reads, so that running it twice gives the same answer and has no effect
+
+	// Definition has every setting of the driver that can change an answer, and none that only says how to connect. Its digest is
+	// stored in the fallback copy, so any change of its form makes all existing copies start again.
+	Definition []string
+}
+
+// A Dump describes a query for all entries.
+type Dump struct {
+	IsPlain bool // as for a Lookup
+
+	// Definition is as for a Lookup. The nodes of a cluster compare its digest, also during an upgrade, so its form must not change.
+	Definition []string
+}

@@ -1,0 +1,43 @@
+package copyfill
+
+// A fallback copy records with each answer the state of the rows from which it has come, and uses the answer whenever the rows are in that
+// state. Reading the rows and making all lookups in one transaction would keep the tables locked for too long, so most lookups happen in later
+// transactions, where some rows may differ. An answer from such rows must not be recorded for the earlier ones:
+//
+//	the rows of the job    ann is active
+//	a later transaction    ann is disabled    the server says "not found"
+//	the next round         ann is active      the copy would keep "not found", because the rows are as recorded
+//
+// So the rows are read again in each transaction. If they differ, this file finds out which keys that can affect. Those wait for the next
+// round, and all others go ahead, so that a copy is filled even while its database keeps changing.
+
+import (
+	"errors"
+
+	"postraft/dict/internal/database/copytable"
+)
+
+// errRowsChanged means that an answer must be dropped, because it may not apply to the rows of the job.
+var errRowsChanged = errors.New("the rows of the key have changed")
+
+// A rowIndex is the result of collectWords for some rows. It tells which state of the rows a key depends on.
+type rowIndex struct {
+	words      copytable.Set
+	commonRows uint64
+}
+
+// noteLaterRows records the rows that the following lookups see.
+func (u *update) noteLaterRows(tables map[string]*Rows) {
+	words, commonRows := collectWords(u.job.Query, tables, u.rule)
+	u.laterRows = &rowIndex{words: words, commonRows: commonRows}
+}
+
+// haveRowsChangedFor reports whether the rows that can affect a key differ between the job and the latest lookup.
+func (u *update) haveRowsChangedFor(key string) bool {
+	if u.laterRows == nil {
+		return false
+	}
+	laterRule := *u.rule
+	laterRule.CommonRows = u.laterRows.commonRows
+	return laterRule.ProbeFor(key, u.laterRows.words) != u.rule.ProbeFor(key, u.words)
+}

@@ -1,0 +1,158 @@
+package ldap
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	goldap "github.com/go-ldap/ldap/v3"
+
+	"postraft/dict/internal/database"
+	"postraft/dict/internal/database/conn"
+	"postraft/dict/internal/database/settings"
+	"postraft/dict/internal/database/tlsclient"
+)
+
+// socketScheme begins the URL of a UNIX-domain socket.
+const socketScheme = "ldapi"
+
+// Open implements conn.Driver.
+func (Driver) Open(ctx context.Context, file *settings.File, host string, notes *settings.Notes) (conn.Session, error) {
+	if strings.EqualFold(file.Get("bind"), "sasl") {
+		return nil, errors.New("bind = sasl cannot be used: want bind = simple, with bind_dn and bind_pw")
+	}
+	connection, err := logIn(ctx, file, host, notes)
+	if isRefusal(err) {
+		err = database.WithKind(database.ErrLoginRefused, err)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", host, err)
+	}
+	return &session{conn: connection, host: host, returnedTypes: map[string][]string{}}, nil
+}
+
+// isRefusal reports whether the error of a login counts against the account. Some servers report an account that is already locked with one
+// of the last two codes.
+func isRefusal(err error) bool {
+	return goldap.IsErrorAnyOf(err, goldap.LDAPResultInvalidCredentials, goldap.LDAPResultInappropriateAuthentication,
+		goldap.LDAPResultConstraintViolation, goldap.LDAPResultUnwillingToPerform)
+}
+
+// splitServer splits a word of server_host, which is a URL or a host. The scheme is in lower case, and a host gets server_port.
+func splitServer(file *settings.File, server string) (scheme, address string) {
+	if scheme, address, isURL := strings.Cut(server, "://"); isURL {
+		return strings.ToLower(scheme), address
+	}
+	if _, _, err := net.SplitHostPort(server); err == nil {
+		return "ldap", server
+	}
+	return "ldap", net.JoinHostPort(strings.Trim(server, "[]"), cmp.Or(file.Get("server_port"), "389"))
+}
+
+// hostName returns the host of an address from splitServer, without its port and its path.
+func hostName(address string) string {
+	host, _, _ := strings.Cut(address, "/")
+	parsed := url.URL{Host: host}
+	return parsed.Hostname()
+}
+
+// logIn connects to a server, and binds.
+func logIn(ctx context.Context, file *settings.File, server string, notes *settings.Notes) (*goldap.Conn, error) {
+	scheme, address := splitServer(file, server)
+	var tlsConfig *tls.Config
+	if scheme == "ldaps" || file.IsYes("start_tls") {
+		var err error
+		tlsConfig, err = newTLSConfig(file, hostName(address), notes)
+		if err != nil {
+			return nil, err
+		}
+	}
+
+	timeout := conn.ConnectTimeout
+	if seconds, _ := strconv.Atoi(file.Get("timeout")); seconds > 0 {
+		timeout = time.Duration(seconds) * time.Second
+	}
+	dialer := goldap.DialWithDialer(&net.Dialer{Timeout: timeout})
+	connection, err := goldap.DialURL(scheme+"://"+address, dialer, goldap.DialWithTLSConfig(tlsConfig))
+	if err != nil {
+		return nil, err
+	}
+
+	// StartTLS and Bind take no context, so closing the connection is the only way to interrupt them.
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	stopWatching := context.AfterFunc(ctx, func() { connection.Close() })
+	defer stopWatching()
+	if err := bind(connection, file, tlsConfig); err != nil {
+		connection.Close()
+		return nil, err
+	}
+	return connection, nil
+}
+
+// bind starts TLS and binds, if the file asks for them.
+func bind(connection *goldap.Conn, file *settings.File, tlsConfig *tls.Config) error {
+	if file.IsYes("start_tls") {
+		if err := connection.StartTLS(tlsConfig); err != nil {
+			return err
+		}
+	}
+	method := strings.ToLower(file.Get("bind"))
+	if method == "no" || method == "none" || file.Get("bind_dn") == "" {
+		return nil
+	}
+	_, err := connection.SimpleBind(&goldap.SimpleBindRequest{
+		Username:           file.Get("bind_dn"),
+		Password:           file.Get("bind_pw"),
+		AllowEmptyPassword: true,
+	})
+	return err
+}
+
+// newTLSConfig returns the TLS settings for a host. Like libldap, it verifies nothing without tls_require_cert.
+func newTLSConfig(file *settings.File, host string, notes *settings.Notes) (*tls.Config, error) {
+	notes.NoticeIgnored("postraft chooses the cipher", "tls_cipher_suite")
+	config := tlsclient.Unverified(host)
+	if err := tlsclient.LoadCertificate(config, file.Get("tls_cert"), file.Get("tls_key")); err != nil {
+		return nil, err
+	}
+	if !file.IsYes("tls_require_cert") {
+		notes.NoticeIgnored("the server is only verified with tls_require_cert = yes", "tls_ca_cert_file", "tls_ca_cert_dir")
+		return config, nil
+	}
+
+	roots, err := readCAs(file)
+	if err != nil {
+		return nil, err
+	}
+	config.VerifyConnection = func(state tls.ConnectionState) error {
+		// With GnuTLS, libldap does not check what a certificate is meant for.
+		if err := tlsclient.VerifyChain(state, roots, x509.ExtKeyUsageAny); err != nil {
+			return err
+		}
+		return tlsclient.VerifyLDAPName(state.PeerCertificates[0], host)
+	}
+	return config, nil
+}
+
+// readCAs returns the CAs of tls_ca_cert_file, or else those of the system, together with those of tls_ca_cert_dir.
+func readCAs(file *settings.File) (*x509.CertPool, error) {
+	roots := x509.NewCertPool()
+	if path := file.Get("tls_ca_cert_file"); path != "" {
+		if err := tlsclient.AddCAFile(roots, path); err != nil {
+			return nil, err
+		}
+	} else if system, err := x509.SystemCertPool(); err == nil {
+		roots = system
+	}
+	_ = tlsclient.AddCADirectory(roots, file.Get("tls_ca_cert_dir")) // The handshake fails if the directory was needed.
+	return roots, nil
+}

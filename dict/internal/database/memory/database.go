@@ -1,0 +1,67 @@
+// Package memory is a driver whose servers exist only in memory. It lets tests run the reader on the simulated clock, with hosts that lag,
+// hang or refuse the login. No program imports it.
+//
+// It takes the files of mysql_table(5), and understands a small part of SQL (query.go). Each server has the same four tables:
+//
+//	domain    name, active
+//	mailbox   address, domain, maildir
+//	alias     address, goto
+//	twin      name, base                  the domain name is an alias of the domain base
+//
+// TestDrivers in cmd/e2e/sources runs one suite against this driver and the real ones, so that it cannot drift from them.
+package memory
+
+import (
+	"context"
+	"fmt"
+	"sync"
+
+	"postraft/dict/internal/database/conn"
+	"postraft/dict/internal/database/mysql"
+	"postraft/dict/internal/database/settings"
+)
+
+// Password is the password that a new server accepts.
+const Password = "in-memory-only"
+
+// A Database is a set of servers. It implements conn.Driver, and is safe for concurrent use.
+type Database struct {
+	mysql.Driver
+
+	mu      sync.Mutex // guards servers
+	servers map[string]*Server
+}
+
+// NewDatabase returns a database without servers.
+func NewDatabase() *Database {
+	return &Database{servers: map[string]*Server{}}
+}
+
+// Server returns the server with a host name. The first call creates it, with empty tables. Servers replicate nothing.
+func (d *Database) Server(host string) *Server {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.servers[host] == nil {
+		d.servers[host] = newServer(host)
+	}
+	return d.servers[host]
+}
+
+// Login returns the lines of a table's file that reach some servers.
+func Login(hosts string) string {
+	return fmt.Sprintf("hosts = %s\nuser = postfix\npassword = %s\ndbname = mail\noption_group =\n", hosts, Password)
+}
+
+// HostNames implements conn.Driver. The name of a server is never resolved.
+func (d *Database) HostNames(*settings.File, string) []string {
+	return nil
+}
+
+// Open implements conn.Driver.
+func (d *Database) Open(_ context.Context, file *settings.File, host string, _ *settings.Notes) (conn.Session, error) {
+	opened, err := d.Server(host).logIn(file.Get("password"))
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", host, err)
+	}
+	return opened, nil
+}

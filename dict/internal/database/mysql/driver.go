@@ -1,0 +1,108 @@
+// Package mysql is the driver for the tables of mysql_table(5), on MySQL and MariaDB.
+//
+// It reaches a server as Postfix's client library does: with the defaults in my.cnf (optionfile.go), and with TLS where the server offers
+// it (tls.go). session.go makes the server protect itself against a reader that vanishes, and query.go runs the queries.
+package mysql
+
+import (
+	"fmt"
+	"strings"
+
+	"postraft/dict/internal/database/conn"
+	"postraft/dict/internal/database/queryshape"
+	"postraft/dict/internal/database/settings"
+	"postraft/dict/internal/database/sqltable"
+)
+
+// Driver implements conn.Driver.
+type Driver struct{}
+
+// Traits implements conn.Driver.
+func (Driver) Traits() conn.Traits {
+	traits := sqltable.Traits("mysql")
+	traits.Plain = append(traits.Plain, "charset", "require_result_set", "tls_ciphers", "tls_verify_cert")
+	traits.Files = []string{"option_file", "option_group", "tls_cert_file", "tls_key_file", "tls_CAfile", "tls_CApath"}
+	return traits
+}
+
+// Hosts implements conn.Driver. For the client library, the name "localhost" means a socket.
+func (Driver) Hosts(file *settings.File) []string {
+	return sqltable.Hosts(file, func(name string) bool {
+		return strings.HasPrefix(name, "/") || strings.EqualFold(name, "localhost")
+	})
+}
+
+// HostNames implements conn.Driver.
+func (Driver) HostNames(file *settings.File, host string) []string {
+	options, _ := readOptions(file) // The login reports an unreadable option file.
+	_, address := addressOf(host, options)
+	name, _ := conn.SplitHost(address)
+	return []string{name}
+}
+
+// Describe implements conn.Driver.
+func (Driver) Describe(file *settings.File) string {
+	return "the mysql database " + file.Get("dbname") + " on"
+}
+
+// UsesProcessRights implements conn.Driver. Without a user, the login comes from the system's my.cnf.
+func (d Driver) UsesProcessRights(file *settings.File) bool {
+	options, _ := readOptions(file) // The login reports an unreadable option file.
+	for _, host := range d.Hosts(file) {
+		if network, _ := addressOf(host, options); network == "unix" {
+			return true
+		}
+	}
+	return file.Get("user") == ""
+}
+
+// Lookup implements conn.Driver.
+func (Driver) Lookup(file *settings.File) (conn.Lookup, error) {
+	query, err := sqltable.LookupQuery(file)
+	if err != nil {
+		return conn.Lookup{}, err
+	}
+	return sqltable.DescribeLookup(file, query, queryshape.MySQL, file.Get("dbname")), nil
+}
+
+// Dump implements conn.Driver.
+func (Driver) Dump(file *settings.File) (conn.Dump, error) {
+	return sqltable.DescribeDump(file, queryshape.MySQL, file.Get("dbname"), file.Get("charset"))
+}
+
+// DeriveDump implements conn.Driver.
+func (Driver) DeriveDump(file *settings.File) (lines string, err error) {
+	return sqltable.DeriveDump(file, queryshape.MySQL)
+}
+
+// NoticeDeviations implements conn.Driver.
+func (Driver) NoticeDeviations(file *settings.File, notes *settings.Notes) {
+	options, _ := readOptions(file) // The login reports an unreadable option file.
+	sqltable.NoticeCharacterSet(notes, "charset", file.Get("charset"))
+	sqltable.NoticeCharacterSet(notes, "default-character-set in my.cnf", options["default-character-set"])
+	if options["init-command"] != "" {
+		notes.Notice("init-command in my.cnf has no effect")
+	}
+}
+
+func language() sqltable.Language {
+	return sqltable.Language{
+		Dialect:      queryshape.MySQL,
+		NameQuote:    "`",
+		CatalogQuery: catalogQuery,
+		AccentTest:   "COLLATION(k), CONCAT(LEFT(k, 0), 'e') = CONCAT(LEFT(k, 0), _utf8mb4 X'C3A9')",
+	}
+}
+
+// catalogQuery has one SELECT for each schema. The server opens the tables of all databases, unless the schema is a single constant.
+func catalogQuery(shape queryshape.Shape) string {
+	const columnsOfSchema = `SELECT TABLE_SCHEMA, TABLE_NAME, COLUMN_NAME, DATA_TYPE FROM information_schema.COLUMNS
+		WHERE TABLE_SCHEMA = %s AND LOWER(TABLE_NAME) IN (%s)`
+
+	tables := sqltable.QuoteWords(shape.Tables...)
+	selects := []string{fmt.Sprintf(columnsOfSchema, "DATABASE()", tables)}
+	for _, schema := range shape.Schemas {
+		selects = append(selects, fmt.Sprintf(columnsOfSchema, sqltable.QuoteWords(schema), tables))
+	}
+	return strings.Join(selects, " UNION ")
+}

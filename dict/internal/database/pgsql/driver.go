@@ -1,0 +1,146 @@
+// Package pgsql is the driver for the tables of pgsql_table(5), on PostgreSQL and behind a pooler such as PgBouncer.
+//
+// It reaches a server as libpq does for Postfix (login.go). session.go makes the server protect itself against a reader that vanishes, and
+// query.go runs the queries.
+package pgsql
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"postraft/dict/internal/database/conn"
+	"postraft/dict/internal/database/queryshape"
+	"postraft/dict/internal/database/settings"
+	"postraft/dict/internal/database/sqltable"
+)
+
+// defaultEncoding is the client encoding of a file without the setting "encoding".
+const defaultEncoding = "UTF8"
+
+// Driver implements conn.Driver.
+type Driver struct{}
+
+// Traits implements conn.Driver.
+func (Driver) Traits() conn.Traits {
+	traits := sqltable.Traits("pgsql")
+	traits.Lookup = append(traits.Lookup, "select_function")
+	traits.Plain = append(traits.Plain, "encoding")
+	return traits
+}
+
+// Hosts implements conn.Driver.
+func (Driver) Hosts(file *settings.File) []string {
+	return sqltable.Hosts(file, isSocketDir)
+}
+
+func isSocketDir(name string) bool {
+	return strings.HasPrefix(name, "/")
+}
+
+// HostNames implements conn.Driver. One URI may list several hosts.
+func (Driver) HostNames(file *settings.File, host string) []string {
+	config, err := newConfig(file, host)
+	if err != nil {
+		return nil // The login reports the error.
+	}
+	names := []string{config.Host}
+	for _, other := range config.Fallbacks {
+		names = append(names, other.Host)
+	}
+	return slices.Compact(names)
+}
+
+// Describe implements conn.Driver.
+func (d Driver) Describe(file *settings.File) string {
+	return "the pgsql database " + d.databases(file) + " on"
+}
+
+// databases returns the names of the databases, which may be a part of a URI.
+func (d Driver) databases(file *settings.File) string {
+	var names []string
+	for _, host := range d.Hosts(file) {
+		if config, err := newConfig(file, host); err == nil {
+			names = append(names, cmp.Or(config.Database, config.User))
+		}
+	}
+	slices.Sort(names)
+	return strings.Join(slices.Compact(names), " ")
+}
+
+// UsesProcessRights implements conn.Driver. The keywords of a connection string can name a file with a password or a key. Without a user or
+// a password, the library takes the name of the process's user, and its .pgpass.
+func (d Driver) UsesProcessRights(file *settings.File) bool {
+	if strings.ContainsAny(file.Get("dbname"), "=?") {
+		return true
+	}
+	for _, host := range d.Hosts(file) {
+		if strings.Contains(host, "?") || !hasOwnPassword(file, host) {
+			return true
+		}
+		if slices.ContainsFunc(d.HostNames(file, host), isSocketDir) {
+			return true
+		}
+	}
+	return false
+}
+
+// Lookup implements conn.Driver.
+func (d Driver) Lookup(file *settings.File) (conn.Lookup, error) {
+	query, err := lookupQuery(file)
+	if err != nil {
+		return conn.Lookup{}, err
+	}
+	return sqltable.DescribeLookup(file, query, queryshape.PostgreSQL, d.databases(file)), nil
+}
+
+// lookupQuery is sqltable.LookupQuery, but also knows the obsolete setting select_function.
+func lookupQuery(file *settings.File) (string, error) {
+	if usesSelectFunction(file) {
+		return "SELECT " + file.Get("select_function") + "('%s')", nil
+	}
+	return sqltable.LookupQuery(file)
+}
+
+func usesSelectFunction(file *settings.File) bool {
+	return file.Get("query") == "" && file.Get("select_function") != ""
+}
+
+// Dump implements conn.Driver.
+func (d Driver) Dump(file *settings.File) (conn.Dump, error) {
+	return sqltable.DescribeDump(file, queryshape.PostgreSQL, d.databases(file), cmp.Or(file.Get("encoding"), defaultEncoding))
+}
+
+// DeriveDump implements conn.Driver.
+func (Driver) DeriveDump(file *settings.File) (lines string, err error) {
+	if usesSelectFunction(file) {
+		return "", errors.New("select_function takes one key")
+	}
+	return sqltable.DeriveDump(file, queryshape.PostgreSQL)
+}
+
+// NoticeDeviations implements conn.Driver.
+func (Driver) NoticeDeviations(file *settings.File, notes *settings.Notes) {
+	sqltable.NoticeCharacterSet(notes, "encoding", file.Get("encoding"))
+}
+
+func language() sqltable.Language {
+	return sqltable.Language{
+		Dialect:      queryshape.PostgreSQL,
+		NameQuote:    `"`,
+		CatalogQuery: catalogQuery,
+		AccentTest:   `pg_collation_for(k), (left(k, 0) || 'e' = left(k, 0) || U&'\00E9')::int`,
+	}
+}
+
+// catalogQuery selects the readable columns of each table or view that is in the search path, or whose schema is a word of the query.
+func catalogQuery(shape queryshape.Shape) string {
+	const columns = `SELECT n.nspname, c.relname, a.attname, format_type(a.atttypid, NULL)
+		FROM pg_attribute a JOIN pg_class c ON c.oid = a.attrelid JOIN pg_namespace n ON n.oid = c.relnamespace
+		WHERE lower(c.relname) IN (%[1]s) AND (pg_table_is_visible(c.oid) OR lower(n.nspname) IN (%[1]s))
+		AND c.relkind IN ('r', 'v', 'm', 'f', 'p') AND a.attnum > 0 AND NOT a.attisdropped
+		AND has_column_privilege(c.oid, a.attnum, 'SELECT') ORDER BY 1, 2, a.attnum`
+	return fmt.Sprintf(columns, sqltable.QuoteWords(shape.Tables...))
+}

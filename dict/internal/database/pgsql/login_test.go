@@ -1,0 +1,80 @@
+package pgsql_test
+
+import (
+	"errors"
+	"net"
+	"sync"
+	"testing"
+
+	"github.com/jackc/pgx/v5/pgproto3"
+
+	"postraft/dict/internal/database"
+	"postraft/dict/internal/database/pgsql"
+	"postraft/dict/internal/database/settings"
+)
+
+// A failingLogin says how a server ends a login.
+type failingLogin struct {
+	code         string
+	asksPassword bool
+	confirmsIt   bool
+}
+
+// serve answers one connection.
+func (l failingLogin) serve(client net.Conn) {
+	defer client.Close()
+	backend := pgproto3.NewBackend(client, client)
+	if _, err := backend.ReceiveStartupMessage(); err != nil {
+		return
+	}
+	if l.asksPassword {
+		backend.Send(&pgproto3.AuthenticationMD5Password{})
+		backend.Flush()
+		backend.Receive()
+	}
+	if l.confirmsIt {
+		backend.Send(&pgproto3.AuthenticationOk{})
+	}
+	backend.Send(&pgproto3.ErrorResponse{Severity: "FATAL", Code: l.code})
+	backend.Flush()
+}
+
+// TestOpen_Refusals ensures that only a failure which needs a correction is a refusal, although PgBouncer uses one code for all.
+func TestOpen_Refusals(t *testing.T) {
+	tests := map[string]struct {
+		login failingLogin
+		want  bool
+	}{
+		"wrong password":                {login: failingLogin{code: "28P01", asksPassword: true}, want: true},
+		"no entry in pg_hba.conf":       {login: failingLogin{code: "28000"}, want: true},
+		"no privilege to connect":       {login: failingLogin{code: "42501", asksPassword: true, confirmsIt: true}, want: true},
+		"wrong password at a pooler":    {login: failingLogin{code: "08P01", asksPassword: true}, want: true},
+		"a pooler has too many clients": {login: failingLogin{code: "08P01"}},
+		"a pooler has no server":        {login: failingLogin{code: "08P01", asksPassword: true, confirmsIt: true}},
+		"the server is starting":        {login: failingLogin{code: "57P03"}},
+	}
+	for name, test := range tests {
+		listener, err := net.Listen("tcp", "127.0.0.1:0")
+		if err != nil {
+			t.Fatal(err)
+		}
+		var serving sync.WaitGroup
+		serving.Go(func() {
+			if client, err := listener.Accept(); err == nil {
+				test.login.serve(client)
+			}
+		})
+
+		file, err := settings.Parse("table.cf", nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		host := "postgresql://postfix:invented@" + listener.Addr().String() + "/mail?sslmode=disable"
+		_, err = pgsql.Driver{}.Open(t.Context(), file, host, settings.NewNotes(file))
+		if err == nil || errors.Is(err, database.ErrLoginRefused) != test.want {
+			t.Errorf("%s: the error is %v", name, err)
+		}
+		listener.Close()
+		serving.Wait()
+	}
+}

@@ -1,0 +1,131 @@
+package reader
+
+// An attempt reads a group of tables from one host of their database. It tells two kinds of failure apart: if the connection still works
+// after an error, only the table at hand fails. So the methods of an attempt return an error only if the connection is lost, except those
+// that are called through step.
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"postraft/dict/internal/database"
+	"postraft/dict/internal/database/conn"
+)
+
+// serverGrace is how long the reader waits beyond the limit of a statement. If the server aborts it in that time, the connection survives.
+const serverGrace = time.Second
+
+// An attempt holds the state of the work on one host.
+type attempt struct {
+	*round
+	connection  *conn.Connection
+	transaction *transaction
+
+	sources []*task
+	copies  []*task
+	rows    map[string]*serverRows // the server's tables that have been read for the copies, by their names on the server
+
+	hasShrunk bool  // a source or a server's table has fewer rows than in the previous reading
+	culprit   *task // the table that was being read when the connection was lost, or nil
+}
+
+func newAttempt(r *round, connection *conn.Connection, group []*task, access conn.Access) *attempt {
+	a := &attempt{round: r, connection: connection}
+	a.transaction = newTransaction(connection, conn.Transaction{Access: access, StatementLimit: r.statementLimit}, group[0].Driver.Traits())
+	for _, t := range group {
+		if t.isCopy() {
+			a.copies = append(a.copies, t)
+		} else {
+			a.sources = append(a.sources, t)
+		}
+	}
+	return a
+}
+
+// run finishes the tasks. It returns errAllFailed, or the error with which the connection was lost, or nil.
+func (a *attempt) run(ctx context.Context) error {
+	defer func() {
+		a.transaction.close(ctx)
+		a.statements += transactionStatements * a.transaction.serial
+	}()
+	a.accountLimits = a.connection.AccountLimits(ctx)
+
+	if err := a.readSnapshot(ctx); err != nil {
+		return err
+	}
+	a.transaction.expireSoon(ctx)
+	for _, t := range workingTasks(a.sources) {
+		a.completeSource(ctx, t)
+	}
+	if err := a.updateCopies(ctx); err != nil {
+		return err
+	}
+
+	for _, t := range a.group() {
+		a.finish(t)
+	}
+	if len(workingTasks(a.group())) == 0 {
+		return errAllFailed
+	}
+	return nil
+}
+
+func (a *attempt) group() []*task {
+	return slices.Concat(a.sources, a.copies)
+}
+
+// step does some work for a table, unless that has failed already. If the connection still works, an error becomes the outcome of the
+// table. Otherwise step returns it.
+func (a *attempt) step(ctx context.Context, t *task, work func(context.Context, *task) error) error {
+	if t.hasFailed() {
+		return nil
+	}
+	err := work(ctx, t)
+	if err == nil {
+		return nil
+	}
+	if !a.transaction.isConnected(ctx) {
+		a.culprit = t
+		return err
+	}
+	t.outcome = Outcome{Err: fmt.Errorf("%s: %w", a.connection.Address(), err)}
+	return nil
+}
+
+// query runs one query within the time limit, and counts it.
+func (a *attempt) query(ctx context.Context, run func(context.Context) error) error {
+	if a.statementLimit > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, a.statementLimit+serverGrace)
+		defer cancel()
+	}
+
+	start := time.Now()
+	err := run(ctx)
+	took := time.Since(start)
+	a.statements++
+	a.busy += took
+
+	// The time decides, and not the error. Some functions merely return early when the server aborts them, so the result may look complete.
+	if a.statementLimit > 0 && took >= a.statementLimit {
+		return fmt.Errorf("%w: it has not finished within %v", database.ErrTooSlow, a.statementLimit)
+	}
+	return err
+}
+
+// finish makes the outcome of a table final.
+func (a *attempt) finish(t *task) {
+	t.isFinished = true
+	if !t.hasFailed() {
+		t.outcome.Host = a.connection.Address()
+		return
+	}
+	t.Notes.AddSecrets(a.connection.LoginNotes.Secrets()...)
+	t.outcome = Outcome{Err: t.Notes.Redact(t.outcome.Err)}
+	a.connection.NoteFailure()
+	if t.isCopy() {
+		a.history.forgetCopy(t) // Its plan may be outdated, so the next round makes a new one.
+	}
+}

@@ -1,0 +1,160 @@
+package settings_test
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"postraft/dict/internal/database"
+	"postraft/dict/internal/database/settings"
+)
+
+func parse(t *testing.T, text string) *settings.File {
+	t.Helper()
+	file, err := settings.Parse("table.cf", []byte(text))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return file
+}
+
+// writeFile writes a file with exactly the given mode, whatever the umask says.
+func writeFile(t *testing.T, path, text string, mode os.FileMode) string {
+	t.Helper()
+	if err := errors.Join(os.WriteFile(path, []byte(text), 0o600), os.Chmod(path, mode)); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+// makeDir makes a directory with exactly the given mode.
+func makeDir(t *testing.T, mode os.FileMode) string {
+	t.Helper()
+	dir := t.TempDir()
+	if err := errors.Join(os.Chmod(filepath.Dir(dir), 0o700), os.Chmod(dir, mode)); err != nil {
+		t.Fatal(err)
+	}
+	return dir
+}
+
+// TestFile_With ensures that a file never changes.
+func TestFile_With(t *testing.T) {
+	file := parse(t, "hosts = a\n# user = x\nhosts = b,\n c\noption_group =\n")
+	changed := file.With("user", "ann").With("option_group", "")
+	if file.Has("user") || !file.Has("option_group") || file.List("hosts") != "b c" {
+		t.Errorf("the file has %q", file.Names())
+	}
+	if got := settings.Differences(file, changed); !slices.Equal(got, []string{"user"}) {
+		t.Errorf("the differences are %q", got)
+	}
+}
+
+// TestFormat_Apply ensures that result_format has the meaning that it has in Postfix.
+func TestFormat_Apply(t *testing.T) {
+	for _, test := range []struct {
+		format      settings.Format
+		value, want string
+	}{
+		{format: "%s", value: "a@b", want: "a@b"},
+		{format: "smtp:[%d]", value: "a@b", want: "smtp:[b]"},
+		{format: "%u+%U@%D %S%%", value: "a@b", want: "a+k@x.y k@x.y%"},
+		{format: "%1.%2", value: "a@b", want: "y.x"},
+		{format: "%u", value: "plain", want: "plain"},
+		{format: "%d", value: "plain"},
+		{format: "%u", value: "@b"},
+		{format: "%3", value: "a@b"},
+		{format: "OK", value: "a", want: "OK"},
+	} {
+		if got, err := test.format.Apply("k@x.y", test.value); err != nil || string(got) != test.want {
+			t.Errorf("%s of %s: %q, %v", test.format, test.value, got, err)
+		}
+	}
+	for _, bad := range []settings.Format{"%0", "100%", "%9%x"} {
+		if bad.Check() == nil {
+			t.Errorf("%s is accepted", bad)
+		}
+	}
+}
+
+// TestNotes_Redact ensures that an error loses its passwords, and keeps its kind.
+func TestNotes_Redact(t *testing.T) {
+	notes := settings.NewNotes(parse(t, `user = "ann"`))
+	notes.AddSecrets("", "hunter2")
+	cause := errors.New("denied for hunter2")
+	redacted := notes.Redact(notes.Redact(fmt.Errorf("%w: %w", database.ErrLoginRefused, cause)))
+	if !errors.Is(redacted, database.ErrLoginRefused) || errors.Is(redacted, cause) {
+		t.Errorf("%v wraps the wrong errors", redacted)
+	}
+	if text := redacted.Error(); strings.Contains(text, "hunter2") || strings.Count(text, "value of user") != 1 {
+		t.Errorf("the text is %q", text)
+	}
+}
+
+// TestIsTrustedFile ensures that a file is not trusted if others can write it, or can make its path lead elsewhere.
+func TestIsTrustedFile(t *testing.T) {
+	closed := makeDir(t, 0o755)
+	open := makeDir(t, 0o777)
+	link := func(dir, name, target string) string {
+		path := filepath.Join(dir, name)
+		if err := os.Symlink(target, path); err != nil {
+			t.Fatal(err)
+		}
+		return path
+	}
+	own := writeFile(t, filepath.Join(closed, "own"), "", 0o644)
+	exposed := writeFile(t, filepath.Join(open, "exposed"), "", 0o644)
+	sticky := writeFile(t, filepath.Join(makeDir(t, 0o777|os.ModeSticky), "own"), "", 0o644)
+
+	for path, want := range map[string]bool{
+		own:                             true,
+		sticky:                          true,
+		link(closed, "relative", "own"): true,
+		writeFile(t, filepath.Join(closed, "writable"), "", 0o666): false,
+		exposed:                                  false,
+		link(open, "replaceable", own):           false,
+		link(closed, "to-exposed", exposed):      false,
+		link(closed, "via", open+"/replaceable"): false,
+		link(closed, "loop", "loop"):             false,
+		filepath.Join(closed, "missing"):         false,
+	} {
+		if got := settings.IsTrustedFile(path); got != want {
+			t.Errorf("%s: got %v", path, got)
+		}
+	}
+}
+
+// TestParseDomains_PrivateFiles ensures that no other user can make the agent read a private file or a table as a list of domains.
+func TestParseDomains_PrivateFiles(t *testing.T) {
+	closed := makeDir(t, 0o755)
+	private := writeFile(t, filepath.Join(closed, "private"), "secret.example\n", 0o640)
+	public := writeFile(t, filepath.Join(closed, "public"), "example.com\n", 0o644)
+	replaceable := filepath.Join(makeDir(t, 0o777), "domains")
+	if err := os.Symlink(private, replaceable); err != nil {
+		t.Fatal(err)
+	}
+	list := func(name, text string, mode os.FileMode) string {
+		return writeFile(t, filepath.Join(closed, name), text, mode)
+	}
+
+	for path, want := range map[string]string{
+		private:                       "[secret.example]",
+		list("roots", private, 0o644): "[secret.example]",
+		list("panels", public+" !example.net example.org", 0o666): "[example.com example.org]",
+		list("stealing", private, 0o666):                          "an error",
+		list("indirect", filepath.Join(closed, "roots"), 0o666):   "an error",
+		list("table", "texthash:"+private, 0o666):                 "an error",
+		replaceable: "an error",
+	} {
+		got := "an error"
+		if domains, err := settings.ParseDomains(parse(t, "domain = "+path)); err == nil {
+			got = fmt.Sprint(domains.AllowedNames())
+		}
+		if got != want {
+			t.Errorf("%s: got %s, want %s", path, got, want)
+		}
+	}
+}

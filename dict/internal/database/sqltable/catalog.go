@@ -1,0 +1,64 @@
+package sqltable
+
+// The server's catalog says which words of a query are tables and columns. It lists only the columns that the account may read, and the
+// query can use no others.
+
+import (
+	"context"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"postraft/dict/internal/database/queryshape"
+)
+
+// numberType matches the types whose values cannot be a part of an address, unless the query compares them with the key directly.
+var numberType = regexp.MustCompile(`^(tiny|small|medium|big)?int(eger)?$|^(decimal|numeric|boolean|bit|uuid|date|datetime|timestamp.*)$`)
+
+// Plan implements conn.TableReader. A view is read like a table, because the key cannot reach its definition.
+func (r *Reader) Plan(ctx context.Context, shape queryshape.Shape) (queryshape.Plan, error) {
+	catalog, err := r.readCatalog(ctx, shape)
+	if err != nil {
+		return queryshape.Plan{}, err
+	}
+	return shape.PlanSQL(catalog), nil
+}
+
+// readCatalog returns the tables that a query may read, sorted by name.
+func (r *Reader) readCatalog(ctx context.Context, shape queryshape.Shape) ([]queryshape.CatalogTable, error) {
+	if len(shape.Tables) == 0 {
+		return nil, nil
+	}
+	byName := map[string]queryshape.CatalogTable{}
+	err := r.rows(ctx, r.Language.CatalogQuery(shape), func(row [][]byte) error {
+		schema, table, column, columnType := row[0], row[1], row[2], row[3]
+		name := r.quoteName(schema) + "." + r.quoteName(table)
+		if _, isKnown := byName[name]; !isKnown {
+			byName[name] = queryshape.CatalogTable{
+				Word:    strings.ToLower(string(table)),
+				Quoted:  name,
+				Columns: map[string]queryshape.CatalogColumn{},
+			}
+		}
+		byName[name].Columns[strings.ToLower(string(column))] = queryshape.CatalogColumn{
+			Quoted:   r.quoteName(column),
+			IsNumber: numberType.Match(columnType),
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+
+	var tables []queryshape.CatalogTable
+	for _, name := range slices.Sorted(maps.Keys(byName)) {
+		tables = append(tables, byName[name])
+	}
+	return tables, nil
+}
+
+func (r *Reader) quoteName(name []byte) string {
+	quote := r.Language.NameQuote
+	return quote + strings.ReplaceAll(string(name), quote, quote+quote) + quote
+}

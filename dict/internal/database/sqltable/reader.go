@@ -1,0 +1,118 @@
+package sqltable
+
+import (
+	"context"
+	"iter"
+	"slices"
+	"strings"
+	"time"
+
+	"postraft/dict/internal/database/conn"
+	"postraft/dict/internal/database/copyfill"
+	"postraft/dict/internal/database/queryshape"
+)
+
+// drainTime is how long the rest of a result is skipped after an error, in order to keep the connection.
+const drainTime = time.Second
+
+// A Reader implements conn.TableReader for an SQL table. All fields are required.
+type Reader struct {
+	Querier  Querier
+	Language Language
+	Work     conn.Work
+
+	// Lookup is Postfix's query for one key. It is empty if the file has only a query for all entries.
+	Lookup string
+}
+
+// Dump implements conn.TableReader.
+func (r *Reader) Dump(ctx context.Context, sink conn.Sink) error {
+	return r.dump(ctx, r.Work.File.Get(dumpSetting), func(row [][]byte) error {
+		key := row[0]
+		for _, value := range row[1:] {
+			if err := sink.Add(key, value); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// ReadRows implements conn.TableReader. An SQL account sees all rows that its lookups can find, so whyHidden is always empty.
+func (r *Reader) ReadRows(ctx context.Context, table conn.ServerTable, add func(iter.Seq2[int, []byte]) error) (whyHidden string, err error) {
+	query := "SELECT " + strings.Join(table.Columns, ", ") + " FROM " + table.Name
+	err = r.rows(ctx, query, func(row [][]byte) error {
+		return add(slices.All(row))
+	})
+	return "", err
+}
+
+// HasPatterns implements conn.TableReader.
+func (r *Reader) HasPatterns(ctx context.Context, query copyfill.Query, tables map[string]*copyfill.Rows) (bool, error) {
+	for _, pattern := range query.Patterns {
+		canMatch, err := r.canMatch(ctx, pattern, query.Plan, tables)
+		if canMatch || err != nil {
+			return canMatch, err
+		}
+	}
+	return false, nil
+}
+
+// canMatch reports whether a condition such as '%s' REGEXP destination can find a row for some key.
+func (r *Reader) canMatch(ctx context.Context, pattern queryshape.Pattern, plan queryshape.Plan, tables map[string]*copyfill.Rows) (bool, error) {
+	if pattern.WithoutKey != "" {
+		values, err := r.Querier.Values(ctx, pattern.WithoutKey)
+		return len(values) > 0, err
+	}
+
+	hasReadColumn := false
+	for table, column := range plan.Columns {
+		name := strings.ToLower(strings.Trim(column, r.Language.NameQuote))
+		if !slices.Contains(pattern.Columns, name) {
+			continue
+		}
+		if tables[table].HasValueIn(column) {
+			return true, nil
+		}
+		hasReadColumn = true
+	}
+	return !hasReadColumn, nil // A column that the plan lacks may have anything.
+}
+
+func (r *Reader) dump(ctx context.Context, query string, take RowFunc) error {
+	return r.receive(take, func(take RowFunc) error {
+		return r.Querier.Dump(ctx, r.Work, query, take)
+	})
+}
+
+func (r *Reader) rows(ctx context.Context, query string, take RowFunc) error {
+	return r.receive(take, func(take RowFunc) error {
+		return r.Querier.Rows(ctx, query, take)
+	})
+}
+
+// receive passes the rows of a statement to take, and counts them. If take fails, it skips the remaining rows for drainTime. Only a longer
+// result makes the Querier see the error, and give up its session.
+func (r *Reader) receive(take RowFunc, run func(RowFunc) error) error {
+	defer r.Work.Received.Add(1)
+	var takeErr error
+	var failedAt time.Time
+	err := run(func(row [][]byte) error {
+		r.Work.Received.Add(1)
+		if takeErr == nil {
+			takeErr = take(row)
+			if takeErr != nil {
+				failedAt = time.Now()
+			}
+			return nil
+		}
+		if time.Since(failedAt) > drainTime {
+			return takeErr
+		}
+		return nil
+	})
+	if takeErr != nil {
+		return takeErr
+	}
+	return err
+}
