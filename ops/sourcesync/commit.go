@@ -12,16 +12,16 @@ import (
 	"postraft/ops/tables"
 )
 
-// This file commits a round. Its tables change atomically, so no lookup sees two moments of a database. If a guard refuses that change, the
+// This file commits a batch. Its tables change atomically, so no lookup sees two moments of a database. If a guard refuses that change, the
 // tables are imported one by one, and only the one that is at fault stays behind.
 
-// commit imports the entries of all tables of a round, and sets their results.
-func (r *round) commit(ctx context.Context) {
+// commit imports the entries of all tables of a batch, and sets their results.
+func (b *batch) commit(ctx context.Context) {
 	var joint, single []*tableSync
-	for _, t := range slices.Concat(r.tables, r.withdrawChangedKeys()) {
+	for _, t := range slices.Concat(b.tables, b.withdrawChangedKeys()) {
 		switch {
 		case t.entries == nil:
-		case r.needsOwnImport(t):
+		case b.needsOwnImport(t):
 			single = append(single, t)
 		default:
 			joint = append(joint, t)
@@ -29,23 +29,23 @@ func (r *round) commit(ctx context.Context) {
 	}
 
 	if len(joint) > 1 {
-		result, err := r.submitJointly(ctx, joint)
+		result, err := b.submitJointly(ctx, joint)
 		if !isRefusedByGuard(err) {
-			r.finishJointImport(joint, result, err)
+			b.finishJointImport(joint, result, err)
 			joint = nil
 		}
 	}
 	for _, t := range slices.Concat(single, joint) {
-		r.commitAlone(ctx, t)
+		b.commitAlone(ctx, t)
 	}
 }
 
 // needsOwnImport reports whether the import of a table has options or guards that cannot apply to a joint change.
-func (r *round) needsOwnImport(t *tableSync) bool {
+func (b *batch) needsOwnImport(t *tableSync) bool {
 	if t.isFallback() {
 		return t.options.DryRun
 	}
-	table, exists := r.state.Table(t.name())
+	table, exists := b.state.Table(t.name())
 	if !exists {
 		return true
 	}
@@ -53,14 +53,14 @@ func (r *round) needsOwnImport(t *tableSync) bool {
 }
 
 // request returns the import of a table.
-func (r *round) request(t *tableSync) service.ImportRequest {
+func (b *batch) request(t *tableSync) service.ImportRequest {
 	options := t.options
 	options.Way = fsm.WayServer
 	options.UTF8 = true // A source folds its keys as Unicode.
 	request := service.NewImportRequest(t.name(), options)
 	request.OverrideSource = true
-	request.ReadAt = r.state
-	request.If = tables.IfNoChangeSince(t.name(), r.state.Index, isSync)
+	request.ReadAt = b.state
+	request.If = tables.IfNoChangeSince(t.name(), b.state.Index, isSync)
 
 	// The guards of a fallback copy have judged its answers. Its entries also hold words and proofs, to which the limits do not apply.
 	if t.isFallback() {
@@ -79,11 +79,11 @@ func isSync(event tables.Event) bool {
 //
 // The Force of the first import applies to the whole change, and a fallback copy needs it. So the copies go first. That does not let a
 // source exceed its removal limit, because such a source has isLossRefused, and is imported alone.
-func (r *round) submitJointly(ctx context.Context, joint []*tableSync) (service.Result, error) {
+func (b *batch) submitJointly(ctx context.Context, joint []*tableSync) (service.Result, error) {
 	var fallbacks, sources []*tables.ImportTable
 	var preconditions []tables.Precondition
 	for _, t := range joint {
-		request := r.request(t)
+		request := b.request(t)
 		preconditions = append(preconditions, request.If)
 		if t.isFallback() {
 			fallbacks = append(fallbacks, importOf(request, t.entries))
@@ -93,7 +93,7 @@ func (r *round) submitJointly(ctx context.Context, joint []*tableSync) (service.
 	}
 	op := &tables.ImportTables{Imports: slices.Concat(fallbacks, sources)}
 	options := service.WriteOptions{OverrideSource: true, If: tables.IfAll(preconditions...)} // The sources may not introduce problems.
-	return r.service.Session(auth.Job()).Submit(ctx, op, options)
+	return b.service.Session(auth.Job()).Submit(ctx, op, options)
 }
 
 // isRefusedByGuard reports whether an import has failed for its content, rather than for the state of the cluster.
@@ -105,12 +105,12 @@ func isRefusedByGuard(err error) bool {
 }
 
 // finishJointImport gives each table of a joint change its own counts, which the result has only for the first.
-func (r *round) finishJointImport(joint []*tableSync, result service.Result, err error) {
-	state := r.service.Node().FSM().State()
+func (b *batch) finishJointImport(joint []*tableSync, result service.Result, err error) {
+	state := b.service.Node().FSM().State()
 	index := result.Import.Index
 	for _, t := range joint {
 		if t.isFallback() {
-			before, _ := r.state.Table(t.name())
+			before, _ := b.state.Table(t.name())
 			t.compareWith(before) // A source has done that for its guard.
 		}
 		result.Import = t.counts
@@ -118,21 +118,21 @@ func (r *round) finishJointImport(joint []*tableSync, result service.Result, err
 		if table, exists := state.Table(t.name()); exists {
 			result.Import.Version = table.Version
 		}
-		r.syncer.proposals.withdraw(t.name())
-		r.finishImport(t, result, err)
+		b.syncer.proposals.withdraw(t.name())
+		b.finishImport(t, result, err)
 	}
 }
 
-func (r *round) commitAlone(ctx context.Context, t *tableSync) {
-	result, err := r.syncer.submit(ctx, r.service, r.request(t), t.entries)
-	r.finishImport(t, result, err)
+func (b *batch) commitAlone(ctx context.Context, t *tableSync) {
+	result, err := b.syncer.submit(ctx, b.service, b.request(t), t.entries)
+	b.finishImport(t, result, err)
 }
 
 // finishImport records the outcome of an import. A fallback copy that stays behind has only had keys withdrawn, and keeps the error that it
 // has.
-func (r *round) finishImport(t *tableSync, result service.Result, err error) {
+func (b *batch) finishImport(t *tableSync, result service.Result, err error) {
 	if err == nil || !t.src.hasFailed() { // A refusal is logged once, and not at each retry.
-		r.service.LogImport(r.request(t), result.Import, err)
+		b.service.LogImport(b.request(t), result.Import, err)
 	}
 	t.result = result
 	if t.err == nil {

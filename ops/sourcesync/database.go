@@ -13,31 +13,37 @@ import (
 // A database is a list of hosts with one login. This file finds the tables that share one, so that a node reads them with one connection.
 // assign.go makes one node read them all.
 
-// A databaseReader reads one database for this node.
+// A databaseReader reads the tables in one lane of a database for this node.
 type databaseReader struct {
-	login   string // see source.Source.Login
+	readerKey
 	reader  source.Reader
-	roundCh chan struct{} // holds a value during a round, from its read to its commit
+	batchCh chan struct{} // holds a value during a batch, from its read to its commit
 }
 
-// lock waits for the running round. The reader may be nil, as that of a command is.
+// A readerKey identifies a databaseReader.
+type readerKey struct {
+	login string // see source.Source.Login
+	lane  lane
+}
+
+// lock waits for the running batch. The reader may be nil, as that of a command is.
 func (d *databaseReader) lock(ctx context.Context) (unlock func(), err error) {
 	if d == nil {
 		return func() {}, nil
 	}
 	select {
-	case d.roundCh <- struct{}{}:
-		return func() { <-d.roundCh }, nil
+	case d.batchCh <- struct{}{}:
+		return func() { <-d.batchCh }, nil
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
 	}
 }
 
-// databaseReaders holds the reader for each login of this node's sources. A reader outlasts the node's jobs, because it remembers a
-// refused login. The zero value has none, and it is safe for concurrent use.
+// databaseReaders holds the readers of this node's sources. A reader outlasts the node's jobs, because it remembers a refused login. The
+// zero value has none, and it is safe for concurrent use.
 type databaseReaders struct {
-	mu      sync.Mutex // guards byLogin
-	byLogin map[string]*databaseReader
+	mu    sync.Mutex // guards byKey
+	byKey map[readerKey]*databaseReader
 }
 
 // of returns the reader for a source, or nil if that is not in a database.
@@ -45,16 +51,16 @@ func (r *databaseReaders) of(src *trackedSource) *databaseReader {
 	if !src.isInDatabase() {
 		return nil
 	}
-	login := src.currentLogin()
+	key := src.readerKey()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.byLogin == nil {
-		r.byLogin = map[string]*databaseReader{}
+	if r.byKey == nil {
+		r.byKey = map[readerKey]*databaseReader{}
 	}
-	if r.byLogin[login] == nil {
-		r.byLogin[login] = &databaseReader{login: login, roundCh: make(chan struct{}, 1)}
+	if r.byKey[key] == nil {
+		r.byKey[key] = &databaseReader{readerKey: key, batchCh: make(chan struct{}, 1)}
 	}
-	return r.byLogin[login]
+	return r.byKey[key]
 }
 
 // prune forgets the readers whose logins no source has any more.
@@ -65,7 +71,7 @@ func (r *databaseReaders) prune(sources map[string]*trackedSource) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	maps.DeleteFunc(r.byLogin, func(login string, _ *databaseReader) bool { return !inUse[login] })
+	maps.DeleteFunc(r.byKey, func(key readerKey, _ *databaseReader) bool { return !inUse[key.login] })
 }
 
 func (o *trackedSource) isInDatabase() bool {
@@ -80,7 +86,7 @@ func (s *Syncer) refreshLogin(ctx context.Context, src *trackedSource) {
 	}
 }
 
-// tablesOf returns the sources in a database for which this node has a role, sorted by table.
+// tablesOf returns the sources in a database for which this node has a role, in both lanes, sorted by table.
 func (c *Coordinator) tablesOf(ctx context.Context, database *databaseReader, wanted role) []*trackedSource {
 	var found []*trackedSource
 	for src, assigned := range c.rolesBySource() {

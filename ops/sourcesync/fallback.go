@@ -1,19 +1,19 @@
 package sourcesync
 
-// A fallback copy is a raft table with the answers of an SQL or LDAP table, which Postfix gets while the server is down. Each round reads
+// A fallback copy is a raft table with the answers of an SQL or LDAP table, which Postfix gets while the server is down. Each batch reads
 // an update for it: the entries to add, change and delete. This file decides whether that update is committed, because a copy that has lost
 // answers would reject valid mail in the next outage. The copy keeps its present answers in three cases:
 //
 //  1. The update deletes too many answers, as when the database is being restored. The sync fails (fallbackguards.go).
 //  2. The update comes from another database host than before, and deletes answers that this host has never had. The host may be a replica
 //     that lags, so the update is dropped (origin.go).
-//  3. The query has changed. Filling a copy takes several rounds, after which it is called finished. Until then, the updates are collected
-//     in the reader's memory (fallbackState). That table is the replacement, and it is committed once it is finished.
+//  3. The query has changed. Filling a copy takes several batches, after which it is called finished. Until then, the updates are collected
+//     in the reader's memory (copyProgress). That table is the replacement, and it is committed once it is finished.
 //
 // Invariant: a copy that keeps its answers gives none for a key that has since changed in the database. This file lists such keys in
 // tableSync.changedKeys, and withdraw.go makes the copy answer RETRY for them.
 //
-// A round calls prepareFallbacks before its commit, and concludeFallback after it.
+// A batch calls prepareFallbacks before its commit, and concludeFallback after it.
 
 import (
 	"maps"
@@ -34,21 +34,21 @@ const (
 	keptForReplacement            // case 3
 )
 
-// prepareFallbacks sets tableSync.entries, which the round commits, for each copy that may change. The round must have prepared its other
+// prepareFallbacks sets tableSync.entries, which the batch commits, for each copy that may change. The batch must have prepared its other
 // tables, because a mass deletion in one of those also stops the copies.
-func (r *round) prepareFallbacks() {
+func (b *batch) prepareFallbacks() {
 	var fallbacks []*tableSync
-	for _, t := range r.tables {
+	for _, t := range b.tables {
 		if t.isFallback() && t.err == nil {
 			fallbacks = append(fallbacks, t)
 		}
 	}
-	r.guardFallbacks(fallbacks) // This sets the error in case 1.
+	b.guardFallbacks(fallbacks) // This sets the error in case 1.
 
 	for _, t := range fallbacks {
 		t.changedKeys = keysChangedInDatabase(t.outcome.Update)
 		if t.err == nil {
-			r.prepareFallback(t)
+			b.prepareFallback(t)
 		}
 	}
 }
@@ -62,20 +62,20 @@ func keysChangedInDatabase(update *source.FallbackUpdate) []string {
 }
 
 // prepareFallback sets either the entries to commit, or the reason to keep the present answers, or neither if nothing has changed.
-func (r *round) prepareFallback(t *tableSync) {
+func (b *batch) prepareFallback(t *tableSync) {
 	update := t.outcome.Update
-	table, _ := r.state.Table(t.name()) // It is nil before the first commit.
+	table, _ := b.state.Table(t.name()) // It is nil before the first commit.
 	if table != nil {
 		t.result.Import = resultWithoutChange(t.name(), table, t.options) // A commit overwrites this.
 	}
 	if t.options.DryRun {
 		if update != nil {
-			t.entries = r.updatedEntries(t).All()
+			t.entries = b.updatedEntries(t).All()
 		}
 		return
 	}
 
-	t.lineage = new(r.lineageAfterUpdate(t, table))
+	t.lineage = new(b.lineageAfterUpdate(t, table))
 	deletesUndeliveredAnswers := t.lineage.Held > 0
 	if deletesUndeliveredAnswers {
 		t.keepReason = keptForLag
@@ -85,11 +85,11 @@ func (r *round) prepareFallback(t *tableSync) {
 		return
 	}
 
-	updated := r.updatedEntries(t)
-	t.src.fallbackState.recordUpdate(updated)
+	updated := b.updatedEntries(t)
+	t.src.copyProgress.recordUpdate(updated)
 	if table != nil && isUnfinishedReplacement(t) {
 		t.keepReason = keptForReplacement
-		t.src.fallbackState.setReplacement(updated)
+		t.src.copyProgress.setReplacement(updated)
 		return
 	}
 	hasChanged := table == nil || updated.Digest() != table.Permanent().Digest()
@@ -99,8 +99,8 @@ func (r *round) prepareFallback(t *tableSync) {
 }
 
 // lineageAfterUpdate returns the lineage of a copy, which says which database hosts have delivered its answers, as the update leaves it.
-func (r *round) lineageAfterUpdate(t *tableSync, table *fsm.Table) lineage {
-	check := r.checkOrigin(t, table)
+func (b *batch) lineageAfterUpdate(t *tableSync, table *fsm.Table) lineage {
+	check := b.checkOrigin(t, table)
 	if !check.mayLag {
 		return check.restarted // There has been no failover.
 	}
@@ -109,38 +109,38 @@ func (r *round) lineageAfterUpdate(t *tableSync, table *fsm.Table) lineage {
 		added = update.Added
 		removed = update.Removed
 	}
-	return check.before.afterUpdate(r.origin(t), added, removed)
+	return check.before.afterUpdate(b.origin(t), added, removed)
 }
 
-// isUnfinishedReplacement reports whether the update of a copy belongs to a replacement that must wait for more rounds.
+// isUnfinishedReplacement reports whether the update of a copy belongs to a replacement that must wait for more batches.
 func isUnfinishedReplacement(t *tableSync) bool {
 	update := t.outcome.Update
 	if update.HasSecretValues {
 		return false // The values have turned out to be passwords. The committed copy may contain them, so it is replaced at once.
 	}
-	isReplacement := update.ReplacesFinishedCopy || t.src.fallbackState.currentReplacement() != nil
+	isReplacement := update.ReplacesFinishedCopy || t.src.copyProgress.currentReplacement() != nil
 	return isReplacement && !update.IsFinished
 }
 
 // entriesBeforeUpdate returns the entries that the update of a copy builds on: its replacement if it has one, or else the committed table.
 // It returns nil if there is neither.
-func (r *round) entriesBeforeUpdate(t *tableSync) *packed.Table {
-	if replacement := t.src.fallbackState.currentReplacement(); replacement != nil {
+func (b *batch) entriesBeforeUpdate(t *tableSync) *packed.Table {
+	if replacement := t.src.copyProgress.currentReplacement(); replacement != nil {
 		return replacement
 	}
-	if table, exists := r.state.Table(t.name()); exists {
+	if table, exists := b.state.Table(t.name()); exists {
 		return table.Permanent()
 	}
 	return nil
 }
 
-// updatedEntries returns the entries of a copy after the update that the round has read.
-func (r *round) updatedEntries(t *tableSync) *packed.Table {
+// updatedEntries returns the entries of a copy after the update that the batch has read.
+func (b *batch) updatedEntries(t *tableSync) *packed.Table {
 	update := t.outcome.Update
 	if update.StartsAfresh {
 		return withEdits(&packed.Table{}, update.Edits)
 	}
-	return withEdits(r.entriesBeforeUpdate(t), update.Edits)
+	return withEdits(b.entriesBeforeUpdate(t), update.Edits)
 }
 
 // withEdits returns a table with some entries changed. An empty value deletes its entry.
@@ -156,16 +156,16 @@ func withEdits(table *packed.Table, edits map[string]string) *packed.Table {
 	return editor.Table()
 }
 
-// concludeFallback stores what the next round must know about a copy.
-func (r *round) concludeFallback(t *tableSync) {
+// concludeFallback stores what the next batch must know about a copy.
+func (b *batch) concludeFallback(t *tableSync) {
 	isUpdateDropped := t.err != nil || t.options.DryRun || t.keepReason == keptForLag
 	if isUpdateDropped {
-		t.src.fallbackState.discardUpdate(t.reported) // The next round repeats the update.
+		t.src.copyProgress.discardUpdate(t.reported) // The next batch repeats the update.
 		return
 	}
 	if t.keepReason == notKept {
-		t.src.fallbackState.setReplacement(nil) // Any replacement has been committed.
+		t.src.copyProgress.setReplacement(nil) // Any replacement has been committed.
 	}
-	shareOfTime := r.readResult.Busy / time.Duration(len(r.tables))
-	t.src.fallbackState.recordRound(t.outcome.OldestAnswer, shareOfTime)
+	shareOfTime := b.readResult.Busy / time.Duration(len(b.tables))
+	t.src.copyProgress.recordBatch(t.outcome.OldestAnswer, shareOfTime)
 }

@@ -18,8 +18,8 @@ const minLargeLoss = 20
 
 // guardFallbacks sets the error of each fallback copy that must keep its answers. Forcing the sync of any table of the database lifts both
 // guards, because the operator has then confirmed that the database is right.
-func (r *round) guardFallbacks(fallbacks []*tableSync) {
-	isForced := slices.ContainsFunc(r.tables, func(t *tableSync) bool { return t.options.Force })
+func (b *batch) guardFallbacks(fallbacks []*tableSync) {
+	isForced := slices.ContainsFunc(b.tables, func(t *tableSync) bool { return t.options.Force })
 	for _, t := range fallbacks {
 		t.options.Force = isForced
 	}
@@ -28,9 +28,9 @@ func (r *round) guardFallbacks(fallbacks []*tableSync) {
 	}
 
 	for _, t := range fallbacks {
-		r.checkRemovalLimit(t)
+		b.checkRemovalLimit(t)
 	}
-	refused := r.tableWithLargeLoss()
+	refused := b.tableWithLargeLoss()
 	for _, t := range fallbacks {
 		losesAnswers := t.outcome.Update != nil && len(t.outcome.Update.Removed) > 0
 		if t.err == nil && losesAnswers && refused != "" {
@@ -39,9 +39,9 @@ func (r *round) guardFallbacks(fallbacks []*tableSync) {
 	}
 }
 
-func (r *round) checkRemovalLimit(t *tableSync) {
+func (b *batch) checkRemovalLimit(t *tableSync) {
 	update := t.outcome.Update
-	table, exists := r.state.Table(t.name())
+	table, exists := b.state.Table(t.name())
 	if update == nil || !exists {
 		return
 	}
@@ -52,13 +52,13 @@ func (r *round) checkRemovalLimit(t *tableSync) {
 }
 
 // tableWithLargeLoss returns a table of the database that is refused for a large loss, or "".
-func (r *round) tableWithLargeLoss() string {
-	for _, t := range r.tables {
+func (b *batch) tableWithLargeLoss() string {
+	for _, t := range b.tables {
 		if t.isLossRefused {
 			return t.name()
 		}
 	}
-	for _, src := range r.skipped {
+	for _, src := range b.skipped {
 		if src.hasRefusedLoss() {
 			return src.table.Table
 		}

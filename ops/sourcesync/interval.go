@@ -1,9 +1,8 @@
 package sourcesync
 
 import (
+	"slices"
 	"time"
-
-	"postraft/ops/api"
 )
 
 // Mail for a new mailbox bounces until the next sync, so an adaptive source is read as often as its server can afford.
@@ -19,16 +18,13 @@ const (
 	// readTimesKept is how many reads in a row must be slow to lengthen the interval.
 	readTimesKept = 3
 
-	// fillCostFactor limits the first fill of a fallback copy to half of the time. It also applies to the agent's own work in a round.
+	// fillCostFactor limits the first fill of a fallback copy to half of the time. It also applies to the agent's own work in a batch.
 	fillCostFactor = 2
 
-	// After a failure of a database, the pause is this fraction of the time for which the failure has lasted.
+	// After a failure, the pause is this fraction of the time for which the failure has lasted.
 	retryFraction = 4
 
 	intervalPrecision = 100 * time.Millisecond
-
-	// minRetryInterval is the shortest interval of an adaptive command that fails.
-	minRetryInterval = 5 * time.Second
 
 	// overdueMargin says when a sync counts as hanging: after twice the duration of the previous one, plus this time.
 	overdueMargin = 10 * time.Second
@@ -59,42 +55,44 @@ func (t Table) shortestInterval() time.Duration {
 	return t.Every
 }
 
+// hasIntervalOf reports whether two tables have the same source_interval, or both have none.
+func (t Table) hasIntervalOf(other Table) bool {
+	return t.Every == other.Every && t.IsAdaptive == other.IsAdaptive
+}
+
 // intervalFor returns the time from the start of a table's sync, which has just ended, to the start of the next. failingSince is when its
 // syncs began to fail.
-func (r *round) intervalFor(t *tableSync, start, failingSince time.Time) time.Duration {
+func (b *batch) intervalFor(t *tableSync, start, failingSince time.Time) time.Duration {
 	took := time.Since(start)
 	update := t.outcome.Update
 	var interval time.Duration
 	switch {
-	case r.database == nil:
-		return t.src.intervalAfter(took, t.err)
 	case t.err != nil:
-		interval = took + retryPause(time.Since(failingSince))
+		interval = took + min(retryPause(time.Since(failingSince)), t.src.table.Every)
+	case b.database == nil:
+		return t.src.usualInterval()
+	case slices.ContainsFunc(b.tables, func(other *tableSync) bool { return other.isTooSlow }):
+		interval = t.src.usualInterval() // The time has gone into a table that the next batch does not have.
 	case update != nil && !update.IsFinished:
 		interval = fillCostFactor * took
 	case update != nil && update.Pending > 0:
-		interval = IntervalFor(r.readResult.Busy) // Withdrawn answers do not wait for source_interval.
+		interval = IntervalFor(b.readResult.Busy) // Withdrawn answers do not wait for source_interval.
 	default:
-		interval = max(t.src.intervalAfter(took, nil), min(fillCostFactor*took, t.src.table.Every))
+		interval = max(t.src.usualInterval(), min(fillCostFactor*took, t.src.table.Every))
 	}
-	return max(interval, r.readResult.MinInterval).Round(intervalPrecision)
+	return max(interval, b.readResult.MinInterval).Round(intervalPrecision)
 }
 
-// retryPause returns the pause after a failure of a database or of one of its tables, given how long that has lasted.
+// retryPause returns the pause after a failed sync, given how long the failure has lasted. Meanwhile the table is stale, and Postfix defers
+// unknown recipients, so the pause does not depend on source_interval.
 func retryPause(failingFor time.Duration) time.Duration {
 	return min(max(failingFor/retryFraction, minAdaptiveInterval), DefaultInterval)
 }
 
-// intervalAfter returns the interval after a sync that has taken some time, and has ended with err.
-func (o *trackedSource) intervalAfter(took time.Duration, err error) time.Duration {
-	switch {
-	case !o.table.IsAdaptive:
+// usualInterval returns the interval after a sync that has succeeded.
+func (o *trackedSource) usualInterval() time.Duration {
+	if !o.table.IsAdaptive {
 		return o.table.Every
-	case err == nil:
-		return min(IntervalFor(o.readCost()), o.table.Every)
-	case api.HasKind(err, api.Retry):
-		return min(max(IntervalFor(took), minRetryInterval), o.table.Every)
-	default:
-		return o.table.Every // Somebody must fix the error.
 	}
+	return min(IntervalFor(o.readCost()), o.table.Every)
 }

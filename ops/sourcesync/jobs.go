@@ -74,7 +74,7 @@ func (c *Coordinator) syncJobs() map[string]syncJob {
 	jobs := map[string]syncJob{}
 	for src, assigned := range c.rolesBySource() {
 		if database := c.syncer.databases.of(src); database != nil {
-			jobs[fmt.Sprint("database ", assigned, " ", database.login)] = syncJob{database: database, role: assigned}
+			jobs[fmt.Sprint("database ", assigned, database.readerKey)] = syncJob{database: database, role: assigned}
 		} else {
 			jobs[src.table.Table] = syncJob{source: src, role: assigned}
 		}
@@ -86,10 +86,10 @@ func (job syncJob) covers(src *trackedSource) bool {
 	if job.database == nil {
 		return src == job.source
 	}
-	return src.isInDatabase() && src.currentLogin() == job.database.login
+	return src.isInDatabase() && src.readerKey() == job.database.readerKey
 }
 
-// sourcesOf returns the sources that a job has now.
+// sourcesOf returns the sources of a job, together with those in the other lane of its database.
 func (c *Coordinator) sourcesOf(ctx context.Context, job syncJob) []*trackedSource {
 	if job.database == nil {
 		return []*trackedSource{job.source}
@@ -101,7 +101,7 @@ func (c *Coordinator) isSelf(d definer) bool {
 	return d.ID == c.node.ID()
 }
 
-// perform carries out a job until ctx ends. Only a reader keeps its connection between two rounds.
+// perform carries out a job until ctx ends. Only a reader keeps its connection between two batches.
 func (c *Coordinator) perform(ctx context.Context, job syncJob) {
 	switch {
 	case job.role == trying:
@@ -110,11 +110,11 @@ func (c *Coordinator) perform(ctx context.Context, job syncJob) {
 		var connections sync.WaitGroup
 		defer connections.Wait()
 		connections.Go(func() { job.database.reader.Pool.Run(ctx) })
-		c.runRounds(ctx, job)
+		c.runBatches(ctx, job)
 	case job.source.table.Source.IsRemote():
 		c.followCluster(ctx, job.source)
 	default:
-		c.runRounds(ctx, job)
+		c.runBatches(ctx, job)
 	}
 }
 
@@ -155,7 +155,7 @@ func (c *Coordinator) tryReading(ctx context.Context, job syncJob) {
 
 	start := time.Now()
 	for ctx.Err() == nil {
-		sources := c.sourcesOf(ctx, job)
+		sources := slices.DeleteFunc(c.sourcesOf(ctx, job), func(src *trackedSource) bool { return !job.covers(src) })
 		if len(sources) == 0 {
 			task.Sleep(ctx, stepInterval)
 			continue
@@ -185,22 +185,22 @@ func (c *Coordinator) turnAmongStandbys(src *trackedSource) (turn, standbys int)
 // tryOnce makes one dry run of some sources, which this node has been trying since a time. It returns the pause before the next.
 func (c *Coordinator) tryOnce(ctx context.Context, job syncJob, sources []*trackedSource, since time.Time) time.Duration {
 	start := time.Now()
-	r := &round{syncer: c.syncer, service: c.service, database: job.database}
+	b := &batch{syncer: c.syncer, service: c.service, database: job.database}
 	var starts []syncStart
 	for _, src := range sources {
-		r.tables = append(r.tables, newTableSync(src, tables.ImportOptions{DryRun: true}))
+		b.tables = append(b.tables, newTableSync(src, tables.ImportOptions{DryRun: true}))
 		starts = append(starts, src.begin(c.node.FSM().State().Index))
 	}
-	r.run(ctx)
+	b.run(ctx)
 
 	var pause time.Duration
-	for i, t := range r.tables {
+	for i, t := range b.tables {
 		if t.err == nil {
 			t.err = t.result.Refusal
 		}
-		r.reportLogin(t)
+		b.reportLogin(t)
 		t.src.recordTrial(starts[i], t.err)
-		if interval := r.intervalFor(t, start, since); i == 0 || interval < pause {
+		if interval := b.intervalFor(t, start, since); i == 0 || interval < pause {
 			pause = interval
 		}
 	}

@@ -62,7 +62,7 @@ func (s *Syncer) syncOnRequest(ctx context.Context, svc *service.Service, name s
 	return requested.result, requested.err
 }
 
-// syncHere synchronizes a table on this node. Unless that is a dry run, the other tables that the node reads from the same database follow.
+// syncHere synchronizes a table on this node.
 func (s *Syncer) syncHere(
 	ctx context.Context, svc *service.Service, src *trackedSource, opts tables.ImportOptions, rows *atomic.Int64,
 ) *tableSync {
@@ -71,28 +71,54 @@ func (s *Syncer) syncHere(
 	}
 	requested := newTableSync(src, opts)
 	requested.rows = rows
-	s.refreshLogin(ctx, src)
-	r := &round{syncer: s, service: svc, database: s.databases.of(src), effort: source.OnRequest, tables: []*tableSync{requested}}
+	s.runRequestedBatch(ctx, svc, requested)
+	if requested.isTooSlow {
+		s.runRequestedBatch(ctx, svc, requested) // The table is in the slow lane now, which gives it more time.
+	}
+	return requested
+}
+
+// runRequestedBatch synchronizes a table. Unless that is a dry run, those other tables of its database follow that belong with it.
+func (s *Syncer) runRequestedBatch(ctx context.Context, svc *service.Service, requested *tableSync) {
+	s.refreshLogin(ctx, requested.src)
+	b := &batch{
+		syncer:   s,
+		service:  svc,
+		database: s.databases.of(requested.src),
+		effort:   source.OnRequest,
+		tables:   []*tableSync{requested},
+	}
 
 	starts := map[*trackedSource]syncStart{}
-	if c := s.coordinator.Load(); c != nil && r.database != nil && !opts.DryRun {
-		for _, other := range c.tablesOf(ctx, r.database, reading) {
-			if other != src && svc.Node().SettingsOf(other.table.Table).ExpireAfter == 0 {
-				r.tables = append(r.tables, newTableSync(other, tables.ImportOptions{}))
+	if c := s.coordinator.Load(); c != nil && b.database != nil && !requested.options.DryRun {
+		for _, other := range c.tablesOf(ctx, b.database, reading) {
+			switch {
+			case other == requested.src:
+			case b.takesAlong(requested.src, other):
+				b.tables = append(b.tables, newTableSync(other, tables.ImportOptions{}))
 				starts[other] = other.begin(c.node.FSM().State().Index)
+			default:
+				b.skipped = append(b.skipped, other)
 			}
 		}
 	}
-	r.run(ctx)
+	b.run(ctx)
 
-	for _, t := range r.tables[1:] {
+	for _, t := range b.tables[1:] {
 		if t.err == nil {
 			t.src.recordSync(starts[t.src], t.result.Import, nil)
 		} else if !t.src.hasFailed() {
 			t.src.recordManualFailure()
 		}
 	}
-	return requested
+}
+
+// takesAlong reports whether the requested sync of one table includes another. A source with its own source_interval keeps that. A fallback
+// copy does not, because one forced sync must release all copies of the database.
+func (b *batch) takesAlong(requested, other *trackedSource) bool {
+	isQuick := b.database.lane == quickLane && other.readerKey().lane == quickLane
+	hasExpiringEntries := b.service.Node().SettingsOf(other.table.Table).ExpireAfter > 0
+	return isQuick && !hasExpiringEntries && (other.table.Source.IsFallback() || other.table.hasIntervalOf(requested.table))
 }
 
 // syncRemoteTable is syncHere for a table of another cluster.

@@ -5,18 +5,20 @@ import (
 	"errors"
 	"time"
 
+	"postraft/dict"
 	"postraft/dict/source"
+	"postraft/fsm/packed"
 	"postraft/ops/api"
 	"postraft/proxy/postcmd"
 )
 
-// This file has the first step of a round, which sets the outcome or the error of each table.
+// This file has the first step of a batch, which sets the outcome or the error of each table.
 
-func (r *round) readCommand(ctx context.Context) {
-	t := r.tables[0]
+func (b *batch) readCommand(ctx context.Context) {
+	t := b.tables[0]
 	start := time.Now()
-	content, err := r.syncer.read(ctx, t.src, t.options.Type, t.rows, nil)
-	r.readResult = source.RoundResult{Busy: time.Since(start)}
+	content, err := b.syncer.read(ctx, t.src, t.options.Type, t.rows, nil)
+	b.readResult = source.RoundResult{Busy: time.Since(start)}
 	if err != nil {
 		t.err = ClassifyError(err)
 		return
@@ -24,47 +26,70 @@ func (r *round) readCommand(ctx context.Context) {
 	t.outcome.Reading = content
 }
 
-func (r *round) readDatabase(ctx context.Context) {
-	first := r.tables[0].src // The settings below are the same for all sources of a node.
+func (b *batch) readDatabase(ctx context.Context) {
+	first := b.tables[0].src // The settings below are the same for all sources of a node.
 	request := source.Round{
-		Find:     PostmapFinder(postcmd.Commands(first.postfixConfigDir)),
-		Effort:   r.effort,
-		Interval: first.table.shortestInterval(),
+		Find:           PostmapFinder(postcmd.Commands(first.postfixConfigDir)),
+		Effort:         b.effort,
+		Interval:       first.table.shortestInterval(),
+		StatementLimit: b.database.lane.statementLimit(),
+		UnreadSources:  b.unreadSources(),
 	}
-	for _, t := range r.tables {
-		table := r.roundTable(ctx, t)
+	for _, t := range b.tables {
+		table := b.roundTable(ctx, t)
 		defer table.Source.Memory.Release()
 		request.Tables = append(request.Tables, table)
 	}
 
-	result, err := runAbandonable(ctx, &r.syncer.reads, first.table.Table, func() (*source.RoundResult, error) {
-		return new(r.database.reader.Read(ctx, request)), nil
+	result, err := runAbandonable(ctx, &b.syncer.reads, first.table.Table, func() (*source.RoundResult, error) {
+		return new(b.database.reader.Read(ctx, request)), nil
 	})
 	if err != nil {
-		r.readResult = source.RoundResult{Err: err}
-		r.failAll(ClassifyError(err))
+		b.readResult = source.RoundResult{Err: err}
+		b.failAll(ClassifyError(err))
 		return
 	}
-	r.readResult = *result
-	for i, t := range r.tables {
+	b.readResult = *result
+	for i, t := range b.tables {
 		t.outcome = result.Outcomes[i]
 		t.err = readError(request.Tables[i], t.outcome)
+		b.chooseLane(t)
 	}
 }
 
+// unreadSources returns the present entries of the database's sources that are not in the batch, by table.
+func (b *batch) unreadSources() map[string]dict.Content {
+	unread := map[string]dict.Content{}
+	for _, src := range b.skipped {
+		if table, exists := b.state.Table(src.table.Table); exists && src.table.Source.IsServer() {
+			unread[src.table.Table] = storedEntries{Table: table.Permanent()}
+		}
+	}
+	return unread
+}
+
+// storedEntries presents the entries of a raft table as a dict.Content.
+type storedEntries struct {
+	*packed.Table
+}
+
+func (e storedEntries) IsBlank() bool {
+	return e.Len() == 0
+}
+
 // roundTable describes a table for the reader. The caller must release the memory of its source.
-func (r *round) roundTable(ctx context.Context, t *tableSync) source.RoundTable {
+func (b *batch) roundTable(ctx context.Context, t *tableSync) source.RoundTable {
 	table := source.RoundTable{Name: t.name(), Source: t.src.table.Source, Type: t.options.Type, Rows: t.rows}
-	table.Source.Memory = r.syncer.config.Budget.NewReservation("")
+	table.Source.Memory = b.syncer.config.Budget.NewReservation("")
 	if !t.isFallback() {
 		return table
 	}
 
-	table.Source.HasSecretValues = r.service.HasSecretValues(ctx, table.Source.FallbackFor())
-	t.reported = t.src.fallbackState.takeReported()
+	table.Source.HasSecretValues = b.service.HasSecretValues(ctx, table.Source.FallbackFor())
+	t.reported = t.src.copyProgress.takeReported()
 	table.Reported = t.reported
-	base := r.entriesBeforeUpdate(t)
-	table.IsEdited = !t.src.fallbackState.isResult(base)
+	base := b.entriesBeforeUpdate(t)
+	table.IsEdited = !t.src.copyProgress.isResult(base)
 	if base != nil {
 		table.Stored = base
 	}
@@ -80,6 +105,10 @@ func readError(table source.RoundTable, outcome source.Outcome) error {
 		return api.Errorf(api.Retry, "%v", outcome.Err).
 			Advise("so that the account is not locked, this login is repeated only once an hour; "+
 				"correct it in the table's file, or correct the account and run: postraft source sync %s", table.Name)
+	}
+	if errors.Is(outcome.Err, source.ErrWrites) {
+		return api.Errorf(api.Config, "%v", outcome.Err).
+			Advise("leave the table on its server, or write a dump_query for it that only reads")
 	}
 	if outcome.Err != nil {
 		return ClassifyError(outcome.Err)

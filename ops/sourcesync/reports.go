@@ -58,7 +58,7 @@ func (c *Coordinator) takeReport(report fallbackReport) answer {
 	if src == nil {
 		return answer{}
 	}
-	return answer{Syncs: src.fallbackState.report(report.Keys)}
+	return answer{Syncs: src.copyProgress.report(report.Keys)}
 }
 
 // IsReaderFailing reports whether the reader of a table cannot read its source, or hangs. It does not block.

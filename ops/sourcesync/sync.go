@@ -16,24 +16,24 @@ import (
 	"postraft/proxy/postcmd"
 )
 
-// This file turns what a round has read of a source into the entries to import.
+// This file turns what a batch has read of a source into the entries to import.
 
 // prepareSource sets the entries of a source that has been read.
-func (r *round) prepareSource(ctx context.Context, t *tableSync) error {
+func (b *batch) prepareSource(ctx context.Context, t *tableSync) error {
 	reading := t.outcome.Reading
 	t.src.recordNotices(reading.Notices)
 	t.options.MayBeEmpty = !reading.IsBlank()
 	t.entries = reading.All()
 
-	current, exists := r.state.Table(t.name())
-	if exists && r.database != nil {
+	current, exists := b.state.Table(t.name())
+	if exists && b.database != nil {
 		var err error
 		t.entries, err = t.src.order.settle(ctx, orderCheck{
 			table:    current.Permanent(),
 			reading:  reading,
-			readTime: r.readResult.Busy,
+			readTime: b.readResult.Busy,
 			reread: func() (dict.Content, error) {
-				return r.syncer.read(ctx, t.src, t.options.Type, new(atomic.Int64), &r.database.reader.Pool)
+				return b.syncer.read(ctx, t.src, t.options.Type, new(atomic.Int64), &b.database.reader.Pool)
 			},
 			thorough: t.options.NewVersion,
 		})
@@ -41,18 +41,18 @@ func (r *round) prepareSource(ctx context.Context, t *tableSync) error {
 			return ClassifyError(err)
 		}
 	}
-	if err := r.holdMissingEntries(t, current); err != nil {
+	if err := b.holdMissingEntries(t, current); err != nil {
 		return err
 	}
 
 	t.options.Digest = packed.DigestOf(t.entries).String()
-	if unchanged, ok := unchangedResult(r.service.Node(), t.name(), t.options); ok && !t.options.NewVersion {
-		r.syncer.proposals.withdraw(t.name())
+	if unchanged, ok := unchangedResult(b.service.Node(), t.name(), t.options); ok && !t.options.NewVersion {
+		b.syncer.proposals.withdraw(t.name())
 		t.result.Import = unchanged
 		t.entries = nil
 		return nil
 	}
-	if len(r.tables)+len(r.skipped) > 1 {
+	if len(b.tables)+len(b.skipped) > 1 {
 		t.compareWith(current)
 		t.isLossRefused = exists && !t.options.Force && excessRemoval(current.Settings, t.counts.Removed, current.Permanent().Len()) != ""
 	}
@@ -96,17 +96,17 @@ func (t *tableSync) compareWith(table *fsm.Table) {
 
 // holdMissingEntries keeps the entries that the origin of a read may not have received; see origin.go. A dry run holds nothing. It thus
 // shows which entries are missing, and a standby with a nearly empty database does not qualify as the reader.
-func (r *round) holdMissingEntries(t *tableSync, table *fsm.Table) error {
+func (b *batch) holdMissingEntries(t *tableSync, table *fsm.Table) error {
 	if t.options.DryRun {
 		return nil
 	}
-	check := r.checkOrigin(t, table)
+	check := b.checkOrigin(t, table)
 	t.mayLag = check.mayLag
 	t.lineage = &check.restarted
 	if !t.mayLag || dict.IsPattern(table.Type) {
 		return nil
 	}
-	completed, revised, err := check.before.hold(r.origin(t), table.Permanent(), t.entries)
+	completed, revised, err := check.before.hold(b.origin(t), table.Permanent(), t.entries)
 	if err != nil {
 		return err
 	}
@@ -123,10 +123,10 @@ type originCheck struct {
 }
 
 // checkOrigin examines the origin of a sync. table is nil before the first commit.
-func (r *round) checkOrigin(t *tableSync, table *fsm.Table) originCheck {
-	from := r.origin(t)
+func (b *batch) checkOrigin(t *tableSync, table *fsm.Table) originCheck {
+	from := b.origin(t)
 	definition := t.src.report().Digest // It is empty in the first moment after a start.
-	before := r.syncer.lineageOf(t.name()).withHostOf(from)
+	before := b.syncer.lineageOf(t.name()).withHostOf(from)
 	return originCheck{
 		mayLag:    table != nil && !t.options.Force && before.covers(definition) && !before.isSettledAt(from),
 		before:    before,
@@ -143,12 +143,12 @@ func (s *Syncer) lineageOf(table string) lineage {
 }
 
 // recordLoss remembers a sync of a source that has removed suspiciously much.
-func (r *round) recordLoss(t *tableSync) {
-	table, _ := r.state.Table(t.name())
+func (b *batch) recordLoss(t *tableSync) {
+	table, _ := b.state.Table(t.name())
 	if t.mayLag && dict.IsPattern(table.Type) && t.result.Import.Removed > 0 {
-		r.syncer.losses.add(t.result.Import) // Rules depend on their order, so single ones cannot be held.
+		b.syncer.losses.add(t.result.Import) // Rules depend on their order, so single ones cannot be held.
 	} else if !t.options.Force {
-		r.syncer.losses.record(t.result.Import)
+		b.syncer.losses.record(t.result.Import)
 	}
 }
 

@@ -7,7 +7,7 @@
 // # Who reads a source
 //
 // A source belongs to the nodes that define it, and only one of them, its reader, synchronizes it. The sources and fallback copies of one
-// database have the same reader, which synchronizes them together (round.go).
+// database have the same reader, which synchronizes them together (batch.go).
 //
 //  1. Each node posts a record on the board (site.go): a digest of each definition, and how reading goes. A sync that goes as the
 //     previous one did changes no record.

@@ -16,16 +16,17 @@ type trackedSource struct {
 	table            Table
 	postfixConfigDir string
 	order            orderTracker
-	fallbackState    fallbackState // only for a fallback copy
+	copyProgress     copyProgress // only for a fallback copy
 
 	mu          sync.Mutex // guards the fields below
 	state       sourceReport
 	progress    progress
 	login       string // see source.Source.Login; it must not leave the process
+	lane        lane
 	receipts    receipts
 	dueBy       time.Time       // when the reader's next sync must have ended; zero before its first
 	allowance   time.Duration   // how long that sync may take
-	longestSync time.Duration   // of the recent ones; most rounds of a database skip its large tables
+	longestSync time.Duration   // of the recent ones; most batches of a database skip its large tables
 	readTimes   []time.Duration // of the latest reads, oldest first
 
 	isLossRefused    bool // the last sync has been refused for a loss that suggests a fault of the whole database
@@ -38,7 +39,7 @@ type progress struct {
 	Entries int       `json:"entries"`
 	Every   string    `json:"every"` // the current interval
 
-	// These describe a fallback copy; see fallbackState.
+	// These describe a fallback copy; see copyProgress.
 	OldestAnswer time.Time     `json:"oldest_answer,omitzero"`
 	TotalBusy    time.Duration `json:"total_busy,omitzero"`
 }
@@ -110,7 +111,7 @@ func (o *trackedSource) currentLogin() string {
 	return o.login
 }
 
-// recordAccount records what a round has learned about the account; see sourceReport.
+// recordAccount records what a batch has learned about the account; see sourceReport.
 func (o *trackedSource) recordAccount(refusedLogin, advice string) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -189,7 +190,7 @@ func (o *trackedSource) recordSyncLocked(began syncStart, result tables.ImportRe
 	if began.at.After(o.progress.Read) {
 		o.progress.Read = began.at
 		o.progress.Entries = result.Imported()
-		o.fallbackState.addProgress(&o.progress)
+		o.copyProgress.addProgress(&o.progress)
 	}
 }
 
@@ -276,7 +277,7 @@ func (o *trackedSource) forgetSyncs() {
 	o.state.Failure = nil
 	o.state.IsRemoteStale = false
 	o.dueBy = time.Time{}
-	o.fallbackState.setReplacement(nil)
+	o.copyProgress.setReplacement(nil)
 }
 
 // forgetTrial is called when the node stops making dry runs.

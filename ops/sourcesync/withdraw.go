@@ -9,11 +9,11 @@ import (
 // mailbox by one table, and miss its alias in that copy. So each key that changes anywhere in the database is withdrawn from such a copy,
 // which answers RETRY for it until it has caught up.
 
-// withdrawChangedKeys sets the entries of the fallback copies that stay behind. It returns syncs for those among them that the round has
+// withdrawChangedKeys sets the entries of the fallback copies that stay behind. It returns syncs for those among them that the batch has
 // skipped.
-func (r *round) withdrawChangedKeys() (skipped []*tableSync) {
+func (b *batch) withdrawChangedKeys() (skipped []*tableSync) {
 	withdrawn := map[string]string{}
-	for _, t := range r.tables {
+	for _, t := range b.tables {
 		if t.options.DryRun {
 			return nil
 		}
@@ -25,22 +25,25 @@ func (r *round) withdrawChangedKeys() (skipped []*tableSync) {
 		return nil
 	}
 
-	for _, t := range r.tables {
+	for _, t := range b.tables {
 		if t.err != nil || t.keepReason != notKept {
-			r.withdraw(t, withdrawn)
+			b.withdraw(t, withdrawn)
 		}
 	}
-	for _, src := range r.skipped {
+	if b.database != nil && b.database.lane == slowLane {
+		return nil // The other copies have been synchronized while this table was being read, so they are not behind.
+	}
+	for _, src := range b.skipped {
 		t := newTableSync(src, tables.ImportOptions{})
-		r.withdraw(t, withdrawn)
+		b.withdraw(t, withdrawn)
 		skipped = append(skipped, t)
 	}
 	return skipped
 }
 
 // withdraw sets the entries of a table to its present ones with some edits, if it is a fallback copy and that changes anything.
-func (r *round) withdraw(t *tableSync, edits map[string]string) {
-	table, exists := r.state.Table(t.name())
+func (b *batch) withdraw(t *tableSync, edits map[string]string) {
+	table, exists := b.state.Table(t.name())
 	if !exists || !t.isFallback() {
 		return
 	}

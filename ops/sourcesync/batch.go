@@ -1,6 +1,7 @@
 package sourcesync
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"iter"
@@ -15,36 +16,36 @@ import (
 	"postraft/ops/tables"
 )
 
-// The sources and fallback copies of one database are synchronized together, in rounds. The output of a command has a round of its own.
+// A batch is one sync of the sources and fallback copies of a database that are due together. The output of a command has a batch of its own.
 //
-//  1. Read all tables from one snapshot of the database (read.go).
+//  1. Read its tables in one round of a source.Reader, so that they show one moment of the database (read.go).
 //  2. Guard each table against mass deletion, and against a replica that lags (sync.go, fallback.go).
 //  3. Withdraw the keys that have changed from each copy that stays behind, so that it answers RETRY for them (withdraw.go).
 //  4. Commit all tables as one change (commit.go).
 
 const (
-	// minSyncTimeout limits one round. A table with a longer interval gets that interval instead.
+	// minSyncTimeout limits one batch. A table with a longer interval gets that interval instead.
 	minSyncTimeout = 2 * time.Minute
 
-	// maxSyncAttempts is how often a round is made if other syncs of its tables keep finishing during the read.
+	// maxSyncAttempts is how often a batch is made if other syncs of its tables keep finishing during the read.
 	maxSyncAttempts = 3
 )
 
-// A round is one sync of some tables.
-type round struct {
+// A batch is one sync of some tables.
+type batch struct {
 	syncer   *Syncer
 	service  *service.Service
 	database *databaseReader // nil for a command
 	effort   source.Effort
 
 	tables  []*tableSync
-	skipped []*trackedSource // the other tables of the database, which are not due; see lastSync.hasOwnSchedule
+	skipped []*trackedSource // the other tables of the database, which are not due, or are in the other lane
 
 	state      *fsm.State // before the read
 	readResult source.RoundResult
 }
 
-// A tableSync is the part of one table in a round.
+// A tableSync is the part of one table in a batch.
 type tableSync struct {
 	src     *trackedSource
 	options tables.ImportOptions
@@ -53,14 +54,15 @@ type tableSync struct {
 	syncState
 }
 
-// A syncState has what the steps of a round find out about a table. A repeated round starts with the zero value.
+// A syncState has what the steps of a batch find out about a table. A repeated batch starts with the zero value.
 type syncState struct {
 	// err is set by the first step that fails. Later steps then leave the table alone, except that a fallback copy may have keys withdrawn.
 	err error
 
 	// Step 1 sets these.
-	outcome  source.Outcome
-	reported []string // the keys that a fallback copy has taken from the relays' reports
+	outcome   source.Outcome
+	isTooSlow bool     // the table has left the quick lane, so its sync is about to be repeated; see lanes.go
+	reported  []string // the keys that a fallback copy has taken from the relays' reports
 
 	// Step 2 sets these.
 	entries       iter.Seq2[[]byte, []byte] // to import; nil if the table stays as it is
@@ -89,22 +91,22 @@ func (t *tableSync) isFallback() bool {
 
 // run sets the result or the error of each table. A table that another sync has changed meanwhile is read again, because that sync may
 // have read newer content.
-func (r *round) run(ctx context.Context) {
-	unlock, err := r.database.lock(ctx)
+func (b *batch) run(ctx context.Context) {
+	unlock, err := b.database.lock(ctx)
 	if err != nil {
-		r.failAll(err)
+		b.failAll(err)
 		return
 	}
 	defer unlock()
 
 	isConflict := func(t *tableSync) bool { return errors.Is(t.err, tables.ErrChanged) }
 	for range maxSyncAttempts {
-		r.runOnce(ctx)
-		if !slices.ContainsFunc(r.tables, isConflict) {
+		b.runOnce(ctx)
+		if !slices.ContainsFunc(b.tables, isConflict) {
 			return
 		}
 	}
-	for _, t := range r.tables {
+	for _, t := range b.tables {
 		if isConflict(t) {
 			t.err = api.Errorf(api.Retry, "the table was modified concurrently during each of %d sync attempts", maxSyncAttempts).
 				Advise("to see by whom, run: postraft history %s", t.name())
@@ -112,37 +114,38 @@ func (r *round) run(ctx context.Context) {
 	}
 }
 
-func (r *round) failAll(err error) {
-	for _, t := range r.tables {
+func (b *batch) failAll(err error) {
+	for _, t := range b.tables {
 		t.err = err
 	}
 }
 
-func (r *round) runOnce(ctx context.Context) {
-	ctx, cancel := r.tables[0].src.table.withSyncTimeout(ctx)
+func (b *batch) runOnce(ctx context.Context) {
+	mostPatient := slices.MaxFunc(b.tables, func(x, y *tableSync) int { return cmp.Compare(x.src.table.Every, y.src.table.Every) })
+	ctx, cancel := mostPatient.src.table.withSyncTimeout(ctx)
 	defer cancel()
-	for _, t := range r.tables {
+	for _, t := range b.tables {
 		t.syncState = syncState{}
 	}
-	if err := r.loadState(ctx); err != nil {
-		r.failAll(err)
+	if err := b.loadState(ctx); err != nil {
+		b.failAll(err)
 		return
 	}
 
-	if r.database == nil {
-		r.readCommand(ctx)
+	if b.database == nil {
+		b.readCommand(ctx)
 	} else {
-		r.readDatabase(ctx)
+		b.readDatabase(ctx)
 	}
-	for _, t := range r.tables {
+	for _, t := range b.tables {
 		if t.err == nil && !t.isFallback() {
-			t.err = r.prepareSource(ctx, t)
+			t.err = b.prepareSource(ctx, t)
 		}
 	}
-	r.prepareFallbacks()
-	r.commit(ctx)
-	for _, t := range r.tables {
-		r.conclude(t)
+	b.prepareFallbacks()
+	b.commit(ctx)
+	for _, t := range b.tables {
+		b.conclude(t)
 	}
 }
 
@@ -157,14 +160,14 @@ func (t Table) withSyncTimeout(ctx context.Context) (context.Context, context.Ca
 	return context.WithTimeoutCause(ctx, timeout, tooSlow)
 }
 
-// loadState sets r.state, the version of the tables on which the round builds. A key that somebody writes after it keeps that value,
+// loadState sets b.state, the version of the tables on which the batch builds. A key that somebody writes after it keeps that value,
 // because the database may have been read before it got the same change.
-func (r *round) loadState(ctx context.Context) (err error) {
-	node := r.service.Node()
-	for _, t := range r.tables {
+func (b *batch) loadState(ctx context.Context) (err error) {
+	node := b.service.Node()
+	for _, t := range b.tables {
 		t.options.Type = node.TypeOf(t.name(), t.src.table.Type)
 		if t.isFallback() && !t.options.DryRun { // Release 1.4 has let tokens write temporary values into a fallback copy.
-			if err := r.service.EndTemporaryValues(ctx, t.name()); err != nil {
+			if err := b.service.EndTemporaryValues(ctx, t.name()); err != nil {
 				return err
 			}
 		}
@@ -174,14 +177,14 @@ func (r *round) loadState(ctx context.Context) (err error) {
 			}
 		}
 	}
-	r.state, err = node.State()
+	b.state, err = node.State()
 	return err
 }
 
 // conclude stores what the next sync of a table must know of this one.
-func (r *round) conclude(t *tableSync) {
+func (b *batch) conclude(t *tableSync) {
 	if t.isFallback() {
-		r.concludeFallback(t)
+		b.concludeFallback(t)
 	}
 	if t.options.DryRun {
 		return
@@ -193,33 +196,33 @@ func (r *round) conclude(t *tableSync) {
 		return
 	}
 	if t.lineage != nil {
-		r.syncer.lineages.store(t.name(), *t.lineage)
+		b.syncer.lineages.store(t.name(), *t.lineage)
 	}
 	if !t.isFallback() {
-		r.recordLoss(t)
+		b.recordLoss(t)
 	}
 }
 
 // report publishes the outcome of a table's scheduled sync.
-func (r *round) report(t *tableSync, began syncStart) {
+func (b *batch) report(t *tableSync, began syncStart) {
 	isFilling := func(t *tableSync) bool { return t.outcome.Update != nil && !t.outcome.Update.IsFinished }
-	if t.err == nil && !slices.ContainsFunc(r.tables, isFilling) {
-		t.src.recordRead(r.readResult.Busy)
+	if t.err == nil && !slices.ContainsFunc(b.tables, isFilling) {
+		t.src.recordRead(b.readResult.Busy)
 	}
-	r.reportLogin(t)
+	b.reportLogin(t)
 	t.src.recordSync(began, t.result.Import, t.err)
 }
 
-// reportLogin publishes what the round has learned about the account of a table.
-func (r *round) reportLogin(t *tableSync) {
+// reportLogin publishes what the batch has learned about the account of a table.
+func (b *batch) reportLogin(t *tableSync) {
 	var refusedLogin string
-	if c := r.syncer.coordinator.Load(); c != nil && errors.Is(r.readResult.Err, source.ErrLoginRefused) {
-		refusedLogin = loginHint(c.digestKey(), r.database.login)
+	if c := b.syncer.coordinator.Load(); c != nil && errors.Is(b.readResult.Err, source.ErrLoginRefused) {
+		refusedLogin = loginHint(c.digestKey(), b.database.login)
 	}
-	t.src.recordAccount(refusedLogin, r.readResult.Advice)
+	t.src.recordAccount(refusedLogin, b.readResult.Advice)
 }
 
 // origin returns where a table has been read.
-func (r *round) origin(t *tableSync) origin {
-	return origin{Reader: r.service.Node().ID(), Host: t.outcome.Host}
+func (b *batch) origin(t *tableSync) origin {
+	return origin{Reader: b.service.Node().ID(), Host: t.outcome.Host}
 }

@@ -1,0 +1,186 @@
+package sourcesync_test
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"postraft/ops/tables"
+)
+
+// TestCopy_RemovalGuard ensures that a copy keeps its answers when its table comes back empty, until the operator forces a sync.
+func TestCopy_RemovalGuard(t *testing.T) {
+	simulateDatabase(t, 1, func(s *databaseSite) {
+		s.define("copy", "db1", aliasQuery)
+		s.startAll()
+		s.awaitStale()
+
+		s.server.Delete("alias", "alias39")
+		s.within(3*time.Second, "copy", "alias39@example.com", notFound)
+
+		s.server.Delete("alias", "")
+		s.awaitStale("copy")
+		time.Sleep(time.Minute)
+		s.want("copy", "alias1@example.com", "box1@example.com")
+
+		s.syncNow("copy", tables.ImportOptions{Force: true})
+		s.want("copy", "alias1@example.com", notFound)
+		s.awaitStale()
+	})
+}
+
+// TestCopy_LossInAnotherTable ensures that a copy loses nothing while a source or a copy of its database is refused for a large loss, and
+// that one forced sync releases all.
+func TestCopy_LossInAnotherTable(t *testing.T) {
+	for _, file := range []string{mailboxDump, mailboxQuery} {
+		simulateDatabase(t, 1, func(s *databaseSite) {
+			s.define("boxes", "db1", file)
+			s.define("copy", "db1", aliasQuery)
+			s.startAll()
+			s.awaitStale()
+
+			// The second loss comes later, when the refused table is no longer read together with the copy.
+			s.server.Delete("mailbox", "box")
+			s.awaitStale("boxes")
+			time.Sleep(time.Minute)
+			s.server.Delete("alias", "alias39")
+			s.awaitStale("boxes", "copy")
+			s.want("boxes", "box1@example.com", "box1/")
+			s.want("copy", "alias39@example.com", "box39@example.com")
+
+			s.server.Put("mailbox", "eve@example.com example.com eve/")
+			s.syncNow("boxes", tables.ImportOptions{Force: true})
+			s.want("boxes", "box1@example.com", notFound)
+			s.want("copy", "alias39@example.com", notFound)
+		})
+	}
+}
+
+// TestCopy_HeldCopyWithdrawsChangedKeys ensures that a copy which stays behind gives no answer for a key that has since changed, in its own
+// table or in another one of the database.
+func TestCopy_HeldCopyWithdrawsChangedKeys(t *testing.T) {
+	holds := map[string]func(s *databaseSite){
+		"removal guard": func(s *databaseSite) { s.server.Delete("alias", "alias") },
+		"failing query": func(s *databaseSite) {
+			s.server.Intercept(func(_ context.Context, query string) error {
+				if strings.Contains(query, "`alias`") {
+					return errors.New("permission denied")
+				}
+				return nil
+			})
+		},
+	}
+	for name, hold := range holds {
+		for _, file := range []string{mailboxDump, mailboxQuery} {
+			simulateDatabase(t, 1, func(s *databaseSite) {
+				s.define("boxes", "db1", file)
+				s.define("copy", "db1", aliasQuery)
+				s.startAll()
+				s.awaitStale()
+				hold(s)
+				s.awaitStale("copy")
+				time.Sleep(time.Minute)
+
+				s.server.Put("mailbox", "eve@example.com example.com eve/")
+				s.within(3*time.Second, "boxes", "eve@example.com", "eve/")
+				s.want("copy", "eve@example.com", noAnswer)
+				s.want("copy", "alias1@example.com", "box1@example.com")
+				if name == "removal guard" {
+					s.server.Put("alias", "new@example.com eve@example.com")
+					s.within(time.Minute, "copy", "new@example.com", noAnswer)
+				}
+			})
+		}
+	}
+}
+
+// TestCopy_LaggingReplica ensures that neither a source nor a copy loses what a replica has not received, and that both follow the first
+// host again.
+func TestCopy_LaggingReplica(t *testing.T) {
+	simulateDatabase(t, 1, func(s *databaseSite) {
+		s.define("copy", "db1 db2", aliasQuery)
+		s.define("source", "db1 db2", aliasDump)
+		s.server.Put("alias", "recent@example.com ann@example.com")
+		s.startAll()
+		s.awaitStale()
+
+		s.server.Stop()
+		s.replica.Put("alias", "alias1@example.com moved@example.net")
+		s.awaitStale("copy", "source")
+		time.Sleep(10 * time.Second)
+		s.want("source", "recent@example.com", "ann@example.com")
+		s.want("source", "alias1@example.com", "moved@example.net")
+		s.want("copy", "recent@example.com", "ann@example.com")
+		s.want("copy", "alias1@example.com", noAnswer)
+
+		s.server.Delete("alias", "recent")
+		s.server.Start()
+		s.awaitStale()
+		for name := range s.tables {
+			s.want(name, "recent@example.com", notFound)
+			s.want(name, "alias1@example.com", "box1@example.com")
+		}
+	})
+}
+
+// TestCopy_EditedCopyIsRefreshed ensures that an answer which a relay has withheld returns with the next sync, although no row has changed.
+func TestCopy_EditedCopyIsRefreshed(t *testing.T) {
+	simulateDatabase(t, 1, func(s *databaseSite) {
+		s.define("copy", "db1", aliasQuery)
+		s.startAll()
+		s.awaitStale()
+		time.Sleep(time.Second / 2) // The next sync is then not imminent.
+
+		if err := s.agent(s.Leader()).coordinator.WithholdAnswers(s.Context(), "copy", []string{"alias1@example.com"}); err != nil {
+			s.Fatal(err)
+		}
+		s.want("copy", "alias1@example.com", noAnswer)
+		s.within(3*time.Second, "copy", "alias1@example.com", "box1@example.com")
+	})
+}
+
+// TestCopy_ReportSurvivesOutage ensures that the reader looks up a key that a relay has reported, even if its next sync fails.
+func TestCopy_ReportSurvivesOutage(t *testing.T) {
+	simulateDatabase(t, 1, func(s *databaseSite) {
+		s.define("copy", "db1", aliasQuery)
+		s.startAll()
+		s.awaitStale()
+		s.server.Stop()
+		if _, err := s.agent(s.Leader()).coordinator.ReportToReader(s.Context(), "copy", []string{"alias1@example.com"}); err != nil {
+			s.Fatal(err)
+		}
+		s.awaitStale("copy")
+		s.server.TakeUsage()
+		s.server.Start()
+		s.awaitStale()
+		if s.server.TakeUsage().Count("'alias1@example.com'") == 0 {
+			s.Error("the key has not been looked up")
+		}
+	})
+}
+
+// TestCopy_NewQuery ensures that a copy keeps answering for its previous query until the new one has been asked for all keys.
+func TestCopy_NewQuery(t *testing.T) {
+	simulateDatabase(t, 1, func(s *databaseSite) {
+		s.define("copy", "db1", aliasQuery)
+		s.startAll()
+		s.awaitStale()
+
+		previous := s.tables["copy"]
+		s.server.Delay(" WHERE ", 200*time.Millisecond)
+		s.define("copy", "db1", "result_format = %u\n"+aliasQuery)
+		s.reload()
+		start := time.Now()
+		for s.check("copy", "alias1@example.com", "box1") != nil {
+			if got := s.lookUp(previous, "alias1@example.com"); got != "box1@example.com" || time.Since(start) > 5*time.Minute {
+				s.Fatalf("after %v, the previous query has %s", time.Since(start), got)
+			}
+			time.Sleep(100 * time.Millisecond)
+		}
+		for _, user := range []string{"0", "7", "19", "26", "39"} {
+			s.want("copy", "alias"+user+"@example.com", "box"+user)
+		}
+	})
+}

@@ -1,0 +1,237 @@
+package sourcesync_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"postraft/dict/testkit"
+	"postraft/ops/tables"
+)
+
+// TestScheduler_OneChange ensures that the tables of a database share one connection, and change together.
+func TestScheduler_OneChange(t *testing.T) {
+	simulateDatabase(t, 3, func(s *databaseSite) {
+		s.define("aliases", "db1", aliasDump)
+		s.define("boxes", "db1", mailboxDump)
+		s.define("copy", "db1", aliasQuery)
+		s.startAll()
+		s.awaitStale()
+
+		s.server.Put("alias", "new@example.com eve@example.com")
+		s.server.Put("mailbox", "eve@example.com example.com eve/")
+		s.within(3*time.Second, "boxes", "eve@example.com", "eve/")
+		state := s.Leader().FSM().State()
+		versions := map[uint64]bool{}
+		for name := range s.tables {
+			table, _ := state.Table(name)
+			versions[table.Version] = true
+		}
+		if len(versions) != 1 {
+			s.Errorf("the tables have the versions %v", versions)
+		}
+		s.want("copy", "new@example.com", "eve@example.com")
+		if open := s.server.TakeUsage().OpenSessions; open != 1 {
+			s.Errorf("the cluster has %d connections", open)
+		}
+	})
+}
+
+// TestScheduler_OwnInterval ensures that a table keeps its source_interval, alone and beside another table of its database, and even when
+// that one is synchronized by hand.
+func TestScheduler_OwnInterval(t *testing.T) {
+	for _, file := range []string{mailboxDump, mailboxQuery} {
+		for _, hasNeighbour := range []bool{false, true} {
+			simulateDatabase(t, 1, func(s *databaseSite) {
+				s.define("big", "db1", file)
+				s.setInterval("big", 5*time.Minute)
+				if hasNeighbour {
+					s.define("small", "db1", aliasDump)
+				}
+				s.startAll()
+				s.awaitStale()
+				s.server.TakeUsage()
+
+				s.server.Put("mailbox", "eve@example.com example.com eve/")
+				if hasNeighbour && file == mailboxDump {
+					s.syncNow("small", tables.ImportOptions{})
+				}
+				time.Sleep(4 * time.Minute)
+				usage := s.server.TakeUsage()
+				if usage.Count("mailbox") > 0 || hasNeighbour && usage.Count("alias") < 100 {
+					s.Errorf("%s: in 4 minutes, big was read %d times, and small %d times", file, usage.Count("mailbox"), usage.Count("alias"))
+				}
+				s.within(time.Minute+5*time.Second, "big", "eve@example.com", "eve/")
+			})
+		}
+	}
+}
+
+// TestScheduler_SlowTable ensures that a slow query is synchronized without a failure, that it holds up no other table, and that it needs its
+// second connection only while it is slow.
+func TestScheduler_SlowTable(t *testing.T) {
+	for _, file := range []string{mailboxDump, mailboxQuery} {
+		simulateDatabase(t, 1, func(s *databaseSite) {
+			s.define("slow", "db1", file)
+			s.define("small", "db1", aliasDump)
+			listsAll := map[string]string{mailboxDump: "FROM mailbox", mailboxQuery: "`mailbox`"}
+			s.server.Delay(listsAll[file], 35*time.Second)
+			s.startAll()
+			testkit.Within(s.T, 100*time.Second, "the slow table is synchronized", func() error {
+				if problems := s.agent(s.Leader()).Problems(); len(problems) > 0 {
+					s.Fatalf("the problems are %+v", problems)
+				}
+				return s.check("slow", "box1@example.com", "box1/")
+			})
+
+			for i := range 10 {
+				address := fmt.Sprintf("new%d@example.com", i)
+				s.server.Put("alias", address+" x@example.net")
+				s.within(3*time.Second, "small", address, "x@example.net")
+				time.Sleep(7 * time.Second)
+			}
+
+			s.server.Intercept(nil)
+			s.server.Put("mailbox", "eve@example.com example.com eve/")
+			time.Sleep(10 * time.Minute)
+			s.want("slow", "eve@example.com", "eve/")
+			if open := s.server.TakeUsage().OpenSessions; open != 1 {
+				s.Errorf("%s: there are still %d connections", file, open)
+			}
+		})
+	}
+}
+
+// TestScheduler_SlowTableOnRequest ensures that "source sync" waits for a query that has become slow.
+func TestScheduler_SlowTableOnRequest(t *testing.T) {
+	simulateDatabase(t, 1, func(s *databaseSite) {
+		s.define("slow", "db1", mailboxDump)
+		s.setInterval("slow", time.Hour)
+		s.startAll()
+		s.awaitStale()
+		s.server.Delay("mailbox", 3*time.Minute) // source_interval allows that much.
+		s.server.Put("mailbox", "eve@example.com example.com eve/")
+		s.syncNow("slow", tables.ImportOptions{})
+		s.want("slow", "eve@example.com", "eve/")
+	})
+}
+
+// TestScheduler_EndlessQuery ensures that a query without an end holds up the other tables only once, and makes only its own table stale.
+func TestScheduler_EndlessQuery(t *testing.T) {
+	simulateDatabase(t, 1, func(s *databaseSite) {
+		s.define("endless", "db1", mailboxDump)
+		s.define("small", "db1", aliasDump)
+		s.startAll()
+		s.awaitStale()
+
+		s.server.Delay("mailbox", 1000*time.Hour)
+		time.Sleep(15 * time.Second)
+		for i := range 30 {
+			address := fmt.Sprintf("new%d@example.com", i)
+			s.server.Put("alias", address+" x@example.net")
+			s.within(3*time.Second, "small", address, "x@example.net")
+			time.Sleep(9 * time.Second)
+		}
+		s.awaitStale("endless")
+		if open := s.server.TakeUsage().OpenSessions; open > 2 {
+			s.Errorf("there are %d connections", open)
+		}
+	})
+}
+
+// TestScheduler_RetriesDatabase ensures that a failure is retried soon whatever source_interval says, then less often, and that the retries
+// of one table do not include the others.
+func TestScheduler_RetriesDatabase(t *testing.T) {
+	simulateDatabase(t, 1, func(s *databaseSite) {
+		s.define("aliases", "db1", aliasDump)
+		s.define("boxes", "db1", mailboxDump)
+		s.setInterval("aliases", time.Hour)
+		s.setInterval("boxes", time.Hour)
+		s.server.Stop()
+		s.server.Intercept(func(_ context.Context, query string) error {
+			if strings.Contains(query, "mailbox") {
+				return errors.New("permission denied")
+			}
+			return nil
+		})
+		s.startAll()
+		time.Sleep(8 * time.Second)
+		s.server.Start()
+		s.within(4*time.Second, "aliases", "alias1@example.com", "box1@example.com")
+
+		time.Sleep(10 * time.Minute)
+		s.server.TakeUsage()
+		time.Sleep(10 * time.Minute)
+		if usage := s.server.TakeUsage(); usage.Count("alias") > 0 || usage.Count("mailbox") < 9 || usage.Count("mailbox") > 11 {
+			s.Errorf("in 10 minutes, there were the queries %q", usage.Queries)
+		}
+		s.server.Intercept(nil)
+		s.within(61*time.Second, "boxes", "box1@example.com", "box1/")
+	})
+}
+
+// TestScheduler_RetriesCommand ensures that a command which has failed does not wait for its source_interval.
+func TestScheduler_RetriesCommand(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		s := newSite(t, 1)
+		node := s.Leader()
+		s.block(node)
+		s.start(node, "")
+		hourly := s.definition(node, "a")
+		hourly[0].Every = time.Hour
+		s.agent(node).Configure(hourly, "")
+		s.allReport("no access")
+
+		s.unblock(node)
+		testkit.Within(t, 5*time.Second, "the table is current", func() error {
+			if stale := s.agent(node).StaleTables(); len(stale) > 0 {
+				return fmt.Errorf("%+v", stale)
+			}
+			return nil
+		})
+		if reads := s.countReads(10 * time.Minute)[node.Name()]; reads > 0 {
+			t.Errorf("the command has run %d more times", reads)
+		}
+	})
+}
+
+// TestScheduler_RefusedLogin ensures that a whole cluster repeats a refused login too rarely to lock the account.
+func TestScheduler_RefusedLogin(t *testing.T) {
+	simulateDatabase(t, 3, func(s *databaseSite) {
+		s.define("aliases", "db1", aliasDump)
+		s.define("copy", "db1", mailboxQuery)
+		s.startAll()
+		s.awaitStale()
+
+		s.server.SetPassword("another")
+		s.server.Stop()
+		s.server.Start()
+		s.server.TakeUsage()
+		time.Sleep(3 * time.Minute)
+		if logins := s.server.TakeUsage().Logins; logins != 2 {
+			s.Errorf("there were %d logins", logins)
+		}
+		s.awaitStale("aliases", "copy")
+		s.want("copy", "box1@example.com", "box1/")
+	})
+}
+
+// TestScheduler_HourlyLimit ensures that the reader waits between its syncs as long as the account's limit demands.
+func TestScheduler_HourlyLimit(t *testing.T) {
+	simulateDatabase(t, 1, func(s *databaseSite) {
+		s.server.LimitStatements(720)
+		s.define("aliases", "db1", aliasDump)
+		s.startAll()
+		s.awaitStale()
+		s.server.TakeUsage()
+		time.Sleep(10 * time.Minute)
+
+		// Each sync has three statements, and may take a quarter of the 120 in that time.
+		if syncs := s.server.TakeUsage().Count("alias"); syncs < 9 || syncs > 10 {
+			s.Errorf("there were %d syncs", syncs)
+		}
+	})
+}
