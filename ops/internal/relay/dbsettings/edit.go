@@ -1,5 +1,12 @@
 package dbsettings
 
+// Postfix's file for an SQL or LDAP table is called the original. The agent reads the same table with settings of its own, which began as a
+// duplicate of that file. This file describes one edit of an original, such as a new password, on its way into the agent's settings:
+//
+//	settling ─> awaitingTest ─> finished
+//
+// An edit that the agent may not read stays unreadable instead, until the front end passes the file on.
+
 import (
 	"bytes"
 	"time"
@@ -7,10 +14,9 @@ import (
 	"postraft/dict/source"
 )
 
-// An edit is one version of an original, and what has become of it. It normally goes from settling through awaitingTest to finished. A
-// later version starts a new edit.
+// An edit is one version of an original, and what has become of it. A later version starts a new edit.
 type edit struct {
-	table     string
+	table     string // the raft table that is read with these settings
 	duplicate source.Duplicate
 	settings  source.Version // those that were in effect when the edit was noticed
 	original  source.Version // empty in the state unreadable
@@ -23,7 +29,7 @@ type edit struct {
 	changedNames []string // of the settings that the edit changes
 	retry        backoff
 
-	// login is that of merged. Until then, it is that of the previous edit, or empty.
+	// login identifies the hosts, the account and the password in merged. Before the merge, it is that of the previous edit, or empty.
 	login string
 }
 
@@ -38,16 +44,21 @@ const (
 
 // isSupersededBy reports whether a later look at the same original has found something new.
 func (e *edit) isSupersededBy(latest *edit) bool {
-	// A control panel may rewrite a file regularly with the same content. That must not repeat a failed test, which could lock the account.
-	hasFailed := e.err != nil && e.state != unreadable
-	switch {
-	case !bytes.Equal(e.settings.Text, latest.settings.Text):
-		return true
-	case latest.state == unreadable:
-		return e.state != unreadable && !hasFailed
-	case !bytes.Equal(e.original.Text, latest.original.Text):
-		return true
-	default:
-		return !e.original.Modified.Equal(latest.original.Modified) && !hasFailed
+	if !bytes.Equal(e.settings.Text, latest.settings.Text) {
+		return true // The edit was merged into other settings than those now in effect.
 	}
+	if latest.state != unreadable && !bytes.Equal(e.original.Text, latest.original.Text) {
+		return true
+	}
+
+	// No new content is known. A control panel may rewrite a file regularly with the same content, and that must not repeat a failed test,
+	// which could lock the account.
+	hasFailed := e.err != nil && e.state != unreadable
+	if hasFailed {
+		return false
+	}
+	if latest.state == unreadable {
+		return e.state != unreadable
+	}
+	return !e.original.Modified.Equal(latest.original.Modified)
 }

@@ -1,7 +1,10 @@
 package dbsettings
 
-// This file decides when a test that has failed is repeated. Servers lock an account after a few failed logins, and Postfix uses the same
-// account. So a refused login is repeated only if there is a reason to expect another result:
+// The agent tests an edit of Postfix's SQL or LDAP file on the server before it uses the new settings. This file decides when a test that has
+// failed is repeated.
+//
+// Servers lock an account after a few failed logins, and Postfix uses the same account. So a refused login is repeated only if there is a
+// reason to expect another result:
 //
 //   - One of its files has been edited again, and still has that login.
 //   - The settings in effect have begun to fail. The operator has probably edited the file first, and has now changed the password.

@@ -1,5 +1,8 @@
 package dbsettings
 
+// An edit of Postfix's file for an SQL or LDAP table may have a typo, and the agent must not give up settings that work for some that do not.
+// So this file first tries the edited settings on the server. Each set of them is given as a source, which is called a candidate.
+
 import (
 	"context"
 	"errors"
