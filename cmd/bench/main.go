@@ -31,6 +31,7 @@ var scenarios = []scenario{
 	{"release", "replies, bounces and costs of a healthy SQL site, beside the last release and plain Postfix", release},
 	{"idle", "load of an idle SQL site, and the time until a change reaches a source or a copy, beside the last release", idleSite},
 	{"large", "memory and statements for the fallback copies of 200000 mailboxes, beside the last release", largeSite},
+	{"alter", "slowest lookup of a plain Postfix while ALTER TABLE meets the first fill of 20000 mailboxes", alterDuringFill},
 	{"soak", "memory of the agent of an SQL site during ten minutes of mail, changed rows and temporary entries", soak},
 	{"propagation", "time until a change of one alias in 100000 has reached three relays, beside rsync(1) and postmap(1)", propagation},
 	{"lookups", "lookups a second in a table of 100000 entries, beside the stock proxymap(8) over lmdb", lookups},
