@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"postraft/dict/source"
 	"postraft/ops/adopt"
 	"postraft/ops/api"
 )
@@ -296,5 +297,5 @@ func hasFallback(table *adopt.Table) bool {
 }
 
 func staysOnServer(table *adopt.Table) bool {
-	return table.Raft == "" && slices.Contains([]string{"mysql", "pgsql", "ldap"}, table.Name.Type)
+	return table.Raft == "" && source.IsServerType(table.Name.Type)
 }
