@@ -283,3 +283,15 @@ func compareWithCurrent(stale, current receipt, warnings string) (verdict string
 		return "", errors.New("an unknown recipient is rejected without a warning")
 	}
 }
+
+// TestStale_UnusedTable ensures that a trace does not mention a stale table that it has not searched.
+func TestStale_UnusedTable(t *testing.T) {
+	t.Parallel()
+	l := newStaleLab(t)
+	l.raftTable("aliases", "hash", "alias.test x\ninfo@alias.test ann@far.test\n")
+	l.configure("virtual_alias_maps = proxy:raft:aliases\n", "smtp inet n - n - - smtpd\n")
+	l.breakSource()
+	if text := l.explain(messageTo("info@alias.test")); !strings.Contains(text, "ann@far.test") || strings.Contains(text, "stale") {
+		t.Errorf("the trace is:\n%s", text)
+	}
+}

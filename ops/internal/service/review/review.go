@@ -60,6 +60,8 @@ func New(config Config) *Reviewer {
 type Viewer struct {
 	auth.Rights
 	Node tables.Node // with the memory of the request
+
+	searched *sync.Map // has the names of the raft tables that a trace has searched as its keys; may be nil
 }
 
 // An openedSite is the groups of relays, as one caller sees them.

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 
 	"postraft/cluster"
 	"postraft/dict"
@@ -23,6 +24,7 @@ func (r *Reviewer) Route(ctx context.Context, viewer Viewer, mail route.Mail) (r
 	if err := viewer.authorizeRoute(mail); err != nil {
 		return route.Result{}, err
 	}
+	viewer.searched = &sync.Map{}
 	result, err := r.routeOnAny(ctx, viewer, mail)
 	// The trace would report a refused lookup as a fault of the table.
 	if refusal := viewer.Node.Memory.Err(); refusal != nil {
@@ -179,6 +181,8 @@ func (v Viewer) addLastChanges(steps []route.Step) {
 			Table: entry.Table,
 			Type:  v.Node.TypeOf(entry.Table, ""),
 			Asked: entry.Key,
+			Line:  entry.Line,
+			Rule:  entry.Rule,
 		})
 		entry.Changed = change.Time
 		entry.Node = change.Node
@@ -229,6 +233,9 @@ func (v Viewer) authorizeRoute(mail route.Mail) error {
 func (v Viewer) lookupForRoute(table string, query route.Query, flags dict.Flags) (route.Answer, error) {
 	if query.Partial && dict.IsPattern(v.Node.TypeOf(table, "")) {
 		return route.Answer{Skipped: true}, nil
+	}
+	if v.searched != nil {
+		v.searched.Store(table, true)
 	}
 	lookup, err := v.Node.Probe(table, []byte(query.Key), flags|dict.FoldFix)
 	if err != nil {

@@ -194,3 +194,21 @@ func TestRoute_Stale(t *testing.T) {
 		}
 	})
 }
+
+// TestRoute_AuthorOfRule ensures that a trace names who has written a rule, and not who has last changed its table.
+func TestRoute_AuthorOfRule(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		r := startRelays(t, "")[0]
+		r.as(auth.OperatorNamed("kim")).submit(&tables.WriteEntry{Table: "clients", Key: []byte("198.51.100.0/24"), Value: []byte("REJECT")})
+		r.as(auth.OperatorNamed("lee")).submit(&tables.WriteEntry{Table: "clients", Key: []byte("203.0.113.7"), Value: []byte("REJECT")})
+		var authors []string
+		for _, step := range r.trace(route.Mail{To: "ann@example.com", Client: "198.51.100.7"}).Steps {
+			if step.Entry != nil && step.Entry.Table == "clients" {
+				authors = append(authors, step.Entry.User)
+			}
+		}
+		if fmt.Sprint(authors) != "[kim]" {
+			t.Errorf("the authors are %q", authors)
+		}
+	})
+}

@@ -2,9 +2,12 @@ package review
 
 import (
 	"errors"
+	"slices"
+	"strings"
 
 	"postraft/dict"
 	"postraft/dict/stale"
+	"postraft/ops/api"
 	"postraft/ops/route"
 )
 
@@ -41,19 +44,37 @@ func (v Viewer) isMiss(raftTable string, answer route.Answer, err error) bool {
 	return !answer.Found && !answer.Skipped
 }
 
-// addStaleRemarks adds a remark for each stale table that the caller may see.
+// addStaleRemarks adds one remark about the stale tables that a trace has searched, as far as the caller may see them.
 func (r *Reviewer) addStaleRemarks(viewer Viewer, result *route.Result) {
 	if r.config.Staleness == nil {
 		return
 	}
-	states := r.config.Staleness.Tables()
-	for _, state := range states {
-		if viewer.CanSeeTable(state.Table) {
-			result.Remarks = append(result.Remarks, "The "+state.String()+".")
-		}
+	searched := slices.DeleteFunc(r.config.Staleness.Tables(), func(state api.StaleTable) bool {
+		_, wasSearched := viewer.searched.Load(state.Table)
+		return !wasSearched
+	})
+	if len(searched) == 0 {
+		return
 	}
-	if len(states) > 0 && result.Node != r.config.Node.Name() {
+	visible := slices.DeleteFunc(searched, func(state api.StaleTable) bool { return !viewer.CanSeeTable(state.Table) })
+	if len(visible) > 0 {
+		result.Remarks = append(result.Remarks, describeStale(visible))
+	}
+	if result.Node != r.config.Node.Name() {
 		result.Remarks = append(result.Remarks, "The relay "+result.Node+" may defer unknown recipients instead of rejecting them. "+
 			"For its exact answer, trace the message on that relay.")
 	}
+}
+
+// describeStale explains why the first of some tables is stale, and names the others. They usually have the same reason.
+func describeStale(states []api.StaleTable) string {
+	text := "The " + states[0].String() + "."
+	var others []string
+	for _, state := range states[1:] {
+		others = append(others, state.Table)
+	}
+	if len(others) > 0 {
+		text += " These tables are stale too: " + strings.Join(others, ", ") + "."
+	}
+	return text
 }
