@@ -243,6 +243,17 @@ tests:
         exp_samples:
           - {labels: '{alertname="PostraftTableStale"}', value: 1}
 
+  - name: lookups get RETRY, and are scraped every two minutes
+    interval: 2m
+    input_series:
+      - series: 'postraft_lookups_total{job="postraft", instance="mx2", service="proxymap", table="t", result="retry"}'
+        values: 0+5x10
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 11m
+        exp_samples:
+          - {labels: '{alertname="PostraftLookupRetries", instance="mx2"}', value: 1}
+
   - name: unknown recipients are deferred by healthy tables, beside two that have a fault
     interval: 1m
     input_series:

@@ -123,9 +123,11 @@ groups:
           summary: 'Leader elections are frequent'
           description: 'The usual causes are slow disks, a slow network or overloaded hosts. On a wide-area network, raise heartbeat_timeout.'
 
-      # The range is shorter than "for", or one failure would last long enough to fire. It needs a scrape_interval of at most a minute.
+      # The range is shorter than "for", or one failure would last long enough to fire. irate() covers a scrape_interval of two minutes.
       - alert: PostraftWriteRetries
-        expr: sum by (instance) (rate(postraft_updates_total{result="retry"}[2m]) + rate(postraft_deletes_total{result="retry"}[2m])) > 0
+        expr: |
+          sum by (instance) (rate(postraft_updates_total{result="retry"}[2m]) + rate(postraft_deletes_total{result="retry"}[2m])) > 0
+          or sum by (instance) (irate(postraft_updates_total{result="retry"}[5m]) + irate(postraft_deletes_total{result="retry"}[5m])) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -149,14 +151,14 @@ groups:
 
       # While any table of a relay is stale, or a fallback copy answers, a healthy table defers the last lookup for an unknown recipient.
       # That is expected, so the alert then fires only for a table that answers nothing else, or whose rule exceeds the work limit.
-      # The range is as for PostraftWriteRetries.
+      # The ranges are as for PostraftWriteRetries.
       - alert: PostraftLookupRetries
         expr: |
-          sum by (instance, table) (rate(postraft_lookups_total{result="retry"}[2m])) > 0
+          sum by (instance, table) (rate(postraft_lookups_total{result="retry"}[2m]) > 0 or irate(postraft_lookups_total{result="retry"}[5m]) > 0)
           unless on (instance, table) postraft_table_missing
           and on (instance, table) (
-            sum by (instance, table) (rate(postraft_lookups_total{result=~"hit|miss"}[2m])) == 0
-            or rate(postraft_table_rule_limit_exceeded_total[2m]) > 0
+            sum by (instance, table) (irate(postraft_lookups_total{result=~"hit|miss"}[5m])) == 0
+            or rate(postraft_table_rule_limit_exceeded_total[5m]) > 0
             or (postraft_lookups_total unless on (instance) (postraft_table_stale_seconds or postraft_fallback_active == 1))
           )
         for: 5m
