@@ -65,29 +65,29 @@ func (c *adoptCommand) checkAliasExists(ctx context.Context, pair *adopt.Pair) e
 // printComparison prints whether a table answers like the original, with up to limit differences.
 func (a *app) printComparison(name, original string, check *adopt.Check, limit int) {
 	if check.Equal() && check.Found == 0 {
-		a.printf("%s: %d keys asked of both, none returned a value: nothing to compare, so it rests on the content of the file",
+		a.printWrappedf("%s: %d keys asked of both, none returned a value: nothing to compare, so it rests on the content of the file",
 			name, check.Keys)
 		return
 	}
 	if check.Equal() {
-		a.printf("%s: %d keys asked of both: all answers are equal, %d of them a value (%d keys were invented to test \"not found\")",
+		a.printWrappedf("%s: %d keys asked of both: all answers are equal, %d of them a value (%d keys were invented to test \"not found\")",
 			name, check.Keys, check.Found, check.Absent)
 		return
 	}
 	if check.Error != "" {
-		a.printf("%s: NOT COMPARED: %s", name, check.Error)
+		a.printWrappedf("%s: NOT COMPARED: %s", name, check.Error)
 		return
 	}
 
-	a.printf("%s: %d of %d answers DIFFER", name, check.Differ, check.Keys)
+	a.printWrappedf("%s: %d of %d answers DIFFER", name, check.Differ, check.Keys)
 	shown := check.Differences[:min(limit, len(check.Differences))]
 	for _, difference := range shown {
-		a.printf("    %q: %s says %s, %s says %s", difference.Key, original, difference.Postfix.Quoted(), name, difference.Raft.Quoted())
+		a.printWrappedf("    %q: %s says %s, %s says %s", difference.Key, original, difference.Postfix.Quoted(), name, difference.Raft.Quoted())
 	}
 	if check.Differ > len(shown) {
-		a.printf("    and %d more", check.Differ-len(shown))
+		a.printWrappedf("    and %d more", check.Differ-len(shown))
 	}
 	if check.Hint != "" {
-		a.printf("    %s", check.Hint)
+		a.printWrappedf("    %s", check.Hint)
 	}
 }

@@ -169,7 +169,7 @@ func (c *historyCommand) printVersions(history tables.History) {
 		c.printf("table restore can return the table to any index from %d on", history.From)
 		return
 	}
-	c.printWrapped(fmt.Sprintf("table restore can bring these back, and what the table was at any index from %d on", history.From))
+	c.printWrappedf("table restore can bring these back, and what the table was at any index from %d on", history.From)
 }
 
 // pointToEntryChanges says where to find the latest change of the table, if that was to a single entry and so made no version.

@@ -50,6 +50,11 @@ func (a *app) printWrapped(line string) {
 	a.printf("%s%s", margin, strings.ReplaceAll(wrapped, "\n", "\n"+margin))
 }
 
+// printWrappedf is printWrapped with a format.
+func (a *app) printWrappedf(format string, args ...any) {
+	a.printWrapped(fmt.Sprintf(format, args...))
+}
+
 // printMessage prints an error, a warning or a hint on standard error.
 func printMessage(stderr io.Writer, message string) {
 	fmt.Fprintln(stderr, wrapMessage("", escapeBidi(oneLine(message)), widthOf(stderr)))

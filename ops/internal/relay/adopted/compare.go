@@ -29,7 +29,7 @@ type Live struct {
 
 // A Difference is one respect in which a relay is no longer as it was migrated.
 type Difference struct {
-	Table string // the raft table whose changes Postfix misses; may be empty
+	Table string // the raft table that is affected; may be empty
 	Text  string // a clause that says what differs, and what that does to mail
 
 	Impact api.Impact // empty if it is not known

@@ -64,7 +64,7 @@ func (m *Monitor) configurationFinding(dir string, differences []Difference) fin
 	var texts, unused []string
 	for _, d := range differences {
 		texts = append(texts, d.Text)
-		if d.Table != "" {
+		if d.Table != "" && d.Impact == api.ImpactRejected { // With any other impact, Postfix still reads the table.
 			unused = append(unused, d.Table)
 		}
 	}
@@ -72,7 +72,7 @@ func (m *Monitor) configurationFinding(dir string, differences []Difference) fin
 	return finding{
 		Summary: fmt.Sprintf("the Postfix in %s is no longer as it was migrated", dir),
 		Details: joinFirst(texts),
-		Advice:  fmt.Sprintf("run there: %s; then update any template that has caused this", command),
+		Advice:  fmt.Sprintf(`run "%s" on that relay, and update any template that has caused this`, command),
 		Impact:  impactOf(differences),
 		Unused:  unused,
 	}
@@ -90,7 +90,7 @@ func (m *Monitor) peerFinding(dir string, unshared []unsharedTable) finding {
 	return finding{
 		Summary: fmt.Sprintf("the Postfix in %s still reads files that other relays have migrated", dir),
 		Details: joinFirst(texts),
-		Advice: fmt.Sprintf("to finish the migration, run there: %s; only if a table belongs to that host alone, add --except with its name",
+		Advice: fmt.Sprintf(`to finish the migration, run "%s" there; only if a table belongs to that host alone, add --except with its name`,
 			m.adoptCommand(dir, flags...)),
 		Impact:      api.ImpactOutdated,
 		Unused:      unused,
@@ -119,7 +119,7 @@ func (m *Monitor) editFinding(f *trackedFile, configDir string) finding {
 	if f.edit.File != nil {
 		details += fmt.Sprintf(" (%s)", f.merge.Counts())
 	}
-	advice := fmt.Sprintf("to merge only those changes into the table, run there: %s; to discard them, rename the file",
+	advice := fmt.Sprintf(`to merge only those changes into the table, run "%s" on that relay; to discard them, rename the file`,
 		m.adoptCommand(configDir, "--repair"))
 
 	switch {

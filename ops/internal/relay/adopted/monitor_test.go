@@ -2,6 +2,7 @@ package adopted
 
 import (
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"postraft/ops/api"
@@ -87,6 +88,10 @@ func testLostMigration(t *testing.T, posts *board.Board) {
 				if warning.Impact != test.wantImpact {
 					t.Errorf("the impact is %q, want %q", warning.Impact, test.wantImpact)
 				}
+			}
+			unused := r.UnusedWarnings([]string{"virtual", "other"})
+			if wantsOne := strings.Contains(test.wantProblem, namesFile); len(unused) > 1 || (len(unused) == 1) != wantsOne {
+				t.Errorf("a change gets the warnings %v", unused)
 			}
 		})
 	}

@@ -112,7 +112,8 @@ func (r OtherReader) Advice(runDir string) string {
 			flags = append(flags, "--name", tablefile.ShellQuote(table+"="+r.Tables[table]))
 		}
 	}
-	return fmt.Sprintf(`run "%s" on that host; to keep a table local on purpose, add --except with its name`, adoptCommand(runDir, r.Dir, flags))
+	return fmt.Sprintf(`run "%s" on that host; only if a table belongs to that instance alone, add --except with its name`,
+		adoptCommand(runDir, r.Dir, flags))
 }
 
 // otherReaderFindingsLocked returns a finding for each OtherReader. A file that the agent watches or writes stays current.
@@ -129,6 +130,7 @@ func (m *Monitor) otherReaderFindingsLocked(ctx context.Context, dirByTable map[
 			Summary:     reader.Summary(),
 			Details:     reader.Details(),
 			Advice:      reader.Advice(m.config.RunDir),
+			Impact:      api.ImpactOutdated,
 			IsSuspicion: true,
 		})
 	}

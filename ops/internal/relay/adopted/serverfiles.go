@@ -51,7 +51,7 @@ func (m *Monitor) serverFileFinding(failures []dbsettings.Failure, configDir str
 		f.Advice = "let the agent's group read the file, or wait until Postfix handles a message"
 	}
 	if configDir != "" {
-		f.Advice += fmt.Sprintf("; to test the edit now, run there: %s", m.adoptCommand(configDir, "--repair"))
+		f.Advice += fmt.Sprintf(`; to test the edit now, run "%s" on that relay`, m.adoptCommand(configDir, "--repair"))
 	}
 	return f
 }
