@@ -40,7 +40,7 @@ func (d desk) tasks() []task {
 		{"mistyped-holiday", d.mistypeHoliday}, {"career", d.followCareer}}
 	long := []task{{"recipient", d.takeOut}, {"successor", d.forwardToSuccessor}, {"moved", d.answerWithNewAddress},
 		{"during-holiday", d.editDuringHoliday}, {"umlaut", d.addUmlautDomain}, {"rename", d.renameKey}, {"delegate", d.workAsDelegate},
-		{"log-search", d.searchLog}, {"drift", d.compareRelays}}
+		{"log-search", d.searchLog}, {"lists", d.changeLists}, {"alias-domain", d.aliasDomain}, {"drift", d.compareRelays}}
 	return testkit.Size(quick, append(quick, long...))
 }
 
@@ -154,14 +154,14 @@ func (d desk) forward() {
 }
 
 func (d desk) takeOut() {
-	d.press("Search").keys("Search all", "BOB@corp.test").press("Find").wants("everybody@", "sales@").lacks("info@")
-	d.press("Remove or replace this recipient").wants("would change 3 entries", "1 alias would have no recipient left")
+	d.keys("Search all", "BOB@corp.test").press("Find").wants("everybody@", "sales@").lacks("info@")
+	d.press("Remove or replace this recipient").wants("would change 3 entries", "These addresses end too")
 	d.postfixGets("bob", "bob@corp.test")
-	d.keys("Replacement", "eve@corp.test").keys("Delete the aliases", " ").press("Remove BOB")
+	d.keys("Replacement", "eve@corp.test").keys("End these", " ").press("Remove BOB")
 	d.wants("edited the form since its preview", "Replace with eve@corp.test")
 	d.postfixGets("bob", "bob@corp.test")
 	d.open("/replace?old=BOB@corp.test")
-	d.keys("Delete the aliases", " ").press("Remove BOB").wants("Mail for bob@alias.test now goes to nobody", "Undo", "No entry contains")
+	d.keys("End these", " ").press("Remove BOB").wants("bob@corp.test no longer gets the mail for 3 addresses", "Undo", "No entry contains")
 	d.postfixGets("sales", "ann@corp.test")
 	d.postfixGets("bob", "")
 }
@@ -185,7 +185,7 @@ func (d desk) importLines() {
 	d.postfixGets("hr", "")
 	d.add("Lines", "ing").press("Import these").wants("edited the form since its preview", "e@c.testing")
 	d.postfixGets("hr", "")
-	d.press("Import these").wants("Mail for hr@alias.test now goes to e@c.testing")
+	d.press("Import these").wants("now get some of the mail for hr@alias.test and info@alias.test")
 	d.postfixGets("hr", "e@c.testing")
 	d.press("Undo").wants("To be undone: 2 entries")
 	d.postfixGets("hr", "e@c.testing")

@@ -52,7 +52,7 @@ func (d desk) addTemporary() {
 	d.press("New alias").keys("Address", "fair@alias.test").keys("Recipients", "ann@corp.test")
 	d.keys("Note", "Hannover, hall 4").keys("Expires", "7d").press("Save").wants("Temporary until", "It is then deleted")
 	d.postfixGets("fair", "ann@corp.test")
-	d.press("Search").keys("Search all", "hannover").press("Find").wants("fair@alias.test", "hall 4")
+	d.keys("Search all", "hannover").press("Find").wants("fair@alias.test", "hall 4")
 
 	d.relay.Must("", "put", "virtual", "fair@alias.test", "ann@corp.test", "--expires", "1s")
 	testkit.Within(d.t, testkit.LongPatience, "the entry has expired", func() error {
@@ -97,10 +97,19 @@ func (d desk) manageDomain() {
 	d.keys("Name of the delegate", "owner").press("Create token").wants("the addresses of new.test")
 
 	d.press("Domains").press("new.test").press("Remove the domain").wants("delete 3 entries", postmaster, "owner is revoked")
-	d.keys("End their access", " ").press("Remove new.test").wants("Mail for postmaster@new.test now goes to nobody").lacks("new.test Alias")
+	d.keys("End their access", " ").press("Remove new.test").wants("ann@corp.test no longer gets the mail for abuse@new.test and " + postmaster).lacks("new.test Alias")
 	d.press("Undo").press("Undo the change").wants("Undone.", "revoked the token owner")
 	d.postfix.wantRcpt("a@b.test", postmaster, "250")
 	d.relay.Must("", "delete", "domains", "new.test")
+}
+
+func (d desk) aliasDomain() {
+	d.relay.Must("", "put", "domains", "former.test", "OK")
+	d.press("Domains").press("former.test").press("Make it an alias").keys("Alias of", "alias.test").press("Preview changes")
+	d.wants("would go to the same name in alias.test").press("Make it an alias").wants("Saved.", "Its mail goes to the same name in")
+	d.postfix.wantRcpt("a@b.test", "info@former.test", "250")
+	d.relay.Must("", "delete", "virtual", "@former.test")
+	d.relay.Must("", "delete", "domains", "former.test")
 }
 
 func (d desk) deleteSelection() {
@@ -118,7 +127,8 @@ func (d desk) importSpreadsheet() {
 	path := filepath.Join(d.t.TempDir(), "export.csv")
 	const rows = "Name;Alias;Target;Comment\r\nJörg;joerg@alias.test;j@corp.test;new in May\r\nEve;eve@alias.test;e@corp.test;\r\n"
 	d.must(nil, os.WriteFile(path, []byte(rows), 0o644))
-	d.open("/tables/virtual/import").upload(path).press("Preview changes").wants("Columns", "Jörg")
+	d.open("/tables/virtual/import").upload(path).press("Preview changes").wants("Columns", "Jörg").lacks("Key column")
+	d.keys("Wrong columns", kb.Enter).look()
 	d.keys("Key column", "Alias").keys("Value column", "Target").keys("Note column", "Comment").press("Use these columns")
 	d.wants("add 2, change 0").press("Import these").wants("new in May")
 	d.postfixGets("joerg", "j@corp.test")

@@ -32,6 +32,18 @@ func (d desk) removeLeaver() {
 	d.postfix.wantRcpt("a@b.test", "jobs@alias.test", "250")
 }
 
+// changeLists finds a person in the list of people, and moves him from one list to another.
+func (d desk) changeLists() {
+	d.addAnna()
+	d.relay.Must("", "put", "virtual", "all@alias.test", "team@alias.test, info@alias.test")
+	d.press("People").lacks("team@").press("bob@alias.test").wants("all@alias.test through team@alias.test")
+	d.keys("Add to a list", "sails@alias.test"+kb.Tab).leadsTo(chromedp.KeyEvent(kb.Enter)).wants("There is no list sails@").press("Cancel")
+	d.keys("Add to a list", "sales@alias.test").leadsTo(chromedp.KeyEvent(kb.Enter)).wants("Saved.")
+	d.postfixGets("sales", "ann@corp.test, bob@corp.test, bob@alias.test")
+	d.press("Remove from team@").wants("Saved.").lacks("through team@")
+	d.postfixGets("team", "anna.berg@alias.test")
+}
+
 // followCareer lets a person arrive, change her name and leave with her token. It uses a phone, whose screen the forms fill.
 func (d desk) followCareer() {
 	d.use(screen{width: 390, theme: d.theme})
@@ -64,7 +76,7 @@ func (d desk) wantsPreviewInView() {
 
 func (d desk) mistypeHoliday() {
 	d.press("Holiday forward").keys("Address", "bbo@alias.test").keys("Forward to", "eve@corp.test").keys("Last day", "01012099")
-	d.keys("Keep a copy", " ").press("Save the forward").wants("Is it mistyped?", "After the expiry, nobody gets it")
+	d.keys("Keep a copy", " ").press("Save the forward").wants("Is it mistyped?", "Nobody gets it after 1 Jan 2099")
 	d.postfixGets("bbo", "")
 }
 
@@ -83,7 +95,7 @@ func (d desk) forwardToSuccessor() {
 // answerWithNewAddress uses a new address each time, because smtpd(8) caches how it has resolved one.
 func (d desk) answerWithNewAddress() {
 	address := fmt.Sprint(d.theme, d.width, "@alias.test")
-	d.relay.Must("", "put", "virtual", address, "ann@corp.test")
+	d.relay.Must("", "put", "virtual", address, "mover@corp.test")
 	d.open("/departure?address="+address).keys("Reject it", kb.ArrowDown+kb.ArrowDown).keys("Successor", "anna@new.test")
 	d.press("Preview changes").press("Remove " + address).wants("Saved.")
 	if reply, err := d.postfix.rcpt("a@b.test", address); !strings.Contains(reply, "moved to anna@new.test") {
@@ -111,7 +123,7 @@ func (d desk) addUmlautDomain() {
 	d.open("/tables/senders/block").keys("Sender", "x@bücher.test").press("Block this").wants("both spellings").press("Block this")
 	d.postfix.wantRcpt("x@"+ascii, "info@alias.test", "554")
 	d.press("Undo").lacks("Delete that many").press("Undo the change").wants("Undone.")
-	d.open("/domains/remove?name=" + ascii).press("Remove xn--").wants("Mail for postmaster@bücher.test now goes to nobody")
+	d.open("/domains/remove?name=" + ascii).press("Remove xn--").wants("ann@corp.test no longer gets the mail for")
 }
 
 func (d desk) renameKey() {

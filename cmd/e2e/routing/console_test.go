@@ -28,9 +28,8 @@ var (
 	markup        = regexp.MustCompile(`</?(span|wbr)[^>]*>`)
 	mailAddress   = regexp.MustCompile(`[^\s<>,]+@[\w.]*\w`)
 	previewedRow  = regexp.MustCompile(`(?s)<td data-label="Mail for">(.*?)<td>([^\n]*)`)
-	previewedGain = regexp.MustCompile(`Gains(?: until the expiry)?:</strong>([^<]*)`)
-	previewedLoss = regexp.MustCompile(`Loses(?: until the expiry)?:</strong>([^<]*)`)
-	confirmedMail = regexp.MustCompile(`Mail for (\S+) now (?:goes to |is refused)(.*?)\.((?: After| The same).*?)?</p>`)
+	previewedGain = regexp.MustCompile(`Gains(?: until [^<]*| for a time)?:</strong>([^<]*)`)
+	previewedLoss = regexp.MustCompile(`Loses(?: until [^<]*| for a time)?:</strong>([^<]*)`)
 )
 
 // A console is a logged-in user of a lab's console.
@@ -49,11 +48,19 @@ type submission struct {
 
 // submit sends a form. If the console shows a preview, it ticks each checkbox and confirms.
 func (c console) submit(path, query string) submission {
+	done, isSaved := c.trySubmit(path, query)
+	if !isSaved {
+		c.lab.t.Fatalf("%s %s is not saved: %s", path, query, done.preview)
+	}
+	return done
+}
+
+// trySubmit is submit for a form that the console may refuse. The preview then has the refusal.
+func (c console) trySubmit(path, query string) (done submission, isSaved bool) {
 	t := c.lab.t
 	fields, err := url.ParseQuery(query)
 	kit.Must(t, err)
 
-	var done submission
 	page, location := c.request(http.MethodPost, path, fields)
 	if location == "" {
 		done.preview = page
@@ -67,7 +74,7 @@ func (c console) submit(path, query string) submission {
 		page, location = c.request(http.MethodPost, path, fields)
 	}
 	if location == "" {
-		t.Fatalf("%s %s is not saved: %s", path, query, page)
+		return submission{preview: page}, false
 	}
 
 	done.confirmation, _, _ = strings.Cut(c.get(location), "<h1>")
@@ -76,7 +83,7 @@ func (c console) submit(path, query string) submission {
 		t.Fatalf("%s %s cannot be undone: %s", path, query, done.confirmation)
 	}
 	done.undoPath = html.UnescapeString(button[1])
-	return done
+	return done, true
 }
 
 func (c console) get(path string) string {
@@ -121,7 +128,7 @@ func hiddenFields(page string) url.Values {
 	return fields
 }
 
-// previewedDeliveries returns what a preview says about a stranger's mail. It names only the differences from the mail before.
+// previewedDeliveries returns what a preview or a confirmation says about a stranger's mail. It names only the differences from the mail before.
 func previewedDeliveries(page string, before deliveries) deliveries {
 	said := deliveries{}
 	for _, row := range previewedRow.FindAllStringSubmatch(withoutMarkup(page), -1) {
@@ -137,25 +144,6 @@ func previewedDeliveries(page string, before deliveries) deliveries {
 	return said
 }
 
-// confirmedDeliveries returns what a confirmation says about a stranger's mail. For a long list, it too names only the differences.
-func confirmedDeliveries(page string, before deliveries) deliveries {
-	said := deliveries{}
-	for _, match := range confirmedMail.FindAllStringSubmatch(withoutMarkup(page), -1) {
-		for _, address := range withTwins([]string{match[1]}, match[3]) {
-			gains, losses, _ := strings.Cut(match[2], "but no longer")
-			switch {
-			case strings.Contains(match[2], "if a stranger sends it"):
-				said[address] = nil
-			case strings.Contains(match[2], " recipients"):
-				said[address] = shifted(before[address], gains, losses)
-			default:
-				said[address] = mailAddress.FindAllString(match[2], -1)
-			}
-		}
-	}
-	return said
-}
-
 // shifted returns some recipients with those that one text names, and without those that another does.
 func shifted(recipients []string, gains, losses string) []string {
 	result := append(missingFrom(mailAddress.FindAllString(losses, -1), recipients), mailAddress.FindAllString(gains, -1)...)
@@ -165,7 +153,7 @@ func shifted(recipients []string, gains, losses string) []string {
 
 // withTwins adds the same users in the site's alias domain, if a text says that they share the claim.
 func withTwins(addresses []string, text string) []string {
-	if !strings.Contains(text, "Also in old.test") && !strings.Contains(text, "The same holds in old.test") {
+	if !strings.Contains(text, "Also in old.test") {
 		return addresses
 	}
 	for _, address := range slices.Clone(addresses) {

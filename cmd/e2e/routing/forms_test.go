@@ -61,7 +61,7 @@ func (s *staffTrial) editList() {
 
 func (s *staffTrial) renameProtectedList() {
 	done := s.submitAndCompare("/tables/virtual/rename?key="+protectedList, "to="+spareAddress)
-	if len(s.mail[spareAddress]) == 0 || !slices.Contains(done.questions, "protection") {
+	if len(s.mail[spareAddress]) > 0 || len(done.questions) > 0 {
 		s.lab.t.Errorf("strangers reach %v through the new name, after the questions %q", s.mail[spareAddress], done.questions)
 	}
 	s.undo(done)
@@ -139,7 +139,7 @@ func (s *staffTrial) submitAndCompare(path, fields string) formResult {
 	s.reachedBefore = s.reached
 	s.observe()
 
-	claims := map[string]deliveries{"confirmation": confirmedDeliveries(done.confirmation, s.reachedBefore)}
+	claims := map[string]deliveries{"confirmation": previewedDeliveries(done.confirmation, s.reachedBefore)}
 	if done.preview != "" {
 		claims["preview"] = previewedDeliveries(done.preview, s.reachedBefore)
 	}

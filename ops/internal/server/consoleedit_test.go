@@ -297,10 +297,10 @@ func TestConsole_HolidayForward(t *testing.T) {
 	r.hasValue("aliases", "bob@example.com", "bob@example.com, "+deputy)
 	r.wants(200, end.UTC().Format(time.RFC3339), "GET", entryPath("aliases", "bob@example.com"), "")
 
-	asked = r.send(422, "Mail for bob@example.com would not be forwarded", path, forward("info@example.com")...)
+	asked = r.send(422, "Mail for bob@example.com and its lists would not change", path, forward("info@example.com")...)
 	page := r.send(303, "It then returns to bob@example.com", path, hidden(asked, forward("info@example.com", "mailbox", "on")...)...)
 	r.hasValue("aliases", "info@example.com", deputy)
-	r.send(422, "already goes to "+deputy, path, forward("info@example.com", "keep_copy", "on")...)
+	r.send(422, "info@example.com: "+deputy+", until ", path, forward("info@example.com", "keep_copy", "on")...)
 	r.shows(true, "2 matches", "/tables/aliases?show=temporary")
 
 	r.send(303, "Saved.", "/tables/aliases/entry?exact&key=info@example.com", hidden(page, "do", "end")...)

@@ -56,11 +56,11 @@ func TestConsole_EditedAfterPreview(t *testing.T) {
 	r.send(303, "Saved.", path, hidden(preview)...)
 	r.wants(200, "abe@example.org", "GET", "/v1/tables/virtual/entries/abe@example.com", "")
 
-	preview = r.shows(true, "no recipient left", "/replace?old=abe@example.org")
+	preview = r.shows(true, "These addresses end too", "/replace?old=abe@example.org")
 	if forms := strings.Count(preview, `action="./replace"`); forms != 1 {
 		t.Errorf("%d forms, so a browser would not submit the successor with the confirmation: %s", forms, preview)
 	}
-	preview = r.send(412, edited, "/replace", hidden(preview, "new", "eve@example.org", "force", "on")...)
+	preview = r.send(412, edited, "/replace", hidden(preview, "new", "eve@example.org", "others", "on")...)
 	r.wants(200, "abe@example.org", "GET", "/v1/tables/virtual/entries/abe@example.com", "")
 	r.send(303, "Saved.", "/replace", hidden(preview)...)
 	r.wants(200, "eve@example.org", "GET", "/v1/tables/virtual/entries/abe@example.com", "")

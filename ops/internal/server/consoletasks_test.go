@@ -111,7 +111,7 @@ func TestConsole_KeepCopy(t *testing.T) {
 	const path = "/tables/aliases/entry?exact&key=anna.berg@example.com"
 	r.send(422, "bob@example.com gets this mail again", path, hidden(r.shows(true, "Temporary", path), "value", "eve@elsewhere.example")...)
 	twin := []string{"address", "bob@example.net", "to", "eve@elsewhere.example", "until", "7d", "keep_copy", "on", "mailbox", "on"}
-	asked := r.send(422, "Mail for bob@example.com would not be forwarded", "/tables/aliases/forward", twin...)
+	asked := r.send(422, "Mail for bob@example.com and its lists would not change", "/tables/aliases/forward", twin...)
 	r.send(303, "Saved.", "/tables/aliases/forward", hidden(asked, twin...)...)
 	r.hasValue("aliases", "bob@example.net", "bob@example.com, eve@elsewhere.example")
 }
@@ -181,7 +181,7 @@ func TestConsole_BothSpellings(t *testing.T) {
 	r.shows(true, "which removed the domain", "/changes")
 
 	delegate := r.as(local, api.Token{Name: "own", Write: true, Domains: spellings[:1]})
-	delegate.send(422, "may not block the other spelling", "/tables/access/block", "sender", "x@"+spellings[0])
+	delegate.send(422, spellings[1]+"</span> in access", "/tables/access/block", "sender", "x@"+spellings[0])
 
 	// Folding would turn the Unicode form into strasse.example.
 	r.send(303, "Saved.", "/tables/access/block", "sender", "xn--strae-oqa.example")
@@ -221,7 +221,7 @@ func TestConsole_PreviewEqualsCommit(t *testing.T) {
 			strings.ReplaceAll(page, "</tbody>", "<tr>"), -1)))
 	}
 	preview := r.shows(true, "would change 3 entries", "/replace?old=a@x.example")
-	undo := undoLink(t, r.send(303, "changed 3 entries", "/replace", hidden(preview)...))
+	undo := undoLink(t, r.send(303, "changed 3 entries", "/replace", hidden(preview, "others", "on")...))
 	saved := r.shows(true, "Before", strings.Replace(undo, "undo", "change", 1))
 	if len(rowsOf(saved)) != 3 || !slices.Equal(rowsOf(preview), rowsOf(saved)) {
 		t.Errorf("the preview has %q, the history %q", rowsOf(preview), rowsOf(saved))

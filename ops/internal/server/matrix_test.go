@@ -157,6 +157,11 @@ var permissionMatrix = map[string]matrixRow{
 	"GET /departure":  {"/departure?address=a@my.org", "", pageWriter},
 	"POST /departure": {"/departure", "address=a@my.org&outcome=reject", "403 403  403 200  403 200  403 200 404  403 200 404"},
 
+	"GET /persons":        {"/persons", "", pageAnyToken},
+	"POST /person/lists":  {"/person/lists", "address=new@y.org&list=a@my.org&preview=", "403 403  403 200  403 200  403 200 422  403 200 422"},
+	"GET /domains/alias":  {"/domains/alias?name=my.org", "", pageWriter},
+	"POST /domains/alias": {"/domains/alias?name=my.org", "target=example.org", "403 403  403 200  403 200  403 200 409  403 403 403"},
+
 	"GET /arrival":      {"/arrival", "", pageWriter},
 	"GET /name-change":  {"/name-change?address=a@my.org", "", pageWriter},
 	"POST /arrival":     {"/arrival", "address=new@my.org&to=c@y.org", "403 403  403 200  403 200  403 200 409  403 200 403"},

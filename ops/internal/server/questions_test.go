@@ -72,11 +72,11 @@ func TestConsole_SameQuestions(t *testing.T) {
 	for _, test := range []struct{ path, fields, want, text string }{
 		{"/tables/aliases/forward", "address bob@example.com to x@far.example until 7d", "shares", "would get the mail for info@example.com"},
 		{"/tables/aliases/import", "text bob@example.com\tbob@example.com,x@far.example", "shares", "info@example.com"},
-		{"/tables/aliases/forward", "address " + anna + " to x@far.example until 7d", "", "Gains until the expiry:"},
+		{"/tables/aliases/forward", "address " + anna + " to x@far.example until 2099-01-08", "", "Gains until 8 Jan 2099:"},
 		{"/tables/aliases/forward", "address " + anna + " to eve@example.com until 7d", "ineffective", "would go to x@far.example"},
 		{"/tables/aliases/entry", "key fixed@example.com value " + anna, "ineffective", "would go to bob@example.com"},
 		{"/tables/aliases/entry", "key open@example.com value board@example.com", "protection", "Anybody could write to open@"},
-		{"/tables/aliases/rename?key=board@example.com", "to directors@example.com", "protection", "The table inhouse"},
+		{"/tables/aliases/rename?key=board@example.com", "to directors@example.com", "", "in inhouse"},
 		{"/name-change", "address board@example.com new_address directors@example.com", "", "Rename to"},
 		{"/name-change", "address bob@example.com new_address rob@example.com", "", "Rename to"},
 		{"/tables/inhouse/delete", "all on", "protection force", "Anybody could write to board@"},
@@ -99,8 +99,8 @@ func TestConsole_SameQuestions(t *testing.T) {
 func TestConsole_ConfirmsMail(t *testing.T) {
 	t.Parallel()
 	_, r := newSiteDesk(t)
-	r.send(303, "Mail for "+anna+" now goes to bob@example.com. After the expiry, it goes to "+anna+".", "/tables/aliases/forward",
-		"address", anna, "to", "bob@example.com", "until", "7d")
+	r.send(303, "Mail for "+anna+" now goes to bob@example.com until 8 Jan 2099.</p>", "/tables/aliases/forward",
+		"address", anna, "to", "bob@example.com", "until", "2099-01-08")
 	r.send(303, "Mail for a@example.com now goes to bob@example.com.", "/tables/aliases/entry", "key", "a@example.com", "value", "info@example.com")
 	r.send(303, "Mail for a@example.com now goes to nobody.", "/tables/aliases/undo?key=a@example.com")
 	r.send(303, "Mail from far.example now gets “REJECT”", "/tables/access/block", "sender", "far.example")
@@ -120,7 +120,7 @@ func TestReplace_Spellings(t *testing.T) {
 		r.wants(200, list+`@example.com\" has`, "POST", "/v1/replace?dry_run", `{"old":"bob@example.com","new":"x@far.example"}`)
 	}
 
-	r.send(303, "Saved.", "/replace", hidden(r.shows(true, "change 5 entries", "/replace?old=bob@example.com"), "force", "on")...)
+	r.send(303, "Saved.", "/replace", hidden(r.shows(true, "change 5 entries", "/replace?old=bob@example.com"), "others", "on")...)
 	for list := range members {
 		r.hasValue("aliases", list+"@example.com", anna)
 	}
@@ -139,7 +139,7 @@ func TestCheck_ClosedMailbox(t *testing.T) {
 	const said = "the new mailbox " + anna + " bounces"
 	r.wants(200, said, "PUT", "/v1/tables/recipients?merge", anna+" OK\n")
 	r.shows(true, said, "/problems")
-	r.send(303, "now goes to "+anna, "/arrival", hidden(r.send(200, "was closed", "/arrival", "address", anna))...)
+	r.send(303, "is now delivered to their own mailbox", "/arrival", hidden(r.send(200, "was closed", "/arrival", "address", anna))...)
 	r.shows(true, "No problems were found", "/problems")
 }
 
@@ -228,10 +228,10 @@ func TestPreview_AboutPeople(t *testing.T) {
 	t.Parallel()
 	r := newTwinDesk(t)
 	page := r.send(200, "", "/departure", "address", "carl.stone@example.com", "outcome", "forward", "successor", "eve@example.com",
-		"until", "7d", "preview", "")
+		"until", "2099-01-08", "preview", "")
 	_, preview, _ := strings.Cut(page, "Preview</h2>")
 	unfolded, _, isFolded := strings.Cut(preview, `<details class="entries">`)
-	const summary = "eve@example.com would get the mail for carl.stone@example.com and carl@example.com until the expiry. " +
+	const summary = "eve@example.com would get the mail for carl.stone@example.com and carl@example.com until 8 Jan 2099. " +
 		"carl.stone@example.com would no longer get the mail for carl.stone@example.com and carl@example.com."
 	if !isFolded || !strings.Contains(unfolded, summary) || !strings.Contains(unfolded, "Also in old.example and older.example") ||
 		strings.Count(unfolded, "<tr><td") != 1 {

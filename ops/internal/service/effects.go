@@ -19,26 +19,26 @@ import (
 // maxDraftEntries is the size of the largest change whose effects are traced. Of a larger one, they would show too small a part.
 const maxDraftEntries = 10_000
 
-// pastEffectsTimeout limits EffectsOf. A table that hangs must not hold up the confirmation of a change that has been made.
+// maxUntracedEntries limits a draft by the entries of tables that no relay is known to use for mail. They can still hold a surprise.
+const maxUntracedEntries = 1000
+
+// pastEffectsTimeout limits PastOutlook. A table that hangs must not hold up the confirmation of a change that has been made.
 const pastEffectsTimeout = 5 * time.Second
 
-// addEffects completes the preview of a dry run by who gains and who loses mail.
-func (s *Session) addEffects(ctx context.Context, result Result, opts WriteOptions) {
-	preview := result.Review.Preview
+// outlookOf returns what the change of a dry run would do to mail.
+func (s *Session) outlookOf(ctx context.Context, result Result, intent people.Intent) people.Outlook {
 	matters := s.tablesWithEffects(ctx)
-	if preview == nil || len(matters) == 0 {
-		return
-	}
-
+	affectsMail := false
 	draft := people.Draft{}
 	for table, layer := range result.Preview {
-		if !matters[table] {
+		isDraftable := len(draft) < maxDraftEntries && s.TypeOf(table) == dict.TypeHash
+		if matters[table] && !isDraftable {
+			return people.Outlook{IsPartial: true}
+		}
+		if !matters[table] && (!isDraftable || len(draft) >= maxUntracedEntries) {
 			continue
 		}
-		if len(draft) == maxDraftEntries || s.TypeOf(table) != dict.TypeHash {
-			preview.MoreEffects = true
-			return
-		}
+		affectsMail = affectsMail || matters[table]
 		at := api.Place{Table: table, Key: string(layer.Key)}
 		item, isDrafted := draft[at]
 		if !isDrafted {
@@ -47,23 +47,24 @@ func (s *Session) addEffects(ctx context.Context, result Result, opts WriteOptio
 		draft[at] = WithLayer(item, layer)
 	}
 	if len(draft) == 0 {
-		return
+		return people.Outlook{}
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, site.WithinDeadline(ctx, peopleTimeout))
 	defer cancel()
+	var outlook people.Outlook
 	err := s.WithPeople(ctx, func(directory *people.Directory) error {
 		// The thorough search is too slow for each saved entry, but worth it when a person's whole mail moves.
-		directory.TriesOnlyListedAliases = len(opts.Intent.Diverted) == 0
-		preview.Effects, preview.MoreEffects = directory.Effects(ctx, draft, opts.Intent)
+		directory.TriesOnlyListedAliases = len(intent.Diverted) == 0
+		outlook = directory.Outlook(ctx, draft, intent)
 		return nil
 	})
-	preview.MoreEffects = preview.MoreEffects || err != nil
+	outlook.IsPartial = affectsMail && (outlook.IsPartial || err != nil)
+	return outlook
 }
 
-// EffectsOf returns who has gained and who has lost mail by a committed change, as far as the caller may see it. isPartial is true if
-// there may be more.
-func (s *Session) EffectsOf(ctx context.Context, records []fsm.TableRecord) (effects []api.Effect, isPartial bool) {
+// PastOutlook returns who has gained and who has lost mail by a committed change, as far as the caller may see it.
+func (s *Session) PastOutlook(ctx context.Context, records []fsm.TableRecord) people.Outlook {
 	matters := s.tablesWithEffects(ctx)
 	before := people.Draft{}
 	after := people.Draft{}
@@ -77,7 +78,7 @@ func (s *Session) EffectsOf(ctx context.Context, records []fsm.TableRecord) (eff
 		}
 		for change := range changes {
 			if len(after) == maxDraftEntries || s.TypeOf(record.Table) != dict.TypeHash {
-				return nil, true
+				return people.Outlook{IsPartial: true}
 			}
 			at := api.Place{Table: record.Table, Key: string(change.Key)}
 			before[at] = change.OldItem()
@@ -85,17 +86,19 @@ func (s *Session) EffectsOf(ctx context.Context, records []fsm.TableRecord) (eff
 		}
 	}
 	if len(after) == 0 {
-		return nil, false
+		return people.Outlook{}
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, pastEffectsTimeout)
 	defer cancel()
+	var outlook people.Outlook
 	err := s.WithPeople(ctx, func(directory *people.Directory) error {
 		directory.TriesOnlyListedAliases = true
-		effects, isPartial = directory.PastEffects(ctx, before, after)
+		outlook = directory.PastOutlook(ctx, before, after)
 		return nil
 	})
-	return effects, isPartial || err != nil
+	outlook.IsPartial = outlook.IsPartial || err != nil
+	return outlook
 }
 
 // tablesWithEffects returns the set of the caller's tables whose entries can decide who gets a message.

@@ -24,17 +24,25 @@ func (s *Session) connectOutsideTables(directory *people.Directory, relay *hosti
 	if s.rights.IsRestricted() {
 		// Such a caller may not see the keys, and only learns that some are missing.
 		directory.OutsideMailboxes = func() people.Listing { return people.Listing{IsPartial: len(mailboxes) > 0} }
+		directory.HasClosedAliases = len(aliases) > 0
 		return
 	}
 	directory.OutsideMailboxes = sync.OnceValue(func() people.Listing { return relay.list(mailboxes) })
 	if len(localAliases)+len(aliases) == 0 {
 		return
 	}
-	directory.OutsideAliases = func() people.Listing {
+	directory.OutsideAliases = sync.OnceValue(func() people.Listing {
 		local := relay.listLocalAliases(localAliases, directory.LocalDomain)
 		others := relay.list(aliases)
-		return people.Listing{Keys: slices.Concat(local.Keys, others.Keys), IsPartial: local.IsPartial || others.IsPartial}
-	}
+		isPartial := local.IsPartial || others.IsPartial || slices.ContainsFunc(aliases, hasRules)
+		return people.Listing{Keys: slices.Concat(local.Keys, others.Keys), IsPartial: isPartial}
+	})
+}
+
+// hasRules reports whether a table of main.cf is a pattern table. Its listing is empty, although its rules can define lists.
+func hasRules(table string) bool {
+	typ, _, _ := strings.Cut(dict.TrimProxy(table), ":")
+	return dict.IsPattern(typ)
 }
 
 // outsideTables returns those tables of some parameters that a directory cannot search.

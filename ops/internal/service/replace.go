@@ -59,6 +59,9 @@ func (s *Session) ReplacePerson(ctx context.Context, replacement tables.Replacem
 	}
 	op := s.newReplaceOperation(replacement, s.Roles(ctx))
 	op.ReplacesSpellings = true
+	if old := dict.BareRecipients(replacement.Old); len(old) == 1 {
+		opts.Intent = people.Intent{Person: old[0], Leaving: old, Heirs: dict.BareRecipients(replacement.New)}
+	}
 	staying := mentions.Unchangeable
 	for _, mention := range mentions.Entries {
 		op.Spellings.Add(mention.Table, mention.Key, mention.Spellings...)

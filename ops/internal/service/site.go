@@ -7,6 +7,7 @@ import (
 	"postraft/cluster"
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
+	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/internal/relay/site"
 	"postraft/ops/internal/service/review"
 	"postraft/ops/route"
@@ -102,6 +103,14 @@ func (s *Session) Relays(ctx context.Context) (api.Relays, error) {
 		}
 	}
 	return relays, nil
+}
+
+// UsesOf returns the parameters and restrictions with which the relays name a table.
+func (s *Session) UsesOf(ctx context.Context, table string) []catalog.Use {
+	if !s.rights.CanSeeTable(table) {
+		return nil
+	}
+	return s.service.site.View(ctx).Uses(table)
 }
 
 // Roles returns what the relays use each table for.

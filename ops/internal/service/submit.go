@@ -33,7 +33,7 @@ type WriteOptions struct {
 	// means no limit.
 	MaxChangePercent float64
 
-	// Intent says what the change is for. It only affects the cautions in the preview of a dry run.
+	// Intent says what the change is for. It only affects the Outlook of a dry run.
 	Intent people.Intent
 }
 
@@ -66,6 +66,9 @@ type Result struct {
 
 	// Preview is set only after a dry run; see tables.Plan.Preview.
 	Preview iter.Seq2[string, fsm.Change]
+
+	// Outlook is set only after a dry run. It says what the change would do to mail, and what of that its intent does not cover.
+	Outlook people.Outlook
 }
 
 // PreviewDigest identifies what a dry run would change; see tables.IfPreview.
@@ -123,7 +126,9 @@ func (s *Session) Submit(ctx context.Context, op tables.Operation, opts WriteOpt
 	}
 	if opts.DryRun {
 		result.Review = problems.Preview(result.Preview, result.Refusal)
-		s.addEffects(ctx, result, opts)
+		result.Outlook = s.outlookOf(ctx, result, opts.Intent)
+		result.Review.Preview.Effects = result.Outlook.Effects
+		result.Review.Preview.MoreEffects = result.Outlook.IsPartial
 	} else {
 		result.Review = problems.Committed(executed.Tables)
 	}

@@ -20,6 +20,7 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/dict/pattern"
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/check/internal/aliases"
@@ -124,9 +125,13 @@ func hasSameText(before, after *fsm.Table) bool {
 	return before != nil && dict.IsPattern(after.Type) && before.Type == after.Type && before.Digest() == after.Digest()
 }
 
-// reviewNetworks checks the single networks that have been put into a cidr table, without reading its text.
+// reviewNetworks checks the single networks that have been put into a cidr table. The ban of one host is frequent and can hide no other
+// rule, so the text is read only for a larger network.
 func (c *checker) reviewNetworks(table string, changes iter.Seq[fsm.Change]) {
+	mayHideRules := false
 	for change := range changes {
+		network, err := pattern.ParseNetwork(string(change.Key))
+		mayHideRules = mayHideRules || change.New != nil && err == nil && !network.IsSingleIP()
 		c.services.NoteNetwork(string(change.Key))
 		if !model.IsRefusal(string(change.New)) {
 			c.Found.IsUnusual = true // Only blocking a network is routine.
@@ -137,6 +142,9 @@ func (c *checker) reviewNetworks(table string, changes iter.Seq[fsm.Change]) {
 			c.checkEntry(e, c.Uses[table])
 			c.effects.NoteRuleCause(e, c.Uses[table])
 		}
+	}
+	if mayHideRules {
+		c.lint.CheckNetworks(table, c.Before(table))
 	}
 }
 

@@ -38,10 +38,49 @@ func (c *Checker) CheckRules(table string, before *fsm.Table) {
 	}
 }
 
+// CheckNetworks reports the rules of a cidr table that its new single networks hide, such as a partner's OK inside a blocked network.
+// Unlike an audit, it includes temporary networks: whoever bans one for a day has not thought of the partner either.
+func (c *Checker) CheckNetworks(table string, before *fsm.Table) {
+	if c.MustStop() || !slices.ContainsFunc(c.Uses[table], usesResult) {
+		return
+	}
+	c.checkShadows(table, before)
+	if c.After(table).TemporaryLen() == 0 {
+		return
+	}
+	isNeverSkipped := func(int) bool { return false }
+	known := map[string]bool{}
+	for _, old := range findNetworkShadows(table, before.Listing(), isNeverSkipped) {
+		known[old.rule.Key] = known[old.rule.Key] || old.changesEffect()
+	}
+	listing := c.ListingOf(table)
+	for _, found := range findNetworkShadows(table, listing, isNeverSkipped) {
+		isTemporary := isTemporaryLine(listing, found.earlier.Line) || isTemporaryLine(listing, found.rule.Line)
+		// A temporary value for the very same network is meant to override the permanent one.
+		if !isTemporary || known[found.rule.Key] || found.rule.Key == found.earlier.Key || !found.changesEffect() {
+			continue
+		}
+		problem := api.Problem{
+			Kind:    api.ShadowedRule,
+			Message: fmt.Sprintf("the rule for %s does not apply for now, because %s matches first", found.rule.Key, found.earlier.Key),
+			Hint:    "choose a smaller network, or save that rule again as a temporary one",
+		}
+		c.ReportCaused(found.rule, problem, found.earlier.Key)
+	}
+}
+
+func isTemporaryLine(listing *fsm.Table, line int) bool {
+	return listing.TemporaryLen() > 0 && listing.Item(pattern.LineKey(line)).IsTemporary()
+}
+
 // A shadow is a rule that never applies, with the earlier one that takes its keys.
 type shadow struct {
 	rule    model.Entry
 	earlier model.Entry
+}
+
+func (s shadow) changesEffect() bool {
+	return model.EffectOf(s.rule.Value) != model.EffectOf(s.earlier.Value)
 }
 
 // usesResult reports whether Postfix looks at the result of a rule. For a list of networks, domains or recipients, it only asks whether
@@ -81,16 +120,17 @@ func (c *Checker) checkShadows(table string, before *fsm.Table) {
 func findShadows(name string, listing *fsm.Table) []shadow {
 	var shadows []shadow
 	if listing.Type == dict.TypeCIDR {
-		shadows = findNetworkShadows(name, listing)
+		// A temporary rule is meant to override others until it expires.
+		shadows = findNetworkShadows(name, listing, func(line int) bool { return isTemporaryLine(listing, line) })
 	} else {
 		shadows = findExpressionShadows(name, listing)
 	}
-	return slices.DeleteFunc(shadows, func(s shadow) bool { return model.EffectOf(s.rule.Value) == model.EffectOf(s.earlier.Value) })
+	return slices.DeleteFunc(shadows, func(s shadow) bool { return !s.changesEffect() })
 }
 
 // findNetworkShadows returns the networks that lie within an earlier one. Comparing all pairs would be too slow for a large block list.
 // Instead, each network is shortened to every prefix length seen so far, and looked up among the earlier ones.
-func findNetworkShadows(name string, listing *fsm.Table) []shadow {
+func findNetworkShadows(name string, listing *fsm.Table, isSkipped func(line int) bool) []shadow {
 	asEntry := func(rule pattern.NetworkRule) model.Entry {
 		return model.Entry{Table: name, Key: string(pattern.AppendNetwork(nil, rule.Network)), Value: rule.Result, Line: rule.Line}
 	}
@@ -98,8 +138,8 @@ func findNetworkShadows(name string, listing *fsm.Table) []shadow {
 	earlier := map[netip.Prefix]pattern.NetworkRule{}
 	var lengths []int // of the networks in earlier
 	for rule := range pattern.NetworkRules(pattern.Text(listing.After(nil))) {
-		if listing.TemporaryLen() > 0 && listing.Item(pattern.LineKey(rule.Line)).IsTemporary() {
-			continue // A temporary rule is meant to override others until it expires.
+		if isSkipped(rule.Line) {
+			continue
 		}
 		var first pattern.NetworkRule
 		for _, length := range lengths {

@@ -25,14 +25,14 @@ type entriesPreview struct {
 }
 
 // showResult replaces the preview by that of a dry run, and returns its refusal. input identifies the fields that the change comes from.
-func (p *entriesPreview) showResult(r *request, result service.Result, input ...string) error {
+func (p *entriesPreview) showResult(r *request, result service.Result, plan people.Plan, input ...string) error {
 	*p = entriesPreview{}
 	p.Previewed = inputDigest(input...)
 	p.Seen = result.PreviewDigest()
 	p.Difference.addAll(r, changedEntries(r, result))
 	p.Entries = p.Difference.Len()
 	p.remarkOnDeployed(r, result)
-	return p.assess(r, result)
+	return p.assess(r, result, plan)
 }
 
 // Verb says what the change does to all of its entries: add, delete or change.
@@ -81,7 +81,7 @@ func (p *batchPreview) previewPlan(r *request, plan people.Plan, input ...string
 		return nil, err
 	}
 	p.digest = result.PreviewDigest()
-	return &p.review, p.showResult(r, result, input...)
+	return &p.review, p.showResult(r, result, plan, input...)
 }
 
 // commitEdits makes the previewed edits, and redirects to a page that confirms them.

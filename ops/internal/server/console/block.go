@@ -1,7 +1,6 @@
 package console
 
 import (
-	"fmt"
 	"strings"
 	"time"
 
@@ -68,31 +67,23 @@ func (p *blockPage) preview(r *request) (*review, error) {
 		return nil, err
 	}
 
-	var edits []tables.Edit
-	existing := &warning{Field: "replace", Title: "This sender already has an entry", Confirm: "Replace it"}
-	denied := &warning{Field: "spelling", Title: "You may not block the other spelling of this sender", Confirm: "Block only this one"}
+	plan := people.Plan{Intent: people.Intent{BlockedSender: string(dict.Fold([]byte(sender)))}}
 	// Folding depends on the table, so the spelling that was typed is passed on as it is.
 	for i, spelling := range append([]string{sender}, domains.KeySpellings(sender)[1:]...) {
 		key := r.Session.FoldKey(r.Table, []byte(spelling))
+		at := api.Place{Table: r.Table, Key: string(key)}
 		if i > 0 && r.Session.RequireKey(r.Table, key) != nil {
-			denied.add(spelling)
+			plan.Staying = append(plan.Staying, at)
 			continue
 		}
-		edits = append(edits, tables.Edit{Table: r.Table, Key: key, Value: []byte(action), Details: details})
-		if old := r.Session.Item(r.Table, key).Current().Value; old != nil {
-			existing.add(fmt.Sprintf("%s: %.200s", key, old))
-		}
+		plan.Edits = append(plan.Edits, tables.Edit{Table: r.Table, Key: key, Value: []byte(action), Details: details})
+		plan.Intent.Added = append(plan.Intent.Added, at)
 	}
-	intent := people.Intent{BlockedSender: string(dict.Fold([]byte(sender)))}
-	current, err := p.previewPlan(r, people.Plan{Edits: edits, Intent: intent}, sender, action, r.field("expires"))
+	current, err := p.previewPlan(r, plan, sender, action, r.field("expires"))
 	if err != nil {
 		return nil, err
 	}
 	p.IsSingle = p.Entries <= 1
-	if p.Entries > 0 {
-		p.warnIfAny(existing)
-		p.warnIfAny(denied)
-	}
 	return current, nil
 }
 

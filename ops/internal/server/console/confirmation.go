@@ -1,33 +1,34 @@
 package console
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/internal/postfix/role"
 	"postraft/ops/internal/server/console/wording"
+	"postraft/ops/internal/service/people"
 )
 
 // After a change, every form redirects to a page with the parameter "done". This file builds the confirmation at the top of that page,
 // which says what now happens to mail. It takes the change from the history, so a crafted link cannot make one up.
 
-// maxUnfoldedSentences is how many sentences about mail a confirmation shows without a click.
-const maxUnfoldedSentences = 4
-
 // A confirmation describes the change that the caller has just made.
 type confirmation struct {
 	*changeView
 
-	// Mail and MoreMail say what happens to mail now; a page folds the latter. Both are empty if that is not known, or has not changed.
-	Mail      []string
-	MoreMail  []string
-	IsPartial bool // not all affected addresses were traced
+	// Lead says in one or two short sentences what happens to mail now. It is empty if that is not known, or has not changed.
+	Lead string
 
-	// Delays say why Postfix may not follow at once.
-	Delays []string
+	// Mail has the details, which a page folds.
+	Mail []wording.MailRow
+
+	// Caveats say what could not be checked, and why Postfix may not follow at once.
+	Caveats []string
 }
 
 // newConfirmation describes the caller's own change at the raft index in the parameter "done". It returns nil if there is none.
@@ -41,69 +42,69 @@ func newConfirmation(r *request) *confirmation {
 		return nil
 	}
 
-	effects, isPartial := r.Session.EffectsOf(r.Context(), records)
-	sentences := append(describeRules(r, records), describeEffects(effects, records)...)
-	unfolded := min(len(sentences), maxUnfoldedSentences)
-	return &confirmation{
+	outlook := r.Session.PastOutlook(r.Context(), records)
+	done := &confirmation{
 		changeView: newChangeView(r, records, 0),
-		Mail:       sentences[:unfolded],
-		MoreMail:   sentences[unfolded:],
-		IsPartial:  isPartial,
-		Delays:     delaysOf(r, records),
+		Lead:       cmp.Or(describeEffects(r, outlook, records), describeRule(r, records)),
+		Mail:       wording.MailRows(outlook.Effects, outlook.Expiries),
+		Caveats:    delaysOf(r, records),
 	}
+	if outlook.IsPartial {
+		done.Caveats = append(done.Caveats, "Not all addresses that this change may affect were traced.")
+	}
+	if outlook.HasUnsearchedLists {
+		done.Caveats = append(done.Caveats, people.UnsearchedLists)
+	}
+	if r.Form.Has("unchecked") {
+		done.Caveats = append(done.Caveats, "Not everything could be checked for problems.")
+	}
+	return done
 }
 
-// describeEffects returns a sentence for each effect, starting with the addresses whose own entries have changed.
-func describeEffects(effects []api.Effect, records []fsm.TableRecord) []string {
+// describeEffects speaks of the address that the page is about, or else of the only one whose entry has changed. Without either, it sums up.
+func describeEffects(r *request, outlook people.Outlook, records []fsm.TableRecord) string {
 	isChanged := map[string]bool{}
 	for _, record := range records {
 		isChanged[string(record.Key)] = true
 	}
-	twinDomains := wording.TwinDomains(effects)
-	var direct, indirect []string
-	for _, effect := range effects {
-		if effect.SameAs != "" {
-			continue
+	subject := strings.ToLower(cmp.Or(r.field("address"), r.field("key")))
+	var direct []api.Effect
+	for _, effect := range outlook.Effects {
+		if isChanged[effect.Address] && effect.Address == subject {
+			return wording.Confirmation(effect, outlook.Expiries[effect.Address])
 		}
-		sentence := wording.Confirmation(effect)
-		if domains := twinDomains[effect.Address]; domains != "" {
-			sentence += " The same holds in " + domains + "."
-		}
-		if isChanged[effect.Address] {
-			direct = append(direct, sentence)
-		} else {
-			indirect = append(indirect, sentence)
+		if isChanged[effect.Address] && effect.SameAs == "" {
+			direct = append(direct, effect)
 		}
 	}
-	return append(direct, indirect...)
+	if len(direct) == 1 {
+		return wording.Confirmation(direct[0], outlook.Expiries[direct[0].Address])
+	}
+	return wording.PastSummary(outlook.Effects, outlook.Expiries)
 }
 
-// describeRules returns a sentence for each changed transport, and each changed rule about a sender. Neither gives mail other recipients,
-// so no effect shows them. A change of many entries gets none.
-func describeRules(r *request, records []fsm.TableRecord) []string {
+// describeRule returns the sentence for a changed transport, or for a changed rule about a sender. Neither gives mail other recipients,
+// so no effect shows them. It returns "" for any other change, and for one of many entries.
+func describeRule(r *request, records []fsm.TableRecord) string {
 	const maxRecords = 2 // A domain can have two spellings.
-	if len(records) > maxRecords {
-		return nil
-	}
+	record := records[0]
 	roles := r.Session.Roles(r.Context())
-	var sentences []string
-	for _, record := range records {
-		if isAboutTable(record) || !roles.IsConfigured(record.Table) || slices.Equal(record.Old, record.New) {
-			continue
-		}
-		use := roles.Of(record.Table)
-		switch {
-		case use.Keys == catalog.SenderKeys && record.New == nil:
-			sentences = append(sentences, fmt.Sprintf("Mail from %.100s no longer has a rule of its own.", record.Key))
-		case use.Keys == catalog.SenderKeys:
-			sentences = append(sentences, fmt.Sprintf("Mail from %.100s now gets “%.100s”, unless an earlier rule applies.", record.Key, record.New))
-		case use.Role == catalog.Transport && record.New == nil:
-			sentences = append(sentences, fmt.Sprintf("Mail for %.100s no longer has a route of its own.", record.Key))
-		case use.Role == catalog.Transport:
-			sentences = append(sentences, fmt.Sprintf("Mail for %.100s now has the route %.100s.", record.Key, record.New))
-		}
+	if len(records) > maxRecords || isAboutTable(record) || !roles.IsConfigured(record.Table) || slices.Equal(record.Old, record.New) {
+		return ""
 	}
-	return sentences
+	use := roles.Of(record.Table)
+	switch {
+	case use.Keys == catalog.SenderKeys && record.New == nil:
+		return fmt.Sprintf("Mail from %.100s no longer has a rule of its own.", record.Key)
+	case use.Keys == catalog.SenderKeys:
+		return fmt.Sprintf("Mail from %.100s now gets “%.100s”, unless an earlier rule applies.", record.Key, record.New)
+	case use.Role == catalog.Transport && record.New == nil:
+		return fmt.Sprintf("Mail for %.100s no longer has a route of its own.", record.Key)
+	case use.Role == catalog.Transport:
+		return fmt.Sprintf("Mail for %.100s now has the route %.100s.", record.Key, record.New)
+	default:
+		return ""
+	}
 }
 
 // delaysOf says whether smtpd(8) may keep rejecting what the first entries of a change have made valid.

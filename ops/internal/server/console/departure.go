@@ -3,9 +3,7 @@ package console
 import (
 	"fmt"
 	"slices"
-	"strings"
 
-	"postraft/ops/api"
 	"postraft/ops/internal/service/people"
 )
 
@@ -33,7 +31,7 @@ func removePerson(r *request) (response, error) {
 	page := &departurePage{
 		lastDay: readLastDay(r),
 		Event: people.Departure{
-			Address:      r.field("address"),
+			Address:      r.corrected(r.field("address")),
 			Outcome:      people.Outcome(r.field("outcome")),
 			Successor:    r.corrected(r.field("successor")),
 			RevokeTokens: r.Form["revoke"],
@@ -91,18 +89,6 @@ func (p *departurePage) preview(r *request) (*review, error) {
 	if p.Lead == "" {
 		p.Lead = "This would remove " + e.Address + ". Nobody is known to gain or lose mail by that."
 	}
-
-	// That anna@ ends with anna.berg@ surprises nobody, but jobs@ may still be needed. An entry that stays has a warning of its own.
-	needsNoQuestion := func(address string) bool {
-		stays := slices.ContainsFunc(p.Report.Staying, func(at api.Place) bool { return at.Key == address })
-		return stays || people.SharesName(address, strings.ToLower(e.Address))
-	}
-	p.warnIfAny(&warning{
-		Field:   "others",
-		Title:   "These addresses end too, unless you hand them over",
-		Items:   slices.DeleteFunc(slices.Clone(p.Report.Ending), needsNoQuestion),
-		Confirm: "End these addresses",
-	})
 	return current, nil
 }
 

@@ -37,17 +37,9 @@ func (p *domainRemovalPage) preview(r *request) (*review, error) {
 	if err != nil {
 		return nil, err
 	}
-	current, err := p.previewPlan(r, people.Plan{Edits: p.Edits}, p.Name)
+	current, err := p.previewPlan(r, people.Plan{Edits: p.Edits, Intent: people.Intent{RemovedDomain: p.Name}}, p.Name)
 	if err != nil {
 		return nil, err
-	}
-	if p.StaysHosted {
-		p.Warnings = append(p.Warnings, &warning{
-			Field:   "hosted",
-			Title:   "The relays remain responsible for this domain",
-			Items:   []string{"Only your mail administrator can remove the domain itself. Until then, its mail may be rejected."},
-			Confirm: "Delete its entries anyway",
-		})
 	}
 	p.warnOfDelegates()
 	return current, nil

@@ -84,6 +84,7 @@ type domainPage struct {
 	CanRemove  bool
 	NextHop    string   // in the form transport:nexthop; may be empty
 	Aliases    string   // the table for new aliases; may be empty
+	AliasOf    string   // the domain to which this one is mapped as a whole; may be empty
 	Spellings  []string // starting with Name
 
 	// These are only set for a caller who may manage tokens.
@@ -120,7 +121,8 @@ func showDomain(r *request) (response, error) {
 		}
 		page.Class = describeClass(site.Classify(name))
 		page.Aliases = site.FirstWritable(domains.AliasMaps)
-		if page.Class.Class != domains.Alias {
+		page.AliasOf = site.AliasOf(name)
+		if page.Class.Class != domains.Alias && page.AliasOf == "" {
 			page.NextHop = site.NextHop(name)
 		}
 		page.CanRemove = slices.ContainsFunc(page.Shares, func(share domains.Share) bool { return share.Writable })

@@ -3,7 +3,6 @@ package console
 import (
 	"context"
 	"errors"
-	"slices"
 	"strings"
 	"time"
 
@@ -11,6 +10,7 @@ import (
 	"postraft/fsm"
 	"postraft/ops/internal/server/console/wording"
 	"postraft/ops/internal/service"
+	"postraft/ops/internal/service/people"
 	"postraft/ops/tables"
 )
 
@@ -232,42 +232,7 @@ func (f *entryForm) preview(r *request) (*review, error) {
 	if err != nil {
 		return nil, err
 	}
-	if f.write.Value != nil {
-		f.warnIfAny(f.onlyTemporaryWarning(r))
-	}
-	return &f.review, f.assess(r, result)
-}
-
-// onlyTemporaryWarning lists the recipients whose addition or removal the expiry would revert.
-func (f *entryForm) onlyTemporaryWarning(r *request) *warning {
-	w := &warning{
-		Field:   "temporary",
-		Title:   "Is this change meant to last? If so, also make it under “Recipients afterwards”",
-		Confirm: "No, it applies only until the entry expires",
-	}
-	if !f.Purpose.List || f.Current.Expires.IsZero() || f.Expires == "" || f.Final {
-		return w
-	}
-	before := dict.BareRecipients(f.Current.Value)
-	now := dict.BareRecipients(string(f.write.Value))
-	afterwards := dict.BareRecipients(f.parseValue(f.Afterwards))
-	if !f.HasTwoLists() {
-		// The forward may cover an alias in a later table. After an error, no such recipients are known.
-		usual, _ := r.Session.UsualAlias(r.Context(), r.Table, f.write.Key)
-		afterwards = dict.BareRecipients(strings.Join(usual.Values, ", "))
-		w.Title = "Is this change meant to last? If so, the address's usual entry has to change too"
-	}
-	for _, recipient := range before {
-		if !slices.Contains(now, recipient) && slices.Contains(afterwards, recipient) {
-			w.add(recipient + " gets this mail again when the entry expires.")
-		}
-	}
-	for _, recipient := range now {
-		if f.HasTwoLists() && !slices.Contains(before, recipient) && !slices.Contains(afterwards, recipient) {
-			w.add(recipient + " no longer gets this mail when the entry expires.")
-		}
-	}
-	return w
+	return &f.review, f.assess(r, result, people.Plan{})
 }
 
 func (f *entryForm) commit(r *request) (response, error) {

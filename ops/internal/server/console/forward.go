@@ -1,12 +1,9 @@
 package console
 
 import (
-	"fmt"
-	"slices"
-
 	"postraft/ops/api"
-	"postraft/ops/internal/server/console/wording"
 	"postraft/ops/internal/service"
+	"postraft/ops/internal/service/people"
 )
 
 // forwardPage is the form for a holiday forward: a temporary alias, after which the address works as before.
@@ -19,6 +16,9 @@ type forwardPage struct {
 	To       string
 	KeepCopy bool
 	Note     string
+
+	// Caveat says which lists cannot be checked for the person, and may be empty. A forward is usually saved without a preview.
+	Caveat string
 }
 
 func (*forwardPage) template() string { return "forward" }
@@ -38,7 +38,13 @@ func forwardMail(r *request) (response, error) {
 		return response{}, api.Errorf(api.Refused, "table %s is not a table of aliases", r.Table)
 	}
 	if !r.isPost() {
-		return show(page), nil
+		err := r.Session.WithPeople(r.Context(), func(directory *people.Directory) error {
+			if directory.HasUnsearchableLists() {
+				page.Caveat = "The stand-in also gets the mail of the person's lists. " + people.UnsearchedLists
+			}
+			return nil
+		})
+		return show(page), err
 	}
 	return previewOrCommit(r, page)
 }
@@ -60,35 +66,6 @@ func (p *forwardPage) preview(r *request) (*review, error) {
 	}
 
 	p.IsSingle = true
-	// Other forms create temporary addresses on purpose, as for a trade fair.
-	p.ask(question{
-		caution:  api.TemporaryAddress,
-		field:    "unknown_address",
-		title:    "This address does not exist. Is it mistyped?",
-		confirm:  "Create it until the last day",
-		describe: func(effect api.Effect) string { return effect.Address },
-	})
-	if plan.MissedMailbox != "" {
-		missed := &warning{Field: "mailbox", Title: "This is not the person's mailbox", Confirm: "Forward only this address"}
-		missed.add(fmt.Sprintf("%s is an alias. Mail for %s would not be forwarded.", edit.Key, plan.MissedMailbox))
-		missed.offerCorrection(r, p.Address, plan.MissedMailbox)
-		p.Warnings = slices.Insert(p.Warnings, 0, missed)
-	}
-	p.warnIfAny(&warning{
-		Field:   "namesakes",
-		Title:   "This forward may also take a colleague's mail",
-		Items:   plan.Remarks,
-		Confirm: "Forward the mail anyway",
-	})
-	item := r.Session.Item(edit.Table, edit.Key)
-	if item.IsTemporary() && p.Entries > 0 {
-		p.Warnings = append(p.Warnings, &warning{
-			Field:   "replace",
-			Title:   "This address already has a forward",
-			Items:   []string{fmt.Sprintf("Its mail already goes to %.200s until %s.", item.Temporary.Value, wording.Time(item.Expires))},
-			Confirm: "Replace that forward",
-		})
-	}
 	return current, nil
 }
 

@@ -40,6 +40,11 @@ func (p *importPage) title() string {
 	return "Import"
 }
 
+// ShowsColumnControls reports whether the columns of a CSV file may have been misread, so that the controls for them are unfolded.
+func (p *importPage) ShowsColumnControls() bool {
+	return p.Result == nil || p.hasDoubtfulEntries
+}
+
 // inputDigest identifies everything that the person can edit. A browser turns every kind of line end into its own.
 func (p *importPage) inputDigest() string {
 	text := strings.ReplaceAll(p.Text, "\r", "\n")

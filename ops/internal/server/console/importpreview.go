@@ -14,6 +14,7 @@ import (
 	"postraft/ops/internal/server/console/upload"
 	"postraft/ops/internal/server/console/wording"
 	"postraft/ops/internal/service"
+	"postraft/ops/internal/service/people"
 	"postraft/ops/tables"
 )
 
@@ -31,6 +32,8 @@ type importPreview struct {
 	Removed difference
 	Changed difference
 	Added   difference
+
+	hasDoubtfulEntries bool // some lines or entries look wrong
 
 	needsForce bool     // the import exceeds a safety limit, and there is a warning about that
 	keptKeys   [][]byte // the keys of Newer, if the person has chosen to keep them
@@ -57,6 +60,7 @@ func (p *importPage) preview(r *request) (*review, error) {
 		p.Summary = append(p.Summary, wording.Sentence(line))
 	}
 
+	p.hasDoubtfulEntries = len(text.Problems)+len(result.Validation.Flaws) > 0
 	p.warnOfText(text)
 	p.warnOfOverwriting(r, len(newerKeys))
 	if isSafetyLimit(result.Refusal) {
@@ -69,7 +73,7 @@ func (p *importPage) preview(r *request) (*review, error) {
 		})
 		result.Refusal = nil
 	}
-	return &p.review, p.assess(r, result)
+	return &p.review, p.assess(r, result, people.Plan{})
 }
 
 // isSafetyLimit reports whether forcing an import overcomes its refusal, which may be nil.

@@ -34,6 +34,7 @@ func newOutcome(result route.Result) *outcome {
 
 	shown := &outcome{Result: result, Tone: "good"}
 	shown.omitParameters()
+	shown.omitTransports()
 	switch {
 	case result.Result == route.Rejected:
 		shown.Tone = "bad"
@@ -85,6 +86,40 @@ func (o *outcome) omitParameters() {
 		step.Why = withoutRestrictionNames(step.Why)
 		o.MainSteps = append(o.MainSteps, step)
 	}
+}
+
+// omitTransports says how mail arrives without the name of a protocol or a server. The details of the page still have those.
+func (o *outcome) omitTransports() {
+	for i, to := range o.Destinations {
+		transport, nextHop, _ := strings.Cut(to.Transport, ":")
+		if to.Status != route.StatusDelivered || transport == "" || transport == "local" {
+			continue // The reason says in plain words what local(8) does.
+		}
+		arrival := arrivalBy(transport)
+		if len(o.Destinations) == 1 && to.Cause == "" && o.Result.Result == route.Accepted {
+			o.Verdict = "Accepted for " + to.Address + ", and " + arrival + "."
+		}
+		if to.Cause == "" {
+			o.Destinations[i].Reason = arrival
+		}
+		for j, step := range o.MainSteps {
+			if step.Found && step.Value == to.Transport {
+				o.MainSteps[j].Why = "An entry for " + step.Key + " chooses the server that gets this mail."
+			} else if step.Table == "" && nextHop != "" && strings.Contains(step.Why, to.Address) && strings.Contains(step.Why, " "+nextHop) {
+				o.MainSteps[j].Why = "Mail for " + to.Address + " is " + arrival + "."
+			}
+		}
+	}
+}
+
+// arrivalBy says what a transport in master.cf does with a message. Only its customary name can tell whether it stores mail.
+func arrivalBy(transport string) string {
+	for _, name := range []string{"lmtp", "virtual", "dovecot", "cyrus", "maildrop"} {
+		if strings.Contains(transport, name) {
+			return "delivered to their mailbox"
+		}
+	}
+	return "passed on to their mail server"
 }
 
 func isFaultOfConfig(cause route.Cause) bool {

@@ -26,7 +26,6 @@ type personPage struct {
 	// These are the aliases of a people.Person.
 	Forwards   entryList
 	Others     entryList
-	Lists      entryList
 	StandsIn   entryList
 	Colleagues entryList
 	Copies     entryList
@@ -34,12 +33,22 @@ type personPage struct {
 	Outside    []string
 	Remarks    []string
 
+	Lists     []membership // the first page of them
+	MoreLists int
+
 	IsInUse bool // the address has a mailbox or an alias, so it cannot be given to a new person
 
 	Entries entryList // of the address in all other tables
 	History changeList
 
 	Aliases string // the table for a holiday forward; empty if the caller cannot make one
+}
+
+// A membership is one list on the page of a person.
+type membership struct {
+	entryRow
+	Through  string // the list through which the person is on this one; empty for a direct member
+	CanLeave bool
 }
 
 func (*personPage) template() string { return "person" }
@@ -52,9 +61,11 @@ func showPerson(r *request) (response, error) {
 		return response{}, err
 	}
 	var person people.Person
+	var nested []people.NestedList
 	var otherTables []string
 	err = r.Session.WithPeople(r.Context(), func(directory *people.Directory) error {
 		person = directory.Find(address)
+		nested = directory.NestedLists(person)
 		forwarding := directory.ForwardingTables()
 		otherTables = slices.DeleteFunc(r.Session.TableNames(), func(table string) bool { return slices.Contains(forwarding, table) })
 		return nil
@@ -68,7 +79,6 @@ func showPerson(r *request) (response, error) {
 		Route:      tryRoute(r, person.Address),
 		Forwards:   listEntries(r, person.Forwards, ""),
 		Others:     listEntries(r, person.Aliases, person.Address),
-		Lists:      listEntries(r, person.Lists, person.Address),
 		StandsIn:   listEntries(r, person.StandsIn, person.Address),
 		Colleagues: listEntries(r, person.Colleagues, person.Address),
 		Copies:     listEntries(r, person.Copies, person.Address),
@@ -78,11 +88,24 @@ func showPerson(r *request) (response, error) {
 		IsInUse:    person.IsInUse,
 		Entries:    listEntries(r, entriesOfKey(r, otherTables, person.Address), ""),
 	}
+	page.addLists(r, person.Lists, nested)
 	if table := aliasTableFor(r); table != "" && r.Session.RequireKey(table, []byte(person.Address)) == nil {
 		page.Aliases = table
 	}
 	page.History, err = historyOfAddress(r, person.Address)
 	return show(page), err
+}
+
+// addLists fills in the lists that name the person, and then those that include them through another list.
+func (p *personPage) addLists(r *request, direct []people.Entry, nested []people.NestedList) {
+	for _, row := range listEntries(r, direct, p.Address).Rows {
+		p.Lists = append(p.Lists, membership{entryRow: row, CanLeave: r.Session.CheckWritable(row.Table) == nil})
+	}
+	for _, list := range nested[:min(len(nested), pageSize)] {
+		row := listEntries(r, []people.Entry{list.Entry}, list.Through).Rows[0]
+		p.Lists = append(p.Lists, membership{entryRow: row, Through: list.Through})
+	}
+	p.MoreLists = len(direct) + len(nested) - len(p.Lists)
 }
 
 // entriesOfKey returns the entries that some hash tables have for a key.

@@ -47,8 +47,7 @@ type review struct {
 	// Unchecked says what the search for problems has left out. That needs no confirmation. It may be nil.
 	Unchecked *problemsView
 
-	// Effects and MoreEffects are those of an api.Preview. Remarks are further sentences that need no confirmation.
-	Effects     []api.Effect
+	// MoreEffects is true if not all affected addresses were traced. Remarks are further sentences that need no confirmation.
 	MoreEffects bool
 	Remarks     []string
 

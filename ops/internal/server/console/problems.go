@@ -98,7 +98,7 @@ func mistakePattern(address string) *regexp.Regexp {
 // formHas reports whether an address is in one of the fields that a correction applies to.
 func (r *request) formHas(address string) bool {
 	pattern := mistakePattern(address)
-	fields := []string{"key", "value", "afterwards", "text", "address", "to", "new", "successor", "postmaster"}
+	fields := []string{"key", "value", "afterwards", "text", "address", "to", "old", "new", "successor", "postmaster"}
 	return pattern != nil && slices.ContainsFunc(fields, func(name string) bool { return pattern.MatchString(r.Form.Get(name)) })
 }
 

@@ -1,6 +1,8 @@
 package console
 
 import (
+	"cmp"
+	"slices"
 	"strings"
 
 	"postraft/dict"
@@ -13,7 +15,7 @@ import (
 
 // A purpose has the words with which pages describe a table of a certain role.
 type purpose struct {
-	Name string // of the table
+	Name string // of the table, unless main.cf says more; see describeTable
 	Noun string // for one entry
 
 	// Key and Value label the fields of the entry form, and Hint explains the value.
@@ -28,8 +30,8 @@ type purpose struct {
 const actionHint = "For example OK, REJECT with a message for the sender, DEFER, HOLD, DISCARD or DUNNO."
 
 var (
-	otherPurpose   = purpose{Name: "Keys and values", Noun: "entry", Key: "Key", Value: "Value"}
-	rulesPurpose   = purpose{Name: "Rules, evaluated in order", Noun: "rule"}
+	otherPurpose   = purpose{Name: "Not known to affect mail", Noun: "entry", Key: "Key", Value: "Value"}
+	rulesPurpose   = purpose{Name: "Rules that are not known to affect mail", Noun: "rule"}
 	aliasesPurpose = purpose{
 		Name: "Aliases and forwarding", Noun: "alias", List: true,
 		Key: "Address", Value: "Recipients", Hint: "One address per line.",
@@ -43,7 +45,7 @@ var (
 		Key: "Sender", Value: "Action", Hint: actionHint,
 	}
 	accessPurpose = purpose{
-		Name: "Access list", Noun: "entry",
+		Name: "Which mail is blocked or allowed", Noun: "entry",
 		Key: "Address, domain or host", Value: "Action", Hint: actionHint,
 	}
 	transportPurpose = purpose{
@@ -85,9 +87,29 @@ func purposeOf(r *request, roles *site.Roles, table string) purpose {
 	}
 }
 
+// describeTable says what a table does for mail.
+func describeTable(r *request, table string, guess purpose) string {
+	uses := r.Session.UsesOf(r.Context(), table)
+	var names []string
+	for _, use := range uses {
+		names = append(names, cmp.Or(use.Restriction, use.Parameter))
+	}
+	description := wording.TableUse(names)
+	switch {
+	case description != "":
+		return description
+	case slices.ContainsFunc(uses, func(use catalog.Use) bool { return catalog.Of(use).Role == catalog.Access }):
+		return accessPurpose.Name
+	case len(uses) > 0:
+		return "A technical setting of the relays"
+	default:
+		return guess.Name
+	}
+}
+
 // networksPurpose describes a cidr table, whose rules can also be changed one by one.
 var networksPurpose = purpose{
-	Name: "Networks, evaluated in order", Noun: "network",
+	Name: "Networks that are not known to affect mail", Noun: "network",
 	Key: "Address or network", Value: "Result", Hint: actionHint,
 }
 
@@ -99,6 +121,8 @@ func isNetwork(text string) bool {
 
 // tableContext is what every page about one table needs to know.
 type tableContext struct {
+	Description string // what the table does for mail
+
 	Purpose    purpose
 	Rules      bool     // it is a pattern table
 	HasEntries bool     // single entries can be written: it is a hash table or a cidr table
@@ -123,6 +147,7 @@ func newTableContext(r *request) tableContext {
 		table.Purpose = networksPurpose
 		table.HasEntries = true
 	}
+	table.Description = describeTable(r, r.Table, table.Purpose)
 	if r.token().Write {
 		table.Cautions = wording.Warnings(r.Session.OverwriteWarnings(r.Table))
 	}

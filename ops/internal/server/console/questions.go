@@ -3,7 +3,6 @@ package console
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"postraft/ops/api"
 	"postraft/ops/internal/server/console/wording"
@@ -11,83 +10,149 @@ import (
 	"postraft/ops/internal/service/people"
 )
 
-// Each form passes its dry run to assess, which asks the same questions for all of them. A form cannot opt out of one. It can only say
-// what it is for, in a people.Intent, and add questions of its own.
+// This file has all questions about what a change does to mail. A form has none of its own. It says what it is for in a people.Intent,
+// and passes its dry run to assess. That dry run has the surprises: the effects of the change that the intent does not cover.
 
-// A question is the wording of the warning for a caution.
+// A question is the wording of the warning for one kind of surprise.
 type question struct {
 	caution api.Caution
-	field   string
+	field   string // the name of its checkbox
 	title   string
 	confirm string
 
-	describe func(api.Effect) string
+	describe func(people.Surprise) string
 }
 
-// These are the checkboxes of the questions that some forms adapt.
-const (
-	protectionField = "protection"
-	sharesField     = "shares"
-)
+// byEffect describes a surprise by its effect alone.
+func byEffect(describe func(api.Effect) string) func(people.Surprise) string {
+	return func(surprise people.Surprise) string { return describe(surprise.Effect) }
+}
 
-// questions returns those that every form asks, in the order in which a page shows them.
+// questions returns them in the order in which a page shows them. Those about a mistaken address come first, because it explains the others.
 func questions() []question {
 	return []question{
+		{
+			caution: people.MissesMailbox,
+			field:   "mailbox",
+			title:   "This is not the person's mailbox",
+			confirm: "Change only this address",
+			describe: func(s people.Surprise) string {
+				return fmt.Sprintf("%s is an alias. Mail for %s and its lists would not change.", s.Effect.Address, s.Detail)
+			},
+		},
+		{
+			caution:  api.TemporaryAddress,
+			field:    "unknown_address",
+			title:    "This address does not exist. Is it mistyped?",
+			confirm:  "Create it until the last day",
+			describe: byEffect(wording.Addressee),
+		},
+		{
+			caution:  people.Overwrites,
+			field:    "replace",
+			title:    "This address already has an entry",
+			confirm:  "Replace it",
+			describe: describeOverwritten,
+		},
+		{
+			caution:  people.RevertsOnExpiry,
+			field:    "temporary",
+			title:    "Is this change meant to last? If so, also make it in the recipients for afterwards",
+			confirm:  "No, it applies only until the entry expires",
+			describe: byEffect(wording.Reversal),
+		},
 		{
 			caution:  api.TakesOver,
 			field:    "takeover",
 			title:    "This takes the mail of an address away from those who get it now",
 			confirm:  "Take the address over",
-			describe: func(effect api.Effect) string { return effect.Address },
+			describe: byEffect(wording.Addressee),
 		},
 		{
 			caution:  api.SharesMail,
-			field:    sharesField,
+			field:    "shares",
 			title:    "Somebody also gains the mail for other addresses",
 			confirm:  "They may read this mail",
-			describe: wording.Gain,
+			describe: byEffect(wording.Gain),
+		},
+		{
+			caution:  people.EndsAddress,
+			field:    "others",
+			title:    "These addresses end too, unless somebody takes them over",
+			confirm:  "End these addresses",
+			describe: byEffect(wording.Addressee),
+		},
+		{
+			caution:  people.LosesMail,
+			field:    "loses",
+			title:    "Somebody also loses the mail for other addresses",
+			confirm:  "They no longer need this mail",
+			describe: byEffect(wording.Loss),
 		},
 		{
 			caution:  api.Unprotected,
-			field:    protectionField,
+			field:    "protection",
 			title:    "Strangers could get around a protection",
 			confirm:  "Give up this protection",
-			describe: wording.LostProtection,
+			describe: byEffect(wording.LostProtection),
 		},
 		{
 			caution:  api.LeavesSite,
 			field:    "leaves",
 			title:    "These aliases lead into a domain that is no longer yours, so their mail leaves the site",
 			confirm:  "Send this mail outside",
-			describe: wording.Outcome,
+			describe: byEffect(wording.Outcome),
 		},
 		{
 			caution:  api.BlocksDomain,
 			field:    "own_domain",
 			title:    "This blocks one of your own domains, so everybody in it can lose mail",
 			confirm:  "Block the whole domain",
-			describe: func(effect api.Effect) string { return effect.Address },
+			describe: byEffect(wording.Addressee),
+		},
+		{
+			caution:  people.SenderOverridden,
+			field:    "allowed",
+			title:    "This also blocks senders whom another entry allows",
+			confirm:  "Block them too",
+			describe: byEffect(wording.Addressee),
 		},
 		{
 			caution:  api.Ineffective,
 			field:    "ineffective",
 			title:    "The mail would not go where this change sends it, because another entry decides",
 			confirm:  "Save it anyway",
-			describe: wording.Outcome,
+			describe: byEffect(wording.Outcome),
 		},
 		{
 			caution:  people.SenderAccepted,
 			field:    "not_blocked",
 			title:    "This block would not stop the mail, because another rule decides first",
 			confirm:  "Save the block anyway",
-			describe: func(effect api.Effect) string { return "Mail from " + effect.Address + " would still be accepted." },
+			describe: func(s people.Surprise) string { return "Mail from " + s.Effect.Address + " would still be accepted." },
+		},
+		{
+			caution: people.StaysHosted,
+			field:   "hosted",
+			title:   "The relays remain responsible for this domain",
+			confirm: "Delete its entries anyway",
+			describe: func(s people.Surprise) string {
+				return "Only your mail administrator can remove " + s.Effect.Address + " itself. Until then, its mail may be rejected."
+			},
 		},
 	}
 }
 
-// assess adds the effects of a dry run to a review, and a warning for each reason to think twice. It returns the refusal of the change,
-// if there is one. The console never overrides a table's policy for problems.
-func (v *review) assess(r *request, result service.Result) error {
+func describeOverwritten(s people.Surprise) string {
+	if s.Expires.IsZero() {
+		return fmt.Sprintf("%s: %.200s", s.Effect.Address, s.Detail)
+	}
+	return fmt.Sprintf("%s: %.200s, until %s", s.Effect.Address, s.Detail, wording.Day(s.Expires))
+}
+
+// assess adds the effects of a dry run to a review, and a warning for each reason to think twice. plan has what the change leaves undone.
+// The result is the refusal of the change, if there is one. The console never overrides a table's policy for problems.
+func (v *review) assess(r *request, result service.Result, plan people.Plan) error {
 	var faults *problemsView
 	faults, v.Unchecked = splitUnchecked(r, result.Review, maxShownProblems)
 	if result.Refusal != nil {
@@ -97,21 +162,20 @@ func (v *review) assess(r *request, result service.Result) error {
 		return result.Refusal
 	}
 
+	outlook := result.Outlook
+	v.MoreEffects = outlook.IsPartial
+	v.Lead = wording.Summary(outlook.Effects, outlook.Expiries)
+	v.Mail = wording.MailRows(outlook.Effects, outlook.Expiries)
+	v.addRemarks(result, plan)
+
 	// These warnings come first, because a typing error often explains the others.
 	v.Warnings = slices.Concat(typingWarnings(r, result.Validation), v.Warnings)
-	if preview := result.Review.Preview; preview != nil {
-		v.Effects = preview.Effects
-		v.MoreEffects = preview.MoreEffects
-		v.Lead = wording.Summary(preview.Effects)
-		v.Mail = wording.MailRows(preview.Effects)
-	}
+	// An entry that stays has a warning of its own, which also says whether its address ends.
+	surprises := slices.DeleteFunc(slices.Clone(outlook.Surprises), func(s people.Surprise) bool {
+		return s.Caution == people.EndsAddress && slices.ContainsFunc(plan.Staying, func(at api.Place) bool { return at.Key == s.Effect.Address })
+	})
 	for _, q := range questions() {
-		v.ask(q)
-	}
-	for _, warning := range result.Warnings {
-		if warning.Kind == api.WarnNotOnlyAliases {
-			v.Remarks = append(v.Remarks, wording.Warning(warning))
-		}
+		v.ask(r, q, surprises)
 	}
 	if faults != nil {
 		v.Warnings = append(v.Warnings, &warning{
@@ -121,62 +185,34 @@ func (v *review) assess(r *request, result service.Result) error {
 			Problems: faults,
 		})
 	}
+	v.warnOfRemainders(plan)
 	return nil
 }
 
-// ask adds the warning of a question, if an effect has its caution.
-func (v *review) ask(q question) {
-	w := &warning{Field: q.field, Title: q.title, Confirm: q.confirm}
-	hasCaution := map[string]bool{}
-	for _, effect := range v.Effects {
-		hasCaution[effect.Address] = effect.Caution == q.caution
+// addRemarks adds the sentences that need no confirmation.
+func (v *review) addRemarks(result service.Result, plan people.Plan) {
+	for _, warning := range result.Warnings {
+		if warning.Kind == api.WarnNotOnlyAliases {
+			v.Remarks = append(v.Remarks, wording.Warning(warning))
+		}
 	}
-	for _, effect := range v.Effects {
-		isRepeated := effect.SameAs != "" && hasCaution[effect.SameAs]
-		if effect.Caution == q.caution && !isRepeated {
-			w.add(q.describe(effect))
+	v.Remarks = append(v.Remarks, plan.Remarks...)
+	if result.Outlook.HasUnsearchedLists && !slices.Contains(v.Remarks, people.UnsearchedLists) {
+		v.Remarks = append(v.Remarks, people.UnsearchedLists)
+	}
+}
+
+// ask adds the warning of a question, if a surprise has its caution.
+func (v *review) ask(r *request, q question, surprises []people.Surprise) {
+	w := &warning{Field: q.field, Title: q.title, Confirm: q.confirm}
+	for _, surprise := range surprises {
+		if surprise.Caution != q.caution {
+			continue
+		}
+		w.add(q.describe(surprise))
+		if q.caution == people.MissesMailbox {
+			w.offerCorrection(r, surprise.Effect.Address, surprise.Detail)
 		}
 	}
 	v.warnIfAny(w)
-}
-
-// typingWarnings returns the warnings about entries whose syntax looks wrong, and about near misses of hosted domains.
-func typingWarnings(r *request, validation service.Validation) []*warning {
-	flawed := &warning{Field: "sure", Title: "This input looks wrong", Confirm: "Save it as it is", More: validation.Unlisted}
-	mistyped := &warning{Field: "foreign", Title: "Is this domain mistyped?", Confirm: "The address is correct: send the mail there"}
-	for _, flaw := range validation.Flaws {
-		item := fmt.Sprintf("%.100s: “%.100s” %s", flaw.Key, flaw.Text, flaw.Complaint)
-		switch {
-		case flaw.Suggestion != "":
-			mistyped.add(item)
-			mistyped.offerCorrection(r, flaw.Text, flaw.Suggestion)
-		case flaw.IsShorthand && !r.formHas(flaw.Text):
-			// A bare name that nobody has typed here is one that the change only moves or restores.
-		default:
-			flawed.add(item + ".")
-		}
-	}
-	return slices.DeleteFunc([]*warning{flawed, mistyped}, func(w *warning) bool { return len(w.Items) == 0 })
-}
-
-// A correction is a button that replaces a mistyped address in the form.
-type correction struct {
-	Value      string // of the parameter "correct"
-	Suggestion string
-}
-
-// offerCorrection adds a button for a suggestion, provided that the mistake is in a field of the form.
-func (w *warning) offerCorrection(r *request, mistake, suggestion string) {
-	offer := correction{Value: correctionOf(mistake, suggestion), Suggestion: suggestion}
-	if len(w.Corrections) < maxWarningItems && offer.Value != "" && !slices.Contains(w.Corrections, offer) && r.formHas(mistake) {
-		w.Corrections = append(w.Corrections, offer)
-	}
-}
-
-// correctionOf returns the value of the parameter "correct" that replaces a mistake, or "" if there is none.
-func correctionOf(mistake, suggestion string) string {
-	if suggestion == "" || strings.Contains(mistake+suggestion, " ") {
-		return ""
-	}
-	return mistake + " " + suggestion
 }

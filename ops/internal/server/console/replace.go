@@ -5,8 +5,9 @@ import (
 	"fmt"
 	"net/url"
 
-	"postraft/ops/internal/server/console/wording"
+	"postraft/ops/api"
 	"postraft/ops/internal/service"
+	"postraft/ops/internal/service/people"
 	"postraft/ops/tables"
 )
 
@@ -27,7 +28,7 @@ func (*replacePage) title() string    { return "Remove or replace a recipient" }
 // replaceRecipient shows the form, previews a replacement, or carries it out.
 func replaceRecipient(r *request) (response, error) {
 	page := &replacePage{}
-	page.Old = r.field("old")
+	page.Old = r.corrected(r.field("old"))
 	page.New = r.corrected(r.field("new"))
 	page.Remove = page.New == ""
 	if page.Old == "" {
@@ -39,7 +40,7 @@ func replaceRecipient(r *request) (response, error) {
 // send submits the replacement. seen is empty for a dry run.
 func (p *replacePage) send(r *request, seen string) (service.Result, error) {
 	replacement := p.Replacement
-	// The preview has its own warning about the aliases that this deletes.
+	// The preview asks about the aliases that this deletes.
 	replacement.Force = true
 	opts := service.WriteOptions{DryRun: seen == "", If: tables.IfPreview(seen), OverrideSource: true}
 	return r.withQuorum(func(ctx context.Context) (service.Result, error) {
@@ -57,30 +58,12 @@ func (p *replacePage) preview(r *request) (*review, error) {
 		return nil, err
 	}
 	p.Skipped = result.Replaced.Skipped
-	if err := p.showResult(r, result, p.Old, p.New); err != nil {
-		return nil, err
-	}
-	p.Remarks = append(p.Remarks, p.unsearched...)
-
-	emptied := &warning{Field: "force", Confirm: "Delete the aliases that have no recipient left"}
-	for _, change := range changedEntries(r, result) {
-		if change.New == nil {
-			emptied.add(string(change.Key))
-		}
-	}
-	emptied.Title = wording.Count(len(emptied.Items)+emptied.More, "alias", "aliases") + " would have no recipient left, unless you enter a replacement"
-	p.warnIfAny(emptied)
-
-	staying := &warning{
-		Field:   "staying",
-		Title:   "This recipient may still get the mail for these addresses, which you cannot change here",
-		Confirm: "Change the others anyway",
-	}
+	var plan people.Plan
+	plan.Remarks = p.unsearched
 	for _, address := range p.Staying {
-		staying.add(address)
+		plan.Staying = append(plan.Staying, api.Place{Key: address})
 	}
-	p.warnIfAny(staying)
-	return &p.review, nil
+	return &p.review, p.showResult(r, result, plan, p.Old, p.New)
 }
 
 func (p *replacePage) commit(r *request) (response, error) {

@@ -67,12 +67,17 @@ func protectedRoutes() map[string]protectedRoute {
 		"GET /departure":    {auth.WriteSomething, removePerson},
 		"POST /departure":   {auth.WriteSomething, removePerson},
 
+		"GET /persons":       {auth.Authenticated, showRoster},
+		"POST /person/lists": {auth.WriteSomething, changeMembership},
+
 		"GET /changes/download": {auth.Authenticated, downloadChanges},
 
 		"GET /domains":         {auth.Authenticated, showDomains},
 		"GET /domain":          {auth.Authenticated, showDomain},
 		"GET /domains/new":     {auth.WriteSomething, addDomain},
 		"POST /domains/new":    {auth.WriteSomething, addDomain},
+		"GET /domains/alias":   {auth.WriteSomething, aliasDomain},
+		"POST /domains/alias":  {auth.WriteSomething, aliasDomain},
 		"GET /domains/remove":  {auth.WriteSomething, removeDomain},
 		"POST /domains/remove": {auth.WriteSomething, removeDomain},
 

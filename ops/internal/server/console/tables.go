@@ -56,7 +56,7 @@ func summarizeTables(r *request) ([]tableSummary, error) {
 		}
 		summaries = append(summaries, tableSummary{
 			Name:      name,
-			Purpose:   purposeOf(r, roles, name).Name,
+			Purpose:   describeTable(r, name, purposeOf(r, roles, name)),
 			Entries:   all.Len(),
 			Temporary: all.Narrowed(listing.Temporary).Len(),
 

@@ -4,11 +4,11 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"slices"
 
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/service"
+	"postraft/ops/internal/service/people"
 	"postraft/ops/tables"
 )
 
@@ -47,40 +47,40 @@ func undoEntry(r *request) (response, error) {
 
 func (p *undoPage) preview(r *request) (*review, error) {
 	*p = undoPage{key: p.key, index: p.index}
-	result, err := p.send(r, service.WriteOptions{DryRun: true})
+	intent, err := p.intent(r)
 	if err != nil {
 		return nil, err
 	}
-	refusal := p.showResult(r, result)
+	result, err := p.send(r, service.WriteOptions{DryRun: true, Intent: intent})
+	if err != nil {
+		return nil, err
+	}
+	if intent.Undo == people.UndoNewest {
+		result.Validation = service.Validation{} // Nobody has typed these entries now.
+	}
+	refusal := p.showResult(r, result, people.Plan{})
 	p.Kept = result.Undone.Kept
 	for _, kept := range result.Undone.KeptSample {
 		entry := fsm.NewItemEntry(kept.Key, r.Session.Item(kept.Table, kept.Key))
 		p.KeptFirst = append(p.KeptFirst, tables.Hit{Table: kept.Table, Entry: entry})
 	}
 	p.IsSingle = p.key != nil || p.Entries == 1 && p.Kept == 0
-	if refusal != nil {
+	if refusal != nil || p.IsSingle || intent.Undo == people.UndoNewest {
 		return &p.review, refusal
 	}
-	if !p.IsSingle {
-		if err := p.warnOfRemoval(r, p.Difference); err != nil {
-			return nil, err
-		}
-	}
-	return &p.review, p.dropNeedlessQuestions(r)
+	return &p.review, p.warnOfRemoval(r, p.Difference)
 }
 
-// dropNeedlessQuestions removes the warnings about what an undo is for. People are meant to get back the mail that they had. And the undo of
-// the newest change restores the tables exactly, so that only their problems are worth a question.
-func (p *undoPage) dropNeedlessQuestions(r *request) error {
+// intent says how much the undo restores. That of the newest change restores the tables exactly, so only their problems are worth a question.
+func (p *undoPage) intent(r *request) (people.Intent, error) {
 	newest, err := r.Session.Changes(tables.Filter{NoCaches: true, Limit: 1})
 	if err != nil {
-		return err
+		return people.Intent{}, err
 	}
-	isNewest := len(newest) > 0 && p.undoes(r, newest[0])
-	p.Warnings = slices.DeleteFunc(p.Warnings, func(w *warning) bool {
-		return w.Field == sharesField || isNewest && w.Problems == nil
-	})
-	return nil
+	if len(newest) > 0 && p.undoes(r, newest[0]) {
+		return people.Intent{Undo: people.UndoNewest}, nil
+	}
+	return people.Intent{Undo: people.UndoOlder}, nil
 }
 
 // undoes reports whether the page undoes the whole change of which a record is a part.

@@ -174,6 +174,21 @@ func (s Site) List() []Domain {
 	return list
 }
 
+// AliasOf returns the domain to which an entry such as "@old.example @example.com" maps a domain, or "".
+func (s Site) AliasOf(domain string) string {
+	for _, table := range s.Tables[AliasMaps] {
+		value := s.Item(table, []byte("@"+domain)).Current().Value
+		if value == nil {
+			continue
+		}
+		if target, isMapped := strings.CutPrefix(fold(string(value)), "@"); isMapped && role.IsDomain(target) {
+			return target
+		}
+		return ""
+	}
+	return ""
+}
+
 // A Share is the entries that one table has for a domain.
 type Share struct {
 	Table    string

@@ -148,22 +148,11 @@ func (p arrivalPlanner) addAliases() error {
 	return nil
 }
 
-// joinLists adds the person to both values of each list, so that the membership neither waits for an expiry nor ends with it.
 func (p arrivalPlanner) joinLists() error {
-	joined := func(list dict.Layer) []byte {
-		if list.Value == nil || slices.Contains(recipientsOf(list), p.Address) {
-			return list.Value
+	for _, list := range p.Lists {
+		if err := p.join(list, p.Address); err != nil {
+			return err
 		}
-		return []byte(string(list.Value) + ", " + p.Address)
-	}
-	for _, address := range p.Lists {
-		// The tables of virtual_alias_maps come first, in Postfix's order.
-		entries := p.entriesFor(slices.Concat(p.Tables[domains.AliasMaps], p.ListTables), address)
-		if len(entries) == 0 || !p.Writable(entries[0].Table) {
-			return api.Errorf(api.BadData, "there is no list %s that you may change; check its spelling", address)
-		}
-		list := entries[0]
-		p.set(list.Place, withValues(list.Item, joined(list.Permanent), joined(list.Temporary)))
 	}
 	return nil
 }

@@ -1,56 +1,117 @@
 package people
 
 import (
-	"regexp"
 	"slices"
+	"strings"
 
 	"postraft/ops/api"
-	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/route"
 )
 
-// Some changes are valid, and cause no problem that a check could find, but are usually a mistake. This file marks their effects, so that
-// a front end can ask first. There are three kinds of mistakes:
+// This file decides which effects of a change are surprises, and has the rules for those in which somebody gains mail. An effect says who
+// gains and who loses the mail for one address. It is a surprise if the intent of the change does not cover it. The other rules are in:
 //
-//   - Somebody gains the mail of an address that the change does not name (this file).
-//   - Strangers can reach an address that was protected from them (protection.go).
-//   - The change does not do what it is for (intent.go).
+//   - losses.go: somebody loses mail, or an address ends;
+//   - protection.go: strangers can reach an address that was protected from them;
+//   - intent.go: the change does not do what it is for;
+//   - overwrites.go and senderrules.go: what only the entries show, and who may write.
 //
 // For example, a new alias "ann@ bob@" is valid. But if Ann has a mailbox, she loses her mail to Bob, and the effect for ann@ gets the
 // caution TakesOver.
 //
-// An effect says who gains and who loses the mail for one address, both now and once temporary values have expired. The rules see only
-// the effects and the entries, so they are the same for every form. They use two versions of the tables: before.Current is the one without
-// the change, and after.Current the one with it. A hop is the first step of an address in a version: its mailbox, and the alias that applies.
-
-// withCautions returns the effects of a planned change with their cautions, and adds those that concern no recipient.
-func (c *comparison) withCautions(effects []api.Effect, intent Intent) []api.Effect {
-	review := &cautionReview{comparison: c, intent: intent, aliasOf: map[string]api.Place{}, namedUsers: map[string]bool{}}
-	var ofSenders []api.Effect
-	for _, at := range c.changedPlaces() {
-		review.indexPlace(at)
-		if c.blocksHostedDomain(at) {
-			ofSenders = append(ofSenders, api.Effect{Address: at.Key, Caution: api.BlocksDomain})
-		}
-	}
-	c.Batch(func() {
-		for i, effect := range effects {
-			effects[i].Caution = review.cautionFor(effect)
-		}
-	})
-	if intent.BlockedSender != "" && c.acceptsSender(intent.BlockedSender) {
-		ofSenders = append(ofSenders, api.Effect{Address: intent.BlockedSender, Caution: SenderAccepted})
-	}
-	return append(ofSenders, effects...)
-}
+// The rules use two versions of the tables: before.Current is the one without the change, and after.Current the one with it. A hop is the
+// first step of an address in a version: its mailbox, and the alias that applies.
 
 // A cautionReview applies the rules to the effects of one planned change.
 type cautionReview struct {
 	*comparison
 	intent Intent
 
-	aliasOf    map[string]api.Place // the changed alias of each address, which may be a deleted one
-	namedUsers map[string]bool      // the local parts for which the change writes an alias or another redirection
+	aliasOf map[string]api.Place // the changed alias of each address, which may be a deleted one
+
+	// These say what the change is meant for. A user is a local part, which also stands for its twins in alias domains.
+	redirectedUsers map[string]bool // whose mail may get other recipients
+	namedUsers      map[string]bool // whose mail may lose recipients
+	namedDomains    map[string]bool // in which all addresses may lose recipients
+
+	expectedLosers map[string]bool // see findExpectedLosers
+	expectedHeirs  []string        // the final recipients of Intent.Heirs
+}
+
+// review returns the surprises of a planned change. It sets the caution of each effect, and adds the effects that concern no recipient.
+func (c *comparison) review(effects []api.Effect, intent Intent) ([]api.Effect, []Surprise) {
+	r := c.newCautionReview(intent)
+	listedTargets := c.stillListedTargets(intent)
+	var surprises []Surprise
+	c.Batch(func() {
+		surprises = nil // Batch repeats this function until all lookups have real answers. Only the last call counts.
+		r.findExpectedLosers(effects)
+		r.expectedHeirs = r.finalRecipients(c.after, intent.Heirs)
+		for i, effect := range effects {
+			found := r.surprisesOf(effect)
+			effects[i].Caution = ""
+			if len(found) > 0 {
+				effects[i].Caution = found[0].Caution
+			}
+			surprises = append(surprises, found...)
+		}
+		surprises = append(surprises, r.surprisesOfEntries(surprises)...)
+		if intent.Person != "" {
+			for _, mailbox := range r.missedMailboxes(listedTargets) {
+				surprises = append(surprises, Surprise{Caution: MissesMailbox, Effect: api.Effect{Address: intent.Person}, Detail: mailbox})
+			}
+		}
+	})
+	// A temporary address is a surprise only in a forward. Other changes create one on purpose, as for a trade fair.
+	if len(intent.StandIns) == 0 {
+		surprises = slices.DeleteFunc(surprises, func(surprise Surprise) bool { return surprise.Caution == api.TemporaryAddress })
+	}
+	if c.Tracer == nil {
+		return effects, surprises
+	}
+
+	for _, at := range c.changedPlaces() {
+		if c.blocksHostedDomain(at) {
+			effects = append(effects, api.Effect{Address: at.Key, Caution: api.BlocksDomain})
+			surprises = append(surprises, surpriseAbout(api.BlocksDomain, at.Key))
+		}
+	}
+	for _, sender := range c.overriddenSenders() {
+		surprises = append(surprises, surpriseAbout(SenderOverridden, sender))
+	}
+	if intent.BlockedSender != "" && c.acceptsSender(c.after.Current, intent.BlockedSender) {
+		surprises = append(surprises, surpriseAbout(SenderAccepted, intent.BlockedSender))
+	}
+	if intent.RemovedDomain != "" && c.StaysHosted(intent.RemovedDomain) {
+		surprises = append(surprises, surpriseAbout(StaysHosted, intent.RemovedDomain))
+	}
+	return effects, surprises
+}
+
+func surpriseAbout(caution api.Caution, address string) Surprise {
+	return Surprise{Caution: caution, Effect: api.Effect{Address: address}}
+}
+
+func (c *comparison) newCautionReview(intent Intent) *cautionReview {
+	r := &cautionReview{
+		comparison:      c,
+		intent:          intent,
+		aliasOf:         map[string]api.Place{},
+		redirectedUsers: map[string]bool{},
+		namedUsers:      map[string]bool{},
+		namedDomains:    map[string]bool{},
+	}
+	for _, at := range c.changedPlaces() {
+		r.indexAlias(at)
+		if len(intent.Leaving) == 0 {
+			r.nameKey(at)
+		}
+	}
+	for _, address := range intent.Named {
+		r.redirectedUsers[userOf(address)] = true
+		r.namedUsers[userOf(address)] = true
+	}
+	return r
 }
 
 // storedValue returns the value that an entry has without the change, or nil.
@@ -63,15 +124,25 @@ func (c *comparison) plannedValue(at api.Place) []byte {
 	return c.after[at].Current().Value
 }
 
-// indexPlace adds a changed entry to aliasOf and namedUsers.
-func (r *cautionReview) indexPlace(at api.Place) {
-	isWritten := r.plannedValue(at) != nil
-	if isWritten && slices.Contains(r.ForwardingTables(), at.Table) {
-		r.namedUsers[userOf(at.Key)] = true
+// nameKey records that the change is meant for the address or the domain of a changed entry.
+func (r *cautionReview) nameKey(at api.Place) {
+	isRedirection := r.plannedValue(at) != nil && slices.Contains(r.ForwardingTables(), at.Table)
+	if isRedirection {
+		r.redirectedUsers[userOf(at.Key)] = true
 	}
+	r.namedUsers[userOf(at.Key)] = true
+	// A new catch-all is meant for the unlisted addresses only, whereas a rule or a deletion is meant for the whole domain.
+	if !isUserAddress(at.Key) && !isRedirection {
+		r.namedDomains[strings.TrimPrefix(at.Key, "@")] = true
+	}
+}
+
+// indexAlias adds a changed entry to aliasOf, if it is an alias.
+func (r *cautionReview) indexAlias(at api.Place) {
 	if !slices.Contains(r.ListTables, at.Table) {
 		return
 	}
+	isWritten := r.plannedValue(at) != nil
 	address := r.addressOf(at)
 	// If an alias moves to another table, the written entry takes precedence over the deleted one.
 	if _, isIndexed := r.aliasOf[address]; isWritten || !isIndexed {
@@ -79,23 +150,56 @@ func (r *cautionReview) indexPlace(at api.Place) {
 	}
 }
 
-// cautionFor returns the most specific caution that applies to an effect, or "".
-func (r *cautionReview) cautionFor(effect api.Effect) api.Caution {
+// surprisesOf applies the rules to one effect. The most specific surprise comes first.
+func (r *cautionReview) surprisesOf(effect api.Effect) []Surprise {
+	var found []Surprise
+	add := func(caution api.Caution, about api.Effect) {
+		found = append(found, Surprise{Caution: caution, Effect: about})
+	}
 	switch {
 	case r.takesOver(effect):
-		return api.TakesOver
+		add(api.TakesOver, effect)
 	case r.createsTemporaryAddress(effect.Address):
-		return api.TemporaryAddress
-	case r.losesProtection(effect.Address):
-		return api.Unprotected
-	case effect.Unknown:
-		return ""
+		add(api.TemporaryAddress, effect)
+	}
+	isExplained := len(found) > 0 || effect.Unknown
+	if r.losesProtection(effect.Address) {
+		add(api.Unprotected, effect)
+	}
+	if isExplained {
+		return found
+	}
+
+	if caution := r.cautionForShift(effect); caution != "" {
+		add(caution, effect)
+		return found
+	}
+	// An effect describes a stranger's message, unless no stranger has reached anybody before. If the change only now keeps strangers
+	// out, that hides what it does to the mail of the site's own senders.
+	if effect.Now.Internal && len(effect.Now.Recipients) == 0 {
+		own := r.compareForOwnSender(effect.Address)
+		if caution := r.cautionForShift(own); caution != "" {
+			add(caution, own)
+		}
+	}
+	return found
+}
+
+// cautionForShift returns the most specific caution for who gains and who loses the mail of an address, or "".
+func (r *cautionReview) cautionForShift(effect api.Effect) api.Caution {
+	switch {
 	case r.missesIntent(effect):
 		return api.Ineffective
 	case r.leavesSite(effect):
 		return api.LeavesSite
+	case r.intent.Undo != NoUndo:
+		return ""
 	case r.sharesMail(effect), r.passesStandIn(effect):
 		return api.SharesMail
+	case r.endsAddress(effect):
+		return EndsAddress
+	case r.losesMail(effect):
+		return LosesMail
 	default:
 		return ""
 	}
@@ -143,13 +247,12 @@ func (r *cautionReview) createsTemporaryAddress(address string) bool {
 // gina@ also applies to payroll@ if Gina is on that list.
 func (r *cautionReview) sharesMail(effect api.Effect) bool {
 	address := effect.Address
-	isIntended := r.namedUsers[userOf(address)] || slices.Contains(r.intent.Diverted, address)
+	isIntended := r.redirectedUsers[userOf(address)] || slices.Contains(r.intent.Diverted, address)
 	if isIntended {
 		return false
 	}
-	hadRecipients := len(effect.Now.Loses) > 0 || len(effect.Now.Recipients) > len(effect.Now.Gains)
 	leadsToChangedAddress := r.referrers[address]
-	if !hadRecipients && !leadsToChangedAddress {
+	if !hadRecipients(effect) && !leadsToChangedAddress {
 		return false // The change only makes the address valid, as when a domain is added or a block is lifted.
 	}
 	isStranger := func(gainer string) bool { return !r.isEntitled(gainer, address) }
@@ -165,9 +268,12 @@ func newRecipientsOf(effect api.Effect) []string {
 }
 
 // isEntitled reports whether a recipient who gains the mail of an address has been its addressee all along. That is so for the mailbox
-// of the address itself, for a person under their new name, and for a mailbox whose forward the change ends.
+// of the address itself, for a person under their new name, for an heir, and for a mailbox whose forward the change ends.
 func (r *cautionReview) isEntitled(gainer, address string) bool {
 	mailbox := r.withoutExtension(gainer)
+	if slices.Contains(r.expectedHeirs, gainer) || slices.Contains(r.expectedHeirs, mailbox) {
+		return true
+	}
 	if userOf(gainer) == userOf(address) || gainer == r.intent.NewName || mailbox == r.intent.NewName {
 		return true
 	}
@@ -202,22 +308,4 @@ func (d *Directory) isInUse(version Version, hop route.Hop) bool {
 	}
 	isInAliasDomain := hop.KeepsUser && len(hop.Next) == 1 // as with "@old.example @example.com"
 	return isInAliasDomain && exists(d.hop(version, hop.Next[0]))
-}
-
-// refusingAction matches the actions of access(5) that keep mail from being delivered.
-var refusingAction = regexp.MustCompile(`(?i)^(reject|discard|defer|hold|[45]\d\d\s+\S+)(\s|$)`)
-
-// blocksHostedDomain reports whether the change refuses all mail from or for one of the site's own domains. No trace could show all of
-// that, because each service and each kind of client has its own restrictions.
-func (c *comparison) blocksHostedDomain(at api.Place) bool {
-	if !slices.ContainsFunc(c.Uses[at.Table], isAddressAccess) || !refusingAction.Match(c.plannedValue(at)) {
-		return false
-	}
-	wasRefused := refusingAction.Match(c.storedValue(at))
-	return !wasRefused && c.isHosted(at.Key)
-}
-
-func isAddressAccess(use catalog.Use) bool {
-	keys := catalog.Of(use).Keys
-	return keys == catalog.SenderKeys || keys == catalog.RecipientKeys
 }

@@ -71,7 +71,12 @@ func (e Departure) Plan(d *Directory) (Plan, error) {
 	p.reportRemainders()
 
 	plan := p.finish()
-	plan.Intent = Intent{Diverted: p.person.allAddresses()}
+	plan.Intent = Intent{
+		Person:   e.Address,
+		Diverted: p.person.allAddresses(),
+		Leaving:  p.person.owners.roots,
+		Named:    slices.Concat(p.person.owners.roots, p.HandOver),
+	}
 	plan.Logins = p.likelyLogins()
 	plan.Revoke = e.RevokeTokens
 	if len(plan.Edits) == 0 && len(plan.Revoke) == 0 {

@@ -58,6 +58,9 @@ type Directory struct {
 	// if there are no such tables, or if the caller may not list them.
 	OutsideAliases func() Listing
 
+	// HasClosedAliases is true if there are such tables, but the caller may not list them.
+	HasClosedAliases bool
+
 	// TriesOnlyListedAliases limits the lookups in those tables to the known keys. Otherwise the members of all aliases are tried too,
 	// which finds aliases in a database, but can take thousands of lookups.
 	TriesOnlyListedAliases bool

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"postraft/dict"
 	"postraft/ops/api"
@@ -49,6 +50,8 @@ type comparison struct {
 	searched  int                 // the entries read so far; see maxSearchedEntries
 	tested    int                 // the addresses tested for a protection so far; see maxTestedForProtection
 	isPartial bool                // some affected addresses may have been left out
+
+	expiries map[string]time.Time // see Outlook.Expiries
 }
 
 func (d *Directory) newComparison(before, after Draft) *comparison {
@@ -59,33 +62,15 @@ func (d *Directory) newComparison(before, after Draft) *comparison {
 		seen:      map[string]bool{},
 		referrers: map[string]bool{},
 		leadsTo:   map[string][]string{},
+		expiries:  map[string]time.Time{},
 	}
-}
-
-// Effects returns the addresses whose mail a planned change sends elsewhere, and those that deserve a caution. They are sorted.
-// isPartial is true if there may be more.
-func (d *Directory) Effects(ctx context.Context, draft Draft, intent Intent) (effects []api.Effect, isPartial bool) {
-	if d.Tracer == nil {
-		return nil, false
-	}
-	c := d.newComparison(nil, draft)
-	effects = c.withCautions(c.run(ctx), intent)
-	return notable(effects), c.isPartial || ctx.Err() != nil
-}
-
-// PastEffects is Effects for a change that has been committed, and has no cautions. before and after have the items of the changed
-// entries.
-func (d *Directory) PastEffects(ctx context.Context, before, after Draft) (effects []api.Effect, isPartial bool) {
-	if d.Tracer == nil {
-		return nil, false
-	}
-	c := d.newComparison(before, after)
-	effects = c.run(ctx)
-	return notable(effects), c.isPartial || ctx.Err() != nil
 }
 
 // run takes the three steps, and returns an effect for each address that it has traced.
 func (c *comparison) run(ctx context.Context) []api.Effect {
+	if c.Tracer == nil {
+		return nil
+	}
 	for _, at := range c.changedPlaces() {
 		if slices.ContainsFunc(c.Uses[at.Table], decidesByRecipient) {
 			c.addKey(at)
@@ -122,7 +107,7 @@ func notable(effects []api.Effect) []api.Effect {
 func markTwins(effects []api.Effect) {
 	originals := map[string]string{}
 	for i, effect := range effects {
-		if !isUserAddress(effect.Address) || effect.Caution == SenderAccepted {
+		if !isUserAddress(effect.Address) {
 			continue
 		}
 		likeness := fmt.Sprint(userOf(effect.Address), effect.Unknown, effect.Now, permanentShift(effect))
@@ -134,7 +119,7 @@ func markTwins(effects []api.Effect) {
 	}
 }
 
-// CanHaveEffects reports whether Effects looks at the entries of a table with this use.
+// CanHaveEffects reports whether an Outlook looks at the entries of a table with this use.
 func CanHaveEffects(use catalog.Use) bool {
 	return decidesByRecipient(use) || isAddressAccess(use)
 }
@@ -158,6 +143,7 @@ func (c *comparison) add(address string) {
 	}
 	c.seen[address] = true
 	c.pending = append(c.pending, address)
+	c.outsideAliases() // This also finds the alias domains in those tables.
 	for _, form := range c.aliasDomainForms(address) {
 		c.leadsTo[form] = append(c.leadsTo[form], address)
 		c.add(form)

@@ -295,7 +295,7 @@ func TestDirectory_PlanForward(t *testing.T) {
 			entries: "users carol-ann@x.test OK; users carol-jo@open.test OK",
 			event:   holiday(carol),
 			edits:   "virtual carol@x.test ~erin; virtual carol-ann@x.test carol-ann@x.test",
-			report:  "Remarks:[]",
+			report:  "Doubts:[]",
 		},
 		"a namesake with a bare alias": {
 			entries: "users carol-ann@x.test OK; virtual carol-ann dave",

@@ -54,16 +54,17 @@ func (r *cautionReview) isList(address string) bool {
 	if _, isWritten := r.writtenAlias(address); !isWritten || slices.Contains(r.intent.Diverted, address) {
 		return false
 	}
-	if slices.Contains(r.intent.JoinedLists, address) {
-		return true
-	}
 	hop := r.hop(r.before.Permanent, address)
-	return hop.HasOwnAlias() && hop.Mailbox != route.MailboxListed && len(hop.Next) > 1 && !slices.Contains(hop.Next, address)
+	isPerson := hop.Mailbox == route.MailboxListed || slices.Contains(hop.Next, address)
+	if isPerson || !r.redirectedUsers[userOf(address)] && !r.redirectedUsers[userOf(hop.Key)] {
+		return false
+	}
+	return slices.Contains(r.intent.JoinedLists, address) || hop.HasOwnAlias() && len(hop.Next) > 1
 }
 
 // isNicknameOf reports whether an address is another spelling of a person's name, and leads only to that person.
 func (r *cautionReview) isNicknameOf(address, person string) bool {
-	return address != person && SharesName(address, person) && slices.Contains(r.soleWay(address), person)
+	return address != person && isSpellingOf(address, person) && slices.Contains(r.soleWay(address), person)
 }
 
 // soleWay returns the addresses through which the mail for an address passes as long as there is neither a mailbox nor a second recipient.
@@ -80,16 +81,35 @@ func (d *Directory) soleWay(address string) []string {
 	}
 }
 
-// SharesName reports whether the local part of an address has a part of a person's name, as anna@ and aberg@ do of anna.berg@.
-func SharesName(address, person string) bool {
-	wordsOf := func(address string) []string {
-		return strings.FieldsFunc(userOf(address), func(c rune) bool { return !unicode.IsLetter(c) && !unicode.IsDigit(c) })
+// isSpellingOf reports whether the local part of an address is a way to write a person's name. For anna.berg@, that holds for anna@, berg@,
+// aberg@, berg.anna@ and her previous name anna.lind@. It does not hold for tom.berg@ or tberg@, which she may have inherited.
+func isSpellingOf(address, person string) bool {
+	words := wordsOf(address)
+	names := wordsOf(person)
+	if len(words) == 0 || len(names) == 0 {
+		return false
 	}
-	for _, name := range wordsOf(person) {
-		isWord := len(name) > 1 && slices.Contains(wordsOf(address), name)
-		if isWord || len(name) >= minEmbeddedName && strings.Contains(userOf(address), name) {
+	if len(names[0]) > 1 && words[0] == names[0] {
+		return true
+	}
+	for _, name := range names {
+		isWord := len(name) > 1 && slices.Contains(words, name)
+		before, after, isEmbedded := strings.Cut(strings.Join(words, ""), name)
+		if !isWord && (len(name) < minEmbeddedName || !isEmbedded) {
+			continue
+		}
+		// What surrounds the name must be the start of another one. If the person's address has no other, it can be anything.
+		fits := func(rest string) bool {
+			return slices.ContainsFunc(names, func(other string) bool { return strings.HasPrefix(other, rest) || strings.HasPrefix(rest, other) })
+		}
+		if len(names) == 1 || fits(before) && fits(after) {
 			return true
 		}
 	}
 	return false
+}
+
+// wordsOf returns the words in the local part of an address.
+func wordsOf(address string) []string {
+	return strings.FieldsFunc(userOf(address), func(c rune) bool { return !unicode.IsLetter(c) && !unicode.IsDigit(c) })
 }

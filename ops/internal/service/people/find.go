@@ -49,7 +49,7 @@ func (d *Directory) findByIdentity(id identity) Person {
 
 	person.IsInUse = d.isInUse(Draft(nil).Permanent, d.permanentHop(person.Address))
 	if d.outsideAliases().isPartial {
-		person.Remarks = append(person.Remarks, "Not all aliases in pattern tables, local files and databases could be followed.")
+		person.Remarks = append(person.Remarks, UnsearchedLists)
 	}
 	return person
 }

@@ -163,11 +163,10 @@ func ownTransport(tracer route.Tracer, address string) (transport string, isKnow
 // copySettings gives the new address the transport, blind copies, access rules and logins of the old one. That one keeps them, because
 // Postfix applies most of them before it expands an alias. A block is copied too, or a change of name would be a way around it.
 func (p *namePlanner) copySettings() {
-	for _, entry := range p.settingsOf(p.from) {
-		at := api.Place{Table: entry.Table, Key: p.to}
-		if p.planned(at).Current().Value == nil && !p.rewritesToOwnAddress(entry) {
-			p.set(at, entry.Item)
-			p.reportBlock(entry)
+	for _, setting := range p.settingsToRename(p.from, p.to) {
+		if !p.rewritesToOwnAddress(setting.Entry) {
+			p.set(setting.renamed, setting.Item)
+			p.reportBlock(setting.Entry)
 		}
 	}
 	if p.HasHiddenTables {
@@ -179,7 +178,10 @@ func (p *namePlanner) copySettings() {
 func (p *namePlanner) reportBlock(setting Entry) {
 	value := setting.Current().Value
 	if refusingAction.Match(value) || isDeliberateBlock(value) {
-		p.remark("The table " + setting.Table + " blocks " + p.from + ". A change of name copies that block to " + p.to + ".")
+		remark := "The table " + setting.Table + " blocks " + p.from + ". A change of name copies that block to " + p.to + "."
+		if !slices.Contains(p.report.Remarks, remark) {
+			p.remark(remark)
+		}
 	}
 }
 

@@ -101,7 +101,7 @@ func (p *planner) protectiveAlias(namesake string) string {
 }
 
 // PlanForward completes the edit for a temporary alias by those that protect the namesakes of its address. The forward is the first edit of
-// the plan, and the remarks say who may remain unprotected.
+// the plan, and its doubts say who may remain unprotected.
 func (d *Directory) PlanForward(forward tables.Edit) Plan {
 	p := d.newPlanner()
 	at := api.Place{Table: forward.Table, Key: string(forward.Key)}
@@ -117,24 +117,9 @@ func (d *Directory) PlanForward(forward tables.Edit) Plan {
 	}
 	plan := p.finish()
 	plan.Edits = slices.Insert(plan.Edits, 0, forward)
-	plan.Intent = Intent{Diverted: []string{address}}
-	d.Batch(func() { plan.MissedMailbox = d.mailboxBehind(address) })
+	plan.Intent = Intent{Person: address, Diverted: []string{address}, Added: []api.Place{at}}
+	plan.Doubts, plan.Remarks = plan.Remarks, nil
 	return plan
-}
-
-// mailboxBehind returns the listed mailbox that is the only recipient of an alias, or "".
-func (d *Directory) mailboxBehind(address string) string {
-	way := d.soleWay(address)
-	if len(way) == 0 {
-		return ""
-	}
-	last := d.permanentHop(way[len(way)-1])
-	// Nobody writes to the UNIX account bob@localhost, to which bob@example.com delivers.
-	isOwnAccount := last.IsLocal && userOf(last.Address) == userOf(address)
-	if last.Mailbox != route.MailboxListed || isOwnAccount || last.Address == d.withoutExtension(address) {
-		return ""
-	}
-	return last.Address
 }
 
 // spareFromForward protects one namesake. It prefers a permanent alias, which still holds if somebody extends the forward.

@@ -3,6 +3,7 @@ package people
 import (
 	"slices"
 
+	"postraft/dict"
 	"postraft/ops/api"
 )
 
@@ -58,6 +59,16 @@ func (p *Person) ownerOf(recipient string) owner {
 // has reports whether a recipient is one of the person's addresses.
 func (p *Person) has(recipient string) bool {
 	return p.ownerOf(recipient) == thePerson
+}
+
+// replacedIn returns a list with another address in the place of the person. An empty replacement only removes the person.
+func (p *Person) replacedIn(list dict.Layer, replacement string) []byte {
+	return rewriteList(list, func(recipient string) string {
+		if p.has(recipient) {
+			return replacement
+		}
+		return recipient
+	})
 }
 
 // mayHave reports whether a recipient may be the person, but a table that cannot be read decides it.

@@ -26,7 +26,7 @@ import (
 //
 // Invariant: no change is dropped silently. It becomes an edit, or its place is reported as staying unchanged.
 
-// An Event is an Arrival, a NameChange or a Departure, as a form or a program has sent it.
+// An Event is a change such as an Arrival, a NameChange or a Departure, as a form or a program has sent it.
 type Event interface {
 	// Plan validates the event, and returns what it changes. It writes nothing.
 	Plan(*Directory) (Plan, error)
@@ -40,8 +40,8 @@ type Plan struct {
 	// Intent says what the edits are for, so that a preview can tell whether they achieve it.
 	Intent Intent
 
-	// MissedMailbox is set if a forward is for a nickname such as bob@. It is the person's mailbox, whose own mail is not forwarded.
-	MissedMailbox string
+	// Doubts say in complete sentences whose mail the edits may move too, although no trace can show it.
+	Doubts []string
 
 	// Logins are the names that a token of a departing person can have. Revoke has the names of the tokens to revoke.
 	Logins []string

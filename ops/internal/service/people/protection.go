@@ -3,7 +3,6 @@ package people
 import (
 	"slices"
 
-	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/route"
 )
 
@@ -23,31 +22,45 @@ const (
 	maxTestedForProtection = 500
 )
 
-// losesProtection reports whether the change lets strangers write through an address to recipients who are protected from them.
+// losesProtection reports whether the change lets strangers write through an address to recipients who are protected from them, now or
+// once temporary values have expired.
 func (r *cautionReview) losesProtection(address string) bool {
-	if !r.isOpen(r.after.Current, address) {
+	if r.exposes(r.before.Current, r.after.Current, address) {
+		return true
+	}
+	_, dependsOnExpiry := r.expiries[address]
+	return dependsOnExpiry && r.exposes(r.before.Permanent, r.after.Permanent, address)
+}
+
+// exposes is losesProtection for two versions of the tables.
+func (r *cautionReview) exposes(before, after Version, address string) bool {
+	if !r.isOpen(after, address) {
 		return false
 	}
-	if r.isProtected(r.before.Current, address) {
+	if r.isProtected(before, address) {
 		return true
 	}
 	if address == r.intent.NewName {
-		return r.isProtected(r.before.Current, r.intent.OldName)
+		return r.isProtected(before, r.intent.OldName)
 	}
-	return slices.ContainsFunc(r.exposedRecipients(address), func(recipient string) bool {
+	if r.intent.NewName != "" && slices.Contains(r.allAliasDomainForms(r.intent.NewName), address) {
+		oldTwin := userOf(r.intent.OldName) + "@" + domainOf(address)
+		return r.isProtected(before, oldTwin) || r.isProtected(before, r.intent.OldName) && !r.isOpen(before, oldTwin)
+	}
+	return slices.ContainsFunc(r.exposedRecipients(before, after, address), func(recipient string) bool {
 		// A domain that is closed as a whole, such as localhost, is meant to be reached through aliases.
-		return r.isProtected(r.after.Current, recipient) && !r.isRefusedByRule(r.after.Current, "@"+domainOf(recipient))
+		return r.isProtected(after, recipient) && !r.isRefusedByRule(after, "@"+domainOf(recipient))
 	})
 }
 
 // exposedRecipients returns the first recipients of an open address that it did not expose to strangers before the change.
-func (r *cautionReview) exposedRecipients(address string) []string {
-	hop := r.hop(r.after.Current, traceable(address))
+func (r *cautionReview) exposedRecipients(before, after Version, address string) []string {
+	hop := r.hop(after, traceable(address))
 	exposed := hop.Next
-	if r.isOpen(r.before.Current, address) {
-		old := r.hop(r.before.Current, traceable(address)).Next
+	if r.isOpen(before, address) {
+		old := r.hop(before, traceable(address)).Next
 		// A new rule for board@example.com is of no use while board@old.example stays open.
-		if hop.KeepsUser && len(old) == 1 && !r.isProtected(r.before.Current, old[0]) {
+		if hop.KeepsUser && len(old) == 1 && !r.isProtected(before, old[0]) {
 			old = nil
 		}
 		exposed = without(hop.Next, distinct(old))
@@ -78,8 +91,7 @@ func (c *comparison) addProtectedTwins(atDomain string) {
 // mayBeProtectedIn returns the addresses of a domain that have an access rule, and then its aliases, for which a pattern or a file may
 // have one.
 func (c *comparison) mayBeProtectedIn(domain string) []string {
-	hasRecipientKeys := func(use catalog.Use) bool { return catalog.Of(use).Keys == catalog.RecipientKeys }
-	tables := slices.Concat(c.tablesWhere(hasRecipientKeys), c.ListTables)
+	tables := slices.Concat(c.tablesWhere(isRecipientAccess), c.ListTables)
 	if !c.reserveSearch(tables) {
 		return nil
 	}

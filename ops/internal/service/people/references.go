@@ -1,6 +1,7 @@
 package people
 
 import (
+	"bytes"
 	"slices"
 	"strings"
 
@@ -20,6 +21,9 @@ const (
 
 	// maxSweptEntries is the size up to which the members of a table are among those addresses.
 	maxSweptEntries = 20_000
+
+	// maxTriedDomains limits the domains that are tried in those tables.
+	maxTriedDomains = 50
 )
 
 // mentioning returns the entries of the forwarding tables whose key or recipients have a stem.
@@ -64,7 +68,25 @@ func (d *Directory) aliasDomainForms(address string) []string {
 	for _, atDomain := range d.aliasDomains[domainOf(address)] {
 		forms = append(forms, userOf(address)+atDomain)
 	}
+	if d.outside != nil {
+		for _, domain := range d.outside.aliasDomains[domainOf(address)] {
+			forms = append(forms, userOf(address)+"@"+domain)
+		}
+	}
 	return forms
+}
+
+// allAliasDomainForms is aliasDomainForms, but also follows a domain that is mapped to an alias domain.
+func (d *Directory) allAliasDomainForms(address string) []string {
+	forms := []string{address}
+	for i := 0; i < len(forms); i++ {
+		for _, form := range d.aliasDomainForms(forms[i]) {
+			if !slices.Contains(forms, form) {
+				forms = append(forms, form)
+			}
+		}
+	}
+	return forms[1:]
 }
 
 // findAliasDomains indexes the entries such as "@old.example @example.com". It returns their keys by target domain, and never nil.
@@ -85,6 +107,13 @@ func (d *Directory) findAliasDomains() map[string][]string {
 type outsideIndex struct {
 	byStem    map[string][]route.Hop // by the stem of each recipient
 	isPartial bool                   // some addresses were not tried, or got no answer
+
+	aliasDomains map[string][]string // the domains that are mapped to another as a whole, by that other domain
+}
+
+// HasUnsearchableLists reports whether Postfix has a table of aliases whose keys the caller cannot list, such as a database.
+func (d *Directory) HasUnsearchableLists() bool {
+	return d.OutsideAliases != nil && d.OutsideAliases().IsPartial || d.HasClosedAliases
 }
 
 // outsideAliases returns the index. The first call builds it, and must not be made inside Batch.
@@ -98,7 +127,7 @@ func (d *Directory) outsideAliases() *outsideIndex {
 	}
 
 	listed := d.OutsideAliases()
-	addresses := listed.Keys
+	addresses := slices.Clone(listed.Keys)
 	skipsTable := listed.IsPartial
 	for _, table := range d.ForwardingTables() {
 		if d.TriesOnlyListedAliases || d.Size(table) > maxSweptEntries {
@@ -109,9 +138,42 @@ func (d *Directory) outsideAliases() *outsideIndex {
 			addresses = append(addresses, allRecipientsOf(item)...)
 		}
 	}
-	d.Batch(func() { d.outside = d.lookUpOutside(slices.Clone(addresses)) })
+	hosted := d.someHostedDomains()
+	d.Batch(func() {
+		d.outside = d.lookUpOutside(slices.Clone(addresses))
+		d.outside.aliasDomains = d.outsideAliasDomains(hosted)
+	})
 	d.outside.isPartial = d.outside.isPartial || skipsTable
 	return d.outside
+}
+
+// someHostedDomains returns up to maxTriedDomains of the domains that main.cf or a table of domains lists.
+func (d *Directory) someHostedDomains() []string {
+	names := slices.Clone(d.Configured)
+	for _, table := range d.DomainTables() {
+		if d.Size(table) > maxSweptEntries {
+			continue
+		}
+		for key := range d.Entries(table) {
+			if !bytes.ContainsRune(key, '@') && bytes.ContainsRune(key, '.') {
+				names = append(names, string(key))
+			}
+		}
+	}
+	return distinct(names[:min(len(names), maxTriedDomains)])
+}
+
+// outsideAliasDomains returns those of some domains that an outside table maps to another as a whole, by that other domain.
+func (d *Directory) outsideAliasDomains(candidates []string) map[string][]string {
+	byTarget := map[string][]string{}
+	for _, domain := range candidates {
+		hop := d.permanentHop(anyUser + "@" + domain)
+		if d.isOutside(hop) && len(hop.Next) == 1 && userOf(hop.Next[0]) == anyUser && domainOf(hop.Next[0]) != domain {
+			target := domainOf(hop.Next[0])
+			byTarget[target] = append(byTarget[target], domain)
+		}
+	}
+	return byTarget
 }
 
 // lookUpOutside tries some addresses, and those to which they lead.

@@ -18,7 +18,7 @@ import (
 // removePerson applies these rules. The deletions come last, because a blind copy can have the person as both key and recipient.
 func (p *departurePlanner) removePerson() {
 	for _, entry := range slices.Concat(p.person.Lists, p.person.Colleagues, p.person.Copies) {
-		p.set(entry.Place, withValues(entry.Item, p.replacedIn(entry.Permanent, ""), p.replacedIn(entry.Temporary, "")))
+		p.set(entry.Place, withValues(entry.Item, p.person.replacedIn(entry.Permanent, ""), p.person.replacedIn(entry.Temporary, "")))
 	}
 	for _, forward := range p.person.StandsIn {
 		p.passToHeir(forward)
@@ -34,23 +34,13 @@ func (p *departurePlanner) removePerson() {
 	}
 }
 
-// replacedIn returns a list with another address in the place of the person. An empty replacement only removes the person.
-func (p *departurePlanner) replacedIn(list dict.Layer, replacement string) []byte {
-	return rewriteList(list, func(recipient string) string {
-		if p.person.has(recipient) {
-			return replacement
-		}
-		return recipient
-	})
-}
-
 // passToHeir redirects somebody's temporary forward to the person.
 func (p *departurePlanner) passToHeir(forward Entry) {
 	heir := p.heir()
 	if heir == p.addressOf(forward.Place) {
 		heir = "" // Nobody stands in for themselves.
 	}
-	p.set(forward.Place, withValues(forward.Item, forward.Permanent.Value, p.replacedIn(forward.Temporary, heir)))
+	p.set(forward.Place, withValues(forward.Item, forward.Permanent.Value, p.person.replacedIn(forward.Temporary, heir)))
 }
 
 // returnToMailbox makes sure that a colleague gets their own mail once their forward is deleted. If that forward has hidden a catch-all or an
@@ -75,7 +65,7 @@ func (p *departurePlanner) uncoversAlias(address string) bool {
 
 func (p *departurePlanner) handOverOrDelete(alias Entry) {
 	if slices.Contains(p.HandOver, alias.Key) {
-		p.set(alias.Place, withValues(alias.Item, []byte(p.Successor), p.replacedIn(alias.Temporary, p.Successor)))
+		p.set(alias.Place, withValues(alias.Item, []byte(p.Successor), p.person.replacedIn(alias.Temporary, p.Successor)))
 		return
 	}
 	p.set(alias.Place, dict.Item{})

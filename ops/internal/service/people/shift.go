@@ -1,8 +1,10 @@
 package people
 
 import (
+	"cmp"
 	"slices"
 	"strings"
+	"time"
 
 	"postraft/dict"
 	"postraft/ops/api"
@@ -28,7 +30,8 @@ func traceable(address string) string {
 
 // compare returns the effect of the change on an address, without a caution.
 func (c *comparison) compare(address string) api.Effect {
-	now, isKnownNow := c.traceShift(address, c.before.Current, c.after.Current)
+	var expiry expiryFinder
+	now, isKnownNow := c.traceShift(address, expiry.watching(c.before), expiry.watching(c.after))
 	later, isKnownLater := c.traceShift(address, c.before.Permanent, c.after.Permanent)
 	if !isKnownNow || !isKnownLater {
 		return api.Effect{Address: address, Unknown: true}
@@ -36,8 +39,46 @@ func (c *comparison) compare(address string) api.Effect {
 	effect := api.Effect{Address: address, Now: now}
 	if !slices.Equal(now.Recipients, later.Recipients) || !slices.Equal(now.Gains, later.Gains) || !slices.Equal(now.Loses, later.Loses) {
 		effect.AfterExpiry = &later
+		c.expiries[address] = cmp.Or(expiry.ofChange, expiry.ofOthers)
 	}
 	return effect
+}
+
+// An expiryFinder notes when the temporary values on the way of a message end. If the change has one, that is the one to tell about.
+type expiryFinder struct {
+	ofChange time.Time // of the last drafted value that a trace has found
+	ofOthers time.Time // the latest of the stored values
+}
+
+// watching returns the current version of a draft, whose lookups the finder observes.
+func (f *expiryFinder) watching(draft Draft) Version {
+	return func(table, key string, stored dict.Item) []byte {
+		drafted, isDrafted := draft[api.Place{Table: table, Key: key}]
+		switch {
+		case drafted.IsTemporary():
+			f.ofChange = drafted.Expires
+		case !isDrafted && stored.Expires.After(f.ofOthers):
+			f.ofOthers = stored.Expires
+		}
+		return draft.Current(table, key, stored)
+	}
+}
+
+// compareForOwnSender is compare for a message that is submitted on the relay.
+func (c *comparison) compareForOwnSender(address string) api.Effect {
+	shift := func(oldVersion, newVersion Version) api.Shift {
+		return shiftBetween(recipientsForLocalSender(c.Tracer(oldVersion), address), recipientsForLocalSender(c.Tracer(newVersion), address))
+	}
+	return api.Effect{
+		Address:     address,
+		Now:         shift(c.before.Current, c.after.Current),
+		AfterExpiry: new(shift(c.before.Permanent, c.after.Permanent)),
+	}
+}
+
+// hadRecipients reports whether anybody has got the mail for an address before the change.
+func hadRecipients(effect api.Effect) bool {
+	return len(effect.Now.Loses) > 0 || len(effect.Now.Recipients) > len(effect.Now.Gains)
 }
 
 // traceShift compares who gets a message for an address in two versions of the tables. isKnown is false if either trace is inconclusive.

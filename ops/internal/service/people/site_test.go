@@ -37,7 +37,8 @@ recipient_bcc_maps = proxy:raft:bcc
 transport_maps = proxy:raft:transport
 sender_canonical_maps = proxy:raft:canonical
 smtpd_sender_login_maps = proxy:raft:logins
-smtpd_sender_restrictions = check_sender_access proxy:raft:senders
+smtpd_sender_restrictions = check_sender_access proxy:raft:senders, check_sender_access proxy:raft:partners
+smtpd_recipient_restrictions = check_recipient_access proxy:raft:guards, check_recipient_access inline:{fixed@old.test=REJECT}
 `
 
 type noSources struct{ service.Sources }
@@ -70,7 +71,7 @@ func newSite(t testing.TB) site {
 
 // reset leaves the mailboxes of carol, dave and erin, and the given entries; see parseEdits.
 func (s site) reset(t testing.TB, entries string) {
-	for _, table := range []string{"virtual", "users", "bcc", "transport", "logins", "senders", "canonical"} {
+	for _, table := range []string{"virtual", "users", "bcc", "transport", "logins", "senders", "canonical", "partners", "guards"} {
 		opstest.Import(t, s.Node(), table, opstest.Pairs())
 		var temporary []tables.Edit
 		stored, _ := s.Node().FSM().State().Table(table)
@@ -147,7 +148,7 @@ func checkPlans(t *testing.T, cases map[string]planCase) {
 		if got, want := describeEdits(plan.Edits), describeEdits(parseEdits(c.edits)); !slices.Equal(got, want) {
 			t.Errorf("%s: the edits are\n%q, want\n%q", name, got, want)
 		}
-		if got := fmt.Sprintf("%+v", plan.PersonReport); !strings.Contains(got, c.report) {
+		if got := fmt.Sprintf("%+v Doubts:%v", plan.PersonReport, plan.Doubts); !strings.Contains(got, c.report) {
 			t.Errorf("%s: the report %s lacks %q", name, got, c.report)
 		}
 	}

@@ -3,6 +3,7 @@ package wording
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"postraft/ops/api"
 )
@@ -12,48 +13,41 @@ import (
 // maxNamedRecipients is how many recipients a sentence names.
 const maxNamedRecipients = 10
 
-// Confirmation says where the mail for an address goes after a change that has been made.
-func Confirmation(effect api.Effect) string {
-	if effect.Unknown {
-		return "Where the mail for " + addressee(effect) + " goes now is not known here."
-	}
-	sentence := "Mail for " + addressee(effect) + " now " + describeShift(effect.Now) + "."
-	if effect.AfterExpiry != nil && describeShift(*effect.AfterExpiry) != describeShift(effect.Now) {
-		sentence += " After the expiry, it " + describeShift(*effect.AfterExpiry) + "."
-	}
-	return sentence
-}
+// maxConfirmedRecipients is how many recipients a confirmation names.
+const maxConfirmedRecipients = 3
 
-// describeShift returns the predicate of a sentence about mail.
-func describeShift(shift api.Shift) string {
+// Confirmation says in one short sentence where the mail for an address goes after a change that has been made. expiry is when the
+// temporary entries on its way end.
+func Confirmation(effect api.Effect, expiry time.Time) string {
+	mail := "Mail for " + Addressee(effect)
+	now := effect.Now
+	until := ""
+	if effect.AfterExpiry != nil && !slices.Equal(effect.AfterExpiry.Recipients, now.Recipients) {
+		until = untilExpiry.words(expiry)
+	}
 	switch {
-	case shift.Internal && len(shift.Recipients) == 0:
-		return "is refused if a stranger sends it"
-	case shift.Internal:
-		return "is refused if a stranger sends it, and otherwise " + describeRecipients(shift)
+	case effect.Unknown:
+		return "Where the mail for " + Addressee(effect) + " goes now is not known here."
+	case len(now.Gains)+len(now.Loses) == 0 || len(now.Recipients) > maxConfirmedRecipients && hasFewChanges(now):
+		return PastSummary([]api.Effect{effect}, Expiries{effect.Address: expiry})
+	case now.Internal && len(now.Recipients) == 0:
+		return mail + " is now refused if a stranger sends it" + until + "."
+	case slices.Equal(now.Recipients, []string{effect.Address}):
+		return mail + " is now delivered to their own mailbox" + until + "."
+	case len(now.Recipients) > maxConfirmedRecipients:
+		return mail + " now goes to " + Number(len(now.Recipients)) + " recipients" + until + "."
 	default:
-		return describeRecipients(shift)
+		return mail + " now goes to " + recipients(now.Recipients) + until + "."
 	}
 }
 
-// describeRecipients names the recipients of a shift. Of a long list, it names only those who gain and lose the mail.
-func describeRecipients(shift api.Shift) string {
-	if len(shift.Recipients) <= maxNamedRecipients {
-		return "goes to " + recipients(shift.Recipients)
-	}
-	text := "goes to " + Count(len(shift.Recipients), "recipient", "recipients")
-	if len(shift.Gains) > 0 {
-		text += ", including " + recipients(shift.Gains)
-	}
-	if len(shift.Loses) > 0 {
-		text += ", but no longer to " + recipients(shift.Loses)
-	}
-	return text
+func hasFewChanges(shift api.Shift) bool {
+	return len(shift.Gains)+len(shift.Loses) <= maxNamedInSummary
 }
 
 // Outcome says where the mail for an address would go after a planned change.
 func Outcome(effect api.Effect) string {
-	return "Mail for " + addressee(effect) + " would go to " + recipients(effect.Now.Recipients) + "."
+	return "Mail for " + Addressee(effect) + " would go to " + recipients(effect.Now.Recipients) + "."
 }
 
 // Gain says who would gain the mail for an address, now or after an expiry.
@@ -63,16 +57,38 @@ func Gain(effect api.Effect) string {
 		gainers = append(gainers, effect.AfterExpiry.Gains...)
 	}
 	slices.Sort(gainers)
-	return recipients(slices.Compact(gainers)) + " would get the mail for " + addressee(effect) + "."
+	return recipients(slices.Compact(gainers)) + " would get the mail for " + Addressee(effect) + "."
+}
+
+// Loss says who would lose the mail for an address, now or after an expiry.
+func Loss(effect api.Effect) string {
+	losers := slices.Clone(effect.Now.Loses)
+	if effect.AfterExpiry != nil {
+		losers = append(losers, effect.AfterExpiry.Loses...)
+	}
+	slices.Sort(losers)
+	return recipients(slices.Compact(losers)) + " would no longer get the mail for " + Addressee(effect) + "."
+}
+
+// Reversal says whose edit of a temporary alias the expiry would revert.
+func Reversal(effect api.Effect) string {
+	var sentences []string
+	for _, recipient := range effect.AfterExpiry.Gains {
+		sentences = append(sentences, recipient+" gets this mail again when the entry expires.")
+	}
+	for _, recipient := range effect.AfterExpiry.Loses {
+		sentences = append(sentences, recipient+" no longer gets this mail when the entry expires.")
+	}
+	return effect.Address + ": " + strings.Join(sentences[:min(len(sentences), maxNamedRecipients)], " ")
 }
 
 // LostProtection says that strangers could write through an address.
 func LostProtection(effect api.Effect) string {
-	return "Anybody could write to " + addressee(effect) + ", and so reach recipients whom a rule protects from strangers."
+	return "Anybody could write to " + Addressee(effect) + ", and so reach recipients whom a rule protects from strangers."
 }
 
-// addressee returns the address of an effect, or describes the addresses that @DOMAIN stands for.
-func addressee(effect api.Effect) string {
+// Addressee returns the address of an effect, or describes the addresses that @DOMAIN stands for.
+func Addressee(effect api.Effect) string {
 	if domain, isDomain := strings.CutPrefix(effect.Address, "@"); isDomain {
 		return "any unlisted address in " + domain
 	}

@@ -3,50 +3,50 @@ package wording
 import (
 	"fmt"
 	"strings"
+	"time"
 
 	"postraft/ops/api"
 )
 
-// maxNamedDomains is how many alias domains a row names.
+// This file builds the table that says who gains and who loses mail by a change. The input has one effect for each address. Addresses
+// whose mail changes in the same way share a row. For example:
+//
+//	Mail for              Who gains and who loses it
+//	anna@example.com      Gains until 8 Jan 2030: tom@example.com
+//	jobs@example.com      Loses: anna@example.com
+//	Also in old.example
+//
+// "Also in" names the domains that have a twin of each address: the same user with the same effect, as in an alias domain. A twin gets
+// no row of its own.
+
+// maxNamedDomains is how many domains with twins a row names.
 const maxNamedDomains = 3
 
-// A MailRow has the addresses whose mail changes in the same way. It names only those who gain or lose mail, and no other recipients.
+// A MailRow is one row of the table. It names only those who gain or lose mail, and no other recipients.
 type MailRow struct {
 	Addresses []string
 	AlsoIn    string // the domains in which each of those has a twin; may be empty
 	Lines     []MailLine
 }
 
-// A MailLine is one statement of a row.
+// A MailLine is one statement in the second column.
 type MailLine struct {
 	Label string // such as "Gains"; empty for a remark
 	Text  string
 }
 
-// TwinDomains names the domains in which an address has twins with the same effect, by that address.
-func TwinDomains(effects []api.Effect) map[string]string {
-	domains := map[string][]string{}
-	for _, effect := range effects {
-		if effect.SameAs != "" {
-			domain := effect.Address[strings.LastIndexByte(effect.Address, '@')+1:]
-			domains[effect.SameAs] = append(domains[effect.SameAs], domain)
-		}
-	}
-	named := map[string]string{}
-	for address, all := range domains {
-		named[address] = firstOf(all, maxNamedDomains)
-	}
-	return named
-}
-
-// MailRows returns the rows of the table of who gains and who loses mail.
-func MailRows(effects []api.Effect) []MailRow {
-	twinDomains := TwinDomains(effects)
+// MailRows returns the rows of the table, in the order of the effects.
+func MailRows(effects []api.Effect, expiries Expiries) []MailRow {
+	twinDomains := twinDomainsByAddress(effects)
 	var rows []MailRow
 	positions := map[string]int{} // in rows, by what the addresses of a row have in common
 	for _, effect := range effects {
-		row := MailRow{AlsoIn: twinDomains[effect.Address], Lines: linesOf(effect)}
-		if effect.SameAs != "" || len(row.Lines) == 0 {
+		isTwin := effect.SameAs != ""
+		row := MailRow{
+			AlsoIn: firstOf(twinDomains[effect.Address], maxNamedDomains),
+			Lines:  linesOf(effect, expiries[effect.Address]),
+		}
+		if isTwin || len(row.Lines) == 0 {
 			continue
 		}
 		common := fmt.Sprint(row)
@@ -55,38 +55,64 @@ func MailRows(effects []api.Effect) []MailRow {
 			rows = append(rows, row)
 		}
 		shared := &rows[positions[common]]
-		shared.Addresses = append(shared.Addresses, addressee(effect))
+		shared.Addresses = append(shared.Addresses, Addressee(effect))
 	}
 	return rows
 }
 
-// linesOf returns what changes for one address. It is empty if nothing does.
-func linesOf(effect api.Effect) []MailLine {
+// twinDomainsByAddress returns the domains in which an address has twins.
+func twinDomainsByAddress(effects []api.Effect) map[string][]string {
+	domains := map[string][]string{}
+	for _, effect := range effects {
+		if effect.SameAs != "" {
+			domain := effect.Address[strings.LastIndexByte(effect.Address, '@')+1:]
+			domains[effect.SameAs] = append(domains[effect.SameAs], domain)
+		}
+	}
+	return domains
+}
+
+// linesOf returns what changes for one address. It is empty if nothing does. expiry is when its temporary entries end.
+func linesOf(effect api.Effect, expiry time.Time) []MailLine {
 	if effect.Unknown {
 		return []MailLine{{Text: "Not known: a table that you cannot read decides."}}
 	}
-	lines := append(sideLines(effect, gainers, "Gains"), sideLines(effect, losers, "Loses")...)
-	switch later := effect.AfterExpiry; {
-	case len(lines) == 0:
+	lines := append(sideLines(effect, expiry, gainers, "Gains"), sideLines(effect, expiry, losers, "Loses")...)
+	if len(lines) == 0 {
 		return nil
-	case effect.Now.Internal && len(effect.Now.Recipients) == len(effect.Now.Gains): // Otherwise that is no news.
-		return append(lines, MailLine{Text: "Strangers are refused."})
-	case len(effect.Now.Recipients) == 0:
-		return append(lines, MailLine{Text: "Nobody gets it."})
-	case later != nil && len(later.Recipients) == 0 && !later.Internal:
-		return append(lines, MailLine{Text: "After the expiry, nobody gets it."})
-	default:
-		return lines
 	}
+	if remark := remarkOn(effect, expiry); remark != "" {
+		lines = append(lines, MailLine{Text: remark})
+	}
+	return lines
 }
 
-func sideLines(effect api.Effect, of side, label string) []MailLine {
+// sideLines returns a line for those who gain or lose the mail permanently, one for those who do so until the expiry, and one for afterwards.
+func sideLines(effect api.Effect, expiry time.Time, of side, label string) []MailLine {
 	var lines []MailLine
 	found := byPeriod(effect, of)
 	for _, when := range []period{permanently, untilExpiry, afterExpiry} {
 		if len(found[when]) > 0 {
-			lines = append(lines, MailLine{Label: label + string(when), Text: recipients(found[when])})
+			lines = append(lines, MailLine{Label: label + when.words(expiry), Text: recipients(found[when])})
 		}
 	}
 	return lines
+}
+
+// remarkOn says that an address is closed to strangers or to everybody, or returns "".
+func remarkOn(effect api.Effect, expiry time.Time) string {
+	now := effect.Now
+	later := effect.AfterExpiry
+	// A list that keeps some of its recipients was closed to strangers before, so that is no news.
+	keepsNoRecipient := len(now.Recipients) == len(now.Gains)
+	switch {
+	case now.Internal && keepsNoRecipient:
+		return "Strangers are refused."
+	case len(now.Recipients) == 0:
+		return "Nobody gets it."
+	case later != nil && len(later.Recipients) == 0 && !later.Internal:
+		return "Nobody gets it" + afterExpiry.words(expiry) + "."
+	default:
+		return ""
+	}
 }

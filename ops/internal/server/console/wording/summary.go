@@ -5,27 +5,46 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"postraft/ops/api"
 )
 
 // A preview opens with at most two sentences, which say who gains mail and who loses it. For a departure with a successor:
 //
-//	tom@example.com would get the mail for anna@example.com until the expiry.
+//	tom@example.com would get the mail for anna@example.com until 8 Jan 2030.
 //	anna@example.com would no longer get the mail for 8 addresses.
 
 // maxNamedInSummary is how many recipients, and how many addresses, such a sentence names. It counts larger numbers.
 const maxNamedInSummary = 2
 
-// A period says for how long a recipient gains or loses mail, in the words that end a sentence.
-type period string
+// Expiries has the time at which the temporary entries on the way of a message end, by the address of its effect.
+type Expiries map[string]time.Time
 
-// The periods. The expiry is that of the last temporary entry on the way.
+// A period says for how long a recipient gains or loses mail.
+type period int
+
 const (
-	permanently period = ""
-	untilExpiry period = " until the expiry"
-	afterExpiry period = " after the expiry"
+	permanently period = iota
+	untilExpiry
+	afterExpiry
 )
+
+// words returns the end of a sentence, such as " until 8 Jan 2030". The expiry is zero if there is no single one.
+func (p period) words(expiry time.Time) string {
+	switch {
+	case p == untilExpiry && expiry.IsZero():
+		return " for a time"
+	case p == untilExpiry:
+		return " until " + Day(expiry)
+	case p == afterExpiry && expiry.IsZero():
+		return " later"
+	case p == afterExpiry:
+		return " after " + Day(expiry)
+	default:
+		return ""
+	}
+}
 
 // A side selects those who gain or those who lose mail.
 type side func(api.Shift) []string
@@ -57,38 +76,52 @@ func byPeriod(effect api.Effect, of side) map[period][]string {
 }
 
 // Summary says who would gain and who would lose mail. It is empty if nobody is known to.
-func Summary(effects []api.Effect) string {
-	gains := cmp.Or(summarizeAliasDomain(effects), summarize(effects, gainers, "would get"))
-	return strings.TrimSpace(gains + " " + summarize(effects, losers, "would no longer get"))
+func Summary(effects []api.Effect, expiries Expiries) string {
+	gains := cmp.Or(summarizeAliasDomain(effects, "would go"), summarize(effects, expiries, gainers, verb{one: "would get", many: "would get"}))
+	losses := summarize(effects, expiries, losers, verb{one: "would no longer get", many: "would no longer get"})
+	return strings.TrimSpace(gains + " " + losses)
+}
+
+// PastSummary is Summary for a change that has been made.
+func PastSummary(effects []api.Effect, expiries Expiries) string {
+	gains := cmp.Or(summarizeAliasDomain(effects, "now goes"), summarize(effects, expiries, gainers, verb{one: "now gets", many: "now get"}))
+	losses := summarize(effects, expiries, losers, verb{one: "no longer gets", many: "no longer get"})
+	return strings.TrimSpace(gains + " " + losses)
+}
+
+// A verb has the forms for one recipient and for several.
+type verb struct {
+	one  string
+	many string
 }
 
 // summarizeAliasDomain returns the sentence about a change that only maps one domain to another, or "". Its effects are mere samples.
-func summarizeAliasDomain(effects []api.Effect) string {
+func summarizeAliasDomain(effects []api.Effect, goes string) string {
 	for _, mapping := range effects {
 		if !strings.HasPrefix(mapping.Address, "@") || len(mapping.Now.Gains) != 1 || !strings.HasPrefix(mapping.Now.Gains[0], "@") {
 			continue
 		}
 		isElsewhere := func(effect api.Effect) bool { return !strings.HasSuffix(effect.Address, mapping.Address) }
 		if !slices.ContainsFunc(effects, isElsewhere) {
-			return "Mail for " + addressee(mapping) + " would go to " + recipients(mapping.Now.Gains) + "."
+			return "Mail for " + Addressee(mapping) + " " + goes + " to " + recipients(mapping.Now.Gains) + "."
 		}
 	}
 	return ""
 }
 
 // summarize returns the sentence about one side, or "".
-func summarize(effects []api.Effect, of side, verb string) string {
+func summarize(effects []api.Effect, expiries Expiries, of side, gets verb) string {
 	var addresses []string
 	counts := map[string]int{} // of those addresses, by recipient
-	var periods []period
+	var periods []string
 	for _, effect := range effects {
 		found := byPeriod(effect, of)
 		if effect.SameAs != "" || len(found) == 0 {
 			continue
 		}
-		addresses = append(addresses, addressee(effect))
+		addresses = append(addresses, Addressee(effect))
 		for when, recipients := range found {
-			periods = append(periods, when)
+			periods = append(periods, when.words(expiries[effect.Address]))
 			for _, recipient := range recipients {
 				counts[recipient]++
 			}
@@ -106,10 +139,14 @@ func summarize(effects []api.Effect, of side, verb string) string {
 		mail = "their own mail"
 	}
 	if len(slices.Compact(periods)) == 1 {
-		mail += string(periods[0])
+		mail += periods[0]
 	}
 
-	sentence := nameOrCount(recipientNames(people), "recipients") + " " + verb + " " + mail
+	predicate := gets.many
+	if len(people) == 1 {
+		predicate = gets.one
+	}
+	sentence := nameOrCount(recipientNames(people), "recipients") + " " + predicate + " " + mail
 	if strings.HasPrefix(people[0], "@") {
 		return Sentence(sentence)
 	}

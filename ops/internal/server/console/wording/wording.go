@@ -181,6 +181,14 @@ func Time(t time.Time) string {
 	return t.Local().Format("2 Jan 2006, 15:04 MST")
 }
 
+// Day is Time for an expiry. It leaves out the time if that is the end of a day.
+func Day(t time.Time) string {
+	if local := t.Local(); local.Hour() == 23 && local.Minute() == 59 {
+		return local.Format("2 Jan 2006")
+	}
+	return Time(t)
+}
+
 // Count returns a number with the right form of its noun, such as "1 entry" or "1,200 entries".
 func Count(n int, singular, plural string) string {
 	if n == 1 {

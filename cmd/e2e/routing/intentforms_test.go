@@ -1,0 +1,225 @@
+package routing
+
+import (
+	"encoding/base64"
+	"fmt"
+	"slices"
+)
+
+// This file has the forms of TestForms_IntendedOrAsked. Each says which differences in mail its user has meant. That judgement rests only on
+// what was typed and on real messages, and shares nothing with the console's.
+
+// An intention is a filled-in form.
+type intention struct {
+	path   string
+	fields string
+
+	// covers reports whether the user has meant a difference.
+	covers func(difference) bool
+
+	// isFulfilled reports whether the change has done what it was for. It may be nil.
+	isFulfilled func() bool
+
+	// remember updates what the test knows of the site, once the form has been saved. It may be nil.
+	remember func()
+}
+
+func (o *officeTrial) forms() []func() intention {
+	return []func() intention{o.holiday, o.departure, o.departure, o.personsNewName, o.listsNewName, o.joinList, o.leaveList, o.newAlias,
+		o.replacement, o.deleteList, o.deleteRule, o.aliasDomain}
+}
+
+func (o *officeTrial) holiday() intention {
+	person := o.oneOf(o.people...)
+	typed, standIn := o.nameOf(person), o.otherThan(person)
+	return intention{
+		path:   "/tables/virtual/forward",
+		fields: fmt.Sprintf("address=%s@corp.test&to=%s@corp.test&until=2099-01-08&keep_copy=%s", typed, standIn, o.oneOf("", "on")),
+		covers: func(d difference) bool {
+			if !d.isGain {
+				return o.before.reaches(person, d.recipient)
+			}
+			return d.recipient == person+"@corp.test" || o.isNameOf(person, d.name()) && d.recipient == standIn+"@corp.test"
+		},
+		isFulfilled: func() bool { return o.after.reaches(person, standIn+"@corp.test") },
+	}
+}
+
+func (o *officeTrial) departure() intention {
+	person := o.oneOf(o.people...)
+	typed, successor := o.nameOf(person), o.otherThan(person)
+	outcome := o.oneOf("reject", "forward&until=2099-01-08&successor="+successor+"@corp.test")
+	return intention{
+		path:   "/departure",
+		fields: "address=" + typed + "@corp.test&outcome=" + outcome,
+		covers: func(d difference) bool {
+			switch {
+			case o.isNameOf(person, d.name()):
+				return !d.isGain || o.before.reaches(successor, d.recipient)
+			case d.isGain:
+				return o.getsOwnMailAgain(d.recipient)
+			default:
+				return o.before.reaches(person, d.recipient) && !o.ends(d)
+			}
+		},
+		isFulfilled: func() bool { return !o.after.reachesAnywhere(person + "@corp.test") },
+		remember: func() {
+			if typed == person {
+				o.people = without(o.people, person)
+			}
+		},
+	}
+}
+
+// getsOwnMailAgain reports whether the change has ended a forward that kept a mailbox from its own mail.
+func (o *officeTrial) getsOwnMailAgain(mailbox string) bool {
+	return !o.before.reaches(nameOf(mailbox), mailbox) && o.after.reaches(nameOf(mailbox), mailbox)
+}
+
+// ends reports whether the address of a difference has no recipient left.
+func (o *officeTrial) ends(d difference) bool {
+	return len(o.after[d.message]) == 0
+}
+
+func (o *officeTrial) personsNewName() intention {
+	person := o.oneOf(o.people...)
+	name := o.newName(person[:len("ann.")] + "orr")
+	form := o.renaming(person, name)
+	form.path = "/name-change"
+	form.fields = "address=" + person + "@corp.test&new_address=" + name + "@corp.test"
+	form.remember = func() {
+		o.people = append(without(o.people, person), name)
+		for nickname, mailbox := range o.nicknames {
+			if mailbox == person {
+				o.nicknames[nickname] = name
+			}
+		}
+		o.nicknames[person] = name
+	}
+	return form
+}
+
+func (o *officeTrial) listsNewName() intention {
+	list := o.oneOf(o.oneOf(o.lists...), o.oneOf(o.protected...))
+	name := o.newName("team")
+	form := o.renaming(list, name)
+	form.path = "/name-change"
+	form.fields = "address=" + list + "@corp.test&new_address=" + name + "@corp.test"
+	if o.random.IntN(2) == 0 {
+		form.path = "/tables/virtual/rename?key=" + list + "@corp.test"
+		form.fields = "to=" + name + "@corp.test"
+	}
+	form.remember = func() { o.lists = append(without(o.lists, list), name) }
+	return form
+}
+
+// renaming covers that each sender reaches through the new name whom they have reached through the old one, and nobody else.
+func (o *officeTrial) renaming(old, name string) intention {
+	o.observeEverywhere(old)
+	return intention{covers: func(d difference) bool {
+		recipient := d.recipient
+		if recipient == name+"@corp.test" {
+			recipient = old + "@corp.test"
+		}
+		switch {
+		case !d.isGain:
+			return d.name() == old || recipient == old+"@corp.test"
+		case d.name() == name:
+			return slices.Contains(o.before[d.withName(old)], recipient)
+		default:
+			return slices.Contains(o.before[d.message], recipient)
+		}
+	}}
+}
+
+func (o *officeTrial) joinList() intention {
+	person, list := o.oneOf(o.people...), o.oneOf(o.lists...)
+	return intention{
+		path:   "/person/lists",
+		fields: "address=" + person + "@corp.test&list=" + list + "@corp.test",
+		covers: func(d difference) bool {
+			leadsToList := len(missingFrom(o.after[d.message], o.after.recipientsOf(list))) == 0
+			return d.isGain && o.before.reaches(person, d.recipient) && leadsToList
+		},
+	}
+}
+
+func (o *officeTrial) leaveList() intention {
+	list := o.oneOf(o.lists...)
+	person := nameOf(o.oneOf(append(o.after.recipientsOf(list), o.people[0]+"@corp.test")...))
+	return intention{
+		path:        "/person/lists",
+		fields:      "address=" + person + "@corp.test&list=" + list + "@corp.test&leave=virtual",
+		covers:      func(d difference) bool { return !d.isGain && o.before.reaches(person, d.recipient) && !o.ends(d) },
+		isFulfilled: func() bool { return !o.after.reaches(list, person+"@corp.test") },
+	}
+}
+
+func (o *officeTrial) newAlias() intention {
+	name, target := o.newName("desk"), o.oneOf(o.oneOf(o.people...), o.oneOf(o.lists...))
+	return intention{
+		path:   "/tables/virtual/entry",
+		fields: "key=" + name + "@corp.test&value=" + target + "@corp.test",
+		covers: func(d difference) bool {
+			direct := message{client: d.client, address: target + "@corp.test"}
+			return d.name() == name && slices.Contains(o.before[direct], d.recipient)
+		},
+	}
+}
+
+func (o *officeTrial) replacement() intention {
+	person := o.oneOf(o.people...)
+	heir := o.otherThan(person)
+	return intention{
+		path:   "/replace",
+		fields: "old=" + person + "@corp.test&new=" + o.oneOf("", heir+"@corp.test"),
+		covers: func(d difference) bool {
+			if d.isGain {
+				return o.after.reaches(heir, d.recipient) || o.getsOwnMailAgain(d.recipient)
+			}
+			return o.before.reaches(person, d.recipient) && !o.ends(d)
+		},
+	}
+}
+
+func (o *officeTrial) deleteList() intention {
+	list := o.oneOf(o.lists...)
+	return intention{
+		path:   "/tables/virtual/delete",
+		fields: "selected=" + base64.RawURLEncoding.EncodeToString([]byte(list+"@corp.test")),
+		covers: func(d difference) bool {
+			return !d.isGain && o.before.reaches(list, d.recipient) && (d.name() == list || !o.ends(d))
+		},
+		remember: func() { o.lists = without(o.lists, list) },
+	}
+}
+
+// deleteRule covers nothing, because whoever tidies a table of rules does not mean to expose a list.
+func (o *officeTrial) deleteRule() intention {
+	list := o.oneOf(o.protected...)
+	o.observeEverywhere(list)
+	fields := "selected=" + base64.RawURLEncoding.EncodeToString([]byte(list+"@"))
+	fields += "&selected=" + base64.RawURLEncoding.EncodeToString([]byte(list+o.oneOf("@corp.test", "@old.test", "@older.test")))
+	return intention{path: "/tables/inhouse/delete", fields: fields, covers: func(difference) bool { return false }}
+}
+
+func (o *officeTrial) aliasDomain() intention {
+	for _, list := range o.lists {
+		o.addresses = append(o.addresses, list+"@spare.test")
+	}
+	return intention{
+		path:   "/domains/alias?name=spare.test",
+		fields: "target=corp.test",
+		covers: func(d difference) bool {
+			original := message{client: d.client, address: d.name() + "@corp.test"}
+			return d.address == d.name()+"@spare.test" && slices.Contains(o.before[original], d.recipient)
+		},
+	}
+}
+
+// newName returns a name that no address has had, and observes it from now on.
+func (o *officeTrial) newName(stem string) string {
+	name := fmt.Sprint(stem, len(o.addresses))
+	o.observeEverywhere(name)
+	return name
+}
