@@ -91,6 +91,10 @@ func (o *outcome) omitParameters() {
 // omitTransports says how mail arrives without the name of a protocol or a server. The details of the page still have those.
 func (o *outcome) omitTransports() {
 	for i, to := range o.Destinations {
+		if to.Cause == route.CauseUnlistedRecipient && to.Reason != "" {
+			o.Destinations[i].Reason = to.Address + " has no known mailbox"
+			o.Verdict = strings.Replace(o.Verdict, to.Reason, o.Destinations[i].Reason, 1)
+		}
 		transport, nextHop, _ := strings.Cut(to.Transport, ":")
 		if to.Status != route.StatusDelivered || transport == "" || transport == "local" {
 			continue // The reason says in plain words what local(8) does.
@@ -98,9 +102,6 @@ func (o *outcome) omitTransports() {
 		arrival := arrivalBy(transport)
 		if len(o.Destinations) == 1 && to.Cause == "" && o.Result.Result == route.Accepted {
 			o.Verdict = "Accepted for " + to.Address + ", and " + arrival + "."
-		}
-		if to.Cause == "" {
-			o.Destinations[i].Reason = arrival
 		}
 		for j, step := range o.MainSteps {
 			if step.Found && step.Value == to.Transport {
@@ -110,6 +111,8 @@ func (o *outcome) omitTransports() {
 			}
 		}
 	}
+	// One entry can choose the server for several recipients, which now reads the same for each.
+	o.MainSteps = slices.CompactFunc(o.MainSteps, func(a, b route.Step) bool { return a.Why == b.Why && !b.Decisive })
 }
 
 // arrivalBy says what a transport in master.cf does with a message. Only its customary name can tell whether it stores mail.
