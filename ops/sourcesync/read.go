@@ -108,7 +108,7 @@ func readError(table source.RoundTable, outcome source.Outcome) error {
 	}
 	if errors.Is(outcome.Err, source.ErrWrites) {
 		return api.Errorf(api.Config, "%v", outcome.Err).
-			Advise("leave the table on its server, or write a dump_query for it that only reads")
+			Advise("leave the table on its server, or add a dump_query that only reads to its file")
 	}
 	if outcome.Err != nil {
 		return ClassifyError(outcome.Err)

@@ -155,6 +155,15 @@ func TestAdopt_Obstacles(t *testing.T) {
 			},
 			want: "boxes.cf: it gets no fallback copy, because the agent cannot read its server",
 		},
+		"a query that writes": {
+			layout: siteLayout{kind: "mysql", transport: overTCP},
+			prepare: func(s *databaseSite) {
+				s.sql.exec("CREATE TABLE used (times INT)",
+					"CREATE FUNCTION note_use(t TEXT) RETURNS TEXT BEGIN UPDATE used SET times = times + 1; RETURN t; END")
+				s.writeTable("boxes", "query = SELECT note_use(name) FROM box WHERE name = '%u' AND zone = '%d'")
+			},
+			want: "its query writes to the database",
+		},
 		"a random result": {
 			layout: siteLayout{kind: "mysql", transport: overTCP, mainCF: "recipient_canonical_maps = $tables/random.cf"},
 			prepare: func(s *databaseSite) {

@@ -59,16 +59,24 @@ func (p *Plan) recordedFallback(table string) (Fallback, bool) {
 
 // WithdrawFallback leaves a table as it is, because the agent cannot fill its fallback copy. It returns a note for the operator.
 func (p *Plan) WithdrawFallback(t *Table, cause error) string {
-	failure := api.Classify(cause)
-	t.whyNoFallback = fmt.Sprintf("it gets no fallback copy, because the agent cannot read its server: %s; "+
-		"let the agent's user log in as Postfix does, and repeat this command", failure.Text)
-	if failure.Kind == api.Full {
-		t.whyNoFallback = fmt.Sprintf("it gets no fallback copy, because that does not fit into the agent's memory: %s; "+
-			"raise max_memory or max_table_bytes, and repeat this command", failure.Text)
-	}
+	t.whyNoFallback = "it gets no fallback copy, because " + explainUnfillable(api.Classify(cause))
 	t.Fallback = nil
 	t.AddNote(t.whyNoFallback)
 	return t.Name.String() + ": " + t.whyNoFallback
+}
+
+// explainUnfillable says why the agent has failed to fill a copy, and what the operator can do.
+func explainUnfillable(failure *api.Error) string {
+	switch {
+	case failure.Kind == api.Full:
+		return fmt.Sprintf("that does not fit into the agent's memory: %s; "+
+			"raise max_memory or max_table_bytes, and repeat this command", failure.Text)
+	case failure.Kind == api.Config && failure.Next != "":
+		return fmt.Sprintf("the agent cannot use the table as it is: %s; %s", failure.Text, failure.Next)
+	default:
+		return fmt.Sprintf("the agent cannot read its server: %s; "+
+			"let the agent's user log in as Postfix does, and repeat this command", failure.Text)
+	}
 }
 
 // mayGetFallback reports whether a table is of a kind that can have a copy. A migration by hand sets none up.
