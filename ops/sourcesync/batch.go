@@ -7,7 +7,6 @@ import (
 	"iter"
 	"slices"
 	"sync/atomic"
-	"time"
 
 	"postraft/dict/source"
 	"postraft/fsm"
@@ -16,20 +15,17 @@ import (
 	"postraft/ops/tables"
 )
 
-// A batch is one sync of the sources and fallback copies of a database that are due together. The output of a command has a batch of its own.
+// A sync brings a raft table up to date with an outside database or command. The table is either a source, which has all entries, or a
+// fallback copy, which has the answers that Postfix gets while the database is down. A batch is one sync of the tables of a database that are
+// due together. The output of a command has a batch of its own. A batch has four steps, which record their findings in a syncState:
 //
 //  1. Read its tables in one round of a source.Reader, so that they show one moment of the database (read.go).
 //  2. Guard each table against mass deletion, and against a replica that lags (sync.go, fallback.go).
-//  3. Withdraw the keys that have changed from each copy that stays behind, so that it answers RETRY for them (withdraw.go).
+//  3. If a guard has refused the update of a copy, withdraw the keys that have changed, so that it answers RETRY for them (withdraw.go).
 //  4. Commit all tables as one change (commit.go).
 
-const (
-	// minSyncTimeout limits one batch. A table with a longer interval gets that interval instead.
-	minSyncTimeout = 2 * time.Minute
-
-	// maxSyncAttempts is how often a batch is made if other syncs of its tables keep finishing during the read.
-	maxSyncAttempts = 3
-)
+// maxSyncAttempts is how often a batch is made if other syncs of its tables keep finishing during the read.
+const maxSyncAttempts = 3
 
 // A batch is one sync of some tables.
 type batch struct {
@@ -39,7 +35,7 @@ type batch struct {
 	effort   source.Effort
 
 	tables  []*tableSync
-	skipped []*trackedSource // the other tables of the database, which are not due, or are in the other lane
+	skipped []*trackedSource // the other tables of the database, which are not due, or are read on another connection
 
 	state      *fsm.State // before the read
 	readResult source.RoundResult
@@ -61,17 +57,17 @@ type syncState struct {
 
 	// Step 1 sets these.
 	outcome   source.Outcome
-	isTooSlow bool     // the table has left the quick lane, so its sync is about to be repeated; see lanes.go
-	reported  []string // the keys that a fallback copy has taken from the relays' reports
+	isTooSlow bool     // the query has held up the others, and is about to be repeated on the connection for slow tables
+	reported  []string // the keys for which relays have found the copy to differ from the database
 
 	// Step 2 sets these.
 	entries       iter.Seq2[[]byte, []byte] // to import; nil if the table stays as it is
 	counts        tables.ImportResult       // what that import changes
 	changedKeys   []string                  // the keys that the database has added or changed
-	mayLag        bool                      // another reader or host than before has delivered the table; see origin.go
-	lineage       *lineage                  // which of those have delivered its keys after this sync; nil in a dry run
-	isLossRefused bool                      // the table has lost so much that the whole database is suspect
-	keepReason    keepReason
+	mayLag        bool                      // the table was read by another node, or from another host, which may be a lagging replica
+	lineage       *lineage                  // which nodes and hosts have delivered its keys; nil in a dry run
+	isLossRefused bool                      // so many keys are missing that the whole database is suspect
+	keepReason    keepReason                // why a fallback copy keeps its previous answers, if it does
 
 	// Step 4 sets this, unless the table stays as it is.
 	result service.Result
@@ -127,6 +123,10 @@ func (b *batch) runOnce(ctx context.Context) {
 	for _, t := range b.tables {
 		t.syncState = syncState{}
 	}
+	if err := b.clearTemporaryValues(ctx); err != nil {
+		b.failAll(err)
+		return
+	}
 	if err := b.loadState(ctx); err != nil {
 		b.failAll(err)
 		return
@@ -145,19 +145,22 @@ func (b *batch) runOnce(ctx context.Context) {
 	b.prepareFallbacks()
 	b.commit(ctx)
 	for _, t := range b.tables {
-		b.conclude(t)
+		b.rememberForNextSync(t)
 	}
 }
 
-// syncTimeout returns how long one sync of the table may take.
-func (t Table) syncTimeout() time.Duration {
-	return max(minSyncTimeout, t.Every)
-}
-
-func (t Table) withSyncTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
-	timeout := t.syncTimeout()
-	tooSlow := api.Errorf(api.Retry, "timed out after %v", timeout).Advise("increase source_interval to allow more time")
-	return context.WithTimeoutCause(ctx, timeout, tooSlow)
+// clearTemporaryValues ends the values with an expiry in the fallback copies. A copy must have only the database's answers, but release 1.4
+// allowed such writes, and its data may still have them.
+func (b *batch) clearTemporaryValues(ctx context.Context) error {
+	for _, t := range b.tables {
+		if !t.isFallback() || t.options.DryRun {
+			continue
+		}
+		if err := b.service.EndTemporaryValues(ctx, t.name()); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // loadState sets b.state, the version of the tables on which the batch builds. A key that somebody writes after it keeps that value,
@@ -166,11 +169,6 @@ func (b *batch) loadState(ctx context.Context) (err error) {
 	node := b.service.Node()
 	for _, t := range b.tables {
 		t.options.Type = node.TypeOf(t.name(), t.src.table.Type)
-		if t.isFallback() && !t.options.DryRun { // Release 1.4 has let tokens write temporary values into a fallback copy.
-			if err := b.service.EndTemporaryValues(ctx, t.name()); err != nil {
-				return err
-			}
-		}
 		if t.options.NewVersion { // A requested sync must see all that was committed before the request.
 			if err := node.Barrier(ctx); err != nil {
 				return err
@@ -179,47 +177,6 @@ func (b *batch) loadState(ctx context.Context) (err error) {
 	}
 	b.state, err = node.State()
 	return err
-}
-
-// conclude stores what the next sync of a table must know of this one.
-func (b *batch) conclude(t *tableSync) {
-	if t.isFallback() {
-		b.concludeFallback(t)
-	}
-	if t.options.DryRun {
-		return
-	}
-	if t.err == nil || t.isLossRefused {
-		t.src.setLossRefused(t.isLossRefused)
-	}
-	if t.err != nil {
-		return
-	}
-	if t.lineage != nil {
-		b.syncer.lineages.store(t.name(), *t.lineage)
-	}
-	if !t.isFallback() {
-		b.recordLoss(t)
-	}
-}
-
-// report publishes the outcome of a table's scheduled sync.
-func (b *batch) report(t *tableSync, began syncStart) {
-	isFilling := func(t *tableSync) bool { return t.outcome.Update != nil && !t.outcome.Update.IsFinished }
-	if t.err == nil && !slices.ContainsFunc(b.tables, isFilling) {
-		t.src.recordRead(b.readResult.Busy)
-	}
-	b.reportLogin(t)
-	t.src.recordSync(began, t.result.Import, t.err)
-}
-
-// reportLogin publishes what the batch has learned about the account of a table.
-func (b *batch) reportLogin(t *tableSync) {
-	var refusedLogin string
-	if c := b.syncer.coordinator.Load(); c != nil && errors.Is(b.readResult.Err, source.ErrLoginRefused) {
-		refusedLogin = loginHint(c.digestKey(), b.database.login)
-	}
-	t.src.recordAccount(refusedLogin, b.readResult.Advice)
 }
 
 // origin returns where a table has been read.

@@ -50,6 +50,9 @@ func (r *reader) Dump(ctx context.Context, sink conn.Sink) error {
 	if err != nil {
 		return err
 	}
+	if err := keys.readOptionalFilters(); err != nil {
+		return err
+	}
 	attributes := resultAttributesOf(r.file)
 	d := &dumper{
 		client:      r.client,
@@ -76,7 +79,7 @@ type keyedResult struct {
 
 // readEntries adds the values of all entries. Groups are expanded after the scan, when most of their members are known.
 func (d *dumper) readEntries(ctx context.Context) error {
-	query := d.keys.all
+	query := d.keys.allEntries
 	query.attributes = append(d.attributes.all(), d.keys.attributes...)
 
 	var postponed []keyedResult
@@ -196,7 +199,7 @@ func (d *dumper) orderSharedKeys() error {
 
 // lookUp returns the results for one key, or nil if they exceed a limit of the server. It is safe for concurrent use.
 func (d *dumper) lookUp(key string) ([]*entryResult, error) {
-	query := d.keys.all
+	query := d.keys.allEntries
 	query.filter = d.keys.filter.forKey(key)
 	query.attributes = d.attributes.all()
 	found, err := d.client.find(query)

@@ -1,7 +1,8 @@
 package ldap
 
 // With special_result_attribute = member, the values of a group are references to other entries: a DN, or an LDAP URL with a search. Postfix
-// replaces each reference with the values of those entries, which may be groups again. This file does the same.
+// replaces each reference with the values of those entries, which may be groups again. This file reads the entries that
+// the references name, and expansion.go puts their values in order.
 
 import (
 	"errors"
@@ -11,23 +12,10 @@ import (
 	"sync/atomic"
 
 	goldap "github.com/go-ldap/ldap/v3"
-
-	"postraft/dict"
 )
 
-const (
-	defaultRecursionLimit = 1000 // as in ldap_table(5)
-
-	// maxRepeats limits how often one expansion returns to entries that it has seen. Groups that share subgroups can otherwise
-	// take exponential time.
-	maxRepeats = 100_000
-)
-
-// Reasons why a group cannot be expanded as Postfix does it.
-var (
-	errCycle      = errors.New("groups contain each other in a cycle")
-	errRepetitive = errors.New("nested groups contain the same members too many times")
-)
+// defaultRecursionLimit is the default of recursion_limit in ldap_table(5).
+const defaultRecursionLimit = 1000
 
 // A groupExpander resolves the references in special_result_attribute. It reads each DN or URL once.
 type groupExpander struct {
@@ -52,7 +40,7 @@ func newGroupExpander(client *client, attributes resultAttributes) *groupExpande
 	}
 }
 
-// remember saves a search for the entry of a result, in case it is the member of a group.
+// remember stores the result of an entry, so that no search for it is needed if it turns out to be the member of a group.
 func (g *groupExpander) remember(result *entryResult) {
 	g.resolved[result.dn] = []*entryResult{result}
 }
@@ -65,7 +53,10 @@ func (g *groupExpander) values(result *entryResult) ([][]byte, error) {
 	if err := g.resolveAll(result); err != nil {
 		return nil, err
 	}
-	exact := &expansion{groups: g}
+	if !slices.ContainsFunc(result.items, isReference) {
+		return literalValues(result), nil
+	}
+	exact := newExpansion(g, keepRepeats)
 	err := exact.visit(result)
 	if err == nil {
 		return exact.values, nil
@@ -74,7 +65,7 @@ func (g *groupExpander) values(result *entryResult) ([][]byte, error) {
 	g.hasDeviated.Store(true)
 	g.client.notes.Notice("%v: such a group lists each member once, whereas Postfix may defer its mail; postraft source check names the group", err)
 	g.client.notes.Remark("%v: %s", err, result.dn)
-	distinct := &expansion{groups: g, skipsRepeats: true}
+	distinct := newExpansion(g, skipRepeats)
 	if err := distinct.visit(result); err != nil {
 		return nil, err
 	}
@@ -83,41 +74,59 @@ func (g *groupExpander) values(result *entryResult) ([][]byte, error) {
 
 // resolveAll reads all entries that can be reached from a result, one level of nesting at a time.
 func (g *groupExpander) resolveAll(result *entryResult) error {
-	for level := []*entryResult{result}; len(level) > 0; {
-		var references []string
-		var next []*entryResult
-		for _, result := range level {
-			if result.isResolved {
-				continue
-			}
-			result.isResolved = true
-			for _, item := range result.items {
-				if item.kind != referenceItem {
-					continue
-				}
-				known, ok := g.resolved[item.text]
-				if !ok {
-					g.resolved[item.text] = nil
-					references = append(references, item.text)
-				}
-				next = append(next, known...)
-			}
+	level := []*entryResult{result}
+	for len(level) > 0 {
+		references := takeReferences(level)
+		if err := g.resolveUnknown(references); err != nil {
+			return err
 		}
+		level = nil
+		for _, reference := range references {
+			level = append(level, g.resolved[reference]...)
+		}
+	}
+	return nil
+}
 
-		found := make([][]*entryResult, len(references))
-		err := searchConcurrently(len(references), func(i int) error {
-			var err error
-			found[i], err = g.resolve(references[i])
-			return err
-		})
-		if err != nil {
-			return err
+// takeReferences returns the distinct references of some results. It marks each result, and skips those that it has marked before, so that
+// a cycle of groups ends.
+func takeReferences(results []*entryResult) []string {
+	var references []string
+	for _, result := range results {
+		if result.isFollowed {
+			continue
 		}
-		for i, reference := range references {
-			g.resolved[reference] = found[i]
-			next = append(next, found[i]...)
+		result.isFollowed = true
+		for _, item := range result.items {
+			if isReference(item) {
+				references = append(references, item.text)
+			}
 		}
-		level = next
+	}
+	slices.Sort(references)
+	return slices.Compact(references)
+}
+
+// resolveUnknown adds to g.resolved those of some references that it lacks.
+func (g *groupExpander) resolveUnknown(references []string) error {
+	var unknown []string
+	for _, reference := range references {
+		if _, isKnown := g.resolved[reference]; !isKnown {
+			unknown = append(unknown, reference)
+		}
+	}
+
+	found := make([][]*entryResult, len(unknown))
+	err := searchConcurrently(len(unknown), func(i int) error {
+		var err error
+		found[i], err = g.resolve(unknown[i])
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	for i, reference := range unknown {
+		g.resolved[reference] = found[i]
 	}
 	return nil
 }
@@ -167,67 +176,4 @@ func (g *groupExpander) skip(reference string, reason error) {
 	g.client.notes.Notice("a group has a member that is invalid or on another server: it is skipped, " +
 		"whereas Postfix may defer the group's mail; postraft source check names the member")
 	g.client.notes.Remark("the member %q is skipped: %v", reference, reason)
-}
-
-// An expansion collects the values of one result, whose references must be resolved.
-type expansion struct {
-	groups       *groupExpander
-	skipsRepeats bool // visit each entry only once
-
-	values  [][]byte
-	size    int      // of the values in bytes
-	path    []string // the references that lead to the current entry
-	visited map[string]bool
-	repeats int
-}
-
-// visit adds the values of a result. It can only fail if skipsRepeats is false.
-func (e *expansion) visit(result *entryResult) error {
-	if e.visited[result.dn] {
-		if e.skipsRepeats {
-			return nil
-		}
-		e.repeats++
-		if e.repeats > maxRepeats || e.size > dict.MaxValueLen {
-			return errRepetitive
-		}
-	}
-	// Most entries are not groups, and need no map.
-	if len(e.path) > 0 {
-		e.visited[result.dn] = true
-	}
-
-	for _, item := range result.items {
-		if item.kind != referenceItem {
-			e.values = append(e.values, []byte(item.text))
-			e.size += len(item.text) + len(",")
-			continue
-		}
-		if e.visited == nil {
-			e.visited = map[string]bool{result.dn: true}
-		}
-		if err := e.follow(item.text); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (e *expansion) follow(reference string) error {
-	if !e.skipsRepeats && slices.Contains(e.path, reference) {
-		return errCycle
-	}
-	e.path = append(e.path, reference)
-	if len(e.path) >= e.groups.recursionLimit {
-		e.groups.hasDeviated.Store(true)
-		e.groups.client.notes.Notice("recursion_limit = %d has no effect: a group that is nested deeper keeps all its members, "+
-			"where Postfix defers its mail", e.groups.recursionLimit)
-	}
-	for _, member := range e.groups.resolved[reference] {
-		if err := e.visit(member); err != nil {
-			return err
-		}
-	}
-	e.path = e.path[:len(e.path)-1]
-	return nil
 }

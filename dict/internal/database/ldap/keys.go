@@ -15,44 +15,50 @@ import (
 	"postraft/dict/internal/database"
 )
 
-// A keyFinder inverts a lookup: it finds the keys for which Postfix's search would return an entry.
+// A keyFinder inverts a lookup: it finds the keys for which Postfix's search would return an entry. Use it in this order: newKeyFinder,
+// readOptionalFilters, keysOf for each entry that the search allEntries finds, and checkComplete.
 type keyFinder struct {
-	client     *client
-	filter     *filter
-	conditions []keyCondition
-	attributes []string // of the conditions, each once
-	all        search   // finds all entries that can have a key, with these attributes
-	isDerived  bool     // the filter comes from query_filter, not from dump_filter and key_attribute
+	client          *client
+	filter          *filter
+	conditions      []keyCondition // those parts of the filter that contain the key, such as (mail=%s)
+	attributes      []string       // of the conditions, each once
+	allEntries      search         // finds all entries that can have a key, with these attributes
+	usesQueryFilter bool           // the filter is Postfix's query_filter, and not made of dump_filter and key_attribute
 
-	meets map[*filter]map[string]bool // for each optional filter, the DNs of the entries that meet it
-
-	entries        int
-	entriesWithKey int
-	attributesSeen map[string]bool
+	dnsByOptionalFilter map[*filter]map[string]bool // the entries that meet each filter; see readOptionalFilters
+	seen                keyCensus
 }
 
-// newKeyFinder prepares the search that the client's file describes, either with dump_filter and key_attribute or with query_filter.
+// A keyCensus counts what keysOf has seen, for checkComplete.
+type keyCensus struct {
+	entries        int
+	entriesWithKey int
+	attributes     map[string]bool // those for which some entry has had a value
+}
+
+// newKeyFinder prepares the search that the client's file describes, either with dump_filter and key_attribute or with query_filter. It
+// does not contact the server.
 func newKeyFinder(client *client) (*keyFinder, error) {
 	file := client.file
 	k := &keyFinder{
-		client:         client,
-		isDerived:      file.Get("dump_filter") == "",
-		meets:          map[*filter]map[string]bool{},
-		attributesSeen: map[string]bool{},
+		client:              client,
+		usesQueryFilter:     file.Get("dump_filter") == "",
+		dnsByOptionalFilter: map[*filter]map[string]bool{},
+		seen:                keyCensus{attributes: map[string]bool{}},
 	}
-	k.all.base = strings.ReplaceAll(file.Get("search_base"), "%%", "%")
-	k.all.scope = scopeOf(file)
+	k.allEntries.base = strings.ReplaceAll(file.Get("search_base"), "%%", "%")
+	k.allEntries.scope = scopeOf(file)
 
-	if k.isDerived {
+	if k.usesQueryFilter {
 		parsed, err := parseQueryFilter(file.Get("query_filter"))
 		if err != nil {
 			return nil, err
 		}
 		k.filter = parsed
-		k.all.filter = parsed.forAllKeys()
+		k.allEntries.filter = parsed.forAllKeys()
 	} else {
-		k.all.filter = strictFilter(file.Get("dump_filter"))
-		k.filter = dumpFilter(k.all.filter, file.Words("key_attribute"), file.Get("key_prefix"))
+		k.allEntries.filter = strictFilter(file.Get("dump_filter"))
+		k.filter = dumpFilter(k.allEntries.filter, file.Words("key_attribute"), file.Get("key_prefix"))
 	}
 
 	for _, leaf := range k.filter.leaves(hasKey, lacksKey) {
@@ -64,11 +70,7 @@ func newKeyFinder(client *client) (*keyFinder, error) {
 	if len(k.attributes) == 0 {
 		return nil, errors.New("dump_filter needs key_attribute, which names the attributes that have the keys")
 	}
-	k.all.attributes = k.attributes
-
-	if err := k.readOptionalFilters(); err != nil {
-		return nil, err
-	}
+	k.allEntries.attributes = k.attributes
 	return k, nil
 }
 
@@ -86,19 +88,19 @@ func dumpFilter(text string, attributes []string, prefix string) *filter {
 func (k *keyFinder) readOptionalFilters() error {
 	for _, optional := range k.filter.optionalFilters() {
 		dns := map[string]bool{}
-		err := k.client.scan(k.all.and(optional.text), k.attributes, func(entry *goldap.Entry) error {
+		err := k.client.scan(k.allEntries.and(optional.text), k.attributes, func(entry *goldap.Entry) error {
 			dns[entry.DN] = true
 			return nil
 		})
 		if err != nil {
 			return err
 		}
-		k.meets[optional] = dns
+		k.dnsByOptionalFilter[optional] = dns
 	}
 	return nil
 }
 
-// keysOf returns the distinct, folded keys of an entry that the query k.all has found.
+// keysOf returns the distinct, folded keys of an entry that the search allEntries has found. It also counts the entry in k.seen.
 func (k *keyFinder) keysOf(entry *goldap.Entry) ([]string, error) {
 	conditionsMet := map[string][]keyCondition{} // by key
 	hasValues := false
@@ -109,7 +111,7 @@ func (k *keyFinder) keysOf(entry *goldap.Entry) ([]string, error) {
 		}
 		if len(values) > 0 {
 			hasValues = true
-			k.attributesSeen[condition.attribute] = true
+			k.seen.attributes[condition.attribute] = true
 		}
 		for _, value := range values {
 			if key, ok := condition.keyIn(value); ok {
@@ -117,12 +119,12 @@ func (k *keyFinder) keysOf(entry *goldap.Entry) ([]string, error) {
 			}
 		}
 	}
-	if k.isDerived && !hasValues {
+	if k.usesQueryFilter && !hasValues {
 		k.client.notes.Notice("query_filter finds entries whose keys bind_dn may not read, so these keys are missing")
 	}
 
 	entryMeets := func(fixed *filter) bool {
-		dns, isOptional := k.meets[fixed]
+		dns, isOptional := k.dnsByOptionalFilter[fixed]
 		return !isOptional || dns[entry.DN]
 	}
 	var keys []string
@@ -133,9 +135,9 @@ func (k *keyFinder) keysOf(entry *goldap.Entry) ([]string, error) {
 		}
 	}
 
-	k.entries++
+	k.seen.entries++
 	if len(keys) > 0 {
-		k.entriesWithKey++
+		k.seen.entriesWithKey++
 	}
 	return keys, nil
 }
@@ -144,10 +146,10 @@ func (k *keyFinder) keysOf(entry *goldap.Entry) ([]string, error) {
 // bounce mail that Postfix accepts.
 func (k *keyFinder) checkComplete() error {
 	for _, attribute := range k.attributes {
-		if k.attributesSeen[attribute] {
+		if k.seen.attributes[attribute] {
 			continue
 		}
-		query := k.all.and(prefixFilter(attribute, ""))
+		query := k.allEntries.and(prefixFilter(attribute, ""))
 		query.attributes = []string{attribute}
 		query.sizeLimit = 1
 		result, err := k.client.find(query)
@@ -159,9 +161,9 @@ func (k *keyFinder) checkComplete() error {
 		}
 	}
 
-	if !k.isDerived && k.entries > 0 && k.entriesWithKey == 0 {
+	if !k.usesQueryFilter && k.seen.entries > 0 && k.seen.entriesWithKey == 0 {
 		return fmt.Errorf("%w: dump_filter finds %d entries, but none of them has a key in %s: correct key_attribute or key_prefix",
-			database.ErrConfig, k.entries, strings.Join(k.attributes, " or "))
+			database.ErrConfig, k.seen.entries, strings.Join(k.attributes, " or "))
 	}
 	return nil
 }

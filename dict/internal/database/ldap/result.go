@@ -41,7 +41,7 @@ type entryResult struct {
 	dn    string
 	items []resultItem // in the order of the server
 
-	isResolved bool // a groupExpander has read the entries to which the items refer
+	isFollowed bool // a groupExpander has read the entries to which the items refer
 }
 
 // A resultItem is either a value, or a reference to the entries whose results take its place.

@@ -1,8 +1,12 @@
 package reader
 
-// An attempt reads a group of tables from one host of their database. It tells two kinds of failure apart: if the connection still works
-// after an error, only the table at hand fails. So the methods of an attempt return an error only if the connection is lost, except those
-// that are called through step.
+// An attempt reads a group of tables from one host of their database. A task is the work on one table: either a source, whose entries are
+// listed by one query, or a fallback copy, which is filled by running Postfix's own query for each key.
+//
+// All work on a table goes through the method step, which tells two kinds of failure apart:
+//
+//   - The connection still works, for example after a syntax error. Only that table fails, and step returns nil.
+//   - The connection is lost. Then step returns the error, which ends the attempt, so that the round can try another host.
 
 import (
 	"context"
@@ -19,7 +23,8 @@ const serverGrace = time.Second
 
 // An attempt holds the state of the work on one host.
 type attempt struct {
-	*round
+	*round // has what all attempts share: the request, the history, the limits, and the totals of statements and busy time
+
 	connection  *conn.Connection
 	transaction *transaction
 
@@ -33,7 +38,8 @@ type attempt struct {
 
 func newAttempt(r *round, connection *conn.Connection, group []*task, access conn.Access) *attempt {
 	a := &attempt{round: r, connection: connection}
-	a.transaction = newTransaction(connection, conn.Transaction{Access: access, StatementLimit: r.statementLimit}, group[0].Driver.Traits())
+	options := conn.Transaction{Access: access, StatementLimit: r.statementLimit}
+	a.transaction = newTransaction(connection, options, group[0].Driver.Traits())
 	for _, t := range group {
 		if t.isCopy() {
 			a.copies = append(a.copies, t)
@@ -48,13 +54,15 @@ func newAttempt(r *round, connection *conn.Connection, group []*task, access con
 func (a *attempt) run(ctx context.Context) error {
 	defer func() {
 		a.transaction.close(ctx)
-		a.statements += transactionStatements * a.transaction.serial
+		begun := a.transaction.serial
+		a.statements += begun * transactionStatements // Each BEGIN and ROLLBACK counts towards the account's hourly limit.
 	}()
 	a.accountLimits = a.connection.AccountLimits(ctx)
 
 	if err := a.readSnapshot(ctx); err != nil {
 		return err
 	}
+	// The rest may take long, so it must not hold the locks of the snapshot, behind which an ALTER TABLE and then Postfix would wait.
 	a.transaction.expireSoon(ctx)
 	for _, t := range workingTasks(a.sources) {
 		a.completeSource(ctx, t)

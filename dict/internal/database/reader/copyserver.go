@@ -65,7 +65,7 @@ func (s *copyServer) HasBudget() bool {
 		s.budget.extend(time.Since(s.preparingSince))
 		s.preparingSince = time.Time{}
 	}
-	return s.budget.isLeft()
+	return s.budget.hasRemaining()
 }
 
 // Ask implements copyfill.Server. The answer is Unknown if Postfix's answer for this key cannot be told. An error means that the server fails.
@@ -109,7 +109,7 @@ func (s *copyServer) lookUp(key string, noteRows func(map[string]*copyfill.Rows)
 			values, err = s.reader.Values(ctx, s.task.query.Shape, key)
 			return err
 		})
-		s.budget.subtract(cost{time: time.Since(start), statements: 1})
+		s.budget.spend(cost{time: time.Since(start), statements: 1})
 		return err
 	})
 	if err != nil {
@@ -170,6 +170,6 @@ func (s *copyServer) resolveDomain(key string) bool {
 	}
 	start := time.Now()
 	err := s.domains.Resolve(s.ctx, s.attempt.request.Find, []string{domain})
-	s.budget.subtract(cost{time: time.Since(start)})
+	s.budget.spend(cost{time: time.Since(start)})
 	return err == nil
 }

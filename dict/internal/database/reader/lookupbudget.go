@@ -1,7 +1,11 @@
 package reader
 
-// Filling a fallback copy takes one lookup for each key, and may take minutes. So the lookups of a round have a budget, and the rest waits for
-// the next round. The other tables are thus soon read again, and the caller can pause in between, to leave the server time for Postfix.
+// A fallback copy stores the server's answer to Postfix's query for each key, so filling it may take minutes. A round, which reads all tables
+// of a database once, therefore has a budget for such lookups, and leaves the rest to the next round. The other tables are thus soon read
+// again, and the caller can pause in between, to leave the server time for Postfix.
+//
+// Each copy gets an equal share of what is left when its turn comes. With a second for two copies, the first gets 500 ms. If it needs only
+// 100 ms, the second gets 900 ms.
 
 import "time"
 
@@ -14,7 +18,8 @@ const (
 	requestLookupTime = 10 * time.Second
 	maxRequestLookups = 100_000
 
-	// An account with an hourly limit spends the reader's share of this time in one round.
+	// limitedRoundTime applies to an account with an hourly limit on statements: a round may send as many as the reader is entitled to in
+	// this time. If it may send one every two seconds, for example, a round has ten lookups.
 	limitedRoundTime = 20 * time.Second
 )
 
@@ -28,7 +33,7 @@ type cost struct {
 type lookupBudget struct {
 	limit     cost
 	spent     cost
-	extraTime time.Duration // granted beyond the limit
+	extraTime time.Duration // see extend
 }
 
 func (r *round) budgetForLookups() lookupBudget {
@@ -52,20 +57,21 @@ func (b *lookupBudget) dividedBy(shares int) lookupBudget {
 	}}
 }
 
+// extend grants time beyond the limit. A copy that has taken long to find its keys thus does not repeat that for only a few lookups.
 func (b *lookupBudget) extend(extra time.Duration) {
 	b.extraTime += extra
 }
 
-func (b *lookupBudget) subtract(spent cost) {
+func (b *lookupBudget) spend(spent cost) {
 	b.spent.time += spent.time
 	b.spent.statements += spent.statements
 }
 
-// chargeFor subtracts what a share has spent. Time beyond the share's limit is left out, so that the other copies do not pay for it.
+// chargeFor spends what a share from dividedBy has spent. Time beyond the share's limit is left out, so that the other copies do not pay for it.
 func (b *lookupBudget) chargeFor(share lookupBudget) {
-	b.subtract(cost{time: min(share.spent.time, share.limit.time), statements: share.spent.statements})
+	b.spend(cost{time: min(share.spent.time, share.limit.time), statements: share.spent.statements})
 }
 
-func (b *lookupBudget) isLeft() bool {
+func (b *lookupBudget) hasRemaining() bool {
 	return b.spent.time < b.limit.time+b.extraTime && b.spent.statements < b.limit.statements
 }

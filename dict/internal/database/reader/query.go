@@ -1,7 +1,10 @@
 package reader
 
+// A fallback copy stores the answers that a database gives to Postfix's query, so that a relay can use them while the database is down. The
+// answers are valid only for the settings that produced them: after an edit of the query or of result_format, the copy must be filled again.
+// This file collects those settings from the table's file, and computes the digest by which a copy is matched with them.
+
 import (
-	"context"
 	"crypto/sha256"
 	"fmt"
 	"strconv"
@@ -12,7 +15,7 @@ import (
 	"postraft/dict/internal/database/settings"
 )
 
-// NewQuery describes Postfix's lookups in a table, for its fallback copy. It does not contact the server.
+// NewQuery describes how Postfix looks up a key in a table. It does not contact the server.
 func NewQuery(table conn.Table) (*copyfill.Query, error) {
 	if err := table.Format().Check(); err != nil {
 		return nil, err
@@ -52,29 +55,4 @@ func NewQuery(table conn.Table) (*copyfill.Query, error) {
 // Digest returns a short digest of some texts.
 func Digest(parts ...string) string {
 	return fmt.Sprintf("%.8x", sha256.Sum256(fmt.Appendf(nil, "%q", parts)))
-}
-
-// TryLookup runs the query of a fallback copy once, to find out whether its settings work. The error has no password.
-func TryLookup(ctx context.Context, pool *conn.Pool, table Table) error {
-	return withReader(ctx, pool, table, func(ctx context.Context, reader conn.TableReader) error {
-		return tryLookup(ctx, reader, table)
-	})
-}
-
-// withReader calls use within a read-only transaction, on one host after the other until it succeeds. The error has no password.
-func withReader(ctx context.Context, pool *conn.Pool, table Table, use func(context.Context, conn.TableReader) error) error {
-	t := &task{Table: table}
-	options := conn.Transaction{Access: conn.ReadOnly, StatementLimit: timeLeft(ctx)}
-	err := pool.Use(ctx, table.Table, func(ctx context.Context, connection *conn.Connection) error {
-		transaction := newTransaction(connection, options, table.Driver.Traits())
-		defer transaction.close(ctx)
-		if err := transaction.restart(ctx); err != nil {
-			return err
-		}
-		return use(ctx, connection.Table(t.work(connection)))
-	})
-	if err != nil {
-		return table.Notes.Redact(err)
-	}
-	return nil
 }

@@ -1,7 +1,10 @@
 package reader
 
-// This file reads a source, which has all entries of a Postfix table. The driver supplies keys and raw values. The settings that all kinds
-// of table have are applied here, as Postfix would apply them to each lookup:
+// A source is a table whose entries can all be listed with one query, such as SELECT address, goto FROM alias. Reading it has two steps.
+// readSource runs within the snapshot, which is the transaction that shows all tables of a database at one moment, and holds locks on them.
+// completeSource does the rest afterwards.
+//
+// The driver supplies keys and raw values. The settings that all kinds of table have are applied here, as Postfix applies them to a lookup:
 //
 //	domain           keys in other domains are left out
 //	result_format    formats each value
@@ -30,7 +33,7 @@ type dump struct {
 	expansion *settings.Limit
 
 	store        func(key, value []byte) error // valid only while the driver runs
-	entries      *dict.Source                  // what has been stored, once the driver has finished
+	entries      *dict.Source                  // the keys and values that have been stored, once the driver has finished
 	replacements map[string][]byte             // the values from Replace, by folded key
 }
 
@@ -40,23 +43,27 @@ func (a *attempt) readSource(ctx context.Context, t *task) error {
 	work := t.work(a.connection)
 	err := a.dumpWith(ctx, t, work)
 	if repeat, ok := errors.AsType[*conn.RepeatError](err); ok {
-		work.File = repeat.File
+		work.File = repeat.File // The driver asks for other settings, such as another encoding.
 		err = a.dumpWith(ctx, t, work)
 	}
 	if err != nil {
 		return err
 	}
 
-	reading := contentHistory{rows: t.dump.entries.Len(), readTime: time.Since(start)}
-	if hasCopies := len(a.copies)+len(a.history.copies) > 0; hasCopies {
-		reading.checksum = checksumOf(t.dump.entries)
+	summary := contentHistory{rows: t.dump.entries.Len(), readTime: time.Since(start)}
+	// Only fallback copies need the checksum: a change of a source may tell them that their own answers have changed.
+	hasCopies := len(a.copies) > 0 || len(a.history.copies) > 0
+	if hasCopies {
+		summary.checksum = checksumOf(t.dump.entries)
 	}
-	if a.history.record(a.history.sources, t.Name, reading) {
+	hasShrunk := a.history.record(a.history.sources, t.Name, summary)
+	if hasShrunk {
 		a.hasShrunk = true
 	}
 	return nil
 }
 
+// dumpWith runs the query with the settings in work, and sets t.dump.
 func (a *attempt) dumpWith(ctx context.Context, t *task, work conn.Work) error {
 	domains, err := settings.ParseDomains(t.File)
 	if err != nil {
@@ -83,7 +90,7 @@ func (a *attempt) dumpWith(ctx context.Context, t *task, work conn.Work) error {
 	return nil
 }
 
-// completeSource sets the outcome of a source that has been read. It may run postmap(1), so it is not a part of the snapshot.
+// completeSource sets the outcome of a source that has been read. It may run postmap(1), which must not prolong the locks.
 func (a *attempt) completeSource(ctx context.Context, t *task) {
 	entries, err := t.dump.finalEntries(ctx, a.request.Find)
 	if err != nil {
@@ -91,11 +98,13 @@ func (a *attempt) completeSource(ctx context.Context, t *task) {
 		return
 	}
 	t.dump = nil
+	aboutAnswers := t.Notes.Notices()
+	aboutConnection := a.connection.LoginNotes.Notices()
 	t.outcome.Reading = &Reading{
 		Content:    entries,
 		Host:       a.connection.Address(),
-		Notices:    slices.Concat(t.Notes.Notices(), a.connection.LoginNotes.Notices()),
-		Deviations: t.Notes.Notices(),
+		Notices:    slices.Concat(aboutAnswers, aboutConnection),
+		Deviations: aboutAnswers,
 		Remarks:    t.Notes.Remarks(),
 	}
 }

@@ -43,8 +43,8 @@ type Store struct {
 
 // An entry has the settings of one duplicate.
 type entry struct {
-	Duplicate source.Version `json:"duplicate"` // as it was last read; empty if there has never been one
-	Settings  source.Version `json:"settings"`  // those in effect
+	LastRead source.Version `json:"duplicate"` // the duplicate as it was last read; empty if there has never been one
+	Settings source.Version `json:"settings"`  // those in effect
 }
 
 // NewStore returns the Store in a data directory, which need not exist yet. isFromMigration reports whether "postraft adopt" has defined
@@ -65,24 +65,49 @@ func (s *Store) current(d source.Duplicate) (source.Version, error) {
 	defer s.mu.Unlock()
 	s.loadLocked()
 	known, isKnown := s.entries[d.Path]
-	latest, err := d.Read()
-	isLost := errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission)
+	if !isKnown {
+		first, err := s.firstEntry(d)
+		if err != nil {
+			return source.Version{}, err
+		}
+		s.setLocked(d, first)
+		return first.Settings, nil
+	}
 
-	next := entry{Duplicate: latest, Settings: latest}
-	switch {
-	case isKnown && isLost, isKnown && err == nil && bytes.Equal(latest.Text, known.Duplicate.Text):
-		return known.Settings, nil
-	case errors.Is(err, fs.ErrNotExist):
-		next.Settings, err = s.settingsWithoutDuplicate(d, err)
-	case isKnown && err == nil:
-		next.Settings.Text, err = d.MergeDuplicate(known.Settings, known.Duplicate, latest)
+	latest, err := d.Read()
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) {
+		return known.Settings, nil // The loss of a file does not stop a table that works.
 	}
 	if err != nil {
 		return source.Version{}, err
 	}
-	s.entries[d.Path] = next
-	s.isDirty = true
+	if bytes.Equal(latest.Text, known.LastRead.Text) {
+		return known.Settings, nil
+	}
+
+	merged, err := d.MergeDuplicate(known.Settings, known.LastRead, latest)
+	if err != nil {
+		return source.Version{}, err
+	}
+	next := entry{LastRead: latest, Settings: latest}
+	next.Settings.Text = merged
+	s.setLocked(d, next)
 	return next.Settings, nil
+}
+
+// firstEntry returns the entry for a duplicate that the Store has not seen before.
+func (s *Store) firstEntry(d source.Duplicate) (entry, error) {
+	latest, err := d.Read()
+	if errors.Is(err, fs.ErrNotExist) {
+		settings, err := s.settingsWithoutDuplicate(d, err)
+		return entry{Settings: settings}, err
+	}
+	return entry{LastRead: latest, Settings: latest}, err
+}
+
+func (s *Store) setLocked(d source.Duplicate, e entry) {
+	s.entries[d.Path] = e
+	s.isDirty = true
 }
 
 // settingsWithoutDuplicate returns the first settings of a fallback copy that the operator has defined by hand, which needs no duplicate.
@@ -91,7 +116,8 @@ func (s *Store) settingsWithoutDuplicate(d source.Duplicate, missing error) (sou
 	if s.isFromMigration(d) {
 		return source.Version{}, fmt.Errorf("%w; to restore it, run: postraft adopt --apply --repair", missing)
 	}
-	if !d.Source(nil).IsFallback() {
+	table := d.Source(nil) // The settings do not matter for the kind of the table.
+	if !table.IsFallback() {
 		return source.Version{}, missing
 	}
 	text, err := d.Derive()
@@ -123,8 +149,7 @@ func (s *Store) replace(d source.Duplicate, previous source.Version, text []byte
 		return
 	}
 	known.Settings = source.Version{Text: text, Modified: time.Now()}
-	s.entries[d.Path] = known
-	s.isDirty = true
+	s.setLocked(d, known)
 }
 
 // save forgets the passwords of the duplicates that are no longer in use, and writes the file if anything has changed.
