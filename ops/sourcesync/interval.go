@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Mail for a new mailbox bounces until the next sync, so an adaptive source is read as often as its server can afford.
+// A changed or deleted entry is served until the next sync, so an adaptive source is read as often as its server can afford.
 const (
 	// DefaultInterval is the interval of a source without source_interval, and the longest one if it IsAdaptive.
 	DefaultInterval = time.Minute
