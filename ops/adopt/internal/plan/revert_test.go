@@ -46,3 +46,14 @@ func TestHasOnlyWorkingLogin_Repeated(t *testing.T) {
 		}
 	}
 }
+
+// TestForRevert_LagQueries ensures that a revert removes the approval of a lag query, unless a filter of the operator still has it.
+func TestForRevert_LagQueries(t *testing.T) {
+	const approvals = "$mynetworks proxy:static:postraft-lag-boxes"
+	for filter, want := range map[string]string{"": "$mynetworks", "pipemap:{proxy:static:postraft-lag-boxes,static:x}": approvals} {
+		host := adopttest.Host(t, "", "mynetworks = 127.0.0.1", "proxy_read_maps = "+approvals, "virtual_delivery_status_filter = "+filter)
+		p, err := ForRevertAsRecorded(host, Options{}, nil)
+		adopttest.Must(t, err)
+		adopttest.WantEqual(t, "proxy_read_maps", p.WantedAfterRevert().Values["proxy_read_maps"], want)
+	}
+}

@@ -12,6 +12,7 @@ import (
 	"postraft/ops/check/internal/findings"
 	"postraft/ops/check/internal/model"
 	"postraft/ops/route"
+	"postraft/proxy/postcmd"
 )
 
 // The words of smtp_tls_policy_maps in postconf(5).
@@ -20,6 +21,20 @@ var (
 	tlsAttributes = strings.Fields(`match protocols ciphers exclude tafile servername connection_reuse enable_rpk policy_type policy_domain
 		policy_string policy_ttl policy_failure mx_host_pattern`)
 )
+
+// hasTLSAttribute reports whether a version of Postfix knows one of tlsAttributes. The version is empty if it is not known.
+func hasTLSAttribute(version, name string) bool {
+	switch {
+	case version == "":
+		return true
+	case name == "enable_rpk":
+		return postcmd.AtLeast(version, 3, 9)
+	case strings.HasPrefix(name, "policy_") || name == "mx_host_pattern":
+		return postcmd.AtLeast(version, 3, 10)
+	default:
+		return true
+	}
+}
 
 // checkNextHop checks the next hop that an entry gives to the daemon smtp(8) or lmtp(8).
 func (c *Checker) checkNextHop(e model.Entry, daemon, nexthop string) {
@@ -85,6 +100,8 @@ func (c *Checker) checkTLSPolicy(e model.Entry) {
 			fail(fmt.Sprintf("%q instead of name=value", findings.Shorten(word)), "see "+manual)
 		case !slices.Contains(tlsAttributes, name):
 			fail(fmt.Sprintf("the unknown attribute %q", findings.Shorten(name)), hintForKeyword(name, tlsAttributes, manual))
+		case !hasTLSAttribute(c.Config.Value("mail_version"), name):
+			fail(fmt.Sprintf("the attribute %q, which this version of Postfix does not know", name), "remove it, or upgrade Postfix")
 		case name == "match" && (level == "may" || level == "encrypt"):
 			fail("match= at the level "+level, "use the level verify or secure, or remove match=")
 		}

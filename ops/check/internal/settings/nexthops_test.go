@@ -41,6 +41,11 @@ func TestAuditNextHopTables(t *testing.T) {
 			params:     checktest.Params{"sender_dependent_relayhost_maps": "tcp:localhost:1"},
 			wantRemark: true,
 		},
+		"a later attribute": {
+			policies: "[smart.test]:587 encrypt enable_rpk=yes",
+			params:   checktest.Params{"mail_version": "3.7.11"},
+			want:     "this version of Postfix",
+		},
 		"an attribute":    {policies: "[smart.test]:587 encrypt protocol=TLSv1.2", want: "unknown attribute"},
 		"a duplicate":     {passwords: "[smart.test]:587 ann:s3cret\n[SMART.test]:587 bob:s3cret", want: "duplicate of the one in line 1"},
 		"an empty login":  {passwords: "[smart.test]:587 :s3cret", want: "empty user name"},

@@ -80,7 +80,7 @@ func (m *Monitor) compareDeliveryLocked(in instance) []Difference {
 		if m.routes[in.dir].routesOf(in.setup, m.config.Table).Reach(service) {
 			text := fmt.Sprintf("mail is sent to the service %s, where it stays in the queue, because %s(8) has no mirror of table %s",
 				service, service.Command(), raftTable)
-			differences = append(differences, Difference{Table: raftTable, Text: text, Impact: api.ImpactDeferred})
+			differences = append(differences, Difference{Text: text, Impact: api.ImpactDeferred})
 		}
 	}
 	return differences
