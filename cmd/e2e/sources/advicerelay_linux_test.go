@@ -1,0 +1,221 @@
+package sources
+
+// These cases of advice_linux_test.go are about a relay's Postfix.
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"postraft/cmd/e2e/internal/clitest"
+	"postraft/cmd/internal/kit"
+	"postraft/dict/testkit"
+)
+
+func relayAdviceCases() map[string]adviceCase {
+	return map[string]adviceCase{
+		"dropped table": {run: adviseOnDroppedTable, kinds: map[string]string{
+			"WarnMissingTable": "which does not exist",
+			"WarnDeferred":     "Postfix has not reloaded since",
+		}},
+		"mistyped table":        {run: adviseOnMistypedTable, kinds: map[string]string{"WarnMissingTable": "which does not exist"}},
+		"unapproved table":      {run: adviseOnDeniedTable, kinds: map[string]string{"WarnDeniedTable": "denies a table"}},
+		"previous front end":    {run: adviseOnFrontEnd, kinds: map[string]string{"WarnFrontEnd": "master.cf has postraft-proxymap"}},
+		"reverted main.cf":      {run: adviseOnRevertedMainCF, kinds: map[string]string{"WarnAdoptedFile": "no longer as it was migrated"}},
+		"edited original":       {run: adviseOnEditedOriginal, kinds: map[string]string{"WarnAdoptedFile": "differs from table"}},
+		"unfinished migration":  {run: adviseOnUnfinishedMigration, kinds: map[string]string{"WarnAdoptedFile": "still reads files"}},
+		"second instance":       {run: adviseOnSecondInstance, kinds: map[string]string{"WarnAdoptedFile": "files that were migrated"}},
+		"delivery by virtual":   {run: adviseOnVirtual, kinds: map[string]string{"WarnAdoptedFile": "virtual(8) cannot read the mirror"}},
+		"mirror":                {run: adviseOnMirror, kinds: map[string]string{"WarnMirrorNotLoaded": "need a reload of Postfix"}},
+		"stale and rejecting":   {run: adviseOnStaleRejects, kinds: map[string]string{"WarnStaleRejects": "still rejects"}},
+		"database":              {run: adviseOnDatabase, kinds: map[string]string{"WarnFallback": "fallback cop"}},
+		"alias that loses mail": {run: adviseOnFinding},
+	}
+}
+
+func adviseOnDroppedTable(s *adviceSite) {
+	n := s.startRelay()
+	n.Must("", "table", "drop", "virtual", "--force", "--yes")
+	n.lookUp("raft:virtual")
+	n.wantProblem("does not exist").runOn(n)
+	n.wantProblem("may still be deferred").runOn(n)
+}
+
+// adviseOnMistypedTable corrects main.cf, after which Postfix never asks for the missing table again.
+func adviseOnMistypedTable(s *adviceSite) {
+	n := s.startRelay()
+	n.postconf("-e", "relocated_maps = proxy:raft:kpet")
+	n.postfix.Control("reload")
+	n.lookUp("raft:kpet")
+	n.wantProblem("table kpet").says("correct its name in main.cf")
+
+	// The time of a request is known only to the second, so the edit is repeated until it is certainly later.
+	testkit.Eventually(s.t, "the end of the warning", func() error {
+		n.postconf("-e", "relocated_maps = proxy:raft:kept")
+		status, err := n.Status()
+		if err == nil && strings.Contains(strings.Join(status.Warnings, "\n"), "kpet") {
+			return errors.New("the status still has the table")
+		}
+		return err
+	})
+	n.wantProblem("may still be deferred").runOn(n)
+}
+
+func adviseOnDeniedTable(s *adviceSite) {
+	n := s.startRelay()
+	n.lookUp("raft:kept")
+	problem := n.wantProblem("list proxy:raft:kept in main.cf:proxy_read_maps")
+	problem.says("in main.cf")
+	n.postconf("-e", "proxy_read_maps = $virtual_alias_maps $local_recipient_maps proxy:raft:kept")
+	problem.runOn(n)
+}
+
+func adviseOnFrontEnd(s *adviceSite) {
+	n := s.startRelay()
+	masterCF := string(clitest.ReadFile(s.t, n.postfixFile("master.cf")))
+	kit.CopyProgram(s.t, kit.Program(s.t, "postraft-proxymap"), n.postfix.Path("sbin/postraft-proxymap"))
+	n.postfix.Write("master.cf", strings.ReplaceAll(masterCF, "postraft_proxymap", "postraft-proxymap"))
+	n.postfix.Control("reload")
+	n.lookUp("raft:virtual")
+
+	problem := n.wantProblem("replace it with postraft_proxymap")
+	problem.says("edit master.cf")
+	n.postfix.Write("master.cf", masterCF)
+	problem.runOn(n)
+}
+
+func adviseOnRevertedMainCF(s *adviceSite) {
+	n := s.newNodes(1)[0]
+	n.addPostfix()
+	original := string(clitest.ReadFile(s.t, n.postfixFile("main.cf")))
+	s.start()
+	n.adopt()
+	n.Must("", "put", "virtual", "new@example.com", "bob@far.test")
+	s.settle()
+
+	n.postfix.Write("main.cf", original)
+	n.postfix.Control("reload")
+	problem := n.wantProblem("mail for new recipients is rejected")
+	const noEffect = "the change has no effect on n1, where Postfix does not read table virtual"
+	clitest.Has(s.t, n.Must("", "put", "virtual", "newer@example.com", "bob@far.test"), noEffect)
+	clitest.Has(s.t, n.Must("newest@example.com bob@far.test\n", "table", "import", "virtual", "-", "--merge"), noEffect)
+	problem.runOn(n)
+}
+
+func adviseOnEditedOriginal(s *adviceSite) {
+	n := s.startRelay()
+	n.Must("", "put", "virtual", "new@example.com", "bob@far.test")
+	s.settle()
+	n.postfix.Write("virtual", "info@example.com ann@far.test\nsales@example.com ann@far.test\n")
+	n.wantProblem("1 added", "known mail flows").runOn(n)
+	n.Must("", "get", "virtual", "sales@example.com")
+}
+
+// adviseOnUnfinishedMigration follows the manual, which migrates one relay after the other.
+func adviseOnUnfinishedMigration(s *adviceSite) {
+	nodes := s.newNodes(2)
+	for _, n := range nodes {
+		n.addPostfix()
+	}
+	s.start()
+	nodes[0].adopt()
+	problem := nodes[0].wantProblem("on n2, the Postfix in")
+	nodes[0].awaitScreen("1 problem: known mail flows")
+	problem.runOn(nodes[1])
+}
+
+func adviseOnSecondInstance(s *adviceSite) {
+	n := s.startRelay()
+	second := &adviceNode{Agent: n.Agent, site: s}
+	second.startPostfix()
+	second.postconf("-e", "virtual_alias_maps = texthash:"+n.postfixFile("virtual"))
+	n.postconf("-e", "alternate_config_directories = "+second.postfix.Config())
+	n.wantProblem("still reads files", "known mail flows").runOn(n)
+}
+
+// adviseOnVirtual sends mail to virtual(8), which first lacks its mirror, and then may not read it.
+func adviseOnVirtual(s *adviceSite) {
+	n := s.newNodes(1)[0]
+	n.addPostfix()
+	n.postconf("-M", "virtual/unix = virtual unix - n n - - virtual")
+	n.postconf("-e", "virtual_mailbox_domains = box.test", "virtual_transport = lmtp:unix:imap", "virtual_mailbox_base = "+n.postfix.Path("d"),
+		"virtual_uid_maps = static:5000", "virtual_gid_maps = static:5000",
+		"virtual_mailbox_maps = texthash:"+n.postfix.Write("boxes", "ann@box.test ann/\n"),
+		"transport_maps = texthash:"+n.postfix.Write("routes", "far.test relay:[192.0.2.25]\n"))
+	n.postconf("-M", "lmtp/unix = lmtp unix - - n - - lmtp", "relay/unix = relay unix - - n - - smtp")
+	s.start()
+	n.adopt()
+	s.settle()
+
+	n.Must("", "put", "routes", "box.test", "virtual:")
+	n.wantProblem("has no mirror").runOn(n)
+	s.wantOK()
+
+	mirrors, err := filepath.Glob(n.Path("*-mirrors/boxes*"))
+	kit.Must(s.t, err)
+	for _, mirror := range mirrors {
+		kit.Must(s.t, os.Chmod(mirror, 0o600))
+	}
+	n.wantProblem("cannot read the mirror").runOn(n)
+}
+
+func adviseOnMirror(s *adviceSite) {
+	n := s.startRelay()
+	mirror := "texthash:" + n.postfix.Path("d/kept")
+	n.reconfigure("mirror = kept=" + mirror)
+	n.awaitStatus(mirror)
+	n.postconf("-e", "smtp_generic_maps = "+mirror)
+	n.postfix.Control("reload")
+	n.Must("", "put", "kept", "c", "3")
+	n.wantProblem("need a reload").runOn(n)
+}
+
+// adviseOnStaleRejects makes a table stale whose parameter ends with a local file, so that unknown recipients are still rejected.
+func adviseOnStaleRejects(s *adviceSite) {
+	n := s.startRelay()
+	file := n.Path("recipients")
+	kit.WriteSettled(s.t, file, "ann@example.net OK\n")
+	n.reconfigure("watch_file = recipients=" + file)
+	n.awaitStatus("recipients ")
+	local := n.postfix.Write("more", "bob@example.net OK\n")
+	n.postconf("-e", "relay_domains = example.net", "relay_recipient_maps = proxy:raft:recipients, texthash:"+local)
+	n.postfix.Control("reload")
+	s.settle()
+
+	kit.Must(s.t, os.Rename(file, file+".moved"))
+	n.wantProblem("may be rejected").says("make the file readable")
+	kit.Must(s.t, os.Rename(file+".moved", file))
+}
+
+func adviseOnDatabase(s *adviceSite) {
+	r := startSQLRelay(s.t)
+	n := &adviceNode{Agent: r.agent, site: s, postfix: r.postfix}
+	s.nodes = append(s.nodes, n)
+	n.awaitScreen("(it has no fallback copy)")
+	r.adopt()
+	s.settle()
+
+	r.server.kill()
+	kit.Must(s.t, r.send("ann@example.com", "250"))
+	problem := n.wantProblem("5 tables")
+	problem.says("repair the database")
+	r.server.start()
+	problem.runOn(n)
+	n.followAftermath("their server may be back")
+	testkit.Within(s.t, testkit.LongPatience, "Postfix uses the server again", func() error {
+		return errors.Join(r.send("ann@example.com", "250"), r.send("nobody@example.com", "550"))
+	})
+}
+
+// adviseOnFinding ensures that the first screen counts what only "postraft check" finds, while the exit codes stay.
+func adviseOnFinding(s *adviceSite) {
+	n := s.startRelay()
+	n.Must("", "put", "virtual", "sales@example.com", "inof@example.com")
+	clitest.Has(s.t, n.awaitScreen("1 problem: mail is at risk"), "inof@example.com", "by postraft check", "did you mean info@example.com?")
+	clitest.Has(s.t, n.Must("", "status", "--check"), "run: postraft check")
+	if result := clitest.NewCLI(s.t, n.Path("run")).RunOnTerminal("", "status", "--check"); result.Code != 0 {
+		s.t.Errorf("status --check gives %+v", result)
+	}
+	n.Must("", "put", "virtual", "sales@example.com", "info@example.com")
+}
