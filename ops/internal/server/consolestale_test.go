@@ -8,6 +8,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/relay/mta"
+	"postraft/ops/internal/service"
 	"postraft/ops/internal/stale/staleness"
 )
 
@@ -70,10 +71,34 @@ func TestConsole_Verdict(t *testing.T) {
 	reader := r.as(local, api.Token{Name: "reader"})
 	reader.shows(true, "4 problems: mail is at risk", "/")
 	reader.shows(true, "payroll does not exist", "/")
+	reader.shows(true, "payroll does not exist", "/problems")
+	reader.shows(false, "No problems were found", "/problems")
 
 	stranger := r.as(local, api.Token{Name: "stranger", Tables: []string{"other"}})
 	stranger.shows(true, "1 problem: mail is not affected", "/")
 	stranger.shows(false, "payroll", "/")
 	stranger.shows(false, "fallback", "/")
 	r.as(local, api.Token{Name: "customer", Domains: []string{"example.com"}}).shows(false, "fallback", "/")
+}
+
+// revertedRelay is a service.AdoptedFiles whose relay reads no raft table.
+type revertedRelay struct{ service.AdoptedFiles }
+
+func (revertedRelay) Warnings() []api.Warning { return nil }
+func (revertedRelay) Review() api.Review      { return api.Review{} }
+
+func (revertedRelay) UnusedWarnings(changed []string) []api.Warning {
+	return []api.Warning{{Kind: api.WarnAdoptedFile, Text: "mx2 does not read table " + changed[0]}}
+}
+
+// TestConsole_ChangeWithoutEffect ensures that a confirmation does not stop at "Saved" if a relay ignores the table.
+func TestConsole_ChangeWithoutEffect(t *testing.T) {
+	t.Parallel()
+	node := opstest.NewNode(t, nil)
+	opstest.Import(t, node, "virtual", opstest.Pairs("old@example.com", "old@example.org"))
+	local, r := serveRemote(t, node, func(opts *serverOptions) { opts.Adopted = revertedRelay{} })
+	writer := r.as(local, api.Token{Name: "writer", Write: true})
+	const path = "/tables/virtual/import"
+	preview := writer.send(200, "add 1", path, "text", "a@example.com a@example.org\n")
+	writer.send(303, "does not read table virtual.", path, hidden(preview)...)
 }

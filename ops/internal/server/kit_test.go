@@ -39,6 +39,7 @@ type serverOptions struct {
 	Requests  auth.RequestLimits
 	Proxy     *ProxyLogin
 	Staleness *staleness.Guard
+	Adopted   service.AdoptedFiles
 }
 
 // A localClient is a client on the admin socket.
@@ -70,6 +71,7 @@ func serverConfig(t testing.TB, n tables.Node, edit func(*serverOptions)) Config
 
 			RequestLimits: opts.Requests,
 			Staleness:     opts.Staleness,
+			Adopted:       opts.Adopted,
 		}),
 	}
 }

@@ -123,6 +123,7 @@ func (s *Session) Submit(ctx context.Context, op tables.Operation, opts WriteOpt
 	result.Warnings = slices.Concat(result.Warnings, s.overwriteWarnings(executed), evictionWarnings(executed))
 	if executed.Changed && !opts.DryRun {
 		result.Warnings = append(result.Warnings, s.ReloadWarnings(executed.Tables...)...)
+		result.Warnings = append(result.Warnings, s.UnusedTableWarnings(executed.Tables...)...)
 	}
 	if opts.DryRun {
 		result.Review = problems.Preview(result.Preview, result.Refusal)

@@ -49,6 +49,9 @@ func newConfirmation(r *request) *confirmation {
 		Mail:       wording.MailRows(outlook.Effects, outlook.Expiries),
 		Caveats:    delaysOf(r, records),
 	}
+	for _, warning := range r.Session.UnusedTableWarnings(tablesOf(records)...) {
+		done.Lead = strings.TrimSpace(wording.Warning(warning) + " " + done.Lead)
+	}
 	if outlook.IsPartial {
 		done.Caveats = append(done.Caveats, "Not all addresses that this change may affect were traced.")
 	}
@@ -59,6 +62,17 @@ func newConfirmation(r *request) *confirmation {
 		done.Caveats = append(done.Caveats, "Not everything could be checked for problems.")
 	}
 	return done
+}
+
+// tablesOf returns the names of the tables that a change concerns.
+func tablesOf(records []fsm.TableRecord) []string {
+	var names []string
+	for _, record := range records {
+		if !slices.Contains(names, record.Table) {
+			names = append(names, record.Table)
+		}
+	}
+	return names
 }
 
 // describeEffects speaks of the address that the page is about, or else of the only one whose entry has changed. Without either, it sums up.

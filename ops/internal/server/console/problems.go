@@ -113,8 +113,9 @@ func (r *request) corrected(text string) string {
 	return pattern.ReplaceAllString(text, "${1}"+strings.ReplaceAll(suggestion, "$", "$$")+"${2}")
 }
 
-// problemsPage lists the problems that the tables have now.
+// problemsPage lists the problems that the relays and the tables have now.
 type problemsPage struct {
+	OfRelays  []string
 	Faults    *problemsView // may be nil
 	Unchecked *problemsView // may be nil
 }
@@ -130,7 +131,11 @@ func showProblems(r *request) (response, error) {
 	}
 	// The notices are about the relays' files. This page speaks only of the tables that its reader may see.
 	found.Notices = nil
-	var page problemsPage
+	health, err := r.Session.Health()
+	if err != nil {
+		return response{}, err
+	}
+	page := problemsPage{OfRelays: wording.Incidents(health.Incidents)}
 	page.Faults, page.Unchecked = splitUnchecked(r, found, previewSize)
 	return show(page), nil
 }

@@ -21,6 +21,8 @@ type relaysPage struct {
 
 	Impact api.Impact // the worst one behind Warnings
 
+	health api.Status
+
 	Configurations api.Relays // only on the page of the relays
 }
 
@@ -72,6 +74,7 @@ func newRelaysPage(r *request) (relaysPage, error) {
 		HasLeader: health.Leader != "",
 		Warnings:  wording.Incidents(health.Incidents),
 		Impact:    api.WorstImpact(health.Incidents),
+		health:    health,
 	}
 	for _, member := range members {
 		if member.Alive == cluster.Alive {

@@ -38,8 +38,8 @@ type overview struct {
 	Entries   int
 	Temporary int
 
-	Problems  int
-	IsChecked bool // Problems is known
+	Findings  int  // the problems that only a check finds
+	IsChecked bool // Findings is known
 	IsPartial bool // the check has left something out
 
 	Changes int // in the last seven days
@@ -80,14 +80,19 @@ func newOverview(r *request) (*overview, error) {
 	return o, nil
 }
 
+// Problems returns the number that "postraft status" shows too.
+func (o *overview) Problems() int {
+	return len(o.Relays.Warnings) + o.Findings
+}
+
 // countProblems leaves IsChecked false after an error, which the page of problems then reports.
 func (o *overview) countProblems(r *request) {
 	ctx, cancel := context.WithTimeout(r.Context(), countTimeout)
 	defer cancel()
 	found, err := r.Session.Check(ctx, nil)
 	o.IsChecked = err == nil
-	o.Problems = len(found.Problems.Faults())
-	o.IsPartial = len(found.Problems) > o.Problems || len(found.Remarks) > len(found.Remarks.Faults())
+	o.Findings = len(found.Problems.Beside(o.Relays.health))
+	o.IsPartial = len(found.Problems) > len(found.Problems.Faults()) || len(found.Remarks) > len(found.Remarks.Faults())
 }
 
 func (*startPage) template() string { return "start" }
