@@ -60,7 +60,8 @@ LAST_RELEASE = 9828c248
 
 .DEFAULT_GOAL := build
 .PHONY: help build docs deb rpm packages packages-check image vuln cross run quick test test-long test-race test-user test-bare stress race long \
-  race-objects release-check vet lint staticcheck vm site site-test postfix-versions testdata exports postfix bench chaos explore growth fuzz install clean
+  race-objects release-check vet lint staticcheck vm site site-test postfix-versions newest-servers rolling-upgrade testdata exports \
+  postfix bench chaos explore growth fuzz install clean
 
 help:
 	@echo 'build    build bin/postraft and bin/postraft_proxymap (the default)'
@@ -85,6 +86,8 @@ help:
 	@echo 'race     run all tests with the race detector'
 	@echo 'long     run all tests at full size, one package at a time'
 	@echo 'postfix-versions  run the Postfix and routing tests with the Postfix of Debian 13 and of Debian testing'
+	@echo 'newest-servers  run the tests of SQL tables with MySQL 9 and the newest PostgreSQL, from the directory NEWEST_SERVERS'
+	@echo 'rolling-upgrade  upgrade three nodes from the last release, with an outage of their database at each step'
 	@echo 'vm       upgrade, reboot and remove the .deb on Debian 12 and 13, in virtual machines with systemd'
 	@echo 'site     take three containers with systemd and Postfix to a migrated site and back, while mail flows'
 	@echo 'bench    compare postraft with the stock proxymap, etcd and postmap (an hour). To run a subset:'
@@ -210,6 +213,15 @@ POSTFIX_SUITES ?= trixie testing
 postfix-versions: build
 	@$(AS_BUILT) sh .ci/postfix-versions '$(GO)' $(POSTFIX_SUITES)
 
+# Runs the tests of SQL tables with MySQL and PostgreSQL from the directory NEWEST_SERVERS, instead of Debian's MariaDB and PostgreSQL.
+NEWEST_SERVERS ?= /opt/newest-servers/bin
+newest-servers: postfix build
+	@$(WITH_BUILT) sh .ci/newest-servers '$(GO)' '$(NEWEST_SERVERS)'
+
+rolling-upgrade: postfix build
+	@sh .ci/last-release $(LAST_RELEASE)
+	@$(WITH_BUILT) LONG=1 TEST_LAST_RELEASE='$(CURDIR)/bin/release' $(GO) test -count=1 -run '^TestRollingUpgrade$$' ./cmd/e2e/sources
+
 release-check:
 	@bash .ci/release-check
 
@@ -225,7 +237,8 @@ postfix:
 	@sh .ci/postfix
 
 bench: build
-	@sh .ci/bench $(LAST_RELEASE)
+	@sh .ci/bench
+	@sh .ci/last-release $(LAST_RELEASE) || echo "the scenarios that compare with the last release are left out"
 	@CGO_ENABLED=0 $(GO) build -trimpath -o bin/postraft-bench ./cmd/bench
 	@bin/postraft-bench $(BENCH)
 

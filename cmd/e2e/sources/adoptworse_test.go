@@ -168,7 +168,7 @@ func TestAdopt_Obstacles(t *testing.T) {
 			layout: siteLayout{kind: "mysql", transport: overTCP, mainCF: "recipient_canonical_maps = $tables/random.cf"},
 			prepare: func(s *databaseSite) {
 				s.sql.exec("INSERT INTO box VALUES ('team', 'example.com')", "CREATE TABLE duty (address varchar(99), target varchar(99))",
-					"INSERT INTO duty SELECT 'team@example.com', CONCAT('n', seq, '@example.net') FROM seq_1_to_100")
+					"INSERT INTO duty SELECT 'team@example.com', CONCAT('n', seq, '@example.net') FROM "+mariaDBSequence(100))
 				s.writeTable("random", "query = SELECT target FROM duty WHERE address = '%s' ORDER BY RAND() LIMIT 1")
 			},
 			want: "random.cf (its fallback copy",
@@ -222,7 +222,7 @@ func TestAdopt_StatusFollows(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
 	site := newDatabaseSite(t, siteLayout{kind: "mysql", transport: overTCP, isProxied: true})
-	site.sql.exec("INSERT INTO alias SELECT CONCAT('a', seq, '@example.com'), 'bob@example.com' FROM seq_1_to_9")
+	site.sql.exec("INSERT INTO alias SELECT CONCAT('a', seq, '@example.com'), 'bob@example.com' FROM " + mariaDBSequence(9))
 	site.server.kill()
 	site.server.args = append(site.server.args, "--init-connect=SET sql_select_limit = 10")
 	site.server.start()
@@ -250,7 +250,8 @@ func TestAdopt_CopyTooLarge(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
 	site := newDatabaseSite(t, siteLayout{kind: "mysql", transport: overTCP})
-	site.sql.exec("CREATE INDEX by_name ON box (name)", "INSERT INTO box SELECT CONCAT('user', seq), 'example.com' FROM seq_1_to_300000")
+	site.sql.exec("CREATE INDEX by_name ON box (name)",
+		"INSERT INTO box SELECT CONCAT('user', seq), 'example.com' FROM "+mariaDBSequence(300000))
 	site.start("--max-memory", "48M")
 
 	out := site.adopt()

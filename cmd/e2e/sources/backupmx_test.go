@@ -21,7 +21,7 @@ func TestSource_BackupMX(t *testing.T) {
 	t.Parallel()
 	server := startMariaDB(t)
 	server.exec("CREATE TABLE mailbox (address VARCHAR(99))",
-		"INSERT INTO mailbox SELECT CONCAT('user', seq, '@example.com') FROM seq_1_to_10000")
+		"INSERT INTO mailbox SELECT CONCAT('user', seq, '@example.com') FROM "+mariaDBSequence(10000))
 	file := server.write("mysql.cf", "hosts = "+server.address+"\nuser = mail\npassword = "+clitest.ServerPassword+"\ndbname = mail\n"+
 		"dump_query = SELECT address, 'OK' FROM mailbox\n")
 

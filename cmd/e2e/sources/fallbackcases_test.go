@@ -175,7 +175,7 @@ func TestFallback_TooLarge(t *testing.T) {
 	data := newFixedHosting()
 	server := startSiteDatabase(t, "mysql", data.hosting).(hostingMariaDB)
 	server.exec("CREATE TABLE crowd (address VARCHAR(99) PRIMARY KEY) ENGINE MyISAM " +
-		"SELECT CONCAT('user', seq, '@example.net') AS address FROM seq_1000000_to_1500000")
+		"SELECT CONCAT('user', seq + 1000000, '@example.net') AS address FROM " + mariaDBSequence(500000))
 	dir := kit.ShortDir(t)
 	aliases := writeSettled(t, filepath.Join(dir, "aliases.cf"),
 		server.fileFor(siteAccount(), "SELECT target FROM forward WHERE address = '%s'"), 0o644)

@@ -78,6 +78,12 @@ func startHostingRelay(t *testing.T, settings string) *hostingRelay {
 // startAgentsFor starts a cluster, whose first agents run beside the relays. All agents get the arguments.
 func startAgentsFor(t *testing.T, size int, relays []*hostingRelay, args ...string) []*kit.Agent {
 	agents := kit.NewCluster(t, kit.ClusterConfig{Size: size, Program: kit.Program(t, "postraft")})
+	startAgents(t, agents, relays, args...)
+	return agents
+}
+
+// startAgents is startAgentsFor with the agents of a new cluster.
+func startAgents(t *testing.T, agents []*kit.Agent, relays []*hostingRelay, args ...string) {
 	for i, agent := range agents {
 		kit.WriteSettled(t, agent.Path("postraft.cf"), "")
 		agent.Args = append(agent.Args, "--config", agent.Path("postraft.cf"))
@@ -89,9 +95,8 @@ func startAgentsFor(t *testing.T, size int, relays []*hostingRelay, args ...stri
 		agent.Start()
 	}
 	for _, agent := range agents {
-		agent.AwaitReady(size)
+		agent.AwaitReady(len(agents))
 	}
-	return agents
 }
 
 // restartAgent stops an agent of a cluster, does some work, and starts the agent again.

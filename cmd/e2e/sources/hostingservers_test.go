@@ -190,16 +190,22 @@ func startHostingMariaDB(t *testing.T, layout sqlLayout) hostingMariaDB {
 		return err
 	}
 
-	server.args = append(server.args, fmt.Sprint("--max-password-errors=", maxFailedLogins))
-	server.exec(fmt.Sprint("SET GLOBAL max_password_errors = ", maxFailedLogins), "ALTER DATABASE mail COLLATE "+layout.collation)
+	if !usesMySQL() {
+		server.args = append(server.args, fmt.Sprint("--max-password-errors=", maxFailedLogins))
+		server.exec(fmt.Sprint("SET GLOBAL max_password_errors = ", maxFailedLogins))
+	}
+	server.exec("ALTER DATABASE mail COLLATE " + layout.collation)
 	s := hostingMariaDB{hostingSQL: hostingSQL{sqlServer: server, database: "mail"}, admin: admin}
 	s.createTables(layout)
 	return s
 }
 
 func (s hostingMariaDB) addAccount(account databaseAccount, maxConnections int) {
-	s.exec(fmt.Sprintf("GRANT SELECT ON mail.* TO %s IDENTIFIED BY '%s' WITH MAX_USER_CONNECTIONS %d",
-		account.name, account.password, maxConnections))
+	create := fmt.Sprintf("CREATE USER %s IDENTIFIED BY '%s' WITH MAX_USER_CONNECTIONS %d", account.name, account.password, maxConnections)
+	if usesMySQL() {
+		create += fmt.Sprintf(" FAILED_LOGIN_ATTEMPTS %d PASSWORD_LOCK_TIME UNBOUNDED", maxFailedLogins)
+	}
+	s.exec(create, "GRANT SELECT ON mail.* TO "+account.name)
 }
 
 func (s hostingMariaDB) setPassword(account databaseAccount) {

@@ -84,9 +84,9 @@ func TestSource_LaggingHost(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
 	primary, replica := startMariaDB(t), startMariaDB(t)
-	const create = "CREATE TABLE mailbox SELECT CONCAT('u', seq) name FROM seq_1_to_"
-	primary.exec(create + "21")
-	replica.exec(create + "20")
+	const create = "CREATE TABLE mailbox SELECT CONCAT('u', seq) name FROM "
+	primary.exec(create + mariaDBSequence(21))
+	replica.exec(create + mariaDBSequence(20))
 	file := primary.write("mysql.cf", "hosts = "+primary.address+" "+replica.address+"\nuser = mail\npassword = "+clitest.ServerPassword+
 		"\ndbname = mail\ndump_query = SELECT name, 'OK' FROM mailbox\n")
 	n := clitest.StartAgent(t, "--source", "boxes=mysql:"+file, "--source-interval", "1s")

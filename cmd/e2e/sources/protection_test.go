@@ -65,7 +65,7 @@ func (s protectedServer) pick(mysql, pgsql string) string {
 
 // numbers returns a table whose column seq counts from 1.
 func (s protectedServer) numbers(count int) string {
-	return fmt.Sprintf(s.pick("seq_1_to_%d", "generate_series(1, %d) seq"), count)
+	return s.pick(mariaDBSequence(count), fmt.Sprintf("generate_series(1, %d) seq", count))
 }
 
 // source returns a source on the server. name is as in postraft.cf, with KIND for the server's kind.
@@ -322,7 +322,9 @@ func TestProtection_HugeResults(t *testing.T) {
 			t.Errorf("%s: a row of 60 MB has taken %d MB, with the error %v", kind, allocated, err)
 		}
 
-		endless := s.source("KIND:/x", "dump_query = SELECT "+s.pick("seq, 1 FROM seq_1_to_999999999999", "generate_series(1, 999999999999), 1"))
+		// The hint makes MySQL send rows at once, instead of buffering the join.
+		const product = "/*+ NO_BNL() */ UUID(), 1 FROM forward a, forward b, forward c, forward d, forward e, forward f, forward g, forward h"
+		endless := s.source("KIND:/x", "dump_query = SELECT "+s.pick(product, "generate_series(1, 999999999999), 1"))
 		const limit = 1 << 20
 		endless.Memory = budget.New(budget.Config{Limit: 1 << 40, CheckInput: func(size int64) error {
 			if size > limit {
@@ -344,10 +346,12 @@ func TestProtection_RefusedLogins(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
 	server := startHostingMariaDB(t, plainLayout())
-	server.exec("CREATE USER stranger IDENTIFIED BY 'first'", "GRANT SELECT ON mail.* TO expired IDENTIFIED BY 'first'",
-		"ALTER USER expired PASSWORD EXPIRE")
+	server.exec("CREATE USER stranger IDENTIFIED BY 'first'", "CREATE USER expired IDENTIFIED BY 'first' PASSWORD EXPIRE",
+		"GRANT SELECT ON mail.* TO expired")
 	for _, disconnects := range []string{"ON", "OFF"} {
-		server.exec("SET GLOBAL disconnect_on_expired_password = " + disconnects)
+		server.stop()
+		server.args = append(server.args, "--disconnect-on-expired-password="+disconnects)
+		server.start()
 		for _, name := range []string{"stranger", "expired"} {
 			from, err := source.Parse("mysql:/x")
 			kit.Must(t, err)

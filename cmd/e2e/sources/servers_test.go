@@ -3,7 +3,6 @@ package sources
 import (
 	"bytes"
 	"crypto/x509"
-	"database/sql"
 	"fmt"
 	"io"
 	"net"
@@ -20,7 +19,6 @@ import (
 	"testing"
 
 	"github.com/go-ldap/ldap/v3"
-	_ "github.com/go-sql-driver/mysql"
 	"github.com/jackc/pgx/v5"
 
 	"postraft/cmd/e2e/internal/clitest"
@@ -37,6 +35,17 @@ type server struct {
 	cmd     *exec.Cmd
 	args    []string
 	answers func() error // nil once the server answers
+}
+
+// newestServersVariable names the directory with the programs of MySQL and PostgreSQL that "make newest-servers" tests instead of Debian's.
+const newestServersVariable = "TEST_NEWEST_SERVERS"
+
+// newestOr returns the path of one of those programs, or else the pattern for Debian's.
+func newestOr(program, debianPattern string) string {
+	if dir := os.Getenv(newestServersVariable); dir != "" {
+		return filepath.Join(dir, program)
+	}
+	return debianPattern
 }
 
 // newServer leaves the test out where the program is missing.
@@ -150,41 +159,6 @@ func (s *sqlServer) startWith(do func(statement string) error) {
 	s.start()
 }
 
-func startMariaDB(t *testing.T) *sqlServer {
-	t.Helper()
-	s := &sqlServer{server: newServer(t, "/usr/sbin/mariadbd")}
-	text := "CREATE DATABASE mysql;\nUSE mysql;\nSET @auth_root_socket=NULL;\n"
-	for _, name := range []string{"mysql_system_tables.sql", "mysql_system_tables_data.sql"} {
-		part, err := os.ReadFile("/usr/share/mysql/" + name)
-		if err != nil {
-			t.Fatal(err)
-		}
-		text += string(part)
-	}
-	s.args = append(s.args, "--no-defaults", "--datadir="+s.dir, "--innodb-log-file-size=8M", "--innodb-flush-log-at-trx-commit=1")
-	s.args = append(s.args, "--tmpdir="+s.dir) // a server that starts deletes the temporary tables that it finds
-	s.run(strings.NewReader(text), append(s.args, "--bootstrap")...)
-	init := filepath.Join(s.dir, "init.sql")
-	password := strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace(clitest.ServerPassword)
-	statements := fmt.Sprintf("CREATE DATABASE mail;\nGRANT ALL ON mail.* TO 'mail'@'%%' IDENTIFIED BY '%s';\n"+
-		"GRANT ALL ON mail.* TO 'strict'@'%%' IDENTIFIED BY '%[1]s' REQUIRE SSL;\n", password)
-	if err := os.WriteFile(init, []byte(statements), 0o644); err != nil {
-		t.Fatal(err)
-	}
-	s.args = append(s.args, "--socket="+filepath.Join(s.dir, "sock"), "--bind-address=127.0.0.1",
-		"--port="+s.port(), "--init-file="+init)
-	db, err := sql.Open("mysql", "mail:"+clitest.ServerPassword+"@tcp("+s.address+")/mail")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { db.Close() })
-	s.startWith(func(statement string) error {
-		_, err := db.Exec(statement)
-		return err
-	})
-	return s
-}
-
 // emptyPostgreSQL has an archive of what initdb has created for the first test. That program takes a second of processor time.
 var emptyPostgreSQL struct {
 	mu      sync.Mutex // guards archive
@@ -213,7 +187,7 @@ func (s *server) initPostgreSQL() string {
 
 func startPostgreSQL(t *testing.T) *sqlServer {
 	t.Helper()
-	s := &sqlServer{server: newServer(t, "/usr/lib/postgresql/*/bin/postgres")}
+	s := &sqlServer{server: newServer(t, newestOr("postgres", "/usr/lib/postgresql/*/bin/postgres"))}
 	data := s.initPostgreSQL()
 	s.args = append(s.args, "-D", data, "-k", s.dir, "-c", "listen_addresses=127.0.0.1", "-c", "port="+s.port(), "-c", "fsync=off",
 		"-c", "dynamic_shared_memory_type=mmap") // else a killed server leaves files in /dev/shm

@@ -33,7 +33,7 @@ func TestSource_MariaDB(t *testing.T) {
 	server := startMariaDB(t)
 	server.exec("CREATE TABLE alias (address VARCHAR(99), goto TEXT, active INT, KEY (address))",
 		"INSERT INTO alias SELECT CONCAT('User', LPAD(seq, 6, '0'), '@example.com'), "+
-			"CONCAT('box', seq, '@example.org'), 1 FROM seq_1_to_"+fmt.Sprint(rows),
+			"CONCAT('box', seq, '@example.org'), 1 FROM "+mariaDBSequence(rows),
 		"INSERT INTO alias VALUES ('two@example.com', 'b@example.org', 1), "+
 			"('Two@example.com', 'a@example.org', 1), ('off@example.com', 'x', 0)")
 	link := startCutter(t, server.address)

@@ -32,6 +32,11 @@ func TestSource_Blanks(t *testing.T) {
 		t.Skipf("Postfix has no tables of type %s", kind)
 	}
 	maria, pg := startMariaDB(t), startPostgreSQL(t)
+	// These collations do not ignore trailing spaces.
+	exactCollation, foldingCollation := "utf8mb4_nopad_bin", "latin1_swedish_nopad_ci"
+	if usesMySQL() {
+		exactCollation, foldingCollation = "utf8mb4_0900_bin", "utf8mb4_0900_ai_ci"
+	}
 	maria.exec("CREATE PROCEDURE dump() SELECT address, goto FROM t1")
 	var sources string
 	files := map[string]string{} // names of Postfix tables, by raft table
@@ -45,8 +50,8 @@ func TestSource_Blanks(t *testing.T) {
 		{"mysql", maria, "VARCHAR(20)", "CALL dump()"},
 		{"mysql", maria, "TEXT", "SELECT address, goto FROM TABLE UNION SELECT 'other', 'x' ORDER BY 2;"},
 		{"mysql", maria, "VARCHAR(20) COLLATE utf8mb4_bin", "WITH a AS (SELECT * FROM TABLE) SELECT address, goto FROM a -- all"},
-		{"mysql", maria, "VARCHAR(20) COLLATE utf8mb4_nopad_bin", ""},
-		{"mysql", maria, "VARCHAR(20) COLLATE latin1_swedish_nopad_ci", ""},
+		{"mysql", maria, "VARCHAR(20) COLLATE " + exactCollation, ""},
+		{"mysql", maria, "VARCHAR(20) COLLATE " + foldingCollation, ""},
 		{"mysql", maria, "VARBINARY(20)", ""},
 		{"pgsql", pg, "char(20)", ""},
 		{"pgsql", pg, "varchar(20)", ""},

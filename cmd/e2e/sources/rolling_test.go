@@ -1,0 +1,156 @@
+package sources
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"postraft/cmd/e2e/internal/clitest"
+	"postraft/cmd/internal/kit"
+	"postraft/dict/testkit"
+)
+
+// lastReleaseVariable names the directory in which "make rolling-upgrade" has built the programs of the last release.
+const lastReleaseVariable = "TEST_LAST_RELEASE"
+
+// A rollingSite is a cluster with two relays, two sources and a fallback copy, whose agents are upgraded one at a time.
+type rollingSite struct {
+	*panelSite
+	agents []*kit.Agent
+	relays []*hostingRelay // beside the first agents
+
+	known   []string // the addresses that all nodes have
+	written []string // the keys that the cluster has accepted for the table "notes"
+}
+
+// startRollingSite migrates a site with the programs in a directory.
+func startRollingSite(t *testing.T, programs string) *rollingSite {
+	s := &rollingSite{panelSite: startPanelSite(t, "mysql", fixedRandom())}
+	const needsCopy = " UNION SELECT 1 FROM twin WHERE name = '%s'\n"
+	kit.WriteSettled(t, s.file("domains"), strings.TrimSpace(string(clitest.ReadFile(t, s.file("domains"))))+needsCopy)
+	s.known = []string{s.addMailbox(), s.addDomain()}
+	s.server.store(s.data.hosting)
+
+	s.relays = []*hostingRelay{s.startRelay(), s.startRelay()}
+	for _, relay := range s.relays {
+		relay.installFrontEnd(programs)
+	}
+	s.agents = kit.NewCluster(t, kit.ClusterConfig{Size: 3, Program: filepath.Join(programs, "postraft")})
+	startAgents(t, s.agents, s.relays)
+	for _, relay := range s.relays {
+		relay.adopt()
+		awaitCurrentCopies(t, relay.agent, 1)
+	}
+	s.agents[0].Must("", "table", "create", "notes")
+	return s
+}
+
+// installFrontEnd replaces the front end as a package does, which leaves the running one alone.
+func (r *hostingRelay) installFrontEnd(programs string) {
+	path := r.postfix.Path("sbin/postraft_proxymap")
+	kit.Must(r.t, os.Remove(path))
+	kit.CopyProgram(r.t, filepath.Join(programs, "postraft-proxymap"), path)
+}
+
+// upgradeInOutage upgrades one node while the database is down. The copy cannot be refilled meanwhile, so it must be usable as it is.
+func (s *rollingSite) upgradeInOutage(node int) {
+	agent := s.agents[node]
+	s.server.stop()
+	s.wantKnownMail()
+
+	agent.End(syscall.SIGTERM)
+	s.write(s.agents[(node+1)%len(s.agents)])
+	s.wantKnownMail()
+
+	agent.Program = kit.Program(s.t, "postraft")
+	if node < len(s.relays) {
+		s.relays[node].installFrontEnd(filepath.Dir(agent.Program))
+	}
+	agent.Start()
+	agent.AwaitReady(len(s.agents))
+	s.write(agent)
+	s.wantKnownMail()
+
+	s.server.start()
+	for _, relay := range s.relays {
+		relay.restartPostfix()
+		awaitCurrentCopies(s.t, relay.agent, 1)
+	}
+}
+
+func (s *rollingSite) wantKnownMail() {
+	s.t.Helper()
+	for _, relay := range s.relays {
+		relay.wantOutcome(delivered, s.known...)
+	}
+}
+
+// write puts a new key through an agent. It repeats that during an election.
+func (s *rollingSite) write(agent *kit.Agent) {
+	key := fmt.Sprint("key", len(s.written))
+	testkit.Eventually(s.t, agent.Name+" accepts a write", func() error {
+		if output, code := agent.Command("", "put", "notes", key, "value"); code != 0 {
+			return fmt.Errorf("exit code %d: %s", code, output)
+		}
+		return nil
+	})
+	s.written = append(s.written, key)
+}
+
+// wantChangesToArrive adds a domain, and adds and deletes a forward. All nodes must follow, whichever version reads the database.
+func (s *rollingSite) wantChangesToArrive() {
+	address := s.addDomain()
+	_, domain, _ := strings.Cut(address, "@")
+	forward := hostedForward{address: "temporary@" + domain, target: s.data.newTarget()}
+	s.data.forwards = append(s.data.forwards, forward)
+	s.server.store(s.data.hosting)
+	for _, agent := range s.agents {
+		awaitEntry(s.t, agent, "aliases", forward.address)
+	}
+
+	s.data.forwards = s.data.forwards[:len(s.data.forwards)-1]
+	s.server.store(s.data.hosting)
+	for _, agent := range s.agents {
+		awaitNoEntry(s.t, agent, "aliases", forward.address)
+	}
+	s.known = append(s.known, address)
+}
+
+func awaitNoEntry(t *testing.T, agent *kit.Agent, table, key string) {
+	t.Helper()
+	testkit.Eventually(t, agent.Name+" has lost "+key, func() error {
+		values, err := agent.Admin(testkit.Patience).Lookup(t.Context(), table, [][]byte{[]byte(key)})
+		if err == nil && values[0].Found {
+			return fmt.Errorf("table %s still has it", table)
+		}
+		return err
+	})
+}
+
+// TestRollingUpgrade follows the manual from the last release to this version, with an outage of the database at each step. No write may be
+// lost, and known mail must flow throughout. Without the programs of the last release, it tests a rolling restart of this version.
+func TestRollingUpgrade(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	thisVersion := filepath.Dir(kit.Program(t, "postraft"))
+	s := startRollingSite(t, cmp.Or(os.Getenv(lastReleaseVariable), thisVersion))
+	for node := range s.agents {
+		s.upgradeInOutage(node)
+		s.wantChangesToArrive()
+	}
+
+	for _, relay := range s.relays {
+		relay.adopt("--repair")
+		s.awaitConfirmations(relay)
+	}
+	s.welcome(s.startRelay(), s.relays...)
+	for _, agent := range s.agents {
+		for _, key := range s.written {
+			awaitEntry(t, agent, "notes", key)
+		}
+	}
+}
