@@ -3,9 +3,11 @@ package cli
 import (
 	"context"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 
+	"postraft/cmd/internal/setup"
 	"postraft/dict/source"
 	"postraft/ops/adopt"
 	"postraft/ops/api"
@@ -17,7 +19,21 @@ func (c *adoptCommand) relayConfig() adopt.RelayConfig {
 		Agent:   c.client(),
 		Wait:    c.wait,
 		OnStage: c.printStage,
+		DataDir: c.configuredDataDir(),
 	}
+}
+
+// configuredDataDir returns the data directory that the environment or the configuration file gives the agent, or "" if that is not
+// known. A file with another run directory belongs to another agent.
+func (c *adoptCommand) configuredDataDir() string {
+	if dir := c.getenv(dataDirVariable); dir != "" {
+		return dir
+	}
+	dirs, err := setup.ConfiguredDirs("", c.config.Environ)
+	if err != nil || filepath.Clean(dirs.Run) != filepath.Clean(c.runDir) {
+		return "" // The agent may be down because of this error, which must not block the way back.
+	}
+	return dirs.Data
 }
 
 // printStage announces a stage of the migration.

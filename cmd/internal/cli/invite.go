@@ -40,11 +40,11 @@ func (c *inviteCommand) run(ctx context.Context, _ []string) error {
 		return api.Errorf(api.Usage, "the API never reveals the secret").Advise("run the command on a node, without --api")
 	}
 	if c.configFile != "" {
-		runDir, err := setup.RunDir(c.configFile)
+		dirs, err := setup.ConfiguredDirs(c.configFile, nil)
 		if err != nil {
 			return err
 		}
-		c.runDir = runDir
+		c.runDir = dirs.Run
 	}
 	// A node that has just been recovered or restarted needs a moment to find its leader.
 	isSettled := func(status api.Status) bool { return status.Leader != "" || status.Role == "" }

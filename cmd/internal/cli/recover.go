@@ -1,25 +1,33 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"postraft/cluster"
+	"postraft/cmd/internal/setup"
 	"postraft/fsm"
 	"postraft/ops/agent"
 	"postraft/ops/api"
 )
 
+// dataDirVariable is the environment variable of the agent's setting data_dir.
+const dataDirVariable = agent.EnvPrefix + "DATA_DIR"
+
 // recoverCommand implements "postraft recover".
 type recoverCommand struct {
 	*app
-	dataDir string
-	name    string
-	yes     bool
+	flags      *pflag.FlagSet
+	dataDir    string
+	configFile string
+	name       string
+	yes        bool
 }
 
 // A recoverResult is the JSON result of "postraft recover".
@@ -47,18 +55,22 @@ Run it on exactly one surviving node, the one with the highest last entry, and t
 kept, including those after the applied index, which may never have been acknowledged. Once its tables are verified, reset the
 other survivors, because their data belongs to the previous cluster. If run as root, the command switches to the owner of the
 data directory.`,
-		Example: "  postraft recover --data-dir /var/lib/postraft",
+		Example: "  postraft recover",
 		Args:    exactArgs(0),
 		RunE:    a.runE(c.run),
 	}
-	defaults := agent.NewSettings().Node
-	cmd.Flags().StringVar(&c.dataDir, "data-dir", defaults.DataDir, "data `directory` of the stopped agent")
-	cmd.Flags().StringVar(&c.name, "name", "", "fail unless the data directory belongs to the node with this `name`")
+	c.flags = cmd.Flags()
+	c.flags.StringVar(&c.dataDir, "data-dir", "", "data `directory` of the stopped agent (default: POSTRAFT_DATA_DIR, or else its setting data_dir)")
+	c.flags.StringVar(&c.configFile, "config", "", "configuration `file` of the stopped agent (default: POSTRAFT_CONFIG, or else "+setup.ServiceConfig+")")
+	c.flags.StringVar(&c.name, "name", "", "fail unless the data directory belongs to the node with this `name`")
 	addYesFlag(cmd, &c.yes)
 	return cmd
 }
 
 func (c *recoverCommand) run(context.Context, []string) error {
+	if err := c.findDataDir(); err != nil {
+		return err
+	}
 	if err := agent.BecomeOwner(c.dataDir); err != nil {
 		return err
 	}
@@ -71,6 +83,24 @@ func (c *recoverCommand) run(context.Context, []string) error {
 	}
 	err = c.confirmAndRecover(recovery)
 	return errors.Join(err, recovery.Close())
+}
+
+// findDataDir sets c.dataDir as the agent would: from the flag, the environment or the configuration file. It reads the file only if that
+// decides, so that a fault in it does not prevent a recovery.
+func (c *recoverCommand) findDataDir() error {
+	if c.flags.Changed("data-dir") && c.dataDir == "" {
+		return api.Errorf(api.Usage, "--data-dir is empty")
+	}
+	c.dataDir = cmp.Or(c.dataDir, c.getenv(dataDirVariable))
+	if c.dataDir != "" {
+		return nil
+	}
+	dirs, err := setup.ConfiguredDirs(c.configFile, c.config.Environ)
+	if err != nil {
+		return api.Errorf(api.Config, "find the data directory: %v", err).Advise("correct the configuration, or name the directory with --data-dir")
+	}
+	c.dataDir = dirs.Data
+	return nil
 }
 
 func (c *recoverCommand) explainOpenError(err error) error {

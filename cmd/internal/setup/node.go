@@ -62,10 +62,23 @@ func newNode(path string, overrides Settings) (node, error) {
 	return n, nil
 }
 
-// RunDir returns the run directory of the agent that has a configuration file.
-func RunDir(config string) (string, error) {
-	n, err := loadNode(config)
-	return n.runDir, err
+// Dirs are the directories of an agent.
+type Dirs struct {
+	Data string
+	Run  string
+}
+
+// ConfiguredDirs returns the directories of an agent that is started in this environment, and with this value of --config, which may be
+// empty. It fails if the agent would reject its configuration.
+func ConfiguredDirs(config string, environ []string) (Dirs, error) {
+	loaded := agent.NewSettings()
+	if err := loaded.Flags.Set("config", config); err != nil {
+		return Dirs{}, api.Errorf(api.Config, "%v", err)
+	}
+	if err := loaded.Load(environ); err != nil {
+		return Dirs{}, api.Errorf(api.Config, "%s", strings.ReplaceAll(err.Error(), "\n", "; "))
+	}
+	return Dirs{Data: loaded.Node.DataDir, Run: loaded.Flags.Lookup("run-dir").Value.String()}, nil
 }
 
 func flagName(setting string) string {

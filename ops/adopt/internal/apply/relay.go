@@ -25,12 +25,13 @@ import (
 	"postraft/proxy/postcmd"
 )
 
-// Config is the configuration of a Relay. All fields are required.
+// Config is the configuration of a Relay. All fields but DataDir are required.
 type Config struct {
 	Steps   diff.StepsConfig
 	Agent   *client.Client    // connects to the agent on this host
 	Wait    time.Duration     // limits the wait for the SMTP sessions that use the previous tables
 	OnStage func(name string) // is called before each stage of Apply
+	DataDir string            // the data directory that the settings of the agent name, in case it is down
 }
 
 // A Relay changes the configuration of one Postfix instance and of the agent on this host. It keeps other migrations out from
@@ -81,7 +82,12 @@ func Open(ctx context.Context, config Config) (*Relay, error) {
 
 // Observe reads what Open reads, but needs no root and takes no lock.
 func Observe(ctx context.Context, config Config) (*observe.Host, error) {
-	host, err := observe.ReadHost(ctx, observe.HostConfig{ConfigDir: config.Steps.ConfigDir, RunDir: config.Steps.RunDir, Client: config.Agent})
+	host, err := observe.ReadHost(ctx, observe.HostConfig{
+		ConfigDir: config.Steps.ConfigDir,
+		RunDir:    config.Steps.RunDir,
+		DataDir:   config.DataDir,
+		Client:    config.Agent,
+	})
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, api.Errorf(api.Config, "%v", err).Advise("this command needs Postfix on this host")
 	}

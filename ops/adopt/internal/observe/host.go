@@ -53,6 +53,7 @@ const (
 type HostConfig struct {
 	ConfigDir string // the configuration directory of Postfix; empty means the default
 	RunDir    string // the run directory of the agent; empty means the default
+	DataDir   string // the data directory that the settings of the agent name; empty means none
 	Client    *client.Client
 }
 
@@ -83,6 +84,10 @@ func ReadHost(ctx context.Context, config HostConfig) (*Host, error) {
 	host.Settings, err = ReadInstance(ctx, config.ConfigDir)
 	if err != nil {
 		return nil, err
+	}
+	if host.Agent.Err != nil {
+		// The agent's directory is a mere default unless the record has it, so any other hint comes first.
+		host.Agent.DataDir = cmp.Or(record.Agent.DataDir, host.frontEnd().Option("--data-dir"), config.DataDir, host.Agent.DataDir)
 	}
 	host.HasLostRecord = len(host.Files[host.RecordPath()]) == 0 && host.AgentHasSeenMigration()
 	return host, nil
@@ -124,9 +129,15 @@ func (h *Host) FileHas(path string, setting AgentSetting) bool {
 
 // AgentDataDir returns the data directory of the agent, or "" if neither the agent, the record nor master.cf tells it.
 func (h *Host) AgentDataDir() string {
-	front, _ := h.Settings.Service(h.Settings.Value("proxymap_service_name") + "/unix")
+	front := h.frontEnd()
 	runDir := cmp.Or(front.Option("--run-dir"), api.DefaultRunDir)
 	return cmp.Or(h.Agent.DataDir, h.Record.Agent.DataDir, front.Option("--data-dir"), lastKnownPaths(h.Record, runDir).DataDir)
+}
+
+// frontEnd returns the proxymap service of master.cf, or the zero value if there is none.
+func (h *Host) frontEnd() Service {
+	front, _ := h.Settings.Service(h.Settings.Value("proxymap_service_name") + "/unix")
+	return front
 }
 
 // Mirrors returns the mirrors of the agent. If it is down, they are assumed to be as recorded.

@@ -2,12 +2,15 @@ package observe_test
 
 import (
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
+	"postraft/ops/client"
 	"postraft/ops/internal/relay/adopted"
 )
 
@@ -119,6 +122,32 @@ func TestSettings_DatabaseType(t *testing.T) {
 		s.Types = strings.Fields(types)
 		if got := s.DatabaseType(); got != want {
 			t.Errorf("with the types %q: got %s, want %s", types, got, want)
+		}
+	}
+}
+
+// TestReadHost_DataDirOfStoppedAgent ensures that the default directory is assumed only if nothing names another one.
+func TestReadHost_DataDirOfStoppedAgent(t *testing.T) {
+	instance := adopttest.NewPostfix(t)
+	stopped := client.New(filepath.Join(instance.Dir, "missing.sock"), time.Second)
+	stopped.RestartWait = time.Nanosecond
+	for _, test := range []struct {
+		record     string
+		options    string // of the front end
+		configured string
+		want       string
+	}{
+		{want: observe.PackagedDataDir},
+		{configured: "/configured", want: "/configured"},
+		{options: "--data-dir /front", want: "/front"},
+		{record: "migrated\nagent \"/r\" \"/recorded\" \"\" \"\"\n", configured: "/configured", want: "/recorded"},
+	} {
+		instance.Write(adopted.RecordFile, test.record)
+		instance.Write("master.cf", "proxymap unix - - n - 1 postraft_proxymap "+test.options+"\n")
+		host, err := observe.ReadHost(t.Context(), observe.HostConfig{ConfigDir: instance.Dir, DataDir: test.configured, Client: stopped})
+		adopttest.Must(t, err)
+		if host.Agent.DataDir != test.want || host.AgentDataDir() != test.want {
+			t.Errorf("%+v: got %q and %q", test, host.Agent.DataDir, host.AgentDataDir())
 		}
 	}
 }
