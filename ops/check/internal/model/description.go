@@ -32,6 +32,10 @@ type Description struct {
 
 	// ReadSource returns the source text of a table outside postraft, which is a file. With it, an audit covers those tables too.
 	ReadSource func(table string) (Source, error)
+
+	// LacksDefaults is true if Postfix is not installed beside the agent, as in a container. The configuration then has only some of the
+	// parameters that Postfix knows.
+	LacksDefaults bool
 }
 
 // A Relay is a node with the described instance.

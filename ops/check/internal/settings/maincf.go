@@ -88,7 +88,7 @@ func (c *Checker) checkRepeated(written mta.WrittenSettings) {
 // checkUnused finds the parameters that neither Postfix nor another setting reads.
 func (c *Checker) checkUnused(written mta.WrittenSettings) {
 	names := c.parameterNames()
-	isComplete := c.Site.Offline == nil || c.Site.Offline.HasAllDefaults
+	isComplete := !c.LacksDefaults && (c.Site.Offline == nil || c.Site.Offline.HasAllDefaults)
 	for _, setting := range written {
 		if slices.Contains(names, setting.Name) || parameter.IsModelled(setting.Name) || written.Defines(setting.Name, c.Config) {
 			continue

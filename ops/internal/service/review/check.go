@@ -189,6 +189,7 @@ func (r *Reviewer) CheckFiles(ctx context.Context) (api.Review, error) {
 				}
 				return check.Source{Path: path, Text: text}, err
 			},
+			LacksDefaults: instance.Snapshot != nil && !instance.Snapshot.Release.IsInstalled,
 		})
 	}
 	report := check.NewSite(instances, nil).AuditFiles(ctx, tables)

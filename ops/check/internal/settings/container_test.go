@@ -1,0 +1,41 @@
+package settings_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"postraft/ops/check"
+	"postraft/ops/check/internal/checktest"
+	"postraft/ops/internal/postfix/parameter"
+	"postraft/ops/route/conf"
+)
+
+// TestAuditFiles_WithoutPostfix ensures that an agent in a container, which knows only some of Postfix's parameters, does not take the
+// others for mistakes, and still finds a plain typo.
+func TestAuditFiles_WithoutPostfix(t *testing.T) {
+	for option, want := range map[string]string{
+		"syslog_name=postfix/$service_name": "",
+		"smtp_helo_timeout=5":               "",
+		"milter_macro_daemon_name=ORIGIN":   "",
+		"content_filtr=":                    "did you mean content_filter?",
+	} {
+		dir := t.TempDir()
+		masterCF := "relay unix - - y - - smtp\n  -o " + option + "\n"
+		checktest.WriteFiles(t, dir, checktest.Texts{"main.cf": "", "master.cf": masterCF})
+		config, err := conf.Load(conf.Source{Dir: dir, Parameters: parameter.Defaults(), MasterCF: masterCF})
+		if err != nil {
+			t.Fatal(err)
+		}
+		instance := checktest.Site{}.Instance(t)
+		instance.Tracer.Config = config
+		instance.ReadSource = checktest.Texts{}.ReadSource
+		instance.LacksDefaults = true
+
+		report := check.NewSite([]check.Instance{instance}, nil).AuditFiles(t.Context(), checktest.Version{}.Table)
+		got := fmt.Sprint(report.Remarks)
+		if strings.Contains(got, "has no parameter") != (want != "") || !strings.Contains(got, want) {
+			t.Errorf("-o %s: got %s", option, got)
+		}
+	}
+}
