@@ -47,7 +47,8 @@ func readCommands(t *testing.T) map[section][]string {
 				current.heading = strings.TrimLeft(line, "# ")
 			case fence == "```sh" && line != "", fence == "```console" && strings.HasPrefix(line, "$ "):
 				command, _, _ := strings.Cut(strings.TrimPrefix(line, "$ "), " # ")
-				commands[current] = append(commands[current], strings.TrimSpace(command))
+				command = strings.TrimSuffix(strings.TrimSpace(command), " &&") // The tests stop at a failure too.
+				commands[current] = append(commands[current], command)
 			}
 		}
 	}

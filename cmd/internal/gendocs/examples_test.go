@@ -189,8 +189,8 @@ func TestExamples_InlineCode(t *testing.T) {
 	}
 }
 
-// flagsOfOtherPrograms are mentioned in the manual without their commands: the front end and curl.
-var flagsOfOtherPrograms = []string{"--passthrough", "--standby", "--cacert"}
+// flagsOfOtherPrograms are mentioned in the manual without their commands: the front end, curl and kubectl.
+var flagsOfOtherPrograms = []string{"--passthrough", "--standby", "--cacert", "--delete-emptydir-data"}
 
 // checkMention checks a piece of inline code that starts with a flag or a command. It need not be a complete command line.
 func checkMention(root *cobra.Command, knownFlags map[string]bool, code string) error {

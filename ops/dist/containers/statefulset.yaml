@@ -30,7 +30,7 @@ spec:
       enableServiceLinks: false
       automountServiceAccountToken: false
       securityContext:
-        # This group gets the socket, the secret and the volumes. OnRootMismatch spares the queue while its top directory is unchanged.
+        # This group gets the socket, the secret and the volumes. OnRootMismatch spares a volume while its top directory is unchanged.
         fsGroup: 101 # yours: id -g postfix
         fsGroupChangePolicy: OnRootMismatch
       topologySpreadConstraints:
@@ -82,9 +82,13 @@ spec:
       - name: postfix
         image: localhost/postfix:1 # yours
         ports: [{name: smtp, containerPort: 25}]
+        readinessProbe:
+          tcpSocket: {port: smtp}
+          timeoutSeconds: 5
         volumeMounts:
         - {name: config, mountPath: /etc/postfix}
-        - {name: queue, mountPath: /var/spool/postfix}
+        # The queue is a subdirectory. If Postfix changed the top of the volume, the kubelet would change the modes of all queued mail.
+        - {name: queue, mountPath: /var/spool/postfix, subPath: spool}
         - name: sockets
           mountPath: /var/spool/postfix/postraft
           readOnly: true
