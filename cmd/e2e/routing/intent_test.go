@@ -181,10 +181,12 @@ func (o *officeTrial) judge(form intention) {
 	questions := withoutMarkup(strings.Join(questionText.FindAllString(done.preview, -1), "\n"))
 	differences := o.differences()
 	for _, d := range differences {
+		// A question about a person's mail also holds for their nickname.
+		person := cmp.Or(o.nicknames[d.name()], d.name())
 		switch {
 		case form.covers(d):
 			o.seen["intended differences"]++
-		case isAskedAbout(questions, d.name()):
+		case isAskedAbout(questions, d.name()), isAskedAbout(questions, person):
 			o.seen["questioned differences"]++
 		default:
 			t.Errorf("%s %s: %+v is neither intended nor in the questions %q", form.path, form.fields, d, questions)

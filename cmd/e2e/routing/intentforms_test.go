@@ -71,9 +71,12 @@ func (o *officeTrial) departure() intention {
 	}
 }
 
-// getsOwnMailAgain reports whether the change has ended a forward that kept a mailbox from its own mail.
+// getsOwnMailAgain reports whether the change has ended a forward that kept a mailbox from the mail for its own name or nickname.
 func (o *officeTrial) getsOwnMailAgain(mailbox string) bool {
-	return !o.before.reaches(nameOf(mailbox), mailbox) && o.after.reaches(nameOf(mailbox), mailbox)
+	return slices.ContainsFunc(o.addresses, func(address string) bool {
+		name := nameOf(address)
+		return o.isNameOf(nameOf(mailbox), name) && !o.before.reaches(name, mailbox) && o.after.reaches(name, mailbox)
+	})
 }
 
 // ends reports whether the address of a difference has no recipient left.

@@ -277,8 +277,8 @@ func (r *cautionReview) isEntitled(gainer, address string) bool {
 	if userOf(gainer) == userOf(address) || gainer == r.intent.NewName || mailbox == r.intent.NewName {
 		return true
 	}
-	_, hasChangedAlias := r.aliasOf[mailbox]
-	return hasChangedAlias && r.hop(r.before.Current, mailbox).Mailbox != route.MailboxAbsent
+	leadsToMailbox := slices.Contains(r.changedAliasesBehind(address), mailbox)
+	return leadsToMailbox && r.hop(r.before.Current, mailbox).Mailbox != route.MailboxAbsent
 }
 
 // leavesSite reports whether an alias leads into a domain that the change ends hosting. Its recipients may look the same as before, but

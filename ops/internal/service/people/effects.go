@@ -160,6 +160,8 @@ func (c *comparison) addKey(at api.Place) {
 		return
 	}
 	switch {
+	case isUserAddress(at.Key) && domainOf(at.Key) == "": // ann@, which access(5) applies in every domain
+		c.addInAllDomains(userOf(at.Key))
 	case isUserAddress(at.Key): // ann@example.com
 		c.add(at.Key)
 	case at.Key == "*" || strings.HasPrefix(at.Key, "."): // A wildcard applies to more domains than can be traced.
@@ -168,6 +170,17 @@ func (c *comparison) addKey(at api.Place) {
 		c.addDomain(at.Key)
 	default:
 		c.addBareKey(at)
+	}
+}
+
+// addInAllDomains queues a user in the hosted domains.
+func (c *comparison) addInAllDomains(user string) {
+	hosted := c.someHostedDomains()
+	if len(hosted) == maxTriedDomains {
+		c.isPartial = true
+	}
+	for _, domain := range hosted {
+		c.add(user + "@" + domain)
 	}
 }
 

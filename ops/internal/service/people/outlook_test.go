@@ -49,6 +49,12 @@ func TestOutlook_OfEvents(t *testing.T) {
 		"a catch-all":               {entries: tom + "virtual @old.test tom.berg", event: leaves, want: "ends-address @old.test"},
 		"inherited, and passed on":  {entries: tom + "virtual uwe@x.test ~tom.berg", event: isSucceeded, want: "shares-mail uwe"},
 		"the short address":         {entries: tom + "virtual tom@x.test tom.berg", event: byNickname, want: "misses-mailbox tom tom.berg"},
+		"passed on to somebody whose own forward changes": {
+			entries: tom + "virtual uwe@x.test ~tom.berg; virtual una@x.test ~una, tom.berg",
+			event:   isSucceeded,
+			want:    "shares-mail uwe",
+		},
+		"a colleague's forward on a list": {entries: tom + "virtual vic@x.test tom.berg; virtual team@x.test vic, una", event: leaves},
 		"the short address, and more": {
 			entries: tom + "virtual tom@x.test tom.berg@x.test, t@far.test; virtual team@x.test tom.berg@x.test, una",
 			event:   byNickname,
@@ -108,7 +114,7 @@ func TestOutlook_OfEdits(t *testing.T) {
 	s := newSite(t)
 	s.reset(t, "users jo@x.test OK; users jo-ann@x.test OK; users una@x.test OK; virtual team@x.test jo, una; virtual crowd@x.test team; "+
 		"virtual board@x.test una, jo; guards board@x.test REJECT; virtual fair@x.test jo, una; "+
-		"partners boss@far.test OK; senders vip@far.test OK")
+		"virtual heads@x.test erin; guards heads@ REJECT; partners boss@far.test OK; senders vip@far.test OK")
 	opstest.Execute(t, s.Node(), &tables.EditEntries{Edits: parseEdits("virtual fair@x.test ~jo, una, boss")})
 	for edits, want := range map[string]string{
 		"virtual team@x.test jo":                              "",
@@ -116,6 +122,7 @@ func TestOutlook_OfEdits(t *testing.T) {
 		"guards jo@x.test REJECT":                             "loses-mail jo-ann",
 		"virtual fair@x.test ~jo, boss":                       "reverts-on-expiry fair",
 		"virtual fair@x.test ~jo, una":                        "",
+		"guards heads@":                                       "unprotected heads@open.test; unprotected heads",
 		"senders far.test REJECT":                             "sender-overridden boss@far.test",
 		"senders other.test REJECT":                           "",
 		"virtual open@x.test board":                           "unprotected open",

@@ -22,7 +22,7 @@ const (
 	// maxSweptEntries is the size up to which the members of a table are among those addresses.
 	maxSweptEntries = 20_000
 
-	// maxTriedDomains limits the domains that are tried in those tables.
+	// maxTriedDomains limits the hosted domains in which a name is tried.
 	maxTriedDomains = 50
 )
 
@@ -149,18 +149,19 @@ func (d *Directory) outsideAliases() *outsideIndex {
 
 // someHostedDomains returns up to maxTriedDomains of the domains that main.cf or a table of domains lists.
 func (d *Directory) someHostedDomains() []string {
-	names := slices.Clone(d.Configured)
+	names := distinct(d.Configured)
+	names = names[:min(len(names), maxTriedDomains)]
 	for _, table := range d.DomainTables() {
-		if d.Size(table) > maxSweptEntries {
-			continue
-		}
 		for key := range d.Entries(table) {
-			if !bytes.ContainsRune(key, '@') && bytes.ContainsRune(key, '.') {
+			if len(names) == maxTriedDomains {
+				break
+			}
+			if !slices.Contains(names, string(key)) && !bytes.ContainsRune(key, '@') && bytes.ContainsRune(key, '.') {
 				names = append(names, string(key))
 			}
 		}
 	}
-	return distinct(names[:min(len(names), maxTriedDomains)])
+	return distinct(names)
 }
 
 // outsideAliasDomains returns those of some domains that an outside table maps to another as a whole, by that other domain.
