@@ -3,6 +3,7 @@ package sourcesync_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -174,13 +175,105 @@ func TestCopy_NewQuery(t *testing.T) {
 		s.reload()
 		start := time.Now()
 		for s.check("copy", "alias1@example.com", "box1") != nil {
-			if got := s.lookUp(previous, "alias1@example.com"); got != "box1@example.com" || time.Since(start) > 5*time.Minute {
+			got := s.lookUp(previous, "alias1@example.com")
+			isReplaced := s.check("copy", "alias1@example.com", "box1") == nil // That may have happened since the last check.
+			if !isReplaced && (got != "box1@example.com" || time.Since(start) > 5*time.Minute) {
 				s.Fatalf("after %v, the previous query has %s", time.Since(start), got)
 			}
 			time.Sleep(100 * time.Millisecond)
 		}
 		for _, user := range []string{"0", "7", "19", "26", "39"} {
 			s.want("copy", "alias"+user+"@example.com", "box"+user)
+		}
+	})
+}
+
+// TestCopy_LaggingCopyWithdrawsItsOwnChanges ensures that a copy which is held for a lagging replica gives no outdated answer, even if no
+// source reports the change.
+func TestCopy_LaggingCopyWithdrawsItsOwnChanges(t *testing.T) {
+	simulateDatabase(t, 1, func(s *databaseSite) {
+		s.define("copy", "db1 db2", aliasQuery)
+		s.server.Put("alias", "recent@example.com ann@example.com")
+		s.startAll()
+		s.awaitStale()
+		s.server.Stop()
+		s.awaitStale("copy")
+
+		s.replica.Put("alias", "alias1@example.com moved@example.net", "new@example.com ann@example.com")
+		s.within(5*time.Second, "copy", "alias1@example.com", noAnswer)
+		s.want("copy", "new@example.com", noAnswer)
+		s.want("copy", "recent@example.com", "ann@example.com")
+	})
+}
+
+// TestCopy_SmallLoss ensures that a small table which is refused for its loss does not stop the other copies.
+func TestCopy_SmallLoss(t *testing.T) {
+	simulateDatabase(t, 1, func(s *databaseSite) {
+		for i := range 15 {
+			s.server.Put("domain", fmt.Sprintf("d%d.example 1", i))
+		}
+		s.define("domains", "db1", "query = SELECT active FROM domain WHERE name = '%s'")
+		s.define("copy", "db1", aliasQuery)
+		s.startAll()
+		s.awaitStale()
+
+		s.server.Delete("domain", "")
+		s.awaitStale("domains")
+		s.server.Delete("alias", "alias39")
+		s.within(3*time.Second, "copy", "alias39@example.com", notFound)
+		s.want("domains", "d1.example", "1")
+	})
+}
+
+// TestCopy_AdditionsDuringLoss ensures that a copy still gains answers while another table is refused, and loses them again afterwards.
+func TestCopy_AdditionsDuringLoss(t *testing.T) {
+	simulateDatabase(t, 1, func(s *databaseSite) {
+		s.define("boxes", "db1", mailboxDump)
+		s.define("copy", "db1", aliasQuery)
+		s.startAll()
+		s.awaitStale()
+		s.server.Delete("mailbox", "box")
+		s.awaitStale("boxes")
+		s.server.Put("alias", "new@example.com ann@example.com")
+		s.within(3*time.Second, "copy", "new@example.com", "ann@example.com")
+
+		for i := range 40 {
+			s.server.Put("mailbox", fmt.Sprintf("box%d@example.com example.com box%[1]d/", i))
+		}
+		s.awaitStale()
+		s.server.Delete("alias", "new@")
+		s.within(3*time.Second, "copy", "new@example.com", notFound)
+	})
+}
+
+// TestCopy_DryRun ensures that a dry run changes and withdraws nothing, and that the next sync still makes the update.
+func TestCopy_DryRun(t *testing.T) {
+	simulateDatabase(t, 1, func(s *databaseSite) {
+		s.define("copy", "db1", aliasQuery)
+		s.setInterval("copy", time.Minute)
+		s.startAll()
+		s.awaitStale()
+		s.server.Put("alias", "alias1@example.com moved@example.net")
+		s.syncNow("copy", tables.ImportOptions{DryRun: true})
+		s.want("copy", "alias1@example.com", "box1@example.com")
+		s.within(61*time.Second, "copy", "alias1@example.com", "moved@example.net")
+	})
+}
+
+// TestCopy_LongerInterval ensures that a copy with a long interval gives no answer for a key that has meanwhile changed in another table.
+func TestCopy_LongerInterval(t *testing.T) {
+	simulateDatabase(t, 1, func(s *databaseSite) {
+		s.define("boxes", "db1", mailboxDump)
+		s.define("copy", "db1", aliasQuery)
+		s.setInterval("copy", time.Hour)
+		s.startAll()
+		s.awaitStale()
+		s.want("copy", "eve@example.com", notFound)
+		s.server.Put("mailbox", "eve@example.com example.com eve/")
+		s.server.Put("alias", "eve@example.com ann@example.com")
+		s.within(3*time.Second, "boxes", "eve@example.com", "eve/")
+		if got := s.lookUp(s.tables["copy"], "eve@example.com"); got == notFound {
+			s.Error("the copy still denies the alias")
 		}
 	})
 }

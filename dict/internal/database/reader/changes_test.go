@@ -1,0 +1,156 @@
+package reader_test
+
+// These tests change the database in ways that a copy could overlook.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"postraft/dict/internal/database/reader"
+)
+
+// TestCopies_SwappedColumns ensures that a row counts as changed if two of its columns exchange their values.
+func TestCopies_SwappedColumns(t *testing.T) {
+	simulate(t, func(s *site) {
+		s.files["boxes"] = "query = SELECT CONCAT(domain, '/', maildir) FROM mailbox WHERE address = '%s'"
+		s.server.Put("mailbox", "eve@example.com left right")
+		s.fill()
+		s.server.Put("mailbox", "eve@example.com right left")
+		s.round()
+		s.want("boxes", "eve@example.com", "right/left")
+	})
+}
+
+// TestCopies_CommonRowChangesAndReturns is TestCopies_RowsChangeAndReturn with a row that affects every key.
+func TestCopies_CommonRowChangesAndReturns(t *testing.T) {
+	simulate(t, func(s *site) {
+		s.addMailboxes(100)
+		s.server.Put("domain", "open 1")
+		s.files["boxes"] = "query = SELECT maildir FROM mailbox, domain WHERE address = '%s' AND name = 'open' AND active = 1"
+		s.request.Effort = reader.OnRequest
+		s.server.Intercept(func(_ context.Context, query string) error {
+			if strings.Contains(query, "'box") {
+				s.server.Put("domain", "open 0")
+				time.Sleep(20 * time.Millisecond)
+			}
+			return nil
+		})
+		s.round()
+
+		s.server.Intercept(nil)
+		s.server.Put("domain", "open 1")
+		s.request.Effort = reader.WhatIsDue
+		s.fill()
+		for i := range 100 {
+			s.want("boxes", fmt.Sprintf("box%d@example.com", i), fmt.Sprintf("box%d/", i))
+		}
+	})
+}
+
+// TestCopies_CancelledRound ensures that the change which a cancelled round has seen reaches the copy with the next one.
+func TestCopies_CancelledRound(t *testing.T) {
+	simulate(t, func(s *site) {
+		s.files = map[string]string{"aliases": aliasQuery, "boxes": mailboxQuery}
+		s.fill()
+		s.server.Put("alias", "new@example.com ann@example.com")
+		s.server.Put("mailbox", "eve@example.com example.com eve/")
+
+		ctx, cancel := context.WithCancel(s.Context())
+		defer cancel()
+		s.server.Intercept(func(_ context.Context, query string) error {
+			if strings.Contains(query, "'eve@example.com'") {
+				cancel()
+			}
+			return nil
+		})
+		request := s.request
+		request.Tables = []reader.Table{s.table("aliases"), s.table("boxes")}
+		for _, outcome := range s.reader.Read(ctx, request).Outcomes {
+			if outcome.Err == nil {
+				s.Errorf("a cancelled round has the outcome %+v", outcome)
+			}
+		}
+
+		s.round()
+		s.want("aliases", "new@example.com", "ann@example.com")
+		s.want("boxes", "eve@example.com", "eve/")
+	})
+}
+
+// TestCopies_FailedLookup ensures that a lookup which fails is not taken for "not found", and is repeated although no row changes again.
+func TestCopies_FailedLookup(t *testing.T) {
+	simulate(t, func(s *site) {
+		s.files["aliases"] = aliasQuery
+		s.fill()
+		s.server.Put("alias", "new@example.com ann@example.com")
+		s.server.Delay("'new@example.com'", time.Minute)
+		if outcome := s.try().of["aliases"]; outcome.Err == nil || outcome.Update != nil {
+			s.Errorf("the outcome is %+v", outcome)
+		}
+		s.server.Intercept(nil)
+		s.round()
+		s.want("aliases", "new@example.com", "ann@example.com")
+	})
+}
+
+// TestCopies_SharedTableHasAllColumns ensures that two copies which use other columns of one table each notice their own change.
+func TestCopies_SharedTableHasAllColumns(t *testing.T) {
+	simulate(t, func(s *site) {
+		s.files = map[string]string{
+			"directories": "query = SELECT maildir FROM mailbox WHERE address = '%s'",
+			"domains":     "query = SELECT domain FROM mailbox WHERE address = '%s'",
+		}
+		s.fill()
+		s.server.Put("mailbox", "ann@example.com example.com moved/")
+		s.round()
+		s.want("directories", "ann@example.com", "moved/")
+		s.server.Put("mailbox", "ann@example.com example.org moved/")
+		s.round()
+		s.want("domains", "ann@example.com", "example.org")
+	})
+}
+
+// TestCopies_UnreadableDomainTable ensures that a copy gives no answer if a table in the setting "domain" has given no verdict.
+func TestCopies_UnreadableDomainTable(t *testing.T) {
+	simulate(t, func(s *site) {
+		s.request.Find = func(context.Context, string, []string) ([]string, error) { return nil, errors.New("permission denied") }
+		s.files = map[string]string{"copy": "domain = hash:/net\n" + aliasQuery, "source": "domain = hash:/net\n" + aliasDump}
+		result := s.round()
+		s.want("copy", "info@example.com", noAnswer)
+
+		// A source keeps the entry, because its loss would bounce mail.
+		s.want("source", "info@example.com", "ann@example.com")
+		if notices := result.of["source"].Reading.Notices; len(notices) != 1 {
+			s.Errorf("the notices are %q", notices)
+		}
+	})
+}
+
+// TestRound_FormatsFoldedKey ensures that result_format gets the key in lower case, as in Postfix, however the row spells it.
+func TestRound_FormatsFoldedKey(t *testing.T) {
+	simulate(t, func(s *site) {
+		s.server.Put("alias", "Eve@Example.COM Ann@example.net")
+		const format = "result_format = %u+%U@%D\n"
+		s.files = map[string]string{"source": format + aliasDump, "copy": format + aliasQuery}
+		s.fill()
+		for name := range s.files {
+			s.want(name, "eve@example.com", "Ann+eve@example.com")
+		}
+	})
+}
+
+// TestRound_ExpansionLimitIsInclusive ensures that a key with exactly as many values as the limit has its answer, and causes no notice.
+func TestRound_ExpansionLimitIsInclusive(t *testing.T) {
+	simulate(t, func(s *site) {
+		s.server.Put("alias", "Info@example.com bob@example.net")
+		s.files = map[string]string{"source": "expansion_limit = 2\n" + aliasDump, "copy": "expansion_limit = 2\n" + aliasQuery}
+		if notices := s.round().of["source"].Reading.Notices; len(notices) > 0 {
+			s.Errorf("the notices are %q", notices)
+		}
+		s.want("copy", "info@example.com", "ann@example.com,bob@example.net")
+	})
+}
