@@ -23,11 +23,14 @@ import (
 	"postraft/proxy/internal/breaker"
 )
 
-// The raft table has a good answer for all but the newest keys, so a server gets much less time than Postfix would give it. A message waits
-// for confirmTimeout once, and then for hungTrialWait in each table, which together is less than two seconds.
+// The raft table has a good answer for all but the newest keys, so a server gets much less time than Postfix would give it. A message meets
+// the first limit once, and then the second one in each further table, which together is less than two seconds.
 const (
+	// confirmTimeout is the time after which a server counts as hung. Its circuit breaker then opens, and lookups no longer go there.
 	confirmTimeout = 900 * time.Millisecond
-	hungTrialWait  = 100 * time.Millisecond
+
+	// hungTrialWait is how long a lookup waits for a trial: the single query with which an open breaker tests whether its server is back.
+	hungTrialWait = 100 * time.Millisecond
 )
 
 // A Confirmer is a Fallbacks that also knows the originals of raft tables.
@@ -44,7 +47,7 @@ func (s *Server) originals() fallback.Originals {
 }
 
 // originalOf returns the original of a raft table, if this connection confirms its misses.
-func (c *conn) originalOf(raftTable string) (original fallback.Original, isConfirmed bool) {
+func (c *conn) originalOf(raftTable string) (original fallback.Original, canConfirm bool) {
 	original, exists := c.s.originals()[raftTable]
 	return original, exists && c.svc.Passthrough != nil && !c.svc.Write && c.approved.Allows(original.Name)
 }
@@ -52,8 +55,8 @@ func (c *conn) originalOf(raftTable string) (original fallback.Original, isConfi
 // confirmationOf returns the request that confirms a miss of the current lookup in a raft table, or nil if there is none to make. The
 // result is valid until the next call.
 func (c *conn) confirmationOf(t *table) []byte {
-	original, isConfirmed := c.originalOf(t.raftName)
-	if !isConfirmed {
+	original, canConfirm := c.originalOf(t.raftName)
+	if !canConfirm {
 		return nil
 	}
 	if len(c.req.key) > readSize {
@@ -81,8 +84,10 @@ func (c *conn) answerUnconfirmed(t serverTable) {
 	c.answerLookup(t.table, c.missStatus(t.table), nil)
 }
 
-// UnconfirmedTables returns the raft tables that are stale because a miss could not be confirmed, and Postfix may still be searching for
-// that recipient. Each has the time since when its original fails, which is zero if that works again. It is cheap while there are none.
+// UnconfirmedTables returns the raft tables that are stale because a miss could not be confirmed. It is cheap while there are none.
+//
+// Postfix makes several lookups for one recipient, so a table stays stale for maxSearchTime after such a miss, even if its original has
+// recovered. The result has the time at which each original began to fail, or the zero time if it has recovered.
 func (s *Server) UnconfirmedTables() map[string]time.Time {
 	last := s.health.lastUnconfirmed.load()
 	if last.IsZero() || time.Since(last) > maxSearchTime {
@@ -99,8 +104,8 @@ func (s *Server) UnconfirmedTables() map[string]time.Time {
 
 // isInOriginal implements stale.Miss.IsInOriginal. It makes a lookup of its own, in the middle of the current one.
 func (c *conn) isInOriginal(raftTable string, key []byte) bool {
-	original, isConfirmed := c.originalOf(raftTable)
-	if !isConfirmed {
+	original, canConfirm := c.originalOf(raftTable)
+	if !canConfirm {
 		return false
 	}
 	circuits := &c.s.health.server(original.Server).breaker

@@ -63,8 +63,8 @@ func (c *conn) serverTableOf(t *table) (serverTable, bool) {
 		return serverTable{}, false
 	}
 	if t.handle != nil {
-		original, isConfirmed := c.originalOf(t.raftName)
-		if !isConfirmed {
+		original, canConfirm := c.originalOf(t.raftName)
+		if !canConfirm {
 			return serverTable{}, false
 		}
 		return serverTable{

@@ -1,7 +1,10 @@
 package tables
 
-// This file finds who has last changed what a lookup has found. A pattern table has its rules in one text, which each import replaces. So
-// the author of a rule is that of the newest change before which the text lacked the rule.
+// This file finds the change in a table's history that has produced the answer to a lookup, so that "route" can name its author.
+//
+// The history has an event for each change of an entry. A pattern table, such as pcre or cidr, instead has its rules in one text, which each
+// import replaces as a whole. The author of such a rule is that of the newest import before which the text lacked it. A cidr table can also
+// have single networks beside its text, which were written with "put", and have events like any entry.
 
 import (
 	"bytes"
@@ -16,13 +19,15 @@ import (
 // newest change of the table. The Event is zero if the history may lack that change.
 func (n Node) LastChange(e Explanation) Event {
 	state := n.FSM().State()
-	events, completeAfter := n.FSM().History().Records(state, e.Table)
+	events, completeAfter := n.FSM().History().Records(state, e.Table) // Changes before that raft index may have been evicted.
 	words := strings.Fields(e.Rule)
+	isSingleNetwork := len(words) > 0 && e.Line == 0 // A rule of the text has a line number.
 	switch {
 	case !dict.IsPattern(e.Type):
 		events = n.keyHistory(state, e.Table, []byte(e.Asked)).Events
-	case len(words) > 0 && e.Line == 0: // It is a network that was put on its own.
-		events = n.keyHistory(state, e.Table, []byte(words[0])).Events
+	case isSingleNetwork:
+		network := words[0]
+		events = n.keyHistory(state, e.Table, []byte(network)).Events
 	case len(words) > 0:
 		events = untilRuleWasAdded(events, words)
 	}
@@ -39,7 +44,9 @@ func (n Node) LastChange(e Explanation) Event {
 // untilRuleWasAdded returns the changes of a pattern table up to the one that has added a rule, or nil if the rule is older than all.
 func untilRuleWasAdded(events []Event, rule []string) []Event {
 	for i, event := range slices.Backward(events) {
-		if event.Whole && event.Way != fsm.WayRename && !hasRule(event.Before, rule) {
+		// A rename also makes a whole table appear under its new name, but adds no rule.
+		replacesText := event.Whole && event.Way != fsm.WayRename
+		if replacesText && !hasRule(event.Before, rule) {
 			return events[:i+1]
 		}
 	}

@@ -1,18 +1,17 @@
 package apply
 
-// Equal answers of the tables do not show that mail is still delivered, because a delivery agent may be unable to use a raft table. For
-// example, virtual(8) exits at proxy:raft:boxes. Every master.cf has that daemon, and whether it gets mail depends on the content of the
-// tables:
+// This file finds out which of Postfix's delivery daemons get mail. That matters for virtual(8), which refuses to use a proxy: table such as
+// proxy:raft:boxes. If it gets mail, the migration must give it a mirror, which is a local file that the agent keeps equal to the raft table.
+//
+// Every master.cf has that daemon, and main.cf alone does not tell whether it is used, because a table can send mail there:
 //
 //	main.cf        virtual_transport = lmtp:unix:private/dovecot
 //	transport(5)   example.org   virtual:
 //
-// This file reads those tables, so that the plan can give virtual(8) a mirror. After the switch, it compares what each daemon that gets
-// mail can do with what it could do before.
+// So a deliveryModel also reads the tables that can name a transport. "Agent" means postraft's agent here, and never a delivery agent.
 
 import (
 	"context"
-	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -22,7 +21,6 @@ import (
 	"postraft/fsm/packed"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/observe"
-	"postraft/ops/adopt/internal/rollout"
 	"postraft/ops/api"
 	"postraft/ops/client"
 	"postraft/ops/internal/postfix/catalog"
@@ -110,7 +108,8 @@ func (m *deliveryModel) routes(ctx context.Context) mta.Routes {
 	})
 }
 
-// listFile returns the entries of a file. On a further relay, Postfix will get the raft table of that name, which may have more.
+// listFile returns the entries of a file. If another relay has already migrated a file of that name, this one is about to use
+// that raft table, so its entries are included.
 func (m *deliveryModel) listFile(ctx context.Context, name dict.Name) (mta.Listing, bool) {
 	source, err := load.Table(ctx, postcmd.Commands(m.setup.Config.Dir()), name, m.smtputf8)
 	if err != nil {
@@ -143,67 +142,4 @@ func (m *deliveryModel) listRaftTable(ctx context.Context, name string) (mta.Lis
 		return nil
 	})
 	return mta.Listing{Type: m.tables[i].Type, Entries: entries.Table().All()}, err == nil
-}
-
-// addDeliveryCheck makes some stages fail if a daemon that gets mail has a problem afterwards that it does not have now.
-func (r *Relay) addDeliveryCheck(ctx context.Context, stages []rollout.Stage) error {
-	before, err := readDeliveryModel(ctx, r.Host, r.config.Agent, r.Host.Agent.Status)
-	if err != nil {
-		return fmt.Errorf("read the configuration of Postfix: %w", err)
-	}
-	for i, stage := range stages {
-		stages[i].Verify = func(ctx context.Context) error {
-			if stage.Verify != nil {
-				if err := stage.Verify(ctx); err != nil {
-					return err
-				}
-			}
-			return r.verifyDelivery(ctx, before)
-		}
-	}
-	return nil
-}
-
-func (r *Relay) verifyDelivery(ctx context.Context, before *deliveryModel) error {
-	status, err := r.config.Agent.Status(ctx)
-	if err != nil {
-		return err
-	}
-	after, err := readDeliveryModel(ctx, r.Host, r.config.Agent, status)
-	if err != nil {
-		return err
-	}
-	return after.compareWith(ctx, before)
-}
-
-// compareWith returns an error for the first daemon that gets mail, and has a problem that it did not have before.
-func (m *deliveryModel) compareWith(ctx context.Context, before *deliveryModel) error {
-	var earlier []conf.Problem
-	for _, service := range before.setup.Config.Services() {
-		earlier = append(earlier, service.Check(nil)...)
-	}
-	used := m.setup.Config.UsedServices()
-	for _, service := range m.setup.Config.Services() {
-		problem, isNew := newProblemOf(service, earlier)
-		if !isNew {
-			continue
-		}
-		if slices.Contains(used, service) || mayGetMail(service, m.routes(ctx)) {
-			return fmt.Errorf("the service %s would hold mail, because %s", service, problem.Message)
-		}
-	}
-	return nil
-}
-
-// newProblemOf returns a serious problem of a service that is not among the earlier ones. The names of its tables may have changed.
-func newProblemOf(service *conf.Service, earlier []conf.Problem) (problem conf.Problem, exists bool) {
-	for _, problem := range service.Check(nil) {
-		isKnown := slices.ContainsFunc(earlier, func(other conf.Problem) bool {
-			return other.Service == problem.Service && other.Parameter == problem.Parameter
-		})
-		if problem.IsSerious() && !isKnown {
-			return problem, true
-		}
-	}
-	return conf.Problem{}, false
 }

@@ -155,7 +155,7 @@ func (s *Steps) addAccessWarnings(ctx context.Context, host *observe.Host) {
 func (s *Steps) addOtherReaders(ctx context.Context, p *plan.Plan, wanted *plan.Wanted) {
 	var host mta.Host
 	host.Configure(mta.Settings{ConfigDir: p.Baseline.Dir()})
-	for _, reader := range adopted.FindOtherReaders(ctx, &host, p.FrozenOriginals(wanted), p.Baseline.Dir()) {
+	for _, reader := range adopted.FindOtherReaders(ctx, &host, p.UnwatchedOriginals(wanted), p.Baseline.Dir()) {
 		s.Warnings = append(s.Warnings, fmt.Sprintf("%s: %s; %s", reader.Summary(), reader.Details(), reader.Advice(p.Observed.Agent.RunDir)))
 	}
 }

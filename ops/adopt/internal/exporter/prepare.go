@@ -39,7 +39,7 @@ func (e *Export) chooseContents(ctx context.Context, t *plan.Table) error {
 	}
 
 	entries := raftTable.Permanent()
-	if e.isBackInUse(t) || e.plan.IsWatched(t.RaftTable) {
+	if e.isBackInUse(t) || e.plan.HasWatchSetting(t.RaftTable) {
 		entries = e.mergeFileEdits(ctx, t, raftTable)
 	} else if e.trackedOriginal(t).IsEdited {
 		t.AddNote("its file has an edit that the raft table lacks, and that stays only in a backup; to keep it, first run --apply --repair")

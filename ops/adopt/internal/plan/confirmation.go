@@ -16,9 +16,12 @@ import (
 	"postraft/ops/internal/relay/adopted"
 )
 
-// A raft table that replaces an SQL or LDAP table is a few seconds old. So the agent confirms each of its misses with the original table,
-// through Postfix's own proxymap(8). That program opens only approved tables, and main.cf no longer names the original anywhere else. This
-// file therefore keeps it approved, which is also what turns the confirmation on:
+// A migration can replace an SQL or LDAP table, the original, with a source: a raft table that is synchronized from the same server. That is
+// a few seconds old, and lacks a mailbox that has just been created. So the agent confirms each miss by looking the key up in the original,
+// through Postfix's own proxymap(8).
+//
+// That program opens only the tables that proxy_read_maps approves, and main.cf no longer names the original anywhere else. This file
+// therefore adds it to that parameter, which is also what turns the confirmation on:
 //
 //	virtual_alias_maps = proxy:raft:alias
 //	proxy_read_maps = ... proxy:mysql:/etc/postfix/alias.cf
@@ -26,6 +29,7 @@ import (
 // Originals returns the SQL and LDAP tables that this relay's sources replace, by raft table. tables are those that this run migrates.
 func (p *Plan) Originals(tables []*Table) map[string]dict.Name {
 	originals := map[string]dict.Name{}
+	// The settings of each earlier source are in a file that is named after Postfix's, such as alias.cf.postraft after alias.cf.
 	for _, file := range p.ActiveDuplicates() {
 		originals[file.RaftTable] = dict.Name{Type: file.Name.Type, Map: strings.TrimSuffix(file.Name.Map, source.CopySuffix)}
 	}
@@ -48,7 +52,7 @@ func (b *builder) addConfirmations(tables []*Table) {
 				"confirmed with the server: %s", raftTable, why))
 			continue
 		}
-		if !p.hasOwnApprovals() {
+		if p.proxyReadMapsInMasterCF() == nil {
 			b.approve(original.String())
 		}
 	}
@@ -61,19 +65,18 @@ func (b *builder) addConfirmations(tables []*Table) {
 	}
 }
 
-// hasOwnApprovals reports whether master.cf gives the proxymap service its own list of approved tables. The service then has two lines with
-// that list, which a migration does not edit.
-func (p *Plan) hasOwnApprovals() bool {
-	return p.ownApprovals() != nil
-}
-
-func (p *Plan) ownApprovals() *observe.Parameter {
+// proxyReadMapsInMasterCF returns the option with which master.cf overrides proxy_read_maps, or nil:
+//
+//	proxymap unix - - n - - proxymap -o proxy_read_maps=...
+//
+// An entry in main.cf would then have no effect. A migration does not edit such an option, so the operator has to.
+func (p *Plan) proxyReadMapsInMasterCF() *observe.Parameter {
 	return p.Baseline.ByName[p.Baseline.Value("proxymap_service_name")+"/unix/"+readApprovals]
 }
 
 // confirmationObstacle returns why proxymap(8) could not use an original, with the remedy. It returns "" if nothing is known to be in the way.
 func (p *Plan) confirmationObstacle(original dict.Name) string {
-	if list := p.ownApprovals(); list != nil && !strings.Contains(list.Raw, "proxy:"+original.String()) {
+	if list := p.proxyReadMapsInMasterCF(); list != nil && !strings.Contains(list.Raw, "proxy:"+original.String()) {
 		return fmt.Sprintf("add proxy:%s to the options %s in master.cf, and reload Postfix", original, readApprovals)
 	}
 	if _, err := os.Stat(original.Map); errors.Is(err, fs.ErrNotExist) {
@@ -105,7 +108,7 @@ func (p *Plan) wasProxied(original dict.Name) bool {
 	})
 }
 
-// adviseOfUnconfirmedSources is for a migration by hand, whose sources the agent treats like the operator's own.
+// adviseOfUnconfirmedSources is for a migration in which the operator edits main.cf. The agent then does not know the originals.
 func (b *builder) adviseOfUnconfirmedSources(tables []*Table) {
 	b.wanted.Notes = append(b.wanted.Notes, "after a migration by hand, mail for a new address is rejected until the next sync; "+
 		"postraft adopt --apply --repair has such a miss confirmed with the server")

@@ -16,19 +16,20 @@ import (
 // An SQL or LDAP table gets one of two things. With a source, a raft table is synchronized from its server, and replaces it. With a fallback
 // copy, it stays in use, and a raft table answers only while its server fails. This file chooses between them, before anything is imported.
 //
-// The first relay gets a source if the entries that the agent would read give the same answers as Postfix's own query. That depends on the
-// rows of the day. So a further relay with the same files does not decide again, but follows what the cluster has. The first of these
-// rules that applies decides:
+// A source is safe only if the entries that the agent would read give the same answers as Postfix's own query. That depends on the rows of
+// the day, so only the first relay decides by comparing them. A further relay with the same files follows what the cluster has.
 //
-//	the operator has requested a source     a source; if the answers differ, an error for --only, and a copy for a duplicate
-//	this relay has a copy                   the copy
-//	the cluster has the same source         a source
-//	the cluster has the same copy           a copy
-//	the answers are equal                   a source, and otherwise a copy
+// Before the entries are read, keepsFallback settles the tables that have a fallback copy already, here or in the cluster. The others are
+// compared, and chooseSource applies the first of these rules that fits:
+//
+//  1. The answers are equal: the table becomes a source.
+//  2. The operator has named the table in --only: it remains a source in the plan, and the difference later stops the migration.
+//  3. The cluster has the same source: the table becomes a source, with a warning.
+//  4. Otherwise the table gets a fallback copy.
 
-// keepsFallback reports whether a table gets a copy because it has one, here or on another relay. A repeated migration must not change how a
+// keepsFallback reports whether a table gets a fallback copy because it has one, here or on another relay. A repeated migration must not change how a
 // healthy site answers, so the operator has to request a source: by naming the table in --only, or by writing a query that lists all its
-// entries into a duplicate of its file.
+// entries into the duplicate, which is the agent's version of the table's file, such as alias.cf.postraft beside alias.cf.
 func (p *Plan) keepsFallback(t *Table) bool {
 	if t.insistsOnSource() || hasDuplicate(t) {
 		return false
@@ -44,7 +45,7 @@ func (t *Table) insistsOnSource() bool {
 	return t.chosenByName && !t.wasExcepted
 }
 
-// clusterHasFallback reports whether the cluster has the copy that this run could give a table.
+// clusterHasFallback reports whether the cluster has the fallback copy that this run could give a table.
 func (p *Plan) clusterHasFallback(t *Table) bool {
 	_, hasChosenName := p.Options.Names[t.Name.String()]
 	if hasChosenName || !p.mayGetFallback(t) || !p.canAddFallbacks() {
@@ -110,16 +111,16 @@ func (p *Plan) chooseSources(ctx context.Context, postfix postcmd.Postfix) error
 // chooseSource decides about one table, given the result of its comparison.
 func (p *Plan) chooseSource(t *Table, check *verify.Check) {
 	switch {
-	case check.Equal() || t.insistsOnSource():
+	case check.Equal() || t.insistsOnSource(): // rules 1 and 2
 		t.IsCompared = true
-		t.Check = check
-	case p.clusterHasSource(t):
-		t.IsCompared = true
+		t.Check = check // The migration fails later if this has a difference.
+	case p.clusterHasSource(t): // rule 3
+		t.IsCompared = true // Without a Check, the known difference does not stop the migration.
 		t.AddAdvice(fmt.Sprintf("it becomes a source, as on the other relays, although %s; to see why, run: postraft source check %s",
 			check.Failure(), t.Name))
-	default:
+	default: // rule 4
 		t.AddAdvice("it cannot become a source, because " + check.Failure())
 		t.exclude(onServer, "")
-		t.ServerAnswers = true // Its entries have been read.
+		t.ServerAnswers = true // Its entries have just been read, so the migration can wait for its fallback copy.
 	}
 }

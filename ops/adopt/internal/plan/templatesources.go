@@ -21,8 +21,10 @@ import (
 //	proxy_read_maps = ... proxy:mysql:/etc/postfix/alias.cf
 //
 // Without a source of its own, its agent would not confirm misses with the server, and so reject new addresses. The cluster knows that
-// "alias" is synchronized from mysql:/etc/postfix/alias.cf.postraft, which names the original. This file adds that original to the record.
-// The source and its file then count as lost, and the repair restores them.
+// "alias" is synchronized from mysql:/etc/postfix/alias.cf.postraft, which names the original.
+//
+// This file adds that original to the relay's record of its migration, as if this relay had migrated the table itself. The later steps of
+// the plan compare the record with the agent's settings, find that the source and its file are missing, and add them.
 
 // recoverOriginals records the original of each raft table for which this relay has Postfix's file, an approval, and access to the server.
 func (p *Plan) recoverOriginals(ctx context.Context, postfix postcmd.Postfix, logins refusedLogins) {
@@ -34,6 +36,7 @@ func (p *Plan) recoverOriginals(ctx context.Context, postfix postcmd.Postfix, lo
 		if !isKnown {
 			continue
 		}
+		// The entries are not needed. Loading them shows that this relay can reach the server.
 		_, err := logins.load(ctx, postfix, p.Baseline, original)
 		if err != nil {
 			t.AddAdvice(fmt.Sprintf("mail for a new address is rejected until the next sync, because this relay cannot read %s: %v", original, err))
@@ -52,11 +55,14 @@ func (p *Plan) recoverOriginals(ctx context.Context, postfix postcmd.Postfix, lo
 
 // originalInCluster returns the table that a raft table has replaced on other relays, if this relay could use it but has no record of it.
 func (p *Plan) originalInCluster(t *Table) (original dict.Name, isKnown bool) {
-	if t.Name.Type != dict.RaftType || p.Record.OriginalAnywhere("", t.MigratedTo) != "" {
+	raftTable := t.MigratedTo // the name after "raft:" in main.cf
+	const anyParameter = ""
+	isRecorded := p.Record.OriginalAnywhere(anyParameter, raftTable) != ""
+	if t.Name.Type != dict.RaftType || isRecorded {
 		return dict.Name{}, false
 	}
 	sources := p.Observed.Agent.Sources
-	i := slices.IndexFunc(sources, func(state api.SourceState) bool { return state.Table == t.MigratedTo })
+	i := slices.IndexFunc(sources, func(state api.SourceState) bool { return state.Table == raftTable })
 	if i < 0 {
 		return dict.Name{}, false
 	}
@@ -66,5 +72,9 @@ func (p *Plan) originalInCluster(t *Table) (original dict.Name, isKnown bool) {
 		return dict.Name{}, false
 	}
 	_, err = os.Stat(original.Map)
-	return original, err == nil && p.clusterHasSource(&Table{Name: original, RaftTable: t.MigratedTo})
+	if err != nil {
+		return dict.Name{}, false
+	}
+	hasSameQuery := p.clusterHasSource(&Table{Name: original, RaftTable: raftTable})
+	return original, hasSameQuery
 }

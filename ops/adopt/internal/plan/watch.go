@@ -1,10 +1,12 @@
 package plan
 
 // The original of a raft table is the file that it has replaced. If a program keeps writing that file (generated.go), one agent must
-// watch it, which imports each of its changes. This file gives the agent that setting for the tables that --watch names, and warns of the
-// generated files that nobody watches:
+// watch it, which imports each of its changes. This file gives the agent that setting for the tables that --watch names:
 //
 //	--watch lists   becomes   watch_file = lists=/var/lib/mailman3/data/postfix_lmtp
+//
+// A watch has three stages. It is planned while it is in the Wanted configuration of this run, configured once the agent's file has the
+// setting, and reported once the agent has told the cluster.
 
 import (
 	"errors"
@@ -24,7 +26,7 @@ import (
 
 const watchSetting = "watch_file"
 
-// Original describes the text of a loaded table, or its database if there is no text. The result has no digest.
+// Original describes the text of a loaded table, or its database if there is no text. It leaves the digest of the content empty.
 func (t *Table) Original() api.AdoptedFile {
 	file := api.AdoptedFile{Table: t.RaftTable, Path: t.Name.Map, Type: t.Source.Type, NoUTF8: t.Source.NoUTF8}
 	if t.Source.Aliases {
@@ -49,21 +51,22 @@ func (p *Plan) AddWatches(wanted *Wanted) error {
 		if err != nil {
 			return err
 		}
-		if !p.isWatchedHere(file.Table) && !wanted.watches(file.Table) {
+		if !p.willWatch(wanted, file.Table) {
 			wanted.Watches = append(wanted.Watches, file)
 			wanted.addSetting(observe.AgentSetting{Name: watchSetting, Value: adopted.WatchSetting(file)})
 		}
 	}
 	for _, t := range p.Applicable() {
-		if t.HasOriginalFile() && !wanted.watches(t.RaftTable) && !p.isWatchedHere(t.RaftTable) {
+		if t.HasOriginalFile() && !p.willWatch(wanted, t.RaftTable) {
 			p.adviseOnWriter(wanted, t)
 		}
 	}
 	return nil
 }
 
-// FrozenOriginals returns the files that the wanted configuration has migrated, now or earlier, and that this agent does not watch.
-func (p *Plan) FrozenOriginals(wanted *Wanted) []api.AdoptedFile {
+// UnwatchedOriginals returns the files that the wanted configuration has migrated, now or earlier, and that this agent does not watch. Their
+// changes no longer reach Postfix.
+func (p *Plan) UnwatchedOriginals(wanted *Wanted) []api.AdoptedFile {
 	var files []api.AdoptedFile
 	for _, t := range p.Applicable() {
 		if t.HasOriginalFile() {
@@ -75,17 +78,16 @@ func (p *Plan) FrozenOriginals(wanted *Wanted) []api.AdoptedFile {
 			files = append(files, original.AdoptedFile)
 		}
 	}
-	return slices.DeleteFunc(files, func(file api.AdoptedFile) bool { return wanted.watches(file.Table) || p.isWatchedHere(file.Table) })
+	return slices.DeleteFunc(files, func(file api.AdoptedFile) bool { return p.willWatch(wanted, file.Table) })
 }
 
-func (w *Wanted) watches(raftTable string) bool {
-	return slices.ContainsFunc(w.Watches, func(file api.AdoptedFile) bool { return file.Table == raftTable })
-}
-
-func (p *Plan) isWatchedHere(raftTable string) bool {
+// willWatch reports whether this relay's agent watches the original of a raft table after this run.
+func (p *Plan) willWatch(wanted *Wanted, raftTable string) bool {
 	agent := p.Observed.Agent
-	_, isInSettings := p.watchSettingOf(raftTable) // The cluster learns of a new setting only after a moment.
-	return isInSettings || slices.Contains(agent.Watchers[raftTable], agent.Status.Name)
+	isPlanned := slices.ContainsFunc(wanted.Watches, func(file api.AdoptedFile) bool { return file.Table == raftTable })
+	isConfigured := p.HasWatchSetting(raftTable)
+	isReported := slices.Contains(agent.Watchers[raftTable], agent.Status.Name) // The operator may have set it in postraft.cf.
+	return isPlanned || isConfigured || isReported
 }
 
 // watchSettingOf returns the setting with which an earlier migration has made the agent watch the original of a raft table.
@@ -99,31 +101,10 @@ func (p *Plan) watchSettingOf(raftTable string) (setting observe.AgentSetting, e
 	return observe.AgentSetting{}, false
 }
 
-// IsWatched reports whether an earlier migration has made the agent watch the original of a raft table.
-func (p *Plan) IsWatched(raftTable string) bool {
+// HasWatchSetting reports whether an earlier migration has made the agent watch the original of a raft table.
+func (p *Plan) HasWatchSetting(raftTable string) bool {
 	_, exists := p.watchSettingOf(raftTable)
 	return exists
-}
-
-// adviseOnWriter says which other node watches the file of a table, or else warns if that file is generated.
-func (p *Plan) adviseOnWriter(wanted *Wanted, t *Table) {
-	file := t.Original()
-	if nodes := p.Observed.Agent.Watchers[t.RaftTable]; len(nodes) > 0 {
-		warning := fmt.Sprintf("%s watches the file of the raft table %s, so changes of %s on this host will have no effect",
-			strings.Join(nodes, " and "), t.RaftTable, file.Path)
-		wanted.Warnings = append(wanted.Warnings, warning)
-		return
-	}
-	why := p.whyGenerated(file)
-	if why == "" {
-		return
-	}
-	warning := fmt.Sprintf("%s seems to be generated by another program (%s), whose changes Postfix would no longer see; ", file.Path, why)
-	if _, err := p.watchableFile(t); err == nil && p.Observed.Agent.WhyReadOnly(watchSetting) == "" {
-		wanted.Generated = append(wanted.Generated, t.Name.String())
-		warning += "to import them, add --watch " + t.RaftTable + "; "
-	}
-	wanted.Warnings = append(wanted.Warnings, warning+"to keep the file local, add --except "+t.Name.String())
 }
 
 // fileToWatch returns the original that one word of Options.Watch names. Its table may have been migrated earlier.

@@ -44,8 +44,8 @@ func hostOf(nextHop string) string {
 	return cmp.Or(parts[1], parts[2])
 }
 
-// A readTable is the content of a raft table or of a file.
-type readTable struct {
+// A tableContent is the content of a raft table or of a file.
+type tableContent struct {
 	*fsm.Table
 	name    string         // as in api.Problem.Table
 	file    *model.File    // nil for a raft table
@@ -53,35 +53,37 @@ type readTable struct {
 }
 
 // read returns the content of a table as main.cf names it. isRead is false if that is not known.
-func (c *Checker) read(table string) (content readTable, isRead bool) {
+func (c *Checker) read(table string) (content tableContent, isRead bool) {
 	if name := c.RaftTable(table); name != "" {
-		return readTable{Table: c.After(name), name: name, file: cmp.Or(c.Files[name], c.Site.Sources[name])}, c.After(name) != nil
+		entries := c.After(name) // as they are after the change that is being checked
+		file := cmp.Or(c.Files[name], c.Site.Sources[name])
+		return tableContent{Table: entries, name: name, file: file}, entries != nil
 	}
 	name := dict.TrimProxy(table)
 	if !model.HasSourceText(name) {
-		return readTable{}, false
+		return tableContent{}, false
 	}
 	source, err := c.ReadSource(name)
 	if err != nil {
-		return readTable{}, false // Usually only root can read the passwords.
+		return tableContent{}, false // Usually only root can read the passwords.
 	}
 	parsed, skipped, err := model.ParseSource(source, name, c.Config)
 	if err != nil {
-		return readTable{}, false
+		return tableContent{}, false
 	}
-	return readTable{Table: parsed, name: name, file: &model.File{Source: source, Table: parsed}, skipped: skipped}, true
+	return tableContent{Table: parsed, name: name, file: &model.File{Source: source, Table: parsed}, skipped: skipped}, true
 }
 
-// A keyedByNextHop is the tables of one of the two parameters.
-type keyedByNextHop struct {
+// A parameterTables has the tables that smtp_sasl_password_maps or smtp_tls_policy_maps lists.
+type parameterTables struct {
 	parameter  string
 	uses       []model.Use
-	tables     []readTable
+	tables     []tableContent
 	isComplete bool // all of them were read
 }
 
-func (c *Checker) readParameter(parameter string) keyedByNextHop {
-	list := keyedByNextHop{parameter: parameter, isComplete: true}
+func (c *Checker) readParameter(parameter string) parameterTables {
+	list := parameterTables{parameter: parameter, isComplete: true}
 	isSeen := map[string]bool{}
 	for _, service := range c.Config.UsedServices() {
 		for _, use := range service.Tables() {
@@ -118,7 +120,8 @@ func (c *Checker) AuditNextHopTables() {
 		if !isRead {
 			return mta.Listing{}, false
 		}
-		return mta.Listing{Type: content.Type, Entries: content.After(nil)}, true
+		allEntries := content.After(nil) // Here After takes the key at which to begin.
+		return mta.Listing{Type: content.Type, Entries: allEntries}, true
 	})
 	c.auditKeys(passwords, routes)
 	c.auditKeys(policies, routes)
@@ -126,7 +129,7 @@ func (c *Checker) AuditNextHopTables() {
 }
 
 // auditKeys reports the keys that miss a next hop because of their brackets or their port.
-func (c *Checker) auditKeys(list keyedByNextHop, routes mta.Routes) {
+func (c *Checker) auditKeys(list parameterTables, routes mta.Routes) {
 	hops := routes.NextHops()
 	unserved := map[string]string{} // the next hops without an entry, by host
 	for _, hop := range hops {
@@ -160,7 +163,7 @@ func (c *Checker) auditKeys(list keyedByNextHop, routes mta.Routes) {
 }
 
 // serves reports whether smtp(8) finds an entry for a next hop.
-func (list keyedByNextHop) serves(hop string) bool {
+func (list parameterTables) serves(hop string) bool {
 	keys := []string{hop}
 	if list.parameter == passwordMaps {
 		keys = append(keys, hostOf(hop))
@@ -175,8 +178,9 @@ func (list keyedByNextHop) serves(hop string) bool {
 	return false
 }
 
-// report completes a problem by the place of an entry, and passes it to add unless that entry accepts it. The key is not printed.
-func (c *Checker) report(table readTable, key string, problem api.Problem, add func(api.Problem)) {
+// report adds the table, the file and the line of an entry to a problem, and passes it to add. It drops the problem if the note or the comment
+// of that entry has "nocheck: KIND". It does not copy the key into the problem, because a malformed line may have a password there.
+func (c *Checker) report(table tableContent, key string, problem api.Problem, add func(api.Problem)) {
 	problem.Table = table.name
 	remarks := table.Item([]byte(key)).Permanent.Note
 	if table.file != nil {

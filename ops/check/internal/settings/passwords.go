@@ -20,7 +20,7 @@ import (
 )
 
 // auditLogins reports the logins that smtp(8) ignores or cannot use.
-func (c *Checker) auditLogins(list keyedByNextHop) {
+func (c *Checker) auditLogins(list parameterTables) {
 	looksUpSenders := slices.ContainsFunc(list.uses, func(u model.Use) bool {
 		return maincf.IsYes(u.Service.Value("smtp_sender_dependent_authentication"))
 	})
@@ -37,7 +37,7 @@ func (c *Checker) auditLogins(list keyedByNextHop) {
 }
 
 // reportSkippedLogins reports the lines that postmap(1) leaves out.
-func (c *Checker) reportSkippedLogins(table readTable) {
+func (c *Checker) reportSkippedLogins(table tableContent) {
 	if len(table.skipped) == 0 {
 		return
 	}
@@ -64,7 +64,7 @@ func (c *Checker) reportSkippedLogins(table readTable) {
 }
 
 // reportEmptyLogins reports the values without a user name, as a template leaves them whose variables were not set.
-func (c *Checker) reportEmptyLogins(table readTable) {
+func (c *Checker) reportEmptyLogins(table tableContent) {
 	for e := range model.EntriesOf(table.name, table.Table) {
 		if e.Value != "" && !strings.HasPrefix(e.Value, ":") {
 			continue
@@ -83,7 +83,7 @@ func (c *Checker) reportEmptyLogins(table readTable) {
 }
 
 // reportSenderKeys reports the first key that is a sender. One setting repairs them all.
-func (c *Checker) reportSenderKeys(table readTable) {
+func (c *Checker) reportSenderKeys(table tableContent) {
 	for e := range model.EntriesOf(table.name, table.Table) {
 		if strings.Contains(e.Key, "@") {
 			problem := api.Problem{

@@ -25,6 +25,7 @@ func (k *Keeper) Originals() fallback.Originals {
 func (k *Keeper) readOriginals(previous fallback.Originals) fallback.Originals {
 	originals := fallback.Originals{}
 	for raftTable, from := range k.config.ConfirmedSources() {
+		// The duplicate is the agent's version of Postfix's file, such as alias.cf.postraft. A source that was defined by hand has none.
 		duplicate, hasOriginal := from.Duplicate()
 		if !hasOriginal {
 			continue
@@ -40,8 +41,10 @@ func (k *Keeper) readOriginals(previous fallback.Originals) fallback.Originals {
 	return originals
 }
 
-// describeQuery examines Postfix's query in the settings of a source, in the same way as for a fallback copy. The tables of one server thus
-// have the same Server, whichever of the two they have.
+// describeQuery finds out which server Postfix's query for a source goes to, and whether its answers may be shared.
+//
+// Package source computes both only for a fallback copy, which stores the answers of a table that stays on its server. So this function
+// describes the same settings as such a copy. That also gives all tables of one server the same Server, and thus one circuit breaker.
 func describeQuery(from source.Source, duplicate source.Duplicate) (fallback.Copy, error) {
 	settings, err := from.Store.SettingsOf(duplicate)
 	if err != nil {
@@ -52,7 +55,8 @@ func describeQuery(from source.Source, duplicate source.Duplicate) (fallback.Cop
 		return fallback.Copy{}, err
 	}
 	asCopy.Text = string(settings)
-	return asCopy.FallbackCopy("")
+	const noRaftTable = "" // The copy does not exist.
+	return asCopy.FallbackCopy(noRaftTable)
 }
 
 // describe returns the raft table and the server of a table that has a fallback copy, or is an original.
