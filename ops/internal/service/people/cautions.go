@@ -31,8 +31,8 @@ type cautionReview struct {
 
 	// These say what the change is meant for. A user is a local part, which also stands for its twins in alias domains.
 	redirectedUsers map[string]bool // whose mail may get other recipients
-	namedUsers      map[string]bool // whose mail may lose recipients
-	namedDomains    map[string]bool // in which all addresses may lose recipients
+	targetedUsers   map[string]bool // whose mail may lose recipients
+	targetedDomains map[string]bool // in which all addresses may lose recipients
 
 	expectedLosers map[string]bool // see findExpectedLosers
 	expectedHeirs  []string        // the final recipients of Intent.Heirs
@@ -98,8 +98,8 @@ func (c *comparison) newCautionReview(intent Intent) *cautionReview {
 		intent:          intent,
 		aliasOf:         map[string]api.Place{},
 		redirectedUsers: map[string]bool{},
-		namedUsers:      map[string]bool{},
-		namedDomains:    map[string]bool{},
+		targetedUsers:   map[string]bool{},
+		targetedDomains: map[string]bool{},
 	}
 	for _, at := range c.changedPlaces() {
 		r.indexAlias(at)
@@ -109,7 +109,7 @@ func (c *comparison) newCautionReview(intent Intent) *cautionReview {
 	}
 	for _, address := range intent.Named {
 		r.redirectedUsers[userOf(address)] = true
-		r.namedUsers[userOf(address)] = true
+		r.targetedUsers[userOf(address)] = true
 	}
 	return r
 }
@@ -130,10 +130,10 @@ func (r *cautionReview) nameKey(at api.Place) {
 	if isRedirection {
 		r.redirectedUsers[userOf(at.Key)] = true
 	}
-	r.namedUsers[userOf(at.Key)] = true
+	r.targetedUsers[userOf(at.Key)] = true
 	// A new catch-all is meant for the unlisted addresses only, whereas a rule or a deletion is meant for the whole domain.
 	if !isUserAddress(at.Key) && !isRedirection {
-		r.namedDomains[strings.TrimPrefix(at.Key, "@")] = true
+		r.targetedDomains[strings.TrimPrefix(at.Key, "@")] = true
 	}
 }
 

@@ -20,12 +20,14 @@ type DomainAlias struct {
 
 // Plan implements Event.
 func (e DomainAlias) Plan(d *Directory) (Plan, error) {
+	// A domain such as bücher.example also has the spelling xn--bcher-kva.example. Each needs its own entries, and the first serves for checks.
 	spellings := domains.Spellings(e.Domain)
+	mainSpelling := spellings[0]
 	target := domains.Spellings(e.Target)[0]
 	if slices.Contains(spellings, target) {
 		return Plan{}, api.Errorf(api.BadData, "enter another domain than %s itself", e.Domain)
 	}
-	for _, domain := range []string{spellings[0], target} {
+	for _, domain := range []string{mainSpelling, target} {
 		if !d.isGranted("@" + domain) {
 			return Plan{}, api.Errorf(api.Denied, "the domain %s is not one of your domains", domain)
 		}
@@ -33,7 +35,7 @@ func (e DomainAlias) Plan(d *Directory) (Plan, error) {
 			return Plan{}, api.Errorf(api.BadData, "the relays take no mail for %s; check its spelling, or add the domain first", domain)
 		}
 	}
-	if slices.Contains(d.allAliasDomainForms("@"+spellings[0]), "@"+target) {
+	if slices.Contains(d.allAliasDomainForms("@"+mainSpelling), "@"+target) {
 		return Plan{}, api.Errorf(api.BadData, "the domain %s is itself an alias of %s, so their mail would go round in circles", target, e.Domain)
 	}
 
@@ -47,7 +49,7 @@ func (e DomainAlias) Plan(d *Directory) (Plan, error) {
 		p.keepMailboxesWithoutTwin(domain, target)
 		p.copyRecipientRules(target, domain)
 	}
-	p.reportOwnAliases(spellings[0])
+	p.reportOwnAliases(mainSpelling)
 	plan := p.finish()
 	if len(plan.Edits) == 0 {
 		return Plan{}, api.Errorf(api.Exists, "the domain %s already is an alias of %s", e.Domain, target)
@@ -69,15 +71,19 @@ func (d *Directory) entriesIn(tables []string, domain string) []Entry {
 	return entries
 }
 
-// keepMailboxesWithoutTwin gives an alias to itself to each mailbox of a domain whose name is not in use in the target domain.
+// keepMailboxesWithoutTwin protects the mailboxes of a domain from the entry for the whole domain. The twin of ann@old.example is
+// ann@example.com. If that does not exist, her mail would bounce, so she gets an alias to herself, which takes precedence.
 func (p *planner) keepMailboxesWithoutTwin(domain, target string) {
 	mailboxes := p.entriesIn(p.mailboxTables(), domain)
+	var unchanged Draft // the tables as they are stored
 	var kept []string
 	p.Batch(func() {
 		kept = nil // Batch repeats this function until all lookups have real answers. Only the last call counts.
 		for _, mailbox := range mailboxes {
+			// A permanent hop is the first step of alias expansion, without the temporary values.
+			hasAlias := p.permanentHop(mailbox.Key).HasOwnAlias()
 			twin := p.permanentHop(userOf(mailbox.Key) + "@" + target)
-			if !p.permanentHop(mailbox.Key).HasOwnAlias() && !p.isInUse(Draft(nil).Permanent, twin) {
+			if !hasAlias && !p.isInUse(unchanged.Permanent, twin) {
 				kept = append(kept, mailbox.Key)
 			}
 		}

@@ -6,7 +6,10 @@ import (
 	"postraft/ops/api"
 )
 
-// This file finds the losses of mail that the intent of a change does not cover. An effect says who loses the mail for one address.
+// This file finds the losses of mail that the purpose of a change, its Intent, does not cover. An Effect describes one address. It has two
+// Shifts, which list who gains and who loses its mail: one for now, and one for the time after temporary values have expired.
+//
+// A loss is intended if the change targets the address, or if the loser is expected: somebody who is leaving, or whose mail is diverted.
 //
 // For example, Tom departs. It is intended that he loses the mail for sales@, a list that he is on, and that his nickname tom.b@ ends. It
 // is a surprise that anna@ ends too, whose mail he has got since she left.
@@ -21,7 +24,7 @@ func (r *cautionReview) findExpectedLosers(effects []api.Effect) {
 	}
 	losers := r.finalRecipients(r.before, slices.Concat(r.intent.Leaving, r.intent.Diverted))
 	for _, effect := range effects {
-		if r.namedUsers[userOf(effect.Address)] {
+		if r.targetedUsers[userOf(effect.Address)] {
 			losers = append(losers, allLosersOf(effect)...)
 		}
 	}
@@ -48,28 +51,29 @@ func allLosersOf(effect api.Effect) []string {
 	return distinct(effect.Now.Loses, permanentShift(effect).Loses)
 }
 
-// isNamed reports whether the change is meant for an address. A person's nickname is as good as their own address.
-func (r *cautionReview) isNamed(address string) bool {
-	if r.namedUsers[userOf(address)] || r.namedDomains[domainOf(address)] {
+// isTargeted reports whether the Intent names an address or its domain. A person's nickname is as good as their own address.
+func (r *cautionReview) isTargeted(address string) bool {
+	if r.targetedUsers[userOf(address)] || r.targetedDomains[domainOf(address)] {
 		return true
 	}
 	person := r.intent.Person
 	return slices.Contains(r.intent.Diverted, person) && r.isNicknameOf(address, person)
 }
 
-// endsAddress reports whether nobody is left to get the mail for an address that the change is not meant for.
+// endsAddress reports whether nobody is left to get the mail for an address that the change does not target.
 func (r *cautionReview) endsAddress(effect api.Effect) bool {
 	ends := func(shift api.Shift) bool {
 		return len(shift.Loses) > 0 && len(shift.Recipients) == 0 && !shift.Internal
 	}
-	return (ends(effect.Now) || ends(permanentShift(effect))) && !r.isNamed(effect.Address)
+	return (ends(effect.Now) || ends(permanentShift(effect))) && !r.isTargeted(effect.Address)
 }
 
-// losesMail reports whether somebody whom the change is not about loses the mail for an address that it is not meant for.
+// losesMail reports whether an address that the change does not target loses a recipient who is not an expected loser.
 func (r *cautionReview) losesMail(effect api.Effect) bool {
 	isUnexpected := func(loser string) bool {
-		// The hop drops the extension of ann+news@, but keeps that of the colleague ann-marie@.
-		return !r.expectedLosers[loser] && !r.expectedLosers[r.hop(r.before.Current, loser).Address]
+		// A hop is one step of alias expansion. Its Address lacks the extension of ann+news@, but keeps that of the colleague ann-marie@.
+		withoutExtension := r.hop(r.before.Current, loser).Address
+		return !r.expectedLosers[loser] && !r.expectedLosers[withoutExtension]
 	}
-	return !r.isNamed(effect.Address) && slices.ContainsFunc(allLosersOf(effect), isUnexpected)
+	return !r.isTargeted(effect.Address) && slices.ContainsFunc(allLosersOf(effect), isUnexpected)
 }

@@ -8,8 +8,9 @@ import (
 	"postraft/ops/api"
 )
 
-// Every question about mail that a front end asks has one source. The caller says what a change is for (intent.go). One comparison traces
-// the affected addresses before and after it (effects.go). Each difference that the intent does not cover is a surprise.
+// This file predicts what a planned change does to mail, so that the console can ask before it commits. The caller says what the change is
+// for, in an Intent. The affected addresses are then traced before and after it (effects.go), and each difference is an effect. An effect
+// that the Intent does not cover is a surprise, and a Caution says of which kind. All this together is the Outlook of the change.
 //
 // For example, "Gina's mail goes to Tom until May" covers that Tom gains the mail for gina@. It does not cover that he also gains the
 // mail for payroll@, a list that she is on.
@@ -65,8 +66,9 @@ func (d *Directory) Outlook(ctx context.Context, draft Draft, intent Intent) Out
 	effects := c.run(ctx)
 	effects, surprises := c.review(effects, intent)
 	outlook := c.newOutlook(ctx, effects)
+	// An undo of the newest change only returns to the state of a moment ago, so all its effects are intended.
 	if intent.Undo != UndoNewest {
-		outlook.Surprises = withoutTwins(surprises, outlook.Effects)
+		outlook.Surprises = withoutAliasDomainRepeats(surprises, outlook.Effects)
 	}
 	return outlook
 }
@@ -89,8 +91,8 @@ func (c *comparison) newOutlook(ctx context.Context, effects []api.Effect) Outlo
 	}
 }
 
-// withoutTwins drops the surprises that only repeat another one in an alias domain.
-func withoutTwins(surprises []Surprise, effects []api.Effect) []Surprise {
+// withoutAliasDomainRepeats drops a surprise about ann@old.example if there is the same one about ann@example.com, whose alias that is.
+func withoutAliasDomainRepeats(surprises []Surprise, effects []api.Effect) []Surprise {
 	type identity struct {
 		caution api.Caution
 		address string

@@ -7,8 +7,9 @@ import (
 	"postraft/ops/api"
 )
 
-// This file finds the surprises that the changed entries show by themselves. They need no trace, so they are also found if no relay has
-// Postfix, or if a table cannot be read. For example, a holiday forward for ann@ overwrites the one that a colleague has entered.
+// A surprise is a consequence of a change that its purpose, the Intent, does not cover. Most are found by tracing mail before and after the
+// change. This file finds those that the changed entries show by themselves, so they are also found if no relay has Postfix, or if a table
+// cannot be read. For example, a holiday forward for ann@ overwrites the one that a colleague has entered.
 //
 // An entry has a permanent value, and may have a temporary one that overrides it until it expires.
 
@@ -47,7 +48,8 @@ func (r *cautionReview) surprisesOfEntries(traced []Surprise) []Surprise {
 
 // overwrites reports whether an entry that is meant to be new replaces a value. A forward is meant to cover a permanent alias for a while.
 func (r *cautionReview) overwrites(at api.Place, stored dict.Item) bool {
-	isForwardOverAlias := len(r.intent.StandIns) > 0 && !stored.IsTemporary()
+	isForward := len(r.intent.StandIns) > 0 // The stand-ins get the mail of somebody who is away.
+	isForwardOverAlias := isForward && !stored.IsTemporary()
 	return slices.Contains(r.intent.Added, at) && stored.Current().Value != nil && !isForwardOverAlias
 }
 
@@ -57,36 +59,14 @@ func (r *cautionReview) deletesUnnamedAlias(at api.Place, stored dict.Item) bool
 		return false
 	}
 	address := r.addressOf(at)
-	if r.isNamed(address) {
+	if r.isTargeted(address) {
 		return false
 	}
-	// An address that is not diverted is a colleague's, who gets their own mail again.
-	hop := r.hop(r.after.Permanent, address)
-	isColleague := len(r.intent.Diverted) > 0 && !slices.Contains(r.intent.Diverted, address) && !isDomainWide(address)
-	return !isColleague && !r.isInUse(r.after.Permanent, hop)
-}
-
-// revertedOnExpiry returns who gets the mail again, and who loses it again, when a temporary alias expires that the change edits.
-func (r *cautionReview) revertedOnExpiry(at api.Place, stored dict.Item) api.Shift {
-	planned := r.after[at]
-	isPlainEdit := len(r.intent.Leaving)+len(r.intent.Diverted) == 0
-	endsWithExpiry := stored.Permanent.Value != nil && planned.Permanent.Value == nil
-	if !isPlainEdit || !stored.IsTemporary() || !planned.IsTemporary() || endsWithExpiry {
-		return api.Shift{}
+	// A departure lists in Diverted the addresses whose mail has ended up with the person. Any other alias that names them is the forward
+	// of a colleague, such as "ann@ tom@" during Ann's holiday. Without it, she simply gets her own mail again.
+	isDeparture := len(r.intent.Diverted) > 0
+	if isDeparture && !slices.Contains(r.intent.Diverted, address) && !isDomainWide(address) {
+		return false
 	}
-	edit := shiftBetween(distinct(recipientsOf(stored.Temporary)), distinct(recipientsOf(planned.Temporary)))
-	afterwards := recipientsOf(planned.Permanent)
-	var reverted api.Shift
-	if afterwards != nil {
-		reverted.Loses = without(edit.Gains, distinct(afterwards))
-	} else {
-		// The temporary value may cover an alias in a later table, or else a mailbox.
-		hop := r.hop(r.after.Permanent, r.addressOf(at))
-		afterwards = hop.Next
-		if hop.Key == "" {
-			afterwards = []string{hop.Address}
-		}
-	}
-	reverted.Gains = slices.DeleteFunc(edit.Loses, func(recipient string) bool { return !slices.Contains(afterwards, recipient) })
-	return reverted
+	return !r.isInUse(r.after.Permanent, r.hop(r.after.Permanent, address))
 }
