@@ -17,6 +17,8 @@ package fallback
 import (
 	"fmt"
 	"iter"
+	"strings"
+	"time"
 	"unicode/utf8"
 
 	"postraft/dict"
@@ -103,6 +105,25 @@ func (c Copy) State(tables stale.Tables) State {
 		return State{}
 	}
 	return State{IsFinished: opened.Incomplete != copytable.Unfinished, Incomplete: opened.Incomplete, ControlKey: opened.ControlKey}
+}
+
+// SampleNames returns some addresses and domains of the site. They come from the rows of the database, and not from the answers of the copy.
+func (c Copy) SampleNames(tables stale.Tables) []string {
+	opened, err := c.open(tables)
+	if err != nil {
+		return nil
+	}
+	return strings.Fields(opened.Report().Sample)
+}
+
+// MaxAge returns how old an answer can be while the reader works, if it may depend on something that the reader cannot watch, such as the
+// time. Otherwise it returns zero.
+func (c Copy) MaxAge(tables stale.Tables) time.Duration {
+	opened, err := c.open(tables)
+	if err != nil {
+		return 0
+	}
+	return opened.Report().MaxAge
 }
 
 // Copies are the fallback copies of a relay, by the maptype:mapname of their Postfix tables. They must not change once they are in use.

@@ -71,6 +71,9 @@ type Round struct {
 	Find   Finder
 	Effort Effort
 
+	// PostfixVersion returns the mail_version of this host, which decides the character set of the lookups. It may be nil, or return "".
+	PostfixVersion func() string
+
 	// Interval is the time between two rounds that the caller would like. It only affects RoundResult.Advice.
 	Interval time.Duration
 
@@ -118,6 +121,7 @@ func (r *Reader) Read(ctx context.Context, round Round) RoundResult {
 			outcomes[i].Err = err
 			continue
 		}
+		table.File = table.File.ForPostfix(round.PostfixVersion)
 		request.Tables = append(request.Tables, table)
 		opened = append(opened, i)
 	}

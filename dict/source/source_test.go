@@ -35,7 +35,7 @@ func TestFromQuery(t *testing.T) {
 			"ERROR %d, a part of the key"},
 		{"mysql", "query = SELECT a FROM t WHERE b = '%s' UNION SELECT c FROM u", "ERROR its query has UNION"},
 		{"mysql", "query = SELECT a FROM t WHERE b = '%s' LIMIT 1", "ERROR its query has LIMIT"},
-		{"mysql", "query = SELECT a FROM t WHERE b = '%s' || c = 1", "ERROR its query has WHERE b = '%s' ||"},
+		{"mysql", "query = SELECT a FROM t WHERE b = '%s' || c = 1", "ERROR its query has || in a condition"},
 		{"pgsql", "query = SELECT a || '/' FROM t WHERE b = '%s'", "dump_query = SELECT b, a || '/' FROM t"},
 		{"mysql", "query = SELECT a FROM t WHERE b IN (SELECT c FROM u WHERE d = '%s')", "ERROR its query has SELECT"},
 		{"mysql", "query = SELECT a FROM t WHERE '%s' LIKE b", "ERROR no condition"},

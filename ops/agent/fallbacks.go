@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"postraft/dict/fallback"
+	"postraft/dict/source"
 	"postraft/dict/stale"
 	"postraft/fsm"
 	"postraft/ops/api"
@@ -20,6 +21,7 @@ import (
 func (a *agent) newFallbackKeeper() *fallbacks.Keeper {
 	return fallbacks.New(fallbacks.Config{
 		Sources:           a.sources.FallbackSources,
+		RejectedSource:    func(table string) (source.Source, bool) { return a.dbWatcher.RejectedSource(table) },
 		ConfirmedSources:  a.confirmedSources,
 		UnconfirmedTables: func() map[string]time.Time { return a.proxy.UnconfirmedTables() },
 		State: func(table string) (fallback.Tables, error) {

@@ -16,6 +16,9 @@ type FallbackState struct {
 	Incomplete string `json:"incomplete,omitempty"` // why it answers only the keys that it has asked
 	Distrusted bool   `json:"distrusted,omitempty"` // it is not used, because it differs from this relay's server
 
+	// MaxAgeSeconds is how old an answer can be while the reader works. It is zero if the reader watches all that the answers depend on.
+	MaxAgeSeconds int64 `json:"max_age_seconds,omitempty"`
+
 	FailingSince time.Time `json:"failing_since,omitzero"` // zero unless the copy answers in place of the server
 	Answered     uint64    `json:"answered"`               // lookups since the agent has started
 	Deferred     uint64    `json:"deferred"`               // lookups for which the copy had no answer

@@ -15,6 +15,7 @@ const maxReported = 2000
 type copyProgress struct {
 	mu       sync.Mutex // guards the fields below
 	reported []string
+	hasNews  bool // a relay has reported keys since the last batch began
 
 	digest      packed.Digest // of the entries after the last update; zero if that was not committed
 	replacement *packed.Table // for a new query, while the table still has the answers for the previous one
@@ -32,11 +33,25 @@ func (c *copyProgress) report(keys []string) (batches uint64) {
 	return c.batches
 }
 
+// noteNews makes the next batch urgent. The reported keys may show that the copy infers wrong answers, on all nodes.
+func (c *copyProgress) noteNews() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.hasNews = true
+}
+
+func (c *copyProgress) isUrgent() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.hasNews
+}
+
 func (c *copyProgress) takeReported() []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	keys := c.reported
 	c.reported = nil
+	c.hasNews = false
 	return keys
 }
 

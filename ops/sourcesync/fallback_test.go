@@ -162,6 +162,25 @@ func TestCopy_ReportSurvivesOutage(t *testing.T) {
 	})
 }
 
+// TestCopy_ReportIsUrgent ensures that the reader tests a reported key at once, however long its interval is.
+func TestCopy_ReportIsUrgent(t *testing.T) {
+	simulateDatabase(t, 1, func(s *databaseSite) {
+		s.define("copy", "db1", aliasQuery)
+		s.setInterval("copy", time.Hour)
+		s.startAll()
+		s.awaitStale()
+		time.Sleep(time.Minute)
+		s.server.TakeUsage()
+		if _, err := s.agent(s.Leader()).coordinator.ReportToReader(s.Context(), "copy", []string{"hidden@example.com"}); err != nil {
+			s.Fatal(err)
+		}
+		time.Sleep(time.Second)
+		if s.server.TakeUsage().Count("'hidden@example.com'") == 0 {
+			s.Error("the key has not been looked up")
+		}
+	})
+}
+
 // TestCopy_NewQuery ensures that a copy keeps answering for its previous query until the new one has been asked for all keys.
 func TestCopy_NewQuery(t *testing.T) {
 	simulateDatabase(t, 1, func(s *databaseSite) {

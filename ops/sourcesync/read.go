@@ -30,6 +30,7 @@ func (b *batch) readDatabase(ctx context.Context) {
 	first := b.tables[0].src // The settings below are the same for all sources of a node.
 	request := source.Round{
 		Find:           PostmapFinder(postcmd.Commands(first.postfixConfigDir)),
+		PostfixVersion: func() string { return b.syncer.postfixVersion.get(ctx) },
 		Effort:         b.effort,
 		Interval:       first.table.shortestInterval(),
 		StatementLimit: b.database.lane.statementLimit(),

@@ -58,7 +58,11 @@ func (c *Coordinator) takeReport(report fallbackReport) answer {
 	if src == nil {
 		return answer{}
 	}
-	return answer{Syncs: src.copyProgress.report(report.Keys)}
+	syncs := src.copyProgress.report(report.Keys)
+	if len(report.Keys) > 0 {
+		src.copyProgress.noteNews()
+	}
+	return answer{Syncs: syncs}
 }
 
 // IsReaderFailing reports whether the reader of a table cannot read its source, or hangs. It does not block.

@@ -220,6 +220,9 @@ func (s *scheduler) isUrgent(src *trackedSource, last lastSync) bool {
 	if s.isRequested(src.table.Table, last.start) {
 		return true
 	}
+	if last.err == nil && src.copyProgress.isUrgent() {
+		return true // A relay has seen the server contradict the copy.
+	}
 	mayRetry := last.err != nil && time.Since(last.ended) >= minAdaptiveInterval
 	return mayRetry && s.mayHaveRecovered(src, last)
 }

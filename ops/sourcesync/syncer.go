@@ -90,6 +90,8 @@ type Syncer struct {
 	earlier     earlierNodes
 	coordinator atomic.Pointer[Coordinator] // nil without one
 
+	postfixVersion postfixVersion
+
 	tracked atomic.Pointer[map[string]*trackedSource] // by table; the map is never modified
 
 	configureMu  sync.Mutex    // serializes Configure

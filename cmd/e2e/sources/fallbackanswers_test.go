@@ -68,23 +68,31 @@ func (e copyEntries) apply(update *source.FallbackUpdate) {
 // fillCopy reads the fallback copy of a table until it is finished.
 func fillCopy(t *testing.T, site, table string) (fallback.Copy, copyEntries) {
 	t.Helper()
+	entries := copyEntries{}
+	return updateCopy(t, site, table, entries), entries
+}
+
+// updateCopy is like fillCopy, but continues with the entries of an earlier reader.
+func updateCopy(t *testing.T, site, table string, entries copyEntries) fallback.Copy {
+	t.Helper()
 	from, err := source.Parse("fallback:" + table)
 	kit.Must(t, err)
 	described, err := from.FallbackCopy("copy")
 	kit.Must(t, err)
 
 	var reader source.Reader
-	entries := copyEntries{}
 	for {
 		result := reader.Read(t.Context(), source.Round{
 			Tables: []source.RoundTable{{Source: from, Stored: entries}},
 			Find:   sourcesync.PostmapFinder(postcmd.Commands(site)),
+
+			PostfixVersion: func() string { return kit.PostfixVersion(t) },
 		})
 		outcome := result.Outcomes[0]
 		kit.Must(t, outcome.Err)
 		entries.apply(outcome.Update)
 		if outcome.Update.IsFinished {
-			return described, entries
+			return described
 		}
 	}
 }
@@ -242,7 +250,7 @@ func TestFallback_AnswersOfPostgreSQL(t *testing.T) {
 	server := startPostgreSQL(t)
 	server.exec(mailSchema()...)
 	server.exec("CREATE FUNCTION hidden(k TEXT) RETURNS TEXT LANGUAGE sql AS 'SELECT MIN(target) FROM box WHERE address = k'")
-	compareCopies(t, "pgsql", loginOf(server, "postgres")+"encoding = LATIN1\n", append(commonSQLCases(),
+	compareCopies(t, "pgsql", loginOf(server, "postgres"), append(commonSQLCases(),
 		copyCase{name: "extension", settings: `query = SELECT target FROM public."box" ` +
 			"WHERE address = split_part('%u', '+', 1) || '@' || '%d' AND state = 1"},
 		copyCase{name: "regexp", isPartial: true, settings: "query = SELECT id FROM zone WHERE '%s' ~ name ORDER BY id"}))

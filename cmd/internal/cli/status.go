@@ -218,7 +218,18 @@ func (c *statusCommand) printNode(status api.Status) {
 	for _, note := range status.Notes {
 		g.add("note", note)
 	}
+	addAnswerAges(g, status.Fallbacks)
 	c.printGrid(g)
+}
+
+// addAnswerAges describes the fallback copies whose answers can be older than their last sync.
+func addAnswerAges(g *grid, copies []api.FallbackState) {
+	for _, state := range copies {
+		if state.MaxAgeSeconds > 0 {
+			g.add("copy", fmt.Sprintf("an answer for %s can be up to %d min old, because it may depend on more than the reader can watch",
+				state.Table, state.MaxAgeSeconds/60))
+		}
+	}
 }
 
 func describeMembers(status api.Status) string {

@@ -46,6 +46,12 @@ func NeedPostfix(t testing.TB) {
 	}
 }
 
+// PostfixVersion returns the mail_version of the Postfix under test.
+func PostfixVersion(t testing.TB) string {
+	t.Helper()
+	return postfixDefault(t, "mail_version")
+}
+
 // PostfixIsBefore reports whether Postfix is older than a version.
 func PostfixIsBefore(t testing.TB, major, minor int) bool {
 	t.Helper()

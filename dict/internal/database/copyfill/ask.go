@@ -69,14 +69,23 @@ func (u *update) askTemplate(template string, words copytable.Key) (copytable.An
 	return answer, nil
 }
 
-// askKey asks for a real key. A value that must not be stored, or cannot be, becomes unknown. The error may be errRowsChanged.
-func (u *update) askKey(key string) (copytable.Answer, error) {
+// askServer returns the server's answer for a real key. The error may be errRowsChanged.
+func (u *update) askServer(key string) (copytable.Answer, error) {
 	answer, err := u.job.Server.Ask(key, u.noteLaterRows)
 	if err != nil {
 		return copytable.Answer{}, err
 	}
 	if u.haveRowsChangedFor(key) {
 		return copytable.Answer{}, errRowsChanged
+	}
+	return answer, nil
+}
+
+// askKey is like askServer, but a value that must not be stored, or cannot be, becomes unknown.
+func (u *update) askKey(key string) (copytable.Answer, error) {
+	answer, err := u.askServer(key)
+	if err != nil {
+		return copytable.Answer{}, err
 	}
 	isSecret := u.job.Query.HasSecretValues && answer.Status == copytable.Found
 	if isSecret || dict.CheckEntry([]byte(key), []byte(answer.Encode())) != nil {

@@ -1,15 +1,8 @@
 package copyfill
 
-import (
-	"maps"
-	"slices"
-	"strings"
-
-	"postraft/dict/internal/database/copytable"
-	"postraft/dict/internal/database/queryshape"
-)
-
-// This file chooses the keys that are worth asking. Many of them share a probe, so naming a needless one costs no statement.
+// A fallback copy answers for a database that is down, with the answers that it has fetched before. This file chooses the keys to fetch.
+// Besides real keys, it names templates: {user}@example.com stands for all users that are in no row. The caller replaces each key with its
+// template if one applies, so naming a needless key costs no statement. A copy with a doubt about its query has no templates.
 //
 // A query that compares whole keys can only find the names in its own cells. One that takes addresses apart also finds addresses that no
 // row contains. For example, these rows make ann@old.example valid:
@@ -18,7 +11,16 @@ import (
 //	alias_domain:   old.example, example.com
 //
 // On a small site, every local part is therefore combined with every domain. That would be quadratic on a large one, where a local part
-// gets only its own domains and their aliases, and those of namesakes.go.
+// gets only its own domains and their aliases, and the few others that namesakes.go chooses.
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"postraft/dict/internal/database/copytable"
+	"postraft/dict/internal/database/queryshape"
+)
 
 const (
 	// allPairsLimit is the number of combinations of a local part and a domain up to which all are asked.
@@ -29,11 +31,11 @@ const (
 	pairsPerAddress = 5
 )
 
-// A chooser passes the candidates for one copy to a function.
+// A chooser passes the keys that are worth asking for one copy to a function.
 type chooser struct {
 	query Query
-	rule  *copytable.Rule
-	words copytable.Set
+	rule  *copytable.Rule // says which keys share an answer
+	words copytable.Set   // the words in the query's rows
 	add   func(key string)
 
 	isSmall    bool // the site has few enough names for unlikely keys to be asked too
@@ -50,6 +52,7 @@ func chooseKeys(job Job, rule *copytable.Rule, words copytable.Set, add func(key
 	}
 }
 
+// addFixedKeys adds the keys that Postfix looks up on any site, and the templates for strangers.
 func (c *chooser) addFixedKeys() {
 	c.add("*")    // the wildcard of transport(5)
 	c.add("<>")   // the null sender
@@ -60,31 +63,23 @@ func (c *chooser) addFixedKeys() {
 
 // addOwnNames adds the names that the query compares with the key.
 func (c *chooser) addOwnNames(tables map[string]*Rows) {
-	for _, literal := range c.query.Literals {
+	for _, literal := range c.query.Plan.Literals {
 		c.addNamesIn(literal)
 	}
 	if c.rule.HasGate && c.rule.Doubt == "" {
-		return // Only addresses can be found, and addSite has those.
+		return // The query compares the domain of each key, so it finds only addresses, and addSite has those.
 	}
-	for _, use := range c.query.Plan.Uses {
-		rows := tables[use.Table]
-		hasNames := make([]bool, len(rows.Columns()))
-		for i, column := range rows.Columns() {
-			hasNames[i] = use.Columns[column]&queryshape.Name != 0
-		}
-		for row := range rows.all {
-			for _, cell := range row {
-				if hasNames[cell.Column] {
-					c.addNamesIn(cell.Value)
-				}
-			}
-		}
+	for cell := range comparedCells(c.query.Plan, tables) {
+		c.addNamesIn(cell)
 	}
 }
 
 func (c *chooser) addNamesIn(value string) {
 	for _, name := range namesIn(value) {
 		c.add(name)
+		for _, trimmed := range trimmedForms(name, c.query.Plan.Trimmed) {
+			c.add(trimmed)
+		}
 	}
 }
 
@@ -144,7 +139,7 @@ func (c *chooser) addDomain(domain string) {
 // constantNames returns the names in the query and in its settings.
 func (c *chooser) constantNames() *Names {
 	constants := emptyNames()
-	for _, literal := range c.query.Literals {
+	for _, literal := range c.query.Plan.Literals {
 		var names rowNames
 		names.add(literal, queryshape.Name)
 		constants.addRow(names, nil)
@@ -170,7 +165,7 @@ func fewLocalParts(lists [][]string, limit int) (locals []string, areFew bool) {
 }
 
 // addLocalPartsAlone adds local parts without a known domain, such as the info of the outside sender info@far.example. That is needless if
-// they all share one template, and useless if templates are in doubt.
+// the query ignores local parts or unknown domains, and useless if the copy has a doubt, and so no templates.
 func (c *chooser) addLocalPartsAlone(locals []string) {
 	if c.rule.IgnoresLocalPart || c.rule.HasGate || c.rule.Doubt != "" {
 		return
@@ -188,19 +183,19 @@ func (c *chooser) usesBothPartsIn(domain string) bool {
 	return !c.rule.IgnoresLocalPart && !c.rule.IgnoresDomain && c.rule.PassesGate(domain, c.words)
 }
 
-// addLikelyAddresses adds the addresses of one domain of a large site.
+// addLikelyAddresses adds the addresses of one domain of a large site: those that are stored, and those that the domain has as an alias.
 func (c *chooser) addLikelyAddresses(domain string, site, constants *Names) {
 	c.addAddresses(site.localsOf[domain], domain)
 	c.addAddresses(constants.localsOf[domain], domain)
 	if !site.isOwnDomain[domain] && !constants.isOwnDomain[domain] {
-		return
+		return // The domain occurs only within addresses, as that of an outside provider does.
 	}
 
 	extra := [][]string{constants.withoutDomain, site.withoutDomain}
 	for _, alias := range site.aliasesOf[domain] {
 		extra = append(extra, site.localsOf[alias])
 	}
-	for _, literal := range c.query.Literals {
+	for _, literal := range c.query.Plan.Literals {
 		// A query with CONCAT('%u', '@example.com') makes other domains aliases of that one.
 		if base, isDomain := strings.CutPrefix(literal, "@"); isDomain {
 			extra = append(extra, site.localsOf[base])

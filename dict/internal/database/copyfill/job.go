@@ -3,6 +3,7 @@ package copyfill
 import (
 	"cmp"
 	"iter"
+	"time"
 
 	"postraft/dict/budget"
 	"postraft/dict/internal/database/copytable"
@@ -33,18 +34,19 @@ func (q Query) hasDomainGate() bool {
 	return q.HasDomainSetting && !q.HasDomainTables
 }
 
-// rule returns the rule for the query, without CommonRows. doubt may add to that of its shape.
+// rule returns the rule for the query, without CommonRows. doubt may add to that of its plan.
 func (q Query) rule(doubt string) *copytable.Rule {
 	rule := &copytable.Rule{
-		Separators:       q.Separators,
-		Delimiters:       q.Delimiters,
-		Wildcards:        q.Wildcards,
+		Separators:       q.Plan.Separators,
+		Delimiters:       q.Plan.Delimiters,
+		Wildcards:        q.Plan.Wildcards,
 		IgnoresLocalPart: !q.UsesLocalPart,
 		IgnoresDomain:    !q.UsesDomain && !q.HasDomainSetting,
 		HasGate:          q.Plan.Gate != nil || q.hasDomainGate(),
 		HasASCIIDomains:  q.HasKeyInDN, // A DN may not allow other characters.
+		HasASCIIKeys:     q.Plan.IsASCIIOnly,
 		HasSecretValues:  q.HasSecretValues,
-		Doubt:            cmp.Or(q.Doubt, q.Plan.Doubt, doubt),
+		Doubt:            cmp.Or(q.Plan.Doubt, doubt),
 	}
 	if q.HasDomainSetting && !rule.SplitsAddresses() {
 		rule.Separators += "@"
@@ -70,6 +72,11 @@ type Job struct {
 
 	// Reported are keys for which a relay has got another answer from the server than from the copy. They are asked first.
 	Reported []string
+
+	// Sample has rows of the whole database, with which the copy is challenged (challenge.go). Challenge is the last update's
+	// Result.Challenge, or the zero value.
+	Sample    []SampleTable
+	Challenge Challenge
 
 	// The probes are renewed whose Position is at most RenewSpan beyond RenewFrom. Positions wrap around.
 	RenewFrom uint64
@@ -99,10 +106,22 @@ type Result struct {
 	Pending               int    // the number of probes that remain to be asked; a lower bound after a new doubt
 	RenewedSpan           uint64 // the part of Job.RenewSpan that has been renewed
 
+	Challenge Challenge // how far the challenge has come
+
 	// These list the probes that the server finds now and did not before, finds with another value, and no longer finds.
 	Added, Changed, Removed []string
 
 	// Found is the number of probes that the server had found. Lost estimates how many of those it does not find now, including those that
 	// remain to be asked.
 	Found, Lost int
+}
+
+// MaxAge returns the time within which all answers must be renewed, if they may depend on more than the rows that the query is known to
+// use. That is a second for each probe, in whole minutes, and at most an hour. For any other copy, it is zero.
+func MaxAge(query Query, result Result) time.Duration {
+	if !query.Plan.IsVolatile && !query.HasDomainTables && !result.HasDoubt {
+		return 0
+	}
+	renewalTime := time.Duration(result.Probes) * time.Second
+	return min(max(renewalTime.Round(time.Minute), time.Minute), time.Hour)
 }

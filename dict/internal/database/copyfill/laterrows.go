@@ -11,25 +11,14 @@ package copyfill
 // So the rows are read again in each transaction. If they differ, this file finds out which keys that can affect. Those wait for the next
 // round, and all others go ahead, so that a copy is filled even while its database keeps changing.
 
-import (
-	"errors"
-
-	"postraft/dict/internal/database/copytable"
-)
+import "errors"
 
 // errRowsChanged means that an answer must be dropped, because it may not apply to the rows of the job.
 var errRowsChanged = errors.New("the rows of the key have changed")
 
-// A rowIndex is the result of collectWords for some rows. It tells which state of the rows a key depends on.
-type rowIndex struct {
-	words      copytable.Set
-	commonRows uint64
-}
-
 // noteLaterRows records the rows that the following lookups see.
 func (u *update) noteLaterRows(tables map[string]*Rows) {
-	words, commonRows := collectWords(u.job.Query, tables, u.rule)
-	u.laterRows = &rowIndex{words: words, commonRows: commonRows}
+	u.laterRows = new(indexRows(u.job.Query, tables, u.rule))
 }
 
 // haveRowsChangedFor reports whether the rows that can affect a key differ between the job and the latest lookup.
@@ -38,6 +27,6 @@ func (u *update) haveRowsChangedFor(key string) bool {
 		return false
 	}
 	laterRule := *u.rule
-	laterRule.CommonRows = u.laterRows.commonRows
+	u.laterRows.applyTo(&laterRule)
 	return laterRule.ProbeFor(key, u.laterRows.words) != u.rule.ProbeFor(key, u.words)
 }

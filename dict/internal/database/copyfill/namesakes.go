@@ -1,5 +1,18 @@
 package copyfill
 
+// A fallback copy fetches the answers of a database in advance. One answer covers all users of a domain whose names are in no row. It does
+// not cover a namesake: an address that no row has, although the rows have both its local part and its domain. If a site has
+// info@example.com, then info@example.net is one, and a query with "login = '%u'" might find it.
+//
+// A large site has too many namesakes to ask for them all, and mail for the others is deferred in an outage. This file chooses those that
+// occur in real mail, with the most common local parts first:
+//
+//   - recipients in a domain with a catch-all
+//   - recipients in a relayed domain, whose mailboxes are in another database
+//   - senders at the providers to which the site forwards mail
+//
+// A query that compares only whole addresses has no such problem (Rule.HasAddresses).
+
 import (
 	"cmp"
 	"maps"
@@ -7,10 +20,6 @@ import (
 
 	"postraft/dict/internal/database/copytable"
 )
-
-// A namesake is an address that no row has, although the rows have both its local part and its domain. If a site has info@example.com,
-// then info@example.net is one. No template covers it, and a large site has too many to ask them all. This file chooses those that occur
-// in real mail: recipients in a domain with a catch-all or in one that is relayed, and senders at the providers to which the site forwards.
 
 const (
 	// These limit the number of namesakes in all domains of one kind.
@@ -24,7 +33,7 @@ const (
 	maxRelayedLocalParts = 5
 )
 
-// addNamesakes adds the namesakes of a large site.
+// addNamesakes adds the likely namesakes of a large site. localParts has a list for each domain.
 func (c *chooser) addNamesakes(site *Names, localParts [][]string, domains []string) {
 	var catchAlls, relayed, providers []string
 	for _, domain := range domains {
@@ -41,7 +50,8 @@ func (c *chooser) addNamesakes(site *Names, localParts [][]string, domains []str
 	if len(catchAlls)+len(relayed)+len(providers) == 0 {
 		return
 	}
-	slices.SortStableFunc(providers, func(a, b string) int { return cmp.Compare(len(site.localsOf[b]), len(site.localsOf[a])) })
+	byMostAddresses := func(a, b string) int { return cmp.Compare(len(site.localsOf[b]), len(site.localsOf[a])) }
+	slices.SortStableFunc(providers, byMostAddresses)
 
 	locals := mostCommonFirst(localParts)
 	c.addEvenly(locals, catchAlls, maxInCatchAllDomains)
@@ -49,11 +59,13 @@ func (c *chooser) addNamesakes(site *Names, localParts [][]string, domains []str
 	c.addEvenly(locals, providers[:min(len(providers), maxProviders)], maxAtProviders)
 }
 
-// hasNamesakesIn reports whether a known local part needs a probe of its own in a domain.
+// hasNamesakesIn reports whether a known local part needs an answer of its own in a domain.
 func (c *chooser) hasNamesakesIn(domain string) bool {
-	if c.rule.Doubt != "" || !c.usesBothPartsIn(domain) {
+	if c.rule.Doubt != "" || c.rule.HasAddresses || !c.usesBothPartsIn(domain) {
 		return false
 	}
+
+	// If the rows of this query lack the domain, its addresses share the answers of all unknown domains.
 	template := copytable.AnyUser + "@" + domain
 	return c.rule.ProbeFor(template, c.words).Key == template
 }
@@ -90,6 +102,7 @@ func mostCommonFirst(lists [][]string) []string {
 // addEvenly combines each domain with as many of the first local parts as a limit for all the combinations allows.
 func (c *chooser) addEvenly(locals, domains []string, limit int) {
 	for _, domain := range domains {
-		c.addAddresses(locals[:min(len(locals), max(limit/len(domains), 1))], domain)
+		share := max(limit/len(domains), 1)
+		c.addAddresses(locals[:min(len(locals), share)], domain)
 	}
 }

@@ -65,7 +65,10 @@ func catalog() []queryshape.CatalogTable {
 	} {
 		described := queryshape.CatalogTable{Word: name, Quoted: name, Columns: map[string]queryshape.CatalogColumn{}}
 		for _, column := range strings.Fields(columns) {
-			described.Columns[column] = queryshape.CatalogColumn{Quoted: column, IsNumber: strings.HasSuffix(column, "id")}
+			described.Columns[column] = queryshape.CatalogColumn{Quoted: column, Type: "varchar"}
+			if strings.HasSuffix(column, "id") {
+				described.Columns[column] = queryshape.CatalogColumn{Quoted: column, Type: "int"}
+			}
 		}
 		tables = append(tables, described)
 	}
@@ -99,6 +102,8 @@ type site struct {
 
 	choose     keyChooser
 	hasSecrets bool
+	overlooked string // a column that the analysis is made to miss
+	challenge  Challenge
 	budget     int // the lookups that remain in this round
 	lookups    int
 }
@@ -134,7 +139,33 @@ func (s *site) query() Query {
 	shape := queryshape.OfSQL(s.table.query, queryshape.MySQL)
 	shape.HasSecretValues = s.hasSecrets
 	named := slices.DeleteFunc(catalog(), func(t queryshape.CatalogTable) bool { return !slices.Contains(shape.Tables, t.Word) })
-	return Query{Shape: shape, Plan: shape.PlanSQL(named), Definition: s.table.query}
+	plan := shape.PlanSQL(named)
+	for i, use := range plan.Uses {
+		if use.Columns[s.overlooked] != 0 {
+			delete(use.Columns, s.overlooked)
+			plan.Uses[i].Paths = nil
+			plan.Gate = nil
+			plan.WholeAddresses = nil
+			plan.Joins = nil
+		}
+	}
+	return Query{Shape: shape, Plan: plan, Definition: s.table.query}
+}
+
+// withSample gives a job the first rows of all tables, and continues the last challenge.
+func (s *site) withSample(job *Job) {
+	job.Challenge = s.challenge
+	for _, name := range slices.Sorted(maps.Keys(s.db)) {
+		sampled := SampleTable{IsMentioned: strings.Contains(s.table.query, name)}
+		for _, r := range s.db[name][:min(len(s.db[name]), 50)] {
+			var values []string
+			for _, column := range slices.Sorted(maps.Keys(r)) {
+				values = append(values, r[column])
+			}
+			sampled.Rows = append(sampled.Rows, values)
+		}
+		job.Sample = append(job.Sample, sampled)
+	}
 }
 
 // read returns the rows that a query uses.
@@ -175,6 +206,7 @@ func (s *site) round(budget int, change ...func(*Job)) Result {
 	if err != nil {
 		s.t.Fatal(err)
 	}
+	s.challenge = result.Challenge
 	if result.StartsAfresh {
 		clear(s.stored)
 	}
@@ -290,6 +322,32 @@ func tables() map[string]table {
 					return nil
 				}
 				return valuesOf(db.where("alias", "source", "@"+domain), "target")
+			},
+		},
+		"itself or in an alias domain": {
+			query: "SELECT login FROM box WHERE address = '%s' OR address IN (SELECT CONCAT('%u', '@', base) FROM twin WHERE name = '%d')",
+			find: func(db database, key, user, domain string) (values []string) {
+				wanted := []string{key}
+				for _, twin := range db.where("twin", "name", domain) {
+					wanted = append(wanted, user+"@"+twin["base"])
+				}
+				for _, box := range db["box"] {
+					if slices.ContainsFunc(wanted, func(address string) bool { return equal(address, box["address"]) }) {
+						values = append(values, box["login"])
+					}
+				}
+				return values
+			},
+		},
+		"trimmed": {
+			query: "SELECT target FROM alias WHERE TRIM(LEADING '@' FROM source) = '%s'",
+			find: func(db database, key, _, _ string) (values []string) {
+				for _, alias := range db["alias"] {
+					if equal(strings.TrimLeft(alias["source"], "@"), key) {
+						values = append(values, alias["target"])
+					}
+				}
+				return values
 			},
 		},
 		"two steps": {

@@ -7,8 +7,9 @@ package copyfill
 //
 //  1. The update indexes the rows by their words, which are the names in them: "ann" and "example.com" (words.go). Only a key with one of
 //     those words can find the row.
-//  2. It tests the keys for which the server has ever contradicted the copy, which are called witnesses (verify.go). A witness causes a
-//     doubt, and so does a query with LIKE, for example. A copy with a doubt answers only for the very keys that it has asked.
+//  2. It tests the keys for which the server has ever contradicted the copy, which are called witnesses (verify.go), and looks for more
+//     among the values of the whole database (challenge.go). A witness causes a doubt, and so does a query with LIKE, for example. A copy
+//     with a doubt answers only for the very keys that it has asked.
 //  3. It lists the probes, for which the copy stores answers (probes.go). A probe is a key, such as ann@example.com, or a template, such as
 //     {user}@example.com, which stands for all users that occur in no row. A copy with a doubt has no templates.
 //  4. It asks the server for each probe that lacks a valid proof, and for a few old ones (lookups.go). A proof is a hash of the probe, its
@@ -75,11 +76,16 @@ func updateWith(job Job, choose keyChooser) (Result, error) {
 	}
 
 	// Step 1: index the rows.
-	u.words, u.rule.CommonRows = collectWords(job.Query, job.Tables, u.rule)
+	index := indexRows(job.Query, job.Tables, u.rule)
+	index.applyTo(u.rule)
+	u.words = index.words
 
 	// Step 2: test the possible witnesses.
-	previousWitnesses := strings.Fields(u.entries.previous.Witnesses)
-	if err := u.seekWitnesses(slices.Concat(previousWitnesses, job.Reported)); err != nil {
+	if err := u.retestWitnesses(); err != nil {
+		return Result{}, err
+	}
+	challenge, err := u.continueChallenge()
+	if err != nil {
 		return Result{}, err
 	}
 
@@ -95,6 +101,8 @@ func updateWith(job Job, choose keyChooser) (Result, error) {
 		return Result{}, err
 	}
 	result := u.summarize(unasked, renewedSpan)
+	result.Challenge = challenge
+	result.Pending += challenge.left
 
 	// Step 5: look for new witnesses.
 	if err := u.seekWitnesses(u.samples(result)); err != nil {
@@ -160,8 +168,11 @@ func (u *update) storeHeader(result Result) {
 	if !result.IsFinished {
 		header.Incomplete = copytable.Unfinished
 	}
-	for key, value := range header.Entries() {
-		u.entries.set(key, value)
+	report := copytable.Report{Sample: namesForRehearsal(u.job), MaxAge: MaxAge(u.job.Query, result)}
+	for _, entries := range []map[string]string{header.Entries(), report.Entries()} {
+		for key, value := range entries {
+			u.entries.set(key, value)
+		}
 	}
 }
 

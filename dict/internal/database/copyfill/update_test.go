@@ -127,7 +127,7 @@ func checkRounds(s *site, random inventor, mustFindAll bool) (answers int) {
 			random.change(s.db)
 		}
 		budget := []int{0, 5, unlimited}[random.IntN(3)]
-		if result := s.round(budget); result.HasDoubt {
+		if result := s.round(budget, s.withSample); result.HasDoubt {
 			s.t.Fatalf("the copy has a doubt: %s", s.stored["{rule}"])
 		}
 		for range 100 {

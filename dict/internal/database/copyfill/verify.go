@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"postraft/dict"
 	"postraft/dict/internal/database/copytable"
 )
 
@@ -20,9 +21,14 @@ import (
 const witnessDoubt = "the server has answered a key differently than its other answers implied"
 
 const (
-	variedKeys   = 12 // the number of found keys whose variations are sampled when a copy is filled
+	variedKeys   = 4 // the number of found keys whose variations are sampled when a copy is filled
 	maxWitnesses = 8
 )
+
+// retestWitnesses tests the witnesses of the stored copy, and the keys that relays have reported.
+func (u *update) retestWitnesses() error {
+	return u.seekWitnesses(slices.Concat(strings.Fields(u.entries.previous.Witnesses), u.job.Reported))
+}
 
 // seekWitnesses compares the server's answers for some keys with those of their templates. If there is a witness, the rule gets a doubt.
 func (u *update) seekWitnesses(keys []string) error {
@@ -32,9 +38,9 @@ func (u *update) seekWitnesses(keys []string) error {
 	for _, key := range keys {
 		isWitness, err := u.testAgainstTemplate(key)
 		if errors.Is(err, errRowsChanged) {
-			continue // The key may have just been created, which contradicts nothing.
-		}
-		if err != nil {
+			// The key may have just been created, which contradicts nothing. Nor does it clear an earlier witness.
+			isWitness = slices.Contains(strings.Fields(u.entries.previous.Witnesses), key)
+		} else if err != nil {
 			return err
 		}
 		if isWitness && len(u.witnesses) < maxWitnesses && !slices.Contains(u.witnesses, key) {
@@ -68,7 +74,10 @@ func (u *update) testAgainstTemplate(key string) (bool, error) {
 	}
 	implied.Value = copytable.Split(key, u.rule.Delimiters).Fill(implied.Value)
 
-	actual, err := u.askKey(key)
+	actual, err := u.askServer(key)
+	if actual.Status == copytable.Unknown && !dict.IsASCII([]byte(key)) {
+		return false, err // A server fails for a key that the character set of a column lacks, which says nothing about other keys.
+	}
 	return !implied.Agrees(actual), err
 }
 

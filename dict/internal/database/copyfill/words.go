@@ -35,16 +35,30 @@ import (
 // noDigest adds a word to the set without making it depend on a row.
 const noDigest = 0
 
-// A wordCollector holds the state of collectWords.
+// A wordCollector holds the state of indexRows.
 type wordCollector struct {
 	rule       *copytable.Rule // splits a text into words
+	trimmed    string          // see queryshape.Matching
 	words      copytable.WordList
 	commonRows uint64
 }
 
-// collectWords returns the words of a query's rows with their digests, and the value for Rule.CommonRows.
-func collectWords(query Query, tables map[string]*Rows, rule *copytable.Rule) (words copytable.Set, commonRows uint64) {
-	c := &wordCollector{rule: rule}
+// A rowIndex tells which state of the rows a key depends on.
+type rowIndex struct {
+	words        copytable.Set // with their digests
+	commonRows   uint64        // the value for Rule.CommonRows
+	hasAddresses bool          // the value for Rule.HasAddresses
+}
+
+// applyTo sets the fields of a rule that depend on the rows.
+func (i rowIndex) applyTo(rule *copytable.Rule) {
+	rule.CommonRows = i.commonRows
+	rule.HasAddresses = i.hasAddresses
+}
+
+// indexRows returns the index for the rows of a query.
+func indexRows(query Query, tables map[string]*Rows, rule *copytable.Rule) rowIndex {
+	c := &wordCollector{rule: rule, trimmed: query.Plan.Trimmed}
 
 	// In the example, a mailbox can be hashed only after its domain. A plan lists mailbox first, so it is read backwards.
 	joinedTo := make([][]joinIndex, len(query.Plan.Uses)) // for each table, the hashes of the rows that are joined to it
@@ -55,7 +69,7 @@ func collectWords(query Query, tables map[string]*Rows, rule *copytable.Rule) (w
 			}
 		}
 	}
-	for _, literal := range query.Literals {
+	for _, literal := range query.Plan.Literals {
 		c.addWords(literal, noDigest) // The query itself names it, as in '%u' = 'postmaster'.
 	}
 	for _, domain := range query.Domains {
@@ -66,7 +80,11 @@ func collectWords(query Query, tables map[string]*Rows, rule *copytable.Rule) (w
 			c.words.AddToGate(word)
 		}
 	}
-	return c.words.Set(), c.commonRows
+	addresses, hasAddresses := listAddresses(query, tables, rule)
+	for _, address := range addresses {
+		c.words.AddAddress(address)
+	}
+	return rowIndex{words: c.words.Set(), commonRows: c.commonRows, hasAddresses: hasAddresses}
 }
 
 // gateDomains returns the only domains in which the query can find anything, which are called its gate. They are the values of a column,
@@ -90,7 +108,18 @@ func gateDomains(query Query, tables map[string]*Rows) []string {
 func (c *wordCollector) addWords(text string, digest uint64) {
 	for word := range c.rule.Words(text) {
 		c.words.Add(word, digest)
+		for _, trimmed := range trimmedForms(word.Text, c.trimmed) {
+			c.words.Add(copytable.Word{Text: trimmed}, noDigest)
+		}
 	}
+}
+
+// trimmedForms returns what remains of a text if a query removes a character from one end or from both. The character may be empty.
+func trimmedForms(text, character string) []string {
+	if character == "" || strings.Trim(text, character) == text {
+		return nil
+	}
+	return []string{strings.TrimLeft(text, character), strings.TrimRight(text, character), strings.Trim(text, character)}
 }
 
 // addTable adds the words of one table, and adds the hash of each row wherever the table's paths say. joined has the hashes of the rows

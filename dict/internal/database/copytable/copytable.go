@@ -23,6 +23,7 @@ import (
 	"encoding/json"
 	"slices"
 	"strings"
+	"time"
 )
 
 // Version is a part of each Header.Definition. A release that changes the meaning of existing entries must change it.
@@ -112,6 +113,8 @@ const (
 	incompleteKey   = "{incomplete}"
 	controlEntryKey = "{control}"
 	witnessesKey    = "{witnesses}"
+	sampleKey       = "{sample}"
+	maxAgeKey       = "{max-age}"
 )
 
 // Entries returns the stored form of a header, which must have a Rule. An empty value means that there is no such entry.
@@ -155,6 +158,29 @@ func Open(get func(key string) string) Copy {
 		}
 	}
 	return Copy{Header: header, Get: get}
+}
+
+// A Report has what a copy says about itself. A lookup does not need that, so Open does not read it.
+type Report struct {
+	Sample string // some addresses and domains from the rows, for tests of the copy, separated by spaces
+
+	// MaxAge is how old an answer can be, if it may depend on more than the rows that the reader watches. Otherwise it is zero.
+	MaxAge time.Duration
+}
+
+// Entries returns the stored form of a report. An empty value means that there is no such entry.
+func (r Report) Entries() map[string]string {
+	entries := map[string]string{sampleKey: r.Sample, maxAgeKey: ""}
+	if r.MaxAge > 0 {
+		entries[maxAgeKey] = r.MaxAge.String()
+	}
+	return entries
+}
+
+// Report reads the report of the copy. One that release 1.5 has written has none.
+func (c Copy) Report() Report {
+	maxAge, _ := time.ParseDuration(c.Get(maxAgeKey)) // A missing entry means zero.
+	return Report{Sample: c.Get(sampleKey), MaxAge: maxAge}
 }
 
 // Lookup returns the answer that the server would have given for a key.

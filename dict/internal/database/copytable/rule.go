@@ -31,6 +31,13 @@ type Rule struct {
 	// HasGate says that the query finds rows only for certain domains, whose words are marked. All keys in other domains are alike.
 	HasGate bool `json:"gate,omitempty"`
 
+	// HasAddresses says that the query compares a local part only together with a domain, and that the words include those pairs. A key
+	// with any other pair is then treated like that of an unknown user (addresses.go).
+	HasAddresses bool `json:"addresses,omitempty"`
+
+	// HasASCIIKeys says that the query may garble the characters outside ASCII, so that no template applies to a key with one.
+	HasASCIIKeys bool `json:"ascii_keys,omitempty"`
+
 	// HasASCIIDomains says that the server may refuse a domain outside ASCII, as it does in the base of an LDAP search.
 	HasASCIIDomains bool `json:"ascii_domains,omitempty"`
 
@@ -106,7 +113,7 @@ func (r *Rule) probeForParts(key Key, words Index) Probe {
 	if !r.PassesGate(key.Domain, words) {
 		return r.probeForAny(key)
 	}
-	if r.IgnoresLocalPart {
+	if r.IgnoresLocalPart || r.lacksAddress(key, words) {
 		key.User = markerFor(key.User, AnyUser)
 		key.Extension = markerFor(key.Extension, AnyExtension)
 	}
@@ -152,7 +159,7 @@ func (r *Rule) PassesGate(domain string, words Index) bool {
 func (r *Rule) isRegular(key Key) bool {
 	isIrregular := func(c rune) bool {
 		if isOutsideASCII(c) {
-			return !hasKnownSpelling(c)
+			return r.HasASCIIKeys || !hasKnownSpelling(c)
 		}
 		isSpecial := c == '\\' || c == '@' || strings.ContainsRune(r.Wildcards, c)
 		return isSpecial || c == ' ' || unicode.IsControl(c) || unicode.IsUpper(c)

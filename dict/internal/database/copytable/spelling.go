@@ -22,7 +22,8 @@ const otherLetters = '\uFFFD'
 
 var (
 	// baseLetters has the variants of letters that Unicode does not decompose.
-	baseLetters = strings.NewReplacer("æ", "ae", "œ", "oe", "ø", "o", "đ", "d", "ð", "d", "ħ", "h", "ł", "l", "ı", "i", "þ", "th", "ґ", "г")
+	baseLetters = strings.NewReplacer("æ", "ae", "œ", "oe", "ø", "o", "đ", "d", "ð", "d", "ħ", "h", "ł", "l", "ı", "i",
+		"þ", "th", "ґ", "г", "ƾ", "ts", "ƍ", "zw", "ȸ", "db", "ȹ", "qp", "l·", "l", "ς", "σ", "Υ", "υ")
 
 	// These are the rules of national collations. The Swedish one is MySQL's default for latin1.
 	german  = strings.NewReplacer("ä", "ae", "ö", "oe", "ü", "ue")

@@ -29,6 +29,8 @@ type search struct {
 	filter     string
 	attributes []string
 	sizeLimit  int // 0 leaves it to the server
+
+	wantsOnlyNames bool // the server returns the attributes without their values
 }
 
 // entrySearch returns the search for attributes of a single entry.
@@ -90,23 +92,36 @@ func (c *client) findAll(query search) ([]*goldap.Entry, error) {
 // send performs a single search request.
 func (c *client) send(query search, controls ...goldap.Control) (*goldap.SearchResult, error) {
 	request := &goldap.SearchRequest{
-		BaseDN:     query.base,
-		Scope:      query.scope,
-		Filter:     query.filter,
-		Attributes: query.attributes,
-		SizeLimit:  query.sizeLimit,
-		TimeLimit:  c.session.timeLimit,
-		Controls:   controls,
-	}
-	dereference, err := strconv.Atoi(c.file.Get("dereference"))
-	if err == nil && dereference > 0 && dereference <= goldap.DerefAlways {
-		request.DerefAliases = dereference
+		BaseDN:       query.base,
+		Scope:        query.scope,
+		Filter:       query.filter,
+		Attributes:   query.attributes,
+		SizeLimit:    query.sizeLimit,
+		TimeLimit:    c.session.timeLimit,
+		Controls:     controls,
+		DerefAliases: dereferenceOf(c.file),
+		TypesOnly:    query.wantsOnlyNames,
 	}
 	result, err := c.session.conn.Search(request)
 	if err == nil || isServerLimit(err) {
 		c.received.Add(1)
 	}
 	return result, err
+}
+
+// dereferenceOf returns the setting "dereference". Like Postfix, it uses the default for an unknown value.
+func dereferenceOf(file *settings.File) int {
+	dereference, err := strconv.Atoi(file.Get("dereference"))
+	if err != nil || dereference < 0 || dereference > goldap.DerefAlways {
+		return goldap.NeverDerefAliases
+	}
+	return dereference
+}
+
+// isDenied reports whether a server has answered a search by saying that it has nothing there for this account.
+func isDenied(err error) bool {
+	return goldap.IsErrorAnyOf(err, goldap.LDAPResultNoSuchObject, goldap.LDAPResultInsufficientAccessRights,
+		goldap.LDAPResultUnwillingToPerform, goldap.LDAPResultReferral, goldap.LDAPResultInvalidDNSyntax)
 }
 
 // isServerLimit reports whether a server has refused to return so many entries, or to return them in pages.

@@ -34,17 +34,26 @@ const keysAreHidden = "bind_dn may search for names that it may not read"
 type rowFunc = func(cells iter.Seq2[int, []byte]) error
 
 // Plan implements conn.TableReader. The name of a list has all that selects its entries, so two copies share it only if they select the same.
-func (r *reader) Plan(_ context.Context, shape queryshape.Shape) (queryshape.Plan, error) {
+func (r *reader) Plan(ctx context.Context, shape queryshape.Shape) (queryshape.Plan, error) {
+	stop := r.closeOnCancel(ctx)
+	defer stop()
+	schema, err := r.readSchema()
+	if err != nil {
+		return queryshape.Plan{}, err
+	}
+
 	all := r.allEntries(shape)
 	attributes := resultAttributesOf(r.file)
-	tables := queryshape.LDAPTables{
+	directory := queryshape.Directory{
 		Entries:          fmt.Sprint(all.base, all.scope, all.filter, keyAttributes(shape), r.file.Get("dereference")),
 		MemberAttributes: attributes.special,
+		FollowsAliases:   dereferenceOf(r.file) != goldap.NeverDerefAliases,
+		Schema:           schema,
 	}
 	if len(attributes.special) > 0 {
-		tables.Members = fmt.Sprint(membersPrefix, all.base, attributes.all())
+		directory.Members = fmt.Sprint(membersPrefix, all.base, attributes.all())
 	}
-	return shape.PlanLDAP(tables), nil
+	return shape.PlanLDAP(directory), nil
 }
 
 // HasPatterns implements conn.TableReader. The patterns of a filter are in its own text, and never in the entries.
@@ -124,20 +133,6 @@ func (r *reader) readKeyedEntries(query search, layout entryLayout, keyAttribute
 		return "the server does not list all entries; " + limitAdvice, nil
 	}
 	return whyHidden, err
-}
-
-// readMembers lists the entries that can add a value to a group. If the server limits that list, a change of the other entries reaches the
-// copy only with the periodic renewal of its answers.
-func (r *reader) readMembers(query search, layout entryLayout, add rowFunc) error {
-	query.scope = goldap.ScopeWholeSubtree
-	query.filter = anyPresentFilter(resultAttributesOf(r.file).all())
-	err := r.scan(query, nil, func(entry *goldap.Entry) error {
-		return add(layout.cellsOf(entry))
-	})
-	if errors.Is(err, errIncomplete) || isServerLimit(err) {
-		return nil
-	}
-	return err
 }
 
 // typesOf returns the types under which the server returns an attribute, such as "mail" for its synonym rfc822Mailbox. isHidden says that an

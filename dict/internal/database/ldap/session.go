@@ -3,11 +3,13 @@ package ldap
 import (
 	"context"
 	"math"
+	"time"
 
 	ber "github.com/go-asn1-ber/asn1-ber"
 	goldap "github.com/go-ldap/ldap/v3"
 
 	"postraft/dict/internal/database/conn"
+	"postraft/dict/internal/database/queryshape"
 )
 
 // The library would read an entry of up to 2 GiB into memory, and has no limit for a single connection.
@@ -23,6 +25,9 @@ type session struct {
 
 	timeLimit     int                 // of each search, in seconds; 0 for none
 	returnedTypes map[string][]string // the results of reader.typesOf
+
+	schema       queryshape.Schema // the result of reader.readSchema
+	schemaReadAt time.Time
 }
 
 // Address implements conn.Session.

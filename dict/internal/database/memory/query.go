@@ -2,7 +2,7 @@ package memory
 
 // This file evaluates the small part of SQL that tests need:
 //
-//	SELECT operand, … FROM table, … [WHERE operand = operand AND …]
+//	SELECT operand, … FROM table, … [WHERE operand = operand AND …] [LIMIT 1]
 //
 // An operand is a column, a literal without a space or a comma, a number, or CONCAT(operand, …). A comparison ignores case.
 
@@ -10,12 +10,16 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 )
 
 const (
 	// catalogPrefix begins the query for the columns of some tables.
 	catalogPrefix = "DESCRIBE "
+
+	// allColumnsQuery is the query for the columns of all tables.
+	allColumnsQuery = "SHOW COLUMNS"
 
 	// writingFunction stands for a stored function that counts its calls in a table. It returns its argument.
 	writingFunction = "note_use("
@@ -42,13 +46,13 @@ func (t *table) rowsWithKey(key string) [][]string {
 	return t.index[strings.ToLower(key)]
 }
 
-// catalogOf returns the schema, the table, the name and the type of each column of some tables.
+// catalogOf returns the schema, the table, the name, the type and the collation of each column of some tables.
 func catalogOf(tables map[string]*table, names []string) [][]string {
 	var rows [][]string
 	for _, name := range names {
 		if t := tables[name]; t != nil {
 			for _, column := range t.columns {
-				rows = append(rows, []string{"mail", name, column, "varchar"})
+				rows = append(rows, []string{"mail", name, column, "varchar", ""})
 			}
 		}
 	}
@@ -56,7 +60,9 @@ func catalogOf(tables map[string]*table, names []string) [][]string {
 }
 
 var (
-	selectStatement = regexp.MustCompile(`^SELECT (.+?) FROM (.+?)(?: WHERE (.+))?$`)
+	selectStatement = regexp.MustCompile(`^SELECT (.+?) FROM (.+?)(?: WHERE (.+?))?( LIMIT 1)?$`)
+	firstRowsQuery  = regexp.MustCompile(`^SELECT \* FROM \(SELECT (.+) FROM (\w+) LIMIT (\d+)\) AS first_rows$`)
+	shortenedColumn = regexp.MustCompile(`LEFT\(CONCAT\((\w+)\), \d+\) AS \w+`)
 	listItem        = regexp.MustCompile(`(?:[^,(]|\([^)]*\))+`)
 	rowCondition    = regexp.MustCompile(`^CASE WHEN (.+) THEN 1 ELSE 0 END$`)
 	functionCall    = regexp.MustCompile(`^\w+\((.*)\)$`)
@@ -73,6 +79,11 @@ type selection struct {
 // evaluate returns the rows of a query. open returns a table by its name, or nil.
 func evaluate(query string, open func(name string) *table) ([][]string, error) {
 	query = strings.NewReplacer("`mail`.", "", "`", "").Replace(query)
+	if parts := firstRowsQuery.FindStringSubmatch(query); parts != nil {
+		rows, err := evaluate("SELECT "+shortenedColumn.ReplaceAllString(parts[1], "$1")+" FROM "+parts[2], open)
+		limit, _ := strconv.Atoi(parts[3]) // The pattern has matched digits.
+		return rows[:min(len(rows), limit)], err
+	}
 	parts := selectStatement.FindStringSubmatch(query)
 	if parts == nil {
 		return nil, fmt.Errorf("syntax error in %q", query)
@@ -88,7 +99,11 @@ func evaluate(query string, open func(name string) *table) ([][]string, error) {
 		}
 		s.tables = append(s.tables, t)
 	}
-	return s.join(nil), nil
+	rows := s.join(nil)
+	if hasLimit := parts[4] != ""; hasLimit {
+		rows = rows[:min(len(rows), 1)]
+	}
+	return rows, nil
 }
 
 func splitList(list string) []string {

@@ -5,7 +5,6 @@
 package mysql
 
 import (
-	"fmt"
 	"strings"
 
 	"postraft/dict/internal/database/conn"
@@ -87,22 +86,10 @@ func (Driver) NoticeDeviations(file *settings.File, notes *settings.Notes) {
 
 func language() sqltable.Language {
 	return sqltable.Language{
-		Dialect:      queryshape.MySQL,
-		NameQuote:    "`",
-		CatalogQuery: catalogQuery,
-		AccentTest:   "COLLATION(k), CONCAT(LEFT(k, 0), 'e') = CONCAT(LEFT(k, 0), _utf8mb4 X'C3A9')",
+		Dialect:         queryshape.MySQL,
+		NameQuote:       "`",
+		CatalogQuery:    catalogQuery,
+		AllColumnsQuery: allColumnsQuery,
+		AccentTest:      "COLLATION(k), CONCAT(LEFT(k, 0), 'e') = CONCAT(LEFT(k, 0), _utf8mb4 X'C3A9')",
 	}
-}
-
-// catalogQuery has one SELECT for each schema. The server opens the tables of all databases, unless the schema is a single constant.
-func catalogQuery(shape queryshape.Shape) string {
-	const columnsOfSchema = `SELECT TABLE_SCHEMA, TABLE_NAME, COLUMN_NAME, DATA_TYPE FROM information_schema.COLUMNS
-		WHERE TABLE_SCHEMA = %s AND LOWER(TABLE_NAME) IN (%s)`
-
-	tables := sqltable.QuoteWords(shape.Tables...)
-	selects := []string{fmt.Sprintf(columnsOfSchema, "DATABASE()", tables)}
-	for _, schema := range shape.Schemas {
-		selects = append(selects, fmt.Sprintf(columnsOfSchema, sqltable.QuoteWords(schema), tables))
-	}
-	return strings.Join(selects, " UNION ")
 }

@@ -112,12 +112,23 @@ func newConfig(file *settings.File, host string, options options) (*gomysql.Conf
 	if file.Get("user") == "" || file.Get("option_file") != "" {
 		config.Passwd = cmp.Or(config.Passwd, options["password"])
 	}
-	if charset := cmp.Or(file.Get("charset"), options["default-character-set"]); charset != "" && charset != "auto" {
+	if charset := characterSet(file, options); charset != "" && charset != "auto" {
 		if err := config.Apply(gomysql.Charset(charset, "")); err != nil {
 			return nil, fmt.Errorf("charset: %w", err)
 		}
 	}
 	return config, nil
+}
+
+// characterSet returns the name that Postfix passes to SET NAMES, or "" if it keeps the default of its client library.
+//
+// From 3.9 on, Postfix always sets one, and so gets the server's default collation for it. On MySQL 8 and later, that is not the
+// utf8mb4_general_ci of a plain login. The collation decides the comparisons that involve no column, or only converted ones.
+func characterSet(file *settings.File, options options) string {
+	if file.IsForPostfixBefore(3, 9) {
+		return cmp.Or(file.Get("charset"), options["default-character-set"])
+	}
+	return cmp.Or(file.Get("charset"), "utf8mb4")
 }
 
 // addressOf returns the network and the address for a word of "hosts".

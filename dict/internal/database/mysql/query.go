@@ -17,6 +17,9 @@ import (
 func (s *session) Rows(ctx context.Context, query string, take sqltable.RowFunc) error {
 	// The explicit limit overrides sql_select_limit even behind a proxy that has dropped the session's value.
 	_, err := s.run(ctx, query+" LIMIT "+noSelectLimit, take)
+	if isCausedByKey(err) {
+		return fmt.Errorf("%w: %w", conn.ErrKeyFails, err)
+	}
 	return err
 }
 

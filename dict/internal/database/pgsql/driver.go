@@ -7,7 +7,6 @@ package pgsql
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -128,19 +127,10 @@ func (Driver) NoticeDeviations(file *settings.File, notes *settings.Notes) {
 
 func language() sqltable.Language {
 	return sqltable.Language{
-		Dialect:      queryshape.PostgreSQL,
-		NameQuote:    `"`,
-		CatalogQuery: catalogQuery,
-		AccentTest:   `pg_collation_for(k), (left(k, 0) || 'e' = left(k, 0) || U&'\00E9')::int`,
+		Dialect:         queryshape.PostgreSQL,
+		NameQuote:       `"`,
+		CatalogQuery:    catalogQuery,
+		AllColumnsQuery: allColumnsQuery,
+		AccentTest:      `pg_collation_for(k), (left(k, 0) || 'e' = left(k, 0) || U&'\00E9')::int`,
 	}
-}
-
-// catalogQuery selects the readable columns of each table or view that is in the search path, or whose schema is a word of the query.
-func catalogQuery(shape queryshape.Shape) string {
-	const columns = `SELECT n.nspname, c.relname, a.attname, format_type(a.atttypid, NULL)
-		FROM pg_attribute a JOIN pg_class c ON c.oid = a.attrelid JOIN pg_namespace n ON n.oid = c.relnamespace
-		WHERE lower(c.relname) IN (%[1]s) AND (pg_table_is_visible(c.oid) OR lower(n.nspname) IN (%[1]s))
-		AND c.relkind IN ('r', 'v', 'm', 'f', 'p') AND a.attnum > 0 AND NOT a.attisdropped
-		AND has_column_privilege(c.oid, a.attnum, 'SELECT') ORDER BY 1, 2, a.attnum`
-	return fmt.Sprintf(columns, sqltable.QuoteWords(shape.Tables...))
 }

@@ -43,9 +43,13 @@ type resultFunc func(result *pgconn.ResultReader) error
 // Rows implements sqltable.Querier. It ignores the file's encoding. One row that this cannot represent would fail the whole table, whereas
 // for Postfix only that key fails.
 func (s *session) Rows(ctx context.Context, query string, take sqltable.RowFunc) error {
-	return s.runInSnapshot(ctx, s.encodingForAllRows(defaultEncoding), withSavepoint(query), func(result *pgconn.ResultReader) error {
+	err := s.runInSnapshot(ctx, s.encodingForAllRows(defaultEncoding), withSavepoint(query), func(result *pgconn.ResultReader) error {
 		return readRows(result, take)
 	})
+	if sqltable.IsCausedByValues(stateOf(err)) {
+		return fmt.Errorf("%w: %w", conn.ErrKeyFails, err)
+	}
+	return err
 }
 
 // Values implements sqltable.Querier. It returns the values of the last statement of a query, as libpq does for Postfix.
@@ -57,7 +61,7 @@ func (s *session) Values(ctx context.Context, query string) ([]string, error) {
 
 	var values []string
 	statements := 0
-	err := s.runInSnapshot(ctx, s.loginEncoding, query, func(result *pgconn.ResultReader) error {
+	err := s.runInSnapshot(ctx, s.lookupEncoding, query, func(result *pgconn.ResultReader) error {
 		statements++
 		values = nil
 		return readRows(result, func(row [][]byte) error {

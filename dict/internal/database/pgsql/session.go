@@ -35,8 +35,9 @@ const (
 
 // A session implements conn.Session and sqltable.Querier.
 type session struct {
-	client        *pgconn.PgConn
-	loginEncoding string
+	client         *pgconn.PgConn
+	loginEncoding  string
+	lookupEncoding string // the one that Postfix uses
 
 	// prepare finds these out.
 	setLimits         string        // the SET LOCAL statements that this server knows

@@ -1,185 +1,145 @@
 package queryshape
 
+// A source replaces the lookups in an SQL table with a list of all its entries. This file derives the query for that list from Postfix's
+// query for one key. It moves the compared column into the result, and leaves the rest of the text as it is:
+//
+//	SELECT goto FROM alias WHERE address = '%s' AND active = 1
+//	SELECT address, goto FROM alias WHERE active = 1
+//
+// That is right only if each row of the result belongs to one key, and does not depend on other rows. So LIMIT, OR, aggregates and
+// subqueries are refused.
+
 import (
 	"errors"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
+
+	"postraft/dict/internal/database/queryshape/sqltree"
 )
 
-// CheckWholeKey returns an error if a query or a filter uses a part of the key. The keys of such a query cannot be listed.
-func CheckWholeKey(query string) error {
-	for _, match := range placeholder.FindAllString(query, -1) {
-		if match != "%%" && match != "%s" && match != "%S" {
-			return fmt.Errorf("its query has %s, a part of the key", match)
-		}
-	}
-	return nil
-}
-
-// HasKey reports whether a text has a placeholder for the key or a part of it.
-func HasKey(text string) bool {
-	return verbsIn(text) != ""
-}
-
-// DumpQuery returns a query for the rows that an SQL query returns for all keys. It turns the first of these into the second:
-//
-//	SELECT goto FROM alias WHERE address = '%s' AND active = 1
-//	SELECT address, goto FROM alias WHERE active = 1
+// DumpQuery returns a query for the rows that an SQL query returns for all keys. The error says why there is none.
 func DumpQuery(query string, dialect Dialect) (string, error) {
 	if err := CheckWholeKey(query); err != nil {
 		return "", err
 	}
-	if uses := len(verbsIn(query)); uses != 1 {
+	if uses := countKeyMarks(markKey(query)); uses != 1 {
 		return "", fmt.Errorf("its query has %%s %d times", uses)
 	}
-	marked := markKey(query)
-	tokens := tokenize(marked, dialect)
-	if err := checkDumpable(marked, tokens); err != nil {
-		return "", err
+	tree, err := dialect.parse(query)
+	if err != nil {
+		return "", fmt.Errorf("its query is not understood, because %w", err)
 	}
-	first, key := findKeyComparison(tokens)
-	if first < 0 || !tokens[0].is("select") {
+	if obstacle := dumpObstacle(tree); obstacle != "" {
+		return "", errors.New("its query has " + obstacle)
+	}
+	only := tree.Selects[0]
+	condition := findKeyCondition(tree, only)
+	if condition == nil {
 		return "", errors.New("its query has no condition column = '%s'")
 	}
 
-	firstResult := 1
-	if tokens[firstResult].is("distinct") {
-		firstResult++
-	}
-	columnTokens := tokens[first+1 : key-1] // between the keyword and "="
-	keyColumn := marked[columnTokens[0].start:columnTokens[len(columnTokens)-1].end]
-	edits := []textEdit{{start: tokens[firstResult].start, end: tokens[firstResult].start, text: keyColumn + ", "}}
-
-	// The comparison goes together with the AND after it, or else with the keyword before it.
-	switch next := key + 1; {
-	case next == len(tokens):
-		edits = append(edits, textEdit{start: tokens[first].start, end: tokens[key].end})
-	case tokens[next].is("and"):
-		edits = append(edits, textEdit{start: tokens[first].end, end: tokens[next].end})
-	default:
-		edits = append(edits, textEdit{start: tokens[first].start, end: tokens[next].start})
-	}
-	edits = append(edits, shiftOrderBy(parseTree(tokens))...)
-	return strings.TrimSpace(applyEdits(marked, edits)), nil
+	edits := []textEdit{insertResult(tree, only, condition.Args[0]), removeCondition(tree, condition)}
+	edits = append(edits, shiftPositions(tree.Statements[0].OrderBy)...)
+	return strings.TrimSpace(applyEdits(tree.Text, edits)), nil
 }
 
-// checkDumpable returns an error if a query has SQL that would change its meaning in a query for all keys.
-func checkDumpable(marked string, tokens []token) error {
-	where := -1
-	for i, t := range tokens {
-		if t.is("where") {
-			where = i
+// dumpObstacle returns the SQL that would change its meaning in a query for all keys, or "" if there is none.
+func dumpObstacle(tree *sqltree.Tree) string {
+	statement := tree.Statements[0]
+	only := statement.Select
+	switch {
+	case len(statement.Operators) > 0:
+		return strings.ToUpper(statement.Operators[0])
+	case only == nil || len(tree.Selects) > 1:
+		return "SELECT in parentheses, or more than once"
+	case len(statement.Limits) > 0:
+		return "LIMIT"
+	case len(only.GroupBy) > 0:
+		return "GROUP BY"
+	case only.Having != nil:
+		return "HAVING"
+	case len(only.DistinctOn) > 0:
+		return "DISTINCT ON"
+	}
+
+	for _, e := range tree.Exprs {
+		isAggregate := e.Is(sqltree.Call, "count", "min", "max", "sum", "avg", "group_concat", "string_agg", "array_agg", "bool_or", "bool_and")
+		if isAggregate || e.Is(sqltree.Operator, "or") {
+			return strings.ToUpper(e.Name)
 		}
-		if t.is("||") && where >= 0 { // In a condition, this may be MySQL's OR.
-			return fmt.Errorf("its query has %s", strings.ReplaceAll(marked[tokens[where].start:t.end], keyMark, "%s"))
+
+		// Whether MySQL reads this as OR depends on its settings.
+		if e.Is(sqltree.Operator, "||", "concat") && only.Where != nil && e.Start >= only.Where.Start {
+			return "|| in a condition"
 		}
-		combinesRows := t.is("union", "intersect", "except", "group", "having", "count", "min", "max", "group_concat", "string_agg")
-		isOtherAggregate := t.kind == function && t.is("sum", "avg", "array_agg", "bool_or", "bool_and")
-		isSubquery := t.is("select") && i > 0
-		if combinesRows || isOtherAggregate || isSubquery || t.is("or", "limit", "fetch", "top") {
-			return fmt.Errorf("its query has %s", t.spelling)
+	}
+	return ""
+}
+
+// findKeyCondition returns the condition column = '%s', if each row of the result must meet it and it follows WHERE or AND.
+func findKeyCondition(tree *sqltree.Tree, only *sqltree.Select) *sqltree.Expr {
+	required := only.Where.Split("and")
+	keepsAllRows := slices.ContainsFunc(only.From, func(s *sqltree.Source) bool { return s.Join == sqltree.RightOrFullJoin })
+	for _, source := range only.From {
+		if source.Join == sqltree.InnerJoin && !keepsAllRows {
+			required = append(required, source.On.Split("and")...)
+		}
+	}
+	for _, e := range required {
+		comparesKey := e.Is(sqltree.Operator, "=") && e.Args[0].Kind == sqltree.Column && e.Args[1].Is(sqltree.Text, wholeKeyMark)
+		if comparesKey && tree.TokenBefore(e.Span).Is("where", "and") {
+			return e
 		}
 	}
 	return nil
 }
 
-// findKeyComparison finds WHERE or AND, followed by column = '%s'. It returns the indexes of that keyword and of the key, or -1.
-func findKeyComparison(tokens []token) (first, key int) {
-	key = slices.IndexFunc(tokens, token.hasKey)
-	if key < 3 || tokens[key].kind != literal || tokens[key].text != keyMark || !tokens[key-1].is("=") {
-		return -1, -1
-	}
-	column := key - 2
-	for column >= 2 && tokens[column-1].is(".") {
-		column -= 2
-	}
-	if column == 0 || tokens[key-2].kind != word || !tokens[column-1].is("where", "and") {
-		return -1, -1
-	}
-	return column - 1, key
+// A textEdit replaces a part of a query.
+type textEdit struct {
+	sqltree.Span
+	text string
 }
 
-// shiftOrderBy returns the edits that add one to the column numbers in ORDER BY, because the key becomes the first column.
-func shiftOrderBy(query expression) []textEdit {
-	_, order, _ := query.cut("order")
-	_, order, _ = order.cut("by")
+// insertResult returns the edit that makes a column the first result.
+func insertResult(tree *sqltree.Tree, only *sqltree.Select, column *sqltree.Expr) textEdit {
+	first := only.Results[0].Span
+	for tree.TokenBefore(first).Is("(") {
+		first = tree.TokenBefore(first).Span
+	}
+	text := column.In(tree.Text) + ", "
+	if tree.TokenBefore(first).End == first.Start { // as in DISTINCT(goto)
+		text = " " + text
+	}
+	return textEdit{Span: sqltree.Span{Start: first.Start, End: first.Start}, text: text}
+}
+
+// removeCondition returns the edit that removes a condition together with the AND after it, or else with the keyword before it.
+func removeCondition(tree *sqltree.Tree, condition *sqltree.Expr) textEdit {
+	before := tree.TokenBefore(condition.Span)
+	after := tree.TokenAfter(condition.Span)
+	if after.Is("and") {
+		return textEdit{Span: sqltree.Span{Start: before.End, End: after.End}}
+	}
+	return textEdit{Span: sqltree.Span{Start: before.Start, End: max(after.Start, condition.End)}}
+}
+
+// shiftPositions returns the edits that add one to the column numbers in ORDER BY, because the key becomes the first column.
+func shiftPositions(orderBy []*sqltree.Expr) []textEdit {
 	var edits []textEdit
-	for _, item := range order.split(",") {
-		if len(item) == 0 || len(item) > 1 && !item[1].is(";", "asc", "desc", "nulls", "using") {
-			continue
-		}
-		if position, err := strconv.Atoi(item[0].text); err == nil && item[0].kind == number {
-			edits = append(edits, textEdit{start: item[0].start, end: item[0].end, text: strconv.Itoa(position + 1)})
+	for _, key := range orderBy {
+		if position, err := strconv.Atoi(key.Name); key.Kind == sqltree.Number && err == nil {
+			edits = append(edits, textEdit{Span: key.Span, text: strconv.Itoa(position + 1)})
 		}
 	}
 	return edits
 }
 
-// A textEdit replaces a part of a query.
-type textEdit struct {
-	start, end int
-	text       string
-}
-
 // applyEdits makes some edits, which must be in the order of their places.
 func applyEdits(query string, edits []textEdit) string {
 	for _, edit := range slices.Backward(edits) {
-		query = query[:edit.start] + edit.text + query[edit.end:]
+		query = query[:edit.Start] + edit.text + query[edit.End:]
 	}
 	return query
-}
-
-// KeyColumnQueries returns a query with two columns for each column that a query may compare with the key. It combines each such column
-// with each table, and leaves it to the server to reject the wrong guesses.
-func KeyColumnQueries(query string, dialect Dialect) []string {
-	marked := markKey(query)
-	tokens := tokenize(marked, dialect)
-	var p planner
-	p.readQuery(parseTree(tokens), nil)
-
-	var queries []string
-	for _, c := range splitConditions(tokens) {
-		for i, t := range c.tokens {
-			if !c.hasKey || !mayBeColumn(c.tokens, i) {
-				continue
-			}
-			for _, table := range p.tableItems {
-				name := marked[table[0].start:table[len(table)-1].end]
-				queries = append(queries, fmt.Sprintf("SELECT %s, 1 FROM %s", marked[t.start:t.end], name))
-			}
-		}
-	}
-	slices.Sort(queries)
-	return slices.Compact(queries)
-}
-
-// mayBeColumn reports whether the token at an index is a name, but neither a keyword, nor a type, nor the qualifier of another name.
-func mayBeColumn(tokens []token, index int) bool {
-	t := tokens[index]
-	if t.kind != word || t.hasKey() || isKeyword(t.text) || t.is("is", "null", "collate") {
-		return false
-	}
-	isType := index > 0 && tokens[index-1].is("::", "as", "collate")
-	return !isType && !hasTextAt(tokens, index+1, ".")
-}
-
-// MayChangeSession reports whether a query without placeholders may leave something in its session that a rollback does not remove, such
-// as a variable or a lock.
-func MayChangeSession(query string, dialect Dialect) bool {
-	tokens := tokenize(query, dialect)
-	for i, t := range tokens {
-		startsStatement := i == 0 || tokens[i-1].is(";")
-		switch {
-		case t.kind == literal:
-		case dialect == MySQL && (strings.Contains(t.text, "@") || t.is("call", "get_lock", "last_insert_id")):
-			return true
-		case dialect == PostgreSQL && strings.Contains(t.text, "advisory_lock"):
-			return true
-		case dialect == PostgreSQL && startsStatement && slices.Contains([]string{"commit", "end", "rollback", "abort", "prepare"}, t.text):
-			return true
-		}
-	}
-	return false
 }

@@ -1,108 +1,116 @@
 package queryshape
 
+// A filter is a condition on one row alone, such as used < quota or expires > NOW(). A fallback copy reads its outcome for each row instead
+// of its columns. So a column that changes all the time withdraws no answer, and a row that expires does so at once.
+//
+// The server then evaluates the filter for all rows, also for those that the query's other conditions would have excluded. So a filter
+// must not be able to fail. That rules out arithmetic on columns: "quota - used" fails in MySQL if both are unsigned and quota is zero.
+
 import (
 	"slices"
 	"strings"
+
+	"postraft/dict/internal/database/queryshape/sqltree"
 )
 
-// A filter is a condition on one row alone, such as used < quota or expires > NOW(). The reader selects its outcome instead of its
-// columns. So a column that changes all the time withdraws no answer, and a row that expires does so at once.
-
 // noteFilter records a condition if it is a filter. The condition must be an operand of AND or OR, for which NULL is as good as false.
-func (p *planner) noteFilter(within *scope, condition expression) {
-	renderer := filterRenderer{query: p.shape.marked, scope: within}
-	if !renderer.render(condition) || renderer.table == nil {
-		return
-	}
-	filter := "CASE WHEN " + strings.TrimSpace(renderer.text) + " THEN 1 ELSE 0 END"
-	renderer.table.filters = append(renderer.table.filters, filter)
-	p.filtered = append(p.filtered, condition)
-}
-
-// isFiltered reports whether a token of the query is a part of a filter.
-func (p *planner) isFiltered(t token) bool {
-	return slices.ContainsFunc(p.filtered, func(filter expression) bool {
-		return filter[0].start <= t.start && t.end <= filter[len(filter)-1].end
-	})
-}
-
-// isVolatile reports whether a token can change an answer although no cell and no filter changes.
-func (p *planner) isVolatile(t token) bool {
-	if p.isFiltered(t) {
-		return false
-	}
-	isKnown := slices.Contains(harmlessFunctions(), t.text) || slices.Contains(formattingFunctions(), t.text)
-	return t.kind == function && !isKnown || t.kind == word && readsClock(t)
-}
-
-func readsClock(t token) bool {
-	return t.is("now", "curdate", "current_date", "current_timestamp", "localtimestamp", "unix_timestamp", "utc_timestamp", "utc_date")
-}
-
-// A filterRenderer writes a condition without the qualifiers of its columns.
-type filterRenderer struct {
-	query string // the result of markKey
-	scope *scope
-
-	text  string
-	table *occurrence // of the columns so far
-}
-
-// render adds an expression, and reports whether that may be a part of a filter. A name that addColumn does not take must be a keyword.
-func (r *filterRenderer) render(e expression) bool {
-	for len(e) > 0 {
-		name, rest := e.qualifiedName()
-		if len(name) > 0 && r.addColumn(name) {
-			e = rest
+func (p *planner) noteFilter(condition *sqltree.Expr) {
+	var table *tableUse
+	columns := map[sqltree.Span]string{} // the quoted name for each column in the text
+	for e := range p.tree.Within(condition) {
+		if !p.isAllowedInFilter(e) {
+			return
+		}
+		if e.Kind != sqltree.Column {
 			continue
 		}
-		if !r.addNode(e[0]) {
-			return false
+		column := p.values[e][0].columns[0]
+		if table != nil && table != column.table {
+			return
 		}
-		e = e[1:]
+		table = column.table
+		columns[e.Span] = column.column().Name
 	}
-	return true
+	if table == nil || table.scope == nil {
+		return
+	}
+	table.filters = append(table.filters, "CASE WHEN "+p.withoutQualifiers(condition, columns)+" THEN 1 ELSE 0 END")
+	p.filters = append(p.filters, condition)
 }
 
-// addColumn adds a name if it is a column of the same occurrence as the previous ones.
-func (r *filterRenderer) addColumn(name []string) bool {
-	column, isColumn := r.scope.resolve(name)
-	isOfOtherTable := r.table != nil && r.table != column.in
-	mayBeKeyword := len(name) == 1 && isFilterKeyword(column.name)
-	if !isColumn || isOfOtherTable || mayBeKeyword {
+func (p *planner) isInFilter(span sqltree.Span) bool {
+	return slices.ContainsFunc(p.filters, func(filter *sqltree.Expr) bool { return filter.Contains(span) })
+}
+
+// isAllowedInFilter reports whether one node of the tree is independent of the key, and cannot fail for some rows.
+func (p *planner) isAllowedInFilter(e *sqltree.Expr) bool {
+	switch e.Kind {
+	case sqltree.Text:
+		return !hasKeyMark(e.Name)
+	case sqltree.Number:
+		return !strings.Contains(e.Name, ".")
+	case sqltree.Null, sqltree.Row:
+		return true
+	case sqltree.Interval:
+		return !p.hasColumn(e)
+	case sqltree.Column:
+		forms := p.values[e]
+		return len(forms) == 1 && forms[0].isColumnAlone() && forms[0].columns[0].name == e.Name && !forms[0].isIndirect
+	case sqltree.Call:
+		safeFunctions := append(clockFunctions(), "date_add", "date_sub", "coalesce", "ifnull", "lower", "upper", "length")
+		return slices.Contains(safeFunctions, e.Name)
+	case sqltree.Operator:
+		return p.isSafeOperator(e)
+	default:
 		return false
 	}
-	r.table = column.in
-	r.text += " " + column.column().Name
-	return true
 }
 
-// addNode adds anything but a column. It refuses whatever could fail for a row that the query itself never looks at, such as a division.
-func (r *filterRenderer) addNode(n node) bool {
-	if n.is("(") {
-		r.text += "("
-		isFilter := r.render(n.inner)
-		r.text += ")"
-		return isFilter
+func (p *planner) isSafeOperator(e *sqltree.Expr) bool {
+	switch e.Name {
+	case "and", "or", "not", "=", "<>", "!=", "<", "<=", ">", ">=", "in", "not in", "between", "not between",
+		"is null", "is not null", "is true", "is not true", "is false", "is not false":
+		return true
+	case "like", "not like":
+		return len(e.Args) == 2 && !p.hasColumn(e.Args[1]) // PostgreSQL refuses a pattern that ends with a backslash.
+	case "+", "-":
+		isDateArithmetic := e.Args[len(e.Args)-1].Kind == sqltree.Interval
+		return isDateArithmetic || !p.hasColumn(e)
+	default:
+		return false
 	}
-
-	var isAllowed bool
-	switch n.kind {
-	case literal, number:
-		isAllowed = !n.hasKey()
-	case symbol:
-		isAllowed = n.is("=", "<>", "!=", "<", "<=", ">", ">=", "+", "-", ",")
-	case function:
-		isAllowed = readsClock(n.token) || n.is("date_add", "date_sub", "coalesce", "ifnull", "lower", "upper", "length")
-	case word:
-		_, isColumn := r.scope.resolve([]string{n.text})
-		isAllowed = n.quote == 0 && !isColumn && (readsClock(n.token) || isFilterKeyword(n.text))
-	}
-	r.text += " " + r.query[n.start:n.end]
-	return isAllowed
 }
 
-func isFilterKeyword(text string) bool {
-	return slices.Contains([]string{"and", "or", "not", "is", "null", "in", "between", "like", "interval", "second", "minute", "hour", "day",
-		"week", "month", "year"}, text)
+func (p *planner) hasColumn(outer *sqltree.Expr) bool {
+	for e := range p.tree.Within(outer) {
+		if e.Kind == sqltree.Column {
+			return true
+		}
+	}
+	return false
+}
+
+// withoutQualifiers returns the text of a condition, with the given names in place of its columns. The hashes of stored rows depend on
+// that text, so even its spaces must stay as they are: one before each token, except a parenthesis.
+func (p *planner) withoutQualifiers(condition *sqltree.Expr, columns map[sqltree.Span]string) string {
+	var text strings.Builder
+	for _, token := range p.tree.Tokens {
+		if !condition.Contains(token.Span) {
+			continue
+		}
+		spelling := token.In(p.tree.Text)
+		for span, name := range columns {
+			if span.Contains(token.Span) {
+				spelling = ""
+			}
+			if span.Start == token.Start {
+				spelling = name
+			}
+		}
+		if spelling != "" && !token.Is("(", ")") {
+			text.WriteString(" ")
+		}
+		text.WriteString(spelling)
+	}
+	return strings.TrimSpace(text.String())
 }

@@ -18,30 +18,34 @@ package queryshape
 // there is a choice, the narrowest wins, because it withdraws the fewest answers.
 //
 // The functions below descend from a table (pathsTo) through AND and OR (pathsIn) to a single comparison (pathsThrough). Their target is
-// the table in question. It is an occurrence, because a query can name one table twice, with different conditions.
+// the table in question. It is one use of that table, because a query can name it twice, with different conditions.
 
 import (
 	"slices"
 	"strings"
+
+	"postraft/dict/internal/database/queryshape/sqltree"
 )
 
 // pathsTo returns the best paths that the conditions of its SELECT give to a table.
-func (p *planner) pathsTo(target *occurrence) pathSet {
+func (p *planner) pathsTo(target *tableUse) pathSet {
 	if target.scope == nil {
-		return pathSet{} // The table stands in a construct that the parser does not know.
+		return pathSet{}
 	}
 
 	// A row counts only if it meets the ON of its own LEFT JOIN, if any, and each condition that the whole result must meet.
-	isLeftJoined := target.on != nil
-	candidates := []pathSet{p.pathsIn(target.on, target)}
+	var candidates []pathSet
+	if target.leftJoinOn != nil {
+		candidates = append(candidates, p.pathsIn(target.leftJoinOn, target))
+	}
 	for _, condition := range target.scope.required {
 		found := p.pathsIn(condition, target)
 
-		// If no row joins, LEFT JOIN supplies a row of NULLs. Suppose that those NULLs meet the condition. A real row that joins then
+		// If no row joins, an outer join supplies a row of NULLs. Suppose that those NULLs meet the condition. A real row that joins then
 		// changes the answer even if it fails the condition, because it displaces them. So this condition does not limit the rows that
 		// matter.
 		acceptsNull := slices.ContainsFunc(found.paths, func(path Path) bool { return path.MayBeEmpty })
-		if isLeftJoined && acceptsNull {
+		if target.isNullable && acceptsNull {
 			continue
 		}
 		candidates = append(candidates, found)
@@ -49,79 +53,67 @@ func (p *planner) pathsTo(target *occurrence) pathSet {
 	return narrowestOf(candidates...)
 }
 
-// pathsIn returns the paths that one condition gives to a table. An empty condition gives none.
-func (p *planner) pathsIn(condition expression, target *occurrence) pathSet {
-	condition = condition.unwrap()
-	if p.isOpaque(condition) {
-		return pathSet{}
+// pathsIn returns the paths that one condition gives to a table.
+func (p *planner) pathsIn(condition *sqltree.Expr, target *tableUse) pathSet {
+	switch {
+	case condition.Is(sqltree.Operator, "and"): // A row must match both sides, so the paths of one are enough.
+		return narrowestOf(p.pathsIn(condition.Args[0], target), p.pathsIn(condition.Args[1], target))
+	case condition.Is(sqltree.Operator, "or"): // A row may match through either side.
+		return unionOf(p.pathsIn(condition.Args[0], target), p.pathsIn(condition.Args[1], target))
 	}
 
-	var operands []pathSet
-	parts := p.logicalParts(condition) // This splits at OR if there is one, and otherwise at AND.
-	if len(parts) == 1 {
-		// "a = b" is one comparison, "a IN (b, c)" has two alternatives, and any other condition has none.
-		for _, compared := range parseEquality(condition) {
-			operands = append(operands, pathsThrough(compared, target))
-		}
-		return unionOf(operands...)
+	// "a = b" is one comparison, "a IN (b, c)" has two alternatives, and most other conditions have none.
+	var alternatives []pathSet
+	for _, compared := range p.comparisons[condition] {
+		alternatives = append(alternatives, pathsThrough(compared, target))
 	}
-
-	for _, part := range parts {
-		operands = append(operands, p.pathsIn(part, target))
-	}
-	if condition.has("or") {
-		return unionOf(operands...) // A row may match through any part.
-	}
-	return narrowestOf(operands...) // A row must match all parts, so the paths of one are enough.
+	return unionOf(alternatives...)
 }
 
-// pathsThrough returns the path that a comparison for equality gives to a table, if it gives one.
-func pathsThrough(c comparison, target *occurrence) pathSet {
+// pathsThrough returns the path that a comparison for equality gives to a table, if it gives one. If one side has the key, it is the right.
+func pathsThrough(c comparison, target *tableUse) pathSet {
 	switch {
-	case c.left.hasKey() && c.right.hasKey():
-		return pathSet{}
-	case c.left.hasKey():
-		return keyPath(c.right, c.left, target)
-	case c.right.hasKey():
-		return keyPath(c.left, c.right, target)
-	default:
-		// This may be a join, with the target on either side.
+	case !c.right.hasKey(): // This may be a join, with the target on either side.
 		return narrowestOf(joinPath(c.left, c.right, target), joinPath(c.right, c.left, target))
+	case c.left.hasKey(), !c.left.isPredictable(), !c.right.isPredictable():
+		return pathSet{}
+	default:
+		return keyPath(c.left, c.right, target)
 	}
 }
 
 // joinPath returns a path if own is a column of the target, and other a column of a table that has paths already.
-func joinPath(own, other operand, target *occurrence) pathSet {
-	column, isColumn := target.scope.wholeColumn(own)
-	if !isColumn || column.in != target {
+func joinPath(own, other form, target *tableUse) pathSet {
+	column, isColumn := own.wholeColumn()
+	if !isColumn || column.table != target {
 		return pathSet{}
 	}
-	parent, isColumn := target.scope.wholeColumn(other)
-	if !isColumn || !parent.in.isReached {
+	parent, isColumn := other.wholeColumn()
+	if !isColumn || !parent.table.paths.isKnown() {
 		return pathSet{}
 	}
 	path := Path{
 		Column:       column.column().Name,
-		Parent:       parent.in.use,
+		Parent:       parent.table.index,
 		ParentColumn: parent.column().Name,
 	}
 	return pathSet{paths: []Path{path}, breadth: throughJoin}
 }
 
-// keyPath returns the path for a comparison between columns (stored) and an operand with the key.
+// keyPath returns the path for a comparison between a text of columns (stored) and one with the key.
 //
 // A fallback copy finds the keys of a changed row by the words, such as "ann", that they share with its column. So a column is a path only
 // if it must share a word with each key that matches. That is certain if either side of the comparison stands alone:
 //
 //	address = CONCAT('%u', '@', base)   one column, which therefore contains the key's part
 //	CONCAT(user, '@', domain) = '%s'    only the key, which therefore contains each of the columns
-func keyPath(stored, key operand, target *occurrence) pathSet {
+func keyPath(stored, key form, target *tableUse) pathSet {
 	var path Path
 	switch {
 	case stored.isColumnAlone():
 		// SUBSTRING_INDEX(address, '@', -1) = '%d' drops the local part of the column, which then says nothing about the key.
-		keepsLocalPart := !stored.isSplitAt("@")
-		path.HasLocalPart = keepsLocalPart && key.suppliesLocalPart()
+		keepsLocalPart := !strings.Contains(stored.splitAt, "@")
+		path.HasLocalPart = keepsLocalPart && takesLocalPartFromKey(key.text)
 		path.MayBeEmpty = key.isSplit() // A piece of the key may be empty, such as the user of +tag@example.com.
 	case key.isKeyAlone() && !stored.isSplit():
 		path.HasLocalPart = true
@@ -131,21 +123,11 @@ func keyPath(stored, key operand, target *occurrence) pathSet {
 	}
 
 	// Any one column of the target is enough.
-	for _, name := range stored.columns {
-		column, isReadable := target.scope.readable(name)
-		if isReadable && column.in == target {
+	for _, column := range stored.columns {
+		if column.table == target {
 			path.Column = column.column().Name
-			return pathSet{paths: []Path{path}, breadth: key.breadth()}
+			return pathSet{paths: []Path{path}, breadth: breadthOf(key.text)}
 		}
 	}
 	return pathSet{}
-}
-
-// breadth says whether an operand with the key selects the rows of one address, or those of a whole domain.
-func (o operand) breadth() breadth {
-	hasLocalPart := strings.ContainsAny(o.verbs, "su") // The operand has %s or %u.
-	if hasLocalPart {
-		return oneAddress
-	}
-	return oneDomain
 }

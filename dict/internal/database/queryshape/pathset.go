@@ -1,5 +1,7 @@
 package queryshape
 
+import "strings"
+
 // A pathSet has paths of which a key must take at least one to affect a row; see paths.go. The zero value means that no path is known, so
 // that a row may matter for every key.
 type pathSet struct {
@@ -42,4 +44,12 @@ func unionOf(operands ...pathSet) pathSet {
 		union.breadth = max(union.breadth, operand.breadth)
 	}
 	return union
+}
+
+// breadthOf says whether a text with marks for the key selects the rows of one address, or those of a whole domain.
+func breadthOf(marked string) breadth {
+	if strings.ContainsAny(marked, wholeKeyMark+localPartMark) {
+		return oneAddress
+	}
+	return oneDomain
 }

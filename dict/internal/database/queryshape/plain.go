@@ -1,74 +1,73 @@
 package queryshape
 
+// This file decides whether an SQL query has effects, or gives different answers for the same rows. Only the answers of a query that does
+// neither may be shared between lookups, and only such a query may run in a read-only transaction.
+
 import (
 	"slices"
 	"strings"
+
+	"postraft/dict/internal/database/queryshape/sqltree"
 )
 
 // IsPlain reports whether a query only reads rows, so that running it twice gives the same answer and has no effect. That excludes
 // procedures, variables, sequences, locks, chance, and every function that is not known to be harmless. The text does not show what a
 // view does.
 func IsPlain(query string, dialect Dialect) bool {
-	// With these, the server may run text that tokenize takes for a comment or a string.
-	for _, text := range []string{"/*!", "/*M!", "/**/", `\'`, `\"`} {
-		if strings.Contains(query, text) {
-			return false
-		}
-	}
-	tokens := tokenize(markKey(query), dialect)
-	if last := len(tokens) - 1; last >= 0 && tokens[last].is(";") {
-		tokens = tokens[:last]
-	}
-	if len(tokens) == 0 || !tokens[0].is("select", "with", "(") {
+	tree, err := dialect.parse(query)
+	if err != nil || len(tree.Statements) != 1 {
 		return false
 	}
-	for i := range tokens {
-		if !isPlainToken(tokens, i) {
-			return false
-		}
+	locksRows := slices.ContainsFunc(tree.Queries, func(q *sqltree.Query) bool { return q.LocksRows })
+	return !locksRows && !slices.ContainsFunc(tree.Exprs, mayHaveEffect)
+}
+
+func mayHaveEffect(e *sqltree.Expr) bool {
+	if e.Kind == sqltree.Call {
+		return !slices.Contains(slices.Concat(stableFunctions(), clockFunctions(), otherPlainFunctions()), e.Name)
 	}
-	return true
+	return e.Is(sqltree.Column, "nextval", "currval") // MariaDB reads a sequence as turns.nextval.
 }
 
-// isPlainToken reports whether the token at an index may occur in a plain query.
-func isPlainToken(tokens []token, index int) bool {
-	t := tokens[index]
-	isCall := index+1 < len(tokens) && tokens[index+1].is("(")
-	isQualified := index > 0 && tokens[index-1].is(".")
-	switch {
-	case t.kind == literal || t.kind == number:
-		return true
-	case t.hasKey(): // Outside a string, the key could be any SQL.
-		return false
-	case t.kind == symbol:
-		return !strings.ContainsAny(t.text, "@#;{'\"`") && t.text != ":"
-	case isCall && (isQualified || t.quote != 0): // This is a stored function, whatever its name.
-		return false
-	case t.kind == function:
-		return slices.Contains(plainFunctions(), t.text)
-	default:
-		return (t.quote != 0 || !slices.Contains(effectWords(), t.text)) && !strings.HasPrefix(t.text, "$")
-	}
-}
-
-// effectWords are the keywords with which a query writes, locks, uses a sequence, or samples rows. "for" covers FOR UPDATE and
-// NEXT VALUE FOR.
-func effectWords() []string {
-	return []string{"insert", "update", "delete", "merge", "into", "for", "lock", "procedure", "nextval", "currval", "tablesample"}
-}
-
-// plainFunctions are built in, and depend only on their arguments and the time. Some are types or keywords that precede a parenthesis.
-func plainFunctions() []string {
+// stableFunctions are built in, and depend only on their arguments.
+func stableFunctions() []string {
 	return []string{
-		"concat", "concat_ws", "lower", "upper", "lcase", "ucase", "trim", "ltrim", "rtrim", "btrim", "lpad", "rpad", "left", "right", "mid",
-		"substr", "substring", "substring_index", "split_part", "replace", "reverse", "instr", "locate", "position", "strpos", "length",
-		"char_length", "regexp_replace", "regexp_substr", "regexp_like", "md5", "sha1", "find_in_set", "field",
-		"if", "ifnull", "isnull", "nullif", "coalesce", "greatest", "least",
-		"count", "min", "max", "sum", "group_concat", "string_agg", "array_agg",
-		"array", "array_to_string", "string_to_array", "unnest", "json_value", "json_extract", "json_unquote", "json_contains",
-		"inet_aton", "inet6_aton", "inet", "host",
-		"now", "curdate", "current_date", "current_timestamp", "utc_timestamp", "unix_timestamp", "from_unixtime", "date", "date_add",
-		"date_sub", "extract",
-		"cast", "convert", "char", "varchar", "decimal", "index",
+		"concat", "concat_ws", "lower", "upper", "lcase", "ucase", "trim", "ltrim", "rtrim", "btrim", "left", "right", "mid", "substr",
+		"substring", "substring_index", "split_part", "replace", "md5", "sha1", "find_in_set", "string_to_array", "unnest",
+		"if", "ifnull", "nullif", "coalesce", "exists", "any", "some", "all", "count", "min", "max", "group_concat", "string_agg",
 	}
+}
+
+// clockFunctions depend on the time.
+func clockFunctions() []string {
+	return []string{"now", "curdate", "current_date", "current_timestamp", "localtimestamp", "unix_timestamp", "utc_timestamp", "utc_date"}
+}
+
+// otherPlainFunctions are built in and have no effect. A fallback copy still renews the answers of a query with one of them more often.
+func otherPlainFunctions() []string {
+	return []string{
+		"lpad", "rpad", "reverse", "instr", "locate", "position", "strpos", "length", "char_length", "char", "field",
+		"regexp_replace", "regexp_substr", "regexp_like", "isnull", "greatest", "least", "sum", "array_agg", "array", "array_to_string",
+		"json_value", "json_extract", "json_unquote", "json_contains", "inet_aton", "inet6_aton", "inet", "host",
+		"current_time", "localtime", "from_unixtime", "date", "date_add", "date_sub", "extract",
+	}
+}
+
+// MayChangeSession reports whether a query without placeholders may leave something in its session that a rollback does not remove, such
+// as a variable or a lock. It looks at tokens, because such statements are among those that the parser refuses.
+func MayChangeSession(query string, dialect Dialect) bool {
+	startsStatement := true
+	for _, token := range sqltree.Tokenize(query, dialect.syntax("")) {
+		switch {
+		case token.Kind == sqltree.StringToken:
+		case dialect == MySQL && (strings.Contains(token.Text, "@") || token.Is("call", "get_lock", "last_insert_id")):
+			return true
+		case dialect == PostgreSQL && strings.Contains(token.Text, "advisory_lock"):
+			return true
+		case dialect == PostgreSQL && startsStatement && token.Is("commit", "end", "rollback", "abort", "prepare"):
+			return true
+		}
+		startsStatement = token.Is(";")
+	}
+	return false
 }

@@ -13,6 +13,8 @@ package queryshape
 
 // A Plan says which cells decide the answers of a query.
 type Plan struct {
+	Matching
+
 	// Uses has an element for each time that the query names a table. The parent of a Path precedes the use that has the path.
 	Uses []Use
 
@@ -20,14 +22,17 @@ type Plan struct {
 	// then make no difference.
 	Gate *Column
 
+	// WholeAddresses is nil unless the query compares the local part of a key only as a part of a whole address.
+	WholeAddresses *WholeAddresses
+
 	// Joins are the pairs of columns that the query compares with each other.
 	Joins [][2]Column
 
 	// IsVolatile says that an answer can change while the cells do not, because the query reads the clock or calls an unknown function.
 	IsVolatile bool
 
-	// Doubt is like Shape.Doubt, for what only the catalog shows.
-	Doubt string
+	// Patterns are the conditions that match the key against the patterns in some rows. They cause a doubt only if there are such rows.
+	Patterns []Pattern
 }
 
 // Columns yields the table and the name of each column that the plan needs, some of them repeatedly. A table whose columns do not matter
@@ -44,6 +49,20 @@ func (p Plan) Columns(yield func(table, column string) bool) {
 		}
 	}
 }
+
+// A Role says why a column or attribute is read. Roles can be combined.
+type Role int
+
+// The roles.
+const (
+	Watched Role = 1 << iota // a change of its value may change an answer
+	Name                     // its text may be compared with the key
+
+	// These are only hints for the choice of keys to ask.
+	Subresult // a subquery returns it, so it may hold addresses or domains of the site
+	LocalPart // it seems to hold local parts
+	Domain    // it seems to hold domains
+)
 
 // A Column is a column of a table, or an expression to select from it.
 type Column struct {

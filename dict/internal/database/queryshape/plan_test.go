@@ -9,22 +9,6 @@ import (
 	"postraft/dict/internal/database/queryshape"
 )
 
-// planOf returns the plan of a MySQL query for the tables box(address, zone_id, used, quota, end) and zone(id, name, active).
-func planOf(query string) queryshape.Plan {
-	shape := queryshape.OfSQL(query, queryshape.MySQL)
-	var catalog []queryshape.CatalogTable
-	for name, columns := range map[string]string{"box": "address zone_id used quota end", "zone": "id name active"} {
-		table := queryshape.CatalogTable{Word: name, Quoted: name, Columns: map[string]queryshape.CatalogColumn{}}
-		for _, column := range strings.Fields(columns) {
-			table.Columns[column] = queryshape.CatalogColumn{Quoted: column}
-		}
-		if slices.Contains(shape.Tables, name) {
-			catalog = append(catalog, table)
-		}
-	}
-	return shape.PlanSQL(catalog)
-}
-
 // describePaths returns a text such as "box(address) zone(id=zone_id)". A table without paths has empty parentheses.
 func describePaths(plan queryshape.Plan) string {
 	var uses []string
@@ -49,7 +33,12 @@ func TestPlanSQL_Paths(t *testing.T) {
 		"SELECT 1 FROM box WHERE address = '%s' UNION ALL SELECT 1 FROM zone WHERE name = '%d'":     "box(address) zone(name)",
 		"SELECT 1 FROM box a JOIN box b USING (zone_id) WHERE a.address = '%s'":                     "box(address) box(zone_id=zone_id)",
 		"SELECT 1 FROM box a JOIN box b ON a.used = 1, zone WHERE a.address = '%s'":                 "box() box(address) zone()",
+		"SELECT 1 FROM box WHERE CONVERT(address USING utf8mb4) = TRIM('%s')":                       "box(address)",
+		"SELECT 1 FROM box WHERE COALESCE(address, login, '') = '%s'":                               "box(address login)",
 
+		"SELECT 1 FROM box WHERE COALESCE(address, 'nobody') = '%s'":                         "box()",
+		"SELECT 1 FROM box WHERE address = '%s' XOR used = 1":                                "box()",
+		"SELECT 1 FROM box WHERE danish = '%s'":                                              "box()",
 		"SELECT 1 FROM box WHERE address = '%s' OR used = 1":                                 "box()",
 		"SELECT 1 FROM box WHERE address = '%s' AND used = 1 || used = 2":                    "box()",
 		"SELECT 1 FROM box WHERE NOT address = '%s'":                                         "box()",
@@ -62,10 +51,27 @@ func TestPlanSQL_Paths(t *testing.T) {
 		"SELECT 1 FROM box RIGHT JOIN zone ON name = '%d'":                                   "box() zone()",
 		"SELECT 1 FROM (SELECT address FROM box LIMIT 1) b WHERE address = '%s'":             "box()",
 		"SELECT 1 FROM (box JOIN zone ON id = zone_id) WHERE address = '%s'":                 "box() zone()",
-		"WITH box AS (SELECT name address FROM zone) SELECT 1 FROM box WHERE address = '%s'": "box() zone()",
+		"WITH box AS (SELECT name address FROM zone) SELECT 1 FROM box WHERE address = '%s'": "zone()",
 	} {
-		if got := describePaths(planOf(query)); got != want {
+		if got := describePaths(planOf(queryshape.MySQL, query)); got != want {
 			t.Errorf("%s: got %s, want %s", query, got, want)
+		}
+	}
+}
+
+// TestPlanSQL_OuterJoin ensures that a condition which NULLs can meet gives no path to a table that an outer join may fill with NULLs. A
+// new row of that table displaces them, and so changes the answer for a key that it does not share a word with.
+func TestPlanSQL_OuterJoin(t *testing.T) {
+	const acceptsNull = " WHERE CONCAT_WS('@', login, name) = '%s'"
+	for tables, want := range map[string]string{
+		"box JOIN zone ON used < active":       "box(login) zone(name)",
+		"box LEFT JOIN zone ON used < active":  "box(login) zone()",
+		"box LEFT JOIN zone ON id = zone_id":   "box(login) zone(id=zone_id)",
+		"box NATURAL LEFT JOIN zone":           "box(login) zone()",
+		"box RIGHT JOIN zone ON used < active": "box() zone()",
+	} {
+		if got := describePaths(planOf(queryshape.MySQL, "SELECT 1 FROM "+tables+acceptsNull)); got != want {
+			t.Errorf("%s: got %s, want %s", tables, got, want)
 		}
 	}
 }
@@ -80,7 +86,7 @@ func TestPlanSQL_PathThroughSubquery(t *testing.T) {
 		"address IN (SELECT '%s' FROM zone) IS NOT TRUE":                            "box() zone()",
 		"'%s' IN (SELECT address FROM zone)":                                        "box() zone()",
 	} {
-		if got := describePaths(planOf("SELECT 1 FROM box WHERE address = '%s' OR " + condition)); got != want {
+		if got := describePaths(planOf(queryshape.MySQL, "SELECT 1 FROM box WHERE address = '%s' OR "+condition)); got != want {
 			t.Errorf("%s: got %s, want %s", condition, got, want)
 		}
 	}
@@ -97,7 +103,7 @@ func TestPlanSQL_Gate(t *testing.T) {
 		"SELECT 1 FROM zone WHERE name = '%d' UNION SELECT 1 FROM box WHERE address = '%u'": false,
 		"SELECT IF(COUNT(*) = 0 AND '%u' = 'root', 1, NULL) FROM zone WHERE name = '%d'":    false,
 	} {
-		if got := planOf(query).Gate; (got != nil) != hasGate {
+		if got := planOf(queryshape.MySQL, query).Gate; (got != nil) != hasGate {
 			t.Errorf("%s: the gate is %v", query, got)
 		}
 	}
@@ -110,9 +116,15 @@ func TestPlanSQL_Filters(t *testing.T) {
 		"SELECT quota FROM box WHERE address = '%s' AND used < quota":   "CASE WHEN used < quota THEN 1 ELSE 0 END, address, quota",
 		"SELECT 1 FROM box WHERE end > NOW() AND address = '%s'":        "CASE WHEN end > NOW() THEN 1 ELSE 0 END, address",
 		"SELECT 1 FROM box WHERE address = '%s' AND used / quota < 1":   "address, quota, used",
-		"SELECT * FROM zone WHERE name = '%s'":                          "active, id, name",
+
+		"SELECT 1 FROM box WHERE address = '%s' AND (quota = 0 OR quota - used > 0)": "" +
+			"CASE WHEN quota = 0 THEN 1 ELSE 0 END, address, quota, used",
+		"SELECT 1 FROM box WHERE address = '%s' AND login LIKE others": "address, login, others",
+		"SELECT 1 FROM box WHERE address = '%s' AND NOT (end < NOW() - INTERVAL 1 DAY)": "" +
+			"CASE WHEN NOT( end < NOW() - INTERVAL 1 DAY) THEN 1 ELSE 0 END, address",
+		"SELECT * FROM zone WHERE name = '%s'": "active, id, name",
 	} {
-		plan := planOf(query)
+		plan := planOf(queryshape.MySQL, query)
 		got := strings.Join(slices.Sorted(maps.Keys(plan.Uses[0].Columns)), ", ")
 		if got != want || plan.IsVolatile {
 			t.Errorf("%s: got %s, want %s; volatile: %v", query, got, want, plan.IsVolatile)
@@ -120,18 +132,30 @@ func TestPlanSQL_Filters(t *testing.T) {
 	}
 }
 
-// TestPlanLDAP_Paths ensures that the entries have a path only if each alternative of the filter compares the key.
-func TestPlanLDAP_Paths(t *testing.T) {
-	for filter, want := range map[string]string{
-		"(&(o=%d)(uid=%u)(active=yes))": "entries(uid)",
-		"(|(mail=%s)(alias=smtp:%s))":   "entries(mail alias)",
-		"(|(mail=%s)(cn=default))":      "entries()",
-		"(!(mail=%s))":                  "entries()",
-		"(mail=%u*)":                    "entries()",
+// TestPlanSQL_WholeAddresses ensures that a query counts as comparing whole addresses only if it never looks at a local part alone.
+func TestPlanSQL_WholeAddresses(t *testing.T) {
+	const isRefused = -1
+	for condition, otherDomains := range map[string]int{
+		"address IN ('%s', '@%d', '%u@%d')":                 0,
+		"FIND_IN_SET('%s', others) AND name = '%d'":         0,
+		"address = CONCAT('%u', '@', name) AND name = '%d'": 1,
+
+		"login = '%u' AND name = '%d'":                                     isRefused,
+		"CONCAT(login, '@', name) = '%s'":                                  isRefused,
+		"address = CONCAT('%u', '@', name)":                                isRefused,
+		"address = CONCAT('%u', '@', name) AND name = '%s'":                isRefused,
+		"address = '%u@example.com'":                                       isRefused,
+		"login = SUBSTRING_INDEX('%s', '@', 1)":                            isRefused,
+		"SUBSTRING_INDEX(address, '@', -1) = '%s'":                         isRefused,
+		"address = CONCAT(SUBSTRING_INDEX('%u', '+', 1), '@%d')":           isRefused,
+		"address = '%s' AND EXISTS (SELECT 1 FROM box WHERE login = '%u')": isRefused,
 	} {
-		plan := queryshape.OfLDAP("dc=example", filter, nil).PlanLDAP(queryshape.LDAPTables{Entries: "entries"})
-		if got := describePaths(plan); got != want {
-			t.Errorf("%s: got %s, want %s", filter, got, want)
+		got := isRefused
+		if found := planOf(queryshape.MySQL, "SELECT 1 FROM box, zone WHERE "+condition).WholeAddresses; found != nil {
+			got = len(found.OtherDomains)
+		}
+		if got != otherDomains {
+			t.Errorf("%s: got %d, want %d", condition, got, otherDomains)
 		}
 	}
 }

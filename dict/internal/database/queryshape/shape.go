@@ -1,186 +1,183 @@
-// Package queryshape is the only reader of the text of an SQL query or an LDAP filter. It finds out how that text uses the lookup key.
-//
-// A query that only compares the key and its parts for equality treats all words that are not in the database alike, so a finite number of
-// lookups describes it. A Shape lists the columns that hold those words, and has a doubt about any other use of the key. A Plan says which
-// rows can affect which keys.
-//
-// The package has no complete grammar of SQL. It accepts the constructs that it knows to be harmless, and assumes the worst of all others.
-// So an unknown construct makes a fallback copy answer fewer keys, or ask more often.
 package queryshape
 
 import (
-	"regexp"
 	"slices"
 	"strings"
+
+	"postraft/dict/internal/database/queryshape/sqltree"
 )
 
-// A Role says why a column or attribute is read. Roles can be combined.
-type Role int
-
-// The roles.
-const (
-	Watched Role = 1 << iota // a change of its value may change an answer
-	Link                     // it may join two tables
-	Name                     // its text may be compared with the key
-	Key                      // it is in a condition on the key, so even a number may be compared with that
-
-	// These two are only hints for the choice of keys to ask.
-	LocalPart // it seems to hold local parts
-	Domain    // it seems to hold domains
-)
-
-// A Shape describes one query.
+// A Shape is what the text of one query shows, without any help from the server.
 type Shape struct {
-	Columns map[string]Role // the words that may be columns or attributes, in lower case
-	Tables  []string        // the words that may be SQL tables or their schemas, in lower case
-	Schemas []string        // the words that qualify a table, as they are written
-
-	Literals []string // the texts in the query with which the key may be compared
-
 	UsesLocalPart bool // the query has %s or %u
-	UsesDomain    bool // the query has %s, %d, or a label of the domain
+	UsesDomain    bool // the query has %s, %d, or a label of the domain such as %1
 
-	Separators string // see copytable.Rule
-	Delimiters string // see copytable.Rule
-	Wildcards  string // see copytable.Rule
+	// HasSecretValues says that the query returns a password.
+	HasSecretValues bool
 
-	// Quotes has the characters that enclose the strings with a placeholder, and HasBareKey says that one is outside any string.
+	// Returned has the names of the columns or attributes from which the result is made, in lower case. "*" stands for all.
+	Returned []string
+
+	// Tables has the names of the tables that an SQL query reads, and of their schemas, in lower case. Schemas has the latter as they
+	// are written.
+	Tables  []string
+	Schemas []string
+
+	// Quotes has the characters that enclose the SQL strings with a placeholder, and HasBareKey says that one is outside any string.
 	Quotes     string
 	HasBareKey bool
 
 	// QuoteOfEach has the enclosing character for each placeholder, in their order. It is empty if that is uncertain for any of them.
 	QuoteOfEach string
 
+	// Columns has the attributes that an LDAP search uses, in lower case.
+	Columns map[string]Role
+
 	// HasKeyInDN says that the base of an LDAP search depends on the key. A domain outside ASCII is usually a syntax error there.
 	HasKeyInDN bool
 
-	// HasSecretValues says that the query returns a password.
-	HasSecretValues bool
-
-	// Patterns are the conditions that match the key against the patterns in some columns. They matter only if there are such rows.
-	Patterns []Pattern
-
-	// Doubt says why lookups of the names do not describe the query. It is empty if they do, apart from Patterns.
-	Doubt string
-
-	dialect        Dialect
-	marked         string     // the result of markKey for an SQL query
-	tree           expression // its tokens
-	usesAllColumns bool       // it depends on columns that it does not name
-	joinsAt        string     // the characters that it may put next to a cell
-
-	ldapPaths pathSet // to the entries of an LDAP search
-	hasDNGate bool    // a component of its base is the key's domain
+	marked string // the text, with a mark for each placeholder
+	sql    parsedSQL
+	search parsedSearch
 }
 
-// A Pattern is a condition such as '%s' REGEXP destination.
-type Pattern struct {
-	Columns []string
-
-	// WithoutKey is a query that returns every row that any key could find, or "" if there is no such query.
-	WithoutKey string
+// A parsedSQL is the result of parsing an SQL query.
+type parsedSQL struct {
+	dialect Dialect
+	tokens  []sqltree.Token
+	tree    *sqltree.Tree // nil if err is set
+	err     error
 }
 
-// The doubts that have several causes.
-const (
-	PatternDoubt = "its query matches keys against patterns"
-	joinDoubt    = "its query joins names with other text"
-	rewriteDoubt = "its query rewrites the key, or the names in the database"
-)
-
-var (
-	// placeholder matches what Postfix replaces in a query.
-	placeholder = regexp.MustCompile(`%.`)
-
-	secretName = regexp.MustCompile(`(?i)passw|passphrase|pwd|credential|api_?key|(secret|token)s?($|[^a-z])|` +
-		`(^|[^a-z]|smtp|sasl|user|relay|auth)(pass|pw)($|[^a-z])|(^|_)crypt`)
-)
-
-// IsSecret reports whether the name of a column or attribute suggests a password.
-func IsSecret(name string) bool {
-	return secretName.MatchString(name)
-}
-
-// keyMark replaces each placeholder of the key in a text that is being examined.
-const keyMark = "\x00"
-
-// markKey replaces the placeholders with keyMark, and "%%" with "%".
-func markKey(text string) string {
-	return placeholder.ReplaceAllStringFunc(text, func(match string) string {
-		if match == "%%" {
-			return "%"
-		}
-		return keyMark
-	})
-}
-
-// verbsIn returns the letter or digit of each placeholder of the key in a text, in lower case.
-func verbsIn(text string) string {
-	var verbs string
-	for _, match := range placeholder.FindAllString(strings.ToLower(text), -1) {
-		if match != "%%" {
-			verbs += match[1:2]
-		}
-	}
-	return verbs
-}
-
-// notePlaceholders records which parts of the key a text uses.
-func (s *Shape) notePlaceholders(text string) {
-	const labels = "123456789"
-	verbs := verbsIn(text)
-	s.UsesLocalPart = strings.ContainsAny(verbs, "su")
-	s.UsesDomain = strings.ContainsAny(verbs, "sd"+labels)
-	if strings.ContainsAny(verbs, "ud"+labels) {
-		s.addSeparator("@")
-	}
-	if strings.ContainsAny(verbs, labels) {
-		s.addSeparator(".")
-		s.doubt("its query uses single labels of the domain")
+// newShape returns a shape that knows which parts of the key a text uses.
+func newShape(marked string) Shape {
+	return Shape{
+		UsesLocalPart: strings.ContainsAny(marked, wholeKeyMark+localPartMark),
+		UsesDomain:    strings.ContainsAny(marked, wholeKeyMark+domainMark+labelMark),
+		marked:        marked,
 	}
 }
 
-// punctuation matches a character that is neither a letter nor a digit, and so can separate two words.
-var punctuation = regexp.MustCompile(`^[[:punct:]]$`)
-
-func (s *Shape) addSeparator(character string) {
-	if punctuation.MatchString(character) && !strings.Contains(s.Separators, character) {
-		s.Separators += character
-	}
+// OfSQL returns the shape of a query, as a server with the default settings reads it.
+func OfSQL(query string, dialect Dialect) Shape {
+	return shapeOfSQL(markKey(query), dialect, "")
 }
 
-// joinsWord matches a key that becomes a part of a longer word, as in list-%u. The names in the database then do not show the key.
-var joinsWord = regexp.MustCompile(`[^@:=,\s\x00]\x00|\x00[^@,\s]`)
+// DependsOnSQLMode reports whether the settings of the server may change the meaning of the query.
+func (s Shape) DependsOnSQLMode() bool {
+	return s.sql.dialect == MySQL && strings.ContainsAny(s.marked, `"|`)
+}
 
-// noteOperand records a text with which the key is compared, or in which it is embedded. The text has keyMarks.
-func (s *Shape) noteOperand(text string) {
-	if joinsWord.MatchString(text) {
-		s.doubt(joinDoubt)
+// InSQLMode returns the shape of the same query on a server with a value of MySQL's sql_mode. With ANSI_QUOTES, for example, "address" is
+// a column instead of a string.
+func (s Shape) InSQLMode(sqlMode string) Shape {
+	reread := shapeOfSQL(s.marked, s.sql.dialect, sqlMode)
+	reread.HasSecretValues = reread.HasSecretValues || s.HasSecretValues
+	return reread
+}
+
+func shapeOfSQL(marked string, dialect Dialect, sqlMode string) Shape {
+	syntax := dialect.syntax(sqlMode)
+	shape := newShape(marked)
+	shape.sql = parsedSQL{dialect: dialect, tokens: sqltree.Tokenize(marked, syntax)}
+	shape.noteQuotes()
+
+	shape.sql.tree, shape.sql.err = sqltree.Parse(marked, syntax)
+	if shape.sql.err != nil {
+		// Any word may then be a table, or a column of the result.
+		shape.Tables = shape.sql.words()
+		shape.Returned = shape.sql.words()
+	} else {
+		shape.noteTables()
+		shape.Returned = namesReturnedBy(shape.sql.tree.Statements...)
 	}
-	for literal := range strings.SplitSeq(text, keyMark) {
-		if literal == "" || slices.Contains(s.Literals, literal) {
+	shape.HasSecretValues = slices.ContainsFunc(shape.Returned, IsSecret)
+	return shape
+}
+
+// noteQuotes sets Quotes, HasBareKey and QuoteOfEach.
+func (s *Shape) noteQuotes() {
+	for _, token := range s.sql.tokens {
+		if !hasKeyMark(token.Text) {
 			continue
 		}
-		s.Literals = append(s.Literals, literal)
+		if token.Kind != sqltree.StringToken {
+			s.HasBareKey = true
+			continue
+		}
+		s.Quotes = withCharacter(s.Quotes, token.Quote)
+		s.QuoteOfEach += strings.Repeat(token.Quote, countKeyMarks(token.Text))
+	}
 
-		// The query may join or split names at either end of a literal, as with the "@" of CONCAT(user, '@example.com').
-		s.addSeparator(literal[:1])
-		s.addSeparator(literal[len(literal)-1:])
+	// Whether a backslash escapes a quote depends on the settings of the server.
+	if len(s.QuoteOfEach) != countKeyMarks(s.marked) || strings.Contains(s.marked, `\`) {
+		s.QuoteOfEach = ""
 	}
 }
 
-// doubt records a doubt, unless there is one already.
-func (s *Shape) doubt(reason string) {
-	if s.Doubt == "" {
-		s.Doubt = reason
+// noteTables sets Tables and Schemas.
+func (s *Shape) noteTables() {
+	for _, source := range s.sql.tree.Sources {
+		for i, part := range source.Table {
+			s.Tables = append(s.Tables, part.Text)
+			if i < len(source.Table)-1 {
+				s.Schemas = append(s.Schemas, part.Spelling)
+			}
+		}
 	}
 }
 
-func (s *Shape) addColumn(word string, role Role) {
+// words returns the keywords and names of the query, apart from those of functions.
+func (p parsedSQL) words() []string {
+	var words []string
+	for i, token := range p.tokens {
+		isFunction := i+1 < len(p.tokens) && p.tokens[i+1].Is("(")
+		if token.Kind == sqltree.WordToken && !isFunction {
+			words = append(words, token.Text)
+		}
+	}
+	return words
+}
+
+// namesReturnedBy returns Shape.Returned for some queries. It includes the aliases of their results.
+func namesReturnedBy(queries ...*sqltree.Query) []string {
+	var names []string
+	for _, query := range queries {
+		names = append(names, namesReturnedBy(query.Parts...)...)
+		if query.Select == nil {
+			continue
+		}
+		for _, result := range query.Select.Results {
+			names = append(names, result.Alias)
+			names = append(names, namesIn(result.Expr)...)
+		}
+	}
+	return names
+}
+
+// namesIn returns the columns from which the value of an expression is made.
+func namesIn(e *sqltree.Expr) []string {
 	switch {
-	case !IsSecret(word):
-		s.Columns[word] |= role | Watched
-	case role&Key != 0:
-		s.doubt("its query compares keys with " + word + ", which may be secret and is not read")
+	case e.Kind == sqltree.Column:
+		return []string{e.Name}
+	case e.Kind == sqltree.Star:
+		return []string{"*"}
+	case e.Kind == sqltree.Subquery:
+		return namesReturnedBy(e.Query)
+	case e.Is(sqltree.Call, "exists", "count"):
+		return nil
 	}
+	var names []string
+	for _, argument := range e.Args {
+		names = append(names, namesIn(argument)...)
+	}
+	return names
+}
+
+// withCharacter adds a character to a set of them.
+func withCharacter(set, character string) string {
+	if strings.Contains(set, character) {
+		return set
+	}
+	return set + character
 }

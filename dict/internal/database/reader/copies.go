@@ -47,6 +47,9 @@ func (a *attempt) updateCopies(ctx context.Context) error {
 
 // updateCopy computes the edits of one copy, and stores them in its outcome.
 func (a *attempt) updateCopy(ctx context.Context, t *task, siteNames func() *copyfill.Names, budget *lookupBudget) error {
+	if err := a.refreshSample(ctx, t); err != nil {
+		return err
+	}
 	server, err := newCopyServer(ctx, a, t, budget)
 	if err != nil {
 		return err
@@ -59,6 +62,8 @@ func (a *attempt) updateCopy(ctx context.Context, t *task, siteNames func() *cop
 		Tables:    a.snapshotRows(),
 		RowsDoubt: t.whyKeysHidden,
 		Reported:  t.Reported,
+		Sample:    known.sample,
+		Challenge: known.challenge,
 		Memory:    t.Memory,
 		Names:     siteNames,
 	}
@@ -71,6 +76,7 @@ func (a *attempt) updateCopy(ctx context.Context, t *task, siteNames func() *cop
 	known.isCurrent = true
 	known.usesSiteNames = result.UsesSiteNames
 	known.pending = result.Pending
+	known.challenge = result.Challenge
 	known.inputChecksum = a.inputChecksum(t) // This depends on usesSiteNames.
 	known.renewal.record(job, result)
 	t.outcome.Update = &result

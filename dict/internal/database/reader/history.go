@@ -3,6 +3,7 @@ package reader
 import (
 	"time"
 
+	"postraft/dict/internal/database/copyfill"
 	"postraft/dict/internal/database/queryshape"
 )
 
@@ -11,6 +12,10 @@ type history struct {
 	sources      map[string]contentHistory // by Table.Name
 	serverTables map[string]contentHistory // by the name on the server
 	copies       map[string]*copyHistory   // by Table.Name
+
+	firstRows map[string]firstRows // by the name of the table on the server
+
+	sampleFailedAt time.Time // when a query for a sample has last lost the connection
 
 	// changes counts how often a source or a server's table has differed from its previous reading.
 	changes int
@@ -42,6 +47,11 @@ type copyHistory struct {
 	pending       int    // the lookups that it has left for later
 
 	renewal renewal
+
+	// These describe the challenges; see firstrows.go.
+	sample    []copyfill.SampleTable
+	sampledAt time.Time
+	challenge copyfill.Challenge
 }
 
 func newHistory() *history {
@@ -49,6 +59,7 @@ func newHistory() *history {
 		sources:      map[string]contentHistory{},
 		serverTables: map[string]contentHistory{},
 		copies:       map[string]*copyHistory{},
+		firstRows:    map[string]firstRows{},
 	}
 }
 

@@ -169,7 +169,7 @@ func (a *attempt) findHiddenKeys(ctx context.Context, t *task) error {
 			return nil
 		}
 	}
-	if len(t.query.Patterns) == 0 {
+	if len(t.query.Plan.Patterns) == 0 {
 		return nil
 	}
 	return a.query(ctx, func(ctx context.Context) error {

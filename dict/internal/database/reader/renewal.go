@@ -9,6 +9,7 @@ package reader
 // the clock says, so a new reader continues about where the last one has stopped.
 
 import (
+	"cmp"
 	"math"
 	"time"
 
@@ -16,12 +17,8 @@ import (
 )
 
 const (
-	// stablePeriod applies to a query that depends only on its rows.
+	// stablePeriod applies to a query that depends only on its rows. Any other is called volatile, and has the period copyfill.MaxAge.
 	stablePeriod = 24 * time.Hour
-
-	// Any other query is called volatile. It has one probe renewed in each second, but all of them within these limits.
-	minVolatilePeriod = time.Minute
-	maxVolatilePeriod = time.Hour
 
 	// maxRenewalPause is the longest time between two moves of the cursor. Each needs all rows, and lists all probes.
 	maxRenewalPause = 5 * time.Minute
@@ -76,11 +73,9 @@ func (r *renewal) record(job copyfill.Job, result copyfill.Result) {
 		r.filledSince = now
 	}
 	isFirst := r.period == 0
-	r.isVolatile = job.Query.Plan.IsVolatile || job.Query.HasDomainTables || result.HasDoubt
-	r.period = stablePeriod
-	if r.isVolatile {
-		r.period = min(max(time.Duration(result.Probes)*time.Second, minVolatilePeriod), maxVolatilePeriod)
-	}
+	maxAge := copyfill.MaxAge(job.Query, result)
+	r.isVolatile = maxAge > 0
+	r.period = cmp.Or(maxAge, stablePeriod)
 
 	r.cursor += result.RenewedSpan
 	switch {

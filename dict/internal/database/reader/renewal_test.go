@@ -12,7 +12,7 @@ import (
 // TestRenewal_CoversEachPeriod ensures that the cursor passes all probes once in a period, even if each round has the budget for only half
 // of what is due.
 func TestRenewal_CoversEachPeriod(t *testing.T) {
-	for period, plan := range map[time.Duration]queryshape.Plan{stablePeriod: {}, maxVolatilePeriod: {IsVolatile: true}} {
+	for period, plan := range map[time.Duration]queryshape.Plan{stablePeriod: {}, time.Hour: {IsVolatile: true}} {
 		testkit.InBubble(t, func(t *testing.T) {
 			var r renewal
 			job := copyfill.Job{Query: copyfill.Query{Plan: plan}}

@@ -26,6 +26,8 @@ const SecretValues = "secret_values"
 // A File has the settings of one table. It is immutable, and therefore safe for concurrent use.
 type File struct {
 	values map[string]string // by name
+
+	postfixVersion func() string // may be nil
 }
 
 // Parse parses the text of a file. The last line for a name counts, as in Postfix. The path is used only in errors.
@@ -86,7 +88,25 @@ func (f *File) IsYes(name string) bool {
 func (f *File) With(name, value string) *File {
 	values := maps.Clone(f.values)
 	values[name] = value
-	return &File{values: values}
+	return &File{values: values, postfixVersion: f.postfixVersion}
+}
+
+// ForPostfix returns the file as one Postfix reads it. version returns its mail_version, or "" if that is not known. It may be nil, and it
+// is called only if the version matters.
+func (f *File) ForPostfix(version func() string) *File {
+	return &File{values: f.values, postfixVersion: version}
+}
+
+// IsForPostfixBefore reports whether the file is known to be read by a Postfix that is older than some release.
+func (f *File) IsForPostfixBefore(major, minor int) bool {
+	if f.postfixVersion == nil {
+		return false
+	}
+	var ownMajor, ownMinor int
+	if _, err := fmt.Sscanf(f.postfixVersion(), "%d.%d", &ownMajor, &ownMinor); err != nil {
+		return false
+	}
+	return ownMajor < major || ownMajor == major && ownMinor < minor
 }
 
 // Differences returns the sorted names of the settings that have other values in the two files. A missing setting equals an empty one.

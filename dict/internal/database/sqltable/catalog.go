@@ -6,18 +6,21 @@ package sqltable
 import (
 	"context"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
 	"postraft/dict/internal/database/queryshape"
 )
 
-// numberType matches the types whose values cannot be a part of an address, unless the query compares them with the key directly.
-var numberType = regexp.MustCompile(`^(tiny|small|medium|big)?int(eger)?$|^(decimal|numeric|boolean|bit|uuid|date|datetime|timestamp.*)$`)
-
 // Plan implements conn.TableReader. A view is read like a table, because the key cannot reach its definition.
 func (r *Reader) Plan(ctx context.Context, shape queryshape.Shape) (queryshape.Plan, error) {
+	if shape.DependsOnSQLMode() {
+		mode, err := r.Querier.Values(ctx, "SELECT @@sql_mode")
+		if err != nil {
+			return queryshape.Plan{}, err
+		}
+		shape = shape.InSQLMode(strings.Join(mode, ","))
+	}
 	catalog, err := r.readCatalog(ctx, shape)
 	if err != nil {
 		return queryshape.Plan{}, err
@@ -32,7 +35,7 @@ func (r *Reader) readCatalog(ctx context.Context, shape queryshape.Shape) ([]que
 	}
 	byName := map[string]queryshape.CatalogTable{}
 	err := r.rows(ctx, r.Language.CatalogQuery(shape), func(row [][]byte) error {
-		schema, table, column, columnType := row[0], row[1], row[2], row[3]
+		schema, table, column, columnType, collation := row[0], row[1], row[2], row[3], row[4]
 		name := r.quoteName(schema) + "." + r.quoteName(table)
 		if _, isKnown := byName[name]; !isKnown {
 			byName[name] = queryshape.CatalogTable{
@@ -41,10 +44,12 @@ func (r *Reader) readCatalog(ctx context.Context, shape queryshape.Shape) ([]que
 				Columns: map[string]queryshape.CatalogColumn{},
 			}
 		}
-		byName[name].Columns[strings.ToLower(string(column))] = queryshape.CatalogColumn{
-			Quoted:   r.quoteName(column),
-			IsNumber: numberType.Match(columnType),
+		word := strings.ToLower(string(column))
+		described := queryshape.CatalogColumn{Quoted: r.quoteName(column), Type: string(columnType), Collation: string(collation)}
+		if other, exists := byName[name].Columns[word]; exists && other != described {
+			described.Type = "of several columns named " + word // Their names differ only in case, which the analysis ignores.
 		}
+		byName[name].Columns[word] = described
 		return nil
 	})
 	if err != nil {

@@ -26,7 +26,7 @@ type Querier interface {
 	// Dump runs a query whose first column is a key, and whose other columns are values. It spells each key as a lookup would find it.
 	Dump(ctx context.Context, work conn.Work, query string, take RowFunc) error
 
-	// Rows runs one of postraft's own queries.
+	// Rows runs one of postraft's own queries. The error is conn.ErrKeyFails if the values in some row have caused it.
 	Rows(ctx context.Context, query string, take RowFunc) error
 
 	// Values returns all cells that Postfix would get for a query. The error is conn.ErrKeyFails if the values in the query have caused it.
@@ -38,8 +38,13 @@ type Language struct {
 	Dialect   queryshape.Dialect
 	NameQuote string // encloses the name of a table or a column
 
-	// CatalogQuery returns a query for the schema, the table, the name and the type of each column that a lookup may use.
+	// CatalogQuery returns a query for the schema, the table, the name, the type and the collation of each column that a lookup may use.
+	// queryshape.CatalogColumn describes the last two.
 	CatalogQuery func(shape queryshape.Shape) string
+
+	// AllColumnsQuery returns a query for the schema, the table and the name of each column in the database that may hold a part of an
+	// address, in their order. Its fourth column is 1 for a view, or another table that may be expensive to read.
+	AllColumnsQuery func(shape queryshape.Shape) string
 
 	// AccentTest has two expressions: the collation of a column named k, and 1 if "e" equals "é" in that collation.
 	AccentTest string

@@ -2,6 +2,7 @@ package sqltable
 
 import (
 	"context"
+	"errors"
 	"iter"
 	"slices"
 	"strings"
@@ -38,19 +39,23 @@ func (r *Reader) Dump(ctx context.Context, sink conn.Sink) error {
 	})
 }
 
-// ReadRows implements conn.TableReader. An SQL account sees all rows that its lookups can find, so whyHidden is always empty.
+// ReadRows implements conn.TableReader. A view may fail for a row that no lookup uses, for example by dividing by zero. That must not
+// keep its copies from being filled.
 func (r *Reader) ReadRows(ctx context.Context, table conn.ServerTable, add func(iter.Seq2[int, []byte]) error) (whyHidden string, err error) {
 	query := "SELECT " + strings.Join(table.Columns, ", ") + " FROM " + table.Name
 	err = r.rows(ctx, query, func(row [][]byte) error {
 		return add(slices.All(row))
 	})
+	if errors.Is(err, conn.ErrKeyFails) {
+		return "the server fails to list all rows of " + table.Name, nil
+	}
 	return "", err
 }
 
 // HasPatterns implements conn.TableReader.
 func (r *Reader) HasPatterns(ctx context.Context, query copyfill.Query, tables map[string]*copyfill.Rows) (bool, error) {
-	for _, pattern := range query.Patterns {
-		canMatch, err := r.canMatch(ctx, pattern, query.Plan, tables)
+	for _, pattern := range query.Plan.Patterns {
+		canMatch, err := r.canMatch(ctx, pattern, tables)
 		if canMatch || err != nil {
 			return canMatch, err
 		}
@@ -59,24 +64,15 @@ func (r *Reader) HasPatterns(ctx context.Context, query copyfill.Query, tables m
 }
 
 // canMatch reports whether a condition such as '%s' REGEXP destination can find a row for some key.
-func (r *Reader) canMatch(ctx context.Context, pattern queryshape.Pattern, plan queryshape.Plan, tables map[string]*copyfill.Rows) (bool, error) {
-	if pattern.WithoutKey != "" {
-		values, err := r.Querier.Values(ctx, pattern.WithoutKey)
-		return len(values) > 0, err
+func (r *Reader) canMatch(ctx context.Context, pattern queryshape.Pattern, tables map[string]*copyfill.Rows) (bool, error) {
+	if pattern.RowQuery == "" {
+		return tables[pattern.Column.Table].HasValueIn(pattern.Column.Name), nil
 	}
-
-	hasReadColumn := false
-	for table, column := range plan.Columns {
-		name := strings.ToLower(strings.Trim(column, r.Language.NameQuote))
-		if !slices.Contains(pattern.Columns, name) {
-			continue
-		}
-		if tables[table].HasValueIn(column) {
-			return true, nil
-		}
-		hasReadColumn = true
+	values, err := r.Querier.Values(ctx, pattern.RowQuery)
+	if errors.Is(err, conn.ErrKeyFails) {
+		return true, nil // The pattern has kept the query from some row for which its other conditions fail.
 	}
-	return !hasReadColumn, nil // A column that the plan lacks may have anything.
+	return len(values) > 0, err
 }
 
 func (r *Reader) dump(ctx context.Context, query string, take RowFunc) error {

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"postraft/dict/source"
 )
 
 // handOverTime is how long an edit that the agent cannot read is not reported. The front end normally passes it on within that time.
@@ -51,6 +53,18 @@ func (w *Watcher) Failures() []Failure {
 	}
 	slices.SortFunc(failures, func(a, b Failure) int { return strings.Compare(a.Original, b.Original) })
 	return failures
+}
+
+// RejectedSource returns the source of a raft table as an edit that has failed its test would make it. Postfix uses that edit regardless.
+func (w *Watcher) RejectedSource(table string) (edited source.Source, exists bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, e := range w.failed {
+		if e.table == table && e.merged != nil {
+			return e.duplicate.Source(e.merged), true
+		}
+	}
+	return source.Source{}, false
 }
 
 // HasUntestedEdit reports whether the original of a Postfix table, such as mysql:/etc/postfix/alias.cf, has an edit that has not passed its

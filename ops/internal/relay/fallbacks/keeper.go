@@ -5,6 +5,7 @@
 package fallbacks
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"sync"
@@ -25,6 +26,9 @@ const refreshInterval = time.Second
 type Config struct {
 	// Sources returns the sources of the relay that fill fallback copies, by raft table.
 	Sources func() map[string]source.Source
+
+	// RejectedSource is dbsettings.Watcher.RejectedSource.
+	RejectedSource func(raftTable string) (edited source.Source, exists bool)
 
 	// ConfirmedSources returns the SQL and LDAP sources whose misses are confirmed, by raft table. Each must have a Store.
 	ConfirmedSources func() map[string]source.Source
@@ -106,9 +110,7 @@ func (k *Keeper) Refresh() {
 			described.Table = table
 			described.IsShareable = false // The query may have changed.
 		}
-		if old, isKnown := previous.copies[name]; isKnown && old.Table == table && k.isFilledFor(old) {
-			described.Definition = old.Definition // The reader replaces the copy only when it has filled one for the new query.
-		}
+		described.Definition = cmp.Or(k.rejectedDefinition(table), described.Definition)
 		next.disputes[table] = previous.disputes[table]
 		if next.disputes[table] == nil {
 			next.disputes[table] = newDisputes()
@@ -122,10 +124,15 @@ func (k *Keeper) Refresh() {
 	}
 }
 
-// isFilledFor reports whether the raft table of a copy has been filled for its definition.
-func (k *Keeper) isFilledFor(c fallback.Copy) bool {
-	state, err := k.config.State(c.Table)
-	return err == nil && c.State(state).IsFinished
+// rejectedDefinition returns the definition of the query in Postfix's file, if the agent has not taken that over. It is empty otherwise.
+// A copy must not answer for a query that Postfix no longer has, whether or not the new one works.
+func (k *Keeper) rejectedDefinition(raftTable string) string {
+	edited, exists := k.config.RejectedSource(raftTable)
+	if !exists {
+		return ""
+	}
+	described, _ := edited.FallbackCopy(raftTable) // A file that cannot be parsed has no query that could differ.
+	return described.Definition
 }
 
 // Copies implements proxy.Fallbacks.

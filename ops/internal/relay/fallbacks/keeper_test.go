@@ -33,6 +33,7 @@ type cluster struct {
 	isLoginRefused  atomic.Bool
 	lacksQuorum     atomic.Bool
 	use             atomic.Pointer[proxy.CopyUse]
+	query, rejected atomic.Pointer[string] // of the relay; the latter is an edit that has failed its test, or nil
 }
 
 func (c *cluster) Lookup(_ string, key []byte) (value []byte, found bool, err error) {
@@ -72,19 +73,29 @@ func (c *cluster) withhold(_ context.Context, _ string, keys []string) error {
 	return nil
 }
 
+func sourceOf(query string) source.Source {
+	from, _ := source.Parse("fallback:" + table) // The text is valid.
+	from.Text = "query = " + query
+	return from
+}
+
+func (c *cluster) rejectedSource(string) (edited source.Source, exists bool) {
+	if query := c.rejected.Load(); query != nil {
+		return sourceOf(*query), true
+	}
+	return source.Source{}, false
+}
+
 // withKeeper runs a test on the simulated clock, with a copy that finds nothing.
 func withKeeper(t *testing.T, test func(*fallbacks.Keeper, *cluster)) {
 	testkit.InBubble(t, func(t *testing.T) {
-		from, err := source.Parse("fallback:" + table)
-		if err != nil {
-			t.Fatal(err)
-		}
-		from.Text = "query = SELECT 1 FROM box WHERE address = '%s'"
 		c := &cluster{entries: map[string]string{"{user}@{domain}": "NOKEY"}}
 		c.use.Store(&proxy.CopyUse{})
+		c.query.Store(new("SELECT 1 FROM box WHERE address = '%s'"))
 		keeper := fallbacks.New(fallbacks.Config{
-			Sources:          func() map[string]source.Source { return map[string]source.Source{"copy": from} },
+			Sources:          func() map[string]source.Source { return map[string]source.Source{"copy": sourceOf(*c.query.Load())} },
 			ConfirmedSources: func() map[string]source.Source { return nil },
+			RejectedSource:   c.rejectedSource,
 			State:            func(string) (fallback.Tables, error) { return c, nil },
 			Rule:             func(string) *stale.Rule { return nil },
 			Report:           c.report,
@@ -127,6 +138,53 @@ func TestKeeper_LaggingCopy(t *testing.T) {
 		time.Sleep(time.Minute)
 		if answer, err := keeper.Lookup(table, []byte("new@a.test")); !answer.Found {
 			t.Errorf("got %+v, %v", answer, err)
+		}
+	})
+}
+
+// TestKeeper_OtherQuery ensures that a relay uses a copy only while Postfix has the query for which that was filled.
+func TestKeeper_OtherQuery(t *testing.T) {
+	withKeeper(t, func(keeper *fallbacks.Keeper, c *cluster) {
+		original := c.query.Load()
+		edited := new(*original + " UNION SELECT 1 FROM guest WHERE address = '%s'")
+		for _, step := range []struct {
+			name            string
+			query, rejected *string
+			wantAnswer      bool
+		}{
+			{name: "an edit is in effect", query: edited},
+			{name: "it is undone", query: original, wantAnswer: true},
+			{name: "an edit has failed its test", query: original, rejected: edited},
+			{name: "such an edit leaves the query alone", query: original, rejected: original, wantAnswer: true},
+		} {
+			c.query.Store(step.query)
+			c.rejected.Store(step.rejected)
+			time.Sleep(1500 * time.Millisecond)
+			if _, err := keeper.Lookup(table, []byte("ann@a.test")); (err == nil) != step.wantAnswer {
+				t.Errorf("%s: got %v", step.name, err)
+			}
+		}
+	})
+}
+
+// TestKeeper_Contradict ensures that a contradiction from a rehearsal reaches the reader, and that its caller waits for the outcome, but not
+// forever.
+func TestKeeper_Contradict(t *testing.T) {
+	withKeeper(t, func(keeper *fallbacks.Keeper, c *cluster) {
+		found := map[string]fallback.Answer{"hidden@a.test": {Found: true, Value: "1"}}
+		start := time.Now()
+		keeper.Contradict(context.Background(), table, found)
+		c.mu.Lock()
+		if len(c.reported) != 1 || time.Since(start) != 5*time.Second {
+			t.Errorf("after %v, the reader has %q", time.Since(start), c.reported)
+		}
+		c.mu.Unlock()
+
+		time.AfterFunc(time.Second, func() { c.set("{incomplete}", "the server has contradicted it") })
+		start = time.Now()
+		keeper.Contradict(context.Background(), table, found)
+		if took := time.Since(start); took < time.Second || took > 2*time.Second {
+			t.Errorf("the call has taken %v", took)
 		}
 	})
 }

@@ -29,6 +29,7 @@ func (k *Keeper) States() []api.FallbackState {
 			stored := c.State(tables)
 			state.Ready = stored.IsFinished
 			state.Incomplete = stored.Incomplete
+			state.MaxAgeSeconds = int64(c.MaxAge(tables).Seconds())
 		}
 		states = append(states, state)
 	}

@@ -1,12 +1,15 @@
 package fallbacks
 
 import (
+	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"postraft/dict"
 	"postraft/dict/fallback"
 	"postraft/dict/stale"
+	"postraft/ops/internal/support/task"
 )
 
 // This file lets traces and checks predict what Postfix gets while an SQL or LDAP server is down. The proxymap server then answers from
@@ -16,6 +19,12 @@ import (
 
 // noTable makes Config.State return the raft tables without checking that a particular one may answer.
 const noTable = ""
+
+const (
+	// correctionTimeout leaves time for a report to the reader, and for two of its usual syncs.
+	correctionTimeout       = 5 * time.Second
+	correctionCheckInterval = 200 * time.Millisecond
+)
 
 // Has reports whether a table has a fallback copy.
 func (k *Keeper) Has(table string) bool {
@@ -44,6 +53,27 @@ func (k *Keeper) Lookup(table string, key []byte) (fallback.Answer, error) {
 		return fallback.Answer{}, fmt.Errorf("its fallback copy has an outdated answer for this key: %w", dict.ErrRetry)
 	}
 	return answer, err
+}
+
+// Contradict treats some answers of the server as if Postfix had got them. It returns when the copy no longer gives other ones, or after
+// correctionTimeout. Run must be running.
+func (k *Keeper) Contradict(ctx context.Context, table string, ofServer map[string]fallback.Answer) {
+	c := k.Copies()[table]
+	for key, answer := range ofServer {
+		k.Compare(c, []byte(key), answer)
+	}
+
+	// The reader may be on another node, so only the raft table shows its work.
+	ctx, stop := context.WithTimeout(ctx, correctionTimeout)
+	defer stop()
+	task.Every(ctx, correctionCheckInterval, func() {
+		for key, answer := range ofServer {
+			if copied, _ := k.verdictOf(c, []byte(key)); copied.isKnown && !copied.answer.Agrees(answer) {
+				return
+			}
+		}
+		stop()
+	})
 }
 
 // CheckMiss returns an error if the proxymap server would answer a miss with RETRY. That is so if the miss would reject a recipient, who

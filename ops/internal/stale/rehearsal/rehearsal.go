@@ -7,10 +7,13 @@
 //  2. It traces each with the server's answers. The messages that Postfix accepts are the known mail.
 //  3. It traces them again with the answers of the copies. A copy that stops a known message is an obstacle.
 //
+// If an answer of a copy differs from the server's, its reader is told. That ends the copy's inference on all nodes, unless it merely lags.
+//
 // A trace is a simulation (package route), so no message is sent. A Rehearser repeats the rehearsals in the background (rehearser.go).
 package rehearsal
 
 import (
+	"context"
 	"errors"
 	"slices"
 
@@ -33,6 +36,9 @@ type CopyKeeper interface {
 
 	// CheckMiss returns an error if a miss is deferred once the copies of the given tables have answered.
 	CheckMiss(instance string, miss stale.Miss, tables []string) error
+
+	// Contradict tells the reader of a copy that the server has given other answers for some keys. It waits a few seconds for a correction.
+	Contradict(ctx context.Context, table string, ofServer map[string]fallback.Answer)
 }
 
 // A site is one Postfix instance with everything that answers its lookups.
@@ -43,6 +49,18 @@ type site struct {
 	nonRaftTracer route.Tracer // reads the files, and the tables that are not raft tables
 
 	spared []string // the tables whose servers must not be asked; see Rehearser.tablesToSpare
+
+	differences differences // the rehearsals add to it
+}
+
+// differences has the answers of the servers that differ from those of the copies, by table and key.
+type differences map[string]map[string]fallback.Answer
+
+func (d differences) add(table, key string, ofServer fallback.Answer) {
+	if d[table] == nil {
+		d[table] = map[string]fallback.Answer{}
+	}
+	d[table][key] = ofServer
 }
 
 // A result is the outcome of the rehearsal for one database.
@@ -201,7 +219,8 @@ func (o *outage) lookupInCopy(table, key string, ofServer route.Answer) (route.A
 		return route.Answer{}, errors.Join(err, dict.ErrRetry)
 	}
 	// The agent withholds an answer once the server has contradicted it.
-	if !copied.Agrees(fallback.Answer{Found: ofServer.Found, Value: ofServer.Value}) {
+	if live := (fallback.Answer{Found: ofServer.Found, Value: ofServer.Value}); !copied.Agrees(live) {
+		o.differences.add(table, string(dict.Fold([]byte(key))), live)
 		o.blame(table, "its fallback copy differs from the server")
 		return route.Answer{}, dict.ErrRetry
 	}

@@ -1,6 +1,7 @@
 package rehearsal
 
 import (
+	"context"
 	"strings"
 	"testing"
 
@@ -37,6 +38,8 @@ func (c scriptedCopy) Lookup(_ string, key []byte) (fallback.Answer, error) {
 	return c.answer(string(key))
 }
 
+func (scriptedCopy) Contradict(context.Context, string, map[string]fallback.Answer) {}
+
 func likeServer(key string) (fallback.Answer, error) {
 	return fallback.Answer{Found: key == "postmaster@example.com", Value: "OK"}, nil
 }
@@ -60,6 +63,7 @@ func TestSite_Rehearse(t *testing.T) {
 		s := site{
 			Setup:         mta.Setup{Config: loaded.Config},
 			state:         state,
+			differences:   differences{},
 			copies:        scriptedCopy{answer: answer},
 			nonRaftTracer: route.Tracer{Lookup: server},
 		}
@@ -70,6 +74,9 @@ func TestSite_Rehearse(t *testing.T) {
 		}
 		if !strings.Contains(got.String(), want) {
 			t.Errorf("got %q, want %q", got, want)
+		}
+		if isContradicted := s.differences[boxes]["postmaster@example.com"].Found; isContradicted != strings.HasPrefix(want, "differs") {
+			t.Errorf("%s: the differences are %v", want, s.differences)
 		}
 	}
 }

@@ -61,6 +61,8 @@ type report struct {
 	index   uint64            // of the raft tables
 	results map[string]result // by the description of the database
 	answers *answerCache
+
+	differences differences
 }
 
 // A version identifies what a report is about. A report for another version says nothing, while one for older raft tables is still shown.
@@ -140,16 +142,34 @@ func (r *Rehearser) Run(ctx context.Context) {
 func (r *Rehearser) renew(ctx context.Context, subject Subject) *report {
 	previous := r.reportOf(subject)
 	if previous == nil || previous.version.config != subject.Config || previous.hasOldAnswers() {
-		return r.makeReport(ctx, subject, newAnswerCache())
+		return r.makeFreshReport(ctx, subject)
 	}
 	if previous.version == subject.version() && previous.index == r.config.State().Index {
 		return previous
 	}
 	next := r.makeReport(ctx, subject, previous.answers)
 	if next.hasNewObstacle(previous) {
-		return r.makeReport(ctx, subject, newAnswerCache()) // The remembered answers may be outdated, and the fallback copy right.
+		return r.makeFreshReport(ctx, subject) // The remembered answers may be outdated, and the fallback copy right.
 	}
 	return next
+}
+
+// makeFreshReport asks the servers again. Only such answers may contradict a copy, because a remembered one may be outdated. The report
+// describes the copies after their readers have dealt with the contradictions.
+func (r *Rehearser) makeFreshReport(ctx context.Context, subject Subject) *report {
+	made := r.makeReport(ctx, subject, newAnswerCache())
+	if len(made.differences) == 0 {
+		return made
+	}
+	var reports sync.WaitGroup
+	for table, ofServer := range made.differences {
+		reports.Go(func() { r.config.Copies.Contradict(ctx, table, ofServer) })
+	}
+	reports.Wait()
+	if r.config.State().Index == made.index {
+		return made
+	}
+	return r.makeReport(ctx, subject, made.answers)
 }
 
 func (r *Rehearser) makeReport(ctx context.Context, subject Subject, answers *answerCache) *report {
@@ -163,6 +183,8 @@ func (r *Rehearser) makeReport(ctx context.Context, subject Subject, answers *an
 	made := &report{version: subject.version(), index: s.state.Index, results: map[string]result{}, answers: answers}
 	messages := s.sampleMessages()
 	for {
+		made.differences = differences{}
+		s.differences = made.differences
 		for database, tables := range subject.Databases {
 			made.results[database] = s.rehearse(messages, tables)
 		}

@@ -97,6 +97,7 @@ func TestRehearser_SparesDatabase(t *testing.T) {
 				state:         fsm.New(fsm.Options{}).State(),
 				copies:        copies,
 				nonRaftTracer: route.Tracer{Lookup: server},
+				differences:   differences{},
 				spared:        rehearser.tablesToSpare(subject),
 			}
 			s.rehearse(s.sampleMessages(), []string{boxes})

@@ -22,6 +22,9 @@ import (
 //	ann@example.org          the same user in another domain, which may be an alias domain
 //	postmaster@example.org   for a domain whose recipients no table lists
 //
+// A fallback copy that has overlooked a column has none of its keys. So further names come from the rows of the database, which the reader
+// has sampled without regard to the query.
+//
 // Many of these are not valid. That does no harm, because only the messages that Postfix accepts today are counted.
 
 const (
@@ -33,6 +36,8 @@ const (
 	maxScannedKeys = 5000 // of each table
 	namesPerTable  = 2    // of each kind: addresses, users and domains
 	maxRecipients  = 24
+
+	maxRecipientsFromRows = 12
 )
 
 var (
@@ -50,7 +55,7 @@ type names struct {
 // sampleMessages returns the messages for a rehearsal. Each recipient gets one from an outside sender and one from an address of the site,
 // through each service that receives mail.
 func (s site) sampleMessages() []route.Mail {
-	recipients := s.sampleNames().recipients()
+	recipients := s.sampleRecipients()
 	senders := []string{outsideSender}
 	if len(recipients) > 0 {
 		senders = append(senders, recipients[0])
@@ -72,8 +77,20 @@ func (s site) sampleMessages() []route.Mail {
 	return messages
 }
 
-// sampleNames returns some names from each table that concerns recipients, and the domains that main.cf has itself.
-func (s site) sampleNames() names {
+// sampleRecipients returns some addresses from the keys of the tables, followed by some from the rows of their databases.
+func (s site) sampleRecipients() []string {
+	recipients := s.sampleNames(s.keysOf).recipients()
+	limit := len(recipients) + maxRecipientsFromRows
+	for _, address := range s.sampleNames(s.namesInRowsOf).recipients() {
+		if len(recipients) < limit && !slices.Contains(recipients, address) {
+			recipients = append(recipients, address)
+		}
+	}
+	return slices.Clip(recipients)
+}
+
+// sampleNames returns some of the names that a function has for each table that concerns recipients, and the domains in main.cf itself.
+func (s site) sampleNames(keysOf func(table string) []string) names {
 	var all names
 	var seenTables []string
 	for _, use := range s.Uses() {
@@ -81,7 +98,7 @@ func (s site) sampleNames() names {
 			continue
 		}
 		seenTables = append(seenTables, use.Table)
-		found := namesIn(s.keysOf(use.Table))
+		found := namesIn(keysOf(use.Table))
 		all.addresses = append(all.addresses, found.addresses...)
 		all.users = append(all.users, found.users...)
 		all.domains = append(all.domains, found.domains...)
@@ -94,6 +111,11 @@ func (s site) sampleNames() names {
 		all.domains = append(all.domains, namesIn(listed).domains...)
 	}
 	return all
+}
+
+// namesInRowsOf returns some addresses and domains from the database of a table, if that has a fallback copy.
+func (s site) namesInRowsOf(table string) []string {
+	return s.copies.Copies()[dict.TrimProxy(table)].SampleNames(s.state)
 }
 
 // keysOf returns the first keys of a raft table, or of the fallback copy of a table. There are none for other tables.

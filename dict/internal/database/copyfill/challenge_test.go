@@ -1,0 +1,113 @@
+package copyfill
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"postraft/dict/internal/database/copytable"
+)
+
+// mixedDatabase has rows in every table, and enough mailboxes to crowd out the others.
+func mixedDatabase() database {
+	db := largeDatabase(2)
+	db["alias"] = []row{{"source": "sales@d0.berlin", "target": "ann@far.test"}, {"source": "@d1.berlin", "target": "bob@far.test"}}
+	db["box"][3]["others"] = "jobs,press"
+	db["setting"] = []row{{"mode": "OK"}}
+	return db
+}
+
+// TestChallenge_OverlookedColumn ensures that a copy infers nothing if the analysis has missed a column that is compared with the key, and
+// that it knows this before it counts as finished.
+func TestChallenge_OverlookedColumn(t *testing.T) {
+	for _, test := range []struct{ table, column, key string }{
+		{table: "whole key", column: "source", key: "sales@d0.berlin"},
+		{table: "login and domain", column: "login", key: "first.last150@d1.berlin"},
+		{table: "list", column: "others", key: "press@far.test"},
+		{table: "domain of addresses", column: "address", key: "d1.berlin"},
+		{table: "global setting", column: "name", key: "zoe@d1.berlin"},
+		{table: "itself or in an alias domain", column: "address", key: "first.last150@d1.berlin"},
+	} {
+		for _, budget := range []int{5, unlimited} {
+			t.Run(fmt.Sprint(test.table, "/", budget), func(t *testing.T) {
+				s := newSite(t, mixedDatabase(), tables()[test.table])
+				s.overlooked = test.column
+				result := s.round(budget, s.withSample)
+				for !result.IsFinished && !result.HasDoubt {
+					result = s.round(budget, s.withSample)
+				}
+				if got := s.lookUp(test.key); !result.HasDoubt || got.Status == copytable.NotFound {
+					t.Errorf("the copy has %+v; it has a doubt: %v", got, result.HasDoubt)
+				}
+			})
+		}
+	}
+}
+
+// TestChallenge_WitnessLeaves ensures that the doubt outlasts the row that has revealed it, as long as another row shows the same mistake.
+func TestChallenge_WitnessLeaves(t *testing.T) {
+	s := newSite(t, mixedDatabase(), tables()["whole key"])
+	s.overlooked = "source"
+	s.round(unlimited, s.withSample)
+	s.db["alias"] = []row{{"source": "new@d0.berlin", "target": "ann@far.test"}}
+	if result := s.round(0, s.withSample); !result.HasDoubt {
+		t.Error("the doubt has ended")
+	}
+}
+
+// TestChallenge_Later ensures that a mistake is found once rows reveal it, and that a copy asks nothing between two challenges.
+func TestChallenge_Later(t *testing.T) {
+	s := newSite(t, database{"zone": largeDatabase(2)["zone"]}, tables()["whole key"])
+	s.overlooked = "source"
+	s.round(unlimited, s.withSample)
+	if result := s.round(unlimited, s.withSample); result.HasDoubt || s.lookups > 0 {
+		t.Fatalf("an idle round has made %d lookups; the copy has a doubt: %v", s.lookups, result.HasDoubt)
+	}
+
+	s.db["alias"] = mixedDatabase()["alias"]
+	s.challenge = s.challenge.Again()
+	if result := s.round(unlimited, s.withSample); !result.HasDoubt || s.lookups > 2*laterChallengeSize {
+		t.Errorf("after %d lookups, the copy has a doubt: %v", s.lookups, result.HasDoubt)
+	}
+}
+
+// TestChallengeKeys ensures that the keys cover what servers do with numbers, letters and pairs of cells, and include no hash.
+func TestChallengeKeys(t *testing.T) {
+	sample := []SampleTable{{Rows: [][]string{{"b", "Kim", "example.com", "42", "håkan", "555-01", "{SSHA}c2VjcmV0", "$6$c2VjcmV0"}}}}
+	keys := " " + strings.Join(challengeKeys(sample), " ") + " "
+	for _, want := range []string{"bkim@example.com", "kim@example.com", "042", "haakan@example.com", "55501"} {
+		if !strings.Contains(keys, " "+want+" ") {
+			t.Errorf("%s is not among%s", want, keys)
+		}
+	}
+	if strings.Contains(keys, "c2vjcmv0") {
+		t.Errorf("a hash is among%s", keys)
+	}
+}
+
+// TestUpdate_Report ensures that a copy has names from the rows although it has found none, and says how old a volatile answer can be.
+func TestUpdate_Report(t *testing.T) {
+	s := newSite(t, mixedDatabase(), tables()["whole key"])
+	s.overlooked = "source"
+	s.round(unlimited, s.withSample)
+	report := copytable.Open(func(key string) string { return s.stored[key] }).Report()
+	if !strings.Contains(report.Sample, "sales@d0.berlin") || strings.Contains(report.Sample, "first.last") || report.MaxAge == 0 {
+		t.Errorf("got %+v", report)
+	}
+}
+
+// TestUpdate_WholeAddresses ensures that a query which compares only whole addresses needs about one lookup for each that it finds, and
+// still has an answer for every other combination of a local part and a domain.
+func TestUpdate_WholeAddresses(t *testing.T) {
+	s := newSite(t, largeDatabase(11), tables()["itself or in an alias domain"])
+	const found = 1100 + 200
+	if s.round(unlimited); s.lookups > found+300 {
+		t.Errorf("the copy has needed %d lookups", s.lookups)
+	}
+	s.wantAnswers("first.last7@d0.berlin", "first.last7@old-d0.berlin", "first.last7@d5.berlin", "first.last7@old-d10.berlin",
+		"first.last7@far.test", "first.last7")
+
+	s.db["twin"] = append(s.db["twin"], row{"name": "d5.berlin", "base": "D0.Berlin"})
+	s.round(0)
+	s.wantNoAnswer("first.last7@d5.berlin")
+}

@@ -1,0 +1,85 @@
+package queryshape
+
+// This file makes the Plan of an LDAP search, which tells a fallback copy what to read. The plan treats entries like the rows of a table,
+// and attributes like its columns. The members of groups are a second table, which is joined to the first by their DNs:
+//
+//	entries   cn=team   member: uid=ann
+//	members   uid=ann   mail: ann@example.com
+//
+// When the address of that member changes, the join shows that the answer for "team" must be withdrawn.
+
+import (
+	"maps"
+	"slices"
+	"strings"
+)
+
+// maxGroupDepth is the number of levels of nested groups through which a changed member withdraws the answer for a group.
+const maxGroupDepth = 16
+
+// A Directory describes the server and the settings of an LDAP search.
+type Directory struct {
+	Entries string // a name for the table of the entries that the filter may find
+	Members string // one for the entries that a group may refer to; empty without special_result_attribute
+
+	MemberAttributes []string // special_result_attribute
+	FollowsAliases   bool     // the setting "dereference" is not zero
+	Schema           Schema
+}
+
+// PlanLDAP returns the plan for a shape from OfLDAP.
+func (s Shape) PlanLDAP(directory Directory) Plan {
+	entries := Use{Table: directory.Entries, Columns: s.entryColumns(directory), Paths: s.search.paths.paths}
+	plan := Plan{Matching: s.search.Matching, Uses: []Use{entries}}
+	if directory.FollowsAliases {
+		plan.doubt("its search follows aliases")
+	}
+	for _, attribute := range s.search.keyAttributes {
+		plan.doubt(directory.Schema.doubtAbout(attribute))
+	}
+	if s.search.hasDomainInBase {
+		plan.Gate = &Column{Table: directory.Entries, Name: DNValuesColumn}
+	}
+
+	// The server derives a computed attribute from other entries, which the copy does not watch.
+	attributes := slices.Collect(maps.Keys(entries.Columns))
+	plan.IsVolatile = s.search.followsChains || slices.ContainsFunc(attributes, directory.Schema.isComputed)
+
+	if directory.Members != "" {
+		plan.Uses = append(plan.Uses, memberUses(directory, attributes)...)
+		plan.IsVolatile = true // A member may be selected by a URL, or be nested more deeply.
+	}
+	return plan
+}
+
+// entryColumns returns the attributes to read. In a search that returns passwords, any of them may be the secret, whatever its name,
+// unless it is compared with the key.
+func (s Shape) entryColumns(directory Directory) map[string]Role {
+	columns := map[string]Role{DNColumn: Watched}
+	for name, role := range s.search.roles {
+		if role&Name != 0 || !s.HasSecretValues {
+			columns[name] = role
+		}
+	}
+	for _, attribute := range directory.MemberAttributes {
+		columns[strings.ToLower(attribute)] |= Watched
+	}
+	return columns
+}
+
+// memberUses returns a use of the table of members for each level of nesting. Each is joined to the one before it in Plan.Uses.
+func memberUses(directory Directory, attributes []string) []Use {
+	columns := map[string]Role{}
+	for _, name := range attributes {
+		columns[name] = Watched
+	}
+	uses := make([]Use, maxGroupDepth)
+	for depth := range uses {
+		uses[depth] = Use{Table: directory.Members, Columns: columns}
+		for _, attribute := range directory.MemberAttributes {
+			join := Path{Column: DNColumn, Parent: depth, ParentColumn: strings.ToLower(attribute)}
+			uses[depth].Paths = append(uses[depth].Paths, join)
+		}
+	}
+	return uses
+}
