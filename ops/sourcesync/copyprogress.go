@@ -1,5 +1,9 @@
 package sourcesync
 
+// A fallback copy is a raft table with the answers of an SQL or LDAP table. The node that reads the database synchronizes it every few
+// seconds, in a batch. Each batch computes an update, which is a set of edits that builds on the result of the previous one. This file has
+// what the node must remember in between.
+
 import (
 	"sync"
 	"time"
@@ -14,19 +18,20 @@ const maxReported = 2000
 // concurrent use.
 type copyProgress struct {
 	mu       sync.Mutex // guards the fields below
-	reported []string
-	hasNews  bool // a relay has reported keys since the last batch began
+	reported []string   // the keys for which a relay has got another answer from the server than from the copy
+	hasNews  bool       // a relay has reported keys since the last batch began
 
-	digest      packed.Digest // of the entries after the last update; zero if that was not committed
-	replacement *packed.Table // for a new query, while the table still has the answers for the previous one
+	digest      packed.Digest // of the entries after the last update; zero forces a full comparison
+	replacement *packed.Table // the entries for a new query, until they are complete enough to be committed
 
+	// These are for the status.
 	batches      uint64 // that have succeeded
 	oldestAnswer time.Time
 	totalBusy    time.Duration
 }
 
-// report makes the next batch ask for some keys. It returns the number of batches so far.
-func (c *copyProgress) report(keys []string) (batches uint64) {
+// queueKeys makes the next batch look up some keys. It returns the number of batches so far, by which a relay can tell when that is done.
+func (c *copyProgress) queueKeys(keys []string) (batches uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.reported = append(c.reported, keys[:min(len(keys), maxReported-len(c.reported))]...)
@@ -55,8 +60,8 @@ func (c *copyProgress) takeReported() []string {
 	return keys
 }
 
-// isResult reports whether some entries, which may be nil, are those of the last update.
-func (c *copyProgress) isResult(entries *packed.Table) bool {
+// matchesLastUpdate reports whether some entries, which may be nil, are those of the last update.
+func (c *copyProgress) matchesLastUpdate(entries *packed.Table) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return entries != nil && entries.Digest() == c.digest
@@ -68,9 +73,10 @@ func (c *copyProgress) recordUpdate(entries *packed.Table) {
 	c.digest = entries.Digest()
 }
 
-// discardUpdate makes the next batch update the copy, and ask for the keys that this one has taken.
+// discardUpdate is for a batch that has not committed its update. It puts back the keys which that batch has taken, and clears the digest,
+// so that no entries match it, and the next batch computes the update again.
 func (c *copyProgress) discardUpdate(reported []string) {
-	c.report(reported)
+	c.queueKeys(reported)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.digest = packed.Digest{}
@@ -84,8 +90,8 @@ func (c *copyProgress) recordBatch(oldestAnswer time.Time, busy time.Duration) {
 	c.totalBusy += busy
 }
 
-// addProgress completes the progress of the copy's source.
-func (c *copyProgress) addProgress(p *progress) {
+// fillProgress sets the fields of the status that only a fallback copy has.
+func (c *copyProgress) fillProgress(p *progress) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	p.OldestAnswer = c.oldestAnswer

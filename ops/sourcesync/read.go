@@ -90,7 +90,7 @@ func (b *batch) roundTable(ctx context.Context, t *tableSync) source.RoundTable 
 	t.reported = t.src.copyProgress.takeReported()
 	table.Reported = t.reported
 	base := b.entriesBeforeUpdate(t)
-	table.IsEdited = !t.src.copyProgress.isResult(base)
+	table.IsEdited = !t.src.copyProgress.matchesLastUpdate(base)
 	if base != nil {
 		table.Stored = base
 	}

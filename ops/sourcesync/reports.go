@@ -58,7 +58,7 @@ func (c *Coordinator) takeReport(report fallbackReport) answer {
 	if src == nil {
 		return answer{}
 	}
-	syncs := src.copyProgress.report(report.Keys)
+	syncs := src.copyProgress.queueKeys(report.Keys)
 	if len(report.Keys) > 0 {
 		src.copyProgress.noteNews()
 	}

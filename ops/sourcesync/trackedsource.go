@@ -190,7 +190,7 @@ func (o *trackedSource) recordSyncLocked(began syncStart, result tables.ImportRe
 	if began.at.After(o.progress.Read) {
 		o.progress.Read = began.at
 		o.progress.Entries = result.Imported()
-		o.copyProgress.addProgress(&o.progress)
+		o.copyProgress.fillProgress(&o.progress)
 	}
 }
 

@@ -22,11 +22,17 @@ func (u *update) noteLaterRows(tables map[string]*Rows) {
 }
 
 // haveRowsChangedFor reports whether the rows that can affect a key differ between the job and the latest lookup.
+//
+// Two kinds of row can affect ann@example.com: those that contain one of its words, which are "ann" and "example.com", and the common rows,
+// which contain no key and may affect all. A rowIndex has a digest of the rows for each word, and one of the common rows. The probe of a key
+// combines the digests that apply to it, and the copy stores each answer under its probe. So it is enough to compare the two probes.
 func (u *update) haveRowsChangedFor(key string) bool {
 	if u.laterRows == nil {
 		return false
 	}
 	laterRule := *u.rule
 	u.laterRows.applyTo(&laterRule)
-	return laterRule.ProbeFor(key, u.laterRows.words) != u.rule.ProbeFor(key, u.words)
+	probeInJob := u.rule.ProbeFor(key, u.words)
+	laterProbe := laterRule.ProbeFor(key, u.laterRows.words)
+	return laterProbe != probeInJob
 }

@@ -8,6 +8,9 @@ package ldap
 //
 // the first list has the entries with one of the key attributes, here mail and mailAlias. The second has the entries that can add a value
 // to a group. cells.go turns an entry into a row.
+//
+// The reader reads each table once for all copies that name it. So the name of a list spells out all that selects its entries, and two
+// copies share a list only if they select the same.
 
 import (
 	"context"
@@ -33,7 +36,7 @@ const keysAreHidden = "bind_dn may search for names that it may not read"
 // A rowFunc takes the cells of one entry, each with the index of its column.
 type rowFunc = func(cells iter.Seq2[int, []byte]) error
 
-// Plan implements conn.TableReader. The name of a list has all that selects its entries, so two copies share it only if they select the same.
+// Plan implements conn.TableReader.
 func (r *reader) Plan(ctx context.Context, shape queryshape.Shape) (queryshape.Plan, error) {
 	stop := r.closeOnCancel(ctx)
 	defer stop()
@@ -44,16 +47,25 @@ func (r *reader) Plan(ctx context.Context, shape queryshape.Shape) (queryshape.P
 
 	all := r.allEntries(shape)
 	attributes := resultAttributesOf(r.file)
+	entryListName := fmt.Sprint(all.base, all.scope, all.filter, keyAttributes(shape), r.file.Get("dereference"))
 	directory := queryshape.Directory{
-		Entries:          fmt.Sprint(all.base, all.scope, all.filter, keyAttributes(shape), r.file.Get("dereference")),
+		Entries:          entryListName,
 		MemberAttributes: attributes.special,
 		FollowsAliases:   dereferenceOf(r.file) != goldap.NeverDerefAliases,
 		Schema:           schema,
 	}
 	if len(attributes.special) > 0 {
-		directory.Members = fmt.Sprint(membersPrefix, all.base, attributes.all())
+		directory.Members = memberListName(all.base, attributes)
 	}
 	return shape.PlanLDAP(directory), nil
+}
+
+func memberListName(base string, attributes resultAttributes) string {
+	return fmt.Sprint(membersPrefix, base, attributes.all())
+}
+
+func isMemberList(table conn.ServerTable) bool {
+	return strings.HasPrefix(table.Name, membersPrefix)
 }
 
 // HasPatterns implements conn.TableReader. The patterns of a filter are in its own text, and never in the entries.
@@ -65,7 +77,8 @@ func (r *reader) HasPatterns(context.Context, copyfill.Query, map[string]*copyfi
 func keyAttributes(shape queryshape.Shape) []string {
 	var names []string
 	for _, name := range slices.Sorted(maps.Keys(shape.Columns)) {
-		if shape.Columns[name]&queryshape.Name != 0 && name != queryshape.DNValuesColumn {
+		mayHoldKey := shape.Columns[name]&queryshape.Name != 0 // A column has a set of roles in the query.
+		if mayHoldKey && name != queryshape.DNValuesColumn {
 			names = append(names, name)
 		}
 	}
@@ -103,7 +116,7 @@ func (r *reader) ReadRows(ctx context.Context, table conn.ServerTable, add rowFu
 	query.attributes = append(query.attributes, "objectClass") // An empty list would ask for all attributes.
 
 	layout := newEntryLayout(table.Columns)
-	if strings.HasPrefix(table.Name, membersPrefix) {
+	if isMemberList(table) {
 		return "", r.readMembers(query, layout, add)
 	}
 	return r.readKeyedEntries(query, layout, keyAttributes(table.Shape), add)
@@ -141,6 +154,7 @@ func (r *reader) typesOf(all search, attribute string) (types []string, isHidden
 	query := all.and(prefixFilter(attribute, ""))
 	query.attributes = []string{attribute}
 	query.sizeLimit = 1
+	// Only types that were found are remembered. An attribute that is hidden or unused is asked about again, because that may change.
 	cacheKey := fmt.Sprint(query)
 	if known := r.session.returnedTypes[cacheKey]; known != nil {
 		return known, false, nil

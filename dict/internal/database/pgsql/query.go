@@ -1,20 +1,19 @@
 package pgsql
 
-// This file implements sqltable.Querier.
+// This file implements sqltable.Querier, and chooses the client encoding of each query. A lookup uses the one that Postfix would, so that the
+// same keys fail. A query for all rows must not fail for a single one, so it uses:
 //
-// Several tables are read in one transaction, and an error aborts a transaction. So the session then returns to its last savepoint. A new
-// savepoint follows each table that has been read, because returning to one releases the locks that were taken after it. Without those
-// locks, a TRUNCATE could empty a table between the listing of its rows and the lookups.
+//	SQL_ASCII                 if that is the server's, which then converts nothing
+//	the setting "encoding"    for a dump, if the table's file has that setting, and until a row turns out not to fit it
+//	UTF8                      otherwise
 
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
-	"github.com/jackc/pgx/v5/pgproto3"
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"postraft/dict/internal/database"
@@ -23,24 +22,7 @@ import (
 	"postraft/dict/internal/database/sqltable"
 )
 
-const (
-	setSavepoint      = "SAVEPOINT postraft"
-	returnToSavepoint = "ROLLBACK TO postraft"
-)
-
-// These are the states of a session that pgconn.PgConn.TxStatus reports.
-const (
-	outsideTransaction  = 'I'
-	inTransaction       = 'T'
-	inFailedTransaction = 'E'
-)
-
-var errEndsTransaction = errors.New("the query ends the transaction")
-
-// A resultFunc reads the result of one statement. The caller skips the rows that it leaves.
-type resultFunc func(result *pgconn.ResultReader) error
-
-// Rows implements sqltable.Querier. It ignores the file's encoding. One row that this cannot represent would fail the whole table, whereas
+// Rows implements sqltable.Querier. It ignores the setting "encoding". One row that does not fit it would fail the whole table, whereas
 // for Postfix only that key fails.
 func (s *session) Rows(ctx context.Context, query string, take sqltable.RowFunc) error {
 	err := s.runInSnapshot(ctx, s.encodingForAllRows(defaultEncoding), withSavepoint(query), func(result *pgconn.ResultReader) error {
@@ -111,20 +93,21 @@ func (s *session) Dump(ctx context.Context, work conn.Work, query string, take s
 	if queryshape.MayChangeSession(query, queryshape.PostgreSQL) {
 		s.mayHaveState = true
 	}
-	encoding := defaultEncoding
-	if work.File.Get("encoding") != "" {
-		encoding = s.loginEncoding
+	hasEncodingSetting := work.File.Get("encoding") != ""
+	encoding := s.encodingForAllRows(defaultEncoding)
+	if hasEncodingSetting {
+		encoding = s.encodingForAllRows(s.loginEncoding)
 	}
 	var err error
 	if s.transaction.Access == conn.Unrestricted {
-		err = s.runUnrestricted(ctx, s.encodingForAllRows(encoding), query, readEntries)
+		err = s.runUnrestricted(ctx, encoding, query, readEntries)
 	} else {
-		err = s.runInSnapshot(ctx, s.encodingForAllRows(encoding), withSavepoint(query), readEntries)
+		err = s.runInSnapshot(ctx, encoding, withSavepoint(query), readEntries)
 	}
 
 	switch {
-	case stateOf(err) == untranslatableCharacter && work.File.Get("encoding") != "":
-		// Postfix fails only for the key of the offending row, whereas the whole dump has failed here.
+	case stateOf(err) == untranslatableCharacter && hasEncodingSetting:
+		// Postfix fails only for the key of the offending row, whereas the whole dump has failed here. So the caller repeats it in UTF8.
 		work.Notes.NoticeIgnored("it cannot represent a character in one of the rows, so all rows are read as UTF8", "encoding")
 		return &conn.RepeatError{File: work.File.With("encoding", ""), Cause: err}
 	case err == nil && !hasEntries:
@@ -140,83 +123,4 @@ func (s *session) encodingForAllRows(wanted string) string {
 		return "SQL_ASCII"
 	}
 	return wanted
-}
-
-func setEncoding(encoding string) string {
-	return "SET LOCAL client_encoding = " + sqltable.QuoteWords(encoding)
-}
-
-// withSavepoint returns a query after which the session keeps its locks, whatever fails later. The line break ends a comment.
-func withSavepoint(query string) string {
-	return query + "\n; " + setSavepoint
-}
-
-// runInSnapshot runs a query with a client encoding in the read-only transaction. It closes the session if that transaction is lost.
-func (s *session) runInSnapshot(ctx context.Context, encoding, query string, read resultFunc) error {
-	var err error
-	if !strings.EqualFold(s.client.ParameterStatus("client_encoding"), encoding) {
-		// This needs a message of its own, because the server decodes a whole message before it runs the first statement.
-		err = s.exec(ctx, setEncoding(encoding))
-	}
-	if err == nil {
-		err = s.run(ctx, query, read)
-	}
-
-	if s.client.TxStatus() == inFailedTransaction {
-		_ = s.exec(ctx, returnToSavepoint) // If this fails too, the session is closed below.
-	}
-	if s.client.TxStatus() != inTransaction {
-		s.Close()
-		if err == nil {
-			return errEndsTransaction
-		}
-	}
-	return err
-}
-
-// runUnrestricted runs a query in a transaction of its own. The rollback keeps its settings and temporary tables from the next reading.
-func (s *session) runUnrestricted(ctx context.Context, encoding, query string, read resultFunc) error {
-	begin := "BEGIN; " + s.setAllLimits() + setEncoding(encoding)
-	err := s.run(ctx, begin+";\n"+query+"\n; ROLLBACK", read)
-	if s.client.TxStatus() == inFailedTransaction {
-		// The server has skipped the statements after the error. If this fails too, End closes the session.
-		_ = s.exec(ctx, "ROLLBACK")
-	}
-	return err
-}
-
-// run sends some statements, and passes the result of each to read.
-func (s *session) run(ctx context.Context, statements string, read resultFunc) error {
-	ctx, abort := context.WithCancel(ctx)
-	defer abort()
-	results := s.client.Exec(ctx, statements)
-	for results.NextResult() {
-		result := results.ResultReader()
-		if err := read(result); err != nil {
-			abort() // Close would otherwise read the rest of the result, which may have no end.
-			results.Close()
-			return err
-		}
-		if _, err := result.Close(); err != nil {
-			break // Close returns the same error, once it has made the connection usable again.
-		}
-	}
-
-	err := results.Close()
-	if _, isTooLarge := errors.AsType[*pgproto3.ExceededMaxBodyLenErr](err); isTooLarge {
-		return conn.ErrRowTooLarge
-	}
-	if stateOf(err) == readOnlyTransaction {
-		return fmt.Errorf("%w: %w", database.ErrWrites, err)
-	}
-	return err
-}
-
-func readRows(result *pgconn.ResultReader, take sqltable.RowFunc) error {
-	for result.NextRow() {
-		if err := take(result.Values()); err != nil {
-			return err
-		}
-	}
-	return nil
 }

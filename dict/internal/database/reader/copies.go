@@ -2,6 +2,9 @@ package reader
 
 // A fallback copy has the server's answers to one of Postfix's queries. The snapshot of a round has shown which copies are outdated
 // (outdated.go). This file lets package copyfill compute their edits, and shares the round's budget for lookups among them.
+//
+// Most copies take their keys from the rows of their own query. One whose keys cannot be told from those, for example because of a pattern,
+// instead looks up the site names: the users and domains in all tables of the database.
 
 import (
 	"cmp"
@@ -32,14 +35,15 @@ func (a *attempt) updateCopies(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		budget.chargeFor(share)
+		budget.chargeFor(share) // The update has recorded in its share what it has spent.
 	}
 
 	for _, t := range workingTasks(a.copies) {
-		known := a.history.copyOf(t)
-		t.outcome.OldestAnswer = known.renewal.oldestAnswer()
+		past := a.history.copyOf(t)
+		t.outcome.OldestAnswer = past.renewal.oldestAnswer()
 		if t.hasAllRows {
-			known.seenChanges = a.history.changes
+			// The large tables have been read after all changes so far, so those need not cause another reading.
+			past.seenChanges = a.history.changes
 		}
 	}
 	return nil
@@ -54,31 +58,31 @@ func (a *attempt) updateCopy(ctx context.Context, t *task, siteNames func() *cop
 	if err != nil {
 		return err
 	}
-	known := a.history.copyOf(t)
+	past := a.history.copyOf(t)
 	job := copyfill.Job{
 		Query:     t.query,
 		Server:    server,
 		Stored:    t.Stored,
 		Tables:    a.snapshotRows(),
-		RowsDoubt: t.whyKeysHidden,
+		RowsDoubt: t.whyKeysHidden, // With this, the copy answers only the keys that it has looked up.
 		Reported:  t.Reported,
-		Sample:    known.sample,
-		Challenge: known.challenge,
+		Sample:    past.sample,
+		Challenge: past.challenge,
 		Memory:    t.Memory,
 		Names:     siteNames,
 	}
-	job.RenewFrom, job.RenewSpan = known.renewal.due(a.request.Effort)
+	job.RenewFrom, job.RenewSpan = past.renewal.due(a.request.Effort)
 	result, err := copyfill.Update(job)
 	if err != nil {
 		return err
 	}
 
-	known.isCurrent = true
-	known.usesSiteNames = result.UsesSiteNames
-	known.pending = result.Pending
-	known.challenge = result.Challenge
-	known.inputChecksum = a.inputChecksum(t) // This depends on usesSiteNames.
-	known.renewal.record(job, result)
+	past.isCurrent = true
+	past.usesSiteNames = result.UsesSiteNames
+	past.pending = result.Pending
+	past.challenge = result.Challenge
+	past.inputChecksum = a.inputChecksum(t) // This depends on usesSiteNames.
+	past.renewal.record(job, result)
 	t.outcome.Update = &result
 	return nil
 }

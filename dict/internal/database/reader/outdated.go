@@ -8,20 +8,16 @@ package reader
 //  3. Otherwise the large tables are read too.
 //  4. A copy is outdated if the checksum of its tables differs from that of its last update, or if it has lookups left to make.
 //
-// All this happens within the round's snapshot.
+// All this happens within the round's snapshot. What the earlier rounds have found out about a copy is in its copyHistory.
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"time"
 
 	"github.com/zeebo/xxh3"
-
-	"postraft/dict/internal/database/conn"
-	"postraft/dict/internal/database/queryshape"
 )
 
 const (
@@ -33,11 +29,11 @@ const (
 	//
 	//	a reading takes   pause
 	//	10 ms             4 s     idleCostFactor times as long
-	//	1 s               30 s    maxLargePause
+	//	1 s               30 s    usualLargePause
 	//	3 s               60 s    minCostFactor times as long
-	idleCostFactor = 400
-	minCostFactor  = 20
-	maxLargePause  = 30 * time.Second
+	idleCostFactor  = 400
+	minCostFactor   = 20
+	usualLargePause = 30 * time.Second
 )
 
 // examineCopies takes the four steps, and sets isOutdated. It returns an error only if the connection is lost.
@@ -81,47 +77,7 @@ func (a *attempt) examineCopies(ctx context.Context) error {
 }
 
 func largeTablePause(readTime time.Duration) time.Duration {
-	return min(idleCostFactor*readTime, max(maxLargePause, minCostFactor*readTime))
-}
-
-// loadPlan gives the query of a copy its plan. A new plan needs the server's catalog, so the previous one is reused most of the time.
-func (a *attempt) loadPlan(ctx context.Context, t *task) error {
-	t.query = *t.Query
-	known := a.history.copyOf(t)
-	if known.plan != nil && !known.renewal.isDue() && a.request.Effort != OnRequest {
-		t.query.Plan = *known.plan
-		return nil
-	}
-
-	// Several copies share one reading of a table, which a wrong query could make fail for all. So the query is tried first.
-	table := a.connection.Table(t.work(a.connection))
-	err := a.query(ctx, func(ctx context.Context) error {
-		return tryLookup(ctx, table, t.Table)
-	})
-	if err != nil {
-		return err
-	}
-
-	var plan queryshape.Plan
-	err = a.query(ctx, func(ctx context.Context) (err error) {
-		plan, err = table.Plan(ctx, t.query.Shape)
-		return err
-	})
-	if err != nil {
-		return fmt.Errorf("list the columns: %w", err)
-	}
-	known.plan = &plan
-	t.query.Plan = plan
-	return nil
-}
-
-// tryLookup runs the query of a copy for an invented key, to find out whether it works.
-func tryLookup(ctx context.Context, reader conn.TableReader, table Table) error {
-	_, err := reader.Values(ctx, table.Query.Shape, table.Query.KeyForServerTest())
-	if errors.Is(err, conn.ErrKeyFails) {
-		return nil
-	}
-	return err
+	return min(idleCostFactor*readTime, max(usualLargePause, minCostFactor*readTime))
 }
 
 // mayBeOutdated decides step 2. It reports whether a copy needs the large tables to be read.
@@ -129,6 +85,7 @@ func (a *attempt) mayBeOutdated(t *task) bool {
 	known := a.history.copyOf(t)
 	isRequested := a.request.Effort != WhatIsDue // Each greater effort includes the large tables.
 	isDue := !time.Now().Before(known.recheckAt)
+	// A change of any small table or source suggests that a panel is at work, and that the large tables have changed too.
 	hasSeenAllChanges := known.seenChanges == a.history.changes
 	return isRequested || isDue || !hasSeenAllChanges || a.hasLookupsDue(t)
 }
@@ -137,9 +94,10 @@ func (a *attempt) mayBeOutdated(t *task) bool {
 func (a *attempt) hasLookupsDue(t *task) bool {
 	known := a.history.copyOf(t)
 	isRequested := a.request.Effort == OnRequest
-	mayBeWrong := t.IsEdited || len(t.Reported) > 0
-	isIncomplete := !known.isCurrent || known.pending > 0
-	return isRequested || mayBeWrong || isIncomplete || known.renewal.isDue()
+	mayBeWrong := t.IsEdited || len(t.Reported) > 0       // A relay has withheld an answer, or has got another one from the server.
+	isIncomplete := !known.isCurrent || known.pending > 0 // The last update was discarded, or has left lookups for later.
+	hasOldAnswers := known.renewal.isDue()                // An answer may depend on more than rows, so each is asked again from time to time.
+	return isRequested || mayBeWrong || isIncomplete || hasOldAnswers
 }
 
 // inputChecksum returns a checksum of everything from which the update of a copy chooses its keys. All tables must have been read.
@@ -151,6 +109,8 @@ func (a *attempt) inputChecksum(t *task) uint64 {
 	if !a.history.copyOf(t).usesSiteNames {
 		return sum
 	}
+
+	// The last update has also taken addresses from the other tables of the database, as a query with a pattern needs.
 	for _, rows := range a.rows {
 		sum += rows.snapshot.Checksum()
 	}
@@ -158,25 +118,4 @@ func (a *attempt) inputChecksum(t *task) uint64 {
 		sum += source.checksum
 	}
 	return sum
-}
-
-// findHiddenKeys sets whyKeysHidden if the server may find a key that occurs in no row that was read. That is so if a row has a pattern, or
-// if the account cannot see all rows. The copy then answers only for the keys that it has looked up.
-func (a *attempt) findHiddenKeys(ctx context.Context, t *task) error {
-	for _, use := range t.query.Plan.Uses {
-		if why := a.rows[use.Table].whyHidden; why != "" {
-			t.whyKeysHidden = why
-			return nil
-		}
-	}
-	if len(t.query.Plan.Patterns) == 0 {
-		return nil
-	}
-	return a.query(ctx, func(ctx context.Context) error {
-		hasPatterns, err := a.connection.Table(t.work(a.connection)).HasPatterns(ctx, t.query, a.snapshotRows())
-		if hasPatterns {
-			t.whyKeysHidden = queryshape.PatternDoubt
-		}
-		return err
-	})
 }

@@ -6,15 +6,11 @@ import (
 	"iter"
 	"slices"
 	"strings"
-	"time"
 
 	"postraft/dict/internal/database/conn"
 	"postraft/dict/internal/database/copyfill"
 	"postraft/dict/internal/database/queryshape"
 )
-
-// drainTime is how long the rest of a result is skipped after an error, in order to keep the connection.
-const drainTime = time.Second
 
 // A Reader implements conn.TableReader for an SQL table. All fields are required.
 type Reader struct {
@@ -52,7 +48,8 @@ func (r *Reader) ReadRows(ctx context.Context, table conn.ServerTable, add func(
 	return "", err
 }
 
-// HasPatterns implements conn.TableReader.
+// HasPatterns implements conn.TableReader. In a query such as SELECT goto FROM alias WHERE '%s' REGEXP address AND is_regexp = 1, a row is
+// a pattern, which matches keys that occur in no row. Most sites with that query have no such row, and their copy can then be complete.
 func (r *Reader) HasPatterns(ctx context.Context, query copyfill.Query, tables map[string]*copyfill.Rows) (bool, error) {
 	for _, pattern := range query.Plan.Patterns {
 		canMatch, err := r.canMatch(ctx, pattern, tables)
@@ -63,7 +60,8 @@ func (r *Reader) HasPatterns(ctx context.Context, query copyfill.Query, tables m
 	return false, nil
 }
 
-// canMatch reports whether a condition such as '%s' REGEXP destination can find a row for some key.
+// canMatch reports whether the condition with a pattern can find a row for some key. Its RowQuery selects the rows that meet the other
+// conditions, such as is_regexp = 1. If there is no such query, any value in the pattern's column counts.
 func (r *Reader) canMatch(ctx context.Context, pattern queryshape.Pattern, tables map[string]*copyfill.Rows) (bool, error) {
 	if pattern.RowQuery == "" {
 		return tables[pattern.Column.Table].HasValueIn(pattern.Column.Name), nil
@@ -73,42 +71,4 @@ func (r *Reader) canMatch(ctx context.Context, pattern queryshape.Pattern, table
 		return true, nil // The pattern has kept the query from some row for which its other conditions fail.
 	}
 	return len(values) > 0, err
-}
-
-func (r *Reader) dump(ctx context.Context, query string, take RowFunc) error {
-	return r.receive(take, func(take RowFunc) error {
-		return r.Querier.Dump(ctx, r.Work, query, take)
-	})
-}
-
-func (r *Reader) rows(ctx context.Context, query string, take RowFunc) error {
-	return r.receive(take, func(take RowFunc) error {
-		return r.Querier.Rows(ctx, query, take)
-	})
-}
-
-// receive passes the rows of a statement to take, and counts them. If take fails, it skips the remaining rows for drainTime. Only a longer
-// result makes the Querier see the error, and give up its session.
-func (r *Reader) receive(take RowFunc, run func(RowFunc) error) error {
-	defer r.Work.Received.Add(1)
-	var takeErr error
-	var failedAt time.Time
-	err := run(func(row [][]byte) error {
-		r.Work.Received.Add(1)
-		if takeErr == nil {
-			takeErr = take(row)
-			if takeErr != nil {
-				failedAt = time.Now()
-			}
-			return nil
-		}
-		if time.Since(failedAt) > drainTime {
-			return takeErr
-		}
-		return nil
-	})
-	if takeErr != nil {
-		return takeErr
-	}
-	return err
 }
