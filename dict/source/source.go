@@ -39,6 +39,9 @@ var (
 	// ErrWrites means that Postfix's query, or one that is derived from it, has tried to change the database.
 	ErrWrites = database.ErrWrites
 
+	// ErrUnsafeEdit means that an edit of Postfix's file would let its author use the agent's rights.
+	ErrUnsafeEdit = database.ErrUnsafeEdit
+
 	// ErrTooSlow means that a query has exceeded Round.StatementLimit.
 	ErrTooSlow = database.ErrTooSlow
 )

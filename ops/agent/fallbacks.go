@@ -65,6 +65,7 @@ const dependencyTimeout = time.Second
 func (a *agent) addDependencies(status *api.Status) {
 	ctx, cancel := context.WithTimeout(context.Background(), dependencyTimeout)
 	defer cancel()
+	status.Notes = append(status.Notes, a.noConfirmationNotes()...)
 	for _, instance := range a.instancesInUse(ctx) {
 		dependencies, subject := a.dependenciesOf(instance, status.Fallbacks)
 		a.rehearser.AddTo(dependencies, subject)

@@ -46,6 +46,25 @@ func (a *agent) confirmedSources() map[string]source.Source {
 	return sources
 }
 
+// noConfirmationNotes returns a note if the setting no_confirmation names tables that have no original, which is usually a typing error.
+func (a *agent) noConfirmationNotes() []string {
+	settings := a.tableJobs.currentSettings()
+	var unknown []string
+	for _, table := range settings.unconfirmed {
+		isMigrated := slices.ContainsFunc(settings.migratedSources, func(listed sourcesync.Table) bool {
+			return listed.Table == table && listed.Source.IsServer()
+		})
+		if table != allTables && !isMigrated {
+			unknown = append(unknown, table)
+		}
+	}
+	if len(unknown) == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("no_confirmation has no effect for %s, because no such raft table replaces an SQL or LDAP table on this relay; "+
+		"for the names, run: postraft source list", strings.Join(unknown, ", "))}
+}
+
 // saveOriginals leaves the originals in the run directory, for a front end on standby.
 func (a *agent) saveOriginals() {
 	failure := task.Failure{Setting: "run_dir", Effect: "new entries on SQL and LDAP servers are not found while the agent is down"}

@@ -292,6 +292,8 @@ func TestWelcome_Relay(t *testing.T) {
 		relay.configure("no_confirmation = " + settings + "\n")
 		relay.wantOutcome(want, address)
 	}
+	relay.configure("no_confirmation = boxes, boxen\n")
+	clitest.Has(t, relay.agent.Must("", "status"), "no_confirmation has no effect for boxen, because")
 	relay.configure("")
 
 	// Version 1.5 has not approved the originals.

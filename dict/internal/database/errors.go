@@ -16,6 +16,9 @@ var (
 
 	// ErrWrites means that a query has tried to change the database, which only a query that was written for postraft may do.
 	ErrWrites = errors.New("its query writes to the database, and postraft only reads")
+
+	// ErrUnsafeEdit means that an edit of Postfix's file would let its author use the agent's rights. Only the operator can make it.
+	ErrUnsafeEdit = errors.New("the edit needs the operator's consent")
 )
 
 // These errors may pass.

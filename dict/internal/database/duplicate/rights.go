@@ -16,6 +16,7 @@ import (
 	"fmt"
 	"slices"
 
+	"postraft/dict/internal/database"
 	"postraft/dict/internal/database/settings"
 	"postraft/dict/maincf"
 )
@@ -27,8 +28,9 @@ func (p Pair) checkRights(e edit) error {
 	}
 	for _, name := range e.names {
 		if why := p.whyUnsafe(e, name); why != "" {
-			return fmt.Errorf("other users than root can change %s, and its new %s %s; if that is intended, put the same setting into %s",
+			err := fmt.Errorf("other users than root can change %s, and its new %s %s; if that is intended, put the same setting into %s",
 				p.Original, name, why, p.Duplicate)
+			return database.WithKind(database.ErrUnsafeEdit, err)
 		}
 	}
 	return nil

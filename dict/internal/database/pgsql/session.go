@@ -74,7 +74,10 @@ func (s *session) prepare(ctx context.Context) error {
 			s.setLimits += statement
 			continue
 		}
-		// The server has skipped the ROLLBACK after the error. If the connection has failed instead, this reports it.
+		if s.client.IsClosed() {
+			return err // PgBouncer tells only now that it cannot reach its server.
+		}
+		// The server has skipped the ROLLBACK after the error.
 		if err := s.exec(ctx, "ROLLBACK"); err != nil {
 			return err
 		}

@@ -38,6 +38,9 @@ func Retry(ctx context.Context, limit time.Duration, try func() error) error {
 	}
 }
 
+// controlTimeout limits postfix(1), which waits without end if the service that takes its log lines hangs.
+const controlTimeout = 2 * time.Minute
+
 // A Master is the master(8) of one Postfix instance.
 type Master struct {
 	ConfigDir string
@@ -50,7 +53,12 @@ func (m Master) pidFile() string {
 
 // control runs postfix(1). On an overloaded host, the output of a successful run may not be read in time, but nothing needs it.
 func (m Master) control(ctx context.Context, verb string) (stderr string, err error) {
-	stderr, err = postcmd.RunPostfix(ctx, m.ConfigDir, "postfix", nil, nil, verb)
+	limited, cancel := context.WithTimeout(ctx, controlTimeout)
+	defer cancel()
+	stderr, err = postcmd.RunPostfix(limited, m.ConfigDir, "postfix", nil, nil, verb)
+	if err != nil && limited.Err() != nil && ctx.Err() == nil {
+		return stderr, fmt.Errorf("postfix %s has not ended within %v; restart Postfix, and repeat this command", verb, controlTimeout)
+	}
 	if errors.Is(err, exec.ErrWaitDelay) {
 		return stderr, nil
 	}

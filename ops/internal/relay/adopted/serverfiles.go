@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"postraft/dict/source"
 	"postraft/ops/internal/relay/dbsettings"
 )
 
@@ -46,6 +47,11 @@ func (m *Monitor) serverFileFinding(failures []dbsettings.Failure, configDir str
 	}
 	if len(failures) == 1 {
 		f.Table = failures[0].Table
+	}
+	if errors.Is(failures[0].Err, source.ErrUnsafeEdit) {
+		f.Details = fmt.Sprintf("the agent has refused the edit: %v", failures[0].Err)
+		f.Advice = "otherwise undo the edit"
+		return f // A repair would refuse it again.
 	}
 	if errors.Is(failures[0].Err, dbsettings.ErrUnreadable) {
 		f.Advice = "let the agent's group read the file, or wait until Postfix handles a message"

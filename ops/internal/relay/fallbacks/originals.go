@@ -4,6 +4,7 @@ package fallbacks
 // source, as mysql:/etc/postfix/alias.cf is replaced with raft:alias. The proxymap server confirms each miss of the raft table with it.
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -15,6 +16,10 @@ import (
 
 // failureWarningDelay is how long an original may fail before the status has a warning.
 const failureWarningDelay = 5 * time.Second
+
+// unconfirmedReason says why a table is stale. Postfix's own clients avoid a host that has failed, even if it is back.
+const unconfirmedReason = "its original %s does not answer on this relay; see the mail log; " +
+	"once the server is back, Postfix needs a minute, or postfix reload"
 
 // Originals implements proxy.Confirmer.
 func (k *Keeper) Originals() fallback.Originals {
@@ -90,7 +95,7 @@ func (k *Keeper) WithUnconfirmed(stale []api.StaleTable) []api.StaleTable {
 		}
 		all = append(all, api.StaleTable{
 			Table:     table,
-			Reason:    "its original " + k.Originals()[table].Name + " does not answer on this relay; see the mail log",
+			Reason:    fmt.Sprintf(unconfirmedReason, k.Originals()[table].Name),
 			Since:     failingSince.UTC(),
 			Transient: time.Since(failingSince) < failureWarningDelay,
 		})
