@@ -10,6 +10,7 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/api"
+	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/internal/relay/site"
 	"postraft/ops/internal/service/people"
@@ -53,12 +54,22 @@ func (s *Session) outlookOf(ctx context.Context, result Result, intent people.In
 	ctx, cancel := context.WithTimeout(ctx, site.WithinDeadline(ctx, peopleTimeout))
 	defer cancel()
 	var outlook people.Outlook
+	var granted []string
 	err := s.WithPeople(ctx, func(directory *people.Directory) error {
+		granted = directory.Granted
 		// The thorough search is too slow for each saved entry, but worth it when a person's whole mail moves.
 		directory.TriesOnlyListedAliases = len(intent.Diverted) == 0
 		outlook = directory.Outlook(ctx, draft, intent)
 		return nil
 	})
+	if err == nil && affectsMail && len(granted) > 0 {
+		// The caller's own traces end at the border of their domains.
+		err = s.service.Session(auth.Operator()).WithPeople(ctx, func(directory *people.Directory) error {
+			directory.TriesOnlyListedAliases = true
+			outlook.Surprises = append(outlook.Surprises, directory.UnprotectedTwins(ctx, draft, intent, granted)...)
+			return ctx.Err()
+		})
+	}
 	outlook.IsPartial = affectsMail && (outlook.IsPartial || err != nil)
 	return outlook
 }

@@ -71,7 +71,7 @@ func questions() []question {
 		{
 			caution:  api.SharesMail,
 			field:    "shares",
-			title:    "Somebody also gains the mail for other addresses",
+			title:    "Somebody gains mail that may not be meant for them",
 			confirm:  "They may read this mail",
 			describe: byEffect(wording.Gain),
 		},
@@ -95,6 +95,15 @@ func questions() []question {
 			title:    "Strangers could get around a protection",
 			confirm:  "Give up this protection",
 			describe: byEffect(wording.LostProtection),
+		},
+		{
+			caution: people.UnprotectedElsewhere,
+			field:   "protection_elsewhere",
+			title:   "Strangers could get around a protection, and only your mail administrator can prevent that",
+			confirm: "Give up this protection",
+			describe: func(s people.Surprise) string {
+				return "Anybody could reach " + wording.Addressee(s.Effect) + " under the same name in a domain that is not yours."
+			},
 		},
 		{
 			caution:  api.LeavesSite,

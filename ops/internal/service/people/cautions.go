@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"postraft/dict"
 	"postraft/ops/api"
 	"postraft/ops/route"
 )
@@ -194,7 +195,7 @@ func (r *cautionReview) cautionForShift(effect api.Effect) api.Caution {
 		return api.LeavesSite
 	case r.intent.Undo != NoUndo:
 		return ""
-	case r.sharesMail(effect), r.passesStandIn(effect):
+	case r.sharesMail(effect), r.reachesStandIn(effect), r.joinsPerson(effect):
 		return api.SharesMail
 	case r.endsAddress(effect):
 		return EndsAddress
@@ -257,6 +258,27 @@ func (r *cautionReview) sharesMail(effect api.Effect) bool {
 	}
 	isStranger := func(gainer string) bool { return !r.isEntitled(gainer, address) }
 	return slices.ContainsFunc(newRecipientsOf(effect), isStranger) && !r.isExpectedToFollow(address)
+}
+
+// reachesStandIn reports whether somebody gains mail only through a temporary forward that is not part of the change. For example, Gina
+// joins payroll@ during her holiday, and so her stand-in gets that list.
+func (r *cautionReview) reachesStandIn(effect api.Effect) bool {
+	address := effect.Address
+	_, hasChangedAlias := r.aliasOf[address]
+	if effect.AfterExpiry == nil || !hasChangedAlias && !r.referrers[address] || r.isFurtherName(effect) {
+		return false
+	}
+	withoutOtherForwards := func(table, key string, stored dict.Item) []byte {
+		return r.after.item(table, key, stored.WithoutTemporary()).Current().Value
+	}
+	recipients := recipientsForLocalSender(r.Tracer(r.after.Current), traceable(address))
+	standIns := without(recipients, recipientsForLocalSender(r.Tracer(withoutOtherForwards), traceable(address)))
+	return slices.ContainsFunc(effect.Now.Gains, func(gainer string) bool { return slices.Contains(standIns, gainer) })
+}
+
+// joinsPerson reports whether somebody gains the mail of an address that is meant to be a list, but is one person's.
+func (r *cautionReview) joinsPerson(effect api.Effect) bool {
+	return slices.Contains(r.intent.JoinedLists, effect.Address) && len(newRecipientsOf(effect)) > 0 && r.isPersonal(effect.Address)
 }
 
 // newRecipientsOf returns who gains mail, permanently or for some time. It leaves out permanent recipients who merely get their mail back

@@ -6,6 +6,7 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/api"
+	"postraft/ops/route"
 )
 
 // An Outcome says what becomes of the mail for a person who has left.
@@ -60,6 +61,8 @@ func (e Departure) Plan(d *Directory) (Plan, error) {
 		return Plan{}, err
 	}
 
+	entered := e.Address
+	e.Address = d.behindAliasDomains(entered)
 	p := departurePlanner{planner: d.newPlanner(), Departure: e, person: d.Find(e.Address, e.SamePerson...)}
 	if err := p.decideHandOver(); err != nil {
 		return Plan{}, err
@@ -72,8 +75,8 @@ func (e Departure) Plan(d *Directory) (Plan, error) {
 
 	plan := p.finish()
 	plan.Intent = Intent{
-		Person:   e.Address,
-		Diverted: p.person.allAddresses(),
+		Person:   entered,
+		Diverted: append(p.person.allAddresses(), entered),
 		Leaving:  p.person.owners.roots,
 		Named:    slices.Concat(p.person.owners.roots, p.HandOver),
 	}
@@ -83,6 +86,22 @@ func (e Departure) Plan(d *Directory) (Plan, error) {
 		return Plan{}, api.Errorf(api.NotFound, "no table that you may change has anything to remove for %s", e.Address)
 	}
 	return plan, nil
+}
+
+// behindAliasDomains returns bob@example.com for bob@old.example, if that exists only through "@old.example @example.com". Such an address
+// ends with the one that it stands for, and needs no entry of its own.
+func (d *Directory) behindAliasDomains(address string) string {
+	for range maxSoleWay {
+		hop := d.permanentHop(address)
+		if !hop.KeepsUser || hop.HasOwnAlias() || hop.Mailbox == route.MailboxListed || hop.Address != address || len(hop.Next) != 1 {
+			break
+		}
+		if !d.isGranted(hop.Next[0]) || !d.isHosted(domainOf(hop.Next[0])) {
+			break
+		}
+		address = hop.Next[0]
+	}
+	return address
 }
 
 // likelyLogins returns the names under which the person may log in: any of their addresses, or the bare user name.

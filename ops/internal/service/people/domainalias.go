@@ -50,6 +50,7 @@ func (e DomainAlias) Plan(d *Directory) (Plan, error) {
 		p.copyRecipientRules(target, domain)
 	}
 	p.reportOwnAliases(mainSpelling)
+	p.reportSideEffects(e.Domain, target)
 	plan := p.finish()
 	if len(plan.Edits) == 0 {
 		return Plan{}, api.Errorf(api.Exists, "the domain %s already is an alias of %s", e.Domain, target)
@@ -111,4 +112,11 @@ func (p *planner) reportOwnAliases(domain string) {
 	if aliases := p.entriesIn(p.ListTables, domain); len(aliases) > 0 {
 		p.remark("The aliases of " + domain + " keep their recipients, such as " + aliases[0].Key + " (" + strconv.Itoa(len(aliases)) + " in all).")
 	}
+}
+
+// reportSideEffects adds remarks on what Postfix does before it expands an alias, and so only for the address that the client has sent.
+func (p *planner) reportSideEffects(domain, target string) {
+	p.remark("The relays will accept mail for every name in " + domain + ", also for unknown names and people who have left. " +
+		"Such mail is then returned to its sender, who may be forged, instead of being refused at once.")
+	p.remark("Blind copies for addresses in " + target + ", as for an archive, are not made of mail that is sent to " + domain + ".")
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"unicode"
 
+	"postraft/ops/api"
 	"postraft/ops/route"
 )
 
@@ -59,7 +60,29 @@ func (r *cautionReview) isList(address string) bool {
 	if isPerson || !r.redirectedUsers[userOf(address)] && !r.redirectedUsers[userOf(hop.Key)] {
 		return false
 	}
-	return slices.Contains(r.intent.JoinedLists, address) || hop.HasOwnAlias() && len(hop.Next) > 1
+	if slices.Contains(r.intent.JoinedLists, address) {
+		return !r.isPersonal(address)
+	}
+	return hop.HasOwnAlias() && len(hop.Next) > 1
+}
+
+// isPersonal reports whether an address has been a mailbox before the change, or a short form such as anna@ or ab@ for anna.berg@.
+func (r *cautionReview) isPersonal(address string) bool {
+	recipients := recipientsForLocalSender(r.Tracer(r.before.Permanent), address)
+	// A private forward does not make an address a list.
+	recipients = slices.DeleteFunc(recipients, func(recipient string) bool { return !r.hosts(r.before.Permanent, domainOf(recipient)) })
+	if len(recipients) != 1 {
+		return slices.Contains(recipients, address)
+	}
+	return recipients[0] == address || isSpellingOf(address, recipients[0]) || userOf(address) == initialsOf(recipients[0])
+}
+
+// isFurtherName reports whether an address is just another name for a person or a list, and so is expected to follow their forwards. That
+// holds in an alias domain, after a change of name, and for a new alias with one recipient.
+func (r *cautionReview) isFurtherName(effect api.Effect) bool {
+	hop := r.hop(r.after.Current, traceable(effect.Address))
+	isNewAlias := !hadRecipients(effect) && len(hop.Next) == 1 && !slices.Contains(r.intent.Diverted, effect.Address)
+	return hop.KeepsUser || r.intent.NewName != "" || isNewAlias
 }
 
 // isNicknameOf reports whether an address is another spelling of a person's name, and leads only to that person.
@@ -107,6 +130,15 @@ func isSpellingOf(address, person string) bool {
 		}
 	}
 	return false
+}
+
+// initialsOf returns "ab" for anna.berg@.
+func initialsOf(address string) string {
+	var initials []rune
+	for _, word := range wordsOf(address) {
+		initials = append(initials, []rune(word)[0])
+	}
+	return string(initials)
 }
 
 // wordsOf returns the words in the local part of an address.

@@ -1,6 +1,7 @@
 package people
 
 import (
+	"cmp"
 	"slices"
 
 	"postraft/dict"
@@ -102,20 +103,6 @@ func (r *cautionReview) missesStandIn(effect api.Effect) bool {
 	})
 }
 
-// passesStandIn reports whether somebody gains diverted mail only because a stand-in has a temporary forward to them.
-func (r *cautionReview) passesStandIn(effect api.Effect) bool {
-	if !slices.Contains(r.intent.Diverted, effect.Address) {
-		return false
-	}
-	unintended := effect.Now.Gains
-	var forwardedTo []string
-	for _, standIn := range r.intent.StandIns {
-		unintended = without(unintended, recipientsForLocalSender(r.Tracer(r.after.Permanent), standIn))
-		forwardedTo = append(forwardedTo, recipientsForLocalSender(r.Tracer(r.before.Current), standIn)...)
-	}
-	return slices.ContainsFunc(unintended, func(gainer string) bool { return slices.Contains(forwardedTo, gainer) })
-}
-
 // missesOldRecipients reports whether a recipient of the old name, such as an archive, is not a recipient of the new name. The person's
 // own mailbox does not count, because it is renamed too.
 func (r *cautionReview) missesOldRecipients(effect api.Effect) bool {
@@ -160,7 +147,7 @@ func (r *cautionReview) addsMailbox(address string) bool {
 func (r *cautionReview) missedMailboxes(listed []string) []string {
 	person := r.intent.Person
 	var missed []string
-	mailbox := r.mailboxBehind(person)
+	mailbox := cmp.Or(r.mailboxBehind(person), r.addressBehindExtension(person))
 	if slices.Contains(r.intent.Diverted, person) {
 		missed = distinct(listed, []string{mailbox})
 	} else {
@@ -168,6 +155,20 @@ func (r *cautionReview) missedMailboxes(listed []string) []string {
 		missed = slices.DeleteFunc(slices.Clone(listed), func(recipient string) bool { return !isSpellingOf(person, recipient) })
 	}
 	return slices.DeleteFunc(missed, func(address string) bool { return address == "" || slices.Contains(r.intent.Diverted, address) })
+}
+
+// addressBehindExtension returns karl@ for the departure of karl+news@, or "". A namesake such as the mailbox karl-otto@ is somebody else.
+func (r *cautionReview) addressBehindExtension(address string) string {
+	base := r.withoutExtension(address)
+	if len(r.intent.Leaving) == 0 || base == address || r.Tracer == nil {
+		return ""
+	}
+	hop := r.permanentHop(address)
+	leadsToBase := hop.Address == base || hop.Mailbox != route.MailboxListed && slices.Contains(hop.Next, base)
+	if !leadsToBase || !r.isInUse(r.before.Permanent, r.permanentHop(base)) {
+		return ""
+	}
+	return base
 }
 
 // mailboxBehind returns the mailbox that is the only recipient of an alias, or "".

@@ -55,6 +55,9 @@ const (
 	// RevertsOnExpiry is for an edit of a temporary alias. The AfterExpiry of its effect has who gains and who loses the mail again then.
 	RevertsOnExpiry api.Caution = "reverts-on-expiry"
 
+	// UnprotectedElsewhere is api.Unprotected for the same name in an alias domain that the caller may not see.
+	UnprotectedElsewhere api.Caution = "unprotected-elsewhere"
+
 	// The address of these two is a sender.
 	SenderAccepted   api.Caution = "sender-accepted"   // mail from the blocked sender still arrives
 	SenderOverridden api.Caution = "sender-overridden" // a block stops a sender whom another entry lets in

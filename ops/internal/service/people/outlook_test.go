@@ -1,6 +1,7 @@
 package people_test
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -79,7 +80,50 @@ func TestOutlook_OfEvents(t *testing.T) {
 		"joining a person": {
 			entries: tom + "virtual una@x.test una@x.test; virtual pay@x.test una, vic",
 			event:   people.Joining{Address: "tom.berg@x.test", List: "una@x.test"},
-			want:    "shares-mail pay",
+			want:    "shares-mail pay; shares-mail una",
+		},
+		"joining a short address": {
+			entries: tom + "virtual tom@x.test tom.berg; virtual pay@x.test tom, vic",
+			event:   people.Joining{Address: "una@x.test", List: "tom@x.test"},
+			want:    "shares-mail pay; shares-mail tom",
+		},
+		"joining somebody's initials": {
+			entries: tom + "virtual tb@x.test tom.berg, t@far.test",
+			event:   people.Arrival{Address: "nina@x.test", Lists: []string{"tb@x.test"}},
+			want:    "shares-mail tb",
+		},
+		"joining during a holiday": {
+			entries: tom + "virtual team@x.test una; virtual vic@x.test ~vic, temp@far.test",
+			event:   people.Joining{Address: "vic@x.test", List: "team@x.test"},
+			want:    "shares-mail team",
+		},
+		"joining during another member's holiday": {
+			entries: tom + "virtual team@x.test una; virtual una@x.test ~temp@far.test",
+			event:   people.Joining{Address: "vic@x.test", List: "team@x.test"},
+		},
+		"joining with a member as the stand-in": {
+			entries: tom + "virtual team@x.test una; virtual vic@x.test ~vic, una",
+			event:   people.Joining{Address: "vic@x.test", List: "team@x.test"},
+		},
+		"a successor on holiday": {
+			entries: tom + "virtual una@x.test ~una, temp@far.test",
+			event:   isSucceeded,
+			want:    "shares-mail tom.berg",
+		},
+		"a list with a member on holiday is renamed": {entries: guarded + "virtual una@x.test ~temp@far.test", event: renaming},
+		"an address with an extension": {
+			entries: tom + "virtual team@x.test tom.berg, una",
+			event:   people.Departure{Address: "tom.berg+news@x.test", Outcome: people.Reject},
+			want:    "misses-mailbox tom.berg+news tom.berg",
+		},
+		"an alias of a closed domain": {
+			entries: "guards x.test REJECT; guards dave@x.test DUNNO",
+			event:   people.DomainAlias{Domain: "old.test", Target: "x.test"},
+			want:    "unprotected carol@old.test; unprotected erin@old.test",
+		},
+		"an arrival in a closed domain that has an alias": {
+			entries: "guards x.test REJECT; virtual @old.test @x.test",
+			event:   people.Arrival{Address: "nina@x.test"},
 		},
 		"leaving a list": {
 			entries: tom + "virtual team@x.test una, tom.berg; virtual all@x.test team, vic",
@@ -138,6 +182,83 @@ func TestOutlook_OfEdits(t *testing.T) {
 	}
 }
 
+// TestOutlook_OfEditsDuringHoliday ensures that a stand-in gains no list unasked, but follows a new address of the person.
+func TestOutlook_OfEditsDuringHoliday(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.reset(t, "virtual team@x.test dave, erin; virtual carol@x.test ~carol, temp@far.test")
+	for edits, want := range map[string]string{
+		"virtual team@x.test dave, carol": "shares-mail team",
+		"virtual pay@x.test carol, erin":  "shares-mail pay",
+		"virtual carol.b@x.test carol":    "",
+		"virtual @old.test @x.test":       "",
+	} {
+		result, err := s.Session(auth.Operator()).Batch(t.Context(), parseEdits(edits), service.WriteOptions{DryRun: true})
+		if got := describeSurprises(result.Outlook); err != nil || got != want {
+			t.Errorf("%s: got %q, %v; want %q", edits, got, err, want)
+		}
+	}
+}
+
+// TestOutlook_OfDomainToken ensures that a token learns of a protection that ends in an alias domain, but not of that domain's name.
+func TestOutlook_OfDomainToken(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	secret, err := s.Session(auth.Operator()).CreateToken(t.Context(), api.Token{Name: "desk", Write: true, Domains: []string{"x.test"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	delegate, err := s.Authenticate(t.Context(), secret)
+	if err != nil {
+		t.Fatal(err)
+	}
+	const board = "virtual @old.test @x.test; virtual board@x.test carol@x.test, dave@x.test; guards board@x.test REJECT; "
+	for entries, want := range map[string]string{
+		board + "guards board@old.test REJECT":                               "unprotected-elsewhere heads",
+		board + "guards board@old.test REJECT; guards heads@old.test REJECT": "",
+		board: "",
+	} {
+		s.reset(t, entries)
+		renaming := people.NameChange{Address: "board@x.test", NewAddress: "heads@x.test"}
+		result, err := s.Session(delegate).ChangePerson(t.Context(), renaming, service.WriteOptions{DryRun: true})
+		if got := describeSurprises(result.Outlook); err != nil || got != want {
+			t.Errorf("%s: got %q, %v; want %q", entries, got, err, want)
+		}
+		if shown := fmt.Sprint(result.Outlook, result.Report); strings.Contains(shown, "old.test") {
+			t.Errorf("%s: the token sees %s", entries, shown)
+		}
+	}
+}
+
+// TestOutlook_OfEndedDomain ensures that a protected list does not count as a recipient once its domain is somebody else's.
+func TestOutlook_OfEndedDomain(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.reset(t, "domains shop.test OK; virtual team@shop.test carol, dave; guards team@shop.test REJECT")
+	removal := parseEdits("domains shop.test; virtual team@shop.test")
+	result, err := s.Session(auth.Operator()).Batch(t.Context(), removal, service.WriteOptions{DryRun: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	effects := result.Outlook.Effects
+	i := slices.IndexFunc(effects, func(effect api.Effect) bool { return effect.Address == "team@shop.test" })
+	if i < 0 || len(effects[i].Now.Gains) > 0 || len(effects[i].Now.Loses) != 2 {
+		t.Errorf("the effects are %+v", effects)
+	}
+}
+
+// TestDeparture_ByAliasDomain ensures that a departure is the same under each domain name of the person.
+func TestDeparture_ByAliasDomain(t *testing.T) {
+	departure := planCase{
+		entries: "virtual @old.test @x.test; virtual team@x.test carol, dave",
+		event:   people.Departure{Address: "carol@x.test", Outcome: people.Reject},
+		edits:   "users carol@x.test; virtual team@x.test dave; transport carol@x.test error:5.1.1 User unknown",
+	}
+	byTwin := departure
+	byTwin.event = people.Departure{Address: "carol@old.test", Outcome: people.Reject}
+	checkPlans(t, map[string]planCase{"by the mailbox": departure, "by the alias domain": byTwin})
+}
+
 // mergeLayers joins the edit of a permanent value with that of a temporary one for the same key, which must follow it.
 func mergeLayers(edits []tables.Edit) []tables.Edit {
 	if len(edits) != 2 || string(edits[0].Key) != string(edits[1].Key) {
@@ -173,6 +294,17 @@ func TestDomainAlias_Plan(t *testing.T) {
 			event:   people.DomainAlias{Domain: "old.test", Target: "x.test"},
 			edits:   "virtual @old.test @x.test; guards board@old.test REJECT",
 			report:  "such as own@old.test",
+		},
+		"unknown names are accepted": {
+			event:  people.DomainAlias{Domain: "old.test", Target: "x.test"},
+			edits:  "virtual @old.test @x.test",
+			report: "accept mail for every name in old.test",
+		},
+		"blind copies do not apply": {
+			entries: "bcc carol@x.test dave@x.test",
+			event:   people.DomainAlias{Domain: "old.test", Target: "x.test"},
+			edits:   "virtual @old.test @x.test",
+			report:  "Blind copies for addresses in x.test",
 		},
 		"mailboxes without a twin stay": {
 			entries: "virtual carol@old.test erin@far.test; virtual dave@old.test erin@far.test",

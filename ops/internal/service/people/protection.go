@@ -48,9 +48,22 @@ func (r *cautionReview) exposes(before, after Version, address string) bool {
 		return r.isProtected(before, oldTwin) || r.isProtected(before, r.intent.OldName) && !r.isOpen(before, oldTwin)
 	}
 	return slices.ContainsFunc(r.exposedRecipients(before, after, address), func(recipient string) bool {
-		// A domain that is closed as a whole, such as localhost, is meant to be reached through aliases.
-		return r.isProtected(after, recipient) && !r.isRefusedByRule(after, "@"+domainOf(recipient))
+		if !r.isProtected(after, recipient) {
+			return false
+		}
+		// A domain that is closed as a whole, such as localhost, is meant to be reached through single aliases. An alias domain opens
+		// all of it, which is news only once.
+		if r.isRefusedByRule(after, "@"+domainOf(recipient)) {
+			return r.hop(after, traceable(address)).KeepsUser && !r.bypassesDomainRule(before, domainOf(address), domainOf(recipient))
+		}
+		return true
 	})
+}
+
+// bypassesDomainRule reports whether strangers can write to a domain that is an alias of a target, although a rule closes the target.
+func (d *Directory) bypassesDomainRule(version Version, domain, target string) bool {
+	isAlias := slices.Equal(d.hop(version, traceable("@"+domain)).Next, []string{traceable("@" + target)})
+	return isAlias && d.isOpen(version, "@"+domain) && d.isRefusedByRule(version, "@"+target)
 }
 
 // exposedRecipients returns the first recipients of an open address that it did not expose to strangers before the change.
@@ -88,10 +101,10 @@ func (c *comparison) addProtectedTwins(atDomain string) {
 	}
 }
 
-// mayBeProtectedIn returns the addresses of a domain that have an access rule, and then its aliases, for which a pattern or a file may
-// have one.
+// mayBeProtectedIn returns the addresses of a domain that have an access rule, and then its aliases and mailboxes, to which a pattern, a
+// file or a rule for the whole domain may apply.
 func (c *comparison) mayBeProtectedIn(domain string) []string {
-	tables := slices.Concat(c.tablesWhere(isRecipientAccess), c.ListTables)
+	tables := slices.Concat(c.tablesWhere(isRecipientAccess), c.ListTables, c.mailboxTables())
 	if !c.reserveSearch(tables) {
 		return nil
 	}

@@ -102,6 +102,10 @@ func (c *comparison) traceShift(address string, oldVersion, newVersion Version) 
 
 	// Outside clients reach nobody after the change, but local senders may.
 	newInternal := recipientsForLocalSender(c.Tracer(newVersion), recipient)
+	if c.hosts(oldVersion, domainOf(address)) && !c.hosts(newVersion, domainOf(address)) {
+		// Their message now leaves the site under the same address, which gives nobody here any mail.
+		newInternal = without(newInternal, []string{address})
+	}
 	if len(oldRecipients) > 0 {
 		shift = shiftBetween(oldRecipients, newRecipients)
 	} else {

@@ -28,7 +28,7 @@ recipient_delimiter = +-
 alias_maps = inline:{admin=carol@x.test}, hash:{dir}/local
 local_recipient_maps = unix:passwd.byname $alias_maps
 relay_domains = x.test
-virtual_alias_domains = old.test
+virtual_alias_domains = old.test, proxy:raft:domains
 virtual_mailbox_domains = open.test
 virtual_transport = smtp:[inside]
 virtual_alias_maps = proxy:raft:virtual, texthash:{dir}/aliases
@@ -71,7 +71,7 @@ func newSite(t testing.TB) site {
 
 // reset leaves the mailboxes of carol, dave and erin, and the given entries; see parseEdits.
 func (s site) reset(t testing.TB, entries string) {
-	for _, table := range []string{"virtual", "users", "bcc", "transport", "logins", "senders", "canonical", "partners", "guards"} {
+	for _, table := range []string{"virtual", "users", "bcc", "transport", "logins", "senders", "canonical", "partners", "guards", "domains"} {
 		opstest.Import(t, s.Node(), table, opstest.Pairs())
 		var temporary []tables.Edit
 		stored, _ := s.Node().FSM().State().Table(table)

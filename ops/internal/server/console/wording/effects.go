@@ -24,6 +24,10 @@ func Confirmation(effect api.Effect, expiry time.Time) string {
 	until := ""
 	if effect.AfterExpiry != nil && !slices.Equal(effect.AfterExpiry.Recipients, now.Recipients) {
 		until = untilExpiry.words(expiry)
+		// The date alone would read as the end of a change that lasts.
+		if later := effect.AfterExpiry; len(later.Recipients) > 0 && len(later.Gains)+len(later.Loses) > 0 {
+			until += ", and then goes to " + fewRecipients(later.Recipients)
+		}
 	}
 	switch {
 	case effect.Unknown:
@@ -34,11 +38,17 @@ func Confirmation(effect api.Effect, expiry time.Time) string {
 		return mail + " is now refused if a stranger sends it" + until + "."
 	case slices.Equal(now.Recipients, []string{effect.Address}):
 		return mail + " is now delivered to their own mailbox" + until + "."
-	case len(now.Recipients) > maxConfirmedRecipients:
-		return mail + " now goes to " + Number(len(now.Recipients)) + " recipients" + until + "."
 	default:
-		return mail + " now goes to " + recipients(now.Recipients) + until + "."
+		return mail + " now goes to " + fewRecipients(now.Recipients) + until + "."
 	}
+}
+
+// fewRecipients names the recipients of a confirmation, or counts them if they are many.
+func fewRecipients(addresses []string) string {
+	if len(addresses) > maxConfirmedRecipients {
+		return Number(len(addresses)) + " recipients"
+	}
+	return recipients(addresses)
 }
 
 func hasFewChanges(shift api.Shift) bool {

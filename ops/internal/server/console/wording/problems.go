@@ -70,6 +70,9 @@ func Explain(problem api.Problem) Explanation {
 
 	// A message may start with an address, whose case must stay.
 	message += "."
+	if strings.HasPrefix(message, "because of ") {
+		message = "B" + message[1:]
+	}
 	switch {
 	case words.audience == desk:
 		return Explanation{Title: words.title, Cause: message, Advice: Sentence(problem.Hint)}

@@ -114,7 +114,7 @@ func summarize(effects []api.Effect, expiries Expiries, of side, gets verb) stri
 	var addresses []string
 	counts := map[string]int{} // of those addresses, by recipient
 	var periods []string
-	for _, effect := range effects {
+	for _, effect := range withoutMappings(effects, of) {
 		found := byPeriod(effect, of)
 		if effect.SameAs != "" || len(found) == 0 {
 			continue
@@ -151,6 +151,19 @@ func summarize(effects []api.Effect, expiries Expiries, of side, gets verb) stri
 		return Sentence(sentence)
 	}
 	return sentence + "." // It starts with an address, which keeps its case.
+}
+
+// withoutMappings leaves out the effects whose recipient is "the same name in" a domain, unless there are no others. A sentence must not
+// list that among people.
+func withoutMappings(effects []api.Effect, of side) []api.Effect {
+	isDomain := func(recipient string) bool { return strings.HasPrefix(recipient, "@") }
+	aboutPeople := slices.DeleteFunc(slices.Clone(effects), func(effect api.Effect) bool {
+		return effect.SameAs != "" || len(byPeriod(effect, of)) == 0 || slices.ContainsFunc(of(effect.Now), isDomain)
+	})
+	if len(aboutPeople) == 0 {
+		return effects
+	}
+	return aboutPeople
 }
 
 func nameOrCount(names []string, plural string) string {

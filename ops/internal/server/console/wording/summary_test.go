@@ -21,6 +21,8 @@ func TestSummary(t *testing.T) {
 		"a@x would no longer get the mail for l@x after 8 Jan 2099.": {{Address: "l@x", AfterExpiry: &api.Shift{Loses: []string{"a@x"}}}},
 
 		"Mail for any unlisted address in y would go to the same name in x.": {gains("@y", "@x"), gains("l@y", "a@x")},
+
+		"a@x would get the mail for l@z.": {gains("@y", "@x"), gains("l@z", "a@x")},
 	} {
 		if got := Summary(effects, Expiries{"l@x": lastDay()}); got != want {
 			t.Errorf("got %q, want %q", got, want)
@@ -44,6 +46,11 @@ func TestConfirmation(t *testing.T) {
 		"e@x no longer gets the mail for l@x.":                {Now: api.Shift{Loses: []string{"e@x"}, Recipients: many}},
 		"Mail for l@x is now refused if a stranger sends it.": {Now: api.Shift{Loses: many, Internal: true}},
 		"Mail for l@x is now delivered to their own mailbox.": {Now: api.Shift{Gains: []string{"l@x"}, Recipients: []string{"l@x"}}},
+
+		"Mail for l@x now goes to a@x and b@x until 8 Jan 2099, and then goes to a@x.": {
+			Now:         api.Shift{Gains: many[:2], Recipients: many[:2]},
+			AfterExpiry: &api.Shift{Gains: many[:1], Recipients: many[:1]},
+		},
 	} {
 		effect.Address = "l@x"
 		if got := Confirmation(effect, lastDay()); got != want {
