@@ -2,10 +2,12 @@
 //
 //	choir:   "|/usr/bin/list-post choir"
 //	archive: /var/mail/archive
+//	junk:    ~/Maildir/
 //	team:    :include:/home/ann/members
 //
 // local(8) uses a local target with the rights of whoever owns the alias database. After a migration that database is a mirror, which
 // belongs to the agent's user. A command can then read the secret of the cluster, and a file that its previous owner could open may bounce.
+// The "~" in a path becomes the agent's home directory.
 //
 // So only an operator can give a migrated table its first local target, and is told the consequence. A migration, a repair, a watched
 // file and a source all stop there, because they pass on what somebody else has written. A table that has one was accepted that way, and
@@ -69,7 +71,7 @@ func filesIn(value string) []string {
 		// So is a host! before the name, and a backslash only prevents alias expansion.
 		for part := range strings.SplitSeq(recipient, "!") {
 			part = strings.TrimLeft(part, `\`)
-			if strings.HasPrefix(part, "/") || hasCommandOrInclude(part) {
+			if strings.HasPrefix(part, "/") || strings.HasPrefix(part, "~/") || hasCommandOrInclude(part) {
 				paths = append(paths, part)
 			}
 		}

@@ -17,6 +17,9 @@ func TestNeedsRights(t *testing.T) {
 		":INCLUDE:/etc/list":       true,
 		`host!/var/mail/all`:       true,
 		`@relay:/var/mail/all`:     true,
+		"ann, ~/Maildir/":          true,
+		`"~/my archive"`:           true,
+		"a~/b@example.com":         false,
 		`\/var/mail/all`:           true,
 	} {
 		if got := NeedsRights(value); got != want {

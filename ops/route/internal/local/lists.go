@@ -100,10 +100,12 @@ func (d *delivery) toList(s state, list string) int {
 	members := dict.RecipientAddresses(list)
 	for _, member := range members {
 		switch {
-		case strings.HasPrefix(member, "~") && s.source != fromForward:
-			d.add(s, Refused, "the file %s has no home directory to refer to", member)
-		case strings.HasPrefix(member, "/") || strings.HasPrefix(member, "~"):
+		case strings.HasPrefix(member, "/") || strings.HasPrefix(member, "~/"):
+			// In an alias, "~" is the home directory of whoever owns the database. The trace does not know that owner, and assumes
+			// that it is not root, for whom the mail would bounce.
 			d.toProgramOrFile(s, "file", member)
+		case strings.HasPrefix(member, "~"):
+			d.add(s, Refused, "local(8) accepts a home directory only as ~/, and not as in %s", member)
 		case strings.HasPrefix(member, "|"):
 			d.toProgramOrFile(s, "command", member[1:])
 		case len(member) >= len(includePrefix) && strings.EqualFold(member[:len(includePrefix)], includePrefix):

@@ -104,6 +104,8 @@ func TestDeliver(t *testing.T) {
 		"owner-list": "ann",
 		"included":   ":include:/etc/members",
 		"missing":    ":include:/etc/missing",
+		"archive":    "~/archive",
+		"foreign":    "~ann/archive",
 		"program":    `"|/bin/cat"`,
 	}
 	files := settings{
@@ -124,6 +126,8 @@ func TestDeliver(t *testing.T) {
 			want:   "deliver ann+tag@here, forward cid+tag@far from sender",
 		},
 		{to: "bob", want: "deliver bob@here, forward cid@far from sender"},
+		{to: "archive", params: settings{"allow_mail_to_files": "alias"}, want: "deliver archive@here"},
+		{to: "foreign", params: settings{"allow_mail_to_files": "alias"}, want: "refuse foreign@here"},
 		{to: "ping", want: "loop pong@here"},
 		{to: "seen", want: "loop seen@here"},
 		{to: "empty", want: "defer empty@here"},
