@@ -115,10 +115,20 @@ func (r *Routes) addTable(use catalog.Use, list func(use catalog.Use) (Listing, 
 func inlineValues(table string) (values iter.Seq[string], isInline bool) {
 	typ, name, _ := strings.Cut(dict.TrimProxy(table), ":")
 	var found []string
-	switch typ {
-	case "static":
+	switch {
+	case typ == "static":
 		found = append(found, dict.Unbrace(name))
-	case "inline":
+	case typ == "randmap":
+		for _, value := range dict.Words(dict.Unbrace(name)) {
+			found = append(found, dict.Unbrace(value))
+		}
+	case dict.IsPattern(typ) && strings.HasPrefix(name, "{"):
+		var text []byte
+		for _, rule := range dict.Words(dict.Unbrace(name)) {
+			text = append(text, dict.Unbrace(rule)+"\n"...)
+		}
+		return Listing{Type: typ, Entries: pattern.Entries(text)}.values(), true
+	case typ == "inline":
 		for _, pair := range dict.Words(dict.Unbrace(name)) {
 			_, value, _ := strings.Cut(dict.Unbrace(pair), "=")
 			found = append(found, strings.TrimSpace(value))
