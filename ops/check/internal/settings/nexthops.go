@@ -33,7 +33,20 @@ const (
 
 // nextHopForm matches a next hop, and captures its host with or without brackets. It is strict about the port, because a key that is
 // printed must not be the beginning of a misplaced "user:password".
-var nextHopForm = regexp.MustCompile(`^(?:\[([^\]\s]+)\]|([^\[\]:@\s]+))(?::(?:\d{1,5}|smtps?|ssmtp|submissions?))?$`)
+var nextHopForm = regexp.MustCompile(`^(?:\[([^\]\s]+)\]|([^\[\]:@\s]+))(?:` + portForm + `)?$`)
+
+const portForm = `:(?:\d{1,5}|smtps?|ssmtp|submissions?)`
+
+// enclosedPortForm matches the mistake [smtp.example.com:587], and captures its host. An IPv6 address has more than one colon.
+var enclosedPortForm = regexp.MustCompile(`^\[([^\]:\s]+)` + portForm + `\]$`)
+
+// intendedHostOf is like hostOf for a key, whose port may be inside the brackets.
+func intendedHostOf(key string) string {
+	if parts := enclosedPortForm.FindStringSubmatch(key); parts != nil {
+		return parts[1]
+	}
+	return hostOf(key)
+}
 
 // hostOf returns the host of a next hop, or "" if the text is none.
 func hostOf(nextHop string) string {
@@ -140,7 +153,7 @@ func (c *Checker) auditKeys(list parameterTables, routes mta.Routes) {
 
 	for _, table := range list.tables {
 		for e := range model.EntriesOf(table.name, table.Table) {
-			hop, isMissed := unserved[hostOf(e.Key)]
+			hop, isMissed := unserved[intendedHostOf(e.Key)]
 			if _, isNextHop := slices.BinarySearch(hops, e.Key); e.IsRule() || !isMissed || isNextHop {
 				continue
 			}

@@ -26,6 +26,7 @@ func TestAuditNextHopTables(t *testing.T) {
 		"no port":              {passwords: "[smart.test] ann:s3cret", want: "write [smart.test]:587"},
 		"no brackets":          {passwords: "smart.test:587 ann:s3cret", want: "write [smart.test]:587"},
 		"the name of the port": {passwords: "[smart.test]:submission ann:s3cret", want: "write [smart.test]:587"},
+		"the port in brackets": {passwords: "[smart.test:587] ann:s3cret", want: "write [smart.test]:587"},
 		"accepted":             {passwords: "# nocheck: ineffective-key\n[smart.test] ann:s3cret"},
 		"the key of a route":   {passwords: "[smart.test] ann:s3cret", transport: "far.test smtp:[smart.test]"},
 		"a missed route":       {passwords: "[far.test] ann:s3cret", transport: "far.test smtp:[far.test]:465", want: "write [far.test]:465"},
