@@ -153,6 +153,8 @@ func otherPurpose(uses []catalog.Use) string {
 		case entry.Values == catalog.LoginList:
 			return "decides who may send as whom (" + use.Parameter + ")"
 		case entry.HoldsRecipientLists(), hasAliases && entry.Values == catalog.Ignored:
+		case use.InPipeline && use.Parameter == "local_delivery_status_filter":
+			// A migration adds this use, which only tests whether an alias exists; see package lagfilter.
 		default:
 			purpose = "Postfix uses for " + use.Parameter
 		}
