@@ -58,7 +58,7 @@ func TestAdopt_OffersToWatch(t *testing.T) {
 	wantAll(t, terminal.RunOnTerminal("no\nno", args...).Out, "Watch these files", "--watch addresses", "not confirmed")
 	s.apply("", "--only addresses", 64, "seems to be generated")
 
-	wantAll(t, terminal.RunOnTerminal("yes\nyes", args...).Out, "Watch these files", "Postfix uses the raft tables")
+	wantAll(t, terminal.RunOnTerminal("y\nyes", args...).Out, "Watch these files", "Postfix uses the raft tables")
 	wantAll(t, s.files(), "addresses="+s.Path("lists/addresses"))
 	testkit.Eventually(t, "what a further relay would learn", func() error {
 		described, err := s.agent.Admin(testkit.LongPatience).Configuration(t.Context())

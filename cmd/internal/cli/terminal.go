@@ -41,12 +41,23 @@ func (a *app) isInteractive() bool {
 
 // confirm prints a question, and returns an error unless the answer is "yes".
 func (a *app) confirm(question string) error {
-	fmt.Fprint(a.stdout, question+" Type yes: ")
-	answer, _ := bufio.NewReader(io.LimitReader(a.config.Stdin, maxAnswer)).ReadString('\n')
-	if strings.TrimSpace(answer) != "yes" {
+	if a.readAnswer(question+" Type yes: ") != "yes" {
 		return notConfirmedError()
 	}
 	return nil
+}
+
+// offer prints a question, and reports whether the answer is "y" or "yes". It is for a choice after which the command continues either
+// way, so that a misunderstood answer would go unnoticed.
+func (a *app) offer(question string) bool {
+	answer := strings.ToLower(a.readAnswer(question + " [y/N] "))
+	return answer == "y" || answer == "yes"
+}
+
+func (a *app) readAnswer(prompt string) string {
+	fmt.Fprint(a.stdout, prompt)
+	answer, _ := bufio.NewReader(io.LimitReader(a.config.Stdin, maxAnswer)).ReadString('\n')
+	return strings.TrimSpace(answer)
 }
 
 func notConfirmedError() error {
