@@ -13,6 +13,7 @@ import (
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/adopt/internal/rollout"
 	"postraft/ops/adopt/internal/verify"
+	"postraft/ops/api"
 )
 
 // A table with the right content is of no use if the running Postfix cannot reach it, for example because proxymap(8) denies it, or the
@@ -152,7 +153,8 @@ func (r *Relay) verifyName(ctx context.Context, p *plan.Plan, t *plan.Table, nam
 		return load.Raft(ctx, r.config.Agent, t.AnsweredBy(), keys, r.Host.Settings.UTF8())
 	}
 	actual := verify.AskPostfix(ctx, r.postfix, name)
-	if _, hasOriginal := p.Originals(p.Shared())[t.AnsweredBy()]; hasOriginal && !p.IsRevert() {
+	_, hasOriginal := p.Originals(p.Shared())[t.AnsweredBy()]
+	if !p.IsRevert() && (hasOriginal || r.isStale(ctx, t.AnsweredBy())) {
 		actual = onlyKeysOf(expected, actual)
 	}
 	check, err := verify.Compare(sample, nil, actual, expected)
@@ -165,8 +167,17 @@ func (r *Relay) verifyName(ctx context.Context, p *plan.Plan, t *plan.Table, nam
 	return nil
 }
 
+// isStale reports whether a raft table may lack recent changes, for example because the import of its watched file was refused.
+func (r *Relay) isStale(ctx context.Context, raftTable string) bool {
+	status, err := r.config.Agent.Status(ctx)
+	if err != nil {
+		return false // The lookups that follow report the failure of the agent.
+	}
+	return slices.ContainsFunc(status.StaleTables, func(stale api.StaleTable) bool { return stale.Table == raftTable })
+}
+
 // onlyKeysOf returns a lookup that asks Postfix only for the keys that a raft table has. For any other key, Postfix gets the answer of the
-// SQL or LDAP table that the raft table has replaced, which may have more.
+// SQL or LDAP table that the raft table has replaced, which may have more. From a stale table, it gets a temporary failure.
 func onlyKeysOf(askRaft, askPostfix verify.Lookup) verify.Lookup {
 	return func(keys []string) ([]load.Answer, error) {
 		answers, err := askRaft(keys)

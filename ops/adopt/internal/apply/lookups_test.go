@@ -7,6 +7,7 @@ import (
 	"postraft/dict/testkit"
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/plan"
+	"postraft/ops/api"
 )
 
 // TestRelay_VerifyServer ensures that a revert stops at a server that proxymap(8) cannot use, unless it is forced.
@@ -29,4 +30,12 @@ func TestRelay_VerifyServer(t *testing.T) {
 			adopttest.WantError(t, name, relay.verifyLookups(t.Context(), p), test.wantError)
 		}
 	})
+}
+
+// TestRelay_IsStale ensures that only a stale table is excused from answering for unknown keys.
+func TestRelay_IsStale(t *testing.T) {
+	status := api.Status{StaleTables: []api.StaleTable{{Table: "virtual"}}}
+	relay := &Relay{config: Config{Agent: adopttest.ScriptedAgent(t, func(string) any { return status })}}
+	adopttest.WantEqual(t, "virtual", relay.isStale(t.Context(), "virtual"), true)
+	adopttest.WantEqual(t, "another table", relay.isStale(t.Context(), "mailboxes"), false)
 }
