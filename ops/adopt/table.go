@@ -96,7 +96,7 @@ type Source struct {
 // publishTable returns the public form of a table.
 func publishTable(planned *plan.Table) Table {
 	t := Table{
-		Name:         planned.Name,
+		Name:         planned.ShownName(planned.Name),
 		Raft:         planned.RaftTable,
 		StaysBecause: planned.StaysBecause,
 		Help:         planned.Help,
@@ -112,6 +112,9 @@ func publishTable(planned *plan.Table) Table {
 		planned:      planned,
 		missingNotes: planned.MissingNotes,
 	}
+	if planned.HasPasswords() {
+		t.hidePasswords()
+	}
 	if planned.Fallback != nil {
 		t.Fallback = planned.Fallback.RaftTable
 	}
@@ -119,13 +122,37 @@ func publishTable(planned *plan.Table) Table {
 		t.Uses = append(t.Uses, &Use{
 			Place:         &Place{Service: u.Parameter.Service, Param: u.Parameter.Name},
 			Proxied:       u.Proxied,
-			Inside:        u.Inside,
+			Inside:        shownCompound(planned, u.Inside),
 			StaysBecause:  u.StaysBecause,
 			MirrorBecause: u.MirrorBecause,
 			HasOwnList:    u.MirrorFitsInOverride,
 		})
 	}
 	return t
+}
+
+// hidePasswords replaces the results that may quote a password. The internal table keeps its own.
+func (t *Table) hidePasswords() {
+	if t.Source != nil {
+		t.Source.Warnings = t.planned.ShownWarnings()
+	}
+	if t.Check != nil {
+		t.Check = new(*t.Check)
+		t.Check.Differences = t.planned.ShownDifferences(t.Check.Differences)
+	}
+	if t.Conflict != nil {
+		t.Conflict = new(*t.Conflict)
+		t.Conflict.Differences = t.planned.ShownDifferences(t.Conflict.Differences)
+	}
+}
+
+// shownCompound returns the pipemap or unionmap around a table without passwords, or "" if there is none.
+func shownCompound(planned *plan.Table, compound string) string {
+	name, err := dict.ParseName(compound)
+	if err != nil || !planned.HasPasswords() {
+		return compound
+	}
+	return planned.ShownName(name).String()
 }
 
 func publishSource(loaded *load.Source) *Source {

@@ -43,7 +43,7 @@ func (c agreedClock) Now() time.Time {
 // newFileWatcher returns the watcher for one watch_file, which must run under ctx. It keeps the digest of its last import in
 // the data directory.
 func (a *agent) newFileWatcher(ctx context.Context, settings *Settings, file watchedFile, warnings *task.Warnings) *filewatch.Watcher {
-	digestFile := filepath.Join(a.settings.Node.DataDir, "watched-"+file.table)
+	digestFile := adopted.Store(a.settings.Node.DataDir).ImportedDigestPath(file.table)
 	digest, err := os.ReadFile(digestFile)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		a.log.Warn("cannot read the digest of the last import", "table", file.table, "err", err)

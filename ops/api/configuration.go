@@ -18,4 +18,7 @@ type AgentConfiguration struct {
 
 	// Watchers names the nodes of the cluster that watch a file, by its table.
 	Watchers map[string][]string `json:"watchers,omitempty"`
+
+	// OtherUsers names the other nodes whose Postfix uses a table, for each table whose file is watched.
+	OtherUsers map[string][]string `json:"other_users,omitempty"`
 }

@@ -28,7 +28,9 @@ func (s *Session) Configuration() (api.AgentConfiguration, error) {
 		return api.AgentConfiguration{}, err
 	}
 	described.Watchers = map[string][]string{}
+	described.OtherUsers = map[string][]string{}
 	for _, file := range s.node.WatchedFiles() {
+		described.OtherUsers[file.Table] = s.service.site.OtherUsersOf(file.Table)
 		described.Watchers[file.Table] = append(described.Watchers[file.Table], file.Node)
 	}
 	return described, nil

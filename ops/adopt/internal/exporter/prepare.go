@@ -1,8 +1,12 @@
 package exporter
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
+	"os"
 	"slices"
 
 	"postraft/dict"
@@ -10,6 +14,7 @@ import (
 	"postraft/fsm"
 	"postraft/fsm/packed"
 	"postraft/ops/adopt/internal/load"
+	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/api"
 	"postraft/ops/internal/relay/adopted"
@@ -22,8 +27,9 @@ import (
 // depend on what they have now:
 //
 //   - main.cf may name the file again already, for example because configuration management has overwritten the migrated main.cf. The
-//     plan calls that a Drift. Such a file keeps the edits that it has had since the migration. So does a file that the agent watches,
-//     whose latest change may not be imported yet.
+//     plan calls that a Drift. Such a file keeps the edits that it has had since the migration.
+//   - A file that the agent watches stays as it is if its latest version has not been imported, for example because that was refused. The
+//     program that writes it knows best which entries exist.
 //   - An alias file that local(8) never stopped reading is not overwritten. The entries of the raft table go to a new file beside it,
 //     such as /etc/aliases.raft, so that both local(8) and the users of the raft table keep their answers.
 
@@ -39,7 +45,7 @@ func (e *Export) chooseContents(ctx context.Context, t *plan.Table) error {
 	}
 
 	entries := raftTable.Permanent()
-	if e.isBackInUse(t) || e.plan.HasWatchSetting(t.RaftTable) {
+	if e.isBackInUse(t) || e.plan.IsWatchedHere(t.RaftTable) {
 		entries = e.mergeFileEdits(ctx, t, raftTable)
 	} else if e.trackedOriginal(t).IsEdited {
 		t.AddNote("its file has an edit that the raft table lacks, and that stays only in a backup; to keep it, first run --apply --repair")
@@ -82,7 +88,23 @@ func (e *Export) mergeFileEdits(ctx context.Context, t *plan.Table, raftTable *f
 		Base: adopted.Store(e.plan.Observed.AgentDataDir()).Base(e.trackedOriginal(t)),
 		File: file.Table(),
 	}
+	if e.awaitsImport(t, edit.File) && edit.File.Digest() != raftTable.Permanent().Digest() {
+		t.AddAdvice(fmt.Sprintf("its watched file is newer than the raft table, and keeps its entries; to see what it lacks, run: "+
+			"postraft table diff %s %s", t.RaftTable, observe.Quote(t.Name.Map)))
+		return edit.File
+	}
 	return edit.ApplyTo(raftTable).Entries
+}
+
+// awaitsImport reports whether the agent watches the file of a table, and has not imported these entries of it. If another node watches a
+// file too, the raft table may be the newer one.
+func (e *Export) awaitsImport(t *plan.Table, file *packed.Table) bool {
+	if !e.plan.IsWatchedHere(t.RaftTable) || len(e.plan.Observed.Agent.OtherWatchers(t.RaftTable)) > 0 {
+		return false
+	}
+	imported := adopted.Store(e.plan.Observed.AgentDataDir()).ImportedDigest(t.RaftTable)
+	lastKnown := cmp.Or(imported, e.trackedOriginal(t).Digest)
+	return lastKnown != "" && lastKnown != file.Digest().String()
 }
 
 // compareFile compares an original table with the contents that it should get, and stores the outcome in t; see compareEntries. If it is
@@ -103,12 +125,25 @@ func (e *Export) compareFile(ctx context.Context, t *plan.Table) error {
 			return err
 		}
 	}
-	t.MissingNotes = e.contents[t].countMissingNotes(t.Source)
+	if !isBareDatabase(t) { // Only a text can hold notes.
+		t.MissingNotes = e.contents[t].countMissingNotes(t.Source)
+	}
 	return nil
 }
 
-// compareEntries reads an original table, and sets its State. Its Source and Counts are set if it has a text that can be edited.
-// Otherwise Source is nil, and Export.Write creates the text.
+// isBareDatabase reports whether an original table is a database without source text. It must not get one, because a panel such as Plesk
+// changes only the database. A later migration would watch the text, and a run of postmap(1) would undo the panel's changes.
+func isBareDatabase(t *plan.Table) bool {
+	return t.Source != nil && lacksText(t.Name)
+}
+
+func lacksText(table dict.Name) bool {
+	_, err := os.Lstat(table.Map)
+	return errors.Is(err, fs.ErrNotExist)
+}
+
+// compareEntries reads an original table, and sets its State. Its Source and Counts are set if it has a text that can be edited, or is a
+// bare database. Otherwise Source is nil, and Export.Write creates the text.
 func (e *Export) compareEntries(ctx context.Context, t *plan.Table) error {
 	t.Source = nil
 	t.State = plan.Differs
@@ -121,7 +156,7 @@ func (e *Export) compareEntries(ctx context.Context, t *plan.Table) error {
 		return nil
 	}
 	t.IsAliasFile = current.Aliases // A site may build its aliases with postmap(1), which would take a colon for part of the name.
-	if current.Kind != load.SourceText && !e.plan.Baseline.IsAliasFile(t.Name) {
+	if current.Kind != load.SourceText && !e.plan.Baseline.IsAliasFile(t.Name) && !lacksText(t.Name) {
 		return nil // No text file agrees with the database, so both will be replaced.
 	}
 

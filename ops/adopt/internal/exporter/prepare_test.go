@@ -10,6 +10,7 @@ import (
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/api"
+	"postraft/ops/internal/relay/adopted"
 )
 
 // TestExport_FilesInUse ensures that a file which Postfix reads at present loses no entry, and that no temporary entry becomes permanent.
@@ -85,4 +86,58 @@ func TestPrepare_Unavailable(t *testing.T) {
 	adopttest.WantLines(t, "unchanged", export.LateChanges(t.Context(), agent))
 	importTable(t, agent, map[string]string{"ann": "2"})
 	adopttest.WantLines(t, "changed", export.LateChanges(t.Context(), agent), "may have changed")
+}
+
+// TestExport_BareDatabase ensures that a database without source text gets the changes, but no text.
+func TestExport_BareDatabase(t *testing.T) {
+	t.Parallel()
+	agent := adopttest.Agent(t)
+	postfix := adopttest.NewPostfix(t)
+	path := postfix.Write("file", "ann 1\n")
+	postfix.Postmap("hash:" + path)
+	adopttest.Must(t, os.Remove(path))
+	for _, want := range []string{"1", "2"} {
+		importTable(t, agent, map[string]string{"ann": want})
+		export, err := Prepare(t.Context(), revert(t, "hash:"+path), postfix.Run, agent)
+		adopttest.Must(t, err)
+		adopttest.Must(t, export.Write(t.Context(), postfix.Dir))
+
+		value, _, err := postfix.Run.Lookup(t.Context(), "hash:"+path, "ann")
+		adopttest.Must(t, err)
+		adopttest.WantEqual(t, "the value", value, want)
+		if _, err := os.Stat(path); !errors.Is(err, os.ErrNotExist) {
+			t.Errorf("the value %s: there is a text, %v", want, err)
+		}
+	}
+}
+
+// TestExport_WatchedFile ensures that a watched file does not get back the entries whose deletion the agent has refused, and that it gets
+// the changes which were made in the cluster after its last import.
+func TestExport_WatchedFile(t *testing.T) {
+	t.Parallel()
+	agent := adopttest.Agent(t)
+	inTable := map[string]string{"a": "1", "b": "1", "c": "1"}
+	importTable(t, agent, inTable)
+	for name, test := range map[string]struct {
+		imported map[string]string
+		want     string
+	}{
+		"refused":  {imported: inTable, want: "a 1"},
+		"imported": {imported: map[string]string{"a": "1"}, want: "a 1 b 1 c 1"},
+	} {
+		postfix := adopttest.NewPostfix(t)
+		path := postfix.Write("file", "a 1\n")
+		p := revert(t, "texthash:"+path)
+		adopttest.AddAgent(t, p.Observed)
+		p.Observed.Files[p.Observed.Agent.AdoptFile] = []byte("watch_file = t=" + path + "\n")
+		digestPath := adopted.Store(p.Observed.Agent.DataDir).ImportedDigestPath("t")
+		adopttest.Must(t, os.WriteFile(digestPath, []byte(tableOf(test.imported).Digest().String()), 0o600))
+
+		export, err := Prepare(t.Context(), p, postfix.Run, agent)
+		adopttest.Must(t, err)
+		adopttest.Must(t, export.Write(t.Context(), postfix.Dir))
+		text, err := os.ReadFile(path)
+		adopttest.Must(t, err)
+		adopttest.WantEqual(t, name, wordsOfEntries(string(text)), test.want)
+	}
 }

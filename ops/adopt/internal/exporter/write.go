@@ -59,7 +59,12 @@ func (e *Export) writeFiles(ctx context.Context, t *plan.Table, configDir string
 		Aliases:   t.IsAliasFile,
 		Notes:     &mirror.Notes{ByKey: e.contents[t].notes},
 	}
-	if err := m.Write(ctx); err != nil {
+	staysBare := isBareDatabase(t)
+	err := m.Write(ctx)
+	if err == nil && staysBare {
+		err = os.Remove(t.Name.Map)
+	}
+	if err != nil {
 		return api.Errorf(api.Config, "write %s: %v", t.Name, err).
 			Advise("fix the cause, or choose another table with --name TYPE:FILE=%s", t.RaftTable)
 	}

@@ -124,3 +124,16 @@ func TestRecordFiles(t *testing.T) {
 	adopttest.WantLines(t, "watched", p.Tables[0].Notes)
 	adopttest.WantLines(t, "closed", p.Tables[1].Notes, "permission denied")
 }
+
+// TestRecordWatchedFiles ensures that a file which is to be watched is recorded only after the agent has got access to it.
+func TestRecordWatchedFiles(t *testing.T) {
+	p := mustPlan(t, plan.Options{}, "virtual_alias_maps = hash:/closed")
+	p.Options.Apply = true
+	p.Options.Watch = []string{"closed"}
+	p.Tables[0].Source = &load.Source{Kind: load.SourceText, All: opstest.Pairs()}
+	agent := adopttest.ScriptedAgent(t, func(string) any { return map[string]string{"closed": "permission denied"} })
+	RecordFiles(t.Context(), p, agent)
+	adopttest.WantLines(t, "before", p.Tables[0].Notes)
+	RecordWatchedFiles(t.Context(), p, agent)
+	adopttest.WantLines(t, "afterwards", p.Tables[0].Notes, "permission denied")
+}

@@ -112,8 +112,12 @@ func (o *OriginalEdits) CheckWatches(ctx context.Context, p *plan.Plan, files []
 			inTable = o.fileEdits[i].ApplyTo(table).Entries
 		}
 		if inTable.Digest() != inFile.Digest() {
+			advice := "make the two equal, and repeat the command without --keep"
+			if watchers := p.DescribeOtherWatchers(file.Table); watchers != "" {
+				advice = watchers + ", so omit --watch on this relay"
+			}
 			return api.Errorf(api.BadData, "--watch %s: the raft table has other entries than %s, which would overwrite them", file.Table, file.Path).
-				Advise("nothing was changed; make the two equal, and repeat the command without --keep")
+				Advise("nothing was changed; %s", advice)
 		}
 	}
 	return nil

@@ -3,6 +3,7 @@ package importer
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"postraft/fsm/packed"
 	"postraft/ops/adopt/internal/load"
@@ -81,9 +82,19 @@ func AskForCheck(ctx context.Context, agent *client.Client) {
 //
 // The migration does not depend on the warning, so a failure only adds a note to the tables.
 func RecordFiles(ctx context.Context, p *plan.Plan, agent *client.Client) {
+	recordFiles(ctx, slices.DeleteFunc(p.Verified(), p.IsToBeWatched), agent)
+}
+
+// RecordWatchedFiles is RecordFiles for the files that the agent is to watch. It must be called after the agent has got access to them.
+func RecordWatchedFiles(ctx context.Context, p *plan.Plan, agent *client.Client) {
+	isUnwatched := func(t *plan.Table) bool { return !p.IsToBeWatched(t) }
+	recordFiles(ctx, slices.DeleteFunc(p.Verified(), isUnwatched), agent)
+}
+
+func recordFiles(ctx context.Context, tables []*plan.Table, agent *client.Client) {
 	var files []api.AdoptedFile
 	byName := map[string]*plan.Table{}
-	for _, t := range p.Verified() {
+	for _, t := range tables {
 		if t.HasOriginalFile() {
 			file := t.Original()
 			file.Digest = packed.DigestOf(t.Source.All).String()

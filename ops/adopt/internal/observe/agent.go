@@ -40,7 +40,8 @@ type Agent struct {
 
 	HasFallbacks bool // it supports fallback copies
 
-	Watchers map[string][]string // see api.AgentConfiguration
+	Watchers   map[string][]string // see api.AgentConfiguration
+	OtherUsers map[string][]string // likewise
 
 	// Sources are those of the whole cluster, as far as the agent knows them.
 	Sources []api.SourceState
@@ -75,6 +76,7 @@ func findAgent(ctx context.Context, config HostConfig, record *adopted.Record) A
 		Status:       status,
 		HasFallbacks: described.HasFallbacks,
 		Watchers:     described.Watchers,
+		OtherUsers:   described.OtherUsers,
 		Sources:      sources,
 		overridden:   described.Fixed,
 	}
@@ -94,6 +96,11 @@ func (a Agent) Table(name string) (fsm.TableInfo, bool) {
 func (a Agent) HasTable(name string) bool {
 	_, exists := a.Table(name)
 	return exists
+}
+
+// OtherWatchers returns the other nodes that watch a file for a raft table.
+func (a Agent) OtherWatchers(table string) []string {
+	return slices.DeleteFunc(slices.Clone(a.Watchers[table]), func(node string) bool { return node == a.Status.Name })
 }
 
 // lastKnownPaths returns the paths of an agent that cannot be asked.

@@ -53,6 +53,13 @@ func (t *Table) OtherSourceAdvice() string {
 
 // ConflictAdvice says what becomes of a table with a Conflict, and what else the operator can choose.
 func (p *Plan) ConflictAdvice(t *Table) string {
+	if watchers := p.DescribeOtherWatchers(t.RaftTable); watchers != "" {
+		return watchers + ", so the file on this host may be outdated; " + p.describeChoices(t)
+	}
+	return p.describeChoices(t)
+}
+
+func (p *Plan) describeChoices(t *Table) string {
 	c := t.Conflict
 	undone := fmt.Sprintf("%d changes made by others, on all relays", c.Newer)
 	if c.Newer < c.Entries {
@@ -71,7 +78,7 @@ func (p *Plan) ConflictAdvice(t *Table) string {
 
 // DescribeDifferences returns a line for each of the first entries of the Conflict.
 func (t *Table) DescribeDifferences(limit int) (lines []string) {
-	for i, d := range t.Conflict.Differences {
+	for i, d := range t.ShownDifferences(t.Conflict.Differences) {
 		if i == limit {
 			return append(lines, fmt.Sprintf("and %d more, see postraft table diff", t.Conflict.Entries-i))
 		}

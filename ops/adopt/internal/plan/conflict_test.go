@@ -22,7 +22,7 @@ func TestPlan_CheckConflicts(t *testing.T) {
 		"other query, kept": {table: Table{OtherSource: "another query"}, options: Options{Keep: true}},
 	} {
 		test.table.RaftTable = "t"
-		p := &Plan{Options: test.options, Tables: []*Table{&test.table}}
+		p := &Plan{Observed: &observe.Host{}, Options: test.options, Tables: []*Table{&test.table}}
 		adopttest.WantError(t, name, p.CheckConflicts(), test.wantError)
 		if isUsed := len(p.Verified()) == 1; isUsed != (test.wantError == "") {
 			t.Errorf("%s: the raft table is used: %v", name, isUsed)

@@ -121,7 +121,7 @@ const (
 
 // whyPrivate returns why a loaded table must be treated as secret, or "" if it need not be.
 func (p *Plan) whyPrivate(t *Table) string {
-	if slices.ContainsFunc(t.Uses, func(u *Use) bool { return u.hasPasswords }) {
+	if t.HasPasswords() {
 		return "Postfix looks up passwords in it"
 	}
 	if t.Source.Kind == load.SourceServer {

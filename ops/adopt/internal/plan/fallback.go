@@ -149,8 +149,7 @@ func (p *Plan) assignFallback(t *Table) {
 
 // newFallback derives the copy of a table from its configuration file.
 func (p *Plan) newFallback(t *Table) (Fallback, error) {
-	hasPasswords := slices.ContainsFunc(t.Uses, func(u *Use) bool { return u.hasPasswords })
-	from, err := source.NewFallback(t.Name, source.FallbackOptions{HasSecretValues: hasPasswords})
+	from, err := source.NewFallback(t.Name, source.FallbackOptions{HasSecretValues: t.HasPasswords()})
 	if err != nil {
 		return Fallback{}, err
 	}

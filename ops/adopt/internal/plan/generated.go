@@ -83,9 +83,8 @@ func hasOwnerOfItsOwn(path, mainCF string) bool {
 // adviseOnWriter says which other node watches the file of a table, or else warns if that file is generated.
 func (p *Plan) adviseOnWriter(wanted *Wanted, t *Table) {
 	file := t.Original()
-	if nodes := p.Observed.Agent.Watchers[t.RaftTable]; len(nodes) > 0 {
-		warning := fmt.Sprintf("%s watches the file of the raft table %s, so changes of %s on this host will have no effect",
-			strings.Join(nodes, " and "), t.RaftTable, file.Path)
+	if watchers := p.DescribeOtherWatchers(t.RaftTable); watchers != "" {
+		warning := fmt.Sprintf("%s, so changes of %s on this host will have no effect", watchers, file.Path)
 		wanted.Warnings = append(wanted.Warnings, warning)
 		return
 	}

@@ -197,3 +197,8 @@ func (u *Use) isMirrored() bool {
 func (t *Table) hasReplaceableUse() bool {
 	return slices.ContainsFunc(t.Uses, func(u *Use) bool { return u.StaysBecause == "" })
 }
+
+// HasPasswords reports whether the values of the table are secret in any of its uses.
+func (t *Table) HasPasswords() bool {
+	return slices.ContainsFunc(t.Uses, func(u *Use) bool { return u.hasPasswords })
+}

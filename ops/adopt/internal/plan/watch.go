@@ -51,6 +51,10 @@ func (p *Plan) AddWatches(wanted *Wanted) error {
 		if err != nil {
 			return err
 		}
+		if watchers := p.DescribeOtherWatchers(file.Table); watchers != "" {
+			wanted.Warnings = append(wanted.Warnings, watchers+" already, and two files that differ overwrite or block each other; "+
+				"unless they are always equal, use --watch on one relay only")
+		}
 		if !p.willWatch(wanted, file.Table) {
 			wanted.Watches = append(wanted.Watches, file)
 			wanted.addSetting(observe.AgentSetting{Name: watchSetting, Value: adopted.WatchSetting(file)})
@@ -62,6 +66,20 @@ func (p *Plan) AddWatches(wanted *Wanted) error {
 		}
 	}
 	return nil
+}
+
+// IsToBeWatched reports whether this run is asked to make the agent watch the file of a table.
+func (p *Plan) IsToBeWatched(t *Table) bool {
+	return p.Options.Apply && slices.ContainsFunc(p.Options.Watch, t.isNamedBy)
+}
+
+// DescribeOtherWatchers returns a clause that names the other nodes which watch a file for a raft table, or "" if there are none.
+func (p *Plan) DescribeOtherWatchers(raftTable string) string {
+	nodes := p.Observed.Agent.OtherWatchers(raftTable)
+	if len(nodes) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%s watches the file of the raft table %s", strings.Join(nodes, " and "), raftTable)
 }
 
 // UnwatchedOriginals returns the files that the wanted configuration has migrated, now or earlier, and that this agent does not watch. Their
@@ -83,11 +101,16 @@ func (p *Plan) UnwatchedOriginals(wanted *Wanted) []api.AdoptedFile {
 
 // willWatch reports whether this relay's agent watches the original of a raft table after this run.
 func (p *Plan) willWatch(wanted *Wanted, raftTable string) bool {
-	agent := p.Observed.Agent
 	isPlanned := slices.ContainsFunc(wanted.Watches, func(file api.AdoptedFile) bool { return file.Table == raftTable })
-	isConfigured := p.HasWatchSetting(raftTable)
+	return isPlanned || p.IsWatchedHere(raftTable)
+}
+
+// IsWatchedHere reports whether this relay's agent watches the original of a raft table before this run.
+func (p *Plan) IsWatchedHere(raftTable string) bool {
+	agent := p.Observed.Agent
+	_, isConfigured := p.watchSettingOf(raftTable)
 	isReported := slices.Contains(agent.Watchers[raftTable], agent.Status.Name) // The operator may have set it in postraft.cf.
-	return isPlanned || isConfigured || isReported
+	return isConfigured || isReported
 }
 
 // watchSettingOf returns the setting with which an earlier migration has made the agent watch the original of a raft table.
@@ -99,12 +122,6 @@ func (p *Plan) watchSettingOf(raftTable string) (setting observe.AgentSetting, e
 		}
 	}
 	return observe.AgentSetting{}, false
-}
-
-// HasWatchSetting reports whether an earlier migration has made the agent watch the original of a raft table.
-func (p *Plan) HasWatchSetting(raftTable string) bool {
-	_, exists := p.watchSettingOf(raftTable)
-	return exists
 }
 
 // fileToWatch returns the original that one word of Options.Watch names. Its table may have been migrated earlier.
@@ -132,6 +149,9 @@ func (p *Plan) watchableFile(t *Table) (api.AdoptedFile, error) {
 	case !t.HasOriginalFile():
 		return api.AdoptedFile{}, errors.New("its entries do not come from a file")
 	case t.IsKept():
+		if watchers := p.DescribeOtherWatchers(t.RaftTable); watchers != "" {
+			return api.AdoptedFile{}, fmt.Errorf("%s, whose entries this file would overwrite; omit --watch on this relay", watchers)
+		}
 		return api.AdoptedFile{}, errors.New("the raft table has other entries, which the file would overwrite")
 	}
 
@@ -153,8 +173,23 @@ func (p *Plan) addObsoleteWatches(wanted *Wanted) {
 	for _, t := range p.Tables {
 		if setting, exists := p.watchSettingOf(t.RaftTable); exists {
 			wanted.ObsoleteSettings = append(wanted.ObsoleteSettings, setting)
-			wanted.Notes = append(wanted.Notes, fmt.Sprintf("the agent no longer needs %s = %s, which --apply removes; "+
-				"if others still use that table, they no longer get the changes of the file", setting.Name, setting.Value))
+			wanted.Notes = append(wanted.Notes, fmt.Sprintf("the agent no longer needs %s = %s, which --apply removes", setting.Name, setting.Value))
+			p.warnOfOtherUsers(wanted, t)
 		}
 	}
+}
+
+// warnOfOtherUsers warns if other relays use a raft table whose file nobody watches after a revert.
+func (p *Plan) warnOfOtherUsers(wanted *Wanted, t *Table) {
+	agent := p.Observed.Agent
+	users := strings.Join(agent.OtherUsers[t.RaftTable], " and ")
+	if agent.Err != nil {
+		users = "any other relay that has been migrated" // Only the agent knows which these are.
+	}
+	if users == "" || len(agent.OtherWatchers(t.RaftTable)) > 0 {
+		return
+	}
+	wanted.Warnings = append(wanted.Warnings, fmt.Sprintf("the raft table %s no longer gets the changes of %s, but is still used by %s, "+
+		"where mail for new entries will be rejected; revert there too, or keep a current copy of the file there, and add it with --watch",
+		t.RaftTable, t.Name, users))
 }

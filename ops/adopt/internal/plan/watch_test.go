@@ -47,8 +47,30 @@ func TestAddWatches(t *testing.T) {
 
 	p.Options.Watch = []string{"lists"}
 	adopttest.WantEqual(t, "the text", addWatches().NewSettings[0].Value, "lists="+path)
+	adopttest.WantLines(t, "a second watch", addWatches().Warnings, "mx7 watches")
 	table.Source.Kind = load.SourceDatabase
 	adopttest.WantEqual(t, "the database", addWatches().NewSettings[0].Value, "lists=hash:"+path)
 	table.Conflict = &Conflict{Kept: true}
 	adopttest.WantError(t, "a kept table", p.AddWatches(&Wanted{}), "would overwrite")
+	adopttest.WantError(t, "the watcher of a kept table", p.AddWatches(&Wanted{}), "mx7 watches")
+	table.Conflict.Kept = false
+	adopttest.WantError(t, "an outdated copy", p.CheckConflicts(), "mx7 watches")
+}
+
+// TestAddObsoleteWatches ensures that a revert warns only if it leaves other relays with a table that nobody keeps current.
+func TestAddObsoleteWatches(t *testing.T) {
+	for name, test := range map[string]struct{ users, watchers, want []string }{
+		"alone":             {},
+		"used":              {users: []string{"mx7"}, want: []string{"still used by mx7"}},
+		"watched elsewhere": {users: []string{"mx7"}, watchers: []string{"mx7"}},
+	} {
+		p := newBaseline(testRelay{}.host(t), Options{})
+		p.Tables = []*Table{{RaftTable: "lists"}}
+		p.Observed.Files = map[string][]byte{p.Observed.Agent.AdoptFile: []byte("watch_file = lists=/lists\n")}
+		p.Observed.Agent.OtherUsers = map[string][]string{"lists": test.users}
+		p.Observed.Agent.Watchers = map[string][]string{"lists": test.watchers}
+		wanted := &Wanted{}
+		p.addObsoleteWatches(wanted)
+		adopttest.WantLines(t, name, wanted.Warnings, test.want...)
+	}
 }

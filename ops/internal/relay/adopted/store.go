@@ -25,6 +25,7 @@ const (
 	originalsFile = "adopted.json"
 	instancesFile = "adopted.instances"
 	basePrefix    = "adopted-" // is followed by the name of a table
+	watchedPrefix = "watched-" // likewise
 )
 
 // An Original is the file from which a table was migrated. Its digest and stamp describe the base: the last version whose edits
@@ -112,6 +113,17 @@ func (s Store) Base(o Original) *packed.Table {
 		return nil
 	}
 	return base
+}
+
+// ImportedDigestPath returns the file in which the watcher of a table keeps the digest of the entries that it has imported last.
+func (s Store) ImportedDigestPath(table string) string {
+	return s.path(watchedPrefix + table)
+}
+
+// ImportedDigest returns the content of ImportedDigestPath, or "" if it cannot be read.
+func (s Store) ImportedDigest(table string) string {
+	digest, _ := s.read(watchedPrefix + table)
+	return string(digest)
 }
 
 func (s Store) hasBase(table string) bool {

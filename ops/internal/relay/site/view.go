@@ -86,6 +86,20 @@ func (s *Site) OtherRelays() []*Member {
 	return others
 }
 
+// OtherUsersOf returns the sorted names of the other nodes whose Postfix uses a raft table.
+func (s *Site) OtherUsersOf(table string) []string {
+	var names []string
+	for _, group := range s.postedView().Groups {
+		for _, member := range group.Members {
+			if len(group.Uses[table]) > 0 && member.ID != s.config.Node.ID() {
+				names = append(names, member.Name)
+			}
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
 // Servers returns all nodes, with or without Postfix.
 func (v *View) Servers() []cluster.Server {
 	var servers []cluster.Server
