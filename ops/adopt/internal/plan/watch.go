@@ -182,14 +182,17 @@ func (p *Plan) addObsoleteWatches(wanted *Wanted) {
 // warnOfOtherUsers warns if other relays use a raft table whose file nobody watches after a revert.
 func (p *Plan) warnOfOtherUsers(wanted *Wanted, t *Table) {
 	agent := p.Observed.Agent
-	users := strings.Join(agent.OtherUsers[t.RaftTable], " and ")
-	if agent.Err != nil {
-		users = "any other relay that has been migrated" // Only the agent knows which these are.
-	}
-	if users == "" || len(agent.OtherWatchers(t.RaftTable)) > 0 {
+	users := agent.OtherUsers[t.RaftTable]
+	var use string
+	switch {
+	case agent.Err != nil:
+		use = "may still be used by other relays" // Only the agent knows them.
+	case len(users) > 0 && len(agent.OtherWatchers(t.RaftTable)) == 0:
+		use = "is still used by " + strings.Join(users, " and ")
+	default:
 		return
 	}
-	wanted.Warnings = append(wanted.Warnings, fmt.Sprintf("the raft table %s no longer gets the changes of %s, but is still used by %s, "+
+	wanted.Warnings = append(wanted.Warnings, fmt.Sprintf("the raft table %s no longer gets the changes of %s, but %s, "+
 		"where mail for new entries will be rejected; revert there too, or keep a current copy of the file there, and add it with --watch",
-		t.RaftTable, t.Name, users))
+		t.RaftTable, t.Name, use))
 }
