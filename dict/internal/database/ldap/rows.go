@@ -49,13 +49,13 @@ func (r *reader) Plan(ctx context.Context, shape queryshape.Shape) (queryshape.P
 	attributes := resultAttributesOf(r.file)
 	entryListName := fmt.Sprint(all.base, all.scope, all.filter, keyAttributes(shape), r.file.Get("dereference"))
 	directory := queryshape.Directory{
-		Entries:          entryListName,
+		EntriesTable:     entryListName,
 		MemberAttributes: attributes.special,
 		FollowsAliases:   dereferenceOf(r.file) != goldap.NeverDerefAliases,
 		Schema:           schema,
 	}
 	if len(attributes.special) > 0 {
-		directory.Members = memberListName(all.base, attributes)
+		directory.MembersTable = memberListName(all.base, attributes)
 	}
 	return shape.PlanLDAP(directory), nil
 }

@@ -7,6 +7,10 @@ package queryshape
 // The key info@example.net then finds a row only if that address is stored, or info@example.com is and alias_domain leads from the one
 // domain to the other. It makes no difference that other domains have an "info". A fallback copy that knows this need not ask for each
 // combination of a local part and a domain. This file recognizes such queries.
+//
+// A fallback copy answers Postfix's lookups while the database is down. A form is one side of a comparison, as a text with marks for the
+// key and for columns: CONCAT('%u', '@', target) is localPartMark + "@" + columnMark. A path is a column through which the key selects the
+// rows of a table, such as "name" above.
 
 import "strings"
 
@@ -23,30 +27,51 @@ type DomainColumn struct {
 	Name string
 }
 
-// findWholeAddresses returns Plan.WholeAddresses. The tables must have their paths.
+// findWholeAddresses returns Plan.WholeAddresses, or nil if any comparison uses the local part in another way. It must run after addUses,
+// which gives the tables their paths and indexes.
 func (p *planner) findWholeAddresses() *WholeAddresses {
+	// A query that removes an extension from the key, or trims a stored name, finds addresses that are not stored as they are looked up.
 	if p.Delimiters != "" || p.Trimmed != "" {
 		return nil
 	}
 	found := &WholeAddresses{}
 	for _, compared := range p.withKey {
 		stored, key := compared.left, compared.right
-		switch {
-		case !strings.ContainsAny(key.text, wholeKeyMark+localPartMark):
-		case !stored.isStoredWhole() || key.isSplit():
-			return nil
-		case key.text == wholeKeyMark, key.text == localPartMark+"@"+domainMark:
-		case key.text == localPartMark+"@"+columnMark && key.isPredictable() && key.columns[0].table.isSelectedByDomain():
-			domain := key.columns[0]
-			found.OtherDomains = append(found.OtherDomains, DomainColumn{Use: domain.table.index, Name: domain.column().Name})
-		default:
+		if !key.hasLocalPartOfKey() { // name = '%d'
+			continue
+		}
+		if !stored.isStoredWhole() || key.isSplit() { // CONCAT(login, '@', base) = '%s', or login = SUBSTRING_INDEX('%s', '@', 1)
 			return nil
 		}
+		if key.isWholeKey() { // address = '%s'
+			continue
+		}
+		if !key.isLocalPartInOtherDomain() { // login = '%u'
+			return nil
+		}
+		domain := key.columns[0] // address = CONCAT('%u', '@', target)
+		found.OtherDomains = append(found.OtherDomains, DomainColumn{Use: domain.table.index, Name: domain.column().Name})
 	}
 	return found
 }
 
-// isStoredWhole reports whether the form is a constant, a cell, or an item of a list in a cell.
+// hasLocalPartOfKey reports whether the form contains %s or %u.
+func (f form) hasLocalPartOfKey() bool {
+	return strings.ContainsAny(f.text, wholeKeyMark+localPartMark)
+}
+
+// isWholeKey reports whether the form is '%s' or '%u@%d'.
+func (f form) isWholeKey() bool {
+	return f.text == wholeKeyMark || f.text == localPartMark+"@"+domainMark
+}
+
+// isLocalPartInOtherDomain reports whether the form is CONCAT('%u', '@', target), with a target from a row that '%d' selects. Such a form
+// has exactly one column.
+func (f form) isLocalPartInOtherDomain() bool {
+	return f.text == localPartMark+"@"+columnMark && f.isPredictable() && f.columns[0].table.isSelectedByDomain()
+}
+
+// isStoredWhole reports whether the form is a constant, a cell, or an item of a list in a cell, as in FIND_IN_SET('%s', members).
 func (f form) isStoredWhole() bool {
 	if f.isColumnAlone() {
 		return strings.Trim(f.splitAt, ",") == ""
@@ -54,7 +79,8 @@ func (f form) isStoredWhole() bool {
 	return !strings.ContainsAny(f.text, allMarks) && !f.isSplit()
 }
 
-// isSelectedByDomain reports whether the query uses a row of the table only for the keys whose domain is in that row.
+// isSelectedByDomain reports whether the query uses a row of the table only for the keys whose domain is in that row, as with
+// name = '%d'. That is not so if an outer join can supply NULLs in place of the row, or if an empty cell can match.
 func (t *tableUse) isSelectedByDomain() bool {
 	if len(t.paths.paths) != 1 || t.isNullable {
 		return false

@@ -1,8 +1,12 @@
 package queryshape
 
-// This file describes the value of each kind of SQL expression (value.go). It lists the operators and conversions through which the
-// lookup key may pass on its way to a comparison. Whatever it does not list is handled by unlisted, which records a doubt if the key is
-// involved. Functions are in function.go, and comparisons in comparison.go.
+// A fallback copy answers Postfix's lookups while the database is down. It can infer that a key is not found only if the query compares the
+// key for equality with columns that the copy has read. This file has the supported operators and conversions, through which the key may
+// pass on its way to such a comparison. Functions are in function.go, and comparisons in comparison.go.
+//
+// To evaluate an expression is to compute its value: a description of the texts that it can yield, such as <%u>@<base> for '%u' || '@' ||
+// base. Each of those texts is a form. Every evaluate method may also record comparisons and a doubt in the analysis. A doubt is a sentence
+// that says why the copy cannot infer answers, as for address > '%s'.
 
 import (
 	"slices"
@@ -16,7 +20,7 @@ const minCastLength = 255
 
 // evaluate describes the value of an expression, and records its comparisons.
 func (a *analysis) evaluate(e *sqltree.Expr, within *scope) value {
-	described := a.describe(e, within)
+	described := a.evaluateByKind(e, within)
 	a.values[e] = described
 	return described
 }
@@ -29,12 +33,13 @@ func (a *analysis) evaluateAll(expressions []*sqltree.Expr, within *scope) []val
 	return values
 }
 
-// condition evaluates an expression that decides between true and false. MySQL takes the key for a number in that place.
-func (a *analysis) condition(e *sqltree.Expr, within *scope) {
+// evaluateCondition evaluates an expression that decides between true and false. MySQL takes the key for a number in that place.
+func (a *analysis) evaluateCondition(e *sqltree.Expr, within *scope) {
 	a.forbidKey(a.evaluate(e, within), typeDoubt("boolean"))
 }
 
-func (a *analysis) describe(e *sqltree.Expr, within *scope) value {
+// evaluateByKind evaluates the arguments of an expression, and then the expression itself.
+func (a *analysis) evaluateByKind(e *sqltree.Expr, within *scope) value {
 	arguments := a.evaluateAll(e.Args, within)
 	switch e.Kind {
 	case sqltree.Text:
@@ -46,28 +51,29 @@ func (a *analysis) describe(e *sqltree.Expr, within *scope) value {
 	case sqltree.Column:
 		return within.resolve(e)
 	case sqltree.Subquery:
-		return a.subqueryValue(e, within)
-	case sqltree.Row:
+		return a.evaluateSubquery(e, within)
+	case sqltree.Row: // (login, base), or ARRAY[login, base]
 		return anyOf(arguments...).indirect()
 	case sqltree.Case:
-		return a.caseValue(e, arguments, within)
+		return a.evaluateCase(e, arguments, within)
 	case sqltree.Cast:
-		return a.cast(e, arguments[0])
+		return a.evaluateCast(e, arguments[0])
 	case sqltree.Convert:
-		return a.convert(e.Name, arguments[0])
+		return a.evaluateConvert(e.Name, arguments[0])
 	case sqltree.Collate:
-		return a.collate(e.Name, arguments[0])
+		return a.evaluateCollate(e.Name, arguments[0])
 	case sqltree.Operator:
-		return a.operator(e, arguments)
+		return a.evaluateOperator(e, arguments)
 	case sqltree.Call:
-		return a.call(e, arguments)
+		return a.evaluateCall(e, arguments)
 	default:
-		return a.unlisted(rewriteDoubt, arguments...)
+		return a.rejectUnsupported(rewriteDoubt, arguments...)
 	}
 }
 
-// unlisted describes the result of anything that the analysis does not understand.
-func (a *analysis) unlisted(doubt string, arguments ...value) value {
+// rejectUnsupported describes the result of anything that the analysis does not understand. It records the doubt at once if an argument
+// contains the key. Otherwise the result carries the doubt, which counts only if that result is compared with the key.
+func (a *analysis) rejectUnsupported(doubt string, arguments ...value) value {
 	for _, argument := range arguments {
 		a.forbidKey(argument, doubt)
 	}
@@ -90,49 +96,51 @@ func numberConstant(digits string) value {
 	return value{{text: digits, isNumber: true}}
 }
 
-// subqueryValue describes a subquery in an expression. EXISTS uses only the number of its rows.
-func (a *analysis) subqueryValue(e *sqltree.Expr, within *scope) value {
-	returned := a.subquery(e.Query, within)
+// evaluateSubquery describes a subquery in an expression. EXISTS uses only the number of its rows.
+func (a *analysis) evaluateSubquery(e *sqltree.Expr, within *scope) value {
+	returned := a.walkSubquery(e.Query, within)
 	if parent := a.tree.Parent(e); parent != nil && parent.Is(sqltree.Call, "exists") {
 		return truthValue()
 	}
-	return a.anyColumnOf(returned)
+	return a.useAnyColumn(returned)
 }
 
-// caseValue describes CASE, whose result is one of its branches.
-func (a *analysis) caseValue(e *sqltree.Expr, branches []value, within *scope) value {
-	if e.Subject != nil {
+// evaluateCase describes CASE, whose result is one of its branches.
+func (a *analysis) evaluateCase(e *sqltree.Expr, branches []value, within *scope) value {
+	if e.Subject != nil { // CASE '%d' WHEN name THEN ...
 		a.compare(a.evaluate(e.Subject, within), anyOf(a.evaluateAll(e.Tests, within)...))
 		return anyOf(branches...)
 	}
-	for _, test := range e.Tests {
-		a.condition(test, within)
+	for _, test := range e.Tests { // CASE WHEN name = '%d' THEN ...
+		a.evaluateCondition(test, within)
 	}
 	return anyOf(branches...)
 }
 
-// cast describes a conversion to another type. Only one that keeps the whole text is listed.
-func (a *analysis) cast(e *sqltree.Expr, operand value) value {
+// evaluateCast describes a conversion to another type. Only one that keeps the whole text is supported.
+func (a *analysis) evaluateCast(e *sqltree.Expr, operand value) value {
 	types := []string{"char", "nchar", "varchar", "binary"}
 	if a.dialect == PostgreSQL {
 		types = []string{"text", "varchar", "character varying", "citext", "text[]"} // Its "char" has a length of one.
 	}
 	isShortened := e.Length != 0 && e.Length < minCastLength
 	if !slices.Contains(types, e.Name) || isShortened {
-		return a.unlisted(typeDoubt(e.Name), operand)
+		return a.rejectUnsupported(typeDoubt(e.Name), operand)
 	}
 	if e.Name == "binary" {
-		return a.convert("binary", operand)
+		return a.evaluateConvert("binary", operand)
 	}
 	return operand.asText()
 }
 
-// convert describes a conversion to one of MySQL's character sets.
-func (a *analysis) convert(characterSet string, operand value) value {
+// evaluateConvert describes a conversion to one of MySQL's character sets, as in CONVERT(address USING latin1). A form is garbled if its
+// characters outside ASCII may have changed. Comparing it with the key limits the copy's inferences to keys in ASCII.
+func (a *analysis) evaluateConvert(characterSet string, operand value) value {
 	switch {
 	case utf8Name.MatchString(characterSet):
 		return operand.asText()
 	case characterSet == "binary":
+		// This garbles a column that is not stored as UTF-8, which hasOtherBytes says.
 		// The bytes of the latin1 text "Ã©" equal those of the key "é".
 		return operand.asText().with(func(f *form) { f.isGarbled = f.isGarbled || f.hasOtherBytes })
 	case characterSet == "latin1", characterSet == "ascii":
@@ -140,33 +148,38 @@ func (a *analysis) convert(characterSet string, operand value) value {
 		a.IsASCIIOnly = a.IsASCIIOnly || operand.hasKey()
 		return operand.asText().with(func(f *form) { f.isGarbled = true })
 	default:
-		return a.unlisted("its query converts names to the character set "+characterSet, operand)
+		return a.rejectUnsupported("its query converts names to the character set "+characterSet, operand)
 	}
 }
 
-func (a *analysis) collate(collation string, operand value) value {
+// evaluateCollate describes a text with COLLATE. An unknown collation may treat any two names as equal.
+func (a *analysis) evaluateCollate(collation string, operand value) value {
 	if !a.dialect.knowsCollation(collation) {
-		return a.unlisted(collationDoubt(collation), operand)
+		return a.rejectUnsupported(collationDoubt(collation), operand)
 	}
 	return operand.asText()
 }
 
-func (a *analysis) operator(e *sqltree.Expr, operands []value) value {
+// evaluateOperator describes the result of an operator. a.compare records each column that meets the key. Its result is kept in
+// a.comparisons only if the condition cannot be true without one of those equalities, because the planner concludes from it which rows
+// matter.
+func (a *analysis) evaluateOperator(e *sqltree.Expr, operands []value) value {
 	switch e.Name {
-	case "concat":
+	case "concat": // login || base
 		return concatenate(operands[0], operands[1])
 	case "=", "in":
 		a.comparisons[e] = a.compare(operands[0], anyOf(operands[1:]...))
 	case "<>", "!=", "not in", "<=>", "is distinct from", "is not distinct from":
+		// A negation is true for texts that differ, and <=> is also true for two NULLs. So none of these requires an equality.
 		a.compare(operands[0], anyOf(operands[1:]...))
 	case "is null", "is not null":
 		a.compare(operands[0], constant(""))
 	case "like", "ilike", "not like", "not ilike":
-		a.like(e, operands)
+		a.recordLike(e, operands)
 	case "regexp", "rlike", "similar", "~", "~*", "not regexp", "not rlike", "not similar", "!~", "!~*":
-		a.pattern(e, operands)
+		a.recordPattern(e, operands)
 	default:
-		return a.unlisted(orderDoubt, operands...)
+		return a.rejectUnsupported(orderDoubt, operands...)
 	}
 	return truthValue()
 }

@@ -7,7 +7,7 @@ import (
 )
 
 func testDirectory() queryshape.Directory {
-	return queryshape.Directory{Entries: "entries", Schema: queryshape.ParseSchema([]string{
+	return queryshape.Directory{EntriesTable: "entries", Schema: queryshape.ParseSchema([]string{
 		"( 2.5.4.41 NAME 'name' DESC 'SUP (of) names' EQUALITY caseIgnoreMatch SYNTAX 1.3.6.1.4.1.1466.115.121.1.15{32768} )",
 		"( 2.5.4.3 NAME ( 'cn' 'commonName' ) SUP name )",
 		"( 0.9.3 NAME ( 'mail' 'rfc822Mailbox' ) EQUALITY caseIgnoreIA5Match )",

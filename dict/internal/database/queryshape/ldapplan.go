@@ -7,6 +7,10 @@ package queryshape
 //	members   uid=ann   mail: ann@example.com
 //
 // When the address of that member changes, the join shows that the answer for "team" must be withdrawn.
+//
+// A fallback copy answers Postfix's lookups while the database is down. A use is one occurrence of a table in the plan, and a path is a
+// column through which a key, or a row of another use, selects its rows. A column has the role Name if it is compared with the key, and
+// Watched if a change of it matters. A doubt is a sentence that says why the copy cannot infer answers.
 
 import (
 	"maps"
@@ -19,8 +23,8 @@ const maxGroupDepth = 16
 
 // A Directory describes the server and the settings of an LDAP search.
 type Directory struct {
-	Entries string // a name for the table of the entries that the filter may find
-	Members string // one for the entries that a group may refer to; empty without special_result_attribute
+	EntriesTable string // a name for the table of the entries that the filter may find
+	MembersTable string // one for the entries that a group may refer to; empty without special_result_attribute
 
 	MemberAttributes []string // special_result_attribute
 	FollowsAliases   bool     // the setting "dereference" is not zero
@@ -29,7 +33,7 @@ type Directory struct {
 
 // PlanLDAP returns the plan for a shape from OfLDAP.
 func (s Shape) PlanLDAP(directory Directory) Plan {
-	entries := Use{Table: directory.Entries, Columns: s.entryColumns(directory), Paths: s.search.paths.paths}
+	entries := Use{Table: directory.EntriesTable, Columns: s.entryColumns(directory), Paths: s.search.paths.paths}
 	plan := Plan{Matching: s.search.Matching, Uses: []Use{entries}}
 	if directory.FollowsAliases {
 		plan.doubt("its search follows aliases")
@@ -38,14 +42,16 @@ func (s Shape) PlanLDAP(directory Directory) Plan {
 		plan.doubt(directory.Schema.doubtAbout(attribute))
 	}
 	if s.search.hasDomainInBase {
-		plan.Gate = &Column{Table: directory.Entries, Name: DNValuesColumn}
+		// With a base such as o=%d, a key is found only if its domain is in some DN. Such a column is called a gate.
+		plan.Gate = &Column{Table: directory.EntriesTable, Name: DNValuesColumn}
 	}
 
+	// A plan is volatile if an answer can change although no watched attribute does.
 	// The server derives a computed attribute from other entries, which the copy does not watch.
 	attributes := slices.Collect(maps.Keys(entries.Columns))
 	plan.IsVolatile = s.search.followsChains || slices.ContainsFunc(attributes, directory.Schema.isComputed)
 
-	if directory.Members != "" {
+	if directory.MembersTable != "" {
 		plan.Uses = append(plan.Uses, memberUses(directory, attributes)...)
 		plan.IsVolatile = true // A member may be selected by a URL, or be nested more deeply.
 	}
@@ -67,7 +73,8 @@ func (s Shape) entryColumns(directory Directory) map[string]Role {
 	return columns
 }
 
-// memberUses returns a use of the table of members for each level of nesting. Each is joined to the one before it in Plan.Uses.
+// memberUses returns a use of the table of members for each level of nesting. Each is joined to the one before it in Plan.Uses. The caller
+// must append them directly after the use of the entries, which has the index 0.
 func memberUses(directory Directory, attributes []string) []Use {
 	columns := map[string]Role{}
 	for _, name := range attributes {
@@ -75,9 +82,10 @@ func memberUses(directory Directory, attributes []string) []Use {
 	}
 	uses := make([]Use, maxGroupDepth)
 	for depth := range uses {
-		uses[depth] = Use{Table: directory.Members, Columns: columns}
+		uses[depth] = Use{Table: directory.MembersTable, Columns: columns}
+		parent := depth // This use gets the index depth+1 in Plan.Uses.
 		for _, attribute := range directory.MemberAttributes {
-			join := Path{Column: DNColumn, Parent: depth, ParentColumn: strings.ToLower(attribute)}
+			join := Path{Column: DNColumn, Parent: parent, ParentColumn: strings.ToLower(attribute)}
 			uses[depth].Paths = append(uses[depth].Paths, join)
 		}
 	}

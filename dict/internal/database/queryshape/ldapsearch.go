@@ -8,8 +8,14 @@ package queryshape
 //	(mail=*@%s)               finds only the domains of those addresses
 //	(mail=%u*)                finds keys that no entry has, so the copy gets a doubt, and answers only the keys that it has asked
 //
-// The file also finds the paths of the filter. A path is an attribute that an entry must share a word with the key in, or else it cannot
-// match. When an entry changes, the copy withdraws only the answers for the words in those attributes. Without a path, it withdraws all.
+// A fallback copy answers Postfix's lookups while the directory is down, and a doubt is a sentence that says why it cannot infer answers.
+//
+// The file also finds the paths of the filter: the attributes through which a key selects entries. (|(mail=%s)(uid=%u)) has the paths mail
+// and uid. When the entry with the uid "ann" changes, the copy withdraws only the answers for keys that have a word of those attributes,
+// such as "ann". A filter without paths, such as (!(mail=%s)), makes it withdraw all answers, which is always safe.
+//
+// A role says why the copy reads an attribute: Name if it is compared with the key, and Watched if a change of it matters. In the texts
+// below, each placeholder such as %s has been replaced with a one-byte mark.
 
 import (
 	"regexp"
@@ -134,25 +140,38 @@ func (s *parsedSearch) readCondition(condition string) pathSet {
 	}
 	attribute, operator, value := strings.ToLower(match[1]), match[2], match[3]
 	s.followsChains = s.followsChains || strings.Contains(operator, inChainRule)
-	if !hasKeyMark(value) {
+	if !hasKeyMark(value) { // (objectClass=person)
 		s.addRole(attribute, Watched)
 		return pathSet{}
 	}
 
 	s.addKeyAttribute(attribute, value)
-	path := Path{Column: attribute, HasLocalPart: takesLocalPartFromKey(value)}
-	if strings.HasPrefix(value, "*@") {
-		value = value[1:] // This asks for equality with the domain of an address.
-	}
-	if operator != "=" || strings.Contains(value, "*") {
+	compared := withoutAnyLocalPart(value)
+	if operator != "=" || strings.Contains(compared, "*") { // (mail>=%s), or (mail=%u*)
 		s.doubt(PatternDoubt)
 		return pathSet{}
 	}
-	s.addComparedText(value)
-	if gluedMark.MatchString(value) || IsSecret(attribute) {
+	s.addComparedText(compared)
+	return equalityPath(attribute, value)
+}
+
+// withoutAnyLocalPart turns the value of (mail=*@%d) into "@%d". That wildcard only asks for equality with the domain of an address.
+func withoutAnyLocalPart(value string) string {
+	if strings.HasPrefix(value, "*@") {
+		return value[1:]
+	}
+	return value
+}
+
+// equalityPath returns the path of a filter such as (mail=%s). There is none if the copy cannot find the key among the words of the
+// attribute: because it never reads a password, or because the key is glued into a longer word, as in (cn=list-%u).
+func equalityPath(attribute, value string) pathSet {
+	compared := withoutAnyLocalPart(value)
+	if gluedMark.MatchString(compared) || IsSecret(attribute) {
 		return pathSet{}
 	}
-	return pathSet{paths: []Path{path}, breadth: breadthOf(value)}
+	path := Path{Column: attribute, HasLocalPart: takesLocalPartFromKey(value)}
+	return pathSet{paths: []Path{path}, breadth: breadthOf(compared)}
 }
 
 // addKeyAttribute records that an attribute is compared with a value which contains the key.
@@ -162,9 +181,9 @@ func (s *parsedSearch) addKeyAttribute(attribute, value string) {
 	}
 	s.keyAttributes = append(s.keyAttributes, attribute)
 	switch value {
-	case localPartMark:
+	case localPartMark: // (uid=%u)
 		s.addRole(attribute, Name|LocalPart)
-	case domainMark:
+	case domainMark: // (dc=%d)
 		s.addRole(attribute, Name|Domain)
 	default:
 		s.addRole(attribute, Name)

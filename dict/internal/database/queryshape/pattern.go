@@ -1,11 +1,15 @@
 package queryshape
 
-// This file examines the SQL conditions that match the lookup key with LIKE or a regular expression. Two common forms still let a
+// This file examines the SQL conditions that match the lookup key with LIKE or a regular expression. Two common kinds still let a
 // fallback copy infer answers. Any other is recorded as a Pattern:
 //
 //	'%u' LIKE '%%+%%'    only tests for an address extension, so "+" is a delimiter
 //	address LIKE '%s'    is an equality, unless the key contains a wildcard
 //	'%s' REGEXP pattern  matches keys that cannot be listed
+//
+// A fallback copy answers Postfix's lookups while the database is down. It infers the answer for an unknown key from a template: the stored
+// answer for all keys of one shape, such as {user}@example.com. A doubt is a sentence that says why it cannot do so. A form is one text
+// that an expression can yield, with marks for the key and for columns, and a value has all its forms.
 //
 // Postfix writes %% for a percent sign. In the texts below, that has become %, and the placeholders have become marks.
 
@@ -35,25 +39,27 @@ var (
 	keyAsPattern = regexp.MustCompile(`^(%@|@)?[` + keyMarks + `]$`)
 )
 
-// like examines LIKE and NOT LIKE.
-func (a *analysis) like(e *sqltree.Expr, operands []value) {
+// recordLike examines LIKE and NOT LIKE. The operands are the text, the pattern, and the character after ESCAPE, if any.
+func (a *analysis) recordLike(e *sqltree.Expr, operands []value) {
 	text, pattern := operands[0], operands[1]
 	hasEscape := len(operands) > 2
 	switch {
-	case hasEscape || len(pattern) != 1:
-		a.pattern(e, operands)
-	case separatorTest.MatchString(pattern[0].text) && len(text) == 1 && text[0].isKeyAlone():
-		a.testForSeparator(text[0], strings.Trim(pattern[0].text, "%"))
-	case keyAsPattern.MatchString(pattern[0].text) && !text.hasKey():
-		a.likeKey(e, text, pattern[0])
+	case hasEscape || len(pattern) != 1: // address LIKE '%s' ESCAPE '!', or a choice of patterns
+		a.recordPattern(e, operands)
+	case separatorTest.MatchString(pattern[0].text) && len(text) == 1 && text[0].isKeyAlone(): // '%u' LIKE '%+%'
+		a.recordSeparatorTest(text[0], strings.Trim(pattern[0].text, "%"))
+	case keyAsPattern.MatchString(pattern[0].text) && !text.hasKey(): // address LIKE '%s'
+		a.recordKeyAsPattern(e, text, pattern[0])
 	default:
-		a.pattern(e, operands)
+		a.recordPattern(e, operands)
 	}
 }
 
-func (a *analysis) testForSeparator(key form, separator string) {
+// recordSeparatorTest examines a condition that only asks whether the key contains a character.
+func (a *analysis) recordSeparatorTest(key form, separator string) {
 	switch {
-	case separator == "@" && key.doubt == "": // A template shows whether its keys have one.
+	case separator == "@" && key.doubt == "":
+		// Keys with and without "@" have different templates, so all keys of one template pass or fail this test alike.
 	case key.mayHaveExtension(separator):
 		a.addDelimiter(separator)
 	default:
@@ -61,8 +67,8 @@ func (a *analysis) testForSeparator(key form, separator string) {
 	}
 }
 
-// likeKey examines a condition whose pattern is the key.
-func (a *analysis) likeKey(e *sqltree.Expr, stored value, pattern form) {
+// recordKeyAsPattern examines address LIKE '%s', which is an equality for each key without a wildcard.
+func (a *analysis) recordKeyAsPattern(e *sqltree.Expr, stored value, pattern form) {
 	a.Wildcards = withCharacter(withCharacter(a.Wildcards, "%"), "_")
 	if domain, isSuffix := strings.CutPrefix(pattern.text, "%@"); isSuffix {
 		// This compares the key with the part of the stored text after its "@".
@@ -70,20 +76,21 @@ func (a *analysis) likeKey(e *sqltree.Expr, stored value, pattern form) {
 		stored = pieceOf(stored, "@")
 	}
 	comparisons := a.compare(stored.asText(), value{pattern})
-	if e.Is(sqltree.Operator, "like", "ilike") {
+	if e.Is(sqltree.Operator, "like", "ilike") { // NOT LIKE is true for the rows that differ from the key, so it requires no equality.
 		a.comparisons[e] = comparisons
 	}
 }
 
-// pattern examines any other condition with a pattern.
-func (a *analysis) pattern(e *sqltree.Expr, operands []value) {
+// recordPattern examines any other condition with a pattern.
+func (a *analysis) recordPattern(e *sqltree.Expr, operands []value) {
 	all := anyOf(operands...)
 	if !all.hasKey() {
 		return
 	}
 	for _, f := range all {
 		for _, column := range f.columns {
-			a.roles[column.name] |= Name // The patterns themselves are worth asking.
+			// The copy looks up the texts in a column with the role Name. A pattern such as ann@example.com is also a likely key.
+			a.roles[column.name] |= Name
 		}
 	}
 
@@ -92,7 +99,7 @@ func (a *analysis) pattern(e *sqltree.Expr, operands []value) {
 		return
 	}
 
-	// A column that is NULL in all rows matches nothing.
+	// Otherwise a column on either side shows whether there are patterns: if it is NULL in all rows, nothing matches.
 	for _, operand := range operands[:2] {
 		if column, isColumn := operand[0].wholeColumn(); isColumn && len(operand) == 1 {
 			a.patterns = append(a.patterns, Pattern{Column: column.column()})
@@ -102,11 +109,16 @@ func (a *analysis) pattern(e *sqltree.Expr, operands []value) {
 	a.doubt(PatternDoubt)
 }
 
-// rowQuery returns Pattern.RowQuery, in which a condition is replaced with one that is always true. It returns "" unless that can only
-// add rows, and removes the key from the query.
+// rowQuery returns Pattern.RowQuery, in which a condition is replaced with one that is always true:
+//
+//	before   SELECT goto FROM rule WHERE active AND '%s' REGEXP pattern
+//	after    SELECT 1 FROM rule WHERE active AND 1 = 1 LIMIT 1
+//
+// It returns "" if the key also occurs elsewhere, or if the replacement could remove rows, as it would under NOT.
 func (a *analysis) rowQuery(condition *sqltree.Expr) string {
 	text := a.tree.Text
-	if len(a.tree.Queries) != 1 || countKeyMarks(condition.In(text)) != countKeyMarks(text) {
+	hasKeyElsewhere := countKeyMarks(condition.In(text)) != countKeyMarks(text)
+	if len(a.tree.Queries) != 1 || hasKeyElsewhere {
 		return ""
 	}
 	only := a.tree.Selects[0]

@@ -1,10 +1,19 @@
 package queryshape
 
-// This file makes the Plan of an SQL query, which tells a fallback copy which cells to read. It takes these steps:
+// A fallback copy answers Postfix's lookups while the database is down. It watches the cells on which the answers depend, and looks keys up
+// again when those change. This file makes the Plan of an SQL query, which lists those cells. For
 //
-//  1. The analysis finds the tables of each SELECT, and the columns that meet the lookup key (analysis.go).
-//  2. Conditions on a single row, such as "active = 1", become filters, whose outcome is read instead of their columns (filter.go).
-//  3. Each table gets its paths, which say which keys a row can affect (paths.go), and its columns.
+//	SELECT goto FROM alias WHERE address = '%s' AND active = 1
+//
+// it takes these steps:
+//
+//  1. The analysis finds the uses, which are the occurrences of tables, and gives the role Name to "address", because that column is
+//     compared with the lookup key (analysis.go).
+//  2. A condition on a single row, here "active = 1", becomes a filter. The copy reads its outcome instead of its columns (filter.go).
+//  3. Each use gets its paths: the columns through which a key selects rows, here "address" (paths.go). Each column whose changes
+//     matter gets the role Watched, here "address" and "goto".
+//
+// A doubt is a sentence that says why the copy cannot infer the answers for keys that it has not looked up.
 //
 // A stored copy has a hash of each row that it has read. If the columns, filters or paths of a query change, all its keys are asked again.
 
@@ -32,6 +41,22 @@ func (s Shape) PlanSQL(catalog []CatalogTable) Plan {
 		return s.planUnparsed(catalog)
 	}
 	p := &planner{analysis: analyze(s.sql, catalog), hasSecretValues: s.HasSecretValues, linked: map[string]bool{}}
+
+	// The order matters: each of these steps reads what the ones before it have set.
+	p.noteFiltersAndJoins()             // This sets filters and linked.
+	p.watched = p.namesOutsideFilters() // This reads filters.
+	p.addUses()                         // This reads linked and watched, and sets the paths that findWholeAddresses needs.
+
+	p.plan.Matching = p.Matching
+	p.plan.Patterns = p.patterns
+	p.plan.Gate = p.findGate()
+	p.plan.WholeAddresses = p.findWholeAddresses()
+	p.plan.IsVolatile = slices.ContainsFunc(p.tree.Exprs, p.isVolatile)
+	return p.plan
+}
+
+// noteFiltersAndJoins examines each operand of AND and OR in the conditions after WHERE and ON.
+func (p *planner) noteFiltersAndJoins() {
 	for _, within := range p.selects {
 		for _, condition := range within.conditions {
 			for _, part := range condition.Split("and", "or") {
@@ -40,15 +65,6 @@ func (s Shape) PlanSQL(catalog []CatalogTable) Plan {
 			}
 		}
 	}
-	p.watched = p.namesOutsideFilters()
-	p.addUses()
-
-	p.plan.Matching = p.Matching
-	p.plan.Patterns = p.patterns
-	p.plan.Gate = p.findGate()
-	p.plan.WholeAddresses = p.findWholeAddresses()
-	p.plan.IsVolatile = slices.ContainsFunc(p.tree.Exprs, p.isVolatile)
-	return p.plan
 }
 
 // planUnparsed returns the plan for a query that the parser has refused. Any word of it may be a column that meets the key.
@@ -89,6 +105,19 @@ func (p *planner) noteJoins(condition *sqltree.Expr) {
 // namesOutsideFilters returns the names that may be columns whose values matter. To be safe, it does not depend on resolving them: it has
 // each name that an expression mentions, even as a qualifier or an alias, unless the query has it in filters alone.
 func (p *planner) namesOutsideFilters() map[string]bool {
+	// The tree tells names from keywords, but only the tokens have the position of every occurrence.
+	mentioned := p.mentionedNames()
+	names := map[string]bool{}
+	for _, token := range p.tree.Tokens {
+		if token.Kind == sqltree.WordToken && mentioned[token.Text] && !p.isInFilter(token.Span) {
+			names[token.Text] = true
+		}
+	}
+	return names
+}
+
+// mentionedNames returns the columns, qualifiers and aliases of results in the query, and the names after USING.
+func (p *planner) mentionedNames() map[string]bool {
 	mentioned := map[string]bool{}
 	for _, e := range p.tree.Exprs {
 		mentioned[e.Qualifier] = true
@@ -106,14 +135,7 @@ func (p *planner) namesOutsideFilters() map[string]bool {
 			mentioned[name] = true
 		}
 	}
-
-	names := map[string]bool{}
-	for _, token := range p.tree.Tokens {
-		if token.Kind == sqltree.WordToken && mentioned[token.Text] && !p.isInFilter(token.Span) {
-			names[token.Text] = true
-		}
-	}
-	return names
+	return mentioned
 }
 
 // addUses adds the tables to the plan. A join is a path only once its other table has one, so this takes several passes.
@@ -137,6 +159,7 @@ func (p *planner) addUses() {
 	}
 }
 
+// addUse appends a table to Plan.Uses. The tables that its paths are joined to must be there already.
 func (p *planner) addUse(table *tableUse) {
 	use := Use{Table: table.Quoted, Columns: map[string]Role{}, Paths: table.paths.paths}
 	for _, name := range slices.Sorted(maps.Keys(table.Columns)) {
@@ -161,19 +184,26 @@ func (p *planner) addUse(table *tableUse) {
 func (p *planner) roleOf(name string, column CatalogColumn) Role {
 	role := p.roles[name]
 	isUsed := p.watched[name] || p.usesAllColumns || role&Name != 0
-
-	// In a query that returns passwords, any column may be the secret, whatever its name, unless it selects rows.
-	mayBeSecret := IsSecret(name) || p.hasSecretValues && role == 0 && !p.linked[name]
-	if !isUsed || mayBeSecret {
+	if !isUsed || p.mayBeSecret(name) {
 		return 0
 	}
 	if !column.isText() {
-		role &^= Subresult // An ID is no name of the site.
+		role &^= Subresult // A subquery that returns an ID supplies no addresses or domains.
 	}
 	return role | Watched
 }
 
-// isVolatile reports whether an expression can change an answer although no cell and no filter changes.
+// mayBeSecret reports whether a column must not be read. In a query that returns passwords, any column may be the secret, whatever its
+// name, unless it serves to select rows.
+func (p *planner) mayBeSecret(name string) bool {
+	if IsSecret(name) {
+		return true
+	}
+	selectsRows := p.roles[name] != 0 || p.linked[name]
+	return p.hasSecretValues && !selectsRows
+}
+
+// isVolatile reports whether an expression can change an answer although no cell and no filter changes, as NOW() can.
 func (p *planner) isVolatile(e *sqltree.Expr) bool {
 	return e.Kind == sqltree.Call && !slices.Contains(stableFunctions(), e.Name) && !p.isInFilter(e.Span)
 }

@@ -9,7 +9,9 @@ package queryshape
 //	COALESCE(alias, 'nobody')     <alias>, or nobody
 //	REVERSE(address)              an unknown text, with the doubt "its query calls reverse()"
 //
-// The doubt of a form counts only once the form is compared with the key. A query may do anything with texts that the key never meets.
+// A fallback copy answers lookups while the database is down, and infers that a key is not found if it has a word, such as "ann", that no
+// cell has. A doubt is a sentence that says why that inference may be wrong. The doubt of a form counts only once the form is compared
+// with the key. A query may do anything with texts that the key never meets.
 
 import (
 	"cmp"
@@ -25,17 +27,21 @@ const maxForms = 64
 
 // A form is one way in which an expression composes its result.
 type form struct {
-	text    string      // with the key marks and columnMark
+	text    string      // with a one-byte mark for each part of the key, and columnMark for each column
 	columns []reference // one for each columnMark
-	splitAt string      // the separators at which a function has taken the text apart; empty if it is whole
-	trimmed string      // the characters that a function has removed from the ends of its columns
+	splitAt string      // the separators at which it was cut: "@" for SUBSTRING_INDEX(address, '@', 1); empty if it is whole
+	trimmed string      // the characters removed from the ends of its columns: "." for TRIM(TRAILING '.' FROM name)
 
-	isNumber      bool // a server compares it as a number, unless it is converted to text first
-	hasOtherBytes bool // its bytes need not be UTF-8
-	isGarbled     bool // a conversion may have changed its characters outside ASCII
-	isLocalPart   bool // it is the part of %s before "@"
+	// These describe the form as a whole, so a concatenation has neither.
+	isNumber    bool // a server compares it as a number, as it does an INT column
+	isLocalPart bool // it is SUBSTRING_INDEX('%s', '@', 1)
 
-	// isIndirect says that the form does not show which rows a key selects (paths.go), for example because a subquery has returned it.
+	// A concatenation has each of these if any of its parts does.
+	hasOtherBytes bool // its bytes need not be UTF-8, as in a latin1 column
+	isGarbled     bool // its characters outside ASCII may have changed, as in CONVERT(address USING ascii)
+
+	// isIndirect says that a comparison with the form does not show which rows matter for a key (paths.go). With address = '%s', only the
+	// rows with that address do. With MIN(address) = '%s', any row can change the answer. It too passes on to a concatenation.
 	isIndirect bool
 
 	// doubt says why a copy cannot tell which keys equal the form. It is empty if it can.
@@ -61,11 +67,11 @@ func unknownText(doubt string) value {
 	return value{{doubt: doubt, isIndirect: true}}
 }
 
-// derivedText describes a result that is computed from some values in a way that no form can show.
+// derivedText describes a result that is computed from some values in a way that no form can show, such as MD5('%u').
 func derivedText(doubt string, from ...value) value {
 	derived := unknownText(doubt)
 	if slices.ContainsFunc(from, value.hasKey) {
-		derived[0].text = wholeKeyMark
+		derived[0].text = wholeKeyMark // The mark makes any comparison with the result record the doubt.
 	}
 	return derived
 }
@@ -96,7 +102,8 @@ func anyOf(values ...value) value {
 	return slices.Concat(values...)
 }
 
-// concatenate describes the texts of two values, one after the other.
+// concatenate describes the texts of two values, one after the other. The result is a text, and may be more than a local part, so its forms
+// have neither isNumber nor isLocalPart.
 func concatenate(left, right value) value {
 	if len(left)*len(right) > maxForms {
 		return derivedText(joinDoubt, left, right)
@@ -163,7 +170,9 @@ func (f form) isEmpty() bool {
 	return f.text == "" && f.doubt == ""
 }
 
-// isPredictable reports whether the form shares its words with each text that it equals, and shows the rows that it comes from.
+// isPredictable reports whether the form shares its words with each text that it equals, and shows the rows that it comes from. That is
+// true of CONCAT(login, '@', base). It is false of CONCAT('list-', login), whose column is glued into a longer word, and of a number,
+// because MySQL finds 5 for the key "5q".
 func (f form) isPredictable() bool {
 	return f.doubt == "" && !f.isNumber && !f.isGarbled && !f.isIndirect && !gluedMark.MatchString(f.text)
 }
