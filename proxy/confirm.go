@@ -23,8 +23,9 @@ import (
 	"postraft/proxy/internal/breaker"
 )
 
-// The raft table has a good answer for all but the newest keys, so a server gets much less time than Postfix would give it. A message meets
-// the first limit once, and then the second one in each further table, which together is less than two seconds.
+// The raft table has a good answer for all but the newest keys, so a server gets much less time than Postfix would give it. If a server
+// hangs, a message waits for confirmTimeout once, and then at most for hungTrialWait in each further table. With up to ten further tables,
+// that is less than two seconds.
 const (
 	// confirmTimeout is the time after which a server counts as hung. Its circuit breaker then opens, and lookups no longer go there.
 	confirmTimeout = 900 * time.Millisecond
@@ -73,11 +74,13 @@ func (c *conn) answerConfirmed(t *table, reply stockReply) {
 		c.answerLookup(t, c.missStatus(t), nil)
 		return
 	}
+	// The original has a key that the raft table lacks, so that table is behind. healthRegistry.hasAddedSince reports this.
 	c.s.health.table(t.raftName).lastAdded.store(c.arrived)
 	c.answerLookup(t, statusOK, bytes.Clone(reply.value)) // The value may be in the spare capacity of c.out.
 }
 
-// answerUnconfirmed answers a miss for which the original has given no answer.
+// answerUnconfirmed answers a miss for which the original has given no answer. t.name is the name under which Postfix has opened
+// the raft table, and t.stockName that of its original in the stock service.
 func (c *conn) answerUnconfirmed(t serverTable) {
 	c.s.health.noteUnconfirmed(t.health)
 	c.warn("unconfirmed", t.name, "table %s counts as stale, because its original %s does not answer", t.name, t.stockName)
@@ -89,6 +92,7 @@ func (c *conn) answerUnconfirmed(t serverTable) {
 // Postfix makes several lookups for one recipient, so a table stays stale for maxSearchTime after such a miss, even if its original has
 // recovered. The result has the time at which each original began to fail, or the zero time if it has recovered.
 func (s *Server) UnconfirmedTables() map[string]time.Time {
+	// noteUnconfirmed stores the time of such a miss twice: in lastUnconfirmed for all tables together, and in lastMiss of its table.
 	last := s.health.lastUnconfirmed.load()
 	if last.IsZero() || time.Since(last) > maxSearchTime {
 		return nil

@@ -1,7 +1,13 @@
 package sourcesync
 
 // A batch is one sync of the tables of a database. When it has committed them, this file passes its findings on: to the guards of the next
-// sync, which compare the database with what it has delivered before, and to "postraft status".
+// sync, which compare the database with what it has delivered before, and to "postraft status". The terms are:
+//
+//	source          a query whose rows become the entries of a table, such as SELECT address, goto FROM alias
+//	fallback copy   a table with the stored answers to one of Postfix's queries, for the time when the database is down
+//	fill            the batches that a new fallback copy needs until it has all its answers
+//	loss            a mass deletion of keys, as when the database is being restored; a sync refuses one that exceeds the table's limit
+//	lineage         the record of which database host has delivered a table's entries, so that a lagging replica cannot remove them
 
 import (
 	"errors"
@@ -13,14 +19,19 @@ import (
 // rememberForNextSync stores what the next sync of a table must know of this one.
 func (b *batch) rememberForNextSync(t *tableSync) {
 	if t.isFallback() {
-		b.concludeFallback(t)
+		b.concludeFallback(t) // This must run after a failure or a dry run too, so that the next batch repeats the dropped update.
 	}
 	if t.options.DryRun {
 		return
 	}
+
+	// A refused loss fails the sync, but must be remembered: it makes the whole database suspect, also in a batch that skips this table.
+	// Any other error says nothing about a loss, and leaves the flag as it was.
 	if t.err == nil || t.isLossRefused {
 		t.src.setLossRefused(t.isLossRefused)
 	}
+
+	// The rest describes what has been committed.
 	if t.err != nil {
 		return
 	}

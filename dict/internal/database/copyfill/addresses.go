@@ -11,6 +11,9 @@ package copyfill
 //	alias_domain   name old.example, target example.com     ann, old.example
 //
 // Invariant: the list has each address whose answer may differ from that of an unknown user of its domain.
+//
+// The plan of a query has a use for each occurrence of a table in it, and gives the role Name to each column that it compares with the key.
+// The rule says how the copy splits keys and cells into words, such as "ann" and "example.com".
 
 import (
 	"iter"
@@ -43,7 +46,9 @@ func listAddresses(query Query, tables map[string]*Rows, rule *copytable.Rule) (
 	lister := aliasLister{rule: rule, localsOf: localsByDomain(addresses)}
 	for _, target := range plan.WholeAddresses.OtherDomains {
 		use := plan.Uses[target.Use]
-		if !lister.addTable(tables[use.Table], use.Paths[0].Column, target.Name) {
+		// WholeAddresses guarantees that the use has exactly one path, which is the column that the query compares with %d.
+		aliasColumn := use.Paths[0].Column
+		if !lister.addTable(tables[use.Table], aliasColumn, target.Name) {
 			return nil, false
 		}
 	}
@@ -95,9 +100,11 @@ type aliasLister struct {
 	addresses []copytable.Address
 }
 
-// addTable gives the domain in one column of each row the local parts of the domain in another. It returns false if they are too many.
+// addTable adds, for each row, the local parts of the target domain to the alias domain. With the alias old.example and the target
+// example.com, ann@example.com adds ann@old.example. It returns false if the addresses are too many.
 func (l *aliasLister) addTable(rows *Rows, aliasColumn, targetColumn string) bool {
 	for row := range rows.all {
+		// Only SQL queries have alias domains, so a column has one value, or none for NULL. The target is then "".
 		target := strings.Join(slices.Collect(valuesIn(row, rows.index(targetColumn))), "")
 		locals := l.localsIn(target)
 		for alias := range valuesIn(row, rows.index(aliasColumn)) {
@@ -116,8 +123,9 @@ func (l *aliasLister) addTable(rows *Rows, aliasColumn, targetColumn string) boo
 
 // localsIn returns the local parts that are stored with a domain. The cell may be untidy, so it is split as a stored address would be.
 func (l *aliasLister) localsIn(domain string) []string {
+	address := l.rule.Addresses("user@" + domain)[0] // Letters never separate words, so "user" always yields an address.
 	var locals []string
-	for _, spelling := range copytable.LooseSpellings(l.rule.Addresses("user@" + domain)[0].Domain) {
+	for _, spelling := range copytable.LooseSpellings(address.Domain) {
 		locals = append(locals, l.localsOf[spelling]...)
 	}
 	return locals

@@ -11,6 +11,10 @@ package copyfill
 //
 // A new copy is challenged before it is filled, and does not count as finished until then. Later challenges are small, and each continues
 // in the list of keys where the previous one has stopped.
+//
+// The copy stands in for the database while that is down, and the reader is the node that keeps it up to date. An update is one pass over
+// the copy, with a budget of lookups. A template is the stored answer for all unknown keys of one shape, such as {user}@example.com. A
+// doubt is the reason why a copy may not use its templates, for example a witness.
 
 import (
 	"math/rand/v2"
@@ -47,21 +51,13 @@ func (c Challenge) Again() Challenge {
 
 // continueChallenge asks for the keys that are due, as far as the budget allows, and returns the new progress.
 func (u *update) continueChallenge() (Challenge, error) {
-	progress := u.job.Challenge
+	if u.hasDoubt() {
+		return Challenge{hasBegun: true}, nil // The copy infers nothing, so there is nothing to test.
+	}
+	progress := u.dueChallenge()
 	hasBudget := u.job.Server.HasBudget
-	switch {
-	case u.hasDoubt():
-		return Challenge{hasBegun: true}, nil // The copy infers nothing.
-	case u.entries.previous.Witnesses != "":
-		// The witnesses have gone, but their cause may remain. The doubt ends with this update, so the challenge cannot wait.
-		progress = u.firstChallenge()
-		hasBudget = func() bool { return true }
-	case u.entries.startsAfresh(), !progress.hasBegun && !u.entries.isStoredCopyFinished():
-		progress = u.firstChallenge()
-	case !progress.hasBegun && u.lacksReport():
-		progress = Challenge{hasBegun: true, left: laterChallengeSize}
-	case !progress.hasBegun:
-		progress = Challenge{hasBegun: true, next: rand.IntN(maxChallengeKeys)} // Another reader has made the challenges so far.
+	if u.hadWitnesses() {
+		hasBudget = func() bool { return true } // The doubt ends with this update, so the challenge cannot wait.
 	}
 	if progress.left == 0 {
 		return progress, nil
@@ -83,6 +79,31 @@ func (u *update) continueChallenge() (Challenge, error) {
 	return progress, nil
 }
 
+// dueChallenge returns the progress with which an update of a copy without a doubt begins.
+func (u *update) dueChallenge() Challenge {
+	progress := u.job.Challenge
+	switch {
+	case u.hadWitnesses(): // They no longer contradict the copy, but their cause may remain.
+		return u.firstChallenge()
+	case u.entries.startsAfresh(): // No copy is stored, or the stored one is for another query.
+		return u.firstChallenge()
+	case progress.hasBegun: // This reader continues its own challenges.
+		return progress
+	case !u.entries.isStoredCopyFinished(): // The previous reader may have stopped in the first challenge.
+		return u.firstChallenge()
+	case u.lacksReport(): // The copy is finished, but has probably never been challenged.
+		return Challenge{hasBegun: true, left: laterChallengeSize}
+	default: // Another reader has made the challenges so far, and its position is unknown.
+		return Challenge{hasBegun: true, next: rand.IntN(maxChallengeKeys)}
+	}
+}
+
+// hadWitnesses reports whether the stored copy had witnesses before this update.
+func (u *update) hadWitnesses() bool {
+	return u.entries.previous.Witnesses != ""
+}
+
+// firstChallenge returns the progress at the start of the large challenge that a new copy gets.
 func (u *update) firstChallenge() Challenge {
 	hasRows := func(table SampleTable) bool { return table.IsMentioned && len(table.Rows) > 0 }
 	if slices.ContainsFunc(u.job.Sample, hasRows) {
@@ -91,12 +112,14 @@ func (u *update) firstChallenge() Challenge {
 	return Challenge{hasBegun: true, left: emptyChallengeSize}
 }
 
-// lacksReport reports whether the stored copy has none of the names that a challenge leaves in it, as one of release 1.5 has not.
+// lacksReport reports whether the stored copy has no Report.Sample, although the sample has addresses or domains for one. Copies that were
+// written by release 1.5 have none.
 func (u *update) lacksReport() bool {
 	return copytable.Open(u.entries.getStored).Report().Sample == "" && namesForRehearsal(u.job) != ""
 }
 
-// inferredKeys returns those of some keys that the copy would answer from a template.
+// inferredKeys returns those of some keys that the copy would answer from a template. Any other key is its own probe,
+// which means that the copy stores an answer for exactly that key.
 func (u *update) inferredKeys(keys []string) []string {
 	return slices.DeleteFunc(keys, func(key string) bool { return u.rule.ProbeFor(key, u.words).Key == key })
 }

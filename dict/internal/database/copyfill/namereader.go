@@ -8,6 +8,9 @@ package copyfill
 // A fallback copy must still guess that Postfix will look up ann@example.com. This file reads the names in each row, and follows the joins
 // of the queries to the domains that belong to it. What a column holds is taken from its role in those queries: one that is compared with
 // the local part of the key, for example, has local parts.
+//
+// A name is an address (ann@example.com), a local part (ann) or a domain (example.com). A fallback copy stores the answers for the keys
+// that it makes from those names, and gives them to Postfix while the database is down.
 
 import (
 	"slices"
@@ -20,13 +23,16 @@ type join struct {
 	own, other queryshape.Column
 }
 
+// domainsByValue has, for each value of a column, the domains in the rows with that value. For domain.id above, "7" has example.com.
+type domainsByValue map[string][]string
+
 // A nameReader finds the names in the rows of all queries of a database.
 type nameReader struct {
 	tables map[string]*Rows
 	roles  map[string][]queryshape.Role // by table and column
 
-	joinsOf   map[string][]join                         // the joins of each table
-	domainsAt map[queryshape.Column]map[string][]string // the domains of the rows that have a value in a joined column
+	joinsOf   map[string][]join                    // the joins of each table
+	domainsAt map[queryshape.Column]domainsByValue // for each joined column
 }
 
 func newNameReader(queries []Query, tables map[string]*Rows) *nameReader {
@@ -34,7 +40,7 @@ func newNameReader(queries []Query, tables map[string]*Rows) *nameReader {
 		tables:    tables,
 		roles:     map[string][]queryshape.Role{},
 		joinsOf:   map[string][]join{},
-		domainsAt: map[queryshape.Column]map[string][]string{},
+		domainsAt: map[queryshape.Column]domainsByValue{},
 	}
 	for table, rows := range tables {
 		r.roles[table] = make([]queryshape.Role, len(rows.Columns()))
@@ -74,7 +80,7 @@ func (r *nameReader) indexDomains(column queryshape.Column) {
 	if r.domainsAt[column] != nil {
 		return
 	}
-	byValue := map[string][]string{}
+	byValue := domainsByValue{}
 	r.domainsAt[column] = byValue
 	rows := r.tables[column.Table]
 	index := rows.index(column.Name)
@@ -94,7 +100,8 @@ func (r *nameReader) indexDomains(column queryshape.Column) {
 // namesOf returns the names in a row. A column that no query compares with the key adds only complete addresses, because a bare word in it
 // could be anything.
 func (r *nameReader) namesOf(table string, row []Cell) rowNames {
-	var names, targets rowNames
+	var names rowNames   // from the columns that are compared with the key, or that a subquery returns
+	var targets rowNames // from the other columns, such as the destination of an alias
 	for _, cell := range row {
 		if role := r.roles[table][cell.Column]; role&(queryshape.Name|queryshape.Subresult) != 0 {
 			names.add(cell.Value, role)

@@ -1,11 +1,16 @@
 package copytable
 
-// A copy has a set of the words in the rows, and treats all keys alike whose words are not in it. If the query splits addresses, then
-// info@example.com has the words "info" and "example.com". Those say nothing about info@example.net, whose two words may both be in the
-// set too. So the copy would have to ask for each combination of a local part and a domain.
+// A fallback copy answers Postfix's lookups while the database is down. It keeps a set of the words in the rows. For the addresses
+// ann@example.com and info@example.net, those are
 //
-// Most such queries compare a local part only together with a domain. The set then also has each pair that the query can find. A key with
-// any other pair gets the answer for an unknown user of its domain.
+//	words   ann, info, example.com, example.net
+//	pairs   (ann, example.com), (info, example.net)
+//
+// The key bob@example.com has a word that is not in the set, so it gets the stored answer for an unknown user of its domain. But both words
+// of info@example.com are in the set. With words alone, the copy would have to look up each combination of a local part and a domain.
+//
+// Most queries compare a local part only together with a domain. The set then also has each pair that the query can find, and
+// Rule.HasAddresses is true. A key with any other pair, such as info@example.com, gets the answer for an unknown user too.
 
 import (
 	"math/bits"
@@ -18,7 +23,7 @@ type Address struct {
 	Domain string
 }
 
-// Addresses returns the addresses in a key or a cell.
+// Addresses returns the addresses in a key or a cell. For "ann@example.com, bob", they are (ann, example.com) and (bob, "").
 func (r *Rule) Addresses(text string) []Address {
 	var addresses []Address
 	for word := range r.Words(text) {
@@ -35,7 +40,8 @@ func (r *Rule) Addresses(text string) []Address {
 // addressSalt keeps the hashes of addresses apart from those of words.
 const addressSalt = 0xc2b2ae3d27d4eb4f
 
-// hashes yields a hash for each combination of the spellings of both parts.
+// hashes yields a hash for each combination of the spellings of both parts. A word outside ASCII has several spellings,
+// because a server may ignore its accents.
 func (a Address) hashes(yield func(uint64) bool) {
 	for local := range (Word{Text: a.Local}).hashes {
 		for domain := range (Word{Text: a.Domain}).hashes {
@@ -46,10 +52,12 @@ func (a Address) hashes(yield func(uint64) bool) {
 	}
 }
 
-// AddAddress adds an address that the query may find.
+// AddAddress adds an address that the query may find. The list has one number for each hash, into which a word also packs a digest of its
+// rows.
 func (l *WordList) AddAddress(address Address) {
+	const noDigest = 0 // Only the presence of an address matters.
 	for hash := range address.hashes {
-		l.numbers = append(l.numbers, pack(hash, 0))
+		l.numbers = append(l.numbers, pack(hash, noDigest))
 	}
 }
 
@@ -60,10 +68,10 @@ func (r *Rule) lacksAddress(key Key, words Index) bool {
 		return false
 	}
 	if key.Domain == AnyDomain {
-		return true
+		return true // This marker stands for the domains that are in no row, so no pair has one.
 	}
 	if key.Domain != "" && !r.isOneWord(key.Domain) {
-		return false
+		return false // A pair has single words, so the set says nothing about this key.
 	}
 	for hash := range address.hashes {
 		if _, isPresent := findHash(words, hash); isPresent {

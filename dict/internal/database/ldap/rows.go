@@ -10,7 +10,10 @@ package ldap
 // to a group. cells.go turns an entry into a row.
 //
 // The reader reads each table once for all copies that name it. So the name of a list spells out all that selects its entries, and two
-// copies share a list only if they select the same.
+// copies share a list only if they select the same. Only membersPrefix is ever read back from a name.
+//
+// The shape of a search is what its text shows. It gives the role queryshape.Name to the key attributes, which are those that the filter
+// compares with the lookup key. A key is hidden if the account may search for it, but cannot read it.
 
 import (
 	"context"
@@ -77,8 +80,8 @@ func (r *reader) HasPatterns(context.Context, copyfill.Query, map[string]*copyfi
 func keyAttributes(shape queryshape.Shape) []string {
 	var names []string
 	for _, name := range slices.Sorted(maps.Keys(shape.Columns)) {
-		mayHoldKey := shape.Columns[name]&queryshape.Name != 0 // A column has a set of roles in the query.
-		if mayHoldKey && name != queryshape.DNValuesColumn {
+		isComparedWithKey := shape.Columns[name]&queryshape.Name != 0
+		if isComparedWithKey && name != queryshape.DNValuesColumn {
 			names = append(names, name)
 		}
 	}
@@ -87,9 +90,9 @@ func keyAttributes(shape queryshape.Shape) []string {
 
 // allEntries returns the search for all entries that some key may find, without attributes.
 func (r *reader) allEntries(shape queryshape.Shape) search {
-	base, hasKey := constantBase(r.file)
+	base, baseContainsKey := constantBase(r.file)
 	all := search{base: base, scope: scopeOf(r.file), filter: anyEntry}
-	if hasKey {
+	if baseContainsKey { // For ou=users,dc=%d,o=mail, an entry may be anywhere below o=mail.
 		all.scope = goldap.ScopeWholeSubtree
 	} else if shape.RequiresKeyAttribute() {
 		all.filter = anyPresentFilter(keyAttributes(shape))

@@ -94,7 +94,9 @@ func constantText(v value) string {
 
 var plainInteger = regexp.MustCompile(`^(0|[1-9]\d*)$`)
 
-// maxFormattedLength is the number of characters at each end in which the invented keys of a fallback copy differ from each other.
+// maxFormattedLength limits the positions and lengths in a call such as LEFT('%u', 1). To learn the answer for all unknown users, a copy
+// looks up two invented ones, postraftprobe7q and zk9unknownpostraftuser, and compares the results. The two differ in this many characters
+// at each end, so a result that has such a piece of the key cannot pass for a constant.
 const maxFormattedLength = 8
 
 // isFormatting reports whether a call is one with which queries make the paths of mailboxes, such as LEFT('%u', 1). The key may pass

@@ -5,6 +5,14 @@ package reader
 //
 // Most copies take their keys from the rows of their own query. One whose keys cannot be told from those, for example because of a pattern,
 // instead looks up the site names: the users and domains in all tables of the database.
+//
+// The other terms are:
+//
+//	round       one reading of a database; an attempt is its part on one host, and a task its work on one table of ours
+//	snapshot    the transaction in which a round sees all tables at one moment
+//	challenge   a test of the answers that a copy infers, with keys from a sample: the first rows of each table (firstrows.go)
+//	renewal     the repeated lookup of each answer once in a period, in case it depends on more than the rows (renewal.go)
+//	doubt       the reason why a copy may not infer answers, such as a row with a pattern
 
 import (
 	"cmp"
@@ -64,7 +72,7 @@ func (a *attempt) updateCopy(ctx context.Context, t *task, siteNames func() *cop
 		Server:    server,
 		Stored:    t.Stored,
 		Tables:    a.snapshotRows(),
-		RowsDoubt: t.whyKeysHidden, // With this, the copy answers only the keys that it has looked up.
+		RowsDoubt: t.rowsDoubt, // With this, the copy answers only the keys that it has looked up.
 		Reported:  t.Reported,
 		Sample:    past.sample,
 		Challenge: past.challenge,
@@ -77,14 +85,19 @@ func (a *attempt) updateCopy(ctx context.Context, t *task, siteNames func() *cop
 		return err
 	}
 
-	past.isCurrent = true
-	past.usesSiteNames = result.UsesSiteNames
-	past.pending = result.Pending
-	past.challenge = result.Challenge
-	past.inputChecksum = a.inputChecksum(t) // This depends on usesSiteNames.
-	past.renewal.record(job, result)
+	past.recordUpdate(job, result)
+	past.inputChecksum = a.inputChecksum(t) // This reads usesSiteNames, which recordUpdate has set.
 	t.outcome.Update = &result
 	return nil
+}
+
+// recordUpdate remembers an update of the copy for the next round.
+func (h *copyHistory) recordUpdate(job copyfill.Job, result copyfill.Result) {
+	h.isCurrent = true
+	h.usesSiteNames = result.UsesSiteNames
+	h.pending = result.Pending
+	h.challenge = result.Challenge
+	h.renewal.record(job, result)
 }
 
 // collectSiteNames returns the users and domains of the whole database. A query such as that for alias domains can find addresses that

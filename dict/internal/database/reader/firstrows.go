@@ -4,6 +4,11 @@ package reader
 // database, which must not depend on what has been understood of the query. This file takes that sample: the first rows of each table that
 // the account can read. The copies of a database share the rows.
 //
+// A copy stores the answers to one of Postfix's queries, for the time when the database is down. A round is one reading of a database, an
+// attempt is the part of a round that runs on one host, and a task is its work on one table of ours. a.tasks has all tasks of the round,
+// and a.copies the attempt's tasks for copies. The history is what the reader remembers between rounds. Of a task, t.Query is the query as
+// it was requested, and t.query the same with its plan, which lists the columns to read.
+//
 // The database belongs to somebody else, and most of its tables have nothing to do with mail. So the sample is small and rare, it has no
 // secrets, and a table that cannot be read is left out.
 
@@ -39,8 +44,8 @@ type firstRows struct {
 
 // refreshSample gives a copy a new sample and a further challenge if that is due. It returns an error only if the connection is lost.
 func (a *attempt) refreshSample(ctx context.Context, t *task) error {
-	known := a.history.copyOf(t)
-	if time.Since(known.sampledAt) < sampleInterval || time.Since(a.history.sampleFailedAt) < sampleInterval {
+	past := a.history.copyOf(t)
+	if time.Since(past.sampledAt) < sampleInterval || time.Since(a.history.sampleFailedAt) < sampleInterval {
 		return nil
 	}
 	maps.DeleteFunc(a.history.firstRows, func(_ string, first firstRows) bool { return time.Since(first.readAt) >= sampleInterval })
@@ -55,10 +60,10 @@ func (a *attempt) refreshSample(ctx context.Context, t *task) error {
 		return err
 	}
 
-	// The copy does without the other tables once one of the round has failed, because the sample could run into the same fault.
+	// Once a task of the round has failed, only the tables that the query mentions are sampled. The others could have the same fault.
 	deadline := time.Now().Add(maxSampleTime)
 	hasFailure := a.hasLostConnection || slices.ContainsFunc(a.tasks, (*task).hasFailed)
-	known.sample = nil
+	past.sample = nil
 	for _, table := range tablesToSample(tables) {
 		_, isRead := a.history.firstRows[table.Name]
 		isAffordable := table.IsMentioned || !hasFailure && time.Now().Before(deadline)
@@ -67,10 +72,10 @@ func (a *attempt) refreshSample(ctx context.Context, t *task) error {
 				return err
 			}
 		}
-		known.sample = append(known.sample, copyfill.SampleTable{Rows: a.history.firstRows[table.Name].rows, IsMentioned: table.IsMentioned})
+		past.sample = append(past.sample, copyfill.SampleTable{Rows: a.history.firstRows[table.Name].rows, IsMentioned: table.IsMentioned})
 	}
-	known.sampledAt = time.Now()
-	known.challenge = known.challenge.Again()
+	past.sampledAt = time.Now()
+	past.challenge = past.challenge.Again()
 	return nil
 }
 

@@ -53,12 +53,12 @@ func tryLookup(ctx context.Context, reader conn.TableReader, table Table) error 
 	return err
 }
 
-// findHiddenKeys sets whyKeysHidden if the server may find a key that occurs in no row that was read. That is so if a row has a pattern, or
+// findHiddenKeys sets rowsDoubt if the server may find a key that occurs in no row that was read. That is so if a row has a pattern, or
 // if the account cannot see all rows. The copy then answers only for the keys that it has looked up.
 func (a *attempt) findHiddenKeys(ctx context.Context, t *task) error {
 	for _, use := range t.query.Plan.Uses {
 		if why := a.rows[use.Table].whyHidden; why != "" {
-			t.whyKeysHidden = why
+			t.rowsDoubt = why
 			return nil
 		}
 	}
@@ -68,7 +68,7 @@ func (a *attempt) findHiddenKeys(ctx context.Context, t *task) error {
 	return a.query(ctx, func(ctx context.Context) error {
 		hasPatterns, err := a.connection.Table(t.work(a.connection)).HasPatterns(ctx, t.query, a.snapshotRows())
 		if hasPatterns {
-			t.whyKeysHidden = queryshape.PatternDoubt
+			t.rowsDoubt = queryshape.PatternDoubt
 		}
 		return err
 	})

@@ -9,6 +9,12 @@ package reader
 //	domain           keys in other domains are left out
 //	result_format    formats each value
 //	expansion_limit  causes a notice if a key has more values
+//
+// An attempt is one reading of a database on one host, and a task is its work on one table. Besides the entries, a reading has messages:
+//
+//	notice      says where the table differs from what Postfix would do, such as "domain has no effect"; it has no keys, and is logged
+//	deviation   a notice that concerns the answers, and not only the connection
+//	remark      helps a person to interpret a comparison with Postfix; it may name entries, so it is never logged
 
 import (
 	"bytes"
@@ -25,8 +31,8 @@ import (
 	"postraft/dict/internal/database/settings"
 )
 
-// A dump takes the rows of one source. It implements conn.Sink.
-type dump struct {
+// A sourceSink takes the rows of one source. It implements conn.Sink.
+type sourceSink struct {
 	table     *Table
 	format    settings.Format
 	domains   *settings.Domains
@@ -50,11 +56,11 @@ func (a *attempt) readSource(ctx context.Context, t *task) error {
 		return err
 	}
 
-	summary := contentHistory{rows: t.dump.entries.Len(), readTime: time.Since(start)}
+	summary := contentHistory{rows: t.sink.entries.Len(), readTime: time.Since(start)}
 	// Only fallback copies need the checksum: a change of a source may tell them that their own answers have changed.
 	hasCopies := len(a.copies) > 0 || len(a.history.copies) > 0
 	if hasCopies {
-		summary.checksum = checksumOf(t.dump.entries)
+		summary.checksum = checksumOf(t.sink.entries)
 	}
 	hasShrunk := a.history.record(a.history.sources, t.Name, summary)
 	if hasShrunk {
@@ -63,13 +69,13 @@ func (a *attempt) readSource(ctx context.Context, t *task) error {
 	return nil
 }
 
-// dumpWith runs the query with the settings in work, and sets t.dump.
+// dumpWith runs the query with the settings in work, and sets t.sink.
 func (a *attempt) dumpWith(ctx context.Context, t *task, work conn.Work) error {
 	domains, err := settings.ParseDomains(t.File)
 	if err != nil {
 		t.Notes.Notice("domain has no effect: %v", err)
 	}
-	d := &dump{
+	s := &sourceSink{
 		table:        &t.Table,
 		format:       t.Format(),
 		domains:      domains,
@@ -77,27 +83,27 @@ func (a *attempt) dumpWith(ctx context.Context, t *task, work conn.Work) error {
 		replacements: map[string][]byte{},
 	}
 	t.Rows.Store(0)
-	d.entries, err = dict.LoadRowsWithin(t.Memory, func(store func(key, value []byte) error) error {
-		d.store = store
+	s.entries, err = dict.LoadRowsWithin(t.Memory, func(store func(key, value []byte) error) error {
+		s.store = store
 		return a.query(ctx, func(ctx context.Context) error {
-			return a.connection.Table(work).Dump(ctx, d)
+			return a.connection.Table(work).Dump(ctx, s)
 		})
 	})
 	if err != nil {
 		return err
 	}
-	t.dump = d
+	t.sink = s
 	return nil
 }
 
 // completeSource sets the outcome of a source that has been read. It may run postmap(1), which must not prolong the locks.
 func (a *attempt) completeSource(ctx context.Context, t *task) {
-	entries, err := t.dump.finalEntries(ctx, a.request.Find)
+	entries, err := t.sink.finalEntries(ctx, a.request.Find)
 	if err != nil {
 		t.outcome = Outcome{Err: err}
 		return
 	}
-	t.dump = nil
+	t.sink = nil
 	aboutAnswers := t.Notes.Notices()
 	aboutConnection := a.connection.LoginNotes.Notices()
 	t.outcome.Reading = &Reading{
@@ -110,29 +116,30 @@ func (a *attempt) completeSource(ctx context.Context, t *task) {
 }
 
 // Wants implements conn.Sink.
-func (d *dump) Wants(key []byte) bool {
-	return d.domains.MayAllow(key)
+func (s *sourceSink) Wants(key []byte) bool {
+	return s.domains.MayAllow(key)
 }
 
 // Add implements conn.Sink.
-func (d *dump) Add(key, value []byte) error {
-	d.table.Rows.Add(1)
-	value, err := d.formatValue(key, value)
+func (s *sourceSink) Add(key, value []byte) error {
+	s.table.Rows.Add(1)
+	value, err := s.formatValue(key, value)
 	if err != nil {
 		return err
 	}
 	if len(value) > 0 {
-		d.expansion.Count(key)
+		s.expansion.Count(key)
 	}
 	// An empty row is passed on too, so that errors have the right row number.
-	return d.store(key, value)
+	return s.store(key, value)
 }
 
-// Replace implements conn.Sink.
-func (d *dump) Replace(key string, values [][]byte) error {
+// Replace implements conn.Sink. The LDAP driver calls it for a key that several entries share, once it has learned in which order Postfix
+// gets their values. The rows have been stored by then, so finalEntries applies the replacements.
+func (s *sourceSink) Replace(key string, values [][]byte) error {
 	var formatted [][]byte
 	for _, value := range values {
-		value, err := d.formatValue([]byte(key), value)
+		value, err := s.formatValue([]byte(key), value)
 		if err != nil {
 			return err
 		}
@@ -143,41 +150,41 @@ func (d *dump) Replace(key string, values [][]byte) error {
 	if len(formatted) == 0 {
 		return nil
 	}
-	d.replacements[key] = bytes.Join(formatted, []byte(","))
-	return d.table.Memory.Check(int64(len(d.replacements[key])))
+	s.replacements[key] = bytes.Join(formatted, []byte(","))
+	return s.table.Memory.Check(int64(len(s.replacements[key])))
 }
 
 // formatValue applies result_format. The result is empty if Postfix would not return the value for this key.
-func (d *dump) formatValue(key, value []byte) ([]byte, error) {
-	if len(key) == 0 || len(value) == 0 || !d.Wants(key) {
+func (s *sourceSink) formatValue(key, value []byte) ([]byte, error) {
+	if len(key) == 0 || len(value) == 0 || !s.Wants(key) {
 		return nil, nil
 	}
-	if d.format == settings.Unformatted {
+	if s.format == settings.Unformatted {
 		return value, nil
 	}
 	// Postfix folds the key before it queries the server.
-	return d.format.Apply(string(dict.Fold(key)), string(value))
+	return s.format.Apply(string(dict.Fold(key)), string(value))
 }
 
 // finalEntries applies what is known only after the last row: the replacements, and the tables in the setting "domain".
-func (d *dump) finalEntries(ctx context.Context, find settings.Finder) (*dict.Source, error) {
-	filtersDomains := d.domains.HasTables()
+func (s *sourceSink) finalEntries(ctx context.Context, find settings.Finder) (*dict.Source, error) {
+	filtersDomains := s.domains.HasTables()
 	if filtersDomains {
-		if err := d.domains.Resolve(ctx, find, domainsOf(d.entries)); err != nil {
-			d.table.Notes.Notice("domain has no effect: %v", err)
+		if err := s.domains.Resolve(ctx, find, domainsOf(s.entries)); err != nil {
+			s.table.Notes.Notice("domain has no effect: %v", err)
 			filtersDomains = false
 		}
 	}
-	if !filtersDomains && len(d.replacements) == 0 {
-		return d.entries, nil
+	if !filtersDomains && len(s.replacements) == 0 {
+		return s.entries, nil
 	}
 
-	return dict.LoadRowsWithin(d.table.Memory, func(store func(key, value []byte) error) error {
-		for key, value := range d.entries.All() {
-			if filtersDomains && !d.domains.Allows(key) {
+	return dict.LoadRowsWithin(s.table.Memory, func(store func(key, value []byte) error) error {
+		for key, value := range s.entries.All() {
+			if filtersDomains && !s.domains.Allows(key) {
 				continue
 			}
-			if replacement, ok := d.replacements[string(key)]; ok {
+			if replacement, ok := s.replacements[string(key)]; ok {
 				value = replacement
 			}
 			if err := store(key, value); err != nil {

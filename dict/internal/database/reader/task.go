@@ -16,13 +16,13 @@ type taskState struct {
 	outcome    Outcome
 	isFinished bool // the outcome is final
 
-	dump *dump // what has been read of a source
+	sink *sourceSink // what has been read of a source
 
 	// These are for a fallback copy.
-	query         copyfill.Query // Table.Query with its plan
-	hasAllRows    bool           // the round has read all tables of that plan, including the large ones
-	isOutdated    bool           // the copy needs an update
-	whyKeysHidden string         // why the server may find a key that occurs in no row; usually empty
+	query      copyfill.Query // Table.Query with its plan
+	hasAllRows bool           // the round has read all tables of that plan, including the large ones
+	isOutdated bool           // the copy needs an update
+	rowsDoubt  string         // why the server may find a key that occurs in no row; usually empty
 }
 
 func (t *task) isCopy() bool {

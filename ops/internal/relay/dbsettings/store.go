@@ -1,7 +1,8 @@
 // Package dbsettings makes a new password, host or query in Postfix's file for an SQL or LDAP table take effect in the agent.
 //
-// The agent reads such a table for a source or a fallback copy. Its settings come from a duplicate of Postfix's file, which is called the
-// original; see source.Duplicate. Each relay watches its own originals:
+// The agent reads such a table to synchronize a raft table (a source), or to store its answers for an outage (a fallback copy). Postfix's
+// file, such as alias.cf, is called the original. The agent has its own settings file, such as alias.cf.postraft, which is called the
+// duplicate (source.Duplicate). The two need not be equal, and either may be edited. Each relay watches its own originals:
 //
 //  1. The Watcher notices that an original was edited. If the agent may not read it, the front end passes it on (watcher.go).
 //  2. It merges the edit into the settings in effect, and tests the result on the server (trial.go).
@@ -85,6 +86,7 @@ func (s *Store) current(d source.Duplicate) (source.Version, error) {
 		return known.Settings, nil
 	}
 
+	// This is a three-way merge: what has changed in the duplicate from LastRead to latest is applied to the settings in effect.
 	merged, err := d.MergeDuplicate(known.Settings, known.LastRead, latest)
 	if err != nil {
 		return source.Version{}, err
@@ -110,8 +112,9 @@ func (s *Store) setLocked(d source.Duplicate, e entry) {
 	s.isDirty = true
 }
 
-// settingsWithoutDuplicate returns the first settings of a fallback copy that the operator has defined by hand, which needs no duplicate.
-// The original cannot replace any other duplicate, because that may have had secret_values, or a handwritten query for all entries.
+// settingsWithoutDuplicate returns the first settings for a duplicate whose file is missing. Only a fallback copy that the operator has
+// defined by hand needs no such file, and derives its settings from the original. For any other table this is an error, because the file
+// may have had what the original lacks: secret_values, or a handwritten query for all entries.
 func (s *Store) settingsWithoutDuplicate(d source.Duplicate, missing error) (source.Version, error) {
 	if s.isFromMigration(d) {
 		return source.Version{}, fmt.Errorf("%w; to restore it, run: postraft adopt --apply --repair", missing)

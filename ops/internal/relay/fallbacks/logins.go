@@ -13,13 +13,13 @@ const avoidPause = time.Minute
 
 // MustAvoid reports whether the agent's own lookups must not log in to the server of a table.
 func (k *Keeper) MustAvoid(table string) bool {
-	c := k.describe(table)
-	return k.config.IsLoginRefused(c.Table) || time.Since(k.failedLookups.last(c.Server)) < avoidPause
+	location := k.locate(table)
+	return k.config.IsLoginRefused(location.raftTable) || time.Since(k.failedLookups.last(location.server)) < avoidPause
 }
 
 // NoteFailure records that one of the agent's own lookups has failed on the server of a table.
 func (k *Keeper) NoteFailure(table string) {
-	k.failedLookups.record(k.describe(table).Server)
+	k.failedLookups.record(k.locate(table).server)
 	k.forgetExplainedFailures()
 }
 

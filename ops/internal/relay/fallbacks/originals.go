@@ -2,6 +2,7 @@ package fallbacks
 
 // This file describes the originals of a relay. An original is the SQL or LDAP table that a migration has replaced with a raft table and its
 // source, as mysql:/etc/postfix/alias.cf is replaced with raft:alias. The proxymap server confirms each miss of the raft table with it.
+// A source is the query from which a raft table is synchronized, and a miss is a key that the raft table lacks.
 
 import (
 	"fmt"
@@ -29,29 +30,29 @@ func (k *Keeper) Originals() fallback.Originals {
 // readOriginals describes the original of each source whose misses are confirmed.
 func (k *Keeper) readOriginals(previous fallback.Originals) fallback.Originals {
 	originals := fallback.Originals{}
-	for raftTable, from := range k.config.ConfirmedSources() {
+	for raftTable, src := range k.config.ConfirmedSources() {
 		// The duplicate is the agent's version of Postfix's file, such as alias.cf.postraft. A source that was defined by hand has none.
-		duplicate, hasOriginal := from.Duplicate()
+		duplicate, hasOriginal := src.Duplicate()
 		if !hasOriginal {
 			continue
 		}
 		// An original whose settings are unusable for the agent may still work for Postfix. Its query is unknown, so it shares no answers.
 		original := fallback.Original{Name: duplicate.Original.String(), Server: previous[raftTable].Server}
-		if described, err := describeQuery(from, duplicate); err == nil {
-			original.Server = described.Server
-			original.IsShareable = described.IsShareable
+		if asCopy, err := queryAsCopy(src, duplicate); err == nil {
+			original.Server = asCopy.Server
+			original.IsShareable = asCopy.IsShareable
 		}
 		originals[raftTable] = original
 	}
 	return originals
 }
 
-// describeQuery finds out which server Postfix's query for a source goes to, and whether its answers may be shared.
+// queryAsCopy finds out which server Postfix's query for a source goes to, and whether its answers may be shared.
 //
 // Package source computes both only for a fallback copy, which stores the answers of a table that stays on its server. So this function
 // describes the same settings as such a copy. That also gives all tables of one server the same Server, and thus one circuit breaker.
-func describeQuery(from source.Source, duplicate source.Duplicate) (fallback.Copy, error) {
-	settings, err := from.Store.SettingsOf(duplicate)
+func queryAsCopy(src source.Source, duplicate source.Duplicate) (fallback.Copy, error) {
+	settings, err := src.Store.SettingsOf(duplicate)
 	if err != nil {
 		return fallback.Copy{}, err
 	}
@@ -64,17 +65,23 @@ func describeQuery(from source.Source, duplicate source.Duplicate) (fallback.Cop
 	return asCopy.FallbackCopy(noRaftTable)
 }
 
-// describe returns the raft table and the server of a table that has a fallback copy, or is an original.
-func (k *Keeper) describe(table string) fallback.Copy {
+// A tableLocation says where the answers of an SQL or LDAP table are.
+type tableLocation struct {
+	raftTable string // the one that can answer in its place
+	server    string // equal for the tables that are on the same hosts
+}
+
+// locate returns the location of a table that has a fallback copy, or is an original. For any other table, it returns the zero value.
+func (k *Keeper) locate(table string) tableLocation {
 	if c, hasCopy := k.Copies()[table]; hasCopy {
-		return c
+		return tableLocation{raftTable: c.Table, server: c.Server}
 	}
 	for raftTable, original := range k.Originals() {
 		if original.Name == table {
-			return fallback.Copy{Table: raftTable, Server: original.Server}
+			return tableLocation{raftTable: raftTable, server: original.Server}
 		}
 	}
-	return fallback.Copy{}
+	return tableLocation{}
 }
 
 // WithUnconfirmed adds to a list of stale tables those in which a miss could not be confirmed. It does not modify the list, and does not
