@@ -36,6 +36,7 @@ func (c *conn) forward(t *table, raw []byte) bool {
 		c.counters.notPassed.Add(1)
 		c.warn("forward", t.name, "no answer for table %s from the stock proxymap(8): %v", t.name, err)
 		c.noteDeferral()
+		c.noteStockReply(t, stockReply{status: statusRetry})
 		c.replyUnavailable(t.name)
 		return true
 	}
@@ -78,7 +79,9 @@ func (c *conn) isInterrupted(err error) bool {
 func (c *conn) passOn(t *table, out []byte) {
 	c.counters.passed.Add(1)
 	raw := out[len(c.out):]
-	c.share(t, parseStockReply(raw), raw)
+	reply := parseStockReply(raw)
+	c.noteStockReply(t, reply)
+	c.share(t, reply, raw)
 	c.relay(t, out)
 }
 

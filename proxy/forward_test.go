@@ -108,3 +108,25 @@ func TestForward_RepliesAreNotMixedUp(t *testing.T) {
 		}
 	}
 }
+
+// TestForward_FailingTables ensures that a table is reported from a lookup that has failed until one that is answered.
+func TestForward_FailingTables(t *testing.T) {
+	replyByKey := map[string]string{"found": found("x"), "missing": noKey, "failed": retry}
+	h := serveWithStock(t, proxy.Config{}, func(conn net.Conn, key string) { writeReply(conn, replyByKey[key]) })
+	failing := h.dial()
+	other := h.dial()
+	for _, key := range []string{"found", "missing"} {
+		other.warmUp("boxes")
+		failing.send(lookupIn("boxes", "failed"))
+		failing.want(retry)
+		failing.warmUp("aliases")
+		if got := h.server.FailingTables(); len(got) != 1 || got[0].Table != "mysql:boxes" {
+			t.Errorf("after a failure: %+v", got)
+		}
+		other.send(lookupIn("boxes", key))
+		other.want(replyByKey[key])
+		if got := h.server.FailingTables(); len(got) != 0 {
+			t.Errorf("after the key %q: %+v", key, got)
+		}
+	}
+}

@@ -134,6 +134,7 @@ func (c *conn) relayInline() bool {
 		c.compareWithFallback(onServer, reply)
 	}
 	c.counters.passed.Add(1)
+	c.noteStockReply(t, reply)
 	c.share(t, reply, raw)
 	c.consume(len(c.in))
 	c.pending.stock.putIdle(c.pending.upstream)

@@ -129,6 +129,7 @@ type Server struct {
 	warnings *throttle.Throttle
 	counters counters
 	denials  denials
+	failing  failingTables
 	health   healthRegistry
 	loop     sharedLoop
 

@@ -47,6 +47,7 @@ func (a *agent) Status() api.Status {
 	}
 	a.staleness.AddTo(&status)
 	a.fallbacks.AddTo(&status)
+	a.addFailingTables(&status)
 	a.coordinator.SummarizeOutages(&status, a.staleness.EffectOf)
 	a.addDependencies(&status)
 

@@ -57,7 +57,7 @@ const (
 	WarnFlawedEntry      // a change writes an entry whose syntax does not suit the use of Table, or whose recipient looks mistyped
 	WarnRecipientStays   // after a replacement, aliases that it cannot change still lead to the old recipient
 
-	WarnFallback // the fallback copy in Table is in use, or unusable; the text includes advice
+	WarnFallback // the fallback copy in Table is in use or unusable, or Table fails without one; the text may include advice
 	WarnSettings // a line of postraft.cf probably does not do what was meant; the text includes advice
 )
 
