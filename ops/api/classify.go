@@ -110,6 +110,7 @@ func subjectOf(err error) Subject {
 		Type:    refusal.Type,
 		Index:   refusal.Index,
 		Percent: refusal.Percent,
+		IsEmpty: refusal.IsEmpty,
 	}
 }
 

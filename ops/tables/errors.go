@@ -77,6 +77,8 @@ type Refusal struct {
 	// Percent is the smallest max-removal that would allow the import, or 0 if that is unknown. It
 	// is set for ErrRemovalLimit.
 	Percent int
+
+	IsEmpty bool // for ErrRemovalLimit: the import has no entries at all
 }
 
 // Error implements error.

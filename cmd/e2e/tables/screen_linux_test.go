@@ -60,6 +60,9 @@ func TestImport_AdvisesMerge(t *testing.T) {
 		t.Errorf("got %+v", refused)
 	}
 	clitest.Has(t, n.Must("new 6\n", "table", "import", "t", "-", "--merge"), "1 added, 0 changed, 0 removed")
+	if empty := n.RunIn("", "table", "import", "t", "-"); empty.Code != cli.ExitData || strings.Contains(empty.Err, "--merge") {
+		t.Errorf("an empty file: got %+v", empty)
+	}
 
 	// A pattern table cannot be merged.
 	n.Must(strings.Repeat("/a/ OK\n", 30), "table", "import", "rules", "-", "--type", "regexp")

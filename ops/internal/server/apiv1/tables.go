@@ -105,6 +105,9 @@ func withMergeAdvice(err error) error {
 	switch {
 	case refusal.Reason != api.ReasonRemovalLimit:
 		return err
+	case refusal.Subject.IsEmpty:
+		return refusal.Advise("nothing was changed; the input has no entries, so check what has produced it; "+
+			"only to empty the table, use --force, or raise the limit: %s", api.RaiseRemovalLimit(refusal.Subject))
 	case dict.IsPattern(refusal.Subject.Type):
 		return refusal.Advise("nothing was changed; an import replaces all rules, so add yours to the output of: postraft table export %s; "+
 			"only to delete the others, use --force, or raise the limit: %s", refusal.Subject.Table, api.RaiseRemovalLimit(refusal.Subject))
