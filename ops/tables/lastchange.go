@@ -30,6 +30,9 @@ func (n Node) LastChange(e Explanation) Event {
 		events = n.keyHistory(state, e.Table, []byte(network)).Events
 	case len(words) > 0:
 		events = untilRuleWasAdded(events, words)
+		if len(events) > 0 && e.Type == dict.TypeCIDR {
+			events = orUntilPut(events, n.keyHistory(state, e.Table, []byte(words[0])).Events, words)
+		}
 	}
 	if len(events) == 0 {
 		return Event{}
@@ -48,6 +51,25 @@ func untilRuleWasAdded(events []Event, rule []string) []Event {
 		replacesText := event.Whole && event.Way != fsm.WayRename
 		if replacesText && !hasRule(event.Before, rule) {
 			return events[:i+1]
+		}
+	}
+	return nil
+}
+
+// orUntilPut returns the changes of a cidr table, of which the last has added a rule to the text. If that has only turned a single network
+// into a line, as the import of an export does, it instead returns the changes of the network up to the one that has written its value.
+func orUntilPut(ofTable, ofNetwork []Event, rule []string) []Event {
+	imported := ofTable[len(ofTable)-1]
+	if imported.Before == nil {
+		return ofTable
+	}
+	isValue := func(value []byte) bool { return slices.Equal(strings.Fields(string(value)), rule[1:]) }
+	if !isValue(imported.Before.Item(itemKey(imported.Before, []byte(rule[0]))).Permanent.Value) {
+		return ofTable
+	}
+	for i, event := range slices.Backward(ofNetwork) {
+		if event.Index < imported.Index && isValue(event.New) {
+			return ofNetwork[:i+1]
 		}
 	}
 	return nil

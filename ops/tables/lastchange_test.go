@@ -48,3 +48,24 @@ func TestLastChange_OfRule(t *testing.T) {
 		}
 	})
 }
+
+// TestLastChange_OfReimportedNetwork ensures that a network which was put keeps its author when an import makes it a line of the text.
+func TestLastChange_OfReimportedNetwork(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		node := on(newCluster(t, 1).Leader())
+		cidr := tables.ImportOptions{Type: dict.TypeCIDR}
+		execute(t, node, importOp(t, "", "10.1.0.0/16 OK\n", cidr))
+		node.User = "bert"
+		execute(t, node, writeOp("192.0.2.0/24", "REJECT", tables.Details{}))
+		execute(t, node, writeOp("198.51.100.0/24", "REJECT", tables.Details{}))
+		node.User = "carl"
+		execute(t, node, importOp(t, "", "192.0.2.0/24 REJECT\n198.51.100.0/24 OK\n10.1.0.0/16 OK\n", cidr))
+
+		for address, want := range map[string]string{"192.0.2.1": "bert", "198.51.100.1": "carl"} {
+			found, err := node.Probe("t", []byte(address), 0)
+			if got := node.LastChange(found).User; err != nil || got != want {
+				t.Errorf("the rule %q is by %q (%v), want %s", found.Rule, got, err, want)
+			}
+		}
+	})
+}
