@@ -2,6 +2,7 @@ package sourcesync
 
 import (
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -62,6 +63,13 @@ func (t *lossTracker) add(result tables.ImportResult) {
 	t.losses = append(kept, loss{result: result, until: time.Now().Add(lossWarningPeriod)})
 }
 
+// accept forgets the losses of a table, because somebody has confirmed with a forced sync that its source is right.
+func (t *lossTracker) accept(table string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.losses = slices.DeleteFunc(t.losses, func(l loss) bool { return l.result.Table == table })
+}
+
 // faults returns the losses of the last lossWarningPeriod, which have occurred on the named node.
 func (t *lossTracker) faults(node string) []fault {
 	t.mu.Lock()
@@ -73,8 +81,9 @@ func (t *lossTracker) faults(node string) []fault {
 		}
 		result := l.result
 		cause := api.Errorf(api.BadData, "a sync from its source removed %d of %d entries", result.Removed, entriesBefore(result)).
-			Advise("if this was not intended, fix the source; to restore them until the next sync: "+
-				"postraft table restore %s --at-version %d --force", result.Table, result.Was)
+			Advise("if this was not intended, put the entries back into the source; "+
+				"once the source is right, end this warning with: postraft source sync %[1]s --force; "+
+				"a restore lasts only until the next sync: postraft table restore %[1]s --at-version %[2]d --force", result.Table, result.Was)
 		// The fault has no Setting, because the source itself is still being synchronized.
 		faults = append(faults, fault{
 			Table:  result.Table,

@@ -31,3 +31,16 @@ func TestSources_LossLastsADay(t *testing.T) {
 		}
 	})
 }
+
+// TestLossTracker_Accept ensures that accepting ends all losses of one table.
+func TestLossTracker_Accept(t *testing.T) {
+	s := &lossTracker{}
+	for _, table := range []string{"t", "other", "t"} {
+		s.record(tables.ImportResult{Table: table, Removed: 1, Unchanged: 4})
+	}
+	s.accept("t")
+	got := s.faults("n1")
+	if len(got) != 1 || !strings.Contains(got[0].Cause.Next, "postraft source sync other --force") {
+		t.Errorf("got %+v", got)
+	}
+}

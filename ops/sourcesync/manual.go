@@ -52,6 +52,8 @@ func (s *Syncer) syncOnRequest(ctx context.Context, svc *service.Service, name s
 	}
 	if requested.err != nil {
 		src.recordManualFailure()
+	} else if opts.Force {
+		s.losses.accept(name)
 	}
 
 	// The caller may look at the status next, and should find a loss there, and no failure that this sync has ended.

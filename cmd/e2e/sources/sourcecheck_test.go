@@ -97,6 +97,11 @@ func TestSource_Loss(t *testing.T) {
 		}
 		return nil
 	})
+
+	n.OK("source", "sync", "t", "--force")
+	if out := n.OK("status"); strings.Contains(out, "has lost entries") {
+		t.Errorf("after the loss was accepted: %s", out)
+	}
 }
 
 // TestSource_Nothing ensures that a source without an entry makes no table either, unless its command prints a comment.
