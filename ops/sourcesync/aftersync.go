@@ -51,7 +51,7 @@ func (b *batch) report(t *tableSync, began syncStart) {
 		t.src.recordRead(b.readResult.Busy)
 	}
 	b.reportLogin(t)
-	t.src.recordSync(began, t.result.Import, t.err)
+	t.src.recordSync(began, t.result.Import, t.attributedError())
 }
 
 // reportLogin publishes what the batch has learned about the account of a table.

@@ -53,7 +53,8 @@ type tableSync struct {
 // A syncState has what the steps of a batch find out about a table. A repeated batch starts with the zero value.
 type syncState struct {
 	// err is set by the first step that fails. Later steps then leave the table alone, except that a fallback copy may have keys withdrawn.
-	err error
+	err   error
+	phase phase // in which err has occurred
 
 	// Step 1 sets these.
 	outcome   source.Outcome
@@ -116,6 +117,14 @@ func (b *batch) failAll(err error) {
 	}
 }
 
+// failBeforeRead ends a batch for which this node is not ready, for example because it is behind the cluster.
+func (b *batch) failBeforeRead(err error) {
+	for _, t := range b.tables {
+		t.err = err
+		t.phase = beforeRead
+	}
+}
+
 func (b *batch) runOnce(ctx context.Context) {
 	mostPatient := slices.MaxFunc(b.tables, func(x, y *tableSync) int { return cmp.Compare(x.src.table.Every, y.src.table.Every) })
 	ctx, cancel := mostPatient.src.table.withSyncTimeout(ctx)
@@ -124,11 +133,11 @@ func (b *batch) runOnce(ctx context.Context) {
 		t.syncState = syncState{}
 	}
 	if err := b.clearTemporaryValues(ctx); err != nil {
-		b.failAll(err)
+		b.failBeforeRead(err)
 		return
 	}
 	if err := b.loadState(ctx); err != nil {
-		b.failAll(err)
+		b.failBeforeRead(err)
 		return
 	}
 
@@ -143,6 +152,11 @@ func (b *batch) runOnce(ctx context.Context) {
 		}
 	}
 	b.prepareFallbacks()
+	for _, t := range b.tables {
+		if t.err == nil {
+			t.phase = committing
+		}
+	}
 	b.commit(ctx)
 	for _, t := range b.tables {
 		b.rememberForNextSync(t)

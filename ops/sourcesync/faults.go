@@ -72,6 +72,8 @@ func (s sharedSource) failureOrigin() api.Origin {
 	switch {
 	case s.assignment.Trouble == readerDown:
 		return api.Origin{Kind: api.OriginMembers}
+	case reader.IsNodeFault && reader.cannotRead():
+		return api.Origin{Kind: api.OriginOther, Name: "reader " + reader.ID}
 	case reader.Database != "" && reader.cannotRead():
 		return api.Origin{Kind: api.OriginDatabase, Name: reader.Database}
 	default:

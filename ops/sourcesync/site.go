@@ -41,6 +41,7 @@ type sourceReport struct {
 	HasRead     bool       `json:"has_read,omitempty"`      // as the reader, the node has synchronized with this definition
 	Failure     *api.Error `json:"failure,omitempty"`       // of the reader's last sync
 	IsOverdue   bool       `json:"overdue,omitempty"`       // the Failure is that the next sync has not ended in time
+	IsNodeFault bool       `json:"node_fault,omitempty"`    // the Failure is that of the node, and not of the source
 	Notices     string     `json:"notices,omitempty"`       // see source.Reading
 	CanTakeOver bool       `json:"can_take_over,omitempty"` // the node is not the reader, and its dry run has succeeded
 

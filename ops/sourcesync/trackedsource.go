@@ -1,6 +1,7 @@
 package sourcesync
 
 import (
+	"errors"
 	"slices"
 	"strings"
 	"sync"
@@ -174,7 +175,12 @@ func (o *trackedSource) recordStep(began syncStart, outcome stepOutcome) {
 func (o *trackedSource) recordSyncLocked(began syncStart, result tables.ImportResult, err error) {
 	isOverdue := o.isOverdueLocked()
 	wasHealthy := o.state.HasRead && o.state.Failure == nil && !o.state.IsRemoteStale && !isOverdue
+	ofNode, isNodeFault := errors.AsType[*nodeError](err)
+	if isNodeFault && ofNode.phase == beforeRead && o.state.cannotRead() && !o.state.IsNodeFault {
+		return // Nothing says that the source works again.
+	}
 	o.state.Failure = publishable(err)
+	o.state.IsNodeFault = isNodeFault
 	if err != nil {
 		return
 	}
@@ -275,6 +281,7 @@ func (o *trackedSource) forgetSyncs() {
 	defer o.mu.Unlock()
 	o.state.HasRead = false
 	o.state.Failure = nil
+	o.state.IsNodeFault = false
 	o.state.IsRemoteStale = false
 	o.dueBy = time.Time{}
 	o.copyProgress.setReplacement(nil)

@@ -179,6 +179,7 @@ func (m *Mirror) findTable(ctx context.Context) (fsm.TableInfo, error) {
 		return table, nil
 	}
 	return fsm.TableInfo{}, api.Errorf(api.NotFound, "there is no such raft table, so %s is left unchanged", m.Target.Map).
-		Advise("if you are rebuilding the cluster, run: postraft snapshot restore FILE; "+
-			"otherwise create it with: postraft table import %s FILE (for an alias file add: --type aliases)", m.Table)
+		Advise("if it was dropped, find the version to restore with: postraft history %[1]s; "+
+			"otherwise create it with: postraft table import %[1]s FILE (for an alias file add: --type aliases); "+
+			"only if you are rebuilding the cluster, replace all tables instead: postraft snapshot restore FILE", m.Table)
 }

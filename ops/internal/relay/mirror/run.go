@@ -141,6 +141,7 @@ func (m *Mirror) publishState(state api.MirrorState, err error) {
 	m.Warnings.Report(task.Failure{
 		Setting: "mirror",
 		Effect:  fmt.Sprintf("%s is out of sync with table %s", m.Target, m.Table),
+		Table:   m.Table,
 		Origin:  api.Origin{Kind: api.OriginOther, Name: filepath.Dir(m.Target.Map)}, // Mirrors fail together with their directory.
 	}, err)
 	m.state.Store(&state)

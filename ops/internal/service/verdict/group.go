@@ -18,8 +18,12 @@ type group struct {
 
 // groupWarnings returns the groups in the order of their first warnings.
 func groupWarnings(status api.Status) []*group {
+	// A missing table has a warning of its own, whose remedy also repairs the mirror.
+	warnings := slices.DeleteFunc(slices.Clone(status.TypedWarnings), func(w api.Warning) bool {
+		return isMirrorFailure(w) && slices.Contains(status.Missing, w.Table)
+	})
+
 	// A disk that fails comes first, because a node that cannot write also loses its leader.
-	warnings := slices.Clone(status.TypedWarnings)
 	if i := slices.IndexFunc(warnings, isOwnDisk); i >= 0 {
 		disk := warnings[i]
 		warnings = slices.Insert(slices.Delete(warnings, i, i+1), 0, disk)
@@ -47,8 +51,12 @@ func originIn(status api.Status, warning api.Warning) api.Origin {
 	isLeaderless := slices.ContainsFunc(status.TypedWarnings, func(w api.Warning) bool { return isAboutLeader(w.Kind) })
 	hasDiskFailure := slices.ContainsFunc(status.TypedWarnings, isOwnDisk)
 	lastContact := time.Now().Add(-status.Staleness)
-	isNewImportFailure := warning.Kind == api.WarnTask && warning.Table != "" && warning.Since.After(lastContact)
+	isNewImportFailure := isImportFailure(warning) && warning.Since.After(lastContact)
 	switch {
+	case warning.Kind == api.WarnFallback && warning.Impact == api.ImpactDeferred:
+		return failingDatabaseOf(status, warning.Table)
+	case hasDiskFailure && origin.Kind == api.OriginDatabase:
+		return origin // Free space does not bring a database back.
 	case hasDiskFailure && (origin.Kind == api.OriginLeader && warning.Kind != api.WarnRefused || warning.Setting == "data_dir"):
 		return api.Origin{Kind: api.OriginDisk}
 	case hasDiskFailure && (isNewImportFailure || slices.Contains(warning.Nodes, status.Name) && warning.Kind == api.WarnTask):
@@ -59,6 +67,26 @@ func originIn(status api.Status, warning api.Warning) api.Origin {
 	default:
 		return origin
 	}
+}
+
+// failingDatabaseOf returns the database of a Postfix table if the status reports its failure, and otherwise the zero value.
+func failingDatabaseOf(status api.Status, table string) api.Origin {
+	for _, dependency := range status.Dependencies {
+		database := api.Origin{Kind: api.OriginDatabase, Name: dependency.Without}
+		hasTable := slices.ContainsFunc(dependency.Obstacles, func(o api.Obstacle) bool { return o.Table == table })
+		if hasTable && slices.ContainsFunc(status.TypedWarnings, func(w api.Warning) bool { return w.Origin == database }) {
+			return database
+		}
+	}
+	return api.Origin{}
+}
+
+func isImportFailure(warning api.Warning) bool {
+	return warning.Kind == api.WarnTask && warning.Table != "" && !isMirrorFailure(warning)
+}
+
+func isMirrorFailure(warning api.Warning) bool {
+	return warning.Kind == api.WarnTask && warning.Setting == "mirror"
 }
 
 func isOwnDisk(warning api.Warning) bool {
@@ -90,8 +118,8 @@ func isAboutLeader(kind api.WarningKind) bool {
 func (g *group) explains(warning api.Warning) bool {
 	switch {
 	case warning.Kind == api.WarnStaleTable && warning.Table != "":
-		return g.has(func(w api.Warning) bool { return w.Kind == api.WarnTask && w.Table == warning.Table })
-	case warning.Kind == api.WarnTask && len(warning.Nodes) > 0:
+		return g.has(func(w api.Warning) bool { return isImportFailure(w) && w.Table == warning.Table })
+	case warning.Kind == api.WarnTask && len(warning.Nodes) > 0 && warning.Origin.Kind != api.OriginDatabase:
 		return g.origin == api.Origin{Kind: api.OriginDisk, Name: warning.Nodes[0]} // A node that cannot write cannot synchronize a table.
 	case warning.Kind == api.WarnStaleRejects:
 		return g.has(func(w api.Warning) bool { return w.Kind == api.WarnStaleTable })

@@ -95,6 +95,7 @@ func TestIncidents_MailWaitsInQueue(t *testing.T) {
 func TestIncidents_FullDisk(t *testing.T) {
 	readByMX3 := failingTable("a", "one", time.Hour)
 	readByMX3[0].Nodes = []string{"mx3"}
+	readByMX3[0].Origin = api.Origin{Kind: api.OriginOther, Name: "mx3/1"} // The reader has failed, and not its database.
 	fault := api.Warning{Kind: api.WarnFault, Nodes: []string{"mx3"}, Origin: api.Origin{Kind: api.OriginDisk, Name: "mx3"}}
 	for node, warnings := range map[string][]api.Warning{
 		"mx1": append([]api.Warning{fault}, readByMX3...),
@@ -113,11 +114,33 @@ func TestIncidents_FullDisk(t *testing.T) {
 			t.Errorf("%s: got %+v", node, got)
 		}
 
-		readByMX2 := failingTable("b", "two", time.Hour)
-		readByMX2[0].Nodes = []string{"mx2"}
-		status.SetWarnings(slices.Concat(warnings, readByMX2))
-		if got := verdict.Incidents(status); len(got) != 2 {
-			t.Errorf("%s: a database that another node reads is not a problem of its own: %+v", node, got)
+		for _, reader := range []string{"mx2", "mx3"} {
+			outage := failingTable("b", "two", time.Hour)
+			outage[0].Nodes = []string{reader}
+			status.SetWarnings(slices.Concat(warnings, outage))
+			if got := verdict.Incidents(status); len(got) != 2 {
+				t.Errorf("%s: a database that %s cannot read is not a problem of its own: %+v", node, reader, got)
+			}
+		}
+	}
+}
+
+// TestIncidents_Consequences ensures that the mirror of a missing table, and the lookups in a database that is down, add no incident.
+func TestIncidents_Consequences(t *testing.T) {
+	var status api.Status
+	status.Ready = true
+	status.Missing = []string{"aliases"}
+	status.Dependencies = []api.Dependency{{Without: "one", Obstacles: []api.Obstacle{{Table: "mysql:/a.cf"}}}}
+	mirror := api.Warning{Kind: api.WarnTask, Setting: "mirror", Table: "aliases"}
+	lookups := api.Warning{Kind: api.WarnFallback, Table: "mysql:/a.cf", Impact: api.ImpactDeferred}
+	for want, warnings := range map[api.WarningKind][]api.Warning{
+		api.WarnMissingTable: {mirror, {Kind: api.WarnMissingTable, Table: "aliases"}},
+		api.WarnTask:         append(failingTable("b", "one", 0), lookups),
+		api.WarnFallback:     {lookups},
+	} {
+		status.SetWarnings(warnings)
+		if got := verdict.Incidents(status); len(got) != 1 || got[0].Kind != want || got[0].Impact != api.ImpactDeferred {
+			t.Errorf("got %+v, want one incident of kind %d", got, want)
 		}
 	}
 }
