@@ -216,9 +216,38 @@ type PreviewRoute struct {
 // Beside returns the faults that the incidents of a status do not report too. Together with those, they are the problems that "postraft
 // status" and the console count.
 func (p Problems) Beside(status Status) Problems {
+	defersMail := slices.ContainsFunc(status.Incidents, func(incident Incident) bool { return incident.Impact == ImpactDeferred })
 	return slices.DeleteFunc(p.Faults(), func(problem Problem) bool {
 		isOnThisRelay := len(problem.NodeNames()) == 0 || slices.Contains(problem.NodeNames(), status.Name)
 		isWatched := problem.Kind == FailingSource || problem.Kind == MigrationDrift || problem.Kind == MissingTable && isOnThisRelay
-		return isWatched && len(status.Incidents) > 0
+		followsFromDrift := problem.Kind == UnusableTable && defersMail && p.hasDriftOn(problem.NodeNames())
+		return isWatched && len(status.Incidents) > 0 || followsFromDrift
 	})
+}
+
+// hasDriftOn reports whether the configuration of each of some relays differs from its migration, as after master.cf was reverted.
+func (p Problems) hasDriftOn(relays []string) bool {
+	for _, relay := range relays {
+		isDrift := func(problem Problem) bool {
+			return problem.Kind == MigrationDrift && problem.Table == "" && slices.Contains(problem.NodeNames(), relay)
+		}
+		if !slices.ContainsFunc(p, isDrift) {
+			return false
+		}
+	}
+	return len(relays) > 0
+}
+
+// Impact returns the worst impact of the problems, or the empty value if there are none.
+func (p Problems) Impact() Impact {
+	var worst Impact
+	for _, problem := range p {
+		switch problem.Kind {
+		case MailLost, MailDiverted, UnknownRecipient, AliasLoop, OpenRelay, UnknownTransport, MissingTable:
+			worst = worst.Worse(ImpactRejected)
+		default:
+			worst = worst.Worse(ImpactUnknown)
+		}
+	}
+	return worst
 }

@@ -67,3 +67,15 @@ WARNING: n2 is not receiving log entries: why
 		t.Errorf("got\n%swant\n%s", out.String(), want)
 	}
 }
+
+// TestStatus_SkippedCheck ensures that a list of problems says if it lacks those that only a check finds.
+func TestStatus_SkippedCheck(t *testing.T) {
+	for _, isSkipped := range []bool{false, true} {
+		var out bytes.Buffer
+		c := &statusCommand{app: &app{stdout: &stickyWriter{w: &out}}}
+		c.printVerdict([]api.Incident{newIncident("mx3 is down", api.ImpactNone)}, findings{isSkipped: isSkipped})
+		if strings.Contains(out.String(), "postraft check") != isSkipped {
+			t.Errorf("skipped is %v:\n%s", isSkipped, &out)
+		}
+	}
+}

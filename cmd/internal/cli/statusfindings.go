@@ -22,6 +22,7 @@ const maxShownFindings = 2
 // findings is the result of the check. The zero value means that there was none.
 type findings struct {
 	isChecked bool
+	isSkipped bool         // a person would have got the check, but it takes too long or has failed
 	problems  api.Problems // without those that the status has itself
 }
 
@@ -31,31 +32,20 @@ func (c *statusCommand) quickCheck(ctx context.Context, status api.Status) findi
 	for _, table := range status.Tables {
 		entries += table.Entries
 	}
-	if c.json || !isTerminal(c.config.Stdout) || entries > maxCheckedEntries {
+	if c.json || !isTerminal(c.config.Stdout) {
 		return findings{}
+	}
+	if entries > maxCheckedEntries {
+		return findings{isSkipped: true}
 	}
 	agent := c.client().WithTimeout(min(c.timeout, quickCheckTimeout))
 	agent.Local = true
 	agent.Warn = func(string) {} // The status says the same.
 	review, err := agent.Check(ctx, nil)
 	if err != nil {
-		return findings{} // The verdict then says that nothing was checked.
+		return findings{isSkipped: true}
 	}
 	return findings{isChecked: true, problems: review.Problems.Beside(status)}
-}
-
-// impact returns the worst impact of the problems, or the empty value if there are none.
-func (f findings) impact() api.Impact {
-	var worst api.Impact
-	for _, problem := range f.problems {
-		switch problem.Kind {
-		case api.MailLost, api.MailDiverted, api.UnknownRecipient, api.AliasLoop, api.OpenRelay, api.UnknownTransport, api.MissingTable:
-			worst = worst.Worse(api.ImpactRejected)
-		default:
-			worst = worst.Worse(api.ImpactUnknown)
-		}
-	}
-	return worst
 }
 
 // printFindings prints the first few problems, with the numbers from first on.

@@ -92,7 +92,7 @@ func (c *statusCommand) printVerdict(incidents []api.Incident, found findings) {
 	count := len(incidents) + len(found.problems)
 	switch {
 	case count > 0:
-		c.printf("%s: %s", countOf(count, "problem"), api.WorstImpact(incidents).Worse(found.impact()).Risk())
+		c.printf("%s: %s", countOf(count, "problem"), api.WorstImpact(incidents).Worse(found.problems.Impact()).Risk())
 	case found.isChecked:
 		c.printf(allWell)
 	default:
@@ -110,6 +110,10 @@ func (c *statusCommand) printVerdict(incidents []api.Incident, found findings) {
 		c.printItem("   do     ", incident.Action)
 	}
 	c.printFindings(found, len(incidents)+1)
+	if count > 0 && found.isSkipped {
+		c.printBlankLine()
+		c.printf("The entries and settings were not checked; for that, run: postraft check")
+	}
 }
 
 func itemNumber(number int) string {

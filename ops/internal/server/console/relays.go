@@ -34,11 +34,6 @@ func (p relaysPage) AllWell() bool {
 	return len(p.Warnings) == 0 && p.Answering == len(p.Members)
 }
 
-// IsMailAtRisk reports whether known mail is deferred, or mail may be rejected.
-func (p relaysPage) IsMailAtRisk() bool {
-	return p.Impact == api.ImpactDeferred || p.Impact == api.ImpactRejected
-}
-
 // showRelays shows the members of the cluster and the warnings of this relay. It works without a leader.
 func showRelays(r *request) (response, error) {
 	page, err := newRelaysPage(r)

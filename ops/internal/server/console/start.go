@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"postraft/ops/api"
 	"postraft/ops/route"
 )
 
@@ -38,9 +39,9 @@ type overview struct {
 	Entries   int
 	Temporary int
 
-	Findings  int  // the problems that only a check finds
-	IsChecked bool // Findings is known
-	IsPartial bool // the check has left something out
+	Findings  api.Problems // the problems that only a check finds
+	IsChecked bool         // Findings is known
+	IsPartial bool         // the check has left something out
 
 	Changes int // in the last seven days
 	Recent  changeList
@@ -82,7 +83,17 @@ func newOverview(r *request) (*overview, error) {
 
 // Problems returns the number that "postraft status" shows too.
 func (o *overview) Problems() int {
-	return len(o.Relays.Warnings) + o.Findings
+	return len(o.Relays.Warnings) + len(o.Findings)
+}
+
+// Impact returns the worst impact of the problems, as "postraft status" does.
+func (o *overview) Impact() api.Impact {
+	return o.Relays.Impact.Worse(o.Findings.Impact())
+}
+
+// IsMailAtRisk reports whether known mail is deferred, or mail may be rejected.
+func (o *overview) IsMailAtRisk() bool {
+	return o.Impact() == api.ImpactDeferred || o.Impact() == api.ImpactRejected
 }
 
 // countProblems leaves IsChecked false after an error, which the page of problems then reports.
@@ -91,7 +102,7 @@ func (o *overview) countProblems(r *request) {
 	defer cancel()
 	found, err := r.Session.Check(ctx, nil)
 	o.IsChecked = err == nil
-	o.Findings = len(found.Problems.Beside(o.Relays.health))
+	o.Findings = found.Problems.Beside(o.Relays.health)
 	o.IsPartial = len(found.Problems) > len(found.Problems.Faults()) || len(found.Remarks) > len(found.Remarks.Faults())
 }
 
