@@ -55,6 +55,15 @@ type randomSite struct {
 
 	// domains has all names that a domain of the site has ever had.
 	domains []string
+
+	liveLookups []liveLookup // since the last outage
+}
+
+// A liveLookup is one that the relay has passed on to the working server.
+type liveLookup struct {
+	query int // the index in queries
+	key   string
+	value string // empty if the key was not found
 }
 
 func startRandomSite(t *testing.T, kind string, random *rand.Rand) *randomSite {
@@ -133,12 +142,30 @@ func (s *randomSite) lookUpLive() {
 	client := s.relay.postfix.Proxymap("proxymap")
 	defer client.Close()
 	keys := s.allKeys()
-	for _, table := range s.tables {
+	for i, table := range s.tables {
 		for range 20 {
-			_, _, err := client.Lookup(table, pickOne(s.data.random, keys))
+			key := pickOne(s.data.random, keys)
+			_, value, err := client.Lookup(table, key)
+			kit.Must(s.t, err)
+			s.liveLookups = append(s.liveLookups, liveLookup{query: i, key: key, value: value})
+		}
+	}
+}
+
+// repeatOutdatedLookups repeats the live lookups whose answers have changed since. values has the present answers for each query.
+//
+// If a row changes and returns between two syncs, the relay may have seen the server contradict an answer that the copy rightly keeps. It
+// cannot tell that from a reader whose replica lags, so it defers the key until the server has agreed with the copy.
+func (s *randomSite) repeatOutdatedLookups(values []map[string]string) {
+	client := s.relay.postfix.Proxymap("proxymap")
+	defer client.Close()
+	for _, lookup := range s.liveLookups {
+		if sortedValues(lookup.value) != sortedValues(values[lookup.query][lookup.key]) {
+			_, _, err := client.Lookup(s.tables[lookup.query], lookup.key)
 			kit.Must(s.t, err)
 		}
 	}
+	s.liveLookups = nil
 }
 
 // restartReader changes the data while the reader restarts.
@@ -232,6 +259,7 @@ func (s *randomSite) compareInOutage() {
 		values = append(values, askPostmap(s.t, s.relay.postfix.Config(), table, keys))
 	}
 	awaitCurrentCopies(s.t, s.relay.agent, len(s.tables))
+	s.repeatOutdatedLookups(values)
 
 	s.server.stop()
 	for i, table := range s.tables {
