@@ -84,3 +84,18 @@ func TestCopies_Resolving(t *testing.T) {
 		t.Errorf("the copy lists %q", listed)
 	}
 }
+
+// TestCopies_ResolvingFails ensures that a rule does not take a copy without an answer for one that lacks the key.
+func TestCopies_ResolvingFails(t *testing.T) {
+	unfinished := copyWith(copytable.Header{Definition: "query", Incomplete: copytable.Unfinished})
+	for name, c := range map[string]Copy{
+		"unfinished":    {Table: "copy", Definition: "query"},
+		"another query": {Table: "copy", Definition: "other"},
+		"distrusted":    {Table: "copy", Definition: "query", IsDistrusted: true},
+	} {
+		resolved := Copies{"mysql:/t": c}.Resolving(unfinished)
+		if _, found, err := resolved.Lookup("copy", []byte("bob@x")); found || !errors.Is(err, dict.ErrRetry) {
+			t.Errorf("%s: got %v, %v", name, found, err)
+		}
+	}
+}

@@ -296,3 +296,54 @@ func TestCopy_LongerInterval(t *testing.T) {
 		}
 	})
 }
+
+// TestCommit_LossBesideCopy ensures that a source is refused for its loss, even if a copy changes in the same batch.
+func TestCommit_LossBesideCopy(t *testing.T) {
+	simulateDatabase(t, 1, func(s *databaseSite) {
+		s.define("boxes", "db1", mailboxDump)
+		s.define("copy", "db1", aliasQuery)
+		s.startAll()
+		s.awaitStale()
+		time.Sleep(time.Second / 2) // The next sync then sees both changes.
+
+		s.server.Delete("mailbox", "box")
+		s.server.Put("mailbox", "eve@example.com example.com eve/")
+		s.server.Put("alias", "new@example.com eve@example.com")
+		s.within(3*time.Second, "copy", "new@example.com", "eve@example.com")
+		s.want("boxes", "box1@example.com", "box1/")
+	})
+}
+
+// TestCommit_OlderBatch ensures that a batch does not undo what a relay has withheld since it read the database, in whichever of its tables.
+func TestCommit_OlderBatch(t *testing.T) {
+	for _, name := range []string{"first", "second"} {
+		simulateDatabase(t, 1, func(s *databaseSite) {
+			s.define("first", "db1", aliasQuery)
+			s.define("second", "db1", "expansion_limit = 9\n"+aliasQuery)
+			s.startAll()
+			s.awaitStale()
+			time.Sleep(time.Second / 2)
+
+			// The batch that finds the new alias is still looking it up when another one changes.
+			const lookup = "'new@example.com'"
+			s.server.Delay(lookup, 100*time.Millisecond)
+			s.server.TakeUsage()
+			s.server.Put("alias", "new@example.com ann@example.com")
+			for s.server.TakeUsage().Count(lookup) == 0 {
+				time.Sleep(10 * time.Millisecond)
+			}
+			s.server.Put("alias", "alias1@example.com moved@example.net")
+			if err := s.agent(s.Leader()).coordinator.WithholdAnswers(s.Context(), name, []string{"alias1@example.com"}); err != nil {
+				s.Fatal(err)
+			}
+
+			for range 100 {
+				if got := s.lookUp(s.tables[name], "alias1@example.com"); got == "box1@example.com" {
+					s.Fatalf("%s has the outdated answer again", name)
+				}
+				time.Sleep(20 * time.Millisecond)
+			}
+			s.within(3*time.Second, name, "alias1@example.com", "moved@example.net")
+		})
+	}
+}

@@ -158,3 +158,26 @@ func TestSchedule_LargeTable(t *testing.T) {
 		s.within(5*time.Second, "copy", "new@example.com", "x@example.net")
 	})
 }
+
+// TestSchedule_UrgentWithinLimit ensures that the reports of a relay do not make the reader exceed the account's hourly limit.
+func TestSchedule_UrgentWithinLimit(t *testing.T) {
+	simulateDatabase(t, 1, func(s *databaseSite) {
+		s.define("copy", "db1", aliasQuery)
+		s.startAll()
+		s.awaitStale()
+
+		// The reader may send one statement every 20 seconds.
+		s.server.LimitStatements(720)
+		time.Sleep(5 * time.Second)
+		s.server.TakeUsage()
+		for range 20 {
+			if _, err := s.agent(s.Leader()).coordinator.ReportToReader(s.Context(), "copy", []string{"alias1@example.com"}); err != nil {
+				s.Fatal(err)
+			}
+			time.Sleep(3 * time.Second)
+		}
+		if syncs := s.server.TakeUsage().Count("`alias`"); syncs > 1 {
+			s.Errorf("there were %d syncs in a minute", syncs)
+		}
+	})
+}

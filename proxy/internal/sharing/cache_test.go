@@ -140,3 +140,18 @@ func TestIsRefusal(t *testing.T) {
 		}
 	}
 }
+
+// TestCache_ReverseOrder ensures that the answer of an earlier query does not replace that of a later one.
+func TestCache_ReverseOrder(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		var c Cache
+		c.TryBegin(lookupIn("boxes")).Finish(missing()) // Nobody waits for a query whose answer is likely to be a miss.
+		earlier := c.TryBegin(lookupIn("boxes"))
+		time.Sleep(time.Millisecond)
+		later := c.TryBegin(lookupIn("boxes"))
+		later.Finish(missing())
+		earlier.Finish(found())
+		c.NoteExisting([]byte(ann), time.Now())
+		wantReply(t, &c, "boxes", "missing")
+	})
+}

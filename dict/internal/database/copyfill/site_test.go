@@ -106,6 +106,8 @@ type site struct {
 	challenge  Challenge
 	budget     int // the lookups that remain in this round
 	lookups    int
+
+	laterRows map[string]*Rows // what the transactions of the lookups show, if that differs from the job
 }
 
 const unlimited = 1 << 30
@@ -118,7 +120,10 @@ func (s *site) HasBudget() bool {
 	return s.budget > 0
 }
 
-func (s *site) Ask(key string, _ func(map[string]*Rows)) (copytable.Answer, error) {
+func (s *site) Ask(key string, noteRows func(map[string]*Rows)) (copytable.Answer, error) {
+	if s.laterRows != nil {
+		noteRows(s.laterRows)
+	}
 	s.budget--
 	s.lookups++
 	return s.liveAnswer(key), nil

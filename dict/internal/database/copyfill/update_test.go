@@ -369,3 +369,43 @@ func TestUpdate_ServesPreviousRelease(t *testing.T) {
 		s.wantAnswers("first.last0@d0.berlin", "first.last0@old-d0.berlin", "zoe@d0.berlin", "zoe@far.test", "far.test", "@far.test")
 	}
 }
+
+// TestUpdate_WitnessWithChangingRows ensures that a doubt stays if its witnesses cannot be tested, because their rows are changing.
+func TestUpdate_WitnessWithChangingRows(t *testing.T) {
+	honest := tables()["whole key"]
+	s := newSite(t, database{"alias": {{"source": "ann@example.com", "target": "x"}}}, honest)
+	s.table.find = func(db database, key, user, domain string) []string {
+		return honest.find(db, key[:min(len(key), len("ann@example.com"))], user, domain)
+	}
+	s.round(unlimited)
+
+	later := newSite(t, database{"alias": slices.Clone(s.db["alias"])}, honest)
+	for _, witness := range strings.Fields(copytable.Open(func(key string) string { return s.stored[key] }).Witnesses) {
+		later.db["alias"] = append(later.db["alias"], row{"source": witness, "target": "y"})
+	}
+	s.laterRows = later.read(later.query())
+	if result := s.round(unlimited); !result.HasDoubt {
+		t.Error("the doubt has ended")
+	}
+	s.wantNoAnswer("ann@example.community")
+}
+
+// TestUpdate_WithdrawnTemplate ensures that a withdrawn template stands for all its keys, although a more general one has an answer.
+func TestUpdate_WithdrawnTemplate(t *testing.T) {
+	s := newSite(t, largeDatabase(1), tables()["login and domain"])
+	s.round(unlimited)
+	s.stored[copytable.AnyUser+"@new.example"] = copytable.WithdrawnValue
+	s.wantNoAnswer("zoe@new.example")
+	s.wantAnswers("zoe@other.example")
+}
+
+// TestUpdate_LossOfSecrets ensures that the removal guard learns of a loss, even though the copy has no values.
+func TestUpdate_LossOfSecrets(t *testing.T) {
+	s := newSite(t, largeDatabase(1), tables()["behind a join"])
+	s.hasSecrets = true
+	s.round(unlimited)
+	s.db["box"] = nil
+	if result := s.round(unlimited); result.Found != 100 || result.Lost != 100 {
+		t.Errorf("the copy loses %d of %d answers", result.Lost, result.Found)
+	}
+}

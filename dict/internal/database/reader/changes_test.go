@@ -154,3 +154,35 @@ func TestRound_ExpansionLimitIsInclusive(t *testing.T) {
 		s.want("copy", "info@example.com", "ann@example.com,bob@example.net")
 	})
 }
+
+// TestCopies_NewPlanAfterFailure ensures that a copy whose rows could not be listed asks the catalog again, because a column may be gone.
+func TestCopies_NewPlanAfterFailure(t *testing.T) {
+	simulate(t, func(s *site) {
+		s.files["aliases"] = aliasQuery
+		s.fill()
+		s.server.Intercept(failing("`alias`", errors.New("unknown column")))
+		s.try()
+		s.server.Intercept(nil)
+		s.server.TakeUsage()
+		s.round()
+		if usage := s.server.TakeUsage(); usage.Count("DESCRIBE") != 1 {
+			s.Errorf("the queries are %q", usage.Queries)
+		}
+	})
+}
+
+// TestRound_HourlyLimitOnRequest ensures that a requested round does not use up the statements that Postfix needs either.
+func TestRound_HourlyLimitOnRequest(t *testing.T) {
+	simulate(t, func(s *site) {
+		s.addMailboxes(500)
+		s.files["copy"] = mailboxQuery
+		s.server.LimitStatements(3600)
+		s.round()
+		s.server.TakeUsage()
+		s.request.Effort = reader.OnRequest
+		s.round()
+		if lookups := s.server.TakeUsage().Count(lookupText); lookups > 100 {
+			s.Errorf("the round has made %d lookups", lookups)
+		}
+	})
+}
