@@ -40,7 +40,7 @@ func (h rowHasher) hash(row []Cell) uint64 {
 	for _, cell := range row {
 		if h.roles[cell.Column] != 0 {
 			column := h.rows.Columns()[cell.Column]
-			sum += xxh3.HashStringSeed(cell.Value, xxh3.HashString(column))
+			sum += xxh3.HashStringSeed(cell.Stored, xxh3.HashString(column))
 		}
 	}
 	for _, join := range h.joined {

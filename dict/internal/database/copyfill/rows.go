@@ -1,9 +1,11 @@
 package copyfill
 
 import (
+	"bytes"
 	"encoding/binary"
 	"iter"
 	"slices"
+	"unicode"
 
 	"github.com/zeebo/xxh3"
 )
@@ -16,6 +18,8 @@ type Rows struct {
 	pending  []byte // the next chunk
 	count    int
 	checksum uint64
+
+	hasIgnorable bool // some cell has a control character; see Cell.Value
 }
 
 const (
@@ -25,8 +29,12 @@ const (
 
 // A Cell is one value of a row. A NULL has no cell, and an LDAP attribute has one for each value.
 type Cell struct {
-	Column int // an index of Rows.Columns
-	Value  string
+	Column int    // an index of Rows.Columns
+	Stored string // as the server has it
+
+	// Value is Stored without the control characters that a Unicode collation ignores. Such a server finds the row "ct\x01l" for the key
+	// "ctl", so the words of a row must come from this form.
+	Value string
 }
 
 // NewRows returns an empty table with some columns.
@@ -56,6 +64,7 @@ func (r *Rows) Add(cells iter.Seq2[int, []byte]) int {
 	row := r.pending[start:]
 	r.count++
 	r.checksum += xxh3.Hash(row)
+	r.hasIgnorable = r.hasIgnorable || hasIgnorableCharacter(row[numberSize:])
 
 	if len(r.pending) >= chunkSize {
 		r.chunks = append(r.chunks, string(r.pending))
@@ -107,7 +116,11 @@ func (r *Rows) all(yield func([]Cell) bool) {
 			for row != "" {
 				var cell Cell
 				cell.Column, row = cutNumber(row)
-				cell.Value, row = cutText(row)
+				cell.Stored, row = cutText(row)
+				cell.Value = cell.Stored
+				if r.hasIgnorable {
+					cell.Value = withoutIgnorable(cell.Stored)
+				}
 				cells = append(cells, cell)
 			}
 			if !yield(cells) {
@@ -115,6 +128,29 @@ func (r *Rows) all(yield func([]Cell) bool) {
 			}
 		}
 	}
+}
+
+// isIgnorable reports whether a character is an ASCII control character other than white space.
+func isIgnorable(r rune) bool {
+	return r < '\t' || '\r' < r && r < ' ' || r == unicode.MaxASCII
+}
+
+// withoutIgnorable removes those characters from a text, which need not be valid UTF-8.
+func withoutIgnorable(text string) string {
+	return string(slices.DeleteFunc([]byte(text), func(b byte) bool { return isIgnorable(rune(b)) }))
+}
+
+// hasIgnorableCharacter reports whether any of some packed cells has such a character.
+func hasIgnorableCharacter(cells []byte) bool {
+	for len(cells) > 0 {
+		const valueStart = 2 * numberSize // The column and the length come first.
+		end := valueStart + int(binary.LittleEndian.Uint32(cells[numberSize:]))
+		if bytes.ContainsFunc(cells[valueStart:end], isIgnorable) {
+			return true
+		}
+		cells = cells[end:]
+	}
+	return false
 }
 
 func cutNumber(packed string) (number int, rest string) {

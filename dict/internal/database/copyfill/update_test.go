@@ -409,3 +409,27 @@ func TestUpdate_LossOfSecrets(t *testing.T) {
 		t.Errorf("the copy loses %d of %d answers", result.Lost, result.Found)
 	}
 }
+
+// TestUpdate_ControlCharacters ensures that a row is found by the key without its control characters if the server ignores those, and that
+// the copy notices their removal if it does not.
+func TestUpdate_ControlCharacters(t *testing.T) {
+	exact := tables()["whole key"]
+	db := database{"alias": {{"source": "ct\x01l@example.com", "target": "x"}, {"source": "del@example.com\x7f", "target": "y"}}}
+	s := newSite(t, db, exact)
+	s.table.find = func(db database, key, _, _ string) (values []string) {
+		for _, alias := range db["alias"] {
+			if strings.NewReplacer("\x01", "", "\x7f", "").Replace(alias["source"]) == key {
+				values = append(values, alias["target"])
+			}
+		}
+		return values
+	}
+	s.round(unlimited)
+	s.wantAnswers("ctl@example.com", "del@example.com", "zoe@example.com")
+
+	s = newSite(t, db, exact)
+	s.round(unlimited)
+	db["alias"][0]["source"] = "ctl@example.com"
+	s.round(unlimited)
+	s.wantAnswers("ctl@example.com", "del@example.com")
+}

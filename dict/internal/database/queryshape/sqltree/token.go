@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 )
 
 // A Syntax has the rules in which servers differ. The zero value is standard SQL, as PostgreSQL reads it.
@@ -41,16 +43,10 @@ func (t Token) Is(texts ...string) bool {
 	return t.Quote == "" && t.Kind != InvalidToken && slices.Contains(texts, t.Text)
 }
 
-const (
-	quotedPattern = `'(?:[^'\\]|\\.|'')*'|"(?:[^"\\]|\\.|"")*"|` + "`(?:[^`]|``)*`"
-	numberPattern = `\d+(?:\.\d+)?\b`
-	wordPattern   = `[\pL\d_][\pL\d_$]*`
-	symbolPattern = `::|->>?|#>>?|@>|<@|[<>=!~|&^]*~\*|[<>=!~|&^]+|[-+*/%(),.;\[\]]`
-)
-
 var (
-	// nextToken has a group for each kind of token. Any other character is a token of its own.
-	nextToken = regexp.MustCompile(`(?s)^(?:(` + quotedPattern + `)|(` + numberPattern + `)|(` + wordPattern + `)|(` + symbolPattern + `)|.)`)
+	quotedToken = regexp.MustCompile(`(?s)^(?:'(?:[^'\\]|\\.|'')*'|"(?:[^"\\]|\\.|"")*"|` + "`(?:[^`]|``)*`)")
+	numberToken = regexp.MustCompile(`^\d+(?:\.\d+)?\b`)
+	symbolToken = regexp.MustCompile(`^(?:::|->>?|#>>?|@>|<@|[<>=!~|&^]*~\*|[<>=!~|&^]+|[-+*/%(),.;\[\]])`)
 
 	// MySQL runs the text in /*! */ and /*M! */, and PostgreSQL nests comments. Neither kind counts as a comment here.
 	blockComment    = regexp.MustCompile(`(?s)^/\*.*?\*/`)
@@ -80,6 +76,9 @@ func (s Syntax) ignoredLength(text string) int {
 	if trimmed := strings.TrimLeft(text, " \t\r\n"); trimmed != text {
 		return len(text) - len(trimmed)
 	}
+	if !strings.ContainsAny(text[:1], "/-#") {
+		return 0
+	}
 	if comment := blockComment.FindString(text); comment != "" && !unclearComment.MatchString(comment) {
 		return len(comment)
 	}
@@ -89,22 +88,38 @@ func (s Syntax) ignoredLength(text string) int {
 	return len(standardComment.FindString(text))
 }
 
-// firstToken returns the token with which a text begins, and its length.
+// firstToken returns the token with which a text begins, and its length. A character that begins no other token is an invalid one.
 func (s Syntax) firstToken(text string) (Token, int) {
-	match := nextToken.FindStringSubmatch(text)
-	whole, quoted, number, word, symbol := match[0], match[1], match[2], match[3], match[4]
-	token := Token{Text: strings.ToLower(whole), Spelling: whole}
+	first, size := utf8.DecodeRuneInString(text)
 	switch {
-	case quoted != "":
-		token = s.unquote(quoted)
-	case number != "":
-		token.Kind = NumberToken
-	case word != "":
-		token.Kind = WordToken
-	case symbol != "" && !strings.HasPrefix(text, "/*"):
-		token.Kind = SymbolToken
+	case strings.ContainsRune("'\"`", first):
+		if quoted := quotedToken.FindString(text); quoted != "" {
+			return s.unquote(quoted), len(quoted)
+		}
+	case isDigit(first) && numberToken.MatchString(text):
+		return plainToken(NumberToken, numberToken.FindString(text))
+	case isWordCharacter(first) && first != '$':
+		rest := strings.TrimLeftFunc(text, isWordCharacter)
+		return plainToken(WordToken, strings.TrimSuffix(text, rest))
+	case !strings.HasPrefix(text, "/*"):
+		if symbol := symbolToken.FindString(text); symbol != "" {
+			return plainToken(SymbolToken, symbol)
+		}
 	}
-	return token, len(whole)
+	return plainToken(InvalidToken, text[:size])
+}
+
+// plainToken returns the token for a text without quotes, and its length.
+func plainToken(kind TokenKind, text string) (Token, int) {
+	return Token{Kind: kind, Text: strings.ToLower(text), Spelling: text}, len(text)
+}
+
+func isDigit(r rune) bool {
+	return '0' <= r && r <= '9'
+}
+
+func isWordCharacter(r rune) bool {
+	return unicode.IsLetter(r) || isDigit(r) || r == '_' || r == '$'
 }
 
 // unquote returns the token for a string or a name in quotes. It leaves backslashes as they are.
