@@ -347,3 +347,21 @@ func TestCommit_OlderBatch(t *testing.T) {
 		})
 	}
 }
+
+// TestCopy_ExpectedLoss ensures that a large loss stops the other copies, even if a batch has time to look up only a few of the lost keys.
+func TestCopy_ExpectedLoss(t *testing.T) {
+	simulateDatabase(t, 1, func(s *databaseSite) {
+		s.server.Put("domain", "example.com 1")
+		s.define("boxes", "db1", "query = SELECT maildir FROM mailbox, domain WHERE address = '%s' AND name = mailbox.domain AND active = 1")
+		s.define("copy", "db1", aliasQuery)
+		s.startAll()
+		s.awaitStale()
+
+		s.server.Delay("address = 'box", 200*time.Millisecond)
+		s.server.Put("domain", "example.com 0")
+		s.awaitStale("boxes")
+		s.server.Delete("alias", "alias39")
+		s.awaitStale("boxes", "copy")
+		s.want("copy", "alias39@example.com", "box39@example.com")
+	})
+}

@@ -3,8 +3,11 @@ package sourcesync_test
 // These tests are about the time of a table's next sync.
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -178,6 +181,47 @@ func TestSchedule_UrgentWithinLimit(t *testing.T) {
 		}
 		if syncs := s.server.TakeUsage().Count("`alias`"); syncs > 1 {
 			s.Errorf("there were %d syncs in a minute", syncs)
+		}
+	})
+}
+
+// TestSchedule_FailureBesideChanges ensures that the changes of another table do not end the pause after a query has failed.
+func TestSchedule_FailureBesideChanges(t *testing.T) {
+	simulateDatabase(t, 1, func(s *databaseSite) {
+		s.define("aliases", "db1", aliasDump)
+		s.define("boxes", "db1", mailboxDump)
+		s.server.Intercept(func(_ context.Context, query string) error {
+			if strings.Contains(query, "mailbox") {
+				return errors.New("permission denied")
+			}
+			return nil
+		})
+		s.startAll()
+		time.Sleep(2 * time.Minute) // The pause has then grown to more than 20 seconds.
+
+		s.server.TakeUsage()
+		for i := range 10 {
+			address := fmt.Sprintf("new%d@example.com", i)
+			s.server.Put("alias", address+" x@example.net")
+			s.within(3*time.Second, "aliases", address, "x@example.net")
+		}
+		if retries := s.server.TakeUsage().Count("mailbox"); retries > 1 {
+			s.Errorf("the query was repeated %d times", retries)
+		}
+	})
+}
+
+// TestSchedule_SlowLargeTable ensures that a slow copy does not hold up the other tables again after a batch has left out its large table.
+func TestSchedule_SlowLargeTable(t *testing.T) {
+	simulateDatabase(t, 1, func(s *databaseSite) {
+		s.server.Put("alias", slices.Repeat([]string{"list@example.com x@example.net"}, 5001)...)
+		s.server.Delay("`alias`", 11*time.Second)
+		s.define("copy", "db1", aliasQuery)
+		s.define("boxes", "db1", mailboxDump)
+		s.startAll()
+		s.within(2*time.Minute, "copy", "alias1@example.com", "box1@example.com")
+		if reads := s.countQueries("maildir FROM mailbox", 3*time.Minute); reads < 89 {
+			s.Errorf("the quick table was read %d times in 3 minutes", reads)
 		}
 	})
 }

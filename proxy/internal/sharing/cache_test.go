@@ -155,3 +155,17 @@ func TestCache_ReverseOrder(t *testing.T) {
 		wantReply(t, &c, "boxes", "missing")
 	})
 }
+
+// TestCache_AgeOfExistence ensures that a subject counts as existing from the start of the lookup that has found it, and not from its end.
+func TestCache_AgeOfExistence(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		var c Cache
+		askedAt := time.Now()
+		time.Sleep(MaxAge - time.Millisecond)
+		c.NoteExisting([]byte(ann), askedAt)
+		c.TryBegin(lookupIn("aliases")).Finish(missing())
+		wantReply(t, &c, "aliases", "missing")
+		time.Sleep(time.Millisecond)
+		wantReply(t, &c, "aliases", "")
+	})
+}

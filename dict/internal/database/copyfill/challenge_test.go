@@ -111,3 +111,16 @@ func TestUpdate_WholeAddresses(t *testing.T) {
 	s.round(0)
 	s.wantNoAnswer("first.last7@d5.berlin")
 }
+
+// TestChallenge_IsPending ensures that a challenge which the budget has cut short is reported, so that the reader continues it.
+func TestChallenge_IsPending(t *testing.T) {
+	s := newSite(t, mixedDatabase(), tables()["whole key"])
+	s.round(unlimited, s.withSample)
+	s.challenge = s.challenge.Again()
+	if result := s.round(0, s.withSample); result.Pending != laterChallengeSize {
+		t.Errorf("%d lookups are pending, want %d", result.Pending, laterChallengeSize)
+	}
+	if result := s.round(unlimited, s.withSample); result.Pending != 0 {
+		t.Errorf("%d lookups are pending after the challenge", result.Pending)
+	}
+}

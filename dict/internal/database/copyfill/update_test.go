@@ -433,3 +433,39 @@ func TestUpdate_ControlCharacters(t *testing.T) {
 	s.round(unlimited)
 	s.wantAnswers("ctl@example.com", "del@example.com")
 }
+
+// TestUpdate_NewQueryIsUnfinished ensures that the copy for a new query does not count as finished just because its predecessor was.
+func TestUpdate_NewQueryIsUnfinished(t *testing.T) {
+	s := newSite(t, largeDatabase(1), tables()["behind a join"])
+	s.round(unlimited)
+	s.table = tables()["login and domain"]
+	result := s.round(5)
+	if result.IsFinished || result.ContinuesFinishedCopy || !result.ReplacesFinishedCopy {
+		t.Errorf("finished: %v, continues: %v, replaces: %v", result.IsFinished, result.ContinuesFinishedCopy, result.ReplacesFinishedCopy)
+	}
+}
+
+// TestUpdate_NewQueryFindsNothing ensures that the removal guard protects the previous copy from an empty database, unless the values have
+// turned out to be secret.
+func TestUpdate_NewQueryFindsNothing(t *testing.T) {
+	for hasSecrets, wantLost := range map[bool]int{false: 100, true: 0} {
+		s := newSite(t, largeDatabase(1), tables()["behind a join"])
+		s.round(unlimited)
+		s.db["box"] = nil
+		s.table = tables()["login and domain"]
+		s.hasSecrets = hasSecrets
+		if result := s.round(unlimited); result.Lost != wantLost {
+			t.Errorf("with secrets: %v, the copy loses %d answers, want %d", hasSecrets, result.Lost, wantLost)
+		}
+	}
+}
+
+// TestUpdate_OverlongKey ensures that no template answers for a key beyond the length up to which keys are asked.
+func TestUpdate_OverlongKey(t *testing.T) {
+	s := newSite(t, largeDatabase(1), tables()["behind a join"])
+	s.round(unlimited)
+	const domain = "@d0.berlin"
+	longest := strings.Repeat("z", copytable.MaxKeyLen-len(domain)) + domain
+	s.wantAnswers(longest)
+	s.wantNoAnswer("z" + longest)
+}

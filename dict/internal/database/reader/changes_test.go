@@ -6,6 +6,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -184,5 +186,29 @@ func TestRound_HourlyLimitOnRequest(t *testing.T) {
 		if lookups := s.server.TakeUsage().Count(lookupText); lookups > 100 {
 			s.Errorf("the round has made %d lookups", lookups)
 		}
+	})
+}
+
+// TestCopies_EditedDomainFile ensures that a copy follows a file in the setting "domain", although neither its query nor a row changes.
+func TestCopies_EditedDomainFile(t *testing.T) {
+	simulate(t, func(s *site) {
+		path := filepath.Join(s.TempDir(), "domains")
+		s.files["boxes"] = "domain = " + path + "\n" + mailboxQuery
+		listOnly := func(domain string) {
+			if err := os.WriteFile(path, []byte(domain+"\n"), 0o600); err != nil {
+				s.Fatal(err)
+			}
+			if err := os.Chmod(path, 0o644); err != nil { // The reader refuses a private file, which the umask may have made it.
+				s.Fatal(err)
+			}
+		}
+		listOnly("example.com")
+		s.fill()
+		s.want("boxes", "bob@example.net", notFound)
+
+		listOnly("example.net")
+		s.round()
+		s.want("boxes", "bob@example.net", "bob/")
+		s.want("boxes", "ann@example.com", notFound)
 	})
 }

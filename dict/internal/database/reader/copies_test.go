@@ -289,3 +289,27 @@ func TestCopies_QuotesKeys(t *testing.T) {
 		s.want("aliases", `back\slash@example.com`, noAnswer)
 	})
 }
+
+// TestCopies_UnrelatedChange ensures that a change which does not concern a copy causes only one reading of its large table.
+func TestCopies_UnrelatedChange(t *testing.T) {
+	simulate(t, func(s *site) {
+		const listing = "`alias`"
+		rows := make([]string, 5001)
+		for i := range rows {
+			rows[i] = "list@example.com x@example.net" // With a single key, the fill is short.
+		}
+		s.server.Put("alias", rows...)
+		s.files = map[string]string{"copy": aliasQuery, "source": mailboxDump}
+		s.server.Delay(listing, 100*time.Millisecond)
+		s.fill()
+
+		s.server.TakeUsage()
+		s.server.Put("mailbox", "eve@example.com example.com eve/")
+		for range 3 {
+			s.round()
+		}
+		if listings := s.server.TakeUsage().Count(listing); listings != 1 {
+			s.Errorf("the large table was listed %d times", listings)
+		}
+	})
+}
