@@ -64,7 +64,9 @@ func RunPostfix(ctx context.Context, configDir, command string, in io.Reader, ou
 	cmd := exec.CommandContext(ctx, PostfixCommand(command), args...)
 	cmd.WaitDelay = time.Second
 	var stderr strings.Builder
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = in, out, &stderr
+	cmd.Stdin = in
+	cmd.Stdout = out
+	cmd.Stderr = &stderr
 	err = cmd.Run()
 	return stderr.String(), cmp.Or(ctx.Err(), err)
 }

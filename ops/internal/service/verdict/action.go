@@ -16,7 +16,7 @@ func (g *group) action(node string) string {
 	main := g.warnings[0]
 	switch {
 	case g.origin.Kind == api.OriginDisk:
-		return fmt.Sprintf("free some space on %s, or repair its disk if that is not full; the agent then recovers by itself",
+		return fmt.Sprintf("free some space on %s, or repair its disk if that is not full; the agent then recovers automatically",
 			cmp.Or(g.origin.Name, node))
 	case main.Kind == api.WarnTask && main.Setting == "config":
 		return "correct the settings; then run: systemctl reload postraft"
@@ -39,7 +39,7 @@ func actionForKind(warning api.Warning) string {
 		return fmt.Sprintf("on %s, run: systemctl start postraft; if that host is gone permanently, run here: postraft remove %s",
 			nodes, warning.Nodes[0])
 	case warning.Kind == api.WarnFault:
-		return "correct that for " + nodes + ", which then recovers by itself; to watch it, run: postraft members"
+		return "correct that for " + nodes + ", which then recovers automatically; to watch it, run: postraft members"
 	case warning.Kind == api.WarnFewVoters:
 		return "wait for a non-voter to catch up, or correct its fault; to see them, run: postraft members"
 	case warning.Kind == api.WarnStaleTable:
@@ -51,7 +51,7 @@ func actionForKind(warning api.Warning) string {
 	case warning.Kind == api.WarnTask && warning.Setting == "source" && warning.Table != "":
 		return "repair the source; to test that, run: postraft source sync " + warning.Table
 	case warning.Kind == api.WarnTask:
-		return "remove that cause; the agent then tries again by itself"
+		return "remove that cause; the agent then tries again"
 	default:
 		return "correct that, and then run: postraft status"
 	}

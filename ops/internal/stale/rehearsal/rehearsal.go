@@ -16,6 +16,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 
 	"postraft/dict"
 	"postraft/dict/fallback"
@@ -82,7 +83,7 @@ func (s site) rehearse(messages []route.Mail, failing []string) result {
 		}
 		// A message that Postfix refuses is traced too, because its lookups show which copies can answer at all.
 		after, fault := down.trace(message)
-		if before.Result != route.Accepted {
+		if before.Result != route.Accepted || down.isUnknownInAliasDomain(message, before) {
 			continue
 		}
 
@@ -173,16 +174,33 @@ type outage struct {
 	hasAnswered  map[string]bool // for each copy that was asked, whether it had an answer at least once
 
 	// trace resets these, and its lookups set them.
-	usedCopies []string
-	fault      *api.Obstacle
+	usedCopies   []string
+	fault        *api.Obstacle
+	deferredMiss string // the key whose miss is the fault, if any
 }
 
 // trace traces a well-formed message in the outage. fault is the first lookup in which a copy has not replaced its server, or nil.
 func (o *outage) trace(message route.Mail) (traced route.Result, fault *api.Obstacle) {
 	o.usedCopies = nil
 	o.fault = nil
+	o.deferredMiss = ""
 	traced, _ = o.outageTracer.TraceTables(message)
 	return traced, o.fault
+}
+
+// isUnknownInAliasDomain reports whether the last trace was deferred only for a user who does not exist. With the entry
+// "@old.example @example.com", Postfix accepts nobody@old.example, although no table has nobody@example.com. That is no known mail.
+func (o *outage) isUnknownInAliasDomain(message route.Mail, before route.Result) bool {
+	if o.deferredMiss == "" || len(before.Destinations) != 1 {
+		return false
+	}
+	user, domain, _ := strings.Cut(message.To, "@")
+	finalUser, finalDomain, _ := strings.Cut(before.Destinations[0].Address, "@")
+	isSameUserElsewhere := strings.EqualFold(user, finalUser) && !strings.EqualFold(domain, finalDomain)
+
+	// The last lookup for an unknown address is either the address itself, or the catch-all of its domain.
+	isAboutDestination := strings.EqualFold(o.deferredMiss, before.Destinations[0].Address) || strings.EqualFold(o.deferredMiss, "@"+finalDomain)
+	return isSameUserElsewhere && isAboutDestination
 }
 
 // lookup answers a query as the agent would in the outage.
@@ -203,6 +221,9 @@ func (o *outage) lookup(query route.Query) (route.Answer, error) {
 	// The agent defers a miss that would reject a recipient, who may be too new for the copies.
 	miss := stale.Miss{Table: table, RaftTable: o.RaftTable(query.Table), Key: []byte(query.Key)}
 	if err := o.copies.CheckMiss(o.Config.Dir(), miss, o.usedCopies); err != nil {
+		if o.fault == nil {
+			o.deferredMiss = query.Key
+		}
 		o.blame(table, "a miss in it is deferred while fallback copies answer")
 		return route.Answer{}, errors.Join(err, dict.ErrRetry)
 	}

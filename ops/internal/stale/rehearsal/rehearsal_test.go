@@ -80,3 +80,46 @@ func TestSite_Rehearse(t *testing.T) {
 		}
 	}
 }
+
+// A deferringCopy defers the last miss for each unknown recipient in example.com.
+type deferringCopy struct {
+	scriptedCopy
+}
+
+func (deferringCopy) CheckMiss(_ string, miss stale.Miss, _ []string) error {
+	if key := string(miss.Key); strings.HasSuffix(key, "@example.com") && !strings.HasPrefix(key, "postmaster@") {
+		return dict.ErrRetry
+	}
+	return nil
+}
+
+// TestSite_AliasDomain ensures that an invented user in an alias domain is no known mail, whereas an alias to an unlisted address is.
+func TestSite_AliasDomain(t *testing.T) {
+	const aliasesOnServer = "compatibility_level = 3.6\nmyhostname = mx.test\nmydestination =\nalias_maps =\nvirtual_alias_domains =\n" +
+		"relay_domains = example.com, old.example\nvirtual_alias_maps = proxy:" + boxes + "\n"
+	loaded, err := mta.LoadOffline(t.Context(), opstest.PostfixConfig(t, aliasesOnServer, masterCF))
+	if err != nil {
+		t.Fatal(err)
+	}
+	aliases := map[string]string{"@old.example": "@example.com", "info@old.example": "gone@example.com"}
+	answer := func(key string) (fallback.Answer, error) {
+		return fallback.Answer{Found: aliases[key] != "", Value: aliases[key]}, nil
+	}
+	server := func(query route.Query) (route.Answer, error) {
+		return route.Answer{Found: aliases[query.Key] != "", Value: aliases[query.Key]}, nil
+	}
+	s := site{
+		Setup:         mta.Setup{Config: loaded.Config},
+		state:         fsm.New(fsm.Options{}).State(),
+		differences:   differences{},
+		copies:        deferringCopy{scriptedCopy{answer: answer}},
+		nonRaftTracer: route.Tracer{Lookup: server},
+	}
+	for recipient, wantObstacles := range map[string]int{"nobody@old.example": 0, "info@old.example": 1} {
+		message := s.sampleMessages()[0]
+		message.To = recipient
+		if found := s.rehearse([]route.Mail{message}, []string{boxes}); len(found.obstacles) != wantObstacles {
+			t.Errorf("%s has the obstacles %+v", recipient, found.obstacles)
+		}
+	}
+}
