@@ -141,11 +141,7 @@ func (b *batch) runOnce(ctx context.Context) {
 		return
 	}
 
-	if b.database == nil {
-		b.readCommand(ctx)
-	} else {
-		b.readDatabase(ctx)
-	}
+	b.read(ctx)
 	for _, t := range b.tables {
 		if t.err == nil && !t.isFallback() {
 			t.err = b.prepareSource(ctx, t)

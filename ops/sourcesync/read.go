@@ -14,6 +14,18 @@ import (
 
 // This file has the first step of a batch, which sets the outcome or the error of each table.
 
+func (b *batch) read(ctx context.Context) {
+	for _, t := range b.tables {
+		t.src.beginRead()
+		defer t.src.endRead()
+	}
+	if b.database == nil {
+		b.readCommand(ctx)
+	} else {
+		b.readDatabase(ctx)
+	}
+}
+
 func (b *batch) readCommand(ctx context.Context) {
 	t := b.tables[0]
 	start := time.Now()

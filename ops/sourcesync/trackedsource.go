@@ -32,6 +32,7 @@ type trackedSource struct {
 
 	isLossRefused    bool // the last sync has been refused for a loss that suggests a fault of the whole database
 	hasManualFailure bool // a manual sync has failed since the last scheduled one began
+	isBeingRead      bool // a batch is waiting for the source; another cluster is followed without batches
 }
 
 // A progress is the part of a source's state that changes with every sync. It is therefore not on the board.
@@ -55,10 +56,24 @@ func (o *trackedSource) report() sourceReport {
 	report.Receipt = new(o.receipts.posted)
 	if report.Failure == nil && o.isOverdueLocked() {
 		report.IsOverdue = true
+		report.IsNodeFault = !o.table.Source.IsRemote() && !o.isBeingRead // For example, the sync waits for the node's full disk.
 		report.Failure = api.Errorf(api.Retry, "a sync is overdue").
 			Advise("look for a query or command that hangs, and check that the cluster has a leader")
 	}
 	return report
+}
+
+// beginRead records that a sync waits for the source, until endRead is called.
+func (o *trackedSource) beginRead() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.isBeingRead = true
+}
+
+func (o *trackedSource) endRead() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.isBeingRead = false
 }
 
 func (o *trackedSource) isOverdueLocked() bool {
