@@ -30,14 +30,14 @@ var (
 )
 
 // whyGenerated returns the sign that a program writes an original file, or "" if there is none.
-func (p *Plan) whyGenerated(file api.AdoptedFile) string {
-	isBesideMainCF := strings.HasPrefix(file.Path, p.Baseline.Dir()+string(filepath.Separator))
+func whyGenerated(file api.AdoptedFile, configDir string) string {
+	isBesideMainCF := strings.HasPrefix(file.Path, configDir+string(filepath.Separator))
 	switch {
 	case file.Database != "":
 		return "it has no source text"
 	case hasGeneratedHeader(file.Path):
 		return "its header says so"
-	case hasOwnerOfItsOwn(file.Path, p.Baseline.Path("main.cf")):
+	case hasOwnerOfItsOwn(file.Path, filepath.Join(configDir, "main.cf")):
 		return "it belongs to another user"
 	case !isBesideMainCF && generatedPlace.MatchString(file.Path):
 		return "it is in the directory of another program"
@@ -88,7 +88,7 @@ func (p *Plan) adviseOnWriter(wanted *Wanted, t *Table) {
 		wanted.Warnings = append(wanted.Warnings, warning)
 		return
 	}
-	why := p.whyGenerated(file)
+	why := whyGenerated(file, p.Baseline.Dir())
 	if why == "" {
 		return
 	}
