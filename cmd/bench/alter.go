@@ -32,6 +32,11 @@ func alterDuringFill(b *bench) error {
 		return err
 	}
 
+	// Postfix waits if its files are less than a second old, which must not count as a slow lookup.
+	if err := b.lookUpMailbox(panel); err != nil {
+		return err
+	}
+
 	b.row(fmt.Sprint(b.mailboxes, " mailboxes"), "slowest lookup", "longer than without an agent")
 	without, err := b.slowestLookupDuring(panel, func() error {
 		b.sleep(10 * alterPause)
@@ -79,7 +84,7 @@ func (b *bench) slowestLookupDuring(panel *panelDatabase, work func() error) (ti
 	var slowest time.Duration
 	lookUp := func() error {
 		start := time.Now()
-		err := b.command("postmap", "-c", b.dir, "-q", "box1@d1.example", panel.table("mailboxes"))
+		err := b.lookUpMailbox(panel)
 		slowest = max(slowest, time.Since(start))
 		return err
 	}
@@ -98,6 +103,10 @@ func (b *bench) slowestLookupDuring(panel *panelDatabase, work func() error) (ti
 	close(doneCh)
 	running.Wait()
 	return slowest, errors.Join(workErr, lookupErr, alterErr)
+}
+
+func (b *bench) lookUpMailbox(panel *panelDatabase) error {
+	return b.command("postmap", "-c", b.dir, "-q", "box1@d1.example", panel.table("mailboxes"))
 }
 
 // repeatUntil calls step until it fails, or until a channel is closed.

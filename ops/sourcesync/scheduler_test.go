@@ -20,6 +20,9 @@ func TestScheduler_OneChange(t *testing.T) {
 		s.define("copy", "db1", aliasQuery)
 		s.startAll()
 		s.awaitStale()
+		// Nodes that start together may each read some tables, until they have seen each other's records. The half second keeps a sync
+		// from coming between the two changes.
+		time.Sleep(30*time.Second + time.Second/2)
 
 		s.server.Put("alias", "new@example.com eve@example.com")
 		s.server.Put("mailbox", "eve@example.com example.com eve/")
