@@ -3,7 +3,6 @@ package postcmd
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -68,7 +67,10 @@ func RunPostfix(ctx context.Context, configDir, command string, in io.Reader, ou
 	cmd.Stdout = out
 	cmd.Stderr = &stderr
 	err = cmd.Run()
-	return stderr.String(), cmp.Or(ctx.Err(), err)
+	if ctx.Err() != nil {
+		return stderr.String(), ctx.Err()
+	}
+	return stderr.String(), err
 }
 
 // FoundNothing reports whether "postmap -q" has ended with err only because it found no key. A failure has the same exit status.
