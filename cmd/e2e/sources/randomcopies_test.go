@@ -12,6 +12,8 @@ import (
 
 	"postraft/cmd/internal/kit"
 	"postraft/dict"
+	"postraft/dict/fallback"
+	"postraft/dict/source"
 	"postraft/dict/testkit"
 	"postraft/ops/api"
 )
@@ -55,15 +57,6 @@ type randomSite struct {
 
 	// domains has all names that a domain of the site has ever had.
 	domains []string
-
-	liveLookups []liveLookup // since the last outage
-}
-
-// A liveLookup is one that the relay has passed on to the working server.
-type liveLookup struct {
-	query int // the index in queries
-	key   string
-	value string // empty if the key was not found
 }
 
 func startRandomSite(t *testing.T, kind string, random *rand.Rand) *randomSite {
@@ -142,30 +135,51 @@ func (s *randomSite) lookUpLive() {
 	client := s.relay.postfix.Proxymap("proxymap")
 	defer client.Close()
 	keys := s.allKeys()
-	for i, table := range s.tables {
+	for _, table := range s.tables {
 		for range 20 {
-			key := pickOne(s.data.random, keys)
-			_, value, err := client.Lookup(table, key)
+			_, _, err := client.Lookup(table, pickOne(s.data.random, keys))
 			kit.Must(s.t, err)
-			s.liveLookups = append(s.liveLookups, liveLookup{query: i, key: key, value: value})
 		}
 	}
 }
 
-// repeatOutdatedLookups repeats the live lookups whose answers have changed since. values has the present answers for each query.
+// endDisputes looks up each known key that the stored copy of a query answers as the server does. The copy can learn nothing from those.
+// values has what the server has found.
 //
-// If a row changes and returns between two syncs, the relay may have seen the server contradict an answer that the copy rightly keeps. It
-// cannot tell that from a reader whose replica lags, so it defers the key until the server has agreed with the copy.
-func (s *randomSite) repeatOutdatedLookups(values []map[string]string) {
+// If a row changes and returns between two syncs, a live lookup or a rehearsal may have seen the server contradict an answer that the copy
+// rightly keeps. The relay cannot tell that from a reader whose replica lags, so it defers the key until the server has agreed with the copy.
+func (s *randomSite) endDisputes(query int, values map[string]string) {
+	from, err := source.Parse("fallback:" + s.tables[query])
+	kit.Must(s.t, err)
+	described, err := from.FallbackCopy(fmt.Sprint("copy", query))
+	kit.Must(s.t, err)
+	stored := storedCopy{}
+	kit.Must(s.t, s.relay.agent.Admin(testkit.Patience).Entries(s.t.Context(), described.Table, nil, stored.add))
+
 	client := s.relay.postfix.Proxymap("proxymap")
 	defer client.Close()
-	for _, lookup := range s.liveLookups {
-		if sortedValues(lookup.value) != sortedValues(values[lookup.query][lookup.key]) {
-			_, _, err := client.Lookup(s.tables[lookup.query], lookup.key)
+	for _, key := range s.knownKeys() {
+		value, isFound := values[key]
+		copied, err := described.Lookup(stored, dict.Fold([]byte(key)))
+		if err == nil && copied.Agrees(fallback.Answer{Found: isFound, Value: value}) {
+			_, _, err := client.Lookup(s.tables[query], key)
 			kit.Must(s.t, err)
 		}
 	}
-	s.liveLookups = nil
+}
+
+// A storedCopy has the entries of the raft table of one copy.
+type storedCopy map[string]string
+
+func (c storedCopy) add(key, value []byte) error {
+	c[string(key)] = string(value)
+	return nil
+}
+
+// Lookup implements stale.Tables.
+func (c storedCopy) Lookup(_ string, key []byte) (value []byte, found bool, err error) {
+	text, found := c[string(key)]
+	return []byte(text), found, nil
 }
 
 // restartReader changes the data while the reader restarts.
@@ -259,7 +273,9 @@ func (s *randomSite) compareInOutage() {
 		values = append(values, askPostmap(s.t, s.relay.postfix.Config(), table, keys))
 	}
 	awaitCurrentCopies(s.t, s.relay.agent, len(s.tables))
-	s.repeatOutdatedLookups(values)
+	for query := range s.tables {
+		s.endDisputes(query, values[query])
+	}
 
 	s.server.stop()
 	for i, table := range s.tables {

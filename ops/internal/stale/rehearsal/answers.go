@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/dict/fallback"
 	"postraft/ops/internal/relay/dependency"
 	"postraft/ops/route"
 )
@@ -60,4 +61,23 @@ func (c *answerCache) askPostponed(lookup func(route.Query) (route.Answer, error
 		disconnect()
 	}
 	clear(c.postponed)
+}
+
+// askAgain repeats some lookups in one table, and returns the server's present answers by folded key. It leaves out those that the
+// server has not answered before, because such a server may have to be spared.
+func (c *answerCache) askAgain(queries []route.Query, lookup func(route.Query) (route.Answer, error)) map[string]fallback.Answer {
+	ofServer := map[string]fallback.Answer{}
+	for _, query := range queries {
+		earlier, wasAsked := c.answers[query]
+		if !wasAsked || earlier.err != nil {
+			continue
+		}
+		answer, err := lookup(query)
+		if err != nil {
+			continue
+		}
+		c.answers[query] = cachedAnswer{answer: answer}
+		ofServer[string(dict.Fold([]byte(query.Key)))] = fallback.Answer{Found: answer.Found, Value: answer.Value}
+	}
+	return ofServer
 }

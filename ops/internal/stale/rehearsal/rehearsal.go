@@ -54,14 +54,13 @@ type site struct {
 	differences differences // the rehearsals add to it
 }
 
-// differences has the answers of the servers that differ from those of the copies, by table and key.
-type differences map[string]map[string]fallback.Answer
+// differences has the lookups that a copy has answered differently than its server, by table.
+type differences map[string][]route.Query
 
-func (d differences) add(table, key string, ofServer fallback.Answer) {
-	if d[table] == nil {
-		d[table] = map[string]fallback.Answer{}
+func (d differences) add(table string, query route.Query) {
+	if !slices.Contains(d[table], query) {
+		d[table] = append(d[table], query)
 	}
-	d[table][key] = ofServer
 }
 
 // A result is the outcome of the rehearsal for one database.
@@ -212,7 +211,7 @@ func (o *outage) lookup(query route.Query) (route.Answer, error) {
 		if !reachesAgent || !o.copies.Has(table) {
 			return route.Answer{}, dict.ErrRetry // Package dependency reports this obstacle, because the configuration shows it.
 		}
-		answer, err = o.lookupInCopy(table, query.Key, answer)
+		answer, err = o.lookupInCopy(table, query, answer)
 	}
 	if err != nil || answer.Found || answer.Skipped || !reachesAgent {
 		return answer, err
@@ -231,9 +230,9 @@ func (o *outage) lookup(query route.Query) (route.Answer, error) {
 }
 
 // lookupInCopy returns the answer of a table's copy. It fails unless that is the server's answer.
-func (o *outage) lookupInCopy(table, key string, ofServer route.Answer) (route.Answer, error) {
+func (o *outage) lookupInCopy(table string, query route.Query, ofServer route.Answer) (route.Answer, error) {
 	o.usedCopies = append(o.usedCopies, table)
-	copied, err := o.copies.Lookup(table, dict.Fold([]byte(key)))
+	copied, err := o.copies.Lookup(table, dict.Fold([]byte(query.Key)))
 	o.hasAnswered[table] = o.hasAnswered[table] || err == nil
 	if err != nil {
 		o.blame(table, "its fallback copy has no answer for some known mail")
@@ -241,7 +240,7 @@ func (o *outage) lookupInCopy(table, key string, ofServer route.Answer) (route.A
 	}
 	// The agent withholds an answer once the server has contradicted it.
 	if live := (fallback.Answer{Found: ofServer.Found, Value: ofServer.Value}); !copied.Agrees(live) {
-		o.differences.add(table, string(dict.Fold([]byte(key))), live)
+		o.differences.add(table, query)
 		o.blame(table, "its fallback copy differs from the server")
 		return route.Answer{}, dict.ErrRetry
 	}

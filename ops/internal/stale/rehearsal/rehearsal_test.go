@@ -2,6 +2,8 @@ package rehearsal
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"strings"
 	"testing"
 
@@ -28,6 +30,8 @@ const (
 type scriptedCopy struct {
 	answer  func(key string) (fallback.Answer, error)
 	suspect string // the table whose server is in trouble, if any
+
+	contradicted map[string]fallback.Answer // gets the server's answers, unless it is nil
 }
 
 func (scriptedCopy) Has(table string) bool                        { return table == boxes }
@@ -38,7 +42,11 @@ func (c scriptedCopy) Lookup(_ string, key []byte) (fallback.Answer, error) {
 	return c.answer(string(key))
 }
 
-func (scriptedCopy) Contradict(context.Context, string, map[string]fallback.Answer) {}
+func (c scriptedCopy) Contradict(_ context.Context, _ string, ofServer map[string]fallback.Answer) {
+	if c.contradicted != nil {
+		maps.Copy(c.contradicted, ofServer)
+	}
+}
 
 func likeServer(key string) (fallback.Answer, error) {
 	return fallback.Answer{Found: key == "postmaster@example.com", Value: "OK"}, nil
@@ -75,7 +83,8 @@ func TestSite_Rehearse(t *testing.T) {
 		if !strings.Contains(got.String(), want) {
 			t.Errorf("got %q, want %q", got, want)
 		}
-		if isContradicted := s.differences[boxes]["postmaster@example.com"].Found; isContradicted != strings.HasPrefix(want, "differs") {
+		differs := slices.ContainsFunc(s.differences[boxes], func(query route.Query) bool { return query.Key == "postmaster@example.com" })
+		if differs != strings.HasPrefix(want, "differs") {
 			t.Errorf("%s: the differences are %v", want, s.differences)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/internal/relay/dependency"
 	"postraft/ops/internal/relay/mta"
+	"postraft/ops/route"
 	"postraft/ops/route/conf"
 )
 
@@ -154,22 +155,30 @@ func (r *Rehearser) renew(ctx context.Context, subject Subject) *report {
 	return next
 }
 
-// makeFreshReport asks the servers again. Only such answers may contradict a copy, because a remembered one may be outdated. The report
-// describes the copies after their readers have dealt with the contradictions.
+// makeFreshReport asks the servers again. The report describes the copies after their readers have dealt with any differences.
 func (r *Rehearser) makeFreshReport(ctx context.Context, subject Subject) *report {
 	made := r.makeReport(ctx, subject, newAnswerCache())
 	if len(made.differences) == 0 {
 		return made
 	}
-	var reports sync.WaitGroup
-	for table, ofServer := range made.differences {
-		reports.Go(func() { r.config.Copies.Contradict(ctx, table, ofServer) })
-	}
-	reports.Wait()
-	if r.config.State().Index == made.index {
-		return made
-	}
+	limited, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+	r.contradictCopies(ctx, made, subject.Tracer(limited).Lookup, subject.Close)
 	return r.makeReport(ctx, subject, made.answers)
+}
+
+// contradictCopies passes the differences of a report on, and waits for their outcome. It calls disconnect after the lookups of each table.
+//
+// The server is asked once more for each key. A rehearsal takes seconds, in which a row may change and reach the copy. The server's earlier
+// answer would then dispute a correct one, and an outage would defer that mail.
+func (r *Rehearser) contradictCopies(ctx context.Context, made *report, lookup func(route.Query) (route.Answer, error), disconnect func()) {
+	var contradictions sync.WaitGroup
+	defer contradictions.Wait()
+	for table, queries := range made.differences {
+		ofServer := made.answers.askAgain(queries, lookup)
+		contradictions.Go(func() { r.config.Copies.Contradict(ctx, table, ofServer) })
+		disconnect()
+	}
 }
 
 func (r *Rehearser) makeReport(ctx context.Context, subject Subject, answers *answerCache) *report {

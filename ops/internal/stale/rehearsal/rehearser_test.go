@@ -3,6 +3,7 @@ package rehearsal
 import (
 	"context"
 	"errors"
+	"maps"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -60,6 +61,42 @@ func TestRehearser(t *testing.T) {
 	opstest.Import(t, node, "copy", opstest.Pairs("key", "value"))
 	rehearser.wake() // This only saves the wait for the next check.
 	testkit.Eventually(t, "the obstacle", func() error { return says("mail is deferred because of " + boxes) })
+}
+
+// TestRehearser_ContradictsWithPresentAnswers ensures that a row which changes during a rehearsal does not dispute the copy that has
+// followed it, and that nothing is attributed to a server that has not answered.
+func TestRehearser_ContradictsWithPresentAnswers(t *testing.T) {
+	queryFor := func(key string) route.Query { return route.Query{Table: "proxy:" + boxes, Key: key} }
+	made := &report{answers: newAnswerCache(), differences: differences{}}
+	for _, key := range []string{"New@example.com", "gone@example.com", "fails@example.com", "failed@example.com", "unasked@example.com"} {
+		made.differences.add(boxes, queryFor(key))
+	}
+	made.answers.answers = map[route.Query]cachedAnswer{
+		queryFor("New@example.com"):    {answer: route.Answer{Found: false}},
+		queryFor("gone@example.com"):   {answer: route.Answer{Found: false}},
+		queryFor("fails@example.com"):  {answer: route.Answer{Found: false}},
+		queryFor("failed@example.com"): {err: dict.ErrRetry},
+	}
+	server := func(query route.Query) (route.Answer, error) {
+		switch query.Key {
+		case "New@example.com":
+			return route.Answer{Found: true, Value: "OK"}, nil
+		case "fails@example.com":
+			return route.Answer{}, dict.ErrRetry
+		default:
+			return route.Answer{Found: false}, nil
+		}
+	}
+
+	copies := scriptedCopy{contradicted: map[string]fallback.Answer{}}
+	New(Config{Copies: copies}).contradictCopies(t.Context(), made, server, func() {})
+	want := map[string]fallback.Answer{"new@example.com": {Found: true, Value: "OK"}, "gone@example.com": {Found: false}}
+	if !maps.Equal(copies.contradicted, want) {
+		t.Errorf("got %+v, want %+v", copies.contradicted, want)
+	}
+	if remembered := made.answers.answers[queryFor("New@example.com")]; !remembered.answer.Found {
+		t.Error("the next report would use the outdated answer")
+	}
 }
 
 // TestRehearser_SparesDatabase ensures that no table of a database is looked up on its server while the login may be refused.
