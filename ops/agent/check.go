@@ -269,8 +269,8 @@ func (c *checker) checkSockets(ctx context.Context) {
 }
 
 func (c *checker) checkSocketPath(setting, path string) {
-	if len(path) > maxSocketPath {
-		c.fail("%s = %s: longer than %d bytes, the maximum for the path of a socket", setting, path, maxSocketPath)
+	if len(path) > fsutil.MaxSocketPath {
+		c.fail("%s = %s: longer than %d bytes, the maximum for the path of a socket", setting, path, fsutil.MaxSocketPath)
 	}
 	c.checkWritable(setting, filepath.Dir(path))
 	info, err := os.Lstat(path)

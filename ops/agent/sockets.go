@@ -168,19 +168,17 @@ func (a *agent) serveSockets(ctx context.Context, readyCh <-chan struct{}) {
 
 // listenForPostfix opens a socket. If the agent runs as root, the socket gets the primary group of
 // mailOwner. No other user should be in that group, because its members can change tables.
+//
+// The socket stays while the agent restarts. A daemon that does not find it at its start remembers the absolute path, which leads nowhere
+// after its chroot. Its next reconnection would then hang a session for 100 seconds.
 func listenForPostfix(path, mailOwner string) (net.Listener, error) {
-	listener, err := fsutil.ListenUnix(path, 0o660)
+	gid := -1
+	if account, err := master.LookupAccount(mailOwner); err == nil && os.Geteuid() == 0 {
+		gid = account.GID
+	}
+	listener, err := fsutil.ListenUnixInPlace(path, 0o660, gid)
 	if err != nil {
 		return nil, configError("listen on %s: %v", path, err)
-	}
-	account, err := master.LookupAccount(mailOwner)
-	if err != nil || os.Geteuid() != 0 {
-		return listener, nil
-	}
-	// Lchown does not follow a symbolic link, which another user may have placed there.
-	if err := os.Lchown(path, -1, account.GID); err != nil {
-		listener.Close()
-		return nil, configError("change the group of %s to that of mail_owner: %v", path, err)
 	}
 	return listener, nil
 }

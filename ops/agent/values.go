@@ -15,12 +15,10 @@ import (
 	"github.com/spf13/pflag"
 
 	"postraft/dict"
+	"postraft/ops/internal/support/fsutil"
 )
 
 const (
-	// maxSocketPath is the maximum length of the path of a Unix socket.
-	maxSocketPath = 107
-
 	maxNodeName = 64
 
 	// minRemoveAfter is longer than gossip needs to detect a failed member.
@@ -209,7 +207,7 @@ func checkNodeName(name string) error {
 
 // CheckSocketDir returns an error if the paths of the sockets in a run directory would be too long.
 func CheckSocketDir(dir string) error {
-	const maxLength = maxSocketPath - len("/"+handoffSocket)
+	const maxLength = fsutil.MaxSocketPath - len("/"+handoffSocket)
 	if len(dir) > maxLength {
 		return fmt.Errorf("longer than %d bytes: the paths of its sockets would not fit", maxLength)
 	}

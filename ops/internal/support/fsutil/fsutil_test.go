@@ -33,3 +33,33 @@ func TestChmodSocket(t *testing.T) {
 		t.Errorf("mode %v %v", info.Mode(), err)
 	}
 }
+
+// TestListenUnixInPlace ensures that the socket outlasts its listener, and that only such a leftover is replaced.
+func TestListenUnixInPlace(t *testing.T) {
+	dir := t.TempDir()
+	path := filepath.Join(dir, "s")
+	for range 2 {
+		listener, err := ListenUnixInPlace(path, 0o640, os.Getgid())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := ListenUnixInPlace(path, 0o600, -1); err == nil {
+			t.Error("a socket that is in use has been replaced")
+		}
+		listener.Close()
+		if info, err := os.Stat(path); err != nil || info.Mode() != os.ModeSocket|0o640 {
+			t.Fatalf("after the listener has closed: %v, %v", info, err)
+		}
+	}
+	if entries, err := os.ReadDir(dir); err != nil || len(entries) != 1 {
+		t.Errorf("the directory has %v, %v", entries, err)
+	}
+
+	file := filepath.Join(dir, "file")
+	if err := os.WriteFile(file, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := ListenUnixInPlace(file, 0o640, -1); err == nil {
+		t.Error("a regular file has been replaced")
+	}
+}
