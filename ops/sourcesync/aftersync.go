@@ -37,6 +37,7 @@ func (b *batch) rememberForNextSync(t *tableSync) {
 	}
 	if t.lineage != nil {
 		b.syncer.lineages.store(t.name(), *t.lineage)
+		t.src.setLastTrial(trialRead{}) // The lineage now includes what it has shown.
 	}
 	if !t.isFallback() {
 		b.recordLoss(t)

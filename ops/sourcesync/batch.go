@@ -66,7 +66,7 @@ type syncState struct {
 	counts        tables.ImportResult       // what that import changes
 	changedKeys   []string                  // the keys that the database has added or changed
 	mayLag        bool                      // the table was read by another node, or from another host, which may be a lagging replica
-	lineage       *lineage                  // which nodes and hosts have delivered its keys; nil in a dry run
+	lineage       *lineage                  // which nodes and hosts have delivered its keys; a dry run does not store it
 	isLossRefused bool                      // so many keys are missing that the whole database is suspect
 	keepReason    keepReason                // why a fallback copy keeps its previous answers, if it does
 

@@ -163,6 +163,7 @@ func (c *Coordinator) postLocked(known *site) error {
 		own.Sources[table] = source.report()
 		own.Provenances[table] = c.syncer.lineages.newest(table, own.Provenances[table]).provenance
 	}
+	c.postponeHandBacks(own)
 	if err := board.Post(c.board, subject, own); err != nil {
 		return err
 	}

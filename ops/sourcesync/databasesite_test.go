@@ -2,8 +2,6 @@ package sourcesync_test
 
 import (
 	"fmt"
-	"log/slog"
-	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -13,7 +11,6 @@ import (
 	"postraft/dict/source"
 	"postraft/dict/source/sourcetest"
 	"postraft/dict/testkit"
-	"postraft/ops/internal/relay/board"
 	"postraft/ops/sourcesync"
 	"postraft/ops/tables"
 )
@@ -85,10 +82,7 @@ func (s *databaseSite) setInterval(name string, every time.Duration) {
 // startAll starts an agent with the defined tables on each node.
 func (s *databaseSite) startAll() {
 	for _, node := range s.Nodes {
-		a := s.newAgent(node, "")
-		a.board = board.Open(node.Node, filepath.Join(s.dir, "board-"+node.Name()), slog.New(slog.DiscardHandler))
-		a.coordinator = a.Join(a.service, a.board)
-		s.run(node, a, a.board.Run, a.coordinator.Run)
+		s.start(node, "")
 	}
 	s.reload()
 }

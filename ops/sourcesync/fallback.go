@@ -68,6 +68,7 @@ func (b *batch) prepareFallback(t *tableSync) {
 	if table != nil {
 		t.result.Import = resultWithoutChange(t.name(), table, t.options) // A commit overwrites this.
 	}
+	t.lineage = new(b.lineageAfterUpdate(t, table))
 	if t.options.DryRun {
 		if update != nil {
 			t.entries = b.updatedEntries(t).All()
@@ -75,7 +76,6 @@ func (b *batch) prepareFallback(t *tableSync) {
 		return
 	}
 
-	t.lineage = new(b.lineageAfterUpdate(t, table))
 	deletesUndeliveredAnswers := t.lineage.Held > 0
 	if deletesUndeliveredAnswers {
 		t.keepReason = keptForLag

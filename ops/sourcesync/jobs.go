@@ -199,6 +199,9 @@ func (c *Coordinator) tryOnce(ctx context.Context, job syncJob, sources []*track
 			t.err = t.result.Refusal
 		}
 		b.reportLogin(t)
+		if t.err == nil {
+			b.rememberTrial(t)
+		}
 		t.src.recordTrial(starts[i], t.err)
 		if interval := b.intervalFor(t, start, since); i == 0 || interval < pause {
 			pause = interval

@@ -70,6 +70,7 @@ func hashKey(key []byte) uint32 {
 type lineage struct {
 	provenance
 	heldKeys map[string]bool // nil if they are unknown, as after a restart
+	trial    trialRead       // the last dry run, if this node has just been a standby; see handback.go
 }
 
 // restartAt returns the lineage of a table that equals what an origin has delivered, whatever came before.
@@ -94,6 +95,8 @@ func (l lineage) isSettledAt(from origin) bool {
 func (l lineage) hasDelivered(from origin, key []byte) bool {
 	knowsHeldKeys := l.Held == 0 || l.heldKeys != nil
 	switch {
+	case l.trial.hasDelivered(from, key):
+		return true
 	case from == l.Current && knowsHeldKeys:
 		return !l.heldKeys[string(key)]
 	case from == l.Previous:

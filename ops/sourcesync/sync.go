@@ -97,21 +97,20 @@ func (t *tableSync) compareWith(table *fsm.Table) {
 // holdMissingEntries keeps the entries that the origin of a read may not have received; see origin.go. A dry run holds nothing. It thus
 // shows which entries are missing, and a standby with a nearly empty database does not qualify as the reader.
 func (b *batch) holdMissingEntries(t *tableSync, table *fsm.Table) error {
-	if t.options.DryRun {
-		return nil
-	}
 	check := b.checkOrigin(t, table)
-	t.mayLag = check.mayLag
 	t.lineage = &check.restarted
-	if !t.mayLag || dict.IsPattern(table.Type) {
+	t.mayLag = check.mayLag && !t.options.DryRun
+	if !check.mayLag || dict.IsPattern(table.Type) {
 		return nil
 	}
 	completed, revised, err := check.before.hold(b.origin(t), table.Permanent(), t.entries)
 	if err != nil {
 		return err
 	}
-	t.entries = completed.All()
 	t.lineage = &revised
+	if !t.options.DryRun {
+		t.entries = completed.All()
+	}
 	return nil
 }
 
@@ -127,11 +126,13 @@ func (b *batch) checkOrigin(t *tableSync, table *fsm.Table) originCheck {
 	from := b.origin(t)
 	definition := t.src.report().Digest // It is empty in the first moment after a start.
 	before := b.syncer.lineageOf(t.name()).withHostOf(from)
-	return originCheck{
+	check := originCheck{
 		mayLag:    table != nil && !t.options.Force && before.covers(definition) && !before.isSettledAt(from),
 		before:    before,
 		restarted: before.restartAt(from, cmp.Or(definition, before.Definition)),
 	}
+	check.before.trial = t.src.lastTrial()
+	return check
 }
 
 func (s *Syncer) lineageOf(table string) lineage {

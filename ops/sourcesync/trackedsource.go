@@ -29,6 +29,7 @@ type trackedSource struct {
 	allowance   time.Duration   // how long that sync may take
 	longestSync time.Duration   // of the recent ones; most batches of a database skip its large tables
 	readTimes   []time.Duration // of the latest reads, oldest first
+	trial       trialRead       // the last dry run as a standby
 
 	isLossRefused    bool // the last sync has been refused for a loss that suggests a fault of the whole database
 	hasManualFailure bool // a manual sync has failed since the last scheduled one began
@@ -222,6 +223,18 @@ func (o *trackedSource) recordTrial(began syncStart, err error) {
 	o.state.CanTakeOver = err == nil && began.digest == o.state.Digest
 }
 
+func (o *trackedSource) setLastTrial(trial trialRead) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.trial = trial
+}
+
+func (o *trackedSource) lastTrial() trialRead {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.trial
+}
+
 // recordNotices records which settings the last read could not honour.
 func (o *trackedSource) recordNotices(notices []string) {
 	o.mu.Lock()
@@ -300,6 +313,9 @@ func (o *trackedSource) forgetSyncs() {
 	o.state.IsRemoteStale = false
 	o.dueBy = time.Time{}
 	o.copyProgress.setReplacement(nil)
+	if o.trial.hasExpired() {
+		o.trial.entries = nil // This frees an old version of the table.
+	}
 }
 
 // forgetTrial is called when the node stops making dry runs.
