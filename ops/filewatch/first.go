@@ -21,6 +21,9 @@ import (
 //   - the table still has exactly the entries that were migrated from the file, or
 //   - the table differs from the file only in keys that have been edited while this Watcher was running.
 
+// maxFirstAttempts is how often a first import is tried while others keep writing to the table.
+const maxFirstAttempts = 3
+
 // isFirstImport reports whether this node has never imported the file.
 func (w *Watcher) isFirstImport() bool {
 	return w.SaveDigest != nil && w.ImportedDigest == ""
@@ -41,22 +44,37 @@ func (w *Watcher) importFirst(ctx context.Context, opts tables.ImportOptions, fi
 	if err != nil {
 		return tables.ImportResult{}, err
 	}
+	for attempt := 1; ; attempt++ {
+		trial, needsImport, err := w.tryFirstImport(ctx, opts, file, edited)
+		if err != nil || !needsImport {
+			return trial, err
+		}
+		ifAsTried := opts
+		ifAsTried.IfVersion = &trial.Was
+		result, err := w.To.Import(ctx, w.Table, ifAsTried, file.All())
+		// After a conflict, the next dry run decides again. Another watcher may just have imported the same entries.
+		if !api.HasKind(err, api.Changed) || attempt == maxFirstAttempts {
+			return result, err
+		}
+	}
+}
+
+// tryFirstImport makes a dry run, and fails unless the first import is safe. needsImport is false if the table equals the file.
+func (w *Watcher) tryFirstImport(
+	ctx context.Context, opts tables.ImportOptions, file tablefile.File, edited [][]byte,
+) (trial tables.ImportResult, needsImport bool, err error) {
 	withoutEdits := opts
 	withoutEdits.DryRun = true
 	withoutEdits.Keep = edited
-	trial, err := w.To.Import(ctx, w.Table, withoutEdits, file.All())
+	trial, err = w.To.Import(ctx, w.Table, withoutEdits, file.All())
 	if err != nil {
-		return tables.ImportResult{}, err
+		return tables.ImportResult{}, false, err
 	}
 	tableIsEmpty := trial.Changed+trial.Removed+trial.Unchanged == 0
 	if !tableIsEmpty && trial.Modified() > 0 {
-		return tables.ImportResult{}, w.outdatedError(trial)
+		return tables.ImportResult{}, false, w.outdatedError(trial)
 	}
-	if !tableIsEmpty && len(edited) == 0 {
-		return trial, nil // The table equals the file.
-	}
-	opts.IfVersion = &trial.Was
-	return w.To.Import(ctx, w.Table, opts, file.All())
+	return trial, tableIsEmpty || len(edited) > 0, nil
 }
 
 // editedKeys returns the keys in which the file differs from the version of the first call. A pattern table has none, because its rules

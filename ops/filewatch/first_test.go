@@ -1,6 +1,8 @@
 package filewatch
 
 import (
+	"context"
+	"iter"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -12,6 +14,7 @@ import (
 	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/service"
 	"postraft/ops/sourcesync"
+	"postraft/ops/tables"
 )
 
 // TestFirstImport_AfterMigration ensures that an edited original replaces its table only if nobody has changed that since the migration.
@@ -52,4 +55,52 @@ func TestFirstImport_AfterMigration(t *testing.T) {
 		}
 		node.Want("t", "a", "2")
 	})
+}
+
+// An overtakenImporter lets another write precede the first import that is no dry run.
+type overtakenImporter struct {
+	api.Importer
+	otherWrite func()
+}
+
+func (o *overtakenImporter) Import(
+	ctx context.Context, table string, opts tables.ImportOptions, entries iter.Seq2[[]byte, []byte],
+) (tables.ImportResult, error) {
+	if !opts.DryRun && o.otherWrite != nil {
+		o.otherWrite()
+		o.otherWrite = nil
+	}
+	return o.Importer.Import(ctx, table, opts, entries)
+}
+
+// TestFirstImport_TwoWatchers ensures that of two watchers that start together, the slower one counts as having imported an equal file, and
+// never overwrites a different one.
+func TestFirstImport_TwoWatchers(t *testing.T) {
+	for otherValue, wantImported := range map[string]bool{"1": true, "2": false} {
+		testkit.Simulate(t, func(t *testing.T) {
+			node := clustertest.New(t, 1).Leader()
+			session := service.New(service.Config{Node: node.Node, Sources: sourcesync.New(sourcesync.Config{})}).Session(auth.Job())
+			path := filepath.Join(t.TempDir(), "virtual")
+			if err := os.WriteFile(path, []byte("a 1\n"), 0o644); err != nil {
+				t.Fatal(err)
+			}
+			otherWrite := func() {
+				node.Create("t")
+				node.Put("t", "a", otherValue)
+			}
+			watcher := Watcher{
+				Table:      "t",
+				Path:       path,
+				To:         &overtakenImporter{Importer: session, otherWrite: otherWrite},
+				Logger:     slog.New(slog.DiscardHandler),
+				SaveDigest: func(string) error { return nil },
+			}
+
+			err := watcher.importFile(t.Context())
+			if (err == nil) != wantImported || watcher.isFirstImport() == wantImported {
+				t.Errorf("after another import of %s: error %v, digest %q", otherValue, err, watcher.ImportedDigest)
+			}
+			node.Want("t", "a", otherValue)
+		})
+	}
 }
