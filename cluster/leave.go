@@ -22,6 +22,13 @@ import (
 // fits the 30 seconds that Kubernetes grants by default.
 const DefaultLeaveTimeout = 25 * time.Second
 
+// silentMemberWait is how long Remove waits for gossip's verdict on a member that does not answer, and silentMemberPause is the time
+// between two questions to that member.
+const (
+	silentMemberWait  = 30 * time.Second
+	silentMemberPause = 500 * time.Millisecond
+)
+
 // refusedLeavePause is the time between two attempts of LeaveUntilRestart while the leader refuses.
 const refusedLeavePause = 250 * time.Millisecond
 
@@ -35,10 +42,26 @@ func (n *Node) Remove(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	if n.peers.isAlive(ctx, id) {
+	switch n.awaitLiveness(ctx, id) {
+	case answering:
 		return fmt.Errorf("%w: %s is running; to remove it, run on that node: postraft leave", ErrRefused, name)
+	case silent:
+		return fmt.Errorf("%w: %s does not answer, but is not yet known to be down; try again with --timeout 1m", ErrRefused, name)
 	}
 	return n.removeServer(ctx, id, &attempt.History{})
+}
+
+// awaitLiveness waits for a while if a member is silent. That is so for some seconds after its address has vanished, as that of a pod does.
+func (n *Node) awaitLiveness(ctx context.Context, id string) liveness {
+	ctx, cancel := context.WithTimeout(ctx, silentMemberWait)
+	defer cancel()
+	for ctx.Err() == nil {
+		if state := n.peers.livenessOf(ctx, id); state != silent {
+			return state
+		}
+		wait.Sleep(ctx, silentMemberPause)
+	}
+	return silent
 }
 
 // Leave removes this node from the cluster permanently and stops it. A leader transfers its leadership first. After

@@ -94,11 +94,31 @@ func timeoutOf(kind byte) time.Duration {
 	return askTimeout
 }
 
-// isAlive reports whether the process of a member runs, as far as this node can tell. It may be too busy to answer.
-func (p *peers) isAlive(ctx context.Context, id string) bool {
-	_, alive := p.members.Member(id)
+// A liveness says whether the process of a member runs, as far as this node can tell.
+type liveness int
+
+const (
+	answering liveness = iota + 1
+	silent             // gossip still counts it as alive, so it may only be too busy to answer
+	gone
+)
+
+func (p *peers) livenessOf(ctx context.Context, id string) liveness {
+	_, isInGossip := p.members.Member(id)
 	err := p.ask(ctx, id, p.address(id), askStatus, nil, nil)
-	return err == nil || alive && !nodeIsGone(err)
+	switch {
+	case err == nil:
+		return answering
+	case isInGossip && !nodeIsGone(err):
+		return silent
+	default:
+		return gone
+	}
+}
+
+// isAlive reports whether the process of a member may be running.
+func (p *peers) isAlive(ctx context.Context, id string) bool {
+	return p.livenessOf(ctx, id) != gone
 }
 
 // zone returns the zone that a member has named last.

@@ -43,6 +43,25 @@ func TestElection_OutdatedVoter(t *testing.T) {
 	}
 }
 
+// TestRemove_VanishedHost ensures that a node can be removed right after its host has vanished, but not before gossip has found it down.
+func TestRemove_VanishedHost(t *testing.T) {
+	t.Parallel()
+	simulate(t, site{expect: 4, voters: 5}, func(w *world) {
+		w.found()
+		leader := w.leader()
+		vanished := w.followers()[0]
+		remove := func(ctx context.Context) error { return leader.node.Remove(ctx, vanished.name) }
+		w.crash(vanished)
+		w.destroy(vanished)
+		if err := w.command(time.Second, remove); !errors.Is(err, cluster.ErrRefused) {
+			w.t.Fatalf("within a second: %v", err)
+		}
+		if err := w.command(time.Minute, remove); err != nil {
+			w.t.Fatal(err)
+		}
+	})
+}
+
 // TestElection_RemovedServer ensures that a server which does not know of its removal causes no election.
 func TestElection_RemovedServer(t *testing.T) {
 	t.Parallel()
