@@ -59,6 +59,7 @@ func (r *hostingRelay) installFrontEnd(programs string) {
 // upgradeInOutage upgrades one node while the database is down. The copy cannot be refilled meanwhile, so it must be usable as it is.
 func (s *rollingSite) upgradeInOutage(node int) {
 	agent := s.agents[node]
+	forward := s.addForward(s.known[len(s.known)-1])
 	s.server.stop()
 	s.wantKnownMail()
 
@@ -76,6 +77,7 @@ func (s *rollingSite) upgradeInOutage(node int) {
 	s.wantKnownMail()
 
 	s.server.start()
+	s.deleteLastForward(forward) // The reader may change at this moment.
 	for _, relay := range s.relays {
 		relay.restartPostfix()
 		awaitCurrentCopies(s.t, relay.agent, 1)
@@ -104,6 +106,12 @@ func (s *rollingSite) write(agent *kit.Agent) {
 // wantChangesToArrive adds a domain, and adds and deletes a forward. All nodes must follow, whichever version reads the database.
 func (s *rollingSite) wantChangesToArrive() {
 	address := s.addDomain()
+	s.deleteLastForward(s.addForward(address))
+	s.known = append(s.known, address)
+}
+
+// addForward adds a forward in the domain of an address, and waits until all nodes have it.
+func (s *rollingSite) addForward(address string) hostedForward {
 	_, domain, _ := strings.Cut(address, "@")
 	forward := hostedForward{address: "temporary@" + domain, target: s.data.newTarget()}
 	s.data.forwards = append(s.data.forwards, forward)
@@ -111,13 +119,16 @@ func (s *rollingSite) wantChangesToArrive() {
 	for _, agent := range s.agents {
 		awaitEntry(s.t, agent, "aliases", forward.address)
 	}
+	return forward
+}
 
+// deleteLastForward undoes addForward, and waits until all nodes have followed.
+func (s *rollingSite) deleteLastForward(forward hostedForward) {
 	s.data.forwards = s.data.forwards[:len(s.data.forwards)-1]
 	s.server.store(s.data.hosting)
 	for _, agent := range s.agents {
 		awaitNoEntry(s.t, agent, "aliases", forward.address)
 	}
-	s.known = append(s.known, address)
 }
 
 func awaitNoEntry(t *testing.T, agent *kit.Agent, table, key string) {
