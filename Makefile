@@ -60,8 +60,8 @@ LAST_RELEASE = 9828c248
 
 .DEFAULT_GOAL := build
 .PHONY: help build docs deb rpm packages packages-check image vuln cross run quick test test-long test-race test-user test-bare stress race long \
-  race-objects release-check vet lint staticcheck vm site site-test postfix-versions newest-servers rolling-upgrade testdata exports \
-  postfix bench chaos explore growth fuzz install clean
+  race-objects release-check vet lint staticcheck vm site site-test postfix-versions newest-servers rolling-upgrade kubernetes \
+  testdata exports postfix bench chaos explore growth fuzz install clean
 
 help:
 	@echo 'build    build bin/postraft and bin/postraft_proxymap (the default)'
@@ -90,6 +90,7 @@ help:
 	@echo 'rolling-upgrade  upgrade three nodes from the last release, with an outage of their database at each step'
 	@echo 'vm       upgrade, reboot and remove the .deb on Debian 12 and 13, in virtual machines with systemd'
 	@echo 'site     take three containers with systemd and Postfix to a migrated site and back, while mail flows'
+	@echo 'kubernetes  run the commands of the manual on a Kubernetes with one node, from the directory KUBERNETES, while mail flows'
 	@echo 'bench    compare postraft with the stock proxymap, etcd and postmap (an hour). To run a subset:'
 	@echo '         make bench BENCH="--only lookups --rounds 3"; BENCH=--help lists the options'
 	@echo 'chaos    run five agents under random fault injection for DURATION (default 1h); SEED repeats a run'
@@ -207,6 +208,13 @@ site: build bin/site/$(SITE_SUITE)/root
 
 bin/site/%/root:
 	@sh .ci/site/root $* $(@D)
+
+# Runs the manual's commands with the image and the manifest, on a Kubernetes from the directory KUBERNETES. It needs root and Debian.
+KUBERNETES ?= /opt/kubernetes/bin
+kubernetes:
+	@sh .ci/kubernetes/programs '$(KUBERNETES)'
+	@$(MAKE) --no-print-directory postfix image bin/site/$(SITE_SUITE)/root
+	@sh .ci/kubernetes/run '$(KUBERNETES)' bin/postraft-image.tar bin/site/$(SITE_SUITE)/root bin/kubernetes
 
 # Runs the tests that use Postfix in root directories of other Debian releases. It needs root and Debian.
 POSTFIX_SUITES ?= trixie testing
