@@ -28,8 +28,9 @@ func newKeygenCommand(a *app) *cobra.Command {
 		Short: "Generate a cluster secret",
 		Long: `Prints a new cluster secret. All nodes of a cluster need the same one, in a file that only the agent can read:
 
-  install -d /etc/postraft
-  install -m 640 -g postraft /dev/null /etc/postraft/secret
+  install -d /etc/postraft &&
+  test ! -e /etc/postraft/secret &&
+  install -m 640 -g postraft /dev/null /etc/postraft/secret &&
   postraft keygen > /etc/postraft/secret
 
 With --add, it appends the secret to an existing secret file and prints its fingerprint instead. This is the first step of
