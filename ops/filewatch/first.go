@@ -40,7 +40,7 @@ func (w *Watcher) importFirst(ctx context.Context, opts tables.ImportOptions, fi
 		}
 	}
 
-	edited, err := w.editedKeys(opts.Type, file)
+	edited, err := w.trackEdits(opts.Type, file)
 	if err != nil {
 		return tables.ImportResult{}, err
 	}
@@ -50,7 +50,7 @@ func (w *Watcher) importFirst(ctx context.Context, opts tables.ImportOptions, fi
 			return trial, err
 		}
 		ifAsTried := opts
-		ifAsTried.IfVersion = &trial.Was
+		ifAsTried.IfVersion = &trial.Was // This is the version of the table that the dry run has seen.
 		result, err := w.To.Import(ctx, w.Table, ifAsTried, file.All())
 		// After a conflict, the next dry run decides again. Another watcher may just have imported the same entries.
 		if !api.HasKind(err, api.Changed) || attempt == maxFirstAttempts {
@@ -65,7 +65,7 @@ func (w *Watcher) tryFirstImport(
 ) (trial tables.ImportResult, needsImport bool, err error) {
 	withoutEdits := opts
 	withoutEdits.DryRun = true
-	withoutEdits.Keep = edited
+	withoutEdits.Keep = edited // The dry run then counts only the differences that no edit explains.
 	trial, err = w.To.Import(ctx, w.Table, withoutEdits, file.All())
 	if err != nil {
 		return tables.ImportResult{}, false, err
@@ -77,10 +77,11 @@ func (w *Watcher) tryFirstImport(
 	return trial, tableIsEmpty || len(edited) > 0, nil
 }
 
-// editedKeys returns the keys in which the file differs from the version of the first call. A pattern table has none, because its rules
-// depend on each other.
-func (w *Watcher) editedKeys(typ string, file tablefile.File) ([][]byte, error) {
-	if dict.IsPattern(typ) || w.lastTable.Name == "" {
+// trackEdits remembers the file at its first call, and returns the keys that have been edited since. A pattern table has none, because
+// its rules depend on each other.
+func (w *Watcher) trackEdits(typ string, file tablefile.File) (editedKeys [][]byte, err error) {
+	isTableMissing := w.lastTable.Name == ""
+	if dict.IsPattern(typ) || isTableMissing {
 		return nil, nil
 	}
 	entries, err := packed.Build(file.All())
@@ -90,11 +91,10 @@ func (w *Watcher) editedKeys(typ string, file tablefile.File) ([][]byte, error) 
 	if w.firstEntries == nil {
 		w.firstEntries = entries
 	}
-	var keys [][]byte
 	for change := range fsm.Diff(w.firstEntries, entries) {
-		keys = append(keys, bytes.Clone(change.Key))
+		editedKeys = append(editedKeys, bytes.Clone(change.Key))
 	}
-	return keys, nil
+	return editedKeys, nil
 }
 
 func (w *Watcher) outdatedError(trial tables.ImportResult) error {

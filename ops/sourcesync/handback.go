@@ -6,32 +6,40 @@ import (
 	"postraft/fsm/packed"
 )
 
-// When the original reader of a source returns after a failover, it makes dry runs, and then gets the source back. Like any new reader,
-// it holds the entries that it has never delivered (origin.go). An entry that was added during its absence and is deleted during its
-// return would therefore stay until an operator forces a sync. Two rules prevent that:
+// One node, the reader, imports a table from its database. If it fails, another node takes over until the original reader returns. That
+// node first makes trials, which read the database without importing anything, and then gets the table back.
 //
-//   - A dry run counts as a delivery, so the entry can be removed if it is deleted after that.
-//   - If the dry run lacks the entry already, the node waits for the present reader to remove it.
+// A new reader may be connected to a replica that lags. So it keeps each missing entry that it has never read itself, and warns
+// (origin.go). By that rule alone, the entry x in this example would stay until an operator forces a sync:
 //
-// If that reader keeps the entry, the two nodes really see different data. The node then takes over, and the held entry causes a warning.
+//  1. Node A stops, and node B becomes the reader.
+//  2. Somebody adds x to the database, and B imports it.
+//  3. A returns, and gets the table back. At about the same time, somebody deletes x.
+//
+// This file adds one rule for each order of the events in step 3:
+//
+//   - If x is deleted after A's last trial, that trial counts as having read it. A may then remove it.
+//   - If x is deleted before that trial, A postpones its return until B has removed it.
+//
+// If B does not remove it, the two nodes really see different data. A then returns all the same, so that its warning shows the fault.
 
 const (
-	// maxLackingTrials is how many dry runs in a row may lack an entry before the node stops waiting for its removal.
+	// maxLackingTrials is how many trials in a row may lack an entry before the node stops waiting for its removal.
 	maxLackingTrials = 3
 
-	// trialLifetime is how long a dry run counts as a delivery. A key may be deleted and added again, so that must not be long.
+	// trialLifetime is how long a trial counts as having read an entry. A key may be deleted and added again, so that must not be long.
 	trialLifetime = time.Minute
 )
 
-// A trialRead is what a standby has seen in a dry run. The zero value has delivered nothing. It is not modified once it is in use.
+// A trialRead is what a node has seen in a trial. The zero value has seen nothing. It is not modified once it is in use.
 type trialRead struct {
-	from    origin
+	from    origin // the node and the database host
 	at      time.Time
 	entries *packed.Table  // of the table at that time
-	lacking map[string]int // for each entry that a sync would have held, the number of dry runs in a row that have lacked it
+	lacking map[string]int // for each missing entry that the node may not remove, the number of trials in a row that have lacked it
 }
 
-// rememberTrial records a standby's successful dry run of a table.
+// rememberTrial records a successful trial of a table.
 func (b *batch) rememberTrial(t *tableSync) {
 	table, exists := b.state.Table(t.name())
 	if !exists || t.lineage == nil {
@@ -45,7 +53,7 @@ func (b *batch) rememberTrial(t *tableSync) {
 	t.src.setLastTrial(trialRead{from: b.origin(t), at: time.Now(), entries: table.Permanent(), lacking: lacking})
 }
 
-// hasDelivered reports whether the dry run shows that an origin has recently had a key.
+// hasDelivered reports whether the trial shows that a database host has recently had a key.
 func (r trialRead) hasDelivered(from origin, key []byte) bool {
 	if r.from != from || r.hasExpired() {
 		return false
@@ -58,7 +66,8 @@ func (r trialRead) hasExpired() bool {
 	return time.Since(r.at) > trialLifetime
 }
 
-// awaitsRemovals reports whether the node should leave the source with a working reader for now.
+// awaitsRemovals reports whether the node should leave the table with a working reader for now. One entry that the reader keeps shows that
+// waiting does not help. The answer holds until the next trial, however long the table's interval is.
 func (r trialRead) awaitsRemovals() bool {
 	for _, trials := range r.lacking {
 		if trials >= maxLackingTrials {

@@ -31,7 +31,7 @@ func TestOwnSocket_AgentRestart(t *testing.T) {
 	p.master.Stock = true
 	p.master.Extra = address + " inet n - y - 1 smtpd -o proxymap_service_name=../postraft/proxymap"
 	for _, name := range []string{"local_recipient_maps", "virtual_alias_maps", "smtpd_sender_restrictions", "relocated_maps"} {
-		p.settings[name] = ""
+		p.settings[name] = "" // The agent has only the table of relay_recipient_maps.
 	}
 	p.start()
 	wantAccepted := func() {
@@ -59,6 +59,7 @@ func TestOwnSocket_AgentRestart(t *testing.T) {
 	agent.Start()
 	firstSession.Wait()
 
+	// This restart makes smtpd(8) reconnect from within its chroot.
 	agent.End(syscall.SIGTERM)
 	agent.Start()
 	agent.AwaitReady(1)

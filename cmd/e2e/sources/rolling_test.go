@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -30,6 +31,7 @@ type rollingSite struct {
 // startRollingSite migrates a site with the programs in a directory.
 func startRollingSite(t *testing.T, programs string) *rollingSite {
 	s := &rollingSite{panelSite: startPanelSite(t, "mysql", fixedRandom())}
+	// No query for all entries can be derived from this UNION, so the table of domains gets a fallback copy instead of a source.
 	const needsCopy = " UNION SELECT 1 FROM twin WHERE name = '%s'\n"
 	kit.WriteSettled(t, s.file("domains"), strings.TrimSpace(string(clitest.ReadFile(t, s.file("domains"))))+needsCopy)
 	s.known = []string{s.addMailbox(), s.addDomain()}
@@ -77,7 +79,7 @@ func (s *rollingSite) upgradeInOutage(node int) {
 	s.wantKnownMail()
 
 	s.server.start()
-	s.deleteLastForward(forward) // The reader may change at this moment.
+	s.deleteForward(forward) // The reader may change at this moment.
 	for _, relay := range s.relays {
 		relay.restartPostfix()
 		awaitCurrentCopies(s.t, relay.agent, 1)
@@ -106,7 +108,7 @@ func (s *rollingSite) write(agent *kit.Agent) {
 // wantChangesToArrive adds a domain, and adds and deletes a forward. All nodes must follow, whichever version reads the database.
 func (s *rollingSite) wantChangesToArrive() {
 	address := s.addDomain()
-	s.deleteLastForward(s.addForward(address))
+	s.deleteForward(s.addForward(address))
 	s.known = append(s.known, address)
 }
 
@@ -122,9 +124,9 @@ func (s *rollingSite) addForward(address string) hostedForward {
 	return forward
 }
 
-// deleteLastForward undoes addForward, and waits until all nodes have followed.
-func (s *rollingSite) deleteLastForward(forward hostedForward) {
-	s.data.forwards = s.data.forwards[:len(s.data.forwards)-1]
+// deleteForward undoes addForward, and waits until all nodes have followed.
+func (s *rollingSite) deleteForward(forward hostedForward) {
+	s.data.forwards = slices.DeleteFunc(s.data.forwards, func(other hostedForward) bool { return other.address == forward.address })
 	s.server.store(s.data.hosting)
 	for _, agent := range s.agents {
 		awaitNoEntry(s.t, agent, "aliases", forward.address)

@@ -12,9 +12,15 @@ import (
 	"postraft/ops/route"
 )
 
-// A proxymap(8) keeps one connection for each SQL or LDAP table that it has used, and those count against the limit of Postfix's account.
-// A trace alternates between all tables. So a rehearsal postpones its lookups on servers, and meanwhile uses the answers of the fallback
-// copies. It then makes those lookups table by table, over one connection at a time, and repeats its traces.
+// A rehearsal simulates the lookups that Postfix makes for some messages, and those alternate between all tables. But proxymap(8) keeps one
+// connection for each SQL or LDAP table that it has used, and those count against the limit of Postfix's account. So an answerCache lets
+// the rehearsal use one connection at a time:
+//
+//  1. The simulation looks keys up through around, which only collects the lookups that need a server.
+//  2. askPostponed makes those lookups, table by table.
+//  3. The simulation is repeated with the answers, from step 1, until it needs no new one.
+//
+// Afterwards, askAgain can renew single answers.
 
 var errPostponed = errors.New("the server has not been asked yet")
 
@@ -63,8 +69,8 @@ func (c *answerCache) askPostponed(lookup func(route.Query) (route.Answer, error
 	clear(c.postponed)
 }
 
-// askAgain repeats some lookups in one table, and returns the server's present answers by folded key. It leaves out those that the
-// server has not answered before, because such a server may have to be spared.
+// askAgain repeats some lookups in one table, and returns the server's present answers by folded key. It leaves out a lookup that
+// fails, which proves nothing. It does not repeat one that has failed or was never made, because repeated logins could lock the account.
 func (c *answerCache) askAgain(queries []route.Query, lookup func(route.Query) (route.Answer, error)) map[string]fallback.Answer {
 	ofServer := map[string]fallback.Answer{}
 	for _, query := range queries {
