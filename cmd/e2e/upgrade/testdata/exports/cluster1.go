@@ -17,6 +17,17 @@ import (
 func _() {
 	const _ = cluster.Alive
 	var _ cluster.Answerer
+	var _ cluster.Condition
+	var _ map[cluster.Condition]bool
+	var _ *string = &new(cluster.Condition).Advice
+	_ = cluster.Condition{Advice: new(cluster.Condition).Advice}
+	var _ *bool = &new(cluster.Condition).DefersMail
+	_ = cluster.Condition{DefersMail: new(cluster.Condition).DefersMail}
+	var _ *bool = &new(cluster.Condition).NeedsLeader
+	_ = cluster.Condition{NeedsLeader: new(cluster.Condition).NeedsLeader}
+	var _ *string = &new(cluster.Condition).Text
+	_ = cluster.Condition{Text: new(cluster.Condition).Text}
+	var _ func() string = (*cluster.Condition)(nil).String
 	var _ cluster.Config
 	var _ *string = &new(cluster.Config).Advertise
 	_ = cluster.Config{Advertise: new(cluster.Config).Advertise}
@@ -275,6 +286,8 @@ func _() {
 	_ = cluster.Status{ClockOffset: new(cluster.Status).ClockOffset}
 	var _ *uint64 = &new(cluster.Status).CommitIndex
 	_ = cluster.Status{CommitIndex: new(cluster.Status).CommitIndex}
+	var _ *[]cluster.Condition = &new(cluster.Status).Conditions
+	_ = cluster.Status{Conditions: new(cluster.Status).Conditions}
 	var _ *string = &new(cluster.Status).Discarded
 	_ = cluster.Status{Discarded: new(cluster.Status).Discarded}
 	var _ *error = &new(cluster.Status).Disk
@@ -289,6 +302,8 @@ func _() {
 	_ = cluster.Status{Failed: new(cluster.Status).Failed}
 	var _ *[]string = &new(cluster.Status).FailedIDs
 	_ = cluster.Status{FailedIDs: new(cluster.Status).FailedIDs}
+	var _ *[]string = &new(cluster.Status).FailingDisks
+	_ = cluster.Status{FailingDisks: new(cluster.Status).FailingDisks}
 	var _ *map[string]string = &new(cluster.Status).Faults
 	_ = cluster.Status{Faults: new(cluster.Status).Faults}
 	var _ *string = &new(cluster.Status).Gossip
@@ -350,19 +365,4 @@ func _() {
 	var _ *string = &new(cluster.TableMemory).Node
 	_ = cluster.TableMemory{Node: new(cluster.TableMemory).Node}
 	var _ *int64 = &new(cluster.TableMemory).Taken
-	_ = cluster.TableMemory{Taken: new(cluster.TableMemory).Taken}
-	var _ func() string = (*cluster.TableMemory)(nil).String
-	var _ cluster.Topic
-	var _ map[cluster.Topic]bool
-	const _ cluster.Topic = cluster.TopicBoard
-	const _ cluster.Topic = cluster.TopicKeyring
-	const _ cluster.Topic = cluster.TopicLeader
-	const _ cluster.Topic = cluster.TopicRelay
-	const _ cluster.Topic = cluster.TopicSources
-	const _ cluster.Topic = cluster.TopicUses
-	var _ cluster.WatchedFile
-	var _ map[cluster.WatchedFile]bool
-	var _ *string = &new(cluster.WatchedFile).Node
-	_ = cluster.WatchedFile{Node: new(cluster.WatchedFile).Node}
-	var _ *string = &new(cluster.WatchedFile).Path
 }

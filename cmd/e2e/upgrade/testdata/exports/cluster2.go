@@ -7,6 +7,21 @@ import (
 )
 
 func _() {
+	_ = cluster.TableMemory{Taken: new(cluster.TableMemory).Taken}
+	var _ func() string = (*cluster.TableMemory)(nil).String
+	var _ cluster.Topic
+	var _ map[cluster.Topic]bool
+	const _ cluster.Topic = cluster.TopicBoard
+	const _ cluster.Topic = cluster.TopicKeyring
+	const _ cluster.Topic = cluster.TopicLeader
+	const _ cluster.Topic = cluster.TopicRelay
+	const _ cluster.Topic = cluster.TopicSources
+	const _ cluster.Topic = cluster.TopicUses
+	var _ cluster.WatchedFile
+	var _ map[cluster.WatchedFile]bool
+	var _ *string = &new(cluster.WatchedFile).Node
+	_ = cluster.WatchedFile{Node: new(cluster.WatchedFile).Node}
+	var _ *string = &new(cluster.WatchedFile).Path
 	_ = cluster.WatchedFile{Path: new(cluster.WatchedFile).Path}
 	var _ *string = &new(cluster.WatchedFile).Table
 	_ = cluster.WatchedFile{Table: new(cluster.WatchedFile).Table}

@@ -7,6 +7,7 @@ import (
 	dict "postraft/dict"
 	dict_fallback "postraft/dict/fallback"
 	dict_stale "postraft/dict/stale"
+	time "time"
 )
 
 func _() {
@@ -32,9 +33,20 @@ func _() {
 	var _ *string = &new(dict_fallback.Copy).Table
 	_ = dict_fallback.Copy{Table: new(dict_fallback.Copy).Table}
 	var _ func(tables dict_stale.Tables, key []byte) (dict_fallback.Answer, error) = (*dict_fallback.Copy)(nil).Lookup
+	var _ func(tables dict_stale.Tables) time.Duration = (*dict_fallback.Copy)(nil).MaxAge
+	var _ func(tables dict_stale.Tables) []string = (*dict_fallback.Copy)(nil).SampleNames
 	var _ func(tables dict_stale.Tables) dict_fallback.State = (*dict_fallback.Copy)(nil).State
 	var _ func(name string, item func(key []byte) dict.Item) bool = dict_fallback.IsCopy
 	const _ = dict_fallback.NoAnswer
+	var _ dict_fallback.Original
+	var _ map[dict_fallback.Original]bool
+	var _ *bool = &new(dict_fallback.Original).IsShareable
+	_ = dict_fallback.Original{IsShareable: new(dict_fallback.Original).IsShareable}
+	var _ *string = &new(dict_fallback.Original).Name
+	_ = dict_fallback.Original{Name: new(dict_fallback.Original).Name}
+	var _ *string = &new(dict_fallback.Original).Server
+	_ = dict_fallback.Original{Server: new(dict_fallback.Original).Server}
+	var _ dict_fallback.Originals
 	var _ dict_fallback.State
 	var _ map[dict_fallback.State]bool
 	var _ *string = &new(dict_fallback.State).ControlKey

@@ -42,6 +42,9 @@ func _() {
 	var _ *error = &dict_source.ErrConfig
 	var _ *error = &dict_source.ErrData
 	var _ *error = &dict_source.ErrLoginRefused
+	var _ *error = &dict_source.ErrTooSlow
+	var _ *error = &dict_source.ErrUnsafeEdit
+	var _ *error = &dict_source.ErrWrites
 	var _ dict_source.FallbackOptions
 	var _ map[dict_source.FallbackOptions]bool
 	var _ *bool = &new(dict_source.FallbackOptions).HasSecretValues
@@ -50,6 +53,8 @@ func _() {
 	var _ dict_source.FallbackUpdate
 	var _ *[]string = &new(dict_source.FallbackUpdate).Added
 	_ = dict_source.FallbackUpdate{Added: new(dict_source.FallbackUpdate).Added}
+	_ = &new(dict_source.FallbackUpdate).Challenge
+	_ = dict_source.FallbackUpdate{Challenge: new(dict_source.FallbackUpdate).Challenge}
 	var _ *[]string = &new(dict_source.FallbackUpdate).Changed
 	_ = dict_source.FallbackUpdate{Changed: new(dict_source.FallbackUpdate).Changed}
 	var _ *bool = &new(dict_source.FallbackUpdate).ContinuesFinishedCopy
@@ -82,6 +87,14 @@ func _() {
 	_ = dict_source.FallbackUpdate{UsesSiteNames: new(dict_source.FallbackUpdate).UsesSiteNames}
 	var _ dict_source.Finder
 	var _ func(kind string, path string, duplicatePath string) (dict_source.Source, error) = dict_source.FromQuery
+	var _ func(tableType string) bool = dict_source.IsServerType
+	var _ dict_source.KeySample
+	var _ *bool = &new(dict_source.KeySample).IgnoresAccents
+	_ = dict_source.KeySample{IgnoresAccents: new(dict_source.KeySample).IgnoresAccents}
+	var _ *[]string = &new(dict_source.KeySample).Keys
+	_ = dict_source.KeySample{Keys: new(dict_source.KeySample).Keys}
+	var _ *[]string = &new(dict_source.KeySample).Remarks
+	_ = dict_source.KeySample{Remarks: new(dict_source.KeySample).Remarks}
 	var _ func(table dict.Name, options dict_source.FallbackOptions) (dict_source.Source, error) = dict_source.NewFallback
 	const _ dict_source.Effort = dict_source.OnRequest
 	var _ dict_source.Outcome
@@ -127,7 +140,7 @@ func _() {
 	var _ dict_source.Reader
 	var _ *dict_source.Pool = &new(dict_source.Reader).Pool
 	_ = dict_source.Reader{Pool: new(dict_source.Reader).Pool}
-	var _ func(ctx context.Context, request dict_source.Round) dict_source.RoundResult = (*dict_source.Reader)(nil).Read
+	var _ func(ctx context.Context, round dict_source.Round) dict_source.RoundResult = (*dict_source.Reader)(nil).Read
 	var _ dict_source.Reading
 	var _ *dict.Content = &new(dict_source.Reading).Content
 	_ = dict_source.Reading{Content: new(dict_source.Reading).Content}
@@ -159,8 +172,14 @@ func _() {
 	_ = dict_source.Round{Find: new(dict_source.Round).Find}
 	var _ *time.Duration = &new(dict_source.Round).Interval
 	_ = dict_source.Round{Interval: new(dict_source.Round).Interval}
+	var _ *func() string = &new(dict_source.Round).PostfixVersion
+	_ = dict_source.Round{PostfixVersion: new(dict_source.Round).PostfixVersion}
+	var _ *time.Duration = &new(dict_source.Round).StatementLimit
+	_ = dict_source.Round{StatementLimit: new(dict_source.Round).StatementLimit}
 	var _ *[]dict_source.RoundTable = &new(dict_source.Round).Tables
 	_ = dict_source.Round{Tables: new(dict_source.Round).Tables}
+	var _ *map[string]dict.Content = &new(dict_source.Round).UnreadSources
+	_ = dict_source.Round{UnreadSources: new(dict_source.Round).UnreadSources}
 	var _ dict_source.RoundResult
 	var _ *string = &new(dict_source.RoundResult).Advice
 	_ = dict_source.RoundResult{Advice: new(dict_source.RoundResult).Advice}
@@ -189,6 +208,8 @@ func _() {
 	_ = dict_source.RoundTable{Type: new(dict_source.RoundTable).Type}
 	var _ dict_source.Source
 	var _ map[dict_source.Source]bool
+	_ = &new(dict_source.Source).Driver
+	_ = dict_source.Source{Driver: new(dict_source.Source).Driver}
 	var _ *bool = &new(dict_source.Source).HasSecretValues
 	_ = dict_source.Source{HasSecretValues: new(dict_source.Source).HasSecretValues}
 	var _ **dict_budget.Reservation = &new(dict_source.Source).Memory
@@ -216,6 +237,7 @@ func _() {
 	var _ func(ctx context.Context, reading dict.Content) (dict_source.Probe, error) = (*dict_source.Source)(nil).Probe
 	var _ func(ctx context.Context, typ string, rows *sync_atomic.Int64, find dict_source.Finder) (*dict_source.Reading, error) = (*dict_source.Source)(nil).Read
 	var _ func() (_ *dict_source.Remote, _ error) = (*dict_source.Source)(nil).Remote
+	var _ func(ctx context.Context, entries dict.Content) (dict_source.KeySample, error) = (*dict_source.Source)(nil).SampleKeys
 	var _ func() string = (*dict_source.Source)(nil).String
 	var _ func(ctx context.Context) error = (*dict_source.Source)(nil).Test
 	var _ dict_source.Store

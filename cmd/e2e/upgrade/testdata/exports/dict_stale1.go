@@ -45,6 +45,8 @@ func _() {
 	})(nil)
 	var _ func(table string) iter.Seq2[[]byte, []byte] = (dict_stale.Lister)(nil).Entries
 	var _ dict_stale.Miss
+	var _ *func(raftTable string, key []byte) bool = &new(dict_stale.Miss).IsInOriginal
+	_ = dict_stale.Miss{IsInOriginal: new(dict_stale.Miss).IsInOriginal}
 	var _ *[]byte = &new(dict_stale.Miss).Key
 	_ = dict_stale.Miss{Key: new(dict_stale.Miss).Key}
 	var _ *string = &new(dict_stale.Miss).RaftTable

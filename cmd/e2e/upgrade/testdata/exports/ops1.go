@@ -243,6 +243,8 @@ func _() {
 	_ = ops.FileWatch{BeforePoll: new(ops.FileWatch).BeforePoll}
 	var _ **dict_budget.Budget = &new(ops.FileWatch).Budget
 	_ = ops.FileWatch{Budget: new(ops.FileWatch).Budget}
+	var _ *string = &new(ops.FileWatch).ConfigDir
+	_ = ops.FileWatch{ConfigDir: new(ops.FileWatch).ConfigDir}
 	var _ *dict_tablefile.Options = &new(ops.FileWatch).Format
 	_ = ops.FileWatch{Format: new(ops.FileWatch).Format}
 	var _ *string = &new(ops.FileWatch).ImportedDigest
@@ -379,6 +381,4 @@ func _() {
 	var _ func(state *fsm.State, info fsm.TableInfo) fsm.TableInfo = (*ops.MirrorNode)(nil).PartInfo
 	var _ func(name string, isCovered func(table string) bool) *ops_tables.Table = (*ops.MirrorNode)(nil).PostfixTable
 	var _ func(name string, key []byte, flags dict.Flags) (ops_tables.Explanation, error) = (*ops.MirrorNode)(nil).Probe
-	var _ func(name string) *ops_tables.Table = (*ops.MirrorNode)(nil).ProxymapTable
-	var _ func(ctx context.Context, name string) error = (*ops.MirrorNode)(nil).Remove
 }

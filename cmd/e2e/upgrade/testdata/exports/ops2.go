@@ -17,11 +17,14 @@ import (
 	ops_tables "postraft/ops/tables"
 	proxy "postraft/proxy"
 	proxy_master "postraft/proxy/master"
+	proxy_postcmd "postraft/proxy/postcmd"
 	sync_atomic "sync/atomic"
 	time "time"
 )
 
 func _() {
+	var _ func(name string) *ops_tables.Table = (*ops.MirrorNode)(nil).ProxymapTable
+	var _ func(ctx context.Context, name string) error = (*ops.MirrorNode)(nil).Remove
 	var _ func(ctx context.Context, q ops_tables.Replacement, sees func(string, []byte) bool, whyNot func(table string) string) (ops_tables.Replaced, error) = (*ops.MirrorNode)(nil).Replace
 	var _ func(key []byte, item dict.Item) (fsm.Entry, error) = (*ops.MirrorNode)(nil).ReplyEntry
 	var _ func(name string, key []byte) (release func(), err error) = (*ops.MirrorNode)(nil).ReserveMatch
@@ -35,6 +38,7 @@ func _() {
 	var _ func() (*fsm.State, error) = (*ops.MirrorNode)(nil).State
 	var _ func() cluster.Status = (*ops.MirrorNode)(nil).Status
 	var _ func(name string, way fsm.Way) *ops_tables.Table = (*ops.MirrorNode)(nil).Table
+	var _ func(status cluster.Status) []cluster.Condition = (*ops.MirrorNode)(nil).TableConditions
 	var _ func() cluster.TableMemory = (*ops.MirrorNode)(nil).TableMemory
 	var _ func(status cluster.Status) []string = (*ops.MirrorNode)(nil).TableWarnings
 	var _ func(context.Context) ([]fsm.TableInfo, error) = (*ops.MirrorNode)(nil).Tables
@@ -119,7 +123,7 @@ func _() {
 	_ = ops.PostfixSettings{SocketApproval: new(ops.PostfixSettings).SocketApproval}
 	var _ *string = &new(ops.PostfixSettings).Stock
 	_ = ops.PostfixSettings{Stock: new(ops.PostfixSettings).Stock}
-	var _ func(postfix proxy.Postfix) dict_source.Finder = ops.PostmapFinder
+	var _ func(postfix proxy_postcmd.Postfix) dict_source.Finder = ops.PostmapFinder
 	var _ func(dir string) error = ops.ReadOnlyError
 	const _ ops_api.Kind = ops.Refused
 	var _ ops.RemoteCheck
@@ -265,6 +269,7 @@ func _() {
 	var _ *time.Time = &new(ops.Status).Certificate
 	var _ *time.Duration = &new(ops.Status).ClockOffset
 	var _ *uint64 = &new(ops.Status).CommitIndex
+	var _ *[]cluster.Condition = &new(ops.Status).Conditions
 	var _ *[]ops_api.Dependency = &new(ops.Status).Dependencies
 	_ = ops.Status{Dependencies: new(ops.Status).Dependencies}
 	var _ *string = &new(ops.Status).Discarded
@@ -274,6 +279,7 @@ func _() {
 	var _ *map[string]uint64 = &new(ops.Status).Events
 	var _ *[]string = &new(ops.Status).Failed
 	var _ *[]string = &new(ops.Status).FailedIDs
+	var _ *[]string = &new(ops.Status).FailingDisks
 	var _ *[]ops_api.FallbackState = &new(ops.Status).Fallbacks
 	_ = ops.Status{Fallbacks: new(ops.Status).Fallbacks}
 	var _ *map[string]string = &new(ops.Status).Faults
@@ -373,9 +379,4 @@ func _() {
 	const _ ops_api.Kind = ops.Usage
 	var _ func(node string, table string, counts proxy.Counts) []byte = ops.UsesHere
 	var _ ops.Value
-	var _ *bool = &new(ops.Value).Found
-	_ = ops.Value{Found: new(ops.Value).Found}
-	var _ *[]byte = &new(ops.Value).Value
-	_ = ops.Value{Value: new(ops.Value).Value}
-	var _ ops.Warnings
 }

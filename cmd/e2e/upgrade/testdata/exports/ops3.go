@@ -9,6 +9,11 @@ import (
 )
 
 func _() {
+	var _ *bool = &new(ops.Value).Found
+	_ = ops.Value{Found: new(ops.Value).Found}
+	var _ *[]byte = &new(ops.Value).Value
+	_ = ops.Value{Value: new(ops.Value).Value}
+	var _ ops.Warnings
 	var _ **log_slog.Logger = &new(ops.Warnings).Logger
 	_ = ops.Warnings{Logger: new(ops.Warnings).Logger}
 	var _ func() []ops_api.Warning = (*ops.Warnings)(nil).List

@@ -9,7 +9,7 @@ import (
 	ops_api "postraft/ops/api"
 	ops_client "postraft/ops/client"
 	ops_tables "postraft/ops/tables"
-	proxy "postraft/proxy"
+	proxy_postcmd "postraft/proxy/postcmd"
 	time "time"
 )
 
@@ -40,7 +40,7 @@ func _() {
 	_ = ops_adopt.Check{Keys: new(ops_adopt.Check).Keys}
 	var _ func() bool = (*ops_adopt.Check)(nil).Equal
 	var _ func() string = (*ops_adopt.Check)(nil).Failure
-	var _ func(ctx context.Context, postfix proxy.Postfix, table string, moreKeys []string) (*ops_adopt.SourceCheck, error) = ops_adopt.CheckSource
+	var _ func(ctx context.Context, postfix proxy_postcmd.Postfix, table string, moreKeys []string) (*ops_adopt.SourceCheck, error) = ops_adopt.CheckSource
 	var _ ops_adopt.Conflict
 	var _ *[]ops_adopt.Difference = &new(ops_adopt.Conflict).Differences
 	_ = ops_adopt.Conflict{Differences: new(ops_adopt.Conflict).Differences}
@@ -105,6 +105,8 @@ func _() {
 	_ = ops_adopt.Options{Repair: new(ops_adopt.Options).Repair}
 	var _ *bool = &new(ops_adopt.Options).Replace
 	_ = ops_adopt.Options{Replace: new(ops_adopt.Options).Replace}
+	var _ *[]string = &new(ops_adopt.Options).Watch
+	_ = ops_adopt.Options{Watch: new(ops_adopt.Options).Watch}
 	const _ ops_adopt.State = ops_adopt.OtherType
 	var _ ops_adopt.Outcome
 	var _ *[]string = &new(ops_adopt.Outcome).Backups
@@ -147,25 +149,25 @@ func _() {
 	var _ func() error = (*ops_adopt.Plan)(nil).CheckConflicts
 	var _ func() error = (*ops_adopt.Plan)(nil).CheckOriginals
 	var _ func(ctx context.Context, agent *ops_client.Client) error = (*ops_adopt.Plan)(nil).Compare
-	var _ func(ctx context.Context, postfix proxy.Postfix, agent *ops_client.Client) error = (*ops_adopt.Plan)(nil).CompareFiles
+	var _ func(ctx context.Context, postfix proxy_postcmd.Postfix, agent *ops_client.Client) error = (*ops_adopt.Plan)(nil).CompareFiles
 	var _ func(t *ops_adopt.Table) string = (*ops_adopt.Plan)(nil).ConflictAdvice
 	var _ func(steps *ops_adopt.Steps) []ops_adopt.FileDiff = (*ops_adopt.Plan)(nil).Diff
 	var _ func(aliases []ops_api.Alias) = (*ops_adopt.Plan)(nil).ExcludeAliased
-	var _ func(ctx context.Context, postfix proxy.Postfix, agent *ops_client.Client, configDir string) error = (*ops_adopt.Plan)(nil).Export
+	var _ func(ctx context.Context, postfix proxy_postcmd.Postfix, agent *ops_client.Client, configDir string) error = (*ops_adopt.Plan)(nil).Export
 	var _ func(ctx context.Context, agent *ops_client.Client) error = (*ops_adopt.Plan)(nil).Import
 	var _ func(c ops_adopt.StepsConfig) *ops_adopt.Steps = (*ops_adopt.Plan)(nil).LeaveSteps
-	var _ func(ctx context.Context, postfix proxy.Postfix, c ops_adopt.StepsConfig, mirrors []ops_api.MirrorState) (notes []string) = (*ops_adopt.Plan)(nil).Leftovers
-	var _ func(ctx context.Context, postfix proxy.Postfix) error = (*ops_adopt.Plan)(nil).Load
+	var _ func(ctx context.Context, postfix proxy_postcmd.Postfix, c ops_adopt.StepsConfig, mirrors []ops_api.MirrorState) (notes []string) = (*ops_adopt.Plan)(nil).Leftovers
+	var _ func(ctx context.Context, postfix proxy_postcmd.Postfix) error = (*ops_adopt.Plan)(nil).Load
 	var _ func(ctx context.Context, agent *ops_client.Client) = (*ops_adopt.Plan)(nil).RecordFiles
 	var _ func() []*ops_adopt.Table = (*ops_adopt.Plan)(nil).Shared
 	var _ func(ctx context.Context, tables []*ops_adopt.Table, c ops_adopt.StepsConfig) (*ops_adopt.Steps, error) = (*ops_adopt.Plan)(nil).Steps
 	var _ func(steps *ops_adopt.Steps) []string = (*ops_adopt.Plan)(nil).TemplateLines
 	var _ func() (bytes int64) = (*ops_adopt.Plan)(nil).TotalBytes
 	var _ func() []*ops_adopt.Table = (*ops_adopt.Plan)(nil).Verified
-	var _ func(ctx context.Context, postfix proxy.Postfix, agent *ops_client.Client) error = (*ops_adopt.Plan)(nil).Verify
+	var _ func(ctx context.Context, postfix proxy_postcmd.Postfix, agent *ops_client.Client) error = (*ops_adopt.Plan)(nil).Verify
 	var _ func(runDir string) error = (*ops_adopt.Plan)(nil).WriteCopies
 	var _ func(s string) string = ops_adopt.Quote
-	var _ func(ctx context.Context, postfix proxy.Postfix) (*ops_adopt.Settings, error) = ops_adopt.Read
+	var _ func(ctx context.Context, postfix proxy_postcmd.Postfix) (*ops_adopt.Settings, error) = ops_adopt.Read
 	var _ func(ctx context.Context, configDir string) (*ops_adopt.Settings, error) = ops_adopt.ReadInstance
 	var _ ops_adopt.Relay
 	var _ **ops_adopt.Settings = &new(ops_adopt.Relay).Settings
@@ -175,6 +177,7 @@ func _() {
 	var _ func() error = (*ops_adopt.Relay)(nil).AgentError
 	var _ func(ctx context.Context, p *ops_adopt.Plan, steps *ops_adopt.Steps) (*ops_adopt.Outcome, error) = (*ops_adopt.Relay)(nil).Apply
 	var _ func() = (*ops_adopt.Relay)(nil).Close
+	var _ func(ctx context.Context, p *ops_adopt.Plan) []string = (*ops_adopt.Relay)(nil).Discard
 	var _ func(names map[string]string) (*ops_adopt.Plan, error) = (*ops_adopt.Relay)(nil).NewLeave
 	var _ func(options ops_adopt.Options) (*ops_adopt.Plan, error) = (*ops_adopt.Relay)(nil).NewPlan
 	var _ func(options ops_adopt.Options) (*ops_adopt.Plan, error) = (*ops_adopt.Relay)(nil).NewPlanByHand
@@ -183,6 +186,8 @@ func _() {
 	var _ ops_adopt.RelayConfig
 	var _ **ops_client.Client = &new(ops_adopt.RelayConfig).Agent
 	_ = ops_adopt.RelayConfig{Agent: new(ops_adopt.RelayConfig).Agent}
+	var _ *string = &new(ops_adopt.RelayConfig).DataDir
+	_ = ops_adopt.RelayConfig{DataDir: new(ops_adopt.RelayConfig).DataDir}
 	var _ *func(name string) = &new(ops_adopt.RelayConfig).OnStage
 	_ = ops_adopt.RelayConfig{OnStage: new(ops_adopt.RelayConfig).OnStage}
 	var _ *ops_adopt.StepsConfig = &new(ops_adopt.RelayConfig).Steps
@@ -245,6 +250,8 @@ func _() {
 	_ = ops_adopt.Steps{FileEdits: new(ops_adopt.Steps).FileEdits}
 	var _ *[]string = &new(ops_adopt.Steps).FrontEnd
 	_ = ops_adopt.Steps{FrontEnd: new(ops_adopt.Steps).FrontEnd}
+	var _ *[]string = &new(ops_adopt.Steps).Generated
+	_ = ops_adopt.Steps{Generated: new(ops_adopt.Steps).Generated}
 	var _ *[]string = &new(ops_adopt.Steps).ListFiles
 	_ = ops_adopt.Steps{ListFiles: new(ops_adopt.Steps).ListFiles}
 	var _ *[]string = &new(ops_adopt.Steps).Notes
@@ -328,5 +335,5 @@ func _() {
 	_ = ops_adopt.Use{Proxied: new(ops_adopt.Use).Proxied}
 	var _ *string = &new(ops_adopt.Use).StaysBecause
 	_ = ops_adopt.Use{StaysBecause: new(ops_adopt.Use).StaysBecause}
-	var _ func(ctx context.Context, postfix proxy.Postfix, pairs []*ops_adopt.Pair, utf8 bool) error = ops_adopt.VerifyPairs
+	var _ func(ctx context.Context, postfix proxy_postcmd.Postfix, pairs []*ops_adopt.Pair, utf8 bool) error = ops_adopt.VerifyPairs
 }

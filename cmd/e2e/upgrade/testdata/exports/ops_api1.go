@@ -36,8 +36,12 @@ func _() {
 	_ = ops_api.AgentConfiguration{Fixed: new(ops_api.AgentConfiguration).Fixed}
 	var _ *bool = &new(ops_api.AgentConfiguration).HasFallbacks
 	_ = ops_api.AgentConfiguration{HasFallbacks: new(ops_api.AgentConfiguration).HasFallbacks}
+	var _ *map[string][]string = &new(ops_api.AgentConfiguration).OtherUsers
+	_ = ops_api.AgentConfiguration{OtherUsers: new(ops_api.AgentConfiguration).OtherUsers}
 	var _ *[]string = &new(ops_api.AgentConfiguration).UsedBy
 	_ = ops_api.AgentConfiguration{UsedBy: new(ops_api.AgentConfiguration).UsedBy}
+	var _ *map[string][]string = &new(ops_api.AgentConfiguration).Watchers
+	_ = ops_api.AgentConfiguration{Watchers: new(ops_api.AgentConfiguration).Watchers}
 	var _ ops_api.Alias
 	var _ map[ops_api.Alias]bool
 	var _ *string = &new(ops_api.Alias).Name
@@ -306,6 +310,8 @@ func _() {
 	_ = ops_api.FallbackState{FailingSince: new(ops_api.FallbackState).FailingSince}
 	var _ *string = &new(ops_api.FallbackState).Incomplete
 	_ = ops_api.FallbackState{Incomplete: new(ops_api.FallbackState).Incomplete}
+	var _ *int64 = &new(ops_api.FallbackState).MaxAgeSeconds
+	_ = ops_api.FallbackState{MaxAgeSeconds: new(ops_api.FallbackState).MaxAgeSeconds}
 	var _ *bool = &new(ops_api.FallbackState).Ready
 	_ = ops_api.FallbackState{Ready: new(ops_api.FallbackState).Ready}
 	var _ *string = &new(ops_api.FallbackState).Table
@@ -354,10 +360,4 @@ func _() {
 	var _ *int = &new(ops_api.ImportReply).Unchanged
 	var _ *int = &new(ops_api.ImportReply).Unchecked
 	var _ *uint64 = &new(ops_api.ImportReply).Version
-	var _ *[]string = &new(ops_api.ImportReply).Warnings
-	var _ *uint64 = &new(ops_api.ImportReply).Was
-	var _ func() int = (*ops_api.ImportReply)(nil).Imported
-	var _ func() bool = (*ops_api.ImportReply)(nil).IsEmpty
-	var _ func() int = (*ops_api.ImportReply)(nil).Modified
-	var _ ops_api.Importer
 }

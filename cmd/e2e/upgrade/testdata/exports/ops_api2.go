@@ -17,6 +17,12 @@ import (
 )
 
 func _() {
+	var _ *[]string = &new(ops_api.ImportReply).Warnings
+	var _ *uint64 = &new(ops_api.ImportReply).Was
+	var _ func() int = (*ops_api.ImportReply)(nil).Imported
+	var _ func() bool = (*ops_api.ImportReply)(nil).IsEmpty
+	var _ func() int = (*ops_api.ImportReply)(nil).Modified
+	var _ ops_api.Importer
 	var _ ops_api.Importer = (interface {
 		Import(ctx context.Context, table string, opts ops_tables.ImportOptions, entries iter.Seq2[[]byte, []byte]) (ops_tables.ImportResult, error)
 		Tables(ctx context.Context) ([]fsm.TableInfo, error)
@@ -110,6 +116,7 @@ func _() {
 	var _ *string = &new(ops_api.Origin).Name
 	_ = ops_api.Origin{Name: new(ops_api.Origin).Name}
 	const _ ops_api.OriginKind = ops_api.OriginDatabase
+	const _ ops_api.OriginKind = ops_api.OriginDisk
 	var _ ops_api.OriginKind
 	var _ map[ops_api.OriginKind]bool
 	const _ ops_api.OriginKind = ops_api.OriginLeader
@@ -235,6 +242,7 @@ func _() {
 	_ = ops_api.Problem{Suggestion: new(ops_api.Problem).Suggestion}
 	var _ *string = &new(ops_api.Problem).Table
 	_ = ops_api.Problem{Table: new(ops_api.Problem).Table}
+	var _ func() string = (*ops_api.Problem)(nil).Fact
 	var _ func() []string = (*ops_api.Problem)(nil).NodeNames
 	var _ func(nodes ...string) ops_api.Problem = (*ops_api.Problem)(nil).OnNodes
 	var _ func() string = (*ops_api.Problem)(nil).String
@@ -242,7 +250,9 @@ func _() {
 	var _ map[ops_api.ProblemKind]bool
 	var _ func() []ops_api.ProblemKind = ops_api.ProblemKinds
 	var _ ops_api.Problems
+	var _ func(status ops_api.Status) ops_api.Problems = (*ops_api.Problems)(nil).Beside
 	var _ func() ops_api.Problems = (*ops_api.Problems)(nil).Faults
+	var _ func() ops_api.Impact = (*ops_api.Problems)(nil).Impact
 	var _ func() ([]byte, error) = (*ops_api.Problems)(nil).MarshalJSON
 	var _ func() string = (*ops_api.Problems)(nil).Summary
 	const _ = ops_api.ProxySecretHeader
@@ -360,14 +370,4 @@ func _() {
 	_ = ops_api.Review{Checked: new(ops_api.Review).Checked}
 	var _ *[]string = &new(ops_api.Review).Notices
 	_ = ops_api.Review{Notices: new(ops_api.Review).Notices}
-	var _ **ops_api.Preview = &new(ops_api.Review).Preview
-	_ = ops_api.Review{Preview: new(ops_api.Review).Preview}
-	var _ *ops_api.Problems = &new(ops_api.Review).Problems
-	_ = ops_api.Review{Problems: new(ops_api.Review).Problems}
-	var _ *ops_api.Problems = &new(ops_api.Review).Remarks
-	_ = ops_api.Review{Remarks: new(ops_api.Review).Remarks}
-	var _ *int = &new(ops_api.Review).Unchecked
-	_ = ops_api.Review{Unchecked: new(ops_api.Review).Unchecked}
-	var _ func() bool = (*ops_api.Review)(nil).IsEmpty
-	var _ ops_api.Scope
 }

@@ -3,14 +3,11 @@
 package main
 
 import (
-	io "io"
-	iter "iter"
 	cluster "postraft/cluster"
 	cluster_peer "postraft/cluster/peer"
 	dict "postraft/dict"
 	dict_budget "postraft/dict/budget"
 	fsm "postraft/fsm"
-	fsm_packed "postraft/fsm/packed"
 	ops_api "postraft/ops/api"
 	ops_tables "postraft/ops/tables"
 	proxy "postraft/proxy"
@@ -18,6 +15,16 @@ import (
 )
 
 func _() {
+	var _ **ops_api.Preview = &new(ops_api.Review).Preview
+	_ = ops_api.Review{Preview: new(ops_api.Review).Preview}
+	var _ *ops_api.Problems = &new(ops_api.Review).Problems
+	_ = ops_api.Review{Problems: new(ops_api.Review).Problems}
+	var _ *ops_api.Problems = &new(ops_api.Review).Remarks
+	_ = ops_api.Review{Remarks: new(ops_api.Review).Remarks}
+	var _ *int = &new(ops_api.Review).Unchecked
+	_ = ops_api.Review{Unchecked: new(ops_api.Review).Unchecked}
+	var _ func() bool = (*ops_api.Review)(nil).IsEmpty
+	var _ ops_api.Scope
 	var _ *[]string = &new(ops_api.Scope).Examples
 	_ = ops_api.Scope{Examples: new(ops_api.Scope).Examples}
 	var _ *[]string = &new(ops_api.Scope).Nodes
@@ -105,6 +112,7 @@ func _() {
 	var _ *time.Time = &new(ops_api.Status).Certificate
 	var _ *time.Duration = &new(ops_api.Status).ClockOffset
 	var _ *uint64 = &new(ops_api.Status).CommitIndex
+	var _ *[]cluster.Condition = &new(ops_api.Status).Conditions
 	var _ *[]ops_api.Dependency = &new(ops_api.Status).Dependencies
 	_ = ops_api.Status{Dependencies: new(ops_api.Status).Dependencies}
 	var _ *string = &new(ops_api.Status).Discarded
@@ -114,6 +122,7 @@ func _() {
 	var _ *map[string]uint64 = &new(ops_api.Status).Events
 	var _ *[]string = &new(ops_api.Status).Failed
 	var _ *[]string = &new(ops_api.Status).FailedIDs
+	var _ *[]string = &new(ops_api.Status).FailingDisks
 	var _ *[]ops_api.FallbackState = &new(ops_api.Status).Fallbacks
 	_ = ops_api.Status{Fallbacks: new(ops_api.Status).Fallbacks}
 	var _ *map[string]string = &new(ops_api.Status).Faults
@@ -185,6 +194,8 @@ func _() {
 	_ = ops_api.Subject{Format: new(ops_api.Subject).Format}
 	var _ *uint64 = &new(ops_api.Subject).Index
 	_ = ops_api.Subject{Index: new(ops_api.Subject).Index}
+	var _ *bool = &new(ops_api.Subject).IsEmpty
+	_ = ops_api.Subject{IsEmpty: new(ops_api.Subject).IsEmpty}
 	var _ *int = &new(ops_api.Subject).Percent
 	_ = ops_api.Subject{Percent: new(ops_api.Subject).Percent}
 	var _ *string = &new(ops_api.Subject).Table
@@ -354,18 +365,4 @@ func _() {
 	var _ map[ops_api.WarningKind]bool
 	const _ = ops_api.WarningSeparator
 	var _ ops_api.WatchLine
-	var _ map[ops_api.WatchLine]bool
-	var _ *uint64 = &new(ops_api.WatchLine).At
-	_ = ops_api.WatchLine{At: new(ops_api.WatchLine).At}
-	var _ **ops_api.Error = &new(ops_api.WatchLine).Error
-	_ = ops_api.WatchLine{Error: new(ops_api.WatchLine).Error}
-	var _ **ops_tables.Event = &new(ops_api.WatchLine).Event
-	_ = ops_api.WatchLine{Event: new(ops_api.WatchLine).Event}
-	const _ = ops_api.WithoutAgent
-	const _ = ops_api.WithoutQuorum
-	var _ func(incidents []ops_api.Incident) ops_api.Impact = ops_api.WorstImpact
-	var _ func(w io.Writer, annotations []dict.Annotation) error = ops_api.WriteAnnotations
-	var _ func(w io.Writer, items iter.Seq2[[]byte, dict.Item]) error = ops_api.WriteItems
-	var _ func(w io.Writer, step ops_tables.Step) error = ops_api.WriteStep
-	var _ func(w io.Writer, step ops_tables.Step, previous *fsm_packed.Table) error = ops_api.WriteStepAfter
 }

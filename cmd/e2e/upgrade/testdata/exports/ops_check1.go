@@ -27,6 +27,8 @@ func _() {
 	_ = ops_check.Instance{Addresses: new(ops_check.Instance).Addresses}
 	var _ *func(work func()) = &new(ops_check.Instance).Batch
 	_ = ops_check.Instance{Batch: new(ops_check.Instance).Batch}
+	var _ *bool = &new(ops_check.Instance).LacksDefaults
+	_ = ops_check.Instance{LacksDefaults: new(ops_check.Instance).LacksDefaults}
 	var _ *func() map[string]string = &new(ops_check.Instance).Mentions
 	_ = ops_check.Instance{Mentions: new(ops_check.Instance).Mentions}
 	var _ *func(table string) string = &new(ops_check.Instance).RaftTable

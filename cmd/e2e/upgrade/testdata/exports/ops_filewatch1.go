@@ -24,6 +24,8 @@ func _() {
 	_ = ops_filewatch.Watcher{BeforePoll: new(ops_filewatch.Watcher).BeforePoll}
 	var _ **dict_budget.Budget = &new(ops_filewatch.Watcher).Budget
 	_ = ops_filewatch.Watcher{Budget: new(ops_filewatch.Watcher).Budget}
+	var _ *string = &new(ops_filewatch.Watcher).ConfigDir
+	_ = ops_filewatch.Watcher{ConfigDir: new(ops_filewatch.Watcher).ConfigDir}
 	var _ *dict_tablefile.Options = &new(ops_filewatch.Watcher).Format
 	_ = ops_filewatch.Watcher{Format: new(ops_filewatch.Watcher).Format}
 	var _ *string = &new(ops_filewatch.Watcher).ImportedDigest

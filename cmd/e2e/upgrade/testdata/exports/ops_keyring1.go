@@ -58,6 +58,7 @@ func _() {
 	var _ func(n *cluster.Node, from string, question []byte) []byte = (*ops_keyring.Ring)(nil).Answer
 	var _ func() error = (*ops_keyring.Ring)(nil).CheckState
 	var _ func() (cluster_trust.Secrets, error) = (*ops_keyring.Ring)(nil).Load
+	var _ func() (condition cluster.Condition, isOutdated bool) = (*ops_keyring.Ring)(nil).Outdated
 	var _ func(n *cluster.Node) error = (*ops_keyring.Ring)(nil).Reload
 	var _ func() string = (*ops_keyring.Ring)(nil).Warning
 	var _ func(ctx context.Context, sender ops_keyring.Sender, selfID string, key string) ([]ops_keyring.Member, error) = ops_keyring.Rotate

@@ -11,7 +11,7 @@ import (
 	ops "postraft/ops"
 	ops_api "postraft/ops/api"
 	ops_sourcesync "postraft/ops/sourcesync"
-	proxy "postraft/proxy"
+	proxy_postcmd "postraft/proxy/postcmd"
 	time "time"
 )
 
@@ -43,7 +43,7 @@ func _() {
 	const _ time.Duration = ops_sourcesync.DefaultInterval
 	var _ func(readTime time.Duration) time.Duration = ops_sourcesync.IntervalFor
 	var _ func(config ops_sourcesync.Config) *ops_sourcesync.Syncer = ops_sourcesync.New
-	var _ func(postfix proxy.Postfix) dict_source.Finder = ops_sourcesync.PostmapFinder
+	var _ func(postfix proxy_postcmd.Postfix) dict_source.Finder = ops_sourcesync.PostmapFinder
 	var _ ops_sourcesync.RemoteCheck
 	var _ map[ops_sourcesync.RemoteCheck]bool
 	var _ *int = &new(ops_sourcesync.RemoteCheck).Entries

@@ -178,6 +178,7 @@ func _() {
 	var _ func() (*fsm.State, error) = (*ops_tables.Node)(nil).State
 	var _ func() cluster.Status = (*ops_tables.Node)(nil).Status
 	var _ func(name string, way fsm.Way) *ops_tables.Table = (*ops_tables.Node)(nil).Table
+	var _ func(status cluster.Status) []cluster.Condition = (*ops_tables.Node)(nil).TableConditions
 	var _ func() cluster.TableMemory = (*ops_tables.Node)(nil).TableMemory
 	var _ func(status cluster.Status) []string = (*ops_tables.Node)(nil).TableWarnings
 	var _ func(context.Context) ([]fsm.TableInfo, error) = (*ops_tables.Node)(nil).Tables
@@ -218,6 +219,8 @@ func _() {
 	var _ map[ops_tables.Refusal]bool
 	var _ *uint64 = &new(ops_tables.Refusal).Index
 	_ = ops_tables.Refusal{Index: new(ops_tables.Refusal).Index}
+	var _ *bool = &new(ops_tables.Refusal).IsEmpty
+	_ = ops_tables.Refusal{IsEmpty: new(ops_tables.Refusal).IsEmpty}
 	var _ *int = &new(ops_tables.Refusal).Percent
 	_ = ops_tables.Refusal{Percent: new(ops_tables.Refusal).Percent}
 	var _ *error = &new(ops_tables.Refusal).Reason
@@ -363,7 +366,4 @@ func _() {
 	_ = ops_tables.Reversal{Now: new(ops_tables.Reversal).Now}
 	var _ *string = &new(ops_tables.Reversal).Table
 	_ = ops_tables.Reversal{Table: new(ops_tables.Reversal).Table}
-	var _ *time.Time = &new(ops_tables.Reversal).Time
-	_ = ops_tables.Reversal{Time: new(ops_tables.Reversal).Time}
-	var _ *string = &new(ops_tables.Reversal).Token
 }

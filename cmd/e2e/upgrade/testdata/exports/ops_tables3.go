@@ -15,6 +15,9 @@ import (
 )
 
 func _() {
+	var _ *time.Time = &new(ops_tables.Reversal).Time
+	_ = ops_tables.Reversal{Time: new(ops_tables.Reversal).Time}
+	var _ *string = &new(ops_tables.Reversal).Token
 	_ = ops_tables.Reversal{Token: new(ops_tables.Reversal).Token}
 	var _ *string = &new(ops_tables.Reversal).User
 	_ = ops_tables.Reversal{User: new(ops_tables.Reversal).User}

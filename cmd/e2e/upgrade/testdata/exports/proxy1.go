@@ -13,6 +13,7 @@ import (
 	dict_stale "postraft/dict/stale"
 	proxy "postraft/proxy"
 	proxy_master "postraft/proxy/master"
+	proxy_postcmd "postraft/proxy/postcmd"
 	time "time"
 )
 
@@ -28,10 +29,10 @@ func _() {
 	var _ func(tables [][]byte) *proxy.Approval = proxy.ApproveTables
 	var _ func(ctx context.Context, configDir string, table dict.Name) (string, error) = proxy.AskDatabaseType
 	var _ func(ctx context.Context, command string) (map[string]string, error) = proxy.AskDefaults
-	var _ func(ctx context.Context, command string, configDir string, overrides []string) (proxy.Instance, error) = proxy.AskPostfix
+	var _ func(ctx context.Context, command string, configDir string, overrides []string) (proxy_postcmd.Instance, error) = proxy.AskPostfix
 	var _ func(version string, major int, minor int) bool = proxy.AtLeast
 	var _ func(command string, said string, err error) error = proxy.CommandError
-	var _ func(configDir string) proxy.Postfix = proxy.Commands
+	var _ func(configDir string) proxy_postcmd.Postfix = proxy.Commands
 	var _ proxy.Config
 	var _ map[proxy.Config]bool
 	var _ *proxy.Fallbacks = &new(proxy.Config).Fallbacks
@@ -58,6 +59,11 @@ func _() {
 	_ = proxy.Config{Tables: new(proxy.Config).Tables}
 	var _ *time.Duration = &new(proxy.Config).WriteTimeout
 	_ = proxy.Config{WriteTimeout: new(proxy.Config).WriteTimeout}
+	var _ proxy.Confirmer
+	var _ proxy.Confirmer = (interface {
+		Originals() dict_fallback.Originals
+	})(nil)
+	var _ func() dict_fallback.Originals = (proxy.Confirmer)(nil).Originals
 	var _ proxy.CopyUse
 	var _ map[proxy.CopyUse]bool
 	var _ *uint64 = &new(proxy.CopyUse).Answered
@@ -89,6 +95,16 @@ func _() {
 	_ = proxy.Denial{Reason: new(proxy.Denial).Reason}
 	var _ *string = &new(proxy.Denial).Service
 	_ = proxy.Denial{Service: new(proxy.Denial).Service}
+	var _ proxy.FailingTable
+	var _ map[proxy.FailingTable]bool
+	var _ *time.Time = &new(proxy.FailingTable).First
+	_ = proxy.FailingTable{First: new(proxy.FailingTable).First}
+	var _ *string = &new(proxy.FailingTable).Instance
+	_ = proxy.FailingTable{Instance: new(proxy.FailingTable).Instance}
+	var _ *time.Time = &new(proxy.FailingTable).Last
+	_ = proxy.FailingTable{Last: new(proxy.FailingTable).Last}
+	var _ *string = &new(proxy.FailingTable).Table
+	_ = proxy.FailingTable{Table: new(proxy.FailingTable).Table}
 	var _ proxy.FallbackAuditor
 	var _ proxy.FallbackAuditor = (interface {
 		Compare(c dict_fallback.Copy, key []byte, live dict_fallback.Answer)
@@ -139,6 +155,7 @@ func _() {
 	var _ *time.Duration = &new(proxy.Latency).Sum
 	_ = proxy.Latency{Sum: new(proxy.Latency).Sum}
 	var _ func(runDir string) (proxy.Aliases, error) = proxy.LoadAliases
+	var _ func(runDir string) (dict_fallback.Originals, error) = proxy.LoadOriginals
 	var _ proxy.MailboxChecker
 	var _ proxy.MailboxChecker = (interface {
 		LacksMailbox(instance string, table string, address string) bool
@@ -151,7 +168,7 @@ func _() {
 	})(nil)
 	var _ func(instance string, miss dict_stale.Miss) error = (proxy.MissChecker)(nil).CheckMiss
 	var _ func(cfg proxy.Config) *proxy.Server = proxy.New
-	var _ func(value func(parameter string) string) proxy.Instance = proxy.NewInstance
+	var _ func(value func(parameter string) string) proxy_postcmd.Instance = proxy.NewInstance
 	var _ func(hello *proxy_master.Hello) *proxy.Service = proxy.NewService
 	var _ func(lists ...string) *proxy.Approval = proxy.ParseApproval
 	var _ func(output string) iter.Seq2[string, string] = proxy.ParsePostconf
@@ -165,7 +182,7 @@ func _() {
 	var _ proxy.Postfix
 	var _ func(ctx context.Context, table dict.Name) (string, error) = (*proxy.Postfix)(nil).DatabaseType
 	var _ func(ctx context.Context, table string, key string) (value string, found bool, err error) = (*proxy.Postfix)(nil).Lookup
-	var _ func(ctx context.Context, query proxy.Query) (proxy.QueryResult, error) = (*proxy.Postfix)(nil).Query
+	var _ func(ctx context.Context, query proxy_postcmd.Query) (proxy_postcmd.QueryResult, error) = (*proxy.Postfix)(nil).Query
 	var _ func(name string) string = proxy.PostfixCommand
 	var _ func(ctx context.Context, configDir string, table string, key string) (value string, found bool, err error) = proxy.Postmap
 	var _ proxy.Query
@@ -191,12 +208,15 @@ func _() {
 	var _ *uint64 = &new(proxy.Results).Retry
 	_ = proxy.Results{Retry: new(proxy.Results).Retry}
 	var _ func(ctx context.Context, configDir string, command string, in io.Reader, out io.Writer, args ...string) (said string, err error) = proxy.RunPostfix
+	var _ func(runDir string, originals dict_fallback.Originals) error = proxy.SaveOriginals
 	var _ proxy.Server
 	var _ func() proxy.Aliases = (*proxy.Server)(nil).Aliases
 	var _ func() proxy.Counts = (*proxy.Server)(nil).Counts
+	var _ func() []proxy.FailingTable = (*proxy.Server)(nil).FailingTables
 	var _ func(ctx context.Context, ln net.Listener, svc *proxy.Service) error = (*proxy.Server)(nil).Serve
 	var _ func(ctx context.Context, front *proxy_master.FrontEnd) = (*proxy.Server)(nil).ServeFrontEnd
 	var _ func(a proxy.Aliases) = (*proxy.Server)(nil).SetAliases
+	var _ func() map[string]time.Time = (*proxy.Server)(nil).UnconfirmedTables
 	var _ func(c dict_fallback.Copy) proxy.CopyUse = (*proxy.Server)(nil).UseOf
 	var _ proxy.Service
 	var _ *bool = &new(proxy.Service).Announce
