@@ -62,7 +62,7 @@ func TestManual_OffSiteCopy(t *testing.T) {
 		"/srv/backups", filepath.Join(dir, "copies"),
 		"/etc/postraft", dir,
 		" backup", fmt.Sprint(" ", backupGroup),
-		"systemctl restart postraft", "",
+		"systemctl restart postraft", "true",
 	)
 	blocks := shellBlocks(t, "ops/docs/backup.md", "Copy the files off the host")
 	runShell(t, dir, nil, local.Replace(blocks[0]))
