@@ -129,7 +129,12 @@ func TestAgent_LifeAndSockets(t *testing.T) {
 			t.Errorf("the log does not say %q", want)
 		}
 	}
-	for _, path := range []string{read, rw, filepath.Join(n.RunDir, api.AdminSocket), filepath.Join(n.RunDir, "handoff.sock")} {
+	for _, path := range []string{read, rw} {
+		if _, err := os.Lstat(path); err != nil {
+			t.Errorf("a daemon that starts now would not find its socket: %v", err)
+		}
+	}
+	for _, path := range []string{filepath.Join(n.RunDir, api.AdminSocket), filepath.Join(n.RunDir, "handoff.sock")} {
 		if _, err := os.Lstat(path); err == nil {
 			t.Errorf("%s is still there after the end", path)
 		}
