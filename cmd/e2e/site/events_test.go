@@ -75,7 +75,10 @@ func refuseSync(s *site, victim *relay) {
 	victim.run("postraft source sync mailboxes --timeout 1m")
 	s.db.exec("DELETE FROM mail.mailbox WHERE maildir = 'guest/'")
 	s.checkDuringFailure(s.addMailbox())
-	victim.followAdvice(victim.awaitWarning("source sync.*--force"))
+
+	// The advice begins with the step for a mistake, but this deletion is intended.
+	_, forIntendedLoss, _ := strings.Cut(victim.awaitWarning("source sync.*--force"), "only if the source is correct")
+	victim.followAdvice(forIntendedLoss)
 }
 
 // stopAgent also restarts Postfix, so that the front end has never seen an agent, as after a reboot.
