@@ -74,7 +74,8 @@ func (w *Watcher) tryFirstImport(
 	if !tableIsEmpty && trial.Modified() > 0 {
 		return tables.ImportResult{}, false, w.outdatedError(trial)
 	}
-	return trial, tableIsEmpty || len(edited) > 0, nil
+	needsImport = tableIsEmpty || len(edited) > 0
+	return trial, needsImport, nil
 }
 
 // trackEdits remembers the file at its first call, and returns the keys that have been edited since. A pattern table has none, because

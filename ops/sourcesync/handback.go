@@ -45,6 +45,9 @@ func (b *batch) rememberTrial(t *tableSync) {
 	if !exists || t.lineage == nil {
 		return
 	}
+	if !b.checkOrigin(t, table).mayLag {
+		return // The trial has not looked for missing entries, so it does not show which ones the host has.
+	}
 	previous := t.src.lastTrial()
 	lacking := map[string]int{}
 	for key := range t.lineage.heldKeys {
@@ -66,8 +69,8 @@ func (r trialRead) hasExpired() bool {
 	return time.Since(r.at) > trialLifetime
 }
 
-// awaitsRemovals reports whether the node should leave the table with a working reader for now. One entry that the reader keeps shows that
-// waiting does not help. The answer holds until the next trial, however long the table's interval is.
+// awaitsRemovals reports whether the node should leave the table with a working reader until its next trial. One entry that the reader
+// keeps shows that waiting does not help.
 func (r trialRead) awaitsRemovals() bool {
 	for _, trials := range r.lacking {
 		if trials >= maxLackingTrials {

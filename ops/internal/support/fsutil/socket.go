@@ -38,7 +38,7 @@ func ListenUnixInPlace(path string, mode os.FileMode, gid int) (net.Listener, er
 		return nil, err
 	}
 	if info, err := os.Lstat(path); err == nil && info.Mode().Type() != os.ModeSocket {
-		return nil, errors.New("a file that is no socket is in the way")
+		return nil, errors.New("the file exists and is not a socket; remove it, or choose another path")
 	}
 
 	// The listener knows only this name, so it cannot remove the final one.
