@@ -99,3 +99,40 @@ func TestHandBack_LaggingReader(t *testing.T) {
 		original.Want("t", "recent", "a")
 	})
 }
+
+// TestHandBack_TrialBeforeFirstSync ensures that a lagging standby removes nothing because of a trial that it made before the first sync. At
+// that time nobody knew where the entries of the table had come from, so the trial did not look for missing ones.
+func TestHandBack_TrialBeforeFirstSync(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		s := newSite(t, 3)
+		leader, reader, standby := s.Leader(), s.Followers()[0], s.Followers()[1]
+		leader.Create("t")
+		leader.Put("t", "k", "a")
+		leader.Put("t", "recent", "a")
+		s.write("a", "k a\nrecent a\n")
+		s.write("a-"+standby.Name(), "k a\n")
+		for _, node := range s.Nodes {
+			s.block(node)
+			s.start(node, "a")
+		}
+		s.allReport("no access")
+		time.Sleep(2 * interval) // The standbys begin their trials once the failure has lasted.
+
+		// Only the leader's agent can end the trials, by choosing another reader.
+		s.agent(leader).stop()
+		s.unblock(standby)
+		if trials := s.countReads(4 * interval); trials[standby.Name()] == 0 {
+			t.Fatal("the standby has made no trial")
+		}
+		s.block(standby)
+		s.unblock(reader)
+		time.Sleep(2*interval + time.Second) // The standby withdraws its offer after its next trial.
+		s.start(leader, "a")
+		s.isReadBy(reader)
+
+		s.block(reader)
+		s.unblock(standby)
+		s.allReport("1 of the table's entries are missing")
+		standby.Want("t", "recent", "a")
+	})
+}
