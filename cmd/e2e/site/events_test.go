@@ -48,7 +48,8 @@ func loseQuorum(s *site, _ *relay) {
 	}
 }
 
-// changePassword acts as a control panel, which knows only Postfix's original file. The site must recover without a repair.
+// changePassword acts as a control panel, which knows only Postfix's original file. A new mailbox must get its mail without any command.
+// Unknown recipients are deferred until the reload, because the proxymap(8) that confirms misses has read the old password.
 func changePassword(s *site, _ *relay) {
 	s.db.password = s.newName()
 	s.db.exec("ALTER USER postfix IDENTIFIED BY '%s'", s.db.password)
@@ -56,7 +57,12 @@ func changePassword(s *site, _ *relay) {
 	for _, r := range s.relays {
 		s.db.writeMapFile(r)
 	}
-	s.checkDuringFailure(s.addMailbox())
+	added := s.addMailbox()
+	s.checkDuringFailure(added)
+	for _, r := range s.relays {
+		r.delivers(added)
+		r.run("postfix reload")
+	}
 }
 
 func hangDatabase(s *site, _ *relay) {

@@ -18,9 +18,10 @@ import (
 // failureWarningDelay is how long an original may fail before the status has a warning.
 const failureWarningDelay = 5 * time.Second
 
-// unconfirmedReason says why a table is stale. Postfix's own clients avoid a host that has failed, even if it is back.
+// unconfirmedReason says why a table is stale. Postfix's own clients avoid a host that has failed, even if it is back. They also keep an
+// old password for as long as their process runs.
 const unconfirmedReason = "its original %s does not answer on this relay; see the mail log; " +
-	"once the server is back, Postfix needs a minute, or postfix reload"
+	"Postfix tries again each minute; if you have edited that file, run: postfix reload"
 
 // Originals implements proxy.Confirmer.
 func (k *Keeper) Originals() fallback.Originals {
