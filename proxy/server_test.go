@@ -373,7 +373,9 @@ func TestServer_Instances(t *testing.T) {
 			t.Fatal(err)
 		}
 		svc := &proxy.Service{Name: "proxymap", Instance: instance, Warn: func(string) { told <- instance }}
-		go h.server.Serve(t.Context(), ln, svc)
+		var serving sync.WaitGroup
+		serving.Go(func() { h.server.Serve(t.Context(), ln, svc) })
+		t.Cleanup(serving.Wait)
 		c := (&harness{t: t, path: path, svc: svc}).dial()
 		for range 3 {
 			c.send("request|open|table|raft:t|flags|0||")

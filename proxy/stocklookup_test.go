@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"strings"
+	"sync"
 	"testing"
 
 	"postraft/proxy"
@@ -33,9 +34,11 @@ func TestStock_LookupWithTableFlags(t *testing.T) {
 			conn.Write([]byte(strings.ReplaceAll(reply, "|", "\x00")))
 		}
 	}
+	var serving sync.WaitGroup
+	defer serving.Wait()
 	stock := &proxy.Stock{Dial: func(context.Context) (net.Conn, error) {
 		client, server := net.Pipe()
-		go serve(server)
+		serving.Go(func() { serve(server) })
 		return client, nil
 	}}
 	defer stock.Close()

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -258,6 +259,8 @@ func TestStaleTables_WatchedFiles(t *testing.T) {
 		first, second := s.agent(s.Followers()[0]), s.agent(s.Followers()[1])
 		first.SetWatchedFiles([]cluster.WatchedFile{{Table: "t", Path: "/first"}})
 		second.SetWatchedFiles([]cluster.WatchedFile{{Table: "t", Path: "/second"}})
+		var reporting sync.WaitGroup
+		t.Cleanup(reporting.Wait)
 		for _, test := range []struct {
 			first, second filestate.State
 			want          string
@@ -269,12 +272,14 @@ func TestStaleTables_WatchedFiles(t *testing.T) {
 			{first: filestate.Missing, second: filestate.Imported, want: noneStale},
 		} {
 			ctx, stop := context.WithCancel(t.Context())
-			go task.Every(ctx, time.Second, func() {
+			report := func() {
 				first.ReportFile("t", filestate.Report{State: test.first, ReadAt: first.BeginFilePoll(ctx, "t").Index})
 				second.ReportFile("t", filestate.Report{State: test.second, ReadAt: second.BeginFilePoll(ctx, "t").Index})
-			})
+			}
+			reporting.Go(func() { task.Every(ctx, time.Second, report) })
 			s.allStale(test.want)
 			stop()
+			reporting.Wait()
 		}
 		s.allStale("is overdue")
 	})

@@ -117,24 +117,28 @@ func TestNode_WatchRename(t *testing.T) {
 		}
 		n.Put("t", "b", "1")
 		c.Agree()
-		begun, seen := make(chan struct{}), make(chan string)
+		seen := make(chan string)
+		report := func(e tables.Event) error {
+			select {
+			case seen <- show(e):
+				return nil
+			case <-t.Context().Done():
+				return t.Context().Err()
+			}
+		}
+		var watching sync.WaitGroup
+		t.Cleanup(watching.Wait)
 		for _, n := range c.Nodes {
 			if got := follow(t, n, &from, 2); !slices.Equal(got, []string{"a >1 false", "b >1 false"}) {
 				t.Errorf("%s: changes of the renamed table: %q", n.Config.Name, got)
 			}
-			go on(n).Watch(t.Context(), "t", nil, func(e tables.Event) error {
-				select {
-				case seen <- show(e):
+			begun := make(chan struct{})
+			begin := sync.OnceFunc(func() { close(begun) })
+			watching.Go(func() {
+				on(n).Watch(t.Context(), "t", nil, report, func(uint64) error {
+					begin()
 					return nil
-				case <-t.Context().Done():
-					return t.Context().Err()
-				}
-			}, func(uint64) error {
-				select {
-				case begun <- struct{}{}:
-				default: // this is not the first call
-				}
-				return nil
+				})
 			})
 			<-begun
 		}

@@ -118,6 +118,7 @@ func (h *host) lend(ctx context.Context, hello *Hello, dial func() (net.Conn, er
 		defer close(ended)
 		agent.Serve(ctx, dial, warn)
 	}()
+	h.t.Cleanup(func() { <-ended })
 	return ended
 }
 

@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"errors"
 	"io"
 	"log/slog"
 	"net"
@@ -87,10 +88,11 @@ func serveWith(t testing.TB, n tables.Node, remote net.Listener, edit func(*serv
 	t.Helper()
 	config := serverConfig(t, n, edit)
 	s := listenValidated(t, config)
-	served := make(chan error, 2)
-	go func() { served <- s.Serve() }()
+	var localErr, remoteErr error
+	var serving sync.WaitGroup
+	serving.Go(func() { localErr = s.Serve() })
 	if remote != nil {
-		go func() { served <- s.ServeRemote(remote) }()
+		serving.Go(func() { remoteErr = s.ServeRemote(remote) })
 	}
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
@@ -98,7 +100,8 @@ func serveWith(t testing.TB, n tables.Node, remote net.Listener, edit func(*serv
 		if err := s.Shutdown(ctx); err != nil {
 			t.Errorf("shutdown: %v", err)
 		}
-		if err := <-served; err != nil {
+		serving.Wait()
+		if err := errors.Join(localErr, remoteErr); err != nil {
 			t.Errorf("serve: %v", err)
 		}
 	})

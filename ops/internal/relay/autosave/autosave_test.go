@@ -170,18 +170,16 @@ func TestAutoSnapshots_Names(t *testing.T) {
 // TestAutoSnapshots_EmptyCluster ensures that a new cluster leaves the last backup of its predecessor the newest, until it has entries.
 func TestAutoSnapshots_EmptyCluster(t *testing.T) {
 	testkit.InBubble(t, func(t *testing.T) {
-		dir := t.TempDir()
-		backup := filepath.Join(dir, "postraft-19990101T000000Z-7.snapshot")
+		node := &source{ready: true, version: 2, empty: true}
+		saver := newHourlySaver(t, node, 1)
+		backup := filepath.Join(saver.Dir, "postraft-19990101T000000Z-7.snapshot")
 		if err := os.WriteFile(backup, []byte("whole"), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		node := &source{ready: true, version: 2, empty: true}
-		logger := slog.New(slog.DiscardHandler)
-		saver := &autosave.Saver{Dir: dir, Every: time.Hour, Keep: 1, Source: node, Logger: logger, Warnings: &task.Warnings{Logger: logger}}
-		go saver.Run(t.Context())
+		start(t, saver)
 
-		time.Sleep(2 * time.Hour)
-		if files, _ := filepath.Glob(filepath.Join(dir, "*")); len(files) != 1 || files[0] != backup {
+		time.Sleep(2*time.Hour + 7*time.Second) // The test never acts at the time of a check.
+		if files, _ := filepath.Glob(filepath.Join(saver.Dir, "*")); len(files) != 1 || files[0] != backup {
 			t.Errorf("files of an empty cluster: %v, want only %s", files, backup)
 		}
 		if age := time.Since(saver.State().Current); age > time.Hour {

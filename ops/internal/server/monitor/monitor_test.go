@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"os"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -285,8 +286,10 @@ func TestServer_HostileClients(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	var sending sync.WaitGroup
+	defer sending.Wait()
 	defer conn.Close()
-	go io.WriteString(conn, "GET / HTTP/1.1\r\nHost: x\r\nX: "+strings.Repeat("x", 1<<20))
+	sending.Go(func() { io.WriteString(conn, "GET / HTTP/1.1\r\nHost: x\r\nX: "+strings.Repeat("x", 1<<20)) })
 	resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
 	if err != nil || resp.StatusCode != http.StatusRequestHeaderFieldsTooLarge {
 		t.Errorf("large header: %v %v", resp, err)

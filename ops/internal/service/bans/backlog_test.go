@@ -3,7 +3,6 @@ package bans_test
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -13,7 +12,6 @@ import (
 	"postraft/dict/testkit"
 	"postraft/ops/api"
 	"postraft/ops/internal/service/bans"
-	"postraft/ops/internal/support/task"
 )
 
 // TestQueue_Crash ensures that the changes that were finished before a crash are not made again, and that the queue says which of the
@@ -46,8 +44,7 @@ func TestQueue_Crash(t *testing.T) {
 			t.Fatal(err)
 		}
 		var got []string
-		restarted := bans.OpenQueue(path+".crashed", &task.Warnings{Logger: slog.New(slog.DiscardHandler)})
-		go restarted.Run(t.Context(), func(_ context.Context, change bans.Change) (api.BanReply, error) {
+		runQueue(t, path+".crashed", func(_ context.Context, change bans.Change) (api.BanReply, error) {
 			got = append(got, fmt.Sprintf("%s %v", change.Key, change.MayBeRepeated))
 			return api.BanReply{}, nil
 		})
