@@ -127,10 +127,10 @@ func (s *site) definition(node *clustertest.Node, file string) []sourcesync.Tabl
 	return []sourcesync.Table{{Table: "t", Source: from, Setting: setting, Every: interval}}
 }
 
-func (s *site) newAgent(node *clustertest.Node, file string) *agent {
+func (s *site) newAgent(node *clustertest.Node, sources []sourcesync.Table) *agent {
 	logger := slog.New(slog.DiscardHandler)
 	a := &agent{warnings: &task.Warnings{Logger: logger}}
-	a.Syncer = sourcesync.New(sourcesync.Config{Tables: s.definition(node, file), Logger: logger, Warnings: a.warnings})
+	a.Syncer = sourcesync.New(sourcesync.Config{Tables: sources, Logger: logger, Warnings: a.warnings})
 	a.service = service.New(service.Config{Node: node.Node, Sources: a.Syncer, Logger: logger})
 	return a
 }
@@ -150,7 +150,13 @@ func (s *site) run(node *clustertest.Node, a *agent, jobs ...func(context.Contex
 }
 
 func (s *site) start(node *clustertest.Node, file string, watched ...cluster.WatchedFile) {
-	a := s.newAgent(node, file)
+	s.startWith(node, s.definition(node, file), watched...)
+}
+
+// startWith starts an agent that has its sources from the beginning, as the real one does. If they were configured afterwards, the
+// leader could see a node without them, and forget that it was their reader.
+func (s *site) startWith(node *clustertest.Node, sources []sourcesync.Table, watched ...cluster.WatchedFile) {
+	a := s.newAgent(node, sources)
 	a.SetWatchedFiles(watched)
 	a.board = board.Open(node.Node, filepath.Join(s.dir, "board-"+node.Name()), slog.New(slog.DiscardHandler))
 	a.coordinator = a.Join(a.service, a.board)
@@ -159,7 +165,7 @@ func (s *site) start(node *clustertest.Node, file string, watched ...cluster.Wat
 
 // startEarlier starts an agent that behaves like an earlier release, in the role that its node has now.
 func (s *site) startEarlier(node *clustertest.Node, file string) {
-	a := s.newAgent(node, file)
+	a := s.newAgent(node, s.definition(node, file))
 	s.run(node, a, func(ctx context.Context) {
 		if node.Status().State == "leader" {
 			a.Lead(ctx, a.service)

@@ -2,6 +2,8 @@ package sourcesync_test
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -82,20 +84,19 @@ func (s *databaseSite) setInterval(name string, every time.Duration) {
 // startAll starts an agent with the defined tables on each node.
 func (s *databaseSite) startAll() {
 	for _, node := range s.Nodes {
-		s.start(node, "")
+		s.startWith(node, s.definedTables())
 	}
-	s.reload()
 }
 
 // reload gives all agents the tables as they are defined now.
 func (s *databaseSite) reload() {
-	var defined []sourcesync.Table
-	for _, table := range s.tables {
-		defined = append(defined, table)
-	}
 	for _, node := range s.Nodes {
-		s.agent(node).Configure(defined, "")
+		s.agent(node).Configure(s.definedTables(), "")
 	}
+}
+
+func (s *databaseSite) definedTables() []sourcesync.Table {
+	return slices.Collect(maps.Values(s.tables))
 }
 
 // nodeTables lets a fallback copy read the raft tables of a node.

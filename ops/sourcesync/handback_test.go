@@ -50,8 +50,7 @@ func (s *databaseSite) replaceReader() *clustertest.Node {
 
 func (s *databaseSite) restart(node *clustertest.Node) {
 	node.Start()
-	s.start(node, "")
-	s.reload()
+	s.startWith(node, s.definedTables())
 }
 
 // TestHandBack_Deletion ensures that a deletion takes effect whenever it falls into the return of the original reader, although that node has

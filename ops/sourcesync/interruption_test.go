@@ -44,10 +44,9 @@ func (s *site) staleUntilDelivered(nodes ...*clustertest.Node) {
 
 // startHourly starts an agent whose source is read so rarely that only a request can explain a sync.
 func (s *site) startHourly(node *clustertest.Node) {
-	s.start(node, "")
 	definition := s.definition(node, "a")
 	definition[0].Every = time.Hour
-	s.agent(node).Configure(definition, "")
+	s.startWith(node, definition)
 }
 
 // startWatcher starts an agent that watches the file "a". digest stands for the file in which the agent remembers its last import.
