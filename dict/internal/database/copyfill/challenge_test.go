@@ -2,6 +2,7 @@ package copyfill
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -82,6 +83,16 @@ func TestChallengeKeys(t *testing.T) {
 	}
 	if strings.Contains(keys, "c2vjcmv0") {
 		t.Errorf("a hash is among%s", keys)
+	}
+}
+
+// TestChallengeKeys_Length ensures that the limit for the length of a key counts characters, and not bytes.
+func TestChallengeKeys_Length(t *testing.T) {
+	longest := strings.Repeat("å", 100)
+	tooLong := strings.Repeat("a", 101)
+	keys := challengeKeys([]SampleTable{{Rows: [][]string{{longest}, {tooLong}}}})
+	if !slices.Contains(keys, longest) || slices.Contains(keys, tooLong) {
+		t.Errorf("got %q, want the key of 100 characters, and not that of 101", keys)
 	}
 }
 

@@ -19,6 +19,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"postraft/dict"
 	"postraft/dict/internal/database/copytable"
@@ -27,13 +28,16 @@ import (
 const (
 	maxChallengeKeys = 5000
 
+	// maxAddressLength is the number of characters in the longest text that is taken for an address.
+	maxAddressLength = 100
+
 	// mentionedShare is the number of keys from the mentioned tables for each key from the others.
 	mentionedShare = 3
 )
 
 var (
-	// addressText matches a text that may be an address or a part of one. It excludes the usual hashes of passwords.
-	addressText = regexp.MustCompile(`^[\pL\pN._+@-]{1,100}$`)
+	// addressCharacters does not limit the length, because package regexp would copy the Unicode tables for each repetition.
+	addressCharacters = regexp.MustCompile(`^[\pL\pN._+@-]+$`)
 
 	domainName = regexp.MustCompile(`^([\pL\pN-]+\.)+\pL+$`)
 	digits     = regexp.MustCompile(`^\d+$`)
@@ -75,7 +79,7 @@ func (m keyMaker) keysOf(tables []SampleTable) []string {
 	var keys []string
 	for row := range rowsInTurn(tables) {
 		for _, key := range m.keysOfRow(valuesOfRow(row)) {
-			if addressText.MatchString(key) && !m.isMade[key] {
+			if mayBeInAddress(key) && !m.isMade[key] {
 				m.isMade[key] = true
 				keys = append(keys, key)
 			}
@@ -114,12 +118,17 @@ func valuesOfRow(row []string) []string {
 		items := strings.FieldsFunc(string(dict.Fold([]byte(cell))), isSeparator)
 		isHash := strings.Contains(cell, "$") || strings.HasPrefix(cell, "{") && !strings.HasSuffix(cell, "}") // as in {SSHA}...
 		for _, item := range items[:min(len(items), maxItems)] {
-			if addressText.MatchString(item) && !isHash {
+			if mayBeInAddress(item) && !isHash {
 				values = append(values, item)
 			}
 		}
 	}
 	return values
+}
+
+// mayBeInAddress reports whether a text may be an address or a part of one. That excludes the usual hashes of passwords.
+func mayBeInAddress(text string) bool {
+	return utf8.RuneCountInString(text) <= maxAddressLength && addressCharacters.MatchString(text)
 }
 
 // keysOfRow returns each value as it is and as a part of an address. Other spellings and pairs of values follow.
