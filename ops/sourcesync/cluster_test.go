@@ -195,8 +195,8 @@ func (s *site) elect(node *clustertest.Node) {
 	})
 }
 
-// isReadBy waits until a node is the reader, and checks that for a while it is the only one that reads.
-func (s *site) isReadBy(reader *clustertest.Node) {
+// awaitSoleReader waits until a node is the reader, and checks that for a while it is the only one that reads.
+func (s *site) awaitSoleReader(reader *clustertest.Node) {
 	s.Helper()
 	s.Eventually(reader.Name()+" is the reader", func() error {
 		states, err := s.agent(reader).LeaderStates(s.Context(), reader.Node)
@@ -275,29 +275,29 @@ func TestSite_Failover(t *testing.T) {
 		for _, node := range s.Nodes {
 			s.start(node, "a")
 		}
-		s.isReadBy(third)
+		s.awaitSoleReader(third)
 		s.allReport("")
 		first.Want("t", "k", "a")
 
 		s.unblock(second)
 		s.elect(second)
-		s.isReadBy(third)
+		s.awaitSoleReader(third)
 
 		s.block(second)
 		s.block(third)
 		s.allReport("on " + third.Name() + ": " + s.dir + "/script: exit status 1: no access with (argument)")
 		s.unblock(first)
-		s.isReadBy(first)
+		s.awaitSoleReader(first)
 		s.allReport("")
 
 		s.unblock(third)
-		s.isReadBy(third)
+		s.awaitSoleReader(third)
 		s.kill(first)
-		s.isReadBy(third)
+		s.awaitSoleReader(third)
 		first.Start()
 		s.start(first, "a")
 		s.elect(first)
-		s.isReadBy(third)
+		s.awaitSoleReader(third)
 	})
 }
 
@@ -310,12 +310,12 @@ func TestSite_DifferentDefinitions(t *testing.T) {
 		s.start(plain, "")
 		s.start(owner, "a")
 		s.start(rival, "")
-		s.isReadBy(owner)
+		s.awaitSoleReader(owner)
 
 		s.agent(rival).Configure(s.definition(rival, "b"), "")
 		s.allReport("defined differently on " + rival.Name())
 		s.elect(rival)
-		s.isReadBy(owner)
+		s.awaitSoleReader(owner)
 		if result, err := s.sync(rival, tables.ImportOptions{NewVersion: true}); err != nil || result.Unchanged != 1 {
 			t.Errorf("a sync on the rival: %+v, %v", result, err)
 		}
@@ -342,7 +342,7 @@ func TestSite_DifferentDefinitions(t *testing.T) {
 		if err := plain.Remove(t.Context(), owner.Name()); err != nil {
 			t.Fatal(err)
 		}
-		s.isReadBy(rival)
+		s.awaitSoleReader(rival)
 		s.allReport("")
 		rival.Want("t", "k", "b")
 	})
@@ -361,7 +361,7 @@ func TestSite_SyncAnywhere(t *testing.T) {
 		s.start(s.Leader(), "")
 		s.start(plain, "")
 		s.start(owner, "a")
-		s.isReadBy(owner)
+		s.awaitSoleReader(owner)
 
 		index, changedCh := plain.Status().LastLogIndex, s.agent(plain).board.Changed()
 		time.Sleep(3 * interval)
@@ -411,20 +411,20 @@ func TestSite_EarlierLeader(t *testing.T) {
 		s.startEarlier(earlier, "a")
 		s.start(first, "")
 		s.start(second, "a")
-		s.isReadBy(earlier)
+		s.awaitSoleReader(earlier)
 		s.isOwnedOn(first)
 
 		s.agent(earlier).stop()
 		s.block(earlier)
 		s.startEarlier(earlier, "a")
-		s.isReadBy(second)
+		s.awaitSoleReader(second)
 
 		s.agent(earlier).stop()
 		s.startEarlier(earlier, "")
 		s.agent(first).Configure(s.definition(first, "a"), "")
-		s.isReadBy(second)
+		s.awaitSoleReader(second)
 		s.block(second)
-		s.isReadBy(first)
+		s.awaitSoleReader(first)
 	})
 }
 
@@ -445,7 +445,7 @@ func TestSite_EarlierFollower(t *testing.T) {
 		})
 
 		s.agent(owner).Configure(s.definition(owner, "a"), "")
-		s.isReadBy(owner)
+		s.awaitSoleReader(owner)
 		s.allReport("")
 		var states []api.SourceState
 		answer, err := earlier.AskLeader(t.Context(), []byte("[]"))

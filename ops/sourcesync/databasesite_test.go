@@ -156,6 +156,11 @@ func (s *databaseSite) within(limit time.Duration, name, key, want string) {
 	testkit.Within(s.T, limit, "the answer arrives", func() error { return s.check(name, key, want) })
 }
 
+func (s *databaseSite) awaitNoneStale() {
+	s.Helper()
+	s.awaitStale()
+}
+
 // awaitStale waits until exactly the named tables are stale on the leader. The names must be sorted.
 func (s *databaseSite) awaitStale(names ...string) {
 	s.Helper()

@@ -16,7 +16,7 @@ func TestCopy_RemovalGuard(t *testing.T) {
 	simulateDatabase(t, 1, func(s *databaseSite) {
 		s.define("copy", "db1", aliasQuery)
 		s.startAll()
-		s.awaitStale()
+		s.awaitNoneStale()
 
 		s.server.Delete("alias", "alias39")
 		s.within(3*time.Second, "copy", "alias39@example.com", notFound)
@@ -28,7 +28,7 @@ func TestCopy_RemovalGuard(t *testing.T) {
 
 		s.syncNow("copy", tables.ImportOptions{Force: true})
 		s.want("copy", "alias1@example.com", notFound)
-		s.awaitStale()
+		s.awaitNoneStale()
 	})
 }
 
@@ -40,7 +40,7 @@ func TestCopy_LossInAnotherTable(t *testing.T) {
 			s.define("boxes", "db1", file)
 			s.define("copy", "db1", aliasQuery)
 			s.startAll()
-			s.awaitStale()
+			s.awaitNoneStale()
 
 			// The second loss comes later, when the refused table is no longer read together with the copy.
 			s.server.Delete("mailbox", "box")
@@ -79,7 +79,7 @@ func TestCopy_HeldCopyWithdrawsChangedKeys(t *testing.T) {
 				s.define("boxes", "db1", file)
 				s.define("copy", "db1", aliasQuery)
 				s.startAll()
-				s.awaitStale()
+				s.awaitNoneStale()
 				hold(s)
 				s.awaitStale("copy")
 				time.Sleep(time.Minute)
@@ -105,7 +105,7 @@ func TestCopy_LaggingReplica(t *testing.T) {
 		s.define("source", "db1 db2", aliasDump)
 		s.server.Put("alias", "recent@example.com ann@example.com")
 		s.startAll()
-		s.awaitStale()
+		s.awaitNoneStale()
 
 		s.server.Stop()
 		s.replica.Put("alias", "alias1@example.com moved@example.net")
@@ -118,7 +118,7 @@ func TestCopy_LaggingReplica(t *testing.T) {
 
 		s.server.Delete("alias", "recent")
 		s.server.Start()
-		s.awaitStale()
+		s.awaitNoneStale()
 		for name := range s.tables {
 			s.want(name, "recent@example.com", notFound)
 			s.want(name, "alias1@example.com", "box1@example.com")
@@ -131,7 +131,7 @@ func TestCopy_EditedCopyIsRefreshed(t *testing.T) {
 	simulateDatabase(t, 1, func(s *databaseSite) {
 		s.define("copy", "db1", aliasQuery)
 		s.startAll()
-		s.awaitStale()
+		s.awaitNoneStale()
 		time.Sleep(time.Second / 2) // The next sync is then not imminent.
 
 		if err := s.agent(s.Leader()).coordinator.WithholdAnswers(s.Context(), "copy", []string{"alias1@example.com"}); err != nil {
@@ -147,7 +147,7 @@ func TestCopy_ReportSurvivesOutage(t *testing.T) {
 	simulateDatabase(t, 1, func(s *databaseSite) {
 		s.define("copy", "db1", aliasQuery)
 		s.startAll()
-		s.awaitStale()
+		s.awaitNoneStale()
 		s.server.Stop()
 		if _, err := s.agent(s.Leader()).coordinator.ReportToReader(s.Context(), "copy", []string{"alias1@example.com"}); err != nil {
 			s.Fatal(err)
@@ -155,7 +155,7 @@ func TestCopy_ReportSurvivesOutage(t *testing.T) {
 		s.awaitStale("copy")
 		s.server.TakeUsage()
 		s.server.Start()
-		s.awaitStale()
+		s.awaitNoneStale()
 		if s.server.TakeUsage().Count("'alias1@example.com'") == 0 {
 			s.Error("the key has not been looked up")
 		}
@@ -168,7 +168,7 @@ func TestCopy_ReportIsUrgent(t *testing.T) {
 		s.define("copy", "db1", aliasQuery)
 		s.setInterval("copy", time.Hour)
 		s.startAll()
-		s.awaitStale()
+		s.awaitNoneStale()
 		time.Sleep(time.Minute)
 		s.server.TakeUsage()
 		if _, err := s.agent(s.Leader()).coordinator.ReportToReader(s.Context(), "copy", []string{"hidden@example.com"}); err != nil {
@@ -186,7 +186,7 @@ func TestCopy_NewQuery(t *testing.T) {
 	simulateDatabase(t, 1, func(s *databaseSite) {
 		s.define("copy", "db1", aliasQuery)
 		s.startAll()
-		s.awaitStale()
+		s.awaitNoneStale()
 
 		previous := s.tables["copy"]
 		s.server.Delay(" WHERE ", 200*time.Millisecond)
@@ -214,7 +214,7 @@ func TestCopy_LaggingCopyWithdrawsItsOwnChanges(t *testing.T) {
 		s.define("copy", "db1 db2", aliasQuery)
 		s.server.Put("alias", "recent@example.com ann@example.com")
 		s.startAll()
-		s.awaitStale()
+		s.awaitNoneStale()
 		s.server.Stop()
 		s.awaitStale("copy")
 
@@ -234,7 +234,7 @@ func TestCopy_SmallLoss(t *testing.T) {
 		s.define("domains", "db1", "query = SELECT active FROM domain WHERE name = '%s'")
 		s.define("copy", "db1", aliasQuery)
 		s.startAll()
-		s.awaitStale()
+		s.awaitNoneStale()
 
 		s.server.Delete("domain", "")
 		s.awaitStale("domains")
@@ -250,7 +250,7 @@ func TestCopy_AdditionsDuringLoss(t *testing.T) {
 		s.define("boxes", "db1", mailboxDump)
 		s.define("copy", "db1", aliasQuery)
 		s.startAll()
-		s.awaitStale()
+		s.awaitNoneStale()
 		s.server.Delete("mailbox", "box")
 		s.awaitStale("boxes")
 		s.server.Put("alias", "new@example.com ann@example.com")
@@ -259,7 +259,7 @@ func TestCopy_AdditionsDuringLoss(t *testing.T) {
 		for i := range 40 {
 			s.server.Put("mailbox", fmt.Sprintf("box%d@example.com example.com box%[1]d/", i))
 		}
-		s.awaitStale()
+		s.awaitNoneStale()
 		s.server.Delete("alias", "new@")
 		s.within(3*time.Second, "copy", "new@example.com", notFound)
 	})
@@ -271,7 +271,7 @@ func TestCopy_DryRun(t *testing.T) {
 		s.define("copy", "db1", aliasQuery)
 		s.setInterval("copy", time.Minute)
 		s.startAll()
-		s.awaitStale()
+		s.awaitNoneStale()
 		s.server.Put("alias", "alias1@example.com moved@example.net")
 		s.syncNow("copy", tables.ImportOptions{DryRun: true})
 		s.want("copy", "alias1@example.com", "box1@example.com")
@@ -286,7 +286,7 @@ func TestCopy_LongerInterval(t *testing.T) {
 		s.define("copy", "db1", aliasQuery)
 		s.setInterval("copy", time.Hour)
 		s.startAll()
-		s.awaitStale()
+		s.awaitNoneStale()
 		s.want("copy", "eve@example.com", notFound)
 		s.server.Put("mailbox", "eve@example.com example.com eve/")
 		s.server.Put("alias", "eve@example.com ann@example.com")
@@ -303,7 +303,7 @@ func TestCommit_LossBesideCopy(t *testing.T) {
 		s.define("boxes", "db1", mailboxDump)
 		s.define("copy", "db1", aliasQuery)
 		s.startAll()
-		s.awaitStale()
+		s.awaitNoneStale()
 		time.Sleep(time.Second / 2) // The next sync then sees both changes.
 
 		s.server.Delete("mailbox", "box")
@@ -321,7 +321,7 @@ func TestCommit_OlderBatch(t *testing.T) {
 			s.define("first", "db1", aliasQuery)
 			s.define("second", "db1", "expansion_limit = 9\n"+aliasQuery)
 			s.startAll()
-			s.awaitStale()
+			s.awaitNoneStale()
 			time.Sleep(time.Second / 2)
 
 			// The batch that finds the new alias is still looking it up when another one changes.
@@ -355,7 +355,7 @@ func TestCopy_ExpectedLoss(t *testing.T) {
 		s.define("boxes", "db1", "query = SELECT maildir FROM mailbox, domain WHERE address = '%s' AND name = mailbox.domain AND active = 1")
 		s.define("copy", "db1", aliasQuery)
 		s.startAll()
-		s.awaitStale()
+		s.awaitNoneStale()
 
 		s.server.Delay("address = 'box", 200*time.Millisecond)
 		s.server.Put("domain", "example.com 0")

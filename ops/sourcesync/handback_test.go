@@ -9,6 +9,28 @@ import (
 	"postraft/dict/testkit"
 )
 
+// One node, the reader, imports a table from its source. A node that wants to take over first makes trials, which read the source without
+// importing it. These tests check which entries that node may remove afterwards. All sleeps advance a simulated clock.
+
+// The tests of lagging nodes fill the table "t" from a file. A node's own replica of that file can lack the latest entry.
+const (
+	sourceFile  = "aliases"
+	currentRows = "old ann\nrecent bob\n"
+	laggingRows = "old ann\n"
+)
+
+// giveLaggingReplica makes a node read laggingRows, whatever the source file has.
+func (s *site) giveLaggingReplica(node *clustertest.Node) {
+	s.write(sourceFile+"-"+node.Name(), laggingRows)
+}
+
+// wantRecentEntryHeld checks that a reader with a lagging replica warns of the entry that it lacks, and does not remove it.
+func (s *site) wantRecentEntryHeld(reader *clustertest.Node) {
+	s.Helper()
+	s.allReport("1 of the table's entries are missing")
+	reader.Want("t", "recent", "bob")
+}
+
 // awaitReader waits until a wanted node has read all tables, and returns that node.
 func (s *databaseSite) awaitReader(isWanted func(name string) bool) *clustertest.Node {
 	s.Helper()
@@ -34,13 +56,9 @@ func (s *databaseSite) awaitReader(isWanted func(name string) bool) *clustertest
 	return reader
 }
 
-// replaceReader starts a site with a source and a copy, and stops its reader until another node has taken over. It returns the stopped node.
+// replaceReader stops the reader, and waits until another node has taken over. It returns the stopped node.
 func (s *databaseSite) replaceReader() *clustertest.Node {
 	s.Helper()
-	s.define("copy", "db1", aliasQuery)
-	s.define("source", "db1", aliasDump)
-	s.startAll()
-	s.awaitStale()
 	original := s.awaitReader(func(string) bool { return true })
 	time.Sleep(5 * time.Second) // Only a reader whose first sync the leader has recorded gets its sources back.
 	s.kill(original)
@@ -59,6 +77,11 @@ func TestHandBack_Deletion(t *testing.T) {
 	for delay := time.Duration(0); delay <= 1500*time.Millisecond; delay += 150 * time.Millisecond {
 		t.Run(delay.String(), func(t *testing.T) {
 			simulateDatabase(t, 3, func(s *databaseSite) {
+				s.define("copy", "db1", aliasQuery)
+				s.define("source", "db1", aliasDump)
+				s.startAll()
+				s.awaitNoneStale()
+
 				original := s.replaceReader()
 				s.server.Put("alias", "holiday@example.com ann@example.com")
 				for name := range s.tables {
@@ -72,7 +95,7 @@ func TestHandBack_Deletion(t *testing.T) {
 					s.within(time.Minute, name, "holiday@example.com", notFound)
 				}
 				s.awaitReader(func(name string) bool { return name == original.Name() })
-				s.awaitStale()
+				s.awaitNoneStale()
 			})
 		})
 	}
@@ -83,19 +106,22 @@ func TestHandBack_LaggingReader(t *testing.T) {
 	testkit.Simulate(t, func(t *testing.T) {
 		s := newSite(t, 3)
 		original, standby := s.Followers()[0], s.Followers()[1]
-		s.start(s.Leader(), "")
-		s.start(original, "a")
-		s.isReadBy(original)
-		s.start(standby, "a")
+		s.write(sourceFile, laggingRows)
+		s.startWith(s.Leader(), nil)
+		s.start(original, sourceFile)
+		s.awaitSoleReader(original)
+		s.start(standby, sourceFile)
+
+		// The standby takes over, and imports a new entry.
 		s.block(original)
-		s.isReadBy(standby)
-		s.write("a", "k a\nrecent a\n")
+		s.awaitSoleReader(standby)
+		s.write(sourceFile, currentRows)
 		time.Sleep(2 * interval)
 
-		s.write("a-"+original.Name(), "k a\n")
+		// The original reader returns without that entry.
+		s.giveLaggingReplica(original)
 		s.unblock(original)
-		s.allReport("1 of the table's entries are missing")
-		original.Want("t", "recent", "a")
+		s.wantRecentEntryHeld(original)
 	})
 }
 
@@ -106,32 +132,36 @@ func TestHandBack_TrialBeforeFirstSync(t *testing.T) {
 		s := newSite(t, 3)
 		leader, reader, standby := s.Leader(), s.Followers()[0], s.Followers()[1]
 		leader.Create("t")
-		leader.Put("t", "k", "a")
-		leader.Put("t", "recent", "a")
-		s.write("a", "k a\nrecent a\n")
-		s.write("a-"+standby.Name(), "k a\n")
+		leader.Put("t", "old", "ann")
+		leader.Put("t", "recent", "bob")
+		s.write(sourceFile, currentRows)
+		s.giveLaggingReplica(standby)
+
+		// At first, no node can read the source.
 		for _, node := range s.Nodes {
 			s.block(node)
-			s.start(node, "a")
+			s.start(node, sourceFile)
 		}
 		s.allReport("no access")
 		time.Sleep(2 * interval) // The standbys begin their trials once the failure has lasted.
 
-		// Only the leader's agent can end the trials, by choosing another reader.
+		// The standby makes a trial. The leader's agent is stopped, because it would make that node the reader.
 		s.agent(leader).stop()
 		s.unblock(standby)
 		if trials := s.countReads(4 * interval); trials[standby.Name()] == 0 {
 			t.Fatal("the standby has made no trial")
 		}
+
+		// Another node makes the first sync.
 		s.block(standby)
 		s.unblock(reader)
 		time.Sleep(2*interval + time.Second) // The standby withdraws its offer after its next trial.
-		s.start(leader, "a")
-		s.isReadBy(reader)
+		s.start(leader, sourceFile)
+		s.awaitSoleReader(reader)
 
+		// The standby takes over while its trial is still recent.
 		s.block(reader)
 		s.unblock(standby)
-		s.allReport("1 of the table's entries are missing")
-		standby.Want("t", "recent", "a")
+		s.wantRecentEntryHeld(standby)
 	})
 }

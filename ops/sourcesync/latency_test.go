@@ -15,7 +15,7 @@ func TestSite_ChangeArrives(t *testing.T) {
 		s.start(s.Nodes[0], "a")
 		s.start(s.Nodes[1], "")
 		s.start(s.Nodes[2], "")
-		s.isReadBy(s.Nodes[0])
+		s.awaitSoleReader(s.Nodes[0])
 		for _, leader := range s.Nodes {
 			s.elect(leader)
 			s.write("a", "k "+leader.Name()+"\n")

@@ -27,7 +27,7 @@ func TestSchedule_SecondOutage(t *testing.T) {
 		s.define("aliases", "db1", aliasDump)
 		s.startAll()
 		for _, quiet := range []time.Duration{time.Second, 5 * time.Minute} {
-			s.awaitStale()
+			s.awaitNoneStale()
 			time.Sleep(quiet)
 			s.server.Stop()
 			time.Sleep(5 * time.Second)
@@ -44,7 +44,7 @@ func TestSchedule_FollowsReadTime(t *testing.T) {
 	simulateDatabase(t, 1, func(s *databaseSite) {
 		s.define("aliases", "db1", aliasDump)
 		s.startAll()
-		s.awaitStale()
+		s.awaitNoneStale()
 		if reads := s.countQueries("alias", 20*time.Second); reads != 10 {
 			s.Errorf("a quick source was read %d times in 20 s", reads)
 		}
@@ -94,7 +94,7 @@ func TestSchedule_WithdrawnAnswers(t *testing.T) {
 		s.define("copy", "db1", aliasQuery)
 		s.setInterval("copy", 5*time.Minute)
 		s.startAll()
-		s.awaitStale()
+		s.awaitNoneStale()
 		s.server.Delay(" WHERE ", 200*time.Millisecond)
 		for i := range 15 {
 			s.server.Put("alias", fmt.Sprintf("alias%d@example.com moved@example.net", i))
@@ -115,7 +115,7 @@ func TestSchedule_NewDefinition(t *testing.T) {
 		}
 		defineHourly("aliases", aliasDump)
 		s.startAll()
-		s.awaitStale()
+		s.awaitNoneStale()
 		time.Sleep(5 * time.Second)
 
 		defineHourly("aliases", "result_format = %u\n"+aliasDump)
@@ -141,7 +141,7 @@ func TestSchedule_LargeTable(t *testing.T) {
 		s.define("copy", "db1", aliasQuery)
 		s.define("boxes", "db1", mailboxDump)
 		s.startAll()
-		s.awaitStale()
+		s.awaitNoneStale()
 		time.Sleep(40 * time.Second)
 		if listings := s.countQueries(listing, time.Minute); listings < 1 || listings > 3 {
 			s.Errorf("the large table was listed %d times in a minute", listings)
@@ -167,7 +167,7 @@ func TestSchedule_UrgentWithinLimit(t *testing.T) {
 	simulateDatabase(t, 1, func(s *databaseSite) {
 		s.define("copy", "db1", aliasQuery)
 		s.startAll()
-		s.awaitStale()
+		s.awaitNoneStale()
 
 		// The reader may send one statement every 20 seconds.
 		s.server.LimitStatements(720)

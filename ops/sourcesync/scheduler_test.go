@@ -19,7 +19,7 @@ func TestScheduler_OneChange(t *testing.T) {
 		s.define("boxes", "db1", mailboxDump)
 		s.define("copy", "db1", aliasQuery)
 		s.startAll()
-		s.awaitStale()
+		s.awaitNoneStale()
 		// Nodes that start together may each read some tables, until they have seen each other's records. The half second keeps a sync
 		// from coming between the two changes.
 		time.Sleep(30*time.Second + time.Second/2)
@@ -55,7 +55,7 @@ func TestScheduler_OwnInterval(t *testing.T) {
 					s.define("small", "db1", aliasDump)
 				}
 				s.startAll()
-				s.awaitStale()
+				s.awaitNoneStale()
 				s.server.TakeUsage()
 
 				s.server.Put("mailbox", "eve@example.com example.com eve/")
@@ -114,7 +114,7 @@ func TestScheduler_SlowTableOnRequest(t *testing.T) {
 		s.define("slow", "db1", mailboxDump)
 		s.setInterval("slow", time.Hour)
 		s.startAll()
-		s.awaitStale()
+		s.awaitNoneStale()
 		s.server.Delay("mailbox", 3*time.Minute) // source_interval allows that much.
 		s.server.Put("mailbox", "eve@example.com example.com eve/")
 		s.syncNow("slow", tables.ImportOptions{})
@@ -128,7 +128,7 @@ func TestScheduler_EndlessQuery(t *testing.T) {
 		s.define("endless", "db1", mailboxDump)
 		s.define("small", "db1", aliasDump)
 		s.startAll()
-		s.awaitStale()
+		s.awaitNoneStale()
 
 		s.server.Delay("mailbox", 1000*time.Hour)
 		time.Sleep(15 * time.Second)
@@ -207,7 +207,7 @@ func TestScheduler_RefusedLogin(t *testing.T) {
 		s.define("aliases", "db1", aliasDump)
 		s.define("copy", "db1", mailboxQuery)
 		s.startAll()
-		s.awaitStale()
+		s.awaitNoneStale()
 
 		s.server.SetPassword("another")
 		s.server.Stop()
@@ -228,7 +228,7 @@ func TestScheduler_HourlyLimit(t *testing.T) {
 		s.server.LimitStatements(720)
 		s.define("aliases", "db1", aliasDump)
 		s.startAll()
-		s.awaitStale()
+		s.awaitNoneStale()
 		s.server.TakeUsage()
 		time.Sleep(10 * time.Minute)
 

@@ -151,7 +151,7 @@ func TestStaleTables_LaggingReplica(t *testing.T) {
 
 		reader.Start()
 		s.start(reader, "a")
-		s.isReadBy(reader)
+		s.awaitSoleReader(reader)
 		s.allStale(noneStale)
 
 		s.block(reader)
@@ -167,11 +167,11 @@ func TestStaleTables_LaggingReplica(t *testing.T) {
 func (s *site) startAll(file string) *clustertest.Node {
 	reader := s.Leader()
 	s.start(reader, file)
-	s.isReadBy(reader)
+	s.awaitSoleReader(reader)
 	for _, node := range s.Followers() {
 		s.start(node, file)
 	}
-	s.isReadBy(reader)
+	s.awaitSoleReader(reader)
 	return reader
 }
 
@@ -184,7 +184,7 @@ func TestStaleTables_VanishedSource(t *testing.T) {
 		s.start(leader, "")
 		s.start(owner, "a")
 		s.start(other, "")
-		s.isReadBy(owner)
+		s.awaitSoleReader(owner)
 		if err := s.agent(other).Forget("t"); !api.HasKind(err, api.Refused) {
 			t.Errorf("forgetting a source that is defined: %v", err)
 		}
@@ -202,7 +202,7 @@ func TestStaleTables_VanishedSource(t *testing.T) {
 		other.Want("t", "k", "a")
 
 		s.agent(owner).Configure(s.definition(owner, "a"), "")
-		s.isReadBy(owner)
+		s.awaitSoleReader(owner)
 		s.kill(owner)
 		time.Sleep(staleWithin)
 		if err := leader.Remove(t.Context(), owner.Name()); err != nil {
@@ -222,7 +222,7 @@ func TestStaleTables_RemovedWatcher(t *testing.T) {
 		s.start(leader, "")
 		s.start(owner, "a")
 		s.start(other, "")
-		s.isReadBy(owner)
+		s.awaitSoleReader(owner)
 		s.agent(owner).Configure(nil, "")
 		files := []cluster.WatchedFile{{Table: "t", Path: "/file"}}
 

@@ -41,7 +41,8 @@ func ListenUnixInPlace(path string, mode os.FileMode, gid int) (net.Listener, er
 		return nil, errors.New("the file exists and is not a socket; remove it, or choose another path")
 	}
 
-	// The listener knows only this name, so it cannot remove the final one.
+	// Close removes the name under which a listener was created, so the socket survives under its final name. The longest possible path
+	// loses its last character to make room for the suffix.
 	temporary := path[:min(len(path), MaxSocketPath-1)] + "~"
 	listener, err := ListenUnix(temporary, mode)
 	if err != nil {
