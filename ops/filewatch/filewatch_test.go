@@ -72,15 +72,24 @@ func (i *importer) fail(err error) {
 
 // TestFileWatch ensures that a file is imported once it has been quiet, again when it was replaced, not while it is bad, and
 // again after a failure that passes; and that a file is left alone that says what it did before.
+//
+// The test needs the simulated clock. On the real one, the poll that notices a change can be late, which shortens the time until the import.
 func TestFileWatch(t *testing.T) {
+	testkit.InBubble(t, testFileWatch)
+}
+
+func testFileWatch(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "source")
 	to, log := &importer{}, &opstest.Log{}
 	logger := slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	w := &Watcher{Table: "t", Path: path, To: to, Logger: logger, Warnings: &task.Warnings{Logger: logger}, Poll: 5 * time.Millisecond}
 	ctx, cancel := context.WithCancel(context.Background())
-	done := make(chan struct{})
-	go func() { defer close(done); w.Run(ctx) }()
-	defer func() { cancel(); <-done }()
+	var running sync.WaitGroup
+	defer running.Wait()
+	defer cancel()
+	running.Go(func() { w.Run(ctx) })
+	time.Sleep(time.Microsecond) // The test never acts at the time of a poll.
+
 	until := func(what string, check func() bool) {
 		t.Helper()
 		for end := time.Now().Add(10 * time.Second); !check(); time.Sleep(time.Millisecond) {
