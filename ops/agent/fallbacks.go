@@ -9,6 +9,7 @@ import (
 	"postraft/dict/stale"
 	"postraft/fsm"
 	"postraft/ops/api"
+	"postraft/ops/internal/relay/adopted"
 	"postraft/ops/internal/relay/dependency"
 	"postraft/ops/internal/relay/fallbacks"
 	"postraft/ops/internal/relay/mta"
@@ -93,7 +94,7 @@ func (a *agent) instancesInUse(ctx context.Context) []*mta.Instance {
 func (a *agent) dependenciesOf(instance *mta.Instance, fallbacks []api.FallbackState) ([]api.Dependency, rehearsal.Subject) {
 	dependencies, databases := dependency.Of(dependency.Instance{
 		Setup:        instance.Setup,
-		HasStandby:   dependency.HasStandby(instance.Snapshot.Master),
+		HasStandby:   adopted.HasStandby(instance.Snapshot.Master, a.settings.Node.DataDir),
 		Fallbacks:    fallbacks,
 		Sources:      a.sourcesByTable(),
 		MaxStaleness: a.maxStalenessOf,

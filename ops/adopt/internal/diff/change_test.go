@@ -62,6 +62,20 @@ func TestChange_AddFrontEnd(t *testing.T) {
 	})
 }
 
+// TestChange_MovedDataDir ensures that a front end with an outdated data directory gets the agent's, and keeps its other options.
+func TestChange_MovedDataDir(t *testing.T) {
+	const defaultRunDir = ""
+	observed := adopttest.Settings(t,
+		"service proxymap unix - - n - 1 postraft_proxymap -n proxymap --data-dir { /old data } --standby --passthrough stock",
+		"service proxywrite unix - - n - 1 postraft_proxymap -n proxywrite --data-dir /new --standby")
+	wanted := &plan.FrontEnd{HasStandby: true, DataDir: "/new", ConfirmedDataDir: "/new"}
+	change := &Change{Record: &adopted.Record{}}
+	adopttest.Must(t, change.addFrontEnd(observed, wanted, defaultRunDir))
+	wantCommands(t, change.Connect, []string{
+		"postconf -Me 'proxymap/unix=proxymap unix - - n - 1 postraft_proxymap -n proxymap --passthrough stock --standby --data-dir /new'",
+	})
+}
+
 // TestChange_FrontEndTrial ensures that a new front end is first tested without --standby. With that option, it would answer from disk
 // and pass the test although it cannot reach the agent.
 func TestChange_FrontEndTrial(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/api"
+	"postraft/ops/internal/relay/adopted"
 	"postraft/proxy/master"
 )
 
@@ -57,6 +58,14 @@ func trimming(arguments ...string) func([]string) []string {
 	}
 }
 
+// replacingStandby returns a function that replaces the options --standby and --data-dir in the command of a service.
+func replacingStandby(arguments []string) func([]string) []string {
+	return func(command []string) []string {
+		_, rest := adopted.CutStandbyOptions(command)
+		return slices.Concat(rest, arguments)
+	}
+}
+
 // addFrontEnd adds the edits that make both proxymap services run the front end. An empty runDir means the agent's default.
 func (c *Change) addFrontEnd(observed *observe.Settings, wanted *plan.FrontEnd, runDir string) error {
 	if runDir != "" && !observe.IsPlain(runDir) {
@@ -67,8 +76,9 @@ func (c *Change) addFrontEnd(observed *observe.Settings, wanted *plan.FrontEnd, 
 	for _, name := range observed.ProxymapServices() {
 		service, _ := observed.Service(unixService(name))
 		if service.IsFrontEnd() {
-			if wanted.HasStandby && !slices.Contains(service.Fields, "--standby") {
-				c.Connect = append(c.Connect, deriveService(name, service, appending(standby...)))
+			present, _ := adopted.CutStandbyOptions(service.Fields)
+			if wanted.HasStandby && !present.WorkWith(wanted.ConfirmedDataDir) {
+				c.Connect = append(c.Connect, deriveService(name, service, replacingStandby(standby)))
 			}
 			continue
 		}

@@ -20,7 +20,7 @@ import (
 // The paths of the packaged agent. Its systemd unit lets it write to the directory for mirrors.
 const (
 	packagedConfigFile = "/etc/postraft/postraft.cf"
-	PackagedDataDir    = "/var/lib/postraft"
+	PackagedDataDir    = adopted.DefaultDataDir
 	packagedMirrorDir  = "/var/lib/postraft-mirrors"
 )
 
@@ -101,6 +101,14 @@ func (a Agent) HasTable(name string) bool {
 // OtherWatchers returns the other nodes that watch a file for a raft table.
 func (a Agent) OtherWatchers(table string) []string {
 	return slices.DeleteFunc(slices.Clone(a.Watchers[table]), func(node string) bool { return node == a.Status.Name })
+}
+
+// ConfirmedDataDir returns the data directory that the running agent has named, or "" if it is down.
+func (a Agent) ConfirmedDataDir() string {
+	if a.Err != nil {
+		return ""
+	}
+	return a.DataDir
 }
 
 // lastKnownPaths returns the paths of an agent that cannot be asked.

@@ -48,6 +48,7 @@ func (p *Plan) Live(aliases []api.Alias) adopted.Live {
 		Master:  cfedit.ParseMaster(p.Observed.Settings.MasterCF),
 		Mirrors: map[string]string{},
 		Aliases: map[string]string{},
+		DataDir: p.Observed.Agent.ConfirmedDataDir(),
 	}
 	for _, m := range p.Options.Mirrors {
 		live.Mirrors[m.Target] = m.Table

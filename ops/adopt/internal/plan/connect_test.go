@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"errors"
 	"testing"
 
 	"postraft/ops/adopt/internal/adopttest"
@@ -37,14 +38,20 @@ func TestPlan_CheckTablesExist(t *testing.T) {
 func TestPlan_WantedFrontEnd(t *testing.T) {
 	for name, test := range map[string]struct {
 		agent adopted.AgentPaths
+		err   error
 		want  FrontEnd
 	}{
 		"the default data directory is not named": {
 			agent: adopted.AgentPaths{AdoptFile: "/postraft-adopt.cf", DataDir: observe.PackagedDataDir},
-			want:  FrontEnd{HasStandby: true},
+			want:  FrontEnd{HasStandby: true, ConfirmedDataDir: observe.PackagedDataDir},
 		},
 		"another data directory is named": {
 			agent: adopted.AgentPaths{AdoptFile: "/postraft-adopt.cf", DataDir: "/data"},
+			want:  FrontEnd{HasStandby: true, DataDir: "/data", ConfirmedDataDir: "/data"},
+		},
+		"an agent that is down confirms nothing": {
+			agent: adopted.AgentPaths{AdoptFile: "/postraft-adopt.cf", DataDir: "/data"},
+			err:   errors.New("connection refused"),
 			want:  FrontEnd{HasStandby: true, DataDir: "/data"},
 		},
 		"version 1.2 has neither an AdoptFile nor a standby": {
@@ -53,7 +60,7 @@ func TestPlan_WantedFrontEnd(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			p := &Plan{Observed: &observe.Host{Agent: observe.Agent{AgentPaths: test.agent}}}
+			p := &Plan{Observed: &observe.Host{Agent: observe.Agent{AgentPaths: test.agent, Err: test.err}}}
 			adopttest.WantEqual(t, "the front end", *p.wantedFrontEnd(), test.want)
 		})
 	}

@@ -46,6 +46,9 @@ func (w *Wanted) addAdvice(notes ...string) {
 type FrontEnd struct {
 	HasStandby bool   // it answers from the agent's last copy of the tables while the agent is down
 	DataDir    string // has that copy; empty means the directory of the packaged agent
+
+	// ConfirmedDataDir is empty while the agent is down. DataDir may then be outdated, so an existing standby keeps its directory.
+	ConfirmedDataDir string
 }
 
 // A builder collects the Wanted of a migration to raft tables. Its steps add to wanted and to renames, and do not read each other's
@@ -100,14 +103,14 @@ func (p *Plan) Wanted(tables []*Table) *Wanted {
 func (p *Plan) wantedFrontEnd() *FrontEnd {
 	agent := p.Observed.Agent
 	isOldAgent := agent.Err == nil && agent.AdoptFile == ""
-	switch {
-	case isOldAgent:
+	if isOldAgent {
 		return &FrontEnd{}
-	case agent.DataDir == observe.PackagedDataDir:
-		return &FrontEnd{HasStandby: true}
-	default:
-		return &FrontEnd{HasStandby: true, DataDir: agent.DataDir}
 	}
+	wanted := &FrontEnd{HasStandby: true, ConfirmedDataDir: agent.ConfirmedDataDir()}
+	if agent.DataDir != observe.PackagedDataDir {
+		wanted.DataDir = agent.DataDir
+	}
+	return wanted
 }
 
 // recordUnchangedTables makes the record agree with the tables that keep their names. The agent warns when a parameter lacks a raft table

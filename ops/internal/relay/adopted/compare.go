@@ -23,6 +23,7 @@ type Live struct {
 	// These are the agent's settings, in the same form as in a Record.
 	Mirrors map[string]string
 	Aliases map[string]string
+	DataDir string // empty if the agent was not asked
 
 	UsesAgentSockets bool // Postfix connects to sockets of the agent, and so needs no front end
 }
@@ -68,17 +69,6 @@ func compareFrontEnds(live Live) []Difference {
 		}
 	}
 	return nil
-}
-
-// compareStandby reports a front end that has lost the option --standby. Every "postraft adopt --apply" that records an AdoptFile adds it.
-// The writing service does not count, because the standby answers no updates.
-func compareStandby(record *Record, live Live) []Difference {
-	service := live.Parameter("proxymap_service_name")
-	if record.Agent.AdoptFile == "" || !live.isFrontEnd(service) || slices.Contains(live.Master.Command(service+"/unix"), "--standby") {
-		return nil
-	}
-	text := fmt.Sprintf("master.cf has lost the option --standby for %s, so mail is deferred whenever the agent is down", service)
-	return []Difference{{Text: text, Impact: api.ImpactNone}}
 }
 
 func compareReplacements(record *Record, live Live) []Difference {

@@ -213,6 +213,7 @@ func (m *Monitor) readInstanceLocked(ctx context.Context, dir string, settings S
 		Master:           cfedit.ParseMaster([]byte(opened.Snapshot.MasterCF)),
 		Mirrors:          settings.Mirrors,
 		Aliases:          settings.Aliases,
+		DataDir:          string(m.config.Store),
 		UsesAgentSockets: opened.Config.UsesOwnSockets(),
 	}
 	setup := opened.Setup

@@ -181,7 +181,7 @@ func (i Instance) checkAgent(service *conf.Service, use catalog.Use, obstacles o
 	switch {
 	case !isProxied(service, use):
 	case i.RaftTable(use.Table) != "" && !i.HasStandby:
-		obstacles.add(api.Obstacle{Table: use.Table, Reason: "the front end has no --standby"})
+		obstacles.add(api.Obstacle{Table: use.Table, Reason: "the front end has no --standby, or the wrong --data-dir"})
 	case i.Config.UsesOwnSockets():
 		obstacles.add(api.Obstacle{Table: use.Table, Reason: "the agent provides the proxymap service"})
 	}
@@ -261,11 +261,6 @@ func (i Instance) whyFails(service *conf.Service, use catalog.Use) string {
 func (i Instance) usesStockProxymap(service *conf.Service) bool {
 	proxymap := i.Config.Transport(service.Overrides()["proxymap_service_name"])
 	return proxymap != nil && proxymap.Command() == "proxymap"
-}
-
-// HasStandby reports whether master.cf runs a front end with --standby.
-func HasStandby(master maincf.Master) bool {
-	return slices.ContainsFunc(master.Services, func(service maincf.Service) bool { return slices.Contains(service.Arguments, "--standby") })
 }
 
 // Notes returns the notes for the status, given the result of Of. There are none for an instance without a database.

@@ -1,0 +1,36 @@
+package postfix
+
+import (
+	"os"
+	"slices"
+	"syscall"
+	"testing"
+
+	"postraft/cmd/internal/kit"
+	"postraft/dict/testkit"
+)
+
+// TestAdoptRepair_MovedDataDir ensures that status notices when master.cf still names the agent's previous data directory. After the repair
+// that it advises, known mail must flow without the agent, from the standby copy in the new directory.
+func TestAdoptRepair_MovedDataDir(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	r := newManagedRelay(t)
+	r.Start()
+	r.apply("", "--yes --only virtual --only aliases", 0)
+
+	oldDir := r.agent.Path("data")
+	newDir := r.agent.Path("moved data")
+	r.agent.End(syscall.SIGTERM)
+	kit.Must(t, os.Rename(oldDir, newDir))
+	r.agent.Args[slices.Index(r.agent.Args, oldDir)] = newDir
+	r.agent.Start()
+	r.agent.AwaitReady(1)
+
+	r.followWarning("lacks --data-dir " + newDir)
+	r.apply("", "--yes --repair", 0, "nothing to change")
+
+	r.agent.Must("", "put", "virtual", "new@alias.test", "box@relay.test")
+	r.agent.End(syscall.SIGTERM)
+	r.wantRcpt("a@sender.test", "new@alias.test", "250")
+}
