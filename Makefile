@@ -73,7 +73,7 @@ help:
 	@echo 'vuln     list the known vulnerabilities that the programs in the packages and the image can reach'
 	@echo 'run      build, then run a three-node demo with a sample site and the console, until Ctrl-C'
 	@echo 'quick    run the unit tests in under a minute, without the race detector and without servers'
-	@echo 'test     run all but the long tests, with a real Postfix (under ten minutes); PKGS=./fsm/... selects packages'
+	@echo 'test     run all but the long tests, with a real Postfix (about ten minutes); PKGS=./fsm/... selects packages'
 	@echo 'test-long  run the long tests'
 	@echo 'test-race  run all but the long and the end-to-end tests with the race detector'
 	@echo 'test-user  as root, run make test as the user nobody'
