@@ -188,6 +188,7 @@ func TestConsole_LargeImport(t *testing.T) {
 	t.Parallel()
 	local, r := serveRemote(t, opstest.NewNode(t, nil), nil)
 	r.token = token(t, local, api.Token{Name: "writer", Write: true})
+	r.http.Timeout = testkit.LongPatience // The largest form takes long with the race detector.
 	text := "a 2\n" + strings.Repeat("# "+strings.Repeat("@", 126)+"\n", maxForm/2/129)
 	r.wants(400, "too large", "POST", "/tables/t/import", "text="+url.QueryEscape(text+text),
 		"Content-Type", "application/x-www-form-urlencoded")
