@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/dict/budget"
 	"postraft/dict/source"
 	"postraft/fsm/packed"
 	"postraft/ops/api"
@@ -113,6 +114,9 @@ func (b *batch) roundTable(ctx context.Context, t *tableSync) source.RoundTable 
 func readError(table source.RoundTable, outcome source.Outcome) error {
 	if refusal := table.Source.Memory.Err(); refusal != nil {
 		return api.Classify(refusal)
+	}
+	if errors.Is(outcome.Err, budget.ErrExhausted) {
+		return api.Classify(outcome.Err) // A step of the read has had a reservation of its own.
 	}
 	if errors.Is(outcome.Err, source.ErrLoginRefused) {
 		return api.Errorf(api.Retry, "%v", outcome.Err).

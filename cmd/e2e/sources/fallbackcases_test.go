@@ -171,11 +171,17 @@ func TestFallback_Capitals(t *testing.T) {
 func TestFallback_TooLarge(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
+	t.Run("probes", func(t *testing.T) { testTooLarge(t, 350_000) })
+	t.Run("index", func(t *testing.T) { testTooLarge(t, 1_100_000) })
+}
+
+// testTooLarge adopts a table with so many rows. Their number decides which step of the fill runs out of memory.
+func testTooLarge(t *testing.T, rows int) {
 	const limitMB = 64
 	data := newFixedHosting()
 	server := startSiteDatabase(t, "mysql", data.hosting).(hostingMariaDB)
 	server.exec("CREATE TABLE crowd (address VARCHAR(99) PRIMARY KEY) ENGINE MyISAM " +
-		"SELECT CONCAT('user', seq + 1000000, '@example.net') AS address FROM " + mariaDBSequence(500000))
+		"SELECT CONCAT('user', seq + 1000000, '@example.net') AS address FROM " + mariaDBSequence(rows))
 	dir := kit.ShortDir(t)
 	aliases := writeSettled(t, filepath.Join(dir, "aliases.cf"),
 		server.fileFor(siteAccount(), "SELECT target FROM forward WHERE address = '%s'"), 0o644)

@@ -7,21 +7,28 @@ package copyfill
 // Each stored answer has a proof, which is a hash of the probe, the answer and the rows that can affect it. A probe whose proof still matches
 // the rows needs no lookup. Any other is pending.
 
-import "postraft/dict/internal/database/copytable"
+import (
+	"postraft/dict/budget"
+	"postraft/dict/internal/database/copytable"
+)
 
-// bytesPerProbe is about the memory that an update needs for one probe.
-const bytesPerProbe = 100
+// bytesPerCopiedProbe is the room that a probe needs in a second list. Growing or sorting a list allocates that in one piece, which would
+// exceed the memory budget if the budget learned of it only from the heap.
+const bytesPerCopiedProbe = 32
 
 // listProbes enters every probe in u.proofs, and in u.pending or u.renewals if it must be asked.
 func (u *update) listProbes(choose keyChooser) error {
+	memory := u.job.Memory.Sibling()
+	defer memory.Release()
+
 	u.oldProofs = u.entries.storedSet(copytable.ProofsPrefix)
-	choose(u.job, u.rule, u.words, u.addProbeFor)
-	u.addStoredProbes()
-	return u.job.Memory.Err()
+	choose(u.job, u.rule, u.words, func(key string) { u.addProbeFor(key, memory) })
+	u.addStoredProbes(memory)
+	return memory.Err()
 }
 
 // addProbeFor lists the probe that has the answer for a key.
-func (u *update) addProbeFor(key string) {
+func (u *update) addProbeFor(key string, memory *budget.Reservation) {
 	if key == "" || len(key) > copytable.MaxKeyLen {
 		return
 	}
@@ -29,7 +36,7 @@ func (u *update) addProbeFor(key string) {
 	if u.isListed(probe) || u.isUselessTemplate(probe.Key) {
 		return
 	}
-	if err := u.job.Memory.Check(bytesPerProbe); err != nil {
+	if err := memory.Reserve(bytesPerCopiedProbe); err != nil {
 		return // The reservation keeps the error for listProbes.
 	}
 
@@ -51,7 +58,7 @@ func (u *update) addProbeFor(key string) {
 
 // addStoredProbes deals with the stored answers that the rows have not suggested. One that is still a probe stays, because Postfix has
 // looked it up at some time. Any other is deleted, such as that for ann@example.com once "ann" is in no row, so that a template covers it.
-func (u *update) addStoredProbes() {
+func (u *update) addStoredProbes(memory *budget.Reservation) {
 	for key := range u.entries.storedProbes {
 		if u.isListed(copytable.Probe{Key: key}) {
 			continue
@@ -62,7 +69,7 @@ func (u *update) addStoredProbes() {
 		} else {
 			u.entries.set(key, "")
 		}
-		u.addProbeFor(key)
+		u.addProbeFor(key, memory)
 	}
 }
 

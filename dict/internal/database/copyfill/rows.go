@@ -52,6 +52,11 @@ func (r *Rows) Len() int {
 	return r.count
 }
 
+// size returns about how many bytes the rows take.
+func (r *Rows) size() int64 {
+	return int64(len(r.chunks)*chunkSize + len(r.pending))
+}
+
 // Checksum changes when a row does. It does not depend on the order of the rows.
 func (r *Rows) Checksum() uint64 {
 	return r.checksum

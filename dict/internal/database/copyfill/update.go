@@ -76,6 +76,9 @@ func updateWith(job Job, choose keyChooser) (Result, error) {
 	}
 
 	// Step 1: index the rows.
+	if err := checkRoomForIndex(job); err != nil {
+		return Result{}, err
+	}
 	index := indexRows(job.Query, job.Tables, u.rule)
 	index.applyTo(u.rule)
 	u.words = index.words

@@ -56,6 +56,23 @@ func (i rowIndex) applyTo(rule *copytable.Rule) {
 	rule.HasAddresses = i.hasAddresses
 }
 
+// checkRoomForIndex fails unless the memory budget has room for indexRows, which allocates its lists in large pieces. While they grow,
+// they take about twice as much memory as the rows.
+func checkRoomForIndex(job Job) error {
+	var rowBytes int64
+	isCounted := map[string]bool{} // A query may use a table several times.
+	for _, use := range job.Query.Plan.Uses {
+		if !isCounted[use.Table] {
+			isCounted[use.Table] = true
+			rowBytes += job.Tables[use.Table].size()
+		}
+	}
+
+	memory := job.Memory.Sibling()
+	defer memory.Release()
+	return memory.Reserve(2 * rowBytes)
+}
+
 // indexRows returns the index for the rows of a query.
 func indexRows(query Query, tables map[string]*Rows, rule *copytable.Rule) rowIndex {
 	c := &wordCollector{rule: rule, trimmed: query.Plan.Trimmed}
