@@ -11,6 +11,7 @@ import (
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
+	"postraft/ops/api"
 )
 
 func relayAdviceCases() map[string]adviceCase {
@@ -206,6 +207,10 @@ func adviseOnDatabase(s *adviceSite) {
 	testkit.Within(s.t, testkit.LongPatience, "Postfix uses the server again", func() error {
 		return errors.Join(r.send("ann@example.com", "250"), r.send("nobody@example.com", "550"))
 	})
+
+	// If the server has restarted within the breaker's pause, a copy has also answered the first lookups after the reload. Postfix caches
+	// some of those answers, so no later lookup ends the warning. It then lasts for the minute that its advice names.
+	n.awaitProblems("no problem", func(problems []api.Incident) bool { return len(problems) == 0 })
 }
 
 // adviseOnFinding ensures that the first screen counts what only "postraft check" finds, while the exit codes stay.
