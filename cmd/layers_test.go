@@ -26,14 +26,14 @@ var (
 	clusters = []string{"postraft/cluster", "postraft/fsm", "github.com/hashicorp"}
 
 	// The front ends reach tables only through service. They import tables for the types of its requests and results.
-	frontEnd = []string{"api", "internal/server/gate", "internal/service", "tables", "route", "keyring", "internal/postfix/role", "internal/support/task",
+	frontEnd = []string{"api", "internal/server/gate", "internal/service", "tables", "route", "keyring", "internal/postfix/role", "internal/task",
 		"internal/access/auth"}
 )
 
 // layers has the rules of the packages below ops. A package that is not listed may import no other of them.
 var layers = map[string]layerRule{
 	"api":    {ops: []string{"tables"}, forbidden: flags},
-	"client": {ops: []string{"api", "tables", "route", "keyring", "internal/access/loginuser", "internal/support/hostmemory"}, forbidden: flags},
+	"client": {ops: []string{"api", "tables", "route", "keyring", "internal/access/loginuser", "internal/hostmemory"}, forbidden: flags},
 
 	"tables": {
 		ops: []string{"tables/internal/changeset", "tables/internal/commit", "tables/internal/replica", "internal/threeway",
@@ -78,74 +78,74 @@ var layers = map[string]layerRule{
 	"check/internal/checktest": {ops: []string{"api", "check", "route", "route/conf"}},
 
 	"internal/service": {
-		ops: []string{"api", "check", "tables", "route", "keyring", "internal/relay/mta", "internal/postfix/role", "internal/postfix/nearmiss",
-			"internal/support/task", "internal/relay/fallbacks",
-			"internal/access/tenant", "internal/service/listing", "internal/service/domains", "internal/service/bans", "internal/access/auth", "internal/relay/board",
-			"internal/service/verdict", "internal/service/review", "internal/stale/staleness", "internal/relay/site", "internal/service/people", "internal/relay/adopted"},
+		ops: []string{"api", "check", "tables", "route", "keyring", "internal/postfix/mta", "internal/postfix/role", "internal/postfix/nearmiss",
+			"internal/task", "internal/feature/database/fallbacks",
+			"internal/access/tenant", "internal/feature/helpdesk/listing", "internal/feature/helpdesk/domains", "internal/feature/bans", "internal/access/auth", "internal/board",
+			"internal/service/verdict", "internal/feature/review", "internal/feature/stale/staleness", "internal/postfix/site", "internal/feature/helpdesk/people", "internal/feature/adopted"},
 		forbidden: slices.Concat(web, flags),
 	},
 	"internal/service/verdict": {ops: []string{"api"}, forbidden: slices.Concat(web, flags)},
-	"internal/service/review": {
-		ops: []string{"internal/relay/fallbacks",
-			"api", "check", "tables", "route", "internal/access/auth", "internal/relay/mta", "internal/relay/site", "internal/stale/staleness"},
+	"internal/feature/review": {
+		ops: []string{"internal/feature/database/fallbacks",
+			"api", "check", "tables", "route", "internal/access/auth", "internal/postfix/mta", "internal/postfix/site", "internal/feature/stale/staleness"},
 		forbidden: slices.Concat(web, flags),
 	},
-	"internal/relay/site": {
-		ops:       []string{"api", "route", "route/conf", "internal/relay/board", "internal/relay/mta", "internal/postfix/role", "internal/support/task"},
+	"internal/postfix/site": {
+		ops:       []string{"api", "route", "route/conf", "internal/board", "internal/postfix/mta", "internal/postfix/role", "internal/task"},
 		forbidden: slices.Concat(web, flags),
 	},
 	"internal/access/auth": {ops: []string{"api", "tables", "internal/postfix/role"}, forbidden: slices.Concat(web, flags)},
-	"internal/relay/board": {ops: []string{"internal/support/task"}, forbidden: slices.Concat(web, flags)},
+	"internal/board":       {ops: []string{"internal/task"}, forbidden: slices.Concat(web, flags)},
 
-	"internal/server": {ops: []string{"api", "internal/service", "internal/access/apicert", "internal/support/fsutil",
-		"internal/server/gate", "internal/server/apiv0", "internal/server/apiv1", "internal/server/console"}},
+	"internal/server": {ops: []string{"api", "internal/service", "internal/access/apicert", "internal/fsutil",
+		"internal/server/gate", "internal/server/apiv0", "internal/server/apiv1", "internal/feature/console"}},
 	"internal/server/gate":  {ops: []string{"api", "internal/access/auth", "internal/access/loginuser", "internal/service"}},
 	"internal/server/apiv0": {ops: frontEnd},
-	"internal/server/apiv1": {ops: slices.Concat(frontEnd, []string{"internal/service/bans", "internal/service/people"})},
-	"internal/server/console": {ops: slices.Concat(frontEnd, []string{"internal/service/listing", "internal/service/domains", "internal/server/theme",
-		"internal/relay/site", "internal/service/people", "internal/server/console/upload", "internal/server/console/wording"})},
-	"internal/server/console/upload":  {forbidden: slices.Concat(web, clusters)},
-	"internal/server/console/wording": {ops: []string{"api"}, forbidden: web},
+	"internal/server/apiv1": {ops: slices.Concat(frontEnd, []string{"internal/feature/bans", "internal/feature/helpdesk/people"})},
+	"internal/feature/console": {ops: slices.Concat(frontEnd, []string{"internal/feature/helpdesk/listing", "internal/feature/helpdesk/domains", "internal/server/theme",
+		"internal/postfix/site", "internal/feature/helpdesk/people", "internal/feature/console/upload", "internal/feature/console/wording"})},
+	"internal/feature/console/upload":  {forbidden: slices.Concat(web, clusters)},
+	"internal/feature/console/wording": {ops: []string{"api"}, forbidden: web},
 
-	"sourcesync": {ops: []string{"api", "client", "tables", "internal/access/auth", "internal/relay/board", "internal/service", "internal/support/task",
-		"internal/support/filestate"}, forbidden: web},
-	"filewatch": {ops: []string{"internal/support/filestate", "api", "tables", "internal/support/task", "internal/support/fsutil"}, forbidden: web},
-	"internal/relay/adopted": {
-		ops: []string{"api", "route/restriction", "internal/relay/board", "internal/postfix/cfedit", "internal/postfix", "internal/relay/mta", "internal/relay/site",
-			"internal/threeway", "internal/relay/dbsettings", "route/conf"},
+	"sourcesync": {ops: []string{"api", "client", "tables", "internal/access/auth", "internal/board", "internal/service", "internal/task",
+		"internal/filestate"}, forbidden: web},
+	"filewatch": {ops: []string{"internal/filestate", "api", "tables", "internal/task", "internal/fsutil"}, forbidden: web},
+	"internal/feature/adopted": {
+		ops: []string{"api", "route/restriction", "internal/board", "internal/postfix/cfedit", "internal/postfix", "internal/postfix/mta", "internal/postfix/site",
+			"internal/threeway", "internal/feature/database/dbsettings", "route/conf"},
 		forbidden: web,
 	},
 	"internal/postfix/localtarget": {forbidden: clusters},
 	"internal/postfix/dbfile":      {forbidden: clusters},
-	"internal/support/acl":         {forbidden: clusters},
+	"internal/acl":                 {forbidden: clusters},
 
 	"internal/postfix/cfedit": {forbidden: clusters},
-	"internal/service/bans":   {ops: []string{"internal/hold", "api", "tables", "internal/support/task"}, forbidden: web},
-	"internal/relay/mirror":   {ops: []string{"api", "tables", "route", "route/conf", "internal/support/task", "internal/support/fsutil"}, forbidden: web},
-	"internal/relay/autosave": {ops: []string{"api", "internal/support/task", "internal/support/fsutil"}, forbidden: web},
+	"internal/feature/bans":   {ops: []string{"internal/hold", "api", "tables", "internal/task"}, forbidden: web},
+	"internal/feature/mirror": {ops: []string{"api", "tables", "route", "route/conf", "internal/task", "internal/fsutil"}, forbidden: web},
+	"internal/autosave":       {ops: []string{"api", "internal/task", "internal/fsutil"}, forbidden: web},
 
-	"internal/relay/mta":        {ops: []string{"api", "route", "route/conf", "route/restriction", "internal/support/task"}, forbidden: slices.Concat(web, clusters)},
-	"internal/postfix":          {ops: []string{"internal/postfix/parameter"}, forbidden: slices.Concat(web, clusters)},
-	"internal/postfix/role":     {forbidden: web},
-	"internal/access/tenant":    {forbidden: slices.Concat(web, clusters)},
-	"internal/stale/stalerule":  {ops: []string{"internal/relay/mta", "route/conf", "route/restriction"}, forbidden: slices.Concat(web, clusters)},
-	"internal/stale/staleness":  {ops: []string{"api", "internal/relay/mta", "internal/stale/stalerule", "internal/stale/forecast", "route/conf"}, forbidden: web},
-	"internal/stale/forecast":   {ops: []string{"internal/relay/mta", "internal/stale/stalerule", "route", "route/conf"}, forbidden: slices.Concat(web, clusters)},
-	"internal/service/listing":  {ops: []string{"tables"}, forbidden: web},
-	"internal/service/domains":  {ops: []string{"api", "tables", "route", "internal/postfix/role"}, forbidden: web},
-	"internal/service/people":   {ops: []string{"api", "tables", "route", "internal/service/domains", "internal/postfix/role"}, forbidden: web},
-	"internal/access/loginuser": {forbidden: clusters},
-	"internal/postfix/cost":     {forbidden: clusters},
-	"internal/server/theme":     {forbidden: clusters},
-	"internal/server/monitor":   {ops: []string{"api", "internal/server/theme"}},
-	"internal/access/apicert":   {ops: []string{"api"}},
-	"internal/support/task":     {ops: []string{"api"}},
-	"internal/support/fsutil":   {ops: []string{"api"}},
-	"internal/opstest":          {ops: []string{"tables"}},
+	"internal/postfix/mta":              {ops: []string{"api", "route", "route/conf", "route/restriction", "internal/task"}, forbidden: slices.Concat(web, clusters)},
+	"internal/postfix":                  {ops: []string{"internal/postfix/parameter"}, forbidden: slices.Concat(web, clusters)},
+	"internal/postfix/role":             {forbidden: web},
+	"internal/access/tenant":            {forbidden: slices.Concat(web, clusters)},
+	"internal/feature/stale/stalerule":  {ops: []string{"internal/postfix/mta", "route/conf", "route/restriction"}, forbidden: slices.Concat(web, clusters)},
+	"internal/feature/stale/staleness":  {ops: []string{"api", "internal/postfix/mta", "internal/feature/stale/stalerule", "internal/feature/stale/forecast", "route/conf"}, forbidden: web},
+	"internal/feature/stale/forecast":   {ops: []string{"internal/postfix/mta", "internal/feature/stale/stalerule", "route", "route/conf"}, forbidden: slices.Concat(web, clusters)},
+	"internal/feature/helpdesk/listing": {ops: []string{"tables"}, forbidden: web},
+	"internal/feature/helpdesk/domains": {ops: []string{"api", "tables", "route", "internal/postfix/role"}, forbidden: web},
+	"internal/feature/helpdesk/people":  {ops: []string{"api", "tables", "route", "internal/feature/helpdesk/domains", "internal/postfix/role"}, forbidden: web},
+	"internal/access/loginuser":         {forbidden: clusters},
+	"internal/postfix/cost":             {forbidden: clusters},
+	"internal/server/theme":             {forbidden: clusters},
+	"internal/server/monitor":           {ops: []string{"api", "internal/server/theme"}},
+	"internal/access/apicert":           {ops: []string{"api"}},
+	"internal/task":                     {ops: []string{"api"}},
+	"internal/fsutil":                   {ops: []string{"api"}},
+	"internal/opstest":                  {ops: []string{"tables"}},
 
-	"internal/relay/standbycopy":  {ops: []string{"internal/support/task"}, forbidden: web},
-	"internal/support/hostmemory": {},
-	"internal/support/filestate":  {ops: []string{"api"}},
+	"internal/feature/standby/standbycopy": {ops: []string{"internal/task"}, forbidden: web},
+	"internal/hostmemory":                  {},
+	"internal/filestate":                   {ops: []string{"api"}},
 
 	"keyring":                 {ops: []string{"api"}},
 	"adopt":                   adoptRule(""),
@@ -157,29 +157,29 @@ var layers = map[string]layerRule{
 	"adopt/internal/exporter": adoptRule("exporter"),
 	"adopt/internal/diff":     adoptRule("diff"),
 	"adopt/internal/apply":    adoptRule("apply"),
-	"adopt/internal/adopttest": {ops: []string{"client", "sourcesync", "internal/server", "internal/service", "internal/relay/adopted",
+	"adopt/internal/adopttest": {ops: []string{"client", "sourcesync", "internal/server", "internal/service", "internal/feature/adopted",
 		"internal/postfix", "adopt/internal/observe"}},
-	"adopt/internal/rollout":    {ops: []string{"api"}, forbidden: web},
-	"internal/relay/dbsettings": {ops: []string{"internal/support/task"}, forbidden: web},
-	"internal/relay/fallbacks":  {ops: []string{"api", "internal/support/task"}, forbidden: web},
-	"internal/relay/dependency": {ops: []string{"api", "route/conf", "internal/relay/mta"}, forbidden: web},
-	"internal/stale/rehearsal": {
-		ops:       []string{"api", "route", "route/conf", "internal/relay/mta", "internal/relay/dependency", "internal/stale/forecast"},
+	"adopt/internal/rollout":               {ops: []string{"api"}, forbidden: web},
+	"internal/feature/database/dbsettings": {ops: []string{"internal/task"}, forbidden: web},
+	"internal/feature/database/fallbacks":  {ops: []string{"api", "internal/task"}, forbidden: web},
+	"internal/feature/database/dependency": {ops: []string{"api", "route/conf", "internal/postfix/mta"}, forbidden: web},
+	"internal/feature/database/rehearsal": {
+		ops:       []string{"api", "route", "route/conf", "internal/postfix/mta", "internal/feature/database/dependency", "internal/feature/stale/forecast"},
 		forbidden: web,
 	},
-	"agent": {ops: []string{"internal/stale/rehearsal", "internal/relay/fallbacks", "internal/relay/dependency", "internal/support/hostmemory",
-		"internal/relay/dbsettings",
-		"api", "client", "tables", "keyring", "sourcesync", "filewatch", "internal/service", "internal/stale/staleness",
-		"internal/server", "internal/relay/mirror", "internal/relay/autosave", "internal/relay/mta", "internal/server/monitor", "internal/access/apicert",
-		"internal/support/task", "internal/support/fsutil", "internal/relay/adopted", "internal/service/bans", "internal/access/auth", "internal/relay/board",
-		"internal/relay/standbycopy", "internal/support/filestate", "internal/relay/site"}},
+	"agent": {ops: []string{"internal/feature/database/rehearsal", "internal/feature/database/fallbacks", "internal/feature/database/dependency", "internal/hostmemory",
+		"internal/feature/database/dbsettings",
+		"api", "client", "tables", "keyring", "sourcesync", "filewatch", "internal/service", "internal/feature/stale/staleness",
+		"internal/server", "internal/feature/mirror", "internal/autosave", "internal/postfix/mta", "internal/server/monitor", "internal/access/apicert",
+		"internal/task", "internal/fsutil", "internal/feature/adopted", "internal/feature/bans", "internal/access/auth", "internal/board",
+		"internal/feature/standby/standbycopy", "internal/filestate", "internal/postfix/site"}},
 }
 
 // checkRule returns the rule for a package of check. Besides the shared ones, it may import only the named packages below check/internal.
 func checkRule(siblings ...string) layerRule {
 	rule := layerRule{
 		ops: []string{"api", "route", "route/conf", "route/restriction", "internal/postfix/cost", "internal/postfix/parameter",
-			"internal/relay/mta", "internal/postfix/nearmiss", "internal/support/spelling", "internal/support/hostmemory"},
+			"internal/postfix/mta", "internal/postfix/nearmiss", "internal/spelling", "internal/hostmemory"},
 		forbidden: slices.Concat(web, flags, []string{"postraft/cluster", "github.com/hashicorp"}),
 	}
 	for _, name := range append(siblings, "model", "findings", "pass") {
@@ -191,9 +191,9 @@ func checkRule(siblings ...string) layerRule {
 // adoptRule returns the rule for one step of adopt, which may import only the steps before it. The public package is step "".
 func adoptRule(step string) layerRule {
 	rule := layerRule{
-		ops: []string{"api", "client", "tables", "sourcesync", "internal/relay/mirror", "internal/relay/adopted", "internal/postfix/cost",
-			"internal/postfix/cfedit", "internal/postfix", "internal/relay/mta", "internal/stale/stalerule", "internal/stale/forecast",
-			"internal/relay/dbsettings", "route/conf"},
+		ops: []string{"api", "client", "tables", "sourcesync", "internal/feature/mirror", "internal/feature/adopted", "internal/postfix/cost",
+			"internal/postfix/cfedit", "internal/postfix", "internal/postfix/mta", "internal/feature/stale/stalerule", "internal/feature/stale/forecast",
+			"internal/feature/database/dbsettings", "route/conf"},
 		forbidden: slices.Concat(web, flags),
 	}
 	steps := []string{"rollout", "observe", "load", "verify", "plan", "importer", "exporter", "diff", "apply", ""}
@@ -204,14 +204,28 @@ func adoptRule(step string) layerRule {
 }
 
 // rooms lists the folders below ops from the lowest to the highest. A package may import only its own room and lower ones.
-var rooms = []string{
-	"internal/postfix", "internal/hold", "internal/threeway", "tables", "route", "api", "keyring", "internal/support", "internal/access", "client",
-	"internal/relay", "internal/stale", "check", "internal/service", "internal/server", "filewatch", "sourcesync", "adopt", "agent",
+var rooms = [][]string{
+	{"internal/postfix"}, {"internal/hold"}, {"internal/threeway"}, {"tables"}, {"route"}, {"api"}, {"keyring"},
+	{"internal/acl", "internal/filestate", "internal/fsutil", "internal/hostmemory", "internal/spelling", "internal/task"},
+	{"internal/access"}, {"client"},
+	{"internal/postfix/mta", "internal/postfix/site", "internal/board", "internal/autosave", "internal/feature/mirror",
+		"internal/feature/adopted", "internal/feature/standby", "internal/feature/database"},
+	{"internal/feature/stale", "internal/feature/database/rehearsal"}, {"check"},
+	{"internal/service", "internal/feature/bans", "internal/feature/review", "internal/feature/helpdesk"},
+	{"internal/server", "internal/feature/console"}, {"filewatch"}, {"sourcesync"}, {"adopt"}, {"agent"},
 }
 
-// roomOf returns the index in rooms of a package, or -1.
+// roomOf returns the index of the highest room that has a package, or -1.
 func roomOf(pkg string) int {
-	return slices.IndexFunc(rooms, func(room string) bool { return under(pkg, "postraft/ops/"+room) })
+	found := -1
+	for i, folders := range rooms {
+		for _, folder := range folders {
+			if under(pkg, "postraft/ops/"+folder) {
+				found = i
+			}
+		}
+	}
+	return found
 }
 
 // deprecatedPackages exist only for programs that were written against earlier releases.
@@ -280,7 +294,7 @@ func TestImports_Layers(t *testing.T) {
 		for _, name := range file.imports {
 			relative, isOps := strings.CutPrefix(name, "postraft/ops/")
 			isOpenToAll := slices.Contains([]string{"internal/postfix", "internal/postfix/catalog", "internal/postfix/stamp", "internal/postfix/lagfilter",
-				"internal/postfix/localtarget", "internal/postfix/dbfile", "internal/support/acl"}, relative)
+				"internal/postfix/localtarget", "internal/postfix/dbfile", "internal/acl"}, relative)
 			if isOps && !isOpenToAll && !slices.Contains(rule.ops, relative) || under(name, rule.forbidden...) {
 				t.Errorf("%s imports %s, which its package must not know", file.path, name)
 			}
@@ -325,7 +339,7 @@ func TestWritePath_NoShortcuts(t *testing.T) {
 		if file.isTest || under(file.pkg, "postraft/ops/tables", "postraft/ops/internal/opstest") {
 			continue
 		}
-		isServer := under(file.pkg, "postraft/ops/internal/server")
+		isServer := under(file.pkg, "postraft/ops/internal/server", "postraft/ops/internal/feature/console")
 		ast.Inspect(file.File, func(node ast.Node) bool {
 			call, isCall := node.(*ast.CallExpr)
 			if isCall && writesDirectly(call) && file.path != "ops/internal/service/submit.go" {
@@ -371,7 +385,7 @@ func TestBubbles_ThroughTestkit(t *testing.T) {
 // TestFileWriters_OnlyOne ensures that no package besides safefile publishes a file under a new name, as an atomic writer must.
 func TestFileWriters_OnlyOne(t *testing.T) {
 	// These move an existing file aside or a socket into place, and write none.
-	movers := []string{"cluster/store/dir.go", "cmd/internal/setup/switch.go", "ops/internal/support/fsutil/socket.go"}
+	movers := []string{"cluster/store/dir.go", "cmd/internal/setup/switch.go", "ops/internal/fsutil/socket.go"}
 	for _, file := range parseSources(t, "cmd/internal/cli", "cmd/internal/setup", "cmd/postraft", "cmd/postraft-proxymap",
 		"cluster", "fsm", "proxy", "dict", "ops") {
 		if file.isTest || file.pkg == "postraft/dict/safefile" || slices.Contains(movers, file.path) {

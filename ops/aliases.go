@@ -21,10 +21,10 @@ import (
 	"postraft/ops/client"
 	"postraft/ops/filewatch"
 	"postraft/ops/internal/access/apicert"
-	"postraft/ops/internal/relay/autosave"
-	"postraft/ops/internal/relay/mirror"
-	"postraft/ops/internal/relay/mta"
-	"postraft/ops/internal/support/task"
+	"postraft/ops/internal/autosave"
+	"postraft/ops/internal/feature/mirror"
+	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/task"
 	"postraft/ops/sourcesync"
 )
 

@@ -15,7 +15,7 @@ import (
 	"postraft/cluster"
 	"postraft/cluster/gossip"
 	"postraft/cluster/store"
-	"postraft/ops/internal/support/task"
+	"postraft/ops/internal/task"
 )
 
 const (

@@ -18,8 +18,8 @@ import (
 	"postraft/cluster/store"
 	"postraft/cluster/trust"
 	"postraft/ops/api"
+	"postraft/ops/internal/fsutil"
 	"postraft/ops/internal/postfix/dbfile"
-	"postraft/ops/internal/support/fsutil"
 )
 
 // A Report is the result of Check.

@@ -17,7 +17,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/private"
 	"postraft/ops/api"
-	"postraft/ops/internal/support/hostmemory"
+	"postraft/ops/internal/hostmemory"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"postraft/dict/source"
-	"postraft/ops/internal/relay/dbsettings"
+	"postraft/ops/internal/feature/database/dbsettings"
 	"postraft/ops/sourcesync"
 	"postraft/proxy/postcmd"
 )

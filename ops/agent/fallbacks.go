@@ -9,11 +9,11 @@ import (
 	"postraft/dict/stale"
 	"postraft/fsm"
 	"postraft/ops/api"
-	"postraft/ops/internal/relay/adopted"
-	"postraft/ops/internal/relay/dependency"
-	"postraft/ops/internal/relay/fallbacks"
-	"postraft/ops/internal/relay/mta"
-	"postraft/ops/internal/stale/rehearsal"
+	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/feature/database/dependency"
+	"postraft/ops/internal/feature/database/fallbacks"
+	"postraft/ops/internal/feature/database/rehearsal"
+	"postraft/ops/internal/postfix/mta"
 	"postraft/proxy"
 )
 

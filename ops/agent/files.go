@@ -17,10 +17,10 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/client"
 	"postraft/ops/filewatch"
-	"postraft/ops/internal/relay/adopted"
-	"postraft/ops/internal/relay/site"
-	"postraft/ops/internal/support/filestate"
-	"postraft/ops/internal/support/task"
+	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/filestate"
+	"postraft/ops/internal/postfix/site"
+	"postraft/ops/internal/task"
 )
 
 // This file wires the jobs that look at the files of tables.

@@ -7,8 +7,8 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/stale"
-	"postraft/ops/internal/relay/mirror"
-	"postraft/ops/internal/relay/mta"
+	"postraft/ops/internal/feature/mirror"
+	"postraft/ops/internal/postfix/mta"
 )
 
 // lagQueryTimeout limits how long virtual(8) waits if the agent has yet to read its configuration. Its mail is deferred after that.

@@ -3,7 +3,7 @@ package agent
 import (
 	"os"
 	"path/filepath"
-	"postraft/ops/internal/support/hostmemory"
+	"postraft/ops/internal/hostmemory"
 	"runtime"
 	"runtime/debug"
 	"testing"

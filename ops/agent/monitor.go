@@ -8,7 +8,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/ops/api"
-	"postraft/ops/internal/support/task"
+	"postraft/ops/internal/task"
 )
 
 // serveMonitor serves the metrics, health checks and status page, unless the setting http is empty.

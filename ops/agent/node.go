@@ -17,7 +17,7 @@ import (
 	"postraft/dict/private"
 	"postraft/fsm"
 	"postraft/ops/api"
-	"postraft/ops/internal/support/task"
+	"postraft/ops/internal/task"
 	"postraft/ops/tables"
 )
 

@@ -11,8 +11,8 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/source"
-	"postraft/ops/internal/relay/mta"
-	"postraft/ops/internal/support/task"
+	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/task"
 	"postraft/ops/sourcesync"
 	"postraft/proxy"
 )

@@ -10,7 +10,7 @@ import (
 	"syscall"
 
 	"postraft/ops/api"
-	"postraft/ops/internal/support/fsutil"
+	"postraft/ops/internal/fsutil"
 	"postraft/proxy/master"
 )
 

@@ -6,7 +6,7 @@ import (
 	"regexp"
 
 	"postraft/ops/internal/server"
-	"postraft/ops/internal/support/task"
+	"postraft/ops/internal/task"
 )
 
 var validHeaderName = regexp.MustCompile(`^[A-Za-z0-9_-]+$`)

@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"postraft/ops/api"
-	"postraft/ops/internal/relay/mta"
-	"postraft/ops/internal/support/task"
+	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/task"
 	"postraft/ops/sourcesync"
 	"postraft/proxy/postcmd"
 )

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"postraft/ops/internal/server"
-	"postraft/ops/internal/support/task"
+	"postraft/ops/internal/task"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"postraft/ops/internal/support/task"
+	"postraft/ops/internal/task"
 )
 
 // Lookups through master(8) do not depend on the agent's other ports, sockets and files. If one of

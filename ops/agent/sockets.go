@@ -8,9 +8,9 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/api"
-	"postraft/ops/internal/relay/mta"
-	"postraft/ops/internal/support/fsutil"
-	"postraft/ops/internal/support/task"
+	"postraft/ops/internal/fsutil"
+	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/task"
 	"postraft/proxy"
 	"postraft/proxy/master"
 	"postraft/proxy/postcmd"

@@ -3,7 +3,7 @@ package agent
 import (
 	"postraft/dict/stale"
 	"postraft/ops/api"
-	"postraft/ops/internal/stale/staleness"
+	"postraft/ops/internal/feature/stale/staleness"
 )
 
 // newStalenessGuard returns the guard for the open node.

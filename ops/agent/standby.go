@@ -14,7 +14,7 @@ import (
 	"postraft/cluster/store"
 	"postraft/fsm/standby"
 	"postraft/ops/api"
-	"postraft/ops/internal/support/task"
+	"postraft/ops/internal/task"
 	"postraft/proxy"
 	"postraft/proxy/master"
 )

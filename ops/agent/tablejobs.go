@@ -11,9 +11,9 @@ import (
 
 	"postraft/fsm"
 	"postraft/ops/api"
+	"postraft/ops/internal/feature/mirror"
 	"postraft/ops/internal/postfix/stamp"
-	"postraft/ops/internal/relay/mirror"
-	"postraft/ops/internal/support/task"
+	"postraft/ops/internal/task"
 )
 
 // tableJobs runs the mirrors and the watchers of files. A reload adds, replaces and removes them, and leaves the others undisturbed. The

@@ -12,7 +12,7 @@ import (
 	"postraft/dict/source"
 	"postraft/dict/tablefile"
 	"postraft/ops/api"
-	"postraft/ops/internal/relay/mirror"
+	"postraft/ops/internal/feature/mirror"
 	"postraft/ops/sourcesync"
 	"postraft/proxy"
 )

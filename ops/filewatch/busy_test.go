@@ -15,7 +15,7 @@ import (
 	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/service"
-	"postraft/ops/internal/support/task"
+	"postraft/ops/internal/task"
 	"postraft/ops/tables"
 )
 

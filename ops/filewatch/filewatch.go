@@ -24,10 +24,10 @@ import (
 	"postraft/fsm"
 	"postraft/fsm/packed"
 	"postraft/ops/api"
+	"postraft/ops/internal/filestate"
+	"postraft/ops/internal/fsutil"
 	"postraft/ops/internal/postfix/dbfile"
-	"postraft/ops/internal/support/filestate"
-	"postraft/ops/internal/support/fsutil"
-	"postraft/ops/internal/support/task"
+	"postraft/ops/internal/task"
 )
 
 const defaultPollInterval = time.Second

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"postraft/ops/internal/opstest"
-	"postraft/ops/internal/support/task"
+	"postraft/ops/internal/task"
 )
 
 // TestFileWatch_HalfWritten ensures that a file is imported once whoever writes it has closed it, however long that takes.

@@ -16,8 +16,8 @@ import (
 	"postraft/fsm"
 	"postraft/fsm/packed"
 	"postraft/ops/api"
+	"postraft/ops/internal/fsutil"
 	"postraft/ops/internal/postfix/dbfile"
-	"postraft/ops/internal/support/fsutil"
 	"postraft/ops/tables"
 )
 

@@ -19,9 +19,9 @@ import (
 	"postraft/dict/source"
 	"postraft/dict/testkit"
 	"postraft/ops/api"
-	"postraft/ops/internal/relay/board"
+	"postraft/ops/internal/board"
 	"postraft/ops/internal/service"
-	"postraft/ops/internal/support/task"
+	"postraft/ops/internal/task"
 	"postraft/ops/sourcesync"
 	"postraft/ops/tables"
 )

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"postraft/cluster"
-	"postraft/ops/internal/relay/board"
+	"postraft/ops/internal/board"
 	"postraft/ops/internal/service"
-	"postraft/ops/internal/support/task"
+	"postraft/ops/internal/task"
 )
 
 const (

@@ -5,9 +5,9 @@ import (
 
 	"postraft/cluster"
 	"postraft/ops/api"
-	"postraft/ops/internal/relay/board"
+	"postraft/ops/internal/board"
 	"postraft/ops/internal/service"
-	"postraft/ops/internal/support/task"
+	"postraft/ops/internal/task"
 )
 
 // A Syncer that is driven by Lead and Run behaves like a node of an earlier release: see earlier.go.

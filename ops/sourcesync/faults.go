@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"postraft/ops/api"
-	"postraft/ops/internal/support/task"
+	"postraft/ops/internal/task"
 )
 
 // sourceSetting is the task.Failure.Setting of a fault that keeps, or may keep, a table from being synchronized.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"postraft/cluster"
-	"postraft/ops/internal/support/filestate"
+	"postraft/ops/internal/filestate"
 )
 
 // A watched file can make its table stale just as a source can. Package filewatch knows only its own host, so this file puts the state of

@@ -14,8 +14,8 @@ import (
 	"postraft/dict/testkit"
 	"postraft/ops/filewatch"
 	"postraft/ops/internal/access/auth"
+	"postraft/ops/internal/filestate"
 	"postraft/ops/internal/service"
-	"postraft/ops/internal/support/filestate"
 )
 
 // These tests share one invariant: after an interruption, a node calls the table "t" current only if it has the key "new", which the

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"postraft/ops/internal/support/task"
+	"postraft/ops/internal/task"
 	"postraft/ops/tables"
 )
 

@@ -16,7 +16,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/service"
-	"postraft/ops/internal/support/task"
+	"postraft/ops/internal/task"
 	"postraft/ops/tables"
 )
 

@@ -21,7 +21,7 @@ import (
 
 	"postraft/dict/source"
 	"postraft/ops/api"
-	"postraft/ops/internal/support/task"
+	"postraft/ops/internal/task"
 	"postraft/ops/tables"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/ops/api"
-	"postraft/ops/internal/relay/board"
+	"postraft/ops/internal/board"
 )
 
 const subject board.Subject = "sources"

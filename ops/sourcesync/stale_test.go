@@ -13,8 +13,8 @@ import (
 	"postraft/cluster/clustertest"
 	"postraft/dict/testkit"
 	"postraft/ops/api"
-	"postraft/ops/internal/support/filestate"
-	"postraft/ops/internal/support/task"
+	"postraft/ops/internal/filestate"
+	"postraft/ops/internal/task"
 	"postraft/ops/tables"
 )
 

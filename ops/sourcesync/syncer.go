@@ -41,7 +41,7 @@ import (
 	"postraft/dict/budget"
 	"postraft/dict/source"
 	"postraft/ops/api"
-	"postraft/ops/internal/support/task"
+	"postraft/ops/internal/task"
 )
 
 // A Table configures the source of one table.

@@ -13,8 +13,8 @@ import (
 	"postraft/cluster/clustertest"
 	"postraft/dict/testkit"
 	"postraft/ops/api"
+	"postraft/ops/internal/feature/console"
 	"postraft/ops/internal/opstest"
-	"postraft/ops/internal/server/console"
 	"postraft/ops/tables"
 )
 

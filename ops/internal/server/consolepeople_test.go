@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"postraft/ops/api"
-	"postraft/ops/internal/service/people"
+	"postraft/ops/internal/feature/helpdesk/people"
 )
 
 // TestConsole_Roster ensures that the list of people has mailboxes and personal aliases, but neither nicknames nor lists.

@@ -7,7 +7,7 @@ import (
 
 	"postraft/ops/api"
 	"postraft/ops/internal/opstest"
-	"postraft/ops/internal/relay/mta"
+	"postraft/ops/internal/postfix/mta"
 	"postraft/ops/sourcesync"
 )
 

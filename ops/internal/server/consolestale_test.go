@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"postraft/ops/api"
+	"postraft/ops/internal/feature/stale/staleness"
 	"postraft/ops/internal/opstest"
-	"postraft/ops/internal/relay/mta"
+	"postraft/ops/internal/postfix/mta"
 	"postraft/ops/internal/service"
-	"postraft/ops/internal/stale/staleness"
 )
 
 // TestConsole_StaleTable ensures that the pages name a stale table and the reason, only while it is stale, and only to those who may read it.

@@ -10,7 +10,7 @@ import (
 
 	"postraft/ops/api"
 	"postraft/ops/internal/opstest"
-	"postraft/ops/internal/relay/mta"
+	"postraft/ops/internal/postfix/mta"
 )
 
 // newSiteDeskWith is newSiteDesk with more lines in main.cf, and with further empty tables.

@@ -15,10 +15,10 @@ import (
 	"postraft/dict/testkit"
 	"postraft/fsm"
 	"postraft/ops/api"
+	"postraft/ops/internal/feature/console"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/server/apiv1"
-	"postraft/ops/internal/server/console"
-	"postraft/ops/internal/support/task"
+	"postraft/ops/internal/task"
 	"postraft/ops/tables"
 )
 

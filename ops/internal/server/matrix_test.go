@@ -16,10 +16,10 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/api"
+	"postraft/ops/internal/feature/console"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/server/apiv0"
 	"postraft/ops/internal/server/apiv1"
-	"postraft/ops/internal/server/console"
 	"postraft/ops/tables"
 )
 

@@ -22,8 +22,8 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/client"
 	"postraft/ops/internal/access/apicert"
+	"postraft/ops/internal/feature/console"
 	"postraft/ops/internal/opstest"
-	"postraft/ops/internal/server/console"
 )
 
 // form is the header of a form that a browser sends with a session credential in its cookie.

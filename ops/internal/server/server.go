@@ -23,12 +23,12 @@ import (
 
 	"postraft/ops/api"
 	"postraft/ops/internal/access/apicert"
+	"postraft/ops/internal/feature/console"
+	"postraft/ops/internal/fsutil"
 	"postraft/ops/internal/server/apiv0"
 	"postraft/ops/internal/server/apiv1"
-	"postraft/ops/internal/server/console"
 	"postraft/ops/internal/server/gate"
 	"postraft/ops/internal/service"
-	"postraft/ops/internal/support/fsutil"
 	"postraft/proxy/master"
 )
 

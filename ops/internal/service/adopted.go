@@ -8,7 +8,7 @@ import (
 	"postraft/dict"
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
-	"postraft/ops/internal/relay/site"
+	"postraft/ops/internal/postfix/site"
 )
 
 // AdoptedFiles compares the relays with their migrations. Its methods are called concurrently.

@@ -5,10 +5,10 @@ import (
 	"slices"
 
 	"postraft/dict"
+	"postraft/ops/internal/feature/helpdesk/domains"
 	"postraft/ops/internal/postfix/catalog"
-	"postraft/ops/internal/relay/mta"
-	"postraft/ops/internal/relay/site"
-	"postraft/ops/internal/service/domains"
+	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/postfix/site"
 )
 
 // A UsualAlias says what the relays do with an address while one of its entries has no temporary value.

@@ -14,7 +14,7 @@ import (
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
-	"postraft/ops/internal/relay/board"
+	"postraft/ops/internal/board"
 	"postraft/ops/tables"
 )
 

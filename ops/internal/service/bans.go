@@ -5,7 +5,7 @@ import (
 
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
-	"postraft/ops/internal/service/bans"
+	"postraft/ops/internal/feature/bans"
 	"postraft/ops/tables"
 )
 

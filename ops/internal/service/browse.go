@@ -3,7 +3,7 @@ package service
 import (
 	"postraft/dict"
 	"postraft/ops/internal/access/auth"
-	"postraft/ops/internal/service/listing"
+	"postraft/ops/internal/feature/helpdesk/listing"
 )
 
 // Select returns the caller's entries that match a filter in the current version of a table.

@@ -7,8 +7,8 @@ import (
 
 	"postraft/fsm"
 	"postraft/ops/api"
+	"postraft/ops/internal/feature/helpdesk/people"
 	"postraft/ops/internal/postfix/catalog"
-	"postraft/ops/internal/service/people"
 	"postraft/ops/tables"
 )
 

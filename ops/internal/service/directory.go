@@ -6,12 +6,12 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/ops/internal/feature/helpdesk/domains"
+	"postraft/ops/internal/feature/helpdesk/listing"
+	"postraft/ops/internal/feature/helpdesk/people"
 	"postraft/ops/internal/postfix/catalog"
-	"postraft/ops/internal/relay/mta"
-	"postraft/ops/internal/relay/site"
-	"postraft/ops/internal/service/domains"
-	"postraft/ops/internal/service/listing"
-	"postraft/ops/internal/service/people"
+	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/postfix/site"
 	"postraft/ops/route"
 )
 

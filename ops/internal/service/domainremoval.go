@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"postraft/ops/api"
-	"postraft/ops/internal/service/domains"
+	"postraft/ops/internal/feature/helpdesk/domains"
 	"postraft/ops/tables"
 )
 

@@ -11,11 +11,11 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/internal/access/auth"
+	"postraft/ops/internal/feature/helpdesk/domains"
 	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/internal/postfix/mta"
 	"postraft/ops/internal/postfix/role"
-	"postraft/ops/internal/relay/mta"
-	"postraft/ops/internal/relay/site"
-	"postraft/ops/internal/service/domains"
+	"postraft/ops/internal/postfix/site"
 	"postraft/ops/route"
 )
 

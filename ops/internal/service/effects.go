@@ -11,9 +11,9 @@ import (
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
+	"postraft/ops/internal/feature/helpdesk/people"
 	"postraft/ops/internal/postfix/catalog"
-	"postraft/ops/internal/relay/site"
-	"postraft/ops/internal/service/people"
+	"postraft/ops/internal/postfix/site"
 	"postraft/ops/tables"
 )
 

@@ -10,7 +10,7 @@ import (
 	"postraft/cluster"
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
-	"postraft/ops/internal/support/task"
+	"postraft/ops/internal/task"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"postraft/ops/api"
-	"postraft/ops/internal/service/review"
+	"postraft/ops/internal/feature/review"
 	"postraft/ops/tables"
 )
 

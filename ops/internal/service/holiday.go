@@ -9,9 +9,9 @@ import (
 	"postraft/dict"
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
+	"postraft/ops/internal/feature/helpdesk/domains"
+	"postraft/ops/internal/feature/helpdesk/people"
 	"postraft/ops/internal/postfix/role"
-	"postraft/ops/internal/service/domains"
-	"postraft/ops/internal/service/people"
 	"postraft/ops/tables"
 )
 

@@ -15,7 +15,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/postfix/localtarget"
-	"postraft/ops/internal/relay/site"
+	"postraft/ops/internal/postfix/site"
 	"postraft/ops/tables"
 )
 

@@ -11,10 +11,10 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/api"
+	"postraft/ops/internal/feature/helpdesk/domains"
+	"postraft/ops/internal/feature/helpdesk/listing"
 	"postraft/ops/internal/postfix/nearmiss"
 	"postraft/ops/internal/postfix/role"
-	"postraft/ops/internal/service/domains"
-	"postraft/ops/internal/service/listing"
 )
 
 // An alias to bob@exmaple.com is valid, and no trace finds fault with it: Postfix sends the mail to whoever owns that domain. This file

@@ -6,8 +6,8 @@ import (
 	"sync"
 
 	"postraft/dict"
-	"postraft/ops/internal/service/domains"
-	"postraft/ops/internal/service/people"
+	"postraft/ops/internal/feature/helpdesk/domains"
+	"postraft/ops/internal/feature/helpdesk/people"
 )
 
 // A people.Directory searches the hash tables that the caller may read. All other tables are "outside": files, SQL, LDAP, pattern tables

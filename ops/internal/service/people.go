@@ -9,7 +9,7 @@ import (
 	"postraft/dict"
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
-	"postraft/ops/internal/service/people"
+	"postraft/ops/internal/feature/helpdesk/people"
 )
 
 // personAttempts is how often an event is planned if others keep changing its entries, as when several people join one list.

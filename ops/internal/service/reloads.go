@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"postraft/ops/api"
-	"postraft/ops/internal/relay/board"
+	"postraft/ops/internal/board"
 )
 
 // manualReloads is the subject under which a node lists the tables whose changes need "postfix reload" on its relay.

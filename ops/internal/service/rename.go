@@ -6,7 +6,7 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/api"
-	"postraft/ops/internal/service/people"
+	"postraft/ops/internal/feature/helpdesk/people"
 )
 
 // CheckRenamable returns an error unless a hash table has an entry. The key is not folded, because its case may be the very mistake.

@@ -6,8 +6,8 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
+	"postraft/ops/internal/feature/bans"
 	"postraft/ops/internal/opstest"
-	"postraft/ops/internal/service/bans"
 	"postraft/ops/tables"
 )
 

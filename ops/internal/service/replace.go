@@ -8,9 +8,9 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/api"
+	"postraft/ops/internal/feature/helpdesk/people"
 	"postraft/ops/internal/postfix/catalog"
-	"postraft/ops/internal/relay/site"
-	"postraft/ops/internal/service/people"
+	"postraft/ops/internal/postfix/site"
 	"postraft/ops/tables"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/opstest"
-	"postraft/ops/internal/relay/mta"
+	"postraft/ops/internal/postfix/mta"
 	"postraft/ops/route"
 	"postraft/proxy/postcmd"
 )

@@ -7,9 +7,9 @@ import (
 	"postraft/cluster"
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
+	"postraft/ops/internal/feature/review"
 	"postraft/ops/internal/postfix/catalog"
-	"postraft/ops/internal/relay/site"
-	"postraft/ops/internal/service/review"
+	"postraft/ops/internal/postfix/site"
 	"postraft/ops/route"
 )
 

@@ -8,9 +8,9 @@ import (
 
 	"postraft/fsm"
 	"postraft/ops/api"
+	"postraft/ops/internal/feature/helpdesk/people"
+	"postraft/ops/internal/feature/review"
 	"postraft/ops/internal/postfix/catalog"
-	"postraft/ops/internal/service/people"
-	"postraft/ops/internal/service/review"
 	"postraft/ops/tables"
 )
 

@@ -9,7 +9,7 @@ import (
 	"postraft/ops/internal/access/tenant"
 	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/internal/postfix/role"
-	"postraft/ops/internal/relay/site"
+	"postraft/ops/internal/postfix/site"
 	"postraft/ops/tables"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/internal/access/auth"
-	"postraft/ops/internal/relay/board"
+	"postraft/ops/internal/board"
 )
 
 const (

@@ -7,8 +7,8 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/internal/access/auth"
-	"postraft/ops/internal/relay/adopted"
-	"postraft/ops/internal/relay/mta"
+	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/postfix/mta"
 	"postraft/proxy"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/opstest"
-	"postraft/ops/internal/relay/mta"
+	"postraft/ops/internal/postfix/mta"
 )
 
 // TestUsedBy ensures that each instance counts that would suffer without the agent, and that one with local tables does not.

@@ -15,7 +15,7 @@ import (
 	"postraft/fsm"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/client"
-	"postraft/ops/internal/relay/adopted"
+	"postraft/ops/internal/feature/adopted"
 )
 
 // ScriptedAgent returns a client of an agent whose replies come from a function. That gets requests such as "GET status", one at a time.

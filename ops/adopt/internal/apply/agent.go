@@ -10,9 +10,9 @@ import (
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/adopt/internal/rollout"
+	"postraft/ops/internal/feature/adopted"
 	"postraft/ops/internal/postfix/cfedit"
 	"postraft/ops/internal/postfix/lagfilter"
-	"postraft/ops/internal/relay/adopted"
 )
 
 // This file has the stages that change the agent's configuration. A stage replaces some files, reloads a daemon, and verifies the result.

@@ -13,7 +13,7 @@ import (
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/adopt/internal/rollout"
 	"postraft/ops/api"
-	"postraft/ops/internal/relay/adopted"
+	"postraft/ops/internal/feature/adopted"
 )
 
 // This file carries out a migration or its revert, and turns the result into an outcome for the operator. The work is a series of stages,

@@ -14,8 +14,8 @@ import (
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/adopt/internal/rollout"
+	"postraft/ops/internal/feature/adopted"
 	"postraft/ops/internal/postfix/cfedit"
-	"postraft/ops/internal/relay/adopted"
 )
 
 const agentID = 4711

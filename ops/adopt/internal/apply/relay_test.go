@@ -14,7 +14,7 @@ import (
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/adopt/internal/rollout"
 	"postraft/ops/api"
-	"postraft/ops/internal/relay/adopted"
+	"postraft/ops/internal/feature/adopted"
 )
 
 // These tests run whole migrations on a Postfix instance that is stopped. Its only table is in debug_peer_list, where proxy: does not

@@ -13,7 +13,7 @@ import (
 
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
-	"postraft/ops/internal/support/acl"
+	"postraft/ops/internal/acl"
 )
 
 // openWatchedFiles makes sure that the agent can read some files.

@@ -9,8 +9,8 @@ import (
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/api"
+	"postraft/ops/internal/feature/adopted"
 	"postraft/ops/internal/postfix/cfedit"
-	"postraft/ops/internal/relay/adopted"
 )
 
 // A Change has the edits of main.cf and master.cf that lead from the observed configuration to the wanted one. A migration has the

@@ -5,7 +5,7 @@ import (
 
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/plan"
-	"postraft/ops/internal/relay/adopted"
+	"postraft/ops/internal/feature/adopted"
 )
 
 // These tests cover the edits of main.cf and master.cf, which they spell as the postconf(1) commands that the operator sees.

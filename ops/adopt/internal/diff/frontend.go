@@ -9,7 +9,7 @@ import (
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/api"
-	"postraft/ops/internal/relay/adopted"
+	"postraft/ops/internal/feature/adopted"
 	"postraft/proxy/master"
 )
 

@@ -11,8 +11,8 @@ import (
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/api"
 	"postraft/ops/client"
-	"postraft/ops/internal/relay/adopted"
-	"postraft/ops/internal/relay/mta"
+	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/postfix/mta"
 )
 
 // This file presents a Change to the operator as Steps, which are shell commands with notes and warnings:

@@ -11,7 +11,7 @@ import (
 	"postraft/fsm/packed"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/verify"
-	"postraft/ops/internal/relay/mirror"
+	"postraft/ops/internal/feature/mirror"
 	"postraft/ops/tables"
 )
 

@@ -10,7 +10,7 @@ import (
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/api"
-	"postraft/ops/internal/relay/adopted"
+	"postraft/ops/internal/feature/adopted"
 )
 
 // TestExport_FilesInUse ensures that a file which Postfix reads at present loses no entry, and that no temporary entry becomes permanent.

@@ -17,7 +17,7 @@ import (
 	"postraft/ops/adopt/internal/rollout"
 	"postraft/ops/adopt/internal/verify"
 	"postraft/ops/api"
-	"postraft/ops/internal/relay/mirror"
+	"postraft/ops/internal/feature/mirror"
 )
 
 // The files of an original table are written like those of a mirror: the database is built and counted in a temporary directory, and

@@ -13,8 +13,8 @@ import (
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/api"
 	"postraft/ops/client"
+	"postraft/ops/internal/feature/adopted"
 	"postraft/ops/internal/opstest"
-	"postraft/ops/internal/relay/adopted"
 	"postraft/ops/tables"
 )
 

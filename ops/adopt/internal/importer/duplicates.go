@@ -14,7 +14,7 @@ import (
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/adopt/internal/verify"
 	"postraft/ops/api"
-	"postraft/ops/internal/relay/dbsettings"
+	"postraft/ops/internal/feature/database/dbsettings"
 	"postraft/ops/sourcesync"
 )
 

@@ -12,8 +12,8 @@ import (
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/adopt/internal/verify"
 	"postraft/ops/api"
+	"postraft/ops/internal/feature/adopted"
 	"postraft/ops/internal/postfix/localtarget"
-	"postraft/ops/internal/relay/adopted"
 	"postraft/ops/tables"
 )
 

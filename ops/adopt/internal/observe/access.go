@@ -13,7 +13,7 @@ import (
 	"strings"
 	"syscall"
 
-	"postraft/ops/internal/relay/adopted"
+	"postraft/ops/internal/feature/adopted"
 )
 
 // A migration runs as root, but the agent does not. An agent that cannot read main.cf and master.cf does not know how Postfix uses its

@@ -11,7 +11,7 @@ import (
 
 	"postraft/fsm"
 	"postraft/ops/api"
-	"postraft/ops/internal/relay/adopted"
+	"postraft/ops/internal/feature/adopted"
 )
 
 // A migration gives the agent settings of its own, such as mirrors and sources. This file finds out where the agent keeps its files,

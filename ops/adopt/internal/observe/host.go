@@ -14,9 +14,9 @@ import (
 
 	"postraft/ops/api"
 	"postraft/ops/client"
+	"postraft/ops/internal/feature/adopted"
 	"postraft/ops/internal/postfix/cfedit"
 	"postraft/ops/internal/postfix/lagfilter"
-	"postraft/ops/internal/relay/adopted"
 )
 
 // A Host is the observed state of one relay: a Postfix instance, the agent beside it, and the record that earlier migrations have

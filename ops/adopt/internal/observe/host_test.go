@@ -11,7 +11,7 @@ import (
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
 	"postraft/ops/client"
-	"postraft/ops/internal/relay/adopted"
+	"postraft/ops/internal/feature/adopted"
 )
 
 // TestReadHost_Settings ensures that a migration changes only those settings of the agent that would take effect.

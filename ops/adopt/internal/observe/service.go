@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"postraft/ops/internal/relay/adopted"
+	"postraft/ops/internal/feature/adopted"
 	"postraft/proxy/master"
 )
 

@@ -5,8 +5,8 @@ import (
 
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
+	"postraft/ops/internal/feature/adopted"
 	"postraft/ops/internal/postfix/cfedit"
-	"postraft/ops/internal/relay/adopted"
 )
 
 // This file derives the baseline, from which a first migration, a repair, an upgrade and a revert are all planned.

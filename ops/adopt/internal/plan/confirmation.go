@@ -13,7 +13,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/source"
 	"postraft/ops/adopt/internal/observe"
-	"postraft/ops/internal/relay/adopted"
+	"postraft/ops/internal/feature/adopted"
 )
 
 // A migration can replace an SQL or LDAP table, the original, with a source: a raft table that is synchronized from the same server. That is

@@ -6,7 +6,7 @@ import (
 
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/observe"
-	"postraft/ops/internal/relay/adopted"
+	"postraft/ops/internal/feature/adopted"
 )
 
 // These tests cover what a plan requires and chooses when it connects Postfix to the agent.

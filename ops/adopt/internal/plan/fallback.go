@@ -13,8 +13,8 @@ import (
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
+	"postraft/ops/internal/feature/adopted"
 	"postraft/ops/internal/postfix/cfedit"
-	"postraft/ops/internal/relay/adopted"
 )
 
 // This file decides which tables get a fallback copy, and under which name. An SQL or LDAP table is migrated in one of two ways:

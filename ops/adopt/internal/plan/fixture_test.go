@@ -7,7 +7,7 @@ import (
 	"postraft/fsm"
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/observe"
-	"postraft/ops/internal/relay/adopted"
+	"postraft/ops/internal/feature/adopted"
 )
 
 // A testRelay describes a host to plan for. Its agent is running, and can be configured.

@@ -10,8 +10,8 @@ import (
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
+	"postraft/ops/internal/feature/mirror"
 	"postraft/ops/internal/postfix/stamp"
-	"postraft/ops/internal/relay/mirror"
 	"postraft/proxy"
 )
 

@@ -18,7 +18,7 @@ import (
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
-	"postraft/ops/internal/relay/adopted"
+	"postraft/ops/internal/feature/adopted"
 )
 
 // Options are the wishes of the operator. ForApply and ForRevert also fill in the fields that describe the agent.

@@ -6,8 +6,8 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/internal/feature/adopted"
 	"postraft/ops/internal/postfix/catalog"
-	"postraft/ops/internal/relay/adopted"
 	"postraft/proxy/postcmd"
 )
 

@@ -8,7 +8,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/maincf"
 	"postraft/ops/adopt/internal/observe"
-	"postraft/ops/internal/relay/adopted"
+	"postraft/ops/internal/feature/adopted"
 )
 
 // This file writes the "proxy:" prefixes that proxyprefix.go has chosen into the wanted configuration, and records them:

@@ -13,8 +13,8 @@ import (
 	"postraft/dict"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/internal/feature/adopted"
 	"postraft/ops/internal/postfix/catalog"
-	"postraft/ops/internal/relay/adopted"
 )
 
 // A fallback copy is a raft table that answers for an SQL or LDAP table while its server is down. It can answer only the lookups that pass

@@ -9,8 +9,8 @@ import (
 	"postraft/dict"
 	"postraft/dict/maincf"
 	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/internal/feature/adopted"
 	"postraft/ops/internal/postfix/lagfilter"
-	"postraft/ops/internal/relay/adopted"
 )
 
 // This file rebuilds, in memory, what is missing from the record of a migration. The record is a file beside main.cf that says what

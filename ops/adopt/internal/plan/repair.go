@@ -9,7 +9,7 @@ import (
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
 	"postraft/ops/client"
-	"postraft/ops/internal/relay/adopted"
+	"postraft/ops/internal/feature/adopted"
 )
 
 // This file plans the repair of a migration that a template or a package upgrade has partly undone. It works from the record, which is

@@ -6,7 +6,7 @@ import (
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
-	"postraft/ops/internal/relay/adopted"
+	"postraft/ops/internal/feature/adopted"
 )
 
 // These tests plan for a relay that was migrated, and has since lost a part of that, for example to an outdated template. The record is

@@ -6,7 +6,7 @@ import (
 	"postraft/dict"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
-	"postraft/ops/internal/relay/adopted"
+	"postraft/ops/internal/feature/adopted"
 )
 
 // An operator can limit a migration with --only and --except. Each of their words names a table, its raft table, or a parameter that

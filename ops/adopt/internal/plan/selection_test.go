@@ -5,7 +5,7 @@ import (
 
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/observe"
-	"postraft/ops/internal/relay/adopted"
+	"postraft/ops/internal/feature/adopted"
 )
 
 // partlyMigratedHost returns a host on which hash:/virtual has become a raft table, while hash:/routes is still a local file.

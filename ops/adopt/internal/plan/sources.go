@@ -13,7 +13,7 @@ import (
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
-	"postraft/ops/internal/relay/adopted"
+	"postraft/ops/internal/feature/adopted"
 	"postraft/ops/sourcesync"
 )
 

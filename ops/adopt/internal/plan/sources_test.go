@@ -10,8 +10,8 @@ import (
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/internal/feature/adopted"
 	"postraft/ops/internal/opstest"
-	"postraft/ops/internal/relay/adopted"
 )
 
 // A source is an SQL table from which the agent fills a raft table. The agent reads the query and the password from a duplicate, which

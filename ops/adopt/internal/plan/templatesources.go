@@ -10,7 +10,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/source"
 	"postraft/ops/api"
-	"postraft/ops/internal/relay/adopted"
+	"postraft/ops/internal/feature/adopted"
 	"postraft/proxy/postcmd"
 )
 

@@ -6,7 +6,7 @@ import (
 	"postraft/dict"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
-	"postraft/ops/internal/relay/adopted"
+	"postraft/ops/internal/feature/adopted"
 )
 
 // Wanted is the configuration that a relay should have once a plan is carried out. It describes only the result. Package diff

@@ -9,7 +9,7 @@ import (
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
-	"postraft/ops/internal/relay/adopted"
+	"postraft/ops/internal/feature/adopted"
 )
 
 // migratedHost returns a host whose agent has the raft table "t" and can be configured.

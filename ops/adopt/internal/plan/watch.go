@@ -19,9 +19,9 @@ import (
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
+	"postraft/ops/internal/feature/adopted"
 	"postraft/ops/internal/postfix/cfedit"
 	"postraft/ops/internal/postfix/dbfile"
-	"postraft/ops/internal/relay/adopted"
 )
 
 const watchSetting = "watch_file"

@@ -22,7 +22,7 @@ import (
 	"postraft/ops/check/internal/findings"
 	"postraft/ops/check/internal/model"
 	"postraft/ops/internal/postfix/catalog"
-	"postraft/ops/internal/support/spelling"
+	"postraft/ops/internal/spelling"
 	"postraft/ops/route"
 )
 

@@ -11,7 +11,7 @@ import (
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/check/internal/model"
-	"postraft/ops/internal/support/spelling"
+	"postraft/ops/internal/spelling"
 )
 
 const (

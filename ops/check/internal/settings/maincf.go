@@ -19,9 +19,9 @@ import (
 	"postraft/ops/check/internal/model"
 	"postraft/ops/check/internal/pass"
 	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/internal/postfix/mta"
 	"postraft/ops/internal/postfix/parameter"
-	"postraft/ops/internal/relay/mta"
-	"postraft/ops/internal/support/spelling"
+	"postraft/ops/internal/spelling"
 	"postraft/ops/route/conf"
 	"postraft/ops/route/restriction"
 )

@@ -21,7 +21,7 @@ import (
 	"postraft/ops/check/internal/model"
 	"postraft/ops/internal/postfix"
 	"postraft/ops/internal/postfix/catalog"
-	"postraft/ops/internal/relay/mta"
+	"postraft/ops/internal/postfix/mta"
 	"postraft/ops/route/conf"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/maincf"
-	"postraft/ops/internal/relay/mta"
+	"postraft/ops/internal/postfix/mta"
 )
 
 // checkStrayText checks the settings of one file. It never quotes a value, which may be a password.

@@ -9,7 +9,7 @@ import (
 	"postraft/cluster"
 	"postraft/ops/api"
 	"postraft/ops/internal/server/gate"
-	"postraft/ops/internal/support/task"
+	"postraft/ops/internal/task"
 )
 
 // progressPollInterval is how often awaitIndex asks for the progress of the members.

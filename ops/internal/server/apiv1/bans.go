@@ -5,9 +5,9 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/api"
+	"postraft/ops/internal/feature/bans"
 	"postraft/ops/internal/server/gate"
 	"postraft/ops/internal/service"
-	"postraft/ops/internal/service/bans"
 	"postraft/ops/tables"
 )
 

@@ -20,8 +20,8 @@ import (
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
+	"postraft/ops/internal/feature/helpdesk/people"
 	"postraft/ops/internal/server/gate"
-	"postraft/ops/internal/service/people"
 	"postraft/ops/route"
 	"postraft/ops/tables"
 )

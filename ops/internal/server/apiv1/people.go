@@ -3,9 +3,9 @@ package apiv1
 import (
 	"postraft/dict"
 	"postraft/ops/api"
+	"postraft/ops/internal/feature/helpdesk/people"
 	"postraft/ops/internal/server/gate"
 	"postraft/ops/internal/service"
-	"postraft/ops/internal/service/people"
 	"postraft/ops/tables"
 )
 

@@ -12,7 +12,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/internal/server/gate"
 	"postraft/ops/internal/service"
-	"postraft/ops/internal/support/task"
+	"postraft/ops/internal/task"
 	"postraft/ops/tables"
 )
 

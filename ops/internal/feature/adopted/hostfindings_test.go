@@ -1,0 +1,90 @@
+package adopted
+
+import (
+	"errors"
+	"maps"
+	"os"
+	"os/user"
+	"path/filepath"
+	"testing"
+
+	"postraft/dict"
+	"postraft/fsm"
+	"postraft/ops/api"
+	"postraft/ops/internal/opstest"
+	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/route/conf"
+)
+
+// instanceWith returns an instance in dir that has smtpd(8) and virtual(8).
+func instanceWith(t *testing.T, dir string, parameters map[string]string) instance {
+	t.Helper()
+	const masterCF = "smtp inet n - n - - smtpd\nrewrite unix - - n - - trivial-rewrite\nvirtual unix - n n - - virtual\n"
+	config, err := conf.Load(conf.Source{Dir: dir, Parameters: parameters, MasterCF: masterCF})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return instance{dir: dir, setup: mta.Setup{Config: config}}
+}
+
+// TestCompareDelivery ensures that a daemon without its mirror is reported exactly while a route leads to it.
+func TestCompareDelivery(t *testing.T) {
+	in := instanceWith(t, t.TempDir(), map[string]string{"virtual_mailbox_maps": "proxy:raft:boxes", "transport_maps": "proxy:raft:routes"})
+	var routes *fsm.Table
+	m := &Monitor{config: Config{Table: func(string) *fsm.Table { return routes }}, routes: map[string]*routeCache{}}
+	for version, route := range []string{"smtp:", "virtual:", "lmtp:virtual"} {
+		routes = fsm.DraftTable(pairs("example.org="+route), dict.TypeHash, dict.Settings{})
+		routes.Version = uint64(version + 1)
+		isReported := len(m.compareDeliveryLocked(in)) > 0
+		if isReported != (route == "virtual:") {
+			t.Errorf("the route %s is reported: %v", route, isReported)
+		}
+	}
+}
+
+// TestUnreadableMirrorFindings ensures that a mirror is reported if its mode locks virtual(8) out.
+func TestUnreadableMirrorFindings(t *testing.T) {
+	owner, err := user.Lookup("daemon")
+	if err != nil {
+		t.Skip("needs the account daemon")
+	}
+	dir := opstest.ShortDir(t)
+	mirror := "lmdb:" + filepath.Join(dir, "boxes")
+	in := instanceWith(t, dir, map[string]string{"virtual_mailbox_maps": mirror, "mail_owner": owner.Username})
+	in.setup.Mirrors = map[string]string{mirror: "boxes"}
+	database := filepath.Join(dir, "boxes.lmdb")
+	opstest.WriteOldFile(t, database, "", 0o644)
+	for mode, want := range map[os.FileMode]int{0o644: 0, 0o600: 1} {
+		if err := errors.Join(os.Chmod(dir, 0o755), os.Chmod(database, mode)); err != nil {
+			t.Fatal(err)
+		}
+		if got := unreadableMirrorFindings(in); len(got) != want {
+			t.Errorf("with the mode %o: %v", mode, got)
+		}
+	}
+}
+
+// TestOriginalsReadBy ensures that an instance counts as a reader of a migrated file unless it has a reason, or never searches the file.
+func TestOriginalsReadBy(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "virtual")
+	opstest.WriteOldFile(t, path, "", 0o644)
+	table := "hash:" + path
+	originals := []api.AdoptedFile{{Table: "mx_virtual", Path: path}}
+	for name, test := range map[string]struct {
+		parameter string
+		record    Record
+		want      map[string]string
+	}{
+		"unmigrated":      {parameter: "virtual_alias_maps", want: map[string]string{table: "mx_virtual"}},
+		"no local domain": {parameter: "local_recipient_maps"},
+		"excepted":        {parameter: "virtual_alias_maps", record: Record{Excepted: []string{table}}},
+		"migrated back":   {parameter: "virtual_alias_maps", record: Record{State: Left}},
+	} {
+		dir := t.TempDir()
+		opstest.WriteOldFile(t, filepath.Join(dir, RecordFile), string(test.record.Bytes()), 0o644)
+		in := instanceWith(t, dir, map[string]string{test.parameter: "proxy:" + table})
+		if got := originalsReadBy(in.setup.Config, originals); !maps.Equal(got, test.want) {
+			t.Errorf("%s: got %v, want %v", name, got, test.want)
+		}
+	}
+}

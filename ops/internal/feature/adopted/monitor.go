@@ -1,0 +1,333 @@
+package adopted
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"os"
+	"slices"
+	"sync"
+
+	"postraft/fsm"
+	"postraft/fsm/packed"
+	"postraft/ops/api"
+	"postraft/ops/internal/board"
+	"postraft/ops/internal/feature/database/dbsettings"
+	"postraft/ops/internal/postfix/cfedit"
+	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/postfix/site"
+	"postraft/proxy/postcmd"
+)
+
+// Config is the configuration of a Monitor. All fields are required.
+type Config struct {
+	Store   Store
+	RunDir  string // of the agent, as an absolute path
+	Postfix *mta.Host
+	Board   *board.Board
+	Logger  *slog.Logger
+
+	// Table returns a table, or nil if it is missing or the node is still catching up.
+	Table func(name string) *fsm.Table
+
+	// Settings returns the agent's present settings.
+	Settings func() Settings
+
+	// Peers returns the Postfix instances of the other nodes. One may stand for several with equal settings.
+	Peers func() []*site.Member
+
+	// FailedEdits is dbsettings.Watcher.Failures.
+	FailedEdits func() []dbsettings.Failure
+}
+
+// Settings are those of the agent that matter to a migration.
+type Settings struct {
+	ConfigDir string            // the setting postfix_config; may be empty
+	Mirrors   map[string]string // see Record
+	Aliases   map[string]string
+
+	// Manages reports whether the agent itself imports or writes a file, whose edits then need no warning.
+	Manages func(file api.AdoptedFile) bool
+}
+
+// A Monitor compares the Postfix instances and the original files of this host with their migration, and with the other relays. It posts
+// the differences on the board, because an operator rarely looks at the one relay that is affected. It is safe for concurrent use.
+type Monitor struct {
+	config Config
+
+	mu        sync.Mutex // guards the fields below, and is held for a whole check
+	originals *tracker
+	migrated  []string        // the configuration directories of the migrated instances, sorted
+	differed  map[string]bool // the directories of those that differed in the previous check
+	peers     *peerComparer
+	routes    map[string]*routeCache // by directory
+	posted    []finding
+	isFailing bool // the previous Check has failed, so a further failure is not logged
+}
+
+// An instance is a Postfix instance that this agent has a record for.
+type instance struct {
+	dir    string
+	record *Record
+	live   Live
+	setup  mta.Setup
+}
+
+// Open returns a Monitor that knows what earlier runs have stored.
+func Open(config Config) *Monitor {
+	originals, err := openTracker(config.Store, config.Table)
+	if err != nil {
+		config.Logger.Warn("cannot read the list of adopted files; earlier edits of them will go unnoticed", "err", err)
+	}
+	return &Monitor{
+		config:    config,
+		originals: originals,
+		migrated:  config.Store.Instances(),
+		peers:     newPeerComparer(config.Table),
+		routes:    map[string]*routeCache{},
+	}
+}
+
+// Record makes the present version of each file its base, and then does a Check. For each file that the agent cannot see, it returns
+// the reason under the name of the table.
+func (m *Monitor) Record(ctx context.Context, files []api.AdoptedFile) (map[string]string, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if err := m.config.Postfix.Renew(ctx); err != nil {
+		return nil, err
+	}
+	failures := map[string]string{}
+	for _, file := range files {
+		if err := m.originals.track(file); err != nil {
+			failures[file.Table] = err.Error()
+		}
+	}
+	return failures, m.checkLocked(ctx)
+}
+
+// Digest returns the digest of the base of a table's original file, or "" if it was not adopted from that file.
+func (m *Monitor) Digest(table, path string) string {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	f := m.originals.files[table]
+	if f == nil || !IsWatchedAs(f.AdoptedFile, path) {
+		return ""
+	}
+	return f.Digest
+}
+
+// Check compares everything once. Unless a file has changed, that costs no more than reading the records.
+func (m *Monitor) Check(ctx context.Context) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	err := m.checkLocked(ctx)
+	if err != nil && !m.isFailing && ctx.Err() == nil {
+		m.config.Logger.Warn("cannot store the state of the migration", "err", err)
+	}
+	m.isFailing = err != nil
+}
+
+// checkLocked finds the migrated instances, decides which original files to track, and posts what differs in either. A failure to store
+// its state does not keep it from posting.
+func (m *Monitor) checkLocked(ctx context.Context) error {
+	settings := m.config.Settings()
+	instances, migrated := m.readInstancesLocked(ctx, settings)
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	var saveErr error
+	if !slices.Equal(migrated, m.migrated) {
+		m.migrated = migrated
+		saveErr = m.config.Store.saveInstances(migrated)
+	}
+
+	dirByTable := m.dirsByTableLocked(instances)
+	m.discoverOriginalsLocked(instances)
+	m.retireOriginalsLocked(instances, dirByTable)
+	m.originals.read = func(file api.AdoptedFile) (*packed.Table, error) {
+		return ReadOriginal(ctx, postcmd.Commands(settings.ConfigDir), file)
+	}
+	trackErr := m.originals.check(settings.Manages)
+	findings := slices.Concat(m.compareLocked(instances), m.serverFileFindings(dirByTable))
+	findings = slices.Concat(findings, m.compareWithPeersLocked(ctx, settings), m.otherReaderFindingsLocked(ctx, dirByTable, settings))
+	for _, in := range instances {
+		findings = append(findings, unreadableMirrorFindings(in)...)
+	}
+	for _, f := range m.originals.sorted() {
+		if f.IsEdited {
+			findings = append(findings, m.editFinding(f, cmp.Or(dirByTable[f.Table], settings.ConfigDir)))
+		}
+	}
+	return errors.Join(saveErr, trackErr, m.postLocked(findings))
+}
+
+// readInstancesLocked returns the instances of this agent, and the directories of those that are migrated.
+//
+// A record of version 1.2 does not say whether it still applies, and a template may remove every trace of its migration at once. So
+// such an instance stays migrated once the agent has seen that it is.
+func (m *Monitor) readInstancesLocked(ctx context.Context, settings Settings) (instances []instance, migrated []string) {
+	dirs := slices.Concat(m.migrated, m.config.Postfix.Directories(ctx))
+	slices.Sort(dirs)
+	for _, dir := range slices.Compact(dirs) {
+		in, err := m.readInstanceLocked(ctx, dir, settings)
+		if errors.Is(err, errNotAdopted) {
+			continue
+		}
+		// An instance that cannot be read keeps its state. "postraft check" reports the error.
+		isMigrated := slices.Contains(m.migrated, dir)
+		if err == nil {
+			instances = append(instances, in)
+			staysMigrated := isMigrated && in.record.State == Unknown
+			isMigrated = staysMigrated || in.live.IsMigrated(in.record)
+		}
+		if isMigrated {
+			migrated = append(migrated, dir)
+		}
+	}
+	return instances, migrated
+}
+
+var errNotAdopted = errors.New("the instance was not migrated to this agent")
+
+func (m *Monitor) readInstanceLocked(ctx context.Context, dir string, settings Settings) (instance, error) {
+	record, err := ReadRecord(dir)
+	if err != nil {
+		return instance{}, err
+	}
+	isEmpty := record.State == Unknown && len(record.Replacements) == 0
+	isLost := slices.Contains(m.migrated, dir) && hasLostRecord(dir)
+	if isEmpty && !isLost || m.isOfOtherAgent(record) {
+		return instance{}, errNotAdopted
+	}
+	opened, err := m.config.Postfix.LastGoodIn(ctx, dir)
+	if err != nil {
+		return instance{}, err
+	}
+	defer opened.Close()
+	if !opened.Config.HasMasterCF() {
+		return instance{}, errors.New("master.cf is missing")
+	}
+	live := Live{
+		Parameter:        opened.Config.Value,
+		Master:           cfedit.ParseMaster([]byte(opened.Snapshot.MasterCF)),
+		Mirrors:          settings.Mirrors,
+		Aliases:          settings.Aliases,
+		DataDir:          string(m.config.Store),
+		UsesAgentSockets: opened.Config.UsesOwnSockets(),
+	}
+	setup := opened.Setup
+	setup.Mirrors = settings.Mirrors
+	return instance{dir: dir, record: record, live: live, setup: setup}, nil
+}
+
+// isOfOtherAgent reports whether an instance was migrated to another agent on this host.
+func (m *Monitor) isOfOtherAgent(record *Record) bool {
+	return record.Agent.RunDir != "" && !isSameFile(record.Agent.RunDir, m.config.RunDir)
+}
+
+func isSameFile(pathA, pathB string) bool {
+	a, errA := os.Stat(pathA)
+	b, errB := os.Stat(pathB)
+	return errA == nil && errB == nil && os.SameFile(a, b)
+}
+
+// replacementsLocked returns the replacements that should be in effect in an instance. There are none unless it is migrated.
+func (m *Monitor) replacementsLocked(in instance) []Replacement {
+	if !slices.Contains(m.migrated, in.dir) {
+		return nil
+	}
+	return in.record.ActiveReplacements()
+}
+
+// dirsByTableLocked returns, for each raft table in use, the configuration directory of one instance that uses it.
+func (m *Monitor) dirsByTableLocked(instances []instance) map[string]string {
+	dirByTable := map[string]string{}
+	for _, in := range instances {
+		for _, raft := range in.record.Aliases {
+			dirByTable[raft] = in.dir
+		}
+		for _, raft := range in.record.Fallbacks {
+			dirByTable[raft] = in.dir
+		}
+		for _, replacement := range m.replacementsLocked(in) {
+			dirByTable[replacement.RaftTable] = in.dir
+		}
+	}
+	return dirByTable
+}
+
+// discoverOriginalsLocked starts tracking the original files that only the records know.
+func (m *Monitor) discoverOriginalsLocked(instances []instance) {
+	for _, in := range instances {
+		for _, replacement := range m.replacementsLocked(in) {
+			m.originals.discover(replacement.RaftTable, in.live.OriginalOf(replacement))
+		}
+	}
+}
+
+// retireOriginalsLocked ends the warnings about files that Postfix reads again on purpose. That a table is not in dirByTable does not
+// prove that, because a migration by hand may leave no record. A record must also name the table, or say that it was migrated back.
+func (m *Monitor) retireOriginalsLocked(instances []instance, dirByTable map[string]string) {
+	hasLeft := slices.ContainsFunc(instances, func(in instance) bool { return in.record.State == Left })
+	isRecorded := map[string]bool{}
+	for _, in := range instances {
+		for _, replacement := range in.record.Replacements {
+			isRecorded[replacement.RaftTable] = true
+		}
+	}
+	for raft, f := range m.originals.files {
+		switch {
+		case dirByTable[raft] != "":
+			f.IsRetired = false
+		case isRecorded[raft], hasLeft:
+			f.IsRetired = true
+		}
+	}
+}
+
+// compareLocked returns a finding for each migrated instance that has differed in two checks in a row. A single check may fall between
+// the edits of two files.
+func (m *Monitor) compareLocked(instances []instance) []finding {
+	var findings []finding
+	differs := map[string]bool{}
+	for _, in := range instances {
+		if !slices.Contains(m.migrated, in.dir) {
+			continue
+		}
+		differences := slices.Concat(compareOwnFiles(in), Compare(in.record, in.live), m.compareDeliveryLocked(in))
+		differs[in.dir] = len(differences) > 0
+		if differs[in.dir] && m.differed[in.dir] {
+			findings = append(findings, m.configurationFinding(in.dir, differences))
+		}
+	}
+	m.differed = differs
+	return findings
+}
+
+// compareWithPeersLocked returns a finding for each instance of this host, migrated or not, that lacks raft tables of the other relays.
+func (m *Monitor) compareWithPeersLocked(ctx context.Context, settings Settings) []finding {
+	peers := m.config.Peers()
+	if len(peers) == 0 {
+		return nil
+	}
+	// The host warns about the instances that cannot be read.
+	instances, _, _ := m.config.Postfix.LastGood(ctx, mta.All, settings.Mirrors)
+	var findings []finding
+	for _, in := range instances {
+		in.Close() // Only its Setup is needed.
+		dir := in.Config.Dir()
+		record, err := ReadRecord(dir)
+		if err != nil || m.isOfOtherAgent(record) || m.differed[dir] {
+			continue // An instance that differs from its own record has a finding with a better repair.
+		}
+		hasLeft := record.State == Left || record.State == Unknown && len(record.Replacements) > 0 && !slices.Contains(m.migrated, dir)
+		if hasLeft {
+			continue
+		}
+		if unshared := m.peers.compare(in.Setup, record.Excepted, peers); len(unshared) > 0 {
+			findings = append(findings, m.peerFinding(dir, unshared))
+		}
+	}
+	return findings
+}

@@ -1,0 +1,100 @@
+package console
+
+import (
+	"fmt"
+	"slices"
+
+	"postraft/ops/internal/feature/helpdesk/people"
+)
+
+// departurePage removes a departing person from all lists, and decides what becomes of their mail, as one change.
+type departurePage struct {
+	eventPreview
+	lastDay
+	Event people.Departure
+
+	// These are the checkboxes for Event.HandOver and Event.SamePerson.
+	Transferable []checkbox
+	Doubtful     []checkbox
+}
+
+type checkbox struct {
+	Value    string
+	IsTicked bool
+}
+
+func (*departurePage) template() string { return "departure" }
+func (*departurePage) title() string    { return "Departing user" }
+
+// removePerson shows the form, previews a departure, or carries it out.
+func removePerson(r *request) (response, error) {
+	page := &departurePage{
+		lastDay: readLastDay(r),
+		Event: people.Departure{
+			Address:      r.corrected(r.field("address")),
+			Outcome:      people.Outcome(r.field("outcome")),
+			Successor:    r.corrected(r.field("successor")),
+			RevokeTokens: r.Form["revoke"],
+		},
+	}
+	if !r.isPost() && page.Event.Address == "" {
+		return show(page), nil
+	}
+	if err := page.offerAddresses(r); err != nil || !r.isPost() {
+		return show(page), err
+	}
+	return previewOrCommit(r, page)
+}
+
+// offerAddresses fills in the checkboxes, and passes those that are ticked to the event.
+func (p *departurePage) offerAddresses(r *request) error {
+	address, err := people.ParseAddress(p.Event.Address)
+	if err != nil {
+		return err
+	}
+	return r.Session.WithPeople(r.Context(), func(directory *people.Directory) error {
+		person := directory.Find(address)
+		p.Doubtful, p.Event.SamePerson = checkboxes(person.Doubtful(), r.Form["same_person"])
+		person = directory.Find(address, p.Event.SamePerson...)
+		p.Transferable, p.Event.HandOver = checkboxes(person.Transferable(), r.Form["hand_over"])
+		return nil
+	})
+}
+
+// checkboxes ignores a submitted value that is not offered. That is left from a preview for another address.
+func checkboxes(offered, submitted []string) (boxes []checkbox, ticked []string) {
+	for _, value := range offered {
+		box := checkbox{Value: value, IsTicked: slices.Contains(submitted, value)}
+		boxes = append(boxes, box)
+		if box.IsTicked {
+			ticked = append(ticked, value)
+		}
+	}
+	return boxes, ticked
+}
+
+// preview leaves the tokens out of the input, because their checkboxes are part of the confirmation.
+func (p *departurePage) preview(r *request) (*review, error) {
+	details, err := p.details(r)
+	if err != nil {
+		return nil, err
+	}
+	p.Event.Until = details.Expires
+	e := p.Event
+	current, err := p.previewEvent(r, e, e.Address, string(e.Outcome), e.Successor, p.Until, string(p.Zone), fmt.Sprint(e.HandOver, e.SamePerson))
+	if err != nil {
+		return nil, err
+	}
+
+	if p.Lead == "" {
+		p.Lead = "This would remove " + e.Address + ". Nobody is known to gain or lose mail by that."
+	}
+	return current, nil
+}
+
+func (p *departurePage) commit(r *request) (response, error) {
+	if p.Event.Outcome == people.Forward {
+		p.Zone.remember(r)
+	}
+	return p.commitEvent(r, p.Event, p.Event.Address)
+}

@@ -1,0 +1,50 @@
+package console
+
+import (
+	"postraft/ops/api"
+	"postraft/ops/internal/feature/helpdesk/people"
+)
+
+// membershipPage adds a person to a list, or takes them off it. The person's own page has the controls, so this one is shown only with a
+// question or an error.
+type membershipPage struct {
+	eventPreview
+	Address string
+	List    string
+	Table   string // of the list that the person leaves; empty if they join one
+}
+
+func (*membershipPage) template() string { return "membership" }
+
+func (p *membershipPage) title() string {
+	if p.Table != "" {
+		return "Remove " + p.Address + " from a list"
+	}
+	return "Add " + p.Address + " to a list"
+}
+
+// changeMembership saves the change at once, unless it has a warning.
+func changeMembership(r *request) (response, error) {
+	address, err := people.ParseAddress(r.field("address"))
+	if err != nil {
+		return response{}, err
+	}
+	return previewOrCommit(r, &membershipPage{Address: address, List: r.field("list"), Table: r.field("leave")})
+}
+
+func (p *membershipPage) event() people.Event {
+	if p.Table != "" {
+		return people.Leaving{Address: p.Address, List: api.Place{Table: p.Table, Key: p.List}}
+	}
+	return people.Joining{Address: p.Address, List: p.List}
+}
+
+func (p *membershipPage) preview(r *request) (*review, error) {
+	current, err := p.previewEvent(r, p.event(), p.Address, p.List, p.Table)
+	p.IsSingle = true
+	return current, err
+}
+
+func (p *membershipPage) commit(r *request) (response, error) {
+	return p.commitEvent(r, p.event(), p.Address)
+}

@@ -1,0 +1,236 @@
+// Package fallbacks is the agent's part in fallback copies. Package sourcesync fills them, and package proxy decides when they answer.
+// This package tells the proxymap server which copies the relay has (keeper.go), compares them with the answers that Postfix gets from
+// the servers (disputes.go), and describes them in the status (status.go). It also tells the proxymap server which SQL and
+// LDAP tables confirm the misses of raft tables (originals.go).
+package fallbacks
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"postraft/dict/fallback"
+	"postraft/dict/source"
+	"postraft/dict/stale"
+	"postraft/ops/internal/task"
+	"postraft/proxy"
+)
+
+// refreshInterval is how often the files of the copies are read, and disputed keys are reported.
+const refreshInterval = time.Second
+
+// Config connects a Keeper to the agent. All fields are required.
+type Config struct {
+	// Sources returns the sources of the relay that fill fallback copies, by raft table.
+	Sources func() map[string]source.Source
+
+	// RejectedSource is dbsettings.Watcher.RejectedSource.
+	RejectedSource func(raftTable string) (edited source.Source, exists bool)
+
+	// ConfirmedSources returns the SQL and LDAP sources whose misses are confirmed, by raft table. Each must have a Store.
+	ConfirmedSources func() map[string]source.Source
+
+	// UnconfirmedTables is proxy.Server.UnconfirmedTables.
+	UnconfirmedTables func() map[string]time.Time
+
+	// State and Rule are as in proxy.Fallbacks.
+	State func(raftTable string) (fallback.Tables, error)
+	Rule  func(instance string) *stale.Rule
+
+	// Report passes keys to the reader of a copy, and returns the number of syncs that the reader has made.
+	Report func(ctx context.Context, raftTable string, keys []string) (syncs uint64, err error)
+
+	// Withhold makes a copy give no answer for some keys on all relays, until its next sync.
+	Withhold func(ctx context.Context, raftTable string, keys []string) error
+
+	// IsReaderFailing reports whether the reader of a copy cannot read its server. It must not block.
+	IsReaderFailing func(raftTable string) bool
+
+	// IsLoginRefused reports whether that is because the server refuses its login. It must not block.
+	IsLoginRefused func(raftTable string) bool
+
+	// UseOf is proxy.Server.UseOf.
+	UseOf func(fallback.Copy) proxy.CopyUse
+}
+
+// A Keeper implements proxy.Fallbacks, proxy.FallbackAuditor and proxy.Confirmer. It is safe for concurrent use.
+type Keeper struct {
+	config         Config
+	failedLookups  eventTimes // when one of the agent's own lookups has failed, by fallback.Copy.Server
+	recoveries     eventTimes // when the server showed no sign of failure, by fallback.Copy.Table
+	readerFailures eventTimes // when the reader was seen failing, by fallback.Copy.Table
+	targets        targetCache
+
+	refreshMu sync.Mutex // serializes Refresh
+	current   atomic.Pointer[snapshot]
+}
+
+// A snapshot is the result of one refresh. Its maps are immutable.
+type snapshot struct {
+	copies   fallback.Copies
+	disputes map[string]*disputes // by raft table
+
+	originals fallback.Originals
+}
+
+// New returns a Keeper, which has no copies until Refresh is called.
+func New(config Config) *Keeper {
+	k := &Keeper{config: config}
+	k.current.Store(&snapshot{})
+	return k
+}
+
+// Run keeps the copies up to date with the settings and the files, and reports disputed keys, until ctx ends.
+func (k *Keeper) Run(ctx context.Context) {
+	task.Every(ctx, refreshInterval, func() {
+		for _, c := range k.Copies() {
+			k.review(ctx, c)
+			k.watchServer(c)
+		}
+		k.forgetExplainedFailures()
+		k.targets.clear()
+		k.Refresh()
+	})
+}
+
+// Refresh reads the settings and the files of the copies. A copy whose file is unusable stays as it was; its source reports the error.
+func (k *Keeper) Refresh() {
+	k.refreshMu.Lock()
+	defer k.refreshMu.Unlock()
+	previous := k.current.Load()
+	next := &snapshot{copies: fallback.Copies{}, disputes: map[string]*disputes{}}
+	for table, from := range k.config.Sources() {
+		name := from.FallbackFor().String()
+		described, err := from.FallbackCopy(table)
+		if err != nil {
+			described = previous.copies[name]
+			described.Table = table
+			described.IsShareable = false // The query may have changed.
+		}
+		described.Definition = cmp.Or(k.rejectedDefinition(table), described.Definition)
+		next.disputes[table] = previous.disputes[table]
+		if next.disputes[table] == nil {
+			next.disputes[table] = newDisputes()
+		}
+		described.IsDistrusted = next.disputes[table].isAnyConfirmed()
+		next.copies[name] = described
+	}
+	next.originals = k.readOriginals(previous.originals)
+	if !maps.Equal(next.copies, previous.copies) || !maps.Equal(next.originals, previous.originals) {
+		k.current.Store(next)
+	}
+}
+
+// rejectedDefinition returns the definition of the query in Postfix's file, if the agent has not taken that over. It is empty otherwise.
+// A copy must not answer for a query that Postfix no longer has, whether or not the new one works.
+func (k *Keeper) rejectedDefinition(raftTable string) string {
+	edited, exists := k.config.RejectedSource(raftTable)
+	if !exists {
+		return ""
+	}
+	described, _ := edited.FallbackCopy(raftTable) // A file that cannot be parsed has no query that could differ.
+	return described.Definition
+}
+
+// Copies implements proxy.Fallbacks.
+func (k *Keeper) Copies() fallback.Copies {
+	return k.current.Load().copies
+}
+
+// State implements proxy.Fallbacks.
+func (k *Keeper) State(raftTable string) (fallback.Tables, error) {
+	return k.config.State(raftTable)
+}
+
+// Rule implements proxy.Fallbacks.
+func (k *Keeper) Rule(instance string) *stale.Rule {
+	return k.config.Rule(instance)
+}
+
+// IsServerSuspect implements proxy.FallbackAuditor.
+func (k *Keeper) IsServerSuspect(c fallback.Copy) bool {
+	return k.config.IsReaderFailing(c.Table)
+}
+
+// IsDisputed implements proxy.FallbackAuditor.
+func (k *Keeper) IsDisputed(c fallback.Copy, key []byte, answer fallback.Answer) bool {
+	d := k.current.Load().disputes[c.Table]
+	return d != nil && d.has(key, verdict{isKnown: true, answer: answer})
+}
+
+// Compare implements proxy.FallbackAuditor. A key that the copy does not know is reported too if the server finds it, so that an
+// incomplete copy learns it.
+func (k *Keeper) Compare(c fallback.Copy, key []byte, live fallback.Answer) {
+	d := k.current.Load().disputes[c.Table]
+	copied, _ := k.verdictOf(c, key) // While the tables are unavailable, the copy knows no key.
+	switch {
+	case d == nil:
+	case copied.isKnown && copied.answer.Agrees(live), !copied.isKnown && !live.Found:
+		d.agree(key)
+	default:
+		d.contradict(key, copied)
+	}
+}
+
+// verdictOf returns what a copy says about a key, even if it is distrusted. ok is false if the tables are unavailable.
+func (k *Keeper) verdictOf(c fallback.Copy, key []byte) (v verdict, ok bool) {
+	state, err := k.config.State(c.Table)
+	if err != nil {
+		return verdict{}, false
+	}
+	c.IsDistrusted = false
+	answer, err := c.Lookup(state, key)
+	return verdict{isKnown: err == nil, answer: answer}, true
+}
+
+// review ends the disputes that a copy has settled, and passes the others on.
+func (k *Keeper) review(ctx context.Context, c fallback.Copy) {
+	d := k.current.Load().disputes[c.Table]
+	if d == nil {
+		return
+	}
+	d.prune(func(key string) (verdict, bool) { return k.verdictOf(c, []byte(key)) })
+	k.report(ctx, c, d)
+	k.withhold(ctx, c, d)
+}
+
+// withhold stores the open disputes in the copy, if its server fails. The answers of a distrusted copy may be right for other relays.
+func (k *Keeper) withhold(ctx context.Context, c fallback.Copy, d *disputes) {
+	if !k.isServerFailing(c.Server) {
+		d.resetWithheld()
+		return
+	}
+	keys := d.toWithhold()
+	if len(keys) == 0 || c.IsDistrusted {
+		return
+	}
+	// After an error, the disputes remain, and the next review tries again.
+	if err := k.config.Withhold(ctx, c.Table, keys); err == nil {
+		d.addWithheld(len(keys))
+	}
+}
+
+// isServerFailing reports whether any table of a server fails. The others may not have been asked since.
+func (k *Keeper) isServerFailing(server string) bool {
+	for _, c := range k.Copies() {
+		if c.Server == server && k.isFailing(c) {
+			return true
+		}
+	}
+	return false
+}
+
+// report passes the new disputes to the reader.
+func (k *Keeper) report(ctx context.Context, c fallback.Copy, d *disputes) {
+	keys, isWaiting := d.unreported()
+	if !isWaiting {
+		return
+	}
+	// After an error, the keys are sent again. The status already shows that the reader is unreachable.
+	if syncs, err := k.config.Report(ctx, c.Table, keys); err == nil {
+		d.recordReport(keys, syncs)
+	}
+}

@@ -1,0 +1,147 @@
+package people
+
+import (
+	"maps"
+	"slices"
+
+	"postraft/ops/api"
+	"postraft/ops/internal/feature/helpdesk/domains"
+	"postraft/ops/route"
+)
+
+// This file closes the addresses of a departing person, whose own entries are already deleted in the draft. Often Postfix then rejects them
+// as unknown. But an address stays valid if its domain accepts any recipient, has a catch-all, or lists the mailbox outside postraft. So
+// each address is traced through the draft, and gets a further entry only while its mail still arrives.
+
+// closeAddresses gives each address the Outcome. Only the main address must get it; for the others, a rejection is enough.
+func (p *departurePlanner) closeAddresses() error {
+	for _, address := range p.person.addresses {
+		err := p.closeAddress(address)
+		if err != nil && address == p.person.Address {
+			return err
+		}
+	}
+	return nil
+}
+
+// closeAddress gives an address the Outcome. If that is impossible, it still tries to reject the address, and returns an error.
+func (p *departurePlanner) closeAddress(address string) error {
+	if !p.isGranted(address) || p.Classify(domainOf(address)) == domains.Foreign {
+		if p.Outcome == Reject {
+			return nil
+		}
+		return api.Errorf(api.Refused, "the address %s is not in one of your domains, so it can only be removed from the lists", address)
+	}
+
+	if namesakes := slices.DeleteFunc(p.namesakes(address), p.person.has); len(namesakes) > 0 {
+		return p.closeBesideNamesakes(address, namesakes)
+	}
+
+	switch p.Outcome {
+	case Moved:
+		return p.rejectAsMoved(address)
+	case Forward:
+		p.rejectAsUnknown(address) // This takes effect when the forward expires.
+		return p.forward(address)
+	default:
+		p.rejectAsUnknown(address)
+		return nil
+	}
+}
+
+// rejectAsUnknown adds the entries that make Postfix reject an address. If they do not help, it adds none.
+func (p *departurePlanner) rejectAsUnknown(address string) {
+	before := maps.Clone(p.draft)
+	if p.arrives(address) || p.arrivesIndirectly(address) {
+		p.addTransport(address, unknownUserTransport)
+	}
+	if !p.hideCatchAll(address) {
+		p.draft = before
+	}
+}
+
+// rejectAsMoved makes Postfix reject an address with the new one in its reply.
+func (p *departurePlanner) rejectAsMoved(address string) error {
+	hasReply := p.setInFirstTable(domains.RelocatedMaps, address, p.Successor)
+	if !hasReply {
+		hasReply = p.addTransport(address, movedUserTransport+p.Successor)
+	}
+	if !hasReply {
+		p.rejectAsUnknown(address)
+		return api.Errorf(api.Refused, "no table that you may change can answer with a new address; choose a forward instead")
+	}
+	p.hideCatchAll(address)
+	return nil
+}
+
+// hideCatchAll gives an address an alias to itself if that stops its mail. Postfix expands aliases first, so a catch-all would otherwise
+// lead the mail past a rejection. The result is false if the mail still arrives.
+func (p *departurePlanner) hideCatchAll(address string) (isClosed bool) {
+	if !p.arrives(address) {
+		return true
+	}
+	before := maps.Clone(p.draft)
+	p.setInFirstTable(domains.AliasMaps, address, address)
+	if p.arrives(address) {
+		p.draft = before
+		return false
+	}
+	return true
+}
+
+// closeBesideNamesakes is closeAddress for carol@ if carol-ann@ is a colleague; see namesakes.go. A rejection would apply to both.
+func (p *departurePlanner) closeBesideNamesakes(address string, namesakes []string) error {
+	var err error
+	switch p.Outcome {
+	case Moved:
+		err = api.Errorf(api.Refused, "an answer with the new address would also reject the mail for %s; choose a forward instead", namesakes[0])
+	case Forward:
+		err = p.forward(address)
+	}
+	p.spareNamesakes(namesakes)
+	if p.arrives(address) || p.arrivesIndirectly(address) {
+		p.remark("An entry that rejects " + address + " would also reject " + namesakes[0] + ", so none is added.")
+	}
+	return err
+}
+
+// addTransport routes an address, and reports whether it could. Postfix consults no transport table for an alias domain.
+func (p *departurePlanner) addTransport(address, transport string) bool {
+	if p.Classify(domainOf(address)) == domains.Alias {
+		return false
+	}
+	return p.setInFirstTable(domains.TransportMaps, address, transport)
+}
+
+// forward adds the temporary alias to the successor.
+func (p *departurePlanner) forward(address string) error {
+	at := api.Place{Table: p.FirstWritable(domains.AliasMaps), Key: address}
+	if at.Table == "" {
+		return api.Errorf(api.Refused, "a forward needs a table of aliases that you may change, and there is none")
+	}
+	p.set(at, p.planned(at).PutTemporary([]byte(p.Successor), p.Until))
+	return nil
+}
+
+// arrives reports whether mail for an address may reach anybody once no forward applies. Blind copies, as for an archive, do not count.
+func (p *departurePlanner) arrives(address string) bool {
+	if p.Tracer == nil || !p.isGranted(address) {
+		return false
+	}
+	arrives := false
+	p.Batch(func() {
+		tracer := p.Tracer(p.draft.Permanent)
+		result, err := tracer.TraceTables(route.Mail{To: address})
+		mayBeAccepted := err == nil && (result.Result == route.Accepted || result.Result == route.Unknown)
+		arrives = mayBeAccepted && len(reached(tracer.Destinations(address))) > 0
+	})
+	return arrives
+}
+
+// arrivesIndirectly reports whether an address still gets mail by way of an alias domain, for example. Postfix validates only the
+// recipient that the client has sent.
+func (p *departurePlanner) arrivesIndirectly(address string) bool {
+	return slices.ContainsFunc(p.person.indirect, func(indirect string) bool {
+		return slices.Contains(p.permanentHop(indirect).Next, address) && p.arrives(indirect)
+	})
+}

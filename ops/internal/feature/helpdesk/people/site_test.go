@@ -1,0 +1,155 @@
+package people_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"postraft/ops/api"
+	"postraft/ops/internal/access/auth"
+	"postraft/ops/internal/feature/helpdesk/people"
+	"postraft/ops/internal/opstest"
+	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/service"
+	"postraft/ops/tables"
+	"postraft/proxy/postcmd"
+)
+
+// mainCF describes an untidy site. {dir} has the tables outside postraft.
+const mainCF = `compatibility_level = 3.6
+myhostname = mx.test
+myorigin = x.test
+mydestination = mx.test, localhost
+recipient_delimiter = +-
+alias_maps = inline:{admin=carol@x.test}, hash:{dir}/local
+local_recipient_maps = unix:passwd.byname $alias_maps
+relay_domains = x.test
+virtual_alias_domains = old.test, proxy:raft:domains
+virtual_mailbox_domains = open.test
+virtual_transport = smtp:[inside]
+virtual_alias_maps = proxy:raft:virtual, texthash:{dir}/aliases
+relay_recipient_maps = proxy:raft:users, texthash:{dir}/users, $virtual_alias_maps
+recipient_bcc_maps = proxy:raft:bcc
+transport_maps = proxy:raft:transport
+sender_canonical_maps = proxy:raft:canonical
+smtpd_sender_login_maps = proxy:raft:logins
+smtpd_sender_restrictions = check_sender_access proxy:raft:senders, check_sender_access proxy:raft:partners
+smtpd_recipient_restrictions = check_recipient_access proxy:raft:guards, check_recipient_access inline:{fixed@old.test=REJECT}
+`
+
+type noSources struct{ service.Sources }
+
+func (noSources) SourceOf(string) (api.SourceState, bool) { return api.SourceState{}, false }
+
+// A site is one relay with mainCF.
+type site struct {
+	*service.Service
+}
+
+func newSite(t testing.TB) site {
+	dir := opstest.ShortDir(t)
+	opstest.WriteOldFile(t, filepath.Join(dir, "aliases"), "dd@x.test dave@x.test\nfiled@x.test dave, erin\nbare ida, erin\n", 0o644)
+	opstest.WriteOldFile(t, filepath.Join(dir, "users"), "boss@x.test OK\nhugo-ann@x.test OK\n", 0o644)
+	opstest.WriteOldFile(t, filepath.Join(dir, "members"), "gina@x.test\nerin@x.test\n", 0o644)
+	opstest.WriteOldFile(t, filepath.Join(dir, "local"), "crew: fred, erin\nguild: :include:"+dir+"/members\n", 0o644)
+	if err := os.Chmod(dir, 0o755); err != nil {
+		t.Fatal(err)
+	}
+	masterCF := opstest.SiteMasterCF + "local unix - n n - - local\n"
+	host := &mta.Host{}
+	configDir := opstest.PostfixConfig(t, strings.ReplaceAll(mainCF, "{dir}", dir), masterCF)
+	if stderr, err := postcmd.RunPostfix(t.Context(), configDir, "postalias", nil, nil, "hash:"+dir+"/local"); err != nil {
+		t.Fatalf("postalias: %v: %s", err, stderr)
+	}
+	host.Configure(mta.Settings{ConfigDir: configDir})
+	return site{service.New(service.Config{Node: opstest.NewNode(t, nil).Node, Sources: noSources{}, Postfix: host})}
+}
+
+// reset leaves the mailboxes of carol, dave and erin, and the given entries; see parseEdits.
+func (s site) reset(t testing.TB, entries string) {
+	for _, table := range []string{"virtual", "users", "bcc", "transport", "logins", "senders", "canonical", "partners", "guards", "domains"} {
+		opstest.Import(t, s.Node(), table, opstest.Pairs())
+		var temporary []tables.Edit
+		stored, _ := s.Node().FSM().State().Table(table)
+		for key := range stored.TemporaryItems() {
+			temporary = append(temporary, tables.Edit{Table: table, Key: slices.Clone(key)})
+		}
+		opstest.Execute(t, s.Node(), &tables.EditEntries{Edits: temporary})
+	}
+	edits := parseEdits("users carol@x.test OK; users dave@x.test OK; users erin@x.test OK;" + entries)
+	opstest.Execute(t, s.Node(), &tables.EditEntries{Edits: edits})
+}
+
+// parseEdits reads "TABLE KEY VALUE; ...". A value that starts with ~ is temporary, and a missing one is a deletion.
+func parseEdits(text string) []tables.Edit {
+	var edits []tables.Edit
+	for line := range strings.SplitSeq(text, ";") {
+		words := strings.Fields(line)
+		if len(words) == 0 {
+			continue
+		}
+		edit := tables.Edit{Table: words[0], Key: []byte(words[1])}
+		value, isTemporary := strings.CutPrefix(strings.Join(words[2:], " "), "~")
+		if value != "" {
+			edit.Value = []byte(value)
+		}
+		if isTemporary {
+			edit.Expires = nextWeek()
+		}
+		edits = append(edits, edit)
+	}
+	return edits
+}
+
+func nextWeek() time.Time {
+	return time.Now().AddDate(0, 0, 7)
+}
+
+func describeEdits(edits []tables.Edit) []string {
+	var lines []string
+	for _, edit := range edits {
+		lines = append(lines, fmt.Sprintf("%s %s %s (permanent: %v)", edit.Table, edit.Key, edit.Value, edit.Expires.IsZero()))
+	}
+	slices.Sort(lines)
+	return lines
+}
+
+// A planCase is an event on a site with some entries. It expects exactly some edits, or else an error of a kind.
+type planCase struct {
+	entries string
+	domains []string // of the token
+	tables  []string // of the token
+	event   people.Event
+
+	edits   string
+	report  string // is part of the printed report
+	refusal api.Kind
+}
+
+func checkPlans(t *testing.T, cases map[string]planCase) {
+	t.Parallel()
+	s := newSite(t)
+	for name, c := range cases {
+		s.reset(t, c.entries)
+		session := s.Session(auth.Holder(api.Token{Name: "desk", Write: true, Domains: c.domains, Tables: c.tables}))
+		var plan people.Plan
+		err := session.WithPeople(t.Context(), func(directory *people.Directory) error {
+			var err error
+			plan, err = c.event.Plan(directory)
+			return err
+		})
+		if (err != nil || c.edits == "") && !api.HasKind(err, c.refusal) {
+			t.Errorf("%s: the error is %v, want the kind %v", name, err, c.refusal)
+		}
+		if got, want := describeEdits(plan.Edits), describeEdits(parseEdits(c.edits)); !slices.Equal(got, want) {
+			t.Errorf("%s: the edits are\n%q, want\n%q", name, got, want)
+		}
+		if got := fmt.Sprintf("%+v Doubts:%v", plan.PersonReport, plan.Doubts); !strings.Contains(got, c.report) {
+			t.Errorf("%s: the report %s lacks %q", name, got, c.report)
+		}
+	}
+}

@@ -1,0 +1,197 @@
+package review
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"postraft/cluster"
+	"postraft/dict"
+	"postraft/fsm"
+	"postraft/ops/api"
+	"postraft/ops/check"
+	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/postfix/site"
+)
+
+// hostsNotChecked is the notice for a token that asks for the whole site. The problems of a relay's files quote their entries, which a
+// right to the raft tables does not cover.
+const hostsNotChecked = "the local tables and postraft.cf of the relays were not checked, because a token may not list them; " +
+	`run "postraft check" on a node, without a token`
+
+// acquire waits until a slot is free, and returns the function that frees it again.
+func acquire(ctx context.Context, slotCh chan struct{}) (release func(), err error) {
+	select {
+	case slotCh <- struct{}{}:
+		return func() { <-slotCh }, nil
+	case <-ctx.Done():
+		return nil, fmt.Errorf("wait for another check: %w", context.Cause(ctx))
+	}
+}
+
+// currentTables returns the tables that this node serves now.
+func (r *Reviewer) currentTables() (check.Tables, error) {
+	state, err := r.config.Node.State()
+	if err != nil {
+		return nil, err
+	}
+	return func(name string) *fsm.Table {
+		table, _ := state.Table(name)
+		return table
+	}, nil
+}
+
+// Check returns the problems of the named tables, or of the whole site. This node checks the raft tables once for each group of relays.
+// Each relay checks its own files, which this one does with own.
+func (r *Reviewer) Check(ctx context.Context, viewer Viewer, names []string, own site.Auditor) (api.Review, error) {
+	release, err := acquire(ctx, r.tablesSlotCh)
+	if err != nil {
+		return api.Review{}, err
+	}
+	defer release()
+	tables, err := r.currentTables()
+	if err != nil {
+		return api.Review{}, err
+	}
+
+	opened := viewer.open(ctx, r.config.Site.FullView(ctx))
+	defer opened.close()
+	var report check.Report
+	var ofHosts []api.Review
+	if len(names) == 0 && viewer.HasAllRights() {
+		// The first relay of a group must not stand for the others here, because their files can differ.
+		report = opened.AuditRaftTables(ctx, tables)
+		ofHosts = r.checkHosts(ctx, opened.view, own)
+	} else {
+		report = opened.Audit(ctx, tables, names)
+	}
+	found := api.Review{
+		Problems:  check.Merge(report.Problems, viewer.unknownRelays(opened.view)),
+		Remarks:   report.Remarks,
+		Unchecked: report.Unchecked,
+	}
+	for _, ofHost := range ofHosts {
+		found.Problems = check.Merge(found.Problems, ofHost.Problems)
+		found.Remarks = check.Merge(found.Remarks, ofHost.Remarks)
+		found.Unchecked += ofHost.Unchecked
+	}
+	found.Checked = totalCoverage(report.Checked, ofHosts)
+	if len(opened.instances) == 0 || len(ofHosts) == 0 {
+		found.Checked.NoOpenRelay = false // Only a relay can search its local tables for senders that they permit.
+	}
+	if err := context.Cause(ctx); err != nil {
+		return api.Review{}, api.Errorf(api.Retry, "the check did not finish: %v", err).Advise("allow it more time with --timeout, or name fewer tables")
+	}
+
+	for _, name := range names {
+		isReported := slices.ContainsFunc(found.Problems, func(p api.Problem) bool { return p.Table == name })
+		if tables(name) == nil && !isReported {
+			return api.Review{}, fmt.Errorf("table %s: %w", name, dict.ErrNoTable)
+		}
+		if len(opened.instances) > 0 && !opened.Checks(name) && !isReported {
+			found.Problems = append(found.Problems, r.notChecked(name))
+		}
+	}
+	if len(opened.instances) == 0 {
+		found.Problems = append(found.Problems, check.NotChecked("", noPostfix, `set postfix_config in postraft.cf, or run "postraft check --offline"`))
+	}
+	if viewer.HasAllRights() {
+		found.Notices = append(found.Notices, opened.SlowTables(tables, names)...)
+		found.Notices = append(found.Notices, opened.MirrorAdvice(names)...)
+		found.Notices = append(found.Notices, r.fallbackNotices()...)
+	} else if len(names) == 0 && !viewer.IsRestricted() {
+		found.Notices = append(found.Notices, hostsNotChecked)
+	}
+	found.Problems = append(found.Problems, check.LeftOut(found.Unchecked)...)
+	found.Problems = namingRelays(found.Problems, opened.view)
+	found.Remarks = namingRelays(found.Remarks, opened.view)
+	return found, nil
+}
+
+// totalCoverage adds the local tables of each host to the raft tables. The relays usually host the same domains.
+func totalCoverage(total api.Coverage, ofHosts []api.Review) *api.Coverage {
+	for _, ofHost := range ofHosts {
+		if ofHost.Checked == nil {
+			total.NoOpenRelay = false // The node is down, or runs an earlier release.
+			continue
+		}
+		total.Tables += ofHost.Checked.Tables
+		total.Entries += ofHost.Checked.Entries
+		total.Domains = max(total.Domains, ofHost.Checked.Domains)
+		total.NoOpenRelay = total.NoOpenRelay && ofHost.Checked.NoOpenRelay
+	}
+	return &total
+}
+
+// checkHosts returns what each node finds on its own host.
+func (r *Reviewer) checkHosts(ctx context.Context, view *site.View, own site.Auditor) []api.Review {
+	servers := view.Servers()
+	reviews := make([]api.Review, len(servers))
+	var asking sync.WaitGroup
+	for i, server := range servers {
+		asking.Go(func() {
+			var err error
+			reviews[i], err = r.checkHost(ctx, server, own)
+			if err != nil && view.Unknown[server.Name] == "" {
+				problem := api.Problem{
+					Kind:    api.Unchecked,
+					Message: "the settings and the local tables were not checked, because the node does not answer",
+					Hint:    `see "postraft members"`,
+				}
+				reviews[i].Problems = api.Problems{problem.OnNodes(server.Name)}
+			}
+		})
+	}
+	asking.Wait()
+	return reviews
+}
+
+func (r *Reviewer) checkHost(ctx context.Context, server cluster.Server, own site.Auditor) (api.Review, error) {
+	switch {
+	case server.ID == r.config.Node.ID():
+		return own(ctx)
+	case !server.IsAlive:
+		return api.Review{}, cluster.ErrNoMember
+	default:
+		return r.config.Site.AskForAudit(ctx, server.ID)
+	}
+}
+
+// CheckFiles returns the problems of this host's configurations, and of its tables outside postraft.
+func (r *Reviewer) CheckFiles(ctx context.Context) (api.Review, error) {
+	release, err := acquire(ctx, r.filesSlotCh)
+	if err != nil {
+		return api.Review{}, err
+	}
+	defer release()
+	tables, err := r.currentTables()
+	if err != nil {
+		return api.Review{}, err
+	}
+
+	// The profile of this host says why the configuration of an instance cannot be read.
+	own, _ := r.config.Site.OpenOwn(ctx)
+	var instances []check.Instance
+	for _, instance := range own {
+		defer instance.Close()
+		instances = append(instances, check.Instance{
+			Tracer:    instance.Tracer(ctx),
+			RaftTable: instance.RaftTableBehind,
+			Mentions:  func() map[string]string { return nil },
+			Batch:     func(work func()) { instance.Batch(ctx, work) },
+			Relays:    []check.Relay{{Name: r.config.Node.Name(), Config: instance.Config}},
+			ReadSource: func(table string) (check.Source, error) {
+				path, text, err := instance.ReadSource(table)
+				if errors.Is(err, mta.ErrNewerSource) {
+					err = nil // The audit reports the stale database, and checks the text that will replace it.
+				}
+				return check.Source{Path: path, Text: text}, err
+			},
+			LacksDefaults: instance.Snapshot != nil && !instance.Snapshot.Release.IsInstalled,
+		})
+	}
+	report := check.NewSite(instances, nil).AuditFiles(ctx, tables)
+	return api.Review{Problems: report.Problems, Unchecked: report.Unchecked, Remarks: report.Remarks, Checked: &report.Checked}, nil
+}

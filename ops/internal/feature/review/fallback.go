@@ -1,0 +1,71 @@
+package review
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"postraft/dict"
+	"postraft/dict/stale"
+	"postraft/ops/api"
+	"postraft/ops/check"
+	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/route"
+)
+
+// withFallbackRule returns a tracer that defers an unknown recipient once a fallback copy has answered for the instance.
+func (r *Reviewer) withFallbackRule(instance *mta.Instance, tracer route.Tracer) route.Tracer {
+	if r.config.Fallbacks == nil {
+		return tracer
+	}
+	lookup := tracer.Lookup
+	tracer.Lookup = func(query route.Query) (route.Answer, error) {
+		answer, err := lookup(query)
+		miss := stale.Miss{Table: dict.TrimProxy(query.Table), RaftTable: instance.RaftTable(query.Table), Key: []byte(query.Key)}
+		if err != nil || answer.Found || answer.Skipped || miss.Table == query.Table || query.Direct {
+			return answer, err
+		}
+		return answer, r.config.Fallbacks.CheckMiss(instance.Config.Dir(), miss, instance.UsedCopies())
+	}
+	return tracer
+}
+
+// fallbackRemarks returns the remark that fallback copies have answered a trace, if any has.
+func fallbackRemarks(viewer Viewer, instance *mta.Instance) []string {
+	tables := instance.UsedCopies()
+	if len(tables) == 0 || viewer.IsRestricted() {
+		return nil
+	}
+	return []string{"A server fails, so each of these tables was answered by its fallback copy: " + strings.Join(tables, ", ") + "."}
+}
+
+func (r *Reviewer) fallbackStates() []api.FallbackState {
+	if r.config.Fallbacks == nil {
+		return nil
+	}
+	return r.config.Fallbacks.States()
+}
+
+// notChecked returns the problem that a check says nothing about a raft table, because no relay names it.
+func (r *Reviewer) notChecked(table string) api.Problem {
+	states := r.fallbackStates()
+	if i := slices.IndexFunc(states, func(state api.FallbackState) bool { return state.Copy == table }); i >= 0 {
+		return check.NotChecked(table, "it is the fallback copy of "+states[i].Table, `"postraft status" shows whether it can answer`)
+	}
+	return check.NotChecked(table, "no relay uses it in a known role", "name it in main.cf")
+}
+
+// fallbackNotices describes the fallback copies of this relay that cannot replace their servers.
+func (r *Reviewer) fallbackNotices() []string {
+	var notices []string
+	for _, state := range r.fallbackStates() {
+		switch {
+		case !state.Ready || state.Distrusted:
+			notices = append(notices, fmt.Sprintf(`the fallback copy of %s cannot answer; "postraft status" shows why`, state.Table))
+		case state.Incomplete != "":
+			notices = append(notices, fmt.Sprintf("the fallback copy of %s answers only the keys that it has asked, because %s",
+				state.Table, state.Incomplete))
+		}
+	}
+	return notices
+}

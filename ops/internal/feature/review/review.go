@@ -1,0 +1,141 @@
+// Package review applies packages check and route to the relays of a cluster: it finds the problems of a change or of the whole site, and
+// traces mail on any relay. Apart from a relay that does not answer, the result is the same on every node.
+package review
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"postraft/ops/api"
+	"postraft/ops/check"
+	"postraft/ops/internal/access/auth"
+	"postraft/ops/internal/feature/database/fallbacks"
+	"postraft/ops/internal/feature/stale/staleness"
+	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/postfix/site"
+	"postraft/ops/tables"
+)
+
+// noPostfix is why nothing can be checked in a cluster without relays.
+const (
+	noPostfix       = "no node of the cluster can read a Postfix configuration"
+	noPostfixNotice = "could not check for problems, because " + noPostfix
+)
+
+// Config is the configuration of a Reviewer. All fields but Staleness are required.
+type Config struct {
+	Node    tables.Node
+	Site    *site.Site
+	Postfix *mta.Host
+	Logger  *slog.Logger
+
+	Staleness *staleness.Guard
+	Fallbacks *fallbacks.Keeper // may be nil
+}
+
+// A Reviewer serves the requests of one node. It is safe for concurrent use.
+type Reviewer struct {
+	config Config
+
+	// These are full while an audit runs, which keeps a processor busy for seconds. Lookups need one too.
+	tablesSlotCh chan struct{}
+	filesSlotCh  chan struct{}
+
+	noPostfixLogged   sync.Once
+	noPostfixReported atomic.Bool
+}
+
+// New returns a Reviewer.
+func New(config Config) *Reviewer {
+	return &Reviewer{config: config, tablesSlotCh: make(chan struct{}, 1), filesSlotCh: make(chan struct{}, 1)}
+}
+
+// A Viewer is the caller of a request.
+type Viewer struct {
+	auth.Rights
+	Node tables.Node // with the memory of the request
+
+	searched *sync.Map // has the names of the raft tables that a trace has searched as its keys; may be nil
+}
+
+// An openedSite is the groups of relays, as one caller sees them.
+type openedSite struct {
+	*check.Site
+	view      *site.View
+	instances []check.Instance
+	readers   []*site.Reader
+}
+
+// open returns the site of a view, whose lookups in other tables end with ctx. The caller must close it.
+func (v Viewer) open(ctx context.Context, view *site.View) *openedSite {
+	opened := &openedSite{view: view}
+	for _, group := range view.Groups {
+		reader := view.Open(ctx, group.Members...)
+		instance := check.Instance{
+			Tracer:    v.restrict(group.Members[0].Setup, reader.Tracer()),
+			RaftTable: group.Members[0].RaftTableBehind,
+			Mentions:  group.Members[0].FirstParameters,
+			Batch:     reader.Batch,
+			Addresses: reader.Addresses,
+		}
+		for _, member := range group.Members {
+			instance.Relays = append(instance.Relays, check.Relay{Name: member.Name, Config: member.Config})
+		}
+		opened.readers = append(opened.readers, reader)
+		opened.instances = append(opened.instances, instance)
+	}
+
+	var sees func(table, key string) bool
+	if v.IsRestricted() {
+		sees = func(table, key string) bool { return v.CanSeeKey(table, []byte(key)) }
+	}
+	opened.Site = check.NewSite(opened.instances, sees)
+	return opened
+}
+
+func (o *openedSite) close() {
+	for _, reader := range o.readers {
+		reader.Close()
+	}
+}
+
+// unknownRelays says for each node whose configuration is not known that it was left out.
+func (v Viewer) unknownRelays(view *site.View) api.Problems {
+	var problems api.Problems
+	for _, name := range slices.Sorted(maps.Keys(view.Unknown)) {
+		problem := api.Problem{
+			Kind:    api.Unchecked,
+			Message: "the configuration of Postfix was not taken into account",
+			Hint:    "upgrade that node, or let its agent read main.cf",
+		}
+		if !v.IsRestricted() {
+			problem.Message += ": " + view.Unknown[name]
+		}
+		problems = append(problems, problem.OnNodes(name))
+	}
+	return check.Merge(problems)
+}
+
+// namingRelays adds the relays of each problem to its message, unless the cluster is a single node.
+func namingRelays(problems api.Problems, view *site.View) api.Problems {
+	const maxNamed = 4
+	if len(view.Servers()) < 2 {
+		return problems
+	}
+	named := slices.Clone(problems)
+	for i, problem := range named {
+		switch nodes := problem.NodeNames(); {
+		case len(nodes) > maxNamed:
+			named[i].Message += fmt.Sprintf(" (on %s and %d more relays)", strings.Join(nodes[:maxNamed-1], ", "), len(nodes)-maxNamed+1)
+		case len(nodes) > 0:
+			named[i].Message += " (on " + strings.Join(nodes, ", ") + ")"
+		}
+	}
+	return named
+}
