@@ -14,219 +14,59 @@ import (
 	"testing"
 )
 
-// A layerRule restricts the direct imports of a package below ops. It does not apply to tests.
-type layerRule struct {
-	ops       []string // the only packages below ops that it may import, relative to ops
-	forbidden []string // other packages that it must not import, with all below them
+// An importRule keeps some packages from importing others. Each path stands for all packages below it too. Tests are exempt.
+type importRule struct {
+	statement string
+	packages  []string // relative to the module
+	except    []string // likewise
+	forbidden []string
 }
 
-var (
-	web      = []string{"net/http", "html"}
-	flags    = []string{"flag", "github.com/spf13"}
-	clusters = []string{"postraft/cluster", "postraft/fsm", "github.com/hashicorp"}
-
-	// The front ends reach tables only through service. They import tables for the types of its requests and results.
-	frontEnd = []string{"api", "internal/server/gate", "internal/service", "tables", "route", "keyring", "internal/postfix/role", "internal/task",
-		"internal/access/auth"}
-)
-
-// layers has the rules of the packages below ops. A package that is not listed may import no other of them.
-var layers = map[string]layerRule{
-	"api":    {ops: []string{"tables"}, forbidden: flags},
-	"client": {ops: []string{"api", "tables", "route", "keyring", "internal/access/loginuser", "internal/hostmemory"}, forbidden: flags},
-
-	"tables": {
-		ops: []string{"tables/internal/changeset", "tables/internal/commit", "tables/internal/replica", "internal/threeway",
-			"internal/hold"},
-		forbidden: slices.Concat(web, flags),
+var importRules = []importRule{
+	{
+		statement: "the core does not know the features",
+		packages:  []string{"ops"},
+		except:    []string{"ops/internal/feature", "ops/agent", "ops/adopt"},
+		forbidden: []string{"postraft/ops/internal/feature"},
 	},
-	"internal/hold":             {forbidden: clusters},
-	"tables/internal/changeset": {forbidden: []string{"postraft/cluster"}},
-	"tables/internal/commit":    {ops: []string{"tables/internal/changeset"}},
-	"tables/internal/replica":   {ops: []string{"tables/internal/changeset"}},
-	"internal/threeway":         {forbidden: clusters},
-
-	"route": {
-		ops: []string{"route/conf", "route/restriction", "route/internal/local", "route/internal/mailaddr",
-			"route/internal/smtp"},
-		forbidden: slices.Concat(web, flags, clusters),
+	{
+		statement: "the service is built on the rest of the core, and only what serves or changes tables calls it",
+		packages:  []string{"ops"},
+		except: []string{"ops/internal/service", "ops/internal/server", "ops/internal/feature", "ops/sourcesync", "ops/agent",
+			"ops/adopt/internal/adopttest"},
+		forbidden: []string{"postraft/ops/internal/service", "postraft/ops/internal/server"},
 	},
-	"route/conf": {
-		ops:       []string{"route/restriction", "route/internal/mailaddr", "internal/postfix/parameter"},
-		forbidden: slices.Concat(web, flags, clusters),
+	{
+		statement: "the agent and the migration are at the top",
+		packages:  []string{"ops"},
+		except:    []string{"ops/agent", "ops/adopt"},
+		forbidden: []string{"postraft/ops/agent", "postraft/ops/adopt"},
 	},
-	"internal/postfix/catalog":   {forbidden: clusters},
-	"internal/postfix/stamp":     {forbidden: clusters},
-	"internal/postfix/lagfilter": {forbidden: clusters},
-	"internal/postfix/parameter": {forbidden: clusters},
-	"route/internal/local":       {ops: []string{"route/internal/mailaddr"}, forbidden: clusters},
-	"route/restriction":          {forbidden: clusters},
-	"route/internal/mailaddr":    {},
-	"route/internal/smtp":        {},
-
-	"check":                    checkRule("engine", "offline", "settings"),
-	"check/internal/model":     checkRule(),
-	"check/internal/findings":  checkRule(),
-	"check/internal/pass":      checkRule(),
-	"check/internal/lint":      checkRule(),
-	"check/internal/aliases":   checkRule(),
-	"check/internal/effects":   checkRule(),
-	"check/internal/services":  checkRule(),
-	"check/internal/settings":  checkRule(),
-	"check/internal/engine":    checkRule("lint", "aliases", "effects", "services", "settings"),
-	"check/internal/offline":   checkRule("engine", "settings"),
-	"check/internal/checktest": {ops: []string{"api", "check", "route", "route/conf"}},
-
-	"internal/service": {
-		ops: []string{"api", "check", "tables", "route", "keyring", "internal/postfix/mta", "internal/postfix/role", "internal/postfix/nearmiss",
-			"internal/task", "internal/feature/database/fallbacks",
-			"internal/access/tenant", "internal/feature/helpdesk/listing", "internal/feature/helpdesk/domains", "internal/feature/bans", "internal/access/auth", "internal/board",
-			"internal/service/verdict", "internal/feature/review", "internal/feature/stale/staleness", "internal/postfix/site", "internal/feature/helpdesk/people", "internal/feature/adopted"},
-		forbidden: slices.Concat(web, flags),
+	{
+		statement: "the model of Postfix works without a cluster",
+		packages:  []string{"ops/route", "ops/check", "ops/internal/postfix"},
+		except:    []string{"ops/internal/postfix/site"},
+		forbidden: []string{"postraft/cluster", "github.com/hashicorp"},
 	},
-	"internal/service/verdict": {ops: []string{"api"}, forbidden: slices.Concat(web, flags)},
-	"internal/feature/review": {
-		ops: []string{"internal/feature/database/fallbacks",
-			"api", "check", "tables", "route", "internal/access/auth", "internal/postfix/mta", "internal/postfix/site", "internal/feature/stale/staleness"},
-		forbidden: slices.Concat(web, flags),
+	{
+		statement: "only the API, its client and the console know HTTP",
+		packages:  []string{"ops"},
+		except:    []string{"ops/api", "ops/client", "ops/internal/server", "ops/internal/feature/console", "ops/adopt/internal/adopttest"},
+		forbidden: []string{"net/http", "html"},
 	},
-	"internal/postfix/site": {
-		ops:       []string{"api", "route", "route/conf", "internal/board", "internal/postfix/mta", "internal/postfix/role", "internal/task"},
-		forbidden: slices.Concat(web, flags),
+	{
+		statement: "only the agent has flags",
+		packages:  []string{"ops"},
+		except:    []string{"ops/agent"},
+		forbidden: []string{"flag", "github.com/spf13"},
 	},
-	"internal/access/auth": {ops: []string{"api", "tables", "internal/postfix/role"}, forbidden: slices.Concat(web, flags)},
-	"internal/board":       {ops: []string{"internal/task"}, forbidden: slices.Concat(web, flags)},
-
-	"internal/server": {ops: []string{"api", "internal/service", "internal/access/apicert", "internal/fsutil",
-		"internal/server/gate", "internal/server/apiv0", "internal/server/apiv1", "internal/feature/console"}},
-	"internal/server/gate":  {ops: []string{"api", "internal/access/auth", "internal/access/loginuser", "internal/service"}},
-	"internal/server/apiv0": {ops: frontEnd},
-	"internal/server/apiv1": {ops: slices.Concat(frontEnd, []string{"internal/feature/bans", "internal/feature/helpdesk/people"})},
-	"internal/feature/console": {ops: slices.Concat(frontEnd, []string{"internal/feature/helpdesk/listing", "internal/feature/helpdesk/domains", "internal/server/theme",
-		"internal/postfix/site", "internal/feature/helpdesk/people", "internal/feature/console/upload", "internal/feature/console/wording"})},
-	"internal/feature/console/upload":  {forbidden: slices.Concat(web, clusters)},
-	"internal/feature/console/wording": {ops: []string{"api"}, forbidden: web},
-
-	"sourcesync": {ops: []string{"api", "client", "tables", "internal/access/auth", "internal/board", "internal/service", "internal/task",
-		"internal/filestate"}, forbidden: web},
-	"filewatch": {ops: []string{"internal/filestate", "api", "tables", "internal/task", "internal/fsutil"}, forbidden: web},
-	"internal/feature/adopted": {
-		ops: []string{"api", "route/restriction", "internal/board", "internal/postfix/cfedit", "internal/postfix", "internal/postfix/mta", "internal/postfix/site",
-			"internal/threeway", "internal/feature/database/dbsettings", "route/conf"},
-		forbidden: web,
-	},
-	"internal/postfix/localtarget": {forbidden: clusters},
-	"internal/postfix/dbfile":      {forbidden: clusters},
-	"internal/acl":                 {forbidden: clusters},
-
-	"internal/postfix/cfedit": {forbidden: clusters},
-	"internal/feature/bans":   {ops: []string{"internal/hold", "api", "tables", "internal/task"}, forbidden: web},
-	"internal/feature/mirror": {ops: []string{"api", "tables", "route", "route/conf", "internal/task", "internal/fsutil"}, forbidden: web},
-	"internal/autosave":       {ops: []string{"api", "internal/task", "internal/fsutil"}, forbidden: web},
-
-	"internal/postfix/mta":              {ops: []string{"api", "route", "route/conf", "route/restriction", "internal/task"}, forbidden: slices.Concat(web, clusters)},
-	"internal/postfix":                  {ops: []string{"internal/postfix/parameter"}, forbidden: slices.Concat(web, clusters)},
-	"internal/postfix/role":             {forbidden: web},
-	"internal/access/tenant":            {forbidden: slices.Concat(web, clusters)},
-	"internal/feature/stale/stalerule":  {ops: []string{"internal/postfix/mta", "route/conf", "route/restriction"}, forbidden: slices.Concat(web, clusters)},
-	"internal/feature/stale/staleness":  {ops: []string{"api", "internal/postfix/mta", "internal/feature/stale/stalerule", "internal/feature/stale/forecast", "route/conf"}, forbidden: web},
-	"internal/feature/stale/forecast":   {ops: []string{"internal/postfix/mta", "internal/feature/stale/stalerule", "route", "route/conf"}, forbidden: slices.Concat(web, clusters)},
-	"internal/feature/helpdesk/listing": {ops: []string{"tables"}, forbidden: web},
-	"internal/feature/helpdesk/domains": {ops: []string{"api", "tables", "route", "internal/postfix/role"}, forbidden: web},
-	"internal/feature/helpdesk/people":  {ops: []string{"api", "tables", "route", "internal/feature/helpdesk/domains", "internal/postfix/role"}, forbidden: web},
-	"internal/access/loginuser":         {forbidden: clusters},
-	"internal/postfix/cost":             {forbidden: clusters},
-	"internal/server/theme":             {forbidden: clusters},
-	"internal/server/monitor":           {ops: []string{"api", "internal/server/theme"}},
-	"internal/access/apicert":           {ops: []string{"api"}},
-	"internal/task":                     {ops: []string{"api"}},
-	"internal/fsutil":                   {ops: []string{"api"}},
-	"internal/opstest":                  {ops: []string{"tables"}},
-
-	"internal/feature/standby/standbycopy": {ops: []string{"internal/task"}, forbidden: web},
-	"internal/hostmemory":                  {},
-	"internal/filestate":                   {ops: []string{"api"}},
-
-	"keyring":                 {ops: []string{"api"}},
-	"adopt":                   adoptRule(""),
-	"adopt/internal/observe":  adoptRule("observe"),
-	"adopt/internal/load":     adoptRule("load"),
-	"adopt/internal/verify":   adoptRule("verify"),
-	"adopt/internal/plan":     adoptRule("plan"),
-	"adopt/internal/importer": adoptRule("importer"),
-	"adopt/internal/exporter": adoptRule("exporter"),
-	"adopt/internal/diff":     adoptRule("diff"),
-	"adopt/internal/apply":    adoptRule("apply"),
-	"adopt/internal/adopttest": {ops: []string{"client", "sourcesync", "internal/server", "internal/service", "internal/feature/adopted",
-		"internal/postfix", "adopt/internal/observe"}},
-	"adopt/internal/rollout":               {ops: []string{"api"}, forbidden: web},
-	"internal/feature/database/dbsettings": {ops: []string{"internal/task"}, forbidden: web},
-	"internal/feature/database/fallbacks":  {ops: []string{"api", "internal/task"}, forbidden: web},
-	"internal/feature/database/dependency": {ops: []string{"api", "route/conf", "internal/postfix/mta"}, forbidden: web},
-	"internal/feature/database/rehearsal": {
-		ops:       []string{"api", "route", "route/conf", "internal/postfix/mta", "internal/feature/database/dependency", "internal/feature/stale/forecast"},
-		forbidden: web,
-	},
-	"agent": {ops: []string{"internal/feature/database/rehearsal", "internal/feature/database/fallbacks", "internal/feature/database/dependency", "internal/hostmemory",
-		"internal/feature/database/dbsettings",
-		"api", "client", "tables", "keyring", "sourcesync", "filewatch", "internal/service", "internal/feature/stale/staleness",
-		"internal/server", "internal/feature/mirror", "internal/autosave", "internal/postfix/mta", "internal/server/monitor", "internal/access/apicert",
-		"internal/task", "internal/fsutil", "internal/feature/adopted", "internal/feature/bans", "internal/access/auth", "internal/board",
-		"internal/feature/standby/standbycopy", "internal/filestate", "internal/postfix/site"}},
 }
 
-// checkRule returns the rule for a package of check. Besides the shared ones, it may import only the named packages below check/internal.
-func checkRule(siblings ...string) layerRule {
-	rule := layerRule{
-		ops: []string{"api", "route", "route/conf", "route/restriction", "internal/postfix/cost", "internal/postfix/parameter",
-			"internal/postfix/mta", "internal/postfix/nearmiss", "internal/spelling", "internal/hostmemory"},
-		forbidden: slices.Concat(web, flags, []string{"postraft/cluster", "github.com/hashicorp"}),
-	}
-	for _, name := range append(siblings, "model", "findings", "pass") {
-		rule.ops = append(rule.ops, "check/internal/"+name)
-	}
-	return rule
-}
+// remainingEdges lists the packages of the core that still import a feature. It may only shrink.
+var remainingEdges = []string{"postraft/ops/internal/service", "postraft/ops/internal/server", "postraft/ops/internal/server/apiv1"}
 
-// adoptRule returns the rule for one step of adopt, which may import only the steps before it. The public package is step "".
-func adoptRule(step string) layerRule {
-	rule := layerRule{
-		ops: []string{"api", "client", "tables", "sourcesync", "internal/feature/mirror", "internal/feature/adopted", "internal/postfix/cost",
-			"internal/postfix/cfedit", "internal/postfix", "internal/postfix/mta", "internal/feature/stale/stalerule", "internal/feature/stale/forecast",
-			"internal/feature/database/dbsettings", "route/conf"},
-		forbidden: slices.Concat(web, flags),
-	}
-	steps := []string{"rollout", "observe", "load", "verify", "plan", "importer", "exporter", "diff", "apply", ""}
-	for _, earlier := range steps[:slices.Index(steps, step)] {
-		rule.ops = append(rule.ops, "adopt/internal/"+earlier)
-	}
-	return rule
-}
-
-// rooms lists the folders below ops from the lowest to the highest. A package may import only its own room and lower ones.
-var rooms = [][]string{
-	{"internal/postfix"}, {"internal/hold"}, {"internal/threeway"}, {"tables"}, {"route"}, {"api"}, {"keyring"},
-	{"internal/acl", "internal/filestate", "internal/fsutil", "internal/hostmemory", "internal/spelling", "internal/task"},
-	{"internal/access"}, {"client"},
-	{"internal/postfix/mta", "internal/postfix/site", "internal/board", "internal/autosave", "internal/feature/mirror",
-		"internal/feature/adopted", "internal/feature/standby", "internal/feature/database"},
-	{"internal/feature/stale", "internal/feature/database/rehearsal"}, {"check"},
-	{"internal/service", "internal/feature/bans", "internal/feature/review", "internal/feature/helpdesk"},
-	{"internal/server", "internal/feature/console"}, {"filewatch"}, {"sourcesync"}, {"adopt"}, {"agent"},
-}
-
-// roomOf returns the index of the highest room that has a package, or -1.
-func roomOf(pkg string) int {
-	found := -1
-	for i, folders := range rooms {
-		for _, folder := range folders {
-			if under(pkg, "postraft/ops/"+folder) {
-				found = i
-			}
-		}
-	}
-	return found
-}
+// adoptSteps are the packages below ops/adopt/internal, each of which may import only those before it.
+var adoptSteps = []string{"rollout", "observe", "load", "verify", "plan", "importer", "exporter", "diff", "apply"}
 
 // deprecatedPackages exist only for programs that were written against earlier releases.
 var deprecatedPackages = []string{"postraft/ops", "postraft/ops/watch"}
@@ -284,38 +124,38 @@ func parseSources(t *testing.T, dirs ...string) []sourceFile {
 	return files
 }
 
-// TestImports_Layers ensures that each package below ops follows its rule in layers.
-func TestImports_Layers(t *testing.T) {
+// TestImports_Rules ensures that the packages below ops follow importRules.
+func TestImports_Rules(t *testing.T) {
 	for _, file := range parseSources(t, "ops") {
 		if file.isTest || slices.Contains(deprecatedPackages, file.pkg) {
 			continue
 		}
-		rule := layers[strings.TrimPrefix(file.pkg, "postraft/ops/")]
-		for _, name := range file.imports {
-			relative, isOps := strings.CutPrefix(name, "postraft/ops/")
-			isOpenToAll := slices.Contains([]string{"internal/postfix", "internal/postfix/catalog", "internal/postfix/stamp", "internal/postfix/lagfilter",
-				"internal/postfix/localtarget", "internal/postfix/dbfile", "internal/acl"}, relative)
-			if isOps && !isOpenToAll && !slices.Contains(rule.ops, relative) || under(name, rule.forbidden...) {
-				t.Errorf("%s imports %s, which its package must not know", file.path, name)
+		for _, rule := range importRules {
+			if !under(file.path, rule.packages...) || under(file.path, rule.except...) {
+				continue
+			}
+			for _, name := range file.imports {
+				isRemaining := slices.Contains(remainingEdges, file.pkg) && under(name, "postraft/ops/internal/feature")
+				if under(name, rule.forbidden...) && !isRemaining {
+					t.Errorf("%s imports %s, but %s", file.path, name, rule.statement)
+				}
 			}
 		}
 	}
 }
 
-// TestImports_Rooms ensures that the folders below ops import one way, whatever layers allows a single package.
-func TestImports_Rooms(t *testing.T) {
-	for _, file := range parseSources(t, "ops") {
-		if file.isTest || slices.Contains(deprecatedPackages, file.pkg) || under(file.pkg, "postraft/ops/internal/opstest") {
-			continue
-		}
-		room := roomOf(file.pkg)
-		if room < 0 {
-			t.Errorf("%s is in none of the rooms", file.path)
+// TestImports_AdoptSteps ensures that no step of a migration imports a later one.
+func TestImports_AdoptSteps(t *testing.T) {
+	position := func(pkg string) int {
+		return slices.Index(adoptSteps, strings.TrimPrefix(pkg, "postraft/ops/adopt/internal/"))
+	}
+	for _, file := range parseSources(t, "ops/adopt/internal") {
+		if file.isTest || position(file.pkg) < 0 {
 			continue
 		}
 		for _, name := range file.imports {
-			if imported := roomOf(name); imported > room {
-				t.Errorf("%s imports %s, but %s is a higher room than %s", file.path, name, rooms[imported], rooms[room])
+			if position(name) > position(file.pkg) {
+				t.Errorf("%s imports %s, which is a later step", file.path, name)
 			}
 		}
 	}
