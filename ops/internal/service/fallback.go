@@ -10,6 +10,7 @@ import (
 	"postraft/dict/source"
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
+	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/tables"
 )
 
@@ -106,4 +107,13 @@ func (s *Service) EndTemporaryValues(ctx context.Context, name string) error {
 // HasSecretValues reports whether a Postfix instance of this host uses an SQL or LDAP table for secrets, or for an unknown purpose.
 func (s *Service) HasSecretValues(ctx context.Context, table dict.Name) bool {
 	return s.postfix.HoldsSecrets(ctx, table.String())
+}
+
+// ListsRecipients is catalog.ListsRecipients for the uses of a raft table on all relays, or of any other table on this host.
+func (s *Service) ListsRecipients(ctx context.Context, table dict.Name) bool {
+	if table.Type == dict.RaftType {
+		return catalog.ListsRecipients(s.site.View(ctx).Uses(table.Map)...)
+	}
+	uses, _ := s.postfix.UsesOf(ctx, table.String()) // After an error, no use is known.
+	return catalog.ListsRecipients(uses...)
 }

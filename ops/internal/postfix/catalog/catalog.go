@@ -128,3 +128,14 @@ func ConcernsRecipients(use Use) bool {
 		return entry.Role == Domains || entry.Role == LocalAliases
 	}
 }
+
+// MinEmptiedEntries is the size from which a table that ListsRecipients is hardly ever cleared on purpose.
+const MinEmptiedEntries = 20
+
+// ListsRecipients reports whether a table with these uses lists recipients or domains, so that their mail is rejected or misrouted when it
+// loses its entries. A list of blocked senders does not. A table without known uses may.
+func ListsRecipients(uses ...Use) bool {
+	return len(uses) == 0 || slices.ContainsFunc(uses, func(use Use) bool {
+		return slices.Contains([]Role{Domains, Recipients, Aliases, LocalAliases, Transport}, Named(use.name()).Role)
+	})
+}
