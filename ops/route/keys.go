@@ -47,11 +47,14 @@ func keySequence(groups ...[]lookupKey) []lookupKey {
 func AddressKeys(service *conf.Service, address string) []string {
 	cfg := &config{service: service}
 	localPart, domain := mailaddr.Split(address)
-	var keys []string
-	for _, key := range slices.Concat(localPartKeys(cfg, localPart, "@"+domain), localPartKeys(cfg, localPart, "")) {
-		keys = append(keys, key.text)
+	atDomain := "@" + domain
+	keys := make([]string, 0, 5)
+	for _, suffix := range []string{atDomain, ""} {
+		for _, key := range localPartKeys(cfg, localPart, suffix) {
+			keys = append(keys, key.text)
+		}
 	}
-	return append(keys, "@"+domain)
+	return append(keys, atDomain)
 }
 
 // localPartKeys returns the key "user+extension" and, if there is an extension, "user". It appends suffix, such as

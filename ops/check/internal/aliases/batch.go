@@ -10,8 +10,6 @@ package aliases
 // Steps 1 and 2 run inside Checker.Batch, which collects their lookups in local tables for one run of postmap(1). It repeats a step until
 // all lookups have had real answers, so a step must overwrite whatever its previous run has left.
 
-import ()
-
 const (
 	// batchSize is how many candidates are examined together.
 	batchSize = 4096
@@ -37,10 +35,6 @@ func (c *Checker) Flush() {
 	}
 
 	alwaysTraced := c.reserveExactTraces(len(batch))
-	if alwaysTraced < len(batch) {
-		// Some candidates will only be screened, so the screen itself must notice members that have moved or are refused.
-		c.screen.learnRefusals()
-	}
 	c.screenBatch(batch)
 
 	var finished int

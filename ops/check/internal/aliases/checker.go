@@ -33,6 +33,7 @@ func New(p *pass.Pass) *Checker {
 		domains: map[string]*domainEntries{},
 	}
 	if !p.IsAudit() {
+		c.screen.sparesDatabases = true
 		c.seeds = c.newSeeds()
 	}
 	return c

@@ -1,6 +1,14 @@
 package aliases
 
+// Tracing an alias such as "sales@example.com ann, bob" takes tens of microseconds, which is too slow for a million of them. The screen in
+// this file expands an alias with a few direct lookups instead. It either proves that all members arrive, or calls the alias suspect, and
+// only suspect aliases are traced.
+//
+// Invariant: the tracer finds no fault in an alias that the screen passes. So the screen has no rules of its own. The keys that it looks
+// up come from package route, and what happens to the mail of a domain comes from one trace (screendomain.go).
+
 import (
+	"errors"
 	"math"
 	"slices"
 	"strconv"
@@ -10,7 +18,6 @@ import (
 	"postraft/dict/maincf"
 	"postraft/fsm"
 	"postraft/ops/check/internal/model"
-	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/route"
 	"postraft/ops/route/conf"
 )
@@ -18,27 +25,26 @@ import (
 // suspect is the weight of an alias that the screen cannot prove sound.
 const suspect = math.MaxInt32
 
-// A screen proves that the members of an alias all arrive, with far fewer lookups than a trace. It knows only plain
-// addresses, virtual aliases and recipient tables. Whatever else it meets makes the alias suspect, so it never causes a
-// false alarm.
-//
-// The weight of an alias is the number of addresses in its whole expansion, including the intermediate ones. It bounds both
-// the size and the depth, which Postfix limits.
+var errNeedsTrace = errors.New("only a trace can look into a unionmap or pipemap")
+
+// A screen weighs aliases. The weight of an alias is the number of addresses in its whole expansion, including the intermediate ones. It
+// bounds both the size and the depth, which Postfix limits.
 type screen struct {
 	instance *model.Instance
 	tracer   route.Tracer
 	tables   model.Tables
 
+	// sparesDatabases leaves out the SQL and LDAP tables of transports and relocations, so that a write does not wait for them.
+	sparesDatabases bool
+
 	delimiters string // recipient_delimiter
 	origin     string // "@" and the domain that Postfix appends to a member without one; empty if it is not known
 	limit      int    // the smaller one of Postfix's limits
 
-	sources map[string][]source    // by parameter
-	domains map[string]*domainInfo // nil for a domain whose class is not known
-	weights map[string]int         // of the aliases that are members of others
-
-	unsettled []string        // the keys of domains that forget deletes
-	refusals  map[string]bool // see learnRefusals
+	sources   map[string][]source    // by parameter
+	domains   map[string]*domainInfo // nil for a domain whose class is not known
+	weights   map[string]int         // of the aliases that are members of others
+	unsettled []string               // the keys of domains that forget deletes
 
 	key    []byte // a buffer for lookups
 	failed bool   // a lookup for the current alias has failed
@@ -48,14 +54,6 @@ type screen struct {
 type source struct {
 	name  string     // as in main.cf
 	fixed *fsm.Table // nil unless it is a raft table with fixed keys
-}
-
-// A domainInfo is what the screen needs to know about a domain.
-type domainInfo struct {
-	route.Domain
-	catchAll   string // the alias for @domain; empty if there is none
-	acceptsAll bool   // every address that is not an alias arrives
-	recipients []source
 }
 
 func newScreen(inst *model.Instance, tracer route.Tracer, tables model.Tables) *screen {
@@ -97,26 +95,6 @@ func (s *screen) settle() {
 	}
 }
 
-// learnRefusals makes the screen suspect the members that have moved, or whose transport refuses mail. That takes a scan of those
-// tables, which only a change of many aliases is worth.
-func (s *screen) learnRefusals() {
-	if s.refusals != nil {
-		return
-	}
-	s.refusals = map[string]bool{}
-	for name, uses := range s.instance.Uses {
-		table := s.tables(name)
-		if table == nil || dict.IsPattern(table.Type) || !uses.HasRole(catalog.Relocated, catalog.Transport) {
-			continue
-		}
-		for key, value := range table.After(nil) {
-			if uses.HasRole(catalog.Relocated) || s.instance.RefusesMail(string(value)) {
-				s.refusals[string(key)] = true
-			}
-		}
-	}
-}
-
 // findLoop returns a path of virtual aliases that starts at one with the given members, and ends where it has been before. It returns nil
 // if it finds none, as when the expansion is merely too large.
 func (s *screen) findLoop(alias, members string) []string {
@@ -133,7 +111,7 @@ func (s *screen) findLoop(alias, members string) []string {
 			}
 			isLoop := slices.Contains(path, member)
 			path = append(path, member)
-			if isLoop || search(s.lookup(s.sourcesOf(model.VirtualAliasMaps), member, false)) {
+			if isLoop || search(s.require(model.VirtualAliasMaps, []string{member}).value) {
 				return true
 			}
 			path = path[:len(path)-1]
@@ -178,7 +156,9 @@ func isListSeparator(r rune) bool {
 // weighMember returns the weight of one member. isFinal is true for a member of itself, which is not expanded again.
 func (s *screen) weighMember(address string, isFinal bool, depth int) int {
 	const maxLength = 254
-	if !model.IsOrdinaryAddress(address) || len(address) > maxLength || address[0] == '-' || depth >= s.limit {
+	// Postfix refuses a leading hyphen, and quotes a local part whose dots do not each stand between two words.
+	needsCare := address[0] == '-' || address[0] == '.' || strings.Contains(address, "..") || strings.Contains(address, ".@")
+	if !model.IsOrdinaryAddress(address) || len(address) > maxLength || needsCare || depth >= s.limit {
 		return suspect
 	}
 	localPart, name := model.SplitAddress(address)
@@ -187,28 +167,21 @@ func (s *screen) weighMember(address string, isFinal bool, depth int) int {
 		return suspect
 	}
 
+	keys := route.AddressKeys(s.instance.Config.Master().Cleanup(), address)
+	if !domain.hasBareKeys {
+		keys = slices.DeleteFunc(keys, func(key string) bool { return !strings.Contains(key, "@") })
+	}
 	if !isFinal {
-		members, isExact := s.find(s.sourcesOf(model.VirtualAliasMaps), address, domain)
-		if members == "" {
-			members = domain.catchAll
+		alias := s.require(model.VirtualAliasMaps, keys)
+		mayInheritExtension := alias.key != address && strings.ContainsAny(localPart, s.delimiters)
+		if alias.value != "" && mayInheritExtension {
+			return suspect
 		}
-		if members != "" {
-			// The members may inherit the extension.
-			if !isExact && s.withoutExtension(localPart) != localPart {
-				return suspect
-			}
-			return s.weighNested(address, members, depth)
+		if alias.value != "" {
+			return s.weighNested(address, alias.value, depth)
 		}
 	}
-
-	if len(s.refusals) > 0 && (s.refusals[address] || s.refusals[name] || s.refusals["@"+name] || s.refusals[localPart]) {
-		return suspect
-	}
-	if domain.acceptsAll {
-		return 1
-	}
-	value, _ := s.find(domain.recipients, address, domain)
-	if value == "" {
+	if !s.arrives(keys, domain) {
 		return suspect
 	}
 	return 1
@@ -231,84 +204,42 @@ func (s *screen) weighNested(alias, members string, depth int) int {
 	return weight
 }
 
-// find returns the value for an address under any key of virtual(5) but @domain, or "" if there is none. isExact is true if
-// the key is the address itself.
-func (s *screen) find(sources []source, address string, domain *domainInfo) (value string, isExact bool) {
-	value = s.lookup(sources, address, false)
-	if value != "" {
-		return value, true
-	}
-	localPart, name := model.SplitAddress(address)
-	user := s.withoutExtension(localPart)
-	if user != localPart {
-		value = s.lookup(sources, user+"@"+name, true)
-	}
-	if value == "" && domain.HasBareKeys {
-		value = s.lookup(sources, localPart, true)
-	}
-	if value == "" && domain.HasBareKeys && user != localPart {
-		value = s.lookup(sources, user, true)
-	}
-	return value, false
+// A match is the entry that a search has found. Its value is empty if there is none.
+type match struct {
+	key   string
+	value string
 }
 
-// lookup returns the first value for a key in lower case, or "" if there is none.
-func (s *screen) lookup(sources []source, key string, isPartial bool) string {
-	for _, source := range sources {
-		if source.fixed != nil {
-			s.key = append(s.key[:0], key...)
-			value, found := source.fixed.Get(s.key)
-			if found {
-				return string(value)
-			}
-			continue
-		}
-
-		// Only a trace can look into a unionmap or pipemap.
-		if conf.Members(source.name) != nil {
-			s.failed = true
-			return ""
-		}
-		answer, err := s.tracer.Lookup(route.Query{Table: source.name, Key: key, Partial: isPartial})
-		s.failed = s.failed || err != nil
-		if answer.Found {
-			return answer.Value
-		}
+// require searches the tables of a parameter for the keys of an address. A failed lookup makes the current alias suspect.
+func (s *screen) require(parameter string, keys []string) match {
+	found, err := s.search(s.sourcesOf(parameter), keys, s.tracer.Lookup)
+	if err != nil {
+		s.failed = true
 	}
-	return ""
+	return found
 }
 
-// domain describes a domain. It returns nil if its class is not known.
-func (s *screen) domain(name string) *domainInfo {
-	info, known := s.domains[name]
-	if known {
-		return info
-	}
-	class, known := s.tracer.Classify(name)
-	if known {
-		info = &domainInfo{
-			Domain:     class,
-			catchAll:   s.lookup(s.sourcesOf(model.VirtualAliasMaps), "@"+name, true),
-			recipients: s.sourcesOf(class.Recipients),
-		}
-		switch class.Class {
-		case model.VirtualAliasDomains:
-			// Only aliases exist in such a domain.
-		case model.MyDestination:
-			// The usual tables of local recipients are slow to read, and a trace reads them again.
-			if len(info.recipients) > 0 && info.recipients[0].fixed == nil {
-				info.recipients = nil
+// search tries each key in every table before the next key, as Postfix does. The keys are in lower case, and the first is the address.
+func (s *screen) search(sources []source, keys []string, lookup func(route.Query) (route.Answer, error)) (match, error) {
+	for i, key := range keys {
+		for _, source := range sources {
+			if source.fixed != nil {
+				s.key = append(s.key[:0], key...)
+				if value, found := source.fixed.Get(s.key); found {
+					return match{key: key, value: string(value)}, nil
+				}
+				continue
 			}
-		default:
-			info.acceptsAll = len(info.recipients) == 0 || s.lookup(info.recipients, "@"+name, true) != ""
+			if conf.Members(source.name) != nil {
+				return match{}, errNeedsTrace
+			}
+			answer, err := lookup(route.Query{Table: source.name, Key: key, Partial: i > 0})
+			if err != nil || answer.Found {
+				return match{key: key, value: answer.Value}, err
+			}
 		}
 	}
-	if s.failed {
-		info = nil
-	}
-	s.domains[name] = info
-	s.unsettled = append(s.unsettled, name)
-	return info
+	return match{}, nil
 }
 
 // sourcesOf returns the tables in a parameter.
@@ -333,7 +264,8 @@ func (s *screen) sourcesOf(parameter string) []source {
 	return sources
 }
 
-// withoutExtension returns a local part up to the first recipient_delimiter.
+// withoutExtension returns a local part up to the first recipient_delimiter. That suffices to find similar addresses, although Postfix
+// splits some local parts nowhere.
 func (s *screen) withoutExtension(localPart string) string {
 	end := strings.IndexAny(localPart, s.delimiters)
 	if end <= 0 {

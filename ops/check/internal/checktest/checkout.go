@@ -81,7 +81,7 @@ func RunCheckouts(t *testing.T, cases []CheckoutCase) {
 		dir := t.TempDir()
 		WriteFiles(t, dir, Texts{
 			"main.cf":        CheckoutMainCF + strings.ReplaceAll(tc.MainCF, "TABLE", "/etc/postfix/test-table") + "\n",
-			"master.cf":      masterCF + "proxymap unix - - n - - proxymap\nvirtual unix - n n - - virtual\n" + tc.MasterCF + "\n",
+			"master.cf":      masterCF + "proxymap unix - - n - - proxymap\n" + tc.MasterCF + "\n",
 			"test-mailboxes": "ann@example.com x\n",
 			"test-table":     tc.Table + "\n",
 		})

@@ -81,6 +81,7 @@ lmtp     unix - - n - - lmtp
 discard  unix - - n - - discard
 error    unix - - n - - error
 retry    unix - - n - - error
+virtual  unix - n n - - virtual
 mailman  unix - n n - - pipe user=nobody argv=/bin/true
 `
 

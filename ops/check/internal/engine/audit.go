@@ -109,7 +109,7 @@ func (c *checker) auditInstance(scope pass.Scope) {
 		configuration := settings.New(c.Pass)
 		configuration.AuditMainCF()
 		configuration.AuditMasterCF()
-		configuration.AuditNextHopTables()
+		configuration.AuditNextHops()
 	}
 	if !c.Site.IsRestricted() {
 		c.services.Audit(scope)

@@ -49,7 +49,7 @@ func (i *Instance) FaultKind(dest route.Destination) api.ProblemKind {
 // goesToSpecialCommand reports whether transport_maps diverts a copy to a command, such as a list manager or an
 // autoresponder. The recipient tables say nothing about the addresses that such a command knows.
 func (i *Instance) goesToSpecialCommand(dest route.Destination) bool {
-	if i.daemonOf(dest.Transport) != "pipe" {
+	if i.DaemonOf(dest.Transport) != "pipe" {
 		return false
 	}
 	transport, _, _ := strings.Cut(dest.Transport, ":")
@@ -65,13 +65,19 @@ func (i *Instance) goesToSpecialCommand(dest route.Destination) bool {
 // RefusesMail reports whether a value of transport(5) ends the mail.
 func (i *Instance) RefusesMail(value string) bool {
 	transport, _, _ := strings.Cut(value, ":")
-	daemon := i.daemonOf(value)
+	daemon := i.DaemonOf(value)
 	return transport != retryTransport && (daemon == "error" || daemon == "discard")
 }
 
 // SendsBySMTP reports whether a value of the form transport:nexthop hands mail to smtp(8).
 func (i *Instance) SendsBySMTP(value string) bool {
-	return i.daemonOf(value) == "smtp"
+	return i.DaemonOf(value) == "smtp"
+}
+
+// HandsOver reports whether a value of the form transport:nexthop passes mail to another server or to a command.
+func (i *Instance) HandsOver(value string) bool {
+	daemon := i.DaemonOf(value)
+	return daemon == "smtp" || daemon == "lmtp" || daemon == "pipe"
 }
 
 // IsSameRoute reports whether two values of the form transport:nexthop send mail to the same server.
@@ -81,8 +87,8 @@ func (i *Instance) IsSameRoute(a, b string) bool {
 	return nexthopA == nexthopB && i.SendsBySMTP(a) == i.SendsBySMTP(b)
 }
 
-// daemonOf returns the daemon behind a value of the form transport:nexthop, or "" if master.cf lacks that transport.
-func (i *Instance) daemonOf(value string) string {
+// DaemonOf returns the daemon behind a value of the form transport:nexthop, or "" if master.cf lacks that transport.
+func (i *Instance) DaemonOf(value string) string {
 	transport, _, _ := strings.Cut(value, ":")
 	service := i.Config.Transport(transport)
 	if service == nil {

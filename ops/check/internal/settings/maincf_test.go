@@ -39,3 +39,12 @@ func TestOffline_Settings(t *testing.T) {
 		{MainCF: "virtual_maps = hash:TABLE\nalias_database = hash:TABLE", Table: "abuse: ann@example.com"},
 	})
 }
+
+// TestOffline_QuotesInSQL ensures that quotes are a remark, unless they are a part of the query.
+func TestOffline_QuotesInSQL(t *testing.T) {
+	const sql = "smtp_generic_maps = mysql:TABLE"
+	checktest.RunCheckouts(t, []checktest.CheckoutCase{
+		{MainCF: sql, Table: "select_field = 'virtual'\ntable = \"Domain\"\nwhere_field = \"Name\""},
+		{MainCF: sql, Table: "where_field = 'name'", Want: "(ineffective-setting)", Says: "pair of quotes"},
+	})
+}

@@ -10,9 +10,9 @@ import (
 	"postraft/ops/check/internal/checktest"
 )
 
-// TestAuditNextHopTables ensures that passwords and TLS policies which do not fit their relay host are reported, that the spellings which
+// TestAuditNextHops ensures that passwords and TLS policies which do not fit their relay host are reported, that the spellings which
 // Postfix finds are not, and that no finding has a password.
-func TestAuditNextHopTables(t *testing.T) {
+func TestAuditNextHops(t *testing.T) {
 	for name, test := range map[string]struct {
 		passwords, policies, transport string
 		params                         checktest.Params
@@ -29,7 +29,7 @@ func TestAuditNextHopTables(t *testing.T) {
 		"the port in brackets": {passwords: "[smart.test:587] ann:s3cret", want: "write [smart.test]:587"},
 		"accepted":             {passwords: "# nocheck: ineffective-key\n[smart.test] ann:s3cret"},
 		"the key of a route":   {passwords: "[smart.test] ann:s3cret", transport: "far.test smtp:[smart.test]"},
-		"a missed route":       {passwords: "[far.test] ann:s3cret", transport: "far.test smtp:[far.test]:465", want: "write [far.test]:465"},
+		"a missed route":       {passwords: "[far.test] ann:s3cret", transport: "far.test smtp:[far.test]:587", want: "write [far.test]:587"},
 		"a bare policy":        {policies: "smart.test encrypt", want: "write [smart.test]:587"},
 		"a policy for a domain": {
 			policies:   "far.test encrypt",
@@ -87,4 +87,27 @@ func TestAuditNextHopTables(t *testing.T) {
 			}
 		})
 	}
+}
+
+// TestOffline_SMTPClient ensures that a forgotten smtp_tls_wrappermode or smtp_sasl_auth_enable is a remark, wherever the route is written.
+func TestOffline_SMTPClient(t *testing.T) {
+	const (
+		remark    = "(ineffective-setting)"
+		wrapper   = "smtps unix - - n - - smtp -o smtp_tls_wrappermode=yes"
+		passwords = "smtp_sasl_password_maps = hash:TABLE"
+	)
+	checktest.RunCheckouts(t, []checktest.CheckoutCase{
+		{MainCF: "relayhost = [b.test]:465", Want: remark, Says: "main.cf:6: [b.test]:465 is on port 465"},
+		{MainCF: "relayhost = b.test:smtps", MasterCF: wrapper, Want: remark, Says: "smtp_tls_wrappermode"},
+		{MainCF: "transport_maps = hash:TABLE", Table: "far.test relay:[b.test]:465", Want: remark},
+		{MainCF: "sender_dependent_relayhost_maps = hash:TABLE", Table: "@example.com [b.test]:465", Want: remark},
+		{MainCF: "relayhost = [b.test]:465\nsmtp_tls_wrappermode = yes"},
+		{MainCF: "relayhost = [b.test]:465\ndefault_transport = smtps", MasterCF: wrapper},
+		{MainCF: "transport_maps = hash:TABLE", Table: "far.test smtps:[b.test]:465", MasterCF: wrapper},
+		{MainCF: "relayhost = [b.test]:4465"},
+
+		{MainCF: passwords, Table: "b.test ann:s3cret", Want: remark, Says: "smtp_sasl_auth_enable is off"},
+		{MainCF: passwords, Table: "b.test ann:s3cret", MasterCF: "login unix - - n - - smtp -o smtp_sasl_auth_enable=yes"},
+		{MainCF: passwords, Table: "# none yet"},
+	})
 }

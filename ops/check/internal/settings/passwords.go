@@ -25,7 +25,7 @@ func (c *Checker) auditLogins(list parameterTables) {
 		return maincf.IsYes(u.Service.Value("smtp_sender_dependent_authentication"))
 	})
 	for _, table := range list.tables {
-		if dict.IsPattern(table.Type) {
+		if dict.IsPattern(table.entries.Type) {
 			continue
 		}
 		c.reportSkippedLogins(table)
@@ -54,7 +54,7 @@ func (c *Checker) reportSkippedLogins(table tableContent) {
 		if skipped.Line >= 1 && skipped.Line <= len(lines) {
 			key, login := dict.NextWord(string(dict.Fold([]byte(lines[skipped.Line-1]))))
 			first := table.file.PlaceOf(key).Line
-			if _, exists := table.Get([]byte(key)); exists && login != "" && first < skipped.Line {
+			if _, exists := table.entries.Get([]byte(key)); exists && login != "" && first < skipped.Line {
 				problem.Message = fmt.Sprintf("Postfix ignores this login, because its key is a duplicate of the one in line %d", first)
 				problem.Hint = "keep only the right one"
 			}
@@ -65,7 +65,7 @@ func (c *Checker) reportSkippedLogins(table tableContent) {
 
 // reportEmptyLogins reports the values without a user name, as a template leaves them whose variables were not set.
 func (c *Checker) reportEmptyLogins(table tableContent) {
-	for e := range model.EntriesOf(table.name, table.Table) {
+	for e := range model.EntriesOf(table.name, table.entries) {
 		if e.Value != "" && !strings.HasPrefix(e.Value, ":") {
 			continue
 		}
@@ -84,7 +84,7 @@ func (c *Checker) reportEmptyLogins(table tableContent) {
 
 // reportSenderKeys reports the first key that is a sender. One setting repairs them all.
 func (c *Checker) reportSenderKeys(table tableContent) {
-	for e := range model.EntriesOf(table.name, table.Table) {
+	for e := range model.EntriesOf(table.name, table.entries) {
 		if strings.Contains(e.Key, "@") {
 			problem := api.Problem{
 				Kind:    api.IneffectiveKey,

@@ -7,6 +7,7 @@ package settings
 import (
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -15,14 +16,32 @@ import (
 	"postraft/ops/internal/postfix/mta"
 )
 
+var quotedWord = regexp.MustCompile(`^("[^"]*"|'[^']*')$`)
+
 // checkStrayText checks the settings of one file. It never quotes a value, which may be a password.
 func (c *Checker) checkStrayText(settings []maincf.Assignment) {
 	for _, setting := range settings {
+		if isQuotedSQL(setting) {
+			continue
+		}
 		if lookalike := dict.Lookalike([]byte(setting.Name)); lookalike != "" {
 			c.remark(setting, fmt.Sprintf("the %s is part of the name of this setting, so Postfix ignores it", lookalike), "type the line again")
 		} else if stray, remedy := dict.StrayText(setting.Value); stray != "" {
 			c.remark(setting, fmt.Sprintf("the %s is part of the value of %s", stray, setting.Name), remedy)
 		}
+	}
+}
+
+// isQuotedSQL reports whether the quotes of a value belong to the query that Postfix builds from it. select_field may be a constant,
+// such as 'virtual', and any name in SQL may have double quotes.
+func isQuotedSQL(setting maincf.Assignment) bool {
+	switch setting.Name {
+	case "select_field":
+		return quotedWord.MatchString(setting.Value)
+	case "table", "where_field":
+		return quotedWord.MatchString(setting.Value) && setting.Value[0] == '"'
+	default:
+		return false
 	}
 }
 

@@ -158,6 +158,11 @@ func (l Listing) values() iter.Seq[string] {
 	}
 }
 
+// All returns the routes, sorted.
+func (r Routes) All() []string {
+	return slices.Sorted(maps.Keys(r.all))
+}
+
 // Reach reports whether a route names a service of master.cf.
 func (r Routes) Reach(service *conf.Service) bool {
 	for route := range r.all {

@@ -1,0 +1,117 @@
+package aliases
+
+// This file is the part of the screen (screen.go) that decides whether the mail for an address arrives, once no virtual alias applies.
+//
+// Most of that is the same for a whole domain. An entry such as ".example.org error:closed" in transport_maps, or "default_transport =
+// error:", refuses every address in it. So one invented address is traced for each domain. A real address then arrives if the trace has
+// ended well, no table diverts that address itself, and the table of recipients has it.
+
+import (
+	"slices"
+	"strings"
+
+	"postraft/ops/check/internal/model"
+	"postraft/ops/route"
+)
+
+// A domainInfo says which addresses of a domain get their mail. If acceptsAll is false and recipients is empty, none is known to.
+type domainInfo struct {
+	acceptsAll bool   // every address does
+	recipients string // the parameter whose tables list those that do
+
+	hasBareKeys bool // address tables are also searched for the local part alone
+	isLocal     bool // local(8) gets the mail, and applies alias_maps
+}
+
+// arrives reports whether the mail for an address that is no virtual alias is certain to arrive. keys are the address's lookup keys.
+func (s *screen) arrives(keys []string, domain *domainInfo) bool {
+	if s.isDiverted(keys, domain) {
+		return false
+	}
+	return domain.acceptsAll || s.require(domain.recipients, keys).value != ""
+}
+
+// isDiverted reports whether an entry may treat an address differently from the rest of its domain.
+func (s *screen) isDiverted(keys []string, domain *domainInfo) bool {
+	moved, err := s.search(s.sourcesOf("relocated_maps"), keys, s.lookupIfPossible)
+	if err != nil || moved.value != "" {
+		return true
+	}
+	// Many sites have a transport for each user, which names a server.
+	transport, err := s.search(s.sourcesOf("transport_maps"), keys, s.lookupIfPossible)
+	if err != nil || transport.value != "" && !s.instance.HandsOver(transport.value) {
+		return true
+	}
+	if !domain.isLocal {
+		return false
+	}
+	var names []string
+	for _, key := range keys {
+		name, _ := model.SplitAddress(key)
+		names = append(names, name)
+	}
+	alias, err := s.search(s.sourcesOf("alias_maps"), names, s.lookupIfPossible)
+	return err != nil || alias.value != ""
+}
+
+// lookupIfPossible treats a table that cannot be read as empty. A trace would not find a fault in that table either.
+func (s *screen) lookupIfPossible(query route.Query) (route.Answer, error) {
+	if s.sparesDatabases && model.IsDatabase(query.Table) && s.instance.RaftTable(query.Table) == "" {
+		return route.Answer{}, nil
+	}
+	answer, err := s.tracer.Lookup(query)
+	if err != nil {
+		return route.Answer{}, nil
+	}
+	return answer, nil
+}
+
+// domain describes a domain. It returns nil if its class is not known.
+func (s *screen) domain(name string) *domainInfo {
+	info, isKnown := s.domains[name]
+	if isKnown {
+		return info
+	}
+	if class, isClassified := s.tracer.Classify(name); isClassified {
+		info = s.describeDomain(name, class)
+	}
+	s.domains[name] = info
+	s.unsettled = append(s.unsettled, name)
+	return info
+}
+
+// describeDomain traces an address of a domain for which no table has an entry.
+func (s *screen) describeDomain(name string, class route.Domain) *domainInfo {
+	info := &domainInfo{hasBareKeys: class.HasBareKeys}
+	tracer := s.tracer
+	tracer.Lookup = func(query route.Query) (route.Answer, error) {
+		// The destination does not show local(8) if that passes the mail on to mailbox_transport.
+		if slices.ContainsFunc(s.sourcesOf("alias_maps"), func(aliases source) bool { return aliases.name == query.Table }) {
+			info.isLocal = true
+		}
+		if strings.Contains(query.Key, "@") || query.Key == model.AnyLocalPart {
+			return route.Answer{}, nil
+		}
+		return s.lookupIfPossible(query)
+	}
+	address := model.SampleAddress(name)
+	dests := tracer.Destinations(address)
+	if len(dests) != 1 || dests[0].Address != address || model.IsRefused(dests[0]) {
+		return info
+	}
+	dest := dests[0]
+	switch {
+	case dest.Cause == route.CauseUnknownRecipient && s.instance.DaemonOf(dest.Transport) == "virtual":
+		info.recipients = "virtual_mailbox_maps"
+	case dest.Cause == route.CauseUnlistedRecipient:
+		info.recipients = class.Recipients
+	case s.instance.FaultKind(dest) != "":
+		// This includes local(8), whose recipients are the accounts of the host.
+	case len(s.sourcesOf(class.Recipients)) > 0:
+		// The trace may have stopped early, or spared the database that lists the domain.
+		info.recipients = class.Recipients
+	default:
+		info.acceptsAll = class.Class != model.VirtualAliasDomains
+	}
+	return info
+}
