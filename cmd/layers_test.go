@@ -49,9 +49,10 @@ var importRules = []importRule{
 		forbidden: []string{"postraft/cluster", "github.com/hashicorp"},
 	},
 	{
-		statement: "only the API, its client and the console know HTTP",
+		statement: "only the API, its client, the console and their wiring know HTTP",
 		packages:  []string{"ops"},
-		except:    []string{"ops/api", "ops/client", "ops/internal/server", "ops/internal/feature/console", "ops/adopt/internal/adopttest"},
+		except: []string{"ops/api", "ops/client", "ops/internal/server", "ops/internal/feature/console", "ops/agent",
+			"ops/adopt/internal/adopttest"},
 		forbidden: []string{"net/http", "html"},
 	},
 	{
@@ -61,9 +62,6 @@ var importRules = []importRule{
 		forbidden: []string{"flag", "github.com/spf13"},
 	},
 }
-
-// remainingEdges lists the packages of the core that still import a feature. It may only shrink.
-var remainingEdges = []string{"postraft/ops/internal/service", "postraft/ops/internal/server", "postraft/ops/internal/server/apiv1"}
 
 // adoptSteps are the packages below ops/adopt/internal, each of which may import only those before it.
 var adoptSteps = []string{"rollout", "observe", "load", "verify", "plan", "importer", "exporter", "diff", "apply"}
@@ -135,12 +133,33 @@ func TestImports_Rules(t *testing.T) {
 				continue
 			}
 			for _, name := range file.imports {
-				isRemaining := slices.Contains(remainingEdges, file.pkg) && under(name, "postraft/ops/internal/feature")
-				if under(name, rule.forbidden...) && !isRemaining {
+				if under(name, rule.forbidden...) {
 					t.Errorf("%s imports %s, but %s", file.path, name, rule.statement)
 				}
 			}
 		}
+	}
+}
+
+// TestImports_CoreIsSmall ensures that whoever reads the service can ignore most of the project.
+func TestImports_CoreIsSmall(t *testing.T) {
+	const maxPackages = 70
+	imports := map[string][]string{}
+	for _, file := range parseSources(t, "cluster", "fsm", "proxy", "dict", "ops") {
+		if !file.isTest {
+			imports[file.pkg] = append(imports[file.pkg], file.imports...)
+		}
+	}
+	reached := []string{"postraft/ops/internal/service"}
+	for i := 0; i < len(reached); i++ {
+		for _, name := range imports[reached[i]] {
+			if under(name, "postraft") && !slices.Contains(reached, name) {
+				reached = append(reached, name)
+			}
+		}
+	}
+	if count := len(reached) - 1; count > maxPackages {
+		t.Errorf("the service reaches %d packages, want at most %d: %v", count, maxPackages, reached[1:])
 	}
 }
 
@@ -185,7 +204,7 @@ func TestWritePath_NoShortcuts(t *testing.T) {
 			if isCall && writesDirectly(call) && file.path != "ops/internal/service/submit.go" {
 				t.Errorf("%s changes tables without service.Session.Submit", file.path)
 			}
-			if isCall && isServer && slices.Contains([]string{"Node", "FSM"}, methodName(call)) {
+			if isCall && isServer && slices.Contains([]string{"Node", "FSM", "Unrestricted"}, methodName(call)) {
 				t.Errorf("%s calls %s, instead of package service", file.path, methodName(call))
 			}
 			return true

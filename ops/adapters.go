@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"postraft/cluster"
+	"postraft/ops/agent"
 	"postraft/ops/api"
 	"postraft/ops/internal/server"
 	"postraft/ops/internal/service"
@@ -43,19 +44,12 @@ func Listen(cfg ServerConfig) (*Server, error) {
 	if cfg.Sources == nil {
 		cfg.Sources = &Sources{}
 	}
-	inner, err := server.Listen(server.Config{
-		SocketPath: cfg.Path,
-		Logger:     cfg.Logger,
-		MaxUpload:  cfg.MaxUpload,
-		Silence:    cfg.Silence,
-		Service: service.New(service.Config{
-			Node:    cfg.Node.Node,
-			Sources: cfg.Sources.syncer(),
-			Logger:  cfg.Logger,
-			Status:  cfg.Status,
-			Postfix: cfg.Postfix,
-		}),
-	})
+	core := service.Config{Node: cfg.Node.Node, Sources: cfg.Sources.syncer(), Logger: cfg.Logger, Status: cfg.Status}
+	config := agent.NewServerConfig(core, cfg.Postfix)
+	config.SocketPath = cfg.Path
+	config.MaxUpload = cfg.MaxUpload
+	config.Silence = cfg.Silence
+	inner, err := server.Listen(config)
 	if err != nil {
 		return nil, err
 	}
@@ -104,7 +98,7 @@ func (s *Sources) syncer() *sourcesync.Syncer {
 }
 
 func (s *Sources) serviceFor(n tables.Node) *service.Service {
-	return service.New(service.Config{Node: n.Node, Sources: s.syncer(), Logger: s.Logger})
+	return agent.NewServerConfig(service.Config{Node: n.Node, Sources: s.syncer(), Logger: s.Logger}, nil).Service
 }
 
 // Lead synchronizes all tables until ctx ends with the leadership.

@@ -32,6 +32,7 @@ import (
 	"postraft/ops/internal/feature/stale/staleness"
 	"postraft/ops/internal/feature/standby/standbycopy"
 	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/postfix/site"
 	"postraft/ops/internal/server"
 	"postraft/ops/internal/server/monitor"
 	"postraft/ops/internal/service"
@@ -94,6 +95,8 @@ type agent struct {
 	staleness     *staleness.Guard
 	fallbacks     *fallbacks.Keeper
 	rehearser     *rehearsal.Rehearser
+	relays        *site.Site
+	answerRelays  cluster.Handler
 	service       *service.Service
 	coordinator   *sourcesync.Coordinator
 	apiServer     *server.Server

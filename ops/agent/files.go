@@ -93,7 +93,7 @@ func (a *agent) openMigrationMonitor() *adopted.Monitor {
 		Logger:   a.log,
 		Table:    a.currentTable,
 		Settings: a.migrationSettings,
-		Peers:    func() []*site.Member { return a.service.OtherRelays() }, // The service is created later.
+		Peers:    func() []*site.Member { return a.relays.OtherRelays() }, // The site is created later.
 
 		FailedEdits: a.dbWatcher.Failures,
 	})

@@ -160,7 +160,7 @@ func (a *agent) nodeConfig(secrets trust.Secrets) cluster.Config {
 	}
 	config.Handlers = map[cluster.Topic]cluster.Handler{
 		cluster.TopicBoard:   a.onceOpen(func() cluster.Handler { return a.board.Answer }),
-		cluster.TopicRelay:   a.onceOpen(func() cluster.Handler { return a.service.RelayHandler() }),
+		cluster.TopicRelay:   a.onceOpen(func() cluster.Handler { return a.answerRelays }),
 		cluster.TopicSources: a.onceOpen(func() cluster.Handler { return a.coordinator.Answer }),
 	}
 	config.AwaitMirrors = a.tableJobs.awaitMirrors

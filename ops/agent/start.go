@@ -7,12 +7,14 @@ import (
 
 	"postraft/ops/api"
 	"postraft/ops/internal/access/apicert"
+	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/autosave"
 	"postraft/ops/internal/board"
 	"postraft/ops/internal/feature/bans"
 	"postraft/ops/internal/feature/stale/staleness"
 	"postraft/ops/internal/feature/standby/standbycopy"
 	"postraft/ops/internal/fsutil"
+	"postraft/ops/internal/postfix/site"
 	"postraft/ops/internal/server"
 	"postraft/ops/internal/service"
 	"postraft/ops/internal/task"
@@ -64,31 +66,46 @@ func (a *agent) open(ctx context.Context) error {
 	a.staleness = a.newStalenessGuard()
 	a.rehearser = a.newRehearser()
 	a.adopted = a.openMigrationMonitor()
-	a.service = service.New(service.Config{
+	a.relays = site.New(site.Config{
 		Node:    a.node.Node,
-		Sources: a.sources,
-		Logger:  a.log,
-		Status:  a.Status,
+		Board:   a.board,
 		Postfix: &a.postfix,
-		Adopted: a.adopted,
-		Bans:    banQueue,
-		Budget:  a.budget,
-
-		Mirrors:       func() map[string]string { return a.tableJobs.currentSettings().mirroredTables() },
-		Board:         a.board,
-		Staleness:     a.staleness,
-		Fallbacks:     a.fallbacks,
-		CheckSettings: a.settings.fileChecker(),
-		Configuration: configuration{settings: a.settings, reloadCh: a.reloadCh},
+		Mirrors: func() map[string]string { return a.tableJobs.currentSettings().mirroredTables() },
 	})
+	core := service.Config{
+		Node:          a.node.Node,
+		Sources:       a.sources,
+		Relays:        a.relays,
+		Logger:        a.log,
+		Status:        a.Status,
+		Budget:        a.budget,
+		Board:         a.board,
+		StaleTable:    a.staleness.Of,
+		Configuration: configuration{settings: a.settings, reloadCh: a.reloadCh},
+	}
+	var serverConfig server.Config
+	serverConfig, a.answerRelays = withFeatures(core, host{
+		relays:        a.relays,
+		postfix:       &a.postfix,
+		staleness:     a.staleness,
+		fallbacks:     a.fallbacks,
+		migrations:    a.adopted,
+		banQueue:      banQueue,
+		checkSettings: a.settings.fileChecker(),
+	})
+	a.service = serverConfig.Service
 	a.sources.SetWatchedFiles(a.settings.clusterWatchedFiles(a.node.Name()))
 	a.coordinator = a.sources.Join(a.service, a.board)
 	close(a.serviceReadyCh)
-	a.jobs = append(a.jobs, func(ctx context.Context) { banQueue.Run(ctx, a.service.CommitBan) })
+	a.jobs = append(a.jobs, func(ctx context.Context) {
+		banQueue.Run(ctx, func(ctx context.Context, change bans.Change) (api.BanReply, error) {
+			return bans.Commit(ctx, a.service.Session(auth.Operator()), change)
+		})
+	})
 
 	a.reportReload()
 	a.createJobs()
-	if err := a.openAPI(); err != nil {
+	if err := a.openAPI(serverConfig); err != nil {
 		return err
 	}
 	return a.openProxymap(ctx)
@@ -97,7 +114,7 @@ func (a *agent) open(ctx context.Context) error {
 // createJobs creates the background jobs that the settings ask for.
 func (a *agent) createJobs() {
 	a.jobs = append(a.jobs, func(ctx context.Context) { a.postfix.Run(ctx, a.warnings) })
-	a.jobs = append(a.jobs, a.staleness.Run, a.fallbacks.Run, a.rehearser.Run, a.service.PublishProfile, a.checkAdoptedFiles)
+	a.jobs = append(a.jobs, a.staleness.Run, a.fallbacks.Run, a.rehearser.Run, a.relays.Run, a.checkAdoptedFiles)
 	a.jobs = append(a.jobs, a.coordinator.Run, a.dbWatcher.Run, a.runTableJobs, a.reloads.Run, a.publishManualReloads)
 	a.standbyCopy = standbycopy.NewKeeper(standbySource{agent: a}, a.settings.Node.DataDir, a.warnings)
 	a.jobs = append(a.jobs, a.keepStandbyCopy, a.clearOutages)
@@ -116,18 +133,15 @@ func (a *agent) createJobs() {
 }
 
 // openAPI opens the admin socket.
-func (a *agent) openAPI() error {
+func (a *agent) openAPI(config server.Config) error {
 	a.certificate = a.settings.apiCertificate
 	if !a.settings.hasAPICertificate() {
 		a.certificate = apicert.SelfSigned(a.settings.Node.DataDir)
 	}
 	a.proxyLogin = a.settings.proxyLogin()
-	apiServer, err := server.Listen(server.Config{
-		Proxy:      a.proxyLogin,
-		SocketPath: filepath.Join(a.settings.runDir, api.AdminSocket),
-		Service:    a.service,
-		Logger:     a.log,
-	})
+	config.Proxy = a.proxyLogin
+	config.SocketPath = filepath.Join(a.settings.runDir, api.AdminSocket)
+	apiServer, err := server.Listen(config)
 	if err != nil {
 		return directoryError(a.settings.runDir, err)
 	}

@@ -96,7 +96,7 @@ func (s *Settings) mirrorJobs() map[string]mirrorJob {
 // publishManualReloads keeps the other nodes informed of manualReloads, which also depends on main.cf, until ctx ends.
 func (a *agent) publishManualReloads(ctx context.Context) {
 	a.postfix.Watch(ctx, func() {
-		a.service.PublishManualReloads(a.manualReloads(ctx))
+		mirror.ManualReloads{Board: a.board}.Publish(a.manualReloads(ctx))
 	})
 }
 

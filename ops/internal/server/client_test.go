@@ -23,7 +23,6 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/client"
 	"postraft/ops/internal/opstest"
-	"postraft/ops/internal/server/apiv1"
 	"postraft/ops/keyring"
 	"postraft/ops/route"
 	"postraft/ops/tables"
@@ -183,7 +182,7 @@ func TestClient_EveryRequest(t *testing.T) {
 
 	onlyForScripts := []string{"GET /v1/openapi.json", "PATCH /v1/tables/{table}", "DELETE /v1/tables/{table}",
 		"POST /v1/people/arrival", "POST /v1/people/name-change", "POST /v1/people/departure"}
-	for _, pattern := range apiv1.Patterns() {
+	for _, pattern := range apiPatterns() {
 		if slices.Contains(onlyForScripts, pattern) {
 			continue
 		}

@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"postraft/ops/api"
+	"postraft/ops/internal/feature/adopted"
 	"postraft/ops/internal/feature/stale/staleness"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/postfix/mta"
-	"postraft/ops/internal/service"
 )
 
 // TestConsole_StaleTable ensures that the pages name a stale table and the reason, only while it is stale, and only to those who may read it.
@@ -81,8 +81,8 @@ func TestConsole_Verdict(t *testing.T) {
 	r.as(local, api.Token{Name: "customer", Domains: []string{"example.com"}}).shows(false, "fallback", "/")
 }
 
-// revertedRelay is a service.AdoptedFiles whose relay reads no raft table.
-type revertedRelay struct{ service.AdoptedFiles }
+// revertedRelay is a adopted.Differences whose relay reads no raft table.
+type revertedRelay struct{ adopted.Differences }
 
 func (revertedRelay) Warnings() []api.Warning { return nil }
 func (revertedRelay) Review() api.Review      { return api.Review{} }

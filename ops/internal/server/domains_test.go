@@ -17,7 +17,6 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/internal/feature/console"
 	"postraft/ops/internal/opstest"
-	"postraft/ops/internal/server/apiv1"
 	"postraft/ops/internal/task"
 	"postraft/ops/tables"
 )
@@ -78,7 +77,7 @@ func TestDomains_EveryEndpoint(t *testing.T) {
 	}
 	var stream strings.Builder
 	fsm.WriteChanges(&stream, fsm.Additions(opstest.Pairs("a@example.com", "9")))
-	for _, pattern := range slices.Concat(apiv1.Patterns(), console.Patterns()) {
+	for _, pattern := range slices.Concat(apiPatterns(), console.Patterns()) {
 		if isPublicPage(pattern) {
 			continue
 		}
@@ -210,7 +209,7 @@ func (r *remote) issue(body string) *remote {
 func TestTokens_Admin(t *testing.T) {
 	t.Parallel()
 	_, all, _ := twoDomains(t)
-	for _, pattern := range apiv1.Patterns() {
+	for _, pattern := range apiPatterns() {
 		if method, path, _ := strings.Cut(pattern, " "); isOperatorOnly(pattern) {
 			all.wants(403, "run the command on a relay", method, strings.NewReplacer("{", "", "}", "").Replace(path), "")
 		}

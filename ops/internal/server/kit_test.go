@@ -1,14 +1,17 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
 	"log/slog"
+	"maps"
 	"net"
 	"net/http"
 	"net/url"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -19,9 +22,18 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/client"
 	"postraft/ops/internal/access/auth"
+	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/feature/bans"
+	"postraft/ops/internal/feature/console"
+	"postraft/ops/internal/feature/helpdesk"
+	"postraft/ops/internal/feature/review"
+	"postraft/ops/internal/feature/review/validation"
 	"postraft/ops/internal/feature/stale/staleness"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/postfix/site"
+	"postraft/ops/internal/server/apiv1"
+	"postraft/ops/internal/server/gate"
 	"postraft/ops/internal/service"
 	"postraft/ops/internal/task"
 	"postraft/ops/sourcesync"
@@ -40,7 +52,7 @@ type serverOptions struct {
 	Requests  auth.RequestLimits
 	Proxy     *ProxyLogin
 	Staleness *staleness.Guard
-	Adopted   service.AdoptedFiles
+	Adopted   adopted.Differences
 }
 
 // A localClient is a client on the admin socket.
@@ -56,25 +68,68 @@ func serverConfig(t testing.TB, n tables.Node, edit func(*serverOptions)) Config
 		edit(&opts)
 	}
 	sources := sourcesync.New(sourcesync.Config{Tables: opts.Sources, Logger: opts.Logger, Warnings: &task.Warnings{Logger: opts.Logger}})
+	postfix := cmp.Or(opts.Postfix, &mta.Host{})
+	relays := site.New(site.Config{Node: n.Node, Postfix: postfix, Mirrors: opts.Mirrors})
+	migrations := adopted.Reporter{Differences: opts.Adopted}
+	reviewer := review.New(review.Config{
+		Node:      n,
+		Site:      relays,
+		Postfix:   postfix,
+		Logger:    opts.Logger,
+		Staleness: opts.Staleness,
+		Auditors:  []review.Auditor{migrations.Audit, helpdesk.AuditClosedMailboxes(relays)},
+	})
+	core := service.Config{
+		Node:          n.Node,
+		Sources:       sources,
+		Relays:        relays,
+		Logger:        opts.Logger,
+		Status:        opts.Status,
+		RequestLimits: opts.Requests,
+		Advisers: []service.NewAdviser{
+			service.WarnAfterCommit(migrations.UnusedWarnings),
+			reviewer.Advise,
+			helpdesk.AdviseOnEffects(relays),
+			helpdesk.AdviseOnClosedMailboxes(relays, opts.Logger),
+			validation.Advise(relays),
+		},
+	}
+	if opts.Staleness != nil {
+		core.StaleTable = opts.Staleness.Of
+	}
+	pages := console.Config{
+		NodeName:       n.Node.Name,
+		Logger:         opts.Logger,
+		Relays:         relays,
+		Reviewer:       reviewer,
+		UnusedWarnings: migrations.UnusedWarnings,
+	}
 	return Config{
 		SocketPath: filepath.Join(opstest.ShortDir(t), api.AdminSocket),
 		Logger:     opts.Logger,
 		MaxUpload:  opts.MaxUpload,
 		Proxy:      opts.Proxy,
 		Silence:    opts.Silence,
-		Service: service.New(service.Config{
-			Node:    n.Node,
-			Sources: sources,
-			Logger:  opts.Logger,
-			Status:  opts.Status,
-			Postfix: opts.Postfix,
-			Mirrors: opts.Mirrors,
-
-			RequestLimits: opts.Requests,
-			Staleness:     opts.Staleness,
-			Adopted:       opts.Adopted,
-		}),
+		Service:    service.New(core),
+		Endpoints:  featureEndpoints(relays, reviewer, migrations),
+		Pages:      func(g *gate.Gate) http.Handler { return console.NewHandler(g, pages) },
 	}
+}
+
+// featureEndpoints returns what the agent adds to the API. These tests cannot import the agent, because that imports this package.
+func featureEndpoints(relays *site.Site, reviewer *review.Reviewer, migrations adopted.Reporter) []apiv1.Endpoints {
+	noDelays := func(...string) []api.Warning { return nil }
+	return []apiv1.Endpoints{
+		reviewer.Endpoints(migrations.Warnings),
+		helpdesk.Endpoints(relays),
+		bans.Endpoints(nil, noDelays),
+		migrations.Endpoints(),
+	}
+}
+
+// apiPatterns returns the sorted patterns of all endpoints.
+func apiPatterns() []string {
+	return slices.Sorted(maps.Keys(apiv1.WithCore(featureEndpoints(nil, nil, adopted.Reporter{})...)))
 }
 
 // serveLocal starts a server for a node and returns a client of it.

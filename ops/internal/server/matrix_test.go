@@ -19,7 +19,6 @@ import (
 	"postraft/ops/internal/feature/console"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/server/apiv0"
-	"postraft/ops/internal/server/apiv1"
 	"postraft/ops/tables"
 )
 
@@ -217,7 +216,7 @@ func isOperatorOnly(pattern string) bool {
 
 // TestPermissions_AllRoutesListed ensures that the matrix has a row for every endpoint and page, and no other.
 func TestPermissions_AllRoutesListed(t *testing.T) {
-	served := slices.Concat(apiv1.Patterns(), console.Patterns())
+	served := slices.Concat(apiPatterns(), console.Patterns())
 	for _, pattern := range served {
 		if _, listed := permissionMatrix[pattern]; !listed {
 			t.Errorf("the permission matrix lacks %s", pattern)
@@ -314,7 +313,7 @@ func TestPermissions_OldAPI(t *testing.T) {
 	local, r := serveRemote(t, opstest.NewNode(t, nil), nil)
 	r.token = token(t, local, api.Token{Name: "all", Write: true, Admin: true})
 	for _, pattern := range apiv0.Patterns() {
-		if slices.Contains(apiv1.Patterns(), pattern) {
+		if slices.Contains(apiPatterns(), pattern) {
 			continue
 		}
 		method, path, _ := strings.Cut(pattern, " ")

@@ -23,7 +23,6 @@ import (
 
 	"postraft/ops/api"
 	"postraft/ops/internal/access/apicert"
-	"postraft/ops/internal/feature/console"
 	"postraft/ops/internal/fsutil"
 	"postraft/ops/internal/server/apiv0"
 	"postraft/ops/internal/server/apiv1"
@@ -60,6 +59,12 @@ type Config struct {
 	Service    *service.Service
 	Logger     *slog.Logger
 
+	// Endpoints are those that the features add to the API.
+	Endpoints []apiv1.Endpoints
+
+	// Pages returns the handler for the HTTPS paths outside the API. It may be nil.
+	Pages func(*gate.Gate) http.Handler
+
 	// Proxy lets a reverse proxy log people in. It may be nil.
 	Proxy *ProxyLogin
 
@@ -93,7 +98,7 @@ func Listen(config Config) (*Server, error) {
 		MaxUpload: cmp.Or(config.MaxUpload, defaultMaxUpload),
 		Silence:   cmp.Or(config.Silence, defaultSilence),
 	})
-	v1 := apiv1.NewHandler(g)
+	v1 := apiv1.NewHandler(g, apiv1.WithCore(config.Endpoints...))
 
 	local := newHTTPServer(apiv0.NewHandler(g, v1), config.Logger)
 	local.ConnContext = func(ctx context.Context, conn net.Conn) context.Context {
@@ -103,7 +108,9 @@ func Listen(config Config) (*Server, error) {
 
 	mux := http.NewServeMux()
 	mux.Handle("/v1/", v1)
-	mux.Handle("/", console.NewHandler(g, config.Service.NodeName, config.Logger))
+	if config.Pages != nil {
+		mux.Handle("/", config.Pages(g))
+	}
 	remote := newHTTPServer(protectRemote(mux), config.Logger)
 	remote.ReadTimeout = anonymousTimeout
 	remote.WriteTimeout = anonymousTimeout

@@ -206,7 +206,7 @@ func (s *Service) strayFileWarnings(ctx context.Context, applied tables.Applied)
 		if !table.Created {
 			continue
 		}
-		relays := s.site.View(ctx)
+		relays := s.relays.Usage(ctx)
 		ending := path.Ext(table.Table)
 		// A cluster without Postfix uses no table, so there only an unknown ending is suspicious.
 		if len(relays.Uses(table.Table)) > 0 || relays.LacksPostfix() && ending == "" {

@@ -1,4 +1,4 @@
-package service
+package service_test
 
 import (
 	"fmt"
@@ -12,6 +12,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/opstest"
+	"postraft/ops/internal/service"
 	"postraft/ops/tables"
 )
 
@@ -30,8 +31,8 @@ func cpuOf(b *testing.B, work func()) time.Duration {
 	return used() - start
 }
 
-func cpuOfApply(b *testing.B, s *Session, name, text string) (cost time.Duration, reply api.ApplyReply, err error) {
-	cost = cpuOf(b, func() { reply, _, err = s.Apply(b.Context(), &additions{name, text}, ApplyRequest{}) })
+func cpuOfApply(b *testing.B, s *service.Session, name, text string) (cost time.Duration, reply api.ApplyReply, err error) {
+	cost = cpuOf(b, func() { reply, _, err = s.Apply(b.Context(), &additions{name, text}, service.ApplyRequest{}) })
 	return cost, reply, err
 }
 
@@ -46,15 +47,15 @@ func reportRatio(b *testing.B, cost, peer time.Duration, limit float64) {
 }
 
 func BenchmarkApply_Notes(b *testing.B) {
-	compareNotes(b, func(s *Session, table, text string) error {
-		_, _, err := s.Apply(b.Context(), &additions{table, text}, ApplyRequest{})
+	compareNotes(b, func(s *service.Session, table, text string) error {
+		_, _, err := s.Apply(b.Context(), &additions{table, text}, service.ApplyRequest{})
 		return err
 	})
 }
 
 func BenchmarkImport_Notes(b *testing.B) {
-	compareNotes(b, func(s *Session, table, text string) error {
-		req := NewImportRequest(table, tables.ImportOptions{})
+	compareNotes(b, func(s *service.Session, table, text string) error {
+		req := service.NewImportRequest(table, tables.ImportOptions{})
 		req.Format.Notes = true
 		parsed, err := s.ParseText(b.Context(), req, strings.NewReader(text))
 		if err != nil {
@@ -69,11 +70,11 @@ func BenchmarkImport_Notes(b *testing.B) {
 //
 // Each side counts with its cheapest round. Every few seconds the node writes a snapshot with the history of both tables, which costs more
 // than a change without notes. A sum would charge that to whichever side happens to be running.
-func compareNotes(b *testing.B, write func(s *Session, table, text string) error) {
+func compareNotes(b *testing.B, write func(s *service.Session, table, text string) error) {
 	const entry = "u%[1]d@example.com v%[2]d-%[1]d@example.net\n"
 	for name, comment := range map[string]string{"same-notes": "# ticket %[1]d\n", "new-notes": "# ticket %[1]d, revision %[2]d\n"} {
 		b.Run(name, func(b *testing.B) {
-			s := newService(opstest.NewNode(b, nil).Node).Session(auth.Operator())
+			s := service.New(service.Config{Node: opstest.NewNode(b, nil).Node, Sources: withoutSources{}}).Session(auth.Operator())
 			version := 0
 			deploy := func(table, format string) time.Duration {
 				version++
@@ -109,7 +110,7 @@ func compareNotes(b *testing.B, write func(s *Session, table, text string) error
 
 // BenchmarkApply_CIDRDrift compares the refusal to repeat an undone deployment of 10,000 networks with that deployment.
 func BenchmarkApply_CIDRDrift(b *testing.B) {
-	s := newService(opstest.NewNode(b, nil).Node).Session(auth.Operator())
+	s := service.New(service.Config{Node: opstest.NewNode(b, nil).Node, Sources: withoutSources{}}).Session(auth.Operator())
 	var applies, refusals time.Duration
 	for round := 0; b.Loop(); round++ {
 		name := fmt.Sprint("list", round, ".cidr")
@@ -128,7 +129,7 @@ func BenchmarkApply_CIDRDrift(b *testing.B) {
 			}
 		}
 		applies += cost
-		if _, err := s.Undo(b.Context(), tables.UndoChange{Index: reply.Index}, WriteOptions{}); err != nil {
+		if _, err := s.Undo(b.Context(), tables.UndoChange{Index: reply.Index}, service.WriteOptions{}); err != nil {
 			b.Fatal(err)
 		}
 		cost, _, err = cpuOfApply(b, s, name, text.String())

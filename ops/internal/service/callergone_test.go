@@ -17,6 +17,8 @@ import (
 // withoutSources is the service.Sources of a node that synchronizes no table.
 type withoutSources struct{ service.Sources }
 
+func (withoutSources) Problems() api.Problems { return nil }
+
 func (withoutSources) SourceOf(string) (api.SourceState, bool) {
 	return api.SourceState{}, false
 }

@@ -30,7 +30,7 @@ func (s *Session) Configuration() (api.AgentConfiguration, error) {
 	described.Watchers = map[string][]string{}
 	described.OtherUsers = map[string][]string{}
 	for _, file := range s.node.WatchedFiles() {
-		described.OtherUsers[file.Table] = s.service.site.OtherUsersOf(file.Table)
+		described.OtherUsers[file.Table] = s.service.relays.OtherUsersOf(file.Table)
 		described.Watchers[file.Table] = append(described.Watchers[file.Table], file.Node)
 	}
 	return described, nil

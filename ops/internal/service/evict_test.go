@@ -1,4 +1,4 @@
-package service
+package service_test
 
 import (
 	"strings"
@@ -9,6 +9,7 @@ import (
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/opstest"
+	"postraft/ops/internal/service"
 	"postraft/ops/tables"
 )
 
@@ -17,7 +18,7 @@ func TestLimits_AreJudgedAsDeletions(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, "address_verify_map = proxy:raft:t\n")
 	s.setPolicy("recipients", dict.RefuseProblems)
-	set := func(table string, change dict.SettingsChange, opts WriteOptions) (Result, error) {
+	set := func(table string, change dict.SettingsChange, opts service.WriteOptions) (service.Result, error) {
 		return s.AlterTable(t.Context(), &fsm.Set{Table: table, Change: change}, opts)
 	}
 	wantRefusal := func(err error, reason api.Reason) {
@@ -27,34 +28,34 @@ func TestLimits_AreJudgedAsDeletions(t *testing.T) {
 		}
 	}
 	hourly := dict.SettingsChange{ExpireAfter: new(time.Hour)}
-	_, err := set("aliases", hourly, WriteOptions{})
+	_, err := set("aliases", hourly, service.WriteOptions{})
 	wantRefusal(err, api.ReasonRemovalLimit)
 
 	// A limit that evicts nothing does not turn the table into a cache, which anything could be evicted from.
-	s.must(set("recipients", dict.SettingsChange{MaxEntries: new(int64(7))}, WriteOptions{}))
+	s.must(set("recipients", dict.SettingsChange{MaxEntries: new(int64(7))}, service.WriteOptions{}))
 	_, err = s.write("recipients zoe@example.com OK", false)
 	wantRefusal(err, api.ReasonProblems)
 	two := dict.SettingsChange{MaxEntries: new(int64(2))}
-	preview := s.must(set("recipients", two, WriteOptions{DryRun: true}))
+	preview := s.must(set("recipients", two, service.WriteOptions{DryRun: true}))
 	wantRefusal(preview.Refusal, api.ReasonProblems)
 
-	index := s.must(set("recipients", two, WriteOptions{AcceptProblems: true})).Index
+	index := s.must(set("recipients", two, service.WriteOptions{AcceptProblems: true})).Index
 	evicted := 0
 	for _, change := range preview.Preview {
 		if s.node.Item("recipients", change.Key).Current().Value == nil {
 			evicted++
 		}
 	}
-	if _, err := s.as(api.Token{}).Undo(t.Context(), tables.UndoChange{Index: index}, WriteOptions{}); !api.HasKind(err, api.Denied) {
+	if _, err := s.as(api.Token{}).Undo(t.Context(), tables.UndoChange{Index: index}, service.WriteOptions{}); !api.HasKind(err, api.Denied) {
 		t.Errorf("a token that may not change settings undoes them: %v", err)
 	}
-	undone := s.must(s.Undo(t.Context(), tables.UndoChange{Index: index}, WriteOptions{})).Undone
+	undone := s.must(s.Undo(t.Context(), tables.UndoChange{Index: index}, service.WriteOptions{})).Undone
 	if evicted != 5 || undone.Entries != 5 || s.node.SettingsOf("recipients").MaxEntries != 7 {
 		t.Errorf("the preview had %d of the evictions, and the undo gives %+v", evicted, undone)
 	}
 
 	opstest.Alter(t, s.node, &fsm.Set{Table: "t", Change: dict.SettingsChange{MaxRemoval: new(1)}})
-	s.must(set("t", hourly, WriteOptions{}))
+	s.must(set("t", hourly, service.WriteOptions{}))
 }
 
 // TestLimits_FullTableWarns ensures that a new recipient does not displace another unnoticed, and that the advice brings that one back.
@@ -70,7 +71,7 @@ func TestLimits_FullTableWarns(t *testing.T) {
 	if len(result.Warnings) != 1 || !strings.Contains(result.Warnings[0].String(), "undo --index") {
 		t.Errorf("the warnings are %v", result.Warnings)
 	}
-	s.must(s.Undo(t.Context(), tables.UndoChange{Index: result.Index}, WriteOptions{}))
+	s.must(s.Undo(t.Context(), tables.UndoChange{Index: result.Index}, service.WriteOptions{}))
 	if after, _ := s.node.FSM().State().Table("recipients"); after.Digest() != before.Digest() {
 		t.Error("the undo has not restored the table")
 	}

@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"context"
 	"slices"
+	"strings"
 
 	"postraft/dict"
 	"postraft/dict/fallback"
-	"postraft/dict/source"
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/postfix/catalog"
@@ -58,11 +58,7 @@ func (s *Service) refuseNewAnswers(plan *tables.Plan, table *tables.TableChange)
 // hasFallbackSource reports whether some node fills a table as a fallback copy.
 func (s *Service) hasFallbackSource(table string) bool {
 	state, hasSource := s.sources.SourceOf(table)
-	if !hasSource {
-		return false
-	}
-	from, err := source.Parse(state.Source)
-	return err == nil && from.IsFallback()
+	return hasSource && strings.HasPrefix(state.Source, "fallback:")
 }
 
 // keepsAnswers reports whether every answer that a fallback copy gives after a change is one that it gave before.
@@ -106,14 +102,13 @@ func (s *Service) EndTemporaryValues(ctx context.Context, name string) error {
 
 // HasSecretValues reports whether a Postfix instance of this host uses an SQL or LDAP table for secrets, or for an unknown purpose.
 func (s *Service) HasSecretValues(ctx context.Context, table dict.Name) bool {
-	return s.postfix.HoldsSecrets(ctx, table.String())
+	return s.relays.HoldsSecrets(ctx, table.String())
 }
 
 // ListsRecipients is catalog.ListsRecipients for the uses of a raft table on all relays, or of any other table on this host.
 func (s *Service) ListsRecipients(ctx context.Context, table dict.Name) bool {
 	if table.Type == dict.RaftType {
-		return catalog.ListsRecipients(s.site.View(ctx).Uses(table.Map)...)
+		return catalog.ListsRecipients(s.relays.Usage(ctx).Uses(table.Map)...)
 	}
-	uses, _ := s.postfix.UsesOf(ctx, table.String()) // After an error, no use is known.
-	return catalog.ListsRecipients(uses...)
+	return catalog.ListsRecipients(s.relays.LocalUses(ctx, table.String())...)
 }

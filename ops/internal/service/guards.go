@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"postraft/ops/api"
-	"postraft/ops/internal/feature/review"
 	"postraft/ops/tables"
 )
 
@@ -24,8 +23,6 @@ type inspection struct {
 	session *Session
 	options WriteOptions
 	plan    *tables.Plan
-
-	problems *review.Change // outlives the inspection
 }
 
 // standardGuards returns the guards in the order in which they run.
@@ -37,7 +34,6 @@ func standardGuards() []guard {
 		guardDrift,
 		guardChangeLimit,
 		guardLimits,
-		guardProblems,
 	}
 }
 
@@ -179,9 +175,4 @@ func (s *Session) OverwriteWarnings(table string) []api.Warning {
 		warnings = append(warnings, warning)
 	}
 	return warnings
-}
-
-// guardProblems looks for the problems that a change introduces, and applies the policy of its tables.
-func guardProblems(r *inspection) error {
-	return r.problems.Inspect(r.ctx, r.plan)
 }

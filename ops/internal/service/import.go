@@ -5,6 +5,7 @@ import (
 	"context"
 	"io"
 	"iter"
+	"slices"
 	"sync/atomic"
 
 	"postraft/dict"
@@ -188,4 +189,22 @@ func (s *Session) ForgetSource(table string) error {
 		return err
 	}
 	return s.service.sources.Forget(table)
+}
+
+// SourceProblems returns the failing sources of the named tables, or of all.
+func (s *Session) SourceProblems(names []string) api.Problems {
+	var problems api.Problems
+	for _, problem := range s.service.sources.Problems() {
+		isAsked := len(names) == 0 || slices.Contains(names, problem.Table)
+		if !isAsked || s.rights.IsRestricted() && !s.rights.CanSeeTable(problem.Table) {
+			continue
+		}
+		if s.rights.IsRestricted() {
+			// The cause may quote entries and name servers.
+			problem.Message = "the table is not synchronized with its source"
+			problem.Hint = "tell an administrator"
+		}
+		problems = append(problems, problem)
+	}
+	return problems
 }

@@ -14,8 +14,8 @@ import (
 
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
+	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/internal/postfix/localtarget"
-	"postraft/ops/internal/postfix/site"
 	"postraft/ops/tables"
 )
 
@@ -26,7 +26,7 @@ func guardLocalTargets(r *inspection) error {
 	if !isOrdinaryToken && !r.session.rights.IsJob() {
 		return nil
 	}
-	relays := r.session.service.site.View(r.ctx)
+	relays := r.session.service.relays.Usage(r.ctx)
 	if r.ctx.Err() != nil {
 		return context.Cause(r.ctx)
 	}
@@ -50,11 +50,11 @@ func guardLocalTargets(r *inspection) error {
 
 // localTargetWarnings returns a warning for each table in which a plan writes local targets.
 func (s *Session) localTargetWarnings(ctx context.Context, plan *tables.Plan) []api.Warning {
-	relays := s.service.site.View(ctx)
+	relays := s.service.relays.Usage(ctx)
 	var warnings []api.Warning
 	for _, table := range plan.Tables {
 		keys := newLocalTargets(relays, plan, table)
-		if len(keys) == 0 || !isHashTable(plan, table) {
+		if len(keys) == 0 || !IsHashTable(plan, table) {
 			continue // Each line of a pattern table looks like a path.
 		}
 		which := fmt.Sprintf("the alias %.100q", keys[0])
@@ -73,7 +73,7 @@ func (s *Session) localTargetWarnings(ctx context.Context, plan *tables.Plan) []
 }
 
 // newLocalTargets returns the keys whose new values have a local target, if local(8) reads a mirror of the table.
-func newLocalTargets(relays *site.View, plan *tables.Plan, table *tables.TableChange) []string {
+func newLocalTargets(relays catalog.Usage, plan *tables.Plan, table *tables.TableChange) []string {
 	if !relays.HasLocalAliasesIn(table.Name) {
 		return nil
 	}

@@ -1,6 +1,7 @@
-package service
+package service_test
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -9,6 +10,8 @@ import (
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
+	"postraft/ops/internal/feature/helpdesk"
+	"postraft/ops/internal/service"
 	"postraft/ops/tables"
 )
 
@@ -161,30 +164,33 @@ func TestProblems_Policy(t *testing.T) {
 	repaired := s.must(s.write("aliases sales@example.com ann@example.com", false))
 	s.setPolicy("aliases", dict.RefuseProblems)
 
-	forcedDryRun := func(force bool) WriteOptions { return WriteOptions{AcceptProblems: force, DryRun: force} }
-	changes := map[string]func(force bool) (Result, error){
-		"delete": func(force bool) (Result, error) {
+	forcedDryRun := func(force bool) service.WriteOptions {
+		return service.WriteOptions{AcceptProblems: force, DryRun: force}
+	}
+	changes := map[string]func(force bool) (service.Result, error){
+		"delete": func(force bool) (service.Result, error) {
 			return s.Submit(ctx, &tables.WriteEntry{Table: "aliases", Key: key}, forcedDryRun(force))
 		},
-		"replace": func(force bool) (Result, error) {
-			return s.Replace(ctx, tables.Replacement{Old: "ann@example.com", New: "gone@example.com"}, forcedDryRun(force))
+		"replace": func(force bool) (service.Result, error) {
+			desk := helpdesk.New(s.Session, s.relays)
+			return desk.Replace(ctx, tables.Replacement{Old: "ann@example.com", New: "gone@example.com"}, forcedDryRun(force))
 		},
-		"undo of an entry": func(force bool) (Result, error) {
+		"undo of an entry": func(force bool) (service.Result, error) {
 			return s.UndoEntry(ctx, tables.UndoEntry{Table: "aliases", Key: key}, forcedDryRun(force))
 		},
-		"undo of a change": func(force bool) (Result, error) {
+		"undo of a change": func(force bool) (service.Result, error) {
 			return s.Undo(ctx, tables.UndoChange{Index: repaired.Index}, forcedDryRun(force))
 		},
-		"merge": func(force bool) (Result, error) {
+		"merge": func(force bool) (service.Result, error) {
 			return s.importText("aliases", "x@example.com gone@example.com", tables.ImportOptions{Merge: true, Force: force, DryRun: force})
 		},
-		"restore": func(force bool) (Result, error) {
+		"restore": func(force bool) (service.Result, error) {
 			return s.RestoreTable(ctx, "aliases", broken.Index, forcedDryRun(force))
 		},
-		"drop": func(force bool) (Result, error) {
+		"drop": func(force bool) (service.Result, error) {
 			return s.AlterTable(ctx, &fsm.Drop{Table: "aliases"}, forcedDryRun(force))
 		},
-		"rename": func(force bool) (Result, error) {
+		"rename": func(force bool) (service.Result, error) {
 			return s.AlterTable(ctx, &fsm.Rename{Table: "aliases", To: "x"}, forcedDryRun(force))
 		},
 	}
@@ -206,10 +212,20 @@ func TestProblems_Policy(t *testing.T) {
 	batch := s.must(s.Batch(ctx, []tables.Edit{
 		{Table: "aliases", Key: key, Value: []byte("new@example.com")},
 		{Table: "recipients", Key: []byte("new@example.com"), Value: []byte("OK")},
-	}, WriteOptions{}))
+	}, service.WriteOptions{}))
 	if !batch.Review.IsEmpty() {
 		t.Errorf("an alias together with its recipient gives %+v", batch.Review)
 	}
+}
+
+// A deleter is an adviser that deletes a recipient while it inspects a plan.
+type deleter struct{ node tables.Node }
+
+func (deleter) Report(context.Context, *service.Result) {}
+
+func (d deleter) Inspect(ctx context.Context, _ *tables.Plan) error {
+	_, err := d.node.Execute(ctx, &tables.WriteEntry{Table: "recipients", Key: []byte("unused@example.com")}, tables.ExecuteOptions{})
+	return err
 }
 
 // TestProblems_ConcurrentChange ensures that the policy "refuse" holds although a recipient is deleted between the check of
@@ -218,11 +234,10 @@ func TestProblems_ConcurrentChange(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, "")
 	s.setPolicy("aliases", dict.RefuseProblems)
-	s.service.guards = append(s.service.guards, func(r *inspection) error {
-		deletion := &tables.WriteEntry{Table: "recipients", Key: []byte("unused@example.com")}
-		_, err := s.node.Execute(r.ctx, deletion, tables.ExecuteOptions{})
-		return err
+	s.config.Advisers = append(s.config.Advisers, func(*service.Session, service.WriteOptions) service.Adviser {
+		return deleter{node: s.node}
 	})
+	s.Session = service.New(s.config).Session(auth.Operator())
 	_, err := s.write("aliases new@example.com unused@example.com", false)
 	if err == nil || api.Classify(err).Reason != api.ReasonProblems {
 		t.Errorf("got %v, want a refusal", err)
@@ -331,7 +346,7 @@ func TestCheck_Configuration(t *testing.T) {
 			t.Errorf("got %q, want three problems with %q", got, want)
 		}
 	}
-	if _, err := s.Check(t.Context(), []string{"typo"}); !api.HasKind(err, api.NoTable) {
+	if _, err := s.reviewer.Session(s.Session).Check(t.Context(), []string{"typo"}); !api.HasKind(err, api.NoTable) {
 		t.Errorf("the audit of a table that does not exist gives %v", err)
 	}
 }
@@ -342,7 +357,7 @@ func TestCheck_SaysWhatATokenMisses(t *testing.T) {
 	s := newSite(t, "")
 	tests := []struct {
 		name       string
-		session    *Session
+		session    *service.Session
 		tables     []string
 		wantNotice bool
 	}{
@@ -352,7 +367,7 @@ func TestCheck_SaysWhatATokenMisses(t *testing.T) {
 		{name: "operator", session: s.Session},
 	}
 	for _, test := range tests {
-		found, err := test.session.Check(t.Context(), test.tables)
+		found, err := s.reviewer.Session(test.session).Check(t.Context(), test.tables)
 		if err != nil {
 			t.Fatalf("%s: %v", test.name, err)
 		}
@@ -371,7 +386,7 @@ func TestSubmit_FirstCommandNeedsAnOperator(t *testing.T) {
 		s := newSite(t, "alias_maps = hash:/nonexistent/mirror\n")
 		s.mirrors = map[string]string{"hash:/nonexistent/mirror": "local"}
 		job := *s
-		job.Session = s.service.Session(auth.Job())
+		job.Session = service.New(s.config).Session(auth.Job())
 		job.must(job.importText("local", "root ann@example.com, /dev/null", tables.ImportOptions{}))
 		text := "root ann@example.com\nfirst " + value
 		if _, err := job.importText("local", text, tables.ImportOptions{}); !api.HasKind(err, api.BadData) {

@@ -1,4 +1,4 @@
-package service
+package service_test
 
 import (
 	"fmt"
@@ -9,6 +9,7 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/internal/opstest"
+	"postraft/ops/internal/service"
 	"postraft/ops/tables"
 )
 
@@ -79,7 +80,7 @@ func BenchmarkProblems(b *testing.B) {
 			unchecked := 0
 			without, with := compare("aliases", policy, 3, func(number int) {
 				entries := fillerEntries(aliases, "f%07d@example.com", "u%07d@example.com, "+fmt.Sprint(number)+"@far.test")
-				request := ImportRequest{Table: "aliases", Options: tables.ImportOptions{}}
+				request := service.ImportRequest{Table: "aliases", Options: tables.ImportOptions{}}
 				unchecked = s.must(s.ImportEntries(b.Context(), request, entries)).Review.Unchecked
 			})
 			b.ReportMetric(with.Seconds(), "s")

@@ -1,4 +1,4 @@
-package service
+package service_test
 
 import (
 	"fmt"
@@ -11,18 +11,25 @@ import (
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
+	"postraft/ops/internal/feature/review"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/postfix/site"
+	"postraft/ops/internal/service"
 	"postraft/ops/tables"
 )
 
 // A testSite is a node whose Postfix has opstest.SiteMainCF, and the operator's session on it.
 type testSite struct {
 	mirrors map[string]string
-	*Session
+	*service.Session
 	t    testing.TB
 	node tables.Node
 	log  *opstest.Log
+
+	config   service.Config
+	relays   *site.Site
+	reviewer *review.Reviewer
 }
 
 // siteTables is the content of a new site, which has no problems.
@@ -57,13 +64,17 @@ func newSite(t testing.TB, moreMainCF string) *testSite {
 	host := &mta.Host{}
 	host.Configure(mta.Settings{ConfigDir: opstest.PostfixConfig(t, opstest.SiteMainCF+moreMainCF, opstest.SiteMasterCF)})
 	s := &testSite{t: t, node: opstest.NewNode(t, nil), log: &opstest.Log{}, mirrors: map[string]string{}}
-	s.Session = New(Config{
-		Node:    s.node.Node,
-		Sources: noSources{},
-		Logger:  slog.New(slog.NewTextHandler(s.log, nil)),
-		Postfix: host,
-		Mirrors: func() map[string]string { return s.mirrors },
-	}).Session(auth.Operator())
+	logger := slog.New(slog.NewTextHandler(s.log, nil))
+	s.relays = site.New(site.Config{Node: s.node.Node, Postfix: host, Mirrors: func() map[string]string { return s.mirrors }})
+	s.reviewer = review.New(review.Config{Node: s.node, Site: s.relays, Postfix: host, Logger: logger})
+	s.config = service.Config{
+		Node:     s.node.Node,
+		Sources:  withoutSources{},
+		Relays:   s.relays,
+		Logger:   logger,
+		Advisers: []service.NewAdviser{s.reviewer.Advise},
+	}
+	s.Session = service.New(s.config).Session(auth.Operator())
 
 	types := map[string]string{"clients": dict.TypeCIDR, "headers": dict.TypePCRE}
 	for name, text := range siteTables {
@@ -77,11 +88,11 @@ func (s *testSite) as(token api.Token) *testSite {
 	token.Name = "token"
 	token.Write = true
 	other := *s
-	other.Session = s.service.Session(auth.Holder(token))
+	other.Session = service.New(s.config).Session(auth.Holder(token))
 	return &other
 }
 
-func (s *testSite) must(result Result, err error) Result {
+func (s *testSite) must(result service.Result, err error) service.Result {
 	s.t.Helper()
 	if err != nil {
 		s.t.Fatal(err)
@@ -89,17 +100,17 @@ func (s *testSite) must(result Result, err error) Result {
 	return result
 }
 
-func (s *testSite) importText(table, text string, opts tables.ImportOptions) (Result, error) {
-	request := NewImportRequest(table, opts)
+func (s *testSite) importText(table, text string, opts tables.ImportOptions) (service.Result, error) {
+	request := service.NewImportRequest(table, opts)
 	parsed, err := s.ParseText(s.t.Context(), request, strings.NewReader(text+"\n"))
 	if err != nil {
-		return Result{}, err
+		return service.Result{}, err
 	}
 	return s.ImportText(s.t.Context(), request, parsed)
 }
 
 // write carries out "TABLE KEY VALUE", or the deletion "TABLE KEY". For a pattern table, KEY VALUE replaces all rules.
-func (s *testSite) write(line string, dryRun bool) (Result, error) {
+func (s *testSite) write(line string, dryRun bool) (service.Result, error) {
 	table, entry, _ := strings.Cut(line, " ")
 	if dict.IsPattern(s.node.TypeOf(table, "")) {
 		return s.importText(table, entry, tables.ImportOptions{DryRun: dryRun})
@@ -109,7 +120,7 @@ func (s *testSite) write(line string, dryRun bool) (Result, error) {
 	if hasValue {
 		request.Value = []byte(value)
 	}
-	return s.Submit(s.t.Context(), request, WriteOptions{DryRun: dryRun})
+	return s.Submit(s.t.Context(), request, service.WriteOptions{DryRun: dryRun})
 }
 
 func (s *testSite) setPolicy(table string, policy dict.ProblemPolicy) {
@@ -119,11 +130,11 @@ func (s *testSite) setPolicy(table string, policy dict.ProblemPolicy) {
 // audit returns the problems of the whole site.
 func (s *testSite) audit() api.Review {
 	s.t.Helper()
-	review, err := s.Check(s.t.Context(), nil)
+	found, err := s.reviewer.Session(s.Session).Check(s.t.Context(), nil)
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	return review
+	return found
 }
 
 // addFiller adds sound aliases and their recipients, without any check.
@@ -153,9 +164,9 @@ func fillerEntries(count int, keyFormat, valueFormat string) func(func(key, valu
 }
 
 // summarize returns "KIND KEY" for each problem, in sorted order and separated by commas.
-func summarize(review api.Review) string {
+func summarize(found api.Review) string {
 	var lines []string
-	for _, problem := range review.Problems {
+	for _, problem := range found.Problems {
 		lines = append(lines, strings.TrimSpace(string(problem.Kind)+" "+problem.Key))
 	}
 	slices.Sort(lines)

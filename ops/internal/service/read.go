@@ -106,7 +106,7 @@ func (s *Session) Table(name string) (TableView, error) {
 	}
 	info, exists := state.TableInfo(name)
 	if !exists {
-		return TableView{}, tableNotFound(name)
+		return TableView{}, TableNotFound(name)
 	}
 	table, _ := state.Table(name)
 	return TableView{Info: s.node.PartInfo(state, info), session: s, table: table}, nil
@@ -229,6 +229,7 @@ func (s *Session) Diff(ctx context.Context, table string, entries iter.Seq2[[]by
 	return s.node.DiffAnnotated(ctx, table, entries, annotations)
 }
 
-func tableNotFound(name string) error {
+// TableNotFound returns the error for a read of a table that does not exist.
+func TableNotFound(name string) error {
 	return api.Errorf(api.NotFound, "table %s does not exist", name).Because(api.ReasonUnknownTable)
 }

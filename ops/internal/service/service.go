@@ -1,6 +1,6 @@
-// Package service implements every operation that a caller can perform on the agent, together with
-// its authorization. The HTTP API, the API of earlier versions, the console and the background jobs
-// are all thin layers on top of it. It knows nothing about HTTP, HTML or command-line flags.
+// Package service is the core of the agent: rights, writes, reads, members and snapshots. The HTTP API,
+// the features and the background jobs are layers on top of it. It imports none of them, and knows
+// nothing about HTTP, HTML or command-line flags.
 //
 // Operations are methods of a Session, which binds the Service to one Caller. Each method checks the
 // caller's rights itself, so a front end cannot forget to. The zero Caller has no rights.
@@ -9,12 +9,10 @@
 //
 // Every change of a table goes through Session.Submit:
 //
-//	Operation ─> authorize ─> validate ─> plan ─> guards ─> conditional commit ─> Result
+//	Operation ─> authorize ─> validate ─> plan ─> guards ─> conditional commit ─> advisers ─> Result
 //
 // A dry run is the same call without the commit. To add a rule for all changes, add a function to
-// the list in guards.go.
-//
-// Package auth decides about rights, package site knows the relays, and package review finds problems.
+// the list in guards.go. A feature that has something to say about a change supplies an Adviser.
 //
 // # Errors
 //
@@ -22,6 +20,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"sync/atomic"
@@ -32,12 +31,6 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/board"
-	"postraft/ops/internal/feature/bans"
-	"postraft/ops/internal/feature/database/fallbacks"
-	"postraft/ops/internal/feature/review"
-	"postraft/ops/internal/feature/stale/staleness"
-	"postraft/ops/internal/postfix/mta"
-	"postraft/ops/internal/postfix/site"
 	"postraft/ops/tables"
 )
 
@@ -67,26 +60,23 @@ type Sources interface {
 	Problems() api.Problems
 }
 
-// Config is the configuration of a Service. Node, Sources and Logger are required.
+// Config is the configuration of a Service. Node and Sources are required.
 type Config struct {
 	Node    *cluster.Node
 	Sources Sources
 	Logger  *slog.Logger
 
+	// Relays tells the guards what Postfix uses the tables for. Nil means that no node has Postfix.
+	Relays Relays
+
+	// Advisers are those of the features, in the order in which they report.
+	Advisers []NewAdviser
+
 	// Status returns the status of the whole agent, and must not block. Nil reports only the node.
 	Status func() api.Status
 
-	// Postfix finds this relay's Postfix. Nil uses the default instance.
-	Postfix *mta.Host
-
-	// Adopted tracks the files from which tables were migrated. Nil tracks none.
-	Adopted AdoptedFiles
-
 	// Configuration is the settings of the agent. It may be nil.
 	Configuration Configuration
-
-	// Bans queues the bans of this host. Nil makes their callers wait.
-	Bans *bans.Queue
 
 	// Budget limits the memory of all operations; see NewBudget. Nil means no limit.
 	Budget *budget.Budget
@@ -97,101 +87,60 @@ type Config struct {
 	// Board has what the nodes publish about themselves. With nil, the service knows only this host.
 	Board *board.Board
 
-	// Mirrors returns the raft table of each mirror, by its type:path. It may be nil.
-	Mirrors func() map[string]string
-
-	// Staleness knows which tables are stale. With nil, none counts as stale.
-	Staleness *staleness.Guard
-
-	// Fallbacks has the fallback copies of this relay. It may be nil.
-	Fallbacks *fallbacks.Keeper
-
-	// CheckSettings returns the errors in the agent's configuration file as it is now. It may be nil.
-	CheckSettings func() []error
+	// StaleTable reports whether a table may lack recent changes. With nil, none counts as stale.
+	StaleTable func(table string) (state api.StaleTable, isStale bool)
 }
 
 // A Service provides the operations of one node. It is safe for concurrent use.
 type Service struct {
-	node     tables.Node
-	sources  Sources
-	logger   *slog.Logger
-	status   func() api.Status
-	adopted  AdoptedFiles
-	bans     *bans.Queue
-	budget   *budget.Budget
-	requests *auth.RequestCounter
-	guards   []guard
-	started  time.Time
-
-	board         *board.Board
-	postfix       *mta.Host
-	mirrors       func() map[string]string
-	site          *site.Site
-	reviewer      *review.Reviewer
-	staleness     *staleness.Guard
-	checkSettings func() []error
+	node          tables.Node
+	sources       Sources
+	relays        Relays
+	logger        *slog.Logger
+	guards        []guard
+	advisers      []NewAdviser
+	status        func() api.Status
 	configuration Configuration
-
-	tokenUses tokenUses
+	budget        *budget.Budget
+	requests      *auth.RequestCounter
+	board         *board.Board
+	staleTable    func(table string) (api.StaleTable, bool)
+	started       time.Time
+	tokenUses     tokenUses
 }
 
 // New returns a Service. It starts no goroutines and needs no closing.
 func New(config Config) *Service {
 	s := &Service{
-		node:     tables.Node{Node: config.Node},
-		sources:  config.Sources,
-		logger:   config.Logger,
-		status:   config.Status,
-		adopted:  config.Adopted,
-		bans:     config.Bans,
-		budget:   config.Budget,
-		requests: auth.NewRequestCounter(config.RequestLimits),
-		guards:   standardGuards(),
-		started:  time.Now(),
-
-		staleness:     config.Staleness,
-		checkSettings: config.CheckSettings,
+		node:          tables.Node{Node: config.Node},
+		sources:       config.Sources,
+		relays:        config.Relays,
+		logger:        cmp.Or(config.Logger, slog.New(slog.DiscardHandler)),
+		guards:        standardGuards(),
+		advisers:      config.Advisers,
+		status:        config.Status,
 		configuration: config.Configuration,
+		budget:        config.Budget,
+		requests:      auth.NewRequestCounter(config.RequestLimits),
+		board:         config.Board,
+		staleTable:    config.StaleTable,
+		started:       time.Now(),
 	}
 	if s.status == nil {
 		s.status = func() api.Status { return api.NewStatus(s.node) }
 	}
-	if s.logger == nil {
-		s.logger = slog.New(slog.DiscardHandler)
+	if s.relays == nil {
+		s.relays = noRelays{}
 	}
-	siteConfig := site.Config{Node: config.Node, Board: config.Board, Postfix: config.Postfix, Mirrors: config.Mirrors}
-	if siteConfig.Board == nil {
-		siteConfig.Board = board.Open(config.Node, "", s.logger)
+	if s.board == nil {
+		s.board = board.Open(config.Node, "", s.logger)
 	}
-	if siteConfig.Postfix == nil {
-		siteConfig.Postfix = &mta.Host{}
-	}
-	if siteConfig.Mirrors == nil {
-		siteConfig.Mirrors = func() map[string]string { return nil }
-	}
-	s.board = siteConfig.Board
-	s.postfix = siteConfig.Postfix
-	s.mirrors = siteConfig.Mirrors
-	s.site = site.New(siteConfig)
-	s.reviewer = review.New(review.Config{
-		Node:      s.node,
-		Site:      s.site,
-		Postfix:   siteConfig.Postfix,
-		Staleness: config.Staleness,
-		Fallbacks: config.Fallbacks,
-		Logger:    s.logger,
-	})
 	return s
 }
 
 // Node returns the node, for background jobs that read tables directly.
 func (s *Service) Node() tables.Node {
 	return s.node
-}
-
-// NodeName returns the name of the node. It is no secret, even before a login.
-func (s *Service) NodeName() string {
-	return s.node.Name()
 }
 
 // A Session performs operations on behalf of one caller. It is cheap, needs no closing, and is safe
@@ -221,6 +170,21 @@ func (s *Service) Session(caller auth.Caller) *Session {
 // Caller returns the caller of the session.
 func (s *Session) Caller() auth.Caller {
 	return s.rights.Caller
+}
+
+// Rights returns what the caller may see and do.
+func (s *Session) Rights() auth.Rights {
+	return s.rights
+}
+
+// Node returns the node, for a feature that reads more than the methods of a Session offer. The feature must then check Rights itself.
+func (s *Session) Node() tables.Node {
+	return s.node
+}
+
+// Unrestricted returns an operator's session, for a feature that must look beyond the caller's domains to warn about a change.
+func (s *Session) Unrestricted() *Session {
+	return s.service.Session(auth.Operator())
 }
 
 // Now returns the time on which the voters agree. A node that has just started knows it only after Barrier or WaitForTime.

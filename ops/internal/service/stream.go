@@ -72,7 +72,7 @@ func (s *Session) OpenFeed(table, signature string, from uint64) (*Feed, error) 
 		return nil, err
 	}
 	if _, exists := s.node.FSM().State().Table(table); !exists {
-		return nil, tableNotFound(table)
+		return nil, TableNotFound(table)
 	}
 	feed := &Feed{
 		session:   s,

@@ -2,15 +2,14 @@ package service
 
 import (
 	"context"
-	"fmt"
 	"iter"
 	"slices"
 
+	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/api"
-	"postraft/ops/internal/feature/helpdesk/people"
-	"postraft/ops/internal/feature/review"
 	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/internal/postfix/role"
 	"postraft/ops/tables"
 )
 
@@ -33,8 +32,8 @@ type WriteOptions struct {
 	// means no limit.
 	MaxChangePercent float64
 
-	// Intent says what the change is for. It only affects the Outlook of a dry run.
-	Intent people.Intent
+	// SkipEffects leaves the effects on mail out of the preview of a dry run. It is for a caller that traces them itself.
+	SkipEffects bool
 }
 
 // A submission is what is known about a change before it has a plan. It lacks the operation, so that no rule can depend on its type.
@@ -66,9 +65,21 @@ type Result struct {
 
 	// Preview is set only after a dry run; see tables.Plan.Preview.
 	Preview iter.Seq2[string, fsm.Change]
+}
 
-	// Outlook is set only after a dry run. It says what the change would do to mail, and what of that its intent does not cover.
-	Outlook people.Outlook
+// A Validation has the flaws in the entries that a change writes.
+type Validation struct {
+	Flaws    []EntryFlaw
+	Unlisted int // the number of further flaws
+}
+
+// An EntryFlaw is a flaw with the entry that has it.
+type EntryFlaw struct {
+	api.Place
+	role.Flaw
+
+	// Suggestion is the address that was probably meant, if the flaw is a near miss of a hosted domain. Otherwise it is empty.
+	Suggestion string
 }
 
 // PreviewDigest identifies what a dry run would change; see tables.IfPreview.
@@ -76,7 +87,7 @@ func (r Result) PreviewDigest() string {
 	return tables.PreviewDigest(r.Preview)
 }
 
-// Submit is the write path: it authorizes an operation, checks it against all guards, and commits it.
+// Submit is the write path: it authorizes an operation, checks it against all guards, commits it, and lets the advisers report on it.
 //
 // The guards see the exact effect of the change. If a concurrent writer modifies something that a guard
 // has read, the commit fails and the change is planned and checked again.
@@ -92,16 +103,12 @@ func (s *Session) Submit(ctx context.Context, op tables.Operation, opts WriteOpt
 	}
 
 	var result Result
-	var closedMailboxes []string
-	problems := s.service.reviewer.NewChange(s.viewer(), review.Request{DryRun: opts.DryRun, AcceptProblems: opts.AcceptProblems})
+	advisers := s.newAdvisers(opts)
 	check := func(plan *tables.Plan) error {
 		if err := s.authorizePlan(change, plan); err != nil {
 			return err
 		}
-		refusal := s.runGuards(&inspection{session: s, options: opts, plan: plan, ctx: ctx, problems: problems})
-		result.Warnings = slices.Concat(s.localTargetWarnings(ctx, plan), s.cachedRejectionsOf(ctx, plan))
-		result.Validation = s.validate(ctx, plan, opts)
-		closedMailboxes = s.closedMailboxesIn(ctx, plan)
+		refusal := s.inspect(&inspection{session: s, options: opts, plan: plan, ctx: ctx}, advisers)
 		if !opts.DryRun || s.Memory().Err() != nil {
 			return refusal
 		}
@@ -120,31 +127,25 @@ func (s *Session) Submit(ctx context.Context, op tables.Operation, opts WriteOpt
 	}
 
 	result.Result = executed
-	result.Warnings = slices.Concat(result.Warnings, s.overwriteWarnings(executed), evictionWarnings(executed))
-	if executed.Changed && !opts.DryRun {
-		result.Warnings = append(result.Warnings, s.ReloadWarnings(executed.Tables...)...)
-		result.Warnings = append(result.Warnings, s.UnusedTableWarnings(executed.Tables...)...)
-	}
 	if opts.DryRun {
-		result.Review = problems.Preview(result.Preview, result.Refusal)
-		result.Outlook = s.outlookOf(ctx, result, opts.Intent)
-		result.Review.Preview.Effects = result.Outlook.Effects
-		result.Review.Preview.MoreEffects = result.Outlook.IsPartial
-	} else {
-		result.Review = problems.Committed(executed.Tables)
+		result.Review.Preview = newPreview(result.Preview, result.Refusal)
 	}
-	s.reportClosedMailboxes(&result.Review, closedMailboxes)
-	s.addNearMisses(ctx, &result.Validation)
-	result.Warnings = append(result.Warnings, result.Validation.warnings(result.Review.Problems)...)
+	for _, adviser := range advisers {
+		adviser.Report(ctx, &result)
+	}
 	return result, nil
 }
 
-// runGuards returns the refusal of the first guard that objects to a plan. A dry run passes the remaining
-// guards too, so that it reports the problems of a change that is refused for another reason.
-func (s *Session) runGuards(r *inspection) error {
+// inspect shows a plan to the guards and then to the advisers, and returns the first refusal. A dry run continues after that, so that it
+// reports the problems of a change that is refused for another reason.
+func (s *Session) inspect(r *inspection, advisers []Adviser) error {
+	checks := slices.Clone(s.service.guards)
+	for _, adviser := range advisers {
+		checks = append(checks, func(r *inspection) error { return adviser.Inspect(r.ctx, r.plan) })
+	}
 	var refusal error
-	for _, guard := range s.service.guards {
-		err := guard(r)
+	for _, check := range checks {
+		err := check(r)
 		if err != nil && (!r.options.DryRun || s.Memory().Err() != nil) {
 			return err
 		}
@@ -155,34 +156,28 @@ func (s *Session) runGuards(r *inspection) error {
 	return refusal
 }
 
-// overwriteWarnings warns about each table of a change that a watched file will overwrite.
-func (s *Session) overwriteWarnings(result tables.Result) []api.Warning {
-	var warnings []api.Warning
-	for _, name := range result.Overwritable {
-		if warning, ok := s.service.watchedFileWarning(name); ok {
-			warnings = append(warnings, warning)
+// newPreview lists the first changes of a dry run. refusal is nil unless a guard would refuse them.
+func newPreview(changes iter.Seq2[string, fsm.Change], refusal error) *api.Preview {
+	const maxEntries = 20
+	preview := &api.Preview{Entries: []api.PreviewEntry{}, Routes: []api.PreviewRoute{}}
+	if refusal != nil {
+		preview.Refused = api.ForOperator(refusal).Error()
+	}
+	for table, change := range changes {
+		switch {
+		case change.IsEmpty() || dict.IsReserved(table):
+		case len(preview.Entries) == maxEntries:
+			preview.MoreEntries++
+		default:
+			preview.Entries = append(preview.Entries, api.PreviewEntry{Table: table, EntryChange: api.NewEntryChange(change)})
 		}
 	}
-	return warnings
-}
-
-// evictionWarnings warns about each table that loses entries which the caller has not named.
-func evictionWarnings(result tables.Result) []api.Warning {
-	var warnings []api.Warning
-	for _, name := range result.Full {
-		warnings = append(warnings, api.Warning{
-			Kind:    api.WarnEviction,
-			Table:   name,
-			Version: result.Index,
-			Text:    fmt.Sprintf("table %s has reached its max-entries, so each new entry deletes the oldest one", name),
-		})
-	}
-	return warnings
+	return preview
 }
 
 // useOf says what the relays do with a table.
 func (s *Service) useOf(ctx context.Context, table string) tables.TableUse {
-	uses := s.site.View(ctx).Uses(table)
+	uses := s.relays.Usage(ctx).Uses(table)
 	switch {
 	case len(uses) == 0:
 		return tables.UnknownUse

@@ -21,14 +21,11 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/opstest"
-	"postraft/ops/route"
 	"postraft/ops/tables"
 )
 
 // noSources is the Sources of a node without any.
 type noSources struct{ Sources }
-
-func (noSources) Problems() api.Problems { return nil }
 
 func (noSources) SourceOf(string) (api.SourceState, bool) { return api.SourceState{}, false }
 
@@ -66,7 +63,11 @@ func everyChange(t *testing.T, node tables.Node) map[string]func(*Session) error
 			return failure(s.Batch(ctx, []tables.Edit{{Table: "t", Key: key}}, none))
 		},
 		"replace": func(s *Session) error {
-			return failure(s.Replace(ctx, tables.Replacement{Old: "x@y.org", New: "z@y.org"}, none))
+			return failure(s.Submit(ctx, &tables.ReplaceRecipient{
+				Request:    tables.Replacement{Old: "x@y.org", New: "z@y.org"},
+				Sees:       s.rights.CanSeeKey,
+				SkipReason: func(string) string { return "" },
+			}, none))
 		},
 		"undo of an entry": func(s *Session) error { return failure(s.UndoEntry(ctx, tables.UndoEntry{Table: "t", Key: key}, none)) },
 		"undo of a change": func(s *Session) error { return failure(s.Undo(ctx, tables.UndoChange{Index: index}, none)) },
@@ -305,8 +306,7 @@ func TestSession_ChecksRightsItself(t *testing.T) {
 			args = append(args, plausibleArgument(t.Context(), param))
 		}
 		err, _ := call.Call(args)[last].Interface().(error)
-		// RecordsAt filters its records instead.
-		if !api.HasKind(err, api.NoToken) && (method.Name != "RecordsAt" || !api.HasKind(err, api.NotFound)) {
+		if !api.HasKind(err, api.NoToken) {
 			t.Errorf("%s as the zero Caller: %v", method.Name, err)
 		}
 	}
@@ -315,7 +315,7 @@ func TestSession_ChecksRightsItself(t *testing.T) {
 // plausibleArgument returns a value of a type that gets a call past the checks of its arguments.
 func plausibleArgument(ctx context.Context, typ reflect.Type) reflect.Value {
 	for _, value := range []any{
-		ctx, "t", io.Discard, route.Mail{To: "a@example.com"}, tables.Search{Text: "a"},
+		ctx, "t", io.Discard, tables.Search{Text: "a"},
 		Text{File: tablefile.File{Content: &dict.Source{}}}, &tables.WriteEntry{Table: "t"},
 	} {
 		if reflect.TypeOf(value).AssignableTo(typ) {

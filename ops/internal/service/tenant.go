@@ -9,7 +9,6 @@ import (
 	"postraft/ops/internal/access/tenant"
 	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/internal/postfix/role"
-	"postraft/ops/internal/postfix/site"
 	"postraft/ops/tables"
 )
 
@@ -25,7 +24,7 @@ func guardTenant(r *inspection) error {
 	if !session.rights.HasDomains() {
 		return nil
 	}
-	relays := session.service.site.View(r.ctx)
+	relays := session.service.relays.Usage(r.ctx)
 	if r.ctx.Err() != nil {
 		return context.Cause(r.ctx) // some uses may be missing
 	}
@@ -36,7 +35,7 @@ func guardTenant(r *inspection) error {
 		if !exists {
 			return nil // the commit reports that
 		}
-		rules := session.tenantRules(relays, change.Name, current)
+		rules := session.TenantRules(relays, change.Name, current)
 		for key, value := range change.Writes() {
 			old, _ := current.Get(key)
 			if err := rules.Check(key, old, value); err != nil {
@@ -48,8 +47,8 @@ func guardTenant(r *inspection) error {
 	})
 }
 
-// tenantRules returns what a token for some domains may write to a table.
-func (s *Session) tenantRules(relays *site.View, name string, table *fsm.Table) tenant.Rules {
+// TenantRules returns what a token for some domains may write to a table.
+func (s *Session) TenantRules(relays catalog.Usage, name string, table *fsm.Table) tenant.Rules {
 	rules, isConfigured := tenant.Configured(relays.Uses(name))
 	if !isConfigured {
 		return tenant.Guessed(s.guessFromOthers(name, table))

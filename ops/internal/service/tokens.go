@@ -3,6 +3,8 @@ package service
 import (
 	"context"
 	"errors"
+	"slices"
+	"strings"
 
 	"postraft/dict"
 	"postraft/fsm"
@@ -123,4 +125,58 @@ func (s *Session) tokenWriter() *Session {
 	writer.node.Token = s.node.Token
 	writer.node.User = s.node.User
 	return writer
+}
+
+// TokensNamed returns the tokens that have one of some folded names. Whoever removes a person must learn of them, so the right to
+// manage tokens is not required.
+func (s *Session) TokensNamed(names []string) ([]api.PersonToken, error) {
+	if err := s.Require(auth.WriteSomething, ""); err != nil {
+		return nil, err
+	}
+	entries, err := s.service.node.Entries(dict.TokenTable, nil)
+	if errors.Is(err, dict.ErrNoTable) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	isAdmin := s.Require(auth.ManageTokens, "") == nil
+	var tokens []api.PersonToken
+	for key, stored := range entries {
+		name := string(key)
+		if !slices.Contains(names, strings.ToLower(name)) {
+			continue
+		}
+		canRevoke := isAdmin && s.rights.MayRevoke(stored)
+		if canRevoke || !s.rights.IsForeignAddress(name) {
+			tokens = append(tokens, api.PersonToken{Name: name, CanRevoke: canRevoke})
+		}
+	}
+	return tokens, nil
+}
+
+// TokenChanges returns the changes of the tokens that the caller may list, newest first. The key of a record is
+// the name of the token, and its operation is "put", "edit" or "delete". It has no values, because those contain the token's hash.
+func (s *Session) TokenChanges() []fsm.TableRecord {
+	if s.Require(auth.ManageTokens, "") != nil {
+		return nil
+	}
+	var changes []fsm.TableRecord
+	records, _ := s.node.FSM().History().Records(s.node.FSM().State(), dict.TokenTable)
+	for _, record := range slices.Backward(records) {
+		stored := record.New
+		if stored == nil {
+			stored = record.Old
+		}
+		if record.Whole || !s.rights.MayRevoke(stored) {
+			continue
+		}
+		change := record.In(dict.TokenTable)
+		if record.Old != nil && record.New != nil {
+			change.Op = "edit"
+		}
+		change.Record = &fsm.Record{Index: record.Index, Time: record.Time, Origin: record.Origin, Change: fsm.Change{Key: record.Key}}
+		changes = append(changes, change)
+	}
+	return changes
 }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"maps"
 	"os"
 	"path/filepath"
@@ -19,6 +18,7 @@ import (
 	"postraft/cluster/clustertest"
 	"postraft/dict/maincf"
 	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/agent"
 	"postraft/ops/client"
 	"postraft/ops/internal/feature/adopted"
 	"postraft/ops/internal/postfix"
@@ -178,9 +178,9 @@ func Agent(t *testing.T, options ...func(*cluster.Config)) *client.Client {
 	t.Helper()
 	n := clustertest.New(t, 1, options...).Nodes[0].Node
 	path := socketPath(t)
-	logger := slog.New(slog.DiscardHandler)
-	svc := service.New(service.Config{Node: n, Sources: sourcesync.New(sourcesync.Config{}), Logger: logger})
-	s, err := server.Listen(server.Config{SocketPath: path, Service: svc, Logger: logger})
+	config := agent.NewServerConfig(service.Config{Node: n, Sources: sourcesync.New(sourcesync.Config{})}, nil)
+	config.SocketPath = path
+	s, err := server.Listen(config)
 	if err != nil {
 		t.Fatal(err)
 	}

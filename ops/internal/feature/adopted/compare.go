@@ -12,7 +12,7 @@ import (
 	"postraft/dict/maincf"
 	"postraft/ops/api"
 	"postraft/ops/internal/postfix/cfedit"
-	"postraft/proxy/master"
+	"postraft/ops/internal/postfix/mta"
 )
 
 // Live is the present configuration of a Postfix instance and its agent.
@@ -181,12 +181,7 @@ func (l Live) proxymapServices() []string {
 
 func (l Live) isFrontEnd(service string) bool {
 	command := l.Master.Command(service + "/unix")
-	return len(command) > 0 && IsFrontEnd(command[0])
-}
-
-// IsFrontEnd reports whether a command of master.cf is the front end, under any of its names.
-func IsFrontEnd(command string) bool {
-	return slices.Contains([]string{master.Program, master.FormerProgram, master.DamagedProgram}, filepath.Base(command))
+	return len(command) > 0 && mta.IsFrontEnd(command[0])
 }
 
 // value returns the expanded value of a parameter. That of a missing override is empty.

@@ -32,7 +32,7 @@ func addPerson(r *request) (response, error) {
 		Login:     r.field("login"),
 		Note:      r.field("note"),
 	}}
-	err := r.Session.WithPeople(r.Context(), func(directory *people.Directory) error {
+	err := r.desk().WithPeople(r.Context(), func(directory *people.Directory) error {
 		page.HasLogins = directory.LoginTable() != ""
 		page.HasMailboxes = directory.FirstWritable(domains.Mailbox.RecipientMaps()) != ""
 		return nil

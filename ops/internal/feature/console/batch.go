@@ -11,6 +11,7 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/internal/feature/console/wording"
+	"postraft/ops/internal/feature/helpdesk"
 	"postraft/ops/internal/feature/helpdesk/listing"
 	"postraft/ops/internal/feature/helpdesk/people"
 	"postraft/ops/internal/service"
@@ -56,7 +57,7 @@ func (p *entriesPreview) Verb() string {
 func (v *review) remarkOnDeployed(r *request, result service.Result) {
 	seen := map[string]bool{r.Table: true}
 	for table := range result.Preview {
-		if !seen[table] && r.Session.IsDeployed(table) {
+		if !seen[table] && r.desk().IsDeployed(table) {
 			v.Remarks = append(v.Remarks, deployedNotice(table))
 		}
 		seen[table] = true
@@ -75,7 +76,7 @@ type batchPreview struct {
 func (p *batchPreview) previewPlan(r *request, plan people.Plan, input ...string) (*review, error) {
 	*p = batchPreview{edits: plan.Edits}
 	result, err := r.withQuorum(func(ctx context.Context) (service.Result, error) {
-		return r.Session.Batch(ctx, plan.Edits, service.WriteOptions{DryRun: true, Intent: plan.Intent})
+		return r.Session.Batch(ctx, plan.Edits, service.WriteOptions{DryRun: true, SkipEffects: true})
 	})
 	if err != nil {
 		return nil, err
@@ -110,7 +111,7 @@ func changedEntries(r *request, result service.Result) iter.Seq2[string, fsm.Cha
 		for table, layer := range result.Preview {
 			// The rules of a pattern table can share a line number.
 			if table == pendingTable && bytes.Equal(layer.Key, pending.Key) && r.Session.TypeOf(table) == dict.TypeHash {
-				pending = fsm.NewChange(pending.Key, pending.OldItem(), service.WithLayer(pending.NewItem(), layer))
+				pending = fsm.NewChange(pending.Key, pending.OldItem(), helpdesk.WithLayer(pending.NewItem(), layer))
 				continue
 			}
 			if !pending.IsEmpty() && !yield(pendingTable, pending) {
@@ -132,18 +133,18 @@ func changeOfEntry(r *request, table string, layer fsm.Change) fsm.Change {
 		return fsm.NewChange(key, layer.OldItem(), layer.NewItem())
 	}
 	before := r.Session.Item(table, key)
-	return fsm.NewChange(key, before, service.WithLayer(before, layer))
+	return fsm.NewChange(key, before, helpdesk.WithLayer(before, layer))
 }
 
 // warnOfRemoval adds a warning if a change deletes more of a table than an import may.
 func (v *review) warnOfRemoval(r *request, changes difference) error {
 	excessive := &warning{Field: "force", Title: "This deletes much of the table", Confirm: "Delete that many entries"}
 	for _, table := range slices.Sorted(maps.Keys(changes.deleted)) {
-		all, err := r.Session.Select(table, listing.Filter{})
+		all, err := r.desk().Select(table, listing.Filter{})
 		if err != nil {
 			return err
 		}
-		if excess := r.Session.Settings(table).TooMuchRemoved(min(changes.deleted[table], all.Len()), all.Len()); excess != "" {
+		if excess := r.desk().Settings(table).TooMuchRemoved(min(changes.deleted[table], all.Len()), all.Len()); excess != "" {
 			excessive.add(wording.Sentence("in " + table + ", it would delete " + excess))
 		}
 	}

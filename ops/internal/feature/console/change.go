@@ -98,9 +98,9 @@ func newChangeView(r *request, records []fsm.TableRecord, maxRows int) *changeVi
 // mayUndo reports whether the caller has the rights to revert a change, of which the records may be only the visible part.
 func mayUndo(r *request, records []fsm.TableRecord) bool {
 	if first := records[0]; len(records) == 1 && !isAboutTable(first) {
-		return r.Session.MayUndoEntry(r.Context(), first.Table, first.Change)
+		return r.desk().MayUndoEntry(r.Context(), first.Table, first.Change)
 	}
-	return r.Session.MayUndo(r.Context(), records[0].Index)
+	return r.desk().MayUndo(r.Context(), records[0].Index)
 }
 
 // isTableOvertaken reports whether a change has replaced one hash table, and each of its entries has been changed again since.
@@ -110,7 +110,7 @@ func isTableOvertaken(r *request, records []fsm.TableRecord) bool {
 		return false
 	}
 	compared := 0
-	for change := range r.Session.ExpandRecord(record) {
+	for change := range r.desk().ExpandRecord(record) {
 		_, canRevert := tables.Revert(change, r.Session.Item(record.Table, change.Key), r.Session.Now())
 		if canRevert || compared == previewSize {
 			return false
@@ -231,7 +231,7 @@ func (changePage) title() string    { return "Change details" }
 
 // showChange shows the change at the raft index in the query.
 func showChange(r *request) (response, error) {
-	records, err := r.Session.RecordsAt(r.number("index"))
+	records, err := r.desk().RecordsAt(r.number("index"))
 	if err != nil {
 		return response{}, err
 	}
@@ -251,7 +251,7 @@ func showChange(r *request) (response, error) {
 // is not even counted.
 func (v *changeView) addWholeTable(r *request, record fsm.TableRecord, maxRows int) {
 	skipped := 0
-	for change := range r.Session.ExpandRecord(record) {
+	for change := range r.desk().ExpandRecord(record) {
 		if r.isSought != nil && !r.isSought(change) {
 			skipped++
 			if skipped > maxEntriesPerChange && len(v.Difference.Rows) > 0 {

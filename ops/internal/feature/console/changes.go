@@ -197,7 +197,7 @@ func expandRecords(r *request, records []fsm.TableRecord) iter.Seq[fsm.TableReco
 			if !record.Whole || record.Way == fsm.WayRename {
 				continue
 			}
-			for change := range r.Session.ExpandRecord(record) {
+			for change := range r.desk().ExpandRecord(record) {
 				entry := fsm.Record{Index: record.Index, Time: record.Time, Origin: record.Origin, Change: change}
 				if !yield(entry.In(record.Table)) {
 					return

@@ -37,19 +37,19 @@ func newConfirmation(r *request) *confirmation {
 	if index == 0 {
 		return nil
 	}
-	records, err := r.Session.RecordsAt(index)
+	records, err := r.desk().RecordsAt(index)
 	if err != nil || records[0].Token != r.token().Name {
 		return nil
 	}
 
-	outlook := r.Session.PastOutlook(r.Context(), records)
+	outlook := r.desk().PastOutlook(r.Context(), records)
 	done := &confirmation{
 		changeView: newChangeView(r, records, 0),
 		Lead:       cmp.Or(describeEffects(r, outlook, records), describeRule(r, records)),
 		Mail:       wording.MailRows(outlook.Effects, outlook.Expiries),
 		Caveats:    delaysOf(r, records),
 	}
-	for _, warning := range r.Session.UnusedTableWarnings(tablesOf(records)...) {
+	for _, warning := range r.config.UnusedWarnings(tablesOf(records)...) {
 		done.Lead = strings.TrimSpace(wording.Warning(warning) + " " + done.Lead)
 	}
 	if outlook.IsPartial {
@@ -102,7 +102,7 @@ func describeEffects(r *request, outlook people.Outlook, records []fsm.TableReco
 func describeRule(r *request, records []fsm.TableRecord) string {
 	const maxRecords = 2 // A domain can have two spellings.
 	record := records[0]
-	roles := r.Session.Roles(r.Context())
+	roles := r.desk().Roles(r.Context())
 	if len(records) > maxRecords || isAboutTable(record) || !roles.IsConfigured(record.Table) || slices.Equal(record.Old, record.New) {
 		return ""
 	}

@@ -52,7 +52,7 @@ func (p *departurePage) offerAddresses(r *request) error {
 	if err != nil {
 		return err
 	}
-	return r.Session.WithPeople(r.Context(), func(directory *people.Directory) error {
+	return r.desk().WithPeople(r.Context(), func(directory *people.Directory) error {
 		person := directory.Find(address)
 		p.Doubtful, p.Event.SamePerson = checkboxes(person.Doubtful(), r.Form["same_person"])
 		person = directory.Find(address, p.Event.SamePerson...)

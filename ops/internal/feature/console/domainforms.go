@@ -43,7 +43,7 @@ func addDomain(r *request) (response, error) {
 			AnyRecipient: r.checked("any_recipient"),
 		},
 	}
-	err := r.Session.WithDomains(r.Context(), func(site domains.Site) error {
+	err := r.desk().WithDomains(r.Context(), func(site domains.Site) error {
 		page.Addable = describeClasses(site.AddableClasses())
 		page.CanRelay = slices.Contains(site.AddableClasses(), domains.Relay)
 		page.ChecksRecipients = site.ChecksRelayRecipients()
@@ -133,7 +133,7 @@ func (p *newDomainPage) preview(r *request) (*review, error) {
 		return nil, err
 	}
 	var edits []tables.Edit
-	err := r.Session.WithDomains(r.Context(), func(site domains.Site) error {
+	err := r.desk().WithDomains(r.Context(), func(site domains.Site) error {
 		var err error
 		edits, err = site.Add(p.Addition)
 		return err

@@ -6,15 +6,15 @@ import (
 	"net/url"
 
 	"postraft/ops/internal/feature/console/wording"
+	"postraft/ops/internal/feature/helpdesk"
 	"postraft/ops/internal/feature/helpdesk/domains"
 	"postraft/ops/internal/feature/helpdesk/people"
-	"postraft/ops/internal/service"
 )
 
 // domainRemovalPage previews the removal of a domain with all of its entries, which also ends the rights of its delegates.
 type domainRemovalPage struct {
 	batchPreview
-	service.DomainRemoval
+	helpdesk.DomainRemoval
 	Name string
 }
 
@@ -33,7 +33,7 @@ func removeDomain(r *request) (response, error) {
 func (p *domainRemovalPage) preview(r *request) (*review, error) {
 	*p = domainRemovalPage{Name: p.Name}
 	var err error
-	p.DomainRemoval, err = r.Session.PlanDomainRemoval(r.Context(), p.Name)
+	p.DomainRemoval, err = r.desk().PlanDomainRemoval(r.Context(), p.Name)
 	if err != nil {
 		return nil, err
 	}

@@ -49,7 +49,7 @@ func (*domainsPage) title() string    { return "Domains" }
 // showDomains shows a page of the domains that contain the parameter "q".
 func showDomains(r *request) (response, error) {
 	page := &domainsPage{Search: strings.ToLower(r.field("q"))}
-	err := r.Session.WithDomains(r.Context(), func(site domains.Site) error {
+	err := r.desk().WithDomains(r.Context(), func(site domains.Site) error {
 		all := slices.DeleteFunc(site.List(), func(domain domains.Domain) bool { return !strings.Contains(domain.Name, page.Search) })
 		lastPage := max(len(all)-1, 0) / pageSize
 		start := int(min(max(r.number("page"), 1)-1, uint64(lastPage))) * pageSize
@@ -113,7 +113,7 @@ func showDomain(r *request) (response, error) {
 	spellings := domains.Spellings(name)
 	name = spellings[0]
 	page := &domainPage{Name: name, Spellings: spellings}
-	err = r.Session.WithDomains(r.Context(), func(site domains.Site) error {
+	err = r.desk().WithDomains(r.Context(), func(site domains.Site) error {
 		page.Shares = site.Shares(name)
 		page.Configured = slices.Contains(site.Configured, name)
 		if len(page.Shares) == 0 && !page.Configured && !slices.Contains(site.Granted, name) {
@@ -146,7 +146,7 @@ func (r *request) listsDomains(table string) bool {
 	if r.domainTables == nil {
 		r.domainTables = []string{}
 		// After an error, no table is known to.
-		r.Session.WithDomains(r.Context(), func(site domains.Site) error {
+		r.desk().WithDomains(r.Context(), func(site domains.Site) error {
 			r.domainTables = append(r.domainTables, site.DomainTables()...)
 			return nil
 		})

@@ -228,7 +228,7 @@ func (f *entryForm) preview(r *request) (*review, error) {
 		Previewed: inputDigest(string(f.write.Key), string(f.write.Value), f.parseValue(f.Afterwards), r.field("do")),
 		IsSingle:  true,
 	}
-	result, err := f.send(r, service.WriteOptions{DryRun: true})
+	result, err := f.send(r, service.WriteOptions{DryRun: true, SkipEffects: true})
 	if err != nil {
 		return nil, err
 	}

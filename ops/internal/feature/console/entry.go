@@ -71,7 +71,7 @@ func showEntry(r *request) (response, error) {
 func tryRoute(r *request, address string) *outcome {
 	ctx, cancel := context.WithTimeout(r.Context(), entryRouteTimeout)
 	defer cancel()
-	result, err := r.Session.Route(ctx, route.Mail{To: address})
+	result, err := r.reviewer().Route(ctx, route.Mail{To: address})
 	if err != nil {
 		return nil
 	}

@@ -14,6 +14,7 @@ import (
 type eventPreview struct {
 	entriesPreview
 	Report api.PersonReport
+	intent people.Intent
 }
 
 // previewEvent fills in the preview. input identifies the fields that the event comes from.
@@ -23,7 +24,7 @@ func (p *eventPreview) previewEvent(r *request, event people.Event, input ...str
 	if err != nil {
 		return nil, err
 	}
-	if err := p.showResult(r, result, people.Plan{PersonReport: p.Report}, input...); err != nil {
+	if err := p.showResult(r, result, people.Plan{PersonReport: p.Report, Intent: p.intent}, input...); err != nil {
 		return nil, err
 	}
 	return &p.review, nil
@@ -40,9 +41,10 @@ func (p *eventPreview) commitEvent(r *request, event people.Event, address strin
 
 func (p *eventPreview) send(r *request, event people.Event, opts service.WriteOptions) (service.Result, error) {
 	return r.withQuorum(func(ctx context.Context) (service.Result, error) {
-		result, err := r.Session.ChangePerson(ctx, event, opts)
+		result, err := r.desk().ChangePerson(ctx, event, opts)
 		if err == nil {
 			p.Report = result.Report
+			p.intent = result.Intent
 		}
 		return result.Result, err
 	})

@@ -2,8 +2,8 @@ package console
 
 import (
 	"postraft/ops/api"
+	"postraft/ops/internal/feature/helpdesk"
 	"postraft/ops/internal/feature/helpdesk/people"
-	"postraft/ops/internal/service"
 )
 
 // forwardPage is the form for a holiday forward: a temporary alias, after which the address works as before.
@@ -38,7 +38,7 @@ func forwardMail(r *request) (response, error) {
 		return response{}, api.Errorf(api.Refused, "table %s is not a table of aliases", r.Table)
 	}
 	if !r.isPost() {
-		err := r.Session.WithPeople(r.Context(), func(directory *people.Directory) error {
+		err := r.desk().WithPeople(r.Context(), func(directory *people.Directory) error {
 			if directory.HasUnsearchableLists() {
 				page.Caveat = "The stand-in also gets the mail of the person's lists. " + people.UnsearchedLists
 			}
@@ -54,8 +54,8 @@ func (p *forwardPage) preview(r *request) (*review, error) {
 	if err != nil {
 		return nil, err
 	}
-	holiday := service.Holiday{Table: r.Table, Address: p.Address, To: p.To, KeepCopy: p.KeepCopy, Details: details}
-	plan, err := r.Session.PlanHoliday(r.Context(), holiday)
+	holiday := helpdesk.Holiday{Table: r.Table, Address: p.Address, To: p.To, KeepCopy: p.KeepCopy, Details: details}
+	plan, err := r.desk().PlanHoliday(r.Context(), holiday)
 	if err != nil {
 		return nil, err
 	}

@@ -141,7 +141,7 @@ func (p *importPage) submit(r *request, opts tables.ImportOptions, seen string) 
 		Table:        r.Table,
 		Options:      opts,
 		Format:       tablefile.Options{Format: p.Format},
-		WriteOptions: service.WriteOptions{DryRun: seen == "", If: tables.IfPreview(seen)},
+		WriteOptions: service.WriteOptions{DryRun: seen == "", SkipEffects: true, If: tables.IfPreview(seen)},
 	}
 	if p.Columns != nil {
 		request.Format.CSV = p.Columns.options

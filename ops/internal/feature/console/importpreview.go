@@ -150,7 +150,7 @@ func (p *importPage) newerTest(r *request) func(fsm.Change) bool {
 	if p.Rules {
 		return func(fsm.Change) bool { return false }
 	}
-	if downloadedItem, ok := r.Session.ItemsAt(r.Table, downloadIndex(r)); ok {
+	if downloadedItem, ok := r.desk().ItemsAt(r.Table, downloadIndex(r)); ok {
 		p.Downloaded = true
 		return func(change fsm.Change) bool {
 			downloaded := downloadedItem(change.Key)
@@ -209,7 +209,7 @@ func downloadIndex(r *request) uint64 {
 
 // rememberDownload keeps the index of an earlier download, because the person may be editing that file.
 func rememberDownload(r *request, index uint64) {
-	if _, isRemembered := r.Session.ItemsAt(r.Table, downloadIndex(r)); !isRemembered {
+	if _, isRemembered := r.desk().ItemsAt(r.Table, downloadIndex(r)); !isRemembered {
 		setCookie(r.Writer, downloadCookie(r.Table), strconv.FormatUint(index, 10), downloadLifetime)
 	}
 }

@@ -76,7 +76,7 @@ func logOut(w http.ResponseWriter, r *http.Request) {
 func (c *console) startSession(r *request, secret string) error {
 	credential, err := c.gate.LogIn(r.Context(), strings.TrimSpace(secret), sessionLifetime)
 	if err != nil {
-		c.logger.Warn("login refused", "from", r.RemoteAddr)
+		c.config.Logger.Warn("login refused", "from", r.RemoteAddr)
 		return err
 	}
 	r.Secret = ""

@@ -63,7 +63,7 @@ func showPerson(r *request) (response, error) {
 	var person people.Person
 	var nested []people.NestedList
 	var otherTables []string
-	err = r.Session.WithPeople(r.Context(), func(directory *people.Directory) error {
+	err = r.desk().WithPeople(r.Context(), func(directory *people.Directory) error {
 		person = directory.Find(address)
 		nested = directory.NestedLists(person)
 		forwarding := directory.ForwardingTables()
@@ -113,7 +113,7 @@ func entriesOfKey(r *request, names []string, key string) []people.Entry {
 	var entries []people.Entry
 	for _, table := range names {
 		item := r.Session.Item(table, []byte(key))
-		if item.Current().Value != nil && r.Session.TypeOf(table) == dict.TypeHash && !r.Session.Settings(table).IsCache() {
+		if item.Current().Value != nil && r.Session.TypeOf(table) == dict.TypeHash && !r.desk().Settings(table).IsCache() {
 			entries = append(entries, people.Entry{Place: api.Place{Table: table, Key: key}, Item: item})
 		}
 	}

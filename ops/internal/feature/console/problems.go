@@ -125,7 +125,7 @@ func (problemsPage) title() string    { return "Problems" }
 
 // showProblems checks all tables that the caller may read.
 func showProblems(r *request) (response, error) {
-	found, err := r.Session.Check(r.Context(), nil)
+	found, err := r.reviewer().Check(r.Context(), nil)
 	if err != nil {
 		return response{}, err
 	}

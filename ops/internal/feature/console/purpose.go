@@ -89,7 +89,7 @@ func purposeOf(r *request, roles *site.Roles, table string) purpose {
 
 // describeTable says what a table does for mail.
 func describeTable(r *request, table string, guess purpose) string {
-	uses := r.Session.UsesOf(r.Context(), table)
+	uses := r.desk().UsesOf(r.Context(), table)
 	var names []string
 	for _, use := range uses {
 		names = append(names, cmp.Or(use.Restriction, use.Parameter))
@@ -134,7 +134,7 @@ type tableContext struct {
 }
 
 func newTableContext(r *request) tableContext {
-	roles := r.Session.Roles(r.Context())
+	roles := r.desk().Roles(r.Context())
 	table := tableContext{
 		Purpose:    purposeOf(r, roles, r.Table),
 		Rules:      dict.IsPattern(r.Session.TypeOf(r.Table)),
@@ -151,7 +151,7 @@ func newTableContext(r *request) tableContext {
 	if r.token().Write {
 		table.Cautions = wording.Warnings(r.Session.OverwriteWarnings(r.Table))
 	}
-	if r.Session.IsDeployed(r.Table) {
+	if r.desk().IsDeployed(r.Table) {
 		table.Cautions = append(table.Cautions, deployedNotice(r.Table))
 	}
 	if state, isStale := r.Session.StaleTable(r.Table); isStale {

@@ -11,7 +11,7 @@ import (
 )
 
 // This file has all questions about what a change does to mail. A form has none of its own. It says what it is for in a people.Intent,
-// and passes its dry run to assess. That dry run has the surprises: the effects of the change that the intent does not cover.
+// and passes that to assess with its dry run. assess finds the surprises: the effects of the change that the intent does not cover.
 
 // A question is the wording of the warning for one kind of surprise.
 type question struct {
@@ -159,7 +159,7 @@ func describeOverwritten(s people.Surprise) string {
 	return fmt.Sprintf("%s: %.200s, until %s", s.Effect.Address, s.Detail, wording.Day(s.Expires))
 }
 
-// assess adds the effects of a dry run to a review, and a warning for each reason to think twice. plan has what the change leaves undone.
+// assess adds the effects of a dry run to a review, and a warning for each reason to think twice. plan has the intent, and what stays undone.
 // The result is the refusal of the change, if there is one. The console never overrides a table's policy for problems.
 func (v *review) assess(r *request, result service.Result, plan people.Plan) error {
 	var faults *problemsView
@@ -171,11 +171,11 @@ func (v *review) assess(r *request, result service.Result, plan people.Plan) err
 		return result.Refusal
 	}
 
-	outlook := result.Outlook
+	outlook := r.desk().Outlook(r.Context(), result, plan.Intent)
 	v.MoreEffects = outlook.IsPartial
 	v.Lead = wording.Summary(outlook.Effects, outlook.Expiries)
 	v.Mail = wording.MailRows(outlook.Effects, outlook.Expiries)
-	v.addRemarks(result, plan)
+	v.addRemarks(result, plan, outlook)
 
 	// These warnings come first, because a typing error often explains the others.
 	v.Warnings = slices.Concat(typingWarnings(r, result.Validation), v.Warnings)
@@ -199,14 +199,14 @@ func (v *review) assess(r *request, result service.Result, plan people.Plan) err
 }
 
 // addRemarks adds the sentences that need no confirmation.
-func (v *review) addRemarks(result service.Result, plan people.Plan) {
+func (v *review) addRemarks(result service.Result, plan people.Plan, outlook people.Outlook) {
 	for _, warning := range result.Warnings {
 		if warning.Kind == api.WarnNotOnlyAliases {
 			v.Remarks = append(v.Remarks, wording.Warning(warning))
 		}
 	}
 	v.Remarks = append(v.Remarks, plan.Remarks...)
-	if result.Outlook.HasUnsearchedLists && !slices.Contains(v.Remarks, people.UnsearchedLists) {
+	if outlook.HasUnsearchedLists && !slices.Contains(v.Remarks, people.UnsearchedLists) {
 		v.Remarks = append(v.Remarks, people.UnsearchedLists)
 	}
 }

@@ -48,7 +48,7 @@ func showRelays(r *request) (response, error) {
 func configurationsOf(r *request) api.Relays {
 	ctx, cancel := context.WithTimeout(r.Context(), membersTimeout)
 	defer cancel()
-	relays, _ := r.Session.Relays(ctx) // This fails only before the login.
+	relays, _ := r.reviewer().Relays(ctx) // This fails only before the login.
 	return relays
 }
 

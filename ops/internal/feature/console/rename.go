@@ -15,7 +15,7 @@ func (p *renamePage) title() string  { return "Rename " + p.Key }
 // renameEntry shows the form, previews the renaming of the key in the query, or carries it out.
 func renameEntry(r *request) (response, error) {
 	page := &renamePage{tableContext: newTableContext(r), Key: string(r.Key), NewKey: r.field("to")}
-	if err := r.Session.CheckRenamable(r.Table, r.Key); err != nil {
+	if err := r.desk().CheckRenamable(r.Table, r.Key); err != nil {
 		return response{}, err
 	}
 	if !r.isPost() {
@@ -26,7 +26,7 @@ func renameEntry(r *request) (response, error) {
 }
 
 func (p *renamePage) preview(r *request) (*review, error) {
-	plan, err := r.Session.PlanRename(r.Context(), r.Table, r.Key, []byte(p.NewKey))
+	plan, err := r.desk().PlanRename(r.Context(), r.Table, r.Key, []byte(p.NewKey))
 	if err != nil {
 		return nil, err
 	}

@@ -17,9 +17,10 @@ type replacePage struct {
 
 	entriesPreview
 	Skipped []tables.Skipped
-	Staying []string // see service.ReplaceResult
+	Staying []string // see helpdesk.ReplaceResult
 
 	unsearched []string // sentences
+	intent     people.Intent
 }
 
 func (*replacePage) template() string { return "replace" }
@@ -42,11 +43,12 @@ func (p *replacePage) send(r *request, seen string) (service.Result, error) {
 	replacement := p.Replacement
 	// The preview asks about the aliases that this deletes.
 	replacement.Force = true
-	opts := service.WriteOptions{DryRun: seen == "", If: tables.IfPreview(seen), OverrideSource: true}
+	opts := service.WriteOptions{DryRun: seen == "", SkipEffects: true, If: tables.IfPreview(seen), OverrideSource: true}
 	return r.withQuorum(func(ctx context.Context) (service.Result, error) {
-		result, err := r.Session.ReplacePerson(ctx, replacement, opts)
+		result, err := r.desk().ReplacePerson(ctx, replacement, opts)
 		p.Staying = result.Staying
 		p.unsearched = result.Remarks
+		p.intent = result.Intent
 		return result.Result, err
 	})
 }
@@ -58,7 +60,7 @@ func (p *replacePage) preview(r *request) (*review, error) {
 		return nil, err
 	}
 	p.Skipped = result.Replaced.Skipped
-	var plan people.Plan
+	plan := people.Plan{Intent: p.intent}
 	plan.Remarks = p.unsearched
 	for _, address := range p.Staying {
 		plan.Staying = append(plan.Staying, api.Place{Key: address})

@@ -14,6 +14,8 @@ import (
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/feature/console/wording"
+	"postraft/ops/internal/feature/helpdesk"
+	checks "postraft/ops/internal/feature/review"
 	"postraft/ops/internal/server/gate"
 	"postraft/ops/internal/service"
 )
@@ -27,6 +29,7 @@ const formCopies = 5
 // A request is a request for a page.
 type request struct {
 	*gate.Request
+	config *Config
 
 	problems *problemsView // that keep the request's change from being saved; may be nil
 
@@ -48,7 +51,16 @@ func (c *console) newRequest(w http.ResponseWriter, r *http.Request) *request {
 	if err == nil {
 		req.SessionCredential = cookie.Value
 	}
-	return &request{Request: req}
+	return &request{Request: req, config: &c.config}
+}
+
+// desk returns the help desk for the caller, whom the gate identifies only after the request has been created.
+func (r *request) desk() *helpdesk.Desk {
+	return helpdesk.New(r.Session, r.config.Relays)
+}
+
+func (r *request) reviewer() checks.Session {
+	return r.config.Reviewer.Session(r.Session)
 }
 
 func (r *request) isPost() bool {

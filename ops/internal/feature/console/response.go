@@ -149,7 +149,7 @@ func (c *console) render(r *request, p page, err error) {
 		return
 	}
 	if err != nil {
-		c.logger.Error("cannot render a page of the console", "page", p.template(), "err", err)
+		c.config.Logger.Error("cannot render a page of the console", "page", p.template(), "err", err)
 		http.Error(r.Writer, "the page cannot be rendered; the agent's log says why", http.StatusInternalServerError)
 		return
 	}
@@ -163,7 +163,7 @@ func (c *console) newView(r *request, p page) view {
 		Page:  p.template(),
 		Title: p.title(),
 		Data:  p,
-		Node:  c.nodeName(),
+		Node:  c.config.NodeName(),
 		URL:   r.URL.RequestURI(),
 		Form:  r.Form,
 		Zone:  time.Now().Format("MST"),

@@ -14,7 +14,7 @@ func (*rosterPage) title() string    { return "People" }
 // showRoster shows a page of the people whose address follows the parameter "after".
 func showRoster(r *request) (response, error) {
 	page := &rosterPage{}
-	err := r.Session.WithPeople(r.Context(), func(directory *people.Directory) error {
+	err := r.desk().WithPeople(r.Context(), func(directory *people.Directory) error {
 		page.People = directory.Roster(r.field("after"), pageSize+1)
 		return nil
 	})

@@ -1,8 +1,8 @@
 // Package console serves the web console, in which the holders of tokens look up and change entries.
 //
 // The console is for people without a shell on the relays, so its messages never mention commands or flags. It
-// consists of plain HTML forms and works without JavaScript. Like the API, it calls package service for
-// everything and makes no decisions about rights.
+// consists of plain HTML forms and works without JavaScript. Like the API, it calls packages service, helpdesk
+// and review for everything, and makes no decisions about rights.
 //
 // Each page has a template in the directory assets, and a file here with its data type and handlers. A form that
 // fails is shown again with what was typed, so that nobody loses their input.
@@ -20,6 +20,8 @@ import (
 
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
+	checks "postraft/ops/internal/feature/review"
+	"postraft/ops/internal/postfix/site"
 	"postraft/ops/internal/server/gate"
 	"postraft/ops/internal/server/theme"
 )
@@ -107,11 +109,21 @@ func protectedRoutes() map[string]protectedRoute {
 	}
 }
 
+// Config is the configuration of the console. All fields are required.
+type Config struct {
+	NodeName func() string // for the footer
+	Logger   *slog.Logger
+	Relays   *site.Site
+	Reviewer *checks.Reviewer
+
+	// UnusedWarnings warns about each of the changed tables that some relay ignores.
+	UnusedWarnings func(changed ...string) []api.Warning
+}
+
 // A console holds what all requests share.
 type console struct {
-	gate     *gate.Gate
-	nodeName func() string
-	logger   *slog.Logger
+	gate   *gate.Gate
+	config Config
 
 	// largeFormCh is a semaphore. It admits one large form of an anonymous client into memory at a time.
 	largeFormCh chan struct{}
@@ -139,12 +151,11 @@ func Patterns() []string {
 	return slices.Sorted(maps.Keys(c.routes()))
 }
 
-// NewHandler returns the handler for the console. nodeName supplies the name of this relay for the footer.
-func NewHandler(g *gate.Gate, nodeName func() string, logger *slog.Logger) http.Handler {
+// NewHandler returns the handler for the console.
+func NewHandler(g *gate.Gate, config Config) http.Handler {
 	c := &console{
 		gate:        g,
-		nodeName:    nodeName,
-		logger:      logger,
+		config:      config,
 		largeFormCh: make(chan struct{}, 1),
 	}
 	mux := http.NewServeMux()

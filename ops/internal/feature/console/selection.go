@@ -79,7 +79,7 @@ func selectedKeys(r *request) ([][]byte, error) {
 		return keys, nil
 	}
 
-	matches, err := r.Session.Select(r.Table, filterOf(r))
+	matches, err := r.desk().Select(r.Table, filterOf(r))
 	if err != nil {
 		return nil, err
 	}

@@ -100,7 +100,7 @@ func (o *overview) IsMailAtRisk() bool {
 func (o *overview) countProblems(r *request) {
 	ctx, cancel := context.WithTimeout(r.Context(), countTimeout)
 	defer cancel()
-	found, err := r.Session.Check(ctx, nil)
+	found, err := r.reviewer().Check(ctx, nil)
 	o.IsChecked = err == nil
 	o.Findings = found.Problems.Beside(o.Relays.health)
 	o.IsPartial = len(found.Problems) > len(found.Problems.Faults()) || len(found.Remarks) > len(found.Remarks.Faults())
@@ -137,7 +137,7 @@ func showStart(r *request) (response, error) {
 		page.Overview, err = newOverview(r)
 		return show(page), err
 	}
-	result, err := r.Session.Route(r.Context(), mail)
+	result, err := r.reviewer().Route(r.Context(), mail)
 	if err != nil {
 		return show(page), err
 	}
@@ -149,7 +149,7 @@ func showStart(r *request) (response, error) {
 
 // writableTables returns the tables with a role that the caller may change.
 func writableTables(r *request, wanted purpose) []string {
-	roles := r.Session.Roles(r.Context())
+	roles := r.desk().Roles(r.Context())
 	return slices.DeleteFunc(r.Session.TableNames(), func(table string) bool {
 		return r.Session.CheckWritable(table) != nil || purposeOf(r, roles, table) != wanted
 	})
@@ -157,7 +157,7 @@ func writableTables(r *request, wanted purpose) []string {
 
 // aliasTableFor returns the table for the caller's new aliases, or "". That is the first one that Postfix consults.
 func aliasTableFor(r *request) string {
-	for _, table := range slices.Concat(r.Session.AliasTables(r.Context()), writableTables(r, aliasesPurpose), writableTables(r, localAliasesPurpose)) {
+	for _, table := range slices.Concat(r.desk().AliasTables(r.Context()), writableTables(r, aliasesPurpose), writableTables(r, localAliasesPurpose)) {
 		if r.Session.CheckWritable(table) == nil {
 			return table
 		}

@@ -47,10 +47,10 @@ func showTables(r *request) (response, error) {
 // summarizeTables counts the entries of each table. For a token with domains, that is much faster than Session.Tables, which also
 // computes digests.
 func summarizeTables(r *request) ([]tableSummary, error) {
-	roles := r.Session.Roles(r.Context())
+	roles := r.desk().Roles(r.Context())
 	var summaries []tableSummary
 	for _, name := range r.Session.TableNames() {
-		all, err := r.Session.Select(name, listing.Filter{})
+		all, err := r.desk().Select(name, listing.Filter{})
 		if err != nil {
 			return nil, err
 		}
@@ -60,7 +60,7 @@ func summarizeTables(r *request) ([]tableSummary, error) {
 			Entries:   all.Len(),
 			Temporary: all.Narrowed(listing.Temporary).Len(),
 
-			IsDeployed: r.Session.IsDeployed(name),
+			IsDeployed: r.desk().IsDeployed(name),
 		})
 	}
 	return summaries, nil
@@ -164,7 +164,7 @@ func filterOf(r *request) listing.Filter {
 // showTable shows a page of a table, with the filter and the order in the query.
 func showTable(r *request) (response, error) {
 	page := tablePage{tableContext: newTableContext(r), Filter: filterOf(r), name: r.Table}
-	selection, err := r.Session.Select(r.Table, page.Filter)
+	selection, err := r.desk().Select(r.Table, page.Filter)
 	if err != nil {
 		return response{}, err
 	}
@@ -242,7 +242,7 @@ func showSearch(r *request) (response, error) {
 	if len(found.Entries) > 0 && isDomainOf(page.Search, found.Entries[0].Key) {
 		return show(page), nil
 	}
-	err = r.Session.WithPeople(r.Context(), func(directory *people.Directory) error {
+	err = r.desk().WithPeople(r.Context(), func(directory *people.Directory) error {
 		page.People = directory.Search(page.Search, maxPeople+1)
 		return nil
 	})
@@ -282,7 +282,7 @@ func downloadCSV(r *request, index uint64) error {
 	if dict.IsPattern(r.Session.TypeOf(r.Table)) {
 		return api.Errorf(api.Usage, "table %s has rules, which can only be downloaded as text", r.Table)
 	}
-	selection, err := r.Session.Select(r.Table, filterOf(r))
+	selection, err := r.desk().Select(r.Table, filterOf(r))
 	if err != nil {
 		return err
 	}

@@ -51,14 +51,14 @@ func (p *undoPage) preview(r *request) (*review, error) {
 	if err != nil {
 		return nil, err
 	}
-	result, err := p.send(r, service.WriteOptions{DryRun: true, Intent: intent})
+	result, err := p.send(r, service.WriteOptions{DryRun: true, SkipEffects: true})
 	if err != nil {
 		return nil, err
 	}
 	if intent.Undo == people.UndoNewest {
 		result.Validation = service.Validation{} // Nobody has typed these entries now.
 	}
-	refusal := p.showResult(r, result, people.Plan{})
+	refusal := p.showResult(r, result, people.Plan{Intent: intent})
 	p.Kept = result.Undone.Kept
 	for _, kept := range result.Undone.KeptSample {
 		entry := fsm.NewItemEntry(kept.Key, r.Session.Item(kept.Table, kept.Key))
@@ -88,7 +88,7 @@ func (p *undoPage) undoes(r *request, record fsm.TableRecord) bool {
 	if p.key == nil {
 		return record.Index == p.index
 	}
-	records, err := r.Session.RecordsAt(record.Index)
+	records, err := r.desk().RecordsAt(record.Index)
 	isOnlyEntry := err == nil && len(records) == 1 && record.Table == r.Table && bytes.Equal(record.Key, p.key)
 	return isOnlyEntry && (p.index == 0 || p.index == record.Index)
 }

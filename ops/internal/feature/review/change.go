@@ -6,14 +6,9 @@ import (
 	"time"
 
 	"postraft/fsm"
+	"postraft/ops/internal/service"
 	"postraft/ops/tables"
 )
-
-// A Request has the options of a change that concern its review.
-type Request struct {
-	DryRun         bool
-	AcceptProblems bool // despite the policy of its tables
-}
 
 // A Change is the review of one submitted change. It finds the problems that the change would cause, such as an alias whose last
 // recipient is deleted. It is not safe for concurrent use.
@@ -24,11 +19,11 @@ type Request struct {
 //  2. Examine the plan, unless the findings for the previous plan still apply (findings.go).
 //  3. Enforce the policy.
 //
-// Afterwards, Preview or Committed returns what the caller is told (reply.go).
+// Afterwards, Report adds what the caller is told (reply.go).
 //
 // Invariant: a change is refused only for problems that it has in current tables.
 type Change struct {
-	request  Request
+	request  service.WriteOptions
 	reviewer *Reviewer
 	viewer   Viewer
 	started  time.Time
@@ -38,9 +33,9 @@ type Change struct {
 	findings findings // for the latest plan
 }
 
-// NewChange starts the review of a change that is submitted now.
-func (r *Reviewer) NewChange(viewer Viewer, request Request) *Change {
-	return &Change{request: request, reviewer: r, viewer: viewer, started: time.Now()}
+// Advise starts the review of a change. It is a service.NewAdviser.
+func (r *Reviewer) Advise(session *service.Session, opts service.WriteOptions) service.Adviser {
+	return &Change{request: opts, reviewer: r, viewer: ViewerOf(session), started: time.Now()}
 }
 
 // Inspect returns an error unless a plan may be committed. After fsm.ErrConflict, the caller must plan again with current tables.

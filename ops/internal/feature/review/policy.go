@@ -5,6 +5,7 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/api"
+	"postraft/ops/internal/service"
 	"postraft/ops/tables"
 )
 
@@ -31,14 +32,14 @@ const (
 //	warn     problems are reported, and the examination is cut short if it would hold up the change
 //	refuse   problems anywhere in the plan refuse it, so the examination takes as long as it needs
 type policy struct {
-	Request
+	service.WriteOptions
 	examined      []*tables.TableChange // those whose setting is not "ignore"
 	refusingTable string                // the first whose setting is "refuse"; empty if there is none
 	isBulk        bool
 }
 
-func policyFor(plan *tables.Plan, request Request) policy {
-	p := policy{Request: request, isBulk: plan.Imported() >= bulkEntries}
+func policyFor(plan *tables.Plan, request service.WriteOptions) policy {
+	p := policy{WriteOptions: request, isBulk: plan.Imported() >= bulkEntries}
 	for _, table := range plan.Tables {
 		setting := dict.WarnOfProblems
 		if current := plan.Peek(table.Name); current != nil {

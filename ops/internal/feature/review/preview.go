@@ -3,39 +3,17 @@ package review
 import (
 	"context"
 	"fmt"
-	"iter"
 
-	"postraft/dict"
-	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/check"
 	"postraft/ops/internal/postfix/site"
 	"postraft/ops/route"
 )
 
-// maxPreviewEntries is the number of entries in an api.Preview.
-const maxPreviewEntries = 20
-
-// Preview returns what the caller is told about a dry run with the given changes. refusal is nil unless a guard would refuse them.
-func (c *Change) Preview(changes iter.Seq2[string, fsm.Change], refusal error) api.Review {
-	preview := &api.Preview{
-		Entries:     []api.PreviewEntry{},
-		Routes:      append([]api.PreviewRoute{}, c.findings.routes...),
-		AffectsMail: c.findings.affectsMail,
-	}
-	if refusal != nil {
-		preview.Refused = api.ForOperator(refusal).Error()
-	}
-	for table, change := range changes {
-		switch {
-		case change.IsEmpty() || dict.IsReserved(table):
-		case len(preview.Entries) == maxPreviewEntries:
-			preview.MoreEntries++
-		default:
-			preview.Entries = append(preview.Entries, api.PreviewEntry{Table: table, EntryChange: api.NewEntryChange(change)})
-		}
-	}
-
+// previewed returns what the caller is told about a dry run, with the service's preview of its entries.
+func (c *Change) previewed(preview *api.Preview) api.Review {
+	preview.Routes = append(preview.Routes, c.findings.routes...)
+	preview.AffectsMail = c.findings.affectsMail
 	review := c.summary()
 	review.Preview = preview
 	if c.findings.report.Sampled > 0 {

@@ -18,29 +18,35 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/board"
+	"postraft/ops/internal/feature/review"
 	"postraft/ops/internal/feature/stale/staleness"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/postfix/site"
 	"postraft/ops/internal/service"
 	"postraft/ops/internal/task"
 	"postraft/ops/sourcesync"
 	"postraft/ops/tables"
 )
 
-// These tests reach the package through service.Session, which only passes its requests on. They run on the simulated clock.
+// These tests run on the simulated clock.
 
 // A relay is a node with the configuration directory of its Postfix, as one caller sees it.
 type relay struct {
 	*service.Session
-	t       *testing.T
-	service *service.Service
-	cluster *opstest.RelayCluster
-	node    *clustertest.Node
-	dir     string
-	log     *opstest.Log
+	reviews
+	t        *testing.T
+	service  *service.Service
+	reviewer *review.Reviewer
+	cluster  *opstest.RelayCluster
+	node     *clustertest.Node
+	dir      string
+	log      *opstest.Log
 
 	sourceFails *atomic.Bool // makes the table "recipients" stale
 }
+
+type reviews = review.Session
 
 // These stand for the main.cf of a node that has none, and of one whose configuration cannot be read.
 const (
@@ -75,11 +81,18 @@ func startRelays(t *testing.T, mainCFs ...string) []relay {
 			Mirrors:      func() map[string]string { return nil },
 			Policy:       func() staleness.Policy { return staleness.Defer },
 		})
-		r.service = service.New(service.Config{Node: node.Node, Sources: sources, Logger: logger, Postfix: host, Board: posts, Staleness: guard})
+		profiles := site.New(site.Config{Node: node.Node, Board: posts, Postfix: host})
+		r.reviewer = review.New(review.Config{Node: tables.Node{Node: node.Node}, Site: profiles, Postfix: host, Logger: logger, Staleness: guard})
+		r.service = service.New(service.Config{
+			Node:     node.Node,
+			Sources:  sources,
+			Relays:   profiles,
+			Advisers: []service.NewAdviser{r.reviewer.Advise},
+		})
 		c.Handle(node, cluster.TopicBoard, posts.Answer)
-		c.Handle(node, cluster.TopicRelay, r.service.RelayHandler())
+		c.Handle(node, cluster.TopicRelay, r.reviewer.RelayHandler())
 		watch := func(ctx context.Context) { host.Run(ctx, &task.Warnings{Logger: logger}) }
-		opstest.RunJobs(t, watch, posts.Run, guard.Run, r.service.PublishProfile)
+		opstest.RunJobs(t, watch, posts.Run, guard.Run, profiles.Run)
 		relays = append(relays, r.as(auth.Operator()))
 	}
 
@@ -105,6 +118,7 @@ func (r relay) staleImports() []api.StaleTable {
 
 func (r relay) as(caller auth.Caller) relay {
 	r.Session = r.service.Session(caller)
+	r.reviews = r.reviewer.Session(r.Session)
 	return r
 }
 
@@ -155,7 +169,7 @@ func (r relay) refusal(op tables.Operation) *api.Error {
 func (r relay) beforeAnswers(hook func()) {
 	r.cluster.Handle(r.node, cluster.TopicRelay, func(ctx context.Context, from string, question []byte) ([]byte, error) {
 		hook()
-		return r.service.RelayHandler()(ctx, from, question)
+		return r.reviewer.RelayHandler()(ctx, from, question)
 	})
 }
 

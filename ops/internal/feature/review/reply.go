@@ -1,9 +1,11 @@
 package review
 
 import (
+	"context"
 	"strings"
 
 	"postraft/ops/api"
+	"postraft/ops/internal/service"
 )
 
 // This file puts the findings of a Change into words. Every fault must reach somebody: the caller if possible, and otherwise the log.
@@ -26,8 +28,17 @@ func (c *Change) refusal() error {
 	return refusal
 }
 
-// Committed returns what the caller is told after the named tables have been changed, and logs what no caller gets to see.
-func (c *Change) Committed(changed []string) api.Review {
+// Report sets the review of a result, so it must precede the advisers that add to that.
+func (c *Change) Report(_ context.Context, result *service.Result) {
+	if c.request.DryRun {
+		result.Review = c.previewed(result.Review.Preview)
+	} else {
+		result.Review = c.committed(result.Tables)
+	}
+}
+
+// committed returns what the caller is told after the named tables have been changed, and logs what no caller gets to see.
+func (c *Change) committed(changed []string) api.Review {
 	c.logUnseen(changed)
 	review := c.summary()
 	if !c.findings.lacksPostfix() {

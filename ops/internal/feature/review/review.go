@@ -28,7 +28,7 @@ const (
 	noPostfixNotice = "could not check for problems, because " + noPostfix
 )
 
-// Config is the configuration of a Reviewer. All fields but Staleness are required.
+// Config is the configuration of a Reviewer. The first four fields are required.
 type Config struct {
 	Node    tables.Node
 	Site    *site.Site
@@ -36,7 +36,11 @@ type Config struct {
 	Logger  *slog.Logger
 
 	Staleness *staleness.Guard
-	Fallbacks *fallbacks.Keeper // may be nil
+	Fallbacks *fallbacks.Keeper
+	Auditors  []Auditor
+
+	// CheckSettings returns the errors in the agent's configuration file as it is now.
+	CheckSettings func() []error
 }
 
 // A Reviewer serves the requests of one node. It is safe for concurrent use.

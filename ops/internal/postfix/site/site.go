@@ -9,6 +9,7 @@ package site
 import (
 	"context"
 	"encoding/json"
+	"log/slog"
 	"slices"
 	"sync"
 	"time"
@@ -25,7 +26,7 @@ const (
 	loadTimeout = 5 * time.Second
 )
 
-// Config is the configuration of a Site. All fields are required.
+// Config is the configuration of a Site. Only Node is required. Without the others, a Site knows just the default instance of this host.
 type Config struct {
 	Node    *cluster.Node
 	Board   *board.Board
@@ -49,6 +50,15 @@ type Site struct {
 
 // New returns a Site. Other nodes learn this one's profile when Run is called.
 func New(config Config) *Site {
+	if config.Board == nil {
+		config.Board = board.Open(config.Node, "", slog.New(slog.DiscardHandler))
+	}
+	if config.Postfix == nil {
+		config.Postfix = &mta.Host{}
+	}
+	if config.Mirrors == nil {
+		config.Mirrors = func() map[string]string { return nil }
+	}
 	return &Site{config: config, decoded: map[string]decodedHost{}}
 }
 

@@ -1,11 +1,13 @@
-package apiv1
+package apiv1_test
 
 import (
+	"cmp"
 	"encoding/json"
 	"go/ast"
 	"go/parser"
 	"go/token"
 	"maps"
+	"os"
 	"path"
 	"path/filepath"
 	"reflect"
@@ -18,10 +20,14 @@ import (
 	"postraft/cluster"
 	"postraft/dict"
 	"postraft/fsm"
+	"postraft/ops/agent"
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
+	"postraft/ops/internal/feature/helpdesk"
 	"postraft/ops/internal/feature/helpdesk/people"
+	"postraft/ops/internal/server/apiv1"
 	"postraft/ops/internal/server/gate"
+	"postraft/ops/internal/service"
 	"postraft/ops/route"
 	"postraft/ops/tables"
 )
@@ -57,10 +63,19 @@ type (
 	}
 )
 
+// endpoints returns those of an agent.
+func endpoints() apiv1.Endpoints {
+	return apiv1.WithCore(agent.NewServerConfig(service.Config{}, nil).Endpoints...)
+}
+
 // loadDocument returns openapi.json and its operations, by their patterns.
 func loadDocument(t *testing.T) (document, map[string]operation) {
 	var doc document
-	if err := json.Unmarshal(openAPIDocument, &doc); err != nil {
+	text, err := os.ReadFile("openapi.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := json.Unmarshal(text, &doc); err != nil {
 		t.Fatal(err)
 	}
 	operations := map[string]operation{}
@@ -82,8 +97,8 @@ func TestOpenAPI_Endpoints(t *testing.T) {
 	_, operations := loadDocument(t)
 	onlyForTheClient := []string{"POST /v1/tables/{table}/entries", "POST /v1/commands", "GET /v1/tables/{table}/uses"}
 	var served []string
-	for _, pattern := range Patterns() {
-		if endpoints()[pattern].policy.Needs != auth.OperatorOnly && !slices.Contains(onlyForTheClient, pattern) {
+	for pattern, endpoint := range endpoints() {
+		if endpoint.Policy().Needs != auth.OperatorOnly && !slices.Contains(onlyForTheClient, pattern) {
 			served = append(served, pattern)
 		}
 	}
@@ -117,33 +132,33 @@ func TestOpenAPI_Fields(t *testing.T) {
 		"GET /v1/tables/{table}":                     {reply: fsm.TableInfo{}},
 		"PUT /v1/tables/{table}":                     {reply: api.ImportReply{}},
 		"POST /v1/tables/{table}/diff":               {reply: api.DiffReply{}},
-		"POST /v1/tables/{table}/restore":            {reply: restoreReply{}},
+		"POST /v1/tables/{table}/restore":            {reply: apiv1.RestoreReply{}},
 		"GET /v1/tables/{table}/watch":               {reply: api.WatchLine{}},
 		"GET /v1/tables/{table}/steps":               {},
 		"GET /v1/tables/{table}/entries":             {reply: []fsm.Entry{}},
 		"GET /v1/tables/{table}/entries/{key...}":    {reply: tables.Explanation{}},
-		"PUT /v1/tables/{table}/entries/{key...}":    {request: putBody{}, reply: api.ChangeReply{}},
+		"PUT /v1/tables/{table}/entries/{key...}":    {request: apiv1.PutBody{}, reply: api.ChangeReply{}},
 		"DELETE /v1/tables/{table}/entries/{key...}": {reply: api.ChangeReply{}},
 		"POST /v1/tables/{table}/ban":                {request: api.BanRequest{}, reply: api.BanReply{}},
 		"POST /v1/tables/{table}/unban":              {request: api.UnbanRequest{}, reply: api.BanReply{}},
 		"GET /v1/check":                              {reply: api.Review{}},
 		"GET /v1/history":                            {reply: []fsm.TableRecord{}},
 		"GET /v1/tables/{table}/history":             {reply: tables.History{}},
-		"POST /v1/tables/{table}/undo":               {reply: undoEntryReply{}},
-		"POST /v1/undo":                              {reply: undoChangeReply{}},
+		"POST /v1/tables/{table}/undo":               {reply: apiv1.UndoEntryReply{}},
+		"POST /v1/undo":                              {reply: apiv1.UndoChangeReply{}},
 		"GET /v1/route":                              {reply: route.Result{}},
 		"GET /v1/find":                               {reply: tables.Found{}},
-		"POST /v1/replace":                           {request: tables.Replacement{}, reply: replaceReply{}},
+		"POST /v1/replace":                           {request: tables.Replacement{}, reply: helpdesk.ReplaceReply{}},
 		"POST /v1/apply":                             {reply: api.ApplyReply{}},
 		"POST /v1/batch":                             {request: api.BatchRequest{}, reply: api.BatchReply{}},
 		"POST /v1/people/arrival":                    {request: people.Arrival{}, reply: api.PersonReply{}},
 		"POST /v1/people/name-change":                {request: people.NameChange{}, reply: api.PersonReply{}},
-		"POST /v1/people/departure":                  {request: departureBody{}, reply: api.PersonReply{}},
+		"POST /v1/people/departure":                  {request: helpdesk.DepartureBody{}, reply: api.PersonReply{}},
 		"GET /v1/tokens":                             {reply: []api.Token{}},
-		"POST /v1/tokens":                            {request: createTokenBody{}},
-		"PATCH /v1/tables/{table}":                   {request: settingsBody{}, reply: api.ChangeReply{}},
+		"POST /v1/tokens":                            {request: apiv1.CreateTokenBody{}},
+		"PATCH /v1/tables/{table}":                   {request: apiv1.SettingsBody{}, reply: api.ChangeReply{}},
 		"DELETE /v1/tables/{table}":                  {reply: api.ChangeReply{}},
-		"PATCH /v1/tables/{table}/entries/{key...}":  {request: membersBody{}, reply: api.ChangeReply{}},
+		"PATCH /v1/tables/{table}/entries/{key...}":  {request: apiv1.MembersBody{}, reply: api.ChangeReply{}},
 		"PATCH /v1/tokens/{name}":                    {request: api.TokenChange{}, reply: api.Token{}},
 		"DELETE /v1/tokens/{name}":                   {},
 	}
@@ -173,7 +188,7 @@ func TestOpenAPI_Fields(t *testing.T) {
 		compare(pattern+", request", types[pattern].request, op.RequestBody.Content["application/json"].Schema)
 		compare(pattern+", reply", types[pattern].reply, op.Responses["200"].Content["application/json"].Schema)
 	}
-	compare("a problem", problem{}, doc.Components.Schemas["Problem"])
+	compare("a problem", apiv1.Problem{}, doc.Components.Schemas["Problem"])
 }
 
 // fieldsOf returns the paths of all properties of a schema.
@@ -202,10 +217,10 @@ func fieldsOfType(t *testing.T, prefix string, typ reflect.Type) []string {
 		return fieldsOfType(t, prefix, typ.Elem())
 	case typ.Kind() != reflect.Struct, typ == reflect.TypeFor[time.Time]():
 		return nil
-	case typ == reflect.TypeFor[settingsBody]():
+	case typ == reflect.TypeFor[apiv1.SettingsBody]():
 		shown := fieldsOfSample(t, prefix, reflect.TypeFor[fsm.TableSettings]())
 		return slices.DeleteFunc(shown, func(field string) bool { return field == prefix+".no_utf8" })
-	case typ == reflect.TypeFor[undoEntryReply]():
+	case typ == reflect.TypeFor[apiv1.UndoEntryReply]():
 		return append(fieldsOfType(t, prefix, typ.Field(0).Type), fieldsOfType(t, prefix, typ.Field(1).Type)...)
 	case typ.Implements(reflect.TypeFor[json.Marshaler]()):
 		return fieldsOfSample(t, prefix, typ)
@@ -257,14 +272,13 @@ func fieldsOfSample(t *testing.T, prefix string, typ reflect.Type) []string {
 // them in the source of the handler and of the functions that the handler calls.
 func TestOpenAPI_Parameters(t *testing.T) {
 	doc, operations := loadDocument(t)
-	functions := parseFunctions(t)
-	handlers := handlerExpressions(functions["endpoints"])
+	parameters := parametersByPattern(t)
 	for pattern, op := range operations {
-		read := parametersIn(handlers[pattern], functions, map[string]bool{})
+		read := parameters[pattern]
 		if strings.Contains(pattern, "{key...}") {
 			read = slices.DeleteFunc(read, func(name string) bool { return name == "key" })
 		}
-		if endpoints()[pattern].policy.Fresh {
+		if endpoints()[pattern].Policy().Fresh {
 			read = append(read, "local", "consistent")
 		}
 
@@ -283,17 +297,34 @@ func TestOpenAPI_Parameters(t *testing.T) {
 
 // TestParameters_KnownToGate ensures that the gate takes no parameter of an endpoint for a misspelling.
 func TestParameters_KnownToGate(t *testing.T) {
-	functions := parseFunctions(t)
-	for _, name := range parametersIn(functions["endpoints"], functions, map[string]bool{}) {
+	for _, name := range slices.Concat(slices.Collect(maps.Values(parametersByPattern(t)))...) {
 		if !gate.IsKnownParameter(name) {
 			t.Errorf("the gate does not know the parameter %s", name)
 		}
 	}
 }
 
-// parseFunctions returns the functions of this package, by name.
-func parseFunctions(t *testing.T) map[string]*ast.FuncDecl {
-	paths, _ := filepath.Glob("*.go")
+// parametersByPattern returns the query parameters that each endpoint reads. A feature has its handlers in a file endpoints.go.
+func parametersByPattern(t *testing.T) map[string][]string {
+	own, _ := filepath.Glob("*.go")
+	packages := [][]string{slices.DeleteFunc(own, func(path string) bool { return strings.HasSuffix(path, "_test.go") })}
+	features, _ := filepath.Glob("../../feature/*/endpoints.go")
+	for _, path := range features {
+		packages = append(packages, []string{path})
+	}
+	parameters := map[string][]string{}
+	for _, paths := range packages {
+		functions := parseFunctions(t, paths)
+		for pattern, handler := range handlerExpressions(cmp.Or(functions["endpoints"], functions["Endpoints"])) {
+			parameters[pattern] = parametersIn(handler, functions, map[string]bool{})
+		}
+	}
+	compareNames(t, "handler", slices.Collect(maps.Keys(parameters)), slices.Collect(maps.Keys(endpoints())))
+	return parameters
+}
+
+// parseFunctions returns the functions and methods in some files, by name.
+func parseFunctions(t *testing.T, paths []string) map[string]*ast.FuncDecl {
 	functions := map[string]*ast.FuncDecl{}
 	for _, path := range paths {
 		file, err := parser.ParseFile(token.NewFileSet(), path, nil, 0)
@@ -301,7 +332,7 @@ func parseFunctions(t *testing.T) map[string]*ast.FuncDecl {
 			t.Fatal(err)
 		}
 		for _, decl := range file.Decls {
-			if function, ok := decl.(*ast.FuncDecl); ok && function.Recv == nil {
+			if function, ok := decl.(*ast.FuncDecl); ok {
 				functions[function.Name.Name] = function
 			}
 		}

@@ -14,10 +14,6 @@ import (
 
 // The replies to changes, each with the problems that the change introduces.
 type (
-	replaceReply struct {
-		tables.Replaced
-		api.Review
-	}
 	restoreReply struct {
 		tables.ImportResult
 		api.Review
@@ -44,11 +40,6 @@ func (r undoEntryReply) MarshalJSON() ([]byte, error) {
 		return nil, err
 	}
 	return slices.Concat(bytes.TrimSuffix(event, []byte("}")), []byte(","), bytes.TrimPrefix(review, []byte("{"))), nil
-}
-
-// checkSite returns the problems of the tables in the query, or of the whole site.
-func checkSite(r *gate.Request) (api.Review, error) {
-	return r.Session.Check(r.Context(), r.URL.Query()["table"])
 }
 
 // writeChangeReply answers a change that has no result of its own. It gives the index of the change itself, if there is one, because

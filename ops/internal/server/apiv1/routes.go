@@ -1,7 +1,8 @@
 // Package apiv1 serves version 1 of the HTTP API, below /v1/. It translates requests to calls of package
 // service, and results and errors to JSON. It makes no decisions about rights or tables itself.
 //
-// The endpoints that a token can use are described in openapi.json. See package api for the protocol.
+// Features add their own endpoints; see WithCore. The endpoints that a token can use are described in openapi.json.
+// See package api for the protocol.
 package apiv1
 
 import (
@@ -15,27 +16,41 @@ import (
 	"postraft/ops/internal/server/gate"
 )
 
-// An endpoint consists of what the gate must do for a request, and the handler that then serves it.
-type endpoint struct {
+// An Endpoint consists of what the gate must do for a request, and the handler that then serves it.
+type Endpoint struct {
 	policy gate.Policy
 	handle handler
 }
 
-// endpoints returns all endpoints, by their patterns for http.ServeMux.
-func endpoints() map[string]endpoint {
+// Endpoints are keyed by their patterns for http.ServeMux.
+type Endpoints map[string]Endpoint
+
+// JSON returns an endpoint that replies with the result of a function.
+func JSON[T any](policy gate.Policy, handle func(r *gate.Request) (T, error)) Endpoint {
+	return Endpoint{policy: policy, handle: withResult(handle)}
+}
+
+// WithCore returns the endpoints of the core together with those of some features.
+func WithCore(features ...Endpoints) Endpoints {
+	all := endpoints()
+	for _, feature := range features {
+		maps.Copy(all, feature)
+	}
+	return all
+}
+
+// endpoints returns those of the core.
+func endpoints() Endpoints {
 	var (
 		anyToken       = gate.Policy{Needs: auth.Authenticated}
 		anyTokenFresh  = gate.Policy{Needs: auth.Authenticated, Fresh: true}
-		anyWriter      = gate.Policy{Needs: auth.WriteSomething}
 		anyUpload      = gate.Policy{Needs: auth.WriteSomething, Stream: true}
 		searchKeys     = gate.Policy{Needs: auth.Authenticated, Fresh: true, AboutKeys: true}
-		replaceKeys    = gate.Policy{Needs: auth.Authenticated, AboutKeys: true}
 		reader         = gate.Policy{Needs: auth.ReadTable, Fresh: true}
 		follower       = gate.Policy{Needs: auth.ReadTable, Fresh: true, Endless: true}
 		readerOfKeys   = gate.Policy{Needs: auth.ReadTable, Fresh: true, AboutKeys: true}
 		readerUpload   = gate.Policy{Needs: auth.ReadTable, Fresh: true, Stream: true}
 		writer         = gate.Policy{Needs: auth.WriteTable}
-		writerOfKeys   = gate.Policy{Needs: auth.WriteTable, AboutKeys: true}
 		writerUpload   = gate.Policy{Needs: auth.WriteTable, Stream: true}
 		manager        = gate.Policy{Needs: auth.ManageTables}
 		admin          = gate.Policy{Needs: auth.ManageTokens}
@@ -44,7 +59,7 @@ func endpoints() map[string]endpoint {
 		operatorFresh  = gate.Policy{Needs: auth.OperatorOnly, Fresh: true}
 		operatorUpload = gate.Policy{Needs: auth.OperatorOnly, Stream: true}
 	)
-	return map[string]endpoint{
+	return Endpoints{
 		"GET /v1/openapi.json": {anyToken, withResult(getOpenAPI)},
 		"GET /v1/status":       {anyToken, withResult(getStatus)},
 		"GET /v1/members":      {anyToken, withResult(listMembers)},
@@ -66,25 +81,14 @@ func endpoints() map[string]endpoint {
 		"PATCH /v1/tables/{table}/entries/{key...}":  {writer.WithDryRun(), editMembers},
 		"DELETE /v1/tables/{table}/entries/{key...}": {writer.WithDryRun(), deleteEntry},
 
-		"POST /v1/tables/{table}/ban":   {writerOfKeys.WithDryRun(), withResult(banKey)},
-		"POST /v1/tables/{table}/unban": {writerOfKeys.WithDryRun(), withResult(unbanKeys)},
-
 		"GET /v1/history":                {anyTokenFresh, listChanges},
 		"GET /v1/tables/{table}/history": {reader, withResult(getHistory)},
 		"POST /v1/tables/{table}/undo":   {writer.WithDryRun(), withResult(undoEntry)},
 		"POST /v1/undo":                  {anyToken.WithDryRun(), withResult(undoChange)},
 
-		"GET /v1/route":    {anyTokenFresh, withResult(traceRoute)},
-		"GET /v1/relays":   {anyToken, withResult(listRelays)},
-		"GET /v1/check":    {anyTokenFresh, withResult(checkSite)},
-		"GET /v1/find":     {searchKeys, withResult(findEntries)},
-		"POST /v1/replace": {replaceKeys.WithDryRun(), withResult(replaceRecipient)},
-		"POST /v1/apply":   {anyUpload.WithDryRun(), withResult(applyDirectory)},
-		"POST /v1/batch":   {anyToken.WithDryRun(), withResult(applyBatch)},
-
-		"POST /v1/people/arrival":     {anyWriter.WithDryRun(), withResult(addPerson)},
-		"POST /v1/people/name-change": {anyWriter.WithDryRun(), withResult(renamePerson)},
-		"POST /v1/people/departure":   {anyWriter.WithDryRun(), withResult(removePerson)},
+		"GET /v1/find":   {searchKeys, withResult(findEntries)},
+		"POST /v1/apply": {anyUpload.WithDryRun(), withResult(applyDirectory)},
+		"POST /v1/batch": {anyToken.WithDryRun(), withResult(applyBatch)},
 
 		"GET /v1/tokens":           {adminFresh, withResult(listTokens)},
 		"POST /v1/tokens":          {admin, withResult(createToken)},
@@ -102,7 +106,6 @@ func endpoints() map[string]endpoint {
 		"GET /v1/sources":            {operator, withResult(listSources)},
 		"POST /v1/sources/{table}":   {operatorFresh.WithDryRun(), syncSource},
 		"DELETE /v1/sources/{table}": {operator, withoutResult(forgetSource)},
-		"POST /v1/adopted":           {operator, withResult(recordAdoptedFiles)},
 		"GET /v1/configuration":      {operator, withResult(getConfiguration)},
 		"POST /v1/reload":            {operator, withoutResult(reloadAgent)},
 		"GET /v1/snapshot":           {operatorFresh, saveSnapshot},
@@ -111,29 +114,24 @@ func endpoints() map[string]endpoint {
 	}
 }
 
-// Patterns returns the sorted patterns of all endpoints, so that tests can check that they cover each one.
-func Patterns() []string {
-	return slices.Sorted(maps.Keys(endpoints()))
-}
-
 // NewHandler returns the handler for all paths below /v1/.
-func NewHandler(g *gate.Gate) http.Handler {
+func NewHandler(g *gate.Gate, all Endpoints) http.Handler {
 	mux := http.NewServeMux()
-	for pattern, e := range endpoints() {
+	for pattern, e := range all {
 		mux.Handle(pattern, serveEndpoint(g, e))
 	}
 
 	// ServeMux would answer unknown paths and methods itself, but without authentication or a problem document.
 	rejected := gate.Policy{Needs: auth.Authenticated, Stream: true, DryRun: true}
-	mux.Handle("/v1/", serveEndpoint(g, endpoint{policy: rejected, handle: rejectPath}))
-	for path, methods := range methodsByPath() {
-		mux.Handle(path, serveEndpoint(g, endpoint{policy: rejected, handle: rejectMethod(methods)}))
+	mux.Handle("/v1/", serveEndpoint(g, Endpoint{policy: rejected, handle: rejectPath}))
+	for path, methods := range methodsByPath(all) {
+		mux.Handle(path, serveEndpoint(g, Endpoint{policy: rejected, handle: rejectMethod(methods)}))
 	}
 	return mux
 }
 
 // serveEndpoint returns the HTTP handler that passes requests through the gate to an endpoint's handler.
-func serveEndpoint(g *gate.Gate, e endpoint) http.Handler {
+func serveEndpoint(g *gate.Gate, e Endpoint) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, httpReq *http.Request) {
 		w.Header().Set(api.VersionHeader, api.Version)
 		w.Header().Set(api.FeaturesHeader, api.FeatureDryRun+", "+api.FeatureNotes+", "+api.FeatureApply)
@@ -146,9 +144,9 @@ func serveEndpoint(g *gate.Gate, e endpoint) http.Handler {
 }
 
 // methodsByPath returns the methods that each path supports.
-func methodsByPath() map[string][]string {
+func methodsByPath(all Endpoints) map[string][]string {
 	methods := map[string][]string{}
-	for _, pattern := range Patterns() {
+	for pattern := range all {
 		method, path, _ := strings.Cut(pattern, " ")
 		methods[path] = append(methods[path], method)
 		if method == http.MethodGet {

@@ -267,12 +267,3 @@ func restoreTable(r *gate.Request) (restoreReply, error) {
 func getTableUses(r *gate.Request) (api.TableUses, error) {
 	return r.Session.TableUses(r.Context(), r.Table)
 }
-
-// recordAdoptedFiles makes the agent warn when one of the files in the body changes.
-func recordAdoptedFiles(r *gate.Request) (map[string]string, error) {
-	files, err := gate.DecodeJSON[[]api.AdoptedFile](r)
-	if err != nil {
-		return nil, err
-	}
-	return r.Session.RecordAdoptedFiles(r.Context(), files)
-}

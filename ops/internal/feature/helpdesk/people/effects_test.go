@@ -8,6 +8,7 @@ import (
 
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
+	"postraft/ops/internal/feature/helpdesk"
 	"postraft/ops/internal/service"
 	"postraft/ops/tables"
 )
@@ -63,17 +64,13 @@ func TestEffects_StandInOnHoliday(t *testing.T) {
 		"virtual erin@x.test ~boss":        api.Ineffective,
 	} {
 		s.reset(t, entries)
-		session := s.Session(auth.Operator())
-		holiday := service.Holiday{Table: "virtual", Address: "carol@x.test", To: "erin@x.test", Details: tables.Details{Expires: nextWeek()}}
+		session := s.desk(auth.Operator())
+		holiday := helpdesk.Holiday{Table: "virtual", Address: "carol@x.test", To: "erin@x.test", Details: tables.Details{Expires: nextWeek()}}
 		plan, err := session.PlanHoliday(t.Context(), holiday)
 		if err != nil {
 			t.Fatal(err)
 		}
-		result, err := session.Batch(t.Context(), plan.Edits, service.WriteOptions{DryRun: true, Intent: plan.Intent})
-		if err != nil {
-			t.Fatal(err)
-		}
-		effects := result.Review.Preview.Effects
+		effects := s.outlookOf(t, plan.Edits, plan.Intent).Effects
 		i := slices.IndexFunc(effects, func(effect api.Effect) bool { return effect.Address == holiday.Address })
 		if i < 0 || effects[i].Caution != want {
 			t.Errorf("with %q: got %+v, want the caution %q", entries, effects, want)

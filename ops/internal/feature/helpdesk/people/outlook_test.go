@@ -10,7 +10,6 @@ import (
 	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/feature/helpdesk/people"
 	"postraft/ops/internal/opstest"
-	"postraft/ops/internal/service"
 	"postraft/ops/tables"
 )
 
@@ -145,8 +144,8 @@ func TestOutlook_OfEvents(t *testing.T) {
 		},
 	} {
 		s.reset(t, c.entries)
-		result, err := s.Session(auth.Operator()).ChangePerson(t.Context(), c.event, service.WriteOptions{DryRun: true})
-		if got := describeSurprises(result.Outlook); err != nil || got != c.want {
+		outlook, _, err := s.preview(t, auth.Operator(), c.event)
+		if got := describeSurprises(outlook); err != nil || got != c.want {
 			t.Errorf("%s: got %q, %v; want %q", name, got, err, c.want)
 		}
 	}
@@ -175,9 +174,8 @@ func TestOutlook_OfEdits(t *testing.T) {
 		// The rule hides the first change from strangers, but not from the site's own senders.
 		"virtual una@x.test una, boss; guards team@x.test REJECT": "shares-mail board; shares-mail crowd; shares-mail fair; shares-mail team",
 	} {
-		result, err := s.Session(auth.Operator()).Batch(t.Context(), mergeLayers(parseEdits(edits)), service.WriteOptions{DryRun: true})
-		if got := describeSurprises(result.Outlook); err != nil || got != want {
-			t.Errorf("%s: got %q, %v; want %q", edits, got, err, want)
+		if got := describeSurprises(s.outlookOf(t, mergeLayers(parseEdits(edits)), people.Intent{})); got != want {
+			t.Errorf("%s: got %q, want %q", edits, got, want)
 		}
 	}
 }
@@ -193,9 +191,8 @@ func TestOutlook_OfEditsDuringHoliday(t *testing.T) {
 		"virtual carol.b@x.test carol":    "",
 		"virtual @old.test @x.test":       "",
 	} {
-		result, err := s.Session(auth.Operator()).Batch(t.Context(), parseEdits(edits), service.WriteOptions{DryRun: true})
-		if got := describeSurprises(result.Outlook); err != nil || got != want {
-			t.Errorf("%s: got %q, %v; want %q", edits, got, err, want)
+		if got := describeSurprises(s.outlookOf(t, parseEdits(edits), people.Intent{})); got != want {
+			t.Errorf("%s: got %q, want %q", edits, got, want)
 		}
 	}
 }
@@ -220,11 +217,11 @@ func TestOutlook_OfDomainToken(t *testing.T) {
 	} {
 		s.reset(t, entries)
 		renaming := people.NameChange{Address: "board@x.test", NewAddress: "heads@x.test"}
-		result, err := s.Session(delegate).ChangePerson(t.Context(), renaming, service.WriteOptions{DryRun: true})
-		if got := describeSurprises(result.Outlook); err != nil || got != want {
+		outlook, report, err := s.preview(t, delegate, renaming)
+		if got := describeSurprises(outlook); err != nil || got != want {
 			t.Errorf("%s: got %q, %v; want %q", entries, got, err, want)
 		}
-		if shown := fmt.Sprint(result.Outlook, result.Report); strings.Contains(shown, "old.test") {
+		if shown := fmt.Sprint(outlook, report); strings.Contains(shown, "old.test") {
 			t.Errorf("%s: the token sees %s", entries, shown)
 		}
 	}
@@ -236,11 +233,7 @@ func TestOutlook_OfEndedDomain(t *testing.T) {
 	s := newSite(t)
 	s.reset(t, "domains shop.test OK; virtual team@shop.test carol, dave; guards team@shop.test REJECT")
 	removal := parseEdits("domains shop.test; virtual team@shop.test")
-	result, err := s.Session(auth.Operator()).Batch(t.Context(), removal, service.WriteOptions{DryRun: true})
-	if err != nil {
-		t.Fatal(err)
-	}
-	effects := result.Outlook.Effects
+	effects := s.outlookOf(t, removal, people.Intent{}).Effects
 	i := slices.IndexFunc(effects, func(effect api.Effect) bool { return effect.Address == "team@shop.test" })
 	if i < 0 || len(effects[i].Now.Gains) > 0 || len(effects[i].Now.Loses) != 2 {
 		t.Errorf("the effects are %+v", effects)

@@ -11,9 +11,11 @@ import (
 
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
+	"postraft/ops/internal/feature/helpdesk"
 	"postraft/ops/internal/feature/helpdesk/people"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/postfix/mta"
+	relaysite "postraft/ops/internal/postfix/site"
 	"postraft/ops/internal/service"
 	"postraft/ops/tables"
 	"postraft/proxy/postcmd"
@@ -48,6 +50,32 @@ func (noSources) SourceOf(string) (api.SourceState, bool) { return api.SourceSta
 // A site is one relay with mainCF.
 type site struct {
 	*service.Service
+	relays *relaysite.Site
+}
+
+func (s site) desk(caller auth.Caller) *helpdesk.Desk {
+	return helpdesk.New(s.Session(caller), s.relays)
+}
+
+// outlookOf returns the outlook of some edits, which an operator makes with an intent.
+func (s site) outlookOf(t *testing.T, edits []tables.Edit, intent people.Intent) people.Outlook {
+	t.Helper()
+	desk := s.desk(auth.Operator())
+	result, err := desk.Batch(t.Context(), edits, service.WriteOptions{DryRun: true, SkipEffects: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return desk.Outlook(t.Context(), result, intent)
+}
+
+// preview returns the outlook and the report of an event.
+func (s site) preview(t *testing.T, caller auth.Caller, event people.Event) (people.Outlook, api.PersonReport, error) {
+	desk := s.desk(caller)
+	result, err := desk.ChangePerson(t.Context(), event, service.WriteOptions{DryRun: true})
+	if err != nil {
+		return people.Outlook{}, api.PersonReport{}, err
+	}
+	return desk.Outlook(t.Context(), result.Result, result.Intent), result.Report, nil
 }
 
 func newSite(t testing.TB) site {
@@ -66,7 +94,10 @@ func newSite(t testing.TB) site {
 		t.Fatalf("postalias: %v: %s", err, stderr)
 	}
 	host.Configure(mta.Settings{ConfigDir: configDir})
-	return site{service.New(service.Config{Node: opstest.NewNode(t, nil).Node, Sources: noSources{}, Postfix: host})}
+	node := opstest.NewNode(t, nil).Node
+	relays := relaysite.New(relaysite.Config{Node: node, Postfix: host})
+	advisers := []service.NewAdviser{helpdesk.AdviseOnEffects(relays)}
+	return site{Service: service.New(service.Config{Node: node, Sources: noSources{}, Relays: relays, Advisers: advisers}), relays: relays}
 }
 
 // reset leaves the mailboxes of carol, dave and erin, and the given entries; see parseEdits.
@@ -135,7 +166,7 @@ func checkPlans(t *testing.T, cases map[string]planCase) {
 	s := newSite(t)
 	for name, c := range cases {
 		s.reset(t, c.entries)
-		session := s.Session(auth.Holder(api.Token{Name: "desk", Write: true, Domains: c.domains, Tables: c.tables}))
+		session := s.desk(auth.Holder(api.Token{Name: "desk", Write: true, Domains: c.domains, Tables: c.tables}))
 		var plan people.Plan
 		err := session.WithPeople(t.Context(), func(directory *people.Directory) error {
 			var err error

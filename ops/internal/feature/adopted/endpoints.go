@@ -1,0 +1,94 @@
+package adopted
+
+import (
+	"context"
+	"path/filepath"
+	"slices"
+
+	"postraft/dict"
+	"postraft/ops/api"
+	"postraft/ops/internal/access/auth"
+	"postraft/ops/internal/server/apiv1"
+	"postraft/ops/internal/server/gate"
+	"postraft/ops/internal/service"
+)
+
+// Differences compares the relays with their migrations, as a Monitor does. Its methods are called concurrently.
+type Differences interface {
+	// Record starts to track files. For each one that it cannot track, it returns the reason under
+	// the name of the table.
+	Record(ctx context.Context, files []api.AdoptedFile) (failures map[string]string, err error)
+
+	// Warnings and Review describe the differences of all relays. Those of a configuration have no table.
+	Warnings() []api.Warning
+	Review() api.Review
+
+	// UnusedWarnings returns a warning for each of some changed tables that a relay's Postfix should use, but does not.
+	UnusedWarnings(changed []string) []api.Warning
+}
+
+// A Reporter tells the callers of the API how the relays differ from their migrations.
+type Reporter struct {
+	Differences Differences // nil tracks no files
+}
+
+// Endpoints returns the endpoint with which a migration names the files that it has imported.
+func (p Reporter) Endpoints() apiv1.Endpoints {
+	return apiv1.Endpoints{"POST /v1/adopted": apiv1.JSON(gate.Policy{Needs: auth.OperatorOnly}, p.recordFiles)}
+}
+
+// recordFiles makes the agent warn when one of the files in the body changes.
+func (p Reporter) recordFiles(r *gate.Request) (map[string]string, error) {
+	files, err := gate.DecodeJSON[[]api.AdoptedFile](r)
+	if err != nil {
+		return nil, err
+	}
+	for _, file := range files {
+		if err := dict.CheckTableName(file.Table); err != nil {
+			return nil, err
+		}
+		if !filepath.IsAbs(file.Path) {
+			return nil, api.Errorf(api.BadData, "the file of table %s has no absolute path", file.Table)
+		}
+	}
+	if p.Differences == nil {
+		return map[string]string{}, nil
+	}
+	return p.Differences.Record(r.Context(), files)
+}
+
+// Warnings returns the warnings about changed files of the tables that the caller may see. They explain why a trace may lack an entry
+// that somebody has just added.
+func (p Reporter) Warnings(session *service.Session) []api.Warning {
+	if p.Differences == nil {
+		return nil
+	}
+	rights := session.Rights()
+	var visible []api.Warning
+	for _, warning := range p.Differences.Warnings() {
+		if !rights.IsRestricted() || warning.Table != "" && rights.CanSeeTable(warning.Table) {
+			visible = append(visible, warning)
+		}
+	}
+	return visible
+}
+
+// UnusedWarnings warns about each of the changed tables that some relay ignores, for example because its main.cf was reverted.
+func (p Reporter) UnusedWarnings(changed ...string) []api.Warning {
+	if p.Differences == nil {
+		return nil
+	}
+	return p.Differences.UnusedWarnings(changed)
+}
+
+// Audit returns the differences that concern the named tables, or all. A caller with restrictions cannot repair them.
+func (p Reporter) Audit(_ context.Context, session *service.Session, names []string) api.Review {
+	if p.Differences == nil || session.Rights().IsRestricted() {
+		return api.Review{}
+	}
+	isOfOtherTable := func(problem api.Problem) bool { return len(names) > 0 && !slices.Contains(names, problem.Table) }
+	found := p.Differences.Review()
+	found.Problems = slices.DeleteFunc(found.Problems, isOfOtherTable)
+	found.Remarks = slices.DeleteFunc(found.Remarks, isOfOtherTable)
+	return found
+}

@@ -1,0 +1,116 @@
+package helpdesk
+
+import (
+	"context"
+	"iter"
+	"time"
+
+	"postraft/dict"
+	"postraft/ops/internal/feature/helpdesk/domains"
+	"postraft/ops/internal/feature/helpdesk/listing"
+	"postraft/ops/internal/feature/helpdesk/people"
+	"postraft/ops/internal/feature/review"
+	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/postfix/site"
+	"postraft/ops/route"
+)
+
+// peopleTimeout limits all lookups of one people.Directory.
+const peopleTimeout = 20 * time.Second
+
+// WithPeople is WithDomains for the view by person.
+func (d *Desk) WithPeople(ctx context.Context, use func(*people.Directory) error) error {
+	ctx, cancel := context.WithTimeout(ctx, peopleTimeout)
+	defer cancel()
+	return d.withHostingRelay(ctx, func(found domains.Site, relay *hostingRelay) error {
+		directory := d.newDirectory(ctx, found)
+		if relay != nil {
+			d.connect(directory, relay)
+		}
+		return use(directory)
+	})
+}
+
+// newDirectory returns a directory that knows only the raft tables.
+func (d *Desk) newDirectory(ctx context.Context, found domains.Site) *people.Directory {
+	state := d.node.FSM().State()
+	relays := d.relays.View(ctx)
+	directory := &people.Directory{
+		Site:       found,
+		Uses:       map[string][]catalog.Use{},
+		Delimiters: "+",
+		Batch:      func(work func()) { work() },
+		Size: func(table string) int {
+			info, _ := state.TableInfo(table)
+			return info.Entries
+		},
+		Containing: func(table, text string) iter.Seq2[[]byte, dict.Item] {
+			selection, err := d.Select(table, listing.Filter{Text: text})
+			if err != nil {
+				return noItems
+			}
+			return selection.Items()
+		},
+		WithPrefix: func(table, text string) iter.Seq2[[]byte, dict.Item] {
+			items, err := d.node.Items(table, []byte(text))
+			if err != nil {
+				return noItems
+			}
+			return items
+		},
+	}
+	for _, table := range state.Tables() {
+		if !d.rights.CanSeeTable(table.Name) && len(relays.Uses(table.Name)) > 0 && table.Type == dict.TypeHash {
+			directory.HasHiddenTables = true
+		}
+	}
+	roles := relays.Roles(state)
+	for _, table := range d.TableNames() {
+		if d.TypeOf(table) != dict.TypeHash {
+			continue
+		}
+		directory.Uses[table] = relays.Uses(table)
+		if roles.Of(table).HoldsRecipientLists() && (roles.IsConfigured(table) || !d.Settings(table).IsCache()) {
+			directory.ListTables = append(directory.ListTables, table)
+		}
+	}
+	return directory
+}
+
+// noItems stands in for a table that has just been dropped.
+func noItems(func([]byte, dict.Item) bool) {}
+
+// connect lets a directory trace mail on a relay.
+func (d *Desk) connect(directory *people.Directory, relay *hostingRelay) {
+	config := relay.setup.Config
+	directory.Tracer = func(version people.Version) route.Tracer { return d.tracerAt(relay.setup, relay.reader, version) }
+	directory.Batch = relay.reader.Batch
+	directory.Delimiters = config.Value("recipient_delimiter")
+	for _, domain := range dict.Words(config.Value("myorigin") + " " + config.Value("mydestination")) {
+		if directory.Classify(domain) == domains.Local {
+			directory.LocalDomain = string(dict.Fold([]byte(domain)))
+			break
+		}
+	}
+
+	d.connectOutsideTables(directory, relay)
+}
+
+// tracerAt returns the caller's tracer for a version of the hash tables. It reads the table behind a mirror, which may lag.
+func (d *Desk) tracerAt(setup mta.Setup, reader *site.Reader, version people.Version) route.Tracer {
+	state := d.node.FSM().State()
+	tracer := review.ViewerOf(d.Session).Tracer(setup, reader.Tracer())
+	lookUpOther := tracer.Lookup
+	tracer.Lookup = func(query route.Query) (route.Answer, error) {
+		name := setup.RaftTableBehind(query.Table)
+		table, exists := state.Table(name)
+		if !exists || table.Type != dict.TypeHash || dict.IsReserved(name) {
+			return lookUpOther(query)
+		}
+		key := d.FoldKey(name, []byte(query.Key))
+		value := version(name, string(key), table.Item(key))
+		return route.Answer{Found: value != nil, Value: string(value)}, nil
+	}
+	return tracer
+}

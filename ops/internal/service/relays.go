@@ -1,0 +1,66 @@
+package service
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"postraft/dict"
+	"postraft/ops/internal/access/auth"
+	"postraft/ops/internal/postfix/catalog"
+	"postraft/proxy"
+)
+
+// Relays is what the service needs to know about Postfix; package site implements it. Its methods are called concurrently.
+type Relays interface {
+	// Usage returns what all relays do with the tables. It may wait briefly after a start, and is incomplete if ctx ends first.
+	Usage(ctx context.Context) catalog.Usage
+
+	// OtherUsersOf returns the sorted names of the other nodes whose Postfix uses a table.
+	OtherUsersOf(table string) []string
+
+	// Dependents returns the directories of this host's instances that need the agent, and whether it could read all instances.
+	Dependents(ctx context.Context) (dirs []string, isComplete bool, err error)
+
+	// LocalUses returns the uses that the instances of this host have for a table outside postraft. After an error, none is known.
+	LocalUses(ctx context.Context, table string) []catalog.Use
+
+	// HoldsSecrets reports whether an instance of this host uses an SQL or LDAP table for secrets, or for an unknown purpose.
+	HoldsSecrets(ctx context.Context, table string) bool
+}
+
+// noRelays is the Relays and the Usage of a cluster without Postfix.
+type noRelays struct{}
+
+func (n noRelays) Usage(context.Context) catalog.Usage              { return n }
+func (noRelays) OtherUsersOf(string) []string                       { return nil }
+func (noRelays) Dependents(context.Context) ([]string, bool, error) { return nil, false, nil }
+func (noRelays) LocalUses(context.Context, string) []catalog.Use    { return nil }
+func (noRelays) HoldsSecrets(context.Context, string) bool          { return false }
+func (noRelays) Uses(string) []catalog.Use                          { return nil }
+func (noRelays) HasLocalAliasesIn(string) bool                      { return false }
+func (noRelays) LacksPostfix() bool                                 { return true }
+
+// UsedBy names the Postfix instances that depend on this agent, so that nobody removes the node from under them.
+//
+// The configuration decides, because an idle relay makes no lookups, and one that was just migrated back has made some. Only where
+// the agent cannot read the configuration, as in a container, do the lookups of the last day count.
+func (s *Session) UsedBy(ctx context.Context) ([]string, error) {
+	if err := s.Require(auth.OperatorOnly, ""); err != nil {
+		return nil, err
+	}
+	users, isComplete, err := s.service.relays.Dependents(ctx)
+	if err != nil || isComplete {
+		return users, err
+	}
+	for _, service := range s.service.status().Proxymap.Services {
+		if slices.ContainsFunc(service.Tables, wasUsedRecently) {
+			users = append(users, "a client of the service "+service.Name)
+		}
+	}
+	return users, nil
+}
+
+func wasUsedRecently(table proxy.TableCounts) bool {
+	return time.Since(table.Asked) < dict.Day
+}
