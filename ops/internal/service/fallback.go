@@ -102,7 +102,8 @@ func (s *Service) EndTemporaryValues(ctx context.Context, name string) error {
 
 // HasSecretValues reports whether a Postfix instance of this host uses an SQL or LDAP table for secrets, or for an unknown purpose.
 func (s *Service) HasSecretValues(ctx context.Context, table dict.Name) bool {
-	return s.relays.HoldsSecrets(ctx, table.String())
+	uses, err := s.relays.LocalUses(ctx, table.String())
+	return err != nil || catalog.HoldSecrets(uses...)
 }
 
 // ListsRecipients is catalog.ListsRecipients for the uses of a raft table on all relays, or of any other table on this host.
@@ -110,5 +111,6 @@ func (s *Service) ListsRecipients(ctx context.Context, table dict.Name) bool {
 	if table.Type == dict.RaftType {
 		return catalog.ListsRecipients(s.relays.Usage(ctx).Uses(table.Map)...)
 	}
-	return catalog.ListsRecipients(s.relays.LocalUses(ctx, table.String())...)
+	uses, _ := s.relays.LocalUses(ctx, table.String()) // After an error, no use is known.
+	return catalog.ListsRecipients(uses...)
 }

@@ -22,24 +22,20 @@ type Relays interface {
 	// Dependents returns the directories of this host's instances that need the agent, and whether it could read all instances.
 	Dependents(ctx context.Context) (dirs []string, isComplete bool, err error)
 
-	// LocalUses returns the uses that the instances of this host have for a table outside postraft. After an error, none is known.
-	LocalUses(ctx context.Context, table string) []catalog.Use
-
-	// HoldsSecrets reports whether an instance of this host uses an SQL or LDAP table for secrets, or for an unknown purpose.
-	HoldsSecrets(ctx context.Context, table string) bool
+	// LocalUses returns the uses that the instances of this host have for a table outside postraft.
+	LocalUses(ctx context.Context, table string) ([]catalog.Use, error)
 }
 
 // noRelays is the Relays and the Usage of a cluster without Postfix.
 type noRelays struct{}
 
-func (n noRelays) Usage(context.Context) catalog.Usage              { return n }
-func (noRelays) OtherUsersOf(string) []string                       { return nil }
-func (noRelays) Dependents(context.Context) ([]string, bool, error) { return nil, false, nil }
-func (noRelays) LocalUses(context.Context, string) []catalog.Use    { return nil }
-func (noRelays) HoldsSecrets(context.Context, string) bool          { return false }
-func (noRelays) Uses(string) []catalog.Use                          { return nil }
-func (noRelays) HasLocalAliasesIn(string) bool                      { return false }
-func (noRelays) LacksPostfix() bool                                 { return true }
+func (n noRelays) Usage(context.Context) catalog.Usage                    { return n }
+func (noRelays) OtherUsersOf(string) []string                             { return nil }
+func (noRelays) Dependents(context.Context) ([]string, bool, error)       { return nil, false, nil }
+func (noRelays) LocalUses(context.Context, string) ([]catalog.Use, error) { return nil, nil }
+func (noRelays) Uses(string) []catalog.Use                                { return nil }
+func (noRelays) HasLocalAliasesIn(string) bool                            { return false }
+func (noRelays) LacksPostfix() bool                                       { return true }
 
 // UsedBy names the Postfix instances that depend on this agent, so that nobody removes the node from under them.
 //

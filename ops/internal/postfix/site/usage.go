@@ -39,14 +39,8 @@ func dependsOnAgent(setup mta.Setup) bool {
 }
 
 // LocalUses implements service.Relays.
-func (s *Site) LocalUses(ctx context.Context, table string) []catalog.Use {
-	uses, _ := s.config.Postfix.UsesOf(ctx, table)
-	return uses
-}
-
-// HoldsSecrets implements service.Relays.
-func (s *Site) HoldsSecrets(ctx context.Context, table string) bool {
-	return s.config.Postfix.HoldsSecrets(ctx, table)
+func (s *Site) LocalUses(ctx context.Context, table string) ([]catalog.Use, error) {
+	return s.config.Postfix.UsesOf(ctx, table)
 }
 
 // Usage implements service.Relays.
