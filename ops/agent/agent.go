@@ -1,7 +1,17 @@
-// Package agent is the long-running process on each mail host. It wires the other packages
-// together: the cluster node, the proxymap server for Postfix, the API and console, the metrics,
-// and background jobs such as mirrors and automatic snapshots. It also defines the settings of
-// postraft.cf.
+// Package agent is the long-running process on each mail host. It defines the settings of postraft.cf, and wires the core: the cluster
+// node, the proxymap server for Postfix, and these packages below ops.
+//
+//	tables             plans operations on tables
+//	api, client        the wire types of the HTTP API, and its Go client
+//	internal/service   rights, the write path, reads, members and snapshots
+//	internal/server    the HTTP API, the metrics and the health checks
+//	internal/access    tokens, their rights, and the HTTPS certificate
+//	internal/postfix   the snapshot of a Postfix instance, the editor of its files, and the catalog of uses
+//	internal/board     what each node publishes about its own host
+//	internal/autosave  automatic snapshots
+//
+// The file features.go adds the packages below internal/feature, as well as sourcesync and filewatch. The features rely on route, a model
+// of Postfix's address handling, and on check, which finds problems with that model. Package adopt runs outside the agent.
 package agent
 
 import (

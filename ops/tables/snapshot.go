@@ -18,7 +18,8 @@ import (
 	"postraft/ops/tables/internal/commit"
 )
 
-// SaveSnapshot writes a snapshot of all tables of this node to w.
+// SaveSnapshot writes a snapshot of all tables of this node to w. It is for programs that embed a node. The agent uses SaveSnapshot of
+// package service instead, which also records the sources of the tables.
 func (n Node) SaveSnapshot(_ context.Context, w io.Writer) error {
 	state, err := n.State()
 	if err != nil {

@@ -18,5 +18,23 @@
 //
 // Package source is their public face. Package sourcesync decides when a round runs, and commits what it has read.
 //
+// # From a row to an answer
+//
+// Suppose that Postfix has this query, and that a panel inserts the row (info, example.com, ann@example.com):
+//
+//		SELECT goto FROM alias WHERE user = '%u' AND domain = '%d'
+//
+//	 1. Within two seconds, sourcesync begins a round, which is one reading of all tables of the database. conn picks a host, and the driver
+//	    begins a read-only transaction.
+//	 2. queryshape has found that the answers depend on three columns of alias. reader lists those, and sees that their checksum has changed.
+//	 3. copyfill collects the words of the rows, here info and example.com, and builds probes from them. A probe is a key such as
+//	    info@example.com, or a template such as {user}@example.com, which stands for all users that no row mentions.
+//	 4. reader runs Postfix's own query for each probe whose rows have changed. copyfill stores each answer with a digest of those rows. The
+//	    lookups use short transactions, and an answer is dropped if its rows differ in that transaction.
+//	 5. sourcesync passes the round through its guards, and commits all its tables as one change.
+//	 6. The server fails. smtpd(8) looks up info@example.com, and package proxy gets an error from the stock proxymap(8), so it turns to the copy.
+//	 7. copytable maps the key to its probe, finds that the stored digest still matches the words, and returns ann@example.com. For
+//	    zoe@example.com, the template says "not found", and the rule for stale tables defers the message.
+//
 // To add a kind of database, implement conn.Driver in a new package, and add it to the list in package drivers.
 package database

@@ -4,12 +4,12 @@ import (
 	"context"
 	"errors"
 
+	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/tables"
 )
 
-// The methods in this file add something to Submit for the operations that change single entries or small sets of them. Keys are
-// taken as they are; see FoldKey.
+// The methods in this file add something to Submit for the operations that need little else. Keys are taken as they are; see FoldKey.
 
 // Batch makes all edits or none. If a condition does not hold, the error has the kind api.Changed.
 func (s *Session) Batch(ctx context.Context, edits []tables.Edit, opts WriteOptions) (Result, error) {
@@ -44,4 +44,18 @@ func explainUndoConflict(err error) error {
 		return api.Classify(err).Because(api.ReasonUndoConflict)
 	}
 	return err
+}
+
+// RestoreTable restores the content that a table had at a raft index, and reports the counts in Result.Import. A dry run is possible
+// for a table with a source too.
+func (s *Session) RestoreTable(ctx context.Context, table string, index uint64, opts WriteOptions) (Result, error) {
+	opts.OverrideSource = opts.OverrideSource || opts.DryRun
+	return s.Submit(ctx, &tables.RestoreTable{Table: table, Index: index}, opts)
+}
+
+// AlterTable creates, configures, renames or drops a table; see tables.AlterTable. A source does not
+// prevent that, because it only owns the entries.
+func (s *Session) AlterTable(ctx context.Context, command fsm.Body, opts WriteOptions) (Result, error) {
+	opts.OverrideSource = true
+	return s.Submit(ctx, &tables.AlterTable{Command: command, Force: opts.AcceptProblems}, opts)
 }

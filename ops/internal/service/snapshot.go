@@ -14,13 +14,6 @@ import (
 	"postraft/ops/tables"
 )
 
-// RestoreTable restores the content that a table had at a raft index, and reports the counts in Result.Import. A dry run is possible
-// for a table with a source too.
-func (s *Session) RestoreTable(ctx context.Context, table string, index uint64, opts WriteOptions) (Result, error) {
-	opts.OverrideSource = opts.OverrideSource || opts.DryRun
-	return s.Submit(ctx, &tables.RestoreTable{Table: table, Index: index}, opts)
-}
-
 // RestoreSnapshot atomically restores the named tables from a snapshot file. Without names it restores all, and drops the tables that
 // the snapshot does not have. Result.Tables lists the restored tables, and Result.Restored has the counts.
 //
@@ -147,11 +140,4 @@ func (s *Session) SaveFormat0Snapshot(ctx context.Context, w io.Writer) error {
 		return err
 	}
 	return fsm.WriteFormat0(w, state, s.node.SnapshotHeader())
-}
-
-// AlterTable creates, configures, renames or drops a table; see tables.AlterTable. A source does not
-// prevent that, because it only owns the entries.
-func (s *Session) AlterTable(ctx context.Context, command fsm.Body, opts WriteOptions) (Result, error) {
-	opts.OverrideSource = true
-	return s.Submit(ctx, &tables.AlterTable{Command: command, Force: opts.AcceptProblems}, opts)
 }
