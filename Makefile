@@ -56,7 +56,7 @@ DURATION    ?= 1h
 SEED        ?=
 SCENARIOS   ?= 2000
 BENCH       ?=
-LAST_RELEASE = 9828c248
+LAST_RELEASE = ca046358
 
 .DEFAULT_GOAL := build
 .PHONY: help build docs deb rpm packages packages-check image vuln cross run quick test test-long test-race test-user test-bare stress race long \
