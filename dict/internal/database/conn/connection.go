@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -107,12 +108,19 @@ func resolve(ctx context.Context, names []string) ([]string, error) {
 	return addresses, nil
 }
 
-// SplitHost splits a host such as inet:db.example.com:3306 or unix:/run/db.sock. The port may be empty.
+// SplitHost splits a word of "hosts", such as inet:db.example.com:3306 or unix:/run/db.sock. The port may be empty.
+//
+// Postfix splits at the last colon, so 2001:db8::25:3306 is an IPv6 address with a port. SplitHost also accepts two forms with which
+// Postfix reaches no server: an address in brackets, and one such as ::1 that is incomplete without its last part.
 func SplitHost(host string) (name, port string) {
 	host = strings.TrimPrefix(strings.TrimPrefix(host, "inet:"), "unix:")
-	name, port, err := net.SplitHostPort(host)
-	if err != nil {
-		return host, ""
+	if name, port, err := net.SplitHostPort(host); err == nil {
+		return name, port
 	}
-	return name, port
+	if colon := strings.LastIndex(host, ":"); colon >= 0 {
+		if _, err := netip.ParseAddr(host[:colon]); err == nil {
+			return host[:colon], host[colon+1:]
+		}
+	}
+	return strings.Trim(host, "[]"), ""
 }

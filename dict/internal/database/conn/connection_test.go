@@ -12,3 +12,23 @@ func TestConnection_HasMoved(t *testing.T) {
 		}
 	}
 }
+
+// TestSplitHost ensures that a word of "hosts" names the same server as for Postfix, which splits it at the last colon.
+func TestSplitHost(t *testing.T) {
+	for host, want := range map[string]string{
+		"db":                      "db ",
+		"inet:db:3306":            "db 3306",
+		"unix:/run/postgresql:54": "/run/postgresql 54",
+		"inet:2001:db8::25:3306":  "2001:db8::25 3306",
+		"::1:5432":                "::1 5432",
+		"::1:":                    "::1 ",
+		"fe80::1%eth0:mysql":      "fe80::1%eth0 mysql",
+		"[::1]:3306":              "::1 3306",
+		"[::1]":                   "::1 ",
+		"::1":                     "::1 ",
+	} {
+		if name, port := SplitHost(host); name+" "+port != want {
+			t.Errorf("%s has the name %q and the port %q", host, name, port)
+		}
+	}
+}

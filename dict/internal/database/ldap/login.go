@@ -46,15 +46,16 @@ func isRefusal(err error) bool {
 		goldap.LDAPResultConstraintViolation, goldap.LDAPResultUnwillingToPerform)
 }
 
-// splitServer splits a word of server_host, which is a URL or a host. The scheme is in lower case, and a host gets server_port.
+// splitServer splits a word of server_host, which is a URL or a host. The scheme is in lower case. As in Postfix, a host gets
+// server_port unless it has a port or brackets.
 func splitServer(file *settings.File, server string) (scheme, address string) {
 	if scheme, address, isURL := strings.Cut(server, "://"); isURL {
 		return strings.ToLower(scheme), address
 	}
-	if _, _, err := net.SplitHostPort(server); err == nil {
+	if _, _, err := net.SplitHostPort(server); err == nil || strings.HasPrefix(server, "[") {
 		return "ldap", server
 	}
-	return "ldap", net.JoinHostPort(strings.Trim(server, "[]"), cmp.Or(file.Get("server_port"), "389"))
+	return "ldap", net.JoinHostPort(server, cmp.Or(file.Get("server_port"), "389"))
 }
 
 // hostName returns the host of an address from splitServer, without its port and its path.
@@ -62,6 +63,14 @@ func hostName(address string) string {
 	host, _, _ := strings.Cut(address, "/")
 	parsed := url.URL{Host: host}
 	return parsed.Hostname()
+}
+
+// serverURL joins the results of splitServer. The library understands an IPv6 address only if a port follows, which may be empty.
+func serverURL(scheme, address string) string {
+	if host, _, _ := strings.Cut(address, "/"); strings.HasSuffix(host, "]") {
+		address = host + ":"
+	}
+	return scheme + "://" + address
 }
 
 // logIn connects to a server, and binds.
@@ -81,7 +90,7 @@ func logIn(ctx context.Context, file *settings.File, server string, notes *setti
 		timeout = time.Duration(seconds) * time.Second
 	}
 	dialer := goldap.DialWithDialer(&net.Dialer{Timeout: timeout})
-	connection, err := goldap.DialURL(scheme+"://"+address, dialer, goldap.DialWithTLSConfig(tlsConfig))
+	connection, err := goldap.DialURL(serverURL(scheme, address), dialer, goldap.DialWithTLSConfig(tlsConfig))
 	if err != nil {
 		return nil, err
 	}
