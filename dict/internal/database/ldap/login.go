@@ -39,11 +39,11 @@ func (Driver) Open(ctx context.Context, file *settings.File, host string, notes 
 	return &session{conn: connection, host: host, returnedTypes: map[string][]string{}}, nil
 }
 
-// isRefusal reports whether the error of a login counts against the account. Some servers report an account that is already locked with one
-// of the last two codes.
+// isRefusal reports whether the error of a login certainly concerns the account. Some servers report one that is already locked as a
+// constraint violation.
 func isRefusal(err error) bool {
 	return goldap.IsErrorAnyOf(err, goldap.LDAPResultInvalidCredentials, goldap.LDAPResultInappropriateAuthentication,
-		goldap.LDAPResultConstraintViolation, goldap.LDAPResultUnwillingToPerform)
+		goldap.LDAPResultConstraintViolation)
 }
 
 // splitServer splits a word of server_host, which is a URL or a host. The scheme is in lower case. As in Postfix, a host gets

@@ -14,6 +14,7 @@ func TestIsRefusal(t *testing.T) {
 	for code, want := range map[uint16]bool{
 		goldap.LDAPResultInvalidCredentials:  true,
 		goldap.LDAPResultConstraintViolation: true,
+		goldap.LDAPResultUnwillingToPerform:  false,
 		goldap.LDAPResultBusy:                false,
 		goldap.ErrorNetwork:                  false,
 	} {

@@ -70,7 +70,10 @@ func isRefusal(err error) bool {
 	if _, isFileErr := errors.AsType[*fs.PathError](err); isFileErr {
 		return false
 	}
-	transient := []error{context.Canceled, context.DeadlineExceeded, io.EOF, io.ErrUnexpectedEOF, driver.ErrBadConn, gomysql.ErrInvalidConn}
+	transient := []error{
+		context.Canceled, context.DeadlineExceeded, io.EOF, io.ErrUnexpectedEOF, driver.ErrBadConn,
+		gomysql.ErrInvalidConn, gomysql.ErrMalformPkt, gomysql.ErrPktSync,
+	}
 	return !slices.ContainsFunc(transient, func(target error) bool { return errors.Is(err, target) })
 }
 

@@ -30,6 +30,7 @@ func TestIsRefusal(t *testing.T) {
 		{err: &gomysql.MySQLError{Number: 1049, Message: "unknown database"}},
 		{err: &net.OpError{Op: "dial", Err: errors.New("connection refused")}},
 		{err: gomysql.ErrInvalidConn},
+		{err: gomysql.ErrMalformPkt},
 		{err: context.DeadlineExceeded},
 	} {
 		if got := isRefusal(fmt.Errorf("host: %w", test.err)); got != test.want {

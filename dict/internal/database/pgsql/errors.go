@@ -31,12 +31,12 @@ func stateOf(err error) string {
 // isRefusal reports whether the error of a login will persist until somebody corrects the file or the account. Repeating such a login can
 // get the host banned, and Postfix shares it with the agent. A server that is merely down or busy must be tried again soon.
 //
-// PgBouncer reports every failure as a protocol violation, whether the password is wrong or it has too many clients. So that code counts
-// only if it was the answer to the password.
-func isRefusal(err error, hasFailedPassword bool) bool {
+// PgBouncer reports every failure as a protocol violation, so that code counts only as the answer to a SCRAM proof. With the other methods,
+// a correct password gets the same answer as a wrong one while the server behind PgBouncer is starting.
+func isRefusal(err error, hasFailedProof bool) bool {
 	state := stateOf(err)
 	if state == protocolViolation {
-		return hasFailedPassword
+		return hasFailedProof
 	}
 	return strings.HasPrefix(state, invalidAuthorizationClass) || state == insufficientPrivilege
 }
@@ -53,10 +53,9 @@ func (l *handshakeLog) newFrontend(r io.Reader, w io.Writer) *pgproto3.Frontend 
 	return frontend
 }
 
-// hasFailedPassword reports whether a server has asked for the password, and has not confirmed it.
-func (l *handshakeLog) hasFailedPassword() bool {
-	requests := []uint32{pgproto3.AuthTypeCleartextPassword, pgproto3.AuthTypeMD5Password, pgproto3.AuthTypeSASL, pgproto3.AuthTypeSASLContinue}
+// hasFailedProof reports whether a server has sent its SCRAM challenge, and has not confirmed the proof of the password.
+func (l *handshakeLog) hasFailedProof() bool {
 	return slices.ContainsFunc(l.frontends, func(frontend *pgproto3.Frontend) bool {
-		return slices.Contains(requests, frontend.GetAuthType())
+		return frontend.GetAuthType() == pgproto3.AuthTypeSASLContinue
 	})
 }

@@ -26,7 +26,7 @@ func (Driver) Open(ctx context.Context, file *settings.File, host string, notes 
 	var handshakes handshakeLog
 	config.BuildFrontend = handshakes.newFrontend
 	client, err := pgconn.ConnectConfig(ctx, &config.Config)
-	if err != nil && isRefusal(err, handshakes.hasFailedPassword()) {
+	if err != nil && isRefusal(err, handshakes.hasFailedProof()) {
 		return nil, database.WithKind(database.ErrLoginRefused, err)
 	}
 	if err != nil {

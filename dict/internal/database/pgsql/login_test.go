@@ -3,6 +3,7 @@ package pgsql_test
 import (
 	"errors"
 	"net"
+	"strings"
 	"sync"
 	"testing"
 
@@ -17,6 +18,7 @@ import (
 type failingLogin struct {
 	code         string
 	asksPassword bool
+	asksProof    bool
 	confirmsIt   bool
 }
 
@@ -32,11 +34,31 @@ func (l failingLogin) serve(client net.Conn) {
 		backend.Flush()
 		backend.Receive()
 	}
+	if l.asksProof {
+		askProof(backend)
+	}
 	if l.confirmsIt {
 		backend.Send(&pgproto3.AuthenticationOk{})
 	}
 	backend.Send(&pgproto3.ErrorResponse{Severity: "FATAL", Code: l.code})
 	backend.Flush()
+}
+
+// askProof leads a SCRAM login up to the client's proof of the password.
+func askProof(backend *pgproto3.Backend) {
+	backend.Send(&pgproto3.AuthenticationSASL{AuthMechanisms: []string{"SCRAM-SHA-256"}})
+	backend.Flush()
+	backend.SetAuthType(pgproto3.AuthTypeSASL)
+	received, _ := backend.Receive()
+	first, ok := received.(*pgproto3.SASLInitialResponse)
+	if !ok {
+		return
+	}
+	_, nonce, _ := strings.Cut(string(first.Data), ",r=")
+	backend.Send(&pgproto3.AuthenticationSASLContinue{Data: []byte("r=" + nonce + "server,s=c2FsdA==,i=4096")})
+	backend.Flush()
+	backend.SetAuthType(pgproto3.AuthTypeSASLContinue)
+	backend.Receive()
 }
 
 // TestOpen_Refusals ensures that only a failure which needs a correction is a refusal, although PgBouncer uses one code for all.
@@ -48,7 +70,8 @@ func TestOpen_Refusals(t *testing.T) {
 		"wrong password":                {login: failingLogin{code: "28P01", asksPassword: true}, want: true},
 		"no entry in pg_hba.conf":       {login: failingLogin{code: "28000"}, want: true},
 		"no privilege to connect":       {login: failingLogin{code: "42501", asksPassword: true, confirmsIt: true}, want: true},
-		"wrong password at a pooler":    {login: failingLogin{code: "08P01", asksPassword: true}, want: true},
+		"wrong password at a pooler":    {login: failingLogin{code: "08P01", asksProof: true}, want: true},
+		"a pooler's server is starting": {login: failingLogin{code: "08P01", asksPassword: true}},
 		"a pooler has too many clients": {login: failingLogin{code: "08P01"}},
 		"a pooler has no server":        {login: failingLogin{code: "08P01", asksPassword: true, confirmsIt: true}},
 		"the server is starting":        {login: failingLogin{code: "57P03"}},
