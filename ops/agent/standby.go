@@ -92,7 +92,8 @@ func (a *agent) saveAliases(aliases proxy.Aliases) {
 // canEndStandby reports whether the agent serves Postfix at least as well as the standby copy would. After max_staleness, neither answers.
 func (a *agent) canEndStandby() bool {
 	err := a.node.CheckServing("")
-	return err == nil || errors.Is(err, cluster.ErrStale)
+	hasTables := err == nil || errors.Is(err, cluster.ErrStale)
+	return hasTables && a.staleness.HasReadPostfix()
 }
 
 // clearOutages removes the record of each standby that has ended, until ctx ends. One run of the agent can see several, if it is

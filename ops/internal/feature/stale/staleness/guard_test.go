@@ -154,6 +154,9 @@ func TestGuard_BeforeFirstPlan(t *testing.T) {
 		Policy:       func() staleness.Policy { return staleness.Defer },
 	})
 	r.expect(t, "recipients", "@relay.test", dict.ErrRetry)
+	if r.guard.HasReadPostfix() {
+		t.Error("the guard claims to have read main.cf")
+	}
 }
 
 // TestGuard_LockedOut ensures that a node which knows that it lacks changes answers harmless misses only in tables whose uses it knows.

@@ -36,8 +36,8 @@ const (
 	maxPause    = 5 * time.Second
 	pauseFactor = 20
 
-	// prepareTimeout limits how long the first lookups of an instance wait for its plan. They wait longer after a start of the agent,
-	// because every miss in a stale table is deferred until there is a first plan.
+	// prepareTimeout limits how long the first lookups of an instance wait for its plan. They wait longer for its first one,
+	// because known mail may be deferred without it.
 	prepareTimeout      = time.Second
 	firstPrepareTimeout = 10 * time.Second
 
@@ -78,6 +78,12 @@ func (p *plans) findOrEmpty(instance string) *stalerule.Plan {
 		return plan
 	}
 	return &stalerule.Plan{}
+}
+
+// HasReadPostfix reports whether the Guard has finished its first attempt to read Postfix's configuration. Until then, it defers every
+// miss in a stale table.
+func (g *Guard) HasReadPostfix() bool {
+	return g.plans.Load().byDir != nil
 }
 
 // Rules returns the rule of each instance whose configuration is known, by its directory. A pointer changes only with its plan.
@@ -132,12 +138,12 @@ func (g *Guard) Prepare(ctx context.Context, instance string) {
 	default:
 		return // So many requests are waiting that a refresh is certain to follow.
 	}
-	current := g.plans.Load()
-	if current.find(instance) != nil && g.areAllCurrent() {
+	hasPlan := g.plans.Load().find(instance) != nil
+	if hasPlan && g.areAllCurrent() {
 		return
 	}
 	timeout := prepareTimeout
-	if current.byDir == nil && !g.areAllCurrent() {
+	if !hasPlan && !g.areAllCurrent() {
 		timeout = firstPrepareTimeout
 	}
 	select {
