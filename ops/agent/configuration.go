@@ -13,6 +13,8 @@ import (
 type configuration struct {
 	settings *Settings
 	reloadCh chan<- chan<- error // see agent.reloadCh
+
+	unusableSources func() map[string]string
 }
 
 // Describe implements service.Configuration.
@@ -34,7 +36,14 @@ func (c configuration) Describe() (api.AgentConfiguration, error) {
 			fixed = append(fixed, settingName(name))
 		}
 	}
-	return api.AgentConfiguration{File: file, AdoptFile: adoptFileFor(file), DataDir: dataDir, Fixed: fixed, HasFallbacks: true}, nil
+	return api.AgentConfiguration{
+		File:            file,
+		AdoptFile:       adoptFileFor(file),
+		DataDir:         dataDir,
+		Fixed:           fixed,
+		HasFallbacks:    true,
+		UnusableSources: c.unusableSources(),
+	}, nil
 }
 
 // isOverridden reports whether the configuration file has no effect on a flag.

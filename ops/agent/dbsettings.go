@@ -41,6 +41,20 @@ func (a *agent) sourcesByTable() map[string]source.Source {
 	return sources
 }
 
+// unusableSources returns api.AgentConfiguration.UnusableSources. It does not contact a server.
+func (a *agent) unusableSources() map[string]string {
+	causes := map[string]string{}
+	for table, from := range a.sourcesByTable() {
+		if !from.IsServer() && !from.IsFallback() {
+			continue
+		}
+		if err := from.Check(); err != nil {
+			causes[table] = err.Error()
+		}
+	}
+	return causes
+}
+
 // checkSources returns an error for each source that an agent with these settings could not read. It does not contact a server.
 func (s *Settings) checkSources() []error {
 	var errs []error

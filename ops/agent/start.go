@@ -81,7 +81,7 @@ func (a *agent) open(ctx context.Context) error {
 		Budget:        a.budget,
 		Board:         a.board,
 		StaleTable:    a.staleness.Of,
-		Configuration: configuration{settings: a.settings, reloadCh: a.reloadCh},
+		Configuration: configuration{settings: a.settings, reloadCh: a.reloadCh, unusableSources: a.unusableSources},
 	}
 	var serverConfig server.Config
 	serverConfig, a.answerRelays = withFeatures(core, host{

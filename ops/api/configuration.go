@@ -16,6 +16,9 @@ type AgentConfiguration struct {
 	// HasFallbacks says that the agent supports fallback copies, as it does after version 1.3.
 	HasFallbacks bool `json:"has_fallbacks,omitempty"`
 
+	// UnusableSources says why this agent cannot use its settings for an SQL or LDAP source or a fallback copy, by raft table.
+	UnusableSources map[string]string `json:"unusable_sources,omitempty"`
+
 	// Watchers names the nodes of the cluster that watch a file, by its table.
 	Watchers map[string][]string `json:"watchers,omitempty"`
 

@@ -71,7 +71,7 @@ func (r *Relay) verifyAgent(ctx context.Context, p *plan.Plan) error {
 			}
 		}
 		if t.NeedsSource() {
-			if _, err := r.config.Agent.SyncSource(ctx, t.RaftTable, tables.ImportOptions{DryRun: true}, func(int64) {}); err != nil {
+			if err := r.verifySource(ctx, t.RaftTable); err != nil {
 				return fmt.Errorf("the agent cannot read the source of %s: %w", t.RaftTable, err)
 			}
 		}
@@ -80,6 +80,14 @@ func (r *Relay) verifyAgent(ctx context.Context, p *plan.Plan) error {
 		return err
 	}
 	return r.verifyFallbacks(ctx, p)
+}
+
+func (r *Relay) verifySource(ctx context.Context, raftTable string) error {
+	if err := r.verifyDuplicate(ctx, raftTable); err != nil {
+		return err
+	}
+	_, err := r.config.Agent.SyncSource(ctx, raftTable, tables.ImportOptions{DryRun: true}, func(int64) {})
+	return err
 }
 
 // awaitMirror waits until the agent has tried to write a mirror after a given time, and returns the result. An earlier failure does not

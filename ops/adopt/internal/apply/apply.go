@@ -119,6 +119,9 @@ func (r *Relay) reconfigure(ctx context.Context, p *plan.Plan, c *diff.Change) (
 	if err := r.openWatchedFiles(ctx, c.Watches); err != nil {
 		return nil, err
 	}
+	if err := r.openDuplicates(ctx, p); err != nil {
+		return nil, err
+	}
 	importer.RecordWatchedFiles(ctx, p, r.config.Agent)
 	postfixStages, isRunning, err := r.postfixStages(ctx, p, c)
 	if err != nil {

@@ -41,7 +41,8 @@ func (e *UnfillableError) Error() string {
 	return fmt.Sprintf("the agent cannot fill %d fallback copies", len(e.Causes))
 }
 
-// verifyFallbacks waits for the first sync of each copy whose server answers Postfix. It returns an UnfillableError if some fail.
+// verifyFallbacks waits for the first sync of each copy whose server answers Postfix. It returns an UnfillableError if some fail, or if
+// the agent of this host could not use them.
 func (r *Relay) verifyFallbacks(ctx context.Context, p *plan.Plan) error {
 	if p.Options.Repair {
 		return nil // A repair sets up no copy, and must not remove one for a failure that may pass.
@@ -51,6 +52,10 @@ func (r *Relay) verifyFallbacks(ctx context.Context, p *plan.Plan) error {
 	causes := map[*plan.Table]error{}
 	for _, t := range p.Tables {
 		if t.Fallback == nil || !t.ServerAnswers {
+			continue
+		}
+		if err := r.verifyDuplicate(ctx, t.Fallback.RaftTable); err != nil && ctx.Err() == nil {
+			causes[t] = err
 			continue
 		}
 		hasSynced := func() bool { return r.isFilled(ctx, t) || !r.sourceState(ctx, t).Read.IsZero() }

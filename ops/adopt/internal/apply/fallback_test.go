@@ -10,6 +10,7 @@ import (
 
 	"postraft/dict/source"
 	"postraft/ops/adopt/internal/adopttest"
+	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/adopt/internal/rollout"
@@ -122,4 +123,23 @@ func TestRelay_AwaitReader(t *testing.T) {
 			t.Errorf("%s: got %v after %d syncs", name, err, syncs.Load())
 		}
 	}
+}
+
+// TestRelay_VerifyOnThisHost ensures that a copy or a source which another node fills does not pass while this agent cannot use it.
+func TestRelay_VerifyOnThisHost(t *testing.T) {
+	withCopy := tableWithFallback(t)
+	withCopy.ServerAnswers = true
+	withSource := &plan.Table{RaftTable: "copy", Source: &load.Source{Kind: load.SourceServer}}
+	agent := adopttest.ScriptedAgent(t, func(request string) any {
+		if strings.Contains(request, "config") {
+			return api.AgentConfiguration{UnusableSources: map[string]string{"copy": "permission denied"}}
+		}
+		return []api.SourceState{{Table: "copy", Read: time.Now()}}
+	})
+	relay := &Relay{config: Config{Agent: agent}}
+
+	err := relay.verifyAgent(t.Context(), &plan.Plan{Tables: []*plan.Table{withSource}})
+	adopttest.WantError(t, "a source", err, "permission denied")
+	err = relay.verifyAgent(t.Context(), &plan.Plan{Tables: []*plan.Table{withCopy}})
+	adopttest.WantError(t, "a copy", err, "cannot fill 1 fallback copies")
 }

@@ -33,26 +33,13 @@ func (r *Relay) openWatchedFiles(ctx context.Context, files []api.AdoptedFile) e
 
 // openTo grants a user what it lacks to read a file: the right to search each directory on the way, and to read the file itself.
 func openTo(ctx context.Context, agent observe.User, path string) error {
+	if err := openDirTo(ctx, agent, filepath.Dir(path)); err != nil {
+		return err
+	}
 	dir, err := filepath.EvalSymlinks(filepath.Dir(path))
 	if err != nil {
 		return err
 	}
-	var dirs []string
-	for parent := dir; parent != filepath.Dir(parent); parent = filepath.Dir(parent) {
-		dirs = append(dirs, parent)
-	}
-	for _, parent := range slices.Backward(dirs) {
-		maySearch, err := agent.May(ctx, observe.MaySearch, parent)
-		if err != nil {
-			return err
-		}
-		if !maySearch {
-			if err := grant(agent, parent, acl.Search); err != nil {
-				return err
-			}
-		}
-	}
-
 	mayRead, err := agent.May(ctx, observe.MayRead, path)
 	if err != nil || mayRead {
 		return err
@@ -61,6 +48,36 @@ func openTo(ctx context.Context, agent observe.User, path string) error {
 		return err
 	}
 	return grant(agent, path, acl.Read)
+}
+
+// openDirTo grants a user the right to search a directory and those on the way to it, where it lacks that.
+func openDirTo(ctx context.Context, agent observe.User, dir string) error {
+	resolved, err := filepath.EvalSymlinks(dir)
+	if err != nil {
+		return err
+	}
+	// The user needs both the way to a symbolic link and that to its target.
+	for _, step := range slices.Concat(wayTo(resolved), wayTo(dir)) {
+		maySearch, err := agent.May(ctx, observe.MaySearch, step)
+		if err != nil {
+			return err
+		}
+		if !maySearch {
+			if err := grant(agent, step, acl.Search); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// wayTo returns /etc and /etc/postfix for /etc/postfix.
+func wayTo(dir string) []string {
+	parent := filepath.Dir(dir)
+	if parent == dir {
+		return nil
+	}
+	return append(wayTo(parent), dir)
 }
 
 // grant follows no symbolic link, with which the owner of the directory could have any file of the host opened to the agent.

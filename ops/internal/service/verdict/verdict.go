@@ -82,6 +82,8 @@ func (g *group) describe(status api.Status) api.Incident {
 	incident.Mail = describeMail(main, incident.Impact)
 	if g.origin.Kind == api.OriginDatabase {
 		addObstacles(&incident, g.origin.Name, status.Dependencies)
+	} else {
+		g.addUnusableCopy(&incident, status.Fallbacks)
 	}
 	return incident
 }
@@ -160,6 +162,18 @@ func addObstacles(incident *api.Incident, database string, dependencies []api.De
 	incident.Impact = incident.Impact.Worse(api.ImpactDeferred)
 }
 
+// addUnusableCopy corrects the incident of a fallback copy that cannot answer on this relay. Mail flows only while its server works.
+func (g *group) addUnusableCopy(incident *api.Incident, copies []api.FallbackState) {
+	for _, state := range copies {
+		isUsable := state.Ready && !state.Distrusted
+		isConcerned := g.has(func(w api.Warning) bool { return w.Table == state.Copy })
+		if !isUsable && isConcerned && incident.Impact == api.ImpactNone {
+			incident.Impact = api.ImpactUnknown
+			incident.Mail = "mail is deferred whenever the server of " + state.Table + " fails, because its fallback copy cannot answer here"
+		}
+	}
+}
+
 // impactOf returns what the condition behind one warning does to mail.
 func impactOf(warning api.Warning) api.Impact {
 	if warning.Impact != "" {
@@ -188,7 +202,7 @@ func impactOfFallback(warning api.Warning) api.Impact {
 	if listsFallbacksInUse(warning) {
 		return api.ImpactNewDeferred
 	}
-	return api.ImpactNone // A copy that cannot be used matters only once its server fails.
+	return api.ImpactNone // See addUnusableCopy.
 }
 
 // impactOfTask returns the impact of a background task that fails, by its setting in postraft.cf.

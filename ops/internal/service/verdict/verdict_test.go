@@ -144,3 +144,22 @@ func TestIncidents_Consequences(t *testing.T) {
 		}
 	}
 }
+
+// TestIncidents_UnusableCopy ensures that a relay whose fallback copy cannot answer does not call its mail unaffected.
+func TestIncidents_UnusableCopy(t *testing.T) {
+	for state, want := range map[api.FallbackState]api.Impact{
+		{Copy: "copy"}:  api.ImpactUnknown,
+		{Copy: "other"}: api.ImpactNone,
+
+		{Copy: "copy", Ready: true}:                   api.ImpactNone,
+		{Copy: "copy", Ready: true, Distrusted: true}: api.ImpactUnknown,
+	} {
+		var status api.Status
+		status.Ready = true
+		status.Fallbacks = []api.FallbackState{state}
+		status.SetWarnings([]api.Warning{{Kind: api.WarnTask, Setting: "source", Table: "copy"}})
+		if got := verdict.Incidents(status)[0]; got.Impact != want {
+			t.Errorf("%+v: got %+v", state, got)
+		}
+	}
+}

@@ -104,6 +104,9 @@ func (s *Store) firstEntry(d source.Duplicate) (entry, error) {
 		settings, err := s.settingsWithoutDuplicate(d, err)
 		return entry{Settings: settings}, err
 	}
+	if errors.Is(err, fs.ErrPermission) && s.isFromMigration(d) {
+		return entry{}, fmt.Errorf("%w; if the agent may not enter %s, run: postraft adopt --apply --repair", err, filepath.Dir(d.Path))
+	}
 	return entry{LastRead: latest, Settings: latest}, err
 }
 
