@@ -62,7 +62,7 @@ func (r *Relay) settingsAfter(c *diff.Change) []byte {
 	text := cmp.Or(string(r.disk.Original(r.Host.Agent.SettingsFile())), settingsHeader)
 	settings := cfedit.ParseMain([]byte(text))
 
-	// A migration removes only fallback copies. Postfix does not depend on those, so they can go this early.
+	// A migration removes only fallback copies, and mirrors whose type has changed. Postfix does not depend on those, so they go this early.
 	for _, s := range c.RemovedSettings {
 		removeSetting(settings, s)
 	}

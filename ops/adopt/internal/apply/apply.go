@@ -68,6 +68,7 @@ func (r *Relay) Apply(ctx context.Context, p *plan.Plan, steps *diff.Steps) (*Ou
 	if p.IsRevert() {
 		outcome.Notes = append(outcome.Notes, r.cleanUp(ctx, p)...)
 	} else {
+		outcome.Notes = append(outcome.Notes, deleteSupersededDatabases(p)...)
 		outcome.Dependencies = r.awaitDependencies(ctx, p)
 	}
 	return outcome, nil
@@ -120,6 +121,9 @@ func (r *Relay) reconfigure(ctx context.Context, p *plan.Plan, c *diff.Change) (
 		return nil, err
 	}
 	if err := r.openDuplicates(ctx, p); err != nil {
+		return nil, err
+	}
+	if err := r.buildRetypedStamps(ctx, p); err != nil {
 		return nil, err
 	}
 	importer.RecordWatchedFiles(ctx, p, r.config.Agent)

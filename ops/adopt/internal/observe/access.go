@@ -61,13 +61,18 @@ const (
 	MaySearch Permission = "-x"
 )
 
+// Command returns a command that runs as the user. The caller must be root or that user.
+func (u User) Command(ctx context.Context, program string, args ...string) *exec.Cmd {
+	command := exec.CommandContext(ctx, program, args...)
+	if int(u.UID) != os.Geteuid() {
+		command.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: u.UID, Gid: u.GID, Groups: u.Groups}}
+	}
+	return command
+}
+
 // May reports whether the user has a permission for a file. The caller must be root or that user.
 func (u User) May(ctx context.Context, permission Permission, path string) (bool, error) {
-	test := exec.CommandContext(ctx, "test", string(permission), path)
-	if int(u.UID) != os.Geteuid() {
-		test.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: u.UID, Gid: u.GID, Groups: u.Groups}}
-	}
-	err := test.Run()
+	err := u.Command(ctx, "test", string(permission), path).Run()
 	if exit, hasRun := errors.AsType[*exec.ExitError](err); hasRun && exit.ExitCode() == 1 {
 		return false, nil
 	}

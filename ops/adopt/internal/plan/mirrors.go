@@ -121,13 +121,17 @@ func (b *builder) addMirrors(tables []*Table) {
 			b.wanted.Record.Mirrors[t.Mirror] = raft
 		}
 	}
+	for _, m := range b.plan.RetypedMirrors {
+		b.wanted.ObsoleteSettings = append(b.wanted.ObsoleteSettings, mirrorSpellings(m.Table, m.Target)...)
+	}
 }
 
 // ObsoleteMirrors returns the mirrors that the migration has added, and that Postfix does not use after a revert.
 func (p *Plan) ObsoleteMirrors() []api.MirrorState {
-	return slices.DeleteFunc(slices.Clone(p.Options.Mirrors), func(m api.MirrorState) bool {
+	obsolete := slices.DeleteFunc(slices.Clone(p.Options.Mirrors), func(m api.MirrorState) bool {
 		return !p.Record.HasMirror(m.Target, m.Table) || p.Revert.stillInUse[m.Target]
 	})
+	return append(obsolete, p.RetypedMirrors...)
 }
 
 // mirrorSpellings returns both forms that the setting of a mirror can have. Neither the record nor the status says which it has.

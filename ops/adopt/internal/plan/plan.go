@@ -60,6 +60,9 @@ type Plan struct {
 	// Drifts has the parameters in which an original table has displaced its raft table again.
 	Drifts []Drift
 
+	// RetypedMirrors are the mirrors of earlier runs that Postfix now names with another type. They have their previous names.
+	RetypedMirrors []api.MirrorState
+
 	// Revert is nil unless the plan restores the original tables.
 	Revert *Revert
 

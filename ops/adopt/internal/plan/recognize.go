@@ -35,6 +35,7 @@ func (p *Plan) completeRecord() {
 		p.Record.State = adopted.Migrated
 	}
 
+	p.followRetypedMirrors()
 	p.recognizeMirrors()
 	if len(p.Record.Mirrors) > 0 {
 		p.recognizeMirrorLists()

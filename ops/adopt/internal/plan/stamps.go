@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -25,11 +26,17 @@ import (
 // The second and third save time, since cleanup(8) searches its checks for each line of a message. It opens a shielded stamp, but the
 // pipemap ends before any lookup gets there. It searches nested_header_checks only for attached messages.
 
-// StampOf returns the stamp of a table's mirror as type:path, or "" if it has none. The agent chooses the same type.
+// StampOf returns the stamp of a table's mirror as type:path, or "" if it has none. Unless Postfix names one already, it has the type
+// that the agent chooses.
 func (p *Plan) StampOf(t *Table) string {
 	mirror, err := dict.ParseName(t.Mirror)
 	if err != nil || !stamp.IsNeeded(t.Mirror) {
 		return ""
+	}
+	for _, name := range slices.Sorted(maps.Keys(p.scanTables(p.Observed.Settings))) {
+		if stamp.IsFor(name, t.Mirror) {
+			return name
+		}
 	}
 	databaseType := stamp.Type(p.Baseline.Parameter("default_database_type").Default, p.Baseline.Types)
 	if databaseType == "" {

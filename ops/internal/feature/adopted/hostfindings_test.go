@@ -2,10 +2,12 @@ package adopted
 
 import (
 	"errors"
+	"fmt"
 	"maps"
 	"os"
 	"os/user"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"postraft/dict"
@@ -60,6 +62,26 @@ func TestUnreadableMirrorFindings(t *testing.T) {
 		}
 		if got := unreadableMirrorFindings(in); len(got) != want {
 			t.Errorf("with the mode %o: %v", mode, got)
+		}
+	}
+}
+
+// TestRetypedMirrorFindings ensures that a mirror or a stamp is reported exactly if Postfix names it with a type that the agent lacks.
+func TestRetypedMirrorFindings(t *testing.T) {
+	dir := t.TempDir()
+	opstest.WriteOldFile(t, filepath.Join(dir, "rules.stamp.db"), "", 0o644)
+	for tables, want := range map[string]int{
+		"hash:DIR/boxes hash:DIR/rules.stamp regexp:DIR/rules lmdb:DIR/other": 0,
+
+		"lmdb:DIR/boxes":                        1,
+		"lmdb:DIR/rules.stamp regexp:DIR/rules": 1,
+		"pipemap:{inline:{stamp=stamp},cdb:DIR/rules.stamp} proxy:cdb:DIR/boxes": 2,
+	} {
+		in := instanceWith(t, t.TempDir(), map[string]string{"virtual_mailbox_maps": strings.ReplaceAll(tables, "DIR", dir)})
+		in.record = &Record{}
+		in.setup.Mirrors = map[string]string{"hash:" + dir + "/boxes": "boxes", "regexp:" + dir + "/rules": "rules"}
+		if got := retypedMirrorFindings(in, "repair"); strings.Count(fmt.Sprint(got), "has been changed") != want {
+			t.Errorf("%s: %v", tables, got)
 		}
 	}
 }

@@ -153,6 +153,7 @@ func (m *Monitor) checkLocked(ctx context.Context) error {
 	findings = slices.Concat(findings, m.compareWithPeersLocked(ctx, settings), m.otherReaderFindingsLocked(ctx, dirByTable, settings))
 	for _, in := range instances {
 		findings = append(findings, unreadableMirrorFindings(in)...)
+		findings = append(findings, retypedMirrorFindings(in, m.adoptCommand(in.dir, "--repair", "--keep", "--yes"))...)
 	}
 	for _, f := range m.originals.sorted() {
 		if f.IsEdited {

@@ -16,6 +16,7 @@
 package stamp
 
 import (
+	"os"
 	"slices"
 	"strings"
 
@@ -68,6 +69,18 @@ func FileSuffixes() []string {
 func Is(table string) bool {
 	tableType, path, _ := strings.Cut(table, ":")
 	return strings.HasSuffix(path, suffix) && dict.DatabaseSuffix(tableType) != ""
+}
+
+// IsRetyped reports whether a stamp, given as type:path, exists only as a database of another type. That is never so for hash and btree,
+// which Postfix 3.11 can open as another type.
+func IsRetyped(table string) bool {
+	tableType, path, _ := strings.Cut(table, ":")
+	exists := func(fileSuffix string) bool {
+		_, err := os.Stat(path + fileSuffix)
+		return err == nil
+	}
+	own := dict.DatabaseSuffix(tableType)
+	return Is(table) && own != ".db" && !exists(own) && slices.ContainsFunc(FileSuffixes(), exists)
 }
 
 // IsNeeded reports whether Postfix reads a mirror, given as type:path, only once per process.

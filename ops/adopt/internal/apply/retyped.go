@@ -1,0 +1,48 @@
+package apply
+
+// A site may replace hash: with lmdb: in Postfix's configuration. That renames its mirrors, which are local files that the agent keeps equal
+// to raft tables, and their stamps, which are empty databases whose replacement makes Postfix read a mirror again. The plan gives the agent
+// the new type of each mirror. This file does the rest.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+
+	"postraft/ops/adopt/internal/plan"
+	"postraft/ops/internal/postfix/stamp"
+	"postraft/proxy/postcmd"
+)
+
+// buildRetypedStamps builds each stamp that exists only with another type than Postfix names. From then on the agent renews both.
+func (r *Relay) buildRetypedStamps(ctx context.Context, p *plan.Plan) error {
+	for _, t := range p.Tables {
+		name := p.StampOf(t)
+		if !stamp.IsRetyped(name) {
+			continue
+		}
+		agent, err := r.Host.Agent.User()
+		if err != nil {
+			return err
+		}
+		// The directory belongs to the agent, so root must not write there. postmap(1) needs a source text, which is empty.
+		const script = `text=${2#*:}; umask 022; : >"$text" && "$0" -c "$1" "$2" && rm "$text"`
+		build := agent.Command(ctx, "sh", "-c", script, postcmd.PostfixCommand("postmap"), p.Baseline.Dir(), name)
+		if out, err := build.CombinedOutput(); err != nil {
+			return fmt.Errorf("build %s: %w", name, postcmd.CommandError("postmap", string(out), err))
+		}
+	}
+	return nil
+}
+
+// deleteSupersededDatabases deletes the mirrors of the previous type, which would only grow outdated. It returns notes about failures.
+func deleteSupersededDatabases(p *plan.Plan) (notes []string) {
+	for _, path := range p.SupersededDatabases() {
+		if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			notes = append(notes, fmt.Sprintf("a mirror is no longer in use, but could not be deleted: %v", err))
+		}
+	}
+	return notes
+}

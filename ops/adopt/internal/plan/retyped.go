@@ -1,0 +1,126 @@
+package plan
+
+// A site that gives up Berkeley DB replaces hash: with lmdb: throughout main.cf and master.cf. That also renames its mirrors, which are the
+// local files that the agent keeps equal to raft tables:
+//
+//	the record of the migration   hash:/var/lib/postraft-mirrors/aliases
+//	master.cf                     lmdb:/var/lib/postraft-mirrors/aliases
+//
+// This file brings the plan's record and baseline in line with such an edit. A repair then has the agent write the new type, and a revert
+// restores the original tables with it.
+
+import (
+	"maps"
+	"regexp"
+	"slices"
+
+	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/api"
+	"postraft/ops/internal/postfix/dbfile"
+)
+
+// A typeChange is the replacement of one type of database by another.
+type typeChange struct {
+	from string
+	to   string
+}
+
+// apply replaces the type in all tables of a text.
+func (c typeChange) apply(text string) string {
+	return regexp.MustCompile(`\b`+c.from+`:`).ReplaceAllString(text, c.to+":")
+}
+
+// followRetypedMirrors finds the recorded mirrors that the configuration names with another type, and sets RetypedMirrors.
+func (p *Plan) followRetypedMirrors() {
+	for _, target := range slices.Sorted(maps.Keys(p.Record.Mirrors)) {
+		tables := p.scanTables(p.Baseline)
+		change, isRetyped := findTypeChange(target, tables)
+		if !isRetyped {
+			continue
+		}
+		raftTable := p.Record.Mirrors[target]
+		p.RetypedMirrors = append(p.RetypedMirrors, api.MirrorState{Table: raftTable, Target: target})
+		delete(p.Record.Mirrors, target)
+		p.Record.Mirrors[change.apply(target)] = raftTable
+
+		if missed := tables[target]; missed != nil {
+			p.renameInBaseline(missed, change.apply(target)) // The agent writes only one type for a path.
+		}
+		p.retypeAssignments(change)
+		p.retypeOriginals(change, raftTable)
+	}
+}
+
+// findTypeChange looks for a database among tables that has the path of a mirror, but another type.
+func findTypeChange(target string, tables map[string]*Table) (change typeChange, isRetyped bool) {
+	mirror, isDatabase := dbfile.ParseName(target)
+	if !isDatabase {
+		return typeChange{}, false
+	}
+	for _, table := range slices.Sorted(maps.Keys(tables)) {
+		name, isDatabase := dbfile.ParseName(table)
+		if isDatabase && name.Map == mirror.Map && name.Type != mirror.Type {
+			return typeChange{from: mirror.Type, to: name.Type}, true
+		}
+	}
+	return typeChange{}, false
+}
+
+// renameInBaseline gives all uses of a table another name.
+func (p *Plan) renameInBaseline(t *Table, name string) {
+	renames := renames{}
+	for _, u := range t.Uses {
+		if !u.isInExpression() {
+			renames.add(u.Parameter, u.word, name)
+		}
+	}
+	for parameter, value := range renames.editedValues() {
+		p.Baseline.Set(parameter, value)
+	}
+}
+
+// retypeAssignments updates the recorded values that differ from the present ones only by a change of type. Any other difference means that
+// the operator has taken the parameter over.
+func (p *Plan) retypeAssignments(change typeChange) {
+	for i, assigned := range p.Record.Assignments {
+		parameter := p.Baseline.ByName[assigned.Parameter]
+		if parameter == nil {
+			continue
+		}
+		present := observe.WithCommas(parameter.Raw)
+		recorded := observe.WithCommas(assigned.Value)
+		if present != recorded && change.apply(present) == change.apply(recorded) {
+			p.Record.Assignments[i].Value = parameter.Raw
+			p.Record.Assignments[i].Before = change.apply(assigned.Before)
+		}
+	}
+}
+
+// retypeOriginals changes the type of the tables that a raft table has replaced. If the site has given the previous type up altogether,
+// that applies to all raft tables.
+func (p *Plan) retypeOriginals(change typeChange, raftTable string) {
+	isTypeInUse := false
+	for _, t := range p.scanTables(p.Baseline) {
+		// Postfix's own defaults, such as that of alias_database, say nothing about the site's choice.
+		isSet := slices.ContainsFunc(t.Uses, func(u *Use) bool { return u.Parameter.Raw != u.Parameter.Default })
+		isTypeInUse = isTypeInUse || t.Name.Type == change.from && isSet
+	}
+	for i, replacement := range p.Record.Replacements {
+		if replacement.RaftTable == raftTable || !isTypeInUse {
+			p.Record.Replacements[i].Original = change.apply(replacement.Original)
+		}
+	}
+}
+
+// SupersededDatabases returns the files of the RetypedMirrors that their new types do not use.
+func (p *Plan) SupersededDatabases() []string {
+	var paths []string
+	for _, m := range p.RetypedMirrors {
+		path := dbfile.FileOf(m.Target)
+		isStillUsed := func(target string) bool { return dbfile.FileOf(target) == path } // as for hash and btree
+		if !slices.ContainsFunc(slices.Collect(maps.Keys(p.Record.Mirrors)), isStillUsed) {
+			paths = append(paths, path)
+		}
+	}
+	return paths
+}
