@@ -118,7 +118,7 @@ func checkRunDirOwner(dir string) error {
 	}
 	if info.Mode().Perm()&0o002 != 0 {
 		return configError("the run directory %s is world-writable", dir).
-			Advise("run: chmod o-w %s, or choose another with --run-dir", dir)
+			Advise("run: chmod o-w %s; or choose another with --run-dir", dir)
 	}
 	owner := int(statOf(info).Uid)
 	if owner != 0 && owner != os.Geteuid() {

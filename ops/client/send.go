@@ -165,7 +165,7 @@ func (c *Client) dialError(err *net.OpError) error {
 			Advise("run it as root or as the user of the agent")
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ECONNREFUSED):
 		return api.Errorf(api.NoAgent, "no agent at %s", c.address).
-			Advise("start it with: %s, or choose another directory with --run-dir", startCommand())
+			Advise("start it with: %s; if it runs in another directory, name that with --run-dir", startCommand())
 	default:
 		return api.Errorf(api.NoAgent, "no agent at %s: %v", c.address, err.Err).
 			Advise("choose another with --run-dir")

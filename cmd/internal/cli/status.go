@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -11,7 +12,9 @@ import (
 	"github.com/spf13/pflag"
 
 	"postraft/cluster"
+	"postraft/cmd/internal/setup"
 	"postraft/dict"
+	"postraft/ops/agent"
 	"postraft/ops/api"
 	"postraft/proxy/master"
 )
@@ -32,7 +35,7 @@ func newStatusCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "status",
 		Short: "Show the status of this node",
-		Long: `Shows the status of the node on this host. On a terminal it starts with OK or the number of problems, and says for each
+		Long: `Shows the status of the node on this host. On a terminal it starts with OK or with what is broken, and says for each
 problem what it does to mail and what to do. Those include what "postraft check" finds within three seconds. --verbose adds the details, which are also what a pipe gets. In their list of
 tables, EARLIEST is the earliest version that "postraft table restore" can restore.
 
@@ -151,6 +154,7 @@ func (c *statusCommand) showStatus(ctx context.Context) error {
 
 // reportFailure handles a request that has failed. For a person and for --check, an agent that does not answer is a problem like any other.
 func (c *statusCommand) reportFailure(err error) error {
+	err = c.withStartAdvice(err)
 	isDown := api.HasKind(err, api.NoAgent) || api.HasKind(err, api.Retry)
 	switch {
 	case isDown && c.check:
@@ -162,6 +166,20 @@ func (c *statusCommand) reportFailure(err error) error {
 		c.reportStandby()
 		return err
 	}
+}
+
+// withStartAdvice corrects the advice to start the agent of this host, if its settings would make that fail.
+func (c *statusCommand) withStartAdvice(err error) error {
+	if !api.HasKind(err, api.NoAgent) || c.apiURL != "" {
+		return err
+	}
+	failure := api.Classify(err)
+	const check = "postraft agent --check-config"
+	config := cmp.Or(c.getenv(agent.EnvPrefix+"CONFIG"), setup.ServiceConfig)
+	if settingsErr := setup.SettingsError(config, c.runDir, c.config.Environ); settingsErr != nil {
+		return failure.Advise("it cannot start until you correct this: %v; to test the settings, run: %s", settingsErr, check)
+	}
+	return failure.Advise("%s; if it does not start, run: %s", failure.Next, check)
 }
 
 // reportStandby tells whether Postfix on this host is served without the agent.

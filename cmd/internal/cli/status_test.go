@@ -2,6 +2,8 @@ package cli
 
 import (
 	"bytes"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -76,6 +78,51 @@ func TestStatus_SkippedCheck(t *testing.T) {
 		c.printVerdict([]api.Incident{newIncident("mx3 is down", api.ImpactNone)}, findings{isSkipped: isSkipped})
 		if strings.Contains(out.String(), "postraft check") != isSkipped {
 			t.Errorf("skipped is %v:\n%s", isSkipped, &out)
+		}
+	}
+}
+
+// TestHeadline ensures that the first line names the worst problem, whether the agent or the check has found it.
+func TestHeadline(t *testing.T) {
+	down := newIncident("mx3 is down; one more failure will cause quorum loss", api.ImpactNone)
+	missing := newIncident("a table is missing", api.ImpactDeferred)
+	loop := api.Problems{{Kind: api.AliasLoop, Message: "an alias loops"}}
+	for want, got := range map[string]string{
+		"1 problem: mx3 is down; mail is not affected":                 headline([]api.Incident{down}, nil),
+		"2 problems: a table is missing (and 1 more); mail is at risk": headline([]api.Incident{missing, down}, nil),
+		"2 problems: an alias loops (and 1 more); mail is at risk":     headline([]api.Incident{down}, loop),
+	} {
+		if got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+// TestWrapSteps ensures that a line with a command has nothing else, and all of the command, however narrow the window is.
+func TestWrapSteps(t *testing.T) {
+	advice := `run "postraft adopt --apply --repair --keep --yes" there; then run: systemctl stop postraft && postraft recover; that is all`
+	want := `do run:
+     postraft adopt --apply --repair --keep --yes
+   there; then run:
+     systemctl stop postraft && postraft recover
+   that is all`
+	if got := wrapSteps("do ", advice, 30); got != want {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+}
+
+// TestStatus_TypoInSettings ensures that nobody is told to start an agent that cannot start, nor sees the errors of another agent.
+func TestStatus_TypoInSettings(t *testing.T) {
+	dir := t.TempDir()
+	file := filepath.Join(dir, "postraft.cf")
+	if err := os.WriteFile(file, []byte("run_dir = "+dir+"\nlog_levle = info\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for runDir, wantTypo := range map[string]bool{dir: true, t.TempDir(): false} {
+		c := &statusCommand{app: &app{runDir: runDir, config: Config{Environ: []string{"POSTRAFT_CONFIG=" + file}}}}
+		got := api.Classify(c.withStartAdvice(api.Errorf(api.NoAgent, "no agent").Advise("start it with: x"))).Next
+		if strings.Contains(got, "log_levle") != wantTypo || strings.Contains(got, "start it with") == wantTypo {
+			t.Errorf("the advice for %s is %q", runDir, got)
 		}
 	}
 }

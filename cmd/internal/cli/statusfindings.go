@@ -54,7 +54,7 @@ func (c *statusCommand) printFindings(found findings, first int) {
 		c.printBlankLine()
 		c.printItem(itemNumber(first+i), problem.Fact())
 		c.printItem("   found  ", "by postraft check, as "+string(problem.Kind))
-		c.printItem("   do     ", problem.Hint)
+		c.printSteps("   do     ", problem.Hint)
 	}
 	if hidden := len(found.problems) - maxShownFindings; hidden > 0 {
 		c.printBlankLine()

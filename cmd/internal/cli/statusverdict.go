@@ -92,7 +92,7 @@ func (c *statusCommand) printVerdict(incidents []api.Incident, found findings) {
 	count := len(incidents) + len(found.problems)
 	switch {
 	case count > 0:
-		c.printf("%s: %s", countOf(count, "problem"), api.WorstImpact(incidents).Worse(found.problems.Impact()).Risk())
+		c.printItem("", headline(incidents, found.problems))
 	case found.isChecked:
 		c.printf(allWell)
 	default:
@@ -107,13 +107,33 @@ func (c *statusCommand) printVerdict(incidents []api.Incident, found findings) {
 		}
 		c.printItem("   cause  ", incident.Cause)
 		c.printItem("   mail   ", incident.Mail)
-		c.printItem("   do     ", incident.Action)
+		c.printSteps("   do     ", incident.Action)
 	}
 	c.printFindings(found, len(incidents)+1)
 	if count > 0 && found.isSkipped {
 		c.printBlankLine()
 		c.printf("The entries and settings were not checked; for that, run: postraft check")
 	}
+}
+
+// headline names the worst of some problems by the first clause of its summary, and says what they all do to mail. Incidents come with the
+// worst one first.
+func headline(incidents []api.Incident, found api.Problems) string {
+	impact := api.WorstImpact(incidents).Worse(found.Impact())
+	var worst string
+	if len(incidents) > 0 && (len(found) == 0 || incidents[0].Impact == impact) {
+		worst = incidents[0].Summary
+	} else {
+		i := slices.IndexFunc(found, func(problem api.Problem) bool { return api.Problems{problem}.Impact() == impact })
+		worst = found[max(i, 0)].Fact()
+	}
+	worst, _, _ = strings.Cut(worst, "; ")
+
+	count := len(incidents) + len(found)
+	if count > 1 {
+		worst += fmt.Sprintf(" (and %d more)", count-1)
+	}
+	return fmt.Sprintf("%s: %s; %s", countOf(count, "problem"), worst, impact.Risk())
 }
 
 func itemNumber(number int) string {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"regexp"
 	"strings"
 	"unicode/utf8"
 
@@ -65,6 +66,40 @@ func (a *app) printItem(label, text string) {
 	if text != "" {
 		a.printf("%s", wrapMessage(label, oneLine(text), widthOf(a.config.Stdout)))
 	}
+}
+
+// commandInAdvice matches a command with the punctuation that ends it. Advice has a command in quotes, or between a colon and a semicolon.
+var commandInAdvice = regexp.MustCompile(`"((?:` + programs + `) [^"]*)"[;,]? ?|: ((?:` + programs + `) [^;]*);? ?`)
+
+const programs = "postraft|postfix|postconf|postmap|systemctl|journalctl|chgrp|chmod|install"
+
+// printSteps is printItem for advice. On a terminal, each command gets a line of its own and is never wrapped, so that it can be pasted.
+func (a *app) printSteps(label, advice string) {
+	if width := widthOf(a.config.Stdout); width > 0 && advice != "" {
+		a.printf("%s", wrapSteps(label, oneLine(advice), width))
+	} else {
+		a.printItem(label, advice)
+	}
+}
+
+// wrapSteps is wrapMessage, with each command on an indented line of its own.
+func wrapSteps(label, advice string, width int) string {
+	margin := strings.Repeat(" ", utf8.RuneCountInString(label))
+	var lines []string
+	for advice != "" {
+		match := commandInAdvice.FindStringSubmatch(advice)
+		if match == nil {
+			lines = append(lines, wrapMessage(margin, advice, width))
+			break
+		}
+		var before string
+		before, advice, _ = strings.Cut(advice, match[0])
+		if before != "" {
+			lines = append(lines, wrapMessage(margin, strings.TrimSpace(before)+":", width))
+		}
+		lines = append(lines, margin+"  "+cmp.Or(match[1], match[2]))
+	}
+	return label + strings.TrimPrefix(strings.Join(lines, "\n"), margin)
 }
 
 // wrapMessage returns a label and a text in lines of at most width columns. Further lines are indented to the end of the label, or a

@@ -81,6 +81,21 @@ func ConfiguredDirs(config string, environ []string) (Dirs, error) {
 	return Dirs{Data: loaded.Node.DataDir, Run: loaded.Flags.Lookup("run-dir").Value.String()}, nil
 }
 
+// SettingsError returns what is wrong with a configuration file. It returns nil if that belongs to an agent with another run directory, or
+// if the caller cannot read it.
+func SettingsError(config, runDir string, environ []string) error {
+	if _, err := os.ReadFile(config); err != nil {
+		return nil
+	}
+	loaded := agent.NewSettings()
+	err := loaded.Load(append(slices.Clone(environ), agent.EnvPrefix+"CONFIG="+config))
+	configuredDir := loaded.Flags.Lookup("run-dir").Value.String()
+	if err == nil || filepath.Clean(configuredDir) != filepath.Clean(runDir) {
+		return nil
+	}
+	return api.Errorf(api.Config, "%s", strings.ReplaceAll(err.Error(), "\n", "; "))
+}
+
 func flagName(setting string) string {
 	return strings.ReplaceAll(setting, "_", "-")
 }

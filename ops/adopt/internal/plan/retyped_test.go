@@ -13,7 +13,7 @@ import (
 func retypedHost(t *testing.T, config ...string) *observe.Host {
 	record := recordOf(
 		adopted.Replacement{Parameter: "debug_peer_list", Original: "hash:/peers", RaftTable: "peers"},
-		adopted.Replacement{Parameter: "mynetworks", Original: "hash:/peers", RaftTable: "peers"},
+		adopted.Replacement{Parameter: "authorized_submit_users", Original: "hash:/peers", RaftTable: "peers"},
 		adopted.Replacement{Parameter: "transport_maps", Original: "hash:/routes", RaftTable: "routes"})
 	record.Mirrors = map[string]string{"hash:/m/peers": "peers"}
 	config = append(config, "transport_maps = proxy:raft:routes")
@@ -24,11 +24,11 @@ func retypedHost(t *testing.T, config ...string) *observe.Host {
 
 // TestForApply_RetypedMirror ensures that a repair replaces the agent's mirror, also in a parameter that the operator has overlooked.
 func TestForApply_RetypedMirror(t *testing.T) {
-	host := retypedHost(t, "debug_peer_list = lmdb:/m/peers", "mynetworks = hash:/m/peers")
+	host := retypedHost(t, "debug_peer_list = lmdb:/m/peers", "authorized_submit_users = hash:/m/peers")
 	p := mustPlanForApply(t, host, Options{Repair: true})
 
 	wanted := wantedWithoutImports(p)
-	adopttest.WantEqual(t, "mynetworks", wanted.Values["mynetworks"], "lmdb:/m/peers")
+	adopttest.WantEqual(t, "authorized_submit_users", wanted.Values["authorized_submit_users"], "lmdb:/m/peers")
 	adopttest.WantList(t, "the new settings", wanted.NewSettings, []observe.AgentSetting{{Name: "mirror", Value: "peers=lmdb:/m/peers"}})
 	adopttest.WantList(t, "the obsolete settings", wanted.ObsoleteSettings, mirrorSpellings("peers", "hash:/m/peers"))
 	adopttest.WantList(t, "the files to delete", p.SupersededDatabases(), []string{"/m/peers.db"})

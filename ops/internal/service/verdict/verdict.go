@@ -79,6 +79,9 @@ func (g *group) describe(status api.Status) api.Incident {
 	for _, warning := range g.warnings {
 		incident.Impact = incident.Impact.Worse(impactOf(warning))
 	}
+	if main.Kind == api.WarnNoLeader && lacksQuorum(status) {
+		incident.Summary = "quorum is lost, so there is " + incident.Summary
+	}
 	incident.Mail = describeMail(main, incident.Impact)
 	if g.origin.Kind == api.OriginDatabase {
 		addObstacles(&incident, g.origin.Name, status.Dependencies)
@@ -86,6 +89,13 @@ func (g *group) describe(status api.Status) api.Incident {
 		g.addUnusableCopy(&incident, status.Fallbacks)
 	}
 	return incident
+}
+
+// lacksQuorum reports whether half of the voters or more are unreachable.
+func lacksQuorum(status api.Status) bool {
+	isUp := func(id string) bool { return !slices.Contains(status.FailedIDs, id) }
+	down := slices.DeleteFunc(slices.Clone(status.VoterIDs), isUp)
+	return len(down) > 0 && 2*len(down) >= len(status.VoterIDs)
 }
 
 // describeMail returns the effect on mail of a group with a main warning and an impact.
