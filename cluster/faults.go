@@ -156,10 +156,10 @@ func describeBlockedPort(address string) string {
 	return fmt.Sprintf("its port %s is unreachable at %s; check the firewall", port, host)
 }
 
-// isBlocked reports whether an error is one that a firewall causes, by dropping or by rejecting packets.
+// isBlocked reports whether an error is one that a firewall causes, by dropping or by rejecting packets. A blackhole route causes EINVAL.
 func isBlocked(err error) bool {
 	for _, blocked := range []error{context.DeadlineExceeded, os.ErrDeadlineExceeded, syscall.ECONNREFUSED, syscall.EHOSTUNREACH,
-		syscall.ENETUNREACH, syscall.ETIMEDOUT, syscall.EPERM, syscall.EACCES} {
+		syscall.ENETUNREACH, syscall.ETIMEDOUT, syscall.EPERM, syscall.EACCES, syscall.EINVAL} {
 		if errors.Is(err, blocked) {
 			return true
 		}

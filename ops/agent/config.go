@@ -234,7 +234,7 @@ func (s *Settings) parseLine(line dict.LogicalLine, where string, scratch *pflag
 	flag := scratch.Lookup(strings.ReplaceAll(name, "_", "-"))
 	if flag == nil || name != settingName(flag.Name) || CommandLineOnly(flag.Name) {
 		return fileSetting{}, configError("%s: unknown setting %q", where, name).
-			Advise("see: postraft agent --help, or postraft.cf(5)")
+			Advise("see postraft.cf(5), or run: postraft agent --help")
 	}
 
 	err := flag.Value.Set(text)

@@ -110,7 +110,8 @@ func memberWarnings(status cluster.Status) []Warning {
 			continue // storageWarnings has reported it
 		}
 		name := trust.NameOf(id)
-		warning := Warning{Kind: WarnFault, Text: status.Faults[id], Nodes: []string{name}}
+		text, advice, _ := strings.Cut(status.Faults[id], "; ") // The leader sends both as one line, which Warning.String restores.
+		warning := Warning{Kind: WarnFault, Text: text, Advice: advice, Nodes: []string{name}}
 		if slices.Contains(status.FailingDisks, id) {
 			warning.Origin = Origin{Kind: OriginDisk, Name: name}
 		}

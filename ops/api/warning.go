@@ -13,7 +13,7 @@ type WarningKind int
 const (
 	// WarnCluster, WarnFault and WarnFrontEnd pass on a message from a lower package.
 	WarnCluster  WarningKind = iota + 1 // about certificates or a second cluster
-	WarnFault                           // the leader has found Nodes faulty; the text may include advice
+	WarnFault                           // the leader has found Nodes faulty
 	WarnFrontEnd                        // about the connection to Postfix
 
 	WarnRejoining    // the node has discarded its data and waits for its cluster

@@ -122,7 +122,7 @@ func adviseOnUnfinishedMigration(s *adviceSite) {
 	s.start()
 	nodes[0].adopt()
 	problem := nodes[0].wantProblem("on n2, the Postfix in")
-	nodes[0].awaitScreen("1 problem: known mail flows")
+	clitest.Has(s.t, nodes[0].awaitScreen("; known mail flows\n"), "1 problem: ")
 	problem.runOn(nodes[1])
 }
 
@@ -217,7 +217,7 @@ func adviseOnDatabase(s *adviceSite) {
 func adviseOnFinding(s *adviceSite) {
 	n := s.startRelay()
 	n.Must("", "put", "virtual", "sales@example.com", "inof@example.com")
-	clitest.Has(s.t, n.awaitScreen("1 problem: mail is at risk"), "inof@example.com", "by postraft check", "did you mean info@example.com?")
+	clitest.Has(s.t, n.awaitScreen("; mail is at risk"), "1 problem: ", "inof@example.com", "by postraft check", "did you mean info@example.com?")
 	clitest.Has(s.t, n.Must("", "status", "--check"), "run: postraft check")
 	if result := clitest.NewCLI(s.t, n.Path("run")).RunOnTerminal("", "status", "--check"); result.Code != 0 {
 		s.t.Errorf("status --check gives %+v", result)

@@ -30,7 +30,7 @@ func withoutVariables(screen string) string {
 		{pattern: `the leader is n\d`, name: "the leader is NODE"},
 		{pattern: `fallback\.\w+\.[0-9a-f]{6}`, name: "fallback.NAME"},
 		{pattern: `\d+ notes`, name: "N notes"},
-		{pattern: `(start it with:) [^,]*`, name: "$1 COMMAND"}, // It depends on the init system.
+		{pattern: `(start it with:) [^;]*`, name: "$1 COMMAND"}, // It depends on the init system.
 	} {
 		screen = regexp.MustCompile(variable.pattern).ReplaceAllString(screen, variable.name)
 	}
@@ -140,7 +140,7 @@ func TestVerdict_Cluster(t *testing.T) {
 	})
 
 	agents[2].Kill()
-	wantScreen(t, agents[0], "node-down", "^1 problem: known(?s:.*)quorum")
+	wantScreen(t, agents[0], "node-down", "^1 problem.*known mail(?s:.*)quorum")
 	agents[1].Kill()
 	wantScreen(t, agents[0], "no-leader", "^1 problem(?s:.*)no leader.*n2, n3")
 }

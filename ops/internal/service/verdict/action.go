@@ -6,18 +6,26 @@ package verdict
 import (
 	"cmp"
 	"fmt"
+	"net"
 	"strings"
 
 	"postraft/ops/api"
 )
 
-// action returns the advice for a group in the status of the named node. It is never empty.
-func (g *group) action(node string) string {
+// action returns the advice for a group of a status. It is never empty.
+func (g *group) action(status api.Status) string {
 	main := g.warnings[0]
+	fault, hasFault := g.fault()
 	switch {
 	case g.origin.Kind == api.OriginDisk:
 		return fmt.Sprintf("free some space on %s, or repair its disk if that is not full; the agent then recovers automatically",
-			cmp.Or(g.origin.Name, node))
+			cmp.Or(g.origin.Name, status.Name))
+	case hasFault && main.Kind != api.WarnRefused:
+		return fmt.Sprintf("%s; %s then recovers automatically; to watch it, run: postraft members",
+			cmp.Or(fault.Advice, "correct that"), strings.Join(fault.Nodes, " and "))
+	case main.Kind == api.WarnNoLeader && len(status.Voters) > 1 && len(status.Failed) == 0:
+		_, port, _ := net.SplitHostPort(status.Address)
+		return fmt.Sprintf("all nodes seem to run, so check that no firewall blocks port %s between them; otherwise %s", port, main.Action())
 	case main.Kind == api.WarnTask && main.Setting == "config":
 		return "correct the settings; then run: systemctl reload postraft"
 	case main.Action() != "":
@@ -36,10 +44,8 @@ func actionForKind(warning api.Warning) string {
 	nodes := strings.Join(warning.Nodes, " and ")
 	switch {
 	case warning.Kind == api.WarnUnreachable:
-		return fmt.Sprintf("on %s, run: systemctl start postraft; if that host is gone permanently, run here: postraft remove %s",
-			nodes, warning.Nodes[0])
-	case warning.Kind == api.WarnFault:
-		return "correct that for " + nodes + ", which then recovers automatically; to watch it, run: postraft members"
+		return fmt.Sprintf("on %s, run: systemctl start postraft; if that does not help, check the firewall, and run there: postraft status; "+
+			"if that host is gone permanently, run here: postraft remove %s", nodes, warning.Nodes[0])
 	case warning.Kind == api.WarnFewVoters:
 		return "wait for a non-voter to catch up, or correct its fault; to see them, run: postraft members"
 	case warning.Kind == api.WarnStaleTable:

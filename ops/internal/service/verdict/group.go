@@ -50,6 +50,10 @@ func originIn(status api.Status, warning api.Warning) api.Origin {
 	origin := originOf(warning)
 	isLeaderless := slices.ContainsFunc(status.TypedWarnings, func(w api.Warning) bool { return isAboutLeader(w.Kind) })
 	hasDiskFailure := slices.ContainsFunc(status.TypedWarnings, isOwnDisk)
+	hasLostLeader := !hasDiskFailure && slices.ContainsFunc(status.TypedWarnings, func(w api.Warning) bool {
+		return originOf(w).Kind == api.OriginLeader
+	})
+	isOwnFault := warning.Kind == api.WarnFault && slices.Contains(warning.Nodes, status.Name)
 	lastContact := time.Now().Add(-status.Staleness)
 	isNewImportFailure := isImportFailure(warning) && warning.Since.After(lastContact)
 	switch {
@@ -61,6 +65,8 @@ func originIn(status api.Status, warning api.Warning) api.Origin {
 		return api.Origin{Kind: api.OriginDisk}
 	case hasDiskFailure && (isNewImportFailure || slices.Contains(warning.Nodes, status.Name) && warning.Kind == api.WarnTask):
 		return api.Origin{Kind: api.OriginDisk}
+	case isOwnFault && hasLostLeader && origin.Kind != api.OriginDisk:
+		return api.Origin{Kind: api.OriginLeader} // The leader knows why it does not reach this node.
 	case isLeaderless && !hasDiskFailure && (origin.Kind == api.OriginMembers || isNewImportFailure):
 		// Members that are down are why there is no leader, and without a leader no import can commit.
 		return api.Origin{Kind: api.OriginLeader}
@@ -134,6 +140,15 @@ func (g *group) explains(warning api.Warning) bool {
 	default:
 		return false
 	}
+}
+
+// fault returns what the leader has found wrong with a member, if the group has that.
+func (g *group) fault() (found api.Warning, exists bool) {
+	i := slices.IndexFunc(g.warnings, func(w api.Warning) bool { return w.Kind == api.WarnFault })
+	if i < 0 {
+		return api.Warning{}, false
+	}
+	return g.warnings[i], true
 }
 
 func (g *group) has(matches func(api.Warning) bool) bool {

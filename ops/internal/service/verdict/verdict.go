@@ -69,18 +69,15 @@ func withoutPrematureReload(incidents []api.Incident) []api.Incident {
 func (g *group) describe(status api.Status) api.Incident {
 	main := g.warnings[0]
 	incident := api.Incident{
-		Summary: g.summary(),
+		Summary: g.summary(status),
 		Since:   main.Since,
 		Cause:   main.Cause,
-		Action:  g.action(status.Name),
+		Action:  g.action(status),
 		Kind:    main.Kind,
 		Nodes:   main.Nodes,
 	}
 	for _, warning := range g.warnings {
 		incident.Impact = incident.Impact.Worse(impactOf(warning))
-	}
-	if main.Kind == api.WarnNoLeader && lacksQuorum(status) {
-		incident.Summary = "quorum is lost, so there is " + incident.Summary
 	}
 	incident.Mail = describeMail(main, incident.Impact)
 	if g.origin.Kind == api.OriginDatabase {
@@ -117,12 +114,12 @@ func describeMail(main api.Warning, impact api.Impact) string {
 }
 
 // summary says what is wrong.
-func (g *group) summary() string {
+func (g *group) summary(status api.Status) string {
 	main := g.warnings[0]
 	alike := slices.DeleteFunc(slices.Clone(g.warnings), func(w api.Warning) bool { return w.Kind != main.Kind })
 	switch {
 	case g.origin.Kind == api.OriginLeader || g.origin.Kind == api.OriginMembers:
-		return g.membershipSummary()
+		return g.membershipSummary(status)
 	case len(alike) == 1 || main.Kind == api.WarnFault:
 		return main.Text
 	case g.origin.Kind == api.OriginDatabase:
@@ -136,9 +133,15 @@ func (g *group) summary() string {
 	}
 }
 
-// membershipSummary adds to the main warning which members are down, and what that means for the quorum.
-func (g *group) membershipSummary() string {
-	texts := []string{g.warnings[0].Text}
+// membershipSummary puts the cause before the main warning, and adds which members are down, and what that means for the quorum.
+func (g *group) membershipSummary(status api.Status) string {
+	main := g.warnings[0]
+	texts := []string{main.Text}
+	if fault, exists := g.fault(); exists && main.Kind != api.WarnFault {
+		texts = []string{fault.Text, main.Text}
+	} else if main.Kind == api.WarnNoLeader && lacksQuorum(status) {
+		texts = []string{"quorum is lost, so there is " + main.Text}
+	}
 	for _, warning := range g.warnings[1:] {
 		if warning.Kind == api.WarnUnreachable || warning.Kind == api.WarnQuorumAtRisk {
 			texts = append(texts, warning.Text)

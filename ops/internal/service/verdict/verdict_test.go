@@ -163,3 +163,36 @@ func TestIncidents_UnusableCopy(t *testing.T) {
 		}
 	}
 }
+
+// TestIncidents_BlockedPort ensures that a firewall is one incident on each node, and that a lost quorum is called that.
+func TestIncidents_BlockedPort(t *testing.T) {
+	noLeader := api.Warning{Kind: api.WarnNoLeader, Text: "no leader"}
+	stale := api.Warning{Kind: api.WarnStaleTable, Origin: api.Origin{Kind: api.OriginLeader}}
+	fault := api.Warning{Kind: api.WarnFault, Text: "port blocked", Advice: "check the firewall", Nodes: []string{"mx3"}}
+	for name, test := range map[string]struct {
+		node        string
+		warnings    []api.Warning
+		failed      []string
+		wantSummary string
+		wantAction  string
+	}{
+		"another node":   {node: "mx1", warnings: []api.Warning{fault}, wantSummary: "port blocked", wantAction: "check the firewall"},
+		"its own node":   {node: "mx3", warnings: []api.Warning{noLeader, fault, stale}, wantSummary: "port blocked", wantAction: "check the firewall"},
+		"with a leader":  {node: "mx3", warnings: []api.Warning{fault, stale}, wantSummary: "port blocked", wantAction: "check the firewall"},
+		"all nodes":      {warnings: []api.Warning{noLeader}, wantSummary: "no leader", wantAction: "all nodes seem to run"},
+		"nodes are down": {warnings: []api.Warning{noLeader}, failed: []string{"2", "3"}, wantSummary: "quorum is lost", wantAction: "start"},
+	} {
+		var status api.Status
+		status.Name = test.node
+		status.Ready = true
+		status.Voters = []string{"1", "2", "3"}
+		status.VoterIDs = status.Voters
+		status.Failed = test.failed
+		status.FailedIDs = test.failed
+		status.SetWarnings(test.warnings)
+		got := verdict.Incidents(status)
+		if len(got) != 1 || !strings.HasPrefix(got[0].Summary, test.wantSummary) || !strings.HasPrefix(got[0].Action, test.wantAction) {
+			t.Errorf("%s: got %+v", name, got)
+		}
+	}
+}
