@@ -104,7 +104,7 @@ func (n *Node) rejoinWarnings() []Condition {
 	}
 	return []Condition{{
 		Text:   fmt.Sprintf("this node was one of two, so %s may have lost the quorum that it needs to admit this node again", others[0]),
-		Advice: `if "postraft status" there shows no leader, run there: systemctl stop postraft && postraft recover --yes && systemctl start postraft`,
+		Advice: `if that node has no leader either, run there: systemctl stop postraft && postraft recover --yes && systemctl start postraft`,
 	}}
 }
 

@@ -43,7 +43,9 @@ type conn struct {
 	list  attrList
 	req   request
 
-	confirmation []byte // buffer for the request that confirms a miss; see confirm.go
+	forOriginal []byte // buffer for the request that the original of a raft table gets; see original.go
+
+	answeredByServer func(raftTable string) bool // is isAnsweredByServer; making that method value for each miss would allocate
 
 	pending pendingLookup  // for the request in c.in, if the event loop has already forwarded it
 	flight  *sharing.Query // the current lookup, while identical ones may be waiting for its answer; see share.go
@@ -71,6 +73,7 @@ func newConn(s *Server, svc *Service, nc net.Conn) *conn {
 		pid:    pid,
 	}
 	c.in = c.small[:0]
+	c.answeredByServer = c.isAnsweredByServer
 	return c
 }
 

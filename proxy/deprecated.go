@@ -1,11 +1,12 @@
 package proxy
 
-// This file keeps the released names of what has moved to package postcmd.
+// This file keeps the released names of what has moved to package postcmd, or has been replaced.
 
 import (
 	"context"
 	"io"
 	"iter"
+	"time"
 
 	"postraft/dict"
 	"postraft/proxy/postcmd"
@@ -120,4 +121,17 @@ func RunPostfix(ctx context.Context, configDir, command string, in io.Reader, ou
 // Deprecated: Use postcmd.Postfix.Lookup.
 func Postmap(ctx context.Context, configDir, table, key string) (value string, found bool, err error) {
 	return postcmd.Commands(configDir).Lookup(ctx, table, key)
+}
+
+// UnconfirmedTables returns the raft tables that have just had a miss in place of their originals, and since when those fail.
+//
+// Deprecated: Use [Server.UseOf].
+func (s *Server) UnconfirmedTables() map[string]time.Time {
+	failingSince := map[string]time.Time{}
+	for raftTable, original := range s.originals() {
+		if t := s.originalTable(raftTable, original); time.Since(t.health.lastMiss.load()) <= maxSearchTime {
+			failingSince[raftTable] = t.failingSince()
+		}
+	}
+	return failingSince
 }

@@ -3,6 +3,7 @@ package proxy
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	"postraft/dict"
 	"postraft/dict/fallback"
@@ -39,22 +40,26 @@ type FallbackAuditor interface {
 	IsServerSuspect(c fallback.Copy) bool
 }
 
-// A serverTable is an SQL or LDAP table in whose place a raft table can answer, for the time of one request. It is of one of two kinds:
-//
-//   - The client has asked for it by name, and it has a fallback copy.
-//   - The client has asked for a raft table, and it is the original that confirms the miss (confirm.go).
+// A serverTable is an SQL or LDAP table in whose place a raft table can answer. Either it has a fallback copy, or it is the original of
+// that raft table (original.go).
 type serverTable struct {
-	*table           // the one that the client has asked for
-	stockName string // the maptype:mapname under which the stock service knows it
-	standIn   string // the raft table that can answer in its place
-
-	copy   fallback.Copy // zero for an original
-	health *tableHealth
-	server *serverHealth
+	stockName string        // the maptype:mapname under which the stock service knows it
+	standIn   fallback.Copy // describes the raft table that can answer in its place
+	health    *tableHealth
+	server    *serverHealth
 }
 
-func (t serverTable) isOriginal() bool {
-	return t.handle != nil
+func (s *Server) newServerTable(stockName string, standIn fallback.Copy) serverTable {
+	return serverTable{
+		stockName: stockName,
+		standIn:   standIn,
+		health:    s.health.table(standIn.Table),
+		server:    s.health.server(standIn.Server),
+	}
+}
+
+func (s *Server) originalTable(raftTable string, original fallback.Original) serverTable {
+	return s.newServerTable(original.Name, original.StandIn(raftTable))
 }
 
 // serverTableOf returns the table on a server to which the current request is forwarded, if a raft table can answer in its place.
@@ -62,38 +67,23 @@ func (c *conn) serverTableOf(t *table) (serverTable, bool) {
 	if c.s.cfg.Fallbacks == nil || c.req.op != opLookup && c.req.op != opOpen {
 		return serverTable{}, false
 	}
-	if t.handle != nil {
-		original, canConfirm := c.originalOf(t.raftName)
-		if !canConfirm {
-			return serverTable{}, false
-		}
-		return serverTable{
-			table:     t,
-			stockName: original.Name,
-			standIn:   t.raftName,
-			health:    c.s.health.table(t.raftName),
-			server:    c.s.health.server(original.Server),
-		}, true
+	if original, isUsable := c.originalOf(t.raftName); isUsable {
+		return c.s.originalTable(t.raftName, original), true
 	}
-
-	tableFallback, hasFallback := c.s.cfg.Fallbacks.Copies()[t.name]
-	if !hasFallback {
-		return serverTable{}, false
+	if standIn, hasCopy := c.s.cfg.Fallbacks.Copies()[t.name]; hasCopy && t.handle == nil {
+		return c.s.newServerTable(t.name, standIn), true
 	}
-	return serverTable{
-		table:     t,
-		stockName: t.name,
-		standIn:   tableFallback.Table,
-		copy:      tableFallback,
-		health:    c.s.health.table(tableFallback.Table),
-		server:    c.s.health.server(tableFallback.Server),
-	}, true
+	return serverTable{}, false
 }
 
 // forwardOrFallBack answers a request through the stock service, or from the raft table if the table's server fails. It returns false if
 // the request was interrupted, and has got no reply.
-func (c *conn) forwardOrFallBack(t serverTable, raw []byte) bool {
-	out, err := c.askServer(t, raw)
+func (c *conn) forwardOrFallBack(t *table, onServer serverTable, raw []byte) bool {
+	ask := c.askServer
+	if !c.canFallBack(t, onServer) {
+		ask = c.askPatiently // Even a failing server is then the better choice.
+	}
+	out, err := ask(onServer, raw)
 	if c.isInterrupted(err) {
 		return false
 	}
@@ -101,23 +91,35 @@ func (c *conn) forwardOrFallBack(t serverTable, raw []byte) bool {
 	if err == nil {
 		reply = parseStockReply(out[len(c.out):]) // The reply has been appended to the output that was pending.
 	}
-	switch {
-	case t.isOriginal() && !reply.isAnswer():
-		c.answerUnconfirmed(t)
-	case reply.status == statusRetry:
-		c.answerFromFallback(t)
-	default:
-		c.compareWithFallback(t, reply)
-		c.passOn(t.table, out)
+
+	// A client that has asked for a raft table must not get the stock service's refusal of another table.
+	if reply.status == statusRetry || t.handle != nil && !reply.isAnswer() {
+		c.answerFromFallback(t, onServer)
+		return true
 	}
+	c.noteServerReply(t, onServer, reply)
+	c.passOn(t, out)
 	return true
 }
 
-// compareWithFallback shows the server's answer to the FallbackAuditor, if there is one.
-func (c *conn) compareWithFallback(t serverTable, reply stockReply) {
-	auditor, isAudited := c.s.cfg.Fallbacks.(FallbackAuditor)
-	if isAudited && !t.isOriginal() && c.req.op == opLookup && reply.isAnswer() {
-		auditor.Compare(t.copy, c.keyForServer(), fallback.Answer{Found: reply.status == statusOK, Value: string(reply.value)})
+// canFallBack reports whether the raft table that stands in for a server can answer any key.
+func (c *conn) canFallBack(t *table, onServer serverTable) bool {
+	if t.handle != nil {
+		return c.exists(t)
+	}
+	standIn := onServer.standIn
+	tables, err := c.s.cfg.Fallbacks.State(standIn.Table)
+	return err == nil && !standIn.IsDistrusted && standIn.State(tables) != fallback.State{}
+}
+
+// noteServerReply records that a server has answered a lookup, and lets the FallbackAuditor compare that answer with a fallback copy.
+func (c *conn) noteServerReply(t *table, onServer serverTable, reply stockReply) {
+	if c.req.op != opLookup || !reply.isAnswer() {
+		return
+	}
+	onServer.server.lastAnswer.store(c.arrived)
+	if auditor, isAudited := c.s.cfg.Fallbacks.(FallbackAuditor); isAudited && t.handle == nil {
+		auditor.Compare(onServer.standIn, c.keyForServer(), fallback.Answer{Found: reply.status == statusOK, Value: string(reply.value)})
 	}
 }
 
@@ -131,48 +133,64 @@ func (c *conn) keyForServer() []byte {
 }
 
 // answerFromFallback answers the current request without the stock service.
-func (c *conn) answerFromFallback(t serverTable) {
+func (c *conn) answerFromFallback(t *table, onServer serverTable) {
 	if c.req.op == opOpen {
 		c.replyUnavailable(t.name)
 		return
 	}
-	t.health.lastUsed.store(c.arrived)
-	answer, err := c.lookUpInFallback(t)
+	health := onServer.health
+	health.lastUsed.store(c.arrived)
+	onServer.server.lastAnswer.store(time.Time{})
+	answer, err := c.lookUpInFallback(t, onServer.standIn)
+	if err == nil && !answer.Found && !c.isInOutageRule(t, onServer.standIn.Table) {
+		err = errFallbackNotInRule
+	}
 	if err != nil {
-		t.health.deferred.Add(1)
-		c.warn("copy defers", t.name, "the server of table %s fails, and %v", t.name, err)
+		health.deferred.Add(1)
+		c.warn("copy defers", t.name, "the server of table %s fails, and %v", onServer.stockName, err)
 		c.noteDeferral()
-		c.reply(statusRetry, nil, nil)
+		c.answerLookupInAny(t, statusRetry, nil)
 		return
 	}
 
-	t.health.answered.Add(1)
-	c.warn("copy answers", t.name, "the server of table %s fails, so its fallback copy answers", t.name)
+	health.answered.Add(1)
+	c.warn("copy answers", t.name, "the server of table %s fails, so its fallback copy answers", onServer.stockName)
 	if answer.Found {
-		c.reply(statusOK, nil, []byte(answer.Value))
+		c.answerLookupInAny(t, statusOK, []byte(answer.Value))
 		return
 	}
-	c.s.health.noteMiss(t.health)
-	c.reply(c.missStatus(t.table), nil, nil)
+	c.s.health.noteMiss(health)
+	c.answerLookupInAny(t, c.missStatus(t), nil)
 }
 
-// lookUpInFallback returns the fallback copy's answer, or an error if that is not safe to give.
-func (c *conn) lookUpInFallback(t serverTable) (fallback.Answer, error) {
+// answerLookupInAny is answerLookup for a table that need not be a raft table.
+func (c *conn) answerLookupInAny(t *table, s status, value []byte) {
+	if t.handle != nil {
+		c.answerLookup(t, s, value)
+		return
+	}
+	c.reply(s, nil, value)
+}
+
+// lookUpInFallback returns the answer of the raft table that stands in for a server, or an error if that is not safe to give.
+func (c *conn) lookUpInFallback(t *table, standIn fallback.Copy) (fallback.Answer, error) {
+	if t.handle != nil {
+		value, found, err := c.find(t, c.foldedKey(t))
+		return fallback.Answer{Found: found, Value: string(value)}, err
+	}
+
 	fallbacks := c.s.cfg.Fallbacks
-	state, err := fallbacks.State(t.copy.Table)
+	state, err := fallbacks.State(standIn.Table)
 	if err != nil {
 		return fallback.Answer{}, fmt.Errorf("its fallback copy is unavailable: %w", err)
 	}
 	key := c.keyForServer()
-	answer, err := t.copy.Lookup(state, key)
+	answer, err := standIn.Lookup(state, key)
 	if err != nil {
 		return fallback.Answer{}, err
 	}
-	if auditor, isAudited := fallbacks.(FallbackAuditor); isAudited && auditor.IsDisputed(t.copy, key, answer) {
+	if auditor, isAudited := fallbacks.(FallbackAuditor); isAudited && auditor.IsDisputed(standIn, key, answer) {
 		return fallback.Answer{}, errors.New("its fallback copy has an outdated answer for this key")
-	}
-	if !answer.Found && !c.isFallbackInRule(t.copy.Table) {
-		return fallback.Answer{}, errFallbackNotInRule
 	}
 	return answer, nil
 }

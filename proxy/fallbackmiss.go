@@ -2,8 +2,9 @@ package proxy
 
 // This file keeps a fallback copy from making Postfix reject a recipient.
 //
-// A fallback copy answers for an SQL or LDAP table whose server is down, so it may lack new recipients. Most of its misses are harmless,
-// because Postfix rejects a recipient only after several lookups. For example, with a new alias:
+// A fallback copy answers for an SQL or LDAP table whose server is down, so it may lack new recipients. The same holds for a raft table
+// that answers for its original. Most misses are harmless, because Postfix rejects a recipient only after several lookups. For example,
+// with a new alias:
 //
 //	virtual_alias_maps     new@example.com   the copy answers "not found", and Postfix searches on
 //	virtual_mailbox_maps   @example.com      "not found" would end the search with a rejection, and so becomes RETRY
@@ -34,18 +35,16 @@ const (
 
 var errFallbackNotInRule = fmt.Errorf("it is not known whether this miss in its fallback copy would reject a recipient: %w", dict.ErrRetry)
 
-// outageRule returns the rule that applies to the client's Postfix instance while copies answer, or nil if there is none yet.
+// outageRule returns the rule that applies to the client's Postfix instance while servers fail, or nil if there is none yet.
 func (c *conn) outageRule() *stale.Rule {
-	if rule := c.s.cfg.Fallbacks.Rule(c.svc.Instance); rule != nil {
-		return rule.WithCopies // The outer rule is for stale raft tables alone.
-	}
-	return nil
+	return c.s.cfg.Fallbacks.Rule(c.svc.Instance).InOutage()
 }
 
-// isFallbackInRule reports whether the rule knows how Postfix uses the copy in a raft table. Only then may that copy answer "not found".
-func (c *conn) isFallbackInRule(raftTable string) bool {
+// isInOutageRule reports whether the rule knows how Postfix uses a table, for which the raft table standIn answers. Only then may that
+// answer be "not found".
+func (c *conn) isInOutageRule(t *table, standIn string) bool {
 	rule := c.outageRule()
-	return rule != nil && slices.Contains(rule.Copies, raftTable)
+	return rule != nil && (t.handle != nil || slices.Contains(rule.Copies, standIn))
 }
 
 // checkMissAfterFallback returns an error if a miss would reject a recipient, and a copy that may lack that recipient has
@@ -57,16 +56,15 @@ func (c *conn) checkMissAfterFallback(miss stale.Miss) error {
 	}
 	rule := c.outageRule()
 	if rule == nil {
-		return nil // No copy has told this instance "not found"; see isFallbackInRule.
+		return nil // No copy has told this instance "not found"; see isInOutageRule.
 	}
 	candidates, err := c.tablesThatCouldAccept(miss, rule)
 	if err != nil {
 		return err
 	}
 	for _, raftTable := range candidates {
-		isFallback := slices.Contains(rule.Copies, raftTable)
-		if isFallback && c.s.health.table(raftTable).lastMiss.isAfter(searchStart) {
-			return fmt.Errorf("the fallback copy %s answers in place of its server; %w", raftTable, stale.ErrUnknownRecipient)
+		if c.s.health.table(raftTable).lastMiss.isAfter(searchStart) {
+			return fmt.Errorf("the raft table %s answers in place of its server; %w", raftTable, stale.ErrUnknownRecipient)
 		}
 	}
 	return nil

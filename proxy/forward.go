@@ -12,7 +12,7 @@ import (
 const stopForwardTimeout = 500 * time.Millisecond
 
 // forward lets the stock service answer a request. It waits as long as a Postfix client would, because a database may be slow. If t is a
-// raft table, raw is the request that confirms its miss (confirm.go).
+// raft table, raw is the request for its original (original.go).
 //
 // It returns false if the server is stopping, or if the front end that connects to the stock service has exited. The connection
 // must then end without a reply. The client repeats its request to the next server, whereas RETRY would defer mail.
@@ -22,10 +22,10 @@ func (c *conn) forward(t *table, raw []byte) bool {
 		return true
 	}
 	if onServer, hasStandIn := c.serverTableOf(t); hasStandIn {
-		return c.forwardOrFallBack(onServer, raw)
+		return c.forwardOrFallBack(t, onServer, raw)
 	}
 	if t.handle != nil {
-		c.answerLookup(t, c.missStatus(t), nil) // A reload has just turned the confirmation off.
+		c.answerFromTable(t) // A reload has just removed the original.
 		return true
 	}
 	out, err := c.askStockAroundHangs(c.forwarding, nil, raw)
@@ -88,7 +88,7 @@ func (c *conn) passOn(t *table, out []byte) {
 // relay takes over c.out with a reply of the stock service appended, unless that is a miss which must be deferred.
 func (c *conn) relay(t *table, out []byte) {
 	if t.handle != nil {
-		c.answerConfirmed(t, parseStockReply(out[len(c.out):]))
+		c.answerFromOriginal(t, parseStockReply(out[len(c.out):]))
 		return
 	}
 	isMiss := c.req.op == opLookup && parseStockReply(out[len(c.out):]).status == statusNoKey

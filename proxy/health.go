@@ -1,7 +1,7 @@
 package proxy
 
-// This file has what all connections know about the SQL and LDAP tables that have fallback copies, or that confirm the misses of a raft
-// table: whether their servers work, and when a raft table has answered in their place.
+// This file has what all connections know about the SQL and LDAP tables that have fallback copies, or are the originals of raft
+// tables: whether their servers work, and when a raft table has answered in their place.
 
 import (
 	"sync"
@@ -21,9 +21,7 @@ const maxServerLookups = 32
 type healthRegistry struct {
 	tables   sync.Map   // of *tableHealth, by raft table
 	servers  sync.Map   // of *serverHealth, by fallback.Copy.Server
-	lastMiss atomicTime // when any fallback copy has last answered "not found"
-
-	lastUnconfirmed atomicTime // when any raft table has last had a miss that its original could not confirm
+	lastMiss atomicTime // when any raft table has last answered "not found" in place of a server
 }
 
 func (h *healthRegistry) table(raftTable string) *tableHealth {
@@ -54,21 +52,14 @@ func (h *healthRegistry) isAnyHungExcept(excepted *serverHealth) bool {
 	return false
 }
 
-// noteMiss records that the fallback copy of a table has answered "not found".
+// noteMiss records that a raft table has answered "not found" in place of a server.
 func (h *healthRegistry) noteMiss(t *tableHealth) {
 	now := time.Now()
 	t.lastMiss.store(now)
 	h.lastMiss.store(now)
 }
 
-// noteUnconfirmed records that a raft table has had a miss which its original could not confirm.
-func (h *healthRegistry) noteUnconfirmed(t *tableHealth) {
-	now := time.Now()
-	t.lastMiss.store(now)
-	h.lastUnconfirmed.store(now)
-}
-
-// hasAddedSince reports whether a confirmation has found a key that a raft table lacks after some time. A client chooses the name, so this
+// hasAddedSince reports whether an original has found a key that a raft table lacks after some time. A client chooses the name, so this
 // adds no table.
 func (h *healthRegistry) hasAddedSince(raftTable string, since time.Time) bool {
 	t, isKnown := h.tables.Load(raftTable)
@@ -78,7 +69,7 @@ func (h *healthRegistry) hasAddedSince(raftTable string, since time.Time) bool {
 // A tableHealth is the state of one table on a server, and of the raft table that can answer in its place.
 type tableHealth struct {
 	lastMiss  atomicTime // when the raft table has last answered "not found" in place of the server
-	lastAdded atomicTime // when a confirmation has last found a key that the raft table lacks
+	lastAdded atomicTime // when the original has last found a key that the raft table lacks
 
 	checkMu  sync.Mutex // held during a check for a hang; guards passedAt
 	passedAt time.Time
@@ -93,6 +84,8 @@ type tableHealth struct {
 type serverHealth struct {
 	breaker breaker.Breaker
 	slots   chan struct{} // has an element for each lookup that counts towards maxServerLookups
+
+	lastAnswer atomicTime // when a lookup has last got an answer of the server; zero if one has needed a raft table since
 }
 
 // An atomicTime holds the zero time until the first store.
@@ -121,6 +114,9 @@ type CopyUse struct {
 	LastUsed     time.Time // when a lookup has last needed the fallback copy
 	Answered     uint64    // lookups that the fallback copy has answered
 	Deferred     uint64    // lookups for which it had no answer
+
+	// LastServerAnswer is when the server has last answered a lookup in any of its tables. It is zero if one has failed since.
+	LastServerAnswer time.Time
 }
 
 // UseOf returns how the Server has used a fallback copy since its start.
@@ -131,5 +127,7 @@ func (s *Server) UseOf(c fallback.Copy) CopyUse {
 		LastUsed:     t.lastUsed.load(),
 		Answered:     t.answered.Load(),
 		Deferred:     t.deferred.Load(),
+
+		LastServerAnswer: s.health.server(c.Server).lastAnswer.load(),
 	}
 }

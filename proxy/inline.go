@@ -61,6 +61,9 @@ func (c *conn) lookupInline(raw []byte) bool {
 	if t.handle == nil {
 		return c.answerSharedInline(t, raw)
 	}
+	if request := c.lookupForOriginal(t); request != nil {
+		return c.answerSharedInline(t, request)
+	}
 	value, found, err := c.findCheaply(t)
 	if err != nil || len(c.out)+len(value) > maxInlineReplies || c.req.wantsUTF8() && !utf8.Valid(value) {
 		return false
@@ -69,9 +72,6 @@ func (c *conn) lookupInline(raw []byte) bool {
 		c.noteFound(t)
 		c.answerLookup(t, statusOK, value)
 		return true
-	}
-	if confirmation := c.confirmationOf(t); confirmation != nil {
-		return c.answerSharedInline(t, confirmation)
 	}
 	if !c.isHarmlessMiss(t) {
 		return false
@@ -83,7 +83,7 @@ func (c *conn) lookupInline(raw []byte) bool {
 // findCheaply looks up the current key in a raft table, if that takes microseconds and needs no warning. Otherwise it fails.
 func (c *conn) findCheaply(t *table) (value []byte, found bool, err error) {
 	quick, ok := t.handle.(dict.QuickReader)
-	if !ok || c.req.wantsUTF8() && !utf8.Valid(c.req.key) {
+	if !ok || !c.hasValidKey() {
 		return nil, false, errors.ErrUnsupported
 	}
 	return quick.LookupQuickly(c.foldedKey(t), c.req.instanceFlags)
@@ -93,7 +93,7 @@ func (c *conn) findCheaply(t *table) (value []byte, found bool, err error) {
 type inlineForward struct {
 	stock   *Stock
 	table   *table
-	request []byte // what the stock service gets: the client's own request, or the confirmation of a miss
+	request []byte // what the stock service gets: the client's own request, or the one for an original
 }
 
 // inlineForwardOf reports whether the event loop can forward c.in. The buffer must hold exactly one lookup, for a server that is not known
@@ -113,13 +113,8 @@ func (c *conn) inlineForwardOf() (forward inlineForward, ok bool) {
 	if t.handle == nil {
 		return inlineForward{stock: stock, table: t, request: c.in}, true
 	}
-
-	confirmation := c.confirmationOf(t)
-	if confirmation == nil {
-		return inlineForward{}, false
-	}
-	_, found, err := c.findCheaply(t)
-	return inlineForward{stock: stock, table: t, request: confirmation}, err == nil && !found
+	request := c.lookupForOriginal(t)
+	return inlineForward{stock: stock, table: t, request: request}, request != nil
 }
 
 // relayInline completes the pending lookup if its whole reply has arrived, and needs no change. Otherwise it does nothing and returns false.
@@ -131,7 +126,7 @@ func (c *conn) relayInline() bool {
 		return false
 	}
 	if onServer, hasStandIn := c.serverTableOf(t); hasStandIn {
-		c.compareWithFallback(onServer, reply)
+		c.noteServerReply(t, onServer, reply)
 	}
 	c.counters.passed.Add(1)
 	c.noteStockReply(t, reply)
@@ -155,7 +150,7 @@ func (c *conn) answerInlineWith(t *table, raw []byte) (isAnswered bool) {
 	case reply.status == statusNoKey:
 		c.answerLookup(t, statusNoKey, nil)
 	default:
-		c.answerConfirmed(t, reply)
+		c.answerFromOriginal(t, reply)
 	}
 	return true
 }

@@ -59,7 +59,7 @@ type lagQuery struct {
 func (q *lagQuery) Lookup(address []byte) (value []byte, found bool, err error) {
 	isKnownToLack := len(address) > 0 && q.checker != nil && q.checker.LacksMailbox(q.instance, q.raftTable, string(address))
 	isLocalUser := len(address) > 0 && !bytes.Contains(address, []byte("@"))
-	// The server cannot be asked for all aliases that begin with a name. But smtpd(8) has accepted a new one only after a confirmation.
+	// The server cannot be asked for all aliases that begin with a name. But smtpd(8) has accepted a new one only because the server has found it.
 	mayBeNewOnServer := isLocalUser && q.health.hasAddedSince(q.raftTable, time.Now().Add(-mirrorDelay))
 	isLocalUserOnStandby := isLocalUser && q.checker == nil
 	if (isKnownToLack || isLocalUserOnStandby) && !mayBeNewOnServer {

@@ -26,7 +26,7 @@ import (
 // timeouts, and tests whether the database hangs.
 const loopReplyTimeout = 100 * time.Millisecond
 
-// forwardLocked sends the lookup in c.in, or the confirmation of its miss, to the stock service. It reports whether the loop can keep the client.
+// forwardLocked sends the lookup in c.in to the stock service. It reports whether the loop can keep the client.
 func (l *eventLoop) forwardLocked(c *loopClient) (keep bool) {
 	forward, ok := c.inlineForwardOf()
 	if !ok || c.beginFlightInline(forward.table, forward.request) == leaveToGoroutine {

@@ -18,7 +18,7 @@ type MissChecker interface {
 
 // missIn describes the current lookup, which has found nothing in t.
 func (c *conn) missIn(t *table) stale.Miss {
-	return stale.Miss{Table: t.name, RaftTable: t.raftName, Key: c.req.key}
+	return stale.Miss{Table: t.name, RaftTable: t.raftName, Key: c.req.key, IsAnsweredByServer: c.answeredByServer}
 }
 
 // checkMiss returns an error if a miss must be answered with RETRY.

@@ -11,7 +11,7 @@ import (
 	"postraft/dict/safefile"
 )
 
-// originalsFile has the tables that confirm misses. They are not in the standby copy, because the front end of version 1.5 would refuse
+// originalsFile has the originals of the raft tables. They are not in the standby copy, because the front end of version 1.5 would refuse
 // such a copy.
 const originalsFile = "originals.json"
 

@@ -141,11 +141,15 @@ func (c *conn) createTable(t *table) {
 // lookupKey returns the key of the request, folded to lower case if the client asks for that. valid is false if the key
 // must be UTF-8 and is not.
 func (c *conn) lookupKey(t *table) (key []byte, valid bool) {
-	if c.req.wantsUTF8() && !utf8.Valid(c.req.key) {
+	if !c.hasValidKey() {
 		c.warn("key", t.name, "ignored a key that is not UTF-8, for table %s", t.name)
 		return nil, false
 	}
 	return c.foldedKey(t), true
+}
+
+func (c *conn) hasValidKey() bool {
+	return !c.req.wantsUTF8() || utf8.Valid(c.req.key)
 }
 
 // foldedKey returns the key of the request, folded to lower case if the client asks for that.
@@ -169,19 +173,25 @@ func (c *conn) writeContext(t *table) (context.Context, context.CancelFunc) {
 
 // serveLookup answers a lookup in a raft table. Like forward, it returns false if the connection must end without a reply.
 func (c *conn) serveLookup(t *table) bool {
+	if request := c.lookupForOriginal(t); request != nil {
+		return c.forward(t, request)
+	}
+	c.answerFromTable(t)
+	return true
+}
+
+// answerFromTable answers a lookup from the entries of a raft table.
+func (c *conn) answerFromTable(t *table) {
 	key, valid := c.lookupKey(t)
 	if !valid {
 		c.answerLookup(t, statusNoKey, nil)
-		return true
+		return
 	}
 	value, found, err := c.find(t, key)
 	switch {
 	case err != nil:
 		c.answerLookup(t, c.errorStatus(t, err), nil)
 	case !found:
-		if confirmation := c.confirmationOf(t); confirmation != nil {
-			return c.forward(t, confirmation)
-		}
 		c.answerLookup(t, c.missStatus(t), nil)
 	case c.req.wantsUTF8() && !utf8.Valid(value):
 		c.warn("value", t.name, "value that is not UTF-8, in table %s", t.name)
@@ -190,7 +200,6 @@ func (c *conn) serveLookup(t *table) bool {
 		c.noteFound(t)
 		c.answerLookup(t, statusOK, value)
 	}
-	return true
 }
 
 // answerLookup counts the result of a lookup in a raft table, and appends the reply.

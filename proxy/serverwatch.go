@@ -2,16 +2,14 @@ package proxy
 
 // This file decides whether a lookup in an SQL or LDAP table goes to its server, or to the raft table that can answer in its place.
 //
-// Package breaker keeps the state, and trial.go tests for a recovery. What remains here is to notice a hang. In a table with a fallback
-// copy, a lookup that is merely slow gets as much time as Postfix would give it, as long as the server answers a known key of the same
-// table. A lookup that only confirms the miss of a raft table counts as hung after confirmTimeout.
+// Package breaker keeps the state, and trial.go tests for a recovery. What remains here is to notice a hang. A lookup that is merely
+// slow gets as much time as Postfix would give it, as long as the server answers a known key of the same table.
 
 import (
 	"context"
 	"errors"
 	"time"
 
-	"postraft/dict/fallback"
 	"postraft/proxy/internal/breaker"
 )
 
@@ -31,32 +29,20 @@ var (
 
 // isHealthy reports whether lookups go to the server without precautions.
 func (t serverTable) isHealthy() bool {
-	return t.server.breaker.IsClosed(t.standIn)
+	return !t.standIn.IsEmptied && t.server.breaker.IsClosed(t.standIn.Table)
 }
 
 func (t serverTable) failingSince() time.Time {
-	return t.server.breaker.OpenSince(t.standIn)
+	return t.server.breaker.OpenSince(t.standIn.Table)
 }
 
-// trialWait returns how long a lookup waits for a trial.
-func (t serverTable) trialWait() time.Duration {
-	if t.isOriginal() && t.server.breaker.HasHang() {
-		return hungTrialWait
-	}
-	return breaker.TrialWait
-}
-
-// isFallbackUsable reports whether the fallback copy can answer any key. Otherwise even a failing server is the better choice.
-func (c *conn) isFallbackUsable(t serverTable) bool {
-	tables, err := c.s.cfg.Fallbacks.State(t.copy.Table)
-	return err == nil && !t.copy.IsDistrusted && t.copy.State(tables) != fallback.State{}
+// askPatiently is askStock for a serverTable whose raft table cannot answer.
+func (c *conn) askPatiently(t serverTable, raw []byte) ([]byte, error) {
+	return c.askAndRecord(c.forwarding, t, raw)
 }
 
 // askServer is askStock for a serverTable. It fails if the raft table should answer.
 func (c *conn) askServer(t serverTable, raw []byte) ([]byte, error) {
-	if !t.isOriginal() && !c.isFallbackUsable(t) {
-		return c.askAndRecord(c.forwarding, t, raw)
-	}
 	if c.req.op == opOpen {
 		// Opening a table contacts no server, and only the stock service knows the table's flags. But its processes may be blocked.
 		if t.server.breaker.HasHang() {
@@ -64,9 +50,12 @@ func (c *conn) askServer(t serverTable, raw []byte) ([]byte, error) {
 		}
 		return c.askUnlessHung(t, raw)
 	}
+	if t.standIn.IsEmptied {
+		return nil, errServerFails
+	}
 
 	for {
-		route, trial := t.server.breaker.Admit(t.standIn, t.trialWait())
+		route, trial := t.server.breaker.Admit(t.standIn.Table)
 		switch route {
 		case breaker.ToFallback:
 			return nil, errServerFails
@@ -106,12 +95,6 @@ func (c *conn) askUnlessHung(t serverTable, raw []byte) ([]byte, error) {
 
 // cancelIfHung returns the context for a lookup, which ends when the server is found to hang. The caller must call stop.
 func (c *conn) cancelIfHung(t serverTable) (ctx context.Context, stop func()) {
-	if t.isOriginal() {
-		return cancelLookupIf(c.forwarding, confirmTimeout, func(context.Context) bool {
-			t.server.breaker.Record(t.standIn, breaker.Hung)
-			return true
-		})
-	}
 	return cancelLookupIf(c.forwarding, slowLookup, func(ctx context.Context) bool {
 		if !t.server.breaker.HasHang() {
 			c.checkForHang(ctx, t)
@@ -131,7 +114,7 @@ func (c *conn) askAndRecord(ctx context.Context, t serverTable, raw []byte) ([]b
 	if err == nil {
 		result = parseStockReply(out[len(c.out):]).status
 	}
-	t.server.breaker.Record(t.standIn, outcomeOf(result, time.Since(start)))
+	t.server.breaker.Record(t.standIn.Table, outcomeOf(result, time.Since(start)))
 	return out, err
 }
 
@@ -156,13 +139,13 @@ func (c *conn) checkForHang(ctx context.Context, t serverTable) {
 		return
 	}
 	if ctx.Err() == nil { // A check that its caller has abandoned proves nothing.
-		t.server.breaker.Record(t.standIn, breaker.Hung)
+		t.server.breaker.Record(t.standIn.Table, breaker.Hung)
 	}
 }
 
 // checkTimeout returns the time that the server of a table has to answer a known key.
 func (c *conn) checkTimeout(t serverTable) time.Duration {
-	if auditor, isAudited := c.s.cfg.Fallbacks.(FallbackAuditor); isAudited && auditor.IsServerSuspect(t.copy) {
+	if auditor, isAudited := c.s.cfg.Fallbacks.(FallbackAuditor); isAudited && auditor.IsServerSuspect(t.standIn) {
 		return quickCheckTimeout
 	}
 	return patientCheckTimeout

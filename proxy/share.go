@@ -1,7 +1,7 @@
 package proxy
 
 // This file connects the lookups that are forwarded to the stock service with package sharing, which lets identical ones share an answer.
-// Only a table that has a fallback copy or confirms misses can take part, because the SQL or LDAP query of any other table is unknown.
+// Only a table that has a fallback copy or an original can take part, because the SQL or LDAP query of any other table is unknown.
 //
 // A flight is a lookup that is on its way to the server, and for whose answer identical lookups wait. A connection has at most one, in
 // conn.flight, and must end it before its next request:

@@ -17,7 +17,7 @@ import (
 )
 
 // runTrial sends the current lookup to the server as a trial, and returns c.out with the reply appended. If the reply takes longer than
-// t.trialWait, runTrial fails, and the trial continues in the background.
+// breaker.TrialWait, runTrial fails, and the trial continues in the background.
 func (c *conn) runTrial(t serverTable, trial *breaker.Trial, raw []byte) ([]byte, error) {
 	stock := c.svc.Passthrough
 	request := bytes.Clone(raw)
@@ -42,7 +42,7 @@ func (c *conn) runTrial(t serverTable, trial *breaker.Trial, raw []byte) ([]byte
 			return nil, errServerFails
 		}
 		return append(c.out, reply...), nil
-	case <-time.After(t.trialWait()):
+	case <-time.After(breaker.TrialWait):
 		return nil, errServerFails
 	}
 }
@@ -85,11 +85,11 @@ func outcomeOf(s status, took time.Duration) breaker.Outcome {
 // encodeKnownLookup returns the lookup of a known key, or nil if there is none.
 func (c *conn) encodeKnownLookup(t serverTable) []byte {
 	fallbacks := c.s.cfg.Fallbacks
-	stored, err := fallbacks.State(t.standIn)
+	stored, err := fallbacks.State(t.standIn.Table)
 	if err != nil {
 		return nil
 	}
-	for key := range fallbacks.Copies().Resolving(stored).Entries(t.standIn) {
+	for key := range fallbacks.Copies().Resolving(stored).Entries(t.standIn.Table) {
 		return c.req.appendSimilarLookup(nil, t.stockName, key)
 	}
 	return nil

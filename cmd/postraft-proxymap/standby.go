@@ -83,7 +83,7 @@ type standbyTables struct {
 	rule    *stale.Rule // nil if the copy has none for this Postfix instance
 	targets func() stale.Targets
 
-	originals fallback.Originals // the SQL and LDAP tables that confirm the misses of raft tables
+	originals fallback.Originals // the SQL and LDAP tables that answer for raft tables while their servers work
 }
 
 // unavailableTables returns tables in which every lookup fails for the given reason.
@@ -121,8 +121,8 @@ func stricterLimit(a, b time.Duration) time.Duration {
 // CheckMiss implements proxy.MissChecker.
 func (c *standbyTables) CheckMiss(_ string, miss stale.Miss) error {
 	if c.rule == nil {
-		if miss.RaftTable == "" {
-			return nil // Other table types do not depend on the agent.
+		if miss.RaftTable == "" || miss.IsAnsweredByServer(miss.RaftTable) {
+			return nil // The answer has not depended on the agent.
 		}
 		return errNoRule
 	}
@@ -163,8 +163,20 @@ func (c *standbyTables) Originals() fallback.Originals {
 	return c.originals
 }
 
-// State implements proxy.Fallbacks. It is called only if the standby copy is available.
+// IsOverridden implements proxy.Overrider. A forced value does not count, because the standby would never see the sync that ends it.
+func (c *standbyTables) IsOverridden(raftTable string, key []byte) bool {
+	if c.unavailable != nil {
+		return false
+	}
+	table, exists := c.copy.State.Table(raftTable)
+	return exists && table.Item(key).Temporary.Value != nil
+}
+
+// State implements proxy.Fallbacks.
 func (c *standbyTables) State(raftTable string) (fallback.Tables, error) {
+	if c.unavailable != nil {
+		return nil, c.unavailable
+	}
 	if raftTable == "" {
 		return c.copy.State, nil
 	}

@@ -7,7 +7,7 @@
 // Only this package and those that fill or check fallback copies call one just a "copy". Other things that hold the content of a table
 // have names of their own:
 //
-//   - A source is a table outside the cluster that is imported whole. Postfix then looks up only the raft table.
+//   - A source is a table outside the cluster that is imported whole, into an ordinary raft table.
 //   - A mirror is a local file, such as hash:/etc/postfix/aliases, that the agent keeps equal to a raft table.
 //   - The standby copy is the file with all raft tables from which the front end answers while the agent is down.
 //   - A replica is a raft table whose source is a table of another cluster.
@@ -49,6 +49,10 @@ type Copy struct {
 	// IsShareable says that identical lookups may share an answer of the server, because the query only reads and returns no secret. It is
 	// not stored, because the front end would not notice a change of the query.
 	IsShareable bool `json:"-"`
+
+	// IsEmptied says that the last sync has found the server's table without entries, as after a restore that has gone wrong. The server
+	// then counts as failing. It is not stored, because the front ends of earlier releases refuse a field that they do not know.
+	IsEmptied bool `json:"-"`
 }
 
 // An Answer is the result of a lookup that has not failed.

@@ -37,6 +37,18 @@ type Miss struct {
 
 	// IsInOriginal reports whether the SQL or LDAP table that a raft table has replaced has a key. It may block, and may be nil.
 	IsInOriginal func(raftTable string, key []byte) bool
+
+	// IsAnsweredByServer reports whether Postfix now gets the answers for a raft table from that original. The raft table then need not be
+	// current. It must not block, and may be nil.
+	IsAnsweredByServer func(raftTable string) bool
+}
+
+// withoutAnswered returns those of some raft tables for which no server answers. It does not modify its argument.
+func (m Miss) withoutAnswered(raftTables []string) []string {
+	if m.IsAnsweredByServer == nil || !slices.ContainsFunc(raftTables, m.IsAnsweredByServer) {
+		return raftTables
+	}
+	return slices.DeleteFunc(slices.Clone(raftTables), m.IsAnsweredByServer)
 }
 
 // Tables reads the raft tables from which the miss was answered. *fsm.State implements it.
@@ -61,6 +73,14 @@ type Rule struct {
 	// These have the tables whose entries make a recipient or a domain valid, by Miss.Table. They are not stored.
 	RecipientTables []string `json:"-"`
 	DomainTables    []string `json:"-"`
+}
+
+// InOutage returns the rule that applies while raft tables answer in place of SQL or LDAP servers. It returns nil for a nil rule.
+func (r *Rule) InOutage() *Rule {
+	if r != nil && r.WithCopies != nil {
+		return r.WithCopies
+	}
+	return r
 }
 
 // A Decider is a table whose miss decides that a recipient is unknown, usually the last one in a parameter such as

@@ -46,7 +46,7 @@ type RecipientClass struct {
 // table knows.
 func (r *Rule) RejectsOrBounces(miss Miss, tables Tables, targets func() Targets) (dependsOn []string) {
 	if dependsOn := r.Rejects(miss, tables); len(dependsOn) > 0 {
-		return dependsOn
+		return miss.withoutAnswered(dependsOn)
 	}
 	// Only a whole address without an extension is judged. Postfix looks up that form for every recipient that has not matched yet.
 	if r.Unlisted == nil || miss.Table != r.Unlisted.Table {
@@ -58,11 +58,15 @@ func (r *Rule) RejectsOrBounces(miss Miss, tables Tables, targets func() Targets
 		return nil
 	}
 	i := slices.IndexFunc(r.Unlisted.Classes, func(class RecipientClass) bool { return class.Domains.contains(domain, tables) })
-	if i < 0 || len(r.Unlisted.Classes[i].DependsOn) == 0 {
+	if i < 0 {
+		return nil
+	}
+	class := r.Unlisted.Classes[i]
+	dependsOn = miss.withoutAnswered(class.DependsOn)
+	if len(dependsOn) == 0 {
 		return nil
 	}
 
-	class := r.Unlisted.Classes[i]
 	catchAll := address[len(user):]
 	keys := [][]byte{address, catchAll}
 	if string(domain) == r.Unlisted.Origin {
@@ -76,7 +80,7 @@ func (r *Rule) RejectsOrBounces(miss Miss, tables Tables, targets func() Targets
 	if miss.IsInOriginal != nil && class.hasAny(keys, miss.IsInOriginal) {
 		return nil
 	}
-	return class.DependsOn
+	return dependsOn
 }
 
 // hasAny reports whether one of the KnownIn tables has one of the keys.

@@ -201,6 +201,8 @@ func newAgent(settings *Settings, options Options, logging *logging) *agent {
 		Logger:           log,
 		Warnings:         warnings,
 		Budget:           a.budget,
+		HasOriginal:      func(table string) bool { return a.fallbacks.HasOriginal(table) },
+		EmptiedChanged:   func() { a.fallbacks.Refresh() },
 		PostfixConfigDir: settings.postfixConfig,
 		CompareEvery:     options.WatchPoll,
 	})

@@ -21,10 +21,13 @@ import (
 // other parts of the agent only when it is called.
 func (a *agent) newFallbackKeeper() *fallbacks.Keeper {
 	return fallbacks.New(fallbacks.Config{
-		Sources:           a.sources.FallbackSources,
-		RejectedSource:    func(table string) (source.Source, bool) { return a.dbWatcher.RejectedSource(table) },
-		ConfirmedSources:  a.confirmedSources,
-		UnconfirmedTables: func() map[string]time.Time { return a.proxy.UnconfirmedTables() },
+		Sources:         a.sources.FallbackSources,
+		RejectedSource:  func(table string) (source.Source, bool) { return a.dbWatcher.RejectedSource(table) },
+		MigratedSources: a.migratedSources,
+		HasMirror:       a.hasMirror,
+		SaveOriginals:   a.saveOriginals,
+		IsEmptied:       a.sources.IsEmptied,
+		FSM:             func() *fsm.FSM { return a.node.FSM() },
 		State: func(table string) (fallback.Tables, error) {
 			return a.node.FSM().State(), a.node.CheckServingStale(table)
 		},
@@ -73,7 +76,7 @@ func (a *agent) addDependencies(status *api.Status) {
 		instance.Close()
 		status.Dependencies = append(status.Dependencies, dependencies...)
 		status.Notes = append(status.Notes, dependency.Notes(dependencies)...)
-		status.Notes = append(status.Notes, unconfirmedNotes(instance)...)
+		status.Notes = append(status.Notes, repairNotes(instance)...)
 		for _, use := range instance.Uses() {
 			// The first write creates a cache, and a mirror keeps answering without its raft table.
 			if table := instance.RaftTable(use.Table); table != "" && !use.Write {
@@ -97,6 +100,8 @@ func (a *agent) dependenciesOf(instance *mta.Instance, fallbacks []api.FallbackS
 		HasStandby:   adopted.HasStandby(instance.Snapshot.Master, a.settings.Node.DataDir),
 		Fallbacks:    fallbacks,
 		Sources:      a.sourcesByTable(),
+		Originals:    a.originalsOf(instance),
+		Unapproved:   instance.UnapprovedOriginals(),
 		MaxStaleness: a.maxStalenessOf,
 	})
 	return dependencies, rehearsal.Subject{Instance: instance, Databases: databases, Fallbacks: fallbacks}

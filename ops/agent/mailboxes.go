@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"time"
 
@@ -57,13 +58,9 @@ func (a *agent) LacksMailbox(configDir, tableName, address string) bool {
 // mayBeOnServer reports whether the SQL or LDAP table that a raft table has replaced may have a mailbox for an address. smtpd(8) accepts
 // such a recipient before the next sync.
 func mayBeOnServer(ctx context.Context, instance *mta.Instance, tableName, address string) bool {
-	original := instance.OriginalOf(tableName)
-	if original == "" {
-		return false
-	}
 	for _, key := range mirror.MailboxKeys(instance.Config, address) {
-		answer, err := instance.LookUpOriginal(ctx, original, key)
-		if err != nil || answer.Found {
+		answer, err := instance.AskOriginal(ctx, tableName, key)
+		if answer.Found || err != nil && !errors.Is(err, mta.ErrNotAsked) {
 			return true
 		}
 	}

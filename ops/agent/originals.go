@@ -1,15 +1,17 @@
 package agent
 
-// This file has the agent's part in confirming misses. When "postraft adopt" replaces an SQL or LDAP table with a raft table and a source,
-// the replaced table is called the original. The proxymap server asks it for each key that the raft table lacks, if proxy_read_maps
-// approves it.
+// This file has the agent's part in originals. When "postraft adopt" replaces an SQL or LDAP table with a raft table and a source, the
+// replaced table is called the original. The proxymap server sends the lookups in the raft table to it, if proxy_read_maps approves it and
+// the setting no_confirmation does not name the raft table.
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
 
 	"postraft/dict"
+	"postraft/dict/fallback"
 	"postraft/dict/source"
 	"postraft/ops/internal/postfix/mta"
 	"postraft/ops/internal/task"
@@ -20,8 +22,8 @@ import (
 // allTables stands for every table in the setting no_confirmation.
 const allTables = "*"
 
-// parseUnconfirmed parses one word of that setting.
-func parseUnconfirmed(word string) (string, error) {
+// parseNoConfirmation parses one word of that setting.
+func parseNoConfirmation(word string) (string, error) {
 	if word == allTables {
 		return word, nil
 	}
@@ -29,16 +31,16 @@ func parseUnconfirmed(word string) (string, error) {
 	return table, dict.CheckTableName(table)
 }
 
-// confirmedSources returns the sources whose misses are confirmed, by raft table. A source that the operator has defined is not among them,
+// migratedSources returns the sources whose originals Postfix should use, by raft table. A source that the operator has defined is not among them,
 // because Postfix may never have been able to use its file.
-func (a *agent) confirmedSources() map[string]source.Source {
+func (a *agent) migratedSources() map[string]source.Source {
 	settings := a.tableJobs.currentSettings()
 	sources := map[string]source.Source{}
 	for _, t := range settings.sourceTables(a.dbSettings) {
 		isFromMigration := slices.ContainsFunc(settings.migratedSources, func(listed sourcesync.Table) bool {
 			return listed.Table == t.Table && listed.Setting == t.Setting
 		})
-		isTurnedOff := slices.Contains(settings.unconfirmed, t.Table) || slices.Contains(settings.unconfirmed, allTables)
+		isTurnedOff := slices.Contains(settings.noConfirmation, t.Table) || slices.Contains(settings.noConfirmation, allTables)
 		if isFromMigration && t.Source.IsServer() && !isTurnedOff {
 			sources[t.Table] = t.Source
 		}
@@ -50,7 +52,7 @@ func (a *agent) confirmedSources() map[string]source.Source {
 func (a *agent) noConfirmationNotes() []string {
 	settings := a.tableJobs.currentSettings()
 	var unknown []string
-	for _, table := range settings.unconfirmed {
+	for _, table := range settings.noConfirmation {
 		isMigrated := slices.ContainsFunc(settings.migratedSources, func(listed sourcesync.Table) bool {
 			return listed.Table == table && listed.Source.IsServer()
 		})
@@ -66,24 +68,43 @@ func (a *agent) noConfirmationNotes() []string {
 }
 
 // saveOriginals leaves the originals in the run directory, for a front end on standby.
-func (a *agent) saveOriginals() {
-	failure := task.Failure{Setting: "run_dir", Effect: "new entries on SQL and LDAP servers are not found while the agent is down"}
-	a.warnings.Report(failure, proxy.SaveOriginals(a.settings.runDir, a.fallbacks.Originals()))
+func (a *agent) saveOriginals(originals fallback.Originals) {
+	failure := task.Failure{Setting: "run_dir", Effect: "changes on SQL and LDAP servers have no effect while the agent is down"}
+	a.warnings.Report(failure, proxy.SaveOriginals(a.settings.runDir, originals))
 }
 
-// unconfirmedNotes returns a note if an instance uses raft tables whose originals it does not approve, as after a migration by version 1.5.
-func unconfirmedNotes(instance *mta.Instance) []string {
-	var tables []string
-	for _, use := range instance.Uses() {
-		table := instance.RaftTable(use.Table)
-		if instance.UnapprovedOriginalOf(table) != "" && !slices.Contains(tables, table) {
-			tables = append(tables, table)
+// hasMirror reports whether this host has a mirror of a raft table.
+func (a *agent) hasMirror(table string) bool {
+	return slices.ContainsFunc(a.tableJobs.currentSettings().mirrors, func(m mirrorSetting) bool { return m.table == table })
+}
+
+// watchApprovals keeps the keeper informed of the originals that proxy_read_maps lacks, until ctx ends.
+func (a *agent) watchApprovals(ctx context.Context) {
+	a.postfix.Watch(ctx, func() {
+		var unapproved []string
+		for _, instance := range a.instancesInUse(ctx) {
+			unapproved = append(unapproved, instance.UnapprovedOriginals()...)
+			instance.Close()
 		}
+		a.fallbacks.SetUnapproved(unapproved)
+	})
+}
+
+// originalsOf returns the originals that an instance uses, by raft table.
+func (a *agent) originalsOf(instance *mta.Instance) map[string]string {
+	originals := map[string]string{}
+	for table := range a.fallbacks.Originals() {
+		originals[table] = instance.OriginalOf(table)
 	}
+	return originals
+}
+
+// repairNotes returns a note if an instance uses raft tables whose originals it does not approve, as after a migration by version 1.5.
+func repairNotes(instance *mta.Instance) []string {
+	tables := instance.UnapprovedOriginals()
 	if len(tables) == 0 {
 		return nil
 	}
-	slices.Sort(tables)
-	return []string{fmt.Sprintf("misses in %s are not confirmed with the server, so mail for a new address is rejected until the next sync; "+
+	return []string{fmt.Sprintf("Postfix does not ask the server of %s, so changes in the database take effect only with the next sync; "+
 		"run: postraft adopt --apply --repair --config-dir %s", strings.Join(tables, ", "), instance.Config.Dir())}
 }

@@ -32,7 +32,7 @@ type reloadable struct {
 	mirrors         []mirrorSetting
 	sources         []sourcesync.Table
 	sourceIntervals []sourceInterval
-	unconfirmed     []string // raft tables, or allTables
+	noConfirmation  []string // raft tables, or allTables
 
 	adoptedSources  []sourcesync.Table // those of the sources that come from postraft-adopt.cf
 	migratedSources []sourcesync.Table // all in that file, including those that postraft.cf repeats or overrides
@@ -110,7 +110,6 @@ func (a *agent) applyReloadable(settings *Settings, instance postcmd.Instance) {
 	a.tableJobs.configure(settings) // The store of the sources' settings consults it.
 	a.sources.Configure(settings.sourceTables(a.dbSettings), settings.postfixConfig)
 	a.fallbacks.Refresh()
-	a.saveOriginals()
 	// This makes the users of the snapshots start over, so it follows the mirrors and the policy that they read.
 	a.postfix.Configure(mta.Settings{
 		ConfigDir:      settings.postfixConfig,

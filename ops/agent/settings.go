@@ -192,9 +192,9 @@ func (s *Settings) addTableFlags() {
 			"fallback: before one of the first three keeps a fallback copy of that Postfix table (repeatable)")
 	s.Flags.Var(list(&s.sourceIntervals, "[TABLE=]DURATION", parseSourceInterval), "source-interval",
 		"interval between syncs of all sources, or of the source of TABLE (default: 1m, and down to 2s for SQL and LDAP; repeatable)")
-	s.Flags.Var(list(&s.unconfirmed, "TABLE", parseUnconfirmed), "no-confirmation",
-		"do not ask the SQL or LDAP server for keys that the migrated TABLE lacks, so that a new address is rejected until the next "+
-			"sync; * means all tables (repeatable)")
+	s.Flags.Var(list(&s.noConfirmation, "TABLE", parseNoConfirmation), "no-confirmation",
+		"answer the lookups in the migrated TABLE without asking its SQL or LDAP server, which is faster, but a change takes effect "+
+			"only with the next sync; * means all tables (repeatable)")
 }
 
 func (s *Settings) addPostfixFlags() {

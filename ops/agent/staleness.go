@@ -2,19 +2,19 @@ package agent
 
 import (
 	"postraft/dict/stale"
-	"postraft/ops/api"
 	"postraft/ops/internal/feature/stale/staleness"
 )
 
 // newStalenessGuard returns the guard for the open node.
 func (a *agent) newStalenessGuard() *staleness.Guard {
 	return staleness.New(staleness.Config{
-		Node:         a.node.Node,
-		Postfix:      &a.postfix,
-		StaleImports: func() []api.StaleTable { return a.fallbacks.WithUnconfirmed(a.sources.StaleTables()) },
-		Mirrors:      func() map[string]string { return a.tableJobs.currentSettings().mirroredTables() },
-		Fallbacks:    a.fallbacks.Copies,
-		Policy:       func() staleness.Policy { return staleness.Policy(a.tableJobs.currentSettings().staleRecipients) },
+		Node:            a.node.Node,
+		Postfix:         &a.postfix,
+		StaleImports:    a.sources.StaleTables,
+		StaleForPostfix: a.fallbacks.StaleForPostfix,
+		Mirrors:         func() map[string]string { return a.tableJobs.currentSettings().mirroredTables() },
+		Fallbacks:       a.fallbacks.Copies,
+		Policy:          func() staleness.Policy { return staleness.Policy(a.tableJobs.currentSettings().staleRecipients) },
 	})
 }
 

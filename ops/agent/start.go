@@ -114,7 +114,7 @@ func (a *agent) open(ctx context.Context) error {
 // createJobs creates the background jobs that the settings ask for.
 func (a *agent) createJobs() {
 	a.jobs = append(a.jobs, func(ctx context.Context) { a.postfix.Run(ctx, a.warnings) })
-	a.jobs = append(a.jobs, a.staleness.Run, a.fallbacks.Run, a.rehearser.Run, a.relays.Run, a.checkAdoptedFiles)
+	a.jobs = append(a.jobs, a.staleness.Run, a.fallbacks.Run, a.watchApprovals, a.rehearser.Run, a.relays.Run, a.checkAdoptedFiles)
 	a.jobs = append(a.jobs, a.coordinator.Run, a.dbWatcher.Run, a.runTableJobs, a.reloads.Run, a.publishManualReloads)
 	a.standbyCopy = standbycopy.NewKeeper(standbySource{agent: a}, a.settings.Node.DataDir, a.warnings)
 	a.jobs = append(a.jobs, a.keepStandbyCopy, a.clearOutages)

@@ -36,6 +36,11 @@ type Dependency struct {
 	Without   string     `json:"without"`  // WithoutQuorum, WithoutAgent, or the description of a database
 	Obstacles []Obstacle `json:"obstacles,omitempty"`
 
+	// Tables counts the tables of a database whose lookups go to its server. NeedsRepair says that the lookups in some others do not,
+	// because version 1.5 or earlier has migrated the instance.
+	Tables      int  `json:"tables,omitempty"`
+	NeedsRepair bool `json:"needs_repair,omitempty"`
+
 	// Rehearsal is set for a database. Its obstacles are among the others.
 	Rehearsal *Rehearsal `json:"rehearsal,omitempty"`
 }

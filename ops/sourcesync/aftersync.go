@@ -6,7 +6,7 @@ package sourcesync
 //	source          a query whose rows become the entries of a table, such as SELECT address, goto FROM alias
 //	fallback copy   a table with the stored answers to one of Postfix's queries, for the time when the database is down
 //	fill            the batches that a new fallback copy needs until it has all its answers
-//	loss            a mass deletion of keys, as when the database is being restored; a sync refuses one that exceeds the table's limit
+//	loss            a mass deletion of keys, as when the database is being restored; deletions.go says when a sync refuses it
 //	lineage         the record of which database host has delivered a table's entries, so that a lagging replica cannot remove them
 
 import (
@@ -25,10 +25,9 @@ func (b *batch) rememberForNextSync(t *tableSync) {
 		return
 	}
 
-	// A refused loss fails the sync, but must be remembered: it makes the whole database suspect, also in a batch that skips this table.
-	// Any other error says nothing about a loss, and leaves the flag as it was.
-	if t.err == nil || t.isLossRefused {
-		t.src.setLossRefused(t.isLossRefused)
+	// An emptied table fails the sync, but the relays must hear of it. It remains emptied while the database cannot be read.
+	if t.wasRead {
+		t.src.setEmptied(t.deletions.isEmptied)
 	}
 
 	// The rest describes what has been committed.

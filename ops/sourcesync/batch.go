@@ -17,12 +17,14 @@ import (
 
 // A sync brings a raft table up to date with an outside database or command. The table is either a source, which has all entries, or a
 // fallback copy, which has the answers that Postfix gets while the database is down. A batch is one sync of the tables of a database that are
-// due together. The output of a command has a batch of its own. A batch has four steps, which record their findings in a syncState:
+// due together. The output of a command has a batch of its own.
 //
-//  1. Read its tables in one round of a source.Reader, so that they show one moment of the database (read.go).
-//  2. Guard each table against mass deletion, and against a replica that lags (sync.go, fallback.go).
-//  3. If a guard has refused the update of a copy, withdraw the keys that have changed, so that it answers RETRY for them (withdraw.go).
-//  4. Commit all tables as one change (commit.go).
+// runOnce takes the steps of a batch. Each adds its findings to the syncState of a table, and reads only those of the earlier steps:
+//
+//  1. read reads all tables in one round of a source.Reader, so that they show one moment of the database (read.go).
+//  2. prepare decides what each table may lose (deletions.go), and which entries to import (sync.go, fallback.go).
+//  3. withdrawChangedKeys makes a copy that stays behind answer RETRY for the keys that have changed (withdraw.go).
+//  4. commit imports the entries of all tables as one change (commit.go).
 
 // maxSyncAttempts is how often a batch is made if other syncs of its tables keep finishing during the read.
 const maxSyncAttempts = 3
@@ -62,13 +64,15 @@ type syncState struct {
 	reported  []string // the keys for which relays have found the copy to differ from the database
 
 	// Step 2 sets these.
-	entries       iter.Seq2[[]byte, []byte] // to import; nil if the table stays as it is
-	counts        tables.ImportResult       // what that import changes
-	changedKeys   []string                  // the keys that the database has added or changed
-	mayLag        bool                      // the table was read by another node, or from another host, which may be a lagging replica
-	lineage       *lineage                  // which nodes and hosts have delivered its keys; a dry run does not store it
-	isLossRefused bool                      // so many keys are missing that the whole database is suspect
-	keepReason    keepReason                // why a fallback copy keeps its previous answers, if it does
+	wasRead      bool // step 1 has succeeded
+	deletions    deletionVerdict
+	entries      iter.Seq2[[]byte, []byte] // to import; nil if the table stays as it is; step 3 may replace them
+	counts       tables.ImportResult       // what that import changes
+	changedKeys  []string                  // the keys that the database has added or changed
+	mayLag       bool                      // the table was read by another node, or from another host, which may be a lagging replica
+	lineage      *lineage                  // which nodes and hosts have delivered its keys; a dry run does not store it
+	exceedsLimit bool                      // the import of a source removes more than its max-removal allows
+	keepReason   keepReason                // why a fallback copy keeps its previous answers, if it does
 
 	// Step 4 sets this, unless the table stays as it is.
 	result service.Result
@@ -125,6 +129,7 @@ func (b *batch) failBeforeRead(err error) {
 	}
 }
 
+// runOnce makes one attempt, which does not depend on an earlier one.
 func (b *batch) runOnce(ctx context.Context) {
 	mostPatient := slices.MaxFunc(b.tables, func(x, y *tableSync) int { return cmp.Compare(x.src.table.Every, y.src.table.Every) })
 	ctx, cancel := mostPatient.src.table.withSyncTimeout(ctx)
@@ -142,20 +147,36 @@ func (b *batch) runOnce(ctx context.Context) {
 	}
 
 	b.read(ctx)
+	if b.effort == source.WhatIsDue && b.needsAllTables(ctx) {
+		b.effort = source.AllTables
+		b.failAll(tables.ErrChanged) // This makes run repeat the batch.
+	}
+	b.prepare(ctx)
+	withdrawn := b.withdrawChangedKeys()
+	b.commit(ctx, slices.Concat(b.tables, withdrawn))
 	for _, t := range b.tables {
-		if t.err == nil && !t.isFallback() {
+		b.rememberForNextSync(t)
+	}
+}
+
+// prepare sets either the entries or the error of each table that has been read. It sets neither for a table that stays as it is.
+func (b *batch) prepare(ctx context.Context) {
+	read := slices.DeleteFunc(slices.Clone(b.tables), func(t *tableSync) bool { return t.err != nil })
+
+	// All verdicts come first, because each depends on the other tables as they were read.
+	for _, t := range read {
+		t.deletions = b.judgeDeletions(ctx, t)
+		t.wasRead = true
+	}
+	for _, t := range read {
+		if t.isFallback() {
+			t.err = b.prepareFallback(t)
+		} else {
 			t.err = b.prepareSource(ctx, t)
 		}
-	}
-	b.prepareFallbacks()
-	for _, t := range b.tables {
 		if t.err == nil {
 			t.phase = committing
 		}
-	}
-	b.commit(ctx)
-	for _, t := range b.tables {
-		b.rememberForNextSync(t)
 	}
 }
 

@@ -33,6 +33,8 @@ type site struct {
 	*clustertest.Cluster
 	dir    string
 	agents sync.Map // of *agent, by node name
+
+	hasOriginals bool // Postfix asks the server of each source first
 }
 
 // script fails while its node is blocked. Otherwise it counts the read, and prints the file that its first argument names,
@@ -130,7 +132,12 @@ func (s *site) definition(node *clustertest.Node, file string) []sourcesync.Tabl
 func (s *site) newAgent(node *clustertest.Node, sources []sourcesync.Table) *agent {
 	logger := slog.New(slog.DiscardHandler)
 	a := &agent{warnings: &task.Warnings{Logger: logger}}
-	a.Syncer = sourcesync.New(sourcesync.Config{Tables: sources, Logger: logger, Warnings: a.warnings})
+	a.Syncer = sourcesync.New(sourcesync.Config{
+		Tables:      sources,
+		Logger:      logger,
+		Warnings:    a.warnings,
+		HasOriginal: func(string) bool { return s.hasOriginals },
+	})
 	a.service = service.New(service.Config{Node: node.Node, Sources: a.Syncer, Logger: logger})
 	return a
 }

@@ -15,10 +15,10 @@ import (
 // This file commits a batch. Its tables change atomically, so no lookup sees two moments of a database. If a guard refuses that change, the
 // tables are imported one by one, and only the one that is at fault stays behind.
 
-// commit imports the entries of all tables of a batch, and sets their results.
-func (b *batch) commit(ctx context.Context) {
+// commit imports the entries of some tables, and sets their results.
+func (b *batch) commit(ctx context.Context, all []*tableSync) {
 	var joint, single []*tableSync
-	for _, t := range slices.Concat(b.tables, b.withdrawChangedKeys()) {
+	for _, t := range all {
 		switch {
 		case t.entries == nil:
 		case b.needsOwnImport(t):
@@ -49,7 +49,7 @@ func (b *batch) needsOwnImport(t *tableSync) bool {
 	if !exists {
 		return true
 	}
-	return t.options.DryRun || t.options.Force || t.isLossRefused || table.Settings.ExpireAfter > 0
+	return t.options.DryRun || t.options.Force || t.exceedsLimit || table.Settings.ExpireAfter > 0
 }
 
 // request returns the import of a table.
@@ -62,9 +62,9 @@ func (b *batch) request(t *tableSync) service.ImportRequest {
 	request.ReadAt = b.state
 	request.If = tables.IfNoChangeSince(t.name(), b.state.Index, isSync)
 
-	// The guards of a fallback copy have judged its answers. Its entries also hold words and proofs, to which the limits do not apply.
+	// The batch has judged the answers of a fallback copy. Its entries also hold words and proofs, to which the limits do not apply.
+	request.Options.Force = t.options.Force || t.deletions.isUnlimited || t.isFallback()
 	if t.isFallback() {
-		request.Options.Force = true
 		request.AcceptProblems = true
 	}
 	return request
@@ -77,21 +77,21 @@ func isSync(event tables.Event) bool {
 
 // submitJointly imports several tables as one change.
 //
-// The Force of the first import applies to the whole change, and a fallback copy needs it. So the copies go first. That does not let a
-// source exceed its removal limit, because such a source has isLossRefused, and is imported alone.
+// The Force of the first import applies to the whole change, so the imports that need it go first. That does not let another
+// source exceed its removal limit, because such a source is imported alone.
 func (b *batch) submitJointly(ctx context.Context, joint []*tableSync) (service.Result, error) {
-	var fallbacks, sources []*tables.ImportTable
+	var forced, others []*tables.ImportTable
 	var preconditions []tables.Precondition
 	for _, t := range joint {
 		request := b.request(t)
 		preconditions = append(preconditions, request.If)
-		if t.isFallback() {
-			fallbacks = append(fallbacks, importOf(request, t.entries))
+		if request.Options.Force {
+			forced = append(forced, importOf(request, t.entries))
 		} else {
-			sources = append(sources, importOf(request, t.entries))
+			others = append(others, importOf(request, t.entries))
 		}
 	}
-	op := &tables.ImportTables{Imports: slices.Concat(fallbacks, sources)}
+	op := &tables.ImportTables{Imports: slices.Concat(forced, others)}
 	options := service.WriteOptions{OverrideSource: true, If: tables.IfAll(preconditions...)} // The sources may not introduce problems.
 	return b.service.Session(auth.Job()).Submit(ctx, op, options)
 }
@@ -151,7 +151,7 @@ func explainImportError(table string, err error) error {
 	}
 	if api.HasKind(err, api.Retry) || api.HasKind(err, api.UnknownOutcome) {
 		// Without this, the status would advise repairing the database.
-		return api.Classify(err).Advise("the source works, but that node cannot store its entries; for the reason, run there: postraft status")
+		return api.Classify(err).Advise("the source works, but that node cannot store its entries; check its disk, and its network to the leader")
 	}
 	return err
 }

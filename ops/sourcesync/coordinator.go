@@ -45,6 +45,7 @@ type Coordinator struct {
 	staleStates  staleStates
 	troubleSince map[string]time.Time // by table and reader; only on the leader
 	shown        map[task.Failure]bool
+	emptied      []string // as last announced
 }
 
 // Join returns the Coordinator of the Syncer. From now on, the Syncer knows the sources of all nodes. The caller must call Run.
@@ -66,6 +67,10 @@ func (s *Syncer) join(svc *service.Service, b *board.Board, actingLeader func() 
 	c.staleStates = resumeStaleStates(known.stale[c.node.ID()])
 	c.published.Store(&staleList{})
 	s.files.resume(known, c.node.ID())
+	for table, source := range s.trackedSources() {
+		reader, _ := known.sources[table].reader()
+		source.setEmptied(reader.IsEmptied) // A restart does not bring the rows back.
+	}
 	c.update() // The first lookup must already find the tables of this node stale.
 	s.coordinator.Store(c)
 	return c
@@ -160,7 +165,9 @@ func (c *Coordinator) postLocked(known *site) error {
 			c.syncer.proposals.withdraw(table)
 		}
 		source.serveRequest(c.requestedIndex(known, table))
-		own.Sources[table] = source.report()
+		report := source.report()
+		report.HasOriginal = c.syncer.hasOriginal(table)
+		own.Sources[table] = report
 		own.Provenances[table] = c.syncer.lineages.newest(table, own.Provenances[table]).provenance
 	}
 	c.postponeHandBacks(own)
@@ -171,6 +178,7 @@ func (c *Coordinator) postLocked(known *site) error {
 	// The warnings, the registrations and the stale tables depend on the record that was just posted.
 	known = c.records.read()
 	c.site.Store(known)
+	c.announceEmptiedLocked(known)
 	c.showLocked(c.faults())
 	c.updateStaleLocked(known)
 	own.Registrations = c.revisedRegistrations(known)

@@ -4,7 +4,7 @@ package sourcesync
 // an update for it: the entries to add, change and delete. This file decides whether that update is committed, because a copy that has lost
 // answers would reject valid mail in the next outage. The copy keeps its present answers in three cases:
 //
-//  1. The update deletes too many answers, as when the database is being restored. The sync fails (fallbackguards.go).
+//  1. The update deletes all answers, or more than the operator allows. The sync fails (deletions.go).
 //  2. The update comes from another database host than before, and deletes answers that this host has never had. The host may be a replica
 //     that lags, so the update is dropped (origin.go).
 //  3. The query has changed. Filling a copy takes several batches, after which it is called finished. Until then, the updates are collected
@@ -13,7 +13,7 @@ package sourcesync
 // Invariant: a copy that keeps its answers gives none for a key that has since changed in the database. This file lists such keys in
 // tableSync.changedKeys, and withdraw.go makes the copy answer RETRY for them.
 //
-// A batch calls prepareFallbacks before its commit, and concludeFallback after it.
+// A batch calls prepareFallback before its commit, and concludeFallback after it.
 
 import (
 	"maps"
@@ -34,25 +34,6 @@ const (
 	keptForReplacement            // case 3
 )
 
-// prepareFallbacks sets tableSync.entries, which the batch commits, for each copy that may change. The batch must have prepared its other
-// tables, because a mass deletion in one of those also stops the copies.
-func (b *batch) prepareFallbacks() {
-	var fallbacks []*tableSync
-	for _, t := range b.tables {
-		if t.isFallback() && t.err == nil {
-			fallbacks = append(fallbacks, t)
-		}
-	}
-	b.guardFallbacks(fallbacks) // This sets the error in case 1.
-
-	for _, t := range fallbacks {
-		t.changedKeys = keysChangedInDatabase(t.outcome.Update)
-		if t.err == nil {
-			b.prepareFallback(t)
-		}
-	}
-}
-
 // keysChangedInDatabase returns the keys whose answers the database has added or changed. update is nil if the copy is up to date.
 func keysChangedInDatabase(update *source.FallbackUpdate) []string {
 	if update == nil || !update.ContinuesFinishedCopy {
@@ -61,9 +42,15 @@ func keysChangedInDatabase(update *source.FallbackUpdate) []string {
 	return slices.Concat(update.Added, update.Changed)
 }
 
-// prepareFallback sets either the entries to commit, or the reason to keep the present answers, or neither if nothing has changed.
-func (b *batch) prepareFallback(t *tableSync) {
+// prepareFallback sets either the entries to commit, or the reason to keep the present answers, or neither if nothing has changed. It
+// returns an error in case 1.
+func (b *batch) prepareFallback(t *tableSync) error {
 	update := t.outcome.Update
+	t.changedKeys = keysChangedInDatabase(update)
+	if err := b.checkLostAnswers(t); err != nil {
+		return err
+	}
+
 	table, _ := b.state.Table(t.name()) // It is nil before the first commit.
 	if table != nil {
 		t.result.Import = resultWithoutChange(t.name(), table, t.options) // A commit overwrites this.
@@ -73,16 +60,16 @@ func (b *batch) prepareFallback(t *tableSync) {
 		if update != nil {
 			t.entries = b.updatedEntries(t).All()
 		}
-		return
+		return nil
 	}
 
 	deletesUndeliveredAnswers := t.lineage.Held > 0
 	if deletesUndeliveredAnswers {
 		t.keepReason = keptForLag
-		return
+		return nil
 	}
 	if update == nil {
-		return
+		return nil
 	}
 
 	updated := b.updatedEntries(t)
@@ -90,12 +77,13 @@ func (b *batch) prepareFallback(t *tableSync) {
 	if table != nil && isUnfinishedReplacement(t) {
 		t.keepReason = keptForReplacement
 		t.src.copyProgress.setReplacement(updated)
-		return
+		return nil
 	}
 	hasChanged := table == nil || updated.Digest() != table.Permanent().Digest()
 	if hasChanged || t.options.NewVersion {
 		t.entries = updated.All()
 	}
+	return nil
 }
 
 // lineageAfterUpdate returns the lineage of a copy, which says which database hosts have delivered its answers, as the update leaves it.

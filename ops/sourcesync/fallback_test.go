@@ -32,33 +32,6 @@ func TestCopy_RemovalGuard(t *testing.T) {
 	})
 }
 
-// TestCopy_LossInAnotherTable ensures that a copy loses nothing while a source or a copy of its database is refused for a large loss, and
-// that one forced sync releases all.
-func TestCopy_LossInAnotherTable(t *testing.T) {
-	for _, file := range []string{mailboxDump, mailboxQuery} {
-		simulateDatabase(t, 1, func(s *databaseSite) {
-			s.define("boxes", "db1", file)
-			s.define("copy", "db1", aliasQuery)
-			s.startAll()
-			s.awaitNoneStale()
-
-			// The second loss comes later, when the refused table is no longer read together with the copy.
-			s.server.Delete("mailbox", "box")
-			s.awaitStale("boxes")
-			time.Sleep(time.Minute)
-			s.server.Delete("alias", "alias39")
-			s.awaitStale("boxes", "copy")
-			s.want("boxes", "box1@example.com", "box1/")
-			s.want("copy", "alias39@example.com", "box39@example.com")
-
-			s.server.Put("mailbox", "eve@example.com example.com eve/")
-			s.syncNow("boxes", tables.ImportOptions{Force: true})
-			s.want("boxes", "box1@example.com", notFound)
-			s.want("copy", "alias39@example.com", notFound)
-		})
-	}
-}
-
 // TestCopy_HeldCopyWithdrawsChangedKeys ensures that a copy which stays behind gives no answer for a key that has since changed, in its own
 // table or in another one of the database.
 func TestCopy_HeldCopyWithdrawsChangedKeys(t *testing.T) {
@@ -73,7 +46,7 @@ func TestCopy_HeldCopyWithdrawsChangedKeys(t *testing.T) {
 			})
 		},
 	}
-	for name, hold := range holds {
+	for _, hold := range holds {
 		for _, file := range []string{mailboxDump, mailboxQuery} {
 			simulateDatabase(t, 1, func(s *databaseSite) {
 				s.define("boxes", "db1", file)
@@ -88,10 +61,6 @@ func TestCopy_HeldCopyWithdrawsChangedKeys(t *testing.T) {
 				s.within(3*time.Second, "boxes", "eve@example.com", "eve/")
 				s.want("copy", "eve@example.com", noAnswer)
 				s.want("copy", "alias1@example.com", "box1@example.com")
-				if name == "removal guard" {
-					s.server.Put("alias", "new@example.com eve@example.com")
-					s.within(time.Minute, "copy", "new@example.com", noAnswer)
-				}
 			})
 		}
 	}
@@ -225,25 +194,6 @@ func TestCopy_LaggingCopyWithdrawsItsOwnChanges(t *testing.T) {
 	})
 }
 
-// TestCopy_SmallLoss ensures that a small table which is refused for its loss does not stop the other copies.
-func TestCopy_SmallLoss(t *testing.T) {
-	simulateDatabase(t, 1, func(s *databaseSite) {
-		for i := range 15 {
-			s.server.Put("domain", fmt.Sprintf("d%d.example 1", i))
-		}
-		s.define("domains", "db1", "query = SELECT active FROM domain WHERE name = '%s'")
-		s.define("copy", "db1", aliasQuery)
-		s.startAll()
-		s.awaitNoneStale()
-
-		s.server.Delete("domain", "")
-		s.awaitStale("domains")
-		s.server.Delete("alias", "alias39")
-		s.within(3*time.Second, "copy", "alias39@example.com", notFound)
-		s.want("domains", "d1.example", "1")
-	})
-}
-
 // TestCopy_AdditionsDuringLoss ensures that a copy still gains answers while another table is refused, and loses them again afterwards.
 func TestCopy_AdditionsDuringLoss(t *testing.T) {
 	simulateDatabase(t, 1, func(s *databaseSite) {
@@ -348,7 +298,7 @@ func TestCommit_OlderBatch(t *testing.T) {
 	}
 }
 
-// TestCopy_ExpectedLoss ensures that a large loss stops the other copies, even if a batch has time to look up only a few of the lost keys.
+// TestCopy_ExpectedLoss ensures that a copy counts as emptied even if a batch has time to look up only a few of the lost keys.
 func TestCopy_ExpectedLoss(t *testing.T) {
 	simulateDatabase(t, 1, func(s *databaseSite) {
 		s.server.Put("domain", "example.com 1")
@@ -360,8 +310,9 @@ func TestCopy_ExpectedLoss(t *testing.T) {
 		s.server.Delay("address = 'box", 200*time.Millisecond)
 		s.server.Put("domain", "example.com 0")
 		s.awaitStale("boxes")
-		s.server.Delete("alias", "alias39")
-		s.awaitStale("boxes", "copy")
-		s.want("copy", "alias39@example.com", "box39@example.com")
+		time.Sleep(time.Minute)
+		for i := range 40 {
+			s.want("boxes", fmt.Sprintf("box%d@example.com", i), fmt.Sprintf("box%d/", i))
+		}
 	})
 }

@@ -57,8 +57,10 @@ func (s *Syncer) syncOnRequest(ctx context.Context, svc *service.Service, name s
 	}
 
 	// The caller may look at the status next, and should find a loss there, and no failure that this sync has ended.
-	if c := s.coordinator.Load(); c != nil && requested.err == nil {
-		src.recordSync(began, requested.result.Import, nil)
+	if c := s.coordinator.Load(); c != nil {
+		if requested.err == nil {
+			src.recordSync(began, requested.result.Import, nil)
+		}
 		c.update()
 	}
 	return requested.result, requested.err

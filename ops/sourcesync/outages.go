@@ -37,7 +37,7 @@ func (c *Coordinator) SummarizeOutages(status *api.Status, mailEffect func(table
 		if !db.isDown() {
 			continue
 		}
-		summaries = append(summaries, db.summary(status.Fallbacks, mailEffect))
+		summaries = append(summaries, db.summary(status, mailEffect))
 		warnings = slices.DeleteFunc(warnings, db.explains)
 		unexplained = slices.DeleteFunc(unexplained, db.hasTable)
 	}
@@ -88,14 +88,17 @@ func (d *database) hasTable(table string) bool {
 }
 
 // summary returns the line for a database that is down, with the time and the cause of its oldest failure.
-func (d *database) summary(fallbacks []api.FallbackState, mailEffect func(tables []string) string) string {
+func (d *database) summary(status *api.Status, mailEffect func(tables []string) string) string {
 	failedTables := slices.Sorted(maps.Keys(d.failures))
 	oldest := slices.MinFunc(failedTables, func(a, b string) int { return d.failures[a].Since.Compare(d.failures[b].Since) })
 	warning := d.failures[oldest]
 	warning.Text = fmt.Sprintf("%d tables are not synchronized from %s", len(failedTables), d.name)
 
-	line := warning.String() + "; they are stale" + mailEffect(failedTables)
-	if slices.ContainsFunc(fallbacksInUse(fallbacks), d.hasTable) {
+	line := warning.String()
+	if slices.ContainsFunc(status.StaleTables, func(state api.StaleTable) bool { return d.hasTable(state.Table) }) {
+		line += "; they are stale" + mailEffect(failedTables)
+	}
+	if slices.ContainsFunc(fallbacksInUse(status.Fallbacks), d.hasTable) {
 		line += "; fallback copies answer in place of the server"
 	}
 	return line + "; for each table, see: postraft source list"

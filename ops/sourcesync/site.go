@@ -45,6 +45,10 @@ type sourceReport struct {
 	Notices     string     `json:"notices,omitempty"`       // see source.Reading
 	CanTakeOver bool       `json:"can_take_over,omitempty"` // the node is not the reader, and its dry run has succeeded
 
+	// deletions.go explains these.
+	HasOriginal bool `json:"has_original,omitempty"`
+	IsEmptied   bool `json:"emptied,omitempty"`
+
 	RefusedLogin  string `json:"refused_login,omitempty"`  // the loginHint of a login that the server has refused to this node
 	AccountAdvice string `json:"account_advice,omitempty"` // see source.RoundResult
 

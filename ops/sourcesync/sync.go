@@ -12,6 +12,7 @@ import (
 	"postraft/fsm"
 	"postraft/fsm/packed"
 	"postraft/ops/api"
+	"postraft/ops/internal/feature/database/fallbacks"
 	"postraft/ops/tables"
 	"postraft/proxy/postcmd"
 )
@@ -45,6 +46,9 @@ func (b *batch) prepareSource(ctx context.Context, t *tableSync) error {
 		return err
 	}
 
+	if len(fallbacks.ForcedKeys(b.service.Node().FSM().History(), b.state, t.name())) > 0 {
+		t.options.NewVersion = true // Even if the database has the same values, the relays must learn that a sync has seen them.
+	}
 	t.options.Digest = packed.DigestOf(t.entries).String()
 	if unchanged, ok := unchangedResult(b.service.Node(), t.name(), t.options); ok && !t.options.NewVersion {
 		b.syncer.proposals.withdraw(t.name())
@@ -54,17 +58,9 @@ func (b *batch) prepareSource(ctx context.Context, t *tableSync) error {
 	}
 	if len(b.tables)+len(b.skipped) > 1 {
 		t.compareWith(current)
-		t.isLossRefused = exists && !t.options.Force && excessRemoval(current.Settings, t.counts.Removed, current.Permanent().Len()) != ""
+		t.exceedsLimit = b.excessRemoval(t, t.counts.Removed, entriesBefore(t.counts)) != ""
 	}
 	return nil
-}
-
-// excessRemoval returns why the settings of a table do not allow a removal, or "" if they do.
-func excessRemoval(settings dict.Settings, removed, entries int) string {
-	if !settings.HasRemovalLimit() {
-		return ""
-	}
-	return settings.TooMuchRemoved(removed, entries)
 }
 
 // compareWith sets the counts for the import into a table, which may be nil. It also lists the new and the changed keys of a source.
@@ -127,7 +123,7 @@ func (b *batch) checkOrigin(t *tableSync, table *fsm.Table) originCheck {
 	definition := t.src.report().Digest // It is empty in the first moment after a start.
 	before := b.syncer.lineageOf(t.name()).withHostOf(from)
 	check := originCheck{
-		mayLag:    table != nil && !t.options.Force && before.covers(definition) && !before.isSettledAt(from),
+		mayLag:    table != nil && !b.isForced(t) && before.covers(definition) && !before.isSettledAt(from),
 		before:    before,
 		restarted: before.restartAt(from, cmp.Or(definition, before.Definition)),
 	}
@@ -148,7 +144,7 @@ func (b *batch) recordLoss(t *tableSync) {
 	table, _ := b.state.Table(t.name())
 	if t.mayLag && dict.IsPattern(table.Type) && t.result.Import.Removed > 0 {
 		b.syncer.losses.add(t.result.Import) // Rules depend on their order, so single ones cannot be held.
-	} else if !t.options.Force {
+	} else if !t.options.Force && !t.deletions.isUnlimited {
 		b.syncer.losses.record(t.result.Import)
 	}
 }

@@ -65,6 +65,13 @@ type Config struct {
 	Logger   *slog.Logger
 	Warnings *task.Warnings // receives the faults of all sources in the cluster
 
+	// HasOriginal reports whether Postfix on this host asks the server of a table's source first, and so needs the raft table only in an
+	// outage. It must not block. Nil means that it never does.
+	HasOriginal func(table string) bool
+
+	// EmptiedChanged is called when the result of IsEmptied has changed for some table. It may be nil.
+	EmptiedChanged func()
+
 	// Budget limits the memory for reading sources. Nil means no limit.
 	Budget *budget.Budget
 

@@ -31,7 +31,6 @@ type trackedSource struct {
 	readTimes   []time.Duration // of the latest reads, oldest first
 	trial       trialRead       // the last dry run as a standby
 
-	isLossRefused    bool // the last sync has been refused for a loss that suggests a fault of the whole database
 	hasManualFailure bool // a manual sync has failed since the last scheduled one began
 	isBeingRead      bool // a batch is waiting for the source; another cluster is followed without batches
 }
@@ -136,16 +135,10 @@ func (o *trackedSource) recordAccount(refusedLogin, advice string) {
 	o.state.AccountAdvice = advice
 }
 
-func (o *trackedSource) setLossRefused(isRefused bool) {
+func (o *trackedSource) setEmptied(isEmptied bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.isLossRefused = isRefused
-}
-
-func (o *trackedSource) hasRefusedLoss() bool {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.isLossRefused
+	o.state.IsEmptied = isEmptied
 }
 
 // isPending reports whether the node has yet to look at the definition.
@@ -311,6 +304,7 @@ func (o *trackedSource) forgetSyncs() {
 	o.state.Failure = nil
 	o.state.IsNodeFault = false
 	o.state.IsRemoteStale = false
+	o.state.IsEmptied = false
 	o.dueBy = time.Time{}
 	o.copyProgress.setReplacement(nil)
 	if o.trial.hasExpired() {

@@ -30,7 +30,8 @@ func TestAdopt_OnTerminal(t *testing.T) {
 	terminal := clitest.NewCLI(t, site.agent.Path("run"))
 
 	preview := terminal.RunOnTerminal("", "adopt", "--config-dir", site.postfix.Config()).Out
-	clitest.Has(t, preview, "10 to migrate, 2 with a fallback copy, 2 unchanged", "texthash:list8", "main.cf (+", "add --apply")
+	clitest.Has(t, preview, "9 to migrate, 3 in a database, 2 unchanged", "3 tables stay on the mysql database",
+		"texthash:list8", "main.cf (+", "add --apply")
 	verbose := terminal.RunOnTerminal("", "adopt", "--config-dir", site.postfix.Config(), "--verbose").Out
 	clitest.Has(t, verbose, "a per-host cache", "+++ "+site.postfix.Path("etc/master.cf"), "\n+virtual_alias_maps = proxy:raft:aliases")
 	applied := terminal.RunOnTerminal("yes", "adopt", "--config-dir", site.postfix.Config(), "--apply").Out

@@ -158,7 +158,7 @@ func TestRollingUpgrade(t *testing.T) {
 
 	for _, relay := range s.relays {
 		relay.adopt("--repair")
-		s.awaitConfirmations(relay)
+		s.awaitServerAnswers(relay)
 	}
 	s.welcome(s.startRelay(), s.relays...)
 	for _, agent := range s.agents {

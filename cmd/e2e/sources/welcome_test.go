@@ -1,6 +1,6 @@
 package sources
 
-// This file tests the sites whose SQL and LDAP tables have become sources. A source is seconds old, so its misses are confirmed with the server.
+// This file tests the sites whose SQL and LDAP tables have become sources. A source is seconds old, so Postfix gets the answers of the server.
 
 import (
 	"fmt"
@@ -40,6 +40,7 @@ type panelSite struct {
 	dir    string // has Postfix's files for the tables
 	data   *hostingEditor
 	server hostingServer
+	reader *kit.Agent // only for the changes that wait for a sync
 }
 
 // startPanelSite starts a database with two domains, of which the second has a catch-all.
@@ -148,7 +149,7 @@ func awaitSources(agent *kit.Agent) {
 // TestWelcome_Failures sends mail for new domains, mailboxes and aliases through two relays, while the quorum, the reader and the database
 // fail and return in a random order. A plain Postfix is the judge. These are the invariants:
 //
-//   - While the database is up, a relay delivers what the judge delivers, to the same place.
+//   - While the database is up, a relay delivers what the judge delivers, to the same place, and rejects an unknown recipient.
 //   - While it is down or hangs, known mail flows, and an unknown recipient is deferred from the first message on.
 func TestWelcome_Failures(t *testing.T) {
 	testkit.Long(t)
@@ -173,9 +174,12 @@ func TestWelcome_Failures(t *testing.T) {
 					agent.Kill()
 				}
 				if len(stopped) > 1 {
-					awaitStaleTables(agents[0])
+					awaitNoLeader(agents[0])
 				}
 				s.welcome(judge, relays...)
+				for _, relay := range relays {
+					relay.wantOutcome(rejected, s.unknownAddress())
+				}
 				for _, agent := range stopped {
 					agent.Start()
 				}
@@ -193,7 +197,7 @@ func TestWelcome_Failures(t *testing.T) {
 				// Postfix avoids a failed host for a minute, and the relays take a second to try again.
 				for _, relay := range append(relays, judge) {
 					relay.restartPostfix()
-					s.awaitConfirmations(relay)
+					s.awaitServerAnswers(relay)
 				}
 			}
 			failures := []func(){
@@ -216,6 +220,15 @@ func TestWelcome_Failures(t *testing.T) {
 			s.welcome(judge, relays...)
 		})
 	}
+}
+
+func awaitNoLeader(agent *kit.Agent) {
+	agent.AwaitStatus("the node has no leader", func(status api.Status) error {
+		if status.Leader != "" {
+			return fmt.Errorf("the leader is %s", status.Leader)
+		}
+		return nil
+	})
 }
 
 func awaitStaleTables(agent *kit.Agent) {
@@ -243,8 +256,8 @@ func readerAmong(t *testing.T, agents []*kit.Agent) *kit.Agent {
 	return reader
 }
 
-// awaitConfirmations waits until a relay asks the server of each table again.
-func (s *panelSite) awaitConfirmations(relay *hostingRelay) {
+// awaitServerAnswers waits until a relay asks the server of each table again.
+func (s *panelSite) awaitServerAnswers(relay *hostingRelay) {
 	testkit.Eventually(s.t, "a new domain works at once", func() error {
 		_, domain, _ := strings.Cut(s.addDomain(), "@")
 		mailbox := s.data.addUserTo(s.data.domains[len(s.data.domains)-1], "plain")
@@ -303,7 +316,8 @@ func TestWelcome_Relay(t *testing.T) {
 		return slices.ContainsFunc(status.Notes, func(note string) bool { return strings.Contains(note, "--repair") })
 	}
 	relay.agent.AwaitStatus("a note recommends a repair", func(status api.Status) error {
-		if !hasNote(status) {
+		needsRepair := slices.ContainsFunc(status.Dependencies, func(d api.Dependency) bool { return d.NeedsRepair })
+		if !hasNote(status) || !needsRepair {
 			return fmt.Errorf("the notes are %q", status.Notes)
 		}
 		return nil
@@ -316,7 +330,7 @@ func TestWelcome_Relay(t *testing.T) {
 	traced, _ := relay.agent.Command("", "route", s.unknownAddress())
 	clitest.Has(t, traced, "451", "does not answer")
 	relay.wantOutcome(deferred, s.unknownAddress())
-	awaitStaleTables(relay.agent) // No sync has failed, so only the confirmation can have shown that.
+	awaitStaleTables(relay.agent) // No sync has failed, so only the lookup can have shown that.
 }
 
 // TestWelcome_FromTemplate ensures that a relay whose main.cf comes from a migrated one also accepts a new mailbox at once.

@@ -297,8 +297,8 @@ func (c *adoptCommand) describeResult(m *migration, outcome *adopt.Outcome) (res
 		return "Postfix uses its original tables again.", false
 	case c.options.Repair || len(m.plan.Shared()) == 0 && len(m.steps.FrontEnd) == 0:
 		return "The migration of this relay is up to date.", false
-	case len(m.plan.Shared()) == 0 && slices.ContainsFunc(m.plan.Tables, hasFallback):
-		return "Postfix still queries its servers, and uses fallback copies when they fail.", true
+	case slices.ContainsFunc(m.plan.Tables, isCoveredOnServer):
+		return "Postfix is migrated. It still queries its database, and postraft answers while that is down.", true
 	case len(m.plan.Shared()) == 0:
 		return "Postfix is connected to the agent, and can use any raft table as proxy:raft:NAME.", false
 	case slices.ContainsFunc(m.plan.Tables, staysOnServer):

@@ -3,9 +3,11 @@ package cli
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
+	"postraft/dict/source"
 	"postraft/ops/adopt"
 	"postraft/ops/api"
 )
@@ -31,10 +33,26 @@ func (c *adoptCommand) shortName(m *migration, table *adopt.Table) string {
 
 // printShortTables prints the tables that change, and what the operator should do about any table.
 func (c *adoptCommand) printShortTables(m *migration) {
-	changing := slices.DeleteFunc(slices.Clone(m.plan.Tables), func(table *adopt.Table) bool { return table.Raft == "" && !hasFallback(table) })
-	copies := len(changing) - len(m.plan.Shared())
-	c.printWrapped(fmt.Sprintf("Tables in %s: %d to migrate, %d with a fallback copy, %d unchanged.",
-		c.postfixInfo(m).ConfigDirectory, len(m.plan.Shared()), copies, len(m.plan.Tables)-len(changing)))
+	var changing []*adopt.Table
+	byDatabase := map[string]int{} // the number of tables that it keeps answering
+	covered := 0
+	for _, table := range m.plan.Tables {
+		if isCoveredOnServer(table) {
+			byDatabase[databaseOf(table)]++
+			covered++
+		} else if table.Raft != "" {
+			changing = append(changing, table)
+		}
+	}
+	counts := fmt.Sprintf("%d to migrate", len(changing))
+	if covered > 0 {
+		counts += fmt.Sprintf(", %d in a database", covered)
+	}
+	unchanged := len(m.plan.Tables) - len(changing) - covered
+	c.printWrapped(fmt.Sprintf("Tables in %s: %s, %d unchanged.", c.postfixInfo(m).ConfigDirectory, counts, unchanged))
+	for _, database := range slices.Sorted(maps.Keys(byDatabase)) {
+		c.printWrapped(describeTablesOn(database, byDatabase[database]) + answersWhileDown + ".")
+	}
 	if m.status == nil {
 		c.printWrapped("The raft tables were not checked: " + api.Classify(m.agentErr).Text)
 	}
@@ -62,11 +80,36 @@ func (c *adoptCommand) printShortTables(m *migration) {
 	c.printShortAdvice(advice)
 }
 
+// isCoveredOnServer reports whether Postfix keeps getting the answers for a table from its server, and postraft's while that is down.
+// Whether a source or a fallback copy provides those makes no difference to the operator.
+func isCoveredOnServer(table *adopt.Table) bool {
+	if table.Raft == "" {
+		return hasFallback(table)
+	}
+	hasConflict := !table.IsKept() && (table.State == adopt.Differs || table.State == adopt.OtherType)
+	return source.IsServerType(table.Name.Type) && table.Mirror == "" && table.Check.Equal() && !hasConflict
+}
+
+// databaseOf describes the database of an SQL or LDAP table.
+func databaseOf(table *adopt.Table) string {
+	from, _ := source.Parse("fallback:" + table.Name.String()) // Without a file, the source describes no database.
+	return cmp.Or(from.Database(), "a "+table.Name.Type+" server")
+}
+
+// answersWhileDown continues the result of describeTablesOn.
+const answersWhileDown = "; postraft answers while it is down"
+
+// describeTablesOn returns a clause such as "4 tables stay on the mysql database postfix".
+func describeTablesOn(database string, tables int) string {
+	if tables == 1 {
+		return "1 table stays on " + database
+	}
+	return fmt.Sprintf("%d tables stay on %s", tables, database)
+}
+
 // describeShortly says what becomes of a table that changes.
 func describeShortly(table *adopt.Table) string {
 	switch {
-	case table.Raft == "":
-		return "stays on its server, with a fallback copy"
 	case !table.Check.Equal():
 		return "nothing, because its answers differ"
 	case table.IsKept():

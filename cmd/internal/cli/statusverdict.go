@@ -146,6 +146,7 @@ func (c *statusCommand) printOverview(status api.Status) {
 	c.printItem("members    ", describeMembers(status)+"; the leader is "+cmp.Or(status.Leader, "unknown"))
 	c.printItem("tables     ", describeTables(status))
 	for _, dependency := range status.Dependencies {
+		c.printDatabase(dependency)
 		if len(dependency.Obstacles) > 0 {
 			c.printItem("outage     ", describeDependencyShortly(dependency))
 		}
@@ -162,7 +163,22 @@ func (c *statusCommand) printOverview(status api.Status) {
 	c.printItem("details    ", details)
 }
 
-// describeTables returns a text such as "12 tables with 840 entries, 3 fallback copies, 1 mirror".
+// printDatabase says which tables Postfix looks up on a database. It prints nothing for another dependency.
+func (c *statusCommand) printDatabase(dependency api.Dependency) {
+	if dependency.Tables > 0 {
+		text := describeTablesOn(dependency.Without, dependency.Tables)
+		if len(dependency.Obstacles) == 0 {
+			text += answersWhileDown
+		}
+		c.printItem("database   ", text)
+	}
+	if dependency.NeedsRepair {
+		c.printItem("repair     ", "changes in "+dependency.Without+" take effect only with the next sync, as in version 1.5; run: "+
+			"postraft adopt --apply --repair --config-dir "+dependency.Instance)
+	}
+}
+
+// describeTables returns a text such as "12 tables with 840 entries, 1 mirror". It leaves out the fallback copies.
 func describeTables(status api.Status) string {
 	tables := 0
 	entries := 0
@@ -174,11 +190,6 @@ func describeTables(status api.Status) string {
 		}
 	}
 	text := countOf(tables, "table") + " with " + formatEntryCount(entries)
-	if len(status.Fallbacks) == 1 {
-		text += ", 1 fallback copy"
-	} else if len(status.Fallbacks) > 1 {
-		text += fmt.Sprintf(", %d fallback copies", len(status.Fallbacks))
-	}
 	if len(status.Mirrors) > 0 {
 		text += ", " + countOf(len(status.Mirrors), "mirror")
 	}

@@ -119,15 +119,15 @@ func (b *Breaker) OpenSince(table string) time.Time {
 }
 
 // Admit returns the route of a lookup, and for AsTrial also the trial. If another trial is in the way, it waits for the result until that
-// trial is as old as wait, which is at most TrialWait.
-func (b *Breaker) Admit(table string, wait time.Duration) (Route, *Trial) {
+// trial is as old as TrialWait.
+func (b *Breaker) Admit(table string) (Route, *Trial) {
 	arrived := time.Now()
 	for {
 		route, trial := b.tryAdmit(table)
 		if route != ToFallback || trial == nil {
 			return route, trial
 		}
-		remaining := wait - max(time.Since(arrived), time.Since(trial.started))
+		remaining := TrialWait - max(time.Since(arrived), time.Since(trial.started))
 		if remaining <= 0 {
 			return ToFallback, nil
 		}

@@ -11,7 +11,7 @@ import (
 // admit checks the route of a lookup, and returns its trial.
 func admit(t *testing.T, b *Breaker, table string, want Route) *Trial {
 	t.Helper()
-	route, trial := b.Admit(table, TrialWait)
+	route, trial := b.Admit(table)
 	if route != want {
 		t.Fatalf("a lookup in %s has route %d, want %d", table, route, want)
 	}
@@ -74,7 +74,7 @@ func TestBreaker_ManyTables(t *testing.T) {
 		trials := 0
 		for range 24 * 60 {
 			for table := range 18 {
-				if route, _ := b.Admit(fmt.Sprint(table), TrialWait); route != ToFallback {
+				if route, _ := b.Admit(fmt.Sprint(table)); route != ToFallback {
 					trials++
 				}
 			}

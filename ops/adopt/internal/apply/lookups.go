@@ -157,6 +157,9 @@ func (r *Relay) verifyName(ctx context.Context, p *plan.Plan, t *plan.Table, nam
 	if !p.IsRevert() && (hasOriginal || r.isStale(ctx, t.AnsweredBy())) {
 		actual = onlyKeysOf(expected, actual)
 	}
+	if !p.IsRevert() && hasOriginal && strings.HasPrefix(name, observe.RaftPrefix) {
+		actual = onlyFailuresOf(expected, actual)
+	}
 	check, err := verify.Compare(sample, nil, actual, expected)
 	if err != nil {
 		return err
@@ -174,6 +177,17 @@ func (r *Relay) isStale(ctx context.Context, raftTable string) bool {
 		return false // The lookups that follow report the failure of the agent.
 	}
 	return slices.ContainsFunc(status.StaleTables, func(stale api.StaleTable) bool { return stale.Table == raftTable })
+}
+
+// onlyFailuresOf returns a lookup that fails if Postfix's does, and otherwise has the answers of the raft table. It is for a table whose
+// original answers, because the database may have changed since the last sync.
+func onlyFailuresOf(askRaft, askPostfix verify.Lookup) verify.Lookup {
+	return func(keys []string) ([]load.Answer, error) {
+		if _, err := askPostfix(keys); err != nil {
+			return nil, err
+		}
+		return askRaft(keys)
+	}
 }
 
 // onlyKeysOf returns a lookup that asks Postfix only for the keys that a raft table has. For any other key, Postfix gets the answer of the

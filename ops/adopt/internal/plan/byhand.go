@@ -34,7 +34,7 @@ func (p *Plan) WantedForManualEdits(tables []*Table) *Wanted {
 	if slices.ContainsFunc(tables, (*Table).NeedsSource) {
 		b.wanted.Notes = append(b.wanted.Notes,
 			"if postraft.cf already has a source line, add these tables to it: only the last one takes effect")
-		b.adviseOfUnconfirmedSources(tables)
+		b.adviseOfLaggingSources(tables)
 	}
 	b.wanted.Values = allValuesAfterEdits(p.Observed.Settings, b.renames.editedValues())
 	return b.wanted

@@ -83,7 +83,7 @@ func (p *Plan) Wanted(tables []*Table) *Wanted {
 
 	b.addReplacements(tables)
 	b.addSources(tables)
-	b.addConfirmations(tables)
+	b.approveOriginals(tables)
 	b.addMirrors(tables)
 	b.addUpgrades()
 	b.addFallbacks()

@@ -53,7 +53,7 @@ type screen struct {
 // A source is one of the tables in a parameter.
 type source struct {
 	name  string     // as in main.cf
-	fixed *fsm.Table // nil unless it is a raft table with fixed keys
+	fixed *fsm.Table // nil unless it is a raft table with fixed keys, for which no server may answer
 }
 
 func newScreen(inst *model.Instance, tracer route.Tracer, tables model.Tables) *screen {
@@ -252,7 +252,7 @@ func (s *screen) sourcesOf(parameter string) []source {
 		name = conf.TrimDebug(name)
 		added := source{name: name}
 		raftTable := s.instance.RaftTable(name)
-		if raftTable != "" {
+		if raftTable != "" && s.instance.AskServer == nil {
 			table := s.tables(raftTable)
 			if table != nil && !dict.IsPattern(table.Type) {
 				added.fixed = table

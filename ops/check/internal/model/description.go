@@ -33,6 +33,10 @@ type Description struct {
 	// ReadSource returns the source text of a table outside postraft, which is a file. With it, an audit covers those tables too.
 	ReadSource func(table string) (Source, error)
 
+	// AskServer returns the answer of the SQL or LDAP server to which Postfix sends its lookups in a raft table. isAnswered is false if
+	// the raft table answers. It may be nil.
+	AskServer func(raftTable, key string) (answer route.Answer, isAnswered bool)
+
 	// LacksDefaults is true if Postfix is not installed beside the agent, as in a container. The configuration then has only some of the
 	// parameters that Postfix knows.
 	LacksDefaults bool
@@ -54,6 +58,11 @@ func (i Description) TracerAt(tables Tables) route.Tracer {
 		}
 		if dict.IsReserved(name) {
 			return route.Answer{}, errors.New("the table of tokens is not for Postfix")
+		}
+		if isProxied := dict.TrimProxy(query.Table) != query.Table; isProxied && i.AskServer != nil {
+			if answer, isAnswered := i.AskServer(name, query.Key); isAnswered {
+				return answer, nil
+			}
 		}
 		return LookupRaft(tables(name), query)
 	}

@@ -128,6 +128,7 @@ func (i *Instance) Nodes() []string {
 // RaftOnlyTracerAt is like TracerAt, but takes the files and databases of the instance for empty. Those need milliseconds for each key.
 func (i *Instance) RaftOnlyTracerAt(tables Tables) route.Tracer {
 	described := i.Description
+	described.AskServer = nil
 	described.Tracer.Lookup = func(route.Query) (route.Answer, error) { return route.Answer{}, nil }
 	return described.TracerAt(tables)
 }

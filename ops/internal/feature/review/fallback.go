@@ -5,23 +5,22 @@ import (
 	"slices"
 	"strings"
 
-	"postraft/dict"
-	"postraft/dict/stale"
 	"postraft/ops/api"
 	"postraft/ops/check"
 	"postraft/ops/internal/postfix/mta"
 	"postraft/ops/route"
 )
 
-// withFallbackRule returns a tracer that defers an unknown recipient once a fallback copy has answered for the instance.
-func (r *Reviewer) withFallbackRule(instance *mta.Instance, tracer route.Tracer) route.Tracer {
+// withFallbackRule returns a tracer that defers an unknown recipient once a raft table has answered in place of a server.
+func (r *Reviewer) withFallbackRule(originals *originalAsker, tracer route.Tracer) route.Tracer {
 	if r.config.Fallbacks == nil {
 		return tracer
 	}
+	instance := originals.instance
 	lookup := tracer.Lookup
 	tracer.Lookup = func(query route.Query) (route.Answer, error) {
 		answer, err := lookup(query)
-		miss := stale.Miss{Table: dict.TrimProxy(query.Table), RaftTable: instance.RaftTable(query.Table), Key: []byte(query.Key)}
+		miss := originals.missOf(query)
 		if err != nil || answer.Found || answer.Skipped || miss.Table == query.Table || query.Direct {
 			return answer, err
 		}

@@ -1,7 +1,8 @@
 package review
 
-// When a raft table has replaced an SQL or LDAP table, that table is called its original. Postfix gets the original's value for a key that
-// the raft table lacks, such as a mailbox that is newer than the last sync. This file makes a trace do the same, and say so.
+// When a raft table has replaced an SQL or LDAP table, that table is called its original. For example, raft:alias may have the original
+// mysql:/etc/postfix/alias.cf. Postfix gets the answers of the original for as long as its server works, whatever the last sync has left in
+// the raft table. This file makes traces and checks do the same.
 
 import (
 	"context"
@@ -11,72 +12,124 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/stale"
+	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/postfix/site"
 	"postraft/ops/route"
 )
 
-// A confirmer confirms the misses of one trace.
-type confirmer struct {
+// An originalAsker makes the lookups of one trace in the originals, and remarks on what the raft tables do not show.
+type originalAsker struct {
 	ctx      context.Context
 	viewer   Viewer
 	instance *mta.Instance
-
-	unconfirmed []string // the raft tables whose servers have failed, and which are therefore stale for this trace
-	remarks     []string
+	remarks  []string
 }
 
-// withOriginals returns a tracer that asks the original of a raft table after a miss.
-func (c *confirmer) withOriginals(tracer route.Tracer) route.Tracer {
+// withOriginals returns a tracer that prefers the answer of a raft table's original.
+func (a *originalAsker) withOriginals(tracer route.Tracer) route.Tracer {
 	lookup := tracer.Lookup
 	tracer.Lookup = func(query route.Query) (route.Answer, error) {
-		answer, err := lookup(query)
-		raftTable := c.instance.RaftTable(query.Table)
-		if raftTable == "" || query.Direct || !c.viewer.isMiss(raftTable, answer, err) {
-			return answer, err
+		stored, err := lookup(query)
+		raftTable := a.instance.RaftTable(query.Table)
+		if raftTable == "" || query.Direct {
+			return stored, err
 		}
-		confirmed := c.ask(raftTable, query.Key)
-		if !confirmed.Found {
-			return answer, err
+		live, isAnswered := a.ask(raftTable, query.Key)
+		if !isAnswered {
+			return stored, err
 		}
-		if c.viewer.CanSeeKey(raftTable, []byte(query.Key)) {
-			c.addRemark(raftTable, fmt.Sprintf("The answer for %q came from the server, because table %s does not have that key.",
-				query.Key, raftTable))
+		if live.Found == stored.Found && live.Value == stored.Value {
+			return stored, nil // This answer also names the entry, whose last change the trace shows.
 		}
-		return confirmed, nil
+		if a.viewer.CanSeeKey(raftTable, []byte(query.Key)) {
+			a.addRemark(raftTable, fmt.Sprintf("The answer for %q came from the server, and table %s has another.", query.Key, raftTable))
+		}
+		return live, nil
 	}
 	return tracer
 }
 
-// ask returns the answer of a raft table's original. The key is not found if there is no original, or if that does not answer.
-func (c *confirmer) ask(raftTable, key string) route.Answer {
-	original := c.instance.OriginalOf(raftTable)
-	if original == "" {
-		return route.Answer{}
-	}
-	answer, err := c.instance.LookUpOriginal(c.ctx, original, key)
+// ask returns the answer of a raft table's original. isAnswered is false if the raft table must answer.
+func (a *originalAsker) ask(raftTable, key string) (answer route.Answer, isAnswered bool) {
+	answer, err := a.instance.AskOriginal(a.ctx, raftTable, key)
 	switch {
+	case err == nil, errors.Is(err, mta.ErrNotAsked):
 	case errors.Is(err, dict.ErrRetry):
-		c.unconfirmed = append(c.unconfirmed, raftTable)
-		c.addRemark(raftTable, fmt.Sprintf("The server of table %s does not answer, so that table may lack new entries.", raftTable))
-	case err != nil && !c.viewer.IsRestricted():
-		c.addRemark(raftTable, fmt.Sprintf("Postfix also asks the server of table %s, but this trace could not: %v.", raftTable, err))
+		a.addRemark(raftTable, fmt.Sprintf("The server of table %s does not answer, so that table may lack new entries.", raftTable))
+	case !a.viewer.IsRestricted():
+		a.addRemark(raftTable, fmt.Sprintf("Postfix asks the server of table %s, but this trace could not: %v.", raftTable, err))
 	}
-	return answer
+	return answer, err == nil
+}
+
+// missOf describes a lookup that has found nothing, as the proxymap server would.
+func (a *originalAsker) missOf(query route.Query) stale.Miss {
+	return stale.Miss{
+		Table:              dict.TrimProxy(query.Table),
+		RaftTable:          a.instance.RaftTable(query.Table),
+		Key:                []byte(query.Key),
+		IsInOriginal:       a.isInOriginal,
+		IsAnsweredByServer: a.instance.IsAnsweredByServer,
+	}
 }
 
 // isInOriginal implements stale.Miss.IsInOriginal.
-func (c *confirmer) isInOriginal(raftTable string, key []byte) bool {
-	return c.ask(raftTable, string(key)).Found
+func (a *originalAsker) isInOriginal(raftTable string, key []byte) bool {
+	answer, _ := a.ask(raftTable, string(key))
+	return answer.Found
 }
 
-func (c *confirmer) addRemark(raftTable, remark string) {
-	if c.viewer.CanSeeTable(raftTable) && !slices.Contains(c.remarks, remark) {
-		c.remarks = append(c.remarks, remark)
+func (a *originalAsker) addRemark(raftTable, remark string) {
+	if a.viewer.CanSeeTable(raftTable) && !slices.Contains(a.remarks, remark) {
+		a.remarks = append(a.remarks, remark)
 	}
 }
 
-// checkMiss returns an error if the proxymap server would answer a miss with RETRY.
-func (r *Reviewer) checkMiss(c *confirmer, miss stale.Miss) error {
-	miss.IsInOriginal = c.isInOriginal
-	return r.config.Staleness.CheckMissAssuming(c.instance.Config.Dir(), miss, c.unconfirmed)
+// maxCheckQueries limits the lookups of one check in the originals. The status and the console run checks all the time, and a large site
+// would notice a query for each of its entries. The raft tables answer the remaining lookups, as of their last sync.
+const maxCheckQueries = 2000
+
+// askOriginals lets the checks of each group that has one of the instances of this node ask that instance's originals.
+func (o *openedSite) askOriginals(ctx context.Context, viewer Viewer, nodeID string, own []*mta.Instance) {
+	for _, instance := range own {
+		isInstance := func(member *site.Member) bool {
+			return member.ID == nodeID && member.Config.Dir() == instance.Config.Dir()
+		}
+		for i, group := range o.view.Groups {
+			if slices.ContainsFunc(group.Members, isInstance) {
+				o.instances[i].AskServer = askOriginalsOf(ctx, instance)
+			}
+		}
+	}
+	o.Site = viewer.newSite(o.instances)
+}
+
+// askOriginalsOf returns the function for check.Instance.AskServer, or nil if the instance uses no original.
+func askOriginalsOf(ctx context.Context, instance *mta.Instance) func(raftTable, key string) (route.Answer, bool) {
+	hasOriginal := func(use catalog.Use) bool { return instance.OriginalOf(instance.RaftTable(use.Table)) != "" }
+	if !slices.ContainsFunc(instance.Uses(), hasOriginal) {
+		return nil
+	}
+	type lookup struct {
+		raftTable, key string
+	}
+	answers := map[lookup]route.Answer{}
+	failed := map[string]bool{} // by raft table
+	return func(raftTable, key string) (route.Answer, bool) {
+		asked := lookup{raftTable: raftTable, key: key}
+		if answer, isKnown := answers[asked]; isKnown {
+			return answer, true
+		}
+		if len(answers) >= maxCheckQueries || failed[raftTable] {
+			return route.Answer{}, false
+		}
+		answer, err := instance.AskOriginal(ctx, raftTable, key)
+		if err != nil {
+			failed[raftTable] = !errors.Is(err, mta.ErrNotAsked)
+			return route.Answer{}, false
+		}
+		answers[asked] = answer
+		return answer, true
+	}
 }

@@ -94,13 +94,17 @@ func (v Viewer) open(ctx context.Context, view *site.View) *openedSite {
 		opened.readers = append(opened.readers, reader)
 		opened.instances = append(opened.instances, instance)
 	}
+	opened.Site = v.newSite(opened.instances)
+	return opened
+}
 
+// newSite returns a site that shows only what the caller may see.
+func (v Viewer) newSite(instances []check.Instance) *check.Site {
 	var sees func(table, key string) bool
 	if v.IsRestricted() {
 		sees = func(table, key string) bool { return v.CanSeeKey(table, []byte(key)) }
 	}
-	opened.Site = check.NewSite(opened.instances, sees)
-	return opened
+	return check.NewSite(instances, sees)
 }
 
 func (o *openedSite) close() {

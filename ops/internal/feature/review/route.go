@@ -74,14 +74,14 @@ func (r *Reviewer) routeHere(ctx context.Context, viewer Viewer, mail route.Mail
 	if !viewer.HasAllRights() {
 		files.ReadRecipients = mta.ReadPublicRecipients
 	}
-	confirmer := &confirmer{ctx: ctx, viewer: viewer, instance: instance}
-	tracer := confirmer.withOriginals(viewer.Tracer(instance.Setup, files))
-	tracer = r.withStaleRule(viewer, confirmer, tracer)
-	tracer = r.withFallbackRule(instance, tracer)
+	originals := &originalAsker{ctx: ctx, viewer: viewer, instance: instance}
+	tracer := originals.withOriginals(viewer.Tracer(instance.Setup, files))
+	tracer = r.withStaleRule(viewer, originals, tracer)
+	tracer = r.withFallbackRule(originals, tracer)
 	var result route.Result
 	instance.Batch(ctx, func() { result, err = tracer.Trace(mail) })
 	result.Node = r.config.Node.Name()
-	result.Remarks = slices.Concat(result.Remarks, confirmer.remarks, fallbackRemarks(viewer, instance))
+	result.Remarks = slices.Concat(result.Remarks, originals.remarks, fallbackRemarks(viewer, instance))
 	if instance.IsStopped() {
 		result.Remarks = append(result.Remarks, "Postfix is not running. The answer holds once it has been started.")
 	}

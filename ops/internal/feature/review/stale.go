@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"postraft/dict"
 	"postraft/dict/stale"
 	"postraft/ops/api"
 	"postraft/ops/route"
@@ -14,19 +13,19 @@ import (
 // A route shows what Postfix would answer now, so it follows the rule for stale tables. Checks do not: they judge the entries.
 
 // withStaleRule returns a tracer for an instance of this host whose misses get the answers that Postfix gets.
-func (r *Reviewer) withStaleRule(viewer Viewer, c *confirmer, tracer route.Tracer) route.Tracer {
+func (r *Reviewer) withStaleRule(viewer Viewer, originals *originalAsker, tracer route.Tracer) route.Tracer {
 	if r.config.Staleness == nil {
 		return tracer
 	}
 	lookup := tracer.Lookup
 	tracer.Lookup = func(query route.Query) (route.Answer, error) {
 		answer, err := lookup(query)
-		miss := stale.Miss{Table: dict.TrimProxy(query.Table), RaftTable: c.instance.RaftTable(query.Table), Key: []byte(query.Key)}
+		miss := originals.missOf(query)
 		isProxied := miss.Table != query.Table && !query.Direct
 		if !isProxied || !viewer.isMiss(miss.RaftTable, answer, err) {
 			return answer, err
 		}
-		err = r.checkMiss(c, miss)
+		err = r.config.Staleness.CheckMiss(originals.instance.Config.Dir(), miss)
 		if viewer.IsRestricted() && errors.Is(err, stale.ErrUnknownRecipient) {
 			err = stale.ErrUnknownRecipient // The details may name a table that the caller cannot see.
 		}

@@ -3,6 +3,7 @@ package mta
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -42,34 +43,47 @@ func (i *Instance) hasFallback(table string) bool {
 	return i.fallbacks != nil && i.fallbacks.Has(table)
 }
 
+// errServerFails says that a raft table must answer in place of a server.
+var errServerFails = fmt.Errorf("its server does not answer: %w", dict.ErrRetry)
+
 // lookupOrFallBack is lookupInTime for a proxied table that has a fallback copy.
 func (i *Instance) lookupOrFallBack(ctx context.Context, table, key string, flags dict.Flags) (route.Answer, error) {
-	guard, isGuarded := i.fallbacks.(LoginGuard)
-	if isGuarded && guard.MustAvoid(table) {
-		i.usedFallbacks[table] = true
+	answer, err := i.askServer(ctx, table, key, flags)
+	if !errors.Is(err, errServerFails) {
+		return answer, err
 	}
-	if !i.usedFallbacks[table] {
-		isSuspect := i.fallbacks.IsSuspect(table)
-		if isSuspect {
-			var cancel context.CancelFunc
-			ctx, cancel = context.WithTimeout(ctx, suspectLimit)
-			defer cancel()
-		}
-		answer, err := i.lookupInTime(ctx, "proxy:"+table, key, flags)
-		isServerAtFault := isSuspect || errors.Is(err, dict.ErrRetry) || errors.Is(err, errUnresponsive)
-		if err == nil || !isServerAtFault {
-			return answer, err
-		}
-		if isGuarded && errors.Is(err, dict.ErrRetry) {
-			guard.NoteFailure(table)
-		}
-		i.usedFallbacks[table] = true
-	}
-	answer, err := i.fallbacks.Lookup(table, dict.Fold([]byte(key)))
-	return route.Answer{Found: answer.Found, Value: answer.Value}, err
+	copied, err := i.fallbacks.Lookup(table, dict.Fold([]byte(key)))
+	return route.Answer{Found: copied.Found, Value: copied.Value}, err
 }
 
-// UsedCopies returns the tables whose servers have failed, and whose fallback copies the Instance has asked instead.
+// askServer is lookupInTime for a proxied table in whose place a raft table can answer. It returns errServerFails if that should, and
+// then does not ask the server again.
+func (i *Instance) askServer(ctx context.Context, table, key string, flags dict.Flags) (route.Answer, error) {
+	guard, isGuarded := i.fallbacks.(LoginGuard)
+	if i.usedFallbacks[table] || isGuarded && guard.MustAvoid(table) {
+		i.usedFallbacks[table] = true
+		return route.Answer{}, errServerFails
+	}
+
+	isSuspect := i.fallbacks.IsSuspect(table)
+	if isSuspect {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, suspectLimit)
+		defer cancel()
+	}
+	answer, err := i.lookupInTime(ctx, "proxy:"+table, key, flags)
+	isServerAtFault := isSuspect || errors.Is(err, dict.ErrRetry) || errors.Is(err, errUnresponsive)
+	if err == nil || !isServerAtFault {
+		return answer, err
+	}
+	if isGuarded && errors.Is(err, dict.ErrRetry) {
+		guard.NoteFailure(table)
+	}
+	i.usedFallbacks[table] = true
+	return route.Answer{}, errServerFails
+}
+
+// UsedCopies returns the tables whose servers have failed, so that raft tables have answered instead.
 func (i *Instance) UsedCopies() []string {
 	return slices.Sorted(maps.Keys(i.usedFallbacks))
 }

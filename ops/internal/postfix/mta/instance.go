@@ -25,8 +25,7 @@ type Instance struct {
 	fallbacks     Copies          // may be nil
 	usedFallbacks map[string]bool // by table
 
-	readApproval     *proxy.Approval  // nil until isApproved needs it
-	originalFailures map[string]error // by table; see LookUpOriginal
+	readApproval *proxy.Approval // nil until isApproved needs it
 
 	// unresponsive has the tables in which a lookup has timed out, by their names in main.cf.
 	unresponsive map[string]bool
@@ -41,17 +40,16 @@ type Instance struct {
 func (in inputs) newInstance(m model, mirrors map[string]string) *Instance {
 	config := m.config
 	i := &Instance{
-		Setup:            Setup{Config: config, Version: config.Value("mail_version"), Aliases: in.settings.Aliases, Mirrors: mirrors},
-		Snapshot:         m.snapshot,
-		agentIsApart:     config.UsesOwnSockets(),
-		fallbacks:        in.settings.Copies,
-		privateFailures:  map[string]int{},
-		usedFallbacks:    map[string]bool{},
-		originalFailures: map[string]error{},
-		unresponsive:     map[string]bool{},
-		commands:         postcmd.Commands(config.Dir()),
-		exists:           make(map[string]bool),
-		files:            make(map[string][]byte),
+		Setup:           Setup{Config: config, Version: config.Value("mail_version"), Aliases: in.settings.Aliases, Mirrors: mirrors},
+		Snapshot:        m.snapshot,
+		agentIsApart:    config.UsesOwnSockets(),
+		fallbacks:       in.settings.Copies,
+		privateFailures: map[string]int{},
+		usedFallbacks:   map[string]bool{},
+		unresponsive:    map[string]bool{},
+		commands:        postcmd.Commands(config.Dir()),
+		exists:          make(map[string]bool),
+		files:           make(map[string][]byte),
 	}
 	i.postmap = newPostmapReader(m, i.versionOf)
 	if front := in.frontEnds[config.Dir()]; front != nil {

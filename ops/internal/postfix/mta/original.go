@@ -1,48 +1,54 @@
 package mta
 
-// When a raft table has replaced an SQL or LDAP table, that table is called its original. The proxymap server confirms each miss of the raft
-// table with it, so that a new mailbox works before the next sync. This file lets a trace make the same lookups.
+// When a raft table has replaced an SQL or LDAP table, that table is called its original. For example, raft:alias may have the original
+// mysql:/etc/postfix/alias.cf. Postfix gets the answers of the original for as long as its server works. This file lets a trace make the
+// same lookups.
 
 import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"time"
+	"slices"
 
 	"postraft/dict"
+	"postraft/dict/fallback"
 	"postraft/ops/route"
 	"postraft/proxy"
 )
 
-// originalLimit is how long a lookup in an original may take. The proxymap server is less patient, but has no process to start first.
-const originalLimit = 2 * time.Second
+// ErrNotAsked says that Postfix gets the answer for a key from the raft table, without asking any server.
+var ErrNotAsked = errors.New("the raft table answers by itself")
 
-var errLoginAvoided = fmt.Errorf("its server may refuse the login, and is left alone: %w", dict.ErrRetry)
-
-// OriginalOf returns the type:name of the table with which the instance confirms the misses of a raft table, or "".
+// OriginalOf returns the type:name of the table to which the instance sends its lookups in a raft table, or "".
 func (i *Instance) OriginalOf(raftTable string) string {
-	original := i.wantedOriginalOf(raftTable)
+	original := i.describeOriginal(raftTable).Name
 	if original == "" || !i.isApproved(original) {
 		return ""
 	}
 	return original
 }
 
-// UnapprovedOriginalOf returns the original of a raft table if only proxy_read_maps keeps the instance from using it, and otherwise "".
-func (i *Instance) UnapprovedOriginalOf(raftTable string) string {
-	if i.OriginalOf(raftTable) != "" {
-		return ""
+// UnapprovedOriginals returns the sorted raft tables that the instance uses, and whose originals its proxy_read_maps lacks. That is so
+// after a migration by version 1.5 or earlier.
+func (i *Instance) UnapprovedOriginals() []string {
+	var tables []string
+	for _, use := range i.Uses() {
+		table := i.RaftTable(use.Table)
+		if i.describeOriginal(table).Name != "" && i.OriginalOf(table) == "" {
+			tables = append(tables, table)
+		}
 	}
-	return i.wantedOriginalOf(raftTable)
+	slices.Sort(tables)
+	return slices.Compact(tables)
 }
 
-func (i *Instance) wantedOriginalOf(raftTable string) string {
+// describeOriginal returns the zero value if a raft table has no original.
+func (i *Instance) describeOriginal(raftTable string) fallback.Original {
 	confirmer, ok := i.fallbacks.(proxy.Confirmer)
 	if !ok {
-		return ""
+		return fallback.Original{}
 	}
-	return confirmer.Originals()[raftTable].Name
+	return confirmer.Originals()[raftTable]
 }
 
 // isApproved reports whether the proxymap service may open a table.
@@ -54,28 +60,28 @@ func (i *Instance) isApproved(table string) bool {
 	return i.readApproval.Allows(table)
 }
 
-// LookUpOriginal looks up a key in a table that OriginalOf has returned. An error is a dict.ErrRetry if the server is at fault, and the
-// Instance then does not ask that table again.
-func (i *Instance) LookUpOriginal(ctx context.Context, original, key string) (route.Answer, error) {
-	if err := i.originalFailures[original]; err != nil {
-		return route.Answer{}, err
+// OriginalFor is OriginalOf for one key. It returns "" if an operator has overridden that key in the raft table.
+func (i *Instance) OriginalFor(raftTable, key string) string {
+	original := i.OriginalOf(raftTable)
+	overrider, canOverride := i.fallbacks.(proxy.Overrider)
+	if original != "" && canOverride && overrider.IsOverridden(raftTable, dict.Fold([]byte(key))) {
+		return ""
 	}
-	guard, isGuarded := i.fallbacks.(LoginGuard)
-	if isGuarded && guard.MustAvoid(original) {
-		return route.Answer{}, errLoginAvoided
-	}
+	return original
+}
 
-	limited, cancel := context.WithTimeout(ctx, originalLimit)
-	defer cancel()
-	answer, err := i.lookupOther(limited, "proxy:"+original, key, 0)
-	switch {
-	case err != nil && limited.Err() != nil:
-		err = fmt.Errorf("its server has not answered within %v: %w", originalLimit, dict.ErrRetry)
-	case !errors.Is(err, dict.ErrRetry):
-		return answer, err
-	case isGuarded:
-		guard.NoteFailure(original)
+// AskOriginal returns the answer of a raft table's original. The error is ErrNotAsked if the table has no original or overrides it, and a
+// dict.ErrRetry if the server fails. In both cases, Postfix gets the answer of the raft table.
+func (i *Instance) AskOriginal(ctx context.Context, raftTable, key string) (route.Answer, error) {
+	original := i.OriginalFor(raftTable, key)
+	if original == "" {
+		return route.Answer{}, ErrNotAsked
 	}
-	i.originalFailures[original] = err
-	return route.Answer{}, err
+	return i.askServer(ctx, original, key, 0)
+}
+
+// IsAnsweredByServer implements stale.Miss.IsAnsweredByServer, as far as the lookups of the Instance have shown.
+func (i *Instance) IsAnsweredByServer(raftTable string) bool {
+	original := i.OriginalOf(raftTable)
+	return original != "" && !i.usedFallbacks[original] && !i.describeOriginal(raftTable).HasMirror
 }

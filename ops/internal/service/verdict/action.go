@@ -49,7 +49,7 @@ func actionForKind(warning api.Warning) string {
 	case warning.Kind == api.WarnFewVoters:
 		return "wait for a non-voter to catch up, or correct its fault; to see them, run: postraft members"
 	case warning.Kind == api.WarnStaleTable:
-		return "for the error, run on the node that imports the table: postraft status"
+		return "repair the source or the watched file of the table; to see its state, run: postraft source list"
 	case warning.Kind == api.WarnSettings:
 		return "correct that line; then run: systemctl reload postraft"
 	case warning.Kind == api.WarnFallback:
@@ -59,6 +59,6 @@ func actionForKind(warning api.Warning) string {
 	case warning.Kind == api.WarnTask:
 		return "remove that cause; the agent then tries again"
 	default:
-		return "correct that, and then run: postraft status"
+		return "correct that; for details, read the agent's log: journalctl -u postraft"
 	}
 }

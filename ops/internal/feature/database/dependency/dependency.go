@@ -31,6 +31,9 @@ type Instance struct {
 	Fallbacks []api.FallbackState
 	Sources   map[string]source.Source // those of this relay, by raft table
 
+	Originals  map[string]string // the SQL or LDAP table to which the lookups in a raft table go, by raft table
+	Unapproved []string          // the raft tables that lack such a table only because proxy_read_maps does
+
 	// MaxStaleness returns how long a raft table answers without a leader. Zero means no limit.
 	MaxStaleness func(table string) time.Duration
 }
@@ -102,16 +105,23 @@ func Of(instance Instance) (dependencies []api.Dependency, tablesOf map[string][
 	byDescription := func(a, b database) int { return cmp.Compare(a.description, b.description) }
 	for _, db := range slices.SortedFunc(maps.Keys(databases), byDescription) {
 		dependency := instance.describe(db.description, possibleObstacles(db, databases))
+		dependency.Tables = len(tablesOf[db.description])
+		dependency.NeedsRepair = slices.ContainsFunc(instance.Unapproved, func(table string) bool {
+			return instance.Sources[table].Database() == db.description
+		})
 		dependency.Obstacles = Join(dependency.Obstacles, opaque.sorted())
 		dependencies = append(dependencies, dependency)
 	}
 	return dependencies, tablesOf
 }
 
-// withServerTable adds the table of a use to a list, unless the list has it or a raft table answers for it.
+// withServerTable adds the SQL or LDAP table that answers a use to a list, unless the list has it or a raft table answers alone.
 func (i Instance) withServerTable(tables []string, use catalog.Use) []string {
 	name := dict.TrimProxy(use.Table)
-	if i.RaftTableBehind(use.Table) != "" || slices.Contains(tables, name) {
+	if i.RaftTableBehind(use.Table) != "" {
+		name = i.Originals[i.RaftTable(use.Table)]
+	}
+	if name == "" || slices.Contains(tables, name) {
 		return tables
 	}
 	return append(tables, name)
@@ -169,7 +179,7 @@ func (i Instance) delivers(service *conf.Service) bool {
 
 func (i Instance) checkQuorum(use catalog.Use, obstacles obstacleSet) {
 	table := i.RaftTable(use.Table)
-	if table == "" {
+	if table == "" || i.Originals[table] != "" {
 		return
 	}
 	if limit := i.MaxStaleness(table); limit > 0 {

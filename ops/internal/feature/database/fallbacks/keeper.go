@@ -1,7 +1,7 @@
 // Package fallbacks is the agent's part in fallback copies. Package sourcesync fills them, and package proxy decides when they answer.
 // This package tells the proxymap server which copies the relay has (keeper.go), compares them with the answers that Postfix gets from
 // the servers (disputes.go), and describes them in the status (status.go). It also tells the proxymap server which SQL and
-// LDAP tables confirm the misses of raft tables (originals.go).
+// LDAP tables answer for raft tables (originals.go), and where an operator has overridden those (overrides.go).
 package fallbacks
 
 import (
@@ -15,6 +15,7 @@ import (
 	"postraft/dict/fallback"
 	"postraft/dict/source"
 	"postraft/dict/stale"
+	"postraft/fsm"
 	"postraft/ops/internal/task"
 	"postraft/proxy"
 )
@@ -30,11 +31,20 @@ type Config struct {
 	// RejectedSource is dbsettings.Watcher.RejectedSource.
 	RejectedSource func(raftTable string) (edited source.Source, exists bool)
 
-	// ConfirmedSources returns the SQL and LDAP sources whose misses are confirmed, by raft table. Each must have a Store.
-	ConfirmedSources func() map[string]source.Source
+	// MigratedSources returns the SQL and LDAP sources whose originals Postfix should use, by raft table. Each must have a Store.
+	MigratedSources func() map[string]source.Source
 
-	// UnconfirmedTables is proxy.Server.UnconfirmedTables.
-	UnconfirmedTables func() map[string]time.Time
+	// HasMirror reports whether this host has a mirror of a raft table.
+	HasMirror func(raftTable string) bool
+
+	// SaveOriginals is called when the originals have changed.
+	SaveOriginals func(fallback.Originals)
+
+	// IsEmptied is sourcesync.Syncer.IsEmptied. The agent must call Refresh when that changes.
+	IsEmptied func(raftTable string) bool
+
+	// FSM returns the state machine of the node.
+	FSM func() *fsm.FSM
 
 	// State and Rule are as in proxy.Fallbacks.
 	State func(raftTable string) (fallback.Tables, error)
@@ -56,13 +66,17 @@ type Config struct {
 	UseOf func(fallback.Copy) proxy.CopyUse
 }
 
-// A Keeper implements proxy.Fallbacks, proxy.FallbackAuditor and proxy.Confirmer. It is safe for concurrent use.
+// A Keeper implements proxy.Fallbacks, proxy.FallbackAuditor, proxy.Confirmer and proxy.Overrider. It is safe for concurrent use.
 type Keeper struct {
 	config         Config
 	failedLookups  eventTimes // when one of the agent's own lookups has failed, by fallback.Copy.Server
 	recoveries     eventTimes // when the server showed no sign of failure, by fallback.Copy.Table
 	readerFailures eventTimes // when the reader was seen failing, by fallback.Copy.Table
+	readerOutages  eventTimes // when the reader was first seen failing, by fallback.Copy.Table; only while it does
 	targets        targetCache
+	forced         forcedKeyCache
+
+	unapproved atomic.Pointer[[]string] // see SetUnapproved; nil before its first call
 
 	refreshMu sync.Mutex // serializes Refresh
 	current   atomic.Pointer[snapshot]
@@ -79,6 +93,7 @@ type snapshot struct {
 // New returns a Keeper, which has no copies until Refresh is called.
 func New(config Config) *Keeper {
 	k := &Keeper{config: config}
+	k.forced.byTable = map[string]forcedKeys{}
 	k.current.Store(&snapshot{})
 	return k
 }
@@ -88,7 +103,9 @@ func (k *Keeper) Run(ctx context.Context) {
 	task.Every(ctx, refreshInterval, func() {
 		for _, c := range k.Copies() {
 			k.review(ctx, c)
-			k.watchServer(c)
+		}
+		for _, standIn := range k.standIns() {
+			k.watchServer(standIn)
 		}
 		k.forgetExplainedFailures()
 		k.targets.clear()
@@ -116,11 +133,15 @@ func (k *Keeper) Refresh() {
 			next.disputes[table] = newDisputes()
 		}
 		described.IsDistrusted = next.disputes[table].isAnyConfirmed()
+		described.IsEmptied = k.config.IsEmptied(table)
 		next.copies[name] = described
 	}
 	next.originals = k.readOriginals(previous.originals)
-	if !maps.Equal(next.copies, previous.copies) || !maps.Equal(next.originals, previous.originals) {
+	if previous.originals == nil || !maps.Equal(next.copies, previous.copies) || !maps.Equal(next.originals, previous.originals) {
 		k.current.Store(next)
+	}
+	if previous.originals == nil || !maps.Equal(next.originals, previous.originals) {
+		k.config.SaveOriginals(next.originals)
 	}
 }
 

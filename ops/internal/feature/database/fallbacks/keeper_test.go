@@ -93,16 +93,18 @@ func withKeeper(t *testing.T, test func(*fallbacks.Keeper, *cluster)) {
 		c.use.Store(&proxy.CopyUse{})
 		c.query.Store(new("SELECT 1 FROM box WHERE address = '%s'"))
 		keeper := fallbacks.New(fallbacks.Config{
-			Sources:          func() map[string]source.Source { return map[string]source.Source{"copy": sourceOf(*c.query.Load())} },
-			ConfirmedSources: func() map[string]source.Source { return nil },
-			RejectedSource:   c.rejectedSource,
-			State:            func(string) (fallback.Tables, error) { return c, nil },
-			Rule:             func(string) *stale.Rule { return nil },
-			Report:           c.report,
-			Withhold:         c.withhold,
-			IsReaderFailing:  func(string) bool { return c.isReaderFailing.Load() },
-			IsLoginRefused:   func(string) bool { return c.isLoginRefused.Load() },
-			UseOf:            func(fallback.Copy) proxy.CopyUse { return *c.use.Load() },
+			Sources:         func() map[string]source.Source { return map[string]source.Source{"copy": sourceOf(*c.query.Load())} },
+			MigratedSources: func() map[string]source.Source { return nil },
+			SaveOriginals:   func(fallback.Originals) {},
+			IsEmptied:       func(string) bool { return false },
+			RejectedSource:  c.rejectedSource,
+			State:           func(string) (fallback.Tables, error) { return c, nil },
+			Rule:            func(string) *stale.Rule { return nil },
+			Report:          c.report,
+			Withhold:        c.withhold,
+			IsReaderFailing: func(string) bool { return c.isReaderFailing.Load() },
+			IsLoginRefused:  func(string) bool { return c.isLoginRefused.Load() },
+			UseOf:           func(fallback.Copy) proxy.CopyUse { return *c.use.Load() },
 		})
 		keeper.Refresh()
 		c.set("{definition}", keeper.Copies()[table].Definition)

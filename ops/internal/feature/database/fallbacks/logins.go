@@ -11,29 +11,25 @@ import "time"
 // avoidPause is how long a server is left alone after such a failure. Postfix's retry_interval has the same default.
 const avoidPause = time.Minute
 
-// MustAvoid reports whether the agent's own lookups must not log in to the server of a table.
+// MustAvoid reports whether the agent's own lookups must leave the server of a table alone. Like Postfix, they also avoid an emptied table.
 func (k *Keeper) MustAvoid(table string) bool {
-	location := k.locate(table)
-	return k.config.IsLoginRefused(location.raftTable) || time.Since(k.failedLookups.last(location.server)) < avoidPause
+	standIn := k.standInOf(table)
+	hasJustFailed := time.Since(k.failedLookups.last(standIn.Server)) < avoidPause
+	return standIn.IsEmptied || hasJustFailed || k.config.IsLoginRefused(standIn.Table)
 }
 
 // NoteFailure records that one of the agent's own lookups has failed on the server of a table.
 func (k *Keeper) NoteFailure(table string) {
-	k.failedLookups.record(k.locate(table).server)
+	k.failedLookups.record(k.standInOf(table).Server)
 	k.forgetExplainedFailures()
 }
 
 // forgetExplainedFailures ends the pause for each server on which the reader fails too. The reader then knows whether the cause is the
 // login, and notices at once when the server is back.
 func (k *Keeper) forgetExplainedFailures() {
-	for _, c := range k.Copies() {
+	for _, c := range k.standIns() {
 		if k.config.IsReaderFailing(c.Table) {
 			k.failedLookups.forget(c.Server)
-		}
-	}
-	for raftTable, original := range k.Originals() {
-		if k.config.IsReaderFailing(raftTable) {
-			k.failedLookups.forget(original.Server)
 		}
 	}
 }

@@ -1,11 +1,12 @@
 package fallbacks
 
 // This file describes the originals of a relay. An original is the SQL or LDAP table that a migration has replaced with a raft table and its
-// source, as mysql:/etc/postfix/alias.cf is replaced with raft:alias. The proxymap server confirms each miss of the raft table with it.
-// A source is the query from which a raft table is synchronized, and a miss is a key that the raft table lacks.
+// source, as mysql:/etc/postfix/alias.cf is replaced with raft:alias. A source is the query from which a raft table is synchronized.
+// Postfix gets the answers of the original, and the raft table stands in for it while its server fails, just as a fallback copy does.
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -18,9 +19,9 @@ import (
 // failureWarningDelay is how long an original may fail before the status has a warning.
 const failureWarningDelay = 5 * time.Second
 
-// unconfirmedReason says why a table is stale. Postfix's own clients avoid a host that has failed, even if it is back. They also keep an
+// failureReason says why a table is stale. Postfix's own clients avoid a host that has failed, even if it is back. They also keep an
 // old password for as long as their process runs.
-const unconfirmedReason = "its original %s does not answer on this relay; see the mail log; " +
+const failureReason = "the server of %s does not answer on this relay; see the mail log; " +
 	"Postfix tries again each minute; if you have edited that file, run: postfix reload"
 
 // Originals implements proxy.Confirmer.
@@ -28,17 +29,22 @@ func (k *Keeper) Originals() fallback.Originals {
 	return k.current.Load().originals
 }
 
-// readOriginals describes the original of each source whose misses are confirmed.
+// readOriginals describes the original of each migrated source.
 func (k *Keeper) readOriginals(previous fallback.Originals) fallback.Originals {
 	originals := fallback.Originals{}
-	for raftTable, src := range k.config.ConfirmedSources() {
+	for raftTable, src := range k.config.MigratedSources() {
 		// The duplicate is the agent's version of Postfix's file, such as alias.cf.postraft. A source that was defined by hand has none.
 		duplicate, hasOriginal := src.Duplicate()
 		if !hasOriginal {
 			continue
 		}
 		// An original whose settings are unusable for the agent may still work for Postfix. Its query is unknown, so it shares no answers.
-		original := fallback.Original{Name: duplicate.Original.String(), Server: previous[raftTable].Server}
+		original := fallback.Original{
+			Name:      duplicate.Original.String(),
+			Server:    previous[raftTable].Server,
+			HasMirror: k.config.HasMirror(raftTable),
+			IsEmptied: k.config.IsEmptied(raftTable),
+		}
 		if asCopy, err := queryAsCopy(src, duplicate); err == nil {
 			original.Server = asCopy.Server
 			original.IsShareable = asCopy.IsShareable
@@ -66,48 +72,68 @@ func queryAsCopy(src source.Source, duplicate source.Duplicate) (fallback.Copy, 
 	return asCopy.FallbackCopy(noRaftTable)
 }
 
-// A tableLocation says where the answers of an SQL or LDAP table are.
-type tableLocation struct {
-	raftTable string // the one that can answer in its place
-	server    string // equal for the tables that are on the same hosts
+// standIns describes the raft tables that can answer in place of a server: the fallback copies, and those that have an original.
+func (k *Keeper) standIns() []fallback.Copy {
+	all := slices.Collect(maps.Values(k.Copies()))
+	for raftTable, original := range k.Originals() {
+		all = append(all, original.StandIn(raftTable))
+	}
+	return all
 }
 
-// locate returns the location of a table that has a fallback copy, or is an original. For any other table, it returns the zero value.
-func (k *Keeper) locate(table string) tableLocation {
-	if c, hasCopy := k.Copies()[table]; hasCopy {
-		return tableLocation{raftTable: c.Table, server: c.Server}
-	}
+// standInOf describes the raft table that can answer for an SQL or LDAP table. It returns the zero value if there is none.
+func (k *Keeper) standInOf(table string) fallback.Copy {
 	for raftTable, original := range k.Originals() {
 		if original.Name == table {
-			return tableLocation{raftTable: raftTable, server: original.Server}
+			return original.StandIn(raftTable)
 		}
 	}
-	return tableLocation{}
+	return k.Copies()[table]
 }
 
-// WithUnconfirmed adds to a list of stale tables those in which a miss could not be confirmed. It does not modify the list, and does not
-// block.
-func (k *Keeper) WithUnconfirmed(stale []api.StaleTable) []api.StaleTable {
-	unconfirmed := k.config.UnconfirmedTables()
-	if len(unconfirmed) == 0 {
-		return stale
-	}
-	all := slices.Clone(stale)
-	for table, failingSince := range unconfirmed {
+// SetUnapproved names the raft tables whose originals some Postfix instance cannot use, because its proxy_read_maps lacks them.
+func (k *Keeper) SetUnapproved(raftTables []string) {
+	k.unapproved.Store(&raftTables)
+}
+
+// HasOriginal reports whether all lookups of this host in a raft table go to its original, as long as that works. It does not block.
+func (k *Keeper) HasOriginal(raftTable string) bool {
+	original, exists := k.Originals()[raftTable]
+	unapproved := k.unapproved.Load()
+	return exists && !original.HasMirror && unapproved != nil && !slices.Contains(*unapproved, raftTable)
+}
+
+// StaleForPostfix takes the raft tables that may lack changes, and returns those on which Postfix depends. So it leaves out a table whose
+// server answers, and adds one whose server fails. Both lists are sorted by name.
+func (k *Keeper) StaleForPostfix(lagging []api.StaleTable) []api.StaleTable {
+	stale := slices.DeleteFunc(slices.Clone(lagging), func(state api.StaleTable) bool { return k.isAnsweredByServer(state.Table) })
+	for raftTable, original := range k.Originals() {
 		// The failure of a sync says more, because it has the server's error.
-		if slices.ContainsFunc(stale, func(state api.StaleTable) bool { return state.Table == table }) {
-			continue
+		isListed := slices.ContainsFunc(stale, func(state api.StaleTable) bool { return state.Table == raftTable })
+		start, isFailing := k.outageOf(original.StandIn(raftTable))
+		if isFailing && !isListed {
+			stale = append(stale, api.StaleTable{
+				Table:     raftTable,
+				Reason:    fmt.Sprintf(failureReason, original.Name),
+				Since:     start.UTC(),
+				Transient: time.Since(start) < failureWarningDelay,
+			})
 		}
-		if failingSince.IsZero() {
-			failingSince = time.Now() // The original works again, so this state is about to end.
-		}
-		all = append(all, api.StaleTable{
-			Table:     table,
-			Reason:    fmt.Sprintf(unconfirmedReason, k.Originals()[table].Name),
-			Since:     failingSince.UTC(),
-			Transient: time.Since(failingSince) < failureWarningDelay,
-		})
 	}
-	slices.SortFunc(all, func(a, b api.StaleTable) int { return strings.Compare(a.Table, b.Table) })
-	return all
+	slices.SortFunc(stale, func(a, b api.StaleTable) int { return strings.Compare(a.Table, b.Table) })
+	return stale
+}
+
+// isAnsweredByServer reports whether Postfix gets the answers for a raft table from its original. Once the reader has failed, only a later
+// answer shows that the server works for Postfix.
+func (k *Keeper) isAnsweredByServer(raftTable string) bool {
+	standIn := k.Originals()[raftTable].StandIn(raftTable)
+	if _, isFailing := k.outageOf(standIn); isFailing || standIn.IsEmptied || !k.HasOriginal(raftTable) {
+		return false
+	}
+	if !k.config.IsReaderFailing(raftTable) {
+		return true
+	}
+	failingSince := k.readerOutages.last(raftTable)
+	return !failingSince.IsZero() && k.config.UseOf(standIn).LastServerAnswer.After(failingSince)
 }

@@ -1,14 +1,19 @@
 package fallbacks_test
 
 import (
+	"context"
 	"path/filepath"
-	"slices"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"postraft/dict/fallback"
 	"postraft/dict/source"
+	"postraft/dict/testkit"
 	"postraft/ops/api"
 	"postraft/ops/internal/feature/database/fallbacks"
+	"postraft/proxy"
 )
 
 // queriesByFile implements source.Store. All its tables are on one server.
@@ -18,8 +23,16 @@ func (q queriesByFile) SettingsOf(d source.Duplicate) ([]byte, error) {
 	return []byte("hosts = db.test\ndbname = mail\ndump_query = SELECT k, v FROM t\nquery = " + q[filepath.Base(d.Original.Map)] + "\n"), nil
 }
 
-// keeperOfOriginals returns a keeper for the raft tables "plain" and "random", whose originals have such queries.
-func keeperOfOriginals(t *testing.T, unconfirmed map[string]time.Time) *fallbacks.Keeper {
+// A databaseState is what the agent knows about the database of some originals.
+type databaseState struct {
+	use             proxy.CopyUse
+	isReaderFailing bool
+	isEmptied       bool
+	hasMirror       bool
+}
+
+// keeperOfOriginals returns a keeper for the raft tables "plain" and "random", whose originals have such queries. db applies to "plain".
+func keeperOfOriginals(t *testing.T, db *atomic.Pointer[databaseState]) *fallbacks.Keeper {
 	store := queriesByFile{"plain": "SELECT v FROM t WHERE k = '%s'", "random": "SELECT v FROM t WHERE k = '%s' ORDER BY RAND()"}
 	sources := map[string]source.Source{}
 	for table := range store {
@@ -30,10 +43,20 @@ func keeperOfOriginals(t *testing.T, unconfirmed map[string]time.Time) *fallback
 		from.Store = store
 		sources[table] = from
 	}
+	stateOf := func(table string) databaseState {
+		if state := db.Load(); state != nil && table == "plain" {
+			return *state
+		}
+		return databaseState{}
+	}
 	keeper := fallbacks.New(fallbacks.Config{
-		Sources:           func() map[string]source.Source { return nil },
-		ConfirmedSources:  func() map[string]source.Source { return sources },
-		UnconfirmedTables: func() map[string]time.Time { return unconfirmed },
+		Sources:         func() map[string]source.Source { return nil },
+		MigratedSources: func() map[string]source.Source { return sources },
+		SaveOriginals:   func(fallback.Originals) {},
+		HasMirror:       func(table string) bool { return stateOf(table).hasMirror },
+		IsEmptied:       func(table string) bool { return stateOf(table).isEmptied },
+		IsReaderFailing: func(table string) bool { return stateOf(table).isReaderFailing },
+		UseOf:           func(c fallback.Copy) proxy.CopyUse { return stateOf(c.Table).use },
 	})
 	keeper.Refresh()
 	return keeper
@@ -41,7 +64,7 @@ func keeperOfOriginals(t *testing.T, unconfirmed map[string]time.Time) *fallback
 
 // TestKeeper_Originals ensures that the originals on one server share its circuit breaker, and that only a plain query shares answers.
 func TestKeeper_Originals(t *testing.T) {
-	originals := keeperOfOriginals(t, nil).Originals()
+	originals := keeperOfOriginals(t, new(atomic.Pointer[databaseState])).Originals()
 	plain, random := originals["plain"], originals["random"]
 	if plain.Name != "mysql:/etc/postfix/plain" || plain.Server == "" || plain.Server != random.Server {
 		t.Errorf("the originals are %+v", originals)
@@ -51,20 +74,36 @@ func TestKeeper_Originals(t *testing.T) {
 	}
 }
 
-// TestKeeper_WithUnconfirmed ensures that an unconfirmed miss makes its table stale, with a warning only once the failure has lasted.
-func TestKeeper_WithUnconfirmed(t *testing.T) {
-	keeper := keeperOfOriginals(t, map[string]time.Time{"plain": time.Now().Add(-time.Minute), "random": {}})
-	stale := keeper.WithUnconfirmed([]api.StaleTable{{Table: "watched"}})
-	var names []string
-	for _, state := range stale {
-		names = append(names, state.Table)
-	}
-	if !slices.Equal(names, []string{"plain", "random", "watched"}) || stale[0].Transient || !stale[1].Transient {
-		t.Errorf("the stale tables are %+v", stale)
-	}
+// TestKeeper_StaleForPostfix ensures that a table with an original is stale exactly when Postfix depends on its raft table.
+func TestKeeper_StaleForPostfix(t *testing.T) {
+	testkit.InBubble(t, func(t *testing.T) {
+		var db atomic.Pointer[databaseState]
+		keeper := keeperOfOriginals(t, &db)
+		keeper.SetUnapproved(nil)
+		ctx, stop := context.WithCancel(t.Context())
+		var running sync.WaitGroup
+		running.Go(func() { keeper.Run(ctx) })
+		defer running.Wait()
+		defer stop()
 
-	stale = keeper.WithUnconfirmed([]api.StaleTable{{Table: "plain", Reason: "its source fails"}})
-	if len(stale) != 2 || stale[0].Reason != "its source fails" {
-		t.Errorf("beside a failed sync, the stale tables are %+v", stale)
-	}
+		lagging := []api.StaleTable{{Table: "plain"}}
+		want := func(situation string, state databaseState, lagging []api.StaleTable, count int) {
+			t.Helper()
+			db.Store(&state)
+			time.Sleep(2 * time.Second)
+			if stale := keeper.StaleForPostfix(lagging); len(stale) != count {
+				t.Errorf("%s: the stale tables are %+v", situation, stale)
+			}
+		}
+		want("no quorum", databaseState{}, lagging, 0)
+		want("emptied", databaseState{isEmptied: true}, lagging, 1)
+		want("mirrored", databaseState{hasMirror: true}, lagging, 1)
+		want("an answer before the reader fails", databaseState{isReaderFailing: true, use: proxy.CopyUse{LastServerAnswer: time.Now()}}, lagging, 1)
+		want("an answer after that", databaseState{isReaderFailing: true, use: proxy.CopyUse{LastServerAnswer: time.Now()}}, lagging, 0)
+		want("recovered", databaseState{}, nil, 0)
+		time.Sleep(time.Millisecond)
+		want("only Postfix fails", databaseState{use: proxy.CopyUse{FailingSince: time.Now(), LastUsed: time.Now()}}, nil, 1)
+		keeper.SetUnapproved([]string{"plain"})
+		want("unapproved", databaseState{}, lagging, 1)
+	})
 }

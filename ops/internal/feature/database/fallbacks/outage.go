@@ -16,6 +16,11 @@ const recentUse = time.Minute
 func (k *Keeper) watchServer(c fallback.Copy) {
 	if k.config.IsReaderFailing(c.Table) {
 		k.readerFailures.record(c.Table)
+		if k.readerOutages.last(c.Table).IsZero() {
+			k.readerOutages.record(c.Table)
+		}
+	} else {
+		k.readerOutages.forget(c.Table)
 	}
 	if k.seemsToWork(c) {
 		k.recoveries.record(c.Table)

@@ -34,7 +34,7 @@ func (k *Keeper) Has(table string) bool {
 
 // IsSuspect reports whether the server of a table fails for the node that fills its copy, or for this relay's own lookups.
 func (k *Keeper) IsSuspect(table string) bool {
-	return k.isFailing(k.Copies()[table])
+	return k.isFailing(k.standInOf(table))
 }
 
 func (k *Keeper) isFailing(c fallback.Copy) bool {
@@ -77,13 +77,12 @@ func (k *Keeper) Contradict(ctx context.Context, table string, ofServer map[stri
 }
 
 // CheckMiss returns an error if the proxymap server would answer a miss with RETRY. That is so if the miss would reject a recipient, who
-// may merely be too new for a copy. tables are those whose copies have answered in this trace.
+// may merely be too new for a copy. tables are the SQL and LDAP tables in whose place raft tables have answered in this trace.
 func (k *Keeper) CheckMiss(instance string, miss stale.Miss, tables []string) error {
-	rule := k.config.Rule(instance)
-	if len(tables) == 0 || rule == nil || rule.WithCopies == nil {
+	outageRule := k.config.Rule(instance).InOutage()
+	if len(tables) == 0 || outageRule == nil {
 		return nil
 	}
-	outageRule := rule.WithCopies // It applies while copies answer.
 	state, err := k.config.State(noTable)
 	if err != nil {
 		return err
@@ -97,7 +96,7 @@ func (k *Keeper) CheckMiss(instance string, miss stale.Miss, tables []string) er
 	// An entry in one of these raft tables would have made the recipient valid.
 	decisive := outageRule.RejectsOrBounces(miss, raftTables, targets)
 	for _, table := range tables {
-		if slices.Contains(decisive, current.copies[table].Table) {
+		if slices.Contains(decisive, k.standInOf(table).Table) {
 			return fmt.Errorf("a fallback copy answers in place of its server; %w", stale.ErrUnknownRecipient)
 		}
 	}

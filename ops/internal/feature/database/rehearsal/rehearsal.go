@@ -49,6 +49,9 @@ type site struct {
 	copies        CopyKeeper
 	nonRaftTracer route.Tracer // reads the files, and the tables that are not raft tables
 
+	// originalOf returns the SQL or LDAP table to which Postfix's lookup of a key in a raft table goes, or "".
+	originalOf func(raftTable, key string) string
+
 	spared []string // the tables whose servers must not be asked; see Rehearser.tablesToSpare
 
 	differences differences // the rehearsals add to it
@@ -131,26 +134,47 @@ func (s site) tracer(lookup func(route.Query) (route.Answer, error)) route.Trace
 // lookupToday answers a query as things are. It never fails, because the rehearsal is about the faults that an outage adds: a table that
 // cannot be asked is represented by its copy, or else counts as empty.
 func (s site) lookupToday(query route.Query) (route.Answer, error) {
-	table := dict.TrimProxy(query.Table)
-	if raftTable := s.RaftTableBehind(query.Table); raftTable != "" {
-		return s.lookupInRaftTable(raftTable, query), nil
-	}
-
-	// Only Postfix's proxymap(8) may ask a server, so that the agent never logs in on its own. A server in trouble is left alone.
-	hasProxyPrefix := table != query.Table
-	isSpared := slices.Contains(s.spared, table) || s.copies.IsSuspect(table)
-	mayAskServer := dependency.IsOnServer(table) && hasProxyPrefix && !isSpared
-	if dependency.IsLocal(table) || mayAskServer {
-		query.Direct = false
-		if answer, err := s.nonRaftTracer.Lookup(query); err == nil {
+	if original := s.originalFor(query); original != "" {
+		if answer, isAnswered := s.lookupOutside(route.Query{Table: "proxy:" + original, Key: query.Key}); isAnswered {
 			return answer, nil
 		}
 	}
+	if raftTable := s.RaftTableBehind(query.Table); raftTable != "" {
+		return s.lookupInRaftTable(raftTable, query), nil
+	}
+	if answer, isAnswered := s.lookupOutside(query); isAnswered {
+		return answer, nil
+	}
+	table := dict.TrimProxy(query.Table)
 	if !s.copies.Has(table) {
 		return route.Answer{}, nil
 	}
 	copied, _ := s.copies.Lookup(table, dict.Fold([]byte(query.Key)))
 	return route.Answer{Found: copied.Found, Value: copied.Value}, nil
+}
+
+// originalFor returns the SQL or LDAP table that answers a query for a raft table while its server works, or "".
+func (s site) originalFor(query route.Query) string {
+	raftTable := s.RaftTable(query.Table)
+	if raftTable == "" || query.Direct {
+		return ""
+	}
+	return s.originalOf(raftTable, query.Key)
+}
+
+// lookupOutside answers a query from a file or a server, if that may be asked.
+func (s site) lookupOutside(query route.Query) (answer route.Answer, isAnswered bool) {
+	// Only Postfix's proxymap(8) may ask a server, so that the agent never logs in on its own. A server in trouble is left alone.
+	table := dict.TrimProxy(query.Table)
+	hasProxyPrefix := table != query.Table
+	isSpared := slices.Contains(s.spared, table) || s.copies.IsSuspect(table)
+	mayAskServer := dependency.IsOnServer(table) && hasProxyPrefix && !isSpared
+	if !dependency.IsLocal(table) && !mayAskServer {
+		return route.Answer{}, false
+	}
+	query.Direct = false
+	answer, err := s.nonRaftTracer.Lookup(query)
+	return answer, err == nil
 }
 
 func (s site) lookupInRaftTable(name string, query route.Query) route.Answer {
@@ -213,6 +237,9 @@ func (o *outage) lookup(query route.Query) (route.Answer, error) {
 		}
 		answer, err = o.lookupInCopy(table, query, answer)
 	}
+	if original := o.originalFor(query); slices.Contains(o.failing, original) {
+		answer = o.lookupInPlaceOf(original, query, answer)
+	}
 	if err != nil || answer.Found || answer.Skipped || !reachesAgent {
 		return answer, err
 	}
@@ -245,6 +272,16 @@ func (o *outage) lookupInCopy(table string, query route.Query, ofServer route.An
 		return route.Answer{}, dict.ErrRetry
 	}
 	return route.Answer{Found: copied.Found, Value: copied.Value}, nil
+}
+
+// lookupInPlaceOf returns the answer of a raft table whose original fails.
+func (o *outage) lookupInPlaceOf(original string, query route.Query, ofServer route.Answer) route.Answer {
+	o.usedCopies = append(o.usedCopies, original)
+	stored := o.lookupInRaftTable(o.RaftTable(query.Table), query)
+	if stored.Found != ofServer.Found {
+		o.blame(original, "its raft table differs from the server")
+	}
+	return stored
 }
 
 func (o *outage) blame(table, reason string) {

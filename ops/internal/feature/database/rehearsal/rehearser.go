@@ -185,6 +185,7 @@ func (r *Rehearser) makeReport(ctx context.Context, subject Subject, answers *an
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	s := site{Setup: subject.Setup, state: r.config.State(), copies: r.config.Copies, nonRaftTracer: subject.Tracer(ctx)}
+	s.originalOf = subject.OriginalFor
 	s.spared = r.tablesToSpare(subject)
 	lookup := s.nonRaftTracer.Lookup
 	s.nonRaftTracer.Lookup = answers.around(lookup)

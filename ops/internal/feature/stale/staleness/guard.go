@@ -10,7 +10,7 @@
 //
 // Guard.Of says whether a table is stale. It is current only if the leader has proved that this node has the cluster's changes
 // (cluster.Outage), and its source or watched file, if any, has delivered since the last interruption (package sourcesync). No timer makes
-// a table current. A table is also stale while its server cannot confirm a miss (package proxy).
+// a table current. But while Postfix gets the answers for a table from an SQL or LDAP server, its staleness has no effect.
 //
 // Guard.CheckMiss applies the rule to Postfix's lookups. The rules are derived in the background (plans.go), so a lookup never waits for
 // Postfix's files. status.go tells the operator.
@@ -54,7 +54,7 @@ const (
 	Reject Policy = "reject"
 )
 
-// Config is the configuration of a Guard. All fields but Fallbacks are required.
+// Config is the configuration of a Guard. All fields but Fallbacks and StaleForPostfix are required.
 type Config struct {
 	Node    Node
 	Postfix *mta.Host
@@ -67,6 +67,9 @@ type Config struct {
 
 	// Fallbacks returns the fallback copies of this host. It may be nil.
 	Fallbacks func() fallback.Copies
+
+	// StaleForPostfix is fallbacks.Keeper.StaleForPostfix. It may be nil.
+	StaleForPostfix func(lagging []api.StaleTable) []api.StaleTable
 
 	// Policy returns the current setting.
 	Policy func() Policy
@@ -136,19 +139,14 @@ func (g *Guard) areAllCurrent() bool {
 // that asks, or OwnSockets. CheckMiss allocates nothing while all tables are current. It waits for no disk or network outside
 // miss.IsInOriginal, but the first unknown recipient after a change of stale aliases has it read all of them.
 func (g *Guard) CheckMiss(instance string, miss stale.Miss) error {
-	return g.CheckMissAssuming(instance, miss, nil)
-}
-
-// CheckMissAssuming is CheckMiss for a trace, which has found the servers of some raft tables failing. Postfix's own lookups would make
-// those tables stale.
-func (g *Guard) CheckMissAssuming(instance string, miss stale.Miss, failing []string) error {
-	if len(failing) == 0 && g.areAllCurrent() {
+	if g.areAllCurrent() {
 		return nil
 	}
 	current := g.plans.Load()
 	plan := current.findOrEmpty(instance)
 
-	if miss.RaftTable != "" {
+	isFromServer := miss.IsAnsweredByServer != nil && miss.IsAnsweredByServer(miss.RaftTable)
+	if miss.RaftTable != "" && !isFromServer {
 		// The rule cannot tell whether a miss is harmless in a table whose uses it does not know.
 		if !plan.Covered[miss.RaftTable] {
 			if err := g.checkComplete(miss.RaftTable); err != nil {
@@ -169,11 +167,6 @@ func (g *Guard) CheckMissAssuming(instance string, miss stale.Miss, failing []st
 	})
 	if state, isStale := g.firstStale(dependsOn); isStale {
 		return fmt.Errorf("%s; %w", state, stale.ErrUnknownRecipient)
-	}
-	for _, table := range failing {
-		if slices.Contains(dependsOn, table) {
-			return fmt.Errorf("the server of table %s does not answer; %w", table, stale.ErrUnknownRecipient)
-		}
 	}
 	return nil
 }

@@ -20,8 +20,16 @@ import (
 //	ordinary gap     note                         warning
 //	minor gap        nothing                      note
 
-// Tables returns the stale tables, sorted by name. Caches are left out, because a missing entry in one harms no mail.
+// Tables returns the stale tables on which Postfix depends, sorted by name.
 func (g *Guard) Tables() []api.StaleTable {
+	if g.config.StaleForPostfix == nil {
+		return g.laggingTables()
+	}
+	return g.config.StaleForPostfix(g.laggingTables())
+}
+
+// laggingTables returns the tables that may lack changes, sorted by name. Caches are left out, because a missing entry in one harms no mail.
+func (g *Guard) laggingTables() []api.StaleTable {
 	if g.areAllCurrent() {
 		return nil
 	}
@@ -39,7 +47,7 @@ func (g *Guard) Tables() []api.StaleTable {
 // AddTo adds the stale tables, and the warnings and notes about them, to the status of the agent.
 func (g *Guard) AddTo(status *api.Status) {
 	status.StaleTables = g.Tables()
-	if status.NotReady != "" && slices.ContainsFunc(status.StaleTables, g.answersPostfix) {
+	if status.NotReady != "" && slices.ContainsFunc(g.laggingTables(), g.answersPostfix) {
 		status.ServesStale = true
 		status.NotReady += " (Postfix still gets answers, from stale tables)"
 	}

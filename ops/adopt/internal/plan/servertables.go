@@ -17,11 +17,11 @@ import (
 )
 
 // A migration can replace an SQL or LDAP table, the original, with a source: a raft table that is synchronized from the same server. That is
-// a few seconds old, and lacks a mailbox that has just been created. So the agent confirms each miss by looking the key up in the original,
-// through Postfix's own proxymap(8).
+// a few seconds old, so the agent needs it only while the server fails. Otherwise it looks each key up in the original, through Postfix's
+// own proxymap(8).
 //
 // That program opens only the tables that proxy_read_maps approves, and main.cf no longer names the original anywhere else. This file
-// therefore adds it to that parameter, which is also what turns the confirmation on:
+// therefore adds it to that parameter, without which the raft table answers alone:
 //
 //	virtual_alias_maps = proxy:raft:alias
 //	proxy_read_maps = ... proxy:mysql:/etc/postfix/alias.cf
@@ -41,15 +41,15 @@ func (p *Plan) Originals(tables []*Table) map[string]dict.Name {
 	return originals
 }
 
-// addConfirmations approves the originals of new and earlier sources, or says what is in the way.
-func (b *builder) addConfirmations(tables []*Table) {
+// approveOriginals approves the originals of new and earlier sources, or says what is in the way.
+func (b *builder) approveOriginals(tables []*Table) {
 	p := b.plan
 	originals := p.Originals(tables)
 	for _, raftTable := range slices.Sorted(maps.Keys(originals)) {
 		original := originals[raftTable]
-		if why := p.confirmationObstacle(original); why != "" {
-			b.wanted.addAdvice(fmt.Sprintf("mail for a new address in %s is rejected until the next sync, because its misses cannot be "+
-				"confirmed with the server: %s", raftTable, why))
+		if why := p.obstacleToOriginal(original); why != "" {
+			b.wanted.addAdvice(fmt.Sprintf("mail for a new address in %s is rejected until the next sync, because Postfix cannot ask "+
+				"its server: %s", raftTable, why))
 			continue
 		}
 		if p.proxyReadMapsInMasterCF() == nil {
@@ -57,11 +57,11 @@ func (b *builder) addConfirmations(tables []*Table) {
 		}
 	}
 	if slices.ContainsFunc(tables, (*Table).NeedsSource) {
-		b.wanted.Notes = append(b.wanted.Notes, "a key that a source lacks is looked up on the server, so a new address works at once; "+
+		b.wanted.Notes = append(b.wanted.Notes, "Postfix gets the server's answers, and those of a source's raft table while the server fails; "+
 			"the setting no_confirmation turns that off")
 	}
 	if slices.ContainsFunc(tables, (*Table).hasSourceIgnoringAccents) {
-		b.wanted.addAdvice("the database ignores accents, but raft tables do not, so josé@ finds jose@ only while the server answers")
+		b.wanted.addAdvice("the database ignores accents, so josé@ finds jose@, but only while the server answers")
 	}
 }
 
@@ -74,8 +74,8 @@ func (p *Plan) proxyReadMapsInMasterCF() *observe.Parameter {
 	return p.Baseline.ByName[p.Baseline.Value("proxymap_service_name")+"/unix/"+readApprovals]
 }
 
-// confirmationObstacle returns why proxymap(8) could not use an original, with the remedy. It returns "" if nothing is known to be in the way.
-func (p *Plan) confirmationObstacle(original dict.Name) string {
+// obstacleToOriginal returns why proxymap(8) could not use an original, with the remedy. It returns "" if nothing is known to be in the way.
+func (p *Plan) obstacleToOriginal(original dict.Name) string {
 	if list := p.proxyReadMapsInMasterCF(); list != nil && !strings.Contains(list.Raw, "proxy:"+original.String()) {
 		return fmt.Sprintf("add proxy:%s to the options %s in master.cf, and reload Postfix", original, readApprovals)
 	}
@@ -108,10 +108,10 @@ func (p *Plan) wasProxied(original dict.Name) bool {
 	})
 }
 
-// adviseOfUnconfirmedSources is for a migration in which the operator edits main.cf. The agent then does not know the originals.
-func (b *builder) adviseOfUnconfirmedSources(tables []*Table) {
+// adviseOfLaggingSources is for a migration in which the operator edits main.cf. The agent then does not know the originals.
+func (b *builder) adviseOfLaggingSources(tables []*Table) {
 	b.wanted.Notes = append(b.wanted.Notes, "after a migration by hand, mail for a new address is rejected until the next sync; "+
-		"postraft adopt --apply --repair has such a miss confirmed with the server")
+		"postraft adopt --apply --repair makes Postfix ask the server first")
 	if slices.ContainsFunc(tables, (*Table).hasSourceIgnoringAccents) {
 		b.wanted.addAdvice("the database ignores accents, but raft tables do not, so after a migration by hand josé@ no longer finds jose@")
 	}

@@ -16,44 +16,51 @@ import (
 	"postraft/proxy"
 )
 
-// confirmedNames are raft tables that have replaced the mysql tables of the same names. All are on one server.
-func confirmedNames() []string {
+// migratedNames are raft tables that have replaced the mysql tables of the same names. All are on one server.
+func migratedNames() []string {
 	return []string{"aliases", "boxes", "domains", "logins", "routes"}
 }
 
-// A confirmedSite implements proxy.Confirmer and proxy.MissChecker. Its raft tables have at most ann@a.test and all@a.test.
-// Like the agent, it defers the last lookup for a recipient while a miss is unconfirmed.
-type confirmedSite struct {
+// A migratedSite implements proxy.Confirmer, proxy.Overrider and proxy.MissChecker. Its raft tables have at most ann@a.test and
+// all@a.test, of which the second is overridden. They are stale, as on a node without a leader.
+type migratedSite struct {
 	twoCopies
-	server      *proxy.Server
 	isShareable bool
+	isEmptied   atomic.Bool
 }
 
-func (*confirmedSite) Copies() fallback.Copies { return nil }
+func (*migratedSite) Copies() fallback.Copies { return nil }
 
-func (s *confirmedSite) State(string) (fallback.Tables, error) { return s, nil }
+func (s *migratedSite) State(string) (fallback.Tables, error) { return s, nil }
 
-func (*confirmedSite) Entries(string) iter.Seq2[[]byte, []byte] {
+func (*migratedSite) Entries(string) iter.Seq2[[]byte, []byte] {
 	return func(yield func(key, value []byte) bool) { yield([]byte("ann@a.test"), []byte("stored")) }
 }
 
-func (*confirmedSite) Rule(string) *stale.Rule {
-	return &stale.Rule{RecipientTables: []string{"raft:boxes"}}
+func (*migratedSite) Rule(string) *stale.Rule {
+	return &stale.Rule{
+		RecipientTables: []string{"raft:boxes"},
+		Deciders:        map[string]stale.Decider{"raft:boxes": {DependsOn: []string{"aliases", "boxes"}}},
+	}
 }
 
-func (s *confirmedSite) Originals() fallback.Originals {
+func (s *migratedSite) Originals() fallback.Originals {
 	originals := fallback.Originals{}
-	for _, name := range confirmedNames() {
-		originals[name] = fallback.Original{Name: "mysql:" + name, Server: "db", IsShareable: s.isShareable}
+	for _, name := range migratedNames() {
+		originals[name] = fallback.Original{Name: "mysql:" + name, Server: "db", IsShareable: s.isShareable, IsEmptied: s.isEmptied.Load()}
 	}
 	return originals
 }
 
-func (s *confirmedSite) CheckMiss(_ string, miss stale.Miss) error {
-	if miss.Key[0] == '@' && len(s.server.UnconfirmedTables()) > 0 {
+func (s *migratedSite) CheckMiss(_ string, miss stale.Miss) error {
+	if len(s.Rule("").RejectsOrBounces(miss, s, nil)) > 0 {
 		return stale.ErrUnknownRecipient
 	}
 	return nil
+}
+
+func (*migratedSite) IsOverridden(_ string, key []byte) bool {
+	return string(key) == "all@a.test"
 }
 
 // longList returns a value that is too long for the event loop.
@@ -61,17 +68,17 @@ func longList() string {
 	return strings.Repeat("ann@a.test,", 2000)
 }
 
-func (s *confirmedSite) config() proxy.Config {
+func (s *migratedSite) config() proxy.Config {
 	raftTables := newTables()
-	for _, name := range confirmedNames() {
+	for _, name := range migratedNames() {
 		raftTables.set(name, table{entries: map[string]string{"ann@a.test": "stored", "all@a.test": longList()}})
 	}
 	raftTables.set("routes", table{entries: map[string]string{}})
 	return proxy.Config{Tables: raftTables, Fallbacks: s, Misses: s}
 }
 
-// confirmedApproval approves all raft tables, and all originals but that of "logins".
-func confirmedApproval() *proxy.Approval {
+// migratedApproval approves all raft tables, and all originals but that of "logins".
+func migratedApproval() *proxy.Approval {
 	list := "proxy:raft:logins"
 	for _, name := range []string{"aliases", "boxes", "domains", "routes"} {
 		list += " proxy:raft:" + name + " proxy:mysql:" + name
@@ -83,13 +90,12 @@ func raftLookup(table, key string) string {
 	return "request|lookup|table|raft:" + table + "|flags|16384|key|" + key + "||"
 }
 
-// serveConfirmed starts a server for a site, and returns a client whose further confirmations the event loop forwards.
-func serveConfirmed(t *testing.T, site *confirmedSite, reply replyFunc) *client {
+// serveMigrated starts a server for a site, and returns a client whose further lookups the event loop forwards.
+func serveMigrated(t *testing.T, site *migratedSite, reply replyFunc) *client {
 	h := serveWithStockAs(t, site.config(), reply, func(svc *proxy.Service) {
 		svc.Write = false
-		svc.Approve(confirmedApproval())
+		svc.Approve(migratedApproval())
 	})
-	site.server = h.server
 	c := h.dial()
 	for _, table := range []string{"aliases", "boxes"} {
 		for range warmUpLookups {
@@ -100,13 +106,13 @@ func serveConfirmed(t *testing.T, site *confirmedSite, reply replyFunc) *client 
 	return c
 }
 
-// TestConfirm_Answers ensures that only a miss reaches the server, and that Postfix gets the server's answer to it.
-func TestConfirm_Answers(t *testing.T) {
+// TestOriginal_Answers ensures that Postfix gets the server's answer, whatever the raft table has, unless the key is overridden.
+func TestOriginal_Answers(t *testing.T) {
 	var queries atomic.Int32
-	c := serveConfirmed(t, &confirmedSite{}, func(conn net.Conn, key string) {
+	c := serveMigrated(t, &migratedSite{}, func(conn net.Conn, key string) {
 		queries.Add(1)
 		switch key {
-		case "New@a.test":
+		case "New@a.test", "Ann@a.test":
 			writeReply(conn, fromServer)
 		case "broken@a.test":
 			writeReply(conn, "status|5|value|||")
@@ -118,11 +124,12 @@ func TestConfirm_Answers(t *testing.T) {
 		table, key, reply string
 		queries           int32
 	}{
-		{table: "boxes", key: "Ann@a.test", reply: found("stored")},
-		{table: "aliases", key: "all@a.test", reply: found(longList())},
+		{table: "boxes", key: "Ann@a.test", reply: fromServer, queries: 1},
+		{table: "boxes", key: "ann@a.test", reply: noKey, queries: 1},
+		{table: "aliases", key: "All@a.test", reply: found(longList())},
 		{table: "boxes", key: "New@a.test", reply: fromServer, queries: 1},
 		{table: "boxes", key: "@a.test", reply: noKey, queries: 1},
-		{table: "logins", key: "New@a.test", reply: noKey}, // The stock service would refuse its original.
+		{table: "logins", key: "Ann@a.test", reply: found("stored")}, // The stock service would refuse its original.
 		{table: "aliases", key: "broken@a.test", reply: noKey, queries: 1},
 		{table: "boxes", key: "@a.test", reply: retry, queries: 1},
 	} {
@@ -134,19 +141,24 @@ func TestConfirm_Answers(t *testing.T) {
 	}
 }
 
-// TestConfirm_Flags ensures that a client of Postfix 3.11 keeps the flags of the raft table, whatever those of the original are.
-func TestConfirm_Flags(t *testing.T) {
-	c := serveConfirmed(t, &confirmedSite{}, func(conn net.Conn, _ string) {
+// TestOriginal_Flags ensures that a client of Postfix 3.11 keeps the flags of the raft table, whatever those of the original are.
+func TestOriginal_Flags(t *testing.T) {
+	c := serveMigrated(t, &migratedSite{}, func(conn net.Conn, _ string) {
 		writeReply(conn, "status|0|flags|32|value|live||")
 	})
 	c.send("request|lookup|table|raft:boxes|instance_flags|64|flags|80|key|new@a.test||")
 	c.want("status|0|flags|80|value|live||")
 }
 
-// TestConfirm_Sharing ensures that the misses for a known recipient share their confirmations, and that those for any other do not.
-func TestConfirm_Sharing(t *testing.T) {
+// TestOriginal_Sharing ensures that the misses for a known recipient share their answers, and that those for any other do not.
+func TestOriginal_Sharing(t *testing.T) {
 	var queries atomic.Int32
-	c := serveConfirmed(t, &confirmedSite{isShareable: true}, func(conn net.Conn, _ string) {
+	var isAskingBoxes atomic.Bool
+	c := serveMigrated(t, &migratedSite{isShareable: true}, func(conn net.Conn, key string) {
+		if key == "ann@a.test" && isAskingBoxes.Load() {
+			writeReply(conn, fromServer)
+			return
+		}
 		queries.Add(1)
 		writeReply(conn, noKey)
 	})
@@ -163,8 +175,10 @@ func TestConfirm_Sharing(t *testing.T) {
 		queries.Store(0)
 		start := time.Now()
 		for range 3 {
+			isAskingBoxes.Store(true)
 			c.send(raftLookup("boxes", "ann@a.test"))
-			c.want(found("stored"))
+			c.want(fromServer)
+			isAskingBoxes.Store(false)
 			c.send(raftLookup("routes", "ann@a.test"))
 			c.want(noKey)
 		}
@@ -178,22 +192,22 @@ func TestConfirm_Sharing(t *testing.T) {
 // A messageFunc makes the lookups for one recipient, and returns the last reply and how long they took.
 type messageFunc func(recipient string) (reply string, took time.Duration)
 
-// withConfirmations runs a test on the simulated clock.
-func withConfirmations(t *testing.T, test func(db *stockDatabase, server *proxy.Server, send messageFunc)) {
+// withOriginals runs a test on the simulated clock.
+func withOriginals(t *testing.T, test func(db *stockDatabase, site *migratedSite, send messageFunc)) {
 	testkit.InBubble(t, func(t *testing.T) {
 		db := &stockDatabase{}
 		svc := &proxy.Service{Passthrough: db}
-		svc.Approve(confirmedApproval())
-		site := &confirmedSite{}
+		svc.Approve(migratedApproval())
+		site := &migratedSite{}
 		config := site.config()
 		config.NoEventLoop = true
-		site.server = proxy.New(config)
+		server := proxy.New(config)
 		listener := pipeListener{connCh: make(chan net.Conn, 1)}
 		listener.close = sync.OnceFunc(func() { close(listener.connCh) })
 
 		ctx, stop := context.WithCancel(t.Context())
 		var serving sync.WaitGroup
-		serving.Go(func() { site.server.Serve(ctx, listener, svc) })
+		serving.Go(func() { server.Serve(ctx, listener, svc) })
 		defer time.Sleep(time.Minute) // The server's timers expire.
 		defer serving.Wait()
 		defer stop()
@@ -207,7 +221,7 @@ func withConfirmations(t *testing.T, test func(db *stockDatabase, server *proxy.
 			n, _ := client.Read(buffer)
 			return strings.ReplaceAll(string(buffer[:n]), "\x00", "|")
 		}
-		test(db, site.server, func(recipient string) (string, time.Duration) {
+		test(db, site, func(recipient string) (string, time.Duration) {
 			start := time.Now()
 			for _, table := range []string{"domains", "routes", "aliases", "routes", "aliases"} {
 				lookUp(table, "@a.test")
@@ -221,15 +235,16 @@ func withConfirmations(t *testing.T, test func(db *stockDatabase, server *proxy.
 	})
 }
 
-// TestConfirm_Outage ensures that a server that fails or hangs makes its tables stale at once, delays no message by two seconds, is left
-// alone meanwhile, and is asked again when it works.
-func TestConfirm_Outage(t *testing.T) {
-	for name, fault := range map[string]func(*stockDatabase) *atomic.Bool{
-		"refusing": func(db *stockDatabase) *atomic.Bool { return &db.isRefusing },
-		"hanging":  func(db *stockDatabase) *atomic.Bool { return &db.isHanging },
+// TestOriginal_Outage ensures that the raft tables answer within 15 seconds after a server has begun to fail or hang, or has been emptied.
+// An unknown recipient is deferred meanwhile, the server is left alone, and it answers again when it works.
+func TestOriginal_Outage(t *testing.T) {
+	for name, fault := range map[string]func(*stockDatabase, *migratedSite) *atomic.Bool{
+		"refusing": func(db *stockDatabase, _ *migratedSite) *atomic.Bool { return &db.isRefusing },
+		"hanging":  func(db *stockDatabase, _ *migratedSite) *atomic.Bool { return &db.isHanging },
+		"emptied":  func(_ *stockDatabase, site *migratedSite) *atomic.Bool { return &site.isEmptied },
 	} {
 		t.Run(name, func(t *testing.T) {
-			withConfirmations(t, func(db *stockDatabase, server *proxy.Server, send messageFunc) {
+			withOriginals(t, func(db *stockDatabase, site *migratedSite, send messageFunc) {
 				want := func(recipient, wantReply string, limit time.Duration) {
 					t.Helper()
 					if reply, took := send(recipient); reply != wantReply || took > limit {
@@ -238,8 +253,8 @@ func TestConfirm_Outage(t *testing.T) {
 				}
 				want("new@a.test", fromServer, 0)
 
-				fault(db).Store(true)
-				want("new@a.test", retry, 2*time.Second)
+				fault(db, site).Store(true)
+				want("new@a.test", retry, 15*time.Second)
 				want("ann@a.test", found("stored"), 0)
 				before := db.requests.Load()
 				for range 100 {
@@ -248,18 +263,10 @@ func TestConfirm_Outage(t *testing.T) {
 				if requests := db.requests.Load() - before; requests > 2 {
 					t.Errorf("the failing server has got %d more requests", requests)
 				}
-				time.Sleep(time.Second)
-				if since := server.UnconfirmedTables()["boxes"]; since.IsZero() {
-					t.Error("the table is not reported as failing")
-				}
 
-				fault(db).Store(false)
+				fault(db, site).Store(false)
 				time.Sleep(2 * time.Second)
 				want("new@a.test", fromServer, 0)
-				time.Sleep(15 * time.Second)
-				if tables := server.UnconfirmedTables(); len(tables) > 0 {
-					t.Errorf("still stale: %v", tables)
-				}
 			})
 		})
 	}
