@@ -34,13 +34,6 @@ import (
 	"postraft/ops/internal/access/apicert"
 	"postraft/ops/internal/autosave"
 	"postraft/ops/internal/board"
-	"postraft/ops/internal/feature/adopted"
-	"postraft/ops/internal/feature/database/dbsettings"
-	"postraft/ops/internal/feature/database/fallbacks"
-	"postraft/ops/internal/feature/database/rehearsal"
-	"postraft/ops/internal/feature/mirror"
-	"postraft/ops/internal/feature/stale/staleness"
-	"postraft/ops/internal/feature/standby/standbycopy"
 	"postraft/ops/internal/postfix/mta"
 	"postraft/ops/internal/postfix/site"
 	"postraft/ops/internal/server"
@@ -48,7 +41,6 @@ import (
 	"postraft/ops/internal/service"
 	"postraft/ops/internal/task"
 	"postraft/ops/keyring"
-	"postraft/ops/sourcesync"
 	"postraft/ops/tables"
 	"postraft/proxy"
 	"postraft/proxy/master"
@@ -73,13 +65,16 @@ type Options struct {
 	WatchPoll time.Duration
 }
 
-// An agent is one run of the node, with everything that depends on the node. When the node has to
+// An agent is the core of one run of the node. When the node has to
 // restart, Run replaces the whole agent without exiting the process.
 type agent struct {
 	options  Options
 	settings *Settings
 	logging  *logging
 	log      *slog.Logger
+	features extension
+
+	current atomic.Pointer[Settings] // see currentSettings
 
 	pastEvents eventCounts // of the earlier runs in this process
 
@@ -88,27 +83,15 @@ type agent struct {
 	budget   *budget.Budget
 	monitor  *monitor.Server
 	keyring  *keyring.Ring
-	sources  *sourcesync.Syncer
 	postfix  mta.Host
-
-	dbSettings *dbsettings.Store
-	dbWatcher  *dbsettings.Watcher
-	tableJobs  *tableJobs
-	reloads    *mirror.Reloads
 
 	// These are set by open. After a failed open, some are still zero.
 	formatAtStart int // of the data directory
 	node          tables.Node
 	address       nodeAddress
-	adopted       *adopted.Monitor
 	board         *board.Board
-	staleness     *staleness.Guard
-	fallbacks     *fallbacks.Keeper
-	rehearser     *rehearsal.Rehearser
 	relays        *site.Site
-	answerRelays  cluster.Handler
 	service       *service.Service
-	coordinator   *sourcesync.Coordinator
 	apiServer     *server.Server
 	proxyLogin    *server.ProxyLogin  // nil unless it is configured
 	certificate   apicert.Certificate // of the HTTPS API
@@ -118,15 +101,9 @@ type agent struct {
 	sockets       []*socketService
 	instance      postcmd.Instance // what the own sockets know of Postfix
 	autosave      *autosave.Saver  // nil if automatic snapshots are off
-	jobs          []func(context.Context)
-	stopBoard     func() // set by serve
-	standbyCopy   *standbycopy.Keeper
-
-	// hasOldFrontEnd says that the last front end with a standby could not read the journal of the standby copy.
-	hasOldFrontEnd atomic.Bool
+	stopBoard     func()           // set by serve
 
 	serviceReadyCh chan struct{}     // closed once service is set
-	standbyEndedCh chan struct{}     // wakes clearOutages; its capacity is 1
 	reloadCh       chan chan<- error // receives requests to reload, each with a buffered channel for the result
 
 	tasks    sync.WaitGroup // all goroutines of the agent
@@ -163,6 +140,7 @@ func Run(ctx context.Context, settings *Settings, options Options) error {
 	pastEvents := eventCounts{}
 	for {
 		a := newAgent(settings, options, logging)
+		a.features = newFullAgent(a)
 		a.pastEvents = pastEvents
 		err := a.run(ctx, hangupCh)
 		if !errors.Is(err, cluster.ErrRestart) || ctx.Err() != nil {
@@ -173,6 +151,7 @@ func Run(ctx context.Context, settings *Settings, options Options) error {
 	}
 }
 
+// newAgent returns an agent whose features the caller must set.
 func newAgent(settings *Settings, options Options, logging *logging) *agent {
 	log := logging.logger
 	warnings := &task.Warnings{Logger: log}
@@ -184,28 +163,14 @@ func newAgent(settings *Settings, options Options, logging *logging) *agent {
 		warnings:       warnings,
 		monitor:        monitor.New(monitor.Config{Version: options.Version, Logger: log}),
 		keyring:        settings.newKeyring(),
-		tableJobs:      newTableJobs(settings),
 		serviceReadyCh: make(chan struct{}),
-		standbyEndedCh: make(chan struct{}, 1),
 		reloadCh:       make(chan chan<- error),
 		failedCh:       make(chan error, 1),
 	}
 	a.keyring.Logger = log
 	a.postfix.PollInterval = options.WatchPoll
 	a.budget = a.newBudget()
-	a.reloads = a.newReloads()
-	a.dbSettings = a.newSettingsStore()
-	a.dbWatcher = a.newDBWatcher()
-	a.sources = sourcesync.New(sourcesync.Config{
-		Tables:           settings.sourceTables(a.dbSettings),
-		Logger:           log,
-		Warnings:         warnings,
-		Budget:           a.budget,
-		HasOriginal:      func(table string) bool { return a.fallbacks.HasOriginal(table) },
-		EmptiedChanged:   func() { a.fallbacks.Refresh() },
-		PostfixConfigDir: settings.postfixConfig,
-		CompareEvery:     options.WatchPoll,
-	})
+	a.current.Store(&Settings{reloadable: settings.reloadable})
 	return a
 }
 

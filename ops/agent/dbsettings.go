@@ -10,21 +10,21 @@ import (
 )
 
 // newSettingsStore returns the store of the settings of SQL and LDAP tables.
-func (a *agent) newSettingsStore() *dbsettings.Store {
+func (a *fullAgent) newSettingsStore() *dbsettings.Store {
 	return dbsettings.NewStore(a.settings.Node.DataDir, func(d source.Duplicate) bool {
-		return a.tableJobs.currentSettings().isFromMigration(d)
+		return a.currentSettings().isFromMigration(d)
 	})
 }
 
 // newDBWatcher returns what puts the edits of Postfix's files for SQL and LDAP tables into effect.
-func (a *agent) newDBWatcher() *dbsettings.Watcher {
+func (a *fullAgent) newDBWatcher() *dbsettings.Watcher {
 	return dbsettings.NewWatcher(dbsettings.Config{
 		Store:    a.dbSettings,
 		Logger:   a.log,
 		Warnings: a.warnings,
 		Sources:  a.sourcesByTable,
 		Test: func(ctx context.Context, candidates []source.Source) []error {
-			postfix := postcmd.Commands(a.tableJobs.currentSettings().postfixConfig)
+			postfix := postcmd.Commands(a.currentSettings().postfixConfig)
 			tester := dbsettings.Tester{Find: sourcesync.PostmapFinder(postfix), Budget: a.budget}
 			return tester.Test(ctx, candidates)
 		},
@@ -33,16 +33,16 @@ func (a *agent) newDBWatcher() *dbsettings.Watcher {
 }
 
 // sourcesByTable returns the sources of this node, with their settings in effect.
-func (a *agent) sourcesByTable() map[string]source.Source {
+func (a *fullAgent) sourcesByTable() map[string]source.Source {
 	sources := map[string]source.Source{}
-	for _, table := range a.tableJobs.currentSettings().sourceTables(a.dbSettings) {
+	for _, table := range a.currentSettings().sourceTables(a.dbSettings) {
 		sources[table.Table] = table.Source
 	}
 	return sources
 }
 
 // unusableSources returns api.AgentConfiguration.UnusableSources. It does not contact a server.
-func (a *agent) unusableSources() map[string]string {
+func (a *fullAgent) unusableSources() map[string]string {
 	causes := map[string]string{}
 	for table, from := range a.sourcesByTable() {
 		if !from.IsServer() && !from.IsFallback() {

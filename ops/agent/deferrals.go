@@ -7,6 +7,7 @@ import (
 
 	"postraft/ops/api"
 	"postraft/proxy"
+	"postraft/proxy/master"
 )
 
 // failingTablePeriod is how long a failed lookup is reported if Postfix makes no further one in that table.
@@ -52,6 +53,21 @@ func (a *agent) addFailingTables(status *api.Status) {
 			Advice: fmt.Sprintf("repair its query or its server, for which the mail log has the error; "+
 				"to test that, run: %s -q postmaster@example.com proxy:%s", postmap, failing.Table),
 			Impact: api.ImpactDeferred,
+		})
+	}
+}
+
+// addStandbyWarning reports a standby that continues although the agent runs.
+func (a *agent) addStandbyWarning(status *api.Status) {
+	if a.features.canEndStandby() {
+		return
+	}
+	if outage, ok := master.ReadOutage(a.settings.runDir); ok {
+		status.AddWarning(api.Warning{
+			Kind:   api.WarnFrontEnd,
+			Text:   outage.String(),
+			Origin: api.Origin{Kind: api.OriginLeader}, // The agent has no tables until it has caught up.
+			Impact: api.ImpactNewDeferred,
 		})
 	}
 }

@@ -19,7 +19,7 @@ import (
 
 // newFallbackKeeper returns the keeper of the fallback copies. The proxymap server needs it before the node is open, so it reaches the
 // other parts of the agent only when it is called.
-func (a *agent) newFallbackKeeper() *fallbacks.Keeper {
+func (a *fullAgent) newFallbackKeeper() *fallbacks.Keeper {
 	return fallbacks.New(fallbacks.Config{
 		Sources:         a.sources.FallbackSources,
 		RejectedSource:  func(table string) (source.Source, bool) { return a.dbWatcher.RejectedSource(table) },
@@ -45,7 +45,7 @@ func (a *agent) newFallbackKeeper() *fallbacks.Keeper {
 }
 
 // newRehearser returns what tests the outages of the databases in the background.
-func (a *agent) newRehearser() *rehearsal.Rehearser {
+func (a *fullAgent) newRehearser() *rehearsal.Rehearser {
 	return rehearsal.New(rehearsal.Config{
 		Subjects: func(ctx context.Context) []rehearsal.Subject {
 			var subjects []rehearsal.Subject
@@ -61,12 +61,9 @@ func (a *agent) newRehearser() *rehearsal.Rehearser {
 	})
 }
 
-// dependencyTimeout limits how long the status waits for the first reading of Postfix's configuration.
-const dependencyTimeout = time.Second
-
 // addDependencies adds what keeps working without the quorum, the agent and each database. That is also a note for an instance that has a
 // database, and a warning for each raft table that it needs and lacks. The status must already have the fallback copies.
-func (a *agent) addDependencies(status *api.Status) {
+func (a *fullAgent) addDependencies(status *api.Status) {
 	ctx, cancel := context.WithTimeout(context.Background(), dependencyTimeout)
 	defer cancel()
 	status.Notes = append(status.Notes, a.noConfirmationNotes()...)
@@ -87,14 +84,14 @@ func (a *agent) addDependencies(status *api.Status) {
 }
 
 // instancesInUse returns the Postfix instances that use this agent. The caller must close them.
-func (a *agent) instancesInUse(ctx context.Context) []*mta.Instance {
-	mirrors := a.tableJobs.currentSettings().mirroredTables()
+func (a *fullAgent) instancesInUse(ctx context.Context) []*mta.Instance {
+	mirrors := a.currentSettings().mirroredTables()
 	instances, _, _ := a.postfix.LastGood(ctx, mta.InUse, mirrors) // The host warns about a fault of the files.
 	return instances
 }
 
 // dependenciesOf returns the dependencies of an instance as far as its configuration shows them, and what their rehearsal needs.
-func (a *agent) dependenciesOf(instance *mta.Instance, fallbacks []api.FallbackState) ([]api.Dependency, rehearsal.Subject) {
+func (a *fullAgent) dependenciesOf(instance *mta.Instance, fallbacks []api.FallbackState) ([]api.Dependency, rehearsal.Subject) {
 	dependencies, databases := dependency.Of(dependency.Instance{
 		Setup:        instance.Setup,
 		HasStandby:   adopted.HasStandby(instance.Snapshot.Master, a.settings.Node.DataDir),
@@ -108,7 +105,7 @@ func (a *agent) dependenciesOf(instance *mta.Instance, fallbacks []api.FallbackS
 }
 
 // maxStalenessOf returns the stricter of the limits of the node and of a table, or zero if neither has one.
-func (a *agent) maxStalenessOf(table string) time.Duration {
+func (a *fullAgent) maxStalenessOf(table string) time.Duration {
 	ofNode := a.settings.Node.MaxStaleness
 	ofTable := a.node.SettingsOf(table).MaxStaleness
 	if ofNode == 0 || ofTable == 0 {

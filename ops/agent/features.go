@@ -1,29 +1,196 @@
 package agent
 
+// This file lists the features, and wires them into the core. To add one, give it a field in fullAgent, and add its jobs to the method
+// jobs, and its advisers and routes to withFeatures. The other files with methods of fullAgent build the configuration of one feature each.
+
 import (
 	"cmp"
+	"context"
 	"log/slog"
 	"net/http"
+	"path/filepath"
+	"slices"
+	"sync/atomic"
 
 	"postraft/cluster"
+	"postraft/ops/api"
+	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/board"
 	"postraft/ops/internal/feature/adopted"
 	"postraft/ops/internal/feature/bans"
 	"postraft/ops/internal/feature/console"
+	"postraft/ops/internal/feature/database/dbsettings"
 	"postraft/ops/internal/feature/database/fallbacks"
+	"postraft/ops/internal/feature/database/rehearsal"
 	"postraft/ops/internal/feature/helpdesk"
 	"postraft/ops/internal/feature/mirror"
 	"postraft/ops/internal/feature/review"
 	"postraft/ops/internal/feature/review/validation"
 	"postraft/ops/internal/feature/stale/staleness"
+	"postraft/ops/internal/feature/standby/standbycopy"
 	"postraft/ops/internal/postfix/mta"
 	"postraft/ops/internal/postfix/site"
 	"postraft/ops/internal/server"
 	"postraft/ops/internal/server/apiv1"
 	"postraft/ops/internal/server/gate"
 	"postraft/ops/internal/service"
+	"postraft/ops/sourcesync"
 	"postraft/ops/tables"
+	"postraft/proxy"
+	"postraft/proxy/master"
 )
+
+// bansFile is the file in the data directory with the bans that wait for the cluster.
+const bansFile = "bans.json"
+
+// A fullAgent is the core of an agent with all features. It is the extension of that core.
+type fullAgent struct {
+	*agent
+
+	// These exist before the node is open.
+	tableJobs  *tableJobs // mirrors and watched files
+	reloads    *mirror.Reloads
+	dbSettings *dbsettings.Store
+	dbWatcher  *dbsettings.Watcher
+	sources    *sourcesync.Syncer
+	fallbacks  *fallbacks.Keeper
+
+	// These are set by openService.
+	staleness    *staleness.Guard
+	rehearser    *rehearsal.Rehearser
+	adopted      *adopted.Monitor
+	banQueue     *bans.Queue
+	standbyCopy  *standbycopy.Keeper
+	coordinator  *sourcesync.Coordinator
+	answerRelays cluster.Handler
+
+	// hasOldFrontEnd says that the last front end with a standby could not read the journal of the standby copy.
+	hasOldFrontEnd atomic.Bool
+	standbyEndedCh chan struct{} // wakes clearOutages; its capacity is 1
+}
+
+func newFullAgent(core *agent) *fullAgent {
+	a := &fullAgent{agent: core, tableJobs: newTableJobs(core.currentSettings()), standbyEndedCh: make(chan struct{}, 1)}
+	a.reloads = a.newReloads()
+	a.dbSettings = a.newSettingsStore()
+	a.dbWatcher = a.newDBWatcher()
+	a.sources = sourcesync.New(sourcesync.Config{
+		Tables:           a.settings.sourceTables(a.dbSettings),
+		Logger:           a.log,
+		Warnings:         a.warnings,
+		Budget:           a.budget,
+		HasOriginal:      func(table string) bool { return a.fallbacks.HasOriginal(table) },
+		EmptiedChanged:   func() { a.fallbacks.Refresh() },
+		PostfixConfigDir: a.settings.postfixConfig,
+		CompareEvery:     a.options.WatchPoll,
+	})
+	a.fallbacks = a.newFallbackKeeper()
+	return a
+}
+
+func (a *fullAgent) extendProxy(config *proxy.Config) {
+	config.Misses = a
+	config.Fallbacks = a.fallbacks
+	config.Mailboxes = a
+}
+
+func (a *fullAgent) extendNode(config *cluster.Config) {
+	config.Answerers[cluster.TopicLeader] = a.sources.Answer
+	config.Handlers[cluster.TopicRelay] = a.onceOpen(func() cluster.Handler { return a.answerRelays })
+	config.Handlers[cluster.TopicSources] = a.onceOpen(func() cluster.Handler { return a.coordinator.Answer })
+	config.AwaitMirrors = a.tableJobs.awaitMirrors
+	config.WatchedFiles = a.settings.clusterWatchedFiles(config.Name)
+}
+
+func (a *fullAgent) openService(core service.Config) server.Config {
+	a.banQueue = bans.OpenQueue(filepath.Join(a.settings.Node.DataDir, bansFile), a.warnings)
+	a.staleness = a.newStalenessGuard()
+	a.rehearser = a.newRehearser()
+	a.adopted = a.openMigrationMonitor()
+	a.standbyCopy = standbycopy.NewKeeper(standbySource{fullAgent: a}, a.settings.Node.DataDir, a.warnings)
+
+	core.Sources = a.sources
+	core.StaleTable = a.staleness.Of
+	core.Configuration = configuration{settings: a.settings, reloadCh: a.reloadCh, unusableSources: a.unusableSources}
+	config, answerRelays := withFeatures(core, host{
+		relays:        a.relays,
+		postfix:       &a.postfix,
+		staleness:     a.staleness,
+		fallbacks:     a.fallbacks,
+		migrations:    a.adopted,
+		banQueue:      a.banQueue,
+		checkSettings: a.settings.fileChecker(),
+	})
+	a.answerRelays = answerRelays
+	a.sources.SetWatchedFiles(a.settings.clusterWatchedFiles(a.node.Name()))
+	a.coordinator = a.sources.Join(config.Service, a.board)
+	return config
+}
+
+func (a *fullAgent) configure(postfix *mta.Settings) {
+	settings := a.currentSettings()
+	a.saveAliases(postfix.Aliases)
+	a.tableJobs.configure(settings)
+	a.sources.Configure(settings.sourceTables(a.dbSettings), settings.postfixConfig)
+	a.fallbacks.Refresh()
+	postfix.Copies = a.fallbacks
+	a.sources.SetWatchedFiles(settings.clusterWatchedFiles(a.node.Name()))
+	a.node.SetWatchedFiles(settings.clusterWatchedFiles(a.node.Name()))
+}
+
+func (a *fullAgent) jobs() []func(context.Context) {
+	return []func(context.Context){
+		a.commitBans,
+		a.staleness.Run,
+		a.fallbacks.Run,
+		a.watchApprovals,
+		a.rehearser.Run,
+		a.checkAdoptedFiles,
+		a.coordinator.Run,
+		a.dbWatcher.Run,
+		a.runTableJobs,
+		a.reloads.Run,
+		a.publishManualReloads,
+		a.keepStandbyCopy,
+		a.clearOutages,
+	}
+}
+
+func (a *fullAgent) commitBans(ctx context.Context) {
+	a.banQueue.Run(ctx, func(ctx context.Context, change bans.Change) (api.BanReply, error) {
+		return bans.Commit(ctx, a.service.Session(auth.Operator()), change)
+	})
+}
+
+func (a *fullAgent) prepareOwnSockets(ctx context.Context) {
+	a.staleness.Prepare(ctx, staleness.OwnSockets)
+}
+
+func (a *fullAgent) prepareFrontEnd(ctx context.Context, frontEnd *master.FrontEnd) {
+	a.noteFrontEnd(frontEnd.Hello)
+	a.dbWatcher.Receive(frontEnd.TableFiles)
+	if !frontEnd.Write {
+		a.staleness.Prepare(ctx, frontEnd.ConfigDir)
+	}
+}
+
+func (a *fullAgent) featureWarnings() []api.Warning {
+	return slices.Concat(a.adopted.Warnings(), a.reloads.Advice())
+}
+
+func (a *fullAgent) addStatus(status *api.Status) {
+	a.staleness.AddTo(status)
+	a.fallbacks.AddTo(status)
+	a.addFailingTables(status)
+	a.coordinator.SummarizeOutages(status, a.staleness.EffectOf)
+	a.addDependencies(status)
+	status.Mirrors = a.mirrorStates()
+	status.Sources = a.sources.States()
+}
+
+func (a *fullAgent) tableUses(node, table string) []api.TableUse {
+	return a.fallbacks.TableUses(node, table)
+}
 
 // A host has the parts of a running agent that the features use for requests. Any but relays and postfix may be nil.
 type host struct {

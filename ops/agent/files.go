@@ -19,7 +19,6 @@ import (
 	"postraft/ops/filewatch"
 	"postraft/ops/internal/feature/adopted"
 	"postraft/ops/internal/filestate"
-	"postraft/ops/internal/postfix/site"
 	"postraft/ops/internal/task"
 )
 
@@ -42,7 +41,7 @@ func (c agreedClock) Now() time.Time {
 
 // newFileWatcher returns the watcher for one watch_file, which must run under ctx. It keeps the digest of its last import in
 // the data directory.
-func (a *agent) newFileWatcher(ctx context.Context, settings *Settings, file watchedFile, warnings *task.Warnings) *filewatch.Watcher {
+func (a *fullAgent) newFileWatcher(ctx context.Context, settings *Settings, file watchedFile, warnings *task.Warnings) *filewatch.Watcher {
 	digestFile := adopted.Store(a.settings.Node.DataDir).ImportedDigestPath(file.table)
 	digest, err := os.ReadFile(digestFile)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -83,7 +82,7 @@ func (s *Settings) clusterWatchedFiles(node string) []cluster.WatchedFile {
 	return files
 }
 
-func (a *agent) openMigrationMonitor() *adopted.Monitor {
+func (a *fullAgent) openMigrationMonitor() *adopted.Monitor {
 	runDir, _ := filepath.Abs(a.settings.runDir) // The agent has just created it, so the working directory exists.
 	return adopted.Open(adopted.Config{
 		Store:    adopted.Store(a.settings.Node.DataDir),
@@ -93,14 +92,14 @@ func (a *agent) openMigrationMonitor() *adopted.Monitor {
 		Logger:   a.log,
 		Table:    a.currentTable,
 		Settings: a.migrationSettings,
-		Peers:    func() []*site.Member { return a.relays.OtherRelays() }, // The site is created later.
+		Peers:    a.relays.OtherRelays,
 
 		FailedEdits: a.dbWatcher.Failures,
 	})
 }
 
-func (a *agent) migrationSettings() adopted.Settings {
-	settings := a.tableJobs.currentSettings()
+func (a *fullAgent) migrationSettings() adopted.Settings {
+	settings := a.currentSettings()
 	return adopted.Settings{
 		ConfigDir: settings.postfixConfig,
 		Mirrors:   settings.mirroredTables(),
@@ -109,12 +108,12 @@ func (a *agent) migrationSettings() adopted.Settings {
 	}
 }
 
-func (a *agent) checkAdoptedFiles(ctx context.Context) {
+func (a *fullAgent) checkAdoptedFiles(ctx context.Context) {
 	task.Every(ctx, cmp.Or(a.options.WatchPoll, adoptedCheckInterval), func() { a.adopted.Check(ctx) })
 }
 
 // currentTable returns a table, or nil if it is missing or the node is still catching up.
-func (a *agent) currentTable(name string) *fsm.Table {
+func (a *fullAgent) currentTable(name string) *fsm.Table {
 	state, err := a.node.State()
 	if err != nil {
 		return nil

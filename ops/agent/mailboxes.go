@@ -17,7 +17,7 @@ const lagQueryTimeout = 5 * time.Second
 
 // LacksMailbox implements proxy.MailboxChecker. It returns true only if it is certain that a table has no mailbox for an address, because
 // the message then bounces. It returns false in any doubt, as when the table may be out of date.
-func (a *agent) LacksMailbox(configDir, tableName, address string) bool {
+func (a *fullAgent) LacksMailbox(configDir, tableName, address string) bool {
 	if !strings.Contains(address, "@") {
 		return !a.mayLackExtendedAlias(configDir, tableName, address)
 	}
@@ -68,7 +68,7 @@ func mayBeOnServer(ctx context.Context, instance *mta.Instance, tableName, addre
 }
 
 // mayLackExtendedAlias reports whether local(8) may have read a mirror that lacks an alias such as dev-team, given the user "dev".
-func (a *agent) mayLackExtendedAlias(configDir, tableName, user string) bool {
+func (a *fullAgent) mayLackExtendedAlias(configDir, tableName, user string) bool {
 	table, exists := a.node.FSM().State().Table(tableName)
 	if !exists || !a.tableJobs.hasLaggingMirror(tableName, table.Version) {
 		return false

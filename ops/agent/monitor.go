@@ -36,27 +36,21 @@ func (a *agent) Status() api.Status {
 	for _, text := range a.frontEnds.Warnings() {
 		status.AddWarning(api.Warning{Kind: api.WarnFrontEnd, Text: text, Advice: "edit master.cf; then run: postfix reload", Impact: api.ImpactNone})
 	}
-	for _, warning := range slices.Concat(a.warnings.List(), a.adopted.Warnings(), a.deferralWarnings(), a.service.LimitWarnings()) {
+	for _, warning := range slices.Concat(a.warnings.List(), a.features.featureWarnings(), a.deferralWarnings(), a.service.LimitWarnings()) {
 		status.AddWarning(warning)
 	}
-	for _, warning := range slices.Concat(a.reloads.Advice(), a.tableJobs.currentSettings().mistakes) {
+	for _, warning := range a.currentSettings().mistakes {
 		status.AddWarning(warning)
 	}
 	if condition, isOutdated := a.keyring.Outdated(); isOutdated {
 		status.AddWarning(api.Warning{Kind: api.WarnSecretFile, Text: condition.Text, Advice: condition.Advice})
 	}
-	a.staleness.AddTo(&status)
-	a.fallbacks.AddTo(&status)
-	a.addFailingTables(&status)
-	a.coordinator.SummarizeOutages(&status, a.staleness.EffectOf)
-	a.addDependencies(&status)
+	a.features.addStatus(&status)
 
 	aliases := a.proxy.Aliases()
 	for _, name := range slices.Sorted(maps.Keys(aliases)) {
 		status.Aliases = append(status.Aliases, api.Alias{Name: name, Table: aliases[name]})
 	}
-	status.Mirrors = a.mirrorStates()
-	status.Sources = a.sources.States()
 	if a.autosave != nil {
 		state := a.autosave.State()
 		status.Snapshots = &state

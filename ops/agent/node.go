@@ -155,16 +155,12 @@ func (a *agent) nodeConfig(secrets trust.Secrets) cluster.Config {
 	config.Lead = tables.Leader{}.Lead
 	config.Answerers = map[cluster.Topic]cluster.Answerer{
 		cluster.TopicKeyring: a.keyring.Answer,
-		cluster.TopicLeader:  a.sources.Answer,
 		cluster.TopicUses:    a.answerTableUses,
 	}
 	config.Handlers = map[cluster.Topic]cluster.Handler{
-		cluster.TopicBoard:   a.onceOpen(func() cluster.Handler { return a.board.Answer }),
-		cluster.TopicRelay:   a.onceOpen(func() cluster.Handler { return a.answerRelays }),
-		cluster.TopicSources: a.onceOpen(func() cluster.Handler { return a.coordinator.Answer }),
+		cluster.TopicBoard: a.onceOpen(func() cluster.Handler { return a.board.Answer }),
 	}
-	config.AwaitMirrors = a.tableJobs.awaitMirrors
-	config.WatchedFiles = a.settings.clusterWatchedFiles(config.Name)
+	a.features.extendNode(&config)
 	return config
 }
 
@@ -206,7 +202,7 @@ func isDiskError(err error) bool {
 // answerTableUses tells another node which Postfix services on this relay use a table.
 func (a *agent) answerTableUses(node *cluster.Node, _ string, table []byte) []byte {
 	uses := api.LocalTableUses(node.Name(), string(table), a.proxy.Counts())
-	uses = append(uses, a.fallbacks.TableUses(node.Name(), string(table))...)
+	uses = append(uses, a.features.tableUses(node.Name(), string(table))...)
 	answer, _ := json.Marshal(uses) // cannot fail for this type
 	return answer
 }

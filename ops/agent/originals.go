@@ -33,8 +33,8 @@ func parseNoConfirmation(word string) (string, error) {
 
 // migratedSources returns the sources whose originals Postfix should use, by raft table. A source that the operator has defined is not among them,
 // because Postfix may never have been able to use its file.
-func (a *agent) migratedSources() map[string]source.Source {
-	settings := a.tableJobs.currentSettings()
+func (a *fullAgent) migratedSources() map[string]source.Source {
+	settings := a.currentSettings()
 	sources := map[string]source.Source{}
 	for _, t := range settings.sourceTables(a.dbSettings) {
 		isFromMigration := slices.ContainsFunc(settings.migratedSources, func(listed sourcesync.Table) bool {
@@ -49,8 +49,8 @@ func (a *agent) migratedSources() map[string]source.Source {
 }
 
 // noConfirmationNotes returns a note if the setting no_confirmation names tables that have no original, which is usually a typing error.
-func (a *agent) noConfirmationNotes() []string {
-	settings := a.tableJobs.currentSettings()
+func (a *fullAgent) noConfirmationNotes() []string {
+	settings := a.currentSettings()
 	var unknown []string
 	for _, table := range settings.noConfirmation {
 		isMigrated := slices.ContainsFunc(settings.migratedSources, func(listed sourcesync.Table) bool {
@@ -68,18 +68,18 @@ func (a *agent) noConfirmationNotes() []string {
 }
 
 // saveOriginals leaves the originals in the run directory, for a front end on standby.
-func (a *agent) saveOriginals(originals fallback.Originals) {
+func (a *fullAgent) saveOriginals(originals fallback.Originals) {
 	failure := task.Failure{Setting: "run_dir", Effect: "changes on SQL and LDAP servers have no effect while the agent is down"}
 	a.warnings.Report(failure, proxy.SaveOriginals(a.settings.runDir, originals))
 }
 
 // hasMirror reports whether this host has a mirror of a raft table.
-func (a *agent) hasMirror(table string) bool {
-	return slices.ContainsFunc(a.tableJobs.currentSettings().mirrors, func(m mirrorSetting) bool { return m.table == table })
+func (a *fullAgent) hasMirror(table string) bool {
+	return slices.ContainsFunc(a.currentSettings().mirrors, func(m mirrorSetting) bool { return m.table == table })
 }
 
 // watchApprovals keeps the keeper informed of the originals that proxy_read_maps lacks, until ctx ends.
-func (a *agent) watchApprovals(ctx context.Context) {
+func (a *fullAgent) watchApprovals(ctx context.Context) {
 	a.postfix.Watch(ctx, func() {
 		var unapproved []string
 		for _, instance := range a.instancesInUse(ctx) {
@@ -91,7 +91,7 @@ func (a *agent) watchApprovals(ctx context.Context) {
 }
 
 // originalsOf returns the originals that an instance uses, by raft table.
-func (a *agent) originalsOf(instance *mta.Instance) map[string]string {
+func (a *fullAgent) originalsOf(instance *mta.Instance) map[string]string {
 	originals := map[string]string{}
 	for table := range a.fallbacks.Originals() {
 		originals[table] = instance.OriginalOf(table)

@@ -15,6 +15,11 @@ func (s *Settings) mirroredTables() map[string]string {
 	return tables
 }
 
+// mirroredTables returns those of the current settings.
+func (a *agent) mirroredTables() map[string]string {
+	return a.currentSettings().mirroredTables()
+}
+
 // fileChecker returns a function that reports the errors with which the agent would fail to start, with the same command
 // line and environment and the current files. The function does not touch s, so any goroutine may call it.
 func (s *Settings) fileChecker() func() []error {

@@ -104,24 +104,20 @@ func (a *agent) applyReloadable(settings *Settings, instance postcmd.Instance) {
 
 	aliases, _ := settings.proxyAliases() // validated by Load
 	a.proxy.SetAliases(aliases)
-	a.saveAliases(aliases)
 	a.approveTables(settings)
 
-	a.tableJobs.configure(settings) // The store of the sources' settings consults it.
-	a.sources.Configure(settings.sourceTables(a.dbSettings), settings.postfixConfig)
-	a.fallbacks.Refresh()
-	// This makes the users of the snapshots start over, so it follows the mirrors and the policy that they read.
-	a.postfix.Configure(mta.Settings{
+	a.current.Store(&Settings{reloadable: settings.reloadable})
+	postfix := mta.Settings{
 		ConfigDir:      settings.postfixConfig,
 		DataDir:        a.settings.Node.DataDir,
 		MailVersion:    a.settings.assumedMailVersion(),
 		Aliases:        aliases,
 		OwnSockets:     len(a.settings.proxymapSockets) > 0,
-		Copies:         a.fallbacks,
 		SocketApproval: settings.ownReadApproval(),
-	})
-	a.sources.SetWatchedFiles(settings.clusterWatchedFiles(a.node.Name()))
-	a.node.SetWatchedFiles(settings.clusterWatchedFiles(a.node.Name()))
+	}
+	a.features.configure(&postfix)
+	// This makes the users of the snapshots start over, so it follows the mirrors and the policy that they read.
+	a.postfix.Configure(postfix)
 }
 
 // reload returns new settings from the same command line and environment, and from the current
@@ -149,4 +145,9 @@ func (s *Settings) needRestart(next *Settings) []string {
 		}
 	})
 	return names
+}
+
+// currentSettings returns the reloadable settings that are in effect. Any goroutine may call it, but none may modify the result.
+func (a *agent) currentSettings() *Settings {
+	return a.current.Load()
 }

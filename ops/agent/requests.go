@@ -50,3 +50,6 @@ func requestsSince(counts proxy.Counts, start time.Time) proxy.Counts {
 	}
 	return counts
 }
+
+// dependencyTimeout limits how long the status waits for the first reading of Postfix's configuration.
+const dependencyTimeout = time.Second

@@ -13,7 +13,6 @@ import (
 	"postraft/cluster"
 	"postraft/cluster/store"
 	"postraft/fsm/standby"
-	"postraft/ops/api"
 	"postraft/ops/internal/task"
 	"postraft/proxy"
 	"postraft/proxy/master"
@@ -25,7 +24,7 @@ const outageCheckInterval = 5 * time.Second
 
 // standbySource implements standbycopy.Agent.
 type standbySource struct {
-	*agent
+	*fullAgent
 }
 
 // Current returns nil while the node would defer lookups.
@@ -61,16 +60,16 @@ func (s standbySource) CanUseJournal() bool {
 	return !s.hasOldFrontEnd.Load()
 }
 
-// closeStandbyCopy leaves the standby copy ready for any next agent or front end. That can take seconds, so it must be called after the
+// finish leaves the standby copy ready for any next agent or front end. That can take seconds, so it must be called after the
 // front ends have been released.
-func (a *agent) closeStandbyCopy() {
+func (a *fullAgent) finish() {
 	if err := a.standbyCopy.Compact(); err != nil {
 		a.log.Warn("cannot compact the standby copy, so version 1.3 could not read it after a downgrade", "err", err)
 	}
 }
 
 // keepStandbyCopy maintains the standby copy until ctx ends.
-func (a *agent) keepStandbyCopy(ctx context.Context) {
+func (a *fullAgent) keepStandbyCopy(ctx context.Context) {
 	a.standbyCopy.Run(ctx)
 
 	// A node restarts without its data when its tables have turned out to be wrong. The standby copy is then wrong too.
@@ -84,13 +83,13 @@ func (a *agent) keepStandbyCopy(ctx context.Context) {
 }
 
 // saveAliases leaves the aliases in the run directory, for a front end that has no standby copy.
-func (a *agent) saveAliases(aliases proxy.Aliases) {
+func (a *fullAgent) saveAliases(aliases proxy.Aliases) {
 	failure := task.Failure{Setting: "run_dir", Effect: "Postfix may bypass the alias settings while the agent is down"}
 	a.warnings.Report(failure, aliases.Save(a.settings.runDir))
 }
 
 // canEndStandby reports whether the agent serves Postfix at least as well as the standby copy would. After max_staleness, neither answers.
-func (a *agent) canEndStandby() bool {
+func (a *fullAgent) canEndStandby() bool {
 	err := a.node.CheckServing("")
 	hasTables := err == nil || errors.Is(err, cluster.ErrStale)
 	return hasTables && a.staleness.HasReadPostfix()
@@ -98,7 +97,7 @@ func (a *agent) canEndStandby() bool {
 
 // clearOutages removes the record of each standby that has ended, until ctx ends. One run of the agent can see several, if it is
 // paused.
-func (a *agent) clearOutages(ctx context.Context) {
+func (a *fullAgent) clearOutages(ctx context.Context) {
 	failure := task.Failure{Setting: "run_dir", Effect: "the next standby will be reported with a wrong start"}
 	for ctx.Err() == nil {
 		if a.canEndStandby() {
@@ -113,27 +112,12 @@ func (a *agent) clearOutages(ctx context.Context) {
 }
 
 // noteFrontEnd records that a front end has passed its sockets, which ends a standby. It does not block.
-func (a *agent) noteFrontEnd(hello master.Hello) {
+func (a *fullAgent) noteFrontEnd(hello master.Hello) {
 	if hello.Standby {
 		a.hasOldFrontEnd.Store(!hello.ReadsJournal)
 	}
 	select {
 	case a.standbyEndedCh <- struct{}{}:
 	default:
-	}
-}
-
-// addStandbyWarning reports a standby that continues although the agent runs.
-func (a *agent) addStandbyWarning(status *api.Status) {
-	if a.canEndStandby() {
-		return
-	}
-	if outage, ok := master.ReadOutage(a.settings.runDir); ok {
-		status.AddWarning(api.Warning{
-			Kind:   api.WarnFrontEnd,
-			Text:   outage.String(),
-			Origin: api.Origin{Kind: api.OriginLeader}, // The agent has no tables until it has caught up.
-			Impact: api.ImpactNewDeferred,
-		})
 	}
 }

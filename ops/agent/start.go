@@ -7,12 +7,8 @@ import (
 
 	"postraft/ops/api"
 	"postraft/ops/internal/access/apicert"
-	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/autosave"
 	"postraft/ops/internal/board"
-	"postraft/ops/internal/feature/bans"
-	"postraft/ops/internal/feature/stale/staleness"
-	"postraft/ops/internal/feature/standby/standbycopy"
 	"postraft/ops/internal/fsutil"
 	"postraft/ops/internal/postfix/site"
 	"postraft/ops/internal/server"
@@ -30,9 +26,6 @@ const (
 	// handoffSocket is the socket in the run directory to which the front ends connect.
 	handoffSocket = "handoff.sock"
 
-	// bansFile is the file in the data directory with the bans that wait for the cluster.
-	bansFile = "bans.json"
-
 	// boardFile in the data directory has what the nodes have published about themselves.
 	boardFile = "board.json"
 )
@@ -48,87 +41,51 @@ func (a *agent) open(ctx context.Context) error {
 	}
 
 	// The node asks the proxymap server for its counts, so the server must exist first.
-	a.fallbacks = a.newFallbackKeeper()
-	a.proxy = proxy.New(proxy.Config{
+	proxyConfig := proxy.Config{
 		Tables:       proxyTables{agent: a},
-		Misses:       a,
-		Fallbacks:    a.fallbacks,
-		Mailboxes:    a,
 		NoSharing:    a.settings.noSharedAnswers,
 		Logger:       a.log,
 		PatternsFile: filepath.Join(a.settings.runDir, proxy.PatternsFile),
-	})
+	}
+	a.features.extendProxy(&proxyConfig)
+	a.proxy = proxy.New(proxyConfig)
 	if err := a.openNode(ctx); err != nil {
 		return err
 	}
-	banQueue := bans.OpenQueue(filepath.Join(a.settings.Node.DataDir, bansFile), a.warnings)
 	a.board = board.Open(a.node.Node, filepath.Join(a.settings.Node.DataDir, boardFile), a.log)
-	a.staleness = a.newStalenessGuard()
-	a.rehearser = a.newRehearser()
-	a.adopted = a.openMigrationMonitor()
-	a.relays = site.New(site.Config{
-		Node:    a.node.Node,
-		Board:   a.board,
-		Postfix: &a.postfix,
-		Mirrors: func() map[string]string { return a.tableJobs.currentSettings().mirroredTables() },
-	})
-	core := service.Config{
-		Node:          a.node.Node,
-		Sources:       a.sources,
-		Relays:        a.relays,
-		Logger:        a.log,
-		Status:        a.Status,
-		Budget:        a.budget,
-		Board:         a.board,
-		StaleTable:    a.staleness.Of,
-		Configuration: configuration{settings: a.settings, reloadCh: a.reloadCh, unusableSources: a.unusableSources},
-	}
-	var serverConfig server.Config
-	serverConfig, a.answerRelays = withFeatures(core, host{
-		relays:        a.relays,
-		postfix:       &a.postfix,
-		staleness:     a.staleness,
-		fallbacks:     a.fallbacks,
-		migrations:    a.adopted,
-		banQueue:      banQueue,
-		checkSettings: a.settings.fileChecker(),
+	a.relays = site.New(site.Config{Node: a.node.Node, Board: a.board, Postfix: &a.postfix, Mirrors: a.mirroredTables})
+	serverConfig := a.features.openService(service.Config{
+		Node:   a.node.Node,
+		Relays: a.relays,
+		Logger: a.log,
+		Status: a.Status,
+		Budget: a.budget,
+		Board:  a.board,
 	})
 	a.service = serverConfig.Service
-	a.sources.SetWatchedFiles(a.settings.clusterWatchedFiles(a.node.Name()))
-	a.coordinator = a.sources.Join(a.service, a.board)
 	close(a.serviceReadyCh)
-	a.jobs = append(a.jobs, func(ctx context.Context) {
-		banQueue.Run(ctx, func(ctx context.Context, change bans.Change) (api.BanReply, error) {
-			return bans.Commit(ctx, a.service.Session(auth.Operator()), change)
-		})
-	})
 
 	a.reportReload()
-	a.createJobs()
+	a.autosave = a.newAutosave()
 	if err := a.openAPI(serverConfig); err != nil {
 		return err
 	}
 	return a.openProxymap(ctx)
 }
 
-// createJobs creates the background jobs that the settings ask for.
-func (a *agent) createJobs() {
-	a.jobs = append(a.jobs, func(ctx context.Context) { a.postfix.Run(ctx, a.warnings) })
-	a.jobs = append(a.jobs, a.staleness.Run, a.fallbacks.Run, a.watchApprovals, a.rehearser.Run, a.relays.Run, a.checkAdoptedFiles)
-	a.jobs = append(a.jobs, a.coordinator.Run, a.dbWatcher.Run, a.runTableJobs, a.reloads.Run, a.publishManualReloads)
-	a.standbyCopy = standbycopy.NewKeeper(standbySource{agent: a}, a.settings.Node.DataDir, a.warnings)
-	a.jobs = append(a.jobs, a.keepStandbyCopy, a.clearOutages)
-	if a.settings.snapshotDir != "" {
-		a.autosave = &autosave.Saver{
-			Dir:      a.settings.snapshotDir,
-			Every:    a.settings.snapshotEvery,
-			Keep:     a.settings.snapshotKeep,
-			Group:    a.settings.snapshotGroup,
-			Source:   snapshotSource{node: a.node, service: a.service},
-			Logger:   a.log,
-			Warnings: a.warnings,
-		}
-		a.jobs = append(a.jobs, a.autosave.Run)
+// newAutosave returns the job for automatic snapshots, or nil if they are off.
+func (a *agent) newAutosave() *autosave.Saver {
+	if a.settings.snapshotDir == "" {
+		return nil
+	}
+	return &autosave.Saver{
+		Dir:      a.settings.snapshotDir,
+		Every:    a.settings.snapshotEvery,
+		Keep:     a.settings.snapshotKeep,
+		Group:    a.settings.snapshotGroup,
+		Source:   snapshotSource{node: a.node, service: a.service},
+		Logger:   a.log,
+		Warnings: a.warnings,
 	}
 }
 
@@ -153,14 +110,10 @@ func (a *agent) openAPI(config server.Config) error {
 func (a *agent) openProxymap(ctx context.Context) error {
 	a.frontEnds = &master.FrontEnds{
 		Logger: a.log,
-		Ready:  a.canEndStandby,
+		Ready:  a.features.canEndStandby,
 		Serve: func(ctx context.Context, frontEnd *master.FrontEnd) {
 			a.postfix.AddFrontEnd(frontEnd)
-			a.noteFrontEnd(frontEnd.Hello)
-			a.dbWatcher.Receive(frontEnd.TableFiles)
-			if !frontEnd.Write {
-				a.staleness.Prepare(ctx, frontEnd.ConfigDir)
-			}
+			a.features.prepareFrontEnd(ctx, frontEnd)
 			a.proxy.ServeFrontEnd(ctx, frontEnd)
 		},
 	}
@@ -190,7 +143,12 @@ func (a *agent) serve(ctx context.Context) {
 	a.stopBoard = stopBoard
 	a.tasks.Go(func() { a.board.Run(boardCtx) })
 
-	for _, job := range a.jobs {
+	a.tasks.Go(func() { a.postfix.Run(ctx, a.warnings) })
+	a.tasks.Go(func() { a.relays.Run(ctx) })
+	if a.autosave != nil {
+		a.tasks.Go(func() { a.autosave.Run(ctx) })
+	}
+	for _, job := range a.features.jobs() {
 		a.tasks.Go(func() { job(ctx) })
 	}
 
@@ -223,7 +181,7 @@ func (a *agent) waitForCatchUp(ctx context.Context) <-chan struct{} {
 			a.log.Info("this node has not caught up yet", "err", err)
 		}
 		if len(a.settings.proxymapSockets) > 0 {
-			a.staleness.Prepare(ctx, staleness.OwnSockets)
+			a.features.prepareOwnSockets(ctx)
 		}
 	})
 	return doneCh

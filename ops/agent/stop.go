@@ -83,7 +83,7 @@ func (a *agent) shutDown(stopServing func(), leave bool, leftCh chan<- error) {
 	a.tasks.Wait()
 	forceClose.Stop()
 	a.close()
-	a.closeStandbyCopy()
+	a.features.finish()
 }
 
 // close releases whatever open has acquired.

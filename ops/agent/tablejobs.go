@@ -45,25 +45,19 @@ func newTableJobs(settings *Settings) *tableJobs {
 	return jobs
 }
 
-// configure takes a copy of the settings, and lets runTableJobs act on them.
+// configure lets runTableJobs act on the result of agent.currentSettings.
 func (j *tableJobs) configure(settings *Settings) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.settings = &Settings{reloadable: settings.reloadable}
+	j.settings = settings
 	select {
 	case j.changedCh <- struct{}{}:
 	default:
 	}
 }
 
-func (j *tableJobs) currentSettings() *Settings {
-	j.mu.Lock()
-	defer j.mu.Unlock()
-	return j.settings
-}
-
 // runTableJobs keeps the running jobs equal to the settings until ctx ends.
-func (a *agent) runTableJobs(ctx context.Context) {
+func (a *fullAgent) runTableJobs(ctx context.Context) {
 	var mirrors task.Jobs[mirrorJob]
 	defer mirrors.Stop()
 	var watchers task.Jobs[watchJob]
@@ -74,7 +68,7 @@ func (a *agent) runTableJobs(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		settings := a.tableJobs.currentSettings()
+		settings := a.currentSettings()
 		mirrors.Reconcile(ctx, settings.mirrorJobs(), a.runMirror)
 		watchers.Reconcile(ctx, settings.watchJobs(), func(ctx context.Context, job watchJob) {
 			warnings, clearWarnings := a.warnings.Scope()
@@ -94,19 +88,19 @@ func (s *Settings) mirrorJobs() map[string]mirrorJob {
 }
 
 // publishManualReloads keeps the other nodes informed of manualReloads, which also depends on main.cf, until ctx ends.
-func (a *agent) publishManualReloads(ctx context.Context) {
+func (a *fullAgent) publishManualReloads(ctx context.Context) {
 	a.postfix.Watch(ctx, func() {
 		mirror.ManualReloads{Board: a.board}.Publish(a.manualReloads(ctx))
 	})
 }
 
 // manualReloads returns the tables with a mirror that takes effect only when an operator reloads Postfix.
-func (a *agent) manualReloads(ctx context.Context) []string {
+func (a *fullAgent) manualReloads(ctx context.Context) []string {
 	if a.reloads.RequestFile != "" {
 		return nil
 	}
 	var tables []string
-	for _, m := range a.tableJobs.currentSettings().mirrors {
+	for _, m := range a.currentSettings().mirrors {
 		if !stamp.IsNeeded(m.target.String()) {
 			continue
 		}
@@ -119,7 +113,7 @@ func (a *agent) manualReloads(ctx context.Context) []string {
 }
 
 // newReloads returns what asks for a reload of Postfix after a mirror has changed.
-func (a *agent) newReloads() *mirror.Reloads {
+func (a *fullAgent) newReloads() *mirror.Reloads {
 	return &mirror.Reloads{
 		RequestFile: a.settings.reloadFile,
 		Warnings:    a.warnings,
@@ -142,7 +136,7 @@ func (s *Settings) watchJobs() map[string]watchJob {
 	return jobs
 }
 
-func (a *agent) runMirror(ctx context.Context, job mirrorJob) {
+func (a *fullAgent) runMirror(ctx context.Context, job mirrorJob) {
 	warnings, clearWarnings := a.warnings.Scope()
 	defer clearWarnings()
 	m := &mirror.Mirror{
@@ -199,7 +193,7 @@ func (j *tableJobs) awaitMirrors(ctx context.Context, applied *fsm.State, index 
 }
 
 // mirrorStates returns the states for the status. An exact copy of a stale table does not count as current.
-func (a *agent) mirrorStates() []api.MirrorState {
+func (a *fullAgent) mirrorStates() []api.MirrorState {
 	states := a.tableJobs.mirrorStates()
 	for i, state := range states {
 		_, isStale := a.staleness.Of(state.Table)

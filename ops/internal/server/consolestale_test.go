@@ -81,7 +81,7 @@ func TestConsole_Verdict(t *testing.T) {
 	r.as(local, api.Token{Name: "customer", Domains: []string{"example.com"}}).shows(false, "fallback", "/")
 }
 
-// revertedRelay is a adopted.Differences whose relay reads no raft table.
+// revertedRelay is an adopted.Differences whose relay reads no raft table.
 type revertedRelay struct{ adopted.Differences }
 
 func (revertedRelay) Warnings() []api.Warning { return nil }

@@ -8,6 +8,9 @@ import (
 	"postraft/ops/api"
 )
 
+// The history has a record for each entry that a change has written. A large change, such as an import, has one record for the whole
+// table instead, whose entries are found by comparing two versions.
+
 // RecordsAt returns the records of the change at a raft index that the caller may read, without the
 // writes of Postfix's caches. If there are none, the error has the kind api.NotFound.
 func (d *Desk) RecordsAt(index uint64) ([]fsm.TableRecord, error) {

@@ -1,0 +1,158 @@
+package agent
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"postraft/cluster"
+	"postraft/dict/testkit"
+	"postraft/ops/api"
+	"postraft/ops/client"
+	"postraft/ops/internal/opstest"
+	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/server"
+	"postraft/ops/internal/service"
+	"postraft/ops/tables"
+	"postraft/proxy"
+	"postraft/proxy/master"
+	"postraft/proxy/postcmd"
+)
+
+// noFeatures leaves an agent with nothing but its core.
+type noFeatures struct{}
+
+func (noFeatures) extendProxy(*proxy.Config)                         {}
+func (noFeatures) extendNode(*cluster.Config)                        {}
+func (noFeatures) configure(*mta.Settings)                           {}
+func (noFeatures) jobs() []func(context.Context)                     { return nil }
+func (noFeatures) prepareOwnSockets(context.Context)                 {}
+func (noFeatures) prepareFrontEnd(context.Context, *master.FrontEnd) {}
+func (noFeatures) canEndStandby() bool                               { return true }
+func (noFeatures) featureWarnings() []api.Warning                    { return nil }
+func (noFeatures) addStatus(*api.Status)                             {}
+func (noFeatures) tableUses(string, string) []api.TableUse           { return nil }
+func (noFeatures) finish()                                           {}
+
+func (noFeatures) openService(config service.Config) server.Config {
+	config.Sources = noSources{}
+	return server.Config{Service: service.New(config), Logger: config.Logger}
+}
+
+type noSources struct{ service.Sources }
+
+func (noSources) SourceOf(string) (api.SourceState, bool) { return api.SourceState{}, false }
+func (noSources) Registered() map[string]string           { return nil }
+
+// A coreAgent runs in the process of the test, beside a Postfix instance that approves the table "virtual".
+type coreAgent struct {
+	*client.Client
+	gossip     string
+	postfixDir string
+	exitCh     chan error // receives the result of the run, and is closed then
+}
+
+func startCoreAgent(t *testing.T, name string, flags ...string) coreAgent {
+	dir := opstest.ShortDir(t)
+	mainCF := "queue_directory = " + dir + "\nproxy_read_maps = proxy:raft:virtual\n"
+	a := coreAgent{
+		Client:     client.New(filepath.Join(dir, "run", api.AdminSocket), testkit.Patience),
+		gossip:     testkit.FreePort(t),
+		postfixDir: opstest.PostfixConfig(t, mainCF, opstest.SiteMasterCF),
+		exitCh:     make(chan error, 1),
+	}
+	if err := os.Mkdir(filepath.Join(dir, "private"), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	opstest.WriteOldFile(t, filepath.Join(dir, "postraft.cf"), "", 0o644)
+	opstest.WriteOldFile(t, filepath.Join(dir, "secret"), "c2VjcmV0c2VjcmV0c2VjcmV0c2VjcmV0c2VjcmV0MTI=\n", 0o600)
+	settings := NewSettings()
+	err := settings.Flags.Parse(append(flags,
+		"--name", name, "--config", dir+"/postraft.cf", "--secret-file", dir+"/secret", "--data-dir", dir+"/data", "--run-dir", dir+"/run",
+		"--bind", testkit.FreePort(t), "--gossip", a.gossip, "--http", "",
+		"--postfix-config", a.postfixDir, "--proxymap-socket", dir+"/private/proxymap"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := settings.Load(nil); err != nil {
+		t.Fatal(err)
+	}
+
+	core := newAgent(settings, Options{Version: "test"}, newLogging(settings, t.Output()))
+	core.features = noFeatures{}
+	opstest.RunJobs(t, func(ctx context.Context) {
+		defer close(a.exitCh)
+		a.exitCh <- core.run(ctx, nil)
+	})
+	testkit.Eventually(t, name+" answers", func() error {
+		_, err := a.Status(t.Context())
+		return err
+	})
+	return a
+}
+
+// wantAnswer ensures that Postfix's own client finds a value for info@example.com.
+func (a coreAgent) wantAnswer(t *testing.T, want string) {
+	t.Helper()
+	var got strings.Builder
+	stderr, err := postcmd.RunPostfix(t.Context(), a.postfixDir, "postmap", nil, &got, "-q", "info@example.com", "proxy:raft:virtual")
+	if err != nil || got.String() != want+"\n" {
+		t.Errorf("postmap prints %q, want %q: %v: %s", got.String(), want, err, stderr)
+	}
+}
+
+func (a coreAgent) awaitVoters(t *testing.T, want int) {
+	t.Helper()
+	testkit.Eventually(t, "the node is ready", func() error {
+		status, err := a.Status(t.Context())
+		if err != nil || !status.Ready || status.Leader == "" || len(status.Voters) != want {
+			return fmt.Errorf("the voters are %v: %v", status.Voters, err)
+		}
+		return nil
+	})
+}
+
+// TestCore_Alone ensures that an agent without any feature joins, takes a write as a follower, answers Postfix, saves and restores a
+// snapshot, and leaves.
+func TestCore_Alone(t *testing.T) {
+	t.Parallel()
+	ctx := t.Context()
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	leader := startCoreAgent(t, "mx1", "--bootstrap-expect", "1")
+	leader.awaitVoters(t, 1)
+	follower := startCoreAgent(t, "mx2", "--nonvoter")
+	must(follower.Join(ctx, []string{leader.gossip}))
+	follower.awaitVoters(t, 1)
+
+	_, err := follower.Import(ctx, "virtual", tables.ImportOptions{}, opstest.Pairs("info@example.com", "ann@example.com"))
+	must(err)
+	var snapshot bytes.Buffer
+	must(follower.SaveSnapshot(ctx, &snapshot))
+	must(follower.Put(ctx, "virtual", []byte("info@example.com"), []byte("bob@example.com"), false))
+	follower.wantAnswer(t, "bob@example.com")
+
+	_, err = follower.RestoreSnapshot(ctx, &snapshot, nil, false)
+	must(err)
+	follower.wantAnswer(t, "ann@example.com")
+
+	must(follower.Leave(ctx))
+	must(<-follower.exitCh)
+	if members, err := leader.Members(ctx); err != nil || slices.ContainsFunc(members, isServer("mx2")) {
+		t.Errorf("the members are %+v: %v", members, err)
+	}
+	leader.wantAnswer(t, "ann@example.com")
+}
+
+func isServer(name string) func(cluster.Member) bool {
+	return func(member cluster.Member) bool { return member.Name == name && member.Role != "" }
+}
