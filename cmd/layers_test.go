@@ -24,10 +24,11 @@ type importRule struct {
 
 var importRules = []importRule{
 	{
+		// Sources and watched files are features too, but their paths are public.
 		statement: "the core does not know the features",
 		packages:  []string{"ops"},
-		except:    []string{"ops/internal/feature", "ops/agent", "ops/adopt"},
-		forbidden: []string{"postraft/ops/internal/feature"},
+		except:    []string{"ops/internal/feature", "ops/sourcesync", "ops/filewatch", "ops/agent", "ops/adopt"},
+		forbidden: []string{"postraft/ops/internal/feature", "postraft/ops/sourcesync", "postraft/ops/filewatch"},
 	},
 	{
 		statement: "the service is built on the rest of the core, and only what serves or changes tables calls it",

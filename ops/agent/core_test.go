@@ -83,7 +83,9 @@ func startCoreAgent(t *testing.T, name string, flags ...string) coreAgent {
 		t.Fatal(err)
 	}
 
-	core := newAgent(settings, Options{Version: "test"}, newLogging(settings, t.Output()))
+	logging := newLogging(settings, t.Output())
+	t.Cleanup(logging.close)
+	core := newAgent(settings, Options{Version: "test"}, logging)
 	core.features = noFeatures{}
 	opstest.RunJobs(t, func(ctx context.Context) {
 		defer close(a.exitCh)
