@@ -20,7 +20,7 @@ var mayImport = map[string][]string{
 	"cluster": {"postraft/fsm", "postraft/dict", "github.com/hashicorp", "go.etcd.io/bbolt", "golang.org/x"},
 	"proxy":   {"postraft/dict", "golang.org/x/sys", "github.com/spf13/pflag"},
 	"ops": {"postraft/dict", "postraft/fsm", "postraft/cluster", "postraft/proxy", "golang.org/x/net", "golang.org/x/sys",
-		"github.com/spf13/pflag", "github.com/prometheus/client_golang"},
+		"github.com/spf13/pflag", "github.com/prometheus/client_golang", "github.com/fsnotify/fsnotify"},
 }
 
 // TestImports_OneWay ensures that each package imports only what the table allows, so that proxy knows tables and never

@@ -99,6 +99,7 @@ func (r *Relay) NewLeave(names map[string]string) (*Plan, error) {
 
 // Steps returns what Apply would change. If Apply would certainly fail, that is an error, or in a preview a note.
 func (r *Relay) Steps(ctx context.Context, p *Plan) (*Steps, error) {
+	defer p.refresh()
 	steps, err := diff.ForApply(ctx, p.current(), r.config.Agent, r.config.Steps)
 	if err != nil {
 		return nil, err

@@ -64,13 +64,23 @@ func (a *fullAgent) newFileWatcher(ctx context.Context, settings *Settings, file
 		Poll:       a.options.WatchPoll,
 		Logger:     a.log,
 		Warnings:   warnings,
-		BeforePoll: func(ctx context.Context) filestate.Poll { return a.sources.BeginFilePoll(ctx, file.table) },
+		BeforePoll: func(ctx context.Context) filestate.Poll { return a.beginFilePoll(ctx, file.table) },
 		AfterPoll:  func(report filestate.Report) { a.sources.ReportFile(file.table, report) },
 
 		AdoptedDigest:  a.adopted.Digest(file.table, file.path),
 		ImportedDigest: string(digest),
 		SaveDigest:     func(digest string) error { return private.WriteFile(digestFile, []byte(digest)) },
 	}
+}
+
+// beginFilePoll is filewatch.Watcher.BeforePoll for the watched file of a table.
+func (a *fullAgent) beginFilePoll(ctx context.Context, table string) filestate.Poll {
+	poll := a.sources.BeginFilePoll(ctx, table)
+	if file, isPublished := a.adopted.PublishedFile(table); isPublished {
+		poll.IsPublished = true
+		poll.ListsRecipients = a.service.ListsRecipients(ctx, file)
+	}
+	return poll
 }
 
 // clusterWatchedFiles returns the watched files as the node of the given name reports them to the others.
@@ -100,10 +110,15 @@ func (a *fullAgent) openMigrationMonitor() *adopted.Monitor {
 
 func (a *fullAgent) migrationSettings() adopted.Settings {
 	settings := a.currentSettings()
+	var watched []string
+	for _, file := range settings.watchFiles {
+		watched = append(watched, file.table)
+	}
 	return adopted.Settings{
 		ConfigDir: settings.postfixConfig,
 		Mirrors:   settings.mirroredTables(),
 		Aliases:   a.proxy.Aliases(),
+		Watched:   watched,
 		Manages:   settings.managesFile,
 	}
 }

@@ -1,7 +1,7 @@
 package filewatch
 
-// Some panels change a database of Postfix in place, and keep no source text. The path of such a watched file is the name of its table,
-// such as hash:/var/spool/postfix/plesk/virtual. The Watcher looks at virtual.db for changes, and has postmap(1) list it.
+// Postfix reads the database of an indexed table, and not its source text, which some panels do not even keep. The path of such a watched
+// file is the name of its table, such as hash:/etc/postfix/virtual. The Watcher looks at virtual.db for changes, and has postmap(1) list it.
 
 import (
 	"bytes"

@@ -1,11 +1,11 @@
 // Package filewatch imports a file into a table, and imports it again whenever its entries change.
 //
 // A half-written file must not become a table. So a file is imported after it has been stable for a
-// while, and never while somebody has it open for writing. A file that keeps changing is sampled; see
-// busy.go. A file with errors changes nothing. Several nodes may watch identical files for the same
-// table, because an import without differences writes nothing.
+// while or was renamed into place (notify.go), and never while somebody has it open for writing. A file
+// that keeps changing is sampled; see busy.go. A file with errors changes nothing. Several nodes may watch
+// identical files for the same table, because an import without differences writes nothing.
 //
-// The file may also be a database of Postfix that has no source text; see database.go.
+// The file may also be a database of Postfix; see database.go.
 package filewatch
 
 import (
@@ -16,6 +16,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"os"
+	"sync"
 	"time"
 
 	"postraft/dict"
@@ -35,6 +36,7 @@ const defaultPollInterval = time.Second
 // The number of polls before the file is read.
 const (
 	pollsUntilStable  = 5  // after it has changed
+	pollsForDatabase  = 1  // likewise, if it is a database
 	pollsAfterRetry   = 1  // after a transient error
 	pollsAfterFailure = 10 // after other errors
 	pollsAfterRefusal = 60 // after it was refused
@@ -81,7 +83,7 @@ type Watcher struct {
 	// AdoptedDigest is the digest of the entries that a migration has taken from the file, or empty.
 	AdoptedDigest string
 
-	// Poll is the interval between checks of the file. Zero means one second.
+	// Poll is the interval between checks of the file. Zero means one second, with further checks when the kernel reports a change.
 	Poll time.Duration
 
 	// BeforePoll and AfterPoll, if not nil, are called around each check of the file. If the calls cease, the Watcher hangs.
@@ -89,9 +91,9 @@ type Watcher struct {
 	AfterPoll  func(filestate.Report)
 
 	state        filestate.State
-	pollIndex    uint64        // filestate.Poll.Index of the current poll
-	readAt       uint64        // see filestate.Report
-	firstEntries *packed.Table // of the file, while its first import is held back; see first.go
+	current      filestate.Poll // from the last call of BeforePoll
+	readAt       uint64         // see filestate.Report
+	firstEntries *packed.Table  // of the file, while its first import is held back; see first.go
 
 	lastSeen    fs.FileInfo   // at the last poll; nil if the file did not exist
 	sawCreation bool          // the file has been missing or empty since Run was called
@@ -108,23 +110,50 @@ func (w *Watcher) Run(ctx context.Context) {
 		w.Warnings = &task.Warnings{Logger: w.Logger}
 	}
 	w.state = filestate.Unread
-	task.Every(ctx, cmp.Or(w.Poll, defaultPollInterval), func() {
-		if w.BeforePoll != nil {
-			w.prepare(w.BeforePoll(ctx))
+	completeCh := make(chan fs.FileInfo)
+	var notifier sync.WaitGroup
+	defer notifier.Wait()
+	if w.Poll == 0 {
+		notifier.Go(func() {
+			if err := notifyOfCompleteVersions(ctx, w.Path, completeCh); err != nil {
+				w.Logger.Warn("cannot get notifications of changes, so imports take some seconds longer", "file", w.Path, "err", err)
+			}
+		})
+	}
+
+	ticker := time.NewTicker(cmp.Or(w.Poll, defaultPollInterval))
+	defer ticker.Stop()
+	for ctx.Err() == nil {
+		w.pollAndReport(ctx)
+		select {
+		case w.lastSeen = <-completeCh:
+			w.countdown = 1 // The next poll imports this version, unless the file has changed again.
+		case <-ticker.C:
+		case <-ctx.Done():
 		}
-		w.poll(ctx)
-		if w.state == filestate.Imported && !w.isUnsettled {
-			w.readAt = w.pollIndex
-		}
-		if w.AfterPoll != nil {
-			w.AfterPoll(filestate.Report{State: w.state, ReadAt: w.readAt})
-		}
-	})
+	}
+}
+
+// pollAndReport calls poll between BeforePoll and AfterPoll.
+func (w *Watcher) pollAndReport(ctx context.Context) {
+	if w.BeforePoll != nil {
+		w.prepare(w.BeforePoll(ctx))
+	}
+	w.poll(ctx)
+	if w.state == filestate.Imported && !w.isUnsettled {
+		w.readAt = w.current.Index
+	}
+	if w.AfterPoll != nil {
+		w.AfterPoll(filestate.Report{State: w.state, ReadAt: w.readAt})
+	}
 }
 
 // prepare begins a poll. After a restore, it has the file imported again although that is unchanged.
 func (w *Watcher) prepare(poll filestate.Poll) {
-	w.pollIndex = poll.Index
+	if poll.IsPublished && !w.current.IsPublished && !w.isUnsettled {
+		w.countdown = 1 // The stricter rules may have refused the present version.
+	}
+	w.current = poll
 	if !poll.WasRestored {
 		return
 	}
@@ -158,13 +187,21 @@ func (w *Watcher) poll(ctx context.Context) {
 
 	if !fsutil.Unchanged(w.lastSeen, info) {
 		w.lastSeen = info
-		w.countdown = pollsUntilStable
-		w.isUnsettled = true
+		w.awaitStable()
 	} else if w.isDue(ctx) {
 		w.pollStable(ctx)
 	}
 	if w.isUnsettled {
 		w.pollBusy(ctx)
+	}
+}
+
+// awaitStable begins the countdown for a file that has changed.
+func (w *Watcher) awaitStable() {
+	w.isUnsettled = true
+	w.countdown = pollsUntilStable
+	if _, isDatabase := dbfile.ParseName(w.Path); isDatabase {
+		w.countdown = pollsForDatabase
 	}
 }
 
@@ -181,11 +218,15 @@ func (w *Watcher) isDue(ctx context.Context) bool {
 }
 
 func (w *Watcher) pollStable(ctx context.Context) {
+	w.lastTable = fsm.TableInfo{}
+	err := w.importFile(ctx)
+	if errors.Is(err, errChangedWhileRead) {
+		w.awaitStable() // The next version is on its way, so nothing has failed yet.
+		return
+	}
+
 	w.isUnsettled = false
 	w.busy = busyState{}
-	w.lastTable = fsm.TableInfo{}
-
-	err := w.importFile(ctx)
 	w.report(ctx, err)
 	w.countdown = pollsUntilRetry(err)
 	w.wasRefused = err != nil && w.lastTable.Name != ""
@@ -200,7 +241,7 @@ func (w *Watcher) pollBusy(ctx context.Context) {
 	w.report(ctx, err)
 
 	// After these errors, the next poll may catch a better moment.
-	if !errors.Is(err, errBeingWritten) && !errors.Is(err, errPartialLine) {
+	if !errors.Is(err, errBeingWritten) && !errors.Is(err, errChangedWhileRead) && !errors.Is(err, errPartialLine) {
 		w.busy.polls = 0
 	}
 }

@@ -5,9 +5,11 @@ import (
 	"context"
 	"time"
 
+	"postraft/dict/pattern"
 	"postraft/dict/tablefile"
 	"postraft/fsm"
 	"postraft/ops/api"
+	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/tables"
 )
 
@@ -57,6 +59,10 @@ func (w *Watcher) importIfChanged(ctx context.Context, v *version) error {
 
 	w.lastTable = v.table
 	result, err := w.importContent(ctx, opts, v.file)
+	if err != nil && api.Classify(err).Reason == api.ReasonRemovalLimit && w.mustFollowDeletions(v) {
+		opts.Force = true
+		result, err = w.importContent(ctx, opts, v.file)
+	}
 	if opts.IfDigest != "" && api.HasKind(err, api.Changed) {
 		return nil // The table has later changes, which are kept.
 	}
@@ -68,6 +74,20 @@ func (w *Watcher) importIfChanged(ctx context.Context, v *version) error {
 	}
 	w.finishImport(v.digest, result, v.file)
 	return nil
+}
+
+// mustFollowDeletions reports whether a version may exceed the default removal limit. Postfix on this host has already followed the
+// deletions in a published file, so the other relays should too. Only an emptied table is held back, as for a database: one that has lost all
+// of many recipients or domains, which is hardly ever intended.
+func (w *Watcher) mustFollowDeletions(v *version) bool {
+	hasOwnLimit := v.table.Settings.MaxRemoval != 0
+	if !w.current.IsPublished || hasOwnLimit {
+		return false
+	}
+	isEmpty := pattern.Count(v.file.All()) == 0
+	lost := v.table.Entries - v.table.Temporary - v.file.Len() // The comments of a pattern table count as entries, and may remain.
+	isEmptied := w.current.ListsRecipients && isEmpty && lost >= catalog.MinEmptiedEntries
+	return !isEmptied
 }
 
 // mayStillCommit reports whether an import that has failed can reach the table nevertheless. One that was refused for its problems

@@ -23,8 +23,9 @@ import (
 
 // These errors mean that the file may be incomplete, so it must be read again later.
 var (
-	errBeingWritten = api.Errorf(api.Retry, "it is open for writing")
-	errPartialLine  = api.Errorf(api.Retry, "it keeps changing, and does not end with a newline")
+	errBeingWritten     = api.Errorf(api.Retry, "it is open for writing")
+	errChangedWhileRead = api.Errorf(api.Retry, "it has changed while it was read")
+	errPartialLine      = api.Errorf(api.Retry, "it keeps changing, and does not end with a newline")
 )
 
 // A version is the parsed content of the file at one moment.
@@ -63,12 +64,21 @@ func (w *Watcher) readVersion(ctx context.Context, isBusy bool) (*version, error
 	var text io.Reader = file
 	format := w.Format
 	database, isDatabase := dbfile.ParseName(w.Path)
+	if w.current.IsPublished && !isDatabase {
+		// The other relays must get the same entries as Postfix here, which skips a repeated key or a bad line.
+		format = tablefile.Options{Format: tablefile.Text}
+		textOptions.Lenient = true
+		textOptions.Verbatim = true
+	}
 	switch {
 	case isDatabase:
 		format = tablefile.Options{Format: tablefile.Text}
 		text, textOptions, err = w.listDatabase(ctx, database, textOptions)
 	case isBusy:
 		text, err = file.copyWholeLines(memory)
+	}
+	if isDatabase && file.hasChanged() {
+		return nil, errChangedWhileRead
 	}
 	if err != nil {
 		return nil, err
@@ -79,8 +89,8 @@ func (w *Watcher) readVersion(ctx context.Context, isBusy bool) (*version, error
 	}
 
 	// A concurrent write invalidates the result, whether or not the text could be parsed.
-	if (!isBusy || isDatabase) && file.hasChanged() {
-		return nil, errBeingWritten
+	if !isBusy && !isDatabase && file.hasChanged() {
+		return nil, errChangedWhileRead
 	}
 	if parseErr != nil {
 		return nil, w.explainSyntaxError(parseErr)
@@ -100,7 +110,7 @@ func (w *Watcher) readVersion(ctx context.Context, isBusy bool) (*version, error
 		file:        parsed,
 		digest:      digest,
 		size:        file.info.Size(),
-		readAt:      w.pollIndex,
+		readAt:      w.current.Index,
 		options:     options,
 		table:       table,
 		tableExists: exists,
@@ -162,7 +172,7 @@ func (f openFile) copyWholeLines(memory *budget.Reservation) (io.Reader, error) 
 		return nil, err
 	}
 	if f.hasChanged() {
-		return nil, errBeingWritten
+		return nil, errChangedWhileRead
 	}
 	// In UTF-16, a NUL byte may follow the newline.
 	trimmed := bytes.TrimRight(text, "\x00")

@@ -27,7 +27,7 @@ func TestWatcher_FoldsLikeItsTable(t *testing.T) {
 
 			ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 			defer cancel()
-			watcher := &Watcher{Table: "t", Path: path, To: to, Logger: slog.New(slog.DiscardHandler)}
+			watcher := &Watcher{Table: "t", Path: path, To: to, Logger: slog.New(slog.DiscardHandler), Poll: time.Second}
 			watcher.Run(ctx)
 
 			if got, _ := to.get(); got != want {

@@ -57,6 +57,7 @@ func (s *site) startWatcher(node *clustertest.Node, digest *string) {
 	watcher := &filewatch.Watcher{
 		Table:          "t",
 		Path:           path,
+		Poll:           time.Second, // The simulated clock would wait for the kernel's notifications.
 		To:             a.coordinator.FileImporter(),
 		Logger:         slog.New(slog.DiscardHandler),
 		BeforePoll:     func(ctx context.Context) filestate.Poll { return a.BeginFilePoll(ctx, "t") },

@@ -31,7 +31,15 @@ const agentSettings = "# written by hand\nlog_level = info\n"
 func newRelay(t *testing.T, settings, files map[string]string) *relay {
 	t.Helper()
 	kit.NeedPostfix(t)
-	r := &relay{agent: newAgent(t), sink: newSink(t)}
+	r := newRelayBeside(t, newAgent(t), settings, files)
+	r.agent.AwaitReady(1)
+	return r
+}
+
+// newRelayBeside is newRelay for a given agent. It starts that agent, but does not wait for it.
+func newRelayBeside(t *testing.T, agent *kit.Agent, settings, files map[string]string) *relay {
+	t.Helper()
+	r := &relay{agent: agent, sink: newSink(t)}
 	r.postfix = newPostfix(t, r.agent.Path("run"), r.sink.port)
 	r.master.Stock = true
 	r.collectLog()
@@ -59,7 +67,6 @@ func newRelay(t *testing.T, settings, files map[string]string) *relay {
 	r.write(r.agentFile, agentSettings)
 	r.agent.Args = append(r.agent.Args, "--config", r.agentFile, "--postfix-config", r.Config())
 	r.agent.Start()
-	r.agent.AwaitReady(1)
 	return r
 }
 

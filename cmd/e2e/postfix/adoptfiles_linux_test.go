@@ -49,6 +49,30 @@ func TestAdopt_LaterRouteToVirtual(t *testing.T) {
 	s.awaitStatus("virtual(8) cannot read the mirror")
 }
 
+// TestAdopt_PrivateMirror ensures that a private table of virtual(8) is migrated once it is named, and that its mirror is always private.
+func TestAdopt_PrivateMirror(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	layout := pipeLayout()
+	layout.virtualTransport = "virtual"
+	s := newFileSite(t, layout)
+	s.shell("chgrp postfix "+s.path("boxes*"), "chmod 640 "+s.path("boxes*"))
+	s.Start()
+	s.apply("", "--yes --only boxes", 0, "Postfix uses the raft tables")
+
+	for _, name := range []string{"carl", "dora"} {
+		s.agent.Must("", "put", "--wait-all", "boxes", name+"@box.test", name+"/")
+		s.wantDeliveries(s.postfix, "with a private mirror", map[string]string{name + "@box.test": name + " as " + mailboxUser})
+		for _, suffix := range []string{"", ".lmdb"} {
+			path := s.mirrorDir() + "/boxes@etc" + suffix
+			if info, err := os.Stat(path); err != nil || info.Mode().Perm() != 0o640 {
+				t.Errorf("the mirror is not private: %v, %v", info, err)
+			}
+			s.remove(path)
+		}
+	}
+}
+
 // TestAdopt_OffersToWatch ensures that only a person is asked about a generated file, and that --yes warns instead.
 func TestAdopt_OffersToWatch(t *testing.T) {
 	t.Parallel()
@@ -58,8 +82,8 @@ func TestAdopt_OffersToWatch(t *testing.T) {
 	wantAll(t, terminal.RunOnTerminal("no\nno", args...).Out, "Watch these files", "--watch addresses", "not confirmed")
 	s.apply("", "--only addresses", 64, "seems to be generated")
 
-	wantAll(t, terminal.RunOnTerminal("y\nyes", args...).Out, "Watch these files", "Postfix uses the raft tables")
-	wantAll(t, s.files(), "addresses="+s.Path("lists/addresses"))
+	wantAll(t, terminal.RunOnTerminal("y\nyes", args...).Out, "Watch these files", "Postfix reads the watched files itself")
+	wantAll(t, s.files(), "addresses="+s.listTable(), "relay_recipient_maps = "+s.listTable())
 	testkit.Eventually(t, "what a further relay would learn", func() error {
 		described, err := s.agent.Admin(testkit.LongPatience).Configuration(t.Context())
 		if !slices.Equal(described.Watchers["addresses"], []string{"n1"}) {

@@ -70,7 +70,7 @@ func (s *fileSite) migrateAndReturn() {
 	s.apply("", "--yes --watch "+s.listTable(), 0, "adopt --apply --config-dir "+second.Config())
 	s.wantDeliveries(s.postfix, "after the migration", known)
 	s.generateLists("one", "two")
-	s.awaitRecipient("two@relay.test")
+	s.Control("reload") // Otherwise trivial-rewrite(8) takes up to ten seconds to notice the new route, as without postraft.
 	known["two@relay.test"] = "two@relay.test as " + pipeUser
 
 	s.followWarning("still reads files that were migrated")

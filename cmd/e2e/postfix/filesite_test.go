@@ -121,14 +121,15 @@ func (s *fileSite) listTable() string {
 	return s.layout.database + ":" + s.Path("lists/addresses")
 }
 
-func (s *fileSite) asListManager(script string) {
-	s.t.Helper()
+// asListManager runs a script in the directory "lists", as its owner.
+func (r *relay) asListManager(script string) {
+	r.t.Helper()
 	command := exec.Command("sh", "-ec", script)
-	command.Dir = s.Path("lists")
+	command.Dir = r.Path("lists")
 	command.Env = append(os.Environ(), "PATH="+filepath.Dir(kit.PostfixCommand("postmap"))+":"+os.Getenv("PATH"))
-	command.SysProcAttr = kit.LookupAccount(s.t, listUser).ProcessAttributes()
+	command.SysProcAttr = kit.LookupAccount(r.t, listUser).ProcessAttributes()
 	if out, err := command.CombinedOutput(); err != nil {
-		s.t.Fatalf("%s: %v: %s", script, err, out)
+		r.t.Fatalf("%s: %v: %s", script, err, out)
 	}
 }
 
@@ -216,17 +217,6 @@ func (s *fileSite) awaitStatus(text string) {
 	testkit.Within(s.t, testkit.LongPatience, "the status", func() error {
 		if out, _ := s.agent.Command("", "status"); !strings.Contains(out, text) {
 			return fmt.Errorf("no %q in: %s", text, out)
-		}
-		return nil
-	})
-}
-
-// awaitRecipient waits until smtpd(8) accepts a recipient.
-func (s *fileSite) awaitRecipient(recipient string) {
-	s.t.Helper()
-	testkit.Within(s.t, testkit.LongPatience, recipient, func() error {
-		if reply, err := s.rcpt("a@sender.test", recipient); err != nil || !strings.HasPrefix(reply, "250") {
-			return fmt.Errorf("%q, %v", reply, err)
 		}
 		return nil
 	})

@@ -81,8 +81,8 @@ changes nothing. On a terminal, it lists only the tables that change, unless --v
 where Postfix needs them or is faster with them, and edits and reloads the configurations of Postfix and the agent. If a step
 fails, it restores them. On a relay without tables to migrate, it only connects Postfix to the agent.
 
-If a list manager or a panel keeps writing a table, --watch makes the agent import each change, and lets it read the file. On a
-terminal, --apply offers that for the files that seem to be generated.
+If a list manager or a panel keeps writing a table, name it with --watch. Postfix then keeps reading it on this host, and the
+agent publishes each change for the other relays. On a terminal, --apply offers that for the files that seem to be generated.
 
 Repeating --apply repairs the relay. It puts back what a template has undone in main.cf, master.cf or the agent's settings. If
 an original file was edited, it carries only that edit over to the raft table. --lines template prints what the templates need.
@@ -111,7 +111,7 @@ func (c *adoptCommand) addFlags(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.StringArrayVar(&c.options.Only, "only", nil, "migrate only this `parameter`, table or raft table (repeatable)")
 	flags.StringArrayVar(&c.options.Except, "except", nil, "keep this `table` or parameter local; --apply remembers that (repeatable)")
-	flags.StringArrayVar(&c.options.Watch, "watch", nil, "with --apply, import each later change of the file of this `table` (repeatable)")
+	flags.StringArrayVar(&c.options.Watch, "watch", nil, "with --apply, keep this `table` in use here, and publish its changes (repeatable)")
 	flags.StringVar(&c.options.Prefix, "prefix", "", "`prefix` for the names of the raft tables")
 	flags.StringArrayVar(&c.names, "name", nil, "`TABLE=NAME` names a raft table, which by default is named after the file (repeatable)")
 	flags.BoolVar(&c.options.Alias, "alias", false, "keep the names of proxied tables in main.cf, and print aliases for postraft.cf")

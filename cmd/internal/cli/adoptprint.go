@@ -176,7 +176,10 @@ func describeForm(table *adopt.Table) string {
 	isProxied := func(use *adopt.Use) bool {
 		return use.StaysBecause == "" && (use.MirrorBecause == "" || use.HasOwnList)
 	}
+	isReplaced := func(use *adopt.Use) bool { return use.StaysBecause == "" }
 	switch {
+	case !slices.ContainsFunc(table.Uses, isReplaced):
+		return "stays in use, published as raft:" + table.Raft
 	case table.Mirror == "":
 		return postfixName(table.Raft)
 	case slices.ContainsFunc(table.Uses, isProxied):

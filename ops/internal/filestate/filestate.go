@@ -36,6 +36,12 @@ func After(err error) State {
 type Poll struct {
 	Index       uint64 // the raft index that the node has applied
 	WasRestored bool   // a snapshot has replaced the table since the previous poll
+
+	// IsPublished is true if Postfix on this host reads the file itself, and the table only serves the other relays.
+	IsPublished bool
+
+	// ListsRecipients is true if a published table lists recipients or domains, and not, for example, blocked senders.
+	ListsRecipients bool
 }
 
 // A Report is the outcome of a Poll.

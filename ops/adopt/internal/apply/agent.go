@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"slices"
 	"strings"
 
 	"postraft/ops/adopt/internal/diff"
@@ -38,7 +39,12 @@ func (r *Relay) stagesBeforePostfix(p *plan.Plan, c *diff.Change) []rollout.Stag
 	verify := func(ctx context.Context) error { return r.verifyAgent(ctx, p) }
 
 	if len(c.AddedSettings)+len(c.RemovedSettings) > 0 {
-		files[r.Host.Agent.SettingsFile()] = r.settingsAfter(c)
+		// Postfix may still be reading an obsolete mirror, but depends on none of the other settings that a migration removes.
+		removed := slices.Clone(c.RemovedSettings)
+		for _, m := range p.ObsoleteMirrors() {
+			removed = slices.DeleteFunc(removed, func(s observe.AgentSetting) bool { return strings.HasSuffix(s.Value, "="+m.Target) })
+		}
+		files[r.Host.Agent.SettingsFile()] = r.settingsAfter(removed, c.AddedSettings)
 		return []rollout.Stage{{Name: "configure the agent", Files: files, Reload: r.config.Agent.Reload, Verify: verify}}
 	}
 	if r.disk.Has(files) {
@@ -58,26 +64,27 @@ func (r *Relay) initialRecord(p *plan.Plan, c *diff.Change) *adopted.Record {
 }
 
 // settingsAfter returns the new text of the file in which migrations keep the agent's settings.
-func (r *Relay) settingsAfter(c *diff.Change) []byte {
+func (r *Relay) settingsAfter(removed, added []observe.AgentSetting) []byte {
 	text := cmp.Or(string(r.disk.Original(r.Host.Agent.SettingsFile())), settingsHeader)
 	settings := cfedit.ParseMain([]byte(text))
-
-	// A migration removes only fallback copies, and mirrors whose type has changed. Postfix does not depend on those, so they go this early.
-	for _, s := range c.RemovedSettings {
+	for _, s := range removed {
 		removeSetting(settings, s)
 	}
-	for _, s := range c.AddedSettings {
+	for _, s := range added {
 		settings.AddMember(s.Name, s.Value)
 	}
 	return settings.Bytes()
 }
 
-// stagesAfterPostfix returns the stages that remove what Postfix no longer needs once a migration is reverted, or none if that is gone.
+// stagesAfterPostfix returns the stages that remove what Postfix no longer needs once it reads original tables again, or none if that is gone.
 func (r *Relay) stagesAfterPostfix(p *plan.Plan, c *diff.Change) []rollout.Stage {
-	if !p.IsRevert() {
+	if !p.IsRevert() && len(p.ObsoleteMirrors()) == 0 {
 		return nil
 	}
 	removal := rollout.Stage{Name: "remove what Postfix no longer needs", Files: r.filesAfterRemoval(c)}
+	if !p.IsRevert() {
+		removal.Files[r.Host.Agent.SettingsFile()] = r.settingsAfter(c.RemovedSettings, c.AddedSettings)
+	}
 	if len(c.RemovedSettings) == 0 && r.disk.Has(removal.Files) {
 		return nil
 	}
@@ -90,6 +97,9 @@ func (r *Relay) stagesAfterPostfix(p *plan.Plan, c *diff.Change) []rollout.Stage
 	record := c.Record.Clone()
 	for _, m := range p.ObsoleteMirrors() {
 		delete(record.Mirrors, m.Target)
+	}
+	if p.IsRevert() {
+		clear(record.Published)
 	}
 	recording := rollout.Stage{Name: "record the removal", Files: rollout.Files{}}
 	r.addRecord(recording.Files, record)

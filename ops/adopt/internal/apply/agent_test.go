@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"postraft/ops/adopt/internal/adopttest"
-	"postraft/ops/adopt/internal/diff"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/rollout"
 )
@@ -22,7 +21,7 @@ func TestRelay_SettingsAfter(t *testing.T) {
 	host.Files[host.Agent.AdoptFile] = []byte(before)
 	relay := &Relay{Host: host, disk: rollout.NewDisk(host.Files)}
 
-	after := relay.settingsAfter(&diff.Change{RemovedSettings: []observe.AgentSetting{{Name: "source", Value: "users=ldap:/a"}}})
+	after := relay.settingsAfter([]observe.AgentSetting{{Name: "source", Value: "users=ldap:/a"}}, nil)
 
 	adopttest.WantList(t, "the words of the settings", strings.Fields(string(after)), strings.Fields(want))
 }

@@ -117,7 +117,12 @@ func (r *Relay) reconfigure(ctx context.Context, p *plan.Plan, c *diff.Change) (
 	if err := r.prepareMirrorDir(ctx, p); err != nil {
 		return nil, api.Errorf(api.Config, "prepare the directory for mirrors: %v", err).Advise("choose another one with --mirror-dir")
 	}
-	if err := r.openWatchedFiles(ctx, c.Watches); err != nil {
+	if err := r.keepMirrorsPrivate(p); err != nil {
+		return nil, api.Errorf(api.Config, "keep a mirror private: %v", err).
+			Advise("the configuration was not changed; choose a directory that supports ACLs with --mirror-dir")
+	}
+	accessNotes, err := r.openWatchedFiles(ctx, c.Watches)
+	if err != nil {
 		return nil, err
 	}
 	if err := r.openDuplicates(ctx, p); err != nil {
@@ -141,8 +146,9 @@ func (r *Relay) reconfigure(ctx context.Context, p *plan.Plan, c *diff.Change) (
 	stages := slices.Concat(r.stagesBeforePostfix(p, c), postfixStages, r.stagesAfterPostfix(p, c))
 	err = rollout.Run(ctx, r.disk, stages, r.config.OnStage)
 	outcome := &Outcome{
-		Changed:  r.disk.IsChanged(),
+		Changed:  r.disk.IsChanged() || len(accessNotes) > 0,
 		Verified: isRunning,
+		Notes:    accessNotes,
 		Backups:  append([]string{}, r.disk.Backups()...), // JSON shows this as [] instead of null.
 	}
 	// ErrBusy means that Postfix is switched, but that old sessions still use the previous tables. After a migration that is harmless.
@@ -158,6 +164,8 @@ func (r *Relay) reconfigure(ctx context.Context, p *plan.Plan, c *diff.Change) (
 			return nil, errors.Join(err, recordErr)
 		}
 		return nil, err
+	default:
+		outcome.Notes = append(outcome.Notes, r.deleteMirrors(ctx, p)...)
 	}
 	if !isRunning {
 		outcome.Notes = append(outcome.Notes, "Postfix is not running; to verify its lookups, start it and run this command again")

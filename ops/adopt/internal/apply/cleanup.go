@@ -13,6 +13,7 @@ import (
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/adopt/internal/rollout"
 	"postraft/ops/api"
+	"postraft/ops/internal/feature/mirror"
 	"postraft/ops/internal/postfix/cfedit"
 	"postraft/ops/internal/postfix/stamp"
 )
@@ -22,7 +23,7 @@ import (
 
 // cleanUp removes what a revert has made obsolete, and returns notes for the operator.
 func (r *Relay) cleanUp(ctx context.Context, p *plan.Plan) []string {
-	notes := slices.Concat(r.deleteMirrors(ctx, p), deleteDuplicates(p))
+	notes := deleteDuplicates(p)
 	hasQuorum := r.Host.Agent.Status.Leader != "" && p.Revert.StaleWarning == ""
 	if hasQuorum {
 		r.retireSources(ctx, p)
@@ -30,12 +31,12 @@ func (r *Relay) cleanUp(ctx context.Context, p *plan.Plan) []string {
 	return notes
 }
 
-// deleteMirrors deletes the files of the mirrors that a revert has removed from the agent. It returns notes about failures.
+// deleteMirrors deletes the files of the mirrors that this run has removed from the agent. It returns notes about failures.
 func (r *Relay) deleteMirrors(ctx context.Context, p *plan.Plan) (notes []string) {
 	for _, m := range p.ObsoleteMirrors() {
 		target, _ := dict.ParseName(m.Target)                  // The agent has accepted it.
 		databaseType, _ := r.postfix.DatabaseType(ctx, target) // After an error, only the text is deleted.
-		paths := []string{target.Map, target.Map + dict.DatabaseSuffix(databaseType)}
+		paths := []string{target.Map, target.Map + dict.DatabaseSuffix(databaseType), mirror.ModelPath(target.Map)}
 		for _, suffix := range stamp.FileSuffixes() {
 			paths = append(paths, stamp.Path(target.Map)+suffix)
 		}

@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -112,7 +113,7 @@ func removesTablesInUse(p *plan.Plan, c *diff.Change) bool {
 		return true
 	}
 	repairsProxiedTable := slices.ContainsFunc(p.Drifts, func(drift plan.Drift) bool { return drift.Use.Proxied })
-	if repairsProxiedTable || p.LosesPrefix() {
+	if repairsProxiedTable || p.LosesPrefix() || len(p.PutBack) > 0 {
 		return true
 	}
 	if p.IsRevert() {
@@ -124,7 +125,7 @@ func removesTablesInUse(p *plan.Plan, c *diff.Change) bool {
 // replacesProxiedTable reports whether a table that Postfix reads through proxymap(8) gets another name.
 func replacesProxiedTable(t *plan.Table) bool {
 	isUpgraded := slices.ContainsFunc(t.Uses, func(u *plan.Use) bool { return u.UpgradedName != "" })
-	return t.IsProxied() && (t.RaftTable != "" || isUpgraded)
+	return t.IsProxied() && t.PublishedAs == "" && (t.RaftTable != "" || isUpgraded)
 }
 
 // temporaryApprovals returns the proxied tables that Postfix uses before or after the change, or that the verification looks up.
@@ -139,10 +140,10 @@ func temporaryApprovals(p *plan.Plan) observe.Approvals {
 			approvals.Add("proxy_read_maps", proxiedInMainCF(t.Name.String()))
 		}
 		for _, u := range t.Uses {
-			if t.AnsweredBy() != "" {
-				approvals.Add(u.ApprovalParam(), observe.RaftPrefix+t.AnsweredBy())
+			if raftTable := cmp.Or(t.AnsweredBy(), t.PublishedAs); raftTable != "" {
+				approvals.Add(u.ApprovalParam(), observe.RaftPrefix+raftTable)
 			}
-			if t.RaftTable != "" && u.Proxied {
+			if (t.RaftTable != "" || t.PublishedAs != "") && u.Proxied {
 				approvals.Add(u.ApprovalParam(), proxiedInMainCF(t.Name.String()))
 			}
 		}

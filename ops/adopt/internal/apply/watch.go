@@ -14,40 +14,63 @@ import (
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
 	"postraft/ops/internal/acl"
+	"postraft/ops/internal/postfix/dbfile"
 )
 
-// openWatchedFiles makes sure that the agent can read some files.
-func (r *Relay) openWatchedFiles(ctx context.Context, files []api.AdoptedFile) error {
+const groupRights = 0o070
+
+// openWatchedFiles makes sure that the agent can read some files. It returns a note for each that has needed a further right.
+func (r *Relay) openWatchedFiles(ctx context.Context, files []api.AdoptedFile) (notes []string, err error) {
 	for _, file := range files {
 		agent, err := r.Host.Agent.User()
 		if err != nil {
-			return err
+			return nil, err
 		}
-		if err := openTo(ctx, agent, file.Path); err != nil {
-			return api.Errorf(api.Config, "let the agent's user %s read %s: %v", agent.Name, file.Path, err).
+		couldRead, err := agent.May(ctx, observe.MayRead, file.Path)
+		if err != nil {
+			return nil, err
+		}
+		if err := openTo(ctx, agent, file); err != nil {
+			return nil, api.Errorf(api.Config, "let the agent's user %s read %s: %v", agent.Name, file.Path, err).
 				Advise("the configuration was not changed; give that user access yourself, and repeat the command")
 		}
+		if !couldRead {
+			notes = append(notes, fmt.Sprintf("an ACL now lets the agent's user %s read %s", agent.Name, file.Path))
+		}
 	}
-	return nil
+	return notes, nil
 }
 
-// openTo grants a user what it lacks to read a file: the right to search each directory on the way, and to read the file itself.
-func openTo(ctx context.Context, agent observe.User, path string) error {
-	if err := openDirTo(ctx, agent, filepath.Dir(path)); err != nil {
+// openTo grants a user what it lacks to watch a file: the rights to search each directory on the way, to list the last of those, and to read
+// the file itself.
+func openTo(ctx context.Context, agent observe.User, file api.AdoptedFile) error {
+	if err := openDirTo(ctx, agent, filepath.Dir(file.Path)); err != nil {
 		return err
 	}
-	dir, err := filepath.EvalSymlinks(filepath.Dir(path))
+	dir, err := filepath.EvalSymlinks(filepath.Dir(file.Path))
 	if err != nil {
 		return err
 	}
-	mayRead, err := agent.May(ctx, observe.MayRead, path)
+
+	// The kernel reports the changes in a directory only to those who may list it.
+	mayList, err := agent.May(ctx, observe.MayRead, dir)
+	if err != nil {
+		return err
+	}
+	if !mayList {
+		if err := grant(agent, dir, acl.Read|acl.Search); err != nil {
+			return err
+		}
+	}
+
+	mayRead, err := agent.May(ctx, observe.MayRead, file.Path)
 	if err != nil || mayRead {
 		return err
 	}
-	if err := grantSuccessors(agent, dir, path); err != nil { // This takes the mode of the file before the grant widens its mask.
+	if err := grantSuccessors(agent, dir, file); err != nil { // This takes the mode of the file before the grant widens its mask.
 		return err
 	}
-	return grant(agent, path, acl.Read)
+	return grant(agent, file.Path, acl.Read)
 }
 
 // openDirTo grants a user the right to search a directory and those on the way to it, where it lacks that.
@@ -95,7 +118,7 @@ func grant(agent observe.User, path string, rights acl.Rights) error {
 
 // grantSuccessors lets the user read the files that a generator renames into the place of the present one. That concerns all new files of
 // the directory, so it is done only in the generator's own, and never in one of root such as /etc/postfix.
-func grantSuccessors(agent observe.User, dirPath, path string) error {
+func grantSuccessors(agent observe.User, dirPath string, file api.AdoptedFile) error {
 	dir, err := os.OpenFile(dirPath, os.O_RDONLY|syscall.O_DIRECTORY|syscall.O_NOFOLLOW, 0)
 	if err != nil {
 		return err
@@ -108,9 +131,17 @@ func grantSuccessors(agent observe.User, dirPath, path string) error {
 	if dirInfo.Sys().(*syscall.Stat_t).Uid == 0 {
 		return nil
 	}
-	info, err := os.Stat(path)
+	info, err := os.Stat(file.Path)
 	if err != nil {
 		return err
 	}
-	return acl.GrantNewFiles(dir, acl.User(agent.UID), info.Mode().Perm())
+	mode := info.Mode().Perm()
+
+	// postmap(1) lets no group write to a database, but the new versions of its text must keep that right.
+	if database, isDatabase := dbfile.ParseName(file.Database); isDatabase {
+		if text, err := os.Stat(database.Map); err == nil {
+			mode |= text.Mode() & groupRights
+		}
+	}
+	return acl.GrantNewFiles(dir, acl.User(agent.UID), mode)
 }

@@ -39,7 +39,7 @@ type Change struct {
 	AddedSettings   []observe.AgentSetting
 	RemovedSettings []observe.AgentSetting
 
-	// Watches are the files that the agent must be able to read because of AddedSettings.
+	// Watches are the files that the agent must get the right to read, unless it has that.
 	Watches []api.AdoptedFile
 }
 

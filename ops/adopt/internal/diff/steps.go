@@ -13,6 +13,7 @@ import (
 	"postraft/ops/client"
 	"postraft/ops/internal/feature/adopted"
 	"postraft/ops/internal/postfix/mta"
+	"postraft/proxy/postcmd"
 )
 
 // This file presents a Change to the operator as Steps, which are shell commands with notes and warnings:
@@ -112,11 +113,14 @@ func ForApply(ctx context.Context, p *plan.Plan, agent *client.Client, config St
 	if p.IsRevert() {
 		return ForRevert(p, config), nil
 	}
+	if err := p.KeepWatchedInUse(); err != nil {
+		return nil, err
+	}
 	wanted := p.Wanted(p.Applicable())
 	if err := p.AddLostSettings(ctx, agent, wanted); err != nil {
 		return nil, err
 	}
-	if err := p.AddWatches(wanted); err != nil {
+	if err := p.AddWatches(ctx, postcmd.Commands(p.Baseline.Dir()), wanted); err != nil {
 		return nil, err
 	}
 	steps, err := migrationSteps(ctx, p, wanted, config)
@@ -132,7 +136,7 @@ func ForApply(ctx context.Context, p *plan.Plan, agent *client.Client, config St
 	if err != nil {
 		return nil, err
 	}
-	if err := originalEdits.CheckWatches(ctx, p, wanted.Watches); err != nil {
+	if err := originalEdits.CheckPutBack(ctx, p, wanted.Watches); err != nil {
 		return nil, err
 	}
 	steps.originalEdits = originalEdits

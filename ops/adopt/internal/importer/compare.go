@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"postraft/dict"
 	"postraft/fsm"
@@ -50,6 +51,7 @@ func Compare(ctx context.Context, p *plan.Plan, agent *client.Client) error {
 		t.Notes = append(t.Notes, t.DescribeDifferences(plan.MaxNotedDifferences)...)
 	}
 	p.ExcludeDifferingAliasFiles()
+	p.ExcludeDifferingPasswords()
 	return nil
 }
 
@@ -107,10 +109,41 @@ func compareEntries(ctx context.Context, agent *client.Client, t *plan.Table) er
 	}
 	t.Counts = counts
 	t.State = plan.Equal
-	if counts.Added+counts.Changed+counts.Removed > 0 {
+	if counts.Modified() == 0 {
+		return nil
+	}
+	if dict.IsPattern(t.Name.Type) {
+		t.OnlyComments, err = hasSameRules(ctx, agent, t)
+		if err != nil {
+			return err
+		}
+	}
+	if !t.OnlyComments {
 		t.State = plan.Differs
 	}
 	return nil
+}
+
+// hasSameRules reports whether a pattern table equals its raft table apart from comments and empty lines. A template often puts the name
+// of the host or a date into those.
+func hasSameRules(ctx context.Context, agent *client.Client, t *plan.Table) (bool, error) {
+	var inFile, inTable []string
+	for _, line := range t.Source.All {
+		inFile = append(inFile, string(line))
+	}
+	err := agent.Entries(ctx, t.RaftTable, nil, func(_, line []byte) error {
+		inTable = append(inTable, string(line))
+		return nil
+	})
+	if err != nil {
+		return false, err
+	}
+	return slices.Equal(slices.DeleteFunc(inFile, isCommentOrEmpty), slices.DeleteFunc(inTable, isCommentOrEmpty)), nil
+}
+
+func isCommentOrEmpty(line string) bool {
+	line = strings.TrimLeft(line, dict.Blanks)
+	return line == "" || strings.HasPrefix(line, "#")
 }
 
 // findConflict counts the entries in which a table differs from its raft table, and lists the first of them. Of those, it also counts the

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"postraft/dict"
+	"postraft/dict/pattern"
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/plan"
@@ -69,6 +70,23 @@ func TestImport_FurtherRelay(t *testing.T) {
 	p := mustPlan(t, plan.Options{Replace: true}, "virtual_alias_maps = regexp:/equal")
 	adopttest.Must(t, Compare(t.Context(), p, agent))
 	adopttest.WantError(t, "another type", Import(t.Context(), p, agent), "different type")
+}
+
+// TestImport_OtherComments ensures that only the rules of a pattern table can conflict, and that the raft table keeps its comments.
+func TestImport_OtherComments(t *testing.T) {
+	t.Parallel()
+	agent := adopttest.Agent(t)
+	for _, test := range []struct{ text, wantError string }{
+		{text: "# mx1\n/a/ OK\n/b/ REJECT\n"},
+		{text: "# mx2\n# Ansible managed\n/a/ OK\n\n  # why\n/b/ REJECT\n"},
+		{text: "# mx3\n/b/ REJECT\n/a/ OK\n", wantError: "different entries"},
+	} {
+		p := mustPlan(t, plan.Options{}, "smtpd_sender_restrictions = check_sender_access regexp:/senders")
+		p.Tables[0].Source = &load.Source{Type: "regexp", All: pattern.Entries([]byte(test.text))}
+		adopttest.Must(t, Compare(t.Context(), p, agent))
+		adopttest.WantError(t, test.text, Import(t.Context(), p, agent), test.wantError)
+		adopttest.WantEqual(t, "the raft table", entriesOf(t, agent, "senders"), "00000001=# mx1 00000002=/a/ OK 00000003=/b/ REJECT")
+	}
 }
 
 // TestImport_Cache ensures that the first relay creates a shared cache whose entries expire, and that the second one accepts it.

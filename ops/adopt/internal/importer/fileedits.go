@@ -8,11 +8,13 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
+	"postraft/fsm/packed"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/adopt/internal/verify"
 	"postraft/ops/api"
 	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/postfix/dbfile"
 	"postraft/ops/internal/postfix/localtarget"
 	"postraft/ops/tables"
 )
@@ -92,35 +94,65 @@ func (o *OriginalEdits) warnOfKeptEdits(ctx context.Context, p *plan.Plan) {
 	}
 }
 
-// CheckWatches returns an error if a file that is to be watched would overwrite changes that its raft table has had since the migration.
-func (o *OriginalEdits) CheckWatches(ctx context.Context, p *plan.Plan, files []api.AdoptedFile) error {
+// CheckPutBack returns an error if Postfix would lose entries by reading some of the files in place of their raft tables (Plan.PutBack).
+func (o *OriginalEdits) CheckPutBack(ctx context.Context, p *plan.Plan, files []api.AdoptedFile) error {
 	for _, file := range files {
-		isImportedNow := slices.ContainsFunc(p.Shared(), func(t *plan.Table) bool { return t.RaftTable == file.Table })
-		if isImportedNow {
+		if !slices.Contains(p.PutBack, file.Table) {
 			continue
 		}
 		inFile, err := adopted.ReadOriginal(ctx, o.postfix, file)
 		if err != nil {
 			return api.Errorf(api.Config, "--watch %s: read %s: %v", file.Table, file.Path, err)
 		}
-		table, err := o.fetchTable(ctx, file.Table)
+		inTable, err := o.entriesAfterEdits(ctx, file.Table)
 		if err != nil {
 			return err
 		}
-		inTable := table.Permanent()
-		if i := slices.IndexFunc(o.fileEdits, func(e fileEdit) bool { return e.original.Table == file.Table }); i >= 0 {
-			inTable = o.fileEdits[i].ApplyTo(table).Entries
+		if inTable.Digest() == inFile.Digest() {
+			continue
 		}
-		if inTable.Digest() != inFile.Digest() {
-			advice := "make the two equal, and repeat the command without --keep"
-			if watchers := p.DescribeOtherWatchers(file.Table); watchers != "" {
-				advice = watchers + ", so omit --watch on this relay"
-			}
-			return api.Errorf(api.BadData, "--watch %s: the raft table has other entries than %s, which would overwrite them", file.Table, file.Path).
-				Advise("nothing was changed; %s", advice)
+
+		differs := api.Errorf(api.BadData, "--watch %s: the raft table has other entries than %s, which would overwrite them", file.Table, file.Path)
+		watchers := p.DescribeOtherWatchers(file.Table)
+		switch {
+		case lagsBehindText(file, inFile):
+			return differs.Advise("nothing was changed; that database differs from its text, so rebuild it with postmap or postalias, " +
+				"and repeat the command")
+		case p.IsWatchedHere(file.Table): // The next change of the file would have overwritten the table anyway.
+			o.Warnings = append(o.Warnings, fmt.Sprintf("%s has other entries than the raft table %s, and Postfix will use those of the file",
+				file.Path, file.Table))
+		case watchers != "":
+			return differs.Advise("nothing was changed; %s, so omit --watch on this relay", watchers)
+		default:
+			return differs.Advise("nothing was changed; make the two equal, and repeat the command without --keep")
 		}
 	}
 	return nil
+}
+
+// entriesAfterEdits returns the permanent entries that a raft table has once the edits are carried over.
+func (o *OriginalEdits) entriesAfterEdits(ctx context.Context, raftTable string) (*packed.Table, error) {
+	table, err := o.fetchTable(ctx, raftTable)
+	if err != nil {
+		return nil, err
+	}
+	for _, e := range o.fileEdits {
+		if e.original.Table == raftTable {
+			return e.ApplyTo(table).Entries, nil
+		}
+	}
+	return table.Permanent(), nil
+}
+
+// lagsBehindText reports whether a file is a database with other entries than its source text. While Postfix used the raft table, nobody had
+// a reason to run postmap(1).
+func lagsBehindText(file api.AdoptedFile, inDatabase *packed.Table) bool {
+	database, isDatabase := dbfile.ParseName(file.Database)
+	if !isDatabase {
+		return false
+	}
+	inText, err := adopted.ReadEntries(api.AdoptedFile{Path: database.Map, Type: file.Type, NoUTF8: file.NoUTF8})
+	return err == nil && inText.Digest() != inDatabase.Digest()
 }
 
 // fetchTable returns the current version of a raft table, with its entries.

@@ -34,6 +34,8 @@ func Import(ctx context.Context, p *plan.Plan, agent *client.Client) error {
 		switch {
 		case t.IsKept():
 			continue
+		case t.OnlyComments && !p.Options.Replace && t.PublishedAs == "":
+			t.Counts = tables.ImportResult{} // The raft table keeps its comments.
 		case t.SkipsEntries && t.State == plan.Absent:
 			err = agent.ChangeTable(ctx, &fsm.Create{
 				Table:        t.RaftTable,

@@ -25,6 +25,9 @@ func (p *Plan) WantedForManualEdits(tables []*Table) *Wanted {
 	b := p.newBuilder(p.Observed.Record)
 	observed := p.scanTables(p.Observed.Settings)
 	for _, t := range p.withRestoredOriginals(tables) {
+		if p.IsToBeWatched(t) || p.Record.PublishedAs(t.Name.String()) != "" {
+			continue
+		}
 		for _, u := range observed[t.Name.String()].usesWithoutMirror() {
 			b.replace(t, u)
 		}
@@ -45,7 +48,7 @@ func (p *Plan) WantedForManualEdits(tables []*Table) *Wanted {
 func (b *builder) adviseOfUnsharedFiles() {
 	var files []string
 	for _, t := range b.plan.Tables {
-		isLocalFile := t.MigratedTo == "" && filepath.IsAbs(t.Name.Map) && !load.IsServerTable(t.Name)
+		isLocalFile := t.MigratedTo == "" && t.PublishedAs == "" && filepath.IsAbs(t.Name.Map) && !load.IsServerTable(t.Name)
 		requiresMirror := slices.ContainsFunc(t.Uses, func(u *Use) bool { return u.requiresMirror })
 		if isLocalFile && requiresMirror && b.plan.clusterHasTableFor(t) {
 			files = append(files, t.Name.String())

@@ -114,7 +114,7 @@ func (p *Plan) CheckConflicts() error {
 func (p *Plan) ExcludeDifferingAliasFiles() {
 	isReplacedElsewhere := func(u *Use) bool { return !u.isInAliasMaps && u.StaysBecause == "" }
 	for _, t := range p.Shared() {
-		if !p.isUnsettled(t) || slices.ContainsFunc(t.Uses, isReplacedElsewhere) {
+		if !p.isUnsettled(t) || t.PublishedAs != "" || slices.ContainsFunc(t.Uses, isReplacedElsewhere) {
 			continue
 		}
 		// The earlier notes describe a migration that no longer takes place.
@@ -122,5 +122,15 @@ func (p *Plan) ExcludeDifferingAliasFiles() {
 
 		// local(8) can read a raft table only through a mirror, so without one the file stays in use.
 		t.dropRequiredMirror("it differs from the raft table " + t.RaftTable)
+	}
+}
+
+// ExcludeDifferingPasswords does the same for a table of passwords that is shared only because the cluster has one of its name. Each relay
+// may have an account of its own.
+func (p *Plan) ExcludeDifferingPasswords() {
+	for _, t := range p.Shared() {
+		if t.HasPasswords() && !t.isNamedByOperator() && (p.isUnsettled(t) || t.State == OtherType) {
+			t.exclude("private: its passwords differ from the raft table "+t.RaftTable, "")
+		}
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"postraft/dict"
@@ -16,7 +15,7 @@ import (
 )
 
 // Some decisions need the content of a table, above all whether it is secret. Every Postfix process can look up a raft table, and every
-// node stores it. A table that is secret on this host is therefore migrated only if the operator names it.
+// node stores it. A table that is secret on this host is therefore migrated only if the operator names it, or the cluster has it already.
 
 // Load reads the content of the tables. A table stays as it is if its content cannot be read or verified, or is private.
 func (p *Plan) Load(ctx context.Context, postfix postcmd.Postfix) error {
@@ -42,8 +41,11 @@ func (p *Plan) Load(ctx context.Context, postfix postcmd.Postfix) error {
 			t.exclude(fmt.Sprintf("its entries cannot be read: %v", err), "")
 		default:
 			t.Source = source
+			if t.HasOriginalFile() && p.IsToBeWatched(t) {
+				t.keepInUse()
+			}
 			p.decideByContent(t)
-			if t.RaftTable != "" {
+			if t.RaftTable != "" && t.PublishedAs == "" {
 				p.chooseMirror(t)
 			}
 		}
@@ -100,9 +102,9 @@ func (p *Plan) decideByContent(t *Table) {
 	case p.gainsRules(t):
 		t.exclude("Postfix skips its rules with $number here, but would use them behind proxy:",
 			"remove these rules, or write proxy: before the table if they should route mail")
-	case t.Source.Private && !t.chosenByName && !slices.ContainsFunc(p.Options.Watch, t.isNamedBy):
-		t.exclude("private: "+whyPrivate,
-			fmt.Sprintf("every Postfix process can look up a raft table; to share it anyway, use --only %s", t.Name))
+	case t.Source.Private && !t.isNamedByOperator() && !p.Observed.Agent.HasTable(t.RaftTable):
+		t.exclude("private: "+whyPrivate, fmt.Sprintf("every Postfix process can look up a raft table; to share it anyway, "+
+			"use --only %s, or --watch instead if a program writes it", t.Name))
 	case t.Source.Kind == load.SourceServer && t.Source.Entries == 0 && !p.clusterHasSource(t):
 		t.exclude("the server returns no entries, so there is nothing to verify",
 			fmt.Sprintf("to see whether Postfix finds any, run: postraft source check %s", t.Name))
@@ -111,6 +113,11 @@ func (p *Plan) decideByContent(t *Table) {
 	case t.Source.Note != "":
 		t.Notes = append(t.Notes, t.Source.Note)
 	}
+}
+
+// isNamedByOperator reports whether --only or --watch names the table itself.
+func (t *Table) isNamedByOperator() bool {
+	return t.chosenByName || t.PublishedAs != ""
 }
 
 // The permission bits for users who are neither the owner nor in the group.
@@ -128,13 +135,32 @@ func (p *Plan) whyPrivate(t *Table) string {
 		return "" // Its file is protected because of the server's password, not because of the entries.
 	}
 
-	// Protecting either the text or the database shows the intention.
-	for _, path := range []string{t.Source.File, t.Name.Map, t.Name.Map + dict.DatabaseSuffix(t.Name.Type)} {
+	return p.whyHidden(t.Source.File, t.Name.Map, t.Name.Map+dict.DatabaseSuffix(t.Name.Type))
+}
+
+// whyHidden returns why other users cannot read one of the files of a table, or "" if they can read all. Protecting either the text or the
+// database shows the intention.
+func (p *Plan) whyHidden(paths ...string) string {
+	for _, path := range paths {
 		if why := whyUnreadable(path, p.Baseline.Dir()); why != "" {
 			return why
 		}
 	}
 	return ""
+}
+
+// PrivateOriginal returns the file that Postfix has read for a table before its migration, if that is private. Otherwise it returns "".
+func (p *Plan) PrivateOriginal(t *Table) string {
+	original := t.Name
+	if t.MigratedTo != "" {
+		_, original = p.replacedOriginal(dict.RaftType + ":" + t.MigratedTo)
+	}
+	path := original.Map + dict.DatabaseSuffix(original.Type)
+	isPrivate := t.HasPasswords() || p.whyHidden(original.Map, path) != ""
+	if !isPrivate || load.IsServerTable(original) {
+		return ""
+	}
+	return path
 }
 
 // whyUnreadable returns why other users cannot read an existing file, or "" if they can.

@@ -41,7 +41,9 @@ func (p *Plan) decide(t *Table) {
 		t.exclude(whyUnsupported, help)
 		return
 	}
-	if !isReplaceable {
+	lacksOnlyMirror := slices.ContainsFunc(t.Uses, func(u *Use) bool { return u.requiresMirror })
+	canBePublished := lacksOnlyMirror && p.IsToBeWatched(t) // A published file needs no mirror.
+	if !isReplaceable && !canBePublished {
 		t.exclude(t.Uses[0].StaysBecause, t.Uses[0].help)
 		return
 	}
@@ -78,6 +80,14 @@ func (p *Plan) excludeMigrated(t *Table) bool {
 		t.exclude("already a raft table", "")
 		t.MigratedTo = t.Name.Map
 		p.noteUnusableUses(t)
+		return true
+	}
+	if raftTable := p.Record.PublishedAs(name); raftTable != "" {
+		t.exclude("a watched file, published as the raft table "+raftTable, "")
+		t.PublishedAs = raftTable
+		if slices.Contains(p.PutBack, raftTable) {
+			t.AddAdvice("Postfix will read this file again, in place of the raft table " + raftTable)
+		}
 		return true
 	}
 	if raftTable := p.runningMirrorOf(name); raftTable != "" {

@@ -15,7 +15,7 @@ import (
 //   - It is required, because some program cannot use proxymap(8) in that parameter. That is known from the configuration.
 //   - It is faster, because Postfix looks up every line of a message there. That depends on the size of the table.
 //
-// The content can also forbid a mirror, because all users can read one, and the agent's user owns it.
+// The content can also forbid a mirror, because the agent's user owns it. The mirror of a private table is private too.
 //
 // Each decision is stored as its reason, which the operator sees. A use has a mirror if Use.MirrorBecause is set, and keeps its original
 // table if Use.StaysBecause is set.
@@ -71,14 +71,10 @@ func (p *Plan) chooseByCost(t *Table, u *Use, obstacle string) {
 
 // mirrorObstacle returns why the content of a table must not go into a mirror, or "".
 func (p *Plan) mirrorObstacle(t *Table) string {
-	switch {
-	case t.Source.Private:
-		return "the table is private, and all users can read a mirror"
-	case t.IsAliasTable() && !t.chosenByName && localtarget.AnyNeedsRights(t.Source.All):
+	if t.IsAliasTable() && !t.chosenByName && localtarget.AnyNeedsRights(t.Source.All) {
 		return fmt.Sprintf("it %s; --only %s accepts that", localtarget.Consequence, t.Name)
-	default:
-		return ""
 	}
+	return ""
 }
 
 // dropRequiredMirror keeps the original table in the parameters that require a mirror. If no other use is left, it excludes the table.

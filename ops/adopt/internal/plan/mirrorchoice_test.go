@@ -10,11 +10,8 @@ import (
 )
 
 // local(8) refuses proxy: in alias_maps, so an alias table can be migrated only with a mirror: a local file that the agent keeps equal to
-// the raft table. A mirror has two risks:
-//
-//   - All users can read it. So a private table never gets one.
-//   - The agent's user owns it, and local(8) delivers to commands and files as the owner of the table. The operator must consent to
-//     that change of user, by naming the table itself in --only.
+// the raft table. The agent's user owns it, and local(8) delivers to commands and files as the owner of the table. The operator must consent
+// to that change of user, by naming the table itself in --only.
 
 // An aliasMigration describes the migration of "alias_maps = hash:/lists", a table with one alias.
 type aliasMigration struct {
@@ -38,6 +35,7 @@ func (m aliasMigration) plan(t *testing.T) *Plan {
 func TestChooseMirror_Granted(t *testing.T) {
 	for name, migration := range map[string]aliasMigration{
 		"an address and the null device": {deliversTo: "ann, /dev/null"},
+		"a private table":                {deliversTo: "ann", isPrivate: true, only: []string{"hash:/lists"}},
 		"a command with consent":         {deliversTo: "|/bin/list", only: []string{"hash:/lists"}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -76,10 +74,6 @@ func TestChooseMirror_Refused(t *testing.T) {
 		"naming the parameter is no consent": {
 			migration:  aliasMigration{deliversTo: "|/bin/list", only: []string{"alias_maps"}},
 			wantReason: needsConsent,
-		},
-		"consent does not reveal a private table": {
-			migration:  aliasMigration{deliversTo: "ann", isPrivate: true, only: []string{"hash:/lists"}},
-			wantReason: noMirror + "the table is private, and all users can read a mirror",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

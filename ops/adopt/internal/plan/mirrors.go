@@ -126,8 +126,11 @@ func (b *builder) addMirrors(tables []*Table) {
 	}
 }
 
-// ObsoleteMirrors returns the mirrors that the migration has added, and that Postfix does not use after a revert.
+// ObsoleteMirrors returns the mirrors that the migration has added, and that Postfix does not use after this run.
 func (p *Plan) ObsoleteMirrors() []api.MirrorState {
+	if !p.IsRevert() {
+		return p.mirrorsOfPublished()
+	}
 	obsolete := slices.DeleteFunc(slices.Clone(p.Options.Mirrors), func(m api.MirrorState) bool {
 		return !p.Record.HasMirror(m.Target, m.Table) || p.Revert.stillInUse[m.Target]
 	})

@@ -88,7 +88,7 @@ func (p *Plan) revert(o occurrence, aliases []api.Alias) error {
 		return nil
 	}
 	if p.isStamp(o.table) {
-		p.removeStamp(o)
+		p.Revert.renames.removeStamp(o.parameter, o.word)
 		return nil
 	}
 	if isRaft {
@@ -131,17 +131,6 @@ func (p *Plan) isStamp(table string) bool {
 		}
 	}
 	return false
-}
-
-// removeStamp removes a stamp, together with any pipemap that shields it, and with the separator before its mirror.
-func (p *Plan) removeStamp(o occurrence) {
-	word := o.word
-	if word.Compound != nil && word.Compound.Text == stamp.Shielded(word.Text) {
-		word = word.Compound
-	}
-	fromMirrorOn := strings.TrimLeft(o.parameter.Raw[word.To:], dict.Separators)
-	startOfMirror := len(o.parameter.Raw) - len(fromMirrorOn)
-	p.Revert.renames.remove(o.parameter, word.From, startOfMirror)
 }
 
 // revertRaftTable replaces a raft table by its original, which must be known.

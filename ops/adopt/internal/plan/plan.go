@@ -25,7 +25,7 @@ import (
 type Options struct {
 	Only    []string          // import only these parameters, tables or raft tables; empty means all
 	Except  []string          // keep these parameters, tables or raft tables local
-	Watch   []string          // make the agent import the later changes of the files of these tables or raft tables
+	Watch   []string          // keep the files of these tables or raft tables in use, and publish their changes
 	Repair  bool              // migrate no table that an earlier run has not migrated
 	Prefix  string            // prefix of the names of raft tables
 	Names   map[string]string // names of raft tables, by maptype:mapname of the Postfix table
@@ -62,6 +62,9 @@ type Plan struct {
 
 	// RetypedMirrors are the mirrors of earlier runs that Postfix now names with another type. They have their previous names.
 	RetypedMirrors []api.MirrorState
+
+	// PutBack has the raft tables that are replaced by their originals again, because Options.Watch names them; see putback.go.
+	PutBack []string
 
 	// Revert is nil unless the plan restores the original tables.
 	Revert *Revert
@@ -123,12 +126,18 @@ func New(host *observe.Host, options Options) (*Plan, error) {
 
 	// The record says what earlier migrations have done, so it is completed first.
 	p.completeRecord()
+	if p.Record.State == adopted.Left {
+		clear(p.Record.Published) // Their raft tables may have changed since, and must be compared again.
+	}
 
 	// The baseline is corrected before any table is found in it. Assignments are recognized by their exact values, so they are undone
 	// before another step edits those.
 	p.undoAssignments()
 	p.undoProxyPrefixes()
 	p.undoDrifts(p.driftsToRepair())
+	if options.Apply {
+		p.putBackWatched()
+	}
 	if err := p.chooseTables(); err != nil {
 		return nil, err
 	}

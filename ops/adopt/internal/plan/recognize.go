@@ -155,12 +155,18 @@ func (p *Plan) recordAssignment(found adopted.Assignment) {
 	}
 }
 
-// recognizeOriginals records the parameters that name a file from which a raft table was migrated.
+// recognizeOriginals records the files that Postfix reads although a raft table was migrated from them. One that the agent watches is
+// published, and any other has returned by accident.
 func (p *Plan) recognizeOriginals() {
 	tables := p.scanTables(p.Baseline)
-	for _, original := range p.trackedOriginals() {
+	originals, _ := adopted.Store(p.Observed.Agent.DataDir).Originals() // Steps warns if the list cannot be read.
+	for _, original := range originals {
+		_, isWatched := p.watchSettingOf(original.Table)
 		for name, t := range tables {
-			if original.Path == t.Name.Map || original.Database == name {
+			isSameFile := original.Path == t.Name.Map || original.Database == name
+			if isSameFile && isWatched {
+				p.Record.Published[original.Table] = name
+			} else if isSameFile && !original.IsRetired {
 				p.recordUses(t, original.Table)
 			}
 		}

@@ -8,6 +8,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/maincf"
 	"postraft/ops/adopt/internal/observe"
+	"postraft/ops/internal/postfix/stamp"
 )
 
 // renames collects edits of the values of parameters, such as that of hash:/etc/postfix/virtual to proxy:raft:virtual. The offsets of all
@@ -22,6 +23,16 @@ func (r renames) add(parameter *observe.Parameter, word *maincf.TableWord, name 
 // remove deletes the bytes from one offset up to another from the unexpanded value of a parameter.
 func (r renames) remove(parameter *observe.Parameter, from, to int) {
 	r[parameter] = append(r[parameter], maincf.Replacement{From: from, To: to})
+}
+
+// removeStamp removes a stamp, together with any pipemap that shields it, and with the separator before its mirror.
+func (r renames) removeStamp(parameter *observe.Parameter, word *maincf.TableWord) {
+	if word.Compound != nil && word.Compound.Text == stamp.Shielded(word.Text) {
+		word = word.Compound
+	}
+	fromMirrorOn := strings.TrimLeft(parameter.Raw[word.To:], dict.Separators)
+	startOfMirror := len(parameter.Raw) - len(fromMirrorOn)
+	r.remove(parameter, word.From, startOfMirror)
 }
 
 // editedValues returns the raw values of the parameters with the new names.

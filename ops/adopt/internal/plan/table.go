@@ -47,6 +47,10 @@ type Table struct {
 	// MigratedTo is the name of a raft table if this table already is that raft table, or its mirror. Such a table stays.
 	MigratedTo string
 
+	// PublishedAs is the name of a raft table if Postfix keeps reading this table, and the agent imports its changes; see watch.go. Only the
+	// run that creates or compares that raft table also sets RaftTable.
+	PublishedAs string
+
 	// Mirror is the type:path of the mirror that some of its uses get, or empty.
 	Mirror string
 
@@ -78,6 +82,7 @@ type Table struct {
 	OtherSource  string              // describes the source of the raft table, if that selects other entries than this table's query
 	MissingNotes int                 // the number of notes of the raft table that the file lacks as comments
 	ProbeKeys    []string            // in a revert, the keys with which a table on a server was tested
+	OnlyComments bool                // the State is Equal, but the raft table is a pattern table with other comments
 	IsAliasFile  bool                // a revert writes it in the format of aliases(5)
 
 	whyNoSource    error  // why its entries cannot be read from its server
@@ -126,6 +131,7 @@ func (t *Table) AddAdvice(note string) {
 // exclude makes the table stay as it is.
 func (t *Table) exclude(reason, help string) {
 	t.RaftTable = ""
+	t.PublishedAs = ""
 	t.Mirror = ""
 	t.StaysBecause = reason
 	t.Help = help

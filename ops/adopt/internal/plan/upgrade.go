@@ -88,7 +88,7 @@ func (p *Plan) upgradeRaftTable(t *Table, raftType string) {
 
 	for _, u := range uses {
 		if t.Mirror == "" {
-			why := cmp.Or(p.whyNoMirrors, "its original is private")
+			why := cmp.Or(p.whyNoMirrors, "the agent cannot write its type")
 			t.AddAdvice(fmt.Sprintf("should not be in %s: %s; it needs a mirror, but %s", u.Parameter, u.StaysBecause, why))
 		} else if !u.MirrorFitsInOverride {
 			u.UpgradedName = p.mirrorIn(t, u)
@@ -110,27 +110,16 @@ func (p *Plan) presentMirror(raftTable string) string {
 	return ""
 }
 
-// newMirror returns the type:path for the first mirror of a raft table. It returns "" if the agent cannot be given mirrors, or if the
-// entries are private.
+// newMirror returns the type:path for the first mirror of a raft table. It returns "" if the agent cannot be given mirrors.
 func (p *Plan) newMirror(raftTable, raftType string) string {
 	mirror := dict.Name{Type: raftType, Map: p.mirrorPath(raftTable)}
 	if !dict.IsPattern(raftType) {
 		mirror.Type = p.Baseline.DatabaseType()
 	}
-	if !p.canMirror(mirror) || p.hasPrivateOriginal(raftTable) {
+	if !p.canMirror(mirror) {
 		return ""
 	}
 	return withAvailableType(p.Baseline, mirror).String()
-}
-
-// hasPrivateOriginal reports whether a raft table came from a file that other users cannot read. A mirror would reveal its entries.
-func (p *Plan) hasPrivateOriginal(raftTable string) bool {
-	original, _ := p.Baseline.Expand(p.Record.OriginalAnywhere("", raftTable))
-	name, err := dict.ParseName(dict.TrimProxy(original))
-	if err != nil {
-		return false
-	}
-	return whyUnreadable(name.Map, p.Baseline.Dir()) != ""
 }
 
 // addUpgrades gives the upgraded uses their new names. It also has the other raft tables approved in proxy_read_maps or

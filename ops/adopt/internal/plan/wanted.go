@@ -24,7 +24,7 @@ type Wanted struct {
 	NewSettings      []observe.AgentSetting // the agent needs these, and lacks them
 	ObsoleteSettings []observe.AgentSetting // the agent may have these, and should not
 
-	Watches   []api.AdoptedFile // the original files that NewSettings make the agent watch
+	Watches   []api.AdoptedFile // the published files that this run names, or whose setting it adds
 	Generated []string          // the type:name of the tables that a program seems to write, and that the agent could watch
 
 	Record       *adopted.Record
@@ -86,6 +86,7 @@ func (p *Plan) Wanted(tables []*Table) *Wanted {
 	b.approveOriginals(tables)
 	b.addMirrors(tables)
 	b.addUpgrades()
+	b.addPutBack()
 	b.addFallbacks()
 
 	// The overrides are derived from the values with the new names, so they come last.

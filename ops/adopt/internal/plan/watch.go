@@ -1,16 +1,21 @@
 package plan
 
-// The original of a raft table is the file that it has replaced. If a program keeps writing that file (generated.go), one agent must
-// watch it, which imports each of its changes. This file gives the agent that setting for the tables that --watch names:
+// A file that a program writes (generated.go) stays in use on its host, because that program may look for it in main.cf, and expects its
+// changes to take effect at once. --watch publishes such a file: the agent imports each of its changes into a raft table, which the other
+// relays use. For "--watch hash:/var/lib/mailman3/data/postfix_lmtp", the result is:
 //
-//	--watch lists   becomes   watch_file = lists=/var/lib/mailman3/data/postfix_lmtp
+//	main.cf                transport_maps = hash:/var/lib/mailman3/data/postfix_lmtp          (unchanged)
+//	the agent's settings   watch_file = postfix_lmtp=hash:/var/lib/mailman3/data/postfix_lmtp
+//	the record             published "postfix_lmtp" "hash:/var/lib/mailman3/data/postfix_lmtp"
 //
-// A watch has three stages. It is planned while it is in the Wanted configuration of this run, configured once the agent's file has the
-// setting, and reported once the agent has told the cluster.
+// The first run imports and verifies the table like any other, but replaces none of its uses. Later runs know it from the record, and
+// only restore what the agent has lost. If an earlier run has replaced the table, it is first put back; see putback.go.
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -22,6 +27,7 @@ import (
 	"postraft/ops/internal/feature/adopted"
 	"postraft/ops/internal/postfix/cfedit"
 	"postraft/ops/internal/postfix/dbfile"
+	"postraft/proxy/postcmd"
 )
 
 const watchSetting = "watch_file"
@@ -44,21 +50,75 @@ func (t *Table) HasOriginalFile() bool {
 	return t.Source != nil && t.Source.Kind != load.SourceServer
 }
 
-// AddWatches adds the settings for Options.Watch to wanted, and what the operator should know about the files that others write.
-func (p *Plan) AddWatches(wanted *Wanted) error {
+// IsToBeWatched reports whether this run is asked to publish a table.
+func (p *Plan) IsToBeWatched(t *Table) bool {
+	return p.Options.Apply && slices.ContainsFunc(p.Options.Watch, t.isNamedBy)
+}
+
+// KeepWatchedInUse keeps the tables that Options.Watch names in all their parameters. Call it again after adding to that option. It
+// fails if a word names no table that can be published.
+func (p *Plan) KeepWatchedInUse() error {
 	for _, word := range p.Options.Watch {
-		file, err := p.fileToWatch(word)
+		i := slices.IndexFunc(p.Tables, func(t *Table) bool { return t.isNamedBy(word) })
+		if i < 0 {
+			return api.Errorf(api.Usage, "--watch %s: no table that is migrated from a file has this name", word).
+				Advise("name it as main.cf does; to list the tables, run: postraft adopt --verbose")
+		}
+		if err := p.checkWatchable(p.Tables[i]); err != nil {
+			return api.Errorf(api.Usage, "--watch %s: %v", word, err)
+		}
+		p.Tables[i].keepInUse()
+	}
+	return nil
+}
+
+// keepInUse marks a table as published, so that its raft table replaces none of its uses.
+func (t *Table) keepInUse() {
+	if t.PublishedAs != "" {
+		return
+	}
+	t.PublishedAs = t.RaftTable
+	t.Mirror = ""
+	for _, u := range t.Uses {
+		u.StaysBecause = "Postfix keeps reading a watched file"
+		u.MirrorBecause = ""
+	}
+}
+
+// checkWatchable says why a table cannot be published.
+func (p *Plan) checkWatchable(t *Table) error {
+	watchers := p.DescribeOtherWatchers(t.RaftTable)
+	switch {
+	case t.RaftTable == "" && t.PublishedAs != "":
+		return nil // An earlier run has imported it.
+	case t.RaftTable == "" && t.Help != "":
+		return fmt.Errorf("it is not migrated: %s; %s", t.StaysBecause, t.Help)
+	case t.RaftTable == "":
+		return fmt.Errorf("it is not migrated: %s", t.StaysBecause)
+	case !t.HasOriginalFile():
+		return errors.New("its entries do not come from a file")
+	case t.Source.RebuildAs != "":
+		return fmt.Errorf("this Postfix cannot read its type; first change that to %s", t.Source.RebuildAs)
+	case t.IsKept() && watchers != "":
+		return fmt.Errorf("%s, whose entries this file would overwrite; omit --watch on this relay", watchers)
+	case t.IsKept():
+		return errors.New("the raft table has other entries, which the file would overwrite; copy them into the file, or add --replace")
+	default:
+		return nil
+	}
+}
+
+// AddWatches adds what the published tables need to wanted, and what the operator should know about the other files that programs write.
+func (p *Plan) AddWatches(ctx context.Context, postfix postcmd.Postfix, wanted *Wanted) error {
+	for _, t := range p.Tables {
+		if t.PublishedAs == "" || p.hasNamesakeInRecord(t) {
+			continue
+		}
+		file, err := p.fileToWatch(ctx, postfix, t)
 		if err != nil {
-			return err
+			return fmt.Errorf("find the file of %s: %w", t.Name, err)
 		}
-		if watchers := p.DescribeOtherWatchers(file.Table); watchers != "" {
-			wanted.Warnings = append(wanted.Warnings, watchers+" already, and two files that differ overwrite or block each other; "+
-				"unless they are always equal, use --watch on one relay only")
-		}
-		if !p.willWatch(wanted, file.Table) {
-			wanted.Watches = append(wanted.Watches, file)
-			wanted.addSetting(observe.AgentSetting{Name: watchSetting, Value: adopted.WatchSetting(file)})
-		}
+		p.addWatch(wanted, t, file)
 	}
 	for _, t := range p.Applicable() {
 		if t.HasOriginalFile() && !p.willWatch(wanted, t.RaftTable) {
@@ -68,9 +128,60 @@ func (p *Plan) AddWatches(wanted *Wanted) error {
 	return nil
 }
 
-// IsToBeWatched reports whether this run is asked to make the agent watch the file of a table.
-func (p *Plan) IsToBeWatched(t *Table) bool {
-	return p.Options.Apply && slices.ContainsFunc(p.Options.Watch, t.isNamedBy)
+// hasNamesakeInRecord reports whether Postfix reads the file of a table under a second type too, under which it is already published.
+func (p *Plan) hasNamesakeInRecord(t *Table) bool {
+	recorded := p.byName[p.Record.Published[t.PublishedAs]]
+	return recorded != nil && recorded != t
+}
+
+// addWatch publishes one table.
+func (p *Plan) addWatch(wanted *Wanted, t *Table, file api.AdoptedFile) {
+	wanted.Record.Published[file.Table] = t.Name.String()
+	wanted.Proxied.Add("proxy_read_maps", observe.RaftPrefix+file.Table) // With postmap -q, the operator can see what the other relays get.
+
+	setting := observe.AgentSetting{Name: watchSetting, Value: adopted.WatchSetting(file)}
+	present, isPresent := p.watchSettingOf(file.Table)
+	if present == setting && !p.IsToBeWatched(t) {
+		return
+	}
+	wanted.Watches = append(wanted.Watches, file)
+	if present != setting {
+		wanted.addSetting(setting)
+	}
+	if present != setting && isPresent {
+		wanted.ObsoleteSettings = append(wanted.ObsoleteSettings, present)
+	}
+	if watchers := p.DescribeOtherWatchers(file.Table); watchers != "" {
+		wanted.Warnings = append(wanted.Warnings, watchers+" already, and two files that differ overwrite or block each other; "+
+			"unless they are always equal, use --watch on one relay only")
+	}
+}
+
+// fileToWatch returns the file that Postfix reads for a published table. For an indexed table that is its database, unless postmap(1)
+// cannot list databases of that type.
+func (p *Plan) fileToWatch(ctx context.Context, postfix postcmd.Postfix, t *Table) (api.AdoptedFile, error) {
+	file := api.AdoptedFile{Table: t.PublishedAs, Path: t.Name.Map, Type: t.Name.Type, NoUTF8: !p.Baseline.UTF8()}
+	if dict.IsPattern(t.Name.Type) {
+		return file, nil
+	}
+	file.Type = dict.TypeHash
+	if dict.DatabaseSuffix(t.Name.Type) == "" {
+		return file, nil
+	}
+
+	databaseType, err := postfix.DatabaseType(ctx, t.Name) // Postfix 3.11 can redirect hash and btree to another type.
+	if err != nil {
+		return api.AdoptedFile{}, err
+	}
+	database := dict.Name{Type: databaseType, Map: t.Name.Map}
+	if dbfile.IsAliases(ctx, postfix, database) {
+		file.Type = dict.TypeAliases
+	}
+	if dbfile.CanList(ctx, postfix, database) {
+		file.Database = database.String()
+		file.Path = dbfile.FileOf(file.Database)
+	}
+	return file, nil
 }
 
 // DescribeOtherWatchers returns a clause that names the other nodes which watch a file for a raft table, or "" if there are none.
@@ -99,13 +210,12 @@ func (p *Plan) UnwatchedOriginals(wanted *Wanted) []api.AdoptedFile {
 	return slices.DeleteFunc(files, func(file api.AdoptedFile) bool { return p.willWatch(wanted, file.Table) })
 }
 
-// willWatch reports whether this relay's agent watches the original of a raft table after this run.
+// willWatch reports whether this relay's agent watches a file for a raft table after this run.
 func (p *Plan) willWatch(wanted *Wanted, raftTable string) bool {
-	isPlanned := slices.ContainsFunc(wanted.Watches, func(file api.AdoptedFile) bool { return file.Table == raftTable })
-	return isPlanned || p.IsWatchedHere(raftTable)
+	return wanted.Record.Published[raftTable] != "" || p.IsWatchedHere(raftTable)
 }
 
-// IsWatchedHere reports whether this relay's agent watches the original of a raft table before this run.
+// IsWatchedHere reports whether this relay's agent watches a file for a raft table before this run.
 func (p *Plan) IsWatchedHere(raftTable string) bool {
 	agent := p.Observed.Agent
 	_, isConfigured := p.watchSettingOf(raftTable)
@@ -113,7 +223,7 @@ func (p *Plan) IsWatchedHere(raftTable string) bool {
 	return isConfigured || isReported
 }
 
-// watchSettingOf returns the setting with which an earlier migration has made the agent watch the original of a raft table.
+// watchSettingOf returns the setting with which an earlier migration has made the agent watch a file for a raft table.
 func (p *Plan) watchSettingOf(raftTable string) (setting observe.AgentSetting, exists bool) {
 	for _, value := range cfedit.ParseMain(p.Observed.Files[p.Observed.Agent.AdoptFile]).Members(watchSetting) {
 		table, _, _ := strings.Cut(dict.Unbrace(value), "=")
@@ -124,75 +234,35 @@ func (p *Plan) watchSettingOf(raftTable string) (setting observe.AgentSetting, e
 	return observe.AgentSetting{}, false
 }
 
-// fileToWatch returns the original that one word of Options.Watch names. Its table may have been migrated earlier.
-func (p *Plan) fileToWatch(word string) (api.AdoptedFile, error) {
-	if i := slices.IndexFunc(p.Tables, func(t *Table) bool { return t.isNamedBy(word) && t.MigratedTo == "" }); i >= 0 {
-		file, err := p.watchableFile(p.Tables[i])
-		if err != nil {
-			return api.AdoptedFile{}, api.Errorf(api.Usage, "--watch %s: %v", word, err)
-		}
-		return file, nil
-	}
-	for _, original := range p.trackedOriginals() {
-		if p.namesMigrated(word, original.Table) {
-			return original.AdoptedFile, nil
-		}
-	}
-	return api.AdoptedFile{}, api.Errorf(api.Usage, "--watch %s: no table that is migrated from a file has this name", word)
-}
-
-// watchableFile returns the file from which the agent can import the same entries that Postfix has, or says why there is none.
-func (p *Plan) watchableFile(t *Table) (api.AdoptedFile, error) {
-	switch {
-	case t.RaftTable == "":
-		return api.AdoptedFile{}, fmt.Errorf("it is not migrated: %s", t.StaysBecause)
-	case !t.HasOriginalFile():
-		return api.AdoptedFile{}, errors.New("its entries do not come from a file")
-	case t.IsKept():
-		if watchers := p.DescribeOtherWatchers(t.RaftTable); watchers != "" {
-			return api.AdoptedFile{}, fmt.Errorf("%s, whose entries this file would overwrite; omit --watch on this relay", watchers)
-		}
-		return api.AdoptedFile{}, errors.New("the raft table has other entries, which the file would overwrite")
-	}
-
-	// Unlike postmap(1), the agent refuses a text with invalid or repeated lines.
-	file := t.Original()
-	if t.Source.Kind == load.SourceText && len(t.Source.Warnings) == 0 {
-		return file, nil
-	}
-	if dict.DatabaseSuffix(t.Name.Type) == "" {
-		return api.AdoptedFile{}, errors.New("the agent would refuse the lines that Postfix ignores in it")
-	}
-	file.Database = t.Name.String()
-	file.Path = dbfile.FileOf(file.Database)
-	return file, nil
-}
-
-// addObsoleteWatches ends the watching of the files that Postfix reads again after a revert.
+// addObsoleteWatches ends all watches of this instance in a revert. Version 1.6 has also set up some for tables that it replaced.
 func (p *Plan) addObsoleteWatches(wanted *Wanted) {
+	files := maps.Clone(p.Record.Published)
 	for _, t := range p.Tables {
-		if setting, exists := p.watchSettingOf(t.RaftTable); exists {
+		files[t.RaftTable] = t.Name.String()
+	}
+	for _, raftTable := range slices.Sorted(maps.Keys(files)) {
+		if setting, exists := p.watchSettingOf(raftTable); exists {
 			wanted.ObsoleteSettings = append(wanted.ObsoleteSettings, setting)
 			wanted.Notes = append(wanted.Notes, fmt.Sprintf("the agent no longer needs %s = %s, which --apply removes", setting.Name, setting.Value))
-			p.warnOfOtherUsers(wanted, t)
+			p.warnOfOtherUsers(wanted, raftTable, files[raftTable])
 		}
 	}
 }
 
 // warnOfOtherUsers warns if other relays use a raft table whose file nobody watches after a revert.
-func (p *Plan) warnOfOtherUsers(wanted *Wanted, t *Table) {
+func (p *Plan) warnOfOtherUsers(wanted *Wanted, raftTable, file string) {
 	agent := p.Observed.Agent
-	users := agent.OtherUsers[t.RaftTable]
+	users := agent.OtherUsers[raftTable]
 	var use string
 	switch {
 	case agent.Err != nil:
 		use = "may still be used by other relays" // Only the agent knows them.
-	case len(users) > 0 && len(agent.OtherWatchers(t.RaftTable)) == 0:
+	case len(users) > 0 && len(agent.OtherWatchers(raftTable)) == 0:
 		use = "is still used by " + strings.Join(users, " and ")
 	default:
 		return
 	}
 	wanted.Warnings = append(wanted.Warnings, fmt.Sprintf("the raft table %s no longer gets the changes of %s, but %s, "+
 		"where mail for new entries will be rejected; revert there too, or keep a current copy of the file there, and add it with --watch",
-		t.RaftTable, t.Name, use))
+		raftTable, file, use))
 }

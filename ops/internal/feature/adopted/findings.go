@@ -196,7 +196,7 @@ func (m *Monitor) Warnings() []api.Warning {
 	return warnings
 }
 
-// UnusedWarnings returns a warning for each of some changed tables that a relay's Postfix should use, but does not.
+// UnusedWarnings returns a warning for each of some changed tables that a relay's Postfix does not read.
 func (m *Monitor) UnusedWarnings(changed []string) []api.Warning {
 	relaysByTable := map[string][]string{}
 	for relay, f := range m.allFindings {
@@ -204,7 +204,7 @@ func (m *Monitor) UnusedWarnings(changed []string) []api.Warning {
 			relaysByTable[table] = append(relaysByTable[table], relay)
 		}
 	}
-	var warnings []api.Warning
+	warnings := m.publisherWarnings(changed)
 	for _, table := range changed {
 		relays := slices.Compact(relaysByTable[table])
 		if len(relays) == 0 {

@@ -29,15 +29,15 @@ func instanceWith(t *testing.T, dir string, parameters map[string]string) instan
 	return instance{dir: dir, setup: mta.Setup{Config: config}}
 }
 
-// TestCompareDelivery ensures that a daemon without its mirror is reported exactly while a route leads to it.
-func TestCompareDelivery(t *testing.T) {
+// TestFindUndeliverable ensures that a daemon without its mirror is reported exactly while a route leads to it.
+func TestFindUndeliverable(t *testing.T) {
 	in := instanceWith(t, t.TempDir(), map[string]string{"virtual_mailbox_maps": "proxy:raft:boxes", "transport_maps": "proxy:raft:routes"})
 	var routes *fsm.Table
-	m := &Monitor{config: Config{Table: func(string) *fsm.Table { return routes }}, routes: map[string]*routeCache{}}
+	var cache routeCache
 	for version, route := range []string{"smtp:", "virtual:", "lmtp:virtual"} {
 		routes = fsm.DraftTable(pairs("example.org="+route), dict.TypeHash, dict.Settings{})
 		routes.Version = uint64(version + 1)
-		isReported := len(m.compareDeliveryLocked(in)) > 0
+		isReported := len(findUndeliverable(in.setup, func(string) *fsm.Table { return routes }, &cache)) > 0
 		if isReported != (route == "virtual:") {
 			t.Errorf("the route %s is reported: %v", route, isReported)
 		}

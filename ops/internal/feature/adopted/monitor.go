@@ -5,9 +5,11 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"maps"
 	"os"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"postraft/fsm"
 	"postraft/fsm/packed"
@@ -46,6 +48,7 @@ type Settings struct {
 	ConfigDir string            // the setting postfix_config; may be empty
 	Mirrors   map[string]string // see Record
 	Aliases   map[string]string
+	Watched   []string // the raft tables that have a watch_file
 
 	// Manages reports whether the agent itself imports or writes a file, whose edits then need no warning.
 	Manages func(file api.AdoptedFile) bool
@@ -54,7 +57,8 @@ type Settings struct {
 // A Monitor compares the Postfix instances and the original files of this host with their migration, and with the other relays. It posts
 // the differences on the board, because an operator rarely looks at the one relay that is affected. It is safe for concurrent use.
 type Monitor struct {
-	config Config
+	config    Config
+	published atomic.Pointer[map[string]string] // see PublishedFile; nil until the first check
 
 	mu        sync.Mutex // guards the fields below, and is held for a whole check
 	originals *tracker
@@ -149,7 +153,7 @@ func (m *Monitor) checkLocked(ctx context.Context) error {
 		return ReadOriginal(ctx, postcmd.Commands(settings.ConfigDir), file)
 	}
 	trackErr := m.originals.check(settings.Manages)
-	findings := slices.Concat(m.compareLocked(instances), m.serverFileFindings(dirByTable))
+	findings := slices.Concat(m.compareLocked(instances, settings), m.serverFileFindings(dirByTable))
 	findings = slices.Concat(findings, m.compareWithPeersLocked(ctx, settings), m.otherReaderFindingsLocked(ctx, dirByTable, settings))
 	for _, in := range instances {
 		findings = append(findings, unreadableMirrorFindings(in)...)
@@ -160,7 +164,7 @@ func (m *Monitor) checkLocked(ctx context.Context) error {
 			findings = append(findings, m.editFinding(f, cmp.Or(dirByTable[f.Table], settings.ConfigDir)))
 		}
 	}
-	return errors.Join(saveErr, trackErr, m.postLocked(findings))
+	return errors.Join(saveErr, trackErr, m.postLocked(findings), m.postPublished(instances))
 }
 
 // readInstancesLocked returns the instances of this agent, and the directories of those that are migrated.
@@ -276,6 +280,9 @@ func (m *Monitor) retireOriginalsLocked(instances []instance, dirByTable map[str
 		for _, replacement := range in.record.Replacements {
 			isRecorded[replacement.RaftTable] = true
 		}
+		for raft := range in.record.Published {
+			isRecorded[raft] = true
+		}
 	}
 	for raft, f := range m.originals.files {
 		switch {
@@ -289,14 +296,21 @@ func (m *Monitor) retireOriginalsLocked(instances []instance, dirByTable map[str
 
 // compareLocked returns a finding for each migrated instance that has differed in two checks in a row. A single check may fall between
 // the edits of two files.
-func (m *Monitor) compareLocked(instances []instance) []finding {
+func (m *Monitor) compareLocked(instances []instance, settings Settings) []finding {
 	var findings []finding
 	differs := map[string]bool{}
 	for _, in := range instances {
 		if !slices.Contains(m.migrated, in.dir) {
 			continue
 		}
-		differences := slices.Concat(compareOwnFiles(in), Compare(in.record, in.live), m.compareDeliveryLocked(in))
+		if m.routes[in.dir] == nil {
+			m.routes[in.dir] = &routeCache{}
+		}
+		differences := slices.Concat(
+			compareOwnFiles(in),
+			Compare(in.record, in.live),
+			comparePublished(in, settings.Watched),
+			findUndeliverable(withPublishedAsMirrors(in), m.config.Table, m.routes[in.dir]))
 		differs[in.dir] = len(differences) > 0
 		if differs[in.dir] && m.differed[in.dir] {
 			findings = append(findings, m.configurationFinding(in.dir, differences))
@@ -326,7 +340,8 @@ func (m *Monitor) compareWithPeersLocked(ctx context.Context, settings Settings)
 		if hasLeft {
 			continue
 		}
-		if unshared := m.peers.compare(in.Setup, record.Excepted, peers); len(unshared) > 0 {
+		readOnPurpose := slices.AppendSeq(record.Excepted, maps.Values(record.Published))
+		if unshared := m.peers.compare(in.Setup, readOnPurpose, peers); len(unshared) > 0 {
 			findings = append(findings, m.peerFinding(dir, unshared))
 		}
 	}

@@ -22,6 +22,27 @@ func TestMonitor(t *testing.T) {
 	t.Run("lost migration", func(t *testing.T) { testLostMigration(t, posts) })
 	t.Run("edited original", func(t *testing.T) { testEditedOriginal(t, posts) })
 	t.Run("deliberate change", func(t *testing.T) { testDeliberateChange(t, posts) })
+	t.Run("published file", func(t *testing.T) { testPublishedFile(t, posts) })
+}
+
+// testPublishedFile ensures that Postfix may read a published file, and that a program may edit it, as long as the agent watches it.
+func testPublishedFile(t *testing.T, posts *board.Board) {
+	r := newMonitoredRelay(t, posts)
+	r.watched = []string{"virtual"}
+	r.writeRecord(Record{State: Migrated, Published: map[string]string{"virtual": "texthash:" + filepath.Join(r.dir, "virtual")}})
+	r.write("main.cf", originalMainCF)
+	r.write("virtual", "b 2\nc 3\n")
+	r.check()
+	r.wantNextCheck(reported{})
+	warnings := r.UnusedWarnings([]string{"virtual", "other"})
+	if _, isPublished := r.PublishedFile("virtual"); !isPublished || len(warnings) != 1 || !strings.HasPrefix(warnings[0].Text, "n1 will not see") {
+		t.Errorf("the warnings for a change are %+v", warnings)
+	}
+
+	r.watched = nil
+	r.check()
+	r.wantNextCheck(reported{problems: []string{"on n1, the Postfix in DIR is no longer as it was migrated: " +
+		"the agent does not watch texthash:DIR/virtual, so the other relays miss its changes in table virtual"}})
 }
 
 // testLostMigration ensures that each way of losing a migration gives one problem. Only the second check reports it, because a

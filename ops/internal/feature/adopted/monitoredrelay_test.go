@@ -40,6 +40,7 @@ type monitoredRelay struct {
 	dir string // the configuration directory
 
 	failedEdits []dbsettings.Failure
+	watched     []string // see Settings
 }
 
 // newBoard starts the node n1, and returns the board on which a monitor posts its findings. Relays can use it one after another.
@@ -62,14 +63,16 @@ func newMonitoredRelay(t *testing.T, posts *board.Board) *monitoredRelay {
 	peer := &site.Member{Setup: setupOf("", "virtual_alias_domains=example.com; virtual_alias_maps=proxy:raft:virtual")}
 	peer.Name = "n2"
 	r.Monitor = Open(Config{
-		Store:    Store(t.TempDir()),
-		RunDir:   r.dir,
-		Postfix:  host,
-		Board:    posts,
-		Logger:   slog.New(slog.DiscardHandler),
-		Table:    func(string) *fsm.Table { return fsm.DraftTable(pairs("a=1"), dict.TypeHash, dict.Settings{}) },
-		Settings: func() Settings { return Settings{Manages: func(api.AdoptedFile) bool { return false }} },
-		Peers:    func() []*site.Member { return []*site.Member{peer} },
+		Store:   Store(t.TempDir()),
+		RunDir:  r.dir,
+		Postfix: host,
+		Board:   posts,
+		Logger:  slog.New(slog.DiscardHandler),
+		Table:   func(string) *fsm.Table { return fsm.DraftTable(pairs("a=1"), dict.TypeHash, dict.Settings{}) },
+		Settings: func() Settings {
+			return Settings{Watched: r.watched, Manages: func(api.AdoptedFile) bool { return false }}
+		},
+		Peers: func() []*site.Member { return []*site.Member{peer} },
 
 		FailedEdits: func() []dbsettings.Failure { return r.failedEdits },
 	})

@@ -10,7 +10,7 @@ package adopted
 // Relays may differ on purpose, so a table is reported only if all of this holds:
 //
 //  1. In one parameter, the peer has a raft table that this instance uses nowhere, and this instance has a local file in its place.
-//  2. The operator has not kept that file local with --except.
+//  2. The operator has neither kept that file local with --except, nor published it with --watch.
 //  3. If the instance uses other raft tables, it was migrated selectively. The table must then decide which recipients exist.
 //  4. Both host a common domain in the same address class (peerdomains.go). An outbound relay or a backup MX does not.
 
@@ -46,7 +46,8 @@ func newPeerComparer(table func(name string) *fsm.Table) *peerComparer {
 	return &peerComparer{table: table, domainFiles: map[string]domainFile{}}
 }
 
-// compare returns the local files of an instance that its peers have replaced by raft tables, each once. See Record for excepted.
+// compare returns the local files of an instance that its peers have replaced by raft tables, each once. It leaves out
+// those whose type:path is in excepted.
 func (c *peerComparer) compare(own mta.Setup, excepted []string, peers []*site.Member) []unsharedTable {
 	var unshared []unsharedTable
 	for _, peer := range peers {

@@ -36,6 +36,9 @@ type Record struct {
 	// Fallbacks maps the type:name of an SQL or LDAP table to the raft table with its fallback copy.
 	Fallbacks map[string]string
 
+	// Published maps a raft table to the type:path of the file from which the agent imports it, and which Postfix keeps reading.
+	Published map[string]string
+
 	// Prefixes lists where those tables have got "proxy:".
 	Prefixes []Prefix
 
@@ -125,8 +128,12 @@ func (r *Record) ActiveReplacements() []Replacement {
 	return active
 }
 
-// UsesTable reports whether the instance should be using a raft table, either in a parameter or under an alias.
+// UsesTable reports whether the instance should be using the entries of a raft table: in a parameter, under an alias, or in the file that
+// is published as that table.
 func (r *Record) UsesTable(raftTable string) bool {
+	if r.Published[raftTable] != "" {
+		return true
+	}
 	for _, x := range r.ActiveReplacements() {
 		if x.RaftTable == raftTable {
 			return true
@@ -214,7 +221,7 @@ func (r *Record) MarkUndone(parameter, raftTable string) {
 }
 
 // MarkLeft records that the whole migration has been undone. The replacements and mirrors stay, because both invariants need them if the
-// instance is migrated again.
+// instance is migrated again. The published files stay until the agent has lost their settings.
 func (r *Record) MarkLeft() {
 	r.State = Left
 	r.Assignments = nil

@@ -35,7 +35,12 @@ func ReadRecord(configDir string) (*Record, error) {
 
 // ParseRecord parses a record. It skips the lines that it does not know, which a later version may have written.
 func ParseRecord(text []byte) *Record {
-	r := &Record{Mirrors: map[string]string{}, Aliases: map[string]string{}, Fallbacks: map[string]string{}}
+	r := &Record{
+		Mirrors:   map[string]string{},
+		Aliases:   map[string]string{},
+		Fallbacks: map[string]string{},
+		Published: map[string]string{},
+	}
 	var others []string
 	for line := range strings.Lines(strings.TrimPrefix(string(text), "\ufeff")) {
 		line = strings.TrimSpace(line)
@@ -82,6 +87,8 @@ func (r *Record) parseQuoted(keyword string, args []string) {
 		r.Aliases[args[0]] = args[1]
 	case keyword == "fallback" && len(args) == 2:
 		r.Fallbacks[args[0]] = args[1]
+	case keyword == "published" && len(args) == 2:
+		r.Published[args[0]] = args[1]
 	case keyword == "proxied" && len(args) == 2:
 		r.AddPrefix(Prefix{Parameter: args[0], Table: args[1]})
 	case keyword == "set" && len(args) == 2:
@@ -172,6 +179,9 @@ func (r *Record) Bytes() []byte {
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.Fallbacks)) {
 		lines = append(lines, quotedLine("fallback", name, r.Fallbacks[name]))
+	}
+	for _, raft := range slices.Sorted(maps.Keys(r.Published)) {
+		lines = append(lines, quotedLine("published", raft, r.Published[raft]))
 	}
 	for _, prefix := range r.Prefixes {
 		lines = append(lines, quotedLine("proxied", prefix.Parameter, prefix.Table))

@@ -219,7 +219,7 @@ func install(tempPath, path string, suffixes []string, ifExists safefile.IfExist
 		options := safefile.Options{
 			IfExists: ifExists,
 			Mode:     defaultMode,
-			Like:     firstExisting(path, path+suffixes[0]),
+			Like:     firstExisting(path, path+suffixes[0], ModelPath(path)),
 			ModTime:  info.ModTime(), // Postfix compares the times of the text and the database.
 			TempName: "." + filepath.Base(path+suffix) + ".postraft-new",
 		}
@@ -239,6 +239,12 @@ func install(tempPath, path string, suffixes []string, ifExists safefile.IfExist
 		return nil, err
 	}
 	return files, nil
+}
+
+// ModelPath returns the name of an optional file beside the mirror at path. While the mirror has no files whose permissions it could keep,
+// it gets those of the model. A private mirror thus stays private even if somebody deletes it.
+func ModelPath(path string) string {
+	return filepath.Join(filepath.Dir(path), "."+filepath.Base(path)+".permissions")
 }
 
 // firstExisting returns the first of the paths that exists, or "" if none does.

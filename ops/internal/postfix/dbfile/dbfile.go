@@ -38,6 +38,15 @@ func IsAliases(ctx context.Context, postfix postcmd.Postfix, name dict.Name) boo
 	return marker == "@"
 }
 
+// CanList reports whether Postfix can list databases of this type. It lists those of the type cdb only if its library supports that.
+func CanList(ctx context.Context, postfix postcmd.Postfix, name dict.Name) bool {
+	if name.Type != "cdb" {
+		return true
+	}
+	_, err := Text(ctx, postfix, name, dict.SourceOptions{})
+	return !errors.Is(err, ErrNoListing)
+}
+
 // Text returns all entries of a database as source text in the given format. It leaves out only those that postalias(1) adds.
 func Text(ctx context.Context, postfix postcmd.Postfix, name dict.Name, format dict.SourceOptions) ([]byte, error) {
 	out, stderr, err := postfix(ctx, "postmap", nil, "-s", name.String())

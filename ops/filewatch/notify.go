@@ -1,0 +1,85 @@
+package filewatch
+
+// Polls alone cannot tell a complete file from one that a script is still writing, so they wait five seconds for it to become quiet. Two
+// kinds of change need no such wait, and the kernel's notifications reveal them:
+//
+//   - A text was renamed into place. Its name appears in the directory, and no write follows.
+//   - A database has changed. Postfix uses it at once too, and postmap(1) locks it against readers until it is complete.
+//
+// Notifications only save time. If they fail, for example on a network file system, the polls still find every change.
+
+import (
+	"context"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"runtime"
+	"time"
+
+	"github.com/fsnotify/fsnotify"
+
+	"postraft/ops/internal/postfix/dbfile"
+)
+
+// settleTime is how long no further notification must arrive. A program that has created a file writes to it within that time.
+const settleTime = 100 * time.Millisecond
+
+// notifyOfCompleteVersions sends the description of each new version of a watched file that is known to be complete, until ctx ends.
+func notifyOfCompleteVersions(ctx context.Context, watched string, completeCh chan<- fs.FileInfo) error {
+	if runtime.GOOS != "linux" {
+		return nil // With kqueue, the first writes to a new file go unnoticed, so it would seem to be renamed.
+	}
+	notifier, err := fsnotify.NewWatcher()
+	if err != nil {
+		return err
+	}
+	defer notifier.Close()
+	retry := time.NewTicker(defaultPollInterval)
+	defer retry.Stop()
+
+	path := filepath.Clean(dbfile.FileOf(watched))
+	var candidate fs.FileInfo // is complete, unless a notification arrives before settledCh fires
+	var settledCh <-chan time.Time
+	for {
+		if len(notifier.WatchList()) == 0 {
+			notifier.Add(filepath.Dir(path)) // The directory may be missing or unreadable until a later attempt.
+		}
+		var sendCh chan<- fs.FileInfo
+		if candidate != nil && settledCh == nil {
+			sendCh = completeCh
+		}
+
+		select {
+		case event := <-notifier.Events:
+			if filepath.Clean(event.Name) == path {
+				candidate = candidateAfter(event, watched, candidate)
+				settledCh = time.After(settleTime)
+			}
+		case <-notifier.Errors:
+			candidate = nil // The notification of a write may have been lost.
+		case <-settledCh:
+			settledCh = nil
+		case sendCh <- candidate:
+			candidate = nil
+		case <-retry.C:
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+// candidateAfter returns the version of a watched file that may be complete after an event, or nil. before is that until the event.
+func candidateAfter(event fsnotify.Event, watched string, before fs.FileInfo) fs.FileInfo {
+	_, isDatabase := dbfile.ParseName(watched)
+	if !isDatabase && event.Op == fsnotify.Chmod {
+		return before
+	}
+	if !isDatabase && event.Op != fsnotify.Create {
+		return nil
+	}
+	info, err := os.Stat(event.Name)
+	if err != nil || info.Size() == 0 { // An empty file may have been created by a script that has yet to write its first line.
+		return nil
+	}
+	return info
+}
