@@ -124,11 +124,12 @@ type TableReader interface {
 	// HasPatterns reports whether the rows have a pattern, such as '%@example.com', against which the lookup matches keys.
 	HasPatterns(ctx context.Context, query copyfill.Query, tables map[string]*copyfill.Rows) (bool, error)
 
-	// ListTables returns all tables that the account can read cheaply, whether or not a lookup with the given shape uses them.
-	ListTables(ctx context.Context, shape queryshape.Shape) ([]ListedTable, error)
+	// NamedTables returns the tables whose names occur in the text of the lookup, each with those of its columns whose names do. It does
+	// not rely on what the shape has understood of that text.
+	NamedTables(ctx context.Context, shape queryshape.Shape) ([]NamedTable, error)
 
 	// FirstRows returns the values in the first rows of such a table. A long value may be cut short, and a NULL may be left out.
-	FirstRows(ctx context.Context, table ListedTable, limit int) ([][]string, error)
+	FirstRows(ctx context.Context, table NamedTable, limit int) ([][]string, error)
 
 	// Values runs the lookup for a key, and returns its values before result_format. The error may be ErrKeyFails.
 	Values(ctx context.Context, shape queryshape.Shape, key string) ([]string, error)
@@ -141,11 +142,10 @@ type ServerTable struct {
 	Columns []string         // a cell has the index of its column in this list
 }
 
-// A ListedTable is a result of TableReader.ListTables. The caller may remove columns before it reads the table.
-type ListedTable struct {
-	Name        string
-	Columns     []string
-	IsMentioned bool // the text of the lookup has its name
+// A NamedTable is a result of TableReader.NamedTables. The caller may remove columns before it reads the table.
+type NamedTable struct {
+	Name    string
+	Columns []string
 }
 
 // A Sink takes the result of a dump. The slices are valid only during a call.

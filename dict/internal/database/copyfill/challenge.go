@@ -3,7 +3,7 @@ package copyfill
 // A fallback copy infers the answer for a key that it has not asked, if the key is in none of the columns that the query compares with it.
 // That is right only if the analysis of the query has found all those columns. A challenge tests this by experiment:
 //
-//  1. The reader takes a sample, the first rows of every table in the database, whether or not the query seems to use it.
+//  1. The reader takes a sample, the first rows of the columns whose names occur in the query's text, whatever the analysis says.
 //  2. The values in those rows become keys, such as ann@example.com for the cells "ann" and "example.com" (challengekeys.go).
 //  3. The server is asked for each key whose answer the copy would infer.
 //
@@ -26,14 +26,12 @@ import (
 // These are the numbers of keys that the server is asked for.
 const (
 	firstChallengeSize = 100
-	emptyChallengeSize = 25 // replaces it if the tables that the query mentions have no rows
 	laterChallengeSize = 15
 )
 
 // A SampleTable has the first rows of one table, without their secrets.
 type SampleTable struct {
-	Rows        [][]string
-	IsMentioned bool // the text of the query has its name
+	Rows [][]string
 }
 
 // A Challenge is the progress of the challenges of one copy. The zero value means that the caller has made none yet.
@@ -63,7 +61,10 @@ func (u *update) continueChallenge() (Challenge, error) {
 		return progress, nil
 	}
 
-	keys := u.inferredKeys(challengeKeys(u.job.Sample))
+	// The query finds nothing outside the setting "domain". So its first domain goes first, which completes the local parts in the rows.
+	domains := u.job.Query.Domains
+	setting := SampleTable{Rows: [][]string{domains[:min(len(domains), 1)]}}
+	keys := u.inferredKeys(challengeKeys(append([]SampleTable{setting}, u.job.Sample...)))
 	progress.left = min(progress.left, len(keys))
 	for progress.left > 0 && hasBudget() {
 		key := keys[progress.next%len(keys)]
@@ -81,16 +82,17 @@ func (u *update) continueChallenge() (Challenge, error) {
 
 // dueChallenge returns the progress with which an update of a copy without a doubt begins.
 func (u *update) dueChallenge() Challenge {
+	first := Challenge{hasBegun: true, left: firstChallengeSize}
 	progress := u.job.Challenge
 	switch {
 	case u.hadWitnesses(): // They no longer contradict the copy, but their cause may remain.
-		return u.firstChallenge()
+		return first
 	case u.entries.startsAfresh(): // No copy is stored, or the stored one is for another query.
-		return u.firstChallenge()
+		return first
 	case progress.hasBegun: // This reader continues its own challenges.
 		return progress
 	case !u.entries.isStoredCopyFinished(): // The previous reader may have stopped in the first challenge.
-		return u.firstChallenge()
+		return first
 	case u.lacksReport(): // The copy is finished, but has probably never been challenged.
 		return Challenge{hasBegun: true, left: laterChallengeSize}
 	default: // Another reader has made the challenges so far, and its position is unknown.
@@ -103,19 +105,10 @@ func (u *update) hadWitnesses() bool {
 	return u.entries.previous.Witnesses != ""
 }
 
-// firstChallenge returns the progress at the start of the large challenge that a new copy gets.
-func (u *update) firstChallenge() Challenge {
-	hasRows := func(table SampleTable) bool { return table.IsMentioned && len(table.Rows) > 0 }
-	if slices.ContainsFunc(u.job.Sample, hasRows) {
-		return Challenge{hasBegun: true, left: firstChallengeSize}
-	}
-	return Challenge{hasBegun: true, left: emptyChallengeSize}
-}
-
 // lacksReport reports whether the stored copy has no Report.Sample, although the sample has addresses or domains for one. Copies that were
 // written by release 1.5 have none.
 func (u *update) lacksReport() bool {
-	return copytable.Open(u.entries.getStored).Report().Sample == "" && namesForRehearsal(u.job) != ""
+	return copytable.Open(u.entries.getStored).Report().Sample == "" && namesForRehearsal(u.job.Sample) != ""
 }
 
 // inferredKeys returns those of some keys that the copy would answer from a template. Any other key is its own probe,

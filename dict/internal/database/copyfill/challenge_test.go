@@ -2,6 +2,7 @@ package copyfill
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -107,6 +108,83 @@ func TestUpdate_Report(t *testing.T) {
 	}
 }
 
+// asRelease16 makes the stored copy look as if release 1.6.0 had written it, with some more names in its sample.
+func (s *site) asRelease16(sampled string) {
+	s.stored["{rule}"] = regexp.MustCompile(`,?"column_types":"\d+"`).ReplaceAllString(s.stored["{rule}"], "")
+	s.stored["{sample}"] += " " + sampled
+	s.challenge = Challenge{}
+}
+
+// wantNowhere ensures that a round with a sample neither sends a text to the server, nor leaves it in the copy or in its result.
+func (s *site) wantNowhere(text string) Result {
+	s.t.Helper()
+	find := s.table.find
+	s.table.find = func(db database, key, user, domain string) []string {
+		if strings.Contains(key, text) {
+			s.t.Errorf("the server has been asked for %s", key)
+		}
+		return find(db, key, user, domain)
+	}
+	result := s.round(unlimited, s.withSample)
+	if shown := fmt.Sprint(s.stored, result.Removed); strings.Contains(shown, text) {
+		s.t.Errorf("%s is still in %q", text, shown)
+	}
+	s.table.find = find
+	return result
+}
+
+// TestUpdate_PrivateAnswersOfRelease16 ensures that the first update removes the keys that were made of a private sample, and keeps all
+// other answers without asking again.
+func TestUpdate_PrivateAnswersOfRelease16(t *testing.T) {
+	anyAddress := table{
+		query: "SELECT target FROM alias WHERE source > '%s'",
+		find:  func(database, string, string, string) []string { return []string{"ann@far.test"} },
+	}
+	s := newSite(t, mixedDatabase(), anyAddress)
+	s.round(unlimited, s.withSample, func(job *Job) {
+		job.Reported = []string{"guest@d0.berlin", "ann.private@d0.berlin", "sales@private.example", "private.example"}
+	})
+	s.asRelease16("ann.private@private.example")
+
+	if result := s.wantNowhere("private"); result.Lost > 0 || s.lookups > 0 {
+		t.Errorf("the update has lost %d answers, and made %d lookups", result.Lost, s.lookups)
+	}
+	s.wantAnswers("guest@d0.berlin", "sales@d0.berlin")
+}
+
+// TestUpdate_PrivateWitnessOfRelease16 ensures that a witness which may be private is removed, but that its doubt stays until the query
+// changes.
+func TestUpdate_PrivateWitnessOfRelease16(t *testing.T) {
+	honest := tables()["whole key"]
+	s := newSite(t, mixedDatabase(), honest)
+	s.table.find = func(db database, key, user, domain string) []string {
+		return honest.find(db, strings.Replace(key, "private", "sales", 1), user, domain)
+	}
+	s.round(unlimited, s.withSample, func(job *Job) { job.Reported = []string{"private@d0.berlin"} })
+	s.asRelease16("")
+	for range 2 {
+		if result := s.wantNowhere("private"); !result.HasDoubt {
+			t.Error("the doubt has ended")
+		}
+	}
+
+	s.table = tables()["behind a join"]
+	if result := s.round(unlimited, s.withSample); result.HasDoubt {
+		t.Error("the copy of another query has the doubt")
+	}
+}
+
+// TestUpdate_UnnamedColumns ensures that the addresses in a column which the query uses without naming it do not become keys.
+func TestUpdate_UnnamedColumns(t *testing.T) {
+	db := mixedDatabase()
+	db["box"][0]["others"] = "private@example.net"
+	natural := table{
+		query: "SELECT address FROM box NATURAL JOIN zone WHERE address > '%s'",
+		find:  func(database, string, string, string) []string { return nil },
+	}
+	newSite(t, db, natural).wantNowhere("private")
+}
+
 // TestUpdate_WholeAddresses ensures that a query which compares only whole addresses needs about one lookup for each that it finds, and
 // still has an answer for every other combination of a local part and a domain.
 func TestUpdate_WholeAddresses(t *testing.T) {
@@ -125,7 +203,7 @@ func TestUpdate_WholeAddresses(t *testing.T) {
 
 // TestChallenge_IsPending ensures that a challenge which the budget has cut short is reported, so that the reader continues it.
 func TestChallenge_IsPending(t *testing.T) {
-	s := newSite(t, mixedDatabase(), tables()["whole key"])
+	s := newSite(t, mixedDatabase(), tables()["behind a join"])
 	s.round(unlimited, s.withSample)
 	s.challenge = s.challenge.Again()
 	if result := s.round(0, s.withSample); result.Pending != laterChallengeSize {

@@ -10,8 +10,7 @@ package copyfill
 //	42                      42, 042, 42@example.com, ...
 //	håkan, 555-01           haakan, 55501, ...
 //
-// Only the start of the list is asked at first. So it begins with the first row of each table, and the tables that the query mentions get
-// most places.
+// Only the start of the list is asked at first. So it begins with the first row of each table.
 
 import (
 	"cmp"
@@ -30,9 +29,6 @@ const (
 
 	// maxAddressLength is the number of characters in the longest text that is taken for an address.
 	maxAddressLength = 100
-
-	// mentionedShare is the number of keys from the mentioned tables for each key from the others.
-	mentionedShare = 3
 )
 
 var (
@@ -43,44 +39,15 @@ var (
 	digits     = regexp.MustCompile(`^\d+$`)
 )
 
-// challengeKeys returns distinct keys for a sample, with the most promising first.
+// challengeKeys returns distinct keys for a sample: those for the first row of each table, then those for the second, and so on.
 func challengeKeys(sample []SampleTable) []string {
-	var mentioned, others []SampleTable
-	for _, table := range sample {
-		if table.IsMentioned {
-			mentioned = append(mentioned, table)
-		} else {
-			others = append(others, table)
-		}
-	}
-	maker := keyMaker{site: firstAddress(slices.Concat(mentioned, others)), isMade: map[string]bool{}}
-	likely := maker.keysOf(mentioned)
-	unlikely := maker.keysOf(others)
-
+	maker := keyMaker{site: firstAddress(sample)}
+	isMade := map[string]bool{}
 	var keys []string
-	for share := range slices.Chunk(likely, mentionedShare) {
-		keys = append(keys, share...)
-		if len(unlikely) > 0 {
-			keys = append(keys, unlikely[0])
-			unlikely = unlikely[1:]
-		}
-	}
-	return append(keys, unlikely...)
-}
-
-// A keyMaker remembers the keys that it has made, so that it makes none twice.
-type keyMaker struct {
-	site   copytable.Key // supplies the part of an address that a row lacks
-	isMade map[string]bool
-}
-
-// keysOf returns the keys for the first row of each table, then those for the second, and so on.
-func (m keyMaker) keysOf(tables []SampleTable) []string {
-	var keys []string
-	for row := range rowsInTurn(tables) {
-		for _, key := range m.keysOfRow(valuesOfRow(row)) {
-			if mayBeInAddress(key) && !m.isMade[key] {
-				m.isMade[key] = true
+	for row := range rowsInTurn(sample) {
+		for _, key := range maker.keysOfRow(valuesOfRow(row)) {
+			if mayBeInAddress(key) && !isMade[key] {
+				isMade[key] = true
 				keys = append(keys, key)
 			}
 		}
@@ -89,6 +56,11 @@ func (m keyMaker) keysOf(tables []SampleTable) []string {
 		}
 	}
 	return keys
+}
+
+// A keyMaker turns the values of a row into keys.
+type keyMaker struct {
+	site copytable.Key // supplies the part of an address that a row lacks
 }
 
 // rowsInTurn yields one row of each table in turn.
@@ -201,12 +173,11 @@ func firstAddress(tables []SampleTable) copytable.Key {
 	return copytable.Key{User: "postmaster", Domain: cmp.Or(found.Domain, inventedKeys()[0].Domain)}
 }
 
-// namesForRehearsal returns copytable.Report.Sample: the first addresses and domains in the tables that a query mentions.
-func namesForRehearsal(job Job) string {
+// namesForRehearsal returns copytable.Report.Sample: the first addresses and domains in a sample.
+func namesForRehearsal(sample []SampleTable) string {
 	const maxNames = 8
-	mentioned := slices.DeleteFunc(slices.Clone(job.Sample), func(table SampleTable) bool { return !table.IsMentioned })
 	var names []string
-	for row := range rowsInTurn(mentioned) {
+	for row := range rowsInTurn(sample) {
 		for _, value := range valuesOfRow(row) {
 			isName := domainName.MatchString(value) || domainName.MatchString(copytable.Split(value, "").Domain)
 			if isName && len(names) < maxNames && !slices.Contains(names, value) {

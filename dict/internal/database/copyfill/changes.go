@@ -17,7 +17,7 @@ func (u *update) describeChanges(result *Result, unasked []copytable.Probe) {
 			result.Changed = append(result.Changed, key)
 		case copytable.IsPositive(value):
 			result.Added = append(result.Added, key)
-		case wasPositive && !u.isMerelyNeedless(key):
+		case wasPositive && !u.isMerelyNeedless(key) && !u.isRemovedAsPrivate(key):
 			result.Removed = append(result.Removed, key)
 		}
 	}
@@ -33,6 +33,11 @@ func (u *update) describeChanges(result *Result, unasked []copytable.Probe) {
 	if findsNothing && !result.HasSecretValues {
 		result.Lost = result.Found
 	}
+}
+
+// isRemovedAsPrivate reports whether an entry was deleted without a lookup, because its key may be private (release16.go).
+func (u *update) isRemovedAsPrivate(key string) bool {
+	return u.private.occurIn(key) && !u.isListed(copytable.Probe{Key: key})
 }
 
 // isMerelyNeedless reports whether an entry was deleted although the server still finds it. A copy with a doubt has no templates, and

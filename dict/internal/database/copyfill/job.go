@@ -3,7 +3,10 @@ package copyfill
 import (
 	"cmp"
 	"iter"
+	"strings"
 	"time"
+
+	"github.com/zeebo/xxh3"
 
 	"postraft/dict/budget"
 	"postraft/dict/internal/database/copytable"
@@ -47,6 +50,7 @@ func (q Query) rule(doubt string) *copytable.Rule {
 		HasASCIIKeys:     q.Plan.IsASCIIOnly,
 		HasSecretValues:  q.HasSecretValues,
 		Doubt:            cmp.Or(q.Plan.Doubt, doubt),
+		ColumnTypes:      xxh3.HashString(strings.Join(q.Plan.ColumnTypes, ",")),
 	}
 	if q.HasDomainSetting && !rule.SplitsAddresses() {
 		rule.Separators += "@"
@@ -73,8 +77,8 @@ type Job struct {
 	// Reported are keys for which a relay has got another answer from the server than from the copy. They are asked first.
 	Reported []string
 
-	// Sample has rows of the whole database, with which the copy is challenged (challenge.go). Challenge is the last update's
-	// Result.Challenge, or the zero value.
+	// Sample has rows of the tables that the query names, with which the copy is challenged (challenge.go). Challenge is the last
+	// update's Result.Challenge, or the zero value.
 	Sample    []SampleTable
 	Challenge Challenge
 

@@ -103,9 +103,11 @@ func (r *nameReader) namesOf(table string, row []Cell) rowNames {
 	var names rowNames   // from the columns that are compared with the key, or that a subquery returns
 	var targets rowNames // from the other columns, such as the destination of an alias
 	for _, cell := range row {
-		if role := r.roles[table][cell.Column]; role&(queryshape.Name|queryshape.Subresult) != 0 {
+		role := r.roles[table][cell.Column]
+		switch {
+		case role&(queryshape.Name|queryshape.Subresult) != 0:
 			names.add(cell.Value, role)
-		} else {
+		case role&queryshape.Unnamed == 0:
 			targets.addAddressesIn(cell.Value)
 		}
 	}

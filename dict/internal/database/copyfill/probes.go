@@ -21,10 +21,19 @@ func (u *update) listProbes(choose keyChooser) error {
 	memory := u.job.Memory.Sibling()
 	defer memory.Release()
 
-	u.oldProofs = u.entries.storedSet(copytable.ProofsPrefix)
+	if !u.haveTypesChanged() {
+		u.oldProofs = u.entries.storedSet(copytable.ProofsPrefix)
+	}
 	choose(u.job, u.rule, u.words, func(key string) { u.addProbeFor(key, memory) })
 	u.addStoredProbes(memory)
 	return memory.Err()
+}
+
+// haveTypesChanged reports whether a column has another type or collation than when the stored answers were given. None of them is valid
+// then, because the server may compare the same rows differently. Release 1.6.0 has not recorded the types, so its answers count as valid.
+func (u *update) haveTypesChanged() bool {
+	previous := u.entries.previous.Rule
+	return previous != nil && !u.entries.isFromRelease16() && previous.ColumnTypes != u.rule.ColumnTypes
 }
 
 // addProbeFor lists the probe that has the answer for a key.
@@ -61,6 +70,10 @@ func (u *update) addProbeFor(key string, memory *budget.Reservation) {
 func (u *update) addStoredProbes(memory *budget.Reservation) {
 	for key := range u.entries.storedProbes {
 		if u.isListed(copytable.Probe{Key: key}) {
+			continue
+		}
+		if u.private.occurIn(key) {
+			u.entries.set(key, "")
 			continue
 		}
 		isStillProbe := !u.isUselessTemplate(key) && u.rule.ProbeFor(key, u.words).Key == key

@@ -157,14 +157,15 @@ func (s *site) query() Query {
 	return Query{Shape: shape, Plan: plan, Definition: s.table.query}
 }
 
-// withSample gives a job the first rows of all tables, and continues the last challenge.
+// withSample gives a job the first rows of the columns that the query names, and continues the last challenge.
 func (s *site) withSample(job *Job) {
 	job.Challenge = s.challenge
-	for _, name := range slices.Sorted(maps.Keys(s.db)) {
-		sampled := SampleTable{IsMentioned: strings.Contains(s.table.query, name)}
+	words := queryshape.Words(s.table.query, queryshape.MySQL)
+	for _, name := range words {
+		var sampled SampleTable
 		for _, r := range s.db[name][:min(len(s.db[name]), 50)] {
 			var values []string
-			for _, column := range slices.Sorted(maps.Keys(r)) {
+			for _, column := range words {
 				values = append(values, r[column])
 			}
 			sampled.Rows = append(sampled.Rows, values)

@@ -8,7 +8,7 @@ package copyfill
 //  1. The update indexes the rows by their words, which are the names in them: "ann" and "example.com" (words.go). Only a key with one of
 //     those words can find the row.
 //  2. It tests the keys for which the server has ever contradicted the copy, which are called witnesses (verify.go), and looks for more
-//     among the values of the whole database (challenge.go). A witness causes a doubt, and so does a query with LIKE, for example. A copy
+//     among the values that the query names (challenge.go). A witness causes a doubt, and so does a query with LIKE, for example. A copy
 //     with a doubt answers only for the very keys that it has asked.
 //  3. It lists the probes, for which the copy stores answers (probes.go). A probe is a key, such as ann@example.com, or a template, such as
 //     {user}@example.com, which stands for all users that occur in no row. A copy with a doubt has no templates.
@@ -38,6 +38,7 @@ type update struct {
 	job     Job
 	entries *entries        // the stored copy, with the edits so far
 	rule    *copytable.Rule // maps a key to its probe; steps 2 and 5 may add a doubt to it
+	private privateNames    // what must be removed from a copy of release 1.6.0; usually empty
 
 	// words describes the rows of the job. laterRows is nil unless a lookup has seen other rows; see laterrows.go.
 	words     copytable.Set
@@ -67,9 +68,11 @@ type keyChooser func(job Job, rule *copytable.Rule, words copytable.Set, add fun
 
 // updateWith takes the six steps.
 func updateWith(job Job, choose keyChooser) (Result, error) {
+	stored := openEntries(job.Stored, job.Query)
 	u := &update{
 		job:       job,
-		entries:   openEntries(job.Stored, job.Query),
+		entries:   stored,
+		private:   findPrivateNames(stored, job.Sample),
 		rule:      job.Query.rule(job.RowsDoubt),
 		proofs:    map[uint64]uint64{},
 		templates: map[string]copytable.Answer{},
@@ -171,7 +174,7 @@ func (u *update) storeHeader(result Result) {
 	if !result.IsFinished {
 		header.Incomplete = copytable.Unfinished
 	}
-	report := copytable.Report{Sample: namesForRehearsal(u.job), MaxAge: MaxAge(u.job.Query, result)}
+	report := copytable.Report{Sample: namesForRehearsal(u.job.Sample), MaxAge: MaxAge(u.job.Query, result)}
 	for _, entries := range []map[string]string{header.Entries(), report.Entries()} {
 		for key, value := range entries {
 			u.entries.set(key, value)

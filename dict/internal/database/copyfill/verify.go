@@ -27,7 +27,11 @@ const (
 
 // retestWitnesses tests the witnesses of the stored copy, and the keys that relays have reported.
 func (u *update) retestWitnesses() error {
-	return u.seekWitnesses(slices.Concat(strings.Fields(u.entries.previous.Witnesses), u.job.Reported))
+	stored := publicWitnesses(u.entries, u.job.Sample)
+	if slices.Contains(stored, withheldWitness) {
+		u.witnesses = []string{withheldWitness}
+	}
+	return u.seekWitnesses(slices.Concat(stored, u.job.Reported))
 }
 
 // seekWitnesses compares the server's answers for some keys with those of their templates. If there is a witness, the rule gets a doubt.

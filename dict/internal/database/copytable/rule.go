@@ -49,6 +49,10 @@ type Rule struct {
 
 	// CommonRows is a digest of the rows that can affect any key.
 	CommonRows uint64 `json:"common_rows,omitempty,string"`
+
+	// ColumnTypes is a digest of the types and collations that the columns had when the answers were given. It is zero in a copy that
+	// release 1.6.0 or an earlier one has written.
+	ColumnTypes uint64 `json:"column_types,omitempty,string"`
 }
 
 // A Probe is a key or a template to ask, with the state of the rows that can affect its answer.

@@ -29,8 +29,6 @@ type search struct {
 	filter     string
 	attributes []string
 	sizeLimit  int // 0 leaves it to the server
-
-	wantsOnlyNames bool // the server returns the attributes without their values
 }
 
 // entrySearch returns the search for attributes of a single entry.
@@ -100,7 +98,6 @@ func (c *client) send(query search, controls ...goldap.Control) (*goldap.SearchR
 		TimeLimit:    c.session.timeLimit,
 		Controls:     controls,
 		DerefAliases: dereferenceOf(c.file),
-		TypesOnly:    query.wantsOnlyNames,
 	}
 	result, err := c.session.conn.Search(request)
 	if err == nil || isServerLimit(err) {

@@ -1,84 +1,89 @@
 package ldap
 
 // A fallback copy infers that the server finds nothing for most keys. To test that, the reader needs keys that do not depend on what it has
-// understood of the filter. This file presents the search base, and the subtree around it, as tables whose columns are all attributes.
+// understood of the filter. This file presents the search base as a table, whose columns are the attributes that Postfix's settings name.
+// No other attribute is requested, because its values would become keys, which the server may log.
 
 import (
 	"context"
+	"regexp"
 	"slices"
+	"strings"
 
 	goldap "github.com/go-ldap/ldap/v3"
 
 	"postraft/dict/internal/database/conn"
 	"postraft/dict/internal/database/queryshape"
+	"postraft/dict/internal/database/settings"
 )
 
-// maxExaminedEntries is the number of entries whose attributes ListTables collects.
-const maxExaminedEntries = 100
+var (
+	// attributeInFilter matches the start of a condition, such as "(mail=".
+	attributeInFilter = regexp.MustCompile(`\(\s*(\w[\w.;-]*)\s*[:~<>=]`)
 
-// ListTables implements conn.TableReader. It asks only for the names of the attributes, so that no password is transferred.
-func (r *reader) ListTables(ctx context.Context, _ queryshape.Shape) ([]conn.ListedTable, error) {
-	stop := r.closeOnCancel(ctx)
-	defer stop()
+	// attributeInBase matches a component of a search base that has a placeholder, such as "o=%d".
+	attributeInBase = regexp.MustCompile(`(\w[\w.-]*)\s*=[^,]*%`)
+)
 
-	base, _ := constantBase(r.file)
-	tables := []conn.ListedTable{{Name: base, IsMentioned: true}}
-	if parent := parentOf(normalDN(base)); parent != "" {
-		tables = append(tables, conn.ListedTable{Name: parent})
+// namedAttributes returns the attributes that the filter, the search base and the result settings name. They are sorted, and in lower case.
+func namedAttributes(file *settings.File) []string {
+	names := resultAttributesOf(file).all()
+	inFilter := attributeInFilter.FindAllStringSubmatch(queryFilter(file), -1)
+	inBase := attributeInBase.FindAllStringSubmatch(file.Get("search_base"), -1)
+	for _, match := range slices.Concat(inFilter, inBase) {
+		names = append(names, match[1])
 	}
-	for i, table := range tables {
-		entries, err := r.firstEntries(search{base: table.Name, sizeLimit: maxExaminedEntries, wantsOnlyNames: true})
-		if err != nil {
-			return nil, err
-		}
-		for _, entry := range entries {
-			for _, attribute := range entry.Attributes {
-				name := attributeType(attribute)
-				if !slices.Contains(tables[i].Columns, name) && !isBulky(name) {
-					tables[i].Columns = append(tables[i].Columns, name)
-				}
-			}
-		}
+	for i, name := range names {
+		names[i] = strings.ToLower(name)
 	}
-	return tables, nil
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
-// isBulky reports whether an attribute usually has large values without addresses.
-func isBulky(attribute string) bool {
-	return slices.Contains([]string{"objectclass", "jpegphoto", "thumbnailphoto", "photo", "usercertificate"}, attribute)
+// NamedTables implements conn.TableReader.
+func (r *reader) NamedTables(context.Context, queryshape.Shape) ([]conn.NamedTable, error) {
+	base, _ := constantBase(r.file)
+	attributes := slices.DeleteFunc(namedAttributes(r.file), hasNoAddresses)
+	return []conn.NamedTable{{Name: base, Columns: attributes}}, nil
+}
+
+// hasNoAddresses reports whether an attribute is useless for a sample. A server takes "*" and "+" for all attributes.
+func hasNoAddresses(attribute string) bool {
+	return slices.Contains([]string{"*", "+", "objectclass", "jpegphoto", "thumbnailphoto", "photo"}, attribute)
 }
 
 // FirstRows implements conn.TableReader. A row has the first values of each attribute.
-func (r *reader) FirstRows(ctx context.Context, table conn.ListedTable, limit int) ([][]string, error) {
+func (r *reader) FirstRows(ctx context.Context, table conn.NamedTable, limit int) ([][]string, error) {
 	stop := r.closeOnCancel(ctx)
 	defer stop()
 
+	query := r.entriesWith(table.Columns)
+	query.sizeLimit = limit
+	result, err := r.send(query)
+	if err != nil && !isServerLimit(err) {
+		return nil, err
+	}
+
 	const maxValues = 3
-	entries, err := r.firstEntries(search{base: table.Name, sizeLimit: limit, attributes: table.Columns})
 	var rows [][]string
-	for _, entry := range entries {
+	for _, entry := range result.Entries {
 		var row []string
 		for _, attribute := range entry.Attributes {
-			if slices.Contains(table.Columns, attributeType(attribute)) { // A subtype of a requested attribute may be a secret.
+			if !queryshape.IsSecret(attribute.Name) { // The server also returns the subtypes of a requested attribute.
 				row = append(row, attribute.Values[:min(len(attribute.Values), maxValues)]...)
 			}
 		}
 		rows = append(rows, row)
 	}
-	return rows, err
+	return rows, nil
 }
 
-// firstEntries returns any entries below the base of a search, up to its limit.
-func (r *reader) firstEntries(query search) ([]*goldap.Entry, error) {
-	query.scope = goldap.ScopeWholeSubtree
-	query.filter = anyEntry
-	result, err := r.send(query)
-	switch {
-	case isDenied(err):
-		return nil, nil
-	case err != nil && !isServerLimit(err):
-		return nil, err
-	default:
-		return result.Entries, nil
+// entriesWith returns the search for some attributes, in all entries that have one of them and that a lookup can reach.
+func (r *reader) entriesWith(attributes []string) search {
+	base, hasKey := constantBase(r.file)
+	query := search{base: base, scope: scopeOf(r.file), filter: anyPresentFilter(attributes), attributes: attributes}
+	if hasKey { // For ou=users,dc=%d,o=mail, an entry may be anywhere below o=mail.
+		query.scope = goldap.ScopeWholeSubtree
 	}
+	return query
 }

@@ -57,10 +57,25 @@ func (r *reader) Plan(ctx context.Context, shape queryshape.Shape) (queryshape.P
 		FollowsAliases:   dereferenceOf(r.file) != goldap.NeverDerefAliases,
 		Schema:           schema,
 	}
+	directory.HidesAttributes, err = r.hidesAny(all, shape.TestedAttributes())
+	if err != nil {
+		return queryshape.Plan{}, err
+	}
 	if len(attributes.special) > 0 {
 		directory.MembersTable = memberListName(all.base, attributes)
 	}
 	return shape.PlanLDAP(directory), nil
+}
+
+// hidesAny reports whether the account may search for one of some attributes, but may not read it.
+func (r *reader) hidesAny(all search, attributes []string) (bool, error) {
+	for _, attribute := range attributes {
+		_, isHidden, err := r.typesOf(all, attribute)
+		if isHidden || err != nil {
+			return isHidden, err
+		}
+	}
+	return false, nil
 }
 
 func memberListName(base string, attributes resultAttributes) string {

@@ -5,10 +5,13 @@ package ldap
 
 import (
 	"context"
+	"errors"
 	"regexp"
 	"slices"
 
 	goldap "github.com/go-ldap/ldap/v3"
+
+	"postraft/dict/internal/database/queryshape"
 )
 
 // comparedAttribute matches an attribute that a filter compares with the key or a part of it, in whatever way.
@@ -19,19 +22,20 @@ func (r *reader) Sample(ctx context.Context, add func(value string)) error {
 	stop := r.closeOnCancel(ctx)
 	defer stop()
 
-	attributes := []string{"mail"} // Its addresses supply the domains if the filter compares only local parts.
+	var attributes []string
+	if slices.Contains(namedAttributes(r.file), "mail") {
+		attributes = []string{"mail"} // Its addresses supply the domains if the filter compares only local parts.
+	}
 	for _, match := range comparedAttribute.FindAllStringSubmatch(queryFilter(r.file), -1) {
 		attributes = append(attributes, match[1])
 	}
 	slices.Sort(attributes)
-	attributes = slices.Compact(attributes)
-
-	base, hasKey := constantBase(r.file)
-	query := search{base: base, scope: scopeOf(r.file), filter: anyPresentFilter(attributes), attributes: attributes}
-	if hasKey {
-		query.scope = goldap.ScopeWholeSubtree
+	attributes = slices.DeleteFunc(slices.Compact(attributes), queryshape.IsSecret)
+	if len(attributes) == 0 {
+		return errors.New("query_filter compares no readable attribute with the key")
 	}
-	return r.scan(query, attributes, func(entry *goldap.Entry) error {
+
+	return r.scan(r.entriesWith(attributes), attributes, func(entry *goldap.Entry) error {
 		for _, attribute := range entry.Attributes {
 			for _, value := range attribute.ByteValues {
 				add(string(value))

@@ -18,18 +18,16 @@ const (
 	// catalogPrefix begins the query for the columns of some tables.
 	catalogPrefix = "DESCRIBE "
 
-	// allColumnsQuery is the query for the columns of all tables.
-	allColumnsQuery = "SHOW COLUMNS"
-
 	// writingFunction stands for a stored function that counts its calls in a table. It returns its argument.
 	writingFunction = "note_use("
 )
 
 // A table is never modified once a server has it, apart from its index.
 type table struct {
-	columns []string
-	rows    [][]string
-	refills int // see Server.Refill
+	columns   []string
+	rows      [][]string
+	refills   int    // see Server.Refill
+	collation string // of all columns, as the catalog reports it; comparisons ignore it
 
 	index map[string][][]string // the rows by their first cell in lower case; nil until a query needs it
 }
@@ -52,7 +50,7 @@ func catalogOf(tables map[string]*table, names []string) [][]string {
 	for _, name := range names {
 		if t := tables[name]; t != nil {
 			for _, column := range t.columns {
-				rows = append(rows, []string{"mail", name, column, "varchar", ""})
+				rows = append(rows, []string{"mail", name, column, "varchar", t.collation})
 			}
 		}
 	}

@@ -91,11 +91,16 @@ func (s *Server) Refill(name string) {
 	s.change(name, func(t *table) { t.refills++ })
 }
 
+// SetCollation changes the collation that the catalog reports for the columns of a table.
+func (s *Server) SetCollation(name, collation string) {
+	s.change(name, func(t *table) { t.collation = collation })
+}
+
 func (s *Server) change(name string, edit func(*table)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	before := s.tables[name]
-	after := &table{columns: before.columns, rows: slices.Clone(before.rows), refills: before.refills}
+	after := &table{columns: before.columns, rows: slices.Clone(before.rows), refills: before.refills, collation: before.collation}
 	edit(after)
 	s.tables = maps.Clone(s.tables)
 	s.tables[name] = after

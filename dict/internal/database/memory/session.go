@@ -3,8 +3,6 @@ package memory
 import (
 	"context"
 	"errors"
-	"maps"
-	"slices"
 	"strings"
 	"time"
 
@@ -76,8 +74,6 @@ func (s *session) Table(work conn.Work) conn.TableReader {
 		Dialect:      queryshape.MySQL,
 		NameQuote:    "`",
 		CatalogQuery: func(shape queryshape.Shape) string { return catalogPrefix + strings.Join(shape.Tables, " ") },
-
-		AllColumnsQuery: func(queryshape.Shape) string { return allColumnsQuery },
 	}
 	return &sqltable.Reader{Querier: s, Language: language, Work: work, Lookup: lookup}
 }
@@ -197,9 +193,6 @@ func (s *session) evaluate(query string) ([][]string, error) {
 	}
 	if names, isCatalog := strings.CutPrefix(query, catalogPrefix); isCatalog {
 		return catalogOf(s.snapshot, strings.Fields(names)), nil
-	}
-	if query == allColumnsQuery {
-		return catalogOf(s.snapshot, slices.Sorted(maps.Keys(s.snapshot))), nil
 	}
 	if strings.Contains(query, writingFunction) && s.options.Access == conn.ReadOnly {
 		return nil, database.ErrWrites

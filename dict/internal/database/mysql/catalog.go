@@ -1,6 +1,6 @@
 package mysql
 
-// This file has the queries for information_schema, which lists only the columns that the account may use.
+// This file has the query for information_schema, which lists only the columns that the account may use.
 
 import (
 	"strings"
@@ -9,29 +9,16 @@ import (
 	"postraft/dict/internal/database/sqltable"
 )
 
-// catalogQuery is sqltable.Language.CatalogQuery. A number with ZEROFILL counts as a type of its own, because the client library may drop
-// the zeros that the server compares.
+// catalogQuery is sqltable.Language.CatalogQuery. It has one SELECT for each schema that a query may use, because the server opens the
+// tables of all databases unless the schema is a single constant.
+//
+// A number with ZEROFILL counts as a type of its own, because the client library may drop the zeros that the server compares.
 func catalogQuery(shape queryshape.Shape) string {
 	tables := sqltable.QuoteWords(shape.Tables...)
-	return forEachSchema(shape, func(schema string) string {
+	selectFor := func(schema string) string {
 		return `SELECT TABLE_SCHEMA, TABLE_NAME, COLUMN_NAME, IF(COLUMN_TYPE LIKE '%zerofill', COLUMN_TYPE, DATA_TYPE), COLLATION_NAME
 			FROM information_schema.COLUMNS WHERE TABLE_SCHEMA = ` + schema + ` AND LOWER(TABLE_NAME) IN (` + tables + `)`
-	})
-}
-
-// allColumnsQuery is sqltable.Language.AllColumnsQuery.
-func allColumnsQuery(shape queryshape.Shape) string {
-	return forEachSchema(shape, func(schema string) string {
-		return `SELECT TABLE_SCHEMA, TABLE_NAME, COLUMN_NAME,
-				TABLE_NAME IN (SELECT TABLE_NAME FROM information_schema.VIEWS WHERE TABLE_SCHEMA = ` + schema + `), ORDINAL_POSITION
-			FROM information_schema.COLUMNS
-			WHERE TABLE_SCHEMA = ` + schema + ` AND DATA_TYPE NOT IN ('mediumblob', 'longblob', 'date', 'datetime', 'timestamp')`
-	}) + " ORDER BY 1, 2, 5"
-}
-
-// forEachSchema combines one SELECT for each schema that a query may use. The server opens the tables of all databases, unless the schema
-// is a single constant.
-func forEachSchema(shape queryshape.Shape, selectFor func(schema string) string) string {
+	}
 	selects := []string{selectFor("DATABASE()")}
 	for _, schema := range shape.Schemas {
 		selects = append(selects, selectFor(sqltable.QuoteWords(schema)))

@@ -86,10 +86,9 @@ func (Driver) NoticeDeviations(file *settings.File, notes *settings.Notes) {
 
 func language() sqltable.Language {
 	return sqltable.Language{
-		Dialect:         queryshape.MySQL,
-		NameQuote:       "`",
-		CatalogQuery:    catalogQuery,
-		AllColumnsQuery: allColumnsQuery,
-		AccentTest:      "COLLATION(k), CONCAT(LEFT(k, 0), 'e') = CONCAT(LEFT(k, 0), _utf8mb4 X'C3A9')",
+		Dialect:      queryshape.MySQL,
+		NameQuote:    "`",
+		CatalogQuery: catalogQuery,
+		AccentTest:   "COLLATION(k), CONCAT(LEFT(k, 0), 'e') = CONCAT(LEFT(k, 0), _utf8mb4 X'C3A9')",
 	}
 }

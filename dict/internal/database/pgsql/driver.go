@@ -127,10 +127,9 @@ func (Driver) NoticeDeviations(file *settings.File, notes *settings.Notes) {
 
 func language() sqltable.Language {
 	return sqltable.Language{
-		Dialect:         queryshape.PostgreSQL,
-		NameQuote:       `"`,
-		CatalogQuery:    catalogQuery,
-		AllColumnsQuery: allColumnsQuery,
-		AccentTest:      `pg_collation_for(k), (left(k, 0) || 'e' = left(k, 0) || U&'\00E9')::int`,
+		Dialect:      queryshape.PostgreSQL,
+		NameQuote:    `"`,
+		CatalogQuery: catalogQuery,
+		AccentTest:   `pg_collation_for(k), (left(k, 0) || 'e' = left(k, 0) || U&'\00E9')::int`,
 	}
 }

@@ -18,7 +18,8 @@ type CatalogTable struct {
 
 // A CatalogColumn is a column that the account may read.
 type CatalogColumn struct {
-	Quoted string
+	Name   string // as the server spells it
+	Quoted string // the same, as a statement has it
 
 	// Type is MySQL's DATA_TYPE, or PostgreSQL's typname, which is "_text" for an array of texts.
 	Type string

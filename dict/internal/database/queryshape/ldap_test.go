@@ -63,6 +63,19 @@ func TestPlanLDAP_Directory(t *testing.T) {
 	}
 }
 
+// TestPlanLDAP_TestedAttributes ensures that each attribute of a filter is watched, or else makes the plan volatile.
+func TestPlanLDAP_TestedAttributes(t *testing.T) {
+	for attribute, isRead := range map[string]bool{
+		"accountstatus": true, "pwdaccountlockedtime": true, "pwdlastset": true, "pwdreset": true, "passwordexpirationtime": true,
+		"userpassword": false, "unicodepwd": false, "pwdhistory": false,
+	} {
+		plan := queryshape.OfLDAP("dc=example", "(&(mail=%s)(!("+attribute+"=*)))", nil).PlanLDAP(testDirectory())
+		if isWatched := plan.Uses[0].Columns[attribute] != 0; isWatched != isRead || plan.IsVolatile == isRead {
+			t.Errorf("%s: watched: %v, volatile: %v", attribute, isWatched, plan.IsVolatile)
+		}
+	}
+}
+
 // TestPlanLDAP_Paths ensures that the entries have a path only if each alternative of the filter compares the key.
 func TestPlanLDAP_Paths(t *testing.T) {
 	for filter, want := range map[string]string{

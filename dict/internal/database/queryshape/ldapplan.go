@@ -28,6 +28,7 @@ type Directory struct {
 
 	MemberAttributes []string // special_result_attribute
 	FollowsAliases   bool     // the setting "dereference" is not zero
+	HidesAttributes  bool     // the account may search for one of Shape.TestedAttributes, but may not read it
 	Schema           Schema
 }
 
@@ -46,10 +47,16 @@ func (s Shape) PlanLDAP(directory Directory) Plan {
 		plan.Gate = &Column{Table: directory.EntriesTable, Name: DNValuesColumn}
 	}
 
-	// A plan is volatile if an answer can change although no watched attribute does.
-	// The server derives a computed attribute from other entries, which the copy does not watch.
-	attributes := slices.Collect(maps.Keys(entries.Columns))
-	plan.IsVolatile = s.search.followsChains || slices.ContainsFunc(attributes, directory.Schema.isComputed)
+	attributes := slices.Sorted(maps.Keys(entries.Columns))
+	for _, attribute := range attributes {
+		plan.ColumnTypes = append(plan.ColumnTypes, directory.Schema.matchingRuleOf(attribute))
+	}
+
+	// A plan is volatile if an answer can change although no watched attribute does. A copy does not read secrets, and cannot read hidden
+	// attributes. The server derives a chain or a computed attribute from other entries.
+	dependsOnUnread := s.HasSecretValues || s.search.testsUnread || directory.HidesAttributes
+	dependsOnOtherEntries := s.search.followsChains || slices.ContainsFunc(attributes, directory.Schema.isComputed)
+	plan.IsVolatile = dependsOnUnread || dependsOnOtherEntries
 
 	if directory.MembersTable != "" {
 		plan.Uses = append(plan.Uses, memberUses(directory, attributes)...)
@@ -61,7 +68,7 @@ func (s Shape) PlanLDAP(directory Directory) Plan {
 // entryColumns returns the attributes to read. In a search that returns passwords, any of them may be the secret, whatever its name,
 // unless it is compared with the key.
 func (s Shape) entryColumns(directory Directory) map[string]Role {
-	columns := map[string]Role{DNColumn: Watched}
+	columns := map[string]Role{DNColumn: Watched | Unnamed}
 	for name, role := range s.search.roles {
 		if role&Name != 0 || !s.HasSecretValues {
 			columns[name] = role
@@ -80,6 +87,7 @@ func memberUses(directory Directory, attributes []string) []Use {
 	for _, name := range attributes {
 		columns[name] = Watched
 	}
+	columns[DNColumn] |= Unnamed
 	uses := make([]Use, maxGroupDepth)
 	for depth := range uses {
 		uses[depth] = Use{Table: directory.MembersTable, Columns: columns}

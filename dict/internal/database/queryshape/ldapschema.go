@@ -93,6 +93,16 @@ func (s Schema) lineage(attribute string) []attributeType {
 	}
 }
 
+// matchingRuleOf returns the rule by which the server compares an attribute, or "" if the schema names none.
+func (s Schema) matchingRuleOf(attribute string) string {
+	for _, described := range s.lineage(attribute) {
+		if described.equality != "" {
+			return described.equality
+		}
+	}
+	return ""
+}
+
 // isComputed reports whether the server derives an attribute from others. Some servers do not say so for the names that are listed here.
 func (s Schema) isComputed(attribute string) bool {
 	if slices.Contains([]string{"memberof", "ismemberof", "anr"}, attribute) {
@@ -130,11 +140,8 @@ func (s Schema) isComparedAsText(attribute string) bool {
 	}
 	syntaxes := []string{standardSyntax + "12", standardSyntax + "15", standardSyntax + "26", "1.2.840.113556.1.4.905"}
 
-	lineage := s.lineage(attribute)
-	for _, described := range lineage {
-		if described.equality != "" {
-			return slices.Contains(rules, described.equality)
-		}
+	if rule := s.matchingRuleOf(attribute); rule != "" {
+		return slices.Contains(rules, rule)
 	}
-	return slices.ContainsFunc(lineage, func(t attributeType) bool { return slices.Contains(syntaxes, t.syntax) })
+	return slices.ContainsFunc(s.lineage(attribute), func(t attributeType) bool { return slices.Contains(syntaxes, t.syntax) })
 }

@@ -35,9 +35,11 @@ type parsedSearch struct {
 	roles map[string]Role // by attribute, in lower case
 	paths pathSet
 
-	keyAttributes   []string // those that are compared with the key, in the filter or in the base
-	hasDomainInBase bool     // a component of the base is exactly the domain of the key, as in o=%d
-	followsChains   bool     // the filter has Active Directory's test for nested groups
+	keyAttributes    []string // those that are compared with the key, in the filter or in the base
+	testedAttributes []string // those that the filter compares with a constant, unless they are secret
+	testsUnread      bool     // the filter tests something that a copy does not read, as in (userPassword=*)
+	hasDomainInBase  bool     // a component of the base is exactly the domain of the key, as in o=%d
+	followsChains    bool     // the filter has Active Directory's test for nested groups
 }
 
 // OfLDAP returns the shape of a search. The filter must have its outer parentheses. results are the attributes that it returns.
@@ -66,6 +68,11 @@ func OfLDAP(base, filter string, results []string) Shape {
 // RequiresKeyAttribute reports whether an entry can match the filter only if it has an attribute that is compared with the key.
 func (s Shape) RequiresKeyAttribute() bool {
 	return s.search.paths.isKnown()
+}
+
+// TestedAttributes returns the attributes that the filter compares with a constant, and that a fallback copy reads.
+func (s Shape) TestedAttributes() []string {
+	return s.search.testedAttributes
 }
 
 const unreadFilterDoubt = "its filter is not understood"
@@ -141,7 +148,7 @@ func (s *parsedSearch) readCondition(condition string) pathSet {
 	attribute, operator, value := strings.ToLower(match[1]), match[2], match[3]
 	s.followsChains = s.followsChains || strings.Contains(operator, inChainRule)
 	if !hasKeyMark(value) { // (objectClass=person)
-		s.addRole(attribute, Watched)
+		s.addTestedAttribute(attribute)
 		return pathSet{}
 	}
 
@@ -172,6 +179,19 @@ func equalityPath(attribute, value string) pathSet {
 	}
 	path := Path{Column: attribute, HasLocalPart: takesLocalPartFromKey(value)}
 	return pathSet{paths: []Path{path}, breadth: breadthOf(compared)}
+}
+
+// passwordState matches the end of a name that describes a password without containing it, such as pwdAccountLockedTime or pwdLastSet.
+var passwordState = regexp.MustCompile(`(time|lastset|reset|count|change|expired|expiration)$`)
+
+// addTestedAttribute records that an attribute is compared with a constant. A copy reads it, unless it is a password.
+func (s *parsedSearch) addTestedAttribute(attribute string) {
+	if attribute == "" || IsSecret(attribute) && !passwordState.MatchString(attribute) {
+		s.testsUnread = true
+		return
+	}
+	s.roles[attribute] |= Watched
+	s.testedAttributes = append(s.testedAttributes, attribute)
 }
 
 // addKeyAttribute records that an attribute is compared with a value which contains the key.

@@ -28,8 +28,12 @@ type Plan struct {
 	// Joins are the pairs of columns that the query compares with each other.
 	Joins [][2]Column
 
-	// IsVolatile says that an answer can change while the cells do not, because the query reads the clock or calls an unknown function.
+	// IsVolatile says that an answer can change while the cells do not. The query may read the clock, call an unknown function, or use a
+	// password, which is never read.
 	IsVolatile bool
+
+	// ColumnTypes says how the server compares each column, such as "varchar utf8mb4_bin". If that changes, any answer may.
+	ColumnTypes []string
 
 	// Patterns are the conditions that match the key against the patterns in some rows. They cause a doubt only if there are such rows.
 	Patterns []Pattern
@@ -62,6 +66,7 @@ const (
 	Subresult // a subquery returns it, so it may hold addresses or domains of the site
 	LocalPart // it seems to hold local parts
 	Domain    // it seems to hold domains
+	Unnamed   // the query uses it without naming it, as NATURAL JOIN does, so the addresses in it may be private
 )
 
 // A Column is a column of a table, or an expression to select from it.

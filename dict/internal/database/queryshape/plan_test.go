@@ -132,6 +132,19 @@ func TestPlanSQL_Filters(t *testing.T) {
 	}
 }
 
+// TestPlanSQL_UnreadColumns ensures that a plan is volatile if an answer depends on a password, unless a filter shows its effect.
+func TestPlanSQL_UnreadColumns(t *testing.T) {
+	for query, isVolatile := range map[string]bool{
+		"SELECT 1 FROM box WHERE address = '%s' AND relay_pass <> ''":           false,
+		"SELECT 1 FROM box WHERE address = '%s' AND LEFT(relay_pass, 1) <> '!'": true,
+		"SELECT relay_pass FROM box WHERE address = '%s'":                       true,
+	} {
+		if plan := planOf(queryshape.MySQL, query); plan.IsVolatile != isVolatile || plan.Uses[0].Columns["relay_pass"] != 0 {
+			t.Errorf("%s: got %+v", query, plan)
+		}
+	}
+}
+
 // TestPlanSQL_WholeAddresses ensures that a query counts as comparing whole addresses only if it never looks at a local part alone.
 func TestPlanSQL_WholeAddresses(t *testing.T) {
 	const isRefused = -1

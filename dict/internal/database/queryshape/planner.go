@@ -51,7 +51,7 @@ func (s Shape) PlanSQL(catalog []CatalogTable) Plan {
 	p.plan.Patterns = p.patterns
 	p.plan.Gate = p.findGate()
 	p.plan.WholeAddresses = p.findWholeAddresses()
-	p.plan.IsVolatile = slices.ContainsFunc(p.tree.Exprs, p.isVolatile)
+	p.plan.IsVolatile = p.plan.IsVolatile || slices.ContainsFunc(p.tree.Exprs, p.isVolatile)
 	return p.plan
 }
 
@@ -163,9 +163,17 @@ func (p *planner) addUses() {
 func (p *planner) addUse(table *tableUse) {
 	use := Use{Table: table.Quoted, Columns: map[string]Role{}, Paths: table.paths.paths}
 	for _, name := range slices.Sorted(maps.Keys(table.Columns)) {
-		if role := p.roleOf(name, table.Columns[name]); role != 0 {
-			use.Columns[table.Columns[name].Quoted] = role
+		column := table.Columns[name]
+		role := p.roleOf(name, column)
+		if role == 0 {
+			continue
 		}
+		if p.mayBeSecret(name) {
+			p.plan.IsVolatile = true // The column must not be read, so a change of it goes unnoticed.
+			continue
+		}
+		use.Columns[column.Quoted] = role
+		p.plan.ColumnTypes = append(p.plan.ColumnTypes, column.Type+" "+column.Collation)
 	}
 	for _, path := range use.Paths {
 		use.Columns[path.Column] |= Watched
@@ -180,12 +188,14 @@ func (p *planner) addUse(table *tableUse) {
 	p.plan.Uses = append(p.plan.Uses, use)
 }
 
-// roleOf returns the role of a column, or 0 if it need not or must not be read.
+// roleOf returns the role of a column, or 0 if its values do not matter.
 func (p *planner) roleOf(name string, column CatalogColumn) Role {
 	role := p.roles[name]
-	isUsed := p.watched[name] || p.usesAllColumns || role&Name != 0
-	if !isUsed || p.mayBeSecret(name) {
-		return 0
+	if !p.watched[name] && role&Name == 0 {
+		if !p.usesAllColumns {
+			return 0
+		}
+		role |= Unnamed
 	}
 	if !column.isText() {
 		role &^= Subresult // A subquery that returns an ID supplies no addresses or domains.

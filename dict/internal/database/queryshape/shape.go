@@ -92,6 +92,9 @@ func shapeOfSQL(marked string, dialect Dialect, sqlMode string) Shape {
 		shape.Returned = namesReturnedBy(shape.sql.tree.Statements...)
 	}
 	shape.HasSecretValues = slices.ContainsFunc(shape.Returned, IsSecret)
+	if shape.sql.err == nil {
+		shape.Returned = append(shape.Returned, renamedColumns(shape.sql.tree)...)
+	}
 	return shape
 }
 
@@ -127,6 +130,19 @@ func (s *Shape) noteTables() {
 	}
 }
 
+// Words returns the distinct keywords and names of a query, in their order and in lower case. It only splits the text, so it also works for
+// a query that the parser refuses. A text in double quotes counts as a name, which it is on some servers.
+func Words(query string, dialect Dialect) []string {
+	split := parsedSQL{tokens: sqltree.Tokenize(markKey(query), dialect.syntax("ANSI_QUOTES"))}
+	var words []string
+	for _, word := range split.words() {
+		if !hasKeyMark(word) && !slices.Contains(words, word) {
+			words = append(words, word)
+		}
+	}
+	return words
+}
+
 // words returns the keywords and names of the query, apart from those of functions.
 func (p parsedSQL) words() []string {
 	var words []string
@@ -150,6 +166,20 @@ func namesReturnedBy(queries ...*sqltree.Query) []string {
 		for _, result := range query.Select.Results {
 			names = append(names, result.Alias)
 			names = append(names, namesIn(result.Expr)...)
+		}
+	}
+	return names
+}
+
+// renamedColumns returns the columns to which any SELECT gives another name, such as hop in SELECT x FROM (SELECT hop AS x FROM relay) r.
+// The result of the query may be made from them.
+func renamedColumns(tree *sqltree.Tree) []string {
+	var names []string
+	for _, clauses := range tree.Selects {
+		for _, result := range clauses.Results {
+			if result.Alias != "" {
+				names = append(names, namesIn(result.Expr)...)
+			}
 		}
 	}
 	return names

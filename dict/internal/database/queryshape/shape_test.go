@@ -246,6 +246,14 @@ func TestOfSQL_Passwords(t *testing.T) {
 	}
 }
 
+// TestOfSQL_RenamedResult ensures that a column counts as returned under another name too, so that a secret in it is not sampled.
+func TestOfSQL_RenamedResult(t *testing.T) {
+	shape := queryshape.OfSQL("SELECT x FROM (SELECT others AS x, address FROM box) b WHERE address = '%s'", queryshape.MySQL)
+	if !slices.Contains(shape.Returned, "others") || slices.Contains(shape.Returned, "address") {
+		t.Errorf("got %q", shape.Returned)
+	}
+}
+
 // TestIsSecret ensures that the names of passwords are recognized, and ordinary words that contain such a name are not.
 func TestIsSecret(t *testing.T) {
 	for name, want := range map[string]bool{

@@ -53,6 +53,28 @@ func TestCopies_CommonRowChangesAndReturns(t *testing.T) {
 	})
 }
 
+// TestCopies_ChangedCollation ensures that all keys are asked again soon after a column has got another collation, which no row shows.
+func TestCopies_ChangedCollation(t *testing.T) {
+	simulate(t, func(s *site) {
+		s.files["aliases"] = aliasQuery
+		s.fill()
+		lookupsAfterMinute := func() int {
+			s.server.TakeUsage()
+			time.Sleep(time.Minute)
+			s.fill()
+			return s.server.TakeUsage().Count("'info@example.com'")
+		}
+		s.server.SetCollation("mailbox", "utf8mb4_general_ci")
+		if lookups := lookupsAfterMinute(); lookups != 0 {
+			s.Errorf("the change of another table has caused %d lookups", lookups)
+		}
+		s.server.SetCollation("alias", "utf8mb4_general_ci")
+		if lookups := lookupsAfterMinute(); lookups != 1 {
+			s.Errorf("the key has been asked %d times", lookups)
+		}
+	})
+}
+
 // TestCopies_CancelledRound ensures that the change which a cancelled round has seen reaches the copy with the next one.
 func TestCopies_CancelledRound(t *testing.T) {
 	simulate(t, func(s *site) {
@@ -167,7 +189,7 @@ func TestCopies_NewPlanAfterFailure(t *testing.T) {
 		s.server.Intercept(nil)
 		s.server.TakeUsage()
 		s.round()
-		if usage := s.server.TakeUsage(); usage.Count("DESCRIBE") != 1 {
+		if usage := s.server.TakeUsage(); usage.Count("DESCRIBE alias") != 1 {
 			s.Errorf("the queries are %q", usage.Queries)
 		}
 	})

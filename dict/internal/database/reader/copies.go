@@ -10,7 +10,7 @@ package reader
 //
 //	round       one reading of a database; an attempt is its part on one host, and a task its work on one table of ours
 //	snapshot    the transaction in which a round sees all tables at one moment
-//	challenge   a test of the answers that a copy infers, with keys from a sample: the first rows of each table (firstrows.go)
+//	challenge   a test of the answers that a copy infers, with keys from a sample: the first rows of its tables (firstrows.go)
 //	renewal     the repeated lookup of each answer once in a period, in case it depends on more than the rows (renewal.go)
 //	doubt       the reason why a copy may not infer answers, such as a row with a pattern
 

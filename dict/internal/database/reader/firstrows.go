@@ -1,20 +1,20 @@
 package reader
 
-// A fallback copy infers "not found" for the keys that it has not asked. Package copyfill challenges that with keys from a sample of the
-// database, which must not depend on what has been understood of the query. This file takes that sample: the first rows of each table that
-// the account can read. The copies of a database share the rows.
+// A fallback copy stores the answers to one of Postfix's queries, and infers "not found" for the keys that it has not asked. Package
+// copyfill challenges that inference with keys from a sample of the database. This file takes the sample. For
 //
-// A copy stores the answers to one of Postfix's queries, for the time when the database is down. A round is one reading of a database, an
-// attempt is the part of a round that runs on one host, and a task is its work on one table of ours. a.tasks has all tasks of the round,
-// and a.copies the attempt's tasks for copies. The history is what the reader remembers between rounds. Of a task, t.Query is the query as
-// it was requested, and t.query the same with its plan, which lists the columns to read.
+//	SELECT goto FROM alias WHERE address = '%s'
 //
-// The database belongs to somebody else, and most of its tables have nothing to do with mail. So the sample is small and rare, it has no
-// secrets, and a table that cannot be read is left out.
+// it has the columns goto and address of the first rows of alias. The names come from the words of the query, and not from its analysis,
+// because the challenge is there to catch a mistake in that analysis.
+//
+// The database belongs to somebody else, and the server may log each key. So the sample has no column that the query does not name, and
+// no secret even if the query names it.
+//
+// A task is the work on one copy. An attempt is the work on one host, and a.copies has its tasks.
 
 import (
 	"context"
-	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -29,98 +29,69 @@ const (
 	// sampleInterval is the least time between two samples of a copy. Each is followed by a challenge.
 	sampleInterval = 15 * time.Minute
 
-	maxSampleRows   = 50
-	maxSampleTables = 100
+	maxSampleRows = 50
 
-	// maxSampleTime is the time after which a copy does without the remaining tables.
-	maxSampleTime = time.Second
+	// sampleTimeLimit is the time after which the server aborts a query for a sample. The copy then does without that table.
+	sampleTimeLimit = time.Second
 )
-
-// firstRows is the sample of one table.
-type firstRows struct {
-	rows   [][]string
-	readAt time.Time
-}
 
 // refreshSample gives a copy a new sample and a further challenge if that is due. It returns an error only if the connection is lost.
 func (a *attempt) refreshSample(ctx context.Context, t *task) error {
 	past := a.history.copyOf(t)
-	if time.Since(past.sampledAt) < sampleInterval || time.Since(a.history.sampleFailedAt) < sampleInterval {
+	if time.Since(past.sampledAt) < sampleInterval {
 		return nil
 	}
-	maps.DeleteFunc(a.history.firstRows, func(_ string, first firstRows) bool { return time.Since(first.readAt) >= sampleInterval })
+	past.sampledAt = time.Now() // Even a failure counts, or a query that breaks the connection would make every round fail.
 
-	reader := a.connection.Table(t.work(a.connection))
-	var tables []conn.ListedTable
-	err := a.tryQuery(ctx, func(ctx context.Context) (err error) {
-		tables, err = reader.ListTables(ctx, t.query.Shape)
-		return err
-	})
+	sample, err := a.readSample(ctx, t)
 	if err != nil {
 		return err
 	}
-
-	// Once a task of the round has failed, only the tables that the query mentions are sampled. The others could have the same fault.
-	deadline := time.Now().Add(maxSampleTime)
-	hasFailure := a.hasLostConnection || slices.ContainsFunc(a.tasks, (*task).hasFailed)
-	past.sample = nil
-	for _, table := range tablesToSample(tables) {
-		_, isRead := a.history.firstRows[table.Name]
-		isAffordable := table.IsMentioned || !hasFailure && time.Now().Before(deadline)
-		if !isRead && isAffordable && !a.isSlow(table.Name) {
-			if err := a.readFirstRows(ctx, reader, table); err != nil {
-				return err
-			}
-		}
-		past.sample = append(past.sample, copyfill.SampleTable{Rows: a.history.firstRows[table.Name].rows, IsMentioned: table.IsMentioned})
-	}
-	past.sampledAt = time.Now()
+	past.sample = sample
 	past.challenge = past.challenge.Again()
 	return nil
 }
 
-// isSlow reports whether the round has needed long to list a table. The first rows of a slow view may take as long as all of them.
-func (a *attempt) isSlow(table string) bool {
-	const slowReadTime = 5 * time.Second
-	rows := a.rows[table]
-	return rows != nil && rows.readTime > slowReadTime
-}
-
-// tablesToSample returns the tables that the query mentions, followed by the others, up to the limit.
-func tablesToSample(listed []conn.ListedTable) []conn.ListedTable {
-	var mentioned, others []conn.ListedTable
-	for _, table := range listed {
-		switch {
-		case table.IsMentioned:
-			mentioned = append(mentioned, table)
-		case !mayBeSecret(table.Name):
-			others = append(others, table)
-		}
-	}
-	all := append(mentioned, others...)
-	return all[:min(len(all), maxSampleTables)]
-}
-
-// readFirstRows adds a table to history.firstRows. It returns an error only if the connection is lost.
-func (a *attempt) readFirstRows(ctx context.Context, reader conn.TableReader, table conn.ListedTable) error {
-	table.Columns = slices.DeleteFunc(slices.Clone(table.Columns), a.isSecretColumn)
-	if len(table.Columns) == 0 {
-		return nil
-	}
-	var rows [][]string
-	err := a.tryQuery(ctx, func(ctx context.Context) (err error) {
-		rows, err = reader.FirstRows(ctx, table, maxSampleRows)
+// readSample returns the first rows of the tables that the query of a copy names. It leaves out a table that cannot be read, and returns an
+// error only if the connection is lost.
+func (a *attempt) readSample(ctx context.Context, t *task) ([]copyfill.SampleTable, error) {
+	reader := a.connection.Table(t.work(a.connection))
+	var tables []conn.NamedTable
+	err := a.tryAlone(ctx, func(ctx context.Context) (err error) {
+		tables, err = reader.NamedTables(ctx, t.query.Shape)
 		return err
 	})
-	a.history.firstRows[table.Name] = firstRows{rows: rows, readAt: time.Now()}
-	return err
+	if err != nil {
+		return nil, err
+	}
+
+	var sample []copyfill.SampleTable
+	for _, table := range tables {
+		table.Columns = slices.DeleteFunc(table.Columns, a.isSecretColumn)
+		if len(table.Columns) == 0 {
+			continue
+		}
+		var rows [][]string
+		err := a.tryAlone(ctx, func(ctx context.Context) (err error) {
+			rows, err = reader.FirstRows(ctx, table, maxSampleRows)
+			return err
+		})
+		if err != nil {
+			return nil, err
+		}
+		sample = append(sample, copyfill.SampleTable{Rows: slices.DeleteFunc(rows, isSecretSetting)})
+	}
+	return sample, nil
 }
 
-// tryQuery runs a query whose failure does no harm. It returns an error only if the connection is lost.
-func (a *attempt) tryQuery(ctx context.Context, run func(context.Context) error) error {
-	err := a.transaction.use(ctx, func(int) error { return a.query(ctx, run) })
+// tryAlone runs a query whose failure does no harm. It returns an error only if the connection is lost.
+//
+// The query gets a short transaction of its own. In a shared one, the tables of the earlier queries would stay locked until it has finished.
+// An ALTER TABLE would wait for those locks, and Postfix behind it.
+func (a *attempt) tryAlone(ctx context.Context, run func(context.Context) error) error {
+	options := conn.Transaction{Access: conn.ReadOnly, StatementLimit: sampleTimeLimit}
+	err := a.transaction.runAlone(ctx, options, func() error { return a.query(ctx, run) })
 	if err != nil && !a.transaction.isConnected(ctx) {
-		a.history.sampleFailedAt = time.Now() // Otherwise a query that breaks the connection would make every round fail.
 		return err
 	}
 	return nil
@@ -134,8 +105,13 @@ func (a *attempt) isSecretColumn(name string) bool {
 	})
 }
 
+// isSecretSetting reports whether one cell of a row says that another is a secret, as in ("smtp_password", "kq7wz2").
+func isSecretSetting(row []string) bool {
+	return slices.ContainsFunc(row, func(cell string) bool { return !strings.Contains(cell, "@") && queryshape.IsSecret(cell) })
+}
+
 // sensitiveName matches further names under which panels keep secrets. No query for mail needs those, so it can afford to be broad.
-var sensitiveName = regexp.MustCompile(`(?i)hash|salt|otp|tfa|priv|session|cookie|oauth|cert|(ssl|dkim|krb\w*|principal)_?key`)
+var sensitiveName = regexp.MustCompile(`(?i)hash|salt|otp|tfa|priv|session|cookie|oauth|cert|(access|ssl|dkim|krb\w*|principal)_?key`)
 
 func mayBeSecret(name string) bool {
 	return queryshape.IsSecret(name) || sensitiveName.MatchString(name)

@@ -13,14 +13,14 @@ import (
 // sampleText occurs in each query for the first rows of a table, and in no other statement.
 const sampleText = "first_rows"
 
-// TestSample_Idle ensures that an idle site gets a few challenges each quarter of an hour, and that the copies share the rows for them.
+// TestSample_Idle ensures that an idle site gets a few challenges each quarter of an hour.
 func TestSample_Idle(t *testing.T) {
 	simulate(t, func(s *site) {
 		s.addMailboxes(100)
 		s.files = map[string]string{"aliases": aliasQuery, "boxes": mailboxQuery}
 		s.fill()
-		if samples := s.server.TakeUsage().Count(sampleText); samples != 4 {
-			s.Errorf("the four tables have been sampled %d times", samples)
+		if samples := s.server.TakeUsage().Count(sampleText); samples != 3 {
+			s.Errorf("the three tables of the queries have been sampled %d times", samples)
 		}
 
 		for range 31 {
@@ -28,9 +28,39 @@ func TestSample_Idle(t *testing.T) {
 			s.round()
 		}
 		usage := s.server.TakeUsage()
-		if samples, lookups := usage.Count(sampleText), usage.Count(lookupText); samples != 8 || lookups < 60 || lookups > 200 {
+		if samples, lookups := usage.Count(sampleText), usage.Count(lookupText); samples != 6 || lookups < 60 || lookups > 200 {
 			s.Errorf("half an hour has had %d samples and %d lookups", samples, lookups)
 		}
+	})
+}
+
+// TestSample_OnlyNamedColumns ensures that the reader neither reads nor sends a value that the query does not name, or that is a secret setting.
+func TestSample_OnlyNamedColumns(t *testing.T) {
+	simulate(t, func(s *site) {
+		s.server.Put("mailbox", "eve@example.com example.com private@example.net")
+		s.server.Put("twin", "private.example private.example")
+		s.server.Put("domain", "smtp_password private")
+		s.files["boxes"] = "query = SELECT active FROM mailbox, domain WHERE address = '%s' AND name = 'maildir twin base'"
+		s.fill()
+		usage := s.server.TakeUsage()
+		for _, text := range []string{"private", "`maildir`", "`twin`"} {
+			if usage.Count(text) > 0 {
+				s.Errorf("the server has got %s in one of %q", text, usage.Queries)
+			}
+		}
+	})
+}
+
+// TestSample_SlowTable ensures that a slow sample is aborted, and that no other query shares its transaction, and so its locks.
+func TestSample_SlowTable(t *testing.T) {
+	simulate(t, func(s *site) {
+		s.files["boxes"] = mailboxQuery
+		s.server.Delay(sampleText, 8*time.Second)
+		s.fill()
+		if longest := s.server.TakeUsage().LongestTransaction; longest > time.Second {
+			s.Errorf("a transaction has taken %v", longest)
+		}
+		s.want("boxes", "ann@example.com", "ann/")
 	})
 }
 
@@ -40,7 +70,7 @@ func TestSample_Secrets(t *testing.T) {
 		s.files = map[string]string{"aliases": aliasQuery, "secrets": mailboxQuery + "\nsecret_values = yes"}
 		s.fill()
 		for _, query := range s.server.TakeUsage().Queries {
-			if strings.Contains(query, "maildir") && !strings.Contains(query, lookupText) {
+			if strings.Contains(query, "`maildir`") {
 				s.Errorf("the reader has run %s", query)
 			}
 		}
@@ -52,7 +82,7 @@ func TestSample_LosesConnection(t *testing.T) {
 	simulate(t, func(s *site) {
 		s.files["aliases"] = aliasQuery
 		s.server.Intercept(func(_ context.Context, query string) error {
-			if query == "SHOW COLUMNS" {
+			if strings.Contains(query, sampleText) {
 				return memory.ErrConnectionLost
 			}
 			return nil

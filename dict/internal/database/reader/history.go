@@ -13,10 +13,6 @@ type history struct {
 	serverTables map[string]contentHistory // by the name on the server
 	copies       map[string]*copyHistory   // by Table.Name
 
-	firstRows map[string]firstRows // by the name of the table on the server
-
-	sampleFailedAt time.Time // when a query for a sample has last lost the connection
-
 	// changes counts how often a source or a server's table has differed from its previous reading.
 	changes int
 }
@@ -34,7 +30,8 @@ type copyHistory struct {
 	definition      string
 	hasSecretValues bool
 
-	plan *queryshape.Plan // which tables the query uses; nil until the server's catalog has been read
+	plan      *queryshape.Plan // which tables the query uses; nil until the server's catalog has been read
+	plannedAt time.Time
 
 	// These describe the last time that all those tables were read.
 	seenChanges int       // history.changes at that time
@@ -59,7 +56,6 @@ func newHistory() *history {
 		sources:      map[string]contentHistory{},
 		serverTables: map[string]contentHistory{},
 		copies:       map[string]*copyHistory{},
-		firstRows:    map[string]firstRows{},
 	}
 }
 

@@ -8,16 +8,20 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"postraft/dict/internal/database/conn"
 	"postraft/dict/internal/database/queryshape"
 )
 
+// maxPlanAge is how long a plan is reused. No row shows that a column has got another type or collation, so only a new plan notices that.
+const maxPlanAge = time.Minute
+
 // loadPlan gives the query of a copy its plan. A new plan needs the server's catalog, so the previous one is reused most of the time.
 func (a *attempt) loadPlan(ctx context.Context, t *task) error {
 	t.query = *t.Query
 	known := a.history.copyOf(t)
-	if known.plan != nil && !known.renewal.isDue() && a.request.Effort != OnRequest {
+	if known.plan != nil && time.Since(known.plannedAt) < maxPlanAge && a.request.Effort != OnRequest {
 		t.query.Plan = *known.plan
 		return nil
 	}
@@ -40,6 +44,7 @@ func (a *attempt) loadPlan(ctx context.Context, t *task) error {
 		return fmt.Errorf("list the columns: %w", err)
 	}
 	known.plan = &plan
+	known.plannedAt = time.Now()
 	t.query.Plan = plan
 	return nil
 }

@@ -33,9 +33,8 @@ type round struct {
 	accountLimits  conn.AccountLimits // of the host that was reached last
 
 	// These are totals of all attempts.
-	statements        int           // sent to the server
-	busy              time.Duration // spent waiting for the server
-	hasLostConnection bool
+	statements int           // sent to the server
+	busy       time.Duration // spent waiting for the server
 }
 
 func newRound(ctx context.Context, request Request, seen *history) *round {
@@ -107,7 +106,6 @@ func (r *round) readOnAnyHost(ctx context.Context, group []*task, access conn.Ac
 		a := newAttempt(r, connection, group, access)
 		lastErr = a.run(ctx)
 		culprit = a.culprit
-		r.hasLostConnection = r.hasLostConnection || culprit != nil
 		return lastErr
 	})
 	if err == nil || errors.Is(lastErr, errAllFailed) {

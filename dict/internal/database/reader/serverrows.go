@@ -10,7 +10,6 @@ import (
 	"iter"
 	"maps"
 	"slices"
-	"time"
 
 	"postraft/dict/internal/database/conn"
 	"postraft/dict/internal/database/copyfill"
@@ -21,7 +20,6 @@ type serverRows struct {
 	table     conn.ServerTable
 	snapshot  *copyfill.Rows // as of the round's snapshot
 	whyHidden string         // why the account may not see all rows; usually empty
-	readTime  time.Duration
 
 	// The lookups may happen in later transactions. These say what the table looked like in the last one that has used it.
 	latest *copyfill.Rows // the same pointer as snapshot until the rows change
@@ -79,7 +77,6 @@ func (a *attempt) readTables(ctx context.Context, demands map[string]*tableDeman
 
 // readTable adds a table to a.rows. It uses the settings and the memory of one copy that needs it.
 func (a *attempt) readTable(ctx context.Context, t *task, table conn.ServerTable) error {
-	start := time.Now()
 	rows, whyHidden, err := a.loadRows(ctx, t, table)
 	if err != nil {
 		return err
@@ -88,7 +85,6 @@ func (a *attempt) readTable(ctx context.Context, t *task, table conn.ServerTable
 		table:     table,
 		snapshot:  rows,
 		whyHidden: whyHidden,
-		readTime:  time.Since(start),
 		latest:    rows,
 		serial:    a.transaction.serial,
 	}

@@ -47,7 +47,7 @@ func (t *transaction) restart(ctx context.Context) error {
 	t.lock()
 	defer t.unlock()
 	t.endLocked(ctx)
-	return t.beginLocked(ctx)
+	return t.beginLocked(ctx, t.options)
 }
 
 // expireSoon leaves the open transaction one lookupWindow. From now on, the caller must use the connection only through use.
@@ -67,7 +67,7 @@ func (t *transaction) use(ctx context.Context, work func(serial int) error) erro
 	}
 
 	start := time.Now()
-	if err := t.beginLocked(ctx); err != nil {
+	if err := t.beginLocked(ctx, t.options); err != nil {
 		return err
 	}
 	err := work(t.serial)
@@ -76,6 +76,18 @@ func (t *transaction) use(ctx context.Context, work func(serial int) error) erro
 	// goes into lookups.
 	t.expireInLocked(ctx, max(lookupWindow, time.Since(start)))
 	return err
+}
+
+// runAlone ends the open transaction, and calls work within one that has other options and ends with it.
+func (t *transaction) runAlone(ctx context.Context, options conn.Transaction, work func() error) error {
+	t.lock()
+	defer t.unlock()
+	t.endLocked(ctx)
+	if err := t.beginLocked(ctx, options); err != nil {
+		return err
+	}
+	defer t.endLocked(ctx)
+	return work()
 }
 
 // isConnected reports whether the connection still works.
@@ -92,11 +104,11 @@ func (t *transaction) close(ctx context.Context) {
 	t.endLocked(ctx)
 }
 
-func (t *transaction) beginLocked(ctx context.Context) error {
+func (t *transaction) beginLocked(ctx context.Context, options conn.Transaction) error {
 	ctx, cancel := context.WithTimeout(ctx, conn.ConnectTimeout)
 	defer cancel()
 	t.serial++
-	if err := t.connection.Begin(ctx, t.options); err != nil {
+	if err := t.connection.Begin(ctx, options); err != nil {
 		t.connection.Close() // Its state is unknown.
 		return fmt.Errorf("start a transaction: %w", err)
 	}

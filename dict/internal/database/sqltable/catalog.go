@@ -45,7 +45,12 @@ func (r *Reader) readCatalog(ctx context.Context, shape queryshape.Shape) ([]que
 			}
 		}
 		word := strings.ToLower(string(column))
-		described := queryshape.CatalogColumn{Quoted: r.quoteName(column), Type: string(columnType), Collation: string(collation)}
+		described := queryshape.CatalogColumn{
+			Name:      string(column),
+			Quoted:    r.quoteName(column),
+			Type:      string(columnType),
+			Collation: string(collation),
+		}
 		if other, exists := byName[name].Columns[word]; exists && other != described {
 			described.Type = "of several columns named " + word // Their names differ only in case, which the analysis ignores.
 		}

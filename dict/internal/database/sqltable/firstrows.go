@@ -1,11 +1,13 @@
 package sqltable
 
 // A fallback copy infers that the server finds nothing for most keys. To test that, the reader needs keys that do not depend on what it has
-// understood of the query. This file lists all tables of the database, and reads the first rows of each.
+// understood of the query. This file takes the words of the query's text, and reads the first rows of the tables and columns that have such a
+// name. It reads no other column, because its values would become keys, which the server may log.
 
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"strings"
 
 	"postraft/dict/internal/database/conn"
@@ -13,30 +15,32 @@ import (
 	"postraft/dict/internal/database/queryshape"
 )
 
-// ListTables implements conn.TableReader. It leaves out the views that the lookup does not mention, because one row of them may cost the
-// server minutes.
-func (r *Reader) ListTables(ctx context.Context, shape queryshape.Shape) ([]conn.ListedTable, error) {
-	var tables []conn.ListedTable
-	lookup := strings.ToLower(r.Lookup)
-	err := r.rows(ctx, r.Language.AllColumnsQuery(shape), func(row [][]byte) error {
-		schema, table, column, isView := row[0], row[1], row[2], string(row[3]) == "1"
-		isMentioned := strings.Contains(lookup, strings.ToLower(string(table)))
-		if isView && !isMentioned {
-			return nil
+// typeWithoutAddresses matches the types of columns that are useless for a sample.
+var typeWithoutAddresses = regexp.MustCompile(`^(mediumblob|longblob|bytea|bool|interval|date.*|time.*)$`)
+
+// NamedTables implements conn.TableReader.
+func (r *Reader) NamedTables(ctx context.Context, shape queryshape.Shape) ([]conn.NamedTable, error) {
+	words := queryshape.Words(r.Lookup, r.Language.Dialect)
+	catalog, err := r.readCatalog(ctx, queryshape.Shape{Tables: words, Schemas: shape.Schemas})
+	if err != nil {
+		return nil, err
+	}
+	var tables []conn.NamedTable
+	for _, table := range catalog {
+		named := conn.NamedTable{Name: table.Quoted}
+		for _, word := range words {
+			column, exists := table.Columns[word]
+			if exists && !typeWithoutAddresses.MatchString(column.Type) {
+				named.Columns = append(named.Columns, column.Name)
+			}
 		}
-		name := r.quoteName(schema) + "." + r.quoteName(table)
-		if len(tables) == 0 || tables[len(tables)-1].Name != name {
-			tables = append(tables, conn.ListedTable{Name: name, IsMentioned: isMentioned})
-		}
-		last := &tables[len(tables)-1]
-		last.Columns = append(last.Columns, string(column))
-		return nil
-	})
-	return tables, err
+		tables = append(tables, named)
+	}
+	return tables, nil
 }
 
 // FirstRows implements conn.TableReader.
-func (r *Reader) FirstRows(ctx context.Context, table conn.ListedTable, limit int) ([][]string, error) {
+func (r *Reader) FirstRows(ctx context.Context, table conn.NamedTable, limit int) ([][]string, error) {
 	var results []string
 	for i, column := range table.Columns {
 		// CONCAT turns any type into a text.

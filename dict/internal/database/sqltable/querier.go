@@ -42,10 +42,6 @@ type Language struct {
 	// queryshape.CatalogColumn describes the last two.
 	CatalogQuery func(shape queryshape.Shape) string
 
-	// AllColumnsQuery returns a query for the schema, the table and the name of each column in the database that may hold a part of an
-	// address, in their order. Its fourth column is 1 for a view, or another table that may be expensive to read.
-	AllColumnsQuery func(shape queryshape.Shape) string
-
 	// AccentTest has two expressions: the collation of a column named k, and 1 if "e" equals "é" in that collation.
 	AccentTest string
 }

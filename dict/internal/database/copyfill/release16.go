@@ -1,0 +1,77 @@
+package copyfill
+
+// Release 1.6.0 sampled all columns of a database, including private ones that no query names. Their values can be in three places of a
+// fallback copy. The first update of such a copy removes them, without sending them to the server again:
+//
+//	place                                                      what the update does
+//	Report.Sample, the names with which relays test the copy   It replaces them, as every update does.
+//	the answers for keys that a relay has made of those names  It deletes them.
+//	the witnesses, for which the server contradicts the copy   It keeps only those that the new sample yields too.
+//
+// All other answers stay valid.
+
+import (
+	"slices"
+	"strings"
+
+	"postraft/dict/internal/database/copytable"
+)
+
+// withheldWitness takes the place of a witness that may be private. The copy must still infer nothing, because the server may still
+// contradict it. This witness cannot be tested, so it stays until the copy starts afresh.
+const withheldWitness = "{withheld}"
+
+// isFromRelease16 reports whether the stored copy was last written by release 1.6.0 or an earlier one.
+func (e *entries) isFromRelease16() bool {
+	return e.previous.Rule != nil && e.previous.Rule.ColumnTypes == 0
+}
+
+// publicWitnesses returns the witnesses of the stored copy, with withheldWitness for each that may be private.
+func publicWitnesses(stored *entries, sample []SampleTable) []string {
+	witnesses := strings.Fields(stored.previous.Witnesses)
+	if stored.isFromRelease16() && len(witnesses) > 0 {
+		public := challengeKeys(sample)
+		for i, witness := range witnesses {
+			if !slices.Contains(public, witness) {
+				witnesses[i] = withheldWitness
+			}
+		}
+	}
+	if stored.startsAfresh() {
+		return slices.DeleteFunc(witnesses, func(witness string) bool { return witness == withheldWitness })
+	}
+	return witnesses
+}
+
+// privateNames is a set of addresses, users and domains that may come from a column which no query names.
+type privateNames map[string]bool
+
+// findPrivateNames returns the names in the sample and the witnesses of the stored copy that a new sample does not yield.
+func findPrivateNames(stored *entries, sample []SampleTable) privateNames {
+	if !stored.isFromRelease16() {
+		return nil
+	}
+	private := privateNames{}
+	for _, name := range strings.Fields(copytable.Open(stored.getStored).Report().Sample + " " + stored.previous.Witnesses) {
+		for _, part := range partsOf(name) {
+			private[part] = true
+		}
+	}
+	for _, key := range challengeKeys(sample) {
+		for _, part := range partsOf(key) {
+			delete(private, part)
+		}
+	}
+	return private
+}
+
+// occurIn reports whether a key is one of the names, or has one as its user or its domain.
+func (p privateNames) occurIn(key string) bool {
+	return slices.ContainsFunc(partsOf(key), func(part string) bool { return part != "" && p[part] })
+}
+
+// partsOf returns a key, its user without an extension, and its domain.
+func partsOf(key string) []string {
+	parts := copytable.Split(key, "+")
+	return []string{key, parts.User, parts.Domain}
+}
