@@ -11,6 +11,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/check/internal/findings"
 	"postraft/ops/check/internal/model"
+	"postraft/ops/internal/postfix/action"
 )
 
 // ordinaryMessages returns the lines that a parameter is applied to in some messages, which have only in common what all mail has.
@@ -46,8 +47,8 @@ func (c *Checker) checkContentRules(table, parameter string, before *fsm.Table) 
 	}
 	for e := range model.EntriesOf(table, c.After(table)) {
 		if e.Line == line {
-			action, _ := model.SplitAction(e.Value)
-			message := fmt.Sprintf("the rule %s applies %s to every ordinary message", findings.Shorten(e.Key), strings.ToUpper(action))
+			keyword, _ := action.Split(e.Value)
+			message := fmt.Sprintf("the rule %s applies %s to every ordinary message", findings.Shorten(e.Key), strings.ToUpper(keyword))
 			c.Report(e, api.MailLost, message, "make the pattern more specific")
 		}
 	}
@@ -73,8 +74,8 @@ func lineThatStops(rules *fsm.Table, message []string) int {
 		if err != nil {
 			continue
 		}
-		action, _ := model.SplitAction(strings.ToUpper(string(match.Value)))
-		if action == "REJECT" || action == "DISCARD" || action == "REDIRECT" {
+		keyword, _ := action.Split(strings.ToUpper(string(match.Value)))
+		if keyword == "REJECT" || keyword == "DISCARD" || keyword == "REDIRECT" {
 			return match.Line
 		}
 	}

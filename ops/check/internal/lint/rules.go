@@ -19,6 +19,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/check/internal/findings"
 	"postraft/ops/check/internal/model"
+	"postraft/ops/internal/postfix/action"
 	"postraft/ops/internal/postfix/catalog"
 )
 
@@ -168,7 +169,7 @@ func findExpressionShadows(name string, listing *fsm.Table) []shadow {
 	isConditional := map[int]bool{}
 	depth := 0
 	for number, line := range slices.Collect(strings.Lines(string(pattern.Text(listing.After(nil))))) {
-		keyword, _ := model.SplitAction(strings.ToLower(strings.TrimSpace(line)))
+		keyword, _ := action.Split(strings.ToLower(strings.TrimSpace(line)))
 		switch {
 		case keyword == "if" || strings.HasPrefix(keyword, "if/") || strings.HasPrefix(keyword, "if!"):
 			depth++

@@ -4,7 +4,6 @@ package lint
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -12,9 +11,9 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/check/internal/findings"
 	"postraft/ops/check/internal/model"
+	"postraft/ops/internal/postfix/action"
 	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/internal/spelling"
-	"postraft/ops/route/restriction"
 )
 
 // The actions that other tables than access(5) know.
@@ -22,14 +21,6 @@ var (
 	postscreenActions = strings.Fields(`PERMIT REJECT DUNNO PERMIT_MYNETWORKS`)
 	outboundActions   = strings.Fields(`OK DUNNO IGNORE STRIP INFO WARN PREPEND REPLACE`)
 	contentActions    = slices.Concat(outboundActions, strings.Fields(`REJECT DISCARD HOLD PASS FILTER REDIRECT BCC`))
-)
-
-var (
-	// replyAction matches the values of access(5) that start with a digit: an SMTP reply, or a number, which means OK.
-	replyAction = regexp.MustCompile(`^([45]\d\d[ \t]+[^ \t]|\d+$)`)
-
-	// headerLine matches the start of a message header.
-	headerLine = regexp.MustCompile(`^[!-9;-~]+[ \t]*:`)
 )
 
 // CheckValue checks a value in the roles in which it is an action or a transport.
@@ -78,51 +69,27 @@ func (c *Checker) checkOneAddress(e model.Entry, u *model.Use) {
 	}
 }
 
-// checkAccessAction checks a value of access(5), as check_table_result in smtpd_check.c reads it.
+// checkAccessAction checks a value of access(5).
 func (c *Checker) checkAccessAction(e model.Entry, u *model.Use) {
-	keyword, argument := model.SplitAction(e.Value)
-	switch {
-	case slices.Contains(model.AccessActions, strings.ToUpper(keyword)):
-		c.checkArgument(e, keyword, argument, true)
-	case model.ReplyCode.MatchString(e.Value):
+	if model.ReplyCode.MatchString(e.Value) {
 		message := fmt.Sprintf("the value for %s is only the number %s, which Postfix takes for OK", findings.Shorten(e.Key), e.Value)
 		c.Report(e, api.InvalidValue, message, "add a text after the code, or write REJECT")
-	case replyAction.MatchString(e.Value) || e.DependsOnKey(keyword):
-	case e.Value == "":
-		c.reportAction(e, "is empty, so Postfix defers mail", "give it an action of access(5)")
-	default:
-		c.checkRestrictions(e, u)
+		return
 	}
-}
-
-// checkRestrictions checks a value of access(5) that is not an action, and so must be a list of restrictions.
-func (c *Checker) checkRestrictions(e model.Entry, u *model.Use) {
-	classes := dict.Words(u.Service.Value("smtpd_restriction_classes"))
-	for _, r := range restriction.DataList.Parse(e.Value) {
-		isKnown := r.Kind != restriction.NotBuiltIn || slices.Contains(classes, r.Spelling) || u.Service.MayHaveRestriction(r.Name)
-		switch {
-		case !isKnown && !e.DependsOnKey(r.Spelling):
-			why := fmt.Sprintf("has %q, which is neither an action nor a restriction, so Postfix defers mail", findings.Shorten(r.Spelling))
-			c.reportAction(e, why, hintForKeyword(r.Spelling, slices.Concat(model.AccessActions, classes), "access(5)"))
-			return
-		case u.Service.Replacement(r.Name) != "":
-			why := "has " + r.Name + ", which was removed in Postfix 3.9, so Postfix defers mail"
-			c.reportAction(e, why, "use "+u.Service.Replacement(r.Name))
-			return
-		case r.LacksArgument() || strings.Contains(e.Value, ":"):
-			c.reportAction(e, "names a table or a server, so Postfix defers mail", "use a class from smtpd_restriction_classes")
-			return
-		case model.AlwaysDecides(r):
-			return // Postfix does not read the rest.
-		}
+	validator := action.Validator{
+		Classes:    dict.Words(u.Service.Value("smtpd_restriction_classes")),
+		Service:    u.Service,
+		IsTemplate: e.IsRule(),
 	}
+	c.checkAction(e, validator.Check(e.Value))
 }
 
 // checkContentAction checks a value of header_checks(5).
 func (c *Checker) checkContentAction(e model.Entry, u *model.Use, actions []string) {
-	keyword, argument := model.SplitAction(e.Value)
-	if keyword != "" && c.checkKeyword(e, u, keyword, actions) {
-		c.checkArgument(e, keyword, argument, false)
+	keyword, argument := action.Split(e.Value)
+	// In a body, PREPEND takes any text.
+	if keyword != "" && c.checkKeyword(e, u, keyword, actions) && !strings.EqualFold(keyword, "PREPEND") {
+		c.checkAction(e, action.Validator{IsTemplate: e.IsRule()}.CheckArgument(keyword, argument))
 	}
 }
 
@@ -140,27 +107,17 @@ func (c *Checker) checkKeyword(e model.Entry, u *model.Use, keyword string, acti
 	return false
 }
 
-// checkArgument checks what follows an action. Postfix ignores an action whose argument is malformed.
-func (c *Checker) checkArgument(e model.Entry, keyword, argument string, prependsHeader bool) {
-	if e.DependsOnKey(argument) {
-		return
-	}
-	action := strings.ToUpper(keyword)
-	var want string
+// checkAction reports the fault in the syntax of an action. If that is nil, it checks where the action sends mail.
+func (c *Checker) checkAction(e model.Entry, fault *action.Fault) {
+	keyword, argument := action.Split(e.Value)
 	switch {
-	case action == "FILTER" && strings.Contains(argument, ":"):
+	case fault != nil:
+		c.reportAction(e, fault.Why, fault.Hint)
+	case e.DependsOnKey(argument):
+	case strings.EqualFold(keyword, "FILTER"):
 		c.checkTransport(e, argument)
-	case action == "FILTER":
-		want = "transport:nexthop"
-	case (action == "REDIRECT" || action == "BCC") && !strings.Contains(argument, "@"):
-		want = "user@domain"
-	case action == "REDIRECT":
+	case strings.EqualFold(keyword, "REDIRECT"):
 		c.onRedirect(e, argument)
-	case action == "PREPEND" && prependsHeader && !headerLine.MatchString(argument):
-		want = "Name: text"
-	}
-	if want != "" {
-		c.reportAction(e, "has "+action+" without a valid argument, which Postfix ignores", "write "+action+" "+want)
 	}
 }
 

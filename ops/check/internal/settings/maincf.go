@@ -18,6 +18,7 @@ import (
 	"postraft/ops/check/internal/findings"
 	"postraft/ops/check/internal/model"
 	"postraft/ops/check/internal/pass"
+	"postraft/ops/internal/postfix/action"
 	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/internal/postfix/mta"
 	"postraft/ops/internal/postfix/parameter"
@@ -200,7 +201,7 @@ func (c *Checker) checkUnreachable(written mta.WrittenSettings) {
 		}
 		for _, list := range restrictionLists(service) {
 			restrictions := list.Parse(service.Value(list.Parameter))
-			last := slices.IndexFunc(restrictions, model.AlwaysDecides)
+			last := slices.IndexFunc(restrictions, action.AlwaysDecides)
 			if last < 0 || last == len(restrictions)-1 {
 				continue
 			}

@@ -10,6 +10,7 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
+	"postraft/ops/internal/postfix/action"
 	"postraft/ops/internal/postfix/catalog"
 )
 
@@ -89,7 +90,7 @@ func guessFromValue(value string) string {
 	switch {
 	case strings.EqualFold(value, "OK"):
 		return recipients
-	case dict.IsActionOrTransport(value) && IsAction(value, nil):
+	case dict.IsActionOrTransport(value) && action.Validator{}.Check(value) == nil:
 		return senderAccess
 	case IsTransport(value):
 		return transport

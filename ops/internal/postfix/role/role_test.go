@@ -85,11 +85,6 @@ func TestValues(t *testing.T) {
 			valid:   []string{":", "smtp:[relay]:25", "smtp:a.example, b.example", "lmtp:unix:private/lmtp", "error:5.1.1 Gone!"},
 			invalid: []string{"smtp", "[relay]:25", "smtp:[relay"},
 		},
-		"IsAction": {
-			accepts: func(value string) bool { return role.IsAction(value, []string{"insiders"}) },
-			valid:   []string{"ok", "REJECT Go away", "550 No", "PREPEND X-A: b", "BCC a@example.com", "FILTER smtp:", "insiders"},
-			invalid: []string{"OKAY", "550", "250 Yes", "PREPEND text", "REDIRECT ann", "FILTER smtp", "outsiders"},
-		},
 	}
 	for name, test := range tests {
 		for _, value := range slices.Concat(test.valid, test.invalid) {

@@ -3,7 +3,6 @@ package role
 import (
 	"net/mail"
 	"regexp"
-	"slices"
 	"strings"
 
 	"postraft/dict"
@@ -17,14 +16,6 @@ var (
 	// localDestination matches what aliases(5) allows besides addresses: a local name, a command,
 	// a file or an :include: list.
 	localDestination = regexp.MustCompile(`^\\?[\pL\pN_.+-]+$|^"?([|/]|:include:)`)
-
-	// simpleAction matches the actions of access(5) whose argument needs no further check.
-	simpleAction = regexp.MustCompile(`(?i)^(` +
-		`(ok|dunno|reject|defer|defer_if_reject|defer_if_permit|discard|hold|info|warn)(\s|$)` + // with optional text
-		`|[45]\d\d\s+\S` + // an SMTP reply
-		`|prepend\s+[!-9;-~]+:` + // a header
-		`|(permit|(permit|reject|defer|check|warn_if)_\w+)([\s,]|$)` + // a restriction
-		`)`)
 
 	// transportResult matches "transport:nexthop" as described in transport(5).
 	transportResult = regexp.MustCompile(`^(` +
@@ -56,27 +47,6 @@ func IsAddress(text string) bool {
 // IsLocalRecipient reports whether text is one valid destination in aliases(5).
 func IsLocalRecipient(text string) bool {
 	return localDestination.MatchString(text) || IsAddress(text)
-}
-
-// IsAction reports whether value is an action of access(5), or the name of one of the given
-// restriction classes. It rejects a bare number, which Postfix takes for OK; that is rarely intended.
-func IsAction(value string, restrictionClasses []string) bool {
-	if simpleAction.MatchString(value) {
-		return true
-	}
-	keyword, argument := dict.NextWord(value)
-	if slices.Contains(restrictionClasses, keyword) {
-		return true
-	}
-	argument = strings.TrimSpace(argument)
-	switch strings.ToUpper(keyword) {
-	case "REDIRECT", "BCC":
-		return IsAddress(argument)
-	case "FILTER":
-		return IsTransport(argument)
-	default:
-		return false
-	}
 }
 
 // IsTransport reports whether value is a valid result in a transport(5) table.

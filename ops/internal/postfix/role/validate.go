@@ -8,6 +8,7 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
+	"postraft/ops/internal/postfix/action"
 	"postraft/ops/internal/postfix/catalog"
 )
 
@@ -28,6 +29,12 @@ type Flaw struct {
 func (f Flaw) String() string {
 	return fmt.Sprintf("%.100q %s", f.Text, f.Complaint)
 }
+
+const (
+	notAnAddress  = "is not an email address; enter it as name@example.com"
+	notATransport = "is not a transport; enter its name, a colon and the next hop, as in smtp:[mail.example.com]:25"
+	notAnAction   = "is not an action that Postfix knows; use OK, REJECT, DEFER, HOLD, DISCARD, DUNNO, or REDIRECT with an address"
+)
 
 // bareName matches a user without a domain, or a transport without a colon.
 var bareName = regexp.MustCompile(`^[\pL\pN_.+-]+$`)
@@ -81,8 +88,8 @@ func Targets(grammar catalog.Grammar, value []byte) []string {
 	case catalog.AddressList, catalog.OneAddress, catalog.LocalTargets:
 		return dict.BareRecipients(string(value))
 	case catalog.AccessAction:
-		action, address, _ := strings.Cut(string(value), " ")
-		if strings.EqualFold(action, "REDIRECT") || strings.EqualFold(action, "BCC") {
+		keyword, address := action.Split(string(value))
+		if strings.EqualFold(keyword, "REDIRECT") || strings.EqualFold(keyword, "BCC") {
 			return dict.BareRecipients(address)
 		}
 	}
@@ -114,7 +121,6 @@ func (v Validator) split(value []byte) []string {
 
 // complaintAbout returns the Complaint about one part of a value, or "" if that is valid.
 func (v Validator) complaintAbout(part string) string {
-	const notAnAddress = "is not an email address; enter it as name@example.com"
 	switch v.Values {
 	case catalog.AddressList, catalog.OneAddress:
 		if !IsAddress(part) {
@@ -125,17 +131,27 @@ func (v Validator) complaintAbout(part string) string {
 			return notAnAddress
 		}
 	case catalog.AccessAction:
-		if part != "" && strings.Trim(part, "0123456789") == "" {
-			return "accepts the mail, like any number on its own; to reject mail, add a message after the number"
-		}
-		if !IsAction(part, v.RestrictionClasses) {
-			return "is not an action that Postfix knows; use OK, REJECT, DEFER, HOLD, DISCARD, DUNNO, or REDIRECT with an address"
-		}
+		return v.complaintAboutAction(part)
 	case catalog.TransportNextHop, catalog.TransportOrDunno:
 		isDunno := v.Values == catalog.TransportOrDunno && strings.EqualFold(part, "DUNNO")
 		if !isDunno && !IsTransport(part) {
-			return "is not a transport; enter its name, a colon and the next hop, as in smtp:[mail.example.com]:25"
+			return notATransport
 		}
 	}
 	return ""
+}
+
+func (v Validator) complaintAboutAction(value string) string {
+	keyword, argument := action.Split(value)
+	keyword = strings.ToUpper(keyword)
+	switch {
+	case value != "" && strings.Trim(value, "0123456789") == "":
+		return "accepts the mail, like any number on its own; to reject mail, add a message after the number"
+	case action.Validator{Classes: v.RestrictionClasses}.Check(value) != nil,
+		(keyword == "REDIRECT" || keyword == "BCC") && !IsAddress(argument),
+		keyword == "FILTER" && !IsTransport(argument):
+		return notAnAction
+	default:
+		return ""
+	}
 }

@@ -24,6 +24,7 @@ func TestValidator_Flaws(t *testing.T) {
 		{values: catalog.AccessAction, key: "x.test", value: "REJCET", want: []string{"REJCET"}},
 		{values: catalog.AccessAction, key: "x.test", value: "550", want: []string{"550"}},
 		{values: catalog.AccessAction, key: "x.test", value: "insiders"},
+		{values: catalog.AccessAction, key: "x.test", value: "BCC ann@x", want: []string{"BCC ann@x"}},
 		{values: catalog.TransportNextHop, key: "x.test", value: "smtp:[mx", want: []string{"smtp:[mx"}},
 		{values: catalog.TransportNextHop, key: "x.test", value: "lmtp"},
 	} {
