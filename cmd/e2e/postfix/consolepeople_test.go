@@ -65,7 +65,7 @@ func (d desk) followCareer() {
 }
 
 func (d desk) wantsPreviewInView() {
-	const isInView = `(top => top >= 0 && top < innerHeight)(document.querySelector("h2[autofocus] ~ :not(input)").getBoundingClientRect().top)`
+	const isInView = `(top => top >= 0 && top < innerHeight)(document.querySelector("main h2 ~ :not(input)").getBoundingClientRect().top)`
 	testkit.Eventually(d.t, "the preview is in view", func() error {
 		if !inBrowser(d.browser, chromedp.Evaluate[bool](isInView)) {
 			return errors.New("it is off the screen")
@@ -84,7 +84,7 @@ func (d desk) forwardToSuccessor() {
 	d.addAnna()
 	d.press("Departing user").keys("Address", "anna.berg@alias.test").keys("Reject it", kb.ArrowDown).keys("Successor", "bob@alias.test")
 	d.keys("Last day", "01012099").press("Preview changes")
-	d.reach("Successor") // The focus is now on the preview, where a link has the same name as the check box.
+	d.reach("Successor") // The preview above has a link with the same name as the check box.
 	d.keys("jobs@", " ").press("Preview changes").press("Remove anna").wants("Saved.")
 	d.postfixGets("anna.berg", "bob@alias.test")
 	d.relay.Must("", "delete", "virtual", "anna.berg@alias.test", "--temporary")

@@ -59,6 +59,11 @@ func (o observation) reaches(name, recipient string) bool {
 	return slices.Contains(o.recipientsOf(name), recipient)
 }
 
+// isOpen reports whether a stranger's mail for a name reaches anybody, other than through the catch-all.
+func (o observation) isOpen(name string) bool {
+	return len(without(o[message{client: strangerClient, address: name + "@corp.test"}], frontDesk)) > 0
+}
+
 func (o observation) reachesAnywhere(recipient string) bool {
 	for _, recipients := range o {
 		if slices.Contains(recipients, recipient) {
@@ -85,8 +90,8 @@ type officeTrial struct {
 	after  observation
 }
 
-// TestForms_IntendedOrAsked submits random forms on random sites, which have alias domains, protected and nested lists, and temporary
-// values. A stranger and one of the site's own senders write to every address before and after each form. The test ensures that
+// TestForms_IntendedOrAsked submits random forms on random sites, which have alias domains, catch-alls, protected and nested lists,
+// and temporary values. A stranger and one of the site's own senders write to every address before and after each form. It ensures that
 //
 //   - each change in who gets a message was intended, or that a question has named its address;
 //   - a change that does not do what it is for has had a question.
@@ -214,9 +219,15 @@ func (o *officeTrial) differences() []difference {
 	var all []difference
 	for m, recipients := range o.after {
 		for _, gainer := range missingFrom(o.before[m], recipients) {
+			if gainer == frontDesk && m.name() == temporaryName {
+				continue // That mail would have gone to the catch-all anyway, a few days later.
+			}
 			all = append(all, difference{message: m, recipient: gainer, isGain: true})
 		}
 		for _, loser := range missingFrom(recipients, o.before[m]) {
+			if loser == frontDesk && m.name() != nameOf(frontDesk) {
+				continue // The catch-all is meant to yield to any new address.
+			}
 			all = append(all, difference{message: m, recipient: loser})
 		}
 	}

@@ -3,7 +3,9 @@ package routing
 import (
 	"encoding/base64"
 	"fmt"
+	"net/url"
 	"slices"
+	"strings"
 )
 
 // This file has the forms of TestForms_IntendedOrAsked. Each says which differences in mail its user has meant. That judgement rests only on
@@ -26,7 +28,7 @@ type intention struct {
 
 func (o *officeTrial) forms() []func() intention {
 	return []func() intention{o.holiday, o.departure, o.departure, o.personsNewName, o.listsNewName, o.joinList, o.leaveList, o.newAlias,
-		o.replacement, o.deleteList, o.deleteRule, o.aliasDomain}
+		o.replacement, o.deleteList, o.deleteRule, o.aliasDomain, o.outsiderJoins, o.protectList, o.largeImport}
 }
 
 func (o *officeTrial) holiday() intention {
@@ -216,6 +218,53 @@ func (o *officeTrial) aliasDomain() intention {
 		covers: func(d difference) bool {
 			original := message{client: d.client, address: d.name() + "@corp.test"}
 			return d.address == d.name()+"@spare.test" && slices.Contains(o.before[original], d.recipient)
+		},
+	}
+}
+
+// outsiderJoins covers only the lists to which strangers can write anyway.
+func (o *officeTrial) outsiderJoins() intention {
+	const outsider = "contractor@far.test"
+	return intention{
+		path:   "/person/lists",
+		fields: "address=" + outsider + "&list=" + o.oneOf(o.lists...) + "@corp.test",
+		covers: func(d difference) bool {
+			return d.isGain && d.recipient == outsider && o.after.isOpen(d.name())
+		},
+	}
+}
+
+// protectList is not fulfilled while strangers still reach the list through another address.
+func (o *officeTrial) protectList() intention {
+	list := o.oneOf(o.lists...)
+	o.observeEverywhere(list)
+	return intention{
+		path:   "/tables/inhouse/entry",
+		fields: "key=" + list + "@&value=REJECT",
+		covers: func(d difference) bool { return !d.isGain && d.client == strangerClient && d.name() == list },
+		isFulfilled: func() bool {
+			return !o.before.isOpen(list) || !o.after.isOpen(doorTo(list))
+		},
+	}
+}
+
+// largeImport adds 1,000 aliases. Its last rows take over a mailbox and lead to a list that may be protected, which it does not cover.
+func (o *officeTrial) largeImport() intention {
+	var text strings.Builder
+	for i := range 1000 {
+		fmt.Fprintf(&text, "a%d@corp.test %s\n", i, frontDesk)
+	}
+	o.observe("a999")
+	door := o.newName("vip")
+	list := o.oneOf(o.lists...)
+	fmt.Fprintf(&text, "%s@corp.test %s@corp.test\n", door, list)
+	fmt.Fprintf(&text, "%s@corp.test elsewhere@far.test\n", o.oneOf(o.people...))
+	return intention{
+		path:   "/tables/virtual/import",
+		fields: "text=" + url.QueryEscape(text.String()),
+		covers: func(d difference) bool {
+			isOpenAnyway := o.before.isOpen(list) || d.client == officeClient
+			return d.name() == "a999" || d.name() == door && isOpenAnyway
 		},
 	}
 }

@@ -23,6 +23,12 @@ transport_maps = proxy:raft:transport
 smtpd_recipient_restrictions = permit_mynetworks, check_recipient_access proxy:raft:inhouse
 `
 
+// frontDesk is a mailbox that no form is about. It gets the mail of the catch-all and of imported aliases.
+const frontDesk = "front@corp.test"
+
+// temporaryName exists only through a temporary alias.
+const temporaryName = "hal.lind"
+
 // An office is a random site, with the test's own knowledge of who is who. All names are local parts in corp.test.
 type office struct {
 	random    *rand.Rand
@@ -40,10 +46,18 @@ type office struct {
 func newOffice(random *rand.Rand) *office {
 	o := &office{random: random, texts: map[string]string{}, temporary: map[string]string{}, nicknames: map[string]string{}}
 	o.texts["virtual"] = "@old.test @corp.test\n@older.test " + o.oneOf("@corp.test", "@old.test") + "\n"
+	o.add("recipients", nameOf(frontDesk), "OK")
+	hasCatchAll := random.IntN(2) == 0
+	if hasCatchAll {
+		o.texts["virtual"] += "@corp.test " + frontDesk + "\n"
+	}
 	for _, firstName := range []string{"ann", "bob", "cem", "dan", "eve", "fay"} {
 		person := firstName + o.oneOf(".berg", ".lind")
 		o.people = append(o.people, person)
 		o.add("recipients", person, "OK")
+		if hasCatchAll {
+			o.texts["virtual"] += person + "@corp.test " + person + "@corp.test\n"
+		}
 		if random.IntN(2) == 0 {
 			o.nicknames[firstName] = person
 			o.add("virtual", firstName, person+"@corp.test")
@@ -56,8 +70,8 @@ func newOffice(random *rand.Rand) *office {
 	// Somebody has inherited two addresses, and somebody is on holiday.
 	heir := o.oneOf(o.people...)
 	o.add("virtual", "gil.berg", heir+"@corp.test")
-	o.temporary["hal.lind"] = heir + "@corp.test"
-	o.observe("hal.lind")
+	o.temporary[temporaryName] = heir + "@corp.test"
+	o.observe(temporaryName)
 	traveller := o.oneOf(o.people...)
 	o.temporary[traveller] = o.oneOf("", traveller+"@corp.test, ") + o.otherThan(traveller) + "@corp.test"
 	return o
@@ -79,6 +93,7 @@ func (o *office) addList(name string) {
 		o.temporary[name] = value + ", guest@far.test"
 	}
 	if len(o.protected) > 0 && o.random.IntN(2) == 0 {
+		o.add("virtual", doorTo(name), name+"@corp.test")
 		return
 	}
 	o.protected = append(o.protected, name)
@@ -89,6 +104,11 @@ func (o *office) addList(name string) {
 	for _, domain := range []string{"corp.test", "old.test", "older.test"} {
 		o.texts["inhouse"] += name + "@" + domain + " REJECT\n"
 	}
+}
+
+// doorTo returns the name of the alias that leads to a list which is open at first.
+func doorTo(list string) string {
+	return "gate" + strings.TrimPrefix(list, "list")
 }
 
 func (o *office) add(table, name, value string) {

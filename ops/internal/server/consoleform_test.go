@@ -104,7 +104,7 @@ func TestConsole_OnlyAliases(t *testing.T) {
 		r.wants(200, "", "PUT", "/v1/tables/"+name, "k@example.com ann@example.org")
 	}
 	const path = "/replace?old=ann@example.org&new=eve@example.org"
-	r.shows(true, "entries of logins</a>: Postfix does not use", path)
+	r.shows(true, "entries of logins: Postfix does not use", path)
 	r.send(303, "Saved.", "/replace", hidden(r.shows(true, "change 2 entries", path))...)
 	rest, err := local.Replace(t.Context(), tables.Replacement{Old: "ann@example.org", New: "eve@example.org"})
 	if err != nil || len(rest.Changes) != 3 {

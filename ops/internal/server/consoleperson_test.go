@@ -153,7 +153,7 @@ func TestConsole_DepartureWithFewRights(t *testing.T) {
 	}
 
 	r.put("aliases", "club@example.com", "anna@private.example, eve@x.example")
-	r.send(200, "anna@private.example</a>, which stays", "/departure", "address", anna, "outcome", "reject")
+	r.send(200, "anna@private.example, which stays", "/departure", "address", anna, "outcome", "reject")
 
 	r.put("aliases", "bob@example.com", anna)
 	r.depart("outcome", "reject", "accepted", "on")

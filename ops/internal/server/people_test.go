@@ -18,7 +18,7 @@ func TestConsole_ArrivalAndNameChange(t *testing.T) {
 	preview := r.send(200, "Gains:</strong> kim@", "/arrival", "address", "kim@example.com", "aliases", "k@example.com", "lists", "info@example.com")
 	r.send(303, "You changed 3 entries", "/arrival", hidden(preview)...)
 
-	preview = r.send(200, "autofocus", "/name-change", "address", "kim@example.com", "new_address", "kay@example.com")
+	preview = r.send(200, "Preview</h2>", "/name-change", "address", "kim@example.com", "new_address", "kay@example.com")
 	r.send(303, "Saved.", "/name-change", hidden(preview)...)
 	r.shows(true, "Accepted for kay@example.com", "/?address=kim@example.com")
 	r.hasValue("aliases", "info@example.com", "bob@example.com, kay@example.com")

@@ -193,6 +193,54 @@ func TestConsole_OnlySurprises(t *testing.T) {
 	}
 }
 
+// TestConsole_OneQuestionPerMistake ensures that the consequences of a mistake are shown in its question, that two mistakes get two
+// questions, and that questions precede the fields.
+func TestConsole_OneQuestionPerMistake(t *testing.T) {
+	t.Parallel()
+	r := newTwinDesk(t)
+	const entry, forward, imports = "/tables/aliases/entry", "/tables/aliases/forward", "/tables/aliases/import"
+	for _, test := range []struct{ path, fields, want, text string }{
+		{forward, "address dora@example.com to eve@exmaple.com until 7d", "foreign", "would get the mail for board@example.com"},
+		{forward, "address dora@example.com to eev@example.com until 7d", "problems", "eev@example.com"},
+		{forward, "address dora@example.com to eve@example until 7d", "sure", "eve@example"},
+		{entry, "key dora@example.com value eve@example.com", "takeover", "would get the mail for sales@example.com"},
+		{entry, "key dora@example.com value all@example.com", "problems", "round in circles"},
+		{"/departure", "address dora@example.com outcome forward successor eve@exmaple.com until 7d", "foreign others", "legal@example.com"},
+		{imports, "text dora@example.com\teve@example.com\nvip@example.com\tboard@example.com", "takeover protection", "vip@"},
+	} {
+		page := r.send(200, test.text, test.path, append(strings.Split(test.fields, " "), "preview", "")...)
+		if got := questionsOf(page); got != test.want {
+			t.Errorf("%s %s asks %q, want %q", test.path, test.fields, got, test.want)
+		}
+		if beforeFields, _, _ := strings.Cut(page, "<label for="); questionsOf(beforeFields) != questionsOf(page) {
+			t.Errorf("%s has a question below a field", test.path)
+		}
+	}
+
+	page := r.send(200, "would add", "/domains/alias?name=spare.example", "target", "example.com", "preview", "")
+	if boxes := strings.Count(page, `class="box"`); boxes != 1 {
+		t.Errorf("the remarks have %d boxes", boxes)
+	}
+}
+
+// TestConsole_ListPage ensures that a list has its members and its own forms, and that those lead back to it.
+func TestConsole_ListPage(t *testing.T) {
+	t.Parallel()
+	r := newTwinDesk(t)
+	const list = "sales@example.com"
+	page := r.shows(false, "person…", "/person?address="+list)
+	members, _, _ := strings.Cut(page, "Where the mail goes")
+	if !strings.Contains(members, "Remove dora@example.com") || strings.Contains(page, "is leaving") || strings.Contains(page, "Holiday") {
+		t.Errorf("the page of a list is: %s", page)
+	}
+	r.send(303, "Remove eve@example.com", "/person/lists", "list", list, "address", "eve@example.com", "from_list", "on")
+	r.send(303, "Members of this list", "/person/lists", "list", list, "address", "dora@example.com", "leave", "aliases", "from_list", "on")
+	r.hasValue("aliases", list, "bob@example.com, eve@example.com")
+
+	r.put("aliases", "carl@example.com", "carl.stone@example.com, c@far.example")
+	r.shows(true, "This person is leaving", "/person?address=carl@example.com")
+}
+
 // TestConsole_UndoQuestions ensures that an undo asks only if the tables have changed since, and never whether people may get their mail back.
 func TestConsole_UndoQuestions(t *testing.T) {
 	t.Parallel()

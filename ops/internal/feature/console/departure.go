@@ -86,6 +86,9 @@ func (p *departurePage) preview(r *request) (*review, error) {
 		return nil, err
 	}
 
+	for _, target := range p.Report.Targets {
+		p.Remarks = append(p.Remarks, "The address has led to "+target+", which stays. If that is the same person, tick it in the form.")
+	}
 	if p.Lead == "" {
 		p.Lead = "This would remove " + e.Address + ". Nobody is known to gain or lose mail by that."
 	}

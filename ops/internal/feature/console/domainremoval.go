@@ -41,6 +41,10 @@ func (p *domainRemovalPage) preview(r *request) (*review, error) {
 	if err != nil {
 		return nil, err
 	}
+	for _, staying := range p.Staying {
+		entries := wording.Count(staying.Entries, "entry stays", "entries stay")
+		p.Remarks = append(p.Remarks, entries+" in "+staying.Table+", which you cannot change here.")
+	}
 	p.warnOfDelegates()
 	return current, nil
 }

@@ -16,9 +16,6 @@ type forwardPage struct {
 	To       string
 	KeepCopy bool
 	Note     string
-
-	// Caveat says which lists cannot be checked for the person, and may be empty. A forward is usually saved without a preview.
-	Caveat string
 }
 
 func (*forwardPage) template() string { return "forward" }
@@ -39,8 +36,9 @@ func forwardMail(r *request) (response, error) {
 	}
 	if !r.isPost() {
 		err := r.desk().WithPeople(r.Context(), func(directory *people.Directory) error {
+			// A forward is usually saved without a preview, so the empty form has this remark.
 			if directory.HasUnsearchableLists() {
-				page.Caveat = "The stand-in also gets the mail of the person's lists. " + people.UnsearchedLists
+				page.Remarks = []string{"The stand-in also gets the mail of the person's lists. " + people.UnsearchedLists}
 			}
 			return nil
 		})

@@ -5,13 +5,15 @@ import (
 	"postraft/ops/internal/feature/helpdesk/people"
 )
 
-// membershipPage adds a person to a list, or takes them off it. The person's own page has the controls, so this one is shown only with a
-// question or an error.
+// membershipPage adds a person to a list, or takes them off it. The pages of the person and of the list have the controls, so this one is
+// shown only with a question or an error.
 type membershipPage struct {
 	eventPreview
 	Address string
 	List    string
 	Table   string // of the list that the person leaves; empty if they join one
+
+	ReturnsToList bool // the request comes from the page of the list
 }
 
 func (*membershipPage) template() string { return "membership" }
@@ -25,11 +27,16 @@ func (p *membershipPage) title() string {
 
 // changeMembership saves the change at once, unless it has a warning.
 func changeMembership(r *request) (response, error) {
-	address, err := people.ParseAddress(r.field("address"))
+	address, err := people.ParseAddress(r.corrected(r.field("address")))
 	if err != nil {
 		return response{}, err
 	}
-	return previewOrCommit(r, &membershipPage{Address: address, List: r.field("list"), Table: r.field("leave")})
+	return previewOrCommit(r, &membershipPage{
+		Address:       address,
+		List:          r.field("list"),
+		Table:         r.field("leave"),
+		ReturnsToList: r.checked("from_list"),
+	})
 }
 
 func (p *membershipPage) event() people.Event {
@@ -46,5 +53,8 @@ func (p *membershipPage) preview(r *request) (*review, error) {
 }
 
 func (p *membershipPage) commit(r *request) (response, error) {
+	if p.ReturnsToList {
+		return p.commitEvent(r, p.event(), p.List)
+	}
 	return p.commitEvent(r, p.event(), p.Address)
 }

@@ -18,10 +18,15 @@ const (
 	maxEntriesPerChange = 10_000
 )
 
-// personPage shows everything about one address.
+// personPage shows everything about one address, which is that of a person or of a list.
 type personPage struct {
 	Address string
 	Route   *outcome // nil if the trace has failed
+
+	// Members is empty for a person. ListEntry is the entry that has them; its Table is empty unless the caller may change it.
+	Members     []member
+	MoreMembers int
+	ListEntry   api.Place
 
 	// These are the aliases of a people.Person.
 	Forwards   entryList
@@ -44,6 +49,12 @@ type personPage struct {
 	Aliases string // the table for a holiday forward; empty if the caller cannot make one
 }
 
+// A member is one recipient on the page of a list.
+type member struct {
+	Name      string
+	IsAddress bool // as opposed to a command or a file
+}
+
 // A membership is one list on the page of a person.
 type membership struct {
 	entryRow
@@ -62,9 +73,11 @@ func showPerson(r *request) (response, error) {
 	}
 	var person people.Person
 	var nested []people.NestedList
+	var members []string
 	var otherTables []string
 	err = r.desk().WithPeople(r.Context(), func(directory *people.Directory) error {
 		person = directory.Find(address)
+		members = directory.Members(address)
 		nested = directory.NestedLists(person)
 		forwarding := directory.ForwardingTables()
 		otherTables = slices.DeleteFunc(r.Session.TableNames(), func(table string) bool { return slices.Contains(forwarding, table) })
@@ -88,12 +101,25 @@ func showPerson(r *request) (response, error) {
 		IsInUse:    person.IsInUse,
 		Entries:    listEntries(r, entriesOfKey(r, otherTables, person.Address), ""),
 	}
+	page.addMembers(r, members, person.Forwards)
 	page.addLists(r, person.Lists, nested)
 	if table := aliasTableFor(r); table != "" && r.Session.RequireKey(table, []byte(person.Address)) == nil {
 		page.Aliases = table
 	}
 	page.History, err = historyOfAddress(r, person.Address)
 	return show(page), err
+}
+
+// addMembers fills in the first members of a list. entries are the aliases of its address.
+func (p *personPage) addMembers(r *request, members []string, entries []people.Entry) {
+	for _, name := range members[:min(len(members), pageSize)] {
+		_, err := people.ParseAddress(name)
+		p.Members = append(p.Members, member{Name: name, IsAddress: err == nil})
+	}
+	p.MoreMembers = len(members) - len(p.Members)
+	if len(entries) == 1 && r.Session.CheckWritable(entries[0].Table) == nil {
+		p.ListEntry = entries[0].Place
+	}
 }
 
 // addLists fills in the lists that name the person, and then those that include them through another list.

@@ -27,7 +27,7 @@ var (
 		"nothing was saved: somebody has changed these entries since your preview. Review the new preview below")
 )
 
-const errUnconfirmed = wording.FormError("Nothing was saved yet. Read each warning below, and confirm it if the change is intended.")
+const errUnconfirmed = wording.FormError("Nothing was saved yet. Read each warning, and confirm it if the change is intended.")
 
 // maxWarningItems limits the examples that one warning lists.
 const maxWarningItems = 10
@@ -47,9 +47,8 @@ type review struct {
 	// Unchecked says what the search for problems has left out. That needs no confirmation. It may be nil.
 	Unchecked *problemsView
 
-	// MoreEffects is true if not all affected addresses were traced. Remarks are further sentences that need no confirmation.
-	MoreEffects bool
-	Remarks     []string
+	// Remarks are further sentences that need no confirmation. They share one box with Unchecked.
+	Remarks []string
 
 	// Lead has the sentences with which the preview opens, and Mail the details. Both may be empty if no mail is known to move.
 	Lead string
@@ -67,6 +66,11 @@ type warning struct {
 	Problems *problemsView // may be nil
 
 	Corrections []correction
+
+	// These are explained in consequences.go.
+	Consequences []*warning
+	isMistake    bool
+	subjects     [][]string // the addresses that each item concerns
 }
 
 // add lists one more example.

@@ -3,6 +3,7 @@ package console
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"postraft/ops/api"
 	"postraft/ops/internal/feature/console/wording"
@@ -20,6 +21,9 @@ type question struct {
 	title   string
 	confirm string
 
+	// isMistake is true if the cause is likely a wrong input, which explains other warnings; see foldConsequences.
+	isMistake bool
+
 	describe func(people.Surprise) string
 }
 
@@ -32,27 +36,30 @@ func byEffect(describe func(api.Effect) string) func(people.Surprise) string {
 func questions() []question {
 	return []question{
 		{
-			caution: people.MissesMailbox,
-			field:   "mailbox",
-			title:   "This is not the person's mailbox",
-			confirm: "Change only this address",
+			caution:   people.MissesMailbox,
+			field:     "mailbox",
+			title:     "This is not the person's mailbox",
+			confirm:   "Change only this address",
+			isMistake: true,
 			describe: func(s people.Surprise) string {
 				return fmt.Sprintf("%s is an alias. Mail for %s and its lists would not change.", s.Effect.Address, s.Detail)
 			},
 		},
 		{
-			caution:  api.TemporaryAddress,
-			field:    "unknown_address",
-			title:    "This address does not exist. Is it mistyped?",
-			confirm:  "Create it until the last day",
-			describe: byEffect(wording.Addressee),
+			caution:   api.TemporaryAddress,
+			field:     "unknown_address",
+			title:     "This address does not exist. Is it mistyped?",
+			confirm:   "Create it until the last day",
+			isMistake: true,
+			describe:  byEffect(wording.Addressee),
 		},
 		{
-			caution:  people.Overwrites,
-			field:    "replace",
-			title:    "This address already has an entry",
-			confirm:  "Replace it",
-			describe: describeOverwritten,
+			caution:   people.Overwrites,
+			field:     "replace",
+			title:     "This address already has an entry",
+			confirm:   "Replace it",
+			isMistake: true,
+			describe:  describeOverwritten,
 		},
 		{
 			caution:  people.RevertsOnExpiry,
@@ -62,11 +69,12 @@ func questions() []question {
 			describe: byEffect(wording.Reversal),
 		},
 		{
-			caution:  api.TakesOver,
-			field:    "takeover",
-			title:    "This takes the mail of an address away from those who get it now",
-			confirm:  "Take the address over",
-			describe: byEffect(wording.Addressee),
+			caution:   api.TakesOver,
+			field:     "takeover",
+			title:     "This takes the mail of an address away from those who get it now",
+			confirm:   "Take the address over",
+			isMistake: true,
+			describe:  byEffect(wording.Addressee),
 		},
 		{
 			caution:  api.SharesMail,
@@ -80,7 +88,7 @@ func questions() []question {
 			field:    "others",
 			title:    "These addresses end too, unless somebody takes them over",
 			confirm:  "End these addresses",
-			describe: byEffect(wording.Addressee),
+			describe: describeEnding,
 		},
 		{
 			caution:  people.LosesMail,
@@ -149,7 +157,24 @@ func questions() []question {
 				return "Only your mail administrator can remove " + s.Effect.Address + " itself. Until then, its mail may be rejected."
 			},
 		},
+		{
+			caution: people.Incomplete,
+			field:   "incomplete",
+			title:   "Not all addresses that this change may affect were traced",
+			confirm: "Save it without a complete check",
+			describe: func(people.Surprise) string {
+				return "It could give somebody's mail to others, or open a protected list. Patterns are not traced, and a large change " +
+					"is traced completely only if you make it in parts."
+			},
+		},
 	}
+}
+
+func describeEnding(s people.Surprise) string {
+	if s.Detail == "" {
+		return wording.Addressee(s.Effect)
+	}
+	return "every address in " + strings.TrimPrefix(s.Effect.Address, "@") + ", which would no longer be an alias of " + s.Detail
 }
 
 func describeOverwritten(s people.Surprise) string {
@@ -172,7 +197,6 @@ func (v *review) assess(r *request, result service.Result, plan people.Plan) err
 	}
 
 	outlook := r.desk().Outlook(r.Context(), result, plan.Intent)
-	v.MoreEffects = outlook.IsPartial
 	v.Lead = wording.Summary(outlook.Effects, outlook.Expiries)
 	v.Mail = wording.MailRows(outlook.Effects, outlook.Expiries)
 	v.addRemarks(result, plan, outlook)
@@ -183,19 +207,32 @@ func (v *review) assess(r *request, result service.Result, plan people.Plan) err
 	surprises := slices.DeleteFunc(slices.Clone(outlook.Surprises), func(s people.Surprise) bool {
 		return s.Caution == people.EndsAddress && slices.ContainsFunc(plan.Staying, func(at api.Place) bool { return at.Key == s.Effect.Address })
 	})
+	if outlook.IsPartial && plan.Intent.Undo != people.UndoNewest {
+		surprises = append(surprises, people.Surprise{Caution: people.Incomplete})
+	}
 	for _, q := range questions() {
 		v.ask(r, q, surprises)
 	}
 	if faults != nil {
-		v.Warnings = append(v.Warnings, &warning{
-			Field:    "problems",
-			Title:    "This change would cause problems",
-			Confirm:  "I accept these problems",
-			Problems: faults,
-		})
+		v.Warnings = append(v.Warnings, problemsWarning(faults))
 	}
+	v.Warnings = foldConsequences(v.Warnings)
 	v.warnOfRemainders(plan)
 	return nil
+}
+
+func problemsWarning(faults *problemsView) *warning {
+	w := &warning{
+		Field:     "problems",
+		Title:     "This change would cause problems",
+		Confirm:   "I accept these problems",
+		Problems:  faults,
+		isMistake: true,
+	}
+	for _, problem := range faults.Problems {
+		w.concernsProblem(problem.Problem)
+	}
+	return w
 }
 
 // addRemarks adds the sentences that need no confirmation.
@@ -213,12 +250,13 @@ func (v *review) addRemarks(result service.Result, plan people.Plan, outlook peo
 
 // ask adds the warning of a question, if a surprise has its caution.
 func (v *review) ask(r *request, q question, surprises []people.Surprise) {
-	w := &warning{Field: q.field, Title: q.title, Confirm: q.confirm}
+	w := &warning{Field: q.field, Title: q.title, Confirm: q.confirm, isMistake: q.isMistake}
 	for _, surprise := range surprises {
 		if surprise.Caution != q.caution {
 			continue
 		}
 		w.add(q.describe(surprise))
+		w.concernsSurprise(surprise)
 		if q.caution == people.MissesMailbox {
 			w.offerCorrection(r, surprise.Effect.Address, surprise.Detail)
 		}

@@ -6,6 +6,7 @@ import (
 	"net/url"
 
 	"postraft/ops/api"
+	"postraft/ops/internal/feature/console/wording"
 	"postraft/ops/internal/feature/helpdesk/people"
 	"postraft/ops/internal/service"
 	"postraft/ops/tables"
@@ -16,7 +17,6 @@ type replacePage struct {
 	tables.Replacement // the input
 
 	entriesPreview
-	Skipped []tables.Skipped
 	Staying []string // see helpdesk.ReplaceResult
 
 	unsearched []string // sentences
@@ -59,9 +59,12 @@ func (p *replacePage) preview(r *request) (*review, error) {
 	if err != nil {
 		return nil, err
 	}
-	p.Skipped = result.Replaced.Skipped
 	plan := people.Plan{Intent: p.intent}
 	plan.Remarks = p.unsearched
+	for _, skipped := range result.Replaced.Skipped {
+		const format = "The address stays in %s of the entries of %s: %s."
+		plan.Remarks = append(plan.Remarks, fmt.Sprintf(format, wording.Number(skipped.Entries), skipped.Table, skipped.Why))
+	}
 	for _, address := range p.Staying {
 		plan.Staying = append(plan.Staying, api.Place{Key: address})
 	}

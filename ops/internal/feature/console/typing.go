@@ -13,18 +13,23 @@ import (
 
 // typingWarnings returns the warnings about entries whose syntax looks wrong, and about near misses of hosted domains.
 func typingWarnings(r *request, validation service.Validation) []*warning {
-	flawed := &warning{Field: "sure", Title: "This input looks wrong", Confirm: "Save it as it is", More: validation.Unlisted}
-	mistyped := &warning{Field: "foreign", Title: "Is this domain mistyped?", Confirm: "The address is correct: send the mail there"}
+	flawed := &warning{Field: "sure", Title: "This input looks wrong", Confirm: "Save it as it is", More: validation.Unlisted, isMistake: true}
+	mistyped := &warning{Field: "foreign", Title: "Is this domain mistyped?", Confirm: "The address is correct: send the mail there", isMistake: true}
 	for _, flaw := range validation.Flaws {
 		item := fmt.Sprintf("%.100s: “%.100s” %s", flaw.Key, flaw.Text, flaw.Complaint)
 		switch {
 		case flaw.Suggestion != "":
 			mistyped.add(item)
+			mistyped.concerns(flaw.Text)
 			mistyped.offerCorrection(r, flaw.Text, flaw.Suggestion)
 		case flaw.IsShorthand && !r.formHas(flaw.Text):
 			// A bare name that nobody has typed here is one that the change only moves or restores.
+		case flaw.Text == flaw.Key:
+			flawed.add(item + ".")
+			flawed.concerns(spellingOf(flaw.Key))
 		default:
 			flawed.add(item + ".")
+			flawed.concerns(flaw.Key, flaw.Text)
 		}
 	}
 	return slices.DeleteFunc([]*warning{flawed, mistyped}, func(w *warning) bool { return len(w.Items) == 0 })

@@ -112,7 +112,7 @@ func (d *Desk) closingTables(ctx context.Context, plan *tables.Plan) map[string]
 	for _, name := range d.TableNames() {
 		uses := relays.Uses(name)
 		isChanged := slices.ContainsFunc(plan.Tables, func(table *tables.TableChange) bool { return table.Name == name })
-		if !isChanged && (catalog.HasRole(uses, catalog.Transport) || catalog.HasRole(uses, catalog.Relocated)) {
+		if !isChanged && slices.ContainsFunc(uses, people.MayCloseAddresses) {
 			usesByTable[name] = uses
 		}
 	}

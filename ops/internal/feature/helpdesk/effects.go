@@ -13,7 +13,7 @@ import (
 	"postraft/ops/internal/service"
 )
 
-// maxDraftEntries is the size of the largest change whose effects are traced. Of a larger one, they would show too small a part.
+// maxDraftEntries is the size of the largest change whose effects are traced. A larger one would run out of time.
 const maxDraftEntries = 10_000
 
 // maxUntracedEntries limits a draft by the entries of tables that no relay is known to use for mail. They can still hold a surprise.
@@ -131,9 +131,11 @@ func (d *Desk) tablesWithEffects(ctx context.Context) map[string]bool {
 	relays := d.relays.View(ctx)
 	matters := map[string]bool{}
 	for _, table := range d.TableNames() {
-		if slices.ContainsFunc(relays.Uses(table), people.CanHaveEffects) {
-			matters[table] = true
+		hasEffects := people.CanHaveEffects
+		if d.TypeOf(table) != dict.TypeHash {
+			hasEffects = people.DecidesByRecipient // Patterns for senders give nobody another's mail.
 		}
+		matters[table] = slices.ContainsFunc(relays.Uses(table), hasEffects)
 	}
 	return matters
 }

@@ -1,6 +1,7 @@
 package people
 
 import (
+	"context"
 	"slices"
 	"strings"
 
@@ -13,7 +14,7 @@ import (
 // gains and who loses the mail for one address. It is a surprise if the intent of the change does not cover it. The other rules are in:
 //
 //   - losses.go: somebody loses mail, or an address ends;
-//   - protection.go: strangers can reach an address that was protected from them;
+//   - protection.go: strangers can write to a protected address, or read its mail;
 //   - intent.go: the change does not do what it is for;
 //   - overwrites.go and senderrules.go: what only the entries show, and who may write.
 //
@@ -40,7 +41,7 @@ type cautionReview struct {
 }
 
 // review returns the surprises of a planned change. It sets the caution of each effect, and adds the effects that concern no recipient.
-func (c *comparison) review(effects []api.Effect, intent Intent) ([]api.Effect, []Surprise) {
+func (c *comparison) review(ctx context.Context, effects []api.Effect, intent Intent) ([]api.Effect, []Surprise) {
 	r := c.newCautionReview(intent)
 	listedTargets := c.stillListedTargets(intent)
 	var surprises []Surprise
@@ -49,6 +50,9 @@ func (c *comparison) review(effects []api.Effect, intent Intent) ([]api.Effect, 
 		r.findExpectedLosers(effects)
 		r.expectedHeirs = r.finalRecipients(c.after, intent.Heirs)
 		for i, effect := range effects {
+			if ctx.Err() != nil {
+				break // The outlook is then partial.
+			}
 			found := r.surprisesOf(effect)
 			effects[i].Caution = ""
 			if len(found) > 0 {
@@ -77,7 +81,7 @@ func (c *comparison) review(effects []api.Effect, intent Intent) ([]api.Effect, 
 			surprises = append(surprises, surpriseAbout(api.BlocksDomain, at.Key))
 		}
 	}
-	for _, sender := range c.overriddenSenders() {
+	for _, sender := range c.overriddenSenders(ctx) {
 		surprises = append(surprises, surpriseAbout(SenderOverridden, sender))
 	}
 	if intent.BlockedSender != "" && c.acceptsSender(c.after.Current, intent.BlockedSender) {
@@ -171,6 +175,9 @@ func (r *cautionReview) surprisesOf(effect api.Effect) []Surprise {
 		return found
 	}
 
+	if target := r.endedAliasTarget(effect.Address); target != "" {
+		return append(found, Surprise{Caution: EndsAddress, Effect: effect, Detail: target})
+	}
 	if caution := r.cautionForShift(effect); caution != "" {
 		add(caution, effect)
 		return found
@@ -195,7 +202,7 @@ func (r *cautionReview) cautionForShift(effect api.Effect) api.Caution {
 		return api.LeavesSite
 	case r.intent.Undo != NoUndo:
 		return ""
-	case r.sharesMail(effect), r.reachesStandIn(effect), r.joinsPerson(effect):
+	case r.sharesMail(effect), r.reachesStandIn(effect), r.joinsPerson(effect), r.gainsOutsideReader(effect):
 		return api.SharesMail
 	case r.endsAddress(effect):
 		return EndsAddress
@@ -278,7 +285,7 @@ func (r *cautionReview) reachesStandIn(effect api.Effect) bool {
 
 // joinsPerson reports whether somebody gains the mail of an address that is meant to be a list, but is one person's.
 func (r *cautionReview) joinsPerson(effect api.Effect) bool {
-	return slices.Contains(r.intent.JoinedLists, effect.Address) && len(newRecipientsOf(effect)) > 0 && r.isPersonal(effect.Address)
+	return slices.Contains(r.intent.JoinedLists, effect.Address) && len(newRecipientsOf(effect)) > 0 && r.isPersonal(r.before.Permanent, effect.Address)
 }
 
 // newRecipientsOf returns who gains mail, permanently or for some time. It leaves out permanent recipients who merely get their mail back

@@ -3,6 +3,7 @@ package people
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"postraft/ops/api"
 	"postraft/ops/internal/feature/helpdesk/domains"
@@ -12,6 +13,9 @@ import (
 // This file closes the addresses of a departing person, whose own entries are already deleted in the draft. Often Postfix then rejects them
 // as unknown. But an address stays valid if its domain accepts any recipient, has a catch-all, or lists the mailbox outside postraft. So
 // each address is traced through the draft, and gets a further entry only while its mail still arrives.
+//
+// Under a catch-all, the address needs an alias to itself. smtpd(8) accepts any address that has an alias, so the mail would bounce
+// later, to a sender who may be forged. Only an access rule rejects it at RCPT.
 
 // closeAddresses gives each address the Outcome. Only the main address must get it; for the others, a rejection is enough.
 func (p *departurePlanner) closeAddresses() error {
@@ -21,6 +25,7 @@ func (p *departurePlanner) closeAddresses() error {
 			return err
 		}
 	}
+	p.reportLateBounces()
 	return nil
 }
 
@@ -41,10 +46,12 @@ func (p *departurePlanner) closeAddress(address string) error {
 	case Moved:
 		return p.rejectAsMoved(address)
 	case Forward:
-		p.rejectAsUnknown(address) // This takes effect when the forward expires.
+		// This takes effect when the forward expires. An access rule would reject the forwarded mail too.
+		p.rejectAsUnknown(address)
 		return p.forward(address)
 	default:
 		p.rejectAsUnknown(address)
+		p.rejectAtRCPT(address, unknownUserRule)
 		return nil
 	}
 }
@@ -71,7 +78,50 @@ func (p *departurePlanner) rejectAsMoved(address string) error {
 		return api.Errorf(api.Refused, "no table that you may change can answer with a new address; choose a forward instead")
 	}
 	p.hideCatchAll(address)
+	p.rejectAtRCPT(address, movedUserRule+p.Successor)
 	return nil
+}
+
+// rejectAtRCPT adds an access rule for an address whose mail would be accepted and then bounce. If no rule helps, it adds none.
+func (p *departurePlanner) rejectAtRCPT(address, rule string) {
+	if !p.bouncesLate(address) {
+		return
+	}
+	for _, table := range p.tablesWhere(isRecipientAccess) {
+		if !p.Writable(table) {
+			continue
+		}
+		before := maps.Clone(p.draft)
+		at := api.Place{Table: table, Key: address}
+		p.set(at, p.planned(at).WithPermanent([]byte(rule)))
+		if !p.bouncesLate(address) {
+			return
+		}
+		p.draft = before
+	}
+}
+
+// reportLateBounces adds a remark if Postfix will accept mail for one of the person's addresses that reaches nobody.
+func (p *departurePlanner) reportLateBounces() {
+	addresses := slices.DeleteFunc(p.person.allAddresses(), func(address string) bool { return !p.bouncesLate(address) })
+	if len(addresses) == 0 {
+		return
+	}
+	subject := "Mail for " + strings.Join(addresses, ", ")
+	if p.Outcome == Forward {
+		subject = "After the last day, mail for " + strings.Join(addresses, ", ")
+	}
+	p.remark(subject + " is first accepted, because of an alias for the whole domain. It then bounces to its sender, who may be forged.")
+}
+
+// bouncesLate reports whether an alias makes the SMTP server accept mail for an address that reaches nobody, once no forward applies.
+func (p *departurePlanner) bouncesLate(address string) bool {
+	if p.Tracer == nil || !p.isGranted(address) || p.arrives(address) {
+		return false
+	}
+	isAccepted := false
+	p.Batch(func() { isAccepted = len(p.traceFrom(p.draft.Permanent, stranger, address).Destinations) > 0 })
+	return isAccepted && p.hop(p.draft.Permanent, address).Key != ""
 }
 
 // hideCatchAll gives an address an alias to itself if that stops its mail. Postfix expands aliases first, so a catch-all would otherwise

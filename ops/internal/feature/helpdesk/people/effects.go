@@ -13,6 +13,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/internal/feature/helpdesk/domains"
 	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/route"
 )
 
 // This file computes the effects of a change to the tables: who gains mail, and who loses it. Previews and confirmations show them.
@@ -24,17 +25,15 @@ import (
 // For example, a forward from gina@ to tom@ changes only the entry of gina@. Step 2 finds that Tom gains her mail. Step 3 finds the list
 // payroll@, of which she is a member, and the next round shows that Tom gains that mail too.
 //
-// The work is bounded. Whenever a limit or a wildcard leaves addresses out, the result is marked as partial.
+// Nothing is sampled. If the time or one of the limits below leaves an address out, the result is partial, and the console asks about that.
 
 const (
-	// maxCompared limits the addresses that one comparison traces.
-	maxCompared = 300
+	// maxCompared limits the addresses that one comparison queues. The time usually ends first.
+	maxCompared = 50_000
 
-	// maxSearchedEntries limits step 3, which reads all aliases once for each address.
-	maxSearchedEntries = 5_000_000
-
-	// samplesPerTable is how many addresses of a table stand for a domain.
-	samplesPerTable = 20
+	// maxComparedInDomains limits the addresses that are traced because an entry for their whole domain changes. It keeps the preview of
+	// a single entry within a few seconds.
+	maxComparedInDomains = 2000
 )
 
 // A comparison collects the effects of one change. before and after are the tables as drafts on top of the stored ones.
@@ -47,10 +46,10 @@ type comparison struct {
 	referrers map[string]bool     // the addresses that step 3 has found
 	leadsTo   map[string][]string // for a referrer or an address in an alias domain, the addresses because of which it was queued
 	pending   []string            // the addresses for the next round
-	searched  int                 // the entries read so far; see maxSearchedEntries
 	tested    int                 // the addresses tested for a protection so far; see maxTestedForProtection
 	isPartial bool                // some affected addresses may have been left out
 
+	hosted   []string             // caches hostedDomains
 	expiries map[string]time.Time // see Outlook.Expiries
 }
 
@@ -71,20 +70,18 @@ func (c *comparison) run(ctx context.Context) []api.Effect {
 	if c.Tracer == nil {
 		return nil
 	}
-	for _, at := range c.changedPlaces() {
-		if slices.ContainsFunc(c.Uses[at.Table], decidesByRecipient) {
-			c.addKey(at)
-		}
-	}
+	c.addChangedKeys()
 	var effects []api.Effect
 	for round := 0; len(c.pending) > 0 && ctx.Err() == nil; round++ {
+		var moved []string
 		for _, effect := range c.comparePending(ctx) {
 			effects = append(effects, effect)
 			// An address that strangers cannot reach can still matter as the member of a list.
 			if effect.Unknown || movesMail(effect) || round == 0 {
-				c.addReferrers(effect.Address)
+				moved = append(moved, effect.Address)
 			}
 		}
+		c.addReferrers(ctx, moved)
 	}
 	return effects
 }
@@ -121,10 +118,11 @@ func markTwins(effects []api.Effect) {
 
 // CanHaveEffects reports whether an Outlook looks at the entries of a table with this use.
 func CanHaveEffects(use catalog.Use) bool {
-	return decidesByRecipient(use) || isAddressAccess(use)
+	return DecidesByRecipient(use) || isAddressAccess(use)
 }
 
-func decidesByRecipient(use catalog.Use) bool {
+// DecidesByRecipient reports whether a table with this use can change who gets the mail for an address.
+func DecidesByRecipient(use catalog.Use) bool {
 	entry := catalog.Of(use)
 	roles := []catalog.Role{catalog.Domains, catalog.Recipients, catalog.Aliases, catalog.LocalAliases, catalog.Canonical, catalog.BCC,
 		catalog.Relocated, catalog.Transport}
@@ -153,102 +151,128 @@ func (c *comparison) add(address string) {
 	}
 }
 
-// addKey queues the addresses to which a changed entry applies.
-func (c *comparison) addKey(at api.Place) {
-	if len(c.seen) == maxCompared {
-		c.isPartial = true
-		return
+// addChangedKeys queues the addresses to which the changed entries apply (step 1).
+func (c *comparison) addChangedKeys() {
+	var atDomains []string
+	for _, at := range c.changedPlaces() {
+		if !slices.ContainsFunc(c.Uses[at.Table], DecidesByRecipient) {
+			continue
+		}
+		for _, address := range c.addressesOfKey(at) {
+			c.add(address)
+			if isDomainWide(address) {
+				atDomains = append(atDomains, address)
+			}
+		}
 	}
+	atDomains = distinct(atDomains)
+	for _, atDomain := range atDomains {
+		c.addProtectedTwins(atDomain)
+	}
+	c.addAddressesIn(atDomains)
+}
+
+// addressesOfKey returns what a key applies to. @DOMAIN stands for all addresses of a domain.
+func (c *comparison) addressesOfKey(at api.Place) []string {
 	switch {
 	case isUserAddress(at.Key) && domainOf(at.Key) == "": // ann@, which access(5) applies in every domain
-		c.addInAllDomains(userOf(at.Key))
-	case isUserAddress(at.Key): // ann@example.com
-		c.add(at.Key)
-	case at.Key == "*" || strings.HasPrefix(at.Key, "."): // A wildcard applies to more domains than can be traced.
-		c.isPartial = true
-	case isDomainWide(at.Key): // @example.com
-		c.addDomain(at.Key)
+		return c.inHostedDomains(at.Key, "")
+	case strings.Contains(at.Key, "@"): // ann@example.com or @example.com
+		return []string{at.Key}
+	case at.Key == "*":
+		return c.inHostedDomains("@", "")
+	case strings.HasPrefix(at.Key, "."): // .example.com
+		return c.inHostedDomains("@", at.Key)
 	default:
-		c.addBareKey(at)
+		return c.addressesOfBareKey(at)
 	}
 }
 
-// addInAllDomains queues a user in the hosted domains.
-func (c *comparison) addInAllDomains(user string) {
-	hosted := c.someHostedDomains()
-	if len(hosted) == maxTriedDomains {
-		c.isPartial = true
+// inHostedDomains returns a prefix, such as "ann@", joined to each hosted domain that has a suffix.
+func (c *comparison) inHostedDomains(prefix, suffix string) []string {
+	if c.hosted == nil {
+		c.hosted = c.hostedDomains()
 	}
-	for _, domain := range hosted {
-		c.add(user + "@" + domain)
+	var addresses []string
+	for _, domain := range c.hosted {
+		if strings.HasSuffix(domain, suffix) {
+			addresses = append(addresses, prefix+domain)
+		}
 	}
+	return addresses
 }
 
-// addBareKey is addKey for a key such as "ann" or "example.com". The uses of its table tell whether that is a user or a domain.
-func (c *comparison) addBareKey(at api.Place) {
+// addressesOfBareKey is addressesOfKey for a key such as "ann" or "example.com". The uses of its table tell whether that is a user or a
+// domain.
+func (c *comparison) addressesOfBareKey(at api.Place) []string {
 	hasKeys := func(forms ...catalog.KeyForm) bool {
 		return slices.ContainsFunc(c.Uses[at.Table], func(use catalog.Use) bool { return slices.Contains(forms, catalog.Of(use).Keys) })
 	}
-	mayBeUser := hasKeys(catalog.AddressKeys, catalog.UserKeys) && !c.isHosted(at.Key)
+	mayBeUser := hasKeys(catalog.AddressKeys, catalog.UserKeys)
 	mayBeDomain := hasKeys(catalog.DomainKeys) && strings.Contains(at.Key, ".")
 	switch {
-	case mayBeUser && mayBeDomain: // anna.berg
-		c.addDomain("@" + at.Key)
-		c.isPartial = true
-	case mayBeUser:
-		c.add(c.addressOf(at))
+	case mayBeUser && mayBeDomain && c.looksLikeUser(at): // anna.berg
+		return []string{c.addressOf(at), "@" + at.Key}
+	case mayBeUser && !mayBeDomain && !c.isHosted(at.Key):
+		return []string{c.addressOf(at)}
+	case hasKeys(catalog.TransportKeys, catalog.RecipientKeys): // These keys may also match subdomains.
+		return append(c.inHostedDomains("@", "."+at.Key), "@"+at.Key)
 	default:
-		c.addDomain("@" + at.Key)
+		return []string{"@" + at.Key}
 	}
 }
 
-// addDomain queues @DOMAIN, and a sample of the addresses that have entries in that domain.
-func (c *comparison) addDomain(atDomain string) {
-	c.add(atDomain)
-	c.addProtectedTwins(atDomain)
-	tables := distinct(c.RecipientTables(), c.ListTables)
-	if !c.reserveSearch(tables) {
-		return
-	}
-	for _, table := range tables {
-		samples := 0
-		for key := range c.Entries(table) {
-			if !strings.HasSuffix(string(key), atDomain) {
+// looksLikeUser reports whether a key in a table of both aliases and domains may mean a user. The value for a domain is a word such as OK.
+func (c *comparison) looksLikeUser(at api.Place) bool {
+	values := string(c.storedValue(at)) + string(c.before[at].Current().Value) + string(c.plannedValue(at))
+	return strings.Contains(values, "@") || c.permanentHop(c.addressOf(at)).Mailbox == route.MailboxListed
+}
+
+// addAddressesIn queues the addresses that have entries in some domains, which are sorted and have the form @DOMAIN.
+func (c *comparison) addAddressesIn(atDomains []string) {
+	added := 0
+	for _, table := range distinct(c.RecipientTables(), c.ListTables) {
+		for key := range c.containingAny(table, atDomains) {
+			address := string(key)
+			_, isInDomains := slices.BinarySearch(atDomains, "@"+domainOf(address))
+			if !isInDomains || c.seen[address] {
 				continue
 			}
-			if samples == samplesPerTable {
+			if added == maxComparedInDomains {
 				c.isPartial = true
-				break
+				return
 			}
-			samples++
-			c.add(string(key))
+			added++
+			c.add(address)
 		}
 	}
 }
 
-// addReferrers queues the aliases that may lead to an address, or into the domain of @DOMAIN.
-func (c *comparison) addReferrers(address string) {
-	var referrers []string
-	if isDomainWide(address) {
-		referrers = c.aliasesInto(domainOf(address))
-	} else {
-		referrers = c.aliasesTo(address)
-	}
-	for _, referrer := range referrers {
-		c.referrers[referrer] = true
-		c.leadsTo[referrer] = append(c.leadsTo[referrer], address)
-		c.add(referrer)
+// addReferrers queues the aliases that may lead to some addresses, or into the domain of @DOMAIN (step 3).
+func (c *comparison) addReferrers(ctx context.Context, addresses []string) {
+	c.searchMentions(c.stemsOf(addresses))
+	for _, address := range addresses {
+		if ctx.Err() != nil {
+			return
+		}
+		var referrers []string
+		if isDomainWide(address) {
+			referrers = c.aliasesInto(domainOf(address))
+		} else {
+			referrers = c.aliasesTo(address)
+		}
+		for _, referrer := range referrers {
+			c.referrers[referrer] = true
+			c.leadsTo[referrer] = append(c.leadsTo[referrer], address)
+			c.add(referrer)
+		}
 	}
 }
 
 // aliasesTo returns the addresses whose entries may have an address as a recipient.
 func (c *comparison) aliasesTo(address string) []string {
 	// Values may spell the address with an extension or without a domain, so the search is for its stem, the bare user name.
-	// c.mentions caches the results of such searches.
 	stem := c.stemOf(address)
-	if _, isCached := c.mentions[stem]; !isCached && !c.reserveSearch(c.ForwardingTables()) {
-		return nil
-	}
 	mayBeAddress := func(recipient string) bool {
 		domain := domainOf(recipient)
 		return c.stemOf(recipient) == stem && (domain == "" || domain == domainOf(address) || c.Classify(domain) == domains.Local)
@@ -266,11 +290,8 @@ func (c *comparison) aliasesTo(address string) []string {
 }
 
 // aliasesInto returns the addresses of other domains whose entries have a recipient in a domain. Such a recipient need not have an entry
-// of its own, so the sample of addDomain would not lead to them.
+// of its own, so addAddressesIn would not lead to them.
 func (c *comparison) aliasesInto(domain string) []string {
-	if !c.reserveSearch(c.ForwardingTables()) {
-		return nil
-	}
 	isInDomain := func(address string) bool { return domainOf(address) == domain }
 	leadsIn := func(key string, item dict.Item) bool {
 		return !isInDomain(key) && slices.ContainsFunc(allRecipientsOf(item), isInDomain)
@@ -278,7 +299,7 @@ func (c *comparison) aliasesInto(domain string) []string {
 	var aliases []string
 	for _, table := range c.ForwardingTables() {
 		for key, item := range c.Containing(table, "@"+domain) {
-			if len(aliases) <= maxCompared && leadsIn(string(key), item) {
+			if leadsIn(string(key), item) {
 				aliases = append(aliases, c.addressOf(api.Place{Table: table, Key: string(key)}))
 			}
 		}
@@ -291,19 +312,6 @@ func (c *comparison) aliasesInto(domain string) []string {
 		}
 	}
 	return distinct(aliases)
-}
-
-// reserveSearch counts one pass over some tables against maxSearchedEntries. If a limit has been reached, it marks the result as partial
-// and returns false.
-func (c *comparison) reserveSearch(tables []string) bool {
-	if c.searched >= maxSearchedEntries || len(c.seen) == maxCompared {
-		c.isPartial = true
-		return false
-	}
-	for _, table := range tables {
-		c.searched += c.Size(table)
-	}
-	return true
 }
 
 // comparePending empties the queue, and returns an effect for each of its addresses.

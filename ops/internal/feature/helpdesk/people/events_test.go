@@ -15,6 +15,7 @@ const (
 // TestDeparture_Plan ensures that a departure finds each spelling of the person, and nobody else.
 func TestDeparture_Plan(t *testing.T) {
 	reject := people.Departure{Address: carol, Outcome: people.Reject}
+	const closedUnderCatchAll = "users carol@x.test; virtual carol@x.test carol@x.test; transport carol@x.test error:5.1.1 User unknown; "
 	checkPlans(t, map[string]planCase{
 		"spellings": {
 			entries: `virtual @old.test @x.test; virtual a@x.test Carol, erin; virtual b@x.test carol+b@old.test, erin;
@@ -110,6 +111,23 @@ func TestDeparture_Plan(t *testing.T) {
 			event:   people.Departure{Address: carol, Outcome: people.Reject, Successor: erin},
 			edits:   "users carol@x.test; virtual postmaster@x.test erin@x.test",
 		},
+		"root with a successor": {
+			entries: "virtual root@mx.test carol",
+			event:   people.Departure{Address: carol, Outcome: people.Reject, Successor: erin},
+			edits:   "users carol@x.test; virtual root@mx.test erin@x.test",
+		},
+		"rejected under a catch-all": {
+			entries: "virtual @x.test erin",
+			event:   reject,
+			edits:   closedUnderCatchAll + "guards carol@x.test 550 5.1.1 User unknown",
+		},
+		"under a catch-all, without a table of rules": {
+			entries: "virtual @x.test erin",
+			tables:  []string{"users", "virtual", "transport"},
+			event:   reject,
+			edits:   closedUnderCatchAll,
+			report:  "It then bounces",
+		},
 		"the abuse desk without a successor": {
 			entries: "virtual abuse@x.test carol",
 			event:   reject,
@@ -150,6 +168,11 @@ func TestArrival_Plan(t *testing.T) {
 			event:   people.Arrival{Address: " Kim@X.test", Aliases: []string{"k@old.test"}, Lists: []string{"a@x.test"}, Login: "kim"},
 			edits: `users kim@x.test OK; virtual k@old.test kim@x.test; virtual a@x.test erin, kim@x.test;
 				logins kim@x.test kim; logins k@old.test kim`,
+		},
+		"an address that was closed under a catch-all": {
+			entries: "virtual @x.test erin; virtual kim@x.test kim@x.test; guards kim@x.test 550 5.1.1 User unknown",
+			event:   people.Arrival{Address: kim},
+			edits:   "users kim@x.test OK; guards kim@x.test",
 		},
 		"a mailbox that has a login": {
 			entries: "logins boss@x.test assistant",

@@ -8,17 +8,27 @@ import (
 )
 
 // An alias such as jobs@ that leads only to a departing person normally ends with them. This file decides which of those aliases pass to
-// the successor instead: the ones that the caller has chosen, and the ones that a domain must not lose.
+// the successor instead: the ones that the caller has chosen, and the ones that the site must not lose.
 
 // isRequiredAddress reports whether every domain must accept an address; see RFC 5321, section 4.5.1, and RFC 2142.
 func isRequiredAddress(address string) bool {
 	return userOf(address) == "postmaster" || userOf(address) == "abuse"
 }
 
+// isRoot reports whether an address gets the mail of cron jobs. Without an alias, that collects in a mailbox which nobody reads.
+func isRoot(address string) bool {
+	return userOf(address) == "root"
+}
+
+// isRoleAddress reports whether an address belongs to a duty, and not to whoever has that duty now.
+func isRoleAddress(address string) bool {
+	return isRequiredAddress(address) || isRoot(address)
+}
+
 // decideHandOver completes HandOver, and takes those aliases out of the person's addresses.
 func (p *departurePlanner) decideHandOver() error {
 	if p.heir() != "" {
-		p.handOverRequiredAddresses()
+		p.handOverRoleAddresses()
 	}
 	if err := p.checkHandOver(); err != nil {
 		return err
@@ -39,16 +49,16 @@ func (e Departure) heir() string {
 	return e.Successor
 }
 
-func (p *departurePlanner) handOverRequiredAddresses() {
+func (p *departurePlanner) handOverRoleAddresses() {
 	for _, alias := range slices.Concat(p.person.Aliases, p.person.Colleagues) {
-		if !isRequiredAddress(alias.Key) || !p.Writable(alias.Table) || slices.Contains(p.HandOver, alias.Key) {
+		if !isRoleAddress(alias.Key) || !p.Writable(alias.Table) || slices.Contains(p.HandOver, alias.Key) {
 			continue
 		}
-		if p.permanentHop(p.addressOf(alias.Place)).Mailbox == route.MailboxListed {
+		if !isRoot(alias.Key) && p.permanentHop(p.addressOf(alias.Place)).Mailbox == route.MailboxListed {
 			continue // The mail returns to that mailbox.
 		}
 		p.HandOver = distinct(p.HandOver, []string{alias.Key})
-		p.remark("Every domain needs the address " + alias.Key + ", so it passes to " + p.Successor + " permanently.")
+		p.remark("Somebody must get the mail for " + alias.Key + ", so it passes to " + p.Successor + " permanently.")
 	}
 }
 

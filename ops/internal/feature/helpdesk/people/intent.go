@@ -75,6 +75,8 @@ func (r *cautionReview) missesIntent(effect api.Effect) bool {
 		return true
 	case effect.Address == r.intent.LeftList:
 		return r.keepsMember(effect)
+	case r.staysClosed(effect):
+		return true
 	case movesMail(effect):
 		return false
 	case r.isShadowed(effect.Address):
@@ -83,6 +85,15 @@ func (r *cautionReview) missesIntent(effect api.Effect) bool {
 		// Nothing has moved. That is a failure for a new mailbox whose mail still reaches nobody.
 		return len(effect.Now.Recipients) == 0 && r.addsMailbox(effect.Address)
 	}
+}
+
+// staysClosed reports whether the change writes an alias for an address that the access rule of an earlier departure still rejects.
+func (r *cautionReview) staysClosed(effect api.Effect) bool {
+	_, isWritten := r.writtenAlias(effect.Address)
+	return isWritten && effect.Now.Internal && slices.ContainsFunc(r.rulesOfDeparture(effect.Address), func(rule Entry) bool {
+		_, isChanged := r.after[rule.Place]
+		return !isChanged
+	})
 }
 
 // keepsMember reports whether somebody who leaves a list still gets its mail, as through another list on it.
@@ -107,7 +118,7 @@ func (r *cautionReview) missesStandIn(effect api.Effect) bool {
 // own mailbox does not count, because it is renamed too.
 func (r *cautionReview) missesOldRecipients(effect api.Effect) bool {
 	oldRecipients := recipientsForLocalSender(r.Tracer(r.before.Current), r.intent.OldName)
-	dropped := without(oldRecipients, effect.Now.Recipients)
+	dropped := without(oldRecipients, recipientsForLocalSender(r.Tracer(r.after.Current), effect.Address))
 	isSomebodyElse := func(recipient string) bool { return r.stemOf(recipient) != r.stemOf(r.intent.OldName) }
 	return slices.ContainsFunc(dropped, isSomebodyElse)
 }
@@ -197,12 +208,11 @@ func (c *comparison) stillListedTargets(intent Intent) []string {
 	}
 	var hop route.Hop
 	c.Batch(func() { hop = c.permanentHop(intent.Person) })
-	hasOwnMailbox := hop.Mailbox == route.MailboxListed || slices.Contains(hop.Next, hop.Address)
-	if hasOwnMailbox || !hop.HasOwnAlias() {
+	if isMailbox(hop) || !hop.HasOwnAlias() {
 		return nil
 	}
 	var listed []string
-	for _, target := range hop.Next[:min(len(hop.Next), maxExaminedRecipients)] {
+	for _, target := range hop.Next {
 		namesTarget := func(alias Entry) bool {
 			planned := c.after.item(alias.Table, alias.Key, alias.Item)
 			return alias.Key != hop.Key && alias.Key != target && slices.Contains(allRecipientsOf(planned), target)

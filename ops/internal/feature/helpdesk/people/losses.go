@@ -68,6 +68,22 @@ func (r *cautionReview) endsAddress(effect api.Effect) bool {
 	return (ends(effect.Now) || ends(permanentShift(effect))) && !r.isTargeted(effect.Address)
 }
 
+// endedAliasTarget returns example.com for @old.example, if the change ends "@old.example @example.com" or the domain itself. That ends an
+// address of every person and list, although no entry names them. It returns "" for any other address.
+func (r *cautionReview) endedAliasTarget(address string) string {
+	if !isDomainWide(address) || r.intent.Undo != NoUndo {
+		return ""
+	}
+	isAliasDomain := func(version Version) bool {
+		return r.hop(version, traceable(address)).KeepsUser && r.hosts(version, domainOf(address))
+	}
+	old := r.hop(r.before.Permanent, traceable(address))
+	if len(old.Next) == 0 || !isAliasDomain(r.before.Permanent) || isAliasDomain(r.after.Permanent) {
+		return ""
+	}
+	return domainOf(old.Next[0])
+}
+
 // losesMail reports whether an address that the change does not target loses a recipient who is not an expected loser.
 func (r *cautionReview) losesMail(effect api.Effect) bool {
 	isUnexpected := func(loser string) bool {

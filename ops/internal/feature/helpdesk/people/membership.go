@@ -14,6 +14,24 @@ import (
 // maxNestedLists limits the search for the lists that include other lists.
 const maxNestedLists = 100
 
+// Members returns the permanent members of a list. It returns nil for the address of a person, even if that has several recipients.
+func (d *Directory) Members(address string) []string {
+	hop := d.permanentHop(address)
+	if hop.Address != address || !hop.HasOwnAlias() || len(hop.Next) < 2 || isMailbox(hop) {
+		return nil
+	}
+	// The alias "ann@example.com ann@one.example, ann@two.example" is a person's forward.
+	hasOtherName := slices.ContainsFunc(hop.Next, func(member string) bool { return userOf(member) != userOf(address) })
+	isPersonal := false
+	if d.Tracer != nil {
+		d.Batch(func() { isPersonal = d.isPersonal(Draft(nil).Permanent, address) })
+	}
+	if !hasOtherName || isPersonal {
+		return nil
+	}
+	return hop.Next
+}
+
 // A Joining adds a person to an existing list.
 type Joining struct {
 	Address string

@@ -39,7 +39,8 @@ type Surprise struct {
 	// Effect has at least the address that the surprise is about.
 	Effect api.Effect
 
-	// Detail is the mailbox for MissesMailbox, and the present value for Overwrites. Expires is when that value ends, if it is temporary.
+	// Detail is the mailbox for MissesMailbox, the target of an alias domain for EndsAddress, and the present value for Overwrites. Expires
+	// is when that value ends, if it is temporary.
 	Detail  string
 	Expires time.Time
 }
@@ -51,6 +52,9 @@ const (
 	MissesMailbox api.Caution = "misses-mailbox" // the address of the person is only an alias, and their mailbox is left alone
 	Overwrites    api.Caution = "overwrites"     // an entry that is meant to be new replaces another
 	StaysHosted   api.Caution = "stays-hosted"   // the relays remain responsible for a removed domain
+
+	// Incomplete is about no address. The comparison is partial, so there may be further surprises.
+	Incomplete api.Caution = "incomplete"
 
 	// RevertsOnExpiry is for an edit of a temporary alias. The AfterExpiry of its effect has who gains and who loses the mail again then.
 	RevertsOnExpiry api.Caution = "reverts-on-expiry"
@@ -67,7 +71,7 @@ const (
 func (d *Directory) Outlook(ctx context.Context, draft Draft, intent Intent) Outlook {
 	c := d.newComparison(nil, draft)
 	effects := c.run(ctx)
-	effects, surprises := c.review(effects, intent)
+	effects, surprises := c.review(ctx, effects, intent)
 	outlook := c.newOutlook(ctx, effects)
 	// An undo of the newest change only returns to the state of a moment ago, so all its effects are intended.
 	if intent.Undo != UndoNewest {

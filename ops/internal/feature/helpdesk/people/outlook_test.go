@@ -76,6 +76,20 @@ func TestOutlook_OfEvents(t *testing.T) {
 			entries: tom + "virtual team@x.test una; virtual all@x.test team, vic",
 			event:   people.Joining{Address: "tom.berg@x.test", List: "team@x.test"},
 		},
+		"an outsider joins a list inside a protected one": {
+			entries: tom + "virtual team@x.test una, vic; virtual all@x.test team, carol; guards all@ REJECT; virtual @old.test @x.test",
+			event:   people.Joining{Address: "temp@far.test", List: "team@x.test"},
+			want:    "shares-mail all",
+		},
+		"an outsider joins a protected list": {
+			entries: guarded,
+			event:   people.Joining{Address: "temp@far.test", List: "board@x.test"},
+			want:    "shares-mail board",
+		},
+		"a colleague joins a protected list":           {entries: guarded, event: people.Joining{Address: "carol@x.test", List: "board@x.test"}},
+		"a protected list with an outsider is renamed": {entries: guarded + "virtual una@x.test una, temp@far.test", event: renaming},
+		"root without a successor":                     {entries: tom + "virtual root@mx.test tom.berg", event: leaves, want: "ends-address root@mx.test"},
+		"root with a successor":                        {entries: tom + "virtual root@mx.test tom.berg", event: isSucceeded},
 		"joining a person": {
 			entries: tom + "virtual una@x.test una@x.test; virtual pay@x.test una, vic",
 			event:   people.Joining{Address: "tom.berg@x.test", List: "una@x.test"},
@@ -166,13 +180,16 @@ func TestOutlook_OfEdits(t *testing.T) {
 		"virtual fair@x.test ~jo, boss":                       "reverts-on-expiry fair",
 		"virtual fair@x.test ~jo, una":                        "",
 		"guards heads@":                                       "unprotected heads@open.test; unprotected heads",
+		"guards team@x.test REJECT":                           "unprotected crowd",
+		"guards crowd@x.test REJECT":                          "",
 		"senders far.test REJECT":                             "sender-overridden boss@far.test",
 		"senders other.test REJECT":                           "",
 		"virtual open@x.test board":                           "unprotected open",
 		"virtual open@x.test board; virtual open@x.test ~una": "unprotected open",
 
 		// The rule hides the first change from strangers, but not from the site's own senders.
-		"virtual una@x.test una, boss; guards team@x.test REJECT": "shares-mail board; shares-mail crowd; shares-mail fair; shares-mail team",
+		"virtual una@x.test una, boss; guards team@x.test REJECT": "shares-mail board; shares-mail crowd; shares-mail fair; shares-mail team; " +
+			"unprotected crowd",
 	} {
 		if got := describeSurprises(s.outlookOf(t, mergeLayers(parseEdits(edits)), people.Intent{})); got != want {
 			t.Errorf("%s: got %q, want %q", edits, got, want)
@@ -193,6 +210,43 @@ func TestOutlook_OfEditsDuringHoliday(t *testing.T) {
 	} {
 		if got := describeSurprises(s.outlookOf(t, parseEdits(edits), people.Intent{})); got != want {
 			t.Errorf("%s: got %q, want %q", edits, got, want)
+		}
+	}
+}
+
+// TestOutlook_OfWideChanges ensures that no row or address is left out because others precede it, and that the end of an alias domain is
+// a surprise.
+func TestOutlook_OfWideChanges(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	rows := func(count int, format string) string {
+		var text strings.Builder
+		for i := range count {
+			fmt.Fprintf(&text, format, i)
+		}
+		return text.String()
+	}
+	const site = "virtual board@x.test carol, dave; guards board@ REJECT; virtual team@x.test a0, dave; " +
+		"domains shop.test OK; virtual @shop.test @x.test; partners zoe@z.test OK; virtual gone@x.test gone@x.test; " +
+		"guards gone@x.test 550 5.1.1 User unknown; "
+	s.reset(t, site+rows(30, "users a%d@x.test OK; virtual b%[1]d@open.test carol; "))
+	for name, c := range map[string]struct{ edits, want string }{
+		"an import": {
+			edits: rows(320, "virtual c%d@x.test carol; ") + "virtual a0@x.test carol; virtual vip@x.test board",
+			want:  "shares-mail team; takes-over a0; unprotected vip",
+		},
+		"a long list":              {edits: "virtual vip@x.test " + rows(30, "a%d, ") + "board", want: "unprotected vip"},
+		"many blocks":              {edits: rows(40, "senders a%d.test REJECT; ") + "senders z.test REJECT", want: "sender-overridden zoe@z.test"},
+		"a route for a domain":     {edits: "transport x.test smtp:[inside]"},
+		"a route for subdomains":   {edits: "transport .far.test smtp:[inside]"},
+		"a default route":          {edits: "transport * smtp:[inside]", want: "loses-mail crew@mx.test; loses-mail guild@mx.test"},
+		"an alias domain's entry":  {edits: "virtual @shop.test", want: "ends-address @shop.test x.test"},
+		"an alias domain":          {edits: "domains shop.test", want: "ends-address @shop.test x.test"},
+		"an alias for a departure": {edits: "virtual gone@x.test carol", want: "ineffective gone"},
+	} {
+		outlook := s.outlookOf(t, parseEdits(c.edits), people.Intent{})
+		if got := describeSurprises(outlook); got != c.want || outlook.IsPartial {
+			t.Errorf("%s: got %q, partial: %v; want %q", name, got, outlook.IsPartial, c.want)
 		}
 	}
 }

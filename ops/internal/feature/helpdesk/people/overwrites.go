@@ -20,7 +20,10 @@ func (r *cautionReview) surprisesOfEntries(traced []Surprise) []Surprise {
 	}
 	isReported := map[string]bool{}
 	for _, surprise := range traced {
-		isReported[surprise.Effect.Address] = isReported[surprise.Effect.Address] || surprise.Caution == EndsAddress
+		// Under a catch-all, the end of an alias shows as somebody who gains its mail.
+		if surprise.Caution == EndsAddress || surprise.Caution == api.SharesMail {
+			isReported[surprise.Effect.Address] = true
+		}
 	}
 	var found []Surprise
 	for _, at := range r.changedPlaces() {
@@ -61,6 +64,9 @@ func (r *cautionReview) deletesUnnamedAlias(at api.Place, stored dict.Item) bool
 	address := r.addressOf(at)
 	if r.isTargeted(address) {
 		return false
+	}
+	if isRoot(address) {
+		return true // Its mailbox is no replacement.
 	}
 	// A departure lists in Diverted the addresses whose mail has ended up with the person. Any other alias that names them is the forward
 	// of a colleague, such as "ann@ tom@" during Ann's holiday. Without it, she simply gets her own mail again.

@@ -3,6 +3,7 @@ package people
 import (
 	"slices"
 
+	"postraft/ops/api"
 	"postraft/ops/route"
 )
 
@@ -10,16 +11,15 @@ import (
 // recipient as the client has sent it, before any alias. So the protection is lost in three ways: its rule goes, the list gets a new
 // name, or another address leads to the list, perhaps through an alias domain. This file notices all three by tracing, whatever kind of
 // table has the rule.
+//
+// A rule also shows that the list's mail is internal. So it is a surprise, too, if somebody outside the site gets to read that mail.
 
 const (
 	// stranger is a sender that no site's rules know.
 	stranger = "stranger@unknown.invalid"
 
-	// maxExaminedRecipients limits the new recipients of one alias that are tested for a protection.
-	maxExaminedRecipients = 20
-
 	// maxTestedForProtection limits the addresses that one comparison tests because an alias domain leads to them.
-	maxTestedForProtection = 500
+	maxTestedForProtection = 20_000
 )
 
 // losesProtection reports whether the change lets strangers write through an address to recipients who are protected from them, now or
@@ -66,21 +66,40 @@ func (d *Directory) bypassesDomainRule(version Version, domain, target string) b
 	return isAlias && d.isOpen(version, "@"+domain) && d.isRefusedByRule(version, "@"+target)
 }
 
-// exposedRecipients returns the first recipients of an open address that it did not expose to strangers before the change.
+// exposedRecipients returns the next recipients of an open address whose exposure to strangers may be news. Those are the ones that it
+// gains, and the ones that only the change protects.
 func (r *cautionReview) exposedRecipients(before, after Version, address string) []string {
 	hop := r.hop(after, traceable(address))
 	exposed := hop.Next
 	if r.isOpen(before, address) {
-		old := r.hop(before, traceable(address)).Next
-		// A new rule for board@example.com is of no use while board@old.example stays open.
-		if hop.KeepsUser && len(old) == 1 && !r.isProtected(before, old[0]) {
-			old = nil
+		// A new rule for board@ is of no use while board@old.example or vip@ leads there. But a blocked person may stay on open lists.
+		mayGainProtection := func(recipient string) bool {
+			isAffectedList := r.seen[r.withoutExtension(recipient)] && !isMailbox(r.hop(after, recipient))
+			return (hop.KeepsUser || isAffectedList) && !r.isProtected(before, recipient)
 		}
-		exposed = without(hop.Next, distinct(old))
+		known := slices.DeleteFunc(r.hop(before, traceable(address)).Next, mayGainProtection)
+		exposed = without(hop.Next, distinct(known))
 	}
 	// The lists of a person who changes their name have led to that person all along.
-	exposed = slices.DeleteFunc(exposed, func(recipient string) bool { return r.withoutExtension(recipient) == r.intent.NewName })
-	return exposed[:min(len(exposed), maxExaminedRecipients)]
+	return slices.DeleteFunc(exposed, func(recipient string) bool { return r.withoutExtension(recipient) == r.intent.NewName })
+}
+
+// gainsOutsideReader reports whether an address outside the site gains the mail of a protected list, also through a nested one.
+func (r *cautionReview) gainsOutsideReader(effect api.Effect) bool {
+	version := r.after.Current
+	isOutside := func(reader string) bool { return !r.isGranted(reader) || !r.hosts(version, domainOf(reader)) }
+	address := effect.Address
+	if !slices.ContainsFunc(newRecipientsOf(effect), isOutside) || !r.isProtected(version, address) {
+		return false
+	}
+	// Where a whole domain is closed, an alias with one recipient is somebody's forward.
+	isForward := len(effect.Now.Recipients) == 1 && r.isRefusedByRule(version, "@"+domainOf(address))
+	return !isForward && !isMailbox(r.hop(version, address)) && !r.isFurtherName(effect)
+}
+
+// isMailbox reports whether the address of a hop has a mailbox, or an alias that keeps a copy for it.
+func isMailbox(hop route.Hop) bool {
+	return hop.Mailbox == route.MailboxListed || slices.Contains(hop.Next, hop.Address)
 }
 
 // addProtectedTwins queues the addresses of an alias domain that lead to protected ones. After the change "@old.example @example.com",
@@ -105,9 +124,6 @@ func (c *comparison) addProtectedTwins(atDomain string) {
 // file or a rule for the whole domain may apply.
 func (c *comparison) mayBeProtectedIn(domain string) []string {
 	tables := slices.Concat(c.tablesWhere(isRecipientAccess), c.ListTables, c.mailboxTables())
-	if !c.reserveSearch(tables) {
-		return nil
-	}
 	var addresses []string
 	for _, table := range tables {
 		for key := range c.Containing(table, "@"+domain) {

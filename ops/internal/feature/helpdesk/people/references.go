@@ -2,9 +2,12 @@ package people
 
 import (
 	"bytes"
+	"iter"
+	"maps"
 	"slices"
 	"strings"
 
+	"postraft/dict"
 	"postraft/ops/api"
 	"postraft/ops/route"
 )
@@ -22,31 +25,63 @@ const (
 	// maxSweptEntries is the size up to which the members of a table are among those addresses.
 	maxSweptEntries = 20_000
 
-	// maxTriedDomains limits the hosted domains in which a name is tried.
+	// maxTriedDomains limits the hosted domains that are tested for being an alias domain in such a table.
 	maxTriedDomains = 50
 )
 
 // mentioning returns the entries of the forwarding tables whose key or recipients have a stem.
 func (d *Directory) mentioning(stem string) []Entry {
-	if entries, isCached := d.mentions[stem]; isCached || stem == "" {
-		return entries
-	}
-	hasStem := func(address string) bool { return d.stemOf(address) == stem }
-	var entries []Entry
-	for _, table := range d.ForwardingTables() {
-		for key, item := range d.Containing(table, stem) {
-			isMentioned := hasStem(string(key)) || slices.ContainsFunc(allRecipientsOf(item), hasStem)
-			// An entry for a bare domain only declares that domain, whatever its value.
-			if isMentioned && !d.isHosted(string(key)) {
-				entries = append(entries, Entry{Place: api.Place{Table: table, Key: string(key)}, Item: item})
-			}
-		}
-	}
+	d.searchMentions([]string{stem})
+	return d.mentions[stem]
+}
+
+// searchMentions fills the cache of mentioning for some stems, in one pass over the tables.
+func (d *Directory) searchMentions(stems []string) {
 	if d.mentions == nil {
 		d.mentions = map[string][]Entry{}
 	}
-	d.mentions[stem] = entries
-	return entries
+	isSought := map[string]bool{}
+	for _, stem := range stems {
+		if _, isCached := d.mentions[stem]; !isCached && stem != "" {
+			isSought[stem] = true
+			d.mentions[stem] = nil
+		}
+	}
+	sought := slices.Sorted(maps.Keys(isSought))
+	for _, table := range d.ForwardingTables() {
+		for key, item := range d.containingAny(table, sought) {
+			entry := Entry{Place: api.Place{Table: table, Key: string(key)}, Item: item}
+			for _, stem := range d.stemsOf(append(allRecipientsOf(item), entry.Key)) {
+				// An entry for a bare domain only declares that domain, whatever its value.
+				if isSought[stem] && !d.isHosted(entry.Key) {
+					d.mentions[stem] = append(d.mentions[stem], entry)
+				}
+			}
+		}
+	}
+}
+
+// containingAny yields at least those items of a table that contain one of some texts, each once. For many texts it yields all items,
+// which is cheaper than a search for each.
+func (d *Directory) containingAny(table string, texts []string) iter.Seq2[[]byte, dict.Item] {
+	const maxTextSearches = 30
+	if len(texts) > maxTextSearches {
+		return d.WithPrefix(table, "")
+	}
+	return func(yield func([]byte, dict.Item) bool) {
+		isYielded := map[string]bool{}
+		for _, text := range texts {
+			for key, item := range d.Containing(table, text) {
+				if isYielded[string(key)] {
+					continue
+				}
+				isYielded[string(key)] = true
+				if !yield(key, item) {
+					return
+				}
+			}
+		}
+	}
 }
 
 // mentioningAny is mentioning for several stems. The entries are sorted by place, and each occurs once.
@@ -138,7 +173,8 @@ func (d *Directory) outsideAliases() *outsideIndex {
 			addresses = append(addresses, allRecipientsOf(item)...)
 		}
 	}
-	hosted := d.someHostedDomains()
+	hosted := d.hostedDomains()
+	hosted = hosted[:min(len(hosted), maxTriedDomains)]
 	d.Batch(func() {
 		d.outside = d.lookUpOutside(slices.Clone(addresses))
 		d.outside.aliasDomains = d.outsideAliasDomains(hosted)
@@ -147,21 +183,17 @@ func (d *Directory) outsideAliases() *outsideIndex {
 	return d.outside
 }
 
-// someHostedDomains returns up to maxTriedDomains of the domains that main.cf or a table of domains lists.
-func (d *Directory) someHostedDomains() []string {
-	names := distinct(d.Configured)
-	names = names[:min(len(names), maxTriedDomains)]
+// hostedDomains returns the sorted domains that main.cf or a table of domains lists.
+func (d *Directory) hostedDomains() []string {
+	var listed []string
 	for _, table := range d.DomainTables() {
 		for key := range d.Entries(table) {
-			if len(names) == maxTriedDomains {
-				break
-			}
-			if !slices.Contains(names, string(key)) && !bytes.ContainsRune(key, '@') && bytes.ContainsRune(key, '.') {
-				names = append(names, string(key))
+			if !bytes.ContainsRune(key, '@') && bytes.ContainsRune(key, '.') {
+				listed = append(listed, string(key))
 			}
 		}
 	}
-	return distinct(names)
+	return distinct(d.Configured, listed)
 }
 
 // outsideAliasDomains returns those of some domains that an outside table maps to another as a whole, by that other domain.

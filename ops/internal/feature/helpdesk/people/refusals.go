@@ -11,22 +11,29 @@ import (
 	"postraft/ops/route"
 )
 
-// This file recognizes and deletes the entries that close an address when its owner leaves. A Departure may write three:
+// This file recognizes and deletes the entries that close an address when its owner leaves. A Departure may write four:
 //
 //	relocated_maps       ann@example.com   ann@elsewhere.example
 //	transport_maps       ann@example.com   error:5.1.1 User unknown
 //	virtual_alias_maps   ann@example.com   ann@example.com           (so that no catch-all takes the mail)
+//	an access table      ann@example.com   550 5.1.1 User unknown    (so that the alias to itself lets no mail in)
 //
 // A postmaster can also block an address in transport_maps, for example after abuse. A new person may get a closed address, but must not
 // lift a block in passing. The value of the transport tells the two apart.
 //
 // An entry has a permanent value, and may have a temporary one that overrides it until it expires.
 
-// The values that a Departure writes to transport_maps. They are stored, so they must not change.
+// The values that a Departure writes to transport_maps and to an access table. They are stored, so they must not change.
 const (
 	unknownUserTransport = "error:5.1.1 User unknown"
 	movedUserTransport   = "error:5.1.6 User has moved to " // followed by the new address
+	unknownUserRule      = "550 5.1.1 User unknown"
+	movedUserRule        = "550 5.1.6 User has moved to "
 )
+
+func isRuleOfDeparture(action []byte) bool {
+	return string(action) == unknownUserRule || strings.HasPrefix(string(action), movedUserRule)
+}
 
 func isLeftByDeparture(transport []byte) bool {
 	return string(transport) == unknownUserTransport || strings.HasPrefix(string(transport), movedUserTransport)
@@ -41,14 +48,26 @@ func isDeliberateBlock(transport []byte) bool {
 // ClosesAddress reports whether a value is one with which a Departure closes an address, in a table with some uses.
 func ClosesAddress(uses []catalog.Use, value []byte) bool {
 	return value != nil && slices.ContainsFunc(uses, func(use catalog.Use) bool {
-		return use.Parameter == domains.RelocatedMaps || use.Parameter == domains.TransportMaps && isLeftByDeparture(value)
+		isClosingTransport := use.Parameter == domains.TransportMaps && isLeftByDeparture(value)
+		return use.Parameter == domains.RelocatedMaps || isClosingTransport || isRecipientAccess(use) && isRuleOfDeparture(value)
 	})
+}
+
+// MayCloseAddresses reports whether a Departure may close an address in a table with this use.
+func MayCloseAddresses(use catalog.Use) bool {
+	return use.Parameter == domains.RelocatedMaps || use.Parameter == domains.TransportMaps || isRecipientAccess(use)
+}
+
+// rulesOfDeparture returns the access rules with which a Departure has closed an address.
+func (d *Directory) rulesOfDeparture(address string) []Entry {
+	rules := d.entriesOf(d.tablesWhere(isRecipientAccess), address)
+	return slices.DeleteFunc(rules, func(rule Entry) bool { return !isRuleOfDeparture(rule.Permanent.Value) })
 }
 
 // ClosedMailboxes returns the entries that close an address although it has a mailbox.
 func (d *Directory) ClosedMailboxes() []api.Place {
 	var closing []api.Place
-	for _, table := range d.tablesUsedAs(domains.TransportMaps, domains.RelocatedMaps) {
+	for _, table := range d.tablesWhere(MayCloseAddresses) {
 		for key, value := range d.Entries(table) {
 			if ClosesAddress(d.Uses[table], value) && isUserAddress(string(key)) {
 				closing = append(closing, api.Place{Table: table, Key: string(key)})
@@ -88,7 +107,7 @@ func (p *planner) deleteRefusals(address string) error {
 	return nil
 }
 
-// refusalsOf returns the relocations and error transports that close an address. It fails if the address is blocked.
+// refusalsOf returns the relocations, error transports and access rules that close an address. It fails if the address is blocked.
 func (p *planner) refusalsOf(address string) ([]Entry, error) {
 	refusals := p.entriesOf(p.Tables[domains.RelocatedMaps], address)
 	for _, entry := range p.entriesOf(p.Tables[domains.TransportMaps], address) {
@@ -100,7 +119,7 @@ func (p *planner) refusalsOf(address string) ([]Entry, error) {
 			refusals = append(refusals, entry)
 		}
 	}
-	return refusals, nil
+	return append(refusals, p.rulesOfDeparture(address)...), nil
 }
 
 // deleteSelfAliases plans the deletion of the permanent aliases from an address to itself. It skips the tables that the caller cannot

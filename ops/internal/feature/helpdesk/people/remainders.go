@@ -28,6 +28,9 @@ func (p *departurePlanner) reportEntries() {
 		p.report.Undecided = append(p.report.Undecided, entry.Place)
 	}
 	for _, entry := range p.person.Colleagues {
+		if isRoot(entry.Key) {
+			continue
+		}
 		p.remark("The address " + entry.Key + " counts as a colleague's. It keeps its lists, and only its forward to this person ends.")
 	}
 }

@@ -26,7 +26,7 @@ func (d *Directory) Roster(after string, limit int) []Entry {
 		if slices.Contains(recipients, address) {
 			return true
 		}
-		if len(recipients) != 1 || isRequiredAddress(address) {
+		if len(recipients) != 1 || isRoleAddress(address) {
 			return false
 		}
 		// An alias such as "ann@example.com ann" delivers to the account of the same name.

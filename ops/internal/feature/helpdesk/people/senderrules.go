@@ -1,6 +1,7 @@
 package people
 
 import (
+	"context"
 	"regexp"
 	"slices"
 	"strings"
@@ -20,14 +21,6 @@ var (
 
 	// allowingAction matches those that let a sender in.
 	allowingAction = regexp.MustCompile(`(?i)^(ok|permit)(\s|$)`)
-)
-
-const (
-	// maxExaminedBlocks limits the new blocks for which allowed senders are searched.
-	maxExaminedBlocks = 20
-
-	// maxExaminedSenders limits the senders that are traced. A trace costs as much as one for a recipient.
-	maxExaminedSenders = maxExaminedRecipients
 )
 
 // blocksHostedDomain reports whether the change refuses all mail from or for one of the site's own domains. No trace could show all of
@@ -53,42 +46,32 @@ func isRecipientAccess(use catalog.Use) bool {
 }
 
 // overriddenSenders returns the senders whom an unchanged entry lets in, and whose mail a new block stops nevertheless.
-func (c *comparison) overriddenSenders() []string {
+func (c *comparison) overriddenSenders(ctx context.Context) []string {
 	senderTables := c.tablesWhere(isSenderAccess)
-	var allowed []string
-	for _, block := range c.newBlocksIn(senderTables) {
-		for _, table := range senderTables {
-			allowed = append(allowed, c.allowedSenders(table, block.Key, maxExaminedSenders-len(allowed))...)
+	var blocked []string
+	for _, at := range c.changedPlaces() {
+		if slices.Contains(senderTables, at.Table) && c.isNewBlock(at) {
+			blocked = append(blocked, at.Key)
 		}
+	}
+	var allowed []string
+	for _, table := range senderTables {
+		allowed = append(allowed, c.allowedSenders(table, blocked)...)
 	}
 
 	var overridden []string
 	for _, sender := range distinct(allowed) {
-		if c.acceptsSender(c.before.Current, sender) && !c.acceptsSender(c.after.Current, sender) {
+		if ctx.Err() == nil && c.acceptsSender(c.before.Current, sender) && !c.acceptsSender(c.after.Current, sender) {
 			overridden = append(overridden, sender)
 		}
 	}
 	return overridden
 }
 
-// newBlocksIn returns the first entries of some tables that the change turns into refusals.
-func (c *comparison) newBlocksIn(tables []string) []api.Place {
-	var blocks []api.Place
-	for _, at := range c.changedPlaces() {
-		if slices.Contains(tables, at.Table) && c.isNewBlock(at) && len(blocks) < maxExaminedBlocks {
-			blocks = append(blocks, at)
-		}
-	}
-	return blocks
-}
-
-// allowedSenders returns up to limit keys of a table that contain a blocked key, and whose unchanged entries let their senders in.
-func (c *comparison) allowedSenders(table, blockedKey string, limit int) []string {
+// allowedSenders returns the keys of a table that one of the blocked keys may cover, and whose unchanged entries let their senders in.
+func (c *comparison) allowedSenders(table string, blocked []string) []string {
 	var allowed []string
-	for key, item := range c.Containing(table, blockedKey) {
-		if len(allowed) == limit {
-			break
-		}
+	for key, item := range c.containingAny(table, blocked) {
 		_, isChanged := c.after[api.Place{Table: table, Key: string(key)}]
 		if !isChanged && allowingAction.Match(item.Current().Value) {
 			allowed = append(allowed, string(key))
@@ -116,7 +99,7 @@ func (c *comparison) acceptsSender(version Version, sender string) bool {
 func (d *Directory) someRecipient() string {
 	for _, table := range slices.Concat(d.mailboxTables(), d.Tables[domains.AliasMaps]) {
 		for key := range d.Entries(table) {
-			if address := string(key); isUserAddress(address) && !isRequiredAddress(address) {
+			if address := string(key); isUserAddress(address) && !isRoleAddress(address) {
 				return address
 			}
 		}

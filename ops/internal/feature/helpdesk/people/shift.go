@@ -32,11 +32,17 @@ func traceable(address string) string {
 func (c *comparison) compare(address string) api.Effect {
 	var expiry expiryFinder
 	now, isKnownNow := c.traceShift(address, expiry.watching(c.before), expiry.watching(c.after))
-	later, isKnownLater := c.traceShift(address, c.before.Permanent, c.after.Permanent)
-	if !isKnownNow || !isKnownLater {
+	if !isKnownNow {
 		return api.Effect{Address: address, Unknown: true}
 	}
 	effect := api.Effect{Address: address, Now: now}
+	if expiry.ofChange.IsZero() && expiry.ofOthers.IsZero() {
+		return effect // The traces have met no temporary value.
+	}
+	later, isKnownLater := c.traceShift(address, c.before.Permanent, c.after.Permanent)
+	if !isKnownLater {
+		return api.Effect{Address: address, Unknown: true}
+	}
 	if !slices.Equal(now.Recipients, later.Recipients) || !slices.Equal(now.Gains, later.Gains) || !slices.Equal(now.Loses, later.Loses) {
 		effect.AfterExpiry = &later
 		c.expiries[address] = cmp.Or(expiry.ofChange, expiry.ofOthers)
