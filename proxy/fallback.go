@@ -118,6 +118,7 @@ func (c *conn) noteServerReply(t *table, onServer serverTable, reply stockReply)
 		return
 	}
 	onServer.server.lastAnswer.store(c.arrived)
+	onServer.health.lastAnswer.store(c.arrived)
 	if auditor, isAudited := c.s.cfg.Fallbacks.(FallbackAuditor); isAudited && t.handle == nil {
 		auditor.Compare(onServer.standIn, c.keyForServer(), fallback.Answer{Found: reply.status == statusOK, Value: string(reply.value)})
 	}

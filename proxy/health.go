@@ -75,9 +75,10 @@ type tableHealth struct {
 	passedAt time.Time
 
 	// These are reported in a CopyUse.
-	lastUsed atomicTime
-	answered atomic.Uint64
-	deferred atomic.Uint64
+	lastAnswer atomicTime
+	lastUsed   atomicTime
+	answered   atomic.Uint64
+	deferred   atomic.Uint64
 }
 
 // A serverHealth is the state that the tables on one server share.
@@ -111,6 +112,7 @@ func (a *atomicTime) isAfter(t time.Time) bool {
 // A CopyUse says how a Server has used one fallback copy.
 type CopyUse struct {
 	FailingSince time.Time // zero unless the last lookup has found the server of the table failing
+	LastAnswer   time.Time // when the server has last answered a lookup in this table
 	LastUsed     time.Time // when a lookup has last needed the fallback copy
 	Answered     uint64    // lookups that the fallback copy has answered
 	Deferred     uint64    // lookups for which it had no answer
@@ -124,6 +126,7 @@ func (s *Server) UseOf(c fallback.Copy) CopyUse {
 	t := s.health.table(c.Table)
 	return CopyUse{
 		FailingSince: s.health.server(c.Server).breaker.OpenSince(c.Table),
+		LastAnswer:   t.lastAnswer.load(),
 		LastUsed:     t.lastUsed.load(),
 		Answered:     t.answered.Load(),
 		Deferred:     t.deferred.Load(),

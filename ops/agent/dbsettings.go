@@ -2,10 +2,12 @@ package agent
 
 import (
 	"context"
+	"time"
 
 	"postraft/dict/source"
 	"postraft/ops/internal/feature/database/dbsettings"
 	"postraft/ops/sourcesync"
+	"postraft/proxy"
 	"postraft/proxy/postcmd"
 )
 
@@ -29,6 +31,10 @@ func (a *fullAgent) newDBWatcher() *dbsettings.Watcher {
 			return tester.Test(ctx, candidates)
 		},
 		IsFailing: func(table string) bool { return a.coordinator.IsReaderFailing(table) }, // The coordinator is created later.
+		UseOf:     func(table string) proxy.CopyUse { return a.fallbacks.UseOf(table) },
+		NoteWorkingLogin: func(ctx context.Context, table, login string, answered time.Time) {
+			a.coordinator.NoteWorkingLogin(ctx, table, login, answered)
+		},
 	})
 }
 

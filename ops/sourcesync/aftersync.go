@@ -59,6 +59,9 @@ func (b *batch) reportLogin(t *tableSync) {
 	var refusedLogin string
 	if c := b.syncer.coordinator.Load(); c != nil && errors.Is(b.readResult.Err, source.ErrLoginRefused) {
 		refusedLogin = loginHint(c.digestKey(), b.database.login)
+		b.database.pause.Begin()
+	} else if b.database != nil && b.readResult.Err == nil {
+		b.database.pause.Reset()
 	}
 	t.src.recordAccount(refusedLogin, b.readResult.Advice)
 }

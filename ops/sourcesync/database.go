@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"postraft/dict/source"
+	"postraft/ops/internal/loginpause"
 )
 
 // A database is a list of hosts with one login. This file finds the tables that share one, so that a node reads them with one connection.
@@ -17,6 +18,7 @@ import (
 type databaseReader struct {
 	readerKey
 	reader  source.Reader
+	pause   loginpause.Pause
 	batchCh chan struct{} // holds a value during a batch, from its read to its commit
 }
 

@@ -22,6 +22,7 @@ type question struct {
 	Proposals bool `json:"proposals,omitempty"` // asks for the imports that wait for others
 
 	Report *fallbackReport `json:"report,omitempty"`
+	Login  *loginReport    `json:"login,omitempty"` // version 1.6 and earlier ignore it
 }
 
 // An answer has one of its fields.
@@ -47,6 +48,9 @@ func (c *Coordinator) answer(ctx context.Context, asked question) answer {
 		return answer{Sync: c.forwarded.await(ctx, c.startForwarded(*asked.Start))}
 	case asked.Report != nil:
 		return c.takeReport(*asked.Report)
+	case asked.Login != nil:
+		c.takeLoginReport(*asked.Login)
+		return answer{}
 	case asked.Proposals:
 		return answer{Proposals: c.syncer.proposals.all()}
 	case asked.Await != "":

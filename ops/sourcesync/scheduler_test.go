@@ -222,6 +222,32 @@ func TestScheduler_RefusedLogin(t *testing.T) {
 	})
 }
 
+// TestScheduler_WorkingLogin ensures that an answer which Postfix gets on another relay ends the pause, but only if it has the same login.
+func TestScheduler_WorkingLogin(t *testing.T) {
+	simulateDatabase(t, 2, func(s *databaseSite) {
+		s.define("aliases", "db1", aliasDump)
+		s.startWith(s.Nodes[0], s.definedTables())
+		s.startWith(s.Nodes[1], nil)
+		s.awaitNoneStale()
+		s.server.SetPassword("another")
+		s.server.Stop()
+		s.server.Start()
+		s.awaitStale("aliases")
+		s.server.SetPassword("in-memory-only")
+		s.server.TakeUsage()
+
+		relay := s.agent(s.Nodes[1]).coordinator
+		time.Sleep(time.Second)
+		relay.NoteWorkingLogin(s.Context(), "aliases", "another login", time.Now())
+		time.Sleep(5 * time.Second)
+		if logins := s.server.TakeUsage().Logins; logins != 0 {
+			s.Errorf("there were %d logins", logins)
+		}
+		relay.NoteWorkingLogin(s.Context(), "aliases", s.tables["aliases"].Source.Login(), time.Now())
+		s.awaitNoneStale()
+	})
+}
+
 // TestScheduler_HourlyLimit ensures that the reader waits between its syncs as long as the account's limit demands.
 func TestScheduler_HourlyLimit(t *testing.T) {
 	simulateDatabase(t, 1, func(s *databaseSite) {

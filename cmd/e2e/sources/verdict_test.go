@@ -4,6 +4,7 @@ package sources
 // a temporary path varies. After a deliberate change, run the tests with UPDATE_GOLDEN=1, and read the difference.
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -98,7 +99,8 @@ func TestVerdict_Relay(t *testing.T) {
 	}
 }
 
-// TestVerdict_Password ensures that a changed password is one problem, however many tables it affects.
+// TestVerdict_Password ensures that a changed password is one problem, however many tables it affects, and that it
+// ends without a command once Postfix's lookups work.
 func TestVerdict_Password(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
@@ -107,6 +109,18 @@ func TestVerdict_Password(t *testing.T) {
 	wantScreen(t, r.agent, "healthy", "^OK")
 	r.server.exec("SET PASSWORD = PASSWORD('changed')", "KILL USER mail")
 	wantScreen(t, r.agent, "password-changed", "^1 problem(?s:.*)5 tables.*(?s:.*)denied")
+
+	r.server.exec("SET PASSWORD = PASSWORD('" + clitest.ServerPassword + "')")
+	r.postfix.Control("reload")
+	testkit.Eventually(t, "the end of the reader's pause", func() error {
+		if err := r.send("ann@example.com", "250"); err != nil {
+			return err
+		}
+		if out, code := r.agent.Command("", "status", "--check"); code != 0 {
+			return errors.New(out)
+		}
+		return nil
+	})
 }
 
 // TestVerdict_Cluster ensures that nodes which are down are one problem, together with the tables that are stale because of them.

@@ -8,6 +8,7 @@ package dbsettings
 //
 //   - One of its files has been edited again, and still has that login.
 //   - The settings in effect have begun to fail. The operator has probably edited the file first, and has now changed the password.
+//   - Postfix's lookups have failed, and work again (logins.go).
 //   - A long time has passed.
 //
 // Any other failure, such as a server that is down, is retried soon and then less often.
@@ -18,6 +19,7 @@ import (
 	"time"
 
 	"postraft/dict/source"
+	"postraft/ops/internal/loginpause"
 )
 
 // The pause after a failure starts at the first value, and doubles up to the second.
@@ -47,6 +49,7 @@ func (b *backoff) isDue() bool {
 // A refusal says that a server has refused a login. It holds back all edits with that login, including later ones.
 type refusal struct {
 	backoff
+	loginPause *loginpause.Pause
 	err        error
 	wasFailing bool // the settings in effect were failing in the previous check
 }
@@ -98,7 +101,7 @@ func (w *Watcher) scheduleRetries(edits []*edit, wasFailing map[string]bool) {
 	refusals := map[string]*refusal{} // by login
 	for _, e := range edits {
 		if errors.Is(e.err, source.ErrLoginRefused) {
-			refusals[e.login] = &refusal{err: e.err, wasFailing: wasFailing[e.login]}
+			refusals[e.login] = &refusal{loginPause: new(loginpause.Pause), err: e.err, wasFailing: wasFailing[e.login]}
 		} else if e.err != nil {
 			e.retry.extend(minFailurePause, maxFailurePause)
 		}
@@ -106,7 +109,9 @@ func (w *Watcher) scheduleRetries(edits []*edit, wasFailing map[string]bool) {
 	for login, refused := range refusals {
 		if previous := w.refusals[login]; previous != nil {
 			refused.backoff = previous.backoff
+			refused.loginPause = previous.loginPause
 		}
+		refused.loginPause.Begin()
 		refused.extend(minRefusalPause, maxRefusalPause)
 	}
 	for _, e := range edits {

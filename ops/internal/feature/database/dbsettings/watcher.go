@@ -25,6 +25,7 @@ import (
 
 	"postraft/dict/source"
 	"postraft/ops/internal/task"
+	"postraft/proxy"
 	"postraft/proxy/master"
 )
 
@@ -48,6 +49,12 @@ type Config struct {
 
 	// IsFailing reports whether a raft table cannot be read from its server with the settings in effect. It must not block.
 	IsFailing func(table string) bool
+
+	// UseOf says how Postfix's lookups in a table such as mysql:/etc/postfix/alias.cf have fared.
+	UseOf func(table string) proxy.CopyUse
+
+	// NoteWorkingLogin is sourcesync.Coordinator.NoteWorkingLogin.
+	NoteWorkingLogin func(ctx context.Context, table, login string, answered time.Time)
 }
 
 // A Watcher puts the edits of originals into effect. Its methods are safe for concurrent use.
@@ -101,6 +108,9 @@ func (w *Watcher) check(ctx context.Context) {
 	}
 	maps.DeleteFunc(w.edits, func(path string, _ *edit) bool { return !isInUse[path] })
 
+	for _, latest := range w.edits {
+		w.noteWorkingLogin(ctx, latest)
+	}
 	if due := w.dueEdits(); len(due) > 0 {
 		w.testAndApply(ctx, due)
 	}

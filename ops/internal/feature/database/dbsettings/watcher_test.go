@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -16,6 +17,7 @@ import (
 	"postraft/dict/testkit"
 	"postraft/ops/internal/postfix/cfedit"
 	"postraft/ops/internal/task"
+	"postraft/proxy"
 )
 
 const (
@@ -43,6 +45,8 @@ type relay struct {
 	outcome   error      // of each test
 	tests     int        // the calls of Config.Test
 	isFailing bool
+	use       proxy.CopyUse // of each table
+	working   []string      // the tables for which the agent's login was reported to work
 }
 
 func withRelay(t *testing.T, test func(*relay)) {
@@ -116,6 +120,9 @@ func (r *relay) start() {
 		Sources:   func() map[string]source.Source { return r.sources },
 		Test:      r.test,
 		IsFailing: r.isReaderFailing,
+		UseOf:     r.useOf,
+
+		NoteWorkingLogin: r.noteWorkingLogin,
 	})
 	ctx, cancel := context.WithCancel(r.t.Context())
 	var running sync.WaitGroup
@@ -147,6 +154,29 @@ func (r *relay) isReaderFailing(string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.isFailing
+}
+
+func (r *relay) useOf(string) proxy.CopyUse {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.use
+}
+
+// answerPostfix lets a lookup of Postfix work. failedAt is when one has last failed.
+func (r *relay) answerPostfix(failedAt time.Time) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.use = proxy.CopyUse{LastUsed: failedAt, LastAnswer: time.Now()}
+}
+
+func (r *relay) noteWorkingLogin(_ context.Context, table, login string, _ time.Time) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	from := r.sources[table]
+	from.Store = r.store
+	if from.Login() == login && !slices.Contains(r.working, table) {
+		r.working = append(r.working, table)
+	}
 }
 
 func (r *relay) setOutcome(err error) {
@@ -229,6 +259,7 @@ func TestWatcher_RefusedLogin(t *testing.T) {
 	for name, reason := range map[string]func(*relay){
 		"another edit":          func(r *relay) { r.edit(withFallback, newPassword+"# again\n") },
 		"the old login's end":   (*relay).failReader,
+		"Postfix's recovery":    func(r *relay) { r.answerPostfix(time.Now().Add(-time.Second)) },
 		"a long time has ended": func(*relay) { time.Sleep(minRefusalPause / 2) },
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -239,6 +270,7 @@ func TestWatcher_RefusedLogin(t *testing.T) {
 				r.edit(withFallback, newPassword)
 				r.settle()
 				r.edit(withSource, newPassword) // This is a rewrite with the same content.
+				r.answerPostfix(time.Time{})    // Postfix has not been reloaded.
 				time.Sleep(minRefusalPause / 2)
 				r.wantTests(1)
 				r.wantFailures(2)
@@ -253,6 +285,20 @@ func TestWatcher_RefusedLogin(t *testing.T) {
 			})
 		})
 	}
+}
+
+// TestWatcher_WorkingLogin ensures that a failing reader learns of Postfix's answers, which say nothing about an account of the agent's own.
+func TestWatcher_WorkingLogin(t *testing.T) {
+	withRelay(t, func(r *relay) {
+		r.editDuplicate(withFallback, "user = reader\n")
+		r.failReader()
+		r.answerPostfix(time.Time{})
+		r.settle()
+		r.stop()
+		if !slices.Equal(r.working, []string{withSource}) {
+			t.Errorf("the logins of %q are said to work", r.working)
+		}
+	})
 }
 
 // TestWatcher_BothLoginsRefused ensures that a reader which keeps failing is no reason to repeat a refused login.

@@ -1,6 +1,10 @@
 package fallbacks
 
-import "time"
+import (
+	"time"
+
+	"postraft/proxy"
+)
 
 // Each trace, check or page of the console looks keys up in a proxymap(8) of its own, which logs in to the server. With a wrong password,
 // a few of those would lock the account. So they use the copy, and leave the server alone, while its login may be refused:
@@ -16,6 +20,11 @@ func (k *Keeper) MustAvoid(table string) bool {
 	standIn := k.standInOf(table)
 	hasJustFailed := time.Since(k.failedLookups.last(standIn.Server)) < avoidPause
 	return standIn.IsEmptied || hasJustFailed || k.config.IsLoginRefused(standIn.Table)
+}
+
+// UseOf says how Postfix's lookups in an SQL or LDAP table have fared, as far as a raft table can answer for it.
+func (k *Keeper) UseOf(table string) proxy.CopyUse {
+	return k.config.UseOf(k.standInOf(table))
 }
 
 // NoteFailure records that one of the agent's own lookups has failed on the server of a table.
