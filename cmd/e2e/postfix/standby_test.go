@@ -193,6 +193,28 @@ func TestStandby_Reboot(t *testing.T) {
 	r.wantStaleMail("mail-not-ready")
 }
 
+// TestStandby_SlowStart ensures that the standby continues until the agent has read main.cf, which postconf(1) holds up here.
+func TestStandby_SlowStart(t *testing.T) {
+	testkit.Long(t)
+	r := newStandbyRelay(t, "n")
+	r.agent.End(syscall.SIGTERM)
+	r.AwaitLog("warning: this relay is on standby since")
+	dir := kit.ShortDir(t)
+	script := fmt.Sprintf("#!/bin/sh\nwhile [ -e %s/hold ]; do sleep 0.1; done\nexec %s \"$@\"\n", dir, kit.PostfixCommand("postconf"))
+	kit.Must(t, os.WriteFile(dir+"/postconf", []byte(script), 0o755))
+	kit.Must(t, os.WriteFile(dir+"/hold", nil, 0o644))
+	r.agent.Env = append(r.agent.Env, "PATH="+dir+":"+os.Getenv("PATH"))
+	r.agent.Start()
+	r.agent.AwaitReady(1)
+
+	if out, _ := r.agent.Command("", "status"); !strings.Contains(out, "this relay is on standby since") {
+		t.Errorf("the agent has taken over:\n%s", out)
+	}
+	r.wantStaleMail("mail-slow-start")
+	kit.Must(t, os.Remove(dir+"/hold"))
+	r.awaitAgent()
+}
+
 // TestStandby_Unusable ensures that raft tables get RETRY without a usable copy or without the option, and that other tables work.
 func TestStandby_Unusable(t *testing.T) {
 	testkit.Long(t)

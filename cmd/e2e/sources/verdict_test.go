@@ -107,10 +107,12 @@ func TestVerdict_Password(t *testing.T) {
 	r := startSQLRelay(t)
 	r.adopt()
 	wantScreen(t, r.agent, "healthy", "^OK")
-	r.server.exec("SET PASSWORD = PASSWORD('changed')", "KILL USER mail")
+	account := editedRelay{sqlRelay: r, password: "changed"}
+	account.changePassword()
 	wantScreen(t, r.agent, "password-changed", "^1 problem(?s:.*)5 tables.*(?s:.*)denied")
 
-	r.server.exec("SET PASSWORD = PASSWORD('" + clitest.ServerPassword + "')")
+	account.password = strings.NewReplacer(`'`, `''`, `\`, `\\`).Replace(clitest.ServerPassword)
+	account.changePassword()
 	r.postfix.Control("reload")
 	testkit.Eventually(t, "the end of the reader's pause", func() error {
 		if err := r.send("ann@example.com", "250"); err != nil {
