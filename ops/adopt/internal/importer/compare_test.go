@@ -89,6 +89,20 @@ func TestImport_OtherComments(t *testing.T) {
 	}
 }
 
+// TestCompare_OwnPasswords ensures that a relay with other passwords than the cluster keeps them local, unless the operator names the table.
+func TestCompare_OwnPasswords(t *testing.T) {
+	t.Parallel()
+	agent := adopttest.Agent(t)
+	fill(t, agent, "accounts", "[relay]", "mx1:secret")
+	for wantError, options := range map[string]plan.Options{"": {}, "different entries": {Only: []string{"accounts"}}} {
+		p := mustPlan(t, options, "smtp_sasl_password_maps = hash:/accounts")
+		p.Tables[0].Source = &load.Source{Type: dict.TypeHash, All: opstest.Pairs("[relay]", "mx2:secret")}
+		adopttest.Must(t, Compare(t.Context(), p, agent))
+		adopttest.WantError(t, "the import", Import(t.Context(), p, agent), wantError)
+		adopttest.WantEqual(t, "the raft table", entriesOf(t, agent, "accounts"), "[relay]=mx1:secret")
+	}
+}
+
 // TestImport_Cache ensures that the first relay creates a shared cache whose entries expire, and that the second one accepts it.
 func TestImport_Cache(t *testing.T) {
 	t.Parallel()

@@ -130,7 +130,9 @@ func (p *Plan) ExcludeDifferingAliasFiles() {
 func (p *Plan) ExcludeDifferingPasswords() {
 	for _, t := range p.Shared() {
 		if t.HasPasswords() && !t.isNamedByOperator() && (p.isUnsettled(t) || t.State == OtherType) {
-			t.exclude("private: its passwords differ from the raft table "+t.RaftTable, "")
+			t.Notes = nil // They describe a migration that no longer takes place.
+			t.Advice = nil
+			t.exclude("private: its passwords differ from the raft table "+t.RaftTable, "to compare or replace them, use --only "+t.Name.String())
 		}
 	}
 }
