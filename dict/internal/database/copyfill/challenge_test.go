@@ -140,16 +140,18 @@ func TestUpdate_PrivateAnswersOfRelease16(t *testing.T) {
 		query: "SELECT target FROM alias WHERE source > '%s'",
 		find:  func(database, string, string, string) []string { return []string{"ann@far.test"} },
 	}
-	s := newSite(t, mixedDatabase(), anyAddress)
+	db := mixedDatabase()
+	db["alias"] = append(slices.Repeat(db["alias"], 25), row{"source": "late@d7.berlin"}) // The new sample lacks this domain.
+	s := newSite(t, db, anyAddress)
 	s.round(unlimited, s.withSample, func(job *Job) {
-		job.Reported = []string{"guest@d0.berlin", "ann.private@d0.berlin", "sales@private.example", "private.example"}
+		job.Reported = []string{"guest@d7.berlin", "ann.private@d0.berlin", "sales@private.example", "private.example"}
 	})
-	s.asRelease16("ann.private@private.example")
+	s.asRelease16("ann.private@private.example bob.private@d7.berlin")
 
 	if result := s.wantNowhere("private"); result.Lost > 0 || s.lookups > 0 {
 		t.Errorf("the update has lost %d answers, and made %d lookups", result.Lost, s.lookups)
 	}
-	s.wantAnswers("guest@d0.berlin", "sales@d0.berlin")
+	s.wantAnswers("guest@d7.berlin", "sales@d0.berlin")
 }
 
 // TestUpdate_PrivateWitnessOfRelease16 ensures that a witness which may be private is removed, but that its doubt stays until the query

@@ -46,8 +46,9 @@ func publicWitnesses(stored *entries, sample []SampleTable) []string {
 // privateNames is a set of addresses, users and domains that may come from a column which no query names.
 type privateNames map[string]bool
 
-// findPrivateNames returns the names in the sample and the witnesses of the stored copy that a new sample does not yield.
-func findPrivateNames(stored *entries, sample []SampleTable) privateNames {
+// findPrivateNames returns the names in the sample and the witnesses of the stored copy that neither a new sample nor the rows of any query
+// yield.
+func findPrivateNames(stored *entries, job Job) privateNames {
 	if !stored.isFromRelease16() {
 		return nil
 	}
@@ -57,8 +58,14 @@ func findPrivateNames(stored *entries, sample []SampleTable) privateNames {
 			private[part] = true
 		}
 	}
-	for _, key := range challengeKeys(sample) {
-		for _, part := range partsOf(key) {
+	if len(private) == 0 {
+		return nil
+	}
+
+	site := job.Names()
+	public := append(site.localParts(), site.domains(), job.Query.Domains, challengeKeys(job.Sample))
+	for _, name := range slices.Concat(public...) {
+		for _, part := range partsOf(name) {
 			delete(private, part)
 		}
 	}

@@ -72,7 +72,7 @@ func updateWith(job Job, choose keyChooser) (Result, error) {
 	u := &update{
 		job:       job,
 		entries:   stored,
-		private:   findPrivateNames(stored, job.Sample),
+		private:   findPrivateNames(stored, job),
 		rule:      job.Query.rule(job.RowsDoubt),
 		proofs:    map[uint64]uint64{},
 		templates: map[string]copytable.Answer{},
