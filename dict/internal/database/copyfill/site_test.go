@@ -141,7 +141,7 @@ func (s *site) liveAnswer(key string) copytable.Answer {
 }
 
 func (s *site) query() Query {
-	shape := queryshape.OfSQL(s.table.query, queryshape.MySQL)
+	shape := queryshape.OfSQL(s.table.query, queryshape.MySQL{})
 	shape.HasSecretValues = s.hasSecrets
 	named := slices.DeleteFunc(catalog(), func(t queryshape.CatalogTable) bool { return !slices.Contains(shape.Tables, t.Word) })
 	plan := shape.PlanSQL(named)
@@ -160,7 +160,7 @@ func (s *site) query() Query {
 // withSample gives a job the first rows of the columns that the query names, and continues the last challenge.
 func (s *site) withSample(job *Job) {
 	job.Challenge = s.challenge
-	words := queryshape.Words(s.table.query, queryshape.MySQL)
+	words := queryshape.Words(s.table.query, queryshape.MySQL{})
 	for _, name := range words {
 		var sampled SampleTable
 		for _, r := range s.db[name][:min(len(s.db[name]), 50)] {

@@ -71,7 +71,7 @@ func (s *session) Begin(_ context.Context, options conn.Transaction) error {
 func (s *session) Table(work conn.Work) conn.TableReader {
 	lookup, _ := sqltable.LookupQuery(work.File) // A source needs none.
 	language := sqltable.Language{
-		Dialect:      queryshape.MySQL,
+		Dialect:      queryshape.MySQL{},
 		NameQuote:    "`",
 		CatalogQuery: func(shape queryshape.Shape) string { return catalogPrefix + strings.Join(shape.Tables, " ") },
 	}

@@ -61,17 +61,17 @@ func (Driver) Lookup(file *settings.File) (conn.Lookup, error) {
 	if err != nil {
 		return conn.Lookup{}, err
 	}
-	return sqltable.DescribeLookup(file, query, queryshape.MySQL, file.Get("dbname")), nil
+	return sqltable.DescribeLookup(file, query, dialect(), file.Get("dbname")), nil
 }
 
 // Dump implements conn.Driver.
 func (Driver) Dump(file *settings.File) (conn.Dump, error) {
-	return sqltable.DescribeDump(file, queryshape.MySQL, file.Get("dbname"), file.Get("charset"))
+	return sqltable.DescribeDump(file, dialect(), file.Get("dbname"), file.Get("charset"))
 }
 
 // DeriveDump implements conn.Driver.
 func (Driver) DeriveDump(file *settings.File) (lines string, err error) {
-	return sqltable.DeriveDump(file, queryshape.MySQL)
+	return sqltable.DeriveDump(file, dialect())
 }
 
 // NoticeDeviations implements conn.Driver.
@@ -84,9 +84,13 @@ func (Driver) NoticeDeviations(file *settings.File, notes *settings.Notes) {
 	}
 }
 
+func dialect() queryshape.Dialect {
+	return queryshape.MySQL{}
+}
+
 func language() sqltable.Language {
 	return sqltable.Language{
-		Dialect:      queryshape.MySQL,
+		Dialect:      dialect(),
 		NameQuote:    "`",
 		CatalogQuery: catalogQuery,
 		AccentTest:   "COLLATION(k), CONCAT(LEFT(k, 0), 'e') = CONCAT(LEFT(k, 0), _utf8mb4 X'C3A9')",

@@ -45,7 +45,7 @@ func (s *session) Values(ctx context.Context, query string) ([]string, error) {
 
 // Dump implements sqltable.Querier.
 func (s *session) Dump(ctx context.Context, work conn.Work, query string, take sqltable.RowFunc) error {
-	if sqltable.IsPlainDump(query, queryshape.MySQL) {
+	if sqltable.IsPlainDump(query, dialect()) {
 		return s.dumpTrimmed(ctx, work, query, take)
 	}
 
@@ -53,7 +53,7 @@ func (s *session) Dump(ctx context.Context, work conn.Work, query string, take s
 	// most such cases. For those inside a stored function, the server's counters of statements do.
 	countsBefore := s.statementCounts(ctx)
 	err := s.dumpTrimmed(ctx, work, query, take)
-	if s.statementCounts(ctx) != countsBefore || queryshape.MayChangeSession(query, queryshape.MySQL) {
+	if s.statementCounts(ctx) != countsBefore || queryshape.MayChangeSession(query, dialect()) {
 		s.mayHaveState = true
 	}
 	return err

@@ -92,7 +92,7 @@ func (d Driver) Lookup(file *settings.File) (conn.Lookup, error) {
 	if err != nil {
 		return conn.Lookup{}, err
 	}
-	return sqltable.DescribeLookup(file, query, queryshape.PostgreSQL, d.databases(file)), nil
+	return sqltable.DescribeLookup(file, query, dialect(), d.databases(file)), nil
 }
 
 // lookupQuery is sqltable.LookupQuery, but also knows the obsolete setting select_function.
@@ -109,7 +109,7 @@ func usesSelectFunction(file *settings.File) bool {
 
 // Dump implements conn.Driver.
 func (d Driver) Dump(file *settings.File) (conn.Dump, error) {
-	return sqltable.DescribeDump(file, queryshape.PostgreSQL, d.databases(file), cmp.Or(file.Get("encoding"), defaultEncoding))
+	return sqltable.DescribeDump(file, dialect(), d.databases(file), cmp.Or(file.Get("encoding"), defaultEncoding))
 }
 
 // DeriveDump implements conn.Driver.
@@ -117,7 +117,7 @@ func (Driver) DeriveDump(file *settings.File) (lines string, err error) {
 	if usesSelectFunction(file) {
 		return "", errors.New("select_function takes one key")
 	}
-	return sqltable.DeriveDump(file, queryshape.PostgreSQL)
+	return sqltable.DeriveDump(file, dialect())
 }
 
 // NoticeDeviations implements conn.Driver.
@@ -125,9 +125,13 @@ func (Driver) NoticeDeviations(file *settings.File, notes *settings.Notes) {
 	sqltable.NoticeCharacterSet(notes, "encoding", file.Get("encoding"))
 }
 
+func dialect() queryshape.Dialect {
+	return queryshape.PostgreSQL{}
+}
+
 func language() sqltable.Language {
 	return sqltable.Language{
-		Dialect:      queryshape.PostgreSQL,
+		Dialect:      dialect(),
 		NameQuote:    `"`,
 		CatalogQuery: catalogQuery,
 		AccentTest:   `pg_collation_for(k), (left(k, 0) || 'e' = left(k, 0) || U&'\00E9')::int`,

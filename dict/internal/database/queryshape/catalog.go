@@ -59,22 +59,11 @@ var (
 
 	// knownICULocale matches the locales that only ignore case, or case and accents.
 	knownICULocale = regexp.MustCompile(`(?i)^(und|en|en-US|)(-u-ks-level[12]|@colStrength=(primary|secondary))$`)
-
-	// builtInCollation matches the names of the collations that come with PostgreSQL, all of which compare bytes for equality.
-	builtInCollation = regexp.MustCompile(`^(c|posix|default|ucs_basic|unicode|[a-z]{2}_[a-z]{2}|[a-z-]+-x-icu)(\.utf-?8)?$`)
 )
 
 // hasKnownCollation reports whether a copy can predict which texts the column takes for equal.
 func (c CatalogColumn) hasKnownCollation() bool {
 	return c.Collation == "" || knownMySQLCollation.MatchString(c.Collation) || knownICULocale.MatchString(c.Collation)
-}
-
-// knowsCollation is like hasKnownCollation, for a name after the keyword COLLATE.
-func (d Dialect) knowsCollation(name string) bool {
-	if d == PostgreSQL {
-		return builtInCollation.MatchString(name)
-	}
-	return knownMySQLCollation.MatchString(name)
 }
 
 func typeDoubt(name string) string {

@@ -27,7 +27,7 @@ func DumpQuery(query string, dialect Dialect) (string, error) {
 	if uses := countKeyMarks(markKey(query)); uses != 1 {
 		return "", fmt.Errorf("its query has %%s %d times", uses)
 	}
-	tree, err := dialect.parse(query)
+	tree, err := parse(query, dialect)
 	if err != nil {
 		return "", fmt.Errorf("its query is not understood, because %w", err)
 	}

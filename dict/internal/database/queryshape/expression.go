@@ -9,7 +9,6 @@ package queryshape
 // that says why the copy cannot infer answers, as for address > '%s'.
 
 import (
-	"slices"
 	"strings"
 
 	"postraft/dict/internal/database/queryshape/sqltree"
@@ -119,12 +118,8 @@ func (a *analysis) evaluateCase(e *sqltree.Expr, branches []value, within *scope
 
 // evaluateCast describes a conversion to another type. Only one that keeps the whole text is supported.
 func (a *analysis) evaluateCast(e *sqltree.Expr, operand value) value {
-	types := []string{"char", "nchar", "varchar", "binary"}
-	if a.dialect == PostgreSQL {
-		types = []string{"text", "varchar", "character varying", "citext", "text[]"} // Its "char" has a length of one.
-	}
 	isShortened := e.Length != 0 && e.Length < minCastLength
-	if !slices.Contains(types, e.Name) || isShortened {
+	if !a.dialect.castKeepsText(e.Name) || isShortened {
 		return a.rejectUnsupported(typeDoubt(e.Name), operand)
 	}
 	if e.Name == "binary" {

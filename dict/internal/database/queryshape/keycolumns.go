@@ -13,7 +13,7 @@ import (
 // KeyColumnQueries returns a query with two columns for each column that a query may compare with the key. It combines each such column
 // with each table, and leaves it to the server to reject the wrong guesses.
 func KeyColumnQueries(query string, dialect Dialect) []string {
-	tree, err := dialect.parse(query)
+	tree, err := parse(query, dialect)
 	if err != nil {
 		return nil
 	}

@@ -5,7 +5,6 @@ package queryshape
 
 import (
 	"slices"
-	"strings"
 
 	"postraft/dict/internal/database/queryshape/sqltree"
 )
@@ -14,7 +13,7 @@ import (
 // procedures, variables, sequences, locks, chance, and every function that is not known to be harmless. The text does not show what a
 // view does.
 func IsPlain(query string, dialect Dialect) bool {
-	tree, err := dialect.parse(query)
+	tree, err := parse(query, dialect)
 	if err != nil || len(tree.Statements) != 1 {
 		return false
 	}
@@ -56,15 +55,13 @@ func otherPlainFunctions() []string {
 // MayChangeSession reports whether a query without placeholders may leave something in its session that a rollback does not remove, such
 // as a variable or a lock. It looks at tokens, because such statements are among those that the parser refuses.
 func MayChangeSession(query string, dialect Dialect) bool {
+	var first sqltree.Token // of the current statement
 	startsStatement := true
 	for _, token := range sqltree.Tokenize(query, dialect.syntax("")) {
-		switch {
-		case token.Kind == sqltree.StringToken:
-		case dialect == MySQL && (strings.Contains(token.Text, "@") || token.Is("call", "get_lock", "last_insert_id")):
-			return true
-		case dialect == PostgreSQL && strings.Contains(token.Text, "advisory_lock"):
-			return true
-		case dialect == PostgreSQL && startsStatement && token.Is("commit", "end", "rollback", "abort", "prepare"):
+		if startsStatement {
+			first = token
+		}
+		if token.Kind != sqltree.StringToken && dialect.outlastsRollback(token, first) {
 			return true
 		}
 		startsStatement = token.Is(";")

@@ -39,7 +39,7 @@ func TestIsPlain(t *testing.T) {
 		"SELECT $$'$$, random(), $$'$$",
 		"SELECT 1 FROM box WHERE id = %s",
 	}
-	for _, dialect := range []Dialect{MySQL, PostgreSQL} {
+	for _, dialect := range []Dialect{MySQL{}, PostgreSQL{}} {
 		for _, query := range plain {
 			if !IsPlain(query, dialect) {
 				t.Errorf("not plain: %s", query)

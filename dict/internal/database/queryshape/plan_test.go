@@ -53,7 +53,7 @@ func TestPlanSQL_Paths(t *testing.T) {
 		"SELECT 1 FROM (box JOIN zone ON id = zone_id) WHERE address = '%s'":                 "box() zone()",
 		"WITH box AS (SELECT name address FROM zone) SELECT 1 FROM box WHERE address = '%s'": "zone()",
 	} {
-		if got := describePaths(planOf(queryshape.MySQL, query)); got != want {
+		if got := describePaths(planOf(queryshape.MySQL{}, query)); got != want {
 			t.Errorf("%s: got %s, want %s", query, got, want)
 		}
 	}
@@ -70,7 +70,7 @@ func TestPlanSQL_OuterJoin(t *testing.T) {
 		"box NATURAL LEFT JOIN zone":           "box(login) zone()",
 		"box RIGHT JOIN zone ON used < active": "box() zone()",
 	} {
-		if got := describePaths(planOf(queryshape.MySQL, "SELECT 1 FROM "+tables+acceptsNull)); got != want {
+		if got := describePaths(planOf(queryshape.MySQL{}, "SELECT 1 FROM "+tables+acceptsNull)); got != want {
 			t.Errorf("%s: got %s, want %s", tables, got, want)
 		}
 	}
@@ -86,7 +86,7 @@ func TestPlanSQL_PathThroughSubquery(t *testing.T) {
 		"address IN (SELECT '%s' FROM zone) IS NOT TRUE":                            "box() zone()",
 		"'%s' IN (SELECT address FROM zone)":                                        "box() zone()",
 	} {
-		if got := describePaths(planOf(queryshape.MySQL, "SELECT 1 FROM box WHERE address = '%s' OR "+condition)); got != want {
+		if got := describePaths(planOf(queryshape.MySQL{}, "SELECT 1 FROM box WHERE address = '%s' OR "+condition)); got != want {
 			t.Errorf("%s: got %s, want %s", condition, got, want)
 		}
 	}
@@ -103,7 +103,7 @@ func TestPlanSQL_Gate(t *testing.T) {
 		"SELECT 1 FROM zone WHERE name = '%d' UNION SELECT 1 FROM box WHERE address = '%u'": false,
 		"SELECT IF(COUNT(*) = 0 AND '%u' = 'root', 1, NULL) FROM zone WHERE name = '%d'":    false,
 	} {
-		if got := planOf(queryshape.MySQL, query).Gate; (got != nil) != hasGate {
+		if got := planOf(queryshape.MySQL{}, query).Gate; (got != nil) != hasGate {
 			t.Errorf("%s: the gate is %v", query, got)
 		}
 	}
@@ -124,7 +124,7 @@ func TestPlanSQL_Filters(t *testing.T) {
 			"CASE WHEN NOT( end < NOW() - INTERVAL 1 DAY) THEN 1 ELSE 0 END, address",
 		"SELECT * FROM zone WHERE name = '%s'": "active, id, name",
 	} {
-		plan := planOf(queryshape.MySQL, query)
+		plan := planOf(queryshape.MySQL{}, query)
 		got := strings.Join(slices.Sorted(maps.Keys(plan.Uses[0].Columns)), ", ")
 		if got != want || plan.IsVolatile {
 			t.Errorf("%s: got %s, want %s; volatile: %v", query, got, want, plan.IsVolatile)
@@ -139,7 +139,7 @@ func TestPlanSQL_UnreadColumns(t *testing.T) {
 		"SELECT 1 FROM box WHERE address = '%s' AND LEFT(relay_pass, 1) <> '!'": true,
 		"SELECT relay_pass FROM box WHERE address = '%s'":                       true,
 	} {
-		if plan := planOf(queryshape.MySQL, query); plan.IsVolatile != isVolatile || plan.Uses[0].Columns["relay_pass"] != 0 {
+		if plan := planOf(queryshape.MySQL{}, query); plan.IsVolatile != isVolatile || plan.Uses[0].Columns["relay_pass"] != 0 {
 			t.Errorf("%s: got %+v", query, plan)
 		}
 	}
@@ -164,7 +164,7 @@ func TestPlanSQL_WholeAddresses(t *testing.T) {
 		"address = '%s' AND EXISTS (SELECT 1 FROM box WHERE login = '%u')": isRefused,
 	} {
 		got := isRefused
-		if found := planOf(queryshape.MySQL, "SELECT 1 FROM box, zone WHERE "+condition).WholeAddresses; found != nil {
+		if found := planOf(queryshape.MySQL{}, "SELECT 1 FROM box, zone WHERE "+condition).WholeAddresses; found != nil {
 			got = len(found.OtherDomains)
 		}
 		if got != otherDomains {

@@ -63,9 +63,9 @@ func OfSQL(query string, dialect Dialect) Shape {
 	return shapeOfSQL(markKey(query), dialect, "")
 }
 
-// DependsOnSQLMode reports whether the settings of the server may change the meaning of the query.
+// DependsOnSQLMode reports whether the settings of the server may change the meaning of a query from OfSQL.
 func (s Shape) DependsOnSQLMode() bool {
-	return s.sql.dialect == MySQL && strings.ContainsAny(s.marked, `"|`)
+	return s.sql.dialect.dependsOnSQLMode(s.marked)
 }
 
 // InSQLMode returns the shape of the same query on a server with a value of MySQL's sql_mode. With ANSI_QUOTES, for example, "address" is

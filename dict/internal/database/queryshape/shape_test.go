@@ -66,7 +66,7 @@ func asQuery(text string) string {
 // TestPlanSQL_Understood ensures that the listed forms raise no doubt, and that exactly the compared columns are names.
 func TestPlanSQL_Understood(t *testing.T) {
 	byDialect := map[queryshape.Dialect]map[string]string{
-		queryshape.MySQL: {
+		queryshape.MySQL{}: {
 			"address = '%s' AND end > NOW() AND others REGEXP 'a|b' LIMIT 1":                                              "address",
 			"CONVERT(address USING utf8mb4) COLLATE utf8mb4_bin = _utf8mb4'%s'":                                           "address",
 			"CAST(address AS CHAR CHARACTER SET utf8) = BINARY \"%s\"":                                                    "address",
@@ -88,7 +88,7 @@ func TestPlanSQL_Understood(t *testing.T) {
 			"SELECT CONCAT(JSON_VALUE(others, '$.a'), LEFT('%u', 1), '/%d/%u-') FROM box WHERE address = '%s'":            "address",
 			"SELECT '%s' FROM zone UNION SELECT address FROM box":                                                         "address",
 		},
-		queryshape.PostgreSQL: {
+		queryshape.PostgreSQL{}: {
 			"address IS NOT DISTINCT FROM '%s'::text":                                                    "address",
 			`"login" || '@' || folded = '%s' COLLATE "C"`:                                                "folded login",
 			"'%s' = ANY(list) OR '%s' = ANY(string_to_array(others, ';'))":                               "list others",
@@ -169,8 +169,8 @@ func TestPlanSQL_Doubts(t *testing.T) {
 		"'%d' LIKE '%%-%%'",
 	}
 	byDialect := map[queryshape.Dialect][]string{
-		queryshape.MySQL:      {"address = '%u' || '@' || '%d'", "address = '%s' /*! OR login LIKE '%u' */"},
-		queryshape.PostgreSQL: {"login || others || '@' || address = '%s'", "address::char = '%s'", "address = '%s' COLLATE loose"},
+		queryshape.MySQL{}:      {"address = '%u' || '@' || '%d'", "address = '%s' /*! OR login LIKE '%u' */"},
+		queryshape.PostgreSQL{}: {"login || others || '@' || address = '%s'", "address::char = '%s'", "address = '%s' COLLATE loose"},
 	}
 	for dialect, special := range byDialect {
 		for _, text := range slices.Concat(inBothDialects, special) {
@@ -195,7 +195,7 @@ func TestPlanSQL_Matching(t *testing.T) {
 
 		"login = SUBSTRING_INDEX(REPLACE('%u', '-', '+'), '+', 1)": {Separators: "@-+", Delimiters: "-+"},
 	} {
-		got := planOf(queryshape.MySQL, asQuery(condition)).Matching
+		got := planOf(queryshape.MySQL{}, asQuery(condition)).Matching
 		got.Literals = nil
 		if !reflect.DeepEqual(got, want) {
 			t.Errorf("%s: got %+v", condition, got)
@@ -212,7 +212,7 @@ func TestPlanSQL_Patterns(t *testing.T) {
 		"SELECT 1 FROM box WHERE NOT '%s' LIKE others":                byColumn,
 		"SELECT 1 FROM box WHERE '%s' LIKE others AND address = '%s'": byColumn,
 	} {
-		if got := planOf(queryshape.MySQL, query).Patterns; !slices.Equal(got, []queryshape.Pattern{want}) {
+		if got := planOf(queryshape.MySQL{}, query).Patterns; !slices.Equal(got, []queryshape.Pattern{want}) {
 			t.Errorf("%s: got %+v", query, got)
 		}
 	}
@@ -220,7 +220,7 @@ func TestPlanSQL_Patterns(t *testing.T) {
 
 // TestShape_InSQLMode ensures that a query is read as the server's settings say.
 func TestShape_InSQLMode(t *testing.T) {
-	shape := queryshape.OfSQL(`SELECT 1 FROM "box" WHERE "login" || '@' || "others" = '%s'`, queryshape.MySQL)
+	shape := queryshape.OfSQL(`SELECT 1 FROM "box" WHERE "login" || '@' || "others" = '%s'`, queryshape.MySQL{})
 	shape = shape.InSQLMode("PIPES_AS_CONCAT,ANSI_QUOTES")
 	if plan := shape.PlanSQL(catalogFor(shape)); plan.Doubt != "" || namesOf(plan) != "login others" {
 		t.Errorf("the names are %q, and the doubt is %q", namesOf(plan), plan.Doubt)
@@ -229,7 +229,7 @@ func TestShape_InSQLMode(t *testing.T) {
 
 // TestPlanSQL_Unparsed ensures that the columns of a query which is not understood are still read, and concern every key.
 func TestPlanSQL_Unparsed(t *testing.T) {
-	plan := planOf(queryshape.MySQL, "SELECT RANK() OVER (ORDER BY used) FROM box WHERE address = '%s'")
+	plan := planOf(queryshape.MySQL{}, "SELECT RANK() OVER (ORDER BY used) FROM box WHERE address = '%s'")
 	if plan.Doubt == "" || namesOf(plan) != "address used" || describePaths(plan) != "box()" || !plan.IsVolatile {
 		t.Errorf("got %+v", plan)
 	}
@@ -238,7 +238,7 @@ func TestPlanSQL_Unparsed(t *testing.T) {
 // TestOfSQL_Passwords ensures that a query which returns a password is recognized, and that only the columns that select rows are read.
 func TestOfSQL_Passwords(t *testing.T) {
 	for _, result := range []string{"CONCAT(login, ':', relay_pass)", "login AS credential", "(SELECT relay_pass)"} {
-		shape := queryshape.OfSQL("SELECT "+result+" FROM box WHERE address = '%d'", queryshape.MySQL)
+		shape := queryshape.OfSQL("SELECT "+result+" FROM box WHERE address = '%d'", queryshape.MySQL{})
 		columns := slices.Collect(maps.Keys(shape.PlanSQL(catalogFor(shape)).Uses[0].Columns))
 		if !shape.HasSecretValues || !slices.Equal(columns, []string{"address"}) {
 			t.Errorf("%s: secret: %v, columns: %v", result, shape.HasSecretValues, columns)
@@ -248,7 +248,7 @@ func TestOfSQL_Passwords(t *testing.T) {
 
 // TestOfSQL_RenamedResult ensures that a column counts as returned under another name too, so that a secret in it is not sampled.
 func TestOfSQL_RenamedResult(t *testing.T) {
-	shape := queryshape.OfSQL("SELECT x FROM (SELECT others AS x, address FROM box) b WHERE address = '%s'", queryshape.MySQL)
+	shape := queryshape.OfSQL("SELECT x FROM (SELECT others AS x, address FROM box) b WHERE address = '%s'", queryshape.MySQL{})
 	if !slices.Contains(shape.Returned, "others") || slices.Contains(shape.Returned, "address") {
 		t.Errorf("got %q", shape.Returned)
 	}
@@ -280,7 +280,7 @@ func TestDumpQuery(t *testing.T) {
 		"SELECT RANK() OVER (ORDER BY a) FROM t WHERE k = '%s'": "",
 		"SELECT DISTINCT ON (a) b FROM t WHERE k = '%s'":        "",
 	} {
-		if got, err := queryshape.DumpQuery(query, queryshape.MySQL); got != want {
+		if got, err := queryshape.DumpQuery(query, queryshape.MySQL{}); got != want {
 			t.Errorf("%s: got %q, %v", query, got, err)
 		}
 	}
@@ -292,7 +292,7 @@ func FuzzPlanSQL(f *testing.F) {
 	f.Add("SELECT TRIM('@' FROM login) FROM (box LEFT JOIN zone ON id = 1) WHERE CAST(address AS CHAR(9)) LIKE SUBSTRING_INDEX('%u', '+', 1)")
 	f.Add("(SELECT a FROM box WHERE address = '%s' AND end > NOW() - INTERVAL 1 DAY) UNION SELECT ARRAY[1]::text[] LIMIT 1")
 	f.Fuzz(func(t *testing.T, query string) {
-		for _, dialect := range []queryshape.Dialect{queryshape.MySQL, queryshape.PostgreSQL} {
+		for _, dialect := range []queryshape.Dialect{queryshape.MySQL{}, queryshape.PostgreSQL{}} {
 			planOf(dialect, query)
 			queryshape.IsPlain(query, dialect)
 			queryshape.KeyColumnQueries(query, dialect)

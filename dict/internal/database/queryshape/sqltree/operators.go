@@ -36,8 +36,8 @@ func (p *parser) exclusion() *Expr {
 }
 
 func (p *parser) conjunction() *Expr {
-	if p.syntax.IsMySQL {
-		return p.chain(p.negation, "and", "&&") // In PostgreSQL, && tests whether arrays overlap.
+	if p.syntax.HasAmpersandsAsAnd {
+		return p.chain(p.negation, "and", "&&")
 	}
 	return p.chain(p.negation, "and")
 }
@@ -152,7 +152,7 @@ func (p *parser) isAtCalculation() bool {
 	case next.Is("||"):
 		return !p.syntax.HasPipesAsOr
 	case next.Is("&&"):
-		return !p.syntax.IsMySQL
+		return !p.syntax.HasAmpersandsAsAnd
 	case next.Is("(", ")", "[", "]", ",", ".", ";"), next.Is(comparisonSymbols()...):
 		return false
 	default:

@@ -8,7 +8,7 @@ import (
 )
 
 func mysql() sqltree.Syntax {
-	return sqltree.Syntax{IsMySQL: true, HasDoubleQuotedStrings: true, HasPipesAsOr: true}
+	return sqltree.Syntax{HasHashComments: true, HasAmpersandsAsAnd: true, HasDoubleQuotedStrings: true, HasPipesAsOr: true}
 }
 
 // describe returns an expression in prefix notation, such as "=(a b)". A string is in quotes.

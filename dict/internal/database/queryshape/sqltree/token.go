@@ -12,7 +12,8 @@ import (
 
 // A Syntax has the rules in which servers differ. The zero value is standard SQL, as PostgreSQL reads it.
 type Syntax struct {
-	IsMySQL                bool // "#" begins a comment, "--" does so only before a space, and && means AND
+	HasHashComments        bool // "#" begins a comment, and "--" does so only before a space
+	HasAmpersandsAsAnd     bool // && means AND instead of testing whether arrays overlap
 	HasDoubleQuotedStrings bool // "a" is a string instead of a name
 	HasPipesAsOr           bool // || means OR instead of joining strings
 }
@@ -82,7 +83,7 @@ func (s Syntax) ignoredLength(text string) int {
 	if comment := blockComment.FindString(text); comment != "" && !unclearComment.MatchString(comment) {
 		return len(comment)
 	}
-	if s.IsMySQL {
+	if s.HasHashComments {
 		return len(mysqlComment.FindString(text))
 	}
 	return len(standardComment.FindString(text))
