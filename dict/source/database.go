@@ -105,7 +105,7 @@ func (s Source) isFromMigration() bool {
 
 // access returns what the query of a source may do. Only one that the operator has written for postraft may change the database.
 func (s Source) access(table conn.Table, dump conn.Dump) conn.Access {
-	if dump.IsPlain || s.isFromMigration() && duplicate.HasDerivedDump(table) {
+	if dump.IsRepeatable || s.isFromMigration() && duplicate.HasDerivedDump(table) {
 		return conn.ReadOnly
 	}
 	return conn.Unrestricted

@@ -79,7 +79,7 @@ func (s Source) FallbackCopy(table string) (fallback.Copy, error) {
 		Table:       table,
 		Definition:  query.Definition,
 		Server:      reader.Digest(opened.Driver.Traits().Type, opened.PublicHosts()),
-		IsShareable: lookup.IsPlain && !query.HasSecretValues && !s.lacksEdit(),
+		IsShareable: lookup.IsRepeatable && !query.HasSecretValues && !s.lacksEdit(),
 	}, nil
 }
 

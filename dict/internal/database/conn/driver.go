@@ -32,9 +32,9 @@ type Driver interface {
 	// Describe names the database for a person, without its hosts, as in "the mysql database mail on".
 	Describe(file *settings.File) string
 
-	// UsesProcessRights reports whether a login may depend on who makes it, or reach other files than the named ones. That is so for a
-	// socket, whose server can see the user, and for a password that the client library takes from a file of its own.
-	UsesProcessRights(file *settings.File) bool
+	// UsesAmbientCredentials reports whether a login may use credentials that come with the process instead of the file. That is so for a
+	// UNIX-domain socket, whose server can see the user of the process, and for a password that the client library takes from ~/.pgpass.
+	UsesAmbientCredentials(file *settings.File) bool
 
 	// Lookup describes Postfix's query for one key.
 	Lookup(file *settings.File) (Lookup, error)
@@ -65,8 +65,8 @@ type Traits struct {
 	Lookup []string // the settings that make up the lookup
 	Dump   []string // the settings that make up the dump, with the main one first; Postfix ignores them
 
-	Plain []string // the other known settings whose values name no file
-	Files []string // the settings that select a file to read
+	Files   []string // the settings that select a file to read
+	Options []string // all other settings that the driver knows; an unknown one gets a notice
 
 	// HasTransactions says that a transaction shows one moment of the database, and holds locks until its end.
 	HasTransactions bool
@@ -77,9 +77,9 @@ type Traits struct {
 
 // A Lookup describes Postfix's query for one key.
 type Lookup struct {
-	Text    string // the query or the filter, with its placeholders
-	Shape   queryshape.Shape
-	IsPlain bool // it only reads, so that running it twice gives the same answer and has no effect
+	Text         string // the query or the filter, with its placeholders
+	Shape        queryshape.Shape
+	IsRepeatable bool // it only reads, so that running it twice gives the same answer and has no effect
 
 	// Definition has every setting of the driver that can change an answer, and none that only says how to connect. Its digest is
 	// stored in the fallback copy, so any change of its form makes all existing copies start again.
@@ -88,7 +88,7 @@ type Lookup struct {
 
 // A Dump describes a query for all entries.
 type Dump struct {
-	IsPlain bool // as for a Lookup
+	IsRepeatable bool // as for a Lookup
 
 	// Definition is as for a Lookup. The nodes of a cluster compare its digest, also during an upgrade, so its form must not change.
 	Definition []string

@@ -89,7 +89,7 @@ func (t Table) Describe() string {
 func (t Table) NoticeDeviations(notes *settings.Notes) {
 	traits := t.Driver.Traits()
 	common := []string{traits.Account, traits.Password, "domain", "expansion_limit", settings.SecretValues}
-	known := slices.Concat(common, traits.Address, traits.Format, traits.Lookup, traits.Dump, traits.Plain, traits.Files)
+	known := slices.Concat(common, traits.Address, traits.Format, traits.Lookup, traits.Dump, traits.Options, traits.Files)
 	for _, name := range t.File.Names() {
 		// A line without a proper name may be a part of a password, and must not be quoted.
 		if !slices.Contains(known, name) && isSettingName(name) && t.File.Get(name) != "" {

@@ -53,7 +53,7 @@ func (p Pair) whyUnsafe(e edit, name string) string {
 		return "selects a file, which the agent would read with its own rights"
 	case name == "domain" && addsFileOrTable(e.inUse.Get(name), value):
 		return "names a file or a table, which the agent would read with its own rights"
-	case isLoginSetting && p.Driver.UsesProcessRights(merged):
+	case isLoginSetting && p.Driver.UsesAmbientCredentials(merged):
 		return "would let the agent log in as its own user, or with its own files"
 	case p.hasOwnLogin(e, loginSettings):
 		return "would apply to the login that the operator has chosen for the agent"
@@ -78,7 +78,7 @@ func addsFileOrTable(before, after string) bool {
 // hasOwnLogin reports whether the agent logs in otherwise than Postfix does, even after an edit.
 func (p Pair) hasOwnLogin(e edit, loginSettings []string) bool {
 	merged := e.merged()
-	logsInAsProcess := merged.Get(p.Driver.Traits().Account) == "" && p.Driver.UsesProcessRights(merged)
+	logsInAsProcess := merged.Get(p.Driver.Traits().Account) == "" && p.Driver.UsesAmbientCredentials(merged)
 	return logsInAsProcess || slices.ContainsFunc(loginSettings, func(name string) bool {
 		return merged.Get(name) != e.original.Get(name)
 	})

@@ -1,17 +1,17 @@
-// Package ldap is the driver for the tables of ldap_table(5), on OpenLDAP, Active Directory and other directories.
+// Package ldap is the driver for the tables of ldap_table(5), on OpenLDAP, Active Directory and other directories. Its answers are those
+// that Postfix gets, including the order of the values and the expansion of groups.
 //
-// Its answers are those that Postfix gets, including the order of the values and the expansion of groups. dump.go lists all keys for a
-// source. lookup.go searches for one key, and rows.go lists the entries that a fallback copy watches.
+// postraft reads a table in one of two ways. For query_filter = (mail=%s):
+//
+//   - A lookup is Postfix's search for one key, such as (mail=ann@example.com). A fallback copy stores the results of many lookups for the
+//     time when the server is down (lookup.go), and watches the entries from which they come (rows.go).
+//   - A dump is one search for all keys, here (mail=*). It fills a source, which is a raft table with all entries (dump.go).
+//
+// driver.go describes a table from its file of settings alone, without contacting a server. login.go opens a session.
 package ldap
 
 import (
-	"cmp"
-	"errors"
 	"fmt"
-	"strconv"
-	"strings"
-
-	goldap "github.com/go-ldap/ldap/v3"
 
 	"postraft/dict/internal/database/conn"
 	"postraft/dict/internal/database/queryshape"
@@ -20,40 +20,40 @@ import (
 
 const referralsNotChased = "chase_referrals has no effect: the entries behind a referral are missing, and need a table of their own"
 
-// derivedFilterComment takes the place of dump_filter in a file whose query_filter needs no help.
-const derivedFilterComment = "# Without dump_filter, postraft lists the keys that query_filter finds."
-
-// Driver implements conn.Driver.
+// Driver implements conn.Driver. It has no state.
 type Driver struct{}
 
-// Traits implements conn.Driver.
+// Traits sorts the settings of ldap_table(5) by their purpose. A setting that is in none of these lists causes a notice that postraft does
+// not know it.
 func (Driver) Traits() conn.Traits {
 	return conn.Traits{
 		Type:     "ldap",
 		Account:  "bind_dn",
 		Password: "bind_pw",
 		Address:  []string{"server_host", "server_port"},
-		Format:   []string{"result_format", "result_filter"},
+		Format:   []string{"result_format", "result_filter"}, // The second is an obsolete name of the first.
 		Lookup:   []string{"query_filter"},
-		Dump:     []string{"dump_filter", "key_attribute", "key_prefix"},
-		Plain: []string{
+		Dump:     []string{"dump_filter", "key_attribute", "key_prefix"}, // These are postraft's own.
+		Files:    []string{"tls_ca_cert_dir", "tls_ca_cert_file", "tls_cert", "tls_key", "tls_random_file"},
+		Options: []string{
 			"search_base", "scope", "dereference", "chase_referrals", "size_limit", "recursion_limit",
 			"result_attribute", "special_result_attribute", "terminal_result_attribute", "leaf_result_attribute",
 			"bind", "sasl_mechs", "sasl_realm", "sasl_authz_id", "sasl_minssf",
 			"start_tls", "tls_require_cert", "tls_cipher_suite",
 			"timeout", "version", "debuglevel", "cache", "cache_expiry", "cache_size",
 		},
-		Files:              []string{"tls_ca_cert_dir", "tls_ca_cert_file", "tls_cert", "tls_key", "tls_random_file"},
+
+		// The replicas of a directory add up the failed logins of an account, so trying each of them could lock it.
 		SharesFailedLogins: true,
 	}
 }
 
-// Hosts implements conn.Driver.
+// Hosts returns the servers in the order of preference. Each is a name with an optional port, or a URL such as ldaps://dc1.example.com.
 func (Driver) Hosts(file *settings.File) []string {
 	return file.WordsOr("server_host", "localhost")
 }
 
-// HostNames implements conn.Driver.
+// HostNames returns the DNS name of one of those servers. An ldapi:// URL stands for a UNIX-domain socket, and has none.
 func (Driver) HostNames(file *settings.File, host string) []string {
 	scheme, address := splitServer(file, host)
 	if scheme == socketScheme {
@@ -62,13 +62,14 @@ func (Driver) HostNames(file *settings.File, host string) []string {
 	return []string{hostName(address)}
 }
 
-// Describe implements conn.Driver.
+// Describe returns the words that precede the list of hosts in a message.
 func (Driver) Describe(*settings.File) string {
 	return "the LDAP server"
 }
 
-// UsesProcessRights implements conn.Driver.
-func (d Driver) UsesProcessRights(file *settings.File) bool {
+// UsesAmbientCredentials reports whether a server may admit the agent by its system user, instead of by bind_dn and bind_pw. A server can
+// see that user only on a UNIX-domain socket.
+func (d Driver) UsesAmbientCredentials(file *settings.File) bool {
 	for _, host := range d.Hosts(file) {
 		if scheme, _ := splitServer(file, host); scheme == socketScheme {
 			return true
@@ -77,114 +78,33 @@ func (d Driver) UsesProcessRights(file *settings.File) bool {
 	return false
 }
 
-// Lookup implements conn.Driver.
+// Lookup describes Postfix's search for one key. It never fails, because each of its settings has a default.
 func (Driver) Lookup(file *settings.File) (conn.Lookup, error) {
 	base := file.Get("search_base")
 	filter := queryFilter(file)
 	attributes := resultAttributesOf(file)
+
+	// These settings can change an answer. A fallback copy stores their digest, and is filled again when that differs. So changing the
+	// order or the spelling of this list would discard all existing copies.
+	definition := []string{
+		base,
+		filter,
+		fmt.Sprint(scopeOf(file), attributes),
+		file.Get("dereference"),
+		file.Get("size_limit"),
+		file.Get("recursion_limit"),
+	}
 	return conn.Lookup{
-		Text:    filter,
-		Shape:   queryshape.OfLDAP(base, filter, attributes.all()),
-		IsPlain: true,
-		Definition: []string{
-			base,
-			filter,
-			fmt.Sprint(scopeOf(file), attributes),
-			file.Get("dereference"),
-			file.Get("size_limit"),
-			file.Get("recursion_limit"),
-		},
+		Text:         filter,
+		Shape:        queryshape.OfLDAP(base, filter, attributes.all()),
+		IsRepeatable: true, // A search never changes a directory.
+		Definition:   definition,
 	}, nil
 }
 
-// Dump implements conn.Driver. A query_filter that compares attributes only with the whole key serves as its own dump.
-func (Driver) Dump(file *settings.File) (conn.Dump, error) {
-	filter := file.Get("dump_filter")
-	if filter == "" {
-		filter = file.Get("query_filter")
-		if filter == "" || file.Get("key_attribute") != "" {
-			return conn.Dump{}, errors.New("has no dump_filter, which selects all entries")
-		}
-		if _, err := parseQueryFilter(filter); err != nil {
-			return conn.Dump{}, fmt.Errorf("has no dump_filter, and needs one because %w", err)
-		}
-	}
-	return conn.Dump{
-		IsPlain: true,
-		Definition: []string{
-			file.Get("search_base"),
-			strconv.Itoa(scopeOf(file)),
-			cmp.Or(file.Get("dereference"), "0"),
-			strings.Join(strings.Fields(filter), " "),
-			file.List("key_attribute"),
-			file.Get("key_prefix"),
-			fmt.Sprint(resultAttributesOf(file)),
-		},
-	}, nil
-}
-
-// DeriveDump implements conn.Driver. It spells out a filter with a single condition on the key, although Dump would not need that, because
-// agents of earlier releases can then read the file too.
-func (Driver) DeriveDump(file *settings.File) (lines string, err error) {
-	parsed, err := parseQueryFilter(queryFilter(file))
-	if err != nil {
-		return "", err
-	}
-	leaves := parsed.leaves(hasKey, lacksKey)
-	condition := leaves[0].key
-	if len(leaves) > 1 || condition.suffix != "" || strings.TrimSpace(condition.prefix) != condition.prefix {
-		return derivedFilterComment, nil
-	}
-
-	dump := parsed.render(func(*filter) string { return prefixFilter(condition.attribute, condition.prefix) })
-	lines = "dump_filter = " + dump + "\nkey_attribute = " + condition.attribute
-	if condition.prefix != "" {
-		lines += "\nkey_prefix = " + condition.prefix
-	}
-	return lines, nil
-}
-
-// NoticeDeviations implements conn.Driver.
+// NoticeDeviations tells the operator about each setting with which Postfix may get other answers than postraft does.
 func (Driver) NoticeDeviations(file *settings.File, notes *settings.Notes) {
 	if file.IsYes("chase_referrals") {
 		notes.Notice(referralsNotChased)
 	}
-}
-
-// queryFilter returns the filter with which Postfix looks up a key, in strict syntax.
-func queryFilter(file *settings.File) string {
-	return strictFilter(cmp.Or(file.Get("query_filter"), "(mailacceptinggeneralid=%s)"))
-}
-
-// scopeOf returns the setting "scope". Like Postfix, it uses the default for an unknown value.
-func scopeOf(file *settings.File) int {
-	switch strings.ToLower(file.Get("scope")) {
-	case "one":
-		return goldap.ScopeSingleLevel
-	case "base":
-		return goldap.ScopeBaseObject
-	default:
-		return goldap.ScopeWholeSubtree
-	}
-}
-
-// sizeLimitSetting returns the name of the setting that limits the entries for one key. size_limit defaults to expansion_limit.
-func sizeLimitSetting(file *settings.File) string {
-	if file.Get("size_limit") == "" {
-		return "expansion_limit"
-	}
-	return "size_limit"
-}
-
-// constantBase returns the part of search_base after its last placeholder, such as "o=mail" for "ou=users,dc=%d,o=mail". hasKey reports
-// whether there is a placeholder.
-func constantBase(file *settings.File) (base string, hasKey bool) {
-	base = file.Get("search_base")
-	masked := strings.ReplaceAll(base, "%%", "__") // A literal percent sign is no placeholder. The offsets stay the same.
-	last := strings.LastIndexByte(masked, '%')
-	hasKey = last >= 0
-	if hasKey {
-		_, base, _ = strings.Cut(base[last:], ",")
-	}
-	return strings.ReplaceAll(base, "%%", "%"), hasKey
 }

@@ -19,7 +19,7 @@ type Driver struct{}
 // Traits implements conn.Driver.
 func (Driver) Traits() conn.Traits {
 	traits := sqltable.Traits("mysql")
-	traits.Plain = append(traits.Plain, "charset", "require_result_set", "tls_ciphers", "tls_verify_cert")
+	traits.Options = append(traits.Options, "charset", "require_result_set", "tls_ciphers", "tls_verify_cert")
 	traits.Files = []string{"option_file", "option_group", "tls_cert_file", "tls_key_file", "tls_CAfile", "tls_CApath"}
 	return traits
 }
@@ -44,8 +44,8 @@ func (Driver) Describe(file *settings.File) string {
 	return "the mysql database " + file.Get("dbname") + " on"
 }
 
-// UsesProcessRights implements conn.Driver. Without a user, the login comes from the system's my.cnf.
-func (d Driver) UsesProcessRights(file *settings.File) bool {
+// UsesAmbientCredentials implements conn.Driver. Without a user, the login comes from the system's my.cnf.
+func (d Driver) UsesAmbientCredentials(file *settings.File) bool {
 	options, _ := readOptions(file) // The login reports an unreadable option file.
 	for _, host := range d.Hosts(file) {
 		if network, _ := addressOf(host, options); network == "unix" {

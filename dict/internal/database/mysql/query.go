@@ -45,7 +45,7 @@ func (s *session) Values(ctx context.Context, query string) ([]string, error) {
 
 // Dump implements sqltable.Querier.
 func (s *session) Dump(ctx context.Context, work conn.Work, query string, take sqltable.RowFunc) error {
-	if sqltable.IsPlainDump(query, dialect()) {
+	if sqltable.IsRepeatableDump(query, dialect()) {
 		return s.dumpTrimmed(ctx, work, query, take)
 	}
 

@@ -26,7 +26,7 @@ type Driver struct{}
 func (Driver) Traits() conn.Traits {
 	traits := sqltable.Traits("pgsql")
 	traits.Lookup = append(traits.Lookup, "select_function")
-	traits.Plain = append(traits.Plain, "encoding")
+	traits.Options = append(traits.Options, "encoding")
 	return traits
 }
 
@@ -69,9 +69,9 @@ func (d Driver) databases(file *settings.File) string {
 	return strings.Join(slices.Compact(names), " ")
 }
 
-// UsesProcessRights implements conn.Driver. The keywords of a connection string can name a file with a password or a key. Without a user or
+// UsesAmbientCredentials implements conn.Driver. The keywords of a connection string can name a file with a password or a key. Without a user or
 // a password, the library takes the name of the process's user, and its .pgpass.
-func (d Driver) UsesProcessRights(file *settings.File) bool {
+func (d Driver) UsesAmbientCredentials(file *settings.File) bool {
 	if strings.ContainsAny(file.Get("dbname"), "=?") {
 		return true
 	}

@@ -294,7 +294,7 @@ func FuzzPlanSQL(f *testing.F) {
 	f.Fuzz(func(t *testing.T, query string) {
 		for _, dialect := range []queryshape.Dialect{queryshape.MySQL{}, queryshape.PostgreSQL{}} {
 			planOf(dialect, query)
-			queryshape.IsPlain(query, dialect)
+			queryshape.IsRepeatable(query, dialect)
 			queryshape.KeyColumnQueries(query, dialect)
 			if dump, err := queryshape.DumpQuery(query, dialect); err == nil && dump == "" {
 				t.Errorf("%s has an empty dump", query)

@@ -60,7 +60,7 @@ type Table struct {
 
 	// These are for a source.
 	Rows   *atomic.Int64 // counts the rows that have been read
-	Access conn.Access   // what a query that is not plain may do
+	Access conn.Access   // what a query that may have effects is allowed to do
 
 	// These are for a fallback copy.
 	Query    *copyfill.Query // from NewQuery; nil for a source

@@ -33,14 +33,14 @@ func (t *task) hasFailed() bool {
 	return t.outcome.Err != nil
 }
 
-// canShareSnapshot reports whether the table can be read in one transaction with others. A source whose query is not plain cannot, because
-// a procedure or a variable might change what the following queries see.
+// canShareSnapshot reports whether the table can be read in one transaction with others. A source whose query may have effects cannot,
+// because a procedure or a variable might change what the following queries see.
 func (t *task) canShareSnapshot() bool {
 	if t.isCopy() {
 		return true
 	}
 	described, err := t.Driver.Dump(t.File)
-	return err == nil && described.IsPlain
+	return err == nil && described.IsRepeatable
 }
 
 // work returns what a driver needs to run the queries of the table on a connection.

@@ -27,7 +27,7 @@ func Traits(tableType string) conn.Traits {
 		Format:          []string{"result_format"},
 		Lookup:          []string{"query", "select_field", "table", "where_field", "additional_conditions"},
 		Dump:            []string{dumpSetting},
-		Plain:           []string{"idle_interval", "retry_interval"},
+		Options:         []string{"idle_interval", "retry_interval"},
 		HasTransactions: true,
 	}
 }
@@ -65,10 +65,10 @@ func LookupQuery(file *settings.File) (string, error) {
 // DescribeLookup implements conn.Driver.Lookup for a query. database is the name of the database that the file selects.
 func DescribeLookup(file *settings.File, query string, dialect queryshape.Dialect, database string) conn.Lookup {
 	return conn.Lookup{
-		Text:       query,
-		Shape:      queryshape.OfSQL(query, dialect),
-		IsPlain:    queryshape.IsPlain(query, dialect),
-		Definition: []string{squeeze(query), database, file.Get("charset"), file.Get("encoding")},
+		Text:         query,
+		Shape:        queryshape.OfSQL(query, dialect),
+		IsRepeatable: queryshape.IsRepeatable(query, dialect),
+		Definition:   []string{squeeze(query), database, file.Get("charset"), file.Get("encoding")},
 	}
 }
 
@@ -79,14 +79,14 @@ func DescribeDump(file *settings.File, dialect queryshape.Dialect, selection ...
 		return conn.Dump{}, fmt.Errorf("has no %s, which selects all entries", dumpSetting)
 	}
 	return conn.Dump{
-		IsPlain:    IsPlainDump(query, dialect),
-		Definition: append([]string{strings.TrimRight(squeeze(query), "; ")}, selection...),
+		IsRepeatable: IsRepeatableDump(query, dialect),
+		Definition:   append([]string{strings.TrimRight(squeeze(query), "; ")}, selection...),
 	}, nil
 }
 
-// IsPlainDump is queryshape.IsPlain for a query without placeholders, in which a percent sign stands for itself.
-func IsPlainDump(query string, dialect queryshape.Dialect) bool {
-	return queryshape.IsPlain(strings.ReplaceAll(query, "%", "%%"), dialect)
+// IsRepeatableDump is queryshape.IsRepeatable for a query without placeholders, in which a percent sign stands for itself.
+func IsRepeatableDump(query string, dialect queryshape.Dialect) bool {
+	return queryshape.IsRepeatable(strings.ReplaceAll(query, "%", "%%"), dialect)
 }
 
 // DeriveDump implements conn.Driver.DeriveDump.

@@ -2,9 +2,9 @@ package queryshape
 
 import "testing"
 
-// TestIsPlain ensures that ordinary queries are plain, and that no kind of effect or chance is.
-func TestIsPlain(t *testing.T) {
-	plain := []string{
+// TestIsRepeatable ensures that ordinary queries are repeatable, and that no kind of effect or chance is.
+func TestIsRepeatable(t *testing.T) {
+	repeatable := []string{
 		"SELECT goto FROM alias WHERE address = '%s' AND active = '1';",
 		"select `goto` from alias a, alias_domain d where d.name = '%d' and a.address = concat('%u', '@', d.base) limit 1",
 		"(SELECT 1 FROM box WHERE name = '%s' AND expires > NOW()) UNION (SELECT 1 FROM zone WHERE id IN (SELECT id FROM twin))",
@@ -40,14 +40,14 @@ func TestIsPlain(t *testing.T) {
 		"SELECT 1 FROM box WHERE id = %s",
 	}
 	for _, dialect := range []Dialect{MySQL{}, PostgreSQL{}} {
-		for _, query := range plain {
-			if !IsPlain(query, dialect) {
-				t.Errorf("not plain: %s", query)
+		for _, query := range repeatable {
+			if !IsRepeatable(query, dialect) {
+				t.Errorf("not repeatable: %s", query)
 			}
 		}
 		for _, query := range others {
-			if IsPlain(query, dialect) {
-				t.Errorf("plain: %s", query)
+			if IsRepeatable(query, dialect) {
+				t.Errorf("repeatable: %s", query)
 			}
 		}
 	}

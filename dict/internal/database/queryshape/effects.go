@@ -9,10 +9,10 @@ import (
 	"postraft/dict/internal/database/queryshape/sqltree"
 )
 
-// IsPlain reports whether a query only reads rows, so that running it twice gives the same answer and has no effect. That excludes
+// IsRepeatable reports whether a query only reads rows, so that running it twice gives the same answer and has no effect. That excludes
 // procedures, variables, sequences, locks, chance, and every function that is not known to be harmless. The text does not show what a
 // view does.
-func IsPlain(query string, dialect Dialect) bool {
+func IsRepeatable(query string, dialect Dialect) bool {
 	tree, err := parse(query, dialect)
 	if err != nil || len(tree.Statements) != 1 {
 		return false
@@ -23,7 +23,7 @@ func IsPlain(query string, dialect Dialect) bool {
 
 func mayHaveEffect(e *sqltree.Expr) bool {
 	if e.Kind == sqltree.Call {
-		return !slices.Contains(slices.Concat(stableFunctions(), clockFunctions(), otherPlainFunctions()), e.Name)
+		return !slices.Contains(slices.Concat(stableFunctions(), clockFunctions(), otherHarmlessFunctions()), e.Name)
 	}
 	return e.Is(sqltree.Column, "nextval", "currval") // MariaDB reads a sequence as turns.nextval.
 }
@@ -42,8 +42,8 @@ func clockFunctions() []string {
 	return []string{"now", "curdate", "current_date", "current_timestamp", "localtimestamp", "unix_timestamp", "utc_timestamp", "utc_date"}
 }
 
-// otherPlainFunctions are built in and have no effect. A fallback copy still renews the answers of a query with one of them more often.
-func otherPlainFunctions() []string {
+// otherHarmlessFunctions are built in and have no effect. A fallback copy still renews the answers of a query with one of them more often.
+func otherHarmlessFunctions() []string {
 	return []string{
 		"lpad", "rpad", "reverse", "instr", "locate", "position", "strpos", "length", "char_length", "char", "field",
 		"regexp_replace", "regexp_substr", "regexp_like", "isnull", "greatest", "least", "sum", "array_agg", "array", "array_to_string",
