@@ -173,13 +173,15 @@ site-test: postfix
 # With -short, the tests that need several nodes on the real clock are skipped. Most of the others wait rather than compute.
 quick:
 	@$(AS_BUILT) $(GO) test $(LINK_CACHE) -short -vet=off -p 4 -parallel 8 -timeout 2m \
-	  ./dict/... ./fsm/... ./proxy/... ./cluster/... ./ops/... ./cmd ./cmd/internal/...
+	  ./internal/... ./dict/... ./fsm/... ./proxy/... ./cluster/... ./ops/... ./cmd ./cmd/internal/...
 
 long: postfix build
 	@LONG=1 FULL=1 $(AS_BUILT) $(TEST) -- -count=1 -shuffle=on -p 1 -timeout 0
 
+GO_DIRS = cmd cluster fsm proxy dict ops internal
+
 vet:
-	@test -z "$$(gofmt -l cmd cluster fsm proxy dict ops)" || { echo 'gofmt would change:'; gofmt -l cmd cluster fsm proxy dict ops; exit 1; }
+	@test -z "$$(gofmt -l $(GO_DIRS))" || { echo 'gofmt would change:'; gofmt -l $(GO_DIRS); exit 1; }
 	$(AS_BUILT) $(GO) vet $(COMPILER) ./...
 	$(GO) mod verify >/dev/null
 	$(GO) mod tidy -diff

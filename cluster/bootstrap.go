@@ -13,8 +13,8 @@ import (
 	"github.com/hashicorp/raft"
 
 	"postraft/cluster/gossip"
-	"postraft/cluster/internal/wait"
 	"postraft/cluster/store"
+	"postraft/internal/wait"
 )
 
 // This file forms a new cluster. Nodes that can reach an existing cluster must never form a second one, and two groups of new

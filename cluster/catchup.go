@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"postraft/cluster/internal/wait"
+	"postraft/internal/wait"
 )
 
 // CatchUp waits until this node has applied every write that the leader had applied before the call, which includes all

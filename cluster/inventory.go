@@ -6,6 +6,7 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
+	"postraft/internal/plural"
 )
 
 // An Inventory says how much data a cluster has.
@@ -44,14 +45,7 @@ func (i Inventory) String() string {
 	if i.Tables == 0 {
 		return "no tables"
 	}
-	return countOf(i.Tables, "table", "tables") + " with " + countOf(i.Entries, "entry", "entries")
-}
-
-func countOf(n int, singular, plural string) string {
-	if n == 1 {
-		return "1 " + singular
-	}
-	return fmt.Sprintf("%d %s", n, plural)
+	return plural.Count(i.Tables, "table", "tables") + " with " + plural.Count(i.Entries, "entry", "entries")
 }
 
 // largestInventory returns the inventory with the most entries, so that a node that is still catching up does not make its cluster

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"postraft/cluster/gossip"
-	"postraft/cluster/internal/wait"
 	"postraft/cluster/peer"
 	"postraft/cluster/trust"
+	"postraft/internal/wait"
 )
 
 // Keys are the secrets and certificates with which a node proves its identity. New connections use changed keys at once. Open

@@ -16,9 +16,9 @@ import (
 	"postraft/cluster/internal/clock"
 	"postraft/cluster/internal/consensus"
 	"postraft/cluster/internal/membership"
-	"postraft/cluster/internal/wait"
 	"postraft/cluster/store"
 	"postraft/fsm"
+	"postraft/internal/wait"
 )
 
 // leaderRound is how often the leader does its work. In a cluster with more than 50 servers it does it less often.

@@ -20,8 +20,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"postraft/cluster/internal/wait"
 	"postraft/cluster/peer"
+	"postraft/internal/wait"
 )
 
 const (

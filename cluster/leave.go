@@ -11,8 +11,8 @@ import (
 	"postraft/cluster/internal/attempt"
 	"postraft/cluster/internal/consensus"
 	"postraft/cluster/internal/membership"
-	"postraft/cluster/internal/wait"
 	"postraft/cluster/peer"
+	"postraft/internal/wait"
 )
 
 // A server is taken out of the cluster by Remove if it is dead, and by Leave if it runs. Both send a request to the leader, which

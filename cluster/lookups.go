@@ -9,8 +9,8 @@ import (
 
 	"postraft/cluster/internal/consensus"
 	"postraft/cluster/internal/freshness"
-	"postraft/cluster/internal/wait"
 	"postraft/cluster/store"
+	"postraft/internal/wait"
 )
 
 // A lookupGuard keeps the view of a node (package freshness) up to date with the clock, with raft and with the leader's notices.

@@ -13,13 +13,13 @@ import (
 	"postraft/cluster/internal/disk"
 	"postraft/cluster/internal/event"
 	"postraft/cluster/internal/freshness"
-	"postraft/cluster/internal/wait"
 	"postraft/cluster/internal/writequeue"
 	"postraft/cluster/peer"
 	"postraft/cluster/store"
 	"postraft/cluster/trust"
 	"postraft/dict/throttle"
 	"postraft/fsm"
+	"postraft/internal/wait"
 )
 
 // maxWarnings is how many different warnings a node logs in a minute. That is enough for several about each member.

@@ -15,9 +15,9 @@ import (
 	"postraft/cluster/internal/consensus"
 	"postraft/cluster/internal/disk"
 	"postraft/cluster/internal/logbridge"
-	"postraft/cluster/internal/wait"
 	"postraft/cluster/peer"
 	"postraft/fsm"
+	"postraft/internal/wait"
 )
 
 const (

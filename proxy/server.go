@@ -12,6 +12,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/throttle"
+	"postraft/internal/wait"
 	"postraft/proxy/internal/sharing"
 	"postraft/proxy/master"
 )
@@ -172,10 +173,7 @@ func (s *Server) Serve(ctx context.Context, ln net.Listener, svc *Service) error
 		c := newConn(s, svc, nc)
 		c.runInBackground = func(work func(context.Context)) { serving.Go(func() { work(ctx) }) }
 		for !s.clients.add(c) && ctx.Err() == nil { // the limit is reached and no connection waits for its client
-			select {
-			case <-time.After(roomPause):
-			case <-ctx.Done():
-			}
+			wait.Sleep(ctx, roomPause)
 		}
 		serving.Go(func() {
 			defer release()

@@ -9,6 +9,8 @@ package proxy
 import (
 	"context"
 	"time"
+
+	"postraft/internal/wait"
 )
 
 const (
@@ -59,9 +61,7 @@ func cancelLookupIf(parent context.Context, delay time.Duration, isHopeless func
 	poller := time.AfterFunc(delay, func() {
 		defer close(doneCh)
 		for !isHopeless(ctx) {
-			select {
-			case <-time.After(hangPollInterval):
-			case <-ctx.Done():
+			if !wait.Sleep(ctx, hangPollInterval) {
 				return
 			}
 		}

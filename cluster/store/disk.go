@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"postraft/internal/wait"
 )
 
 // ErrDamaged says that data on disk is not what was written there. Trying again does not help.
@@ -80,9 +82,7 @@ func (d *Disk) retry(what string, write func() error) error {
 		if d.recordWrite(&began, what, err); !isDiskError(err) {
 			return err
 		}
-		select {
-		case <-time.After(pause):
-		case <-d.ctx.Done():
+		if !wait.Sleep(d.ctx, pause) {
 			return errClosed
 		}
 	}

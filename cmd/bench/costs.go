@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+
+	"postraft/internal/wait"
 )
 
 const (
@@ -155,7 +157,7 @@ func trickle(b *bench) error {
 		if err := c.onBoth(func(a *agent) error { return a.importAll(b.path("source")) }); err != nil {
 			return err
 		}
-		b.sleep(2 * settleFactor * b.time)
+		wait.Sleep(b.ctx, 2*settleFactor*b.time)
 
 		for round := range b.rounds {
 			if err := c.measure(func() error { return c.putEachSecond(b, round*putsPerRound, putsPerRound) }); err != nil {
@@ -175,7 +177,7 @@ func (c *costComparison) putEachSecond(b *bench, first, count int) error {
 		if err != nil {
 			return err
 		}
-		b.sleep(time.Second)
+		wait.Sleep(b.ctx, time.Second)
 	}
 	return nil
 }
@@ -190,7 +192,7 @@ func fanout(b *bench) error {
 	if err != nil {
 		return err
 	}
-	b.sleep(settleFactor * b.time)
+	wait.Sleep(b.ctx, settleFactor*b.time)
 	printCostHeader(b, "each node")
 
 	idle := &costComparison{current: c.current, last: c.last}
@@ -200,14 +202,14 @@ func fanout(b *bench) error {
 		}
 		table := fmt.Sprint("table", round)
 		err := c.measure(func() error {
-			defer b.sleep(settleFactor * b.time)
+			defer wait.Sleep(b.ctx, settleFactor*b.time)
 			return c.onBoth(func(a *agent) error { return a.postraft("table", "import", table, b.path("source")) })
 		})
 		if err != nil {
 			return err
 		}
 		idle.measure(func() error {
-			b.sleep(settleFactor * b.time)
+			wait.Sleep(b.ctx, settleFactor*b.time)
 			return nil
 		})
 	}

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"os"
 	"time"
+
+	"postraft/internal/wait"
 )
 
 // upkeepWindow is how long the syncs of the finished copies are watched.
@@ -112,7 +114,7 @@ func (b *bench) measureUpkeep(a *agent) error {
 	if err != nil {
 		return err
 	}
-	b.sleep(upkeepWindow)
+	wait.Sleep(b.ctx, upkeepWindow)
 	after, err := busy()
 	if err != nil {
 		return err

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"postraft/internal/wait"
 )
 
 const (
@@ -44,7 +46,7 @@ func idleSite(b *bench) error {
 			return err
 		}
 	}
-	b.sleep(settleFactor * b.time)
+	wait.Sleep(b.ctx, settleFactor*b.time)
 
 	b.row("", "the last release", "this version", "ratio")
 	if err := b.compareIdleLoad(last, current); err != nil {
@@ -69,7 +71,7 @@ func (b *bench) compareIdleLoad(last, current *healthySite) error {
 		return err
 	}
 	idleTime := idleFactor * b.time
-	b.sleep(idleTime)
+	wait.Sleep(b.ctx, idleTime)
 	after, err := usageOfSites(sites)
 	if err != nil {
 		return err
@@ -104,11 +106,11 @@ func (b *bench) compareArrivals(name string, last, current *healthySite, change 
 		var lastErr, currentErr error
 		var changes sync.WaitGroup
 		changes.Go(func() {
-			b.sleep(rand.N(maxChangeDelay))
+			wait.Sleep(b.ctx, rand.N(maxChangeDelay))
 			ofLast[i], lastErr = change(last, i)
 		})
 		changes.Go(func() {
-			b.sleep(rand.N(maxChangeDelay))
+			wait.Sleep(b.ctx, rand.N(maxChangeDelay))
 			ofCurrent[i], currentErr = change(current, i)
 		})
 		changes.Wait()

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"postraft/internal/wait"
 )
 
 const (
@@ -161,7 +163,7 @@ func (b *bench) countQueriesAfter(panel *panelDatabase, agents []*agent, event f
 		if err := b.awaitCopies(agents); err != nil {
 			return err
 		}
-		b.sleep(watchFactor * b.time)
+		wait.Sleep(b.ctx, watchFactor*b.time)
 		return nil
 	})
 }

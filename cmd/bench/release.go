@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"os"
 	"time"
+
+	"postraft/internal/wait"
 )
 
 // idleFactor is how many times longer than the option --time the idle relays are watched.
@@ -65,7 +67,7 @@ func (b *bench) compareCosts(plain, last, current *healthySite) error {
 	sites := []*healthySite{plain, last, current}
 	idleTime := idleFactor * b.time
 	err := b.printSiteUsage("idle, each second", sites, idleTime.Seconds(), func() error {
-		b.sleep(idleTime)
+		wait.Sleep(b.ctx, idleTime)
 		return nil
 	})
 	if err != nil {

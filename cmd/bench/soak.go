@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"postraft/internal/wait"
 )
 
 const (
@@ -59,7 +61,7 @@ func soak(b *bench) error {
 			}
 			step++
 			samplesKB = append(samplesKB, site.residentKB())
-			b.sleep(min(soakPause, period))
+			wait.Sleep(b.ctx, min(soakPause, period))
 		}
 		medians = append(medians, median(samplesKB))
 		b.row(time.Since(start).Round(time.Second),

@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"postraft/internal/wait"
 )
 
 const (
@@ -41,7 +43,7 @@ func (l *load) awaitAnswersOf(ctx context.Context, n *node, d demand) {
 					n.name, out, failed.Sub(began).Round(time.Millisecond), st.Leader, st.NotReady, err)
 			}
 		}
-		if !sleep(ctx, 20*time.Millisecond) {
+		if !wait.Sleep(ctx, 20*time.Millisecond) {
 			return
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"postraft/cmd/internal/kit"
+	"postraft/internal/wait"
 )
 
 const (
@@ -146,7 +147,7 @@ func run(ctx context.Context, l *load, p *plan, duration time.Duration) (counts 
 	end := rec.now() + duration // On a busy machine, the preparations could otherwise leave no time for any fault.
 	for i := 1; ctx.Err() == nil && rec.now() < end; i++ {
 		s := p.next()
-		if !sleep(ctx, s.calm) {
+		if !wait.Sleep(ctx, s.calm) {
 			break
 		}
 		rec.step("step %d: %v", i, s)
@@ -155,7 +156,7 @@ func run(ctx context.Context, l *load, p *plan, duration time.Duration) (counts 
 			rec.faults.Add(1)
 			counts[s.names[k]]++
 			acts.Go(func() {
-				if !sleep(ctx, s.delay[k]) {
+				if !wait.Sleep(ctx, s.delay[k]) {
 					return
 				}
 				if err := a.run(ctx, l); err != nil && ctx.Err() == nil {

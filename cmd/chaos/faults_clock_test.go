@@ -7,6 +7,8 @@ import (
 	"math/rand/v2"
 	"sync"
 	"time"
+
+	"postraft/internal/wait"
 )
 
 func clockFaults() []fault {
@@ -41,7 +43,7 @@ func oneWrongClock(r *rand.Rand) act {
 	run := func(ctx context.Context, l *load) error {
 		n := v.find(ctx, l.s)
 		err := setClocks(offset, n)
-		sleep(ctx, duration)
+		wait.Sleep(ctx, duration)
 		return errors.Join(err, setClocks(0, n))
 	}
 	return act{what: fmt.Sprintf("%s wrong by %v for %v", v, offset, duration), run: run}
@@ -55,7 +57,7 @@ func severalWrongClocks(r *rand.Rand) act {
 	run := func(ctx context.Context, l *load) error {
 		l.expiries.suspend()
 		err := setClocks(offset, l.pick(who)...)
-		sleep(ctx, duration)
+		wait.Sleep(ctx, duration)
 		return errors.Join(err, setClocks(0, l.pick(who)...))
 	}
 	return act{what: fmt.Sprintf("%s wrong by %v for %v", namesOf(who), offset, duration), run: run}
@@ -94,6 +96,6 @@ func (l *load) leadFor(ctx context.Context, n *node, duration time.Duration) err
 	if err := handOver(n); err != nil {
 		return err
 	}
-	sleep(ctx, duration)
+	wait.Sleep(ctx, duration)
 	return handOver(others[0])
 }

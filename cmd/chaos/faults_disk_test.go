@@ -7,6 +7,8 @@ import (
 	"math/rand/v2"
 	"syscall"
 	"time"
+
+	"postraft/internal/wait"
 )
 
 // powerCut kills the agent and removes from its disk what was not fsynced.
@@ -51,7 +53,7 @@ func diskFaults() []fault {
 			return act{fmt.Sprintf("%s at %s for %v", what, v, d), func(ctx context.Context, l *load) error {
 				n := v.find(ctx, l.s)
 				n.disk.setBehavior(a)
-				sleep(ctx, d)
+				wait.Sleep(ctx, d)
 				if cut {
 					r := rand.New(rand.NewPCG(seed, 0))
 					return restartNodes(ctx, l, []*node{n}, 0, func(n *node) error { return l.powerCut(n, r) })

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"postraft/internal/wait"
 )
 
 const (
@@ -40,7 +42,7 @@ func quickRestart(r *rand.Rand) act {
 	return act{fmt.Sprintf("%s %d times, alive %v", v, times, alive), func(ctx context.Context, l *load) error {
 		n := v.find(ctx, l.s)
 		for range times {
-			sleep(ctx, alive)
+			wait.Sleep(ctx, alive)
 			if err := restartNodes(ctx, l, []*node{n}, 0, (*node).kill); err != nil {
 				return err
 			}
@@ -60,11 +62,11 @@ func stoppedLeader(*rand.Rand) act {
 		l.s.record.step("  %s is stopped", n.name)
 		stopped := time.Now()
 		err := l.awaitWrites(ctx, l.s.except(n))
-		sleep(ctx, max(leaderStop-time.Since(stopped), staleLimit+500*time.Millisecond))
+		wait.Sleep(ctx, max(leaderStop-time.Since(stopped), staleLimit+500*time.Millisecond))
 		var asker sync.WaitGroup
 		defer asker.Wait()
 		asker.Go(func() { l.awaitAnswers(ctx, l.s.nodes, demand{readyLimit, steadyFor}) })
-		sleep(ctx, 100*time.Millisecond) // a client waits already when the agent wakes
+		wait.Sleep(ctx, 100*time.Millisecond) // a client waits already when the agent wakes
 		l.s.record.step("  %s wakes", n.name)
 		return errors.Join(err, n.thaw())
 	}}
@@ -167,7 +169,7 @@ func slowDiskRestart(r *rand.Rand) act {
 			each.disk.setBehavior(diskBehavior{slow: everywhere || each == n})
 			defer each.disk.setBehavior(diskBehavior{})
 		}
-		sleep(ctx, away)
+		wait.Sleep(ctx, away)
 		l.s.record.step("  start %s", n.name)
 		if err := n.start(); err != nil {
 			return err

@@ -15,6 +15,7 @@ import (
 
 	"postraft/cmd/internal/kit"
 	"postraft/fsm"
+	"postraft/internal/wait"
 	"postraft/ops/api"
 )
 
@@ -45,7 +46,7 @@ func memberFaults() []fault {
 				if err := n.kill(); err != nil {
 					return err
 				}
-				sleep(ctx, away)
+				wait.Sleep(ctx, away)
 				return l.startEmpty(n)
 			}}
 		}},

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"time"
+
+	"postraft/internal/wait"
 )
 
 // A partition is a kind of fault that cuts links. cuts chooses the details at random and describes them in what. The fault
@@ -98,10 +100,10 @@ func networkFaults() []fault {
 				defer l.s.network.heal()
 				l.s.network.change(on, func(r *rule) { r.cut = true })
 				if flap == 0 {
-					sleep(ctx, d)
+					wait.Sleep(ctx, d)
 					return nil
 				}
-				for began := time.Now(); time.Since(began) < d && sleep(ctx, flap); {
+				for began := time.Now(); time.Since(began) < d && wait.Sleep(ctx, flap); {
 					l.s.network.change(on, func(r *rule) { r.cut = !r.cut })
 				}
 				return nil
@@ -121,7 +123,7 @@ func networkFaults() []fault {
 			return act{fmt.Sprintf("%s for %v", what, d), func(ctx context.Context, l *load) error {
 				defer l.s.network.heal()
 				l.s.network.change(choose, edit)
-				sleep(ctx, d)
+				wait.Sleep(ctx, d)
 				return nil
 			}}
 		}}
@@ -146,7 +148,7 @@ func networkFaults() []fault {
 					n := v.find(ctx, l.s)
 					defer l.s.network.heal()
 					l.s.network.change(func(from, to int) bool { return from == n.number || to == n.number }, func(r *rule) { r.cut = true })
-					sleep(ctx, 300*time.Millisecond)
+					wait.Sleep(ctx, 300*time.Millisecond)
 					stop := (*node).kill
 					if cut && n.disk != nil {
 						stop = func(n *node) error { return l.powerCut(n, rand.New(rand.NewPCG(1, 1))) }
@@ -154,7 +156,7 @@ func networkFaults() []fault {
 					if err := restartNodes(ctx, l, []*node{n}, 0, stop); err != nil {
 						return err
 					}
-					sleep(ctx, d)
+					wait.Sleep(ctx, d)
 					return nil
 				}}
 		}},

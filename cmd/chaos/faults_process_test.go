@@ -7,6 +7,8 @@ import (
 	"math/rand/v2"
 	"syscall"
 	"time"
+
+	"postraft/internal/wait"
 )
 
 const stopTimeout = 15 * time.Second // for a clean stop; 5 s are promised, but the machine may be busy
@@ -37,7 +39,7 @@ func processFaults() []fault {
 			return act{fmt.Sprintf("%s %d times, alive %v", v, times, alive), func(ctx context.Context, l *load) error {
 				n := v.find(ctx, l.s)
 				for range times {
-					if err := restartNodes(ctx, l, []*node{n}, 0, (*node).kill); err != nil || !sleep(ctx, alive) {
+					if err := restartNodes(ctx, l, []*node{n}, 0, (*node).kill); err != nil || !wait.Sleep(ctx, alive) {
 						return err
 					}
 				}
@@ -48,7 +50,7 @@ func processFaults() []fault {
 			order, gap := randomNodes(r, nodeCount), randomDuration(r, 500*time.Millisecond, 3*time.Second)
 			return act{fmt.Sprintf("%s, %v apart", namesOf(order), gap), func(ctx context.Context, l *load) error {
 				for _, n := range l.pick(order) {
-					if err := restartNodes(ctx, l, []*node{n}, 0, (*node).terminate); err != nil || !sleep(ctx, gap) {
+					if err := restartNodes(ctx, l, []*node{n}, 0, (*node).terminate); err != nil || !wait.Sleep(ctx, gap) {
 						return err
 					}
 				}
@@ -65,7 +67,7 @@ func processFaults() []fault {
 				if err := n.freeze(); err != nil {
 					return err
 				}
-				sleep(ctx, d)
+				wait.Sleep(ctx, d)
 				return n.thaw()
 			}}
 		}},
@@ -76,7 +78,7 @@ func processFaults() []fault {
 				for _, n := range l.pick(who) {
 					errs = append(errs, n.freeze())
 				}
-				sleep(ctx, d)
+				wait.Sleep(ctx, d)
 				for _, n := range l.pick(who) {
 					errs = append(errs, n.thaw())
 				}
@@ -90,7 +92,7 @@ func processFaults() []fault {
 					// The transfer may be refused. The cluster must work in any case.
 					err := l.s.nodes[i%nodeCount].admin(3*time.Second).TransferLeader(ctx, "")
 					l.s.record.step("  transfer: %v", err)
-					if !sleep(ctx, gap) {
+					if !wait.Sleep(ctx, gap) {
 						break
 					}
 				}
@@ -123,7 +125,7 @@ func restartNodes(ctx context.Context, l *load, nodes []*node, away time.Duratio
 		l.s.record.step("  stop %s", n.name)
 		errs = append(errs, stop(n))
 	}
-	sleep(ctx, away)
+	wait.Sleep(ctx, away)
 	for _, n := range nodes {
 		l.s.record.step("  start %s", n.name)
 		errs = append(errs, n.start())

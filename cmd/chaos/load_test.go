@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"postraft/fsm"
+	"postraft/internal/wait"
 )
 
 // The tables of the load.
@@ -93,7 +94,7 @@ func (l *load) run(ctx context.Context) {
 
 // each calls request about every d until ctx ends. It pauses while healed compares the nodes.
 func (l *load) each(ctx context.Context, d time.Duration, request func()) {
-	for sleep(ctx, d/2+rand.N(d)) {
+	for wait.Sleep(ctx, d/2+rand.N(d)) {
 		l.s.gate.RLock()
 		if ctx.Err() == nil {
 			request()

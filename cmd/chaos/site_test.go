@@ -15,6 +15,7 @@ import (
 
 	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
+	"postraft/internal/wait"
 	"postraft/ops/api"
 )
 
@@ -183,7 +184,7 @@ func (s *site) close() error {
 
 // watchProcesses reports a violation if an agent ends unexpectedly.
 func (s *site) watchProcesses(ctx context.Context) {
-	for sleep(ctx, 100*time.Millisecond) {
+	for wait.Sleep(ctx, 100*time.Millisecond) {
 		for _, n := range s.nodes {
 			if how, ended := n.endedUnexpectedly(); ended {
 				s.record.violate("I13", "", "", "the agent of %s ended by itself: %s; its last words:\n%s", n.name, how, s.endOfLog(n))
@@ -196,7 +197,7 @@ func (s *site) watchProcesses(ctx context.Context) {
 // writeBack marks old writes as written to the disks, as the kernel writes them without an fsync. It leaves out disks with a
 // fault.
 func (s *site) writeBack(ctx context.Context) {
-	for sleep(ctx, time.Second) {
+	for wait.Sleep(ctx, time.Second) {
 		for _, n := range s.nodes {
 			if n.disk == nil {
 				return
@@ -220,16 +221,6 @@ func (s *site) endOfLog(n *node) string {
 	return strings.Join(lines[max(0, len(lines)-40):], "\n")
 }
 
-// sleep waits for d. It returns false if ctx ends before.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
-	}
-}
-
 // until calls f until it returns nil, but not longer than bound.
 func until(ctx context.Context, bound time.Duration, f func() error) error {
 	deadline := time.Now().Add(bound)
@@ -241,7 +232,7 @@ func until(ctx context.Context, bound time.Duration, f func() error) error {
 		if time.Now().After(deadline) {
 			return fmt.Errorf("after %v: %w", bound, err)
 		}
-		if !sleep(ctx, 50*time.Millisecond) {
+		if !wait.Sleep(ctx, 50*time.Millisecond) {
 			return errors.Join(context.Cause(ctx), err)
 		}
 	}

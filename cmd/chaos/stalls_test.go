@@ -5,6 +5,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"postraft/internal/wait"
 )
 
 const (
@@ -25,7 +27,7 @@ func watchStalls(t *testing.T) *stallWatch {
 	var watcher sync.WaitGroup
 	t.Cleanup(watcher.Wait)
 	watcher.Go(func() {
-		for sleep(t.Context(), stallTick) {
+		for wait.Sleep(t.Context(), stallTick) {
 			w.noteRun()
 		}
 	})

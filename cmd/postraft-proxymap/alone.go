@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"postraft/fsm/standby"
+	"postraft/internal/wait"
 	"postraft/proxy"
 	"postraft/proxy/master"
 )
@@ -151,7 +152,7 @@ func (s *service) awaitAgent(ctx context.Context, why error) {
 	_, err := os.Stat(s.handoffPath())
 	isHidden := errors.Is(err, fs.ErrPermission)
 	if isHidden || errors.Is(why, master.ErrRefused) {
-		sleep(ctx, refusedWait)
+		wait.Sleep(ctx, refusedWait)
 	}
 	if s.hello.Standby {
 		master.WaitForReadyAgent(ctx, s.handoffPath())

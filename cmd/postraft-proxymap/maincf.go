@@ -17,6 +17,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"postraft/internal/wait"
 	"postraft/proxy"
 )
 
@@ -45,7 +46,7 @@ func (s *service) awaitOutdatedSettings(ctx context.Context) {
 	for _, file := range watched {
 		checked = append(checked, file.atStart)
 	}
-	for sleep(ctx, mainCfPollInterval) {
+	for wait.Sleep(ctx, mainCfPollInterval) {
 		var current []fileVersion
 		for _, file := range watched {
 			current = append(current, file.version())
@@ -53,7 +54,7 @@ func (s *service) awaitOutdatedSettings(ctx context.Context) {
 		if slices.Equal(current, checked) {
 			continue
 		}
-		if !sleep(ctx, mainCfCoolDown) || s.settingsAreOutdated(ctx) {
+		if !wait.Sleep(ctx, mainCfCoolDown) || s.settingsAreOutdated(ctx) {
 			return
 		}
 		checked = current
@@ -84,14 +85,4 @@ func (s *service) settingsAreOutdated(ctx context.Context) bool {
 		return wasApproved.Allows(string(table)) && !approval.Allows(string(table))
 	}
 	return instance.IPCTimeout != s.hello.IPCTimeout || slices.ContainsFunc(s.hello.Approved, isWithdrawn)
-}
-
-// sleep waits for the duration. It returns false if ctx has ended first.
-func sleep(ctx context.Context, duration time.Duration) bool {
-	select {
-	case <-time.After(duration):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"postraft/dict/internal/colname"
 	"postraft/dict/internal/datetext"
+	"postraft/internal/mailaddr"
 )
 
 // A content is the kind of data in a cell. A column has the greatest content of its cells.
@@ -58,8 +59,8 @@ func contentOf(cell string) content {
 }
 
 func hasMailAddress(cell string) bool {
-	at := strings.LastIndexByte(cell, '@')
-	return at >= 0 && at+1 < len(cell) && cell[at+1] != ' '
+	domain := mailaddr.Domain(cell)
+	return domain != "" && domain[0] != ' '
 }
 
 // isNetwork reports whether a word is an IP address, with or without a prefix length.

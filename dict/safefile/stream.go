@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"postraft/internal/wait"
 )
 
 // ErrNotStream reports that a path leads to a regular file, or to none yet. Such a path is written with [WriteFunc].
@@ -57,10 +59,8 @@ func (e *entry) openStream(ctx context.Context) (int, error) {
 	const flags = unix.O_WRONLY | unix.O_NONBLOCK | unix.O_NOFOLLOW | unix.O_NOCTTY | unix.O_CLOEXEC
 	fd, err := openat(e.dir, e.name, flags, 0)
 	for errors.Is(err, unix.ENXIO) && stat.Mode&unix.S_IFMT == unix.S_IFIFO {
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, readerPoll) {
 			return -1, context.Cause(ctx)
-		case <-time.After(readerPoll):
 		}
 		fd, err = openat(e.dir, e.name, flags, 0)
 	}

@@ -24,6 +24,7 @@ import (
 	"slices"
 
 	"postraft/dict"
+	"postraft/internal/mailaddr"
 )
 
 // ErrUnknownRecipient is the answer to a miss that would reject a recipient because of a stale table.
@@ -113,7 +114,7 @@ func (r *Rule) Rejects(miss Miss, tables Tables) (dependsOn []string) {
 	}
 
 	key := dict.AppendFoldAs(nil, miss.Key, r.NoUTF8)
-	domain := key[bytes.LastIndexByte(key, '@')+1:]
+	domain := mailaddr.KeyDomain(key)
 	if decider.Domains != nil && !decider.Domains.contains(domain, tables) {
 		return nil
 	}
@@ -127,22 +128,22 @@ func (r *Rule) Rejects(miss Miss, tables Tables) (dependsOn []string) {
 
 // isLastKey reports whether Postfix ends its search for an address with this key.
 func (d Decider) isLastKey(key []byte) bool {
-	at := bytes.LastIndexByte(key, '@')
+	user, _, hasAt := mailaddr.Cut(key)
 	if d.WholeAddress {
 		// After an address with a quoted local part, Postfix tries the same address without the quotes.
-		return at > 0 && key[0] != '"'
+		return hasAt && len(user) > 0 && key[0] != '"'
 	}
-	return at == 0
+	return hasAt && len(user) == 0
 }
 
 // splitPlain splits a key of the form user@domain or user@. It fails if the key has an extension or quotes, because Postfix then tries
 // the same key without them.
 func (r *Rule) splitPlain(key []byte) (user, domain []byte, ok bool) {
-	at := bytes.LastIndexByte(key, '@')
-	if at <= 0 || key[0] == '"' || bytes.IndexAny(key[:at], r.Delimiters) > 0 {
+	user, domain, hasAt := mailaddr.Cut(key)
+	if !hasAt || len(user) == 0 || key[0] == '"' || bytes.IndexAny(user, r.Delimiters) > 0 {
 		return nil, nil, false
 	}
-	return key[:at], key[at+1:], true
+	return user, domain, true
 }
 
 // has reports whether a raft table has a key. An error can be ignored here: Postfix makes the same lookup itself, and then defers.

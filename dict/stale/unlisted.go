@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"postraft/dict"
+	"postraft/internal/mailaddr"
 )
 
 // This file recognizes an unknown recipient from a miss in virtual_alias_maps. While a table is stale, the caller then answers RETRY,
@@ -166,10 +167,9 @@ func (u *Unlisted) knownIn() []string {
 
 // plainForm returns an address folded, with a domain, and without its extension.
 func (r *Rule) plainForm(address []byte) []byte {
-	user := dict.AppendFoldAs(nil, address, r.NoUTF8)
-	domain := []byte(r.Unlisted.Origin)
-	if at := bytes.LastIndexByte(user, '@'); at >= 0 {
-		user, domain = user[:at], user[at+1:]
+	user, domain, hasAt := mailaddr.Cut(dict.AppendFoldAs(nil, address, r.NoUTF8))
+	if !hasAt {
+		domain = []byte(r.Unlisted.Origin)
 	}
 	if extension := bytes.IndexAny(user, r.Delimiters); extension > 0 {
 		user = user[:extension]

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"net"
 	"time"
+
+	"postraft/internal/wait"
 )
 
 const (
@@ -34,10 +36,7 @@ func Accept(ctx context.Context, ln net.Listener, serve func(net.Conn), failed f
 			return err
 		default:
 			failed(err)
-			select {
-			case <-time.After(pause):
-			case <-ctx.Done():
-			}
+			wait.Sleep(ctx, pause)
 			pause = min(2*pause, maxAcceptPause)
 		}
 	}

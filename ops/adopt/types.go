@@ -1,10 +1,10 @@
 package adopt
 
 import (
+	"postraft/dict/tablefile"
 	"postraft/ops/adopt/internal/apply"
 	"postraft/ops/adopt/internal/diff"
 	"postraft/ops/adopt/internal/load"
-	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/plan"
 )
 
@@ -56,5 +56,5 @@ type (
 
 // Quote quotes a string as one word for the shell.
 func Quote(s string) string {
-	return observe.Quote(s)
+	return tablefile.ShellQuote(s)
 }

@@ -8,6 +8,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/stale"
+	"postraft/internal/mailaddr"
 	"postraft/ops/internal/feature/mirror"
 	"postraft/ops/internal/postfix/mta"
 )
@@ -30,7 +31,7 @@ func (a *fullAgent) LacksMailbox(configDir, tableName, address string) bool {
 
 	// The address may also be a new alias in another table that is stale. smtpd(8) would then defer it at its last lookup,
 	// which is the one for the catch-all @domain. So the same question is asked for that key.
-	catchAll := "@" + address[strings.LastIndexByte(address, '@')+1:]
+	catchAll := "@" + mailaddr.Domain(address)
 	lastMiss := stale.Miss{Table: dict.RaftType + ":" + tableName, RaftTable: tableName, Key: []byte(catchAll)}
 	if a.staleness.CheckMiss(configDir, lastMiss) != nil {
 		return false

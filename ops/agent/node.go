@@ -16,6 +16,7 @@ import (
 	"postraft/cluster/trust"
 	"postraft/dict/private"
 	"postraft/fsm"
+	"postraft/internal/wait"
 	"postraft/ops/api"
 	"postraft/ops/internal/task"
 	"postraft/ops/tables"
@@ -119,9 +120,7 @@ func (a *agent) openNodeWhenDiskWorks(ctx context.Context) error {
 		if attempt%diskErrorsPerLog == 0 {
 			a.log.Error("disk error: startup is paused until the disk recovers", "err", err)
 		}
-		select {
-		case <-time.After(diskRetryInterval):
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, diskRetryInterval) {
 			return api.Errorf(api.Retry, "startup interrupted: %v", err)
 		}
 	}

@@ -18,6 +18,7 @@ import (
 	"syscall"
 	"time"
 
+	"postraft/internal/wait"
 	"postraft/ops/api"
 	"postraft/ops/internal/access/loginuser"
 )
@@ -53,7 +54,7 @@ func (c *Client) sendWithRetry(ctx context.Context, req request) (*http.Response
 		if !retryable || req.noRetry || outOfTime {
 			return nil, err
 		}
-		pause(ctx, interval)
+		wait.Sleep(ctx, interval)
 		if c.token != "" {
 			interval = min(2*interval, maxRemoteRetryInterval)
 		}
@@ -198,12 +199,4 @@ func startCommand() string {
 		return "systemctl start postraft"
 	}
 	return "postraft agent"
-}
-
-// pause waits for the given duration, or until ctx ends.
-func pause(ctx context.Context, duration time.Duration) {
-	select {
-	case <-time.After(duration):
-	case <-ctx.Done():
-	}
 }

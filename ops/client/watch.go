@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"time"
 
+	"postraft/internal/wait"
 	"postraft/ops/api"
 	"postraft/ops/tables"
 )
@@ -85,7 +86,7 @@ type watcher struct {
 func (w *watcher) resume(ctx context.Context) (connected bool, err error) {
 	deadline := time.Now().Add(w.client.timeout)
 	for {
-		pause(ctx, retryInterval)
+		wait.Sleep(ctx, retryInterval)
 		connected, err = w.watchOnce(ctx)
 		if connected || ctx.Err() != nil || !isTransient(err) {
 			return connected, err

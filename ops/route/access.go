@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"postraft/ops/route/internal/mailaddr"
+	"postraft/internal/mailaddr"
 	"postraft/ops/route/internal/smtp"
 )
 

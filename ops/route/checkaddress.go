@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"postraft/dict"
-	"postraft/ops/route/internal/mailaddr"
+	"postraft/internal/mailaddr"
 	"postraft/ops/route/internal/smtp"
 )
 
@@ -24,8 +24,7 @@ type resolution struct {
 
 // domain returns the domain of the address.
 func (a resolvedAddress) domain() string {
-	_, domain := mailaddr.Split(a.address)
-	return domain
+	return mailaddr.Domain(a.address)
 }
 
 // resolveSubject resolves the sender or the recipient (smtpd_resolve_addr).
@@ -137,7 +136,7 @@ func (c *checker) evaluateAddress(r rule) verdict {
 
 // rejectNonFQDN rejects an address that the client sent without a fully qualified domain (reject_non_fqdn_address).
 func (c *checker) rejectNonFQDN(r rule) verdict {
-	_, domain := mailaddr.Split(strings.TrimSuffix(r.subject.Name, "."))
+	domain := mailaddr.Domain(strings.TrimSuffix(r.subject.Name, "."))
 	isLiteral := strings.HasPrefix(domain, "[") && strings.HasSuffix(domain, "]")
 	if isLiteral || (mailaddr.IsHostname(domain) && strings.Contains(domain, ".")) {
 		return dunno
@@ -150,7 +149,7 @@ func (c *checker) rejectNonFQDN(r rule) verdict {
 
 // isUntrustedRoute reports whether the local part of an address names another host, and the client may not do that.
 func (c *checker) isUntrustedRoute(resolved resolvedAddress) bool {
-	localPart, _ := mailaddr.Split(resolved.address)
+	localPart := mailaddr.LocalPart(resolved.address)
 	return strings.ContainsAny(localPart, routingOperators) && !c.config.enabled("allow_untrusted_routing")
 }
 
@@ -330,8 +329,7 @@ func (c *checker) existsInClass(resolved resolvedAddress) (bool, error) {
 		return true, nil
 	}
 
-	localPart, _ := mailaddr.Split(resolved.address)
-	if resolved.class == localClass && isReservedLocalPart(c.config, localPart) {
+	if resolved.class == localClass && isReservedLocalPart(c.config, mailaddr.LocalPart(resolved.address)) {
 		return true, nil
 	}
 

@@ -3,7 +3,7 @@ package route
 import (
 	"strings"
 
-	"postraft/ops/route/internal/mailaddr"
+	"postraft/internal/mailaddr"
 	"postraft/ops/route/internal/smtp"
 )
 

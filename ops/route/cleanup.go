@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"errors"
 
-	"postraft/ops/route/internal/mailaddr"
+	"postraft/internal/mailaddr"
 	"postraft/ops/route/internal/smtp"
 )
 

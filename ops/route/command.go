@@ -5,7 +5,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/maincf"
-	"postraft/ops/route/internal/mailaddr"
+	"postraft/internal/mailaddr"
 	"postraft/ops/route/internal/smtp"
 )
 
@@ -66,7 +66,7 @@ func (s *smtpServer) rcptTo() *rejection {
 
 	// Classifying the domain here makes the trace start with its address class. An error can be ignored, because any
 	// restriction that needs the class repeats the lookup.
-	_, domain := mailaddr.Split(s.rewriter.standardize(recipient))
+	domain := mailaddr.Domain(s.rewriter.standardize(recipient))
 	_, _ = s.resolver.classify(domain)
 	return nil
 }

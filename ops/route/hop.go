@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"postraft/dict"
-	"postraft/ops/route/internal/mailaddr"
+	"postraft/internal/mailaddr"
 )
 
 // A Hop is one step on the way of a recipient. A trace tells where mail ends up. Hops tell through whose addresses it gets there, for
@@ -105,7 +105,7 @@ func (s *services) firstMapping(class addressClass, address string) (match, erro
 	if err != nil || entry.found || class != localClass {
 		return entry, err
 	}
-	localPart, _ := mailaddr.Split(address)
+	localPart := mailaddr.LocalPart(address)
 	return s.searcher.findVisible(search{
 		parameter:   "alias_maps",
 		tables:      s.config.words("alias_maps"),

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"postraft/internal/mailaddr"
 	"postraft/ops/route/conf"
-	"postraft/ops/route/internal/mailaddr"
 )
 
 // A lookupKey is one of the forms in which Postfix looks up an address or a hostname.

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"postraft/dict"
-	"postraft/ops/route/internal/mailaddr"
+	"postraft/internal/mailaddr"
 )
 
 // maxCanonicalRounds is how many times cleanup(8) applies canonical tables to their own result (cleanup_map11.c).
@@ -217,8 +217,7 @@ func mappingTargets(address string, entry match) []string {
 	if !strings.HasPrefix(entry.value, "@") {
 		return dict.RecipientAddresses(entry.value)
 	}
-	localPart, _ := mailaddr.Split(address)
-	user := strings.TrimSuffix(localPart, entry.extension)
+	user := strings.TrimSuffix(mailaddr.LocalPart(address), entry.extension)
 	return dict.RecipientAddresses(mailaddr.Quote(user + entry.value))
 }
 

@@ -8,8 +8,8 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/maincf"
+	"postraft/internal/mailaddr"
 	"postraft/ops/route/conf"
-	"postraft/ops/route/internal/mailaddr"
 )
 
 // maxIncludeDepth limits how deeply the files of a list may include other files.

@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"strings"
 
+	"postraft/internal/mailaddr"
 	"postraft/ops/route/conf"
-	"postraft/ops/route/internal/mailaddr"
 	"postraft/ops/route/internal/smtp"
 )
 
@@ -112,7 +112,7 @@ func (q *queueManager) routeToFilter(rcpt recipient, filter string) delivery {
 		toFilter:  true,
 		withheld:  q.privacy.isForeign(rcpt.address),
 	}
-	_, domain := mailaddr.Split(rcpt.address)
+	domain := mailaddr.Domain(rcpt.address)
 	transport, nexthop, _ := strings.Cut(filter, ":")
 	d.transport = transport
 	d.nexthop = cmp.Or(nexthop, q.config.value("default_filter_nexthop"), domain)
@@ -130,7 +130,7 @@ func (q *queueManager) routeToDestination(rcpt recipient) delivery {
 	}
 
 	dest, err := q.resolver.resolve(rcpt.address, q.file.sender)
-	localPart, _ := mailaddr.Split(dest.resolved)
+	localPart := mailaddr.LocalPart(dest.resolved)
 	switch {
 	case err != nil:
 		dest.transport = transportRetry

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"postraft/dict"
-	"postraft/ops/route/internal/mailaddr"
+	"postraft/internal/mailaddr"
 	"postraft/ops/route/internal/smtp"
 )
 
@@ -237,7 +237,7 @@ func (r *resolver) applyClassDefault(dest *destination, address, sender string) 
 		return dict.ErrRetry
 	}
 
-	_, domain := mailaddr.Split(address)
+	domain := mailaddr.Domain(address)
 	dest.transport = transport
 	dest.nexthop = cmp.Or(nexthop, relayhost, domain)
 	return nil

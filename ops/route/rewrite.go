@@ -3,7 +3,7 @@ package route
 import (
 	"strings"
 
-	"postraft/ops/route/internal/mailaddr"
+	"postraft/internal/mailaddr"
 )
 
 // Local parts that have a special meaning to Postfix.

@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 
 	"postraft/dict"
-	"postraft/ops/route/internal/mailaddr"
+	"postraft/internal/mailaddr"
 	"postraft/ops/route/internal/smtp"
 	"postraft/ops/route/restriction"
 )

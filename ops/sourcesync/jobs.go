@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"postraft/ops/internal/task"
+	"postraft/internal/wait"
 	"postraft/ops/tables"
 )
 
@@ -157,18 +157,18 @@ func (c *Coordinator) tryReading(ctx context.Context, job syncJob) {
 	for ctx.Err() == nil {
 		sources := slices.DeleteFunc(c.sourcesOf(ctx, job), func(src *trackedSource) bool { return !job.covers(src) })
 		if len(sources) == 0 {
-			task.Sleep(ctx, stepInterval)
+			wait.Sleep(ctx, stepInterval)
 			continue
 		}
 		turn, standbys := c.turnAmongStandbys(sources[0])
 		if len(tried) == 0 && time.Since(start) < time.Duration(turn)*trialSpacing {
-			task.Sleep(ctx, stepInterval)
+			wait.Sleep(ctx, stepInterval)
 			continue
 		}
 		for _, src := range sources {
 			tried[src] = true
 		}
-		task.Sleep(ctx, time.Duration(standbys)*c.tryOnce(ctx, job, sources, start))
+		wait.Sleep(ctx, time.Duration(standbys)*c.tryOnce(ctx, job, sources, start))
 	}
 }
 
@@ -215,7 +215,7 @@ func (c *Coordinator) watchDefinition(ctx context.Context, src *trackedSource) {
 	for ctx.Err() == nil {
 		key := c.digestKey()
 		if key == "" {
-			task.Sleep(ctx, stepInterval)
+			wait.Sleep(ctx, stepInterval)
 			continue
 		}
 		digest, err := runAbandonable(ctx, &c.syncer.reads, src.table.Table, func() (*string, error) {
@@ -231,6 +231,6 @@ func (c *Coordinator) watchDefinition(ctx context.Context, src *trackedSource) {
 		default:
 			src.setDigest(*digest, nil)
 		}
-		task.Sleep(ctx, c.syncer.compareInterval())
+		wait.Sleep(ctx, c.syncer.compareInterval())
 	}
 }

@@ -13,10 +13,10 @@ import (
 	"postraft/dict/source"
 	"postraft/fsm"
 	"postraft/fsm/packed"
+	"postraft/internal/wait"
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/service"
-	"postraft/ops/internal/task"
 	"postraft/ops/tables"
 )
 
@@ -86,7 +86,7 @@ func (c *replicator) run(ctx context.Context, newReporter func() stepReporter) {
 			pause = min(2*pause, maxPauseAfterOtherError, c.table.Every)
 			report(stepOutcome{start: start, err: err})
 		}
-		task.Sleep(ctx, pause)
+		wait.Sleep(ctx, pause)
 	}
 }
 

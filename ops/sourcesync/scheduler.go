@@ -20,8 +20,8 @@ import (
 	"time"
 
 	"postraft/dict/source"
+	"postraft/internal/wait"
 	"postraft/ops/api"
-	"postraft/ops/internal/task"
 	"postraft/ops/tables"
 )
 
@@ -188,7 +188,7 @@ func (s *scheduler) awaitNextBatch(ctx context.Context, earliest time.Time) batc
 	ctx, cancel := context.WithDeadline(ctx, firstDue)
 	defer cancel()
 	for {
-		task.Sleep(ctx, stepInterval)
+		wait.Sleep(ctx, stepInterval)
 		if ctx.Err() != nil {
 			return onSchedule
 		}

@@ -11,6 +11,7 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/fsm/packed"
+	"postraft/internal/mailaddr"
 	"postraft/ops/tables/internal/changeset"
 )
 
@@ -32,7 +33,7 @@ const (
 func InDomains(domains []string, key []byte, noUTF8 bool) bool {
 	// A search calls this for every key of a table, so avoid allocations.
 	var keyBuffer, domainBuffer [64]byte
-	folded := dict.AppendFoldAs(keyBuffer[:0], domainOf(key), noUTF8)
+	folded := dict.AppendFoldAs(keyBuffer[:0], mailaddr.KeyDomain(key), noUTF8)
 	for _, domain := range domains {
 		if domain == string(folded) {
 			return true
@@ -43,11 +44,6 @@ func InDomains(domains []string, key []byte, noUTF8 bool) bool {
 		}
 	}
 	return false
-}
-
-// domainOf returns what follows the last @ of a key, or the whole key if it has none.
-func domainOf(key []byte) []byte {
-	return key[bytes.LastIndexByte(key, '@')+1:]
 }
 
 func (n Node) hasDomains() bool {
@@ -84,7 +80,7 @@ func (m *domainMatcher) matches(key []byte) bool {
 	if len(m.folded) <= maxLinearDomains && dict.IsASCII(key) {
 		return m.matchesASCII(key)
 	}
-	domain := domainOf(key)
+	domain := mailaddr.KeyDomain(key)
 	matches, cached := m.cache[string(domain)]
 	if cached {
 		return matches

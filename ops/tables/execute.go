@@ -9,6 +9,7 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
+	"postraft/internal/wait"
 )
 
 // An operation that meets concurrent writers is planned again, after a pause that doubles from firstPause to longestPause. It fails
@@ -187,9 +188,7 @@ func (e execution) retry(ctx context.Context) (Result, error) {
 		}
 
 		// The pause is random, so that the writers of one key do not meet again.
-		select {
-		case <-time.After(rand.N(pause)):
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, rand.N(pause)) {
 			return Result{}, fmt.Errorf("%w: %w", ErrContended, context.Cause(ctx))
 		}
 		kind = afterConflict

@@ -7,6 +7,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/fsm"
+	"postraft/internal/wait"
 )
 
 const (
@@ -67,9 +68,7 @@ func expireTemporary(ctx context.Context, node *cluster.Node) {
 		for endDueEntries(ctx, node) {
 		}
 		now := node.Now()
-		select {
-		case <-time.After(now.Truncate(time.Second).Add(time.Second).Sub(now)):
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, now.Truncate(time.Second).Add(time.Second).Sub(now)) {
 			return
 		}
 	}

@@ -8,6 +8,8 @@ import (
 	"net"
 	"os"
 	"time"
+
+	"postraft/internal/wait"
 )
 
 // dialInterval is the pause between two attempts to connect to the agent.
@@ -47,8 +49,7 @@ func FindAgent(ctx context.Context, path string, hello *Hello, sockets []int) (*
 		if timeout, ok := errors.AsType[net.Error](err); lastErr == nil || !ok || !timeout.Timeout() { // not that ctx ended
 			lastErr = err
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, dialInterval) {
 			if errors.Is(lastErr, ErrNotReady) {
 				return nil, lastErr
 			}
@@ -56,7 +57,6 @@ func FindAgent(ctx context.Context, path string, hello *Hello, sockets []int) (*
 				lastErr = op.Err
 			}
 			return nil, fmt.Errorf("cannot reach the agent at %s: %w", path, lastErr)
-		case <-time.After(dialInterval):
 		}
 	}
 }
@@ -78,10 +78,7 @@ func probeAgent(ctx context.Context, path string, hello *Hello) {
 			a.Close()
 			return
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(4 * dialInterval):
-		}
+		wait.Sleep(ctx, 4*dialInterval)
 	}
 }
 

@@ -5,6 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"time"
+
+	"postraft/internal/wait"
 )
 
 // coolDown is how long Postfix regards a file as hot, counted from the full second of its last change (dict_load_file_xt).
@@ -26,8 +28,5 @@ func awaitCoolDown(ctx context.Context, configDir string) {
 	if remaining <= 0 || remaining > coolDown {
 		return
 	}
-	select {
-	case <-time.After(remaining):
-	case <-ctx.Done():
-	}
+	wait.Sleep(ctx, remaining)
 }

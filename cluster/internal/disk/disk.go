@@ -14,9 +14,9 @@ import (
 
 	"postraft/cluster/internal/event"
 	"postraft/cluster/internal/logbridge"
-	"postraft/cluster/internal/wait"
 	"postraft/cluster/peer"
 	"postraft/cluster/store"
+	"postraft/internal/wait"
 )
 
 // Config says which directory to open, and for which node.

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"postraft/cluster/internal/event"
-	"postraft/cluster/internal/wait"
 	"postraft/cluster/store"
+	"postraft/internal/wait"
 )
 
 const (

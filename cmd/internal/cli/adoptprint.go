@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"postraft/internal/plural"
 	"postraft/ops/adopt"
 	"postraft/ops/api"
 )
@@ -223,7 +224,7 @@ func describeRaftTable(table *adopt.Table, imported bool) string {
 	case !table.Check.Equal():
 		return ": left out, answers differ"
 	case table.IsKept():
-		return ": there and kept, with a difference in " + formatEntryCount(table.Conflict.Entries)
+		return ": there and kept, with a difference in " + plural.Count(table.Conflict.Entries, "entry", "entries")
 	case imported && table.Cache:
 		return ": there"
 	case imported:

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"postraft/dict/source"
+	"postraft/internal/plural"
 	"postraft/ops/adopt"
 	"postraft/ops/api"
 )
@@ -101,10 +102,7 @@ const answersWhileDown = "; postraft answers while it is down"
 
 // describeTablesOn returns a clause such as "4 tables stay on the mysql database postfix".
 func describeTablesOn(database string, tables int) string {
-	if tables == 1 {
-		return "1 table stays on " + database
-	}
-	return fmt.Sprintf("%d tables stay on %s", tables, database)
+	return plural.Count(tables, "table stays", "tables stay") + " on " + database
 }
 
 // describeShortly says what becomes of a table that changes.

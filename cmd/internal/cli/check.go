@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"postraft/internal/plural"
 	"postraft/ops/api"
 )
 
@@ -157,16 +158,10 @@ func (c *checkCommand) printReview(review api.Review) error {
 
 func describeCoverage(checked api.Coverage) string {
 	text := fmt.Sprintf("No problems in %s with %s, for %s.",
-		countOf(checked.Tables, "table"), formatEntryCount(checked.Entries), countOf(checked.Domains, "hosted domain"))
+		plural.Count(checked.Tables, "table", "tables"), plural.Count(checked.Entries, "entry", "entries"),
+		plural.Count(checked.Domains, "hosted domain", "hosted domains"))
 	if checked.NoOpenRelay {
 		return text + " No service relays for strangers."
 	}
 	return text + " This check could not rule out an open relay."
-}
-
-func countOf(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
 }

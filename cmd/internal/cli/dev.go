@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"postraft/cmd/internal/devcluster"
-	"postraft/ops/adopt"
+	"postraft/dict/tablefile"
 	"postraft/ops/api"
 )
 
@@ -125,7 +125,7 @@ func (c *devCommand) printExamples(cluster *devcluster.Cluster) {
 
 	c.printf("Try these commands in another terminal (%s connects to %s):", devAlias, first.Name)
 	c.printBlankLine()
-	c.printf("  alias %s=%s", devAlias, adopt.Quote(first.ClientCommand()))
+	c.printf("  alias %s=%s", devAlias, tablefile.ShellQuote(first.ClientCommand()))
 	for _, example := range examples {
 		c.printf("  %s %s", devAlias, example)
 	}

@@ -15,6 +15,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/tablefile"
+	"postraft/internal/mailaddr"
 	"postraft/ops/api"
 	"postraft/ops/client"
 )
@@ -127,8 +128,7 @@ func namesakesOf(addresses, recipients []string) []string {
 
 // userName returns an address without its domain and its extension.
 func userName(address string) string {
-	local, _, _ := strings.Cut(address, "@")
-	name, _, _ := strings.Cut(local, "+")
+	name, _, _ := strings.Cut(mailaddr.LocalPart(address), "+")
 	return name
 }
 

@@ -99,13 +99,6 @@ func formatAuthor(node, token string) string {
 	return textOrDash(node)
 }
 
-func formatEntryCount(n int) string {
-	if n == 1 {
-		return "1 entry"
-	}
-	return fmt.Sprintf("%d entries", n)
-}
-
 // tablesGrid lists tables with their sizes and digests.
 func tablesGrid(tables []fsm.TableInfo) *grid {
 	g := newGrid("TABLE", "TYPE", "ENTRIES", "BYTES", "VERSION", "DIGEST")

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/internal/plural"
 )
 
 // newChangeGrid returns a grid for changes, whose rows addChange adds.
@@ -57,8 +58,8 @@ func memberDetails(before, after dict.Item) []detail {
 	newDetails := formatDetails(after.Current().Note, after.Expires)
 	if oldDetails != newDetails {
 		details = append(details,
-			detail{label: "before", text: countOf(len(oldMembers), "member") + oldDetails},
-			detail{label: "after", text: countOf(len(newMembers), "member") + newDetails})
+			detail{label: "before", text: plural.Count(len(oldMembers), "member", "members") + oldDetails},
+			detail{label: "after", text: plural.Count(len(newMembers), "member", "members") + newDetails})
 	}
 	return details
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"postraft/fsm"
+	"postraft/internal/plural"
 	"postraft/ops/api"
 	"postraft/ops/client"
 )
@@ -66,7 +67,7 @@ func (a *app) warnOfProblems(review api.Review) {
 		a.warnf("%s", notice)
 	}
 	if review.Unchecked > 0 {
-		a.warnf("%s left unchecked; to look for problems in all, run: postraft check", formatEntryCount(review.Unchecked))
+		a.warnf("%s left unchecked; to look for problems in all, run: postraft check", plural.Count(review.Unchecked, "entry", "entries"))
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"postraft/internal/wait"
 	"postraft/ops/api"
 )
 
@@ -41,7 +42,7 @@ func retryBulk[T any](ctx context.Context, timeout time.Duration, what string,
 		if reported == nil {
 			reported = failure
 		}
-		if !time.Now().Before(deadline) || !sleep(ctx, bulkRetryInterval) {
+		if !time.Now().Before(deadline) || !wait.Sleep(ctx, bulkRetryInterval) {
 			return result, wasUnknown, reported
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"postraft/internal/plural"
 	"postraft/ops/api"
 	"postraft/ops/tables"
 )
@@ -143,13 +144,13 @@ func (c *replaceCommand) printText(result tables.Replaced) {
 		c.printf("%s\t%s\t%s -> %s", change.Table, formatField([]byte(change.Key)), formatLastField([]byte(change.Old)), after)
 	}
 	for _, skipped := range result.Skipped {
-		c.printf("skipped %s of table %s: %s", formatEntryCount(skipped.Entries), skipped.Table, skipped.Why)
+		c.printf("skipped %s of table %s: %s", plural.Count(skipped.Entries, "entry", "entries"), skipped.Table, skipped.Why)
 	}
 
 	if result.Refused != "" || len(result.Changes) == 0 {
 		return
 	}
-	count := formatEntryCount(len(result.Changes))
+	count := plural.Count(len(result.Changes), "entry", "entries")
 	if result.DryRun {
 		c.printf("%s would change", count)
 	} else {

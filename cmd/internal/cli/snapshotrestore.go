@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"postraft/dict"
+	"postraft/internal/plural"
 	"postraft/ops/api"
 	"postraft/ops/client"
 	"postraft/ops/tables"
@@ -86,7 +87,7 @@ func (c *snapshotRestoreCommand) run(ctx context.Context, args []string) error {
 	}
 	if isTerminal(c.config.Stdout) {
 		c.showNewCounts(report)
-		c.printf("Restored %s.", countOf(len(report.Tables), "table"))
+		c.printf("Restored %s.", plural.Count(len(report.Tables), "table", "tables"))
 	} else {
 		c.printRestored(report)
 	}
@@ -154,7 +155,7 @@ func (c *snapshotRestoreCommand) announce(ctx context.Context, snapshot *io.Sect
 	if slices.ContainsFunc(report.Changes, changesTokens) {
 		c.warnf("the tokens are restored too: newer ones stop working, and revoked ones work again")
 	}
-	return report.Review, c.confirm(fmt.Sprintf("Restore %s on all nodes?", countOf(len(report.Tables), "table")))
+	return report.Review, c.confirm(fmt.Sprintf("Restore %s on all nodes?", plural.Count(len(report.Tables), "table", "tables")))
 }
 
 // showNewCounts prints the counts of each table whose entries change, unless the same counts have been shown.

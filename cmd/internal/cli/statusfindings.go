@@ -7,6 +7,7 @@ import (
 	"context"
 	"time"
 
+	"postraft/internal/plural"
 	"postraft/ops/api"
 )
 
@@ -58,6 +59,6 @@ func (c *statusCommand) printFindings(found findings, first int) {
 	}
 	if hidden := len(found.problems) - maxShownFindings; hidden > 0 {
 		c.printBlankLine()
-		c.printf("For the other %s, run: postraft check", countOf(hidden, "problem"))
+		c.printf("For the other %s, run: postraft check", plural.Count(hidden, "problem", "problems"))
 	}
 }

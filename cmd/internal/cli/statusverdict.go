@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/internal/plural"
 	"postraft/ops/api"
 	"postraft/proxy/master"
 )
@@ -133,7 +134,7 @@ func headline(incidents []api.Incident, found api.Problems) string {
 	if count > 1 {
 		worst += fmt.Sprintf(" (and %d more)", count-1)
 	}
-	return fmt.Sprintf("%s: %s; %s", countOf(count, "problem"), worst, impact.Risk())
+	return fmt.Sprintf("%s: %s; %s", plural.Count(count, "problem", "problems"), worst, impact.Risk())
 }
 
 func itemNumber(number int) string {
@@ -158,7 +159,7 @@ func (c *statusCommand) printOverview(status api.Status) {
 
 	details := "postraft status --verbose"
 	if len(status.Notes) > 0 {
-		details += ", which has " + countOf(len(status.Notes), "note")
+		details += ", which has " + plural.Count(len(status.Notes), "note", "notes")
 	}
 	c.printItem("details    ", details)
 }
@@ -189,9 +190,9 @@ func describeTables(status api.Status) string {
 			entries += table.Entries
 		}
 	}
-	text := countOf(tables, "table") + " with " + formatEntryCount(entries)
+	text := plural.Count(tables, "table", "tables") + " with " + plural.Count(entries, "entry", "entries")
 	if len(status.Mirrors) > 0 {
-		text += ", " + countOf(len(status.Mirrors), "mirror")
+		text += ", " + plural.Count(len(status.Mirrors), "mirror", "mirrors")
 	}
 	return text
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"postraft/internal/plural"
 	"postraft/ops/api"
 	"postraft/ops/tables"
 )
@@ -120,13 +121,14 @@ func (c *undoCommand) undoChange(ctx context.Context) error {
 		return err
 	}
 	if undone.Kept > 0 {
-		c.warnf("kept as modified since: %s", formatEntryCount(undone.Kept))
+		c.warnf("kept as modified since: %s", plural.Count(undone.Kept, "entry", "entries"))
 	}
 	result := undoChangeResult{Undone: undone, DryRun: c.dryRun, Review: c.review}
 	if c.dryRun {
 		return c.printDryRun(result)
 	}
-	err = c.printResult(result, "%s: undid change %d in %s", strings.Join(undone.Tables, ", "), c.index, formatEntryCount(undone.Entries))
+	err = c.printResult(result, "%s: undid change %d in %s", strings.Join(undone.Tables, ", "), c.index,
+		plural.Count(undone.Entries, "entry", "entries"))
 	if err != nil {
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"postraft/cluster"
+	"postraft/internal/wait"
 	"postraft/ops/api"
 	"postraft/ops/client"
 )
@@ -109,7 +110,7 @@ func (a *app) waitApplied(ctx context.Context, index uint64, listMembers memberS
 		if progress.Reached || time.Now().After(deadline) {
 			return progress, nil
 		}
-		sleep(ctx, pollInterval)
+		wait.Sleep(ctx, pollInterval)
 	}
 }
 
@@ -144,18 +145,8 @@ func (a *app) waitForStatus(ctx context.Context, agent *client.Client, isDone fu
 		if err != nil || isDone(status) {
 			return status, err
 		}
-		if !sleep(ctx, pollInterval) {
+		if !wait.Sleep(ctx, pollInterval) {
 			return status, nil
 		}
-	}
-}
-
-// sleep waits for the duration. It returns false if ctx has ended first.
-func sleep(ctx context.Context, duration time.Duration) bool {
-	select {
-	case <-time.After(duration):
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }

@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"postraft/ops/adopt"
+	"postraft/dict/tablefile"
 	"postraft/ops/api"
 	"postraft/ops/client"
 )
@@ -159,9 +159,9 @@ func (n *Node) ClientCommand() string {
 }
 
 func (n *Node) shellCommand(args ...string) string {
-	words := []string{adopt.Quote(n.program)}
+	words := []string{tablefile.ShellQuote(n.program)}
 	for _, arg := range args {
-		words = append(words, adopt.Quote(arg))
+		words = append(words, tablefile.ShellQuote(arg))
 	}
 	return strings.Join(words, " ")
 }

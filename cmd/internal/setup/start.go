@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"postraft/cluster"
+	"postraft/internal/wait"
 	"postraft/ops/api"
 )
 
@@ -124,9 +125,7 @@ func (p *Plan) wait(ctx context.Context, patience time.Duration, isDone func(api
 		if time.Now().After(deadline) {
 			return last, fmt.Errorf("no progress for %v", patience)
 		}
-		select {
-		case <-time.After(pollInterval):
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, pollInterval) {
 			return last, ctx.Err()
 		}
 	}

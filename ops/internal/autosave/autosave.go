@@ -27,6 +27,7 @@ import (
 	"postraft/cluster"
 	"postraft/dict/safefile"
 	"postraft/fsm"
+	"postraft/internal/wait"
 	"postraft/ops/api"
 	"postraft/ops/internal/fsutil"
 	"postraft/ops/internal/task"
@@ -111,7 +112,7 @@ func (s *Saver) Run(ctx context.Context) {
 		if !status.Ready {
 			interval = readyCheckInterval
 		}
-		task.Sleep(ctx, min(s.Every, interval))
+		wait.Sleep(ctx, min(s.Every, interval))
 	}
 }
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"postraft/cluster"
-	"postraft/ops/internal/task"
+	"postraft/internal/wait"
 )
 
 // If every node exchanged records with every other, sixty relays would need thousands of exchanges for one change. So all records pass
@@ -57,7 +57,7 @@ func (b *Board) Run(ctx context.Context) {
 		if isDue || b.isOutdated(b.lastRound.Load()) {
 			isDue = b.makeRound(ctx) != nil // A round that has failed is repeated after the pause.
 		}
-		task.Sleep(ctx, roundPause)
+		wait.Sleep(ctx, roundPause)
 		if isDue {
 			continue
 		}

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"postraft/internal/wait"
 )
 
 const (
@@ -53,9 +55,7 @@ func readSettledFiles(ctx context.Context, dir string) (Files, error) {
 		if err != nil || !isFresh(files.MainPath()) && !isFresh(files.MasterPath()) {
 			break
 		}
-		select {
-		case <-time.After(settleTime):
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, settleTime) {
 			return Files{}, context.Cause(ctx)
 		}
 		files, err = ReadFiles(dir)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"postraft/internal/plural"
 	"postraft/ops/api"
 	"postraft/ops/tables"
 )
@@ -68,10 +69,7 @@ func guardDrift(r *inspection) error {
 	if drift == nil {
 		return nil
 	}
-	what := fmt.Sprintf("%d entries", drift.Len())
-	if drift.Len() == 1 {
-		what = "1 entry"
-	}
+	what := plural.Count(drift.Len(), "entry", "entries")
 	refusal := api.Errorf(api.Changed, "it would revert %s that others have changed since the last apply", what).Because(api.ReasonDrift)
 	if len(drift.UnknownBase) > 0 {
 		refusal = api.Errorf(api.Changed, "it would overwrite %s that others may have changed: "+

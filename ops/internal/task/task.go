@@ -28,14 +28,6 @@ func Every(ctx context.Context, interval time.Duration, fn func()) {
 	}
 }
 
-// Sleep waits for the given duration, or until ctx ends.
-func Sleep(ctx context.Context, duration time.Duration) {
-	select {
-	case <-time.After(duration):
-	case <-ctx.Done():
-	}
-}
-
 // A Failure identifies one way in which a task can fail. It is the key of a warning.
 type Failure struct {
 	// Setting is the setting in postraft.cf whose task cannot do its job. The metrics count

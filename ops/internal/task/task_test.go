@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"postraft/dict/testkit"
+	"postraft/internal/wait"
 	"postraft/ops/api"
 	"postraft/ops/internal/task"
 )
@@ -23,7 +24,7 @@ func TestEvery(t *testing.T) {
 		var calls []time.Duration
 		task.Every(ctx, time.Minute, func() {
 			calls = append(calls, time.Since(start))
-			task.Sleep(ctx, 45*time.Second)
+			wait.Sleep(ctx, 45*time.Second)
 		})
 
 		if !slices.Equal(calls, []time.Duration{0, time.Minute, 2 * time.Minute}) {

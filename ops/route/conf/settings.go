@@ -10,7 +10,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/maincf"
-	"postraft/ops/route/internal/mailaddr"
+	"postraft/internal/mailaddr"
 	"postraft/ops/route/restriction"
 )
 

@@ -1,6 +1,10 @@
 package sharing
 
-import "bytes"
+import (
+	"bytes"
+
+	"postraft/internal/mailaddr"
+)
 
 // maxAddress is the length of the longest valid address.
 const maxAddress = 320
@@ -19,15 +23,15 @@ type Search struct {
 
 // Subject returns the subject of the client's next key. The result is valid until the next call.
 func (s *Search) Subject(key []byte) []byte {
-	if bytes.LastIndexByte(key, '@') > 0 {
+	if user, _, hasAt := mailaddr.Cut(key); hasAt && len(user) > 0 {
 		s.address = s.address[:0]
 		if len(key) <= maxAddress {
 			s.address = append(s.address, key...)
 		}
 		return key
 	}
-	at := bytes.LastIndexByte(s.address, '@')
-	if at > 0 && (bytes.Equal(key, s.address[:at]) || bytes.Equal(key, s.address[at:])) {
+	user := mailaddr.LocalPart(s.address)
+	if len(user) > 0 && (bytes.Equal(key, user) || bytes.Equal(key, s.address[len(user):])) {
 		return s.address
 	}
 	return key

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"postraft/dict/internal/database"
+	"postraft/internal/wait"
 )
 
 var errHung = errors.New("the server has stopped answering")
@@ -110,9 +111,7 @@ func (p *Pool) unlessHung(use UseFunc) UseFunc {
 func awaitSilence(ctx context.Context, connection *Connection, period time.Duration) bool {
 	for {
 		before := connection.Received.Load()
-		select {
-		case <-time.After(period):
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, period) {
 			return false
 		}
 		if connection.Received.Load() == before {

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"postraft/dict/internal/database"
+	"postraft/internal/wait"
 )
 
 const (
@@ -60,13 +61,8 @@ type hostState struct {
 func (p *Pool) Run(ctx context.Context) {
 	p.start()
 	defer p.stop()
-	for {
-		select {
-		case <-time.After(reconnectInterval):
-			p.reconnect(ctx)
-		case <-ctx.Done():
-			return
-		}
+	for wait.Sleep(ctx, reconnectInterval) {
+		p.reconnect(ctx)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/internal/database/copytable"
+	"postraft/internal/mailaddr"
 )
 
 // A fallback copy answers for unknown keys with templates, such as {user}@example.com for all users that occur in no row.
@@ -112,7 +113,7 @@ func (u *update) samples(result Result) []string {
 // must not be empty. A variation that cuts a character in half is not askable, and so is skipped.
 func variations(key string) []string {
 	varied := []string{"q" + key, key + "q", key + ".q", "q." + key, key[:len(key)-1]}
-	local, domain, isAddress := strings.Cut(key, "@")
+	local, domain, isAddress := mailaddr.Cut(key)
 	if !isAddress || local == "" {
 		return varied
 	}

@@ -3,6 +3,8 @@ package copytable
 import (
 	"slices"
 	"strings"
+
+	"postraft/internal/mailaddr"
 )
 
 // The markers of templates.
@@ -32,8 +34,8 @@ type Key struct {
 // Split splits a key at its last "@", and at the first of the delimiters before that.
 func Split(text, delimiters string) Key {
 	key := Key{User: text}
-	if at := strings.LastIndexByte(text, '@'); at >= 0 {
-		key = Key{User: text[:at], At: "@", Domain: text[at+1:]}
+	if user, domain, hasAt := mailaddr.Cut(text); hasAt {
+		key = Key{User: user, At: "@", Domain: domain}
 	}
 	if i := strings.IndexAny(key.User, delimiters); i >= 0 {
 		key.Delimiter = key.User[i : i+1]

@@ -19,6 +19,7 @@ import (
 	"postraft/dict/internal/database/copyfill"
 	"postraft/dict/internal/database/copytable"
 	"postraft/dict/internal/database/settings"
+	"postraft/internal/mailaddr"
 )
 
 // A copyServer implements copyfill.Server for one update of one copy.
@@ -161,7 +162,7 @@ func (s *copyServer) formatValues(key string, values []string) (string, error) {
 // resolveDomain consults the tables in the setting "domain" for a key, and reports whether they have given a verdict. There is none if a
 // table cannot be read, nor for an invented domain, which stands for all those that occur in no row.
 func (s *copyServer) resolveDomain(key string) bool {
-	local, domain := settings.SplitAddress(key)
+	local, domain := mailaddr.Split(key)
 	if local == "" || domain == "" {
 		return true // No table can allow such a key.
 	}

@@ -17,7 +17,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/internal/database/conn"
-	"postraft/dict/internal/database/settings"
+	"postraft/internal/mailaddr"
 )
 
 // These limit the keys of a KeySample. Postfix sends one query to the server for each.
@@ -110,7 +110,7 @@ func (c *candidateKeys) addValue(value string) {
 		return
 	}
 
-	local, domain := settings.SplitAddress(value)
+	local, domain := mailaddr.Split(value)
 	if domain == "" && strings.Contains(local, ".") {
 		domain = local // It could be either.
 	}

@@ -29,6 +29,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/internal/database/conn"
 	"postraft/dict/internal/database/settings"
+	"postraft/internal/mailaddr"
 )
 
 // A sourceSink takes the rows of one source. It implements conn.Sink.
@@ -199,8 +200,8 @@ func (s *sourceSink) finalEntries(ctx context.Context, find settings.Finder) (*d
 func domainsOf(entries dict.Content) []string {
 	domains := map[string]bool{}
 	for key := range entries.All() {
-		if at := bytes.LastIndexByte(key, '@'); at > 0 && !domains[string(key[at+1:])] {
-			domains[string(key[at+1:])] = true
+		if user, domain, hasAt := mailaddr.Cut(key); hasAt && len(user) > 0 && !domains[string(domain)] {
+			domains[string(domain)] = true
 		}
 	}
 	return slices.Collect(maps.Keys(domains))

@@ -7,7 +7,6 @@ package settings
 // The first item that has a domain decides. A key without a local part or a domain is never asked. See db_common_check_domain in Postfix.
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"io"
@@ -18,6 +17,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/maincf"
+	"postraft/internal/mailaddr"
 )
 
 // MaxNesting ends a loop of files that include each other.
@@ -147,11 +147,11 @@ func (d *Domains) MayAllow(key []byte) bool {
 
 // Allows reports whether Postfix asks the server for a key. If the list has tables, Resolve must have been called for the key's domain.
 func (d *Domains) Allows(key []byte) bool {
-	at := bytes.LastIndexByte(key, '@')
-	if at <= 0 {
+	user, domain, hasAt := mailaddr.Cut(key)
+	if !hasAt || len(user) == 0 {
 		return false
 	}
-	d.folded = dict.AppendFold(d.folded[:0], key[at+1:])
+	d.folded = dict.AppendFold(d.folded[:0], domain)
 	if d.HasTables() {
 		return d.verdicts[string(d.folded)]
 	}

@@ -12,6 +12,8 @@ package settings
 import (
 	"fmt"
 	"strings"
+
+	"postraft/internal/mailaddr"
 )
 
 // A Format is the value of result_format.
@@ -71,7 +73,7 @@ func expand(template, key, value string, quote func(string) string) ([]byte, err
 
 // addressPart returns the part of an address that a verb selects, or "" if the address lacks it.
 func addressPart(address, verb string) string {
-	local, domain := SplitAddress(address)
+	local, domain := mailaddr.Split(address)
 	switch verb {
 	case "s":
 		return address
@@ -88,13 +90,4 @@ func addressPart(address, verb string) string {
 		return ""
 	}
 	return labels[index]
-}
-
-// SplitAddress splits an address at its last "@". Without one, the whole text is the local part.
-func SplitAddress(address string) (local, domain string) {
-	at := strings.LastIndexByte(address, '@')
-	if at < 0 {
-		return address, ""
-	}
-	return address[:at], address[at+1:]
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"postraft/dict/tablefile"
 	"postraft/ops/adopt/internal/adopttest"
 	"postraft/ops/adopt/internal/diff"
 	"postraft/ops/adopt/internal/observe"
@@ -39,7 +40,7 @@ func TestLeftovers_Owner(t *testing.T) {
 	}
 	silent := adopttest.Scripted(func(string, []string, string) (string, string, error) { return "", "", nil })
 	notes := Leftovers(t.Context(), p, silent, diff.StepsConfig{RunDir: host.Agent.RunDir}, nil)
-	if len(notes) != 1 || !strings.HasSuffix(notes[0], "chown root "+observe.Quote(own)) {
+	if len(notes) != 1 || !strings.HasSuffix(notes[0], "chown root "+tablefile.ShellQuote(own)) {
 		t.Errorf("the notes are %q", notes)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"postraft/internal/wait"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/api"
@@ -129,9 +130,7 @@ func (r *Relay) awaitReader(ctx context.Context, t *plan.Table, isDone func() bo
 				return err
 			}
 		}
-		select {
-		case <-time.After(progressInterval):
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, progressInterval) {
 			return context.Cause(ctx)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/maincf"
+	"postraft/dict/tablefile"
 	"postraft/ops/adopt/internal/diff"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/observe"
@@ -54,8 +55,8 @@ func isDeletedByPurge(path string) bool {
 // convertAliasesCommand returns the shell command that rewrites the text of an alias database in the format of aliases(5).
 func convertAliasesCommand(table dict.Name, configDir string) string {
 	postalias := observe.PostfixCommand("postalias", configDir)
-	database := observe.Quote(table.String())
-	text := observe.Quote(table.Map)
+	database := tablefile.ShellQuote(table.String())
+	text := tablefile.ShellQuote(table.Map)
 	listing := text + ".new"
 	return strings.Join([]string{
 		postalias + " -s " + database + " >" + listing,

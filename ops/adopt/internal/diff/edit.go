@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"postraft/dict/tablefile"
 	"postraft/ops/adopt/internal/observe"
 )
 
@@ -99,5 +100,5 @@ func afterFinalNewline(path string, text []byte, commands []string) []string {
 	if len(commands) == 0 || len(text) == 0 || bytes.HasSuffix(text, []byte("\n")) {
 		return commands
 	}
-	return slices.Insert(commands, 0, "echo >>"+observe.Quote(path))
+	return slices.Insert(commands, 0, "echo >>"+tablefile.ShellQuote(path))
 }

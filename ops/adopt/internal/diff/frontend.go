@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/dict/tablefile"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/api"
@@ -195,7 +196,7 @@ func FrontEndNotes(s *observe.Settings, steps *Steps) (notes []string) {
 	program := s.DaemonPath(master.Program)
 	if s.HasDaemon(master.FormerProgram) {
 		return append(notes, fmt.Sprintf("the front end is installed only as %s, a name that postfix upgrade-configuration corrupts; "+
-			"first run: ln -s %[1]s %s", master.FormerProgram, observe.Quote(program)))
+			"first run: ln -s %[1]s %s", master.FormerProgram, tablefile.ShellQuote(program)))
 	}
 	return append(notes, program+" is missing: install it before the change, with the package or make install")
 }

@@ -3,6 +3,7 @@ package diff
 import (
 	"context"
 
+	"postraft/dict/tablefile"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
 )
@@ -51,5 +52,5 @@ func (c StepsConfig) verifyCommand(pairs []string) string {
 
 // appendCommand returns the shell command that adds lines to a file.
 func appendCommand(path string, lines ...string) string {
-	return "printf '%s\\n' " + observe.QuoteAll(lines) + " >>" + observe.Quote(path)
+	return "printf '%s\\n' " + observe.QuoteAll(lines) + " >>" + tablefile.ShellQuote(path)
 }

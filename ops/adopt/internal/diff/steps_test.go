@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"postraft/dict/tablefile"
 	"postraft/ops/adopt/internal/adopttest"
-	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/api"
 )
@@ -40,8 +40,8 @@ func TestSteps_Values(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		want := "postconf -e " + observe.Quote("virtual_alias_maps = "+test.after)
-		back := "postconf -e " + observe.Quote("virtual_alias_maps = "+test.before)
+		want := "postconf -e " + tablefile.ShellQuote("virtual_alias_maps = "+test.after)
+		back := "postconf -e " + tablefile.ShellQuote("virtual_alias_maps = "+test.before)
 		if len(s.Change) != 2 || s.Change[1] != want || s.Back[0] != back {
 			t.Errorf("%s:\n%q, want\n%q; back: %s", test.before, s.Change, want, s.Back[0])
 		}

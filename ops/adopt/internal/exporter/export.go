@@ -15,8 +15,8 @@ import (
 	"errors"
 	"fmt"
 
+	"postraft/dict/tablefile"
 	"postraft/ops/adopt/internal/load"
-	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/adopt/internal/verify"
 	"postraft/ops/api"
@@ -136,7 +136,7 @@ func (e *Export) LateChanges(ctx context.Context, agent *client.Client) (notes [
 		info, err := agent.Table(ctx, t.RaftTable)
 		if err != nil || info.Digest != e.contents[t].table.ContentDigest().String() {
 			notes = append(notes, fmt.Sprintf("the raft table %s may have changed during the switch; see: postraft table diff %[1]s %s",
-				t.RaftTable, observe.Quote(t.Name.Map)))
+				t.RaftTable, tablefile.ShellQuote(t.Name.Map)))
 		}
 	}
 	return notes

@@ -11,10 +11,10 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/maincf"
+	"postraft/dict/tablefile"
 	"postraft/fsm"
 	"postraft/fsm/packed"
 	"postraft/ops/adopt/internal/load"
-	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/api"
 	"postraft/ops/internal/feature/adopted"
@@ -90,7 +90,7 @@ func (e *Export) mergeFileEdits(ctx context.Context, t *plan.Table, raftTable *f
 	}
 	if e.awaitsImport(t, edit.File) && edit.File.Digest() != raftTable.Permanent().Digest() {
 		t.AddAdvice(fmt.Sprintf("its watched file is newer than the raft table, and keeps its entries; to see what it lacks, run: "+
-			"postraft table diff %s %s", t.RaftTable, observe.Quote(t.Name.Map)))
+			"postraft table diff %s %s", t.RaftTable, tablefile.ShellQuote(t.Name.Map)))
 		return edit.File
 	}
 	return edit.ApplyTo(raftTable).Entries

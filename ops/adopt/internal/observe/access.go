@@ -13,6 +13,7 @@ import (
 	"strings"
 	"syscall"
 
+	"postraft/dict/tablefile"
 	"postraft/ops/internal/feature/adopted"
 )
 
@@ -118,11 +119,11 @@ func (h *Host) AccessWarning(ctx context.Context) string {
 func commandsToOpen(path string) []string {
 	var commands []string
 	if info, err := os.Stat(path); err == nil && info.Mode()&0o004 == 0 {
-		commands = append(commands, "chmod o+r "+Quote(path))
+		commands = append(commands, "chmod o+r "+tablefile.ShellQuote(path))
 	}
 	for dir := filepath.Dir(path); dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
 		if info, err := os.Stat(dir); err == nil && info.Mode()&0o001 == 0 {
-			commands = append(commands, "chmod o+x "+Quote(dir))
+			commands = append(commands, "chmod o+x "+tablefile.ShellQuote(dir))
 		}
 	}
 	return commands

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"postraft/dict/tablefile"
 )
 
 // TestCommandsToOpen ensures that the advice opens exactly what keeps other users from a file.
@@ -19,8 +21,8 @@ func TestCommandsToOpen(t *testing.T) {
 		want     []string
 	}{
 		{dirMode: 0o711, fileMode: 0o644},
-		{dirMode: 0o711, fileMode: 0o640, want: []string{"chmod o+r " + Quote(path)}},
-		{dirMode: 0o754, fileMode: 0o644, want: []string{"chmod o+x " + Quote(dir)}},
+		{dirMode: 0o711, fileMode: 0o640, want: []string{"chmod o+r " + tablefile.ShellQuote(path)}},
+		{dirMode: 0o754, fileMode: 0o644, want: []string{"chmod o+x " + tablefile.ShellQuote(dir)}},
 	} {
 		if err := errors.Join(os.WriteFile(path, nil, 0o600), os.Chmod(path, test.fileMode), os.Chmod(dir, test.dirMode)); err != nil {
 			t.Fatal(err)

@@ -1,8 +1,9 @@
 package observe
 
 import (
-	"regexp"
 	"strings"
+
+	"postraft/dict/tablefile"
 )
 
 // Steps and advice are printed as commands that the operator can paste into a shell.
@@ -12,30 +13,19 @@ func PostfixCommand(name, configDir string) string {
 	if configDir == "" {
 		return name
 	}
-	return name + " -c " + Quote(configDir)
+	return name + " -c " + tablefile.ShellQuote(configDir)
 }
-
-// plainWord matches a word that the shell takes as it is.
-var plainWord = regexp.MustCompile(`^[A-Za-z0-9/._=:@%+,-]+$`)
 
 // IsPlain reports whether a word needs no quotes, neither in a shell nor in master.cf.
 func IsPlain(word string) bool {
-	return plainWord.MatchString(word)
-}
-
-// Quote quotes a string as one word for the shell.
-func Quote(word string) string {
-	if IsPlain(word) {
-		return word
-	}
-	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+	return tablefile.ShellQuote(word) == word
 }
 
 // QuoteAll quotes each word, and joins them with blanks.
 func QuoteAll(words []string) string {
 	quoted := make([]string, len(words))
 	for i, word := range words {
-		quoted[i] = Quote(word)
+		quoted[i] = tablefile.ShellQuote(word)
 	}
 	return strings.Join(quoted, " ")
 }

@@ -8,7 +8,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/maincf"
-	"postraft/ops/adopt/internal/observe"
+	"postraft/dict/tablefile"
 	"postraft/ops/api"
 )
 
@@ -33,7 +33,7 @@ func (p *Plan) checkDestinations() error {
 		}
 		isBlocked = isBlocked || isRaft
 		destination := dict.Name{Type: p.proposeType(raftTable), Map: p.proposePath(t, raftTable)}
-		options[raftTable] = "--name " + observe.Quote(destination.String()+"="+raftTable)
+		options[raftTable] = "--name " + tablefile.ShellQuote(destination.String()+"="+raftTable)
 	}
 	if !isBlocked {
 		return nil

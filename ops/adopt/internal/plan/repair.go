@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"postraft/dict/tablefile"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
 	"postraft/ops/client"
@@ -36,7 +37,8 @@ func (p *Plan) checkRepairable() error {
 		return nil
 	}
 	return api.Errorf(api.Refused, "the Postfix in %s was migrated back, and no longer uses postraft", p.Baseline.Dir()).
-		Advise("nothing was changed; to migrate it again, run: postraft adopt --apply --config-dir %s", observe.Quote(p.Baseline.Dir()))
+		Advise("nothing was changed; to migrate it again, run: postraft adopt --apply --config-dir %s",
+			tablefile.ShellQuote(p.Baseline.Dir()))
 }
 
 // driftsToRepair returns the drifts whose raft tables are put back as they are. The others are planned like new tables.

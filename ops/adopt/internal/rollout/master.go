@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"postraft/internal/wait"
 	"postraft/proxy/postcmd"
 )
 
@@ -30,10 +31,8 @@ func Retry(ctx context.Context, limit time.Duration, try func() error) error {
 		if err == nil || time.Now().After(deadline) {
 			return err
 		}
-		select {
-		case <-ctx.Done():
+		if !wait.Sleep(ctx, pollInterval) {
 			return ctx.Err()
-		case <-time.After(pollInterval):
 		}
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/internal/mailaddr"
 	"postraft/ops/check/internal/model"
 	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/route"
@@ -120,7 +121,6 @@ func (c *Checker) enqueueDependent(e model.Entry) {
 // leadsToLostDomain reports whether a member is in a domain that is reported as broken. That report stands for the aliases too.
 func (c *Checker) leadsToLostDomain(members string) bool {
 	return len(c.lostDomains) > 0 && slices.ContainsFunc(route.ParseAddresses(strings.ToLower(members)), func(member string) bool {
-		_, domain := model.SplitAddress(member)
-		return c.lostDomains[domain]
+		return c.lostDomains[mailaddr.Domain(member)]
 	})
 }

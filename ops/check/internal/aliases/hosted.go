@@ -18,6 +18,7 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/internal/mailaddr"
 	"postraft/ops/api"
 	"postraft/ops/check/internal/findings"
 	"postraft/ops/check/internal/model"
@@ -41,11 +42,10 @@ type domainEntries struct {
 func (c *Checker) noteDomain(e model.Entry, uses model.Uses) {
 	isAlias := uses.HasParameter(model.VirtualAliasMaps)
 	isMailbox := uses.HasRole(catalog.Recipients)
-	at := strings.LastIndexByte(e.Key, '@')
-	if at < 0 || !(isAlias || isMailbox) {
+	user, domain, hasAt := mailaddr.Cut(e.Key)
+	if !hasAt || !(isAlias || isMailbox) {
 		return
 	}
-	domain := e.Key[at+1:]
 	entries := c.domains[domain]
 	if entries == nil {
 		if len(c.domains) == model.MaxDomains {
@@ -58,7 +58,7 @@ func (c *Checker) noteDomain(e model.Entry, uses model.Uses) {
 	if !isAlias {
 		entries.onlyAliases = false
 	}
-	if at == 0 && !strings.HasPrefix(e.Value, "@") {
+	if user == "" && !strings.HasPrefix(e.Value, "@") {
 		entries.hasCatchAll = true
 	}
 	if len(entries.keys) < findings.MaxExamples {
@@ -105,7 +105,7 @@ func notHostedProblem(domain string, entries *domainEntries) api.Problem {
 // again, and their domain is not one typing error away from a hosted one.
 func (c *Checker) redirectedDomains(foreign []string) map[string]bool {
 	isInternal := func(member string) bool {
-		_, domain := model.SplitAddress(member)
+		domain := mailaddr.Domain(member)
 		return domain == "" || c.Hosts(domain)
 	}
 	isRedirected := map[string]bool{}
@@ -187,9 +187,9 @@ func (c *Checker) aliasTargets(domains []string) map[string]bool {
 			if !sought.isNamedIn(members) {
 				continue
 			}
-			_, aliasDomain := model.SplitAddress(string(key))
+			aliasDomain := mailaddr.Domain(string(key))
 			for _, member := range route.ParseAddresses(strings.ToLower(string(members))) {
-				if _, domain := model.SplitAddress(member); domain != aliasDomain {
+				if domain := mailaddr.Domain(member); domain != aliasDomain {
 					isTarget[domain] = true
 				}
 			}

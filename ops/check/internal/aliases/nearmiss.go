@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"strings"
 
+	"postraft/internal/mailaddr"
 	"postraft/ops/api"
 	"postraft/ops/check/internal/model"
 	"postraft/ops/internal/postfix/nearmiss"
@@ -37,7 +38,7 @@ func (c *Checker) checkNearMisses(e model.Entry, members string) {
 	if !c.IsAudit() {
 		return
 	}
-	_, ownDomain := model.SplitAddress(e.Key)
+	ownDomain := mailaddr.Domain(e.Key)
 	for c.nearMisses.reported < maxNearMisses {
 		head, tail, hasDomain := strings.Cut(members, "@")
 		if !hasDomain {
@@ -69,8 +70,7 @@ func (c *Checker) meantBy(typed string) string {
 	if known.meant == nil {
 		known.meant = map[string]string{}
 		for _, recipient := range c.RecipientPerDomain() {
-			_, domain := model.SplitAddress(recipient)
-			known.hosted = append(known.hosted, domain)
+			known.hosted = append(known.hosted, mailaddr.Domain(recipient))
 		}
 	}
 	if hosted, isKnown := known.meant[typed]; isKnown || len(known.meant) == maxComparedDomains {

@@ -11,6 +11,7 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
+	"postraft/internal/mailaddr"
 	"postraft/ops/api"
 	"postraft/ops/check/internal/model"
 	"postraft/ops/route"
@@ -145,8 +146,7 @@ func failsAsInvented(cand *candidate, dest route.Destination, kind api.ProblemKi
 }
 
 func isInvented(address string) bool {
-	localPart, _ := model.SplitAddress(address)
-	return localPart == model.AnyLocalPart
+	return mailaddr.LocalPart(address) == model.AnyLocalPart
 }
 
 // isRefusedMember reports whether an alias leads to another real address, whose mail an entry refuses or discards.
@@ -156,8 +156,7 @@ func isRefusedMember(cand *candidate, dest route.Destination) bool {
 
 // refusalFault returns the fault for a copy that an entry refuses or discards.
 func (c *Checker) refusalFault(dest route.Destination) fault {
-	_, domain := model.SplitAddress(dest.Address)
-	class, _ := c.TracerAfter.Classify(domain)
+	class, _ := c.TracerAfter.Classify(mailaddr.Domain(dest.Address))
 	isHosted := class.Class != ""
 	return fault{
 		kind:          api.MailLost,

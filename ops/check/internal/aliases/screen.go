@@ -17,6 +17,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/maincf"
 	"postraft/fsm"
+	"postraft/internal/mailaddr"
 	"postraft/ops/check/internal/model"
 	"postraft/ops/route"
 	"postraft/ops/route/conf"
@@ -161,7 +162,7 @@ func (s *screen) weighMember(address string, isFinal bool, depth int) int {
 	if !model.IsOrdinaryAddress(address) || len(address) > maxLength || needsCare || depth >= s.limit {
 		return suspect
 	}
-	localPart, name := model.SplitAddress(address)
+	localPart, name := mailaddr.Split(address)
 	domain := s.domain(name)
 	if domain == nil {
 		return suspect
@@ -196,8 +197,7 @@ func (s *screen) weighNested(alias, members string, depth int) int {
 	// Until the weight is known, meeting the alias again means a loop.
 	s.weights[alias] = suspect
 	if strings.HasPrefix(members, "@") {
-		localPart, _ := model.SplitAddress(alias)
-		members = localPart + members
+		members = mailaddr.LocalPart(alias) + members
 	}
 	weight = s.weighList(alias, members, depth+1)
 	s.weights[alias] = weight

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"postraft/internal/mailaddr"
 	"postraft/ops/check/internal/model"
 	"postraft/ops/route"
 )
@@ -47,8 +48,7 @@ func (s *screen) isDiverted(keys []string, domain *domainInfo) bool {
 	}
 	var names []string
 	for _, key := range keys {
-		name, _ := model.SplitAddress(key)
-		names = append(names, name)
+		names = append(names, mailaddr.LocalPart(key))
 	}
 	alias, err := s.search(s.sourcesOf("alias_maps"), names, s.lookupIfPossible)
 	return err != nil || alias.value != ""

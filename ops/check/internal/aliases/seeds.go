@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/internal/mailaddr"
 	"postraft/ops/check/internal/model"
 	"postraft/ops/internal/postfix/catalog"
 )
@@ -77,7 +78,7 @@ func (c *Checker) seedAddress(key string) {
 	s.seen[key] = true
 	s.pending.count++
 
-	localPart, domain := model.SplitAddress(key)
+	localPart, domain := mailaddr.Split(key)
 	if localPart == "" {
 		s.pending.addDomain(domain)
 	} else {

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"postraft/fsm"
+	"postraft/internal/mailaddr"
 	"postraft/ops/api"
 	"postraft/ops/check/internal/model"
 	"postraft/ops/internal/spelling"
@@ -29,7 +30,7 @@ const (
 // the alias that names the unknown address, nor an entry that the caller may not see.
 func (c *Checker) suggestAddress(unknown, alias string) string {
 	c.suggestions++
-	localPart, domain := model.SplitAddress(strings.ToLower(unknown))
+	localPart, domain := mailaddr.Split(strings.ToLower(unknown))
 	if c.suggestions > maxSuggestions || len(unknown) > spelling.MaxLength || domain == "" {
 		return ""
 	}

@@ -8,6 +8,7 @@ package aliases
 import (
 	"slices"
 
+	"postraft/internal/mailaddr"
 	"postraft/ops/api"
 	"postraft/ops/check/internal/model"
 	"postraft/ops/check/internal/pass"
@@ -50,7 +51,7 @@ func (c *Checker) judge(cand *candidate) verdict {
 
 // rewritesOnlySenders reports whether a candidate is a canonical mapping for a domain to which nobody outside writes.
 func (c *Checker) rewritesOnlySenders(cand *candidate) bool {
-	_, domain := model.SplitAddress(cand.Key)
+	domain := mailaddr.Domain(cand.Key)
 	return cand.kind == virtualAlias && c.Uses[cand.Table].IsOnlyCanonical() && (c.IsHostName(domain) || !c.Hosts(domain))
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
+	"postraft/internal/mailaddr"
 )
 
 const (
@@ -187,14 +188,9 @@ func (w *wanted) mayBeNamedIn(members []byte) bool {
 
 // includes reports whether a member in lower case is wanted, or may be once Postfix has completed it.
 func (w *wanted) includes(member []byte) bool {
-	user := member
-	var domain []byte
-	at := bytes.LastIndexByte(member, '@')
-	if at >= 0 {
-		user = member[:at]
-		domain = bytes.TrimSuffix(member[at+1:], []byte("."))
-	}
-	if w.hasDomain(domain) || (at < 0 && w.wantsBareMembers()) {
+	user, domain, hasAt := mailaddr.Cut(member)
+	domain = bytes.TrimSuffix(domain, []byte("."))
+	if w.hasDomain(domain) || (!hasAt && w.wantsBareMembers()) {
 		return true
 	}
 	if len(user) == 0 {
@@ -207,6 +203,6 @@ func (w *wanted) includes(member []byte) bool {
 		user = user[:extension]
 	}
 	return slices.ContainsFunc(w.users[string(user)], func(wantedDomain string) bool {
-		return wantedDomain == "" || at < 0 || wantedDomain == string(domain)
+		return wantedDomain == "" || !hasAt || wantedDomain == string(domain)
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"postraft/internal/mailaddr"
 	"postraft/ops/api"
 	"postraft/ops/check/internal/findings"
 	"postraft/ops/check/internal/model"
@@ -45,7 +46,7 @@ func (c *Checker) traceDelivery(address string, tables model.Tables, senders []r
 		return answer, err
 	}
 
-	_, domain := model.SplitAddress(address)
+	domain := mailaddr.Domain(address)
 	class, isKnown := tracer.Classify(domain)
 	if !isKnown {
 		result.undecided = "the address class of " + domain + " is not known"

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/internal/mailaddr"
 	"postraft/ops/check/internal/model"
 	"postraft/ops/internal/postfix/catalog"
 )
@@ -31,7 +32,7 @@ func (c *Checker) NoteExposure(e model.Entry, uses model.Uses) {
 	if e.IsNewDomain(uses) && len(c.standingCausesFor(e.Key)) > 0 {
 		c.exposed.domains = append(c.exposed.domains, e.Key)
 	}
-	localPart, domain := model.SplitAddress(e.Key)
+	localPart, domain := mailaddr.Split(e.Key)
 	if localPart == "" || domain == "" {
 		return
 	}
@@ -64,7 +65,7 @@ func (c *Checker) canHarmAlias(standing cause) bool {
 func (c *Checker) ReviewExposure() {
 	byDomain := map[string][]sample{}
 	for _, address := range c.exposed.addresses {
-		_, domain := model.SplitAddress(address.Key)
+		domain := mailaddr.Domain(address.Key)
 		byDomain[domain] = append(byDomain[domain], address)
 	}
 	for _, domain := range slices.Sorted(maps.Keys(byDomain)) {

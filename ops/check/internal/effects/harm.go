@@ -9,6 +9,7 @@ package effects
 import (
 	"cmp"
 
+	"postraft/internal/mailaddr"
 	"postraft/ops/api"
 	"postraft/ops/check/internal/model"
 )
@@ -145,7 +146,6 @@ func (c *Checker) noteLostDomains(victims []victim) {
 		return
 	}
 	for _, v := range victims {
-		_, domain := model.SplitAddress(v.Key)
-		c.LostDomains[domain] = true
+		c.LostDomains[mailaddr.Domain(v.Key)] = true
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 
+	"postraft/internal/mailaddr"
 	"postraft/ops/api"
 	"postraft/ops/check/internal/model"
 	"postraft/ops/internal/postfix/catalog"
@@ -20,7 +21,7 @@ import (
 
 // isTargeted reports whether the blamed cause is evidently meant for the victim.
 func (c *Checker) isTargeted(v victim) bool {
-	localPart, domain := model.SplitAddress(v.Key)
+	localPart, domain := mailaddr.Split(v.Key)
 
 	// Sites commonly rewrite the accounts of the host itself, such as root@mail.example.com, with one rule or canonical mapping.
 	if c.IsHostName(domain) && (v.blamed.IsRule() || c.Uses[v.blamed.Table].IsOnlyCanonical()) {
@@ -50,8 +51,7 @@ func (c *Checker) isSelectiveRule(v victim) bool {
 		return false
 	}
 	table := c.After(v.blamed.Table)
-	_, domain := model.SplitAddress(v.Key)
-	matchesAnyUser := model.MatchingLine(table, model.SampleAddress(domain)) == v.blamed.Line
+	matchesAnyUser := model.MatchingLine(table, model.SampleAddress(mailaddr.Domain(v.Key))) == v.blamed.Line
 	matchesVictim := model.MatchingLine(table, v.Key) == v.blamed.Line
 	catchesWholeDomain := matchesAnyUser && matchesVictim
 	return !catchesWholeDomain
@@ -72,7 +72,7 @@ func isGatewayRewrite(v victim) bool {
 	if v.kind != api.MailDiverted || v.after.class != model.RelayDomains {
 		return false
 	}
-	localPart, _ := model.SplitAddress(v.Key)
+	localPart := mailaddr.LocalPart(v.Key)
 	for address := range v.after.transports {
 		if strings.HasPrefix(address, localPart+"@") {
 			return true

@@ -15,6 +15,7 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
+	"postraft/internal/mailaddr"
 	"postraft/ops/check/internal/model"
 	"postraft/ops/internal/postfix/catalog"
 )
@@ -157,11 +158,10 @@ func (s *sampler) offerLocalTables(parameter string) error {
 // offer counts an address in the group of its domain, and samples it if there is room. table is the raft table that lists it, if any.
 // The address is a byte slice so that a scan of a large table does not allocate for each key.
 func (s *sampler) offer(table string, address []byte) {
-	at := bytes.LastIndexByte(address, '@')
-	if at <= 0 {
+	user, domain, hasAt := mailaddr.Cut(address)
+	if !hasAt || len(user) == 0 {
 		return
 	}
-	domain := address[at+1:]
 	group := s.groupOf(domain)
 	if group == nil || s.isSampled[string(address)] {
 		return

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"postraft/fsm"
+	"postraft/internal/mailaddr"
 	"postraft/ops/check/internal/model"
 	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/route"
@@ -45,7 +46,7 @@ func (c *checker) namesForeignAlias(members string) bool {
 	}
 	tables := c.FixedTables(catalog.Aliases)
 	return slices.ContainsFunc(route.ParseAddresses(strings.ToLower(members)), func(member string) bool {
-		_, domain := model.SplitAddress(member)
+		domain := mailaddr.Domain(member)
 		hasAlias := func(table string) bool { return c.HasKey(table, member) || c.HasKey(table, "@"+domain) }
 		return slices.ContainsFunc(tables, hasAlias) && !c.Hosts(domain)
 	})

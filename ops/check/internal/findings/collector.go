@@ -8,6 +8,7 @@ package findings
 import (
 	"slices"
 
+	"postraft/internal/mailaddr"
 	"postraft/ops/api"
 	"postraft/ops/check/internal/model"
 )
@@ -127,8 +128,7 @@ func (f *Collector) AddRemark(remark api.Problem) {
 // CountDomains records the domains of some addresses as hosted.
 func (f *Collector) CountDomains(addresses []string) {
 	for _, address := range addresses {
-		_, domain := model.SplitAddress(address)
-		f.domains[domain] = true
+		f.domains[mailaddr.Domain(address)] = true
 	}
 }
 

@@ -6,8 +6,8 @@ package findings
 import (
 	"fmt"
 
+	"postraft/internal/mailaddr"
 	"postraft/ops/api"
-	"postraft/ops/check/internal/model"
 )
 
 // MergeNewProblems adds the problems that only the later of two audits has, and removes the review's own versions of them. Nothing can be
@@ -39,8 +39,7 @@ func (f *Collector) stableKey(position int) string {
 	problem := f.Report.Problems[position]
 	switch {
 	case problem.Kind == api.DomainNotHosted:
-		_, domain := model.SplitAddress(problem.Key)
-		return fmt.Sprintln(problem.Kind, domain)
+		return fmt.Sprintln(problem.Kind, mailaddr.Domain(problem.Key))
 	case problem.Key == "":
 		return fmt.Sprintln(problem.Kind, problem.Table, f.causes[position])
 	default:

@@ -14,6 +14,7 @@ import (
 	"unicode/utf8"
 
 	"postraft/dict"
+	"postraft/internal/mailaddr"
 	"postraft/ops/api"
 	"postraft/ops/check/internal/findings"
 	"postraft/ops/check/internal/model"
@@ -34,8 +35,8 @@ func (f flaw) exists() bool {
 // CheckKey reports a key that no lookup can match, in any role of its table and in any instance. It returns whether the key
 // is effective.
 func (c *Checker) CheckKey(e model.Entry) bool {
-	_, domain := model.SplitAddress(e.Key)
-	if model.IsOrdinaryAddress(e.Key) && model.IsDomain(domain) && c.Uses[e.Table].TakesAddresses() {
+	domain := mailaddr.Domain(e.Key)
+	if model.IsOrdinaryAddress(e.Key) && mailaddr.IsHostname(domain) && c.Uses[e.Table].TakesAddresses() {
 		return true // Most keys of a large table end here.
 	}
 	var first flaw
@@ -189,10 +190,10 @@ func (c *Checker) lacksAtSign(e model.Entry, u model.Use) bool {
 
 // domainKeyFlaw checks a key in a table of domains.
 func (c *Checker) domainKeyFlaw(e model.Entry, u model.Use) flaw {
-	at := strings.LastIndexByte(e.Key, '@')
+	_, domain, hasAt := mailaddr.Cut(e.Key)
 	switch {
-	case at >= 0:
-		return flaw{why: u.Parameter + " lists domains, not addresses", hint: "write " + findings.Shorten(e.Key[at+1:])}
+	case hasAt:
+		return flaw{why: u.Parameter + " lists domains, not addresses", hint: "write " + findings.Shorten(domain)}
 	case u.Parameter == model.RelayDomains && e.Key != "*":
 		return c.patternKeyFlaw(e, u, model.RelayDomains)
 	case strings.Contains(e.Key, "*"):
@@ -318,8 +319,7 @@ func clientListKeyFlaw(key string, u model.Use) flaw {
 
 // hasWildcard reports whether a key has a * in its domain, or as its whole local part. Elsewhere it is a valid character.
 func hasWildcard(key string) bool {
-	at := strings.LastIndexByte(key, '@')
-	return strings.HasPrefix(key, "*@") || strings.Contains(key[at+1:], "*")
+	return strings.HasPrefix(key, "*@") || strings.Contains(mailaddr.KeyDomain(key), "*")
 }
 
 func wildcardFlaw(hint string) flaw {

@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"strings"
 
+	"postraft/internal/mailaddr"
 	"postraft/ops/check/internal/findings"
 	"postraft/ops/check/internal/model"
 	"postraft/ops/internal/postfix/catalog"
@@ -39,8 +40,7 @@ func tagFlaw(key string, u model.Use) flaw {
 
 // formFlaw checks that a key has one of the forms that a use looks up.
 func formFlaw(key string, u model.Use) flaw {
-	localPart, domain := model.SplitAddress(key)
-	hasAtSign := localPart != key
+	_, domain, hasAtSign := mailaddr.Cut(key)
 	switch {
 	case u.Keys == catalog.HostKeys && looksUpHosts(u):
 		return hostFormFlaw(key, u)
@@ -67,7 +67,7 @@ func looksUpHosts(u model.Use) bool {
 // domainFormFlaw checks a domain, which may start with a dot or be an address literal.
 func domainFormFlaw(domain string) flaw {
 	isLiteral := strings.HasPrefix(domain, "[") && strings.HasSuffix(domain, "]")
-	if isLiteral || model.IsDomain(strings.TrimPrefix(domain, ".")) {
+	if isLiteral || mailaddr.IsHostname(strings.TrimPrefix(domain, ".")) {
 		return flaw{}
 	}
 	return flaw{why: fmt.Sprintf("%q is not a valid domain", findings.Shorten(domain)), hint: "correct the key, or delete it"}
@@ -85,7 +85,7 @@ func hostFormFlaw(key string, u model.Use) flaw {
 		return flaw{why: "Postfix looks up an IP address without leading zeros", hint: "remove them"}
 	case hexGroups.MatchString(key), isIPv4Network(key):
 		return flaw{}
-	case !isNumeric(key) && model.IsDomain(strings.TrimPrefix(key, ".")):
+	case !isNumeric(key) && mailaddr.IsHostname(strings.TrimPrefix(key, ".")):
 		return flaw{}
 	default:
 		return flaw{

@@ -5,8 +5,8 @@ package model
 import (
 	"net/netip"
 	"strings"
-	"unicode"
 
+	"postraft/internal/mailaddr"
 	"postraft/ops/route"
 )
 
@@ -15,15 +15,6 @@ const AnyLocalPart = "anyaddress"
 
 // MaxDomains limits the number of domains that a check keeps in memory.
 const MaxDomains = 100_000
-
-// SplitAddress splits an address at its last "@". The domain is empty if there is none.
-func SplitAddress(address string) (localPart, domain string) {
-	at := strings.LastIndexByte(address, '@')
-	if at < 0 {
-		return address, ""
-	}
-	return address[:at], address[at+1:]
-}
 
 // SampleAddress returns an address that matches a key of the form user@domain, @domain, domain, .domain or *.
 func SampleAddress(key string) string {
@@ -43,8 +34,8 @@ func SampleAddress(key string) string {
 
 // IsOrdinaryAddress reports whether a key is user@domain, in lower case and without special characters.
 func IsOrdinaryAddress(key string) bool {
-	at := strings.IndexByte(key, '@')
-	return at > 0 && IsPlain(key[:at]) && IsPlain(key[at+1:])
+	localPart, domain := mailaddr.Split(key)
+	return IsPlain(localPart) && IsPlain(domain)
 }
 
 // IsPlain reports whether text is not empty, and has only lower-case letters, digits and harmless punctuation.
@@ -57,20 +48,6 @@ func IsPlain(text string) bool {
 		}
 	}
 	return text != ""
-}
-
-// IsDomain reports whether a name consists of labels that Postfix allows (valid_hostname.c). It accepts any non-ASCII character.
-func IsDomain(name string) bool {
-	for label := range strings.SplitSeq(name, ".") {
-		if label == "" || label[0] == '-' || label[len(label)-1] == '-' || strings.ContainsFunc(label, isForbiddenInLabel) {
-			return false
-		}
-	}
-	return true
-}
-
-func isForbiddenInLabel(r rune) bool {
-	return r <= unicode.MaxASCII && r != '-' && r != '_' && !unicode.IsLetter(r) && !unicode.IsDigit(r)
 }
 
 // IsLocalhost reports whether a domain is a name such as localhost or localhost.example.com.

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"postraft/dict/maincf"
+	"postraft/internal/mailaddr"
 	"postraft/ops/api"
 	"postraft/ops/check/internal/findings"
 	"postraft/ops/check/internal/model"
@@ -57,9 +58,9 @@ func (p *Pass) FirstAddresses() map[string]string {
 	addresses := map[string]string{}
 	for _, table := range p.AddressTables() {
 		for key := range p.After(table).After(nil) {
-			at := bytes.LastIndexByte(key, '@')
-			if at > 0 && addresses[string(key[at+1:])] == "" && len(addresses) < model.MaxDomains && model.IsOrdinaryAddress(string(key)) {
-				addresses[string(key[at+1:])] = string(key)
+			domain := mailaddr.Domain(key)
+			if addresses[string(domain)] == "" && len(addresses) < model.MaxDomains && model.IsOrdinaryAddress(string(key)) {
+				addresses[string(domain)] = string(key)
 			}
 		}
 	}

@@ -16,6 +16,7 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
+	"postraft/internal/mailaddr"
 	"postraft/ops/check/internal/findings"
 	"postraft/ops/check/internal/model"
 	"postraft/ops/internal/postfix/catalog"
@@ -205,7 +206,7 @@ func disguiseFor(e model.Entry, u model.Use) disguise {
 	case u.Keys == catalog.RecipientKeys:
 		return disguise{localPart: strings.TrimSuffix(key, "@")}
 	default:
-		_, name := model.SplitAddress(model.SampleAddress(key))
+		name := mailaddr.Domain(model.SampleAddress(key))
 		return disguise{helo: name}
 	}
 }
@@ -219,7 +220,7 @@ func (c *Checker) withExistingSenders(senders []disguise) []disguise {
 	existing := c.FirstAddresses()
 	var disguises []disguise
 	for _, d := range senders {
-		if localPart, domain := model.SplitAddress(d.sender); localPart == model.AnyLocalPart && existing[domain] != "" {
+		if localPart, domain := mailaddr.Split(d.sender); localPart == model.AnyLocalPart && existing[domain] != "" {
 			d.sender = existing[domain]
 			disguises = append(disguises, d)
 		}

@@ -12,6 +12,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/maincf"
+	"postraft/internal/mailaddr"
 	"postraft/ops/api"
 	"postraft/ops/check/internal/findings"
 	"postraft/ops/check/internal/model"
@@ -214,7 +215,7 @@ func (s *flowSurvey) askAnybodyAdmitted(mx *conf.Service, recipients []string) {
 	}
 	var refused attempt
 	for _, recipient := range recipients {
-		if _, domain := model.SplitAddress(recipient); s.IsHostName(domain) {
+		if domain := mailaddr.Domain(recipient); s.IsHostName(domain) {
 			continue
 		}
 		if s.isAcceptedAnywhere(recipient) {

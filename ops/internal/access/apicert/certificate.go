@@ -9,9 +9,9 @@ package apicert
 import (
 	"crypto/tls"
 	"path/filepath"
-	"strings"
 
 	"postraft/dict/private"
+	"postraft/dict/tablefile"
 	"postraft/ops/api"
 )
 
@@ -89,19 +89,14 @@ func (c Certificate) State(address string) *api.CertificateState {
 		Fingerprint: api.Fingerprint(leaf.Raw),
 		Names:       leaf.DNSNames,
 		Expires:     leaf.NotAfter,
-		Fetch: "openssl s_client -alpn http/1.1 -connect " + shellQuote(address) +
+		Fetch: "openssl s_client -alpn http/1.1 -connect " + tablefile.ShellQuote(address) +
 			" </dev/null | openssl x509 -sha256 -fingerprint | tee postraft.crt",
 	}
 	for _, ip := range leaf.IPAddresses {
 		state.Names = append(state.Names, ip.String())
 	}
 	if c.isKeptFromVersion1(leaf) {
-		state.Renew = "touch " + shellQuote(c.renewed)
+		state.Renew = "touch " + tablefile.ShellQuote(c.renewed)
 	}
 	return state
-}
-
-// shellQuote quotes a word for a POSIX shell.
-func shellQuote(word string) string {
-	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 }

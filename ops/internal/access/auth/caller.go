@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/internal/mailaddr"
 	"postraft/ops/api"
 )
 
@@ -108,8 +109,8 @@ func (c Caller) IsForeignAddress(address string) bool {
 		return false
 	}
 	// A local part such as user%elsewhere may route the message to another domain.
-	localPart, domain, _ := bytes.Cut(dict.Fold([]byte(address)), []byte("@"))
-	if bytes.ContainsAny(localPart, `%!"(<,;:\ `) {
+	localPart, domain := mailaddr.Split(dict.Fold([]byte(address)))
+	if bytes.ContainsAny(localPart, `@%!"(<,;:\ `) {
 		return true
 	}
 	for _, own := range c.token.Domains {

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/internal/mailaddr"
 	"postraft/ops/api"
-	"postraft/ops/internal/postfix/role"
 )
 
 // A storedToken is a value in dict.TokenTable, in JSON. Snapshots and other releases have it too, so its fields must not change,
@@ -169,7 +169,7 @@ func validateToken(token api.Token) error {
 		}
 	}
 	for _, domain := range token.Domains {
-		if !role.IsDomain(domain) {
+		if !mailaddr.IsDomain(domain) {
 			return api.Errorf(api.Usage, "%q is not a domain; write it as example.com, and name each subdomain separately", domain)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"unicode"
 
+	"postraft/internal/mailaddr"
 	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/internal/postfix/localtarget"
 )
@@ -109,7 +110,7 @@ func checkMailbox(key, value string) error {
 	if strings.EqualFold(value, "OK") {
 		return nil
 	}
-	domain := key[strings.LastIndexByte(key, '@')+1:]
+	domain := mailaddr.KeyDomain(key)
 	path := strings.Split(value, "/")
 	if len(path) < 2 || path[0] != domain || slices.Contains(path, "..") {
 		return errMailbox

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"postraft/internal/wait"
 	"postraft/ops/api"
 	"postraft/ops/internal/task"
 )
@@ -144,7 +145,7 @@ func (q *Queue) Run(ctx context.Context, commit CommitFunc) {
 			q.markFirstRepeated()
 		}
 		if isInterrupted || api.HasKind(err, api.Retry) || api.HasKind(err, api.UnknownOutcome) {
-			task.Sleep(ctx, retryPause)
+			wait.Sleep(ctx, retryPause)
 			continue
 		}
 		q.finishFirst(outcome{reply: reply, err: err})

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/internal/mailaddr"
 	"postraft/ops/api"
 	"postraft/ops/internal/feature/console/wording"
 	"postraft/ops/internal/feature/helpdesk/domains"
@@ -98,7 +99,7 @@ func parseSender(text string) (key string, ok bool) {
 	if !ok {
 		return "", false
 	}
-	return key, role.IsDomain(key) || role.IsAddress(key)
+	return key, mailaddr.IsDomain(key) || role.IsAddress(key)
 }
 
 // isPrintableASCII reports whether a text can be part of an SMTP reply.

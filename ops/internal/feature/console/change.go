@@ -11,9 +11,9 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
+	"postraft/internal/mailaddr"
 	"postraft/ops/internal/feature/console/wording"
 	"postraft/ops/internal/feature/helpdesk/domains"
-	"postraft/ops/internal/postfix/role"
 	"postraft/ops/tables"
 )
 
@@ -149,7 +149,7 @@ func (v *changeView) addRecord(r *request, record fsm.TableRecord, maxRows int) 
 func describeDomainChange(r *request, records []fsm.TableRecord) string {
 	position := slices.IndexFunc(records, func(record fsm.TableRecord) bool {
 		isNewOrDeleted := (record.Old == nil) != (record.New == nil)
-		return isNewOrDeleted && !bytes.ContainsRune(record.Key, '@') && role.IsDomain(string(record.Key)) && r.listsDomains(record.Table)
+		return isNewOrDeleted && mailaddr.IsDomain(string(record.Key)) && r.listsDomains(record.Table)
 	})
 	if position < 0 || len(records) == 1 {
 		return "" // The list shows the key of a single entry anyway.
@@ -157,7 +157,7 @@ func describeDomainChange(r *request, records []fsm.TableRecord) string {
 	listed := records[position]
 	spellings := domains.Spellings(string(listed.Key))
 	for _, record := range records {
-		if !slices.Contains(spellings, string(record.Key[bytes.LastIndexByte(record.Key, '@')+1:])) {
+		if !slices.Contains(spellings, string(mailaddr.KeyDomain(record.Key))) {
 			return ""
 		}
 	}

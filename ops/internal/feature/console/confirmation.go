@@ -7,11 +7,11 @@ import (
 	"strings"
 
 	"postraft/fsm"
+	"postraft/internal/mailaddr"
 	"postraft/ops/api"
 	"postraft/ops/internal/feature/console/wording"
 	"postraft/ops/internal/feature/helpdesk/people"
 	"postraft/ops/internal/postfix/catalog"
-	"postraft/ops/internal/postfix/role"
 )
 
 // After a change, every form redirects to a page with the parameter "done". This file builds the confirmation at the top of that page,
@@ -124,7 +124,7 @@ func describeRule(r *request, records []fsm.TableRecord) string {
 // delaysOf says whether smtpd(8) may keep rejecting what the first entries of a change have made valid.
 func delaysOf(r *request, records []fsm.TableRecord) []string {
 	for _, record := range records[:min(len(records), previewSize)] {
-		if record.Old == nil && record.New != nil && role.IsDomain(string(record.Key)) && r.listsDomains(record.Table) {
+		if record.Old == nil && record.New != nil && mailaddr.IsDomain(string(record.Key)) && r.listsDomains(record.Table) {
 			return []string{"A running SMTP server that has rejected an address of this domain may keep doing so until it exits or Postfix is reloaded."}
 		}
 		changes := slices.Values([]fsm.Change{record.Change})

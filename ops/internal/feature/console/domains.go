@@ -4,10 +4,10 @@ import (
 	"slices"
 	"strings"
 
+	"postraft/internal/mailaddr"
 	"postraft/ops/api"
 	"postraft/ops/internal/feature/console/wording"
 	"postraft/ops/internal/feature/helpdesk/domains"
-	"postraft/ops/internal/postfix/role"
 )
 
 // A domainClass has the words with which pages describe an address class.
@@ -98,7 +98,7 @@ func (p *domainPage) title() string  { return p.Name }
 // domainField returns the domain in a field, in lower case.
 func domainField(r *request, name string) (string, error) {
 	typed := strings.TrimSuffix(strings.TrimPrefix(r.field(name), "@"), ".")
-	if !role.IsDomain(typed) {
+	if !mailaddr.IsDomain(typed) {
 		return "", wording.QuotedError(typed, "is not a domain. Enter it as example.com.")
 	}
 	return strings.ToLower(typed), nil

@@ -10,6 +10,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/csvtable"
 	"postraft/fsm"
+	"postraft/internal/mailaddr"
 	"postraft/ops/api"
 	"postraft/ops/internal/feature/helpdesk/listing"
 	"postraft/ops/internal/feature/helpdesk/people"
@@ -258,7 +259,7 @@ func showSearch(r *request) (response, error) {
 // isDomainOf reports whether a search text with a dot is part of the domain of a key. Such a text is no name, and looking for people
 // would examine every address of that domain.
 func isDomainOf(text, key string) bool {
-	_, domain, _ := strings.Cut(key, "@")
+	domain := mailaddr.Domain(key)
 	return strings.Contains(text, ".") && strings.Contains(domain, strings.ToLower(text))
 }
 

@@ -10,12 +10,12 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
+	"postraft/internal/mailaddr"
 	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/feature/helpdesk/domains"
 	"postraft/ops/internal/feature/review"
 	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/internal/postfix/mta"
-	"postraft/ops/internal/postfix/role"
 	"postraft/ops/internal/postfix/site"
 	"postraft/ops/route"
 )
@@ -137,7 +137,7 @@ func (d *Desk) readDomainTables(found *domains.Site, state *fsm.State, instance 
 	}
 	for _, class := range domains.Classes() {
 		for _, word := range dict.Words(strings.ToLower(instance.Config.Value(string(class)))) {
-			if role.IsDomain(word) && (!d.rights.IsRestricted() || slices.Contains(found.Granted, word)) {
+			if mailaddr.IsDomain(word) && (!d.rights.IsRestricted() || slices.Contains(found.Granted, word)) {
 				found.Configured = append(found.Configured, word)
 			}
 		}

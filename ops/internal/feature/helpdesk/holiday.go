@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/internal/mailaddr"
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/feature/helpdesk/domains"
@@ -109,14 +110,14 @@ func (d *Desk) guessRecipients(table, address string) string {
 	if value := d.Item(table, []byte(address)).Permanent.Value; value != nil {
 		return string(value)
 	}
-	at := strings.LastIndexByte(address, '@')
-	if at < 0 {
+	user, domain, hasAt := mailaddr.Cut(address)
+	if !hasAt {
 		return address
 	}
 	// The new entry hides a catch-all.
-	catchAll := string(d.Item(table, []byte(address[at:])).Current().Value)
+	catchAll := string(d.Item(table, []byte("@"+domain)).Current().Value)
 	if strings.HasPrefix(catchAll, "@") {
-		return address[:at] + catchAll
+		return user + catchAll
 	}
 	return cmp.Or(catchAll, address)
 }

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"postraft/fsm"
+	"postraft/internal/wait"
 	"postraft/ops/api"
 	"postraft/ops/internal/task"
 )
@@ -77,7 +78,7 @@ func (m *Mirror) Run(ctx context.Context) {
 // check brings the files up to date, and publishes the result.
 func (r *runner) check(ctx context.Context) {
 	m := r.mirror
-	task.Sleep(ctx, r.writes.delay())
+	wait.Sleep(ctx, r.writes.delay())
 	start := time.Now()
 	table, err := m.findTable(ctx)
 	if m.state.Load() == nil && api.HasKind(err, api.Retry) {
@@ -89,7 +90,7 @@ func (r *runner) check(ctx context.Context) {
 	}
 	if err := r.update(ctx, table); err != nil {
 		m.publishFailure(ctx, start, err)
-		task.Sleep(ctx, pollsAfterFailure*r.poll)
+		wait.Sleep(ctx, pollsAfterFailure*r.poll)
 		return
 	}
 

@@ -65,11 +65,6 @@ func TestValues(t *testing.T) {
 		valid   []string
 		invalid []string
 	}{
-		"IsDomain": {
-			accepts: role.IsDomain,
-			valid:   []string{"example.com", "bücher.example"},
-			invalid: []string{"root", "192.0.2", ".example.com", "a@example.com"},
-		},
 		"IsAddress": {
 			accepts: role.IsAddress,
 			valid:   []string{"ann@example.com", "@example.com", "root@localhost", "ann@[192.0.2.1]"},

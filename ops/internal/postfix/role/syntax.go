@@ -6,13 +6,10 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/internal/mailaddr"
 )
 
 var (
-	// domainName requires a dot, and a letter at the start of the last label. That excludes other
-	// kinds of keys, such as "root" or "192.0.2".
-	domainName = regexp.MustCompile(`^([\pL\pM\pN_-]+\.)+\pL[\pL\pM\pN-]*$`)
-
 	// localDestination matches what aliases(5) allows besides addresses: a local name, a command,
 	// a file or an :include: list.
 	localDestination = regexp.MustCompile(`^\\?[\pL\pN_.+-]+$|^"?([|/]|:include:)`)
@@ -24,11 +21,6 @@ var (
 		`)$`)
 )
 
-// IsDomain reports whether text is a fully qualified domain name.
-func IsDomain(text string) bool {
-	return domainName.MatchString(text)
-}
-
 // IsAddress reports whether text is one mail address. It also accepts "@domain", which stands for the
 // same user in that domain.
 func IsAddress(text string) bool {
@@ -39,9 +31,9 @@ func IsAddress(text string) bool {
 	if err != nil {
 		return false
 	}
-	domain := parsed.Address[strings.LastIndexByte(parsed.Address, '@')+1:]
+	domain := mailaddr.Domain(parsed.Address)
 	isAddressLiteral := strings.HasPrefix(domain, "[")
-	return IsDomain(domain) || domain == "localhost" || isAddressLiteral
+	return mailaddr.IsDomain(domain) || domain == "localhost" || isAddressLiteral
 }
 
 // IsLocalRecipient reports whether text is one valid destination in aliases(5).

@@ -8,6 +8,7 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
+	"postraft/internal/mailaddr"
 	"postraft/ops/internal/postfix/action"
 	"postraft/ops/internal/postfix/catalog"
 )
@@ -51,7 +52,7 @@ func (v Validator) Flaws(change fsm.Change) []Flaw {
 		return nil
 	}
 	key := string(change.Key)
-	if v.Values == catalog.AddressList && IsDomain(key) {
+	if v.Values == catalog.AddressList && mailaddr.IsDomain(key) {
 		return nil // The entry only declares a virtual alias domain, and Postfix ignores its value.
 	}
 

@@ -14,6 +14,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/dict"
+	"postraft/internal/mailaddr"
 	"postraft/ops/api"
 	"postraft/ops/internal/postfix/mta"
 	"postraft/ops/route"
@@ -305,7 +306,7 @@ func listAddresses(instance *mta.Instance, table string, domains []string) ([]st
 	var addresses []string
 	counts := map[string]int{}
 	for key := range content.All() {
-		user, domain, _ := strings.Cut(string(key), "@")
+		user, domain := mailaddr.Split(string(key))
 		if user != "" && domain != "" && counts[domain] < maxListed && len(addresses) < maxListedInAll && isWanted(domain) {
 			counts[domain]++
 			addresses = append(addresses, string(key))

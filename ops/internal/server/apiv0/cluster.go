@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"postraft/cluster"
+	"postraft/internal/wait"
 	"postraft/ops/api"
 	"postraft/ops/internal/server/gate"
-	"postraft/ops/internal/task"
 )
 
 // progressPollInterval is how often awaitIndex asks for the progress of the members.
@@ -107,7 +107,7 @@ func awaitIndex(r *gate.Request) ([]memberProgress, error) {
 		if !slices.ContainsFunc(progress, memberProgress.isLagging) {
 			return progress, nil
 		}
-		task.Sleep(ctx, progressPollInterval)
+		wait.Sleep(ctx, progressPollInterval)
 	}
 }
 

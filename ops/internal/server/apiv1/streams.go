@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"postraft/fsm/packed"
+	"postraft/internal/wait"
 	"postraft/ops/api"
 	"postraft/ops/internal/server/gate"
 	"postraft/ops/internal/service"
@@ -91,7 +92,7 @@ func streamSteps(r *gate.Request) error {
 			sentStale = step.Stale
 			lastSent = time.Now()
 		}
-		task.Sleep(ctx, api.StepInterval)
+		wait.Sleep(ctx, api.StepInterval)
 		if ctx.Err() != nil {
 			return nil
 		}
@@ -155,7 +156,7 @@ func runWithTicks[T any](work func() (T, error), interval time.Duration, tick fu
 	doneCh := make(chan struct{})
 	go func() {
 		defer close(doneCh)
-		task.Sleep(ctx, interval)
+		wait.Sleep(ctx, interval)
 		task.Every(ctx, interval, tick)
 	}()
 

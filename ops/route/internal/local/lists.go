@@ -7,7 +7,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/maincf"
-	"postraft/ops/route/internal/mailaddr"
+	"postraft/internal/mailaddr"
 )
 
 const includePrefix = ":include:"
@@ -231,7 +231,7 @@ func (d *delivery) toForwardFile(s state, path string, text []byte) bool {
 
 // expand expands luser_relay or an element of forward_path (local_expand.c). The home directory may be empty.
 func expand(template string, s state, home string, system System) (result string, complete bool) {
-	_, domain := mailaddr.Split(system.Fold(s.address))
+	domain := mailaddr.Domain(system.Fold(s.address))
 	values := map[string]string{
 		"user":      s.user,
 		"local":     s.localPart,

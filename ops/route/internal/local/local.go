@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"postraft/ops/route/internal/mailaddr"
+	"postraft/internal/mailaddr"
 )
 
 // maxLevel is the depth of nested calls at which local(8) reports an alias loop. Each alias adds four levels.
@@ -173,7 +173,7 @@ func (d *delivery) toRecipient(s state) {
 		s.deliveredTo = s.address
 	}
 
-	s.localPart, _ = mailaddr.Split(d.system.Fold(s.address))
+	s.localPart = mailaddr.LocalPart(d.system.Fold(s.address))
 	s.user, s.extension = d.system.SplitExtension(s.localPart)
 	if strings.Contains(s.extension, "/") {
 		s.localPart = s.user

@@ -15,6 +15,7 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/fsm/packed"
+	"postraft/internal/wait"
 )
 
 const (
@@ -201,9 +202,7 @@ func (l Log) sendChunk(ctx context.Context, chunk *fsm.StageChunk) error {
 		return err
 	}
 
-	select {
-	case <-time.After(stallTime):
-	case <-ctx.Done():
+	if !wait.Sleep(ctx, stallTime) {
 		return err
 	}
 	// The barrier proves that a live sender would have got its chunks through.

@@ -2,9 +2,9 @@ package wording
 
 import (
 	"fmt"
-	"strings"
 	"time"
 
+	"postraft/internal/mailaddr"
 	"postraft/ops/api"
 )
 
@@ -65,8 +65,7 @@ func twinDomainsByAddress(effects []api.Effect) map[string][]string {
 	domains := map[string][]string{}
 	for _, effect := range effects {
 		if effect.SameAs != "" {
-			domain := effect.Address[strings.LastIndexByte(effect.Address, '@')+1:]
-			domains[effect.SameAs] = append(domains[effect.SameAs], domain)
+			domains[effect.SameAs] = append(domains[effect.SameAs], mailaddr.Domain(effect.Address))
 		}
 	}
 	return domains

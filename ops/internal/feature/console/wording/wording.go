@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"postraft/dict"
+	"postraft/internal/plural"
 	"postraft/ops/api"
 )
 
@@ -190,9 +191,6 @@ func Day(t time.Time) string {
 }
 
 // Count returns a number with the right form of its noun, such as "1 entry" or "1,200 entries".
-func Count(n int, singular, plural string) string {
-	if n == 1 {
-		return "1 " + singular
-	}
-	return Number(n) + " " + plural
+func Count(n int, one, many string) string {
+	return Number(n) + " " + plural.Form(n, one, many)
 }

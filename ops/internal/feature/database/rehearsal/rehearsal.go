@@ -22,6 +22,7 @@ import (
 	"postraft/dict/fallback"
 	"postraft/dict/stale"
 	"postraft/fsm"
+	"postraft/internal/mailaddr"
 	"postraft/ops/api"
 	"postraft/ops/internal/feature/database/dependency"
 	"postraft/ops/internal/postfix/mta"
@@ -217,8 +218,8 @@ func (o *outage) isUnknownInAliasDomain(message route.Mail, before route.Result)
 	if o.deferredMiss == "" || len(before.Destinations) != 1 {
 		return false
 	}
-	user, domain, _ := strings.Cut(message.To, "@")
-	finalUser, finalDomain, _ := strings.Cut(before.Destinations[0].Address, "@")
+	user, domain := mailaddr.Split(message.To)
+	finalUser, finalDomain := mailaddr.Split(before.Destinations[0].Address)
 	isSameUserElsewhere := strings.EqualFold(user, finalUser) && !strings.EqualFold(domain, finalDomain)
 
 	// The last lookup for an unknown address is either the address itself, or the catch-all of its domain.

@@ -5,11 +5,11 @@ import (
 	"hash/crc32"
 	"regexp"
 	"slices"
-	"strings"
 
 	"postraft/dict"
 	"postraft/dict/fallback"
 	"postraft/dict/maincf"
+	"postraft/internal/mailaddr"
 	"postraft/ops/internal/feature/stale/forecast"
 	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/route"
@@ -40,10 +40,7 @@ const (
 	maxRecipientsFromRows = 12
 )
 
-var (
-	userPattern   = regexp.MustCompile(`^[\pL\pN][\pL\pN._+-]*$`)
-	domainPattern = regexp.MustCompile(`^([\pL\pN-]+\.)+\pL[\pL\pN-]*$`)
-)
+var userPattern = regexp.MustCompile(`^[\pL\pN][\pL\pN._+-]*$`)
 
 // names are the parts from which recipients are made.
 type names struct {
@@ -148,12 +145,12 @@ func (s site) keysOf(table string) []string {
 func namesIn(keys []string) names {
 	var found names
 	for _, key := range keys {
-		user, domain, hasAt := strings.Cut(key, "@")
-		if !hasAt && domainPattern.MatchString(key) {
+		user, domain, hasAt := mailaddr.Cut(key)
+		if !hasAt && mailaddr.IsDomain(key) {
 			user, domain = "", key
 		}
 		isUser := userPattern.MatchString(user)
-		isDomain := domainPattern.MatchString(domain)
+		isDomain := mailaddr.IsDomain(domain)
 		if isUser && isDomain {
 			found.addresses = append(found.addresses, key)
 		}

@@ -13,8 +13,8 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/internal/mailaddr"
 	"postraft/ops/api"
-	"postraft/ops/internal/postfix/role"
 	"postraft/ops/tables"
 )
 
@@ -124,12 +124,6 @@ func (s Site) DomainTables() []string {
 	return s.tablesOf(string(Local), string(Alias), string(Mailbox), string(Relay))
 }
 
-// domainOf returns the domain of a key of the form user@DOMAIN, @DOMAIN or DOMAIN, and whether the key has an @.
-func domainOf(key []byte) (domain []byte, isAddress bool) {
-	at := bytes.LastIndexByte(key, '@')
-	return key[at+1:], at >= 0
-}
-
 // List returns the domains that are listed in a class or have addresses, sorted by name. A domain that only has a transport is
 // somebody else's, and is left out.
 func (s Site) List() []Domain {
@@ -146,7 +140,8 @@ func (s Site) List() []Domain {
 		hasRecipients := slices.Contains(recipientTables, table)
 		hasDomains := slices.Contains(domainTables, table)
 		for key := range s.Entries(table) {
-			name, isAddress := domainOf(key)
+			name := mailaddr.KeyDomain(key)
+			isAddress := len(name) < len(key)
 			if isAddress && !hasAliases && !hasRecipients || !isAddress && !hasDomains {
 				continue
 			}
@@ -167,7 +162,7 @@ func (s Site) List() []Domain {
 	var list []Domain
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
 		// A key without a dot is the name of a local user.
-		if strings.Contains(name, ".") && role.IsDomain(name) {
+		if strings.Contains(name, ".") && mailaddr.IsDomain(name) {
 			list = append(list, *byName[name])
 		}
 	}
@@ -181,7 +176,7 @@ func (s Site) AliasOf(domain string) string {
 		if value == nil {
 			continue
 		}
-		if target, isMapped := strings.CutPrefix(fold(string(value)), "@"); isMapped && role.IsDomain(target) {
+		if target, isMapped := strings.CutPrefix(fold(string(value)), "@"); isMapped && mailaddr.IsDomain(target) {
 			return target
 		}
 		return ""
@@ -244,7 +239,7 @@ func (s Site) Removal(domain string) ([]tables.Edit, error) {
 func (s Site) keysOf(table string, domains ...string) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		for key := range s.Entries(table) {
-			name, _ := domainOf(key)
+			name := mailaddr.KeyDomain(key)
 			if slices.Contains(domains, string(name)) && !yield(key) {
 				return
 			}

@@ -1,11 +1,10 @@
 package domains
 
 import (
-	"strings"
-
 	"golang.org/x/net/idna"
 
 	"postraft/dict"
+	"postraft/internal/mailaddr"
 )
 
 // Spellings returns the folded keys under which Postfix looks up a domain, starting with the given one. Postfix does not convert
@@ -30,7 +29,7 @@ func Spellings(domain string) []string {
 
 // KeySpellings is Spellings for a key of the form user@DOMAIN, @DOMAIN or DOMAIN.
 func KeySpellings(key string) []string {
-	domainStart := strings.LastIndexByte(key, '@') + 1
+	domainStart := len(key) - len(mailaddr.KeyDomain(key))
 	var keys []string
 	for _, domain := range Spellings(key[domainStart:]) {
 		keys = append(keys, fold(key[:domainStart])+domain)

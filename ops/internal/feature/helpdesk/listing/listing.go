@@ -11,6 +11,7 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
+	"postraft/internal/mailaddr"
 	"postraft/ops/tables"
 )
 
@@ -79,7 +80,7 @@ func (s Selection) entriesAfter(after []byte) iter.Seq2[[]byte, []byte] {
 	}
 	return func(yield func(key, value []byte) bool) {
 		for key, value := range matches {
-			domain := key[bytes.LastIndexByte(key, '@')+1:]
+			domain := mailaddr.KeyDomain(key)
 			if string(domain) == s.filter.Domain && !yield(key, value) {
 				return
 			}

@@ -6,6 +6,7 @@ import (
 	"unicode"
 
 	"postraft/dict"
+	"postraft/internal/mailaddr"
 	"postraft/ops/api"
 	"postraft/ops/internal/postfix/role"
 )
@@ -50,23 +51,9 @@ func isDomainWide(key string) bool {
 	return strings.HasPrefix(key, "@")
 }
 
-// userOf returns the local part of an address, which may lack its domain.
-func userOf(address string) string {
-	at := strings.LastIndexByte(address, '@')
-	if at < 0 {
-		return address
-	}
-	return address[:at]
-}
-
-// domainOf returns the domain of an address, or "".
-func domainOf(address string) string {
-	return strings.TrimPrefix(address[len(userOf(address)):], "@")
-}
-
 // stemOf returns what all spellings of an address have in common: "carol" for carol+news@example.com.
 func (d *Directory) stemOf(address string) string {
-	user := userOf(address)
+	user := mailaddr.LocalPart(address)
 	if delimiter := strings.IndexAny(user, d.Delimiters); delimiter > 0 {
 		return user[:delimiter]
 	}
@@ -74,7 +61,7 @@ func (d *Directory) stemOf(address string) string {
 }
 
 func (d *Directory) withoutExtension(address string) string {
-	return d.stemOf(address) + address[len(userOf(address)):]
+	return d.stemOf(address) + address[len(mailaddr.LocalPart(address)):]
 }
 
 // recipientsOf returns the folded addresses in a value.

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/internal/mailaddr"
 	"postraft/ops/api"
 	"postraft/ops/internal/feature/helpdesk/domains"
 	"postraft/ops/route"
@@ -117,11 +118,11 @@ func (p arrivalPlanner) addAddress() error {
 
 // listMailbox adds the address to a table of recipients of its class, and reports whether the caller may change one.
 func (p arrivalPlanner) listMailbox() bool {
-	class := p.Classify(domainOf(p.Address))
+	class := p.Classify(mailaddr.Domain(p.Address))
 	value := "OK"
 	if class == domains.Mailbox {
 		// An escaped slash cannot lead into somebody else's directory.
-		value = domainOf(p.Address) + "/" + strings.NewReplacer("%", "%25", "/", "%2f").Replace(userOf(p.Address)) + "/"
+		value = mailaddr.Domain(p.Address) + "/" + strings.NewReplacer("%", "%25", "/", "%2f").Replace(mailaddr.LocalPart(p.Address)) + "/"
 	}
 	for _, table := range p.Tables[class.RecipientMaps()] {
 		if p.Writable(table) && slices.Contains(p.mailboxTables(), table) {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/internal/mailaddr"
 	"postraft/ops/api"
 	"postraft/ops/route"
 )
@@ -113,8 +114,8 @@ func (c *comparison) newCautionReview(intent Intent) *cautionReview {
 		}
 	}
 	for _, address := range intent.Named {
-		r.redirectedUsers[userOf(address)] = true
-		r.targetedUsers[userOf(address)] = true
+		r.redirectedUsers[mailaddr.LocalPart(address)] = true
+		r.targetedUsers[mailaddr.LocalPart(address)] = true
 	}
 	return r
 }
@@ -133,9 +134,9 @@ func (c *comparison) plannedValue(at api.Place) []byte {
 func (r *cautionReview) nameKey(at api.Place) {
 	isRedirection := r.plannedValue(at) != nil && slices.Contains(r.ForwardingTables(), at.Table)
 	if isRedirection {
-		r.redirectedUsers[userOf(at.Key)] = true
+		r.redirectedUsers[mailaddr.LocalPart(at.Key)] = true
 	}
-	r.targetedUsers[userOf(at.Key)] = true
+	r.targetedUsers[mailaddr.LocalPart(at.Key)] = true
 	// A new catch-all is meant for the unlisted addresses only, whereas a rule or a deletion is meant for the whole domain.
 	if !isUserAddress(at.Key) && !isRedirection {
 		r.targetedDomains[strings.TrimPrefix(at.Key, "@")] = true
@@ -255,7 +256,7 @@ func (r *cautionReview) createsTemporaryAddress(address string) bool {
 // gina@ also applies to payroll@ if Gina is on that list.
 func (r *cautionReview) sharesMail(effect api.Effect) bool {
 	address := effect.Address
-	isIntended := r.redirectedUsers[userOf(address)] || slices.Contains(r.intent.Diverted, address)
+	isIntended := r.redirectedUsers[mailaddr.LocalPart(address)] || slices.Contains(r.intent.Diverted, address)
 	if isIntended {
 		return false
 	}
@@ -303,7 +304,7 @@ func (r *cautionReview) isEntitled(gainer, address string) bool {
 	if slices.Contains(r.expectedHeirs, gainer) || slices.Contains(r.expectedHeirs, mailbox) {
 		return true
 	}
-	if userOf(gainer) == userOf(address) || gainer == r.intent.NewName || mailbox == r.intent.NewName {
+	if mailaddr.LocalPart(gainer) == mailaddr.LocalPart(address) || gainer == r.intent.NewName || mailbox == r.intent.NewName {
 		return true
 	}
 	leadsToMailbox := slices.Contains(r.changedAliasesBehind(address), mailbox)
@@ -313,11 +314,11 @@ func (r *cautionReview) isEntitled(gainer, address string) bool {
 // leavesSite reports whether an alias leads into a domain that the change ends hosting. Its recipients may look the same as before, but
 // Postfix now sends their copies to whichever server the DNS names.
 func (r *cautionReview) leavesSite(effect api.Effect) bool {
-	if !r.referrers[effect.Address] || !r.hosts(r.after.Current, domainOf(effect.Address)) {
+	if !r.referrers[effect.Address] || !r.hosts(r.after.Current, mailaddr.Domain(effect.Address)) {
 		return false
 	}
 	return slices.ContainsFunc(effect.Now.Recipients, func(recipient string) bool {
-		domain := domainOf(recipient)
+		domain := mailaddr.Domain(recipient)
 		isDomainChanged := r.seen["@"+domain]
 		return isDomainChanged && r.hosts(r.before.Current, domain) && !r.hosts(r.after.Current, domain)
 	})

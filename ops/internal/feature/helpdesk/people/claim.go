@@ -3,6 +3,7 @@ package people
 import (
 	"slices"
 
+	"postraft/internal/mailaddr"
 	"postraft/ops/api"
 	"postraft/ops/internal/feature/helpdesk/domains"
 	"postraft/ops/route"
@@ -23,8 +24,9 @@ func (p *planner) claim(address string) (route.Hop, error) {
 	if !p.isGranted(address) {
 		return route.Hop{}, api.Errorf(api.Denied, "the address %s is not in one of your domains", address)
 	}
-	if p.Classify(domainOf(address)) == domains.Foreign {
-		return route.Hop{}, api.Errorf(api.BadData, "the relays take no mail for %s; check its spelling, or add the domain first", domainOf(address))
+	if p.Classify(mailaddr.Domain(address)) == domains.Foreign {
+		return route.Hop{}, api.Errorf(api.BadData, "the relays take no mail for %s; check its spelling, or add the domain first",
+			mailaddr.Domain(address))
 	}
 	if err := p.deleteRefusals(address); err != nil {
 		return route.Hop{}, err

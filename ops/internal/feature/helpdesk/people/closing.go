@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"postraft/internal/mailaddr"
 	"postraft/ops/api"
 	"postraft/ops/internal/feature/helpdesk/domains"
 	"postraft/ops/route"
@@ -31,7 +32,7 @@ func (p *departurePlanner) closeAddresses() error {
 
 // closeAddress gives an address the Outcome. If that is impossible, it still tries to reject the address, and returns an error.
 func (p *departurePlanner) closeAddress(address string) error {
-	if !p.isGranted(address) || p.Classify(domainOf(address)) == domains.Foreign {
+	if !p.isGranted(address) || p.Classify(mailaddr.Domain(address)) == domains.Foreign {
 		if p.Outcome == Reject {
 			return nil
 		}
@@ -157,7 +158,7 @@ func (p *departurePlanner) closeBesideNamesakes(address string, namesakes []stri
 
 // addTransport routes an address, and reports whether it could. Postfix consults no transport table for an alias domain.
 func (p *departurePlanner) addTransport(address, transport string) bool {
-	if p.Classify(domainOf(address)) == domains.Alias {
+	if p.Classify(mailaddr.Domain(address)) == domains.Alias {
 		return false
 	}
 	return p.setInFirstTable(domains.TransportMaps, address, transport)

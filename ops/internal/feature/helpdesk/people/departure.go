@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/internal/mailaddr"
 	"postraft/ops/api"
 	"postraft/ops/route"
 )
@@ -96,7 +97,7 @@ func (d *Directory) behindAliasDomains(address string) string {
 		if !hop.KeepsUser || hop.HasOwnAlias() || hop.Mailbox == route.MailboxListed || hop.Address != address || len(hop.Next) != 1 {
 			break
 		}
-		if !d.isGranted(hop.Next[0]) || !d.isHosted(domainOf(hop.Next[0])) {
+		if !d.isGranted(hop.Next[0]) || !d.isHosted(mailaddr.Domain(hop.Next[0])) {
 			break
 		}
 		address = hop.Next[0]
@@ -106,7 +107,7 @@ func (d *Directory) behindAliasDomains(address string) string {
 
 // likelyLogins returns the names under which the person may log in: any of their addresses, or the bare user name.
 func (p *departurePlanner) likelyLogins() []string {
-	return append(p.person.allAddresses(), userOf(p.person.Address))
+	return append(p.person.allAddresses(), mailaddr.LocalPart(p.person.Address))
 }
 
 // parseAddresses validates and folds the addresses.

@@ -14,10 +14,10 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/internal/mailaddr"
 	"postraft/ops/api"
 	"postraft/ops/internal/feature/helpdesk/domains"
 	"postraft/ops/internal/postfix/catalog"
-	"postraft/ops/internal/postfix/role"
 	"postraft/ops/route"
 )
 
@@ -181,7 +181,7 @@ func (d *Directory) entriesOf(tables []string, key string) []Entry {
 // entriesFor is entriesOf for an address. It includes the entries for the bare local part, where Postfix would look that up.
 func (d *Directory) entriesFor(tables []string, address string) []Entry {
 	entries := d.entriesOf(tables, address)
-	for _, bare := range d.entriesOf(tables, userOf(address)) {
+	for _, bare := range d.entriesOf(tables, mailaddr.LocalPart(address)) {
 		if d.addressOf(bare.Place) == address || d.permanentHop(address).IsLocal {
 			entries = append(entries, bare)
 		}
@@ -203,7 +203,7 @@ func (d *Directory) addressOf(at api.Place) string {
 
 // isHosted reports whether a text is a domain for which the relays take mail.
 func (d *Directory) isHosted(text string) bool {
-	if !role.IsDomain(text) {
+	if !mailaddr.IsDomain(text) {
 		return false
 	}
 	class := d.Classify(text)
@@ -212,7 +212,7 @@ func (d *Directory) isHosted(text string) bool {
 
 // isGranted reports whether the caller may act for an address.
 func (d *Directory) isGranted(address string) bool {
-	return len(d.Granted) == 0 || slices.Contains(d.Granted, domainOf(address))
+	return len(d.Granted) == 0 || slices.Contains(d.Granted, mailaddr.Domain(address))
 }
 
 func comparePlaces(a, b api.Place) int {

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"postraft/internal/mailaddr"
 	"postraft/ops/api"
 	"postraft/ops/internal/feature/helpdesk/domains"
 )
@@ -83,7 +84,7 @@ func (p *planner) keepMailboxesWithoutTwin(domain, target string) {
 		for _, mailbox := range mailboxes {
 			// A permanent hop is the first step of alias expansion, without the temporary values.
 			hasAlias := p.permanentHop(mailbox.Key).HasOwnAlias()
-			twin := p.permanentHop(userOf(mailbox.Key) + "@" + target)
+			twin := p.permanentHop(mailaddr.LocalPart(mailbox.Key) + "@" + target)
 			if !hasAlias && !p.isInUse(unchanged.Permanent, twin) {
 				kept = append(kept, mailbox.Key)
 			}
@@ -100,7 +101,7 @@ func (p *planner) keepMailboxesWithoutTwin(domain, target string) {
 // copyRecipientRules gives the access rules for the addresses of one domain to the same names in another, unless those exist already.
 func (p *planner) copyRecipientRules(from, to string) {
 	for _, rule := range p.entriesIn(p.tablesWhere(isRecipientAccess), from) {
-		twin := api.Place{Table: rule.Table, Key: userOf(rule.Key) + "@" + to}
+		twin := api.Place{Table: rule.Table, Key: mailaddr.LocalPart(rule.Key) + "@" + to}
 		if p.planned(twin).Current().Value == nil && len(p.entriesOf(p.addressTables(), twin.Key)) == 0 {
 			p.set(twin, rule.Item)
 		}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/internal/mailaddr"
 	"postraft/ops/api"
 	"postraft/ops/internal/feature/helpdesk/domains"
 	"postraft/ops/internal/postfix/catalog"
@@ -107,7 +108,7 @@ func markTwins(effects []api.Effect) {
 		if !isUserAddress(effect.Address) {
 			continue
 		}
-		likeness := fmt.Sprint(userOf(effect.Address), effect.Unknown, effect.Now, permanentShift(effect))
+		likeness := fmt.Sprint(mailaddr.LocalPart(effect.Address), effect.Unknown, effect.Now, permanentShift(effect))
 		if original, isTwin := originals[likeness]; isTwin {
 			effects[i].SameAs = original
 		} else {
@@ -175,7 +176,7 @@ func (c *comparison) addChangedKeys() {
 // addressesOfKey returns what a key applies to. @DOMAIN stands for all addresses of a domain.
 func (c *comparison) addressesOfKey(at api.Place) []string {
 	switch {
-	case isUserAddress(at.Key) && domainOf(at.Key) == "": // ann@, which access(5) applies in every domain
+	case isUserAddress(at.Key) && mailaddr.Domain(at.Key) == "": // ann@, which access(5) applies in every domain
 		return c.inHostedDomains(at.Key, "")
 	case strings.Contains(at.Key, "@"): // ann@example.com or @example.com
 		return []string{at.Key}
@@ -234,7 +235,7 @@ func (c *comparison) addAddressesIn(atDomains []string) {
 	for _, table := range distinct(c.RecipientTables(), c.ListTables) {
 		for key := range c.containingAny(table, atDomains) {
 			address := string(key)
-			_, isInDomains := slices.BinarySearch(atDomains, "@"+domainOf(address))
+			_, isInDomains := slices.BinarySearch(atDomains, "@"+mailaddr.Domain(address))
 			if !isInDomains || c.seen[address] {
 				continue
 			}
@@ -257,7 +258,7 @@ func (c *comparison) addReferrers(ctx context.Context, addresses []string) {
 		}
 		var referrers []string
 		if isDomainWide(address) {
-			referrers = c.aliasesInto(domainOf(address))
+			referrers = c.aliasesInto(mailaddr.Domain(address))
 		} else {
 			referrers = c.aliasesTo(address)
 		}
@@ -274,8 +275,8 @@ func (c *comparison) aliasesTo(address string) []string {
 	// Values may spell the address with an extension or without a domain, so the search is for its stem, the bare user name.
 	stem := c.stemOf(address)
 	mayBeAddress := func(recipient string) bool {
-		domain := domainOf(recipient)
-		return c.stemOf(recipient) == stem && (domain == "" || domain == domainOf(address) || c.Classify(domain) == domains.Local)
+		domain := mailaddr.Domain(recipient)
+		return c.stemOf(recipient) == stem && (domain == "" || domain == mailaddr.Domain(address) || c.Classify(domain) == domains.Local)
 	}
 	var aliases []string
 	for _, entry := range c.mentioning(stem) {
@@ -292,7 +293,7 @@ func (c *comparison) aliasesTo(address string) []string {
 // aliasesInto returns the addresses of other domains whose entries have a recipient in a domain. Such a recipient need not have an entry
 // of its own, so addAddressesIn would not lead to them.
 func (c *comparison) aliasesInto(domain string) []string {
-	isInDomain := func(address string) bool { return domainOf(address) == domain }
+	isInDomain := func(address string) bool { return mailaddr.Domain(address) == domain }
 	leadsIn := func(key string, item dict.Item) bool {
 		return !isInDomain(key) && slices.ContainsFunc(allRecipientsOf(item), isInDomain)
 	}

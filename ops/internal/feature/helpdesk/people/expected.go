@@ -5,6 +5,7 @@ import (
 	"strings"
 	"unicode"
 
+	"postraft/internal/mailaddr"
 	"postraft/ops/api"
 	"postraft/ops/route"
 )
@@ -56,7 +57,7 @@ func (r *cautionReview) isList(address string) bool {
 		return false
 	}
 	hop := r.hop(r.before.Permanent, address)
-	if isMailbox(hop) || !r.redirectedUsers[userOf(address)] && !r.redirectedUsers[userOf(hop.Key)] {
+	if isMailbox(hop) || !r.redirectedUsers[mailaddr.LocalPart(address)] && !r.redirectedUsers[mailaddr.LocalPart(hop.Key)] {
 		return false
 	}
 	if slices.Contains(r.intent.JoinedLists, address) {
@@ -69,11 +70,11 @@ func (r *cautionReview) isList(address string) bool {
 func (d *Directory) isPersonal(version Version, address string) bool {
 	recipients := recipientsForLocalSender(d.Tracer(version), address)
 	// A private forward does not make an address a list.
-	recipients = slices.DeleteFunc(recipients, func(recipient string) bool { return !d.hosts(version, domainOf(recipient)) })
+	recipients = slices.DeleteFunc(recipients, func(recipient string) bool { return !d.hosts(version, mailaddr.Domain(recipient)) })
 	if len(recipients) != 1 {
 		return slices.Contains(recipients, address)
 	}
-	return recipients[0] == address || isSpellingOf(address, recipients[0]) || userOf(address) == initialsOf(recipients[0])
+	return recipients[0] == address || isSpellingOf(address, recipients[0]) || mailaddr.LocalPart(address) == initialsOf(recipients[0])
 }
 
 // isFurtherName reports whether an address is just another name for a person or a list, and so is expected to follow their forwards. That
@@ -142,5 +143,5 @@ func initialsOf(address string) string {
 
 // wordsOf returns the words in the local part of an address.
 func wordsOf(address string) []string {
-	return strings.FieldsFunc(userOf(address), func(c rune) bool { return !unicode.IsLetter(c) && !unicode.IsDigit(c) })
+	return strings.FieldsFunc(mailaddr.LocalPart(address), func(c rune) bool { return !unicode.IsLetter(c) && !unicode.IsDigit(c) })
 }

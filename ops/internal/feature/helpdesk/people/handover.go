@@ -3,6 +3,7 @@ package people
 import (
 	"slices"
 
+	"postraft/internal/mailaddr"
 	"postraft/ops/api"
 	"postraft/ops/route"
 )
@@ -12,12 +13,12 @@ import (
 
 // isRequiredAddress reports whether every domain must accept an address; see RFC 5321, section 4.5.1, and RFC 2142.
 func isRequiredAddress(address string) bool {
-	return userOf(address) == "postmaster" || userOf(address) == "abuse"
+	return mailaddr.LocalPart(address) == "postmaster" || mailaddr.LocalPart(address) == "abuse"
 }
 
 // isRoot reports whether an address gets the mail of cron jobs. Without an alias, that collects in a mailbox which nobody reads.
 func isRoot(address string) bool {
-	return userOf(address) == "root"
+	return mailaddr.LocalPart(address) == "root"
 }
 
 // isRoleAddress reports whether an address belongs to a duty, and not to whoever has that duty now.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"postraft/dict"
+	"postraft/internal/mailaddr"
 	"postraft/ops/api"
 	"postraft/ops/internal/feature/helpdesk/domains"
 	"postraft/ops/route"
@@ -150,7 +151,7 @@ func (r *cautionReview) addsMailbox(address string) bool {
 		at := api.Place{Table: table, Key: address}
 		return r.storedValue(at) == nil && r.plannedValue(at) != nil
 	}
-	return slices.ContainsFunc(r.mailboxTables(), isAdded) && r.hosts(r.after.Current, domainOf(address))
+	return slices.ContainsFunc(r.mailboxTables(), isAdded) && r.hosts(r.after.Current, mailaddr.Domain(address))
 }
 
 // missedMailboxes returns the mailboxes that are probably the person's own, although the change leaves their mail alone. That happens
@@ -189,7 +190,7 @@ func (d *Directory) mailboxBehind(address string) string {
 		return ""
 	}
 	last := d.permanentHop(way[len(way)-1])
-	hasSameUser := userOf(last.Address) == userOf(address)
+	hasSameUser := mailaddr.LocalPart(last.Address) == mailaddr.LocalPart(address)
 	// A domain that accepts any address lists no mailboxes, so only the name can tell.
 	isLikelyMailbox := last.Mailbox == route.MailboxPossible && len(last.Next) == 0 && !hasSameUser && isSpellingOf(address, last.Address)
 	// Nobody writes to the UNIX account bob@localhost, to which bob@example.com delivers.

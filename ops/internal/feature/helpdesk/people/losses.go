@@ -3,6 +3,7 @@ package people
 import (
 	"slices"
 
+	"postraft/internal/mailaddr"
 	"postraft/ops/api"
 )
 
@@ -24,7 +25,7 @@ func (r *cautionReview) findExpectedLosers(effects []api.Effect) {
 	}
 	losers := r.finalRecipients(r.before, slices.Concat(r.intent.Leaving, r.intent.Diverted))
 	for _, effect := range effects {
-		if r.targetedUsers[userOf(effect.Address)] {
+		if r.targetedUsers[mailaddr.LocalPart(effect.Address)] {
 			losers = append(losers, allLosersOf(effect)...)
 		}
 	}
@@ -53,7 +54,7 @@ func allLosersOf(effect api.Effect) []string {
 
 // isTargeted reports whether the Intent names an address or its domain. A person's nickname is as good as their own address.
 func (r *cautionReview) isTargeted(address string) bool {
-	if r.targetedUsers[userOf(address)] || r.targetedDomains[domainOf(address)] {
+	if r.targetedUsers[mailaddr.LocalPart(address)] || r.targetedDomains[mailaddr.Domain(address)] {
 		return true
 	}
 	person := r.intent.Person
@@ -75,13 +76,13 @@ func (r *cautionReview) endedAliasTarget(address string) string {
 		return ""
 	}
 	isAliasDomain := func(version Version) bool {
-		return r.hop(version, traceable(address)).KeepsUser && r.hosts(version, domainOf(address))
+		return r.hop(version, traceable(address)).KeepsUser && r.hosts(version, mailaddr.Domain(address))
 	}
 	old := r.hop(r.before.Permanent, traceable(address))
 	if len(old.Next) == 0 || !isAliasDomain(r.before.Permanent) || isAliasDomain(r.after.Permanent) {
 		return ""
 	}
-	return domainOf(old.Next[0])
+	return mailaddr.Domain(old.Next[0])
 }
 
 // losesMail reports whether an address that the change does not target loses a recipient who is not an expected loser.

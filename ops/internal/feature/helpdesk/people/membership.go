@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"postraft/dict"
+	"postraft/internal/mailaddr"
 	"postraft/ops/api"
 	"postraft/ops/internal/feature/helpdesk/domains"
 )
@@ -21,7 +22,8 @@ func (d *Directory) Members(address string) []string {
 		return nil
 	}
 	// The alias "ann@example.com ann@one.example, ann@two.example" is a person's forward.
-	hasOtherName := slices.ContainsFunc(hop.Next, func(member string) bool { return userOf(member) != userOf(address) })
+	user := mailaddr.LocalPart(address)
+	hasOtherName := slices.ContainsFunc(hop.Next, func(member string) bool { return mailaddr.LocalPart(member) != user })
 	isPersonal := false
 	if d.Tracer != nil {
 		d.Batch(func() { isPersonal = d.isPersonal(Draft(nil).Permanent, address) })

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/internal/mailaddr"
 	"postraft/ops/api"
 	"postraft/ops/internal/feature/helpdesk/domains"
 	"postraft/ops/route"
@@ -122,7 +123,7 @@ func (p *namePlanner) canMove() bool {
 		return false // Accounts and local aliases are shared by all local domains.
 	case p.old.Mailbox == route.MailboxAbsent:
 		return true // The address is only an alias.
-	case p.Classify(domainOf(p.from)) != p.Classify(domainOf(p.to)):
+	case p.Classify(mailaddr.Domain(p.from)) != p.Classify(mailaddr.Domain(p.to)):
 		return false // Each address class has its own tables of mailboxes.
 	default:
 		// The mailbox either needs no entry, or has one in a raft table.
@@ -217,11 +218,11 @@ func (p *namePlanner) move() error {
 // renamedIn returns an alias in which each spelling of the old address is replaced, with its extension kept.
 func (p *namePlanner) renamedIn(alias dict.Item) dict.Item {
 	rename := func(recipient string) string {
-		extension, hasOldUser := strings.CutPrefix(userOf(recipient), userOf(p.from))
+		extension, hasOldUser := strings.CutPrefix(mailaddr.LocalPart(recipient), mailaddr.LocalPart(p.from))
 		if !hasOldUser || !p.person.has(recipient) || p.permanentHop(recipient).Address != p.from {
 			return recipient
 		}
-		return userOf(p.to) + extension + "@" + domainOf(p.to)
+		return mailaddr.LocalPart(p.to) + extension + "@" + mailaddr.Domain(p.to)
 	}
 	return withValues(alias, rewriteList(alias.Permanent, rename), rewriteList(alias.Temporary, rename))
 }

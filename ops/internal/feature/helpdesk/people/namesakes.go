@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/internal/mailaddr"
 	"postraft/ops/api"
 	"postraft/ops/internal/feature/helpdesk/domains"
 	"postraft/ops/route"
@@ -28,7 +29,7 @@ func (d *Directory) namesakes(address string) []string {
 	}
 	var found []string
 	for _, delimiter := range d.nameDelimiters() {
-		for _, mailbox := range d.mailboxesWithPrefix(userOf(address) + string(delimiter)) {
+		for _, mailbox := range d.mailboxesWithPrefix(mailaddr.LocalPart(address) + string(delimiter)) {
 			if d.withoutExtension(mailbox) == address {
 				found = append(found, mailbox)
 			}
@@ -65,7 +66,7 @@ func (p *planner) reportUnlistedNamesakes(address string) {
 	if delimiters == "" || p.withoutExtension(address) != address || !p.outsideMailboxes().IsPartial {
 		return
 	}
-	example := userOf(address) + delimiters[:1] + "ann@" + domainOf(address)
+	example := mailaddr.LocalPart(address) + delimiters[:1] + "ann@" + mailaddr.Domain(address)
 	p.remark("Not all mailboxes can be listed here. If a colleague has an address like " + example +
 		", Postfix applies the entries of " + address + " to it too, unless it has entries of its own.")
 }
@@ -93,7 +94,7 @@ func (p *planner) protectiveAlias(namesake string) string {
 	switch {
 	case !usesFallbackAlias(namesake, after), slices.Equal(before.Next, after.Next):
 		return ""
-	case isDomainWide(before.Key), before.Key == userOf(namesake):
+	case isDomainWide(before.Key), before.Key == mailaddr.LocalPart(namesake):
 		return strings.Join(before.Next, ", ")
 	default:
 		return namesake
@@ -153,5 +154,5 @@ func (p *planner) reportLongerForward(address string, forward tables.Edit) {
 
 // usesFallbackAlias reports whether the hop of an address follows the alias of its whole domain, or that of a shorter name.
 func usesFallbackAlias(address string, hop route.Hop) bool {
-	return hop.Key != "" && userOf(hop.Key) != userOf(address)
+	return hop.Key != "" && mailaddr.LocalPart(hop.Key) != mailaddr.LocalPart(address)
 }

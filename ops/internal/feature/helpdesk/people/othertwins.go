@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"postraft/internal/mailaddr"
 	"postraft/ops/api"
 )
 
@@ -14,7 +15,7 @@ import (
 // UnprotectedTwins returns a surprise for each address in some granted domains whose twin in another domain a change opens to strangers.
 // The Directory must be unrestricted. The result names nothing outside the granted domains.
 func (d *Directory) UnprotectedTwins(ctx context.Context, draft Draft, intent Intent, granted []string) []Surprise {
-	isElsewhere := func(address string) bool { return !slices.Contains(granted, domainOf(address)) }
+	isElsewhere := func(address string) bool { return !slices.Contains(granted, mailaddr.Domain(address)) }
 	hasAliasElsewhere := func(domain string) bool { return slices.ContainsFunc(d.allAliasDomainForms("@"+domain), isElsewhere) }
 	d.outsideAliases() // This also finds the alias domains in those tables.
 	if !slices.ContainsFunc(granted, hasAliasElsewhere) {
@@ -28,7 +29,7 @@ func (d *Directory) UnprotectedTwins(ctx context.Context, draft Draft, intent In
 			continue
 		}
 		for _, domain := range granted {
-			own := userOf(twin) + "@" + domain
+			own := mailaddr.LocalPart(twin) + "@" + domain
 			if slices.Contains(d.allAliasDomainForms(own), twin) {
 				addresses = append(addresses, own)
 			}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"postraft/internal/mailaddr"
 	"postraft/ops/internal/feature/helpdesk/domains"
 	"postraft/ops/route"
 )
@@ -47,14 +48,14 @@ func (d *Directory) identify(addresses ...string) identity {
 			continue // An extension does not stand for the whole person.
 		}
 		if hop.Mailbox == route.MailboxListed {
-			id.listedIn = append(id.listedIn, domainOf(root))
+			id.listedIn = append(id.listedIn, mailaddr.Domain(root))
 		}
 		if namesAccount(hop) {
-			id.accounts = append(id.accounts, userOf(root))
+			id.accounts = append(id.accounts, mailaddr.LocalPart(root))
 		}
 		for _, next := range hop.Next {
-			class := d.Classify(domainOf(next))
-			isSameMailbox := hop.KeepsUser || class == domains.Local && userOf(next) == userOf(root)
+			class := d.Classify(mailaddr.Domain(next))
+			isSameMailbox := hop.KeepsUser || class == domains.Local && mailaddr.LocalPart(next) == mailaddr.LocalPart(root)
 			switch {
 			case slices.Contains(id.roots, next):
 			case isSameMailbox:
@@ -111,7 +112,7 @@ func (o *ownership) ownerOfHop(hop route.Hop) owner {
 		return somebodyElse
 	case hop.KeepsUser, hop.Mailbox == route.MailboxAbsent:
 		return thePerson
-	case hop.Mailbox == route.MailboxPossible && slices.Contains(o.listedIn, domainOf(hop.Address)):
+	case hop.Mailbox == route.MailboxPossible && slices.Contains(o.listedIn, mailaddr.Domain(hop.Address)):
 		return thePerson // The domain accepts any address, but it does list its mailboxes.
 	default:
 		return somebodyElse
@@ -120,7 +121,7 @@ func (o *ownership) ownerOfHop(hop route.Hop) owner {
 
 // isRoot reports whether an address is the person's without any alias.
 func (o *ownership) isRoot(hop route.Hop) bool {
-	return slices.Contains(o.roots, hop.Address) || namesAccount(hop) && slices.Contains(o.accounts, userOf(hop.Address))
+	return slices.Contains(o.roots, hop.Address) || namesAccount(hop) && slices.Contains(o.accounts, mailaddr.LocalPart(hop.Address))
 }
 
 // isAloneIn reports whether some recipients are the person and nobody else.

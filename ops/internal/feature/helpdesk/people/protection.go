@@ -3,6 +3,7 @@ package people
 import (
 	"slices"
 
+	"postraft/internal/mailaddr"
 	"postraft/ops/api"
 	"postraft/ops/route"
 )
@@ -44,7 +45,7 @@ func (r *cautionReview) exposes(before, after Version, address string) bool {
 		return r.isProtected(before, r.intent.OldName)
 	}
 	if r.intent.NewName != "" && slices.Contains(r.allAliasDomainForms(r.intent.NewName), address) {
-		oldTwin := userOf(r.intent.OldName) + "@" + domainOf(address)
+		oldTwin := mailaddr.LocalPart(r.intent.OldName) + "@" + mailaddr.Domain(address)
 		return r.isProtected(before, oldTwin) || r.isProtected(before, r.intent.OldName) && !r.isOpen(before, oldTwin)
 	}
 	return slices.ContainsFunc(r.exposedRecipients(before, after, address), func(recipient string) bool {
@@ -53,8 +54,9 @@ func (r *cautionReview) exposes(before, after Version, address string) bool {
 		}
 		// A domain that is closed as a whole, such as localhost, is meant to be reached through single aliases. An alias domain opens
 		// all of it, which is news only once.
-		if r.isRefusedByRule(after, "@"+domainOf(recipient)) {
-			return r.hop(after, traceable(address)).KeepsUser && !r.bypassesDomainRule(before, domainOf(address), domainOf(recipient))
+		if r.isRefusedByRule(after, "@"+mailaddr.Domain(recipient)) {
+			return r.hop(after, traceable(address)).KeepsUser &&
+				!r.bypassesDomainRule(before, mailaddr.Domain(address), mailaddr.Domain(recipient))
 		}
 		return true
 	})
@@ -87,13 +89,13 @@ func (r *cautionReview) exposedRecipients(before, after Version, address string)
 // gainsOutsideReader reports whether an address outside the site gains the mail of a protected list, also through a nested one.
 func (r *cautionReview) gainsOutsideReader(effect api.Effect) bool {
 	version := r.after.Current
-	isOutside := func(reader string) bool { return !r.isGranted(reader) || !r.hosts(version, domainOf(reader)) }
+	isOutside := func(reader string) bool { return !r.isGranted(reader) || !r.hosts(version, mailaddr.Domain(reader)) }
 	address := effect.Address
 	if !slices.ContainsFunc(newRecipientsOf(effect), isOutside) || !r.isProtected(version, address) {
 		return false
 	}
 	// Where a whole domain is closed, an alias with one recipient is somebody's forward.
-	isForward := len(effect.Now.Recipients) == 1 && r.isRefusedByRule(version, "@"+domainOf(address))
+	isForward := len(effect.Now.Recipients) == 1 && r.isRefusedByRule(version, "@"+mailaddr.Domain(address))
 	return !isForward && !isMailbox(r.hop(version, address)) && !r.isFurtherName(effect)
 }
 
@@ -110,13 +112,13 @@ func (c *comparison) addProtectedTwins(atDomain string) {
 	if !hop.KeepsUser || len(hop.Next) != 1 {
 		return
 	}
-	candidates := c.mayBeProtectedIn(domainOf(hop.Next[0]))
+	candidates := c.mayBeProtectedIn(mailaddr.Domain(hop.Next[0]))
 	var protected []string
 	c.Batch(func() {
 		protected = slices.DeleteFunc(slices.Clone(candidates), func(address string) bool { return !c.isProtected(c.after.Current, address) })
 	})
 	for _, address := range protected {
-		c.add(userOf(address) + atDomain)
+		c.add(mailaddr.LocalPart(address) + atDomain)
 	}
 }
 
@@ -127,7 +129,7 @@ func (c *comparison) mayBeProtectedIn(domain string) []string {
 	var addresses []string
 	for _, table := range tables {
 		for key := range c.Containing(table, "@"+domain) {
-			if !isUserAddress(string(key)) || domainOf(string(key)) != domain {
+			if !isUserAddress(string(key)) || mailaddr.Domain(string(key)) != domain {
 				continue
 			}
 			if c.tested == maxTestedForProtection {
@@ -149,7 +151,7 @@ func (d *Directory) isOpen(version Version, address string) bool {
 
 // isProtected reports whether a hosted address has recipients, but a rule keeps strangers from reaching them.
 func (d *Directory) isProtected(version Version, address string) bool {
-	if !d.hosts(version, domainOf(address)) || !d.isRefusedByRule(version, address) {
+	if !d.hosts(version, mailaddr.Domain(address)) || !d.isRefusedByRule(version, address) {
 		return false
 	}
 	tracer := d.Tracer(version)

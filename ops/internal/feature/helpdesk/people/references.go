@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/internal/mailaddr"
 	"postraft/ops/api"
 	"postraft/ops/route"
 )
@@ -100,12 +101,12 @@ func (d *Directory) aliasDomainForms(address string) []string {
 		d.aliasDomains = d.findAliasDomains()
 	}
 	var forms []string
-	for _, atDomain := range d.aliasDomains[domainOf(address)] {
-		forms = append(forms, userOf(address)+atDomain)
+	for _, atDomain := range d.aliasDomains[mailaddr.Domain(address)] {
+		forms = append(forms, mailaddr.LocalPart(address)+atDomain)
 	}
 	if d.outside != nil {
-		for _, domain := range d.outside.aliasDomains[domainOf(address)] {
-			forms = append(forms, userOf(address)+"@"+domain)
+		for _, domain := range d.outside.aliasDomains[mailaddr.Domain(address)] {
+			forms = append(forms, mailaddr.LocalPart(address)+"@"+domain)
 		}
 	}
 	return forms
@@ -201,8 +202,8 @@ func (d *Directory) outsideAliasDomains(candidates []string) map[string][]string
 	byTarget := map[string][]string{}
 	for _, domain := range candidates {
 		hop := d.permanentHop(anyUser + "@" + domain)
-		if d.isOutside(hop) && len(hop.Next) == 1 && userOf(hop.Next[0]) == anyUser && domainOf(hop.Next[0]) != domain {
-			target := domainOf(hop.Next[0])
+		if d.isOutside(hop) && len(hop.Next) == 1 && mailaddr.LocalPart(hop.Next[0]) == anyUser && mailaddr.Domain(hop.Next[0]) != domain {
+			target := mailaddr.Domain(hop.Next[0])
 			byTarget[target] = append(byTarget[target], domain)
 		}
 	}

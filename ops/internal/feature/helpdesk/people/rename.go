@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/internal/mailaddr"
 	"postraft/ops/api"
 	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/route"
@@ -57,7 +58,7 @@ func (p *planner) moveSettings(from, to string) {
 	}
 	for _, setting := range p.settingsToRename(from, to) {
 		p.set(setting.renamed, setting.Item)
-		isForAllDomains := domainOf(setting.Key) == ""
+		isForAllDomains := mailaddr.Domain(setting.Key) == ""
 		if !isValid && !isForAllDomains && p.Writable(setting.Table) {
 			p.set(setting.Place, dict.Item{})
 		}
@@ -87,7 +88,7 @@ func (p *planner) settingsToRename(from, to string) []renamedSetting {
 	add(p.settingsOf(from), to)
 	for _, twin := range p.allAliasDomainForms(to) {
 		// An address with an entry of its own is somebody else's, and no twin.
-		oldTwin := userOf(from) + "@" + domainOf(twin)
+		oldTwin := mailaddr.LocalPart(from) + "@" + mailaddr.Domain(twin)
 		isSomebodyElse := len(p.entriesOf(p.addressTables(), twin)) > 0
 		if p.isGranted(twin) && !isSomebodyElse && slices.Contains(p.allAliasDomainForms(from), oldTwin) {
 			add(p.entriesOf(p.settingTables(), oldTwin), twin)
@@ -95,8 +96,8 @@ func (p *planner) settingsToRename(from, to string) []renamedSetting {
 	}
 	// The key for all domains also serves other people, so the new name gets entries for its own addresses instead.
 	for _, address := range append([]string{to}, p.allAliasDomainForms(to)...) {
-		if userOf(from) != userOf(to) && p.isGranted(address) {
-			forAllDomains := p.entriesOf(p.tablesWhere(isAddressAccess), userOf(from)+"@")
+		if mailaddr.LocalPart(from) != mailaddr.LocalPart(to) && p.isGranted(address) {
+			forAllDomains := p.entriesOf(p.tablesWhere(isAddressAccess), mailaddr.LocalPart(from)+"@")
 			add(forAllDomains, address)
 		}
 	}

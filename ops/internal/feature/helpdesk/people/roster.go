@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/internal/mailaddr"
 	"postraft/ops/api"
 )
 
@@ -30,8 +31,9 @@ func (d *Directory) Roster(after string, limit int) []Entry {
 			return false
 		}
 		// An alias such as "ann@example.com ann" delivers to the account of the same name.
-		domain := domainOf(recipients[0])
-		return domain != "" && !isHosted[domain] || userOf(recipients[0]) == userOf(address) && (domain == "" || domain == d.LocalDomain)
+		domain := mailaddr.Domain(recipients[0])
+		isSameUser := mailaddr.LocalPart(recipients[0]) == mailaddr.LocalPart(address)
+		return domain != "" && !isHosted[domain] || isSameUser && (domain == "" || domain == d.LocalDomain)
 	}
 
 	var found []Entry

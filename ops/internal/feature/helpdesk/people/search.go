@@ -9,6 +9,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/textsearch"
+	"postraft/internal/mailaddr"
 )
 
 // Search returns up to limit addresses for a name or for the start of an address, sorted. An address matches if each word of the text
@@ -68,8 +69,7 @@ func parseName(text string) name {
 
 // mayMatch cheaply rules out the many keys that have the anchor only in their domain.
 func (n name) mayMatch(key []byte, item dict.Item) bool {
-	user, _, _ := bytes.Cut(key, []byte("@"))
-	return n.hasDomain || item.Permanent.Note != "" || bytes.Contains(user, []byte(n.anchor))
+	return n.hasDomain || item.Permanent.Note != "" || bytes.Contains(mailaddr.LocalPart(key), []byte(n.anchor))
 }
 
 func (n name) matches(address, note string) bool {
@@ -77,7 +77,7 @@ func (n name) matches(address, note string) bool {
 		return false
 	}
 	if !n.hasDomain {
-		address = strings.TrimSuffix(address, domainOf(address))
+		address = strings.TrimSuffix(address, mailaddr.Domain(address))
 	}
 	note = strings.ToLower(note)
 	isFound := func(spelling string) bool {

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"postraft/dict"
+	"postraft/internal/mailaddr"
 	"postraft/ops/api"
 )
 
@@ -26,7 +27,7 @@ func genericMaps() []string {
 // changes that are already planned for those entries.
 func (p *namePlanner) sendUnderNewName(parameters ...string) {
 	for _, table := range p.tablesUsedAs(parameters...) {
-		for key := range p.Containing(table, userOf(p.from)) {
+		for key := range p.Containing(table, mailaddr.LocalPart(p.from)) {
 			at := api.Place{Table: table, Key: string(key)}
 			p.set(at, p.renamedIn(p.planned(at)))
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/internal/mailaddr"
 	"postraft/ops/api"
 	"postraft/ops/route"
 )
@@ -108,7 +109,7 @@ func (c *comparison) traceShift(address string, oldVersion, newVersion Version) 
 
 	// Outside clients reach nobody after the change, but local senders may.
 	newInternal := recipientsForLocalSender(c.Tracer(newVersion), recipient)
-	if c.hosts(oldVersion, domainOf(address)) && !c.hosts(newVersion, domainOf(address)) {
+	if c.hosts(oldVersion, mailaddr.Domain(address)) && !c.hosts(newVersion, mailaddr.Domain(address)) {
 		// Their message now leaves the site under the same address, which gives nobody here any mail.
 		newInternal = without(newInternal, []string{address})
 	}
@@ -118,7 +119,7 @@ func (c *comparison) traceShift(address string, oldVersion, newVersion Version) 
 		shift = shiftBetween(recipientsForLocalSender(oldTracer, recipient), newInternal)
 	}
 	// Local senders can write to any foreign domain, which does not make its addresses internal.
-	shift.Internal = len(newInternal) > 0 && c.hosts(newVersion, domainOf(address))
+	shift.Internal = len(newInternal) > 0 && c.hosts(newVersion, mailaddr.Domain(address))
 	return shift, true
 }
 
@@ -162,7 +163,7 @@ func reached(destinations []route.Destination) []string {
 // anyUser remains, because it stands for all users of a domain.
 func existing(destinations []route.Destination) []string {
 	isUnlisted := func(to route.Destination) bool {
-		return to.Cause == route.CauseUnlistedRecipient && userOf(to.Address) != anyUser
+		return to.Cause == route.CauseUnlistedRecipient && mailaddr.LocalPart(to.Address) != anyUser
 	}
 	return reached(slices.DeleteFunc(slices.Clone(destinations), isUnlisted))
 }

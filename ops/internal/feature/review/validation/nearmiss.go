@@ -1,7 +1,6 @@
 package validation
 
 import (
-	"bytes"
 	"context"
 	"iter"
 	"maps"
@@ -10,6 +9,7 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
+	"postraft/internal/mailaddr"
 	"postraft/ops/api"
 	"postraft/ops/internal/feature/helpdesk"
 	"postraft/ops/internal/feature/helpdesk/domains"
@@ -44,19 +44,10 @@ type target struct {
 // addTargets records those addresses of an entry that are not in the domain of its key.
 func (v *findings) addTargets(entry api.Place, addresses []string) {
 	for _, address := range addresses {
-		if domain := domainOf(address); domain != "" && domain != domainOf(entry.Key) {
+		if domain := mailaddr.Domain(address); domain != "" && domain != mailaddr.Domain(entry.Key) {
 			v.targets = append(v.targets, target{entry: entry, address: address})
 		}
 	}
-}
-
-// domainOf returns the domain of an address, or "" if it has none.
-func domainOf(address string) string {
-	at := strings.LastIndexByte(address, '@')
-	if at < 0 {
-		return ""
-	}
-	return address[at+1:]
 }
 
 // addNearMisses adds a flaw for each recorded target whose domain looks like a mistyped hosted one.
@@ -69,7 +60,7 @@ func (v *findings) addNearMisses(ctx context.Context, desk *helpdesk.Desk) {
 		finder := newDomainFinder(site, v.targets)
 		meant := map[string]string{}
 		for _, to := range v.targets {
-			typed := domainOf(to.address)
+			typed := mailaddr.Domain(to.address)
 			if _, isKnown := meant[typed]; !isKnown && len(meant) < maxSuspectedDomains {
 				meant[typed] = finder.meantBy(typed)
 				if meant[typed] != "" && sendsMailTo(desk.Node(), v.before, append(site.AddressTables(), to.entry.Table), typed) {
@@ -86,7 +77,7 @@ func (v *findings) addNearMisses(ctx context.Context, desk *helpdesk.Desk) {
 
 // sendsMailTo reports whether one of the caller's entries in some tables has a recipient in a domain. Somebody has then accepted that domain.
 func sendsMailTo(node tables.Node, state *fsm.State, names []string, domain string) bool {
-	isInDomain := func(recipient string) bool { return domainOf(recipient) == domain }
+	isInDomain := func(recipient string) bool { return mailaddr.Domain(recipient) == domain }
 	for _, name := range names {
 		table, exists := state.Table(name)
 		if !exists {
@@ -103,7 +94,7 @@ func sendsMailTo(node tables.Node, state *fsm.State, names []string, domain stri
 }
 
 func newNearMissFlaw(to target, hosted string) service.EntryFlaw {
-	suggestion := strings.TrimSuffix(to.address, domainOf(to.address)) + hosted
+	suggestion := strings.TrimSuffix(to.address, mailaddr.Domain(to.address)) + hosted
 	complaint := "is not in one of your domains, so its mail leaves the site; did you mean " + suggestion + "?"
 	return service.EntryFlaw{
 		Place:      to.entry,
@@ -126,7 +117,7 @@ func newDomainFinder(site domains.Site, targets []target) *domainFinder {
 		names[name] = true
 	}
 	for _, to := range targets {
-		names[domainOf(to.entry.Key)] = true
+		names[mailaddr.Domain(to.entry.Key)] = true
 	}
 	domainTables := site.DomainTables()
 	for _, table := range domainTables {
@@ -153,7 +144,7 @@ func addDomainsOfKeys(names map[string]bool, entries iter.Seq2[[]byte, []byte]) 
 		}
 		read++
 		// The lookup needs no allocation, unlike the assignment, and most keys repeat a domain.
-		if name := key[bytes.LastIndexByte(key, '@')+1:]; !names[string(name)] {
+		if name := mailaddr.KeyDomain(key); !names[string(name)] {
 			names[string(name)] = true
 		}
 	}

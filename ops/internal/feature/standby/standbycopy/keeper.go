@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"postraft/fsm/standby"
+	"postraft/internal/wait"
 	"postraft/ops/internal/task"
 )
 
@@ -64,7 +65,7 @@ func (k *Keeper) Run(ctx context.Context) {
 	for ctx.Err() == nil {
 		current := k.agent.Current()
 		if current == nil {
-			task.Sleep(ctx, minPause)
+			wait.Sleep(ctx, minPause)
 			continue
 		}
 		began := time.Now()
@@ -79,7 +80,7 @@ func (k *Keeper) Run(ctx context.Context) {
 		untilConfirm, cancel := context.WithTimeout(ctx, confirmInterval)
 		k.agent.AwaitChange(untilConfirm, current.State.Index)
 		cancel()
-		task.Sleep(ctx, time.Until(resume))
+		wait.Sleep(ctx, time.Until(resume))
 	}
 	if current := k.agent.Current(); current != nil {
 		k.update(previous, *current) // The warning has the error, and there is no next attempt.

@@ -6,11 +6,13 @@ import (
 	"time"
 )
 
-// Sleep returns after this time, or when ctx ends.
-func Sleep(ctx context.Context, d time.Duration) {
+// Sleep waits for the duration. It returns false if ctx has ended first.
+func Sleep(ctx context.Context, duration time.Duration) bool {
 	select {
-	case <-time.After(d):
+	case <-time.After(duration):
+		return true
 	case <-ctx.Done():
+		return false
 	}
 }
 

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"postraft/cluster/internal/wait"
 	"postraft/dict/testkit"
+	"postraft/internal/wait"
 )
 
 // TestSleep_EndsWithContext ensures that Sleep takes its whole time, unless the context ends first.
@@ -17,9 +17,9 @@ func TestSleep_EndsWithContext(t *testing.T) {
 		defer cancel()
 		for _, want := range []time.Duration{2 * time.Second, time.Second, 0} {
 			began := time.Now()
-			wait.Sleep(ctx, 2*time.Second)
-			if got := time.Since(began); got != want {
-				t.Errorf("slept for %v, want %v", got, want)
+			isComplete := wait.Sleep(ctx, 2*time.Second)
+			if got := time.Since(began); got != want || isComplete != (want == 2*time.Second) {
+				t.Errorf("slept for %v and returned %t, want %v", got, isComplete, want)
 			}
 		}
 	})

@@ -16,24 +16,56 @@ const (
 	maxLabelLength    = 63
 )
 
-// Split splits an address at its last "@". The domain is empty if there is none.
-func Split(address string) (localPart, domain string) {
-	at := strings.LastIndexByte(address, '@')
-	if at < 0 {
-		return address, ""
+// Text is an address or a key. Functions return parts of it without copying, so a scan of a large table does not allocate.
+type Text interface {
+	string | []byte
+}
+
+// Cut splits an address at its last "@", as Postfix does. Without one, all of it is the local part.
+func Cut[T Text](address T) (localPart, domain T, hasAt bool) {
+	for at := len(address) - 1; at >= 0; at-- {
+		if address[at] == '@' {
+			return address[:at], address[at+1:], true
+		}
 	}
-	return address[:at], address[at+1:]
+	return address, address[len(address):], false
+}
+
+// Split is Cut for a caller that treats "ann" and "ann@" alike.
+func Split[T Text](address T) (localPart, domain T) {
+	localPart, domain, _ = Cut(address)
+	return localPart, domain
+}
+
+// LocalPart returns an address without its domain.
+func LocalPart[T Text](address T) T {
+	localPart, _ := Split(address)
+	return localPart
+}
+
+// Domain returns the domain of an address. It is empty for a bare name, such as "root".
+func Domain[T Text](address T) T {
+	_, domain := Split(address)
+	return domain
+}
+
+// KeyDomain returns the domain of a key of the form user@DOMAIN, @DOMAIN or DOMAIN. Unlike Domain, it takes a bare name for a domain.
+func KeyDomain[T Text](key T) T {
+	if _, domain, hasAt := Cut(key); hasAt {
+		return domain
+	}
+	return key
 }
 
 // WithExtension appends an extension, which includes its delimiter, to the local part of an address.
 func WithExtension(address, extension string) string {
-	localPart, _ := Split(address)
+	localPart := LocalPart(address)
 	return localPart + extension + address[len(localPart):]
 }
 
 // Quote returns the external form of an address, in which the local part has quotes if it needs them.
 func Quote(address string) string {
-	localPart, _ := Split(address)
+	localPart := LocalPart(address)
 	return QuoteLocalPart(localPart) + address[len(localPart):]
 }
 
@@ -66,6 +98,14 @@ func IsHostname(name string) bool {
 		}
 	}
 	return true
+}
+
+// IsDomain reports whether name is a fully qualified hostname: it has a dot, and its last label starts with a letter. That excludes
+// other kinds of keys, such as "root" or "192.0.2".
+func IsDomain(name string) bool {
+	dot := strings.LastIndexByte(name, '.')
+	first, _ := utf8.DecodeRuneInString(name[dot+1:])
+	return dot >= 0 && unicode.IsLetter(first) && IsHostname(name)
 }
 
 // isLabel reports whether text is one label of a hostname.
