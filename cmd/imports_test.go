@@ -26,7 +26,7 @@ var mayImport = map[string][]string{
 
 // TestImports_OneWay ensures that each package imports only what the table allows, so that proxy knows tables and never
 // raft, and nothing imports cmd. Tests may reach further than shipped code
-// outside the module, never inside it.
+// outside the module, and inside it only to dict.
 func TestImports_OneWay(t *testing.T) {
 	seen := 0
 	for pkg, allowed := range mayImport {
@@ -47,6 +47,9 @@ func TestImports_OneWay(t *testing.T) {
 				}
 				ours := name == "postraft" || strings.HasPrefix(name, "postraft/")
 				isTest := strings.HasSuffix(path, "_test.go")
+				if isTest && under(name, "postraft/dict") {
+					continue // It has the test kit.
+				}
 				if under(name, "postraft/"+pkg, "postraft/internal") || under(name, allowed...) || !ours && (isTest || standard(name)) {
 					continue
 				}

@@ -9,7 +9,6 @@ import (
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/postfix/catalog"
-	"postraft/ops/internal/postfix/role"
 	"postraft/ops/tables"
 )
 
@@ -69,14 +68,19 @@ type Result struct {
 
 // A Validation has the flaws in the entries that a change writes.
 type Validation struct {
-	Flaws    []EntryFlaw
+	Flaws    []Flaw
 	Unlisted int // the number of further flaws
 }
 
-// An EntryFlaw is a flaw with the entry that has it.
-type EntryFlaw struct {
+// A Flaw is a key, or a part of a value, that does not look like what its table expects.
+type Flaw struct {
 	api.Place
-	role.Flaw
+	Text      string // as it is written
+	Complaint string // the rest of a sentence that starts with Text
+
+	// IsShorthand is true if Postfix completes the text, as it turns "root" into root@$myorigin. Postmasters write that on purpose,
+	// whereas in a form it is usually an unfinished input.
+	IsShorthand bool
 
 	// Suggestion is the address that was probably meant, if the flaw is a near miss of a hosted domain. Otherwise it is empty.
 	Suggestion string

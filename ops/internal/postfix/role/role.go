@@ -10,7 +10,6 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
-	"postraft/ops/internal/postfix/action"
 	"postraft/ops/internal/postfix/catalog"
 )
 
@@ -87,10 +86,11 @@ func GuessFrom(entries iter.Seq2[[]byte, []byte]) catalog.Entry {
 
 // guessFromValue returns the use that one value suggests.
 func guessFromValue(value string) string {
+	keyword, _ := dict.NextWord(value)
 	switch {
 	case strings.EqualFold(value, "OK"):
 		return recipients
-	case dict.IsActionOrTransport(value) && action.Validator{}.Check(value) == nil:
+	case dict.IsActionOrTransport(value) && !strings.Contains(keyword, ":"):
 		return senderAccess
 	case IsTransport(value):
 		return transport

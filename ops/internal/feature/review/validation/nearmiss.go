@@ -15,7 +15,6 @@ import (
 	"postraft/ops/internal/feature/helpdesk/domains"
 	"postraft/ops/internal/feature/helpdesk/listing"
 	"postraft/ops/internal/postfix/nearmiss"
-	"postraft/ops/internal/postfix/role"
 	"postraft/ops/internal/service"
 	"postraft/ops/tables"
 )
@@ -93,12 +92,13 @@ func sendsMailTo(node tables.Node, state *fsm.State, names []string, domain stri
 	return false
 }
 
-func newNearMissFlaw(to target, hosted string) service.EntryFlaw {
+func newNearMissFlaw(to target, hosted string) service.Flaw {
 	suggestion := strings.TrimSuffix(to.address, mailaddr.Domain(to.address)) + hosted
 	complaint := "is not in one of your domains, so its mail leaves the site; did you mean " + suggestion + "?"
-	return service.EntryFlaw{
+	return service.Flaw{
 		Place:      to.entry,
-		Flaw:       role.Flaw{Text: to.address, Complaint: complaint},
+		Text:       to.address,
+		Complaint:  complaint,
 		Suggestion: suggestion,
 	}
 }

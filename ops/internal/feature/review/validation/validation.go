@@ -12,7 +12,6 @@ import (
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/feature/helpdesk"
-	"postraft/ops/internal/postfix/role"
 	"postraft/ops/internal/postfix/site"
 	"postraft/ops/internal/service"
 	"postraft/ops/tables"
@@ -83,22 +82,23 @@ func validate(ctx context.Context, desk *helpdesk.Desk, plan *tables.Plan, opts 
 		if !roles.IsConfigured(table.Name) {
 			found.guessed = append(found.guessed, table.Name)
 		}
-		validator := role.Validator{Values: roles.Of(table.Name).Values, RestrictionClasses: roles.RestrictionClasses}
-		found.add(table.Name, validator, table.PeekChanges(), limit)
-		found.add(table.Name, validator, table.PeekCoveredChanges(), limit)
+		syntax := validator{Values: roles.Of(table.Name).Values, RestrictionClasses: roles.RestrictionClasses}
+		found.add(table.Name, syntax, table.PeekChanges(), limit)
+		found.add(table.Name, syntax, table.PeekCoveredChanges(), limit)
 	}
 	return found
 }
 
 // add validates the first changes of a table.
-func (v *findings) add(table string, validator role.Validator, changes iter.Seq[fsm.Change], limit int) {
+func (v *findings) add(table string, syntax validator, changes iter.Seq[fsm.Change], limit int) {
 	validated := 0
 	for change := range changes {
 		at := api.Place{Table: table, Key: string(change.Key)}
-		for _, flaw := range validator.Flaws(change) {
-			v.addFlaw(service.EntryFlaw{Place: at, Flaw: flaw})
+		for _, flaw := range syntax.Flaws(change) {
+			flaw.Place = at
+			v.addFlaw(flaw)
 		}
-		v.addTargets(at, validator.AddedTargets(change))
+		v.addTargets(at, syntax.AddedTargets(change))
 		validated++
 		if validated == limit {
 			return
@@ -106,7 +106,7 @@ func (v *findings) add(table string, validator role.Validator, changes iter.Seq[
 	}
 }
 
-func (v *findings) addFlaw(flaw service.EntryFlaw) {
+func (v *findings) addFlaw(flaw service.Flaw) {
 	if len(v.Flaws) == maxListedFlaws {
 		v.Unlisted++
 		return
@@ -130,7 +130,7 @@ func (v findings) warnings(problems []api.Problem) []api.Warning {
 		warnings = append(warnings, api.Warning{
 			Kind:  api.WarnFlawedEntry,
 			Table: flaw.Table,
-			Text:  fmt.Sprintf("the entry %.100q in table %s looks wrong: %v", flaw.Key, flaw.Table, flaw.Flaw),
+			Text:  fmt.Sprintf("the entry %.100q in table %s looks wrong: %.100q %s", flaw.Key, flaw.Table, flaw.Text, flaw.Complaint),
 		})
 	}
 	return warnings

@@ -1,4 +1,4 @@
-package role
+package validation
 
 import (
 	"slices"
@@ -28,10 +28,10 @@ func TestValidator_Flaws(t *testing.T) {
 		{values: catalog.TransportNextHop, key: "x.test", value: "smtp:[mx", want: []string{"smtp:[mx"}},
 		{values: catalog.TransportNextHop, key: "x.test", value: "lmtp"},
 	} {
-		validator := Validator{Values: c.values, RestrictionClasses: []string{"insiders"}}
+		v := validator{Values: c.values, RestrictionClasses: []string{"insiders"}}
 		change := fsm.Change{Key: []byte(c.key), New: []byte(c.value)}
 		var got []string
-		for _, flaw := range validator.Flaws(change) {
+		for _, flaw := range v.Flaws(change) {
 			if !flaw.IsShorthand {
 				got = append(got, flaw.Text)
 			}
@@ -40,7 +40,7 @@ func TestValidator_Flaws(t *testing.T) {
 			t.Errorf("%s %s: the flaws are %q, want %q", c.key, c.value, got, c.want)
 		}
 		change.Old = change.New
-		if old := validator.Flaws(change); len(old) > 0 {
+		if old := v.Flaws(change); len(old) > 0 {
 			t.Errorf("%s %s: an unchanged entry has the flaws %v", c.key, c.value, old)
 		}
 	}
@@ -49,7 +49,7 @@ func TestValidator_Flaws(t *testing.T) {
 // TestValidator_EmptyAction ensures that an emptied value is not described as a number that accepts mail.
 func TestValidator_EmptyAction(t *testing.T) {
 	change := fsm.Change{Key: []byte("x.test"), Old: []byte("OK"), New: []byte{}}
-	flaws := Validator{Values: catalog.AccessAction}.Flaws(change)
+	flaws := validator{Values: catalog.AccessAction}.Flaws(change)
 	if len(flaws) != 1 || !strings.Contains(flaws[0].Complaint, "is not an action") {
 		t.Errorf("got %v, want one complaint about an unknown action", flaws)
 	}

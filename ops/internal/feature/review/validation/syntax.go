@@ -1,7 +1,6 @@
-package role
+package validation
 
 import (
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -11,25 +10,12 @@ import (
 	"postraft/internal/mailaddr"
 	"postraft/ops/internal/postfix/action"
 	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/internal/postfix/role"
+	"postraft/ops/internal/service"
 )
 
 // This file finds typing errors in a single entry, such as "bob@example" or "REJCET". It judges only the syntax, so it needs no other
 // table. Whether well-formed mail arrives is a question for package check.
-
-// A Flaw is a key, or a part of a value, that does not look like what its table expects.
-type Flaw struct {
-	Text      string // as it is written
-	Complaint string // the rest of a sentence that starts with Text
-
-	// IsShorthand is true if Postfix completes the text, as it turns "root" into root@$myorigin. Postmasters write that on purpose,
-	// whereas in a form it is usually an unfinished input.
-	IsShorthand bool
-}
-
-// String returns a clause that says what is wrong.
-func (f Flaw) String() string {
-	return fmt.Sprintf("%.100q %s", f.Text, f.Complaint)
-}
 
 const (
 	notAnAddress  = "is not an email address; enter it as name@example.com"
@@ -40,14 +26,14 @@ const (
 // bareName matches a user without a domain, or a transport without a colon.
 var bareName = regexp.MustCompile(`^[\pL\pN_.+-]+$`)
 
-// A Validator knows what the entries of one table look like.
-type Validator struct {
+// A validator knows what the entries of one table look like.
+type validator struct {
 	Values             catalog.Grammar
 	RestrictionClasses []string // the site's own actions for access(5)
 }
 
 // Flaws returns the flaws that a change adds to an entry. Whoever adds a member to a list is not blamed for the other members.
-func (v Validator) Flaws(change fsm.Change) []Flaw {
+func (v validator) Flaws(change fsm.Change) []service.Flaw {
 	if change.New == nil {
 		return nil
 	}
@@ -56,7 +42,7 @@ func (v Validator) Flaws(change fsm.Change) []Flaw {
 		return nil // The entry only declares a virtual alias domain, and Postfix ignores its value.
 	}
 
-	var flaws []Flaw
+	var flaws []service.Flaw
 	if change.Old == nil && !v.isValidKey(key) {
 		flaws = append(flaws, v.newFlaw(key, "does not look like an address or name that Postfix would look up"))
 	}
@@ -74,17 +60,17 @@ func (v Validator) Flaws(change fsm.Change) []Flaw {
 }
 
 // AddedTargets returns the folded addresses to which a change newly sends mail.
-func (v Validator) AddedTargets(change fsm.Change) []string {
-	old := Targets(v.Values, change.Old)
+func (v validator) AddedTargets(change fsm.Change) []string {
+	old := targetsOf(v.Values, change.Old)
 	slices.Sort(old)
-	return slices.DeleteFunc(Targets(v.Values, change.New), func(target string) bool {
+	return slices.DeleteFunc(targetsOf(v.Values, change.New), func(target string) bool {
 		_, existed := slices.BinarySearch(old, target)
 		return existed
 	})
 }
 
-// Targets returns the folded addresses to which a value sends mail.
-func Targets(grammar catalog.Grammar, value []byte) []string {
+// targetsOf returns the folded addresses to which a value sends mail.
+func targetsOf(grammar catalog.Grammar, value []byte) []string {
 	switch grammar {
 	case catalog.AddressList, catalog.OneAddress, catalog.LocalTargets:
 		return dict.BareRecipients(string(value))
@@ -97,60 +83,60 @@ func Targets(grammar catalog.Grammar, value []byte) []string {
 	return nil
 }
 
-func (v Validator) newFlaw(text, complaint string) Flaw {
-	return Flaw{
+func (v validator) newFlaw(text, complaint string) service.Flaw {
+	return service.Flaw{
 		Text:        text,
 		Complaint:   complaint,
 		IsShorthand: v.Values != catalog.AccessAction && bareName.MatchString(text),
 	}
 }
 
-func (v Validator) isValidKey(key string) bool {
+func (v validator) isValidKey(key string) bool {
 	if strings.ContainsAny(key, " \t") && !strings.Contains(key, `"`) {
 		return false
 	}
-	return v.Values != catalog.AddressList || IsAddress(key)
+	return v.Values != catalog.AddressList || role.IsAddress(key)
 }
 
 // split returns the parts of a value that are validated separately.
-func (v Validator) split(value []byte) []string {
+func (v validator) split(value []byte) []string {
 	if v.Values == catalog.AddressList || v.Values == catalog.LocalTargets {
-		return SplitRecipients(string(value))
+		return role.SplitRecipients(string(value))
 	}
 	return []string{string(value)}
 }
 
 // complaintAbout returns the Complaint about one part of a value, or "" if that is valid.
-func (v Validator) complaintAbout(part string) string {
+func (v validator) complaintAbout(part string) string {
 	switch v.Values {
 	case catalog.AddressList, catalog.OneAddress:
-		if !IsAddress(part) {
+		if !role.IsAddress(part) {
 			return notAnAddress
 		}
 	case catalog.LocalTargets:
-		if !IsLocalRecipient(part) {
+		if !role.IsLocalRecipient(part) {
 			return notAnAddress
 		}
 	case catalog.AccessAction:
 		return v.complaintAboutAction(part)
 	case catalog.TransportNextHop, catalog.TransportOrDunno:
 		isDunno := v.Values == catalog.TransportOrDunno && strings.EqualFold(part, "DUNNO")
-		if !isDunno && !IsTransport(part) {
+		if !isDunno && !role.IsTransport(part) {
 			return notATransport
 		}
 	}
 	return ""
 }
 
-func (v Validator) complaintAboutAction(value string) string {
+func (v validator) complaintAboutAction(value string) string {
 	keyword, argument := action.Split(value)
 	keyword = strings.ToUpper(keyword)
 	switch {
 	case value != "" && strings.Trim(value, "0123456789") == "":
 		return "accepts the mail, like any number on its own; to reject mail, add a message after the number"
 	case action.Validator{Classes: v.RestrictionClasses}.Check(value) != nil,
-		(keyword == "REDIRECT" || keyword == "BCC") && !IsAddress(argument),
-		keyword == "FILTER" && !IsTransport(argument):
+		(keyword == "REDIRECT" || keyword == "BCC") && !role.IsAddress(argument),
+		keyword == "FILTER" && !role.IsTransport(argument):
 		return notAnAction
 	default:
 		return ""
