@@ -10,8 +10,6 @@ import (
 	"os"
 	"sync"
 	"time"
-
-	"postraft/internal/wait"
 )
 
 // alterPause is the time between two ALTER TABLE statements.
@@ -41,7 +39,7 @@ func alterDuringFill(b *bench) error {
 
 	b.row(fmt.Sprint(b.mailboxes, " mailboxes"), "slowest lookup", "longer than without an agent")
 	without, err := b.slowestLookupDuring(panel, func() error {
-		wait.Sleep(b.ctx, 10*alterPause)
+		b.sleep(10 * alterPause)
 		return nil
 	})
 	if err != nil {
@@ -91,7 +89,7 @@ func (b *bench) slowestLookupDuring(panel *panelDatabase, work func() error) (ti
 		return err
 	}
 	alter := func() error {
-		wait.Sleep(b.ctx, alterPause)
+		b.sleep(alterPause)
 		_, err := querySQL(panel.socket, fmt.Sprintf("ALTER TABLE mail.mailbox COMMENT = '%d'", time.Now().UnixNano()))
 		return err
 	}

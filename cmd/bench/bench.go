@@ -77,6 +77,14 @@ func (b *bench) end() {
 	}
 }
 
+// sleep waits for the given time, or until the run is interrupted.
+func (b *bench) sleep(duration time.Duration) {
+	select {
+	case <-time.After(duration):
+	case <-b.ctx.Done():
+	}
+}
+
 func (b *bench) path(name string) string { return filepath.Join(b.dir, name) }
 
 // writeMainCF writes the configuration for postmap(1) into the scenario's directory.

@@ -9,8 +9,6 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
-
-	"postraft/internal/wait"
 )
 
 const (
@@ -157,7 +155,7 @@ func trickle(b *bench) error {
 		if err := c.onBoth(func(a *agent) error { return a.importAll(b.path("source")) }); err != nil {
 			return err
 		}
-		wait.Sleep(b.ctx, 2*settleFactor*b.time)
+		b.sleep(2 * settleFactor * b.time)
 
 		for round := range b.rounds {
 			if err := c.measure(func() error { return c.putEachSecond(b, round*putsPerRound, putsPerRound) }); err != nil {
@@ -177,7 +175,7 @@ func (c *costComparison) putEachSecond(b *bench, first, count int) error {
 		if err != nil {
 			return err
 		}
-		wait.Sleep(b.ctx, time.Second)
+		b.sleep(time.Second)
 	}
 	return nil
 }
@@ -192,7 +190,7 @@ func fanout(b *bench) error {
 	if err != nil {
 		return err
 	}
-	wait.Sleep(b.ctx, settleFactor*b.time)
+	b.sleep(settleFactor * b.time)
 	printCostHeader(b, "each node")
 
 	idle := &costComparison{current: c.current, last: c.last}
@@ -202,14 +200,14 @@ func fanout(b *bench) error {
 		}
 		table := fmt.Sprint("table", round)
 		err := c.measure(func() error {
-			defer wait.Sleep(b.ctx, settleFactor*b.time)
+			defer b.sleep(settleFactor * b.time)
 			return c.onBoth(func(a *agent) error { return a.postraft("table", "import", table, b.path("source")) })
 		})
 		if err != nil {
 			return err
 		}
 		idle.measure(func() error {
-			wait.Sleep(b.ctx, settleFactor*b.time)
+			b.sleep(settleFactor * b.time)
 			return nil
 		})
 	}

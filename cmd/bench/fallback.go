@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"os"
 	"time"
-
-	"postraft/internal/wait"
 )
 
 // upkeepWindow is how long the syncs of the finished copies are watched.
@@ -114,7 +112,7 @@ func (b *bench) measureUpkeep(a *agent) error {
 	if err != nil {
 		return err
 	}
-	wait.Sleep(b.ctx, upkeepWindow)
+	b.sleep(upkeepWindow)
 	after, err := busy()
 	if err != nil {
 		return err

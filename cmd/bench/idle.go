@@ -11,8 +11,6 @@ import (
 	"strings"
 	"sync"
 	"time"
-
-	"postraft/internal/wait"
 )
 
 const (
@@ -46,7 +44,7 @@ func idleSite(b *bench) error {
 			return err
 		}
 	}
-	wait.Sleep(b.ctx, settleFactor*b.time)
+	b.sleep(settleFactor * b.time)
 
 	b.row("", "the last release", "this version", "ratio")
 	if err := b.compareIdleLoad(last, current); err != nil {
@@ -71,7 +69,7 @@ func (b *bench) compareIdleLoad(last, current *healthySite) error {
 		return err
 	}
 	idleTime := idleFactor * b.time
-	wait.Sleep(b.ctx, idleTime)
+	b.sleep(idleTime)
 	after, err := usageOfSites(sites)
 	if err != nil {
 		return err
@@ -106,11 +104,11 @@ func (b *bench) compareArrivals(name string, last, current *healthySite, change 
 		var lastErr, currentErr error
 		var changes sync.WaitGroup
 		changes.Go(func() {
-			wait.Sleep(b.ctx, rand.N(maxChangeDelay))
+			b.sleep(rand.N(maxChangeDelay))
 			ofLast[i], lastErr = change(last, i)
 		})
 		changes.Go(func() {
-			wait.Sleep(b.ctx, rand.N(maxChangeDelay))
+			b.sleep(rand.N(maxChangeDelay))
 			ofCurrent[i], currentErr = change(current, i)
 		})
 		changes.Wait()

@@ -13,8 +13,6 @@ import (
 	"strings"
 	"syscall"
 	"time"
-
-	"postraft/internal/wait"
 )
 
 const (
@@ -163,7 +161,7 @@ func (b *bench) countQueriesAfter(panel *panelDatabase, agents []*agent, event f
 		if err := b.awaitCopies(agents); err != nil {
 			return err
 		}
-		wait.Sleep(b.ctx, watchFactor*b.time)
+		b.sleep(watchFactor * b.time)
 		return nil
 	})
 }

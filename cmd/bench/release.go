@@ -8,8 +8,6 @@ import (
 	"fmt"
 	"os"
 	"time"
-
-	"postraft/internal/wait"
 )
 
 // idleFactor is how many times longer than the option --time the idle relays are watched.
@@ -67,7 +65,7 @@ func (b *bench) compareCosts(plain, last, current *healthySite) error {
 	sites := []*healthySite{plain, last, current}
 	idleTime := idleFactor * b.time
 	err := b.printSiteUsage("idle, each second", sites, idleTime.Seconds(), func() error {
-		wait.Sleep(b.ctx, idleTime)
+		b.sleep(idleTime)
 		return nil
 	})
 	if err != nil {

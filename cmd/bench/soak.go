@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"time"
-
-	"postraft/internal/wait"
 )
 
 const (
@@ -61,7 +59,7 @@ func soak(b *bench) error {
 			}
 			step++
 			samplesKB = append(samplesKB, site.residentKB())
-			wait.Sleep(b.ctx, min(soakPause, period))
+			b.sleep(min(soakPause, period))
 		}
 		medians = append(medians, median(samplesKB))
 		b.row(time.Since(start).Round(time.Second),

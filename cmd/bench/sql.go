@@ -8,8 +8,6 @@ import (
 	"fmt"
 	"os"
 	"time"
-
-	"postraft/internal/wait"
 )
 
 // slowMessagesPerRound is the number of messages that are sent a second apart, for each of the rounds.
@@ -117,7 +115,7 @@ func (b *bench) compareQueries(link *farLink, plain, ours *contender) error {
 			}
 			queries[c] += float64(link.postfixQueries.Load()-before) / float64(messages)
 		}
-		wait.Sleep(b.ctx, time.Second)
+		b.sleep(time.Second)
 	}
 	b.row("queries a message, at 1/s", fmt.Sprintf("%.1f", queries[plain]), fmt.Sprintf("%.1f", queries[ours]),
 		fmt.Sprintf("%.2f", queries[ours]/queries[plain]))
