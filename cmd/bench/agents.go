@@ -3,89 +3,76 @@ package main
 import (
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"time"
 
 	"postraft/cluster/trust"
+	"postraft/cmd/internal/kit"
 	"postraft/ops/client"
 )
 
 // An agent is a node of a cluster.
 type agent struct {
-	*process
-	bench  *bench
-	name   string
-	runDir string
-	args   []string
-	api    *client.Client
+	*kit.Agent
+	bench *bench
+	api   *client.Client
 }
 
 // startAgents starts agents that form a cluster, and waits until all of them serve.
 func (b *bench) startAgents(count int) ([]*agent, error) {
-	agents, err := b.launchAgents(count)
-	if err != nil {
-		return nil, err
-	}
+	agents := b.launchAgents(count)
 	return agents, b.awaitCluster(agents)
 }
 
 // launchAgents starts agents without waiting for them. All join the first three, and three form the cluster.
-func (b *bench) launchAgents(count int) ([]*agent, error) {
+func (b *bench) launchAgents(count int) []*agent {
 	expect := min(count, 3)
-	ports, err := freePorts(2 * count)
-	if err != nil {
-		return nil, err
+	secret := []byte(trust.NewSecret())
+	var agents []*agent
+	var addresses []string
+	for i := range count {
+		name := fmt.Sprint("n", i+1)
+		a := kit.NewAgent(b, kit.AgentConfig{Program: filepath.Join(b.bin, "postraft"), Name: name, Dir: b.path(name)})
+		kit.Must(b, os.MkdirAll(a.Dir, 0o755))
+		kit.Must(b, os.WriteFile(a.Secret, secret, 0o600))
+		kit.Must(b, os.WriteFile(a.Path("postraft.cf"), nil, 0o644)) // adopt --apply adds mirrors to it
+		agents = append(agents, &agent{Agent: a, bench: b, api: a.Admin(2 * time.Second)})
+		addresses = append(addresses, a.Gossip)
 	}
-	if err := os.WriteFile(b.path("secret"), []byte(trust.NewSecret()), 0o600); err != nil {
-		return nil, err
+	for _, a := range agents {
+		a.Args = append(a.Args, "--config", a.Path("postraft.cf"),
+			"--join", strings.Join(addresses[:expect], ","), "--bootstrap-expect", fmt.Sprint(expect),
+			"--proxymap-socket", a.Socket("proxymap"), "--proxywrite-socket", a.Socket("proxywrite"),
+			"--approve-all-raft", "--mail-version", "3.7")
+		a.Start()
 	}
-	agents := make([]*agent, count)
-	for i := range agents {
-		name := fmt.Sprintf("n%d", i+1)
-		a := &agent{bench: b, name: name, runDir: b.path(name)}
-		a.api = client.New(a.socket("admin.sock"), 2*time.Second)
-		config := b.path(name + ".cf") // adopt --apply adds mirrors to it
-		if err := os.WriteFile(config, nil, 0o644); err != nil {
-			return nil, err
-		}
-		a.args = []string{"agent", "--config", config, "--name", name, "--data-dir", b.path(name + "-data"), "--run-dir", a.runDir,
-			"--bind", ports[i], "--gossip", ports[count+i], "--join", strings.Join(ports[count:count+expect], ","),
-			"--bootstrap-expect", fmt.Sprint(expect), "--secret-file", b.path("secret"), "--http", "",
-			"--proxymap-socket", a.socket("proxymap"), "--proxywrite-socket", a.socket("proxywrite"),
-			"--approve-all-raft", "--mail-version", "3.7"}
-		if err := a.start(); err != nil {
-			return nil, err
-		}
-		agents[i] = a
-	}
-	return agents, nil
+	return agents
 }
 
-// start starts the agent, for the first time or again.
-func (a *agent) start() (err error) {
-	a.process, err = a.bench.start(a.name, filepath.Join(a.bench.bin, "postraft"), a.args...)
-	return err
+// stopAll ends agents before the end of the scenario, so that they do not disturb its later measurements.
+func stopAll(agents []*agent) {
+	for _, a := range agents {
+		a.End(syscall.SIGTERM)
+	}
 }
-
-func (a *agent) socket(name string) string { return filepath.Join(a.runDir, name) }
 
 func (a *agent) lookupClient() (requester, error) {
-	conn, err := dialProxymap(a.socket("proxymap"), "raft:virtual")
+	conn, err := dialProxymap(a.Socket("proxymap"), "raft:virtual")
 	return lookupClient{conn}, err
 }
 
 func (a *agent) updateClient() (requester, error) {
-	conn, err := dialProxymap(a.socket("proxywrite"), "raft:virtual")
+	conn, err := dialProxymap(a.Socket("proxywrite"), "raft:virtual")
 	return updateClient{conn}, err
 }
 
 // postraft runs an operator's command at this agent.
 func (a *agent) postraft(args ...string) error {
-	args = append([]string{"--run-dir", a.runDir, "--timeout", "10m"}, args...)
-	return a.bench.command(filepath.Join(a.bench.bin, "postraft"), args...)
+	args = append([]string{"--run-dir", a.Path("run"), "--timeout", "10m"}, args...)
+	return a.bench.command(a.Program, args...)
 }
 
 // importAll imports a source into the table virtual, and returns when all agents of the cluster show it.
@@ -109,7 +96,7 @@ func (b *bench) awaitCluster(agents []*agent) error {
 				return err
 			}
 			if !s.Ready || s.Leader == "" || len(s.Voters) < len(agents) || len(s.Alive) < len(agents) {
-				return fmt.Errorf("%s: leader %q, voters %v, alive %v %s", a.name, s.Leader, s.Voters, s.Alive, s.NotReady)
+				return fmt.Errorf("%s: leader %q, voters %v, alive %v %s", a.Name, s.Leader, s.Voters, s.Alive, s.NotReady)
 			}
 		}
 		return nil
@@ -129,17 +116,4 @@ func (b *bench) leaderAndFollower(agents []*agent) (leader, follower *agent, err
 		return nil, nil, errors.New("no agent leads the others")
 	}
 	return leader, follower, nil
-}
-
-// freePorts returns loopback addresses that were free a moment ago.
-func freePorts(count int) (addresses []string, err error) {
-	for range count {
-		ln, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			return nil, err
-		}
-		defer ln.Close()
-		addresses = append(addresses, ln.Addr().String())
-	}
-	return addresses, nil
 }

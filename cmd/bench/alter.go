@@ -25,9 +25,7 @@ func alterDuringFill(b *bench) error {
 	if err != nil {
 		return err
 	}
-	if err := b.writeMainCF(""); err != nil {
-		return err
-	}
+	b.writeMainCF("")
 	if err := panel.writeFiles(); err != nil {
 		return err
 	}
@@ -58,15 +56,15 @@ func alterDuringFill(b *bench) error {
 
 // printSlowestLookupOfFill fills the copies of a panel with the programs in the directory bin, and prints a row.
 func (b *bench) printSlowestLookupOfFill(name, bin string, panel *panelDatabase, without time.Duration) error {
-	version, err := b.withPrograms(fmt.Sprint("fill", len(b.atEnd)), bin)
+	version, err := b.withPrograms(fmt.Sprint("fill", len(b.cleanups)), bin)
 	if err != nil {
 		return err
 	}
-	defer version.end()
 	agents, err := version.startAgents(1)
 	if err != nil {
 		return err
 	}
+	defer stopAll(agents)
 
 	// The agent takes its own files, so that the lookups never meet one that is being written.
 	slowest, err := b.slowestLookupDuring(panel, func() error {

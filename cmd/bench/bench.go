@@ -8,10 +8,10 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
-	"syscall"
 	"time"
+
+	"postraft/cmd/internal/kit"
 )
 
 type options struct {
@@ -29,18 +29,17 @@ type options struct {
 // A bench holds the files and processes of one scenario.
 type bench struct {
 	options
-	ctx     context.Context
+	*scope
 	out     io.Writer
 	dir     string
 	summary *summary // of all runs of the scenario
-	atEnd   []func() // called when the scenario has ended, the last one first
 }
 
 // repeatScenario runs a scenario as often as the options say, and sums the runs up.
 func repeatScenario(ctx context.Context, s scenario, o options, out io.Writer) error {
 	ofRuns := newSummary()
 	for range o.runs {
-		if err := runScenario(s, &bench{options: o, ctx: ctx, out: out, summary: ofRuns}); err != nil {
+		if err := runScenario(s, &bench{options: o, scope: &scope{ctx: ctx}, out: out, summary: ofRuns}); err != nil {
 			return err
 		}
 	}
@@ -59,22 +58,14 @@ func runScenario(s scenario, b *bench) error {
 		return err
 	}
 	b.dir = dir
-	err = os.Chmod(dir, 0o755) // Postfix's own user reads there
-	if err == nil {
-		err = s.run(b)
-	}
-	b.end()
+	err = b.run(func() error {
+		kit.Must(b, os.Chmod(dir, 0o755)) // Postfix's own user reads there
+		return s.run(b)
+	})
 	if err != nil && b.ctx.Err() == nil {
-		return fmt.Errorf("%w\nFiles and logs are in %s", err, dir)
+		return fmt.Errorf("%w\nThe files are in %s", err, dir)
 	}
 	return errors.Join(err, os.RemoveAll(dir))
-}
-
-// end stops what the scenario has started.
-func (b *bench) end() {
-	for _, undo := range slices.Backward(b.atEnd) {
-		undo()
-	}
 }
 
 // sleep waits for the given time, or until the run is interrupted.
@@ -88,12 +79,8 @@ func (b *bench) sleep(duration time.Duration) {
 func (b *bench) path(name string) string { return filepath.Join(b.dir, name) }
 
 // writeMainCF writes the configuration for postmap(1) into the scenario's directory.
-func (b *bench) writeMainCF(settings string) error {
-	if err := os.WriteFile(b.path("main.cf"), []byte("compatibility_level = 3.6\n"+settings), 0o644); err != nil {
-		return err
-	}
-	settled := time.Now().Add(-time.Minute) // Postfix waits for configuration files that have just changed.
-	return os.Chtimes(b.path("main.cf"), settled, settled)
+func (b *bench) writeMainCF(settings string) {
+	kit.WriteSettled(b, b.path("main.cf"), "compatibility_level = 3.6\n"+settings)
 }
 
 // row prints a line of a table.
@@ -120,32 +107,9 @@ func (b *bench) command(program string, args ...string) error {
 	return nil
 }
 
-// A process runs until stop is called, or until the scenario ends.
-type process struct {
-	*exec.Cmd
-	terminate context.CancelFunc
-}
-
-// start starts a program. What it prints is appended to the file NAME.log.
-func (b *bench) start(name, program string, args ...string) (*process, error) {
-	log, err := os.OpenFile(b.path(name+".log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
-	if err != nil {
-		return nil, err
-	}
-	defer log.Close()
-	ctx, terminate := context.WithCancel(b.ctx)
-	p := &process{exec.CommandContext(ctx, program, args...), terminate}
-	p.Stdout, p.Stderr = log, log
-	p.Cancel = func() error { return p.Process.Signal(syscall.SIGTERM) }
-	p.WaitDelay = 10 * time.Second // then it is killed
-	b.atEnd = append(b.atEnd, p.stop)
-	return p, p.Start()
-}
-
-// stop ends the process and waits for that.
-func (p *process) stop() {
-	p.terminate()
-	p.Wait() // fails if stop was called before, which is fine
+// start starts a program that runs until the scenario ends.
+func (b *bench) start(program string, args ...string) *kit.Child {
+	return kit.StartChild(b, nil, exec.Command(program, args...))
 }
 
 // waitFor calls check until it succeeds.

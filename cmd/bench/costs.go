@@ -32,9 +32,8 @@ func (b *bench) hasLastRelease() bool {
 
 // withPrograms returns a bench with other programs and a subdirectory. Its processes end with those of b.
 func (b *bench) withPrograms(name, bin string) (*bench, error) {
-	other := &bench{options: b.options, ctx: b.ctx, out: b.out, dir: b.path(name), summary: b.summary}
+	other := &bench{options: b.options, scope: b.scope, out: b.out, dir: b.path(name), summary: b.summary}
 	other.bin = bin
-	b.atEnd = append(b.atEnd, other.end)
 	return other, os.Mkdir(other.dir, 0o755)
 }
 
@@ -48,8 +47,8 @@ type usage struct {
 func usageOf(agents []*agent) usage {
 	var total usage
 	for _, a := range agents {
-		total.cpu += cpuTime(a.Process.Pid)
-		counters, _ := os.ReadFile(fmt.Sprintf("/proc/%d/io", a.Process.Pid)) // Without it, the ratios are NaN.
+		total.cpu += cpuTime(a.Cmd.Process.Pid)
+		counters, _ := os.ReadFile(fmt.Sprintf("/proc/%d/io", a.Cmd.Process.Pid)) // Without it, the ratios are NaN.
 		for line := range strings.Lines(string(counters)) {
 			var name string
 			var value float64

@@ -11,5 +11,6 @@
 // The clients are goroutines of this program. Each sends one request, waits for the reply and checks it. They run on the
 // same machine as the servers, so their own work hides a part of the difference between two servers.
 //
-// All files are below TMPDIR, or /var/tmp. It must be on a disk like that of the relays: updates wait for the disk.
+// The agents and the databases keep their files below TMPDIR, or /var/tmp. It must be on a disk like that of the relays: updates wait
+// for the disk. The queues of Postfix are in /dev/shm, if that has 2 GiB free and can run programs.
 package main

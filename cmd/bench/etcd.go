@@ -10,23 +10,23 @@ import (
 
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
+
+	"postraft/dict/testkit"
 )
 
 // startEtcd starts three servers with etcd's own settings, and returns their addresses for clients.
 func (b *bench) startEtcd() (addresses []string, err error) {
-	ports, err := freePorts(6)
-	if err != nil {
-		return nil, err
+	var clients, peers []string
+	for range 3 {
+		clients = append(clients, testkit.FreePort(b))
+		peers = append(peers, testkit.FreePort(b))
 	}
-	clients, peers := ports[:3], ports[3:]
 	cluster := fmt.Sprintf("e0=http://%s,e1=http://%s,e2=http://%s", peers[0], peers[1], peers[2])
 	for i := range 3 {
 		name := fmt.Sprintf("e%d", i)
-		if _, err := b.start(name, "etcd", "--name", name, "--data-dir", b.path(name), "--initial-cluster", cluster,
+		b.start("etcd", "--name", name, "--data-dir", b.path(name), "--initial-cluster", cluster,
 			"--listen-client-urls", "http://"+clients[i], "--advertise-client-urls", "http://"+clients[i],
-			"--listen-peer-urls", "http://"+peers[i], "--initial-advertise-peer-urls", "http://"+peers[i]); err != nil {
-			return nil, err
-		}
+			"--listen-peer-urls", "http://"+peers[i], "--initial-advertise-peer-urls", "http://"+peers[i])
 	}
 	for _, address := range clients {
 		err := b.waitFor("an update at etcd", func() error {

@@ -26,11 +26,11 @@ func exportAll(b *bench) error {
 			return err
 		}
 		for range b.rounds {
-			before := cpuTime(agent.Process.Pid) + commandsCPUTime()
+			before := cpuTime(agent.Cmd.Process.Pid) + commandsCPUTime()
 			if err := agent.postraft("table", "export", "--all", dir); err != nil {
 				return err
 			}
-			cpu[i] = append(cpu[i], cpuTime(agent.Process.Pid)+commandsCPUTime()-before)
+			cpu[i] = append(cpu[i], cpuTime(agent.Cmd.Process.Pid)+commandsCPUTime()-before)
 		}
 	}
 	b.row("200 tables", "2,000 tables", "ratio")

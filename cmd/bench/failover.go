@@ -1,6 +1,8 @@
 package main
 
-import "time"
+import (
+	"time"
+)
 
 // failover kills the leader four times in each round, while a client of another agent makes one update after the other.
 func failover(b *bench) error {
@@ -24,10 +26,8 @@ func failover(b *bench) error {
 		}
 		pauses = append(pauses, pause)
 		failed += retries
-		leader.stop()
-		if err := leader.start(); err != nil {
-			return err
-		}
+		leader.Exit()
+		leader.Start()
 		if err := b.awaitCluster(agents); err != nil {
 			return err
 		}
@@ -47,7 +47,7 @@ func (b *bench) killLeader(leader, follower *agent) (pause time.Duration, failed
 	last := time.Now()
 	for i := range 200 {
 		if i == 100 {
-			if err := leader.Process.Kill(); err != nil {
+			if err := leader.Cmd.Process.Kill(); err != nil {
 				return 0, 0, err
 			}
 		}

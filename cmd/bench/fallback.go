@@ -6,6 +6,7 @@ package main
 import (
 	"fmt"
 	"os"
+	"syscall"
 	"time"
 )
 
@@ -65,7 +66,7 @@ func (b *bench) measureMailWithCopies(panel *panelDatabase, a *agent, up *conten
 	if err != nil {
 		return err
 	}
-	doomed.server.stop()
+	doomed.server.End(syscall.SIGTERM)
 
 	if err := b.measureInTurn([]*contender{stock, noCopies, up, down}); err != nil {
 		return err
@@ -89,12 +90,10 @@ func (b *bench) startPanelRelay(name string, panel *panelDatabase, a *agent, ado
 	if err := panel.writeFiles(); err != nil {
 		return nil, err
 	}
-	relay, err := b.startRelay(relayConfig{name: name, tablePrefix: noMailTables, proxymap: "proxymap", moreSettings: panel.settings()})
-	if err != nil {
-		return nil, err
-	}
+	relay := b.startRelay(relayConfig{tablePrefix: noMailTables, proxymap: "proxymap", moreSettings: panel.settings()})
+	var err error
 	if a != nil {
-		err = a.postraft(append([]string{"adopt", "--apply", "--yes", "--config-dir", relay.dir}, adoptArgs...)...)
+		err = a.postraft(append([]string{"adopt", "--apply", "--yes", "--config-dir", relay.Config()}, adoptArgs...)...)
 	}
 	return &contender{name: name, relay: relay, traffic: newTraffic(b.mailboxes)}, err
 }
@@ -127,7 +126,7 @@ func (b *bench) measureGrowthOfCopies(large *panelDatabase) error {
 	if err != nil {
 		return err
 	}
-	defer small.server.stop()
+	defer small.server.End(syscall.SIGTERM)
 	smallCost, err := b.countFillStatements("small-reader", small)
 	if err != nil {
 		return err
@@ -149,10 +148,10 @@ func (b *bench) countFillStatements(name string, panel *panelDatabase) (int, err
 	if err != nil {
 		return 0, err
 	}
-	defer own.end()
 	agents, err := own.startAgents(1)
 	if err != nil {
 		return 0, err
 	}
+	defer stopAll(agents)
 	return panel.countQueriesDuring(func() error { return own.fillCopies(panel, agents) })
 }

@@ -45,7 +45,7 @@ func (b *bench) startFarLink(name, server string) (*farLink, error) {
 			client.Close()
 		}
 	})
-	b.atEnd = append(b.atEnd, func() {
+	b.Cleanup(func() {
 		listener.Close()
 		passing.Wait()
 	})

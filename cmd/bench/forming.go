@@ -11,22 +11,19 @@ func forming(b *bench) error {
 	var took, used []time.Duration
 	for range b.rounds {
 		begin := time.Now()
-		agents, err := b.launchAgents(60)
-		if err != nil {
-			return err
-		}
+		agents := b.launchAgents(60)
 		if err := b.awaitReady(agents); err != nil {
 			return err
 		}
 		took = append(took, time.Since(begin))
 		for _, a := range agents {
-			a.Process.Kill()
+			a.Cmd.Process.Kill()
 		}
 		var cpu time.Duration
 		for _, a := range agents {
-			a.stop()
-			cpu += a.ProcessState.UserTime() + a.ProcessState.SystemTime()
-			if err := os.RemoveAll(b.path(a.name + "-data")); err != nil {
+			a.Exit()
+			cpu += a.Cmd.ProcessState.UserTime() + a.Cmd.ProcessState.SystemTime()
+			if err := os.RemoveAll(a.Path("data")); err != nil {
 				return err
 			}
 		}
@@ -48,10 +45,10 @@ func (b *bench) awaitReady(agents []*agent) error {
 				return err
 			}
 			if !s.Ready || s.Leader == "" {
-				return fmt.Errorf("%s: leader %q %s", agents[next].name, s.Leader, s.NotReady)
+				return fmt.Errorf("%s: leader %q %s", agents[next].Name, s.Leader, s.NotReady)
 			}
 			if s.Leader != leader {
-				err = fmt.Errorf("%s follows %s, the agents before it %s", agents[next].name, s.Leader, leader)
+				err = fmt.Errorf("%s follows %s, the agents before it %s", agents[next].Name, s.Leader, leader)
 				leader, next = s.Leader, 0
 				return err
 			}

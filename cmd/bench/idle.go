@@ -129,10 +129,10 @@ func (s *healthySite) addSourceOfMailboxes() error {
 	if err := os.WriteFile(file, s.panel.fileWith(loginsQuery), 0o644); err != nil {
 		return err
 	}
-	if err := a.bench.command("postconf", "-c", s.relay.dir, "-e", "smtpd_sender_login_maps = mysql:"+file); err != nil {
+	if err := a.bench.command("postconf", "-c", s.relay.Config(), "-e", "smtpd_sender_login_maps = mysql:"+file); err != nil {
 		return err
 	}
-	return a.postraft("adopt", "--apply", "--yes", "--config-dir", s.relay.dir)
+	return a.postraft("adopt", "--apply", "--yes", "--config-dir", s.relay.Config())
 }
 
 func (s *healthySite) timeNewMailbox(number int) (time.Duration, error) {

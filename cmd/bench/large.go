@@ -75,11 +75,11 @@ func (b *bench) measureReader(name, bin string, panel *panelDatabase) (readerCos
 	if err != nil {
 		return readerCost{}, err
 	}
-	defer version.end()
 	agents, err := version.startAgents(3)
 	if err != nil {
 		return readerCost{}, err
 	}
+	defer stopAll(agents)
 
 	var cost readerCost
 	start := time.Now()
@@ -118,10 +118,10 @@ func (b *bench) fillCopies(panel *panelDatabase, agents []*agent) error {
 		sources = append(sources, name+"=fallback:"+panel.table(name))
 	}
 	for _, a := range agents {
-		if err := os.WriteFile(b.path(a.name+".cf"), []byte("source = "+strings.Join(sources, ", ")+"\n"), 0o644); err != nil {
+		if err := os.WriteFile(a.Path("postraft.cf"), []byte("source = "+strings.Join(sources, ", ")+"\n"), 0o644); err != nil {
 			return err
 		}
-		if err := a.Process.Signal(syscall.SIGHUP); err != nil {
+		if err := a.Cmd.Process.Signal(syscall.SIGHUP); err != nil {
 			return err
 		}
 	}
@@ -137,11 +137,11 @@ func (b *bench) awaitCopies(agents []*agent) error {
 				return err
 			}
 			if len(status.Fallbacks) < len(panelQueries()) || len(status.StaleTables) > 0 {
-				return fmt.Errorf("%s has %d copies, and the stale tables %+v", a.name, len(status.Fallbacks), status.StaleTables)
+				return fmt.Errorf("%s has %d copies, and the stale tables %+v", a.Name, len(status.Fallbacks), status.StaleTables)
 			}
 			for _, state := range status.Fallbacks {
 				if !state.Ready || state.Incomplete != "" {
-					return fmt.Errorf("%s has the copy %+v", a.name, state)
+					return fmt.Errorf("%s has the copy %+v", a.Name, state)
 				}
 			}
 		}
@@ -172,7 +172,7 @@ func (b *bench) replaceLeader(agents []*agent) error {
 	if err != nil {
 		return err
 	}
-	leader.stop()
+	leader.End(syscall.SIGTERM)
 	err = b.waitFor("another leader", func() error {
 		_, _, err := b.leaderAndFollower(agents)
 		return err
@@ -180,7 +180,8 @@ func (b *bench) replaceLeader(agents []*agent) error {
 	if err != nil {
 		return err
 	}
-	return leader.start()
+	leader.Start()
+	return nil
 }
 
 // restartReader restarts the agent that reads the first copy.
@@ -190,9 +191,10 @@ func (b *bench) restartReader(agents []*agent) error {
 		return err
 	}
 	for _, a := range agents {
-		if len(states) > 0 && states[0].Reader == a.name {
-			a.stop()
-			return a.start()
+		if len(states) > 0 && states[0].Reader == a.Name {
+			a.End(syscall.SIGTERM)
+			a.Start()
+			return nil
 		}
 	}
 	return errors.New("no agent reads the copies")
@@ -202,7 +204,7 @@ func (b *bench) restartReader(agents []*agent) error {
 func largestMemory(agents []*agent, field string) float64 {
 	largest := 0
 	for _, a := range agents {
-		status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", a.Process.Pid)) // Without it, the figure is zero.
+		status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", a.Cmd.Process.Pid)) // Without it, the figure is zero.
 		largest = max(largest, kilobytes(status, field))
 	}
 	return float64(largest) / 1000

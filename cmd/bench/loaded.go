@@ -26,7 +26,7 @@ func loaded(b *bench) error {
 	if err := agents[0].postraft("table", "create", "updated"); err != nil {
 		return err
 	}
-	conn, err := dialProxymap(agents[1].socket("proxywrite"), "raft:updated")
+	conn, err := dialProxymap(agents[1].Socket("proxywrite"), "raft:updated")
 	if err != nil {
 		return err
 	}
@@ -36,9 +36,7 @@ func loaded(b *bench) error {
 		return err
 	}
 	for range runtime.NumCPU() {
-		if _, err := b.start("busy", "sh", "-c", "while :; do :; done"); err != nil {
-			return err
-		}
+		b.start("sh", "-c", "while :; do :; done")
 	}
 
 	ctx, stop := context.WithCancel(b.ctx)

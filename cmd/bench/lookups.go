@@ -1,10 +1,9 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"strings"
 )
 
@@ -36,34 +35,19 @@ func lookups(b *bench) error {
 
 // startPostfix makes the databases of the lmdb tables and starts a private Postfix instance with nothing but the stock proxymap(8).
 func (b *bench) startPostfix(tables ...string) (socket string, err error) {
-	config := b.path("postfix")
-	for _, dir := range []string{config, b.path("queue"), b.path("state")} {
-		if err := os.Mkdir(dir, 0o755); err != nil {
-			return "", err
-		}
+	if os.Geteuid() != 0 || !hasTableType("lmdb") {
+		return "", errors.New("one of them is missing")
 	}
-	if err := b.command("chown", "postfix", b.path("state")); err != nil {
-		return "", err
-	}
-	mainCF := fmt.Sprintf("compatibility_level = 3.6\nqueue_directory = %s\ndata_directory = %s\nproxy_read_maps = proxy:%s\n",
-		b.path("queue"), b.path("state"), strings.Join(tables, " proxy:"))
-	if err := os.WriteFile(filepath.Join(config, "main.cf"), []byte(mainCF), 0o644); err != nil {
-		return "", err
-	}
-	if err := os.WriteFile(filepath.Join(config, "master.cf"), []byte("proxymap unix - - n - - proxymap\n"), 0o644); err != nil {
-		return "", err
-	}
+	postfix := b.newPostfix()
+	postfix.Write("main.cf", postfix.BaseSettings()+"proxy_read_maps = proxy:"+strings.Join(tables, " proxy:")+"\n")
+	postfix.Write("master.cf", "proxymap unix - - n - - proxymap\npostlog unix-dgram n - n - 1 postlogd\n")
 	for _, table := range tables {
 		if !strings.HasPrefix(table, "lmdb:") {
 			continue
 		}
-		if err := b.command("postmap", "-c", config, table); err != nil {
+		if err := b.command("postmap", "-c", postfix.Config(), table); err != nil {
 			return "", err
 		}
 	}
-	if err := b.command("postfix", "-c", config, "start"); err != nil {
-		return "", err
-	}
-	b.atEnd = append(b.atEnd, func() { exec.Command("postfix", "-c", config, "stop").Run() })
-	return b.path("queue/private/proxymap"), nil
+	return postfix.Path("q/private/proxymap"), postfix.TryStart()
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -38,9 +37,7 @@ func mailTables() map[string]string {
 
 // writeMailTables writes the source text and the lmdb database of each table.
 func (b *bench) writeMailTables() error {
-	if err := b.writeMainCF(""); err != nil {
-		return err
-	}
+	b.writeMainCF("")
 	for name, text := range mailTables() {
 		if err := os.WriteFile(b.path(name), []byte(text), 0o644); err != nil {
 			return err
@@ -117,17 +114,14 @@ func (b *bench) startContenders() ([]*contender, error) {
 		}
 	}
 
-	frontEnd := "postraft_proxymap -n proxymap --run-dir " + agent.runDir
+	frontEnd := "postraft_proxymap -n proxymap --run-dir " + agent.Path("run")
 	stock := "proxymap -o max_use=1000000 -o max_idle=1h" // A process that exits would take its CPU time with it.
 	databases := "lmdb:" + b.dir + string(filepath.Separator)
-	ours, oursErr := b.startRelay(relayConfig{name: "raft", tablePrefix: "proxy:raft:", proxymap: frontEnd})
-	proxied, proxiedErr := b.startRelay(relayConfig{name: "proxy", tablePrefix: "proxy:" + databases, proxymap: stock})
-	local, localErr := b.startRelay(relayConfig{name: "local", tablePrefix: databases, proxymap: stock})
-	if err := errors.Join(oursErr, proxiedErr, localErr); err != nil {
-		return nil, err
-	}
+	ours := b.startRelay(relayConfig{tablePrefix: "proxy:raft:", proxymap: frontEnd})
+	proxied := b.startRelay(relayConfig{tablePrefix: "proxy:" + databases, proxymap: stock})
+	local := b.startRelay(relayConfig{tablePrefix: databases, proxymap: stock})
 	return []*contender{
-		{name: "proxy:raft:", relay: ours, tableCPU: func() time.Duration { return cpuTime(agent.Process.Pid) }},
+		{name: "proxy:raft:", relay: ours, tableCPU: func() time.Duration { return cpuTime(agent.Cmd.Process.Pid) }},
 		{name: "proxy:lmdb:", relay: proxied, tableCPU: func() time.Duration { return proxied.cpuTimeOf("proxymap") }},
 		{name: "lmdb:", relay: local},
 	}, nil

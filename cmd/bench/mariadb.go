@@ -5,6 +5,8 @@ import (
 	"os"
 	"os/exec"
 	"strings"
+
+	"postraft/cmd/internal/kit"
 )
 
 // mysqlTableFile is Postfix's configuration of one table. Its arguments are the server's socket and the table's name.
@@ -26,16 +28,13 @@ func hasTableType(name string) bool {
 }
 
 // startDatabaseServer starts an empty MariaDB server, and waits until it answers on its socket.
-func (b *bench) startDatabaseServer(name, socket string) (*process, error) {
+func (b *bench) startDatabaseServer(name, socket string) (*kit.Child, error) {
 	dataDir := b.path(name)
 	if err := os.Mkdir(dataDir, 0o700); err != nil {
 		return nil, err
 	}
-	server, err := b.start(name, "mariadbd", "--no-defaults", "--datadir", dataDir, "--socket", socket, "--user", "root",
+	server := b.start("mariadbd", "--no-defaults", "--datadir", dataDir, "--socket", socket, "--user", "root",
 		"--skip-networking", "--skip-grant-tables")
-	if err != nil {
-		return nil, err
-	}
 	return server, b.waitFor("MariaDB", func() error {
 		_, err := querySQL(socket, "SELECT 1")
 		return err

@@ -24,9 +24,7 @@ func importTable(b *bench) error {
 		return err
 	}
 	// With the default size, postmap(1) starts over each time the database is full.
-	if err := b.writeMainCF("lmdb_map_size = 1073741824\n"); err != nil {
-		return err
-	}
+	b.writeMainCF("lmdb_map_size = 1073741824\n")
 	var ours, theirs []time.Duration
 	var missing error
 	for range b.rounds {
@@ -81,7 +79,7 @@ func memory(b *bench) error {
 		time.Sleep(10 * time.Second)
 		var resident, highest int
 		for _, a := range agents {
-			status, err := os.ReadFile(filepath.Join("/proc", strconv.Itoa(a.Process.Pid), "status"))
+			status, err := os.ReadFile(filepath.Join("/proc", strconv.Itoa(a.Cmd.Process.Pid), "status"))
 			if err != nil {
 				return err
 			}
@@ -118,11 +116,9 @@ func restart(b *bench) error {
 	}
 	var took []time.Duration
 	for range b.rounds {
-		follower.stop()
+		follower.End(syscall.SIGTERM)
 		begin := time.Now()
-		if err := follower.start(); err != nil {
-			return err
-		}
+		follower.Start()
 		if err := b.waitFor("a lookup at the new agent", follower.lookup); err != nil {
 			return err
 		}

@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	_ "github.com/go-sql-driver/mysql"
+
+	"postraft/cmd/internal/kit"
 )
 
 const (
@@ -64,7 +66,7 @@ func panelQueries() map[string]string {
 
 // A panelDatabase is a MariaDB server with the panelSchema.
 type panelDatabase struct {
-	server     *process
+	server     *kit.Child
 	socket     string
 	filePrefix string            // of Postfix's files
 	queries    map[string]string // by the name of their file

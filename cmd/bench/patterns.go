@@ -46,7 +46,7 @@ func patterns(b *bench) error {
 
 	var failures []error
 	for i, w := range workloads {
-		servers := []server{w.server("postraft", agents[0].socket("proxymap"), "raft:"+patternTableName(i))}
+		servers := []server{w.server("postraft", agents[0].Socket("proxymap"), "raft:"+patternTableName(i))}
 		if stockErr == nil {
 			servers = append(servers, w.server("stock proxymap", stockSocket, stockTables[i]))
 		}
@@ -66,16 +66,12 @@ func patternTableName(workload int) string {
 // server returns a server whose clients send the workload's queries. Each client makes one lookup before it is measured,
 // because both programs compile a table when it is first used.
 func (w patternWorkload) server(name, socket, table string) server {
-	var exchanges []exchange
-	for _, q := range w.queries {
-		exchanges = append(exchanges, newExchange(table, q))
-	}
 	connect := func(int) (requester, error) {
 		conn, err := dialProxymap(socket, table)
 		if err != nil {
 			return nil, err
 		}
-		c := patternClient{proxymapConn: conn, exchanges: exchanges}
+		c := patternClient{proxymapConn: conn, queries: w.queries}
 		if err := c.request(0); err != nil {
 			conn.Close()
 			return nil, err
@@ -85,33 +81,13 @@ func (w patternWorkload) server(name, socket, table string) server {
 	return server{name: name, connect: connect}
 }
 
-// An exchange is a query in the encoding of the proxymap protocol.
-type exchange struct {
-	request []byte
-	reply   string
-}
-
-func newExchange(table string, q query) exchange {
-	status := "0"
-	if q.value == "" {
-		status = "1"
-	}
-	return exchange{
-		request: fmt.Appendf(nil, "request\x00lookup\x00table\x00%s\x00flags\x0016448\x00key\x00%s\x00\x00", table, q.key),
-		reply:   "status\x00" + status + "\x00value\x00" + q.value + "\x00\x00",
-	}
-}
-
-// A patternClient sends prepared requests and checks the replies.
+// A patternClient sends the queries of a workload and checks the replies.
 type patternClient struct {
 	*proxymapConn
-	exchanges []exchange
+	queries []query
 }
 
 func (c patternClient) request(entry int) error {
-	e := c.exchanges[entry%len(c.exchanges)]
-	if _, err := c.Write(e.request); err != nil {
-		return err
-	}
-	return c.expect(e.reply)
+	q := c.queries[entry%len(c.queries)]
+	return c.lookUp(q.key, q.value)
 }

@@ -3,7 +3,9 @@ package main
 // The scenario postfixadmin shows what a default migration does for the most common panel. Four of its tables become sources, whose misses
 // are confirmed with the server. The three for alias domains stay on the server, with fallback copies.
 
-import "maps"
+import (
+	"maps"
+)
 
 // postfixadminRows adds to the panelSchema what postfixadmin stores twice: an alias domain is also a domain, and each mailbox has an alias
 // to itself.

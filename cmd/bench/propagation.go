@@ -95,14 +95,14 @@ func changeInCluster(at *agent, agents []*agent, entry int) (time.Duration, erro
 // verifyChanged looks a changed entry up at each agent.
 func verifyChanged(agents []*agent, entry int) error {
 	for _, a := range agents {
-		conn, err := dialProxymap(a.socket("proxymap"), "raft:virtual")
+		conn, err := dialProxymap(a.Socket("proxymap"), "raft:virtual")
 		if err != nil {
 			return err
 		}
-		err = conn.ask("lookup", entry, "", "status\x000\x00value\x00"+changedValue(entry)+"\x00\x00")
+		err = conn.lookUp(fmt.Sprintf(keyFormat, entry), changedValue(entry))
 		conn.Close()
 		if err != nil {
-			return fmt.Errorf("%s: %w", a.name, err)
+			return fmt.Errorf("%s: %w", a.Name, err)
 		}
 	}
 	return nil
@@ -118,9 +118,7 @@ func (b *bench) copyOn(relay int) string {
 
 func (b *bench) prepareCopies() error {
 	// With the default size, postmap(1) starts over each time the database is full.
-	if err := b.writeMainCF("lmdb_map_size = 1073741824\n"); err != nil {
-		return err
-	}
+	b.writeMainCF("lmdb_map_size = 1073741824\n")
 	for relay := range relayCount {
 		if err := os.MkdirAll(filepath.Dir(b.copyOn(relay)), 0o755); err != nil {
 			return err

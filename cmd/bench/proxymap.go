@@ -1,13 +1,14 @@
 package main
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"net"
 	"os"
-	"strings"
+	"slices"
+	"time"
+
+	"postraft/cmd/internal/kit"
 )
 
 // What the tables hold: entry 7 is the line "user00000007@example.com mailbox00000007@host.example.net".
@@ -28,67 +29,66 @@ func writeSource(path string, entries, shift int) error {
 // errRetry says that the service cannot do now what it was asked.
 var errRetry = errors.New("the reply is RETRY")
 
-// A proxymapConn is a connection to a proxymap or proxywrite service, as Postfix 3.6 to 3.10 have it.
+// A proxymapConn is a connection for one table of a proxymap or proxywrite service, as Postfix 3.6 to 3.10 have it.
 type proxymapConn struct {
-	net.Conn
-	table string
-	buf   [1024]byte
+	client *kit.Proxymap
+	table  string
 }
 
 func dialProxymap(socket, table string) (*proxymapConn, error) {
-	conn, err := net.Dial("unix", socket)
-	if err != nil {
-		return nil, err
-	}
-	c := &proxymapConn{Conn: conn, table: table}
-	if err := c.expect("protocol\x00proxymap_protocol\x00\x00"); err != nil {
-		conn.Close()
+	c := &proxymapConn{client: kit.NewProxymap(socket), table: table}
+	if err := c.client.Connect(time.Time{}); err != nil {
+		c.Close()
 		return nil, err
 	}
 	return c, nil
 }
 
-// expect reads a reply, which ends with two zero bytes, and compares it.
-func (c *proxymapConn) expect(want string) error {
-	n := 0
-	for !bytes.HasSuffix(c.buf[:n], []byte("\x00\x00")) {
-		more, err := c.Read(c.buf[n:])
-		if err != nil {
-			return err
-		}
-		n += more
-	}
-	switch got := string(c.buf[:n]); {
-	case got == want:
-		return nil
-	case strings.HasPrefix(got, "status\x002\x00"):
-		return errRetry
-	default:
-		return fmt.Errorf("the reply is %q instead of %q", got, want)
-	}
+// Close closes the connection.
+func (c *proxymapConn) Close() error {
+	c.client.Close()
+	return nil
 }
 
-// ask sends the attributes that all requests begin with, then those of this one, and compares the reply.
-func (c *proxymapConn) ask(request string, entry int, more, want string) error {
-	_, err := fmt.Fprintf(c, "request\x00%s\x00table\x00%s\x00flags\x0016448\x00key\x00"+keyFormat+"\x00%s\x00",
-		request, c.table, entry, more)
-	if err != nil {
+// lookUp expects a value for a key. An empty value means that the key is not found.
+func (c *proxymapConn) lookUp(key, value string) error {
+	status := kit.StatusOK
+	if value == "" {
+		status = kit.StatusNoKey
+	}
+	return c.ask([]string{"request", "lookup", "table", c.table, "flags", "16448", "key", key}, status, value)
+}
+
+// ask sends a request, and compares the values of the reply. Unlike kit.Proxymap.Ask, it makes no system call that could be saved.
+func (c *proxymapConn) ask(attributes []string, want ...string) error {
+	if err := c.client.Send(attributes, time.Time{}); err != nil {
 		return err
 	}
-	return c.expect(want)
+	reply, err := c.client.Receive(time.Time{})
+	switch {
+	case err != nil:
+		return err
+	case slices.Equal(reply.Values(), want):
+		return nil
+	case len(reply) > 0 && reply[0].Value == kit.StatusRetry:
+		return errRetry
+	default:
+		return fmt.Errorf("the reply is %q instead of %q", reply.Values(), want)
+	}
 }
 
 // A lookupClient looks entries up.
 type lookupClient struct{ *proxymapConn }
 
 func (c lookupClient) request(entry int) error {
-	return c.ask("lookup", entry, "", fmt.Sprintf("status\x000\x00value\x00"+valueFormat+"\x00\x00", entry))
+	return c.lookUp(fmt.Sprintf(keyFormat, entry), fmt.Sprintf(valueFormat, entry))
 }
 
 // An updateClient gives entries random values.
 type updateClient struct{ *proxymapConn }
 
 func (c updateClient) request(entry int) error {
+	key := fmt.Sprintf(keyFormat, entry)
 	value := fmt.Sprintf(valueFormat, rand.IntN(100_000_000))
-	return c.ask("update", entry, "value\x00"+value+"\x00", "status\x000\x00\x00")
+	return c.ask([]string{"request", "update", "table", c.table, "flags", "16448", "key", key, "value", value}, kit.StatusOK)
 }

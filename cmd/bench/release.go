@@ -101,7 +101,7 @@ func (b *bench) startMigratedSite(name, bin string) (*healthySite, error) {
 	if err != nil {
 		return nil, err
 	}
-	return site, site.agents[0].postraft("adopt", "--apply", "--yes", "--config-dir", site.relay.dir)
+	return site, site.agents[0].postraft("adopt", "--apply", "--yes", "--config-dir", site.relay.Config())
 }
 
 // startHealthySite starts a relay that has each kind of table that a migration treats differently: complex SQL queries, a simple one,
@@ -136,10 +136,7 @@ header_checks = pcre:%[1]s/headers
 recipient_delimiter = +
 proxy_read_maps = $virtual_mailbox_domains $virtual_mailbox_maps $virtual_alias_maps $transport_maps $relocated_maps
 `, b.dir))
-	relay, err := b.startRelay(relayConfig{name: name, tablePrefix: noMailTables, proxymap: "proxymap", moreSettings: settings})
-	if err != nil {
-		return nil, err
-	}
+	relay := b.startRelay(relayConfig{tablePrefix: noMailTables, proxymap: "proxymap", moreSettings: settings})
 	sender := &contender{name: name, relay: relay, traffic: newTraffic(b.mailboxes)}
 	return &healthySite{contender: sender, panel: panel}, nil
 }
@@ -180,7 +177,7 @@ func usageOfSites(sites []*healthySite) ([]siteUsage, error) {
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, siteUsage{agent: usageOf(s.agents), databaseCPU: cpuTime(s.panel.server.Process.Pid), queries: queries})
+		all = append(all, siteUsage{agent: usageOf(s.agents), databaseCPU: cpuTime(s.panel.server.Cmd.Process.Pid), queries: queries})
 	}
 	return all, nil
 }
@@ -189,7 +186,7 @@ func usageOfSites(sites []*healthySite) ([]siteUsage, error) {
 func (s *healthySite) residentKB() int {
 	total := 0
 	for _, a := range s.agents {
-		status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", a.Process.Pid)) // Without it, the figure is zero.
+		status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", a.Cmd.Process.Pid)) // Without it, the figure is zero.
 		total += kilobytes(status, "VmRSS:")
 	}
 	return total

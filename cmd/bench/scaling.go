@@ -22,11 +22,11 @@ func scaling(b *bench) error {
 	cpu := make([][]time.Duration, len(sizes))
 	for range b.rounds {
 		for i, size := range sizes {
-			before := cpuTime(agent.Process.Pid) + commandsCPUTime()
+			before := cpuTime(agent.Cmd.Process.Pid) + commandsCPUTime()
 			if err := agent.postraft("table", "import", "virtual", b.path(fmt.Sprint(size))); err != nil {
 				return err
 			}
-			cpu[i] = append(cpu[i], cpuTime(agent.Process.Pid)+commandsCPUTime()-before)
+			cpu[i] = append(cpu[i], cpuTime(agent.Cmd.Process.Pid)+commandsCPUTime()-before)
 			if err := agent.postraft("table", "drop", "virtual"); err != nil {
 				return err
 			}

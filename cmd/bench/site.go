@@ -123,15 +123,12 @@ func (b *bench) startAdoptedSite(name, bin, checks string) (*contender, error) {
 		return nil, err
 	}
 	site.messageFile = b.path("message")
-	site.tableCPU = func() time.Duration { return cpuTime(agents[0].Process.Pid) }
-	return site, agents[0].postraft("adopt", "--apply", "--yes", "--config-dir", site.relay.dir)
+	site.tableCPU = func() time.Duration { return cpuTime(agents[0].Cmd.Process.Pid) }
+	return site, agents[0].postraft("adopt", "--apply", "--yes", "--config-dir", site.relay.Config())
 }
 
 func (b *bench) startSite(name, tablePrefix, checks string) (*contender, error) {
-	relay, err := b.startRelay(relayConfig{name: name, tablePrefix: tablePrefix, proxymap: "proxymap", moreSettings: checks})
-	if err != nil {
-		return nil, err
-	}
+	relay := b.startRelay(relayConfig{tablePrefix: tablePrefix, proxymap: "proxymap", moreSettings: checks})
 	return &contender{name: name, relay: relay, messageFile: b.path("message")}, nil
 }
 

@@ -55,9 +55,9 @@ func (b *bench) compareSQLSite(customize func(*panelDatabase) error) error {
 	if err != nil {
 		return err
 	}
-	databaseCPU := func() time.Duration { return cpuTime(panel.server.Process.Pid) }
+	databaseCPU := func() time.Duration { return cpuTime(panel.server.Cmd.Process.Pid) }
 	plain.tableCPU = databaseCPU
-	ours.tableCPU = func() time.Duration { return databaseCPU() + cpuTime(agents[0].Process.Pid) }
+	ours.tableCPU = func() time.Duration { return databaseCPU() + cpuTime(agents[0].Cmd.Process.Pid) }
 
 	b.row("server", "plain Postfix", "postraft", "ratio", "ratio of all CPU time")
 	if err := b.compareWithPlain("local", plain, ours); err != nil {
@@ -93,7 +93,7 @@ func (b *bench) moveServer(symlink, socket string, contenders ...*contender) err
 		return err
 	}
 	for _, c := range contenders {
-		if err := b.command("postfix", "-c", c.relay.dir, "reload"); err != nil {
+		if err := b.command("postfix", "-c", c.relay.Config(), "reload"); err != nil {
 			return err
 		}
 	}

@@ -6,9 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
+	"syscall"
 	"time"
 
+	"postraft/cmd/internal/kit"
 	"postraft/fsm/standby"
 	"postraft/proxy/master"
 )
@@ -35,7 +36,7 @@ func standbyMail(b *bench) error {
 		if err := withAgent.warmUpAndMeasure(b); err != nil {
 			return fmt.Errorf("with the agent: %w", err)
 		}
-		r.agent.stop()
+		r.agent.End(syscall.SIGTERM)
 		if err := onStandby.warmUpAndMeasure(b); err != nil {
 			return fmt.Errorf("on standby: %w", err)
 		}
@@ -71,12 +72,12 @@ func standbyStart(b *bench) error {
 	}
 	var sinceStop, sinceStandby, restarts []time.Duration
 	for range b.rounds {
-		r.agent.stop()
+		r.agent.End(syscall.SIGTERM)
 		stopped := time.Now()
 		if err := r.lookup(); err != nil {
 			return fmt.Errorf("lookup on standby: %w", err)
 		}
-		outage, ok := master.ReadOutage(r.agent.runDir)
+		outage, ok := master.ReadOutage(r.agent.Path("run"))
 		if !ok {
 			return errors.New("the front end has not recorded the standby")
 		}
@@ -106,17 +107,13 @@ func (b *bench) startStandbyRelay(virtualEntries int) (*standbyRelay, error) {
 	if err := r.importTables(b, virtualEntries); err != nil {
 		return nil, err
 	}
-	dataDir := b.path(r.agent.name + "-data")
-	r.relay, err = b.startRelay(relayConfig{
-		name:        "standby",
+	dataDir := r.agent.Path("data")
+	r.relay = b.startRelay(relayConfig{
 		tablePrefix: "proxy:raft:",
 		proxymap: fmt.Sprintf("postraft_proxymap -n proxymap -o proxy_read_maps=$approved --run-dir %s --standby --data-dir %s",
-			r.agent.runDir, dataDir),
+			r.agent.Path("run"), dataDir),
 		moreSettings: "approved = $virtual_alias_maps $relay_recipient_maps $transport_maps proxy:raft:access proxy:raft:virtual\n",
 	})
-	if err != nil {
-		return nil, err
-	}
 
 	// The agent learns of the Postfix instance when its front end starts.
 	if err := r.lookup(); err != nil {
@@ -124,7 +121,7 @@ func (b *bench) startStandbyRelay(virtualEntries int) (*standbyRelay, error) {
 	}
 	err = b.waitFor("a standby copy for the relay", func() error {
 		saved, err := standby.Load(dataDir)
-		if err == nil && saved.Rules[r.dir] == nil {
+		if err == nil && saved.Rules[r.Config()] == nil {
 			return errors.New("the copy has no rule for its Postfix")
 		}
 		return err
@@ -151,10 +148,8 @@ func (r *standbyRelay) importTables(b *bench, virtualEntries int) error {
 // answer on its own socket.
 func (r *standbyRelay) restartAgent(b *bench) (time.Duration, error) {
 	began := time.Now()
-	if err := r.agent.start(); err != nil {
-		return 0, err
-	}
-	if err := b.waitFor("a lookup at the agent", func() error { return lookupFirstEntry(r.agent.socket("proxymap")) }); err != nil {
+	r.agent.Start()
+	if err := b.waitFor("a lookup at the agent", func() error { return lookupFirstEntry(r.agent.Socket("proxymap")) }); err != nil {
 		return 0, err
 	}
 	took := time.Since(began)
@@ -164,7 +159,7 @@ func (r *standbyRelay) restartAgent(b *bench) (time.Duration, error) {
 
 // checkAgentServes returns an error until the agent answers Postfix. Only the agent says that the relay domain has no catch-all.
 func (r *standbyRelay) checkAgentServes() error {
-	if _, ok := master.ReadOutage(r.agent.runDir); ok {
+	if _, ok := master.ReadOutage(r.agent.Path("run")); ok {
 		return errors.New("the standby is still recorded")
 	}
 	conn, err := dialProxymap(r.socket(), "raft:recipients")
@@ -172,13 +167,10 @@ func (r *standbyRelay) checkAgentServes() error {
 		return err
 	}
 	defer conn.Close()
-	if _, err := fmt.Fprintf(conn, "request\x00lookup\x00table\x00%s\x00flags\x000\x00key\x00@example.net\x00\x00", conn.table); err != nil {
-		return err
-	}
-	return conn.expect("status\x001\x00value\x00\x00\x00")
+	return conn.ask([]string{"request", "lookup", "table", conn.table, "flags", "0", "key", "@example.net"}, kit.StatusNoKey, "")
 }
 
-func (r *standbyRelay) socket() string { return filepath.Join(r.dir, "queue/private/proxymap") }
+func (r *standbyRelay) socket() string { return r.Path("q/private/proxymap") }
 
 // lookup makes one lookup as a Postfix daemon would.
 func (r *standbyRelay) lookup() error { return lookupFirstEntry(r.socket()) }

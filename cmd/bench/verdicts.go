@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"net/smtp"
 	"net/textproto"
-	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -87,12 +85,8 @@ var deliveryPattern = regexp.MustCompile(`: (to=<[^>]*>),.* (status=\w+)`)
 
 // verdictOn sends a message to a relay whose queue is empty, and waits until it is empty again.
 func (r *relay) verdictOn(b *bench, message sampleMessage) (verdict, error) {
-	logFile := filepath.Join(r.dir, "log")
-	before, err := os.Stat(logFile)
-	if err != nil {
-		return verdict{}, err
-	}
-	err = smtp.SendMail(r.address, nil, message.sender, []string{message.recipient}, []byte("Subject: "+message.subject+"\r\n\r\n"))
+	before := len(r.Log())
+	err := smtp.SendMail(r.address, nil, message.sender, []string{message.recipient}, []byte("Subject: "+message.subject+"\r\n\r\n"))
 	if refusal, isRefused := errors.AsType[*textproto.Error](err); isRefused {
 		return verdict{refusal: refusal.Error()}, nil
 	}
@@ -102,11 +96,7 @@ func (r *relay) verdictOn(b *bench, message sampleMessage) (verdict, error) {
 
 	var log string
 	err = b.waitFor("an empty queue", func() error {
-		whole, err := os.ReadFile(logFile)
-		if err != nil {
-			return err
-		}
-		log = string(whole[before.Size():])
+		log = r.Log()[before:]
 		queued := 1 + strings.Count(log, "sender non-delivery notification")
 		if strings.Count(log, ": removed\n") < queued {
 			return fmt.Errorf("the log has: %s", log)

@@ -1,5 +1,5 @@
 // Package kit has what the tests of the programs need to run real processes: agents, Postfix instances, and clients and servers
-// that talk to them. No program imports it.
+// that talk to them. The benchmarks use it too, but no released program does.
 //
 // A test builds its site from these parts, and adds only what is particular to it:
 //

@@ -35,12 +35,19 @@ type Postfix struct {
 func NewPostfix(t testing.TB) *Postfix {
 	t.Helper()
 	NeedPostfix(t)
-	dir, err := filepath.EvalSymlinks(ShortDir(t)) // Processes are recognized by their directory, which the kernel has resolved.
+	return NewPostfixIn(t, ShortDir(t), Program(t, "postraft-proxymap"))
+}
+
+// NewPostfixIn is like NewPostfix, with an empty directory and the program of the front end. It needs root and Postfix.
+func NewPostfixIn(t testing.TB, dir, frontEnd string) *Postfix {
+	t.Helper()
+	dir, err := filepath.EvalSymlinks(dir) // Processes are recognized by their directory, which the kernel has resolved.
 	Must(t, err)
 
 	p := &Postfix{Dir: dir, t: t}
 	p.makeDirectories()
 	p.installDaemons()
+	CopyProgram(t, frontEnd, p.Path("sbin/postraft_proxymap"))
 	p.ClearLog()
 	t.Cleanup(p.discard)
 	return p
@@ -79,7 +86,6 @@ func (p *Postfix) installDaemons() {
 			CopyProgram(p.t, daemon, p.Path("sbin/"+filepath.Base(daemon)))
 		}
 	}
-	CopyProgram(p.t, Program(p.t, "postraft-proxymap"), p.Path("sbin/postraft_proxymap"))
 }
 
 // ReportTo makes later failures those of another test, such as a subtest that uses its parent's instance.
