@@ -217,6 +217,14 @@ func TestConsole_OneQuestionPerMistake(t *testing.T) {
 		}
 	}
 
+	var rows strings.Builder
+	for i := range 10_001 {
+		fmt.Fprintf(&rows, "a%d@example.com eve@example.com\n", i)
+	}
+	if got := questionsOf(r.send(200, "in parts", imports, "text", rows.String(), "preview", "")); got != "incomplete" {
+		t.Errorf("an import that is too large to be traced asks %q", got)
+	}
+
 	page := r.send(200, "would add", "/domains/alias?name=spare.example", "target", "example.com", "preview", "")
 	if boxes := strings.Count(page, `class="box"`); boxes != 1 {
 		t.Errorf("the remarks have %d boxes", boxes)
@@ -237,8 +245,15 @@ func TestConsole_ListPage(t *testing.T) {
 	r.send(303, "Members of this list", "/person/lists", "list", list, "address", "dora@example.com", "leave", "aliases", "from_list", "on")
 	r.hasValue("aliases", list, "bob@example.com, eve@example.com")
 
-	r.put("aliases", "carl@example.com", "carl.stone@example.com, c@far.example")
-	r.shows(true, "This person is leaving", "/person?address=carl@example.com")
+	for recipients, isPerson := range map[string]bool{
+		"carl.stone@example.com, c@far.example": true,
+		"cb@store.example, x@far.example":       true,
+		"carl@far.example, eve@example.com":     false,
+		"x@far.example, y@far.example":          false,
+	} {
+		r.put("aliases", "carl.berg@example.com", recipients)
+		r.shows(isPerson, "This person is leaving", "/person?address=carl.berg@example.com")
+	}
 }
 
 // TestConsole_UndoQuestions ensures that an undo asks only if the tables have changed since, and never whether people may get their mail back.

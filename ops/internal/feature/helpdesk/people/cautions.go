@@ -286,7 +286,7 @@ func (r *cautionReview) reachesStandIn(effect api.Effect) bool {
 
 // joinsPerson reports whether somebody gains the mail of an address that is meant to be a list, but is one person's.
 func (r *cautionReview) joinsPerson(effect api.Effect) bool {
-	return slices.Contains(r.intent.JoinedLists, effect.Address) && len(newRecipientsOf(effect)) > 0 && r.isPersonal(r.before.Permanent, effect.Address)
+	return slices.Contains(r.intent.JoinedLists, effect.Address) && len(newRecipientsOf(effect)) > 0 && r.isPersonal(effect.Address)
 }
 
 // newRecipientsOf returns who gains mail, permanently or for some time. It leaves out permanent recipients who merely get their mail back

@@ -61,16 +61,16 @@ func (r *cautionReview) isList(address string) bool {
 		return false
 	}
 	if slices.Contains(r.intent.JoinedLists, address) {
-		return !r.isPersonal(r.before.Permanent, address)
+		return !r.isPersonal(address)
 	}
 	return hop.HasOwnAlias() && len(hop.Next) > 1
 }
 
-// isPersonal reports whether an address is a mailbox, or a short form such as anna@ or ab@ for anna.berg@.
-func (d *Directory) isPersonal(version Version, address string) bool {
-	recipients := recipientsForLocalSender(d.Tracer(version), address)
+// isPersonal reports whether an address has been a mailbox before the change, or a short form such as anna@ or ab@ for anna.berg@.
+func (r *cautionReview) isPersonal(address string) bool {
+	recipients := recipientsForLocalSender(r.Tracer(r.before.Permanent), address)
 	// A private forward does not make an address a list.
-	recipients = slices.DeleteFunc(recipients, func(recipient string) bool { return !d.hosts(version, mailaddr.Domain(recipient)) })
+	recipients = slices.DeleteFunc(recipients, func(recipient string) bool { return !r.hosts(r.before.Permanent, mailaddr.Domain(recipient)) })
 	if len(recipients) != 1 {
 		return slices.Contains(recipients, address)
 	}

@@ -21,14 +21,13 @@ func (d *Directory) Members(address string) []string {
 	if hop.Address != address || !hop.HasOwnAlias() || len(hop.Next) < 2 || isMailbox(hop) {
 		return nil
 	}
-	// The alias "ann@example.com ann@one.example, ann@two.example" is a person's forward.
-	user := mailaddr.LocalPart(address)
-	hasOtherName := slices.ContainsFunc(hop.Next, func(member string) bool { return mailaddr.LocalPart(member) != user })
-	isPersonal := false
-	if d.Tracer != nil {
-		d.Batch(func() { isPersonal = d.isPersonal(Draft(nil).Permanent, address) })
+	// The alias "anna.berg@ ab@store.example, anna@private.example" has her name among its recipients, and no colleague.
+	isOwnName := func(member string) bool {
+		isInitials := mailaddr.LocalPart(member) == initialsOf(address) || mailaddr.LocalPart(address) == initialsOf(member)
+		return isInitials || isSpellingOf(address, member)
 	}
-	if !hasOtherName || isPersonal {
+	isColleague := func(member string) bool { return !isOwnName(member) && d.isHosted(mailaddr.Domain(member)) }
+	if slices.ContainsFunc(hop.Next, isOwnName) && !slices.ContainsFunc(hop.Next, isColleague) {
 		return nil
 	}
 	return hop.Next

@@ -279,6 +279,11 @@ func TestOutlook_OfDomainToken(t *testing.T) {
 			t.Errorf("%s: the token sees %s", entries, shown)
 		}
 	}
+
+	s.reset(t, "virtual @x.test erin@x.test")
+	if _, report, err := s.preview(t, delegate, people.Departure{Address: "carol@x.test", Outcome: people.Reject}); err != nil {
+		t.Errorf("a departure under a catch-all fails: %v, %+v", err, report)
+	}
 }
 
 // TestOutlook_OfEndedDomain ensures that a protected list does not count as a recipient once its domain is somebody else's.
