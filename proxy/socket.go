@@ -5,6 +5,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"postraft/internal/wait"
 )
 
 // When the server stops, a connection still accepts requests for stopReadTimeout, because one may have been sent already. The
@@ -95,8 +97,5 @@ func shutDown(s stream) {
 
 // wakeOwner sends on recall without blocking.
 func (s *socket) wakeOwner() {
-	select {
-	case s.recall <- struct{}{}:
-	default:
-	}
+	wait.Wake(s.recall)
 }

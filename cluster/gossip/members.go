@@ -18,6 +18,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"postraft/cluster/peer"
+	"postraft/internal/wait"
 )
 
 // DefaultPort is the gossip port of addresses without a port.
@@ -309,8 +310,5 @@ func (m *Members) onChange(what string, n *memberlist.Node, encoded []byte) {
 	if alive != before {
 		m.cfg.Changed(what, n.Name)
 	}
-	select {
-	case m.changes <- struct{}{}:
-	default:
-	}
+	wait.Wake(m.changes)
 }

@@ -1,4 +1,4 @@
-// Package wait has a lock and a sleep that end early when a context ends.
+// Package wait has a lock and a sleep that end early when a context ends, and a signal that wakes a waiting goroutine.
 package wait
 
 import (
@@ -13,6 +13,14 @@ func Sleep(ctx context.Context, duration time.Duration) bool {
 		return true
 	case <-ctx.Done():
 		return false
+	}
+}
+
+// Wake signals the goroutine that waits on a channel with a buffer of one. It never blocks, because a pending signal says the same.
+func Wake(ch chan<- struct{}) {
+	select {
+	case ch <- struct{}{}:
+	default:
 	}
 }
 

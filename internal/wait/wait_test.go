@@ -45,3 +45,13 @@ func TestLock_WaiterGivesUp(t *testing.T) {
 		}
 	})
 }
+
+// TestWake_NeverBlocks ensures that signals which nobody has received yet become one.
+func TestWake_NeverBlocks(t *testing.T) {
+	wakeCh := make(chan struct{}, 1)
+	wait.Wake(wakeCh)
+	wait.Wake(wakeCh)
+	if len(wakeCh) != 1 {
+		t.Errorf("%d signals are pending, want 1", len(wakeCh))
+	}
+}

@@ -153,7 +153,7 @@ func (c *checker) checkServerID(dir store.Dir) {
 
 // checkCreatable checks that the agent can write to dir, or can create it.
 func (c *checker) checkCreatable(setting, dir string) {
-	for isMissing(dir) && !c.isLeftToService(dir) && dir != filepath.Dir(dir) {
+	for fsutil.IsMissing(dir) && !c.isLeftToService(dir) && dir != filepath.Dir(dir) {
 		dir = filepath.Dir(dir)
 	}
 	c.checkWritable(setting, dir)
@@ -169,7 +169,7 @@ func (c *checker) checkWritable(setting, dir string) {
 	if c.unit.manages(dir) {
 		return
 	}
-	if isMissing(dir) && c.isLeftToService(dir) {
+	if fsutil.IsMissing(dir) && c.isLeftToService(dir) {
 		c.warn("%s: %s does not exist yet: the service creates it when it starts; without a service, "+
 			"see PACKAGES AND FILES in postraft-operations(7)", setting, dir)
 		return
@@ -186,11 +186,6 @@ func (c *checker) checkWritable(setting, dir string) {
 	if !c.unit.allowsWriting(dir) {
 		c.fail("%s: %v", setting, fsutil.ReadOnlyError(dir))
 	}
-}
-
-func isMissing(path string) bool {
-	_, err := os.Stat(path)
-	return errors.Is(err, fs.ErrNotExist)
 }
 
 // checkListenAddresses checks that this host has the addresses to listen on, and that no port is

@@ -13,6 +13,7 @@ import (
 	"postraft/cluster"
 	"postraft/cluster/store"
 	"postraft/fsm/standby"
+	"postraft/internal/wait"
 	"postraft/ops/internal/task"
 	"postraft/proxy"
 	"postraft/proxy/master"
@@ -116,8 +117,5 @@ func (a *fullAgent) noteFrontEnd(hello master.Hello) {
 	if hello.Standby {
 		a.hasOldFrontEnd.Store(!hello.ReadsJournal)
 	}
-	select {
-	case a.standbyEndedCh <- struct{}{}:
-	default:
-	}
+	wait.Wake(a.standbyEndedCh)
 }

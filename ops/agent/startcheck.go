@@ -7,6 +7,7 @@ import (
 	"os"
 
 	"postraft/cluster/store"
+	"postraft/ops/internal/fsutil"
 	"postraft/ops/keyring"
 )
 
@@ -39,7 +40,7 @@ func (s *Settings) startErrors(version string) []error {
 // checked, so if the data directory is missing, root has merely stayed root.
 func (s *Settings) blameMissingDataDir(runDirErr error) error {
 	info, err := os.Stat(s.runDir)
-	if err != nil || statOf(info).Uid == 0 || os.Geteuid() != 0 || !isMissing(s.Node.DataDir) {
+	if err != nil || statOf(info).Uid == 0 || os.Geteuid() != 0 || !fsutil.IsMissing(s.Node.DataDir) {
 		return runDirErr
 	}
 	return configError("the data directory %s does not exist", s.Node.DataDir).

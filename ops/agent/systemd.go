@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"postraft/ops/internal/fsutil"
 )
 
 const systemctlTimeout = 5 * time.Second
@@ -61,7 +63,7 @@ func readSystemdUnit(ctx context.Context, settings *Settings) systemdUnit {
 	for _, path := range strings.Fields(properties["ReadWritePaths"]) {
 		dir := strings.TrimLeft(path, "-+")
 		unit.writableDirs = append(unit.writableDirs, dir)
-		if isStandardDir(dir) && isMissing(dir) {
+		if isStandardDir(dir) && fsutil.IsMissing(dir) {
 			unit.managedDirs = append(unit.managedDirs, dir)
 		} else if filepath.IsAbs(path) {
 			unit.requiredPaths = append(unit.requiredPaths, path)
@@ -83,7 +85,7 @@ func isStandardDir(dir string) bool {
 func (c *checker) checkRequiredPaths() {
 	const advice = "write -%[1]s in the drop-in of postraft.service, and run: systemctl daemon-reload"
 	for _, path := range c.unit.requiredPaths {
-		if isMissing(path) {
+		if fsutil.IsMissing(path) {
 			c.fail("ReadWritePaths=%[1]s does not exist, so systemd cannot start the agent; "+advice, path)
 		} else if !isStandardDir(path) {
 			c.warn("ReadWritePaths=%[1]s keeps the agent from starting if it is ever missing; "+advice, path)

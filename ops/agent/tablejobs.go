@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"postraft/fsm"
+	"postraft/internal/wait"
 	"postraft/ops/api"
 	"postraft/ops/internal/feature/mirror"
 	"postraft/ops/internal/postfix/stamp"
@@ -50,10 +51,7 @@ func (j *tableJobs) configure(settings *Settings) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.settings = settings
-	select {
-	case j.changedCh <- struct{}{}:
-	default:
-	}
+	wait.Wake(j.changedCh)
 }
 
 // runTableJobs keeps the running jobs equal to the settings until ctx ends.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"postraft/cluster"
+	"postraft/internal/wait"
 	"postraft/ops/internal/filestate"
 )
 
@@ -50,7 +51,7 @@ func (s *Syncer) SetWatchedFiles(files []cluster.WatchedFile) {
 		byTable[watched.Table] = file
 	}
 	s.files.byTable = byTable
-	s.wakeCoordinator()
+	wait.Wake(s.configuredCh)
 }
 
 // resume continues from what a node has posted before its restart, so that its watchers learn of a restore while it was down.

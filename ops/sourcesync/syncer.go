@@ -40,6 +40,7 @@ import (
 
 	"postraft/dict/budget"
 	"postraft/dict/source"
+	"postraft/internal/wait"
 	"postraft/ops/api"
 	"postraft/ops/internal/task"
 )
@@ -131,14 +132,7 @@ func (s *Syncer) Configure(tables []Table, postfixConfigDir string) {
 		next[table.Table] = src
 	}
 	s.tracked.Store(&next)
-	s.wakeCoordinator()
-}
-
-func (s *Syncer) wakeCoordinator() {
-	select {
-	case s.configuredCh <- struct{}{}:
-	default:
-	}
+	wait.Wake(s.configuredCh)
 }
 
 // trackedSources returns the sources that this node defines, by table.

@@ -48,11 +48,3 @@ func entriesOf(table *fsm.Table) *packed.Table {
 	}
 	return table.Table
 }
-
-// versionOf returns the version of a table, or 0 if the table is nil.
-func versionOf(table *fsm.Table) uint64 {
-	if table == nil {
-		return 0
-	}
-	return table.Version
-}

@@ -11,6 +11,7 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
+	"postraft/ops/tables/internal/commit"
 )
 
 // A Precondition is what a caller expects of the tables. It is called with each plan, and returns an ErrChanged unless it holds. It
@@ -101,7 +102,7 @@ func PreviewDigest(preview iter.Seq2[string, fsm.Change]) string {
 // changes, or if the history does not reach back that far. Unlike the others, it is verified only when the plan is made.
 func IfNoChangeSince(table string, index uint64, matters func(Event) bool) Precondition {
 	return func(p *Plan) error {
-		if versionOf(p.Peek(table)) <= index {
+		if commit.VersionOf(p.Peek(table)) <= index {
 			return nil
 		}
 		history := p.node.FSM().History()
@@ -120,7 +121,7 @@ func (o ImportOptions) preconditions(table string) []Precondition {
 	}
 	if o.IfVersion != nil {
 		all = append(all, func(p *Plan) error {
-			return changedUnless(versionOf(p.Read(table)) == *o.IfVersion, table)
+			return changedUnless(commit.VersionOf(p.Read(table)) == *o.IfVersion, table)
 		})
 	}
 	if o.IfDigest != "" {

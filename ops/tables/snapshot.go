@@ -187,7 +187,7 @@ func (p *Plan) addRestoredTable(name string, content *fsm.Table) {
 		Created: table.Creates,
 		Dropped: content == nil,
 
-		PreviousVersion: versionOf(p.Peek(name)),
+		PreviousVersion: commit.VersionOf(p.Peek(name)),
 	})
 }
 

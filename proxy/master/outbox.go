@@ -6,6 +6,8 @@ package master
 import (
 	"sync"
 	"time"
+
+	"postraft/internal/wait"
 )
 
 // maxOutbox is the number of waiting messages at which an outbox refuses optional ones. It also limits the descriptors that wait.
@@ -53,10 +55,7 @@ func (o *outbox) add(m *message) {
 
 func (o *outbox) addLocked(next outgoing) {
 	o.waiting = append(o.waiting, next)
-	select {
-	case o.addedCh <- struct{}{}:
-	default:
-	}
+	wait.Wake(o.addedCh)
 }
 
 // take removes the oldest message. ok is false if there is none.

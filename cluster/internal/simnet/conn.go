@@ -7,6 +7,8 @@ import (
 	"os"
 	"slices"
 	"time"
+
+	"postraft/internal/wait"
 )
 
 // A segment is the data of one Write, or the end of the stream.
@@ -116,14 +118,7 @@ func (c *conn) sendLocked(data []byte) {
 		size: len(data),
 		due:  time.Now().Add(delay),
 	})
-	c.peer.wakeReader()
-}
-
-func (c *conn) wakeReader() {
-	select {
-	case c.wake <- struct{}{}:
-	default:
-	}
+	wait.Wake(c.peer.wake)
 }
 
 func (c *conn) Close() error {
@@ -140,7 +135,7 @@ func (c *conn) closeLocked() {
 	}
 	c.closed = true
 	c.incoming = nil
-	c.wakeReader()
+	wait.Wake(c.wake)
 	heldBack := slices.IndexFunc(c.peer.incoming, func(s segment) bool { return !c.peer.arrivesLocked(s) })
 	if heldBack >= 0 {
 		c.peer.incoming = c.peer.incoming[:heldBack]
@@ -155,7 +150,7 @@ func (c *conn) SetReadDeadline(t time.Time) error {
 		return net.ErrClosed
 	}
 	c.readDeadline = t
-	c.wakeReader()
+	wait.Wake(c.wake)
 	return nil
 }
 

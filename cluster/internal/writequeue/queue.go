@@ -19,6 +19,7 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
+	"postraft/internal/wait"
 )
 
 const (
@@ -76,7 +77,7 @@ func (q *Queue) Add(w *Write) error {
 	q.writes = append(q.writes, w)
 	q.bytes += w.Bytes
 	if len(q.writes) == 1 || q.hasFullBatchLocked() {
-		q.wakeSender()
+		wait.Wake(q.changed)
 	}
 	return nil
 }
@@ -94,7 +95,7 @@ func (q *Queue) GiveUp(w *Write, cause error) {
 	q.bytes -= w.Bytes
 	w.outcome.Cause = cause
 	q.markStalledLocked(w)
-	q.wakeSender()
+	wait.Wake(q.changed)
 }
 
 // Load returns the size of the writes in the queue, and since when it is stalled. That time is zero if it is not stalled.
@@ -219,13 +220,5 @@ func (q *Queue) currentBatchLocked() []*Write {
 func (q *Queue) markStalledLocked(unanswered *Write) {
 	if q.stalledSince.IsZero() {
 		q.stalledSince = unanswered.added
-	}
-}
-
-// wakeSender makes WaitForBatch check again. It never blocks.
-func (q *Queue) wakeSender() {
-	select {
-	case q.changed <- struct{}{}:
-	default:
 	}
 }

@@ -39,3 +39,16 @@ func Unchanged(before, after fs.FileInfo) bool {
 	}
 	return os.SameFile(before, after) && before.Size() == after.Size() && before.ModTime().Equal(after.ModTime())
 }
+
+// IsMissing reports whether a file certainly does not exist. It is false for one that this process may not see.
+func IsMissing(path string) bool {
+	_, err := os.Stat(path)
+	return errors.Is(err, fs.ErrNotExist)
+}
+
+// IsSameFile reports whether two paths lead to the same existing file.
+func IsSameFile(pathA, pathB string) bool {
+	a, errA := os.Stat(pathA)
+	b, errB := os.Stat(pathB)
+	return errA == nil && errB == nil && os.SameFile(a, b)
+}

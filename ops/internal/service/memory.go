@@ -53,11 +53,6 @@ func (s *Session) InputLimit() int64 {
 	return inputLimit(s.node.TableMemory())
 }
 
-// Budget returns the memory budget, which may be nil.
-func (s *Service) Budget() *budget.Budget {
-	return s.budget
-}
-
 // WithMemory returns a session whose operations take their memory from a reservation. A front end uses one for each request,
 // and releases it when the reply has been sent.
 func (s *Session) WithMemory(memory *budget.Reservation) *Session {

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"postraft/internal/spelling"
 )
 
 // DidYouMean offers alternatives, if there are any.
@@ -35,28 +37,10 @@ func Resembles(typed, word string) bool {
 	case len(typed) >= minAbbreviation && strings.HasPrefix(word, typed):
 		return true
 	case len(word) <= shortWord:
-		return isWithinEdits(typed, word, 1)
+		return spelling.Distance(typed, word, 2) < 2
 	default:
-		return isWithinEdits(typed, word, 2)
+		return spelling.Distance(typed, word, 3) < 3
 	}
-}
-
-// isWithinEdits reports whether a few edits turn a into b. An edit deletes, inserts or replaces a byte, or swaps two neighbours.
-func isWithinEdits(a, b string, edits int) bool {
-	switch {
-	case a == "" || b == "":
-		return len(a)+len(b) <= edits
-	case a[0] == b[0]:
-		return isWithinEdits(a[1:], b[1:], edits)
-	case edits == 0:
-		return false
-	}
-	edits--
-	isSwapped := len(a) > 1 && strings.HasPrefix(b, a[1:2]+a[:1])
-	if isSwapped && isWithinEdits(a[2:], b[2:], edits) {
-		return true
-	}
-	return isWithinEdits(a[1:], b, edits) || isWithinEdits(a, b[1:], edits) || isWithinEdits(a[1:], b[1:], edits)
 }
 
 // isOneOf reports whether a word is in a list that is separated by spaces. It ignores case.

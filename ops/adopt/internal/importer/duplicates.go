@@ -2,9 +2,7 @@ package importer
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"strings"
 	"syscall"
@@ -15,6 +13,7 @@ import (
 	"postraft/ops/adopt/internal/verify"
 	"postraft/ops/api"
 	"postraft/ops/internal/feature/database/dbsettings"
+	"postraft/ops/internal/fsutil"
 	"postraft/ops/sourcesync"
 )
 
@@ -32,7 +31,7 @@ func WriteDuplicates(p *plan.Plan, runDir string) error {
 		if t.Source == nil || t.Source.DuplicateText == "" {
 			continue
 		}
-		t.HasNewDuplicate = isMissing(t.Source.File)
+		t.HasNewDuplicate = fsutil.IsMissing(t.Source.File)
 		if err := writeDuplicate(t.Source.File, t.Source.DuplicateText, runDir); err != nil {
 			return fmt.Errorf("copy the file of %s: %w", t.Name, err)
 		}
@@ -47,7 +46,7 @@ func WriteFallbackFiles(p *plan.Plan, runDir string) (created []string, err erro
 			continue
 		}
 		path := t.Fallback.Source.FallbackFile()
-		isNew := isMissing(path)
+		isNew := fsutil.IsMissing(path)
 		if err := writeDuplicate(path, t.Fallback.Source.Text, runDir); err != nil {
 			return created, fmt.Errorf("copy the file of %s: %w", t.Name, err)
 		}
@@ -72,11 +71,6 @@ func writeDuplicate(path, text, runDir string) error {
 	})
 }
 
-func isMissing(path string) bool {
-	_, err := os.Stat(path)
-	return errors.Is(err, fs.ErrNotExist)
-}
-
 // A duplicateUpdate is the pending update of one duplicate.
 type duplicateUpdate struct {
 	raftTable string
@@ -95,7 +89,7 @@ type duplicateUpdate struct {
 // newDuplicateUpdate derives the new version of a source's duplicate from its original, in memory.
 func newDuplicateUpdate(raftTable string, from source.Source) duplicateUpdate {
 	d, _ := from.Duplicate() // Each source of a migration has one.
-	u := duplicateUpdate{raftTable: raftTable, duplicate: d, isLost: isMissing(d.Path)}
+	u := duplicateUpdate{raftTable: raftTable, duplicate: d, isLost: fsutil.IsMissing(d.Path)}
 	u.updated, u.edited, u.err = d.Update()
 	u.rereadsOriginal = u.updated.Text != "" // Update returns no text for a duplicate that is up to date, or after an error.
 	return u

@@ -19,11 +19,11 @@ import (
 
 	"postraft/dict"
 	"postraft/internal/mailaddr"
+	"postraft/internal/spelling"
 	"postraft/ops/api"
 	"postraft/ops/check/internal/findings"
 	"postraft/ops/check/internal/model"
 	"postraft/ops/internal/postfix/catalog"
-	"postraft/ops/internal/spelling"
 	"postraft/ops/route"
 )
 

@@ -10,9 +10,9 @@ import (
 
 	"postraft/fsm"
 	"postraft/internal/mailaddr"
+	"postraft/internal/spelling"
 	"postraft/ops/api"
 	"postraft/ops/check/internal/model"
-	"postraft/ops/internal/spelling"
 )
 
 const (

@@ -8,12 +8,12 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/internal/spelling"
 	"postraft/ops/api"
 	"postraft/ops/check/internal/findings"
 	"postraft/ops/check/internal/model"
 	"postraft/ops/internal/postfix/action"
 	"postraft/ops/internal/postfix/catalog"
-	"postraft/ops/internal/spelling"
 )
 
 // The actions that other tables than access(5) know.

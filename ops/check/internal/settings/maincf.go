@@ -14,6 +14,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/maincf"
+	"postraft/internal/spelling"
 	"postraft/ops/api"
 	"postraft/ops/check/internal/findings"
 	"postraft/ops/check/internal/model"
@@ -22,7 +23,6 @@ import (
 	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/internal/postfix/mta"
 	"postraft/ops/internal/postfix/parameter"
-	"postraft/ops/internal/spelling"
 	"postraft/ops/route/conf"
 	"postraft/ops/route/restriction"
 )

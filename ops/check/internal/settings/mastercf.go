@@ -4,11 +4,8 @@ package settings
 // with the host, which must have the program, the port and the account that the entry names.
 
 import (
-	"errors"
 	"fmt"
-	"io/fs"
 	"net"
-	"os"
 	"path"
 	"slices"
 	"strings"
@@ -19,6 +16,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/check/internal/findings"
 	"postraft/ops/check/internal/model"
+	"postraft/ops/internal/fsutil"
 	"postraft/ops/internal/postfix"
 	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/internal/postfix/mta"
@@ -77,7 +75,7 @@ func (c *Checker) isOnHost() bool {
 func (c *Checker) hostFault(service maincf.Service) fault {
 	daemons := c.Config.Value("daemon_directory")
 	program := daemons + "/" + service.Command
-	if isMissing(program) && !isMissing(daemons) {
+	if fsutil.IsMissing(program) && !fsutil.IsMissing(daemons) {
 		return fault{why: program + " does not exist", hint: "correct the name of the program, or install it"}
 	}
 	if service.Type == conf.TypeInet {
@@ -95,11 +93,6 @@ func (c *Checker) hostFault(service maincf.Service) fault {
 		}
 	}
 	return fault{}
-}
-
-func isMissing(path string) bool {
-	_, err := os.Stat(path)
-	return errors.Is(err, fs.ErrNotExist)
 }
 
 // commandUserOf returns the account under which pipe(8) or spawn(8) runs its command. It returns "" for any other daemon.

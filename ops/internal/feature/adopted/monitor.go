@@ -6,7 +6,6 @@ import (
 	"errors"
 	"log/slog"
 	"maps"
-	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -16,6 +15,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/internal/board"
 	"postraft/ops/internal/feature/database/dbsettings"
+	"postraft/ops/internal/fsutil"
 	"postraft/ops/internal/postfix/cfedit"
 	"postraft/ops/internal/postfix/mta"
 	"postraft/ops/internal/postfix/site"
@@ -228,13 +228,7 @@ func (m *Monitor) readInstanceLocked(ctx context.Context, dir string, settings S
 
 // isOfOtherAgent reports whether an instance was migrated to another agent on this host.
 func (m *Monitor) isOfOtherAgent(record *Record) bool {
-	return record.Agent.RunDir != "" && !isSameFile(record.Agent.RunDir, m.config.RunDir)
-}
-
-func isSameFile(pathA, pathB string) bool {
-	a, errA := os.Stat(pathA)
-	b, errB := os.Stat(pathB)
-	return errA == nil && errB == nil && os.SameFile(a, b)
+	return record.Agent.RunDir != "" && !fsutil.IsSameFile(record.Agent.RunDir, m.config.RunDir)
 }
 
 // replacementsLocked returns the replacements that should be in effect in an instance. There are none unless it is migrated.

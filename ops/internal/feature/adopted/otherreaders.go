@@ -15,6 +15,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/tablefile"
 	"postraft/ops/api"
+	"postraft/ops/internal/fsutil"
 	"postraft/ops/internal/postfix/dbfile"
 	"postraft/ops/internal/postfix/mta"
 	"postraft/ops/route/conf"
@@ -48,7 +49,7 @@ func FindOtherReaders(ctx context.Context, host *mta.Host, originals []api.Adopt
 		queue = append(queue, dict.Words(instance.Config.Value("alternate_config_directories"))...)
 
 		tables := originalsReadBy(instance.Config, originals)
-		if len(tables) > 0 && !isSameFile(dir, migratingDir) {
+		if len(tables) > 0 && !fsutil.IsSameFile(dir, migratingDir) {
 			readers = append(readers, OtherReader{Dir: dir, Tables: tables})
 		}
 	}
@@ -82,7 +83,7 @@ func originalsReadBy(config *conf.Config, originals []api.AdoptedFile) map[strin
 // isFileOf reports whether the table type:path reads an original, perhaps through a link.
 func isFileOf(table string, original api.AdoptedFile) bool {
 	_, path, _ := strings.Cut(table, ":")
-	return filepath.IsAbs(path) && (isSameFile(path, original.Path) || isSameFile(dbfile.FileOf(table), original.Path))
+	return filepath.IsAbs(path) && (fsutil.IsSameFile(path, original.Path) || fsutil.IsSameFile(dbfile.FileOf(table), original.Path))
 }
 
 // namesRaftTable reports whether an instance uses a raft table, as it does after a migration by hand that has left no record.

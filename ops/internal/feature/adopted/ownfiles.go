@@ -4,20 +4,18 @@ package adopted
 // the directory deletes them, often in the same run that restores the old main.cf.
 
 import (
-	"errors"
-	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"postraft/ops/api"
+	"postraft/ops/internal/fsutil"
 	"postraft/ops/internal/postfix/lagfilter"
 )
 
 // hasLostRecord reports whether a directory that had a record still has an instance of Postfix, but no record.
 func hasLostRecord(dir string) bool {
-	return isMissing(dir, RecordFile) && !isMissing(dir, "main.cf")
+	return fsutil.IsMissing(filepath.Join(dir, RecordFile)) && !fsutil.IsMissing(filepath.Join(dir, "main.cf"))
 }
 
 // compareOwnFiles returns a difference if a migrated instance lacks one of the two files.
@@ -28,15 +26,10 @@ func compareOwnFiles(in instance) []Difference {
 	switch {
 	case hasLostRecord(in.dir):
 		return []Difference{{Text: RecordFile + " was deleted, so Postfix may be reading outdated files"}}
-	case needsFilter && isMissing(in.dir, lagfilter.FileName):
+	case needsFilter && fsutil.IsMissing(filepath.Join(in.dir, lagfilter.FileName)):
 		text := lagfilter.FileName + " was deleted, so mail for a new recipient bounces while its mirror lags"
 		return []Difference{{Text: text, Impact: api.ImpactRejected}}
 	default:
 		return nil
 	}
-}
-
-func isMissing(dir, name string) bool {
-	_, err := os.Stat(filepath.Join(dir, name))
-	return errors.Is(err, fs.ErrNotExist)
 }

@@ -15,6 +15,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/maincf"
 	"postraft/ops/api"
+	"postraft/ops/internal/fsutil"
 )
 
 // DefaultDataDir is the data directory of an agent or a front end that is given none.
@@ -64,7 +65,7 @@ func (o StandbyOptions) WorkWith(dataDir string) bool {
 	if !o.IsOn {
 		return false
 	}
-	return dataDir == "" || filepath.Clean(o.DataDir) == filepath.Clean(dataDir) || isSameFile(o.DataDir, dataDir)
+	return dataDir == "" || filepath.Clean(o.DataDir) == filepath.Clean(dataDir) || fsutil.IsSameFile(o.DataDir, dataDir)
 }
 
 // HasStandby reports whether master.cf runs a front end that answers from the standby copy in dataDir.

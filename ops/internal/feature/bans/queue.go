@@ -117,10 +117,7 @@ func (q *Queue) add(r *request) (hasBacklog bool, err error) {
 		return false, api.Errorf(api.Retry, "%d bans already wait for the cluster", len(q.requests)).Advise("see: postraft status")
 	}
 	q.requests = append(q.requests, r)
-	select {
-	case q.wakeCh <- struct{}{}:
-	default:
-	}
+	wait.Wake(q.wakeCh)
 	return q.hasBacklog, nil
 }
 

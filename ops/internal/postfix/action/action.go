@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"postraft/ops/internal/spelling"
+	"postraft/internal/spelling"
 	"postraft/ops/route/conf"
 	"postraft/ops/route/restriction"
 )

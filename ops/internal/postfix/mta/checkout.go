@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/ops/internal/fsutil"
 	"postraft/ops/internal/postfix"
 	"postraft/ops/route/conf"
 )
@@ -29,7 +30,7 @@ func isOfThisHost(snapshot *postfix.Snapshot, config *conf.Config) bool {
 	hasOwnDatabase := false
 	for _, database := range Databases(config) {
 		beside := filepath.Join(config.Dir(), filepath.Base(database.Source))
-		if exists(beside) && !isSameFile(beside, database.Source) {
+		if exists(beside) && !fsutil.IsSameFile(beside, database.Source) {
 			return false // The directory has a copy of a file that main.cf expects elsewhere.
 		}
 		if exists(beside) && exists(database.Compiled) && snapshot.Contain(database.Source) {
@@ -37,7 +38,7 @@ func isOfThisHost(snapshot *postfix.Snapshot, config *conf.Config) bool {
 		}
 	}
 	queue := config.Value("queue_directory")
-	hasOwnQueue := exists(queue) && !isSameFile(queue, snapshot.Release.Defaults["queue_directory"])
+	hasOwnQueue := exists(queue) && !fsutil.IsSameFile(queue, snapshot.Release.Defaults["queue_directory"])
 	return hasOwnDatabase || hasOwnQueue && !snapshot.Contain(postfix.StandardDir)
 }
 
@@ -48,19 +49,10 @@ func isRegistered(dir, defaultDir string) bool {
 	for _, parameter := range []string{"multi_instance_directories", "alternate_config_directories"} {
 		dirs = append(dirs, dict.Words(settings.Find(parameter, "").Value)...)
 	}
-	return slices.ContainsFunc(dirs, func(registered string) bool { return isSameFile(registered, dir) })
+	return slices.ContainsFunc(dirs, func(registered string) bool { return fsutil.IsSameFile(registered, dir) })
 }
 
 func exists(path string) bool {
 	_, err := os.Stat(path)
 	return err == nil
-}
-
-func isSameFile(a, b string) bool {
-	first, err := os.Stat(a)
-	if err != nil {
-		return false
-	}
-	second, err := os.Stat(b)
-	return err == nil && os.SameFile(first, second)
 }

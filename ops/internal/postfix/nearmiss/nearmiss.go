@@ -13,7 +13,6 @@
 package nearmiss
 
 import (
-	"iter"
 	"strings"
 
 	"golang.org/x/net/publicsuffix"
@@ -26,6 +25,8 @@ const (
 )
 
 // Among returns those of some domains of which typed is a near miss. All domains must be in lower case.
+//
+// A caller with too many domains looks up the spelling.Variants of typed instead, and passes those that exist.
 func Among(typed string, domains []string) []string {
 	var meant []string
 	for _, domain := range domains {
@@ -119,30 +120,4 @@ func findTypo(typed, intended string) (mistake typo, isSingle bool) {
 		return typo{}, false
 	}
 	return mistake, true
-}
-
-// Variants yields the ASCII names that differ from typed by one typing error, some of them twice. A caller with too many domains for Among
-// looks these up instead, and passes the matches to Among.
-func Variants(typed string) iter.Seq[string] {
-	const alphabet = "abcdefghijklmnopqrstuvwxyz0123456789-."
-	return func(yield func(string) bool) {
-		for i := range len(typed) + 1 {
-			head := typed[:i]
-			tail := typed[i:]
-			if len(tail) >= 1 && !yield(head+tail[1:]) {
-				return
-			}
-			if len(tail) >= 2 && !yield(head+tail[1:2]+tail[:1]+tail[2:]) {
-				return
-			}
-			for _, character := range alphabet {
-				if !yield(head + string(character) + tail) {
-					return
-				}
-				if len(tail) >= 1 && !yield(head+string(character)+tail[1:]) {
-					return
-				}
-			}
-		}
-	}
 }

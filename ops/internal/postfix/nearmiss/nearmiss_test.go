@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"postraft/internal/spelling"
 	"postraft/ops/internal/postfix/nearmiss"
 )
 
@@ -24,7 +25,7 @@ func TestAmong_Typos(t *testing.T) {
 			if got := nearmiss.Among(typed, []string{"other.example", hosted}); !slices.Equal(got, []string{hosted}) {
 				t.Errorf("%s is taken for %q, want %s", typed, got, hosted)
 			}
-			if !slices.Contains(slices.Collect(nearmiss.Variants(typed)), hosted) {
+			if !slices.Contains(slices.Collect(spelling.Variants(typed)), hosted) {
 				t.Errorf("the variants of %s lack %s", typed, hosted)
 			}
 		}

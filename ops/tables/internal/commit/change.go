@@ -112,8 +112,8 @@ func (d Dependencies) On(name string) *Dependency {
 	return d[name]
 }
 
-// versionOf returns the version of a table, or 0 if the table is nil.
-func versionOf(table *fsm.Table) uint64 {
+// VersionOf returns the version of a table, or 0 if the table is nil.
+func VersionOf(table *fsm.Table) uint64 {
 	if table == nil {
 		return 0
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"postraft/fsm"
+	"postraft/internal/wait"
 	"postraft/ops/api"
 	"postraft/ops/internal/feature/database/dependency"
 	"postraft/ops/internal/postfix/mta"
@@ -95,7 +96,7 @@ func (r *Rehearser) AddTo(dependencies []api.Dependency, subject Subject) {
 		}
 		if latest == nil || latest.version != subject.version() {
 			d.Rehearsal = &api.Rehearsal{Pending: true}
-			r.wake()
+			wait.Wake(r.wakeCh)
 			continue
 		}
 		found := latest.results[d.Without]
@@ -108,13 +109,6 @@ func (r *Rehearser) reportOf(subject Subject) *report {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.reports[subject.Config.Dir()]
-}
-
-func (r *Rehearser) wake() {
-	select {
-	case r.wakeCh <- struct{}{}:
-	default:
-	}
 }
 
 // Run repeats the rehearsals until ctx ends.

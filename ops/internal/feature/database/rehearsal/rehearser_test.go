@@ -12,6 +12,7 @@ import (
 	"postraft/dict/fallback"
 	"postraft/dict/testkit"
 	"postraft/fsm"
+	"postraft/internal/wait"
 	"postraft/ops/api"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/postfix/mta"
@@ -59,7 +60,7 @@ func TestRehearser(t *testing.T) {
 
 	hasLostAnswers.Store(true)
 	opstest.Import(t, node, "copy", opstest.Pairs("key", "value"))
-	rehearser.wake() // This only saves the wait for the next check.
+	wait.Wake(rehearser.wakeCh) // This only saves the wait for the next check.
 	testkit.Eventually(t, "the obstacle", func() error { return says("mail is deferred because of " + boxes) })
 }
 

@@ -10,6 +10,7 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/internal/mailaddr"
+	"postraft/internal/spelling"
 	"postraft/ops/api"
 	"postraft/ops/internal/feature/helpdesk"
 	"postraft/ops/internal/feature/helpdesk/domains"
@@ -165,7 +166,7 @@ func (f *domainFinder) meantBy(typed string) string {
 func (f *domainFinder) nearMissesInLargeTables(typed string) []string {
 	var listed []string
 	for _, table := range f.largeTables {
-		for name := range nearmiss.Variants(typed) {
+		for name := range spelling.Variants(typed) {
 			if f.site.Item(table, []byte(name)).Current().Value != nil {
 				listed = append(listed, name)
 			}

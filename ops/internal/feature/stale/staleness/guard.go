@@ -17,7 +17,6 @@
 package staleness
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"sync/atomic"
@@ -90,11 +89,6 @@ func New(config Config) *Guard {
 	g := &Guard{config: config, prepareCh: make(chan prepareRequest, maxPrepareRequests)}
 	g.plans.Store(&plans{policy: config.Policy()})
 	return g
-}
-
-// Run keeps the rules up to date until ctx ends.
-func (g *Guard) Run(ctx context.Context) {
-	g.maintainPlans(ctx)
 }
 
 // Of reports whether a raft table may lack recent changes, why, and since when.

@@ -153,8 +153,8 @@ func (g *Guard) Prepare(ctx context.Context, instance string) {
 	}
 }
 
-// maintainPlans refreshes the plans periodically and on request, until ctx ends. A refresh reads no file unless a snapshot is new.
-func (g *Guard) maintainPlans(ctx context.Context) {
+// Run refreshes the plans periodically and on request, until ctx ends. A refresh reads no file unless a snapshot is new.
+func (g *Guard) Run(ctx context.Context) {
 	var clients []string
 	var pause time.Duration
 	for {
