@@ -173,12 +173,12 @@ site-test: postfix
 # With -short, the tests that need several nodes on the real clock are skipped. Most of the others wait rather than compute.
 quick:
 	@$(AS_BUILT) $(GO) test $(LINK_CACHE) -short -vet=off -p 4 -parallel 8 -timeout 2m \
-	  ./internal/... ./dict/... ./fsm/... ./proxy/... ./cluster/... ./ops/... ./cmd ./cmd/internal/...
+	  ./dict/... ./fsm/... ./proxy/... ./cluster/... ./ops/... ./cmd ./cmd/internal/...
 
 long: postfix build
 	@LONG=1 FULL=1 $(AS_BUILT) $(TEST) -- -count=1 -shuffle=on -p 1 -timeout 0
 
-GO_DIRS = cmd cluster fsm proxy dict ops internal
+GO_DIRS = cmd cluster fsm proxy dict ops
 
 vet:
 	@test -z "$$(gofmt -l $(GO_DIRS))" || { echo 'gofmt would change:'; gofmt -l $(GO_DIRS); exit 1; }

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"postraft/internal/wait"
+	"postraft/dict/wait"
 )
 
 // CatchUp waits until this node has applied every write that the leader had applied before the call, which includes all

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"postraft/dict"
+	"postraft/dict/plural"
 	"postraft/fsm"
-	"postraft/internal/plural"
 )
 
 // An Inventory says how much data a cluster has.

@@ -8,7 +8,7 @@ import (
 	"postraft/cluster/gossip"
 	"postraft/cluster/peer"
 	"postraft/cluster/trust"
-	"postraft/internal/wait"
+	"postraft/dict/wait"
 )
 
 // Keys are the secrets and certificates with which a node proves its identity. New connections use changed keys at once. Open

@@ -17,8 +17,8 @@ import (
 	"postraft/cluster/internal/consensus"
 	"postraft/cluster/internal/membership"
 	"postraft/cluster/store"
+	"postraft/dict/wait"
 	"postraft/fsm"
-	"postraft/internal/wait"
 )
 
 // leaderRound is how often the leader does its work. In a cluster with more than 50 servers it does it less often.

@@ -21,7 +21,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"postraft/cluster/peer"
-	"postraft/internal/wait"
+	"postraft/dict/wait"
 )
 
 const (

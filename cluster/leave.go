@@ -12,7 +12,7 @@ import (
 	"postraft/cluster/internal/consensus"
 	"postraft/cluster/internal/membership"
 	"postraft/cluster/peer"
-	"postraft/internal/wait"
+	"postraft/dict/wait"
 )
 
 // A server is taken out of the cluster by Remove if it is dead, and by Leave if it runs. Both send a request to the leader, which

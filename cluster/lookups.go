@@ -10,7 +10,7 @@ import (
 	"postraft/cluster/internal/consensus"
 	"postraft/cluster/internal/freshness"
 	"postraft/cluster/store"
-	"postraft/internal/wait"
+	"postraft/dict/wait"
 )
 
 // A lookupGuard keeps the view of a node (package freshness) up to date with the clock, with raft and with the leader's notices.

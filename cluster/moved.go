@@ -9,7 +9,7 @@ import (
 
 	"postraft/cluster/gossip"
 	"postraft/cluster/internal/freshness"
-	"postraft/internal/wait"
+	"postraft/dict/wait"
 )
 
 // A server that starts sends the others its address, because it may have moved. Memberlist refuses a new address until it has

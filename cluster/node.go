@@ -18,8 +18,8 @@ import (
 	"postraft/cluster/store"
 	"postraft/cluster/trust"
 	"postraft/dict/throttle"
+	"postraft/dict/wait"
 	"postraft/fsm"
-	"postraft/internal/wait"
 )
 
 // maxWarnings is how many different warnings a node logs in a minute. That is enough for several about each member.

@@ -16,8 +16,8 @@ import (
 	"postraft/cluster/internal/disk"
 	"postraft/cluster/internal/logbridge"
 	"postraft/cluster/peer"
+	"postraft/dict/wait"
 	"postraft/fsm"
-	"postraft/internal/wait"
 )
 
 const (

@@ -12,9 +12,8 @@ import (
 )
 
 // mayImport lists, for each top-level package with all below it, the other packages and the modules that its shipped code may
-// import. The standard library and postraft/internal are open to all. cmd puts the packages together and may import everything.
+// import. The standard library is open to all. cmd puts the packages together and may import everything.
 var mayImport = map[string][]string{
-	"internal": nil,
 	"dict": {"golang.org/x/text", "golang.org/x/net/idna", "golang.org/x/sys/unix", "github.com/go-sql-driver/mysql",
 		"github.com/jackc/pgx/v5", "github.com/go-ldap/ldap/v3", "github.com/go-asn1-ber/asn1-ber", "github.com/zeebo/xxh3"},
 	"fsm":     {"postraft/dict", "github.com/hashicorp/raft", "github.com/zeebo/xxh3"},
@@ -50,7 +49,7 @@ func TestImports_OneWay(t *testing.T) {
 				if isTest && under(name, "postraft/dict") {
 					continue // It has the test kit.
 				}
-				if under(name, "postraft/"+pkg, "postraft/internal") || under(name, allowed...) || !ours && (isTest || standard(name)) {
+				if under(name, "postraft/"+pkg) || under(name, allowed...) || !ours && (isTest || standard(name)) {
 					continue
 				}
 				t.Errorf("%s imports %s, which the package %s may not know", path, name, pkg)

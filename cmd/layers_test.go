@@ -146,7 +146,7 @@ func TestImports_Rules(t *testing.T) {
 func TestImports_CoreIsSmall(t *testing.T) {
 	const maxPackages = 70
 	imports := map[string][]string{}
-	for _, file := range parseSources(t, "cluster", "fsm", "proxy", "dict", "ops", "internal") {
+	for _, file := range parseSources(t, "cluster", "fsm", "proxy", "dict", "ops") {
 		if !file.isTest {
 			imports[file.pkg] = append(imports[file.pkg], file.imports...)
 		}
@@ -228,7 +228,7 @@ func methodName(call *ast.CallExpr) string {
 
 // TestBubbles_ThroughTestkit ensures that no test calls synctest.Test, which can crash the race detector; see testkit.InBubble.
 func TestBubbles_ThroughTestkit(t *testing.T) {
-	for _, file := range parseSources(t, "cmd", "cluster", "fsm", "proxy", "dict", "ops", "internal") {
+	for _, file := range parseSources(t, "cmd", "cluster", "fsm", "proxy", "dict", "ops") {
 		if file.pkg == "postraft/dict/testkit" || !slices.Contains(file.imports, "testing/synctest") {
 			continue
 		}
@@ -247,7 +247,7 @@ func TestFileWriters_OnlyOne(t *testing.T) {
 	// These move an existing file aside or a socket into place, and write none.
 	movers := []string{"cluster/store/dir.go", "cmd/internal/setup/switch.go", "ops/internal/fsutil/socket.go"}
 	for _, file := range parseSources(t, "cmd/internal/cli", "cmd/internal/setup", "cmd/postraft", "cmd/postraft-proxymap",
-		"cluster", "fsm", "proxy", "dict", "ops", "internal") {
+		"cluster", "fsm", "proxy", "dict", "ops") {
 		if file.isTest || file.pkg == "postraft/dict/safefile" || slices.Contains(movers, file.path) {
 			continue
 		}
@@ -264,7 +264,7 @@ func TestFileWriters_OnlyOne(t *testing.T) {
 // TestLayout ensures that each package says what it is for.
 func TestLayout(t *testing.T) {
 	documented := map[string]bool{}
-	for _, file := range parseSources(t, "internal", "ops", "cmd/internal", "cmd/e2e", "cmd/postraft") {
+	for _, file := range parseSources(t, "ops", "cmd/internal", "cmd/e2e", "cmd/postraft") {
 		documented[file.pkg] = documented[file.pkg] || file.Doc != nil
 	}
 	for pkg, hasComment := range documented {

@@ -12,7 +12,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/throttle"
-	"postraft/internal/wait"
+	"postraft/dict/wait"
 	"postraft/proxy/internal/sharing"
 	"postraft/proxy/master"
 )

@@ -10,7 +10,7 @@ import (
 	"context"
 	"time"
 
-	"postraft/internal/wait"
+	"postraft/dict/wait"
 )
 
 const (

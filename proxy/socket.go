@@ -6,7 +6,7 @@ import (
 	"syscall"
 	"time"
 
-	"postraft/internal/wait"
+	"postraft/dict/wait"
 )
 
 // When the server stops, a connection still accepts requests for stopReadTimeout, because one may have been sent already. The

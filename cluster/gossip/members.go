@@ -18,7 +18,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"postraft/cluster/peer"
-	"postraft/internal/wait"
+	"postraft/dict/wait"
 )
 
 // DefaultPort is the gossip port of addresses without a port.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"postraft/internal/wait"
+	"postraft/dict/wait"
 )
 
 // ErrDamaged says that data on disk is not what was written there. Trying again does not help.

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"postraft/cmd/internal/kit"
-	"postraft/internal/wait"
+	"postraft/dict/wait"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"postraft/internal/wait"
+	"postraft/dict/wait"
 )
 
 func clockFaults() []fault {

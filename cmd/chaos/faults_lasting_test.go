@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"postraft/internal/wait"
+	"postraft/dict/wait"
 )
 
 const (

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"postraft/cmd/internal/kit"
+	"postraft/dict/wait"
 	"postraft/fsm"
-	"postraft/internal/wait"
 	"postraft/ops/api"
 )
 

@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"postraft/internal/wait"
+	"postraft/dict/wait"
 )
 
 const stopTimeout = 15 * time.Second // for a clean stop; 5 s are promised, but the machine may be busy

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"postraft/dict/wait"
 	"postraft/fsm"
-	"postraft/internal/wait"
 )
 
 // The tables of the load.

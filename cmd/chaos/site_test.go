@@ -15,7 +15,7 @@ import (
 
 	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
-	"postraft/internal/wait"
+	"postraft/dict/wait"
 	"postraft/ops/api"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"postraft/internal/wait"
+	"postraft/dict/wait"
 )
 
 const (

@@ -18,8 +18,8 @@ import (
 	"sync"
 	"time"
 
+	"postraft/dict/wait"
 	"postraft/fsm/standby"
-	"postraft/internal/wait"
 	"postraft/proxy"
 	"postraft/proxy/master"
 )

@@ -17,7 +17,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"postraft/internal/wait"
+	"postraft/dict/wait"
 	"postraft/proxy"
 )
 

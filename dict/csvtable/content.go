@@ -8,7 +8,7 @@ import (
 
 	"postraft/dict/internal/colname"
 	"postraft/dict/internal/datetext"
-	"postraft/internal/mailaddr"
+	"postraft/dict/mailaddr"
 )
 
 // A content is the kind of data in a cell. A column has the greatest content of its cells.

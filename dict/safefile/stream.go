@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"postraft/internal/wait"
+	"postraft/dict/wait"
 )
 
 // ErrNotStream reports that a path leads to a regular file, or to none yet. Such a path is written with [WriteFunc].

@@ -24,7 +24,7 @@ import (
 	"slices"
 
 	"postraft/dict"
-	"postraft/internal/mailaddr"
+	"postraft/dict/mailaddr"
 )
 
 // ErrUnknownRecipient is the answer to a miss that would reject a recipient because of a stale table.

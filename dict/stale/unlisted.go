@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"postraft/dict"
-	"postraft/internal/mailaddr"
+	"postraft/dict/mailaddr"
 )
 
 // This file recognizes an unknown recipient from a miss in virtual_alias_maps. While a table is stale, the caller then answers RETRY,

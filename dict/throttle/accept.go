@@ -6,7 +6,7 @@ import (
 	"net"
 	"time"
 
-	"postraft/internal/wait"
+	"postraft/dict/wait"
 )
 
 const (

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/dict/mailaddr"
 	"postraft/dict/stale"
-	"postraft/internal/mailaddr"
 	"postraft/ops/internal/feature/mirror"
 	"postraft/ops/internal/postfix/mta"
 )

@@ -12,8 +12,8 @@ import (
 
 	"postraft/cluster"
 	"postraft/cluster/store"
+	"postraft/dict/wait"
 	"postraft/fsm/standby"
-	"postraft/internal/wait"
 	"postraft/ops/internal/task"
 	"postraft/proxy"
 	"postraft/proxy/master"

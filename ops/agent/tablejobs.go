@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"postraft/dict/wait"
 	"postraft/fsm"
-	"postraft/internal/wait"
 	"postraft/ops/api"
 	"postraft/ops/internal/feature/mirror"
 	"postraft/ops/internal/postfix/stamp"

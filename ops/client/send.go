@@ -18,7 +18,7 @@ import (
 	"syscall"
 	"time"
 
-	"postraft/internal/wait"
+	"postraft/dict/wait"
 	"postraft/ops/api"
 	"postraft/ops/internal/access/loginuser"
 )

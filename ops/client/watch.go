@@ -8,7 +8,7 @@ import (
 	"net/url"
 	"time"
 
-	"postraft/internal/wait"
+	"postraft/dict/wait"
 	"postraft/ops/api"
 	"postraft/ops/tables"
 )

@@ -3,7 +3,7 @@ package route
 import (
 	"strings"
 
-	"postraft/internal/mailaddr"
+	"postraft/dict/mailaddr"
 	"postraft/ops/route/internal/smtp"
 )
 

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"errors"
 
-	"postraft/internal/mailaddr"
+	"postraft/dict/mailaddr"
 	"postraft/ops/route/internal/smtp"
 )
 

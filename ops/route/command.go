@@ -4,8 +4,8 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/dict/mailaddr"
 	"postraft/dict/maincf"
-	"postraft/internal/mailaddr"
 	"postraft/ops/route/internal/smtp"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"postraft/dict"
-	"postraft/internal/mailaddr"
+	"postraft/dict/mailaddr"
 )
 
 // A Hop is one step on the way of a recipient. A trace tells where mail ends up. Hops tell through whose addresses it gets there, for

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"postraft/internal/mailaddr"
+	"postraft/dict/mailaddr"
 	"postraft/ops/route/conf"
 )
 

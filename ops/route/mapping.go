@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"postraft/dict"
-	"postraft/internal/mailaddr"
+	"postraft/dict/mailaddr"
 )
 
 // maxCanonicalRounds is how many times cleanup(8) applies canonical tables to their own result (cleanup_map11.c).

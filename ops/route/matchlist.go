@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/dict/mailaddr"
 	"postraft/dict/maincf"
-	"postraft/internal/mailaddr"
 	"postraft/ops/route/conf"
 )
 

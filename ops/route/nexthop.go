@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"postraft/dict"
-	"postraft/internal/mailaddr"
+	"postraft/dict/mailaddr"
 )
 
 // CheckNextHop returns why the daemon smtp(8) or lmtp(8) exits with a fatal error when it is given a next hop, or nil if it does not. The

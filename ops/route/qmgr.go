@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"postraft/internal/mailaddr"
+	"postraft/dict/mailaddr"
 	"postraft/ops/route/conf"
 	"postraft/ops/route/internal/smtp"
 )

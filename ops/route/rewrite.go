@@ -3,7 +3,7 @@ package route
 import (
 	"strings"
 
-	"postraft/internal/mailaddr"
+	"postraft/dict/mailaddr"
 )
 
 // Local parts that have a special meaning to Postfix.

@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 
 	"postraft/dict"
-	"postraft/internal/mailaddr"
+	"postraft/dict/mailaddr"
 	"postraft/ops/route/internal/smtp"
 	"postraft/ops/route/restriction"
 )

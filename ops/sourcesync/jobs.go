@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"postraft/internal/wait"
+	"postraft/dict/wait"
 	"postraft/ops/tables"
 )
 

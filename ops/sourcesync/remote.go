@@ -11,9 +11,9 @@ import (
 
 	"postraft/dict/budget"
 	"postraft/dict/source"
+	"postraft/dict/wait"
 	"postraft/fsm"
 	"postraft/fsm/packed"
-	"postraft/internal/wait"
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/service"

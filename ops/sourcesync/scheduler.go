@@ -20,7 +20,7 @@ import (
 	"time"
 
 	"postraft/dict/source"
-	"postraft/internal/wait"
+	"postraft/dict/wait"
 	"postraft/ops/api"
 	"postraft/ops/tables"
 )

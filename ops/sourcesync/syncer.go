@@ -40,7 +40,7 @@ import (
 
 	"postraft/dict/budget"
 	"postraft/dict/source"
-	"postraft/internal/wait"
+	"postraft/dict/wait"
 	"postraft/ops/api"
 	"postraft/ops/internal/task"
 )

@@ -9,9 +9,9 @@ import (
 	"unicode/utf8"
 
 	"postraft/dict"
+	"postraft/dict/mailaddr"
 	"postraft/fsm"
 	"postraft/fsm/packed"
-	"postraft/internal/mailaddr"
 	"postraft/ops/tables/internal/changeset"
 )
 

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/dict/wait"
 	"postraft/fsm"
-	"postraft/internal/wait"
 )
 
 // An operation that meets concurrent writers is planned again, after a pause that doubles from firstPause to longestPause. It fails

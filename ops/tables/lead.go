@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"postraft/cluster"
+	"postraft/dict/wait"
 	"postraft/fsm"
-	"postraft/internal/wait"
 )
 
 const (

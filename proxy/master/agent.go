@@ -9,7 +9,7 @@ import (
 	"os"
 	"time"
 
-	"postraft/internal/wait"
+	"postraft/dict/wait"
 )
 
 // dialInterval is the pause between two attempts to connect to the agent.

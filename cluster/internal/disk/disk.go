@@ -16,7 +16,7 @@ import (
 	"postraft/cluster/internal/logbridge"
 	"postraft/cluster/peer"
 	"postraft/cluster/store"
-	"postraft/internal/wait"
+	"postraft/dict/wait"
 )
 
 // Config says which directory to open, and for which node.

@@ -7,7 +7,7 @@ import (
 
 	"postraft/cluster/internal/event"
 	"postraft/cluster/store"
-	"postraft/internal/wait"
+	"postraft/dict/wait"
 )
 
 const (

@@ -18,8 +18,8 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/dict/wait"
 	"postraft/fsm"
-	"postraft/internal/wait"
 )
 
 const (

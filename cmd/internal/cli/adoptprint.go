@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"postraft/internal/plural"
+	"postraft/dict/plural"
 	"postraft/ops/adopt"
 	"postraft/ops/api"
 )

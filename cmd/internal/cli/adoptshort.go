@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"postraft/dict/plural"
 	"postraft/dict/source"
-	"postraft/internal/plural"
 	"postraft/ops/adopt"
 	"postraft/ops/api"
 )

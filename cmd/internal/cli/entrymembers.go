@@ -14,8 +14,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"postraft/dict"
+	"postraft/dict/mailaddr"
 	"postraft/dict/tablefile"
-	"postraft/internal/mailaddr"
 	"postraft/ops/api"
 	"postraft/ops/client"
 )

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"postraft/dict"
-	"postraft/internal/plural"
+	"postraft/dict/plural"
 )
 
 // newChangeGrid returns a grid for changes, whose rows addChange adds.

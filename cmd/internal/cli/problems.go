@@ -6,8 +6,8 @@ import (
 	"io"
 	"strings"
 
+	"postraft/dict/plural"
 	"postraft/fsm"
-	"postraft/internal/plural"
 	"postraft/ops/api"
 	"postraft/ops/client"
 )

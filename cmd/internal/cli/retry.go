@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"postraft/internal/wait"
+	"postraft/dict/wait"
 	"postraft/ops/api"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"postraft/internal/plural"
+	"postraft/dict/plural"
 	"postraft/ops/api"
 	"postraft/ops/tables"
 )

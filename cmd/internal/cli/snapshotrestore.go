@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"postraft/dict"
-	"postraft/internal/plural"
+	"postraft/dict/plural"
 	"postraft/ops/api"
 	"postraft/ops/client"
 	"postraft/ops/tables"

@@ -7,7 +7,7 @@ import (
 	"context"
 	"time"
 
-	"postraft/internal/plural"
+	"postraft/dict/plural"
 	"postraft/ops/api"
 )
 

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"postraft/dict"
-	"postraft/internal/plural"
+	"postraft/dict/plural"
 	"postraft/ops/api"
 	"postraft/proxy/master"
 )

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"postraft/cluster"
-	"postraft/internal/wait"
+	"postraft/dict/wait"
 	"postraft/ops/api"
 	"postraft/ops/client"
 )

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"postraft/cluster"
-	"postraft/internal/wait"
+	"postraft/dict/wait"
 	"postraft/ops/api"
 )
 

@@ -26,8 +26,8 @@ import (
 
 	"postraft/cluster"
 	"postraft/dict/safefile"
+	"postraft/dict/wait"
 	"postraft/fsm"
-	"postraft/internal/wait"
 	"postraft/ops/api"
 	"postraft/ops/internal/fsutil"
 	"postraft/ops/internal/task"

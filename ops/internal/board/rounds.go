@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"postraft/cluster"
-	"postraft/internal/wait"
+	"postraft/dict/wait"
 )
 
 // If every node exchanged records with every other, sixty relays would need thousands of exchanges for one change. So all records pass

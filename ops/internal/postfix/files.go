@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"postraft/internal/wait"
+	"postraft/dict/wait"
 )
 
 const (

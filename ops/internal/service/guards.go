@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"postraft/internal/plural"
+	"postraft/dict/plural"
 	"postraft/ops/api"
 	"postraft/ops/tables"
 )

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"postraft/dict/testkit"
-	"postraft/internal/wait"
+	"postraft/dict/wait"
 	"postraft/ops/api"
 	"postraft/ops/internal/task"
 )

@@ -3,7 +3,7 @@ package sharing
 import (
 	"bytes"
 
-	"postraft/internal/mailaddr"
+	"postraft/dict/mailaddr"
 )
 
 // maxAddress is the length of the longest valid address.

@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"postraft/internal/spelling"
+	"postraft/dict/spelling"
 )
 
 // DidYouMean offers alternatives, if there are any.

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"postraft/dict/internal/database"
-	"postraft/internal/wait"
+	"postraft/dict/wait"
 )
 
 var errHung = errors.New("the server has stopped answering")

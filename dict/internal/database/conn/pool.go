@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"postraft/dict/internal/database"
-	"postraft/internal/wait"
+	"postraft/dict/wait"
 )
 
 const (

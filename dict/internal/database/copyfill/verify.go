@@ -8,7 +8,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/internal/database/copytable"
-	"postraft/internal/mailaddr"
+	"postraft/dict/mailaddr"
 )
 
 // A fallback copy answers for unknown keys with templates, such as {user}@example.com for all users that occur in no row.

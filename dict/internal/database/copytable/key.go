@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"postraft/internal/mailaddr"
+	"postraft/dict/mailaddr"
 )
 
 // The markers of templates.

@@ -19,7 +19,7 @@ import (
 	"postraft/dict/internal/database/copyfill"
 	"postraft/dict/internal/database/copytable"
 	"postraft/dict/internal/database/settings"
-	"postraft/internal/mailaddr"
+	"postraft/dict/mailaddr"
 )
 
 // A copyServer implements copyfill.Server for one update of one copy.

@@ -17,7 +17,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/internal/database/conn"
-	"postraft/internal/mailaddr"
+	"postraft/dict/mailaddr"
 )
 
 // These limit the keys of a KeySample. Postfix sends one query to the server for each.

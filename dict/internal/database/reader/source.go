@@ -29,7 +29,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/internal/database/conn"
 	"postraft/dict/internal/database/settings"
-	"postraft/internal/mailaddr"
+	"postraft/dict/mailaddr"
 )
 
 // A sourceSink takes the rows of one source. It implements conn.Sink.

@@ -16,8 +16,8 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/dict/mailaddr"
 	"postraft/dict/maincf"
-	"postraft/internal/mailaddr"
 )
 
 // MaxNesting ends a loop of files that include each other.

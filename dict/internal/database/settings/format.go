@@ -13,7 +13,7 @@ import (
 	"fmt"
 	"strings"
 
-	"postraft/internal/mailaddr"
+	"postraft/dict/mailaddr"
 )
 
 // A Format is the value of result_format.

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"postraft/internal/wait"
+	"postraft/dict/wait"
 	"postraft/proxy/postcmd"
 )
 

@@ -18,8 +18,8 @@ import (
 	"strings"
 
 	"postraft/dict"
-	"postraft/internal/mailaddr"
-	"postraft/internal/spelling"
+	"postraft/dict/mailaddr"
+	"postraft/dict/spelling"
 	"postraft/ops/api"
 	"postraft/ops/check/internal/findings"
 	"postraft/ops/check/internal/model"

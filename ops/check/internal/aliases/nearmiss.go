@@ -8,7 +8,7 @@ import (
 	"regexp"
 	"strings"
 
-	"postraft/internal/mailaddr"
+	"postraft/dict/mailaddr"
 	"postraft/ops/api"
 	"postraft/ops/check/internal/model"
 	"postraft/ops/internal/postfix/nearmiss"

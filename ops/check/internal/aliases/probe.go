@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/dict/mailaddr"
 	"postraft/fsm"
-	"postraft/internal/mailaddr"
 	"postraft/ops/api"
 	"postraft/ops/check/internal/model"
 	"postraft/ops/route"

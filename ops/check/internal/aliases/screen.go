@@ -15,9 +15,9 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/dict/mailaddr"
 	"postraft/dict/maincf"
 	"postraft/fsm"
-	"postraft/internal/mailaddr"
 	"postraft/ops/check/internal/model"
 	"postraft/ops/route"
 	"postraft/ops/route/conf"

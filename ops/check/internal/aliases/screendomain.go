@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"postraft/internal/mailaddr"
+	"postraft/dict/mailaddr"
 	"postraft/ops/check/internal/model"
 	"postraft/ops/route"
 )

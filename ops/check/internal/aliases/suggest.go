@@ -8,9 +8,9 @@ import (
 	"iter"
 	"strings"
 
+	"postraft/dict/mailaddr"
+	"postraft/dict/spelling"
 	"postraft/fsm"
-	"postraft/internal/mailaddr"
-	"postraft/internal/spelling"
 	"postraft/ops/api"
 	"postraft/ops/check/internal/model"
 )

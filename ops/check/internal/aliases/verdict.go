@@ -8,7 +8,7 @@ package aliases
 import (
 	"slices"
 
-	"postraft/internal/mailaddr"
+	"postraft/dict/mailaddr"
 	"postraft/ops/api"
 	"postraft/ops/check/internal/model"
 	"postraft/ops/check/internal/pass"

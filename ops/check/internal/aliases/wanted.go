@@ -10,8 +10,8 @@ import (
 	"unicode/utf8"
 
 	"postraft/dict"
+	"postraft/dict/mailaddr"
 	"postraft/fsm"
-	"postraft/internal/mailaddr"
 )
 
 const (

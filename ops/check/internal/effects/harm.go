@@ -9,7 +9,7 @@ package effects
 import (
 	"cmp"
 
-	"postraft/internal/mailaddr"
+	"postraft/dict/mailaddr"
 	"postraft/ops/api"
 	"postraft/ops/check/internal/model"
 )

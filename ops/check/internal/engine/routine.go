@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"postraft/dict/mailaddr"
 	"postraft/fsm"
-	"postraft/internal/mailaddr"
 	"postraft/ops/check/internal/model"
 	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/route"

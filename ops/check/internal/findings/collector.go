@@ -8,7 +8,7 @@ package findings
 import (
 	"slices"
 
-	"postraft/internal/mailaddr"
+	"postraft/dict/mailaddr"
 	"postraft/ops/api"
 	"postraft/ops/check/internal/model"
 )

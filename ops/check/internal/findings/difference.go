@@ -6,7 +6,7 @@ package findings
 import (
 	"fmt"
 
-	"postraft/internal/mailaddr"
+	"postraft/dict/mailaddr"
 	"postraft/ops/api"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"postraft/dict"
-	"postraft/internal/spelling"
+	"postraft/dict/spelling"
 	"postraft/ops/api"
 	"postraft/ops/check/internal/findings"
 	"postraft/ops/check/internal/model"

@@ -6,7 +6,7 @@ import (
 	"net/netip"
 	"strings"
 
-	"postraft/internal/mailaddr"
+	"postraft/dict/mailaddr"
 	"postraft/ops/route"
 )
 

@@ -15,8 +15,8 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/dict/mailaddr"
 	"postraft/fsm"
-	"postraft/internal/mailaddr"
 	"postraft/ops/check/internal/findings"
 	"postraft/ops/check/internal/model"
 	"postraft/ops/internal/postfix/catalog"

@@ -14,7 +14,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/maincf"
-	"postraft/internal/spelling"
+	"postraft/dict/spelling"
 	"postraft/ops/api"
 	"postraft/ops/check/internal/findings"
 	"postraft/ops/check/internal/model"

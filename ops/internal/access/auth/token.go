@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"postraft/dict"
-	"postraft/internal/mailaddr"
+	"postraft/dict/mailaddr"
 	"postraft/ops/api"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"unicode"
 
-	"postraft/internal/mailaddr"
+	"postraft/dict/mailaddr"
 	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/internal/postfix/localtarget"
 )

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"postraft/internal/wait"
+	"postraft/dict/wait"
 	"postraft/ops/api"
 	"postraft/ops/internal/task"
 )

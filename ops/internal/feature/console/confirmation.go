@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"postraft/dict/mailaddr"
 	"postraft/fsm"
-	"postraft/internal/mailaddr"
 	"postraft/ops/api"
 	"postraft/ops/internal/feature/console/wording"
 	"postraft/ops/internal/feature/helpdesk/people"

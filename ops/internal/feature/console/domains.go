@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"postraft/internal/mailaddr"
+	"postraft/dict/mailaddr"
 	"postraft/ops/api"
 	"postraft/ops/internal/feature/console/wording"
 	"postraft/ops/internal/feature/helpdesk/domains"

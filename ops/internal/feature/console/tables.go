@@ -9,8 +9,8 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/csvtable"
+	"postraft/dict/mailaddr"
 	"postraft/fsm"
-	"postraft/internal/mailaddr"
 	"postraft/ops/api"
 	"postraft/ops/internal/feature/helpdesk/listing"
 	"postraft/ops/internal/feature/helpdesk/people"

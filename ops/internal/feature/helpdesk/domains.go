@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/dict/mailaddr"
 	"postraft/fsm"
-	"postraft/internal/mailaddr"
 	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/feature/helpdesk/domains"
 	"postraft/ops/internal/feature/review"

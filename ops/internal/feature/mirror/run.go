@@ -17,8 +17,8 @@ import (
 	"path/filepath"
 	"time"
 
+	"postraft/dict/wait"
 	"postraft/fsm"
-	"postraft/internal/wait"
 	"postraft/ops/api"
 	"postraft/ops/internal/task"
 )

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"postraft/internal/spelling"
+	"postraft/dict/spelling"
 	"postraft/ops/route/conf"
 	"postraft/ops/route/restriction"
 )

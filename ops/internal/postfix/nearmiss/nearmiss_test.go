@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"postraft/internal/spelling"
+	"postraft/dict/spelling"
 	"postraft/ops/internal/postfix/nearmiss"
 )
 

@@ -14,7 +14,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/dict"
-	"postraft/internal/mailaddr"
+	"postraft/dict/mailaddr"
 	"postraft/ops/api"
 	"postraft/ops/internal/postfix/mta"
 	"postraft/ops/route"

@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"postraft/dict/wait"
 	"postraft/fsm/packed"
-	"postraft/internal/wait"
 	"postraft/ops/api"
 	"postraft/ops/internal/server/gate"
 	"postraft/ops/internal/service"

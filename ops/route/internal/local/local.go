@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"postraft/internal/mailaddr"
+	"postraft/dict/mailaddr"
 )
 
 // maxLevel is the depth of nested calls at which local(8) reports an alias loop. Each alias adds four levels.

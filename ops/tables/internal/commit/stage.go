@@ -13,9 +13,9 @@ import (
 
 	"postraft/cluster"
 	"postraft/dict"
+	"postraft/dict/wait"
 	"postraft/fsm"
 	"postraft/fsm/packed"
-	"postraft/internal/wait"
 )
 
 const (

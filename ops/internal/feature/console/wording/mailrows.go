@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"postraft/internal/mailaddr"
+	"postraft/dict/mailaddr"
 	"postraft/ops/api"
 )
 

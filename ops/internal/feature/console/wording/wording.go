@@ -12,7 +12,7 @@ import (
 	"unicode/utf8"
 
 	"postraft/dict"
-	"postraft/internal/plural"
+	"postraft/dict/plural"
 	"postraft/ops/api"
 )
 

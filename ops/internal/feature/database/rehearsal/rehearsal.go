@@ -20,9 +20,9 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/fallback"
+	"postraft/dict/mailaddr"
 	"postraft/dict/stale"
 	"postraft/fsm"
-	"postraft/internal/mailaddr"
 	"postraft/ops/api"
 	"postraft/ops/internal/feature/database/dependency"
 	"postraft/ops/internal/postfix/mta"

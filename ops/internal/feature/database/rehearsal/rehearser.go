@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"postraft/dict/wait"
 	"postraft/fsm"
-	"postraft/internal/wait"
 	"postraft/ops/api"
 	"postraft/ops/internal/feature/database/dependency"
 	"postraft/ops/internal/postfix/mta"

@@ -8,8 +8,8 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/fallback"
+	"postraft/dict/mailaddr"
 	"postraft/dict/maincf"
-	"postraft/internal/mailaddr"
 	"postraft/ops/internal/feature/stale/forecast"
 	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/route"

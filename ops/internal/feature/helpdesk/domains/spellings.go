@@ -4,7 +4,7 @@ import (
 	"golang.org/x/net/idna"
 
 	"postraft/dict"
-	"postraft/internal/mailaddr"
+	"postraft/dict/mailaddr"
 )
 
 // Spellings returns the folded keys under which Postfix looks up a domain, starting with the given one. Postfix does not convert

@@ -10,8 +10,8 @@ import (
 	"slices"
 
 	"postraft/dict"
+	"postraft/dict/mailaddr"
 	"postraft/fsm"
-	"postraft/internal/mailaddr"
 	"postraft/ops/tables"
 )
 

@@ -6,7 +6,7 @@ import (
 	"unicode"
 
 	"postraft/dict"
-	"postraft/internal/mailaddr"
+	"postraft/dict/mailaddr"
 	"postraft/ops/api"
 	"postraft/ops/internal/postfix/role"
 )

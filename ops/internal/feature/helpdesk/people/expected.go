@@ -5,7 +5,7 @@ import (
 	"strings"
 	"unicode"
 
-	"postraft/internal/mailaddr"
+	"postraft/dict/mailaddr"
 	"postraft/ops/api"
 	"postraft/ops/route"
 )

@@ -3,7 +3,7 @@ package people
 import (
 	"slices"
 
-	"postraft/internal/mailaddr"
+	"postraft/dict/mailaddr"
 	"postraft/ops/api"
 )
 

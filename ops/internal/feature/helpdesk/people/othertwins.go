@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"postraft/internal/mailaddr"
+	"postraft/dict/mailaddr"
 	"postraft/ops/api"
 )
 

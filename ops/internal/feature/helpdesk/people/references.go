@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"postraft/dict"
-	"postraft/internal/mailaddr"
+	"postraft/dict/mailaddr"
 	"postraft/ops/api"
 	"postraft/ops/route"
 )

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"postraft/dict"
-	"postraft/internal/mailaddr"
+	"postraft/dict/mailaddr"
 	"postraft/ops/api"
 )
 

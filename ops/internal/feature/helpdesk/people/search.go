@@ -8,8 +8,8 @@ import (
 	"unicode/utf8"
 
 	"postraft/dict"
+	"postraft/dict/mailaddr"
 	"postraft/dict/textsearch"
-	"postraft/internal/mailaddr"
 )
 
 // Search returns up to limit addresses for a name or for the start of an address, sorted. An address matches if each word of the text

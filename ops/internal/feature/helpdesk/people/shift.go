@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"postraft/dict"
-	"postraft/internal/mailaddr"
+	"postraft/dict/mailaddr"
 	"postraft/ops/api"
 	"postraft/ops/route"
 )

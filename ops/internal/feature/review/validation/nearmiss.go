@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/dict/mailaddr"
+	"postraft/dict/spelling"
 	"postraft/fsm"
-	"postraft/internal/mailaddr"
-	"postraft/internal/spelling"
 	"postraft/ops/api"
 	"postraft/ops/internal/feature/helpdesk"
 	"postraft/ops/internal/feature/helpdesk/domains"

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/dict/mailaddr"
 	"postraft/fsm"
-	"postraft/internal/mailaddr"
 	"postraft/ops/internal/postfix/action"
 	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/internal/postfix/role"

@@ -11,8 +11,8 @@ import (
 	"context"
 	"time"
 
+	"postraft/dict/wait"
 	"postraft/fsm/standby"
-	"postraft/internal/wait"
 	"postraft/ops/internal/task"
 )
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"postraft/internal/spelling"
+	"postraft/dict/spelling"
 )
 
 // TestDistance ensures that each kind of typing error counts once, and that counting stops at the limit.

@@ -3,7 +3,7 @@ package plural_test
 import (
 	"testing"
 
-	"postraft/internal/plural"
+	"postraft/dict/plural"
 )
 
 // TestCount ensures that only the number 1 takes the singular.

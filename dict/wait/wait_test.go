@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"postraft/dict/testkit"
-	"postraft/internal/wait"
+	"postraft/dict/wait"
 )
 
 // TestSleep_EndsWithContext ensures that Sleep takes its whole time, unless the context ends first.
