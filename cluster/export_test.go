@@ -19,9 +19,16 @@ func (n *Node) Suspend(d time.Duration) {
 	n.lookups.setLeaderTime(time.Now().Add(d))
 }
 
-// TellLater has this node hear a proof for another run of it, as after a quick restart.
-func (n *Node) TellLater() {
-	n.lookups.addProof(n.raft.leaderID(), n.lookups.run+1, freshness.Proof{Clock: n.uptime()})
+// RunNumber returns the number that identifies this run of the node.
+func (n *Node) RunNumber() uint64 { return n.lookups.statement().Run }
+
+// ReceiveProof gives this node a leader's notice, which says that the tables of one of its runs are current now.
+func (n *Node) ReceiveProof(run uint64) {
+	n.takeNotice(n.raft.leaderID(), notice{
+		Cluster: n.lookups.progress().Cluster,
+		Run:     run,
+		Proof:   freshness.Proof{Clock: n.uptime()},
+	})
 }
 
 // Forget has this node make no statements any more, as version 1.0 does, so that no leader proves anything to it.

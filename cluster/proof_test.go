@@ -89,14 +89,21 @@ func TestNode_OtherRun(t *testing.T) {
 		c.Leader().Create("t")
 		c.Agree()
 		n := c.Followers()[0]
+		previousRun := n.RunNumber()
 		n.Kill()
 		c.Leader().Put("t", "new", "v")
 		links.Part(n)
 		n.Start()
-		n.TellLater()
+		time.Sleep(time.Second) // The simulated clock has stood still, and no proof counts for the very moment of the start.
+
+		n.ReceiveProof(previousRun)
 		if _, found, err := n.Lookup("t", "new"); err == nil {
-			t.Errorf("it answers at once: %v", found)
+			t.Errorf("it answers after a proof for its previous run: %v", found)
 		}
+
+		// The same proof counts for this run, so nothing but the run has made the node ignore it.
+		n.ReceiveProof(n.RunNumber())
+		n.Want("t", "new", "")
 	})
 }
 
