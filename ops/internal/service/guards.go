@@ -89,7 +89,10 @@ func guardChangeLimit(r *inspection) error {
 			return nil
 		}
 		effect := table.Inspect()
-		return api.CheckChangeLimit(r.options.MaxChangePercent, effect.EntriesBefore(), effect.Changed, effect.Removed)
+		if effect.Before == nil {
+			return nil // The commit reports that.
+		}
+		return api.CheckChangeLimit(r.options.MaxChangePercent, effect.Before.Permanent().Len(), effect.Changed, effect.Removed)
 	})
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"postraft/fsm"
+	"postraft/fsm/packed"
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/access/tenant"
@@ -37,10 +38,13 @@ func guardTenant(r *inspection) error {
 		}
 		rules := session.TenantRules(relays, change.Name, current)
 		for key, value := range change.Writes() {
-			old, _ := current.Get(key)
-			if err := rules.Check(key, old, value); err != nil {
-				return auth.Denied("the token %s is limited to domains, and may not make this change to table %s: %v",
-					session.rights.Name(), change.Name, err).Because(api.ReasonAffectsOthers)
+			// A harmless temporary value must not let the tenant replace what it covers.
+			item := current.Item(key)
+			for _, old := range [][]byte{item.Permanent.Value, item.Temporary.Value} {
+				if err := rules.Check(key, old, value); err != nil {
+					return auth.Denied("the token %s is limited to domains, and may not make this change to table %s: %v",
+						session.rights.Name(), change.Name, err).Because(api.ReasonAffectsOthers)
+				}
 			}
 		}
 		return nil
@@ -51,14 +55,14 @@ func guardTenant(r *inspection) error {
 func (s *Session) TenantRules(relays catalog.Usage, name string, table *fsm.Table) tenant.Rules {
 	rules, isConfigured := tenant.Configured(relays.Uses(name))
 	if !isConfigured {
-		return tenant.Guessed(s.guessFromOthers(name, table))
+		return tenant.Guessed(s.guessFromOthers(name, table.Permanent()))
 	}
 	return rules
 }
 
-// guessFromOthers guesses the role of a table from the entries that the caller cannot change. Only if it finds none, the caller's
-// own entries decide.
-func (s *Session) guessFromOthers(name string, table *fsm.Table) catalog.Entry {
+// guessFromOthers guesses the role of a table from the permanent entries that the caller cannot change. Only if it finds none, the
+// caller's own entries decide.
+func (s *Session) guessFromOthers(name string, table *packed.Table) catalog.Entry {
 	// The aliases of local(8) reach Postfix through a mirror, so main.cf never names their table.
 	for _, user := range []string{"postmaster", "root"} {
 		if _, found := table.Get([]byte(user)); found {
@@ -70,7 +74,7 @@ func (s *Session) guessFromOthers(name string, table *fsm.Table) catalog.Entry {
 	hasOthers := false
 	guess := role.GuessFrom(func(yield func(key, value []byte) bool) {
 		scanned := 0
-		for key, value := range table.After(nil) {
+		for key, value := range table.All() {
 			scanned++
 			if scanned > maxGuessScan {
 				return
@@ -85,7 +89,7 @@ func (s *Session) guessFromOthers(name string, table *fsm.Table) catalog.Entry {
 		}
 	})
 	if !hasOthers {
-		return role.Guess(table)
+		return role.GuessFrom(table.All())
 	}
 	return guess
 }
