@@ -10,6 +10,7 @@ package catalog
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 )
 
@@ -97,6 +98,11 @@ func Named(name string) Entry {
 func Lists(name string) bool {
 	_, isListed := byName[name]
 	return isListed
+}
+
+// Names returns all parameters and restrictions, sorted.
+func Names() []string {
+	return slices.Sorted(maps.Keys(byName))
 }
 
 // Parameters returns the parameters whose entries satisfy a condition, in the order of the catalog.
