@@ -203,7 +203,8 @@ func (f *entryForm) parse(r *request) error {
 	}
 
 	returns := f.Expires != "" && !f.Final
-	permanent := f.parseValue(string(r.Session.Item(r.Table, f.write.Key).Permanent.Value))
+	stored := r.Session.Item(r.Table, f.write.Key)
+	permanent := f.parseValue(string(stored.Permanent.Value))
 	if afterwards := f.parseValue(f.Afterwards); f.HasTwoLists() && afterwards != permanent {
 		switch {
 		case afterwards == "" && returns:
@@ -218,7 +219,21 @@ func (f *entryForm) parse(r *request) error {
 	if returns && string(f.write.Value) == permanent {
 		return errPointlessExpiry
 	}
+	f.keepUnedited(stored)
 	return nil
+}
+
+// keepUnedited writes the stored value and expiry if their fields are as the form has shown them. A field cannot show everything: a list
+// loses its separators, and a local time is ambiguous in the hour in which the clocks go back.
+func (f *entryForm) keepUnedited(stored dict.Item) {
+	shown := entryForm{tableContext: f.tableContext}
+	shown.fill(stored)
+	if shown.Seen != "" && strings.ReplaceAll(f.Text, "\r\n", "\n") == shown.Text {
+		f.write.Value = stored.Current().Value
+	}
+	if stored.IsTemporary() && f.Expires == shown.Expires {
+		f.write.Expires = stored.Expires
+	}
 }
 
 // preview fails with tables.ErrChanged unless the entry is still as the form has seen it.
