@@ -134,7 +134,9 @@ func TestDrivers(t *testing.T) {
 	for _, kind := range hostingKinds() {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
-			testDriver(t, realAliasServer{hostingServer: startSiteDatabase(t, kind, hosting{}), t: t, kind: kind})
+			server := realAliasServer{hostingServer: startSiteDatabase(t, kind, hosting{}), t: t, kind: kind}
+			t.Run("never shorter", func(t *testing.T) { testNeverShorter(t, server) })
+			testDriver(t, server)
 		})
 	}
 }

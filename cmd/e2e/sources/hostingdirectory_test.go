@@ -42,6 +42,7 @@ func startHostingDirectory(t *testing.T) *hostingDirectory {
 	d.stop()
 	config := filepath.Join(d.dir, "slapd.conf")
 	more := "rootpw admin\nmoduleload ppolicy\noverlay ppolicy\nppolicy_default cn=policy," + directorySuffix + "\n"
+	more += "limits dn.exact=" + accountDN(limitedAccount()) + " size=2 size.prtotal=2\n"
 	kit.Must(t, os.WriteFile(config, append(clitest.ReadFile(t, config), more...), 0o644))
 	d.answers = func() error { return d.administer(func(*ldap.Conn) error { return nil }) }
 	d.start()

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/url"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -15,6 +16,7 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/kit"
+	"postraft/dict/source"
 	"postraft/dict/testkit"
 )
 
@@ -58,7 +60,9 @@ const maxFailedLogins = 5
 
 // hostingKinds returns the types of Postfix tables for which there is a hostingServer.
 func hostingKinds() []string {
-	return []string{"mysql", "pgsql", "ldap"}
+	// These are all types of Postfix that read a database. A new driver therefore joins each test that ranges over the result.
+	types := []string{"mysql", "pgsql", "ldap", "sqlite", "mongodb", "memcache", "nis", "nisplus"}
+	return slices.DeleteFunc(types, func(kind string) bool { return !source.IsServerType(kind) })
 }
 
 // An sqlLayout has what the SQL schemas of sites differ in. Directories ignore it.
@@ -77,8 +81,11 @@ func startHostingServer(t *testing.T, kind string, layout sqlLayout) hostingServ
 		return startHostingMariaDB(t, layout)
 	case "pgsql":
 		return startHostingPostgreSQL(t, layout)
-	default:
+	case "ldap":
 		return startHostingDirectory(t)
+	default:
+		t.Fatalf("the tests have no server for the driver %s", kind)
+		return nil
 	}
 }
 
