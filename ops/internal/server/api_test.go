@@ -44,7 +44,7 @@ func serveRemote(t testing.TB, n tables.Node, edit func(*serverOptions)) (*local
 		t.Fatal(err)
 	}
 	local := serveWith(t, n, ln, edit)
-	return local, &remote{t: t, url: "https://" + ln.Addr().String(), http: &http.Client{Timeout: testkit.Patience,
+	return local, &remote{t: t, url: "https://" + ln.Addr().String(), http: &http.Client{Timeout: testkit.LongPatience,
 		Transport:     &http.Transport{TLSClientConfig: client.TLSConfig(certificate.Fingerprint())},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}}
 }
@@ -58,6 +58,9 @@ func (r *remote) do(method, path, body string, header ...string) (status int, re
 	}
 	if r.token != "" {
 		req.Header.Set("Authorization", "Bearer "+r.token)
+	}
+	if r.url == adminURL {
+		req.Header.Set(api.TimeoutHeader, testkit.LongPatience.String()) // The default of apiv0 can expire on a busy machine.
 	}
 	for i := 0; i < len(header); i += 2 {
 		req.Header.Set(header[i], header[i+1])
@@ -188,7 +191,6 @@ func TestConsole_LargeImport(t *testing.T) {
 	t.Parallel()
 	local, r := serveRemote(t, opstest.NewNode(t, nil), nil)
 	r.token = token(t, local, api.Token{Name: "writer", Write: true})
-	r.http.Timeout = testkit.LongPatience // The largest form takes long with the race detector.
 	text := "a 2\n" + strings.Repeat("# "+strings.Repeat("@", 126)+"\n", maxForm/2/129)
 	r.wants(400, "too large", "POST", "/tables/t/import", "text="+url.QueryEscape(text+text),
 		"Content-Type", "application/x-www-form-urlencoded")

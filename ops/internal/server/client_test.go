@@ -230,7 +230,7 @@ func TestClient_OtherVersion(t *testing.T) {
 	go func() { defer close(done); srv.Serve(ln) }()
 	defer func() { srv.Close(); <-done }()
 	var e *api.Error
-	if _, err := client.New(path, time.Second).Status(t.Context()); !errors.As(err, &e) ||
+	if _, err := client.New(path, testkit.LongPatience).Status(t.Context()); !errors.As(err, &e) ||
 		!strings.Contains(e.Text, `version "2"`) {
 		t.Errorf("got %v", err)
 	}

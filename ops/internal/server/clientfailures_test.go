@@ -69,7 +69,7 @@ func TestClient_AgentRestarts(t *testing.T) {
 	} {
 		var agent sync.WaitGroup
 		agent.Go(func() { stopping(tt.read) })
-		err := tt.request(client.New(path, 10*time.Second))
+		err := tt.request(client.New(path, testkit.LongPatience))
 		agent.Wait()
 		var e *api.Error
 		if unknown := errors.As(err, &e) && e.Kind == api.UnknownOutcome; unknown != tt.unknown || !unknown && err != nil {

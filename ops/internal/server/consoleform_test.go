@@ -137,32 +137,35 @@ func TestConsole_TokenField(t *testing.T) {
 // TestConsole_UnknownOutcome ensures that a change that is confirmed too late is not called lost, and can be sent again.
 func TestConsole_UnknownOutcome(t *testing.T) {
 	t.Parallel()
-	var staged, sent atomic.Bool
-	diskCh := make(chan struct{})
-	node := opstest.NewNode(t, func(cfg *cluster.Config) {
-		cfg.LevelOf = func(command []byte) int {
-			// The command that applies the entry follows the one that carries it.
-			carriesEntry := bytes.Contains(command, []byte("my-words"))
-			staged.CompareAndSwap(false, carriesEntry)
-			sent.CompareAndSwap(false, staged.Load() && !carriesEntry)
-			return fsm.CommandLevel(command)
-		}
-		cfg.LogFault = func() error {
-			if sent.Load() {
-				<-diskCh
+	withEnoughTime(t, func(timeout time.Duration) error {
+		var staged, sent atomic.Bool
+		diskCh := make(chan struct{})
+		node := opstest.NewNode(t, func(cfg *cluster.Config) {
+			cfg.LevelOf = func(command []byte) int {
+				// The command that applies the entry follows the one that carries it.
+				carriesEntry := bytes.Contains(command, []byte("my-words"))
+				staged.CompareAndSwap(false, carriesEntry)
+				sent.CompareAndSwap(false, staged.Load() && !carriesEntry)
+				return fsm.CommandLevel(command)
 			}
-			return nil
+			cfg.LogFault = func() error {
+				if sent.Load() {
+					<-diskCh
+				}
+				return nil
+			}
+		})
+		local, r := serveRemote(t, node, nil)
+		r.token = token(t, local, api.Token{Name: "desk", Write: true})
+		status, page, _ := r.do("POST", "/tables/t/entry", "key=k&value=my-words",
+			form("", api.TimeoutHeader, timeout.String())...)
+		close(diskCh)
+		if status != 504 || !strings.Contains(page, "may or may not have been saved") || !strings.Contains(page, "my-words") {
+			return fmt.Errorf("%d %s", status, page)
 		}
+		// The node refuses writes until it has noticed that its disk works again.
+		testkit.Eventually(t, "the node accepts writes", func() error { return node.Barrier(t.Context()) })
+		r.send(303, "my-words", "/tables/t/entry", "key", "k", "value", "my-words")
+		return nil
 	})
-	local, r := serveRemote(t, node, nil)
-	r.token = token(t, local, api.Token{Name: "desk", Write: true})
-	status, page, _ := r.do("POST", "/tables/t/entry", "key=k&value=my-words",
-		form("", api.TimeoutHeader, fmt.Sprint(testkit.Busy*time.Second))...)
-	close(diskCh)
-	if status != 504 || !strings.Contains(page, "may or may not have been saved") || !strings.Contains(page, "my-words") {
-		t.Errorf("%d %s", status, page)
-	}
-	// The node refuses writes until it has noticed that its disk works again.
-	testkit.Eventually(t, "the node accepts writes", func() error { return node.Barrier(t.Context()) })
-	r.send(303, "my-words", "/tables/t/entry", "key", "k", "value", "my-words")
 }

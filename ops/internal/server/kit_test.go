@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"postraft/cluster"
+	"postraft/dict/testkit"
 	"postraft/ops/api"
 	"postraft/ops/client"
 	"postraft/ops/internal/access/auth"
@@ -150,7 +151,7 @@ func serveWith(t testing.TB, n tables.Node, remote net.Listener, edit func(*serv
 		serving.Go(func() { remoteErr = s.ServeRemote(remote) })
 	}
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), testkit.LongPatience)
 		defer cancel()
 		if err := s.Shutdown(ctx); err != nil {
 			t.Errorf("shutdown: %v", err)
@@ -160,8 +161,11 @@ func serveWith(t testing.TB, n tables.Node, remote net.Listener, edit func(*serv
 			t.Errorf("serve: %v", err)
 		}
 	})
-	return &localClient{Client: client.New(config.SocketPath, 10*time.Second), path: config.SocketPath}
+	return &localClient{Client: client.New(config.SocketPath, testkit.LongPatience), path: config.SocketPath}
 }
+
+// adminURL stands for the admin socket.
+const adminURL = "http://agent"
 
 // raw returns a script that sends plain HTTP requests to the admin socket.
 func (c *localClient) raw(t *testing.T) *remote {
@@ -171,7 +175,7 @@ func (c *localClient) raw(t *testing.T) *remote {
 			return net.Dial("unix", c.path)
 		},
 	}
-	return &remote{t: t, url: "http://agent", http: &http.Client{Transport: transport}}
+	return &remote{t: t, url: adminURL, http: &http.Client{Transport: transport}}
 }
 
 // cutting returns a client of the same agent, whose connections break after so many bytes of a reply.
@@ -205,7 +209,23 @@ func cutting(t *testing.T, c *localClient, after int64) *localClient {
 		ln.Close()
 		connections.Wait()
 	})
-	return &localClient{Client: client.New(path, 10*time.Second), path: path}
+	return &localClient{Client: client.New(path, testkit.LongPatience), path: path}
+}
+
+// withEnoughTime runs a scenario whose timeout must outlast its first steps, but not its last one. It needs real sockets or processes, so
+// the simulated clock cannot run it. The timeout is doubled until it suits the machine. The scenario must fail at any timeout if the
+// product is wrong.
+func withEnoughTime(t *testing.T, scenario func(timeout time.Duration) error) {
+	t.Helper()
+	for timeout := 500 * time.Millisecond; ; timeout *= 2 {
+		err := scenario(timeout)
+		if err == nil {
+			return
+		}
+		if timeout > testkit.Patience {
+			t.Fatalf("with a timeout of %v: %v", timeout, err)
+		}
+	}
 }
 
 // entryPath returns the path of an entry in the API.

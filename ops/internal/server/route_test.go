@@ -170,10 +170,14 @@ func TestRoute_OtherTables(t *testing.T) {
 	defer mute.Close()
 	write("relay_recipient_maps = tcp:"+mute.Addr().String(), "")
 	remote.wants(200, "rejected", "GET", "/v1/route?address=no@example.com", "") // the agent reads main.cf without haste
-	r, err := local.WithTimeout(4*time.Second).Route(t.Context(), route.Mail{To: "ann@example.org"})
-	if err != nil || r.Outcome != route.Unknown || !strings.Contains(r.Summary, mute.Addr().String()) {
-		t.Errorf("a table that hangs: %v, %v", r, err)
-	}
+	withEnoughTime(t, func(timeout time.Duration) error {
+		r, err := local.WithTimeout(timeout).Route(t.Context(), route.Mail{To: "ann@example.org"})
+		namesTable := strings.Contains(r.Summary, mute.Addr().String())
+		if err != nil || r.Outcome != route.Unknown || !namesTable || !strings.Contains(r.Summary, "timed out") {
+			return fmt.Errorf("a table that hangs: %v, %v", r, err)
+		}
+		return nil
+	})
 }
 
 // TestRoute_Tokens ensures that a step names who changed its entry, and that a token learns no entry outside its rights.

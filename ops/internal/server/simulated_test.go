@@ -49,7 +49,13 @@ func (l pipeListener) dial(context.Context, string, string) (net.Conn, error) {
 // serveSimulated starts a server below testkit.Simulate, and returns a remote client with a new token.
 func serveSimulated(t *testing.T, n tables.Node, rights api.Token) *remote {
 	t.Helper()
-	config := serverConfig(t, n, nil)
+	return serveSimulatedWith(t, n, rights, nil)
+}
+
+// serveSimulatedWith is serveSimulated with other options.
+func serveSimulatedWith(t *testing.T, n tables.Node, rights api.Token, edit func(*serverOptions)) *remote {
+	t.Helper()
+	config := serverConfig(t, n, edit)
 	secret, err := config.Service.Session(auth.Operator()).CreateToken(t.Context(), rights)
 	if err != nil {
 		t.Fatal(err)

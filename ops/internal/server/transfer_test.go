@@ -2,8 +2,8 @@ package server
 
 import (
 	"bytes"
-	"crypto/tls"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"net"
@@ -57,113 +57,112 @@ func (r *remote) upload(body io.Reader) (status int, reply string) {
 
 // TestAPI_SlowUpload ensures that an upload may take longer than any time limit as long as something comes.
 func TestAPI_SlowUpload(t *testing.T) {
-	t.Parallel()
-	local, r := serveRemote(t, opstest.NewNode(t, nil), func(cfg *serverOptions) { cfg.Silence = 2 * time.Second })
-	r.token = token(t, local, api.Token{Name: "script", Write: true})
-	lines := strings.SplitAfter(strings.Repeat("a 1\nb 2\nba 4\n", 10), "\n")
-	status, reply := r.upload(&slowText{lines, 100 * time.Millisecond})
-	if status != 200 || !strings.Contains(reply, `"changed":1`) {
-		t.Errorf("%d %s", status, reply)
-	}
+	testkit.Simulate(t, func(t *testing.T) {
+		r := serveSimulatedWith(t, opstest.NewNode(t, nil), api.Token{Name: "script", Write: true}, func(cfg *serverOptions) {
+			cfg.Silence = 2 * time.Second
+		})
+		lines := strings.SplitAfter(strings.Repeat("a 1\nb 2\nba 4\n", 10), "\n")
+		status, reply := r.upload(&slowText{lines, 100 * time.Millisecond})
+		if status != 200 || !strings.Contains(reply, `"changed":1`) {
+			t.Errorf("%d %s", status, reply)
+		}
+	})
 }
 
 // TestAPI_SilentUpload ensures that an upload ends when nothing more comes, and when a byte comes now and then.
 func TestAPI_SilentUpload(t *testing.T) {
-	t.Parallel()
-	log := &opstest.Log{}
-	local, r := serveRemote(t, opstest.NewNode(t, nil), func(cfg *serverOptions) {
-		cfg.Silence = 50 * time.Millisecond
-		cfg.Logger = slog.New(slog.NewTextHandler(log, nil))
+	testkit.Simulate(t, func(t *testing.T) {
+		log := &opstest.Log{}
+		r := serveSimulatedWith(t, opstest.NewNode(t, nil), api.Token{Name: "script", Write: true}, func(cfg *serverOptions) {
+			cfg.Silence = 50 * time.Millisecond
+			cfg.Logger = slog.New(slog.NewTextHandler(log, nil))
+		})
+		silent, end := io.Pipe()
+		defer end.Close()
+		if status, reply := r.upload(io.MultiReader(strings.NewReader("a 1\n"), silent)); status != 503 ||
+			!strings.Contains(reply, "did not arrive in time") {
+			t.Errorf("silent: %d %s", status, reply)
+		}
+		status, reply := r.upload(&slowText{strings.Split(strings.Repeat("#", 100_000), ""), 10 * time.Millisecond})
+		if strings.Count(log.String(), "did not arrive in time") != 2 {
+			t.Errorf("trickle: %d %s", status, reply)
+		}
+		r.wants(200, "a\t1\nb\t2\nba\t3\n", "GET", "/v1/tables/t", "", "Accept", "text/plain")
 	})
-	r.token = token(t, local, api.Token{Name: "script", Write: true})
-	silent, end := io.Pipe()
-	defer end.Close()
-	if status, reply := r.upload(io.MultiReader(strings.NewReader("a 1\n"), silent)); status != 503 ||
-		!strings.Contains(reply, "did not arrive in time") {
-		t.Errorf("silent: %d %s", status, reply)
-	}
-	status, reply := r.upload(&slowText{strings.Split(strings.Repeat("#", 100_000), ""), 10 * time.Millisecond})
-	if strings.Count(log.String(), "did not arrive in time") != 2 {
-		t.Errorf("trickle: %d %s", status, reply)
-	}
-	r.wants(200, "a\t1\nb\t2\nba\t3\n", "GET", "/v1/tables/t", "", "Accept", "text/plain")
 }
 
 // TestAPI_SlowDownload ensures that a client may take its time for a reply, and that one that takes nothing is cut off.
 func TestAPI_SlowDownload(t *testing.T) {
-	t.Parallel()
-	const silence = 2 * time.Second
-	n := opstest.NewNode(t, nil)
-	log := &opstest.Log{}
-	local, r := serveRemote(t, n, func(cfg *serverOptions) {
-		cfg.Silence = silence
-		cfg.Logger = slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug}))
-	})
-	r.token = token(t, local, api.Token{Name: "script"})
-	const count, size = 24, 250_000 // much more than the buffers of the connection hold
-	opstest.Fill(t, n, func(yield func(key, value []byte) bool) {
-		for i := range byte(count) {
-			if !yield([]byte{'A' + i}, bytes.Repeat([]byte("x"), size)) {
-				return
+	testkit.Simulate(t, func(t *testing.T) {
+		const silence = 2 * time.Second
+		n := opstest.NewNode(t, nil)
+		log := &opstest.Log{}
+		r := serveSimulatedWith(t, n, api.Token{Name: "script"}, func(cfg *serverOptions) {
+			cfg.Silence = silence
+			cfg.Logger = slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug}))
+		})
+		const count, size = 24, 250_000
+		opstest.Fill(t, n, func(yield func(key, value []byte) bool) {
+			for i := range byte(count) {
+				if !yield([]byte{'A' + i}, bytes.Repeat([]byte("x"), size)) {
+					return
+				}
 			}
+		})
+		export := func() net.Conn {
+			conn, err := r.http.Transport.(*http.Transport).DialContext(t.Context(), "tcp", "relay.test")
+			if err != nil {
+				t.Fatal(err)
+			}
+			t.Cleanup(func() { conn.Close() })
+			io.WriteString(conn, "GET /v1/tables/t HTTP/1.0\r\nAccept: text/plain\r\nAuthorization: Bearer "+r.token+"\r\n\r\n")
+			return conn
 		}
-	})
-	export := func() net.Conn {
-		conn, err := net.Dial("tcp", strings.TrimPrefix(r.url, "https://"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { conn.Close() })
-		conn.(*net.TCPConn).SetReadBuffer(64 << 10)
-		secure := tls.Client(conn, r.http.Transport.(*http.Transport).TLSClientConfig)
-		io.WriteString(secure, "GET /v1/tables/t HTTP/1.0\r\nAccept: text/plain\r\nAuthorization: Bearer "+r.token+"\r\n\r\n")
-		return secure
-	}
 
-	slow, began, got := export(), time.Now(), int64(0)
-	due := began
-	for err := error(nil); err == nil; {
-		var n int64
-		n, err = io.CopyN(io.Discard, slow, 200_000)
-		if got += n; err != nil && err != io.EOF {
-			t.Fatalf("after %d bytes in %v: %v", got, time.Since(began), err)
+		slow, began, got := export(), time.Now(), int64(0)
+		for err := error(nil); err == nil; {
+			var n int64
+			n, err = io.CopyN(io.Discard, slow, 200_000)
+			if got += n; err != nil && err != io.EOF {
+				t.Fatalf("after %d bytes in %v: %v", got, time.Since(began), err)
+			}
+			time.Sleep(silence / 14)
 		}
-		// The client catches up after a stall, because the server can write again only when much of its buffer is free.
-		due = due.Add(silence / 14)
-		time.Sleep(time.Until(due))
-	}
-	if took := time.Since(began); got < count*size || took < 2*silence {
-		t.Errorf("%d bytes in %v", got, took)
-	}
+		if took := time.Since(began); got < count*size || took < 2*silence {
+			t.Errorf("%d bytes in %v", got, took)
+		}
 
-	served := strings.Count(log.String(), "request served")
-	export()
-	testkit.Eventually(t, "the server gives up a client that reads nothing", func() error {
-		if strings.Count(log.String(), "request served") == served {
-			return errors.New("it still waits")
-		}
-		return nil
+		served := strings.Count(log.String(), "request served")
+		export()
+		testkit.Eventually(t, "the server gives up a client that reads nothing", func() error {
+			if strings.Count(log.String(), "request served") == served {
+				return errors.New("it still waits")
+			}
+			return nil
+		})
 	})
 }
 
 // TestClient_SlowUpload ensures that the time limit of a client is not for the time in which it sends entries.
 func TestClient_SlowUpload(t *testing.T) {
 	t.Parallel()
-	const timeout = testkit.Busy * time.Second
-	c := serveLocal(t, opstest.NewNode(t, nil), nil).WithTimeout(timeout)
-	result, err := c.Import(t.Context(), "t", tables.ImportOptions{}, func(yield func(key, value []byte) bool) {
-		large := bytes.Repeat([]byte("x"), 100_000) // so that each entry is sent at once
-		for i := range byte(30) {
-			time.Sleep(timeout / 15)
-			if !yield([]byte{'A' + i}, large) {
-				return
+	withEnoughTime(t, func(timeout time.Duration) error {
+		c := serveLocal(t, opstest.NewNode(t, nil), nil).WithTimeout(timeout)
+		result, err := c.Import(t.Context(), "t", tables.ImportOptions{}, func(yield func(key, value []byte) bool) {
+			large := bytes.Repeat([]byte("x"), 100_000) // so that each entry is sent at once
+			for i := range byte(30) {
+				time.Sleep(timeout / 15)
+				if !yield([]byte{'A' + i}, large) {
+					return
+				}
 			}
+			for key, value := range opstest.Pairs("a", "1", "b", "2", "ba", "3") {
+				yield(key, value)
+			}
+		})
+		if err != nil || result.Added != 30 {
+			return fmt.Errorf("%+v, %v", result, err)
 		}
-		for key, value := range opstest.Pairs("a", "1", "b", "2", "ba", "3") {
-			yield(key, value)
-		}
+		return nil
 	})
-	if err != nil || result.Added != 30 {
-		t.Errorf("%+v, %v", result, err)
-	}
 }

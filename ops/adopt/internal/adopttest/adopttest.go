@@ -17,6 +17,7 @@ import (
 	"postraft/cluster"
 	"postraft/cluster/clustertest"
 	"postraft/dict/maincf"
+	"postraft/dict/testkit"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/agent"
 	"postraft/ops/client"
@@ -190,7 +191,7 @@ func Agent(t *testing.T, options ...func(*cluster.Config)) *client.Client {
 		s.Shutdown(context.Background())
 		serving.Wait()
 	})
-	return client.New(path, 10*time.Second)
+	return client.New(path, testkit.LongPatience)
 }
 
 // HostWithAgentUser returns a Host whose agent seems to run as another user. One new directory, which all users can read, is both

@@ -9,9 +9,9 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"postraft/dict"
+	"postraft/dict/testkit"
 	"postraft/fsm"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/client"
@@ -40,7 +40,7 @@ func ScriptedAgent(t *testing.T, reply func(request string) any) *client.Client 
 		server.Close()
 		serving.Wait()
 	})
-	return client.New(socket, time.Minute)
+	return client.New(socket, testkit.LongPatience)
 }
 
 // AddAgent gives a host an agent that can be configured, and that has these hash tables. Its files are in a new directory.

@@ -18,6 +18,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil/promlint"
 
 	"postraft/cluster"
+	"postraft/dict/testkit"
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/server/monitor"
@@ -72,7 +73,7 @@ func start(t *testing.T, a monitor.Agent) server {
 	ended := make(chan error, 1)
 	go func() { ended <- s.Serve(ln) }()
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), testkit.LongPatience)
 		defer cancel()
 		http.DefaultClient.CloseIdleConnections()
 		if err := errors.Join(s.Shutdown(ctx), <-ended); err != nil {
@@ -301,7 +302,7 @@ func TestServer_HostileClients(t *testing.T) {
 		}
 		defer mute.Close()
 	}
-	client := http.Client{Timeout: 30 * time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
+	client := http.Client{Timeout: testkit.LongPatience, Transport: &http.Transport{DisableKeepAlives: true}}
 	resp, err = client.Get("http://" + s.address + "/livez")
 	if err != nil {
 		t.Fatal(err)
