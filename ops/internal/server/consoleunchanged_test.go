@@ -135,7 +135,7 @@ func crawlForms(r *remote) []htmlForm {
 			}
 		}
 		for _, f := range forms {
-			if f.isEditable && isNew(f.action.String() + " " + f.fields.Encode()) {
+			if f.isEditable && isNew(f.action.String()+" "+f.fields.Encode()) {
 				found = append(found, f)
 			}
 		}
