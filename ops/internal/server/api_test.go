@@ -59,9 +59,6 @@ func (r *remote) do(method, path, body string, header ...string) (status int, re
 	if r.token != "" {
 		req.Header.Set("Authorization", "Bearer "+r.token)
 	}
-	if r.url == adminURL {
-		req.Header.Set(api.TimeoutHeader, testkit.LongPatience.String()) // The default of apiv0 can expire on a busy machine.
-	}
 	for i := 0; i < len(header); i += 2 {
 		req.Header.Set(header[i], header[i+1])
 	}

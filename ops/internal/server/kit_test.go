@@ -164,9 +164,6 @@ func serveWith(t testing.TB, n tables.Node, remote net.Listener, edit func(*serv
 	return &localClient{Client: client.New(config.SocketPath, testkit.LongPatience), path: config.SocketPath}
 }
 
-// adminURL stands for the admin socket.
-const adminURL = "http://agent"
-
 // raw returns a script that sends plain HTTP requests to the admin socket.
 func (c *localClient) raw(t *testing.T) *remote {
 	transport := &http.Transport{
@@ -175,7 +172,7 @@ func (c *localClient) raw(t *testing.T) *remote {
 			return net.Dial("unix", c.path)
 		},
 	}
-	return &remote{t: t, url: adminURL, http: &http.Client{Transport: transport}}
+	return &remote{t: t, url: "http://agent", http: &http.Client{Transport: transport}}
 }
 
 // cutting returns a client of the same agent, whose connections break after so many bytes of a reply.
