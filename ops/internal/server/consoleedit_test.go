@@ -51,7 +51,8 @@ func TestConsole_OneCheckboxPerWarning(t *testing.T) {
 	t.Parallel()
 	_, r := newDesk(t, "")
 	const path = "/tables/virtual/import"
-	const text = "a@example.com a@example.net\n b@example.com b@example.net\nc@example.com REJECT\n"
+	// The last line looks wrong without causing a problem. Otherwise the question about the problems would include that flaw.
+	const text = "a@example.com a@example.net\n b@example.com b@example.net\nc@example.com REJECT\nd@example.com d@nodot\n"
 	preview := r.send(200, "Line 2: b@example.com", path, "text", text, "mode", "replace")
 
 	var boxes []string
