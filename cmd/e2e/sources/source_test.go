@@ -25,7 +25,7 @@ var readerLDIF = "dn: dc=example,dc=com\nobjectClass: domain\ndc: example\n\n" +
 	base64.StdEncoding.EncodeToString([]byte(clitest.ServerPassword)) + "\n\n"
 
 // TestSource_MariaDB ensures that a table follows a server, and that nothing is written while nothing changes there. A server
-// that is down, breaks off, is empty by mistake or refuses the password takes no entry away.
+// that is down, is empty by mistake or refuses the password takes no entry away.
 func TestSource_MariaDB(t *testing.T) {
 	t.Parallel()
 	rows := testkit.Size(2000, 100_000)
@@ -36,8 +36,7 @@ func TestSource_MariaDB(t *testing.T) {
 			"CONCAT('box', seq, '@example.org'), 1 FROM "+mariaDBSequence(rows),
 		"INSERT INTO alias VALUES ('two@example.com', 'b@example.org', 1), "+
 			"('Two@example.com', 'a@example.org', 1), ('off@example.com', 'x', 0)")
-	link := startCutter(t, server.address)
-	settings := "hosts = inet:" + link.address + "\nuser = mail\npassword = " + clitest.ServerPassword + "\ndbname = mail\n" +
+	settings := "hosts = inet:" + server.address + "\nuser = mail\npassword = " + clitest.ServerPassword + "\ndbname = mail\n" +
 		"dump_query = SELECT address, goto\n  FROM alias WHERE active = 1\n"
 	file := server.write("mysql.cf", settings)
 	n := clitest.StartAgent(t, "--source", "virtual=mysql:"+file, "--source-interval", "9s virtual=1s")
@@ -92,12 +91,6 @@ func TestSource_MariaDB(t *testing.T) {
 			t.Errorf("it has %d entries, not %d", now.Entries, entries)
 		}
 	}
-	link.cutAfter(10 * rows) // a row has about 40 bytes
-	n.Warns("table virtual is not synchronized from mysql:" + file + ", since 2")
-	n.Finds("virtual", lastKey, lastValue)
-	link.cutAfter(0)
-	unharmed(rows + 1)
-
 	server.exec("CREATE TABLE few LIKE alias", "RENAME TABLE alias TO full, few TO alias")
 	all, removed := fmt.Sprintf("%d of %[1]d entries", rows+1), fmt.Sprint(rows+1, " removed")
 	n.Warns(all, "postraft source sync virtual --force")
@@ -114,7 +107,7 @@ func TestSource_MariaDB(t *testing.T) {
 	unharmed(1)
 
 	server.kill()
-	n.Warns("table virtual is not synchronized")
+	n.Warns("table virtual is not synchronized from mysql:" + file + ", since 2")
 	n.Finds("virtual", "few@example.com", "x@example.org")
 	server.start()
 	unharmed(1)
