@@ -129,7 +129,7 @@ func Postmap(ctx context.Context, configDir, table, key string) (value string, f
 func (s *Server) UnconfirmedTables() map[string]time.Time {
 	failingSince := map[string]time.Time{}
 	for raftTable, original := range s.originals() {
-		if t := s.originalTable(raftTable, original); time.Since(t.health.lastMiss.load()) <= maxSearchTime {
+		if t := s.newServerTable(original.Name, original.StandIn(raftTable)); time.Since(t.health.lastMiss.load()) <= maxSearchTime {
 			failingSince[raftTable] = t.failingSince()
 		}
 	}

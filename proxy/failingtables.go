@@ -44,7 +44,7 @@ func (s *Server) FailingTables() []FailingTable {
 
 // noteStockReply records the outcome of the current request, if that is a lookup in a table of the stock service.
 func (c *conn) noteStockReply(t *table, reply stockReply) {
-	if c.req.op != opLookup || t.handle != nil {
+	if c.req.op != opLookup || t.isRaft() {
 		return
 	}
 	key := instanceTable{instance: c.svc.Instance, table: shortened(t.name)}

@@ -14,7 +14,6 @@ package proxy
 
 import (
 	"fmt"
-	"slices"
 	"sync"
 	"time"
 
@@ -33,18 +32,12 @@ const (
 	anyTable = ""
 )
 
-var errFallbackNotInRule = fmt.Errorf("it is not known whether this miss in its fallback copy would reject a recipient: %w", dict.ErrRetry)
+// errMissMayReject replaces a miss in a table of whose uses the rule knows nothing.
+var errMissMayReject = fmt.Errorf("it is not known whether this miss in its fallback copy would reject a recipient: %w", dict.ErrRetry)
 
 // outageRule returns the rule that applies to the client's Postfix instance while servers fail, or nil if there is none yet.
 func (c *conn) outageRule() *stale.Rule {
 	return c.s.cfg.Fallbacks.Rule(c.svc.Instance).InOutage()
-}
-
-// isInOutageRule reports whether the rule knows how Postfix uses a table, for which the raft table standIn answers. Only then may that
-// answer be "not found".
-func (c *conn) isInOutageRule(t *table, standIn string) bool {
-	rule := c.outageRule()
-	return rule != nil && (t.handle != nil || slices.Contains(rule.Copies, standIn))
 }
 
 // checkMissAfterFallback returns an error if a miss would reject a recipient, and a copy that may lack that recipient has
@@ -56,7 +49,7 @@ func (c *conn) checkMissAfterFallback(miss stale.Miss) error {
 	}
 	rule := c.outageRule()
 	if rule == nil {
-		return nil // No copy has told this instance "not found"; see isInOutageRule.
+		return nil // Without a rule, this instance has got errMissMayReject instead of each such miss.
 	}
 	candidates, err := c.tablesThatCouldAccept(miss, rule)
 	if err != nil {

@@ -24,7 +24,7 @@ func (c *conn) forward(t *table, raw []byte) bool {
 	if onServer, hasStandIn := c.serverTableOf(t); hasStandIn {
 		return c.forwardOrFallBack(t, onServer, raw)
 	}
-	if t.handle != nil {
+	if t.isRaft() {
 		c.answerFromTable(t) // A reload has just removed the original.
 		return true
 	}
@@ -87,7 +87,7 @@ func (c *conn) passOn(t *table, out []byte) {
 
 // relay takes over c.out with a reply of the stock service appended, unless that is a miss which must be deferred.
 func (c *conn) relay(t *table, out []byte) {
-	if t.handle != nil {
+	if t.isRaft() {
 		c.answerFromOriginal(t, parseStockReply(out[len(c.out):]))
 		return
 	}

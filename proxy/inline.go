@@ -58,7 +58,7 @@ func (c *conn) lookupInline(raw []byte) bool {
 	if t == nil {
 		return false
 	}
-	if t.handle == nil {
+	if !t.isRaft() {
 		return c.answerSharedInline(t, raw)
 	}
 	if request := c.lookupForOriginal(t); request != nil {
@@ -110,7 +110,7 @@ func (c *conn) inlineForwardOf() (forward inlineForward, ok bool) {
 	if onServer, hasStandIn := c.serverTableOf(t); hasStandIn && !onServer.isHealthy() {
 		return inlineForward{}, false
 	}
-	if t.handle == nil {
+	if !t.isRaft() {
 		return inlineForward{stock: stock, table: t, request: c.in}, true
 	}
 	request := c.lookupForOriginal(t)
@@ -145,7 +145,7 @@ func (c *conn) answerInlineWith(t *table, raw []byte) (isAnswered bool) {
 	switch {
 	case reply.status == statusNoKey && !c.isHarmlessMiss(t):
 		return false
-	case t.handle == nil:
+	case !t.isRaft():
 		c.out = append(c.out, raw...)
 	case reply.status == statusNoKey:
 		c.answerLookup(t, statusNoKey, nil)

@@ -19,7 +19,8 @@ import (
 	"postraft/dict/fallback"
 )
 
-// A Confirmer is a Fallbacks that also knows the originals of raft tables.
+// A Confirmer is a Fallbacks that also knows the originals of raft tables. It has its name from release 1.6, in which an original only
+// confirmed misses.
 type Confirmer interface {
 	// Originals returns the originals to which the lookups in raft tables are sent.
 	Originals() fallback.Originals
@@ -38,16 +39,19 @@ func (s *Server) originals() fallback.Originals {
 	return nil
 }
 
-// originalOf returns the original of a raft table, if this connection may use it.
-func (c *conn) originalOf(raftTable string) (original fallback.Original, isUsable bool) {
-	original, exists := c.s.originals()[raftTable]
-	return original, exists && c.svc.Passthrough != nil && !c.svc.Write && c.approved.Allows(original.Name)
+// originalTableOf returns the original of a raft table, if this connection may use it.
+func (c *conn) originalTableOf(raftTable string) (original serverTable, isUsable bool) {
+	described, exists := c.s.originals()[raftTable]
+	if !exists || c.svc.Passthrough == nil || c.svc.Write || !c.approved.Allows(described.Name) {
+		return serverTable{}, false
+	}
+	return c.s.newServerTable(described.Name, described.StandIn(raftTable)), true
 }
 
 // lookupForOriginal returns the current lookup in a raft table as a request for its original, or nil if the raft table answers by itself.
-// The result is valid until the next call.
+// The next call overwrites the result.
 func (c *conn) lookupForOriginal(t *table) []byte {
-	original, isUsable := c.originalOf(t.raftName)
+	original, isUsable := c.originalTableOf(t.raftName)
 	if !isUsable || !c.hasValidKey() {
 		return nil
 	}
@@ -55,9 +59,9 @@ func (c *conn) lookupForOriginal(t *table) []byte {
 		return nil
 	}
 	if len(c.req.key) > readSize {
-		return c.req.appendSimilarLookup(nil, original.Name, c.req.key) // A connection keeps no large buffer.
+		return c.req.appendSimilarLookup(nil, original.stockName, c.req.key) // A connection keeps no large buffer.
 	}
-	c.forOriginal = c.req.appendSimilarLookup(c.forOriginal[:0], original.Name, c.req.key)
+	c.forOriginal = c.req.appendSimilarLookup(c.forOriginal[:0], original.stockName, c.req.key)
 	return c.forOriginal
 }
 
@@ -68,35 +72,60 @@ func (c *conn) answerFromOriginal(t *table, reply stockReply) {
 		c.answerLookup(t, c.missStatus(t), nil)
 		return
 	}
-	if _, found, err := c.findCheaply(t); err == nil && !found {
-		c.s.health.table(t.raftName).lastAdded.store(c.arrived) // A mirror of the table lacks the key too; see lagquery.go.
+	// A key that only the server has is newer than the last sync. lagquery.go needs to know that, so that its mail is not bounced.
+	if _, isInRaftTable, err := c.findCheaply(t); err == nil && !isInRaftTable {
+		c.s.health.table(t.raftName).lastAdded.store(c.arrived)
 	}
-	c.answerLookup(t, statusOK, bytes.Clone(reply.value)) // The value may be in the spare capacity of c.out.
+	value := bytes.Clone(reply.value) // The stock service's reply was read into the buffer to which answerLookup writes.
+	c.answerLookup(t, statusOK, value)
 }
 
-// isAnsweredByServer implements stale.Miss.IsAnsweredByServer. A server that has only just recovered does not count, because the present
-// search for a recipient may have begun with a miss in the raft table.
+// A raftStandIn is the standIn of an original: the raft table that the client has asked for.
+type raftStandIn struct {
+	conn  *conn
+	table *table
+}
+
+func (s raftStandIn) isUsable() bool {
+	return s.conn.exists(s.table)
+}
+
+// replaces is also true for a refusal, which concerns a table that the client has not asked for.
+func (raftStandIn) replaces(reply stockReply) bool {
+	return !reply.isAnswer()
+}
+
+func (s raftStandIn) lookUp() (fallback.Answer, error) {
+	value, found, err := s.conn.find(s.table, s.conn.foldedKey(s.table))
+	if err == nil && !found && s.conn.outageRule() == nil {
+		return fallback.Answer{}, errMissMayReject
+	}
+	return fallback.Answer{Found: found, Value: string(value)}, err
+}
+
+func (s raftStandIn) reply(result status, value []byte) {
+	s.conn.answerLookup(s.table, result, value)
+}
+
+// isAnsweredByServer implements stale.Miss.IsAnsweredByServer.
 func (c *conn) isAnsweredByServer(raftTable string) bool {
-	original, isUsable := c.originalOf(raftTable)
-	if !isUsable || original.HasMirror {
+	original, isUsable := c.originalTableOf(raftTable)
+	if !isUsable || c.s.originals()[raftTable].HasMirror {
 		return false
 	}
-	t := c.s.originalTable(raftTable, original)
-	return t.isHealthy() && !t.health.lastMiss.isAfter(c.arrived.Add(-maxSearchTime))
+	// Postfix makes several lookups for one recipient. If the server has only just recovered, the raft table may have answered the first.
+	hasJustStoodIn := original.health.lastMiss.isAfter(c.arrived.Add(-maxSearchTime))
+	return original.isHealthy() && !hasJustStoodIn
 }
 
 // isInOriginal implements stale.Miss.IsInOriginal. It makes a lookup of its own, in the middle of the current one.
 func (c *conn) isInOriginal(raftTable string, key []byte) bool {
-	original, isUsable := c.originalOf(raftTable)
-	if !isUsable {
+	original, isUsable := c.originalTableOf(raftTable)
+	if !isUsable || !original.isHealthy() {
 		return false
 	}
-	t := c.s.originalTable(raftTable, original)
-	if !t.isHealthy() {
-		return false
-	}
-	ctx, stop := c.cancelIfHung(t)
+	ctx, stop := c.cancelIfHung(original)
 	defer stop()
-	reply, err := c.svc.Passthrough.Forward(ctx, nil, c.req.appendSimilarLookup(nil, original.Name, key))
+	reply, err := c.svc.Passthrough.Forward(ctx, nil, c.req.appendSimilarLookup(nil, original.stockName, key))
 	return err == nil && parseStockReply(reply).status == statusOK
 }

@@ -35,7 +35,7 @@ func (c *conn) answerRequest(raw []byte) bool {
 			return false
 		}
 		c.reply(statusDeny, nil, nil)
-	case t.handle == nil:
+	case !t.isRaft():
 		return c.forward(t, raw)
 	case r.op == opLookup:
 		return c.serveLookup(t)

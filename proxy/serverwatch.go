@@ -36,11 +36,6 @@ func (t serverTable) failingSince() time.Time {
 	return t.server.breaker.OpenSince(t.standIn.Table)
 }
 
-// askPatiently is askStock for a serverTable whose raft table cannot answer.
-func (c *conn) askPatiently(t serverTable, raw []byte) ([]byte, error) {
-	return c.askAndRecord(c.forwarding, t, raw)
-}
-
 // askServer is askStock for a serverTable. It fails if the raft table should answer.
 func (c *conn) askServer(t serverTable, raw []byte) ([]byte, error) {
 	if c.req.op == opOpen {

@@ -36,7 +36,7 @@ func (c *conn) sharesAnswers() bool {
 }
 
 func (c *conn) isShareable(t *table) bool {
-	if t.handle != nil {
+	if t.isRaft() {
 		return c.s.originals()[t.raftName].IsShareable
 	}
 	return c.s.cfg.Fallbacks.Copies()[t.name].IsShareable

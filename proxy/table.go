@@ -20,6 +20,11 @@ type table struct {
 	counters *tableCounters
 }
 
+// isRaft reports whether this server has the table. Requests for any other table are forwarded to the stock proxymap(8).
+func (t *table) isRaft() bool {
+	return t.handle != nil
+}
+
 // table returns the table with this name. Its approval is checked only once, until the Approval or the aliases change.
 func (c *conn) table(name []byte) *table {
 	if t := c.cachedTable(name); t != nil {

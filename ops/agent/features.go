@@ -79,7 +79,7 @@ func newFullAgent(core *agent) *fullAgent {
 		Logger:           a.log,
 		Warnings:         a.warnings,
 		Budget:           a.budget,
-		HasOriginal:      func(table string) bool { return a.fallbacks.HasOriginal(table) },
+		HasOriginal:      func(table string) bool { return a.fallbacks.PrefersOriginal(table) },
 		EmptiedChanged:   func() { a.fallbacks.Refresh() },
 		PostfixConfigDir: a.settings.postfixConfig,
 		CompareEvery:     a.options.WatchPoll,

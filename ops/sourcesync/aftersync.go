@@ -26,8 +26,8 @@ func (b *batch) rememberForNextSync(t *tableSync) {
 	}
 
 	// An emptied table fails the sync, but the relays must hear of it. It remains emptied while the database cannot be read.
-	if t.wasRead {
-		t.src.setEmptied(t.deletions.isEmptied)
+	if t.isPrepared {
+		t.src.setEmptied(t.mayDelete == nothing)
 	}
 
 	// The rest describes what has been committed.

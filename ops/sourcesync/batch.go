@@ -58,24 +58,32 @@ type syncState struct {
 	err   error
 	phase phase // in which err has occurred
 
-	// Step 1 sets these.
+	readState
+	preparedState
+
+	result service.Result // step 4 sets it, unless the table stays as it is
+}
+
+// A readState is the result of step 1.
+type readState struct {
 	outcome   source.Outcome
 	isTooSlow bool     // the query has held up the others, and is about to be repeated on the connection for slow tables
 	reported  []string // the keys for which relays have found the copy to differ from the database
+}
 
-	// Step 2 sets these.
-	wasRead      bool // step 1 has succeeded
-	deletions    deletionVerdict
+// A preparedState is the result of step 2.
+type preparedState struct {
+	isPrepared bool // step 1 has succeeded, so that there has been a step 2
+	mayDelete  deletionVerdict
+
 	entries      iter.Seq2[[]byte, []byte] // to import; nil if the table stays as it is; step 3 may replace them
 	counts       tables.ImportResult       // what that import changes
 	changedKeys  []string                  // the keys that the database has added or changed
-	mayLag       bool                      // the table was read by another node, or from another host, which may be a lagging replica
-	lineage      *lineage                  // which nodes and hosts have delivered its keys; a dry run does not store it
 	exceedsLimit bool                      // the import of a source removes more than its max-removal allows
-	keepReason   keepReason                // why a fallback copy keeps its previous answers, if it does
 
-	// Step 4 sets this, unless the table stays as it is.
-	result service.Result
+	mayLag     bool       // the table was read by another node, or from another host, which may be a lagging replica
+	lineage    *lineage   // which nodes and hosts have delivered its keys; a dry run does not store it
+	keepReason keepReason // why a fallback copy keeps its previous answers, if it does
 }
 
 func newTableSync(src *trackedSource, options tables.ImportOptions) *tableSync {
@@ -147,9 +155,10 @@ func (b *batch) runOnce(ctx context.Context) {
 	}
 
 	b.read(ctx)
-	if b.effort == source.WhatIsDue && b.needsAllTables(ctx) {
+	if b.effort == source.WhatIsDue && b.mayOverlookEmptyDatabase(ctx) {
+		b.discardRead()
 		b.effort = source.AllTables
-		b.failAll(tables.ErrChanged) // This makes run repeat the batch.
+		b.read(ctx)
 	}
 	b.prepare(ctx)
 	withdrawn := b.withdrawChangedKeys()
@@ -159,14 +168,27 @@ func (b *batch) runOnce(ctx context.Context) {
 	}
 }
 
+// discardRead undoes step 1.
+func (b *batch) discardRead() {
+	for _, t := range b.tables {
+		t.src.copyProgress.discardUpdate(t.reported)
+		t.syncState = syncState{}
+	}
+}
+
+// readTables returns the tables that have not failed so far.
+func (b *batch) readTables() []*tableSync {
+	return slices.DeleteFunc(slices.Clone(b.tables), func(t *tableSync) bool { return t.err != nil })
+}
+
 // prepare sets either the entries or the error of each table that has been read. It sets neither for a table that stays as it is.
 func (b *batch) prepare(ctx context.Context) {
-	read := slices.DeleteFunc(slices.Clone(b.tables), func(t *tableSync) bool { return t.err != nil })
+	read := b.readTables()
 
 	// All verdicts come first, because each depends on the other tables as they were read.
 	for _, t := range read {
-		t.deletions = b.judgeDeletions(ctx, t)
-		t.wasRead = true
+		t.isPrepared = true
+		t.mayDelete = b.deletionCaseOf(ctx, t).verdict()
 	}
 	for _, t := range read {
 		if t.isFallback() {

@@ -63,7 +63,7 @@ func (b *batch) request(t *tableSync) service.ImportRequest {
 	request.If = tables.IfNoChangeSince(t.name(), b.state.Index, isSync)
 
 	// The batch has judged the answers of a fallback copy. Its entries also hold words and proofs, to which the limits do not apply.
-	request.Options.Force = t.options.Force || t.deletions.isUnlimited || t.isFallback()
+	request.Options.Force = t.options.Force || t.mayDelete == anything || t.isFallback()
 	if t.isFallback() {
 		request.AcceptProblems = true
 	}

@@ -68,8 +68,7 @@ func (s *Syncer) join(svc *service.Service, b *board.Board, actingLeader func() 
 	c.published.Store(&staleList{})
 	s.files.resume(known, c.node.ID())
 	for table, source := range s.trackedSources() {
-		reader, _ := known.sources[table].reader()
-		source.setEmptied(reader.IsEmptied) // A restart does not bring the rows back.
+		source.setEmptied(known.sources[table].isEmptied()) // A restart does not bring the rows back.
 	}
 	c.update() // The first lookup must already find the tables of this node stale.
 	s.coordinator.Store(c)

@@ -5,16 +5,10 @@ package sourcesync
 // If the raft table is Postfix's only answer, a query that has gone wrong must not wipe it. The table setting max-removal then applies,
 // which by default allows half of the entries.
 //
-// Otherwise Postfix asks the server, and needs the raft table only in an outage. That is so for a fallback copy, and for a source whose
-// original, such as mysql:/etc/postfix/alias.cf, every relay still uses. Postfix has already followed each deletion, so the sync follows
-// too, unless the operator has set max-removal. There is one exception. A table is emptied if all of these hold:
-//
-//   - It lists recipients or domains, and is not, for example, a list of blocked senders.
-//   - It has come back without entries.
-//   - It had catalog.MinEmptiedEntries or more, or all tables of its database are empty too.
-//
-// That is a restore that has gone wrong, and hardly ever a customer who leaves. The raft table keeps its entries, and the relays treat the
-// server as failing, until the rows are back or an operator forces a sync.
+// But usually Postfix asks the server, and needs the raft table only as a stand-in during an outage. It has then already followed each
+// deletion, so the sync follows too, unless the operator has set max-removal. There is one exception. A table is emptied if it has lost all
+// its recipients or domains, and either was large, or all tables of its database are empty too. That is a restore that has gone wrong, and
+// hardly ever a customer who leaves. The raft table keeps its entries, and the relays treat the server as failing (standins.go).
 
 import (
 	"context"
@@ -27,33 +21,62 @@ import (
 	"postraft/ops/internal/postfix/catalog"
 )
 
-// A deletionVerdict is what this file decides about one table in one sync.
-type deletionVerdict struct {
-	isEmptied   bool
-	isUnlimited bool // max-removal does not apply
+// A deletionCase has the facts about one table in one sync.
+type deletionCase struct {
+	settings   dict.Settings
+	isForced   bool // an operator has confirmed that the database is right
+	isStandIn  bool // Postfix needs the raft table only in an outage
+	wasEmptied bool // the previous sync has found it emptied
+
+	// lostRecipients is the number of entries that the table had, if it lists recipients or domains and has come back without any.
+	lostRecipients  int
+	isDatabaseEmpty bool
 }
 
-// judgeDeletions returns the verdict on a table that has been read.
-func (b *batch) judgeDeletions(ctx context.Context, t *tableSync) deletionVerdict {
+// A deletionVerdict says what a sync may delete.
+type deletionVerdict int
+
+const (
+	upToLimit deletionVerdict = iota // what max-removal allows
+	anything
+	nothing // the table is emptied
+)
+
+func (c deletionCase) verdict() deletionVerdict {
+	looksLikeAccident := c.lostRecipients >= catalog.MinEmptiedEntries || c.wasEmptied || c.isDatabaseEmpty
+	switch {
+	case c.isForced:
+		return anything
+	case c.lostRecipients > 0 && looksLikeAccident && c.settings.HasRemovalLimit():
+		return nothing
+	case c.isStandIn && c.settings.MaxRemoval == 0:
+		return anything
+	default:
+		return upToLimit
+	}
+}
+
+// deletionCaseOf collects the facts about a table that a batch has read. A command and a new table have none.
+func (b *batch) deletionCaseOf(ctx context.Context, t *tableSync) deletionCase {
 	table, exists := b.state.Table(t.name())
 	if !exists || b.database == nil {
-		return deletionVerdict{}
+		return deletionCase{}
 	}
-	if b.isForced(t) {
-		return deletionVerdict{isUnlimited: true}
+	facts := deletionCase{
+		settings:   table.Settings,
+		isForced:   b.isForced(t),
+		isStandIn:  t.isFallback() || b.syncer.hasOriginalEverywhere(t.name()),
+		wasEmptied: t.src.report().IsEmptied,
 	}
-	if table.Settings.HasRemovalLimit() && b.hasLostAllRecipients(ctx, t) {
-		wasLarge := b.countBefore(t) >= catalog.MinEmptiedEntries
-		if wasLarge || t.src.report().IsEmptied || b.isDatabaseEmpty() {
-			return deletionVerdict{isEmptied: true}
-		}
+	if size := b.sizeOf(t); size.isEmpty && size.before > 0 && b.service.ListsRecipients(ctx, t.nameInPostfix()) {
+		facts.lostRecipients = size.before
+		facts.isDatabaseEmpty = b.isDatabaseEmpty()
 	}
-	standsInForServer := t.isFallback() || b.syncer.hasOriginalEverywhere(t.name())
-	return deletionVerdict{isUnlimited: standsInForServer && table.Settings.MaxRemoval == 0}
+	return facts
 }
 
-// isForced reports whether an operator has confirmed that the database is right about a table. Nobody should have to know the names of
-// the fallback copies, so a forced sync of any table of their database covers them.
+// isForced reports whether a table is part of a forced sync. Nobody should have to know the names of the fallback copies, so a forced sync
+// of any table of their database covers them.
 func (b *batch) isForced(t *tableSync) bool {
 	if !t.isFallback() {
 		return t.options.Force
@@ -61,85 +84,81 @@ func (b *batch) isForced(t *tableSync) bool {
 	return slices.ContainsFunc(b.tables, func(other *tableSync) bool { return other.options.Force })
 }
 
-// hasLostAllRecipients reports whether a table that lists recipients or domains had entries, and has come back without any.
-func (b *batch) hasLostAllRecipients(ctx context.Context, t *tableSync) bool {
-	if t.err != nil || !b.isEmptyNow(t) || b.countBefore(t) == 0 {
-		return false
-	}
+// nameInPostfix returns the name by which main.cf knows a table.
+func (t *tableSync) nameInPostfix() dict.Name {
 	if t.isFallback() {
-		return b.service.ListsRecipients(ctx, t.src.table.Source.FallbackFor())
+		return t.src.table.Source.FallbackFor()
 	}
-	return b.service.ListsRecipients(ctx, dict.Name{Type: dict.RaftType, Map: t.name()})
+	return dict.Name{Type: dict.RaftType, Map: t.name()}
 }
 
-// countBefore returns the number of entries that a source had before the sync, or of keys that the server had found for a fallback copy.
-func (b *batch) countBefore(t *tableSync) int {
+// A tableSize counts the keys that the server finds.
+type tableSize struct {
+	before  int  // at the previous sync; it may be left at zero if nothing has changed since
+	isEmpty bool // now
+}
+
+// sizeOf returns the size of a table that a batch has read.
+func (b *batch) sizeOf(t *tableSync) tableSize {
+	if !t.isFallback() {
+		size := tableSize{isEmpty: !hasAny(t.outcome.Reading.All())}
+		if table, exists := b.state.Table(t.name()); exists {
+			size.before = table.Permanent().Len()
+		}
+		return size
+	}
 	if update := t.outcome.Update; update != nil {
-		return update.Found
+		return tableSize{before: update.Found, isEmpty: update.Lost >= update.Found && len(update.Added) == 0}
 	}
-	table, exists := b.state.Table(t.name())
-	if !exists || t.isFallback() {
-		return 0 // A copy without an update has lost nothing.
-	}
-	return table.Permanent().Len()
+	return tableSize{isEmpty: !b.storesAnyKey(t.src)} // The fallback copy is up to date.
 }
 
-// isEmptyNow reports whether the server has no entries for a table that has been read.
-func (b *batch) isEmptyNow(t *tableSync) bool {
-	update := t.outcome.Update
-	switch {
-	case !t.isFallback():
-		return isEmpty(t.outcome.Reading.All())
-	case update != nil:
-		return update.Lost >= update.Found && len(update.Added) == 0
-	default:
-		return b.isStoredEmpty(t.src)
-	}
-}
-
-// isStoredEmpty reports whether the raft table of a source or a fallback copy finds no key.
-func (b *batch) isStoredEmpty(src *trackedSource) bool {
+// storesAnyKey reports whether the raft table of a source or a fallback copy finds some key.
+func (b *batch) storesAnyKey(src *trackedSource) bool {
 	name := src.table.Table
 	copies := fallback.Copies{}
 	if src.table.Source.IsFallback() {
-		copies[name] = fallback.Copy{Table: name}
+		copies[name] = fallback.Copy{Table: name} // Resolving then leaves out the entries that are no answers.
 	}
-	return isEmpty(copies.Resolving(b.state).Entries(name))
+	return hasAny(copies.Resolving(b.state).Entries(name))
 }
 
-func isEmpty(entries iter.Seq2[[]byte, []byte]) bool {
+func hasAny(entries iter.Seq2[[]byte, []byte]) bool {
 	for range entries {
-		return false
+		return true
 	}
-	return true
+	return false
 }
 
 // isDatabaseEmpty reports whether no table of the database has entries. A table whose sync fails is no evidence to the contrary.
 func (b *batch) isDatabaseEmpty() bool {
 	for _, t := range b.tables {
-		if t.err == nil && !b.isEmptyNow(t) {
+		if t.err == nil && !b.sizeOf(t).isEmpty {
 			return false
 		}
 	}
 	for _, src := range b.skipped {
-		if !src.hasFailed() && !b.isStoredEmpty(src) {
+		if !src.hasFailed() && b.storesAnyKey(src) {
 			return false
 		}
 	}
 	return true
 }
 
-// needsAllTables reports whether a verdict depends on the large tables of the database, which most batches do not read.
-func (b *batch) needsAllTables(ctx context.Context) bool {
-	return slices.ContainsFunc(b.tables, func(t *tableSync) bool {
-		return b.hasLostAllRecipients(ctx, t) && b.judgeDeletions(ctx, t).isUnlimited
+// mayOverlookEmptyDatabase reports whether a table would lose all its recipients only because other tables seem to have entries. Most
+// batches do not read the large tables of a database, so that may be outdated.
+func (b *batch) mayOverlookEmptyDatabase(ctx context.Context) bool {
+	return slices.ContainsFunc(b.readTables(), func(t *tableSync) bool {
+		facts := b.deletionCaseOf(ctx, t)
+		return facts.lostRecipients > 0 && facts.verdict() == anything
 	})
 }
 
-// excessRemoval returns why a sync may not remove some of the entries of a table, or "" if it may.
+// excessRemoval returns why a sync may not remove some of the entries of a table, or "" if it may. No limit allows the removal of all, so
+// this also refuses the sync of an emptied table.
 func (b *batch) excessRemoval(t *tableSync, removed, entries int) string {
 	table, exists := b.state.Table(t.name())
-	if !exists || t.deletions.isUnlimited || !table.Settings.HasRemovalLimit() {
+	if !exists || t.mayDelete == anything || !table.Settings.HasRemovalLimit() {
 		return ""
 	}
 	return table.Settings.TooMuchRemoved(removed, entries)
@@ -158,42 +177,4 @@ func (b *batch) checkLostAnswers(t *tableSync) error {
 	return api.Errorf(api.BadData, "the fallback copy keeps its answers, because it would lose %s", excess).
 		Because(api.ReasonRemovalLimit).
 		Advise("restore the database; if it is correct, run: postraft source sync %s --force", t.name())
-}
-
-// hasOriginalEverywhere reports whether each node that defines the source of a table has Postfix ask the server first.
-func (s *Syncer) hasOriginalEverywhere(table string) bool {
-	if !s.hasOriginal(table) {
-		return false
-	}
-	c := s.coordinator.Load()
-	return c == nil || !slices.ContainsFunc(c.site.Load().sources[table].definers, func(d definer) bool { return !d.HasOriginal })
-}
-
-func (s *Syncer) hasOriginal(table string) bool {
-	return s.config.HasOriginal != nil && s.config.HasOriginal(table)
-}
-
-// IsEmptied reports whether the reader's last sync has found a table emptied. It does not block.
-func (s *Syncer) IsEmptied(table string) bool {
-	c := s.coordinator.Load()
-	if c == nil {
-		return false
-	}
-	reader, _ := c.site.Load().sources[table].reader()
-	return reader.IsEmptied
-}
-
-// announceEmptiedLocked calls Config.EmptiedChanged if that is due, so that the relay avoids an emptied table before its status says so.
-func (c *Coordinator) announceEmptiedLocked(known *site) {
-	var emptied []string
-	for table, shared := range known.sources {
-		if reader, _ := shared.reader(); reader.IsEmptied {
-			emptied = append(emptied, table)
-		}
-	}
-	slices.Sort(emptied)
-	if !slices.Equal(emptied, c.emptied) && c.syncer.config.EmptiedChanged != nil {
-		c.syncer.config.EmptiedChanged()
-	}
-	c.emptied = emptied
 }

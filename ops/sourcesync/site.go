@@ -45,7 +45,7 @@ type sourceReport struct {
 	Notices     string     `json:"notices,omitempty"`       // see source.Reading
 	CanTakeOver bool       `json:"can_take_over,omitempty"` // the node is not the reader, and its dry run has succeeded
 
-	// deletions.go explains these.
+	// standins.go explains these.
 	HasOriginal bool `json:"has_original,omitempty"`
 	IsEmptied   bool `json:"emptied,omitempty"`
 

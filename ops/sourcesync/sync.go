@@ -144,7 +144,7 @@ func (b *batch) recordLoss(t *tableSync) {
 	table, _ := b.state.Table(t.name())
 	if t.mayLag && dict.IsPattern(table.Type) && t.result.Import.Removed > 0 {
 		b.syncer.losses.add(t.result.Import) // Rules depend on their order, so single ones cannot be held.
-	} else if !t.options.Force && !t.deletions.isUnlimited {
+	} else if !t.options.Force && t.mayDelete != anything {
 		b.syncer.losses.record(t.result.Import)
 	}
 }

@@ -62,7 +62,7 @@ func (r *Reviewer) Check(ctx context.Context, viewer Viewer, names []string, own
 	for _, instance := range instances {
 		defer instance.Close()
 	}
-	opened.askOriginals(ctx, viewer, r.config.Node.ID(), instances)
+	opened.useOriginals(ctx, viewer, r.config.Node.ID(), instances)
 	var report check.Report
 	var ofHosts []api.Review
 	if len(names) == 0 && viewer.HasAllRights() {
@@ -183,7 +183,7 @@ func (r *Reviewer) CheckFiles(ctx context.Context) (api.Review, error) {
 		defer instance.Close()
 		instances = append(instances, check.Instance{
 			Tracer:    instance.Tracer(ctx),
-			AskServer: askOriginalsOf(ctx, instance),
+			AskServer: newServerLookup(ctx, instance),
 			RaftTable: instance.RaftTableBehind,
 			Mentions:  func() map[string]string { return nil },
 			Batch:     func(work func()) { instance.Batch(ctx, work) },

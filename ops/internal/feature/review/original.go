@@ -90,23 +90,24 @@ func (a *originalAsker) addRemark(raftTable, remark string) {
 // would notice a query for each of its entries. The raft tables answer the remaining lookups, as of their last sync.
 const maxCheckQueries = 2000
 
-// askOriginals lets the checks of each group that has one of the instances of this node ask that instance's originals.
-func (o *openedSite) askOriginals(ctx context.Context, viewer Viewer, nodeID string, own []*mta.Instance) {
+// useOriginals makes a check ask the servers, as far as this node can. own has its Postfix instances. The site has one description for each
+// group of equal relays, in the order of the groups, and a group can use an instance of this node only if that is among its members.
+func (o *openedSite) useOriginals(ctx context.Context, viewer Viewer, nodeID string, own []*mta.Instance) {
 	for _, instance := range own {
 		isInstance := func(member *site.Member) bool {
 			return member.ID == nodeID && member.Config.Dir() == instance.Config.Dir()
 		}
 		for i, group := range o.view.Groups {
 			if slices.ContainsFunc(group.Members, isInstance) {
-				o.instances[i].AskServer = askOriginalsOf(ctx, instance)
+				o.instances[i].AskServer = newServerLookup(ctx, instance)
 			}
 		}
 	}
 	o.Site = viewer.newSite(o.instances)
 }
 
-// askOriginalsOf returns the function for check.Instance.AskServer, or nil if the instance uses no original.
-func askOriginalsOf(ctx context.Context, instance *mta.Instance) func(raftTable, key string) (route.Answer, bool) {
+// newServerLookup returns the function for check.Instance.AskServer, or nil if the instance uses no original.
+func newServerLookup(ctx context.Context, instance *mta.Instance) func(raftTable, key string) (route.Answer, bool) {
 	hasOriginal := func(use catalog.Use) bool { return instance.OriginalOf(instance.RaftTable(use.Table)) != "" }
 	if !slices.ContainsFunc(instance.Uses(), hasOriginal) {
 		return nil

@@ -93,7 +93,7 @@ type snapshot struct {
 // New returns a Keeper, which has no copies until Refresh is called.
 func New(config Config) *Keeper {
 	k := &Keeper{config: config}
-	k.forced.byTable = map[string]forcedKeys{}
+	k.forced.byTable = map[string]cachedKeys{}
 	k.current.Store(&snapshot{})
 	return k
 }

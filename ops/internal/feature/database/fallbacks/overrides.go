@@ -22,9 +22,11 @@ import (
 func ForcedKeys(history *fsm.History, state *fsm.State, name string) map[string]bool {
 	table, exists := state.Table(name)
 	records, _ := history.Since(state, name, history.LastRefresh(name).Index)
-
-	// A restart makes the history forget a refresh, but the version of the table still shows it.
-	if !exists || len(records) == 0 || records[len(records)-1].Index < table.Version {
+	if !exists || len(records) == 0 {
+		return nil
+	}
+	// A restart makes the history forget a refresh. But only a refresh gives the table a version without leaving a record.
+	if wasRefreshedLast := records[len(records)-1].Index < table.Version; wasRefreshedLast {
 		return nil
 	}
 	forced := map[string]bool{}
@@ -47,11 +49,11 @@ func ForcedKeys(history *fsm.History, state *fsm.State, name string) map[string]
 // A forcedKeyCache has the ForcedKeys of one version of each table. It is safe for concurrent use.
 type forcedKeyCache struct {
 	mu      sync.Mutex // guards byTable
-	byTable map[string]forcedKeys
+	byTable map[string]cachedKeys
 }
 
-type forcedKeys struct {
-	of   *fsm.Table
+type cachedKeys struct {
+	of   *fsm.Table // the version of the table
 	keys map[string]bool
 }
 
@@ -71,7 +73,7 @@ func (k *Keeper) IsOverridden(raftTable string, key []byte) bool {
 	cache.mu.Lock()
 	defer cache.mu.Unlock()
 	if cache.byTable[raftTable].of != table {
-		cache.byTable[raftTable] = forcedKeys{of: table, keys: ForcedKeys(machine.History(), state, raftTable)}
+		cache.byTable[raftTable] = cachedKeys{of: table, keys: ForcedKeys(machine.History(), state, raftTable)}
 	}
 	return cache.byTable[raftTable].keys[string(key)]
 }
