@@ -12,34 +12,57 @@ import (
 	"postraft/proxy/master"
 )
 
-// An extension is all that the core of the agent knows of the features; see features.go. Its methods are listed in the order of their
-// first calls.
+// An extension is the interface through which the core of the agent calls the features, such as mirrors and bans; see features.go. The
+// core is the raft node, the proxymap server that answers Postfix, and the service behind the HTTP API.
 type extension interface {
-	// extendProxy and extendNode complete the configurations of the proxymap server and of the node, neither of which exists yet.
+	startHooks
+	servingHooks
+	statusHooks
+
+	// finish is called once, after the jobs have ended and the node has been closed.
+	finish()
+}
+
+// startHooks are called in this order while the agent starts. Each may use what the core has built from the previous ones.
+type startHooks interface {
+	// extendProxy completes the configuration of the proxymap server. Neither that server nor the node exists yet.
 	extendProxy(config *proxy.Config)
+
+	// extendNode completes the configuration of the node. Other nodes may call the handlers in it before openService has run.
 	extendNode(config *cluster.Config)
 
-	// openService completes the configuration of the service, and builds it. The result also has the routes of the features.
+	// openService builds the service on the open node. It returns the configuration of an HTTP server for it, with the features' routes.
 	openService(config service.Config) server.Config
 
-	// configure acts on agent.currentSettings, at the start and after each reload. It completes the settings for reading Postfix's files.
+	// configure puts agent.currentSettings into effect, and completes the settings with which the core then reads Postfix's files. It is
+	// the only one of these hooks that is called again, after each reload.
 	configure(postfix *mta.Settings)
 
-	// jobs returns the background jobs, each of which runs until its context ends.
+	// jobs returns the background jobs. The core runs each in a goroutine, and ends its context to stop it.
 	jobs() []func(context.Context)
+}
 
-	// prepareOwnSockets and prepareFrontEnd return when the agent may answer the lookups that arrive that way.
+// servingHooks decide when the agent begins to answer lookups, and may be called concurrently. Postfix connects either to a socket of the
+// agent, or to a front end, which is the process that master(8) starts in place of proxymap(8) and that passes its sockets to the agent.
+type servingHooks interface {
+	// prepareOwnSockets blocks until the agent may answer on its own sockets.
 	prepareOwnSockets(ctx context.Context)
+
+	// prepareFrontEnd blocks until the agent may answer on the sockets of a front end that has just connected.
 	prepareFrontEnd(ctx context.Context, frontEnd *master.FrontEnd)
 
-	// canEndStandby reports whether the agent should take the sockets from a front end that answers by itself.
+	// canEndStandby reports whether the agent is ready to take over from a front end in standby, which answers from a copy of the tables.
 	canEndStandby() bool
+}
 
-	// These describe the features, and are called concurrently. The warnings follow those of the jobs, and addStatus comes last.
+// statusHooks describe the features, and are called concurrently.
+type statusHooks interface {
+	// featureWarnings returns warnings for the status, in addition to those that the jobs have reported.
 	featureWarnings() []api.Warning
-	addStatus(status *api.Status)
-	tableUses(node, table string) []api.TableUse
 
-	// finish is called after the jobs have ended and the node has been closed.
-	finish()
+	// addStatus completes a status that already has all warnings of the core and of featureWarnings.
+	addStatus(status *api.Status)
+
+	// tableUses returns the uses of a raft table on this relay that only the features know of. node is the name of this node.
+	tableUses(node, table string) []api.TableUse
 }

@@ -2,6 +2,10 @@ package agent
 
 // This file lists the features, and wires them into the core. To add one, give it a field in fullAgent, and add its jobs to the method
 // jobs, and its advisers and routes to withFeatures. The other files with methods of fullAgent build the configuration of one feature each.
+//
+// The features are created in two stages: newFullAgent creates those that the proxymap server and the node need, and openService those
+// that need the open node. Some features call each other, so the earlier one gets a closure that reads the later one's field of fullAgent.
+// That field is still nil when the closure is made, so no constructor may call such a closure. extension.go has the order of all steps.
 
 import (
 	"cmp"
@@ -47,7 +51,7 @@ const bansFile = "bans.json"
 type fullAgent struct {
 	*agent
 
-	// These exist before the node is open.
+	// These are set by newFullAgent.
 	tableJobs  *tableJobs // mirrors and watched files
 	reloads    *mirror.Reloads
 	dbSettings *dbsettings.Store
@@ -58,11 +62,11 @@ type fullAgent struct {
 	// These are set by openService.
 	staleness    *staleness.Guard
 	rehearser    *rehearsal.Rehearser
-	adopted      *adopted.Monitor
+	migrations   *adopted.Monitor
 	banQueue     *bans.Queue
 	standbyCopy  *standbycopy.Keeper
 	coordinator  *sourcesync.Coordinator
-	answerRelays cluster.Handler
+	relayHandler cluster.Handler // answers the questions of other relays
 
 	// hasOldFrontEnd says that the last front end with a standby could not read the journal of the standby copy.
 	hasOldFrontEnd atomic.Bool
@@ -74,7 +78,14 @@ func newFullAgent(core *agent) *fullAgent {
 	a.reloads = a.newReloads()
 	a.dbSettings = a.newSettingsStore()
 	a.dbWatcher = a.newDBWatcher()
-	a.sources = sourcesync.New(sourcesync.Config{
+	a.sources = a.newSyncer()
+	a.fallbacks = a.newFallbackKeeper() // This needs a.sources.
+	return a
+}
+
+// newSyncer returns what synchronizes raft tables from their sources. It reaches a.fallbacks, which is created next, through closures.
+func (a *fullAgent) newSyncer() *sourcesync.Syncer {
+	return sourcesync.New(sourcesync.Config{
 		Tables:           a.settings.sourceTables(a.dbSettings),
 		Logger:           a.log,
 		Warnings:         a.warnings,
@@ -84,8 +95,6 @@ func newFullAgent(core *agent) *fullAgent {
 		PostfixConfigDir: a.settings.postfixConfig,
 		CompareEvery:     a.options.WatchPoll,
 	})
-	a.fallbacks = a.newFallbackKeeper()
-	return a
 }
 
 func (a *fullAgent) extendProxy(config *proxy.Config) {
@@ -96,7 +105,7 @@ func (a *fullAgent) extendProxy(config *proxy.Config) {
 
 func (a *fullAgent) extendNode(config *cluster.Config) {
 	config.Answerers[cluster.TopicLeader] = a.sources.Answer
-	config.Handlers[cluster.TopicRelay] = a.onceOpen(func() cluster.Handler { return a.answerRelays })
+	config.Handlers[cluster.TopicRelay] = a.onceOpen(func() cluster.Handler { return a.relayHandler })
 	config.Handlers[cluster.TopicSources] = a.onceOpen(func() cluster.Handler { return a.coordinator.Answer })
 	config.AwaitMirrors = a.tableJobs.awaitMirrors
 	config.WatchedFiles = a.settings.clusterWatchedFiles(config.Name)
@@ -106,22 +115,24 @@ func (a *fullAgent) openService(core service.Config) server.Config {
 	a.banQueue = bans.OpenQueue(filepath.Join(a.settings.Node.DataDir, bansFile), a.warnings)
 	a.staleness = a.newStalenessGuard()
 	a.rehearser = a.newRehearser()
-	a.adopted = a.openMigrationMonitor()
+	a.migrations = a.openMigrationMonitor()
 	a.standbyCopy = standbycopy.NewKeeper(standbySource{fullAgent: a}, a.settings.Node.DataDir, a.warnings)
 
 	core.Sources = a.sources
 	core.StaleTable = a.staleness.Of
 	core.Configuration = configuration{settings: a.settings, reloadCh: a.reloadCh, unusableSources: a.unusableSources}
-	config, answerRelays := withFeatures(core, host{
+	config, relayHandler := withFeatures(core, requestParts{
 		relays:        a.relays,
 		postfix:       &a.postfix,
 		staleness:     a.staleness,
 		fallbacks:     a.fallbacks,
-		migrations:    a.adopted,
+		migrations:    a.migrations,
 		banQueue:      a.banQueue,
 		checkSettings: a.settings.fileChecker(),
 	})
-	a.answerRelays = answerRelays
+	a.relayHandler = relayHandler
+
+	// Join restores the last known state of each watched file, so it needs their list before the first call of configure.
 	a.sources.SetWatchedFiles(a.settings.clusterWatchedFiles(a.node.Name()))
 	a.coordinator = a.sources.Join(config.Service, a.board)
 	return config
@@ -134,8 +145,11 @@ func (a *fullAgent) configure(postfix *mta.Settings) {
 	a.sources.Configure(settings.sourceTables(a.dbSettings), settings.postfixConfig)
 	a.fallbacks.Refresh()
 	postfix.Copies = a.fallbacks
-	a.sources.SetWatchedFiles(settings.clusterWatchedFiles(a.node.Name()))
-	a.node.SetWatchedFiles(settings.clusterWatchedFiles(a.node.Name()))
+
+	// The syncer tracks the state of each watched file, and the node lists the files in its status.
+	watched := settings.clusterWatchedFiles(a.node.Name())
+	a.sources.SetWatchedFiles(watched)
+	a.node.SetWatchedFiles(watched)
 }
 
 func (a *fullAgent) jobs() []func(context.Context) {
@@ -175,7 +189,7 @@ func (a *fullAgent) prepareFrontEnd(ctx context.Context, frontEnd *master.FrontE
 }
 
 func (a *fullAgent) featureWarnings() []api.Warning {
-	return slices.Concat(a.adopted.Warnings(), a.reloads.Advice())
+	return slices.Concat(a.migrations.Warnings(), a.reloads.Advice())
 }
 
 func (a *fullAgent) addStatus(status *api.Status) {
@@ -192,8 +206,8 @@ func (a *fullAgent) tableUses(node, table string) []api.TableUse {
 	return a.fallbacks.TableUses(node, table)
 }
 
-// A host has the parts of a running agent that the features use for requests. Any but relays and postfix may be nil.
-type host struct {
+// requestParts are the parts of a running agent that the features use to serve requests. Any but relays and postfix may be nil.
+type requestParts struct {
 	relays        *site.Site
 	postfix       *mta.Host
 	staleness     *staleness.Guard
@@ -205,41 +219,41 @@ type host struct {
 
 // withFeatures builds the service with the advisers of all features. It returns the configuration of a server with that service and
 // their routes, and the handler for the questions of other relays.
-func withFeatures(core service.Config, h host) (server.Config, cluster.Handler) {
-	migrations := adopted.Reporter{Differences: h.migrations}
+func withFeatures(core service.Config, parts requestParts) (server.Config, cluster.Handler) {
+	reporter := adopted.Reporter{Differences: parts.migrations}
 	reloads := mirror.ManualReloads{Board: core.Board}
 	reviewer := review.New(review.Config{
 		Node:          tables.Node{Node: core.Node},
-		Site:          h.relays,
-		Postfix:       h.postfix,
+		Site:          parts.relays,
+		Postfix:       parts.postfix,
 		Logger:        core.Logger,
-		Staleness:     h.staleness,
-		Fallbacks:     h.fallbacks,
-		Auditors:      []review.Auditor{migrations.Audit, helpdesk.AuditClosedMailboxes(h.relays)},
-		CheckSettings: h.checkSettings,
+		Staleness:     parts.staleness,
+		Fallbacks:     parts.fallbacks,
+		Auditors:      []review.Auditor{reporter.Audit, helpdesk.AuditClosedMailboxes(parts.relays)},
+		CheckSettings: parts.checkSettings,
 	})
 
 	core.Advisers = []service.NewAdviser{
 		service.WarnAfterCommit(reloads.Warnings),
-		service.WarnAfterCommit(migrations.UnusedWarnings),
+		service.WarnAfterCommit(reporter.UnusedWarnings),
 		reviewer.Advise,
-		helpdesk.AdviseOnEffects(h.relays),
-		helpdesk.AdviseOnClosedMailboxes(h.relays, core.Logger),
-		validation.Advise(h.relays),
+		helpdesk.AdviseOnEffects(parts.relays),
+		helpdesk.AdviseOnClosedMailboxes(parts.relays, core.Logger),
+		validation.Advise(parts.relays),
 	}
 	endpoints := []apiv1.Endpoints{
-		reviewer.Endpoints(migrations.Warnings),
-		helpdesk.Endpoints(h.relays),
-		bans.Endpoints(h.banQueue, reloads.Warnings),
-		migrations.Endpoints(),
+		reviewer.Endpoints(reporter.Warnings),
+		helpdesk.Endpoints(parts.relays),
+		bans.Endpoints(parts.banQueue, reloads.Warnings),
+		reporter.Endpoints(),
 	}
 	pages := func(g *gate.Gate) http.Handler {
 		return console.NewHandler(g, console.Config{
 			NodeName:       core.Node.Name,
 			Logger:         core.Logger,
-			Relays:         h.relays,
+			Relays:         parts.relays,
 			Reviewer:       reviewer,
-			UnusedWarnings: migrations.UnusedWarnings,
+			UnusedWarnings: reporter.UnusedWarnings,
 		})
 	}
 	config := server.Config{Service: service.New(core), Logger: core.Logger, Endpoints: endpoints, Pages: pages}
@@ -254,6 +268,6 @@ func NewServerConfig(core service.Config, postfix *mta.Host) server.Config {
 	core.Board = board.Open(core.Node, "", core.Logger)
 	relays := site.New(site.Config{Node: core.Node, Board: core.Board, Postfix: postfix})
 	core.Relays = relays
-	config, _ := withFeatures(core, host{relays: relays, postfix: postfix})
+	config, _ := withFeatures(core, requestParts{relays: relays, postfix: postfix})
 	return config
 }

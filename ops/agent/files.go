@@ -67,7 +67,7 @@ func (a *fullAgent) newFileWatcher(ctx context.Context, settings *Settings, file
 		BeforePoll: func(ctx context.Context) filestate.Poll { return a.beginFilePoll(ctx, file.table) },
 		AfterPoll:  func(report filestate.Report) { a.sources.ReportFile(file.table, report) },
 
-		AdoptedDigest:  a.adopted.Digest(file.table, file.path),
+		AdoptedDigest:  a.migrations.Digest(file.table, file.path),
 		ImportedDigest: string(digest),
 		SaveDigest:     func(digest string) error { return private.WriteFile(digestFile, []byte(digest)) },
 	}
@@ -76,7 +76,7 @@ func (a *fullAgent) newFileWatcher(ctx context.Context, settings *Settings, file
 // beginFilePoll is filewatch.Watcher.BeforePoll for the watched file of a table.
 func (a *fullAgent) beginFilePoll(ctx context.Context, table string) filestate.Poll {
 	poll := a.sources.BeginFilePoll(ctx, table)
-	if file, isPublished := a.adopted.PublishedFile(table); isPublished {
+	if file, isPublished := a.migrations.PublishedFile(table); isPublished {
 		poll.IsPublished = true
 		poll.ListsRecipients = a.service.ListsRecipients(ctx, file)
 	}
@@ -124,7 +124,7 @@ func (a *fullAgent) migrationSettings() adopted.Settings {
 }
 
 func (a *fullAgent) checkAdoptedFiles(ctx context.Context) {
-	task.Every(ctx, cmp.Or(a.options.WatchPoll, adoptedCheckInterval), func() { a.adopted.Check(ctx) })
+	task.Every(ctx, cmp.Or(a.options.WatchPoll, adoptedCheckInterval), func() { a.migrations.Check(ctx) })
 }
 
 // currentTable returns a table, or nil if it is missing or the node is still catching up.

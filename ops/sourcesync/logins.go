@@ -8,31 +8,36 @@ import (
 	"time"
 )
 
-// A loginReport says that Postfix has got an answer with the login that the reader of a table was refused.
+// A loginReport tells the reader of a table that its refused login has worked for Postfix.
 type loginReport struct {
 	Table string        `json:"table"`
 	Age   time.Duration `json:"age"` // of the answer, because the clocks of two nodes may differ
 }
 
-// NoteWorkingLogin tells the reader of a table when Postfix has last got an answer, if that was with a login which the reader is refused.
-// login is a result of source.Source.Login. The caller should repeat the call, because a report may be lost or come too early.
+// NoteWorkingLogin takes a login (see source.Source.Login) with which Postfix on this host has got an answer, and the time of that answer.
+// If the server refuses the same login to the reader of the table, it reports the answer to that reader. The caller should repeat the
+// call, because a report may be lost or come too early.
 func (c *Coordinator) NoteWorkingLogin(ctx context.Context, table, login string, answered time.Time) {
+	// A login has a password, so the reader publishes only a hint of it, which is a few bits of a digest.
 	reader, _ := c.site.Load().sources[table].reader()
 	if !c.IsLoginRefused(table) || reader.RefusedLogin != loginHint(c.digestKey(), login) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 	defer cancel()
-	c.ask(ctx, reader.ID, question{Login: &loginReport{Table: table, Age: time.Since(answered)}})
+	report := loginReport{Table: table, Age: time.Since(answered)}
+	_, _ = c.ask(ctx, reader.ID, question{Login: &report}) // The reply is empty, and the next call makes up for a failure.
 }
 
-// takeLoginReport begins a sync if a report ends the pause. Like any sync on request, that repeats a refused login.
+// takeLoginReport runs on the reader. If the report ends the pause, it starts a sync as if an operator had requested one, because such a
+// sync tries the login even though it was refused.
 func (c *Coordinator) takeLoginReport(report loginReport) {
 	src := c.syncer.trackedSources()[report.Table]
 	if src == nil || !src.isInDatabase() {
 		return
 	}
-	if c.syncer.databases.of(src).pause.Interrupt(time.Now().Add(-report.Age)) {
+	answered := time.Now().Add(-report.Age)
+	if c.syncer.databases.of(src).pause.ClaimRetry(answered) {
 		c.startForwarded(syncRequest{Table: report.Table})
 	}
 }

@@ -13,16 +13,16 @@ import (
 )
 
 const (
-	firstDistance  = 30 * time.Second
-	distanceFactor = 10
-	maxDistance    = time.Hour
+	firstInterval  = 30 * time.Second
+	intervalFactor = 10
+	maxInterval    = time.Hour
 )
 
 // A Pause belongs to one login. In its zero value, that login is not refused. It is safe for concurrent use.
 type Pause struct {
 	mu        sync.Mutex    // guards the fields below
 	lastTried time.Time     // zero unless the login is refused
-	distance  time.Duration // the least time from lastTried to the next attempt
+	interval  time.Duration // the least time from lastTried to the next attempt
 }
 
 // Begin records that the login is refused, unless that is known.
@@ -39,17 +39,18 @@ func (p *Pause) Reset() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.lastTried = time.Time{}
-	p.distance = 0
+	p.interval = 0
 }
 
-// Interrupt reports whether the caller should repeat the login now, given when Postfix has last got an answer with it.
-func (p *Pause) Interrupt(answered time.Time) bool {
+// ClaimRetry takes the time at which Postfix has last got an answer with the login. If that justifies another attempt now, it records the
+// attempt, lengthens the interval before the next one, and returns true. The caller must then repeat the login.
+func (p *Pause) ClaimRetry(answered time.Time) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.lastTried.IsZero() || !answered.After(p.lastTried) || time.Since(p.lastTried) < p.distance {
+	if p.lastTried.IsZero() || !answered.After(p.lastTried) || time.Since(p.lastTried) < p.interval {
 		return false
 	}
 	p.lastTried = time.Now()
-	p.distance = min(max(distanceFactor*p.distance, firstDistance), maxDistance)
+	p.interval = min(max(intervalFactor*p.interval, firstInterval), maxInterval)
 	return true
 }

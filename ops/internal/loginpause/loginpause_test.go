@@ -15,16 +15,16 @@ func TestPause(t *testing.T) {
 		var pause loginpause.Pause
 		for range 2 {
 			start := time.Now()
-			if pause.Interrupt(start) {
+			if pause.ClaimRetry(start) {
 				t.Error("a login that works is repeated")
 			}
 			var attempts []int
 			for second := range 3600 {
 				pause.Begin()
-				if pause.Interrupt(start) {
+				if pause.ClaimRetry(start) {
 					t.Fatal("an answer from before the refusal ends the pause")
 				}
-				if pause.Interrupt(time.Now()) {
+				if pause.ClaimRetry(time.Now()) {
 					attempts = append(attempts, second)
 				}
 				time.Sleep(time.Second)

@@ -1,12 +1,16 @@
 package copyfill
 
+// A fallback copy answers for a database while its server is down. It stores some of the server's answers, and infers the others from the
+// rows. To test that inference, an update makes challenge keys from sample rows, such as "ann" from the cell "ann@example.com", and looks
+// them up on the server. A key for which the server contradicts the copy is a witness. A copy with a witness infers nothing.
+//
 // Release 1.6.0 sampled all columns of a database, including private ones that no query names. Their values can be in three places of a
-// fallback copy. The first update of such a copy removes them, without sending them to the server again:
+// copy. The first update of such a copy removes them, without sending them to the server again:
 //
 //	place                                                      what the update does
 //	Report.Sample, the names with which relays test the copy   It replaces them, as every update does.
 //	the answers for keys that a relay has made of those names  It deletes them.
-//	the witnesses, for which the server contradicts the copy   It keeps only those that the new sample yields too.
+//	the witnesses                                              It keeps only those that the new sample yields too.
 //
 // All other answers stay valid.
 
@@ -17,11 +21,12 @@ import (
 	"postraft/dict/internal/database/copytable"
 )
 
-// withheldWitness takes the place of a witness that may be private. The copy must still infer nothing, because the server may still
-// contradict it. This witness cannot be tested, so it stays until the copy starts afresh.
+// withheldWitness takes the place of a witness that may be private. Deleting that witness would let the copy infer answers again, although
+// the server may still contradict them. The placeholder cannot be tested, so it stays until an update discards the stored copy.
 const withheldWitness = "{withheld}"
 
-// isFromRelease16 reports whether the stored copy was last written by release 1.6.0 or an earlier one.
+// isFromRelease16 reports whether the stored copy was last written by release 1.6.0 or an earlier one. Those releases did not
+// store Rule.ColumnTypes, and all later ones store a hash there, even if they know no types.
 func (e *entries) isFromRelease16() bool {
 	return e.previous.Rule != nil && e.previous.Rule.ColumnTypes == 0
 }
@@ -46,8 +51,8 @@ func publicWitnesses(stored *entries, sample []SampleTable) []string {
 // privateNames is a set of addresses, users and domains that may come from a column which no query names.
 type privateNames map[string]bool
 
-// findPrivateNames returns the names in the sample and the witnesses of the stored copy that neither a new sample nor the rows of any query
-// yield.
+// findPrivateNames returns the names that may be private in a copy from release 1.6.0. It starts with all names in the stored sample and
+// witnesses, and removes those that are known to be public, because the new sample or the rows of a query have them too.
 func findPrivateNames(stored *entries, job Job) privateNames {
 	if !stored.isFromRelease16() {
 		return nil

@@ -125,7 +125,7 @@ func (r *Relay) reconfigure(ctx context.Context, p *plan.Plan, c *diff.Change) (
 	if err != nil {
 		return nil, err
 	}
-	if err := r.openDuplicates(ctx, p); err != nil {
+	if err := r.grantDuplicateDirs(ctx, p); err != nil {
 		return nil, err
 	}
 	if err := r.buildRetypedStamps(ctx, p); err != nil {

@@ -19,15 +19,16 @@ import (
 	"postraft/ops/api"
 )
 
-// openDuplicates lets the agent enter the directories that have its duplicates. It still cannot list them, or read a private file in them.
-func (r *Relay) openDuplicates(ctx context.Context, p *plan.Plan) error {
+// grantDuplicateDirs lets the agent's user enter the directories that have its duplicates. That user still cannot list them, or read a
+// private file in them.
+func (r *Relay) grantDuplicateDirs(ctx context.Context, p *plan.Plan) error {
 	for _, dir := range duplicateDirs(p) {
 		agent, err := r.Host.Agent.User()
 		if err != nil {
 			return err
 		}
 		err = openDirTo(ctx, agent, dir)
-		if err != nil && !errors.Is(err, fs.ErrNotExist) { // The agent keeps the settings of a duplicate that is lost.
+		if err != nil && !errors.Is(err, fs.ErrNotExist) { // A missing directory is harmless: the agent has stored the settings.
 			return api.Errorf(api.Config, "let the agent's user %s enter %s: %v", agent.Name, dir, err).
 				Advise("the configuration was not changed; give that user access yourself, and repeat the command")
 		}

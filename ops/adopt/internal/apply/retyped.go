@@ -16,7 +16,19 @@ import (
 	"postraft/proxy/postcmd"
 )
 
-// buildRetypedStamps builds each stamp that exists only with another type than Postfix names. From then on the agent renews both.
+// buildStampScript builds an empty database. postmap(1) needs a source text for that, which has the path of the table.
+const buildStampScript = `set -e
+postmap=$1
+config_dir=$2
+table=$3
+source_text=${table#*:}
+umask 022
+: >"$source_text"
+"$postmap" -c "$config_dir" "$table"
+rm "$source_text"`
+
+// buildRetypedStamps builds the stamps that Postfix names with a new type, such as lmdb, while only the file of the previous type exists.
+// From then on, the agent replaces the files of both types whenever the mirror changes.
 func (r *Relay) buildRetypedStamps(ctx context.Context, p *plan.Plan) error {
 	for _, t := range p.Tables {
 		name := p.StampOf(t)
@@ -27,9 +39,8 @@ func (r *Relay) buildRetypedStamps(ctx context.Context, p *plan.Plan) error {
 		if err != nil {
 			return err
 		}
-		// The directory belongs to the agent, so root must not write there. postmap(1) needs a source text, which is empty.
-		const script = `text=${2#*:}; umask 022; : >"$text" && "$0" -c "$1" "$2" && rm "$text"`
-		build := agent.Command(ctx, "sh", "-c", script, postcmd.PostfixCommand("postmap"), p.Baseline.Dir(), name)
+		// The directory belongs to the agent, so the script runs as the agent's user: root must not write there.
+		build := agent.Command(ctx, "sh", "-c", buildStampScript, "sh", postcmd.PostfixCommand("postmap"), p.Baseline.Dir(), name)
 		if out, err := build.CombinedOutput(); err != nil {
 			return fmt.Errorf("build %s: %w", name, postcmd.CommandError("postmap", string(out), err))
 		}

@@ -1,14 +1,18 @@
 package plan
 
-// Postfix keeps reading a file that --watch names. But an earlier run may have replaced that file, because it had no such option, or because
-// version 1.6 also replaced the files that it watched. This file puts the original back into the baseline, which is the copy of main.cf
-// and master.cf from which the plan starts:
+// "postraft adopt --watch" publishes a file: Postfix keeps reading it, and the agent imports its changes into a raft table. But an earlier
+// run may have replaced that file by the raft table, because it had no such option, or because version 1.6 replaced watched files too.
+// This file puts the replaced table, called the original, back into the baseline, which is the copy of main.cf and master.cf from which
+// the plan starts:
 //
 //	observed   transport_maps = proxy:raft:lists
 //	record     the raft table "lists" has replaced hash:/var/lib/mailman3/data/lists
 //	baseline   transport_maps = hash:/var/lib/mailman3/data/lists
 //
 // The plan's record then lists the file as published, so the remaining steps treat it like one that was never replaced.
+//
+// The same applies where Postfix gets the raft table under another name: from a mirror, which is a local file that the agent keeps equal
+// to it, or through an alias, by which the agent answers lookups in proxy:hash:/etc/postfix/lists from the raft table "lists".
 
 import (
 	"maps"
@@ -24,32 +28,45 @@ import (
 
 // putBackWatched puts back the originals that Options.Watch names, and lists their raft tables in Plan.PutBack.
 func (p *Plan) putBackWatched() {
+	originals := p.watchedOriginals()
+	p.PutBack = slices.Sorted(maps.Keys(originals))
+	for _, raftTable := range p.PutBack {
+		for parameter, value := range p.renamesToOriginal(raftTable).editedValues() {
+			p.Baseline.Set(parameter, value)
+		}
+		p.recordPutBack(raftTable, originals[raftTable]) // This comes last, because the renames are derived from the record.
+	}
+}
+
+// watchedOriginals returns the type:path of each replaced file that Options.Watch names, by the raft table that has replaced it.
+func (p *Plan) watchedOriginals() map[string]string {
+	originals := map[string]string{}
 	for name := range p.scanTables(p.Baseline) {
 		raftTable, original := p.replacedOriginal(name)
 		isNamed := slices.ContainsFunc(p.Options.Watch, func(word string) bool {
 			return word == raftTable || dict.TrimProxy(word) == original.String()
 		})
 		isFile := original.Map != "" && !load.IsServerTable(original)
-		if isNamed && isFile && !slices.Contains(p.PutBack, raftTable) {
-			p.PutBack = append(p.PutBack, raftTable)
-			p.Record.Published[raftTable] = original.String()
+		if isNamed && isFile {
+			originals[raftTable] = original.String()
 		}
 	}
-	for _, raftTable := range p.PutBack {
-		for parameter, value := range p.renamesToOriginal(raftTable).editedValues() {
-			p.Baseline.Set(parameter, value)
+	return originals
+}
+
+// recordPutBack notes in the plan's record that Postfix reads the original again, and no longer the raft table.
+func (p *Plan) recordPutBack(raftTable, original string) {
+	p.Record.Published[raftTable] = original
+	delete(p.Record.Aliases, original)
+	for _, replacement := range p.Record.ActiveReplacements() {
+		if replacement.RaftTable == raftTable {
+			p.Record.MarkUndone(replacement.Parameter, raftTable)
 		}
-		for _, replacement := range p.Record.ActiveReplacements() {
-			if replacement.RaftTable == raftTable {
-				p.Record.MarkUndone(replacement.Parameter, raftTable)
-			}
-		}
-		delete(p.Record.Aliases, p.Record.Published[raftTable])
 	}
 }
 
-// replacedOriginal takes the type:name of a raft table, of its mirror, or of a table with an alias in the agent. It returns that raft table,
-// and the table that it has replaced. The latter is zero if it is not known, or for any other kind of table.
+// replacedOriginal takes a type:name under which Postfix gets a raft table: its own, that of its mirror, or an alias. It returns that raft
+// table and its original. The original is zero if it is not known, or if the name stands for no raft table.
 func (p *Plan) replacedOriginal(table string) (raftTable string, original dict.Name) {
 	if aliased := p.Record.Aliases[table]; aliased != "" {
 		original, _ = dict.ParseName(table)
@@ -68,7 +85,8 @@ func (p *Plan) replacedOriginal(table string) (raftTable string, original dict.N
 	return raftTable, original
 }
 
-// renamesToOriginal returns the edits that replace a raft table and its mirror by their original, and remove the stamp of that mirror.
+// renamesToOriginal returns the edits that replace a raft table and its mirror by their original, and remove the mirror's stamp,
+// which is the empty database that makes Postfix notice changes of the mirror.
 func (p *Plan) renamesToOriginal(raftTable string) renames {
 	edits := renames{}
 	mirror := p.recordedMirror(raftTable)
@@ -101,8 +119,8 @@ func (p *Plan) mirrorsOfPublished() []api.MirrorState {
 	return mirrors
 }
 
-// addPutBack removes the mirrors and aliases through which Postfix has used the raft tables of the published files.
-func (b *builder) addPutBack() {
+// retirePutBackSettings marks the agent's settings for mirrors and aliases as obsolete where Postfix reads the original again.
+func (b *builder) retirePutBackSettings() {
 	for _, m := range b.plan.mirrorsOfPublished() {
 		b.wanted.ObsoleteSettings = append(b.wanted.ObsoleteSettings, mirrorSpellings(m.Table, m.Target)...)
 	}

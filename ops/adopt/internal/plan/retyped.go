@@ -6,8 +6,9 @@ package plan
 //	the record of the migration   hash:/var/lib/postraft-mirrors/aliases
 //	master.cf                     lmdb:/var/lib/postraft-mirrors/aliases
 //
-// This file brings the plan's record and baseline in line with such an edit. A repair then has the agent write the new type, and a revert
-// restores the original tables with it.
+// This file brings two parts of the plan in line with such an edit: the record, which says what earlier runs have changed, and the
+// baseline, which is the copy of main.cf and master.cf from which the plan starts. A repair then has the agent write the new type, and a
+// revert restores the original tables with it.
 
 import (
 	"maps"
@@ -30,22 +31,26 @@ func (c typeChange) apply(text string) string {
 	return regexp.MustCompile(`\b`+c.from+`:`).ReplaceAllString(text, c.to+":")
 }
 
-// followRetypedMirrors finds the recorded mirrors that the configuration names with another type, and sets RetypedMirrors.
+// followRetypedMirrors finds the recorded mirrors that the baseline names with another type, and lists them in Plan.RetypedMirrors. For
+// each, it first completes the operator's edit in the baseline, and then updates the record to match that baseline.
 func (p *Plan) followRetypedMirrors() {
-	for _, target := range slices.Sorted(maps.Keys(p.Record.Mirrors)) {
-		tables := p.scanTables(p.Baseline)
-		change, isRetyped := findTypeChange(target, tables)
+	for _, oldName := range slices.Sorted(maps.Keys(p.Record.Mirrors)) {
+		tables := p.scanTables(p.Baseline) // An edit of the baseline outdates the previous scan.
+		change, isRetyped := findTypeChange(oldName, tables)
 		if !isRetyped {
 			continue
 		}
-		raftTable := p.Record.Mirrors[target]
-		p.RetypedMirrors = append(p.RetypedMirrors, api.MirrorState{Table: raftTable, Target: target})
-		delete(p.Record.Mirrors, target)
-		p.Record.Mirrors[change.apply(target)] = raftTable
+		newName := change.apply(oldName)
+		raftTable := p.Record.Mirrors[oldName]
+		p.RetypedMirrors = append(p.RetypedMirrors, api.MirrorState{Table: raftTable, Target: oldName})
 
-		if missed := tables[target]; missed != nil {
-			p.renameInBaseline(missed, change.apply(target)) // The agent writes only one type for a path.
+		// The operator may have overlooked some uses of the mirror. They must follow, because the agent writes only one type for a path.
+		if overlooked := tables[oldName]; overlooked != nil {
+			p.renameInBaseline(overlooked, newName)
 		}
+
+		delete(p.Record.Mirrors, oldName)
+		p.Record.Mirrors[newName] = raftTable
 		p.retypeAssignments(change)
 		p.retypeOriginals(change, raftTable)
 	}
@@ -96,20 +101,27 @@ func (p *Plan) retypeAssignments(change typeChange) {
 	}
 }
 
-// retypeOriginals changes the type of the tables that a raft table has replaced. If the site has given the previous type up altogether,
-// that applies to all raft tables.
+// retypeOriginals changes the type of the tables that a raft table has replaced, and that a revert would restore. If the site no longer
+// uses the previous type at all, Postfix may be unable to read it, so the originals of all other raft tables change too.
 func (p *Plan) retypeOriginals(change typeChange, raftTable string) {
-	isTypeInUse := false
-	for _, t := range p.scanTables(p.Baseline) {
-		// Postfix's own defaults, such as that of alias_database, say nothing about the site's choice.
-		isSet := slices.ContainsFunc(t.Uses, func(u *Use) bool { return u.Parameter.Raw != u.Parameter.Default })
-		isTypeInUse = isTypeInUse || t.Name.Type == change.from && isSet
-	}
+	isTypeGivenUp := !usesType(p.scanTables(p.Baseline), change.from)
 	for i, replacement := range p.Record.Replacements {
-		if replacement.RaftTable == raftTable || !isTypeInUse {
+		if replacement.RaftTable == raftTable || isTypeGivenUp {
 			p.Record.Replacements[i].Original = change.apply(replacement.Original)
 		}
 	}
+}
+
+// usesType reports whether the site has chosen a type for one of the tables. Postfix's own defaults, such as hash:/etc/aliases in
+// alias_database, do not count.
+func usesType(tables map[string]*Table, tableType string) bool {
+	isChosenBySite := func(u *Use) bool { return u.Parameter.Raw != u.Parameter.Default }
+	for _, t := range tables {
+		if t.Name.Type == tableType && slices.ContainsFunc(t.Uses, isChosenBySite) {
+			return true
+		}
+	}
+	return false
 }
 
 // SupersededDatabases returns the files of the RetypedMirrors that their new types do not use.
@@ -117,7 +129,7 @@ func (p *Plan) SupersededDatabases() []string {
 	var paths []string
 	for _, m := range p.RetypedMirrors {
 		path := dbfile.FileOf(m.Target)
-		isStillUsed := func(target string) bool { return dbfile.FileOf(target) == path } // as for hash and btree
+		isStillUsed := func(target string) bool { return dbfile.FileOf(target) == path } // Both hash and btree use NAME.db.
 		if !slices.ContainsFunc(slices.Collect(maps.Keys(p.Record.Mirrors)), isStillUsed) {
 			paths = append(paths, path)
 		}

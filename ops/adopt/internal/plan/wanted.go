@@ -86,7 +86,7 @@ func (p *Plan) Wanted(tables []*Table) *Wanted {
 	b.approveOriginals(tables)
 	b.addMirrors(tables)
 	b.addUpgrades()
-	b.addPutBack()
+	b.retirePutBackSettings()
 	b.addFallbacks()
 
 	// The overrides are derived from the values with the new names, so they come last.

@@ -42,10 +42,10 @@ type screen struct {
 	origin     string // "@" and the domain that Postfix appends to a member without one; empty if it is not known
 	limit      int    // the smaller one of Postfix's limits
 
-	sources   map[string][]source    // by parameter
-	domains   map[string]*domainInfo // nil for a domain whose class is not known
-	weights   map[string]int         // of the aliases that are members of others
-	unsettled []string               // the keys of domains that forget deletes
+	sources    map[string][]source    // by parameter
+	domains    map[string]*domainInfo // nil for a domain whose class is not known
+	weights    map[string]int         // of the aliases that are members of others
+	newDomains []string               // the domains that were described since settle, which forget deletes
 
 	key    []byte // a buffer for lookups
 	failed bool   // a lookup for the current alias has failed
@@ -81,16 +81,16 @@ func newScreen(inst *model.Instance, tracer route.Tracer, tables model.Tables) *
 
 // forget discards what the screen has learned since settle, because Batch may have given provisional answers.
 func (s *screen) forget() {
-	for _, name := range s.unsettled {
+	for _, name := range s.newDomains {
 		delete(s.domains, name)
 	}
-	s.unsettled = nil
+	s.newDomains = nil
 	clear(s.weights)
 }
 
 // settle keeps the domains for later batches. Classifying them again for each would take quadratic time.
 func (s *screen) settle() {
-	s.unsettled = nil
+	s.newDomains = nil
 	if len(s.domains) > model.MaxDomains {
 		clear(s.domains)
 	}
@@ -112,7 +112,7 @@ func (s *screen) findLoop(alias, members string) []string {
 			}
 			isLoop := slices.Contains(path, member)
 			path = append(path, member)
-			if isLoop || search(s.require(model.VirtualAliasMaps, []string{member}).value) {
+			if isLoop || search(s.searchOrFail(model.VirtualAliasMaps, []string{member}).value) {
 				return true
 			}
 			path = path[:len(path)-1]
@@ -173,7 +173,7 @@ func (s *screen) weighMember(address string, isFinal bool, depth int) int {
 		keys = slices.DeleteFunc(keys, func(key string) bool { return !strings.Contains(key, "@") })
 	}
 	if !isFinal {
-		alias := s.require(model.VirtualAliasMaps, keys)
+		alias := s.searchOrFail(model.VirtualAliasMaps, keys)
 		mayInheritExtension := alias.key != address && strings.ContainsAny(localPart, s.delimiters)
 		if alias.value != "" && mayInheritExtension {
 			return suspect
@@ -210,8 +210,8 @@ type match struct {
 	value string
 }
 
-// require searches the tables of a parameter for the keys of an address. A failed lookup makes the current alias suspect.
-func (s *screen) require(parameter string, keys []string) match {
+// searchOrFail searches the tables of a parameter for the keys of an address. A failed lookup makes the current alias suspect.
+func (s *screen) searchOrFail(parameter string, keys []string) match {
 	found, err := s.search(s.sourcesOf(parameter), keys, s.tracer.Lookup)
 	if err != nil {
 		s.failed = true

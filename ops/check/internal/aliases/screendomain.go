@@ -1,6 +1,7 @@
 package aliases
 
-// This file is the part of the screen (screen.go) that decides whether the mail for an address arrives, once no virtual alias applies.
+// A trace follows an address through Postfix's tables, which is too slow for a million aliases. The screen (screen.go) proves most aliases
+// sound with a few lookups instead. This part of it decides whether the mail for an address arrives, once no virtual alias applies.
 //
 // Most of that is the same for a whole domain. An entry such as ".example.org error:closed" in transport_maps, or "default_transport =
 // error:", refuses every address in it. So one invented address is traced for each domain. A real address then arrives if the trace has
@@ -29,7 +30,7 @@ func (s *screen) arrives(keys []string, domain *domainInfo) bool {
 	if s.isDiverted(keys, domain) {
 		return false
 	}
-	return domain.acceptsAll || s.require(domain.recipients, keys).value != ""
+	return domain.acceptsAll || s.searchOrFail(domain.recipients, keys).value != ""
 }
 
 // isDiverted reports whether an entry may treat an address differently from the rest of its domain.
@@ -66,7 +67,7 @@ func (s *screen) lookupIfPossible(query route.Query) (route.Answer, error) {
 	return answer, nil
 }
 
-// domain describes a domain. It returns nil if its class is not known.
+// domain returns the cached description of a domain, or nil if its address class, such as virtual_mailbox_domains, is not known.
 func (s *screen) domain(name string) *domainInfo {
 	info, isKnown := s.domains[name]
 	if isKnown {
@@ -76,42 +77,51 @@ func (s *screen) domain(name string) *domainInfo {
 		info = s.describeDomain(name, class)
 	}
 	s.domains[name] = info
-	s.unsettled = append(s.unsettled, name)
+	s.newDomains = append(s.newDomains, name) // The answers may be provisional, in which case forget deletes the result.
 	return info
 }
 
-// describeDomain traces an address of a domain for which no table has an entry.
+// describeDomain concludes from the fate of an invented address which addresses of a domain get their mail.
 func (s *screen) describeDomain(name string, class route.Domain) *domainInfo {
-	info := &domainInfo{hasBareKeys: class.HasBareKeys}
-	tracer := s.tracer
+	address := model.SampleAddress(name)
+	dests, isLocal := s.traceWithoutEntry(address)
+	info := &domainInfo{hasBareKeys: class.HasBareKeys, isLocal: isLocal}
+	if len(dests) != 1 || dests[0].Address != address || model.IsRefused(dests[0]) {
+		return info // The whole domain is redirected or refused.
+	}
+	dest := dests[0]
+	switch {
+	case dest.Cause == route.CauseUnknownRecipient && s.instance.DaemonOf(dest.Transport) == "virtual":
+		// virtual(8) delivers only to the mailboxes in this parameter, whatever the class of the domain is.
+		info.recipients = "virtual_mailbox_maps"
+	case dest.Cause == route.CauseUnlistedRecipient:
+		// The mail is passed on, and the only fault is that the table of recipients lacks the address.
+		info.recipients = class.Recipients
+	case s.instance.FaultKind(dest) != "":
+		// After any other fault, no table says who gets mail. For example, the recipients of local(8) are the accounts of the host.
+	case len(s.sourcesOf(class.Recipients)) > 0:
+		// The trace has found no fault, although the class has a table of recipients. It may have stopped early, or skipped a database.
+		info.recipients = class.Recipients
+	default:
+		// Nothing restricts the recipients, except that a virtual alias domain has none but its aliases.
+		info.acceptsAll = class.Class != model.VirtualAliasDomains
+	}
+	return info
+}
+
+// traceWithoutEntry traces an address as if no table had an entry for it, or a catch-all. isLocal says that the mail has reached local(8).
+// The destinations do not show that if local(8) passes the mail on to mailbox_transport, so the sign is a lookup in alias_maps.
+func (s *screen) traceWithoutEntry(address string) (dests []route.Destination, isLocal bool) {
+	tracer := s.tracer // a copy
 	tracer.Lookup = func(query route.Query) (route.Answer, error) {
-		// The destination does not show local(8) if that passes the mail on to mailbox_transport.
 		if slices.ContainsFunc(s.sourcesOf("alias_maps"), func(aliases source) bool { return aliases.name == query.Table }) {
-			info.isLocal = true
+			isLocal = true
 		}
 		if strings.Contains(query.Key, "@") || query.Key == model.AnyLocalPart {
 			return route.Answer{}, nil
 		}
 		return s.lookupIfPossible(query)
 	}
-	address := model.SampleAddress(name)
-	dests := tracer.Destinations(address)
-	if len(dests) != 1 || dests[0].Address != address || model.IsRefused(dests[0]) {
-		return info
-	}
-	dest := dests[0]
-	switch {
-	case dest.Cause == route.CauseUnknownRecipient && s.instance.DaemonOf(dest.Transport) == "virtual":
-		info.recipients = "virtual_mailbox_maps"
-	case dest.Cause == route.CauseUnlistedRecipient:
-		info.recipients = class.Recipients
-	case s.instance.FaultKind(dest) != "":
-		// This includes local(8), whose recipients are the accounts of the host.
-	case len(s.sourcesOf(class.Recipients)) > 0:
-		// The trace may have stopped early, or spared the database that lists the domain.
-		info.recipients = class.Recipients
-	default:
-		info.acceptsAll = class.Class != model.VirtualAliasDomains
-	}
-	return info
+	dests = tracer.Destinations(address)
+	return dests, isLocal
 }

@@ -23,10 +23,11 @@ type tableContent struct {
 	skipped []dict.Problem // the lines that Postfix ignores; their texts may be secret
 }
 
-// read returns the content of a table as main.cf names it. isRead is false if that is not known.
+// read returns the content of a table as main.cf names it. isRead is false if that content is not known.
 func (c *Checker) read(table string) (content tableContent, isRead bool) {
 	if name := c.RaftTable(table); name != "" {
-		content = tableContent{entries: c.After(name), name: name, file: cmp.Or(c.Files[name], c.Site.Sources[name])}
+		entries := c.After(name) // The table as it will be after the change under review, or as it is in an audit.
+		content = tableContent{entries: entries, name: name, file: cmp.Or(c.Files[name], c.Site.Sources[name])}
 		return content, content.entries != nil
 	}
 	name := dict.TrimProxy(table)
@@ -44,7 +45,7 @@ func (c *Checker) read(table string) (content tableContent, isRead bool) {
 	return tableContent{entries: entries, name: name, file: &model.File{Source: source, Table: entries}, skipped: skipped}, true
 }
 
-// listTable is read in the form that mta.FindRoutes takes.
+// listTable returns the type and the entries of a table. It adapts the method read for use as the callback of mta.FindRoutes.
 func (c *Checker) listTable(use catalog.Use) (listing mta.Listing, isRead bool) {
 	content, isRead := c.read(use.Table)
 	if !isRead {
@@ -61,6 +62,8 @@ type parameterTables struct {
 	isComplete bool           // all of them could
 }
 
+// readParameter reads the tables of a parameter, each once. It skips the members of a pipemap: each of those gets the result of the
+// previous one as its key, so its entries do not have the form that the parameter requires.
 func (c *Checker) readParameter(parameter string) parameterTables {
 	list := parameterTables{parameter: parameter, isComplete: true}
 	isSeen := map[string]bool{}

@@ -1,5 +1,8 @@
 package adopted
 
+// "postraft adopt" migrates a relay: it imports files such as /etc/postfix/virtual into raft tables, and edits main.cf to name those. The
+// relay differs from its migration if somebody later edits such a file, or reverts main.cf. This file shows the differences in the API.
+
 import (
 	"context"
 	"path/filepath"
@@ -15,15 +18,15 @@ import (
 
 // Differences compares the relays with their migrations, as a Monitor does. Its methods are called concurrently.
 type Differences interface {
-	// Record starts to track files. For each one that it cannot track, it returns the reason under
-	// the name of the table.
+	// Record starts to track edits of imported files. failures has the reason for each file that it cannot track, by raft table.
 	Record(ctx context.Context, files []api.AdoptedFile) (failures map[string]string, err error)
 
-	// Warnings and Review describe the differences of all relays. Those of a configuration have no table.
+	// Warnings and Review describe the differences of all relays. The field Table is set for an edited file, and empty for a difference in
+	// main.cf or master.cf.
 	Warnings() []api.Warning
 	Review() api.Review
 
-	// UnusedWarnings returns a warning for each of some changed tables that a relay's Postfix should use, but does not.
+	// UnusedWarnings takes raft tables that have just been changed, and warns about each that some relay's Postfix does not read.
 	UnusedWarnings(changed []string) []api.Warning
 }
 
@@ -81,7 +84,8 @@ func (p Reporter) UnusedWarnings(changed ...string) []api.Warning {
 	return p.Differences.UnusedWarnings(changed)
 }
 
-// Audit returns the differences that concern the named tables, or all. A caller with restrictions cannot repair them.
+// Audit returns the differences that concern the named tables, or all. It returns none to a caller who is restricted to some
+// tables or domains, because that caller cannot repair them.
 func (p Reporter) Audit(_ context.Context, session *service.Session, names []string) api.Review {
 	if p.Differences == nil || session.Rights().IsRestricted() {
 		return api.Review{}

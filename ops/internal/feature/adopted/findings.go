@@ -71,7 +71,7 @@ func (m *Monitor) configurationFinding(dir string, differences []Difference) fin
 	command := m.adoptCommand(dir, "--repair", "--keep", "--yes")
 	return finding{
 		Summary: fmt.Sprintf("the Postfix in %s is no longer as it was migrated", dir),
-		Details: joinFirst(texts),
+		Details: joinAbridged(texts),
 		Advice:  fmt.Sprintf(`run "%s" on that relay, and update any template that has caused this`, command),
 		Impact:  impactOf(differences),
 		Unused:  unused,
@@ -89,7 +89,7 @@ func (m *Monitor) peerFinding(dir string, unshared []unsharedTable) finding {
 	}
 	return finding{
 		Summary: fmt.Sprintf("the Postfix in %s still reads files that other relays have migrated", dir),
-		Details: joinFirst(texts),
+		Details: joinAbridged(texts),
 		Advice: fmt.Sprintf(`to finish the migration, run "%s" there; only if a table belongs to that host alone, add --except with its name`,
 			m.adoptCommand(dir, flags...)),
 		Impact:      api.ImpactOutdated,
@@ -98,8 +98,8 @@ func (m *Monitor) peerFinding(dir string, unshared []unsharedTable) finding {
 	}
 }
 
-// joinFirst joins the first of some clauses, and counts the others.
-func joinFirst(clauses []string) string {
+// joinAbridged joins the first of some clauses, and counts the others.
+func joinAbridged(clauses []string) string {
 	if hidden := len(clauses) - maxShownDifferences; hidden > 0 {
 		return fmt.Sprintf("%s; and %d more", strings.Join(clauses[:maxShownDifferences], "; "), hidden)
 	}

@@ -11,42 +11,59 @@ import (
 	"postraft/dict/maincf"
 	"postraft/ops/api"
 	"postraft/ops/internal/postfix/dbfile"
+	"postraft/ops/internal/postfix/mta"
 	mirrorstamp "postraft/ops/internal/postfix/stamp"
 )
 
-// retypedMirrorFindings returns one finding for all mirrors and stamps that Postfix names with a type that the agent does not
-// write. repair is the command that corrects the mirrors of the migration.
+// A retypedTable is a mirror or a stamp that Postfix names with a type that the agent does not write.
+type retypedTable struct {
+	name   string // the type:path in Postfix's configuration
+	mirror string // the type:path of the mirror in the agent's settings
+}
+
+// retypedMirrorFindings returns one finding for all retyped tables of a Postfix instance. repair is the command that corrects the mirrors
+// which "postraft adopt" has set up.
 func retypedMirrorFindings(in instance, repair string) []finding {
+	retyped := findRetypedTables(in.setup)
+	if len(retyped) == 0 {
+		return nil
+	}
+	var details []string
+	advice := "run on that relay: " + repair
+	for _, table := range retyped {
+		details = append(details, "the type of "+table.name+" has been changed")
+
+		// The repair knows only the mirrors in the record of the migration. A finding has one advice, so the manual step takes precedence.
+		if isSetUpByHand := in.record.Mirrors[table.mirror] == ""; isSetUpByHand {
+			advice = "restore the previous type of " + table.name + ", or give its setting in postraft.cf the new one"
+		}
+	}
+	return []finding{{
+		Summary: fmt.Sprintf("the Postfix in %s names mirrors that the agent does not write", in.dir),
+		Details: joinAbridged(details),
+		Advice:  advice,
+		Impact:  api.ImpactDeferred,
+	}}
+}
+
+// findRetypedTables compares the tables that Postfix names with all mirrors that the agent writes.
+func findRetypedTables(setup mta.Setup) []retypedTable {
 	named := map[string]bool{}
-	for _, service := range in.setup.Config.Services() {
+	for _, service := range setup.Config.Services() {
 		for _, use := range service.Tables() {
 			maps.Copy(named, maincf.Names(use.Table))
 		}
 	}
-
-	var retyped []string
-	advice := "run on that relay: " + repair
-	for _, mirror := range slices.Sorted(maps.Keys(in.setup.Mirrors)) {
-		for _, table := range slices.Sorted(maps.Keys(named)) {
-			isRetypedStamp := mirrorstamp.IsFor(table, mirror) && mirrorstamp.IsRetyped(table)
-			if !isRetypedStamp && !differInType(table, mirror) {
-				continue
-			}
-			retyped = append(retyped, "the type of "+table+" has been changed")
-			if in.record.Mirrors[mirror] == "" {
-				advice = "restore the previous type of " + table + ", or give its setting in postraft.cf the new one"
+	var retyped []retypedTable
+	for _, mirror := range slices.Sorted(maps.Keys(setup.Mirrors)) {
+		for _, name := range slices.Sorted(maps.Keys(named)) {
+			isRetypedStamp := mirrorstamp.IsFor(name, mirror) && mirrorstamp.IsRetyped(name)
+			if isRetypedStamp || differInType(name, mirror) {
+				retyped = append(retyped, retypedTable{name: name, mirror: mirror})
 			}
 		}
 	}
-	if len(retyped) == 0 {
-		return nil
-	}
-	return []finding{{
-		Summary: fmt.Sprintf("the Postfix in %s names mirrors that the agent does not write", in.dir),
-		Details: joinFirst(retyped),
-		Advice:  advice,
-		Impact:  api.ImpactDeferred,
-	}}
+	return retyped
 }
 
 // differInType reports whether two tables are databases with the same path, but of different types.

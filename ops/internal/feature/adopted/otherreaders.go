@@ -102,7 +102,7 @@ func (r OtherReader) Details() string {
 	for _, table := range slices.Sorted(maps.Keys(r.Tables)) {
 		clauses = append(clauses, fmt.Sprintf("%s has become the raft table %s", table, r.Tables[table]))
 	}
-	return joinFirst(clauses)
+	return joinAbridged(clauses)
 }
 
 // Advice names the command that migrates the instance to the agent with the given run directory.

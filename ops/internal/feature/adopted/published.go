@@ -4,8 +4,10 @@ package adopted
 // it here, and the agent imports each of its changes into a raft table for the other relays. "postraft adopt --watch" sets that up, and
 // lists the file in Record.Published.
 //
-// This relay never reads that raft table. So it does not notice by itself if the table is no longer kept current, and it misses any change
-// that is made in the table. This file reports both.
+// This relay never reads that raft table. So it does not notice by itself if the raft table is no longer kept current, and it misses any
+// change that is made there. This file reports both.
+//
+// Below, a file is always named as in main.cf, by type:path, and a raft table by its bare name, such as "postfix_lmtp".
 
 import (
 	"encoding/json"
@@ -23,13 +25,13 @@ import (
 // publishedSubject is where each relay posts the names of the raft tables that it publishes.
 const publishedSubject board.Subject = "published"
 
-// PublishedAs returns the raft table as which the file of a table is published, or "". The type of the table may have changed since, as
-// when a site has moved from hash to lmdb.
-func (r *Record) PublishedAs(table string) string {
-	_, path, _ := strings.Cut(table, ":")
+// PublishedAs returns the raft table into which a file is imported, or "". If no recorded file has the same type and path, the path alone
+// decides, because the site may have moved from hash to lmdb since.
+func (r *Record) PublishedAs(file string) string {
+	_, path, _ := strings.Cut(file, ":")
 	var withOtherType string
 	for _, raftTable := range slices.Sorted(maps.Keys(r.Published)) {
-		if r.Published[raftTable] == table {
+		if r.Published[raftTable] == file {
 			return raftTable
 		}
 		if strings.HasSuffix(r.Published[raftTable], ":"+path) {
@@ -39,17 +41,22 @@ func (r *Record) PublishedAs(table string) string {
 	return withOtherType
 }
 
-// publishedInUse returns the type:path under which an instance reads each of its published files, by raft table.
+// publishedInUse returns the type:path under which an instance reads each of its published files, by raft table. If it reads
+// one path with several types, the recorded type wins, because the agent still imports that one.
 func publishedInUse(in instance) map[string]string {
 	if len(in.record.Published) == 0 {
 		return nil
 	}
 	inUse := map[string]string{}
 	for _, use := range in.setup.Uses() {
-		table := dict.TrimProxy(use.Table)
-		raftTable := in.record.PublishedAs(table)
-		if raftTable != "" && inUse[raftTable] != in.record.Published[raftTable] {
-			inUse[raftTable] = table
+		file := dict.TrimProxy(use.Table)
+		raftTable := in.record.PublishedAs(file)
+		if raftTable == "" {
+			continue
+		}
+		hasFoundRecordedType := inUse[raftTable] == in.record.Published[raftTable]
+		if !hasFoundRecordedType {
+			inUse[raftTable] = file
 		}
 	}
 	return inUse
@@ -67,7 +74,8 @@ func withPublishedAsMirrors(in instance) mta.Setup {
 	return setup
 }
 
-// comparePublished returns a difference for each published file whose changes do not reach its raft table. See Settings for watched.
+// comparePublished returns a difference for each published file whose changes do not reach its raft table. watched has the raft
+// tables for which the agent has a watch_file setting.
 func comparePublished(in instance, watched []string) []Difference {
 	var differences []Difference
 	inUse := publishedInUse(in)
@@ -81,7 +89,7 @@ func comparePublished(in instance, watched []string) []Difference {
 	return differences
 }
 
-// postPublished tells all nodes for which raft tables some instances read published files.
+// postPublished posts the raft tables whose files the given Postfix instances read, and keeps those files for PublishedFile.
 func (m *Monitor) postPublished(instances []instance) error {
 	published := map[string]string{}
 	for _, in := range instances {
@@ -93,32 +101,32 @@ func (m *Monitor) postPublished(instances []instance) error {
 	return board.Post(m.config.Board, publishedSubject, slices.Sorted(maps.Keys(published)))
 }
 
-// PublishedFile returns the table under which Postfix on this host reads the watched file of a raft table. isPublished is false if it does
-// not read that file. The method does not wait for a Check.
-func (m *Monitor) PublishedFile(raftTable string) (table dict.Name, isPublished bool) {
+// PublishedFile returns the type:path under which Postfix on this host reads the published file of a raft table. isPublished is false if
+// it does not read that file. The method does not wait for a Check.
+func (m *Monitor) PublishedFile(raftTable string) (file dict.Name, isPublished bool) {
 	published := m.published.Load()
 	if published == nil {
 		return dict.Name{}, false
 	}
-	table, err := dict.ParseName((*published)[raftTable])
-	return table, err == nil
+	file, err := dict.ParseName((*published)[raftTable])
+	return file, err == nil
 }
 
-// publisherWarnings returns a warning for each of some changed tables that a relay publishes.
+// publisherWarnings returns a warning for each relay that will miss the change of a raft table, because it reads the published file.
 func (m *Monitor) publisherWarnings(changed []string) []api.Warning {
 	var warnings []api.Warning
 	for _, entry := range m.config.Board.Read(publishedSubject) {
-		var raftTables []string
-		if err := json.Unmarshal(entry.Content, &raftTables); err != nil {
+		var published []string
+		if err := json.Unmarshal(entry.Content, &published); err != nil {
 			continue // A node of an earlier release posts nothing.
 		}
-		for _, table := range changed {
-			if slices.Contains(raftTables, table) {
+		for _, raftTable := range changed {
+			if slices.Contains(published, raftTable) {
 				warnings = append(warnings, api.Warning{
 					Kind:   api.WarnWatchedFile,
-					Text:   fmt.Sprintf("%s will not see this change, because its Postfix reads the watched file of table %s", entry.Name, table),
+					Text:   fmt.Sprintf("%s will not see this change, because its Postfix reads the watched file of table %s", entry.Name, raftTable),
 					Nodes:  []string{entry.Name},
-					Table:  table,
+					Table:  raftTable,
 					Advice: "for a change on all relays, use the program that writes that file",
 				})
 			}

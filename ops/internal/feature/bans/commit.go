@@ -7,9 +7,11 @@ import (
 	"postraft/ops/internal/service"
 )
 
-// Commit makes a queued change, unless it is the repetition of a ban that has been lifted since. The session is that of an operator.
+// Commit commits a change from the queue, in a session with all rights. An earlier attempt may have committed a ban without learning so.
+// If somebody has lifted that ban since, Commit does nothing, so that the key is not banned again.
 func Commit(ctx context.Context, session *service.Session, change Change) (api.BanReply, error) {
-	if change.MayBeRepeated && change.Terms != nil {
+	isBan := change.Terms != nil
+	if isBan && change.MayBeRepeated {
 		isOver, err := wasLifted(ctx, session, change)
 		if err != nil || isOver {
 			return api.BanReply{}, err
@@ -30,11 +32,16 @@ func wasLifted(ctx context.Context, session *service.Session, ban Change) (bool,
 	return ban.WasLifted(history.Events, session.Now()), nil
 }
 
+// submit writes a change to its table, and waits for the commit.
 func submit(ctx context.Context, session *service.Session, change Change, opts service.WriteOptions) (api.BanReply, error) {
+	// Bans expire by the time on which the cluster agrees. Just after a start, session.Now is still the clock of this host.
 	if err := session.WaitForTime(ctx); err != nil {
 		return api.BanReply{}, err
 	}
-	opts.OverrideSource = true // A sync leaves temporary values in place.
+
+	// A table that is synchronized from a source refuses edits, because the next sync would overwrite them. A ban is exempt, because a
+	// sync leaves temporary values in place.
+	opts.OverrideSource = true
 	result, err := session.Submit(ctx, change.Operation(session.Now()), opts)
 	if err != nil {
 		return api.BanReply{}, err

@@ -1,5 +1,8 @@
 package bans
 
+// A ban is a temporary entry in an access table, such as "192.0.2.7 REJECT" for one hour. A jail is the rule of a program such as fail2ban
+// that has asked for it. The queue keeps bans on this host while the cluster cannot commit them.
+
 import (
 	"context"
 	"time"
@@ -13,8 +16,8 @@ import (
 	"postraft/ops/tables"
 )
 
-// Endpoints returns the endpoints of the API for bans. A nil queue makes their callers wait. delays returns the warnings about what
-// keeps the change of a table from taking effect.
+// Endpoints returns the endpoints of the API for bans. If queue is nil, each request waits for its commit. delays returns warnings about
+// anything that keeps the change of a table from taking effect at once.
 func Endpoints(queue *Queue, delays func(changed ...string) []api.Warning) apiv1.Endpoints {
 	h := handlers{queue: queue, delays: delays}
 	writerOfKeys := gate.Policy{Needs: auth.WriteTable, AboutKeys: true, DryRun: true}
@@ -57,6 +60,7 @@ func (h handlers) unbanKeys(r *gate.Request) (api.BanReply, error) {
 	return h.changeBan(r, tables.Jail{Name: body.Jail, Host: body.Host}, nil)
 }
 
+// changeBan bans the key of a request on the given terms. If terms is nil, it lifts the ban, or all bans of the jail if there is no key.
 func (h handlers) changeBan(r *gate.Request, jail tables.Jail, terms *Terms) (api.BanReply, error) {
 	// An empty variable in a script must not lift all bans.
 	if r.Key != nil && len(r.Key) == 0 {
@@ -71,8 +75,8 @@ func (h handlers) changeBan(r *gate.Request, jail tables.Jail, terms *Terms) (ap
 	return reply, err
 }
 
-// submitOrQueue passes the change of a caller on this host through the queue. That of a token is submitted at once, because the token
-// might be revoked while it waits.
+// submitOrQueue passes a change through the queue only if the caller has all rights, as an operator on this host does, because the queue
+// later commits it with all rights. The change of a caller with a token is submitted at once: the token might be revoked while it waits.
 func (h handlers) submitOrQueue(ctx context.Context, session *service.Session, change Change, opts service.WriteOptions) (api.BanReply, error) {
 	if !session.Caller().HasAllRights() {
 		return submit(ctx, session, change, opts)

@@ -11,44 +11,45 @@ import (
 // One mistake raises one question. If a forward goes to bob@exmaple.com, the mistyped domain is the mistake. That this address would also
 // get the mail for the person's lists is a consequence, which goes away with the correction.
 //
-// A warning is a consequence if each of its items concerns an address that the mistake concerns too. It is then shown in the box of the
-// mistake, and has no checkbox of its own.
+// A warning is a box with a list of items. Each item has subjects, which are the addresses that it is about. A warning is a consequence if
+// each of its items shares a subject with the mistake. It is then shown in the box of the mistake, and has no checkbox of its own.
 
-// concerns records the addresses that the latest item of a warning is about.
-func (w *warning) concerns(addresses ...string) {
+// addSubjects records the subjects of one item of a warning. It must be called once for each item.
+func (w *warning) addSubjects(subjects ...string) {
 	var folded []string
-	for _, address := range addresses {
-		if address != "" {
-			folded = append(folded, strings.ToLower(address))
+	for _, subject := range subjects {
+		if subject != "" {
+			folded = append(folded, strings.ToLower(subject))
 		}
 	}
 	w.subjects = append(w.subjects, folded)
 }
 
-// concernsSurprise is concerns for a surprise. Who gains mail counts only where that is what the warning says.
-func (w *warning) concernsSurprise(s people.Surprise) {
-	addresses := append([]string{s.Effect.Address}, s.Effect.Now.Loses...)
+// surpriseSubjects returns the subjects of an unexpected effect on the mail for an address: that address, and the recipients who lose its
+// mail. Recipients who gain the mail are subjects only of the two cautions that warn about where the mail goes.
+func surpriseSubjects(s people.Surprise) []string {
+	subjects := append([]string{s.Effect.Address}, s.Effect.Now.Loses...)
 	if s.Caution == api.SharesMail || s.Caution == api.Ineffective {
-		addresses = append(addresses, s.Effect.Now.Gains...)
+		subjects = append(subjects, s.Effect.Now.Gains...)
 	}
-	w.concerns(addresses...)
+	return subjects
 }
 
-// concernsProblem is concerns for a problem.
-func (w *warning) concernsProblem(problem api.Problem) {
+// problemSubjects returns the subjects of a problem that the review of a change has found.
+func problemSubjects(problem api.Problem) []string {
 	if problem.Kind == api.IneffectiveKey || problem.Kind == api.DomainNotHosted {
-		w.concerns(spellingOf(problem.Key))
-		return
+		return []string{keySubject(problem.Key)}
 	}
-	addresses := []string{problem.Key, problem.Mistake}
+	subjects := []string{problem.Key, problem.Mistake}
 	if problem.Scope != nil {
-		addresses = append(addresses, problem.Examples...)
+		subjects = append(subjects, problem.Examples...)
 	}
-	w.concerns(addresses...)
+	return subjects
 }
 
-// spellingOf stands for a key as it is written. A mistake in that is unrelated to one in the entry's value.
-func spellingOf(key string) string {
+// keySubject returns the subject of an item that objects to a key itself. It equals no address, so that the entry "ann@exmaple.com
+// bob@@example.com" raises two questions: correcting the key does not correct the value.
+func keySubject(key string) string {
 	return "the key " + key
 }
 
@@ -59,12 +60,12 @@ func foldConsequences(warnings []*warning) []*warning {
 		if !mistake.isMistake || isFolded[mistake] {
 			continue
 		}
-		isConcerned := map[string]bool{}
-		for _, address := range slices.Concat(mistake.subjects...) {
-			isConcerned[address] = true
+		isSubject := map[string]bool{}
+		for _, subject := range slices.Concat(mistake.subjects...) {
+			isSubject[subject] = true
 		}
 		for _, other := range warnings {
-			if other != mistake && !isFolded[other] && other.isOnlyAbout(isConcerned) {
+			if other != mistake && !isFolded[other] && other.isOnlyAbout(isSubject) {
 				mistake.Consequences = slices.Concat(mistake.Consequences, []*warning{other}, other.Consequences)
 				isFolded[other] = true
 			}
@@ -73,10 +74,10 @@ func foldConsequences(warnings []*warning) []*warning {
 	return slices.DeleteFunc(warnings, func(w *warning) bool { return isFolded[w] })
 }
 
-// isOnlyAbout reports whether each item of a warning concerns one of some addresses.
-func (w *warning) isOnlyAbout(isConcerned map[string]bool) bool {
-	for _, addresses := range w.subjects {
-		if !slices.ContainsFunc(addresses, func(address string) bool { return isConcerned[address] }) {
+// isOnlyAbout reports whether a warning has items, and each of them has a subject in the given set.
+func (w *warning) isOnlyAbout(isSubject map[string]bool) bool {
+	for _, subjects := range w.subjects {
+		if !slices.ContainsFunc(subjects, func(subject string) bool { return isSubject[subject] }) {
 			return false
 		}
 	}

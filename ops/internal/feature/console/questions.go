@@ -230,7 +230,7 @@ func problemsWarning(faults *problemsView) *warning {
 		isMistake: true,
 	}
 	for _, problem := range faults.Problems {
-		w.concernsProblem(problem.Problem)
+		w.addSubjects(problemSubjects(problem.Problem)...)
 	}
 	return w
 }
@@ -256,7 +256,7 @@ func (v *review) ask(r *request, q question, surprises []people.Surprise) {
 			continue
 		}
 		w.add(q.describe(surprise))
-		w.concernsSurprise(surprise)
+		w.addSubjects(surpriseSubjects(surprise)...)
 		if q.caution == people.MissesMailbox {
 			w.offerCorrection(r, surprise.Effect.Address, surprise.Detail)
 		}

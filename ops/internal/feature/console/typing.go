@@ -20,16 +20,16 @@ func typingWarnings(r *request, validation service.Validation) []*warning {
 		switch {
 		case flaw.Suggestion != "":
 			mistyped.add(item)
-			mistyped.concerns(flaw.Text)
+			mistyped.addSubjects(flaw.Text)
 			mistyped.offerCorrection(r, flaw.Text, flaw.Suggestion)
 		case flaw.IsShorthand && !r.formHas(flaw.Text):
 			// A bare name that nobody has typed here is one that the change only moves or restores.
 		case flaw.Text == flaw.Key:
 			flawed.add(item + ".")
-			flawed.concerns(spellingOf(flaw.Key))
+			flawed.addSubjects(keySubject(flaw.Key))
 		default:
 			flawed.add(item + ".")
-			flawed.concerns(flaw.Key, flaw.Text)
+			flawed.addSubjects(flaw.Key, flaw.Text)
 		}
 	}
 	return slices.DeleteFunc([]*warning{flawed, mistyped}, func(w *warning) bool { return len(w.Items) == 0 })

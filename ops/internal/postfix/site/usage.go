@@ -1,5 +1,7 @@
 package site
 
+// This file tells the service what Postfix does with the tables, so that it can refuse a step that would stop mail; see service.Relays.
+
 import (
 	"context"
 
@@ -7,11 +9,13 @@ import (
 	"postraft/ops/internal/postfix/mta"
 )
 
-// Dependents implements service.Relays.
+// Dependents returns the configuration directories of the Postfix instances on this host that need the agent. isComplete is false if it
+// has found no instance, or could not read the present files of one. It then uses the last version that it could read.
 func (s *Site) Dependents(ctx context.Context) (dirs []string, isComplete bool, err error) {
 	if err := s.config.Postfix.Renew(ctx); err != nil {
 		return nil, false, err
 	}
+	// Instances that are not in use need no agent, so it does not matter whether there are any. A read error only clears isComplete.
 	instances, _, readErr := s.config.Postfix.LastGood(ctx, mta.InUse, s.config.Mirrors())
 	for _, instance := range instances {
 		if dependsOnAgent(instance.Setup) {
@@ -38,12 +42,12 @@ func dependsOnAgent(setup mta.Setup) bool {
 	return false
 }
 
-// LocalUses implements service.Relays.
+// LocalUses returns where the instances on this host use a table outside postraft, such as hash:/etc/postfix/virtual.
 func (s *Site) LocalUses(ctx context.Context, table string) ([]catalog.Use, error) {
 	return s.config.Postfix.UsesOf(ctx, table)
 }
 
-// Usage implements service.Relays.
+// Usage returns what all relays do with the tables. It may wait briefly after a start, and is incomplete if ctx ends first.
 func (s *Site) Usage(ctx context.Context) catalog.Usage {
 	return s.View(ctx)
 }

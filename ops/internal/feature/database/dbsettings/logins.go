@@ -1,41 +1,58 @@
 package dbsettings
 
-// The agent pauses after a server has refused a login. Postfix's own lookups show when that login works again, and this file passes that
-// on. A login is the hosts, the account and the password in Postfix's file for an SQL or LDAP table, which is called the original.
+// The agent pauses after a server has refused a login, so that the account is not locked. This file ends such a pause when Postfix's own
+// lookups show that the login works again; see package loginpause.
+//
+// A login is the hosts, the account and the password in Postfix's file for an SQL or LDAP table, such as /etc/postfix/alias.cf. That file
+// is the original, and the agent uses a duplicate of it. An edit is one version of the original, which the agent tests on the server
+// before it takes the changes into its duplicate.
 
 import (
 	"context"
 	"time"
 
 	"postraft/dict/source"
+	"postraft/proxy"
 )
 
 // maxAnswerAge is how long an answer of the server counts as a sign that Postfix's login works.
 const maxAnswerAge = time.Minute
 
-// noteWorkingLogin ends the pauses for the login in the latest version of an original, if Postfix has just got an answer in its table.
+// noteWorkingLogin ends the pause for the login in the latest edit of an original, if Postfix has just got an answer in its table. The
+// pause is that of the edit's test while it has not passed, and otherwise that of the node which reads the table for the cluster.
 func (w *Watcher) noteWorkingLogin(ctx context.Context, latest *edit) {
 	use := w.config.UseOf(latest.duplicate.Original.String())
 	if time.Since(use.LastAnswer) > maxAnswerAge {
 		return
 	}
-
-	// Postfix keeps the previous login until it is reloaded. So an edited one counts only if lookups have failed since, and work again.
 	if latest.state == awaitingTest {
-		hasRecovered := use.LastUsed.After(latest.noticed) && use.LastAnswer.After(use.LastUsed)
-		if refused := w.refusals[latest.login]; refused != nil && hasRecovered && refused.loginPause.Interrupt(use.LastAnswer) {
-			refused.due = time.Now()
-		}
+		w.retestIfRecovered(latest, use)
 		return
 	}
 	if w.config.IsFailing(latest.table) {
-		w.config.NoteWorkingLogin(ctx, latest.table, loginOf(latest), use.LastAnswer)
+		w.config.NoteWorkingLogin(ctx, latest.table, postfixLogin(latest), use.LastAnswer)
 	}
 }
 
-// loginOf returns the login in the original of an edit, or "" if that is not known. The agent's own one may differ.
-func loginOf(e *edit) string {
-	asCopy, err := source.Parse("fallback:" + e.duplicate.Original.String()) // Unlike a source, a copy needs only Postfix's settings.
+// retestIfRecovered makes the test of an edit with a refused login due now, if Postfix's lookups have failed since the agent noticed that
+// edit, and work again. An answer alone says nothing about the new login, because Postfix keeps the previous one until it is reloaded.
+func (w *Watcher) retestIfRecovered(e *edit, use proxy.CopyUse) {
+	lastFailure := use.LastUsed // A lookup uses the fallback copy only when the server fails.
+	hasRecovered := lastFailure.After(e.noticed) && use.LastAnswer.After(lastFailure)
+	refused := w.refusals[e.login]
+	if refused == nil || !hasRecovered {
+		return
+	}
+	if refused.loginPause.ClaimRetry(use.LastAnswer) {
+		refused.due = time.Now()
+	}
+}
+
+// postfixLogin returns the login in the original of an edit, or "" if that is not known. It differs from edit.login if the operator has
+// given the duplicate an account of its own.
+func postfixLogin(e *edit) string {
+	// The file is parsed as that of a fallback copy, because other sources need settings that Postfix's file lacks.
+	asCopy, err := source.Parse("fallback:" + e.duplicate.Original.String())
 	if err != nil || len(e.original.Text) == 0 {
 		return ""
 	}
