@@ -212,7 +212,7 @@ type requestParts struct {
 	postfix       *mta.Host
 	staleness     *staleness.Guard
 	fallbacks     *fallbacks.Keeper
-	migrations    adopted.Differences
+	migrations    adopted.Tracker
 	banQueue      *bans.Queue
 	checkSettings func() []error
 }
@@ -220,7 +220,7 @@ type requestParts struct {
 // withFeatures builds the service with the advisers of all features. It returns the configuration of a server with that service and
 // their routes, and the handler for the questions of other relays.
 func withFeatures(core service.Config, parts requestParts) (server.Config, cluster.Handler) {
-	reporter := adopted.Reporter{Differences: parts.migrations}
+	reporter := adopted.Reporter{Tracker: parts.migrations}
 	reloads := mirror.ManualReloads{Board: core.Board}
 	reviewer := review.New(review.Config{
 		Node:          tables.Node{Node: core.Node},
@@ -235,7 +235,7 @@ func withFeatures(core service.Config, parts requestParts) (server.Config, clust
 
 	core.Advisers = []service.NewAdviser{
 		service.WarnAfterCommit(reloads.Warnings),
-		service.WarnAfterCommit(reporter.UnusedWarnings),
+		service.WarnAfterCommit(reporter.IgnoredChangeWarnings),
 		reviewer.Advise,
 		helpdesk.AdviseOnEffects(parts.relays),
 		helpdesk.AdviseOnClosedMailboxes(parts.relays, core.Logger),
@@ -249,11 +249,11 @@ func withFeatures(core service.Config, parts requestParts) (server.Config, clust
 	}
 	pages := func(g *gate.Gate) http.Handler {
 		return console.NewHandler(g, console.Config{
-			NodeName:       core.Node.Name,
-			Logger:         core.Logger,
-			Relays:         parts.relays,
-			Reviewer:       reviewer,
-			UnusedWarnings: reporter.UnusedWarnings,
+			NodeName:              core.Node.Name,
+			Logger:                core.Logger,
+			Relays:                parts.relays,
+			Reviewer:              reviewer,
+			IgnoredChangeWarnings: reporter.IgnoredChangeWarnings,
 		})
 	}
 	config := server.Config{Service: service.New(core), Logger: core.Logger, Endpoints: endpoints, Pages: pages}

@@ -20,9 +20,9 @@ import (
 )
 
 // ignoringRelay stands for a relay whose Postfix reads no raft table.
-type ignoringRelay struct{ adopted.Differences }
+type ignoringRelay struct{ adopted.Tracker }
 
-func (ignoringRelay) UnusedWarnings([]string) []api.Warning {
+func (ignoringRelay) IgnoredChangeWarnings([]string) []api.Warning {
 	return []api.Warning{{Kind: api.WarnAdoptedFile}}
 }
 

@@ -81,13 +81,13 @@ func TestConsole_Verdict(t *testing.T) {
 	r.as(local, api.Token{Name: "customer", Domains: []string{"example.com"}}).shows(false, "fallback", "/")
 }
 
-// revertedRelay is an adopted.Differences whose relay reads no raft table.
-type revertedRelay struct{ adopted.Differences }
+// revertedRelay is an adopted.Tracker whose relay reads no raft table.
+type revertedRelay struct{ adopted.Tracker }
 
 func (revertedRelay) Warnings() []api.Warning { return nil }
 func (revertedRelay) Review() api.Review      { return api.Review{} }
 
-func (revertedRelay) UnusedWarnings(changed []string) []api.Warning {
+func (revertedRelay) IgnoredChangeWarnings(changed []string) []api.Warning {
 	return []api.Warning{{Kind: api.WarnAdoptedFile, Text: "mx2 does not read table " + changed[0]}}
 }
 

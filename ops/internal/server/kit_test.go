@@ -53,7 +53,7 @@ type serverOptions struct {
 	Requests  auth.RequestLimits
 	Proxy     *ProxyLogin
 	Staleness *staleness.Guard
-	Adopted   adopted.Differences
+	Adopted   adopted.Tracker
 }
 
 // A localClient is a client on the admin socket.
@@ -71,7 +71,7 @@ func serverConfig(t testing.TB, n tables.Node, edit func(*serverOptions)) Config
 	sources := sourcesync.New(sourcesync.Config{Tables: opts.Sources, Logger: opts.Logger, Warnings: &task.Warnings{Logger: opts.Logger}})
 	postfix := cmp.Or(opts.Postfix, &mta.Host{})
 	relays := site.New(site.Config{Node: n.Node, Postfix: postfix, Mirrors: opts.Mirrors})
-	migrations := adopted.Reporter{Differences: opts.Adopted}
+	migrations := adopted.Reporter{Tracker: opts.Adopted}
 	reviewer := review.New(review.Config{
 		Node:      n,
 		Site:      relays,
@@ -88,7 +88,7 @@ func serverConfig(t testing.TB, n tables.Node, edit func(*serverOptions)) Config
 		Status:        opts.Status,
 		RequestLimits: opts.Requests,
 		Advisers: []service.NewAdviser{
-			service.WarnAfterCommit(migrations.UnusedWarnings),
+			service.WarnAfterCommit(migrations.IgnoredChangeWarnings),
 			reviewer.Advise,
 			helpdesk.AdviseOnEffects(relays),
 			helpdesk.AdviseOnClosedMailboxes(relays, opts.Logger),
@@ -99,11 +99,11 @@ func serverConfig(t testing.TB, n tables.Node, edit func(*serverOptions)) Config
 		core.StaleTable = opts.Staleness.Of
 	}
 	pages := console.Config{
-		NodeName:       n.Node.Name,
-		Logger:         opts.Logger,
-		Relays:         relays,
-		Reviewer:       reviewer,
-		UnusedWarnings: migrations.UnusedWarnings,
+		NodeName:              n.Node.Name,
+		Logger:                opts.Logger,
+		Relays:                relays,
+		Reviewer:              reviewer,
+		IgnoredChangeWarnings: migrations.IgnoredChangeWarnings,
 	}
 	return Config{
 		SocketPath: filepath.Join(opstest.ShortDir(t), api.AdminSocket),

@@ -16,8 +16,8 @@ import (
 	"postraft/ops/internal/service"
 )
 
-// Differences compares the relays with their migrations, as a Monitor does. Its methods are called concurrently.
-type Differences interface {
+// A Tracker compares the relays with their migrations, as a Monitor does. Its methods are called concurrently.
+type Tracker interface {
 	// Record starts to track edits of imported files. failures has the reason for each file that it cannot track, by raft table.
 	Record(ctx context.Context, files []api.AdoptedFile) (failures map[string]string, err error)
 
@@ -26,13 +26,13 @@ type Differences interface {
 	Warnings() []api.Warning
 	Review() api.Review
 
-	// UnusedWarnings takes raft tables that have just been changed, and warns about each that some relay's Postfix does not read.
-	UnusedWarnings(changed []string) []api.Warning
+	// IgnoredChangeWarnings warns about each of the changed raft tables that the Postfix of some relay does not read.
+	IgnoredChangeWarnings(changed []string) []api.Warning
 }
 
 // A Reporter tells the callers of the API how the relays differ from their migrations.
 type Reporter struct {
-	Differences Differences // nil tracks no files
+	Tracker Tracker // nil tracks no files
 }
 
 // Endpoints returns the endpoint with which a migration names the files that it has imported.
@@ -54,21 +54,21 @@ func (p Reporter) recordFiles(r *gate.Request) (map[string]string, error) {
 			return nil, api.Errorf(api.BadData, "the file of table %s has no absolute path", file.Table)
 		}
 	}
-	if p.Differences == nil {
+	if p.Tracker == nil {
 		return map[string]string{}, nil
 	}
-	return p.Differences.Record(r.Context(), files)
+	return p.Tracker.Record(r.Context(), files)
 }
 
 // Warnings returns the warnings about changed files of the tables that the caller may see. They explain why a trace may lack an entry
 // that somebody has just added.
 func (p Reporter) Warnings(session *service.Session) []api.Warning {
-	if p.Differences == nil {
+	if p.Tracker == nil {
 		return nil
 	}
 	rights := session.Rights()
 	var visible []api.Warning
-	for _, warning := range p.Differences.Warnings() {
+	for _, warning := range p.Tracker.Warnings() {
 		if !rights.IsRestricted() || warning.Table != "" && rights.CanSeeTable(warning.Table) {
 			visible = append(visible, warning)
 		}
@@ -76,22 +76,22 @@ func (p Reporter) Warnings(session *service.Session) []api.Warning {
 	return visible
 }
 
-// UnusedWarnings warns about each of the changed tables that some relay ignores, for example because its main.cf was reverted.
-func (p Reporter) UnusedWarnings(changed ...string) []api.Warning {
-	if p.Differences == nil {
+// IgnoredChangeWarnings warns about each of the changed tables that some relay ignores, for example because its main.cf was reverted.
+func (p Reporter) IgnoredChangeWarnings(changed ...string) []api.Warning {
+	if p.Tracker == nil {
 		return nil
 	}
-	return p.Differences.UnusedWarnings(changed)
+	return p.Tracker.IgnoredChangeWarnings(changed)
 }
 
 // Audit returns the differences that concern the named tables, or all. It returns none to a caller who is restricted to some
 // tables or domains, because that caller cannot repair them.
 func (p Reporter) Audit(_ context.Context, session *service.Session, names []string) api.Review {
-	if p.Differences == nil || session.Rights().IsRestricted() {
+	if p.Tracker == nil || session.Rights().IsRestricted() {
 		return api.Review{}
 	}
 	isOfOtherTable := func(problem api.Problem) bool { return len(names) > 0 && !slices.Contains(names, problem.Table) }
-	found := p.Differences.Review()
+	found := p.Tracker.Review()
 	found.Problems = slices.DeleteFunc(found.Problems, isOfOtherTable)
 	found.Remarks = slices.DeleteFunc(found.Remarks, isOfOtherTable)
 	return found

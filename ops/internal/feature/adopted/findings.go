@@ -196,8 +196,8 @@ func (m *Monitor) Warnings() []api.Warning {
 	return warnings
 }
 
-// UnusedWarnings returns a warning for each of some changed tables that a relay's Postfix does not read.
-func (m *Monitor) UnusedWarnings(changed []string) []api.Warning {
+// IgnoredChangeWarnings returns a warning for each of some changed tables that a relay's Postfix does not read.
+func (m *Monitor) IgnoredChangeWarnings(changed []string) []api.Warning {
 	relaysByTable := map[string][]string{}
 	for relay, f := range m.allFindings {
 		for _, table := range f.Unused {

@@ -34,7 +34,7 @@ func testPublishedFile(t *testing.T, posts *board.Board) {
 	r.write("virtual", "b 2\nc 3\n")
 	r.check()
 	r.wantNextCheck(reported{})
-	warnings := r.UnusedWarnings([]string{"virtual", "other"})
+	warnings := r.IgnoredChangeWarnings([]string{"virtual", "other"})
 	if _, isPublished := r.PublishedFile("virtual"); !isPublished || len(warnings) != 1 || !strings.HasPrefix(warnings[0].Text, "n1 will not see") {
 		t.Errorf("the warnings for a change are %+v", warnings)
 	}
@@ -110,7 +110,7 @@ func testLostMigration(t *testing.T, posts *board.Board) {
 					t.Errorf("the impact is %q, want %q", warning.Impact, test.wantImpact)
 				}
 			}
-			unused := r.UnusedWarnings([]string{"virtual", "other"})
+			unused := r.IgnoredChangeWarnings([]string{"virtual", "other"})
 			if wantsOne := strings.Contains(test.wantProblem, namesFile); len(unused) > 1 || (len(unused) == 1) != wantsOne {
 				t.Errorf("a change gets the warnings %v", unused)
 			}

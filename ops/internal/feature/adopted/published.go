@@ -122,9 +122,11 @@ func (m *Monitor) publisherWarnings(changed []string) []api.Warning {
 		}
 		for _, raftTable := range changed {
 			if slices.Contains(published, raftTable) {
+				text := fmt.Sprintf("%s will not see this change, because its Postfix reads the watched file of table %s",
+					entry.Name, raftTable)
 				warnings = append(warnings, api.Warning{
 					Kind:   api.WarnWatchedFile,
-					Text:   fmt.Sprintf("%s will not see this change, because its Postfix reads the watched file of table %s", entry.Name, raftTable),
+					Text:   text,
 					Nodes:  []string{entry.Name},
 					Table:  raftTable,
 					Advice: "for a change on all relays, use the program that writes that file",

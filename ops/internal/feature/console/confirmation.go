@@ -49,7 +49,7 @@ func newConfirmation(r *request) *confirmation {
 		Mail:       wording.MailRows(outlook.Effects, outlook.Expiries),
 		Caveats:    delaysOf(r, records),
 	}
-	for _, warning := range r.config.UnusedWarnings(tablesOf(records)...) {
+	for _, warning := range r.config.IgnoredChangeWarnings(tablesOf(records)...) {
 		done.Lead = strings.TrimSpace(wording.Warning(warning) + " " + done.Lead)
 	}
 	if outlook.IsPartial {

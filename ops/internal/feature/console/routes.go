@@ -116,8 +116,8 @@ type Config struct {
 	Relays   *site.Site
 	Reviewer *checks.Reviewer
 
-	// UnusedWarnings warns about each of the changed tables that some relay ignores.
-	UnusedWarnings func(changed ...string) []api.Warning
+	// IgnoredChangeWarnings warns about each of the changed tables that some relay ignores.
+	IgnoredChangeWarnings func(changed ...string) []api.Warning
 }
 
 // A console holds what all requests share.
