@@ -30,7 +30,11 @@ VULNDB      ?=
 # tests that are already running, which have deadlines.
 TOOL         = nice env GOGC=800 GOMEMLIMIT=1GiB
 COMPILER     = -toolexec '$(TOOL)'
-SHARED_FLAGS = -trimpath -gcflags=all=-dwarf=false
+SHARED_FLAGS = -trimpath -gcflags=all=-dwarf=false $(TEST_GCFLAGS)
+# Without inlining, it takes another quarter less, and the tests hardly notice. The standard library, in which they spend most of their
+# time, keeps it. The variable is exported for the tests that run make. Their programs are kept apart, so that nobody installs them.
+test test-long stress quick vet cross staticcheck: export TEST_GCFLAGS = '-gcflags=all=-dwarf=false -l' -gcflags=std=-dwarf=false
+test test-long stress: BIN = bin/_programs
 # The same commit gives the same bytes, wherever it is built.
 BUILDFLAGS   = $(COMPILER) $(SHARED_FLAGS) -buildvcs=false -ldflags '-s -w -X main.version=$(VERSION) -X main.commit=$(COMMIT)'
 # With the settings of the build, the other tools find most packages compiled already.
@@ -44,7 +48,7 @@ RACE         = -race -tags netgo,osusergo '-gcflags=all=-d=checkptr=0 -dwarf=fal
 TEST         = $(GO) run $(COMPILER) ./cmd/internal/testrun -go '$(GO)' -packages "$(PKGS)" $(if $(ONLY),-only $(ONLY))
 # Many tests wait for timeouts and other programs, so more of them run at a time than there are processors.
 TESTFLAGS    = -vet=off -count=1 -shuffle=on -p 3 -parallel 4 -timeout 20m
-# Nothing is linked twice: the tests use the programs of "make build", and their own programs are kept for the next run.
+# Nothing is linked twice: the tests use the programs that make has built, and their own programs are kept for the next run.
 WITH_BUILT   = $(AS_BUILT) TEST_BUILT_PROGRAMS="$$(cd '$(BIN)' && pwd)"
 LINK_CACHE   = -toolexec '$(TOOL) sh "$(CURDIR)/.ci/link-cache" "$(CURDIR)/bin/_tests"'
 PKGS        ?= ./...
@@ -72,8 +76,8 @@ help:
 	@echo 'image    build a container image for amd64 and arm64, in bin/postraft-image.tar'
 	@echo 'vuln     list the known vulnerabilities that the programs in the packages and the image can reach'
 	@echo 'run      build, then run a three-node demo with a sample site and the console, until Ctrl-C'
-	@echo 'quick    run the unit tests in under a minute, without the race detector and without servers'
-	@echo 'test     run all but the long tests, with a real Postfix (about ten minutes); PKGS=./fsm/... selects packages'
+	@echo 'quick    run the unit tests in under a minute, without the race detector and without servers; PKGS selects packages'
+	@echo 'test     run all but the long tests, with a real Postfix (five to ten minutes); PKGS=./fsm/... selects packages'
 	@echo 'test-long  run the long tests'
 	@echo 'test-race  run all but the long and the end-to-end tests with the race detector'
 	@echo 'test-user  as root, run make test as the user nobody'
@@ -144,8 +148,8 @@ run: build
 
 # The compiler works while Debian's packages are installed.
 test:
-	@$(MAKE) --no-print-directory -j2 postfix build
-	@$(WITH_BUILT) $(TEST) -ahead -- $(LINK_CACHE) $(TESTFLAGS)
+	@$(MAKE) --no-print-directory -j2 postfix build BIN='$(BIN)'
+	@$(WITH_BUILT) $(TEST) -ahead -- $(LINK_CACHE) $(TESTFLAGS) -p 4
 
 test-long: postfix build
 	@$(WITH_BUILT) $(TEST) -long -- $(LINK_CACHE) $(TESTFLAGS)
@@ -173,7 +177,7 @@ site-test: postfix
 # With -short, the tests that need several nodes on the real clock are skipped. Most of the others wait rather than compute.
 quick:
 	@$(AS_BUILT) $(GO) test $(LINK_CACHE) -short -vet=off -p 4 -parallel 8 -timeout 2m \
-	  ./dict/... ./fsm/... ./proxy/... ./cluster/... ./ops/... ./cmd ./cmd/internal/...
+	  $$($(GO) list $(PKGS) | grep -Ev '/cmd/(e2e|chaos|bench|postraft)')
 
 long: postfix build
 	@LONG=1 FULL=1 $(AS_BUILT) $(TEST) -- -count=1 -shuffle=on -p 1 -timeout 0

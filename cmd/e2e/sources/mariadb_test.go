@@ -50,12 +50,14 @@ func startMariaDB(t *testing.T) *sqlServer {
 
 func (s *server) initMariaDB() {
 	s.t.Helper()
-	text := "CREATE DATABASE mysql;\nUSE mysql;\nSET @auth_root_socket=NULL;\n"
-	for _, name := range []string{"mysql_system_tables.sql", "mysql_system_tables_data.sql"} {
-		text += string(clitest.ReadFile(s.t, "/usr/share/mysql/"+name))
-	}
 	s.args = append(s.args, "--innodb-log-file-size=8M")
-	s.run(strings.NewReader(text), append(s.args, "--bootstrap")...)
+	emptyMariaDB.install(s, func() {
+		text := "CREATE DATABASE mysql;\nUSE mysql;\nSET @auth_root_socket=NULL;\n"
+		for _, name := range []string{"mysql_system_tables.sql", "mysql_system_tables_data.sql"} {
+			text += string(clitest.ReadFile(s.t, "/usr/share/mysql/"+name))
+		}
+		s.run(strings.NewReader(text), append(s.args, "--bootstrap")...)
+	})
 }
 
 func (s *server) initMySQL() {

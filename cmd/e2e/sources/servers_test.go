@@ -159,29 +159,40 @@ func (s *sqlServer) startWith(do func(statement string) error) {
 	s.start()
 }
 
-// emptyPostgreSQL has an archive of what initdb has created for the first test. That program takes a second of processor time.
-var emptyPostgreSQL struct {
+// A dataTemplate has an archive of the empty data directory that was created for the first server of its kind. Creating one takes up to
+// a second of processor time.
+type dataTemplate struct {
 	mu      sync.Mutex // guards archive
 	archive []byte
+}
+
+var emptyPostgreSQL, emptyMariaDB dataTemplate
+
+// install gives a server the files of the template. For the first server, it calls create instead.
+func (d *dataTemplate) install(s *server, create func()) {
+	s.t.Helper()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.archive != nil {
+		s.run(bytes.NewReader(d.archive), "tar", "-xf", "-")
+		return
+	}
+
+	create()
+	archive, err := exec.Command("tar", "-cf", "-", "-C", s.dir, ".").Output()
+	kit.Must(s.t, err)
+	d.archive = archive
 }
 
 // initPostgreSQL creates the server's data directory, and returns its path.
 func (s *server) initPostgreSQL() string {
 	s.t.Helper()
 	data := filepath.Join(s.dir, "data")
-	emptyPostgreSQL.mu.Lock()
-	defer emptyPostgreSQL.mu.Unlock()
-	if emptyPostgreSQL.archive != nil {
-		s.run(bytes.NewReader(emptyPostgreSQL.archive), "tar", "-xf", "-")
-		return data
-	}
-
-	password := s.write("password", clitest.ServerPassword+"\n")
-	s.run(nil, filepath.Join(filepath.Dir(s.args[0]), "initdb"), "-D", data, "-N", "-A", "scram-sha-256", "--pwfile",
-		password, "--locale=C", "-E", "UTF8", "-U", "mail")
-	archive, err := exec.Command("tar", "-cf", "-", "-C", s.dir, "data").Output()
-	kit.Must(s.t, err)
-	emptyPostgreSQL.archive = archive
+	emptyPostgreSQL.install(s, func() {
+		password := s.write("password", clitest.ServerPassword+"\n")
+		s.run(nil, filepath.Join(filepath.Dir(s.args[0]), "initdb"), "-D", data, "-N", "-A", "scram-sha-256", "--pwfile",
+			password, "--locale=C", "-E", "UTF8", "-U", "mail")
+	})
 	return data
 }
 

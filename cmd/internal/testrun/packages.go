@@ -37,8 +37,8 @@ type listedPackage struct {
 
 // loadPackages returns those packages that match the patterns and have tests.
 //
-// The slow packages come first, so that no run ends with one of them working alone. The size of the tests predicts their duration
-// well enough for that, and unlike a list it needs no upkeep.
+// The slow packages come first, so that no run ends with one of them working alone. Their kind and the size of their tests predict the
+// duration well enough for that, and unlike a list they need no upkeep.
 func loadPackages(goCommand string, patterns []string) ([]testPackage, error) {
 	list := exec.Command(goCommand, "list", "-e", "-find", "-json=ImportPath,Dir,GoFiles,TestGoFiles,XTestGoFiles")
 	list.Args = append(list.Args, patterns...)
@@ -75,13 +75,18 @@ func loadPackages(goCommand string, patterns []string) ([]testPackage, error) {
 }
 
 func slowFirst(a, b testPackage) int {
+	return cmp.Or(cmp.Compare(b.slowness(), a.slowness()), cmp.Compare(b.testBytes, a.testBytes))
+}
+
+// slowness ranks the kinds of packages. Even a few end-to-end tests wait for many seconds.
+func (pkg testPackage) slowness() int {
 	switch {
-	case a.traits[usesClock] == b.traits[usesClock]:
-		return cmp.Compare(b.testBytes, a.testBytes)
-	case a.traits[usesClock]:
-		return -1
-	default:
+	case strings.Contains(pkg.importPath, "/e2e/"):
+		return 2
+	case pkg.traits[usesClock]:
 		return 1
+	default:
+		return 0
 	}
 }
 
