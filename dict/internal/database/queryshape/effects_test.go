@@ -1,6 +1,10 @@
-package queryshape
+package queryshape_test
 
-import "testing"
+import (
+	"testing"
+
+	"postraft/dict/internal/database/queryshape"
+)
 
 // TestIsRepeatable ensures that ordinary queries are repeatable, and that no kind of effect or chance is.
 func TestIsRepeatable(t *testing.T) {
@@ -39,14 +43,14 @@ func TestIsRepeatable(t *testing.T) {
 		"SELECT $$'$$, random(), $$'$$",
 		"SELECT 1 FROM box WHERE id = %s",
 	}
-	for _, dialect := range []Dialect{MySQL{}, PostgreSQL{}} {
+	for _, dialect := range []queryshape.Dialect{queryshape.MySQL{}, queryshape.PostgreSQL{}} {
 		for _, query := range repeatable {
-			if !IsRepeatable(query, dialect) {
+			if !queryshape.IsRepeatable(query, dialect) {
 				t.Errorf("not repeatable: %s", query)
 			}
 		}
 		for _, query := range others {
-			if IsRepeatable(query, dialect) {
+			if queryshape.IsRepeatable(query, dialect) {
 				t.Errorf("repeatable: %s", query)
 			}
 		}

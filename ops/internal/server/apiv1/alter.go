@@ -8,19 +8,19 @@ import (
 	"postraft/ops/tables"
 )
 
-// settingsBody has the settings to change, named as in the description of a table. Zero removes a setting.
-type settingsBody struct{ change dict.SettingsChange }
+// SettingsBody has the settings to change, named as in the description of a table. Zero removes a setting.
+type SettingsBody struct{ change dict.SettingsChange }
 
 // UnmarshalJSON implements json.Unmarshaler.
-func (b *settingsBody) UnmarshalJSON(text []byte) error { return b.change.UnmarshalAPI(text) }
+func (b *SettingsBody) UnmarshalJSON(text []byte) error { return b.change.UnmarshalAPI(text) }
 
 // setTable changes some settings of a table.
 func setTable(r *gate.Request) error {
-	body, err := gate.DecodeJSON[settingsBody](r)
+	body, err := gate.DecodeJSON[SettingsBody](r)
 	if err != nil {
 		return err
 	}
-	if body == (settingsBody{}) {
+	if body == (SettingsBody{}) {
 		return api.Errorf(api.Usage, `want at least one setting, such as {"max_removal_percent": 10}`)
 	}
 	change := body.change

@@ -81,9 +81,9 @@ func getEntry(r *gate.Request) (tables.Explanation, error) {
 	return lookup, nil
 }
 
-// putBody is the body of putEntry. It accepts the key fields too, so that an entry can be sent back as it was
+// PutBody is the body of putEntry. It accepts the key fields too, so that an entry can be sent back as it was
 // received, but the key in the path counts.
-type putBody struct {
+type PutBody struct {
 	fsm.Entry
 
 	// Value shadows Entry.Value, to tell a missing value from an empty one.
@@ -97,7 +97,7 @@ type putBody struct {
 }
 
 // value returns the bytes to store. ok is false if the body has no value.
-func (b putBody) value() (value []byte, ok bool) {
+func (b PutBody) value() (value []byte, ok bool) {
 	if b.Value != nil {
 		return fsm.ToBytes(*b.Value, b.ValueBase64), true
 	}
@@ -107,7 +107,7 @@ func (b putBody) value() (value []byte, ok bool) {
 
 // putEntry writes one entry.
 func putEntry(r *gate.Request) error {
-	body, err := gate.DecodeJSON[putBody](r)
+	body, err := gate.DecodeJSON[PutBody](r)
 	if err != nil {
 		return err
 	}
@@ -131,15 +131,15 @@ func putEntry(r *gate.Request) error {
 	return nil
 }
 
-// membersBody is the body of editMembers.
-type membersBody struct {
+// MembersBody is the body of editMembers.
+type MembersBody struct {
 	Add    []string `json:"add"`
 	Remove []string `json:"remove"`
 }
 
 // editMembers adds recipients to an alias, and removes others.
 func editMembers(r *gate.Request) error {
-	body, err := gate.DecodeJSON[membersBody](r)
+	body, err := gate.DecodeJSON[MembersBody](r)
 	if err != nil {
 		return err
 	}

@@ -88,34 +88,34 @@ func parseFilter(r *gate.Request) (tables.Filter, error) {
 }
 
 // undoEntry reverts one change of the key in the query, and returns that change.
-func undoEntry(r *gate.Request) (undoEntryReply, error) {
+func undoEntry(r *gate.Request) (UndoEntryReply, error) {
 	if r.Key == nil {
-		return undoEntryReply{}, api.Errorf(api.Usage, "the parameter key is missing")
+		return UndoEntryReply{}, api.Errorf(api.Usage, "the parameter key is missing")
 	}
 	index, err := optionalNumber(r, "index")
 	if err != nil {
-		return undoEntryReply{}, err
+		return UndoEntryReply{}, err
 	}
 
 	result, err := r.Session.UndoEntry(r.Context(), tables.UndoEntry{Table: r.Table, Key: r.FoldedKey(), Index: index}, writeOptions(r))
 	if err != nil {
-		return undoEntryReply{}, err
+		return UndoEntryReply{}, err
 	}
 	r.SetWarnings(result.Warnings)
-	return undoEntryReply{Event: result.Reverted, Review: result.Review}, nil
+	return UndoEntryReply{Event: result.Reverted, Review: result.Review}, nil
 }
 
 // undoChange reverts everything that was changed at one raft index.
-func undoChange(r *gate.Request) (undoChangeReply, error) {
+func undoChange(r *gate.Request) (UndoChangeReply, error) {
 	index, err := requiredNumber(r, "index")
 	if err != nil {
-		return undoChangeReply{}, err
+		return UndoChangeReply{}, err
 	}
 
 	result, err := r.Session.Undo(r.Context(), tables.UndoChange{Index: index, KeepModified: r.Flag("keep_modified")}, writeOptions(r))
 	if err != nil {
-		return undoChangeReply{}, err
+		return UndoChangeReply{}, err
 	}
 	r.SetWarnings(result.Warnings)
-	return undoChangeReply{Undone: result.Undone, Review: result.Review}, nil
+	return UndoChangeReply{Undone: result.Undone, Review: result.Review}, nil
 }

@@ -98,7 +98,7 @@ func TestOpenAPI_Endpoints(t *testing.T) {
 	onlyForTheClient := []string{"POST /v1/tables/{table}/entries", "POST /v1/commands", "GET /v1/tables/{table}/uses"}
 	var served []string
 	for pattern, endpoint := range endpoints() {
-		if endpoint.Policy().Needs != auth.OperatorOnly && !slices.Contains(onlyForTheClient, pattern) {
+		if endpoint.Policy.Needs != auth.OperatorOnly && !slices.Contains(onlyForTheClient, pattern) {
 			served = append(served, pattern)
 		}
 	}
@@ -278,7 +278,7 @@ func TestOpenAPI_Parameters(t *testing.T) {
 		if strings.Contains(pattern, "{key...}") {
 			read = slices.DeleteFunc(read, func(name string) bool { return name == "key" })
 		}
-		if endpoints()[pattern].Policy().Fresh {
+		if endpoints()[pattern].Policy.Fresh {
 			read = append(read, "local", "consistent")
 		}
 

@@ -14,15 +14,15 @@ import (
 
 // The replies to changes, each with the problems that the change introduces.
 type (
-	restoreReply struct {
+	RestoreReply struct {
 		tables.ImportResult
 		api.Review
 	}
-	undoChangeReply struct {
+	UndoChangeReply struct {
 		tables.Undone
 		api.Review
 	}
-	undoEntryReply struct {
+	UndoEntryReply struct {
 		Event  tables.Event
 		Review api.Review
 	}
@@ -30,7 +30,7 @@ type (
 
 // MarshalJSON returns one object with the fields of both parts. Embedding cannot do that, because an Event has an encoding
 // of its own.
-func (r undoEntryReply) MarshalJSON() ([]byte, error) {
+func (r UndoEntryReply) MarshalJSON() ([]byte, error) {
 	event, err := json.Marshal(r.Event)
 	if err != nil {
 		return nil, err

@@ -56,8 +56,8 @@ func writeJSONAt[T any](r *gate.Request, index uint64, result T) {
 	json.NewEncoder(r.Writer).Encode(result)
 }
 
-// A problem is an error reply as defined by RFC 9457.
-type problem struct {
+// A Problem is an error reply as defined by RFC 9457.
+type Problem struct {
 	Title  string `json:"title"`
 	Status int    `json:"status"`
 	*api.Error
@@ -78,7 +78,7 @@ func writeProblem(r *gate.Request, err error) {
 
 	status := gate.StatusOf(err)
 	r.Writer.WriteHeader(status)
-	json.NewEncoder(r.Writer).Encode(problem{
+	json.NewEncoder(r.Writer).Encode(Problem{
 		Title:  http.StatusText(status),
 		Status: status,
 		Error:  classified,

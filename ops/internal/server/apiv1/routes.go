@@ -18,7 +18,7 @@ import (
 
 // An Endpoint consists of what the gate must do for a request, and the handler that then serves it.
 type Endpoint struct {
-	policy gate.Policy
+	Policy gate.Policy
 	handle handler
 }
 
@@ -27,7 +27,7 @@ type Endpoints map[string]Endpoint
 
 // JSON returns an endpoint that replies with the result of a function.
 func JSON[T any](policy gate.Policy, handle func(r *gate.Request) (T, error)) Endpoint {
-	return Endpoint{policy: policy, handle: withResult(handle)}
+	return Endpoint{Policy: policy, handle: withResult(handle)}
 }
 
 // WithCore returns the endpoints of the core together with those of some features.
@@ -123,9 +123,9 @@ func NewHandler(g *gate.Gate, all Endpoints) http.Handler {
 
 	// ServeMux would answer unknown paths and methods itself, but without authentication or a problem document.
 	rejected := gate.Policy{Needs: auth.Authenticated, Stream: true, DryRun: true}
-	mux.Handle("/v1/", serveEndpoint(g, Endpoint{policy: rejected, handle: rejectPath}))
+	mux.Handle("/v1/", serveEndpoint(g, Endpoint{Policy: rejected, handle: rejectPath}))
 	for path, methods := range methodsByPath(all) {
-		mux.Handle(path, serveEndpoint(g, Endpoint{policy: rejected, handle: rejectMethod(methods)}))
+		mux.Handle(path, serveEndpoint(g, Endpoint{Policy: rejected, handle: rejectMethod(methods)}))
 	}
 	return mux
 }
@@ -136,7 +136,7 @@ func serveEndpoint(g *gate.Gate, e Endpoint) http.Handler {
 		w.Header().Set(api.VersionHeader, api.Version)
 		w.Header().Set(api.FeaturesHeader, api.FeatureDryRun+", "+api.FeatureNotes+", "+api.FeatureApply)
 		r := g.NewRequest(w, httpReq)
-		err := g.Serve(r, e.policy, func() error { return e.handle(r) })
+		err := g.Serve(r, e.Policy, func() error { return e.handle(r) })
 		if err != nil {
 			writeProblem(r, err)
 		}

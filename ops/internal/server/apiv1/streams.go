@@ -78,14 +78,14 @@ func streamSteps(r *gate.Request) error {
 	var sentTemporary *packed.Table
 	var sentStale bool
 	for {
-		step, err := nextStep(r, feed)
+		step, err := NextStep(r, feed)
 		if err != nil {
 			return nil
 		}
 		// An empty step confirms that the copy is still current.
 		hasNews := !step.IsEmpty() || !step.KeepsTemporary(sentTemporary) || step.Stale != sentStale
 		if hasNews || time.Since(lastSent) >= keepaliveInterval {
-			if err := writeStep(r, step, sentTemporary); err != nil {
+			if err := WriteStep(r, step, sentTemporary); err != nil {
 				return nil
 			}
 			sentTemporary = step.Temporary
@@ -99,21 +99,22 @@ func streamSteps(r *gate.Request) error {
 	}
 }
 
-// A stepSource produces steps, possibly slowly.
-type stepSource interface {
+// A StepSource produces steps, possibly slowly.
+type StepSource interface {
 	Next() (tables.Step, error)
 }
 
-// nextStep returns the next step, and sends keepalives while it is being computed. On a busy host, comparing
+// NextStep returns the next step, and sends keepalives while it is being computed. On a busy host, comparing
 // or filtering a large table can take longer than the client waits.
-func nextStep(r *gate.Request, source stepSource) (tables.Step, error) {
+func NextStep(r *gate.Request, source StepSource) (tables.Step, error) {
 	return runWithTicks(source.Next, keepaliveInterval, func() {
 		io.WriteString(r.Writer, "\n")
 		r.Flush()
 	})
 }
 
-func writeStep(r *gate.Request, step tables.Step, sentTemporary *packed.Table) error {
+// WriteStep sends a step, without the temporary entries that the client has already.
+func WriteStep(r *gate.Request, step tables.Step, sentTemporary *packed.Table) error {
 	if err := api.WriteStepAfter(r.Writer, step, sentTemporary); err != nil {
 		return err
 	}

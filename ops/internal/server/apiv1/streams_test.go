@@ -1,4 +1,4 @@
-package apiv1
+package apiv1_test
 
 import (
 	"net/http"
@@ -8,6 +8,7 @@ import (
 	"postraft/dict/testkit"
 	"postraft/ops/api"
 	"postraft/ops/internal/opstest"
+	"postraft/ops/internal/server/apiv1"
 	"postraft/ops/internal/server/gate"
 	"postraft/ops/tables"
 )
@@ -33,8 +34,8 @@ func TestSteps_SlowWork(t *testing.T) {
 	source := slowSource{step: sent, releaseCh: make(chan struct{})}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, httpReq *http.Request) {
 		r := &gate.Request{Request: httpReq, Writer: w}
-		step, _ := nextStep(r, source)
-		writeStep(r, step, nil)
+		step, _ := apiv1.NextStep(r, source)
+		apiv1.WriteStep(r, step, nil)
 	}))
 	defer server.Close()
 

@@ -250,17 +250,17 @@ func writeDiff(r *gate.Request, changes iter.Seq[fsm.Change], reading api.Readin
 }
 
 // restoreTable restores the content that a table had at a raft index.
-func restoreTable(r *gate.Request) (restoreReply, error) {
+func restoreTable(r *gate.Request) (RestoreReply, error) {
 	index, err := requiredNumber(r, "index")
 	if err != nil {
-		return restoreReply{}, err
+		return RestoreReply{}, err
 	}
 	result, err := r.Session.RestoreTable(r.Context(), r.Table, index, writeOptions(r))
 	if err != nil {
-		return restoreReply{}, err
+		return RestoreReply{}, err
 	}
 	r.SetWarnings(result.Warnings)
-	return restoreReply{ImportResult: result.ImportReport(), Review: result.Review}, nil
+	return RestoreReply{ImportResult: result.ImportReport(), Review: result.Review}, nil
 }
 
 // getTableUses reports which Postfix services have recently used a table.

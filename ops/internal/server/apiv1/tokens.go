@@ -7,8 +7,8 @@ import (
 	"postraft/ops/internal/server/gate"
 )
 
-// createTokenBody is an api.Token as a client sends it. Its two time fields shadow those of the token.
-type createTokenBody struct {
+// CreateTokenBody is an api.Token as a client sends it. Its two time fields shadow those of the token.
+type CreateTokenBody struct {
 	api.Token
 
 	// Created is accepted and ignored, so that an element of the token list can be sent back.
@@ -20,7 +20,7 @@ type createTokenBody struct {
 
 // createToken creates a token and returns its secret.
 func createToken(r *gate.Request) (string, error) {
-	body, err := gate.DecodeJSON[createTokenBody](r)
+	body, err := gate.DecodeJSON[CreateTokenBody](r)
 	if err != nil {
 		return "", err
 	}
