@@ -2,6 +2,8 @@ package agent
 
 import (
 	"context"
+	"slices"
+	"strings"
 	"time"
 
 	"postraft/dict/fallback"
@@ -101,7 +103,18 @@ func (a *fullAgent) dependenciesOf(instance *mta.Instance, fallbacks []api.Fallb
 		Unapproved:   instance.UnapprovedOriginals(),
 		MaxStaleness: a.maxStalenessOf,
 	})
+	if !a.isReachableFrom(instance) {
+		dependencies = slices.DeleteFunc(dependencies, func(d api.Dependency) bool { return d.Without == api.WithoutAgent })
+	}
 	return dependencies, rehearsal.Subject{Instance: instance, Databases: databases, Fallbacks: fallbacks}
+}
+
+// isReachableFrom reports whether the proxymap service of an instance can lead to this agent. The demo's does not, because its main.cf
+// only serves "postraft route". A service name with a slash is a path in Postfix's container, which the agent cannot verify.
+func (a *fullAgent) isReachableFrom(instance *mta.Instance) bool {
+	service := instance.Config.Value("proxymap_service_name")
+	isService := func(socket string) bool { return strings.HasSuffix(socket, "/private/"+service) }
+	return !instance.Config.UsesOwnSockets() || strings.Contains(service, "/") || slices.ContainsFunc(a.settings.proxymapSockets, isService)
 }
 
 // maxStalenessOf returns the stricter of the limits of the node and of a table, or zero if neither has one.

@@ -70,11 +70,11 @@ func (s sharedSource) cause() cause {
 	case reader.Failure != nil:
 		return cause{reason: "a sync from its source was refused on " + reader.Name}
 	case s.heldEntries() > 0:
-		return cause{reason: "the copy of its source that " + reader.Name + " reads lacks entries, and may lag"}
+		return cause{reason: "the server that " + reader.Name + " reads lacks entries, and may lag"}
 	case !reader.HasRead:
 		return cause{reason: reader.Name + " has yet to complete a sync from its source", warningDelay: firstSyncWarningDelay}
 	case reader.IsRemoteStale:
-		return cause{reason: "it is stale in the cluster from which " + reader.Name + " copies it", warningDelay: takeoverWarningDelay}
+		return cause{reason: "it is stale in the cluster from which " + reader.Name + " reads it", warningDelay: takeoverWarningDelay}
 	default:
 		return cause{}
 	}

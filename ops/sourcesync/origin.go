@@ -240,7 +240,7 @@ func (s sharedSource) heldError(reader string) *api.Error {
 		where = fmt.Sprintf("from %s on %s", host, reader)
 	}
 	return api.Errorf(api.BadData, "it is now read %s, where %d of the table's entries are missing; "+
-		"they are kept, because that copy of the data may lag", where, s.heldEntries()).
+		"they are kept, because that server may lag", where, s.heldEntries()).
 		Advise("repair its replication, or restore the previous reader or host; "+
 			"only if those entries were deleted on purpose, run: postraft source sync %s --force", s.table)
 }

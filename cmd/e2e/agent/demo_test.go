@@ -178,13 +178,17 @@ func TestDemo_Route(t *testing.T) {
 	}
 }
 
-// TestDemo_Advice ensures that check finds nothing on the sample site, and that the advice of put --member takes nobody's mail away.
+// TestDemo_Advice ensures that check and status find nothing on the sample site, and that the advice of put --member takes nobody's mail
+// away.
 func TestDemo_Advice(t *testing.T) {
 	t.Parallel()
 	d := startNewDemo(t, kit.ShortDir(t))
 	defer d.process.End(syscall.SIGTERM)
 	if r := d.Run("check"); r.Code != 0 || r.Err != "" {
 		t.Errorf("check: %+v", r)
+	}
+	if status := d.OK("status", "--json"); strings.Contains(status, `"obstacles"`) {
+		t.Errorf("status predicts that an outage would stop mail: %s", status)
 	}
 
 	for address, want := range map[string]string{

@@ -33,6 +33,7 @@ var firstDayHints = map[int]map[string]string{
 		"reload":                       "at once",
 		"restart":                      "systemctl restart",
 		"logs":                         "journalctl",
+		"demo":                         "postraft dev --demo",
 		"rollback":                     "postraft undo",
 		"migrate":                      "postraft adopt",
 		"nodes":                        "postraft members",

@@ -26,7 +26,7 @@ const (
 // addLocalFlag adds --local to a command that reads tables.
 func (a *app) addLocalFlag(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&a.local, "local", false,
-		"read this node's copy without contacting the leader; it may lack recent changes")
+		"read this node's tables without contacting the leader; they may lack recent changes")
 }
 
 // addWaitAllFlag adds --wait-all to a command that changes tables. The command must call waitAllIfRequested.

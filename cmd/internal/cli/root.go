@@ -60,12 +60,11 @@ func NewRootCommand(config Config) *cobra.Command {
 		newStatusCommand(a), newGetCommand(a), newPutCommand(a), newDeleteCommand(a), newListCommand(a), newFindCommand(a),
 		newReplaceCommand(a), newHistoryCommand(a), newUndoCommand(a), newRouteCommand(a), newCheckCommand(a), newTableCommand(a))
 	addGroup(root, "setup", "Setup and maintenance:",
-		newInitCommand(a), newInviteCommand(a), newAdoptCommand(a), newMembersCommand(a), newApplyCommand(a),
-		newSourceCommand(a), newSnapshotCommand(a), newTokenCommand(a), newDevCommand(a))
+		newInitCommand(a), newInviteCommand(a), newJoinCommand(a), newLeaveCommand(a), newAdoptCommand(a), newMembersCommand(a),
+		newApplyCommand(a), newSourceCommand(a), newSnapshotCommand(a), newTokenCommand(a), newDevCommand(a))
 	addGroup(root, "advanced", "Advanced and rarely needed:",
-		newAgentCommand(a), newJoinCommand(a), newLeaveCommand(a), newRemoveCommand(a), newTransferLeaderCommand(a),
-		newRecoverCommand(a), newKeygenCommand(a), newKeyringCommand(a), newBanCommand(a), newUnbanCommand(a),
-		newWatchCommand(a), newVersionCommand(a))
+		newAgentCommand(a), newRemoveCommand(a), newTransferLeaderCommand(a), newRecoverCommand(a), newKeygenCommand(a),
+		newKeyringCommand(a), newBanCommand(a), newUnbanCommand(a), newWatchCommand(a), newVersionCommand(a))
 	addBuiltinCommands(root, "advanced")
 	return root
 }

@@ -4,7 +4,7 @@ version: ${VERSION}
 version_schema: none
 arch: ${ARCH}
 section: mail
-maintainer: postraft maintainers <maintainers@users.noreply.postraft.example>
+maintainer: postraft maintainers <maintainers@postraft.invalid>
 license: Apache-2.0
 description: |
   replicated lookup tables for Postfix

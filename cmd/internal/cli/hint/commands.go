@@ -76,6 +76,8 @@ func forTopLevel(word string) string {
 		return `"postraft agent" runs the agent in the foreground, and "postraft init" sets it up as a service`
 	case "setup", "install", "configure", "config", "bootstrap":
 		return "set up this host and its postraft.cf with: postraft init"
+	case "demo", "tutorial":
+		return "run a sample site on this machine with: postraft dev --demo"
 	case "migrate", "convert":
 		return "migrate the tables of Postfix with: postraft adopt"
 	case "uninstall", "unadopt":

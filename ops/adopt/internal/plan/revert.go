@@ -152,7 +152,7 @@ func (p *Plan) CheckOriginals() error {
 		}
 		fix := "correct the table"
 		if hasDuplicate(t) {
-			fix = fmt.Sprintf("check the server, and compare %s with the agent's duplicate %[1]s%s", t.Name.Map, source.CopySuffix)
+			fix = fmt.Sprintf("check the server, and compare %s with the agent's file %[1]s%s", t.Name.Map, source.CopySuffix)
 		}
 		return api.Errorf(api.Config, "%s does not work in place of the raft table %s: %s", t.Name, t.RaftTable, t.Check.Failure()).
 			Advise("Postfix still uses the raft tables; %s, or in an emergency switch anyway with --force", fix)

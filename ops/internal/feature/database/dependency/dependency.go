@@ -190,10 +190,10 @@ func (i Instance) checkQuorum(use catalog.Use, obstacles obstacleSet) {
 func (i Instance) checkAgent(service *conf.Service, use catalog.Use, obstacles obstacleSet) {
 	switch {
 	case !isProxied(service, use):
-	case i.RaftTable(use.Table) != "" && !i.HasStandby:
-		obstacles.add(api.Obstacle{Table: use.Table, Reason: "the front end has no --standby, or the wrong --data-dir"})
 	case i.Config.UsesOwnSockets():
 		obstacles.add(api.Obstacle{Table: use.Table, Reason: "the agent provides the proxymap service"})
+	case i.RaftTable(use.Table) != "" && !i.HasStandby:
+		obstacles.add(api.Obstacle{Table: use.Table, Reason: "the front end has no --standby, or the wrong --data-dir"})
 	}
 }
 
