@@ -278,7 +278,7 @@ fuzz:
 # Where there is no go, as behind sudo on many systems, what "make build" has made is installed.
 install: $(if $(shell command -v $(GO) 2>/dev/null),build)
 	@test -x $(BIN)/postraft && test -x $(BIN)/postraft_proxymap || { echo 'bin/postraft is missing and there is no $(GO) here: run "make build" first, as a user who has it' >&2; exit 1; }
-	install -d $(SBINDIR) $(MANDIR)/man1 $(MANDIR)/man5 $(MANDIR)/man7 $(MANDIR)/man8 $(UNITDIR) $(USERSDIR) $(DOCDIR) $(SHAREDIR)/grafana $(SHAREDIR)/prometheus
+	install -d $(SBINDIR) $(MANDIR)/man1 $(MANDIR)/man5 $(MANDIR)/man7 $(MANDIR)/man8 $(UNITDIR) $(USERSDIR) $(DOCDIR) $(SHAREDIR)/grafana $(SHAREDIR)/nginx $(SHAREDIR)/prometheus
 	install -m 755 $(BIN)/postraft $(BIN)/postraft_proxymap $(SBINDIR)
 	ln -sfn postraft_proxymap $(SBINDIR)/postraft-proxymap
 	set -e; for page in ops/dist/man/*; do to=$(MANDIR)/man$${page##*.}/$${page##*/}; \
@@ -291,6 +291,8 @@ install: $(if $(shell command -v $(GO) 2>/dev/null),build)
 	install -m 644 ops/dist/postraft.sysusers.conf $(USERSDIR)/postraft.conf
 	install -m 644 ops/dist/containers/*.yaml $(SHAREDIR)
 	install -m 644 ops/dist/grafana/postraft.json $(SHAREDIR)/grafana
+	install -m 644 ops/dist/nginx/*.conf $(SHAREDIR)/nginx
+	install -D -m 644 ops/dist/ansible/playbook.yml $(SHAREDIR)/ansible/playbook.yml
 	install -D -m 644 ops/dist/fail2ban/postraft.conf $(SHAREDIR)/fail2ban/postraft.conf
 	$(FOR_PREFIX) ops/dist/prometheus/postraft.rules.yml > $(SHAREDIR)/prometheus/postraft.rules.yml
 	install -m 644 README.md CHANGELOG.md LICENSE bin/NOTICES ops/dist/postraft.cf.example ops/dist/postfix/*.example $(DOCDIR)

@@ -53,19 +53,14 @@ server {
 }
 `
 
-// documentedSite returns the nginx configuration in the manual.
+// documentedSite returns the nginx configuration that the packages ship.
 func documentedSite(t *testing.T) string {
-	return nginxExample(t, "api.md")
+	return nginxExample(t, "postraft.conf")
 }
 
-// nginxExample returns the first nginx example on a page of the manual.
+// nginxExample returns one of the shipped files for nginx, without its opening comment.
 func nginxExample(t *testing.T, name string) string {
-	page := string(clitest.ReadFile(t, "../../../ops/docs/"+name))
-	_, rest, _ := strings.Cut(page, "```nginx\n")
-	example, _, found := strings.Cut(rest, "```")
-	if !found {
-		t.Fatalf("%s has no nginx configuration", name)
-	}
+	_, example, _ := strings.Cut(string(clitest.ReadFile(t, "../../../ops/dist/nginx/"+name)), "\n\n")
 	return example
 }
 

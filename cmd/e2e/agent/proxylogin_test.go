@@ -19,7 +19,7 @@ const proxySecret = "0123456789abcdef0123456789abcdef"
 func testProxyLogin(t *testing.T, open *proxiedCluster, apis []string, relaysCA string) {
 	passwords := filepath.Join(t.TempDir(), "htpasswd")
 	clitest.WriteFile(t, passwords, []byte("anna@example.com:{PLAIN}anna\nben:{PLAIN}ben\n"))
-	login := strings.NewReplacer("/etc/nginx/htpasswd", passwords, "SECRET", proxySecret).Replace(nginxExample(t, "console.md"))
+	login := strings.NewReplacer("/etc/nginx/htpasswd", passwords, "SECRET", proxySecret).Replace(nginxExample(t, "password-login.conf"))
 	site := strings.Replace(documentedSite(t), "location /postraft/ {", "location /postraft/ {\n"+login, 1)
 	proxy := startNginx(t, site, apis, relaysCA)
 

@@ -63,6 +63,7 @@ const (
 	demo        place = "TestReadme_FirstMinutes, as the demo"
 	packaging   place = "make test-long: TestReadme_Deploy, in the source tree"
 	relay       place = "make test-long: TestReadme_Deploy, on a relay"
+	twoRelays   place = "make test-long: TestReadme_Deploy, on two relays"
 	threeRelays place = "make site"
 	thisRun     place = "make test"
 	freeBSD     place = "nowhere, as the page says"
@@ -71,8 +72,6 @@ const (
 
 // relaySections are the sections whose commands testdata/deploy runs, by the name under which it finds them.
 var relaySections = map[section]string{
-	{page: readme, heading: "Deploy it"}:                               "readme_deploy",
-	{page: readme, heading: "How it works"}:                            "readme_use",
 	{page: installation, heading: "Install the package"}:               "install_package",
 	{page: installation, heading: "Set up the nodes"}:                  "set_up",
 	{page: installation, heading: "Migrate the relays"}:                "migrate",
@@ -83,6 +82,25 @@ var relaySections = map[section]string{
 	{page: installation, heading: "If all nodes have lost their data"}: "rebuild",
 	{page: installation, heading: "Set up monitoring"}:                 "monitoring",
 	{page: packages, heading: "Other ways to install"}:                 "without_systemd",
+}
+
+// sessionHeadings are the sections of the README that form one session on two relays.
+var sessionHeadings = []string{"Join", "Replace proxymap(8)", "Share aliases", "Save and restore a snapshot", "Leave"}
+
+// readSession returns the commands of those sections, each with its prompt and its output.
+func readSession(t *testing.T) string {
+	page := string(clitest.ReadFile(t, filepath.Join(moduleRoot, readme)))
+	var session strings.Builder
+	for _, heading := range sessionHeadings {
+		_, text, _ := strings.Cut(page, "### "+heading+"\n")
+		_, text, _ = strings.Cut(text, "```console\n")
+		block, _, found := strings.Cut(text, "```")
+		if !found {
+			t.Fatalf("the README has no commands under %q", heading)
+		}
+		session.WriteString(block)
+	}
+	return session.String()
 }
 
 // relayPrograms are the programs that testdata/deploy can run.
@@ -99,6 +117,8 @@ func placeOf(where section, command string) place {
 		return packaging
 	case command == "make test":
 		return thisRun
+	case where.page == readme && slices.Contains(sessionHeadings, where.heading):
+		return twoRelays
 	case strings.HasPrefix(command, "postraft invite | ssh ") && strings.HasSuffix(command, " postraft init --join -"):
 		return threeRelays
 	case program == "pw" || program == "sysrc":
@@ -141,7 +161,7 @@ func TestReadme_AllCommandsTested(t *testing.T) {
 }
 
 // TestReadme_FirstMinutes ensures that in a fresh checkout the linter tells a sound configuration from a broken one, and that the
-// demo serves its console and runs the README's examples.
+// demo serves its console and prints an alias that reaches it.
 func TestReadme_FirstMinutes(t *testing.T) {
 	t.Parallel()
 	c := newCheckout(t)
@@ -172,13 +192,7 @@ func TestReadme_FirstMinutes(t *testing.T) {
 	clitest.Has(t, browse(t, link), "virtual_alias")
 
 	alias := regexp.MustCompile(`alias prdemo=.*`).FindString(printed.String())
-	examples := readCommands(t)[section{page: readme, heading: "How it works"}]
-	if len(examples) == 0 {
-		t.Error("the README has no examples")
-	}
-	for _, example := range examples {
-		c.run(alias + "\nprdemo" + strings.TrimPrefix(example, "postraft"))
-	}
+	clitest.Has(t, c.run(alias+"\nprdemo get virtual_alias info@example.com"), "alice@example.com")
 }
 
 // postfixConfig returns a configuration directory with one restriction.
@@ -227,6 +241,7 @@ func TestReadme_Deploy(t *testing.T) {
 			fmt.Fprintf(&script, "%s=$(cat <<'END'\n%s\nEND\n)\n", relaySections[where], strings.Join(commands, "\n"))
 		}
 	}
+	fmt.Fprintf(&script, "readme_session=$(cat <<'END'\n%sEND\n)\n", readSession(t))
 	script.Write(clitest.ReadFile(t, "testdata/deploy"))
 	clitest.WriteFile(t, filepath.Join(c.dir, "steps"), script.Bytes())
 	for _, way := range []string{"readme", "without-systemd", "installation"} {

@@ -67,7 +67,7 @@ func findCitations(t *testing.T) []citation {
 		}
 		return nil
 	}
-	for _, dir := range []string{"cluster", "cmd", "dict", "fsm", "internal", "ops", "proxy"} {
+	for _, dir := range []string{"cluster", "cmd", "dict", "fsm", "ops", "proxy"} {
 		if err := fs.WalkDir(module, dir, visit); err != nil {
 			t.Fatal(err)
 		}

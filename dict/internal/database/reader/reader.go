@@ -12,6 +12,9 @@
 //  3. If those rows have changed, it looks up the affected keys of each copy (copies.go). It does that in short transactions, so that an
 //     ALTER TABLE does not have to wait, and Postfix behind it (transaction.go).
 //
+// The server enforces the reader's limits, so they hold even if the reader loses its network. It ends a wait for a locked table within 3
+// seconds, a silent transaction after 15, and a query after 10, or else at the deadline of a slow table's sync.
+//
 // The caller decides when a round runs, guards its outcomes, and commits them.
 package reader
 

@@ -1,0 +1,115 @@
+# Installs or upgrades postraft on the group "relays", adds each relay to the cluster, migrates its Postfix, and deploys the tables.
+# Put the package beside this file as postraft.deb, and the table files into the directory "tables".
+# It works on one relay at a time, and stops at the first failure. It forms a new cluster only if all relays answer and none has data.
+- name: Set up the relays
+  hosts: relays
+  become: true
+  gather_facts: false
+  serial: 1
+  vars:
+    adopt_options: ""
+    # "nodes" has the running nodes. The cluster to join is that of the node with the most entries.
+    inviter: "{{ nodes | sort(attribute='entries,voters') | map(attribute='host') | list | last | default(inventory_hostname) }}"
+    own: "{{ nodes | selectattr('host', 'eq', inventory_hostname) | first | default({'id': '', 'entries': -1}) }}"
+  tasks:
+    - name: Ask all relays for their status
+      # This fails on a relay that has data, but no running agent.
+      shell: postraft status --json || test ! -e /var/lib/postraft/ready
+      delegate_to: "{{ item }}"
+      loop: "{{ groups.relays }}"
+      register: survey
+      check_mode: false
+      changed_when: false
+      failed_when: false
+      ignore_unreachable: true
+    - name: Start a list of the running nodes
+      set_fact: {nodes: []}
+    - name: Fill the list
+      set_fact:
+        nodes: "{{ nodes + [{'host': item.item, 'id': status.id, 'voters': status.voters | length, 'entries': entries | int}] }}"
+      vars:
+        status: "{{ item.stdout | default('{}', true) | from_json }}"
+        entries: "{{ status.tables | rejectattr('name', 'eq', 'postraft.tokens') | sum(attribute='entries') }}"
+      when: status.role | default('') != ''
+      loop: "{{ survey.results }}"
+      loop_control: {label: "{{ item.item }}"}
+    - name: Make sure that no tables are out of sight
+      assert:
+        that: nodes | sum(attribute='entries') > 0 or survey.results | map(attribute='rc', default=1) | max == 0
+        fail_msg: A relay that is unreachable, or whose agent is stopped, may have the tables. Start it first.
+        quiet: true
+
+    - name: Copy the package
+      copy: {src: postraft.deb, dest: /var/cache/postraft.deb, mode: "0644"}
+      register: package
+    - name: Install it
+      apt: {deb: /var/cache/postraft.deb}
+      when: not (ansible_check_mode and package.changed)
+      register: installed
+    - name: Wait until an upgraded node has caught up
+      command: postraft status --json
+      when: own.id != '' and installed.changed and not ansible_check_mode
+      register: upgraded
+      until: upgraded.rc == 0 and (upgraded.stdout | from_json).ready and (upgraded.stdout | from_json).leader != ''
+      retries: 60
+      delay: 2
+      changed_when: false
+
+    - name: Form the cluster
+      command: {cmd: postraft init, creates: /var/lib/postraft/ready}
+      when: nodes == []
+    - name: List the members of the cluster
+      command: postraft members --json
+      delegate_to: "{{ inviter }}"
+      when: nodes != []
+      register: members
+      check_mode: false
+      changed_when: false
+    - name: Join the cluster
+      when: nodes != [] and own.id not in members.stdout | from_json | map(attribute='id')
+      block:
+        - name: Announce the join
+          debug: {msg: "{{ inventory_hostname }} joins {{ inviter }}"}
+          changed_when: true
+        - name: Get an invitation
+          command: postraft invite
+          delegate_to: "{{ inviter }}"
+          register: invitation
+          changed_when: false
+          no_log: true
+        - name: Follow it, and give up an empty cluster of this relay
+          command:
+            cmd: postraft init --join - {{ '--switch-cluster' if own.entries == 0 else '' }}
+            stdin: "{{ invitation.stdout }}"
+          when: not ansible_check_mode
+          no_log: true
+      rescue:
+        - name: Show the reason, which never contains the secret
+          fail: {msg: "{{ ansible_failed_result.stderr | default(ansible_failed_result.msg) }}"}
+
+    - name: Migrate Postfix, or repair its migration
+      command: postraft adopt --json {{ '' if ansible_check_mode else '--apply --yes' }} {{ adopt_options }}
+      when: own.id != '' or not ansible_check_mode
+      register: adopted
+      check_mode: false
+      changed_when: adopted.rc == 0 and (adopted.stdout | from_json)['pending' if ansible_check_mode else 'changed']
+
+    - name: Deploy the tables, after the last relay
+      when: inventory_hostname == ansible_play_hosts_all | last and (own.id != '' or not ansible_check_mode)
+      check_mode: false
+      block:
+        - name: Make a temporary directory
+          tempfile: {state: directory}
+          register: staging
+          changed_when: false
+        - name: Copy the tables
+          copy: {src: tables/, dest: "{{ staging.path }}", mode: "0600"}
+          changed_when: false
+        - name: Apply them
+          command: postraft apply {{ staging.path }} --json {{ '--dry-run' if ansible_check_mode else '' }}
+          register: applied
+          changed_when: applied.rc == 0 and (applied.stdout | from_json).changed
+      always:
+        - name: Remove the temporary directory
+          file: {path: "{{ staging.path }}", state: absent}
+          changed_when: false
