@@ -17,7 +17,7 @@ import (
 	"postraft/dict/testkit"
 )
 
-// A relay is a running Postfix with its own tables, beside an agent that it does not use yet.
+// A relay is a Postfix beside an agent, with a sink for its mail.
 type relay struct {
 	*postfix
 	agent     *kit.Agent
@@ -27,7 +27,7 @@ type relay struct {
 
 const agentSettings = "# written by hand\nlog_level = info\n"
 
-// newRelay returns a relay that has not been started. files has the text of its tables, by type and name.
+// newRelay returns a relay that has not been started, and does not use its agent yet. files has the text of its tables, by type and name.
 func newRelay(t *testing.T, settings, files map[string]string) *relay {
 	t.Helper()
 	kit.NeedPostfix(t)

@@ -3,7 +3,6 @@ package postfix
 import (
 	"fmt"
 	"os"
-	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
@@ -14,25 +13,17 @@ import (
 	"postraft/proxy/master"
 )
 
-// A standbyRelay is a Postfix whose front ends have --standby, with an agent that runs as another user.
-type standbyRelay struct {
-	*postfix
-	agent   *kit.Agent
-	sink    *sink
-	dataDir string
-}
-
-// newStandbyRelay returns once the standby copy has all tables.
-func newStandbyRelay(t *testing.T, chroot string) *standbyRelay {
+// newStandbyRelay starts a Postfix whose front ends have --standby, with an agent that runs as another user. It returns once the standby
+// copy has all tables.
+func newStandbyRelay(t *testing.T, chroot string) *relay {
 	t.Helper()
 	kit.NeedPostfix(t)
 	t.Parallel()
-	r := &standbyRelay{agent: newAgent(t, "--alias", "hash:/old=recipients"), sink: newSink(t)}
+	r := &relay{agent: newAgent(t, "--alias", "hash:/old=recipients"), sink: newSink(t)}
 	r.agent.RunAs("nobody")
-	r.dataDir = filepath.Join(r.agent.Dir, "data")
 
 	r.postfix = newPostfix(t, r.agent.Path("run"), r.sink.port)
-	r.master.Options += " --standby --data-dir " + r.dataDir
+	r.master.Options += " --standby --data-dir " + r.agent.Path("data")
 	r.master.Chroot = chroot
 	r.settings["proxy_read_maps"] = "$virtual_alias_maps $relay_recipient_maps $smtpd_sender_restrictions $relocated_maps " +
 		"$local_recipient_maps proxy:hash:/old proxy:raft:extra"
@@ -47,7 +38,7 @@ func newStandbyRelay(t *testing.T, chroot string) *standbyRelay {
 	r.wantRcpt("a@sender.test", "new@relay.test", "550")
 
 	testkit.Within(t, testkit.LongPatience, "a standby copy for this Postfix", func() error {
-		saved, err := standby.Load(r.dataDir)
+		saved, err := standby.Load(r.agent.Path("data"))
 		if err == nil && saved.Rules[r.Config()] == nil {
 			return fmt.Errorf("the copy has the rules %v", saved.Rules)
 		}
@@ -57,7 +48,7 @@ func newStandbyRelay(t *testing.T, chroot string) *standbyRelay {
 }
 
 // wantStaleMail checks that known mail is delivered, and that unknown recipients are deferred. marker identifies the message.
-func (r *standbyRelay) wantStaleMail(marker string) {
+func (r *relay) wantStaleMail(marker string) {
 	r.t.Helper()
 	if reply, err := r.send("alias@alias.test", marker); err != nil || !strings.HasPrefix(reply, "250") {
 		r.t.Fatalf("%s: the message got %q, %v", marker, reply, err)
@@ -74,7 +65,7 @@ func (r *standbyRelay) wantStaleMail(marker string) {
 }
 
 // awaitAgent waits until the agent answers again, and nothing reports a standby.
-func (r *standbyRelay) awaitAgent() {
+func (r *relay) awaitAgent() {
 	r.t.Helper()
 	testkit.Within(r.t, testkit.Patience, "the end of the standby", func() error {
 		if reply, err := r.rcpt("a@sender.test", "new@relay.test"); !strings.HasPrefix(reply, "550") {
@@ -88,7 +79,7 @@ func (r *standbyRelay) awaitAgent() {
 }
 
 // checkLookup returns an error unless a lookup has the wanted status.
-func (r *standbyRelay) checkLookup(table, key, want string) error {
+func (r *relay) checkLookup(table, key, want string) error {
 	c := r.Proxymap("proxymap")
 	c.Timeout = testkit.Patience
 	defer c.Close()
@@ -98,7 +89,7 @@ func (r *standbyRelay) checkLookup(table, key, want string) error {
 	return nil
 }
 
-func (r *standbyRelay) wantLookup(table, key, want string) {
+func (r *relay) wantLookup(table, key, want string) {
 	r.t.Helper()
 	if err := r.checkLookup(table, key, want); err != nil {
 		r.t.Error(err)
@@ -106,7 +97,7 @@ func (r *standbyRelay) wantLookup(table, key, want string) {
 }
 
 // wantStatus checks that "postraft status" fails, and says the given text.
-func (r *standbyRelay) wantStatus(text string) {
+func (r *relay) wantStatus(text string) {
 	r.t.Helper()
 	if out, code := r.agent.Command("", "status"); code == 0 || !strings.Contains(out, text) {
 		r.t.Errorf("status exits %d, and should say %q:\n%s", code, text, out)
@@ -114,7 +105,7 @@ func (r *standbyRelay) wantStatus(text string) {
 }
 
 // reload reloads Postfix, and waits until its previous front ends have exited.
-func (r *standbyRelay) reload() {
+func (r *relay) reload() {
 	r.t.Helper()
 	previous := r.postfix.Daemons("postraft_proxymap")
 	r.Control("reload")
@@ -170,7 +161,7 @@ func TestStandby_Reboot(t *testing.T) {
 	r := newStandbyRelay(t, "n")
 	r.Control("stop")
 	r.agent.End(syscall.SIGKILL)
-	for _, dir := range []string{r.agent.Path("run"), filepath.Join(r.dataDir, "wal")} {
+	for _, dir := range []string{r.agent.Path("run"), r.agent.Path("data/wal")} {
 		if err := os.RemoveAll(dir); err != nil {
 			t.Fatal(err)
 		}
@@ -243,14 +234,14 @@ func TestStandby_Unusable(t *testing.T) {
 
 	r.master.Options = options
 	r.configure()
-	if err := os.Truncate(standby.Path(r.dataDir), 100); err != nil {
+	if err := os.Truncate(standby.Path(r.agent.Path("data")), 100); err != nil {
 		t.Fatal(err)
 	}
 	r.reload()
 	wantRetry()
 	r.wantStatus("the standby copy is unusable")
 
-	if err := os.Remove(standby.Path(r.dataDir)); err != nil {
+	if err := os.Remove(standby.Path(r.agent.Path("data"))); err != nil {
 		t.Fatal(err)
 	}
 	r.reload()

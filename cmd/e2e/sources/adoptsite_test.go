@@ -41,15 +41,13 @@ type siteLayout struct {
 
 // A databaseSite is a running Postfix with an agent that is not root. It relays all mail to a sink.
 type databaseSite struct {
-	t       *testing.T
-	layout  siteLayout
-	server  *server
-	sql     *sqlServer // nil for LDAP
-	postfix *kit.Postfix
-	agent   *kit.Agent
-	sink    kit.Sink
-	ports   []string // of the two SMTP services
-	sent    int
+	*mailRelay
+	layout siteLayout
+	server *server
+	sql    *sqlServer // nil for LDAP
+	sink   kit.Sink
+	ports  []string // of the two SMTP services
+	sent   int
 }
 
 const siteLDIF = `dn: cn=zone,dc=example,dc=com
@@ -77,7 +75,8 @@ mail: bob@example.com
 // newDatabaseSite starts the server, and writes the configuration of Postfix. The tables domains and aliases can become sources, while
 // boxes cannot.
 func newDatabaseSite(t *testing.T, layout siteLayout) *databaseSite {
-	s := &databaseSite{t: t, layout: layout, postfix: kit.NewPostfix(t), ports: []string{testkit.FreePort(t), testkit.FreePort(t)}}
+	s := &databaseSite{mailRelay: newMailRelay(t), layout: layout}
+	s.ports = []string{s.smtp, testkit.FreePort(t)}
 	if layout.kind == "ldap" {
 		s.server = startOpenLDAP(t, readerLDIF+siteLDIF)
 		s.writeTable("domains", "query_filter = (ou=%s)\nresult_attribute = ou")
@@ -211,13 +210,7 @@ func (s *databaseSite) writeMasterCF() {
 // start starts Postfix, and the agent with further flags.
 func (s *databaseSite) start(flags ...string) {
 	kit.Must(s.t, s.postfix.TryStart()) // Start would object to the settings that this version of Postfix ignores.
-	s.agent = kit.NewCluster(s.t, kit.ClusterConfig{Size: 1, Program: kit.Program(s.t, "postraft")})[0]
-	kit.WriteSettled(s.t, s.agent.Path("postraft.cf"), "")
-	s.agent.Args = append(s.agent.Args, "--config", s.agent.Path("postraft.cf"), "--postfix-config", s.postfix.Config())
-	s.agent.Args = append(s.agent.Args, flags...)
-	s.agent.RunAs("nobody")
-	s.agent.Start()
-	s.agent.AwaitReady(1)
+	s.startAgentAs("nobody", flags...)
 }
 
 func (s *databaseSite) adoptArguments() []string {

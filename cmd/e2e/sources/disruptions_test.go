@@ -101,9 +101,9 @@ type judgedSite struct {
 	data   *hostingEditor
 	server hostingServer
 
-	relays     []*hostingRelay
+	relays     []*mailRelay
 	relayFiles tableFiles // The relays share them, because relays share a copy only if their files have the same path.
-	judge      *hostingRelay
+	judge      *mailRelay
 	judgeFiles tableFiles
 
 	// expected has the recipients of the test's messages, with what the judge has done while the database last worked.

@@ -189,7 +189,7 @@ func TestFallback_Outage(t *testing.T) {
 			}
 			const tables = "relay_domains = %[1]s/domains\nrelay_recipient_maps = %[1]s/boxes\nvirtual_alias_maps = %[1]s/aliases\n"
 			relay := startHostingRelay(t, fmt.Sprintf(tables, "proxy:"+kind+":"+dir))
-			startAgentsFor(t, 1, []*hostingRelay{relay})
+			startAgentsFor(t, 1, []*mailRelay{relay})
 			relay.adopt()
 			relay.wantOutcome(rejected, stranger)
 

@@ -18,7 +18,7 @@ import (
 
 // A copiedSite is one relay whose domains and mailboxes are on an SQL server. Its reader syncs only when the test says so.
 type copiedSite struct {
-	*hostingRelay
+	*mailRelay
 	data   *hostingEditor
 	server hostingServer
 	dir    string // has Postfix's files for the tables
@@ -45,9 +45,9 @@ func startCopiedSite(t *testing.T, kind string, data *hostingEditor) *copiedSite
 	} {
 		kit.WriteSettled(t, s.file(name), s.server.fileFor(siteAccount(), query))
 	}
-	s.hostingRelay = startHostingRelay(t, fmt.Sprintf("relay_domains = proxy:%[1]s:%[2]s\nrelay_recipient_maps = proxy:%[1]s:%[3]s\n",
+	s.mailRelay = startHostingRelay(t, fmt.Sprintf("relay_domains = proxy:%[1]s:%[2]s\nrelay_recipient_maps = proxy:%[1]s:%[3]s\n",
 		kind, s.file("domains"), s.file("boxes")))
-	startAgentsFor(t, 1, []*hostingRelay{s.hostingRelay}, "--source-interval", "1h")
+	startAgentsFor(t, 1, []*mailRelay{s.mailRelay}, "--source-interval", "1h")
 	return s
 }
 
@@ -141,7 +141,7 @@ func TestFallback_Capitals(t *testing.T) {
 	file := filepath.Join(kit.ShortDir(t), "aliases.cf")
 	kit.WriteSettled(t, file, server.fileFor(siteAccount(), "SELECT target FROM forward WHERE address = '%s' LIMIT 1"))
 	relay := startHostingRelay(t, "smtputf8_enable = no\nrelay_domains = example.com\nvirtual_alias_maps = proxy:mysql:"+file+"\n")
-	startAgentsFor(t, 1, []*hostingRelay{relay}, "--source-interval", "1h")
+	startAgentsFor(t, 1, []*mailRelay{relay}, "--source-interval", "1h")
 	relay.adopt()
 	table := awaitCurrentCopies(t, relay.agent, 1).Fallbacks[0].Copy
 
@@ -188,7 +188,7 @@ func testTooLarge(t *testing.T, rows int) {
 	crowd := writeSettled(t, filepath.Join(dir, "crowd.cf"),
 		server.fileFor(siteAccount(), "SELECT 1 FROM crowd WHERE address = '%s' LIMIT 1"), 0o644)
 	relay := startHostingRelay(t, "virtual_alias_maps = proxy:mysql:"+aliases+"\nrelay_recipient_maps = proxy:mysql:"+crowd+"\n")
-	startAgentsFor(t, 1, []*hostingRelay{relay}, "--max-memory", fmt.Sprint(limitMB, "M"))
+	startAgentsFor(t, 1, []*mailRelay{relay}, "--max-memory", fmt.Sprint(limitMB, "M"))
 
 	if out := relay.adopt(); !strings.Contains(out, "memory") || !strings.Contains(out, "crowd.cf: it gets no fallback copy") {
 		t.Errorf("adopt does not say that the copy is too large:\n%s", out)

@@ -12,7 +12,7 @@ import (
 )
 
 // addSettings appends lines to main.cf.
-func (r *sqlRelay) addSettings(lines string) {
+func (r *mailRelay) addSettings(lines string) {
 	r.t.Helper()
 	mainCF, err := os.ReadFile(r.file("main.cf"))
 	kit.Must(r.t, err)

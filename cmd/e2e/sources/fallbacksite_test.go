@@ -16,17 +16,10 @@ import (
 	"postraft/ops/api"
 )
 
-// An sqlRelay is a running Postfix with an agent. None of its tables can become a source.
-type sqlRelay struct {
-	t       *testing.T
-	server  *sqlServer
-	postfix *kit.Postfix
-	agent   *kit.Agent
-	smtp    string
-}
-
-func startSQLRelay(t *testing.T, agentArgs ...string) *sqlRelay {
-	r := &sqlRelay{t: t, postfix: kit.NewPostfix(t), server: startMariaDB(t), smtp: testkit.FreePort(t)}
+// startSQLRelay starts Postfix, MariaDB and an agent. None of the relay's tables can become a source.
+func startSQLRelay(t *testing.T, agentArgs ...string) *mailRelay {
+	r := newMailRelay(t)
+	r.server = startMariaDB(t)
 	r.server.exec(mailSchema()...)
 	for name, query := range map[string]string{
 		"domains":  "SELECT 1 FROM zone WHERE name = '%s' AND is_on = 1 UNION SELECT 1 FROM twin WHERE name = '%s'",
@@ -65,25 +58,11 @@ proxy_read_maps = $relay_recipient_maps $relay_domains
 	))
 	r.postfix.Start()
 
-	r.agent = kit.NewCluster(t, kit.ClusterConfig{Size: 1, Program: kit.Program(t, "postraft")})[0]
-	kit.WriteSettled(t, r.agent.Path("postraft.cf"), "")
-	r.agent.Args = append(r.agent.Args, "--config", r.agent.Path("postraft.cf"), "--postfix-config", r.postfix.Config())
-	r.agent.Args = append(r.agent.Args, agentArgs...)
-	r.agent.Start()
-	r.agent.AwaitReady(1)
+	startAgentsFor(t, 1, []*mailRelay{r}, agentArgs...)
 	return r
 }
 
-func (r *sqlRelay) file(name string) string {
-	return filepath.Join(r.postfix.Config(), name)
-}
-
-func (r *sqlRelay) adopt(args ...string) string {
-	r.t.Helper()
-	return r.agent.Must("", append([]string{"adopt", "--apply", "--yes", "--config-dir", r.postfix.Config()}, args...)...)
-}
-
-func (r *sqlRelay) configuration() string {
+func (r *mailRelay) configuration() string {
 	r.t.Helper()
 	mainCF, err := os.ReadFile(r.file("main.cf"))
 	kit.Must(r.t, err)
@@ -93,7 +72,7 @@ func (r *sqlRelay) configuration() string {
 }
 
 // send returns an error unless the first refusal of a message, or else its acceptance, has a code.
-func (r *sqlRelay) send(to, code string) error {
+func (r *mailRelay) send(to, code string) error {
 	conn, err := net.Dial("tcp", r.smtp)
 	if err != nil {
 		return err
@@ -110,7 +89,7 @@ func (r *sqlRelay) send(to, code string) error {
 }
 
 // wantOutage ensures that known mail is accepted, and that an unknown recipient is deferred.
-func (r *sqlRelay) wantOutage() {
+func (r *mailRelay) wantOutage() {
 	r.t.Helper()
 	kit.Must(r.t, errors.Join(r.send("ann@example.com", "250"), r.send("ann+x@twin.example", "451"), r.send("ann@twin.example", "250"),
 		r.send("nobody@example.com", "451")))

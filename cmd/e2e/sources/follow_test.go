@@ -18,7 +18,7 @@ import (
 
 // An editedRelay is a migrated relay whose agent may not read Postfix's SQL files. The table alias has a source, and boxes a fallback copy.
 type editedRelay struct {
-	*sqlRelay
+	*mailRelay
 
 	// These are written to the files by deploy.
 	hosts, password, aliasCondition string
@@ -26,10 +26,11 @@ type editedRelay struct {
 
 func startEditedRelay(t *testing.T) *editedRelay {
 	r := &editedRelay{
-		sqlRelay:       &sqlRelay{t: t, postfix: kit.NewPostfix(t), server: startMariaDB(t), smtp: testkit.FreePort(t)},
+		mailRelay:      newMailRelay(t),
 		password:       clitest.ServerPassword,
 		aliasCondition: "state = 1",
 	}
+	r.server = startMariaDB(t)
 	r.hosts = r.server.address
 	r.server.exec("CREATE TABLE box (address VARCHAR(99))", "INSERT INTO box VALUES ('ann@example.com')",
 		"CREATE TABLE alias (address VARCHAR(99), goto VARCHAR(99), state INT)",
@@ -54,12 +55,7 @@ virtual_alias_maps = mysql:$config_directory/alias.cf
 	))
 	r.postfix.Start()
 
-	r.agent = kit.NewCluster(t, kit.ClusterConfig{Size: 1, Program: kit.Program(t, "postraft")})[0]
-	r.agent.RunAs("daemon")
-	kit.WriteSettled(t, r.agent.Path("postraft.cf"), "")
-	r.agent.Args = append(r.agent.Args, "--config", r.agent.Path("postraft.cf"), "--postfix-config", r.postfix.Config())
-	r.agent.Start()
-	r.agent.AwaitReady(1)
+	r.startAgentAs("daemon")
 	r.adopt("--only", "mysql:"+r.file("alias.cf"))
 	r.adopt()
 	return r

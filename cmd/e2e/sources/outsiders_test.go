@@ -146,7 +146,7 @@ virtual_mailbox_maps = %[1]s/boxes %[1]s/twin_boxes
 virtual_alias_maps = %[1]s/aliases %[1]s/twin_aliases %[1]s/twin_catchalls
 transport_maps = %[1]s/transport
 `, "proxy:mysql:"+dir))
-	startAgentsFor(t, 1, []*hostingRelay{relay}, agentArgs...)
+	startAgentsFor(t, 1, []*mailRelay{relay}, agentArgs...)
 	relay.adopt("--repair") // This connects Postfix to the agent, and makes no table a source.
 	syncCompletely(t, relay.agent, "boxes")
 	awaitCurrentCopies(t, relay.agent, len(postfixadminQueries()))

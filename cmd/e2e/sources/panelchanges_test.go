@@ -65,9 +65,9 @@ func (s *panelSite) settle(mailbox string) {
 }
 
 // wantSameFates sends mail to some addresses through the judge and the relays, in several sessions at once.
-func wantSameFates(t *testing.T, sessions int, addresses []string, judge *hostingRelay, relays ...*hostingRelay) {
+func wantSameFates(t *testing.T, sessions int, addresses []string, judge *mailRelay, relays ...*mailRelay) {
 	t.Helper()
-	all := append([]*hostingRelay{judge}, slices.Repeat(relays, sessions)...)
+	all := append([]*mailRelay{judge}, slices.Repeat(relays, sessions)...)
 	fates := make([]map[string]fate, len(all))
 	errs := make([]error, len(all))
 	var senders sync.WaitGroup
@@ -94,7 +94,7 @@ func TestPanel_Changes(t *testing.T) {
 			random := rand.New(rand.NewPCG(testSeed(t), 0))
 			s := startPanelSite(t, kind, random)
 			judge := s.startRelay()
-			relays := []*hostingRelay{s.startRelay(), s.startRelay()}
+			relays := []*mailRelay{s.startRelay(), s.startRelay()}
 			s.reader = startAgentsFor(t, len(relays), relays)[0]
 			for _, relay := range relays {
 				relay.adopt()

@@ -112,7 +112,7 @@ func TestPrivacy_MarkedValues(t *testing.T) {
 				settings += parameter + " = proxy:" + kind + ":" + file + "\n"
 			}
 			relay := startHostingRelay(t, settings)
-			agent := startAgentsFor(t, 1, []*hostingRelay{relay}, "--log-level", "debug")[0]
+			agent := startAgentsFor(t, 1, []*mailRelay{relay}, "--log-level", "debug")[0]
 
 			texts := map[string]string{"adopt": relay.adopt("--verbose")}
 			status, err := agent.Status()

@@ -13,8 +13,9 @@ import (
 )
 
 // startRelayWith returns a running Postfix for an agent, whose SQL files are in dir.
-func startRelayWith(t *testing.T, agent *kit.Agent, dir string) *sqlRelay {
-	r := &sqlRelay{t: t, postfix: kit.NewPostfix(t), agent: agent, smtp: testkit.FreePort(t)}
+func startRelayWith(t *testing.T, agent *kit.Agent, dir string) *mailRelay {
+	r := newMailRelay(t)
+	r.agent = agent
 	kit.WriteSettled(t, r.file("main.cf"), r.postfix.BaseSettings()+`compatibility_level = 3.6
 myhostname = mx.test
 mydestination =
@@ -54,7 +55,7 @@ func TestAdopt_PrivateDirectory(t *testing.T) {
 	agents := kit.NewCluster(t, kit.ClusterConfig{Size: 2, Program: kit.Program(t, "postraft")})
 	agents[0].RunAs("daemon")
 	agents[1].RunAs("nobody")
-	relays := []*sqlRelay{startRelayWith(t, agents[0], dir), startRelayWith(t, agents[1], dir)}
+	relays := []*mailRelay{startRelayWith(t, agents[0], dir), startRelayWith(t, agents[1], dir)}
 	for _, r := range relays {
 		duplicates, _ := filepath.Glob(dir + "/*.postraft*")
 		for _, path := range duplicates {

@@ -51,7 +51,7 @@ type randomSite struct {
 	data    *hostingEditor
 	server  hostingServer
 	agents  []*kit.Agent
-	relay   *hostingRelay
+	relay   *mailRelay
 	queries []randomQuery
 	tables  []string // for each query, its name in Postfix
 
@@ -84,7 +84,7 @@ func startRandomSite(t *testing.T, kind string, random *rand.Rand) *randomSite {
 
 	// No miss in relocated_maps rejects a recipient, so the relay passes all answers of the copies on unchanged.
 	s.relay = startHostingRelay(t, "relocated_maps = proxy:"+strings.Join(s.tables, " proxy:")+"\n")
-	s.agents = startAgentsFor(t, 3, []*hostingRelay{s.relay}, agentArgs...)
+	s.agents = startAgentsFor(t, 3, []*mailRelay{s.relay}, agentArgs...)
 	s.relay.adopt("--repair") // This connects Postfix to the agent, and makes no table a source.
 	syncCompletely(t, s.relay.agent, "copy0")
 	awaitCurrentCopies(s.t, s.relay.agent, len(s.tables))

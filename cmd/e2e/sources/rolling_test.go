@@ -22,7 +22,7 @@ const lastReleaseVariable = "TEST_LAST_RELEASE"
 type rollingSite struct {
 	*panelSite
 	agents []*kit.Agent
-	relays []*hostingRelay // beside the first agents
+	relays []*mailRelay // beside the first agents
 
 	known   []string // the addresses that all nodes have
 	written []string // the keys that the cluster has accepted for the table "notes"
@@ -37,7 +37,7 @@ func startRollingSite(t *testing.T, programs string) *rollingSite {
 	s.known = []string{s.addMailbox(), s.addDomain()}
 	s.server.store(s.data.hosting)
 
-	s.relays = []*hostingRelay{s.startRelay(), s.startRelay()}
+	s.relays = []*mailRelay{s.startRelay(), s.startRelay()}
 	for _, relay := range s.relays {
 		relay.installFrontEnd(programs)
 	}
@@ -52,7 +52,7 @@ func startRollingSite(t *testing.T, programs string) *rollingSite {
 }
 
 // installFrontEnd replaces the front end as a package does, which leaves the running one alone.
-func (r *hostingRelay) installFrontEnd(programs string) {
+func (r *mailRelay) installFrontEnd(programs string) {
 	path := r.postfix.Path("sbin/postraft_proxymap")
 	kit.Must(r.t, os.Remove(path))
 	kit.CopyProgram(r.t, filepath.Join(programs, "postraft-proxymap"), path)

@@ -18,9 +18,9 @@ import (
 // repetitions is how often countQueries repeats a lookup.
 const repetitions = 20
 
-// A loggingRelay is an sqlRelay whose server logs all statements.
+// A loggingRelay is a relay whose server logs all statements.
 type loggingRelay struct {
-	*sqlRelay
+	*mailRelay
 	client *kit.Proxymap
 }
 
@@ -41,7 +41,7 @@ func startLoggingRelay(t *testing.T, queries map[string]string, agentArgs ...str
 	r.addSettings(setting + "\nproxy_read_maps = $relay_recipient_maps $recipient_bcc_maps\n")
 	r.adopt()
 
-	return loggingRelay{sqlRelay: r, client: r.postfix.Proxymap("proxymap")}
+	return loggingRelay{mailRelay: r, client: r.postfix.Proxymap("proxymap")}
 }
 
 // find returns the value of a key that a table has.

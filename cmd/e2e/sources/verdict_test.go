@@ -107,7 +107,7 @@ func TestVerdict_Password(t *testing.T) {
 	r := startSQLRelay(t)
 	r.adopt()
 	wantScreen(t, r.agent, "healthy", "^OK")
-	account := editedRelay{sqlRelay: r, password: "changed"}
+	account := editedRelay{mailRelay: r, password: "changed"}
 	account.changePassword()
 	wantScreen(t, r.agent, "password-changed", "^1 problem(?s:.*)5 tables.*(?s:.*)denied")
 

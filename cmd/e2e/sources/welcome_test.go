@@ -67,7 +67,7 @@ func (s *panelSite) table(name string) string {
 }
 
 // startRelay starts a plain Postfix. The table of domains has no "proxy:", as on many sites.
-func (s *panelSite) startRelay() *hostingRelay {
+func (s *panelSite) startRelay() *mailRelay {
 	return startHostingRelay(s.t, "relay_domains =\nvirtual_mailbox_domains = "+s.table("domains")+"\n"+
 		"virtual_mailbox_maps = proxy:"+s.table("boxes")+"\nvirtual_alias_maps = proxy:"+s.table("aliases")+"\n"+
 		"virtual_transport = discard:inside\nsmtputf8_enable = yes\n")
@@ -112,7 +112,7 @@ func (s *panelSite) unknownAddress() string {
 }
 
 // welcome creates one entry of each kind, and sends mail for it without any pause. Each relay must do what the judge does.
-func (s *panelSite) welcome(judge *hostingRelay, relays ...*hostingRelay) {
+func (s *panelSite) welcome(judge *mailRelay, relays ...*mailRelay) {
 	s.t.Helper()
 	kinds := []func() string{s.addDomain, s.addCatchAllDomain, s.addMailbox, s.addAccentedMailbox, s.addPlainMailbox, s.data.addAlias}
 	for _, create := range shuffledCopy(s.data.random, kinds) {
@@ -160,7 +160,7 @@ func TestWelcome_Failures(t *testing.T) {
 			random := rand.New(rand.NewPCG(testSeed(t), 0))
 			s := startPanelSite(t, kind, random)
 			judge := s.startRelay()
-			relays := []*hostingRelay{s.startRelay(), s.startRelay()}
+			relays := []*mailRelay{s.startRelay(), s.startRelay()}
 			const voters = 5
 			agents := startAgentsFor(t, voters, relays)
 			for _, relay := range relays {
@@ -257,7 +257,7 @@ func readerAmong(t *testing.T, agents []*kit.Agent) *kit.Agent {
 }
 
 // awaitServerAnswers waits until a relay asks the server of each table again.
-func (s *panelSite) awaitServerAnswers(relay *hostingRelay) {
+func (s *panelSite) awaitServerAnswers(relay *mailRelay) {
 	testkit.Eventually(s.t, "a new domain works at once", func() error {
 		_, domain, _ := strings.Cut(s.addDomain(), "@")
 		mailbox := s.data.addUserTo(s.data.domains[len(s.data.domains)-1], "plain")
@@ -272,16 +272,16 @@ func (s *panelSite) awaitServerAnswers(relay *hostingRelay) {
 }
 
 // startUnsyncedRelay starts and migrates a relay whose sources are read only once.
-func (s *panelSite) startUnsyncedRelay() *hostingRelay {
+func (s *panelSite) startUnsyncedRelay() *mailRelay {
 	relay := s.startRelay()
-	startAgentsFor(s.t, 1, []*hostingRelay{relay}, "--source-interval", "1h")
+	startAgentsFor(s.t, 1, []*mailRelay{relay}, "--source-interval", "1h")
 	relay.adopt()
 	awaitSources(relay.agent)
 	return relay
 }
 
 // configure replaces the agent's own settings.
-func (r *hostingRelay) configure(settings string) {
+func (r *mailRelay) configure(settings string) {
 	kit.WriteSettled(r.t, r.agent.Path("postraft.cf"), settings)
 	kit.Must(r.t, r.agent.Admin(testkit.Patience).Reload(r.t.Context()))
 }
@@ -339,7 +339,7 @@ func TestWelcome_FromTemplate(t *testing.T) {
 	t.Parallel()
 	s := startPanelSite(t, "mysql", fixedRandom())
 	first, second := s.startRelay(), s.startRelay()
-	startAgentsFor(t, 2, []*hostingRelay{first, second}, "--source-interval", "1h")
+	startAgentsFor(t, 2, []*mailRelay{first, second}, "--source-interval", "1h")
 	first.adopt()
 	awaitSources(second.agent)
 
@@ -358,7 +358,7 @@ func TestWelcome_FromTemplate(t *testing.T) {
 	second.wantOutcome(delivered, address)
 }
 
-func (r *hostingRelay) postconf(args ...string) {
+func (r *mailRelay) postconf(args ...string) {
 	r.t.Helper()
 	if output, code := r.postfix.Command("postconf", args...); code != 0 {
 		r.t.Fatal(output)
@@ -404,7 +404,7 @@ func TestAdopt_SamePlan(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
 	s := startPanelSite(t, "pgsql", fixedRandom())
-	relays := []*hostingRelay{s.startRelay(), s.startRelay()}
+	relays := []*mailRelay{s.startRelay(), s.startRelay()}
 	agents := startAgentsFor(t, 2, relays)
 
 	// Postfix looks up keys in lower case, so PostgreSQL never finds a row in capitals, whereas a raft table would.
@@ -440,7 +440,7 @@ func TestAdopt_RollbackLeavesNothing(t *testing.T) {
 	const needsCopy = " UNION SELECT 1 FROM twin WHERE name = '%s'\n"
 	kit.WriteSettled(t, s.file("domains"), strings.TrimSpace(string(clitest.ReadFile(t, s.file("domains"))))+needsCopy)
 	relay := s.startRelay()
-	agent := startAgentsFor(t, 1, []*hostingRelay{relay})[0]
+	agent := startAgentsFor(t, 1, []*mailRelay{relay})[0]
 
 	// The front end cannot start, so the verification of Postfix fails, when the agent already has its sources.
 	frontEnd := relay.postfix.Path("sbin/postraft_proxymap")

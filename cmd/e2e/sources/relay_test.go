@@ -8,6 +8,7 @@ import (
 	"maps"
 	"net"
 	"net/textproto"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -57,17 +58,28 @@ func hostingMasterCF(smtpAddress string) string {
 	)
 }
 
-// A hostingRelay is a running Postfix.
-type hostingRelay struct {
+// A mailRelay is a Postfix instance with one SMTP service.
+type mailRelay struct {
 	t       *testing.T
 	postfix *kit.Postfix
 	smtp    string
 	agent   *kit.Agent // nil for plain Postfix
+	server  *sqlServer // nil unless the relay has a database of its own
+}
+
+// newMailRelay returns a relay without main.cf and master.cf.
+func newMailRelay(t *testing.T) *mailRelay {
+	return &mailRelay{t: t, postfix: kit.NewPostfix(t), smtp: testkit.FreePort(t)}
+}
+
+// file returns the path of a file in Postfix's configuration directory.
+func (r *mailRelay) file(name string) string {
+	return filepath.Join(r.postfix.Config(), name)
 }
 
 // startHostingRelay starts a plain Postfix with some more lines in main.cf.
-func startHostingRelay(t *testing.T, settings string) *hostingRelay {
-	r := &hostingRelay{t: t, postfix: kit.NewPostfix(t), smtp: testkit.FreePort(t)}
+func startHostingRelay(t *testing.T, settings string) *mailRelay {
+	r := newMailRelay(t)
 	r.postfix.Write("main.cf", r.postfix.BaseSettings()+hostingMainCF+settings)
 	r.postfix.Write("master.cf", hostingMasterCF(r.smtp))
 	r.postfix.ReplacePostlogd()
@@ -76,14 +88,14 @@ func startHostingRelay(t *testing.T, settings string) *hostingRelay {
 }
 
 // startAgentsFor starts a cluster, whose first agents run beside the relays. All agents get the arguments.
-func startAgentsFor(t *testing.T, size int, relays []*hostingRelay, args ...string) []*kit.Agent {
+func startAgentsFor(t *testing.T, size int, relays []*mailRelay, args ...string) []*kit.Agent {
 	agents := kit.NewCluster(t, kit.ClusterConfig{Size: size, Program: kit.Program(t, "postraft")})
 	startAgents(t, agents, relays, args...)
 	return agents
 }
 
 // startAgents is startAgentsFor with the agents of a new cluster.
-func startAgents(t *testing.T, agents []*kit.Agent, relays []*hostingRelay, args ...string) {
+func startAgents(t *testing.T, agents []*kit.Agent, relays []*mailRelay, args ...string) {
 	for i, agent := range agents {
 		kit.WriteSettled(t, agent.Path("postraft.cf"), "")
 		agent.Args = append(agent.Args, "--config", agent.Path("postraft.cf"))
@@ -99,6 +111,13 @@ func startAgents(t *testing.T, agents []*kit.Agent, relays []*hostingRelay, args
 	}
 }
 
+// startAgentAs gives the relay an agent that runs as a user, and forms a cluster alone.
+func (r *mailRelay) startAgentAs(user string, args ...string) {
+	agents := kit.NewCluster(r.t, kit.ClusterConfig{Size: 1, Program: kit.Program(r.t, "postraft")})
+	agents[0].RunAs(user)
+	startAgents(r.t, agents, []*mailRelay{r}, args...)
+}
+
 // restartAgent stops an agent of a cluster, does some work, and starts the agent again.
 func restartAgent(agent *kit.Agent, voters int, meanwhile func()) {
 	agent.End(syscall.SIGTERM)
@@ -108,7 +127,7 @@ func restartAgent(agent *kit.Agent, voters int, meanwhile func()) {
 }
 
 // awaitFrontEnd waits until a restarted agent serves Postfix. The front end stays on standby for a moment after the agent is ready.
-func (r *hostingRelay) awaitFrontEnd() {
+func (r *mailRelay) awaitFrontEnd() {
 	r.t.Helper()
 	testkit.Eventually(r.t, "the agent serves Postfix", func() error { return r.agent.Said("front end connected") })
 }
@@ -188,13 +207,13 @@ func awaitEntry(t *testing.T, agent *kit.Agent, table, key string) {
 	})
 }
 
-func (r *hostingRelay) adopt(args ...string) string {
+func (r *mailRelay) adopt(args ...string) string {
 	r.t.Helper()
 	return r.agent.Must("", append([]string{"adopt", "--apply", "--yes", "--config-dir", r.postfix.Config()}, args...)...)
 }
 
 // restartPostfix makes Postfix try its servers again. Otherwise it avoids an SQL host for a minute after a failure.
-func (r *hostingRelay) restartPostfix() {
+func (r *mailRelay) restartPostfix() {
 	r.postfix.Kill()
 	kit.Must(r.t, r.postfix.TryStart())
 }
@@ -215,7 +234,7 @@ type fate struct {
 }
 
 // deliver sends one message to each recipient, and returns their fates by recipient. Any goroutine may call it.
-func (r *hostingRelay) deliver(recipients ...string) (map[string]fate, error) {
+func (r *mailRelay) deliver(recipients ...string) (map[string]fate, error) {
 	session, err := r.dial()
 	if err != nil {
 		return nil, err
@@ -248,7 +267,7 @@ func (r *hostingRelay) deliver(recipients ...string) (map[string]fate, error) {
 }
 
 // wantOutcome ensures that a message for each recipient has an outcome.
-func (r *hostingRelay) wantOutcome(want outcome, recipients ...string) {
+func (r *mailRelay) wantOutcome(want outcome, recipients ...string) {
 	r.t.Helper()
 	fates, err := r.deliver(recipients...)
 	kit.Must(r.t, err)
@@ -260,7 +279,7 @@ func (r *hostingRelay) wantOutcome(want outcome, recipients ...string) {
 }
 
 // awaitFate waits until the log shows that a message has left the queue, or has to stay there.
-func (r *hostingRelay) awaitFate(queueID string) (fate, error) {
+func (r *mailRelay) awaitFate(queueID string) (fate, error) {
 	delivery := regexp.MustCompile(queueID + `: to=<([^>]*)>,.* status=(\w+) \((.*)\)`)
 	deadline := time.After(testkit.Patience)
 	for {
@@ -293,7 +312,7 @@ type mailSession struct {
 	socket net.Conn
 }
 
-func (r *hostingRelay) dial() (*mailSession, error) {
+func (r *mailRelay) dial() (*mailSession, error) {
 	socket, err := net.Dial("tcp", r.smtp)
 	if err != nil {
 		return nil, err
