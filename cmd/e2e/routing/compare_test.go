@@ -56,10 +56,7 @@ func (c *comparison) ask(q question) bool {
 	id := fmt.Sprintf("m%d@lab.test", c.seen["messages"])
 	reply := c.lab.send(q, id, mayHang)
 	if result.Result == route.Unknown {
-		// The front end exits after a request for an unapproved table, which the bounce of an earlier message may cause at any
-		// time. Until mail starts a new one, the agent cannot read the tables that only Postfix may open.
-		result, err = c.lab.client.Route(t.Context(), q.Mail)
-		kit.Must(t, err)
+		result = c.routeWithFrontEnd(q)
 	}
 	c.count(result)
 	if reply == noReply {
@@ -82,6 +79,32 @@ func (c *comparison) ask(q question) bool {
 		t.Errorf("Postfix says %q, but route predicted %s %q (%s) for %s", reply, result.Result, result.Reply, result.Summary, c.lab.explain(q))
 	}
 	return false
+}
+
+// routeWithFrontEnd traces a message while a front end runs. Without one, the agent cannot read the tables that only Postfix may open.
+// The front end exits after a request for an unapproved table, which the bounce of an earlier message may cause at any time.
+func (c *comparison) routeWithFrontEnd(q question) route.Result {
+	t := c.lab.t
+	var result route.Result
+	testkit.Eventually(t, "one front end outlasts a trace", func() error {
+		client := c.lab.Proxymap("proxymap")
+		defer client.Close()
+		deadline := time.Now().Add(testkit.Patience)
+		if err := client.Connect(deadline); err != nil {
+			return err
+		}
+		var err error
+		result, err = c.lab.client.Route(t.Context(), q.Mail)
+		kit.Must(t, err)
+
+		// The connection ends with the front end, so any reply shows that it is still the same one.
+		if err := client.Send([]string{"request", "ping"}, deadline); err != nil {
+			return err
+		}
+		_, err = client.Receive(deadline)
+		return err
+	})
+	return result
 }
 
 // namesCheck reports whether a reply comes from a mock, and the conditions name the check that has asked it.
