@@ -102,7 +102,9 @@ func (c *conn) forwardOrFallBack(t *table, onServer serverTable, raw []byte) boo
 
 	if err == nil {
 		reply := parseStockReply(out[len(c.out):]) // The reply has been appended to the output that was pending.
-		if !local.replaces(reply) {
+		// An emptied table finds nothing. One that does find a key has rows again, even if no sync could see that yet.
+		isMissOfEmptied := onServer.standIn.IsEmptied && reply.status == statusNoKey && local.isUsable()
+		if !local.replaces(reply) && !isMissOfEmptied {
 			c.noteServerReply(t, onServer, reply)
 			c.passOn(t, out)
 			return true

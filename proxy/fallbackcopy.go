@@ -20,7 +20,7 @@ type FallbackAuditor interface {
 	// IsDisputed reports whether the server has contradicted an answer of a fallback copy.
 	IsDisputed(c fallback.Copy, key []byte, answer fallback.Answer) bool
 
-	// IsServerSuspect reports whether the syncs that fill a fallback copy are failing too.
+	// IsServerSuspect reports whether the syncs that fill a fallback copy are failing too. A Server no longer calls it.
 	IsServerSuspect(c fallback.Copy) bool
 }
 

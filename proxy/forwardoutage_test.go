@@ -28,7 +28,6 @@ type auditedCopies struct {
 func (a *auditedCopies) Compare(fallback.Copy, []byte, fallback.Answer)       { a.compared.Add(1) }
 func (*auditedCopies) IsDisputed(fallback.Copy, []byte, fallback.Answer) bool { return false }
 
-// IsServerSuspect selects the shorter timeout for noticing a hang.
 func (*auditedCopies) IsServerSuspect(fallback.Copy) bool { return true }
 
 // TestForward_ComparesWithCopy ensures that each answer of a healthy database is compared with the copy, which reveals an outdated one.

@@ -5,7 +5,7 @@ package proxy
 // Postfix gets its answer for as long as it gives one. The first row that applies decides:
 //
 //	an operator has overridden the key      the raft table answers
-//	the server's table has been emptied     the raft table answers, as if the server failed
+//	the emptied table still finds nothing   the raft table answers, as if the server failed
 //	the server answers, however slowly      Postfix gets that answer, found or not
 //	the server fails or hangs               the raft table answers, but an unknown recipient is deferred (fallbackmiss.go)
 //

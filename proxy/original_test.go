@@ -26,7 +26,7 @@ func migratedNames() []string {
 type migratedSite struct {
 	twoCopies
 	isShareable bool
-	isEmptied   atomic.Bool
+	isEmptied   bool
 }
 
 func (*migratedSite) Copies() fallback.Copies { return nil }
@@ -47,7 +47,7 @@ func (*migratedSite) Rule(string) *stale.Rule {
 func (s *migratedSite) Originals() fallback.Originals {
 	originals := fallback.Originals{}
 	for _, name := range migratedNames() {
-		originals[name] = fallback.Original{Name: "mysql:" + name, Server: "db", IsShareable: s.isShareable, IsEmptied: s.isEmptied.Load()}
+		originals[name] = fallback.Original{Name: "mysql:" + name, Server: "db", IsShareable: s.isShareable, IsEmptied: s.isEmptied}
 	}
 	return originals
 }
@@ -193,7 +193,7 @@ func TestOriginal_Sharing(t *testing.T) {
 type messageFunc func(recipient string) (reply string, took time.Duration)
 
 // withOriginals runs a test on the simulated clock.
-func withOriginals(t *testing.T, test func(db *stockDatabase, site *migratedSite, send messageFunc)) {
+func withOriginals(t *testing.T, test func(db *stockDatabase, send messageFunc)) {
 	testkit.InBubble(t, func(t *testing.T) {
 		db := &stockDatabase{}
 		svc := &proxy.Service{Passthrough: db}
@@ -221,7 +221,7 @@ func withOriginals(t *testing.T, test func(db *stockDatabase, site *migratedSite
 			n, _ := client.Read(buffer)
 			return strings.ReplaceAll(string(buffer[:n]), "\x00", "|")
 		}
-		test(db, site, func(recipient string) (string, time.Duration) {
+		test(db, func(recipient string) (string, time.Duration) {
 			start := time.Now()
 			for _, table := range []string{"domains", "routes", "aliases", "routes", "aliases"} {
 				lookUp(table, "@a.test")
@@ -235,16 +235,30 @@ func withOriginals(t *testing.T, test func(db *stockDatabase, site *migratedSite
 	})
 }
 
-// TestOriginal_Outage ensures that the raft tables answer within 15 seconds after a server has begun to fail or hang, or has been emptied.
-// An unknown recipient is deferred meanwhile, the server is left alone, and it answers again when it works.
+// TestOriginal_Emptied ensures that the raft table answers for the misses of an emptied table, and that a key which is back counts at once.
+func TestOriginal_Emptied(t *testing.T) {
+	c := serveMigrated(t, &migratedSite{isEmptied: true}, func(conn net.Conn, key string) {
+		if key == "back@a.test" {
+			writeReply(conn, fromServer)
+			return
+		}
+		writeReply(conn, noKey)
+	})
+	for key, want := range map[string]string{"ann@a.test": found("stored"), "back@a.test": fromServer, "@a.test": retry} {
+		c.send(raftLookup("boxes", key))
+		c.want(want)
+	}
+}
+
+// TestOriginal_Outage ensures that the raft tables answer within 15 seconds after a server has begun to fail or hang. An unknown recipient
+// is deferred meanwhile, the server is left alone, and it answers again when it works.
 func TestOriginal_Outage(t *testing.T) {
-	for name, fault := range map[string]func(*stockDatabase, *migratedSite) *atomic.Bool{
-		"refusing": func(db *stockDatabase, _ *migratedSite) *atomic.Bool { return &db.isRefusing },
-		"hanging":  func(db *stockDatabase, _ *migratedSite) *atomic.Bool { return &db.isHanging },
-		"emptied":  func(_ *stockDatabase, site *migratedSite) *atomic.Bool { return &site.isEmptied },
+	for name, fault := range map[string]func(*stockDatabase) *atomic.Bool{
+		"refusing": func(db *stockDatabase) *atomic.Bool { return &db.isRefusing },
+		"hanging":  func(db *stockDatabase) *atomic.Bool { return &db.isHanging },
 	} {
 		t.Run(name, func(t *testing.T) {
-			withOriginals(t, func(db *stockDatabase, site *migratedSite, send messageFunc) {
+			withOriginals(t, func(db *stockDatabase, send messageFunc) {
 				want := func(recipient, wantReply string, limit time.Duration) {
 					t.Helper()
 					if reply, took := send(recipient); reply != wantReply || took > limit {
@@ -253,7 +267,7 @@ func TestOriginal_Outage(t *testing.T) {
 				}
 				want("new@a.test", fromServer, 0)
 
-				fault(db, site).Store(true)
+				fault(db).Store(true)
 				want("new@a.test", retry, 15*time.Second)
 				want("ann@a.test", found("stored"), 0)
 				before := db.requests.Load()
@@ -264,7 +278,7 @@ func TestOriginal_Outage(t *testing.T) {
 					t.Errorf("the failing server has got %d more requests", requests)
 				}
 
-				fault(db, site).Store(false)
+				fault(db).Store(false)
 				time.Sleep(2 * time.Second)
 				want("new@a.test", fromServer, 0)
 			})

@@ -14,9 +14,8 @@ import (
 )
 
 const (
-	// A server has patientCheckTimeout to answer a known key, or quickCheckTimeout if the syncs of the fallback copy are failing too.
-	patientCheckTimeout = 8 * time.Second
-	quickCheckTimeout   = time.Second
+	// checkTimeout is the time that a server has to answer a known key. Failing syncs do not shorten it, because a slow server causes those too.
+	checkTimeout = 8 * time.Second
 
 	// checkValidity is how long a table that has passed that check needs no further one.
 	checkValidity = 2 * time.Second
@@ -44,9 +43,6 @@ func (c *conn) askServer(t serverTable, raw []byte) ([]byte, error) {
 			return nil, errServerHangs
 		}
 		return c.askUnlessHung(t, raw)
-	}
-	if t.standIn.IsEmptied {
-		return nil, errServerFails
 	}
 
 	for {
@@ -124,7 +120,7 @@ func (c *conn) checkForHang(ctx context.Context, t serverTable) {
 		return
 	}
 
-	limited, cancel := context.WithTimeout(ctx, c.checkTimeout(t))
+	limited, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	request := c.encodeKnownLookup(t)
 	if request == nil {
@@ -136,12 +132,4 @@ func (c *conn) checkForHang(ctx context.Context, t serverTable) {
 	if ctx.Err() == nil { // A check that its caller has abandoned proves nothing.
 		t.server.breaker.Record(t.standIn.Table, breaker.Hung)
 	}
-}
-
-// checkTimeout returns the time that the server of a table has to answer a known key.
-func (c *conn) checkTimeout(t serverTable) time.Duration {
-	if auditor, isAudited := c.s.cfg.Fallbacks.(FallbackAuditor); isAudited && auditor.IsServerSuspect(t.standIn) {
-		return quickCheckTimeout
-	}
-	return patientCheckTimeout
 }

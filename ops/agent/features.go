@@ -157,7 +157,7 @@ func (a *fullAgent) jobs() []func(context.Context) {
 		a.commitBans,
 		a.staleness.Run,
 		a.fallbacks.Run,
-		a.watchApprovals,
+		a.watchServerTables,
 		a.rehearser.Run,
 		a.checkAdoptedFiles,
 		a.coordinator.Run,

@@ -13,6 +13,8 @@ import (
 	"postraft/dict"
 	"postraft/dict/fallback"
 	"postraft/dict/source"
+	"postraft/ops/internal/feature/database/dependency"
+	"postraft/ops/internal/feature/database/fallbacks"
 	"postraft/ops/internal/postfix/mta"
 	"postraft/ops/internal/task"
 	"postraft/ops/sourcesync"
@@ -78,15 +80,16 @@ func (a *fullAgent) hasMirror(table string) bool {
 	return slices.ContainsFunc(a.currentSettings().mirrors, func(m mirrorSetting) bool { return m.table == table })
 }
 
-// watchApprovals keeps the keeper informed of the originals that proxy_read_maps lacks, until ctx ends.
-func (a *fullAgent) watchApprovals(ctx context.Context) {
+// watchServerTables keeps the keeper informed of how Postfix uses the SQL and LDAP tables, until ctx ends.
+func (a *fullAgent) watchServerTables(ctx context.Context) {
 	a.postfix.Watch(ctx, func() {
-		var unapproved []string
+		usage := fallbacks.Usage{IsKnown: true}
 		for _, instance := range a.instancesInUse(ctx) {
-			unapproved = append(unapproved, instance.UnapprovedOriginals()...)
+			usage.Unapproved = append(usage.Unapproved, instance.UnapprovedOriginals()...)
+			usage.OpenedDirectly = append(usage.OpenedDirectly, dependency.OpenedDirectly(instance.Setup)...)
 			instance.Close()
 		}
-		a.fallbacks.SetUnapproved(unapproved)
+		a.fallbacks.SetUsage(usage)
 	})
 }
 

@@ -67,6 +67,8 @@ func (s sharedSource) cause() cause {
 		return cause{reason: "a sync from its source is overdue on " + reader.Name}
 	case reader.cannotRead():
 		return cause{reason: "its source fails on " + reader.Name}
+	case reader.IsEmptied:
+		return cause{reason: "it is emptied: " + reader.Name + " finds no entries on its server"}
 	case reader.Failure != nil:
 		return cause{reason: "a sync from its source was refused on " + reader.Name}
 	case s.heldEntries() > 0:

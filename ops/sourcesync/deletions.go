@@ -6,9 +6,9 @@ package sourcesync
 // which by default allows half of the entries.
 //
 // But usually Postfix asks the server, and needs the raft table only as a stand-in during an outage. It has then already followed each
-// deletion, so the sync follows too, unless the operator has set max-removal. There is one exception. A table is emptied if it has lost all
-// its recipients or domains, and either was large, or all tables of its database are empty too. That is a restore that has gone wrong, and
-// hardly ever a customer who leaves. The raft table keeps its entries, and the relays treat the server as failing (standins.go).
+// deletion, so the sync follows too, unless the operator has set max-removal. There is one exception. A table is emptied if it was large and
+// has lost all its recipients or domains, or if its whole database has. That is a restore that has gone wrong, and hardly ever a customer
+// who leaves. The raft table keeps its entries, and the relays treat the server as failing (standins.go).
 
 import (
 	"context"
@@ -28,9 +28,9 @@ type deletionCase struct {
 	isStandIn  bool // Postfix needs the raft table only in an outage
 	wasEmptied bool // the previous sync has found it emptied
 
-	// lostRecipients is the number of entries that the table had, if it lists recipients or domains and has come back without any.
-	lostRecipients  int
-	isDatabaseEmpty bool
+	hasLostAll      bool // it had entries, and has come back without any
+	wasLarge        bool // those were many recipients or domains
+	isDatabaseWiped bool // no table of the database has entries, although one had recipients or domains
 }
 
 // A deletionVerdict says what a sync may delete.
@@ -43,11 +43,11 @@ const (
 )
 
 func (c deletionCase) verdict() deletionVerdict {
-	looksLikeAccident := c.lostRecipients >= catalog.MinEmptiedEntries || c.wasEmptied || c.isDatabaseEmpty
+	looksLikeAccident := c.wasLarge || c.wasEmptied || c.isDatabaseWiped
 	switch {
 	case c.isForced:
 		return anything
-	case c.lostRecipients > 0 && looksLikeAccident && c.settings.HasRemovalLimit():
+	case c.hasLostAll && looksLikeAccident && c.settings.HasRemovalLimit():
 		return nothing
 	case c.isStandIn && c.settings.MaxRemoval == 0:
 		return anything
@@ -68,9 +68,10 @@ func (b *batch) deletionCaseOf(ctx context.Context, t *tableSync) deletionCase {
 		isStandIn:  t.isFallback() || b.syncer.hasOriginalEverywhere(t.name()),
 		wasEmptied: t.src.report().IsEmptied,
 	}
-	if size := b.sizeOf(t); size.isEmpty && size.before > 0 && b.service.ListsRecipients(ctx, t.nameInPostfix()) {
-		facts.lostRecipients = size.before
-		facts.isDatabaseEmpty = b.isDatabaseEmpty()
+	if size := b.sizeOf(t); size.hasLostAll() {
+		facts.hasLostAll = true
+		facts.wasLarge = size.wasLarge() && b.service.ListsRecipients(ctx, t.nameInPostfix())
+		facts.isDatabaseWiped = b.isDatabaseEmpty() && b.hasLostRecipients(ctx)
 	}
 	return facts
 }
@@ -96,6 +97,17 @@ func (t *tableSync) nameInPostfix() dict.Name {
 type tableSize struct {
 	before  int  // at the previous sync; it may be left at zero if nothing has changed since
 	isEmpty bool // now
+
+	rowsLeft int // in the largest SQL table that the query of a fallback copy joins with another one
+}
+
+func (s tableSize) hasLostAll() bool {
+	return s.before > 0 && s.isEmpty
+}
+
+// wasLarge reports whether many rows may be gone. A join can lose many keys with a single row, such as that of the only alias domain.
+func (s tableSize) wasLarge() bool {
+	return s.before >= catalog.MinEmptiedEntries && s.rowsLeft < catalog.MinEmptiedEntries
 }
 
 // sizeOf returns the size of a table that a batch has read.
@@ -108,7 +120,7 @@ func (b *batch) sizeOf(t *tableSync) tableSize {
 		return size
 	}
 	if update := t.outcome.Update; update != nil {
-		return tableSize{before: update.Found, isEmpty: update.Lost >= update.Found && len(update.Added) == 0}
+		return tableSize{before: update.Found, isEmpty: update.Lost >= update.Found && len(update.Added) == 0, rowsLeft: update.JoinedRows}
 	}
 	return tableSize{isEmpty: !b.storesAnyKey(t.src)} // The fallback copy is up to date.
 }
@@ -145,12 +157,22 @@ func (b *batch) isDatabaseEmpty() bool {
 	return true
 }
 
-// mayOverlookEmptyDatabase reports whether a table would lose all its recipients only because other tables seem to have entries. Most
+// hasLostRecipients reports whether some table of the database has lost all its recipients or domains, in this sync or an earlier one.
+func (b *batch) hasLostRecipients(ctx context.Context) bool {
+	for _, t := range b.readTables() {
+		if b.sizeOf(t).hasLostAll() && b.service.ListsRecipients(ctx, t.nameInPostfix()) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(b.skipped, func(src *trackedSource) bool { return src.report().IsEmptied })
+}
+
+// mayOverlookEmptyDatabase reports whether a table would lose all its entries only because other tables seem to have entries. Most
 // batches do not read the large tables of a database, so that may be outdated.
 func (b *batch) mayOverlookEmptyDatabase(ctx context.Context) bool {
 	return slices.ContainsFunc(b.readTables(), func(t *tableSync) bool {
 		facts := b.deletionCaseOf(ctx, t)
-		return facts.lostRecipients > 0 && facts.verdict() == anything
+		return facts.hasLostAll && facts.verdict() == anything
 	})
 }
 

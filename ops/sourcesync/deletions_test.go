@@ -135,3 +135,17 @@ func TestForcedKeys(t *testing.T) {
 		}
 	})
 }
+
+// TestDeletions_Join ensures that a copy follows the deletion of one row, although its join loses many answers with that.
+func TestDeletions_Join(t *testing.T) {
+	simulateDatabase(t, 1, func(s *databaseSite) {
+		s.server.Put("domain", "example.com 1")
+		s.define("boxes", "db1", "query = SELECT maildir FROM mailbox, domain WHERE address = '%s' AND name = mailbox.domain AND active = 1")
+		s.define("aliases", "db1", aliasQuery)
+		s.startAll()
+		s.awaitNoneStale()
+		s.server.Delete("domain", "")
+		s.within(3*time.Second, "boxes", "box1@example.com", notFound)
+		s.wantEmptied()
+	})
+}

@@ -301,14 +301,15 @@ func TestCommit_OlderBatch(t *testing.T) {
 // TestCopy_ExpectedLoss ensures that a copy counts as emptied even if a batch has time to look up only a few of the lost keys.
 func TestCopy_ExpectedLoss(t *testing.T) {
 	simulateDatabase(t, 1, func(s *databaseSite) {
-		s.server.Put("domain", "example.com 1")
-		s.define("boxes", "db1", "query = SELECT maildir FROM mailbox, domain WHERE address = '%s' AND name = mailbox.domain AND active = 1")
+		s.define("boxes", "db1", "query = SELECT maildir FROM mailbox WHERE address = '%s' AND domain = 'example.com'")
 		s.define("copy", "db1", aliasQuery)
 		s.startAll()
 		s.awaitNoneStale()
 
 		s.server.Delay("address = 'box", 200*time.Millisecond)
-		s.server.Put("domain", "example.com 0")
+		for i := range 40 {
+			s.server.Put("mailbox", fmt.Sprintf("box%d@example.com other.example box%[1]d/", i))
+		}
 		s.awaitStale("boxes")
 		time.Sleep(time.Minute)
 		for i := range 40 {

@@ -76,6 +76,8 @@ func (s sharedSource) failureOrigin() api.Origin {
 		return api.Origin{Kind: api.OriginOther, Name: "reader " + reader.ID}
 	case reader.Database != "" && reader.cannotRead():
 		return api.Origin{Kind: api.OriginDatabase, Name: reader.Database}
+	case reader.IsEmptied:
+		return api.Origin{Kind: api.OriginOther, Name: "emptied " + reader.Database}
 	default:
 		return api.Origin{}
 	}
@@ -86,6 +88,9 @@ func (s sharedSource) readerFaults() []fault {
 	var faults []fault
 	if cause := s.failure(); cause != nil {
 		failed := syncFault(s.table, reader.Source, cause)
+		if reader.IsEmptied && !reader.cannotRead() {
+			failed.Effect = fmt.Sprintf("table %s is emptied: %s has no entries", s.table, reader.Source)
+		}
 		failed.Origin = s.failureOrigin()
 		failed.Reader = reader.Name
 		faults = append(faults, failed)

@@ -8,7 +8,7 @@ package copyfill
 
 import "postraft/dict/internal/database/copytable"
 
-// describeChanges sets the fields Added, Changed, Removed, Found and Lost. unasked are the pending probes that the budget has not reached.
+// describeChanges sets the fields from Added to JoinedRows. unasked are the pending probes that the budget has not reached.
 func (u *update) describeChanges(result *Result, unasked []copytable.Probe) {
 	for key, value := range u.entries.edits {
 		wasPositive := copytable.IsPositive(u.entries.getStored(key))
@@ -22,6 +22,7 @@ func (u *update) describeChanges(result *Result, unasked []copytable.Probe) {
 		}
 	}
 
+	result.JoinedRows = u.joinedRows()
 	result.Found = u.entries.found
 	if !result.StartsAfresh {
 		result.Lost = len(result.Removed) + u.expectedLoss(unasked)
@@ -38,6 +39,17 @@ func (u *update) describeChanges(result *Result, unasked []copytable.Probe) {
 // isRemovedAsPrivate reports whether an entry was deleted without a lookup, because its key may be private (release16.go).
 func (u *update) isRemovedAsPrivate(key string) bool {
 	return u.private.occurIn(key) && !u.isListed(copytable.Probe{Key: key})
+}
+
+func (u *update) joinedRows() int {
+	uses := u.job.Query.Plan.Uses
+	largest := 0
+	for _, use := range uses {
+		if rows := u.job.Tables[use.Table]; rows != nil && len(uses) > 1 {
+			largest = max(largest, rows.Len())
+		}
+	}
+	return largest
 }
 
 // isMerelyNeedless reports whether an entry was deleted although the server still finds it. A copy with a doubt has no templates, and

@@ -118,6 +118,9 @@ type Result struct {
 	// Found is the number of probes that the server had found. Lost estimates how many of those it does not find now, including those that
 	// remain to be asked.
 	Found, Lost int
+
+	// JoinedRows is the number of rows in the largest table of a query that reads several, and otherwise zero.
+	JoinedRows int
 }
 
 // MaxAge returns the time within which all answers must be renewed, if they may depend on more than the rows that the query is known to

@@ -125,7 +125,7 @@ func (b *builder) addSources(tables []*Table) {
 	}
 	b.wanted.Notes = append(b.wanted.Notes,
 		"one relay reads a source for all; migrating more relays gives failover",
-		"a changed or deleted entry reaches Postfix with the next sync; "+
+		"a change in the database reaches the raft table with the next sync; "+
 			"unless source_interval is set, that takes up to about "+strings.Join(delays, ", "))
 }
 

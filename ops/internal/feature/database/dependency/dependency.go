@@ -127,6 +127,20 @@ func (i Instance) withServerTable(tables []string, use catalog.Use) []string {
 	return append(tables, name)
 }
 
+// OpenedDirectly returns the tables that a daemon which delivers mail opens itself, even if they have "proxy:".
+func OpenedDirectly(setup mta.Setup) []string {
+	instance := Instance{Setup: setup}
+	var tables []string
+	for _, service := range setup.Config.UsedServices() {
+		for _, use := range service.Tables() {
+			if instance.delivers(service) && service.OpensDirectly(use.Parameter) {
+				tables = append(tables, dict.TrimProxy(use.Table))
+			}
+		}
+	}
+	return tables
+}
+
 // IsOnServer reports whether a table, given as type:name, is on an SQL or LDAP server.
 func IsOnServer(table string) bool {
 	kind, _, _ := strings.Cut(table, ":")

@@ -8,6 +8,7 @@ import (
 	"cmp"
 	"context"
 	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -76,7 +77,7 @@ type Keeper struct {
 	targets        targetCache
 	forced         forcedKeyCache
 
-	unapproved atomic.Pointer[[]string] // see SetUnapproved; nil before its first call
+	usage atomic.Pointer[Usage] // never nil
 
 	refreshMu sync.Mutex // serializes Refresh
 	current   atomic.Pointer[snapshot]
@@ -95,6 +96,7 @@ func New(config Config) *Keeper {
 	k := &Keeper{config: config}
 	k.forced.byTable = map[string]cachedKeys{}
 	k.current.Store(&snapshot{})
+	k.usage.Store(&Usage{})
 	return k
 }
 
@@ -133,7 +135,8 @@ func (k *Keeper) Refresh() {
 			next.disputes[table] = newDisputes()
 		}
 		described.IsDistrusted = next.disputes[table].isAnyConfirmed()
-		described.IsEmptied = k.config.IsEmptied(table)
+		// A daemon that reads the server itself would bounce the mail that smtpd(8) has accepted from the copy.
+		described.IsEmptied = k.config.IsEmptied(table) && !slices.Contains(k.usage.Load().OpenedDirectly, name)
 		next.copies[name] = described
 	}
 	next.originals = k.readOriginals(previous.originals)

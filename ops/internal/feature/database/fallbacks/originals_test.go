@@ -79,7 +79,7 @@ func TestKeeper_StaleForPostfix(t *testing.T) {
 	testkit.InBubble(t, func(t *testing.T) {
 		var db atomic.Pointer[databaseState]
 		keeper := keeperOfOriginals(t, &db)
-		keeper.SetUnapproved(nil)
+		keeper.SetUsage(fallbacks.Usage{IsKnown: true})
 		ctx, stop := context.WithCancel(t.Context())
 		var running sync.WaitGroup
 		running.Go(func() { keeper.Run(ctx) })
@@ -103,7 +103,7 @@ func TestKeeper_StaleForPostfix(t *testing.T) {
 		want("recovered", databaseState{}, nil, 0)
 		time.Sleep(time.Millisecond)
 		want("only Postfix fails", databaseState{use: proxy.CopyUse{FailingSince: time.Now(), LastUsed: time.Now()}}, nil, 1)
-		keeper.SetUnapproved([]string{"plain"})
+		keeper.SetUsage(fallbacks.Usage{IsKnown: true, Unapproved: []string{"plain"}})
 		want("unapproved", databaseState{}, lagging, 1)
 	})
 }

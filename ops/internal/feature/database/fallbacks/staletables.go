@@ -21,16 +21,24 @@ const failureWarningDelay = 5 * time.Second
 const failureReason = "the server of %s does not answer on this relay; see the mail log; " +
 	"Postfix tries again each minute; if you have edited that file, run: postfix reload"
 
-// SetUnapproved names the raft tables whose originals some Postfix instance cannot use, because its proxy_read_maps lacks them.
-func (k *Keeper) SetUnapproved(raftTables []string) {
-	k.unapproved.Store(&raftTables)
+// A Usage lists the SQL and LDAP tables that the Postfix instances of the host use in another way than a migration intends.
+type Usage struct {
+	IsKnown        bool     // the configurations have been read
+	Unapproved     []string // the raft tables whose originals some proxy_read_maps lacks
+	OpenedDirectly []string // the tables that some daemon, such as virtual(8), reads without proxymap(8)
+}
+
+// SetUsage replaces the Usage.
+func (k *Keeper) SetUsage(usage Usage) {
+	k.usage.Store(&usage)
+	k.Refresh()
 }
 
 // PrefersOriginal reports whether all lookups of this host in a raft table go to its original, as long as that works. It does not block.
 func (k *Keeper) PrefersOriginal(raftTable string) bool {
 	original, exists := k.Originals()[raftTable]
-	unapproved := k.unapproved.Load()
-	return exists && !original.HasMirror && unapproved != nil && !slices.Contains(*unapproved, raftTable)
+	usage := k.usage.Load()
+	return exists && !original.HasMirror && usage.IsKnown && !slices.Contains(usage.Unapproved, raftTable)
 }
 
 // StaleForPostfix takes the raft tables that may lack changes, and returns those on which Postfix depends. So it leaves out a table whose
