@@ -79,6 +79,12 @@ func (a *fullAgent) beginFilePoll(ctx context.Context, table string) filestate.P
 	if file, isPublished := a.migrations.PublishedFile(table); isPublished {
 		poll.IsPublished = true
 		poll.ListsRecipients = a.service.ListsRecipients(ctx, file)
+		isShared := slices.ContainsFunc(a.node.WatchedFiles(), func(other cluster.WatchedFile) bool {
+			return other.Table == table && other.Node != a.node.Name()
+		})
+		if current := a.currentTable(table); current != nil && !isShared {
+			poll.OwnedVersion = current.Version
+		}
 	}
 	return poll
 }

@@ -63,6 +63,10 @@ func (w *Watcher) tableCommand(subcommand string) string {
 }
 
 // unreadableError returns the error for a file that cannot be opened.
-func unreadableError(err error) error {
+func (w *Watcher) unreadableError(err error) error {
+	if w.current.IsPublished {
+		return api.Errorf(api.Config, "%v", err).
+			Advise("make sure that the file exists; to let the agent read it again, run: postraft adopt --apply --keep --watch %s", w.Table)
+	}
 	return api.Errorf(api.Config, "%v", err).Advise("make the file readable by the agent's user, or remove the setting")
 }

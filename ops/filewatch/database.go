@@ -20,7 +20,7 @@ func (w *Watcher) listDatabase(ctx context.Context, name dict.Name, options dict
 	options.Aliases = dbfile.IsAliases(ctx, postfix, name)
 	text, err := dbfile.Text(ctx, postfix, name, options)
 	if err != nil {
-		return nil, options, unreadableError(err)
+		return nil, options, w.unreadableError(err)
 	}
 	return bytes.NewReader(text), options, nil
 }

@@ -54,7 +54,7 @@ func TestOpen_LinkOfAnotherUser(t *testing.T) {
 	if err := errors.Join(os.WriteFile(private, nil, 0o600), os.Symlink(private, link)); err != nil {
 		t.Fatal(err)
 	}
-	file, err := open(link)
+	file, err := new(Watcher).open(link)
 	if err != nil {
 		t.Fatalf("a link of root: %v", err)
 	}
@@ -63,7 +63,7 @@ func TestOpen_LinkOfAnotherUser(t *testing.T) {
 	if err := os.Lchown(link, 54321, -1); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := open(link); !api.HasKind(err, api.Config) {
+	if _, err := new(Watcher).open(link); !api.HasKind(err, api.Config) {
 		t.Errorf("a link of another user: %v", err)
 	}
 }

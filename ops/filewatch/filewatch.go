@@ -93,6 +93,7 @@ type Watcher struct {
 	state        filestate.State
 	current      filestate.Poll // from the last call of BeforePoll
 	readAt       uint64         // see filestate.Report
+	ownVersion   uint64         // of the table after the last import
 	firstEntries *packed.Table  // of the file, while its first import is held back; see first.go
 
 	lastSeen    fs.FileInfo   // at the last poll; nil if the file did not exist
@@ -148,10 +149,12 @@ func (w *Watcher) pollAndReport(ctx context.Context) {
 	}
 }
 
-// prepare begins a poll. After a restore, it has the file imported again although that is unchanged.
+// prepare begins a poll. It has an unchanged file imported again after a restore, and after others have changed a table that the file owns.
 func (w *Watcher) prepare(poll filestate.Poll) {
-	if poll.IsPublished && !w.current.IsPublished && !w.isUnsettled {
-		w.countdown = 1 // The stricter rules may have refused the present version.
+	hasNewRules := poll.IsPublished && !w.current.IsPublished // The stricter ones may have refused the present version.
+	wasChanged := poll.OwnedVersion != w.current.OwnedVersion && poll.OwnedVersion != w.ownVersion
+	if (hasNewRules || wasChanged) && !w.isUnsettled {
+		w.countdown = 1
 	}
 	w.current = poll
 	if !poll.WasRestored {
@@ -175,7 +178,7 @@ func (w *Watcher) poll(ctx context.Context) {
 		w.lastSeen = nil
 		w.sawCreation = true
 		w.busy.smallestSize = 0
-		w.report(ctx, unreadableError(err))
+		w.report(ctx, w.unreadableError(err))
 		w.state = filestate.Missing
 		return
 	}

@@ -40,12 +40,13 @@ func (w *Watcher) importVersion(ctx context.Context, v *version) error {
 	return nil
 }
 
-// importIfChanged imports a version of the file, unless this node has already imported the same entries.
+// importIfChanged imports a version of the file, unless this node has already imported the same entries into a table that
+// others may change.
 func (w *Watcher) importIfChanged(ctx context.Context, v *version) error {
 	opts := v.options
 
 	// If the table does not exist, the earlier import went into another cluster.
-	if v.tableExists && v.digest == cmp.Or(w.ImportedDigest, w.AdoptedDigest) {
+	if v.tableExists && w.current.OwnedVersion == 0 && v.digest == cmp.Or(w.ImportedDigest, w.AdoptedDigest) {
 		// The digest of a table with temporary values says nothing about its permanent ones.
 		mayBeEqual := v.table.Digest == opts.Digest || v.table.Temporary > 0
 		if v.table.Settings.ExpireAfter == 0 || !mayBeEqual {
@@ -140,6 +141,7 @@ func (w *Watcher) finishImport(digest string, result tables.ImportResult, file t
 	}
 
 	w.firstEntries = nil
+	w.ownVersion = result.Version
 	w.rememberDigest(digest)
 }
 

@@ -1,6 +1,8 @@
 package filewatch
 
 import (
+	"context"
+	"strings"
 	"testing"
 
 	"postraft/dict"
@@ -37,5 +39,39 @@ func TestWatcher_Deletions(t *testing.T) {
 				t.Errorf("table: %s; warning: %s", s.content(), s.warning())
 			}
 		})
+	}
+}
+
+// TestWatcher_OwnedTable ensures that a file which owns its table undoes the changes of others, and that any other file keeps them.
+func TestWatcher_OwnedTable(t *testing.T) {
+	newSite := newSites(t)
+	for name, isOwner := range map[string]bool{"owner": true, "shared": false} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t, "table")
+			s.BeforePoll = func(context.Context) filestate.Poll {
+				poll := filestate.Poll{IsPublished: true}
+				if table, exists := s.node.FSM().State().Table(s.Table); exists && isOwner {
+					poll.OwnedVersion = table.Version
+				}
+				return poll
+			}
+			s.settle("a 1\n")
+			s.pollAndReport(t.Context())
+			opstest.Import(t, s.node, s.Table, opstest.Pairs("b", "2"))
+			s.pollAndReport(t.Context())
+			if s.has("a=1") != isOwner || s.has("b=2") == isOwner {
+				t.Errorf("table: %s; warning: %s", s.content(), s.warning())
+			}
+		})
+	}
+}
+
+// TestWatcher_UnreadablePublishedFile ensures that the advice is the command that restores the right to read.
+func TestWatcher_UnreadablePublishedFile(t *testing.T) {
+	s := newSites(t)(t, "missing")
+	s.prepare(filestate.Poll{IsPublished: true})
+	s.wait(1)
+	if !strings.Contains(s.warning(), "--watch "+s.Table) {
+		t.Errorf("the warning is %q", s.warning())
 	}
 }

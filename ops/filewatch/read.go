@@ -52,7 +52,7 @@ func (w *Watcher) readVersion(ctx context.Context, isBusy bool) (*version, error
 		textOptions.NoUTF8 = true
 	}
 
-	file, err := open(dbfile.FileOf(w.Path))
+	file, err := w.open(dbfile.FileOf(w.Path))
 	if err != nil {
 		return nil, err
 	}
@@ -124,11 +124,11 @@ type openFile struct {
 }
 
 // open opens a file for reading. The caller must close it.
-func open(path string) (openFile, error) {
+func (w *Watcher) open(path string) (openFile, error) {
 	// Without O_NONBLOCK, opening a FIFO would block.
 	file, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 	if err != nil {
-		return openFile{}, unreadableError(err)
+		return openFile{}, w.unreadableError(err)
 	}
 	info, err := file.Stat()
 	switch {

@@ -108,7 +108,9 @@ type fileImporter struct {
 // Import implements api.Importer.
 func (f fileImporter) Import(ctx context.Context, table string, opts tables.ImportOptions,
 	entries iter.Seq2[[]byte, []byte]) (tables.ImportResult, error) {
-	result, err := f.coordinator.syncer.submit(ctx, f.coordinator.service, service.NewImportRequest(table, opts), entries)
+	request := service.NewImportRequest(table, opts)
+	request.AcceptProblems = false // A watcher forces an import only to exceed the default removal limit. No operator has seen its problems.
+	result, err := f.coordinator.syncer.submit(ctx, f.coordinator.service, request, entries)
 	if err != nil {
 		return tables.ImportResult{}, err
 	}

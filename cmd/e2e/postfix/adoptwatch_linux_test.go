@@ -179,3 +179,37 @@ func TestAdoptWatch_PutsFilesBack(t *testing.T) {
 	r.apply("", "--leave --yes", 0)
 	r.wantFiles(before)
 }
+
+// TestAdoptWatch_FileOwnsTable ensures that a late --watch names the entries that only the table has, that --replace discards them, and
+// that the agent then undoes each change of the table except a temporary one. A large deletion is still subject to the policy for problems.
+func TestAdoptWatch_FileOwnsTable(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	r := newListRelays(t, 1, "a@one.test")[0]
+	r.shell("chmod -R o+rX " + r.Path("lists"))
+	r.apply("", "--yes", 0)
+	r.agent.Must("", "put", "addresses", "put@one.test", "discard:")
+	r.writeLists("a@one.test", "b@one.test")
+	r.apply("", "--yes --watch addresses", 65, "put@one.test", "--replace")
+	r.apply("", "--yes --watch addresses --replace", 0, "deleted: put@one.test")
+	r.awaitPublished("b@one.test")
+	r.writeLists("a@one.test", "c@one.test")
+	r.awaitPublished("c@one.test")
+
+	r.agent.Must("", "put", "addresses", "x@one.test", "discard:", "--expires", "1h")
+	r.agent.Must("", "delete", "addresses", "c@one.test")
+	r.awaitPublished("c@one.test")
+	r.awaitPublished("x@one.test")
+
+	r.writeLists("a@one.test", "b@one.test", "c@one.test", "d@one.test", "e@one.test", "f@one.test")
+	r.awaitPublished("f@one.test")
+	r.agent.Must("", "table", "set", "addresses", "--on-problem", "refuse")
+	r.asListManager("echo a@one.test missing: >addresses; postmap -c " + r.Config() + " hash:addresses")
+	testkit.Eventually(t, "the refusal", func() error {
+		if out := r.agent.Must("", "status"); !strings.Contains(out, "cannot import") {
+			return fmt.Errorf("the status is %s", out)
+		}
+		return nil
+	})
+	r.awaitPublished("f@one.test")
+}

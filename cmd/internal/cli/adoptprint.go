@@ -398,7 +398,8 @@ func (c *adoptCommand) generalNotes(m *migration) []string {
 
 	var watchFiles []string
 	for _, table := range m.plan.Verified() {
-		if isWatchable(table) && !isToBeWatched(m, table) {
+		isNew := table.Counts.Was == 0 // Another relay may already watch a file for a table that has existed before.
+		if isNew && isWatchable(table) && !isToBeWatched(m, table) {
 			watchFiles = append(watchFiles, table.Raft+"="+table.Source.File)
 		}
 	}

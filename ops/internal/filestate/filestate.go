@@ -40,6 +40,10 @@ type Poll struct {
 	// IsPublished is true if Postfix on this host reads the file itself, and the table only serves the other relays.
 	IsPublished bool
 
+	// OwnedVersion is the version of the table if the file is published and no other node watches one for it, and otherwise 0. The file
+	// then owns the table: the changes of others are undone, because this host would never see them. Two owners would undo each other's.
+	OwnedVersion uint64
+
 	// ListsRecipients is true if a published table lists recipients or domains, and not, for example, blocked senders.
 	ListsRecipients bool
 }

@@ -248,6 +248,9 @@ func TestConsole_ListPage(t *testing.T) {
 	for recipients, isPerson := range map[string]bool{
 		"carl.stone@example.com, c@far.example": true,
 		"cb@store.example, x@far.example":       true,
+		"carl@example.com":                      true,
+		"u17@store.example":                     true,
+		"eve@example.com":                       false,
 		"carl@far.example, eve@example.com":     false,
 		"x@far.example, y@far.example":          false,
 	} {

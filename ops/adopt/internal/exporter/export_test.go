@@ -150,3 +150,27 @@ func TestPrepare_Server(t *testing.T) {
 		}
 	}
 }
+
+// TestExport_LinkOfOtherUser ensures that the refusal of a link that root does not follow names the flag with which a revert goes on.
+func TestExport_LinkOfOtherUser(t *testing.T) {
+	t.Parallel()
+	if os.Geteuid() != 0 {
+		t.Skip("only root refuses the links of other users")
+	}
+	agent := adopttest.Agent(t)
+	importTable(t, agent, map[string]string{"a": "2"})
+	postfix := adopttest.NewPostfix(t)
+	target := postfix.Write("virtual", "a 1\n")
+	postfix.Postmap("hash:" + target)
+	link := filepath.Join(postfix.Dir, "current")
+	if err := errors.Join(os.Symlink(".", link), os.Lchown(link, 1, 1)); err != nil {
+		t.Fatal(err)
+	}
+	export, err := Prepare(t.Context(), revert(t, "hash:"+link+"/virtual"), postfix.Run, agent)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := export.Write(t.Context(), postfix.Dir); !strings.Contains(fmt.Sprint(err), "--name hash:"+target+"=t") {
+		t.Errorf("got %v", err)
+	}
+}

@@ -8,10 +8,13 @@ import (
 	"io/fs"
 	"log/slog"
 	"os"
+	"path/filepath"
 	"slices"
+	"strings"
 
 	"postraft/dict"
 	"postraft/dict/safefile"
+	"postraft/dict/tablefile"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/adopt/internal/rollout"
@@ -82,6 +85,12 @@ func (e *Export) backUpFiles(ctx context.Context, t *plan.Table) error {
 		err := copyFile(t.Name.Map+suffix, backup+suffix)
 		if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrExist) {
 			continue // There is nothing to save, or a database of another type shares the text and has saved it.
+		}
+		if _, isLink := errors.AsType[*safefile.LinkError](err); isLink {
+			resolved, _ := filepath.EvalSymlinks(t.Name.Map + suffix) // The file has just been read.
+			choice := fmt.Sprintf("%s:%s=%s", t.Name.Type, strings.TrimSuffix(resolved, suffix), t.RaftTable)
+			return api.Errorf(api.BadData, "save a copy of %s: %v", t.Name.Map+suffix, err).
+				Advise("to write the table there, and have main.cf name that path, repeat the command with: --name %s", tablefile.ShellQuote(choice))
 		}
 		if err != nil {
 			return fmt.Errorf("save a copy of %s: %w", t.Name.Map+suffix, err)

@@ -95,6 +95,7 @@ func (o *OriginalEdits) warnOfKeptEdits(ctx context.Context, p *plan.Plan) {
 }
 
 // CheckPutBack returns an error if Postfix would lose entries by reading some of the files in place of their raft tables (Plan.PutBack).
+// With --replace, it adds an edit that discards those entries instead.
 func (o *OriginalEdits) CheckPutBack(ctx context.Context, p *plan.Plan, files []api.AdoptedFile) error {
 	for _, file := range files {
 		if !slices.Contains(p.PutBack, file.Table) {
@@ -104,10 +105,11 @@ func (o *OriginalEdits) CheckPutBack(ctx context.Context, p *plan.Plan, files []
 		if err != nil {
 			return api.Errorf(api.Config, "--watch %s: read %s: %v", file.Table, file.Path, err)
 		}
-		inTable, err := o.entriesAfterEdits(ctx, file.Table)
+		table, err := o.fetchTable(ctx, file.Table)
 		if err != nil {
 			return err
 		}
+		inTable := o.entriesAfterEdits(file.Table, table)
 		if inTable.Digest() == inFile.Digest() {
 			continue
 		}
@@ -123,25 +125,32 @@ func (o *OriginalEdits) CheckPutBack(ctx context.Context, p *plan.Plan, files []
 				file.Path, file.Table))
 		case watchers != "":
 			return differs.Advise("nothing was changed; %s, so omit --watch on this relay", watchers)
+		case p.Options.Replace:
+			replacement := fileEdit{Edit: adopted.Edit{Base: inTable, File: inFile}, original: file}
+			o.fileEdits = append(o.fileEdits, replacement)
+			o.Descriptions = append(o.Descriptions, replacement.describe(table)...)
+		case p.Options.Keep:
+			return differs.Advise("nothing was changed; repeat the command without --keep")
 		default:
-			return differs.Advise("nothing was changed; make the two equal, and repeat the command without --keep")
+			var keys []string
+			for change := range fsm.Diff(inTable, inFile) {
+				keys = append(keys, string(change.Key))
+			}
+			return differs.Advise("nothing was changed; they differ in: %s; copy those entries from the table into the file "+
+				"and repeat the command, or add --replace to discard them", verify.Abridge(keys))
 		}
 	}
 	return nil
 }
 
 // entriesAfterEdits returns the permanent entries that a raft table has once the edits are carried over.
-func (o *OriginalEdits) entriesAfterEdits(ctx context.Context, raftTable string) (*packed.Table, error) {
-	table, err := o.fetchTable(ctx, raftTable)
-	if err != nil {
-		return nil, err
-	}
+func (o *OriginalEdits) entriesAfterEdits(raftTable string, table *fsm.Table) *packed.Table {
 	for _, e := range o.fileEdits {
 		if e.original.Table == raftTable {
-			return e.ApplyTo(table).Entries, nil
+			return e.ApplyTo(table).Entries
 		}
 	}
-	return table.Permanent(), nil
+	return table.Permanent()
 }
 
 // lagsBehindText reports whether a file is a database with other entries than its source text. While Postfix used the raft table, nobody had

@@ -93,7 +93,7 @@ func TestAuditNextHops(t *testing.T) {
 func TestOffline_SMTPClient(t *testing.T) {
 	const (
 		remark    = "(ineffective-setting)"
-		wrapper   = "smtps unix - - n - - smtp -o smtp_tls_wrappermode=yes"
+		wrapper   = "smtps unix - - n - - smtp -o smtp_tls_wrappermode=yes -o smtp_tls_security_level=encrypt"
 		passwords = "smtp_sasl_password_maps = hash:TABLE"
 	)
 	checktest.RunCheckouts(t, []checktest.CheckoutCase{
@@ -101,7 +101,10 @@ func TestOffline_SMTPClient(t *testing.T) {
 		{MainCF: "relayhost = b.test:smtps", MasterCF: wrapper, Want: remark, Says: "smtp_tls_wrappermode"},
 		{MainCF: "transport_maps = hash:TABLE", Table: "far.test relay:[b.test]:465", Want: remark},
 		{MainCF: "sender_dependent_relayhost_maps = hash:TABLE", Table: "@example.com [b.test]:465", Want: remark},
-		{MainCF: "relayhost = [b.test]:465\nsmtp_tls_wrappermode = yes"},
+		{MainCF: "relayhost = [b.test]:465\nsmtp_tls_wrappermode = yes\nsmtp_tls_security_level = verify"},
+		{MainCF: "relayhost = [b.test]:465\nsmtp_tls_wrappermode = yes", Want: remark, Says: "TLS is not mandatory"},
+		{MainCF: "smtp_tls_security_level = may", MasterCF: "smtps unix - - n - - smtp -o smtp_tls_wrappermode=yes", Want: remark},
+		{MainCF: "smtp_tls_wrappermode = yes\nsmtp_tls_policy_maps = hash:TABLE", Table: "b.test encrypt"},
 		{MainCF: "relayhost = [b.test]:465\ndefault_transport = smtps", MasterCF: wrapper},
 		{MainCF: "transport_maps = hash:TABLE", Table: "far.test smtps:[b.test]:465", MasterCF: wrapper},
 		{MainCF: "relayhost = [b.test]:4465"},

@@ -1,11 +1,12 @@
 package settings
 
-// This file reports two settings of smtp(8) that are often forgotten when a relay host is added:
+// This file reports three settings of smtp(8) that are often forgotten when a relay host is added:
 //
 //	relayhost = [smtp.example.com]:465           needs smtp_tls_wrappermode = yes
+//	smtp_tls_wrappermode = yes                   needs smtp_tls_security_level = encrypt
 //	smtp_sasl_password_maps = hash:/etc/...      needs smtp_sasl_auth_enable = yes
 //
-// Both are remarks, because a server may speak plain SMTP on port 465, and a password may be left over.
+// All are remarks, because a server may speak plain SMTP on port 465, and a transport or a password may be left over.
 
 import (
 	"fmt"
@@ -30,6 +31,7 @@ func (c *Checker) auditClientSettings(routes mta.Routes) {
 	for _, route := range routes.All() {
 		c.checkWrapperMode(route, written)
 	}
+	c.checkWrapperLevel(written)
 	c.checkAuthEnabled(written)
 }
 
@@ -56,6 +58,21 @@ func (c *Checker) checkWrapperMode(route string, written mta.WrittenSettings) {
 			const format = "%s is on port 465, but smtp_tls_wrappermode is off for %s, so mail to it times out and is deferred"
 			hint := "use port 587, or set smtp_tls_wrappermode = yes and smtp_tls_security_level = encrypt for that transport"
 			c.remark(at, fmt.Sprintf(format, findings.Shorten(hop), client), hint)
+		}
+	}
+}
+
+// checkWrapperLevel reports the first SMTP client that has wrapper mode without mandatory TLS. A policy table may supply that.
+func (c *Checker) checkWrapperLevel(written mta.WrittenSettings) {
+	for _, client := range c.Config.Services() {
+		if client.Command() != "smtp" || !maincf.IsYes(client.Value("smtp_tls_wrappermode")) || c.mayHaveEntries(client.Value("smtp_tls_policy_maps")) {
+			continue
+		}
+		level := strings.ToLower(client.Value("smtp_tls_security_level"))
+		if level == "none" || level == "may" || level == "" && !maincf.IsYes(client.Value("smtp_enforce_tls")) {
+			message := fmt.Sprintf("smtp_tls_wrappermode is on for %s, but TLS is not mandatory, so Postfix defers its mail", client)
+			c.remark(written.Find("smtp_tls_wrappermode", client.String()), message, "set smtp_tls_security_level = encrypt for that transport")
+			return
 		}
 	}
 }

@@ -335,7 +335,9 @@ func (m *Monitor) compareWithPeersLocked(ctx context.Context, settings Settings)
 			continue
 		}
 		readOnPurpose := slices.AppendSeq(record.Excepted, maps.Values(record.Published))
-		if unshared := m.peers.compare(in.Setup, readOnPurpose, peers); len(unshared) > 0 {
+		if renamed := findRenamed(instance{record: record, setup: in.Setup}, readOnPurpose, peers); len(renamed) > 0 {
+			findings = append(findings, m.renameFinding(dir, renamed[0]))
+		} else if unshared := m.peers.compare(in.Setup, readOnPurpose, peers); len(unshared) > 0 {
 			findings = append(findings, m.peerFinding(dir, unshared))
 		}
 	}

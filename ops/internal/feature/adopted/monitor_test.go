@@ -43,6 +43,11 @@ func testPublishedFile(t *testing.T, posts *board.Board) {
 	r.check()
 	r.wantNextCheck(reported{problems: []string{"on n1, the Postfix in DIR is no longer as it was migrated: " +
 		"the agent does not watch texthash:DIR/virtual, so the other relays miss its changes in table virtual"}})
+
+	r.write("renamed", "b 2\n")
+	r.write("main.cf", strings.ReplaceAll(originalMainCF, "/virtual", "/renamed"))
+	r.wantNextCheck(reported{problems: []string{"on n1, the Postfix in DIR no longer reads the watched file of table virtual: " +
+		"virtual_alias_maps has texthash:DIR/renamed, whose entries do not reach that table, so n2 misses them"}})
 }
 
 // testLostMigration ensures that each way of losing a migration gives one problem. Only the second check reports it, because a

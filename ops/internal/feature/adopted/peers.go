@@ -113,11 +113,16 @@ func decidesRecipients(parameter string) bool {
 // localFilesOnlyIn returns the type:path of the files that an instance reads for a parameter, unless the peer has them there too.
 func localFilesOnlyIn(own, peer mta.Setup, parameter string) []string {
 	ofPeer := tableFileNames(peer, parameter)
+	return slices.DeleteFunc(localFiles(own, parameter), func(file string) bool { return slices.Contains(ofPeer, fileNameOf(file)) })
+}
+
+// localFiles returns the type:path of the files that an instance reads for a parameter, except those that stand for raft tables.
+func localFiles(setup mta.Setup, parameter string) []string {
 	var files []string
-	for _, word := range maincf.TableWords(own.Config.Value(parameter)) {
+	for _, word := range maincf.TableWords(setup.Config.Value(parameter)) {
 		table := word.Text
-		isRaftTable := own.RaftTableBehind("proxy:"+table) != ""
-		if isTableFile(table) && !isRaftTable && !slices.Contains(ofPeer, fileNameOf(table)) {
+		isRaftTable := setup.RaftTableBehind("proxy:"+table) != ""
+		if isTableFile(table) && !isRaftTable {
 			files = append(files, table)
 		}
 	}

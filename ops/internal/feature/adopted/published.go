@@ -17,9 +17,11 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/dict/tablefile"
 	"postraft/ops/api"
 	"postraft/ops/internal/board"
 	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/postfix/site"
 )
 
 // publishedSubject is where each relay posts the names of the raft tables that it publishes.
@@ -89,6 +91,40 @@ func comparePublished(in instance, watched []string) []Difference {
 	return differences
 }
 
+// findRenamed returns the files that may have taken the place of a published file: Postfix no longer reads that, and has them in a
+// parameter in which a peer still uses its raft table. It leaves out those whose type:path is in readOnPurpose.
+func findRenamed(in instance, readOnPurpose []string, peers []*site.Member) []unsharedTable {
+	var renamed []unsharedTable
+	inUse := publishedInUse(in)
+	for _, peer := range peers {
+		for _, parameter := range comparedParameters() {
+			for _, raftTable := range peer.RaftTablesOf(parameter) {
+				isRead := inUse[raftTable] != "" || slices.Contains(in.setup.RaftTablesOf(parameter), raftTable)
+				if in.record.Published[raftTable] == "" || isRead {
+					continue
+				}
+				for _, file := range localFiles(in.setup, parameter) {
+					if !slices.Contains(readOnPurpose, file) && !slices.Contains(localFiles(peer.Setup, parameter), file) {
+						renamed = append(renamed, unsharedTable{parameter: parameter, local: file, raftTable: raftTable, peer: peer.Name})
+					}
+				}
+			}
+		}
+	}
+	return renamed
+}
+
+func (m *Monitor) renameFinding(dir string, u unsharedTable) finding {
+	file := tablefile.ShellQuote(u.local)
+	command := m.adoptCommand(dir, "--replace", "--only", file, "--watch", file, "--name", tablefile.ShellQuote(u.local+"="+u.raftTable))
+	return finding{
+		Summary: fmt.Sprintf("the Postfix in %s no longer reads the watched file of table %s", dir, u.raftTable),
+		Details: fmt.Sprintf("%s has %s, whose entries do not reach that table, so %s misses them", u.parameter, u.local, u.peer),
+		Advice: fmt.Sprintf(`to publish that file in place of the former one, run "%s" on that relay; `+
+			"only if it belongs to that host alone, use --except with its name instead", command),
+	}
+}
+
 // postPublished posts the raft tables whose files the given Postfix instances read, and keeps those files for PublishedFile.
 func (m *Monitor) postPublished(instances []instance) error {
 	published := map[string]string{}
@@ -129,7 +165,7 @@ func (m *Monitor) publisherWarnings(changed []string) []api.Warning {
 					Text:   text,
 					Nodes:  []string{entry.Name},
 					Table:  raftTable,
-					Advice: "for a change on all relays, use the program that writes that file",
+					Advice: "only a temporary value lasts on the other relays; for a change on all, use the program that writes that file",
 				})
 			}
 		}

@@ -101,14 +101,14 @@ func questions() []question {
 			caution:  api.Unprotected,
 			field:    "protection",
 			title:    "Strangers could get around a protection",
-			confirm:  "Give up this protection",
+			confirm:  "Strangers may get through this way",
 			describe: byEffect(wording.LostProtection),
 		},
 		{
 			caution: people.UnprotectedElsewhere,
 			field:   "protection_elsewhere",
 			title:   "Strangers could get around a protection, and only your mail administrator can prevent that",
-			confirm: "Give up this protection",
+			confirm: "Strangers may get through this way",
 			describe: func(s people.Surprise) string {
 				return "Anybody could reach " + wording.Addressee(s.Effect) + " under the same name in a domain that is not yours."
 			},

@@ -25,7 +25,8 @@ func (g *group) action(status api.Status) string {
 			cmp.Or(fault.Advice, "correct that"), strings.Join(fault.Nodes, " and "))
 	case main.Kind == api.WarnNoLeader && len(status.Voters) > 1 && len(status.Failed) == 0:
 		_, port, _ := net.SplitHostPort(status.Address)
-		return fmt.Sprintf("all nodes seem to run, so check that no firewall blocks port %s between them; otherwise %s", port, main.Action())
+		return fmt.Sprintf("all nodes seem to run, so check that no firewall blocks port %s between them; "+
+			"to see whom this node cannot reach, read the agent's log: journalctl -u postraft", port)
 	case main.Kind == api.WarnTask && main.Setting == "config":
 		return "correct the settings; then run: systemctl reload postraft"
 	case main.Action() != "":
@@ -44,12 +45,12 @@ func actionForKind(warning api.Warning) string {
 	nodes := strings.Join(warning.Nodes, " and ")
 	switch {
 	case warning.Kind == api.WarnUnreachable:
-		return fmt.Sprintf("on %s, run: systemctl start postraft; if that does not help, check the firewall, and run there: postraft status; "+
+		return fmt.Sprintf("on %s, run: systemctl start postraft; if that does not help, check the firewall, and read the log there: journalctl -u postraft; "+
 			"if that host is gone permanently, run here: postraft remove %s", nodes, warning.Nodes[0])
 	case warning.Kind == api.WarnFewVoters:
 		return "wait for a non-voter to catch up, or correct its fault; to see them, run: postraft members"
 	case warning.Kind == api.WarnStaleTable:
-		return "repair the source or the watched file of the table; to see its state, run: postraft source list"
+		return "repair the source of the table; to see its state, run: postraft source list"
 	case warning.Kind == api.WarnSettings:
 		return "correct that line; then run: systemctl reload postraft"
 	case warning.Kind == api.WarnFallback:

@@ -192,7 +192,10 @@ func TestIncidents_BlockedPort(t *testing.T) {
 		status.SetWarnings(test.warnings)
 		got := verdict.Incidents(status)
 		if len(got) != 1 || !strings.HasPrefix(got[0].Summary, test.wantSummary) || !strings.HasPrefix(got[0].Action, test.wantAction) {
-			t.Errorf("%s: got %+v", name, got)
+			t.Fatalf("%s: got %+v", name, got)
+		}
+		if len(test.failed) == 0 && (strings.Contains(got[0].Action, "systemctl start") || strings.Contains(got[0].Action, "quorum is lost")) {
+			t.Errorf("%s: all nodes run, but the step is %q", name, got[0].Action)
 		}
 	}
 }

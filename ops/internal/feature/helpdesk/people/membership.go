@@ -18,7 +18,11 @@ const maxNestedLists = 100
 // Members returns the permanent members of a list. It returns nil for the address of a person, even if that has several recipients.
 func (d *Directory) Members(address string) []string {
 	hop := d.permanentHop(address)
-	if hop.Address != address || !hop.HasOwnAlias() || len(hop.Next) < 2 || isMailbox(hop) {
+	if hop.Address != address || !hop.HasOwnAlias() || isMailbox(hop) {
+		return nil
+	}
+	// A list may shrink to one member. A single recipient in another domain is rather a person's mailbox there.
+	if len(hop.Next) == 1 && mailaddr.Domain(hop.Next[0]) != mailaddr.Domain(address) {
 		return nil
 	}
 	// The alias "anna.berg@ ab@store.example, anna@private.example" has her name among its recipients, and no colleague.

@@ -42,6 +42,7 @@ type Node interface {
 	CheckServing(table string) error
 	CheckServingStale(table string) error
 	CheckComplete() error
+	WatchedFiles() []cluster.WatchedFile
 }
 
 // A Policy is a value of the setting stale_recipients. It says what happens to unknown recipients while tables are stale.

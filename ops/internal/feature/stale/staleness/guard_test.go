@@ -242,3 +242,7 @@ func BenchmarkMiss(b *testing.B) {
 		}
 	})
 }
+
+func (r *relay) WatchedFiles() []cluster.WatchedFile {
+	return nil
+}

@@ -1,6 +1,7 @@
 package staleness
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -108,6 +109,7 @@ func (g *Guard) tableWarnings(forecasts hostForecast, states []api.StaleTable) [
 			Table:  state.Table,
 			Origin: origin,
 			Impact: forecasts.impactOf([]string{state.Table}),
+			Advice: g.watchedFileAdvice(state),
 		})
 	}
 	outage, isCutOff := g.config.Node.Outage()
@@ -209,4 +211,14 @@ func whyNoPlan(instance string) string {
 		return "the agent cannot read main.cf; to defer them, set postfix_config to a directory with main.cf and master.cf"
 	}
 	return "the agent cannot read main.cf and master.cf in " + instance + "; postraft check shows why"
+}
+
+// watchedFileAdvice returns the step for a stale table that has a watched file, or "". Only the node that has the file knows the cause.
+func (g *Guard) watchedFileAdvice(state api.StaleTable) string {
+	for _, file := range g.config.Node.WatchedFiles() {
+		if file.Table == state.Table && !state.IsImporterDown {
+			return fmt.Sprintf("repair the watched file on %s, as the agent's log there advises: journalctl -u postraft", file.Node)
+		}
+	}
+	return ""
 }
