@@ -185,9 +185,12 @@ func TestAdoptWatch_PutsFilesBack(t *testing.T) {
 func TestAdoptWatch_FileOwnsTable(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
-	r := newListRelays(t, 1, "a@one.test")[0]
-	r.shell("chmod -R o+rX " + r.Path("lists"))
-	r.apply("", "--yes", 0)
+	relays := newListRelays(t, 2, "a@one.test")
+	for _, r := range relays {
+		r.shell("chmod -R o+rX " + r.Path("lists"))
+		r.apply("", "--yes", 0)
+	}
+	r := relays[0]
 	r.agent.Must("", "put", "addresses", "put@one.test", "discard:")
 	r.writeLists("a@one.test", "b@one.test")
 	r.apply("", "--yes --watch addresses", 65, "put@one.test", "--replace")

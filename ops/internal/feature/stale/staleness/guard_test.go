@@ -111,6 +111,7 @@ func TestGuard_FailingSource(t *testing.T) {
 	r.imports.Store(&[]api.StaleTable{{Table: "recipients"}})
 	r.expect(t, "recipients", "@relay.test", stale.ErrUnknownRecipient)
 	r.expect(t, "aliases", "@alias.test", nil)
+	r.expectWarning(t, "repair the watched file on mx1")
 
 	r.imports.Store(&[]api.StaleTable{{Table: "aliases", Reason: "its source fails"}})
 	r.expect(t, "aliases", "@alias.test", stale.ErrUnknownRecipient)
@@ -244,5 +245,5 @@ func BenchmarkMiss(b *testing.B) {
 }
 
 func (r *relay) WatchedFiles() []cluster.WatchedFile {
-	return nil
+	return []cluster.WatchedFile{{Node: "mx1", Table: "recipients"}}
 }
