@@ -194,7 +194,7 @@ func TestAdoptWatch_FileOwnsTable(t *testing.T) {
 	r.agent.Must("", "put", "addresses", "put@one.test", "discard:")
 	r.writeLists("a@one.test", "b@one.test")
 	r.apply("", "--yes --watch addresses", 65, "put@one.test", "--replace")
-	r.apply("", "--yes --watch addresses --replace", 0, "deleted: put@one.test")
+	r.apply("", "--yes --watch addresses --replace", 0, `deleted: "put@one.test"`)
 	r.awaitPublished("b@one.test")
 	r.writeLists("a@one.test", "c@one.test")
 	r.awaitPublished("c@one.test")

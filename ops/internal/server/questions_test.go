@@ -245,6 +245,11 @@ func TestConsole_ListPage(t *testing.T) {
 	r.send(303, "Members of this list", "/person/lists", "list", list, "address", "dora@example.com", "leave", "aliases", "from_list", "on")
 	r.hasValue("aliases", list, "bob@example.com, eve@example.com")
 
+	page = r.send(422, "Did you mean", "/person/lists", "list", list, "address", "dorra@example.com", "from_list", "on")
+	if count := strings.Count(page, "which does not exist"); count != 1 {
+		t.Errorf("one typing error in a nested list gives %d problems", count)
+	}
+
 	for recipients, isPerson := range map[string]bool{
 		"carl.stone@example.com, c@far.example": true,
 		"cb@store.example, x@far.example":       true,

@@ -4,6 +4,7 @@ package findings
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"postraft/ops/api"
@@ -34,7 +35,10 @@ func (f *Collector) Group() {
 	var grouped api.Problems
 	for i, problem := range f.Report.Problems {
 		group := members[groupID{kind: problem.Kind, cause: f.causes[i]}]
+		hasTypo := slices.ContainsFunc(group, func(member api.Problem) bool { return member.Mistake != "" })
 		switch {
+		case len(group) <= maxUngrouped && hasTypo && problem.Mistake == "":
+			// The entry with the mistyped address has the problem, and not each list that includes it.
 		case len(group) <= maxUngrouped:
 			grouped = append(grouped, problem)
 		case idOf(problem) == idOf(group[0]):

@@ -65,7 +65,8 @@ func (c *Checker) checkWrapperMode(route string, written mta.WrittenSettings) {
 // checkWrapperLevel reports the first SMTP client that has wrapper mode without mandatory TLS. A policy table may supply that.
 func (c *Checker) checkWrapperLevel(written mta.WrittenSettings) {
 	for _, client := range c.Config.Services() {
-		if client.Command() != "smtp" || !maincf.IsYes(client.Value("smtp_tls_wrappermode")) || c.mayHaveEntries(client.Value("smtp_tls_policy_maps")) {
+		isWrapped := client.Command() == "smtp" && maincf.IsYes(client.Value("smtp_tls_wrappermode"))
+		if !isWrapped || c.mayHaveEntries(client.Value("smtp_tls_policy_maps")) {
 			continue
 		}
 		level := strings.ToLower(client.Value("smtp_tls_security_level"))

@@ -45,8 +45,8 @@ func actionForKind(warning api.Warning) string {
 	nodes := strings.Join(warning.Nodes, " and ")
 	switch {
 	case warning.Kind == api.WarnUnreachable:
-		return fmt.Sprintf("on %s, run: systemctl start postraft; if that does not help, check the firewall, and read the log there: journalctl -u postraft; "+
-			"if that host is gone permanently, run here: postraft remove %s", nodes, warning.Nodes[0])
+		return fmt.Sprintf("on %s, run: systemctl start postraft; if that does not help, check the firewall, "+
+			"and read the log there: journalctl -u postraft; if that host is gone permanently, run here: postraft remove %s", nodes, warning.Nodes[0])
 	case warning.Kind == api.WarnFewVoters:
 		return "wait for a non-voter to catch up, or correct its fault; to see them, run: postraft members"
 	case warning.Kind == api.WarnStaleTable:

@@ -111,11 +111,11 @@ func TestGuard_FailingSource(t *testing.T) {
 	r.imports.Store(&[]api.StaleTable{{Table: "recipients"}})
 	r.expect(t, "recipients", "@relay.test", stale.ErrUnknownRecipient)
 	r.expect(t, "aliases", "@alias.test", nil)
-	r.expectWarning(t, "repair the watched file on mx1")
 
 	r.imports.Store(&[]api.StaleTable{{Table: "aliases", Reason: "its source fails"}})
 	r.expect(t, "aliases", "@alias.test", stale.ErrUnknownRecipient)
 	r.expectWarning(t, "its source fails; unknown recipients are deferred")
+	r.expectWarning(t, "repair the watched file on mx1")
 }
 
 // TestGuard_RecoveryDuringSearch ensures that a recipient is not rejected if it arrives between two lookups of Postfix's search.
@@ -245,5 +245,5 @@ func BenchmarkMiss(b *testing.B) {
 }
 
 func (r *relay) WatchedFiles() []cluster.WatchedFile {
-	return []cluster.WatchedFile{{Node: "mx1", Table: "recipients"}}
+	return []cluster.WatchedFile{{Node: "mx1", Table: "aliases"}}
 }
