@@ -178,7 +178,7 @@ func TestWelcome_Failures(t *testing.T) {
 				}
 				s.welcome(judge, relays...)
 				for _, relay := range relays {
-					relay.wantOutcome(rejected, s.unknownAddress())
+					s.awaitRejection(relay)
 				}
 				for _, agent := range stopped {
 					agent.Start()
@@ -266,6 +266,18 @@ func (s *panelSite) awaitServerAnswers(relay *mailRelay) {
 		fates, err := relay.deliver(mailbox, "info@"+domain)
 		if err == nil && (fates[mailbox].outcome != delivered || fates["info@"+domain].outcome != delivered) {
 			return fmt.Errorf("the fates are %v", fates)
+		}
+		return err
+	})
+}
+
+// awaitRejection waits until a relay rejects an unknown recipient. It defers those for 15 seconds after an outage of the database.
+func (s *panelSite) awaitRejection(relay *hostingRelay) {
+	testkit.Eventually(s.t, "an unknown recipient is rejected", func() error {
+		address := s.unknownAddress()
+		fates, err := relay.deliver(address)
+		if err == nil && fates[address].outcome != rejected {
+			return fmt.Errorf("its mail is %s", fates[address].outcome)
 		}
 		return err
 	})

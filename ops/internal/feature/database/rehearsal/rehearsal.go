@@ -86,7 +86,7 @@ func (s site) rehearse(messages []route.Mail, failing []string) result {
 		}
 		// A message that Postfix refuses is traced too, because its lookups show which copies can answer at all.
 		after, fault := down.trace(message)
-		if before.Result != route.Accepted || down.isUnknownInAliasDomain(message, before) {
+		if before.Result != route.Accepted || down.isUnvalidated(message, after) || down.isUnknownInAliasDomain(message, before) {
 			continue
 		}
 
@@ -210,6 +210,12 @@ func (o *outage) trace(message route.Mail) (traced route.Result, fault *api.Obst
 	o.deferredMiss = ""
 	traced, _ = o.outageTracer.TraceTables(message)
 	return traced, o.fault
+}
+
+// isUnvalidated reports whether the last trace has kept a message in the queue because no table has its recipient. Postfix accepts any
+// recipient from sendmail(1), which does not make it known mail.
+func (o *outage) isUnvalidated(message route.Mail, after route.Result) bool {
+	return after.Result == route.Accepted && strings.EqualFold(o.deferredMiss, message.To)
 }
 
 // isUnknownInAliasDomain reports whether the last trace was deferred only for a user who does not exist. With the entry

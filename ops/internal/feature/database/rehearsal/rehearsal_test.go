@@ -132,3 +132,23 @@ func TestSite_AliasDomain(t *testing.T) {
 		}
 	}
 }
+
+// TestSite_Sendmail ensures that local mail for an unknown recipient is no known mail, although Postfix accepts it.
+func TestSite_Sendmail(t *testing.T) {
+	withAliases := mainCF + "virtual_alias_domains =\nvirtual_alias_maps = proxy:" + boxes + "\n"
+	loaded, err := mta.LoadOffline(t.Context(), opstest.PostfixConfig(t, withAliases, masterCF+"pickup unix n - n 60 1 pickup\n"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := site{
+		Setup:         mta.Setup{Config: loaded.Config},
+		state:         fsm.New(fsm.Options{}).State(),
+		differences:   differences{},
+		copies:        deferringCopy{scriptedCopy{answer: func(string) (fallback.Answer, error) { return fallback.Answer{}, nil }}},
+		nonRaftTracer: route.Tracer{Lookup: func(route.Query) (route.Answer, error) { return route.Answer{}, nil }},
+	}
+	message := route.Mail{Service: "pickup/unix", From: outsideSender, To: "nobody@example.com"}
+	if found := s.rehearse([]route.Mail{message}, []string{boxes}); len(found.obstacles) > 0 || found.counts.Messages > 0 {
+		t.Errorf("the result is %+v", found)
+	}
+}
