@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"os/exec"
 
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
@@ -16,6 +17,9 @@ import (
 
 // startEtcd starts three servers with etcd's own settings, and returns their addresses for clients.
 func (b *bench) startEtcd() (addresses []string, err error) {
+	if _, err := exec.LookPath("etcd"); err != nil {
+		return nil, err
+	}
 	var clients, peers []string
 	for range 3 {
 		clients = append(clients, testkit.FreePort(b))

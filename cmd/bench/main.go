@@ -26,7 +26,7 @@ var scenarios = []scenario{
 	{"mail", "messages a second through smtpd(8) and cleanup(8), beside the same tables in lmdb with and without proxymap(8)", mail},
 	{"site", "messages of 20 kB a second after adopt --apply, with content checks, beside local files, proxy:mysql: and the last release", site},
 	{"sql", "messages a second and queries for each, with seven SQL tables on a near and on a far server, beside plain Postfix", sqlSite},
-	{"postfixadmin", "the same for a postfixadmin site after a default migration, whose sources have their misses confirmed", postfixadminSite},
+	{"postfixadmin", "the same for a postfixadmin site after a default migration, with and without no_confirmation", postfixadminSite},
 	{"fallback", "messages a second with fallback copies of seven SQL tables, beside proxy:mysql:, and the cost of the copies", fallbackCopies},
 	{"release", "replies, bounces and costs of a healthy SQL site, beside the last release and plain Postfix", release},
 	{"idle", "load of an idle SQL site, and the time until a change reaches a source or a copy, beside the last release", idleSite},

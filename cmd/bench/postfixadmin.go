@@ -1,7 +1,7 @@
 package main
 
-// The scenario postfixadmin shows what a default migration does for the most common panel. Four of its tables become sources, whose misses
-// are confirmed with the server. The three for alias domains stay on the server, with fallback copies.
+// The scenario postfixadmin shows what a default migration does for the most common panel. Four of its tables become sources, and the
+// three for alias domains get fallback copies. The lookups in all of them go to the server, unless no_confirmation keeps the sources off it.
 
 import (
 	"maps"

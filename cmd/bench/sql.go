@@ -63,6 +63,9 @@ func (b *bench) compareSQLSite(customize func(*panelDatabase) error) error {
 	if err := b.compareWithPlain("local", plain, ours); err != nil {
 		return err
 	}
+	if err := b.compareWithoutServer(agents[0], plain, ours); err != nil {
+		return err
+	}
 	if err := b.moveServer(movable.socket, link.socket, plain, ours); err != nil {
 		return err
 	}
@@ -70,6 +73,27 @@ func (b *bench) compareSQLSite(customize func(*panelDatabase) error) error {
 		return err
 	}
 	return b.compareQueries(link, plain, ours)
+}
+
+// compareWithoutServer is compareWithPlain while the relay's sources answer by themselves. It does nothing if there are none.
+func (b *bench) compareWithoutServer(a *agent, plain, ours *contender) error {
+	status, err := a.api.Status(b.ctx)
+	if err != nil || len(status.Sources) == len(status.Fallbacks) {
+		return err
+	}
+	configure := func(settings string) error {
+		if err := os.WriteFile(a.Path("postraft.cf"), []byte(settings), 0o644); err != nil {
+			return err
+		}
+		return a.api.Reload(b.ctx)
+	}
+	if err := configure("no_confirmation = *\n"); err != nil {
+		return err
+	}
+	if err := b.compareWithPlain("local, no_confirmation", plain, ours); err != nil {
+		return err
+	}
+	return configure("")
 }
 
 // compareWithPlain measures both relays, and prints a row.

@@ -1,8 +1,6 @@
 package main
 
-import (
-	"fmt"
-)
+import "fmt"
 
 // updates compares three agents with three etcd servers. A third of the clients is connected to each server.
 func updates(b *bench) error {

@@ -49,7 +49,7 @@ func loseQuorum(s *site, _ *relay) {
 }
 
 // changePassword acts as a control panel, which knows only Postfix's original file. A new mailbox must get its mail without any command.
-// Unknown recipients are deferred until the reload, because the proxymap(8) that confirms misses has read the old password.
+// Unknown recipients are deferred until the reload, because the proxymap(8) that asks the server has read the old password.
 func changePassword(s *site, _ *relay) {
 	s.db.password = s.newName()
 	s.db.exec("ALTER USER postfix IDENTIFIED BY '%s'", s.db.password)

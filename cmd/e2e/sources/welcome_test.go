@@ -272,7 +272,7 @@ func (s *panelSite) awaitServerAnswers(relay *mailRelay) {
 }
 
 // awaitRejection waits until a relay rejects an unknown recipient. It defers those for 15 seconds after an outage of the database.
-func (s *panelSite) awaitRejection(relay *hostingRelay) {
+func (s *panelSite) awaitRejection(relay *mailRelay) {
 	testkit.Eventually(s.t, "an unknown recipient is rejected", func() error {
 		address := s.unknownAddress()
 		fates, err := relay.deliver(address)
