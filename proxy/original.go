@@ -72,9 +72,11 @@ func (c *conn) answerFromOriginal(t *table, reply stockReply) {
 		c.answerLookup(t, c.missStatus(t), nil)
 		return
 	}
-	// A key that only the server has is newer than the last sync. lagquery.go needs to know that, so that its mail is not bounced.
-	if _, isInRaftTable, err := c.findCheaply(t); err == nil && !isInRaftTable {
-		c.s.health.table(t.raftName).lastAdded.store(c.arrived)
+	// A key that only the server has is missing from a mirror too. lagquery.go needs to know that, so that its mail is not bounced.
+	if c.s.originals()[t.raftName].HasMirror {
+		if _, isInRaftTable, err := c.findCheaply(t); err == nil && !isInRaftTable {
+			c.s.health.table(t.raftName).lastAdded.store(c.arrived)
+		}
 	}
 	value := bytes.Clone(reply.value) // The stock service's reply was read into the buffer to which answerLookup writes.
 	c.answerLookup(t, statusOK, value)
