@@ -7,6 +7,7 @@ import (
 	"postraft/ops/check/internal/model"
 	"postraft/ops/check/internal/pass"
 	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/internal/postfix/nearmiss"
 )
 
 // A Checker follows the aliases of one pass.
@@ -16,7 +17,9 @@ type Checker struct {
 	pending     []candidate // the entries that wait for Flush
 	exactTraces int         // how much of MaxExactTraces has been used
 	suggestions int         // how much of maxSuggestions has been used
-	nearMisses  nearMisses
+
+	nearMisses      *nearmiss.Search
+	nearMissRemarks int // how much of maxNearMisses has been used
 
 	domains map[string]*domainEntries // the added addresses by domain, for CheckHosted
 
@@ -28,9 +31,10 @@ type Checker struct {
 // New returns a Checker for a pass.
 func New(p *pass.Pass) *Checker {
 	c := &Checker{
-		Pass:    p,
-		screen:  newScreen(p.Instance, p.TracerAfter, p.After),
-		domains: map[string]*domainEntries{},
+		Pass:       p,
+		screen:     newScreen(p.Instance, p.TracerAfter, p.After),
+		nearMisses: newNearMissSearch(p),
+		domains:    map[string]*domainEntries{},
 	}
 	if !p.IsAudit() {
 		c.screen.sparesDatabases = true

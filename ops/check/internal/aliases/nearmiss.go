@@ -5,12 +5,13 @@ package aliases
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
+	"sync"
 
 	"postraft/dict/mailaddr"
 	"postraft/ops/api"
 	"postraft/ops/check/internal/model"
+	"postraft/ops/check/internal/pass"
 	"postraft/ops/internal/postfix/nearmiss"
 )
 
@@ -22,14 +23,19 @@ const (
 	maxNearMisses = 100
 )
 
-// lastLocalPart matches the local part at the end of a text.
-var lastLocalPart = regexp.MustCompile(`[^\s,;<>"]*$`)
-
-// nearMisses is what an audit knows about the domains of members.
-type nearMisses struct {
-	hosted   []string
-	meant    map[string]string // by domain: the hosted one that it resembles, or ""; nil until hosted is set
-	reported int
+// newNearMissSearch returns a search among all hosted domains. It lists them only once a member has another domain than its alias.
+func newNearMissSearch(p *pass.Pass) *nearmiss.Search {
+	hosted := sync.OnceValue(func() (domains []string) {
+		for _, recipient := range p.RecipientPerDomain() {
+			domains = append(domains, mailaddr.Domain(recipient))
+		}
+		return domains
+	})
+	return &nearmiss.Search{
+		Candidates: func(string) []string { return hosted() },
+		IsMistake:  func(typed, _ string) bool { return !p.Hosts(typed) },
+		MaxDomains: maxComparedDomains,
+	}
 }
 
 // checkNearMisses adds a remark for each member of an entry whose domain is a near miss of a hosted one. It sees every alias of the
@@ -39,7 +45,7 @@ func (c *Checker) checkNearMisses(e model.Entry, members string) {
 		return
 	}
 	ownDomain := mailaddr.Domain(e.Key)
-	for c.nearMisses.reported < maxNearMisses {
+	for c.nearMissRemarks < maxNearMisses {
 		head, tail, hasDomain := strings.Cut(members, "@")
 		if !hasDomain {
 			return
@@ -49,9 +55,9 @@ func (c *Checker) checkNearMisses(e model.Entry, members string) {
 		if typed == ownDomain {
 			continue
 		}
-		if hosted := c.meantBy(typed); hosted != "" {
-			user := lastLocalPart.FindString(head)
-			c.remarkOnNearMiss(e, user+"@"+typed, user+"@"+hosted)
+		address := head[strings.LastIndexAny(head, " \t\r\n,;<>\"")+1:] + "@" + typed
+		if suggestion := c.nearMisses.Suggest(address); suggestion != "" {
+			c.remarkOnNearMiss(e, address, suggestion)
 		}
 	}
 }
@@ -64,33 +70,12 @@ func leadingDomain(text string) string {
 	return text
 }
 
-// meantBy returns the hosted domain of which a foreign one is a near miss, or "".
-func (c *Checker) meantBy(typed string) string {
-	known := &c.nearMisses
-	if known.meant == nil {
-		known.meant = map[string]string{}
-		for _, recipient := range c.RecipientPerDomain() {
-			known.hosted = append(known.hosted, mailaddr.Domain(recipient))
-		}
-	}
-	if hosted, isKnown := known.meant[typed]; isKnown || len(known.meant) == maxComparedDomains {
-		return hosted
-	}
-
-	hosted := ""
-	if similar := nearmiss.Among(typed, known.hosted); len(similar) > 0 && !c.Hosts(typed) {
-		hosted = similar[0]
-	}
-	known.meant[typed] = hosted
-	return hosted
-}
-
 func (c *Checker) remarkOnNearMiss(e model.Entry, mistake, suggestion string) {
 	// A token that is limited to some domains must not learn the names of the others.
 	if !c.Site.CanSee(e.Table, suggestion) {
 		return
 	}
-	c.nearMisses.reported++
+	c.nearMissRemarks++
 	c.RemarkOn(e, api.Problem{
 		Kind:       api.DomainNotHosted,
 		Message:    fmt.Sprintf("mail for %.200s leaves the site for %.200s, whose domain looks mistyped", e.Key, mistake),

@@ -11,7 +11,7 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/check/internal/findings"
 	"postraft/ops/check/internal/model"
-	"postraft/ops/internal/postfix/action"
+	"postraft/ops/internal/postfix/syntax"
 )
 
 // ordinaryMessages returns the lines that a parameter is applied to in some messages, which have only in common what all mail has.
@@ -47,7 +47,7 @@ func (c *Checker) checkContentRules(table, parameter string, before *fsm.Table) 
 	}
 	for e := range model.EntriesOf(table, c.After(table)) {
 		if e.Line == line {
-			keyword, _ := action.Split(e.Value)
+			keyword, _ := syntax.SplitAction(e.Value)
 			message := fmt.Sprintf("the rule %s applies %s to every ordinary message", findings.Shorten(e.Key), strings.ToUpper(keyword))
 			c.Report(e, api.MailLost, message, "make the pattern more specific")
 		}
@@ -74,7 +74,7 @@ func lineThatStops(rules *fsm.Table, message []string) int {
 		if err != nil {
 			continue
 		}
-		keyword, _ := action.Split(strings.ToUpper(string(match.Value)))
+		keyword, _ := syntax.SplitAction(strings.ToUpper(string(match.Value)))
 		if keyword == "REJECT" || keyword == "DISCARD" || keyword == "REDIRECT" {
 			return match.Line
 		}

@@ -19,8 +19,8 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/check/internal/findings"
 	"postraft/ops/check/internal/model"
-	"postraft/ops/internal/postfix/action"
 	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/internal/postfix/syntax"
 )
 
 // CheckRules reports what is wrong with the rules of a table, and was not in its previous version. before may be nil.
@@ -169,7 +169,7 @@ func findExpressionShadows(name string, listing *fsm.Table) []shadow {
 	isConditional := map[int]bool{}
 	depth := 0
 	for number, line := range slices.Collect(strings.Lines(string(pattern.Text(listing.After(nil))))) {
-		keyword, _ := action.Split(strings.ToLower(strings.TrimSpace(line)))
+		keyword, _ := syntax.SplitAction(strings.ToLower(strings.TrimSpace(line)))
 		switch {
 		case keyword == "if" || strings.HasPrefix(keyword, "if/") || strings.HasPrefix(keyword, "if!"):
 			depth++

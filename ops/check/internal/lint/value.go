@@ -1,10 +1,10 @@
 package lint
 
-// This file checks the values that are actions or transports, in the way that the daemon which reads them does.
+// This file checks values. Package syntax finds those that no daemon understands. What remains needs the site: a well-formed transport
+// may be missing from master.cf, or lead back to the relay.
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"postraft/dict"
@@ -12,128 +12,75 @@ import (
 	"postraft/ops/api"
 	"postraft/ops/check/internal/findings"
 	"postraft/ops/check/internal/model"
-	"postraft/ops/internal/postfix/action"
 	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/internal/postfix/syntax"
 )
 
-// The actions that other tables than access(5) know.
-var (
-	postscreenActions = strings.Fields(`PERMIT REJECT DUNNO PERMIT_MYNETWORKS`)
-	outboundActions   = strings.Fields(`OK DUNNO IGNORE STRIP INFO WARN PREPEND REPLACE`)
-	contentActions    = slices.Concat(outboundActions, strings.Fields(`REJECT DISCARD HOLD PASS FILTER REDIRECT BCC`))
-)
-
-// CheckValue checks a value in the roles in which it is an action or a transport.
+// CheckValue checks a value in each of its roles.
 func (c *Checker) CheckValue(e model.Entry, uses model.Uses) {
 	for i := range uses {
 		u := &uses[i]
-		switch u.Values {
-		case catalog.AccessAction:
-			c.checkAccessAction(e, u)
-		case catalog.PostscreenAction:
-			keyword, _ := dict.NextWord(e.Value)
-			c.checkKeyword(e, u, keyword, postscreenActions)
-		case catalog.ContentAction:
-			c.checkContentAction(e, u, contentActions)
-		case catalog.OutboundAction:
-			c.checkContentAction(e, u, outboundActions)
-		case catalog.TransportNextHop:
-			c.checkTransport(e, e.Value)
-		case catalog.TransportOrDunno:
-			if !strings.EqualFold(e.Value, "DUNNO") {
-				c.checkTransport(e, e.Value)
-			}
-		case catalog.NextHopOrDunno:
-			if !strings.EqualFold(e.Value, "DUNNO") {
-				c.checkNextHop(e, "smtp", e.Value)
-			}
-		case catalog.OneAddress:
+		switch {
+		case u.Values == catalog.AddressList || u.Values == catalog.LocalTargets:
+			// Only a trace can tell what becomes of the members.
+		case u.Values == catalog.OneAddress && u.Role == catalog.Other && uses.HasParameter(model.VirtualAliasMaps):
 			// A table of aliases may also serve to rewrite senders, which are never lists.
-			if u.Role != catalog.Other || !uses.HasParameter(model.VirtualAliasMaps) {
-				c.checkOneAddress(e, u)
-			}
-		case catalog.TLSPolicy:
-			c.checkTLSPolicy(e)
+		default:
+			c.checkValueFor(e, u)
 		}
 	}
 }
 
-// checkOneAddress reports a list in a table whose values are single addresses.
-func (c *Checker) checkOneAddress(e model.Entry, u *model.Use) {
-	if !strings.ContainsAny(e.Value, ", \t") {
+// checkValueFor reports the faults in the syntax of a value. If Postfix can use it, it checks where the value sends mail.
+func (c *Checker) checkValueFor(e model.Entry, u *model.Use) {
+	validator := syntax.Validator{Parameter: u.Parameter, Service: u.Service, Daemon: c.daemonOf, IsTemplate: e.IsRule()}
+	if u.Values == catalog.AccessAction {
+		validator.Classes = dict.Words(u.Service.Value("smtpd_restriction_classes"))
+	}
+	isUsable := true
+	for _, fault := range validator.Faults(u.Values, e.Value) {
+		if fault.Kind != "" {
+			isUsable = false
+			message := "the value for " + findings.Shorten(e.Key) + " " + fault.Why
+			c.ReportCaused(e, api.Problem{Kind: fault.Kind, Message: message, Hint: fault.Hint}, fault.Cause)
+		}
+	}
+	if !isUsable {
 		return
 	}
-	if count := len(dict.RecipientAddresses(e.Value)); count > 1 {
-		message := fmt.Sprintf("the value for %s has %d addresses, but %s takes only one", findings.Shorten(e.Key), count, u.Parameter)
-		c.Report(e, api.InvalidValue, message, "name one address, which can be a virtual alias for several")
+
+	if u.Values == catalog.AccessAction || u.Values == catalog.ContentAction {
+		keyword, argument := syntax.SplitAction(e.Value)
+		if e.DependsOnKey(argument) {
+			return
+		}
+		if strings.EqualFold(keyword, "REDIRECT") {
+			c.onRedirect(e, argument)
+		}
+	}
+	if value, hasTransport := syntax.TransportIn(u.Values, e.Value); hasTransport {
+		if validator.DaemonOf(value) == "smtp" {
+			c.checkLoop(e, value)
+		}
+		c.checkService(e, value)
 	}
 }
 
-// checkAccessAction checks a value of access(5).
-func (c *Checker) checkAccessAction(e model.Entry, u *model.Use) {
-	if model.ReplyCode.MatchString(e.Value) {
-		message := fmt.Sprintf("the value for %s is only the number %s, which Postfix takes for OK", findings.Shorten(e.Key), e.Value)
-		c.Report(e, api.InvalidValue, message, "add a text after the code, or write REJECT")
-		return
+// daemonOf returns the command of a transport in master.cf, or "".
+func (c *Checker) daemonOf(transport string) string {
+	if service := c.Config.Transport(transport); service != nil {
+		return service.Command()
 	}
-	validator := action.Validator{
-		Classes:    dict.Words(u.Service.Value("smtpd_restriction_classes")),
-		Service:    u.Service,
-		IsTemplate: e.IsRule(),
-	}
-	c.checkAction(e, validator.Check(e.Value))
+	return ""
 }
 
-// checkContentAction checks a value of header_checks(5).
-func (c *Checker) checkContentAction(e model.Entry, u *model.Use, actions []string) {
-	keyword, argument := action.Split(e.Value)
-	// In a body, PREPEND takes any text.
-	if keyword != "" && c.checkKeyword(e, u, keyword, actions) && !strings.EqualFold(keyword, "PREPEND") {
-		c.checkAction(e, action.Validator{IsTemplate: e.IsRule()}.CheckArgument(keyword, argument))
-	}
-}
-
-// checkKeyword reports an action that a daemon ignores, and returns whether the action is valid.
-func (c *Checker) checkKeyword(e model.Entry, u *model.Use, keyword string, actions []string) bool {
-	if slices.Contains(actions, strings.ToUpper(keyword)) || e.DependsOnKey(keyword) {
-		return true
-	}
-	manual := "header_checks(5)"
-	if u.Role == catalog.Postscreen {
-		manual = "postscreen_access_list in postconf(5)"
-	}
-	why := fmt.Sprintf("has the action %q, which %s ignores", findings.Shorten(keyword), u.Parameter)
-	c.reportAction(e, why, hintForKeyword(keyword, actions, manual))
-	return false
-}
-
-// checkAction reports the fault in the syntax of an action. If that is nil, it checks where the action sends mail.
-func (c *Checker) checkAction(e model.Entry, fault *action.Fault) {
-	keyword, argument := action.Split(e.Value)
-	switch {
-	case fault != nil:
-		c.reportAction(e, fault.Why, fault.Hint)
-	case e.DependsOnKey(argument):
-	case strings.EqualFold(keyword, "FILTER"):
-		c.checkTransport(e, argument)
-	case strings.EqualFold(keyword, "REDIRECT"):
-		c.onRedirect(e, argument)
-	}
-}
-
-// checkTransport checks a value of the form transport:nexthop.
-func (c *Checker) checkTransport(e model.Entry, value string) {
-	transport, nexthop, hasColon := strings.Cut(value, ":")
-	if transport == "" && !strings.HasPrefix(nexthop, "unix:") && !strings.HasPrefix(nexthop, "inet:") {
-		c.checkNextHop(e, "smtp", nexthop)
-	}
+// checkService reports a transport:nexthop whose transport is broken, or missing from master.cf.
+func (c *Checker) checkService(e model.Entry, value string) {
+	transport, _, hasColon := strings.Cut(value, ":")
 	if transport == "" || e.DependsOnKey(transport) {
 		return
 	}
-	if service := c.Config.Transport(transport); service != nil {
-		if service.Command() == "smtp" || service.Command() == "lmtp" {
-			c.checkNextHop(e, service.Command(), nexthop)
-		}
+	if c.Config.Transport(transport) != nil {
 		if problem, isBroken := c.DaemonProblem(transport); isBroken {
 			problem.Message = fmt.Sprintf("%s names the transport %q, whose mail stays in the queue: %s",
 				findings.Shorten(e.Key), transport, problem.Message)
@@ -162,16 +109,27 @@ func (c *Checker) checkTransport(e model.Entry, value string) {
 	c.ReportCaused(e, api.Problem{Kind: api.UnknownTransport, Message: message, Hint: hint}, transport)
 }
 
-// reportAction reports an invalid action. why completes the sentence "The value for KEY ...".
-func (c *Checker) reportAction(e model.Entry, why, hint string) {
-	c.Report(e, api.InvalidAction, "the value for "+findings.Shorten(e.Key)+" "+why, hint)
-}
-
-// hintForKeyword suggests the valid word that was probably meant, or else refers to the manual.
-func hintForKeyword(keyword string, valid []string, manual string) string {
-	closest := spelling.Closest(keyword, valid)
-	if closest == "" {
-		return "see " + manual + " for the actions"
+// checkLoop reports a transport:nexthop with which smtp(8) connects to the relay itself.
+func (c *Checker) checkLoop(e model.Entry, value string) {
+	_, nexthop, _ := strings.Cut(value, ":")
+	if nexthop == "" || e.DependsOnKey(nexthop) {
+		return
 	}
-	return "did you mean " + closest + "?"
+
+	// A table that relays share can name one of them, and is wrong only there.
+	var looping []string
+	for _, relay := range c.Relays {
+		if relay.Config.LoopsBack(nexthop) {
+			looping = append(looping, relay.Name)
+		}
+	}
+	if len(looping) == 0 && (len(c.Relays) > 0 || !c.Config.LoopsBack(nexthop)) {
+		return
+	}
+	problem := api.Problem{
+		Kind:    api.InvalidNextHop,
+		Message: fmt.Sprintf("the next hop %s for %s is the relay itself, so mail bounces", findings.Shorten(nexthop), findings.Shorten(e.Key)),
+		Hint:    "name the server that is to get the mail",
+	}
+	c.ReportOn(looping, e, problem, nexthop)
 }

@@ -3,37 +3,33 @@ package model
 // This file classifies the values of access(5) by what they do to a message.
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
-	"postraft/ops/internal/postfix/action"
+	"postraft/ops/internal/postfix/syntax"
 )
-
-// ReplyCode matches an SMTP reply code that refuses mail.
-var ReplyCode = regexp.MustCompile(`^[45]\d\d$`)
 
 // IsRefusal reports whether a value of access(5) stops the message.
 func IsRefusal(value string) bool {
-	keyword, _ := action.Split(value)
+	keyword, _ := syntax.SplitAction(value)
 	switch strings.ToUpper(keyword) {
 	case "REJECT", "DEFER", "DEFER_IF_PERMIT", "DISCARD", "HANGUP":
 		return true
 	default:
-		return keyword != value && ReplyCode.MatchString(keyword)
+		return keyword != value && syntax.ReplyCode.MatchString(keyword)
 	}
 }
 
 // MayPermit reports whether a value of access(5) is OK, or has restrictions that could say so.
 func MayPermit(value string) bool {
-	keyword, _ := action.Split(value)
+	keyword, _ := syntax.SplitAction(value)
 	keyword = strings.ToUpper(keyword)
-	return keyword == "OK" || keyword == "RELAY" || keyword != "" && !slices.Contains(action.Names, keyword) && !IsRefusal(value)
+	return keyword == "OK" || keyword == "RELAY" || keyword != "" && !slices.Contains(syntax.AccessActions, keyword) && !IsRefusal(value)
 }
 
 // EffectOf returns the part of a result that matters for mail. The text of a refusal does not.
 func EffectOf(result string) string {
-	keyword, _ := action.Split(result)
+	keyword, _ := syntax.SplitAction(result)
 	switch keyword = strings.ToUpper(keyword); {
 	case keyword == "REJECT" || len(keyword) == 3 && keyword[0] == '5':
 		return "REJECT"

@@ -19,10 +19,10 @@ import (
 	"postraft/ops/check/internal/findings"
 	"postraft/ops/check/internal/model"
 	"postraft/ops/check/internal/pass"
-	"postraft/ops/internal/postfix/action"
 	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/internal/postfix/mta"
 	"postraft/ops/internal/postfix/parameter"
+	"postraft/ops/internal/postfix/syntax"
 	"postraft/ops/route/conf"
 	"postraft/ops/route/restriction"
 )
@@ -201,7 +201,7 @@ func (c *Checker) checkUnreachable(written mta.WrittenSettings) {
 		}
 		for _, list := range restrictionLists(service) {
 			restrictions := list.Parse(service.Value(list.Parameter))
-			last := slices.IndexFunc(restrictions, action.AlwaysDecides)
+			last := slices.IndexFunc(restrictions, syntax.AlwaysDecides)
 			if last < 0 || last == len(restrictions)-1 {
 				continue
 			}

@@ -14,7 +14,8 @@ import (
 	"postraft/ops/internal/feature/console/wording"
 	"postraft/ops/internal/feature/helpdesk/domains"
 	"postraft/ops/internal/feature/helpdesk/people"
-	"postraft/ops/internal/postfix/role"
+	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/internal/postfix/syntax"
 	"postraft/ops/tables"
 )
 
@@ -92,7 +93,7 @@ func relayTransport(nextHop string) string {
 	if destination, ok := parseDestination(nextHop); ok {
 		return "relay:" + destination
 	}
-	if transportName.MatchString(nextHop) && role.IsTransport(nextHop) {
+	if transportName.MatchString(nextHop) && (syntax.Validator{}).Faults(catalog.TransportNextHop, nextHop) == nil {
 		return nextHop
 	}
 	return ""

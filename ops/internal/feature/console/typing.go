@@ -17,6 +17,9 @@ func typingWarnings(r *request, validation service.Validation) []*warning {
 	mistyped := &warning{Field: "foreign", Title: "Is this domain mistyped?", Confirm: "The address is correct: send the mail there", isMistake: true}
 	for _, flaw := range validation.Flaws {
 		item := fmt.Sprintf("%.100s: “%.100s” %s", flaw.Key, flaw.Text, flaw.Complaint)
+		if !strings.HasSuffix(item, "?") {
+			item += "."
+		}
 		switch {
 		case flaw.Suggestion != "":
 			mistyped.add(item)
@@ -25,10 +28,10 @@ func typingWarnings(r *request, validation service.Validation) []*warning {
 		case flaw.IsShorthand && !r.formHas(flaw.Text):
 			// A bare name that nobody has typed here is one that the change only moves or restores.
 		case flaw.Text == flaw.Key:
-			flawed.add(item + ".")
+			flawed.add(item)
 			flawed.addSubjects(keySubject(flaw.Key))
 		default:
-			flawed.add(item + ".")
+			flawed.add(item)
 			flawed.addSubjects(flaw.Key, flaw.Text)
 		}
 	}

@@ -16,6 +16,8 @@ import (
 	"strings"
 
 	"golang.org/x/net/publicsuffix"
+
+	"postraft/dict/mailaddr"
 )
 
 // The lengths from which a label counts as medium and as long.
@@ -24,9 +26,49 @@ const (
 	longLabel   = 6
 )
 
-// Among returns those of some domains of which typed is a near miss. All domains must be in lower case.
-//
-// A caller with too many domains looks up the spelling.Variants of typed instead, and passes those that exist.
+// A Search finds the addresses whose domain is a near miss of a hosted one. Its caller says what is hosted: an audit can list all
+// domains, whereas a write has time only for a sample and a few lookups. All domains are in lower case.
+type Search struct {
+	// Candidates returns the domains with which a typed one is compared. A caller with too many looks up the spelling.Variants of typed.
+	Candidates func(typed string) []string
+
+	// IsMistake reports whether typed is foreign and candidate is hosted. It may be slow, because it is asked only about a resemblance.
+	IsMistake func(typed, candidate string) bool
+
+	// MaxDomains limits the distinct domains that are compared.
+	MaxDomains int
+
+	meant map[string]string // by domain: the hosted one that it resembles, or ""
+}
+
+// Suggest returns the address that was probably meant, or "" if nothing is wrong with its domain.
+func (s *Search) Suggest(address string) string {
+	localPart, typed := mailaddr.Split(address)
+	hosted := s.meantBy(strings.ToLower(typed))
+	if hosted == "" {
+		return ""
+	}
+	return localPart + "@" + hosted
+}
+
+func (s *Search) meantBy(typed string) string {
+	if hosted, isKnown := s.meant[typed]; isKnown || len(s.meant) == s.MaxDomains {
+		return hosted
+	}
+	if s.meant == nil {
+		s.meant = map[string]string{}
+	}
+	s.meant[typed] = ""
+	for _, candidate := range Among(typed, s.Candidates(typed)) {
+		if s.IsMistake(typed, candidate) {
+			s.meant[typed] = candidate
+			break
+		}
+	}
+	return s.meant[typed]
+}
+
+// Among returns those of some domains of which typed is a near miss.
 func Among(typed string, domains []string) []string {
 	var meant []string
 	for _, domain := range domains {

@@ -32,6 +32,27 @@ func TestAmong_Typos(t *testing.T) {
 	}
 }
 
+// TestSearch_Suggest ensures that a search asks its caller once about each resemblance, and compares no more domains than it may.
+func TestSearch_Suggest(t *testing.T) {
+	var asked []string
+	search := nearmiss.Search{
+		Candidates: func(string) []string { return []string{"example.com"} },
+		IsMistake: func(typed, _ string) bool {
+			asked = append(asked, typed)
+			return typed != "examples.com"
+		},
+		MaxDomains: 3,
+	}
+	var got []string
+	for _, address := range strings.Fields("a@far.test b@Exmaple.com c@examples.com d@example.con e@exmaple.com") {
+		got = append(got, search.Suggest(address))
+	}
+	want := []string{"", "b@example.com", "", "", "e@example.com"}
+	if !slices.Equal(got, want) || !slices.Equal(asked, []string{"exmaple.com", "examples.com"}) {
+		t.Errorf("got %q after questions about %q, want %q", got, asked, want)
+	}
+}
+
 // TestAmong_Neighbours ensures that domains which others may well have are no near misses.
 func TestAmong_Neighbours(t *testing.T) {
 	for hosted, neighbours := range map[string]string{

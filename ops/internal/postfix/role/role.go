@@ -1,4 +1,4 @@
-// Package role determines the main use of a table, and checks whether values suit that use.
+// Package role determines the main use of a table, and recognizes the addresses in its values.
 //
 // The uses of a table come from main.cf. If main.cf does not mention the table, or no relay has Postfix, one is guessed from the
 // first entries.
@@ -92,10 +92,10 @@ func guessFromValue(value string) string {
 		return recipients
 	case dict.IsActionOrTransport(value) && !strings.Contains(keyword, ":"):
 		return senderAccess
-	case IsTransport(value):
-		return transport
 	case strings.Contains(value, "@") && IsAddress(SplitRecipients(value)[0]):
 		return aliases
+	case dict.IsActionOrTransport(value):
+		return transport
 	default:
 		return unknown
 	}

@@ -43,6 +43,7 @@ func TestGuessFrom(t *testing.T) {
 		"OK|OK|REJECT":                     "check_sender_access",
 		"smtp:[relay]|error:gone|text":     "transport_maps",
 		"a@example.com, b@example.com":     "virtual_alias_maps",
+		"team: a@example.com;":             "virtual_alias_maps",
 		"a@example.com|b@example.com|x|yz": "",
 	} {
 		entries := func(yield func(key, value []byte) bool) {
@@ -58,34 +59,13 @@ func TestGuessFrom(t *testing.T) {
 	}
 }
 
-// TestValues ensures that each test of a value accepts what Postfix understands, and refuses the usual mistakes.
-func TestValues(t *testing.T) {
-	tests := map[string]struct {
-		accepts func(string) bool
-		valid   []string
-		invalid []string
-	}{
-		"IsAddress": {
-			accepts: role.IsAddress,
-			valid:   []string{"ann@example.com", "@example.com", "root@localhost", "ann@[192.0.2.1]"},
-			invalid: []string{"ann", "ann@example", "a@example.com, b@example.com"},
-		},
-		"IsLocalRecipient": {
-			accepts: role.IsLocalRecipient,
-			valid:   []string{"root", `\ann`, `"|/bin/cat -u"`, "/dev/null", ":include:/etc/list", "ann@example.com"},
-			invalid: []string{"", "two words"},
-		},
-		"IsTransport": {
-			accepts: role.IsTransport,
-			valid:   []string{":", "smtp:[relay]:25", "smtp:a.example, b.example", "lmtp:unix:private/lmtp", "error:5.1.1 Gone!"},
-			invalid: []string{"smtp", "[relay]:25", "smtp:[relay"},
-		},
-	}
-	for name, test := range tests {
-		for _, value := range slices.Concat(test.valid, test.invalid) {
-			if got := test.accepts(value); got != slices.Contains(test.valid, value) {
-				t.Errorf("%s(%q) = %v", name, value, got)
-			}
+// TestIsAddress ensures that what Postfix understands is accepted, and that the usual mistakes are refused.
+func TestIsAddress(t *testing.T) {
+	valid := []string{"ann@example.com", "@example.com", "root@localhost", "ann@[192.0.2.1]"}
+	invalid := []string{"ann", "ann@example", "a@example.com, b@example.com"}
+	for _, value := range slices.Concat(valid, invalid) {
+		if got := role.IsAddress(value); got != slices.Contains(valid, value) {
+			t.Errorf("IsAddress(%q) = %v", value, got)
 		}
 	}
 }

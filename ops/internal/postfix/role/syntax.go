@@ -2,23 +2,10 @@ package role
 
 import (
 	"net/mail"
-	"regexp"
 	"strings"
 
 	"postraft/dict"
 	"postraft/dict/mailaddr"
-)
-
-var (
-	// localDestination matches what aliases(5) allows besides addresses: a local name, a command,
-	// a file or an :include: list.
-	localDestination = regexp.MustCompile(`^\\?[\pL\pN_.+-]+$|^"?([|/]|:include:)`)
-
-	// transportResult matches "transport:nexthop" as described in transport(5).
-	transportResult = regexp.MustCompile(`^(` +
-		`(error|retry|discard):.*` + // with any text
-		`|([A-Za-z][\w-]*)?:(unix:\S+|((inet:)?(\[[\w.:-]+\]|[\pL\pN_.@-]+)(:\w+)?([\s,]+|$))*)` + // a socket or hosts
-		`)$`)
 )
 
 // IsAddress reports whether text is one mail address. It also accepts "@domain", which stands for the
@@ -34,16 +21,6 @@ func IsAddress(text string) bool {
 	domain := mailaddr.Domain(parsed.Address)
 	isAddressLiteral := strings.HasPrefix(domain, "[")
 	return mailaddr.IsDomain(domain) || domain == "localhost" || isAddressLiteral
-}
-
-// IsLocalRecipient reports whether text is one valid destination in aliases(5).
-func IsLocalRecipient(text string) bool {
-	return localDestination.MatchString(text) || IsAddress(text)
-}
-
-// IsTransport reports whether value is a valid result in a transport(5) table.
-func IsTransport(value string) bool {
-	return transportResult.MatchString(value)
 }
 
 // SplitRecipients returns the members of a list as they are written, for a value or for a form with one member per line.

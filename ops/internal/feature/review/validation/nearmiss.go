@@ -57,18 +57,15 @@ func (v *findings) addNearMisses(ctx context.Context, desk *helpdesk.Desk) {
 	}
 	// The error only says that this node has no tables yet, and then there is nothing to compare with.
 	_ = desk.WithDomains(ctx, func(site domains.Site) error {
-		finder := newDomainFinder(site, v.targets)
-		meant := map[string]string{}
+		search := v.newSearch(desk.Node(), site)
 		for _, to := range v.targets {
-			typed := mailaddr.Domain(to.address)
-			if _, isKnown := meant[typed]; !isKnown && len(meant) < maxSuspectedDomains {
-				meant[typed] = finder.meantBy(typed)
-				if meant[typed] != "" && sendsMailTo(desk.Node(), v.before, append(site.AddressTables(), to.entry.Table), typed) {
-					meant[typed] = ""
-				}
-			}
-			if meant[typed] != "" {
-				v.addFlaw(newNearMissFlaw(to, meant[typed]))
+			if suggestion := search.Suggest(to.address); suggestion != "" {
+				v.addFlaw(service.Flaw{
+					Place:      to.entry,
+					Text:       to.address,
+					Complaint:  "is not in one of your domains, so its mail leaves the site; did you mean " + suggestion + "?",
+					Suggestion: suggestion,
+				})
 			}
 		}
 		return nil
@@ -93,26 +90,32 @@ func sendsMailTo(node tables.Node, state *fsm.State, names []string, domain stri
 	return false
 }
 
-func newNearMissFlaw(to target, hosted string) service.Flaw {
-	suggestion := strings.TrimSuffix(to.address, mailaddr.Domain(to.address)) + hosted
-	complaint := "is not in one of your domains, so its mail leaves the site; did you mean " + suggestion + "?"
-	return service.Flaw{
-		Place:      to.entry,
-		Text:       to.address,
-		Complaint:  complaint,
-		Suggestion: suggestion,
+// newSearch returns a search among the domains that a site may host.
+func (v *findings) newSearch(node tables.Node, site domains.Site) *nearmiss.Search {
+	sampled, largeTables := sampleDomains(site, v.targets)
+	aliasTables := site.AddressTables()
+	for _, to := range v.targets {
+		if !slices.Contains(aliasTables, to.entry.Table) {
+			aliasTables = append(aliasTables, to.entry.Table)
+		}
+	}
+	return &nearmiss.Search{
+		Candidates: func(typed string) []string {
+			return slices.Concat(sampled, listedVariants(site, largeTables, typed))
+		},
+		IsMistake: func(typed, candidate string) bool {
+			// If its class cannot be read, a domain with entries counts as hosted.
+			class := site.Classify(typed)
+			isForeign := class == domains.Foreign || class == domains.Unknown && !slices.Contains(sampled, typed)
+			return isForeign && site.Classify(candidate) != domains.Foreign && !sendsMailTo(node, v.before, aliasTables, typed)
+		},
+		MaxDomains: maxSuspectedDomains,
 	}
 }
 
-// A domainFinder knows the domains that a site may host.
-type domainFinder struct {
-	site        domains.Site
-	candidates  []string // sorted; from main.cf, from the changed keys, and from the first keys of each table
-	largeTables []string // the tables of domains that have further keys
-}
-
-func newDomainFinder(site domains.Site, targets []target) *domainFinder {
-	finder := &domainFinder{site: site}
+// sampleDomains returns the sorted domains from main.cf, from the changed keys, and from the first keys of each table. It also returns the
+// tables of domains that have further keys.
+func sampleDomains(site domains.Site, targets []target) (sampled, largeTables []string) {
 	names := map[string]bool{}
 	for _, name := range slices.Concat(site.Configured, site.Granted) {
 		names[name] = true
@@ -123,7 +126,7 @@ func newDomainFinder(site domains.Site, targets []target) *domainFinder {
 	domainTables := site.DomainTables()
 	for _, table := range domainTables {
 		if isComplete := addDomainsOfKeys(names, site.Entries(table)); !isComplete {
-			finder.largeTables = append(finder.largeTables, table)
+			largeTables = append(largeTables, table)
 		}
 	}
 	// The addresses reveal the domains that a file or a database lists.
@@ -132,8 +135,7 @@ func newDomainFinder(site domains.Site, targets []target) *domainFinder {
 			addDomainsOfKeys(names, site.Entries(table))
 		}
 	}
-	finder.candidates = slices.Sorted(maps.Keys(names))
-	return finder
+	return slices.Sorted(maps.Keys(names)), largeTables
 }
 
 // addDomainsOfKeys adds the domains of the first keys of a table to a set, and reports whether those were all keys.
@@ -152,31 +154,15 @@ func addDomainsOfKeys(names map[string]bool, entries iter.Seq2[[]byte, []byte]) 
 	return true
 }
 
-// meantBy returns the hosted domain of which a foreign one is a near miss, or "".
-func (f *domainFinder) meantBy(typed string) string {
-	for _, hosted := range slices.Concat(nearmiss.Among(typed, f.candidates), f.nearMissesInLargeTables(typed)) {
-		if f.isForeign(typed) && f.site.Classify(hosted) != domains.Foreign {
-			return hosted
-		}
-	}
-	return ""
-}
-
-// nearMissesInLargeTables looks up each name that could have been meant, which is cheaper than reading such a table.
-func (f *domainFinder) nearMissesInLargeTables(typed string) []string {
+// listedVariants looks up each name that could have been meant, which is cheaper than reading a large table.
+func listedVariants(site domains.Site, largeTables []string, typed string) []string {
 	var listed []string
-	for _, table := range f.largeTables {
+	for _, table := range largeTables {
 		for name := range spelling.Variants(typed) {
-			if f.site.Item(table, []byte(name)).Current().Value != nil {
+			if site.Item(table, []byte(name)).Current().Value != nil {
 				listed = append(listed, name)
 			}
 		}
 	}
-	return nearmiss.Among(typed, listed)
-}
-
-// isForeign reports whether a domain is not hosted. If its class cannot be read, a domain with entries counts as hosted.
-func (f *domainFinder) isForeign(domain string) bool {
-	class := f.site.Classify(domain)
-	return class == domains.Foreign || class == domains.Unknown && !slices.Contains(f.candidates, domain)
+	return listed
 }

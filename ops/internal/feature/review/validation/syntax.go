@@ -8,20 +8,14 @@ import (
 	"postraft/dict"
 	"postraft/dict/mailaddr"
 	"postraft/fsm"
-	"postraft/ops/internal/postfix/action"
 	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/internal/postfix/role"
+	"postraft/ops/internal/postfix/syntax"
 	"postraft/ops/internal/service"
 )
 
-// This file finds typing errors in a single entry, such as "bob@example" or "REJCET". It judges only the syntax, so it needs no other
-// table. Whether well-formed mail arrives is a question for package check.
-
-const (
-	notAnAddress  = "is not an email address; enter it as name@example.com"
-	notATransport = "is not a transport; enter its name, a colon and the next hop, as in smtp:[mail.example.com]:25"
-	notAnAction   = "is not an action that Postfix knows; use OK, REJECT, DEFER, HOLD, DISCARD, DUNNO, or REDIRECT with an address"
-)
+// This file finds the typing errors that a change adds to a single entry, such as "bob@example" or "REJCET". Package syntax judges the
+// values. Unlike an audit, a write also reports its mere doubts, because whoever has just typed the value can tell.
 
 // bareName matches a user without a domain, or a transport without a colon.
 var bareName = regexp.MustCompile(`^[\pL\pN_.+-]+$`)
@@ -52,8 +46,8 @@ func (v validator) Flaws(change fsm.Change) []service.Flaw {
 		if _, existed := slices.BinarySearch(oldParts, part); existed {
 			continue
 		}
-		if complaint := v.complaintAbout(part); complaint != "" {
-			flaws = append(flaws, v.newFlaw(part, complaint))
+		for _, fault := range (syntax.Validator{Classes: v.RestrictionClasses}).Faults(v.Values, part) {
+			flaws = append(flaws, v.newFlaw(part, fault.Why+"; "+fault.Hint))
 		}
 	}
 	return flaws
@@ -75,7 +69,7 @@ func targetsOf(grammar catalog.Grammar, value []byte) []string {
 	case catalog.AddressList, catalog.OneAddress, catalog.LocalTargets:
 		return dict.BareRecipients(string(value))
 	case catalog.AccessAction:
-		keyword, address := action.Split(string(value))
+		keyword, address := syntax.SplitAction(string(value))
 		if strings.EqualFold(keyword, "REDIRECT") || strings.EqualFold(keyword, "BCC") {
 			return dict.BareRecipients(address)
 		}
@@ -104,41 +98,4 @@ func (v validator) split(value []byte) []string {
 		return role.SplitRecipients(string(value))
 	}
 	return []string{string(value)}
-}
-
-// complaintAbout returns the Complaint about one part of a value, or "" if that is valid.
-func (v validator) complaintAbout(part string) string {
-	switch v.Values {
-	case catalog.AddressList, catalog.OneAddress:
-		if !role.IsAddress(part) {
-			return notAnAddress
-		}
-	case catalog.LocalTargets:
-		if !role.IsLocalRecipient(part) {
-			return notAnAddress
-		}
-	case catalog.AccessAction:
-		return v.complaintAboutAction(part)
-	case catalog.TransportNextHop, catalog.TransportOrDunno:
-		isDunno := v.Values == catalog.TransportOrDunno && strings.EqualFold(part, "DUNNO")
-		if !isDunno && !role.IsTransport(part) {
-			return notATransport
-		}
-	}
-	return ""
-}
-
-func (v validator) complaintAboutAction(value string) string {
-	keyword, argument := action.Split(value)
-	keyword = strings.ToUpper(keyword)
-	switch {
-	case value != "" && strings.Trim(value, "0123456789") == "":
-		return "accepts the mail, like any number on its own; to reject mail, add a message after the number"
-	case action.Validator{Classes: v.RestrictionClasses}.Check(value) != nil,
-		(keyword == "REDIRECT" || keyword == "BCC") && !role.IsAddress(argument),
-		keyword == "FILTER" && !role.IsTransport(argument):
-		return notAnAction
-	default:
-		return ""
-	}
 }

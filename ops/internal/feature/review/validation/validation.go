@@ -82,23 +82,23 @@ func validate(ctx context.Context, desk *helpdesk.Desk, plan *tables.Plan, opts 
 		if !roles.IsConfigured(table.Name) {
 			found.guessed = append(found.guessed, table.Name)
 		}
-		syntax := validator{Values: roles.Of(table.Name).Values, RestrictionClasses: roles.RestrictionClasses}
-		found.add(table.Name, syntax, table.PeekChanges(), limit)
-		found.add(table.Name, syntax, table.PeekCoveredChanges(), limit)
+		entries := validator{Values: roles.Of(table.Name).Values, RestrictionClasses: roles.RestrictionClasses}
+		found.add(table.Name, entries, table.PeekChanges(), limit)
+		found.add(table.Name, entries, table.PeekCoveredChanges(), limit)
 	}
 	return found
 }
 
 // add validates the first changes of a table.
-func (v *findings) add(table string, syntax validator, changes iter.Seq[fsm.Change], limit int) {
+func (v *findings) add(table string, entries validator, changes iter.Seq[fsm.Change], limit int) {
 	validated := 0
 	for change := range changes {
 		at := api.Place{Table: table, Key: string(change.Key)}
-		for _, flaw := range syntax.Flaws(change) {
+		for _, flaw := range entries.Flaws(change) {
 			flaw.Place = at
 			v.addFlaw(flaw)
 		}
-		v.addTargets(at, syntax.AddedTargets(change))
+		v.addTargets(at, entries.AddedTargets(change))
 		validated++
 		if validated == limit {
 			return
