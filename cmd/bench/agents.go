@@ -22,9 +22,10 @@ type agent struct {
 }
 
 // startAgents starts agents that form a cluster, and waits until all of them serve.
-func (b *bench) startAgents(count int) ([]*agent, error) {
+func (b *bench) startAgents(count int) []*agent {
 	agents := b.launchAgents(count)
-	return agents, b.awaitCluster(agents)
+	b.awaitCluster(agents)
+	return agents
 }
 
 // launchAgents starts agents without waiting for them. All join the first three, and three form the cluster.
@@ -70,26 +71,34 @@ func (a *agent) updateClient() (requester, error) {
 }
 
 // postraft runs an operator's command at this agent.
-func (a *agent) postraft(args ...string) error {
+func (a *agent) postraft(args ...string) {
 	args = append([]string{"--run-dir", a.Path("run"), "--timeout", "10m"}, args...)
-	return a.bench.command(a.Program, args...)
+	kit.Must(a.bench, a.bench.command(a.Program, args...))
+}
+
+// adopt migrates a relay to this agent.
+func (a *agent) adopt(r *relay, args ...string) {
+	a.postraft(append([]string{"adopt", "--apply", "--yes", "--config-dir", r.Config()}, args...)...)
 }
 
 // importAll imports a source into the table virtual, and returns when all agents of the cluster show it.
-func (a *agent) importAll(source string) error {
-	if err := a.postraft("table", "import", "virtual", source); err != nil {
-		return err
-	}
+func (a *agent) importAll(source string) {
+	a.postraft("table", "import", "virtual", source)
 	status, err := a.api.Status(a.bench.ctx)
-	if err != nil {
-		return err
-	}
-	return a.postraft("status", "--all", "--wait-index", fmt.Sprint(status.AppliedIndex))
+	kit.Must(a.bench, err)
+	a.postraft("status", "--all", "--wait-index", fmt.Sprint(status.AppliedIndex))
+}
+
+// fillVirtual writes the source "virtual" as writeSource does, and imports it.
+func (a *agent) fillVirtual(entries, shift int) {
+	source := a.bench.path("virtual")
+	a.bench.writeSource(source, entries, shift)
+	a.importAll(source)
 }
 
 // awaitCluster waits until all agents serve, know a leader and are voters who see each other.
-func (b *bench) awaitCluster(agents []*agent) error {
-	return b.waitFor("a cluster of all agents", func() error {
+func (b *bench) awaitCluster(agents []*agent) {
+	err := b.waitFor("a cluster of all agents", func() error {
 		for _, a := range agents {
 			s, err := a.api.Status(b.ctx)
 			if err != nil {
@@ -101,6 +110,7 @@ func (b *bench) awaitCluster(agents []*agent) error {
 		}
 		return nil
 	})
+	kit.Must(b, err)
 }
 
 // leaderAndFollower returns the agent that leads, and another one.

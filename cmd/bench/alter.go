@@ -7,78 +7,51 @@ package main
 import (
 	"errors"
 	"fmt"
-	"os"
 	"sync"
 	"time"
+
+	"postraft/cmd/internal/kit"
 )
 
 // alterPause is the time between two ALTER TABLE statements.
 const alterPause = 300 * time.Millisecond
 
 // alterDuringFill compares Postfix's slowest lookup during a first fill with that on a server without any agent.
-func alterDuringFill(b *bench) error {
-	if !hasMariaDB() || os.Geteuid() != 0 {
-		fmt.Fprintln(b.out, "LEFT OUT: this scenario needs root, mariadb-server and postfix-mysql")
-		return nil
+func alterDuringFill(b *bench) {
+	if !b.canRunPanel() {
+		return
 	}
-	panel, err := b.startPanel("alter", b.mailboxes)
-	if err != nil {
-		return err
-	}
+	panel := b.startPanel("alter", b.mailboxes)
 	b.writeMainCF("")
-	if err := panel.writeFiles(); err != nil {
-		return err
-	}
+	panel.writeFiles(b)
 
 	// Postfix waits if its files are less than a second old, which must not count as a slow lookup.
-	if err := b.lookUpMailbox(panel); err != nil {
-		return err
-	}
+	kit.Must(b, b.lookUpMailbox(panel))
 
 	b.row(fmt.Sprint(b.mailboxes, " mailboxes"), "slowest lookup", "longer than without an agent")
-	without, err := b.slowestLookupDuring(panel, func() error {
-		b.sleep(10 * alterPause)
-		return nil
-	})
-	if err != nil {
-		return err
-	}
+	without := b.slowestLookupDuring(panel, func() { b.sleep(10 * alterPause) })
 	b.row("without an agent", without.Round(time.Millisecond))
 
-	if err := b.printSlowestLookupOfFill("this version", b.bin, panel, without); err != nil {
-		return err
-	}
+	b.printSlowestLookupOfFill("this version", b.bin, panel, without)
 	if !b.hasLastRelease() {
-		return nil
+		return
 	}
-	return b.printSlowestLookupOfFill("the last release", b.releaseBin, panel, without)
+	b.printSlowestLookupOfFill("the last release", b.releaseBin, panel, without)
 }
 
 // printSlowestLookupOfFill fills the copies of a panel with the programs in the directory bin, and prints a row.
-func (b *bench) printSlowestLookupOfFill(name, bin string, panel *panelDatabase, without time.Duration) error {
-	version, err := b.withPrograms(fmt.Sprint("fill", len(b.cleanups)), bin)
-	if err != nil {
-		return err
-	}
-	agents, err := version.startAgents(1)
-	if err != nil {
-		return err
-	}
+func (b *bench) printSlowestLookupOfFill(name, bin string, panel *panelDatabase, without time.Duration) {
+	version := b.withPrograms(fmt.Sprint("fill", len(b.cleanups)), bin)
+	agents := version.startAgents(1)
 	defer stopAll(agents)
 
 	// The agent takes its own files, so that the lookups never meet one that is being written.
-	slowest, err := b.slowestLookupDuring(panel, func() error {
-		return version.fillCopies(panel.withOtherFiles("agent"), agents)
-	})
-	if err != nil {
-		return fmt.Errorf("%s: %w", name, err)
-	}
+	slowest := b.slowestLookupDuring(panel, func() { version.fillCopies(panel.withOtherFiles("agent"), agents) })
 	b.row(name, slowest.Round(time.Millisecond), (slowest - without).Round(time.Millisecond))
-	return nil
 }
 
 // slowestLookupDuring does some work while the table of mailboxes is altered and looked up, and returns the time of the slowest lookup.
-func (b *bench) slowestLookupDuring(panel *panelDatabase, work func() error) (time.Duration, error) {
+func (b *bench) slowestLookupDuring(panel *panelDatabase, work func()) time.Duration {
 	var slowest time.Duration
 	lookUp := func() error {
 		start := time.Now()
@@ -97,10 +70,15 @@ func (b *bench) slowestLookupDuring(panel *panelDatabase, work func() error) (ti
 	var running sync.WaitGroup
 	running.Go(func() { lookupErr = repeatUntil(doneCh, lookUp) })
 	running.Go(func() { alterErr = repeatUntil(doneCh, alter) })
-	workErr := work()
-	close(doneCh)
-	running.Wait()
-	return slowest, errors.Join(workErr, lookupErr, alterErr)
+	stop := sync.OnceFunc(func() {
+		close(doneCh)
+		running.Wait()
+	})
+	defer stop() // The work may end the scenario.
+	work()
+	stop()
+	kit.Must(b, errors.Join(lookupErr, alterErr))
+	return slowest
 }
 
 func (b *bench) lookUpMailbox(panel *panelDatabase) error {

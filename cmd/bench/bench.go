@@ -58,9 +58,9 @@ func runScenario(s scenario, b *bench) error {
 		return err
 	}
 	b.dir = dir
-	err = b.run(func() error {
+	err = b.run(func() {
 		kit.Must(b, os.Chmod(dir, 0o755)) // Postfix's own user reads there
-		return s.run(b)
+		s.run(b)
 	})
 	if err != nil && b.ctx.Err() == nil {
 		return fmt.Errorf("%w\nThe files are in %s", err, dir)

@@ -47,6 +47,21 @@ func TestRun_Scenarios(t *testing.T) {
 	}
 }
 
+// TestRunScenario_FailedStep ensures that a step which fails ends its scenario with an error, and that the cleanups still run.
+func TestRunScenario_FailedStep(t *testing.T) {
+	t.Setenv("TMPDIR", t.TempDir())
+	var reached []string
+	failing := scenario{run: func(b *bench) {
+		b.Cleanup(func() { reached = append(reached, "cleanup") })
+		b.writeSource(b.path("missing/source"), 1, 0)
+		reached = append(reached, "next step")
+	}}
+	err := runScenario(failing, &bench{scope: &scope{ctx: t.Context()}})
+	if err == nil || !strings.Contains(err.Error(), "missing/source") || strings.Join(reached, ", ") != "cleanup" {
+		t.Errorf("got the error %v, and reached %q", err, reached)
+	}
+}
+
 // TestRun_UnknownScenario ensures that a misspelt name measures nothing.
 func TestRun_UnknownScenario(t *testing.T) {
 	var out strings.Builder

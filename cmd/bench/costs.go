@@ -7,8 +7,11 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"time"
+
+	"postraft/cmd/internal/kit"
 )
 
 const (
@@ -31,10 +34,11 @@ func (b *bench) hasLastRelease() bool {
 }
 
 // withPrograms returns a bench with other programs and a subdirectory. Its processes end with those of b.
-func (b *bench) withPrograms(name, bin string) (*bench, error) {
+func (b *bench) withPrograms(name, bin string) *bench {
 	other := &bench{options: b.options, scope: b.scope, out: b.out, dir: b.path(name), summary: b.summary}
 	other.bin = bin
-	return other, os.Mkdir(other.dir, 0o755)
+	kit.Must(b, os.Mkdir(other.dir, 0o755))
+	return other
 }
 
 // A usage is what some agents have consumed.
@@ -71,40 +75,25 @@ type costComparison struct {
 }
 
 // startBoth starts one cluster of each version, in the subdirectories with the given suffix.
-func startBoth(b *bench, suffix string, agents int) (*costComparison, error) {
-	c := &costComparison{}
-	currentBench, err := b.withPrograms("current"+suffix, b.bin)
-	if err != nil {
-		return nil, err
+func startBoth(b *bench, suffix string, agents int) *costComparison {
+	return &costComparison{
+		current: b.withPrograms("current"+suffix, b.bin).startAgents(agents),
+		last:    b.withPrograms("last"+suffix, b.releaseBin).startAgents(agents),
 	}
-	if c.current, err = currentBench.startAgents(agents); err != nil {
-		return nil, err
-	}
-	lastBench, err := b.withPrograms("last"+suffix, b.releaseBin)
-	if err != nil {
-		return nil, err
-	}
-	c.last, err = lastBench.startAgents(agents)
-	return c, err
 }
 
 // onBoth does the same work with the first agent of each cluster.
-func (c *costComparison) onBoth(work func(*agent) error) error {
-	if err := work(c.current[0]); err != nil {
-		return err
-	}
-	return work(c.last[0])
+func (c *costComparison) onBoth(work func(*agent)) {
+	work(c.current[0])
+	work(c.last[0])
 }
 
 // measure records what both clusters consume during one round.
-func (c *costComparison) measure(round func() error) error {
+func (c *costComparison) measure(round func()) {
 	current, last := usageOf(c.current), usageOf(c.last)
-	if err := round(); err != nil {
-		return err
-	}
+	round()
 	c.currentRounds = append(c.currentRounds, usageOf(c.current).since(current))
 	c.lastRounds = append(c.lastRounds, usageOf(c.last).since(last))
-	return nil
 }
 
 func (u usage) since(start usage) usage {
@@ -137,80 +126,66 @@ func perOperation(rounds []usage, count int) usage {
 }
 
 // trickle makes one put a second in a large table, as a stream of bans would.
-func trickle(b *bench) error {
+func trickle(b *bench) {
 	if !b.hasLastRelease() {
-		return nil
+		return
 	}
 	putsPerRound := max(int(trickleFactor*b.time/time.Second), 1)
 	printCostHeader(b, "one put; table size")
 	for _, size := range []int{entries, million} {
-		c, err := startBoth(b, fmt.Sprint(size), 1)
-		if err != nil {
-			return err
-		}
-		if err := writeSource(b.path("source"), size, 0); err != nil {
-			return err
-		}
-		if err := c.onBoth(func(a *agent) error { return a.importAll(b.path("source")) }); err != nil {
-			return err
-		}
+		c := startBoth(b, fmt.Sprint(size), 1)
+		b.writeSource(b.path("source"), size, 0)
+		c.onBoth(func(a *agent) { a.importAll(b.path("source")) })
 		b.sleep(2 * settleFactor * b.time)
 
 		for round := range b.rounds {
-			if err := c.measure(func() error { return c.putEachSecond(b, round*putsPerRound, putsPerRound) }); err != nil {
-				return err
-			}
+			c.measure(func() { c.putEachSecond(b, round*putsPerRound, putsPerRound) })
 		}
 		c.print(b, fmt.Sprint(size), b.rounds*putsPerRound)
 	}
-	return nil
 }
 
 // putEachSecond adds count entries to both clusters, one each second. Their keys are numbered from first.
-func (c *costComparison) putEachSecond(b *bench, first, count int) error {
+func (c *costComparison) putEachSecond(b *bench, first, count int) {
 	for i := range count {
 		key := fmt.Appendf(nil, "added%d@example.com", first+i)
-		err := c.onBoth(func(a *agent) error { return a.api.Put(b.ctx, "virtual", key, []byte("mailbox@example.net"), false) })
-		if err != nil {
-			return err
-		}
+		c.onBoth(func(a *agent) { kit.Must(b, a.api.Put(b.ctx, "virtual", key, []byte("mailbox@example.net"), false)) })
 		b.sleep(time.Second)
 	}
-	return nil
 }
 
 // fanout measures what the import of a new table costs each node of a cluster. The work for each node does not depend on their number, so
 // a small cluster is enough. The same pause without an import shows how much of that cost is the idle load.
-func fanout(b *bench) error {
+func fanout(b *bench) {
 	if !b.hasLastRelease() {
-		return nil
+		return
 	}
-	c, err := startBoth(b, "", fanoutAgents)
-	if err != nil {
-		return err
-	}
+	c := startBoth(b, "", fanoutAgents)
 	b.sleep(settleFactor * b.time)
 	printCostHeader(b, "each node")
 
 	idle := &costComparison{current: c.current, last: c.last}
 	for round := range b.rounds {
-		if err := writeSource(b.path("source"), entries, round); err != nil {
-			return err
-		}
+		b.writeSource(b.path("source"), entries, round)
 		table := fmt.Sprint("table", round)
-		err := c.measure(func() error {
+		c.measure(func() {
 			defer b.sleep(settleFactor * b.time)
-			return c.onBoth(func(a *agent) error { return a.postraft("table", "import", table, b.path("source")) })
+			c.onBoth(func(a *agent) { a.postraft("table", "import", table, b.path("source")) })
 		})
-		if err != nil {
-			return err
-		}
-		idle.measure(func() error {
-			b.sleep(settleFactor * b.time)
-			return nil
-		})
+		idle.measure(func() { b.sleep(settleFactor * b.time) })
 	}
 	c.print(b, "an import, and a pause", b.rounds*fanoutAgents)
 	idle.print(b, "the pause alone", b.rounds*fanoutAgents)
-	return nil
+}
+
+// largestMemory returns the highest value that any of the agents has for a field of /proc/PID/status, in megabytes.
+func largestMemory(agents []*agent, field string) float64 {
+	largest := 0
+	for _, a := range agents {
+		status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", a.Cmd.Process.Pid)) // Without it, the figure is zero.
+		_, rest, _ := strings.Cut(string(status), field)
+		kilobytes, _ := strconv.Atoi(strings.Fields(rest + " 0")[0])
+		largest = max(largest, kilobytes)
+	}
+	return float64(largest) / 1000
 }

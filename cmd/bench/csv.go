@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"golang.org/x/text/encoding/unicode"
+
+	"postraft/cmd/internal/kit"
 )
 
 // A listFile is one way to save the list that importCSV imports.
@@ -32,29 +34,19 @@ var listFiles = []listFile{
 }
 
 // importCSV compares imports of the same list in several formats. Each one creates a new table.
-func importCSV(b *bench) error {
-	agents, err := b.startAgents(1)
-	if err != nil {
-		return err
-	}
+func importCSV(b *bench) {
+	agents := b.startAgents(1)
 	order := rand.Perm(million)
 	for _, file := range listFiles {
-		if err := file.write(b.path(file.name), order); err != nil {
-			return err
-		}
+		file.write(b, order)
 	}
 
 	times := make([][]time.Duration, len(listFiles))
 	for range b.rounds {
 		for i, file := range listFiles {
-			took, err := timed(func() error { return agents[0].importAll(b.path(file.name)) })
-			if err != nil {
-				return err
-			}
+			took := timed(func() { agents[0].importAll(b.path(file.name)) })
 			times[i] = append(times[i], took)
-			if err := agents[0].postraft("table", "drop", "virtual"); err != nil {
-				return err
-			}
+			agents[0].postraft("table", "drop", "virtual")
 		}
 	}
 
@@ -62,10 +54,9 @@ func importCSV(b *bench) error {
 	for i, file := range listFiles {
 		b.row(file.label, spread(times[i]), ratio(times[i], times[0]))
 	}
-	return nil
 }
 
-func (f listFile) write(path string, order []int) error {
+func (f listFile) write(b *bench, order []int) {
 	text := []byte(f.header)
 	for _, i := range order {
 		text = fmt.Appendf(text, f.row, i, i)
@@ -73,9 +64,7 @@ func (f listFile) write(path string, order []int) error {
 	if f.isUTF16 {
 		var err error
 		text, err = unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().Bytes(text)
-		if err != nil {
-			return err
-		}
+		kit.Must(b, err)
 	}
-	return os.WriteFile(path, text, 0o644)
+	kit.Must(b, os.WriteFile(b.path(f.name), text, 0o644))
 }

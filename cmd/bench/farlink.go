@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"postraft/cmd/internal/kit"
 	"postraft/proxy/master"
 )
 
@@ -24,12 +25,10 @@ type farLink struct {
 }
 
 // startFarLink starts a link that lasts until the scenario ends.
-func (b *bench) startFarLink(name, server string) (*farLink, error) {
+func (b *bench) startFarLink(name, server string) *farLink {
 	link := &farLink{socket: b.path(name + ".sock"), server: server}
 	listener, err := net.Listen("unix", link.socket)
-	if err != nil {
-		return nil, err
-	}
+	kit.Must(b, err)
 	var passing sync.WaitGroup
 	passing.Go(func() {
 		var clients []net.Conn
@@ -49,7 +48,8 @@ func (b *bench) startFarLink(name, server string) (*farLink, error) {
 		listener.Close()
 		passing.Wait()
 	})
-	return link, os.Chmod(link.socket, 0o666)
+	kit.Must(b, os.Chmod(link.socket, 0o666))
+	return link
 }
 
 // pass serves one connection. Its errors reach the client as a closed connection.

@@ -4,17 +4,17 @@ import (
 	"fmt"
 	"os"
 	"time"
+
+	"postraft/cmd/internal/kit"
 )
 
 // forming starts sixty new agents in each round.
-func forming(b *bench) error {
+func forming(b *bench) {
 	var took, used []time.Duration
 	for range b.rounds {
 		begin := time.Now()
 		agents := b.launchAgents(60)
-		if err := b.awaitReady(agents); err != nil {
-			return err
-		}
+		b.awaitReady(agents)
 		took = append(took, time.Since(begin))
 		for _, a := range agents {
 			a.Cmd.Process.Kill()
@@ -23,21 +23,18 @@ func forming(b *bench) error {
 		for _, a := range agents {
 			a.Exit()
 			cpu += a.Cmd.ProcessState.UserTime() + a.Cmd.ProcessState.SystemTime()
-			if err := os.RemoveAll(a.Path("data")); err != nil {
-				return err
-			}
+			kit.Must(b, os.RemoveAll(a.Path("data")))
 		}
 		used = append(used, cpu)
 	}
 	b.row("all are ready after", "processor time of all")
 	b.row(spread(took), spread(used))
-	return nil
 }
 
 // awaitReady waits until each agent is ready, and all have the same leader.
-func (b *bench) awaitReady(agents []*agent) error {
+func (b *bench) awaitReady(agents []*agent) {
 	leader, next := "", 0 // the agents before next were ready under this leader
-	return b.waitFor("all agents ready under one leader", func() error {
+	err := b.waitFor("all agents ready under one leader", func() error {
 		time.Sleep(100 * time.Millisecond) // frequent requests would slow the agents down
 		for ; next < len(agents); next++ {
 			s, err := agents[next].api.Status(b.ctx)
@@ -55,4 +52,5 @@ func (b *bench) awaitReady(agents []*agent) error {
 		}
 		return nil
 	})
+	kit.Must(b, err)
 }

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"postraft/cmd/internal/kit"
 )
 
 const (
@@ -26,54 +28,34 @@ const (
 )
 
 // idleSite compares the reader of this version with that of the last release.
-func idleSite(b *bench) error {
+func idleSite(b *bench) {
 	if !b.canRunSQLSite() || !b.hasLastRelease() {
-		return nil
+		return
 	}
-	last, err := b.startMigratedSite("last", b.releaseBin)
-	if err != nil {
-		return err
-	}
-	current, err := b.startMigratedSite("current", b.bin)
-	if err != nil {
-		return err
-	}
+	last := b.startMigratedSite("last", b.releaseBin)
+	current := b.startMigratedSite("current", b.bin)
 	sites := []*healthySite{last, current}
 	for _, s := range sites {
-		if err := b.awaitCopies(s.agents); err != nil {
-			return err
-		}
+		b.awaitCopies(s.agents)
 	}
 	b.sleep(settleFactor * b.time)
 
 	b.row("", "the last release", "this version", "ratio")
-	if err := b.compareIdleLoad(last, current); err != nil {
-		return err
-	}
+	b.compareIdleLoad(last, current)
 	for _, s := range sites {
-		if err := s.addSourceOfMailboxes(); err != nil {
-			return err
-		}
+		s.addSourceOfMailboxes()
 	}
-	if err := b.compareArrivals("new mailbox in a source", last, current, (*healthySite).timeNewMailbox); err != nil {
-		return err
-	}
-	return b.compareArrivals("new domain in a copy", last, current, (*healthySite).timeNewDomain)
+	b.compareArrivals("new mailbox in a source", last, current, (*healthySite).timeNewMailbox)
+	b.compareArrivals("new domain in a copy", last, current, (*healthySite).timeNewDomain)
 }
 
 // compareIdleLoad prints what the sites consume in each second without mail and without changes.
-func (b *bench) compareIdleLoad(last, current *healthySite) error {
+func (b *bench) compareIdleLoad(last, current *healthySite) {
 	sites := []*healthySite{last, current}
-	before, err := usageOfSites(sites)
-	if err != nil {
-		return err
-	}
+	before := b.usageOfSites(sites)
 	idleTime := idleFactor * b.time
 	b.sleep(idleTime)
-	after, err := usageOfSites(sites)
-	if err != nil {
-		return err
-	}
+	after := b.usageOfSites(sites)
 
 	printRate := func(name string, total func(siteUsage) float64) {
 		ofLast := (total(after[0]) - total(before[0])) / idleTime.Seconds()
@@ -83,7 +65,6 @@ func (b *bench) compareIdleLoad(last, current *healthySite) error {
 	printRate("statements a second", func(u siteUsage) float64 { return float64(u.queries) })
 	printRate("database's CPU, ms/s", func(u siteUsage) float64 { return 1000 * u.databaseCPU.Seconds() })
 	printRate("agent's CPU, ms/s", func(u siteUsage) float64 { return 1000 * u.agent.cpu.Seconds() })
-	return nil
 }
 
 // printBesideLastRelease prints one figure of both versions, and their ratio.
@@ -96,7 +77,7 @@ func (b *bench) printBesideLastRelease(name, format string, last, current float6
 type timedChange func(s *healthySite, number int) (time.Duration, error)
 
 // compareArrivals makes the same changes on both sites at the same time, and prints how long they take to arrive.
-func (b *bench) compareArrivals(name string, last, current *healthySite, change timedChange) error {
+func (b *bench) compareArrivals(name string, last, current *healthySite, change timedChange) {
 	count := changesPerRound * b.rounds
 	ofLast := make([]time.Duration, count)
 	ofCurrent := make([]time.Duration, count)
@@ -112,27 +93,20 @@ func (b *bench) compareArrivals(name string, last, current *healthySite, change 
 			ofCurrent[i], currentErr = change(current, i)
 		})
 		changes.Wait()
-		if err := errors.Join(lastErr, currentErr); err != nil {
-			return err
-		}
+		kit.Must(b, errors.Join(lastErr, currentErr))
 	}
 	ofMedians := float64(median(ofCurrent)) / float64(median(ofLast))
 	b.row(name, spread(ofLast), spread(ofCurrent), fmt.Sprintf("%.2f", ofMedians))
 	b.summary.add("the last release, "+name, []float64{ofMedians})
-	return nil
 }
 
 // addSourceOfMailboxes gives the relay another table, whose query is simple enough for a source, and migrates it.
-func (s *healthySite) addSourceOfMailboxes() error {
+func (s *healthySite) addSourceOfMailboxes() {
 	a := s.agents[0]
 	file := a.bench.path(loginsTable + ".cf")
-	if err := os.WriteFile(file, s.panel.fileWith(loginsQuery), 0o644); err != nil {
-		return err
-	}
-	if err := a.bench.command("postconf", "-c", s.relay.Config(), "-e", "smtpd_sender_login_maps = mysql:"+file); err != nil {
-		return err
-	}
-	return a.postraft("adopt", "--apply", "--yes", "--config-dir", s.relay.Config())
+	kit.Must(a.bench, os.WriteFile(file, s.panel.fileWith(loginsQuery), 0o644))
+	kit.Must(a.bench, a.bench.command("postconf", "-c", s.relay.Config(), "-e", "smtpd_sender_login_maps = mysql:"+file))
+	a.adopt(s.relay)
 }
 
 func (s *healthySite) timeNewMailbox(number int) (time.Duration, error) {

@@ -5,7 +5,6 @@ package main
 // database, because the fill of one would slow down the other.
 
 import (
-	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -13,6 +12,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"postraft/cmd/internal/kit"
 )
 
 const (
@@ -36,26 +37,13 @@ type readerCost struct {
 }
 
 // largeSite compares the cost of large copies with that in the last release.
-func largeSite(b *bench) error {
-	if !hasMariaDB() || os.Geteuid() != 0 {
-		fmt.Fprintln(b.out, "LEFT OUT: this scenario needs root, mariadb-server and postfix-mysql")
-		return nil
+func largeSite(b *bench) {
+	if !b.canRunPanel() || !b.hasLastRelease() {
+		return
 	}
-	if !b.hasLastRelease() {
-		return nil
-	}
-	panel, err := b.startPanel("large", largeFactor*b.mailboxes)
-	if err != nil {
-		return err
-	}
-	last, err := b.measureReader("last", b.releaseBin, panel)
-	if err != nil {
-		return fmt.Errorf("the last release: %w", err)
-	}
-	current, err := b.measureReader("current", b.bin, panel)
-	if err != nil {
-		return fmt.Errorf("this version: %w", err)
-	}
+	panel := b.startPanel("large", largeFactor*b.mailboxes)
+	last := b.measureReader("last", b.releaseBin, panel)
+	current := b.measureReader("current", b.bin, panel)
 
 	b.row(fmt.Sprint(largeFactor*b.mailboxes, " mailboxes"), "the last release", "this version", "ratio")
 	b.printBesideLastRelease("reader's memory, idle", "%.0f MB", last.idleMB, current.idleMB)
@@ -66,71 +54,46 @@ func largeSite(b *bench) error {
 	b.printBesideLastRelease("statements, election", "%.0f", float64(last.election), float64(current.election))
 	b.printBesideLastRelease("statements, restart", "%.0f", float64(last.restart), float64(current.restart))
 	fmt.Fprintf(b.out, "The last three rows count until %v after all copies are current again.\n", watchFactor*b.time)
-	return nil
 }
 
 // measureReader fills the copies of a panel with the programs in the directory bin, and then disturbs the cluster.
-func (b *bench) measureReader(name, bin string, panel *panelDatabase) (readerCost, error) {
-	version, err := b.withPrograms(name, bin)
-	if err != nil {
-		return readerCost{}, err
-	}
-	agents, err := version.startAgents(3)
-	if err != nil {
-		return readerCost{}, err
-	}
+func (b *bench) measureReader(name, bin string, panel *panelDatabase) readerCost {
+	version := b.withPrograms(name, bin)
+	agents := version.startAgents(3)
 	defer stopAll(agents)
 
 	var cost readerCost
 	start := time.Now()
-	cost.fill, err = panel.countQueriesDuring(func() error { return version.fillCopies(panel, agents) })
-	if err != nil {
-		return readerCost{}, err
-	}
+	cost.fill = panel.countQueriesDuring(b, func() { version.fillCopies(panel, agents) })
 	cost.fillTime = time.Since(start)
 
-	cost.idle, err = version.countQueriesAfter(panel, agents, func([]*agent) error { return nil })
-	if err != nil {
-		return readerCost{}, err
-	}
+	cost.idle = version.countQueriesAfter(panel, agents, func([]*agent) {})
 	cost.idleMB = largestMemory(agents, "VmRSS:")
 	cost.peakMB = largestMemory(agents, "VmHWM:")
 
-	cost.election, err = version.countQueriesAfter(panel, agents, version.replaceLeader)
-	if err != nil {
-		return readerCost{}, err
-	}
-	cost.restart, err = version.countQueriesAfter(panel, agents, version.restartReader)
-	if err != nil {
-		return readerCost{}, err
-	}
+	cost.election = version.countQueriesAfter(panel, agents, version.replaceLeader)
+	cost.restart = version.countQueriesAfter(panel, agents, version.restartReader)
 	cost.peakMB = max(cost.peakMB, largestMemory(agents, "VmHWM:"))
-	return cost, nil
+	return cost
 }
 
 // fillCopies defines the fallback copies of a panel on all agents, and waits until they are filled.
-func (b *bench) fillCopies(panel *panelDatabase, agents []*agent) error {
-	if err := panel.writeFiles(); err != nil {
-		return err
-	}
+func (b *bench) fillCopies(panel *panelDatabase, agents []*agent) {
+	panel.writeFiles(b)
 	var sources []string
 	for _, name := range slices.Sorted(maps.Keys(panelQueries())) {
 		sources = append(sources, name+"=fallback:"+panel.table(name))
 	}
 	for _, a := range agents {
-		if err := os.WriteFile(a.Path("postraft.cf"), []byte("source = "+strings.Join(sources, ", ")+"\n"), 0o644); err != nil {
-			return err
-		}
-		if err := a.Cmd.Process.Signal(syscall.SIGHUP); err != nil {
-			return err
-		}
+		kit.Must(b, os.WriteFile(a.Path("postraft.cf"), []byte("source = "+strings.Join(sources, ", ")+"\n"), 0o644))
+		kit.Must(b, a.Cmd.Process.Signal(syscall.SIGHUP))
 	}
-	return b.awaitCopies(agents)
+	b.awaitCopies(agents)
 }
 
 // awaitCopies waits until each agent has complete and current copies of all tables of a panel.
-func (b *bench) awaitCopies(agents []*agent) error {
-	return b.poll("complete fallback copies", 250*time.Millisecond, fillTimeout, func() error {
+func (b *bench) awaitCopies(agents []*agent) {
+	err := b.poll("complete fallback copies", 250*time.Millisecond, fillTimeout, func() error {
 		for _, a := range agents {
 			status, err := a.api.Status(b.ctx)
 			if err != nil {
@@ -147,65 +110,42 @@ func (b *bench) awaitCopies(agents []*agent) error {
 		}
 		return nil
 	})
+	kit.Must(b, err)
 }
 
 // countQueriesAfter returns how many statements the server receives from an event until some time after the cluster has recovered.
-func (b *bench) countQueriesAfter(panel *panelDatabase, agents []*agent, event func([]*agent) error) (int, error) {
-	return panel.countQueriesDuring(func() error {
-		if err := event(agents); err != nil {
-			return err
-		}
-		if err := b.awaitCluster(agents); err != nil {
-			return err
-		}
-		if err := b.awaitCopies(agents); err != nil {
-			return err
-		}
+func (b *bench) countQueriesAfter(panel *panelDatabase, agents []*agent, event func([]*agent)) int {
+	return panel.countQueriesDuring(b, func() {
+		event(agents)
+		b.awaitCluster(agents)
+		b.awaitCopies(agents)
 		b.sleep(watchFactor * b.time)
-		return nil
 	})
 }
 
 // replaceLeader stops the leader until another agent leads.
-func (b *bench) replaceLeader(agents []*agent) error {
+func (b *bench) replaceLeader(agents []*agent) {
 	leader, _, err := b.leaderAndFollower(agents)
-	if err != nil {
-		return err
-	}
+	kit.Must(b, err)
 	leader.End(syscall.SIGTERM)
 	err = b.waitFor("another leader", func() error {
 		_, _, err := b.leaderAndFollower(agents)
 		return err
 	})
-	if err != nil {
-		return err
-	}
+	kit.Must(b, err)
 	leader.Start()
-	return nil
 }
 
 // restartReader restarts the agent that reads the first copy.
-func (b *bench) restartReader(agents []*agent) error {
+func (b *bench) restartReader(agents []*agent) {
 	states, err := agents[0].api.SourceStates(b.ctx)
-	if err != nil {
-		return err
-	}
+	kit.Must(b, err)
 	for _, a := range agents {
 		if len(states) > 0 && states[0].Reader == a.Name {
 			a.End(syscall.SIGTERM)
 			a.Start()
-			return nil
+			return
 		}
 	}
-	return errors.New("no agent reads the copies")
-}
-
-// largestMemory returns the highest value that any of the agents has for a field of /proc/PID/status, in megabytes.
-func largestMemory(agents []*agent, field string) float64 {
-	largest := 0
-	for _, a := range agents {
-		status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", a.Cmd.Process.Pid)) // Without it, the figure is zero.
-		largest = max(largest, kilobytes(status, field))
-	}
-	return float64(largest) / 1000
+	b.Fatal("no agent reads the copies")
 }

@@ -8,43 +8,35 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"postraft/cmd/internal/kit"
 )
 
 // loaded keeps all processors busy and imports a million lines in each round. Meanwhile a client makes one update after the
 // other. No agent fails, so there should be no election and no failed update.
-func loaded(b *bench) error {
-	agents, err := b.startAgents(3)
-	if err != nil {
-		return err
-	}
+func loaded(b *bench) {
+	agents := b.startAgents(3)
 	sources := []string{b.path("virtual0"), b.path("virtual1")} // they differ in all values
 	for i, source := range sources {
-		if err := writeSource(source, million, i); err != nil {
-			return err
-		}
+		b.writeSource(source, million, i)
 	}
-	if err := agents[0].postraft("table", "create", "updated"); err != nil {
-		return err
-	}
+	agents[0].postraft("table", "create", "updated")
 	conn, err := dialProxymap(agents[1].Socket("proxywrite"), "raft:updated")
-	if err != nil {
-		return err
-	}
+	kit.Must(b, err)
 	defer conn.Close()
 	before, err := agents[0].api.Status(b.ctx)
-	if err != nil {
-		return err
-	}
+	kit.Must(b, err)
 	for range runtime.NumCPU() {
 		b.start("sh", "-c", "while :; do :; done")
 	}
 
 	ctx, stop := context.WithCancel(b.ctx)
-	defer stop()
 	var took []time.Duration
 	var failed int
 	var updateErr error
 	var updating sync.WaitGroup
+	defer updating.Wait() // An import may end the scenario.
+	defer stop()
 	updating.Go(func() {
 		for ctx.Err() == nil && updateErr == nil {
 			begin := time.Now()
@@ -60,22 +52,15 @@ func loaded(b *bench) error {
 	var imports []time.Duration
 	for i := range b.rounds {
 		begin := time.Now()
-		if err = agents[0].importAll(sources[i%2]); err != nil {
-			break
-		}
+		agents[0].importAll(sources[i%2])
 		imports = append(imports, time.Since(begin))
 	}
 	stop()
 	updating.Wait()
-	if err := errors.Join(err, updateErr); err != nil {
-		return err
-	}
+	kit.Must(b, updateErr)
 
 	after, err := agents[0].api.Status(b.ctx)
-	if err != nil {
-		return err
-	}
+	kit.Must(b, err)
 	b.row("time of an import", "elections", "updates", "failed updates", "slowest update")
 	b.row(spread(imports), after.Term-before.Term, len(took), failed, round3(slices.Max(took)))
-	return nil
 }

@@ -5,22 +5,16 @@ import (
 	"fmt"
 	"os"
 	"strings"
+
+	"postraft/cmd/internal/kit"
 )
 
 // lookups compares the agent, which answers from memory, with the stock proxymap(8). master(8) passes the agent the socket of
 // its proxymap service, so the way of a lookup is the same as at the agent's own socket, which is measured here.
-func lookups(b *bench) error {
-	agents, err := b.startAgents(1)
-	if err != nil {
-		return err
-	}
+func lookups(b *bench) {
+	agents := b.startAgents(1)
+	agents[0].fillVirtual(entries, 0)
 	source := b.path("virtual")
-	if err := writeSource(source, entries, 0); err != nil {
-		return err
-	}
-	if err := agents[0].importAll(source); err != nil {
-		return err
-	}
 	servers := []server{{"postraft", func(int) (requester, error) { return agents[0].lookupClient() }}}
 	if socket, err := b.startPostfix("lmdb:" + source); err != nil {
 		fmt.Fprintf(b.out, "LEFT OUT: the stock proxymap, which needs root, postfix and postfix-lmdb: %v\n", err)
@@ -30,7 +24,7 @@ func lookups(b *bench) error {
 			return lookupClient{conn}, err
 		}})
 	}
-	return b.compare([]int{1, 8, 64}, servers)
+	kit.Must(b, b.compare([]int{1, 8, 64}, servers))
 }
 
 // startPostfix makes the databases of the lmdb tables and starts a private Postfix instance with nothing but the stock proxymap(8).

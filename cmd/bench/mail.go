@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+
+	"postraft/cmd/internal/kit"
 )
 
 // The load of the scenario mail.
@@ -36,17 +38,12 @@ func mailTables() map[string]string {
 }
 
 // writeMailTables writes the source text and the lmdb database of each table.
-func (b *bench) writeMailTables() error {
+func (b *bench) writeMailTables() {
 	b.writeMainCF("")
 	for name, text := range mailTables() {
-		if err := os.WriteFile(b.path(name), []byte(text), 0o644); err != nil {
-			return err
-		}
-		if err := b.command("postmap", "-c", b.dir, "lmdb:"+b.path(name)); err != nil {
-			return err
-		}
+		kit.Must(b, os.WriteFile(b.path(name), []byte(text), 0o644))
+		kit.Must(b, b.command("postmap", "-c", b.dir, "lmdb:"+b.path(name)))
 	}
-	return nil
 }
 
 // A contender is a Postfix instance that reads the tables in one way, with its results.
@@ -66,18 +63,13 @@ type contender struct {
 
 // mail sends real messages through smtpd(8) and cleanup(8). Unlike a tight loop of lookups, that includes the cost of waking the
 // table service up for each lookup.
-func mail(b *bench) error {
+func mail(b *bench) {
 	if os.Geteuid() != 0 {
 		fmt.Fprintln(b.out, "LEFT OUT: this scenario needs root, postfix and postfix-lmdb")
-		return nil
+		return
 	}
-	contenders, err := b.startContenders()
-	if err != nil {
-		return err
-	}
-	if err := b.measureInTurn(contenders); err != nil {
-		return err
-	}
+	contenders := b.startContenders()
+	b.measureInTurn(contenders)
 
 	ours := contenders[0]
 	b.row("tables", "messages", "ratio of postraft", "service's CPU a message", "ratio of postraft")
@@ -95,23 +87,14 @@ func mail(b *bench) error {
 		}
 		b.row(cells...)
 	}
-	return nil
 }
 
 // startContenders starts three instances with the same tables. The first one uses postraft.
-func (b *bench) startContenders() ([]*contender, error) {
-	agents, err := b.startAgents(1)
-	if err != nil {
-		return nil, err
-	}
-	agent := agents[0]
-	if err := b.writeMailTables(); err != nil {
-		return nil, err
-	}
+func (b *bench) startContenders() []*contender {
+	agent := b.startAgents(1)[0]
+	b.writeMailTables()
 	for name := range mailTables() {
-		if err := agent.postraft("table", "import", name, b.path(name)); err != nil {
-			return nil, err
-		}
+		agent.postraft("table", "import", name, b.path(name))
 	}
 
 	frontEnd := "postraft_proxymap -n proxymap --run-dir " + agent.Path("run")
@@ -124,19 +107,18 @@ func (b *bench) startContenders() ([]*contender, error) {
 		{name: "proxy:raft:", relay: ours, tableCPU: func() time.Duration { return cpuTime(agent.Cmd.Process.Pid) }},
 		{name: "proxy:lmdb:", relay: proxied, tableCPU: func() time.Duration { return proxied.cpuTimeOf("proxymap") }},
 		{name: "lmdb:", relay: local},
-	}, nil
+	}
 }
 
 // measureInTurn measures each contender in each round, after one round to warm up.
-func (b *bench) measureInTurn(contenders []*contender) error {
+func (b *bench) measureInTurn(contenders []*contender) {
 	for round := range b.rounds + 1 {
 		for _, c := range contenders {
 			if err := c.measure(b, round == 0); err != nil {
-				return fmt.Errorf("%s: %w", c.name, err)
+				b.Fatalf("%s: %v", c.name, err)
 			}
 		}
 	}
-	return nil
 }
 
 // send returns when the relay has accepted some messages.

@@ -19,7 +19,7 @@ import (
 type scenario struct {
 	name     string
 	measures string
-	run      func(*bench) error
+	run      func(*bench)
 }
 
 var scenarios = []scenario{

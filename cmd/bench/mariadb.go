@@ -28,38 +28,29 @@ func hasTableType(name string) bool {
 }
 
 // startDatabaseServer starts an empty MariaDB server, and waits until it answers on its socket.
-func (b *bench) startDatabaseServer(name, socket string) (*kit.Child, error) {
+func (b *bench) startDatabaseServer(name, socket string) *kit.Child {
 	dataDir := b.path(name)
-	if err := os.Mkdir(dataDir, 0o700); err != nil {
-		return nil, err
-	}
+	kit.Must(b, os.Mkdir(dataDir, 0o700))
 	server := b.start("mariadbd", "--no-defaults", "--datadir", dataDir, "--socket", socket, "--user", "root",
 		"--skip-networking", "--skip-grant-tables")
-	return server, b.waitFor("MariaDB", func() error {
+	err := b.waitFor("MariaDB", func() error {
 		_, err := querySQL(socket, "SELECT 1")
 		return err
 	})
+	kit.Must(b, err)
+	return server
 }
 
 // startMariaDB starts a server with the mailTables. It returns the prefix of their names for Postfix.
-func (b *bench) startMariaDB() (tablePrefix string, err error) {
+func (b *bench) startMariaDB() (tablePrefix string) {
 	socket := b.path("mysql.sock")
-	if _, err := b.startDatabaseServer("mysql", socket); err != nil {
-		return "", err
-	}
-	if _, err := querySQL(socket, "CREATE DATABASE mail"); err != nil {
-		return "", err
-	}
+	b.startDatabaseServer("mysql", socket)
+	b.execSQL(socket, "CREATE DATABASE mail")
 
 	for name := range mailTables() {
-		_, err := querySQL(socket, fmt.Sprintf("USE mail; CREATE TABLE %s (name VARCHAR(100) PRIMARY KEY, value VARCHAR(100)) CHARSET utf8mb4; "+
+		b.execSQL(socket, fmt.Sprintf("USE mail; CREATE TABLE %s (name VARCHAR(100) PRIMARY KEY, value VARCHAR(100)) CHARSET utf8mb4; "+
 			"LOAD DATA INFILE '%s' INTO TABLE %[1]s FIELDS TERMINATED BY ' '", name, b.path(name)))
-		if err != nil {
-			return "", err
-		}
-		if err := os.WriteFile(b.path("sql-"+name), fmt.Appendf(nil, mysqlTableFile, socket, name), 0o644); err != nil {
-			return "", err
-		}
+		kit.Must(b, os.WriteFile(b.path("sql-"+name), fmt.Appendf(nil, mysqlTableFile, socket, name), 0o644))
 	}
-	return "proxy:mysql:" + b.path("sql-"), nil
+	return "proxy:mysql:" + b.path("sql-")
 }

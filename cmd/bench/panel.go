@@ -72,16 +72,21 @@ type panelDatabase struct {
 	queries    map[string]string // by the name of their file
 }
 
-func (b *bench) startPanel(name string, mailboxes int) (*panelDatabase, error) {
-	panel := &panelDatabase{socket: b.path(name + ".sock"), filePrefix: b.path(name + "-"), queries: panelQueries()}
-	var err error
-	panel.server, err = b.startDatabaseServer(name+"-db", panel.socket)
-	if err != nil {
-		return nil, err
+// canRunPanel reports whether this machine has all that a panelDatabase needs, and says so if it does not.
+func (b *bench) canRunPanel() bool {
+	if os.Geteuid() != 0 || !hasMariaDB() {
+		fmt.Fprintln(b.out, "LEFT OUT: this scenario needs root, mariadb-server and postfix-mysql")
+		return false
 	}
+	return true
+}
+
+func (b *bench) startPanel(name string, mailboxes int) *panelDatabase {
+	panel := &panelDatabase{socket: b.path(name + ".sock"), filePrefix: b.path(name + "-"), queries: panelQueries()}
+	panel.server = b.startDatabaseServer(name+"-db", panel.socket)
 	size := fmt.Sprintf("SET @mailboxes = %d, @domains = %d;", mailboxes, mailboxes/mailboxesPerDomain)
-	_, err = querySQL(panel.socket, size+panelSchema)
-	return panel, err
+	b.execSQL(panel.socket, size+panelSchema)
+	return panel
 }
 
 // withOtherFiles returns the same database with another set of files.
@@ -99,13 +104,10 @@ func (p panelDatabase) fileWith(query string) []byte {
 	return []byte("hosts = unix:" + p.socket + "\nuser = postfix\ndbname = mail\nquery = " + query + "\n")
 }
 
-func (p panelDatabase) writeFiles() error {
+func (p panelDatabase) writeFiles(b *bench) {
 	for name, query := range p.queries {
-		if err := os.WriteFile(strings.TrimPrefix(p.table(name), "mysql:"), p.fileWith(query), 0o644); err != nil {
-			return err
-		}
+		kit.Must(b, os.WriteFile(strings.TrimPrefix(p.table(name), "mysql:"), p.fileWith(query), 0o644))
 	}
-	return nil
 }
 
 // settings returns the lines for main.cf that replace the tables of relayMainCF.
@@ -124,25 +126,25 @@ proxy_read_maps = $virtual_mailbox_domains $virtual_mailbox_maps $virtual_alias_
 }
 
 // countQueries returns how many statements the server has received.
-func (p panelDatabase) countQueries() (int, error) {
-	out, err := querySQL(p.socket, "SELECT VARIABLE_VALUE FROM information_schema.GLOBAL_STATUS WHERE VARIABLE_NAME = 'QUESTIONS'")
-	if err != nil {
-		return 0, err
-	}
-	return strconv.Atoi(out)
+func (p panelDatabase) countQueries(b *bench) int {
+	out := b.execSQL(p.socket, "SELECT VARIABLE_VALUE FROM information_schema.GLOBAL_STATUS WHERE VARIABLE_NAME = 'QUESTIONS'")
+	count, err := strconv.Atoi(out)
+	kit.Must(b, err)
+	return count
 }
 
 // countQueriesDuring returns how many statements the server receives during some work.
-func (p panelDatabase) countQueriesDuring(work func() error) (int, error) {
-	before, err := p.countQueries()
-	if err != nil {
-		return 0, err
-	}
-	if err := work(); err != nil {
-		return 0, err
-	}
-	after, err := p.countQueries()
-	return after - before, err
+func (p panelDatabase) countQueriesDuring(b *bench, work func()) int {
+	before := p.countQueries(b)
+	work()
+	return p.countQueries(b) - before
+}
+
+// execSQL is querySQL for statements that must succeed.
+func (b *bench) execSQL(socket, statements string) string {
+	cell, err := querySQL(socket, statements)
+	kit.Must(b, err)
+	return cell
 }
 
 // querySQL sends statements to a MariaDB server, and returns the only cell of their result, if they have one.

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"os"
+
+	"postraft/cmd/internal/kit"
 )
 
 // A patternWorkload is a cidr, regexp or pcre table with the keys that clients look up in it.
@@ -22,21 +24,14 @@ type query struct {
 }
 
 // patterns compares the agent with the stock proxymap(8), which reads the same rules from a file.
-func patterns(b *bench) error {
-	agents, err := b.startAgents(1)
-	if err != nil {
-		return err
-	}
+func patterns(b *bench) {
+	agents := b.startAgents(1)
 	workloads := patternWorkloads()
 	var stockTables []string
 	for i, w := range workloads {
 		file := b.path(patternTableName(i))
-		if err := os.WriteFile(file, w.rules, 0o644); err != nil {
-			return err
-		}
-		if err := agents[0].postraft("table", "import", patternTableName(i), file, "--type", w.typ); err != nil {
-			return err
-		}
+		kit.Must(b, os.WriteFile(file, w.rules, 0o644))
+		agents[0].postraft("table", "import", patternTableName(i), file, "--type", w.typ)
 		stockTables = append(stockTables, w.typ+":"+file)
 	}
 	stockSocket, stockErr := b.startPostfix(stockTables...)
@@ -56,7 +51,7 @@ func patterns(b *bench) error {
 			failures = append(failures, fmt.Errorf("%s: %w", w.title, err))
 		}
 	}
-	return errors.Join(failures...)
+	kit.Must(b, errors.Join(failures...))
 }
 
 func patternTableName(workload int) string {

@@ -26,10 +26,9 @@ func postfixadminQueries() map[string]string {
 }
 
 // postfixadminSite compares a migrated postfixadmin site with plain Postfix.
-func postfixadminSite(b *bench) error {
-	return b.compareSQLSite(func(panel *panelDatabase) error {
+func postfixadminSite(b *bench) {
+	b.compareSQLSite(func(panel *panelDatabase) {
 		panel.queries = postfixadminQueries()
-		_, err := querySQL(panel.socket, postfixadminRows)
-		return err
+		b.execSQL(panel.socket, postfixadminRows)
 	})
 }

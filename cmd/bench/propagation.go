@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"sync"
 	"time"
+
+	"postraft/cmd/internal/kit"
 )
 
 // relayCount is the number of hosts that a change must reach.
@@ -16,46 +18,25 @@ const relayCount = 3
 
 // propagation changes one alias in a large table, and waits until all relays have it. The comparison favours rsync(1): it copies
 // to local directories, without ssh(1).
-func propagation(b *bench) error {
-	agents, err := b.startAgents(relayCount)
-	if err != nil {
-		return err
-	}
-	if err := writeSource(b.path("virtual"), entries, 0); err != nil {
-		return err
-	}
-	if err := agents[0].importAll(b.path("virtual")); err != nil {
-		return err
-	}
+func propagation(b *bench) {
+	agents := b.startAgents(relayCount)
+	agents[0].fillVirtual(entries, 0)
 	_, follower, err := b.leaderAndFollower(agents)
-	if err != nil {
-		return err
-	}
+	kit.Must(b, err)
 	_, err = exec.LookPath("rsync")
 	hasPeer := err == nil && hasTableType("lmdb")
 	if hasPeer {
-		if err := b.prepareCopies(); err != nil {
-			return err
-		}
+		b.prepareCopies()
 	}
 
 	var plain, ours, theirs []time.Duration
 	for entry := range b.rounds {
-		took, err := timePut(follower, b.rounds+entry)
-		if err != nil {
-			return err
-		}
+		took := timePut(follower, b.rounds+entry)
 		plain = append(plain, took)
-		took, err = changeInCluster(follower, agents, entry)
-		if err != nil {
-			return err
-		}
+		took = b.changeInCluster(follower, agents, entry)
 		ours = append(ours, took)
 		if hasPeer {
-			took, err = b.changeInFiles(entry)
-			if err != nil {
-				return err
-			}
+			took = b.changeInFiles(entry)
 			theirs = append(theirs, took)
 		}
 	}
@@ -64,12 +45,11 @@ func propagation(b *bench) error {
 	b.summary.add("a plain put (times as long)", ratios(ours, plain))
 	if !hasPeer {
 		fmt.Fprintln(b.out, "LEFT OUT: rsync and postmap, which need rsync, postfix and postfix-lmdb")
-		return nil
+		return
 	}
 	b.row("postraft put --wait-all", "rsync and postmap", "times as fast")
 	b.row(spread(ours), spread(theirs), ratio(theirs, ours))
 	b.summary.add("rsync and postmap", ratios(theirs, ours))
-	return nil
 }
 
 // changedValue is the value that an entry gets.
@@ -78,34 +58,29 @@ func changedValue(entry int) string {
 }
 
 // timePut returns how long the command takes that changes an entry.
-func timePut(at *agent, entry int, flags ...string) (time.Duration, error) {
+func timePut(at *agent, entry int, flags ...string) time.Duration {
 	args := append([]string{"put", "virtual", fmt.Sprintf(keyFormat, entry), changedValue(entry)}, flags...)
-	return timed(func() error { return at.postraft(args...) })
+	return timed(func() { at.postraft(args...) })
 }
 
 // changeInCluster changes an entry at one agent, and returns how long it takes until all have it.
-func changeInCluster(at *agent, agents []*agent, entry int) (time.Duration, error) {
-	took, err := timePut(at, entry, "--wait-all")
-	if err != nil {
-		return 0, err
-	}
-	return took, verifyChanged(agents, entry)
+func (b *bench) changeInCluster(at *agent, agents []*agent, entry int) time.Duration {
+	took := timePut(at, entry, "--wait-all")
+	b.verifyChanged(agents, entry)
+	return took
 }
 
 // verifyChanged looks a changed entry up at each agent.
-func verifyChanged(agents []*agent, entry int) error {
+func (b *bench) verifyChanged(agents []*agent, entry int) {
 	for _, a := range agents {
 		conn, err := dialProxymap(a.Socket("proxymap"), "raft:virtual")
-		if err != nil {
-			return err
-		}
+		kit.Must(b, err)
 		err = conn.lookUp(fmt.Sprintf(keyFormat, entry), changedValue(entry))
 		conn.Close()
 		if err != nil {
-			return fmt.Errorf("%s: %w", a.Name, err)
+			b.Fatalf("%s: %v", a.Name, err)
 		}
 	}
-	return nil
 }
 
 // copyOn returns the file of one relay. That of the first is the original.
@@ -116,44 +91,35 @@ func (b *bench) copyOn(relay int) string {
 	return filepath.Join(b.path(fmt.Sprintf("relay%d", relay)), "virtual")
 }
 
-func (b *bench) prepareCopies() error {
+func (b *bench) prepareCopies() {
 	// With the default size, postmap(1) starts over each time the database is full.
 	b.writeMainCF("lmdb_map_size = 1073741824\n")
 	for relay := range relayCount {
-		if err := os.MkdirAll(filepath.Dir(b.copyOn(relay)), 0o755); err != nil {
-			return err
-		}
+		kit.Must(b, os.MkdirAll(filepath.Dir(b.copyOn(relay)), 0o755))
 	}
-	return b.distribute()
+	b.distribute()
 }
 
 // changeInFiles edits the original, and returns how long it then takes until all relays have built their databases.
-func (b *bench) changeInFiles(entry int) (time.Duration, error) {
+func (b *bench) changeInFiles(entry int) time.Duration {
 	text, err := os.ReadFile(b.copyOn(0))
-	if err != nil {
-		return 0, err
-	}
+	kit.Must(b, err)
 	text = bytes.Replace(text, fmt.Appendf(nil, valueFormat, entry), []byte(changedValue(entry)), 1)
-	if err := os.WriteFile(b.copyOn(0), text, 0o644); err != nil {
-		return 0, err
-	}
-	took, err := timed(b.distribute)
-	if err != nil {
-		return 0, err
-	}
+	kit.Must(b, os.WriteFile(b.copyOn(0), text, 0o644))
+	took := timed(b.distribute)
 
 	for relay := range relayCount {
 		query := exec.CommandContext(b.ctx, "postmap", "-c", b.dir, "-q", fmt.Sprintf(keyFormat, entry), "lmdb:"+b.copyOn(relay))
 		value, err := query.Output()
 		if string(value) != changedValue(entry)+"\n" {
-			return 0, fmt.Errorf("%s has %q after the change: %v", b.copyOn(relay), value, err)
+			b.Fatalf("%s has %q after the change: %v", b.copyOn(relay), value, err)
 		}
 	}
-	return took, nil
+	return took
 }
 
 // distribute copies the original and builds the database, for all relays in parallel.
-func (b *bench) distribute() error {
+func (b *bench) distribute() {
 	errs := make([]error, relayCount)
 	var relays sync.WaitGroup
 	for relay := range relayCount {
@@ -167,5 +133,5 @@ func (b *bench) distribute() error {
 		})
 	}
 	relays.Wait()
-	return errors.Join(errs...)
+	kit.Must(b, errors.Join(errs...))
 }

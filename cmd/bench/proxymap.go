@@ -18,12 +18,12 @@ const (
 )
 
 // writeSource writes a table's source as postmap(1) reads it, in random order. shift is added to the numbers in the values.
-func writeSource(path string, entries, shift int) error {
+func (b *bench) writeSource(path string, entries, shift int) {
 	var text []byte
 	for _, i := range rand.Perm(entries) {
 		text = fmt.Appendf(text, keyFormat+" "+valueFormat+"\n", i, i+shift)
 	}
-	return os.WriteFile(path, text, 0o644)
+	kit.Must(b, os.WriteFile(path, text, 0o644))
 }
 
 // errRetry says that the service cannot do now what it was asked.

@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"os"
 	"time"
+
+	"postraft/cmd/internal/kit"
 )
 
 // idleFactor is how many times longer than the option --time the idle relays are watched.
@@ -28,27 +30,16 @@ type siteUsage struct {
 }
 
 // release compares a healthy site with the last release, and with plain Postfix.
-func release(b *bench) error {
+func release(b *bench) {
 	if !b.canRunSQLSite() || !b.hasLastRelease() {
-		return nil
+		return
 	}
 	b.messages = b.panelMessages()
-	plain, err := b.startHealthySite("plain")
-	if err != nil {
-		return err
-	}
-	last, err := b.startMigratedSite("last", b.releaseBin)
-	if err != nil {
-		return err
-	}
-	current, err := b.startMigratedSite("current", b.bin)
-	if err != nil {
-		return err
-	}
-	if err := b.compareCosts(plain, last, current); err != nil {
-		return err
-	}
-	return b.compareVerdicts(plain.contender, last.contender, current.contender)
+	plain := b.startHealthySite("plain")
+	last := b.startMigratedSite("last", b.releaseBin)
+	current := b.startMigratedSite("current", b.bin)
+	b.compareCosts(plain, last, current)
+	b.compareVerdicts(plain.contender, last.contender, current.contender)
 }
 
 // canRunSQLSite reports whether this machine has all that a healthySite needs, and says so if it does not.
@@ -61,73 +52,45 @@ func (b *bench) canRunSQLSite() bool {
 }
 
 // compareCosts prints what the sites consume while they are idle, and while they receive mail.
-func (b *bench) compareCosts(plain, last, current *healthySite) error {
+func (b *bench) compareCosts(plain, last, current *healthySite) {
 	sites := []*healthySite{plain, last, current}
 	idleTime := idleFactor * b.time
-	err := b.printSiteUsage("idle, each second", sites, idleTime.Seconds(), func() error {
-		b.sleep(idleTime)
-		return nil
+	b.printSiteUsage("idle, each second", sites, idleTime.Seconds(), func() { b.sleep(idleTime) })
+	b.printSiteUsage("each message", sites, float64(b.rounds*b.messages+warmUpMessages), func() {
+		b.measureInTurn([]*contender{plain.contender, last.contender, current.contender})
 	})
-	if err != nil {
-		return err
-	}
-	err = b.printSiteUsage("each message", sites, float64(b.rounds*b.messages+warmUpMessages), func() error {
-		return b.measureInTurn([]*contender{plain.contender, last.contender, current.contender})
-	})
-	if err != nil {
-		return err
-	}
 
 	b.row("mail", "messages", "ratio of this version", "agent's memory")
 	for _, s := range sites {
-		b.row(s.name, fmt.Sprintf("%.0f/s", median(s.rates)), ratio(current.rates, s.rates), fmt.Sprintf("%d MB", s.residentKB()/1000))
+		b.row(s.name, fmt.Sprintf("%.0f/s", median(s.rates)), ratio(current.rates, s.rates),
+			fmt.Sprintf("%.0f MB", largestMemory(s.agents, "VmRSS:")))
 	}
 	b.summary.add("plain Postfix", ratios(current.rates, plain.rates))
 	b.summary.add("the last release", ratios(current.rates, last.rates))
-	return nil
 }
 
 // startMigratedSite starts a site, and migrates it with the programs in the directory bin.
-func (b *bench) startMigratedSite(name, bin string) (*healthySite, error) {
-	ofVersion, err := b.withPrograms(name, bin)
-	if err != nil {
-		return nil, err
-	}
-	site, err := ofVersion.startHealthySite(name)
-	if err != nil {
-		return nil, err
-	}
-	site.agents, err = ofVersion.startAgents(1)
-	if err != nil {
-		return nil, err
-	}
-	return site, site.agents[0].postraft("adopt", "--apply", "--yes", "--config-dir", site.relay.Config())
+func (b *bench) startMigratedSite(name, bin string) *healthySite {
+	ofVersion := b.withPrograms(name, bin)
+	site := ofVersion.startHealthySite(name)
+	site.agents = ofVersion.startAgents(1)
+	site.agents[0].adopt(site.relay)
+	return site
 }
 
 // startHealthySite starts a relay that has each kind of table that a migration treats differently: complex SQL queries, a simple one,
 // an indexed file, and header checks.
-func (b *bench) startHealthySite(name string) (*healthySite, error) {
-	panel, err := b.startPanel(name, b.mailboxes)
-	if err != nil {
-		return nil, err
-	}
-	if _, err := querySQL(panel.socket, verdictRows); err != nil {
-		return nil, err
-	}
-	if err := panel.writeFiles(); err != nil {
-		return nil, err
-	}
-	if err := b.writeMailTables(); err != nil {
-		return nil, err
-	}
+func (b *bench) startHealthySite(name string) *healthySite {
+	panel := b.startPanel(name, b.mailboxes)
+	b.execSQL(panel.socket, verdictRows)
+	panel.writeFiles(b)
+	b.writeMailTables()
 	files := map[string]string{
 		"moved.cf": fmt.Sprintf(mysqlTableFile, panel.socket, "moved"),
 		"headers":  siteFiles()["few_headers"] + "/^Subject: " + forbiddenSubject + "/ REJECT\n",
 	}
 	for file, text := range files {
-		if err := os.WriteFile(b.path(file), []byte(text), 0o644); err != nil {
-			return nil, err
-		}
+		kit.Must(b, os.WriteFile(b.path(file), []byte(text), 0o644))
 	}
 
 	settings := overridden(panel.settings(), fmt.Sprintf(`relocated_maps = proxy:mysql:%[1]s/moved.cf
@@ -138,22 +101,14 @@ proxy_read_maps = $virtual_mailbox_domains $virtual_mailbox_maps $virtual_alias_
 `, b.dir))
 	relay := b.startRelay(relayConfig{tablePrefix: noMailTables, proxymap: "proxymap", moreSettings: settings})
 	sender := &contender{name: name, relay: relay, traffic: newTraffic(b.mailboxes)}
-	return &healthySite{contender: sender, panel: panel}, nil
+	return &healthySite{contender: sender, panel: panel}
 }
 
 // printSiteUsage prints what each site consumes during some work, divided by count.
-func (b *bench) printSiteUsage(subject string, sites []*healthySite, count float64, work func() error) error {
-	before, err := usageOfSites(sites)
-	if err != nil {
-		return err
-	}
-	if err := work(); err != nil {
-		return err
-	}
-	after, err := usageOfSites(sites)
-	if err != nil {
-		return err
-	}
+func (b *bench) printSiteUsage(subject string, sites []*healthySite, count float64, work func()) {
+	before := b.usageOfSites(sites)
+	work()
+	after := b.usageOfSites(sites)
 
 	each := func(total time.Duration) time.Duration {
 		return round3(time.Duration(float64(total) / count))
@@ -167,27 +122,13 @@ func (b *bench) printSiteUsage(subject string, sites []*healthySite, count float
 			each(after[i].databaseCPU-before[i].databaseCPU),
 			fmt.Sprintf("%.1f", float64(after[i].queries-before[i].queries)/count))
 	}
-	return nil
 }
 
-func usageOfSites(sites []*healthySite) ([]siteUsage, error) {
+func (b *bench) usageOfSites(sites []*healthySite) []siteUsage {
 	var all []siteUsage
 	for _, s := range sites {
-		queries, err := s.panel.countQueries()
-		if err != nil {
-			return nil, err
-		}
+		queries := s.panel.countQueries(b)
 		all = append(all, siteUsage{agent: usageOf(s.agents), databaseCPU: cpuTime(s.panel.server.Cmd.Process.Pid), queries: queries})
 	}
-	return all, nil
-}
-
-// residentKB returns the memory of the site's agent, in kilobytes.
-func (s *healthySite) residentKB() int {
-	total := 0
-	for _, a := range s.agents {
-		status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", a.Cmd.Process.Pid)) // Without it, the figure is zero.
-		total += kilobytes(status, "VmRSS:")
-	}
-	return total
+	return all
 }

@@ -7,35 +7,24 @@ import (
 )
 
 // scaling compares the CPU time of two imports, of which one is ten times as large. It counts the command and the agent.
-func scaling(b *bench) error {
-	agents, err := b.startAgents(1)
-	if err != nil {
-		return err
-	}
-	agent := agents[0]
+func scaling(b *bench) {
+	agent := b.startAgents(1)[0]
 	sizes := []int{million, 10 * million}
 	for _, size := range sizes {
-		if err := writeSource(b.path(fmt.Sprint(size)), size, 0); err != nil {
-			return err
-		}
+		b.writeSource(b.path(fmt.Sprint(size)), size, 0)
 	}
 	cpu := make([][]time.Duration, len(sizes))
 	for range b.rounds {
 		for i, size := range sizes {
 			before := cpuTime(agent.Cmd.Process.Pid) + commandsCPUTime()
-			if err := agent.postraft("table", "import", "virtual", b.path(fmt.Sprint(size))); err != nil {
-				return err
-			}
+			agent.postraft("table", "import", "virtual", b.path(fmt.Sprint(size)))
 			cpu[i] = append(cpu[i], cpuTime(agent.Cmd.Process.Pid)+commandsCPUTime()-before)
-			if err := agent.postraft("table", "drop", "virtual"); err != nil {
-				return err
-			}
+			agent.postraft("table", "drop", "virtual")
 			time.Sleep(snapshotSettles)
 		}
 	}
 	b.row("one million", "ten million", "ratio")
 	b.row(spread(cpu[0]), spread(cpu[1]), ratio(cpu[1], cpu[0]))
-	return nil
 }
 
 // snapshotSettles keeps the snapshots that follow one import out of the measurement of the next.

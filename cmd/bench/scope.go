@@ -13,6 +13,9 @@ import (
 
 // A scope is to a scenario what a testing.T is to a test: it ends the processes that package kit has started, and takes that package's
 // failures. For example, if an agent cannot be started, kit calls Fatal, and run returns that error.
+//
+// The steps of a scenario fail in the same way. Only what runs in another goroutine, is repeated until it succeeds, or may be left out
+// returns an error.
 type scope struct {
 	testing.TB // is nil, because kit needs only the methods below
 
@@ -22,8 +25,8 @@ type scope struct {
 }
 
 // run calls work, which may call Fatal, and then all cleanups. It returns all their errors.
-func (s *scope) run(work func() error) error {
-	callUntilExit(func() { s.addError(work()) })
+func (s *scope) run(work func()) error {
+	callUntilExit(work)
 	for _, cleanup := range slices.Backward(s.cleanups) {
 		callUntilExit(cleanup)
 	}
@@ -36,8 +39,6 @@ func callUntilExit(f func()) {
 	calling.Go(f)
 	calling.Wait()
 }
-
-func (s *scope) addError(err error) { s.err = errors.Join(s.err, err) }
 
 // Helper does nothing.
 func (s *scope) Helper() {}
@@ -55,7 +56,7 @@ func (s *scope) Failed() bool { return s.err != nil }
 func (s *scope) Logf(format string, args ...any) { fmt.Fprintf(os.Stderr, format+"\n", args...) }
 
 // Error records a failure.
-func (s *scope) Error(args ...any) { s.addError(errors.New(fmt.Sprint(args...))) }
+func (s *scope) Error(args ...any) { s.err = errors.Join(s.err, errors.New(fmt.Sprint(args...))) }
 
 // Errorf records a failure.
 func (s *scope) Errorf(format string, args ...any) { s.Error(fmt.Sprintf(format, args...)) }

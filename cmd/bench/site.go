@@ -6,6 +6,8 @@ import (
 	"os"
 	"strings"
 	"time"
+
+	"postraft/cmd/internal/kit"
 )
 
 // The message of the scenario site.
@@ -21,20 +23,15 @@ type pairing struct {
 }
 
 // site measures relays with content checks, before and after "postraft adopt --apply".
-func site(b *bench) error {
+func site(b *bench) {
 	if os.Geteuid() != 0 || !hasTableType("lmdb") || !hasTableType("pcre") {
 		fmt.Fprintln(b.out, "LEFT OUT: this scenario needs root, postfix, postfix-lmdb and postfix-pcre")
-		return nil
+		return
 	}
-	contenders, pairings, err := b.startSites()
-	if err != nil {
-		return err
-	}
+	contenders, pairings := b.startSites()
 	// These messages take up to ten times as long as those of the scenario mail.
 	b.messages = max(b.messages/3, 1)
-	if err := b.measureInTurn(contenders); err != nil {
-		return err
-	}
+	b.measureInTurn(contenders)
 
 	b.row("rules, compared with", "after adopt", "the other", "ratio", "agent's CPU a message", "ratio of all CPU time")
 	for _, p := range pairings {
@@ -43,93 +40,59 @@ func site(b *bench) error {
 		b.summary.add(p.name, ratios(p.ours.rates, p.theirs.rates))
 	}
 	fmt.Fprintln(b.out, "few: 20 header rules and 20 body rules; many: 2000 header rules and 20000 client networks")
-	return nil
 }
 
-func (b *bench) startSites() ([]*contender, []pairing, error) {
-	if err := b.writeMailTables(); err != nil {
-		return nil, nil, err
-	}
+func (b *bench) startSites() ([]*contender, []pairing) {
+	b.writeMailTables()
 	for name, text := range siteFiles() {
-		if err := os.WriteFile(b.path(name), []byte(text), 0o644); err != nil {
-			return nil, nil, err
-		}
+		kit.Must(b, os.WriteFile(b.path(name), []byte(text), 0o644))
 	}
 	few := fmt.Sprintf("header_checks = pcre:%s\nbody_checks = pcre:%s\n", b.path("few_headers"), b.path("few_lines"))
 	many := fmt.Sprintf("header_checks = pcre:%s\nsmtpd_client_restrictions = check_client_access cidr:%s\n",
 		b.path("many_headers"), b.path("networks"))
 
-	fewRules, err := b.startBeforeAndAfter("few", few)
-	if err != nil {
-		return nil, nil, err
-	}
-	manyRules, err := b.startBeforeAndAfter("many", many)
-	if err != nil {
-		return nil, nil, err
-	}
+	fewRules := b.startBeforeAndAfter("few", few)
+	manyRules := b.startBeforeAndAfter("many", many)
 	contenders := []*contender{manyRules.theirs, manyRules.ours, fewRules.theirs, fewRules.ours}
 	pairings := []pairing{fewRules, manyRules}
 	if b.hasLastRelease() {
-		earlier, err := b.startAdoptedSite("last", b.releaseBin, few)
-		if err != nil {
-			return nil, nil, err
-		}
+		earlier := b.startAdoptedSite("last", b.releaseBin, few)
 		contenders = append(contenders, earlier)
 		pairings = append(pairings, pairing{name: "few, the last release", ours: fewRules.ours, theirs: earlier})
 	}
 	if !hasMariaDB() {
 		fmt.Fprintln(b.out, "LEFT OUT: MariaDB, which needs mariadb-server and postfix-mysql")
-		return contenders, pairings, nil
+		return contenders, pairings
 	}
 
-	tablePrefix, err := b.startMariaDB()
-	if err != nil {
-		return nil, nil, err
-	}
-	sql, err := b.startSite("sql", tablePrefix, few)
-	if err != nil {
-		return nil, nil, err
-	}
+	tablePrefix := b.startMariaDB()
+	sql := b.startSite("sql", tablePrefix, few)
 	withSQL := pairing{name: "few, proxy:mysql:", ours: fewRules.ours, theirs: sql}
-	return append(contenders, sql), append(pairings, withSQL), nil
+	return append(contenders, sql), append(pairings, withSQL)
 }
 
 // startBeforeAndAfter starts two equal relays with local files, and migrates one of them.
-func (b *bench) startBeforeAndAfter(name, checks string) (pairing, error) {
-	before, err := b.startSite(name+"-local", "lmdb:"+b.dir+"/", checks)
-	if err != nil {
-		return pairing{}, err
-	}
-	after, err := b.startAdoptedSite(name+"-adopted", b.bin, checks)
-	if err != nil {
-		return pairing{}, err
-	}
-	return pairing{name: name + ", local files", ours: after, theirs: before}, nil
+func (b *bench) startBeforeAndAfter(name, checks string) pairing {
+	before := b.startSite(name+"-local", "lmdb:"+b.dir+"/", checks)
+	after := b.startAdoptedSite(name+"-adopted", b.bin, checks)
+	return pairing{name: name + ", local files", ours: after, theirs: before}
 }
 
 // startAdoptedSite starts a relay with local files, and migrates it with the programs in the directory bin. Each relay has an agent of its
 // own, so that none pays for the tables of another.
-func (b *bench) startAdoptedSite(name, bin, checks string) (*contender, error) {
-	version, err := b.withPrograms(name, bin)
-	if err != nil {
-		return nil, err
-	}
-	agents, err := version.startAgents(1)
-	if err != nil {
-		return nil, err
-	}
-	site, err := version.startSite(name, "lmdb:"+b.dir+"/", checks)
-	if err != nil {
-		return nil, err
-	}
+func (b *bench) startAdoptedSite(name, bin, checks string) *contender {
+	version := b.withPrograms(name, bin)
+	agents := version.startAgents(1)
+	site := version.startSite(name, "lmdb:"+b.dir+"/", checks)
 	site.messageFile = b.path("message")
 	site.tableCPU = func() time.Duration { return cpuTime(agents[0].Cmd.Process.Pid) }
-	return site, agents[0].postraft("adopt", "--apply", "--yes", "--config-dir", site.relay.Config())
+	agents[0].adopt(site.relay)
+	return site
 }
 
-func (b *bench) startSite(name, tablePrefix, checks string) (*contender, error) {
+func (b *bench) startSite(name, tablePrefix, checks string) *contender {
 	relay := b.startRelay(relayConfig{tablePrefix: tablePrefix, proxymap: "proxymap", moreSettings: checks})
-	return &contender{name: name, relay: relay, messageFile: b.path("message")}, nil
+	return &contender{name: name, relay: relay, messageFile: b.path("message")}
 }
 
 // siteFiles returns the rules and the message, by file name. They are the same in each run, and no rule matches.

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"postraft/cmd/internal/kit"
 )
 
 const (
@@ -30,68 +32,52 @@ const (
 )
 
 // soak fails if the agent's memory still grows in the second half of the run.
-func soak(b *bench) error {
+func soak(b *bench) {
 	if !b.canRunSQLSite() {
-		return nil
+		return
 	}
-	site, err := b.startMigratedSite("soak", b.bin)
-	if err != nil {
-		return err
-	}
-	if err := b.awaitCopies(site.agents); err != nil {
-		return err
-	}
-	if err := site.agents[0].postraft("table", "create", "bans"); err != nil {
-		return err
-	}
+	site := b.startMigratedSite("soak", b.bin)
+	b.awaitCopies(site.agents)
+	site.agents[0].postraft("table", "create", "bans")
 
 	b.row("after", "messages", "agent's memory, median", "highest")
 	period := soakFactor * b.time / soakPeriods
 	start := time.Now()
 	step := 0
-	var medians []int
+	var medians []float64
 	for number := 1; number <= soakPeriods; number++ {
-		var samplesKB []int
+		var samplesMB []float64
 		end := start.Add(time.Duration(number) * period)
-		for len(samplesKB) == 0 || time.Now().Before(end) {
-			if err := site.soakStep(b, step); err != nil {
-				return fmt.Errorf("step %d: %w", step, err)
-			}
+		for len(samplesMB) == 0 || time.Now().Before(end) {
+			site.soakStep(b, step)
 			step++
-			samplesKB = append(samplesKB, site.residentKB())
+			samplesMB = append(samplesMB, largestMemory(site.agents, "VmRSS:"))
 			b.sleep(min(soakPause, period))
 		}
-		medians = append(medians, median(samplesKB))
+		medians = append(medians, median(samplesMB))
 		b.row(time.Since(start).Round(time.Second),
 			step*messagesPerStep,
-			fmt.Sprintf("%d MB", median(samplesKB)/1000),
-			fmt.Sprintf("%d MB", slices.Max(samplesKB)/1000))
+			fmt.Sprintf("%.0f MB", median(samplesMB)),
+			fmt.Sprintf("%.0f MB", slices.Max(samplesMB)))
 	}
 
-	growth := float64(medians[soakPeriods-1]) / float64(slices.Max(medians[:soakPeriods/2]))
+	growth := medians[soakPeriods-1] / slices.Max(medians[:soakPeriods/2])
 	fmt.Fprintf(b.out, "The last period has %.2f times the highest median of the first half.\n", growth)
 	if growth > maxSoakGrowth {
-		return fmt.Errorf("the agent's memory has not levelled off: the limit for that ratio is %.2f", maxSoakGrowth)
+		b.Fatalf("the agent's memory has not levelled off: the limit for that ratio is %.2f", maxSoakGrowth)
 	}
-	return nil
 }
 
 // soakStep sends mail, replaces one mailbox and one temporary entry, and runs the commands that an operator repeats.
-func (s *healthySite) soakStep(b *bench, step int) error {
-	if err := s.send(b, messagesPerStep); err != nil {
-		return err
-	}
+func (s *healthySite) soakStep(b *bench, step int) {
+	kit.Must(b, s.send(b, messagesPerStep))
 	added := fmt.Sprintf("new%d@d1.example", step)
 	deleted := fmt.Sprintf("new%d@d1.example", step-keptSteps)
 	statements := fmt.Sprintf("INSERT INTO mail.mailbox (address) VALUES ('%s'); DELETE FROM mail.mailbox WHERE address = '%s'", added, deleted)
-	if _, err := querySQL(s.panel.socket, statements); err != nil {
-		return err
-	}
+	b.execSQL(s.panel.socket, statements)
 
 	a := s.agents[0]
 	lifetime := keptSteps * soakPause
-	if err := a.postraft("put", "bans", fmt.Sprintf("client%d.example", step), "REJECT", "--expires", lifetime.String()); err != nil {
-		return err
-	}
-	return a.postraft("status")
+	a.postraft("put", "bans", fmt.Sprintf("client%d.example", step), "REJECT", "--expires", lifetime.String())
+	a.postraft("status")
 }

@@ -21,34 +21,28 @@ type standbyRelay struct {
 }
 
 // standbyMail sends mail through one relay, in turn with and without its agent.
-func standbyMail(b *bench) error {
+func standbyMail(b *bench) {
 	if os.Geteuid() != 0 {
 		fmt.Fprintln(b.out, "LEFT OUT: this scenario needs root and postfix")
-		return nil
+		return
 	}
-	r, err := b.startStandbyRelay(1)
-	if err != nil {
-		return err
-	}
+	r := b.startStandbyRelay(1)
 	withAgent := &contender{relay: r.relay}
 	onStandby := &contender{relay: r.relay}
 	for range b.rounds {
 		if err := withAgent.warmUpAndMeasure(b); err != nil {
-			return fmt.Errorf("with the agent: %w", err)
+			b.Fatalf("with the agent: %v", err)
 		}
 		r.agent.End(syscall.SIGTERM)
 		if err := onStandby.warmUpAndMeasure(b); err != nil {
-			return fmt.Errorf("on standby: %w", err)
+			b.Fatalf("on standby: %v", err)
 		}
-		if _, err := r.restartAgent(b); err != nil {
-			return err
-		}
+		r.restartAgent(b)
 	}
 	b.row("on standby", "with the agent", "ratio")
 	b.row(fmt.Sprintf("%.0f/s", median(onStandby.rates)), fmt.Sprintf("%.0f/s", median(withAgent.rates)),
 		ratio(onStandby.rates, withAgent.rates))
 	b.summary.add("the agent", ratios(onStandby.rates, withAgent.rates))
-	return nil
 }
 
 // warmUpAndMeasure measures one round. The warm-up absorbs the change from one server to the other.
@@ -61,52 +55,40 @@ func (c *contender) warmUpAndMeasure(b *bench) error {
 
 // standbyStart compares the first answer on standby with the first answer of a restarted agent. The standby begins when the front
 // end has stopped waiting for the agent.
-func standbyStart(b *bench) error {
+func standbyStart(b *bench) {
 	if os.Geteuid() != 0 {
 		fmt.Fprintln(b.out, "LEFT OUT: this scenario needs root and postfix")
-		return nil
+		return
 	}
-	r, err := b.startStandbyRelay(million)
-	if err != nil {
-		return err
-	}
+	r := b.startStandbyRelay(million)
 	var sinceStop, sinceStandby, restarts []time.Duration
 	for range b.rounds {
 		r.agent.End(syscall.SIGTERM)
 		stopped := time.Now()
 		if err := r.lookup(); err != nil {
-			return fmt.Errorf("lookup on standby: %w", err)
+			b.Fatalf("lookup on standby: %v", err)
 		}
 		outage, ok := master.ReadOutage(r.agent.Path("run"))
 		if !ok {
-			return errors.New("the front end has not recorded the standby")
+			b.Fatal("the front end has not recorded the standby")
 		}
 		sinceStop = append(sinceStop, time.Since(stopped))
 		sinceStandby = append(sinceStandby, time.Since(outage.Since))
 
-		took, err := r.restartAgent(b)
-		if err != nil {
-			return err
-		}
+		took := r.restartAgent(b)
 		restarts = append(restarts, took)
 	}
 	b.row("standby", "restart of the agent", "ratio", "standby, with the wait")
 	b.row(spread(sinceStandby), spread(restarts), ratio(sinceStandby, restarts), spread(sinceStop))
 	b.summary.add("a restart", ratios(sinceStandby, restarts))
-	return nil
 }
 
 // startStandbyRelay starts a relay with the mailTables, and with a table "virtual" of the given size. It returns once the standby
 // copy is usable.
-func (b *bench) startStandbyRelay(virtualEntries int) (*standbyRelay, error) {
-	agents, err := b.startAgents(1)
-	if err != nil {
-		return nil, err
-	}
+func (b *bench) startStandbyRelay(virtualEntries int) *standbyRelay {
+	agents := b.startAgents(1)
 	r := &standbyRelay{agent: agents[0]}
-	if err := r.importTables(b, virtualEntries); err != nil {
-		return nil, err
-	}
+	r.importTables(b, virtualEntries)
 	dataDir := r.agent.Path("data")
 	r.relay = b.startRelay(relayConfig{
 		tablePrefix: "proxy:raft:",
@@ -116,45 +98,35 @@ func (b *bench) startStandbyRelay(virtualEntries int) (*standbyRelay, error) {
 	})
 
 	// The agent learns of the Postfix instance when its front end starts.
-	if err := r.lookup(); err != nil {
-		return nil, err
-	}
-	err = b.waitFor("a standby copy for the relay", func() error {
+	kit.Must(b, r.lookup())
+	err := b.waitFor("a standby copy for the relay", func() error {
 		saved, err := standby.Load(dataDir)
 		if err == nil && saved.Rules[r.Config()] == nil {
 			return errors.New("the copy has no rule for its Postfix")
 		}
 		return err
 	})
-	return r, err
+	kit.Must(b, err)
+	return r
 }
 
-func (r *standbyRelay) importTables(b *bench, virtualEntries int) error {
+func (r *standbyRelay) importTables(b *bench, virtualEntries int) {
 	for name, text := range mailTables() {
-		if err := os.WriteFile(b.path(name), []byte(text), 0o644); err != nil {
-			return err
-		}
-		if err := r.agent.postraft("table", "import", name, b.path(name)); err != nil {
-			return err
-		}
+		kit.Must(b, os.WriteFile(b.path(name), []byte(text), 0o644))
+		r.agent.postraft("table", "import", name, b.path(name))
 	}
-	if err := writeSource(b.path("virtual"), virtualEntries, 0); err != nil {
-		return err
-	}
-	return r.agent.importAll(b.path("virtual"))
+	r.agent.fillVirtual(virtualEntries, 0)
 }
 
 // restartAgent starts the stopped agent, and returns when it has ended the standby. It reports the time until the agent's first
 // answer on its own socket.
-func (r *standbyRelay) restartAgent(b *bench) (time.Duration, error) {
+func (r *standbyRelay) restartAgent(b *bench) time.Duration {
 	began := time.Now()
 	r.agent.Start()
-	if err := b.waitFor("a lookup at the agent", func() error { return lookupFirstEntry(r.agent.Socket("proxymap")) }); err != nil {
-		return 0, err
-	}
+	kit.Must(b, b.waitFor("a lookup at the agent", func() error { return lookupFirstEntry(r.agent.Socket("proxymap")) }))
 	took := time.Since(began)
-	err := b.waitFor("the end of the standby", r.checkAgentServes)
-	return took, err
+	kit.Must(b, b.waitFor("the end of the standby", r.checkAgentServes))
+	return took
 }
 
 // checkAgentServes returns an error until the agent answers Postfix. Only the agent says that the relay domain has no catch-all.

@@ -40,28 +40,27 @@ func sampleMessages() []sampleMessage {
 	return messages
 }
 
-// compareVerdicts returns an error unless the other relays treat all sample messages as the first does.
-func (b *bench) compareVerdicts(first *contender, others ...*contender) error {
+// compareVerdicts fails unless the other relays treat all sample messages as the first does.
+func (b *bench) compareVerdicts(first *contender, others ...*contender) {
 	counts := map[string]int{}
 	for _, message := range sampleMessages() {
 		want, err := first.relay.verdictOn(b, message)
 		if err != nil {
-			return fmt.Errorf("%s: %w", first.name, err)
+			b.Fatalf("%s: %v", first.name, err)
 		}
 		for _, other := range others {
 			got, err := other.relay.verdictOn(b, message)
 			if err != nil {
-				return fmt.Errorf("%s: %w", other.name, err)
+				b.Fatalf("%s: %v", other.name, err)
 			}
 			if got != want {
-				return fmt.Errorf("message %+v: %s has %+v, but %s has %+v", message, other.name, got, first.name, want)
+				b.Fatalf("message %+v: %s has %+v, but %s has %+v", message, other.name, got, first.name, want)
 			}
 		}
 		counts[want.outcome()]++
 	}
 	fmt.Fprintf(b.out, "All relays agree on the sample messages: %d delivered, %d refused, %d bounced.\n",
 		counts["delivered"], counts["refused"], counts["bounced"])
-	return nil
 }
 
 // A verdict is what a relay has done with one message.
