@@ -17,7 +17,7 @@ import (
 )
 
 // ErrNotAsked says that Postfix gets the answer for a key from the raft table, without asking any server.
-var ErrNotAsked = errors.New("the raft table answers by itself")
+var ErrNotAsked = errors.New("the raft table answers without a server")
 
 // OriginalOf returns the type:name of the table to which the instance sends its lookups in a raft table, or "".
 func (i *Instance) OriginalOf(raftTable string) string {
