@@ -88,10 +88,10 @@ func (c *conn) standInOf(t *table, onServer serverTable) standIn {
 // forwardOrFallBack answers a request for t through the stock service, or from the stand-in if the server fails. It returns false if the
 // request was interrupted, and has got no reply.
 func (c *conn) forwardOrFallBack(t *table, onServer serverTable, raw []byte) bool {
-	local := c.standInOf(t, onServer)
+	substitute := c.standInOf(t, onServer)
 	var out []byte
 	var err error
-	if local.isUsable() {
+	if substitute.isUsable() {
 		out, err = c.askServer(onServer, raw)
 	} else {
 		out, err = c.askAndRecord(c.forwarding, onServer, raw)
@@ -103,14 +103,14 @@ func (c *conn) forwardOrFallBack(t *table, onServer serverTable, raw []byte) boo
 	if err == nil {
 		reply := parseStockReply(out[len(c.out):]) // The reply has been appended to the output that was pending.
 		// An emptied table finds nothing. One that does find a key has rows again, even if no sync could see that yet.
-		isMissOfEmptied := onServer.standIn.IsEmptied && reply.status == statusNoKey && local.isUsable()
-		if !local.replaces(reply) && !isMissOfEmptied {
+		isMissOfEmptied := onServer.standIn.IsEmptied && reply.status == statusNoKey && substitute.isUsable()
+		if !substitute.replaces(reply) && !isMissOfEmptied {
 			c.noteServerReply(t, onServer, reply)
 			c.passOn(t, out)
 			return true
 		}
 	}
-	c.answerFromStandIn(t, onServer, local)
+	c.answerFromStandIn(t, onServer, substitute)
 	return true
 }
 
@@ -127,7 +127,7 @@ func (c *conn) noteServerReply(t *table, onServer serverTable, reply stockReply)
 }
 
 // answerFromStandIn answers the current request for t without the stock service.
-func (c *conn) answerFromStandIn(t *table, onServer serverTable, local standIn) {
+func (c *conn) answerFromStandIn(t *table, onServer serverTable, substitute standIn) {
 	if c.req.op == opOpen {
 		c.replyUnavailable(t.name)
 		return
@@ -135,21 +135,21 @@ func (c *conn) answerFromStandIn(t *table, onServer serverTable, local standIn) 
 	health := onServer.health
 	health.lastUsed.store(c.arrived)
 	onServer.server.lastAnswer.store(time.Time{})
-	answer, err := local.lookUp()
+	answer, err := substitute.lookUp()
 	if err != nil {
 		health.deferred.Add(1)
 		c.warn("copy defers", t.name, "the server of table %s fails, and %v", onServer.stockName, err)
 		c.noteDeferral()
-		local.reply(statusRetry, nil)
+		substitute.reply(statusRetry, nil)
 		return
 	}
 
 	health.answered.Add(1)
 	c.warn("copy answers", t.name, "the server of table %s fails, so its fallback copy answers", onServer.stockName)
 	if answer.Found {
-		local.reply(statusOK, []byte(answer.Value))
+		substitute.reply(statusOK, []byte(answer.Value))
 		return
 	}
 	c.s.health.noteMiss(health)
-	local.reply(c.missStatus(t), nil)
+	substitute.reply(c.missStatus(t), nil)
 }

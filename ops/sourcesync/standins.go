@@ -4,7 +4,8 @@ package sourcesync
 // this original first, and the raft table only stands in for it. The nodes tell each other two things about that, in their sourceReports:
 //
 //   - Each relay says whether its Postfix asks the original. If one does not, a sync keeps its limits (deletions.go).
-//   - The node that reads the database says whether the table is emptied. All relays then avoid the original.
+//   - The node that reads the database says whether the table is emptied: it has come back without entries, as after a restore that has
+//     gone wrong. All relays then answer from the raft table.
 
 import "slices"
 
@@ -33,7 +34,8 @@ func (s sharedSource) isEmptied() bool {
 	return reader.IsEmptied
 }
 
-// announceEmptiedLocked calls Config.EmptiedChanged if that is due, so that the relay avoids an emptied table before its status says so.
+// announceEmptiedLocked calls Config.EmptiedChanged if other tables are emptied than at its last call. The relay then avoids an emptied
+// table before its status says so.
 func (c *Coordinator) announceEmptiedLocked(known *site) {
 	var emptied []string
 	for table, shared := range known.sources {
