@@ -133,6 +133,48 @@ func TestCommit_Actions(t *testing.T) {
 	}
 }
 
+// TestImport_KeepsTemporaryValues ensures that no form of an import ends a temporary value, whether it changes or removes the value below.
+func TestImport_KeepsTemporaryValues(t *testing.T) {
+	id := ID{3}
+	entries := map[string]string{"a": "new"}
+	for name, runImport := range map[string]func(m *machine) Result{
+		"whole table": func(m *machine) Result {
+			m.chunk(id, 1, hashPart("t", entries))
+			return m.do(Command{Body: &StageCommit{ID: id}})
+		},
+		"merge": func(m *machine) Result {
+			m.chunk(id, 1, hashPart("t", entries))
+			return m.do(Command{Body: &StageCommit{ID: id, Merge: true}})
+		},
+		"difference": func(m *machine) Result {
+			m.chunk(id, 1, hashPart("t", entries), hashPart("t", map[string]string{"b": "-"}))
+			return m.do(Command{Body: &StageCommit{ID: id, IfVersion: tableOf(m.f, "t").Version}})
+		},
+		"import action": func(m *machine) Result {
+			return m.commitUpdates(testUpdate{name: "t", TableCommit: TableCommit{Action: ActionImport}, entries: entries})
+		},
+		"merge action": func(m *machine) Result {
+			return m.commitUpdates(testUpdate{name: "t", TableCommit: TableCommit{Action: ActionMerge}, entries: entries})
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			m := newMachine(t)
+			temporary := temporaryPart("t", map[string]string{"a": "holiday", "b": "ban"})
+			m.chunk(ID{2}, 1, hashPart("t", map[string]string{"a": "old", "b": "old"}), temporary)
+			m.do(Command{Body: &StageCommit{ID: ID{2}}})
+
+			if result := runImport(m); result.Status != Applied {
+				t.Fatalf("%+v", result)
+			}
+			m.want("t", "a", "holiday")
+			m.want("t", "b", "ban")
+			if below := tableOf(m.f, "t").Item([]byte("a")).Permanent.Value; string(below) != "new" {
+				t.Errorf("the permanent value is %q", below)
+			}
+		})
+	}
+}
+
 // TestCommit_Networks ensures that single items can be edited in a cidr table, if their keys are networks, and in no other rules.
 func TestCommit_Networks(t *testing.T) {
 	m := newCommitMachine(t)

@@ -51,6 +51,7 @@ func (twoCopies) Rule(string) *stale.Rule {
 type stockDatabase struct {
 	isRefusing atomic.Bool
 	isHanging  atomic.Bool
+	isEmpty    atomic.Bool
 	isLocked   atomic.Bool // only the table "aliases" hangs
 	requests   atomic.Int64
 	blocked    atomic.Int64 // requests that have hung, each of which would block a process
@@ -78,7 +79,7 @@ func (d *stockDatabase) Forward(ctx context.Context, dst, raw []byte) ([]byte, e
 	switch {
 	case d.isRefusing.Load() || strings.Contains(request, "control@") || strings.Contains(request, "poison@"):
 		return reply(retry)
-	case strings.Contains(request, "\x00@"):
+	case d.isEmpty.Load() || strings.Contains(request, "\x00@"):
 		return reply(noKey)
 	default:
 		return reply(fromServer)
@@ -116,6 +117,11 @@ const (
 // withCopies runs a test on the simulated clock. Its function want makes a lookup on a new connection, checks the reply, and returns
 // how long that took.
 func withCopies(t *testing.T, test func(db *stockDatabase, want func(table, key, reply string) time.Duration)) {
+	withFallbacks(t, twoCopies{}, test)
+}
+
+// withFallbacks is withCopies for a variant of twoCopies.
+func withFallbacks(t *testing.T, copies proxy.Fallbacks, test func(db *stockDatabase, want func(table, key, reply string) time.Duration)) {
 	testkit.InBubble(t, func(t *testing.T) {
 		db := &stockDatabase{}
 		svc := &proxy.Service{Passthrough: db}
@@ -125,7 +131,7 @@ func withCopies(t *testing.T, test func(db *stockDatabase, want func(table, key,
 
 		ctx, stop := context.WithCancel(t.Context())
 		var serving sync.WaitGroup
-		serving.Go(func() { proxy.New(proxy.Config{Fallbacks: twoCopies{}, NoEventLoop: true}).Serve(ctx, listener, svc) })
+		serving.Go(func() { proxy.New(proxy.Config{Fallbacks: copies, NoEventLoop: true}).Serve(ctx, listener, svc) })
 		defer time.Sleep(time.Minute) // The server's timers expire.
 		defer serving.Wait()
 		defer stop()
@@ -173,6 +179,55 @@ func TestFallback_Refused(t *testing.T) {
 		want("boxes", "new@a.test", fromServer)
 		want("boxes", "@a.test", noKey)
 	})
+}
+
+// emptiedCopies is twoCopies after a sync has found both tables emptied.
+type emptiedCopies struct{ twoCopies }
+
+func (e emptiedCopies) Copies() fallback.Copies {
+	copies := e.twoCopies.Copies()
+	for name, described := range copies {
+		described.IsEmptied = true
+		copies[name] = described
+	}
+	return copies
+}
+
+// TestFallback_Emptied ensures that the copy answers for the misses of an emptied table, and that a key which is back counts at once.
+func TestFallback_Emptied(t *testing.T) {
+	withFallbacks(t, emptiedCopies{}, func(db *stockDatabase, want func(table, key, reply string) time.Duration) {
+		db.isEmpty.Store(true)
+		want("boxes", "ann@a.test", fromCopy)
+		want("boxes", "@a.test", retry)
+
+		db.isEmpty.Store(false)
+		want("boxes", "ann@a.test", fromServer)
+	})
+}
+
+// copiesWithRule is twoCopies with another rule.
+type copiesWithRule struct {
+	twoCopies
+	rule *stale.Rule
+}
+
+func (c copiesWithRule) Rule(string) *stale.Rule { return c.rule }
+
+// TestFallback_UnknownUse ensures that a copy defers each miss unless the rule knows how Postfix uses that very copy.
+func TestFallback_UnknownUse(t *testing.T) {
+	for name, rule := range map[string]*stale.Rule{
+		"no rule":            nil,
+		"rule of no copy":    {},
+		"rule of other copy": {WithCopies: &stale.Rule{Copies: []string{"aliases"}}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withFallbacks(t, copiesWithRule{rule: rule}, func(db *stockDatabase, want func(table, key, reply string) time.Duration) {
+				db.isRefusing.Store(true)
+				want("boxes", "ann@a.test", fromCopy)
+				want("boxes", "new@a.test", retry)
+			})
+		})
+	}
 }
 
 // TestFallback_ReturnWithinSearch ensures that a recipient whom a copy has missed is not rejected by a server that has just returned.

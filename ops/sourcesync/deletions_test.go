@@ -136,6 +136,25 @@ func TestForcedKeys(t *testing.T) {
 	})
 }
 
+// TestForcedKeys_Undo ensures that a value which an operator has restored counts as forced, although a sync has once written it.
+func TestForcedKeys_Undo(t *testing.T) {
+	simulateDatabase(t, 1, func(s *databaseSite) {
+		const key = "alias1@example.com"
+		s.define("aliases", "db1", aliasDump)
+		s.setInterval("aliases", time.Minute)
+		s.startAll()
+		s.awaitNoneStale()
+		s.server.Put("alias", key+" wrong@example.net")
+		s.syncNow("aliases", tables.ImportOptions{})
+
+		s.submit(&tables.UndoEntry{Table: "aliases", Key: []byte(key)})
+		machine := s.Leader().FSM()
+		if forced := fallbacks.ForcedKeys(machine.History(), machine.State(), "aliases"); len(forced) != 1 || !forced[key] {
+			s.Errorf("the forced keys are %v", forced)
+		}
+	})
+}
+
 // TestDeletions_Join ensures that a copy follows the deletion of one row, although its join loses many answers with that.
 func TestDeletions_Join(t *testing.T) {
 	simulateDatabase(t, 1, func(s *databaseSite) {

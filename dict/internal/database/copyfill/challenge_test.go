@@ -46,6 +46,32 @@ func TestChallenge_OverlookedColumn(t *testing.T) {
 	}
 }
 
+// TestChallenge_DomainSetting ensures that a mistake is found if the rows have only local parts, and the setting "domain" has their domain.
+func TestChallenge_DomainSetting(t *testing.T) {
+	const ownDomain = "own.test"
+	localParts := table{
+		query: "SELECT target FROM alias WHERE source = '%u'",
+		find: func(db database, _, user, domain string) []string {
+			if domain != ownDomain {
+				return nil
+			}
+			return valuesOf(db.where("alias", "source", user), "target")
+		},
+	}
+	withSetting := func(job *Job) {
+		job.Query.Domains = []string{ownDomain}
+		job.Query.HasDomainSetting = true
+	}
+	for _, target := range []string{"ann", "ann@far.test"} {
+		s := newSite(t, database{"alias": {{"source": "sales", "target": target}}}, localParts)
+		s.overlooked = "source"
+		result := s.round(unlimited, s.withSample, withSetting)
+		if got := s.lookUp("sales@" + ownDomain); !result.HasDoubt || got.Status == copytable.NotFound {
+			t.Errorf("with the target %s, the copy has %+v; it has a doubt: %v", target, got, result.HasDoubt)
+		}
+	}
+}
+
 // TestChallenge_WitnessLeaves ensures that the doubt outlasts the row that has revealed it, as long as another row shows the same mistake.
 func TestChallenge_WitnessLeaves(t *testing.T) {
 	s := newSite(t, mixedDatabase(), tables()["whole key"])

@@ -77,6 +77,22 @@ func TestSample_Secrets(t *testing.T) {
 	})
 }
 
+// TestSample_SecretsOfOtherCopy ensures that a column which one copy returns as a secret, by name or with "*", is in no sample of another.
+func TestSample_SecretsOfOtherCopy(t *testing.T) {
+	for _, returned := range []string{"maildir", "MailDir", "*", "mailbox.*"} {
+		simulate(t, func(s *site) {
+			s.files["boxes"] = mailboxQuery
+			s.files["secrets"] = "query = SELECT " + returned + " FROM mailbox WHERE address = '%s'\nsecret_values = yes"
+			s.try()
+			for _, query := range s.server.TakeUsage().Queries {
+				if strings.Contains(query, sampleText) && strings.Contains(query, "`maildir`") {
+					s.Errorf("beside a secret SELECT %s, the reader has run %s", returned, query)
+				}
+			}
+		})
+	}
+}
+
 // TestSample_LosesConnection ensures that a table whose sample breaks the connection does not keep a copy from being filled.
 func TestSample_LosesConnection(t *testing.T) {
 	simulate(t, func(s *site) {
