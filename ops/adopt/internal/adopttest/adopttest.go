@@ -22,6 +22,7 @@ import (
 	"postraft/ops/agent"
 	"postraft/ops/client"
 	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/postfix"
 	"postraft/ops/internal/server"
 	"postraft/ops/internal/service"
@@ -178,7 +179,7 @@ func (p *Postfix) Host() *observe.Host {
 func Agent(t *testing.T, options ...func(*cluster.Config)) *client.Client {
 	t.Helper()
 	n := clustertest.New(t, 1, options...).Nodes[0].Node
-	path := socketPath(t)
+	path := filepath.Join(opstest.ShortDir(t), "s")
 	config := agent.NewServerConfig(service.Config{Node: n, Sources: sourcesync.New(sourcesync.Config{})}, nil)
 	config.SocketPath = path
 	s, err := server.Listen(config)
@@ -201,13 +202,9 @@ func HostWithAgentUser(t *testing.T, uid int, lines ...string) *observe.Host {
 	if os.Geteuid() != 0 {
 		t.Skip("needs root")
 	}
-	dir, err := os.MkdirTemp("", "adopt") // Other users cannot reach a t.TempDir.
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { os.RemoveAll(dir) })
+	dir := opstest.ShortDir(t) // Other users cannot reach a t.TempDir.
 	socket := filepath.Join(dir, "admin.sock")
-	if err := errors.Join(os.Chmod(dir, 0o755), os.WriteFile(socket, nil, 0o600), os.Chown(socket, uid, uid)); err != nil {
+	if err := errors.Join(os.WriteFile(socket, nil, 0o600), os.Chown(socket, uid, uid)); err != nil {
 		t.Fatal(err)
 	}
 	host := Host(t, "", append(lines, "config_directory = "+dir)...)

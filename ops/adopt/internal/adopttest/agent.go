@@ -16,12 +16,13 @@ import (
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/client"
 	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/opstest"
 )
 
 // ScriptedAgent returns a client of an agent whose replies come from a function. That gets requests such as "GET status", one at a time.
 func ScriptedAgent(t *testing.T, reply func(request string) any) *client.Client {
 	t.Helper()
-	socket := socketPath(t)
+	socket := filepath.Join(opstest.ShortDir(t), "s")
 	listener, err := net.Listen("unix", socket)
 	if err != nil {
 		t.Fatal(err)
@@ -65,14 +66,4 @@ func TrackOriginals(t *testing.T, host *observe.Host, originals ...adopted.Origi
 	list, err := json.Marshal(originals)
 	Must(t, err)
 	Must(t, os.WriteFile(filepath.Join(host.Agent.DataDir, "adopted.json"), list, 0o600))
-}
-
-// socketPath returns a path in a new directory.
-func socketPath(t *testing.T) string {
-	dir, err := os.MkdirTemp("", "ops") // short enough for a socket
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { os.RemoveAll(dir) })
-	return filepath.Join(dir, "s")
 }
