@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"postraft/dict"
 	"postraft/dict/fallback"
 	"postraft/dict/stale"
 	"postraft/dict/testkit"
@@ -203,6 +204,39 @@ func TestFallback_Emptied(t *testing.T) {
 		db.isEmpty.Store(false)
 		want("boxes", "ann@a.test", fromServer)
 	})
+}
+
+// unusableCopies is twoCopies with one copy that can answer no key.
+type unusableCopies struct {
+	twoCopies
+	boxes    fallback.Copy
+	stateErr error
+}
+
+func (u unusableCopies) Copies() fallback.Copies {
+	return fallback.Copies{"mysql:boxes": u.boxes}
+}
+
+func (u unusableCopies) State(string) (fallback.Tables, error) { return u.twoCopies, u.stateErr }
+
+// TestFallback_Unusable ensures that a copy which can answer no key never takes a lookup from a server that is only slow.
+func TestFallback_Unusable(t *testing.T) {
+	for name, copies := range map[string]unusableCopies{
+		"distrusted":  {boxes: fallback.Copy{Table: "boxes", Definition: "q", IsDistrusted: true}},
+		"other query": {boxes: fallback.Copy{Table: "boxes", Definition: "other"}},
+		"unavailable": {boxes: fallback.Copy{Table: "boxes", Definition: "q"}, stateErr: dict.ErrRetry},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withFallbacks(t, copies, func(db *stockDatabase, want func(table, key, reply string) time.Duration) {
+				db.isHanging.Store(true)
+				time.AfterFunc(time.Minute, func() { db.isHanging.Store(false) })
+				want("boxes", "ann@a.test", fromServer)
+
+				db.isRefusing.Store(true)
+				want("boxes", "ann@a.test", retry)
+			})
+		})
+	}
 }
 
 // copiesWithRule is twoCopies with another rule.

@@ -2,11 +2,17 @@ package main
 
 import (
 	"errors"
+	"maps"
+	"slices"
 	"testing"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"postraft/dict"
 	"postraft/dict/testkit"
+	"postraft/fsm"
+	"postraft/fsm/packed"
 	"postraft/fsm/standby"
 )
 
@@ -57,4 +63,47 @@ func TestCopyTable_Unavailable(t *testing.T) {
 	expectRetry("deletion", found, err)
 	found, err = table.DeleteIf(t.Context(), key, nil)
 	expectRetry("conditional deletion", found, err)
+}
+
+// TestStandbyTables_IsOverridden ensures that only a temporary value keeps a lookup from the server, which has newer data than the copy.
+func TestStandbyTables_IsOverridden(t *testing.T) {
+	synced := dict.PlainItem([]byte("old@example.com"))
+	expires := time.Unix(4_000_000_000, 0)
+	items := map[string]dict.Item{
+		"permanent": synced,
+		"noted":     synced.WithNote("a note"),
+		"temporary": dict.Item{}.PutTemporary([]byte("new@example.com"), expires),
+		"covered":   synced.PutTemporary([]byte("new@example.com"), expires),
+	}
+	encoded, err := packed.Build(func(yield func(key, value []byte) bool) {
+		for _, key := range slices.Sorted(maps.Keys(items)) {
+			if !yield([]byte(key), items[key].Encode()) {
+				return
+			}
+		}
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	parts := []fsm.StagePart{
+		{Table: "aliases", Type: dict.TypeHash},
+		{Table: "aliases", Type: fsm.TypeItems, Blocks: slices.Collect(encoded.Blocks())},
+	}
+	machine := fsm.New(fsm.Options{})
+	for i, body := range []fsm.Body{&fsm.StageChunk{ID: fsm.ID{1}, Number: 1, Parts: parts}, &fsm.StageCommit{ID: fsm.ID{1}}} {
+		index := uint64(i + 1)
+		command := fsm.EncodeCommand(&fsm.Command{ID: fsm.WriteID{Seq: index}, Body: body})
+		machine.Apply(&raft.Log{Index: index, Term: 1, Type: raft.LogCommand, Data: command})
+	}
+
+	tables := &standbyTables{copy: &standby.Copy{State: machine.State()}}
+	for key, want := range map[string]bool{"absent": false, "permanent": false, "noted": false, "temporary": true, "covered": true} {
+		if got := tables.IsOverridden("aliases", []byte(key)); got != want {
+			t.Errorf("%s: got %v, want %v", key, got, want)
+		}
+	}
+	key := []byte("temporary")
+	if tables.IsOverridden("missing", key) || unavailableTables(errNotInStandby).IsOverridden("aliases", key) {
+		t.Error("a table that the standby lacks overrides its server")
+	}
 }

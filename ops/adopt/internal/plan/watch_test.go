@@ -1,8 +1,10 @@
 package plan
 
 import (
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"postraft/dict"
@@ -103,6 +105,27 @@ func TestPutBackWatched(t *testing.T) {
 			adopttest.WantEqual(t, parameter, wanted.Values[parameter], value)
 			relay.config = append(relay.config, parameter+" = "+value)
 		}
+	}
+}
+
+// TestPutBackWatched_Alias ensures that the agent stops answering for a file that is put back, and that no later run restores that alias.
+// Postfix would otherwise get the raft table where main.cf names the file.
+func TestPutBackWatched_Alias(t *testing.T) {
+	for _, word := range []string{"lists", "texthash:/lists", "proxy:texthash:/lists"} {
+		record := recordOf()
+		record.Aliases = map[string]string{"texthash:/lists": "lists", "texthash:/routes": "routes"}
+		relay := testRelay{
+			config:     []string{"transport_maps = proxy:texthash:/lists proxy:texthash:/routes"},
+			record:     record,
+			raftTables: []string{"lists", "routes"},
+		}
+		p := mustPlanForApply(t, relay.host(t), Options{Watch: []string{word}})
+		adopttest.Must(t, p.KeepWatchedInUse())
+		wanted := p.Wanted(p.Shared())
+
+		obsolete := AliasSetting(api.Alias{Name: "texthash:/lists", Table: "lists"})
+		adopttest.WantList(t, word+": obsolete settings", wanted.ObsoleteSettings, []observe.AgentSetting{obsolete})
+		adopttest.WantList(t, word+": recorded aliases", slices.Sorted(maps.Keys(wanted.Record.Aliases)), []string{"texthash:/routes"})
 	}
 }
 
