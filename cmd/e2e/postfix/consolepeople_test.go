@@ -153,8 +153,8 @@ func (d desk) searchLog() {
 // compareRelays uses the console of a node without Postfix, in a site whose two relays differ.
 func (d desk) compareRelays() {
 	api := fmt.Sprintf("127.0.0.1:%d", testkit.FreePorts(d.t, 1))
-	site := newMixedSite(d.t, "--api", api)
-	bare := site.nodes[2]
+	_, nodes := startMixedSite(d.t, "--api", api)
+	bare := nodes[2]
 	bare.Must("", "put", "virtual", "typo@alias.test", "bxo@relay.test", "--force")
 	home := d.url
 	d.url = "https://" + api

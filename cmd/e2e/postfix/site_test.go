@@ -21,24 +21,19 @@ import (
 // relayPassword is in the main.cf of the outbound relay, and must stay on that host.
 const relayPassword = "correct-horse-battery"
 
-// A mixedSite has an MX on n1, an outbound relay with another main.cf on n2, and no Postfix on n3.
-type mixedSite struct {
-	t        *testing.T
-	nodes    []*kit.Agent
-	mx       *postfix
-	outbound *postfix
-	sink     *sink
-}
-
-// newMixedSite starts the site. bareArgs are further flags for the agent without Postfix.
-func newMixedSite(t *testing.T, bareArgs ...string) *mixedSite {
+// startMixedSite starts an MX on n1, an outbound relay with another main.cf on n2, and no Postfix on n3, whose agent gets bareArgs.
+func startMixedSite(t *testing.T, bareArgs ...string) (mx *postfix, nodes []*kit.Agent) {
 	kit.NeedPostfix(t)
-	s := &mixedSite{t: t, sink: newSink(t)}
-	s.nodes = newClusterWith(t, func(n *kit.Agent) {
+	sink := newSink(t)
+	nodes = newClusterWith(t, func(n *kit.Agent) {
 		configDir := filepath.Join(n.Dir, "no-postfix")
-		if n.Name != "n3" {
-			configDir = s.addPostfix(n).Config()
-		} else {
+		switch n.Name {
+		case "n1":
+			mx = newMX(t, n, sink)
+			configDir = mx.Config()
+		case "n2":
+			configDir = newOutbound(t, n, sink).Config()
+		default:
 			n.Args = append(n.Args, bareArgs...)
 		}
 		// The agents need no sockets of their own.
@@ -50,20 +45,20 @@ func newMixedSite(t *testing.T, bareArgs ...string) *mixedSite {
 		"recipients": "box@relay.test x\nother@relay.test x\n",
 		"transport":  "far.test smtp:\n",
 	} {
-		s.nodes[2].Must(text, "table", "import", table, "-")
-		s.nodes[2].Must("", "table", "set", table, "--on-problem", "refuse")
+		nodes[2].Must(text, "table", "import", table, "-")
+		nodes[2].Must("", "table", "set", table, "--on-problem", "refuse")
 	}
-	s.mx.start()
-	s.awaitConfigurations()
-	return s
+	mx.start()
+	awaitConfigurations(t, nodes)
+	return mx, nodes
 }
 
 // awaitConfigurations waits until each node knows the configurations of all others. They are not in the raft log, so no write waits for them.
-func (s *mixedSite) awaitConfigurations() {
-	s.t.Helper()
-	for _, n := range s.nodes {
-		testkit.Eventually(s.t, n.Name+" knows both relays", func() error {
-			relays, err := n.Admin(testkit.Patience).Relays(s.t.Context())
+func awaitConfigurations(t *testing.T, nodes []*kit.Agent) {
+	t.Helper()
+	for _, n := range nodes {
+		testkit.Eventually(t, n.Name+" knows both relays", func() error {
+			relays, err := n.Admin(testkit.Patience).Relays(t.Context())
 			if err != nil {
 				return err
 			}
@@ -75,22 +70,23 @@ func (s *mixedSite) awaitConfigurations() {
 	}
 }
 
-func (s *mixedSite) addPostfix(n *kit.Agent) *postfix {
-	p := newPostfix(s.t, n.Path("run"), s.sink.port)
+func newMX(t *testing.T, n *kit.Agent, sink *sink) *postfix {
+	p := newPostfix(t, n.Path("run"), sink.port)
 	p.settings["transport_maps"] = "proxy:raft:transport"
 	for _, unused := range []string{"smtpd_sender_restrictions", "relocated_maps", "proxy_write_maps"} {
 		delete(p.settings, unused)
 	}
-	if n.Name == "n1" {
-		s.mx = p
-	} else {
-		s.outbound = p
-		for _, inbound := range []string{"virtual_alias_domains", "virtual_alias_maps", "relay_domains", "relay_recipient_maps"} {
-			p.settings[inbound] = ""
-		}
-		p.settings["smtp_sasl_password_maps"] = "static:relay:" + relayPassword
-		p.master.Extra = "slow unix - - n - 1 smtp"
+	p.configure()
+	return p
+}
+
+func newOutbound(t *testing.T, n *kit.Agent, sink *sink) *postfix {
+	p := newMX(t, n, sink)
+	for _, inbound := range []string{"virtual_alias_domains", "virtual_alias_maps", "relay_domains", "relay_recipient_maps"} {
+		p.settings[inbound] = ""
 	}
+	p.settings["smtp_sasl_password_maps"] = "static:relay:" + relayPassword
+	p.master.Extra = "slow unix - - n - 1 smtp"
 	p.configure()
 	return p
 }
@@ -107,10 +103,10 @@ func problemsOf(t *testing.T, n *kit.Agent, args ...string) api.Problems {
 }
 
 // verdict returns the problems that a dry run of a change reports on a node.
-func (s *mixedSite) verdict(n *kit.Agent, change []string) string {
-	s.t.Helper()
+func verdict(t *testing.T, n *kit.Agent, change []string) string {
+	t.Helper()
 	var problems []string
-	for _, problem := range problemsOf(s.t, n, append(change, "--dry-run")...) {
+	for _, problem := range problemsOf(t, n, append(change, "--dry-run")...) {
 		problems = append(problems, fmt.Sprint(problem.Kind, " ", problem.Key, " ", problem.NodeNames()))
 	}
 	return strings.Join(problems, "; ")
@@ -132,17 +128,17 @@ func randomChange(random *rand.Rand) []string {
 // TestSite_SameVerdict ensures that a change is judged against all relays wherever it is submitted, also while one of them is down.
 func TestSite_SameVerdict(t *testing.T) {
 	t.Parallel()
-	s := newMixedSite(t)
-	mx, outbound, bare := s.nodes[0], s.nodes[1], s.nodes[2]
+	mxPostfix, nodes := startMixedSite(t)
+	mx, outbound, bare := nodes[0], nodes[1], nodes[2]
 
 	random := rand.New(rand.NewPCG(1, 1))
 	var changes [][]string
 	var verdicts []string
 	for range testkit.Size(8, 300) {
 		change := randomChange(random)
-		want := s.verdict(mx, change)
+		want := verdict(t, mx, change)
 		for _, n := range []*kit.Agent{outbound, bare} {
-			if got := s.verdict(n, change); got != want {
+			if got := verdict(t, n, change); got != want {
 				t.Errorf("%q has the problems %q on the MX, but %q on %s", change, want, got, n.Name)
 			}
 		}
@@ -153,42 +149,43 @@ func TestSite_SameVerdict(t *testing.T) {
 		t.Errorf("the verdicts are too much alike: %q", verdicts)
 	}
 
-	s.confirm(outbound, []string{"put", "virtual", "typo@alias.test", "none@alias.test"}, "User unknown in virtual alias table")
-	s.confirm(outbound, []string{"put", "transport", "other@relay.test", "slow:"}, "mail transport unavailable")
-	s.describesSite(bare)
+	confirmRefusal(t, mxPostfix, nodes, []string{"put", "virtual", "typo@alias.test", "none@alias.test"}, "User unknown in virtual alias table")
+	confirmRefusal(t, mxPostfix, nodes, []string{"put", "transport", "other@relay.test", "slow:"}, "mail transport unavailable")
+	describesSite(t, bare)
 
 	mx.End(syscall.SIGKILL)
-	leader(t, s.nodes[1:])
+	leader(t, nodes[1:])
 	for i, change := range changes {
 		for _, n := range []*kit.Agent{outbound, bare} {
-			if got := s.verdict(n, change); got != verdicts[i] {
+			if got := verdict(t, n, change); got != verdicts[i] {
 				t.Errorf("%q had the problems %q, but has %q on %s while the MX is down", change, verdicts[i], got, n.Name)
 			}
 		}
 	}
 }
 
-// confirm ensures that a put is refused because of the MX, and that the MX indeed logs a failure once it has been forced.
-func (s *mixedSite) confirm(n *kit.Agent, put []string, failure string) {
-	s.t.Helper()
+// confirmRefusal ensures that n2 refuses a put because of the MX, and that the MX indeed logs a failure once it has been forced.
+func confirmRefusal(t *testing.T, mx *postfix, nodes []*kit.Agent, put []string, failure string) {
+	t.Helper()
+	n := nodes[1]
 	if out, status := n.Command("", put...); status == 0 || !strings.Contains(out, "(on n1)") {
-		s.t.Errorf("%q on %s: exit status %d: %s", put, n.Name, status, out)
+		t.Errorf("%q on %s: exit status %d: %s", put, n.Name, status, out)
 	}
 	n.Must("", append(put, "--force")...)
 	table, key := put[1], put[2]
-	s.nodes[0].Must("", "get", table, key)
-	if out, status := s.nodes[2].Command("", "check"); status != 1 || !strings.Contains(out, "(on n1)") {
-		s.t.Errorf("check after %q: exit status %d: %s", put, status, out)
+	nodes[0].Must("", "get", table, key)
+	if out, status := nodes[2].Command("", "check"); status != 1 || !strings.Contains(out, "(on n1)") {
+		t.Errorf("check after %q: exit status %d: %s", put, status, out)
 	}
 
-	s.mx.send(key, "probe") // The log shows the failure, whether or not the message is accepted.
-	s.mx.AwaitLog(failure)
+	mx.send(key, "probe") // The log shows the failure, whether or not the message is accepted.
+	mx.AwaitLog(failure)
 	n.Must("", "delete", table, key)
 }
 
 // describesSite ensures that a node without Postfix traces mail on the relays and shows how they differ, but learns no password.
-func (s *mixedSite) describesSite(n *kit.Agent) {
-	s.t.Helper()
+func describesSite(t *testing.T, n *kit.Agent) {
+	t.Helper()
 	for _, c := range []struct {
 		args []string
 		want []string
@@ -200,13 +197,13 @@ func (s *mixedSite) describesSite(n *kit.Agent) {
 		out, status := n.Command("", c.args...)
 		isMissing := func(text string) bool { return !strings.Contains(out, text) }
 		if slices.ContainsFunc(c.want, isMissing) || strings.Contains(out, relayPassword) || (status != 0 && !slices.Contains(c.args, "--on")) {
-			s.t.Errorf("%q: exit status %d, want %q in:\n%s", c.args, status, c.want, out)
+			t.Errorf("%q: exit status %d, want %q in:\n%s", c.args, status, c.want, out)
 		}
 	}
 
 	filepath.WalkDir(filepath.Join(n.Dir, "data"), func(path string, _ fs.DirEntry, _ error) error {
 		if content, _ := os.ReadFile(path); bytes.Contains(content, []byte(relayPassword)) {
-			s.t.Errorf("%s has the password of another host", path)
+			t.Errorf("%s has the password of another host", path)
 		}
 		return nil
 	})
