@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -71,25 +70,8 @@ func judgedQueries(kind string) map[string]string {
 	}
 }
 
-// A tableFiles is a directory with Postfix's files for the judgedQueries.
-type tableFiles struct {
-	kind    string
-	dir     string
-	account databaseAccount
-}
-
-func (f tableFiles) table(name string) string {
-	return f.kind + ":" + filepath.Join(f.dir, name+".cf")
-}
-
-func (f tableFiles) write(t *testing.T, server hostingServer) {
-	for name, query := range judgedQueries(f.kind) {
-		kit.WriteSettled(t, filepath.Join(f.dir, name+".cf"), server.fileFor(f.account, query))
-	}
-}
-
-// settings returns the lines for main.cf.
-func (f tableFiles) settings() string {
+// judgedSettings returns the lines of main.cf for the judgedQueries.
+func judgedSettings(f tableFiles) string {
 	return "relay_domains = proxy:" + f.table("domains") + "\n" +
 		"relay_recipient_maps = proxy:" + f.table("boxes") + " proxy:" + f.table("twin_boxes") + "\n" +
 		"virtual_alias_maps = proxy:" + f.table("aliases") + " proxy:" + f.table("twin_aliases") + "\n"
@@ -97,12 +79,7 @@ func (f tableFiles) settings() string {
 
 // A judgedSite has a database, two migrated relays, and the judge.
 type judgedSite struct {
-	t      *testing.T
-	data   *hostingEditor
-	server hostingServer
-
-	relays     []*mailRelay
-	relayFiles tableFiles // The relays share them, because relays share a copy only if their files have the same path.
+	*hostingSite
 	judge      *mailRelay
 	judgeFiles tableFiles
 
@@ -114,26 +91,19 @@ type judgedSite struct {
 }
 
 func startJudgedSite(t *testing.T, kind string, random *rand.Rand) *judgedSite {
-	kit.NeedPostfix(t)
 	s := &judgedSite{
-		t:          t,
-		data:       newHostingEditor(random),
-		server:     startHostingServer(t, kind, plainLayout()),
-		relayFiles: tableFiles{kind: kind, dir: kit.ShortDir(t), account: databaseAccount{name: "relays", password: "first"}},
-		judgeFiles: tableFiles{kind: kind, dir: kit.ShortDir(t), account: databaseAccount{name: "judge", password: "judge"}},
+		hostingSite: startHostingSite(t, kind, plainLayout(), newHostingEditor(random)),
+		judgeFiles:  newTableFiles(t, kind, databaseAccount{name: "judge", password: "judge"}),
 	}
-	s.server.store(s.data.hosting)
+	queries := judgedQueries(kind)
 	s.server.addAccount(s.judgeFiles.account, 100)
+	s.judgeFiles.writeFiles(t, s.server, queries)
 	// Each relay needs a connection for each table. That leaves one for the reader, and one for adopt or postmap(1).
-	s.server.addAccount(s.relayFiles.account, 2*len(judgedQueries(kind))+2)
-	s.judgeFiles.write(t, s.server)
-	s.relayFiles.write(t, s.server)
+	s.addTables(queries, 2*len(queries)+2)
 
-	s.judge = startHostingRelay(t, s.judgeFiles.settings())
-	for range 2 {
-		s.relays = append(s.relays, startHostingRelay(t, s.relayFiles.settings()))
-	}
-	startAgentsFor(t, len(s.relays), s.relays)
+	s.judge = startHostingRelay(t, judgedSettings(s.judgeFiles))
+	settings := judgedSettings(s.tableFiles)
+	s.startCluster(2, []*mailRelay{startHostingRelay(t, settings), startHostingRelay(t, settings)})
 	for _, relay := range s.relays {
 		relay.adopt()
 	}
@@ -174,8 +144,8 @@ func (s *judgedSite) addRecipients(recipients ...string) {
 	}
 }
 
-// addMailbox creates a user in a domain that has an alias domain, and returns both addresses.
-func (s *judgedSite) addMailbox() []string {
+// addTwinMailbox creates a user in a domain that has an alias domain, and returns both addresses.
+func (s *judgedSite) addTwinMailbox() []string {
 	twin := pickOne(s.data.random, s.data.twins)
 	login := fmt.Sprint("new.user", s.data.nextSerial())
 	return []string{s.data.addUserTo(s.data.domainOf(twin.baseID), login), login + "@" + twin.name}
@@ -185,7 +155,7 @@ func (s *judgedSite) addMailbox() []string {
 func (s *judgedSite) growSite() {
 	domain := hostedDomain{id: s.data.nextSerial(), name: s.data.newDomainName(), isActive: true}
 	s.data.domains = append(s.data.domains, domain)
-	added := append(s.addMailbox(), s.data.addAlias(), s.data.addUserTo(domain, "ann.lee"))
+	added := append(s.addTwinMailbox(), s.data.addAlias(), s.data.addUserTo(domain, "ann.lee"))
 	s.server.store(s.data.hosting)
 	syncCompletely(s.t, pickOne(s.data.random, s.relays).agent, "aliases")
 	s.chooseRecipients(added...)
@@ -193,7 +163,7 @@ func (s *judgedSite) growSite() {
 
 // addUnsyncedMailbox adds a mailbox just before a failure.
 func (s *judgedSite) addUnsyncedMailbox() {
-	s.unsynced = s.addMailbox()
+	s.unsynced = s.addTwinMailbox()
 	s.server.store(s.data.hosting)
 	s.addRecipients(s.unsynced...)
 }
@@ -269,7 +239,7 @@ func (s *judgedSite) wantRecovery() {
 		awaitEntry(s.t, relay.agent, "aliases", alias)
 	}
 	domain := s.data.domains[0].name
-	if askPostmap(s.t, s.judge.postfix.Config(), s.relayFiles.table("domains"), []string{domain})[domain] == "" {
+	if askPostmap(s.t, s.judge.postfix.Config(), s.table("domains"), []string{domain})[domain] == "" {
 		s.t.Fatalf("the account of the relays does not find %s", domain)
 	}
 }
@@ -308,8 +278,8 @@ func (s *judgedSite) lockDatabase() {
 func (s *judgedSite) moveDatabase() {
 	s.server.stop()
 	s.server.move()
-	s.judgeFiles.write(s.t, s.server)
-	s.relayFiles.write(s.t, s.server)
+	s.judgeFiles.writeFiles(s.t, s.server, judgedQueries(s.kind))
+	s.writeFiles(s.t, s.server, judgedQueries(s.kind))
 	s.reloadRelays()
 	s.wantKnownMailToFlow(s.askJudge())
 	s.server.start()
@@ -317,12 +287,12 @@ func (s *judgedSite) moveDatabase() {
 
 // changePassword changes Postfix's files only after the server has refused the reader. The restart ends the reader's session.
 func (s *judgedSite) changePassword() {
-	s.relayFiles.account.password = fmt.Sprint("password", s.data.nextSerial())
-	s.server.setPassword(s.relayFiles.account)
+	s.account.password = fmt.Sprint("password", s.data.nextSerial())
+	s.server.setPassword(s.account)
 	s.server.stop()
 	s.server.start()
 	if out, code := s.relays[0].agent.Command("", "source", "sync", "aliases"); code == 0 {
 		s.t.Fatalf("a sync with the previous password has succeeded:\n%s", out)
 	}
-	s.relayFiles.write(s.t, s.server)
+	s.writeFiles(s.t, s.server, judgedQueries(s.kind))
 }

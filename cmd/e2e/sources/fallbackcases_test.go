@@ -5,7 +5,6 @@ package sources
 import (
 	"fmt"
 	"os"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"syscall"
@@ -16,43 +15,24 @@ import (
 	"postraft/dict/testkit"
 )
 
-// A copiedSite is one relay whose domains and mailboxes are on an SQL server. Its reader syncs only when the test says so.
-type copiedSite struct {
-	*mailRelay
-	data   *hostingEditor
-	server hostingServer
-	dir    string // has Postfix's files for the tables
-}
-
-func siteAccount() databaseAccount {
-	return databaseAccount{name: "relay", password: "first"}
-}
-
+// startSiteDatabase starts a server with some data and the siteAccount.
 func startSiteDatabase(t *testing.T, kind string, data hosting) hostingServer {
-	kit.NeedPostfix(t)
-	server := startHostingServer(t, kind, plainLayout())
-	server.store(data)
-	server.addAccount(siteAccount(), 50)
-	return server
+	s := startHostingSite(t, kind, plainLayout(), &hostingEditor{hosting: data})
+	s.addTables(nil, 50)
+	return s.server
 }
 
-// startCopiedSite starts the server, Postfix and the agent, but does not migrate the relay.
-func startCopiedSite(t *testing.T, kind string, data *hostingEditor) *copiedSite {
-	s := &copiedSite{data: data, server: startSiteDatabase(t, kind, data.hosting), dir: kit.ShortDir(t)}
-	for name, query := range map[string]string{
+// startCopiedSite starts a site with one relay, whose domains and mailboxes cannot become sources. It does not migrate the relay. The
+// reader syncs only when the test says so.
+func startCopiedSite(t *testing.T, kind string, data *hostingEditor) (*hostingSite, *mailRelay) {
+	s := startHostingSite(t, kind, plainLayout(), data)
+	s.addTables(map[string]string{
 		"domains": "SELECT 1 FROM zone WHERE name = '%s' LIMIT 1",
 		"boxes":   "SELECT 1 FROM person p JOIN zone z ON z.id = p.zone_id WHERE p.address = '%s' AND z.is_on = 1 LIMIT 1",
-	} {
-		kit.WriteSettled(t, s.file(name), s.server.fileFor(siteAccount(), query))
-	}
-	s.mailRelay = startHostingRelay(t, fmt.Sprintf("relay_domains = proxy:%[1]s:%[2]s\nrelay_recipient_maps = proxy:%[1]s:%[3]s\n",
-		kind, s.file("domains"), s.file("boxes")))
-	startAgentsFor(t, 1, []*mailRelay{s.mailRelay}, "--source-interval", "1h")
-	return s
-}
-
-func (s *copiedSite) file(name string) string {
-	return filepath.Join(s.dir, name+".cf")
+	}, 50)
+	r := startHostingRelay(t, "relay_domains = proxy:"+s.table("domains")+"\nrelay_recipient_maps = proxy:"+s.table("boxes")+"\n")
+	s.startCluster(1, []*mailRelay{r}, "--source-interval", "1h")
+	return s, r
 }
 
 // TestFallback_ChangesInRestart ensures that a restart costs few statements, and that the next sync finds what has changed meanwhile,
@@ -69,14 +49,14 @@ func TestFallback_ChangesInRestart(t *testing.T) {
 	enabled.isActive = false
 	gained := []string{data.addUserTo(*enabled, "guest")}
 	lost := data.addUserTo(*disabled, "guest")
-	s := startCopiedSite(t, "mysql", data)
+	s, r := startCopiedSite(t, "mysql", data)
 	server := s.server.(hostingMariaDB)
 	server.exec("CREATE INDEX by_name ON zone (name)", "CREATE INDEX by_address ON person (address)")
-	s.adopt()
-	copies := awaitCurrentCopies(t, s.agent, 2).Fallbacks
+	r.adopt()
+	copies := awaitCurrentCopies(t, r.agent, 2).Fallbacks
 
 	before := server.countStatements()
-	restartAgent(s.agent, 1, func() {
+	restartAgent(r.agent, 1, func() {
 		enabled.isActive, disabled.isActive = true, false
 		for range 5 {
 			data.addDomain()
@@ -87,16 +67,16 @@ func TestFallback_ChangesInRestart(t *testing.T) {
 		server.store(data.hosting)
 		before += server.countStatements() - beforeStore
 	})
-	s.awaitFrontEnd()
-	awaitCurrentCopies(t, s.agent, 2)
-	syncCompletely(t, s.agent, copies[0].Copy)
+	r.awaitFrontEnd()
+	awaitCurrentCopies(t, r.agent, 2)
+	syncCompletely(t, r.agent, copies[0].Copy)
 	if statements := server.countStatements() - before; statements > size/2 {
 		t.Errorf("the server has got %d statements since the restart, for %d domains", statements, size)
 	}
 
 	server.stop()
-	s.wantOutcome(delivered, gained...)
-	s.wantOutcome(deferred, lost)
+	r.wantOutcome(delivered, gained...)
+	r.wantOutcome(deferred, lost)
 }
 
 // countStatements returns how many statements the server has received.
@@ -111,25 +91,25 @@ func (s hostingMariaDB) countStatements() int {
 func TestFallback_LaggingReplica(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
-	s := startCopiedSite(t, "pgsql", newFixedHosting())
+	s, r := startCopiedSite(t, "pgsql", newFixedHosting())
 	replica := startSiteDatabase(t, "pgsql", s.data.hosting)
 	for _, name := range []string{"domains", "boxes"} {
 		text := string(clitest.ReadFile(t, s.file(name)))
 		primary := s.server.hostAndPort()
 		kit.WriteSettled(t, s.file(name), strings.Replace(text, primary, primary+" "+replica.hostAndPort(), 1))
 	}
-	s.adopt()
-	table := awaitCurrentCopies(t, s.agent, 2).Fallbacks[0].Copy
+	r.adopt()
+	table := awaitCurrentCopies(t, r.agent, 2).Fallbacks[0].Copy
 
 	s.data.addDomain()
 	address := s.data.addressOf(s.data.users[len(s.data.users)-1])
 	s.server.store(s.data.hosting)
-	syncCompletely(t, s.agent, table)
+	syncCompletely(t, r.agent, table)
 	s.server.stop()
-	out, _ := s.agent.Command("", "source", "sync", table) // The sync may be refused, or keep the missing rows.
+	out, _ := r.agent.Command("", "source", "sync", table) // The sync may be refused, or keep the missing rows.
 	t.Log(out)
 	replica.stop()
-	s.wantOutcome(delivered, address)
+	r.wantOutcome(delivered, address)
 }
 
 // TestFallback_Capitals ensures that a lookup with capitals outside ASCII, which Postfix does not fold without SMTPUTF8, leaves the
@@ -137,11 +117,11 @@ func TestFallback_LaggingReplica(t *testing.T) {
 func TestFallback_Capitals(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
-	server := startSiteDatabase(t, "mysql", hosting{forwards: []hostedForward{{address: "jörg@example.com", target: "box@store.test"}}})
-	file := filepath.Join(kit.ShortDir(t), "aliases.cf")
-	kit.WriteSettled(t, file, server.fileFor(siteAccount(), "SELECT target FROM forward WHERE address = '%s' LIMIT 1"))
-	relay := startHostingRelay(t, "smtputf8_enable = no\nrelay_domains = example.com\nvirtual_alias_maps = proxy:mysql:"+file+"\n")
-	startAgentsFor(t, 1, []*mailRelay{relay}, "--source-interval", "1h")
+	forwards := []hostedForward{{address: "jörg@example.com", target: "box@store.test"}}
+	s := startHostingSite(t, "mysql", plainLayout(), &hostingEditor{hosting: hosting{forwards: forwards}})
+	s.addTables(map[string]string{"aliases": "SELECT target FROM forward WHERE address = '%s' LIMIT 1"}, 50)
+	relay := startHostingRelay(t, "smtputf8_enable = no\nrelay_domains = example.com\nvirtual_alias_maps = proxy:"+s.table("aliases")+"\n")
+	s.startCluster(1, []*mailRelay{relay}, "--source-interval", "1h")
 	relay.adopt()
 	table := awaitCurrentCopies(t, relay.agent, 1).Fallbacks[0].Copy
 
@@ -161,7 +141,7 @@ func TestFallback_Capitals(t *testing.T) {
 		}
 		return nil
 	})
-	server.stop()
+	s.server.stop()
 	wantRoute("jörg@example.com")
 	wantRoute("JÖRG@example.com")
 }
@@ -179,16 +159,16 @@ func TestFallback_TooLarge(t *testing.T) {
 func testTooLarge(t *testing.T, rows int) {
 	const limitMB = 64
 	data := newFixedHosting()
-	server := startSiteDatabase(t, "mysql", data.hosting).(hostingMariaDB)
+	s := startHostingSite(t, "mysql", plainLayout(), data)
+	server := s.server.(hostingMariaDB)
 	server.exec("CREATE TABLE crowd (address VARCHAR(99) PRIMARY KEY) ENGINE MyISAM " +
 		"SELECT CONCAT('user', seq + 1000000, '@example.net') AS address FROM " + mariaDBSequence(rows))
-	dir := kit.ShortDir(t)
-	aliases := writeSettled(t, filepath.Join(dir, "aliases.cf"),
-		server.fileFor(siteAccount(), "SELECT target FROM forward WHERE address = '%s'"), 0o644)
-	crowd := writeSettled(t, filepath.Join(dir, "crowd.cf"),
-		server.fileFor(siteAccount(), "SELECT 1 FROM crowd WHERE address = '%s' LIMIT 1"), 0o644)
-	relay := startHostingRelay(t, "virtual_alias_maps = proxy:mysql:"+aliases+"\nrelay_recipient_maps = proxy:mysql:"+crowd+"\n")
-	startAgentsFor(t, 1, []*mailRelay{relay}, "--max-memory", fmt.Sprint(limitMB, "M"))
+	s.addTables(map[string]string{
+		"aliases": "SELECT target FROM forward WHERE address = '%s'",
+		"crowd":   "SELECT 1 FROM crowd WHERE address = '%s' LIMIT 1",
+	}, 50)
+	relay := startHostingRelay(t, "virtual_alias_maps = proxy:"+s.table("aliases")+"\nrelay_recipient_maps = proxy:"+s.table("crowd")+"\n")
+	s.startCluster(1, []*mailRelay{relay}, "--max-memory", fmt.Sprint(limitMB, "M"))
 
 	if out := relay.adopt(); !strings.Contains(out, "memory") || !strings.Contains(out, "crowd.cf: it gets no fallback copy") {
 		t.Errorf("adopt does not say that the copy is too large:\n%s", out)
@@ -221,27 +201,27 @@ func TestFallback_Upgrade(t *testing.T) {
 	data := &hostingEditor{random: fixedRandom()}
 	data.domains = []hostedDomain{{id: data.nextSerial(), name: "example.com", isActive: true}}
 	known := []string{data.addUserTo(data.domains[0], "ann"), data.addUserTo(data.domains[0], "bob.ross")}
-	s := startCopiedSite(t, "mysql", data)
-	s.adopt("--repair") // This only connects Postfix to the agent.
+	s, r := startCopiedSite(t, "mysql", data)
+	r.adopt("--repair") // This only connects Postfix to the agent.
 
-	s.agent.End(syscall.SIGTERM)
-	s.agent.Args = append(s.agent.Args,
+	r.agent.End(syscall.SIGTERM)
+	r.agent.Args = append(r.agent.Args,
 		"--source", "domains=fallback:mysql:"+s.file("domains"), "--source", "boxes=fallback:mysql:"+s.file("boxes"))
 	s.server.stop()
-	kit.Must(t, os.RemoveAll(s.agent.Path("data")))
-	kit.Must(t, os.CopyFS(s.agent.Path("data"), os.DirFS("testdata/e15fb4bc")))
-	s.agent.Start()
-	s.agent.AwaitReady(1)
-	s.awaitFrontEnd()
-	s.wantOutcome(delivered, known...)
-	s.wantOutcome(deferred, "nobody@example.com")
+	kit.Must(t, os.RemoveAll(r.agent.Path("data")))
+	kit.Must(t, os.CopyFS(r.agent.Path("data"), os.DirFS("testdata/e15fb4bc")))
+	r.agent.Start()
+	r.agent.AwaitReady(1)
+	r.awaitFrontEnd()
+	r.wantOutcome(delivered, known...)
+	r.wantOutcome(deferred, "nobody@example.com")
 
 	s.server.start()
 	known = append(known, data.addUserTo(data.domains[0], "cy"))
 	s.server.store(data.hosting)
-	syncCompletely(t, s.agent, "boxes")
-	awaitCurrentCopies(t, s.agent, 2)
+	syncCompletely(t, r.agent, "boxes")
+	awaitCurrentCopies(t, r.agent, 2)
 	s.server.stop()
-	s.wantOutcome(delivered, known...)
-	s.wantOutcome(deferred, "nobody@example.com")
+	r.wantOutcome(delivered, known...)
+	r.wantOutcome(deferred, "nobody@example.com")
 }

@@ -16,26 +16,18 @@ import (
 	"postraft/ops/api"
 )
 
-// An editedRelay is a migrated relay whose agent may not read Postfix's SQL files. The table alias has a source, and boxes a fallback copy.
-type editedRelay struct {
-	*mailRelay
+// activeAliases is the condition that the query for aliases has until a test edits it.
+const activeAliases = "state = 1"
 
-	// These are written to the files by deploy.
-	hosts, password, aliasCondition string
-}
-
-func startEditedRelay(t *testing.T) *editedRelay {
-	r := &editedRelay{
-		mailRelay:      newMailRelay(t),
-		password:       clitest.ServerPassword,
-		aliasCondition: "state = 1",
-	}
+// startEditedRelay starts and migrates a relay whose agent may not read Postfix's SQL files. The table alias has a source, and boxes a
+// fallback copy.
+func startEditedRelay(t *testing.T) *mailRelay {
+	r := newMailRelay(t)
 	r.server = startMariaDB(t)
-	r.hosts = r.server.address
 	r.server.exec("CREATE TABLE box (address VARCHAR(99))", "INSERT INTO box VALUES ('ann@example.com')",
 		"CREATE TABLE alias (address VARCHAR(99), goto VARCHAR(99), state INT)",
 		"INSERT INTO alias VALUES ('info@example.com', 'ann@example.com', 1), ('paused@example.com', 'ann@example.com', 2)")
-	r.deploy()
+	r.deploy(r.server.address, clitest.ServerPassword, activeAliases)
 	kit.WriteSettled(t, r.file("main.cf"), r.postfix.BaseSettings()+`compatibility_level = 3.6
 myhostname = mx.test
 mydestination =
@@ -62,21 +54,21 @@ virtual_alias_maps = mysql:$config_directory/alias.cf
 }
 
 // deploy replaces both files, as a panel does. Only root can read that of the source, and also Postfix that of the proxied table.
-func (r *editedRelay) deploy() {
-	login := fmt.Sprintf("hosts = %s\nuser = mail\npassword = %s\ndbname = mail\n", r.hosts, r.password)
+func (r *mailRelay) deploy(hosts, password, aliasCondition string) {
+	login := fmt.Sprintf("hosts = %s\nuser = mail\npassword = %s\ndbname = mail\n", hosts, password)
 	replace := func(name, query string, group int) {
 		next := r.file(name + ".new")
 		kit.Must(r.t, os.WriteFile(next, []byte(login+"query = "+query+"\n"), 0o640))
 		kit.Must(r.t, os.Chown(next, 0, group))
 		kit.Must(r.t, os.Rename(next, r.file(name)))
 	}
-	replace("alias.cf", "SELECT goto FROM alias WHERE address = '%s' AND "+r.aliasCondition, 0)
+	replace("alias.cf", "SELECT goto FROM alias WHERE address = '%s' AND "+aliasCondition, 0)
 	replace("boxes.cf", "SELECT 1 FROM box WHERE address = '%s' LIMIT 1", kit.LookupAccount(r.t, "postfix").GID)
 }
 
 // changePassword sets a new password on the server, and ends the connections that have used the previous one.
-func (r *editedRelay) changePassword() {
-	r.server.exec("SET PASSWORD = PASSWORD('"+r.password+"')", `BEGIN NOT ATOMIC
+func (r *mailRelay) changePassword(password string) {
+	r.server.exec("SET PASSWORD = PASSWORD('"+password+"')", `BEGIN NOT ATOMIC
 		DECLARE CONTINUE HANDLER FOR SQLEXCEPTION BEGIN END;
 		FOR other IN (SELECT id FROM information_schema.processlist WHERE id <> CONNECTION_ID() AND user = 'mail') DO
 			EXECUTE IMMEDIATE CONCAT('KILL ', other.id);
@@ -85,7 +77,7 @@ func (r *editedRelay) changePassword() {
 }
 
 // awaitEditWarnings waits until the status has so many warnings about edits, each of them with the given words.
-func (r *editedRelay) awaitEditWarnings(want int, words ...string) {
+func (r *mailRelay) awaitEditWarnings(want int, words ...string) {
 	r.t.Helper()
 	r.agent.AwaitStatus("the warnings about edits", func(status api.Status) error {
 		warnings := slices.DeleteFunc(status.Warnings, func(text string) bool { return !strings.Contains(text, "the previous settings") })
@@ -98,7 +90,7 @@ func (r *editedRelay) awaitEditWarnings(want int, words ...string) {
 }
 
 // awaitAlias waits until the raft table has an alias. It sends no mail, so Postfix stays idle.
-func (r *editedRelay) awaitAlias(address string) {
+func (r *mailRelay) awaitAlias(address string) {
 	r.t.Helper()
 	testkit.Eventually(r.t, "the source has "+address, func() error {
 		if out, code := r.agent.Command("", "get", "alias", address); code != 0 {
@@ -109,7 +101,7 @@ func (r *editedRelay) awaitAlias(address string) {
 }
 
 // awaitCopy waits until the fallback copy can be synchronized.
-func (r *editedRelay) awaitCopy() {
+func (r *mailRelay) awaitCopy() {
 	r.t.Helper()
 	status, err := r.agent.Status()
 	kit.Must(r.t, err)
@@ -128,13 +120,12 @@ func TestFollow_NewPasswordAndQuery(t *testing.T) {
 	r := startEditedRelay(t)
 
 	// The operator edits the files first, and changes the password on the server afterwards.
-	r.password = "second"
-	r.deploy()
+	r.deploy(r.server.address, "second", activeAliases)
 	r.postfix.Control("reload")
 	r.awaitEditWarnings(1, "alias.cf", "boxes.cf", "Access denied")
 	r.server.exec("INSERT INTO alias VALUES ('before@example.com', 'ann@example.com', 1)")
 	r.awaitAlias("before@example.com")
-	r.changePassword()
+	r.changePassword("second")
 	r.server.exec("INSERT INTO alias VALUES ('after@example.com', 'ann@example.com', 1)")
 	r.awaitAlias("after@example.com")
 	r.awaitCopy()
@@ -146,10 +137,8 @@ func TestFollow_NewPasswordAndQuery(t *testing.T) {
 	for _, path := range duplicates {
 		kit.Must(t, os.Remove(path))
 	}
-	r.password = "third"
-	r.aliasCondition = "state <> 0"
-	r.changePassword()
-	r.deploy()
+	r.changePassword("third")
+	r.deploy(r.server.address, "third", "state <> 0")
 	r.agent.Start()
 	r.awaitAlias("paused@example.com")
 	r.awaitCopy()
@@ -177,10 +166,10 @@ func TestFollow_BadEditInOutage(t *testing.T) {
 	t.Parallel()
 	r := startEditedRelay(t)
 	r.server.kill()
-	r.hosts = testkit.FreePort(t)
-	r.deploy()
+	hosts := testkit.FreePort(t)
+	r.deploy(hosts, clitest.ServerPassword, activeAliases)
 	r.postfix.Control("reload")
-	r.awaitEditWarnings(1, "boxes.cf", r.hosts, "adopt --apply --repair")
+	r.awaitEditWarnings(1, "boxes.cf", hosts, "adopt --apply --repair")
 	kit.Must(t, r.send("ann@example.com", "250"))
 
 	out, code := r.agent.Command("", "adopt", "--apply", "--repair", "--yes", "--config-dir", r.postfix.Config())

@@ -23,7 +23,7 @@ const sharedAnswerAge = 250 * time.Millisecond
 
 // These functions change the data in memory, and return the addresses whose mail that affects.
 
-func (s *panelSite) redirectAlias() []string {
+func (s *hostingSite) redirectAlias() []string {
 	forward := &s.data.forwards[s.data.random.IntN(len(s.data.forwards))]
 	forward.target = s.data.newTarget()
 	if strings.HasPrefix(forward.address, "@") {
@@ -32,7 +32,7 @@ func (s *panelSite) redirectAlias() []string {
 	return []string{forward.address}
 }
 
-func (s *panelSite) suspendMailbox() []string {
+func (s *hostingSite) suspendMailbox() []string {
 	address := s.addPlainMailbox()
 	s.settle(address)
 	s.data.users[len(s.data.users)-1].isActive = false
@@ -40,7 +40,7 @@ func (s *panelSite) suspendMailbox() []string {
 }
 
 // deleteCustomer adds a domain with some mailboxes, and deletes it again.
-func (s *panelSite) deleteCustomer(mailboxes int) []string {
+func (s *hostingSite) deleteCustomer(mailboxes int) []string {
 	before := s.data.hosting
 	addresses := []string{s.addDomain()}
 	for i := range mailboxes {
@@ -51,7 +51,7 @@ func (s *panelSite) deleteCustomer(mailboxes int) []string {
 	return addresses
 }
 
-func (s *panelSite) deleteAllAliases() []string {
+func (s *hostingSite) deleteAllAliases() []string {
 	address := s.data.addAlias()
 	s.settle(s.addPlainMailbox())
 	s.data.forwards = nil
@@ -59,9 +59,9 @@ func (s *panelSite) deleteAllAliases() []string {
 }
 
 // settle stores the data, and waits until the raft table of the mailboxes has an address.
-func (s *panelSite) settle(mailbox string) {
+func (s *hostingSite) settle(mailbox string) {
 	s.server.store(s.data.hosting)
-	awaitEntry(s.t, s.reader, "boxes", mailbox)
+	awaitEntry(s.t, s.agents[0], "boxes", mailbox)
 }
 
 // wantSameFates sends mail to some addresses through the judge and the relays, in several sessions at once.
@@ -95,7 +95,7 @@ func TestPanel_Changes(t *testing.T) {
 			s := startPanelSite(t, kind, random)
 			judge := s.startRelay()
 			relays := []*mailRelay{s.startRelay(), s.startRelay()}
-			s.reader = startAgentsFor(t, len(relays), relays)[0]
+			s.startCluster(len(relays), relays)
 			for _, relay := range relays {
 				relay.adopt()
 				awaitSources(relay.agent)

@@ -3,7 +3,6 @@ package sources
 import (
 	"fmt"
 	"math/rand/v2"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -46,11 +45,7 @@ func TestFallback_RandomSites(t *testing.T) {
 
 // A randomSite has a database, and three agents that define a copy of each query. The first agent runs beside a Postfix.
 type randomSite struct {
-	t       *testing.T
-	kind    string
-	data    *hostingEditor
-	server  hostingServer
-	agents  []*kit.Agent
+	*hostingSite
 	relay   *mailRelay
 	queries []randomQuery
 	tables  []string // for each query, its name in Postfix
@@ -60,13 +55,10 @@ type randomSite struct {
 }
 
 func startRandomSite(t *testing.T, kind string, random *rand.Rand) *randomSite {
-	kit.NeedPostfix(t)
 	layout := randomSQLLayout(random)
 	t.Logf("%+v", layout)
-	s := &randomSite{t: t, kind: kind, data: newHostingEditor(random), server: startHostingServer(t, kind, layout)}
-	s.store()
-	account := databaseAccount{name: "relays", password: "first"}
-	s.server.addAccount(account, 90)
+	s := &randomSite{hostingSite: startHostingSite(t, kind, layout, newHostingEditor(random))}
+	s.rememberDomains()
 
 	if kind == "ldap" {
 		s.queries = randomSearches(random)
@@ -75,30 +67,32 @@ func startRandomSite(t *testing.T, kind string, random *rand.Rand) *randomSite {
 	}
 	// With this interval, the test decides what the last sync has seen.
 	agentArgs := []string{"--source-interval", "1h"}
-	dir := kit.ShortDir(t)
+	queries := map[string]string{}
 	for i, query := range s.queries {
-		file := writeSettled(t, filepath.Join(dir, fmt.Sprint(i, ".cf")), s.server.fileFor(account, query.text), 0o644)
-		s.tables = append(s.tables, kind+":"+file)
-		agentArgs = append(agentArgs, "--source", fmt.Sprintf("copy%d=fallback:%s:%s", i, kind, file))
+		name := fmt.Sprint(i)
+		queries[name] = query.text
+		s.tables = append(s.tables, s.table(name))
+		agentArgs = append(agentArgs, "--source", "copy"+name+"=fallback:"+s.table(name))
 	}
+	s.addTables(queries, 90)
 
 	// No miss in relocated_maps rejects a recipient, so the relay passes all answers of the copies on unchanged.
 	s.relay = startHostingRelay(t, "relocated_maps = proxy:"+strings.Join(s.tables, " proxy:")+"\n")
-	s.agents = startAgentsFor(t, 3, []*mailRelay{s.relay}, agentArgs...)
+	s.startCluster(3, []*mailRelay{s.relay}, agentArgs...)
 	s.relay.adopt("--repair") // This connects Postfix to the agent, and makes no table a source.
 	syncCompletely(t, s.relay.agent, "copy0")
 	awaitCurrentCopies(s.t, s.relay.agent, len(s.tables))
 	return s
 }
 
-func (s *randomSite) store() {
-	s.server.store(s.data.hosting)
+func (s *randomSite) rememberDomains() {
 	s.domains = slices.Compact(slices.Sorted(slices.Values(append(s.domains, s.data.domainNames()...))))
 }
 
 func (s *randomSite) change() {
 	s.data.change(6)
-	s.store()
+	s.server.store(s.data.hosting)
+	s.rememberDomains()
 }
 
 // sync runs one round while a column keeps changing. It is forced, because the rows that were deleted while the reader was replaced

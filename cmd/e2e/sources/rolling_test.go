@@ -20,17 +20,14 @@ const lastReleaseVariable = "TEST_LAST_RELEASE"
 
 // A rollingSite is a cluster with two relays, two sources and a fallback copy, whose agents are upgraded one at a time.
 type rollingSite struct {
-	*panelSite
-	agents []*kit.Agent
-	relays []*mailRelay // beside the first agents
-
+	*hostingSite
 	known   []string // the addresses that all nodes have
 	written []string // the keys that the cluster has accepted for the table "notes"
 }
 
 // startRollingSite migrates a site with the programs in a directory.
 func startRollingSite(t *testing.T, programs string) *rollingSite {
-	s := &rollingSite{panelSite: startPanelSite(t, "mysql", fixedRandom())}
+	s := &rollingSite{hostingSite: startPanelSite(t, "mysql", fixedRandom())}
 	// No query for all entries can be derived from this UNION, so the table of domains gets a fallback copy instead of a source.
 	const needsCopy = " UNION SELECT 1 FROM twin WHERE name = '%s'\n"
 	kit.WriteSettled(t, s.file("domains"), strings.TrimSpace(string(clitest.ReadFile(t, s.file("domains"))))+needsCopy)

@@ -18,14 +18,9 @@ import (
 // repetitions is how often countQueries repeats a lookup.
 const repetitions = 20
 
-// A loggingRelay is a relay whose server logs all statements.
-type loggingRelay struct {
-	*mailRelay
-	client *kit.Proxymap
-}
-
-// startLoggingRelay starts and migrates a relay that has a further table for each query, by the name of its file.
-func startLoggingRelay(t *testing.T, queries map[string]string, agentArgs ...string) loggingRelay {
+// startLoggingRelay starts and migrates a relay that has a further table for each query, by the name of its file. Its server logs
+// all statements.
+func startLoggingRelay(t *testing.T, queries map[string]string, agentArgs ...string) *mailRelay {
 	r := startSQLRelay(t, append(agentArgs, "--source-interval", "1h")...)
 	r.server.kill()
 	r.server.args = append(r.server.args, "--general-log", "--general-log-file=queries.log")
@@ -40,14 +35,13 @@ func startLoggingRelay(t *testing.T, queries map[string]string, agentArgs ...str
 	}
 	r.addSettings(setting + "\nproxy_read_maps = $relay_recipient_maps $recipient_bcc_maps\n")
 	r.adopt()
-
-	return loggingRelay{mailRelay: r, client: r.postfix.Proxymap("proxymap")}
+	return r
 }
 
 // find returns the value of a key that a table has.
-func (r loggingRelay) find(file, key string) string {
+func (r *mailRelay) find(client *kit.Proxymap, file, key string) string {
 	r.t.Helper()
-	status, value, err := r.client.Lookup("mysql:"+r.file(file), key)
+	status, value, err := client.Lookup("mysql:"+r.file(file), key)
 	if err != nil || value == "" {
 		r.t.Fatalf("%s in %s: status %s, error %v", key, file, status, err)
 	}
@@ -55,7 +49,7 @@ func (r loggingRelay) find(file, key string) string {
 }
 
 // countQueries repeats a lookup, and returns how many statements with its key the server has received meanwhile.
-func (r loggingRelay) countQueries(file string) int {
+func (r *mailRelay) countQueries(client *kit.Proxymap, file string) int {
 	r.t.Helper()
 	const key = "bob@example.org"
 	logged := func() int {
@@ -65,7 +59,7 @@ func (r loggingRelay) countQueries(file string) int {
 	}
 	before := logged()
 	for range repetitions {
-		r.find(file, key)
+		r.find(client, file, key)
 	}
 	return logged() - before
 }
@@ -86,6 +80,7 @@ func TestSharing_Site(t *testing.T) {
 		"secret":    "SELECT relay_pass FROM zone, box WHERE id = 1 AND address = '%s' LIMIT 1",
 	}
 	r := startLoggingRelay(t, queries)
+	client := r.postfix.Proxymap("proxymap")
 	r.agent.AwaitStatus("the agent knows all queries", func(status api.Status) error {
 		for name := range queries {
 			hasCopy := slices.ContainsFunc(status.Fallbacks, func(s api.FallbackState) bool { return s.Table == "mysql:"+r.file(name) })
@@ -97,24 +92,24 @@ func TestSharing_Site(t *testing.T) {
 	})
 
 	testkit.Eventually(t, "a plain query is shared", func() error {
-		if count := r.countQueries("plain"); count > repetitions/2 {
+		if count := r.countQueries(client, "plain"); count > repetitions/2 {
 			return fmt.Errorf("%d queries", count)
 		}
 		return nil
 	})
 	for name := range queries {
-		if count := r.countQueries(name); name != "plain" && count < repetitions {
+		if count := r.countQueries(client, name); name != "plain" && count < repetitions {
 			t.Errorf("%s: only %d of %d lookups have reached the server", name, count, repetitions)
 		}
 	}
 
 	for round := range 5 {
-		r.find("plain", "bob@example.org")
+		r.find(client, "plain", "bob@example.org")
 		target := fmt.Sprintf("bob%d@store.test", round)
 		r.server.exec("UPDATE box SET target = '" + target + "' WHERE address = 'bob@example.org'")
 		for changed := time.Now(); ; {
 			age := time.Since(changed)
-			if r.find("plain", "bob@example.org") == target {
+			if r.find(client, "plain", "bob@example.org") == target {
 				break
 			}
 			if age > 250*time.Millisecond {
@@ -141,7 +136,7 @@ func TestSharing_TurnedOff(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
 	r := startLoggingRelay(t, nil, "--no-shared-answers")
-	if count := r.countQueries("boxes.cf"); count < repetitions {
+	if count := r.countQueries(r.postfix.Proxymap("proxymap"), "boxes.cf"); count < repetitions {
 		t.Errorf("only %d of %d lookups have reached the server", count, repetitions)
 	}
 }

@@ -107,12 +107,10 @@ func TestVerdict_Password(t *testing.T) {
 	r := startSQLRelay(t)
 	r.adopt()
 	wantScreen(t, r.agent, "healthy", "^OK")
-	account := editedRelay{mailRelay: r, password: "changed"}
-	account.changePassword()
+	r.changePassword("changed")
 	wantScreen(t, r.agent, "password-changed", "^1 problem(?s:.*)5 tables.*(?s:.*)denied")
 
-	account.password = strings.NewReplacer(`'`, `''`, `\`, `\\`).Replace(clitest.ServerPassword)
-	account.changePassword()
+	r.changePassword(strings.NewReplacer(`'`, `''`, `\`, `\\`).Replace(clitest.ServerPassword))
 	r.postfix.Control("reload")
 	testkit.Eventually(t, "the end of the reader's pause", func() error {
 		if err := r.send("ann@example.com", "250"); err != nil {

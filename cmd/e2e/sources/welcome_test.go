@@ -33,41 +33,18 @@ func panelQueries(kind string) map[string]string {
 	}
 }
 
-// A panelSite is a database with the tables of a panel, and the Postfix instances that use it.
-type panelSite struct {
-	t      *testing.T
-	kind   string
-	dir    string // has Postfix's files for the tables
-	data   *hostingEditor
-	server hostingServer
-	reader *kit.Agent // only for the changes that wait for a sync
-}
-
-// startPanelSite starts a database with two domains, of which the second has a catch-all.
-func startPanelSite(t *testing.T, kind string, random *rand.Rand) *panelSite {
-	s := &panelSite{t: t, kind: kind, dir: kit.NewPostfix(t).Config(), data: &hostingEditor{random: random}}
-	s.server = startHostingServer(t, kind, plainLayout())
-	account := databaseAccount{name: "relay", password: "secret"}
-	s.server.addAccount(account, 100)
-	for name, query := range panelQueries(kind) {
-		kit.WriteSettled(t, s.file(name), s.server.fileFor(account, query))
-	}
+// startPanelSite starts a database with the tables of a panel and two domains, of which the second has a catch-all.
+func startPanelSite(t *testing.T, kind string, random *rand.Rand) *hostingSite {
+	s := startHostingSite(t, kind, plainLayout(), &hostingEditor{random: random})
+	s.addTables(panelQueries(kind), 100)
 	s.addDomain()
 	s.addCatchAllDomain()
 	s.server.store(s.data.hosting)
 	return s
 }
 
-func (s *panelSite) file(name string) string {
-	return filepath.Join(s.dir, name+".cf")
-}
-
-func (s *panelSite) table(name string) string {
-	return s.kind + ":" + s.file(name)
-}
-
-// startRelay starts a plain Postfix. The table of domains has no "proxy:", as on many sites.
-func (s *panelSite) startRelay() *mailRelay {
+// startRelay starts a plain Postfix for the panelQueries. The table of domains has no "proxy:", as on many sites.
+func (s *hostingSite) startRelay() *mailRelay {
 	return startHostingRelay(s.t, "relay_domains =\nvirtual_mailbox_domains = "+s.table("domains")+"\n"+
 		"virtual_mailbox_maps = proxy:"+s.table("boxes")+"\nvirtual_alias_maps = proxy:"+s.table("aliases")+"\n"+
 		"virtual_transport = discard:inside\nsmtputf8_enable = yes\n")
@@ -75,44 +52,44 @@ func (s *panelSite) startRelay() *mailRelay {
 
 // These functions change the data in memory, and return an address that should get mail once it is stored.
 
-func (s *panelSite) addDomain() string {
+func (s *hostingSite) addDomain() string {
 	s.data.domains = append(s.data.domains, hostedDomain{id: s.data.nextSerial(), name: s.data.newDomainName(), isActive: true})
 	return s.addMailboxTo(s.data.domains[len(s.data.domains)-1], "first")
 }
 
-func (s *panelSite) addCatchAllDomain() string {
+func (s *hostingSite) addCatchAllDomain() string {
 	_, domain, _ := strings.Cut(s.addDomain(), "@")
 	s.data.forwards = append(s.data.forwards, hostedForward{address: "@" + domain, target: s.data.newTarget()})
 	return "anybody@" + domain
 }
 
-func (s *panelSite) addMailbox() string {
+func (s *hostingSite) addMailbox() string {
 	return s.addMailboxTo(*s.data.someDomain(), fmt.Sprint("rene", s.data.nextSerial()))
 }
 
 // addMailboxTo also adds the alias with which a panel keeps a catch-all from getting the mail of a mailbox.
-func (s *panelSite) addMailboxTo(domain hostedDomain, login string) string {
+func (s *hostingSite) addMailboxTo(domain hostedDomain, login string) string {
 	address := s.data.addUserTo(domain, login)
 	s.data.forwards = append(s.data.forwards, hostedForward{address: address, target: address})
 	return address
 }
 
 // addAccentedMailbox returns a spelling that only the collation of MariaDB accepts.
-func (s *panelSite) addAccentedMailbox() string {
+func (s *hostingSite) addAccentedMailbox() string {
 	return strings.Replace(s.addMailbox(), "rene", "rené", 1)
 }
 
 // addPlainMailbox adds a mailbox without an alias to the first domain.
-func (s *panelSite) addPlainMailbox() string {
+func (s *hostingSite) addPlainMailbox() string {
 	return s.data.addUserTo(s.data.domains[0], fmt.Sprint("box", s.data.nextSerial()))
 }
 
-func (s *panelSite) unknownAddress() string {
+func (s *hostingSite) unknownAddress() string {
 	return fmt.Sprintf("nobody%d@%s", s.data.nextSerial(), s.data.domains[0].name)
 }
 
 // welcome creates one entry of each kind, and sends mail for it without any pause. Each relay must do what the judge does.
-func (s *panelSite) welcome(judge *mailRelay, relays ...*mailRelay) {
+func (s *hostingSite) welcome(judge *mailRelay, relays ...*mailRelay) {
 	s.t.Helper()
 	kinds := []func() string{s.addDomain, s.addCatchAllDomain, s.addMailbox, s.addAccentedMailbox, s.addPlainMailbox, s.data.addAlias}
 	for _, create := range shuffledCopy(s.data.random, kinds) {
@@ -257,7 +234,7 @@ func readerAmong(t *testing.T, agents []*kit.Agent) *kit.Agent {
 }
 
 // awaitServerAnswers waits until a relay asks the server of each table again.
-func (s *panelSite) awaitServerAnswers(relay *mailRelay) {
+func (s *hostingSite) awaitServerAnswers(relay *mailRelay) {
 	testkit.Eventually(s.t, "a new domain works at once", func() error {
 		_, domain, _ := strings.Cut(s.addDomain(), "@")
 		mailbox := s.data.addUserTo(s.data.domains[len(s.data.domains)-1], "plain")
@@ -272,7 +249,7 @@ func (s *panelSite) awaitServerAnswers(relay *mailRelay) {
 }
 
 // awaitRejection waits until a relay rejects an unknown recipient. It defers those for 15 seconds after an outage of the database.
-func (s *panelSite) awaitRejection(relay *mailRelay) {
+func (s *hostingSite) awaitRejection(relay *mailRelay) {
 	testkit.Eventually(s.t, "an unknown recipient is rejected", func() error {
 		address := s.unknownAddress()
 		fates, err := relay.deliver(address)
@@ -284,7 +261,7 @@ func (s *panelSite) awaitRejection(relay *mailRelay) {
 }
 
 // startUnsyncedRelay starts and migrates a relay whose sources are read only once.
-func (s *panelSite) startUnsyncedRelay() *mailRelay {
+func (s *hostingSite) startUnsyncedRelay() *mailRelay {
 	relay := s.startRelay()
 	startAgentsFor(s.t, 1, []*mailRelay{relay}, "--source-interval", "1h")
 	relay.adopt()
