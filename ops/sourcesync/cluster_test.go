@@ -17,6 +17,7 @@ import (
 	"postraft/cluster"
 	"postraft/cluster/clustertest"
 	"postraft/dict/source"
+	"postraft/dict/source/sourcetest"
 	"postraft/dict/testkit"
 	"postraft/ops/api"
 	"postraft/ops/internal/board"
@@ -26,15 +27,21 @@ import (
 	"postraft/ops/tables"
 )
 
-// A site is a cluster on the simulated clock. The source of its table "t" is a script, whose credential names the node that runs it.
-// The script waits for nothing, so the clock only stands still while it runs.
+// A site is a cluster on the simulated clock. Unless it has a database, the source of its table "t" is a script, whose credential
+// names the node that runs it. The script waits for nothing, so the clock only stands still while it runs.
 type site struct {
 	*testing.T
 	*clustertest.Cluster
 	dir    string
-	agents sync.Map // of *agent, by node name
+	agents sync.Map                     // of *agent, by node name
+	starts map[*clustertest.Node]func() // how each agent was last started
 
 	hasOriginals bool // Postfix asks the server of each source first
+
+	database *sourcetest.Database // see simulateDatabase
+	server   *sourcetest.Server   // db1
+	replica  *sourcetest.Server   // db2
+	tables   map[string]sourcesync.Table
 }
 
 // script fails while its node is blocked. Otherwise it counts the read, and prints the file that its first argument names,
@@ -61,7 +68,7 @@ type agent struct {
 }
 
 func newSite(t *testing.T, size int) *site {
-	s := &site{T: t, dir: t.TempDir()}
+	s := &site{T: t, dir: t.TempDir(), starts: map[*clustertest.Node]func(){}, tables: map[string]sourcesync.Table{}}
 	s.write("script", script)
 	s.write("a", "k a\n")
 	s.write("b", "k b\n")
@@ -163,6 +170,7 @@ func (s *site) start(node *clustertest.Node, file string, watched ...cluster.Wat
 // startWith starts an agent that has its sources from the beginning, as the real one does. If they were configured afterwards, the
 // leader could see a node without them, and forget that it was their reader.
 func (s *site) startWith(node *clustertest.Node, sources []sourcesync.Table, watched ...cluster.WatchedFile) {
+	s.starts[node] = func() { s.startWith(node, sources, watched...) }
 	a := s.newAgent(node, sources)
 	a.SetWatchedFiles(watched)
 	a.board = board.Open(node.Node, filepath.Join(s.dir, "board-"+node.Name()), slog.New(slog.DiscardHandler))
@@ -191,6 +199,12 @@ func (s *site) kill(node *clustertest.Node) {
 	s.agent(node).stop()
 	s.agents.Delete(node.Name())
 	node.Kill()
+}
+
+// restart starts a killed node, and its agent as that was last started.
+func (s *site) restart(node *clustertest.Node) {
+	node.Start()
+	s.starts[node]()
 }
 
 func (s *site) elect(node *clustertest.Node) {
@@ -301,8 +315,7 @@ func TestSite_Failover(t *testing.T) {
 		s.awaitSoleReader(third)
 		s.kill(first)
 		s.awaitSoleReader(third)
-		first.Start()
-		s.start(first, "a")
+		s.restart(first)
 		s.elect(first)
 		s.awaitSoleReader(third)
 	})
@@ -330,8 +343,7 @@ func TestSite_DifferentDefinitions(t *testing.T) {
 		for _, node := range s.Nodes {
 			s.kill(node)
 		}
-		plain.Start()
-		s.start(plain, "")
+		s.restart(plain)
 		if _, isOwned := s.agent(plain).SourceOf("t"); !isOwned {
 			t.Error("the table has no source after a restart")
 		}

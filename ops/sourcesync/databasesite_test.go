@@ -31,20 +31,12 @@ const (
 	noAnswer = "(no answer)"
 )
 
-// A databaseSite is a site whose tables come from a database in memory. Its hosts db1 and db2 begin with the same 40 aliases and mailboxes,
-// such as alias0@example.com and box0@example.com.
-type databaseSite struct {
-	*site
-	database *sourcetest.Database
-	server   *sourcetest.Server // db1
-	replica  *sourcetest.Server // db2
-	tables   map[string]sourcesync.Table
-}
-
-// simulateDatabase runs a test with a cluster of some size on the simulated clock.
-func simulateDatabase(t *testing.T, size int, test func(s *databaseSite)) {
+// simulateDatabase runs a test on the simulated clock, with a site whose tables come from a database in memory. Its hosts db1 and db2
+// begin with the same 40 aliases and mailboxes, such as alias0@example.com and box0@example.com.
+func simulateDatabase(t *testing.T, size int, test func(s *site)) {
 	testkit.Simulate(t, func(t *testing.T) {
-		s := &databaseSite{site: newSite(t, size), database: sourcetest.NewDatabase(), tables: map[string]sourcesync.Table{}}
+		s := newSite(t, size)
+		s.database = sourcetest.NewDatabase()
 		s.server = s.database.Server("db1")
 		s.replica = s.database.Server("db2")
 		for _, server := range []*sourcetest.Server{s.server, s.replica} {
@@ -58,7 +50,7 @@ func simulateDatabase(t *testing.T, size int, test func(s *databaseSite)) {
 }
 
 // define adds a table without source_interval. It is a source if its file has a dump_query, and otherwise a fallback copy.
-func (s *databaseSite) define(name, hosts, lines string) {
+func (s *site) define(name, hosts, lines string) {
 	s.Helper()
 	setting := "mysql:/etc/postfix/" + name + ".cf"
 	if !strings.Contains(lines, "dump_query") {
@@ -74,7 +66,7 @@ func (s *databaseSite) define(name, hosts, lines string) {
 }
 
 // setInterval gives a table a source_interval.
-func (s *databaseSite) setInterval(name string, every time.Duration) {
+func (s *site) setInterval(name string, every time.Duration) {
 	table := s.tables[name]
 	table.Every = every
 	table.IsAdaptive = false
@@ -82,20 +74,20 @@ func (s *databaseSite) setInterval(name string, every time.Duration) {
 }
 
 // startAll starts an agent with the defined tables on each node.
-func (s *databaseSite) startAll() {
+func (s *site) startAll() {
 	for _, node := range s.Nodes {
 		s.startWith(node, s.definedTables())
 	}
 }
 
 // reload gives all agents the tables as they are defined now.
-func (s *databaseSite) reload() {
+func (s *site) reload() {
 	for _, node := range s.Nodes {
 		s.agent(node).Configure(s.definedTables(), "")
 	}
 }
 
-func (s *databaseSite) definedTables() []sourcesync.Table {
+func (s *site) definedTables() []sourcesync.Table {
 	return slices.Collect(maps.Values(s.tables))
 }
 
@@ -114,7 +106,7 @@ func (n nodeTables) Lookup(name string, key []byte) (value []byte, found bool, e
 }
 
 // lookUp returns what a source or a copy says about a key on the leader.
-func (s *databaseSite) lookUp(table sourcesync.Table, key string) string {
+func (s *site) lookUp(table sourcesync.Table, key string) string {
 	s.Helper()
 	stored := nodeTables{node: s.Leader()}
 	value, found, err := stored.Lookup(table.Table, []byte(key))
@@ -135,7 +127,7 @@ func (s *databaseSite) lookUp(table sourcesync.Table, key string) string {
 	return string(value)
 }
 
-func (s *databaseSite) check(name, key, want string) error {
+func (s *site) check(name, key, want string) error {
 	if got := s.lookUp(s.tables[name], key); got != want {
 		return fmt.Errorf("%s has %s for %s, want %s", name, got, key, want)
 	}
@@ -143,7 +135,7 @@ func (s *databaseSite) check(name, key, want string) error {
 }
 
 // want ensures that a table has an answer now.
-func (s *databaseSite) want(name, key, want string) {
+func (s *site) want(name, key, want string) {
 	s.Helper()
 	if err := s.check(name, key, want); err != nil {
 		s.Error(err)
@@ -151,18 +143,18 @@ func (s *databaseSite) want(name, key, want string) {
 }
 
 // within ensures that a table gets an answer within some time.
-func (s *databaseSite) within(limit time.Duration, name, key, want string) {
+func (s *site) within(limit time.Duration, name, key, want string) {
 	s.Helper()
 	testkit.Within(s.T, limit, "the answer arrives", func() error { return s.check(name, key, want) })
 }
 
-func (s *databaseSite) awaitNoneStale() {
+func (s *site) awaitNoneStale() {
 	s.Helper()
 	s.awaitStale()
 }
 
 // awaitStale waits until exactly the named tables are stale on the leader. The names must be sorted.
-func (s *databaseSite) awaitStale(names ...string) {
+func (s *site) awaitStale(names ...string) {
 	s.Helper()
 	testkit.Within(s.T, 2*time.Minute, fmt.Sprint("the stale tables are ", names), func() error {
 		leader := s.agent(s.Leader())
@@ -183,7 +175,7 @@ func (s *databaseSite) awaitStale(names ...string) {
 }
 
 // syncNow does what "postraft source sync" does.
-func (s *databaseSite) syncNow(name string, options tables.ImportOptions) {
+func (s *site) syncNow(name string, options tables.ImportOptions) {
 	s.Helper()
 	leader := s.agent(s.Leader())
 	if _, err := leader.Sync(s.Context(), leader.service, name, options, new(atomic.Int64)); err != nil {

@@ -21,9 +21,9 @@ const (
 )
 
 // simulateStandIns runs a test twice: with sources that have originals, and with fallback copies.
-func simulateStandIns(t *testing.T, test func(s *databaseSite)) {
+func simulateStandIns(t *testing.T, test func(s *site)) {
 	for _, files := range [][]string{{mailboxDump, aliasDump, domainDump}, {mailboxQuery, aliasQuery, domainQuery}} {
-		simulateDatabase(t, 1, func(s *databaseSite) {
+		simulateDatabase(t, 1, func(s *site) {
 			for i := range 15 {
 				s.server.Put("domain", fmt.Sprintf("d%d.example 1", i))
 			}
@@ -40,7 +40,7 @@ func simulateStandIns(t *testing.T, test func(s *databaseSite)) {
 }
 
 // wantEmptied ensures that the named tables are emptied and stale, and no other. The names must be sorted.
-func (s *databaseSite) wantEmptied(names ...string) {
+func (s *site) wantEmptied(names ...string) {
 	s.Helper()
 	s.awaitStale(names...)
 	var emptied []string
@@ -54,7 +54,7 @@ func (s *databaseSite) wantEmptied(names ...string) {
 	}
 }
 
-func (s *databaseSite) submit(op tables.Operation) {
+func (s *site) submit(op tables.Operation) {
 	s.Helper()
 	_, err := s.agent(s.Leader()).service.Session(auth.Operator()).Submit(s.Context(), op, service.WriteOptions{OverrideSource: true})
 	if err != nil {
@@ -64,7 +64,7 @@ func (s *databaseSite) submit(op tables.Operation) {
 
 // TestDeletions_AreFollowed ensures that a sync takes the deletion of most entries, and of all of a small table, without a warning.
 func TestDeletions_AreFollowed(t *testing.T) {
-	simulateStandIns(t, func(s *databaseSite) {
+	simulateStandIns(t, func(s *site) {
 		for _, prefix := range []string{"box1", "box2", "box3"} {
 			s.server.Delete("mailbox", prefix)
 		}
@@ -81,7 +81,7 @@ func TestDeletions_AreFollowed(t *testing.T) {
 
 // TestDeletions_MaxRemoval ensures that a limit which the operator has set still refuses a sync, without the table counting as emptied.
 func TestDeletions_MaxRemoval(t *testing.T) {
-	simulateStandIns(t, func(s *databaseSite) {
+	simulateStandIns(t, func(s *site) {
 		opstest.Alter(s.T, s.agent(s.Leader()).service.Node(), &fsm.Set{Table: "boxes", Change: dict.SettingsChange{MaxRemoval: new(10)}})
 		s.server.Delete("mailbox", "box1")
 		s.awaitStale("boxes")
@@ -95,7 +95,7 @@ func TestDeletions_MaxRemoval(t *testing.T) {
 // TestDeletions_Emptied ensures that a small table is emptied together with its database, and stays so until its own rows are back or a
 // sync is forced.
 func TestDeletions_Emptied(t *testing.T) {
-	simulateStandIns(t, func(s *databaseSite) {
+	simulateStandIns(t, func(s *site) {
 		for _, table := range []string{"mailbox", "alias", "domain"} {
 			s.server.Delete(table, "")
 		}
@@ -115,7 +115,7 @@ func TestDeletions_Emptied(t *testing.T) {
 
 // TestForcedKeys ensures that a forced value counts until the next sync, even if the database has got the same value meanwhile.
 func TestForcedKeys(t *testing.T) {
-	simulateDatabase(t, 1, func(s *databaseSite) {
+	simulateDatabase(t, 1, func(s *site) {
 		s.define("aliases", "db1", aliasDump)
 		s.setInterval("aliases", time.Minute)
 		s.startAll()
@@ -138,7 +138,7 @@ func TestForcedKeys(t *testing.T) {
 
 // TestForcedKeys_Undo ensures that a value which an operator has restored counts as forced, although a sync has once written it.
 func TestForcedKeys_Undo(t *testing.T) {
-	simulateDatabase(t, 1, func(s *databaseSite) {
+	simulateDatabase(t, 1, func(s *site) {
 		const key = "alias1@example.com"
 		s.define("aliases", "db1", aliasDump)
 		s.setInterval("aliases", time.Minute)
@@ -157,7 +157,7 @@ func TestForcedKeys_Undo(t *testing.T) {
 
 // TestDeletions_Join ensures that a copy follows the deletion of one row, although its join loses many answers with that.
 func TestDeletions_Join(t *testing.T) {
-	simulateDatabase(t, 1, func(s *databaseSite) {
+	simulateDatabase(t, 1, func(s *site) {
 		s.server.Put("domain", "example.com 1")
 		s.define("boxes", "db1", "query = SELECT maildir FROM mailbox, domain WHERE address = '%s' AND name = mailbox.domain AND active = 1")
 		s.define("aliases", "db1", aliasQuery)

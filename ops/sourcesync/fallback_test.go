@@ -13,7 +13,7 @@ import (
 
 // TestCopy_RemovalGuard ensures that a copy keeps its answers when its table comes back empty, until the operator forces a sync.
 func TestCopy_RemovalGuard(t *testing.T) {
-	simulateDatabase(t, 1, func(s *databaseSite) {
+	simulateDatabase(t, 1, func(s *site) {
 		s.define("copy", "db1", aliasQuery)
 		s.startAll()
 		s.awaitNoneStale()
@@ -35,9 +35,9 @@ func TestCopy_RemovalGuard(t *testing.T) {
 // TestCopy_HeldCopyWithdrawsChangedKeys ensures that a copy which stays behind gives no answer for a key that has since changed, in its own
 // table or in another one of the database.
 func TestCopy_HeldCopyWithdrawsChangedKeys(t *testing.T) {
-	holds := map[string]func(s *databaseSite){
-		"removal guard": func(s *databaseSite) { s.server.Delete("alias", "alias") },
-		"failing query": func(s *databaseSite) {
+	holds := map[string]func(s *site){
+		"removal guard": func(s *site) { s.server.Delete("alias", "alias") },
+		"failing query": func(s *site) {
 			s.server.Intercept(func(_ context.Context, query string) error {
 				if strings.Contains(query, "`alias`") {
 					return errors.New("permission denied")
@@ -48,7 +48,7 @@ func TestCopy_HeldCopyWithdrawsChangedKeys(t *testing.T) {
 	}
 	for _, hold := range holds {
 		for _, file := range []string{mailboxDump, mailboxQuery} {
-			simulateDatabase(t, 1, func(s *databaseSite) {
+			simulateDatabase(t, 1, func(s *site) {
 				s.define("boxes", "db1", file)
 				s.define("copy", "db1", aliasQuery)
 				s.startAll()
@@ -69,7 +69,7 @@ func TestCopy_HeldCopyWithdrawsChangedKeys(t *testing.T) {
 // TestCopy_LaggingReplica ensures that neither a source nor a copy loses what a replica has not received, and that both follow the first
 // host again.
 func TestCopy_LaggingReplica(t *testing.T) {
-	simulateDatabase(t, 1, func(s *databaseSite) {
+	simulateDatabase(t, 1, func(s *site) {
 		s.define("copy", "db1 db2", aliasQuery)
 		s.define("source", "db1 db2", aliasDump)
 		s.server.Put("alias", "recent@example.com ann@example.com")
@@ -97,7 +97,7 @@ func TestCopy_LaggingReplica(t *testing.T) {
 
 // TestCopy_EditedCopyIsRefreshed ensures that an answer which a relay has withheld returns with the next sync, although no row has changed.
 func TestCopy_EditedCopyIsRefreshed(t *testing.T) {
-	simulateDatabase(t, 1, func(s *databaseSite) {
+	simulateDatabase(t, 1, func(s *site) {
 		s.define("copy", "db1", aliasQuery)
 		s.startAll()
 		s.awaitNoneStale()
@@ -113,7 +113,7 @@ func TestCopy_EditedCopyIsRefreshed(t *testing.T) {
 
 // TestCopy_ReportSurvivesOutage ensures that the reader looks up a key that a relay has reported, even if its next sync fails.
 func TestCopy_ReportSurvivesOutage(t *testing.T) {
-	simulateDatabase(t, 1, func(s *databaseSite) {
+	simulateDatabase(t, 1, func(s *site) {
 		s.define("copy", "db1", aliasQuery)
 		s.startAll()
 		s.awaitNoneStale()
@@ -133,7 +133,7 @@ func TestCopy_ReportSurvivesOutage(t *testing.T) {
 
 // TestCopy_ReportIsUrgent ensures that the reader tests a reported key at once, however long its interval is.
 func TestCopy_ReportIsUrgent(t *testing.T) {
-	simulateDatabase(t, 1, func(s *databaseSite) {
+	simulateDatabase(t, 1, func(s *site) {
 		s.define("copy", "db1", aliasQuery)
 		s.setInterval("copy", time.Hour)
 		s.startAll()
@@ -152,7 +152,7 @@ func TestCopy_ReportIsUrgent(t *testing.T) {
 
 // TestCopy_NewQuery ensures that a copy keeps answering for its previous query until the new one has been asked for all keys.
 func TestCopy_NewQuery(t *testing.T) {
-	simulateDatabase(t, 1, func(s *databaseSite) {
+	simulateDatabase(t, 1, func(s *site) {
 		s.define("copy", "db1", aliasQuery)
 		s.startAll()
 		s.awaitNoneStale()
@@ -179,7 +179,7 @@ func TestCopy_NewQuery(t *testing.T) {
 // TestCopy_LaggingCopyWithdrawsItsOwnChanges ensures that a copy which is held for a lagging replica gives no outdated answer, even if no
 // source reports the change.
 func TestCopy_LaggingCopyWithdrawsItsOwnChanges(t *testing.T) {
-	simulateDatabase(t, 1, func(s *databaseSite) {
+	simulateDatabase(t, 1, func(s *site) {
 		s.define("copy", "db1 db2", aliasQuery)
 		s.server.Put("alias", "recent@example.com ann@example.com")
 		s.startAll()
@@ -196,7 +196,7 @@ func TestCopy_LaggingCopyWithdrawsItsOwnChanges(t *testing.T) {
 
 // TestCopy_AdditionsDuringLoss ensures that a copy still gains answers while another table is refused, and loses them again afterwards.
 func TestCopy_AdditionsDuringLoss(t *testing.T) {
-	simulateDatabase(t, 1, func(s *databaseSite) {
+	simulateDatabase(t, 1, func(s *site) {
 		s.define("boxes", "db1", mailboxDump)
 		s.define("copy", "db1", aliasQuery)
 		s.startAll()
@@ -217,7 +217,7 @@ func TestCopy_AdditionsDuringLoss(t *testing.T) {
 
 // TestCopy_DryRun ensures that a dry run changes and withdraws nothing, and that the next sync still makes the update.
 func TestCopy_DryRun(t *testing.T) {
-	simulateDatabase(t, 1, func(s *databaseSite) {
+	simulateDatabase(t, 1, func(s *site) {
 		s.define("copy", "db1", aliasQuery)
 		s.setInterval("copy", time.Minute)
 		s.startAll()
@@ -231,7 +231,7 @@ func TestCopy_DryRun(t *testing.T) {
 
 // TestCopy_LongerInterval ensures that a copy with a long interval gives no answer for a key that has meanwhile changed in another table.
 func TestCopy_LongerInterval(t *testing.T) {
-	simulateDatabase(t, 1, func(s *databaseSite) {
+	simulateDatabase(t, 1, func(s *site) {
 		s.define("boxes", "db1", mailboxDump)
 		s.define("copy", "db1", aliasQuery)
 		s.setInterval("copy", time.Hour)
@@ -249,7 +249,7 @@ func TestCopy_LongerInterval(t *testing.T) {
 
 // TestCommit_LossBesideCopy ensures that a source is refused for its loss, even if a copy changes in the same batch.
 func TestCommit_LossBesideCopy(t *testing.T) {
-	simulateDatabase(t, 1, func(s *databaseSite) {
+	simulateDatabase(t, 1, func(s *site) {
 		s.define("boxes", "db1", mailboxDump)
 		s.define("copy", "db1", aliasQuery)
 		s.startAll()
@@ -267,7 +267,7 @@ func TestCommit_LossBesideCopy(t *testing.T) {
 // TestCommit_OlderBatch ensures that a batch does not undo what a relay has withheld since it read the database, in whichever of its tables.
 func TestCommit_OlderBatch(t *testing.T) {
 	for _, name := range []string{"first", "second"} {
-		simulateDatabase(t, 1, func(s *databaseSite) {
+		simulateDatabase(t, 1, func(s *site) {
 			s.define("first", "db1", aliasQuery)
 			s.define("second", "db1", "expansion_limit = 9\n"+aliasQuery)
 			s.startAll()
@@ -300,7 +300,7 @@ func TestCommit_OlderBatch(t *testing.T) {
 
 // TestCopy_ExpectedLoss ensures that a copy counts as emptied even if a batch has time to look up only a few of the lost keys.
 func TestCopy_ExpectedLoss(t *testing.T) {
-	simulateDatabase(t, 1, func(s *databaseSite) {
+	simulateDatabase(t, 1, func(s *site) {
 		s.define("boxes", "db1", "query = SELECT maildir FROM mailbox WHERE address = '%s' AND domain = 'example.com'")
 		s.define("copy", "db1", aliasQuery)
 		s.startAll()

@@ -32,7 +32,7 @@ func (s *site) wantRecentEntryHeld(reader *clustertest.Node) {
 }
 
 // awaitReader waits until a wanted node has read all tables, and returns that node.
-func (s *databaseSite) awaitReader(isWanted func(name string) bool) *clustertest.Node {
+func (s *site) awaitReader(isWanted func(name string) bool) *clustertest.Node {
 	s.Helper()
 	var reader *clustertest.Node
 	testkit.Within(s.T, time.Minute, "the tables have their reader", func() error {
@@ -57,7 +57,7 @@ func (s *databaseSite) awaitReader(isWanted func(name string) bool) *clustertest
 }
 
 // replaceReader stops the reader, and waits until another node has taken over. It returns the stopped node.
-func (s *databaseSite) replaceReader() *clustertest.Node {
+func (s *site) replaceReader() *clustertest.Node {
 	s.Helper()
 	original := s.awaitReader(func(string) bool { return true })
 	time.Sleep(5 * time.Second) // Only a reader whose first sync the leader has recorded gets its sources back.
@@ -66,17 +66,12 @@ func (s *databaseSite) replaceReader() *clustertest.Node {
 	return original
 }
 
-func (s *databaseSite) restart(node *clustertest.Node) {
-	node.Start()
-	s.startWith(node, s.definedTables())
-}
-
 // TestHandBack_Deletion ensures that a deletion takes effect whenever it falls into the return of the original reader, although that node has
 // never synchronized the entry. Otherwise the entry would stay until an operator forces a sync.
 func TestHandBack_Deletion(t *testing.T) {
 	for delay := time.Duration(0); delay <= 1500*time.Millisecond; delay += 150 * time.Millisecond {
 		t.Run(delay.String(), func(t *testing.T) {
-			simulateDatabase(t, 3, func(s *databaseSite) {
+			simulateDatabase(t, 3, func(s *site) {
 				s.define("copy", "db1", aliasQuery)
 				s.define("source", "db1", aliasDump)
 				s.startAll()

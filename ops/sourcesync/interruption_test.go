@@ -53,6 +53,7 @@ func (s *site) startHourly(node *clustertest.Node) {
 func (s *site) startWatcher(node *clustertest.Node, digest *string) {
 	path := filepath.Join(s.dir, "a")
 	s.start(node, "", cluster.WatchedFile{Table: "t", Path: path})
+	s.starts[node] = func() { s.startWatcher(node, digest) }
 	a := s.agent(node)
 	watcher := &filewatch.Watcher{
 		Table:          "t",
@@ -80,48 +81,39 @@ func (s *site) startWatcher(node *clustertest.Node, digest *string) {
 	s.Cleanup(a.stop)
 }
 
-// An importingSite has one follower that imports the table, from a source or a watched file.
-type importingSite struct {
-	*site
-	leader, importer, other *clustertest.Node
-	startImporter           func()
-}
-
-// withEachImporter runs a test on a site with a source, and on one with a watched file. The table is current at first.
-func withEachImporter(t *testing.T, test func(s importingSite)) {
-	for _, kind := range []string{"source", "file"} {
+// withEachImporter runs a test on a site on which one follower imports the table from a source, and on one where it watches a file.
+// The table is current at first.
+func withEachImporter(t *testing.T, test func(s *site, leader, importer, other *clustertest.Node)) {
+	for kind, startImporter := range map[string]func(*site, *clustertest.Node){
+		"source": (*site).startHourly,
+		"file":   func(s *site, node *clustertest.Node) { s.startWatcher(node, new(string)) },
+	} {
 		t.Run(kind, func(t *testing.T) {
 			testkit.Simulate(t, func(t *testing.T) {
-				s := importingSite{site: newSite(t, 3)}
-				s.leader, s.importer, s.other = s.Leader(), s.Followers()[0], s.Followers()[1]
-				s.startImporter = func() { s.startHourly(s.importer) }
-				if kind == "file" {
-					digest := new(string)
-					s.startImporter = func() { s.startWatcher(s.importer, digest) }
-				}
-				s.start(s.leader, "")
-				s.start(s.other, "")
-				s.startImporter()
+				s := newSite(t, 3)
+				leader, importer, other := s.Leader(), s.Followers()[0], s.Followers()[1]
+				s.start(leader, "")
+				s.start(other, "")
+				startImporter(s, importer)
 				s.allStale(noneStale)
-				test(s)
+				test(s, leader, importer, other)
 			})
 		})
 	}
 }
 
 // restoreWithoutNewEntry gives the table the new entry, and returns a function that restores a snapshot from before that.
-func (s importingSite) restoreWithoutNewEntry() (restore func()) {
-	svc := s.agent(s.leader).service
+func (s *site) restoreWithoutNewEntry(leader, other *clustertest.Node) (restore func()) {
+	svc := s.agent(leader).service
 	var snapshot bytes.Buffer
 	if err := svc.SaveSnapshot(s.Context(), &snapshot); err != nil {
 		s.Fatal(err)
 	}
-	s.kill(s.other)
+	s.kill(other)
 	s.write("a", "k a\nnew a\n")
-	s.other.Start()
-	s.start(s.other, "")
+	s.restart(other)
 	s.allStale(noneStale)
-	s.other.Want("t", "new", "a")
+	other.Want("t", "new", "a")
 	return func() {
 		if _, err := svc.Session(auth.Job()).RestoreSnapshot(s.Context(), &snapshot, nil, service.WriteOptions{}); err != nil {
 			s.Fatal(err)
@@ -130,64 +122,59 @@ func (s importingSite) restoreWithoutNewEntry() (restore func()) {
 }
 
 func TestInterruption_RestartOfAnotherNode(t *testing.T) {
-	withEachImporter(t, func(s importingSite) {
-		s.kill(s.other)
+	withEachImporter(t, func(s *site, leader, importer, other *clustertest.Node) {
+		s.kill(other)
 		s.write("a", "k a\nnew a\n")
-		s.other.Start()
-		s.start(s.other, "")
-		s.staleUntilDelivered(s.other)
+		s.restart(other)
+		s.staleUntilDelivered(other)
 	})
 }
 
 func TestInterruption_ImporterReturns(t *testing.T) {
-	withEachImporter(t, func(s importingSite) {
-		s.kill(s.importer)
+	withEachImporter(t, func(s *site, leader, importer, other *clustertest.Node) {
+		s.kill(importer)
 		s.allStale("is unreachable")
 		s.write("a", "k a\nnew a\n")
-		s.importer.Start()
-		s.startImporter()
+		s.restart(importer)
 		s.staleUntilDelivered(s.Nodes...)
 	})
 }
 
 func TestInterruption_QuorumReturns(t *testing.T) {
-	withEachImporter(t, func(s importingSite) {
-		s.kill(s.leader)
-		s.kill(s.other)
+	withEachImporter(t, func(s *site, leader, importer, other *clustertest.Node) {
+		s.kill(leader)
+		s.kill(other)
 		time.Sleep(5 * time.Second)
 		s.write("a", "k a\nnew a\n")
-		s.other.Start()
-		s.start(s.other, "")
-		s.staleUntilDelivered(s.importer, s.other)
+		s.restart(other)
+		s.staleUntilDelivered(importer, other)
 	})
 }
 
 func TestInterruption_Restore(t *testing.T) {
-	withEachImporter(t, func(s importingSite) {
-		s.restoreWithoutNewEntry()()
+	withEachImporter(t, func(s *site, leader, importer, other *clustertest.Node) {
+		s.restoreWithoutNewEntry(leader, other)()
 		s.staleUntilDelivered(s.Nodes...)
 	})
 }
 
 func TestInterruption_RestoreWhileImporterIsDown(t *testing.T) {
-	withEachImporter(t, func(s importingSite) {
-		restore := s.restoreWithoutNewEntry()
-		s.kill(s.importer)
+	withEachImporter(t, func(s *site, leader, importer, other *clustertest.Node) {
+		restore := s.restoreWithoutNewEntry(leader, other)
+		s.kill(importer)
 		restore()
-		s.importer.Start()
-		s.startImporter()
+		s.restart(importer)
 		s.staleUntilDelivered(s.Nodes...)
 	})
 }
 
 // TestInterruption_SparesOtherNodes ensures that the restart of one node makes no table stale on the others.
 func TestInterruption_SparesOtherNodes(t *testing.T) {
-	withEachImporter(t, func(s importingSite) {
-		s.kill(s.other)
-		s.other.Start()
-		s.start(s.other, "")
+	withEachImporter(t, func(s *site, leader, importer, other *clustertest.Node) {
+		s.kill(other)
+		s.restart(other)
 		for end := time.Now().Add(staleWithin); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
-			if stale := append(s.agent(s.leader).StaleTables(), s.agent(s.importer).StaleTables()...); len(stale) > 0 {
+			if stale := append(s.agent(leader).StaleTables(), s.agent(importer).StaleTables()...); len(stale) > 0 {
 				s.Fatalf("the other nodes have the stale tables %v", stale)
 			}
 		}

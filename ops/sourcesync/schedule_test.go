@@ -15,7 +15,7 @@ import (
 )
 
 // countQueries waits for some time, and returns the number of queries with a text that the first host has got meanwhile.
-func (s *databaseSite) countQueries(text string, period time.Duration) int {
+func (s *site) countQueries(text string, period time.Duration) int {
 	s.server.TakeUsage()
 	time.Sleep(period)
 	return s.server.TakeUsage().Count(text)
@@ -23,7 +23,7 @@ func (s *databaseSite) countQueries(text string, period time.Duration) int {
 
 // TestSchedule_SecondOutage ensures that an earlier failure does not lengthen the pauses after a later one.
 func TestSchedule_SecondOutage(t *testing.T) {
-	simulateDatabase(t, 1, func(s *databaseSite) {
+	simulateDatabase(t, 1, func(s *site) {
 		s.define("aliases", "db1", aliasDump)
 		s.startAll()
 		for _, quiet := range []time.Duration{time.Second, 5 * time.Minute} {
@@ -41,7 +41,7 @@ func TestSchedule_SecondOutage(t *testing.T) {
 
 // TestSchedule_FollowsReadTime ensures that reading takes a tenth of the time, and that a single slow read changes nothing.
 func TestSchedule_FollowsReadTime(t *testing.T) {
-	simulateDatabase(t, 1, func(s *databaseSite) {
+	simulateDatabase(t, 1, func(s *site) {
 		s.define("aliases", "db1", aliasDump)
 		s.startAll()
 		s.awaitNoneStale()
@@ -71,7 +71,7 @@ func TestSchedule_FollowsReadTime(t *testing.T) {
 
 // TestSchedule_Fill ensures that the fill of a copy takes half of the time, whatever source_interval says.
 func TestSchedule_Fill(t *testing.T) {
-	simulateDatabase(t, 1, func(s *databaseSite) {
+	simulateDatabase(t, 1, func(s *site) {
 		s.define("copy", "db1", aliasQuery)
 		s.setInterval("copy", time.Hour)
 		const lookupTime = 200 * time.Millisecond
@@ -90,7 +90,7 @@ func TestSchedule_Fill(t *testing.T) {
 
 // TestSchedule_WithdrawnAnswers ensures that the lookups which a sync has left over do not wait for source_interval.
 func TestSchedule_WithdrawnAnswers(t *testing.T) {
-	simulateDatabase(t, 1, func(s *databaseSite) {
+	simulateDatabase(t, 1, func(s *site) {
 		s.define("copy", "db1", aliasQuery)
 		s.setInterval("copy", 5*time.Minute)
 		s.startAll()
@@ -108,7 +108,7 @@ func TestSchedule_WithdrawnAnswers(t *testing.T) {
 
 // TestSchedule_NewDefinition ensures that an edit of a source, and a further source, take effect without waiting for source_interval.
 func TestSchedule_NewDefinition(t *testing.T) {
-	simulateDatabase(t, 1, func(s *databaseSite) {
+	simulateDatabase(t, 1, func(s *site) {
 		defineHourly := func(name, lines string) {
 			s.define(name, "db1", lines)
 			s.setInterval(name, time.Hour)
@@ -129,7 +129,7 @@ func TestSchedule_NewDefinition(t *testing.T) {
 
 // TestSchedule_LargeTable ensures that most scheduled batches leave out the large tables of a copy, and that an early batch does not.
 func TestSchedule_LargeTable(t *testing.T) {
-	simulateDatabase(t, 1, func(s *databaseSite) {
+	simulateDatabase(t, 1, func(s *site) {
 		// Most of these rows have the same key, which keeps the fill short.
 		rows := make([]string, 5001)
 		for i := range rows {
@@ -164,7 +164,7 @@ func TestSchedule_LargeTable(t *testing.T) {
 
 // TestSchedule_UrgentWithinLimit ensures that the reports of a relay do not make the reader exceed the account's hourly limit.
 func TestSchedule_UrgentWithinLimit(t *testing.T) {
-	simulateDatabase(t, 1, func(s *databaseSite) {
+	simulateDatabase(t, 1, func(s *site) {
 		s.define("copy", "db1", aliasQuery)
 		s.startAll()
 		s.awaitNoneStale()
@@ -187,7 +187,7 @@ func TestSchedule_UrgentWithinLimit(t *testing.T) {
 
 // TestSchedule_FailureBesideChanges ensures that the changes of another table do not end the pause after a query has failed.
 func TestSchedule_FailureBesideChanges(t *testing.T) {
-	simulateDatabase(t, 1, func(s *databaseSite) {
+	simulateDatabase(t, 1, func(s *site) {
 		s.define("aliases", "db1", aliasDump)
 		s.define("boxes", "db1", mailboxDump)
 		s.server.Intercept(func(_ context.Context, query string) error {
@@ -213,7 +213,7 @@ func TestSchedule_FailureBesideChanges(t *testing.T) {
 
 // TestSchedule_SlowLargeTable ensures that a slow copy does not hold up the other tables again after a batch has left out its large table.
 func TestSchedule_SlowLargeTable(t *testing.T) {
-	simulateDatabase(t, 1, func(s *databaseSite) {
+	simulateDatabase(t, 1, func(s *site) {
 		s.server.Put("alias", slices.Repeat([]string{"list@example.com x@example.net"}, 5001)...)
 		s.server.Delay("`alias`", 11*time.Second)
 		s.define("copy", "db1", aliasQuery)

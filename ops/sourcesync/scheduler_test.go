@@ -14,7 +14,7 @@ import (
 
 // TestScheduler_OneChange ensures that the tables of a database share one connection, and change together.
 func TestScheduler_OneChange(t *testing.T) {
-	simulateDatabase(t, 3, func(s *databaseSite) {
+	simulateDatabase(t, 3, func(s *site) {
 		s.define("aliases", "db1", aliasDump)
 		s.define("boxes", "db1", mailboxDump)
 		s.define("copy", "db1", aliasQuery)
@@ -48,7 +48,7 @@ func TestScheduler_OneChange(t *testing.T) {
 func TestScheduler_OwnInterval(t *testing.T) {
 	for _, file := range []string{mailboxDump, mailboxQuery} {
 		for _, hasNeighbour := range []bool{false, true} {
-			simulateDatabase(t, 1, func(s *databaseSite) {
+			simulateDatabase(t, 1, func(s *site) {
 				s.define("big", "db1", file)
 				s.setInterval("big", 5*time.Minute)
 				if hasNeighbour {
@@ -77,7 +77,7 @@ func TestScheduler_OwnInterval(t *testing.T) {
 // second connection only while it is slow.
 func TestScheduler_SlowTable(t *testing.T) {
 	for _, file := range []string{mailboxDump, mailboxQuery} {
-		simulateDatabase(t, 1, func(s *databaseSite) {
+		simulateDatabase(t, 1, func(s *site) {
 			s.define("slow", "db1", file)
 			s.define("small", "db1", aliasDump)
 			listsAll := map[string]string{mailboxDump: "FROM mailbox", mailboxQuery: "`mailbox`"}
@@ -110,7 +110,7 @@ func TestScheduler_SlowTable(t *testing.T) {
 
 // TestScheduler_SlowTableOnRequest ensures that "source sync" waits for a query that has become slow.
 func TestScheduler_SlowTableOnRequest(t *testing.T) {
-	simulateDatabase(t, 1, func(s *databaseSite) {
+	simulateDatabase(t, 1, func(s *site) {
 		s.define("slow", "db1", mailboxDump)
 		s.setInterval("slow", time.Hour)
 		s.startAll()
@@ -124,7 +124,7 @@ func TestScheduler_SlowTableOnRequest(t *testing.T) {
 
 // TestScheduler_EndlessQuery ensures that a query without an end holds up the other tables only once, and makes only its own table stale.
 func TestScheduler_EndlessQuery(t *testing.T) {
-	simulateDatabase(t, 1, func(s *databaseSite) {
+	simulateDatabase(t, 1, func(s *site) {
 		s.define("endless", "db1", mailboxDump)
 		s.define("small", "db1", aliasDump)
 		s.startAll()
@@ -148,7 +148,7 @@ func TestScheduler_EndlessQuery(t *testing.T) {
 // TestScheduler_RetriesDatabase ensures that a failure is retried soon whatever source_interval says, then less often, and that the retries
 // of one table do not include the others.
 func TestScheduler_RetriesDatabase(t *testing.T) {
-	simulateDatabase(t, 1, func(s *databaseSite) {
+	simulateDatabase(t, 1, func(s *site) {
 		s.define("aliases", "db1", aliasDump)
 		s.define("boxes", "db1", mailboxDump)
 		s.setInterval("aliases", time.Hour)
@@ -203,7 +203,7 @@ func TestScheduler_RetriesCommand(t *testing.T) {
 
 // TestScheduler_RefusedLogin ensures that a whole cluster repeats a refused login too rarely to lock the account.
 func TestScheduler_RefusedLogin(t *testing.T) {
-	simulateDatabase(t, 3, func(s *databaseSite) {
+	simulateDatabase(t, 3, func(s *site) {
 		s.define("aliases", "db1", aliasDump)
 		s.define("copy", "db1", mailboxQuery)
 		s.startAll()
@@ -224,7 +224,7 @@ func TestScheduler_RefusedLogin(t *testing.T) {
 
 // TestScheduler_WorkingLogin ensures that an answer which Postfix gets on another relay ends the pause, but only if it has the same login.
 func TestScheduler_WorkingLogin(t *testing.T) {
-	simulateDatabase(t, 2, func(s *databaseSite) {
+	simulateDatabase(t, 2, func(s *site) {
 		s.define("aliases", "db1", aliasDump)
 		s.startWith(s.Nodes[0], s.definedTables())
 		s.startWith(s.Nodes[1], nil)
@@ -250,7 +250,7 @@ func TestScheduler_WorkingLogin(t *testing.T) {
 
 // TestScheduler_HourlyLimit ensures that the reader waits between its syncs as long as the account's limit demands.
 func TestScheduler_HourlyLimit(t *testing.T) {
-	simulateDatabase(t, 1, func(s *databaseSite) {
+	simulateDatabase(t, 1, func(s *site) {
 		s.server.LimitStatements(720)
 		s.define("aliases", "db1", aliasDump)
 		s.startAll()

@@ -130,7 +130,7 @@ func TestStaleTables_FailedManualSync(t *testing.T) {
 func TestStaleTables_OrdinaryFailover(t *testing.T) {
 	testkit.Simulate(t, func(t *testing.T) {
 		s := newSite(t, 3)
-		s.kill(s.startAll("a"))
+		s.kill(s.startLeaderFirst("a"))
 		s.remainStale(noneStale)
 		s.allCurrent()
 	})
@@ -143,7 +143,7 @@ func TestStaleTables_LaggingReplica(t *testing.T) {
 		s := newSite(t, 3)
 		other := s.Followers()[0]
 		s.write("a-"+s.Leader().Name(), "k a\nnewest a\n")
-		reader := s.startAll("a")
+		reader := s.startLeaderFirst("a")
 		s.kill(reader)
 		s.allStale("may lag")
 		s.allReport("postraft source sync t --force")
@@ -163,8 +163,8 @@ func TestStaleTables_LaggingReplica(t *testing.T) {
 	})
 }
 
-// startAll gives all nodes the source, and returns its reader, which is the leader.
-func (s *site) startAll(file string) *clustertest.Node {
+// startLeaderFirst gives all nodes the source, and returns its reader, which is the leader.
+func (s *site) startLeaderFirst(file string) *clustertest.Node {
 	reader := s.Leader()
 	s.start(reader, file)
 	s.awaitSoleReader(reader)
