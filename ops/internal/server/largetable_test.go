@@ -18,30 +18,24 @@ import (
 // TestConsole_LargeTable ensures that each page of a large table has its entries.
 func TestConsole_LargeTable(t *testing.T) {
 	t.Parallel()
-	site := newLargeSite(t, testkit.Size(2000, 1_000_000))
-	for _, viewer := range site.viewers {
-		for _, page := range site.pages(viewer) {
-			site.visit(t, viewer, page)
-		}
+	for _, page := range serveLargeTable(t, testkit.Size(2000, 1_000_000)) {
+		page.visit(t)
 	}
 }
 
 // BenchmarkConsole_Million fails if a page takes more than 0.2 s of CPU time with a million aliases.
 func BenchmarkConsole_Million(b *testing.B) {
 	const limit = 200 * time.Millisecond
-	site := newLargeSite(b, 1_000_000)
-	for _, viewer := range site.viewers {
-		for _, page := range site.pages(viewer) {
-			b.Run(viewer.name+page.path, func(b *testing.B) {
-				before := processCPUTime(b)
-				for b.Loop() {
-					site.visit(b, viewer, page)
-				}
-				if used := (processCPUTime(b) - before) / time.Duration(b.N); used > limit {
-					b.Errorf("the page takes %v of CPU time, want at most %v", used, limit)
-				}
-			})
-		}
+	for _, page := range serveLargeTable(b, 1_000_000) {
+		b.Run(page.viewer+page.path, func(b *testing.B) {
+			before := processCPUTime(b)
+			for b.Loop() {
+				page.visit(b)
+			}
+			if used := (processCPUTime(b) - before) / time.Duration(b.N); used > limit {
+				b.Errorf("the page takes %v of CPU time, want at most %v", used, limit)
+			}
+		})
 	}
 }
 
@@ -53,32 +47,25 @@ func processCPUTime(b *testing.B) time.Duration {
 	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }
 
-// A largeSite has one table of aliases in ten domains. A tenth of them have changed since their import.
-type largeSite struct {
-	console     *remote
-	size        int
-	importIndex uint64
-	viewers     []siteViewer
-}
-
-// A siteViewer is a token, with the number of aliases that it can see.
-type siteViewer struct {
-	name    string
-	token   string
-	entries int
-}
-
-// A sitePage is a page of the console, with a text that it must contain.
+// A sitePage is a page of the console, with a text that it must contain for a viewer.
 type sitePage struct {
-	path string
-	text string
+	path    string
+	text    string
+	viewer  string
+	console remote // with the viewer's token
+}
+
+func (p sitePage) visit(t testing.TB) {
+	p.console.t = t
+	p.console.wants(200, p.text, "GET", p.path, "")
 }
 
 func nthAlias(i int) string {
 	return fmt.Sprintf("user%07d@d%d.example.com", i, i%10)
 }
 
-func newLargeSite(t testing.TB, size int) largeSite {
+// serveLargeTable returns the pages of one table of aliases in ten domains. A tenth of them have changed since their import.
+func serveLargeTable(t testing.TB, size int) (pages []sitePage) {
 	local, console := newDesk(t, "")
 	aliases := func(yield func(key, value []byte) bool) {
 		for i := range size {
@@ -102,37 +89,31 @@ func newLargeSite(t testing.TB, size int) largeSite {
 		console.wants(200, "", "PUT", "/v1/tables/virtual?merge", text.String(), "If-Match", "*")
 	}
 
-	forDomain := token(t, local, api.Token{Name: "one", Domains: []string{"d9.example.com"}})
-	return largeSite{
-		console:     console,
-		size:        size,
-		importIndex: imported.Version,
-		viewers: []siteViewer{
-			{name: "admin", token: console.token, entries: size},
-			{name: "domain", token: forDomain, entries: size / 10},
-		},
+	addPages := func(viewer string, as *remote, entries int) {
+		for _, page := range largeTablePages(size, entries, imported.Version) {
+			page.viewer = viewer
+			page.console = *as
+			pages = append(pages, page)
+		}
 	}
+	addPages("admin", console, size)
+	addPages("domain", console.as(local, api.Token{Name: "one", Domains: []string{"d9.example.com"}}), size/10)
+	return pages
 }
 
-func (s largeSite) visit(t testing.TB, viewer siteViewer, page sitePage) {
-	console := *s.console
-	console.t = t
-	console.token = viewer.token
-	console.wants(200, page.text, "GET", page.path, "")
-}
-
-func (s largeSite) pages(viewer siteViewer) []sitePage {
+// largeTablePages returns the pages for a viewer who can see some of the entries.
+func largeTablePages(size, entries int, importIndex uint64) []sitePage {
 	const table = "/tables/virtual"
 	// Both viewers can see these two aliases.
 	early := nthAlias(9)
-	last := nthAlias(s.size - 1)
-	lastPage := viewer.entries / pageSize
+	last := nthAlias(size - 1)
+	lastPage := entries / pageSize
 	return []sitePage{
 		{path: table, text: early},
 		{path: fmt.Sprint(table, "?page=", lastPage), text: last},
-		{path: table + "?after=" + nthAlias(s.size-2), text: last},
+		{path: table + "?after=" + nthAlias(size-2), text: last},
 		{path: table + "?q=USER", text: early},
-		{path: fmt.Sprint(table, "?q=box", s.size-1), text: last},
+		{path: fmt.Sprint(table, "?q=box", size-1), text: last},
 		{path: table + "?q=nobody", text: "No entry contains"},
 		{path: table + "?sort=value", text: "Box"},
 		{path: table + "?sort=length&desc=1", text: "Count"},
@@ -144,9 +125,9 @@ func (s largeSite) pages(viewer siteViewer) []sitePage {
 		{path: "/?address=" + last, text: "Step by step"},
 		{path: "/search?q=d3.example", text: "Search"},
 		{path: "/changes", text: "moved@"},
-		{path: fmt.Sprint("/change?index=", s.importIndex), text: "Box9@"},
-		{path: "/tables", text: message.NewPrinter(language.English).Sprint(viewer.entries)},
-		{path: fmt.Sprintf("/replace?old=box%d@example.org", s.size-1), text: last},
+		{path: fmt.Sprint("/change?index=", importIndex), text: "Box9@"},
+		{path: "/tables", text: message.NewPrinter(language.English).Sprint(entries)},
+		{path: fmt.Sprintf("/replace?old=box%d@example.org", size-1), text: last},
 		{path: "/relays", text: "reachable"},
 		{path: "/person?address=" + last, text: "Box"},
 		{path: "/domains", text: "d9.example.com"},
