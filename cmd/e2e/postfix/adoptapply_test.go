@@ -23,6 +23,7 @@ type relay struct {
 	agent     *kit.Agent
 	agentFile string
 	sink      *sink
+	layout    fileLayout // see newFileSite
 }
 
 const agentSettings = "# written by hand\nlog_level = info\n"

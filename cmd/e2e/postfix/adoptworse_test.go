@@ -57,46 +57,46 @@ func randomFileLayout(random *rand.Rand, number int) fileLayout {
 }
 
 // migrateAndReturn checks the invariants of TestAdopt_NeverWorse.
-func (s *fileSite) migrateAndReturn() {
-	second := s.addSecondInstance()
-	s.Start()
+func (r *relay) migrateAndReturn() {
+	second := r.addSecondInstance()
+	r.Start()
 	second.Start()
-	before := s.files() + second.files()
-	known := s.knownMail()
+	before := r.files() + second.files()
+	known := r.knownMail()
 	knownToSecond := map[string]string{"info@alias.test": "ann@box.test far@away.test by SMTP"}
-	s.wantDeliveries(s.postfix, "before", known)
-	s.wantDeliveries(second.postfix, "before", knownToSecond)
+	r.wantDeliveries(r.postfix, "before", known)
+	r.wantDeliveries(second.postfix, "before", knownToSecond)
 
-	s.apply("", "--yes --watch "+s.listTable(), 0, "adopt --apply --config-dir "+second.Config())
-	s.wantDeliveries(s.postfix, "after the migration", known)
-	s.generateLists("one", "two")
-	s.Control("reload") // Otherwise trivial-rewrite(8) takes up to ten seconds to notice the new route, as without postraft.
+	r.apply("", "--yes --watch "+r.listTable(), 0, "adopt --apply --config-dir "+second.Config())
+	r.wantDeliveries(r.postfix, "after the migration", known)
+	r.generateLists("one", "two")
+	r.Control("reload") // Otherwise trivial-rewrite(8) takes up to ten seconds to notice the new route, as without postraft.
 	known["two@relay.test"] = "two@relay.test as " + pipeUser
 
-	s.followWarning("still reads files that were migrated")
-	s.agent.Must("", "put", "virtual", "new@alias.test", "new@away.test")
-	s.agent.Must("", "put", "--wait-all", "aliases", "desk", localUser)
+	r.followWarning("still reads files that were migrated")
+	r.agent.Must("", "put", "virtual", "new@alias.test", "new@away.test")
+	r.agent.Must("", "put", "--wait-all", "aliases", "desk", localUser)
 	known["desk@local.test"] = known["help@local.test"]
 	knownToSecond["new@alias.test"] = "new@away.test by SMTP"
-	s.wantDeliveries(s.postfix, "after the changes", known)
-	s.wantDeliveries(second.postfix, "after the changes", knownToSecond)
+	r.wantDeliveries(r.postfix, "after the changes", known)
+	r.wantDeliveries(second.postfix, "after the changes", knownToSecond)
 
-	s.generateLists("one", "two", "three") // The way back must not lose what the agent has yet to import.
+	r.generateLists("one", "two", "three") // The way back must not lose what the agent has yet to import.
 	known["three@relay.test"] = "three@relay.test as " + pipeUser
-	s.apply("", "--leave --yes", 0)
+	r.apply("", "--leave --yes", 0)
 	second.apply("", "--leave --yes", 0)
-	if after := s.files() + second.files(); after != before {
-		s.t.Errorf("after the way back, the configurations are\n%s\nwant\n%s", after, before)
+	if after := r.files() + second.files(); after != before {
+		r.t.Errorf("after the way back, the configurations are\n%s\nwant\n%s", after, before)
 	}
-	s.shell(fmt.Sprintf("%s -c %s %s:%s", s.layout.aliasBuilder, s.Config(), s.layout.database, s.path("aliases")))
-	s.wantDeliveries(s.postfix, "after the way back", known)
-	s.wantDeliveries(second.postfix, "after the way back", knownToSecond)
+	r.shell(fmt.Sprintf("%s -c %s %s:%s", r.layout.aliasBuilder, r.Config(), r.layout.database, r.path("aliases")))
+	r.wantDeliveries(r.postfix, "after the way back", known)
+	r.wantDeliveries(second.postfix, "after the way back", knownToSecond)
 }
 
 // addSecondInstance returns an instance that reads the site's virtual aliases, and relays all mail.
-func (s *fileSite) addSecondInstance() *relay {
-	second := *s.relay
-	second.postfix = newPostfix(s.t, s.agent.Path("run"), s.sink.port)
+func (r *relay) addSecondInstance() *relay {
+	second := *r
+	second.postfix = newPostfix(r.t, r.agent.Path("run"), r.sink.port)
 	second.master.Stock = true
 	second.collectLog()
 	for name, value := range second.settings {
@@ -105,9 +105,9 @@ func (s *fileSite) addSecondInstance() *relay {
 		}
 	}
 	second.settings["in_flow_delay"] = "0"
-	second.settings["virtual_alias_maps"] = s.layout.database + ":" + s.path("virtual")
+	second.settings["virtual_alias_maps"] = r.layout.database + ":" + r.path("virtual")
 	second.configure()
-	s.settings["multi_instance_directories"] = second.Config()
-	s.configure()
+	r.settings["multi_instance_directories"] = second.Config()
+	r.configure()
 	return &second
 }

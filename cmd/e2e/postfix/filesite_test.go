@@ -5,6 +5,7 @@ package postfix
 
 import (
 	"cmp"
+	"crypto/rand"
 	"fmt"
 	"io/fs"
 	"os"
@@ -20,7 +21,7 @@ import (
 	"postraft/dict/testkit"
 )
 
-// The accounts of a fileSite, which every Debian system has. The agent is nobody.
+// The accounts of the site, which every Debian system has. The agent is nobody.
 const (
 	listUser    = "daemon"
 	mailboxUser = "bin"
@@ -28,7 +29,7 @@ const (
 	localUser   = "games"
 )
 
-// A fileLayout says how a fileSite is set up.
+// A fileLayout says how the site is set up.
 type fileLayout struct {
 	database         string // the type of its tables
 	virtualTransport string // virtual or deliver, which is a pipe(8)
@@ -40,21 +41,16 @@ type fileLayout struct {
 	delimiter        string
 }
 
-// A fileSite is a running relay that has not been migrated.
-type fileSite struct {
-	*relay
-	layout   fileLayout
-	messages int
-}
-
-func newFileSite(t *testing.T, layout fileLayout) *fileSite {
+// newFileSite returns a relay that has not been migrated.
+func newFileSite(t *testing.T, layout fileLayout) *relay {
 	t.Helper()
-	s := &fileSite{relay: newRelay(t, nil, nil), layout: layout}
-	s.runAgentAsNobody()
-	s.Mkdir("out", "root", 0o777)
-	s.Mkdir("out/spool", "root", 0o777)
-	s.Mkdir("lists", listUser, 0o700|layout.listMode|layout.listMode&0o044>>2)
-	kit.Must(t, os.WriteFile(s.Path("deliver"), fmt.Appendf(nil, "#!/bin/sh\ncat >%s/\"$1.$$\"\n", s.Path("out")), 0o755))
+	r := newRelay(t, nil, nil)
+	r.layout = layout
+	r.runAgentAsNobody()
+	r.Mkdir("out", "root", 0o777)
+	r.Mkdir("out/spool", "root", 0o777)
+	r.Mkdir("lists", listUser, 0o700|layout.listMode|layout.listMode&0o044>>2)
+	kit.Must(t, os.WriteFile(r.Path("deliver"), fmt.Appendf(nil, "#!/bin/sh\ncat >%s/\"$1.$$\"\n", r.Path("out")), 0o755))
 
 	table := func(name string) string { return layout.database + ":$config_directory/" + name }
 	account, err := user.Lookup(mailboxUser)
@@ -63,62 +59,62 @@ func newFileSite(t *testing.T, layout fileLayout) *fileSite {
 		"local_transport":         "local",
 		"myorigin":                "local.test",
 		"biff":                    "no",
-		"mail_spool_directory":    s.Path("out/spool") + "/",
-		"alias_maps":              table("aliases") + ", " + layout.database + ":" + s.Path("lists/commands"),
+		"mail_spool_directory":    r.Path("out/spool") + "/",
+		"alias_maps":              table("aliases") + ", " + layout.database + ":" + r.Path("lists/commands"),
 		"local_recipient_maps":    "proxy:unix:passwd.byname $alias_maps",
 		"virtual_alias_maps":      table("virtual"),
 		"virtual_mailbox_domains": "box.test other.test",
 		"virtual_mailbox_maps":    table("boxes"),
-		"virtual_mailbox_base":    s.Path("out"),
+		"virtual_mailbox_base":    r.Path("out"),
 		"virtual_minimum_uid":     "1",
 		"virtual_uid_maps":        "static:" + account.Uid,
 		"virtual_gid_maps":        "static:" + account.Gid,
 		"virtual_transport":       layout.virtualTransport,
-		"relay_recipient_maps":    s.listTable(),
-		"transport_maps":          s.listTable() + ", " + s.writeRoutes(),
+		"relay_recipient_maps":    r.listTable(),
+		"transport_maps":          r.listTable() + ", " + r.writeRoutes(),
 		"recipient_delimiter":     layout.delimiter,
 	} {
-		s.settings[name] = value
+		r.settings[name] = value
 	}
 	if layout.approvals != "" {
-		s.settings["proxy_read_maps"] = layout.approvals
+		r.settings["proxy_read_maps"] = layout.approvals
 	}
-	s.master.Extra = fmt.Sprintf("deliver unix - n n - - pipe user=%s argv=%s ${recipient}", pipeUser, s.Path("deliver"))
-	s.configure()
+	r.master.Extra = fmt.Sprintf("deliver unix - n n - - pipe user=%s argv=%s ${recipient}", pipeUser, r.Path("deliver"))
+	r.configure()
 
-	s.writeTable("postmap", "virtual", "info@alias.test ann@box.test, far@away.test\n")
-	s.writeTable("postmap", "boxes", "ann@box.test ann/\nbob@other.test bob/\n")
+	r.writeTable("postmap", "virtual", "info@alias.test ann@box.test, far@away.test\n")
+	r.writeTable("postmap", "boxes", "ann@box.test ann/\nbob@other.test bob/\n")
 	separator := map[string]string{"postalias": ": ", "postmap": " "}[layout.aliasBuilder]
-	s.writeTable(layout.aliasBuilder, "aliases", "help"+separator+localUser+"\n")
-	s.asListManager(fmt.Sprintf(`echo 'choir: "|%s choir"' >commands && postalias -c %s %s:commands`,
-		s.Path("deliver"), s.Config(), layout.database))
-	s.generateLists("one")
-	return s
+	r.writeTable(layout.aliasBuilder, "aliases", "help"+separator+localUser+"\n")
+	r.asListManager(fmt.Sprintf(`echo 'choir: "|%s choir"' >commands && postalias -c %s %s:commands`,
+		r.Path("deliver"), r.Config(), layout.database))
+	r.generateLists("one")
+	return r
 }
 
 // runAgentAsNobody takes the rights of Postfix's own user from the agent.
-func (s *fileSite) runAgentAsNobody() {
-	s.agent.End(syscall.SIGTERM)
-	s.agent.RunAs("nobody")
-	s.shell("chown -R nobody: " + s.agent.Dir)
-	s.agent.Start()
-	s.agent.AwaitReady(1)
+func (r *relay) runAgentAsNobody() {
+	r.agent.End(syscall.SIGTERM)
+	r.agent.RunAs("nobody")
+	r.shell("chown -R nobody: " + r.agent.Dir)
+	r.agent.Start()
+	r.agent.AwaitReady(1)
 }
 
-func (s *fileSite) writeTable(builder, name, text string) {
-	s.write(s.path(name), text)
-	s.shell(fmt.Sprintf("%s -c %s %s:%s", builder, s.Config(), s.layout.database, s.path(name)))
+func (r *relay) writeTable(builder, name, text string) {
+	r.write(r.path(name), text)
+	r.shell(fmt.Sprintf("%s -c %s %s:%s", builder, r.Config(), r.layout.database, r.path(name)))
 }
 
 // writeRoutes writes the site's own transport table, and returns its name.
-func (s *fileSite) writeRoutes() string {
+func (r *relay) writeRoutes() string {
 	text := map[string]string{"": "unused.test error:gone\n", "regexp": "/@other\\.test$/ virtual:\n", "texthash": "other.test virtual:\n"}
-	s.write(s.path("routes"), text[s.layout.routeTable])
-	return cmp.Or(s.layout.routeTable, "texthash") + ":" + s.path("routes")
+	r.write(r.path("routes"), text[r.layout.routeTable])
+	return cmp.Or(r.layout.routeTable, "texthash") + ":" + r.path("routes")
 }
 
-func (s *fileSite) listTable() string {
-	return s.layout.database + ":" + s.Path("lists/addresses")
+func (r *relay) listTable() string {
+	return r.layout.database + ":" + r.Path("lists/addresses")
 }
 
 // asListManager runs a script in the directory "lists", as its owner.
@@ -134,31 +130,31 @@ func (r *relay) asListManager(script string) {
 }
 
 // generateLists writes the table of the list manager. Like Mailman, it renames a new text into place. A panel changes only the database.
-func (s *fileSite) generateLists(names ...string) {
+func (r *relay) generateLists(names ...string) {
 	text := ""
 	for _, name := range names {
 		text += name + `@relay.test deliver:\n`
 	}
-	postmap := fmt.Sprintf("postmap -c %s %s:%s", s.Config(), s.layout.database, s.Path("lists/addresses"))
-	script := fmt.Sprintf("printf '%s' >new; chmod %o new; mv new addresses; %s", text, s.layout.listMode, postmap)
-	if s.layout.listFormat == "database" {
-		script = fmt.Sprintf("printf '%s' | %s; chmod %o addresses.*", text, strings.Replace(postmap, "postmap", "postmap -ir", 1), s.layout.listMode)
+	postmap := fmt.Sprintf("postmap -c %s %s:%s", r.Config(), r.layout.database, r.Path("lists/addresses"))
+	script := fmt.Sprintf("printf '%s' >new; chmod %o new; mv new addresses; %s", text, r.layout.listMode, postmap)
+	if r.layout.listFormat == "database" {
+		script = fmt.Sprintf("printf '%s' | %s; chmod %o addresses.*", text, strings.Replace(postmap, "postmap", "postmap -ir", 1), r.layout.listMode)
 	}
-	s.asListManager(script)
+	r.asListManager(script)
 }
 
 // knownMail returns what becomes of a message for each kind of recipient, as wantDeliveries takes it.
-func (s *fileSite) knownMail() map[string]string {
+func (r *relay) knownMail() map[string]string {
 	mailbox := func(address string, byVirtual bool) string {
 		if name, _, _ := strings.Cut(address, "@"); byVirtual {
 			return name + " as " + mailboxUser
 		}
 		return address + " as " + pipeUser
 	}
-	isDefault := s.layout.virtualTransport == "virtual"
+	isDefault := r.layout.virtualTransport == "virtual"
 	return map[string]string{
 		"ann@box.test":     mailbox("ann@box.test", isDefault),
-		"bob@other.test":   mailbox("bob@other.test", isDefault || s.layout.routeTable != ""),
+		"bob@other.test":   mailbox("bob@other.test", isDefault || r.layout.routeTable != ""),
 		"info@alias.test":  mailbox("ann@box.test", isDefault) + ", far@away.test by SMTP",
 		"help@local.test":  "spool as " + localUser,
 		"choir@local.test": "choir as " + listUser,
@@ -167,19 +163,18 @@ func (s *fileSite) knownMail() map[string]string {
 }
 
 // wantDeliveries sends a message to each recipient through an instance, and waits until it has arrived exactly as described.
-func (s *fileSite) wantDeliveries(through *postfix, when string, want map[string]string) {
-	s.t.Helper()
+func (r *relay) wantDeliveries(through *postfix, when string, want map[string]string) {
+	r.t.Helper()
 	markers := map[string]string{}
 	for recipient := range want {
-		s.messages++
-		markers[recipient] = fmt.Sprintf("message-%d-end", s.messages)
+		markers[recipient] = rand.Text()
 		if reply, err := through.send(recipient, markers[recipient]); err != nil || !strings.HasPrefix(reply, "250") {
-			s.t.Fatalf("%s: the message for %s: %q, %v", when, recipient, reply, err)
+			r.t.Fatalf("%s: the message for %s: %q, %v", when, recipient, reply, err)
 		}
 	}
 	for recipient, marker := range markers {
-		testkit.Eventually(s.t, when+": the mail for "+recipient, func() error {
-			if got := s.deliveriesOf(marker); got != want[recipient] {
+		testkit.Eventually(r.t, when+": the mail for "+recipient, func() error {
+			if got := r.deliveriesOf(marker); got != want[recipient] {
 				return fmt.Errorf("got %q, want %q", got, want[recipient])
 			}
 			return nil
@@ -188,12 +183,12 @@ func (s *fileSite) wantDeliveries(through *postfix, when string, want map[string
 }
 
 // deliveriesOf returns where the copies of a message are, and who has written them.
-func (s *fileSite) deliveriesOf(marker string) string {
+func (r *relay) deliveriesOf(marker string) string {
 	var found []string
-	if message, err := s.sink.Received(marker); err == nil {
+	if message, err := r.sink.Received(marker); err == nil {
 		found = append(found, strings.Join(slices.Sorted(slices.Values(message.Recipients)), " ")+" by SMTP")
 	}
-	kit.Must(s.t, filepath.WalkDir(s.Path("out"), func(path string, _ fs.DirEntry, _ error) error {
+	kit.Must(r.t, filepath.WalkDir(r.Path("out"), func(path string, _ fs.DirEntry, _ error) error {
 		text, readErr := os.ReadFile(path)
 		info, statErr := os.Stat(path)
 		if readErr != nil || statErr != nil || !strings.Contains(string(text), marker) {
@@ -203,7 +198,7 @@ func (s *fileSite) deliveriesOf(marker string) string {
 		if err != nil {
 			return err
 		}
-		place, _, _ := strings.Cut(strings.TrimPrefix(path, s.Path("out")+"/"), "/")
+		place, _, _ := strings.Cut(strings.TrimPrefix(path, r.Path("out")+"/"), "/")
 		found = append(found, strings.TrimRight(place, ".0123456789")+" as "+owner.Username)
 		return nil
 	}))
@@ -212,10 +207,10 @@ func (s *fileSite) deliveriesOf(marker string) string {
 }
 
 // awaitStatus waits until the status has a text.
-func (s *fileSite) awaitStatus(text string) {
-	s.t.Helper()
-	testkit.Within(s.t, testkit.LongPatience, "the status", func() error {
-		if out, _ := s.agent.Command("", "status"); !strings.Contains(out, text) {
+func (r *relay) awaitStatus(text string) {
+	r.t.Helper()
+	testkit.Within(r.t, testkit.LongPatience, "the status", func() error {
+		if out, _ := r.agent.Command("", "status"); !strings.Contains(out, text) {
 			return fmt.Errorf("no %q in: %s", text, out)
 		}
 		return nil
