@@ -107,3 +107,38 @@ func TestStandbyTables_IsOverridden(t *testing.T) {
 		t.Error("a table that the standby lacks overrides its server")
 	}
 }
+
+// TestStandbyTables_State ensures that a fallback copy stands in for its server only as long as its raft table may answer.
+func TestStandbyTables_State(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		machine := fsm.New(fsm.Options{})
+		for i, body := range []fsm.Body{
+			&fsm.Create{Table: "plain", Type: dict.TypeHash},
+			&fsm.Create{Table: "strict", Type: dict.TypeHash},
+			&fsm.Set{Table: "strict", Change: dict.Settings{MaxStaleness: time.Hour}.Change()},
+		} {
+			index := uint64(i + 1)
+			command := fsm.EncodeCommand(&fsm.Command{ID: fsm.WriteID{Seq: index}, Body: body})
+			machine.Apply(&raft.Log{Index: index, Term: 1, Type: raft.LogCommand, Data: command})
+		}
+		tables := &standbyTables{copy: &standby.Copy{State: machine.State()}}
+		tables.copy.MaxStaleness = dict.Day
+
+		for _, test := range []struct {
+			table string
+			age   time.Duration
+			want  error
+		}{
+			{table: "plain", age: dict.Day},
+			{table: "plain", age: dict.Day + 1, want: errTooOld},
+			{table: "strict", age: time.Hour},
+			{table: "strict", age: time.Hour + 1, want: errTooOld},
+			{table: "missing", want: errNotInStandby},
+		} {
+			tables.copy.Confirmed = time.Now().Add(-test.age)
+			if _, err := tables.State(test.table); !errors.Is(err, test.want) {
+				t.Errorf("%s at the age %v: got %v, want %v", test.table, test.age, err, test.want)
+			}
+		}
+	})
+}
