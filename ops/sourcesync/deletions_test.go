@@ -168,3 +168,25 @@ func TestDeletions_Join(t *testing.T) {
 		s.wantEmptied()
 	})
 }
+
+// TestDeletions_ForceCoversOnlyCopies ensures that a forced sync releases the fallback copies of its database, but no other source.
+func TestDeletions_ForceCoversOnlyCopies(t *testing.T) {
+	simulateDatabase(t, 1, func(s *site) {
+		s.server.Put("domain", "example.com 1")
+		s.define("aliases", "db1", aliasDump)
+		s.define("boxes", "db1", mailboxDump)
+		s.define("domains", "db1", domainQuery)
+		s.startAll()
+		s.awaitNoneStale()
+		time.Sleep(time.Second / 2) // The next sync then sees all changes.
+		for _, table := range []string{"mailbox", "alias", "domain"} {
+			s.server.Delete(table, "")
+		}
+		s.wantEmptied("aliases", "boxes", "domains")
+
+		s.syncNow("aliases", tables.ImportOptions{Force: true})
+		s.want("aliases", "alias1@example.com", notFound)
+		s.want("domains", "example.com", notFound)
+		s.want("boxes", "box1@example.com", "box1/")
+	})
+}
