@@ -27,12 +27,22 @@ const postmasterAddress = "postmaster@corp.test"
 // deliveries has the sorted final recipients of a real message for each address.
 type deliveries map[string][]string
 
-// A staffTrial lets people arrive, change their names and depart on one site.
+// A staffTrial lets people arrive, change their names and depart on one untidy site. All names are local parts in corp.test.
 type staffTrial struct {
 	*experiment
-	*staffSite
 	console console
-	mail    deliveries // as last observed
+	random  *rand.Rand
+	texts   map[string]string // of the raft tables and the files
+
+	staff   []*employee
+	lists   []string
+	members []*employee // those of the lists, as the site began
+	names   []string    // all that have ever existed
+
+	// shortName is an employee with a namesake, such as user0 beside user0-ann. Postfix cannot reject one of them alone, so neither departs.
+	shortName *employee
+
+	mail deliveries // as last observed
 
 	// reached is mail without the recipients who do not exist, and whom no page may name. reachedBefore precedes the last change.
 	reached       deliveries
@@ -54,8 +64,8 @@ func TestPeople_LikePostfix(t *testing.T) {
 	token, err := e.lab.client.CreateToken(t.Context(), api.Token{Name: "desk", Write: true})
 	kit.Must(t, err)
 	for i := range testkit.Size[uint64](2, 20) {
-		trial := &staffTrial{experiment: e, staffSite: newStaffSite(rand.New(rand.NewPCG(seed, i)))}
-		trial.console = console{lab: e.lab, token: token}
+		trial := &staffTrial{experiment: e, console: console{lab: e.lab, token: token}, random: rand.New(rand.NewPCG(seed, i))}
+		trial.populate()
 		trial.setUp()
 		for position, step := range trial.formSteps() {
 			// Each pair of sites has all forms between them.

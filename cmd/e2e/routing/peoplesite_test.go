@@ -2,7 +2,6 @@ package routing
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"strings"
 )
@@ -30,34 +29,20 @@ const (
 	spareAddress  = "spare@corp.test" // has no entry
 )
 
-// A staffSite is an untidy site, with the test's own knowledge of who is who. All names are local parts in corp.test.
-type staffSite struct {
-	random *rand.Rand
-	texts  map[string]string // of the raft tables and the files
-
-	staff   []*employee
-	lists   []string
-	members []*employee // those of the lists, as the site began
-
-	// shortName is an employee with a namesake, such as user0 beside user0-ann. Postfix cannot reject one of them alone, so neither departs.
-	shortName *employee
-
-	names []string // all that have ever existed
-}
-
 type employee struct {
 	mailbox string
 	names   []string // the mailbox and its aliases
 }
 
-func newStaffSite(random *rand.Rand) *staffSite {
-	s := &staffSite{random: random, texts: map[string]string{"virtual": "@old.test @corp.test\n"}}
+// populate makes up the people and the tables of the site.
+func (s *staffTrial) populate() {
+	s.texts = map[string]string{"virtual": "@old.test @corp.test\n"}
 	for range 6 {
 		s.addEmployee()
 	}
 	for range 3 {
 		var members []string
-		for _, position := range random.Perm(len(s.staff))[:3] {
+		for _, position := range s.random.Perm(len(s.staff))[:3] {
 			members = append(members, s.spelling(s.oneOf(s.staff[position].names...)))
 			s.members = append(s.members, s.staff[position])
 		}
@@ -84,14 +69,13 @@ func newStaffSite(random *rand.Rand) *staffSite {
 	s.addEntry("recipients", name, "OK")
 	s.addEntry(s.oneOf("recipients", "mailboxes"), s.namesake(), "OK")
 	s.names = append(s.names, "postmaster", s.namesake())
-	return s
 }
 
-func (s *staffSite) namesake() string {
+func (s *staffTrial) namesake() string {
 	return s.shortName.names[0] + "-ann"
 }
 
-func (s *staffSite) addEmployee() {
+func (s *staffTrial) addEmployee() {
 	name := s.newName("user")
 	person := &employee{mailbox: name, names: []string{name}}
 	s.addEntry(s.oneOf("recipients", "recipients", "mailboxes"), name, "OK")
@@ -113,7 +97,7 @@ func (s *staffSite) addEmployee() {
 	s.staff = append(s.staff, person)
 }
 
-func (s *staffSite) addEntry(table, name, value string) {
+func (s *staffTrial) addEntry(table, name, value string) {
 	key := name + "@corp.test"
 	if table == "aliases" {
 		key = s.oneOf(key, name)
@@ -121,27 +105,27 @@ func (s *staffSite) addEntry(table, name, value string) {
 	s.texts[table] += key + " " + value + "\n"
 }
 
-func (s *staffSite) newName(kind string) string {
+func (s *staffTrial) newName(kind string) string {
 	name := fmt.Sprint(kind, len(s.names))
 	s.names = append(s.names, name)
 	return name
 }
 
 // spelling returns one of the ways in which a list can name somebody.
-func (s *staffSite) spelling(name string) string {
+func (s *staffTrial) spelling(name string) string {
 	return s.oneOf(name, name+"@corp.test", name+"@old.test", name+"+x@corp.test", strings.ToUpper(name)+"@Corp.Test")
 }
 
-func (s *staffSite) oneOf(choices ...string) string {
+func (s *staffTrial) oneOf(choices ...string) string {
 	return choices[s.random.IntN(len(choices))]
 }
 
-func (s *staffSite) anybody() *employee {
+func (s *staffTrial) anybody() *employee {
 	return s.staff[s.random.IntN(len(s.staff))]
 }
 
 // addresses returns all that have ever existed, and every third also in the alias domain.
-func (s *staffSite) addresses() []string {
+func (s *staffTrial) addresses() []string {
 	addresses := []string{protectedList, aliasIntoSide, spareAddress, "desk@side.test", "abuse@new.test"}
 	for i, name := range s.names {
 		addresses = append(addresses, name+"@corp.test")

@@ -99,16 +99,17 @@ type randomSite struct {
 	settings map[string]string
 	prefix   string   // of the names of its tables
 	tables   []string // their names and texts, for the report of a difference
+	shared   []string // the results of anyTable so far
+}
+
+// newBareSite returns a site that has no tables yet.
+func newBareSite(l *lab, seed uint64, number int, settings map[string]string) *randomSite {
+	return &randomSite{Rand: rand.New(rand.NewPCG(seed, uint64(number))), lab: l, settings: settings, prefix: fmt.Sprintf("s%d.", number)}
 }
 
 // newRandomSite configures the lab. The number of the site decides its structure, so that even a few sites cover them all.
 func newRandomSite(l *lab, seed uint64, number int) *randomSite {
-	s := &randomSite{
-		Rand:     rand.New(rand.NewPCG(seed, uint64(number))),
-		lab:      l,
-		settings: map[string]string{"proxy_read_maps": "proxy:unix:passwd.byname proxy:raft:missing"},
-		prefix:   fmt.Sprintf("s%d.", number),
-	}
+	s := newBareSite(l, seed, number, map[string]string{"proxy_read_maps": "proxy:unix:passwd.byname proxy:raft:missing"})
 	for _, line := range randomSettings {
 		name, choices, _ := strings.Cut(line, "=")
 		usual, others, _ := strings.Cut(choices, "|")
@@ -121,13 +122,16 @@ func newRandomSite(l *lab, seed uint64, number int) *randomSite {
 		name, value, _ := strings.Cut(faults[(int(seed)*14+number/3)%len(faults)], "=")
 		s.settings[name] = value
 	}
+	s.configureLab(masterCF)
+	return s
+}
 
+func (s *randomSite) configureLab(masterCF string) {
 	var mainCF strings.Builder
 	for _, name := range slices.Sorted(maps.Keys(s.settings)) {
 		mainCF.WriteString(name + " = " + s.settings[name] + "\n")
 	}
-	l.configure(mainCF.String(), masterCF)
-	return s
+	s.lab.configure(mainCF.String(), masterCF)
 }
 
 // addAddressTables makes the tables that rewrite, validate and route addresses.

@@ -193,7 +193,7 @@ func TestStale_LikeCurrentRelay(t *testing.T) {
 		l.startPostfix()
 		var questions []question
 		for range 50 {
-			questions = append(questions, site.question())
+			questions = append(questions, site.ownSenderQuestion())
 		}
 
 		current := l.sendAll("current", questions)

@@ -1,22 +1,8 @@
 package routing
 
-import (
-	"fmt"
-	"maps"
-	"math/rand/v2"
-	"slices"
-	"strings"
-)
-
-// A sharingSite is a random site that is hard for the rule for stale tables. Its parameters have several tables of different kinds, and
-// share some of them. The table synced is in a parameter on which the recipients of all address classes depend.
-type sharingSite struct {
-	*randomSite
-	made []string // the tables of addresses so far
-}
-
-// newSharingSite configures the lab.
-func newSharingSite(l *lab, seed uint64, number int) *sharingSite {
+// newSharingSite configures the lab as a site that is hard for the rule for stale tables. Its parameters have several tables of different
+// kinds, and share some of them. The table synced is in a parameter on which the recipients of all address classes depend.
+func newSharingSite(l *lab, seed uint64, number int) *randomSite {
 	set := map[string]string{
 		"proxy_read_maps":     "proxy:unix:passwd.byname proxy:raft:synced",
 		"mynetworks":          "127.0.0.0/8",
@@ -26,26 +12,16 @@ func newSharingSite(l *lab, seed uint64, number int) *sharingSite {
 		"relay_transport":     "t2:relay",
 		"default_transport":   "t3:outside",
 	}
-	s := &sharingSite{randomSite: &randomSite{
-		Rand:     rand.New(rand.NewPCG(seed, uint64(number))),
-		lab:      l,
-		settings: set,
-		prefix:   fmt.Sprintf("s%d.", number),
-	}}
+	s := newBareSite(l, seed, number, set)
 	s.addClasses()
 	masterCF := randomTransports + s.addOtherUses()
 	set[s.pick("recipient_canonical_maps|canonical_maps")] += " proxy:raft:synced"
-
-	var mainCF strings.Builder
-	for _, name := range slices.Sorted(maps.Keys(set)) {
-		mainCF.WriteString(name + " = " + set[name] + "\n")
-	}
-	l.configure(mainCF.String(), masterCF)
+	s.configureLab(masterCF)
 	return s
 }
 
 // addClasses sets the domains and the recipients of the four address classes. Some domains are in two of them.
-func (s *sharingSite) addClasses() {
+func (s *randomSite) addClasses() {
 	set := s.settings
 	domains := s.store(s.pick("raft-hash|raft-hash|texthash|proxy:lmdb"), "alias.test x\nlocal.test x\n")
 	set["virtual_alias_domains"] = s.seldom(2, "Alias.test|!alias.test relay.test "+domains+"|inline:{alias.test=x}", domains)
@@ -65,7 +41,7 @@ func (s *sharingSite) addClasses() {
 }
 
 // addOtherUses gives some of the tables a use in which a miss is harmless. It returns the SMTP services.
-func (s *sharingSite) addOtherUses() string {
+func (s *randomSite) addOtherUses() string {
 	set := s.settings
 	for _, parameter := range []string{"canonical_maps", "sender_canonical_maps", "recipient_bcc_maps", "sender_bcc_maps", "relocated_maps"} {
 		set[parameter] = s.seldom(8, s.sharedTable(), "")
@@ -82,7 +58,7 @@ func (s *sharingSite) addOtherUses() string {
 }
 
 // tableList returns the value of a parameter with one to three tables.
-func (s *sharingSite) tableList() string {
+func (s *randomSite) tableList() string {
 	switch s.IntN(8) {
 	case 0:
 		return "unionmap:{" + s.anyTable() + "," + s.anyTable() + "}"
@@ -96,8 +72,8 @@ func (s *sharingSite) tableList() string {
 }
 
 // anyTable returns a table of addresses, which is usually new. Its values suit every use.
-func (s *sharingSite) anyTable() string {
-	if len(s.made) > 0 && s.IntN(5) == 0 {
+func (s *randomSite) anyTable() string {
+	if len(s.shared) > 0 && s.IntN(5) == 0 {
 		return s.sharedTable()
 	}
 	key := func() string { return s.seldom(7, "@"+s.domain()+"|"+s.user(), s.address()) }
@@ -105,16 +81,16 @@ func (s *sharingSite) anyTable() string {
 		return s.seldom(3, "final@alias.test|final@relay.test|final@box.test", "final@elsewhere.test")
 	}
 	table := s.table(12, key, value)
-	s.made = append(s.made, table)
+	s.shared = append(s.shared, table)
 	return table
 }
 
-func (s *sharingSite) sharedTable() string {
-	return s.made[s.IntN(len(s.made))]
+func (s *randomSite) sharedTable() string {
+	return s.shared[s.IntN(len(s.shared))]
 }
 
-// question returns a random message, whose sender is often an unknown address of the site itself.
-func (s *sharingSite) question() question {
+// ownSenderQuestion returns a random message, whose sender is often an unknown address of the site itself.
+func (s *randomSite) ownSenderQuestion() question {
 	q := messageTo(s.seldom(15, `"e ve"@`+s.domain(), s.address()))
 	q.From = s.pick(q.From + "|" + s.address())
 	if s.IntN(3) == 0 {
