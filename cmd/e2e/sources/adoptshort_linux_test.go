@@ -55,7 +55,7 @@ func TestAdopt_OnTerminal(t *testing.T) {
 }
 
 // newSiteWithCopies returns a MariaDB site with nine more tables that get fallback copies. settings are added to the file of each table.
-func newSiteWithCopies(t *testing.T, settings string) *databaseSite {
+func newSiteWithCopies(t *testing.T, settings string) *mailRelay {
 	var tables []string
 	for i := range 9 {
 		tables = append(tables, fmt.Sprintf("mysql:$config_directory/moved%d.cf", i))

@@ -1,6 +1,7 @@
 package sources
 
 import (
+	"crypto/rand"
 	"fmt"
 	"io"
 	"net"
@@ -39,17 +40,6 @@ type siteLayout struct {
 	mainCF     string // further lines; $tables stands for the type and the directory of the tables
 }
 
-// A databaseSite is a running Postfix with an agent that is not root. It relays all mail to a sink.
-type databaseSite struct {
-	*mailRelay
-	layout siteLayout
-	server *server
-	sql    *sqlServer // nil for LDAP
-	sink   kit.Sink
-	ports  []string // of the two SMTP services
-	sent   int
-}
-
 const siteLDIF = `dn: cn=zone,dc=example,dc=com
 objectClass: organizationalRole
 cn: zone
@@ -72,74 +62,74 @@ mail: bob@example.com
 
 `
 
-// newDatabaseSite starts the server, and writes the configuration of Postfix. The tables domains and aliases can become sources, while
-// boxes cannot.
-func newDatabaseSite(t *testing.T, layout siteLayout) *databaseSite {
-	s := &databaseSite{mailRelay: newMailRelay(t), layout: layout}
-	s.ports = []string{s.smtp, testkit.FreePort(t)}
+// newDatabaseSite starts the server, and writes the configuration of a Postfix that passes all mail to its sink. The tables domains and
+// aliases can become sources, while boxes cannot.
+func newDatabaseSite(t *testing.T, layout siteLayout) *mailRelay {
+	r := newMailRelay(t)
+	r.layout = layout
+	r.otherSMTP = testkit.FreePort(t)
 	if layout.kind == "ldap" {
-		s.server = startOpenLDAP(t, readerLDIF+siteLDIF)
-		s.writeTable("domains", "query_filter = (ou=%s)\nresult_attribute = ou")
-		s.writeTable("boxes", "query_filter = (uid=%u)\nresult_attribute = mail")
-		s.writeTable("aliases", "query_filter = (description=%s)\nresult_attribute = mail")
+		r.server = startOpenLDAP(t, readerLDIF+siteLDIF)
+		r.writeTable("domains", "query_filter = (ou=%s)\nresult_attribute = ou")
+		r.writeTable("boxes", "query_filter = (uid=%u)\nresult_attribute = mail")
+		r.writeTable("aliases", "query_filter = (description=%s)\nresult_attribute = mail")
 	} else {
-		s.sql = map[string]func(*testing.T) *sqlServer{"mysql": startMariaDB, "pgsql": startPostgreSQL}[layout.kind](t)
-		s.server = s.sql.server
-		s.sql.exec("CREATE TABLE zone (name varchar(99))", "INSERT INTO zone VALUES ('example.com')",
+		r.useSQL(map[string]func(*testing.T) *sqlServer{"mysql": startMariaDB, "pgsql": startPostgreSQL}[layout.kind](t))
+		r.sql.exec("CREATE TABLE zone (name varchar(99))", "INSERT INTO zone VALUES ('example.com')",
 			"CREATE TABLE box (name varchar(99), zone varchar(99))", "INSERT INTO box VALUES ('ann', 'example.com'), ('bob', 'example.com')",
 			"CREATE TABLE alias (address varchar(99), target varchar(99))", "INSERT INTO alias VALUES ('info@example.com', 'ann@example.com')")
-		s.writeTable("domains", "query = SELECT name FROM zone WHERE name = '%s'")
-		s.writeTable("boxes", "query = SELECT name FROM box WHERE name = '%u' AND zone = '%d'")
-		s.writeTable("aliases", "query = SELECT target FROM alias WHERE address = '%s'")
+		r.writeTable("domains", "query = SELECT name FROM zone WHERE name = '%s'")
+		r.writeTable("boxes", "query = SELECT name FROM box WHERE name = '%u' AND zone = '%d'")
+		r.writeTable("aliases", "query = SELECT target FROM alias WHERE address = '%s'")
 	}
-	s.forwardSocket()
-	s.writeMainCF()
-	s.writeMasterCF()
-	return s
+	r.forwardSocket()
+	r.writeMainCF()
+	r.writeMasterCF()
+	return r
 }
 
 // socketDir returns the directory of the server's socket as the tables name it.
-func (s *databaseSite) socketDir() string {
-	if s.layout.transport == overJailSocket {
+func (r *mailRelay) socketDir() string {
+	if r.layout.transport == overJailSocket {
 		return "/postraft-test-socket"
 	}
-	return s.postfix.Path("socket")
+	return r.postfix.Path("socket")
 }
 
 // socketName is the name that PostgreSQL's clients expect. The others take any.
 const socketName = ".s.PGSQL.5432"
 
 // writeTable writes the file of a table.
-func (s *databaseSite) writeTable(name, query string) {
-	socket := filepath.Join(s.socketDir(), socketName)
-	hosts := map[string]string{"mysql": "unix:" + socket, "pgsql": "unix:" + s.socketDir(), "ldap": "ldapi://" + url.QueryEscape(socket)}
-	host := hosts[s.layout.kind]
-	if s.layout.transport == overTCP {
-		host = s.server.address
+func (r *mailRelay) writeTable(name, query string) {
+	socket := filepath.Join(r.socketDir(), socketName)
+	hosts := map[string]string{"mysql": "unix:" + socket, "pgsql": "unix:" + r.socketDir(), "ldap": "ldapi://" + url.QueryEscape(socket)}
+	host := hosts[r.layout.kind]
+	if r.layout.transport == overTCP {
+		host = r.server.address
 	}
 	login := map[string]string{
 		"mysql": "hosts = %s\nuser = mail\npassword = %s\ndbname = mail\n",
 		"pgsql": "hosts = %s\nuser = mail\npassword = %s\ndbname = postgres\n",
 		"ldap":  "server_host = %s\nbind_dn = cn=reader,dc=example,dc=com\nbind_pw = %s\nversion = 3\nsearch_base = dc=example,dc=com\n",
 	}
-	s.postfix.Write(name+".cf", fmt.Sprintf(login[s.layout.kind], host, clitest.ServerPassword)+query+"\n"+s.layout.settings+"\n")
+	r.postfix.Write(name+".cf", fmt.Sprintf(login[r.layout.kind], host, clitest.ServerPassword)+query+"\n"+r.layout.settings+"\n")
 }
 
 // forwardSocket passes the connections of the socket on to the server. Only Postfix's user and the agent's matter, so all may use it.
-func (s *databaseSite) forwardSocket() {
-	dir := s.socketDir()
-	if s.layout.transport == overJailSocket {
-		dir = s.postfix.Path("q" + dir)
+func (r *mailRelay) forwardSocket() {
+	dir := r.socketDir()
+	if r.layout.transport == overJailSocket {
+		dir = r.postfix.Path("q" + dir)
 	}
-	kit.Must(s.t, os.Mkdir(dir, 0o755))
+	kit.Must(r.t, os.Mkdir(dir, 0o755))
 	listener, err := net.Listen("unix", filepath.Join(dir, socketName))
-	kit.Must(s.t, err)
-	kit.Must(s.t, os.Chmod(filepath.Join(dir, socketName), 0o666))
+	kit.Must(r.t, err)
+	kit.Must(r.t, os.Chmod(filepath.Join(dir, socketName), 0o666))
 
 	var forwarding sync.WaitGroup
-	s.t.Cleanup(func() {
+	r.t.Cleanup(func() {
 		listener.Close()
-		s.server.kill() // This ends the connections.
+		r.server.kill() // This ends the connections.
 		forwarding.Wait()
 	})
 	forwarding.Go(func() {
@@ -148,7 +138,7 @@ func (s *databaseSite) forwardSocket() {
 			if err != nil {
 				return
 			}
-			server, err := net.Dial("tcp", s.server.address)
+			server, err := net.Dial("tcp", r.server.address)
 			if err != nil {
 				client.Close()
 				continue
@@ -164,12 +154,12 @@ func copyAndClose(to, from net.Conn) {
 	to.Close()
 }
 
-func (s *databaseSite) writeMainCF() {
-	tables := s.layout.kind + ":" + s.postfix.Config()
-	if s.layout.isProxied {
+func (r *mailRelay) writeMainCF() {
+	tables := r.layout.kind + ":" + r.postfix.Config()
+	if r.layout.isProxied {
 		tables = "proxy:" + tables
 	}
-	s.postfix.Write("main.cf", s.postfix.BaseSettings()+strings.ReplaceAll(`compatibility_level = 3.6
+	r.postfix.Write("main.cf", r.postfix.BaseSettings()+strings.ReplaceAll(`compatibility_level = 3.6
 myhostname = mx.test
 mydestination =
 mynetworks = 192.0.2.1
@@ -179,22 +169,22 @@ inet_protocols = ipv4
 smtpd_peername_lookup = no
 smtpd_error_sleep_time = 0
 smtp_dns_support_level = disabled
-relayhost = [127.0.0.1]:`+fmt.Sprint(s.sink.Listen(s.t))+`
+relayhost = [127.0.0.1]:`+fmt.Sprint(r.sink.Listen(r.t))+`
 relay_domains = $tables/domains.cf
 relay_recipient_maps = $tables/boxes.cf
 virtual_alias_domains =
 virtual_alias_maps = $tables/aliases.cf
-`+s.layout.mainCF+"\n", "$tables", tables))
+`+r.layout.mainCF+"\n", "$tables", tables))
 }
 
-func (s *databaseSite) writeMasterCF() {
+func (r *mailRelay) writeMasterCF() {
 	chroot := "n"
-	if s.layout.isChrooted {
+	if r.layout.isChrooted {
 		chroot = "y"
 	}
 	text := masterCFWith(
-		s.ports[0]+" inet n - CHROOT - - smtpd",
-		s.ports[1]+" inet n - CHROOT - - smtpd "+s.layout.options,
+		r.smtp+" inet n - CHROOT - - smtpd",
+		r.otherSMTP+" inet n - CHROOT - - smtpd "+r.layout.options,
 		"cleanup unix n - CHROOT - 0 cleanup",
 		"rewrite unix - - CHROOT - - trivial-rewrite",
 		"smtp unix - - n - - smtp",
@@ -204,54 +194,49 @@ func (s *databaseSite) writeMasterCF() {
 		"scache unix - - n - 1 scache",
 		"otherproxy unix - - n - - proxymap -n proxymap",
 	)
-	s.postfix.Write("master.cf", strings.ReplaceAll(text, "CHROOT", chroot))
+	r.postfix.Write("master.cf", strings.ReplaceAll(text, "CHROOT", chroot))
 }
 
-// start starts Postfix, and the agent with further flags.
-func (s *databaseSite) start(flags ...string) {
-	kit.Must(s.t, s.postfix.TryStart()) // Start would object to the settings that this version of Postfix ignores.
-	s.startAgentAs("nobody", flags...)
+// start starts Postfix, and an agent that is not root with further flags.
+func (r *mailRelay) start(flags ...string) {
+	kit.Must(r.t, r.postfix.TryStart()) // Start would object to the settings that this version of Postfix ignores.
+	r.startAgentAs("nobody", flags...)
 }
 
-func (s *databaseSite) adoptArguments() []string {
-	return []string{"adopt", "--apply", "--yes", "--config-dir", s.postfix.Config(), "--mirror-dir", s.postfix.Path("mirrors")}
-}
-
-// adopt migrates the site, and returns what the command has printed.
-func (s *databaseSite) adopt() string {
-	s.t.Helper()
-	return s.agent.Must("", s.adoptArguments()...)
+// adoptWithMirrors gives the agent, which is not root, a directory for mirrors. It returns what adopt has printed.
+func (r *mailRelay) adoptWithMirrors() string {
+	r.t.Helper()
+	return r.adopt("--mirror-dir", r.postfix.Path("mirrors"))
 }
 
 // fateOf sends a message. It returns the code of the refusal, or else the recipients with which the message has reached the sink.
-func (s *databaseSite) fateOf(port, to string) string {
-	s.t.Helper()
-	s.sent++
-	marker := fmt.Sprintf("message-%d-end", s.sent)
+func (r *mailRelay) fateOf(port, to string) string {
+	r.t.Helper()
+	marker := rand.Text()
 	for _, commands := range [][]string{nil, {"DATA", "Subject: " + marker + "\r\n\r\n."}} {
 		conn, err := net.Dial("tcp", port)
-		kit.Must(s.t, err)
+		kit.Must(r.t, err)
 		replies, err := kit.Dialog(conn, append([]string{"HELO far.test", "MAIL FROM:<stranger@far.test>", "RCPT TO:<" + to + ">"}, commands...)...)
-		kit.Must(s.t, err)
+		kit.Must(r.t, err)
 		if last := replies[len(replies)-1]; !strings.HasPrefix(last, "250") {
 			return last[:3]
 		}
 	}
 	var message kit.Message
-	testkit.Eventually(s.t, "the delivery to "+to, func() (err error) {
-		message, err = s.sink.Received(marker)
+	testkit.Eventually(r.t, "the delivery to "+to, func() (err error) {
+		message, err = r.sink.Received(marker)
 		return err
 	})
 	return strings.Join(slices.Sorted(slices.Values(message.Recipients)), " ")
 }
 
 // fates returns the result of fateOf for some recipients, through both SMTP services.
-func (s *databaseSite) fates(recipients ...string) []string {
-	s.t.Helper()
+func (r *mailRelay) fates(recipients ...string) []string {
+	r.t.Helper()
 	var fates []string
-	for _, port := range s.ports {
+	for _, port := range []string{r.smtp, r.otherSMTP} {
 		for _, to := range recipients {
-			fates = append(fates, to+": "+s.fateOf(port, to))
+			fates = append(fates, to+": "+r.fateOf(port, to))
 		}
 	}
 	return fates

@@ -69,30 +69,30 @@ func randomLayout(random *rand.Rand, kind string) siteLayout {
 }
 
 // adoptAndCompare migrates a site, checks the invariants of TestAdopt_NeverWorse, and returns what adopt has printed. It stops the server.
-func (s *databaseSite) adoptAndCompare() string {
-	s.t.Helper()
+func (r *mailRelay) adoptAndCompare() string {
+	r.t.Helper()
 	known := []string{"ann@example.com", "bob@example.com", "info@example.com"}
 	all := append([]string{"nobody@example.com", "ann@foreign.test"}, known...)
-	knownBefore := s.fates(known...)
-	before := s.fates(all...)
+	knownBefore := r.fates(known...)
+	before := r.fates(all...)
 	if !slices.Contains(before, "info@example.com: ann@example.com") {
-		s.t.Fatalf("the site does not work before the migration: %q", before)
+		r.t.Fatalf("the site does not work before the migration: %q", before)
 	}
 
-	out := s.adopt()
-	testkit.Eventually(s.t, "the replies are as before", func() error { // A miss is deferred until the first sync of a source.
-		if after := s.fates(all...); !slices.Equal(after, before) {
+	out := r.adoptWithMirrors()
+	testkit.Eventually(r.t, "the replies are as before", func() error { // A miss is deferred until the first sync of a source.
+		if after := r.fates(all...); !slices.Equal(after, before) {
 			return fmt.Errorf("got %q, want %q; adopt has said:\n%s", after, before, out)
 		}
 		return nil
 	})
 
-	s.server.kill()
-	for i, fate := range s.fates(known...) {
+	r.server.kill()
+	for i, fate := range r.fates(known...) {
 		mayBeDeferred := !promise.MatchString(out)
 		isDeferred := strings.Contains(fate, ": 4")
 		if fate != knownBefore[i] && !(mayBeDeferred && isDeferred) {
-			s.t.Errorf("in the outage: got %q, want %q; adopt has said:\n%s", fate, knownBefore[i], out)
+			r.t.Errorf("in the outage: got %q, want %q; adopt has said:\n%s", fate, knownBefore[i], out)
 		}
 	}
 	return out
@@ -104,7 +104,7 @@ func TestAdopt_Obstacles(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
 		layout      siteLayout
-		prepare     func(*databaseSite)
+		prepare     func(*mailRelay)
 		want        string
 		wantPromise bool
 	}{
@@ -125,8 +125,8 @@ func TestAdopt_Obstacles(t *testing.T) {
 		},
 		"a socket in the jail": {
 			layout: siteLayout{kind: "pgsql", transport: overJailSocket, isChrooted: true},
-			prepare: func(s *databaseSite) {
-				s.writeTable("boxes", "query = SELECT name FROM box WHERE name = '%u' AND zone = '%d'\ndomain = example.com")
+			prepare: func(r *mailRelay) {
+				r.writeTable("boxes", "query = SELECT name FROM box WHERE name = '%u' AND zone = '%d'\ndomain = example.com")
 			},
 			want: "relay_recipient_maps: its server answers only in the chroot jail",
 		},
@@ -141,41 +141,41 @@ func TestAdopt_Obstacles(t *testing.T) {
 		},
 		"an unreadable table of domains": {
 			layout: siteLayout{kind: "ldap", transport: overTCP},
-			prepare: func(s *databaseSite) {
-				path := s.postfix.Write("hosted", "example.com OK\n")
-				kit.Must(s.t, os.Chmod(path, 0o600))
-				s.writeTable("aliases", "query_filter = (description=%s)\nresult_attribute = mail\ndomain = texthash:"+path)
+			prepare: func(r *mailRelay) {
+				path := r.postfix.Write("hosted", "example.com OK\n")
+				kit.Must(r.t, os.Chmod(path, 0o600))
+				r.writeTable("aliases", "query_filter = (description=%s)\nresult_attribute = mail\ndomain = texthash:"+path)
 			},
 			want: "which domain names",
 		},
 		"a socket that only Postfix may use": {
 			layout: siteLayout{kind: "mysql", transport: overSocket, settings: "charset = latin1"},
-			prepare: func(s *databaseSite) {
-				s.postfix.Mkdir("socket", "postfix", 0o700)
+			prepare: func(r *mailRelay) {
+				r.postfix.Mkdir("socket", "postfix", 0o700)
 			},
 			want: "boxes.cf: it gets no fallback copy, because the agent cannot read its server",
 		},
 		"a query that writes": {
 			layout: siteLayout{kind: "mysql", transport: overTCP},
-			prepare: func(s *databaseSite) {
-				s.sql.exec("CREATE TABLE used (times INT)",
+			prepare: func(r *mailRelay) {
+				r.sql.exec("CREATE TABLE used (times INT)",
 					"CREATE FUNCTION note_use(t TEXT) RETURNS TEXT BEGIN UPDATE used SET times = times + 1; RETURN t; END")
-				s.writeTable("boxes", "query = SELECT note_use(name) FROM box WHERE name = '%u' AND zone = '%d'")
+				r.writeTable("boxes", "query = SELECT note_use(name) FROM box WHERE name = '%u' AND zone = '%d'")
 			},
 			want: "its query writes to the database",
 		},
 		"a random result": {
 			layout: siteLayout{kind: "mysql", transport: overTCP, mainCF: "recipient_canonical_maps = $tables/random.cf"},
-			prepare: func(s *databaseSite) {
-				s.sql.exec("INSERT INTO box VALUES ('team', 'example.com')", "CREATE TABLE duty (address varchar(99), target varchar(99))",
+			prepare: func(r *mailRelay) {
+				r.sql.exec("INSERT INTO box VALUES ('team', 'example.com')", "CREATE TABLE duty (address varchar(99), target varchar(99))",
 					"INSERT INTO duty SELECT 'team@example.com', CONCAT('n', seq, '@example.net') FROM "+mariaDBSequence(100))
-				s.writeTable("random", "query = SELECT target FROM duty WHERE address = '%s' ORDER BY RAND() LIMIT 1")
+				r.writeTable("random", "query = SELECT target FROM duty WHERE address = '%s' ORDER BY RAND() LIMIT 1")
 			},
 			want: "random.cf (its fallback copy",
 		},
 		"mydestination": {
 			layout:  siteLayout{kind: "ldap", transport: overTCP, mainCF: "mydestination = $tables/local.cf"},
-			prepare: func(s *databaseSite) { s.writeTable("local", "query_filter = (l=%s)\nresult_attribute = l") },
+			prepare: func(r *mailRelay) { r.writeTable("local", "query_filter = (l=%s)\nresult_attribute = l") },
 			want:    "write proxy:ldap:",
 		},
 	} {
@@ -204,12 +204,12 @@ func TestAdopt_ServerDown(t *testing.T) {
 		site := newDatabaseSite(t, layout)
 		site.start()
 		site.server.kill()
-		if out := site.adopt(); !strings.Contains(out, want) || promise.MatchString(out) {
+		if out := site.adoptWithMirrors(); !strings.Contains(out, want) || promise.MatchString(out) {
 			t.Errorf("want %q and no promise; adopt has said:\n%s", want, out)
 		}
 		site.server.start()
 		testkit.Eventually(t, "mail flows", func() error {
-			if fate := site.fateOf(site.ports[0], "info@example.com"); fate != "ann@example.com" {
+			if fate := site.fateOf(site.smtp, "info@example.com"); fate != "ann@example.com" {
 				return errors.New(fate)
 			}
 			return nil
@@ -227,7 +227,7 @@ func TestAdopt_StatusFollows(t *testing.T) {
 	site.server.args = append(site.server.args, "--init-connect=SET sql_select_limit = 10")
 	site.server.start()
 	site.start()
-	site.adopt()
+	site.adoptWithMirrors()
 
 	// The server's limit on rows must not truncate the source.
 	site.sql.exec("INSERT INTO alias VALUES ('last@example.com', 'bob@example.com')")
@@ -254,7 +254,7 @@ func TestAdopt_CopyTooLarge(t *testing.T) {
 		"INSERT INTO box SELECT CONCAT('user', seq), 'example.com' FROM "+mariaDBSequence(300000))
 	site.start("--max-memory", "48M")
 
-	out := site.adopt()
+	out := site.adoptWithMirrors()
 	clitest.Has(t, out, "boxes.cf: it gets no fallback copy, because that does not fit into the agent's memory", "raise max_memory",
 		"but the sample may lack the mail")
 	if promise.MatchString(out) {
@@ -262,7 +262,7 @@ func TestAdopt_CopyTooLarge(t *testing.T) {
 	}
 	mainCF := string(clitest.ReadFile(t, filepath.Join(site.postfix.Config(), "main.cf")))
 	clitest.Has(t, mainCF, "relay_recipient_maps = mysql:", "virtual_alias_maps = proxy:raft:aliases")
-	if fate := site.fateOf(site.ports[0], "user7@example.com"); fate != "user7@example.com" {
+	if fate := site.fateOf(site.smtp, "user7@example.com"); fate != "user7@example.com" {
 		t.Errorf("the mail for a mailbox gets %s", fate)
 	}
 }

@@ -19,8 +19,8 @@ import (
 // startSQLRelay starts Postfix, MariaDB and an agent. None of the relay's tables can become a source.
 func startSQLRelay(t *testing.T, agentArgs ...string) *mailRelay {
 	r := newMailRelay(t)
-	r.server = startMariaDB(t)
-	r.server.exec(mailSchema()...)
+	r.useSQL(startMariaDB(t))
+	r.sql.exec(mailSchema()...)
 	for name, query := range map[string]string{
 		"domains":  "SELECT 1 FROM zone WHERE name = '%s' AND is_on = 1 UNION SELECT 1 FROM twin WHERE name = '%s'",
 		"boxes":    "SELECT 1 FROM box WHERE address = '%s' AND state > 0 LIMIT 1",
@@ -28,7 +28,7 @@ func startSQLRelay(t *testing.T, agentArgs ...string) *mailRelay {
 		"routes":   "SELECT hop FROM vacant WHERE name = '%s'",
 		"excepted": "SELECT hop FROM vacant WHERE name = '%d'",
 	} {
-		kit.WriteSettled(t, r.file(name+".cf"), loginOf(r.server, "mail")+"query = "+query+"\n")
+		kit.WriteSettled(t, r.file(name+".cf"), loginOf(r.sql, "mail")+"query = "+query+"\n")
 	}
 	kit.WriteSettled(t, r.file("main.cf"), r.postfix.BaseSettings()+`compatibility_level = 3.6
 myhostname = mx.test
@@ -115,7 +115,7 @@ func TestFallback_Site(t *testing.T) {
 	}
 
 	// A healthy site gets the answers of its server.
-	r.server.exec("INSERT INTO box VALUES ('new@example.com', 'x', 1)")
+	r.sql.exec("INSERT INTO box VALUES ('new@example.com', 'x', 1)")
 	kit.Must(t, errors.Join(r.send("new@example.com", "250"), r.send("nobody@example.com", "550")))
 
 	kit.Suspend(t, r.server.cmd.Process.Pid)
@@ -165,7 +165,7 @@ func TestFallback_NewDomain(t *testing.T) {
 	t.Parallel()
 	r := startSQLRelay(t, "--source-interval", "1h")
 	r.adopt("--name", "mysql:"+r.file("domains.cf")+"=domains")
-	r.server.exec("INSERT INTO zone (name, is_on) VALUES ('new.example', 1)", "INSERT INTO box VALUES ('ann@new.example', 'x', 1)")
+	r.sql.exec("INSERT INTO zone (name, is_on) VALUES ('new.example', 1)", "INSERT INTO box VALUES ('ann@new.example', 'x', 1)")
 	kit.Must(t, r.send("ann@new.example", "250"))
 
 	r.server.kill()
@@ -229,8 +229,8 @@ func TestFallback_Secrets(t *testing.T) {
 	t.Parallel()
 	r := startSQLRelay(t)
 	const secret = "c2VjcmV0"
-	r.server.exec("INSERT INTO vacant (name, hop) VALUES ('mx.example.com', '" + secret + "')")
-	kit.WriteSettled(t, r.file("routes.cf"), loginOf(r.server, "mail")+"query = SELECT hop FROM vacant WHERE name = '%s' LIMIT 1\n")
+	r.sql.exec("INSERT INTO vacant (name, hop) VALUES ('mx.example.com', '" + secret + "')")
+	kit.WriteSettled(t, r.file("routes.cf"), loginOf(r.sql, "mail")+"query = SELECT hop FROM vacant WHERE name = '%s' LIMIT 1\n")
 	copies := map[string]string{"routes": "tls_server_sni_maps", "excepted": "future_key_maps"}
 	r.adopt("--name", "mysql:"+r.file("routes.cf")+"=routes", "--name", "mysql:"+r.file("excepted.cf")+"=excepted")
 

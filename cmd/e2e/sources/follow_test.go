@@ -23,8 +23,8 @@ const activeAliases = "state = 1"
 // fallback copy.
 func startEditedRelay(t *testing.T) *mailRelay {
 	r := newMailRelay(t)
-	r.server = startMariaDB(t)
-	r.server.exec("CREATE TABLE box (address VARCHAR(99))", "INSERT INTO box VALUES ('ann@example.com')",
+	r.useSQL(startMariaDB(t))
+	r.sql.exec("CREATE TABLE box (address VARCHAR(99))", "INSERT INTO box VALUES ('ann@example.com')",
 		"CREATE TABLE alias (address VARCHAR(99), goto VARCHAR(99), state INT)",
 		"INSERT INTO alias VALUES ('info@example.com', 'ann@example.com', 1), ('paused@example.com', 'ann@example.com', 2)")
 	r.deploy(r.server.address, clitest.ServerPassword, activeAliases)
@@ -68,7 +68,7 @@ func (r *mailRelay) deploy(hosts, password, aliasCondition string) {
 
 // changePassword sets a new password on the server, and ends the connections that have used the previous one.
 func (r *mailRelay) changePassword(password string) {
-	r.server.exec("SET PASSWORD = PASSWORD('"+password+"')", `BEGIN NOT ATOMIC
+	r.sql.exec("SET PASSWORD = PASSWORD('"+password+"')", `BEGIN NOT ATOMIC
 		DECLARE CONTINUE HANDLER FOR SQLEXCEPTION BEGIN END;
 		FOR other IN (SELECT id FROM information_schema.processlist WHERE id <> CONNECTION_ID() AND user = 'mail') DO
 			EXECUTE IMMEDIATE CONCAT('KILL ', other.id);
@@ -123,10 +123,10 @@ func TestFollow_NewPasswordAndQuery(t *testing.T) {
 	r.deploy(r.server.address, "second", activeAliases)
 	r.postfix.Control("reload")
 	r.awaitEditWarnings(1, "alias.cf", "boxes.cf", "Access denied")
-	r.server.exec("INSERT INTO alias VALUES ('before@example.com', 'ann@example.com', 1)")
+	r.sql.exec("INSERT INTO alias VALUES ('before@example.com', 'ann@example.com', 1)")
 	r.awaitAlias("before@example.com")
 	r.changePassword("second")
-	r.server.exec("INSERT INTO alias VALUES ('after@example.com', 'ann@example.com', 1)")
+	r.sql.exec("INSERT INTO alias VALUES ('after@example.com', 'ann@example.com', 1)")
 	r.awaitAlias("after@example.com")
 	r.awaitCopy()
 	r.awaitEditWarnings(0)

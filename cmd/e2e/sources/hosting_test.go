@@ -101,6 +101,8 @@ type hostingEditor struct {
 	hosting
 	random *rand.Rand
 	serial int // the last number that an ID or a new name has got
+
+	formerDomains []string // all names that a domain has had before a call of change
 }
 
 // newHostingEditor returns a site with four domains, in which each login occurs.
@@ -139,6 +141,7 @@ func (e *hostingEditor) nextSerial() int {
 
 // change makes some changes of different kinds.
 func (e *hostingEditor) change(count int) {
+	e.formerDomains = slices.Compact(slices.Sorted(slices.Values(append(e.formerDomains, e.domainNames()...))))
 	kinds := []func(){
 		e.addUser, e.removeUser, e.toggleUser, e.renameUser, e.moveUser, e.retargetUser, e.changeDeputy, e.blockUser, e.unblockUser,
 		e.addNickname, e.removeNicknames, e.addDomain, e.toggleDomain, e.renameDomain, e.addTwin, e.retargetTwin,

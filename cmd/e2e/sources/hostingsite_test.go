@@ -18,6 +18,7 @@ type hostingSite struct {
 
 	// All relays use these files, because relays share a copy only if their files have the same path.
 	tableFiles
+	queries []randomQuery // see startRandomSite
 
 	relays []*mailRelay
 	agents []*kit.Agent // The first ones run beside the relays.

@@ -12,7 +12,7 @@ import (
 func TestLooking_DefersNoMail(t *testing.T) {
 	t.Parallel()
 	r := startSQLRelay(t)
-	r.server.exec("ALTER TABLE box CONVERT TO CHARACTER SET latin1")
+	r.sql.exec("ALTER TABLE box CONVERT TO CHARACTER SET latin1")
 	r.adopt("--except", "relay_recipient_maps")
 	kit.Must(t, r.send("ann@example.com", "250"))
 

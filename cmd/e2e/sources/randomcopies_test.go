@@ -31,34 +31,23 @@ func TestFallback_RandomSites(t *testing.T) {
 			random := rand.New(rand.NewPCG(testSeed(t), 0))
 			s := startRandomSite(t, kind, random)
 			for range testkit.Size(2, 20) {
-				for _, step := range shuffledCopy(random, []func(){s.change, s.lookUpLive, s.sync, s.restartReader, s.replaceLeader}) {
+				for _, step := range shuffledCopy(random, []func(){s.changeData, s.lookUpLive, s.syncSomeCopy, s.restartReader, s.replaceLeader}) {
 					step()
 				}
-				s.change()
-				s.sync()
-				syncCompletely(t, s.relay.agent, "copy0", "--force")
+				s.changeData()
+				s.syncSomeCopy()
+				syncCompletely(t, s.agents[0], "copy0", "--force")
 				s.compareInOutage()
 			}
 		})
 	}
 }
 
-// A randomSite has a database, and three agents that define a copy of each query. The first agent runs beside a Postfix.
-type randomSite struct {
-	*hostingSite
-	relay   *mailRelay
-	queries []randomQuery
-	tables  []string // for each query, its name in Postfix
-
-	// domains has all names that a domain of the site has ever had.
-	domains []string
-}
-
-func startRandomSite(t *testing.T, kind string, random *rand.Rand) *randomSite {
+// startRandomSite starts a database, and three agents that define a copy of each query. The first agent runs beside a Postfix.
+func startRandomSite(t *testing.T, kind string, random *rand.Rand) *hostingSite {
 	layout := randomSQLLayout(random)
 	t.Logf("%+v", layout)
-	s := &randomSite{hostingSite: startHostingSite(t, kind, layout, newHostingEditor(random))}
-	s.rememberDomains()
+	s := startHostingSite(t, kind, layout, newHostingEditor(random))
 
 	if kind == "ldap" {
 		s.queries = randomSearches(random)
@@ -71,39 +60,41 @@ func startRandomSite(t *testing.T, kind string, random *rand.Rand) *randomSite {
 	for i, query := range s.queries {
 		name := fmt.Sprint(i)
 		queries[name] = query.text
-		s.tables = append(s.tables, s.table(name))
 		agentArgs = append(agentArgs, "--source", "copy"+name+"=fallback:"+s.table(name))
 	}
 	s.addTables(queries, 90)
 
 	// No miss in relocated_maps rejects a recipient, so the relay passes all answers of the copies on unchanged.
-	s.relay = startHostingRelay(t, "relocated_maps = proxy:"+strings.Join(s.tables, " proxy:")+"\n")
-	s.startCluster(3, []*mailRelay{s.relay}, agentArgs...)
-	s.relay.adopt("--repair") // This connects Postfix to the agent, and makes no table a source.
-	syncCompletely(t, s.relay.agent, "copy0")
-	awaitCurrentCopies(s.t, s.relay.agent, len(s.tables))
+	relay := startHostingRelay(t, "relocated_maps = proxy:"+strings.Join(s.copiedTables(), " proxy:")+"\n")
+	s.startCluster(3, []*mailRelay{relay}, agentArgs...)
+	relay.adopt("--repair") // This connects Postfix to the agent, and makes no table a source.
+	syncCompletely(t, s.agents[0], "copy0")
+	awaitCurrentCopies(s.t, s.agents[0], len(s.queries))
 	return s
 }
 
-func (s *randomSite) rememberDomains() {
-	s.domains = slices.Compact(slices.Sorted(slices.Values(append(s.domains, s.data.domainNames()...))))
+// copiedTables returns the name that each query has in Postfix.
+func (s *hostingSite) copiedTables() (tables []string) {
+	for i := range s.queries {
+		tables = append(tables, s.table(fmt.Sprint(i)))
+	}
+	return tables
 }
 
-func (s *randomSite) change() {
+func (s *hostingSite) changeData() {
 	s.data.change(6)
 	s.server.store(s.data.hosting)
-	s.rememberDomains()
 }
 
-// sync runs one round while a column keeps changing. It is forced, because the rows that were deleted while the reader was replaced
+// syncSomeCopy runs one round while a column keeps changing. It is forced, because the rows that were deleted while the reader was replaced
 // look like the lag of a replica.
-func (s *randomSite) sync() {
-	table := fmt.Sprint("copy", s.data.random.IntN(len(s.tables)))
-	s.whileRowsChange(func() { syncOnce(s.t, s.relay.agent, table, "--force") })
+func (s *hostingSite) syncSomeCopy() {
+	table := fmt.Sprint("copy", s.data.random.IntN(len(s.queries)))
+	s.whileRowsChange(func() { syncOnce(s.t, s.agents[0], table, "--force") })
 }
 
 // whileRowsChange does some work while a column changes all the time.
-func (s *randomSite) whileRowsChange(work func()) {
+func (s *hostingSite) whileRowsChange(work func()) {
 	doneCh := make(chan struct{})
 	var writer sync.WaitGroup
 	defer writer.Wait()
@@ -125,11 +116,11 @@ func (s *randomSite) whileRowsChange(work func()) {
 }
 
 // lookUpLive looks up some keys while the server works, from which the copies may learn.
-func (s *randomSite) lookUpLive() {
-	client := s.relay.postfix.Proxymap("proxymap")
+func (s *hostingSite) lookUpLive() {
+	client := s.relays[0].postfix.Proxymap("proxymap")
 	defer client.Close()
 	keys := s.allKeys()
-	for _, table := range s.tables {
+	for _, table := range s.copiedTables() {
 		for range 20 {
 			_, _, err := client.Lookup(table, pickOne(s.data.random, keys))
 			kit.Must(s.t, err)
@@ -142,21 +133,22 @@ func (s *randomSite) lookUpLive() {
 //
 // If a row changes and returns between two syncs, a live lookup or a rehearsal may have seen the server contradict an answer that the copy
 // rightly keeps. The relay cannot tell that from a reader whose replica lags, so it defers the key until the server has agreed with the copy.
-func (s *randomSite) endDisputes(query int, values map[string]string) {
-	from, err := source.Parse("fallback:" + s.tables[query])
+func (s *hostingSite) endDisputes(query int, values map[string]string) {
+	table := s.copiedTables()[query]
+	from, err := source.Parse("fallback:" + table)
 	kit.Must(s.t, err)
 	described, err := from.FallbackCopy(fmt.Sprint("copy", query))
 	kit.Must(s.t, err)
 	stored := storedCopy{}
-	kit.Must(s.t, s.relay.agent.Admin(testkit.Patience).Entries(s.t.Context(), described.Table, nil, stored.add))
+	kit.Must(s.t, s.agents[0].Admin(testkit.Patience).Entries(s.t.Context(), described.Table, nil, stored.add))
 
-	client := s.relay.postfix.Proxymap("proxymap")
+	client := s.relays[0].postfix.Proxymap("proxymap")
 	defer client.Close()
 	for _, key := range s.knownKeys() {
 		value, isFound := values[key]
 		copied, err := described.Lookup(stored, dict.Fold([]byte(key)))
 		if err == nil && copied.Agrees(fallback.Answer{Found: isFound, Value: value}) {
-			_, _, err := client.Lookup(s.tables[query], key)
+			_, _, err := client.Lookup(table, key)
 			kit.Must(s.t, err)
 		}
 	}
@@ -177,10 +169,10 @@ func (c storedCopy) Lookup(_ string, key []byte) (value []byte, found bool, err 
 }
 
 // restartReader changes the data while the reader restarts.
-func (s *randomSite) restartReader() {
+func (s *hostingSite) restartReader() {
 	var reader string
 	testkit.Eventually(s.t, "the copies have a reader", func() error {
-		states, err := s.relay.agent.Admin(testkit.Patience).SourceStates(s.t.Context())
+		states, err := s.agents[0].Admin(testkit.Patience).SourceStates(s.t.Context())
 		if err != nil {
 			return err
 		}
@@ -190,11 +182,11 @@ func (s *randomSite) restartReader() {
 		reader = states[0].Reader
 		return nil
 	})
-	s.restart(reader, s.change)
+	s.restart(reader, s.changeData)
 }
 
 // replaceLeader changes the data while the others elect a new leader.
-func (s *randomSite) replaceLeader() {
+func (s *hostingSite) replaceLeader() {
 	var leader *kit.Agent
 	testkit.Eventually(s.t, "an agent leads", func() error {
 		for _, agent := range s.agents {
@@ -207,7 +199,7 @@ func (s *randomSite) replaceLeader() {
 	})
 	follower := s.agents[(slices.Index(s.agents, leader)+1)%len(s.agents)]
 	s.restart(leader.Name, func() {
-		s.change()
+		s.changeData()
 		follower.AwaitStatus("another agent leads", func(status api.Status) error {
 			if status.Leader == "" || status.Leader == leader.Name {
 				return fmt.Errorf("the leader is %q", status.Leader)
@@ -218,7 +210,7 @@ func (s *randomSite) replaceLeader() {
 }
 
 // restart restarts the agent with a name.
-func (s *randomSite) restart(name string, meanwhile func()) {
+func (s *hostingSite) restart(name string, meanwhile func()) {
 	i := slices.IndexFunc(s.agents, func(agent *kit.Agent) bool { return agent.Name == name })
 	if i < 0 {
 		s.t.Fatalf("there is no agent %q", name)
@@ -227,7 +219,7 @@ func (s *randomSite) restart(name string, meanwhile func()) {
 }
 
 // knownKeys returns what Postfix looks up for messages to the known addresses.
-func (s *randomSite) knownKeys() []string {
+func (s *hostingSite) knownKeys() []string {
 	var keys []string
 	for _, address := range s.data.knownAddresses() {
 		local, domain, _ := strings.Cut(address, "@")
@@ -240,12 +232,12 @@ func (s *randomSite) knownKeys() []string {
 }
 
 // allKeys returns the known keys, and many that resemble them or were known earlier.
-func (s *randomSite) allKeys() []string {
+func (s *hostingSite) allKeys() []string {
 	lookalikes := []string{"jose", "JOSÈ", "joerg", "jorg", "ánn", "annlee", "ann-lee", "lee", "ann.lee.x", "bob.lee", "a.n", "04711", "%",
 		"nobody", "busy", "info,jobs", anyLogin}
 	logins := slices.Concat(asciiLogins(), internationalLogins(), aliasLogins(), lookalikes)
 	keys := slices.Concat(s.knownKeys(), logins)
-	for _, domain := range slices.Concat(s.domains, []string{"far.test", "berlin", "exämple.com"}) {
+	for _, domain := range slices.Concat(s.data.formerDomains, s.data.domainNames(), []string{"far.test", "berlin", "exämple.com"}) {
 		keys = append(keys, domain, "@"+domain, "."+domain, "sub."+domain)
 		for _, login := range logins {
 			keys = append(keys, login+"@"+domain)
@@ -256,37 +248,37 @@ func (s *randomSite) allKeys() []string {
 }
 
 // compareInOutage asks the server for all keys, stops it, and then asks the relay.
-func (s *randomSite) compareInOutage() {
+func (s *hostingSite) compareInOutage() {
 	keys := s.allKeys()
 	if s.kind == "pgsql" && kit.PostfixIsBefore(s.t, 3, 8) {
 		// Such a Postfix finds no international address in PostgreSQL. The manual says that the copy does.
 		keys = slices.DeleteFunc(keys, func(key string) bool { return !dict.IsASCII([]byte(key)) })
 	}
 	var values []map[string]string
-	for _, table := range s.tables {
-		values = append(values, askPostmap(s.t, s.relay.postfix.Config(), table, keys))
+	for _, table := range s.copiedTables() {
+		values = append(values, askPostmap(s.t, s.relays[0].postfix.Config(), table, keys))
 	}
-	awaitCurrentCopies(s.t, s.relay.agent, len(s.tables))
-	for query := range s.tables {
+	awaitCurrentCopies(s.t, s.agents[0], len(s.queries))
+	for query := range s.queries {
 		s.endDisputes(query, values[query])
 	}
 
 	s.server.stop()
-	for i, table := range s.tables {
+	for i, table := range s.copiedTables() {
 		if faults := s.compareCopy(table, s.queries[i], keys, values[i]); len(faults) > 0 {
 			s.t.Errorf("copy%d has %d faults for %s\n%s", i, len(faults), s.queries[i].text, strings.Join(faults[:min(len(faults), 5)], "\n"))
 		}
 	}
 	if s.t.Failed() {
-		s.t.Fatalf("the data is %+v\n%s", s.data.hosting, s.relay.agent.Must("", "status"))
+		s.t.Fatalf("the data is %+v\n%s", s.data.hosting, s.agents[0].Must("", "status"))
 	}
 	s.server.start()
-	s.relay.postfix.Control("reload") // Otherwise Postfix avoids the server for a minute.
+	s.relays[0].postfix.Control("reload") // Otherwise Postfix avoids the server for a minute.
 }
 
 // compareCopy describes each key for which the relay's answer breaks an invariant. values has what the server has found.
-func (s *randomSite) compareCopy(table string, query randomQuery, keys []string, values map[string]string) (faults []string) {
-	client := s.relay.postfix.Proxymap("proxymap")
+func (s *hostingSite) compareCopy(table string, query randomQuery, keys []string, values map[string]string) (faults []string) {
+	client := s.relays[0].postfix.Proxymap("proxymap")
 	defer client.Close()
 	known := s.knownKeys()
 	for _, key := range keys {

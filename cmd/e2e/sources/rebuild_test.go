@@ -101,7 +101,7 @@ func TestFallback_RestoreInOutage(t *testing.T) {
 	backup := r.agent.Path("backup")
 	r.agent.Must("", "snapshot", "save", backup)
 
-	r.server.exec("INSERT INTO zone (id, name, is_on) VALUES (9, 'new.example', 1)", "INSERT INTO box VALUES ('fay@new.example', 'x', 1)")
+	r.sql.exec("INSERT INTO zone (id, name, is_on) VALUES (9, 'new.example', 1)", "INSERT INTO box VALUES ('fay@new.example', 'x', 1)")
 	status := r.agent.AwaitStatus("the copies", func(status api.Status) error {
 		if len(status.Fallbacks) == 0 {
 			return errors.New("there are none")

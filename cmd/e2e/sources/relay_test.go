@@ -58,18 +58,28 @@ func hostingMasterCF(smtpAddress string) string {
 	)
 }
 
-// A mailRelay is a Postfix instance with one SMTP service.
+// A mailRelay is a Postfix instance with an SMTP service.
 type mailRelay struct {
 	t       *testing.T
 	postfix *kit.Postfix
 	smtp    string
 	agent   *kit.Agent // nil for plain Postfix
-	server  *sqlServer // nil unless the relay has a database of its own
+	server  *server    // nil unless the relay has a database of its own
+	sql     *sqlServer // the same server, unless it is LDAP
+
+	layout    siteLayout // see newDatabaseSite
+	otherSMTP string
+	sink      kit.Sink
 }
 
 // newMailRelay returns a relay without main.cf and master.cf.
 func newMailRelay(t *testing.T) *mailRelay {
 	return &mailRelay{t: t, postfix: kit.NewPostfix(t), smtp: testkit.FreePort(t)}
+}
+
+func (r *mailRelay) useSQL(database *sqlServer) {
+	r.sql = database
+	r.server = database.server
 }
 
 // file returns the path of a file in Postfix's configuration directory.

@@ -25,12 +25,12 @@ func startLoggingRelay(t *testing.T, queries map[string]string, agentArgs ...str
 	r.server.kill()
 	r.server.args = append(r.server.args, "--general-log", "--general-log-file=queries.log")
 	r.server.start()
-	r.server.exec("CREATE SEQUENCE turns",
+	r.sql.exec("CREATE SEQUENCE turns",
 		"CREATE FUNCTION echo(k TEXT) RETURNS TEXT RETURN k",
 		"CREATE PROCEDURE find(k TEXT) SELECT address FROM box WHERE address = k LIMIT 1")
 	setting := "recipient_bcc_maps ="
 	for name, query := range queries {
-		kit.WriteSettled(t, r.file(name), loginOf(r.server, "mail")+"query = "+query+"\n")
+		kit.WriteSettled(t, r.file(name), loginOf(r.sql, "mail")+"query = "+query+"\n")
 		setting += " proxy:mysql:" + r.file(name)
 	}
 	r.addSettings(setting + "\nproxy_read_maps = $relay_recipient_maps $recipient_bcc_maps\n")
@@ -106,7 +106,7 @@ func TestSharing_Site(t *testing.T) {
 	for round := range 5 {
 		r.find(client, "plain", "bob@example.org")
 		target := fmt.Sprintf("bob%d@store.test", round)
-		r.server.exec("UPDATE box SET target = '" + target + "' WHERE address = 'bob@example.org'")
+		r.sql.exec("UPDATE box SET target = '" + target + "' WHERE address = 'bob@example.org'")
 		for changed := time.Now(); ; {
 			age := time.Since(changed)
 			if r.find(client, "plain", "bob@example.org") == target {
@@ -121,12 +121,12 @@ func TestSharing_Site(t *testing.T) {
 	for round := range 10 {
 		user := fmt.Sprint("new", round)
 		kit.Must(t, errors.Join(r.send(user+"@example.com", "550"), r.send(user+"@twin.example", "550")))
-		r.server.exec("INSERT INTO box VALUES ('" + user + "@example.com', 'x@store.test', 1)")
+		r.sql.exec("INSERT INTO box VALUES ('" + user + "@example.com', 'x@store.test', 1)")
 		kit.Must(t, errors.Join(r.send(user+"@example.com", "250"), r.send(user+"@twin.example", "250")))
 
 		domain := user + ".example"
 		kit.Must(t, r.send("first@"+domain, "554"))
-		r.server.exec("INSERT INTO zone (name, is_on) VALUES ('"+domain+"', 1)", "INSERT INTO box VALUES ('ann@"+domain+"', 'x@store.test', 1)")
+		r.sql.exec("INSERT INTO zone (name, is_on) VALUES ('"+domain+"', 1)", "INSERT INTO box VALUES ('ann@"+domain+"', 'x@store.test', 1)")
 		kit.Must(t, r.send("ann@"+domain, "250"))
 	}
 }
