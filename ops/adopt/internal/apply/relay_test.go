@@ -27,35 +27,35 @@ const agentSettingsFile = "postraft-adopt.cf"
 // long as Postfix names it.
 func TestRelay_ApplyAndRevert(t *testing.T) {
 	t.Parallel()
-	s := newStoppedRelay(t)
-	mainCF := s.read("main.cf")
-	masterCF := s.read("master.cf")
+	postfix := newStoppedPostfix(t)
+	mainCF := textIn(postfix, "main.cf")
+	masterCF := textIn(postfix, "master.cf")
 
 	// The migration configures the agent first.
-	outcome, err := s.migrate()
+	outcome, stages, err := migrateStopped(t, postfix, "")
 	adopttest.Must(t, err)
-	adopttest.WantList(t, "stages", s.stages, []string{"configure the agent", "configure Postfix"})
+	adopttest.WantList(t, "stages", stages, []string{"configure the agent", "configure Postfix"})
 	adopttest.WantEqual(t, "Changed", outcome.Changed, true)
 	adopttest.WantEqual(t, "Verified", outcome.Verified, false)
 	adopttest.WantList(t, "notes", outcome.Notes, []string{"Postfix is not running; to verify its lookups, start it and run this command again"})
-	s.wantLine("main.cf", "debug_peer_list = "+s.mirror())
-	s.wantLine("master.cf", "proxymap unix - - n - 1 postraft_proxymap --run-dir "+s.Dir+
-		" -n proxymap --passthrough proxymap-local --standby --data-dir "+s.Dir)
+	wantLine(t, textIn(postfix, "main.cf"), "debug_peer_list = "+mirrorOf(postfix))
+	wantLine(t, textIn(postfix, "master.cf"), "proxymap unix - - n - 1 postraft_proxymap --run-dir "+postfix.Dir+
+		" -n proxymap --passthrough proxymap-local --standby --data-dir "+postfix.Dir)
 
 	// A second run changes nothing. A real agent would have written the mirror by now.
-	s.Write("mirrors/peers.db", "content")
-	outcome, err = s.migrate()
+	postfix.Write("mirrors/peers.db", "content")
+	outcome, _, err = migrateStopped(t, postfix, "")
 	adopttest.Must(t, err)
 	adopttest.WantEqual(t, "Changed in the second run", outcome.Changed, false)
 
 	// The revert configures Postfix first, and restores its files exactly.
-	adopttest.Must(t, s.revert())
-	adopttest.WantList(t, "stages back", s.stages, []string{"configure Postfix", "remove what Postfix no longer needs", "record the removal"})
-	adopttest.WantEqual(t, "main.cf", s.read("main.cf"), mainCF)
-	adopttest.WantEqual(t, "master.cf", s.read("master.cf"), masterCF)
-	adopttest.WantEqual(t, "the agent's settings", s.read(agentSettingsFile), "")
-	adopttest.WantEqual(t, "the mirror", s.read("mirrors/peers.db"), "")
-	record, err := adopted.ReadRecord(s.Dir)
+	stages = revertStopped(t, postfix)
+	adopttest.WantList(t, "stages back", stages, []string{"configure Postfix", "remove what Postfix no longer needs", "record the removal"})
+	adopttest.WantEqual(t, "main.cf", textIn(postfix, "main.cf"), mainCF)
+	adopttest.WantEqual(t, "master.cf", textIn(postfix, "master.cf"), masterCF)
+	adopttest.WantEqual(t, "the agent's settings", textIn(postfix, agentSettingsFile), "")
+	adopttest.WantEqual(t, "the mirror", textIn(postfix, "mirrors/peers.db"), "")
+	record, err := adopted.ReadRecord(postfix.Dir)
 	adopttest.Must(t, err)
 	adopttest.WantEqual(t, "the recorded state", record.State, adopted.Left)
 	adopttest.WantEqual(t, "the number of recorded mirrors", len(record.Mirrors), 0)
@@ -64,112 +64,105 @@ func TestRelay_ApplyAndRevert(t *testing.T) {
 // TestRelay_ApplyFails ensures that Postfix is not switched to a mirror that the agent cannot write, and that nothing is left behind.
 func TestRelay_ApplyFails(t *testing.T) {
 	t.Parallel()
-	s := newStoppedRelay(t)
-	s.mirrorError = "disk full"
-	mainCF := s.read("main.cf")
+	postfix := newStoppedPostfix(t)
+	mainCF := textIn(postfix, "main.cf")
 
-	_, err := s.migrate()
+	_, _, err := migrateStopped(t, postfix, "disk full")
 
-	adopttest.WantFailure(t, err, "cannot configure the agent: mirror "+s.mirror()+": disk full; "+
+	adopttest.WantFailure(t, err, "cannot configure the agent: mirror "+mirrorOf(postfix)+": disk full; "+
 		"the previous configuration was restored; fix the cause, and run the command again")
-	adopttest.WantEqual(t, "main.cf", s.read("main.cf"), mainCF)
-	adopttest.WantEqual(t, "the agent's settings", s.read(agentSettingsFile), "")
-	adopttest.WantEqual(t, "the record", s.read(adopted.RecordFile), "")
+	adopttest.WantEqual(t, "main.cf", textIn(postfix, "main.cf"), mainCF)
+	adopttest.WantEqual(t, "the agent's settings", textIn(postfix, agentSettingsFile), "")
+	adopttest.WantEqual(t, "the record", textIn(postfix, adopted.RecordFile), "")
 }
 
-// A stoppedRelay is the Postfix instance of these tests, with a scripted agent. Both keep their files in Dir.
-type stoppedRelay struct {
-	*adopttest.Postfix
-	t           *testing.T
-	mirrorError string   // what the agent reports about the mirror; empty means that it was written
-	stages      []string // of the last migration or revert
-}
-
-func newStoppedRelay(t *testing.T) *stoppedRelay {
+// newStoppedPostfix returns the instance of these tests. A scripted agent keeps its files in the same directory.
+func newStoppedPostfix(t *testing.T) *adopttest.Postfix {
 	postfix := adopttest.NewPostfix(t, "alias_maps =", "debug_peer_list = hash:$config_directory/peers")
 	postfix.Write("admin.sock", "") // Its owner counts as the agent's user.
-	return &stoppedRelay{Postfix: postfix, t: t}
+	return postfix
 }
 
-// migrate does what "postraft adopt --apply" does, but imports nothing.
-func (s *stoppedRelay) migrate() (*Outcome, error) {
-	relay := s.open()
-	p, err := plan.ForApply(relay.Host, s.options())
-	adopttest.Must(s.t, err)
+// migrateStopped does what "postraft adopt --apply" does, but imports nothing. The agent reports mirrorError about the mirror.
+func migrateStopped(t *testing.T, postfix *adopttest.Postfix, mirrorError string) (outcome *Outcome, stages []string, err error) {
+	relay := openStopped(t, postfix, mirrorError)
+	p, err := plan.ForApply(relay.Host, optionsFor(postfix))
+	adopttest.Must(t, err)
 
 	// A plan names a mirror when it loads the table's content. These tests have no content, and so supply the name.
 	for _, table := range p.Shared() {
-		table.Mirror = s.mirror()
+		table.Mirror = mirrorOf(postfix)
 	}
-	return s.apply(relay, p)
+	return applyPlan(t, relay, p)
 }
 
-// revert undoes the migration, but exports nothing.
-func (s *stoppedRelay) revert() error {
-	relay := s.open()
-	p, err := plan.ForRevert(relay.Host, s.options())
-	adopttest.Must(s.t, err)
-	_, err = s.apply(relay, p)
-	return err
+// revertStopped undoes the migration, but exports nothing.
+func revertStopped(t *testing.T, postfix *adopttest.Postfix) (stages []string) {
+	relay := openStopped(t, postfix, "")
+	p, err := plan.ForRevert(relay.Host, optionsFor(postfix))
+	adopttest.Must(t, err)
+	_, stages, err = applyPlan(t, relay, p)
+	adopttest.Must(t, err)
+	return stages
 }
 
-// open is like Open, but needs no root.
-func (s *stoppedRelay) open() *Relay {
+// openStopped is like Open, but needs no root.
+func openStopped(t *testing.T, postfix *adopttest.Postfix, mirrorError string) *Relay {
 	config := Config{
-		Steps:   diff.StepsConfig{ConfigDir: s.Dir, RunDir: s.Dir, Approved: adopttest.ApproveAll},
-		Agent:   adopttest.ScriptedAgent(s.t, s.replyAsAgent),
-		OnStage: func(name string) { s.stages = append(s.stages, name) },
+		Steps: diff.StepsConfig{ConfigDir: postfix.Dir, RunDir: postfix.Dir, Approved: adopttest.ApproveAll},
+		Agent: adopttest.ScriptedAgent(t, func(request string) any { return replyAsAgent(postfix, mirrorError, request) }),
 	}
-	host, err := Observe(s.t.Context(), config)
-	adopttest.Must(s.t, err)
+	host, err := Observe(t.Context(), config)
+	adopttest.Must(t, err)
 	return &Relay{
 		Host:    host,
 		config:  config,
-		postfix: s.Run,
-		master:  rollout.Master{ConfigDir: s.Dir, QueueDir: s.Dir},
+		postfix: postfix.Run,
+		master:  rollout.Master{ConfigDir: postfix.Dir, QueueDir: postfix.Dir},
 		disk:    rollout.NewDisk(host.Files),
 	}
 }
 
-func (s *stoppedRelay) apply(relay *Relay, p *plan.Plan) (*Outcome, error) {
-	s.stages = nil
-	steps, err := diff.ForApply(s.t.Context(), p, relay.config.Agent, relay.config.Steps)
-	adopttest.Must(s.t, err)
-	return relay.Apply(s.t.Context(), p, steps)
+func applyPlan(t *testing.T, relay *Relay, p *plan.Plan) (outcome *Outcome, stages []string, err error) {
+	relay.config.OnStage = func(name string) { stages = append(stages, name) }
+	steps, err := diff.ForApply(t.Context(), p, relay.config.Agent, relay.config.Steps)
+	adopttest.Must(t, err)
+	outcome, err = relay.Apply(t.Context(), p, steps)
+	return outcome, stages, err
 }
 
 // replyAsAgent plays an agent that reports the mirror as soon as its settings have it.
-func (s *stoppedRelay) replyAsAgent(request string) any {
-	switch {
+func replyAsAgent(postfix *adopttest.Postfix, mirrorError, request string) any {
+	switch dir := postfix.Dir; {
 	case request == "GET configuration":
-		return api.AgentConfiguration{DataDir: s.Dir, File: s.Dir + "/postraft.cf", AdoptFile: s.Dir + "/" + agentSettingsFile}
-	case request == "GET status" && strings.Contains(s.read(agentSettingsFile), s.mirror()):
+		return api.AgentConfiguration{DataDir: dir, File: dir + "/postraft.cf", AdoptFile: dir + "/" + agentSettingsFile}
+	case request == "GET status" && strings.Contains(textIn(postfix, agentSettingsFile), mirrorOf(postfix)):
 		var status api.Status
 		status.Tables = []fsm.TableInfo{{Name: "peers", Type: dict.TypeHash}}
-		status.Mirrors = []api.MirrorState{{Table: "peers", Target: s.mirror(), Current: true, Error: s.mirrorError}}
+		status.Mirrors = []api.MirrorState{{Table: "peers", Target: mirrorOf(postfix), Current: true, Error: mirrorError}}
 		return status
 	default:
 		return struct{}{}
 	}
 }
 
-func (s *stoppedRelay) options() plan.Options {
-	return plan.Options{Apply: true, MirrorDir: s.Dir + "/mirrors"}
+func optionsFor(postfix *adopttest.Postfix) plan.Options {
+	return plan.Options{Apply: true, MirrorDir: postfix.Dir + "/mirrors"}
 }
 
-func (s *stoppedRelay) mirror() string {
-	return "hash:" + s.Dir + "/mirrors/peers"
+func mirrorOf(postfix *adopttest.Postfix) string {
+	return "hash:" + postfix.Dir + "/mirrors/peers"
 }
 
-// read returns the text of a file in Dir, or "" if there is none.
-func (s *stoppedRelay) read(name string) string {
-	text, _ := os.ReadFile(filepath.Join(s.Dir, name))
+// textIn returns the text of a file of the instance, or "" if there is none.
+func textIn(postfix *adopttest.Postfix, name string) string {
+	text, _ := os.ReadFile(filepath.Join(postfix.Dir, name))
 	return string(text)
 }
 
-func (s *stoppedRelay) wantLine(file, line string) {
-	s.t.Helper()
-	if text := s.read(file); !slices.Contains(strings.Split(text, "\n"), line) {
-		s.t.Errorf("%s lacks the line %q:\n%s", file, line, text)
+func wantLine(t *testing.T, text, line string) {
+	t.Helper()
+	if !slices.Contains(strings.Split(text, "\n"), line) {
+		t.Errorf("there is no line %q in:\n%s", line, text)
 	}
 }
