@@ -93,6 +93,11 @@ func newSite(t testing.TB) site {
 	if stderr, err := postcmd.RunPostfix(t.Context(), configDir, "postalias", nil, nil, "hash:"+dir+"/local"); err != nil {
 		t.Fatalf("postalias: %v: %s", err, stderr)
 	}
+	// The answers of a file that has just been written are not remembered, so each lookup would run postmap(1).
+	built := time.Now().Add(-time.Minute)
+	if err := os.Chtimes(filepath.Join(dir, "local.db"), built, built); err != nil {
+		t.Fatal(err)
+	}
 	host.Configure(mta.Settings{ConfigDir: configDir})
 	node := opstest.NewNode(t, nil).Node
 	relays := relaysite.New(relaysite.Config{Node: node, Postfix: host})
