@@ -1,12 +1,21 @@
 package people_test
 
 import (
+	"log"
 	"os"
 	"testing"
 )
 
-// TestMain hides this machine's own Postfix, which each relay would read with three runs of postconf(1).
+// postfixDir has the files of sharedHost.
+var postfixDir string
+
 func TestMain(m *testing.M) {
-	os.Setenv("MAIL_CONFIG", "/nonexistent")
+	os.Setenv("MAIL_CONFIG", "/nonexistent") // This hides the machine's own Postfix.
+	var err error
+	postfixDir, err = os.MkdirTemp("", "people")
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer os.RemoveAll(postfixDir)
 	m.Run()
 }

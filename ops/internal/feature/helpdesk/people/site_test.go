@@ -1,11 +1,14 @@
 package people_test
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -78,27 +81,50 @@ func (s site) preview(t *testing.T, caller auth.Caller, event people.Event) (peo
 	return desk.Outlook(t.Context(), result.Result, result.Intent), result.Report, nil
 }
 
-func newSite(t testing.TB) site {
-	dir := opstest.ShortDir(t)
-	opstest.WriteOldFile(t, filepath.Join(dir, "aliases"), "dd@x.test dave@x.test\nfiled@x.test dave, erin\nbare ida, erin\n", 0o644)
-	opstest.WriteOldFile(t, filepath.Join(dir, "users"), "boss@x.test OK\nhugo-ann@x.test OK\n", 0o644)
-	opstest.WriteOldFile(t, filepath.Join(dir, "members"), "gina@x.test\nerin@x.test\n", 0o644)
-	opstest.WriteOldFile(t, filepath.Join(dir, "local"), "crew: fred, erin\nguild: :include:"+dir+"/members\n", 0o644)
-	if err := os.Chmod(dir, 0o755); err != nil {
-		t.Fatal(err)
+// sharedHost returns the Postfix of all sites. No test changes it, and together they need far fewer runs of postmap(1).
+var sharedHost = sync.OnceValues(func() (*mta.Host, error) {
+	if err := os.Chmod(postfixDir, 0o755); err != nil {
+		return nil, err
 	}
-	masterCF := opstest.SiteMasterCF + "local unix - n n - - local\n"
+	files := map[string]string{
+		"main.cf":   strings.ReplaceAll(mainCF, "{dir}", postfixDir),
+		"master.cf": opstest.SiteMasterCF + "local unix - n n - - local\n",
+		"aliases":   "dd@x.test dave@x.test\nfiled@x.test dave, erin\nbare ida, erin\n",
+		"users":     "boss@x.test OK\nhugo-ann@x.test OK\n",
+		"members":   "gina@x.test\nerin@x.test\n",
+		"local":     "crew: fred, erin\nguild: :include:" + postfixDir + "/members\n",
+	}
+	// Postfix waits for a file that has just been written, and the answers of such a table are not remembered.
+	old := time.Now().Add(-time.Hour)
+	for name, text := range files {
+		path := filepath.Join(postfixDir, name)
+		if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
+			return nil, err
+		}
+		// An included file must be readable by all, whatever the umask.
+		if err := errors.Join(os.Chmod(path, 0o644), os.Chtimes(path, old, old)); err != nil {
+			return nil, err
+		}
+	}
+	if said, err := postcmd.RunPostfix(context.Background(), postfixDir, "postalias", nil, nil, "hash:"+postfixDir+"/local"); err != nil {
+		return nil, postcmd.CommandError("postalias", said, err)
+	}
+	if err := os.Chtimes(filepath.Join(postfixDir, "local.db"), old, old); err != nil {
+		return nil, err
+	}
 	host := &mta.Host{}
-	configDir := opstest.PostfixConfig(t, strings.ReplaceAll(mainCF, "{dir}", dir), masterCF)
-	if stderr, err := postcmd.RunPostfix(t.Context(), configDir, "postalias", nil, nil, "hash:"+dir+"/local"); err != nil {
-		t.Fatalf("postalias: %v: %s", err, stderr)
+	host.Configure(mta.Settings{ConfigDir: postfixDir})
+	return host, nil
+})
+
+func newSite(t testing.TB) site {
+	if _, err := os.Stat(postcmd.PostfixCommand("postconf")); err != nil {
+		t.Skip("needs Postfix")
 	}
-	// The answers of a file that has just been written are not remembered, so each lookup would run postmap(1).
-	built := time.Now().Add(-time.Minute)
-	if err := os.Chtimes(filepath.Join(dir, "local.db"), built, built); err != nil {
+	host, err := sharedHost()
+	if err != nil {
 		t.Fatal(err)
 	}
-	host.Configure(mta.Settings{ConfigDir: configDir})
 	node := opstest.NewNode(t, nil).Node
 	relays := relaysite.New(relaysite.Config{Node: node, Postfix: host})
 	advisers := []service.NewAdviser{helpdesk.AdviseOnEffects(relays)}
