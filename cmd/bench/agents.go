@@ -23,14 +23,6 @@ type agent struct {
 
 // startAgents starts agents that form a cluster, and waits until all of them serve.
 func (b *bench) startAgents(count int) []*agent {
-	agents := b.launchAgents(count)
-	b.awaitCluster(agents)
-	return agents
-}
-
-// launchAgents starts agents without waiting for them. All join the first three, and three form the cluster.
-func (b *bench) launchAgents(count int) []*agent {
-	expect := min(count, 3)
 	secret := []byte(trust.NewSecret())
 	var agents []*agent
 	var addresses []string
@@ -45,11 +37,12 @@ func (b *bench) launchAgents(count int) []*agent {
 	}
 	for _, a := range agents {
 		a.Args = append(a.Args, "--config", a.Path("postraft.cf"),
-			"--join", strings.Join(addresses[:expect], ","), "--bootstrap-expect", fmt.Sprint(expect),
+			"--join", strings.Join(addresses, ","), "--bootstrap-expect", fmt.Sprint(count),
 			"--proxymap-socket", a.Socket("proxymap"), "--proxywrite-socket", a.Socket("proxywrite"),
 			"--approve-all-raft", "--mail-version", "3.7")
 		a.Start()
 	}
+	b.awaitCluster(agents)
 	return agents
 }
 

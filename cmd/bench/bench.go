@@ -68,6 +68,23 @@ func runScenario(s scenario, b *bench) error {
 	return errors.Join(err, os.RemoveAll(dir))
 }
 
+// hasLastRelease reports whether the programs of the last release are there, and says so if they are not.
+func (b *bench) hasLastRelease() bool {
+	_, err := os.Stat(filepath.Join(b.releaseBin, "postraft"))
+	if err != nil {
+		fmt.Fprintf(b.out, "LEFT OUT: the last release, whose programs are not in %s\n", b.releaseBin)
+	}
+	return err == nil
+}
+
+// withPrograms returns a bench with other programs and a subdirectory. Its processes end with those of b.
+func (b *bench) withPrograms(name, bin string) *bench {
+	other := &bench{options: b.options, scope: b.scope, out: b.out, dir: b.path(name), summary: b.summary}
+	other.bin = bin
+	kit.Must(b, os.Mkdir(other.dir, 0o755))
+	return other
+}
+
 // sleep waits for the given time, or until the run is interrupted.
 func (b *bench) sleep(duration time.Duration) {
 	select {

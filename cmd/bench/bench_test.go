@@ -27,15 +27,11 @@ func TestRun_Scenarios(t *testing.T) {
 		{os.Getenv("PATH"), "sql", `(?m)^  queries a message, at 1/s +[1-9]|^LEFT OUT: this scenario needs root`},
 		{os.Getenv("PATH"), "postfixadmin", `(?m)^  queries a message, at 1/s +[1-9]|^LEFT OUT: this scenario needs root`},
 		{os.Getenv("PATH"), "standby", `(?m)^  [1-9]\d*/s +[1-9]\d*/s |^LEFT OUT: this scenario needs root`},
-		{os.Getenv("PATH"), "fanout", `(?m)^  the pause alone +[1-9]`},
 		{bin, "updates", `(?m)^  256 +[1-9]\d*/s, p99 `}, // without etcd
 	} {
 		t.Setenv("PATH", test.path)
 		var out strings.Builder
 		args := []string{"--bin", bin, "--only", test.only, "--rounds", "1", "--time", "50ms", "--messages", "50", "--mailboxes", "2000"}
-		if test.only == "fanout" {
-			args = append(args, "--release", bin)
-		}
 		err := run(t.Context(), args, &out)
 		t.Log(out.String())
 		if err != nil {

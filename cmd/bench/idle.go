@@ -16,6 +16,9 @@ import (
 )
 
 const (
+	// settleFactor is how many times --time is waited for the work that follows a migration, such as the writing of the standby copy.
+	settleFactor = 4
+
 	// changesPerRound is how many arrivals are timed for each of --rounds. The time depends mostly on when the next sync is due.
 	changesPerRound = 4
 

@@ -27,7 +27,7 @@ var scenarios = []scenario{
 	{"site", "messages of 20 kB a second after adopt --apply, with content checks, beside local files, proxy:mysql: and the last release", site},
 	{"sql", "messages a second and queries for each, with seven SQL tables on a near and on a far server, beside plain Postfix", sqlSite},
 	{"postfixadmin", "the same for a postfixadmin site after a default migration, with and without no_confirmation", postfixadminSite},
-	{"fallback", "messages a second with fallback copies of seven SQL tables, beside proxy:mysql:, and the cost of the copies", fallbackCopies},
+	{"fallback", "messages a second with fallback copies of seven SQL tables, beside proxy:mysql:", fallbackCopies},
 	{"release", "replies, bounces and costs of a healthy SQL site, beside the last release and plain Postfix", release},
 	{"idle", "load of an idle SQL site, and the time until a change reaches a source or a copy, beside the last release", idleSite},
 	{"large", "memory and statements for the fallback copies of 200000 mailboxes, beside the last release", largeSite},
@@ -38,18 +38,10 @@ var scenarios = []scenario{
 	{"patterns", "lookups a second in large cidr, pcre and regexp tables, beside the stock proxymap(8)", patterns},
 	{"updates", "updates a second that two of three servers have on disk, beside etcd", updates},
 	{"import", "time to import a million lines into three agents, beside postmap(1), which makes one lmdb database", importTable},
-	{"csv", "time to import a million rows of CSV into one agent, beside the same list as postmap source text", importCSV},
-	{"scaling", "CPU time to import ten million lines into one agent, beside one million", scaling},
-	{"export", "CPU time to export 2,000 tables into a directory, beside 200", exportAll},
 	{"memory", "memory of an agent whose table has a million entries", memory},
 	{"restart", "time from the start of an agent with a million entries until it answers a lookup", restart},
 	{"standby", "messages a second while the agent is stopped, beside the same relay with its agent", standbyMail},
-	{"takeover", "time until the first answer on standby with a million entries, beside a restart of the agent", standbyStart},
-	{"trickle", "disk writes and CPU time at one put a second in a large table, beside the last release", trickle},
-	{"fanout", "CPU time of each of five agents for an import of 100000 lines, beside the last release", fanout},
 	{"failover", "time without updates when the leader is killed, for a client of another agent", failover},
-	{"forming", "time until sixty new agents that are started together are ready in one cluster", forming},
-	{"loaded", "elections and failed updates while all processors are busy and a million lines are imported", loaded},
 }
 
 func main() {

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -25,9 +24,6 @@ func (b *bench) writeSource(path string, entries, shift int) {
 	}
 	kit.Must(b, os.WriteFile(path, text, 0o644))
 }
-
-// errRetry says that the service cannot do now what it was asked.
-var errRetry = errors.New("the reply is RETRY")
 
 // A proxymapConn is a connection for one table of a proxymap or proxywrite service, as Postfix 3.6 to 3.10 have it.
 type proxymapConn struct {
@@ -65,16 +61,13 @@ func (c *proxymapConn) ask(attributes []string, want ...string) error {
 		return err
 	}
 	reply, err := c.client.Receive(time.Time{})
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case slices.Equal(reply.Values(), want):
-		return nil
-	case len(reply) > 0 && reply[0].Value == kit.StatusRetry:
-		return errRetry
-	default:
+	}
+	if !slices.Equal(reply.Values(), want) {
 		return fmt.Errorf("the reply is %q instead of %q", reply.Values(), want)
 	}
+	return nil
 }
 
 // A lookupClient looks entries up.

@@ -1,13 +1,12 @@
 package main
 
-// These scenarios measure a relay whose agent is stopped, so that the front end answers from the standby copy.
+// This scenario measures a relay whose agent is stopped, so that the front end answers from the standby copy.
 
 import (
 	"errors"
 	"fmt"
 	"os"
 	"syscall"
-	"time"
 
 	"postraft/cmd/internal/kit"
 	"postraft/fsm/standby"
@@ -26,7 +25,7 @@ func standbyMail(b *bench) {
 		fmt.Fprintln(b.out, "LEFT OUT: this scenario needs root and postfix")
 		return
 	}
-	r := b.startStandbyRelay(1)
+	r := b.startStandbyRelay()
 	withAgent := &contender{relay: r.relay}
 	onStandby := &contender{relay: r.relay}
 	for range b.rounds {
@@ -37,7 +36,8 @@ func standbyMail(b *bench) {
 		if err := onStandby.warmUpAndMeasure(b); err != nil {
 			b.Fatalf("on standby: %v", err)
 		}
-		r.restartAgent(b)
+		r.agent.Start()
+		kit.Must(b, b.waitFor("the end of the standby", r.checkAgentServes))
 	}
 	b.row("on standby", "with the agent", "ratio")
 	b.row(fmt.Sprintf("%.0f/s", median(onStandby.rates)), fmt.Sprintf("%.0f/s", median(withAgent.rates)),
@@ -53,42 +53,11 @@ func (c *contender) warmUpAndMeasure(b *bench) error {
 	return c.measure(b, false)
 }
 
-// standbyStart compares the first answer on standby with the first answer of a restarted agent. The standby begins when the front
-// end has stopped waiting for the agent.
-func standbyStart(b *bench) {
-	if os.Geteuid() != 0 {
-		fmt.Fprintln(b.out, "LEFT OUT: this scenario needs root and postfix")
-		return
-	}
-	r := b.startStandbyRelay(million)
-	var sinceStop, sinceStandby, restarts []time.Duration
-	for range b.rounds {
-		r.agent.End(syscall.SIGTERM)
-		stopped := time.Now()
-		if err := r.lookup(); err != nil {
-			b.Fatalf("lookup on standby: %v", err)
-		}
-		outage, ok := master.ReadOutage(r.agent.Path("run"))
-		if !ok {
-			b.Fatal("the front end has not recorded the standby")
-		}
-		sinceStop = append(sinceStop, time.Since(stopped))
-		sinceStandby = append(sinceStandby, time.Since(outage.Since))
-
-		took := r.restartAgent(b)
-		restarts = append(restarts, took)
-	}
-	b.row("standby", "restart of the agent", "ratio", "standby, with the wait")
-	b.row(spread(sinceStandby), spread(restarts), ratio(sinceStandby, restarts), spread(sinceStop))
-	b.summary.add("a restart", ratios(sinceStandby, restarts))
-}
-
-// startStandbyRelay starts a relay with the mailTables, and with a table "virtual" of the given size. It returns once the standby
-// copy is usable.
-func (b *bench) startStandbyRelay(virtualEntries int) *standbyRelay {
+// startStandbyRelay starts a relay with the mailTables, and with one entry in the table "virtual". It returns once the standby copy is usable.
+func (b *bench) startStandbyRelay() *standbyRelay {
 	agents := b.startAgents(1)
 	r := &standbyRelay{agent: agents[0]}
-	r.importTables(b, virtualEntries)
+	r.importTables(b)
 	dataDir := r.agent.Path("data")
 	r.relay = b.startRelay(relayConfig{
 		tablePrefix: "proxy:raft:",
@@ -110,23 +79,12 @@ func (b *bench) startStandbyRelay(virtualEntries int) *standbyRelay {
 	return r
 }
 
-func (r *standbyRelay) importTables(b *bench, virtualEntries int) {
+func (r *standbyRelay) importTables(b *bench) {
 	for name, text := range mailTables() {
 		kit.Must(b, os.WriteFile(b.path(name), []byte(text), 0o644))
 		r.agent.postraft("table", "import", name, b.path(name))
 	}
-	r.agent.fillVirtual(virtualEntries, 0)
-}
-
-// restartAgent starts the stopped agent, and returns when it has ended the standby. It reports the time until the agent's first
-// answer on its own socket.
-func (r *standbyRelay) restartAgent(b *bench) time.Duration {
-	began := time.Now()
-	r.agent.Start()
-	kit.Must(b, b.waitFor("a lookup at the agent", func() error { return lookupFirstEntry(r.agent.Socket("proxymap")) }))
-	took := time.Since(began)
-	kit.Must(b, b.waitFor("the end of the standby", r.checkAgentServes))
-	return took
+	r.agent.fillVirtual(1, 0)
 }
 
 // checkAgentServes returns an error until the agent answers Postfix. Only the agent says that the relay domain has no catch-all.
@@ -145,10 +103,8 @@ func (r *standbyRelay) checkAgentServes() error {
 func (r *standbyRelay) socket() string { return r.Path("q/private/proxymap") }
 
 // lookup makes one lookup as a Postfix daemon would.
-func (r *standbyRelay) lookup() error { return lookupFirstEntry(r.socket()) }
-
-func lookupFirstEntry(socket string) error {
-	conn, err := dialProxymap(socket, "raft:virtual")
+func (r *standbyRelay) lookup() error {
+	conn, err := dialProxymap(r.socket(), "raft:virtual")
 	if err != nil {
 		return err
 	}
