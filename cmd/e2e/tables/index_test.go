@@ -16,12 +16,13 @@ func TestPut_ReportsItsIndex(t *testing.T) {
 	for writer := range 8 {
 		t.Run(fmt.Sprint(writer), func(t *testing.T) {
 			t.Parallel()
+			cli := clitest.NewCLI(t, n.RunDir)
 			for i := range 25 {
 				key := fmt.Sprint("key", writer, "-", i)
 				var put struct{ Index uint64 }
-				n.Document(&put, "put", "t", key, "value", "--note", "so that no other write shares the log entry")
+				cli.Document(&put, "put", "t", key, "value", "--note", "so that no other write shares the log entry")
 				var records []fsm.TableRecord
-				n.Document(&records, "history", "--limit", "2", "t", key)
+				cli.Document(&records, "history", "--limit", "2", "t", key)
 				if len(records) != 1 || records[0].Index != put.Index {
 					t.Fatalf("put reports the index %d, and the history has %+v", put.Index, records)
 				}
