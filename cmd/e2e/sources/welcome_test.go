@@ -347,6 +347,29 @@ func TestWelcome_FromTemplate(t *testing.T) {
 	second.wantOutcome(delivered, address)
 }
 
+// TestWelcome_RepairAfterOutage ensures that a repair does not mistake a deferred unknown recipient for a fault. For some time after an
+// outage, those are also deferred in the tables that came from files.
+func TestWelcome_RepairAfterOutage(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	s := startPanelSite(t, "mysql", fixedRandom())
+	address := s.addPlainMailbox()
+	s.server.store(s.data.hosting)
+	kit.WriteSettled(t, s.file("lists"), "list"+address+" "+address+"\n")
+	relay := s.startRelay()
+	relay.postconf("virtual_alias_maps = texthash:" + s.file("lists") + " proxy:" + s.table("aliases"))
+	s.startCluster(1, []*mailRelay{relay})
+	relay.adopt()
+
+	s.server.stop()
+	relay.wantOutcome(delivered, address)
+	s.server.start()
+	relay.postconf("-X", "proxy_read_maps")
+	relay.restartPostfix()
+	relay.adopt("--repair")
+	relay.wantOutcome(delivered, "list"+address)
+}
+
 func (r *mailRelay) postconf(args ...string) {
 	r.t.Helper()
 	if output, code := r.postfix.Command("postconf", args...); code != 0 {

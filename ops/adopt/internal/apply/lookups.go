@@ -153,8 +153,10 @@ func (r *Relay) verifyName(ctx context.Context, p *plan.Plan, t *plan.Table, nam
 		return load.Raft(ctx, r.config.Agent, t.AnsweredBy(), keys, r.Host.Settings.UTF8())
 	}
 	actual := verify.AskPostfix(ctx, r.postfix, name)
-	_, hasOriginal := p.Originals(p.Shared())[t.AnsweredBy()]
-	if !p.IsRevert() && (hasOriginal || r.isStale(ctx, t.AnsweredBy())) {
+	originals := p.Originals(p.Shared())
+	_, hasOriginal := originals[t.AnsweredBy()]
+	// After the outage of an original, an unknown recipient is deferred in any table, including those that came from files.
+	if !p.IsRevert() && (len(originals) > 0 || r.mayDeferMisses(ctx, t.AnsweredBy())) {
 		actual = onlyKeysOf(expected, actual)
 	}
 	if !p.IsRevert() && hasOriginal && strings.HasPrefix(name, observe.RaftPrefix) {
@@ -170,13 +172,15 @@ func (r *Relay) verifyName(ctx context.Context, p *plan.Plan, t *plan.Table, nam
 	return nil
 }
 
-// isStale reports whether a raft table may lack recent changes, for example because the import of its watched file was refused.
-func (r *Relay) isStale(ctx context.Context, raftTable string) bool {
+// mayDeferMisses reports whether a healthy relay may answer a miss in a raft table with a temporary failure. It does so while the table is
+// stale, for example because the import of its watched file was refused, and after any fallback copy has answered for its server.
+func (r *Relay) mayDeferMisses(ctx context.Context, raftTable string) bool {
 	status, err := r.config.Agent.Status(ctx)
 	if err != nil {
 		return false // The lookups that follow report the failure of the agent.
 	}
-	return slices.ContainsFunc(status.StaleTables, func(stale api.StaleTable) bool { return stale.Table == raftTable })
+	isStale := slices.ContainsFunc(status.StaleTables, func(stale api.StaleTable) bool { return stale.Table == raftTable })
+	return isStale || len(status.Fallbacks) > 0
 }
 
 // onlyFailuresOf returns a lookup that fails if Postfix's does, and otherwise has the answers of the raft table. It is for a table whose
@@ -191,7 +195,7 @@ func onlyFailuresOf(askRaft, askPostfix verify.Lookup) verify.Lookup {
 }
 
 // onlyKeysOf returns a lookup that asks Postfix only for the keys that a raft table has. For any other key, Postfix gets the answer of the
-// SQL or LDAP table that the raft table has replaced, which may have more. From a stale table, it gets a temporary failure.
+// SQL or LDAP table that the raft table has replaced, which may have more, or a temporary failure.
 func onlyKeysOf(askRaft, askPostfix verify.Lookup) verify.Lookup {
 	return func(keys []string) ([]load.Answer, error) {
 		answers, err := askRaft(keys)

@@ -32,10 +32,14 @@ func TestRelay_VerifyServer(t *testing.T) {
 	})
 }
 
-// TestRelay_IsStale ensures that only a stale table is excused from answering for unknown keys.
-func TestRelay_IsStale(t *testing.T) {
+// TestRelay_MayDeferMisses ensures that a table is excused from answering for unknown keys only if it is stale, or beside a fallback copy.
+func TestRelay_MayDeferMisses(t *testing.T) {
 	status := api.Status{StaleTables: []api.StaleTable{{Table: "virtual"}}}
 	relay := &Relay{config: Config{Agent: adopttest.ScriptedAgent(t, func(string) any { return status })}}
-	adopttest.WantEqual(t, "virtual", relay.isStale(t.Context(), "virtual"), true)
-	adopttest.WantEqual(t, "another table", relay.isStale(t.Context(), "mailboxes"), false)
+	adopttest.WantEqual(t, "virtual", relay.mayDeferMisses(t.Context(), "virtual"), true)
+	adopttest.WantEqual(t, "another table", relay.mayDeferMisses(t.Context(), "mailboxes"), false)
+
+	withCopy := api.Status{Fallbacks: []api.FallbackState{{Table: "mysql:/etc/postfix/aliases.cf"}}}
+	relay = &Relay{config: Config{Agent: adopttest.ScriptedAgent(t, func(string) any { return withCopy })}}
+	adopttest.WantEqual(t, "a table beside a copy", relay.mayDeferMisses(t.Context(), "mailboxes"), true)
 }
