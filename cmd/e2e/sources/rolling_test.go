@@ -18,11 +18,13 @@ import (
 // lastReleaseVariable names the directory in which "make rolling-upgrade" has built the programs of the last release.
 const lastReleaseVariable = "TEST_LAST_RELEASE"
 
-// A rollingSite is a cluster with two relays, two sources and a fallback copy, whose agents are upgraded one at a time.
+// A rollingSite is a cluster with two relays, two sources, a fallback copy and a watched file, whose agents are upgraded one at a time.
 type rollingSite struct {
 	*hostingSite
 	known   []string // the addresses that all nodes have
 	written []string // the keys that the cluster has accepted for the table "notes"
+
+	listEntries string // the text of the file that the first relay watches
 }
 
 // startRollingSite migrates a site with the programs in a directory.
@@ -35,13 +37,17 @@ func startRollingSite(t *testing.T, programs string) *rollingSite {
 	s.server.store(s.data.hosting)
 
 	s.relays = []*mailRelay{s.startRelay(), s.startRelay()}
+	s.known = append(s.known, s.createList())
 	for _, relay := range s.relays {
 		relay.installFrontEnd(programs)
+		relay.postconf("virtual_alias_maps = hash:" + s.listFile() + " proxy:" + s.table("aliases"))
+		relay.restartPostfix()
 	}
 	s.agents = kit.NewCluster(t, kit.ClusterConfig{Size: 3, Program: filepath.Join(programs, "postraft")})
 	startAgents(t, s.agents, s.relays)
+	s.relays[0].adopt("--watch", "hash:"+s.listFile())
+	s.relays[1].adopt()
 	for _, relay := range s.relays {
-		relay.adopt()
 		awaitCurrentCopies(t, relay.agent, 1)
 	}
 	s.agents[0].Must("", "table", "create", "notes")
@@ -64,6 +70,7 @@ func (s *rollingSite) upgradeInOutage(node int) {
 
 	agent.End(syscall.SIGTERM)
 	s.write(s.agents[(node+1)%len(s.agents)])
+	list := s.createList()
 	s.wantKnownMail()
 
 	agent.Program = kit.Program(s.t, "postraft")
@@ -73,6 +80,7 @@ func (s *rollingSite) upgradeInOutage(node int) {
 	agent.Start()
 	agent.AwaitReady(len(s.agents))
 	s.write(agent)
+	s.awaitList(list)
 	s.wantKnownMail()
 
 	s.server.start()
@@ -102,8 +110,34 @@ func (s *rollingSite) write(agent *kit.Agent) {
 	s.written = append(s.written, key)
 }
 
-// wantChangesToArrive adds a domain, and adds and deletes a forward. All nodes must follow, whichever version reads the database.
+// createList adds an address in a known domain to the watched file, as a list manager does.
+func (s *rollingSite) createList() string {
+	_, domain, _ := strings.Cut(s.known[0], "@")
+	address := fmt.Sprintf("list%d@%s", s.data.nextSerial(), domain)
+	s.listEntries += address + " " + s.data.newTarget() + "\n"
+	kit.WriteSettled(s.t, s.listFile(), s.listEntries)
+	if output, code := s.relays[0].postfix.Command("postmap", "hash:"+s.listFile()); code != 0 {
+		s.t.Fatalf("postmap: exit code %d\n%s", code, output)
+	}
+	return address
+}
+
+func (s *rollingSite) listFile() string {
+	return filepath.Join(s.dir, "lists")
+}
+
+// awaitList waits until all nodes have a list, whose mail must flow from then on.
+func (s *rollingSite) awaitList(address string) {
+	for _, agent := range s.agents {
+		awaitEntry(s.t, agent, "lists", address)
+	}
+	s.known = append(s.known, address)
+}
+
+// wantChangesToArrive adds a list and a domain, and adds and deletes a forward. All nodes must follow, whichever version reads
+// the database and the file.
 func (s *rollingSite) wantChangesToArrive() {
+	s.awaitList(s.createList())
 	address := s.addDomain()
 	s.deleteForward(s.addForward(address))
 	s.known = append(s.known, address)
@@ -158,6 +192,15 @@ func TestRollingUpgrade(t *testing.T) {
 		s.awaitServerAnswers(relay)
 	}
 	s.welcome(s.startRelay(), s.relays...)
+
+	// Once the file is back in main.cf, a new list works at once on its own host.
+	s.relays[0].adopt("--watch", "hash:"+s.listFile())
+	s.relays[0].restartPostfix()
+	list := s.createList()
+	s.relays[0].wantOutcome(delivered, list)
+	s.awaitList(list)
+	s.wantKnownMail()
+
 	for _, agent := range s.agents {
 		for _, key := range s.written {
 			awaitEntry(t, agent, "notes", key)
