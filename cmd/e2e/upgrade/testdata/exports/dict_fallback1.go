@@ -26,6 +26,8 @@ func _() {
 	_ = dict_fallback.Copy{Definition: new(dict_fallback.Copy).Definition}
 	var _ *bool = &new(dict_fallback.Copy).IsDistrusted
 	_ = dict_fallback.Copy{IsDistrusted: new(dict_fallback.Copy).IsDistrusted}
+	var _ *bool = &new(dict_fallback.Copy).IsEmptied
+	_ = dict_fallback.Copy{IsEmptied: new(dict_fallback.Copy).IsEmptied}
 	var _ *bool = &new(dict_fallback.Copy).IsShareable
 	_ = dict_fallback.Copy{IsShareable: new(dict_fallback.Copy).IsShareable}
 	var _ *string = &new(dict_fallback.Copy).Server
@@ -40,12 +42,17 @@ func _() {
 	const _ = dict_fallback.NoAnswer
 	var _ dict_fallback.Original
 	var _ map[dict_fallback.Original]bool
+	var _ *bool = &new(dict_fallback.Original).HasMirror
+	_ = dict_fallback.Original{HasMirror: new(dict_fallback.Original).HasMirror}
+	var _ *bool = &new(dict_fallback.Original).IsEmptied
+	_ = dict_fallback.Original{IsEmptied: new(dict_fallback.Original).IsEmptied}
 	var _ *bool = &new(dict_fallback.Original).IsShareable
 	_ = dict_fallback.Original{IsShareable: new(dict_fallback.Original).IsShareable}
 	var _ *string = &new(dict_fallback.Original).Name
 	_ = dict_fallback.Original{Name: new(dict_fallback.Original).Name}
 	var _ *string = &new(dict_fallback.Original).Server
 	_ = dict_fallback.Original{Server: new(dict_fallback.Original).Server}
+	var _ func(raftTable string) dict_fallback.Copy = (*dict_fallback.Original)(nil).StandIn
 	var _ dict_fallback.Originals
 	var _ dict_fallback.State
 	var _ map[dict_fallback.State]bool

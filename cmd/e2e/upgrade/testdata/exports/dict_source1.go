@@ -69,6 +69,8 @@ func _() {
 	_ = dict_source.FallbackUpdate{HasSecretValues: new(dict_source.FallbackUpdate).HasSecretValues}
 	var _ *bool = &new(dict_source.FallbackUpdate).IsFinished
 	_ = dict_source.FallbackUpdate{IsFinished: new(dict_source.FallbackUpdate).IsFinished}
+	var _ *int = &new(dict_source.FallbackUpdate).JoinedRows
+	_ = dict_source.FallbackUpdate{JoinedRows: new(dict_source.FallbackUpdate).JoinedRows}
 	var _ *int = &new(dict_source.FallbackUpdate).Lost
 	_ = dict_source.FallbackUpdate{Lost: new(dict_source.FallbackUpdate).Lost}
 	var _ *int = &new(dict_source.FallbackUpdate).Pending

@@ -22,6 +22,7 @@ func _() {
 	var _ func(perHour int) = (*dict_source_sourcetest.Server)(nil).LimitStatements
 	var _ func(name string, rows ...string) = (*dict_source_sourcetest.Server)(nil).Put
 	var _ func(name string) = (*dict_source_sourcetest.Server)(nil).Refill
+	var _ func(name string, collation string) = (*dict_source_sourcetest.Server)(nil).SetCollation
 	var _ func(password string) = (*dict_source_sourcetest.Server)(nil).SetPassword
 	var _ func() = (*dict_source_sourcetest.Server)(nil).Start
 	var _ func() = (*dict_source_sourcetest.Server)(nil).Stop

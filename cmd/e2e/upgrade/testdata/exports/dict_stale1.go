@@ -45,6 +45,8 @@ func _() {
 	})(nil)
 	var _ func(table string) iter.Seq2[[]byte, []byte] = (dict_stale.Lister)(nil).Entries
 	var _ dict_stale.Miss
+	var _ *func(raftTable string) bool = &new(dict_stale.Miss).IsAnsweredByServer
+	_ = dict_stale.Miss{IsAnsweredByServer: new(dict_stale.Miss).IsAnsweredByServer}
 	var _ *func(raftTable string, key []byte) bool = &new(dict_stale.Miss).IsInOriginal
 	_ = dict_stale.Miss{IsInOriginal: new(dict_stale.Miss).IsInOriginal}
 	var _ *[]byte = &new(dict_stale.Miss).Key
@@ -79,6 +81,7 @@ func _() {
 	_ = dict_stale.Rule{Unlisted: new(dict_stale.Rule).Unlisted}
 	var _ **dict_stale.Rule = &new(dict_stale.Rule).WithCopies
 	_ = dict_stale.Rule{WithCopies: new(dict_stale.Rule).WithCopies}
+	var _ func() *dict_stale.Rule = (*dict_stale.Rule)(nil).InOutage
 	var _ func(miss dict_stale.Miss, tables dict_stale.Tables) (dependsOn []string) = (*dict_stale.Rule)(nil).Rejects
 	var _ func(miss dict_stale.Miss, tables dict_stale.Tables, targets func() dict_stale.Targets) (dependsOn []string) = (*dict_stale.Rule)(nil).RejectsOrBounces
 	var _ func(tables dict_stale.Lister) dict_stale.Targets = (*dict_stale.Rule)(nil).Targets

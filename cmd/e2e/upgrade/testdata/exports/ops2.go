@@ -14,6 +14,7 @@ import (
 	fsm "postraft/fsm"
 	ops "postraft/ops"
 	ops_api "postraft/ops/api"
+	ops_route_conf "postraft/ops/route/conf"
 	ops_tables "postraft/ops/tables"
 	proxy "postraft/proxy"
 	proxy_master "postraft/proxy/master"
@@ -105,6 +106,7 @@ func _() {
 	_ = (*ops.Postfix)(nil).OpenRaftUsers
 	var _ func(ctx context.Context) error = (*ops.Postfix)(nil).Renew
 	var _ func(ctx context.Context, warnings *ops.Warnings) = (*ops.Postfix)(nil).Run
+	var _ func(ctx context.Context, table string) ([]ops_route_conf.TableUse, error) = (*ops.Postfix)(nil).UsesOf
 	var _ func(ctx context.Context, update func()) = (*ops.Postfix)(nil).Watch
 	var _ ops.PostfixSettings
 	var _ *proxy.Aliases = &new(ops.PostfixSettings).Aliases
@@ -378,5 +380,4 @@ func _() {
 	const _ ops_api.Kind = ops.UnknownOutcome
 	const _ ops_api.Kind = ops.Usage
 	var _ func(node string, table string, counts proxy.Counts) []byte = ops.UsesHere
-	var _ ops.Value
 }

@@ -9,6 +9,7 @@ import (
 )
 
 func _() {
+	var _ ops.Value
 	var _ *bool = &new(ops.Value).Found
 	_ = ops.Value{Found: new(ops.Value).Found}
 	var _ *[]byte = &new(ops.Value).Value

@@ -20,6 +20,7 @@ func _() {
 	var _ func(name string) bool = ops_agent.CommandLineOnly
 	const _ = ops_agent.EnvPrefix
 	var _ func(stderr io.Writer, environ []string) string = ops_agent.ErrorPrefix
+	_ = ops_agent.NewServerConfig
 	var _ func() *ops_agent.Settings = ops_agent.NewSettings
 	var _ ops_agent.Options
 	var _ map[ops_agent.Options]bool

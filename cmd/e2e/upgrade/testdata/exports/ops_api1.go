@@ -38,6 +38,8 @@ func _() {
 	_ = ops_api.AgentConfiguration{HasFallbacks: new(ops_api.AgentConfiguration).HasFallbacks}
 	var _ *map[string][]string = &new(ops_api.AgentConfiguration).OtherUsers
 	_ = ops_api.AgentConfiguration{OtherUsers: new(ops_api.AgentConfiguration).OtherUsers}
+	var _ *map[string]string = &new(ops_api.AgentConfiguration).UnusableSources
+	_ = ops_api.AgentConfiguration{UnusableSources: new(ops_api.AgentConfiguration).UnusableSources}
 	var _ *[]string = &new(ops_api.AgentConfiguration).UsedBy
 	_ = ops_api.AgentConfiguration{UsedBy: new(ops_api.AgentConfiguration).UsedBy}
 	var _ *map[string][]string = &new(ops_api.AgentConfiguration).Watchers
@@ -201,10 +203,14 @@ func _() {
 	var _ ops_api.Dependency
 	var _ *string = &new(ops_api.Dependency).Instance
 	_ = ops_api.Dependency{Instance: new(ops_api.Dependency).Instance}
+	var _ *bool = &new(ops_api.Dependency).NeedsRepair
+	_ = ops_api.Dependency{NeedsRepair: new(ops_api.Dependency).NeedsRepair}
 	var _ *[]ops_api.Obstacle = &new(ops_api.Dependency).Obstacles
 	_ = ops_api.Dependency{Obstacles: new(ops_api.Dependency).Obstacles}
 	var _ **ops_api.Rehearsal = &new(ops_api.Dependency).Rehearsal
 	_ = ops_api.Dependency{Rehearsal: new(ops_api.Dependency).Rehearsal}
+	var _ *int = &new(ops_api.Dependency).Tables
+	_ = ops_api.Dependency{Tables: new(ops_api.Dependency).Tables}
 	var _ *string = &new(ops_api.Dependency).Without
 	_ = ops_api.Dependency{Without: new(ops_api.Dependency).Without}
 	var _ func() string = (*ops_api.Dependency)(nil).RehearsalResult
@@ -354,10 +360,4 @@ func _() {
 	var _ *ops_api.Problems = &new(ops_api.ImportReply).Remarks
 	var _ *int = &new(ops_api.ImportReply).Removed
 	var _ *ops_api.Review = &new(ops_api.ImportReply).Review
-	_ = ops_api.ImportReply{Review: new(ops_api.ImportReply).Review}
-	var _ *[]string = &new(ops_api.ImportReply).Summary
-	var _ *string = &new(ops_api.ImportReply).Table
-	var _ *int = &new(ops_api.ImportReply).Unchanged
-	var _ *int = &new(ops_api.ImportReply).Unchecked
-	var _ *uint64 = &new(ops_api.ImportReply).Version
 }

@@ -17,6 +17,12 @@ import (
 )
 
 func _() {
+	_ = ops_api.ImportReply{Review: new(ops_api.ImportReply).Review}
+	var _ *[]string = &new(ops_api.ImportReply).Summary
+	var _ *string = &new(ops_api.ImportReply).Table
+	var _ *int = &new(ops_api.ImportReply).Unchanged
+	var _ *int = &new(ops_api.ImportReply).Unchecked
+	var _ *uint64 = &new(ops_api.ImportReply).Version
 	var _ *[]string = &new(ops_api.ImportReply).Warnings
 	var _ *uint64 = &new(ops_api.ImportReply).Was
 	var _ func() int = (*ops_api.ImportReply)(nil).Imported
@@ -364,10 +370,4 @@ func _() {
 	_ = ops_api.RestoreReport{Tables: new(ops_api.RestoreReport).Tables}
 	var _ *int = &new(ops_api.RestoreReport).Unchecked
 	var _ func() bool = (*ops_api.RestoreReport)(nil).IsEmpty
-	const _ ops_api.Kind = ops_api.Retry
-	var _ ops_api.Review
-	var _ **ops_api.Coverage = &new(ops_api.Review).Checked
-	_ = ops_api.Review{Checked: new(ops_api.Review).Checked}
-	var _ *[]string = &new(ops_api.Review).Notices
-	_ = ops_api.Review{Notices: new(ops_api.Review).Notices}
 }

@@ -15,6 +15,12 @@ import (
 )
 
 func _() {
+	const _ ops_api.Kind = ops_api.Retry
+	var _ ops_api.Review
+	var _ **ops_api.Coverage = &new(ops_api.Review).Checked
+	_ = ops_api.Review{Checked: new(ops_api.Review).Checked}
+	var _ *[]string = &new(ops_api.Review).Notices
+	_ = ops_api.Review{Notices: new(ops_api.Review).Notices}
 	var _ **ops_api.Preview = &new(ops_api.Review).Preview
 	_ = ops_api.Review{Preview: new(ops_api.Review).Preview}
 	var _ *ops_api.Problems = &new(ops_api.Review).Problems
@@ -359,10 +365,4 @@ func _() {
 	var _ *int = &new(ops_api.Warning).Voters
 	_ = ops_api.Warning{Voters: new(ops_api.Warning).Voters}
 	var _ func() string = (*ops_api.Warning)(nil).Action
-	var _ func() string = (*ops_api.Warning)(nil).String
-	const _ = ops_api.WarningHeader
-	var _ ops_api.WarningKind
-	var _ map[ops_api.WarningKind]bool
-	const _ = ops_api.WarningSeparator
-	var _ ops_api.WatchLine
 }

@@ -12,6 +12,12 @@ import (
 )
 
 func _() {
+	var _ func() string = (*ops_api.Warning)(nil).String
+	const _ = ops_api.WarningHeader
+	var _ ops_api.WarningKind
+	var _ map[ops_api.WarningKind]bool
+	const _ = ops_api.WarningSeparator
+	var _ ops_api.WatchLine
 	var _ map[ops_api.WatchLine]bool
 	var _ *uint64 = &new(ops_api.WatchLine).At
 	_ = ops_api.WatchLine{At: new(ops_api.WatchLine).At}

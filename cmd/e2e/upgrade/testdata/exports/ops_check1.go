@@ -25,6 +25,8 @@ func _() {
 	var _ ops_check.Instance
 	var _ *func(table string, domains []string) ([]string, error) = &new(ops_check.Instance).Addresses
 	_ = ops_check.Instance{Addresses: new(ops_check.Instance).Addresses}
+	var _ *func(raftTable string, key string) (answer ops_route.Answer, isAnswered bool) = &new(ops_check.Instance).AskServer
+	_ = ops_check.Instance{AskServer: new(ops_check.Instance).AskServer}
 	var _ *func(work func()) = &new(ops_check.Instance).Batch
 	_ = ops_check.Instance{Batch: new(ops_check.Instance).Batch}
 	var _ *bool = &new(ops_check.Instance).LacksDefaults

@@ -23,6 +23,10 @@ func _() {
 	_ = ops_sourcesync.Config{Budget: new(ops_sourcesync.Config).Budget}
 	var _ *time.Duration = &new(ops_sourcesync.Config).CompareEvery
 	_ = ops_sourcesync.Config{CompareEvery: new(ops_sourcesync.Config).CompareEvery}
+	var _ *func() = &new(ops_sourcesync.Config).EmptiedChanged
+	_ = ops_sourcesync.Config{EmptiedChanged: new(ops_sourcesync.Config).EmptiedChanged}
+	var _ *func(table string) bool = &new(ops_sourcesync.Config).HasOriginal
+	_ = ops_sourcesync.Config{HasOriginal: new(ops_sourcesync.Config).HasOriginal}
 	var _ **log_slog.Logger = &new(ops_sourcesync.Config).Logger
 	_ = ops_sourcesync.Config{Logger: new(ops_sourcesync.Config).Logger}
 	var _ *string = &new(ops_sourcesync.Config).PostfixConfigDir
@@ -36,6 +40,7 @@ func _() {
 	var _ func() ops_api.Importer = (*ops_sourcesync.Coordinator)(nil).FileImporter
 	var _ func(table string) bool = (*ops_sourcesync.Coordinator)(nil).IsLoginRefused
 	var _ func(table string) bool = (*ops_sourcesync.Coordinator)(nil).IsReaderFailing
+	var _ func(ctx context.Context, table string, login string, answered time.Time) = (*ops_sourcesync.Coordinator)(nil).NoteWorkingLogin
 	var _ func(ctx context.Context, table string, keys []string) (syncs uint64, err error) = (*ops_sourcesync.Coordinator)(nil).ReportToReader
 	var _ func(ctx context.Context) = (*ops_sourcesync.Coordinator)(nil).Run
 	var _ func(status *ops_api.Status, mailEffect func(tables []string) string) = (*ops_sourcesync.Coordinator)(nil).SummarizeOutages
@@ -75,6 +80,7 @@ func _() {
 	var _ func(tables []ops_sourcesync.Table, postfixConfigDir string) = (*ops_sourcesync.Syncer)(nil).Configure
 	var _ func() map[string]dict_source.Source = (*ops_sourcesync.Syncer)(nil).FallbackSources
 	var _ func(table string) error = (*ops_sourcesync.Syncer)(nil).Forget
+	var _ func(table string) bool = (*ops_sourcesync.Syncer)(nil).IsEmptied
 	var _ func(table string) bool = (*ops_sourcesync.Syncer)(nil).IsSynchronized
 	_ = (*ops_sourcesync.Syncer)(nil).Join
 	_ = (*ops_sourcesync.Syncer)(nil).Lead

@@ -72,6 +72,10 @@ func _() {
 	_ = proxy.CopyUse{Deferred: new(proxy.CopyUse).Deferred}
 	var _ *time.Time = &new(proxy.CopyUse).FailingSince
 	_ = proxy.CopyUse{FailingSince: new(proxy.CopyUse).FailingSince}
+	var _ *time.Time = &new(proxy.CopyUse).LastAnswer
+	_ = proxy.CopyUse{LastAnswer: new(proxy.CopyUse).LastAnswer}
+	var _ *time.Time = &new(proxy.CopyUse).LastServerAnswer
+	_ = proxy.CopyUse{LastServerAnswer: new(proxy.CopyUse).LastServerAnswer}
 	var _ *time.Time = &new(proxy.CopyUse).LastUsed
 	_ = proxy.CopyUse{LastUsed: new(proxy.CopyUse).LastUsed}
 	var _ proxy.Counts
@@ -170,6 +174,11 @@ func _() {
 	var _ func(cfg proxy.Config) *proxy.Server = proxy.New
 	var _ func(value func(parameter string) string) proxy_postcmd.Instance = proxy.NewInstance
 	var _ func(hello *proxy_master.Hello) *proxy.Service = proxy.NewService
+	var _ proxy.Overrider
+	var _ proxy.Overrider = (interface {
+		IsOverridden(raftTable string, key []byte) bool
+	})(nil)
+	var _ func(raftTable string, key []byte) bool = (proxy.Overrider)(nil).IsOverridden
 	var _ func(lists ...string) *proxy.Approval = proxy.ParseApproval
 	var _ func(output string) iter.Seq2[string, string] = proxy.ParsePostconf
 	var _ proxy.Passthrough
