@@ -100,6 +100,7 @@ var versionCases = []versionCase{
 			"transport_maps = hash:{dir}/etc/table\nvirtual_alias_maps = proxy:raft:aliases\n",
 		hash:    "bob@corp.test error:5.1.6 gone\n",
 		replies: map[string]string{"ann": "250", "bob": "550 5.1.6"},
+		problem: "team@corp.test leads to bob@corp.test, whose mail does not arrive",
 		refused: "aliases",
 	},
 	{
