@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -130,8 +131,10 @@ func (s masterService) start(t *testing.T, p *kit.Postfix) (awaitServed func()) 
 	conn, err := net.DialUnix(network, nil, &net.UnixAddr{Name: p.Path("q/private/" + s.name)})
 	kit.Must(t, err)
 	t.Cleanup(func() { conn.Close() })
-	_, err = conn.Write([]byte("\n"))
-	kit.Must(t, err)
+	// showq(8) reads no request, and may have answered and closed the connection already.
+	if _, err := conn.Write([]byte("\n")); !errors.Is(err, syscall.EPIPE) {
+		kit.Must(t, err)
+	}
 	kit.Must(t, conn.CloseWrite())
 	return func() {
 		// A daemon that has started closes the connection after this malformed request.
