@@ -133,6 +133,11 @@ func instantiate(typ types.Type) types.Type {
 
 // usesOfType returns statements that use a type with its fields and methods, including promoted ones.
 func (g generator) usesOfType(typ types.Type) []statement {
+	// No variable can have the type of a constraint.
+	if iface, ok := typ.Underlying().(*types.Interface); ok && !iface.IsMethodSet() {
+		return []statement{g.newStatement("type _[_ %s] struct{}", typ)}
+	}
+
 	uses := []statement{g.newStatement("var _ %s", typ)}
 	receiver := types.Type(types.NewPointer(typ))
 	if iface, ok := typ.Underlying().(*types.Interface); ok {

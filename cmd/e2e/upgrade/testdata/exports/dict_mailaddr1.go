@@ -19,8 +19,7 @@ func _() {
 	var _ func(address string) string = dict_mailaddr.Quote
 	var _ func(localPart string) string = dict_mailaddr.QuoteLocalPart
 	var _ func(address string) (localPart string, domain string) = dict_mailaddr.Split
-	var _ dict_mailaddr.Text
-	var _ dict_mailaddr.Text = (interface{ string | []byte })(nil)
+	type _[_ dict_mailaddr.Text] struct{}
 	var _ func(domain string) string = dict_mailaddr.TrimTrailingDot
 	var _ func(address string, extension string) string = dict_mailaddr.WithExtension
 }
