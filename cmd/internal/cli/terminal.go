@@ -82,6 +82,8 @@ func (a *app) startProgress(description string, total int64, unit progressUnit) 
 		progressbar.OptionClearOnFinish(),
 		progressbar.OptionThrottle(100*time.Millisecond),
 		progressbar.OptionFullWidth(),
+		// With an interval, the library starts a goroutine that reads the state of the bar without its lock.
+		progressbar.OptionSetSpinnerChangeInterval(0),
 	)
 	return &progress{bar: bar}
 }
