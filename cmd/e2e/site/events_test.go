@@ -75,8 +75,10 @@ func hangDatabase(s *site, _ *relay) {
 	s.db.run("kill -CONT $(cat /run/db.pid)")
 }
 
-// refuseSync deletes so many mailboxes that the removal limit stops the sync, and with it the next new mailbox.
+// refuseSync deletes so many mailboxes that the removal limit stops the sync, and with it the next new mailbox. A migrated table
+// has no such limit unless the operator sets one.
 func refuseSync(s *site, victim *relay) {
+	victim.run("postraft table set mailboxes --max-removal 40%%")
 	s.db.exec("INSERT INTO mail.mailbox SELECT CONCAT('guest', seq, '@relay.example'), 'guest/' FROM mail.seq_1_to_2000")
 	victim.run("postraft source sync mailboxes --timeout 1m")
 	s.db.exec("DELETE FROM mail.mailbox WHERE maildir = 'guest/'")
