@@ -5,6 +5,7 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/adopt/internal/adopttest"
+	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/internal/opstest"
 	"postraft/ops/tables"
@@ -67,4 +68,21 @@ func TestRelay_VerifyName(t *testing.T) {
 	// The errors also count the keys that were tried, which is not the subject here.
 	adopttest.WantError(t, "another value", verifyAs("inline:{ann=old}"), `answers differ, the first for "ann"`)
 	adopttest.WantError(t, "a value for absent keys", verifyAs("static:new"), "answers differ")
+}
+
+// TestRelay_VerifyNameBesideDatabase ensures that a table fails if Postfix cannot use it, even if it has no key to look up, and if the relay
+// may defer unknown recipients.
+func TestRelay_VerifyNameBesideDatabase(t *testing.T) {
+	t.Parallel()
+	agent := adopttest.Agent(t)
+	_, err := agent.Import(t.Context(), "existing", tables.ImportOptions{Type: dict.TypeHash, Force: true}, opstest.Pairs())
+	adopttest.Must(t, err)
+	p := planFor(t, "transport_maps = proxy:raft:existing")
+	p.Tables = append(p.Tables, &plan.Table{RaftTable: "boxes", Source: &load.Source{Kind: load.SourceServer}})
+	relay := &Relay{Host: p.Observed, config: Config{Agent: agent}, postfix: adopttest.NewPostfix(t).Run}
+	verifyAs := func(name string) error { return relay.verifyName(t.Context(), p, p.Tables[0], name) }
+
+	const defersAddresses = "pipemap:{inline:{postmaster@example.com=unknown},fail:outage}"
+	adopttest.Must(t, verifyAs(defersAddresses))
+	adopttest.WantError(t, "an unusable table", verifyAs("fail:denied"), "query error")
 }

@@ -27,6 +27,9 @@ const (
 	// probeTable shows that proxymap(8) answers, even if Postfix uses no raft table.
 	probeTable = "proxy:static:postraft"
 
+	// probeKey shows that Postfix can use a table, even an empty one. It has no "@", so it is never deferred as an unknown recipient.
+	probeKey = "key"
+
 	// settleTimeout is how long a verification is repeated. Others may be changing the tables.
 	settleTimeout = 5 * time.Second
 
@@ -37,7 +40,7 @@ const (
 // verifyPrepared is like verifyLookups, but also fails unless the proxymap service still serves tables besides raft tables.
 func (r *Relay) verifyPrepared(ctx context.Context, p *plan.Plan) error {
 	err := rollout.Retry(ctx, settleTimeout, func() error {
-		answers, err := load.Postfix(ctx, r.postfix, probeTable, []string{"key"})
+		answers, err := load.Postfix(ctx, r.postfix, probeTable, []string{probeKey})
 		if err == nil && !answers[0].Found {
 			return fmt.Errorf("%s has no answer; see the mail log", probeTable)
 		}
@@ -155,8 +158,16 @@ func (r *Relay) verifyName(ctx context.Context, p *plan.Plan, t *plan.Table, nam
 	actual := verify.AskPostfix(ctx, r.postfix, name)
 	originals := p.Originals(p.Shared())
 	_, hasOriginal := originals[t.AnsweredBy()]
-	// After the outage of an original, an unknown recipient is deferred in any table, including those that came from files.
-	if !p.IsRevert() && (len(originals) > 0 || r.mayDeferMisses(ctx, t.AnsweredBy())) {
+	isStale, hasCopies := r.causesOfDeferral(ctx, t.AnsweredBy())
+	switch {
+	case p.IsRevert(): // Postfix's own table must answer every key.
+	case hasOriginal || isStale:
+		actual = onlyKeysOf(expected, actual)
+	case len(originals) > 0 || hasCopies:
+		// After the outage of a server, an unknown recipient is deferred in any table, including those that came from files.
+		if _, err := actual([]string{probeKey}); err != nil {
+			return err
+		}
 		actual = onlyKeysOf(expected, actual)
 	}
 	if !p.IsRevert() && hasOriginal && strings.HasPrefix(name, observe.RaftPrefix) {
@@ -172,15 +183,15 @@ func (r *Relay) verifyName(ctx context.Context, p *plan.Plan, t *plan.Table, nam
 	return nil
 }
 
-// mayDeferMisses reports whether a healthy relay may answer a miss in a raft table with a temporary failure. It does so while the table is
-// stale, for example because the import of its watched file was refused, and after any fallback copy has answered for its server.
-func (r *Relay) mayDeferMisses(ctx context.Context, raftTable string) bool {
+// causesOfDeferral reports why a healthy relay may answer a miss in a raft table with a temporary failure. The table may be stale, for
+// example because the import of its watched file was refused, or a fallback copy may have just answered for its server.
+func (r *Relay) causesOfDeferral(ctx context.Context, raftTable string) (isStale, hasCopies bool) {
 	status, err := r.config.Agent.Status(ctx)
 	if err != nil {
-		return false // The lookups that follow report the failure of the agent.
+		return false, false // The lookups that follow report the failure of the agent.
 	}
-	isStale := slices.ContainsFunc(status.StaleTables, func(stale api.StaleTable) bool { return stale.Table == raftTable })
-	return isStale || len(status.Fallbacks) > 0
+	isStale = slices.ContainsFunc(status.StaleTables, func(stale api.StaleTable) bool { return stale.Table == raftTable })
+	return isStale, len(status.Fallbacks) > 0
 }
 
 // onlyFailuresOf returns a lookup that fails if Postfix's does, and otherwise has the answers of the raft table. It is for a table whose

@@ -32,14 +32,19 @@ func TestRelay_VerifyServer(t *testing.T) {
 	})
 }
 
-// TestRelay_MayDeferMisses ensures that a table is excused from answering for unknown keys only if it is stale, or beside a fallback copy.
-func TestRelay_MayDeferMisses(t *testing.T) {
-	status := api.Status{StaleTables: []api.StaleTable{{Table: "virtual"}}}
-	relay := &Relay{config: Config{Agent: adopttest.ScriptedAgent(t, func(string) any { return status })}}
-	adopttest.WantEqual(t, "virtual", relay.mayDeferMisses(t.Context(), "virtual"), true)
-	adopttest.WantEqual(t, "another table", relay.mayDeferMisses(t.Context(), "mailboxes"), false)
-
-	withCopy := api.Status{Fallbacks: []api.FallbackState{{Table: "mysql:/etc/postfix/aliases.cf"}}}
-	relay = &Relay{config: Config{Agent: adopttest.ScriptedAgent(t, func(string) any { return withCopy })}}
-	adopttest.WantEqual(t, "a table beside a copy", relay.mayDeferMisses(t.Context(), "mailboxes"), true)
+// TestRelay_CausesOfDeferral ensures that a table is excused from answering for unknown keys only if it is stale, or beside a fallback copy.
+func TestRelay_CausesOfDeferral(t *testing.T) {
+	for name, test := range map[string]struct {
+		status                api.Status
+		wantStale, wantCopies bool
+	}{
+		"stale":                  {status: api.Status{StaleTables: []api.StaleTable{{Table: "virtual"}}}, wantStale: true},
+		"another table is stale": {status: api.Status{StaleTables: []api.StaleTable{{Table: "mailboxes"}}}},
+		"beside a copy":          {status: api.Status{Fallbacks: []api.FallbackState{{Table: "mysql:/etc/postfix/aliases.cf"}}}, wantCopies: true},
+	} {
+		relay := &Relay{config: Config{Agent: adopttest.ScriptedAgent(t, func(string) any { return test.status })}}
+		isStale, hasCopies := relay.causesOfDeferral(t.Context(), "virtual")
+		adopttest.WantEqual(t, name+": isStale", isStale, test.wantStale)
+		adopttest.WantEqual(t, name+": hasCopies", hasCopies, test.wantCopies)
+	}
 }
