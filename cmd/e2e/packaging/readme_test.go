@@ -106,6 +106,7 @@ func readSession(t *testing.T) string {
 // relayPrograms are the programs that testdata/deploy can run.
 var relayPrograms = []string{"postraft", "apt", "install", "ssh", "systemctl", "echo", "mv", "sed"}
 
+// placeOf returns where a command of the manual is tested. The cases for single commands precede those for whole sections.
 func placeOf(where section, command string) place {
 	program, _, _ := strings.Cut(command, " ")
 	switch {
@@ -244,7 +245,10 @@ func TestReadme_Deploy(t *testing.T) {
 	fmt.Fprintf(&script, "readme_session=$(cat <<'END'\n%sEND\n)\n", readSession(t))
 	script.Write(clitest.ReadFile(t, "testdata/deploy"))
 	clitest.WriteFile(t, filepath.Join(c.dir, "steps"), script.Bytes())
+
+	// These steps make no upgrade, so one package serves as both the old and the new one.
+	const oldAndNewPackage = "bin/packages/*.deb bin/packages/*.deb"
 	for _, way := range []string{"readme", "without-systemd", "installation"} {
-		c.install("bin/packages/*.deb bin/packages/*.deb", "STEPS=steps", "WAY="+way)
+		c.install(oldAndNewPackage, "STEPS=steps", "WAY="+way)
 	}
 }

@@ -7,13 +7,23 @@
   gather_facts: false
   serial: 1
   vars:
+    # Further options for "postraft adopt", such as --keep.
     adopt_options: ""
-    # "nodes" has the running nodes. The cluster to join is that of the node with the most entries.
-    inviter: "{{ nodes | sort(attribute='entries,voters') | map(attribute='host') | list | last | default(inventory_hostname) }}"
-    own: "{{ nodes | selectattr('host', 'eq', inventory_hostname) | first | default({'id': '', 'entries': -1}) }}"
+
+    # The first three tasks set "nodes", which has one item for each relay whose agent is running, such as
+    # {host: mx1, id: mx1/514366213f959ddf, voters: 3, entries: 1200}. The variables below are evaluated when a task uses them.
+    is_running: "{{ inventory_hostname in nodes | map(attribute='host') }}"
+    this_node: "{{ nodes | selectattr('host', 'eq', inventory_hostname) | first | default({}) }}"
+
+    # A rebuilt relay may have formed an empty cluster of its own. The cluster to join is that of the node with the most entries.
+    hosts_by_size: "{{ nodes | sort(attribute='entries,voters') | map(attribute='host') | list }}"
+    inviter: "{{ hosts_by_size | last | default(inventory_hostname) }}"
+
+    # With --check, a new relay is not set up, so the later tasks have no agent to ask.
+    has_agent: "{{ is_running or not ansible_check_mode }}"
   tasks:
     - name: Ask all relays for their status
-      # This fails on a relay that has data, but no running agent.
+      # The exit code is 0 if the agent answers, or if the relay has no data. An unreachable relay has no exit code.
       shell: postraft status --json || test ! -e /var/lib/postraft/ready
       delegate_to: "{{ item }}"
       loop: "{{ groups.relays }}"
@@ -34,8 +44,12 @@
       loop: "{{ survey.results }}"
       loop_control: {label: "{{ item.item }}"}
     - name: Make sure that no tables are out of sight
+      vars:
+        tables_are_found: "{{ nodes | sum(attribute='entries') > 0 }}"
+        exit_codes: "{{ survey.results | map(attribute='rc', default=1) | list }}"
+        all_have_answered: "{{ exit_codes | max == 0 }}"
       assert:
-        that: nodes | sum(attribute='entries') > 0 or survey.results | map(attribute='rc', default=1) | max == 0
+        that: tables_are_found or all_have_answered
         fail_msg: A relay that is unreachable, or whose agent is stopped, may have the tables. Start it first.
         quiet: true
 
@@ -48,7 +62,7 @@
       register: installed
     - name: Wait until an upgraded node has caught up
       command: postraft status --json
-      when: own.id != '' and installed.changed and not ansible_check_mode
+      when: is_running and installed.changed and not ansible_check_mode
       register: upgraded
       until: upgraded.rc == 0 and (upgraded.stdout | from_json).ready and (upgraded.stdout | from_json).leader != ''
       retries: 60
@@ -66,7 +80,11 @@
       check_mode: false
       changed_when: false
     - name: Join the cluster
-      when: nodes != [] and own.id not in members.stdout | from_json | map(attribute='id')
+      vars:
+        member_ids: "{{ members.stdout | default('[]') | from_json | map(attribute='id') | list }}"
+        is_member: "{{ is_running and this_node.id in member_ids }}"
+        has_empty_cluster: "{{ is_running and this_node.entries == 0 }}"
+      when: nodes != [] and not is_member
       block:
         - name: Announce the join
           debug: {msg: "{{ inventory_hostname }} joins {{ inviter }}"}
@@ -79,7 +97,7 @@
           no_log: true
         - name: Follow it, and give up an empty cluster of this relay
           command:
-            cmd: postraft init --join - {{ '--switch-cluster' if own.entries == 0 else '' }}
+            cmd: postraft init --join - {{ '--switch-cluster' if has_empty_cluster else '' }}
             stdin: "{{ invitation.stdout }}"
           when: not ansible_check_mode
           no_log: true
@@ -89,13 +107,13 @@
 
     - name: Migrate Postfix, or repair its migration
       command: postraft adopt --json {{ '' if ansible_check_mode else '--apply --yes' }} {{ adopt_options }}
-      when: own.id != '' or not ansible_check_mode
+      when: has_agent
       register: adopted
       check_mode: false
       changed_when: adopted.rc == 0 and (adopted.stdout | from_json)['pending' if ansible_check_mode else 'changed']
 
     - name: Deploy the tables, after the last relay
-      when: inventory_hostname == ansible_play_hosts_all | last and (own.id != '' or not ansible_check_mode)
+      when: inventory_hostname == ansible_play_hosts_all | last and has_agent
       check_mode: false
       block:
         - name: Make a temporary directory
