@@ -12,13 +12,19 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"postraft/cmd/internal/kit"
 )
 
 // This file fills in the forms of the console, and reads what its pages say about mail.
 
-const consoleAddress = "127.0.0.1:7953"
+const (
+	consoleAddress = "127.0.0.1:7953"
+
+	// traceTime is how long the console traces a change before it asks whether an incomplete preview will do.
+	traceTime = 20 * time.Second
+)
 
 var (
 	hiddenField = regexp.MustCompile(`type="hidden" name="(seen|previewed)" value="([^"]*)"`)
@@ -44,6 +50,7 @@ type submission struct {
 	questions    []string // the names of the checkboxes in the preview
 	confirmation string
 	undoPath     string
+	hasTimedOut  bool // the preview is incomplete after the whole traceTime, and was not confirmed
 }
 
 // submit sends a form. If the console shows a preview, it ticks each checkbox and confirms.
@@ -61,6 +68,7 @@ func (c console) trySubmit(path, query string) (done submission, isSaved bool) {
 	fields, err := url.ParseQuery(query)
 	kit.Must(t, err)
 
+	start := time.Now()
 	page, location := c.request(http.MethodPost, path, fields)
 	if location == "" {
 		done.preview = page
@@ -70,6 +78,9 @@ func (c console) trySubmit(path, query string) (done submission, isSaved bool) {
 		for _, box := range questionBox.FindAllStringSubmatch(page, -1) {
 			done.questions = append(done.questions, box[1])
 			fields.Set(box[1], "on")
+		}
+		if slices.Contains(done.questions, "incomplete") && time.Since(start) >= traceTime {
+			return submission{preview: page, hasTimedOut: true}, false
 		}
 		page, location = c.request(http.MethodPost, path, fields)
 	}

@@ -170,6 +170,14 @@ func (o *officeTrial) judge(form intention) {
 	t := o.lab.t
 	o.sendMissing(o.after)
 	done, isSaved := o.console.trySubmit(form.path, form.fields)
+	if done.hasTimedOut && form.lastPart != "" {
+		// A busy machine cannot trace a large change in time. The question then advises making the change in parts.
+		o.seen["forms in parts"]++
+		done, isSaved = o.console.trySubmit(form.path, form.lastPart)
+	}
+	if done.hasTimedOut {
+		t.Fatalf("%s has not traced a small change within %v", form.path, traceTime)
+	}
 	if !isSaved {
 		o.seen["refused forms"]++ // For example, the person is not on that list.
 		return

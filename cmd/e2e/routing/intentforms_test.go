@@ -16,6 +16,9 @@ type intention struct {
 	path   string
 	fields string
 
+	// lastPart has the fields for only the last rows of a large change. It is empty for other forms.
+	lastPart string
+
 	// covers reports whether the user has meant a difference.
 	covers func(difference) bool
 
@@ -257,11 +260,12 @@ func (o *officeTrial) largeImport() intention {
 	o.observe("a999")
 	door := o.newName("vip")
 	list := o.oneOf(o.lists...)
-	fmt.Fprintf(&text, "%s@corp.test %s@corp.test\n", door, list)
-	fmt.Fprintf(&text, "%s@corp.test elsewhere@far.test\n", o.oneOf(o.people...))
+	lastRows := fmt.Sprintf("%s@corp.test %s@corp.test\n", door, list)
+	lastRows += fmt.Sprintf("%s@corp.test elsewhere@far.test\n", o.oneOf(o.people...))
 	return intention{
-		path:   "/tables/virtual/import",
-		fields: "text=" + url.QueryEscape(text.String()),
+		path:     "/tables/virtual/import",
+		fields:   "text=" + url.QueryEscape(text.String()+lastRows),
+		lastPart: "text=" + url.QueryEscape(lastRows),
 		covers: func(d difference) bool {
 			isOpenAnyway := o.before.isOpen(list) || d.client == officeClient
 			return d.name() == "a999" || d.name() == door && isOpenAnyway
