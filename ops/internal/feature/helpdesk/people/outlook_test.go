@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"postraft/dict/testkit"
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/feature/helpdesk/people"
@@ -216,8 +217,14 @@ func TestOutlook_OfEditsDuringHoliday(t *testing.T) {
 
 // TestOutlook_OfWideChanges ensures that no row or address is left out because others precede it, and that the end of an alias domain is
 // a surprise.
+//
+// These traces take seconds of processor time, and an outlook has a time limit. On the simulated clock, they take no time on any machine.
+// The test is not parallel, because under the race detector that clock confines the whole process to one processor.
 func TestOutlook_OfWideChanges(t *testing.T) {
-	t.Parallel()
+	testkit.Simulate(t, testOutlookOfWideChanges)
+}
+
+func testOutlookOfWideChanges(t *testing.T) {
 	s := newSite(t)
 	rows := func(count int, format string) string {
 		var text strings.Builder

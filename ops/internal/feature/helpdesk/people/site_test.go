@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"postraft/dict/testkit"
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/feature/helpdesk"
@@ -95,7 +96,7 @@ var sharedHost = sync.OnceValues(func() (*mta.Host, error) {
 		"local":     "crew: fred, erin\nguild: :include:" + postfixDir + "/members\n",
 	}
 	// Postfix waits for a file that has just been written, and the answers of such a table are not remembered.
-	old := time.Now().Add(-time.Hour)
+	old := time.Date(1999, time.January, 1, 0, 0, 0, 0, time.UTC) // This is in the past on the simulated clock too.
 	for name, text := range files {
 		path := filepath.Join(postfixDir, name)
 		if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
@@ -112,10 +113,15 @@ var sharedHost = sync.OnceValues(func() (*mta.Host, error) {
 	if err := os.Chtimes(filepath.Join(postfixDir, "local.db"), old, old); err != nil {
 		return nil, err
 	}
+	return newHost(), nil
+})
+
+// newHost returns a host for the files that sharedHost has written.
+func newHost() *mta.Host {
 	host := &mta.Host{}
 	host.Configure(mta.Settings{ConfigDir: postfixDir})
-	return host, nil
-})
+	return host
+}
 
 func newSite(t testing.TB) site {
 	if _, err := os.Stat(postcmd.PostfixCommand("postconf")); err != nil {
@@ -124,6 +130,9 @@ func newSite(t testing.TB) site {
 	host, err := sharedHost()
 	if err != nil {
 		t.Fatal(err)
+	}
+	if testkit.IsSimulated() {
+		host = newHost() // A host has channels, which a test on the simulated clock cannot share.
 	}
 	node := opstest.NewNode(t, nil).Node
 	relays := relaysite.New(relaysite.Config{Node: node, Postfix: host})
