@@ -27,7 +27,7 @@ import (
 //
 // It is also excluded if none of its uses, which are its occurrences in main.cf and master.cf, can be replaced.
 
-// decide excludes a table that cannot become a raft table, and otherwise adds notes about its uses.
+// decide excludes a table that cannot become a raft table.
 func (p *Plan) decide(t *Table) {
 	if p.excludeMigrated(t) {
 		return
@@ -52,9 +52,7 @@ func (p *Plan) decide(t *Table) {
 	t.SkipsEntries = isCache
 	if isCache && !p.Options.Caches {
 		t.exclude(hostCache, "--caches shares it, starting empty")
-		return
 	}
-	t.addNotesOfUses()
 }
 
 // addNotesOfUses adds the advice for each use of a table that is migrated, and names the uses that keep the original.

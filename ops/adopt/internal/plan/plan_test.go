@@ -83,6 +83,23 @@ func TestPlan_Outcomes(t *testing.T) {
 	}
 }
 
+// TestPlan_AdviceFollowsSelection ensures that a cache which stays local gets no advice to end its cleanup.
+func TestPlan_AdviceFollowsSelection(t *testing.T) {
+	for _, options := range []Options{
+		{Caches: true, Only: []string{"postscreen_cache_map"}},
+		{Caches: true, Except: []string{"address_verify_map"}},
+	} {
+		p := mustPlan(t, options, "address_verify_map = btree:/var/v", "postscreen_cache_map = btree:/var/p")
+		var notes []string
+		for _, table := range p.Tables {
+			notes = append(notes, table.Notes...)
+		}
+		if len(notes) != 1 || !strings.Contains(notes[0], "postscreen_cache_cleanup_interval") {
+			t.Errorf("with %+v, the notes are %q", options, notes)
+		}
+	}
+}
+
 // TestPlan_Expressions ensures that a table which only a conditional expression makes up is shown and left alone.
 func TestPlan_Expressions(t *testing.T) {
 	p := mustPlan(t, Options{}, "a = ${x?{hash:/a}:{hash:/b}} hash:/c$nothing", "x = 1")

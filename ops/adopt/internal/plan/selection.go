@@ -34,7 +34,7 @@ func (p *Plan) matching(word string) []*Table {
 }
 
 // applySelection excludes the tables that the operator does not want to share. The record remembers --except until --only selects
-// the table, so that a later run does not share a host's own table by accident.
+// the table, so that a later run does not share a host's own table by accident. The other tables get the notes about their uses.
 func (p *Plan) applySelection() error {
 	chosen, err := p.resolveOnly()
 	if err != nil {
@@ -55,6 +55,8 @@ func (p *Plan) applySelection() error {
 			t.exclude("not selected by --only", "")
 		case p.Options.Repair && p.recordedName(t) == "":
 			t.exclude("--repair migrates no further tables", "")
+		default:
+			t.addNotesOfUses()
 		}
 	}
 	return nil
