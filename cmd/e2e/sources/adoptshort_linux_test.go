@@ -40,6 +40,10 @@ func TestAdopt_OnTerminal(t *testing.T) {
 		t.Errorf("the collation is mentioned %d times, want once", count)
 	}
 
+	declined := terminal.RunOnTerminal("no", "adopt", "--config-dir", site.postfix.Config(), "--leave", "--apply").Out
+	clitest.Has(t, applied, "Migrate this relay now?")
+	clitest.Has(t, declined, "Migrate this relay back to its original tables now?")
+
 	for _, out := range []string{preview, applied} {
 		t.Log(out)
 		lines := strings.Split(strings.TrimSpace(strings.ReplaceAll(out, "\r", "")), "\n")

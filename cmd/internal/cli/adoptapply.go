@@ -170,6 +170,8 @@ func (c *adoptCommand) reviewPlan(ctx context.Context, relay *adopt.Relay, m *mi
 		return nil
 	case c.json:
 		return notConfirmedError()
+	case c.leave:
+		return c.confirm("Migrate this relay back to its original tables now?")
 	default:
 		return c.confirm("Migrate this relay now?")
 	}
