@@ -19,9 +19,11 @@
     hosts_by_size: "{{ nodes | sort(attribute='entries,voters') | map(attribute='host') | list }}"
     inviter: "{{ hosts_by_size | last | default(inventory_hostname) }}"
 
-    # With --check, a new relay is not set up, so the later tasks have no agent to ask.
+    # With --check, the tasks that have "check_mode: false" still run, and change no relay. A new relay is not set up then, so the later
+    # tasks have no agent to ask.
     has_agent: "{{ is_running or not ansible_check_mode }}"
   tasks:
+    # Step 1 finds the relays that are nodes already.
     - name: Ask all relays for their status
       # The exit code is 0 if the agent answers, or if the relay has no data. An unreachable relay has no exit code.
       shell: postraft status --json || test ! -e /var/lib/postraft/ready
@@ -34,16 +36,19 @@
       ignore_unreachable: true
     - name: Start a list of the running nodes
       set_fact: {nodes: []}
-    - name: Fill the list
-      set_fact:
-        nodes: "{{ nodes + [{'host': item.item, 'id': status.id, 'voters': status.voters | length, 'entries': entries | int}] }}"
+    - name: Add each running node to the list
       vars:
         status: "{{ item.stdout | default('{}', true) | from_json }}"
+        voters: "{{ status.voters | length }}"
+        # The API's tokens are kept in a table too, but a cluster that has only those counts as empty.
         entries: "{{ status.tables | rejectattr('name', 'eq', 'postraft.tokens') | sum(attribute='entries') }}"
+        node: "{{ {'host': item.item, 'id': status.id, 'voters': voters | int, 'entries': entries | int} }}"
+      set_fact:
+        nodes: "{{ nodes + [node] }}"
       when: status.role | default('') != ''
       loop: "{{ survey.results }}"
       loop_control: {label: "{{ item.item }}"}
-    - name: Make sure that no tables are out of sight
+    - name: Stop if no node has entries, but a relay has not answered
       vars:
         tables_are_found: "{{ nodes | sum(attribute='entries') > 0 }}"
         exit_codes: "{{ survey.results | map(attribute='rc', default=1) | list }}"
@@ -53,6 +58,7 @@
         fail_msg: A relay that is unreachable, or whose agent is stopped, may have the tables. Start it first.
         quiet: true
 
+    # Step 2 installs or upgrades the package.
     - name: Copy the package
       copy: {src: postraft.deb, dest: /var/cache/postraft.deb, mode: "0644"}
       register: package
@@ -69,6 +75,7 @@
       delay: 2
       changed_when: false
 
+    # Step 3 makes this relay a member of the cluster.
     - name: Form the cluster
       command: {cmd: postraft init, creates: /var/lib/postraft/ready}
       when: nodes == []
@@ -105,6 +112,7 @@
         - name: Show the reason, which never contains the secret
           fail: {msg: "{{ ansible_failed_result.stderr | default(ansible_failed_result.msg) }}"}
 
+    # Step 4 makes Postfix use the cluster's tables. Without --apply, adopt only reports whether changes are pending.
     - name: Migrate Postfix, or repair its migration
       command: postraft adopt --json {{ '' if ansible_check_mode else '--apply --yes' }} {{ adopt_options }}
       when: has_agent
@@ -112,6 +120,7 @@
       check_mode: false
       changed_when: adopted.rc == 0 and (adopted.stdout | from_json)['pending' if ansible_check_mode else 'changed']
 
+    # Step 5 updates the tables from their files. One relay does that for all.
     - name: Deploy the tables, after the last relay
       when: inventory_hostname == ansible_play_hosts_all | last and has_agent
       check_mode: false
