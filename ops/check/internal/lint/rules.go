@@ -110,7 +110,7 @@ func (c *Checker) checkShadows(table string, before *fsm.Table) {
 			Kind: api.ShadowedRule,
 			Message: fmt.Sprintf("the rule for %s never applies, because %s in line %d matches first",
 				findings.Shorten(found.rule.Key), findings.Shorten(found.earlier.Key), found.earlier.Line),
-			Hint: "move it before that rule, or delete it",
+			Hint: "edit the text of the table: move this line before that rule, or remove the line",
 		}
 		c.ReportCaused(found.rule, problem, found.earlier.Key)
 	}
