@@ -95,7 +95,7 @@ help:
 	@echo 'vm       upgrade, reboot and remove the .deb on Debian 12 and 13, in virtual machines with systemd'
 	@echo 'site     take three containers with systemd and Postfix to a migrated site and back, while mail flows'
 	@echo 'kubernetes  run the commands of the manual on a Kubernetes with one node, from the directory KUBERNETES, while mail flows'
-	@echo 'bench    compare postraft with the stock proxymap, etcd and postmap (45 minutes). To run a subset:'
+	@echo 'bench    compare postraft with the stock proxymap, etcd and postmap (an hour). To run a subset:'
 	@echo '         make bench BENCH="--only lookups --rounds 3"; BENCH=--help lists the options'
 	@echo 'chaos    run five agents under random fault injection for DURATION (default 1h); SEED repeats a run'
 	@echo 'explore  run SCENARIOS (default 2000) random membership changes and failures on a simulated network, starting at SEED'
