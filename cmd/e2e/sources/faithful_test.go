@@ -1,6 +1,7 @@
 package sources
 
 import (
+	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -69,7 +70,14 @@ func TestSource_SQLComparison(t *testing.T) {
 			shuffled := file("shuffled", manyHosts+"ORDER BY "+c.random)
 			n := clitest.StartAgent(t, "--source", "ordered="+ordered+" shuffled="+shuffled, "--source-interval", "1h")
 
+			// The first sync of either table also reads the other, and must not see the swap before the manual sync does.
 			n.Finds("ordered", "a.example", "primary,backup")
+			testkit.Eventually(t, "shuffled has had its first sync", func() error {
+				if r := n.Run("get", "shuffled", "b.example"); r.Code != 0 {
+					return errors.New(r.Err)
+				}
+				return nil
+			})
 			server.exec("UPDATE relay SET priority = 3 WHERE host = 'primary'")
 			clitest.Has(t, n.OK("source", "sync", "ordered"), "1 changed")
 			if got, want := n.OK("get", "ordered", "a.example"), postmapQuery(t, site, "a.example", ordered); got != want {
