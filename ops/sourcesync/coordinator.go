@@ -34,9 +34,9 @@ type Coordinator struct {
 	board        *board.Board
 	actingLeader func() (cluster.Server, bool) // see board.Board.ActingLeader
 
-	site      atomic.Pointer[site]      // never nil
-	published atomic.Pointer[staleList] // never nil
-	readers   readerStates
+	site      atomic.Pointer[site]         // never nil
+	published atomic.Pointer[staleList]    // never nil
+	readers   atomic.Pointer[readerStates] // never nil
 	forwarded forwardedSyncs
 	edits     definitionEdits
 
@@ -66,6 +66,7 @@ func (s *Syncer) join(svc *service.Service, b *board.Board, actingLeader func() 
 	c.site.Store(known)
 	c.staleStates = resumeStaleStates(known.stale[c.node.ID()])
 	c.published.Store(&staleList{})
+	c.readers.Store(&readerStates{})
 	s.files.resume(known, c.node.ID())
 	for table, source := range s.trackedSources() {
 		source.setEmptied(known.sources[table].isEmptied()) // A restart does not bring the rows back.
@@ -133,7 +134,8 @@ func (c *Coordinator) askOthers(ctx context.Context) {
 	if actingLeader.ID == c.node.ID() {
 		c.askReaders(ctx)
 	} else {
-		c.readers.forgetAnswers()
+		// A follower does not ask regularly, and must not judge by old answers when it becomes the leader.
+		c.readers.Store(&readerStates{})
 	}
 }
 
@@ -219,7 +221,7 @@ func (c *Coordinator) assignmentsLocked(known *site) map[string]assignment {
 // troubleOf returns what is wrong with the reader of a source at this moment.
 func (c *Coordinator) troubleOf(shared sharedSource) trouble {
 	reader, _ := shared.reader()
-	hasAnswered, wasAsked := c.readers.hasAnswered(reader.ID)
+	hasAnswered, wasAsked := c.readers.Load().answered[reader.ID]
 	switch {
 	case !wasAsked:
 		return shared.assignment.Trouble

@@ -110,7 +110,7 @@ func (s *Syncer) Answer(_ *cluster.Node, from string, settings []byte) []byte {
 	s.earlier.setLines(from, parseLines(string(settings)))
 	var states []api.SourceState
 	if c := s.coordinator.Load(); c != nil {
-		states = slices.DeleteFunc(c.states(), func(state api.SourceState) bool { return state.Vanished })
+		states = slices.DeleteFunc(c.states(c.readers.Load()), func(state api.SourceState) bool { return state.Vanished })
 	}
 	encoded, _ := json.Marshal(states) // cannot fail for this type
 	return encoded

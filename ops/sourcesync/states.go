@@ -5,43 +5,49 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"postraft/cluster"
 	"postraft/ops/api"
 )
 
-// readerStates holds the last answers of the readers. The zero value has none, and it is safe for concurrent use.
+// This file describes the sources of the cluster, as "postraft source list" shows them. Each source has a reader, which is the node that
+// imports it. Every node knows the definitions and the readers (Coordinator.site). But only a reader knows its progress, such as "1,200
+// entries, read at 12:00:05", because that changes with every sync. The leader asks for it regularly, and any other node on request.
+
+// readerStates holds the answers of the readers at one moment. The zero value has none. It is immutable, so that a caller who has asked
+// the readers keeps their answers, even if the Coordinator replaces or forgets its own meanwhile.
 type readerStates struct {
-	mu       sync.Mutex           // guards the fields below
 	answered map[string]bool      // whether each reader has answered the last question, by server id
 	progress map[string]progress  // by table
 	since    map[string]time.Time // when this node began to ask about each table without a pause
 }
 
-// askReaders asks each reader for the progress of its sources.
-func (c *Coordinator) askReaders(ctx context.Context) {
+// askReaders asks each reader for the progress of its sources, and stores and returns the answers. If ctx ends, the previous ones remain.
+func (c *Coordinator) askReaders(ctx context.Context) *readerStates {
 	known := c.site.Load()
-	var readers []string
+	var readerIDs []string
 	for _, shared := range known.sources {
 		if reader, isAssigned := shared.reader(); isAssigned {
-			readers = append(readers, reader.ID)
+			readerIDs = append(readerIDs, reader.ID)
 		}
 	}
-	answers := c.askEach(ctx, readers, question{})
-	if ctx.Err() == nil {
-		c.readers.store(known, answers)
+	answers := c.askEach(ctx, readerIDs, question{})
+	if ctx.Err() != nil {
+		return c.readers.Load()
 	}
+	// Of two concurrent calls, the older answers may be stored last. The next regular question replaces them.
+	latest := c.readers.Load().withAnswers(known, answers)
+	c.readers.Store(latest)
+	return latest
 }
 
-// store takes the answers by server id. That of an unreachable reader is nil.
-func (r *readerStates) store(known *site, answers map[string]*answer) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.answered = map[string]bool{}
+// withAnswers returns the states after new answers, which are by server id. An unreachable reader has a nil answer, and its tables
+// keep their last progress.
+func (r *readerStates) withAnswers(known *site, answers map[string]*answer) *readerStates {
+	answered := map[string]bool{}
 	for id, answer := range answers {
-		r.answered[id] = answer != nil
+		answered[id] = answer != nil
 	}
 
 	latest := map[string]progress{}
@@ -58,30 +64,11 @@ func (r *readerStates) store(known *site, answers map[string]*answer) {
 			since[table] = cmp.Or(r.since[table], time.Now()) // The age of a source that has vanished keeps growing.
 		}
 	}
-	r.progress = latest
-	r.since = since
-}
-
-// forgetAnswers is called while the node does not ask regularly, so that it will not judge by old answers when it becomes the leader.
-func (r *readerStates) forgetAnswers() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.answered = nil
-	r.progress = nil
-	r.since = nil
-}
-
-func (r *readerStates) hasAnswered(id string) (hasAnswered, wasAsked bool) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	hasAnswered, wasAsked = r.answered[id]
-	return hasAnswered, wasAsked
+	return &readerStates{answered: answered, progress: latest, since: since}
 }
 
 // addProgress completes a state with the last answer about its table.
 func (r *readerStates) addProgress(state *api.SourceState) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
 	latest := r.progress[state.Table]
 	state.Since = cmp.Or(r.since[state.Table], time.Now())
 	state.Read = latest.Read
@@ -92,11 +79,12 @@ func (r *readerStates) addProgress(state *api.SourceState) {
 }
 
 // states returns the state of each source in the cluster, sorted by table. It asks nobody, and never returns nil.
-func (c *Coordinator) states() []api.SourceState {
+func (c *Coordinator) states(readers *readerStates) []api.SourceState {
 	byTable := map[string]api.SourceState{}
-	maps.Copy(byTable, c.syncer.earlier.leaderSources())
+	maps.Copy(byTable, c.syncer.earlier.leaderSources()) // A leader of an earlier release reads its sources itself.
 	key := c.digestKey()
-	for table, shared := range c.site.Load().sources {
+	known := c.site.Load()
+	for table, shared := range known.sources {
 		if c.syncer.earlier.leaderReads(table) {
 			continue
 		}
@@ -107,12 +95,12 @@ func (c *Coordinator) states() []api.SourceState {
 		if err := shared.failure(); err != nil {
 			state.Error = err.Error()
 		}
-		c.readers.addProgress(&state)
+		readers.addProgress(&state)
 		byTable[table] = state
 	}
-	for table, source := range c.vanishedSources(c.site.Load()) {
+	for table, source := range c.vanishedSources(known) {
 		state := api.SourceState{Table: table, Source: source, Error: vanishedError(table).Error(), Vanished: true}
-		c.readers.addProgress(&state)
+		readers.addProgress(&state)
 		byTable[table] = state
 	}
 	return sortedStates(byTable)
@@ -132,10 +120,10 @@ func (s *Syncer) States() []api.SourceState {
 	if c == nil || c.node.LeaderID() != c.node.ID() {
 		return nil
 	}
-	return c.states()
+	return c.states(c.readers.Load())
 }
 
-// LeaderStates implements service.Sources. With a Coordinator, it needs no leader.
+// LeaderStates implements service.Sources. After Join, it asks the readers directly, and so works without a leader.
 func (s *Syncer) LeaderStates(ctx context.Context, node *cluster.Node) ([]api.SourceState, error) {
 	c := s.coordinator.Load()
 	if c == nil {
@@ -145,6 +133,6 @@ func (s *Syncer) LeaderStates(ctx context.Context, node *cluster.Node) ([]api.So
 		return sortedStates(s.earlier.leaderSources()), nil
 	}
 	c.update()
-	c.askReaders(ctx)
-	return c.states(), nil
+	readers := c.askReaders(ctx)
+	return c.states(readers), nil
 }
