@@ -2,6 +2,7 @@ package sources
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -36,7 +37,7 @@ func TestFallback_RandomSites(t *testing.T) {
 				}
 				s.changeData()
 				s.syncSomeCopy()
-				syncCompletely(t, s.agents[0], "copy0", "--force")
+				s.syncAllCopies("--force")
 				s.compareInOutage()
 			}
 		})
@@ -68,7 +69,7 @@ func startRandomSite(t *testing.T, kind string, random *rand.Rand) *hostingSite 
 	relay := startHostingRelay(t, "relocated_maps = proxy:"+strings.Join(s.copiedTables(), " proxy:")+"\n")
 	s.startCluster(3, []*mailRelay{relay}, agentArgs...)
 	relay.adopt("--repair") // This connects Postfix to the agent, and makes no table a source.
-	syncCompletely(t, s.agents[0], "copy0")
+	s.syncAllCopies()
 	awaitCurrentCopies(s.t, s.agents[0], len(s.queries))
 	return s
 }
@@ -91,6 +92,45 @@ func (s *hostingSite) changeData() {
 func (s *hostingSite) syncSomeCopy() {
 	table := fmt.Sprint("copy", s.data.random.IntN(len(s.queries)))
 	s.whileRowsChange(func() { syncOnce(s.t, s.agents[0], table, "--force") })
+}
+
+// syncAllCopies brings every copy up to date. The sync of one copy includes only the others of its reader. After a failover, the copies
+// can have several readers until the next scheduled syncs, which this site never reaches.
+func (s *hostingSite) syncAllCopies(flags ...string) {
+	testkit.Within(s.t, testkit.LongPatience, "the copies keep their readers during the syncs", func() error {
+		before := s.awaitReaders()
+		isSynchronized := map[string]bool{} // by reader
+		for _, table := range slices.Sorted(maps.Keys(before)) {
+			if reader := before[table]; !isSynchronized[reader] {
+				syncCompletely(s.t, s.agents[0], table, flags...)
+				isSynchronized[reader] = true
+			}
+		}
+		if after := s.awaitReaders(); !maps.Equal(after, before) {
+			return fmt.Errorf("the readers were %v, and are %v", before, after)
+		}
+		return nil
+	})
+}
+
+// awaitReaders waits until each copy has a reader, and returns their names by raft table.
+func (s *hostingSite) awaitReaders() map[string]string {
+	readers := map[string]string{}
+	testkit.Eventually(s.t, "each copy has a reader", func() error {
+		states, err := s.agents[0].Admin(testkit.Patience).SourceStates(s.t.Context())
+		if err != nil {
+			return err
+		}
+		lacksReader := func(state api.SourceState) bool { return state.Reader == "" }
+		if len(states) != len(s.queries) || slices.ContainsFunc(states, lacksReader) {
+			return fmt.Errorf("their states are %+v", states)
+		}
+		for _, state := range states {
+			readers[state.Table] = state.Reader
+		}
+		return nil
+	})
+	return readers
 }
 
 // whileRowsChange does some work while a column changes all the time.
@@ -168,20 +208,9 @@ func (c storedCopy) Lookup(_ string, key []byte) (value []byte, found bool, err 
 	return []byte(text), found, nil
 }
 
-// restartReader changes the data while the reader restarts.
+// restartReader changes the data while the reader of the first copy restarts.
 func (s *hostingSite) restartReader() {
-	var reader string
-	testkit.Eventually(s.t, "the copies have a reader", func() error {
-		states, err := s.agents[0].Admin(testkit.Patience).SourceStates(s.t.Context())
-		if err != nil {
-			return err
-		}
-		if len(states) == 0 || states[0].Reader == "" {
-			return fmt.Errorf("their states are %+v", states)
-		}
-		reader = states[0].Reader
-		return nil
-	})
+	reader := s.awaitReaders()["copy0"]
 	s.restart(reader, s.changeData)
 }
 
