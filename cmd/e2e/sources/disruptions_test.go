@@ -157,7 +157,7 @@ func (s *judgedSite) growSite() {
 	s.data.domains = append(s.data.domains, domain)
 	added := append(s.addTwinMailbox(), s.data.addAlias(), s.data.addUserTo(domain, "ann.lee"))
 	s.server.store(s.data.hosting)
-	syncCompletely(s.t, pickOne(s.data.random, s.relays).agent, "aliases")
+	syncOnAllReaders(s.t, pickOne(s.data.random, s.relays).agent)
 	s.chooseRecipients(added...)
 }
 

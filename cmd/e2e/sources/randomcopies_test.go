@@ -2,7 +2,6 @@ package sources
 
 import (
 	"fmt"
-	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -37,7 +36,7 @@ func TestFallback_RandomSites(t *testing.T) {
 				}
 				s.changeData()
 				s.syncSomeCopy()
-				s.syncAllCopies("--force")
+				syncOnAllReaders(t, s.agents[0], "--force")
 				s.compareInOutage()
 			}
 		})
@@ -69,7 +68,7 @@ func startRandomSite(t *testing.T, kind string, random *rand.Rand) *hostingSite 
 	relay := startHostingRelay(t, "relocated_maps = proxy:"+strings.Join(s.copiedTables(), " proxy:")+"\n")
 	s.startCluster(3, []*mailRelay{relay}, agentArgs...)
 	relay.adopt("--repair") // This connects Postfix to the agent, and makes no table a source.
-	s.syncAllCopies()
+	syncOnAllReaders(t, s.agents[0])
 	awaitCurrentCopies(s.t, s.agents[0], len(s.queries))
 	return s
 }
@@ -92,45 +91,6 @@ func (s *hostingSite) changeData() {
 func (s *hostingSite) syncSomeCopy() {
 	table := fmt.Sprint("copy", s.data.random.IntN(len(s.queries)))
 	s.whileRowsChange(func() { syncOnce(s.t, s.agents[0], table, "--force") })
-}
-
-// syncAllCopies brings every copy up to date. The sync of one copy includes only the others of its reader. After a failover, the copies
-// can have several readers until the next scheduled syncs, which this site never reaches.
-func (s *hostingSite) syncAllCopies(flags ...string) {
-	testkit.Within(s.t, testkit.LongPatience, "the copies keep their readers during the syncs", func() error {
-		before := s.awaitReaders()
-		isSynchronized := map[string]bool{} // by reader
-		for _, table := range slices.Sorted(maps.Keys(before)) {
-			if reader := before[table]; !isSynchronized[reader] {
-				syncCompletely(s.t, s.agents[0], table, flags...)
-				isSynchronized[reader] = true
-			}
-		}
-		if after := s.awaitReaders(); !maps.Equal(after, before) {
-			return fmt.Errorf("the readers were %v, and are %v", before, after)
-		}
-		return nil
-	})
-}
-
-// awaitReaders waits until each copy has a reader, and returns their names by raft table.
-func (s *hostingSite) awaitReaders() map[string]string {
-	readers := map[string]string{}
-	testkit.Eventually(s.t, "each copy has a reader", func() error {
-		states, err := s.agents[0].Admin(testkit.Patience).SourceStates(s.t.Context())
-		if err != nil {
-			return err
-		}
-		lacksReader := func(state api.SourceState) bool { return state.Reader == "" }
-		if len(states) != len(s.queries) || slices.ContainsFunc(states, lacksReader) {
-			return fmt.Errorf("their states are %+v", states)
-		}
-		for _, state := range states {
-			readers[state.Table] = state.Reader
-		}
-		return nil
-	})
-	return readers
 }
 
 // whileRowsChange does some work while a column changes all the time.
@@ -210,7 +170,7 @@ func (c storedCopy) Lookup(_ string, key []byte) (value []byte, found bool, err 
 
 // restartReader changes the data while the reader of the first copy restarts.
 func (s *hostingSite) restartReader() {
-	reader := s.awaitReaders()["copy0"]
+	reader := awaitReaders(s.t, s.agents[0])["copy0"]
 	s.restart(reader, s.changeData)
 }
 

@@ -206,6 +206,47 @@ func syncCompletely(t *testing.T, agent *kit.Agent, table string, flags ...strin
 	})
 }
 
+// syncOnAllReaders brings all tables of a cluster's only database up to date. The sync of one table includes only the others of its reader.
+// After a failover, the tables can have several readers until their next scheduled syncs.
+func syncOnAllReaders(t *testing.T, agent *kit.Agent, flags ...string) {
+	t.Helper()
+	testkit.Within(t, testkit.LongPatience, "the tables keep their readers during the syncs", func() error {
+		before := awaitReaders(t, agent)
+		isSynchronized := map[string]bool{} // by reader
+		for _, table := range slices.Sorted(maps.Keys(before)) {
+			if reader := before[table]; !isSynchronized[reader] {
+				syncCompletely(t, agent, table, flags...)
+				isSynchronized[reader] = true
+			}
+		}
+		if after := awaitReaders(t, agent); !maps.Equal(after, before) {
+			return fmt.Errorf("the readers were %v, and are %v", before, after)
+		}
+		return nil
+	})
+}
+
+// awaitReaders waits until each source and copy has a reader, and returns their names by raft table.
+func awaitReaders(t *testing.T, agent *kit.Agent) map[string]string {
+	t.Helper()
+	readers := map[string]string{}
+	testkit.Eventually(t, "each source and copy has a reader", func() error {
+		states, err := agent.Admin(testkit.Patience).SourceStates(t.Context())
+		if err != nil {
+			return err
+		}
+		lacksReader := func(state api.SourceState) bool { return state.Reader == "" }
+		if len(states) == 0 || slices.ContainsFunc(states, lacksReader) {
+			return fmt.Errorf("their states are %+v", states)
+		}
+		for _, state := range states {
+			readers[state.Table] = state.Reader
+		}
+		return nil
+	})
+	return readers
+}
+
 // awaitEntry waits until an agent finds a key in a table.
 func awaitEntry(t *testing.T, agent *kit.Agent, table, key string) {
 	t.Helper()
