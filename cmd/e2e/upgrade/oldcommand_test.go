@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -86,8 +87,24 @@ func replay(t *testing.T, node *clitest.Node, recording string, varying []string
 				t.Errorf("%s: %s %s: header %s is %q, want %q", e.Command, e.Method, e.Target, name, got, want)
 			}
 		}
-		indexes[e.Reply.Header[api.IndexHeader]] = reply.Header.Get(api.IndexHeader)
+
+		// The first reply with an index is that of the change. A later read repeats it only if the agent has written nothing meanwhile.
+		recorded := indexOfReply(e.Reply.Header[api.IndexHeader], e.Reply.body())
+		if indexes[recorded] == "" {
+			indexes[recorded] = indexOfReply(reply.Header.Get(api.IndexHeader), body)
+		}
 	}
+}
+
+// indexOfReply returns the raft index that a reply names. The body takes precedence, because the header may also cover later log entries.
+func indexOfReply(header string, body []byte) string {
+	var change struct {
+		Index uint64 `json:"index"`
+	}
+	if err := json.Unmarshal(body, &change); err != nil || change.Index == 0 {
+		return header
+	}
+	return strconv.FormatUint(change.Index, 10)
 }
 
 // sameHeader reports whether a header of a reply would serve an old client as well as the recorded one did.
