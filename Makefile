@@ -101,7 +101,7 @@ help:
 	@echo 'explore  run SCENARIOS (default 2000) random membership changes and failures on a simulated network, starting at SEED'
 	@echo 'growth   measure bootstrap, import, failover and restart with 25, 50 and 100 agents that are 20 ms apart'
 	@echo 'fuzz     run each fuzz target for FUZZTIME (default 60s)'
-	@echo 'release-check  run all checks before a release, one at a time (under two hours)'
+	@echo 'release-check  run all checks before a release, one at a time (two to three hours)'
 	@echo 'install  install into DESTDIR and PREFIX (default /usr/local)'
 	@echo 'clean    remove bin, including the packages and the cached test programs and systems'
 
