@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"math"
 	"path/filepath"
 	"sync"
 	"time"
@@ -217,18 +218,20 @@ func (t *standbyTable) Lookup(key []byte) (value []byte, found bool, err error) 
 
 // LookupFlags implements dict.FlagReader.
 func (t *standbyTable) LookupFlags(key []byte, flags dict.Flags) (value []byte, found bool, err error) {
-	if err := t.check(); err != nil {
-		return nil, false, err
-	}
-	return t.copy.State.LookupFlags(t.name, key, flags)
+	return t.lookupWithin(key, flags, math.MaxInt)
 }
 
 // LookupQuickly implements dict.QuickReader.
 func (t *standbyTable) LookupQuickly(key []byte, flags dict.Flags) (value []byte, found bool, err error) {
+	return t.lookupWithin(key, flags, pattern.InlineBudget)
+}
+
+// lookupWithin performs every lookup. The budget limits the steps of pattern matching; see fsm.State.LookupWithin.
+func (t *standbyTable) lookupWithin(key []byte, flags dict.Flags, budget int) (value []byte, found bool, err error) {
 	if err := t.check(); err != nil {
 		return nil, false, err
 	}
-	return t.copy.State.LookupWithin(t.name, key, flags, pattern.InlineBudget)
+	return t.copy.State.LookupWithin(t.name, key, flags, budget)
 }
 
 // Next implements dict.Reader.

@@ -2,11 +2,13 @@ package tables_test
 
 import (
 	"errors"
+	"strings"
 	"testing"
 	"time"
 
 	"postraft/cluster/clustertest"
 	"postraft/dict"
+	"postraft/dict/pattern"
 	"postraft/dict/testkit"
 	"postraft/fsm"
 	"postraft/ops/internal/opstest"
@@ -31,14 +33,58 @@ func TestProxymapTable_Behind(t *testing.T) {
 		if _, isCutOff := node.Outage(); !isCutOff {
 			t.Error("the tables are not stale")
 		}
-		if value, _, err := node.ProxymapTable("users").Lookup([]byte("ann")); err != nil || string(value) != "OK" {
-			t.Errorf("Postfix gets %q, %v", value, err)
+		wantAnswer(t, node.ProxymapTable("users"), "ann", answer{value: "OK", found: true})
+		wantAnswer(t, node.ProxymapTable("strict"), "ann", answer{err: dict.ErrRetry})
+		wantAnswer(t, node.Table("users", fsm.WayCommand), "ann", answer{err: dict.ErrRetry})
+	})
+}
+
+// TestProxymapTable_Answers ensures that only a key which an existing table lacks is "not found".
+func TestProxymapTable_Answers(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		node := on(newCluster(t, 1).Leader())
+		opstest.Import(t, node, "users", opstest.Pairs("ann", "OK"))
+		wantAnswer(t, node.ProxymapTable("users"), "ann", answer{value: "OK", found: true})
+		wantAnswer(t, node.ProxymapTable("users"), "bob", answer{})
+		wantAnswer(t, node.ProxymapTable("missing"), "ann", answer{err: dict.ErrNoTable})
+	})
+}
+
+// TestProxymapTable_ExpensiveRule ensures that a lookup which is too expensive for the event loop fails there, instead of missing the key.
+func TestProxymapTable_ExpensiveRule(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		node := on(newCluster(t, 1).Leader())
+		execute(t, node, importOp(t, "", "/spam/ REJECT\n", tables.ImportOptions{Type: dict.TypePCRE}))
+		table := node.ProxymapTable("t")
+		wantAnswer(t, table, "spam", answer{value: "REJECT", found: true})
+
+		long := []byte(strings.Repeat("x", pattern.InlineBudget) + "spam")
+		if _, found, err := table.LookupQuickly(long, 0); !errors.Is(err, pattern.ErrOverBudget) {
+			t.Errorf("LookupQuickly = %v, %v, want ErrOverBudget", found, err)
 		}
-		if _, _, err := node.ProxymapTable("strict").Lookup([]byte("ann")); !errors.Is(err, dict.ErrRetry) {
-			t.Errorf("with max-staleness, Postfix gets %v", err)
-		}
-		if _, _, err := node.Table("users", fsm.WayCommand).Lookup([]byte("ann")); !errors.Is(err, dict.ErrRetry) {
-			t.Errorf("another reader gets %v", err)
+		if value, _, err := table.LookupFlags(long, 0); err != nil || string(value) != "REJECT" {
+			t.Errorf("LookupFlags = %q, %v, want REJECT", value, err)
 		}
 	})
+}
+
+// An answer is the result of a lookup.
+type answer struct {
+	value string
+	found bool
+	err   error
+}
+
+// wantAnswer looks up a key with both methods that the proxymap server calls. Most of Postfix's lookups reach LookupQuickly.
+func wantAnswer(t *testing.T, table *tables.Table, key string, want answer) {
+	t.Helper()
+	check := func(method string, lookup func([]byte, dict.Flags) ([]byte, bool, error)) {
+		t.Helper()
+		value, found, err := lookup([]byte(key), 0)
+		if string(value) != want.value || found != want.found || !errors.Is(err, want.err) {
+			t.Errorf("%s(%q) = %q, %v, %v, want %q, %v, %v", method, key, value, found, err, want.value, want.found, want.err)
+		}
+	}
+	check("LookupFlags", table.LookupFlags)
+	check("LookupQuickly", table.LookupQuickly)
 }

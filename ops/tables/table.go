@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"math"
 	"time"
 
 	"postraft/dict"
@@ -63,22 +64,20 @@ func (t *Table) Lookup(key []byte) (value []byte, found bool, err error) {
 
 // LookupFlags implements dict.FlagReader.
 func (t *Table) LookupFlags(key []byte, flags dict.Flags) (value []byte, found bool, err error) {
-	if err := t.checkServing(); err != nil {
-		return nil, false, err
-	}
-	value, found, err = t.node.FSM().State().LookupFlags(t.name, key, flags)
-	if err == nil && !found && !t.isForPostfix() {
-		err = t.node.CheckComplete()
-	}
-	return value, found, err
+	return t.lookupWithin(key, flags, math.MaxInt)
 }
 
 // LookupQuickly implements dict.QuickReader.
 func (t *Table) LookupQuickly(key []byte, flags dict.Flags) (value []byte, found bool, err error) {
+	return t.lookupWithin(key, flags, pattern.InlineBudget)
+}
+
+// lookupWithin performs every lookup. The budget limits the steps of pattern matching; see fsm.State.LookupWithin.
+func (t *Table) lookupWithin(key []byte, flags dict.Flags, budget int) (value []byte, found bool, err error) {
 	if err := t.checkServing(); err != nil {
 		return nil, false, err
 	}
-	value, found, err = t.node.FSM().State().LookupWithin(t.name, key, flags, pattern.InlineBudget)
+	value, found, err = t.node.FSM().State().LookupWithin(t.name, key, flags, budget)
 	if err == nil && !found && !t.isForPostfix() {
 		err = t.node.CheckComplete()
 	}

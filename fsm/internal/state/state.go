@@ -6,6 +6,7 @@ package state
 import (
 	"iter"
 	"maps"
+	"math"
 	"slices"
 
 	"postraft/dict"
@@ -67,38 +68,20 @@ func (s *State) Lookup(name string, key []byte) (value []byte, found bool, err e
 // LookupFlags is Lookup with the flags of a proxymap request. Only dict.NoRegSub has an effect, and only on pattern
 // tables.
 func (s *State) LookupFlags(name string, key []byte, flags dict.Flags) (value []byte, found bool, err error) {
-	t, err := s.tableForLookup(name, key)
-	if err != nil {
-		return nil, false, err
-	}
-	if table.HasRules(t) {
-		m, err := t.Match(key, flags)
-		return m.Value, m.Found, err
-	}
-	value, found = t.Get(key)
-	return value, found, nil
+	return s.LookupWithin(name, key, flags, math.MaxInt)
 }
 
-// LookupWithin is LookupFlags with the budget of Table.MatchWithin.
+// LookupWithin is LookupFlags with the budget of Table.MatchWithin, where math.MaxInt means no limit.
 func (s *State) LookupWithin(name string, key []byte, flags dict.Flags, budget int) (value []byte, found bool, err error) {
-	t, err := s.tableForLookup(name, key)
-	if err != nil {
-		return nil, false, err
-	}
-	m, err := t.MatchWithin(key, flags, budget)
-	return m.Value, m.Found, err
-}
-
-// tableForLookup returns a table if it can answer for key.
-func (s *State) tableForLookup(name string, key []byte) (*table.Table, error) {
 	if s.tail != nil && s.tail.mayChangeKey(name, key) {
-		return nil, errUncommittedTail
+		return nil, false, errUncommittedTail
 	}
 	t, ok := s.tables[name]
 	if !ok {
-		return nil, dict.ErrNoTable
+		return nil, false, dict.ErrNoTable
 	}
-	return t, nil
+	m, err := t.MatchWithin(key, flags, budget)
+	return m.Value, m.Found, err
 }
 
 // Next returns the entry with the smallest key greater than after, or the first entry if after is nil. It fails as

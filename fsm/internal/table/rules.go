@@ -23,9 +23,6 @@ type compiled struct {
 	limited limitedRules
 }
 
-// HasRules reports whether t is a pattern table. It is cheaper than comparing the type, because each lookup asks.
-func HasRules(t *Table) bool { return t.compiled != nil }
-
 // Rules returns the rules of a pattern table. The first call for a version compiles them. Texts are compiled before
 // they are imported, so an error means that another version of the program has accepted the text.
 func (t *Table) Rules() (*pattern.Rules, error) {
@@ -42,20 +39,18 @@ func (t *Table) Rules() (*pattern.Rules, error) {
 
 // Match looks up a key. For a table of fixed keys the Line of the Match is 0.
 func (t *Table) Match(key []byte, flags dict.Flags) (pattern.Match, error) {
+	return t.MatchWithin(key, flags, math.MaxInt)
+}
+
+// MatchWithin is Match for a caller that must not be delayed. It returns pattern.ErrOverBudget if the lookup needs more than
+// budget steps, or if the rules are not compiled yet. The caller then repeats the lookup with Match. The budget math.MaxInt means no
+// limit, so that lookup also compiles the rules.
+func (t *Table) MatchWithin(key []byte, flags dict.Flags, budget int) (pattern.Match, error) {
 	if t.compiled == nil {
 		value, found := t.Get(key)
 		return pattern.Match{Found: found, Value: value}, nil
 	}
-	return t.matchRules(key, flags, math.MaxInt)
-}
-
-// MatchWithin is Match for a caller that must not be delayed. It returns pattern.ErrOverBudget if the lookup needs more than
-// budget steps, or if the rules are not compiled yet. The caller then repeats the lookup with Match.
-func (t *Table) MatchWithin(key []byte, flags dict.Flags, budget int) (pattern.Match, error) {
-	if t.compiled == nil {
-		return t.Match(key, flags)
-	}
-	if !t.compiled.ready.Load() {
+	if budget < math.MaxInt && !t.compiled.ready.Load() {
 		return pattern.Match{}, pattern.ErrOverBudget
 	}
 	return t.matchRules(key, flags, budget)
