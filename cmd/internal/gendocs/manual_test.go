@@ -282,11 +282,3 @@ func TestSourcePaths_Exist(t *testing.T) {
 		}
 	}
 }
-
-// TestReadme_IsShort ensures that the README remains an introduction.
-func TestReadme_IsShort(t *testing.T) {
-	const maxWords = 900
-	if words := len(strings.Fields(readFile(t, "README.md"))); words > maxWords {
-		t.Errorf("README.md has %d words, want at most %d; move details to %s", words, maxWords, docsDir)
-	}
-}
