@@ -72,6 +72,9 @@ func (a *fullAgent) addDependencies(status *api.Status) {
 	for _, instance := range a.instancesInUse(ctx) {
 		dependencies, subject := a.dependenciesOf(instance, status.Fallbacks)
 		a.rehearser.AddTo(dependencies, subject)
+		if !a.staleness.HasCurrentRule(instance) {
+			status.StaleRulePending = true
+		}
 		instance.Close()
 		status.Dependencies = append(status.Dependencies, dependencies...)
 		status.Notes = append(status.Notes, dependency.Notes(dependencies)...)

@@ -20,6 +20,9 @@ type Status struct {
 
 	StaleTables []StaleTable `json:"stale_tables,omitempty"`
 
+	// StaleRulePending says that the rule for stale tables does not reflect the latest configuration yet. That lasts a few seconds at most.
+	StaleRulePending bool `json:"stale_rule_pending,omitempty"`
+
 	Fallbacks    []FallbackState `json:"fallbacks,omitempty"`
 	Dependencies []Dependency    `json:"dependencies,omitempty"`
 

@@ -1,7 +1,6 @@
 package sources
 
 import (
-	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,6 +12,7 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 	"postraft/proxy/postcmd"
 )
@@ -72,12 +72,7 @@ func TestSource_SQLComparison(t *testing.T) {
 
 			// The first sync of either table also reads the other, and must not see the swap before the manual sync does.
 			n.Finds("ordered", "a.example", "primary,backup")
-			testkit.Eventually(t, "shuffled has had its first sync", func() error {
-				if r := n.Run("get", "shuffled", "b.example"); r.Code != 0 {
-					return errors.New(r.Err)
-				}
-				return nil
-			})
+			kit.AwaitCaughtUp(t, n.Agent)
 			server.exec("UPDATE relay SET priority = 3 WHERE host = 'primary'")
 			clitest.Has(t, n.OK("source", "sync", "ordered"), "1 changed")
 			if got, want := n.OK("get", "ordered", "a.example"), postmapQuery(t, site, "a.example", ordered); got != want {

@@ -98,7 +98,7 @@ func TestPanel_Changes(t *testing.T) {
 			s.startCluster(len(relays), relays)
 			for _, relay := range relays {
 				relay.adopt()
-				awaitSources(relay.agent)
+				awaitSources(t, relay.agent)
 			}
 
 			changes := []func() []string{

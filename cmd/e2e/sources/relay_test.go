@@ -143,22 +143,18 @@ func (r *mailRelay) awaitFrontEnd() {
 	testkit.Eventually(r.t, "the agent serves Postfix", func() error { return r.agent.Said("front end connected") })
 }
 
-// awaitCurrentCopies waits until an agent has a number of filled copies, and no stale table.
+// awaitCurrentCopies waits until an agent has a number of fallback copies, and has caught up. It returns the status after that.
 func awaitCurrentCopies(t *testing.T, agent *kit.Agent, count int) api.Status {
 	t.Helper()
-	var status api.Status
-	testkit.Within(t, testkit.LongPatience, agent.Name+" has current copies", func() error {
-		var err error
-		status, err = agent.Status()
-		if err != nil {
-			return err
-		}
-		isUnfilled := func(state api.FallbackState) bool { return !state.Ready }
-		if len(status.Fallbacks) != count || slices.ContainsFunc(status.Fallbacks, isUnfilled) || len(status.StaleTables) > 0 {
-			return fmt.Errorf("the copies are %+v, and the stale tables %+v", status.Fallbacks, status.StaleTables)
+	agent.AwaitStatus("it has all its copies", func(status api.Status) error {
+		if len(status.Fallbacks) != count {
+			return fmt.Errorf("the copies are %+v", status.Fallbacks)
 		}
 		return nil
 	})
+	kit.AwaitCaughtUp(t, agent)
+	status, err := agent.Status()
+	kit.Must(t, err)
 	return status
 }
 

@@ -18,7 +18,6 @@ import (
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
-	"postraft/ops/api"
 )
 
 // withoutVariables replaces what differs between two runs.
@@ -141,17 +140,7 @@ func TestVerdict_Cluster(t *testing.T) {
 	agents[0].Must("", "source", "sync", "changing")
 
 	// A node learns about the sources of another in the background, and cannot do so once that is down.
-	testkit.Eventually(t, "n1 knows the reader of each source", func() error {
-		states, err := agents[0].Admin(testkit.Patience).SourceStates(t.Context())
-		if err != nil {
-			return err
-		}
-		lacksReader := func(state api.SourceState) bool { return state.Reader == "" }
-		if len(states) != 3 || slices.ContainsFunc(states, lacksReader) {
-			return fmt.Errorf("the states are %+v", states)
-		}
-		return nil
-	})
+	kit.AwaitCaughtUp(t, agents...)
 
 	agents[2].Kill()
 	wantScreen(t, agents[0], "node-down", "^1 problem.*known mail(?s:.*)quorum")

@@ -113,14 +113,16 @@ func (s *hostingSite) welcome(judge *mailRelay, relays ...*mailRelay) {
 	}
 }
 
-// awaitSources waits until an agent has a raft table for each table of the panel, and none is stale.
-func awaitSources(agent *kit.Agent) {
-	agent.AwaitStatus("all tables are current sources", func(status api.Status) error {
-		if len(status.Tables) != len(panelQueries("")) || len(status.Fallbacks) > 0 || len(status.StaleTables) > 0 {
-			return fmt.Errorf("the copies are %+v, and the stale tables %+v", status.Fallbacks, status.StaleTables)
+// awaitSources waits until an agent has a raft table for each table of the panel, and has caught up.
+func awaitSources(t *testing.T, agent *kit.Agent) {
+	t.Helper()
+	agent.AwaitStatus("all tables are sources", func(status api.Status) error {
+		if len(status.Tables) != len(panelQueries("")) || len(status.Fallbacks) > 0 {
+			return fmt.Errorf("the tables are %+v, and the copies %+v", status.Tables, status.Fallbacks)
 		}
 		return nil
 	})
+	kit.AwaitCaughtUp(t, agent)
 }
 
 // TestWelcome_Failures sends mail for new domains, mailboxes and aliases through two relays, while the quorum, the reader and the database
@@ -142,7 +144,7 @@ func TestWelcome_Failures(t *testing.T) {
 			agents := startAgentsFor(t, voters, relays)
 			for _, relay := range relays {
 				relay.adopt()
-				awaitSources(relay.agent)
+				awaitSources(t, relay.agent)
 			}
 			known := s.data.addressOf(s.data.users[0])
 
@@ -265,7 +267,7 @@ func (s *hostingSite) startUnsyncedRelay() *mailRelay {
 	relay := s.startRelay()
 	startAgentsFor(s.t, 1, []*mailRelay{relay}, "--source-interval", "1h")
 	relay.adopt()
-	awaitSources(relay.agent)
+	awaitSources(s.t, relay.agent)
 	return relay
 }
 
@@ -330,7 +332,7 @@ func TestWelcome_FromTemplate(t *testing.T) {
 	first, second := s.startRelay(), s.startRelay()
 	startAgentsFor(t, 2, []*mailRelay{first, second}, "--source-interval", "1h")
 	first.adopt()
-	awaitSources(second.agent)
+	awaitSources(t, second.agent)
 
 	for _, name := range []string{"virtual_alias_maps", "virtual_mailbox_domains", "virtual_mailbox_maps", "proxy_read_maps"} {
 		setting, _ := first.postfix.Command("postconf", name)
@@ -340,7 +342,7 @@ func TestWelcome_FromTemplate(t *testing.T) {
 		kit.Must(t, os.Remove(s.file(name)+".postraft")) // The relays share the directory, but a template has only Postfix's files.
 	}
 	second.adopt()
-	awaitSources(second.agent)
+	awaitSources(t, second.agent)
 
 	address := s.addPlainMailbox()
 	s.server.store(s.data.hosting)

@@ -13,5 +13,6 @@
 //	postfix.Start()
 //
 // Whatever a function starts is ended when its test ends, and its log is printed if the test has failed. Every wait is for a
-// condition, with the patience of package testkit.
+// condition, with the patience of package testkit. An agent does much of its work in the background, so call AwaitCaughtUp between the
+// set-up of a site and the first fault.
 package kit

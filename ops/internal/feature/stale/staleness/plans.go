@@ -86,6 +86,11 @@ func (g *Guard) HasReadPostfix() bool {
 	return g.plans.Load().byDir != nil
 }
 
+// HasCurrentRule reports whether the next refresh would keep the rule of an instance without deriving it again.
+func (g *Guard) HasCurrentRule(instance *mta.Instance) bool {
+	return g.newPlans().canReuse(instance, g.plans.Load())
+}
+
 // Rules returns the rule of each instance whose configuration is known, by its directory. A pointer changes only with its plan.
 func (g *Guard) Rules() map[string]*stale.Rule {
 	rules := map[string]*stale.Rule{}
@@ -180,17 +185,8 @@ func (g *Guard) Run(ctx context.Context) {
 // refresh derives the plans whose inputs have changed, and publishes all.
 func (g *Guard) refresh(ctx context.Context, clients []string) {
 	previous := g.plans.Load()
-	next := &plans{
-		policy:        g.config.Policy(),
-		byDir:         map[string]*stalerule.Plan{},
-		clients:       slices.Clone(clients),
-		setups:        map[string]mta.Setup{},
-		mirrors:       g.config.Mirrors(),
-		patternTables: g.patternTables(),
-	}
-	if g.config.Fallbacks != nil {
-		next.fallbacks = g.config.Fallbacks()
-	}
+	next := g.newPlans()
+	next.clients = slices.Clone(clients)
 	// The host warns about a fault of the files.
 	instances, _, _ := g.config.Postfix.LastGood(ctx, mta.InUse, next.mirrors)
 	if ctx.Err() != nil {
@@ -209,13 +205,32 @@ func (g *Guard) refresh(ctx context.Context, clients []string) {
 	g.plans.Store(next)
 }
 
+// newPlans returns plans that have the current inputs, and no instance yet.
+func (g *Guard) newPlans() *plans {
+	p := &plans{
+		policy:        g.config.Policy(),
+		byDir:         map[string]*stalerule.Plan{},
+		setups:        map[string]mta.Setup{},
+		mirrors:       g.config.Mirrors(),
+		patternTables: g.patternTables(),
+	}
+	if g.config.Fallbacks != nil {
+		p.fallbacks = g.config.Fallbacks()
+	}
+	return p
+}
+
+// canReuse reports whether the previous plan of an instance was derived from its present configuration, and from the inputs of p.
+func (p *plans) canReuse(instance *mta.Instance, previous *plans) bool {
+	// The host keeps a Config for as long as its files are unchanged.
+	return p.hasSameInputs(previous) && instance.Config == previous.setups[instance.Config.Dir()].Config
+}
+
 // reuseOrDerive returns the plan of an instance. That is the previous pointer unless the content differs, because the callers of Rules
 // detect a change by comparing pointers.
 func (p *plans) reuseOrDerive(instance *mta.Instance, previous *plans) *stalerule.Plan {
-	dir := instance.Config.Dir()
-	old := previous.byDir[dir]
-	// The host keeps a Config for as long as its files are unchanged.
-	if p.hasSameInputs(previous) && instance.Config == previous.setups[dir].Config {
+	old := previous.byDir[instance.Config.Dir()]
+	if p.canReuse(instance, previous) {
 		return old
 	}
 	plan := p.derive(instance)
