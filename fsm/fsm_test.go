@@ -375,6 +375,11 @@ func TestReadSnapshot_Damage(t *testing.T) {
 		t.Fatal(err)
 	}
 	good := buf.Bytes()
+	for _, intact := range [][]byte{good, persist(t, m.f)} {
+		if err := VerifySnapshot(bytes.NewReader(intact)); err != nil {
+			t.Fatal(err)
+		}
+	}
 	if s, err := ReadSnapshot(bytes.NewReader(good)); err != nil || s.Node != "n1" || s.Index != m.index {
 		t.Fatalf("read: %+v %v", s, err)
 	}
@@ -383,6 +388,11 @@ func TestReadSnapshot_Damage(t *testing.T) {
 		bad[i] ^= 1 << (i % 8)
 		if _, err := ReadSnapshot(bytes.NewReader(bad)); !errors.Is(err, ErrBadSnapshot) {
 			t.Fatalf("bit of byte %d: %v", i, err)
+		}
+		for _, damaged := range [][]byte{bad, good[:i], append(bytes.Clone(good), good[i])} {
+			if err := VerifySnapshot(bytes.NewReader(damaged)); !errors.Is(err, ErrBadSnapshot) {
+				t.Fatalf("verify %d of %d bytes in round %d: %v", len(damaged), len(good), i, err)
+			}
 		}
 		if _, err := ReadSnapshot(bytes.NewReader(good[:i])); !errors.Is(err, ErrBadSnapshot) {
 			t.Fatalf("cut at byte %d: %v", i, err)

@@ -21,6 +21,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 
@@ -68,7 +69,9 @@ type Saver struct {
 	// Warnings reports why snapshots cannot be saved.
 	Warnings *task.Warnings
 
-	inspected inspection // of the newest snapshot; only Run uses it
+	// Only Run uses these.
+	inspected inspection // of the newest snapshot
+	verifier  *verifier
 
 	mu    sync.Mutex // guards state
 	state api.SnapshotState
@@ -91,6 +94,7 @@ func (s *Saver) State() api.SnapshotState {
 func (s *Saver) Run(ctx context.Context) {
 	// A process that was killed while saving may have left its temporary file.
 	os.Remove(s.tempPath())
+	s.verifier = newVerifier(s.Every, s.Logger)
 
 	failure := task.Failure{Setting: "snapshot_dir", Effect: "cannot save snapshots in " + s.Dir}
 	sharingFailure := task.Failure{Setting: "snapshot_group", Effect: "group " + s.Group + " cannot read the snapshots in " + s.Dir}
@@ -116,13 +120,11 @@ func (s *Saver) Run(ctx context.Context) {
 	}
 }
 
-// check saves a snapshot if the newest one is old enough and has another fingerprint.
+// check saves a snapshot if the newest intact one is old enough and has another fingerprint.
 func (s *Saver) check(ctx context.Context, status cluster.Status) error {
 	files, listErr := listSnapshots(s.Dir)
-	var newest snapshotFile
-	if len(files) > 0 {
-		newest = files[len(files)-1]
-	}
+	s.verifier.forgetAllExcept(files)
+	newest := newestIntact(files, s.verifier)
 	s.recordNewest(newest.savedAt)
 	if err := fsutil.CheckWritable(s.Dir); err != nil {
 		return err
@@ -161,7 +163,9 @@ func (s *Saver) check(ctx context.Context, status cluster.Status) error {
 	if err := s.save(ctx, next); err != nil {
 		return err
 	}
-	return removeSnapshots(surplusSnapshots(append(files, next), s.Keep))
+	// A damaged file from the same second had the same name, and has just been overwritten.
+	files = slices.DeleteFunc(files, func(file snapshotFile) bool { return file.path == next.path })
+	return removeSnapshots(surplusSnapshots(append(files, next), s.Keep, s.verifier))
 }
 
 // An inspection is the result of reading a snapshot file.
@@ -223,12 +227,14 @@ func (s *Saver) recordSaved(at time.Time) {
 	s.state.Current = at
 }
 
-// recordNewest records the time of the newest file in the directory, which is zero if there is none.
+// recordNewest records the time of the newest intact file in the directory, which is zero if there is none.
 func (s *Saver) recordNewest(savedAt time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	// If the previous newest file is damaged or gone, the backup is only as current as this one. File names have whole seconds.
+	isPreviousLost := savedAt.Before(s.state.Newest.Truncate(time.Second))
 	s.state.Newest = savedAt
-	if savedAt.After(s.state.Current) {
+	if isPreviousLost || savedAt.After(s.state.Current) {
 		s.state.Current = savedAt
 	}
 }

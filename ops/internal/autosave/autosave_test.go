@@ -1,6 +1,7 @@
 package autosave_test
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -53,7 +54,7 @@ func (s *source) SaveSnapshot(_ context.Context, w io.Writer) error {
 		w.Write([]byte("half"))
 		return s.err
 	}
-	_, err := w.Write([]byte("whole"))
+	_, err := w.Write(intactSnapshot())
 	return err
 }
 
@@ -101,7 +102,7 @@ func TestAutoSnapshots(t *testing.T) {
 	}
 	until("two are kept", func() bool { return len(files()) == 2 })
 	for _, f := range files() {
-		if b, err := os.ReadFile(f); err != nil || string(b) != "whole" {
+		if b, err := os.ReadFile(f); err != nil || !bytes.Equal(b, intactSnapshot()) {
 			t.Errorf("%s: %q %v", f, b, err)
 		}
 	}
@@ -117,7 +118,7 @@ func TestAutoSnapshots_Names(t *testing.T) {
 	dir := t.TempDir()
 	put := func(name string) string {
 		path := filepath.Join(dir, name)
-		if err := os.WriteFile(path, nil, 0o600); err != nil {
+		if err := os.WriteFile(path, intactSnapshot(), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		return path
@@ -173,7 +174,7 @@ func TestAutoSnapshots_EmptyCluster(t *testing.T) {
 		node := &source{ready: true, version: 2, empty: true}
 		saver := newHourlySaver(t, node, 1)
 		backup := filepath.Join(saver.Dir, "postraft-19990101T000000Z-7.snapshot")
-		if err := os.WriteFile(backup, []byte("whole"), 0o600); err != nil {
+		if err := os.WriteFile(backup, intactSnapshot(), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		start(t, saver)

@@ -60,15 +60,25 @@ func (f snapshotFile) hasPermanentEntriesOf(other snapshotFile) bool {
 	return hasChecksum && checksum == otherChecksum
 }
 
+// newestIntact returns the last of the files that is not damaged, or the zero snapshotFile if there is none.
+func newestIntact(files []snapshotFile, verifier *verifier) snapshotFile {
+	for _, file := range slices.Backward(files) {
+		if !verifier.isDamaged(file.path) {
+			return file
+		}
+	}
+	return snapshotFile{}
+}
+
 // surplusSnapshots returns the snapshots to remove so that keep remain. files must be sorted, oldest first.
 //
 // For example, the series A B B B C C, in which equal letters have equal permanent entries, shrinks to A B B C C, A B C C,
 // A B C, B C and C. The newest file always remains.
-func surplusSnapshots(files []snapshotFile, keep int) []snapshotFile {
+func surplusSnapshots(files []snapshotFile, keep int, verifier *verifier) []snapshotFile {
 	files = slices.Clone(files)
 	var surplus []snapshotFile
 	for len(files) > keep {
-		i := leastValuable(files)
+		i := leastValuable(files, verifier)
 		surplus = append(surplus, files[i])
 		files = slices.Delete(files, i, i+1)
 	}
@@ -76,15 +86,25 @@ func surplusSnapshots(files []snapshotFile, keep int) []snapshotFile {
 }
 
 // leastValuable returns the index of the snapshot to remove first. files must have at least two.
-func leastValuable(files []snapshotFile) int {
+func leastValuable(files []snapshotFile, verifier *verifier) int {
 	if files[0].savedAt.IsZero() {
 		return 0
 	}
 	newest := len(files) - 1
-	for i := 1; i < newest; i++ {
-		if files[i].hasPermanentEntriesOf(files[i-1]) {
+	for i := range newest {
+		if verifier.wasDamaged(files[i].path) {
 			return i
 		}
+	}
+	for i := 1; i < newest; i++ {
+		if !files[i].hasPermanentEntriesOf(files[i-1]) {
+			continue
+		}
+		// A file is redundant only if the other one can still be restored.
+		if verifier.isDamaged(files[i-1].path) {
+			return i - 1
+		}
+		return i
 	}
 	if files[newest-1].hasPermanentEntriesOf(files[newest]) {
 		return newest - 1

@@ -1,0 +1,37 @@
+package fsm
+
+import (
+	"io"
+
+	"postraft/fsm/internal/format0"
+	"postraft/fsm/internal/snapshot"
+)
+
+// VerifySnapshot checks that a snapshot is complete and that all its checksums match. It keeps no entries, so a running node can
+// check a file without the memory for a second copy of its tables. The errors are those of ReadSnapshot.
+func VerifySnapshot(r io.Reader) error {
+	in, err := snapshot.NewReader(r)
+	if err != nil {
+		return err
+	}
+	if format0.Detect(in) {
+		// Only releases before 1.0 wrote this format, and its reader cannot skip entries.
+		_, _, err := format0.Read(in)
+		return err
+	}
+
+	var head snapshotHead
+	skipAppendix := func(io.Reader) {}
+	if err := in.Head(&head, skipAppendix); err != nil {
+		return err
+	}
+	if err := in.SkipTables(head.Tables); err != nil {
+		return err
+	}
+	for _, stage := range head.Stages {
+		if err := in.SkipTables(stage.Tables); err != nil {
+			return err
+		}
+	}
+	return in.End()
+}
