@@ -183,3 +183,33 @@ func TestNode_Snapshot(t *testing.T) {
 		c.Agree()
 	})
 }
+
+// TestNode_RestoreCountsNoExpiredEntry ensures that a restore counts only the temporary values that it brings back.
+func TestNode_RestoreCountsNoExpiredEntry(t *testing.T) {
+	for _, typ := range []string{dict.TypeHash, dict.TypeCIDR} {
+		testkit.Simulate(t, func(t *testing.T) {
+			n := on(newCluster(t, 1).Leader())
+			soon := tables.Details{Expires: time.Now().Add(5 * time.Second).Truncate(time.Second)}
+			later := tables.Details{Expires: soon.Expires.Add(time.Hour)}
+			execute(t, n, importOp(t, "t", "192.0.2.1 OK\n", tables.ImportOptions{Type: typ}))
+			execute(t, n, writeOp("192.0.2.1", "REJECT", soon))
+			execute(t, n, writeOp("192.0.2.2", "REJECT", soon))
+			execute(t, n, writeOp("192.0.2.3", "REJECT", later))
+			var backup bytes.Buffer
+			if err := n.SaveSnapshot(t.Context(), &backup); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(time.Minute)
+			want := currentTable(n).Digest()
+			execute(t, n, writeOp("192.0.2.3", "OK", later))
+
+			counts := execute(t, n, &tables.LoadSnapshot{Snapshot: &backup}).Restored[0]
+			if counts.Added != 0 || counts.Changed != 1 || counts.Removed != 0 {
+				t.Errorf("%s: the counts are %+v, want only one changed entry", typ, counts)
+			}
+			if restored := currentTable(n); restored.Digest() != want || restored.TemporaryLen() != 1 {
+				t.Errorf("%s: the restored table differs, and has %d temporary values", typ, restored.TemporaryLen())
+			}
+		})
+	}
+}

@@ -118,7 +118,8 @@ func (op *LoadSnapshot) plan(p *Plan) error {
 		return err
 	}
 	for _, name := range op.restored {
-		p.addRestoredTable(name, cmp.Or(fallbacks[name], op.content[name]))
+		content := cmp.Or(fallbacks[name], op.content[name])
+		p.addRestoredTable(name, withoutExpired(content, p.now))
 	}
 	for _, info := range p.state.Tables() {
 		if p.dropsOthers && !slices.Contains(op.restored, info.Name) {
@@ -137,6 +138,21 @@ func (op *LoadSnapshot) plan(p *Plan) error {
 		return nil
 	}
 	return nil
+}
+
+// withoutExpired returns a table without the temporary values that have expired. A restore does not bring those back, so neither
+// its counts nor its warnings may include them.
+func withoutExpired(table *fsm.Table, now time.Time) *fsm.Table {
+	if !table.HasExpired(now) {
+		return table
+	}
+	editor := table.EditSorted()
+	for key, item := range table.AnnotatedItems() {
+		if current := item.At(now); !current.Equal(item) {
+			editor.Set(key, current)
+		}
+	}
+	return editor.Table()
 }
 
 // fallbacksToKeep returns the present fallback copies, by name, if a restore replaces all tables. A copy is nobody's work, so it cannot
