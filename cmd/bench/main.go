@@ -38,6 +38,7 @@ var scenarios = []scenario{
 	{"patterns", "lookups a second in large cidr, pcre and regexp tables, beside the stock proxymap(8)", patterns},
 	{"updates", "updates a second that two of three servers have on disk, beside etcd", updates},
 	{"import", "time to import a million lines into three agents, beside postmap(1), which makes one lmdb database", importTable},
+	{"export", "time and memory to export a million entries from a snapshot file, beside their import", exportSnapshot},
 	{"memory", "memory of an agent whose table has a million entries", memory},
 	{"restart", "time from the start of an agent with a million entries until it answers a lookup", restart},
 	{"standby", "messages a second while the agent is stopped, beside the same relay with its agent", standbyMail},

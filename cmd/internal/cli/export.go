@@ -4,21 +4,37 @@ import (
 	"bytes"
 	"context"
 	"io"
+	"os"
 	"slices"
 
 	"github.com/spf13/cobra"
 
 	"postraft/dict"
 	"postraft/dict/csvtable"
+	"postraft/dict/safefile"
 	"postraft/dict/tablefile"
 	"postraft/ops/api"
 )
 
+// exportFlags are the flags that "table export" and "snapshot export" share.
+type exportFlags struct {
+	format tablefile.Options
+	all    bool
+}
+
+func (f *exportFlags) addTo(cmd *cobra.Command) {
+	addFormatFlag(cmd, &f.format, "format", "`format` of the output: text or csv (default: text)")
+	addFormatFlag(cmd, &f.format, "separator", "CSV: the `name` of the separator: comma, semicolon, tab or pipe (default: comma)")
+	cmd.Flags().BoolVar(&f.format.Notes, "notes", false, "text: print each note as a comment above its entry")
+	cmd.Flags().BoolVar(&f.all, "all", false, "write all tables into the directory DIR, with their notes")
+	cmd.MarkFlagsMutuallyExclusive("all", "format")
+	cmd.MarkFlagsMutuallyExclusive("all", "separator")
+}
+
 // exportCommand implements "postraft table export".
 type exportCommand struct {
 	*app
-	format tablefile.Options
-	all    bool
+	exportFlags
 }
 
 func newExportCommand(a *app) *cobra.Command {
@@ -43,37 +59,63 @@ Caches and tables that are synchronized from a source are left out.`,
 		RunE:              a.runE(c.run),
 	}
 	a.addLocalFlag(cmd)
-	addFormatFlag(cmd, &c.format, "format", "`format` of the output: text or csv (default: text)")
-	addFormatFlag(cmd, &c.format, "separator", "CSV: the `name` of the separator: comma, semicolon, tab or pipe (default: comma)")
-	cmd.Flags().BoolVar(&c.format.Notes, "notes", false, "text: print each note as a comment above its entry")
-	cmd.Flags().BoolVar(&c.all, "all", false, "write all tables into the directory DIR, with their notes")
-	cmd.MarkFlagsMutuallyExclusive("all", "format")
-	cmd.MarkFlagsMutuallyExclusive("all", "separator")
+	c.exportFlags.addTo(cmd)
 	return cmd
 }
 
 func (c *exportCommand) run(ctx context.Context, args []string) error {
-	name := args[0]
-	switch {
-	case c.all:
+	if c.all {
 		return c.exportAll(ctx, args[0])
-	case c.format.IsCSV(""):
-		return c.exportCSV(ctx, name, c.stdout)
-	case c.format.Notes:
-		return c.client().ExportWithNotes(ctx, name, c.stdout)
+	}
+	return c.exportTable(ctx, c.stdout, args[0], c.format)
+}
+
+func (c *exportCommand) exportAll(ctx context.Context, dir string) error {
+	infos, err := c.client().Tables(ctx)
+	if err != nil {
+		return err
+	}
+	// Only an operator may list the sources, and only with a leader. An apply refuses to change their tables in any case.
+	states, _ := c.client().SourceStates(ctx)
+	sources := map[string]string{}
+	for _, state := range states {
+		sources[state.Table] = state.Source
+	}
+	selection, err := selectForExport(infos, sources)
+	if err != nil {
+		return err
+	}
+	if err := os.MkdirAll(dir, 0o777); err != nil {
+		return err
+	}
+
+	// Listing the tables has waited for every acknowledged write, so the requests for their content need not ask the leader again.
+	c.local = true
+	options := safefile.Options{Mode: 0o666, UseUmask: true, MayTakeOver: true}
+	return c.writeExportDir(dir, selection, options, func(out io.Writer, table string, format tablefile.Options) error {
+		return c.exportTable(ctx, out, table, format)
+	})
+}
+
+func (c *exportCommand) exportTable(ctx context.Context, out io.Writer, name string, format tablefile.Options) error {
+	switch {
+	case format.IsCSV(""):
+		return c.exportCSV(ctx, out, name, format.CSV.Separator)
+	case format.Notes:
+		return c.client().ExportWithNotes(ctx, name, out)
 	default:
-		return c.client().Export(ctx, name, c.stdout)
+		return c.client().Export(ctx, name, out)
 	}
 }
 
 // exportCSV writes the CSV itself, so that it also works with an agent of an earlier version.
-func (c *exportCommand) exportCSV(ctx context.Context, name string, out io.Writer) error {
+func (c *exportCommand) exportCSV(ctx context.Context, out io.Writer, name string, separator byte) error {
 	table, err := c.client().Table(ctx, name)
 	if err != nil {
 		return err
 	}
-	if dict.IsPattern(table.Type) {
-		return api.Errorf(api.Usage, "table %s has rules, and CSV is for tables of fixed keys", name).Advise("export it as text")
+	if err := checkFitsCSV(name, table.Type); err != nil {
+		return err
 	}
 	rows := make([]csvtable.Row, 0, table.Entries)
 	err = c.bulkClient(table.Bytes).Items(ctx, name, nil, func(key []byte, item dict.Item) error {
@@ -85,5 +127,13 @@ func (c *exportCommand) exportCSV(ctx context.Context, name string, out io.Write
 	if err != nil {
 		return err
 	}
-	return csvtable.Write(out, slices.Values(rows), c.format.CSV.Separator)
+	return csvtable.Write(out, slices.Values(rows), separator)
+}
+
+// checkFitsCSV returns an error if a table of this type cannot be written as CSV.
+func checkFitsCSV(name, tableType string) error {
+	if dict.IsPattern(tableType) {
+		return api.Errorf(api.Usage, "table %s has rules, and CSV is for tables of fixed keys", name).Advise("export it as text")
+	}
+	return nil
 }

@@ -14,12 +14,12 @@ import (
 func newSnapshotCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "snapshot",
-		Short:   "Save, inspect and restore snapshots of all tables",
+		Short:   "Save, inspect, export and restore snapshots of all tables",
 		Example: "  postraft snapshot save /var/backups/postraft.snap",
 		Args:    exactArgs(0),
 		RunE:    showHelp,
 	}
-	cmd.AddCommand(newSnapshotSaveCommand(a), newSnapshotInspectCommand(a), newSnapshotRestoreCommand(a))
+	cmd.AddCommand(newSnapshotSaveCommand(a), newSnapshotInspectCommand(a), newSnapshotExportCommand(a), newSnapshotRestoreCommand(a))
 	return cmd
 }
 
@@ -40,6 +40,10 @@ func verifySnapshot(name string, r io.Reader) (snapshotInfo, error) {
 	if err != nil {
 		return snapshotInfo{}, api.Errorf(api.BadData, "%s: %v", name, err)
 	}
+	return describeSnapshot(name, snapshot), nil
+}
+
+func describeSnapshot(name string, snapshot *fsm.Snapshot) snapshotInfo {
 	return snapshotInfo{
 		File:    name,
 		Index:   snapshot.Index,
@@ -48,7 +52,7 @@ func verifySnapshot(name string, r io.Reader) (snapshotInfo, error) {
 		Node:    snapshot.Node,
 		Version: snapshot.Program,
 		Tables:  snapshot.State.Tables(),
-	}, nil
+	}
 }
 
 func (a *app) printSnapshotInfo(info snapshotInfo) error {
@@ -71,22 +75,30 @@ func newSnapshotInspectCommand(a *app) *cobra.Command {
 }
 
 func (a *app) runSnapshotInspect(_ context.Context, args []string) error {
-	name := args[0]
-	in, err := a.openInput(name)
+	snapshot, err := a.readSnapshotFile(args[0])
 	if err != nil {
 		return err
+	}
+	return a.printSnapshotInfo(describeSnapshot(args[0], snapshot))
+}
+
+// readSnapshotFile reads and verifies the snapshot that an argument names. It refuses one that would exhaust this host's memory.
+func (a *app) readSnapshotFile(name string) (*fsm.Snapshot, error) {
+	in, err := a.openInput(name)
+	if err != nil {
+		return nil, err
 	}
 	defer in.Close()
 	limit := client.NewHostInputLimit()
 	if err := limit.Check(in.size); err != nil {
-		return err
+		return nil, err
 	}
-	info, err := verifySnapshot(name, limit.Reader(in))
+	snapshot, err := fsm.ReadSnapshot(limit.Reader(in))
 	if err := limit.Err(); err != nil {
-		return err
+		return nil, err
 	}
 	if err != nil {
-		return err
+		return nil, api.Errorf(api.BadData, "%s: %v", name, err)
 	}
-	return a.printSnapshotInfo(info)
+	return snapshot, nil
 }
