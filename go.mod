@@ -5,6 +5,9 @@ go 1.26.0
 // Samba makes certificates with negative serial numbers, and Postfix's clients accept them.
 godebug x509negativeserial=1
 
+// A build with cgo, which is Go's default, must resolve host names as the statically linked packages do.
+godebug netdns=go
+
 require (
 	github.com/anishathalye/porcupine v1.3.1
 	github.com/chromedp/cdproto v0.160.1

@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// Size chooses how much a test does: quick for "make test", or long for "make long", which sets FULL=1.
+// Size chooses how much a test does: quick for "make test", or long for "make long", which sets FULL=1. A test that gains cases
+// at full size, and not only repetitions, belongs in .ci/full-size-tests, so that those cases run before each release.
 func Size[T any](quick, long T) T {
 	if os.Getenv("FULL") == "1" {
 		return long
@@ -21,11 +22,10 @@ func Slow(t testing.TB) {
 	}
 }
 
-// Long marks a test for which "make test" has no time. It runs with LONG=1, which "make test-long" sets. That target finds
-// the test by this call, so the call must be in the Test function itself, not in a helper.
+// Long skips a test for which "make test" has no time. The test runs with LONG=1, which "make test-all" sets.
 func Long(t testing.TB) {
 	t.Helper()
 	if os.Getenv("LONG") == "" {
-		t.Skip(`is long: "make test-long" runs it`)
+		t.Skip(`is long: "make test-all" runs it`)
 	}
 }

@@ -17,6 +17,7 @@ const moduleRoot = "../../.."
 type checkout struct {
 	t   *testing.T
 	dir string
+	env []string // is added to the environment of each command
 }
 
 func newCheckout(t *testing.T) checkout {
@@ -34,12 +35,24 @@ func newCheckout(t *testing.T) checkout {
 	return c
 }
 
+// compileInOriginal makes the go command read the original source tree, and still write the programs into the checkout. The keys of
+// the build cache contain the paths of the source files, so "make build" would otherwise compile every package again.
+func (c *checkout) compileInOriginal() {
+	c.t.Helper()
+	root, err := filepath.Abs(moduleRoot)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	c.run(`printf '#!/bin/sh\ncd "$ORIGINAL" && exec go "$@"\n' >go && chmod +x go`)
+	c.env = []string{"ORIGINAL=" + root, "GO=" + filepath.Join(c.dir, "go"), "BIN=" + filepath.Join(c.dir, "bin")}
+}
+
 // shell returns the command that runs a line in the checkout, with further environment variables.
 func (c checkout) shell(line string, env ...string) *exec.Cmd {
 	cmd := exec.Command("sh", "-ec", line)
 	cmd.Dir = c.dir
 	// The options of a make that runs this test must not reach another.
-	cmd.Env = slices.Concat(os.Environ(), []string{"MAKEFLAGS=", "MAKELEVEL="}, env)
+	cmd.Env = slices.Concat(os.Environ(), []string{"MAKEFLAGS=", "MAKELEVEL="}, c.env, env)
 	return cmd
 }
 
@@ -73,6 +86,6 @@ func TestPackage_Installation(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
 	c := newCheckout(t)
-	c.run("make build && sh .ci/staged bin")
+	c.run("make static && sh .ci/staged bin")
 	c.install("")
 }

@@ -61,11 +61,11 @@ type place string
 const (
 	linter      place = "TestReadme_FirstMinutes, as the linter"
 	demo        place = "TestReadme_FirstMinutes, as the demo"
-	packaging   place = "make test-long: TestReadme_Deploy, in the source tree"
-	relay       place = "make test-long: TestReadme_Deploy, on a relay"
-	twoRelays   place = "make test-long: TestReadme_Deploy, on two relays"
+	packaging   place = "make test-all: TestReadme_Deploy, in the source tree"
+	relay       place = "make test-all: TestReadme_Deploy, on a relay"
+	twoRelays   place = "make test-all: TestReadme_Deploy, on two relays"
 	threeRelays place = "make site"
-	thisRun     place = "make test"
+	thisRun     place = "this run"
 	freeBSD     place = "nowhere, as the page says"
 	untested    place = ""
 )
@@ -116,7 +116,7 @@ func placeOf(where section, command string) place {
 		return demo
 	case command == "make deb":
 		return packaging
-	case command == "make test":
+	case command == "make test" || command == "make test-all":
 		return thisRun
 	case where.page == readme && slices.Contains(sessionHeadings, where.heading):
 		return twoRelays
@@ -166,6 +166,7 @@ func TestReadme_AllCommandsTested(t *testing.T) {
 func TestReadme_FirstMinutes(t *testing.T) {
 	t.Parallel()
 	c := newCheckout(t)
+	c.compileInOriginal()
 	lint := commandFor(t, linter)
 	c.run(lint, "MAIL_CONFIG="+postfixConfig(t, "reject_unauth_destination"))
 	output, err := c.shell(lint, "MAIL_CONFIG="+postfixConfig(t, "reject_unauth_destinaton")).CombinedOutput()

@@ -19,7 +19,7 @@ import (
 	"postraft/dict/testkit"
 )
 
-// axeFile is where .ci/postfix puts axe-core.
+// axeFile is where .ci/axe puts axe-core.
 const axeFile = "/usr/local/share/axe-core-4.14.1/axe.min.js"
 
 //go:embed testdata/inspect.js

@@ -72,9 +72,7 @@ type module struct {
 
 func loadModule(t *testing.T) module {
 	const template = `{{.ImportPath}}	{{.Export}}	{{and (not .DepOnly) (ne .Name "main") (gt (len .GoFiles) 0)}}`
-	// With the settings of the Makefile, most packages are compiled already.
-	list := exec.CommandContext(t.Context(), "go", "list", "-trimpath", "-buildvcs=false", "-deps", "-export", "-f", template, "postraft/...")
-	list.Env = append(os.Environ(), "CGO_ENABLED=0")
+	list := exec.CommandContext(t.Context(), "go", "list", "-buildvcs=false", "-deps", "-export", "-f", template, "postraft/...")
 	list.Stderr = t.Output()
 	output, err := list.Output()
 	if err != nil {

@@ -53,7 +53,7 @@ func Program(t testing.TB, name string) string {
 	return path
 }
 
-// buildPrograms uses the settings of the Makefile, so that most packages are compiled already.
+// buildPrograms puts both programs into dir. It sets no compiler flags, so that it finds the packages that "go test" has compiled.
 func buildPrograms(t testing.TB, dir string) {
 	t.Helper()
 	Must(t, os.Chmod(dir, 0o755))
@@ -64,9 +64,8 @@ func buildPrograms(t testing.TB, dir string) {
 		}
 		return
 	}
-	build := exec.Command("go", "build", "-trimpath", "-buildvcs=false", "-ldflags=-s -w", "-o", dir,
+	build := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", dir,
 		"postraft/cmd/postraft", "postraft/cmd/postraft-proxymap")
-	build.Env = append(os.Environ(), "CGO_ENABLED=0")
 	output, err := build.CombinedOutput()
 	if err != nil {
 		t.Fatalf("build the programs: %v\n%s", err, output)

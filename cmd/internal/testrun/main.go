@@ -1,12 +1,14 @@
-// Command testrun runs "go test" so that no test is left out in silence:
+// Command testrun runs "go test", and adds the totals and an account of the skipped tests:
 //
-//	testrun [-go GO] [-packages PATTERNS] [-only TRAIT] [-long] [-ahead] [-rounds N [-busy N]] -- FLAG...
+//	testrun [-go GO] [-record FILE] [-rerun FILE] [-forbid-skips] [-rounds N [-busy N]] -- ARGUMENT...
 //
-// It prints one line for each package and the output of each failed test. It ends with one summary of the skipped tests, grouped by
-// their reasons. Root in continuous integration (CI=true) has all that a test can need, so there a skipped test fails the run, unless
-// it is a long one. A long test is one that calls testkit.Long, and -long runs exactly those.
+// The arguments are those of "go test". testrun prints one line for each package as it finishes, and the output of each failed test.
 //
-// With -rounds, it looks for tests that fail now and then. It never retries a test: one failure in any round fails the run.
+// A test skips itself if it is long, or needs root or a missing program. To ensure that such a test still runs, continuous integration
+// has two stages. The first lists the skipped tests in a file (-record). The second has everything that they need, runs them (-rerun),
+// and fails if one is skipped again (-forbid-skips).
+//
+// With -rounds, testrun looks for tests that fail now and then. It never retries a failed test: one failure in any round fails the run.
 package main
 
 import (
@@ -18,19 +20,17 @@ import (
 	"os"
 	"os/exec"
 	"slices"
-	"strings"
 )
 
+// errFailed says that the summary lists failed tests.
+var errFailed = errors.New("some tests have failed")
+
 func main() {
-	r := runner{
-		forbidSkips: os.Getenv("CI") == "true" && os.Geteuid() == 0,
-		out:         os.Stdout,
-	}
+	r := runner{out: os.Stdout}
 	flag.StringVar(&r.goCommand, "go", "go", "the go command")
-	flag.StringVar(&r.patterns, "packages", "./...", "the packages, as patterns separated by spaces")
-	flag.Var(&r.only, "only", "run only the packages with this trait: clock, goroutines or host")
-	flag.BoolVar(&r.onlyLong, "long", false, "run only the long tests")
-	flag.BoolVar(&r.compileAhead, "ahead", false, "compile later tests while the processors are idle")
+	flag.StringVar(&r.record, "record", "", "list the skipped tests in this file")
+	flag.StringVar(&r.rerun, "rerun", "", "run the tests that this file lists")
+	flag.BoolVar(&r.forbidSkips, "forbid-skips", false, "count a skipped test as failed")
 	flag.IntVar(&r.rounds, "rounds", 0, "run the tests so many times, and list the failures with their rates")
 	flag.IntVar(&r.busyLoops, "busy", 0, "the number of busy loops that run beside those rounds")
 	flag.Parse()
@@ -40,71 +40,55 @@ func main() {
 	}
 }
 
-var errSkipped = errors.New("tests were left out that no other stage of CI runs")
-
 // A runner has the settings of one run. See the flags in main.
 type runner struct {
-	goCommand    string
-	patterns     string
-	only         trait // empty for all packages
-	onlyLong     bool
-	compileAhead bool
-	rounds       int // zero for an ordinary run
-	busyLoops    int
-	forbidSkips  bool
-	out          io.Writer
+	goCommand   string
+	record      string
+	rerun       string
+	forbidSkips bool
+	rounds      int // zero for an ordinary run
+	busyLoops   int
+	out         io.Writer
 }
 
-// run calls "go test" with the flags, and prints the report.
-func (r runner) run(flags []string) error {
-	packages, err := loadPackages(r.goCommand, strings.Fields(r.patterns))
-	if err != nil {
-		return fmt.Errorf("read the tests: %w", err)
-	}
-	var importPaths, longTests []string
-	for _, pkg := range packages {
-		if r.selects(pkg) {
-			importPaths = append(importPaths, pkg.importPath)
-			longTests = append(longTests, pkg.longTests...)
-		}
-	}
-	if len(importPaths) == 0 {
-		fmt.Fprintf(r.out, "%s has no tests for this run\n", r.patterns)
-		return nil
-	}
-
-	args := slices.Concat(flags, importPaths)
-	if r.onlyLong {
-		args = append(args, "-run", "^("+strings.Join(longTests, "|")+")$")
-	}
+// run calls "go test" with the arguments, and prints the report.
+func (r runner) run(args []string) error {
 	if r.rounds > 0 {
 		return r.stress(args)
 	}
-
-	if r.compileAhead {
-		stop, err := r.startCompilingAhead(flags, importPaths)
-		if err != nil {
-			return err
-		}
-		defer stop()
+	if r.rerun == "" {
+		return r.runOnce(args, nil)
 	}
-	report, err := r.goTest(args)
-	report.printSummary()
+
+	tests, err := readList(r.rerun)
 	if err != nil {
 		return err
 	}
-	if r.forbidSkips {
-		return r.checkSkips(report.skipped, longTests)
+	if len(tests) == 0 {
+		fmt.Fprintf(r.out, "%s lists no tests\n", r.rerun)
+		return nil
 	}
-	return nil
+	return r.runOnce(slices.Concat(args, argumentsFor(tests)), tests)
 }
 
-// selects reports whether a package belongs to this run. Merely linking the tests of the others would take minutes.
-func (r runner) selects(pkg testPackage) bool {
-	if r.onlyLong && len(pkg.longTests) == 0 {
-		return false
+// runOnce performs an ordinary run, which must include the expected tests.
+func (r runner) runOnce(args []string, expected []testID) error {
+	report, goErr := r.goTest(args)
+	if r.record != "" {
+		if err := writeList(r.record, report.skipped); err != nil {
+			return err
+		}
 	}
-	return r.only == "" || pkg.traits[r.only]
+
+	report.failMissing(expected)
+	if r.forbidSkips {
+		report.failSkipped()
+	}
+	report.printSummary(r.record)
+	if len(report.failed) > 0 {
+		return errFailed
+	}
+	return goErr
 }
 
 // goTest runs "go test" once. It returns a report even with an error.
@@ -116,29 +100,10 @@ func (r runner) goTest(args []string) (*report, error) {
 	cmd.Env = append(os.Environ(), "GORACE=atexit_sleep_ms=100 "+os.Getenv("GORACE"))
 	// Most tests have small heaps, which Go would collect every few megabytes. kit.Main keeps this setting from the agents.
 	cmd.Env = append(cmd.Env, "GOGC="+cmp.Or(os.Getenv("GOGC"), "400"))
-	if r.onlyLong {
-		cmd.Env = append(cmd.Env, "LONG=1")
-	}
 
 	report := newReport(r.out)
 	if err := report.follow(cmd); err != nil {
 		return report, fmt.Errorf("go test: %w", err)
 	}
 	return report, nil
-}
-
-// checkSkips returns an error that names the skipped tests, apart from the long ones if those were not asked for.
-func (r runner) checkSkips(skipped map[testID]string, longTests []string) error {
-	wantsLong := r.onlyLong || os.Getenv("LONG") != ""
-	var missed []string
-	for test := range skipped {
-		if wantsLong || !slices.Contains(longTests, test.Test) {
-			missed = append(missed, test.Test)
-		}
-	}
-	if len(missed) == 0 {
-		return nil
-	}
-	slices.Sort(missed)
-	return fmt.Errorf("%w: %s", errSkipped, strings.Join(missed, ", "))
 }

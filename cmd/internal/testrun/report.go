@@ -24,6 +24,10 @@ func (id testID) String() string {
 	return strings.TrimSpace(id.Package + " " + id.Test)
 }
 
+func compareTests(a, b testID) int {
+	return cmp.Compare(a.String(), b.String())
+}
+
 // An event is a line of "go test -json"; see "go doc test2json".
 type event struct {
 	testID
@@ -36,8 +40,8 @@ var message = regexp.MustCompile(`(?m)^    \w+\.go:\d+: (.*)`)
 
 // A report turns the events of a run into text. It holds the output of each test back until the test has failed.
 //
-// gotestsum cannot fail a run for a skipped test, and lists each long test on its own instead of by reason. The events would thus
-// still have to be read here, and compiling gotestsum would slow down the first run.
+// gotestsum cannot fail a run for a skipped test, and it lists every one of them. The events would thus still
+// have to be read here, and compiling gotestsum would slow down the first run.
 type report struct {
 	out io.Writer
 
@@ -46,6 +50,7 @@ type report struct {
 	failed  []testID
 	causes  map[testID]string // the first message of each failed test
 	passed  int
+	ended   map[testID]bool // the tests with any verdict
 }
 
 func newReport(out io.Writer) *report {
@@ -54,6 +59,7 @@ func newReport(out io.Writer) *report {
 		running: map[testID][]byte{},
 		skipped: map[testID]string{},
 		causes:  map[testID]string{},
+		ended:   map[testID]bool{},
 	}
 }
 
@@ -99,6 +105,7 @@ func (r *report) add(e event) {
 func (r *report) endTest(test testID, verdict string) {
 	output := string(r.running[test])
 	delete(r.running, test)
+	r.ended[test] = true
 	messages := message.FindAllStringSubmatch(output, -1)
 	switch verdict {
 	case "pass":
@@ -146,36 +153,35 @@ func (r *report) endPackage(pkg testID, verdict string) {
 	}
 }
 
-// printSummary prints the skipped tests by their reasons, the failed tests, and the totals.
-func (r *report) printSummary() {
-	byReason := map[string][]testID{}
-	for test, reason := range r.skipped {
-		byReason[reason] = append(byReason[reason], test)
-	}
-	for _, reason := range slices.Sorted(maps.Keys(byReason)) {
-		r.printGroup("LEFT OUT: "+reason, byReason[reason])
-	}
-	if len(r.failed) > 0 {
-		r.printGroup("FAILED", r.failed)
-	}
-	// The end of a long log may be all that a reader gets.
+// printSummary prints the failed tests, one line about the skipped ones, and the totals. skipList names the file that lists the skipped
+// tests, and is empty if there is none.
+func (r *report) printSummary(skipList string) {
+	fmt.Fprintln(r.out)
+	// The end of a long log may be all that a reader gets, so the first message of each failure is repeated.
 	for _, test := range r.failed {
-		if cause, hasMessage := r.causes[test]; hasMessage {
-			fmt.Fprintf(r.out, "        %s: %.300s\n", test.Test, cause)
-		}
+		fmt.Fprintf(r.out, "FAILED %s %.300s\n", test, r.causes[test])
 	}
-	fmt.Fprintf(r.out, "\n%d passed, %d failed, %d skipped\n", r.passed, len(r.failed), len(r.skipped))
+	if len(r.skipped) > 0 && skipList != "" {
+		fmt.Fprintf(r.out, "Left out: tests that are long, or need root or other programs (see %s). As root, \"make test-all\" runs them.\n", skipList)
+	}
+	fmt.Fprintf(r.out, "%d passed, %d failed, %d skipped\n", r.passed, len(r.failed), len(r.skipped))
 }
 
-// printGroup prints a heading, and below it one line for each package.
-func (r *report) printGroup(heading string, tests []testID) {
-	byPackage := map[string][]string{}
-	for _, test := range tests {
-		byPackage[test.Package] = append(byPackage[test.Package], cmp.Or(test.Test, "(the package)"))
+// failSkipped turns each skipped test into a failed one.
+func (r *report) failSkipped() {
+	for _, test := range slices.SortedFunc(maps.Keys(r.skipped), compareTests) {
+		r.failed = append(r.failed, test)
+		r.causes[test] = "was skipped: " + r.skipped[test]
 	}
-	fmt.Fprintf(r.out, "\n%s\n", heading)
-	for _, pkg := range slices.Sorted(maps.Keys(byPackage)) {
-		slices.Sort(byPackage[pkg])
-		fmt.Fprintf(r.out, "    %s: %s\n", pkg, strings.Join(byPackage[pkg], " "))
+	clear(r.skipped)
+}
+
+// failMissing adds a failure for each expected test that has no verdict. The go command does not mind a name that matches no test.
+func (r *report) failMissing(expected []testID) {
+	for _, test := range expected {
+		if !r.ended[test] {
+			r.failed = append(r.failed, test)
+			r.causes[test] = "has not run"
+		}
 	}
 }

@@ -34,7 +34,7 @@ func (r runner) stress(args []string) error {
 	}
 
 	mostFrequentFirst := func(a, b testID) int {
-		return cmp.Or(failures[b]-failures[a], cmp.Compare(a.String(), b.String()))
+		return cmp.Or(failures[b]-failures[a], compareTests(a, b))
 	}
 	fmt.Fprintf(r.out, "\n%d tests have failed in %d rounds beside %d busy loops\n", len(failures), r.rounds, r.busyLoops)
 	for _, test := range slices.SortedFunc(maps.Keys(failures), mostFrequentFirst) {
