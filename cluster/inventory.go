@@ -66,6 +66,9 @@ func compareClusters(own Inventory, other *Inventory) (contents, advice string) 
 		return fmt.Sprintf("this cluster has %v, and that one has tables of its own", own), choose
 	}
 
+	if own.Tables == 0 && other.Tables == 0 {
+		return "neither has any tables", "decide which to keep, stop all agents of the other one, " + reset
+	}
 	contents = fmt.Sprintf("this cluster has %v, and that one has %v", own, *other)
 	switch {
 	case own.IsEmpty() == other.IsEmpty():

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"slices"
 
@@ -27,6 +28,7 @@ func (n *Node) newMembers() *gossip.Members {
 		Answers:   func(id string) bool { return slices.Contains(n.report.Load().Answering, id) },
 		Changed:   n.logMemberChange,
 		Conflict:  func(id, address string) { n.survey.setCloneAddress(id, address) },
+		Redirect:  n.askGossipAddress,
 		Network:   n.cfg.Network,
 		Logger:    n.logger,
 		Library:   logbridge.Gossip(n.logger, n.port.CountStranger),
@@ -58,7 +60,27 @@ func (n *Node) logMemberChange(what, id string) {
 	n.logger.Info(what, "member", nameOf(id), "id", id)
 }
 
-// Join contacts the gossip of the members at these addresses (see gossip.Resolve). One answer is enough. The leader then adds
+// askGossipAddress returns the gossip address of the node whose raft port is at HOST:PORT.
+func (n *Node) askGossipAddress(ctx context.Context, address string) (string, error) {
+	id, err := n.port.Identify(ctx, address)
+	if err != nil {
+		return "", err
+	}
+	body, err := n.port.Ask(ctx, address+"#"+id, askStatus, nil)
+	if err != nil {
+		return "", err
+	}
+	var status peerStatus
+	if err := json.Unmarshal(body, &status); err != nil {
+		return "", fmt.Errorf("decode the status of %s: %w", nameOf(id), err)
+	}
+	if status.Gossip == "" {
+		return "", fmt.Errorf("%s runs a version that does not report its gossip address", nameOf(id))
+	}
+	return status.Gossip, nil
+}
+
+// Join contacts the members at these gossip or raft addresses (see gossip.Resolve). One answer is enough. The leader then adds
 // this node to the cluster. If this node already belongs to another cluster, the error is ErrRefused.
 func (n *Node) Join(ctx context.Context, addresses []string) error {
 	if err := n.members.Join(addresses); err != nil {
@@ -66,10 +88,19 @@ func (n *Node) Join(ctx context.Context, addresses []string) error {
 	}
 	for id, other := range answered(n.peers.askMembers(ctx, n.peers.excludes)) {
 		if other.Excludes {
-			contents, advice := compareClusters(n.inventory(), other.Inventory)
-			return fmt.Errorf("%w: this node already belongs to a cluster, and %s to another: %s",
-				ErrRefused, nameOf(id), Condition{Text: contents, Advice: advice})
+			return n.otherClusterError(nameOf(id), other.Inventory)
 		}
 	}
 	return nil
+}
+
+// otherClusterError explains why this node cannot join the cluster of a member. theirs is nil if that member is too old to tell.
+func (n *Node) otherClusterError(member string, theirs *Inventory) error {
+	own := n.inventory()
+	if own.IsEmpty() && len(n.raft.serverIDs()) == 1 {
+		return fmt.Errorf("%w: this node has formed its own, empty cluster; to give that up, restart its agent once with --reset and "+
+			"without --bootstrap-expect, and then join %s again", ErrRefused, member)
+	}
+	contents, advice := compareClusters(own, theirs)
+	return fmt.Errorf("%w: this node and %s belong to different clusters, which cannot be merged: %s; %s", ErrRefused, member, contents, advice)
 }

@@ -12,6 +12,7 @@ import (
 	"postraft/cluster/internal/consensus"
 	"postraft/cluster/internal/membership"
 	"postraft/cluster/peer"
+	"postraft/cluster/store"
 	"postraft/dict/wait"
 )
 
@@ -34,6 +35,12 @@ const refusedLeavePause = 250 * time.Millisecond
 
 // ErrLastMember says that a node cannot leave because no other member exists. It wraps ErrRefused.
 var ErrLastMember = fmt.Errorf("%w: this is the only member of the cluster", ErrRefused)
+
+// HasLeft reports whether the node with this data directory has left its cluster or was removed, and has not been reset since.
+func HasLeft(dataDir string) bool {
+	dir := store.Dir(dataDir)
+	return dir.Has(store.LeftMark) && !dir.Has(store.DiscardMark)
+}
 
 // Remove removes the server with this name or id, which is down permanently. It refuses to remove one that is alive: use Leave
 // there. The error is dict.ErrUnknownOutcome if the removal may still take effect.

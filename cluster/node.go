@@ -43,7 +43,8 @@ type Node struct {
 	tasks     sync.WaitGroup
 	done      chan struct{} // closed when the node has ended
 
-	watched atomic.Pointer[[]WatchedFile] // of this node
+	watched   atomic.Pointer[[]WatchedFile] // of this node
+	lastProbe atomic.Pointer[memberProbe]   // nil until the members have been listed
 
 	leaderIndex *leaderIndex // for CatchUp
 	epoch       atomic.Int64 // the clock.Epoch of the agreed time; 0 until a leader has told it

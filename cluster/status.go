@@ -42,12 +42,15 @@ type Status struct {
 	// Conditions is what the node's own Warnings were rendered from.
 	Conditions []Condition `json:"-"`
 
+	// Waiting says why the node has no cluster yet. It is zero if the node has one.
+	Waiting Condition `json:"-"`
+
 	// Notes are advice that needs no action. Unlike warnings, they fire no alert, and a healthy cluster may have some.
 	Notes []string `json:"notes,omitempty"`
 
 	Voters       []string `json:"voters"`        // names
 	VotersWanted int      `json:"voters_wanted"` // how many voters the cluster keeps, at most the number of members that may vote
-	Alive        []string `json:"alive"`         // names of the servers that gossip calls alive
+	Alive        []string `json:"alive"`         // names of the servers that are not known to be down
 	Failed       []string `json:"failed"`        // names of the other servers
 	VoterIDs     []string `json:"-"`             // server ids, in the order of Voters
 	FailedIDs    []string `json:"-"`             // server ids, in the order of Failed
@@ -105,6 +108,7 @@ func (n *Node) Status() Status {
 	s.Behind, s.Events[EventStranger] = s.CommitIndex-s.AppliedIndex, s.Strangers.Count
 	s.ClockOffset = n.clockOffset()
 	s.Refusal = n.survey.activeRefusal()
+	s.Waiting = n.describeWaiting()
 	s.Notes = n.notes()
 	s.FailingDisks = n.report.Load().FailingDisks
 	for _, condition := range s.Conditions {
@@ -145,7 +149,7 @@ func (r *raftNode) reportedState() string {
 func (n *Node) addServers(s *Status) {
 	for _, id := range n.raft.serverIDs() {
 		m, alive := n.members.Member(id)
-		if alive {
+		if alive && !n.lastProbe.Load().hasFoundDown(id) {
 			s.Alive = append(s.Alive, nameOf(id))
 		} else {
 			s.Failed = append(s.Failed, nameOf(id))
@@ -200,6 +204,21 @@ func (n *Node) Members(ctx context.Context) ([]Member, error) {
 	}), nil
 }
 
+// memberProbeValidFor is how long Status relies on a memberProbe.
+const memberProbeValidFor = 2 * time.Second
+
+// A memberProbe has the answers that the members gave when they were last listed. A refused connection shows that a process has ended
+// seconds before gossip does. Status uses that too, so that its warnings agree with a list of members that was fetched just before.
+type memberProbe struct {
+	finished time.Time
+	answers  map[string]answer[memberProgress] // by server id
+}
+
+// hasFoundDown reports whether the probe is recent, and shows that the process of a server has ended. p may be nil.
+func (p *memberProbe) hasFoundDown(id string) bool {
+	return p != nil && time.Since(p.finished) < memberProbeValidFor && nodeIsGone(p.answers[id].err)
+}
+
 // listMembers lists the members. ask returns the progress of those with the given server ids.
 func (n *Node) listMembers(ask func(ids []string) map[string]answer[memberProgress]) []Member {
 	alive := n.members.Alive()
@@ -208,6 +227,7 @@ func (n *Node) listMembers(ask func(ids []string) map[string]answer[memberProgre
 	}
 	toAsk := slices.Collect(maps.Keys(alive))
 	answers := ask(toAsk)
+	n.lastProbe.Store(&memberProbe{finished: time.Now(), answers: answers})
 	leader := n.lookups.reportedLeader()
 	members := []Member{}
 	for _, id := range n.raft.serverIDs(toAsk...) {

@@ -18,6 +18,9 @@ import (
 // removed while it was down needs some time to notice that.
 const otherClusterAfter = 3 * time.Second
 
+// ErrCopiedData says that a node has stopped because another agent runs with the same node ID, as after a host was cloned.
+var ErrCopiedData = conflict.ErrCopiedData
+
 // A survey asks other agents for their status once a second. Gossip is not enough: it calls a killed agent alive for some seconds.
 // The answers show:
 //

@@ -93,7 +93,7 @@ func (n *Node) WaitReady(ctx context.Context) error {
 	}
 	for why := n.CheckServing(""); why != nil; why = n.CheckServing("") {
 		if err := n.raft.backOff(ctx); err != nil {
-			return fmt.Errorf("wait until the node is ready: %w: %w", err, why)
+			return fmt.Errorf("%w (stopped waiting: %w)", why, err)
 		}
 	}
 	return nil

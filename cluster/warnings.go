@@ -86,7 +86,7 @@ func (n *Node) nameWarnings() []Condition {
 			warnings = append(warnings, Condition{
 				Text: fmt.Sprintf("%d members have the same name %s (%s)", len(ids), name, strings.Join(ids, ", ")),
 				Advice: `address them by ID, as in "postraft remove ID"; to rename one, run "postraft leave" on it, ` +
-					"set a unique name in postraft.cf, and start it once with: postraft agent --reset",
+					"and then on a member: postraft invite | ssh HOST postraft init --join - --switch-cluster --name NAME",
 			})
 		}
 	}

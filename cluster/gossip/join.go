@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"postraft/cluster/trust"
 	"postraft/dict"
 )
 
@@ -199,6 +200,7 @@ func (m *Members) withoutHeard(addresses []string) []string {
 	for _, member := range m.Alive() {
 		if member.isHeard() {
 			heard[member.Gossip] = true
+			heard[member.Address] = true
 		}
 	}
 	addresses = slices.DeleteFunc(addresses, func(address string) bool { return heard[address] })
@@ -254,11 +256,37 @@ func (m *Members) startExchange(address string, result chan<- error) bool {
 	if m.closed {
 		return false
 	}
-	m.exchanges.Go(func() {
-		_, err := m.list.Join([]string{address})
-		result <- errors.Unwrap(err) // The outer error only says "1 error occurred".
-	})
+	m.exchanges.Go(func() { result <- m.exchangeAtEitherPort(address) })
 	return true
+}
+
+// exchangeAtEitherPort exchanges the member list with the member that has this gossip address or raft address. Operators often give the
+// latter, because the list of members shows it.
+func (m *Members) exchangeAtEitherPort(address string) error {
+	ctx, cancel := context.WithTimeout(m.port.ctx, joinTimeout)
+	defer cancel()
+	gossipErr := m.exchange(address)
+	if gossipErr == nil || m.cfg.Redirect == nil || ctx.Err() != nil {
+		return gossipErr
+	}
+
+	gossipAddress, err := m.cfg.Redirect(ctx, address)
+	switch {
+	case errors.Is(err, trust.ErrMismatch):
+		return err // It is a raft port, so this error has the real cause.
+	case err != nil:
+		return gossipErr
+	case gossipAddress == m.address:
+		return fmt.Errorf("%s is the address of this node itself", address)
+	default:
+		return m.exchange(gossipAddress)
+	}
+}
+
+// exchange exchanges the member list with the member at a gossip address.
+func (m *Members) exchange(address string) error {
+	_, err := m.list.Join([]string{address})
+	return errors.Unwrap(err) // The outer error only says "1 error occurred".
 }
 
 // sample returns at most n of the addresses, chosen at random. It reorders its argument.

@@ -6,6 +6,7 @@ package gossip
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"log"
@@ -82,6 +83,10 @@ type Config struct {
 	Answers  func(id string) bool     // reports whether a member answers at its TCP port, as far as is known
 	Changed  func(what, id string)    // called when a member has joined or gone
 	Conflict func(id, address string) // called when two agents use the same id; address is the TCP port of one of them
+
+	// Redirect returns the gossip address of the member whose raft port is at an address. Unlike the other functions, it may block
+	// until ctx ends. If it is nil, only gossip addresses can be joined.
+	Redirect func(ctx context.Context, address string) (string, error)
 
 	Network peer.Network // nil is peer.SystemNetwork
 	Logger  *slog.Logger

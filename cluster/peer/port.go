@@ -9,6 +9,7 @@ package peer
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -127,6 +128,9 @@ func (p *Port) admit(raw net.Conn, handle Handler) {
 	leave := p.handshakes.Enter(raw)
 	proved, err := p.cfg.Identity.Server(p.ctx, raw)
 	leave()
+	if isGossip(err) {
+		return // A new node was told to join this port. It tries a handshake next, which shows whether it has the secret.
+	}
 	if err != nil {
 		p.CountStranger(raw.RemoteAddr().String(), err)
 		return
@@ -143,6 +147,14 @@ func (p *Port) admit(raw net.Conn, handle Handler) {
 	case p.raftConns <- c:
 	case <-p.ctx.Done():
 	}
+}
+
+// isGossip reports whether a handshake has failed because the other end speaks the gossip protocol. Such a stream starts with memberlist's
+// type for an encrypted message, followed by a 32-bit length whose first byte is zero.
+func isGossip(err error) bool {
+	const encryptedMessage = 10
+	notTLS, ok := errors.AsType[tls.RecordHeaderError](err)
+	return ok && notTLS.RecordHeader[0] == encryptedMessage && notTLS.RecordHeader[1] == 0
 }
 
 // CountStranger counts a connection or a gossip message that was refused with err. It came from the address HOST:PORT. Connections
@@ -184,6 +196,16 @@ func (p *Port) dial(ctx context.Context, address, protocol string) (*conn, error
 		return nil, fmt.Errorf("dial %s: %w: it is %s, not %s", host, ErrOtherNode, proved.ID, id)
 	}
 	return p.register(proved, false)
+}
+
+// Identify returns the server id that the node at HOST:PORT proves in a handshake.
+func (p *Port) Identify(ctx context.Context, host string) (string, error) {
+	proved, err := p.connect(ctx, host, RequestProtocol)
+	if err != nil {
+		return "", err
+	}
+	proved.NetConn().Close()
+	return proved.ID, nil
 }
 
 // connect opens a connection to HOST:PORT and does the handshake.

@@ -22,12 +22,20 @@ func ForOperator(err error) *Error {
 	return &described
 }
 
+// NodeLeftError returns the error for a node that is no longer a member, with the steps to rejoin.
+func NodeLeftError(kind Kind) *Error {
+	return Errorf(kind, "this node has left its cluster or was removed").
+		Because(ReasonNodeLeft).
+		Advise("to rejoin, run on a member: postraft invite | ssh HOST postraft init --join - --switch-cluster; " +
+			"if init did not set up this node, add --reset to its agent's flags for one start")
+}
+
 // fixedAdvice has the advice for the reasons that do not depend on a subject.
 var fixedAdvice = map[Reason]string{
 	ReasonUnavailable:     "see: postraft status",
 	ReasonUploadTimeout:   "nothing was changed; retry the request",
 	ReasonFilePermission:  "run it as the owner of the file, or as root",
-	ReasonJoinFailed:      "check the address, and that both nodes have the same secret",
+	ReasonJoinFailed:      `use an address that "postraft members" shows on a running member, and check that both nodes have the same secret`,
 	ReasonUnknownMember:   "list the members with: postraft members",
 	ReasonUnknownTable:    "list the tables with: postraft table list",
 	ReasonOperatorOnly:    "run the command on a relay",

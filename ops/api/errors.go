@@ -88,6 +88,11 @@ const (
 	ReasonLeaveUnconfirmed
 	ReasonMembersUnconfirmed // a removal or a transfer of the leadership
 	ReasonTokensUnconfirmed
+
+	// These say why an agent is not running.
+	ReasonAgentFailed  // it has exited with the error that the text quotes
+	ReasonNodeConflict // another agent has the same node name or node ID
+	ReasonNodeLeft     // its node has left the cluster, or was removed
 )
 
 // A Subject identifies what an error is about. The Reason says which fields are set.

@@ -66,13 +66,23 @@ func membershipWarnings(status cluster.Status) []Warning {
 	case status.Rejoins:
 		return []Warning{newWarning(WarnRejoining, "this node has discarded its data and is waiting to reach a member of its cluster")}
 	case len(status.Voters) == 0:
-		return []Warning{newWarning(WarnNoCluster, "this node has not joined a cluster yet")}
+		return []Warning{noClusterWarning(status.Waiting)}
 	case status.Leader == "":
 		warning := newWarning(WarnNoLeader, "no leader: writes fail")
 		warning.isOneOfTwoVoters = isOneOfTwoVoters
 		return []Warning{warning}
 	}
 	return nil
+}
+
+// noClusterWarning reports a new node, with what it is waiting for if that is known.
+func noClusterWarning(waiting cluster.Condition) Warning {
+	warning := newWarning(WarnNoCluster, "this node has not joined a cluster yet")
+	if waiting.Text != "" {
+		warning.Text += "; " + waiting.Text
+		warning.Advice = waiting.Advice
+	}
+	return warning
 }
 
 // refusalWarning reports the members with which this node cannot authenticate.
@@ -134,6 +144,8 @@ func voterWarnings(status cluster.Status) []Warning {
 
 	var warning Warning
 	switch {
+	case len(down) > 0 && status.Leader == "":
+		return nil // The quorum may be lost already, because gossip takes some seconds to notice the latest failure.
 	case len(down) > 0 && up == quorum:
 		warning = newWarning(WarnQuorumAtRisk, "one more failure will cause quorum loss: only %d of %d voters are reachable", up, voters)
 		warning.Nodes = down

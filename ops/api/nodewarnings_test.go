@@ -38,6 +38,8 @@ func TestNodeWarnings(t *testing.T) {
 		{func(s *status) { s.Leader, s.Refusal = "", refusal }, "the secret .* of b, so there is no leader.* keyring list.*"},
 		{func(s *status) { s.Leader, s.Refusal = "", lockout }, "the secret .* of b, c, so .* defers mail .* keyring list.*"},
 		{func(s *status) { s.Refusal = refusal }, ""},
+		{func(s *status) { s.Leader = ""; fail(s, "b") }, "no leader: .*\nunreachable members: b"},
+		{func(s *status) { *s = status{Waiting: cluster.Condition{Text: "why", Advice: "how"}} }, ".* not joined a cluster yet; why; how"},
 		{func(s *status) { *s = status{} }, ".* not joined a cluster yet; .* the same secret"},
 		{func(s *status) { *s = status{Rejoins: true} }, ".* discarded its data and is waiting .*"},
 		{func(s *status) { s.Discarded, s.Started = "tables differ", now }, ".* from the cluster again: tables differ; nothing needs repair, .*"},

@@ -66,16 +66,15 @@ func (own OwnClaim) Check(other Claim) error {
 	switch {
 	case other.ID == own.ID:
 		if own.losesIDTo(other) {
-			return fmt.Errorf("the agent at %s %w; stop the agent that has the copy before you start the original again; "+
-				"give the copy another --name, and start it once with: postraft agent --reset", other.Address, ErrCopiedData)
+			return fmt.Errorf("the agent at %s %w; stop the agent that has the copy before you start the original again",
+				other.Address, ErrCopiedData)
 		}
 	case own.IsUnlistedBy(other) && own.Leaving:
 		return nil
 	case own.IsUnlistedBy(other) && own.NeverReady:
 		return ErrAdmissionLost
 	case own.IsUnlistedBy(other):
-		return fmt.Errorf("%w, according to the leader %s; to rejoin, start it once with: postraft agent --reset",
-			ErrRemoved, other.name())
+		return fmt.Errorf("%w, according to the leader %s", ErrRemoved, other.name())
 	case other.name() == own.name() && own.losesNameTo(other):
 		return fmt.Errorf("the agent at %s is also named %s (ID %s); %w", other.Address, other.name(), other.ID, ErrSameName)
 	}
