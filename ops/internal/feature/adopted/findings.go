@@ -106,7 +106,23 @@ func joinAbridged(clauses []string) string {
 	return strings.Join(clauses, "; ")
 }
 
+// unreadableEditFinding reports an original file that has a new size or modification time, and whose entries are unknown. They may well
+// equal those of the table.
+func (m *Monitor) unreadableEditFinding(f *trackedFile, configDir string) finding {
+	return finding{
+		Table:   f.Table,
+		Summary: fmt.Sprintf("the adopted file %s was rewritten, and the agent cannot compare it with table %s", f.Path, f.Table),
+		Details: "the agent cannot read its entries; if they have changed since the migration, Postfix does not see that",
+		Advice: fmt.Sprintf(`to compare it and merge any changes into the table, run "%s" on that relay; if the file is obsolete, rename it`,
+			m.adoptCommand(configDir, "--repair")),
+		Impact: api.ImpactUnknown,
+	}
+}
+
 func (m *Monitor) editFinding(f *trackedFile, configDir string) finding {
+	if f.edit.File == nil {
+		return m.unreadableEditFinding(f, configDir)
+	}
 	builder := "postmap"
 	if f.Type == dict.TypeAliases {
 		builder = "newaliases"
@@ -115,10 +131,7 @@ func (m *Monitor) editFinding(f *trackedFile, configDir string) finding {
 	if f.WasRemoved || len(f.merge.Spared) > 0 {
 		verb = "replaced"
 	}
-	details := fmt.Sprintf("it was %s after the migration, and %s does not update the table", verb, builder)
-	if f.edit.File != nil {
-		details += fmt.Sprintf(" (%s)", f.merge.Counts())
-	}
+	details := fmt.Sprintf("it was %s after the migration, and %s does not update the table (%s)", verb, builder, f.merge.Counts())
 	advice := fmt.Sprintf(`to merge only those changes into the table, run "%s" on that relay; to discard them, rename the file`,
 		m.adoptCommand(configDir, "--repair"))
 
@@ -126,7 +139,7 @@ func (m *Monitor) editFinding(f *trackedFile, configDir string) finding {
 	case f.Type == dict.TypeAliases && len(f.merge.LocalTargets()) > 0:
 		details += "; a new alias " + localtarget.Consequence
 		advice = "move such aliases to a file that is not migrated, and add that to alias_maps; then, " + advice
-	case f.edit.File != nil && f.merge.Entries.Digest() == f.edit.File.Digest():
+	case f.merge.Entries.Digest() == f.edit.File.Digest():
 		// A watched file replaces the whole table, which loses nothing only while nobody else has changed that.
 		advice += "; to let the file replace the table whenever it changes, reload the agent with this in postraft.cf: watch_file = " +
 			WatchSetting(f.AdoptedFile)

@@ -8,6 +8,7 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
+	"postraft/fsm/packed"
 	"postraft/ops/api"
 )
 
@@ -156,5 +157,20 @@ func TestTracker_RetriesStore(t *testing.T) {
 	originals, err := store.Originals()
 	if err != nil || len(originals) != 1 || !originals[0].IsEdited {
 		t.Errorf("the store has %+v, %v; want one edited file", originals, err)
+	}
+}
+
+// TestTracker_UnreadableFile ensures that a file whose entries are unknown is reported, but not as different from its table.
+func TestTracker_UnreadableFile(t *testing.T) {
+	s := newTrackedSite(t)
+	s.tracker.discover("t", dict.Name{Type: "hash", Map: s.path})
+	s.expect("at first", "")
+	s.tracker.read = func(api.AdoptedFile) (*packed.Table, error) { return nil, os.ErrPermission }
+	s.write("# generated again\na: 1\n")
+	s.expect("after a rewrite", "cannot read")
+
+	found := new(Monitor).editFinding(s.tracker.files["t"], "")
+	if strings.Contains(found.Summary, "differs") || found.Impact != api.ImpactUnknown {
+		t.Errorf("the finding is %+v", found)
 	}
 }

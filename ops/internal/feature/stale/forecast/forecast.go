@@ -23,6 +23,7 @@ import (
 	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/internal/postfix/mta"
 	"postraft/ops/route"
+	"postraft/ops/route/conf"
 )
 
 // Tables reads the raft tables. *fsm.State implements it.
@@ -144,13 +145,19 @@ func (f *forecaster) remedy(class stalerule.Class, mail route.Mail, lost fate, t
 	case lost == rejected && slices.ContainsFunc(f.uses[table], isAccess): // An access table lists the valid recipients.
 		return fmt.Sprintf(`list the valid recipients in %s instead, or use table %s only in "%s TABLE, reject"`,
 			class.Recipients, table, recipientAccess)
-	case lost != rejected && hasRecipientTables && !f.isSendmail(mail): // smtpd(8) has accepted it without consulting those tables.
+	case lost != rejected && hasRecipientTables && !f.isSendmail(mail) && !f.rejectsUnlisted(mail):
 		return "set smtpd_reject_unlisted_recipient = yes for that service"
 	case lost == rejected && class.Remedy == "": // The class is protected, so a transport has rejected it.
 		return "remove the error transport for that domain, and let " + class.Recipients + " decide which recipients are valid"
 	default:
 		return class.Remedy
 	}
+}
+
+// rejectsUnlisted reports whether the smtpd(8) service that receives a message already checks the recipient tables.
+func (f *forecaster) rejectsUnlisted(mail route.Mail) bool {
+	server := f.setup.Config.Listener(conf.Client{Service: mail.Service}).Service.Server()
+	return strings.EqualFold(server.Value("smtpd_reject_unlisted_recipient"), "yes")
 }
 
 // addLoss records that a table loses the mail from a service. It merges losses that differ in nothing else.

@@ -155,6 +155,21 @@ func TestMake(t *testing.T) {
 	}
 }
 
+// TestMake_SettingInEffect ensures that a service which already rejects unlisted recipients is not advised to do so.
+func TestMake_SettingInEffect(t *testing.T) {
+	const site = "mydestination = local.test; virtual_alias_maps =; alias_maps = hash:/names; transport_maps = proxy:raft:routes; " +
+		"local_recipient_maps = proxy:raft:names proxy:raft:users; "
+	for value, wantAdvice := range map[string]bool{"yes": false, "YES": false, "no": true} {
+		gaps := forecastFor(t, site+"smtpd_reject_unlisted_recipient = "+value).Gaps
+		hasAdvice := slices.ContainsFunc(gaps, func(gap forecast.Gap) bool {
+			return strings.Contains(gap.Text, "smtp/inet") && strings.Contains(gap.Text, "set smtpd_reject_unlisted_recipient")
+		})
+		if hasAdvice != wantAdvice {
+			t.Errorf("with %s, the gaps are %+v", value, gaps)
+		}
+	}
+}
+
 func matchGaps(gaps []forecast.Gap, parts []string) bool {
 	return slices.EqualFunc(gaps, parts, func(gap forecast.Gap, part string) bool {
 		part, isMinor := strings.CutPrefix(part, "minor: ")
