@@ -34,6 +34,7 @@ import (
 	"postraft/ops/internal/access/apicert"
 	"postraft/ops/internal/autosave"
 	"postraft/ops/internal/board"
+	"postraft/ops/internal/lastexit"
 	"postraft/ops/internal/postfix/mta"
 	"postraft/ops/internal/postfix/site"
 	"postraft/ops/internal/server"
@@ -76,7 +77,8 @@ type agent struct {
 
 	current atomic.Pointer[Settings] // see currentSettings
 
-	pastEvents eventCounts // of the earlier runs in this process
+	pastEvents   eventCounts     // of the earlier runs in this process
+	previousExit lastexit.Record // of the previous process; zero if it has left no record
 
 	// These exist before the node is open.
 	warnings *task.Warnings
@@ -111,8 +113,15 @@ type agent struct {
 }
 
 // Run runs an agent until ctx ends or its node has left the cluster. It reloads the configuration
-// on SIGHUP.
+// on SIGHUP. If it fails, it records the error in the run directory, for "postraft status".
 func Run(ctx context.Context, settings *Settings, options Options) error {
+	err := runWithRestarts(ctx, settings, options)
+	settings.recordExit(err)
+	return err
+}
+
+// runWithRestarts sets up the process, and replaces the agent whenever its node has to restart.
+func runWithRestarts(ctx context.Context, settings *Settings, options Options) error {
 	logging := newLogging(settings, options.Stderr)
 	defer logging.close()
 	log := logging.logger
@@ -188,6 +197,7 @@ func (a *agent) run(ctx context.Context, hangupCh <-chan os.Signal) error {
 		a.tasks.Wait()
 		return err
 	}
+	a.takePreviousExit()
 	a.serve(servingCtx)
 	a.monitor.SetAgent(a)
 	a.log.Info("agent started", "node", a.settings.Node.Name, "version", a.options.Version, "run_dir", a.settings.runDir)
@@ -246,6 +256,10 @@ func (a *agent) nodeExitError() error {
 		return err
 	case errors.Is(err, fsm.ErrUnreadable):
 		return configError("%v; this is postraft %s", err, a.options.Version).Advise("install the version that the other relays run")
+	case errors.Is(err, cluster.ErrRefused) && cluster.HasLeft(a.settings.Node.DataDir):
+		return a.leftError()
+	case errors.Is(err, cluster.ErrRefused):
+		return conflictError(err)
 	default:
 		return api.Errorf(api.Internal, "the node has stopped: %v", err).Advise("see the log for details")
 	}

@@ -30,6 +30,7 @@ func (a *agent) serveMonitor(ctx context.Context) {
 // Status implements monitor.Agent. It combines the states of the node and of all other components.
 func (a *agent) Status() api.Status {
 	status := api.NewStatus(a.node)
+	status.SetWarnings(slices.Concat(conflictWarnings(a.previousExit, status.Status), status.TypedWarnings))
 	status.Events = a.pastEvents.plus(status.Events)
 	a.addProxymap(&status)
 	a.addStandbyWarning(&status)

@@ -119,6 +119,7 @@ func (a *agent) openNodeWhenDiskWorks(ctx context.Context) error {
 
 		if attempt%diskErrorsPerLog == 0 {
 			a.log.Error("disk error: startup is paused until the disk recovers", "err", err)
+			a.settings.RecordFailure(configError("%v", err).Advise("free some space, or repair the disk; the agent keeps trying to start"))
 		}
 		if !wait.Sleep(ctx, diskRetryInterval) {
 			return api.Errorf(api.Retry, "startup interrupted: %v", err)
@@ -183,8 +184,8 @@ func (a *agent) explainOpenError(err error) error {
 	case errors.Is(err, syscall.EADDRINUSE):
 		return configError("%v", err).
 			Advise("check with postraft status whether another agent is running, or choose other ports with --bind and --gossip")
-	case a.options.Supervised && errors.Is(err, cluster.ErrRefused):
-		return api.Errorf(api.Denied, "%v", err)
+	case errors.Is(err, cluster.ErrRefused) && cluster.HasLeft(a.settings.Node.DataDir):
+		return a.leftError()
 	default:
 		return directoryError(a.settings.Node.DataDir, err)
 	}

@@ -93,7 +93,7 @@ func (s *Settings) addProcessFlags() {
 	s.Flags.Var(single(&s.Node.DataDir, "DIR", defaultDataDir, text(notEmpty)), "data-dir",
 		"directory for the raft log, snapshots and node ID")
 	s.Flags.Var(single(&s.runDir, "DIR", api.DefaultRunDir, text(notEmpty, CheckSocketDir)), "run-dir",
-		"directory for admin.sock and handoff.sock")
+		"directory for the agent's sockets; give the other commands the same --run-dir")
 	s.addBool(&s.reset, "reset",
 		"discard this node's data and fetch it from the cluster again (command line only)")
 	s.addBool(&s.CheckConfig, "check-config",
@@ -135,7 +135,7 @@ func (s *Settings) addMembershipFlags() {
 	s.Flags.Var(single(&node.Name, "NAME", shortHostname, text(checkNodeName)), "name",
 		"name of this node, unique in the cluster")
 	s.Flags.Var(list(&node.Join, "HOST[:PORT]", text()), "join",
-		"gossip address of any member, or an SRV name; retried until it succeeds (repeatable)")
+		"gossip or raft address of any member, or an SRV name; retried until it succeeds (repeatable)")
 	s.Flags.Var(single(&node.BootstrapExpect, "N", "0", number(0)), "bootstrap-expect",
 		"bootstrap a new cluster once N nodes with this setting have found each other")
 

@@ -178,13 +178,23 @@ func (a *agent) waitForCatchUp(ctx context.Context) <-chan struct{} {
 		ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 		defer cancel()
 		if err := a.node.WaitReady(ctx); err != nil {
-			a.log.Info("this node has not caught up yet", "err", err)
+			a.logWaiting()
 		}
 		if len(a.settings.proxymapSockets) > 0 {
 			a.features.prepareOwnSockets(ctx)
 		}
 	})
 	return doneCh
+}
+
+// logWaiting logs what a node that is not ready is waiting for.
+func (a *agent) logWaiting() {
+	status := a.node.Status()
+	if status.Waiting.Text == "" || status.Rejoins {
+		a.log.Info("waiting to catch up with the cluster")
+		return
+	}
+	a.log.Info("waiting for a cluster", "reason", status.Waiting.Text, "advice", status.Waiting.Advice)
 }
 
 // startEssential runs a task whose failure stops the agent.

@@ -165,8 +165,7 @@ func (c *Client) dialError(err *net.OpError) error {
 		return api.Errorf(api.Denied, "%s: permission denied", c.address).
 			Advise("run it as root or as the user of the agent")
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ECONNREFUSED):
-		return api.Errorf(api.NoAgent, "no agent at %s", c.address).
-			Advise("start it with: %s; if it runs in another directory, name that with --run-dir", startCommand())
+		return noAgentError(c.address)
 	default:
 		return api.Errorf(api.NoAgent, "no agent at %s: %v", c.address, err.Err).
 			Advise("choose another with --run-dir")

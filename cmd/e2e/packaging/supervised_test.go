@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -11,6 +12,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
@@ -47,7 +49,7 @@ func TestUnit(t *testing.T) {
 	}
 }
 
-// TestSupervised_Left ensures that a node that has left is not started again and again.
+// TestSupervised_Left ensures that a node that has left is not started again and again, and that its unit does not fail.
 func TestSupervised_Left(t *testing.T) {
 	t.Parallel()
 	n := clitest.JoinAgent(t, clitest.StartAgent(t), "--name", "n2", "--nonvoter")
@@ -57,11 +59,25 @@ func TestSupervised_Left(t *testing.T) {
 		t.Errorf("a start by hand exits %d", code)
 	}
 	cmd := supervise(t, slices.Concat(n.Cmd.Args, unitSetting(t, "ExecStart")[2:])...)
-	cmd.Env = n.Cmd.Env
+	systemd, err := net.ListenPacket("unixgram", n.Path("notify"))
+	kit.Must(t, err)
+	defer systemd.Close()
+	cmd.Env = append(n.Cmd.Env, "NOTIFY_SOCKET="+n.Path("notify"))
 	out, _ := cmd.CombinedOutput()
 	code, final := fmt.Sprint(cmd.ProcessState.ExitCode()), unitSetting(t, "RestartPreventExitStatus")
 	if !slices.Equal(final, []string{code}) || strings.Count(string(out), "--reset") != 1 {
 		t.Errorf("exit %s, and systemd gives up at %v: %s", code, final, out)
+	}
+
+	// A unit of Type=notify fails unless its exit code counts as a success, and it has reported that it is ready.
+	if successes := unitSetting(t, "SuccessExitStatus"); !slices.Contains(successes, code) {
+		t.Errorf("exit %s, but SuccessExitStatus=%v", code, successes)
+	}
+	kit.Must(t, systemd.SetReadDeadline(time.Now().Add(testkit.Patience)))
+	state := make([]byte, 64)
+	size, _, err := systemd.ReadFrom(state)
+	if err != nil || string(state[:size]) != "READY=1" {
+		t.Errorf("systemd was told %q: %v", state[:size], err)
 	}
 }
 

@@ -44,7 +44,13 @@ func TestAdopt_OnTerminal(t *testing.T) {
 	clitest.Has(t, applied, "Migrate this relay now?")
 	clitest.Has(t, declined, "Migrate this relay back to its original tables now?")
 
-	for _, out := range []string{preview, applied} {
+	leavePreview := terminal.RunOnTerminal("", "adopt", "--config-dir", site.postfix.Config(), "--leave").Out
+	clitest.Has(t, leavePreview, "to migrate back.", "texthash:list8", "main.cf (+", "add --apply")
+	clitest.Has(t, terminal.RunOnTerminal("", "adopt", "--config-dir", site.postfix.Config(), "--leave", "--verbose").Out, "postconf ")
+	left := terminal.RunOnTerminal("yes", "adopt", "--config-dir", site.postfix.Config(), "--leave", "--apply").Out
+	clitest.Has(t, left, "Postfix uses its original tables again.", "postraft leave")
+
+	for _, out := range []string{preview, applied, leavePreview, left} {
 		t.Log(out)
 		lines := strings.Split(strings.TrimSpace(strings.ReplaceAll(out, "\r", "")), "\n")
 		if len(lines) > 40 {

@@ -25,12 +25,12 @@ func (c *adoptCommand) relayConfig() adopt.RelayConfig {
 
 // configuredDataDir returns the data directory that the environment or the configuration file gives the agent, or "" if that is not
 // known. A file with another run directory belongs to another agent.
-func (c *adoptCommand) configuredDataDir() string {
-	if dir := c.getenv(dataDirVariable); dir != "" {
+func (a *app) configuredDataDir() string {
+	if dir := a.getenv(dataDirVariable); dir != "" {
 		return dir
 	}
-	dirs, err := setup.ConfiguredDirs("", c.config.Environ)
-	if err != nil || filepath.Clean(dirs.Run) != filepath.Clean(c.runDir) {
+	dirs, err := setup.ConfiguredDirs("", a.config.Environ)
+	if err != nil || filepath.Clean(dirs.Run) != filepath.Clean(a.runDir) {
 		return "" // The agent may be down because of this error, which must not block the way back.
 	}
 	return dirs.Data

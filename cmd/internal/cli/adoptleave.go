@@ -38,7 +38,9 @@ func (c *adoptCommand) runLeave(ctx context.Context) error {
 		return m.agentErr // Only the agent knows whether it serves this Postfix through aliases on its own sockets.
 	}
 	m.steps.Notes = append(m.steps.Notes, m.plan.Leftovers(ctx, c.postfix, c.stepsConfig, relay.Status.Mirrors)...)
-	if err := c.printMigration(m); err != nil {
+	if c.isShort() && !c.yes && c.lines == "" {
+		c.printShortLeavePreview(m)
+	} else if err := c.printMigration(m); err != nil {
 		return err
 	}
 	if c.needsAgent() && !c.options.Force && len(m.plan.Verified()) < len(m.plan.Tables) {
@@ -128,6 +130,38 @@ func checkAlreadyExported(plan *adopt.Plan) error {
 			Advise("write its files first: postraft adopt --leave --yes")
 	}
 	return plan.CheckOriginals()
+}
+
+// printShortLeavePreview prints what --leave --apply would do, without the commands and notes for a revert by hand.
+func (c *adoptCommand) printShortLeavePreview(m *migration) {
+	c.printShortLeaveTables(m)
+	c.printDifferences(m)
+	c.printShortChanges(m, m.steps)
+	if m.steps.IsEmpty() {
+		c.printf("There is nothing to change.")
+		c.printNotes(m.steps.Notes)
+		return
+	}
+	c.printBlankLine()
+	c.printWrapped("Nothing was changed. To migrate back, add --apply. For the commands and all notes, add --verbose.")
+}
+
+// printShortLeaveTables prints what becomes of each raft table. It keeps all notes about the tables, because they say what a file will lack.
+func (c *adoptCommand) printShortLeaveTables(m *migration) {
+	c.printWrapped(fmt.Sprintf("Tables in %s: %d to migrate back.", c.postfixInfo(m).ConfigDirectory, len(m.plan.Tables)))
+	if m.status == nil {
+		c.printf("The agent is down.")
+	}
+	if len(m.plan.Tables) > 0 {
+		g := newGrid("TABLE", "BECOMES", "ITS FILES")
+		for _, table := range m.plan.Tables {
+			g.add(table.Raft, c.shortName(m, table), describeFiles(table))
+		}
+		c.printBlankLine()
+		c.printFittedGrid(g)
+	}
+	c.printTableNotes(m)
+	c.printBlankLine()
 }
 
 // leaveGrid lists what becomes of each raft table.

@@ -22,9 +22,9 @@ const (
 	maxShortObstacles = 2
 )
 
-// isShort reports whether to print the short form. A revert has none, because all its notes ask for something.
+// isShort reports whether to print the short form.
 func (c *adoptCommand) isShort() bool {
-	return isTerminal(c.config.Stdout) && !c.verbose && !c.json && !c.leave
+	return isTerminal(c.config.Stdout) && !c.verbose && !c.json
 }
 
 // shortName returns the name of a table without the directory of main.cf, such as hash:virtual for hash:/etc/postfix/virtual.
@@ -34,6 +34,10 @@ func (c *adoptCommand) shortName(m *migration, table *adopt.Table) string {
 
 // printShortTables prints the tables that change, and what the operator should do about any table.
 func (c *adoptCommand) printShortTables(m *migration) {
+	if c.leave {
+		c.printShortLeaveTables(m)
+		return
+	}
 	var changing []*adopt.Table
 	byDatabase := map[string]int{} // the number of tables that it keeps answering
 	covered := 0
@@ -180,6 +184,10 @@ func (c *adoptCommand) printShortResult(m *migration, outcome *adopt.Outcome) {
 	}
 	if keys > 0 {
 		c.printWrapped(fmt.Sprintf("Tested: %d keys have the same answers in the original tables and in the raft tables.", keys))
+	}
+	if c.leave {
+		c.printNotes(c.generalNotes(m)) // Each note of a revert asks the operator to do something.
+		return
 	}
 	for _, dependency := range outcome.Dependencies {
 		c.printWrapped(describeDependencyShortly(dependency))

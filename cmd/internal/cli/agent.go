@@ -27,13 +27,16 @@ func newAgentCommand(a *app) *cobra.Command {
 		Short: "Run the agent of this host",
 		Long: `Runs the agent of this host until SIGTERM or SIGINT.
 
+A new agent waits until it has a cluster. To form one, start N agents with --bootstrap-expect N, and let them find each other with
+--join. To enter an existing cluster, use --join alone. All agents need the same secret. On a host with the systemd service,
+"postraft init" sets all this up.
+
 Each flag can also be set as the environment variable POSTRAFT_FLAG_NAME, or as a line "flag_name = value" in the
 configuration file, which has the syntax of main.cf. The command line overrides the environment, which overrides the file.
 SIGHUP reloads the file. postraft.cf(5) describes the settings, and says which of them need a restart.`,
-		Example: `  postraft agent --bootstrap-expect 3 --join mx1.example.com,mx2.example.com
-  postraft agent --check-config`,
-		Args: exactArgs(0),
-		RunE: a.runE(c.run),
+		Example: agentExample,
+		Args:    exactArgs(0),
+		RunE:    a.runE(c.run),
 	}
 	c.flags = cmd.Flags()
 	cmd.Flags().AddFlagSet(c.settings.Flags)
@@ -59,6 +62,7 @@ func (c *agentCommand) run(ctx context.Context, _ []string) error {
 		return c.printReport(agent.Check(ctx, c.settings, err))
 	}
 	if err != nil {
+		c.settings.RecordFailure(err)
 		return err
 	}
 	options := agent.Options{

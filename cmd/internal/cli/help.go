@@ -52,7 +52,7 @@ func printHelp(cmd *cobra.Command, _ []string) {
 	if cmd.HasExample() {
 		fmt.Fprintf(out, "\nExamples:\n%s\n", cmd.Example)
 	}
-	printFlags(out, "Flags:", cmd.LocalFlags())
+	printGroupedFlags(out, cmd.LocalFlags(), flagGroups(cmd))
 	printFlags(out, "Global Flags:", cmd.InheritedFlags())
 
 	if cmd.HasAvailableSubCommands() {
@@ -99,6 +99,27 @@ func printCommands(out io.Writer, parent *cobra.Command, group *cobra.Group) {
 	if items.Len() > 0 {
 		fmt.Fprintf(out, "\n%s\n%s", group.Title, &items)
 	}
+}
+
+// printGroupedFlags lists the flags of each group under its title, and then those that belong to no group.
+func printGroupedFlags(out io.Writer, flags *pflag.FlagSet, groups []flagGroup) {
+	isGrouped := map[string]bool{}
+	for _, group := range groups {
+		section := &pflag.FlagSet{SortFlags: false}
+		for _, name := range group.names {
+			section.AddFlag(flags.Lookup(name))
+			isGrouped[name] = true
+		}
+		printFlags(out, group.title, section)
+	}
+
+	others := &pflag.FlagSet{}
+	flags.VisitAll(func(flag *pflag.Flag) {
+		if !isGrouped[flag.Name] {
+			others.AddFlag(flag)
+		}
+	})
+	printFlags(out, "Flags:", others)
 }
 
 // printFlags lists the flags that are not hidden. It prints nothing if there are none.

@@ -54,3 +54,13 @@ func TestHelp_Order(t *testing.T) {
 		t.Errorf("the help is:\n%s", &out)
 	}
 }
+
+// TestHelp_AgentGroups ensures that each flag of the agent is in a group, so that a new one is not forgotten.
+func TestHelp_AgentGroups(t *testing.T) {
+	var out bytes.Buffer
+	Run(t.Context(), []string{"agent", "--help"}, Config{Stdout: &out, Stderr: &out})
+	_, ungrouped, _ := strings.Cut(out.String(), "\nFlags:\n")
+	if strings.Contains(strings.ReplaceAll(ungrouped, "--help", ""), "--") {
+		t.Errorf("these flags are in no group:\n%s", ungrouped)
+	}
+}

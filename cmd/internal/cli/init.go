@@ -49,7 +49,8 @@ SETTINGS are the flags of "postraft agent", and are written to the configuration
 set-up. It never replaces a configuration that somebody else has written or edited.
 
 A node that belongs to another cluster, or has left one, joins only with --switch-cluster. The tables of a member are first saved
-beside the configuration. A node with entries never switches to an empty cluster.`,
+beside the configuration. A node with entries never switches to an empty cluster. A node that has left, or the clone of a running
+node, can take another --name at the same time.`,
 		Example: `  postraft init
   postraft init --join invitation.txt --zone berlin --advertise 192.0.2.2`,
 		Args: exactArgs(0),
@@ -184,7 +185,7 @@ func (c *initCommand) printStarted(result setup.Result) error {
 	}
 	c.printf("%s is running and has caught up. The voters are: %s", result.Name, strings.Join(result.Voters, " "))
 	c.printf("To add a relay, run:      postraft invite | ssh HOST postraft init --join -")
-	if !c.isMigrated() {
+	if !c.usesRaftTables(c.settings.Lookup("postfix-config").Value.String()) {
 		c.printf("To migrate this one, run: postraft adopt --apply")
 		return nil
 	}
@@ -197,9 +198,9 @@ func (c *initCommand) printStarted(result setup.Result) error {
 	return nil
 }
 
-// isMigrated reports whether the main.cf of this host names a raft table, as it does when a lost cluster is rebuilt.
-func (c *initCommand) isMigrated() bool {
-	dir := cmp.Or(c.settings.Lookup("postfix-config").Value.String(), c.getenv("MAIL_CONFIG"), "/etc/postfix")
+// usesRaftTables reports whether the main.cf in a directory names a raft table. An empty configDir means the default instance.
+func (a *app) usesRaftTables(configDir string) bool {
+	dir := cmp.Or(configDir, a.getenv("MAIL_CONFIG"), "/etc/postfix")
 	text, _ := os.ReadFile(filepath.Join(dir, "main.cf")) // A host need not have Postfix.
 	return slices.ContainsFunc(maincf.ParseMain("main.cf", string(text)).Assignments, func(setting maincf.Assignment) bool {
 		return strings.Contains(setting.Value, "proxy:"+dict.RaftType+":")

@@ -28,10 +28,11 @@ func newLeaveCommand(a *app) *cobra.Command {
 		Use:   "leave",
 		Short: "Permanently remove this node from the cluster",
 		Long: `Removes the node on this host from the cluster, after transferring the leadership if necessary. Its agent then exits,
-and only starts again with --reset. Postfix on this host then gets no more changes, so first switch it to local
+and stays stopped. Postfix on this host then gets no more changes, so first switch it to local
 tables with "postraft adopt --leave --apply". If a Postfix instance still uses the agent, the command names it, and on a terminal
 asks for confirmation.
 
+To rejoin later, use "postraft init --join - --switch-cluster", or start the agent once with --reset.
 To take a node down temporarily, just stop its agent: it remains a member.`,
 		Example: "  postraft leave",
 		Args:    exactArgs(0),

@@ -89,8 +89,10 @@ func newJoinCommand(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:   "join HOST[:PORT]...",
 		Short: "Join this node to a cluster",
-		Long: `Joins the node on this host to the cluster of the members at these gossip addresses, and waits until it is ready.
-The default port is 7951. One reachable member is enough.`,
+		Long: `Joins the running agent on this host to the cluster of the members at these addresses, and waits until it is ready.
+Give a member's gossip address, whose default port is 7951, or the address that "postraft members" shows. One reachable member is enough.
+
+The cluster must exist already. To form one, see "postraft init --help" or "postraft agent --help".`,
 		Example: "  postraft join mx1.example.com mx2.example.com",
 		Args:    rangeArgs(1, math.MaxInt),
 		RunE:    a.runE(a.runJoin),
@@ -110,11 +112,33 @@ func (a *app) runJoin(ctx context.Context, addresses []string) error {
 		return err
 	}
 	if !isReady(status) {
-		return api.Errorf(api.Retry, "the node has joined but is not ready yet: %s", status.NotReady).
-			Advise("it continues to catch up; see: postraft status")
+		return unfinishedJoinError(status)
 	}
-	return a.printResult(status, "%s belongs to the cluster of %s, led by %s",
-		status.Name, strings.Join(status.Voters, ", "), status.Leader)
+	if !isTerminal(a.config.Stdout) {
+		// Scripts may parse this line.
+		return a.printResult(status, "%s belongs to the cluster of %s, led by %s", status.Name, strings.Join(status.Voters, ", "), status.Leader)
+	}
+	return a.printResult(status, "%s has joined. Members: %s", status.Name, listMemberNames(status))
+}
+
+// unfinishedJoinError explains why a node that has reached another agent is not ready.
+func unfinishedJoinError(status api.Status) error {
+	if status.Leader == "" && len(status.Warnings) > 0 {
+		// The agent lists the lack of a cluster or of a leader first, together with its advice.
+		return api.Errorf(api.Retry, "%s", status.Warnings[0])
+	}
+	return api.Errorf(api.Retry, "the node has joined, but is still fetching the tables").
+		Advise("to follow its progress, run: postraft status")
+}
+
+// listMemberNames returns a list such as "mx1 (leader), mx2, mx3".
+func listMemberNames(status api.Status) string {
+	names := slices.Concat(status.Alive, status.Failed)
+	slices.Sort(names)
+	if i := slices.Index(names, status.Leader); i >= 0 {
+		names[i] += " (leader)"
+	}
+	return strings.Join(names, ", ")
 }
 
 func newRemoveCommand(a *app) *cobra.Command {
@@ -134,7 +158,12 @@ func (a *app) runRemove(ctx context.Context, args []string) error {
 	if err := a.client().Remove(ctx, member); err != nil {
 		return err
 	}
-	return a.printResult(removeResult{Removed: member}, "%s is no member any more", member)
+	result := removeResult{Removed: member}
+	if !isTerminal(a.config.Stdout) {
+		// Scripts may parse this line.
+		return a.printResult(result, "%s is no member any more", member)
+	}
+	return a.printResult(result, "%s was removed from the cluster", member)
 }
 
 func newTransferLeaderCommand(a *app) *cobra.Command {

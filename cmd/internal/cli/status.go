@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -12,11 +11,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"postraft/cluster"
-	"postraft/cmd/internal/setup"
 	"postraft/dict"
-	"postraft/ops/agent"
 	"postraft/ops/api"
-	"postraft/proxy/master"
 )
 
 // statusCommand implements "postraft status".
@@ -109,13 +105,14 @@ func (c *statusCommand) checkReady(ctx context.Context) error {
 
 func (c *statusCommand) showStatus(ctx context.Context) error {
 	agent := c.client()
-	status, err := agent.Status(ctx)
+
+	// Listing the members probes them, so it notices a dead process seconds before gossip does. It comes first, because the agent then
+	// bases its warnings on the same result.
+	members, err := agent.Members(ctx)
 	if err != nil {
 		return c.reportFailure(err)
 	}
-
-	// Listing the members probes them, so it notices a dead process seconds before gossip does.
-	members, err := agent.Members(ctx)
+	status, err := agent.Status(ctx)
 	if err != nil {
 		return c.reportFailure(err)
 	}
@@ -150,46 +147,6 @@ func (c *statusCommand) showStatus(ctx context.Context) error {
 		c.printOverview(status)
 	}
 	return nil
-}
-
-// reportFailure handles a request that has failed. For a person and for --check, an agent that does not answer is a problem like any other.
-func (c *statusCommand) reportFailure(err error) error {
-	err = c.withStartAdvice(err)
-	isDown := api.HasKind(err, api.NoAgent) || api.HasKind(err, api.Retry)
-	switch {
-	case isDown && c.check:
-		return c.printCheck([]api.Incident{c.agentIncident(err)}, findings{})
-	case isDown && !c.json && isTerminal(c.config.Stdout):
-		c.printVerdict([]api.Incident{c.agentIncident(err)}, findings{})
-		return silentExit(exitCode(api.Classify(err).Kind))
-	default:
-		c.reportStandby()
-		return err
-	}
-}
-
-// withStartAdvice corrects the advice to start the agent of this host, if its settings would make that fail.
-func (c *statusCommand) withStartAdvice(err error) error {
-	if !api.HasKind(err, api.NoAgent) || c.apiURL != "" {
-		return err
-	}
-	failure := api.Classify(err)
-	const check = "postraft agent --check-config"
-	config := cmp.Or(c.getenv(agent.EnvPrefix+"CONFIG"), setup.ServiceConfig)
-	if settingsErr := setup.SettingsError(config, c.runDir, c.config.Environ); settingsErr != nil {
-		return failure.Advise("it cannot start until you correct this: %v; to test the settings, run: %s", settingsErr, check)
-	}
-	return failure.Advise("%s; if it does not start, run: %s", failure.Next, check)
-}
-
-// reportStandby tells whether Postfix on this host is served without the agent.
-func (c *statusCommand) reportStandby() {
-	if c.apiURL != "" {
-		return
-	}
-	if outage, ok := master.ReadOutage(c.runDir); ok {
-		c.warnf("%s", outage)
-	}
 }
 
 func (c *statusCommand) printText(status api.Status) {

@@ -43,7 +43,7 @@ func (p *Plan) checkJoin(ctx context.Context) error {
 		if probe.err != nil {
 			// The member may have been stopped or removed since the invitation was made.
 			p.request.Warn(probe.err.Error())
-		} else if trust.NameOf(probe.id) == p.node.Name && probe.id != ownID {
+		} else if trust.NameOf(probe.id) == p.node.Name && (probe.id != ownID || p.isClone) {
 			return api.Errorf(api.Config, "the name %s is in use by the node at %s; nothing was changed", p.node.Name, invitation.Members[i].Address).
 				Advise("choose another with --name; the default is the short host name")
 		}
@@ -73,13 +73,9 @@ type probe struct {
 // probeMembers does the handshake between nodes with all members of the invitation, and returns the outcomes in their order.
 func (p *Plan) probeMembers(ctx context.Context) ([]probe, error) {
 	invitation := p.request.Invitation
-	identity, err := trust.New(trust.Config{
-		ID:      store.NewServerID(p.node.Name),
-		Secrets: invitation.Secrets,
-		Files:   p.node.Certificates,
-	})
+	identity, err := p.node.probeIdentity(invitation.Secrets)
 	if err != nil {
-		return nil, api.Errorf(api.Config, "%v", err)
+		return nil, err
 	}
 	probes := make([]probe, len(invitation.Members))
 	var probing sync.WaitGroup

@@ -138,11 +138,18 @@ func (n node) checkNew(ctx context.Context) error {
 		return nil // The agent of an earlier attempt has the ports.
 	}
 	for _, setting := range []string{"bind", "gossip"} {
-		listener, err := net.Listen("tcp", n.value(setting))
-		if err != nil {
+		if err := n.tryListen(setting); err != nil {
 			return api.Errorf(api.Config, "%v; nothing was changed", err).Advise("free that port, or choose another address with --%s", setting)
 		}
-		listener.Close()
 	}
 	return nil
+}
+
+// tryListen checks that an agent could listen at the address in a setting.
+func (n node) tryListen(setting string) error {
+	listener, err := net.Listen("tcp", n.value(setting))
+	if err != nil {
+		return err
+	}
+	return listener.Close()
 }

@@ -3,7 +3,7 @@
 // A set-up has three steps: Prepare checks everything and changes nothing, Plan.Write creates the secret file and the configuration,
 // and Plan.Start starts the service and waits for the cluster. Each step looks at what exists, so an interrupted set-up is resumed by
 // repeating it. A secret file is replaced only when the operator asks for a switch of clusters (switch.go). A configuration is replaced
-// only if it is the package's example, or if this package wrote it, nobody has edited it, and the node has not been in a cluster yet.
+// only if it is the package's example, or if this package wrote it, nobody has edited it, and the node is not a member of a cluster.
 package setup
 
 import (
@@ -17,6 +17,7 @@ import (
 	"slices"
 	"strings"
 
+	"postraft/cluster/store"
 	"postraft/cluster/trust"
 	"postraft/ops/api"
 	"postraft/ops/keyring"
@@ -48,6 +49,7 @@ type Plan struct {
 	changed bool          // a file has been written
 
 	clusterSwitch *clusterSwitch // nil unless the node moves to another cluster
+	isClone       bool           // the data directory is a copy of that of a running member
 }
 
 // Prepare checks that the host can become the requested node, and changes nothing.
@@ -60,7 +62,7 @@ func Prepare(ctx context.Context, request Request) (*Plan, error) {
 		return nil, err
 	}
 	p := &Plan{request: request, file: file}
-	if err := p.planConfig(); err != nil {
+	if err := p.planConfig(ctx); err != nil {
 		return nil, err
 	}
 	if err := p.planSecrets(ctx); err != nil {
@@ -97,8 +99,12 @@ func (r Request) check() error {
 }
 
 // planConfig decides on the configuration, and describes the node that results from it.
-func (p *Plan) planConfig() error {
+func (p *Plan) planConfig(ctx context.Context) error {
 	path := p.request.Config
+	if p.file.state == foreign && p.request.SwitchCluster {
+		return api.Errorf(api.Config, "%s exists, and init did not write it; nothing was changed", path).
+			Advise(`give this node the cluster's secret and a join setting yourself, and see "Reset a node" in postraft-operations(7)`)
+	}
 	if p.file.state == foreign {
 		return api.Errorf(api.Config, "%s exists, and init did not write it; nothing was changed", path).
 			Advise("start the agent with that configuration, or move the file away and repeat the command")
@@ -110,6 +116,11 @@ func (p *Plan) planConfig() error {
 	current, err := loadNode(path)
 	if err != nil {
 		return err
+	}
+	p.isClone = p.request.Invitation != nil && current.isCloneOfMember(ctx, p.request.Invitation)
+	if p.isClone && !p.request.SwitchCluster && !current.dataDir.Has(store.DiscardMark) {
+		return api.Errorf(api.Config, "%s is a copy of the data directory of a running member; nothing was changed", current.dataDir).
+			Advise("to make this host a new node, repeat this command with --switch-cluster and another --name")
 	}
 	required := p.requiredSettings()
 	if current.isMember() {
@@ -125,7 +136,10 @@ func (p *Plan) planConfig() error {
 	case differing == "":
 		p.node = current
 		return nil
-	case current.isMember():
+	case current.isMember() && !p.startsAfresh(current) && slices.Contains(current.differences(required), "name"):
+		return api.Errorf(api.Config, "this node is already set up under the name %s; nothing was changed", current.Name).
+			Advise(`to rename it, run "postraft leave" unless it has left, and repeat this command with --join and --switch-cluster`)
+	case current.isMember() && !p.startsAfresh(current):
 		return api.Errorf(api.Config, "this node is already set up, and %s has another value for %s; nothing was changed", path, differing).
 			Advise("edit the file, and run: systemctl restart postraft")
 	case p.file.state == edited:
@@ -166,7 +180,8 @@ func (p *Plan) planNewConfig(earlier Settings) error {
 	if err != nil {
 		return err
 	}
-	if p.node.isMember() {
+	isRejoining := p.file.state == generated && p.wanted["data_dir"] == earlier["data_dir"] && p.startsAfresh(p.node)
+	if p.node.isMember() && !isRejoining {
 		return api.Errorf(api.Config, "%s has the data of a node that init did not set up; nothing was changed", p.node.dataDir).
 			Advise("that may be the only copy of its tables, so restore its configuration; " +
 				"to set up a new node instead, stop the agent and move the directory away")

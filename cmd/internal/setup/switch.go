@@ -34,14 +34,19 @@ type clusterSwitch struct {
 	hasTables bool // the running agent has tables to save
 }
 
+// startsAfresh reports whether a node is to join as a new member, and has no tables that could be lost: it has left its cluster, or it is
+// a clone. Such a node needs no running agent for a switch, and may change its name and other settings.
+func (p *Plan) startsAfresh(n node) bool {
+	return p.request.SwitchCluster && (n.dataDir.Has(store.LeftMark) || p.isClone)
+}
+
 // planMemberJoin decides what an invitation means for a node that is or was in a cluster, and has the given secrets.
 func (p *Plan) planMemberJoin(ctx context.Context, secrets trust.Secrets) error {
 	invitation := p.request.Invitation
-	hasLeft := p.node.dataDir.Has(store.LeftMark)
-	if hasLeft && p.request.SwitchCluster {
+	if p.startsAfresh(p.node) {
 		return p.planSwitch(ctx, clusterSwitch{})
 	}
-	if hasLeft {
+	if p.node.dataDir.Has(store.LeftMark) {
 		return api.Errorf(api.Config, "this node has left its cluster or was removed; nothing was changed").
 			Advise("to join %s with its tables, repeat this command with --switch-cluster", invitation.inviter())
 	}

@@ -1,0 +1,136 @@
+package agent
+
+// This file tells the operator why an agent has stopped, or has refused to start.
+//
+// A service manager shows only an exit code, and "postraft status" cannot ask an agent that is not running. The agent therefore saves its
+// last error in the run directory (package lastexit), where every command finds it.
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"postraft/cluster"
+	"postraft/ops/api"
+	"postraft/ops/internal/lastexit"
+)
+
+// conflictWarningPeriod is how long a restarted agent reports the conflict that has stopped its predecessor. If the conflict persists,
+// the agent detects it within this time, and stops too.
+const conflictWarningPeriod = 30 * time.Second
+
+// leftError returns the error for a node that cannot run because it is no longer a member.
+func (a *agent) leftError() error {
+	if !a.options.Supervised {
+		return api.NodeLeftError(api.Config)
+	}
+	// Whatever the exit code is, systemd marks a service as failed if it exits without having reported that it is ready.
+	a.notifySystemd("READY=1")
+	return api.NodeLeftError(api.Denied)
+}
+
+// conflictError returns the error for a node that has stopped because another agent has its name or its ID.
+func conflictError(cause error) error {
+	if !errors.Is(cause, cluster.ErrCopiedData) {
+		return api.Errorf(api.Internal, "the node has stopped: %v", cause).
+			Because(api.ReasonNodeConflict).
+			Advise("to see the names in use, run on a member: postraft members")
+	}
+	// Service managers do not restart an agent after api.Denied. A clone that kept restarting would take the place of its original as soon
+	// as that was down.
+	return api.Errorf(api.Denied, "%v", cause).
+		Because(api.ReasonNodeConflict).
+		Advise("if this host is the clone, make it a new node from a member: " +
+			"postraft invite | ssh HOST postraft init --join - --switch-cluster --name NAME; " +
+			"if init did not set it up, give its agent another --name, and add --reset for one start")
+}
+
+// RecordFailure saves the error with which an agent exits, so that "postraft status" can report it. Run does that itself, so callers need
+// it only for an error of Load. It does nothing if the run directory is unusable, because the error is also printed.
+func (s *Settings) RecordFailure(err error) {
+	if !s.mayRecordExit() {
+		return
+	}
+	dataDir, pathErr := filepath.Abs(s.Node.DataDir)
+	if pathErr != nil {
+		return
+	}
+	failure := api.ForOperator(err)
+	lastexit.Write(s.runDir, lastexit.Record{
+		Time:    time.Now(),
+		Cause:   exitCause(failure.Reason),
+		Message: strings.ReplaceAll(failure.Text, "\n", "; "),
+		Advice:  failure.Next,
+		DataDir: dataDir,
+	})
+}
+
+// recordExit saves the outcome of Run. An ordinary shutdown needs no explanation, and leaves no record.
+func (s *Settings) recordExit(err error) {
+	if err == nil && cluster.HasLeft(s.Node.DataDir) {
+		err = api.NodeLeftError(api.Config)
+	}
+	if err == nil {
+		return
+	}
+	// The agent may have failed before it created its run directory. The default one is left to the service, which gives it the right owner.
+	if s.runDir != api.DefaultRunDir && !s.isRunDirInDataDir() {
+		makeRunDir(s.runDir) // RecordFailure checks the result.
+	}
+	s.RecordFailure(err)
+}
+
+func exitCause(reason api.Reason) lastexit.Cause {
+	switch reason {
+	case api.ReasonNodeLeft:
+		return lastexit.Left
+	case api.ReasonNodeConflict:
+		return lastexit.Conflict
+	default:
+		return lastexit.Failed
+	}
+}
+
+// mayRecordExit reports whether this process may write to the run directory.
+func (s *Settings) mayRecordExit() bool {
+	if checkRunDirOwner(s.runDir) != nil || s.isRunDirInDataDir() {
+		return false
+	}
+	// If an agent is running there, this process was started by mistake, and its error says nothing about that agent.
+	conn, err := net.Dial("unix", filepath.Join(s.runDir, api.AdminSocket))
+	if err != nil {
+		return true
+	}
+	conn.Close()
+	return false
+}
+
+// isRunDirInDataDir reports whether a record would change the data directory, which must not happen if that is damaged.
+func (s *Settings) isRunDirInDataDir() bool {
+	return isWithin(filepath.Clean(s.runDir), []string{filepath.Clean(s.Node.DataDir)})
+}
+
+// takePreviousExit moves the record of the previous agent into memory, because it must not explain a later exit of this one.
+func (a *agent) takePreviousExit() {
+	a.previousExit, _ = lastexit.Read(a.settings.runDir)
+	if err := lastexit.Remove(a.settings.runDir); err != nil {
+		a.log.Warn("cannot remove the record of the previous exit", "err", err)
+	}
+}
+
+// conflictWarnings reports the conflict that has stopped the previous agent, while this one has no leader. A container runtime restarts
+// an agent after any exit code, and each run then lasts a second or two. Without this warning, the status would blame the network.
+func conflictWarnings(previous lastexit.Record, status cluster.Status) []api.Warning {
+	isResolved := status.Leader != "" || status.Discarded != "" || time.Since(status.Started) > conflictWarningPeriod
+	if previous.Cause != lastexit.Conflict || isResolved {
+		return nil
+	}
+	return []api.Warning{{
+		Kind:   api.WarnNoCluster,
+		Text:   fmt.Sprintf("the agent was restarted after this error: %s", previous.Message),
+		Advice: previous.Advice,
+	}}
+}

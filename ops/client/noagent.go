@@ -1,0 +1,30 @@
+package client
+
+import (
+	"cmp"
+	"path/filepath"
+	"time"
+
+	"postraft/cluster"
+	"postraft/ops/api"
+	"postraft/ops/internal/lastexit"
+)
+
+// noAgentError returns the error for a local socket on which no agent listens. If the last agent has recorded why it exited, the error
+// gives that cause, because merely starting the agent again would not help.
+func noAgentError(socket string) error {
+	record, isRecorded := lastexit.Read(filepath.Dir(socket))
+	if isRecorded && record.Cause != lastexit.Left {
+		when := record.Time.Local().Format(time.DateTime)
+		return api.Errorf(api.NoAgent, "no agent at %s; it failed at %s: %s", socket, when, record.Message).
+			Because(api.ReasonAgentFailed).
+			Advise("%s", cmp.Or(record.Advice, "correct that, and start it with: "+startCommand()))
+	}
+
+	// The operator may have prepared the node to rejoin since it has left. Then it only has to be started.
+	if isRecorded && cluster.HasLeft(record.DataDir) {
+		return api.NodeLeftError(api.NoAgent)
+	}
+	return api.Errorf(api.NoAgent, "no agent at %s", socket).
+		Advise("start it with: %s; if it runs in another directory, name that with --run-dir", startCommand())
+}
