@@ -61,6 +61,15 @@ func serveWithStock(t *testing.T, config proxy.Config, reply replyFunc) *harness
 
 // serveWithStockAs is serveWithStock with a function that configures the service.
 func serveWithStockAs(t *testing.T, config proxy.Config, reply replyFunc, configure func(*proxy.Service)) *harness {
+	stock := listenAsStock(t, func(conn net.Conn) { answerLookups(conn, reply) })
+	return serve(t, config, func(svc *proxy.Service) {
+		configure(svc)
+		svc.Passthrough = stock
+	})
+}
+
+// listenAsStock calls process for each connection to a new socket, and returns a client of that socket.
+func listenAsStock(t testing.TB, process func(net.Conn)) *proxy.Stock {
 	path := filepath.Join(t.TempDir(), "s")
 	listener, err := net.Listen("unix", path)
 	if err != nil {
@@ -73,7 +82,7 @@ func serveWithStockAs(t *testing.T, config proxy.Config, reply replyFunc, config
 			if err != nil {
 				return
 			}
-			serving.Go(func() { answerLookups(conn, reply) })
+			serving.Go(func() { process(conn) })
 		}
 	})
 	stock := &proxy.Stock{Dial: func(context.Context) (net.Conn, error) { return net.Dial("unix", path) }}
@@ -82,10 +91,7 @@ func serveWithStockAs(t *testing.T, config proxy.Config, reply replyFunc, config
 		stock.Close()
 		serving.Wait() // This hangs if the server has leaked a connection.
 	})
-	return serve(t, config, func(svc *proxy.Service) {
-		configure(svc)
-		svc.Passthrough = stock
-	})
+	return stock
 }
 
 // answerLookups plays one stock process until its connection ends.

@@ -1,0 +1,126 @@
+package proxy_test
+
+// This file measures what one lookup costs the server. Its client, its tables and its stock service allocate nothing themselves.
+
+import (
+	"bytes"
+	"iter"
+	"net"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+
+	"postraft/dict"
+	"postraft/dict/fallback"
+	"postraft/dict/stale"
+	"postraft/proxy"
+)
+
+// A quietSite implements proxy.Tables, proxy.Fallbacks, proxy.Confirmer and proxy.MissChecker. Its database finds no key.
+type quietSite struct {
+	copies    fallback.Copies
+	originals fallback.Originals
+	rule      stale.Rule
+	entries   map[string][]byte // of every raft table
+}
+
+func (s *quietSite) Table(string) proxy.Table               { return &quietTable{site: s} }
+func (s *quietSite) Copies() fallback.Copies                { return s.copies }
+func (s *quietSite) Originals() fallback.Originals          { return s.originals }
+func (s *quietSite) State(string) (fallback.Tables, error)  { return s, nil }
+func (s *quietSite) Rule(string) *stale.Rule                { return &s.rule }
+func (*quietSite) CheckMiss(string, stale.Miss) error       { return nil }
+func (*quietSite) Entries(string) iter.Seq2[[]byte, []byte] { return func(func(_, _ []byte) bool) {} }
+
+func (s *quietSite) Lookup(_ string, key []byte) (value []byte, found bool, err error) {
+	value, found = s.entries[string(key)]
+	return value, found, nil
+}
+
+// A quietTable supports only lookups.
+type quietTable struct {
+	proxy.Table
+	site *quietSite
+}
+
+func (*quietTable) Kind() dict.Flags { return dict.Fixed }
+
+func (t *quietTable) Lookup(key []byte) ([]byte, bool, error) {
+	return t.site.Lookup("", key)
+}
+
+func (t *quietTable) LookupQuickly(key []byte, _ dict.Flags) ([]byte, bool, error) {
+	return t.Lookup(key)
+}
+
+func dialQuietSite(t testing.TB) *client {
+	site := &quietSite{
+		copies: fallback.Copies{"mysql:copied": {Table: "copied", Definition: "q", Server: "db"}},
+		originals: fallback.Originals{
+			"migrated":  {Name: "mysql:original", Server: "db"},
+			"shareable": {Name: "mysql:original", Server: "db", IsShareable: true},
+		},
+		entries: map[string][]byte{"ann@a.test": []byte("1"), "{definition}": []byte("q"), "{user}@{domain}": []byte("NOKEY")},
+	}
+	stock := listenAsStock(t, func(conn net.Conn) {
+		defer conn.Close()
+		request := make([]byte, 4096)
+		reply := encoded(noKey)
+		for {
+			if _, err := conn.Read(request); err != nil {
+				return
+			}
+			conn.Write(reply)
+		}
+	})
+	return serve(t, proxy.Config{Tables: site, Fallbacks: site, Misses: site}, func(svc *proxy.Service) {
+		svc.Write = false
+		svc.Passthrough = stock
+		svc.Approve(proxy.ParseApproval("proxy:raft:local proxy:raft:migrated proxy:raft:shareable",
+			"proxy:mysql:plain proxy:mysql:copied proxy:mysql:original"))
+	}).dial()
+}
+
+// encoded replaces the bars in a request or a reply with NUL bytes.
+func encoded(text string) []byte {
+	return []byte(strings.ReplaceAll(text, "|", "\x00"))
+}
+
+// roundTripper returns a function that sends a request, and checks its reply.
+func (c *client) roundTripper(request, want []byte) func() {
+	buffer := make([]byte, 4096)
+	return func() {
+		c.Write(request)
+		n, err := c.Read(buffer)
+		if !bytes.Equal(buffer[:n], want) {
+			c.t.Fatalf("got %q (%v), want %q", buffer[:n], err, want)
+		}
+	}
+}
+
+// BenchmarkTables measures a miss in each kind of table. The CPU time includes that of the client and the stock service.
+func BenchmarkTables(b *testing.B) {
+	for _, table := range []string{"raft:local", "mysql:plain", "mysql:copied", "raft:migrated", "raft:shareable"} {
+		b.Run(table, func(b *testing.B) {
+			b.ReportAllocs()
+			request := encoded("request|lookup|table|" + table + "|flags|16384|key|xxxxxxxxxx@a.test||")
+			user := request[bytes.IndexByte(request, 'x'):]
+			lookUp := dialQuietSite(b).roundTripper(request, encoded(noKey))
+			before := cpuNanoseconds(b)
+			for i := int64(0); b.Loop(); i++ {
+				strconv.AppendInt(user[:0], i, 10) // Each lookup has another key.
+				lookUp()
+			}
+			b.ReportMetric(float64(cpuNanoseconds(b)-before)/float64(b.N), "cpu-ns/op")
+		})
+	}
+}
+
+func cpuNanoseconds(b *testing.B) int64 {
+	var usage syscall.Rusage
+	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage); err != nil {
+		b.Fatal(err)
+	}
+	return usage.Utime.Nano() + usage.Stime.Nano()
+}
