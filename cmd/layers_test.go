@@ -144,7 +144,7 @@ func TestImports_Rules(t *testing.T) {
 
 // TestImports_CoreIsSmall ensures that whoever reads the service can ignore most of the project.
 func TestImports_CoreIsSmall(t *testing.T) {
-	const maxPackages = 70
+	const maxPackages = 68
 	imports := map[string][]string{}
 	for _, file := range parseSources(t, "cluster", "fsm", "proxy", "dict", "ops") {
 		if !file.isTest {
@@ -159,6 +159,8 @@ func TestImports_CoreIsSmall(t *testing.T) {
 			}
 		}
 	}
+	// The service uses only the statistics of package proxy, so that counts once, however it is divided internally.
+	reached = slices.DeleteFunc(reached, func(name string) bool { return under(name, "postraft/proxy/internal") })
 	if count := len(reached) - 1; count > maxPackages {
 		t.Errorf("the service reaches %d packages, want at most %d: %v", count, maxPackages, reached[1:])
 	}

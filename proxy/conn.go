@@ -1,261 +1,270 @@
 package proxy
 
+// This file serves one connection: it reads requests, lets the session answer them in order, and writes the replies. Unless a comment says
+// otherwise, an error means that the connection must end. That is no failure for Postfix, whose clients reconnect when they need to.
+
 import (
 	"context"
-	"net"
-	"sync"
+	"errors"
 	"sync/atomic"
 	"time"
 
-	"postraft/proxy/internal/sharing"
-	"postraft/proxy/master"
+	"postraft/dict"
+	"postraft/proxy/internal/eventloop"
+	"postraft/proxy/internal/nonblock"
+	"postraft/proxy/internal/wire"
 )
 
-const (
-	readSize     = 4096     // initial size of the receive buffer
-	maxKeptReply = 64 << 10 // a larger reply buffer is freed after use
+// maxKeptOutput is the size of the largest reply buffer that a connection keeps after use, and that does not count towards Config.MaxMemory.
+const maxKeptOutput = 64 << 10
 
-	// headerBufferSize is the next size of the receive buffer. It holds a header of Postfix's default header_size_limit. These
-	// buffers are reused, because allocating one takes longer than matching most headers.
-	headerBufferSize = 128 << 10
-)
+var errNoMemory = errors.New("the buffers of the clients have reached their limit")
 
-// announcement is the attribute list that a server sends first, since Postfix 3.6.
-const announcement = "protocol\x00proxymap_protocol\x00\x00"
-
-// A conn is the connection of one Postfix process. Its own goroutine serves it, or waits while the event loop does. Other
-// goroutines use only socket and the last group of fields.
+// A conn is the connection of one Postfix process. Its own goroutine serves it, or waits while the event loop does. Other goroutines use
+// only socket and the last group of fields.
 type conn struct {
-	s      *Server
-	svc    *Service
-	socket *socket
-	pid    int // process ID of the client; 0 if the system does not tell
+	socket  *socket
+	session *session
 
-	forwarding context.Context // for requests to the stock service; ends shortly after the server has begun to stop
+	in      input
+	out     []byte  // replies that are not sent yet
+	current request // the first request of the input, while it is in progress
+	batch   batch   // the requests of the last read
 
-	runInBackground func(work func(context.Context)) // for work that may outlast the connection
-	saving          sync.WaitGroup                   // waits for savePatterns
-
-	small [readSize]byte // holds in, unless a request needs more
-	in    []byte         // received data that is not answered yet
-	out   []byte         // replies that are not sent yet
-	fold  []byte         // buffer for folded keys
-	list  attrList
-	req   request
-
-	forOriginal []byte // buffer for the request that the original of a raft table gets; see original.go
-
-	answeredByServer func(raftTable string) bool // is isAnsweredByServer; making that method value for each miss would allocate
-
-	pending pendingLookup  // for the request in c.in, if the event loop has already forwarded it
-	flight  *sharing.Query // the current lookup, while identical ones may be waiting for its answer; see share.go
-	search  sharing.Search
-
-	approved *Approval         // tables is valid for this Approval
-	aliases  *Aliases          // and for these Aliases
-	tables   map[string]*table // by the name in the request
-
-	arrived         time.Time // when the request was received
-	counters        *serviceCounters
-	reportedMemory  int // last value passed to clients.setMemory
-	lookups, writes int // number of requests that were answered since the last call of counters.observe
+	reportedMemory int // last value passed to clients.setMemory
 
 	waitingSince atomic.Int64 // Unix time in nanoseconds since when the server waits for the client; 0 while it works
 	memory       int          // bytes of large buffers; guarded by clients.mu
 }
 
-func newConn(s *Server, svc *Service, nc net.Conn) *conn {
-	_, pid, _ := master.Peer(nc)
-	c := &conn{
-		s:      s,
-		svc:    svc,
-		socket: newSocket(nc),
-		pid:    pid,
-	}
-	c.in = c.small[:0]
-	c.answeredByServer = c.isAnsweredByServer
+func newConn(stream nonblock.Stream, s *session) *conn {
+	c := &conn{socket: newSocket(stream), session: s}
+	c.in.init(&s.server.headerBuffers)
 	return c
 }
 
-// serve answers requests until the client closes the connection. When ctx ends, it answers the requests that were
-// already sent, then it returns. loop may be nil.
-func (c *conn) serve(ctx context.Context, loop *eventLoop) {
-	defer c.saving.Wait()
-	defer c.socket.close()
-	defer c.s.clients.remove(c)
-	c.counters = c.s.counters.connected(c.svc.Name)
-	defer c.counters.open.Add(-1)
-	forwarding, stopForwarding := context.WithCancel(context.Background())
-	defer stopForwarding()
-	c.forwarding = forwarding
-	stop := context.AfterFunc(ctx, func() {
-		c.socket.drain()
-		time.AfterFunc(stopForwardTimeout, stopForwarding)
-	})
+// serve answers requests until the client closes the connection. When ctx ends, it answers the requests that were already sent, and then
+// returns. loop may be nil.
+func (c *conn) serve(ctx context.Context, loop *eventloop.Loop) {
+	c.session.counters = c.session.server.counters.connected(c.session.service.Name)
+	defer c.session.counters.open.Add(-1)
+	defer c.current.end()
+	stop := context.AfterFunc(ctx, c.socket.drain)
 	defer stop()
-	if c.svc.Announce {
-		c.out = append(c.out, announcement...)
+
+	if c.session.service.Announce {
+		c.out = append(c.out, wire.Announcement...)
 	}
-	for c.flush() && c.read() {
-		if loop != nil {
-			c.answerInline()
-			if !c.flush() {
-				return
-			}
-			c.serveInLoop(loop)
-		}
-		c.arrived = time.Now()
-		if !c.answerReceived() {
+	for {
+		if err := c.flush(); err != nil {
 			return
 		}
-		c.observeLatency()
+		if err := c.read(); err != nil {
+			return
+		}
+		if err := c.serveInLoop(loop); err != nil {
+			return
+		}
+		if err := c.answerPending(nonblock.MayWait); err != nil {
+			return
+		}
 	}
 }
 
-// serveInLoop lets the event loop serve the connection, if that is possible. Afterwards the buffers may hold requests and replies.
-//
-// Handing a connection over costs a few system calls, so a client stays with its goroutine until it sends a request that suits the loop.
-func (c *conn) serveInLoop(loop *eventLoop) {
-	if !c.fitsEventLoop() || c.socket.isEnding() {
-		return
+// answerPending answers all complete requests of the input. After nonblock.ErrWouldBlock, the next call continues where this one stopped.
+func (c *conn) answerPending(mode nonblock.Mode) error {
+	defer c.batch.observe(&c.session.server.counters)
+	for {
+		var err error
+		list, _ := wire.Cut(c.in.pending())
+		switch {
+		case list != nil:
+			err = c.answerList(list, mode)
+		case len(c.in.pending()) >= MaxList && mode == nonblock.MayWait:
+			err = c.answerTooLong()
+		default:
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// answerList answers the attribute list at the start of the input, and discards it.
+func (c *conn) answerList(list []byte, mode nonblock.Mode) error {
+	r := &c.current
+	if !r.isInProgress() {
+		parsed, err := wire.ParseRequest(list, c.session.service.version())
+		if err != nil && mode == nonblock.NoWait {
+			return nonblock.ErrWouldBlock
+		}
+		if err != nil {
+			c.answerMalformed(&parsed, err)
+			c.in.discard(len(list))
+			return c.limitOutput()
+		}
+		r.Request = parsed
+		r.arrived = c.batch.arrived
+	}
+
+	reply, err := c.session.answer(r, mode)
+	if err != nil {
+		return err
+	}
+	if mode == nonblock.NoWait && len(c.out)+len(reply.Value) > maxLoopOutput {
+		return nonblock.ErrWouldBlock
+	}
+	c.out = reply.Append(c.out, &r.Request)
+	c.batch.count(r, reply.Status)
+	if r.Op == wire.Open && reply.Status == wire.OK {
+		if err := c.createIfMissing(r.table); err != nil {
+			return err
+		}
+	}
+	r.end()
+	c.in.discard(len(list))
+	return c.limitOutput()
+}
+
+// createIfMissing creates a raft table that a client of proxywrite has just opened. The client gets its reply first, because an open must
+// not wait for a leader.
+func (c *conn) createIfMissing(t *table) error {
+	if !c.session.service.Write || !t.isLocal() || !t.local.isMissing() {
+		return nil
+	}
+	if err := c.flush(); err != nil {
+		return err
+	}
+	t.local.create()
+	return nil
+}
+
+// answerMalformed reacts to an error of wire.ParseRequest as proxymap(8) does.
+func (c *conn) answerMalformed(r *wire.Request, parseErr error) {
+	c.session.counters.malformed.Add(1)
+	c.session.warn("malformed", "", "%v, from process %d", parseErr, c.session.pid)
+	if !errors.Is(parseErr, wire.ErrNotRequest) {
+		reply := wire.Reply{Status: wire.Bad}
+		c.out = reply.Append(c.out, r)
+	}
+}
+
+// answerTooLong reads an oversized request to its end, and answers as if the table were unavailable. Closing the connection would make
+// Postfix repeat the request every second, forever.
+func (c *conn) answerTooLong() error {
+	list, err := c.readOutline()
+	if err != nil {
+		return err
+	}
+	r, err := wire.ParseRequest(list, c.session.service.version())
+	if err != nil {
+		c.answerMalformed(&r, err)
+		return nil
+	}
+	c.session.warn("request too long", "", "request for table %q has more than %d bytes: the mail is deferred; "+
+		"keep header_size_limit below that, or use the table without proxy:", dict.TrimProxy(string(r.Table)), MaxList)
+	reply := c.session.unavailable(&r)
+	c.out = reply.Append(c.out, &r)
+	return nil
+}
+
+// readOutline reads and discards the attribute list at the start of the input, and returns its shortened form.
+func (c *conn) readOutline() ([]byte, error) {
+	var outline wire.Outline
+	for {
+		list, rest := outline.Add(c.in.pending())
+		c.in.discard(len(c.in.pending()) - len(rest))
+		if list != nil {
+			return list, nil
+		}
+		if err := c.readWithinRequest(); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// read waits for data from the client, and adds it to the input. A client may be idle between requests, but not within one.
+func (c *conn) read() error {
+	if len(c.in.pending()) > 0 {
+		return c.readWithinRequest()
+	}
+	return c.readWithoutTimeout()
+}
+
+func (c *conn) readWithinRequest() error {
+	stall := time.AfterFunc(c.session.service.timeout(), c.dropStalled)
+	defer stall.Stop()
+	return c.readWithoutTimeout()
+}
+
+func (c *conn) readWithoutTimeout() error {
+	space := c.in.space()
+	if err := c.reportMemory(); err != nil {
+		return err
 	}
 	c.waitingSince.Store(time.Now().UnixNano())
 	defer c.waitingSince.Store(0)
-	loop.serve(c)
+	n, err := c.socket.stream.Read(space)
+	c.received(n)
+	return err
 }
 
-// observeLatency records the time since c.arrived for the requests that were answered since the previous call.
-func (c *conn) observeLatency() {
-	c.s.counters.observe(time.Since(c.arrived), c.lookups, c.writes)
-	c.lookups = 0
-	c.writes = 0
+// received records that a read has added n bytes to the input.
+func (c *conn) received(n int) {
+	c.in.extend(n)
+	c.batch.arrived = time.Now()
 }
 
-// flush sends the replies in c.out. It returns false if that fails.
-func (c *conn) flush() bool {
+// flush sends the replies.
+func (c *conn) flush() error {
 	if len(c.out) == 0 {
-		return true
+		return nil
 	}
 	c.waitingSince.Store(time.Now().UnixNano())
 	defer c.waitingSince.Store(0)
-	stall := time.AfterFunc(c.svc.timeout(), c.dropStalled)
+	stall := time.AfterFunc(c.session.service.timeout(), c.dropStalled)
 	defer stall.Stop()
 	if _, err := c.socket.stream.Write(c.out); err != nil {
-		return false
+		return err
 	}
 	c.out = c.out[:0]
-	if cap(c.out) > maxKeptReply {
+	if cap(c.out) > maxKeptOutput {
 		c.out = nil
 	}
-	return true
+	return nil
 }
 
-// read waits for data from the client and appends it to c.in. It returns false if the connection must end.
-func (c *conn) read() bool {
-	if len(c.in) > 0 {
-		return c.readRest()
+// limitOutput sends the replies early if they have grown large. That never happens in the event loop, because of maxLoopOutput.
+func (c *conn) limitOutput() error {
+	if len(c.out) <= maxKeptOutput {
+		return nil
 	}
-	return c.receive()
+	if err := c.reportMemory(); err != nil {
+		return err
+	}
+	return c.flush()
 }
 
-// readRest is read within a request, where the client may not stall.
-func (c *conn) readRest() bool {
-	stall := time.AfterFunc(c.svc.timeout(), c.dropStalled)
-	defer stall.Stop()
-	return c.receive()
+// reportMemory tells the server the size of the buffers, unless they are small.
+func (c *conn) reportMemory() error {
+	size := 0
+	if c.in.capacity() > smallBufferSize || cap(c.out) > maxKeptOutput {
+		size = c.in.capacity() + cap(c.out)
+	}
+	if size == c.reportedMemory {
+		return nil
+	}
+	c.reportedMemory = size
+	if !c.session.server.clients.setMemory(c, size) {
+		return errNoMemory
+	}
+	return nil
 }
 
 // dropStalled ends the connection after Service.Timeout. Any goroutine may call it.
 func (c *conn) dropStalled() {
 	c.socket.close()
-	c.warn("stalled", "", "dropped process %d, which stalled within a request for ipc_timeout (%v)", c.pid, c.svc.timeout())
-}
-
-// receive is read without a timeout.
-func (c *conn) receive() bool {
-	if len(c.in) == cap(c.in) {
-		c.growInput()
-	}
-	if !c.reportMemory() {
-		return false
-	}
-	c.waitingSince.Store(time.Now().UnixNano())
-	defer c.waitingSince.Store(0)
-	n, err := c.socket.stream.Read(c.in[len(c.in):cap(c.in)])
-	c.in = c.in[:len(c.in)+n]
-	return err == nil
-}
-
-// reportMemory tells c.s.clients the size of the buffers, unless they are small. It returns false if the connection
-// must end.
-func (c *conn) reportMemory() bool {
-	size := 0
-	if cap(c.in) > readSize || cap(c.out) > maxKeptReply {
-		size = cap(c.in) + cap(c.out)
-	}
-	if size == c.reportedMemory {
-		return true
-	}
-	c.reportedMemory = size
-	return c.s.clients.setMemory(c, size)
-}
-
-// answerReceived answers all complete requests in c.in. It returns false if the connection must end.
-func (c *conn) answerReceived() bool {
-	defer c.abandonPending()
-	defer c.abandonFlight()
-	used := 0
-	for used < len(c.in) {
-		size := c.list.parse(c.in[used:])
-		if size == 0 {
-			break
-		}
-		if !c.answerRequest(c.in[used : used+size]) {
-			return false
-		}
-		used += size
-		if len(c.out) > maxKeptReply && (!c.reportMemory() || !c.flush()) {
-			return false
-		}
-	}
-	if len(c.in)-used >= MaxList {
-		return c.answerTooLong() && c.answerReceived() // c.in holds at most MaxList bytes, so none of them is used
-	}
-	c.consume(used)
-	return true
-}
-
-// consume removes answered requests from the start of c.in, and frees the large buffers that are no longer needed.
-func (c *conn) consume(size int) {
-	if cap(c.fold) > readSize {
-		c.fold = nil
-	}
-	if size == len(c.in) && cap(c.in) > readSize {
-		c.freeInput()
-		return
-	}
-	c.in = c.in[:copy(c.in, c.in[size:])]
-}
-
-// growInput replaces c.in by a larger buffer with the same content.
-func (c *conn) growInput() {
-	if cap(c.in) >= headerBufferSize {
-		c.in = append(make([]byte, 0, 2*cap(c.in)), c.in...)
-		return
-	}
-	buffer, ok := c.s.headerBuffers.Get().(*[headerBufferSize]byte)
-	if !ok {
-		buffer = new([headerBufferSize]byte)
-	}
-	c.in = append(buffer[:0], c.in...)
-}
-
-// freeInput replaces c.in by the small, empty buffer. It clears c.list and c.req, which point into the old one.
-func (c *conn) freeInput() {
-	if cap(c.in) == headerBufferSize {
-		c.s.headerBuffers.Put((*[headerBufferSize]byte)(c.in[:headerBufferSize]))
-	}
-	c.in = c.small[:0]
-	c.list = attrList{}
-	c.req = request{}
+	s := c.session
+	s.warn("stalled", "", "dropped process %d, which stalled within a request for ipc_timeout (%v)", s.pid, s.service.timeout())
 }

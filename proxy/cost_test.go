@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"iter"
 	"net"
+	"runtime"
 	"strconv"
 	"strings"
 	"syscall"
@@ -95,6 +96,30 @@ func (c *client) roundTripper(request, want []byte) func() {
 		n, err := c.Read(buffer)
 		if !bytes.Equal(buffer[:n], want) {
 			c.t.Fatalf("got %q (%v), want %q", buffer[:n], err, want)
+		}
+	}
+}
+
+// TestLookup_NoAllocations ensures that the event loop allocates nothing for a lookup in a raft table, whether or not it finds the key, or
+// asks a server first.
+func TestLookup_NoAllocations(t *testing.T) {
+	// AllocsPerRun sets this too, but the event loop must know it from its start, or it would keep the only processor while it waits.
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	c := dialQuietSite(t)
+	limit := 0.0
+	replyByRequest := map[string]string{
+		raftLookup("local", "Ann@a.test"): found("1"),
+		raftLookup("local", "New@a.test"): noKey,
+	}
+	if noEventLoop() || runtime.GOOS != "linux" {
+		limit = 3 // A goroutine starts a timer for each write, and prepares a miss for a query of its own.
+	} else {
+		replyByRequest[raftLookup("migrated", "New@a.test")] = noKey
+		replyByRequest[lookupIn("plain", "new@a.test")] = noKey
+	}
+	for request, reply := range replyByRequest {
+		if got := testing.AllocsPerRun(1000, c.roundTripper(encoded(request), encoded(reply))); got > limit {
+			t.Errorf("%s: %v allocations, want at most %v", request, got, limit)
 		}
 	}
 }

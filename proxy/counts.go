@@ -7,6 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"postraft/proxy/internal/wire"
 )
 
 // Counts are the statistics of a Server since its start, for metrics.
@@ -77,9 +79,9 @@ type serviceCounters struct {
 	tables map[string]*tableCounters // guarded by mu
 }
 
-// tableCounters has a counter for each operation from opLookup on and each status.
+// tableCounters has a counter for each operation from wire.Lookup on and each status.
 type tableCounters struct {
-	results [opSequence - opLookup + 1][statusConfig + 1]atomic.Uint64
+	results [wire.Sequence - wire.Lookup + 1][wire.Config + 1]atomic.Uint64
 	denied  atomic.Uint64
 	asked   atomic.Int64 // Unix time of the last request that was not denied; 0 if there was none
 }
@@ -120,21 +122,41 @@ func (s *serviceCounters) table(name string) *tableCounters {
 	return s.tables[name]
 }
 
-// countResult counts a request for a raft table by its status.
-func (c *conn) countResult(t *table, s status) {
-	t.counters.results[c.req.op-opLookup][s].Add(1)
-	switch c.req.op {
-	case opLookup:
-		c.lookups++
-	case opUpdate, opDelete:
-		c.writes++
+// A batch counts the requests that a connection has received with one read. They share one measurement of their latency, because reading
+// the clock takes a good part of the time of a lookup.
+type batch struct {
+	arrived         time.Time
+	lookups, writes int // answered since the last call of observe
+}
+
+// count counts a request by its status, if a table on this node has answered it.
+func (b *batch) count(r *request, status wire.Status) {
+	if !r.table.isLocal() || status == wire.Deny {
+		return
+	}
+	r.table.counters.asked.Store(r.arrived.Unix())
+	if r.Op == wire.Open {
+		return
+	}
+	r.table.counters.results[r.Op-wire.Lookup][status].Add(1)
+	switch r.Op {
+	case wire.Lookup:
+		b.lookups++
+	case wire.Update, wire.Delete:
+		b.writes++
 	}
 }
 
-// observe records that these numbers of requests were answered within the same time.
-func (c *counters) observe(took time.Duration, lookups, writes int) {
-	c.lookup.observe(took, lookups)
-	c.write.observe(took, writes)
+// observe records the latency of the requests that were answered since the previous call.
+func (b *batch) observe(c *counters) {
+	if b.lookups == 0 && b.writes == 0 {
+		return
+	}
+	took := time.Since(b.arrived)
+	c.lookup.observe(took, b.lookups)
+	c.write.observe(took, b.writes)
+	b.lookups = 0
+	b.writes = 0
 }
 
 func (l *latencyCounters) observe(took time.Duration, n int) {
@@ -178,8 +200,8 @@ func (s *serviceCounters) load(name string) ServiceCounts {
 		Malformed: s.malformed.Load(), Passed: s.passed.Load(), NotPassed: s.notPassed.Load(),
 	}
 	for table, t := range s.tables {
-		c := TableCounts{Name: table, Denied: t.denied.Load(), Lookups: t.resultsOf(opLookup), Updates: t.resultsOf(opUpdate),
-			Deletes: t.resultsOf(opDelete), Sequences: t.resultsOf(opSequence)}
+		c := TableCounts{Name: table, Denied: t.denied.Load(), Lookups: t.resultsOf(wire.Lookup), Updates: t.resultsOf(wire.Update),
+			Deletes: t.resultsOf(wire.Delete), Sequences: t.resultsOf(wire.Sequence)}
 		if asked := t.asked.Load(); asked != 0 {
 			c.Asked = time.Unix(asked, 0)
 		}
@@ -189,8 +211,8 @@ func (s *serviceCounters) load(name string) ServiceCounts {
 	return counts
 }
 
-func (t *tableCounters) resultsOf(op operation) Results {
-	n := &t.results[op-opLookup]
-	return Results{OK: n[statusOK].Load(), NoKey: n[statusNoKey].Load(), Retry: n[statusRetry].Load(),
-		Config: n[statusConfig].Load()}
+func (t *tableCounters) resultsOf(op wire.Op) Results {
+	n := &t.results[op-wire.Lookup]
+	return Results{OK: n[wire.OK].Load(), NoKey: n[wire.NoKey].Load(), Retry: n[wire.Retry].Load(),
+		Config: n[wire.Config].Load()}
 }

@@ -1,12 +1,18 @@
 package proxy
 
+// This file denies the requests that main.cf does not allow. A denial ends the Postfix process that gets it, so the server logs the remedy,
+// and remembers it for "postraft status". The log lines are those of proxymap(8), so that existing log filters match.
+
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"sync"
 	"time"
+
+	"postraft/proxy/internal/wire"
 )
 
 // maxDenials limits the denials that a Server remembers, because clients choose the names of tables.
@@ -35,15 +41,46 @@ type denials struct {
 	byKey map[denialKey]Denial // guarded by mu
 }
 
-// refuse logs and records why the service of a connection does not open a table. cause is as for warn.
-func (c *conn) refuse(t *table, cause, format string, args ...any) {
+// errApprovalOutdated ends a connection without a reply, so that the client repeats its request when main.cf has been read again.
+var errApprovalOutdated = errors.New("the list of approved tables is outdated")
+
+// denyWrite returns the reply to an update or a delete on a read-only service.
+func (s *session) denyWrite(r *request) wire.Reply {
+	r.table.counters.denied.Add(1)
+	s.warn("read-only", r.table.name, "refusing %s %s request on non-proxywrite service", shortened(r.table.name), r.Op)
+	return wire.Reply{Status: wire.Deny}
+}
+
+// denyTable returns the reply to a request for a denied table, or errApprovalOutdated.
+func (s *session) denyTable(t *table) (wire.Reply, error) {
+	t.counters.denied.Add(1)
+	name := shortened(t.name)
+	approval := s.tables.approval
+	switch {
+	case approval.Allows(t.name):
+		s.reportDenial(t, "passthrough", "table %q is not a raft table and there is no passthrough: %s", name, s.service.Hint)
+	case approval.allowsAllRaft() && t.raftName == "":
+		s.reportDenial(t, "deny", "only raft tables are approved: replace proxy:%s by %s in main.cf "+
+			"(request for unapproved table: %q)", name, name, name)
+	case s.service.RefreshApproval != nil && s.service.RefreshApproval():
+		return wire.Reply{}, errApprovalOutdated
+	default:
+		parameter, access := s.service.parameter()
+		s.reportDenial(t, "deny", "to approve this table for %s access, list proxy:%s in %s (request for unapproved table: %q)",
+			access, name, parameter, name)
+	}
+	return wire.Reply{Status: wire.Deny}, nil
+}
+
+// reportDenial logs and records why the service does not open a table. cause is as for warn.
+func (s *session) reportDenial(t *table, cause, format string, args ...any) {
 	reason := fmt.Sprintf(format, args...)
-	c.s.denials.add(denialKeyOf(c.svc, t.name), reason)
+	s.server.denials.add(denialKeyOf(s.service, t.name), reason)
 	subject := t.name
-	if t.invalid {
+	if t.isInvalid {
 		subject = "" // All invalid names share one warning.
 	}
-	c.warn(cause, subject, "%s", reason)
+	s.warn(cause, subject, "%s", reason)
 }
 
 // add records a denial. If there are too many, it evicts the one that has not been repeated for the longest time.

@@ -128,9 +128,9 @@ func Postmap(ctx context.Context, configDir, table, key string) (value string, f
 // Deprecated: Use [Server.UseOf].
 func (s *Server) UnconfirmedTables() map[string]time.Time {
 	failingSince := map[string]time.Time{}
-	for raftTable, original := range s.originals() {
-		if t := s.newServerTable(original.Name, original.StandIn(raftTable)); time.Since(t.health.lastMiss.load()) <= maxSearchTime {
-			failingSince[raftTable] = t.failingSince()
+	for raftTable, original := range s.failover.Catalog.Originals() {
+		if s.failover.HasJustMissed(raftTable) {
+			failingSince[raftTable] = s.UseOf(original.StandIn(raftTable)).FailingSince
 		}
 	}
 	return failingSince

@@ -1,42 +1,46 @@
-// Package proxy is a server for the proxymap(8) protocol of Postfix: open, lookup, update, delete and sequence requests
-// for approved tables.
+// Package proxy is a server for Postfix's proxymap(8) protocol. It answers open, lookup, update, delete and sequence requests for the
+// tables that main.cf approves.
 //
-// # Wire format
+// # The path of a request
 //
-// Requests and replies are attribute lists: {name NUL value NUL} NUL. There is no other framing; a list ends with a NUL
-// in place of the next name. Since Postfix 3.6 the server first sends an announcement. Then each request gets one reply,
-// in the same order. A client may send several requests at once.
+//	server.go    accepts a connection
+//	conn.go      reads its requests, and writes the replies
+//	table.go     resolves the name of the table, and checks its approval
+//	request.go   passes each of the five requests to the backend of that table
 //
-// There are three versions of the protocol:
+// There are three backends:
 //
-//	up to 3.5     no announcement; requests have "flags"
-//	3.6 to 3.10   announcement; requests have "flags"
-//	from 3.11 on  announcement; requests have "instance_flags" and, except for an open, "flags"; all replies have "flags"
+//	rafttable.go       raft:virtual, a table of the cluster, which is answered from memory
+//	stocktable.go      any other type, such as mysql:/etc/postfix/boxes.cf, which is forwarded to the stock service
+//	migratedtable.go   a raft table that has replaced an SQL or LDAP table, and whose lookups still go to that server first
 //
-// The names of the flags in a request show whether the client is from Postfix 3.11 or later. Whether the server sends the
-// announcement is set in the Service.
+// The stock service is Postfix's own proxymap(8), which keeps running under another name in master.cf.
+//
+// # While a database is down
+//
+// An SQL or LDAP server answers for as long as it can. When it fails or hangs, a raft table answers in its place: the migrated table, or
+// the fallback copy of a forwarded table. An answer that is in doubt, such as "this recipient is unknown", becomes RETRY. That policy is the
+// function decide in internal/failover/decide.go.
+//
+// # Internal packages
+//
+//	wire        the format of requests and replies
+//	stock       the client of the stock service
+//	failover    who answers for an SQL or LDAP table; only it uses the packages breaker and sharing
+//	eventloop   serves many connections from one goroutine
+//	nonblock    lets that loop and an ordinary goroutine run the same code
 //
 // # Statuses
 //
-//	OK      success
-//	NOKEY   the key does not exist
-//	RETRY   the answer is not known now: the client defers the mail
-//	BAD     the request is malformed
-//	DENY    the table is not approved, or the service is read-only
-//	CONFIG  an error that lasts until somebody corrects it
-//
-// A Postfix client accepts only OK, BAD and DENY as the status of an open. Therefore an open of an approved table is
-// always OK, whatever the state of the cluster. For other requests BAD and DENY end the client process, so they are never
-// used for temporary errors. If the answer is not known, the status is RETRY and never NOKEY.
+// If an answer is not known, the status is RETRY, which defers mail. It is never NOKEY, which may bounce mail, and never BAD or DENY,
+// which end the client process. A client accepts no RETRY for an open, so opening an approved table succeeds whatever the state of the
+// cluster.
 //
 // # Connections
 //
-// The listening sockets of a service are the agent's own, or were passed to it by a front end (ServeFrontEnd).
-//
-// Each connection has one goroutine, which can answer every request. On Linux, that goroutine hands the connection to a shared
-// event loop for as long as the client sends cheap lookups, because the loop wakes up at a third of the cost. The loop never waits
-// for a client or a table. It hands the connection back for a write, a passthrough request, an expensive pattern, an error, or a
-// reply that the client is slow to read.
+// Each connection has a goroutine, which can answer every request. On Linux, that goroutine hands the connection to an event loop, which
+// wakes up at a third of the cost. Both call the same code, but the loop calls it with nonblock.NoWait. A request that would have to wait
+// then keeps its state, and the goroutine finishes it.
 //
 // # Limits
 //

@@ -1,41 +1,70 @@
 package proxy
 
+// This file hands a connection to the event loop, which serves many connections from one goroutine at a lower cost. The loop has no code
+// of its own for requests. It calls conn.answerPending, as the connection's goroutine does, but with nonblock.NoWait.
+
 import (
 	"errors"
-	"log/slog"
-	"sync"
+
+	"postraft/proxy/internal/eventloop"
+	"postraft/proxy/internal/nonblock"
 )
 
-// A sharedLoop keeps one eventLoop running for as long as a call of Server.Serve uses it.
-type sharedLoop struct {
-	mu    sync.Mutex // guards the fields below
-	loop  *eventLoop // nil while there is no user, or if it could not be started
-	users int
+// maxLoopOutput limits the replies that the event loop collects for one connection, in bytes. The reply buffer then remains too small to
+// count towards Config.MaxMemory.
+const maxLoopOutput = maxKeptOutput / 4
+
+// serveInLoop lets the event loop serve the connection for as long as it can, which may be not at all. Afterwards the input may hold
+// requests for the goroutine. An error means that the connection must end.
+func (c *conn) serveInLoop(loop *eventloop.Loop) error {
+	hasLargeBuffers := c.reportedMemory > 0
+	if loop == nil || hasLargeBuffers || c.socket.isEnding() {
+		return nil
+	}
+	handler := loopHandler{conn: c}
+	defer c.waitingSince.Store(0)
+
+	// A handover costs several system calls, so it is worthwhile only if the loop could have served what the client has just sent.
+	if _, err := handler.Advance(); err == nil {
+		c.socket.serveInLoop(loop, handler)
+	}
+	return c.flush()
 }
 
-// acquire returns the event loop, or nil if there is none. The caller must call release in either case.
-func (s *sharedLoop) acquire(logger *slog.Logger) *eventLoop {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.users++
-	if s.loop != nil {
-		return s.loop
-	}
-	loop, err := startEventLoop()
-	if err != nil && !errors.Is(err, errors.ErrUnsupported) {
-		logger.Warn("cannot start the event loop, so lookups take more CPU time", "err", err)
-	}
-	s.loop = loop
-	return loop
+// A loopHandler implements eventloop.Handler for a connection.
+type loopHandler struct {
+	*conn
 }
 
-// release stops the event loop after its last user.
-func (s *sharedLoop) release() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.users--
-	if s.users == 0 && s.loop != nil {
-		s.loop.stop()
-		s.loop = nil
+func (h loopHandler) InputSpace() []byte {
+	return h.in.space()
+}
+
+func (h loopHandler) Received(n int) {
+	h.received(n)
+}
+
+func (h loopHandler) Advance() (upstream *nonblock.Socket, err error) {
+	h.waitingSince.Store(0) // A client that waits for the server must not be closed as idle.
+	err = h.answerPending(nonblock.NoWait)
+	if errors.Is(err, nonblock.ErrWouldBlock) && h.current.query.Awaited() != nil {
+		return h.current.query.Awaited(), nil
 	}
+	if err != nil {
+		return nil, err
+	}
+	if len(h.in.pending()) > 0 {
+		return nil, nonblock.ErrWouldBlock // The rest of an incomplete request needs a timeout, which the loop does not have.
+	}
+	h.waitingSince.Store(h.batch.arrived.UnixNano()) // That time is recent enough, so the clock is not read again.
+	return nil, nil
+}
+
+func (h loopHandler) Output() []byte {
+	return h.out
+}
+
+func (h loopHandler) Sent(n int) {
+	unsent := copy(h.out, h.out[n:])
+	h.out = h.out[:unsent]
 }

@@ -25,7 +25,7 @@ func TestEventLoop_Idle(t *testing.T) {
 	for range clients {
 		connected = append(connected, h.dialIntoLoop())
 	}
-	if inLoop := countStacks("(*eventLoop).serve("); (inLoop > clients) == noEventLoop() {
+	if inLoop := countStacks("eventloop.(*Loop).Serve("); (inLoop > clients) == noEventLoop() {
 		t.Errorf("%d of %d connections are in the event loop", inLoop, clients+1)
 	}
 

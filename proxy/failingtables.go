@@ -10,6 +10,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"postraft/proxy/internal/wire"
 )
 
 // maxFailingTables limits the memory for failures, because clients choose the names of tables.
@@ -42,17 +44,14 @@ func (s *Server) FailingTables() []FailingTable {
 	return slices.SortedFunc(maps.Values(s.failing.byKey), func(a, b FailingTable) int { return a.First.Compare(b.First) })
 }
 
-// noteStockReply records the outcome of the current request, if that is a lookup in a table of the stock service.
-func (c *conn) noteStockReply(t *table, reply stockReply) {
-	if c.req.op != opLookup || t.isRaft() {
-		return
-	}
-	key := instanceTable{instance: c.svc.Instance, table: shortened(t.name)}
-	switch {
-	case reply.isAnswer():
-		c.s.failing.remove(key)
-	case reply.status == statusRetry || reply.status == statusConfig:
-		c.s.failing.add(key)
+// note records the status of a lookup in a table of the stock service.
+func (f *failingTables) note(instance, table string, status wire.Status) {
+	key := instanceTable{instance: instance, table: shortened(table)}
+	switch status {
+	case wire.OK, wire.NoKey:
+		f.remove(key)
+	case wire.Retry, wire.Config:
+		f.add(key)
 	}
 }
 

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/proxy/internal/failover"
 )
 
 // LagQueryPrefix, followed by the name of a raft table, is the name of its lag query.
@@ -36,22 +37,23 @@ type MailboxChecker interface {
 	LacksMailbox(instance, table, address string) bool
 }
 
-// fillLagQuery makes t the lag query of a raft table, and decides whether the client may use it. Approval of the raft table is enough.
-func (c *conn) fillLagQuery(t *table, raftTable string) {
-	t.handle = &lagQuery{
-		checker:   c.s.cfg.Mailboxes,
-		health:    &c.s.health,
-		instance:  c.svc.Instance,
-		raftTable: raftTable,
+// newLagQuery returns the lag query of a raft table. Approval of the raft table is enough to use it.
+func (o *openTables) newLagQuery(name, raftName string) *table {
+	query := &lagQuery{
+		checker:   o.session.server.cfg.Mailboxes,
+		site:      &o.session.server.failover,
+		instance:  o.session.service.Instance,
+		raftTable: raftName,
 	}
-	approved := c.approved.Allows(t.name) || c.approved.Allows(dict.RaftType+":"+raftTable) || c.approved.allowsAllRaft()
-	t.denied = !approved
+	local := &raftTable{session: o.session, name: name, handle: query}
+	isApproved := o.approval.Allows(name) || o.approval.Allows(dict.RaftType+":"+raftName) || o.approval.allowsAllRaft()
+	return &table{name: name, isDenied: !isApproved, backend: local, local: local}
 }
 
 // A lagQuery implements Table.
 type lagQuery struct {
 	checker   MailboxChecker // nil if nothing is certain, as on standby
-	health    *healthRegistry
+	site      *failover.Site
 	instance  string
 	raftTable string
 }
@@ -60,7 +62,7 @@ func (q *lagQuery) Lookup(address []byte) (value []byte, found bool, err error) 
 	isKnownToLack := len(address) > 0 && q.checker != nil && q.checker.LacksMailbox(q.instance, q.raftTable, string(address))
 	isLocalUser := len(address) > 0 && !bytes.Contains(address, []byte("@"))
 	// The server cannot be asked for all aliases that begin with a name. But smtpd(8) has accepted a new one only because the server has found it.
-	mayBeNewOnServer := isLocalUser && q.health.hasAddedSince(q.raftTable, time.Now().Add(-mirrorDelay))
+	mayBeNewOnServer := isLocalUser && q.site.HasNewKeySince(q.raftTable, time.Now().Add(-mirrorDelay))
 	isLocalUserOnStandby := isLocalUser && q.checker == nil
 	if (isKnownToLack || isLocalUserOnStandby) && !mayBeNewOnServer {
 		return nil, false, nil

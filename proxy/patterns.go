@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 
 	"postraft/dict"
@@ -31,6 +32,16 @@ type patterns struct {
 func (p *patterns) load() {
 	text, _ := os.ReadFile(p.file)
 	json.Unmarshal(text, &p.names)
+}
+
+// presumedKind returns the flag Fixed or Pattern for a table that cannot be asked now.
+func (p *patterns) presumedKind(name string) dict.Flags {
+	patternTypes := []string{"cidr", "regexp", "pcre", "tcp", "socketmap", "randmap", "fail"}
+	mapType, _, _ := strings.Cut(name, ":")
+	if slices.Contains(patternTypes, mapType) || p.has(name) {
+		return dict.Pattern
+	}
+	return dict.Fixed
 }
 
 func (p *patterns) has(name string) bool {
@@ -91,11 +102,4 @@ func (p *patterns) nextToSave() (names []string, ok bool) {
 func (p *patterns) write(names []string) error {
 	text, _ := json.Marshal(names) // It cannot fail for this type.
 	return safefile.Write(p.file, text, safefile.Options{IfExists: safefile.Overwrite, Mode: 0o644})
-}
-
-// savePatterns saves the patterns of the server, and logs a failure. Any goroutine may call it.
-func (c *conn) savePatterns() {
-	if err := c.s.patterns.save(); err != nil {
-		c.warn("patterns", "", "cannot save the types of the tables, which are needed while the agent is down: %v", err)
-	}
 }

@@ -1,175 +1,155 @@
 package proxy
 
+// This file answers one request: it checks that the client may make it, and passes it to the backend of its table.
+
 import (
+	"errors"
+	"time"
+
 	"postraft/dict"
+	"postraft/dict/stale"
+	"postraft/proxy/internal/failover"
+	"postraft/proxy/internal/nonblock"
+	"postraft/proxy/internal/wire"
 )
 
-// A status is the status of a reply, with the values of src/global/dict_proxy.h.
-type status uint32
+// A backend answers the five requests of proxymap(8) for one table and one client.
+//
+// A failure of the table is a reply with the status Retry or Config. An error means that the connection must end without a reply, upon
+// which the client connects again and repeats its request.
+type backend interface {
+	open(r *request) (wire.Reply, error)
 
-const (
-	statusOK     status = 0
-	statusNoKey  status = 1
-	statusRetry  status = 2
-	statusBad    status = 3
-	statusDeny   status = 4
-	statusConfig status = 5
-)
+	// lookup may also return errInvalidKey, or nonblock.ErrWouldBlock. After the latter, it is called again with the same request.
+	lookup(r *request, mode nonblock.Mode) (wire.Reply, error)
 
-// An operation is the type of a request.
-type operation uint8
-
-const (
-	opUnknown operation = iota
-	opOpen
-	opLookup
-	opUpdate
-	opDelete
-	opSequence
-)
-
-func (o operation) String() string {
-	return [...]string{"unknown", "open", "lookup", "update", "delete", "sequence"}[o]
+	update(r *request) (wire.Reply, error)
+	delete(r *request) (wire.Reply, error)
+	sequence(r *request) (wire.Reply, error)
 }
 
-// A request is a parsed request. Its slices point into the buffer of the connection.
+// errInvalidKey means that a key cannot exist, because it must be UTF-8 and is not.
+var errInvalidKey = errors.New("the key is not UTF-8")
+
+// A request is a request in progress. It holds all its state, so the event loop can begin it and the connection's goroutine can finish it.
 type request struct {
-	op            operation
-	postfix311    bool // from Postfix 3.11 on; replies have flags
-	table         []byte
-	instanceFlags dict.Flags // with which the client opened the table
-	flags         dict.Flags // of this request; for an open, the flags of the reply
-	key           []byte
-	value         []byte
-	next          bool // of a sequence: next instead of first
+	wire.Request
+	arrived time.Time
+	table   *table // nil until its name is resolved
+
+	query failover.Query // the progress of a request that is forwarded
+
+	// The backend's reply to a lookup is kept, because the steps after it may have to wait too.
+	backendReply    wire.Reply
+	hasBackendReply bool
 }
 
-// A parseResult says what an attribute list is and how it is answered.
-type parseResult uint8
+// answer returns the reply to a well-formed request. Its errors are nonblock.ErrWouldBlock, and those that end the connection.
+func (s *session) answer(r *request, mode nonblock.Mode) (wire.Reply, error) {
+	// Nearly all requests are lookups in a table that is already open. Any other one may have to wait, if only for the log.
+	if r.table == nil {
+		r.table = s.tables.find(r.Table)
+	}
+	if r.table != nil && r.Op == wire.Lookup {
+		return s.lookup(r, mode)
+	}
+	if mode == nonblock.NoWait {
+		return wire.Reply{}, nonblock.ErrWouldBlock
+	}
 
-const (
-	parseOK         parseResult = iota
-	parseMalformed              // answered BAD, with the attributes of a reply to this request
-	parseNotRequest             // not answered at all
-	parseUnknown                // unknown name of a request: answered with status BAD and nothing else
-)
-
-// parse reads a request from an attribute list. The parameter postfix311 is used for malformed requests that do not
-// show the version of the client.
-func (r *request) parse(l *attrList, postfix311 bool) parseResult {
-	*r = request{postfix311: postfix311}
-	if !l.has(0, "request") {
-		return parseNotRequest
+	if s.service.RetryAll {
+		s.noteDeferral(r)
+		return s.unavailable(&r.Request), nil
 	}
-	switch string(l.attrs[0].value) {
-	case "open":
-		r.op = opOpen
-	case "lookup":
-		r.op = opLookup
-	case "update":
-		r.op = opUpdate
-	case "delete":
-		r.op = opDelete
-	case "sequence":
-		r.op = opSequence
-	default:
-		return parseUnknown
-	}
-	if !l.has(1, "table") {
-		return parseMalformed
-	}
-	r.table = l.attrs[1].value
-	at := 2
-	var ok bool
+	r.table = s.tables.open(r.Table)
 	switch {
-	case l.has(at, "instance_flags"):
-		r.postfix311 = true
-		if r.instanceFlags, ok = parseFlags(l, &at, "instance_flags"); !ok {
-			return parseMalformed
-		}
-		if r.op == opOpen {
-			return parseOK
-		}
-		if r.flags, ok = parseFlags(l, &at, "flags"); !ok {
-			return parseMalformed
-		}
+	case r.Op.IsWrite() && !s.service.Write:
+		return s.denyWrite(r), nil
+	case r.table.isInvalid:
+		s.counters.malformed.Add(1)
+		return wire.Reply{Status: wire.Bad}, nil
+	case r.table.isDenied:
+		return s.denyTable(r.table)
+	}
+
+	switch r.Op {
+	case wire.Open:
+		return r.table.backend.open(r)
+	case wire.Lookup:
+		return s.lookup(r, mode)
+	case wire.Update:
+		return r.table.backend.update(r)
+	case wire.Delete:
+		return r.table.backend.delete(r)
 	default:
-		if l.has(at, "flags") {
-			r.postfix311 = false
-		}
-		if r.flags, ok = parseFlags(l, &at, "flags"); !ok {
-			return parseMalformed
-		}
-		if r.op == opOpen {
-			r.instanceFlags = r.flags
-			return parseOK
-		}
+		return r.table.backend.sequence(r)
 	}
-	if r.op == opSequence {
-		if !l.has(at, "function") {
-			return parseMalformed
-		}
-		function, ok := parseUint(l.attrs[at].value)
-		if !ok || function > 1 {
-			return parseMalformed
-		}
-		r.next = function == 1
-		return parseOK
-	}
-	if !l.has(at, "key") {
-		return parseMalformed
-	}
-	r.key = l.attrs[at].value
-	if r.op == opUpdate {
-		if !l.has(at+1, "value") {
-			return parseMalformed
-		}
-		r.value = l.attrs[at+1].value
-	}
-	return parseOK
 }
 
-// wantsUTF8 reports whether the client leaves it to the server to check that keys and values are UTF-8.
-func (r *request) wantsUTF8() bool {
-	return r.postfix311 && r.flags&dict.UTF8Active != 0
+// lookup asks the backend for a key. "Not found" can make Postfix reject mail, so that answer must pass a check.
+func (s *session) lookup(r *request, mode nonblock.Mode) (wire.Reply, error) {
+	if !r.hasBackendReply {
+		reply, err := r.table.backend.lookup(r, mode)
+		if errors.Is(err, errInvalidKey) {
+			return wire.Reply{Status: wire.NoKey}, nil
+		}
+		if err != nil {
+			return wire.Reply{}, err
+		}
+		r.backendReply = reply
+		r.hasBackendReply = true
+	}
+	if r.backendReply.Status == wire.NoKey {
+		return s.checkMiss(r, mode)
+	}
+	return r.backendReply, nil
 }
 
-// parseFlags parses attribute *at if it has this name, and increments *at.
-func parseFlags(l *attrList, at *int, name string) (dict.Flags, bool) {
-	if !l.has(*at, name) {
-		return 0, false
+// checkMiss returns the reply to a lookup that has found nothing. That is Retry if an outdated table could cause a wrong rejection.
+func (s *session) checkMiss(r *request, mode nonblock.Mode) (wire.Reply, error) {
+	err := s.failover.CheckMiss(s.forwarding, r.resolved(), mode)
+	if err == nil {
+		return r.backendReply, nil
 	}
-	v, ok := parseUint(l.attrs[*at].value)
-	*at++
-	return dict.Flags(v), ok
+	if errors.Is(err, nonblock.ErrWouldBlock) {
+		return wire.Reply{}, err
+	}
+
+	s.warn("miss", r.table.name, "lookup in table %s: %v", r.table.name, err)
+	// smtpd(8) does not cache a failed search for a recipient, so that deferral calls for no reload.
+	if !errors.Is(err, stale.ErrUnknownRecipient) {
+		s.noteDeferral(r)
+	}
+	return wire.Reply{Status: wire.Retry}, nil
 }
 
-// appendReply appends the reply to dst. A reply has all its attributes, whatever the status.
-func (r *request) appendReply(dst []byte, s status, key, value []byte) []byte {
-	dst = appendUint(dst, "status", uint32(s))
-	if r.postfix311 || r.op == opOpen {
-		dst = appendUint(dst, "flags", uint32(r.replyFlags(s)))
+// unavailable returns the reply for a table that cannot be asked now. An open succeeds nevertheless, because a client that got Retry would
+// repeat it forever.
+func (s *session) unavailable(r *wire.Request) wire.Reply {
+	if r.Op != wire.Open {
+		return wire.Reply{Status: wire.Retry}
 	}
-	switch r.op {
-	case opLookup:
-		dst = appendBytes(dst, "value", value)
-	case opSequence:
-		dst = appendBytes(appendBytes(dst, "key", key), "value", value)
-	}
-	return appendEnd(dst)
+	kind := s.server.patterns.presumedKind(dict.TrimProxy(string(r.Table)))
+	return wire.Reply{Status: wire.OK, Flags: withKind(r.InstanceFlags, kind)}
 }
 
-// replyFlags returns the flags of the reply, which replace those that the client has for the table. For an open, the
-// caller must have set r.flags.
-func (r *request) replyFlags(s status) dict.Flags {
-	switch {
-	case s == statusDeny || s == statusBad:
-		return 0
-	case r.op == opUpdate:
-		return r.flags | dict.SyncUpdate | dict.DupReplace
-	case r.op == opDelete:
-		return r.flags | dict.SyncUpdate
-	default:
-		return r.flags
-	}
+// withKind returns the flags of a client with the kind that its table really has: dict.Fixed or dict.Pattern.
+func withKind(flags, kind dict.Flags) dict.Flags {
+	return flags&^(dict.Fixed|dict.Pattern) | kind
+}
+
+// resolved returns the request together with the names of its table.
+func (r *request) resolved() failover.Request {
+	return failover.Request{Request: &r.Request, Arrived: r.arrived, TableName: r.table.name, RaftTable: r.table.raftName}
+}
+
+// isInProgress is false for the zero request.
+func (r *request) isInProgress() bool {
+	return r.Raw != nil
+}
+
+// end releases what the request holds, and makes it the zero request.
+func (r *request) end() {
+	r.query.Close()
+	*r = request{}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"container/list"
 	"context"
+	"errors"
 	"log/slog"
 	"net"
 	"sync"
@@ -11,9 +12,11 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/dict/stale"
 	"postraft/dict/throttle"
 	"postraft/dict/wait"
-	"postraft/proxy/internal/sharing"
+	"postraft/proxy/internal/eventloop"
+	"postraft/proxy/internal/failover"
 	"postraft/proxy/master"
 )
 
@@ -36,64 +39,14 @@ type Table interface {
 	WriteWithin() time.Duration
 }
 
-// A Passthrough sends requests for tables that are not raft tables to the stock proxymap(8).
-type Passthrough interface {
-	// Forward sends a request, which is one attribute list, and appends the reply to dst. On error it appends nothing.
-	// master.ErrGone means that the client must connect again.
-	Forward(ctx context.Context, dst, request []byte) ([]byte, error)
-}
-
-// A Service is one proxymap or proxywrite service of one Postfix instance. All exported fields must be set before the
-// first connection.
-type Service struct {
-	Name        string      // name in master.cf, for logs
-	Instance    string      // distinguishes services with the same Name when repeated warnings are dropped
-	Write       bool        // allows updates and deletes
-	Announce    bool        // for Postfix 3.6 and later: send the announcement
-	Postfix311  bool        // for Postfix 3.11 and later; used only for malformed requests that do not show the version
-	SMTPUTF8    bool        // smtputf8_enable in main.cf
-	RetryAll    bool        // answer OK to each open and RETRY to all other requests
-	Passthrough Passthrough // nil: deny all tables but raft tables
-	Hint        string      // tells the operator in the log how to configure a Passthrough
-
-	// Timeout is ipc_timeout. It limits the wait for the Passthrough, and for a client that stalls within a request. Zero means
-	// Postfix's default of one hour.
-	Timeout time.Duration
-
-	// RefreshApproval is called before an unapproved table is denied. It returns true if main.cf is about to be read
-	// again. Then the server closes the connection without a reply, and the client repeats its request after a second. It
-	// may be nil.
-	RefreshApproval func() bool
-
-	// Warn gets each warning in addition to Config.Logger. It may be nil, and should not block.
-	Warn func(text string)
-
-	// Deferred is called for each lookup that is answered with RETRY because a table is unavailable. It may be nil. The
-	// event loop may call it, so it should not block.
-	Deferred func()
-
-	approved atomic.Pointer[Approval]
-	frontEnd *master.FrontEnd // set by ServeFrontEnd
-	targets  targetCache
-	answers  sharing.Cache
-}
-
-func (s *Service) timeout() time.Duration { return cmp.Or(s.Timeout, time.Hour) }
-
-// Approve replaces the tables that the service may open. Open connections use the new ones from their next request on.
-func (s *Service) Approve(a *Approval) { s.approved.Store(a) }
-
-// parameter returns the FILE:PARAMETER that approves tables for the service, and the kind of access as proxymap(8)
-// names it in its log.
-func (s *Service) parameter() (name, access string) {
-	file := "main.cf"
-	if a := s.approved.Load(); a != nil && a.File != "" {
-		file = a.File
-	}
-	if s.Write {
-		return file + ":proxy_write_maps", "read-write"
-	}
-	return file + ":proxy_read_maps", "read-only"
+// A MissChecker decides whether Postfix may be told "not found". Package stale explains why that is sometimes wrong.
+type MissChecker interface {
+	// CheckMiss is called for each lookup that has found nothing, in a table of any type. An error turns the answer into
+	// RETRY and is logged, so it must not contain the key. instance is Service.Instance.
+	//
+	// CheckMiss must not block, except in miss.IsInOriginal, and must not keep the miss. It may be called more than once for the
+	// same lookup.
+	CheckMiss(instance string, miss stale.Miss) error
 }
 
 // Config has the settings of a Server. A zero value means the default.
@@ -131,8 +84,8 @@ type Server struct {
 	counters counters
 	denials  denials
 	failing  failingTables
-	health   healthRegistry
-	loop     sharedLoop
+	failover failover.Site
+	loop     eventloop.Shared
 
 	headerBuffers sync.Pool // of *[headerBufferSize]byte
 }
@@ -143,44 +96,93 @@ func New(cfg Config) *Server {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
 	cfg.WriteTimeout = cmp.Or(cfg.WriteTimeout, 4500*time.Millisecond)
-	cfg.MaxClients, cfg.MaxMemory = cmp.Or(cfg.MaxClients, maxClients()), cmp.Or(cfg.MaxMemory, 64<<20)
-	s := &Server{cfg: cfg, clients: clients{maxConns: cfg.MaxClients, maxMemory: cfg.MaxMemory, conns: map[*conn]struct{}{}},
+	cfg.MaxClients = cmp.Or(cfg.MaxClients, maxClients())
+	cfg.MaxMemory = cmp.Or(cfg.MaxMemory, 64<<20)
+
+	s := &Server{
+		cfg:      cfg,
+		patterns: patterns{file: cfg.PatternsFile, readOnly: cfg.PatternsReadOnly},
+		clients:  clients{maxConns: cfg.MaxClients, maxMemory: cfg.MaxMemory, conns: map[*conn]struct{}{}},
 		cursors:  cursors{byKey: map[cursorKey]*list.Element{}},
 		warnings: throttle.New(maxCauses),
 		counters: counters{services: map[string]*serviceCounters{}},
 		denials:  denials{byKey: map[denialKey]Denial{}},
-		patterns: patterns{file: cfg.PatternsFile, readOnly: cfg.PatternsReadOnly}}
+		failover: failover.Site{Catalog: newCatalog(cfg.Fallbacks), NoSharing: cfg.NoSharing},
+	}
+	if cfg.Misses != nil {
+		s.failover.CheckMiss = cfg.Misses.CheckMiss
+	}
 	s.patterns.load()
 	s.SetAliases(nil)
 	return s
 }
 
-// roomPause is how long a new connection waits before it looks for room among the clients again.
-const roomPause = 100 * time.Millisecond
+const (
+	// roomPause is how long a new connection waits before it looks for room among the clients again.
+	roomPause = 100 * time.Millisecond
+
+	// stopForwardTimeout is how long a stopping server still waits for the stock proxymap(8).
+	stopForwardTimeout = 500 * time.Millisecond
+)
 
 // Serve accepts connections on ln until ctx ends. Then it answers the requests that were already sent, closes all
 // connections and ln, and returns nil.
 func (s *Server) Serve(ctx context.Context, ln net.Listener, svc *Service) error {
-	var loop *eventLoop
-	if !s.cfg.NoEventLoop && !svc.RetryAll {
-		loop = s.loop.acquire(s.cfg.Logger)
-		defer s.loop.release()
+	loop := s.acquireLoop(svc)
+	if loop != nil {
+		defer s.loop.Release()
 	}
-	var serving sync.WaitGroup
-	defer serving.Wait()
-	return throttle.Accept(ctx, ln, func(nc net.Conn) {
-		release := svc.shareClient(nc)
-		c := newConn(s, svc, nc)
-		c.runInBackground = func(work func(context.Context)) { serving.Go(func() { work(ctx) }) }
-		for !s.clients.add(c) && ctx.Err() == nil { // the limit is reached and no connection waits for its client
-			wait.Sleep(ctx, roomPause)
-		}
-		serving.Go(func() {
-			defer release()
-			c.serve(ctx, loop)
-		})
-	}, func(err error) {
+	forwarding, stopForwarding := context.WithCancel(context.Background())
+	defer stopForwarding()
+	stop := context.AfterFunc(ctx, func() { time.AfterFunc(stopForwardTimeout, stopForwarding) })
+	defer stop()
+
+	l := &listener{server: s, service: svc, loop: loop, forwarding: forwarding}
+	defer l.running.Wait()
+	onConnection := func(client net.Conn) {
+		l.admit(ctx, client)
+	}
+	onError := func(err error) {
 		s.clients.closeOne()
 		s.cfg.Logger.Warn("cannot accept a connection", "service", svc.Name, "err", err)
+	}
+	return throttle.Accept(ctx, ln, onConnection, onError)
+}
+
+// acquireLoop returns the event loop, which the caller must release. It returns nil if the service does without one.
+func (s *Server) acquireLoop(svc *Service) *eventloop.Loop {
+	if s.cfg.NoEventLoop || svc.RetryAll {
+		return nil
+	}
+	loop, err := s.loop.Acquire()
+	if err != nil && !errors.Is(err, errors.ErrUnsupported) {
+		s.cfg.Logger.Warn("cannot start the event loop, so lookups take more CPU time", "err", err)
+	}
+	return loop
+}
+
+// A listener has what the connections of one call of Serve share.
+type listener struct {
+	server     *Server
+	service    *Service
+	loop       *eventloop.Loop // may be nil
+	forwarding context.Context // ends stopForwardTimeout after the context of Serve
+	running    sync.WaitGroup  // waits for the connections, and for the work that they leave behind
+}
+
+// admit starts the goroutine of a new connection. While the server has too many clients, and none of them is idle, it waits.
+func (l *listener) admit(ctx context.Context, client net.Conn) {
+	release := l.service.shareClient(client)
+	_, pid, _ := master.Peer(client)
+	c := newConn(client, l.newSession(ctx, pid))
+	for !l.server.clients.add(c) && ctx.Err() == nil {
+		wait.Sleep(ctx, roomPause)
+	}
+	l.running.Go(func() {
+		defer release()
+		defer c.session.saving.Wait()
+		defer c.socket.close()
+		defer l.server.clients.remove(c)
+		c.serve(ctx, l.loop)
 	})
 }

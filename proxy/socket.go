@@ -1,12 +1,13 @@
 package proxy
 
 import (
-	"io"
 	"sync"
 	"syscall"
 	"time"
 
 	"postraft/dict/wait"
+	"postraft/proxy/internal/eventloop"
+	"postraft/proxy/internal/nonblock"
 )
 
 // When the server stops, a connection still accepts requests for stopReadTimeout, because one may have been sent already. The
@@ -16,27 +17,20 @@ const (
 	stopWriteTimeout = time.Second
 )
 
-// A stream is the part of net.Conn that a connection uses. An *os.File implements it too.
-type stream interface {
-	io.ReadWriteCloser
-	SetReadDeadline(time.Time) error
-	SetWriteDeadline(time.Time) error
-}
-
 // A socket is the stream of a connection, which the connection's goroutine gives up while the event loop serves it. Other
 // goroutines may call only close and drain.
 type socket struct {
-	// recall tells the connection's goroutine to take its socket back from the event loop. Its capacity is 1.
-	recall chan struct{}
+	// recallCh tells the connection's goroutine to take its socket back from the event loop. Its capacity is 1.
+	recallCh chan struct{}
 
-	mu        sync.Mutex // guards the fields below, except that the connection's goroutine reads stream without it
-	stream    stream     // nil while the event loop has the socket
+	mu        sync.Mutex      // guards the fields below, except that the connection's goroutine reads stream without it
+	stream    nonblock.Stream // nil while the event loop has the socket
 	closed    bool
 	drainedAt time.Time // when drain was called; zero before
 }
 
-func newSocket(s stream) *socket {
-	return &socket{recall: make(chan struct{}, 1), stream: s}
+func newSocket(s nonblock.Stream) *socket {
+	return &socket{recallCh: make(chan struct{}, 1), stream: s}
 }
 
 // close ends the connection.
@@ -62,8 +56,20 @@ func (s *socket) isEnding() bool {
 	return s.closed || !s.drainedAt.IsZero()
 }
 
+// serveInLoop passes the socket to the event loop, and returns when it has got it back. A socket that the loop cannot use is no failure,
+// because the connection's goroutine can answer every request.
+func (s *socket) serveInLoop(loop *eventloop.Loop, handler eventloop.Handler) {
+	detached, err := nonblock.Detach(s.stream)
+	if err != nil {
+		return
+	}
+	s.setStream(nil)
+	loop.Serve(detached, handler, s.recallCh)
+	s.setStream(detached.Attach())
+}
+
 // setStream replaces the stream. An earlier close or drain applies to the new one too.
-func (s *socket) setStream(next stream) {
+func (s *socket) setStream(next nonblock.Stream) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.stream = next
@@ -74,7 +80,7 @@ func (s *socket) applyLocked() {
 	switch {
 	case !s.closed && s.drainedAt.IsZero():
 	case s.stream == nil:
-		s.wakeOwner()
+		wait.Wake(s.recallCh)
 	case s.closed:
 		shutDown(s.stream)
 		s.stream.Close()
@@ -85,7 +91,7 @@ func (s *socket) applyLocked() {
 }
 
 // shutDown ends a connection for the client at once, although a front end may still hold a duplicate of it.
-func shutDown(s stream) {
+func shutDown(s nonblock.Stream) {
 	socket, ok := s.(syscall.Conn)
 	if !ok {
 		return
@@ -93,9 +99,4 @@ func shutDown(s stream) {
 	if raw, err := socket.SyscallConn(); err == nil {
 		raw.Control(func(fd uintptr) { syscall.Shutdown(int(fd), syscall.SHUT_RDWR) })
 	}
-}
-
-// wakeOwner sends on recall without blocking.
-func (s *socket) wakeOwner() {
-	wait.Wake(s.recall)
 }

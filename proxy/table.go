@@ -1,121 +1,127 @@
 package proxy
 
+// This file turns the table name of a request into a backend, and checks that main.cf approves it. Each request carries that name, and a
+// client that has reconnected does not open its tables again. So any request can be the one that opens a table.
+
 import (
-	"slices"
+	"fmt"
 	"strings"
 
 	"postraft/dict"
 )
 
-const maxCachedTables = 1024 // for each connection
+// maxOpenTables limits the tables that one session remembers.
+const maxOpenTables = 1024
 
-// A table is the result of resolving and approving a table name of a request. Each connection caches its tables.
+// A table is a resolved table name.
 type table struct {
 	name     string // maptype:mapname, without "proxy:"
 	raftName string // empty if this is not a raft table
-	handle   Table  // nil if the stock proxymap(8) answers
-	denied   bool   // not approved, or not a raft table and there is no Passthrough
-	invalid  bool   // name is not a valid table name
 
+	isInvalid bool // name is not a valid table name
+	isDenied  bool // the table is not approved, or needs a Passthrough that the service lacks
+
+	backend  backend
+	local    *raftTable // the entries on this node; nil if the stock proxymap(8) answers
 	counters *tableCounters
 }
 
-// isRaft reports whether this server has the table. Requests for any other table are forwarded to the stock proxymap(8).
-func (t *table) isRaft() bool {
-	return t.handle != nil
+// openTables remembers the approved tables of one session, so that each name is resolved only once.
+type openTables struct {
+	session *session
+
+	// byName is valid for this approval and these aliases.
+	approval *Approval
+	aliases  *Aliases
+	byName   map[string]*table
 }
 
-// table returns the table with this name. Its approval is checked only once, until the Approval or the aliases change.
-func (c *conn) table(name []byte) *table {
-	if t := c.cachedTable(name); t != nil {
+// find returns a table that is open and still approved, or nil. It does not block.
+func (o *openTables) find(name []byte) *table {
+	approval := o.session.service.approved.Load()
+	aliases := o.session.server.aliases.Load()
+	if approval != o.approval || aliases != o.aliases || len(o.byName) >= maxOpenTables {
+		o.approval = approval
+		o.aliases = aliases
+		o.byName = map[string]*table{}
+	}
+	return o.byName[string(name)]
+}
+
+// open returns the table with this name, which may be invalid or denied.
+func (o *openTables) open(name []byte) *table {
+	if t := o.find(name); t != nil {
 		return t
 	}
-	t := &table{name: dict.TrimProxy(string(name))}
-	c.fillTable(t)
-	if !t.invalid && !t.denied {
-		c.s.denials.remove(denialKeyOf(c.svc, t.name))
+	trimmed := dict.TrimProxy(string(name))
+	t, err := o.resolve(trimmed)
+	if err != nil {
+		t = &table{name: trimmed, isInvalid: true}
+		o.session.reportDenial(t, "name", "%v", err)
 	}
-	if t.raftName != "" && (!t.denied || c.exists(t)) {
-		t.counters = c.counters.table(t.raftName)
-	} else {
-		t.counters = c.counters.table("")
+	t.counters = o.session.counters.table(t.countedName())
+	if t.isInvalid || t.isDenied {
+		return t
 	}
-	if !t.invalid && !t.denied && len(t.name) == len(name) { // anything else a client could make up without limit
-		c.tables[t.name] = t
+
+	o.session.server.denials.remove(denialKeyOf(o.session.service, t.name))
+	o.byName[t.name] = t
+	return t
+}
+
+// resolve chooses the backend for a name, and decides whether the client may use it. It fails if the name is invalid.
+func (o *openTables) resolve(name string) (*table, error) {
+	parsed, err := dict.ParseName(name)
+	if err != nil {
+		return nil, fmt.Errorf("invalid table name %q", shortened(name))
+	}
+	if raftName, isLagQuery := strings.CutPrefix(name, LagQueryPrefix); isLagQuery {
+		return o.newLagQuery(name, raftName), nil
+	}
+	raftName, isRaft := o.aliases.resolve(parsed)
+	if !isRaft {
+		return o.newStockTable(name), nil
+	}
+	if err := dict.CheckTableName(raftName); err != nil {
+		return nil, fmt.Errorf("invalid name of a raft table, %q: %w", shortened(name), err)
+	}
+	return o.newRaftTable(name, raftName), nil
+}
+
+func (o *openTables) newStockTable(name string) *table {
+	return &table{
+		name:     name,
+		isDenied: !o.approval.Allows(name) || o.session.service.Passthrough == nil,
+		backend:  stockTable{session: o.session},
+	}
+}
+
+func (o *openTables) newRaftTable(name, raftName string) *table {
+	cfg := &o.session.server.cfg
+	local := &raftTable{session: o.session, name: name, handle: cfg.Tables.Table(raftName)}
+	isApproved := o.approval.Allows(name) || o.approval.allowsAllRaft()
+	t := &table{
+		name:     name,
+		raftName: raftName,
+		isDenied: !isApproved || dict.IsReserved(raftName),
+		backend:  local,
+		local:    local,
+	}
+	if cfg.Fallbacks != nil {
+		t.backend = migratedTable{raftTable: local}
 	}
 	return t
 }
 
-// cachedTable returns an approved table that the connection has used before, or nil.
-func (c *conn) cachedTable(name []byte) *table {
-	approved := c.svc.approved.Load()
-	aliases := c.s.aliases.Load()
-	if approved != c.approved || aliases != c.aliases || len(c.tables) >= maxCachedTables {
-		c.approved = approved
-		c.aliases = aliases
-		c.tables = map[string]*table{}
-	}
-	return c.tables[string(name)]
+// isLocal reports whether this node has the entries of the table. It is false for a nil table.
+func (t *table) isLocal() bool {
+	return t != nil && t.local != nil
 }
 
-// fillTable sets the fields of t that follow from its name.
-func (c *conn) fillTable(t *table) {
-	parsed, err := dict.ParseName(t.name)
-	if err != nil {
-		t.invalid = true
-		c.refuse(t, "name", "invalid table name %q", shortened(t.name))
-		return
+// countedName returns the name under which the metrics count the table. It is empty for a name that a client may have invented.
+func (t *table) countedName() string {
+	if t.raftName == "" || t.isDenied && !t.local.IsUsable() {
+		return ""
 	}
-	if raftTable, isLagQuery := strings.CutPrefix(t.name, LagQueryPrefix); isLagQuery {
-		c.fillLagQuery(t, raftTable)
-		return
-	}
-	raft, isRaft := c.aliases.resolve(parsed)
-	if isRaft {
-		if err := dict.CheckTableName(raft); err != nil {
-			t.invalid = true
-			c.refuse(t, "name", "invalid name of a raft table, %q: %v", shortened(t.name), err)
-			return
-		}
-		t.raftName, t.handle = raft, c.s.cfg.Tables.Table(raft)
-	}
-	approved := c.approved.Allows(t.name) || isRaft && c.approved.allowsAllRaft()
-	served := isRaft && !dict.IsReserved(raft) || !isRaft && c.svc.Passthrough != nil
-	t.denied = !approved || !served
-}
-
-func (c *conn) exists(t *table) bool {
-	_, _, err := t.handle.Lookup(nil)
-	return err == nil
-}
-
-// deny reports a denied table. Its log lines are those of proxymap(8), so that existing log filters match. It returns
-// false if the connection must end without a reply, because main.cf is about to be read again.
-func (c *conn) deny(t *table) bool {
-	name := shortened(t.name)
-	parameter, access := c.svc.parameter()
-	if c.approved.Allows(t.name) {
-		c.refuse(t, "passthrough", "table %q is not a raft table and there is no passthrough: %s", name, c.svc.Hint)
-		return true
-	}
-	if c.approved.allowsAllRaft() && t.raftName == "" { // no list would help
-		c.refuse(t, "deny", "only raft tables are approved: replace proxy:%s by %s in main.cf "+
-			"(request for unapproved table: %q)", name, name, name)
-		return true
-	}
-	if c.svc.RefreshApproval != nil && c.svc.RefreshApproval() {
-		return false
-	}
-	c.refuse(t, "deny", "to approve this table for %s access, list proxy:%s in %s (request for unapproved table: %q)",
-		access, name, parameter, name)
-	return true
-}
-
-// kindOf returns the flag Fixed or Pattern for a table that cannot be asked now.
-func (s *Server) kindOf(name string) dict.Flags {
-	typ, _, _ := strings.Cut(name, ":")
-	if slices.Contains([]string{"cidr", "regexp", "pcre", "tcp", "socketmap", "randmap", "fail"}, typ) || s.patterns.has(name) {
-		return dict.Pattern
-	}
-	return dict.Fixed
+	return t.raftName
 }

@@ -1,0 +1,175 @@
+package eventloop
+
+// A connection passes through the event loop in three steps:
+//
+//  1. Its goroutine calls Serve, which adds it to the loop and waits.
+//  2. Whenever its socket is readable, the loop reads, lets the Handler advance, and writes.
+//  3. The loop meets something for which it would have to wait. It removes the connection, and Serve returns. Unanswered requests and
+//     unsent replies are still in the Handler's buffers.
+//
+// Invariant: a Handler has one user at a time. While its connection is in Loop.clients, that is whoever holds Loop.mu. At all other times
+// it is the connection's goroutine.
+//
+// The loop reports no error of a socket, because the goroutine meets it again at its next read or write.
+
+import (
+	"errors"
+	"sync"
+	"time"
+
+	"postraft/proxy/internal/nonblock"
+)
+
+// A Loop serves the connections that are handed to it.
+type Loop struct {
+	poller  *epoller
+	running sync.WaitGroup // waits for run
+
+	mu         sync.Mutex        // guards the fields below, and all clients and upstreams
+	clients    map[int]*client   // by descriptor
+	upstreams  map[int]*upstream // by descriptor
+	sweepTimer *time.Timer       // calls sweep; never nil while a client awaits an upstream
+}
+
+// A client is a connection while the loop serves it.
+type client struct {
+	socket    *nonblock.Socket
+	handler   Handler
+	awaited   *upstream     // nil unless the handler waits for the reply to a forwarded request
+	removedCh chan struct{} // closed when the loop no longer uses the client
+}
+
+// start starts the goroutine of a loop. The caller must call stop.
+func start() (*Loop, error) {
+	poller, err := newEpoller()
+	if err != nil {
+		return nil, err
+	}
+	l := &Loop{poller: poller, clients: map[int]*client{}, upstreams: map[int]*upstream{}}
+	l.running.Go(l.run)
+	return l, nil
+}
+
+// stop ends the loop and waits for it. All calls of Serve must have returned.
+func (l *Loop) stop() {
+	l.poller.interrupt()
+	l.running.Wait()
+	l.poller.close()
+
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.sweepTimer != nil {
+		l.sweepTimer.Stop()
+	}
+}
+
+// Serve lets the loop serve a connection. It returns when the connection needs its own goroutine again, which may be at once, or when
+// it receives from recallCh.
+func (l *Loop) Serve(socket *nonblock.Socket, handler Handler, recallCh <-chan struct{}) {
+	c := &client{socket: socket, handler: handler, removedCh: make(chan struct{})}
+	if err := l.add(c); err != nil {
+		return
+	}
+	select {
+	case <-c.removedCh:
+	case <-recallCh:
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.removeLocked(c)
+	}
+}
+
+func (l *Loop) add(c *client) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if err := l.poller.watch(c.socket.FD()); err != nil {
+		return err
+	}
+	l.clients[c.socket.FD()] = c
+	l.advanceLocked(c) // The handler may already have forwarded a request.
+	return nil
+}
+
+// removeLocked hands a client back to its goroutine. It does nothing if that has happened already.
+func (l *Loop) removeLocked(c *client) {
+	fd := c.socket.FD()
+	if l.clients[fd] != c {
+		return
+	}
+	c.stopAwaiting()
+	delete(l.clients, fd)
+	l.poller.unwatch(fd)
+	close(c.removedCh)
+}
+
+// run is the goroutine of the loop. It returns after stop has interrupted the poller.
+func (l *Loop) run() {
+	for {
+		for _, event := range l.poller.wait() {
+			if l.poller.isInterrupt(event) {
+				return
+			}
+			l.handleReadable(int(event.Fd))
+		}
+	}
+}
+
+// handleReadable serves the client that is waiting for a descriptor. An event can be outdated, so there may be no such client, or
+// nothing to read.
+func (l *Loop) handleReadable(fd int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if c := l.clients[fd]; c != nil {
+		l.receiveLocked(c)
+		return
+	}
+	if u := l.upstreams[fd]; u != nil && u.waiter != nil {
+		l.advanceLocked(u.waiter)
+	}
+}
+
+// receiveLocked reads once from a client, and answers it.
+func (l *Loop) receiveLocked(c *client) {
+	if c.awaited != nil {
+		l.removeLocked(c) // The client has hung up, or sent more, before it has got its reply.
+		return
+	}
+	n, err := c.socket.Receive(c.handler.InputSpace())
+	if errors.Is(err, nonblock.ErrWouldBlock) {
+		return
+	}
+	if err != nil {
+		l.removeLocked(c)
+		return
+	}
+	c.handler.Received(n)
+	l.advanceLocked(c)
+}
+
+// advanceLocked lets a handler work, and removes its client unless the loop can wait for what it needs next.
+func (l *Loop) advanceLocked(c *client) {
+	c.stopAwaiting()
+	socket, advanceErr := c.handler.Advance()
+	sendErr := c.send() // Even after an error of Advance, there may be replies to earlier requests.
+	if advanceErr != nil || sendErr != nil {
+		l.removeLocked(c)
+		return
+	}
+	if socket == nil {
+		return
+	}
+	if err := l.awaitLocked(c, socket); err != nil {
+		l.removeLocked(c)
+	}
+}
+
+// send writes the handler's output, and fails unless the socket takes all of it.
+func (c *client) send() error {
+	output := c.handler.Output()
+	if len(output) == 0 {
+		return nil
+	}
+	n, err := c.socket.Send(output)
+	c.handler.Sent(n)
+	return err
+}

@@ -1,0 +1,51 @@
+package failover
+
+import (
+	"fmt"
+
+	"postraft/dict"
+	"postraft/dict/fallback"
+	"postraft/proxy/internal/nonblock"
+	"postraft/proxy/internal/wire"
+)
+
+// A copyStandIn implements StandIn with a fallback copy: a raft table that stores the answers of an SQL or LDAP table, such as
+// mysql:/etc/postfix/boxes.cf. Package fallback decodes them.
+type copyStandIn struct {
+	session *Session
+	copy    fallback.Copy
+}
+
+// IsUsable implements StandIn.
+func (s *copyStandIn) IsUsable() bool {
+	if s.copy.IsDistrusted {
+		return false // The copy keeps differing from the server even after a sync, so it was filled from other data.
+	}
+	tables, err := s.session.site.Catalog.State(s.copy.Table)
+	if err != nil {
+		return false
+	}
+	isForThisQuery := s.copy.State(tables) != fallback.State{}
+	return isForThisQuery
+}
+
+// Key implements StandIn. It folds the key as proxymap(8) does before it sends a query.
+func (s *copyStandIn) Key(lookup *wire.Request) []byte {
+	if lookup.Flags&dict.FoldFix == 0 {
+		return lookup.Key
+	}
+	return dict.AppendFoldAs(s.session.keyBuffer[:0], lookup.Key, !lookup.WantsUTF8())
+}
+
+// Find implements StandIn. It never blocks.
+func (s *copyStandIn) Find(lookup *wire.Request, _ nonblock.Mode) (value []byte, found bool, err error) {
+	tables, err := s.session.site.Catalog.State(s.copy.Table)
+	if err != nil {
+		return nil, false, fmt.Errorf("its fallback copy is unavailable: %w", err)
+	}
+	answer, err := s.copy.Lookup(tables, s.Key(lookup))
+	if err != nil {
+		return nil, false, err
+	}
+	return []byte(answer.Value), answer.Found, nil
+}

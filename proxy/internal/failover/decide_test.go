@@ -1,0 +1,98 @@
+package failover
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+// policy states the action for every combination of facts. Unlike the cases of decide, its rows have no order: exactly one must match.
+// A dash matches any value. The server is "down" if it has failed, or is unusable for a migrated table. It is "empty" if it has found nothing
+// in an emptied table, and "misconfigured" if it is unusable for a fallback copy.
+const policy = `
+overridden  server          stand-in        kind      contradicted  miss-checked  action
+yes         -               -               -         -             -             useOverride
+no          notAsked        -               -         -             -             askServer
+no          found,notFound  -               -         -             -             useServer
+no          misconfigured   -               -         -             -             useServer
+no          down,empty      notAsked        -         -             -             askStandIn
+no          empty           unusable        -         -             -             useServer
+no          down            unusable        -         -             -             deferUnanswered
+no          down,empty      failed          -         -             -             deferUnanswered
+no          down,empty      found,notFound  copy      yes           -             deferContradicted
+no          down,empty      found           copy      no            -             useStandIn
+no          down,empty      notFound        copy      no            yes           useStandIn
+no          down,empty      notFound        copy      no            no            deferUncheckedMiss
+no          down,empty      found           migrated  -             -             useStandIn
+no          down,empty      notFound        migrated  -             yes           useStandIn
+no          down,empty      notFound        migrated  -             no            deferUncheckedMiss`
+
+// describe returns the facts in the words and the order of the policy's columns.
+func describe(f facts) []string {
+	outcomes := map[outcome]string{notAsked: "notAsked", found: "found", notFound: "notFound", failed: "failed", unusable: "unusable"}
+	kinds := map[standInKind]string{fallbackCopy: "copy", migratedTable: "migrated"}
+	yesNo := map[bool]string{true: "yes", false: "no"}
+	server := outcomes[f.server]
+	switch {
+	case f.server == notFound && f.isEmptied:
+		server = "empty"
+	case f.server == unusable && f.kind == fallbackCopy:
+		server = "misconfigured"
+	case f.server == unusable || f.server == failed:
+		server = "down"
+	}
+	return []string{yesNo[f.isOverridden], server, outcomes[f.standIn], kinds[f.kind], yesNo[f.isContradicted], yesNo[f.isMissChecked]}
+}
+
+// vary returns each of the facts with each of the values.
+func vary[T any](all []facts, field func(*facts) *T, values ...T) []facts {
+	var varied []facts
+	for _, f := range all {
+		for _, value := range values {
+			*field(&f) = value
+			varied = append(varied, f)
+		}
+	}
+	return varied
+}
+
+func allFacts() []facts {
+	all := []facts{{kind: fallbackCopy}, {kind: migratedTable}}
+	all = vary(all, func(f *facts) *bool { return &f.isOverridden }, false, true)
+	all = vary(all, func(f *facts) *bool { return &f.isEmptied }, false, true)
+	all = vary(all, func(f *facts) *outcome { return &f.server }, notAsked, found, notFound, failed, unusable)
+	all = vary(all, func(f *facts) *outcome { return &f.standIn }, notAsked, found, notFound, failed, unusable)
+	all = vary(all, func(f *facts) *bool { return &f.isContradicted }, false, true)
+	return vary(all, func(f *facts) *bool { return &f.isMissChecked }, false, true)
+}
+
+// TestDecide ensures that decide follows the policy for every combination of facts.
+func TestDecide(t *testing.T) {
+	names := map[action]string{
+		askServer:          "askServer",
+		askStandIn:         "askStandIn",
+		useServer:          "useServer",
+		useStandIn:         "useStandIn",
+		useOverride:        "useOverride",
+		deferUnanswered:    "deferUnanswered",
+		deferContradicted:  "deferContradicted",
+		deferUncheckedMiss: "deferUncheckedMiss",
+	}
+	matches := func(cell, value string) bool {
+		return cell == "-" || slices.Contains(strings.Split(cell, ","), value)
+	}
+	rows := strings.Split(strings.TrimSpace(policy), "\n")[1:]
+	for _, f := range allFacts() {
+		values := describe(f)
+		var want []string
+		for _, row := range rows {
+			cells := strings.Fields(row)
+			if slices.EqualFunc(cells[:len(values)], values, matches) {
+				want = append(want, cells[len(values)])
+			}
+		}
+		if got := names[decide(f)]; len(want) != 1 || got != want[0] {
+			t.Errorf("%v: got %s, but the policy says %v", values, got, want)
+		}
+	}
+}

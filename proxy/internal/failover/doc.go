@@ -1,0 +1,28 @@
+// Package failover decides who answers a lookup in an SQL or LDAP table: its server, a stand-in, or nobody.
+//
+// The server owns the data, so Postfix gets its answer for as long as it gives one, however slowly. While the server fails or hangs, the
+// stand-in answers. If there is a reason to doubt that answer, the lookup gets RETRY, which defers the mail as plain Postfix would.
+//
+// # Terms
+//
+// The server is always the SQL or LDAP server. Lookups reach it through the stock service, which is Postfix's own proxymap(8).
+//
+// A stand-in is a raft table that can answer in place of a table on a server. There are two kinds:
+//
+//	kind             Postfix asks for    the server's table is                 the stand-in is
+//	fallback copy    mysql:/boxes.cf     that table                            a raft table that stores its answers
+//	migrated table   raft:boxes          mysql:/boxes.cf, called the original  raft:boxes, which is synchronized from the original
+//
+// A stand-in is unusable if it can answer no key at all, for example before its first sync. One of its answers is contradicted if the
+// server has given this relay another answer for the same key. A miss is the answer "not found".
+//
+// # Where to read
+//
+//	decide.go     the whole policy, as one function from facts to an action
+//	query.go      one request: it gathers the facts and performs the actions
+//	server.go     asking the server, with hang.go and trial.go, which notice a hang and a recovery
+//	standin.go    asking the stand-in
+//	miss.go       deferring the last miss in Postfix's search for a recipient, in whichever table it occurs
+//
+// The package knows no client connection, and writes no log. Its caller gets a Result, and does both.
+package failover

@@ -1,0 +1,88 @@
+package failover
+
+// This file tells an SQL or LDAP server that hangs from one that is merely slow.
+//
+// When a lookup has taken a second, a second lookup asks the same table for a known key: one that the server has found before. If the
+// server answers that in time, the slow lookup keeps waiting, for as long as Postfix would. Otherwise the server hangs, and all lookups that
+// are waiting for it give up.
+
+import (
+	"context"
+	"time"
+
+	"postraft/dict/wait"
+	"postraft/proxy/internal/breaker"
+	"postraft/proxy/internal/wire"
+)
+
+const (
+	// slowLookup is the time after which a lookup is suspected of hanging.
+	slowLookup = time.Second
+
+	// hangPollInterval is how often a slow lookup tests whether another one has found a server to hang.
+	hangPollInterval = 100 * time.Millisecond
+
+	// checkTimeout is the time that a server has to answer a known key.
+	checkTimeout = 8 * time.Second
+
+	// checkValidity is how long a table that has passed that check needs no other one.
+	checkValidity = 2 * time.Second
+)
+
+// cancelIfHung returns the context for a request, which ends when the server is found to hang. The caller must call stop, and must not
+// change the request until then.
+func (s *Session) cancelIfHung(parent context.Context, t serverTable, request *wire.Request) (ctx context.Context, stop func()) {
+	return cancelSlowLookupIf(parent, func(ctx context.Context) bool {
+		if !t.server.breaker.HasHang() {
+			s.checkForHang(ctx, t, request)
+		}
+		return t.server.breaker.HasHang()
+	})
+}
+
+// checkForHang looks up a known key, and records a hang unless the server answers in time. One check serves all lookups that are waiting
+// for the table. It runs concurrently with the slow request, and so must not use the buffers of the session.
+func (s *Session) checkForHang(ctx context.Context, t serverTable, slow *wire.Request) {
+	if !t.health.checkMu.TryLock() {
+		return
+	}
+	defer t.health.checkMu.Unlock()
+	if time.Since(t.health.checkPassedAt) < checkValidity {
+		return
+	}
+
+	limited, cancel := context.WithTimeout(ctx, checkTimeout)
+	defer cancel()
+	knownLookup := s.site.encodeKnownLookup(t, slow)
+	if knownLookup == nil {
+		<-limited.Done() // Without a known key, the slow lookup itself gets the time of the check.
+	} else if probeKnownKey(limited, s.service.Stock, knownLookup) == breaker.Works {
+		t.health.checkPassedAt = time.Now()
+		return
+	}
+	if ctx.Err() == nil { // A check that its caller has abandoned proves nothing.
+		t.server.breaker.Record(t.standIn.Table, breaker.Hung)
+	}
+}
+
+// cancelSlowLookupIf returns the context for a lookup. Once the lookup is slow, a goroutine polls isHopeless, and cancels the context when
+// that returns true. The caller must call stop, which waits for the goroutine.
+func cancelSlowLookupIf(parent context.Context, isHopeless func(context.Context) bool) (ctx context.Context, stop func()) {
+	ctx, cancel := context.WithCancel(parent)
+	doneCh := make(chan struct{})
+	poller := time.AfterFunc(slowLookup, func() {
+		defer close(doneCh)
+		for !isHopeless(ctx) {
+			if !wait.Sleep(ctx, hangPollInterval) {
+				return
+			}
+		}
+		cancel()
+	})
+	return ctx, func() {
+		cancel()
+		if hasStarted := !poller.Stop(); hasStarted {
+			<-doneCh
+		}
+	}
+}

@@ -1,0 +1,161 @@
+package failover
+
+// This file keeps a stand-in from making Postfix reject a recipient.
+//
+// A stand-in is a raft table that answers for an SQL or LDAP table whose server is down, so it may lack new recipients. Most of its misses
+// are harmless, because Postfix rejects a recipient only after several lookups. For example, with a new alias:
+//
+//	virtual_alias_maps     new@example.com   the stand-in answers "not found", and Postfix continues its search
+//	virtual_mailbox_maps   @example.com      "not found" would end the search with a rejection, and so becomes RETRY
+//
+// That last lookup may be in a table without a stand-in, or reach a server that has just recovered. So for some time after a miss in a
+// stand-in, the misses in all tables are checked against a stale.Rule, which knows the lookups that end a search.
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"postraft/dict/stale"
+	"postraft/proxy/internal/nonblock"
+	"postraft/proxy/internal/wire"
+)
+
+const (
+	// maxSearchTime is how long after a miss Postfix may still be searching for the same recipient.
+	maxSearchTime = 15 * time.Second
+
+	// targetLifetime is how long a targetCache keeps a result. Aliases hardly change while their server is down.
+	targetLifetime = time.Minute
+
+	// anyTable makes Catalog.State check only that the node has tables at all.
+	anyTable = ""
+)
+
+// CheckMiss returns an error if a lookup that has found nothing, in a table of any type, must get RETRY. With nonblock.NoWait, that error is
+// always nonblock.ErrWouldBlock, because asking a server may still show that the miss is harmless.
+func (s *Session) CheckMiss(ctx context.Context, lookup Request, mode nonblock.Mode) error {
+	miss := s.misses.begin(lookup)
+	if mode == nonblock.MayWait && len(s.site.Catalog.Originals()) > 0 {
+		miss.IsInOriginal = func(raftTable string, key []byte) bool {
+			return s.isInOriginal(ctx, raftTable, key, lookup.Request)
+		}
+	}
+	err := s.misses.check(miss)
+	if err != nil && mode == nonblock.NoWait {
+		return nonblock.ErrWouldBlock
+	}
+	return err
+}
+
+// isInOriginal implements stale.Miss.IsInOriginal. It makes a lookup of its own, with the flags of the client's.
+func (s *Session) isInOriginal(ctx context.Context, raftTable string, key []byte, like *wire.Request) bool {
+	original, ok := s.originalOf(raftTable)
+	if !ok || !original.isHealthy() {
+		return false
+	}
+	unlessHung, stop := s.cancelIfHung(ctx, original, like)
+	defer stop()
+	list, err := s.service.Stock.Forward(unlessHung, nil, original.appendLookup(nil, like, key))
+	return err == nil && wire.ParseReply(list, wire.Lookup).Status == wire.OK
+}
+
+// outageRule returns the rule that applies to the client's Postfix instance while servers fail, or nil if there is none yet.
+func (s *Session) outageRule() *stale.Rule {
+	return s.site.Catalog.Rule(s.service.Instance).InOutage()
+}
+
+// A missChecker checks the misses of one session, one at a time.
+type missChecker struct {
+	session     *Session
+	searchStart time.Time // the earliest time at which Postfix may have begun the search that has led to the current miss
+
+	// isAnsweredByServerFunc is the method of that name. Creating the method value for each miss would allocate.
+	isAnsweredByServerFunc func(raftTable string) bool
+}
+
+func (c *missChecker) init(session *Session) {
+	c.session = session
+	c.isAnsweredByServerFunc = c.isAnsweredByServer
+}
+
+// begin makes a lookup the current miss, and describes it.
+func (c *missChecker) begin(lookup Request) stale.Miss {
+	c.searchStart = lookup.Arrived.Add(-maxSearchTime)
+	return stale.Miss{
+		Table:              lookup.TableName,
+		RaftTable:          lookup.RaftTable,
+		Key:                lookup.Key,
+		IsAnsweredByServer: c.isAnsweredByServerFunc,
+	}
+}
+
+func (c *missChecker) check(miss stale.Miss) error {
+	site := c.session.site
+	if site.health.hasStandInMissedSince(c.searchStart) {
+		if err := c.checkAfterStandIn(miss); err != nil {
+			return err
+		}
+	}
+	if site.CheckMiss == nil {
+		return nil
+	}
+	return site.CheckMiss(c.session.service.Instance, miss)
+}
+
+// checkAfterStandIn returns an error if a miss would reject a recipient, and a stand-in that may lack that recipient has just had a miss.
+func (c *missChecker) checkAfterStandIn(miss stale.Miss) error {
+	site := c.session.site
+	rule := c.session.outageRule()
+	if rule == nil {
+		return nil // Without a rule, decide has deferred every miss of a stand-in for this instance.
+	}
+	stored, err := site.Catalog.State(anyTable)
+	if err != nil {
+		return fmt.Errorf("a fallback copy has answered, and the tables have become unavailable since: %w", err)
+	}
+	// A fallback copy is stored in a compressed form, but the rule must see it as Postfix does.
+	tables := site.Catalog.Copies().Resolving(stored)
+	targets := func() stale.Targets {
+		return c.session.service.Caches.targets.get(rule, tables)
+	}
+
+	// The rule returns the raft tables in which a new entry would make the recipient valid, or none if the miss is harmless.
+	for _, raftTable := range rule.RejectsOrBounces(miss, tables, targets) {
+		if site.health.table(raftTable).lastStandInMiss.load().After(c.searchStart) {
+			return fmt.Errorf("the raft table %s answers in place of its server; %w", raftTable, stale.ErrUnknownRecipient)
+		}
+	}
+	return nil
+}
+
+// isAnsweredByServer implements stale.Miss.IsAnsweredByServer.
+func (c *missChecker) isAnsweredByServer(raftTable string) bool {
+	original, ok := c.session.originalOf(raftTable)
+	if !ok || original.hasMirror {
+		return false
+	}
+	// If the server has only just recovered, the stand-in may have answered an earlier lookup of the same search.
+	hasJustStoodIn := original.health.lastStandInMiss.load().After(c.searchStart)
+	return original.isHealthy() && !hasJustStoodIn
+}
+
+// A targetCache keeps the addresses to which the aliases of one Postfix instance point, because finding them means reading whole tables.
+type targetCache struct {
+	mu      sync.Mutex // guards the fields below
+	rule    *stale.Rule
+	readAt  time.Time
+	targets stale.Targets
+}
+
+func (c *targetCache) get(rule *stale.Rule, tables stale.Lister) stale.Targets {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if rule != c.rule || time.Since(c.readAt) > targetLifetime {
+		c.rule = rule
+		c.readAt = time.Now()
+		c.targets = rule.Targets(tables)
+	}
+	return c.targets
+}

@@ -1,0 +1,47 @@
+package failover
+
+// This file reports what the lookups have shown about the stand-ins, the raft tables that answer while an SQL or LDAP server is down.
+
+import (
+	"time"
+
+	"postraft/dict/fallback"
+)
+
+// A Use says how one stand-in has been used.
+type Use struct {
+	FailingSince time.Time // zero unless the last lookup has found the server of the table failing
+	LastAnswer   time.Time // when the server has last answered a lookup in this table
+	LastUsed     time.Time // when a lookup has last needed the stand-in
+	Answered     uint64    // lookups that the stand-in has answered
+	Deferred     uint64    // lookups for which it had no answer
+
+	// LastServerAnswer is when the server has last answered a lookup in any of its tables. It is zero if one has failed since.
+	LastServerAnswer time.Time
+}
+
+// UseOf returns how a stand-in has been used since the Site was created.
+func (s *Site) UseOf(standIn fallback.Copy) Use {
+	table := s.health.table(standIn.Table)
+	server := s.health.server(standIn.Server)
+	return Use{
+		FailingSince:     server.breaker.OpenSince(standIn.Table),
+		LastAnswer:       table.lastAnswer.load(),
+		LastUsed:         table.lastFailure.load(),
+		Answered:         table.answered.Load(),
+		Deferred:         table.deferred.Load(),
+		LastServerAnswer: server.lastAnswer.load(),
+	}
+}
+
+// HasJustMissed reports whether a stand-in has answered "not found" so recently that Postfix may still be searching for that recipient.
+func (s *Site) HasJustMissed(standIn string) bool {
+	return time.Since(s.health.table(standIn).lastStandInMiss.load()) <= maxSearchTime
+}
+
+// HasNewKeySince reports whether, after a given time, a server has found a key that is missing from a raft table with a mirror. A mirror
+// is a local file with the entries of the raft table, so it lacks that key too.
+func (s *Site) HasNewKeySince(raftTable string, since time.Time) bool {
+	table, isKnown := s.health.tables.Load(raftTable) // A client chooses this name, so it must not be added to the map.
+	return isKnown && table.(*tableHealth).lastNewKey.load().After(since)
+}

@@ -1,0 +1,174 @@
+package failover
+
+// This file asks the SQL or LDAP server of a table that has a stand-in, which is a raft table that can answer in its place. It establishes
+// what the server says, or that it fails; decide.go draws the conclusion.
+//
+// A lookup passes these stages, each of which can end it:
+//
+//	askServer        takes the answer to an identical lookup (share.go)
+//	waitForServer    consults the circuit breaker, which sends only occasional trials to a failing server (trial.go)
+//	waitUnlessHung   gives up when the server is found to hang (hang.go)
+//	waitAndRecord    forwards the lookup to Postfix's own proxymap(8), and tells the breaker the outcome
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"postraft/proxy/internal/breaker"
+	"postraft/proxy/internal/nonblock"
+	"postraft/proxy/internal/wire"
+)
+
+var (
+	errServerFails = errors.New("the server of the table fails")
+	errServerHangs = errors.New("the server of the table hangs")
+)
+
+// askServer sets q.facts.server and q.fromServer, unless it returns nonblock.ErrWouldBlock or ErrInterrupted.
+func (q *Query) askServer(ctx context.Context, mode nonblock.Mode) error {
+	shared, err := q.sharedReply(mode)
+	if err != nil {
+		return err
+	}
+	if shared != nil {
+		q.setServerReply(wire.ParseReply(shared, wire.Lookup), FromSharing)
+		return nil
+	}
+
+	var reply wire.Reply
+	if mode == nonblock.NoWait {
+		reply, err = q.pollServer(ctx)
+	} else {
+		reply, err = q.waitForServer(ctx)
+	}
+	switch {
+	case errors.Is(err, nonblock.ErrWouldBlock):
+		return err
+	case isInterrupted(ctx, err):
+		return ErrInterrupted
+	case err != nil:
+		q.facts.server = failed
+	default:
+		q.setServerReply(reply, FromStock)
+	}
+	return nil
+}
+
+func (q *Query) setServerReply(reply wire.Reply, origin Origin) {
+	q.fromServer = Result{Reply: reply, Origin: origin}
+	switch reply.Status {
+	case wire.OK:
+		q.facts.server = found
+	case wire.NoKey:
+		q.facts.server = notFound
+	case wire.Retry:
+		q.facts.server = failed
+	default:
+		q.facts.server = unusable
+	}
+}
+
+// useServer ends the lookup with the reply of the server.
+func (q *Query) useServer() Result {
+	reply := q.fromServer.Reply
+	if q.fromServer.Origin == FromStock && reply.Status.IsAnswer() {
+		q.table.noteServerAnswer(q.request.Arrived)
+		q.compareWithStandIn(reply)
+		q.share(reply)
+	}
+	return q.fromServer
+}
+
+// pollServer is waitForServer without waiting. It sends a lookup only to a healthy server, for which the other stages have nothing to do.
+func (q *Query) pollServer(ctx context.Context) (wire.Reply, error) {
+	if !q.call.IsSent() && !q.table.isHealthy() {
+		return wire.Reply{}, nonblock.ErrWouldBlock
+	}
+	return q.pollStock(ctx)
+}
+
+// waitForServer returns the reply to a lookup. It fails early if the server is known to fail or hang.
+func (q *Query) waitForServer(ctx context.Context) (wire.Reply, error) {
+	if !q.standIn.IsUsable() {
+		return q.waitAndRecord(ctx) // Giving up early would gain nothing, and the server may only be slow.
+	}
+	for {
+		route, trial := q.table.server.breaker.Admit(q.table.standIn.Table)
+		switch route {
+		case breaker.ToFallback:
+			return wire.Reply{}, errServerFails
+		case breaker.AsTrial:
+			return q.runTrial(trial)
+		}
+		// An abandoned lookup is admitted again, because it may only have been stuck behind a query in another table.
+		reply, err := q.waitUnlessHung(ctx)
+		if !errors.Is(err, errServerHangs) || ctx.Err() != nil {
+			return reply, err
+		}
+	}
+}
+
+// waitUnlessHung forwards the request. It returns errServerHangs if the server is found to hang meanwhile.
+func (q *Query) waitUnlessHung(ctx context.Context) (wire.Reply, error) {
+	unlessHung, stop := q.session.cancelIfHung(ctx, q.table, q.request.Request)
+	defer stop()
+
+	server := q.table.server
+	if !q.call.IsSent() {
+		select {
+		case server.slotsCh <- struct{}{}:
+			defer func() { <-server.slotsCh }()
+		case <-unlessHung.Done():
+			return wire.Reply{}, errServerHangs
+		}
+		if server.breaker.HasHang() {
+			return wire.Reply{}, errServerHangs // The slot is free only because another lookup was abandoned.
+		}
+	}
+	reply, err := q.waitAndRecord(unlessHung)
+	if err != nil && unlessHung.Err() != nil && !isInterrupted(ctx, err) {
+		return wire.Reply{}, errServerHangs
+	}
+	return reply, err
+}
+
+// waitAndRecord forwards the request. If that is a lookup which has run to its end, the breaker learns the outcome.
+func (q *Query) waitAndRecord(ctx context.Context) (wire.Reply, error) {
+	start := time.Now()
+	reply, err := q.waitForStock(ctx)
+	if q.request.Op != wire.Lookup || ctx.Err() != nil || isInterrupted(ctx, err) {
+		return reply, err
+	}
+	status := reply.Status
+	if err != nil {
+		status = wire.Retry
+	}
+	q.table.server.breaker.Record(q.table.standIn.Table, diagnose(status, time.Since(start)))
+	return reply, err
+}
+
+// open opens a table that has a fallback copy. Opening contacts no server, and only proxymap(8) knows the flags of the table, so the
+// request is forwarded even in an outage. The exception is a hang, which may have blocked all processes of proxymap(8).
+func (q *Query) open(ctx context.Context, mode nonblock.Mode) (Result, error) {
+	var reply wire.Reply
+	var err error
+	switch {
+	case mode == nonblock.NoWait:
+		return Result{}, nonblock.ErrWouldBlock
+	case !q.standIn.IsUsable():
+		reply, err = q.waitForStock(ctx)
+	case q.table.server.breaker.HasHang():
+		err = errServerHangs
+	default:
+		reply, err = q.waitUnlessHung(ctx)
+	}
+
+	if isInterrupted(ctx, err) {
+		return Result{}, ErrInterrupted
+	}
+	if err != nil || reply.Status == wire.Retry {
+		return q.standInResult(wire.Reply{Status: wire.Retry}, errServerFails), nil
+	}
+	return Result{Reply: reply, Origin: FromStock}, nil
+}

@@ -1,0 +1,107 @@
+package failover
+
+// This file asks a stand-in: the raft table that answers for an SQL or LDAP table whose server is down. It establishes the stand-in's answer
+// and the reasons to doubt it; decide.go draws the conclusion.
+
+import (
+	"errors"
+	"slices"
+
+	"postraft/dict/fallback"
+	"postraft/proxy/internal/nonblock"
+	"postraft/proxy/internal/wire"
+)
+
+// The reasons to withhold an answer. In the log, each follows "the server of table NAME fails, and".
+var (
+	errContradicted  = errors.New("its fallback copy has an outdated answer for this key")
+	errUncheckedMiss = errors.New("it is not known whether this miss in its fallback copy would reject a recipient")
+)
+
+// A StandIn reads the raft table that can answer in place of a server.
+type StandIn interface {
+	// IsUsable reports whether the stand-in can answer any key at all.
+	IsUsable() bool
+
+	// Key returns the key of a lookup, folded to lower case if the client asks for that. It is valid until the next call of any method.
+	Key(lookup *wire.Request) []byte
+
+	// Find returns the answer to a lookup, or an error if that is not known.
+	Find(lookup *wire.Request, mode nonblock.Mode) (value []byte, found bool, err error)
+}
+
+// askStandIn sets q.fromStandIn, q.facts.standIn, and the facts about that answer.
+func (q *Query) askStandIn() {
+	value, isFound, err := q.standIn.Find(q.request.Request, nonblock.MayWait)
+	if err != nil {
+		q.fromStandIn = q.standInResult(wire.Reply{Status: wire.Retry}, err)
+		q.facts.standIn = failed
+		if !q.standIn.IsUsable() {
+			q.facts.standIn = unusable
+		}
+		return
+	}
+
+	reply := wire.Reply{Status: wire.NoKey}
+	q.facts.standIn = notFound
+	if isFound {
+		reply = wire.Reply{Status: wire.OK, Value: value}
+		q.facts.standIn = found
+	}
+	q.fromStandIn = q.standInResult(reply, nil)
+
+	key := q.standIn.Key(q.request.Request)
+	q.facts.isContradicted = q.session.site.Catalog.IsContradicted(q.table.standIn, key, answerOf(reply))
+	q.facts.isMissChecked = q.isMissChecked()
+}
+
+// isMissChecked reports whether the rule of the client's Postfix instance knows how that instance uses the stand-in.
+func (q *Query) isMissChecked() bool {
+	rule := q.session.outageRule()
+	if rule == nil {
+		return false
+	}
+	// main.cf names a migrated table itself, so every rule knows it. A fallback copy may have been added since the rule was made.
+	return q.facts.kind == migratedTable || slices.Contains(rule.Copies, q.table.standIn.Table)
+}
+
+// useStandIn ends the lookup with the answer of the stand-in.
+func (q *Query) useStandIn() Result {
+	q.table.noteServerFailure(q.request.Arrived)
+	q.table.health.answered.Add(1)
+	if q.facts.standIn == notFound {
+		q.session.site.health.noteStandInMiss(q.table.health)
+	}
+	return q.fromStandIn
+}
+
+// deferLookup ends the lookup with the status Retry.
+func (q *Query) deferLookup(cause error) Result {
+	q.table.noteServerFailure(q.request.Arrived)
+	q.table.health.deferred.Add(1)
+	return q.standInResult(wire.Reply{Status: wire.Retry}, cause)
+}
+
+func (q *Query) standInResult(reply wire.Reply, cause error) Result {
+	return Result{Reply: reply, Origin: FromStandIn, ServerTable: q.table.name, Cause: cause}
+}
+
+// compareWithStandIn is called with each answer of the server, to notice where the stand-in lags behind. It does not block.
+func (q *Query) compareWithStandIn(live wire.Reply) {
+	if q.facts.kind == fallbackCopy {
+		q.session.site.Catalog.Compare(q.table.standIn, q.standIn.Key(q.request.Request), answerOf(live))
+	}
+	if q.table.hasMirror && live.Status == wire.OK {
+		_, isFound, err := q.standIn.Find(q.request.Request, nonblock.NoWait)
+		if err == nil && !isFound {
+			q.table.health.lastNewKey.store(q.request.Arrived)
+		}
+	}
+}
+
+func answerOf(reply wire.Reply) fallback.Answer {
+	if reply.Status != wire.OK {
+		return fallback.Answer{}
+	}
+	return fallback.Answer{Found: true, Value: string(reply.Value)}
+}

@@ -1,0 +1,73 @@
+package failover
+
+import (
+	"time"
+
+	"postraft/dict"
+	"postraft/dict/fallback"
+	"postraft/proxy/internal/wire"
+)
+
+// A serverTable is an SQL or LDAP table that has a stand-in, which is a raft table that can answer while the server is down. Each request
+// gets a new one from the Catalog, so a changed configuration applies to open connections too.
+type serverTable struct {
+	name      string        // the maptype:mapname under which Postfix's own proxymap(8) knows it
+	standIn   fallback.Copy // describes a stand-in of either kind
+	hasMirror bool          // Postfix also reads the stand-in from a local file
+
+	health *tableHealth
+	server *serverHealth
+}
+
+func (s *Site) newServerTable(name string, standIn fallback.Copy) serverTable {
+	return serverTable{
+		name:    name,
+		standIn: standIn,
+		health:  s.health.table(standIn.Table),
+		server:  s.health.server(standIn.Server),
+	}
+}
+
+// copiedTable returns the table with this maptype:mapname, if it has a fallback copy.
+func (s *Session) copiedTable(name string) (t serverTable, ok bool) {
+	standIn, hasCopy := s.site.Catalog.Copies()[name]
+	if !hasCopy {
+		return serverTable{}, false
+	}
+	return s.site.newServerTable(name, standIn), true
+}
+
+// originalOf returns the table from which a raft table was migrated, if there is one that this client may use.
+func (s *Session) originalOf(raftTable string) (t serverTable, ok bool) {
+	original, exists := s.site.Catalog.Originals()[raftTable]
+	if !exists || !s.service.MayForward(original.Name) {
+		return serverTable{}, false
+	}
+	t = s.site.newServerTable(original.Name, original.StandIn(raftTable))
+	t.hasMirror = original.HasMirror
+	return t, true
+}
+
+// isHealthy reports whether lookups can go to the server without precautions.
+func (t *serverTable) isHealthy() bool {
+	return !t.standIn.IsEmptied && t.server.breaker.IsClosed(t.standIn.Table)
+}
+
+// failingSince returns the zero time unless the table's last lookup has failed.
+func (t *serverTable) failingSince() time.Time {
+	return t.server.breaker.OpenSince(t.standIn.Table)
+}
+
+// appendLookup appends a lookup in this table, with the protocol version and the flags of a client's request. proxymap(8) then uses the
+// table that it has already opened, instead of opening it again with other flags.
+func (t *serverTable) appendLookup(dst []byte, like *wire.Request, key []byte) []byte {
+	lookup := wire.Request{
+		Op:            wire.Lookup,
+		Version:       like.Version,
+		Table:         []byte(t.name),
+		InstanceFlags: like.InstanceFlags,
+		Flags:         like.Flags | like.InstanceFlags | dict.Fixed, // Without Fixed, proxymap(8) might skip the lookup.
+		Key:           key,
+	}
+	return lookup.Append(dst)
+}
