@@ -161,7 +161,7 @@ func withFallbacks(t *testing.T, copies proxy.Fallbacks, test func(db *stockData
 // after a quiet time finds the server again.
 func TestFallback_Refused(t *testing.T) {
 	withCopies(t, func(db *stockDatabase, want func(table, key, reply string) time.Duration) {
-		want("boxes", "ann@a.test", fromServer)
+		want("boxes", "bob@a.test", fromServer)
 		want("boxes", "@a.test", noKey)
 
 		db.isRefusing.Store(true)

@@ -19,8 +19,8 @@ type facts struct {
 
 	// The remaining facts are known once the stand-in has answered.
 
-	// isContradicted says that the server has given this relay another answer for the key.
-	isContradicted bool
+	// contradiction says whether the server has given this relay another answer for the key, and which.
+	contradiction contradiction
 
 	// isMissChecked says that it is known how Postfix uses the table. Session.CheckMiss can then defer just those misses that would
 	// reject a recipient.
@@ -89,7 +89,9 @@ func decideInOutage(f facts) action {
 		return useServer // Nobody knows better than the emptied table.
 	case f.standIn == unusable || f.standIn == failed:
 		return deferUnanswered
-	case f.isContradicted && f.kind == fallbackCopy:
+	case f.contradiction == addedOnServer || f.contradiction == changedOnServer:
+		return deferContradicted
+	case f.contradiction == deletedOnServer && !f.isEmptied: // In an emptied table, that miss was only the first sign of the damage.
 		return deferContradicted
 	case f.standIn == notFound && !f.isMissChecked:
 		return deferUncheckedMiss

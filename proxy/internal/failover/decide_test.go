@@ -8,29 +8,25 @@ import (
 
 // policy states the action for every combination of facts. Unlike the cases of decide, its rows have no order: exactly one must match.
 // A dash matches any value. The server is "down" if it has failed, or is unusable for a migrated table. It is "empty" if it has found nothing
-// in an emptied table, and "misconfigured" if it is unusable for a fallback copy.
+// in an emptied table, and "misconfigured" if it is unusable for a fallback copy. A deletion from an emptied table is no contradiction.
 const policy = `
-overridden  server          stand-in        kind      contradicted  miss-checked  action
-yes         -               -               -         -             -             useOverride
-no          notAsked        -               -         -             -             askServer
-no          found,notFound  -               -         -             -             useServer
-no          misconfigured   -               -         -             -             useServer
-no          down,empty      notAsked        -         -             -             askStandIn
-no          empty           unusable        -         -             -             useServer
-no          down            unusable        -         -             -             deferUnanswered
-no          down,empty      failed          -         -             -             deferUnanswered
-no          down,empty      found,notFound  copy      yes           -             deferContradicted
-no          down,empty      found           copy      no            -             useStandIn
-no          down,empty      notFound        copy      no            yes           useStandIn
-no          down,empty      notFound        copy      no            no            deferUncheckedMiss
-no          down,empty      found           migrated  -             -             useStandIn
-no          down,empty      notFound        migrated  -             yes           useStandIn
-no          down,empty      notFound        migrated  -             no            deferUncheckedMiss`
+overridden  server          stand-in        contradicted  miss-checked  action
+yes         -               -               -             -             useOverride
+no          notAsked        -               -             -             askServer
+no          found,notFound  -               -             -             useServer
+no          misconfigured   -               -             -             useServer
+no          down,empty      notAsked        -             -             askStandIn
+no          empty           unusable        -             -             useServer
+no          down            unusable        -             -             deferUnanswered
+no          down,empty      failed          -             -             deferUnanswered
+no          down,empty      found,notFound  yes           -             deferContradicted
+no          down,empty      found           no            -             useStandIn
+no          down,empty      notFound        no            yes           useStandIn
+no          down,empty      notFound        no            no            deferUncheckedMiss`
 
 // describe returns the facts in the words and the order of the policy's columns.
 func describe(f facts) []string {
 	outcomes := map[outcome]string{notAsked: "notAsked", found: "found", notFound: "notFound", failed: "failed", unusable: "unusable"}
-	kinds := map[standInKind]string{fallbackCopy: "copy", migratedTable: "migrated"}
 	yesNo := map[bool]string{true: "yes", false: "no"}
 	server := outcomes[f.server]
 	switch {
@@ -41,7 +37,11 @@ func describe(f facts) []string {
 	case f.server == unusable || f.server == failed:
 		server = "down"
 	}
-	return []string{yesNo[f.isOverridden], server, outcomes[f.standIn], kinds[f.kind], yesNo[f.isContradicted], yesNo[f.isMissChecked]}
+	isContradicted := f.contradiction != uncontradicted
+	if f.contradiction == deletedOnServer && f.isEmptied {
+		isContradicted = false
+	}
+	return []string{yesNo[f.isOverridden], server, outcomes[f.standIn], yesNo[isContradicted], yesNo[f.isMissChecked]}
 }
 
 // vary returns each of the facts with each of the values.
@@ -62,7 +62,7 @@ func allFacts() []facts {
 	all = vary(all, func(f *facts) *bool { return &f.isEmptied }, false, true)
 	all = vary(all, func(f *facts) *outcome { return &f.server }, notAsked, found, notFound, failed, unusable)
 	all = vary(all, func(f *facts) *outcome { return &f.standIn }, notAsked, found, notFound, failed, unusable)
-	all = vary(all, func(f *facts) *bool { return &f.isContradicted }, false, true)
+	all = vary(all, func(f *facts) *contradiction { return &f.contradiction }, uncontradicted, addedOnServer, changedOnServer, deletedOnServer)
 	return vary(all, func(f *facts) *bool { return &f.isMissChecked }, false, true)
 }
 

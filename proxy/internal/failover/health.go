@@ -39,6 +39,8 @@ type tableHealth struct {
 	lastStandInMiss timestamp // when the stand-in has last answered "not found"
 	lastNewKey      timestamp // when the server has last found a key that a mirrored stand-in lacks
 
+	contradictions *contradictions
+
 	answered atomic.Uint64 // lookups that the stand-in has answered
 	deferred atomic.Uint64 // lookups for which it had no safe answer
 
@@ -49,7 +51,7 @@ type tableHealth struct {
 func (h *healthRegistry) table(standIn string) *tableHealth {
 	value, ok := h.tables.Load(standIn)
 	if !ok {
-		value, _ = h.tables.LoadOrStore(standIn, &tableHealth{})
+		value, _ = h.tables.LoadOrStore(standIn, &tableHealth{contradictions: newContradictions()})
 	}
 	return value.(*tableHealth)
 }

@@ -38,7 +38,8 @@ type Catalog interface {
 	// Compare is called with each answer from the server of a table that has a fallback copy.
 	Compare(c fallback.Copy, key []byte, live fallback.Answer)
 
-	// IsContradicted reports whether the server is known to have another answer for a key than a fallback copy.
+	// IsContradicted reports whether the server is known to have another answer for a key than a fallback copy. The Site itself knows
+	// only the answers to Postfix, whereas the agent also makes lookups of its own.
 	IsContradicted(c fallback.Copy, key []byte, answer fallback.Answer) bool
 }
 

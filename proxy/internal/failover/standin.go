@@ -49,10 +49,19 @@ func (q *Query) askStandIn() {
 		q.facts.standIn = found
 	}
 	q.fromStandIn = q.standInResult(reply, nil)
-
-	key := q.standIn.Key(q.request.Request)
-	q.facts.isContradicted = q.session.site.Catalog.IsContradicted(q.table.standIn, key, answerOf(reply))
+	q.facts.contradiction = q.findContradiction(reply)
 	q.facts.isMissChecked = q.isMissChecked()
+}
+
+// findContradiction says whether the server has given this relay another answer than the stand-in gives now.
+func (q *Query) findContradiction(answer wire.Reply) contradiction {
+	key := q.standIn.Key(q.request.Request)
+	known := q.table.health.contradictions
+	result := known.find(key, known.hashAnswer(answer.Value, answer.Status == wire.OK))
+	if result == uncontradicted && q.session.site.Catalog.IsContradicted(q.table.standIn, key, answerOf(answer)) {
+		return changedOnServer
+	}
+	return result
 }
 
 // isMissChecked reports whether the rule of the client's Postfix instance knows how that instance uses the stand-in.
@@ -88,14 +97,22 @@ func (q *Query) standInResult(reply wire.Reply, cause error) Result {
 
 // compareWithStandIn is called with each answer of the server, to notice where the stand-in lags behind. It does not block.
 func (q *Query) compareWithStandIn(live wire.Reply) {
+	value, isInStandIn, err := q.standIn.Find(q.request.Request, nonblock.NoWait)
+	key := q.standIn.Key(q.request.Request)
 	if q.facts.kind == fallbackCopy {
-		q.session.site.Catalog.Compare(q.table.standIn, q.standIn.Key(q.request.Request), answerOf(live))
+		q.session.site.Catalog.Compare(q.table.standIn, key, answerOf(live)) // This lets the next sync correct the copy.
 	}
-	if q.table.hasMirror && live.Status == wire.OK {
-		_, isFound, err := q.standIn.Find(q.request.Request, nonblock.NoWait)
-		if err == nil && !isFound {
-			q.table.health.lastNewKey.store(q.request.Arrived)
-		}
+
+	known := q.table.health.contradictions
+	ofServer := known.hashAnswer(live.Value, live.Status == wire.OK)
+	if err != nil {
+		known.recordServerOnly(key, ofServer)
+		return
+	}
+	answers := comparison{server: ofServer, standIn: known.hashAnswer(value, isInStandIn)}
+	known.record(key, answers)
+	if q.table.hasMirror && answers.contradiction() == addedOnServer {
+		q.table.health.lastNewKey.store(q.request.Arrived)
 	}
 }
 

@@ -1,0 +1,64 @@
+package proxy_test
+
+import (
+	"testing"
+
+	"postraft/proxy"
+)
+
+// forEachStandIn runs a test for a migrated table and for a table with a fallback copy. Its function want checks the reply to a lookup.
+func forEachStandIn(t *testing.T, wrap func(*recordedSite) proxy.Fallbacks, test func(site *recordedSite, want func(key, reply string))) {
+	for _, table := range []string{"raft:boxes", "mysql:users"} {
+		t.Run(table, func(t *testing.T) {
+			site := &recordedSite{}
+			config := site.config()
+			config.Fallbacks = wrap(site)
+			stock := listenAsStock(t, site.serveStock)
+			c := serve(t, config, func(svc *proxy.Service) {
+				svc.Write = false
+				svc.Passthrough = stock
+				svc.Approve(site.approval())
+			}).dial()
+			test(site, func(key, reply string) {
+				c.send("request|lookup|table|" + table + "|flags|16384|key|" + key + "||")
+				if got := c.list(); got != reply {
+					t.Errorf("%s: got %s, want %s", key, got, reply)
+				}
+			})
+		})
+	}
+}
+
+func unwrapped(site *recordedSite) proxy.Fallbacks {
+	return site
+}
+
+// TestStandIn_Contradicted ensures that an outage revives no answer that the server has replaced, and that all other keys are answered.
+func TestStandIn_Contradicted(t *testing.T) {
+	forEachStandIn(t, unwrapped, func(site *recordedSite, want func(key, reply string)) {
+		want("ann@a.test", found("same"))
+		want("nobody@a.test", noKey)
+		want("Moved@a.test", found("new"))
+		want("added@a.test", found("new"))
+		want("gone@a.test", noKey)
+
+		site.set(failing)
+		want("ann@a.test", found("same"))
+		want("nobody@a.test", noKey)
+		want("moved@a.test", retry)
+		want("Added@a.test", retry)
+		want("gone@a.test", retry)
+	})
+}
+
+// TestStandIn_MissBeforeEmptied ensures that a recipient who was looked up between the loss of all rows and the next sync gets mail again.
+func TestStandIn_MissBeforeEmptied(t *testing.T) {
+	forEachStandIn(t, unwrapped, func(site *recordedSite, want func(key, reply string)) {
+		want("moved@a.test", found("new"))
+		want("gone@a.test", noKey)
+
+		site.set(emptied)
+		want("moved@a.test", retry)
+		want("gone@a.test", found("old"))
+	})
+}

@@ -1,0 +1,83 @@
+package failover
+
+import (
+	"strconv"
+	"testing"
+)
+
+// hashOf returns the hash of a value. The empty string stands for "not found".
+func (c *contradictions) hashOf(value string) answerHash {
+	return c.hashAnswer([]byte(value), value != "")
+}
+
+// TestContradictions_OneKey ensures that an answer of the stand-in counts as contradicted until it equals the server's last one.
+func TestContradictions_OneKey(t *testing.T) {
+	const unknown = "?"
+	type lookup struct{ server, standIn string }
+	for name, test := range map[string]struct {
+		lookups  []lookup
+		inOutage string // the answer of the stand-in
+		want     contradiction
+	}{
+		"never looked up":     {inOutage: "a"},
+		"in another order":    {lookups: []lookup{{server: "a,b", standIn: "b,a"}}, inOutage: "b,a"},
+		"synced after lookup": {lookups: []lookup{{server: "a", standIn: "a"}}, inOutage: "b"},
+		"added":               {lookups: []lookup{{server: "a"}}, want: addedOnServer},
+		"changed":             {lookups: []lookup{{server: "a,b", standIn: "a"}}, inOutage: "a", want: changedOnServer},
+		"deleted":             {lookups: []lookup{{standIn: "a"}}, inOutage: "a", want: deletedOnServer},
+		"caught up":           {lookups: []lookup{{server: "b", standIn: "a"}}, inOutage: "b"},
+		"partly caught up":    {lookups: []lookup{{server: "c", standIn: "a"}}, inOutage: "b", want: changedOnServer},
+		"changed back":        {lookups: []lookup{{server: "b", standIn: "a"}, {server: "a", standIn: "a"}}, inOutage: "a"},
+		"added meanwhile":     {lookups: []lookup{{server: "a", standIn: unknown}}, want: addedOnServer},
+		"still deleted":       {lookups: []lookup{{standIn: "a"}, {standIn: unknown}}, inOutage: "a", want: deletedOnServer},
+	} {
+		c := newContradictions()
+		key := []byte("key")
+		for _, l := range test.lookups {
+			if l.standIn == unknown {
+				c.recordServerOnly(key, c.hashOf(l.server))
+			} else {
+				c.record(key, comparison{server: c.hashOf(l.server), standIn: c.hashOf(l.standIn)})
+			}
+		}
+		if got := c.find(key, c.hashOf(test.inOutage)); got != test.want {
+			t.Errorf("%s: got %d, want %d", name, got, test.want)
+		}
+	}
+}
+
+// TestContradictions_Overflow ensures that the bounded memory loses no contradiction, and that hardly any other answer is affected.
+func TestContradictions_Overflow(t *testing.T) {
+	const keys = 5 * maxExact
+	c := newContradictions()
+	before := c.hashOf("before")
+	after := c.hashOf("after")
+	changes := []comparison{{server: after}, {server: after, standIn: before}, {standIn: before}}
+	keyOf := func(i int) []byte { return []byte(strconv.Itoa(i)) }
+	for i := range keys {
+		c.record(keyOf(i), changes[i%3])
+	}
+	if len(c.exact) > maxExact {
+		t.Errorf("%d keys are stored", len(c.exact))
+	}
+
+	needless := 0
+	for i := range keys {
+		if c.find(keyOf(i), changes[i%3].standIn) == uncontradicted {
+			t.Fatalf("key %d was forgotten", i)
+		}
+		afterSync := c.find(keyOf(i), changes[i%3].server)
+		otherKey := c.find(keyOf(keys+i), before)
+		if afterSync != uncontradicted || otherKey != uncontradicted {
+			needless++
+		}
+	}
+	if needless > 40 { // About one is expected.
+		t.Errorf("%d of %d keys are deferred needlessly", needless, keys)
+	}
+
+	c.record(keyOf(1), comparison{server: before, standIn: before})
+	if c.find(keyOf(1), before) != uncontradicted {
+		t.Error("an evicted key stays contradicted after the server has agreed")
+	}
+}
