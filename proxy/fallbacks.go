@@ -50,6 +50,13 @@ type FallbackAuditor interface {
 	IsServerSuspect(c fallback.Copy) bool
 }
 
+// A deletionTracker is a Fallbacks that remembers the domains which syncs have deleted.
+type deletionTracker interface {
+	// IsDeletedDomain reports whether a key, which need not be folded, is a domain that a sync has recently deleted from a stand-in.
+	// It must not block or keep the key.
+	IsDeletedDomain(raftTable string, key []byte) bool
+}
+
 // A CopyUse says how a Server has used one stand-in: since when its server fails, and how many lookups it has answered and deferred.
 type CopyUse = failover.Use
 
@@ -66,6 +73,7 @@ type catalog struct {
 	confirmer Confirmer
 	overrider Overrider
 	auditor   FallbackAuditor
+	deletions deletionTracker
 }
 
 func newCatalog(fallbacks Fallbacks) *catalog {
@@ -76,6 +84,7 @@ func newCatalog(fallbacks Fallbacks) *catalog {
 	c.confirmer, _ = fallbacks.(Confirmer)
 	c.overrider, _ = fallbacks.(Overrider)
 	c.auditor, _ = fallbacks.(FallbackAuditor)
+	c.deletions, _ = fallbacks.(deletionTracker)
 	return c
 }
 
@@ -98,6 +107,10 @@ func (c *catalog) Compare(copied fallback.Copy, key []byte, live fallback.Answer
 
 func (c *catalog) IsContradicted(copied fallback.Copy, key []byte, answer fallback.Answer) bool {
 	return c.auditor != nil && c.auditor.IsDisputed(copied, key, answer)
+}
+
+func (c *catalog) IsDeletedDomain(raftTable string, key []byte) bool {
+	return c.deletions != nil && c.deletions.IsDeletedDomain(raftTable, key)
 }
 
 // noFallbacks implements Fallbacks for a relay without stand-ins.

@@ -22,6 +22,10 @@ type facts struct {
 	// contradiction says whether the server has given this relay another answer for the key, and which.
 	contradiction contradiction
 
+	// isDeletedDomain says that the key is a domain which a sync has recently deleted. The operator may have stopped the server because
+	// that deletion was a mistake.
+	isDeletedDomain bool
+
 	// isMissChecked says that it is known how Postfix uses the table. Session.CheckMiss can then defer just those misses that would
 	// reject a recipient.
 	isMissChecked bool
@@ -59,6 +63,7 @@ const (
 
 	deferUnanswered
 	deferContradicted
+	deferDeletedDomain
 	deferUncheckedMiss
 )
 
@@ -93,6 +98,8 @@ func decideInOutage(f facts) action {
 		return deferContradicted
 	case f.contradiction == deletedOnServer && !f.isEmptied: // In an emptied table, that miss was only the first sign of the damage.
 		return deferContradicted
+	case f.standIn == notFound && f.isDeletedDomain:
+		return deferDeletedDomain
 	case f.standIn == notFound && !f.isMissChecked:
 		return deferUncheckedMiss
 	default:

@@ -10,19 +10,20 @@ import (
 // A dash matches any value. The server is "down" if it has failed, or is unusable for a migrated table. It is "empty" if it has found nothing
 // in an emptied table, and "misconfigured" if it is unusable for a fallback copy. A deletion from an emptied table is no contradiction.
 const policy = `
-overridden  server          stand-in        contradicted  miss-checked  action
-yes         -               -               -             -             useOverride
-no          notAsked        -               -             -             askServer
-no          found,notFound  -               -             -             useServer
-no          misconfigured   -               -             -             useServer
-no          down,empty      notAsked        -             -             askStandIn
-no          empty           unusable        -             -             useServer
-no          down            unusable        -             -             deferUnanswered
-no          down,empty      failed          -             -             deferUnanswered
-no          down,empty      found,notFound  yes           -             deferContradicted
-no          down,empty      found           no            -             useStandIn
-no          down,empty      notFound        no            yes           useStandIn
-no          down,empty      notFound        no            no            deferUncheckedMiss`
+overridden  server          stand-in        contradicted  deleted-domain  miss-checked  action
+yes         -               -               -             -               -             useOverride
+no          notAsked        -               -             -               -             askServer
+no          found,notFound  -               -             -               -             useServer
+no          misconfigured   -               -             -               -             useServer
+no          down,empty      notAsked        -             -               -             askStandIn
+no          empty           unusable        -             -               -             useServer
+no          down            unusable        -             -               -             deferUnanswered
+no          down,empty      failed          -             -               -             deferUnanswered
+no          down,empty      found,notFound  yes           -               -             deferContradicted
+no          down,empty      found           no            -               -             useStandIn
+no          down,empty      notFound        no            no              yes           useStandIn
+no          down,empty      notFound        no            no              no            deferUncheckedMiss
+no          down,empty      notFound        no            yes             -             deferDeletedDomain`
 
 // describe returns the facts in the words and the order of the policy's columns.
 func describe(f facts) []string {
@@ -41,7 +42,7 @@ func describe(f facts) []string {
 	if f.contradiction == deletedOnServer && f.isEmptied {
 		isContradicted = false
 	}
-	return []string{yesNo[f.isOverridden], server, outcomes[f.standIn], yesNo[isContradicted], yesNo[f.isMissChecked]}
+	return []string{yesNo[f.isOverridden], server, outcomes[f.standIn], yesNo[isContradicted], yesNo[f.isDeletedDomain], yesNo[f.isMissChecked]}
 }
 
 // vary returns each of the facts with each of the values.
@@ -63,6 +64,7 @@ func allFacts() []facts {
 	all = vary(all, func(f *facts) *outcome { return &f.server }, notAsked, found, notFound, failed, unusable)
 	all = vary(all, func(f *facts) *outcome { return &f.standIn }, notAsked, found, notFound, failed, unusable)
 	all = vary(all, func(f *facts) *contradiction { return &f.contradiction }, uncontradicted, addedOnServer, changedOnServer, deletedOnServer)
+	all = vary(all, func(f *facts) *bool { return &f.isDeletedDomain }, false, true)
 	return vary(all, func(f *facts) *bool { return &f.isMissChecked }, false, true)
 }
 
@@ -76,6 +78,7 @@ func TestDecide(t *testing.T) {
 		useOverride:        "useOverride",
 		deferUnanswered:    "deferUnanswered",
 		deferContradicted:  "deferContradicted",
+		deferDeletedDomain: "deferDeletedDomain",
 		deferUncheckedMiss: "deferUncheckedMiss",
 	}
 	matches := func(cell, value string) bool {

@@ -155,6 +155,8 @@ func (q *Query) lookUp(ctx context.Context, mode nonblock.Mode) (Result, error) 
 			return Result{Origin: FromRaftTable}, nil
 		case deferContradicted:
 			return q.deferLookup(errContradicted), nil
+		case deferDeletedDomain:
+			return q.deferLookup(errDeletedDomain), nil
 		case deferUncheckedMiss:
 			return q.deferLookup(errUncheckedMiss), nil
 		case deferUnanswered:

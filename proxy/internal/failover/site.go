@@ -35,6 +35,9 @@ type Catalog interface {
 	// IsOverridden reports whether a migrated table answers for a folded key, whatever its original has.
 	IsOverridden(raftTable string, key []byte) bool
 
+	// IsDeletedDomain reports whether a key, which need not be folded, is a domain that a sync has recently deleted from a stand-in.
+	IsDeletedDomain(raftTable string, key []byte) bool
+
 	// Compare is called with each answer from the server of a table that has a fallback copy.
 	Compare(c fallback.Copy, key []byte, live fallback.Answer)
 

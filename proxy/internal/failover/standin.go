@@ -15,6 +15,7 @@ import (
 // The reasons to withhold an answer. In the log, each follows "the server of table NAME fails, and".
 var (
 	errContradicted  = errors.New("its fallback copy has an outdated answer for this key")
+	errDeletedDomain = errors.New("a sync has recently deleted this domain")
 	errUncheckedMiss = errors.New("it is not known whether this miss in its fallback copy would reject a recipient")
 )
 
@@ -50,6 +51,7 @@ func (q *Query) askStandIn() {
 	}
 	q.fromStandIn = q.standInResult(reply, nil)
 	q.facts.contradiction = q.findContradiction(reply)
+	q.facts.isDeletedDomain = !isFound && q.session.site.Catalog.IsDeletedDomain(q.table.standIn.Table, q.request.Key)
 	q.facts.isMissChecked = q.isMissChecked()
 }
 

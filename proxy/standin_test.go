@@ -62,3 +62,23 @@ func TestStandIn_MissBeforeEmptied(t *testing.T) {
 		want("gone@a.test", found("old"))
 	})
 }
+
+// A siteWithDeletions says that a sync has just deleted every key but nobody@a.test, as if those were domains.
+type siteWithDeletions struct{ *recordedSite }
+
+func (siteWithDeletions) IsDeletedDomain(raftTable string, key []byte) bool {
+	return (raftTable == "boxes" || raftTable == "users") && string(key) != "nobody@a.test"
+}
+
+// TestStandIn_DeletedDomain ensures that a deletion takes effect while the server answers, and that its key is deferred in an outage.
+func TestStandIn_DeletedDomain(t *testing.T) {
+	wrap := func(site *recordedSite) proxy.Fallbacks { return siteWithDeletions{recordedSite: site} }
+	forEachStandIn(t, wrap, func(site *recordedSite, want func(key, reply string)) {
+		want("deleted@a.test", noKey)
+
+		site.set(failing)
+		want("deleted@a.test", retry)
+		want("nobody@a.test", noKey)
+		want("ann@a.test", found("same"))
+	})
+}
