@@ -107,6 +107,27 @@ func TestLDAP_Filters(t *testing.T) {
 	}
 }
 
+// TestLDAP_Capitals ensures that a migrated source omits a key with capitals only if its attribute is case-sensitive, as labeledURI is.
+func TestLDAP_Capitals(t *testing.T) {
+	t.Parallel()
+	d := newDirectory()
+	d.add("zoe", "mail: Zoe@x", "labeledURI: Never@x", "labeledURI: Al@x", "forward: zoe@y")
+	d.add("al", "labeledURI: al@x", "forward: al@y")
+	migrated := siteSource(d.start(t), "query_filter = (|(mail=%s)(labeledURI=%s))")
+	migrated.what += CopySuffix
+	reading, err := migrated.Read(t.Context(), dict.TypeHash, new(atomic.Int64), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var entries []string
+	for key, value := range reading.All() {
+		entries = append(entries, string(key)+" "+string(value))
+	}
+	if got, want := strings.Join(entries, "; "), "al@x al@y; zoe@x zoe@y"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 // TestLDAP_Groups ensures that groups are expanded as ldap_table(5) describes.
 func TestLDAP_Groups(t *testing.T) {
 	t.Parallel()

@@ -172,6 +172,7 @@ func (t RoundTable) open() (reader.Table, error) {
 	opened.Notes = table.NewNotes()
 	opened.Access = t.Source.access(table, dump)
 	if t.Source.isFromMigration() {
+		opened.ReplacesLookup = true
 		table.NoticeDeviations(opened.Notes)
 	}
 	return opened, nil

@@ -421,8 +421,9 @@ func TestAdopt_SamePlan(t *testing.T) {
 	relays := []*mailRelay{s.startRelay(), s.startRelay()}
 	agents := startAgentsFor(t, 2, relays)
 
-	// Postfix looks up keys in lower case, so PostgreSQL never finds a row in capitals, whereas a raft table would.
-	s.data.domains = append(s.data.domains, hostedDomain{id: s.data.nextSerial(), name: "ALL", isActive: true})
+	// Postfix defers a key that has more rows than expansion_limit, whereas a raft table would return them all.
+	s.writeFiles(t, s.server, map[string]string{"domains": panelQueries("pgsql")["domains"] + "\nexpansion_limit = 1"})
+	s.data.domains = append(s.data.domains, hostedDomain{id: s.data.nextSerial(), name: s.data.domains[0].name, isActive: true})
 	s.server.store(s.data.hosting)
 	relays[0].adopt("--except", s.table("domains"))
 	relays[0].adopt("--only", s.table("domains"))

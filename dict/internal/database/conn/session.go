@@ -156,6 +156,9 @@ type Sink interface {
 	// Add appends a value to those of a key.
 	Add(key, value []byte) error
 
+	// NoteSpelling reports how the server spells a key. Only a driver that folds its keys before Add must call it.
+	NoteSpelling(key []byte)
+
 	// Replace discards the values that have been added for a folded key, and gives it others.
 	Replace(key string, values [][]byte) error
 }

@@ -84,7 +84,7 @@ func (d *dumper) readEntries(ctx context.Context) error {
 
 	var postponed []keyedResult
 	err := d.client.scan(query, d.keys.attributes, func(entry *goldap.Entry) error {
-		keys, err := d.keys.keysOf(entry)
+		keys, err := d.keys.keysOf(entry, d.sink.NoteSpelling)
 		if err != nil {
 			return err
 		}

@@ -5,8 +5,6 @@ import (
 	"slices"
 
 	goldap "github.com/go-ldap/ldap/v3"
-
-	"postraft/dict"
 )
 
 // A filter is an LDAP filter that depends on the lookup key, such as (&(|(mail=%s)(mailAlias=%s))(status=active)).
@@ -38,14 +36,14 @@ type keyCondition struct {
 	suffix    string
 }
 
-// keyIn returns the folded key for which a value of the attribute meets the condition. ok is false if there is none.
-func (c keyCondition) keyIn(value []byte) (key string, ok bool) {
+// keyIn returns the key for which a value of the attribute meets the condition, as that value spells it. ok is false if there is none.
+func (c keyCondition) keyIn(value []byte) (key []byte, ok bool) {
 	rest, ok := cutPrefixFold(squeezeBlanks(value), c.prefix)
 	end := len(rest) - len(c.suffix)
 	if !ok || end <= 0 || !bytes.EqualFold(rest[end:], []byte(c.suffix)) {
-		return "", false
+		return nil, false
 	}
-	return string(dict.Fold(rest[:end])), true
+	return rest[:end], true
 }
 
 // matches evaluates the filter for one entry and one key, given the results of its leaves.

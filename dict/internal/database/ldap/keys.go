@@ -12,6 +12,7 @@ import (
 
 	goldap "github.com/go-ldap/ldap/v3"
 
+	"postraft/dict"
 	"postraft/dict/internal/database"
 )
 
@@ -100,8 +101,9 @@ func (k *keyFinder) readOptionalFilters() error {
 	return nil
 }
 
-// keysOf returns the distinct, folded keys of an entry that the search allEntries has found. It also counts the entry in k.seen.
-func (k *keyFinder) keysOf(entry *goldap.Entry) ([]string, error) {
+// keysOf returns the distinct, folded keys of an entry that the search allEntries has found. It also counts the entry in k.seen, and
+// passes each key to noteSpelling before it is folded.
+func (k *keyFinder) keysOf(entry *goldap.Entry, noteSpelling func(key []byte)) ([]string, error) {
 	conditionsMet := map[string][]keyCondition{} // by key
 	hasValues := false
 	for _, condition := range k.conditions {
@@ -114,7 +116,9 @@ func (k *keyFinder) keysOf(entry *goldap.Entry) ([]string, error) {
 			k.seen.attributes[condition.attribute] = true
 		}
 		for _, value := range values {
-			if key, ok := condition.keyIn(value); ok {
+			if spelling, ok := condition.keyIn(value); ok {
+				noteSpelling(spelling)
+				key := string(dict.Fold(spelling))
 				conditionsMet[key] = append(conditionsMet[key], condition)
 			}
 		}

@@ -4,7 +4,8 @@ package memory
 //
 //	SELECT operand, … FROM table, … [WHERE operand = operand AND …] [LIMIT 1]
 //
-// An operand is a column, a literal without a space or a comma, a number, or CONCAT(operand, …). A comparison ignores case.
+// An operand is a column, a literal without a space or a comma, a number, or CONCAT(operand, …). A comparison ignores case,
+// unless its left operand is BINARY(operand).
 
 import (
 	"fmt"
@@ -148,6 +149,9 @@ func (s selection) candidates(position int) [][]string {
 
 func (s selection) holds(condition string, rows [][]string) bool {
 	left, right, _ := strings.Cut(condition, " = ")
+	if strings.HasPrefix(left, "BINARY(") {
+		return s.value(left, rows) == s.value(right, rows)
+	}
 	return strings.EqualFold(s.value(left, rows), s.value(right, rows))
 }
 

@@ -64,6 +64,11 @@ func (a *attempt) run(ctx context.Context) error {
 	}
 	// The rest may take long, so it must not hold the locks of the snapshot, behind which an ALTER TABLE and then Postfix would wait.
 	a.transaction.expireSoon(ctx)
+	for _, t := range a.sources {
+		if err := a.step(ctx, t, a.correctCapitals); err != nil {
+			return err
+		}
+	}
 	for _, t := range workingTasks(a.sources) {
 		a.completeSource(ctx, t)
 	}

@@ -65,6 +65,9 @@ type Table struct {
 	Rows   *atomic.Int64 // counts the rows that have been read
 	Access conn.Access   // what a query that may have effects is allowed to do
 
+	// ReplacesLookup says that a source answers in place of Postfix's query for one key, so it must omit the rows which that never finds.
+	ReplacesLookup bool
+
 	// These are for a fallback copy.
 	Query    *copyfill.Query // from NewQuery; nil for a source
 	Stored   copyfill.Stored // nil if there is no copy yet

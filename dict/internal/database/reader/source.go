@@ -41,7 +41,9 @@ type sourceSink struct {
 
 	store        func(key, value []byte) error // valid only while the driver runs
 	entries      *dict.Source                  // the keys and values that have been stored, once the driver has finished
-	replacements map[string][]byte             // the values from Replace, by folded key
+	replacements map[string][]byte             // the values that replace the stored ones, by folded key; an empty one deletes its key
+	spellings    map[string]string             // the keys that some row spells with capitals, by folded key; see capitals.go
+	folded       []byte                        // the buffer of NoteSpelling
 }
 
 // readSource runs the query of a source. completeSource turns the result into its outcome.
@@ -82,6 +84,7 @@ func (a *attempt) dumpWith(ctx context.Context, t *task, work conn.Work) error {
 		domains:      domains,
 		expansion:    settings.NewLimit(t.File, "expansion_limit", t.Notes),
 		replacements: map[string][]byte{},
+		spellings:    map[string]string{},
 	}
 	t.Rows.Store(0)
 	s.entries, err = dict.LoadRowsWithin(t.Memory, func(store func(key, value []byte) error) error {
@@ -130,29 +133,47 @@ func (s *sourceSink) Add(key, value []byte) error {
 	}
 	if len(value) > 0 {
 		s.expansion.Count(key)
+		s.NoteSpelling(key)
 	}
 	// An empty row is passed on too, so that errors have the right row number.
 	return s.store(key, value)
 }
 
+// NoteSpelling implements conn.Sink.
+func (s *sourceSink) NoteSpelling(key []byte) {
+	if !s.table.ReplacesLookup {
+		return
+	}
+	s.folded = dict.AppendFold(s.folded[:0], key)
+	if !bytes.Equal(key, s.folded) {
+		s.spellings[string(s.folded)] = string(key)
+	}
+}
+
 // Replace implements conn.Sink. The LDAP driver calls it for a key that several entries share, once it has learned in which order Postfix
 // gets their values. The rows have been stored by then, so finalEntries applies the replacements.
 func (s *sourceSink) Replace(key string, values [][]byte) error {
+	formatted, err := s.formatValues(key, values)
+	if err != nil || len(formatted) == 0 {
+		return err
+	}
+	s.replacements[key] = formatted
+	return s.table.Memory.Check(int64(len(formatted)))
+}
+
+// formatValues returns the answer that Postfix makes of the raw values of a key.
+func (s *sourceSink) formatValues(key string, values [][]byte) ([]byte, error) {
 	var formatted [][]byte
 	for _, value := range values {
 		value, err := s.formatValue([]byte(key), value)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		if len(value) > 0 {
 			formatted = append(formatted, value)
 		}
 	}
-	if len(formatted) == 0 {
-		return nil
-	}
-	s.replacements[key] = bytes.Join(formatted, []byte(","))
-	return s.table.Memory.Check(int64(len(s.replacements[key])))
+	return bytes.Join(formatted, []byte(",")), nil
 }
 
 // formatValue applies result_format. The result is empty if Postfix would not return the value for this key.

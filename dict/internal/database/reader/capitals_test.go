@@ -1,0 +1,72 @@
+package reader_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"postraft/dict/internal/database/reader"
+)
+
+const caseSensitiveQuery = "query = SELECT goto FROM alias WHERE BINARY(address) = '%s'"
+
+func replaceLookup(table *reader.Table) {
+	table.ReplacesLookup = true
+}
+
+// TestRound_Capitals ensures that a source contains a row with capitals exactly if Postfix's query finds that row.
+func TestRound_Capitals(t *testing.T) {
+	simulate(t, func(s *site) {
+		s.server.Put("alias", "Eve@example.com eve@old.test", "Info@example.com info@old.test", "SALES@example.net bob@example.net")
+		s.files = map[string]string{
+			"exact":      "result_format = <%s>\n" + aliasDump + "\n" + caseSensitiveQuery,
+			"blind":      aliasDump + "\n" + aliasQuery,
+			"only-dump":  aliasDump,
+			"finds-none": aliasDump + "\nquery = SELECT maildir FROM mailbox WHERE address = '%s'",
+		}
+		s.round()
+		s.want("exact", "eve@example.com", "<eve@old.test>") // This source is Postfix's only answer, so it keeps all rows.
+
+		s.adjust = replaceLookup
+		for range 2 { // The second round uses the cache.
+			s.round()
+			s.want("exact", "eve@example.com", notFound)
+			s.want("exact", "info@example.com", "<ann@example.com>")
+			s.want("exact", "sales@example.net", "<bob@example.net>")
+			for _, name := range []string{"blind", "only-dump", "finds-none"} {
+				s.want(name, "eve@example.com", "eve@old.test")
+			}
+		}
+
+		s.server.Put("alias", "eve@example.com eve@new.test")
+		s.round()
+		s.want("exact", "eve@example.com", "<eve@new.test>")
+		s.files["exact"] = s.files["blind"]
+		s.round()
+		s.want("exact", "info@example.com", "ann@example.com,info@old.test")
+	})
+}
+
+// TestRound_CapitalsCost ensures that a server which ignores case gets few queries, and that only corrections are ever checked again.
+func TestRound_CapitalsCost(t *testing.T) {
+	// Each list has the number of keys that successive rounds check. An hour passes before the last round.
+	for query, checks := range map[string][]int{aliasQuery: {10, 5, 0, 0}, caseSensitiveQuery: {15, 0, 0, 15}} {
+		simulate(t, func(s *site) {
+			for i := range 15 {
+				s.server.Put("alias", fmt.Sprintf("User%d@example.com ann@example.com", i))
+			}
+			s.files["aliases"] = aliasDump + "\n" + query
+			s.adjust = replaceLookup
+			const lookupTime = time.Millisecond
+			s.server.Delay("WHERE", lookupTime)
+			for round, want := range checks {
+				if round == len(checks)-1 {
+					time.Sleep(time.Hour)
+				}
+				if lookups := int(s.round().Busy / lookupTime); lookups != 2*want {
+					s.Errorf("%s: round %d has made %d lookups, want %d", query, round, lookups, 2*want)
+				}
+			}
+		})
+	}
+}
