@@ -9,6 +9,8 @@ package sourcesync
 // deletion, so the sync follows too, unless the operator has set max-removal. There is one exception. A table is emptied if it was large and
 // has lost all its recipients or domains, or if its whole database has. That is a restore that has gone wrong, and hardly ever a customer
 // who leaves. The raft table keeps its entries, and the relays treat the server as failing (standins.go).
+//
+// A transport table is emptied only together with its database, because clearing all routes is the normal end of a server move.
 
 import (
 	"context"
@@ -70,7 +72,7 @@ func (b *batch) deletionCaseOf(ctx context.Context, t *tableSync) deletionCase {
 	}
 	if size := b.sizeOf(t); size.hasLostAll() {
 		facts.hasLostAll = true
-		facts.wasLarge = size.wasLarge() && b.service.ListsRecipients(ctx, t.nameInPostfix())
+		facts.wasLarge = size.wasLarge() && b.service.ValidatesRecipients(ctx, t.nameInPostfix())
 		facts.isDatabaseWiped = b.isDatabaseEmpty() && b.hasLostRecipients(ctx)
 	}
 	return facts
@@ -160,7 +162,7 @@ func (b *batch) isDatabaseEmpty() bool {
 // hasLostRecipients reports whether some table of the database has lost all its recipients or domains, in this sync or an earlier one.
 func (b *batch) hasLostRecipients(ctx context.Context) bool {
 	for _, t := range b.readTables() {
-		if b.sizeOf(t).hasLostAll() && b.service.ListsRecipients(ctx, t.nameInPostfix()) {
+		if b.sizeOf(t).hasLostAll() && b.service.ValidatesRecipients(ctx, t.nameInPostfix()) {
 			return true
 		}
 	}

@@ -108,9 +108,18 @@ func (s *Service) HasSecretValues(ctx context.Context, table dict.Name) bool {
 
 // ListsRecipients is catalog.ListsRecipients for the uses of a raft table on all relays, or of any other table on this host.
 func (s *Service) ListsRecipients(ctx context.Context, table dict.Name) bool {
+	return catalog.ListsRecipients(s.usesOfName(ctx, table)...)
+}
+
+// ValidatesRecipients is catalog.ValidatesRecipients for the same uses as in ListsRecipients.
+func (s *Service) ValidatesRecipients(ctx context.Context, table dict.Name) bool {
+	return catalog.ValidatesRecipients(s.usesOfName(ctx, table)...)
+}
+
+func (s *Service) usesOfName(ctx context.Context, table dict.Name) []catalog.Use {
 	if table.Type == dict.RaftType {
-		return catalog.ListsRecipients(s.relays.Usage(ctx).Uses(table.Map)...)
+		return s.relays.Usage(ctx).Uses(table.Map)
 	}
 	uses, _ := s.relays.LocalUses(ctx, table.String()) // After an error, no use is known.
-	return catalog.ListsRecipients(uses...)
+	return uses
 }

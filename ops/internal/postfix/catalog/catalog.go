@@ -145,3 +145,11 @@ func ListsRecipients(uses ...Use) bool {
 		return slices.Contains([]Role{Domains, Recipients, Aliases, LocalAliases, Transport}, Named(use.name()).Role)
 	})
 }
+
+// ValidatesRecipients reports whether Postfix rejects mail when a table with these uses loses its entries. Unlike ListsRecipients, it is
+// false for a transport table. A table without known uses may validate recipients.
+func ValidatesRecipients(uses ...Use) bool {
+	return len(uses) == 0 || slices.ContainsFunc(uses, func(use Use) bool {
+		return slices.Contains([]Role{Domains, Recipients, Aliases, LocalAliases}, Named(use.name()).Role)
+	})
+}

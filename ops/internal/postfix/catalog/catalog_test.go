@@ -83,3 +83,23 @@ func TestHoldSecrets(t *testing.T) {
 		t.Error("a second use makes private keys public")
 	}
 }
+
+// TestValidatesRecipients ensures that a transport table counts only if it also lists domains.
+func TestValidatesRecipients(t *testing.T) {
+	for parameters, want := range map[string]bool{
+		"":                             true,
+		"virtual_mailbox_maps":         true,
+		"virtual_alias_maps":           true,
+		"transport_maps":               false,
+		"transport_maps relay_domains": true,
+		"sender_bcc_maps":              false,
+	} {
+		var uses []catalog.Use
+		for parameter := range strings.FieldsSeq(parameters) {
+			uses = append(uses, catalog.Use{Parameter: parameter})
+		}
+		if got := catalog.ValidatesRecipients(uses...); got != want {
+			t.Errorf("%q: got %t, want %t", parameters, got, want)
+		}
+	}
+}
