@@ -18,6 +18,7 @@ import (
 	"sync"
 	"time"
 
+	"postraft/dict/fallback"
 	"postraft/dict/wait"
 	"postraft/fsm/standby"
 	"postraft/proxy"
@@ -100,7 +101,7 @@ func (s *service) newOwnServer(why error) (*proxy.Server, error) {
 	tables := unavailableTables(errors.New("the agent is down"))
 	if s.wantsStandby() {
 		tables = stored.load(s.env.ConfigDir)
-		tables.originals, _ = proxy.LoadOriginals(s.runDir()) // After a reboot, the standby copy answers alone.
+		tables.originals = s.loadOriginals(stored)
 		outage.Outage = tables.describe(outage.Since)
 		s.warnIfUnrecorded(outage.Save())
 		s.warn(outage.String() + "; " + withAdvice(why))
@@ -118,10 +119,19 @@ func (s *service) newOwnServer(why error) (*proxy.Server, error) {
 	// An alias must never reach the stock service, which would answer from the file that a raft table has replaced.
 	aliases, err := proxy.LoadAliases(s.runDir())
 	if err != nil {
-		aliases = stored.aliases() // A reboot empties the run directory.
+		aliases = stored.settings().Aliases // A reboot empties the run directory.
 	}
 	server.SetAliases(aliases)
 	return server, nil
+}
+
+// loadOriginals returns the SQL and LDAP tables that answer for raft tables while their servers work.
+func (s *service) loadOriginals(stored standbyFile) fallback.Originals {
+	originals, err := proxy.LoadOriginals(s.runDir())
+	if err != nil {
+		return stored.settings().Originals // A reboot empties the run directory.
+	}
+	return originals
 }
 
 // withAdvice returns the text of an error of master.FindAgent, and what to do about it.

@@ -53,13 +53,13 @@ func (s standbyFile) close() {
 	}
 }
 
-// aliases returns the agent's aliases, or nil if the copy does not tell.
-func (s standbyFile) aliases() proxy.Aliases {
+// settings returns the agent's settings, even if the tables of the copy are damaged. They are empty if they cannot be read.
+func (s standbyFile) settings() standby.Settings {
 	if s.err != nil {
-		return nil
+		return standby.Settings{}
 	}
 	settings, _ := s.file.Settings()
-	return settings.Aliases
+	return settings
 }
 
 // load parses the copy for the Postfix instance in configDir.
@@ -171,6 +171,12 @@ func (c *standbyTables) IsOverridden(raftTable string, key []byte) bool {
 	}
 	table, exists := c.copy.State.Table(raftTable)
 	return exists && table.Item(key).Temporary.Value != nil
+}
+
+// IsDeletedDomain reports whether a key is a domain that was deleted from a raft table shortly before the agent stopped. The proxymap
+// server defers it while the SQL or LDAP server of that table is down.
+func (c *standbyTables) IsDeletedDomain(raftTable string, key []byte) bool {
+	return c.unavailable == nil && c.copy.DeletedDomains.Has(raftTable, key)
 }
 
 // State implements proxy.Fallbacks.

@@ -36,6 +36,11 @@ var (
 // NoAnswer is the value that the raft table of a copy has for a key whose answer is unknown.
 const NoAnswer = copytable.WithdrawnValue
 
+// IsFound reports whether a value in the raft table of a copy says that the server has found its key.
+func IsFound(stored []byte) bool {
+	return copytable.IsPositive(string(stored))
+}
+
 // A Copy describes the fallback copy of one Postfix table on one relay. It is plain data, so that the front end can use a stored one
 // while the agent is down. The JSON names must therefore not change.
 type Copy struct {

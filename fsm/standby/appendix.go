@@ -1,39 +1,96 @@
 package standby
 
+// After a downgrade, the front end of an earlier release must be able to read the standby copy. It refuses a JSON value with fields that
+// it does not know, but it ignores whatever follows the values that it knows. So each release appends its new settings as another value:
+//
+//	in the base           the head (1.3), the whole rules (1.4), the serverSettings (1.8)
+//	in a journal record   the Settings (1.4), the serverSettings (1.8)
+//
+// What follows the head is called the appendix.
+
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"io"
+	"slices"
 
+	"postraft/dict/fallback"
 	"postraft/dict/stale"
 	"postraft/fsm/internal/snapshot"
 	"postraft/fsm/internal/wire"
 )
 
-// After a downgrade, the front end of version 1.3 must be able to read the copy. It refuses a head with fields that it does not know, but
-// ignores the appendix of the head. So the head has only the parts of each rule that version 1.3 knows, and the appendix has the whole rules.
+// serverSettings is the stored form of the fields that Settings has gained in release 1.8.
+type serverSettings struct {
+	Originals      fallback.Originals      `json:"originals,omitempty"`
+	DeletedDomains fallback.DeletedDomains `json:"deleted_domains,omitempty"`
+}
 
-// splitOffRules reduces the rules in the head, and returns the appendix.
-func (h *head) splitOffRules() snapshot.Appendix {
-	if len(h.Settings.Rules) == 0 {
+// encodeServerSettings returns nil if there are none.
+func (s *Settings) encodeServerSettings() []byte {
+	if len(s.Originals) == 0 && len(s.DeletedDomains) == 0 {
 		return nil
 	}
-	whole := wire.JSON(h.Settings.Rules)
+	return wire.JSON(serverSettings{Originals: s.Originals, DeletedDomains: s.DeletedDomains})
+}
+
+// decodeServerSettings reads the next value, if there is one.
+func (s *Settings) decodeServerSettings(in *json.Decoder) error {
+	var stored serverSettings
+	if err := in.Decode(&stored); err != nil && !errors.Is(err, io.EOF) {
+		return err
+	}
+	s.Originals = stored.Originals
+	s.DeletedDomains = stored.DeletedDomains
+	return nil
+}
+
+// splitOffAppendix reduces the rules in the head to what release 1.3 knows, and returns the appendix.
+func (h *head) splitOffAppendix() snapshot.Appendix {
+	servers := h.Settings.encodeServerSettings()
+	if len(h.Settings.Rules) == 0 && servers == nil {
+		return nil
+	}
+	appendix := slices.Concat(wire.JSON(h.Settings.Rules), servers)
 	reduced := map[string]*stale.Rule{}
 	for dir, rule := range h.Settings.Rules {
 		reduced[dir] = &stale.Rule{Deciders: rule.Deciders, NoUTF8: rule.NoUTF8}
 	}
 	h.Settings.Rules = reduced
-	return func(emit func(part []byte)) { emit(whole) }
+	return func(emit func(part []byte)) { emit(appendix) }
 }
 
-// restoreRules is the inverse of splitOffRules. A copy from version 1.3 has an empty appendix.
-func (h *head) restoreRules(appendix io.Reader) error {
+// mergeAppendix is the inverse of splitOffAppendix. A copy from release 1.3 has an empty appendix.
+func (h *head) mergeAppendix(appendix io.Reader) error {
+	in := json.NewDecoder(appendix)
 	var whole map[string]*stale.Rule
-	err := json.NewDecoder(appendix).Decode(&whole)
+	err := in.Decode(&whole)
 	if errors.Is(err, io.EOF) {
 		return nil
 	}
+	if err != nil {
+		return err
+	}
 	h.Settings.Rules = whole
-	return err
+	return h.Settings.decodeServerSettings(in)
+}
+
+// encodeJournalSettings returns the settings in the form that a journal record stores.
+func encodeJournalSettings(settings Settings) []byte {
+	return slices.Concat(wire.JSON(settings), settings.encodeServerSettings())
+}
+
+// decodeJournalSettings is the inverse of encodeJournalSettings.
+func decodeJournalSettings(encoded []byte) (Settings, error) {
+	in := json.NewDecoder(bytes.NewReader(encoded))
+	in.DisallowUnknownFields()
+	var settings Settings
+	if err := in.Decode(&settings); err != nil {
+		return Settings{}, err
+	}
+	if err := settings.decodeServerSettings(in); err != nil {
+		return Settings{}, err
+	}
+	return settings, nil
 }

@@ -7,7 +7,9 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+	"time"
 
+	"postraft/dict/fallback"
 	"postraft/dict/stale"
 	"postraft/fsm/internal/snapshot"
 	"postraft/fsm/internal/state"
@@ -44,5 +46,26 @@ func TestSave_RulesOfLaterVersions(t *testing.T) {
 	err = in.Head(&head, func(io.Reader) {})
 	if err != nil || !strings.Contains(string(head), "deciders") || strings.Contains(string(head), "unlisted") {
 		t.Errorf("the head is %s, %v", head, err)
+	}
+}
+
+// TestWriter_ServerSettings ensures that the base and the journal keep the originals and the deleted domains, outside the JSON value in
+// which release 1.7 would refuse them.
+func TestWriter_ServerSettings(t *testing.T) {
+	dir := t.TempDir()
+	writer := standby.NewWriter(dir)
+	originals := fallback.Originals{"domains": {Name: "mysql:/etc/postfix/domains.cf", Server: "db"}}
+	deleted := fallback.DeletedDomains{"domains": {"gone.test": time.Unix(1_000_000, 0).UTC()}}
+	for _, settings := range []standby.Settings{{Originals: originals}, {Originals: originals, DeletedDomains: deleted}, {}} {
+		if err := writer.Write(&standby.Copy{Settings: settings, State: state.New(1, 1, map[string]*table.Table{})}); err != nil {
+			t.Fatal(err)
+		}
+		loaded, err := standby.Load(dir)
+		if err != nil || !reflect.DeepEqual(loaded.Settings, settings) {
+			t.Fatalf("got %+v, %v, want %+v", loaded, err, settings)
+		}
+		if encoded, err := json.Marshal(settings); err != nil || string(encoded) != "{}" {
+			t.Errorf("release 1.7 would read %s, %v", encoded, err)
+		}
 	}
 }

@@ -4,8 +4,6 @@ package standby
 // modification time even while an agent appends to the journal.
 
 import (
-	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -126,7 +124,7 @@ func (f *File) readHead() (head, *snapshot.Reader, error) {
 	}
 	var h head
 	var appendixErr error
-	if err := in.Head(&h, func(appendix io.Reader) { appendixErr = h.restoreRules(appendix) }); err != nil {
+	if err := in.Head(&h, func(appendix io.Reader) { appendixErr = h.mergeAppendix(appendix) }); err != nil {
 		return head{}, nil, err
 	}
 	return h, in, appendixErr
@@ -156,10 +154,8 @@ func (f *File) readJournal(in *snapshot.Reader, ofBase Settings) ([]*journal.Rec
 		return records, ofBase, nil
 	}
 
-	var settings Settings
-	decoder := json.NewDecoder(bytes.NewReader(newest))
-	decoder.DisallowUnknownFields()
-	if err := decoder.Decode(&settings); err != nil {
+	settings, err := decodeJournalSettings(newest)
+	if err != nil {
 		return nil, Settings{}, fmt.Errorf("%w: %v: written by a newer version?", journal.ErrInvalid, err)
 	}
 	return records, settings, nil

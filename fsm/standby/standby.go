@@ -41,6 +41,10 @@ type Settings struct {
 	MaxStaleness time.Duration          `json:"max_staleness,omitzero"` // for all tables; zero means no limit
 	Rules        map[string]*stale.Rule `json:"rules,omitempty"`        // by the configuration directory of a Postfix instance
 	Fallbacks    fallback.Copies        `json:"fallbacks,omitempty"`
+
+	// These are stored separately, because earlier releases refuse fields that they do not know. See appendix.go.
+	Originals      fallback.Originals      `json:"-"`
+	DeletedDomains fallback.DeletedDomains `json:"-"`
 }
 
 // head is the first frame of the file. A reader refuses fields that it does not know.
@@ -101,7 +105,7 @@ func (c *Copy) encode() (head, *snapshot.Body) {
 // Save replaces the copy in a data directory by one without a journal, and syncs it. Only its owner can read the file.
 func (c *Copy) Save(dataDir string) error {
 	h, body := c.encode()
-	appendix := h.splitOffRules()
+	appendix := h.splitOffAppendix()
 	path := Path(dataDir)
 	options := safefile.Options{
 		IfExists: safefile.Overwrite,

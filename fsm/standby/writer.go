@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"postraft/fsm/internal/journal"
-	"postraft/fsm/internal/wire"
 )
 
 const (
@@ -52,7 +51,7 @@ func (w *Writer) Write(next *Copy) error {
 		return w.replace(next)
 	}
 	if !reflect.DeepEqual(w.saved.Settings, next.Settings) {
-		record.Settings = wire.JSON(next.Settings)
+		record.Settings = encodeJournalSettings(next.Settings)
 	}
 	if len(record.Tables) == 0 && len(record.Settings) == 0 {
 		return w.confirm(next)

@@ -28,6 +28,7 @@ func (a *fullAgent) newFallbackKeeper() *fallbacks.Keeper {
 		MigratedSources: a.migratedSources,
 		HasMirror:       a.hasMirror,
 		SaveOriginals:   a.saveOriginals,
+		DeletedDomains:  a.savedDeletedDomains(),
 		IsEmptied:       a.sources.IsEmptied,
 		FSM:             func() *fsm.FSM { return a.node.FSM() },
 		State: func(table string) (fallback.Tables, error) {

@@ -126,6 +126,7 @@ func (a *fullAgent) openService(core service.Config) server.Config {
 		postfix:       &a.postfix,
 		staleness:     a.staleness,
 		fallbacks:     a.fallbacks,
+		sources:       a.sources,
 		migrations:    a.migrations,
 		banQueue:      a.banQueue,
 		checkSettings: a.settings.fileChecker(),
@@ -212,6 +213,7 @@ type requestParts struct {
 	postfix       *mta.Host
 	staleness     *staleness.Guard
 	fallbacks     *fallbacks.Keeper
+	sources       *sourcesync.Syncer
 	migrations    adopted.Tracker
 	banQueue      *bans.Queue
 	checkSettings func() []error
@@ -240,6 +242,9 @@ func withFeatures(core service.Config, parts requestParts) (server.Config, clust
 		helpdesk.AdviseOnEffects(parts.relays),
 		helpdesk.AdviseOnClosedMailboxes(parts.relays, core.Logger),
 		validation.Advise(parts.relays),
+	}
+	if parts.sources != nil {
+		core.Advisers = append(core.Advisers, fallbacks.AdviseOnForcedDeletions(parts.sources.HasOriginalAnywhere))
 	}
 	endpoints := []apiv1.Endpoints{
 		reviewer.Endpoints(reporter.Warnings),

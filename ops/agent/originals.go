@@ -15,6 +15,7 @@ import (
 	"postraft/dict/source"
 	"postraft/ops/internal/feature/database/dependency"
 	"postraft/ops/internal/feature/database/fallbacks"
+	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/internal/postfix/mta"
 	"postraft/ops/internal/task"
 	"postraft/ops/sourcesync"
@@ -85,6 +86,12 @@ func (a *fullAgent) watchServerTables(ctx context.Context) {
 	a.postfix.Watch(ctx, func() {
 		usage := fallbacks.Usage{IsKnown: true}
 		for _, instance := range a.instancesInUse(ctx) {
+			usage.Instances++
+			for _, use := range instance.Uses() {
+				if catalog.Named(use.Parameter).Role == catalog.Domains {
+					usage.DomainTables = append(usage.DomainTables, dict.TrimProxy(use.Table))
+				}
+			}
 			usage.Unapproved = append(usage.Unapproved, instance.UnapprovedOriginals()...)
 			usage.OpenedDirectly = append(usage.OpenedDirectly, dependency.OpenedDirectly(instance.Setup)...)
 			instance.Close()

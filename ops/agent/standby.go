@@ -12,6 +12,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/cluster/store"
+	"postraft/dict/fallback"
 	"postraft/dict/wait"
 	"postraft/fsm/standby"
 	"postraft/ops/internal/task"
@@ -37,10 +38,12 @@ func (s standbySource) Current() *standby.Copy {
 	}
 	return &standby.Copy{
 		Settings: standby.Settings{
-			Aliases:      s.proxy.Aliases(),
-			MaxStaleness: s.settings.Node.MaxStaleness,
-			Fallbacks:    s.fallbacks.Copies(),
-			Rules:        s.staleness.Rules(),
+			Aliases:        s.proxy.Aliases(),
+			MaxStaleness:   s.settings.Node.MaxStaleness,
+			Fallbacks:      s.fallbacks.Copies(),
+			Originals:      s.fallbacks.Originals(),
+			DeletedDomains: s.fallbacks.DeletedDomains(),
+			Rules:          s.staleness.Rules(),
 		},
 		State:     state,
 		Confirmed: confirmed,
@@ -81,6 +84,24 @@ func (a *fullAgent) keepStandbyCopy(ctx context.Context) {
 			a.log.Warn("cannot remove the standby copy of the discarded tables", "err", err)
 		}
 	}
+}
+
+// savedDeletedDomains returns the recently deleted domains that the previous run has left in the standby copy. An unreadable copy has none,
+// and needs no report, because this run replaces it.
+func (a *fullAgent) savedDeletedDomains() fallback.DeletedDomains {
+	if len(a.settings.sourceTables(a.dbSettings)) == 0 {
+		return nil // A relay without a database need not read the file.
+	}
+	file, err := standby.Open(a.settings.Node.DataDir)
+	if err != nil {
+		return nil
+	}
+	defer file.Close()
+	settings, err := file.Settings()
+	if err != nil {
+		return nil
+	}
+	return settings.DeletedDomains
 }
 
 // saveAliases leaves the aliases in the run directory, for a front end that has no standby copy.

@@ -11,12 +11,22 @@ import "slices"
 
 // hasOriginalEverywhere reports whether Postfix asks the original of a table on each node that defines its source.
 func (s *Syncer) hasOriginalEverywhere(table string) bool {
-	var definers []definer
-	if c := s.coordinator.Load(); c != nil {
-		definers = c.site.Load().sources[table].definers
-	}
 	lacksOriginal := func(d definer) bool { return !d.HasOriginal }
-	return s.hasOriginal(table) && !slices.ContainsFunc(definers, lacksOriginal)
+	return s.hasOriginal(table) && !slices.ContainsFunc(s.definersOf(table), lacksOriginal)
+}
+
+// HasOriginalAnywhere reports whether some relay sends its lookups in a raft table to the SQL or LDAP server. It does not block.
+func (s *Syncer) HasOriginalAnywhere(table string) bool {
+	return s.hasOriginal(table) || slices.ContainsFunc(s.definersOf(table), func(d definer) bool { return d.HasOriginal })
+}
+
+// definersOf returns the nodes that define the source of a table.
+func (s *Syncer) definersOf(table string) []definer {
+	c := s.coordinator.Load()
+	if c == nil {
+		return nil
+	}
+	return c.site.Load().sources[table].definers
 }
 
 func (s *Syncer) hasOriginal(table string) bool {

@@ -178,6 +178,15 @@ func TestPanel_Exceptions(t *testing.T) {
 	s.server.store(s.data.hosting)
 	wantRoute(alias, "later@store.test")
 
+	const noEffect = "no effect while its database server answers"
+	clitest.Has(t, relay.agent.Must("", "delete", "aliases", alias, "--force"), noEffect)
+	wantRoute(alias, "later@store.test")
+	s.data.forwards = s.data.forwards[:len(s.data.forwards)-1]
+	s.server.store(s.data.hosting)
+	if output := syncOnce(t, relay.agent, "aliases", "--force"); strings.Contains(output, noEffect) {
+		t.Errorf("a sync warns about its own deletion:\n%s", output)
+	}
+
 	s.server.store(hosting{})
 	if output, code := relay.agent.Command("", "source", "sync", "boxes"); code == 0 {
 		t.Fatalf("the sync of an empty database was not refused:\n%s", output)

@@ -17,6 +17,7 @@ import (
 	"postraft/dict/source"
 	"postraft/dict/stale"
 	"postraft/fsm"
+	"postraft/ops/internal/feature/database/deleteddomains"
 	"postraft/ops/internal/task"
 	"postraft/proxy"
 )
@@ -24,7 +25,7 @@ import (
 // refreshInterval is how often the files of the copies are read, and disputed keys are reported.
 const refreshInterval = time.Second
 
-// Config connects a Keeper to the agent. All fields are required.
+// Config connects a Keeper to the agent. All functions are required.
 type Config struct {
 	// Sources returns the sources of the relay that fill fallback copies, by raft table.
 	Sources func() map[string]source.Source
@@ -40,6 +41,9 @@ type Config struct {
 
 	// SaveOriginals is called when the originals have changed.
 	SaveOriginals func(fallback.Originals)
+
+	// DeletedDomains has the last result of Keeper.DeletedDomains in the agent's previous run. It may be nil.
+	DeletedDomains fallback.DeletedDomains
 
 	// IsEmptied is sourcesync.Syncer.IsEmptied. The agent must call Refresh when that changes.
 	IsEmptied func(raftTable string) bool
@@ -76,6 +80,7 @@ type Keeper struct {
 	readerOutages  eventTimes // when the reader was first seen failing, by fallback.Copy.Table; only while it does
 	targets        targetCache
 	forced         forcedKeyCache
+	deletedDomains *deleteddomains.Tracker
 
 	usage atomic.Pointer[Usage] // never nil
 
@@ -95,6 +100,7 @@ type snapshot struct {
 func New(config Config) *Keeper {
 	k := &Keeper{config: config}
 	k.forced.byTable = map[string]cachedKeys{}
+	k.deletedDomains = deleteddomains.NewTracker(config.DeletedDomains, k.domainTables)
 	k.current.Store(&snapshot{})
 	k.usage.Store(&Usage{})
 	return k
@@ -112,6 +118,7 @@ func (k *Keeper) Run(ctx context.Context) {
 		k.forgetExplainedFailures()
 		k.targets.clear()
 		k.Refresh()
+		k.deletedDomains.Update()
 	})
 }
 

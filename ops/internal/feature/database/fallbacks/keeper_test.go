@@ -15,6 +15,7 @@ import (
 	"postraft/dict/source"
 	"postraft/dict/stale"
 	"postraft/dict/testkit"
+	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/feature/database/fallbacks"
 	"postraft/proxy"
@@ -95,6 +96,7 @@ func withKeeper(t *testing.T, test func(*fallbacks.Keeper, *cluster)) {
 		keeper := fallbacks.New(fallbacks.Config{
 			Sources:         func() map[string]source.Source { return map[string]source.Source{"copy": sourceOf(*c.query.Load())} },
 			MigratedSources: func() map[string]source.Source { return nil },
+			FSM:             func() *fsm.FSM { return fsm.New(fsm.Options{}) },
 			SaveOriginals:   func(fallback.Originals) {},
 			IsEmptied:       func(string) bool { return false },
 			RejectedSource:  c.rejectedSource,

@@ -11,6 +11,7 @@ import (
 	"postraft/dict/fallback"
 	"postraft/dict/source"
 	"postraft/dict/testkit"
+	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/feature/database/fallbacks"
 	"postraft/proxy"
@@ -52,6 +53,7 @@ func keeperOfOriginals(t *testing.T, db *atomic.Pointer[databaseState]) *fallbac
 	keeper := fallbacks.New(fallbacks.Config{
 		Sources:         func() map[string]source.Source { return nil },
 		MigratedSources: func() map[string]source.Source { return sources },
+		FSM:             func() *fsm.FSM { return fsm.New(fsm.Options{}) },
 		SaveOriginals:   func(fallback.Originals) {},
 		HasMirror:       func(table string) bool { return stateOf(table).hasMirror },
 		IsEmptied:       func(table string) bool { return stateOf(table).isEmptied },

@@ -21,9 +21,11 @@ const failureWarningDelay = 5 * time.Second
 const failureReason = "the server of %s does not answer on this relay; see the mail log; " +
 	"Postfix tries again each minute; if you have edited that file, run: postfix reload"
 
-// A Usage lists the SQL and LDAP tables that the Postfix instances of the host use in another way than a migration intends.
+// A Usage says how the Postfix instances of the host use their SQL and LDAP tables.
 type Usage struct {
 	IsKnown        bool     // the configurations have been read
+	Instances      int      // how many there are; the agent may learn of one only when its front end connects
+	DomainTables   []string // the tables in parameters such as relay_domains, without "proxy:"
 	Unapproved     []string // the raft tables whose originals some proxy_read_maps lacks
 	OpenedDirectly []string // the tables that some daemon, such as virtual(8), reads without proxymap(8)
 }

@@ -77,8 +77,17 @@ func (k *Keeper) Contradict(ctx context.Context, table string, ofServer map[stri
 }
 
 // CheckMiss returns an error if the proxymap server would answer a miss with RETRY. That is so if the miss would reject a recipient, who
-// may merely be too new for a copy. tables are the SQL and LDAP tables in whose place raft tables have answered in this trace.
+// may merely be too new for a copy, or if its key is a recently deleted domain. tables are the SQL and LDAP tables in whose place raft
+// tables have answered in this trace.
 func (k *Keeper) CheckMiss(instance string, miss stale.Miss, tables []string) error {
+	for _, table := range tables {
+		raftTable := k.standInOf(table).Table
+		isMissInTable := miss.Table == table || miss.RaftTable == raftTable
+		if isMissInTable && k.IsDeletedDomain(raftTable, miss.Key) {
+			return ErrDeletedDomain
+		}
+	}
+
 	outageRule := k.config.Rule(instance).InOutage()
 	if len(tables) == 0 || outageRule == nil {
 		return nil
