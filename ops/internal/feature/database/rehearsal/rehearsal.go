@@ -25,6 +25,7 @@ import (
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/feature/database/dependency"
+	"postraft/ops/internal/feature/database/fallbacks"
 	"postraft/ops/internal/postfix/mta"
 	"postraft/ops/route"
 )
@@ -86,7 +87,7 @@ func (s site) rehearse(messages []route.Mail, failing []string) result {
 		}
 		// A message that Postfix refuses is traced too, because its lookups show which copies can answer at all.
 		after, fault := down.trace(message)
-		if before.Result != route.Accepted || down.isUnvalidated(message, after) || down.isUnknownInAliasDomain(message, before) {
+		if before.Result != route.Accepted || down.isUnvalidated(message, before) || down.isUnknownInAliasDomain(message, before) {
 			continue
 		}
 
@@ -212,10 +213,14 @@ func (o *outage) trace(message route.Mail) (traced route.Result, fault *api.Obst
 	return traced, o.fault
 }
 
-// isUnvalidated reports whether the last trace has kept a message in the queue because no table has its recipient. Postfix accepts any
-// recipient from sendmail(1), which does not make it known mail.
-func (o *outage) isUnvalidated(message route.Mail, after route.Result) bool {
-	return after.Result == route.Accepted && strings.EqualFold(o.deferredMiss, message.To)
+// isUnvalidated reports whether the last trace was deferred because no table has its recipient. Postfix accepts any recipient from
+// sendmail(1), and with smtpd_reject_unlisted_recipient = no also from SMTP clients. That does not make it known mail.
+func (o *outage) isUnvalidated(message route.Mail, before route.Result) bool {
+	// In a virtual alias domain, the deferred lookup is that of the catch-all. The recipient is unknown if its mail bounces today.
+	if _, domain := mailaddr.Split(message.To); strings.EqualFold(o.deferredMiss, "@"+domain) {
+		return len(before.Destinations) == 1 && before.Destinations[0].Status == route.StatusBounced
+	}
+	return strings.EqualFold(o.deferredMiss, message.To)
 }
 
 // isUnknownInAliasDomain reports whether the last trace was deferred only for a user who does not exist. With the entry
@@ -253,7 +258,9 @@ func (o *outage) lookup(query route.Query) (route.Answer, error) {
 
 	// The agent defers a miss that would reject a recipient, who may be too new for the copies.
 	miss := stale.Miss{Table: table, RaftTable: o.RaftTable(query.Table), Key: []byte(query.Key)}
-	if err := o.copies.CheckMiss(o.Config.Dir(), miss, o.usedCopies); err != nil {
+	err = o.copies.CheckMiss(o.Config.Dir(), miss, o.usedCopies)
+	// Other tables may still have addresses in a deleted domain. Deferring those is intended, and no obstacle to known mail.
+	if err != nil && !errors.Is(err, fallbacks.ErrDeletedDomain) {
 		if o.fault == nil {
 			o.deferredMiss = query.Key
 		}

@@ -23,7 +23,7 @@ const (
 	mainCF = "compatibility_level = 3.6\nmyhostname = mx.test\nmydestination =\nalias_maps =\nrelay_domains = example.com\n" +
 		"relay_recipient_maps = proxy:" + boxes + "\n"
 	masterCF = "smtp inet n - n - - smtpd\ncleanup unix n - n - 0 cleanup\nqmgr unix n - n 300 1 qmgr\nrewrite unix - - n - - trivial-rewrite\n" +
-		"proxymap unix - - n - - proxymap\nrelay unix - - n - - smtp\nsmtp unix - - n - - smtp\n"
+		"proxymap unix - - n - - proxymap\nrelay unix - - n - - smtp\nsmtp unix - - n - - smtp\nerror unix - - n - - error\n"
 )
 
 // A scriptedCopy implements CopyKeeper for the table boxes.
@@ -90,13 +90,14 @@ func TestSite_Rehearse(t *testing.T) {
 	}
 }
 
-// A deferringCopy defers the last miss for each unknown recipient in example.com.
+// A deferringCopy defers the last miss for each unknown recipient in example.com, and in the virtual alias domain alias.example.
 type deferringCopy struct {
 	scriptedCopy
 }
 
 func (deferringCopy) CheckMiss(_ string, miss stale.Miss, _ []string) error {
-	if key := string(miss.Key); strings.HasSuffix(key, "@example.com") && !strings.HasPrefix(key, "postmaster@") {
+	key := string(miss.Key)
+	if key == "@alias.example" || strings.HasSuffix(key, "@example.com") && !strings.HasPrefix(key, "postmaster@") {
 		return dict.ErrRetry
 	}
 	return nil
@@ -133,9 +134,10 @@ func TestSite_AliasDomain(t *testing.T) {
 	}
 }
 
-// TestSite_Sendmail ensures that local mail for an unknown recipient is no known mail, although Postfix accepts it.
-func TestSite_Sendmail(t *testing.T) {
-	withAliases := mainCF + "virtual_alias_domains =\nvirtual_alias_maps = proxy:" + boxes + "\n"
+// TestSite_UnvalidatedRecipient ensures that mail for an unknown recipient is no known mail, although sendmail(1) or smtpd(8) accepts it.
+func TestSite_UnvalidatedRecipient(t *testing.T) {
+	withAliases := mainCF + "smtpd_reject_unlisted_recipient = no\nvirtual_alias_domains = alias.example\n" +
+		"virtual_alias_maps = proxy:" + boxes + "\n"
 	loaded, err := mta.LoadOffline(t.Context(), opstest.PostfixConfig(t, withAliases, masterCF+"pickup unix n - n 60 1 pickup\n"))
 	if err != nil {
 		t.Fatal(err)
@@ -147,8 +149,10 @@ func TestSite_Sendmail(t *testing.T) {
 		copies:        deferringCopy{scriptedCopy{answer: func(string) (fallback.Answer, error) { return fallback.Answer{}, nil }}},
 		nonRaftTracer: route.Tracer{Lookup: func(route.Query) (route.Answer, error) { return route.Answer{}, nil }},
 	}
-	message := route.Mail{Service: "pickup/unix", From: outsideSender, To: "nobody@example.com"}
-	if found := s.rehearse([]route.Mail{message}, []string{boxes}); len(found.obstacles) > 0 || found.counts.Messages > 0 {
+	local := route.Mail{Service: "pickup/unix", From: outsideSender, To: "nobody@example.com"}
+	bySMTP := route.Mail{Service: "smtp/inet", From: outsideSender, To: local.To}
+	inAliasDomain := route.Mail{Service: "smtp/inet", From: outsideSender, To: "nobody@alias.example"}
+	if found := s.rehearse([]route.Mail{local, bySMTP, inAliasDomain}, []string{boxes}); len(found.obstacles) > 0 || found.counts.Messages > 0 {
 		t.Errorf("the result is %+v", found)
 	}
 }
