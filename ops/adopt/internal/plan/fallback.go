@@ -224,7 +224,7 @@ func (b *builder) addFallbacks() {
 		b.wanted.addAdvice(p.verificationNotes()...)
 	}
 	if hasNewFallback || slices.ContainsFunc(p.Tables, (*Table).NeedsSource) {
-		b.wanted.addAdvice(p.newDomainNotes()...)
+		b.wanted.addUrgentAdvice(p.newDomainNotes()...)
 	}
 	for _, obsolete := range p.ObsoleteFallbacks() {
 		b.wanted.ObsoleteSettings = append(b.wanted.ObsoleteSettings, obsolete.setting())

@@ -21,7 +21,7 @@ func (p *Plan) newDomainNotes() []string {
 	var notes []string
 	for _, param := range []string{"smtpd_relay_restrictions", "smtpd_recipient_restrictions"} {
 		if slices.Contains(dict.Words(p.expanded(param)), "reject_unauth_destination") {
-			notes = append(notes, fmt.Sprintf("while a table is stale, mail for a domain that was added since its last sync can be "+
+			notes = append(notes, fmt.Sprintf("while the database is down, mail for a domain that postraft has not seen yet is "+
 				"rejected permanently; to defer it, replace reject_unauth_destination with defer_unauth_destination in %s", param))
 		}
 	}

@@ -88,7 +88,7 @@ func planWithSources(t *testing.T, mainCF ...string) *Plan {
 func TestPlan_AdviceOnSources(t *testing.T) {
 	p := planWithSources(t, "virtual_alias_maps = proxy:"+sqlTable(t), "relay_domains = proxy:"+sqlTable(t),
 		"smtpd_relay_restrictions = reject_unauth_destination")
-	adopttest.WantLines(t, "the advice", p.Wanted(p.Shared()).Advice, "ignores accents", "while a table is stale")
+	adopttest.WantLines(t, "the advice", p.Wanted(p.Shared()).Advice, "defer_unauth_destination", "ignores accents")
 	adopttest.WantLines(t, "the advice by hand", p.WantedForManualEdits(p.Shared()).Advice, "ignores accents")
 }
 

@@ -42,6 +42,12 @@ func (w *Wanted) addAdvice(notes ...string) {
 	w.Advice = append(w.Advice, notes...)
 }
 
+// addUrgentAdvice is addAdvice for notes that must precede the others, because the short form of adopt prints only the first few.
+func (w *Wanted) addUrgentAdvice(notes ...string) {
+	w.Notes = append(w.Notes, notes...)
+	w.Advice = slices.Concat(notes, w.Advice)
+}
+
 // FrontEnd describes the program that connects Postfix's proxymap services to the agent.
 type FrontEnd struct {
 	HasStandby bool   // it answers from the agent's last copy of the tables while the agent is down
