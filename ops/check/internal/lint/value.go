@@ -60,7 +60,7 @@ func (c *Checker) checkValueFor(e model.Entry, u *model.Use) {
 	}
 	if value, hasTransport := syntax.TransportIn(u.Values, e.Value); hasTransport {
 		if validator.DaemonOf(value) == "smtp" {
-			c.checkLoop(e, value)
+			c.checkLoop(e, u, value)
 		}
 		c.checkService(e, value)
 	}
@@ -110,7 +110,7 @@ func (c *Checker) checkService(e model.Entry, value string) {
 }
 
 // checkLoop reports a transport:nexthop with which smtp(8) connects to the relay itself.
-func (c *Checker) checkLoop(e model.Entry, value string) {
+func (c *Checker) checkLoop(e model.Entry, u *model.Use, value string) {
 	_, nexthop, _ := strings.Cut(value, ":")
 	if nexthop == "" || e.DependsOnKey(nexthop) {
 		return
@@ -124,6 +124,10 @@ func (c *Checker) checkLoop(e model.Entry, value string) {
 		}
 	}
 	if len(looping) == 0 && (len(c.Relays) > 0 || !c.Config.LoopsBack(nexthop)) {
+		return
+	}
+	isKeyedByRecipient := u.Parameter == "transport_maps" || u.Parameter == "address_verify_transport_maps"
+	if isKeyedByRecipient && c.isOverridden(e, nexthop) {
 		return
 	}
 	problem := api.Problem{

@@ -12,8 +12,10 @@ import (
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/check"
+	"postraft/ops/internal/postfix/dbfile"
 	"postraft/ops/internal/postfix/mta"
 	"postraft/ops/internal/postfix/site"
+	"postraft/proxy/postcmd"
 )
 
 // hostsNotChecked is the notice for a token that asks for the whole site. The problems of a relay's files quote their entries, which a
@@ -182,22 +184,48 @@ func (r *Reviewer) CheckFiles(ctx context.Context) (api.Review, error) {
 	for _, instance := range own {
 		defer instance.Close()
 		instances = append(instances, check.Instance{
-			Tracer:    instance.Tracer(ctx),
-			AskServer: newServerLookup(ctx, instance),
-			RaftTable: instance.RaftTableBehind,
-			Mentions:  func() map[string]string { return nil },
-			Batch:     func(work func()) { instance.Batch(ctx, work) },
-			Relays:    []check.Relay{{Name: r.config.Node.Name(), Config: instance.Config}},
-			ReadSource: func(table string) (check.Source, error) {
-				path, text, err := instance.ReadSource(table)
-				if errors.Is(err, mta.ErrNewerSource) {
-					err = nil // The audit reports the stale database, and checks the text that will replace it.
-				}
-				return check.Source{Path: path, Text: text}, err
-			},
+			Tracer:        instance.Tracer(ctx),
+			AskServer:     newServerLookup(ctx, instance),
+			RaftTable:     instance.RaftTableBehind,
+			Mentions:      func() map[string]string { return nil },
+			Batch:         func(work func()) { instance.Batch(ctx, work) },
+			Relays:        []check.Relay{{Name: r.config.Node.Name(), Config: instance.Config}},
+			ReadSource:    func(table string) (check.Source, error) { return r.readSource(ctx, instance, table) },
 			LacksDefaults: instance.Snapshot != nil && !instance.Snapshot.Release.IsInstalled,
 		})
 	}
 	report := check.NewSite(instances, nil).AuditFiles(ctx, tables)
 	return api.Review{Problems: report.Problems, Unchecked: report.Unchecked, Remarks: report.Remarks, Checked: &report.Checked}, nil
+}
+
+// readSource returns the source text of a local table. The agent may read only the database of a watched table, and some programs write no
+// text at all. A listing of that database then takes the place of the text.
+func (r *Reviewer) readSource(ctx context.Context, instance *mta.Instance, table string) (check.Source, error) {
+	path, text, err := instance.ReadSource(table)
+	if err == nil || errors.Is(err, mta.ErrNewerSource) {
+		return check.Source{Path: path, Text: text}, nil // The audit reports a stale database, and checks the text that will replace it.
+	}
+	database, isWatched := r.watchedDatabase(table)
+	if !isWatched {
+		return check.Source{}, err
+	}
+	postfix := postcmd.Commands(instance.Config.Dir())
+	format := dict.SourceOptions{Verbatim: true, Aliases: dbfile.IsAliases(ctx, postfix, database)}
+	listing, listErr := dbfile.Text(ctx, postfix, database, format)
+	if listErr != nil {
+		return check.Source{}, err // The watcher reports why the database cannot be read.
+	}
+	return check.Source{Path: dbfile.FileOf(database.String()), Text: listing}, nil
+}
+
+// watchedDatabase returns the database that this node watches for a table of main.cf. Its type differs if Postfix redirects the table.
+func (r *Reviewer) watchedDatabase(table string) (database dict.Name, isWatched bool) {
+	wanted, _ := dbfile.ParseName(dict.TrimProxy(table))
+	for _, file := range r.config.Node.WatchedFiles() {
+		database, isDatabase := dbfile.ParseName(file.Path)
+		if isDatabase && file.Node == r.config.Node.Name() && database.Map == wanted.Map {
+			return database, true
+		}
+	}
+	return dict.Name{}, false
 }
