@@ -12,6 +12,7 @@ import (
 	"io/fs"
 	"math"
 	"path/filepath"
+	"strings"
 	"sync"
 	"time"
 
@@ -101,6 +102,8 @@ func (c *standbyTables) describe(since time.Time) master.Outage {
 		return master.Outage{Since: since, Problem: errNoRule.Error()}
 	}
 	outage := master.Outage{Since: since, Confirmed: c.copy.Confirmed}
+	outage.Gaps = strings.Join(c.rule.Gaps, ", ")
+	outage.DefersNone = len(c.rule.Deciders) == 0 && len(c.rule.AccessLists) == 0 && c.rule.Unlisted == nil
 	limit := c.copy.MaxStaleness
 	for _, table := range c.copy.State.Each() {
 		limit = stricterLimit(limit, table.Settings.MaxStaleness)

@@ -71,6 +71,10 @@ type Rule struct {
 	WithCopies *Rule    `json:"with_copies,omitempty"`
 	Copies     []string `json:"copies,omitempty"`
 
+	// Gaps names the settings because of which Postfix rejects unknown recipients in spite of the rule, such as relay_recipient_maps. They
+	// are only reported, and affect no lookup.
+	Gaps []string `json:"gaps,omitempty"`
+
 	// These have the tables whose entries make a recipient or a domain valid, by Miss.Table. They are not stored.
 	RecipientTables []string `json:"-"`
 	DomainTables    []string `json:"-"`

@@ -158,7 +158,7 @@ func (r *Relay) Apply(ctx context.Context, p *Plan, steps *Steps) (*Outcome, err
 		return nil, err
 	}
 	if !p.current().IsRevert() {
-		r.locked.AddStaleLimits(ctx, outcome)
+		r.locked.AddStaleLimits(ctx, p.current(), outcome)
 	}
 	if p.export != nil {
 		outcome.Notes = append(outcome.Notes, p.export.LateChanges(ctx, r.config.Agent)...)

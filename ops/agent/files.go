@@ -19,6 +19,7 @@ import (
 	"postraft/ops/filewatch"
 	"postraft/ops/internal/feature/adopted"
 	"postraft/ops/internal/filestate"
+	"postraft/ops/internal/postfix/dbfile"
 	"postraft/ops/internal/task"
 )
 
@@ -48,9 +49,10 @@ func (a *fullAgent) newFileWatcher(ctx context.Context, settings *Settings, file
 		a.log.Warn("cannot read the digest of the last import", "table", file.table, "err", err)
 	}
 	format, _ := settings.watchFormat(file.table) // validated by Load
+	path := a.pathToWatch(ctx, file)
 	return &filewatch.Watcher{
 		Table:   file.table,
-		Path:    file.path,
+		Path:    path,
 		Type:    file.typ,
 		Format:  format,
 		Options: dict.SourceOptions{Clock: agreedClock{ctx: ctx, node: a.node.Node}},
@@ -65,12 +67,29 @@ func (a *fullAgent) newFileWatcher(ctx context.Context, settings *Settings, file
 		Logger:     a.log,
 		Warnings:   warnings,
 		BeforePoll: func(ctx context.Context) filestate.Poll { return a.beginFilePoll(ctx, file.table) },
-		AfterPoll:  func(report filestate.Report) { a.sources.ReportFile(file.table, report) },
+		AfterPoll: func(report filestate.Report) {
+			a.sources.ReportFile(file.table, report)
+			a.migrations.ReportWatchedFile(adopted.WatchedFile{Table: file.table, Path: path, DiffersSince: report.DiffersSince})
+		},
 
 		AdoptedDigest:  a.migrations.Digest(file.table, file.path),
 		ImportedDigest: string(digest),
 		SaveDigest:     func(digest string) error { return private.WriteFile(digestFile, []byte(digest)) },
 	}
+}
+
+// pathToWatch returns the path of a watch_file, with one exception. For a cdb table, "adopt --watch" of version 1.7 has put the path of the
+// text into the setting, although Postfix reads only the database. That database is watched instead, if the agent may read it.
+func (a *fullAgent) pathToWatch(ctx context.Context, file watchedFile) string {
+	database := dict.Name{Type: "cdb", Map: file.path}
+	if err := adopted.CheckReadable(dbfile.FileOf(database.String())); err != nil {
+		return file.path
+	}
+	a.migrations.Check(ctx) // Right after a start, the published files are not known yet.
+	if published, _ := a.migrations.PublishedFile(file.table); published != database {
+		return file.path
+	}
+	return database.String()
 }
 
 // beginFilePoll is filewatch.Watcher.BeforePoll for the watched file of a table.
@@ -79,12 +98,15 @@ func (a *fullAgent) beginFilePoll(ctx context.Context, table string) filestate.P
 	if file, isPublished := a.migrations.PublishedFile(table); isPublished {
 		poll.IsPublished = true
 		poll.ListsRecipients = a.service.ListsRecipients(ctx, file)
-		isShared := slices.ContainsFunc(a.node.WatchedFiles(), func(other cluster.WatchedFile) bool {
-			return other.Table == table && other.Node != a.node.Name()
-		})
-		if current := a.currentTable(table); current != nil && !isShared {
-			poll.OwnedVersion = current.Version
-		}
+	}
+	isShared := slices.ContainsFunc(a.node.WatchedFiles(), func(other cluster.WatchedFile) bool {
+		return other.Table == table && other.Node != a.node.Name()
+	})
+	current := a.currentTable(table)
+	if isShared {
+		poll.SharedTable = current
+	} else if poll.IsPublished && current != nil {
+		poll.OwnedVersion = current.Version
 	}
 	return poll
 }
@@ -111,6 +133,7 @@ func (a *fullAgent) openMigrationMonitor() *adopted.Monitor {
 		Peers:    a.relays.OtherRelays,
 
 		FailedEdits: a.dbWatcher.Failures,
+		Unwatched:   func() []string { return filestate.TablesWithFiles(a.sources.Vanished()) },
 	})
 }
 

@@ -119,6 +119,16 @@ func (c *Client) RevokeToken(ctx context.Context, name string) error {
 	})
 }
 
+// CheckFileAccess asks the agent to open some files on its host. It returns the reason for each that the agent cannot open, by table. An
+// agent of version 1.7 or earlier fails with the kind api.Usage.
+func (c *Client) CheckFileAccess(ctx context.Context, files []api.AdoptedFile) (map[string]string, error) {
+	req := request{method: http.MethodPost, path: apiPath("adopted", "access")}
+	if err := req.setJSON(files); err != nil {
+		return nil, err
+	}
+	return call[map[string]string](ctx, c, req)
+}
+
 // RecordAdoptedFiles makes the agent warn when one of the files changes. For each file that the agent
 // cannot see, it returns the reason under the name of the table.
 func (c *Client) RecordAdoptedFiles(ctx context.Context, files []api.AdoptedFile) (map[string]string, error) {

@@ -3,11 +3,13 @@ package filewatch
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"strings"
 
 	"postraft/dict"
 	"postraft/dict/tablefile"
 	"postraft/ops/api"
+	"postraft/ops/internal/filestate"
 	"postraft/ops/internal/postfix/dbfile"
 )
 
@@ -52,7 +54,11 @@ func (w *Watcher) explainImportError(err error) error {
 
 // tableCommand returns a subcommand of "postraft table" that reads the file as the Watcher does.
 func (w *Watcher) tableCommand(subcommand string) string {
-	if _, isDatabase := dbfile.ParseName(w.Path); isDatabase {
+	database, isDatabase := dbfile.ParseName(w.Path)
+	if isDatabase && database.Type == "cdb" { // Not every postmap(1) can list this type, so its text has to do.
+		return fmt.Sprintf("postraft table %s %s %s", subcommand, w.Table, tablefile.ShellQuote(database.Map))
+	}
+	if isDatabase {
 		return fmt.Sprintf("postmap -s %s | postraft table %s %s -", tablefile.ShellQuote(w.Path), subcommand, w.Table)
 	}
 	words := []string{"postraft table", subcommand, w.Table, tablefile.ShellQuote(w.Path)}
@@ -62,11 +68,52 @@ func (w *Watcher) tableCommand(subcommand string) string {
 	return strings.Join(append(words, w.Format.Flags()...), " ")
 }
 
-// unreadableError returns the error for a file that cannot be opened.
-func (w *Watcher) unreadableError(err error) error {
-	if w.current.IsPublished {
-		return api.Errorf(api.Config, "%v", err).
-			Advise("make sure that the file exists; to let the agent read it again, run: postraft adopt --apply --keep --watch %s", w.Table)
+// A readError is the failure to open or list the file. It keeps the cause, which an api.Error does not.
+type readError struct {
+	advised *api.Error
+	cause   error
+}
+
+// Error implements error.
+func (e readError) Error() string {
+	return e.advised.Error()
+}
+
+// Unwrap returns both the error for the operator and its cause.
+func (e readError) Unwrap() []error {
+	return []error{e.advised, e.cause}
+}
+
+// unreadableError returns the error for a file that cannot be opened or listed.
+func (w *Watcher) unreadableError(cause error) error {
+	var advice string
+	switch {
+	case !w.current.IsPublished:
+		advice = "make the file readable by the agent's user, or remove the setting"
+	case errors.Is(cause, fs.ErrPermission):
+		advice = "to let the agent read it again, run: " + filestate.PublishCommand(w.Table) +
+			"; if each deployment causes this, let the deployment give the file the group of the agent's user and the mode 640"
+	case w.isDatabase():
+		advice = "let the program that writes the database build it again, or rebuild it from its text with postmap or postalias"
+	default:
+		advice = "let the program that writes the file create it again"
 	}
-	return api.Errorf(api.Config, "%v", err).Advise("make the file readable by the agent's user, or remove the setting")
+	return readError{advised: api.Errorf(api.Config, "%v", cause).Advise("%s", advice), cause: cause}
+}
+
+// impactOf returns what the failure of an import means for the mail on this host, if Postfix reads the file itself. Otherwise it returns
+// the empty value, because mail then depends only on the table, whose staleness has a warning of its own.
+func (w *Watcher) impactOf(err error) api.Impact {
+	switch {
+	case err == nil || !w.current.IsPublished:
+		return ""
+	case errors.Is(err, fs.ErrNotExist):
+		return api.ImpactDeferred
+	case errors.Is(err, fs.ErrPermission), filestate.After(err) == filestate.Delayed:
+		return api.ImpactOutdated // Postfix opens its tables as root, so only the other relays are affected.
+	case api.Classify(err).Reason == api.ReasonRemovalLimit && w.current.ListsRecipients:
+		return api.ImpactRejected
+	default:
+		return api.ImpactUnknown // The file may be damaged or outdated.
+	}
 }

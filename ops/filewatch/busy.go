@@ -44,11 +44,15 @@ type loss struct {
 	replaced int
 }
 
+func (l loss) isMostOfTable() bool {
+	return 2*l.removed > l.entries
+}
+
 // importSample imports a file that keeps changing, as far as that is safe.
 func (w *Watcher) importSample(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, importTimeout)
 	defer cancel()
-	sample, err := w.readVersion(ctx, true)
+	sample, err := w.readVersion(ctx, changingFile)
 	if err != nil {
 		return err
 	}
@@ -58,9 +62,14 @@ func (w *Watcher) importSample(ctx context.Context) error {
 	}
 
 	busy := &w.busy
-	busy.compare(lost)
+	if busy.held != nil && hasReturnedKey(w.importedKeys, busy.held, sample) {
+		busy.suspectRewrite()
+	} else {
+		busy.compare(lost)
+	}
 	if busy.isConfirmed() {
 		confirmed := busy.held
+		confirmed.isTrusted = confirmed.isTrusted || busy.confirmations >= confirmationsOfRewrite
 		*busy = busyState{}
 		if err := w.importVersion(ctx, confirmed); err != nil {
 			return err
@@ -74,7 +83,7 @@ func (w *Watcher) importSample(ctx context.Context) error {
 
 	// Without a table, lookups are deferred. A partial table would bounce mail instead.
 	mayBeFirstPart := !sample.tableExists && w.sawCreation
-	if mayBeFirstPart || 2*lost.removed > lost.entries {
+	if mayBeFirstPart || lost.isMostOfTable() {
 		busy.mayBeRewrite = true
 	}
 	if lost.replaced == 0 && !busy.mayBeRewrite {
@@ -98,15 +107,21 @@ func (b *busyState) compare(lost loss) {
 	}
 	hasRecovered := lost.removed < b.heldLoss.removed || lost.replaced < b.heldLoss.replaced
 	hasRestarted := b.heldLoss.replaced > 0 && 2*b.smallestSize < b.held.size
+	hasCollapsed := lost.isMostOfTable() && !b.heldLoss.isMostOfTable()
 	switch {
 	case hasRecovered:
-		b.confirmations = 0
-		b.mayBeRewrite = true
-	case hasRestarted:
+		b.suspectRewrite()
+	case hasRestarted, hasCollapsed:
 		b.confirmations = 0
 	default:
 		b.confirmations++
 	}
+}
+
+// suspectRewrite records that an entry which the held sample lacks has come back.
+func (b *busyState) suspectRewrite() {
+	b.confirmations = 0
+	b.mayBeRewrite = true
 }
 
 func (b *busyState) isConfirmed() bool {
@@ -118,9 +133,7 @@ func (b *busyState) isConfirmed() bool {
 
 // measureLoss compares a sample with the table.
 func (w *Watcher) measureLoss(ctx context.Context, sample *version) (loss, error) {
-	opts := sample.options
-	opts.DryRun = true
-	trial, err := w.To.Import(ctx, w.Table, opts, sample.file.All())
+	trial, err := w.dryRun(ctx, sample)
 	if err != nil {
 		return loss{}, err
 	}
@@ -129,7 +142,7 @@ func (w *Watcher) measureLoss(ctx context.Context, sample *version) (loss, error
 		replaced: trial.Removed,
 		entries:  trial.Removed + trial.Changed + trial.Unchanged,
 	}
-	if dict.IsPattern(opts.Type) {
+	if dict.IsPattern(sample.options.Type) {
 		lost.replaced += trial.Changed // Their keys are line numbers.
 	}
 	return lost, nil

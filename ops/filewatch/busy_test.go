@@ -59,13 +59,27 @@ func (s *site) wait(polls int) {
 
 func (s *site) write(flags int, text string) {
 	s.t.Helper()
-	file, err := os.OpenFile(s.Path, os.O_WRONLY|os.O_CREATE|flags, 0o644)
+	writeFile(s.t, s.Path, flags, text)
+}
+
+func writeFile(t *testing.T, path string, flags int, text string) {
+	t.Helper()
+	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|flags, 0o644)
 	if err != nil {
-		s.t.Fatal(err)
+		t.Fatal(err)
 	}
 	defer file.Close()
 	if _, err := file.WriteString(text); err != nil {
-		s.t.Fatal(err)
+		t.Fatal(err)
+	}
+}
+
+// replaceFile renames a new file into place.
+func replaceFile(t *testing.T, path, text string) {
+	t.Helper()
+	writeFile(t, path+".new", os.O_TRUNC, text)
+	if err := os.Rename(path+".new", path); err != nil {
+		t.Fatal(err)
 	}
 }
 

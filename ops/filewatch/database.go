@@ -1,7 +1,7 @@
 package filewatch
 
 // Postfix reads the database of an indexed table, and not its source text, which some panels do not even keep. The path of such a watched
-// file is the name of its table, such as hash:/etc/postfix/virtual. The Watcher looks at virtual.db for changes, and has postmap(1) list it.
+// file is the name of its table, such as hash:/etc/postfix/virtual. The Watcher looks at virtual.db for changes, and lists its entries.
 
 import (
 	"bytes"
@@ -12,6 +12,11 @@ import (
 	"postraft/ops/internal/postfix/dbfile"
 	"postraft/proxy/postcmd"
 )
+
+func (w *Watcher) isDatabase() bool {
+	_, isDatabase := dbfile.ParseName(w.Path)
+	return isDatabase
+}
 
 // listDatabase returns the entries of a database as source text, and the options with which to parse that.
 func (w *Watcher) listDatabase(ctx context.Context, name dict.Name, options dict.SourceOptions) (io.Reader, dict.SourceOptions, error) {

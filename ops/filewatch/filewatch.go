@@ -1,7 +1,7 @@
 // Package filewatch imports a file into a table, and imports it again whenever its entries change.
 //
 // A half-written file must not become a table. So a file is imported after it has been stable for a
-// while or was renamed into place (notify.go), and never while somebody has it open for writing. A file
+// while (incomplete.go), and never while somebody is known to have it open for writing. A file
 // that keeps changing is sampled; see busy.go. A file with errors changes nothing. Several nodes may watch
 // identical files for the same table, because an import without differences writes nothing.
 //
@@ -96,6 +96,11 @@ type Watcher struct {
 	ownVersion   uint64         // of the table after the last import
 	firstEntries *packed.Table  // of the file, while its first import is held back; see first.go
 
+	importedKeys keyHashes  // of the last text that was imported; see returned.go
+	comparison   comparison // see shared.go
+	isHeld       bool       // a large deletion is waiting; see errHeld
+
+	quietPolls  int           // since the file last changed
 	lastSeen    fs.FileInfo   // at the last poll; nil if the file did not exist
 	sawCreation bool          // the file has been missing or empty since Run was called
 	countdown   int           // polls until the file is read; 0 if no read is scheduled
@@ -107,45 +112,83 @@ type Watcher struct {
 
 // Run watches and imports the file until ctx ends.
 func (w *Watcher) Run(ctx context.Context) {
-	if w.Warnings == nil {
-		w.Warnings = &task.Warnings{Logger: w.Logger}
-	}
-	w.state = filestate.Unread
-	completeCh := make(chan fs.FileInfo)
+	replacedCh := make(chan fs.FileInfo)
 	var notifier sync.WaitGroup
 	defer notifier.Wait()
 	if w.Poll == 0 {
 		notifier.Go(func() {
-			if err := notifyOfCompleteVersions(ctx, w.Path, completeCh); err != nil {
+			if err := notifyOfReplacements(ctx, w.Path, replacedCh); err != nil {
 				w.Logger.Warn("cannot get notifications of changes, so imports take some seconds longer", "file", w.Path, "err", err)
 			}
 		})
 	}
+	w.watch(ctx, replacedCh)
+}
 
-	ticker := time.NewTicker(cmp.Or(w.Poll, defaultPollInterval))
-	defer ticker.Stop()
+// watch polls the file until ctx ends. Between two polls, it handles the versions from notifyOfReplacements.
+func (w *Watcher) watch(ctx context.Context, replacedCh <-chan fs.FileInfo) {
+	if w.Warnings == nil {
+		w.Warnings = &task.Warnings{Logger: w.Logger}
+	}
+	w.state = filestate.Unread
+
+	// The waits are counted in polls. A ticker would shorten them, because it fires at once after a slow poll.
+	nextPoll := time.NewTimer(0)
+	defer nextPoll.Stop()
 	for ctx.Err() == nil {
-		w.pollAndReport(ctx)
 		select {
-		case w.lastSeen = <-completeCh:
-			w.countdown = 1 // The next poll imports this version, unless the file has changed again.
-		case <-ticker.C:
+		case <-nextPoll.C:
+			w.pollAndReport(ctx)
+			nextPoll.Reset(cmp.Or(w.Poll, defaultPollInterval))
+		case info := <-replacedCh:
+			w.beginPoll(ctx)
+			w.handleReplacement(ctx, info)
+			w.endPoll()
 		case <-ctx.Done():
 		}
 	}
 }
 
+// handleReplacement imports a new database or a renamed text ahead of the polls, if that is safe.
+func (w *Watcher) handleReplacement(ctx context.Context, info fs.FileInfo) {
+	w.lastSeen = info
+	w.awaitStable()
+	switch {
+	case w.isDatabase():
+		w.poll(ctx) // This imports the database, unless it has changed again.
+	case w.importAdditions(ctx):
+		w.markSettled(ctx, nil)
+	default:
+		w.lastSeen = nil // The next poll may be imminent, so the wait begins only with that poll.
+	}
+}
+
 // pollAndReport calls poll between BeforePoll and AfterPoll.
 func (w *Watcher) pollAndReport(ctx context.Context) {
+	w.beginPoll(ctx)
+	w.poll(ctx)
+	w.endPoll()
+}
+
+func (w *Watcher) beginPoll(ctx context.Context) {
 	if w.BeforePoll != nil {
 		w.prepare(w.BeforePoll(ctx))
 	}
-	w.poll(ctx)
+}
+
+func (w *Watcher) endPoll() {
 	if w.state == filestate.Imported && !w.isUnsettled {
 		w.readAt = w.current.Index
 	}
+	w.comparison.update(w.current.SharedTable)
+	report := filestate.Report{State: w.state, ReadAt: w.readAt, IsHeld: w.isHeld}
+
+	// In the other states the table is stale or the file is missing, which explains the difference.
+	if w.state == filestate.Imported || w.state == filestate.Outdated {
+		report.DiffersSince = w.comparison.differsSince
+	}
 	if w.AfterPoll != nil {
-		w.AfterPoll(filestate.Report{State: w.state, ReadAt: w.readAt})
+		w.AfterPoll(report)
 	}
 }
 
@@ -188,6 +231,7 @@ func (w *Watcher) poll(ctx context.Context) {
 	w.sawCreation = w.sawCreation || info.Size() == 0
 	w.busy.smallestSize = min(w.busy.smallestSize, info.Size())
 
+	w.quietPolls++
 	if !fsutil.Unchanged(w.lastSeen, info) {
 		w.lastSeen = info
 		w.awaitStable()
@@ -202,8 +246,9 @@ func (w *Watcher) poll(ctx context.Context) {
 // awaitStable begins the countdown for a file that has changed.
 func (w *Watcher) awaitStable() {
 	w.isUnsettled = true
+	w.quietPolls = 0
 	w.countdown = pollsUntilStable
-	if _, isDatabase := dbfile.ParseName(w.Path); isDatabase {
+	if w.isDatabase() {
 		w.countdown = pollsForDatabase
 	}
 }
@@ -217,7 +262,8 @@ func (w *Watcher) isDue(ctx context.Context) bool {
 	if w.countdown == 0 {
 		return true
 	}
-	return w.wasRefused && !w.isUnsettled && w.countdown%pollsPerTableCheck == 0 && w.hasTableChanged(ctx)
+	isQuiet := !w.isUnsettled || w.quietPolls > pollsUntilStable
+	return w.wasRefused && isQuiet && w.countdown%pollsPerTableCheck == 0 && w.hasTableChanged(ctx)
 }
 
 func (w *Watcher) pollStable(ctx context.Context) {
@@ -227,7 +273,18 @@ func (w *Watcher) pollStable(ctx context.Context) {
 		w.awaitStable() // The next version is on its way, so nothing has failed yet.
 		return
 	}
+	if errors.Is(err, errHeld) {
+		// The file stays unsettled, and so is sampled. One that changes every half minute would otherwise be held forever.
+		w.report(ctx, err)
+		w.countdown = pollsUntilTrusted - w.quietPolls
+		w.wasRefused = true
+		return
+	}
+	w.markSettled(ctx, err)
+}
 
+// markSettled ends the wait for a changed file, whose import has ended with err.
+func (w *Watcher) markSettled(ctx context.Context, err error) {
 	w.isUnsettled = false
 	w.busy = busyState{}
 	w.report(ctx, err)
@@ -240,6 +297,7 @@ func (w *Watcher) pollBusy(ctx context.Context) {
 	if w.busy.polls < pollsPerSample {
 		return
 	}
+	w.busy.mayBeRewrite = w.busy.mayBeRewrite || w.isHeld
 	err := w.importSample(ctx)
 	w.report(ctx, err)
 
@@ -255,10 +313,17 @@ func (w *Watcher) report(ctx context.Context, err error) {
 		return
 	}
 	w.state = filestate.After(err)
+
+	// While a deletion is held, the signs of an unfinished file are expected, and nobody needs to act on them.
+	w.isHeld = errors.Is(err, errHeld) || w.isHeld && w.state == filestate.Delayed
+	if w.isHeld {
+		err = nil
+	}
 	w.Warnings.Report(task.Failure{
 		Setting: "watch_file",
 		Effect:  fmt.Sprintf("cannot import %s into table %s", w.Path, w.Table),
 		Table:   w.Table,
+		Impact:  w.impactOf(err),
 	}, err)
 }
 

@@ -42,6 +42,9 @@ func (i *importer) Import(_ context.Context, table string, opts tables.ImportOpt
 	entries iter.Seq2[[]byte, []byte]) (tables.ImportResult, error) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
+	if opts.DryRun {
+		return tables.ImportResult{Added: 1}, i.err
+	}
 	i.count++
 	if i.err != nil {
 		return tables.ImportResult{}, i.err

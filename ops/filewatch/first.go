@@ -9,6 +9,7 @@ import (
 	"postraft/fsm"
 	"postraft/fsm/packed"
 	"postraft/ops/api"
+	"postraft/ops/internal/filestate"
 	"postraft/ops/tables"
 )
 
@@ -99,8 +100,11 @@ func (w *Watcher) trackEdits(typ string, file tablefile.File) (editedKeys [][]by
 }
 
 func (w *Watcher) outdatedError(trial tables.ImportResult) error {
-	return api.Errorf(api.Changed, "this node has never imported it, and the table has different entries, which may be newer: "+
-		"an import would delete %d, overwrite %d and add %d", trial.Removed, trial.Changed, trial.Added).
-		Advise("list the differences with: %s; copy the entries that you need into the file, and only then run: %s",
-			w.tableCommand("diff"), w.tableCommand("import"))
+	outdated := api.Errorf(api.Changed, "this node has never imported it, and the table has different entries, which may be newer: "+
+		"an import would delete %d, overwrite %d and add %d", trial.Removed, trial.Changed, trial.Added)
+	if w.current.IsPublished {
+		return outdated.Advise("to compare them, and publish the file if it only adds entries, run: %s", filestate.PublishCommand(w.Table))
+	}
+	return outdated.Advise("list the differences with: %s; copy the entries that you need into the file, and only then run: %s",
+		w.tableCommand("diff"), w.tableCommand("import"))
 }

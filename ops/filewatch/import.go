@@ -5,11 +5,9 @@ import (
 	"context"
 	"time"
 
-	"postraft/dict/pattern"
 	"postraft/dict/tablefile"
 	"postraft/fsm"
 	"postraft/ops/api"
-	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/tables"
 )
 
@@ -24,7 +22,7 @@ const unknownDigest = "unknown"
 func (w *Watcher) importFile(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, importTimeout)
 	defer cancel()
-	current, err := w.readVersion(ctx, false)
+	current, err := w.readVersion(ctx, stableFile)
 	if err != nil {
 		return err
 	}
@@ -33,10 +31,14 @@ func (w *Watcher) importFile(ctx context.Context) error {
 
 // importVersion makes sure that the table has received a version of the file.
 func (w *Watcher) importVersion(ctx context.Context, v *version) error {
+	w.comparison.setFile(v)
 	if err := w.importIfChanged(ctx, v); err != nil {
 		return err
 	}
 	w.readAt = v.readAt
+	if !w.isDatabase() {
+		w.importedKeys = hashKeys(v)
+	}
 	return nil
 }
 
@@ -60,7 +62,11 @@ func (w *Watcher) importIfChanged(ctx context.Context, v *version) error {
 
 	w.lastTable = v.table
 	result, err := w.importContent(ctx, opts, v.file)
-	if err != nil && api.Classify(err).Reason == api.ReasonRemovalLimit && w.mustFollowDeletions(v) {
+	if err != nil && api.Classify(err).Reason == api.ReasonRemovalLimit && w.mayExceedRemovalLimit(v) {
+		// If the same entries were imported before, it is the table that has grown, and not the file that has shrunk.
+		if !v.isTrusted && v.digest != w.ImportedDigest {
+			return errHeld
+		}
 		opts.Force = true
 		result, err = w.importContent(ctx, opts, v.file)
 	}
@@ -77,18 +83,11 @@ func (w *Watcher) importIfChanged(ctx context.Context, v *version) error {
 	return nil
 }
 
-// mustFollowDeletions reports whether a version may exceed the default removal limit. Postfix on this host has already followed the
-// deletions in a published file, so the other relays should too. Only an emptied table is held back, as for a database: one that has lost all
-// of many recipients or domains, which is hardly ever intended.
-func (w *Watcher) mustFollowDeletions(v *version) bool {
-	hasOwnLimit := v.table.Settings.MaxRemoval != 0
-	if !w.current.IsPublished || hasOwnLimit {
-		return false
-	}
-	isEmpty := pattern.Count(v.file.All()) == 0
-	lost := v.table.Entries - v.table.Temporary - v.file.Len() // The comments of a pattern table count as entries, and may remain.
-	isEmptied := w.current.ListsRecipients && isEmpty && lost >= catalog.MinEmptiedEntries
-	return !isEmptied
+// dryRun counts what the import of a version would change.
+func (w *Watcher) dryRun(ctx context.Context, v *version) (tables.ImportResult, error) {
+	opts := v.options
+	opts.DryRun = true
+	return w.To.Import(ctx, w.Table, opts, v.file.All())
 }
 
 // mayStillCommit reports whether an import that has failed can reach the table nevertheless. One that was refused for its problems

@@ -2,11 +2,14 @@ package filewatch
 
 import (
 	"context"
+	"io/fs"
+	"os"
 	"strings"
 	"testing"
 
 	"postraft/dict"
 	"postraft/fsm"
+	"postraft/ops/api"
 	"postraft/ops/internal/filestate"
 	"postraft/ops/internal/opstest"
 )
@@ -35,6 +38,7 @@ func TestWatcher_Deletions(t *testing.T) {
 			s.prepare(test.poll)
 			s.settle(bans(1, test.before))
 			s.settle(bans(1, test.after))
+			s.wait(pollsUntilTrusted)
 			if s.has("192.0.2.2=") != test.wantHeldBack || (s.warning() != "") != test.wantHeldBack {
 				t.Errorf("table: %s; warning: %s", s.content(), s.warning())
 			}
@@ -66,12 +70,32 @@ func TestWatcher_OwnedTable(t *testing.T) {
 	}
 }
 
-// TestWatcher_UnreadablePublishedFile ensures that the advice is the command that restores the right to read.
-func TestWatcher_UnreadablePublishedFile(t *testing.T) {
-	s := newSites(t)(t, "missing")
-	s.prepare(filestate.Poll{IsPublished: true})
-	s.wait(1)
-	if !strings.Contains(s.warning(), "--watch "+s.Table) {
-		t.Errorf("the warning is %q", s.warning())
+// TestWatcher_FailureOfPublishedFile ensures that the warning tells what happens to the mail on this host, whose Postfix reads the file.
+func TestWatcher_FailureOfPublishedFile(t *testing.T) {
+	s := newSites(t)(t, "table")
+	s.prepare(filestate.Poll{IsPublished: true, ListsRecipients: true})
+	s.settle(bans(1, 30))
+	wantWarning := func(impact api.Impact, advice string) {
+		t.Helper()
+		warnings := s.Warnings.List()
+		if len(warnings) != 1 || warnings[0].Impact != impact || !strings.Contains(warnings[0].Advice, advice) {
+			t.Errorf("got %#v, want the impact %q and the advice %q", warnings, impact, advice)
+		}
 	}
+
+	s.settle("")
+	wantWarning(api.ImpactRejected, "--force")
+
+	s.report(t.Context(), s.unreadableError(fs.ErrPermission)) // No mode would keep root from reading the file.
+	wantWarning(api.ImpactOutdated, "--keep --watch "+s.Table)
+
+	if err := os.Remove(s.Path); err != nil {
+		t.Fatal(err)
+	}
+	s.wait(1)
+	wantWarning(api.ImpactDeferred, "create it again")
+
+	s.prepare(filestate.Poll{})
+	s.wait(1)
+	wantWarning("", "remove the setting")
 }

@@ -1,9 +1,10 @@
 package filewatch
 
 // Polls alone cannot tell a complete file from one that a script is still writing, so they wait five seconds for it to become quiet. Two
-// kinds of change need no such wait, and the kernel's notifications reveal them:
+// kinds of change may need no such wait, and the kernel's notifications reveal them:
 //
-//   - A text was renamed into place. Its name appears in the directory, and no write follows.
+//   - A text was renamed into place. Its name appears in the directory, and no write follows. The Watcher imports it at once if it only
+//     adds keys.
 //   - A database has changed. Postfix uses it at once too, and postmap(1) locks it against readers until it is complete.
 //
 // Notifications only save time. If they fail, for example on a network file system, the polls still find every change.
@@ -24,8 +25,8 @@ import (
 // settleTime is how long no further notification must arrive. A program that has created a file writes to it within that time.
 const settleTime = 100 * time.Millisecond
 
-// notifyOfCompleteVersions sends the description of each new version of a watched file that is known to be complete, until ctx ends.
-func notifyOfCompleteVersions(ctx context.Context, watched string, completeCh chan<- fs.FileInfo) error {
+// notifyOfReplacements sends the description of a watched file after each such change, until ctx ends.
+func notifyOfReplacements(ctx context.Context, watched string, replacedCh chan<- fs.FileInfo) error {
 	if runtime.GOOS != "linux" {
 		return nil // With kqueue, the first writes to a new file go unnoticed, so it would seem to be renamed.
 	}
@@ -38,7 +39,7 @@ func notifyOfCompleteVersions(ctx context.Context, watched string, completeCh ch
 	defer retry.Stop()
 
 	path := filepath.Clean(dbfile.FileOf(watched))
-	var candidate fs.FileInfo // is complete, unless a notification arrives before settledCh fires
+	var candidate fs.FileInfo // is sent, unless a notification arrives before settledCh fires
 	var settledCh <-chan time.Time
 	for {
 		if len(notifier.WatchList()) == 0 {
@@ -46,7 +47,7 @@ func notifyOfCompleteVersions(ctx context.Context, watched string, completeCh ch
 		}
 		var sendCh chan<- fs.FileInfo
 		if candidate != nil && settledCh == nil {
-			sendCh = completeCh
+			sendCh = replacedCh
 		}
 
 		select {
@@ -68,7 +69,7 @@ func notifyOfCompleteVersions(ctx context.Context, watched string, completeCh ch
 	}
 }
 
-// candidateAfter returns the version of a watched file that may be complete after an event, or nil. before is that until the event.
+// candidateAfter returns the version of a watched file that is to be sent after an event, or nil. before is the previous candidate.
 func candidateAfter(event fsnotify.Event, watched string, before fs.FileInfo) fs.FileInfo {
 	_, isDatabase := dbfile.ParseName(watched)
 	if !isDatabase && event.Op == fsnotify.Chmod {

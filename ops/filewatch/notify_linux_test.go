@@ -12,11 +12,13 @@ import (
 
 	"github.com/fsnotify/fsnotify"
 
+	"postraft/dict"
 	"postraft/dict/testkit"
+	"postraft/fsm"
 	"postraft/ops/internal/filestate"
 )
 
-// TestCandidateAfter ensures that a text counts as complete only after a rename, and a database after any change.
+// TestCandidateAfter ensures that a text is announced only after a rename, and a database after any change.
 func TestCandidateAfter(t *testing.T) {
 	for name, test := range map[string]struct {
 		prefix string
@@ -44,10 +46,11 @@ func TestCandidateAfter(t *testing.T) {
 	}
 }
 
-// TestRun_RenamedText ensures that a renamed text does not wait until it is stable, and that a published one is read as Postfix reads it.
+// TestRun_RenamedText ensures that a renamed text with only new keys does not wait until it is stable, and that a published one is read
+// as Postfix reads it.
 func TestRun_RenamedText(t *testing.T) {
 	t.Parallel()
-	to := &importer{}
+	to := &importer{tables: []fsm.TableInfo{{Name: "t", Type: dict.TypeHash}}}
 	var polls atomic.Int64
 	w := &Watcher{
 		Table:  "t",

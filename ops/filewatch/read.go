@@ -36,13 +36,23 @@ type version struct {
 	readAt  uint64 // filestate.Poll.Index of the poll that has read it
 	options tables.ImportOptions
 
+	// isTrusted is true if the version counts as complete even if it lacks most entries of the table; see incomplete.go.
+	isTrusted bool
+
 	table       fsm.TableInfo // when the file was read
 	tableExists bool
 }
 
-// readVersion reads and parses the file for the type that its table has or will get. isBusy
-// says that the file keeps changing.
-func (w *Watcher) readVersion(ctx context.Context, isBusy bool) (*version, error) {
+// An activity says whether more writes to the file are expected.
+type activity int
+
+const (
+	stableFile activity = iota
+	changingFile
+)
+
+// readVersion reads and parses the file for the type that its table has or will get.
+func (w *Watcher) readVersion(ctx context.Context, expected activity) (*version, error) {
 	table, exists, err := w.findTable(ctx)
 	if err != nil {
 		return nil, err
@@ -57,6 +67,9 @@ func (w *Watcher) readVersion(ctx context.Context, isBusy bool) (*version, error
 		return nil, err
 	}
 	defer file.Close()
+	if expected == stableFile && w.lastSeen != nil && !fsutil.Unchanged(w.lastSeen, file.info) {
+		return nil, errChangedWhileRead // This is not the version that the polls have found stable.
+	}
 	memory := w.Budget.NewReservation("")
 	defer memory.Release()
 	textOptions.Memory = memory
@@ -74,7 +87,7 @@ func (w *Watcher) readVersion(ctx context.Context, isBusy bool) (*version, error
 	case isDatabase:
 		format = tablefile.Options{Format: tablefile.Text}
 		text, textOptions, err = w.listDatabase(ctx, database, textOptions)
-	case isBusy:
+	case expected == changingFile:
 		text, err = file.copyWholeLines(memory)
 	}
 	if isDatabase && file.hasChanged() {
@@ -89,7 +102,7 @@ func (w *Watcher) readVersion(ctx context.Context, isBusy bool) (*version, error
 	}
 
 	// A concurrent write invalidates the result, whether or not the text could be parsed.
-	if !isBusy && !isDatabase && file.hasChanged() {
+	if expected == stableFile && !isDatabase && file.hasChanged() {
 		return nil, errChangedWhileRead
 	}
 	if parseErr != nil {
@@ -112,6 +125,7 @@ func (w *Watcher) readVersion(ctx context.Context, isBusy bool) (*version, error
 		size:        file.info.Size(),
 		readAt:      w.current.Index,
 		options:     options,
+		isTrusted:   isDatabase || w.quietPolls >= pollsUntilTrusted && fsutil.Unchanged(w.lastSeen, file.info),
 		table:       table,
 		tableExists: exists,
 	}, nil

@@ -36,3 +36,43 @@ func TestWatcher_FoldsLikeItsTable(t *testing.T) {
 		})
 	}
 }
+
+// A hookedClock calls a function whenever it is read. The parser reads it for an expiry in a CSV file, so a test can act during the parsing.
+type hookedClock func()
+
+func (hook hookedClock) Now() time.Time {
+	hook()
+	return time.Now()
+}
+
+// TestWatcher_FileChangesWhileParsed ensures that the result of parsing is discarded if a script has written to the file meanwhile.
+func TestWatcher_FileChangesWhileParsed(t *testing.T) {
+	const (
+		firstPart  = "key,value,expires\nann,OK,\nguest,OK,7d\n"
+		secondPart = "bob,OK,\n"
+		lastPart   = "carl,OK,\n"
+	)
+	s := newSites(t)(t, "table.csv")
+	s.settle(firstPart + secondPart + lastPart)
+
+	hasWritten := false
+	s.Options.Clock = hookedClock(func() {
+		if !hasWritten {
+			hasWritten = true
+			s.write(os.O_APPEND, secondPart)
+		}
+	})
+	s.settle(firstPart)
+	if !hasWritten {
+		t.Fatal("the parser has not read the clock")
+	}
+	if !s.has("carl=") || s.warning() != "" {
+		t.Fatalf("a part of the file was imported: %s; warning: %s", s.content(), s.warning())
+	}
+
+	s.write(os.O_APPEND, lastPart+"dora,OK,\n")
+	s.wait(1 + pollsUntilStable)
+	if !s.has("carl=") || !s.has("dora=") {
+		t.Errorf("the finished file was not imported: %s; warning: %s", s.content(), s.warning())
+	}
+}

@@ -12,6 +12,7 @@ import (
 const (
 	takeoverWarningDelay  = 5 * time.Second  // for another node to take over, or for an election to end
 	firstSyncWarningDelay = 20 * time.Second // for the first sync after an interruption
+	heldWarningDelay      = 3 * time.Minute  // for a script to finish a watched file, and for the watcher's wait of a minute
 )
 
 // An importStatus is what the records say about one table that has a source or a watched file.
@@ -27,6 +28,9 @@ type cause struct {
 
 	// isUnreachable says that the importer does not answer. When it does again, its record may still be the one from before.
 	isUnreachable bool
+
+	// isPlanned says that the importer waits on purpose. That time does not count towards the warning for whatever follows.
+	isPlanned bool
 }
 
 // importStatuses returns the status of each synchronized table. known has the records of all nodes. If a table occurs in several of

@@ -19,6 +19,7 @@ type fileReport struct {
 	Path      string          `json:"path"`
 	State     filestate.State `json:"state"`
 	IsOverdue bool            `json:"overdue,omitempty"` // the watcher hangs, in the file system or in a commit
+	IsHeld    bool            `json:"held,omitempty"`    // see filestate.Report
 	Receipt   *receipt        `json:"receipt,omitempty"` // nil only from an earlier release
 }
 
@@ -31,6 +32,7 @@ type ownFiles struct {
 type ownFile struct {
 	path     string
 	state    filestate.State
+	isHeld   bool
 	polledAt time.Time
 	receipts receipts
 
@@ -112,6 +114,7 @@ func (s *Syncer) ReportFile(table string, report filestate.Report) {
 			}
 		}
 		file.state = report.State
+		file.isHeld = report.IsHeld
 		file.polledAt = time.Now()
 	})
 }
@@ -138,6 +141,7 @@ func (f *ownFiles) reports(requested func(table string) uint64) map[string]fileR
 			Path:      file.path,
 			State:     file.state,
 			IsOverdue: file.isOverdue(),
+			IsHeld:    file.isHeld,
 			Receipt:   new(file.receipts.posted),
 		}
 	}
@@ -191,6 +195,8 @@ func (w watcher) cause() cause {
 		return cause{reason: file + " has not yet been read", warningDelay: firstSyncWarningDelay}
 	case w.State == filestate.Missing:
 		return cause{reason: file + " is missing", warningDelay: takeoverWarningDelay}
+	case w.IsHeld:
+		return cause{reason: file + " has lost most entries, and may be only partly written", warningDelay: heldWarningDelay, isPlanned: true}
 	case w.State == filestate.Delayed:
 		return cause{reason: "the import of " + file + " is delayed", warningDelay: takeoverWarningDelay}
 	default:

@@ -235,6 +235,9 @@ func TestStaleTables_RemovedWatcher(t *testing.T) {
 		s.agent(owner).SetWatchedFiles(files)
 		s.agent(owner).ReportFile("t", filestate.Report{State: filestate.Failed})
 		s.allStale("/file")
+		if source := s.agent(other).Registered()["t"]; source != "watch_file:/file" {
+			t.Errorf("a snapshot file would record the source %q", source)
+		}
 		s.kill(owner)
 		time.Sleep(staleWithin)
 		if err := leader.Remove(t.Context(), owner.Name()); err != nil {
@@ -242,6 +245,7 @@ func TestStaleTables_RemovedWatcher(t *testing.T) {
 		}
 		s.allStale("no node defines its source")
 		s.allReport("watch_file:/file")
+		s.allReport("postraft adopt --apply --keep --watch t;")
 		if err := s.agent(other).Forget("t"); err != nil {
 			t.Fatal(err)
 		}
@@ -282,5 +286,25 @@ func TestStaleTables_WatchedFiles(t *testing.T) {
 			reporting.Wait()
 		}
 		s.allStale("is overdue")
+	})
+}
+
+// TestStaleTables_HeldFile ensures that a table is stale while its watcher holds back a large deletion, and that this causes a warning only
+// if it lasts much longer than the watcher's wait.
+func TestStaleTables_HeldFile(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		s := newSite(t, 1)
+		s.start(s.Leader(), "")
+		agent := s.agent(s.Leader())
+		agent.SetWatchedFiles([]cluster.WatchedFile{{Table: "t", Path: "/file"}})
+		for _, wantWarning := range []bool{false, true} {
+			for range 100 {
+				agent.ReportFile("t", filestate.Report{State: filestate.Delayed, IsHeld: true})
+				time.Sleep(time.Second)
+			}
+			if stale := agent.StaleTables(); len(stale) != 1 || stale[0].Transient == wantWarning {
+				t.Errorf("got %#v, want a warning: %v", stale, wantWarning)
+			}
+		}
 	})
 }

@@ -80,6 +80,9 @@ func (s staleStates) advance(seen observation) staleStates {
 		if seen.interrupted[table] || hasLostImporter {
 			state.requested = seen.applied + 1
 		}
+		if state.cause.isPlanned && !found.cause.isPlanned {
+			state.delayStart = seen.now
+		}
 		state.cause = found.cause
 
 		hasReceipt := slices.ContainsFunc(found.receipts, func(r receipt) bool { return r.satisfies(state.requested, seen.applied) })

@@ -98,8 +98,9 @@ func (c *Coordinator) states(readers *readerStates) []api.SourceState {
 		readers.addProgress(&state)
 		byTable[table] = state
 	}
-	for table, source := range c.vanishedSources(known) {
-		state := api.SourceState{Table: table, Source: source, Error: vanishedError(table).Error(), Vanished: true}
+	vanished := c.vanishedSources(known)
+	for table, source := range vanished {
+		state := api.SourceState{Table: table, Source: source, Error: vanishedError(table, vanished).Error(), Vanished: true}
 		readers.addProgress(&state)
 		byTable[table] = state
 	}

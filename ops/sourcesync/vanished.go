@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"postraft/ops/api"
+	"postraft/ops/internal/filestate"
 )
 
 // A source is defined in postraft.cf, so it vanishes when its only node is replaced, or when a template overwrites that file. Its table
@@ -91,7 +92,7 @@ func (c *Coordinator) vanishedSources(known *site) map[string]string {
 		if registered.Source != "" {
 			vanished[table] = registered.Source
 		} else if registered.Watcher != "" && !slices.Contains(known.servers, registered.Watcher) {
-			vanished[table] = "watch_file:" + registered.File
+			vanished[table] = filestate.SourcePrefix + registered.File
 		}
 	}
 	return vanished
@@ -101,17 +102,32 @@ func (c *Coordinator) vanishedFaults(known *site) []fault {
 	vanished := c.vanishedSources(known)
 	var faults []fault
 	for _, table := range slices.Sorted(maps.Keys(vanished)) {
-		lost := syncFault(table, vanished[table], vanishedError(table))
+		lost := syncFault(table, vanished[table], vanishedError(table, vanished))
 		lost.Origin = api.Origin{Kind: api.OriginLostSources}
 		faults = append(faults, lost)
 	}
 	return faults
 }
 
-func vanishedError(table string) *api.Error {
+// vanishedError describes one of the vanished sources, which are given by table. Its command names all vanished files, because a
+// migration takes every file out of main.cf that it is not told to watch.
+func vanishedError(table string, vanished map[string]string) *api.Error {
+	command := "postraft adopt --apply --keep"
+	if unwatched := filestate.TablesWithFiles(vanished); len(unwatched) > 0 {
+		command = filestate.PublishCommand(unwatched...)
+	}
 	return api.Errorf(api.Config, "no node defines this source any more").
-		Advise("restore the setting in postraft.cf and reload that agent; if adopt had added it, run there: postraft adopt --apply --keep; "+
-			"only if the source is gone permanently, run: postraft source forget %s", table)
+		Advise("restore the setting in postraft.cf and reload that agent; if adopt had added it, run there: %s; "+
+			"only if the source is gone permanently, run: postraft source forget %s", command, table)
+}
+
+// Vanished returns the sources and watched files that the cluster has had, and that no node defines any more, by table.
+func (s *Syncer) Vanished() map[string]string {
+	c := s.coordinator.Load()
+	if c == nil {
+		return nil
+	}
+	return c.vanishedSources(c.site.Load())
 }
 
 // Registered implements service.Sources.
@@ -122,6 +138,9 @@ func (s *Syncer) Registered() map[string]string {
 	}
 	known := c.site.Load()
 	sources := c.vanishedSources(known)
+	for table, watchers := range known.watchers {
+		sources[table] = filestate.SourcePrefix + watchers[0].Path
+	}
 	for table, shared := range known.sources {
 		sources[table] = shared.describe().Source
 	}

@@ -33,6 +33,10 @@ type Outage struct {
 	Confirmed time.Time `json:"confirmed,omitzero"` // when the standby copy was last known to be current; zero until it is loaded
 	Expires   time.Time `json:"expires,omitzero"`   // when the first table exceeds max_staleness; zero without such a limit
 	Problem   string    `json:"problem,omitempty"`  // why mail is deferred nevertheless; empty if it is not
+
+	// Unknown recipients are deferred unless one of these fields is set.
+	Gaps       string `json:"gaps,omitempty"`        // the settings because of which a new recipient may be rejected, separated by commas
+	DefersNone bool   `json:"defers_none,omitempty"` // no raft table is in a position to defer an unknown recipient
 }
 
 // String describes the outage for an operator.

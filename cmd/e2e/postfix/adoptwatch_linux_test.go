@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -215,4 +216,42 @@ func TestAdoptWatch_FileOwnsTable(t *testing.T) {
 		return nil
 	})
 	r.awaitPublished("f@one.test")
+}
+
+// TestAdoptWatch_LastInRecipientMaps has a watched file at the end of relay_recipient_maps. It ensures that the status tells what happens to
+// an unknown recipient while the agent is down, and that the commands which --watch prints make Postfix defer it.
+func TestAdoptWatch_LastInRecipientMaps(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	r := newListRelays(t, 1, "a@one.test")[0]
+	r.write(r.path("people"), "ann@one.test OK\n")
+	r.settings["relay_recipient_maps"] = "texthash:" + r.path("people") + " " + r.settings["relay_recipient_maps"]
+	r.configure()
+	out := r.agent.Must("", "adopt", "--apply", "--yes", "--watch", "addresses", "--watch", "domains", "--config-dir", r.Config())
+	_, commands, _ := strings.Cut(out, "run:\n\n")
+	wantAll(t, commands, "lists/addresses, proxy:raft:last_relay_recipient")
+
+	wantDuringOutage := func(reply, status string) {
+		t.Helper()
+		kit.AwaitCaughtUp(t, r.agent)
+		r.agent.End(syscall.SIGTERM)
+		r.wantRcpt("a@sender.test", "a@one.test", "250")
+		r.wantRcpt("a@sender.test", "new@one.test", reply)
+		verdict, _ := r.agent.Command("", "status", "--check")
+		wantAll(t, verdict, status)
+		r.agent.Start()
+		r.agent.AwaitReady(1)
+	}
+	wantDuringOutage("550", "may be rejected, because of relay_recipient_maps")
+
+	previous := r.postfix.Daemons("smtpd")
+	r.shell("set -e\n" + strings.ReplaceAll("\n"+commands, "\npostraft ", "\n"+kit.Program(t, "postraft")+" "))
+	awaitExit(t, previous...)
+	wantDuringOutage("451", "unknown recipients are deferred")
+
+	// The agent may read only the databases, and not their texts.
+	kit.AwaitCaughtUp(t, r.agent)
+	if problems := r.agent.Must("", "check"); strings.Contains(problems, "permission denied") {
+		t.Errorf("check complains about a watched table:\n%s", problems)
+	}
 }

@@ -263,6 +263,7 @@ func (c *adoptCommand) printApplied(m *migration, outcome *adopt.Outcome) error 
 
 	if c.isShort() {
 		c.printShortResult(m, outcome)
+		c.printSection(gapHeading, outcome.GapCommands)
 		return nil
 	}
 
@@ -285,8 +286,11 @@ func (c *adoptCommand) printApplied(m *migration, outcome *adopt.Outcome) error 
 		}
 	}
 	c.printSection("What keeps working on this relay:", outages)
+	c.printSection(gapHeading, outcome.GapCommands)
 	return nil
 }
+
+const gapHeading = "During an outage, this relay would reject recipients that were added on other relays. To defer them instead, run:"
 
 const revertAdvice = "To revert, run: postraft adopt --leave --apply"
 

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"postraft/dict/plural"
+	"postraft/dict/source"
 	"postraft/ops/adopt"
 	"postraft/ops/api"
 )
@@ -233,6 +234,8 @@ func describeRaftTable(table *adopt.Table, imported bool) string {
 		return ": to be made"
 	case table.State == adopt.Equal:
 		return ": there, equal"
+	case onlyAddsEntries(table):
+		return ": there, and gets the additional entries of the file"
 	case table.State == adopt.Differs:
 		return fmt.Sprintf(": CONFLICT, there with other entries: %d would be added, %d changed, %d removed",
 			table.Counts.Added, table.Counts.Changed, table.Counts.Removed)
@@ -241,6 +244,11 @@ func describeRaftTable(table *adopt.Table, imported bool) string {
 	default:
 		return ""
 	}
+}
+
+// onlyAddsEntries reports whether a file differs from its raft table without a conflict, which --keep --watch allows.
+func onlyAddsEntries(table *adopt.Table) bool {
+	return table.State == adopt.Differs && table.Conflict == nil && !source.IsServerType(table.Name.Type)
 }
 
 // printTableNotes prints the notes and warnings about individual tables.

@@ -116,6 +116,8 @@ func describeShortly(table *adopt.Table) string {
 		return "nothing, because its answers differ"
 	case table.IsKept():
 		return describeForm(table) + ", as the cluster has it"
+	case onlyAddsEntries(table):
+		return describeForm(table) + ", with additional entries"
 	case table.State == adopt.Differs || table.State == adopt.OtherType:
 		return describeForm(table) + ": CONFLICT"
 	default:

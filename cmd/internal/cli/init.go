@@ -195,6 +195,7 @@ func (c *initCommand) printStarted(result setup.Result) error {
 	}
 	c.printf("If you have kept or restored %s, it needs no new migration.", filepath.Dir(result.Config))
 	c.printf("Otherwise, once it has the tables, run: postraft adopt --apply --keep")
+	c.printf("To that command, add --watch TABLE for each table that a program on this host writes.")
 	return nil
 }
 

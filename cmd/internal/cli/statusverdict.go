@@ -65,10 +65,22 @@ func (c *statusCommand) agentIncident(err error) api.Incident {
 		incident.Impact = api.ImpactDeferred
 		incident.Mail = outage.String()
 	} else {
-		incident.Impact = api.ImpactNewDeferred
-		incident.Mail = "known mail flows from the standby copy; unknown recipients are deferred"
+		incident.Impact, incident.Mail = describeStandbyMail(outage)
 	}
 	return incident
+}
+
+// describeStandbyMail returns what happens to mail while the front end answers from a usable standby copy.
+func describeStandbyMail(outage master.Outage) (impact api.Impact, mail string) {
+	const flows = "known mail flows from the standby copy"
+	switch {
+	case outage.Gaps != "":
+		return api.ImpactRejected, flows + ", but recipients that were added on other relays may be rejected, because of " + outage.Gaps
+	case outage.DefersNone:
+		return api.ImpactOutdated, flows + "; unknown recipients are treated as usual"
+	default:
+		return api.ImpactNewDeferred, flows + "; unknown recipients are deferred"
+	}
 }
 
 // printCheck prints the result of --check, and returns the error that sets its exit code.

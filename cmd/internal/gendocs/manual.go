@@ -47,7 +47,7 @@ var manPages = []manPage{
 		whatis:  "postraft-operations - install, operate and troubleshoot a postraft cluster",
 		pages: []string{
 			"concepts.md", "tutorial.md", "installation.md", "migration.md", "packages.md", "failures.md", "nodes.md", "backup.md",
-			"upgrading.md", "security.md", "console.md", "api.md", "git.md", "recipes.md", "limits.md", "benchmarks.md",
+			"upgrading.md", "security.md", "console.md", "api.md", "git.md", "recipes.md", "mailman.md", "limits.md", "benchmarks.md",
 		},
 	},
 	{

@@ -2,6 +2,11 @@
 package filestate
 
 import (
+	"slices"
+	"strings"
+	"time"
+
+	"postraft/fsm"
 	"postraft/ops/api"
 )
 
@@ -44,6 +49,9 @@ type Poll struct {
 	// then owns the table: the changes of others are undone, because this host would never see them. Two owners would undo each other's.
 	OwnedVersion uint64
 
+	// SharedTable is the table if another node watches a file for it too, and otherwise nil.
+	SharedTable *fsm.Table
+
 	// ListsRecipients is true if a published table lists recipients or domains, and not, for example, blocked senders.
 	ListsRecipients bool
 }
@@ -55,4 +63,30 @@ type Report struct {
 	// ReadAt is the Index of the latest poll that has found in the file what the table has received from it. It does not advance while
 	// an edit waits for its import.
 	ReadAt uint64
+
+	// IsHeld is true if the State is Delayed on purpose, because the file lacks most entries and a script may still be writing it.
+	IsHeld bool
+
+	// DiffersSince is when the file began to differ from Poll.SharedTable. It is zero if the two are equal, or if there is no such table.
+	DiffersSince time.Time
+}
+
+// SourcePrefix precedes the path of a watched file where that is listed among the sources of tables, as in a snapshot file.
+const SourcePrefix = "watch_file:"
+
+// PublishCommand returns the command with which a reset, replaced or restored host publishes the files of some tables again.
+func PublishCommand(tables ...string) string {
+	return "postraft adopt --apply --keep --watch " + strings.Join(tables, " --watch ")
+}
+
+// TablesWithFiles returns the sorted names of those tables whose source is a watched file. sources has the source of each table.
+func TablesWithFiles(sources map[string]string) []string {
+	var tables []string
+	for table, source := range sources {
+		if strings.HasPrefix(source, SourcePrefix) {
+			tables = append(tables, table)
+		}
+	}
+	slices.Sort(tables)
+	return tables
 }

@@ -41,6 +41,7 @@ type Failure struct {
 	Table  string     // the table that misses changes because of the failure; may be empty
 	Origin api.Origin // the cause that the failure shares with others; may be zero
 	Node   string     // the node on which the task runs, if all nodes report its failure
+	Impact api.Impact // on the mail of this relay; empty if it follows from the Setting
 }
 
 // An activeFailure is a Failure with its latest error.
@@ -59,6 +60,7 @@ func (f activeFailure) warning() api.Warning {
 		Text:    f.Effect,
 		Table:   f.Table,
 		Origin:  f.Origin,
+		Impact:  f.Impact,
 		Since:   f.since,
 		Cause:   f.cause,
 		Advice:  f.advice,

@@ -37,6 +37,9 @@ type Outcome struct {
 
 	Notes   []string `json:"-"` // the operator should act on these
 	Remarks []string `json:"-"` // these describe limits that most sites have
+
+	// GapCommands make a relay with watched files defer unknown recipients during an outage. They are left to the operator.
+	GapCommands []string `json:"gap_commands,omitempty"`
 }
 
 // Apply changes and reloads the configurations, for a plan whose tables have been copied and verified. If it fails, it restores them.

@@ -11,13 +11,18 @@ import (
 	"slices"
 	"syscall"
 
+	"postraft/dict/tablefile"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
 	"postraft/ops/internal/acl"
 	"postraft/ops/internal/postfix/dbfile"
 )
 
-const groupRights = 0o070
+// The permission bits of the group. In a file with an ACL, they limit the rights of all users that the ACL names.
+const (
+	groupRights  = 0o070
+	groupMayRead = 0o040
+)
 
 // openWatchedFiles makes sure that the agent can read some files. It returns a note for each that has needed a further right.
 func (r *Relay) openWatchedFiles(ctx context.Context, files []api.AdoptedFile) (notes []string, err error) {
@@ -30,47 +35,77 @@ func (r *Relay) openWatchedFiles(ctx context.Context, files []api.AdoptedFile) (
 		if err != nil {
 			return nil, err
 		}
-		if err := openTo(ctx, agent, file); err != nil {
+		isLasting, err := openTo(ctx, agent, file)
+		if err != nil {
 			return nil, api.Errorf(api.Config, "let the agent's user %s read %s: %v", agent.Name, file.Path, err).
 				Advise("the configuration was not changed; give that user access yourself, and repeat the command")
 		}
+		if err := r.checkAgentAccess(ctx, file); err != nil {
+			return nil, err
+		}
 		if !couldRead {
 			notes = append(notes, fmt.Sprintf("an ACL now lets the agent's user %s read %s", agent.Name, file.Path))
+		}
+		if !isLasting {
+			notes = append(notes, fmt.Sprintf("that ACL is lost whenever a new file is renamed into place, as rsync does; "+
+				"to make the access last, let the deployment give the file the group of the user %s and the mode 640, or let it run: "+
+				"setfacl -m u:%[1]s:r %s", agent.Name, tablefile.ShellQuote(file.Path)))
 		}
 	}
 	return notes, nil
 }
 
-// openTo grants a user what it lacks to watch a file: the rights to search each directory on the way, to list the last of those, and to read
-// the file itself.
-func openTo(ctx context.Context, agent observe.User, file api.AdoptedFile) error {
-	if err := openDirTo(ctx, agent, filepath.Dir(file.Path)); err != nil {
+// checkAgentAccess asks the running agent to open a file. The rights of its user do not prove that it can, because systemd or a container
+// may hide the file from that process.
+func (r *Relay) checkAgentAccess(ctx context.Context, file api.AdoptedFile) error {
+	failures, err := r.config.Agent.CheckFileAccess(ctx, []api.AdoptedFile{file})
+	if api.HasKind(err, api.Usage) {
+		return nil // An agent of an earlier version cannot be asked. Its status reports an unreadable file.
+	}
+	if err != nil {
 		return err
+	}
+	why, hasFailed := failures[file.Table]
+	if !hasFailed {
+		return nil
+	}
+	return api.Errorf(api.Config, "--watch %s: the running agent cannot read the file, although its user may: %s", file.Table, why).
+		Advise("the configuration was not changed; the agent's systemd unit hides /home, /root and /tmp; move the file, or run "+
+			`"systemctl edit postraft", set ProtectHome=tmpfs and BindReadOnlyPaths=%s under [Service], and restart the agent; `+
+			"in a container, mount that directory", filepath.Dir(file.Path))
+}
+
+// openTo grants a user what it lacks to watch a file: the rights to search each directory on the way, to list the last of those, and to read
+// the file itself. isLasting is false if the user would be unable to read a new file that is renamed into its place.
+func openTo(ctx context.Context, agent observe.User, file api.AdoptedFile) (isLasting bool, err error) {
+	if err := openDirTo(ctx, agent, filepath.Dir(file.Path)); err != nil {
+		return false, err
 	}
 	dir, err := filepath.EvalSymlinks(filepath.Dir(file.Path))
 	if err != nil {
-		return err
+		return false, err
 	}
 
 	// The kernel reports the changes in a directory only to those who may list it.
 	mayList, err := agent.May(ctx, observe.MayRead, dir)
 	if err != nil {
-		return err
+		return false, err
 	}
 	if !mayList {
 		if err := grant(agent, dir, acl.Read|acl.Search); err != nil {
-			return err
+			return false, err
 		}
 	}
 
 	mayRead, err := agent.May(ctx, observe.MayRead, file.Path)
 	if err != nil || mayRead {
-		return err
+		return mayRead, err
 	}
-	if err := grantSuccessors(agent, dir, file); err != nil { // This takes the mode of the file before the grant widens its mask.
-		return err
+	isLasting, err = grantSuccessors(agent, dir, file) // This takes the mode of the file before the grant widens its mask.
+	if err != nil {
+		return false, err
 	}
-	return grant(agent, file.Path, acl.Read)
+	return isLasting, grant(agent, file.Path, acl.Read)
 }
 
 // openDirTo grants a user the right to search a directory and those on the way to it, where it lacks that.
@@ -117,23 +152,24 @@ func grant(agent observe.User, path string, rights acl.Rights) error {
 }
 
 // grantSuccessors lets the user read the files that a generator renames into the place of the present one. That concerns all new files of
-// the directory, so it is done only in the generator's own, and never in one of root such as /etc/postfix.
-func grantSuccessors(agent observe.User, dirPath string, file api.AdoptedFile) error {
+// the directory, so it is done only in the generator's own, and never in one of root such as /etc/postfix. It reports whether
+// the user will be able to read a new file that has the mode of the present one.
+func grantSuccessors(agent observe.User, dirPath string, file api.AdoptedFile) (bool, error) {
 	dir, err := os.OpenFile(dirPath, os.O_RDONLY|syscall.O_DIRECTORY|syscall.O_NOFOLLOW, 0)
 	if err != nil {
-		return err
+		return false, err
 	}
 	defer dir.Close()
 	dirInfo, err := dir.Stat()
 	if err != nil {
-		return err
+		return false, err
 	}
 	if dirInfo.Sys().(*syscall.Stat_t).Uid == 0 {
-		return nil
+		return false, nil
 	}
 	info, err := os.Stat(file.Path)
 	if err != nil {
-		return err
+		return false, err
 	}
 	mode := info.Mode().Perm()
 
@@ -143,5 +179,5 @@ func grantSuccessors(agent observe.User, dirPath string, file api.AdoptedFile) e
 			mode |= text.Mode() & groupRights
 		}
 	}
-	return acl.GrantNewFiles(dir, acl.User(agent.UID), mode)
+	return info.Mode()&groupMayRead != 0, acl.GrantNewFiles(dir, acl.User(agent.UID), mode)
 }

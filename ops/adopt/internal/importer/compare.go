@@ -41,6 +41,13 @@ func Compare(ctx context.Context, p *plan.Plan, agent *client.Client) error {
 		if t.State != plan.Differs || p.HasUnsettledSource(t) {
 			continue
 		}
+		onlyAdds, err := acceptAdditions(ctx, p, agent, t)
+		if err != nil {
+			return fmt.Errorf("compare %s with the raft table %s: %w", t.Name, t.RaftTable, err)
+		}
+		if onlyAdds {
+			continue
+		}
 		conflict, err := findConflict(ctx, agent, t)
 		if err != nil {
 			return fmt.Errorf("compare %s with the raft table %s: %w", t.Name, t.RaftTable, err)
@@ -127,10 +134,7 @@ func compareEntries(ctx context.Context, agent *client.Client, t *plan.Table) er
 // hasSameRules reports whether a pattern table equals its raft table apart from comments and empty lines. A template often puts the name
 // of the host or a date into those.
 func hasSameRules(ctx context.Context, agent *client.Client, t *plan.Table) (bool, error) {
-	var inFile, inTable []string
-	for _, line := range t.Source.All {
-		inFile = append(inFile, string(line))
-	}
+	var inTable []string
 	err := agent.Entries(ctx, t.RaftTable, nil, func(_, line []byte) error {
 		inTable = append(inTable, string(line))
 		return nil
@@ -138,7 +142,7 @@ func hasSameRules(ctx context.Context, agent *client.Client, t *plan.Table) (boo
 	if err != nil {
 		return false, err
 	}
-	return slices.Equal(slices.DeleteFunc(inFile, isCommentOrEmpty), slices.DeleteFunc(inTable, isCommentOrEmpty)), nil
+	return slices.Equal(rulesOf(t.Source.All), slices.DeleteFunc(inTable, isCommentOrEmpty)), nil
 }
 
 func isCommentOrEmpty(line string) bool {

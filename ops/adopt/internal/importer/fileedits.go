@@ -8,13 +8,12 @@ import (
 
 	"postraft/dict"
 	"postraft/fsm"
-	"postraft/fsm/packed"
 	"postraft/ops/adopt/internal/load"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/adopt/internal/verify"
 	"postraft/ops/api"
+	"postraft/ops/client"
 	"postraft/ops/internal/feature/adopted"
-	"postraft/ops/internal/postfix/dbfile"
 	"postraft/ops/internal/postfix/localtarget"
 	"postraft/ops/tables"
 )
@@ -39,6 +38,7 @@ type fileEdit struct {
 
 	hasLocalAliases bool // local(8) looks up aliases in the raft table
 	isNamed         bool // --only names the table, which accepts commands and files in it
+	replacesTable   bool // the raft table becomes equal to the file, however much that deletes; see publish.go
 }
 
 // findFileEdits adds the table files that the agent has found edited.
@@ -69,12 +69,11 @@ func (o *OriginalEdits) findFileEdits(ctx context.Context, p *plan.Plan, wanted 
 			hasLocalAliases: original.Type == dict.TypeAliases || p.HasLocalAliasesIn(original.Table),
 			isNamed:         p.IsNamedByOnly(original.Table),
 		}
-		table, err := o.fetchTable(ctx, original.Table)
+		table, err := fetchTable(ctx, o.agent, original.Table)
 		if err != nil {
 			return err
 		}
-		o.fileEdits = append(o.fileEdits, e)
-		o.Descriptions = append(o.Descriptions, e.describe(table)...)
+		o.addEdit(e, table)
 	}
 	return nil
 }
@@ -87,86 +86,35 @@ func (o *OriginalEdits) warnOfKeptEdits(ctx context.Context, p *plan.Plan) {
 	AskForCheck(ctx, o.agent)
 	originals, _ := adopted.Store(p.Observed.Agent.DataDir).Originals() // The agent's status has the same warning.
 	for _, original := range originals {
-		if original.IsEdited {
+		if original.IsEdited && !slices.Contains(p.PutBack, original.Table) {
 			o.Warnings = append(o.Warnings, fmt.Sprintf("%s has changes that Postfix does not see, and --keep does not carry them over; "+
 				"repeat the command without --keep, and to import all later changes too, add --watch %s", original.Path, original.Table))
 		}
 	}
 }
 
-// CheckPutBack returns an error if Postfix would lose entries by reading some of the files in place of their raft tables (Plan.PutBack).
-// With --replace, it adds an edit that discards those entries instead.
-func (o *OriginalEdits) CheckPutBack(ctx context.Context, p *plan.Plan, files []api.AdoptedFile) error {
-	for _, file := range files {
-		if !slices.Contains(p.PutBack, file.Table) {
-			continue
-		}
-		inFile, err := adopted.ReadOriginal(ctx, o.postfix, file)
-		if err != nil {
-			return api.Errorf(api.Config, "--watch %s: read %s: %v", file.Table, file.Path, err)
-		}
-		table, err := o.fetchTable(ctx, file.Table)
-		if err != nil {
-			return err
-		}
-		inTable := o.entriesAfterEdits(file.Table, table)
-		if inTable.Digest() == inFile.Digest() {
-			continue
-		}
-
-		differs := api.Errorf(api.BadData, "--watch %s: the raft table has other entries than %s, which would overwrite them", file.Table, file.Path)
-		watchers := p.DescribeOtherWatchers(file.Table)
-		switch {
-		case lagsBehindText(file, inFile):
-			return differs.Advise("nothing was changed; that database differs from its text, so rebuild it with postmap or postalias, " +
-				"and repeat the command")
-		case p.IsWatchedHere(file.Table): // The next change of the file would have overwritten the table anyway.
-			o.Warnings = append(o.Warnings, fmt.Sprintf("%s has other entries than the raft table %s, and Postfix will use those of the file",
-				file.Path, file.Table))
-		case watchers != "":
-			return differs.Advise("nothing was changed; %s, so omit --watch on this relay", watchers)
-		case p.Options.Replace:
-			replacement := fileEdit{Edit: adopted.Edit{Base: inTable, File: inFile}, original: file}
-			o.fileEdits = append(o.fileEdits, replacement)
-			o.Descriptions = append(o.Descriptions, replacement.describe(table)...)
-		case p.Options.Keep:
-			return differs.Advise("nothing was changed; repeat the command without --keep")
-		default:
-			var keys []string
-			for change := range fsm.Diff(inTable, inFile) {
-				keys = append(keys, string(change.Key))
-			}
-			return differs.Advise("nothing was changed; they differ in: %s; copy those entries from the table into the file "+
-				"and repeat the command, or add --replace to discard them", verify.Abridge(keys))
-		}
-	}
-	return nil
+// addEdit adds an edit of the given raft table, and its description.
+func (o *OriginalEdits) addEdit(e fileEdit, table *fsm.Table) {
+	o.fileEdits = append(o.fileEdits, e)
+	o.Descriptions = append(o.Descriptions, e.describe(table)...)
 }
 
-// entriesAfterEdits returns the permanent entries that a raft table has once the edits are carried over.
-func (o *OriginalEdits) entriesAfterEdits(raftTable string, table *fsm.Table) *packed.Table {
-	for _, e := range o.fileEdits {
-		if e.original.Table == raftTable {
-			return e.ApplyTo(table).Entries
-		}
+// merge returns what the edit does to its raft table.
+func (e fileEdit) merge(table *fsm.Table) adopted.Merge {
+	merged := e.ApplyTo(table)
+	if e.replacesTable {
+		merged.Entries = e.File
+		merged.Changed = append(merged.Changed, merged.Conflicts...)
+		merged.Deleted = append(merged.Deleted, merged.Spared...)
+		merged.Conflicts = nil
+		merged.Spared = nil
 	}
-	return table.Permanent()
-}
-
-// lagsBehindText reports whether a file is a database with other entries than its source text. While Postfix used the raft table, nobody had
-// a reason to run postmap(1).
-func lagsBehindText(file api.AdoptedFile, inDatabase *packed.Table) bool {
-	database, isDatabase := dbfile.ParseName(file.Database)
-	if !isDatabase {
-		return false
-	}
-	inText, err := adopted.ReadEntries(api.AdoptedFile{Path: database.Map, Type: file.Type, NoUTF8: file.NoUTF8})
-	return err == nil && inText.Digest() != inDatabase.Digest()
+	return merged
 }
 
 // fetchTable returns the current version of a raft table, with its entries.
-func (o *OriginalEdits) fetchTable(ctx context.Context, name string) (*fsm.Table, error) {
-	state, err := load.FetchState(ctx, o.agent)
+func fetchTable(ctx context.Context, agent *client.Client, name string) (*fsm.Table, error) {
+	state, err := load.FetchState(ctx, agent.WithTimeout(load.TransferTimeout))
 	if err != nil {
 		return nil, err
 	}
@@ -179,7 +127,7 @@ func (o *OriginalEdits) fetchTable(ctx context.Context, name string) (*fsm.Table
 
 // describe returns lines that say what the edit does to its table.
 func (e fileEdit) describe(table *fsm.Table) []string {
-	m := e.ApplyTo(table)
+	m := e.merge(table)
 	if e.needsConsent(table, m) {
 		return []string{fmt.Sprintf("%s is NOT carried over, because %v", e.original.Path, errLocalTargets)}
 	}
@@ -236,15 +184,15 @@ func (o *OriginalEdits) commitFileEdits(ctx context.Context, report func(step st
 
 // commitEdit merges an edit into the current version of its table, and then makes the edited file the base.
 func (o *OriginalEdits) commitEdit(ctx context.Context, e fileEdit) error {
-	table, err := o.fetchTable(ctx, e.original.Table)
+	table, err := fetchTable(ctx, o.agent, e.original.Table)
 	if err != nil {
 		return err
 	}
-	merge := e.ApplyTo(table)
+	merge := e.merge(table)
 	if e.needsConsent(table, merge) {
 		return errLocalTargets
 	}
-	options := tables.ImportOptions{Type: table.Type, IfDigest: table.ContentDigest().String()}
+	options := tables.ImportOptions{Type: table.Type, IfDigest: table.ContentDigest().String(), Force: e.replacesTable}
 	if _, err := o.agent.Import(ctx, e.original.Table, options, merge.Entries.All()); err != nil {
 		return err
 	}

@@ -3,7 +3,6 @@ package load
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"strings"
@@ -22,8 +21,7 @@ import (
 //	readable      has the same entries            the text
 //	readable      has other entries               the database, with a note for the operator
 //	unreadable    can be listed                   the database
-//	readable      its type cannot be listed       the text, with a note
-//	any           fails in another way            see rescueText
+//	any           cannot be listed                see rescueText
 
 // Fixed loads a table with fixed keys. smtputf8 is the value of Postfix's parameter smtputf8_enable.
 func Fixed(ctx context.Context, postfix postcmd.Postfix, name dict.Name, smtputf8 bool) (*Source, error) {
@@ -36,10 +34,6 @@ func Fixed(ctx context.Context, postfix postcmd.Postfix, name dict.Name, smtputf
 	opts.Aliases = dbfile.IsAliases(ctx, postfix, name)
 	fromText, textErr := readText(name.Map, opts)
 	fromDatabase, err := listDatabase(ctx, postfix, name, opts)
-	if errors.Is(err, dbfile.ErrNoListing) && textErr == nil {
-		fromText.Note = "databases of this type cannot be listed: entries that are only in the database would be missed"
-		return fromText, nil
-	}
 	if err != nil {
 		return rescueText(ctx, postfix, name, opts, err)
 	}
@@ -119,7 +113,7 @@ func listDatabase(ctx context.Context, postfix postcmd.Postfix, name dict.Name, 
 	opts.Lenient = false
 	s, err := parseFixed(SourceDatabase, name.Map+dict.DatabaseSuffix(typ), text, opts)
 	if err != nil {
-		return nil, fmt.Errorf("a raft table cannot hold all entries that postmap -s %s lists: %w", name, err)
+		return nil, fmt.Errorf("a raft table cannot hold all entries of %s: %w", name, err)
 	}
 	return s, nil
 }

@@ -69,20 +69,9 @@ func entries(s *Source) (words []string) {
 	return words
 }
 
-// TestLoad_Listing ensures that a database that cannot be listed is loaded from its text, and that the keys of a database stay
-// as they are.
+// TestLoad_Listing ensures that the keys of a database stay as they are.
 func TestLoad_Listing(t *testing.T) {
 	path := t.TempDir() + "/v"
-	if err := os.WriteFile(path, []byte("a 1\nb 2\n"), 0o644); err != nil {
-		t.Fatal(err)
-	}
-	cannot := adopttest.Scripted(func(string, []string, string) (string, string, error) {
-		return "", "postmap: fatal: table cdb:/x.cdb: sequence operation is not supported\n", &exec.ExitError{}
-	})
-	s, err := Table(t.Context(), cannot, dict.Name{Type: "cdb", Map: path}, true)
-	if err != nil || s.Kind != SourceText || s.Entries != 2 || s.Note == "" {
-		t.Errorf("%+v, %v", s, err)
-	}
 	list := adopttest.Scripted(func(string, []string, string) (string, string, error) {
 		return "\u00c4b\t1\n\"q t\"@x\ty  z\n", "", nil
 	})

@@ -68,12 +68,15 @@ func (p *Plan) describeChoices(t *Table) string {
 	switch {
 	case p.Options.Replace:
 		return "--replace with --yes undoes " + undone
+	case p.IsToBeWatched(t):
+		return "the file would overwrite the cluster's table; --keep accepts a file that only adds entries; otherwise " +
+			OverwriteAdvice(t.RaftTable)
 	case c.Kept:
-		return "the cluster's table is kept, and Postfix gets its entries; --replace would undo " + undone
+		return fmt.Sprintf("the cluster's table is kept, and Postfix gets its entries; --only %s --replace would undo %s", t.RaftTable, undone)
 	}
 	// The conflict is unsettled, so the raft table is not changed, but Postfix does not get it either.
 	return fmt.Sprintf("the cluster's table is kept; use it as it is with --keep, or give this one another name with "+
-		"--name %s=NAME; --replace would undo %s", t.Name, undone)
+		"--name %s=NAME; --only %s --replace would undo %s", t.Name, t.RaftTable, undone)
 }
 
 // DescribeDifferences returns a line for each of the first entries of the Conflict.

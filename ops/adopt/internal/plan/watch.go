@@ -102,10 +102,17 @@ func (p *Plan) checkWatchable(t *Table) error {
 	case t.IsKept() && watchers != "":
 		return fmt.Errorf("%s, whose entries this file would overwrite; omit --watch on this relay", watchers)
 	case t.IsKept():
-		return errors.New("the raft table has other entries, which the file would overwrite; copy them into the file, or add --replace")
+		return errors.New("the raft table has other entries, which the file would overwrite; " + OverwriteAdvice(t.RaftTable))
 	default:
 		return nil
 	}
+}
+
+// OverwriteAdvice says what to do if a file that is to be published would delete or change entries of its raft table. Its command has
+// --only, because --replace alone would also overwrite all other raft tables with this host's files.
+func OverwriteAdvice(raftTable string) string {
+	return fmt.Sprintf("copy the table's entries into the file and repeat the command; or, to discard them on all relays, first run: "+
+		"postraft adopt --apply --only %[1]s --replace --watch %[1]s", raftTable)
 }
 
 // AddWatches adds what the published tables need to wanted, and what the operator should know about the other files that programs write.
@@ -157,8 +164,7 @@ func (p *Plan) addWatch(wanted *Wanted, t *Table, file api.AdoptedFile) {
 	}
 }
 
-// fileToWatch returns the file that Postfix reads for a published table. For an indexed table that is its database, unless postmap(1)
-// cannot list databases of that type.
+// fileToWatch returns the file that Postfix reads for a published table. For an indexed table that is its database.
 func (p *Plan) fileToWatch(ctx context.Context, postfix postcmd.Postfix, t *Table) (api.AdoptedFile, error) {
 	file := api.AdoptedFile{Table: t.PublishedAs, Path: t.Name.Map, Type: t.Name.Type, NoUTF8: !p.Baseline.UTF8()}
 	if dict.IsPattern(t.Name.Type) {
@@ -177,10 +183,8 @@ func (p *Plan) fileToWatch(ctx context.Context, postfix postcmd.Postfix, t *Tabl
 	if dbfile.IsAliases(ctx, postfix, database) {
 		file.Type = dict.TypeAliases
 	}
-	if dbfile.CanList(ctx, postfix, database) {
-		file.Database = database.String()
-		file.Path = dbfile.FileOf(file.Database)
-	}
+	file.Database = database.String()
+	file.Path = dbfile.FileOf(file.Database)
 	return file, nil
 }
 

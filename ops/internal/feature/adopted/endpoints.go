@@ -35,13 +35,43 @@ type Reporter struct {
 	Tracker Tracker // nil tracks no files
 }
 
-// Endpoints returns the endpoint with which a migration names the files that it has imported.
+// Endpoints returns the endpoints with which a migration names the files that it has imported, and those that the agent is to watch.
 func (p Reporter) Endpoints() apiv1.Endpoints {
-	return apiv1.Endpoints{"POST /v1/adopted": apiv1.JSON(gate.Policy{Needs: auth.OperatorOnly}, p.recordFiles)}
+	policy := gate.Policy{Needs: auth.OperatorOnly}
+	return apiv1.Endpoints{
+		"POST /v1/adopted":        apiv1.JSON(policy, p.recordFiles),
+		"POST /v1/adopted/access": apiv1.JSON(policy, checkAccess),
+	}
 }
 
 // recordFiles makes the agent warn when one of the files in the body changes.
 func (p Reporter) recordFiles(r *gate.Request) (map[string]string, error) {
+	files, err := decodeFiles(r)
+	if err != nil {
+		return nil, err
+	}
+	if p.Tracker == nil {
+		return map[string]string{}, nil
+	}
+	return p.Tracker.Record(r.Context(), files)
+}
+
+// checkAccess returns the reason for each of the files in the body that the agent cannot open, by raft table.
+func checkAccess(r *gate.Request) (map[string]string, error) {
+	files, err := decodeFiles(r)
+	if err != nil {
+		return nil, err
+	}
+	failures := map[string]string{}
+	for _, file := range files {
+		if err := CheckReadable(file.Path); err != nil {
+			failures[file.Table] = err.Error()
+		}
+	}
+	return failures, nil
+}
+
+func decodeFiles(r *gate.Request) ([]api.AdoptedFile, error) {
 	files, err := gate.DecodeJSON[[]api.AdoptedFile](r)
 	if err != nil {
 		return nil, err
@@ -54,10 +84,7 @@ func (p Reporter) recordFiles(r *gate.Request) (map[string]string, error) {
 			return nil, api.Errorf(api.BadData, "the file of table %s has no absolute path", file.Table)
 		}
 	}
-	if p.Tracker == nil {
-		return map[string]string{}, nil
-	}
-	return p.Tracker.Record(r.Context(), files)
+	return files, nil
 }
 
 // Warnings returns the warnings about changed files of the tables that the caller may see. They explain why a trace may lack an entry

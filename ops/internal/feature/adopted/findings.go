@@ -87,11 +87,24 @@ func (m *Monitor) peerFinding(dir string, unshared []unsharedTable) finding {
 			flags = append(flags, "--name", tablefile.ShellQuote(u.local+"="+u.raftTable))
 		}
 	}
+	advice := fmt.Sprintf(`to finish the migration, run "%s" there; only if a table belongs to that host alone, add --except with its name`,
+		m.adoptCommand(dir, flags...))
+
+	// This host may replace one that has published files. Without --watch, the migration would take those out of main.cf.
+	var watches []string
+	for _, table := range m.config.Unwatched() {
+		if slices.Contains(unused, table) {
+			watches = append(watches, "--watch", table)
+		}
+	}
+	if len(watches) > 0 {
+		advice = fmt.Sprintf(`to finish the migration, run "%s" there; omit --watch only if no program on that host writes the file`,
+			m.adoptCommand(dir, slices.Concat([]string{"--keep"}, watches, flags)...))
+	}
 	return finding{
-		Summary: fmt.Sprintf("the Postfix in %s still reads files that other relays have migrated", dir),
-		Details: joinAbridged(texts),
-		Advice: fmt.Sprintf(`to finish the migration, run "%s" there; only if a table belongs to that host alone, add --except with its name`,
-			m.adoptCommand(dir, flags...)),
+		Summary:     fmt.Sprintf("the Postfix in %s still reads files that other relays have migrated", dir),
+		Details:     joinAbridged(texts),
+		Advice:      advice,
 		Impact:      api.ImpactOutdated,
 		Unused:      unused,
 		IsSuspicion: true,

@@ -41,6 +41,9 @@ type Config struct {
 
 	// FailedEdits is dbsettings.Watcher.Failures.
 	FailedEdits func() []dbsettings.Failure
+
+	// Unwatched returns the raft tables that had a watched file on a node that is no longer a member.
+	Unwatched func() []string
 }
 
 // Settings are those of the agent that matter to a migration.
@@ -59,6 +62,8 @@ type Settings struct {
 type Monitor struct {
 	config    Config
 	published atomic.Pointer[map[string]string] // see PublishedFile; nil until the first check
+
+	watchedFiles watchedFiles
 
 	mu        sync.Mutex // guards the fields below, and is held for a whole check
 	originals *tracker
@@ -90,6 +95,8 @@ func Open(config Config) *Monitor {
 		migrated:  config.Store.Instances(),
 		peers:     newPeerComparer(config.Table),
 		routes:    map[string]*routeCache{},
+
+		watchedFiles: watchedFiles{byTable: map[string]WatchedFile{}},
 	}
 }
 
@@ -155,6 +162,7 @@ func (m *Monitor) checkLocked(ctx context.Context) error {
 	trackErr := m.originals.check(settings.Manages)
 	findings := slices.Concat(m.compareLocked(instances, settings), m.serverFileFindings(dirByTable))
 	findings = slices.Concat(findings, m.compareWithPeersLocked(ctx, settings), m.otherReaderFindingsLocked(ctx, dirByTable, settings))
+	findings = append(findings, m.differingFileFindings(settings.Watched)...)
 	for _, in := range instances {
 		findings = append(findings, unreadableMirrorFindings(in)...)
 		findings = append(findings, retypedMirrorFindings(in, m.adoptCommand(in.dir, "--repair", "--keep", "--yes"))...)

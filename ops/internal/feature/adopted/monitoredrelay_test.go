@@ -75,6 +75,7 @@ func newMonitoredRelay(t *testing.T, posts *board.Board) *monitoredRelay {
 		Peers: func() []*site.Member { return []*site.Member{peer} },
 
 		FailedEdits: func() []dbsettings.Failure { return r.failedEdits },
+		Unwatched:   func() []string { return nil },
 	})
 	r.check()
 	t.Cleanup(func() {

@@ -37,3 +37,12 @@ func IsWatchedAs(file api.AdoptedFile, path string) bool {
 	}
 	return filepath.Clean(path) == filepath.Clean(file.Path)
 }
+
+// CheckReadable returns an error unless this process can open a regular file at the path.
+func CheckReadable(path string) error {
+	file, err := openRegular(path)
+	if err != nil {
+		return err
+	}
+	return file.Close()
+}

@@ -1,22 +1,19 @@
 // Package dbfile reads the entries of a Postfix database, such as virtual.db for the table hash:/etc/postfix/virtual.
 //
 // Postfix reads only that file. It may be older than its source text, and a panel such as Plesk writes it without any text. This package
-// lists it with postmap(1), and turns the listing into source text, so that its entries meet the same parser and limits as all others.
+// lists it, and turns the listing into source text, so that its entries meet the same parser and limits as all others.
 package dbfile
 
 import (
 	"bytes"
 	"context"
-	"errors"
+	"os"
 	"path/filepath"
 	"strings"
 
 	"postraft/dict"
 	"postraft/proxy/postcmd"
 )
-
-// ErrNoListing means that Postfix cannot list databases of this type.
-var ErrNoListing = errors.New("databases of this type cannot be listed")
 
 // ParseName returns the table that a text of the form type:/path names. isDatabase is false for any other text, such as a plain path.
 func ParseName(text string) (name dict.Name, isDatabase bool) {
@@ -38,40 +35,43 @@ func IsAliases(ctx context.Context, postfix postcmd.Postfix, name dict.Name) boo
 	return marker == "@"
 }
 
-// CanList reports whether Postfix can list databases of this type. It lists those of the type cdb only if its library supports that.
-func CanList(ctx context.Context, postfix postcmd.Postfix, name dict.Name) bool {
-	if name.Type != "cdb" {
-		return true
-	}
-	_, err := Text(ctx, postfix, name, dict.SourceOptions{})
-	return !errors.Is(err, ErrNoListing)
-}
-
 // Text returns all entries of a database as source text in the given format. It leaves out only those that postalias(1) adds.
 func Text(ctx context.Context, postfix postcmd.Postfix, name dict.Name, format dict.SourceOptions) ([]byte, error) {
-	out, stderr, err := postfix(ctx, "postmap", nil, "-s", name.String())
-	if err == nil {
-		return sourceTextOf(string(out), format), nil
-	}
-	if strings.Contains(stderr, "sequence operation is not supported") { // dict_alloc.c
-		return nil, ErrNoListing
-	}
-	return nil, postcmd.CommandError("postmap", stderr, err)
-}
-
-// sourceTextOf converts the output of "postmap -s" to source text. The two look alike, but a listed key can begin with #, for example.
-func sourceTextOf(listing string, opts dict.SourceOptions) []byte {
+	// A listing looks like source text, but a listed key can begin with #, for example.
 	var text bytes.Buffer
 	w := dict.NewSourceWriter(&text)
-	w.Options = opts
-	for line := range strings.Lines(listing) {
-		key, value := CutKey(strings.TrimSuffix(line, "\n"), "\t")
-		isMarker := opts.Aliases && dict.IsAliasMarker([]byte(key))
+	w.Options = format
+	err := list(ctx, postfix, name, func(key, value []byte) {
+		isMarker := format.Aliases && dict.IsAliasMarker(key)
 		if !isMarker {
-			w.Entry([]byte(key), []byte(value)) // A bytes.Buffer does not fail.
+			w.Entry(key, value) // A bytes.Buffer does not fail.
 		}
+	})
+	if err != nil {
+		return nil, err
 	}
-	return text.Bytes()
+	return text.Bytes(), nil
+}
+
+// list calls visit for each entry of a database.
+func list(ctx context.Context, postfix postcmd.Postfix, name dict.Name, visit func(key, value []byte)) error {
+	if name.Type == "cdb" {
+		database, err := os.ReadFile(name.Map + dict.DatabaseSuffix(name.Type))
+		if err != nil {
+			return err
+		}
+		return listCDB(database, visit)
+	}
+
+	out, stderr, err := postfix(ctx, "postmap", nil, "-s", name.String())
+	if err != nil {
+		return postcmd.CommandError("postmap", stderr, err)
+	}
+	for line := range strings.Lines(string(out)) {
+		key, value := CutKey(strings.TrimSuffix(line, "\n"), "\t")
+		visit([]byte(key), []byte(value))
+	}
+	return nil
 }
 
 // CutKey cuts a line at the first of the characters in ends that is neither quoted nor escaped. If there is none, for example because a

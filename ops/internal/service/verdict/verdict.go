@@ -102,6 +102,8 @@ func describeMail(main api.Warning, impact api.Impact) string {
 	case listsFallbacksInUse(main):
 		// No sync fails, or that would be the main warning. So the server may be back.
 		return "known mail flows; unknown recipients are deferred only while the server fails"
+	case main.Setting == "watch_file" && main.Impact != "":
+		return describePublishedFile(main.Impact)
 	case main.Kind == api.WarnDeferred:
 		return "mail for the addresses whose lookups have failed may still be deferred"
 	case main.Kind == api.WarnAdoptedFile && impact == api.ImpactRejected:
@@ -110,6 +112,21 @@ func describeMail(main api.Warning, impact api.Impact) string {
 		return "known mail flows, but Postfix on " + relays + " misses changes, and rejects the recipients that those add"
 	default:
 		return impact.Describe()
+	}
+}
+
+// describePublishedFile returns the effect on mail of a watched file that cannot be imported, and that Postfix on this relay reads itself.
+func describePublishedFile(impact api.Impact) string {
+	const reason = "Postfix on this relay reads that file itself"
+	switch impact {
+	case api.ImpactDeferred:
+		return reason + ", so all mail that needs the table is deferred"
+	case api.ImpactRejected:
+		return reason + ", and rejects the recipients that the file has lost; the other relays still accept them"
+	case api.ImpactOutdated:
+		return reason + ", so only the other relays miss its changes"
+	default:
+		return reason + ", so mail is deferred if the file is damaged, and may be rejected if it lacks entries"
 	}
 }
 

@@ -270,7 +270,15 @@ func (p *plans) derive(instance *mta.Instance) *stalerule.Plan {
 	plan := stalerule.Derive(input)
 	plan.AddFallbacks(input, p.fallbacks)
 	if p.policy == Reject {
-		return plan.WithoutDeferrals()
+		plan = plan.WithoutDeferrals()
+		plan.Rule.Gaps = []string{"stale_recipients = reject"}
+	}
+
+	// The standby copy contains the rule, so the status can name these parameters while the agent is down.
+	for _, gap := range plan.Gaps {
+		if !slices.Contains(plan.Rule.Gaps, gap.Parameter) {
+			plan.Rule.Gaps = append(plan.Rule.Gaps, gap.Parameter)
+		}
 	}
 	return plan
 }

@@ -78,6 +78,9 @@ type Gap struct {
 	Parameter string   // such as relay_recipient_maps
 	DependsOn []string // see stale.Decider
 	Reason    string   // a clause, followed by the remedy if there is one
+
+	// NeedsLastTable is true if the remedy is to append an empty raft table to the parameter in main.cf.
+	NeedsLastTable bool
 }
 
 // A planner derives one Plan.
@@ -183,7 +186,7 @@ func (p *planner) chooseDecider(s search) (table string, alternatives []string, 
 
 // addGap records a gap, unless another service has the same one.
 func (p *planner) addGap(s search, reason error) {
-	gap := Gap{Parameter: s.parameter, DependsOn: s.dependsOn, Reason: reason.Error()}
+	gap := Gap{Parameter: s.parameter, DependsOn: s.dependsOn, Reason: reason.Error(), NeedsLastTable: p.needsLastTable(s)}
 	for i, known := range p.plan.Gaps {
 		if known.Parameter == gap.Parameter && known.Reason == gap.Reason {
 			p.plan.Gaps[i].DependsOn = union(known.DependsOn, gap.DependsOn)

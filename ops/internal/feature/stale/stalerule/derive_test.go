@@ -231,3 +231,21 @@ func TestDerive_ServicesDiffer(t *testing.T) {
 		}
 	}
 }
+
+// TestDerive_NeedsLastTable ensures that an empty last table is offered only for the gaps that it closes.
+func TestDerive_NeedsLastTable(t *testing.T) {
+	for settings, want := range map[string]bool{
+		"relay_recipient_maps = proxy:raft:users hash:/lists":                 true,
+		"relay_recipient_maps = proxy:raft:users hash:/lists proxy:raft:last": false,
+		"relay_recipient_maps = hash:/mirror":                                 false,
+		"recipient_bcc_maps = proxy:raft:users":                               false,
+	} {
+		got := false
+		for _, gap := range derive(t, withoutUnlisted+settings).Gaps {
+			got = got || gap.NeedsLastTable
+		}
+		if got != want {
+			t.Errorf("%s: got %v, want %v", settings, got, want)
+		}
+	}
+}

@@ -3,6 +3,7 @@ package stalerule
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -41,4 +42,17 @@ func (p *planner) remedy(s search, obstacle error) string {
 		steps = append(steps, repair+" at once if virtual(8) delivers your mail, because it needs a mirror of that table")
 	}
 	return strings.Join(steps, ", then ")
+}
+
+// needsLastTable reports whether a search lacks a decider only because its parameter in main.cf ends with a table outside postraft.
+func (p *planner) needsLastTable(s search) bool {
+	if len(s.tables) == 0 || p.checkServices(s) != nil {
+		return false
+	}
+	if _, _, err := p.chooseDecider(s); err == nil {
+		return false
+	}
+	last := s.tables[len(s.tables)-1]
+	inMainCF := p.newSearch(p.Config.Master(), s.parameter)
+	return p.RaftTableBehind(last.name) == "" && slices.Equal(s.tables, inMainCF.tables)
 }

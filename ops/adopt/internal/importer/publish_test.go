@@ -1,0 +1,89 @@
+package importer
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"postraft/dict"
+	"postraft/dict/pattern"
+	"postraft/ops/adopt/internal/adopttest"
+	"postraft/ops/adopt/internal/load"
+	"postraft/ops/adopt/internal/plan"
+	"postraft/ops/api"
+	"postraft/ops/internal/opstest"
+	"postraft/ops/tables"
+)
+
+// TestCompare_KeepAndWatch ensures that a replaced host publishes a file that only adds entries, and never one that would lose some.
+func TestCompare_KeepAndWatch(t *testing.T) {
+	t.Parallel()
+	agent := adopttest.Agent(t)
+	for name, test := range map[string]struct {
+		tableType string
+		inFile    string
+		wantAdded bool
+	}{
+		"added":      {tableType: dict.TypeHash, inFile: "/a/ 1\n/b/ 1\n/new/ 1\n", wantAdded: true},
+		"lacking":    {tableType: dict.TypeHash, inFile: "/a/ 1\n/new/ 1\n"},
+		"changed":    {tableType: dict.TypeHash, inFile: "/a/ 1\n/b/ 2\n/new/ 1\n"},
+		"added-rule": {tableType: "regexp", inFile: "# today\n/a/ 1\n/new/ 1\n/b/ 1\n", wantAdded: true},
+		"reordered":  {tableType: "regexp", inFile: "/b/ 1\n/a/ 1\n/new/ 1\n"},
+	} {
+		sourceOf := func(text string) *load.Source {
+			if dict.IsPattern(test.tableType) {
+				return &load.Source{Type: test.tableType, All: pattern.Entries([]byte(text))}
+			}
+			return &load.Source{Type: test.tableType, All: opstest.Pairs(strings.Fields(text)...)}
+		}
+		_, err := agent.Import(t.Context(), name, tables.ImportOptions{Type: test.tableType, Force: true}, sourceOf("/a/ 1\n/b/ 1\n").All)
+		adopttest.Must(t, err)
+
+		p := mustPlan(t, plan.Options{Keep: true, Watch: []string{name}}, "virtual_alias_maps = "+test.tableType+":/"+name)
+		p.Options.Apply = true
+		p.Tables[0].Source = sourceOf(test.inFile)
+		adopttest.Must(t, Compare(t.Context(), p, agent))
+		if !test.wantAdded {
+			adopttest.WantError(t, name, p.KeepWatchedInUse(), "--only "+name+" --replace")
+			continue
+		}
+		adopttest.Must(t, p.KeepWatchedInUse())
+		adopttest.WantLines(t, name, p.Tables[0].Advice, "/new/")
+		adopttest.Must(t, Import(t.Context(), p, agent))
+		if entries := entriesOf(t, agent, name); !strings.Contains(entries, "/new/") {
+			t.Errorf("%s: the raft table has %s", name, entries)
+		}
+	}
+}
+
+// TestCheckWatchedFiles_AfterReset ensures the same for a host that has kept its configuration, and lost only the agent's data.
+func TestCheckWatchedFiles_AfterReset(t *testing.T) {
+	t.Parallel()
+	agent := adopttest.Agent(t)
+	for name, test := range map[string]struct {
+		options   plan.Options
+		inFile    string
+		want      string
+		wantError string
+	}{
+		"added":     {options: plan.Options{Keep: true, Watch: []string{"added"}}, inFile: "a 1\nb 1\nc 1\n", want: "a=1 b=1 c=1"},
+		"lacking":   {options: plan.Options{Keep: true, Watch: []string{"lacking"}}, inFile: "a 1\n", want: "a=1 b=1", wantError: "--only lacking"},
+		"replaced":  {options: plan.Options{Replace: true, Watch: []string{"replaced"}}, inFile: "c 1\n", want: "c=1"},
+		"not-named": {options: plan.Options{Keep: true}, inFile: "a 1\nb 1\nc 1\n", want: "a=1 b=1"},
+	} {
+		fill(t, agent, name, "a", "1", "b", "1")
+		file := api.AdoptedFile{Table: name, Path: filepath.Join(t.TempDir(), name), Type: dict.TypeHash}
+		opstest.WriteOldFile(t, file.Path, test.inFile, 0o644)
+		p := mustPlan(t, test.options)
+		p.Options.Apply = true
+		p.Tables = []*plan.Table{{PublishedAs: name}}
+		existing, err := agent.Tables(t.Context())
+		adopttest.Must(t, err)
+		p.Observed.Agent.Status.Tables = existing
+
+		edits := &OriginalEdits{agent: agent}
+		adopttest.WantError(t, name, edits.CheckWatchedFiles(t.Context(), p, []api.AdoptedFile{file}), test.wantError)
+		adopttest.Must(t, edits.Commit(t.Context(), func(string) {}))
+		adopttest.WantEqual(t, name, entriesOf(t, agent, name), test.want)
+	}
+}

@@ -1,0 +1,63 @@
+package filewatch
+
+// No event says that a script has finished writing a text file. Even a rename does not: "sed -i /ann/d FILE" renames a new file into
+// place, and the script's next command may append ann's new line. An entry that is added too early does no harm, but one that is deleted
+// too early makes the other relays reject mail. So the more a version of a text deletes, the longer it must stay unchanged:
+//
+//	it was renamed into place, and only adds keys   no wait
+//	it is within the table's removal limit          five seconds
+//	it exceeds the default removal limit            one minute if the file is published; otherwise it is refused
+//
+// A file is published if "postraft adopt --watch" has set it up: Postfix on this host reads the file, and the table is its copy for the
+// other relays. A database needs none of these waits, because Postfix itself uses it as soon as postmap(1) has built it.
+
+import (
+	"context"
+
+	"postraft/dict"
+	"postraft/dict/pattern"
+	"postraft/ops/api"
+	"postraft/ops/internal/postfix/catalog"
+)
+
+// pollsUntilTrusted is how long a text must stay unchanged before it may exceed the default removal limit.
+const pollsUntilTrusted = 60
+
+// errHeld is the result of an import that has to wait for pollsUntilTrusted. It makes the table stale, but causes no warning.
+var errHeld = api.Errorf(api.Retry, "it lacks most entries of the table, and may be only partly written")
+
+// importAdditions imports a text if it only adds keys to an existing table, and reports whether it did. It returns no error, because the
+// file is read again once it is stable, and any failure is reported then.
+func (w *Watcher) importAdditions(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, importTimeout)
+	defer cancel()
+
+	// A new rule in a pattern table can hide the later rules, so it is never a mere addition.
+	table, exists, err := w.findTable(ctx)
+	if err != nil || !exists || dict.IsPattern(table.Type) {
+		return false
+	}
+	v, err := w.readVersion(ctx, changingFile)
+	if err != nil {
+		return false
+	}
+	trial, err := w.dryRun(ctx, v)
+	if err != nil || trial.Removed > 0 || trial.Changed > 0 {
+		return false
+	}
+	return w.importVersion(ctx, v) == nil
+}
+
+// mayExceedRemovalLimit reports whether a version that is complete may delete any number of entries. The other relays must follow a
+// published file, with two exceptions: the operator has set a limit, or a large table of recipients or domains has lost all its entries,
+// which is hardly ever intended.
+func (w *Watcher) mayExceedRemovalLimit(v *version) bool {
+	hasOwnLimit := v.table.Settings.MaxRemoval != 0
+	if !w.current.IsPublished || hasOwnLimit {
+		return false
+	}
+	isEmpty := pattern.Count(v.file.All()) == 0
+	lost := v.table.Entries - v.table.Temporary - v.file.Len() // The comments of a pattern table count as entries, and may remain.
+	isEmptied := w.current.ListsRecipients && isEmpty && lost >= catalog.MinEmptiedEntries
+	return !isEmptied
+}
