@@ -50,6 +50,12 @@ type FallbackAuditor interface {
 	IsServerSuspect(c fallback.Copy) bool
 }
 
+// An answerComparer is a FallbackAuditor that accepts the result of the Server's own lookup in the fallback copy. That lookup is the most
+// expensive step of a forwarded request, and Compare would repeat it.
+type answerComparer interface {
+	CompareAnswers(c fallback.Copy, key []byte, live, copied fallback.Answer, copyErr error)
+}
+
 // A deletionTracker is a Fallbacks that remembers the domains which syncs have deleted.
 type deletionTracker interface {
 	// IsDeletedDomain reports whether a key, which need not be folded, is a domain that a sync has recently deleted from a stand-in.
@@ -73,6 +79,7 @@ type catalog struct {
 	confirmer Confirmer
 	overrider Overrider
 	auditor   FallbackAuditor
+	comparer  answerComparer
 	deletions deletionTracker
 }
 
@@ -84,6 +91,7 @@ func newCatalog(fallbacks Fallbacks) *catalog {
 	c.confirmer, _ = fallbacks.(Confirmer)
 	c.overrider, _ = fallbacks.(Overrider)
 	c.auditor, _ = fallbacks.(FallbackAuditor)
+	c.comparer, _ = fallbacks.(answerComparer)
 	c.deletions, _ = fallbacks.(deletionTracker)
 	return c
 }
@@ -99,14 +107,17 @@ func (c *catalog) IsOverridden(raftTable string, key []byte) bool {
 	return c.overrider != nil && c.overrider.IsOverridden(raftTable, key)
 }
 
-func (c *catalog) Compare(copied fallback.Copy, key []byte, live fallback.Answer) {
-	if c.auditor != nil {
-		c.auditor.Compare(copied, key, live)
+func (c *catalog) Compare(standIn fallback.Copy, key []byte, live, copied fallback.Answer, copyErr error) {
+	switch {
+	case c.comparer != nil:
+		c.comparer.CompareAnswers(standIn, key, live, copied, copyErr)
+	case c.auditor != nil:
+		c.auditor.Compare(standIn, key, live)
 	}
 }
 
-func (c *catalog) IsContradicted(copied fallback.Copy, key []byte, answer fallback.Answer) bool {
-	return c.auditor != nil && c.auditor.IsDisputed(copied, key, answer)
+func (c *catalog) IsContradicted(standIn fallback.Copy, key []byte, answer fallback.Answer) bool {
+	return c.auditor != nil && c.auditor.IsDisputed(standIn, key, answer)
 }
 
 func (c *catalog) IsDeletedDomain(raftTable string, key []byte) bool {

@@ -41,6 +41,33 @@ func TestForward_ComparesWithCopy(t *testing.T) {
 	}
 }
 
+// disputedCopies is auditedCopies whose auditor implements CompareAnswers, and knows by itself that all answers are outdated.
+type disputedCopies struct {
+	auditedCopies
+	lastCopied atomic.Value
+}
+
+func (d *disputedCopies) CompareAnswers(_ fallback.Copy, _ []byte, _, copied fallback.Answer, _ error) {
+	d.lastCopied.Store(copied)
+}
+
+func (*disputedCopies) IsDisputed(fallback.Copy, []byte, fallback.Answer) bool { return true }
+
+// TestForward_Auditor ensures that an auditor need not repeat the lookup in the copy, and that it can defer a key which Postfix has never
+// looked up before.
+func TestForward_Auditor(t *testing.T) {
+	copies := &disputedCopies{}
+	replyByKey := map[string]string{copiedKey: fromServer, newKey: retry}
+	c := serveWithStock(t, proxy.Config{Fallbacks: copies}, func(conn net.Conn, key string) { writeReply(conn, replyByKey[key]) }).dial()
+	c.send(lookupIn("aliases", copiedKey))
+	c.want(fromServer)
+	if got := copies.lastCopied.Load(); got != (fallback.Answer{Found: true, Value: "copied"}) || copies.compared.Load() > 0 {
+		t.Errorf("the auditor has got %+v, and %d calls of Compare", got, copies.compared.Load())
+	}
+	c.send(lookupIn("aliases", newKey))
+	c.want(retry)
+}
+
 // TestForward_ServerFails ensures that a recipient is deferred, and not rejected, if a copy has answered a part of the search for it.
 func TestForward_ServerFails(t *testing.T) {
 	replyByKey := map[string]string{newKey: retry, catchAllKey: noKey}

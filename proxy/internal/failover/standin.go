@@ -102,7 +102,8 @@ func (q *Query) compareWithStandIn(live wire.Reply) {
 	value, isInStandIn, err := q.standIn.Find(q.request.Request, nonblock.NoWait)
 	key := q.standIn.Key(q.request.Request)
 	if q.facts.kind == fallbackCopy {
-		q.session.site.Catalog.Compare(q.table.standIn, key, answerOf(live)) // This lets the next sync correct the copy.
+		copied := fallback.Answer{Found: isInStandIn, Value: string(value)}
+		q.session.site.Catalog.Compare(q.table.standIn, key, answerOf(live), copied, err)
 	}
 
 	known := q.table.health.contradictions

@@ -195,8 +195,21 @@ func (k *Keeper) IsDisputed(c fallback.Copy, key []byte, answer fallback.Answer)
 // Compare implements proxy.FallbackAuditor. A key that the copy does not know is reported too if the server finds it, so that an
 // incomplete copy learns it.
 func (k *Keeper) Compare(c fallback.Copy, key []byte, live fallback.Answer) {
-	d := k.current.Load().disputes[c.Table]
 	copied, _ := k.verdictOf(c, key) // While the tables are unavailable, the copy knows no key.
+	k.compareVerdict(c, key, live, copied)
+}
+
+// CompareAnswers is Compare for package proxy, which has already looked the key up in the copy, with the results copied and copyErr.
+func (k *Keeper) CompareAnswers(c fallback.Copy, key []byte, live, copied fallback.Answer, copyErr error) {
+	if c.IsDistrusted {
+		k.Compare(c, key, live) // The copy has given the caller no answer, but only its answers can restore the trust.
+		return
+	}
+	k.compareVerdict(c, key, live, verdict{isKnown: copyErr == nil, answer: copied})
+}
+
+func (k *Keeper) compareVerdict(c fallback.Copy, key []byte, live fallback.Answer, copied verdict) {
+	d := k.current.Load().disputes[c.Table]
 	switch {
 	case d == nil:
 	case copied.isKnown && copied.answer.Agrees(live), !copied.isKnown && !live.Found:

@@ -120,8 +120,12 @@ func withKeeper(t *testing.T, test func(*fallbacks.Keeper, *cluster)) {
 	})
 }
 
+// findLive reports, as package proxy does, that the server has found a key.
 func findLive(keeper *fallbacks.Keeper, key string) {
-	keeper.Compare(keeper.Copies()[table], []byte(key), fallback.Answer{Found: true, Value: "1"})
+	c := keeper.Copies()[table]
+	state, _ := keeper.State(c.Table) // That of withKeeper never fails.
+	copied, err := c.Lookup(state, []byte(key))
+	keeper.CompareAnswers(c, []byte(key), fallback.Answer{Found: true, Value: "1"}, copied, err)
 }
 
 // TestKeeper_LaggingCopy ensures that a contradicted answer is withheld and reported, until the reader has corrected it.
