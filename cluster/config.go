@@ -125,5 +125,10 @@ func (c *Config) setDefaults() error {
 	return nil
 }
 
+// trustConfig returns what the node needs to prove that it is the server with this id.
+func (c *Config) trustConfig(id string) trust.Config {
+	return trust.Config{ID: id, Protocols: peer.Protocols(), Secrets: c.Secrets, Files: c.Certificates}
+}
+
 // leaderLease is how long a leader remains the leader without contact to a majority of the voters.
 func (c *Config) leaderLease() time.Duration { return c.HeartbeatTimeout * 5 / 6 }

@@ -11,15 +11,51 @@ import (
 
 // repairTables compares the tables of all servers that answer. Nodes that have applied the same entries must have equal
 // tables. If they do not, memory, a disk or the program is faulty. A server whose tables differ from the majority's is told
-// to discard them.
+// to discard them. Without a majority, the difference is only reported.
 func (l *leader) repairTables(ctx context.Context) {
 	found := map[string][]fsm.Checkpoint{} // nothing of a server that does not answer
 	for id, a := range askAll[[]fsm.Checkpoint](ctx, l.peers, l.raft.serverIDs(), askCheckpoints, nil) {
 		found[id] = slices.Compact(a.value)
 	}
-	for id, index := range findWrongTables(found, l.raft.voters()) {
+	wrong := findWrongTables(found, l.raft.voters())
+	for id, index := range wrong {
 		l.replaceTables(ctx, id, index)
 	}
+	if len(wrong) == 0 {
+		l.noteDifferences(found)
+	}
+}
+
+// noteDifferences records the servers whose tables differ from the leader's, with the index at which they do. Under load, two nodes
+// seldom report the same index. So a difference stands until the tables are seen to be equal at a later one.
+func (l *leader) noteDifferences(found map[string][]fsm.Checkpoint) {
+	own := map[uint64]fsm.Checkpoint{}
+	for _, c := range found[l.id] {
+		own[c.Index] = c
+	}
+	for id, checkpoints := range found {
+		for _, c := range checkpoints { // They are sorted by index.
+			expected, isComparable := own[c.Index]
+			if !isComparable || c.Index < l.differing[id] {
+				continue
+			}
+			if c == expected {
+				delete(l.differing, id)
+			} else {
+				l.differing[id] = c.Index
+			}
+		}
+		if l.differing[id] != 0 {
+			l.events.Add(EventDigestMismatch)
+		}
+	}
+}
+
+// describeDifference says that two servers have different tables, and how the operator can resolve that.
+func describeDifference(id, leader string, index uint64) string {
+	return fmt.Sprintf(`the tables of %s and %s differ at index %d, and there is no majority to decide which are correct; `+
+		`start any voter that is down, or else compare the output of "postraft table export --all DIR" on both, `+
+		`run "postraft leave" on the node that is wrong, and let it rejoin`, nameOf(id), nameOf(leader), index)
 }
 
 // findWrongTables returns the servers whose checkpoint differs from that of the majority of the voters, with the highest index

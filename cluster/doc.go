@@ -35,6 +35,11 @@
 // When the leader's process ends, the other voters see their connections to it end and call an election at once (election.go).
 // When the leader's host is down or unreachable, they call it after the heartbeat timeout.
 //
+// # Damaged storage
+//
+// A node inspects its data directory before it writes to it. If the directory is damaged and the other nodes have a quorum, the node
+// sets its data aside and rejoins under a new id (repair.go). Otherwise it stops, and ReadStoredState can still extract its tables.
+//
 // # Trust
 //
 // A node proves its identity on the TCP port (package trust). Gossip is only used to find nodes: nothing that it says is taken
@@ -54,6 +59,7 @@
 //	conflict    whether the node must stop because of another agent
 //	attempt     whether a failed command, such as a removal, may still take effect
 //	writequeue  the waiting writes and their batches
+//	inspect     whether a data directory is damaged; it reads the files with the packages wal, snapdir and votefile
 //	disk        the open data directory: ids, replay after a restart, and write failures
 //
 // The packages consensus, event, logbridge and wait are small helpers.

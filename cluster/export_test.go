@@ -120,3 +120,6 @@ func (n *Node) AddressInRaft() string { return string(n.raft.server(n.id).Addres
 func (n *Node) AddDeadNonvoter(id string) error {
 	return n.raft.AddNonvoter(raft.ServerID(id), raft.ServerAddress("127.0.0.1:1@"+id), 0, 0).Error()
 }
+
+// TakeSnapshot has this node's raft take a snapshot now.
+func (n *Node) TakeSnapshot() error { return n.raft.Snapshot().Error() }

@@ -110,6 +110,8 @@ func (l *leader) faultOf(id string, unheard bool) string {
 	switch {
 	case s.wrongTables != "":
 		return s.wrongTables
+	case l.differing[id] != 0:
+		return describeDifference(id, l.id, l.differing[id])
 	case s.err != nil && alive:
 		return fmt.Sprintf("%s is not receiving log entries: %s", name, l.peers.describeLink(m.Address, s.err))
 	case s.err != nil:

@@ -257,59 +257,6 @@ func corruptEntry(t *testing.T, cfg cluster.Config, key string) {
 	}
 }
 
-// TestNode_Damage ensures that damaged files are named with the command that repairs them, and that this
-// command repairs them: the node comes back as a new server with everything.
-func TestNode_Damage(t *testing.T) {
-	testkit.Simulate(t, func(t *testing.T) {
-		c := clustertest.New(t, 3)
-		c.Leader().Create("t")
-		for i := range 50 {
-			c.Leader().Put("t", fmt.Sprint("k", i), "some value to be found")
-		}
-		c.Agree()
-		bad := c.Followers()[0]
-		before := bad.Status().ID
-		bad.Kill()
-		flipped := false
-		segments, _ := filepath.Glob(filepath.Join(bad.Config.DataDir, "wal", "*.wal"))
-		for _, path := range segments {
-			b, err := os.ReadFile(path)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if at := strings.Index(string(b), "some value"); at > 0 {
-				b[at] ^= 1
-				if err := os.WriteFile(path, b, 0o600); err != nil {
-					t.Fatal(err)
-				}
-				flipped = true
-			}
-		}
-		if !flipped {
-			t.Fatal("nothing to damage")
-		}
-		err := tryStart(bad)
-		if err == nil || !strings.Contains(err.Error(), bad.Config.DataDir) || !strings.Contains(err.Error(), "agent --reset") {
-			t.Fatalf("start on a damaged log: %v", err)
-		}
-		if err := store.Dir(bad.Config.DataDir).Discard("asked for"); err != nil {
-			t.Fatal(err)
-		}
-		bad.Start()
-		bad.WaitReady()
-		bad.Want("t", "k0", "some value to be found")
-		if bad.Status().ID == before {
-			t.Error("the server kept its id without its votes")
-		}
-		c.Eventually("it votes again", func() error {
-			if v := c.Leader().Status().Voters; len(v) != 3 {
-				return fmt.Errorf("voters %v", v)
-			}
-			return nil
-		})
-	})
-}
-
 // TestDiscard_FormsNothing ensures that a node which has discarded its data forms no new cluster, even where
 // --bootstrap-expect 1 would.
 func TestDiscard_FormsNothing(t *testing.T) {

@@ -35,6 +35,7 @@ type leader struct {
 	term         uint64
 	faulty       lasting                  // ids of the members with a fault
 	silentBefore map[string]time.Duration // report.Silent of the former leader
+	differing    map[string]uint64        // see noteDifferences; only the goroutine of run uses it
 
 	mu     sync.Mutex
 	health map[string]*serverHealth // of the servers, by id; guarded by mu
@@ -61,6 +62,7 @@ func (n *Node) lead(ctx context.Context) {
 		lookups:      n.lookups,
 		term:         n.raft.CurrentTerm(),
 		health:       map[string]*serverHealth{},
+		differing:    map[string]uint64{},
 		silentBefore: n.report.Load().Silent,
 		time:         clock.Epoch(n.epoch.Load()),
 	}

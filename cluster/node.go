@@ -71,7 +71,8 @@ func (p *nodeBase) fail(err error) {
 	p.cancel(err)
 }
 
-// Open starts a node. It does not wait for a leader or for other nodes.
+// Open starts a node. It does not wait for a leader or for other nodes, unless it needs them to repair a damaged data directory. If
+// that is not possible, the error wraps store.ErrDamaged, and the directory is unchanged.
 func Open(cfg Config) (*Node, error) {
 	if err := cfg.setDefaults(); err != nil {
 		return nil, err
@@ -86,8 +87,8 @@ func Open(cfg Config) (*Node, error) {
 	context.AfterFunc(n.ctx, n.shutdown) // Close waits for it
 	if err != nil {
 		n.Close()
-		if errors.Is(err, store.ErrDamaged) || errors.Is(err, fsm.ErrBadSnapshot) {
-			err = disk.WithRepairAdvice(err)
+		if errors.Is(err, store.ErrDamaged) {
+			err = fmt.Errorf("%w. %s", err, damageAdvice(cfg))
 		}
 		return nil, fmt.Errorf("start node %s: %w", cfg.Name, err)
 	}
@@ -96,26 +97,25 @@ func Open(cfg Config) (*Node, error) {
 
 func (n *Node) start() (err error) {
 	n.disk, err = disk.Open(disk.Config{
-		Dir:         store.Dir(n.cfg.DataDir),
-		NodeName:    n.cfg.Name,
-		LeaderLease: n.cfg.leaderLease(),
-		LogFault:    n.cfg.LogFault,
-		TermFault:   n.cfg.TermFault,
-		Events:      n.events,
-		Logger:      n.logger,
+		Dir:           store.Dir(n.cfg.DataDir),
+		NodeName:      n.cfg.Name,
+		LeaderLease:   n.cfg.leaderLease(),
+		LogFault:      n.cfg.LogFault,
+		TermFault:     n.cfg.TermFault,
+		Events:        n.events,
+		Logger:        n.logger,
+		Tables:        fsm.Options{MaxTableBytes: n.cfg.MaxTableBytes, OnFatal: n.fail, Logger: n.logger},
+		RequestRepair: n.requestRepair,
 	})
 	if err != nil {
 		return err
 	}
 	n.id = n.disk.ServerID
+	n.fsm = n.disk.Tables
 	// Lookups need no certificate. After an error the node accepts no other one, until Keys.ReloadCertificates has worked.
-	n.identity, _ = trust.New(trust.Config{ID: n.id, Protocols: peer.Protocols(), Secrets: n.cfg.Secrets, Files: n.cfg.Certificates})
-	n.fsm = fsm.New(fsm.Options{MaxTableBytes: n.cfg.MaxTableBytes, OnFatal: n.fail, OnApplied: n.disk.RaiseWatermark, Logger: n.logger})
-	if err := n.disk.Replay(n.fsm); err != nil {
-		return err
-	}
-	if n.port, err = peer.Listen(peer.Config{Bind: n.cfg.Bind, Host: n.cfg.Advertise, Identity: n.identity, Logger: n.logger,
-		Network: n.cfg.Network, Dial: n.cfg.Dial}); err != nil {
+	n.identity, _ = trust.New(n.cfg.trustConfig(n.id))
+	n.port, err = n.listen(n.identity)
+	if err != nil {
 		return err
 	}
 	n.connectParts()
@@ -129,7 +129,7 @@ func (n *Node) start() (err error) {
 	sender := newSender(n)
 	for _, task := range []func(){
 		n.raft.transport.forwardRequests, n.leadWhenElected, n.survey.run,
-		n.Keys().watchCertificate, n.bootstrap.run, n.raft.limitLog,
+		n.Keys().watchCertificate, n.bootstrap.run, n.raft.limitLog, n.raft.keepSnapshotReadable,
 		func() { n.raft.watchLeader(n.port) },
 		func() { n.disk.Watch(n.ctx) },
 		func() { n.disk.SaveClusterID(n.ctx) },
@@ -140,6 +140,18 @@ func (n *Node) start() (err error) {
 		n.tasks.Go(task)
 	}
 	return nil
+}
+
+// listen opens the TCP port for the other nodes.
+func (n *Node) listen(identity *trust.Identity) (*peer.Port, error) {
+	return peer.Listen(peer.Config{
+		Bind:     n.cfg.Bind,
+		Host:     n.cfg.Advertise,
+		Identity: identity,
+		Logger:   n.logger,
+		Network:  n.cfg.Network,
+		Dial:     n.cfg.Dial,
+	})
 }
 
 // connectParts makes the parts of the node that use each other.

@@ -36,6 +36,7 @@ type raftNode struct {
 	disk      *disk.Disk
 	transport *transport
 	transfers transferTimer
+	snapshots *checkedSnapshots // set by start
 
 	// reconfiguring is held while a server is added or removed. Raft's own guard for that needs the index of the configuration,
 	// which GetConfiguration always reports as 0.
@@ -57,13 +58,16 @@ func (r *raftNode) start() (err error) {
 	// Keep more entries than there are between two snapshots. If the newest snapshot is damaged, the older one and the log
 	// suffice.
 	c.TrailingLogs = 16384
-	c.NoSnapshotRestoreOnStart = true // Disk.Replay has restored it
+	c.NoSnapshotRestoreOnStart = true // disk.Open has restored it
 	c.ShutdownOnRemove, c.NoLegacyTelemetry = false, true
 	r.leadership, r.endLeadership = context.WithCancel(r.ctx)
-	log := r.disk.Log.ForRaft(func(damage error) { r.fail(disk.WithRepairAdvice(damage)) })
-	if r.Raft, err = raft.NewRaft(c, r.fsm, log, r.disk.Stable, r.disk.Snapshots, r.transport); err != nil {
+	// After the restart, the inspection of the data directory finds the same damage, and decides on a repair.
+	log := r.disk.Log.ForRaft(func(damage error) { r.fail(fmt.Errorf("%w: %w", damage, ErrRestart)) })
+	r.snapshots = &checkedSnapshots{SnapshotStore: r.disk.Snapshots, dir: r.disk.Dir, unreadableCh: make(chan struct{}, 1)}
+	if r.Raft, err = raft.NewRaft(c, r.fsm, log, r.disk.Stable, r.snapshots, r.transport); err != nil {
 		return fmt.Errorf("start raft: %w", err)
 	}
+	r.snapshots.raft.Store(r.Raft)
 	r.RegisterObserver(raft.NewObserver(nil, false, func(o *raft.Observation) bool {
 		if _, ok := o.Data.(raft.LeaderObservation); ok {
 			r.mu.Lock()

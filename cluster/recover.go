@@ -1,18 +1,19 @@
 package cluster
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"os"
 	"slices"
-	"strings"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
 	"postraft/cluster/gossip"
+	"postraft/cluster/internal/disk"
+	"postraft/cluster/internal/inspect"
 	"postraft/cluster/store"
 	"postraft/fsm"
 )
@@ -23,54 +24,47 @@ var ErrNoState = errors.New("no cluster state found")
 // ErrInUse says that a running agent has the data directory open.
 var ErrInUse = store.ErrInUse
 
-// A Recovery is the open data directory of a stopped agent. Run makes it a new cluster with a single voter. This is needed
-// when quorum is lost permanently.
+// A Recovery is the inspected data directory of a stopped agent. Run makes it a new cluster with a single voter. This is needed
+// when quorum is lost permanently. Nothing is written before Run.
 type Recovery struct {
 	ID           string   // raft server id
 	Servers      []string // names in the last known configuration
 	Voters       []string // names of the voters among them
 	SnapshotLast uint64   // index of the newest snapshot, 0 if there is none
 	Last         uint64   // index of the last entry in the log or snapshot
+	LastTerm     uint64   // term of that entry
 	Applied      uint64   // watermark: entries up to it are committed, later ones may not be
 
 	dir    store.Dir
-	stores *store.Stores
+	lock   *inspect.Lock
+	report *inspect.Report
 	self   raft.Server
 }
 
-// OpenRecovery opens the data directory of a stopped node. If name is not empty, the directory must belong to the
+// OpenRecovery locks and inspects the data directory of a stopped node. If name is not empty, the directory must belong to the
 // node with that name. The caller must call Close.
-func OpenRecovery(dir, name string) (r *Recovery, err error) {
-	r = &Recovery{dir: store.Dir(dir)}
-	if name == "" {
-		name = r.storedName()
-	}
-	r.ID, err = r.dir.RequireID(name)
-	switch {
-	case errors.Is(err, store.ErrDamaged) && !r.dir.Has(store.IDFile) && !r.dir.Has(store.ReadyMark):
-		return nil, fmt.Errorf("%s: %w", dir, ErrNoState)
-	case r.ID != "" && nameOf(r.ID) != name:
-		return nil, fmt.Errorf("%w: %s belongs to the node %s, not to %s", ErrRefused, dir, nameOf(r.ID), name)
-	case err != nil:
+//
+// The error wraps store.ErrDamaged if the directory is damaged, because a recovery would delete the intact entries after the damage.
+func OpenRecovery(dir, name string) (*Recovery, error) {
+	lock, err := lockStoppedNode(store.Dir(dir))
+	if err != nil {
 		return nil, err
 	}
-	if r.stores, err = store.Open(dir, store.Options{}, hclog.NewNullLogger(), slog.New(slog.DiscardHandler)); err != nil {
+	r := &Recovery{dir: store.Dir(dir), lock: lock}
+	if err := r.inspect(name); err != nil {
+		lock.Release()
 		return nil, err
-	}
-	if err := r.inspect(); err != nil {
-		return nil, errors.Join(err, r.Close())
 	}
 	return r, nil
 }
 
-// storedName returns the node name in the ID file. If that is unusable, RequireID reports why, and the
-// result serves only for its message.
-func (r *Recovery) storedName() string {
-	id, err := r.dir.Read(store.IDFile)
-	if err != nil || !strings.Contains(id, "/") {
-		return "this node"
+// lockStoppedNode locks a data directory that must already exist.
+func lockStoppedNode(dir store.Dir) (*inspect.Lock, error) {
+	lock, err := inspect.Acquire(dir)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("%s does not exist: %w", dir, ErrNoState)
 	}
-	return nameOf(id)
+	return lock, err
 }
 
 // Name returns the name of the node.
@@ -78,21 +72,28 @@ func (r *Recovery) Name() string {
 	return nameOf(r.ID)
 }
 
-// inspect reads what the directory contains.
-func (r *Recovery) inspect() (err error) {
-	if r.ID, err = r.dir.Read(store.IDFile); err != nil { // store.Open may have finished an earlier recovery
+// inspect fills in the fields, and checks that the directory can be recovered.
+func (r *Recovery) inspect(name string) error {
+	report, err := inspect.Inspect(r.dir, fsm.New(fsm.Options{}))
+	switch {
+	case err != nil:
 		return err
+	case !report.HasState:
+		return fmt.Errorf("%s: %w", r.dir, ErrNoState)
+	case report.Damage != nil:
+		return fmt.Errorf("%w; nothing was changed. First %s. Then recover another node that has the current tables. If there is none, %s",
+			report.Damage, saveAdvice(string(r.dir)), rebuildAdvice(string(r.dir)))
+	case name != "" && nameOf(report.ServerID) != name:
+		return fmt.Errorf("%w: %s belongs to the node %s, not to %s", ErrRefused, r.dir, nameOf(report.ServerID), name)
 	}
-	if exists, err := raft.HasExistingState(r.stores.Log, r.stores.Stable, r.stores.Snapshots); !exists || err != nil {
-		return fmt.Errorf("%s: %w", r.dir, cmp.Or(err, ErrNoState))
-	}
-	_, transport := raft.NewInmemTransport("")
-	config, err := raft.GetConfiguration(r.config(), fsm.New(fsm.Options{}), r.stores.Log, r.stores.Stable,
-		r.stores.Snapshots, transport)
-	if err != nil {
-		return fmt.Errorf("read the configuration in %s: %w", r.dir, err)
-	}
-	for _, s := range config.Servers {
+
+	r.report = report
+	r.ID = report.ServerID
+	r.SnapshotLast = report.SnapshotIndex
+	r.Last = report.Last.Index
+	r.LastTerm = report.Last.Term
+	r.Applied = report.Watermark
+	for _, s := range report.Servers {
 		r.Servers = append(r.Servers, nameOf(string(s.ID)))
 		if s.Suffrage == raft.Voter {
 			r.Voters = append(r.Voters, nameOf(string(s.ID)))
@@ -104,15 +105,6 @@ func (r *Recovery) inspect() (err error) {
 	if r.self.ID == "" {
 		return fmt.Errorf("%w: %s was not a member of its cluster", ErrRefused, r.ID)
 	}
-	snapshots, err := r.stores.Snapshots.List()
-	if err != nil {
-		return fmt.Errorf("list snapshots: %w", err)
-	}
-	if len(snapshots) > 0 {
-		r.SnapshotLast = snapshots[0].Index
-	}
-	last, _ := r.stores.Log.Added()
-	r.Last, r.Applied = max(last, r.SnapshotLast), r.stores.Watermark.Index()
 	return nil
 }
 
@@ -128,7 +120,22 @@ func (r *Recovery) config() *raft.Config {
 // The node gets a new server id, so that servers of the old cluster that come back cannot connect to it. After a crash
 // during Run, the directory belongs either to the old cluster or to the new one.
 func (r *Recovery) Run() ([]fsm.TableInfo, error) {
-	r.self.ID, r.self.Suffrage = raft.ServerID(store.NewServerID(nameOf(r.ID))), raft.Voter
+	noLog := slog.New(slog.DiscardHandler)
+	if err := disk.RemoveObsolete(r.report, noLog); err != nil {
+		return nil, err
+	}
+	stores, err := store.Open(string(r.dir), store.Options{}, hclog.NewNullLogger(), noLog)
+	if err != nil {
+		return nil, err
+	}
+	tables, err := r.replaceConfiguration(stores)
+	return tables, errors.Join(err, stores.Close())
+}
+
+// replaceConfiguration replaces the log with a snapshot in which this node, under a new id, is the only server.
+func (r *Recovery) replaceConfiguration(stores *store.Stores) ([]fsm.TableInfo, error) {
+	r.self.ID = raft.ServerID(store.NewServerID(nameOf(r.ID)))
+	r.self.Suffrage = raft.Voter
 	if err := errors.Join(
 		os.RemoveAll(r.dir.Path(store.LeftMark)), os.RemoveAll(r.dir.Path(store.DiscardMark)), // an agent does not use data with these marks
 		os.RemoveAll(r.dir.Path(store.ClusterFile)), r.dir.Write(store.RecoveredID, string(r.self.ID)),
@@ -137,17 +144,20 @@ func (r *Recovery) Run() ([]fsm.TableInfo, error) {
 	}
 	machine := fsm.New(fsm.Options{})
 	_, transport := raft.NewInmemTransport("")
-	err := raft.RecoverCluster(r.config(), machine, r.stores.Log, r.stores.Stable, r.stores.Snapshots, transport,
+	err := raft.RecoverCluster(r.config(), machine, stores.Log, stores.Stable, stores.Snapshots, transport,
 		raft.Configuration{Servers: []raft.Server{r.self}})
 	if err = errors.Join(err, machine.Err()); err != nil {
 		return nil, fmt.Errorf("recover %s: %w", r.dir, err)
 	}
-	return machine.State().Tables(), errors.Join(r.stores.Watermark.Raise(machine.State().Index), r.dir.Write(store.ReadyMark, "1"),
-		r.dir.FinishRecovery(r.stores.Snapshots))
+	return machine.State().Tables(), errors.Join(stores.Watermark.Raise(machine.State().Index), r.dir.Write(store.ReadyMark, "1"),
+		r.dir.FinishRecovery(stores.Snapshots))
 }
 
-// Close closes the data directory.
-func (r *Recovery) Close() error { return r.stores.Close() }
+// Close unlocks the data directory.
+func (r *Recovery) Close() error {
+	r.lock.Release()
+	return nil
+}
 
 // KnownMembers returns the sorted names of the other members that the node with this data directory and name has known last.
 // It works without the raft state, so also after damage or a reset.

@@ -25,13 +25,16 @@ const (
 	askDiscard     = 8  // why the tables are wrong; answer: empty
 	askAddress     = 9  // address of the asking node; answer: JSON addressAnswer
 	askAwait       = 10 // JSON awaitRequest; answer: JSON memberProgress
+	askRepair      = 11 // a random token; answer: empty
+	askRepairToken = 12 // empty; answer, only from a damaged node: the token of its askRepair, as JSON
 )
 
 // serveRequest answers a request of another node. from is the server id that the other node has proved. It is a
 // peer.Handler.
 func (n *Node) serveRequest(ctx context.Context, from string, kind byte, payload []byte) ([]byte, error) {
 	leader := n.leader.Load()
-	if (kind == askRemove || kind == askTransfer || Topic(kind) == TopicLeader) && (leader == nil || !n.raft.leads()) {
+	needsLeader := kind == askRemove || kind == askTransfer || kind == askRepair || Topic(kind) == TopicLeader
+	if needsLeader && (leader == nil || !n.raft.leads()) {
 		return nil, errNotLeader
 	}
 	switch kind {
@@ -47,6 +50,8 @@ func (n *Node) serveRequest(ctx context.Context, from string, kind byte, payload
 		return nil, n.bootstrap.pledgeTo(ctx, from)
 	case askRemove:
 		return nil, leader.serveRemove(ctx, string(payload))
+	case askRepair:
+		return nil, leader.serveRepair(ctx, from, string(payload))
 	case askTransfer:
 		return nil, leader.transferTo(ctx, string(payload))
 	case askAddress:

@@ -132,6 +132,10 @@ func snapshotOf(t *testing.T, donor, to *clustertest.Node, ahead uint64) {
 	if err := from.Log.GetLog(last-ahead, &log); err != nil {
 		t.Fatal(err)
 	}
+	// Raft stores the leader's term before it accepts the snapshot.
+	if err := stores.Stable.SetUint64([]byte("CurrentTerm"), donor.Status().Term); err != nil {
+		t.Fatal(err)
+	}
 	sink, err := stores.Snapshots.Create(1, log.Index, log.Term, config, configIndex, transport)
 	if err != nil {
 		t.Fatal(err)

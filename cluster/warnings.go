@@ -32,6 +32,7 @@ func (c Condition) String() string {
 func (n *Node) conditions() []Condition {
 	return slices.Concat(
 		n.lagWarnings(),
+		n.repairWarnings(),
 		n.ruleWarnings(),
 		n.survey.warnings(),
 		n.nameWarnings(),

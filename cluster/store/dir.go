@@ -20,6 +20,14 @@ import (
 // A Dir is the data directory of a node.
 type Dir string
 
+// Files and directories of the Stores.
+const (
+	LogDir        = "wal"
+	SnapshotDir   = "snapshots"
+	VoteFile      = "stable.db" // raft's term and vote
+	watermarkFile = "applied"
+)
+
 // Files and directories in a Dir, beside those of the Stores.
 const (
 	IDFile        = "id"           // server id
@@ -35,6 +43,11 @@ const (
 	probeFile     = "probe"        // exists only during IsFull
 	discardedData = "discarded"    // directory with the discarded data
 )
+
+// StateFiles returns the files and directories that belong to one server ID, in the order in which a reset moves them away.
+func StateFiles() []string {
+	return []string{LeftMark, ReadyMark, watermarkFile, PledgeFile, ClusterFile, SnapshotDir, LogDir, VoteFile, RecoveredID, IDFile}
+}
 
 // Path returns the path of a file.
 func (d Dir) Path(file string) string { return filepath.Join(string(d), file) }
@@ -123,6 +136,14 @@ var serverIDSyntax = regexp.MustCompile(`^[A-Za-z0-9._-]+/[0-9a-f]{16}$`)
 // RequireID is ReadID for a directory that must have a server id. The error is ErrDamaged if the id is missing or incomplete.
 // With another id the cluster would not recognize the node, and tell it that it was removed.
 func (d Dir) RequireID(name string) (string, error) {
+	if _, err := d.ReadValidID(); err != nil {
+		return "", err
+	}
+	return d.ReadID(name)
+}
+
+// ReadValidID returns the server id, whatever the name in it. The error is ErrDamaged if the id is missing or incomplete.
+func (d Dir) ReadValidID() (string, error) {
 	id, err := d.Read(IDFile)
 	if err != nil {
 		return "", err
@@ -136,10 +157,9 @@ func (d Dir) RequireID(name string) (string, error) {
 	case !serverIDSyntax.MatchString(id):
 		problem = "malformed"
 	default:
-		return d.ReadID(name)
+		return id, nil
 	}
-	return "", fmt.Errorf("the node ID file %s is %s, so the data directory is %w; to keep the data, write into that file the ID "+
-		"that \"postraft members\" shows for %s on another node", d.Path(IDFile), problem, ErrDamaged, name)
+	return "", fmt.Errorf("the node ID file %s is %s, so the data directory is %w", d.Path(IDFile), problem, ErrDamaged)
 }
 
 // Discard makes the next Prepare discard the node's data. The node then keeps its name, gets a new server id and
@@ -148,7 +168,7 @@ func (d Dir) RequireID(name string) (string, error) {
 //
 // The node contacts the members that it knew before. If it knew none, it must be told whom to join.
 func (d Dir) Discard(reason string) error {
-	if d.Has(IDFile) || d.Has("stable.db") {
+	if d.Has(IDFile) || d.Has(VoteFile) || d.Has(LogDir) || d.Has(ReadyMark) {
 		return d.Write(DiscardMark, reason)
 	}
 	return nil // nothing to discard
@@ -169,8 +189,7 @@ func (d Dir) discard(logger *slog.Logger) (reason string, err error) {
 	if err := os.MkdirAll(d.Path(discardedData), 0o700); err != nil {
 		return "", err
 	}
-	for _, file := range []string{LeftMark, ReadyMark, "applied", PledgeFile, ClusterFile,
-		"snapshots", "wal", "stable.db", IDFile} { // id last
+	for _, file := range StateFiles() {
 		kept := filepath.Join(d.Path(discardedData), file)
 		_, err := os.Lstat(kept)
 		if err == nil {

@@ -7,12 +7,11 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"strconv"
-	"strings"
 	"sync"
 
 	"github.com/hashicorp/raft"
 
+	"postraft/cluster/internal/wal"
 	"postraft/dict/private"
 )
 
@@ -21,6 +20,7 @@ import (
 //
 // If a write fails, it is repeated at the same place. So a full disk leaves nothing to repair. If the machine crashes during a
 // write, the log may end with incomplete entries. They were never acknowledged, and are cut off when the log is opened.
+// A damaged entry looks the same, so a node opens its log only after package inspect has ruled out damage.
 type Log struct {
 	disk *Disk
 	dir  string
@@ -47,10 +47,23 @@ func (s *segment) end() int64   { return s.offsets[len(s.offsets)-1] }
 // keep forgets all but the first n entries.
 func (s *segment) keep(n uint64) { s.offsets, s.stamps = s.offsets[:n+1], s.stamps[:n] }
 
-const (
-	segmentSize   = 16 << 20 // bytes; the last entries may exceed it
-	segmentSuffix = ".wal"
-)
+// findEntries reads the file up to its first invalid entry, and notes the offsets and stamps.
+func (s *segment) findEntries() error {
+	records, err := wal.ScanPrefix(s.File, s.first)
+	for _, record := range records {
+		s.offsets = append(s.offsets, record.End)
+		s.stamps = append(s.stamps, Stamp{Term: record.Term, Checksum: record.Checksum})
+	}
+	return err
+}
+
+// A Stamp tells an entry of the log from other entries with the same index.
+type Stamp struct {
+	Term     uint64
+	Checksum [4]byte
+}
+
+const segmentSize = 16 << 20 // bytes; the last entries may exceed it
 
 // openLog opens the log in dir. applied is the watermark.
 func openLog(dir string, opts Options, disk *Disk, applied uint64) (*Log, error) {
@@ -85,14 +98,15 @@ func (l *Log) open(applied uint64) error {
 // openSegment opens a file of the log and adds it to the segments.
 func (l *Log) openSegment(name string) error {
 	path := filepath.Join(l.dir, name)
-	first, err := strconv.ParseUint(strings.TrimSuffix(name, segmentSuffix), 10, 64)
-	if err != nil {
+	first, ok := wal.ParseSegmentName(name)
+	if !ok {
 		return fmt.Errorf("%s is not a log segment", path)
 	}
-	s := &segment{first: first, offsets: []int64{0}}
-	if s.File, err = os.OpenFile(path, os.O_RDWR, 0); err != nil {
+	file, err := os.OpenFile(path, os.O_RDWR, 0)
+	if err != nil {
 		return err
 	}
+	s := &segment{File: file, first: first, offsets: []int64{0}}
 	if err := s.findEntries(); err != nil || s.end() == 0 { // the process may have ended before it wrote the first entry
 		return errors.Join(err, s.Close())
 	}
@@ -169,12 +183,14 @@ func (l *Log) GetLog(index uint64, log *raft.Log) error {
 		i := index - s.first
 		b := make([]byte, s.offsets[i+1]-s.offsets[i])
 		_, err := s.ReadAt(b, s.offsets[i])
-		if err == nil || errors.Is(err, io.EOF) {
-			err = decode(b, index, log)
+		if err != nil && !errors.Is(err, io.EOF) {
+			return fmt.Errorf("read entry %d of the log: %w", index, err)
 		}
-		if err != nil {
-			return fmt.Errorf("entry %d of the log in %s is %w", index, l.dir, err)
+		decoded, ok := wal.Decode(b, index)
+		if !ok {
+			return fmt.Errorf("entry %d of the log in %s is %w: checksum mismatch", index, l.dir, ErrDamaged)
 		}
+		*log = decoded
 		return nil
 	}
 	return raft.ErrLogNotFound
@@ -213,7 +229,7 @@ func (l *Log) StoreLogs(logs []*raft.Log) error {
 	offsets, stamps := s.offsets, s.stamps
 	for _, log := range logs {
 		start := len(b)
-		b = appendEntry(b, log)
+		b = wal.Append(b, log)
 		stamps = append(stamps, Stamp{log.Term, [4]byte(b[start:])})
 		offsets = append(offsets, s.end()+int64(len(b)))
 	}
@@ -252,7 +268,7 @@ func (l *Log) tail() *segment {
 func (l *Log) addSegment(first uint64) (*segment, error) {
 	s := &segment{first: first, offsets: []int64{0}}
 	err := l.retry("create log segment", func() (err error) {
-		path := filepath.Join(l.dir, fmt.Sprintf("%020d%s", first, segmentSuffix))
+		path := filepath.Join(l.dir, wal.SegmentName(first))
 		if s.File, err = os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600); err != nil {
 			return err
 		}

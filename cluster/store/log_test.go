@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
+	"postraft/cluster/internal/wal"
 	"postraft/dict/testkit"
 )
 
@@ -70,7 +71,7 @@ func mustHave(t *testing.T, s *Stores, first, last uint64) {
 			!got.AppendedAt.Equal(want.AppendedAt) {
 			t.Fatalf("entry %d: %+v", i, got)
 		}
-		if stamp, _ := s.Log.Stamp(i); stamp != (Stamp{want.Term, [4]byte(appendEntry(nil, want))}) {
+		if stamp, _ := s.Log.Stamp(i); stamp != (Stamp{want.Term, [4]byte(wal.Append(nil, want))}) {
 			t.Fatalf("stamp of entry %d: %v", i, stamp)
 		}
 	}
@@ -152,7 +153,7 @@ func TestLog_Crash(t *testing.T) {
 		t.Fatal(err)
 	}
 	const block = 512 // what a disk writes as a whole
-	begin, end := 10*(headerSize+entrySize)/block, 13*(headerSize+entrySize)/block
+	begin, end := 10*(wal.HeaderSize+entrySize)/block, 13*(wal.HeaderSize+entrySize)/block
 	for missing := range 1 << (end - begin + 1) { // a bit for each block of the last write
 		content := bytes.Clone(written)
 		for i := range end - begin + 1 {
@@ -199,7 +200,7 @@ func TestLog_DiskFails(t *testing.T) {
 			return nil
 		}
 		if tail := s.Log.tail(); tail != nil {
-			tail.WriteAt(appendEntry(nil, entry(tail.last()+1))[:500], tail.end())
+			tail.WriteAt(wal.Append(nil, entry(tail.last()+1))[:500], tail.end())
 		}
 		return syscall.ENOSPC
 	})
@@ -268,7 +269,7 @@ func TestLog_Damaged(t *testing.T) {
 		t.Helper()
 		for _, segment := range s.Log.segments {
 			if segment.first <= i && i <= segment.last() {
-				at := segment.offsets[i-segment.first] + headerSize
+				at := segment.offsets[i-segment.first] + wal.HeaderSize
 				if _, err := segment.WriteAt([]byte{^byte(i)}, at); err != nil {
 					t.Fatal(err)
 				}

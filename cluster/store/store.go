@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -52,7 +53,7 @@ func Open(dir string, opts Options, logger hclog.Logger, events *slog.Logger) (s
 			err = errors.Join(err, s.Close())
 		}
 	}()
-	stablePath := filepath.Join(dir, "stable.db")
+	stablePath := filepath.Join(dir, VoteFile)
 	db, err := boltdb.New(boltdb.Options{Path: stablePath, BoltOptions: &bbolt.Options{Timeout: openTimeout}})
 	if errors.Is(err, berrors.ErrTimeout) {
 		return s, fmt.Errorf("open %s: %w", stablePath, ErrInUse)
@@ -62,15 +63,15 @@ func Open(dir string, opts Options, logger hclog.Logger, events *slog.Logger) (s
 	}
 	s.closers = append(s.closers, db.Close)
 	s.Stable = &stable{StableStore: db, disk: s.Disk, fault: opts.TermFault}
-	if s.Watermark, err = openWatermark(filepath.Join(dir, "applied")); err != nil {
+	if s.Watermark, err = openWatermark(filepath.Join(dir, watermarkFile)); err != nil {
 		return s, err
 	}
 	s.closers = append(s.closers, s.Watermark.close)
-	if s.Log, err = openLog(filepath.Join(dir, "wal"), opts, s.Disk, s.Watermark.Index()); err != nil {
+	if s.Log, err = openLog(filepath.Join(dir, LogDir), opts, s.Disk, s.Watermark.Index()); err != nil {
 		return s, err
 	}
 	s.closers = append(s.closers, s.Log.close)
-	s.Snapshots = &Snapshots{Disk: newDisk(dir, events), dir: filepath.Join(dir, "snapshots")}
+	s.Snapshots = &Snapshots{Disk: newDisk(dir, events), dir: filepath.Join(dir, SnapshotDir)}
 	if err := s.Snapshots.open(logger.Named("snapshot")); err != nil {
 		return s, fmt.Errorf("open snapshots in %s: %w", dir, err)
 	}
@@ -109,12 +110,28 @@ func openWatermark(path string) (*Watermark, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open watermark: %w", err)
 	}
-	w := &Watermark{f: f}
-	var b [12]byte
-	if _, err := f.ReadAt(b[:], 0); err == nil && binary.LittleEndian.Uint32(b[8:]) == crc32.ChecksumIEEE(b[:8]) {
-		w.index = binary.LittleEndian.Uint64(b[:])
+	content := make([]byte, watermarkSize)
+	n, _ := f.ReadAt(content, 0) // A watermark that is too low is safe.
+	return &Watermark{f: f, index: decodeWatermark(content[:n])}, nil
+}
+
+// ReadWatermark returns the watermark without opening the stores. It is 0 if the file is missing or damaged.
+func (d Dir) ReadWatermark() (uint64, error) {
+	content, err := os.ReadFile(d.Path(watermarkFile))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return 0, err
 	}
-	return w, nil
+	return decodeWatermark(content), nil
+}
+
+// watermarkSize is the size of the index and its checksum, in bytes.
+const watermarkSize = 8 + 4
+
+func decodeWatermark(content []byte) uint64 {
+	if len(content) < watermarkSize || binary.LittleEndian.Uint32(content[8:]) != crc32.ChecksumIEEE(content[:8]) {
+		return 0
+	}
+	return binary.LittleEndian.Uint64(content)
 }
 
 // Index returns the watermark, 0 if nothing was applied yet. It must not be called at the same time as Raise.

@@ -7,16 +7,19 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"os"
 	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
 
 	"postraft/cluster/internal/event"
+	"postraft/cluster/internal/inspect"
 	"postraft/cluster/internal/logbridge"
 	"postraft/cluster/peer"
 	"postraft/cluster/store"
 	"postraft/dict/wait"
+	"postraft/fsm"
 )
 
 // Config says which directory to open, and for which node.
@@ -28,51 +31,99 @@ type Config struct {
 	TermFault   func() error  // see store.Options
 	Events      *event.Counters
 	Logger      *slog.Logger
+	Tables      fsm.Options // for Disk.Tables; OnApplied is ignored
+
+	// RequestRepair is called if the directory is damaged. It returns nil once a leader has agreed to replace the server with this id.
+	RequestRepair func(serverID string) error
 }
 
 // A Disk is an open data directory: the node's own files and raft's stores. Its methods may be called from any goroutine. The
 // exported fields do not change after Open.
 type Disk struct {
 	*store.Stores
-	Dir       store.Dir
-	ServerID  string // NAME/RANDOM
-	Discarded string // why the data was discarded at the start; empty if it was not
+	Dir        store.Dir
+	ServerID   string   // NAME/RANDOM
+	Discarded  string   // why the data was discarded at the start; empty if it was not
+	Tables     *fsm.FSM // with everything that the node had applied when it stopped
+	LastRepair Repair   // zero if the node has never repaired itself
 
 	cfg       Config
+	lock      *inspect.Lock
 	clusterID atomic.Pointer[string] // never nil
 }
 
 // Open opens a data directory, and creates it if necessary. The caller must call Close. The error is peer.ErrRefused if the node
-// has left its cluster or was removed.
+// has left its cluster or was removed, and a DamageError if the directory is damaged beyond automatic repair.
 func Open(cfg Config) (*Disk, error) {
-	discarded, err := cfg.Dir.Prepare(cfg.Logger)
+	if err := os.MkdirAll(string(cfg.Dir), 0o700); err != nil {
+		return nil, fmt.Errorf("create data directory: %w", err)
+	}
+	lock, err := inspect.Acquire(cfg.Dir)
 	if err != nil {
 		return nil, err
 	}
-	if cfg.Dir.Has(store.LeftMark) {
-		return nil, fmt.Errorf("%w: it has left its cluster or was removed, so the data in %s is no longer used; to rejoin, "+
-			"start it once with: postraft agent --reset", peer.ErrRefused, cfg.Dir)
-	}
-	if discarded != "" {
-		cfg.Events.Add(event.Healed)
-	}
-	d := &Disk{Dir: cfg.Dir, Discarded: discarded, cfg: cfg}
-	clusterID, _ := d.Dir.Read(store.ClusterFile) // After an error, the next leader sends the id again.
-	d.clusterID.Store(&clusterID)
-
-	options := store.Options{LogFault: cfg.LogFault, TermFault: cfg.TermFault}
-	d.Stores, err = store.Open(string(d.Dir), options, logbridge.Raft(cfg.Logger), cfg.Logger)
-	if err != nil {
-		return nil, err
-	}
-	if err := d.undoUnfinishedBootstrap(); err != nil {
-		return nil, errors.Join(err, d.Close())
-	}
-	d.ServerID, err = d.loadServerID()
-	if err != nil {
+	d := &Disk{Dir: cfg.Dir, cfg: cfg, lock: lock}
+	if err := d.open(); err != nil {
 		return nil, errors.Join(err, d.Close())
 	}
 	return d, nil
+}
+
+func (d *Disk) open() (err error) {
+	cfg := d.cfg
+	d.Discarded, err = finishReset(cfg)
+	if err != nil {
+		return err
+	}
+	if cfg.Dir.Has(store.LeftMark) {
+		return fmt.Errorf("%w: it has left its cluster or was removed, so the data in %s is no longer used; to rejoin, "+
+			"start it once with: postraft agent --reset", peer.ErrRefused, cfg.Dir)
+	}
+	if d.Discarded != "" {
+		cfg.Events.Add(event.Healed)
+	}
+
+	options := cfg.Tables
+	options.OnApplied = d.RaiseWatermark
+	tables, snapshotIndex, err := inspectOrRepair(cfg, options)
+	if err != nil {
+		return err
+	}
+	d.Tables = tables
+	d.LastRepair, err = lastRepair(cfg.Dir)
+	if err != nil {
+		return err
+	}
+	if err := d.openStores(); err != nil {
+		return err
+	}
+	return d.replay(snapshotIndex)
+}
+
+// openStores opens raft's stores for writing, and loads the node's ids.
+func (d *Disk) openStores() (err error) {
+	clusterID, _ := d.Dir.Read(store.ClusterFile) // After an error, the next leader sends the id again.
+	d.clusterID.Store(&clusterID)
+
+	options := store.Options{LogFault: d.cfg.LogFault, TermFault: d.cfg.TermFault}
+	d.Stores, err = store.Open(string(d.Dir), options, logbridge.Raft(d.cfg.Logger), d.cfg.Logger)
+	if err != nil {
+		return err
+	}
+	if err := d.undoUnfinishedBootstrap(); err != nil {
+		return err
+	}
+	d.ServerID, err = d.loadServerID()
+	return err
+}
+
+// Close closes the stores, and unlocks the directory. Raft must have ended before.
+func (d *Disk) Close() error {
+	defer d.lock.Release()
+	if d.Stores == nil {
+		return nil
+	}
+	return d.Stores.Close()
 }
 
 // undoUnfinishedBootstrap lets a node form a cluster after a crash. Raft stores term 1 and then the first configuration. If the
@@ -81,7 +132,11 @@ func (d *Disk) undoUnfinishedBootstrap() error {
 	termKey := []byte("CurrentTerm")
 	term, _ := d.Stable.GetUint64(termKey) // The key is missing in a new directory.
 	last, _ := d.Log.LastIndex()
-	if term == 1 && last == 0 {
+	snapshots, err := d.Snapshots.List()
+	if err != nil {
+		return fmt.Errorf("list snapshots: %w", err)
+	}
+	if term == 1 && last == 0 && len(snapshots) == 0 {
 		return d.Stable.SetUint64(termKey, 0)
 	}
 	return nil
@@ -102,8 +157,11 @@ func (d *Disk) loadServerID() (string, error) {
 	return id, d.Dir.Write(store.IDFile, id)
 }
 
-// RaiseWatermark records that an entry is applied, for Replay.
+// RaiseWatermark records that an entry is applied, for the next start.
 func (d *Disk) RaiseWatermark(index uint64) {
+	if d.Stores == nil {
+		return // The inspection is restoring a snapshot, and must not write.
+	}
 	if err := d.Watermark.Raise(index); err != nil {
 		d.cfg.Logger.Error("cannot save the applied index", "index", index, "err", err)
 	}
@@ -139,10 +197,4 @@ func (d *Disk) SaveClusterID(ctx context.Context) {
 		}
 		wait.Sleep(ctx, time.Second)
 	}
-}
-
-// WithRepairAdvice adds to an error about damaged files how to repair them.
-func WithRepairAdvice(err error) error {
-	return fmt.Errorf("%w; if no other node has the tables, keep a copy of the data directory and restore a snapshot file into a new "+
-		"cluster; otherwise, to fetch them again, start this node once with: postraft agent --reset", err)
 }

@@ -39,6 +39,7 @@ func mustOpen(t *testing.T, cfg disk.Config) *disk.Disk {
 // storeCreations appends one entry for each table, which creates it.
 func storeCreations(t *testing.T, d *disk.Disk, tables ...string) {
 	t.Helper()
+	must(t, d.Stable.SetUint64([]byte("CurrentTerm"), 2))
 	for i, table := range tables {
 		index := uint64(i + 1)
 		command := &fsm.Command{ID: fsm.WriteID{Seq: index}, Body: &fsm.Create{Table: table}}
@@ -86,11 +87,7 @@ func TestDisk_Replay(t *testing.T) {
 	d.RaiseWatermark(2)
 	d.Close()
 
-	tables := fsm.New(fsm.Options{})
-	if err := mustOpen(t, cfg).Replay(tables); err != nil {
-		t.Fatal(err)
-	}
-	if s := tables.State(); s.Index != 2 || !s.HasUncommittedTail() {
+	if s := mustOpen(t, cfg).Tables.State(); s.Index != 2 || !s.HasUncommittedTail() {
 		t.Errorf("index %d and uncommitted tail %v, want 2 and true", s.Index, s.HasUncommittedTail())
 	}
 }

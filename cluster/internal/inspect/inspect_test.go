@@ -1,0 +1,192 @@
+package inspect_test
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"postraft/cluster/internal/inspect"
+	"postraft/cluster/store"
+	"postraft/dict/testkit"
+	"postraft/fsm"
+)
+
+// A damageCase changes the directory of newDirectory, which has the entries 1 to 30 in three segments, and snapshots at 12 and 24.
+type damageCase struct {
+	change   func(d directory)
+	damage   string // part of Report.Damage; empty if the directory is usable
+	obsolete int    // number of obsolete files of a usable directory
+	salvaged uint64 // the index that Salvage reaches
+	reached  uint64 // Report.Reached
+}
+
+func damageCases() map[string]damageCase {
+	return map[string]damageCase{
+		"intact": {change: func(directory) {}, salvaged: 30, reached: 30},
+		"torn last write": {
+			change: func(d directory) {
+				d.setWatermark(29)
+				d.corruptEntry(30)
+			},
+			salvaged: 29, reached: 29,
+		},
+		"applied last entry": {
+			change: func(d directory) { d.corruptEntry(30) },
+			damage: "entry 30 does not match", salvaged: 29, reached: 30,
+		},
+		"entry beyond a lagging watermark": {
+			change: func(d directory) {
+				d.setWatermark(25)
+				d.corruptEntry(27)
+			},
+			damage: "entry 27 does not match", salvaged: 26, reached: 30,
+		},
+		"entry before the snapshot, in a needed segment": {
+			change: func(d directory) { d.corruptEntry(22) },
+			damage: "entry 22 does not match", salvaged: 30, reached: 30,
+		},
+		"zeroed sector before the snapshot, without a watermark": {
+			change: func(d directory) {
+				d.remove("applied")
+				d.edit(segment(21), func(b []byte) { clear(b[:512]) })
+			},
+			damage: "entry 21 does not match", salvaged: 30, reached: 30,
+		},
+		"entry in an old segment": {change: func(d directory) { d.corruptEntry(15) }, obsolete: 2, salvaged: 30, reached: 30},
+		"missing watermark":       {change: func(d directory) { d.remove("applied") }, salvaged: 30, reached: 30},
+		"missing last segment": {
+			change: func(d directory) { d.remove(segment(21)) },
+			damage: "entry 25 is missing", salvaged: 24, reached: 30,
+		},
+		"missing segment before a later one": {
+			change: func(d directory) { d.remove("snapshots", "applied", segment(11)) },
+			damage: "entry 11 is missing", salvaged: 10, reached: 30,
+		},
+		"log that a received snapshot has replaced": {
+			change:   func(d directory) { d.remove(segment(21), "applied") },
+			obsolete: 2, salvaged: 24, reached: 24,
+		},
+		"snapshot that the log covers": {
+			change:   func(d directory) { d.remove("snapshots/2-24-*/state.bin", segment(1)) },
+			obsolete: 1, salvaged: 30, reached: 30,
+		},
+		"snapshot that nothing covers": {
+			change: func(d directory) { d.remove("snapshots/2-24-*/state.bin", "wal", "applied") },
+			damage: "state.bin is missing", salvaged: 12, reached: 24,
+		},
+		"metadata of a needed snapshot": {
+			change: func(d directory) { d.remove("snapshots/2-24-*/meta.json", segment(11)) },
+			damage: "meta.json is missing", salvaged: 30, reached: 30,
+		},
+		"all entries missing": {
+			change: func(d directory) { d.remove("snapshots", "wal", "applied") },
+			damage: "entry 1 is missing", reached: 1,
+		},
+		"missing vote file": {
+			change: func(d directory) { d.remove(store.VoteFile) },
+			damage: "stable.db is damaged", salvaged: 30, reached: 30,
+		},
+		"old term": {
+			change: func(d directory) { d.setTerm(1) },
+			damage: "it has term 1", salvaged: 30, reached: 30,
+		},
+		"wrong digit in the ID": {
+			change: func(d directory) { d.edit(store.IDFile, func(b []byte) { b[5] ^= 1 }) },
+			damage: "but the configuration has", salvaged: 30, reached: 30,
+		},
+		"wrong letter in the name": {
+			change: func(d directory) { d.edit(store.IDFile, func(b []byte) { b[0] ^= 1 }) },
+			damage: "but the configuration has", salvaged: 30, reached: 30,
+		},
+		"interrupted recovery": {
+			change: func(d directory) {
+				d.must(d.Write(store.IDFile, store.NewServerID("mx1")))
+				d.must(d.Write(store.RecoveredID, serverID))
+			},
+			salvaged: 30, reached: 30,
+		},
+		"interrupted first start": {
+			change: func(d directory) {
+				d.remove("*")
+				d.must(d.Write(store.VoteFile, "partial"))
+			},
+			obsolete: 2,
+		},
+	}
+}
+
+// TestSalvage ensures that each kind of damage gets the right verdict, and that all readable entries are recovered in spite of it.
+func TestSalvage(t *testing.T) {
+	for name, test := range damageCases() {
+		t.Run(name, func(t *testing.T) {
+			d := newDirectory(t)
+			test.change(d)
+			before := testkit.FileDigests(t, string(d.Dir))
+			got, err := inspect.Salvage(d.Dir)
+			d.must(err)
+
+			if after := testkit.FileDigests(t, string(d.Dir)); after != before {
+				t.Errorf("the directory has changed from\n%s\nto\n%s", before, after)
+			}
+			if errors.Is(got.Damage, store.ErrDamaged) != (test.damage != "") || !strings.Contains(fmt.Sprint(got.Damage), test.damage) {
+				t.Errorf("the damage is %v, want %q", got.Damage, test.damage)
+			}
+			if got.Damage == nil && len(got.Obsolete) != test.obsolete {
+				t.Errorf("obsolete files %v, want %d", got.Obsolete, test.obsolete)
+			}
+			if got.Index != test.salvaged || got.Reached != test.reached {
+				t.Errorf("salvaged %d of %d entries, want %d of %d", got.Index, got.Reached, test.salvaged, test.reached)
+			}
+			if tables := got.State.Tables(); uint64(len(tables)) != test.salvaged {
+				t.Errorf("%d tables, want one for each of %d entries", len(tables), test.salvaged)
+			}
+		})
+	}
+}
+
+// TestInspect_NotDamage ensures that neither a newer format nor a file that cannot be read is taken for damage, which would be repaired.
+func TestInspect_NotDamage(t *testing.T) {
+	d := newDirectory(t)
+	sink := d.createSnapshot(30)
+	_, err := io.WriteString(sink, "a format of the future")
+	d.must(errors.Join(err, sink.Close()))
+	if _, err := inspect.Inspect(d.Dir, fsm.New(fsm.Options{})); !errors.Is(err, fsm.ErrUnreadable) {
+		t.Errorf("newer snapshot: %v", err)
+	}
+
+	for _, file := range []string{segment(21), store.VoteFile, store.IDFile, "applied"} {
+		d := newDirectory(t)
+		d.remove(file)
+		d.must(os.Symlink(filepath.Base(file), d.Path(file))) // Unlike a mode, a loop also stops root.
+		if _, err := inspect.Inspect(d.Dir, fsm.New(fsm.Options{})); err == nil || errors.Is(err, store.ErrDamaged) {
+			t.Errorf("unreadable %s: %v", file, err)
+		}
+	}
+}
+
+// TestAcquire ensures that a directory is refused while an agent of this version or of an earlier one uses it.
+func TestAcquire(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		d := newDirectory(t)
+		lock, err := inspect.Acquire(d.Dir)
+		d.must(err)
+		if _, err := inspect.Acquire(d.Dir); !errors.Is(err, store.ErrInUse) {
+			t.Errorf("beside a lock: %v", err)
+		}
+		lock.Release()
+
+		votes := d.openVotes()
+		if _, err := inspect.Acquire(d.Dir); !errors.Is(err, store.ErrInUse) {
+			t.Errorf("beside an open vote file: %v", err)
+		}
+		d.must(votes.Close())
+
+		lock, err = inspect.Acquire(d.Dir)
+		d.must(err)
+		lock.Release()
+	})
+}

@@ -1,0 +1,173 @@
+package inspect
+
+// This file decides which parts of the Raft log are usable. The log is a sequence of files, the segments. Raft reads only the prefix of
+// each segment, which ends before its first invalid entry, and it requires these prefixes to follow each other without a gap.
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/hashicorp/raft"
+
+	"postraft/cluster/internal/wal"
+	"postraft/cluster/store"
+)
+
+// A raftLog is a log whose files have been scanned, and are open for reading.
+type raftLog struct {
+	dir      string
+	segments []*segment // the oldest first
+}
+
+// A segment is one file of the log.
+type segment struct {
+	wal.Contents
+	file  *os.File
+	first uint64 // the index in the file's name
+}
+
+// next returns the index of the entry after the prefix.
+func (s *segment) next() uint64 {
+	return s.first + uint64(len(s.Prefix))
+}
+
+// damage describes the first invalid entry. It returns nil if there is none.
+func (s *segment) damage() error {
+	if !s.HasInvalid {
+		return nil
+	}
+	return fmt.Errorf("the log file %s is %w: entry %d does not match its checksum", s.file.Name(), store.ErrDamaged, s.next())
+}
+
+// openLog scans the log of a data directory. The caller must call close.
+func openLog(dir store.Dir) (*raftLog, error) {
+	log := &raftLog{dir: dir.Path(store.LogDir)}
+	files, err := os.ReadDir(log.dir)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	for _, file := range files {
+		first, ok := wal.ParseSegmentName(file.Name())
+		if !ok {
+			continue
+		}
+		s, err := openSegment(filepath.Join(log.dir, file.Name()), first)
+		if err != nil {
+			log.close()
+			return nil, err
+		}
+		log.segments = append(log.segments, s)
+	}
+	return log, nil
+}
+
+func openSegment(path string, first uint64) (*segment, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	contents, err := wal.Scan(file, first)
+	if err != nil {
+		file.Close()
+		return nil, err
+	}
+	return &segment{Contents: contents, file: file, first: first}, nil
+}
+
+func (l *raftLog) close() {
+	for _, s := range l.segments {
+		s.file.Close()
+	}
+}
+
+// reached returns the highest index that the node has ever stored completely, given an index that is known to be committed.
+func (l *raftLog) reached(committed uint64) uint64 {
+	reached := committed
+	for _, s := range l.segments {
+		if len(s.Prefix) > 0 {
+			reached = max(reached, s.next()-1)
+		}
+		// Intact entries after an invalid one do not count if all of them may belong to one write that a crash has interrupted.
+		mayBeTorn := !s.IsCorrupt && s.next() > committed
+		if len(s.AfterInvalid) > 0 && !mayBeTorn {
+			reached = max(reached, s.AfterInvalid[len(s.AfterInvalid)-1].Index)
+		}
+	}
+	return reached
+}
+
+// segmentsFor returns the unbroken sequence of segments that continues a snapshot, or nil if there is none. snapshot is the index of
+// the snapshot, or 0.
+func (l *raftLog) segmentsFor(snapshot uint64) []*segment {
+	var sequence []*segment
+	for _, s := range l.segments {
+		switch {
+		case len(s.Prefix) == 0:
+			// The node may have crashed before it wrote the first entry.
+		case len(sequence) > 0 && s.first == sequence[len(sequence)-1].next():
+			sequence = append(sequence, s)
+		case s.first <= snapshot+1:
+			sequence = []*segment{s} // The snapshot covers any gap before this segment.
+		}
+	}
+	// A log ends before the snapshot if the node crashed after it had received that snapshot from the leader.
+	if len(sequence) > 0 && sequence[len(sequence)-1].next() <= snapshot {
+		return nil
+	}
+	return sequence
+}
+
+// usableAfter returns the entries that Raft would find after the snapshot with this index.
+func (l *raftLog) usableAfter(snapshot uint64) []wal.Record {
+	var entries []wal.Record
+	for _, s := range l.segmentsFor(snapshot) {
+		entries = append(entries, s.Prefix...)
+	}
+	return slices.DeleteFunc(entries, func(entry wal.Record) bool { return entry.Index <= snapshot })
+}
+
+// obsoleteAfter returns the files that do not continue the snapshot with this index.
+func (l *raftLog) obsoleteAfter(snapshot uint64) []ObsoleteFile {
+	needed := l.segmentsFor(snapshot)
+	var obsolete []ObsoleteFile
+	for _, s := range l.segments {
+		if slices.Contains(needed, s) {
+			continue
+		}
+		file := ObsoleteFile{Path: s.file.Name()}
+		if s.next() <= snapshot { // A later invalid entry is a torn write.
+			file.Damage = s.damage()
+		}
+		obsolete = append(obsolete, file)
+	}
+	return obsolete
+}
+
+// damageAfter explains why the log does not continue after an index.
+func (l *raftLog) damageAfter(index uint64) error {
+	for _, s := range slices.Backward(l.segments) {
+		if s.first <= index+1 && s.HasInvalid {
+			return s.damage()
+		}
+	}
+	return fmt.Errorf("the log in %s is %w: entry %d is missing, and no snapshot contains it", l.dir, store.ErrDamaged, index+1)
+}
+
+// newestServers returns the servers of the last configuration among the entries, or else those of the snapshot before them.
+func newestServers(inSnapshot raft.Configuration, entries []wal.Record) ([]raft.Server, error) {
+	for _, record := range slices.Backward(entries) {
+		if record.Type != raft.LogConfiguration {
+			continue
+		}
+		entry, err := record.Read()
+		if err != nil {
+			return nil, err
+		}
+		return raft.DecodeConfiguration(entry.Data).Servers, nil
+	}
+	return inSnapshot.Servers, nil
+}

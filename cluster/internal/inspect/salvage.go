@@ -1,0 +1,105 @@
+package inspect
+
+// This file extracts the newest possible tables from a data directory, for a backup. It accepts more than a starting node does, because
+// the tables do not depend on the ID, on the votes, on the metadata of a snapshot, or on log entries that a snapshot has replaced.
+
+import (
+	"errors"
+	"io/fs"
+	"slices"
+
+	"postraft/cluster/internal/consensus"
+	"postraft/cluster/internal/snapdir"
+	"postraft/cluster/store"
+	"postraft/fsm"
+)
+
+// Salvaged is the result of Salvage.
+type Salvaged struct {
+	*Report
+	State *fsm.State
+
+	// Index is the last entry up to which State is complete. Writes are missing if it is less than Report.Reached.
+	Index uint64
+
+	// EndsAtInvalidEntry says that the log has an invalid entry directly after Index.
+	EndsAtInvalidEntry bool
+}
+
+// Salvage inspects a data directory, and returns its newest complete state. That includes the entries after the watermark, because the
+// watermark is not synced, and can therefore lag behind acknowledged writes. The caller must hold the directory's Lock.
+func Salvage(dir store.Dir) (*Salvaged, error) {
+	log, err := openLog(dir)
+	if err != nil {
+		return nil, err
+	}
+	defer log.close()
+
+	tables := fsm.New(fsm.Options{})
+	report, err := inspect(dir, log, tables)
+	if err != nil {
+		return nil, err
+	}
+	position, err := restoreNewestReadable(dir, report.SnapshotIndex, tables)
+	if err != nil {
+		return nil, err
+	}
+	if state := tables.State(); state.Index > position.Index {
+		position = consensus.Position{Index: state.Index, Term: state.Term}
+	}
+	index, err := log.applyAfter(position, tables)
+	if err != nil {
+		return nil, err
+	}
+	return &Salvaged{
+		Report:             report,
+		State:              tables.State(),
+		Index:              index,
+		EndsAtInvalidEntry: slices.ContainsFunc(log.segments, func(s *segment) bool { return s.HasInvalid && s.next() == index+1 }),
+	}, nil
+}
+
+// restoreNewestReadable tries the damaged snapshots that are newer than the one in tables, whose index is restored. The tables in a
+// snapshot have checksums of their own, so they are usable even if its metadata is not. The result is the position of the snapshot that
+// tables contains afterwards.
+func restoreNewestReadable(dir store.Dir, restored uint64, tables *fsm.FSM) (consensus.Position, error) {
+	snapshots, err := snapdir.List(dir)
+	if err != nil {
+		return consensus.Position{}, err
+	}
+	for _, snapshot := range snapshots {
+		if snapshot.Index > restored {
+			err := restore(snapshot, tables)
+			if errors.Is(err, fsm.ErrBadSnapshot) || errors.Is(err, fs.ErrNotExist) {
+				continue
+			}
+			if err != nil {
+				return consensus.Position{}, err
+			}
+		}
+		return consensus.Position{Index: snapshot.Index, Term: snapshot.Term}, nil
+	}
+	return consensus.Position{}, nil
+}
+
+// applyAfter applies the intact entries after a position, up to the first one that is missing. It returns the index that it has reached.
+func (l *raftLog) applyAfter(position consensus.Position, tables *fsm.FSM) (uint64, error) {
+	for _, s := range l.segments {
+		for _, record := range slices.Concat(s.Prefix, s.AfterInvalid) {
+			// An entry of an older term was never committed. It remains if the node crashed while a snapshot replaced its log.
+			if record.Index != position.Index+1 || record.Term < position.Term {
+				continue
+			}
+			entry, err := record.Read()
+			if err != nil {
+				return 0, err
+			}
+			tables.Apply(entry)
+			if err := tables.Err(); err != nil {
+				return 0, err
+			}
+			position = consensus.Position{Index: record.Index, Term: record.Term}
+		}
+	}
+	return position.Index, nil
+}
