@@ -149,8 +149,8 @@ func (s *Settings) deriveDefaults() {
 // adoptStoredName takes the node's name from the data directory, unless one is configured. A container
 // that is recreated on an existing volume gets a new host name, but must keep the name of its node.
 func (s *Settings) adoptStoredName() {
-	// If the file is unreadable, the start of the node reports that.
-	id, _ := store.Dir(s.Node.DataDir).Read(store.IDFile)
+	// If the file is unreadable or damaged, the start of the node reports that.
+	id, _ := store.Dir(s.Node.DataDir).ReadValidID()
 	if id != "" && s.origin["name"] == "" && !s.reset && trust.NameOf(id) != s.Node.Name {
 		s.Flags.Lookup("name").Value.Set(trust.NameOf(id))
 		s.origin["name"] = "data directory"

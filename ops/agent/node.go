@@ -45,7 +45,7 @@ const (
 
 // openNode starts the node. checkDataFormat must have accepted the data directory.
 func (a *agent) openNode(ctx context.Context) error {
-	writer, format := a.settings.dataVersion()
+	writer, format := a.settings.dataVersion(a.options.Version)
 	a.formatAtStart = max(format, plainFormat)
 	err := a.openNodeWhenDiskWorks(ctx)
 	if errors.Is(err, fsm.ErrUnreadable) {
@@ -55,13 +55,16 @@ func (a *agent) openNode(ctx context.Context) error {
 }
 
 // dataVersion returns the release and the format that last wrote the data directory. Both are zero if they are unknown, or if the
-// data is to be discarded.
-func (s *Settings) dataVersion() (writer string, format int) {
+// data is to be discarded. version is that of this program, or empty.
+func (s *Settings) dataVersion(version string) (writer string, format int) {
 	if s.reset {
 		return "", 0
 	}
 	text, _ := os.ReadFile(filepath.Join(s.Node.DataDir, versionFile))
 	fmt.Sscan(string(text), &writer, &format)
+	if writer == version && format > dataFormat {
+		return "", 0 // This release cannot have written that format, so the file is damaged. The agent writes it again.
+	}
 	return writer, format
 }
 
@@ -70,7 +73,7 @@ func (s *Settings) checkDataFormat(version string) error {
 	if s.reset {
 		return nil
 	}
-	writer, format := s.dataVersion()
+	writer, format := s.dataVersion(version)
 	if format > dataFormat {
 		return newerDataError(s.Node.DataDir, writer, version)
 	}

@@ -31,7 +31,7 @@ func TestRecover(t *testing.T) {
 		t.Errorf("confirmed: %+v", r)
 	}
 	info := n.Object(append(here, "--name", "n1", "--yes")...)
-	if clitest.Fields(info) != "applied_index id last_log_index name recovered servers snapshot_index tables" || info["recovered"] != true {
+	if clitest.Fields(info) != "applied_index id last_log_index last_log_term name recovered servers snapshot_index tables" || info["recovered"] != true {
 		t.Errorf("recover --json: %v", info)
 	}
 	again := clitest.StartAgentIn(t, n.Dir)

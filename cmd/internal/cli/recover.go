@@ -36,6 +36,7 @@ type recoverResult struct {
 	ID        string          `json:"id"`
 	Servers   []string        `json:"servers"` // of the previous cluster
 	Last      uint64          `json:"last_log_index"`
+	LastTerm  uint64          `json:"last_log_term"`
 	Applied   uint64          `json:"applied_index"`
 	Snapshot  uint64          `json:"snapshot_index"`
 	Recovered bool            `json:"recovered"`
@@ -51,10 +52,13 @@ func newRecoverCommand(a *app) *cobra.Command {
 changes anything. Use it only if half of the voters or more have lost their data, or will never return. That includes one of two
 nodes that has been reset or reinstalled: run it on the other one.
 
-Run it on exactly one surviving node, the one with the highest last entry, and then start its agent. All log entries are
-kept, including those after the applied index, which may never have been acknowledged. Once its tables are verified, reset the
-other survivors, because their data belongs to the previous cluster. If run as root, the command switches to the owner of the
-data directory.`,
+Run it on exactly one surviving node, and then start its agent. Choose the node with the highest last term, and among several
+such nodes the one with the highest last entry. All log entries are kept, including those after the applied index, which may
+never have been acknowledged. Once its tables are verified, reset the other survivors, because their data belongs to the
+previous cluster.
+
+The command refuses a damaged data directory; "postraft snapshot save --data-dir" can still read one. If run as root, it
+switches to the owner of the data directory.`,
 		Example: "  postraft recover",
 		Args:    exactArgs(0),
 		RunE:    a.runE(c.run),
@@ -124,12 +128,14 @@ func (c *recoverCommand) confirmAndRecover(recovery *cluster.Recovery) error {
 		ID:       recovery.ID,
 		Servers:  recovery.Servers,
 		Last:     recovery.Last,
+		LastTerm: recovery.LastTerm,
 		Applied:  recovery.Applied,
 		Snapshot: recovery.SnapshotLast,
 	}
 	if !c.json {
 		c.printf("%s is server %s of the cluster of %s", c.dataDir, result.ID, strings.Join(result.Servers, ", "))
 		c.printf("last entry %d, applied %d, snapshot up to %d", result.Last, result.Applied, result.Snapshot)
+		c.printf("last term %d", result.LastTerm)
 	}
 	if err := c.requireConsent(); err != nil {
 		return err

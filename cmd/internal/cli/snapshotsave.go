@@ -13,7 +13,9 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
+	"postraft/cluster"
 	"postraft/dict/safefile"
 	"postraft/fsm"
 	"postraft/ops/api"
@@ -22,7 +24,11 @@ import (
 // snapshotSaveCommand implements "postraft snapshot save".
 type snapshotSaveCommand struct {
 	*app
-	force bool
+	flags   *pflag.FlagSet
+	force   bool
+	dataDir string
+
+	stored *cluster.StoredState // what dataDir contains; nil if the snapshot comes from an agent
 }
 
 func newSnapshotSaveCommand(a *app) *cobra.Command {
@@ -36,17 +42,31 @@ and verified. A new file is private. An existing one keeps its owner and permiss
 FILE may also be a pipe or a device, but not a terminal. If the snapshot goes to standard output, no summary is printed.
 
 A cluster without entries, or with only bans and caches, does not replace a snapshot file that has more. Such a cluster
-has usually been rebuilt, and needs that file.`,
+has usually been rebuilt, and needs that file.
+
+With --data-dir, the command reads the files of a stopped agent, even if they are damaged, and does not change them. It
+saves the newest complete state, and says whether later writes are missing. In that case it never replaces an existing FILE.`,
 		Example: `  postraft snapshot save /var/backups/postraft.snap
-  postraft snapshot save - | gzip >postraft.snap.gz`,
+  postraft snapshot save - | gzip >postraft.snap.gz
+  postraft snapshot save --data-dir /var/lib/postraft rescued.snap`,
 		Args: exactArgs(1),
 		RunE: a.runE(c.run),
 	}
-	cmd.Flags().BoolVar(&c.force, "force", false, "replace FILE even if it has entries and the cluster has none")
+	c.flags = cmd.Flags()
+	c.flags.StringVar(&c.dataDir, "data-dir", "", "read this data `directory` of a stopped agent, instead of asking a running one")
+	c.flags.BoolVar(&c.force, "force", false, "replace FILE even if it has entries and the cluster has none")
 	return cmd
 }
 
 func (c *snapshotSaveCommand) run(ctx context.Context, args []string) error {
+	if c.flags.Changed("data-dir") {
+		stored, err := readDataDir(c.dataDir)
+		if err != nil {
+			return err
+		}
+		c.stored = stored
+	}
+
 	path := args[0]
 	if path == stdioName {
 		return c.saveToStream(ctx, path, c.config.Stdout)
@@ -66,6 +86,11 @@ func (c *snapshotSaveCommand) run(ctx context.Context, args []string) error {
 }
 
 func (c *snapshotSaveCommand) saveToFile(ctx context.Context, path string) error {
+	if c.stored != nil {
+		if err := refuseIncompleteOverwrite(c.stored, path); err != nil {
+			return err
+		}
+	}
 	pending, err := safefile.Begin(path, safefile.Options{MayTakeOver: true})
 	if err != nil {
 		return err
@@ -87,7 +112,7 @@ func (c *snapshotSaveCommand) saveToFile(ctx context.Context, path string) error
 	if err := pending.Commit(); err != nil {
 		return err
 	}
-	return c.printSnapshotInfo(info)
+	return c.printResult(info)
 }
 
 // checkReplaceable returns an error if the file at path is a snapshot whose content ranks higher than that of the new one.
@@ -149,10 +174,22 @@ func (c *snapshotSaveCommand) saveToStream(ctx context.Context, name string, out
 	if name == stdioName || isSameStream(out, c.config.Stdout) {
 		return nil
 	}
+	return c.printResult(info)
+}
+
+func (c *snapshotSaveCommand) printResult(info snapshotInfo) error {
+	if c.stored != nil {
+		return c.printStoredSnapshotInfo(info, c.stored)
+	}
 	return c.printSnapshotInfo(info)
 }
 
+// download writes the snapshot to out, from the agent or from the data directory.
 func (c *snapshotSaveCommand) download(ctx context.Context, out io.Writer) error {
+	if c.stored != nil {
+		c.warnOfDamage(c.stored)
+		return c.writeStoredSnapshot(out, c.stored)
+	}
 	bar := c.startProgress("saving", unknownTotal, countBytes)
 	defer bar.finish()
 	return c.client().SaveSnapshot(ctx, io.MultiWriter(out, bar))
