@@ -85,7 +85,7 @@ func TestDamage_Repair(t *testing.T) {
 	n.AwaitReady(2)
 	n.Finds("t", "first", "1")
 	n.Finds("t", "third", "3")
-	n.Warns("set its damaged data aside", "check the disk", filepath.Join(n.Path("data"), "damaged-"))
+	clitest.Has(t, n.OK("status"), "set its damaged data aside", "check the disk", filepath.Join(n.Path("data"), "damaged-"))
 }
 
 // TestDamage_AgentFiles ensures that the files which the agent keeps beside the Raft state never cost a write. The agent rebuilds them.

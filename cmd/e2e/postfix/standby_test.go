@@ -139,6 +139,41 @@ func TestStandby_Stopped(t *testing.T) {
 	r.quiet("status=bounced", "status=deferred", "panic:", "fatal:", "throttling")
 }
 
+// TestStandby_Repair ensures that mail flows while a damaged node repairs itself, and that no existing recipient is rejected or deferred.
+func TestStandby_Repair(t *testing.T) {
+	testkit.Long(t)
+	r := newStandbyRelay(t, "n")
+	var others []*kit.Agent
+	for _, name := range []string{"n2", "n3"} {
+		other := kit.NewAgent(t, kit.AgentConfig{Program: r.agent.Program, Name: name, Dir: kit.MemoryDir(t)})
+		secret, err := os.ReadFile(r.agent.Secret)
+		kit.Must(t, err)
+		kit.Must(t, os.WriteFile(other.Secret, secret, 0o600))
+		other.Args = append(other.Args, "--join", r.agent.Gossip, "--heartbeat-timeout", "1s")
+		other.Start()
+		others = append(others, other)
+	}
+	for _, other := range others {
+		other.AwaitReady(3)
+	}
+	r.agent.End(syscall.SIGTERM)
+	r.AwaitLog("warning: this relay is on standby since")
+	others[0].Must("", "put", "--timeout", "1m", "extra", "k", "a leader exists")
+	kit.Must(t, os.Truncate(r.agent.Path("data/stable.db"), 0))
+
+	r.agent.Start()
+	testkit.Eventually(t, "the repair ends", func() error {
+		r.wantRcpt("a@sender.test", "box@relay.test", "250")
+		status, err := r.agent.Status()
+		if err == nil && !status.Ready {
+			return fmt.Errorf("the node is not ready: %s", status.NotReady)
+		}
+		return err
+	})
+	r.awaitAgent()
+	kit.Must(t, r.agent.Said("the damaged data was set aside"))
+}
+
 // TestStandby_Hung ensures that the daemons that are connected to a paused agent continue, and that the agent is not harmed.
 func TestStandby_Hung(t *testing.T) {
 	testkit.Long(t)
