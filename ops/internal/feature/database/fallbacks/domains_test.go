@@ -1,0 +1,56 @@
+package fallbacks_test
+
+import (
+	"errors"
+	"testing"
+
+	"postraft/dict/fallback"
+	"postraft/dict/source"
+	"postraft/dict/stale"
+	"postraft/ops/internal/feature/database/fallbacks"
+	"postraft/ops/internal/opstest"
+	"postraft/proxy"
+)
+
+// TestKeeper_DeletedDomains ensures that only a table of domains defers a deleted domain. Deleting the transport of a domain must not.
+func TestKeeper_DeletedDomains(t *testing.T) {
+	node := opstest.NewNode(t, nil)
+	sources := map[string]source.Source{}
+	for _, name := range []string{"domains", "transport"} {
+		from, err := source.Parse("mysql:/" + name + source.CopySuffix)
+		if err != nil {
+			t.Fatal(err)
+		}
+		from.Store = queriesByFile{name: "SELECT v FROM t WHERE k = '%s'"}
+		sources[name] = from
+		opstest.Import(t, node, name, opstest.Pairs("gone.test", "1", "kept.test", "1"))
+	}
+	keeper := fallbacks.New(fallbacks.Config{
+		Sources:         func() map[string]source.Source { return nil },
+		MigratedSources: func() map[string]source.Source { return sources },
+		FSM:             node.FSM,
+		Rule:            func(string) *stale.Rule { return nil },
+		SaveOriginals:   func(fallback.Originals) {},
+		HasMirror:       func(string) bool { return false },
+		IsEmptied:       func(string) bool { return false },
+		UseOf:           func(fallback.Copy) proxy.CopyUse { return proxy.CopyUse{} },
+	})
+	keeper.Refresh()
+	keeper.DeletedDomains()
+
+	// The deletion arrives before main.cf has been read, as when a starting node catches up.
+	for name := range sources {
+		opstest.Import(t, node, name, opstest.Pairs("kept.test", "1"))
+	}
+	keeper.SetUsage(fallbacks.Usage{IsKnown: true, Instances: 1, DomainTables: []string{"raft:domains"}})
+	if deleted := keeper.DeletedDomains(); len(deleted) != 1 || len(deleted["domains"]) != 1 {
+		t.Errorf("the deletions are %v", deleted)
+	}
+
+	miss := stale.Miss{Table: "raft:domains", RaftTable: "domains", Key: []byte("gone.test")}
+	for failing, want := range map[string]error{"mysql:/domains": fallbacks.ErrDeletedDomain, "mysql:/transport": nil} {
+		if err := keeper.CheckMiss("/etc/postfix", miss, []string{failing}); !errors.Is(err, want) {
+			t.Errorf("while %s fails: got %v, want %v", failing, err, want)
+		}
+	}
+}
