@@ -151,6 +151,10 @@ func TestDemo_Route(t *testing.T) {
 		t.Fatal(err)
 	}
 	without := startNewDemo(t, kit.ShortDir(t), "PATH=/nonexistent")
+	clitest.Has(t, with.process.Out.String(), "postmap -c")
+	if printed := without.process.Out.String(); strings.Contains(printed, "postmap") || !strings.Contains(printed, "Read from") {
+		t.Errorf("without Postfix, the demo must show a lookup and suggest no postmap:\n%s", printed)
+	}
 
 	expect := func(message, want string) {
 		t.Helper()

@@ -45,7 +45,8 @@ func TestTutorial(t *testing.T) {
 	if len(steps) == 0 {
 		t.Fatal("the tutorial has no commands")
 	}
-	d := startDemo(t, kit.ShortDir(t), nil, "--nodes", "3", "--base-port", strconv.Itoa(testkit.FreePorts(t, 13)))
+	d := startFullDemo(t, kit.ShortDir(t))
+	defer d.process.End(syscall.SIGTERM)
 
 	for _, step := range steps {
 		switch {
@@ -55,8 +56,10 @@ func TestTutorial(t *testing.T) {
 			if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
 				t.Fatal(err)
 			}
-		case step.command[1] == "status":
-			// The reader is told to repeat this command until it warns.
+		case step.command[0] == "postmap" && !kit.HasPostfix():
+			// The reader is told to leave this command out.
+		case step.command[1] == "status", step.command[1] == "members":
+			// The reader is told to repeat these commands until the cluster has reached the state.
 			pace := time.Tick(500 * time.Millisecond)
 			testkit.Eventually(t, "the status is that of the tutorial", func() error {
 				<-pace
@@ -72,10 +75,11 @@ func TestTutorial(t *testing.T) {
 
 // run runs the command, and returns an error unless it prints what the tutorial shows.
 func (s tutorialStep) run(t *testing.T, d demo) error {
-	process := clitest.StartChild(t, nil, append(s.command[1:], "--run-dir", d.RunDir, "--timeout", testkit.Patience.String())...)
-	code := process.Exit()
-	printed := process.Out.String()
-	if code != 0 && len(s.output) == 0 {
+	// The tutorial has the default port.
+	join := regexp.MustCompile(`join 127\S+`)
+	command := join.ReplaceAllString(strings.Join(s.command, " "), join.FindString(d.process.Out.String()))
+	printed, err := d.paste(t, command)
+	if err != nil && len(s.output) == 0 {
 		return fmt.Errorf("%q has failed: %s", s.command, printed)
 	}
 	for _, line := range s.output {

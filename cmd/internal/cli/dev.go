@@ -37,14 +37,15 @@ privileges, Postfix or configuration. The cluster starts with one sample table, 
 
 With --demo, the cluster holds a small sample site: aliases, recipients, transports, access lists and some history. "postraft
 route" follows the site's own main.cf instead of this host's. The command prints a link that opens the web console already
-logged in. The link works only on this machine, and only until the command exits.
+logged in. The link works only on this machine, and only until the command exits. A demo of three or more nodes also
+starts an agent named spare, which waits for "postraft join". If Postfix is installed, "postmap -c DIR/nI" queries node I.
 
 All files are in DIR: the cluster secret, the demo's postfix/main.cf, and for each node nI/data, nI/agent.log and nI/run. The
 latter has the sockets admin.sock, handoff.sock, proxymap and proxywrite, on which all raft tables are approved. Use the same
 --dir again to continue with the same tables. Without --dir, the files are deleted on exit.
 
 With the base port P, node I uses the ports P+2I-2 (Raft), P+2I-1 (gossip) and P+2N+I-1 (metrics and status page). A demo also
-uses P+3N+I-1 (HTTPS API) and P+4N (console).`,
+uses P+3N+I-1 (HTTPS API) and P+4N (console), and two random ports for the spare.`,
 		Example: `  postraft dev --demo
   postraft dev --nodes 5 --dir /tmp/trial`,
 		Args: exactArgs(0),
@@ -79,12 +80,17 @@ func (c *devCommand) run(ctx context.Context, _ []string) error {
 		return err
 	}
 	c.printGreeting(cluster, time.Since(started))
-	c.printExamples(cluster)
-	c.printNodes(cluster)
+	if c.cluster.Demo {
+		c.printDemo(ctx, cluster)
+	} else {
+		c.printExamples(cluster)
+		c.printNodes(cluster)
+	}
+	c.printf("To see a failover, kill -9 the leader. Ctrl-C stops the cluster.")
 	return c.supervise(ctx, cluster)
 }
 
-// printGreeting prints the line that scripts wait for, and how to reach the console.
+// printGreeting prints the line that scripts wait for.
 func (c *devCommand) printGreeting(cluster *devcluster.Cluster, startTime time.Duration) {
 	content := "a sample table " + devcluster.SampleTable
 	if c.cluster.Demo {
@@ -92,50 +98,34 @@ func (c *devCommand) printGreeting(cluster *devcluster.Cluster, startTime time.D
 	}
 	c.printf("%d nodes are up after %v, with %s. Files: %s",
 		len(cluster.Nodes), startTime.Round(10*time.Millisecond), content, cluster.Dir)
-	c.printBlankLine()
-	if c.cluster.Demo {
-		c.printf("Open the console. This link logs you in, and works only on this machine during this run:")
-		c.printBlankLine()
-		c.printf("  %s", cluster.LoginLink())
-	} else {
-		c.printf("For a sample site and the web console, add --demo.")
-	}
-	c.printBlankLine()
 }
 
-// printExamples prints commands to try.
+// printExamples prints what to try with a cluster that is not a demo.
 func (c *devCommand) printExamples(cluster *devcluster.Cluster) {
 	const table = devcluster.SampleTable
+	c.printBlankLine()
+	c.printf("For a sample site and the web console, add --demo.")
+	c.printBlankLine()
+	c.printCommands(cluster, []string{
+		devAlias + " members",
+		devAlias + " table list",
+		devAlias + " get " + table + " info@example.com",
+		devAlias + " put " + table + " help@example.com bob@example.com",
+		devAlias + " history",
+		cluster.SecondNode().ClientCommand() + " list " + table,
+		"curl -s http://" + cluster.Nodes[0].HTTPAddress + "/metrics",
+	})
+}
+
+// printCommands prints the definition of devAlias, and shell commands that may use it.
+func (c *devCommand) printCommands(cluster *devcluster.Cluster, commands []string) {
 	first := cluster.Nodes[0]
-	second := cluster.Nodes[min(1, len(cluster.Nodes)-1)]
-
-	examples := []string{
-		"members",
-		"table list",
-		"get " + table + " info@example.com",
-		"put " + table + " help@example.com bob@example.com",
-		"history",
-	}
-	if c.cluster.Demo {
-		examples = append(examples,
-			"route info@example.com",
-			"route dave@example.com",
-			"route info@example.com --from offers@spam.example")
-	}
-
 	c.printf("Try these commands in another terminal (%s connects to %s):", devAlias, first.Name)
-	c.printBlankLine()
 	c.printf("  alias %s=%s", devAlias, tablefile.ShellQuote(first.ClientCommand()))
-	for _, example := range examples {
-		c.printf("  %s %s", devAlias, example)
+	for _, command := range commands {
+		c.printf("  %s", command)
 	}
-	c.printf("  %s list %s", second.ClientCommand(), table)
-	c.printf("  curl -s http://%s/metrics", first.HTTPAddress)
 	c.printBlankLine()
-	if c.cluster.Demo {
-		c.printf("The route command follows %s, which you can edit.", filepath.Join(cluster.PostfixDir(), "main.cf"))
-		c.printBlankLine()
-	}
 }
 
 // printNodes prints the process ID, the sockets and the log of each node.
@@ -145,12 +135,11 @@ func (c *devCommand) printNodes(cluster *devcluster.Cluster) {
 			node.Name, node.PID(), node.RunDir, node.HTTPAddress, node.LogFile)
 	}
 	c.printBlankLine()
-	c.printf("To see a failover, kill -9 the leader. Ctrl-C stops the cluster.")
 }
 
 // supervise reports each node that exits, until ctx ends or none is left.
 func (c *devCommand) supervise(ctx context.Context, cluster *devcluster.Cluster) error {
-	for range cluster.Nodes {
+	for range cluster.Agents() {
 		select {
 		case <-ctx.Done():
 			// A second Ctrl-C now ends the process at once.

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -21,6 +22,9 @@ const (
 	startTimeout = 30 * time.Second
 
 	pollInterval = 50 * time.Millisecond
+
+	// minNodesForSpare keeps the quorum from depending on the spare, whose ports change with each run.
+	minNodesForSpare = 3
 )
 
 // Config is the configuration of a Cluster.
@@ -43,8 +47,12 @@ type Config struct {
 
 // A Cluster is a group of agents on this machine.
 type Cluster struct {
-	Dir   string // absolute
-	Nodes []*Node
+	Dir   string  // absolute
+	Nodes []*Node // the members at the start
+
+	// Spare is a running agent that is not a member yet, so that the user can try "postraft join". It is nil unless the cluster is a
+	// demo with at least minNodesForSpare nodes.
+	Spare *Node
 
 	ports       portRange
 	isDemo      bool
@@ -56,9 +64,8 @@ type Cluster struct {
 // New creates the files of a cluster and chooses its ports. The caller must call Close.
 func New(config Config) (*Cluster, error) {
 	c := &Cluster{
-		Dir:      config.Dir,
-		isDemo:   config.Demo,
-		exitedCh: make(chan *Node, config.Nodes),
+		Dir:    config.Dir,
+		isDemo: config.Demo,
 	}
 	if c.Dir == "" {
 		dir, err := os.MkdirTemp("", "postraft-dev-")
@@ -105,17 +112,47 @@ func (c *Cluster) prepare(config Config) error {
 		return configError(err)
 	}
 	for i := range config.Nodes {
-		node := newNode(program, dir, c.ports, i)
-		if c.isDemo {
-			node.enableDemo(c.ports.apiAddress(i), c.PostfixDir())
-		}
-		node.environ = agentEnviron(config.Environ)
-		if err := os.MkdirAll(node.RunDir, 0o755); err != nil {
+		c.Nodes = append(c.Nodes, newMember(program, dir, c.ports, i))
+	}
+	if c.isDemo && config.Nodes >= minNodesForSpare {
+		c.Spare, err = newSpare(program, dir)
+		if err != nil {
 			return configError(err)
 		}
-		c.Nodes = append(c.Nodes, node)
+	}
+	c.exitedCh = make(chan *Node, len(c.Agents()))
+	for _, node := range c.Agents() {
+		if err := c.prepareNode(node, config.Environ); err != nil {
+			return configError(err)
+		}
 	}
 	return nil
+}
+
+// prepareNode creates the files of a node, and completes its configuration.
+func (c *Cluster) prepareNode(node *Node, environ []string) error {
+	node.environ = agentEnviron(environ)
+	if err := os.MkdirAll(node.RunDir, 0o755); err != nil {
+		return err
+	}
+	if !c.isDemo {
+		return nil
+	}
+	node.args = append(node.args, "--postfix-config", c.PostfixDir())
+	return node.preparePostmap()
+}
+
+// Agents returns all nodes, including the spare.
+func (c *Cluster) Agents() []*Node {
+	if c.Spare == nil {
+		return c.Nodes
+	}
+	return append(slices.Clone(c.Nodes), c.Spare)
+}
+
+// SecondNode returns the node on which to look for a change that was made on the first. A cluster of one has only the first.
+func (c *Cluster) SecondNode() *Node {
+	return c.Nodes[min(1, len(c.Nodes)-1)]
 }
 
 // PostfixDir returns the directory in which a demo has its main.cf and master.cf.
@@ -144,13 +181,13 @@ func agentEnviron(environ []string) []string {
 			kept = append(kept, entry)
 		}
 	}
-	return append(kept, agent.EnvPrefix+"CONFIG="+os.DevNull)
+	return kept
 }
 
 // Start starts the agents, waits until all are ready, and creates the sample tables if necessary.
 // A demo also starts serving the console.
 func (c *Cluster) Start(ctx context.Context) error {
-	for _, node := range c.Nodes {
+	for _, node := range c.Agents() {
 		if err := node.start(c.exitedCh); err != nil {
 			return api.Errorf(api.Config, "start node %s: %v", node.Name, err)
 		}
@@ -158,7 +195,12 @@ func (c *Cluster) Start(ctx context.Context) error {
 	readyCtx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	for _, node := range c.Nodes {
-		if err := c.waitReady(readyCtx, node); err != nil {
+		if err := c.waitFor(readyCtx, node, node.checkReady); err != nil {
+			return err
+		}
+	}
+	if c.Spare != nil {
+		if err := c.waitFor(readyCtx, c.Spare, c.Spare.checkRunning); err != nil {
 			return err
 		}
 	}
@@ -183,10 +225,10 @@ func (c *Cluster) LoginLink() string {
 	return c.console.loginLink
 }
 
-// waitReady waits until a node serves lookups and knows a leader. It fails if any node exits.
-func (c *Cluster) waitReady(ctx context.Context, node *Node) error {
+// waitFor waits until a check of a node succeeds. It fails if any node exits.
+func (c *Cluster) waitFor(ctx context.Context, node *Node, check func(context.Context) error) error {
 	for {
-		notReady := node.checkReady(ctx)
+		notReady := check(ctx)
 		if notReady == nil {
 			return nil
 		}
@@ -210,10 +252,10 @@ func (c *Cluster) Close() {
 	if c.console != nil {
 		c.console.close()
 	}
-	for _, node := range c.Nodes {
+	for _, node := range c.Agents() {
 		node.terminate()
 	}
-	for _, node := range c.Nodes {
+	for _, node := range c.Agents() {
 		node.wait()
 	}
 	if c.isTemporary {

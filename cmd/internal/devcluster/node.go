@@ -8,11 +8,13 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
 	"time"
 
+	"postraft/cluster/store"
 	"postraft/dict/tablefile"
 	"postraft/ops/api"
 	"postraft/ops/client"
@@ -26,11 +28,13 @@ const (
 
 // A Node is one agent of a Cluster.
 type Node struct {
-	Name        string
-	RunDir      string
-	HTTPAddress string // of the metrics and the status page
-	LogFile     string
+	Name          string
+	RunDir        string
+	GossipAddress string // the address to join
+	HTTPAddress   string // of the metrics and the status page; empty for the spare
+	LogFile       string
 
+	dir        string // holds all files of the node
 	apiAddress string // of the HTTPS API and the console; empty except in a demo
 
 	program string
@@ -41,45 +45,84 @@ type Node struct {
 	doneCh chan struct{} // closed when the process has exited
 }
 
-// newNode returns the node with the given index, which counts from 0.
-func newNode(program, clusterDir string, ports portRange, index int) *Node {
-	name := "n" + strconv.Itoa(index+1)
+// newNode returns a node with the arguments that all agents need. The caller adds those for the network.
+func newNode(program, clusterDir, name string) *Node {
 	dir := filepath.Join(clusterDir, name)
 	n := &Node{
-		Name:        name,
-		RunDir:      filepath.Join(dir, "run"),
-		HTTPAddress: ports.httpAddress(index),
-		LogFile:     filepath.Join(dir, "agent.log"),
-		program:     program,
-		doneCh:      make(chan struct{}),
+		Name:    name,
+		RunDir:  filepath.Join(dir, "run"),
+		LogFile: filepath.Join(dir, "agent.log"),
+		dir:     dir,
+		program: program,
+		doneCh:  make(chan struct{}),
 	}
 	n.args = []string{
 		"agent",
+		"--config", os.DevNull, // The configuration of this host's real agent must not apply.
 		"--name", name,
-		"--data-dir", filepath.Join(dir, "data"),
+		"--data-dir", n.dataDir(),
 		"--run-dir", n.RunDir,
-		"--bind", ports.raftAddress(index),
-		"--gossip", ports.gossipAddress(index),
 		"--secret-file", secretFile(clusterDir),
-		"--http", n.HTTPAddress,
-		"--bootstrap-expect", strconv.Itoa(ports.nodes),
 		"--approve-all-raft",
 		// These flags take lists, so a path with white space or commas needs braces.
-		"--proxymap-socket", "{" + filepath.Join(n.RunDir, "proxymap") + "}",
-		"--proxywrite-socket", "{" + filepath.Join(n.RunDir, "proxywrite") + "}",
+		"--proxymap-socket", "{" + n.proxymapSocket() + "}",
+		"--proxywrite-socket", "{" + n.proxywriteSocket() + "}",
 	}
+	return n
+}
+
+// newMember returns one of the nodes that form the cluster. The index counts from 0.
+func newMember(program, clusterDir string, ports portRange, index int) *Node {
+	n := newNode(program, clusterDir, "n"+strconv.Itoa(index+1))
+	n.GossipAddress = ports.gossipAddress(index)
+	n.HTTPAddress = ports.httpAddress(index)
+	n.args = append(n.args,
+		"--bind", ports.raftAddress(index),
+		"--gossip", n.GossipAddress,
+		"--http", n.HTTPAddress,
+		"--bootstrap-expect", strconv.Itoa(ports.nodes))
 	for other := range ports.nodes {
 		if other != index {
 			n.args = append(n.args, "--join", ports.gossipAddress(other))
 		}
 	}
+	if ports.withConsole {
+		n.apiAddress = ports.apiAddress(index)
+		n.args = append(n.args, "--api", n.apiAddress)
+	}
 	return n
 }
 
-// enableDemo makes the agent serve its console on apiAddress, and read the Postfix configuration in postfixDir.
-func (n *Node) enableDemo(apiAddress, postfixDir string) {
-	n.apiAddress = apiAddress
-	n.args = append(n.args, "--api", apiAddress, "--postfix-config", postfixDir)
+// newSpare returns a node that waits for "postraft join". Nobody needs its addresses in advance, so the kernel chooses its ports.
+func newSpare(program, clusterDir string) (*Node, error) {
+	addresses, err := unusedAddresses(2)
+	if err != nil {
+		return nil, err
+	}
+	n := newNode(program, clusterDir, "spare")
+	n.GossipAddress = addresses[0]
+	n.args = append(n.args, "--gossip", n.GossipAddress, "--bind", addresses[1], "--http", "")
+	return n, nil
+}
+
+func (n *Node) dataDir() string {
+	return filepath.Join(n.dir, "data")
+}
+
+func (n *Node) proxymapSocket() string {
+	return filepath.Join(n.RunDir, "proxymap")
+}
+
+func (n *Node) proxywriteSocket() string {
+	return filepath.Join(n.RunDir, "proxywrite")
+}
+
+// startArgs returns the arguments for the next start of the agent. A node that has left the cluster can only return as a new one.
+func (n *Node) startArgs() []string {
+	if store.Dir(n.dataDir()).Has(store.LeftMark) {
+		return append(slices.Clone(n.args), "--reset")
+	}
+	return n.args
 }
 
 // start starts the agent. The node is sent to exitedCh when the process exits.
@@ -90,7 +133,7 @@ func (n *Node) start(exitedCh chan<- *Node) error {
 	}
 	defer logFile.Close() // the child has its own descriptor
 
-	cmd := exec.Command(n.program, n.args...)
+	cmd := exec.Command(n.program, n.startArgs()...)
 	cmd.Stdout = logFile
 	cmd.Stderr = logFile
 	cmd.Env = n.environ
@@ -119,6 +162,12 @@ func (n *Node) start(exitedCh chan<- *Node) error {
 
 func (n *Node) client(timeout time.Duration) *client.Client {
 	return client.New(filepath.Join(n.RunDir, api.AdminSocket), timeout)
+}
+
+// checkRunning returns nil if the agent answers on its admin socket.
+func (n *Node) checkRunning(ctx context.Context) error {
+	_, err := n.client(startTimeout).Status(ctx)
+	return err
 }
 
 // checkReady returns nil if the node serves lookups and knows a leader, and otherwise the reason.
@@ -150,7 +199,7 @@ func (n *Node) ExitStatus() string {
 
 // AgentCommand returns the shell command that starts the agent.
 func (n *Node) AgentCommand() string {
-	return n.shellCommand(n.args...)
+	return n.shellCommand(n.startArgs()...)
 }
 
 // ClientCommand returns the start of a shell command that talks to the agent.

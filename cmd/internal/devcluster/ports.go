@@ -134,3 +134,17 @@ func findFreePorts(ports portRange) (portRange, error) {
 	return portRange{}, api.Errorf(api.Config, "no range of free ports between %d and %d", DefaultBasePort, lastBasePort).
 		Advise("choose one with --base-port")
 }
+
+// unusedAddresses returns distinct loopback addresses whose ports the kernel has chosen.
+func unusedAddresses(count int) ([]string, error) {
+	var addresses []string
+	for range count {
+		listener, err := net.Listen("tcp", loopback(0))
+		if err != nil {
+			return nil, fmt.Errorf("find a free port: %w", err)
+		}
+		defer listener.Close() // Until the function returns, the kernel cannot choose this port again.
+		addresses = append(addresses, listener.Addr().String())
+	}
+	return addresses, nil
+}

@@ -127,14 +127,18 @@ func writePostfixConfig(dir string) error {
 		if err != nil {
 			return err
 		}
-		if err := os.WriteFile(path, text, 0o644); err != nil {
-			return err
-		}
-		// postconf(1) waits until a file that has just been modified is a few seconds old.
-		past := time.Now().Add(-time.Minute)
-		if err := os.Chtimes(path, past, past); err != nil {
+		if err := writePostfixFile(path, text); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// writePostfixFile writes a configuration file and backdates it, because Postfix's commands wait until it is a few seconds old.
+func writePostfixFile(path string, text []byte) error {
+	if err := os.WriteFile(path, text, 0o644); err != nil {
+		return err
+	}
+	past := time.Now().Add(-time.Minute)
+	return os.Chtimes(path, past, past)
 }
