@@ -67,11 +67,46 @@ func TestOffline_LocalTables(t *testing.T) {
 		"info@example.com --expect rejected --client 192.0.2.7":  cli.ExitOK,
 		"none@example.com --expect rejected":                     cli.ExitOK,
 		"sales@example.com --expect delivered":                   cli.ExitNotFound,
-		"info@example.com --expect accepted":                     cli.ExitUsage,
+		"info@example.com --expect welcomed":                     cli.ExitUsage,
 		"info@example.com --expect delivered --on another-relay": cli.ExitUsage,
 	} {
 		if r := c.Run(append(strings.Fields("route "+question), offline...)...); r.Code != want {
 			t.Errorf("route %s: want the exit code %d: %+v", question, want, r)
+		}
+	}
+}
+
+// TestRoute_Expect ensures that each verdict can be expected, and holds for no other message.
+func TestRoute_Expect(t *testing.T) {
+	t.Parallel()
+	c, dir := newRepository(t, map[string]string{
+		"main.cf": offlineMainCF + "virtual_alias_maps = hash:/etc/postfix/virtual\ntransport_maps = hash:/etc/postfix/transport\n" +
+			"smtpd_recipient_restrictions = check_recipient_access hash:/etc/postfix/rules\n",
+		"mailboxes": "ann@example.com x\ntrap@example.com x\nvoid@example.com x\nheld@example.com x\nchecked@example.com x\n",
+		"virtual":   "sales@example.com ann@example.com, gone@example.com\ntypo@example.com nna@example.com\n",
+		"transport": "gone@example.com error:gone\nvoid@example.com discard:\n",
+		"rules": "busy@example.com DEFER\ntrap@example.com DISCARD\nheld@example.com HOLD\n" +
+			"checked@example.com reject_unverified_recipient\n",
+	})
+	for user, want := range map[string]string{
+		"ann":     "Accepted delivered",
+		"none":    "rejected",
+		"busy":    "deferred",
+		"held":    "Accepted deferred",
+		"sales":   "Accepted bounced",
+		"typo":    "Accepted bounced",
+		"trap":    "Accepted discarded",
+		"void":    "Accepted discarded",
+		"checked": "Accepted unknown delivered",
+	} {
+		var met []string
+		for verdict := range strings.FieldsSeq("Accepted rejected deferred unknown delivered bounced discarded") {
+			if c.Run("route", user+"@example.com", "--expect", verdict, "--offline", "--config-dir", dir).Code == cli.ExitOK {
+				met = append(met, verdict)
+			}
+		}
+		if got := strings.Join(met, " "); got != want {
+			t.Errorf("%s: the expectations %q are met, want %q", user, got, want)
 		}
 	}
 }

@@ -19,12 +19,6 @@ import (
 // maxListedCopies is how many destinations route prints without --verbose.
 const maxListedCopies = 10
 
-// The values of --expect that are not addresses.
-const (
-	expectDelivered = "delivered"
-	expectRejected  = "rejected"
-)
-
 // routeCommand implements "postraft route".
 type routeCommand struct {
 	*app
@@ -44,7 +38,8 @@ func newRouteCommand(a *app) *cobra.Command {
 No mail is sent. Exits 0 if the recipient is accepted, 1 if it is rejected, and 75 if it is deferred or the outcome is unknown.
 
 With --expect it is a test, which exits 0 if the result is the expected one, given that the checks pass that it cannot evaluate, and
-otherwise 1. With --offline it reads plain files, as "postraft check" does.`,
+otherwise 1. If the address has several recipients, "delivered" must hold for all of them, whereas one is enough for "bounced",
+"deferred" and "discarded". With --offline it reads plain files, as "postraft check" does.`,
 		Example: `  postraft route info@example.com
   postraft route info@example.com --from bob@example.net --client 192.0.2.7 --on mx2
   postraft route info@example.com --offline --expect ann@example.com`,
@@ -60,7 +55,7 @@ otherwise 1. With --offline it reads plain files, as "postraft check" does.`,
 	flags.StringVar(&c.mail.Service, "service", "", "`name` of a service in master.cf, such as submission (default: port 25)")
 	flags.StringVar(&c.mail.ConfigDir, "config-dir", "", "configuration `directory` of the Postfix instance (default: the agent's)")
 	flags.StringVar(&c.mail.Node, "on", "", "trace on this `node` (default: this one, or another if this one has no Postfix)")
-	flags.StringVar(&c.expected, "expect", "", "exit 0 only for this `result`: delivered, rejected, or an address that gets the message")
+	flags.StringVar(&c.expected, "expect", "", "exit 0 only for this `result`: "+expectableResults)
 	c.offline.addTo(flags)
 	flags.BoolVar(&c.assumePass, "assume-pass", false, "choose the exit code as if all checks that were not evaluated pass")
 	flags.BoolVarP(&c.verbose, "verbose", "v", false, "explain every step and assumption, and list every member of a large alias")
@@ -69,8 +64,13 @@ otherwise 1. With --offline it reads plain files, as "postraft check" does.`,
 
 func (c *routeCommand) run(ctx context.Context, args []string) error {
 	c.mail.To = args[0]
-	if c.expected != "" && c.expected != expectDelivered && c.expected != expectRejected && !strings.Contains(c.expected, "@") {
-		return api.Errorf(api.Usage, "--expect is %q, but must be delivered, rejected or an address", c.expected)
+	var isExpected expectation
+	if c.expected != "" {
+		var err error
+		isExpected, err = parseExpectation(c.expected)
+		if err != nil {
+			return err
+		}
 	}
 	if c.mail.ConfigDir != "" {
 		dir, err := filepath.Abs(c.mail.ConfigDir)
@@ -92,8 +92,8 @@ func (c *routeCommand) run(ctx context.Context, args []string) error {
 		c.printTrace(trace)
 	}
 
-	if c.expected != "" {
-		if !isExpected(trace, c.expected) {
+	if isExpected != nil {
+		if !isExpected(trace) {
 			c.warnf("%s: expected %s, but: %s", oneLine(c.mail.To), oneLine(c.expected), oneLine(trace.Verdict))
 			return silentExit(ExitNotFound)
 		}
@@ -131,23 +131,6 @@ func (c *routeCommand) trace(ctx context.Context) (route.Result, error) {
 	trace, err := site.Trace(c.mail)
 	c.stateAssumptions(site)
 	return trace, err
-}
-
-// isExpected reports whether a trace has the result in --expect. "delivered" needs every copy to arrive.
-func isExpected(trace route.Result, expected string) bool {
-	if expected == expectRejected {
-		return trace.Result == route.Rejected
-	}
-	if trace.Result != route.Accepted || len(trace.Destinations) == 0 {
-		return false
-	}
-	fails := func(dest route.Destination) bool { return dest.Status != route.StatusDelivered || dest.Cause != "" }
-	if expected == expectDelivered {
-		return !slices.ContainsFunc(trace.Destinations, fails)
-	}
-	return slices.ContainsFunc(trace.Destinations, func(dest route.Destination) bool {
-		return strings.EqualFold(dest.Address, expected) && !fails(dest)
-	})
 }
 
 // printTrace prints the verdict, the destinations and the entries that decided them. With --verbose it explains every step.
