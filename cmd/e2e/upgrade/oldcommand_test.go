@@ -68,6 +68,7 @@ func replay(t *testing.T, node *clitest.Node, recording string, varying []string
 		if err := json.Unmarshal(line, &e); err != nil {
 			t.Fatal(err)
 		}
+		e = withCorrectedStatus(e)
 		request, err := http.NewRequest(e.Method, "http://agent"+translateIndex(e.Target, indexes), bytes.NewReader(e.Request.body()))
 		if err != nil {
 			t.Fatal(err)
@@ -94,6 +95,18 @@ func replay(t *testing.T, node *clitest.Node, recording string, varying []string
 			indexes[recorded] = indexOfReply(reply.Header.Get(api.IndexHeader), body)
 		}
 	}
+}
+
+// withCorrectedStatus gives an error of the kind "config" the status 409. Releases up to 1.7 sent 500 for such a mistake of the
+// client. Their commands go by the kind, so they are not affected.
+func withCorrectedStatus(e exchange) exchange {
+	const recorded = `"title":"Internal Server Error","status":500,"kind":"config"`
+	const corrected = `"title":"Conflict","status":409,"kind":"config"`
+	if strings.Contains(e.Reply.Text, recorded) {
+		e.Status = http.StatusConflict
+		e.Reply.Text = strings.Replace(e.Reply.Text, recorded, corrected, 1)
+	}
+	return e
 }
 
 // indexOfReply returns the raft index that a reply names. The body takes precedence, because the header may also cover later log entries.

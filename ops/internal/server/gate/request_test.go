@@ -112,6 +112,7 @@ func TestStatusOf(t *testing.T) {
 		api.NoTable:        404,
 		api.Exists:         409,
 		api.Refused:        409,
+		api.Config:         409,
 		api.Changed:        412,
 		api.BadData:        422,
 		api.Retry:          503,

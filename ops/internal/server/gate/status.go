@@ -46,7 +46,7 @@ func StatusOfKind(kind api.Kind) int {
 		return http.StatusForbidden
 	case api.NotFound, api.NoTable:
 		return http.StatusNotFound
-	case api.Exists, api.Refused:
+	case api.Exists, api.Refused, api.Config:
 		return http.StatusConflict
 	case api.Changed:
 		return http.StatusPreconditionFailed
