@@ -5,21 +5,79 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
 	"postraft/cmd/e2e/internal/clitest"
+	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 )
 
 const proxySecret = "0123456789abcdef0123456789abcdef"
 
+// loginExample returns a shipped login for nginx. It first creates the private file with the command in the example's comment.
+func loginExample(t *testing.T, name string) string {
+	dir := kit.ShortDir(t)
+	secret := filepath.Join(dir, "secret")
+	included := filepath.Join(dir, "secret.conf")
+	paths := strings.NewReplacer("/etc/postraft/proxy-secret", secret, "/etc/nginx/postraft-secret.conf", included)
+	clitest.WriteFile(t, secret, []byte(proxySecret+"\n"))
+
+	command := regexp.MustCompile(`\(umask .*`).Find(clitest.ReadFile(t, "../../../ops/dist/nginx/"+name))
+	kit.Must(t, exec.Command("sh", "-c", paths.Replace(string(command))).Run())
+	info, err := os.Stat(included)
+	kit.Must(t, err)
+	if info.Mode() != 0o600 {
+		t.Errorf("%s: the file with the secret has the mode %v", name, info.Mode())
+	}
+	return paths.Replace(nginxExample(t, name))
+}
+
+// testOAuth2Login ensures that the example for oauth2-proxy logs a user in, and passes none of the client's forwarding headers on.
+func testOAuth2Login(t *testing.T, browser *http.Client, user string, apis []string, relaysCA string) {
+	const fromClient = "192.0.2.9"
+	headers := strings.Fields("X-Real-IP X-Forwarded-For X-Forwarded-Host X-Forwarded-Proto X-Forwarded-Uri X-Auth-Request-Redirect Forwarded")
+	fakeOAuth2Proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.Contains(fmt.Sprint(r.Header), fromClient) {
+			t.Errorf("%s has received a header of the client: %v", r.URL, r.Header)
+		}
+		w.Header().Set("X-Auth-Request-Email", user)
+	}))
+	defer fakeOAuth2Proxy.Close()
+
+	example := strings.NewReplacer(
+		"http://127.0.0.1:4180", fakeOAuth2Proxy.URL,
+		"proxy_set_header X-Auth-Request-Email", "proxy_set_header X-Forwarded-User", // the api_user_header of these agents
+	).Replace(loginExample(t, "oauth2-login.conf"))
+	split := strings.Index(example, "# Add these locations")
+	site := strings.Replace(documentedSite(t), "location /postraft/ {", example[split:]+"location /postraft/ {\n"+example[:split], 1)
+	base := strings.TrimSuffix(startNginx(t, site, apis, relaysCA).url, "/postraft")
+
+	for _, path := range []string{"/postraft/tables", "/oauth2/start"} {
+		request, err := http.NewRequest("GET", base+path, nil)
+		kit.Must(t, err)
+		for _, name := range headers {
+			request.Header.Set(name, fromClient)
+		}
+		reply, err := browser.Do(request)
+		kit.Must(t, err)
+		reply.Body.Close()
+		if reply.StatusCode != http.StatusOK {
+			t.Errorf("%s: %s", path, reply.Status)
+		}
+	}
+}
+
 // testProxyLogin logs in at nginx as the manual configures it. open is a proxy to the same nodes that passes all headers on.
 func testProxyLogin(t *testing.T, open *proxiedCluster, apis []string, relaysCA string) {
 	passwords := filepath.Join(t.TempDir(), "htpasswd")
 	clitest.WriteFile(t, passwords, []byte("anna@example.com:{PLAIN}anna\nben:{PLAIN}ben\n"))
-	login := strings.NewReplacer("/etc/nginx/htpasswd", passwords, "SECRET", proxySecret).Replace(nginxExample(t, "password-login.conf"))
+	login := strings.ReplaceAll(loginExample(t, "password-login.conf"), "/etc/nginx/htpasswd", passwords)
 	site := strings.Replace(documentedSite(t), "location /postraft/ {", "location /postraft/ {\n"+login, 1)
 	proxy := startNginx(t, site, apis, relaysCA)
 
@@ -69,6 +127,8 @@ func testProxyLogin(t *testing.T, open *proxiedCluster, apis []string, relaysCA 
 	for _, base := range []string{proxy.url, open.url, "https://" + apis[0]} {
 		wants(401, "", "GET", base+"/v1/tokens", "")
 	}
+
+	testOAuth2Login(t, browser, "anna@example.com", apis, relaysCA)
 
 	// A script passes the login of the proxy, and has only the rights of its own token.
 	wants(200, "Bearer "+open.token, "GET", proxy.url+"/v1/tables", "")

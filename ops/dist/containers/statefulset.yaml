@@ -101,7 +101,8 @@ spec:
   - metadata: {name: data}
     spec:
       accessModes: [ReadWriteOnce]
-      resources: {requests: {storage: 2Gi}}
+      # The tables may fill a quarter of the agent's memory limit. The volume needs 15 times their size, plus 500 MB.
+      resources: {requests: {storage: 5Gi}}
   - metadata: {name: queue}
     spec:
       accessModes: [ReadWriteOnce]
