@@ -230,7 +230,7 @@ func (s *searcher) recordFailure(req search, query Query, err error) error {
 		s.recorder.markInconclusive()
 		return errUnreadable
 	default:
-		s.recorder.abortAt(step, newFinding(req.parameter, "What %s has for %s is not known: %v.", query.Table, query.Key, err))
+		s.recorder.abortAt(step, newFinding(req.parameter, "The lookup of %s in %s cannot be checked: %v.", query.Key, query.Table, err))
 		return errAborted
 	}
 }

@@ -59,7 +59,12 @@ func (a *app) printSnapshotInfo(info snapshotInfo) error {
 	if a.json {
 		return a.printJSON(info)
 	}
-	a.printf("%s: sound; log index %d, made %s on %s by postraft %s", info.File, info.Index, info.Created, info.Node, info.Version)
+	if isTerminal(a.config.Stdout) {
+		a.printf("Verified %s (index %d), saved %s on %s by postraft %s", info.File, info.Index, info.Created, info.Node, info.Version)
+	} else {
+		// Scripts look for this wording.
+		a.printf("%s: sound; log index %d, made %s on %s by postraft %s", info.File, info.Index, info.Created, info.Node, info.Version)
+	}
 	a.printGrid(tablesGrid(info.Tables))
 	return nil
 }

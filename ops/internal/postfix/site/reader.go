@@ -230,5 +230,5 @@ func (r *Reader) unreachable() error {
 	for _, member := range r.members {
 		names = append(names, member.Name)
 	}
-	return fmt.Errorf("no relay that has it answers (%s)", strings.Join(slices.Compact(names), ", "))
+	return fmt.Errorf("it exists only on %s, which did not answer", strings.Join(slices.Compact(names), ", "))
 }

@@ -77,15 +77,23 @@ func byPeriod(effect api.Effect, of side) map[period][]string {
 
 // Summary says who would gain and who would lose mail. It is empty if nobody is known to.
 func Summary(effects []api.Effect, expiries Expiries) string {
-	gains := cmp.Or(summarizeAliasDomain(effects, "would go"), summarize(effects, expiries, gainers, verb{one: "would get", many: "would get"}))
-	losses := summarize(effects, expiries, losers, verb{one: "would no longer get", many: "would no longer get"})
+	gains := cmp.Or(
+		summarizeAliasDomain(effects, gainers, "would go"),
+		summarize(effects, expiries, gainers, verb{one: "would get", many: "would get"}))
+	losses := cmp.Or(
+		summarizeAliasDomain(effects, losers, "would no longer go"),
+		summarize(effects, expiries, losers, verb{one: "would no longer get", many: "would no longer get"}))
 	return strings.TrimSpace(gains + " " + losses)
 }
 
 // PastSummary is Summary for a change that has been made.
 func PastSummary(effects []api.Effect, expiries Expiries) string {
-	gains := cmp.Or(summarizeAliasDomain(effects, "now goes"), summarize(effects, expiries, gainers, verb{one: "now gets", many: "now get"}))
-	losses := summarize(effects, expiries, losers, verb{one: "no longer gets", many: "no longer get"})
+	gains := cmp.Or(
+		summarizeAliasDomain(effects, gainers, "now goes"),
+		summarize(effects, expiries, gainers, verb{one: "now gets", many: "now get"}))
+	losses := cmp.Or(
+		summarizeAliasDomain(effects, losers, "no longer goes"),
+		summarize(effects, expiries, losers, verb{one: "no longer gets", many: "no longer get"}))
 	return strings.TrimSpace(gains + " " + losses)
 }
 
@@ -95,15 +103,17 @@ type verb struct {
 	many string
 }
 
-// summarizeAliasDomain returns the sentence about a change that only maps one domain to another, or "". Its effects are mere samples.
-func summarizeAliasDomain(effects []api.Effect, goes string) string {
+// summarizeAliasDomain returns the sentence about a change that only starts or ends the mapping of one domain to another, or "".
+// Its effects are mere samples.
+func summarizeAliasDomain(effects []api.Effect, of side, goes string) string {
 	for _, mapping := range effects {
-		if !strings.HasPrefix(mapping.Address, "@") || len(mapping.Now.Gains) != 1 || !strings.HasPrefix(mapping.Now.Gains[0], "@") {
+		targets := of(mapping.Now)
+		if !strings.HasPrefix(mapping.Address, "@") || len(targets) != 1 || !strings.HasPrefix(targets[0], "@") {
 			continue
 		}
 		isElsewhere := func(effect api.Effect) bool { return !strings.HasSuffix(effect.Address, mapping.Address) }
 		if !slices.ContainsFunc(effects, isElsewhere) {
-			return "Mail for " + Addressee(mapping) + " " + goes + " to " + recipients(mapping.Now.Gains) + "."
+			return "Mail for " + Addressee(mapping) + " " + goes + " to " + recipients(targets) + "."
 		}
 	}
 	return ""

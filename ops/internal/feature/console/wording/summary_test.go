@@ -22,6 +22,8 @@ func TestSummary(t *testing.T) {
 
 		"Mail for any unlisted address in y would go to the same name in x.": {gains("@y", "@x"), gains("l@y", "a@x")},
 
+		"Mail for any unlisted address in y would no longer go to the same name in x.": {{Address: "@y", Now: api.Shift{Loses: []string{"@x"}}}},
+
 		"a@x would get the mail for l@z.": {gains("@y", "@x"), gains("l@z", "a@x")},
 	} {
 		if got := Summary(effects, Expiries{"l@x": lastDay()}); got != want {

@@ -136,8 +136,10 @@ func (e Departure) checkOutcome() error {
 		return api.Errorf(api.BadData, "enter the successor or the new address")
 	case e.Outcome == Moved && !dict.IsASCII([]byte(e.Successor)):
 		return api.Errorf(api.BadData, "SMTP replies are limited to ASCII; enter the new address without accents or special characters")
-	case e.Outcome == Forward && e.Until.IsZero(), e.Outcome != Forward && !e.Until.IsZero():
-		return api.Errorf(api.BadData, "enter a last day for a forward, and otherwise leave it empty")
+	case e.Outcome == Forward && e.Until.IsZero():
+		return api.Errorf(api.BadData, "you chose to forward the mail; enter the last day of the forward")
+	case e.Outcome != Forward && !e.Until.IsZero():
+		return api.Errorf(api.BadData, "you entered a last day, but did not choose to forward the mail; choose the forward, or clear the date")
 	default:
 		return nil
 	}
