@@ -9,6 +9,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"postraft/ops/internal/feature/helpdesk/people"
 	"postraft/ops/route"
 	"postraft/ops/tables"
 )
@@ -75,7 +76,27 @@ func tryRoute(r *request, address string) *outcome {
 	if err != nil {
 		return nil
 	}
-	return newOutcome(result)
+	shown := newOutcome(result)
+	isRefusedByRule := result.Cause == "" && (result.Result == route.Rejected || result.Result == route.Deferred)
+	if !isRefusedByRule {
+		return shown
+	}
+	if isInternalList(ctx, r, address) {
+		shown.markInternal()
+	} else {
+		shown.Remarks = append(shown.Remarks, "This is the result for an external sender.")
+	}
+	return shown
+}
+
+// isInternalList reports whether an address is known to be a list to which the site's own users can write.
+func isInternalList(ctx context.Context, r *request, address string) bool {
+	var isInternal bool
+	err := r.desk().WithPeople(ctx, func(directory *people.Directory) error {
+		isInternal = len(directory.Members(address)) > 0 && directory.AcceptsInternalMail(address)
+		return nil
+	})
+	return err == nil && isInternal
 }
 
 // savedEntryPath returns the path of an entry's page, with the confirmation of its last change.

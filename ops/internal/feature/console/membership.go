@@ -22,21 +22,26 @@ func (p *membershipPage) title() string {
 	if p.Table != "" {
 		return "Remove " + p.Address + " from a list"
 	}
+	if p.ReturnsToList {
+		return "Add a member to " + p.List
+	}
 	return "Add " + p.Address + " to a list"
 }
 
 // changeMembership saves the change at once, unless it has a warning.
 func changeMembership(r *request) (response, error) {
-	address, err := people.ParseAddress(r.corrected(r.field("address")))
-	if err != nil {
-		return response{}, err
-	}
-	return previewOrCommit(r, &membershipPage{
-		Address:       address,
+	page := &membershipPage{
+		Address:       r.corrected(r.field("address")),
 		List:          r.field("list"),
 		Table:         r.field("leave"),
 		ReturnsToList: r.checked("from_list"),
-	})
+	}
+	address, err := people.ParseAddress(page.Address)
+	if err != nil {
+		return show(page), err
+	}
+	page.Address = address
+	return previewOrCommit(r, page)
 }
 
 func (p *membershipPage) event() people.Event {

@@ -46,6 +46,14 @@ func newOutcome(result route.Result) *outcome {
 	return shown
 }
 
+// markInternal rewords the refusal of an external sender for a list that is meant only for the site's own users.
+func (o *outcome) markInternal() {
+	o.Tone = "good"
+	o.Verdict = "Accepted from internal senders only."
+	o.Remarks = slices.Insert(o.Remarks, 0, "External senders cannot write to this list.")
+	o.Reply = ""
+}
+
 // restrictionName matches the name of an SMTP restriction as a word of a sentence, with the characters around it.
 var restrictionName = regexp.MustCompile(`(^| )(?:reject|defer|permit|check|warn)_[a-z_]+([.,]?(?: |$))`)
 

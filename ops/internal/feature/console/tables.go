@@ -208,8 +208,17 @@ func sortHeadings(filter string, order listing.Order) map[string]heading {
 // searchPage shows the results of a search in all tables.
 type searchPage struct {
 	entryList
-	People        []string // the addresses that match the text as a name; only on the first page
+	People        []searchMatch // the addresses that match the text as a name; only on the first page
 	HasMorePeople bool
+
+	// UnknownAddress is the text if that is an address, but not one of a person or a list.
+	UnknownAddress string
+}
+
+// A searchMatch is a person or a list that a search has found.
+type searchMatch struct {
+	Address string
+	IsList  bool
 }
 
 // maxPeople is the number of people that a search lists.
@@ -244,16 +253,32 @@ func showSearch(r *request) (response, error) {
 		return show(page), nil
 	}
 	err = r.desk().WithPeople(r.Context(), func(directory *people.Directory) error {
-		page.People = directory.Search(page.Search, maxPeople+1)
+		page.addPeople(directory)
 		return nil
 	})
-	// The page of an address also explains why it does not exist.
-	if address := strings.ToLower(page.Address()); address != "" && !slices.Contains(page.People, address) {
-		page.People = slices.Insert(page.People, 0, address)
-	}
-	page.HasMorePeople = len(page.People) > maxPeople
-	page.People = page.People[:min(len(page.People), maxPeople)]
 	return show(page), err
+}
+
+// addPeople fills in the people and lists that match the search text.
+func (p *searchPage) addPeople(directory *people.Directory) {
+	addresses := directory.Search(p.Search, maxPeople+1)
+	// An address can exist without an entry of its own, for example through an alias domain.
+	if typed, err := people.ParseAddress(p.Search); err == nil && !slices.Contains(addresses, typed) {
+		if directory.IsInUse(typed) {
+			addresses = slices.Insert(addresses, 0, typed)
+		} else {
+			p.UnknownAddress = typed
+		}
+	}
+	p.HasMorePeople = len(addresses) > maxPeople
+
+	// Batch repeats the function until the relay has answered all lookups, so each call starts afresh.
+	directory.Batch(func() {
+		p.People = nil
+		for _, address := range addresses[:min(len(addresses), maxPeople)] {
+			p.People = append(p.People, searchMatch{Address: address, IsList: len(directory.Members(address)) > 0})
+		}
+	})
 }
 
 // isDomainOf reports whether a search text with a dot is part of the domain of a key. Such a text is no name, and looking for people

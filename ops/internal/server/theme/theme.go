@@ -62,6 +62,7 @@ var iconShapes = map[string]string{
 	"history":  `<path d="M4 6h2M4 12h2M4 18h2M10 6h10M10 12h10M10 18h6"/>`,
 	"relay":    `<rect x="3" y="4" width="18" height="6.5" rx="1.5"/><rect x="3" y="13.5" width="18" height="6.5" rx="1.5"/>`,
 	"person":   `<circle cx="12" cy="8" r="4"/><path d="M4.5 20.5c0-8 15-8 15 0"/>`,
+	"list":     `<circle cx="9" cy="8.5" r="3.5"/><path d="M2.5 20c0-7 13-7 13 0M15.5 5a3.5 3.5 0 0 1 0 7M18 15c2 .7 3.5 2.4 3.5 5"/>`,
 	"key":      `<circle cx="8" cy="15" r="4.5"/><path d="m11.2 11.8 8.3-8.3M16.5 6.5l3 3"/>`,
 	"add":      `<path d="M12 5v14M5 12h14"/>`,
 	"forward":  `<path d="M4 19c0-7 4-9 15-9M14 5l5 5-5 5"/>`,

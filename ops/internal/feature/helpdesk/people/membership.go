@@ -15,9 +15,22 @@ import (
 // maxNestedLists limits the search for the lists that include other lists.
 const maxNestedLists = 100
 
-// Members returns the permanent members of a list. It returns nil for the address of a person, even if that has several recipients.
+// IsInUse reports whether an address has a mailbox or an alias, even a temporary one.
+func (d *Directory) IsInUse(address string) bool {
+	return d.isInUse(Draft(nil).Current, d.hop(Draft(nil).Current, address))
+}
+
+// Members returns the permanent members of a list, or the current ones if the whole list expires. It returns nil for the address of
+// a person, even if that has several recipients.
 func (d *Directory) Members(address string) []string {
 	hop := d.permanentHop(address)
+	if !hop.HasOwnAlias() {
+		hop = d.hop(Draft(nil).Current, address)
+		// A temporary alias with one recipient is the forward of somebody who is away or has left.
+		if len(hop.Next) == 1 {
+			return nil
+		}
+	}
 	if hop.Address != address || !hop.HasOwnAlias() || isMailbox(hop) {
 		return nil
 	}
@@ -96,13 +109,21 @@ func (e Leaving) Plan(d *Directory) (Plan, error) {
 		return Plan{}, err
 	}
 	person := d.Find(member)
-	position := slices.IndexFunc(person.Lists, func(list Entry) bool { return list.Place == e.List })
+	// Find does not count an alias as a list if the person is its only member, or only a temporary one.
+	lists := slices.Concat(person.Lists, person.StandsIn, person.Aliases, person.Colleagues)
+	position := slices.IndexFunc(lists, func(list Entry) bool { return list.Place == e.List })
 	if position < 0 || !d.Writable(e.List.Table) {
 		return Plan{}, api.Errorf(api.NotFound, "the address %s is not on a list %.100s that you may change", member, e.List.Key)
 	}
-	list := person.Lists[position]
+	list := lists[position]
+	remaining := withValues(list.Item, person.replacedIn(list.Permanent, ""), person.replacedIn(list.Temporary, ""))
+	losesPermanentValue := list.Permanent.Value != nil && remaining.Permanent.Value == nil
+	if losesPermanentValue || remaining.Current().Value == nil {
+		return Plan{}, api.Errorf(api.Refused, "the address %s is the last member of %s, and a list cannot be empty; "+
+			"add another member first, or delete the list", member, list.Key)
+	}
 	p := d.newPlanner()
-	p.set(list.Place, withValues(list.Item, person.replacedIn(list.Permanent, ""), person.replacedIn(list.Temporary, "")))
+	p.set(list.Place, remaining)
 	plan := p.finish()
 	plan.Intent = Intent{LeftList: d.addressOf(list.Place), Member: member}
 	return plan, nil

@@ -1,0 +1,85 @@
+package server
+
+import (
+	"strings"
+	"testing"
+)
+
+const membershipPath = "/person/lists"
+
+// TestConsole_LastMember ensures that the only member of a list stays on it, and that the page says why and offers to delete the list.
+func TestConsole_LastMember(t *testing.T) {
+	t.Parallel()
+	r := newTwinDesk(t)
+	const list = "legal@example.com"
+	page := r.send(409, "is the last member", membershipPath, "list", list, "address", "dora@example.com", "leave", "aliases", "from_list", "on")
+	if !strings.Contains(page, "tables/aliases/entry?key=legal%40example.com") {
+		t.Errorf("the page has no link to the entry of the list: %s", page)
+	}
+	r.hasValue("aliases", list, "dora@example.com")
+}
+
+// TestConsole_MistypedMember ensures that whatever was typed returns in a field, where it can be corrected.
+func TestConsole_MistypedMember(t *testing.T) {
+	t.Parallel()
+	r := newTwinDesk(t)
+	for _, typed := range []string{"", "eve", "eve@example.com, carl@example.com", "evve@example.com"} {
+		field := `<input id="address" name="address" value="` + typed + `"`
+		r.send(422, field, membershipPath, "list", "sales@example.com", "address", typed, "from_list", "on")
+	}
+	r.send(422, `<input id="list" name="list" value="sales"`, membershipPath, "list", "sales", "address", "eve@example.com")
+}
+
+// TestConsole_InternalList ensures that a list is marked as rejected only if the site's own users cannot write to it either.
+func TestConsole_InternalList(t *testing.T) {
+	t.Parallel()
+	const mainCF = `mynetworks = 192.0.2.0/24
+proxy_read_maps = $virtual_alias_maps $relay_domains $relay_recipient_maps $transport_maps $header_checks
+  proxy:raft:clients proxy:raft:access proxy:raft:inhouse
+smtpd_sasl_auth_enable = yes
+smtpd_recipient_restrictions = check_recipient_access proxy:raft:inhouse
+smtpd_restriction_classes = insiders, users, colleagues, members
+users = permit_sasl_authenticated, reject
+colleagues = check_sender_access inline:{example.com=OK}, reject
+members = check_sender_access inline:{bob@example.com=OK}, reject`
+	_, r := newSiteDeskWith(t, mainCF, "inhouse")
+	r.put("aliases", "board@example.com", "bob@example.com, "+anna)
+
+	for _, rule := range []string{"insiders", "users", "colleagues", "members", "REJECT"} {
+		r.put("inhouse", "board@example.com", rule)
+		isClosed := rule == "REJECT"
+		for _, path := range []string{"/person?address=board@example.com", "/tables/aliases/entry?key=board@example.com"} {
+			r.shows(isClosed, "verdict bad", path)
+			r.shows(!isClosed, "Accepted from internal senders only", path)
+		}
+	}
+}
+
+// TestConsole_ListWithExpiry ensures that a temporary list has the page of a list, and keeps its expiry when its members change.
+func TestConsole_ListWithExpiry(t *testing.T) {
+	t.Parallel()
+	r := newTwinDesk(t)
+	const list = "fair@example.com"
+	const temporary = `{"value":"bob@example.com, dora@example.com","expires":"2099-01-31T12:00:00Z"}`
+	r.wants(200, "", "PUT", entryPath("aliases", list), temporary)
+	r.shows(false, "is leaving", "/person?address="+list)
+	r.send(303, "Remove eve@example.com", membershipPath, "list", list, "address", "eve@example.com", "from_list", "on")
+	r.send(303, "Members of this list", membershipPath, "list", list, "address", "bob@example.com", "leave", "aliases", "from_list", "on")
+	r.hasValue("aliases", list, "dora@example.com, eve@example.com")
+	r.wants(200, "2099-01-31", "GET", entryPath("aliases", list), "")
+
+	// The same entry for somebody with a mailbox is a holiday forward.
+	r.wants(200, "", "PUT", entryPath("aliases", "eve@example.com"), temporary)
+	r.shows(true, "is leaving", "/person?address=eve@example.com")
+}
+
+// TestConsole_SearchTellsPeopleFromLists ensures that the search shows neither a list nor an unknown address as a person.
+func TestConsole_SearchTellsPeopleFromLists(t *testing.T) {
+	t.Parallel()
+	r := newTwinDesk(t)
+	r.shows(true, "<span>List</span>", "/search?q=sales")
+	r.shows(false, "<span>List</span>", "/search?q=dora")
+	r.shows(true, "People and lists", "/search?q=dora@old.example")
+	r.shows(false, "People and lists", "/search?q=nobody@example.com")
+	r.shows(true, "No person or list", "/search?q=nobody@example.com")
+}
