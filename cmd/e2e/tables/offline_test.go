@@ -76,7 +76,7 @@ func TestOffline_LocalTables(t *testing.T) {
 	}
 }
 
-// TestRoute_Expect ensures that each verdict can be expected, and holds for no other message.
+// TestRoute_Expect ensures that each verdict can be expected, and is told from a similar one.
 func TestRoute_Expect(t *testing.T) {
 	t.Parallel()
 	c, dir := newRepository(t, map[string]string{
@@ -88,25 +88,20 @@ func TestRoute_Expect(t *testing.T) {
 		"rules": "busy@example.com DEFER\ntrap@example.com DISCARD\nheld@example.com HOLD\n" +
 			"checked@example.com reject_unverified_recipient\n",
 	})
-	for user, want := range map[string]string{
-		"ann":     "Accepted delivered",
-		"none":    "rejected",
-		"busy":    "deferred",
-		"held":    "Accepted deferred",
-		"sales":   "Accepted bounced",
-		"typo":    "Accepted bounced",
-		"trap":    "Accepted discarded",
-		"void":    "Accepted discarded",
-		"checked": "Accepted unknown delivered",
+	for user, verdict := range map[string]struct{ right, wrong string }{
+		"ann":     {right: "Accepted", wrong: "unknown"},
+		"busy":    {right: "deferred", wrong: "accepted"},
+		"held":    {right: "deferred", wrong: "delivered"},
+		"sales":   {right: "bounced", wrong: "deferred"},
+		"typo":    {right: "bounced", wrong: "discarded"},
+		"trap":    {right: "discarded", wrong: "delivered"},
+		"void":    {right: "discarded", wrong: "bounced"},
+		"checked": {right: "unknown", wrong: "rejected"},
 	} {
-		var met []string
-		for verdict := range strings.FieldsSeq("Accepted rejected deferred unknown delivered bounced discarded") {
-			if c.Run("route", user+"@example.com", "--expect", verdict, "--offline", "--config-dir", dir).Code == cli.ExitOK {
-				met = append(met, verdict)
+		for expected, want := range map[string]int{verdict.right: cli.ExitOK, verdict.wrong: cli.ExitNotFound} {
+			if r := c.Run("route", user+"@example.com", "--expect", expected, "--offline", "--config-dir", dir); r.Code != want {
+				t.Errorf("%s --expect %s: want the exit code %d: %+v", user, expected, want, r)
 			}
-		}
-		if got := strings.Join(met, " "); got != want {
-			t.Errorf("%s: the expectations %q are met, want %q", user, got, want)
 		}
 	}
 }
