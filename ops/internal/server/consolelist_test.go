@@ -17,6 +17,10 @@ func TestConsole_LastMember(t *testing.T) {
 		t.Errorf("the page has no link to the entry of the list: %s", page)
 	}
 	r.hasValue("aliases", list, "dora@example.com")
+
+	// A temporary member does not count, because the list would vanish at the expiry.
+	r.wants(200, "", "PUT", entryPath("aliases", list), `{"value":"dora@example.com, eve@example.com","expires":"7d"}`)
+	r.send(409, "is the last member", membershipPath, "list", list, "address", "dora@example.com", "leave", "aliases")
 }
 
 // TestConsole_MistypedMember ensures that whatever was typed returns in a field, where it can be corrected.
