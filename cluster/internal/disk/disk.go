@@ -53,7 +53,7 @@ type Disk struct {
 }
 
 // Open opens a data directory, and creates it if necessary. The caller must call Close. The error is peer.ErrRefused if the node
-// has left its cluster or was removed, and a DamageError if the directory is damaged beyond automatic repair.
+// has left its cluster or was removed, and store.ErrDamaged if the directory is damaged beyond automatic repair.
 func Open(cfg Config) (*Disk, error) {
 	if err := os.MkdirAll(string(cfg.Dir), 0o700); err != nil {
 		return nil, fmt.Errorf("create data directory: %w", err)

@@ -4,9 +4,12 @@ package disk
 //
 //	Finding                                        Action
 //	intact, or only the last write is torn         start
-//	only files that others replace are damaged     delete those, and start
+//	only redundant files are damaged               delete those, and start
 //	damaged, and the leader agrees to a repair     set the data aside, and start as a new node
 //	damaged otherwise                              stop, and change nothing
+//
+// A repair is automatic, and keeps the damaged files. A reset is requested beforehand through store.DiscardMark, for example by
+// "agent --reset", and deletes the old files once the node has caught up. After either, the node joins with a new ID and no tables.
 
 import (
 	"errors"
@@ -24,24 +27,10 @@ import (
 	"postraft/fsm"
 )
 
-// A DamageError says that a data directory is damaged, and has been left unchanged. It wraps store.ErrDamaged.
-type DamageError struct {
-	Report   *inspect.Report
-	Obstacle error // why the node cannot repair itself
-}
-
-func (e *DamageError) Error() string {
-	return fmt.Sprintf("%v; it cannot be repaired automatically: %v; nothing was changed", e.Report.Damage, e.Obstacle)
-}
-
-func (e *DamageError) Unwrap() error {
-	return e.Report.Damage
-}
-
 // finishReset carries out a reset or a repair that was decided before this start. It returns the reason for a reset, or "".
 func finishReset(cfg Config) (reason string, err error) {
-	// A reset deletes the old data once the node has caught up. Damaged data is kept instead, because nobody could save it beforehand.
-	if cfg.Dir.Has(store.DiscardMark) && cfg.Dir.Has(store.ReadyMark) && !cfg.Dir.Has(unfinishedDir) && !passesInspection(cfg.Dir) {
+	// Damaged data is kept even by a reset, because it may contain writes that exist nowhere else.
+	if isResetAboutToBegin(cfg.Dir) && !passesInspection(cfg.Dir) {
 		if _, err := beginSetAside(cfg.Dir); err != nil {
 			return "", err
 		}
@@ -49,7 +38,14 @@ func finishReset(cfg Config) (reason string, err error) {
 	if err := finishSetAside(cfg); err != nil {
 		return "", err
 	}
-	return cfg.Dir.Prepare(cfg.Logger)
+	return cfg.Dir.Prepare(cfg.Logger) // Prepare performs the reset.
+}
+
+// isResetAboutToBegin reports whether a node with tables is to be reset, and no file has been moved yet. The remains of an interrupted
+// reset would look damaged. They lack the ready mark, because that is moved before the data.
+func isResetAboutToBegin(dir store.Dir) bool {
+	hasBegun := !dir.Has(store.ReadyMark) || dir.Has(unfinishedDir)
+	return dir.Has(store.DiscardMark) && !hasBegun
 }
 
 // passesInspection reports whether a directory is free of damage. Data that a newer version has written is not damaged.
@@ -70,9 +66,15 @@ func inspectOrRepair(cfg Config, options fsm.Options) (tables *fsm.FSM, snapshot
 		return nil, 0, err
 	}
 	if report.Damage != nil {
-		return fsm.New(options), 0, repair(cfg, report)
+		if err := repair(cfg, report); err != nil {
+			return nil, 0, err
+		}
+		return fsm.New(options), 0, nil
 	}
-	return tables, report.SnapshotIndex, RemoveObsolete(report, cfg.Logger)
+	if err := RemoveObsolete(report, cfg.Logger); err != nil {
+		return nil, 0, err
+	}
+	return tables, report.SnapshotIndex, nil
 }
 
 // RemoveObsolete deletes the files that an inspection without damage has found to be obsolete.
@@ -91,10 +93,10 @@ func RemoveObsolete(report *inspect.Report, logger *slog.Logger) error {
 	return nil
 }
 
-// repair sets the damaged data aside if that is safe. Otherwise it returns a DamageError.
+// repair sets the damaged data aside if that is safe. Otherwise it changes nothing, and its error wraps store.ErrDamaged.
 func repair(cfg Config, report *inspect.Report) error {
 	if err := obtainConsent(cfg, report); err != nil {
-		return &DamageError{Report: report, Obstacle: err}
+		return fmt.Errorf("%w; it cannot be repaired automatically: %v; nothing was changed", report.Damage, err)
 	}
 	target, err := beginSetAside(cfg.Dir)
 	if err != nil {

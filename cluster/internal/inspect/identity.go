@@ -56,48 +56,58 @@ func (v voteFindings) mayHaveVoted() bool {
 	return v.term > bootstrapTerm
 }
 
-// obsoleteWithoutState returns the files that a node without any entries must create again. An invalid vote file is no reason to stop
-// such a node, because a full disk or a crash during the first start leaves one. The ID is deleted first, in case it has voted.
-func (v voteFindings) obsoleteWithoutState(dir store.Dir) []ObsoleteFile {
-	if v.damage == nil {
-		return nil
-	}
+// identityFiles returns the files that a node without any log entries creates again if its vote file is invalid. A full disk or a crash
+// during the first start leaves such a file. The ID is listed first, so that a crash cannot leave the old ID beside a new vote file.
+func identityFiles(dir store.Dir) []ObsoleteFile {
 	return []ObsoleteFile{{Path: dir.Path(store.IDFile)}, {Path: dir.Path(store.VoteFile)}}
 }
 
-// readServerID returns the node's ID, which has the form NAME/RANDOM. If the ID is well-formed but contradicts the servers of the Raft
-// configuration, it is returned together with an error, because either of the two may be damaged.
-func readServerID(dir store.Dir, servers []raft.Server) (string, error) {
-	// If a recovery was interrupted after it had replaced the configuration, the ID file is out of date.
+// idFindings describes the node's server ID, which has the form NAME/RANDOM.
+type idFindings struct {
+	id     string // empty if it is missing or malformed
+	damage error  // nil if the ID is valid, and agrees with the Raft configuration
+}
+
+// readServerID reads the node's ID, and compares it with the servers of the Raft configuration.
+func readServerID(dir store.Dir, servers []raft.Server) (idFindings, error) {
+	// "postraft recover" stores a new ID in this file, then in the configuration, and last in the ID file. It may have been interrupted.
 	recovered, err := dir.Read(store.RecoveredID)
 	if err != nil {
-		return "", err
+		return idFindings{}, err
 	}
 	if isListed(servers, recovered) {
-		return recovered, nil
+		return idFindings{id: recovered}, nil
 	}
 
 	id, err := dir.ReadValidID()
-	if errors.Is(err, store.ErrDamaged) && len(servers) > 0 {
-		return "", fmt.Errorf("%w (to repair only that file, write this node's ID into it; the members are %s)", err, joinIDs(servers))
+	if errors.Is(err, store.ErrDamaged) {
+		if len(servers) > 0 {
+			err = fmt.Errorf("%w (to repair only that file, write this node's ID into it; the members are %s)", err, joinIDs(servers))
+		}
+		return idFindings{damage: err}, nil
 	}
 	if err != nil {
-		return "", err
+		return idFindings{}, err
 	}
+	return idFindings{id: id, damage: checkListed(dir, id, servers)}, nil
+}
 
-	// A node that is still catching up may have an old configuration, with its predecessor of the same name.
-	if isListed(servers, id) || !dir.Has(store.ReadyMark) {
-		return id, nil
+// checkListed detects a wrong character that leaves an ID well-formed. The configuration then has a server with only the same name, or
+// only the same random part. It is no error if the node is not listed at all, because it may have been removed.
+func checkListed(dir store.Dir, id string, servers []raft.Server) error {
+	// A node that has never caught up may have an old configuration, with its predecessor of the same name.
+	hasCaughtUp := dir.Has(store.ReadyMark)
+	if isListed(servers, id) || !hasCaughtUp {
+		return nil
 	}
-	// A removed node is not listed either. But then no other server has its name, or the random part of its ID.
 	name, random, _ := strings.Cut(id, "/")
 	for _, server := range servers {
 		if trust.NameOf(string(server.ID)) == name || strings.HasSuffix(string(server.ID), random) {
-			return id, fmt.Errorf("the node ID file %s or the Raft configuration is %w: the file has %s, but the configuration has %q",
+			return fmt.Errorf("the node ID file %s or the Raft configuration is %w: the file has %s, but the configuration has %q",
 				dir.Path(store.IDFile), store.ErrDamaged, id, server.ID)
 		}
 	}
-	return id, nil
+	return nil
 }
 
 func isListed(servers []raft.Server, id string) bool {

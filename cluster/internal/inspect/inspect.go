@@ -15,7 +15,6 @@
 package inspect
 
 import (
-	"errors"
 	"slices"
 
 	"github.com/hashicorp/raft"
@@ -99,28 +98,30 @@ func inspect(dir store.Dir, log *raftLog, tables *fsm.FSM) (*Report, error) {
 	}
 	report.HasState = report.Reached > 0 || votes.mayHaveVoted()
 	if !report.HasState {
-		report.Obsolete = append(report.Obsolete, votes.obsoleteWithoutState(dir)...)
+		if votes.damage != nil {
+			report.Obsolete = append(report.Obsolete, identityFiles(dir)...)
+		}
 		return report, nil
 	}
 
-	var idErr error
-	report.ServerID, idErr = readServerID(dir, report.Servers)
-	if idErr != nil && !errors.Is(idErr, store.ErrDamaged) {
-		return nil, idErr
+	identity, err := readServerID(dir, report.Servers)
+	if err != nil {
+		return nil, err
 	}
+	report.ServerID = identity.id
 
 	// The tables in a snapshot can be newer than its index, because a starting node applies its own log before Raft does.
 	available := max(report.Last.Index, tables.State().Index)
 	isComplete := available >= report.Reached
 	switch {
-	case snapshots.skipped != nil && (!isComplete || idErr != nil):
+	case snapshots.skipped != nil && (!isComplete || identity.damage != nil):
 		report.Damage = snapshots.skipped // The older snapshot and the log cannot replace it.
 	case !isComplete:
 		report.Damage = log.damageAfter(available)
 	case votes.damage != nil:
 		report.Damage = votes.damage
 	default:
-		report.Damage = idErr
+		report.Damage = identity.damage
 	}
 	return report, nil
 }

@@ -2,6 +2,10 @@ package inspect
 
 // This file decides which parts of the Raft log are usable. The log is a sequence of files, the segments. Raft reads only the prefix of
 // each segment, which ends before its first invalid entry, and it requires these prefixes to follow each other without a gap.
+//
+// For example, suppose that three segments hold the entries 1-10, 11-20 and 21-30, and that entry 15 is invalid. The prefix of the second
+// segment is then 11-14. With a snapshot up to entry 24, the third segment is all that Raft needs, and the other two are obsolete. With
+// a snapshot up to entry 12, the usable log ends at 14, although it once reached 30, so the directory is damaged.
 
 import (
 	"errors"
@@ -33,6 +37,12 @@ type segment struct {
 // next returns the index of the entry after the prefix.
 func (s *segment) next() uint64 {
 	return s.first + uint64(len(s.Prefix))
+}
+
+// mayEndInTornWrite reports whether everything after the prefix may be one write that a crash has interrupted. That is impossible if the
+// first invalid entry is known to be committed, or if the scan has found no unwritten sector in it.
+func (s *segment) mayEndInTornWrite(committed uint64) bool {
+	return s.next() > committed && !s.IsCorrupt
 }
 
 // damage describes the first invalid entry. It returns nil if there is none.
@@ -91,18 +101,16 @@ func (l *raftLog) reached(committed uint64) uint64 {
 		if len(s.Prefix) > 0 {
 			reached = max(reached, s.next()-1)
 		}
-		// Intact entries after an invalid one do not count if all of them may belong to one write that a crash has interrupted.
-		mayBeTorn := !s.IsCorrupt && s.next() > committed
-		if len(s.AfterInvalid) > 0 && !mayBeTorn {
+		if len(s.AfterInvalid) > 0 && !s.mayEndInTornWrite(committed) {
 			reached = max(reached, s.AfterInvalid[len(s.AfterInvalid)-1].Index)
 		}
 	}
 	return reached
 }
 
-// segmentsFor returns the unbroken sequence of segments that continues a snapshot, or nil if there is none. snapshot is the index of
-// the snapshot, or 0.
-func (l *raftLog) segmentsFor(snapshot uint64) []*segment {
+// segmentsFor returns the unbroken sequence of segments that continues a snapshot, or nil if there is none. snapshotIndex is 0 if
+// there is no snapshot.
+func (l *raftLog) segmentsFor(snapshotIndex uint64) []*segment {
 	var sequence []*segment
 	for _, s := range l.segments {
 		switch {
@@ -110,36 +118,36 @@ func (l *raftLog) segmentsFor(snapshot uint64) []*segment {
 			// The node may have crashed before it wrote the first entry.
 		case len(sequence) > 0 && s.first == sequence[len(sequence)-1].next():
 			sequence = append(sequence, s)
-		case s.first <= snapshot+1:
+		case s.first <= snapshotIndex+1:
 			sequence = []*segment{s} // The snapshot covers any gap before this segment.
 		}
 	}
 	// A log ends before the snapshot if the node crashed after it had received that snapshot from the leader.
-	if len(sequence) > 0 && sequence[len(sequence)-1].next() <= snapshot {
+	if len(sequence) > 0 && sequence[len(sequence)-1].next() <= snapshotIndex {
 		return nil
 	}
 	return sequence
 }
 
 // usableAfter returns the entries that Raft would find after the snapshot with this index.
-func (l *raftLog) usableAfter(snapshot uint64) []wal.Record {
+func (l *raftLog) usableAfter(snapshotIndex uint64) []wal.Record {
 	var entries []wal.Record
-	for _, s := range l.segmentsFor(snapshot) {
+	for _, s := range l.segmentsFor(snapshotIndex) {
 		entries = append(entries, s.Prefix...)
 	}
-	return slices.DeleteFunc(entries, func(entry wal.Record) bool { return entry.Index <= snapshot })
+	return slices.DeleteFunc(entries, func(entry wal.Record) bool { return entry.Index <= snapshotIndex })
 }
 
 // obsoleteAfter returns the files that do not continue the snapshot with this index.
-func (l *raftLog) obsoleteAfter(snapshot uint64) []ObsoleteFile {
-	needed := l.segmentsFor(snapshot)
+func (l *raftLog) obsoleteAfter(snapshotIndex uint64) []ObsoleteFile {
+	needed := l.segmentsFor(snapshotIndex)
 	var obsolete []ObsoleteFile
 	for _, s := range l.segments {
 		if slices.Contains(needed, s) {
 			continue
 		}
 		file := ObsoleteFile{Path: s.file.Name()}
-		if s.next() <= snapshot { // A later invalid entry is a torn write.
+		if s.next() <= snapshotIndex { // A later invalid entry is a torn write.
 			file.Damage = s.damage()
 		}
 		obsolete = append(obsolete, file)

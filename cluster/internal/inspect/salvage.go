@@ -26,8 +26,10 @@ type Salvaged struct {
 	EndsAtInvalidEntry bool
 }
 
-// Salvage inspects a data directory, and returns its newest complete state. That includes the entries after the watermark, because the
-// watermark is not synced, and can therefore lag behind acknowledged writes. The caller must hold the directory's Lock.
+// Salvage inspects a data directory, and returns its newest complete state. That includes the entries after the one which the node has
+// recorded as applied, because that record is not synced, and can lag behind acknowledged writes.
+//
+// The caller must hold the directory's Lock.
 func Salvage(dir store.Dir) (*Salvaged, error) {
 	log, err := openLog(dir)
 	if err != nil {
@@ -59,25 +61,26 @@ func Salvage(dir store.Dir) (*Salvaged, error) {
 	}, nil
 }
 
-// restoreNewestReadable tries the damaged snapshots that are newer than the one in tables, whose index is restored. The tables in a
-// snapshot have checksums of their own, so they are usable even if its metadata is not. The result is the position of the snapshot that
-// tables contains afterwards.
-func restoreNewestReadable(dir store.Dir, restored uint64, tables *fsm.FSM) (consensus.Position, error) {
+// restoreNewestReadable tries to improve on the newest intact snapshot, which tables already contains. The tables in a snapshot have
+// checksums of their own, so a newer snapshot is usable if only its metadata is damaged. The result is the position of the snapshot
+// that tables contains afterwards.
+func restoreNewestReadable(dir store.Dir, intactIndex uint64, tables *fsm.FSM) (consensus.Position, error) {
 	snapshots, err := snapdir.List(dir)
 	if err != nil {
 		return consensus.Position{}, err
 	}
-	for _, snapshot := range snapshots {
-		if snapshot.Index > restored {
-			err := restore(snapshot, tables)
-			if errors.Is(err, fsm.ErrBadSnapshot) || errors.Is(err, fs.ErrNotExist) {
-				continue
-			}
-			if err != nil {
-				return consensus.Position{}, err
-			}
+	for _, snapshot := range snapshots { // The newest comes first.
+		position := consensus.Position{Index: snapshot.Index, Term: snapshot.Term}
+		if snapshot.Index <= intactIndex {
+			return position, nil
 		}
-		return consensus.Position{Index: snapshot.Index, Term: snapshot.Term}, nil
+		err := restore(snapshot, tables)
+		if err == nil {
+			return position, nil
+		}
+		if !errors.Is(err, fsm.ErrBadSnapshot) && !errors.Is(err, fs.ErrNotExist) {
+			return consensus.Position{}, err
+		}
 	}
 	return consensus.Position{}, nil
 }
