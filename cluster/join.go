@@ -99,7 +99,7 @@ func (n *Node) otherClusterError(member string, theirs *Inventory) error {
 	own := n.inventory()
 	if own.IsEmpty() && len(n.raft.serverIDs()) == 1 {
 		return fmt.Errorf("%w: this node has formed its own, empty cluster; to give that up, restart its agent once with --reset and "+
-			"without --bootstrap-expect, and then join %s again", ErrRefused, member)
+			"without --bootstrap-expect, and then repeat this command", ErrRefused)
 	}
 	contents, advice := compareClusters(own, theirs)
 	return fmt.Errorf("%w: this node and %s belong to different clusters, which cannot be merged: %s; %s", ErrRefused, member, contents, advice)

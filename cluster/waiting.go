@@ -20,7 +20,7 @@ import (
 
 const (
 	checkJoinAdvice = "check that the members in join are reachable, and have a leader and the same secret"
-	joinAdvice      = "to enter an existing cluster, run: postraft join HOST"
+	joinAdvice      = "to enter an existing cluster, give the address of one of its members: postraft join HOST"
 	bootstrapAdvice = "only if there is no cluster yet, form one: restart one agent with --bootstrap-expect 1, " +
 		"or set up the first host with postraft init"
 )
@@ -56,7 +56,7 @@ func (n *Node) describeWaiting() Condition {
 			Advice: checkJoinAdvice + "; " + bootstrapAdvice,
 		}
 	default:
-		return Condition{Text: "it was not told to join a cluster, and may not form one", Advice: joinAdvice + "; " + bootstrapAdvice}
+		return Condition{Text: "it knows no other agent, and may not form a cluster alone", Advice: joinAdvice + "; " + bootstrapAdvice}
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"syscall"
 
+	"postraft/cluster"
 	"postraft/ops/api"
 	"postraft/ops/internal/fsutil"
 	"postraft/proxy/master"
@@ -80,11 +81,18 @@ func statOf(info fs.FileInfo) *syscall.Stat_t {
 }
 
 // directoryError classifies an error from writing to the data or run directory. It adds advice if
-// the directory belongs to another user, as happens after root has once started an agent.
+// the directory belongs to another user, as happens after root has once started an agent, or if another agent uses it.
 func directoryError(dir string, err error) *api.Error {
 	classified := configError("%v", err)
 	if errors.Is(err, fs.ErrPermission) && fsutil.CheckWritable(dir) != nil {
-		return classified.Advise("run as root: install -d %s && chown -R %s: %[1]s", dir, userName())
+		advice := fmt.Sprintf("run as root: install -d %s && chown -R %s: %[1]s", dir, userName())
+		if dir == defaultDataDir || dir == api.DefaultRunDir {
+			advice += "; for a trial without root, choose other directories with --data-dir and --run-dir"
+		}
+		return classified.Advise("%s", advice)
+	}
+	if errors.Is(err, cluster.ErrInUse) || errors.Is(err, fsutil.ErrListening) {
+		return classified.Advise("stop the other agent, or give this one its own --data-dir and --run-dir")
 	}
 	return classified
 }

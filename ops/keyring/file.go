@@ -65,7 +65,8 @@ func ReadFile(path string) (trust.Secrets, error) {
 	text, _, err := private.ReadFile(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return nil, fmt.Errorf("read secret file: %w; generate one with: postraft keygen; then copy it to every node", err)
+		return nil, fmt.Errorf("read secret file: %w; generate one with: postraft keygen; then copy it to every node, "+
+			"at that path or the one that --secret-file gives", err)
 	case errors.Is(err, fs.ErrPermission):
 		return nil, fmt.Errorf("read secret file: %w; the agent's user must be able to read it: run the agent as that user, or: "+
 			"chgrp postraft %s && chmod 640 %s", err, path, path)

@@ -189,7 +189,7 @@ func TestAgent_Refused(t *testing.T) {
 		cli.ExitConfig, []string{"/nonexistent"})
 	c.Failed(run("--voters", "x"), cli.ExitUsage, []string{"--voters", "want a number"})
 	n := clitest.StartAgent(t)
-	c.Failed(run("--secret-file", secret, "--run-dir", n.RunDir), cli.ExitConfig, []string{"another process is listening"})
+	c.Failed(run("--secret-file", secret, "--run-dir", n.RunDir), cli.ExitConfig, []string{"another process is listening", "its own"})
 	if got := n.OK("table", "list"); !strings.HasPrefix(got, "TABLE") {
 		t.Errorf("the first agent after the second was refused: %q", got)
 	}

@@ -47,7 +47,7 @@ func TestAdopt_OnTerminal(t *testing.T) {
 	leavePreview := terminal.RunOnTerminal("", "adopt", "--config-dir", site.postfix.Config(), "--leave").Out
 	clitest.Has(t, leavePreview, "to migrate back.", "texthash:list8", "main.cf (+", "add --apply")
 	clitest.Has(t, terminal.RunOnTerminal("", "adopt", "--config-dir", site.postfix.Config(), "--leave", "--verbose").Out, "postconf ")
-	left := terminal.RunOnTerminal("yes", "adopt", "--config-dir", site.postfix.Config(), "--leave", "--apply").Out
+	left := terminal.RunOnWindow(100, "", "adopt", "--config-dir", site.postfix.Config(), "--leave", "--apply", "--yes").Out
 	clitest.Has(t, left, "Postfix uses its original tables again.", "postraft leave")
 
 	for _, out := range []string{preview, applied, leavePreview, left} {

@@ -20,7 +20,8 @@ const (
 // rootHelpEnd is the last part of "postraft --help".
 const rootHelpEnd = `
 "postraft agent" runs on each host. The other commands talk to the agent on this
-host, or with --api to one on another host.
+host, or with --api to one on another host. To form a cluster, use "postraft
+init" as root, or follow the example in "postraft agent --help" as any user.
 
 Exit codes:
   0   success

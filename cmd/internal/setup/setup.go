@@ -252,7 +252,7 @@ func (p *Plan) writeConfig(settings Settings) error {
 // fileError classifies an error of the file system.
 func fileError(err error) error {
 	if errors.Is(err, os.ErrPermission) {
-		return api.Errorf(api.Denied, "%v", err).Advise("run the command as root")
+		return api.Errorf(api.Denied, "%v", err).Advise("run the command as root; for a trial cluster without root, see: postraft agent --help")
 	}
 	return api.Errorf(api.Config, "%v", err)
 }

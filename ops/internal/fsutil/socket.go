@@ -8,6 +8,9 @@ import (
 	"time"
 )
 
+// ErrListening says that a socket is in use.
+var ErrListening = errors.New("another process is listening there")
+
 // probeTimeout limits the check whether an existing socket is still in use.
 const probeTimeout = time.Second
 
@@ -66,7 +69,7 @@ func checkNoListener(path string) error {
 		return nil
 	}
 	conn.Close()
-	return errors.New("another process is listening there")
+	return ErrListening
 }
 
 // removeStaleSocket removes path if it is a socket on which nobody listens.
