@@ -11,6 +11,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"postraft/dict"
 	"postraft/dict/fallback"
@@ -90,6 +91,7 @@ func encoded(text string) []byte {
 
 // roundTripper returns a function that sends a request, and checks its reply.
 func (c *client) roundTripper(request, want []byte) func() {
+	c.SetReadDeadline(time.Time{}) // Thousands of lookups may take longer than one is allowed to.
 	buffer := make([]byte, 4096)
 	return func() {
 		c.Write(request)
@@ -121,6 +123,24 @@ func TestLookup_NoAllocations(t *testing.T) {
 		if got := testing.AllocsPerRun(1000, c.roundTripper(encoded(request), encoded(reply))); got > limit {
 			t.Errorf("%s: %v allocations, want at most %v", request, got, limit)
 		}
+	}
+}
+
+// TestOpen_KeepsOnlyShortName ensures that an open table does not keep the repeated "proxy:" of the name in the request.
+func TestOpen_KeepsOnlyShortName(t *testing.T) {
+	const tables = 40
+	prefix := strings.Repeat("proxy:", 50_000)
+	c := serve(t, proxy.Config{}, nil).dial()
+	var before, after runtime.MemStats
+	runtime.GC()
+	runtime.ReadMemStats(&before)
+	for i := range tables {
+		c.open(prefix + "raft:t" + strconv.Itoa(i))
+	}
+	runtime.GC()
+	runtime.ReadMemStats(&after)
+	if grown := int(after.HeapAlloc) - int(before.HeapAlloc); grown > tables*len(prefix)/2 {
+		t.Errorf("the heap has grown by %d bytes", grown)
 	}
 }
 

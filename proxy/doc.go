@@ -12,7 +12,7 @@
 //
 //	rafttable.go       raft:virtual, a table of the cluster, which is answered from memory
 //	stocktable.go      any other type, such as mysql:/etc/postfix/boxes.cf, which is forwarded to the stock service
-//	migratedtable.go   a raft table that has replaced an SQL or LDAP table, and whose lookups still go to that server first
+//	migratedtable.go   a raft table that may have replaced an SQL or LDAP table; if so, lookups still go to that server first
 //
 // The stock service is Postfix's own proxymap(8), which keeps running under another name in master.cf.
 //
@@ -20,7 +20,7 @@
 //
 // An SQL or LDAP server answers for as long as it can. When it fails or hangs, a raft table answers in its place: the migrated table, or
 // the fallback copy of a forwarded table. An answer that is in doubt, such as "this recipient is unknown", becomes RETRY. That policy is the
-// function decide in internal/failover/decide.go.
+// function decide in internal/failover/decide.go. Beside it, miss.go finds the misses that would reject a recipient.
 //
 // # Internal packages
 //

@@ -43,7 +43,8 @@ type FallbackAuditor interface {
 	// Compare is called with each answer from the server of a table that has a fallback copy.
 	Compare(c fallback.Copy, key []byte, live fallback.Answer)
 
-	// IsDisputed reports whether the server has contradicted an answer of a fallback copy.
+	// IsDisputed reports whether the server has contradicted an answer of a fallback copy. The method keeps its released name;
+	// elsewhere in this package, such an answer is called contradicted.
 	IsDisputed(c fallback.Copy, key []byte, answer fallback.Answer) bool
 
 	// IsServerSuspect remains for compatibility. A Server never calls it.

@@ -25,7 +25,7 @@ func (t migratedTable) lookup(r *request, mode nonblock.Mode) (wire.Reply, error
 	if err != nil {
 		return wire.Reply{}, err
 	}
-	if result.Origin == failover.FromRaftTable {
+	if result.Origin == failover.NotForwarded {
 		return t.lookupLocally(r, mode)
 	}
 

@@ -53,7 +53,7 @@ func (o *openTables) open(name []byte) *table {
 	if t := o.find(name); t != nil {
 		return t
 	}
-	trimmed := dict.TrimProxy(string(name))
+	trimmed := strings.Clone(dict.TrimProxy(string(name))) // A substring would keep any number of "proxy:" prefixes in memory.
 	t, err := o.resolve(trimmed)
 	if err != nil {
 		t = &table{name: trimmed, isInvalid: true}
@@ -108,7 +108,7 @@ func (o *openTables) newRaftTable(name, raftName string) *table {
 		local:    local,
 	}
 	if cfg.Fallbacks != nil {
-		t.backend = migratedTable{raftTable: local}
+		t.backend = migratedTable{raftTable: local} // Each lookup finds out whether the table really has an original.
 	}
 	return t
 }

@@ -8,16 +8,23 @@ package failover
 // hashes, because keys are personal data, and values may be passwords. A restart forgets them.
 //
 // Senders choose the keys, so the memory must be bounded. But forgetting a contradiction could misroute mail. So when there are too many,
-// they move into Bloom filters, whose only possible error is to defer a key needlessly. That limits one table to about 1 MB.
+// they move into Bloom filters, whose only possible error is to defer a key needlessly. That limits one table to about 2 MB.
 
 import (
 	"bytes"
+	"cmp"
 	"hash/maphash"
 	"sync"
+	"time"
 )
 
-// maxExact is how many contradictions of one stand-in are remembered exactly.
-const maxExact = 8192
+const (
+	// maxExact is how many contradictions of one stand-in are remembered exactly.
+	maxExact = 8192
+
+	// syncTime is how long a change on a working server may take to reach the stand-in, whose syncs can be a minute apart.
+	syncTime = 2 * time.Minute
+)
 
 // A contradiction says how the server's last answer for a key differs from that of the stand-in.
 type contradiction int
@@ -32,21 +39,30 @@ const (
 // An answerHash identifies an answer to a lookup. The zero value stands for "not found".
 type answerHash uint64
 
-// A comparison has the two answers for one key.
+// A comparison has the two answers to one lookup.
 type comparison struct {
-	server, standIn answerHash
+	askedAt              time.Time
+	server, standIn      answerHash
+	isStandInUnavailable bool // the stand-in could not be read, for example because the node was starting
 }
 
-func (c comparison) contradiction() contradiction {
+// A keyHistory is what is remembered about one key.
+type keyHistory struct {
+	comparison            // the latest one
+	lastValue  answerHash // the server's latest answer other than "not found", if any
+}
+
+// contradicts says how the server has contradicted an answer of the stand-in.
+func (h keyHistory) contradicts(standIn answerHash) contradiction {
 	switch {
-	case c.server == c.standIn:
+	case h.server == standIn:
 		return uncontradicted
-	case c.standIn == 0:
+	case standIn == 0:
 		return addedOnServer
-	case c.server == 0:
-		return deletedOnServer
+	case h.lastValue != 0 && h.lastValue != standIn:
+		return changedOnServer // This remains true if the key has been deleted since.
 	default:
-		return changedOnServer
+		return deletedOnServer
 	}
 }
 
@@ -55,15 +71,22 @@ type contradictions struct {
 	seed maphash.Seed
 
 	mu    sync.Mutex            // guards the fields below
-	exact map[uint64]comparison // by the hash of the key; takes precedence over evicted
+	exact map[uint64]keyHistory // by the hash of the key; takes precedence over evicted
 
 	// evicted has a filter for each kind of contradiction. An element is a key together with the stand-in's outdated answer, so it stops
 	// matching when a sync corrects that answer.
 	evicted [deletedOnServer + 1]bloomFilter
+
+	// uncompared has the evicted keys for which the stand-in was unavailable. Any answer for them is in doubt, until a sync must have
+	// happened since uncomparedAt.
+	uncompared   bloomFilter
+	uncomparedAt time.Time
+
+	lastAskedAt time.Time // the server is known to have worked until then
 }
 
 func newContradictions() *contradictions {
-	return &contradictions{seed: maphash.MakeSeed(), exact: map[uint64]comparison{}}
+	return &contradictions{seed: maphash.MakeSeed(), exact: map[uint64]keyHistory{}}
 }
 
 // hashAnswer ignores the order of a list of values, because a server may return its rows in any order.
@@ -85,25 +108,22 @@ func (c *contradictions) record(key []byte, answers comparison) {
 	keyHash := maphash.Bytes(c.seed, key)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.recordLocked(keyHash, answers)
-}
+	c.lastAskedAt = answers.askedAt
+	previous := c.exact[keyHash]
+	if answers.askedAt.Before(previous.askedAt) {
+		return // A slow reply has been overtaken by a newer one.
+	}
+	if answers.isStandInUnavailable {
+		answers.standIn = previous.standIn
+	}
 
-// recordServerOnly is record while the stand-in has no answer for the key. It assumes that the stand-in will have the same answer as at
-// the last contradiction, or else will lack the key.
-func (c *contradictions) recordServerOnly(key []byte, server answerHash) {
-	keyHash := maphash.Bytes(c.seed, key)
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.recordLocked(keyHash, comparison{server: server, standIn: c.exact[keyHash].standIn})
-}
-
-func (c *contradictions) recordLocked(keyHash uint64, answers comparison) {
 	// Nothing can be removed from a filter. So if one says otherwise, even an agreement must be remembered.
-	if answers.server == answers.standIn && c.findEvictedLocked(keyHash, answers.standIn) == uncontradicted {
+	isAgreement := answers.server == answers.standIn && !answers.isStandInUnavailable
+	if isAgreement && c.findEvictedLocked(keyHash, answers.standIn) == uncontradicted {
 		delete(c.exact, keyHash)
 		return
 	}
-	c.exact[keyHash] = answers
+	c.exact[keyHash] = keyHistory{comparison: answers, lastValue: cmp.Or(answers.server, previous.lastValue)}
 	if len(c.exact) > maxExact {
 		c.evictAllLocked()
 	}
@@ -114,23 +134,46 @@ func (c *contradictions) find(key []byte, standIn answerHash) contradiction {
 	keyHash := maphash.Bytes(c.seed, key)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if last, ok := c.exact[keyHash]; ok {
-		// Only the server's own answer ends the doubt. A sync may also store a third one, which it had read before.
-		return comparison{server: last.server, standIn: standIn}.contradiction()
+	evicted := c.findEvictedLocked(keyHash, standIn)
+	history, isKnown := c.exact[keyHash]
+	switch {
+	case !isKnown:
+		return evicted
+	case standIn != history.standIn && c.hadTimeToSyncLocked(history.askedAt):
+		// A sync has stored a newer answer. Shortly after the lookup, it might have stored one that it had read before.
+		return uncontradicted
+	case history.lastValue == 0 && evicted == changedOnServer && standIn != 0:
+		return changedOnServer // The key was changed before the eviction, and deleted after it.
+	default:
+		return history.contradicts(standIn)
 	}
-	return c.findEvictedLocked(keyHash, standIn)
+}
+
+// hadTimeToSyncLocked reports whether the server has kept working long enough after some time for a sync to read it.
+func (c *contradictions) hadTimeToSyncLocked(since time.Time) bool {
+	return c.lastAskedAt.Sub(since) > syncTime
 }
 
 func (c *contradictions) evictAllLocked() {
-	for keyHash, answers := range c.exact {
-		if kind := answers.contradiction(); kind != uncontradicted {
-			c.evicted[kind].add(c.filterElement(keyHash, answers.standIn))
+	if c.hadTimeToSyncLocked(c.uncomparedAt) {
+		c.uncompared = bloomFilter{}
+	}
+	for keyHash, history := range c.exact {
+		if kind := history.contradicts(history.standIn); kind != uncontradicted {
+			c.evicted[kind].add(c.filterElement(keyHash, history.standIn))
+		}
+		if history.isStandInUnavailable {
+			c.uncompared.add(keyHash)
+			c.uncomparedAt = c.lastAskedAt
 		}
 	}
 	clear(c.exact)
 }
 
 func (c *contradictions) findEvictedLocked(keyHash uint64, standIn answerHash) contradiction {
+	if c.uncompared.mayContain(keyHash) && !c.hadTimeToSyncLocked(c.uncomparedAt) {
+		return changedOnServer
+	}
 	candidates := []contradiction{changedOnServer, deletedOnServer}
 	if standIn == 0 {
 		candidates = []contradiction{addedOnServer}

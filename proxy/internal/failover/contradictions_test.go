@@ -3,6 +3,7 @@ package failover
 import (
 	"strconv"
 	"testing"
+	"time"
 )
 
 // hashOf returns the hash of a value. The empty string stands for "not found".
@@ -10,13 +11,17 @@ func (c *contradictions) hashOf(value string) answerHash {
 	return c.hashAnswer([]byte(value), value != "")
 }
 
-// TestContradictions_OneKey ensures that an answer of the stand-in counts as contradicted until it equals the server's last one.
+// TestContradictions_OneKey ensures that an answer of the stand-in counts as contradicted until a sync has replaced it.
 func TestContradictions_OneKey(t *testing.T) {
 	const unknown = "?"
-	type lookup struct{ server, standIn string }
+	type lookup struct {
+		server, standIn string
+		second          int64
+	}
 	for name, test := range map[string]struct {
 		lookups  []lookup
 		inOutage string // the answer of the stand-in
+		isLater  bool   // the server has answered other keys for another hour
 		want     contradiction
 	}{
 		"never looked up":     {inOutage: "a"},
@@ -30,15 +35,24 @@ func TestContradictions_OneKey(t *testing.T) {
 		"changed back":        {lookups: []lookup{{server: "b", standIn: "a"}, {server: "a", standIn: "a"}}, inOutage: "a"},
 		"added meanwhile":     {lookups: []lookup{{server: "a", standIn: unknown}}, want: addedOnServer},
 		"still deleted":       {lookups: []lookup{{standIn: "a"}, {standIn: unknown}}, inOutage: "a", want: deletedOnServer},
+		"deleted meanwhile":   {lookups: []lookup{{standIn: unknown}}, inOutage: "a", want: deletedOnServer},
+		"changed, then lost":  {lookups: []lookup{{server: "b", standIn: "a"}, {standIn: "a"}}, inOutage: "a", want: changedOnServer},
+		"overtaken reply":     {lookups: []lookup{{server: "a", second: 2}, {second: 1}}, want: addedOnServer},
+		"changed again later": {lookups: []lookup{{server: "b", standIn: "a"}}, isLater: true, inOutage: "c"},
+		"never synced":        {lookups: []lookup{{server: "b", standIn: "a"}}, isLater: true, inOutage: "a", want: changedOnServer},
 	} {
 		c := newContradictions()
 		key := []byte("key")
 		for _, l := range test.lookups {
-			if l.standIn == unknown {
-				c.recordServerOnly(key, c.hashOf(l.server))
-			} else {
-				c.record(key, comparison{server: c.hashOf(l.server), standIn: c.hashOf(l.standIn)})
-			}
+			c.record(key, comparison{
+				askedAt:              time.Unix(l.second, 0),
+				server:               c.hashOf(l.server),
+				standIn:              c.hashOf(l.standIn),
+				isStandInUnavailable: l.standIn == unknown,
+			})
+		}
+		if test.isLater {
+			c.record([]byte("other"), comparison{askedAt: time.Unix(3600, 0)})
 		}
 		if got := c.find(key, c.hashOf(test.inOutage)); got != test.want {
 			t.Errorf("%s: got %d, want %d", name, got, test.want)
@@ -54,6 +68,7 @@ func TestContradictions_Overflow(t *testing.T) {
 	after := c.hashOf("after")
 	changes := []comparison{{server: after}, {server: after, standIn: before}, {standIn: before}}
 	keyOf := func(i int) []byte { return []byte(strconv.Itoa(i)) }
+	c.record([]byte("uncompared"), comparison{server: after, isStandInUnavailable: true})
 	for i := range keys {
 		c.record(keyOf(i), changes[i%3])
 	}
@@ -76,6 +91,13 @@ func TestContradictions_Overflow(t *testing.T) {
 		t.Errorf("%d of %d keys are deferred needlessly", needless, keys)
 	}
 
+	c.record(keyOf(1), comparison{standIn: before})
+	if c.find(keyOf(1), before) != changedOnServer {
+		t.Error("a miss has hidden an evicted change")
+	}
+	if c.find([]byte("uncompared"), before) == uncontradicted {
+		t.Error("a key for which the stand-in was unavailable was forgotten")
+	}
 	c.record(keyOf(1), comparison{server: before, standIn: before})
 	if c.find(keyOf(1), before) != uncontradicted {
 		t.Error("an evicted key stays contradicted after the server has agreed")

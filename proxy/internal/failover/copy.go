@@ -1,6 +1,7 @@
 package failover
 
 import (
+	"errors"
 	"fmt"
 
 	"postraft/dict"
@@ -8,6 +9,8 @@ import (
 	"postraft/proxy/internal/nonblock"
 	"postraft/proxy/internal/wire"
 )
+
+var errCopyUnavailable = errors.New("its fallback copy is unavailable")
 
 // A copyStandIn implements StandIn with a fallback copy: a raft table that stores the answers of an SQL or LDAP table, such as
 // mysql:/etc/postfix/boxes.cf. Package fallback decodes them.
@@ -41,7 +44,7 @@ func (s *copyStandIn) Key(lookup *wire.Request) []byte {
 func (s *copyStandIn) Find(lookup *wire.Request, _ nonblock.Mode) (value []byte, found bool, err error) {
 	tables, err := s.session.site.Catalog.State(s.copy.Table)
 	if err != nil {
-		return nil, false, fmt.Errorf("its fallback copy is unavailable: %w", err)
+		return nil, false, fmt.Errorf("%w: %w", errCopyUnavailable, err)
 	}
 	answer, err := s.copy.Lookup(tables, s.Key(lookup))
 	if err != nil {

@@ -47,7 +47,8 @@ const (
 	found
 	notFound
 	failed   // the server is down or hangs; or the stand-in has no answer for this key
-	unusable // Postfix's proxymap(8) refuses the table or finds it misconfigured; or the stand-in can answer no key
+	refused  // only for the server: Postfix's proxymap(8) refuses the table, or finds it misconfigured
+	unusable // only for the stand-in: it can answer no key
 )
 
 // An action is the next step of a lookup. All but the first two end it.
@@ -78,7 +79,7 @@ func decide(f facts) action {
 		return useServer // This holds for an emptied table too: it has rows again, although no sync has seen them yet.
 	case f.server == notFound && !f.isEmptied:
 		return useServer
-	case f.server == unusable && f.kind == fallbackCopy:
+	case f.server == refused && f.kind == fallbackCopy:
 		return useServer // Postfix should see an error in its own table. For a migrated table, it has not asked for the one that failed.
 	default:
 		return decideInOutage(f)

@@ -7,8 +7,8 @@ import (
 )
 
 // policy states the action for every combination of facts. Unlike the cases of decide, its rows have no order: exactly one must match.
-// A dash matches any value. The server is "down" if it has failed, or is unusable for a migrated table. It is "empty" if it has found nothing
-// in an emptied table, and "misconfigured" if it is unusable for a fallback copy. A deletion from an emptied table is no contradiction.
+// A dash matches any value. The server is "down" if it has failed, or has refused a migrated table. It is "empty" if it has found nothing
+// in an emptied table, and "misconfigured" if it has refused a table with a copy. A deletion from an emptied table is no contradiction.
 const policy = `
 overridden  server          stand-in        contradicted  deleted-domain  miss-checked  action
 yes         -               -               -             -               -             useOverride
@@ -33,9 +33,9 @@ func describe(f facts) []string {
 	switch {
 	case f.server == notFound && f.isEmptied:
 		server = "empty"
-	case f.server == unusable && f.kind == fallbackCopy:
+	case f.server == refused && f.kind == fallbackCopy:
 		server = "misconfigured"
-	case f.server == unusable || f.server == failed:
+	case f.server == refused || f.server == failed:
 		server = "down"
 	}
 	isContradicted := f.contradiction != uncontradicted
@@ -61,7 +61,7 @@ func allFacts() []facts {
 	all := []facts{{kind: fallbackCopy}, {kind: migratedTable}}
 	all = vary(all, func(f *facts) *bool { return &f.isOverridden }, false, true)
 	all = vary(all, func(f *facts) *bool { return &f.isEmptied }, false, true)
-	all = vary(all, func(f *facts) *outcome { return &f.server }, notAsked, found, notFound, failed, unusable)
+	all = vary(all, func(f *facts) *outcome { return &f.server }, notAsked, found, notFound, failed, refused)
 	all = vary(all, func(f *facts) *outcome { return &f.standIn }, notAsked, found, notFound, failed, unusable)
 	all = vary(all, func(f *facts) *contradiction { return &f.contradiction }, uncontradicted, addedOnServer, changedOnServer, deletedOnServer)
 	all = vary(all, func(f *facts) *bool { return &f.isDeletedDomain }, false, true)

@@ -18,11 +18,11 @@
 //
 // # Where to read
 //
-//	decide.go     the whole policy, as one function from facts to an action
+//	decide.go     who answers one lookup, as one function from facts to an action
 //	query.go      one request: it gathers the facts and performs the actions
 //	server.go     asking the server, with hang.go and trial.go, which notice a hang and a recovery
 //	standin.go    asking the stand-in, with contradictions.go, which remembers its outdated answers
-//	miss.go       deferring the last miss in Postfix's search for a recipient, in whichever table it occurs
+//	miss.go       afterwards, deferring the last miss in Postfix's search for a recipient, in whichever table it occurs
 //
 // The package knows no client connection, and writes no log. Its caller gets a Result, and does both.
 package failover

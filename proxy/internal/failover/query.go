@@ -33,11 +33,11 @@ type Origin int
 
 // The origins.
 const (
-	FromStock     Origin = iota + 1 // the stock service has replied to this request
-	FromSharing                     // it has just answered an identical request
-	FromStandIn                     // the server fails, so the stand-in has answered, or the status is Retry
-	FromNobody                      // the stock service has not replied, and there is no stand-in; the status is Retry
-	FromRaftTable                   // there is no reply yet, because the raft table should answer like any other
+	FromStock    Origin = iota + 1 // the stock service has replied to this request
+	FromSharing                    // it has just answered an identical request
+	FromStandIn                    // the server fails, so the stand-in has answered, or the status is Retry
+	FromNobody                     // the stock service has not replied, and there is no stand-in; the status is Retry
+	NotForwarded                   // there is no reply; the caller must look the key up in the raft table
 )
 
 // A Result is the outcome of a Query. It is valid until the session's next Query. A miss must still pass Session.CheckMiss.
@@ -113,7 +113,7 @@ func (q *Query) IsStarted() bool {
 func (q *Query) Run(ctx context.Context, mode nonblock.Mode) (Result, error) {
 	switch {
 	case q.forwarded == nil:
-		return Result{Origin: FromRaftTable}, nil
+		return Result{Origin: NotForwarded}, nil
 	case q.standIn == nil:
 		return q.forward(ctx, mode)
 	case q.request.Op == wire.Open:
@@ -152,7 +152,7 @@ func (q *Query) lookUp(ctx context.Context, mode nonblock.Mode) (Result, error) 
 		case useStandIn:
 			return q.useStandIn(), nil
 		case useOverride:
-			return Result{Origin: FromRaftTable}, nil
+			return Result{Origin: NotForwarded}, nil
 		case deferContradicted:
 			return q.deferLookup(errContradicted), nil
 		case deferDeletedDomain:

@@ -65,7 +65,7 @@ func (q *Query) setServerReply(reply wire.Reply, origin Origin) {
 	case wire.Retry:
 		q.facts.server = failed
 	default:
-		q.facts.server = unusable
+		q.facts.server = refused
 	}
 }
 

@@ -64,7 +64,7 @@ func (q *Query) withdrawAnnouncement() {
 // NoteFound records that a lookup has found its key. If that proves an address or a domain valid, its misses in other tables can be shared,
 // because they reject no mail. Not every table proves that: one of transports, for example, may have an answer for any address.
 //
-// A Query calls NoteFound for its own answers, so the caller needs to do that only after FromRaftTable.
+// A Query calls NoteFound for its own answers, so the caller needs to do that only after NotForwarded.
 func (s *Session) NoteFound(lookup Request) {
 	catalog := s.site.Catalog
 	hasStandIns := len(catalog.Copies()) > 0 || len(catalog.Originals()) > 0

@@ -107,14 +107,16 @@ func (q *Query) compareWithStandIn(live wire.Reply) {
 	}
 
 	known := q.table.health.contradictions
-	ofServer := known.hashAnswer(live.Value, live.Status == wire.OK)
-	if err != nil {
-		known.recordServerOnly(key, ofServer)
-		return
+	answers := comparison{
+		askedAt: q.request.Arrived,
+		server:  known.hashAnswer(live.Value, live.Status == wire.OK),
+		standIn: known.hashAnswer(value, isInStandIn),
+
+		// A copy that has no answer for just this key counts as lacking it, because only a later sync can add one.
+		isStandInUnavailable: err != nil && (q.facts.kind == migratedTable || errors.Is(err, errCopyUnavailable)),
 	}
-	answers := comparison{server: ofServer, standIn: known.hashAnswer(value, isInStandIn)}
 	known.record(key, answers)
-	if q.table.hasMirror && answers.contradiction() == addedOnServer {
+	if q.table.hasMirror && live.Status == wire.OK && err == nil && !isInStandIn {
 		q.table.health.lastNewKey.store(q.request.Arrived)
 	}
 }
