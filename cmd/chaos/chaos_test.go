@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"postraft/cmd/internal/kit"
+	"postraft/dict/testkit"
 	"postraft/dict/wait"
 )
 
@@ -30,23 +31,33 @@ const (
 	onlyIfNamed = "forgetful-sync"
 )
 
-// settings come from environment variables, see the package comment.
+// settings describe one run.
 type settings struct {
-	duration time.Duration
 	seed     uint64
-	faults   []string // names; empty means all
-	keep     bool
+	faults   []string      // the names of the faults to choose from; empty means all
+	required []string      // the names of the faults that come in any case, unless the machine does not allow them
+	duration time.Duration // random faults follow the required ones until the run has lasted this long
+
+	// withClocks adds the clock faults. Their agent needs a changed standard library, and takes minutes to compile.
+	withClocks bool
+
+	// isAlone says that no other tests compete for the processors, so that the time of an answer depends only on the agents.
+	isAlone bool
 }
 
+// readSettings returns the settings that the environment asks for; see the package comment.
 func readSettings(t *testing.T) settings {
 	t.Helper()
-	s := settings{duration: shortRun, seed: shortSeed, keep: os.Getenv("CHAOS_KEEP") == "1"}
+	// Only a power cut of all nodes shows that an acknowledged write was not synced. Otherwise, some node still has it.
+	s := settings{seed: shortSeed, required: []string{"power-cut-all", "kill", "isolate"}, duration: shortRun}
 	var err error
 	if v := os.Getenv("CHAOS_DURATION"); v != "" {
 		if s.duration, err = time.ParseDuration(v); err != nil {
 			t.Fatalf("CHAOS_DURATION=%s: %v", v, err)
 		}
 		s.seed = uint64(time.Now().UnixNano() % 1e6)
+		s.withClocks = true
+		s.isAlone = true
 	}
 	if v := os.Getenv("CHAOS_SEED"); v != "" {
 		if s.seed, err = strconv.ParseUint(v, 10, 64); err != nil {
@@ -57,14 +68,27 @@ func readSettings(t *testing.T) settings {
 	return s
 }
 
-// TestCluster_KeepsItsPromises ensures that the invariants in the package comment hold during all faults, and that the cluster
-// heals after each one.
+// TestCluster_KeepsItsPromises ensures that the invariants in the package comment hold during a power cut of all nodes and during
+// random faults, and that the cluster heals after each one.
 func TestCluster_KeepsItsPromises(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it takes a while")
+	testkit.Slow(t)
+	testWithFaults(t, readSettings(t))
+}
+
+// TestCluster_SurvivesEveryFault is like TestCluster_KeepsItsPromises, but injects each fault once.
+func TestCluster_SurvivesEveryFault(t *testing.T) {
+	testkit.Long(t)
+	set := settings{seed: shortSeed, withClocks: true}
+	for _, f := range allowedFaults(means{namespaces: true, disks: true, clocks: true}) {
+		set.required = append(set.required, f.name)
 	}
-	set := readSettings(t)
+	testWithFaults(t, set)
+}
+
+// testWithFaults starts a cluster, performs one run, and reports its violations.
+func testWithFaults(t *testing.T, set settings) {
 	m, left := findMeans()
+	m.clocks = set.withClocks && os.Getenv("CHAOS_CLOCK") != "0" && os.Getenv("CHAOS_BINARY") == ""
 	for _, what := range left {
 		t.Run("some faults", func(t *testing.T) { t.Skip(what) })
 	}
@@ -79,7 +103,7 @@ func TestCluster_KeepsItsPromises(t *testing.T) {
 	}
 	defer stepLog.Close()
 	t.Cleanup(func() {
-		if t.Failed() || set.keep {
+		if t.Failed() || os.Getenv("CHAOS_KEEP") == "1" {
 			t.Logf("seed %d; logs: %s", set.seed, logs)
 			return
 		}
@@ -90,11 +114,12 @@ func TestCluster_KeepsItsPromises(t *testing.T) {
 	rec := newRecord(stepLog, cancel)
 	rec.step("seed %d, %v", set.seed, set.duration)
 	s := newSite(ctx, t, rec, logs, m)
+	s.isAlone = set.isAlone
 	l, err := prepare(ctx, s)
 	if err != nil {
 		t.Fatalf("no cluster forms: %v; logs: %s", err, logs)
 	}
-	counts := run(ctx, l, newPlan(set.seed, faults), set.duration)
+	counts := run(ctx, l, newPlan(set.seed, faults, set.required), set.duration)
 	violations, steps := rec.report()
 	for _, v := range violations {
 		t.Error(v)
@@ -133,8 +158,8 @@ func listCounts(faults []fault, counts map[string]int) (lines string) {
 	return lines
 }
 
-// run runs the load and the steps of the plan. It returns after duration, or when an invariant was violated.
-// counts says how often each fault came, by name.
+// run runs the load and the steps of the plan. It returns when the required faults have come and duration has passed, or when an
+// invariant was violated. counts says how often each fault came, by name.
 func run(ctx context.Context, l *load, p *plan, duration time.Duration) (counts map[string]int) {
 	counts = map[string]int{}
 	rec := l.s.record
@@ -145,7 +170,7 @@ func run(ctx context.Context, l *load, p *plan, duration time.Duration) (counts 
 	defer stop()
 	l.healed(ctx, true)
 	end := rec.now() + duration // On a busy machine, the preparations could otherwise leave no time for any fault.
-	for i := 1; ctx.Err() == nil && rec.now() < end; i++ {
+	for i := 1; ctx.Err() == nil && (len(p.required) > 0 || rec.now() < end); i++ {
 		s := p.next()
 		if !wait.Sleep(ctx, s.calm) {
 			break
@@ -196,17 +221,19 @@ func findMeans() (m means, left []string) {
 		fuse.Close()
 		m.disks = true
 	}
-	// Clock faults need a build of the whole standard library, which takes longer than the short run.
-	m.clocks = os.Getenv("CHAOS_DURATION") != "" && os.Getenv("CHAOS_CLOCK") != "0" && os.Getenv("CHAOS_BINARY") == ""
 	if _, err := exec.LookPath("go"); err != nil && os.Getenv("CHAOS_BINARY") == "" {
 		left = append(left, "no go command to build the agent with")
 	}
 	return m, left
 }
 
-// choose returns the faults that are possible and that the settings ask for.
-func choose(t *testing.T, set settings, m means) []fault {
-	t.Helper()
+// allowedFaults returns all faults that a machine allows.
+func allowedFaults(m means) []fault {
+	return append(passingFaults(m), lastingFaults(m)...)
+}
+
+// passingFaults returns the faults that end after a few seconds, whatever the cluster does.
+func passingFaults(m means) []fault {
 	faults := append(processFaults(), memberFaults()...)
 	if m.namespaces {
 		faults = append(faults, networkFaults()...)
@@ -217,10 +244,17 @@ func choose(t *testing.T, set settings, m means) []fault {
 	if m.clocks {
 		faults = append(faults, clockFaults()...)
 	}
-	if set.duration > shortRun || len(set.faults) > 0 { // one of these faults would take half of the short run
-		faults = append(faults, lastingFaults(m)...)
-	}
+	return faults
+}
+
+// choose returns the faults that are possible and that the settings ask for.
+func choose(t *testing.T, set settings, m means) []fault {
+	t.Helper()
+	faults := allowedFaults(m)
 	if len(set.faults) == 0 {
+		if set.duration == shortRun { // A lasting fault would take longer than the whole run.
+			faults = passingFaults(m)
+		}
 		return slices.DeleteFunc(faults, func(f fault) bool { return f.name == onlyIfNamed })
 	}
 	var names []string

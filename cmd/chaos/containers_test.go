@@ -19,7 +19,7 @@ import (
 )
 
 // TestContainers replaces five agents by new ones, again and again under load. Every third one is killed, and its host vanishes.
-// The others get SIGTERM. With LONG=1, each of the five is replaced once a minute for ten minutes.
+// The others get SIGTERM. With FULL=1, each of the five is replaced once a minute for ten minutes.
 func TestContainers(t *testing.T) {
 	t.Parallel()
 	f, l := newFleet(t, 11), &ledger{}

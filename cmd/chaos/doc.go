@@ -41,9 +41,11 @@
 //
 //	make chaos DURATION=1h SEED=7
 //
-// The closing lines say how often each fault came. A run of 10 s without clock faults and lasting faults is part of the normal
-// tests. A violation ends the run. The test then prints the invariant, the latest operations on the key, the seed and all steps,
-// and keeps the agents' logs. The same seed gives the same steps, but the load differs in each run.
+// The closing lines say how often each fault came. A violation ends the run. The test then prints the invariant, the latest operations
+// on the key, the seed and all steps, and keeps the agents' logs. The same seed gives the same steps, but the load differs in each run.
+//
+// "make test" has a short run, which always includes a power cut of all nodes, a crash and a partition. "make test-all" adds a run with
+// each fault once. Both share the machine with other tests, so for I7 they only check that no request hangs.
 //
 // Environment variables have the settings:
 //

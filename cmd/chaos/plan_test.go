@@ -4,7 +4,9 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
+	"testing"
 	"time"
 )
 
@@ -50,38 +52,70 @@ func (s step) String() string {
 	return strings.Join(words, " and ")
 }
 
-// A plan chooses the steps at random.
+// A plan chooses the steps at random. It begins with the required faults, each of which comes once.
 type plan struct {
-	r      *rand.Rand
-	faults []fault
+	r        *rand.Rand
+	faults   []fault
+	required []fault // those that have not come yet
 }
 
-func newPlan(seed uint64, faults []fault) *plan {
-	return &plan{r: rand.New(rand.NewPCG(seed, 77)), faults: faults}
+func newPlan(seed uint64, faults []fault, required []string) *plan {
+	p := &plan{r: rand.New(rand.NewPCG(seed, 77)), faults: faults}
+	for _, f := range faults {
+		if slices.Contains(required, f.name) {
+			p.required = append(p.required, f)
+		}
+	}
+	return p
 }
 
 func (p *plan) next() step {
 	s := step{calm: randomDuration(p.r, 200*time.Millisecond, 2*time.Second)}
+	candidates := p.faults
+	want := 1 + p.r.IntN(5)/3
+	if len(p.required) > 0 {
+		candidates = slices.Clone(p.required)
+		want = 2 // Pairs shorten the run.
+	}
+
 	used := map[kind]bool{}
-	for want := 1 + p.r.IntN(5)/3; len(s.acts) < want; {
-		f := p.pick(used)
+	for len(s.acts) < want {
+		f := p.pick(candidates, used)
 		if f == nil {
 			break
 		}
-		s.names, s.acts = append(s.names, f.name), append(s.acts, f.draw(p.r))
+		s.names = append(s.names, f.name)
+		s.acts = append(s.acts, f.draw(p.r))
 		s.delay = append(s.delay, randomDuration(p.r, 0, 2*time.Second))
 		used[f.kind] = true
 	}
 	s.delay[0] = 0
+	p.required = slices.DeleteFunc(p.required, func(f fault) bool { return slices.Contains(s.names, f.name) })
 	return s
 }
 
-// pick chooses a fault that can come together with faults of the kinds in used. It returns nil if there is none.
-func (p *plan) pick(used map[kind]bool) *fault {
+// TestPlan_BeginsWithRequiredFaults ensures that no seed leaves out a required fault.
+func TestPlan_BeginsWithRequiredFaults(t *testing.T) {
+	required := []string{"clock", "isolate", "kill", "leave", "power-cut-all"}
+	for seed := range uint64(100) {
+		p := newPlan(seed, allowedFaults(means{namespaces: true, disks: true, clocks: true}), required)
+		var got []string
+		for len(p.required) > 0 {
+			got = append(got, p.next().names...)
+		}
+		slices.Sort(got)
+		if !slices.Equal(got, required) {
+			t.Errorf("seed %d begins with %q, want %q", seed, got, required)
+		}
+	}
+}
+
+// pick chooses a candidate that can come together with faults of the kinds in used. It returns nil if there is none.
+func (p *plan) pick(candidates []fault, used map[kind]bool) *fault {
 	var fit []*fault
 	sum := 0
-	for i := range p.faults {
-		f := &p.faults[i]
+	for i := range candidates {
+		f := &candidates[i]
 		if used[alone] || used[f.kind] || f.kind == alone && len(used) > 0 {
 			continue
 		}

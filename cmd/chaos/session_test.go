@@ -16,6 +16,10 @@ const (
 	updateLimit  = 6 * time.Second
 	adminTimeout = 5 * time.Second // timeout of requests to the operator's API
 	importLimit  = 60 * time.Second
+
+	// Beside other tests, a slow answer may be due to the machine, so only a request that hangs is a violation. TestTable_WriteDeadline
+	// and TestProxymapTable_NeverWaits in ops/tables check the promised times on the simulated clock.
+	hangLimit = replyTimeout - 5*time.Second
 )
 
 // An outcome says what a worker knows about the effect of a request.
@@ -67,6 +71,9 @@ func (c *session) timed(limit time.Duration, o operation, request func() (answer
 	o.took = ended.Sub(began)
 	r.add(o)
 	r.checks.Add(1)
+	if !c.s.isAlone {
+		limit = max(limit, hangLimit)
+	}
 	if o.took > limit && !c.n.hadOutage(began, ended) && !c.s.stalls.overlaps(began, ended) {
 		r.violate("I7", o.table, o.key, "%s answered %q to %s %s %s after %v, more than %v", c.n.name, o.answer, o.what,
 			o.table, o.key, o.took, limit)

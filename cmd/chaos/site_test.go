@@ -33,7 +33,8 @@ type site struct {
 
 	gate sync.RWMutex // a worker holds it for reading during each request; healed locks it to pause the load
 
-	stalls *stallWatch
+	stalls  *stallWatch
+	isAlone bool // see settings
 
 	// The addresses of the agent that scratch starts.
 	scratchBind   string
@@ -147,7 +148,7 @@ func build(ctx context.Context, t testing.TB, dir string, clocks bool) string {
 		return kit.Program(t, "postraft")
 	}
 	path := filepath.Join(dir, "postraft")
-	args := []string{"build", "-trimpath", "-ldflags=-s -w", "-o", path} // as in the Makefile, so that the build cache has most packages
+	args := []string{"build", "-trimpath", "-ldflags=-s -w", "-o", path} // as in "make static"
 	env := append(os.Environ(), "CGO_ENABLED=0")
 	if os.Getenv("CHAOS_RACE") == "1" {
 		args, env = append(args, "-race"), append(os.Environ(), "CGO_ENABLED=1")

@@ -1,8 +1,10 @@
 package tables_test
 
 import (
+	"context"
 	"errors"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -47,6 +49,38 @@ func TestProxymapTable_Answers(t *testing.T) {
 		wantAnswer(t, node.ProxymapTable("users"), "ann", answer{value: "OK", found: true})
 		wantAnswer(t, node.ProxymapTable("users"), "bob", answer{})
 		wantAnswer(t, node.ProxymapTable("missing"), "ann", answer{err: dict.ErrNoTable})
+	})
+}
+
+// TestProxymapTable_NeverWaits ensures that a node without a quorum keeps finding its entries, and that a lookup waits neither for the
+// network nor for a pending write.
+func TestProxymapTable_NeverWaits(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		c := newCluster(t, 3)
+		node := on(c.Leader())
+		opstest.Import(t, node, "users", opstest.Pairs("ann", "OK"))
+		for _, follower := range c.Followers() {
+			follower.Kill()
+		}
+
+		table := node.ProxymapTable("users")
+		var writer sync.WaitGroup
+		defer writer.Wait()
+		writer.Go(func() {
+			ctx, cancel := context.WithTimeout(t.Context(), table.WriteWithin())
+			defer cancel()
+			if err := table.Update(ctx, []byte("bob"), []byte("OK")); !errors.Is(err, dict.ErrRetry) {
+				t.Errorf("an update without a quorum: %v", err)
+			}
+		})
+		for range 60 {
+			time.Sleep(time.Second)
+			began := time.Now()
+			wantAnswer(t, table, "ann", answer{value: "OK", found: true})
+			if took := time.Since(began); took > 0 {
+				t.Fatalf("a lookup has waited for %v", took)
+			}
+		}
 	})
 }
 
