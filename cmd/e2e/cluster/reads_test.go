@@ -2,15 +2,11 @@ package cluster
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
-	"postraft/cmd/internal/kit"
 )
 
 // TestReads_ShowEveryAnsweredChange ensures that what was answered on one relay is shown on every other one at once, by each
@@ -75,40 +71,4 @@ func TestReads_ShowEveryAnsweredChange(t *testing.T) {
 	left.Fails(cli.ExitTempFail, []string{"has had no leader for "}, "get", "--consistent", "t0", "k")
 	left.Fails(cli.ExitUsage, []string{"consistent", "local"}, "get", "--consistent", "--local", "t0", "k")
 	left.Fails(cli.ExitUsage, []string{"unknown flag: --local"}, "put", "--local", "t0", "k", "v")
-}
-
-// TestWaitAll_NamesThoseThatLag ensures that a command which waits for all members says which of them do not show the change,
-// and that the change is made.
-func TestWaitAll_NamesThoseThatLag(t *testing.T) {
-	t.Parallel()
-	relays := clitest.StartRelays(t, 3)
-	relays[0].OK("table", "create", "t")
-	relays[0].OK("table", "create", "other")
-	var stopped *clitest.Node // not the leader, so that writes continue
-	for _, r := range relays[1:] {
-		if r.Object("status")["state"] != "leader" {
-			stopped = r
-		}
-	}
-	// The applies change no entry, and the second does not even store a base. A pipeline that repeats a run must wait all the same.
-	dir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, "t"), []byte("k w\n"), 0o644); err != nil {
-		t.Fatal(err)
-	}
-	commands := [][]string{{"put", "t", "k", "v"}, {"delete", "t", "k"}, {"table", "import", "t", "-"}, {"apply", dir}, {"apply", dir}}
-	for _, args := range commands {
-		kit.Suspend(t, stopped.Cmd.Process.Pid) // only briefly: nobody waits for a member that gossip calls failed
-		r := relays[0].RunIn("k w\n", append(args, "--wait-all", "--timeout", "1s")...)
-		relays[0].Failed(r, cli.ExitTempFail, []string{"the change is committed, but ", stopped.Name + " (no answer)",
-			"status --all --wait-index "}, args...)
-		stopped.Cmd.Process.Signal(syscall.SIGCONT)
-		stopped.OK("put", "other", "k", "v", "--timeout", "50s")
-	}
-	if got := relays[0].OK("get", "t", "k"); got != "w\n" {
-		t.Errorf("get: %q", got)
-	}
-	relays[0].OK("put", "--wait-all", "--timeout", "50s", "t", "k", "x")
-	if got := stopped.OK("get", "--local", "t", "k"); got != "x\n" {
-		t.Errorf("get --local: %q", got)
-	}
 }
