@@ -173,12 +173,6 @@ func (r *relay) session() (finish func(recipient string)) {
 // is cut off. Each table gets the form that suits it, and a run that stops halfway is finished by the next.
 func TestAdoptApply(t *testing.T) {
 	t.Parallel()
-	if testkit.Size(false, true) {
-		t.Run("killed", testApplyKilled)
-		t.Run("type is gone", testApplyTypeIsGone)
-		t.Run("no mirrors", testApplyNoMirrors)
-		t.Run("source", testApplySource)
-	}
 	r := newRelay(t, map[string]string{
 		"virtual_alias_maps":     "lmdb:$config_directory/virtual",
 		"relay_recipient_maps":   "proxy:lmdb:$config_directory/recipients",
@@ -315,9 +309,9 @@ func TestAdoptApply_NewRelay(t *testing.T) {
 	wantAll(t, r.files(), "alias_maps = lmdb:$config_directory/aliases")
 }
 
-// testApplyTypeIsGone ensures that a site whose database type was removed is migrated from the source text, and back to
+// TestAdoptApply_TypeIsGone ensures that a site whose database type was removed is migrated from the source text, and back to
 // another type.
-func testApplyTypeIsGone(t *testing.T) {
+func TestAdoptApply_TypeIsGone(t *testing.T) {
 	t.Parallel()
 	kit.NeedPostfix(t)
 	plugins, _ := os.ReadFile("/etc/postfix/dynamicmaps.cf") // Without the file, no type is a plugin.
@@ -368,8 +362,10 @@ func (r *relay) applyAndKill(stage int, flags ...string) {
 	r.t.Fatal("the migration has fewer stages")
 }
 
-// testApplyKilled ensures that mail flows after a migration was killed in any stage, and that the same command finishes it.
-func testApplyKilled(t *testing.T) {
+// TestAdoptApply_Killed ensures that mail flows after a migration was killed in any stage, and that the same command finishes it.
+func TestAdoptApply_Killed(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
 	r := newRelay(t, map[string]string{
 		"virtual_alias_maps": "proxy:lmdb:$config_directory/virtual",
 		"header_checks":      "regexp:$config_directory/headers",
@@ -396,8 +392,10 @@ func testApplyKilled(t *testing.T) {
 	r.quiet("panic:", "fatal:", "throttling", "status=deferred", "to approve this table")
 }
 
-// testApplySource ensures that the agent gets the source of an SQL table and its alias, and that the way back leaves no password.
-func testApplySource(t *testing.T) {
+// TestAdoptApply_Source ensures that the agent gets the source of an SQL table and its alias, and that the way back leaves no password.
+func TestAdoptApply_Source(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
 	server := newSQLServer(t, needSQL(t))
 	server.run("CREATE TABLE t (k text PRIMARY KEY, v text); INSERT INTO t VALUES ('box@relay.test', 'x')")
 	r := newRelay(t, map[string]string{"relay_recipient_maps": "proxy:pgsql:$config_directory/people"}, map[string]string{
@@ -437,9 +435,9 @@ func testApplySource(t *testing.T) {
 	}
 }
 
-// testApplyNoMirrors ensures that a table gets no mirror that would be unsafe or that the agent cannot have, and that check
+// TestAdoptApply_NoMirrors ensures that a table gets no mirror that would be unsafe or that the agent cannot have, and that check
 // gives advice about a slow table without failing.
-func testApplyNoMirrors(t *testing.T) {
+func TestAdoptApply_NoMirrors(t *testing.T) {
 	t.Parallel()
 	r := newRelay(t, map[string]string{
 		"alias_maps":    "lmdb:$config_directory/aliases",
