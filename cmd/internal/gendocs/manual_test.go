@@ -282,3 +282,37 @@ func TestSourcePaths_Exist(t *testing.T) {
 		}
 	}
 }
+
+// TestInvariants_NameTheirTests ensures that each test which the architecture page names for a guarantee exists, and is not a long one.
+func TestInvariants_NameTheirTests(t *testing.T) {
+	reference := regexp.MustCompile("`(Test\\w+)` in `([\\w/]+)`")
+	references := reference.FindAllStringSubmatch(readFile(t, docsDir+"/architecture.md"), -1)
+	if len(references) == 0 {
+		t.Fatal("the page names no test; has the form changed?")
+	}
+	for _, match := range references {
+		name, dir := match[1], match[2]
+		body, exists := findTest(t, dir, name)
+		if !exists {
+			t.Errorf("architecture.md names %s, which %s does not have", name, dir)
+		} else if strings.Contains(body, "testkit.Long(") {
+			t.Errorf(`architecture.md names %s, which "make test" does not run`, name)
+		}
+	}
+}
+
+// findTest returns the source of a test function in a directory.
+func findTest(t *testing.T, dir, name string) (body string, exists bool) {
+	t.Helper()
+	files, err := fs.Glob(module, dir+"/*_test.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, file := range files {
+		if _, rest, found := strings.Cut(readFile(t, file), "\nfunc "+name+"("); found {
+			body, _, _ = strings.Cut(rest, "\n}\n")
+			return body, true
+		}
+	}
+	return "", false
+}
