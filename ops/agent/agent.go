@@ -257,9 +257,9 @@ func (a *agent) nodeExitError() error {
 	case errors.Is(err, fsm.ErrUnreadable):
 		return configError("%v; this is postraft %s", err, a.options.Version).Advise("install the version that the other relays run")
 	case errors.Is(err, cluster.ErrRefused) && cluster.HasLeft(a.settings.Node.DataDir):
-		return a.leftError()
+		return a.leftError(api.Internal)
 	case errors.Is(err, cluster.ErrRefused):
-		return conflictError(err)
+		return a.conflictError(err)
 	default:
 		return api.Errorf(api.Internal, "the node has stopped: %v", err).Advise("see the log for details")
 	}

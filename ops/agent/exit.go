@@ -22,26 +22,33 @@ import (
 // the agent detects it within this time, and stops too.
 const conflictWarningPeriod = 30 * time.Second
 
-// leftError returns the error for a node that cannot run because it is no longer a member.
-func (a *agent) leftError() error {
-	if !a.options.Supervised {
-		return api.NodeLeftError(api.Config)
+// permanentKind returns the kind of an error that no restart can fix. The kind determines the exit code. With --supervised it is
+// api.Denied (77), after which the service manager does not restart the agent. Otherwise it is the usual kind.
+func (a *agent) permanentKind(usual api.Kind) api.Kind {
+	if a.options.Supervised {
+		return api.Denied
 	}
-	// Whatever the exit code is, systemd marks a service as failed if it exits without having reported that it is ready.
-	a.notifySystemd("READY=1")
-	return api.NodeLeftError(api.Denied)
+	return usual
+}
+
+// leftError returns the error for a node that cannot run because it is no longer a member.
+func (a *agent) leftError(usual api.Kind) error {
+	if a.options.Supervised {
+		// Whatever the exit code is, systemd marks a service as failed if it exits without having reported that it is ready.
+		a.notifySystemd("READY=1")
+	}
+	return api.NodeLeftError(a.permanentKind(usual))
 }
 
 // conflictError returns the error for a node that has stopped because another agent has its name or its ID.
-func conflictError(cause error) error {
+func (a *agent) conflictError(cause error) error {
 	if !errors.Is(cause, cluster.ErrCopiedData) {
 		return api.Errorf(api.Internal, "the node has stopped: %v", cause).
 			Because(api.ReasonNodeConflict).
 			Advise("to see the names in use, run on a member: postraft members")
 	}
-	// Service managers do not restart an agent after api.Denied. A clone that kept restarting would take the place of its original as soon
-	// as that was down.
-	return api.Errorf(api.Denied, "%v", cause).
+	// A clone that kept restarting would take the place of its original as soon as that was down.
+	return api.Errorf(a.permanentKind(api.Internal), "%v", cause).
 		Because(api.ReasonNodeConflict).
 		Advise("if this host is the clone, make it a new node from a member: " +
 			"postraft invite | ssh HOST postraft init --join - --switch-cluster --name NAME; " +

@@ -188,7 +188,7 @@ func (a *agent) explainOpenError(err error) error {
 		return configError("%v", err).
 			Advise("check with postraft status whether another agent is running, or choose other ports with --bind and --gossip")
 	case errors.Is(err, cluster.ErrRefused) && cluster.HasLeft(a.settings.Node.DataDir):
-		return a.leftError()
+		return a.leftError(api.Config)
 	default:
 		return directoryError(a.settings.Node.DataDir, err)
 	}

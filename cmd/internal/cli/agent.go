@@ -41,7 +41,7 @@ SIGHUP reloads the file. postraft.cf(5) describes the settings, and says which o
 	c.flags = cmd.Flags()
 	cmd.Flags().AddFlagSet(c.settings.Flags)
 	cmd.Flags().BoolVar(&c.supervised, "supervised", false,
-		"exit 77 instead of 78 if the node has left its cluster (command line only)")
+		"exit 77 if the node has left its cluster, or is a clone (command line only)")
 	cmd.Flags().IntVar(&c.restartPID, "check-restart", 0,
 		"check that the running agent with this `PID` would start again, and exit (command line only)")
 

@@ -4,6 +4,9 @@ package cli
 //
 // The client's error already includes the cause that the last agent has recorded in its run directory. A reboot empties that directory,
 // so the command also looks at the two lasting causes itself: an error in the configuration, and a node that has left its cluster.
+//
+// While the agent is down, the relay is "on standby": the front end, which Postfix runs as its proxymap service, answers lookups from a
+// copy of the tables on disk.
 
 import (
 	"cmp"
@@ -15,38 +18,47 @@ import (
 	"postraft/proxy/master"
 )
 
-// reportFailure handles a request that has failed. For a person and for --check, an agent that does not answer is a problem like any other.
+// reportFailure handles a status request that has failed. A script gets the plain error. On a terminal and with --check, an agent that is
+// down is reported like any other incident: with its effect on mail, and the steps that resolve it.
 func (c *statusCommand) reportFailure(err error) error {
 	err = c.withStartAdvice(err)
-	failure := api.Classify(err)
-	isDown := failure.Kind == api.NoAgent || failure.Kind == api.Retry
-	wantsVerdict := c.check || !c.json && isTerminal(c.config.Stdout)
-	if !isDown || !wantsVerdict {
+	kind := api.Classify(err).Kind
+	isDown := kind == api.NoAgent || kind == api.Retry
+	switch {
+	case isDown && c.check && c.json:
+		return c.printCheck([]api.Incident{c.downIncident(err)}, findings{})
+	case isDown && c.check:
+		c.printAgentDown(err)
+		return errUnhealthy
+	case isDown && !c.json && isTerminal(c.config.Stdout):
+		c.printAgentDown(err)
+		return silentExit(exitCode(kind))
+	default:
 		c.reportStandby()
 		return err
 	}
+}
 
+// downIncident describes an agent that does not answer.
+func (c *statusCommand) downIncident(err error) api.Incident {
 	incident := c.agentIncident(err)
-	hasLeft := failure.Reason == api.ReasonNodeLeft
-	if hasLeft {
+	if failure := api.Classify(err); failure.Reason == api.ReasonNodeLeft {
 		incident.Summary = failure.Text
 		incident.Cause = ""
 	}
-	if c.json {
-		return c.printCheck([]api.Incident{incident}, findings{})
-	}
-	if hasLeft && !c.postfixNeedsAgent() {
+	return incident
+}
+
+// printAgentDown prints the incident. A node that has left is no incident, unless Postfix still depends on it. The exit code is nonzero
+// even then, because scripts take zero to mean that the node answers lookups.
+func (c *statusCommand) printAgentDown(err error) {
+	failure := api.Classify(err)
+	if failure.Reason == api.ReasonNodeLeft && !c.postfixNeedsAgent() {
 		c.printWrapped("This node has left its cluster or was removed, so its agent stays stopped.")
 		c.printSteps("  ", failure.Next)
-	} else {
-		c.printVerdict([]api.Incident{incident}, findings{})
+		return
 	}
-
-	// Scripts take success to mean that the node answers lookups, so a node that has left does not report it either.
-	if c.check {
-		return errUnhealthy
-	}
-	return silentExit(exitCode(failure.Kind))
+	c.printVerdict([]api.Incident{c.downIncident(err)}, findings{})
 }
 
 // withStartAdvice corrects the advice to start the agent of this host, if that is known to fail.
