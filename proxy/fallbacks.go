@@ -2,7 +2,15 @@ package proxy
 
 // This file has the interfaces through which a Server learns of its stand-ins: the raft tables that answer while an SQL or LDAP server is
 // down. Config.Fallbacks must implement the first interface, and may implement the others. New combines them into one catalog for package
-// failover.
+// failover:
+//
+//	Fallbacks         the fallback copies, and the state of the raft tables
+//	Confirmer         the SQL or LDAP tables from which raft tables were migrated
+//	Overrider         the keys that an operator has overridden
+//	FallbackAuditor   receives the server's answers, so that a wrong copy gets corrected; answerComparer is its faster form
+//	deletionTracker   the recently deleted domains
+//
+// They are separate because adding a method to a released interface would break its implementations.
 
 import (
 	"postraft/dict"

@@ -9,8 +9,8 @@ import (
 // A migratedTable is the backend of a raft table that may have replaced an SQL or LDAP table in main.cf. That table is called its original:
 // raft:boxes may have the original mysql:/etc/postfix/boxes.cf, from whose server it is synchronized.
 //
-// The server still owns the data, so package failover sends each lookup there, and uses the raft table only while the server is down. The
-// other four requests are those of any raft table.
+// The server still owns the data, so package failover sends each lookup there, and uses the raft table only while the server is down.
+// Open, update, delete and sequence are inherited from raftTable.
 //
 // A table can gain or lose its original while a client has it open. So a Server with Config.Fallbacks gives all raft tables this backend.
 type migratedTable struct {

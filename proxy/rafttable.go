@@ -89,7 +89,8 @@ func (t *raftTable) update(r *request) (wire.Reply, error) {
 	return wire.Reply{Status: wire.OK}, nil
 }
 
-// delete removes a key. A cache cleaner decides that by the value which its scan has just returned, so a newer value from another host stays.
+// delete removes a key. Postfix's cache cleaner scans a table, and deletes the entries that have expired. Another host may have refreshed
+// one in the meantime, so a key that the client has just scanned is deleted only if its value is unchanged.
 func (t *raftTable) delete(r *request) (wire.Reply, error) {
 	if !r.IsValidText(r.Key) {
 		t.warnOfInvalidKey()
@@ -138,7 +139,7 @@ func (t *raftTable) sequence(r *request) (wire.Reply, error) {
 	return wire.Reply{Status: wire.OK, Key: key, Value: value}, nil
 }
 
-// IsUsable reports whether the table exists, and may answer on this node.
+// IsUsable reports whether the table exists, and may answer on this node. A lookup of any key shows that.
 func (t *raftTable) IsUsable() bool {
 	_, _, err := t.handle.Lookup(nil)
 	return err == nil
@@ -158,8 +159,8 @@ func (t *raftTable) Key(r *wire.Request) []byte {
 
 // Find searches the table for the key of a lookup. With nonblock.NoWait, it fails unless that takes only microseconds.
 //
-// It passes on the instance flags, because proxymap(8) obeys NoRegSub only among those. Clients before Postfix 3.11 send none with a
-// lookup, so they get the rules with $number.
+// The flag NoRegSub makes a pattern table skip the rules that substitute text, such as $1. Like proxymap(8), Find obeys it only among the
+// instance flags, which a lookup has since Postfix 3.11.
 func (t *raftTable) Find(r *wire.Request, mode nonblock.Mode) (value []byte, found bool, err error) {
 	key := t.Key(r)
 	if mode == nonblock.NoWait {

@@ -110,7 +110,7 @@ func New(cfg Config) *Server {
 		failover: failover.Site{Catalog: newCatalog(cfg.Fallbacks), NoSharing: cfg.NoSharing},
 	}
 	if cfg.Misses != nil {
-		s.failover.CheckMiss = cfg.Misses.CheckMiss
+		s.failover.ExtraMissCheck = cfg.Misses.CheckMiss
 	}
 	s.patterns.load()
 	s.SetAliases(nil)

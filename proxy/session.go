@@ -35,7 +35,7 @@ type session struct {
 
 // newSession returns the session of a new client. ctx is that of Serve.
 func (l *listener) newSession(ctx context.Context, pid int) *session {
-	described := failover.Service{
+	service := failover.Service{
 		Instance:   l.service.Instance,
 		Stock:      l.service.Passthrough,
 		Timeout:    l.service.timeout(),
@@ -49,7 +49,7 @@ func (l *listener) newSession(ctx context.Context, pid int) *session {
 		server:     l.server,
 		service:    l.service,
 		pid:        pid,
-		failover:   l.server.failover.NewSession(described),
+		failover:   l.server.failover.NewSession(service),
 		forwarding: l.forwarding,
 	}
 	s.tables.session = s

@@ -20,7 +20,7 @@ func (t stockTable) open(r *request) (wire.Reply, error) {
 		return wire.Reply{}, err
 	}
 	if result.Origin != failover.FromStock {
-		return t.session.unavailable(&r.Request), nil
+		return t.session.unavailable(&r.Request), nil // An open must succeed even if the stock service does not reply.
 	}
 	return result.Reply, nil
 }
@@ -30,6 +30,7 @@ func (t stockTable) lookup(r *request, mode nonblock.Mode) (wire.Reply, error) {
 	if err != nil {
 		return wire.Reply{}, err
 	}
+	// "postraft status" lists the tables whose failures reach Postfix. A table whose fallback copy is in use is reported elsewhere.
 	if result.Origin == failover.FromStock || result.Origin == failover.FromNobody {
 		t.session.server.failing.note(t.session.service.Instance, r.table.name, result.Reply.Status)
 	}

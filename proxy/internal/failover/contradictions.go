@@ -66,8 +66,8 @@ func (h keyHistory) contradicts(standIn answerHash) contradiction {
 	}
 }
 
-// contradictions remembers which answers of one stand-in the server has contradicted. It is safe for concurrent use.
-type contradictions struct {
+// An answerHistory remembers which answers of one stand-in the server has contradicted. It is safe for concurrent use.
+type answerHistory struct {
 	seed maphash.Seed
 
 	mu    sync.Mutex            // guards the fields below
@@ -85,12 +85,12 @@ type contradictions struct {
 	lastAskedAt time.Time // the server is known to have worked until then
 }
 
-func newContradictions() *contradictions {
-	return &contradictions{seed: maphash.MakeSeed(), exact: map[uint64]keyHistory{}}
+func newAnswerHistory() *answerHistory {
+	return &answerHistory{seed: maphash.MakeSeed(), exact: map[uint64]keyHistory{}}
 }
 
 // hashAnswer ignores the order of a list of values, because a server may return its rows in any order.
-func (c *contradictions) hashAnswer(value []byte, isFound bool) answerHash {
+func (c *answerHistory) hashAnswer(value []byte, isFound bool) answerHash {
 	if !isFound {
 		return 0
 	}
@@ -104,7 +104,7 @@ func (c *contradictions) hashAnswer(value []byte, isFound bool) answerHash {
 }
 
 // record remembers the latest answer of the server, and what the stand-in has at that time.
-func (c *contradictions) record(key []byte, answers comparison) {
+func (c *answerHistory) record(key []byte, answers comparison) {
 	keyHash := maphash.Bytes(c.seed, key)
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -130,7 +130,7 @@ func (c *contradictions) record(key []byte, answers comparison) {
 }
 
 // find says whether the server has contradicted the answer that the stand-in has for a key now.
-func (c *contradictions) find(key []byte, standIn answerHash) contradiction {
+func (c *answerHistory) find(key []byte, standIn answerHash) contradiction {
 	keyHash := maphash.Bytes(c.seed, key)
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -150,11 +150,11 @@ func (c *contradictions) find(key []byte, standIn answerHash) contradiction {
 }
 
 // hadTimeToSyncLocked reports whether the server has kept working long enough after some time for a sync to read it.
-func (c *contradictions) hadTimeToSyncLocked(since time.Time) bool {
+func (c *answerHistory) hadTimeToSyncLocked(since time.Time) bool {
 	return c.lastAskedAt.Sub(since) > syncTime
 }
 
-func (c *contradictions) evictAllLocked() {
+func (c *answerHistory) evictAllLocked() {
 	if c.hadTimeToSyncLocked(c.uncomparedAt) {
 		c.uncompared = bloomFilter{}
 	}
@@ -170,7 +170,7 @@ func (c *contradictions) evictAllLocked() {
 	clear(c.exact)
 }
 
-func (c *contradictions) findEvictedLocked(keyHash uint64, standIn answerHash) contradiction {
+func (c *answerHistory) findEvictedLocked(keyHash uint64, standIn answerHash) contradiction {
 	if c.uncompared.mayContain(keyHash) && !c.hadTimeToSyncLocked(c.uncomparedAt) {
 		return changedOnServer
 	}
@@ -187,6 +187,6 @@ func (c *contradictions) findEvictedLocked(keyHash uint64, standIn answerHash) c
 	return uncontradicted
 }
 
-func (c *contradictions) filterElement(keyHash uint64, standIn answerHash) uint64 {
+func (c *answerHistory) filterElement(keyHash uint64, standIn answerHash) uint64 {
 	return maphash.Comparable(c.seed, [2]uint64{keyHash, uint64(standIn)})
 }

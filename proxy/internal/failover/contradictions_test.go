@@ -7,7 +7,7 @@ import (
 )
 
 // hashOf returns the hash of a value. The empty string stands for "not found".
-func (c *contradictions) hashOf(value string) answerHash {
+func (c *answerHistory) hashOf(value string) answerHash {
 	return c.hashAnswer([]byte(value), value != "")
 }
 
@@ -41,7 +41,7 @@ func TestContradictions_OneKey(t *testing.T) {
 		"changed again later": {lookups: []lookup{{server: "b", standIn: "a"}}, isLater: true, inOutage: "c"},
 		"never synced":        {lookups: []lookup{{server: "b", standIn: "a"}}, isLater: true, inOutage: "a", want: changedOnServer},
 	} {
-		c := newContradictions()
+		c := newAnswerHistory()
 		key := []byte("key")
 		for _, l := range test.lookups {
 			c.record(key, comparison{
@@ -63,7 +63,7 @@ func TestContradictions_OneKey(t *testing.T) {
 // TestContradictions_Overflow ensures that the bounded memory loses no contradiction, and that hardly any other answer is affected.
 func TestContradictions_Overflow(t *testing.T) {
 	const keys = 5 * maxExact
-	c := newContradictions()
+	c := newAnswerHistory()
 	before := c.hashOf("before")
 	after := c.hashOf("after")
 	changes := []comparison{{server: after}, {server: after, standIn: before}, {standIn: before}}

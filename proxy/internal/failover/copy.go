@@ -28,8 +28,8 @@ func (s *copyStandIn) IsUsable() bool {
 	if err != nil {
 		return false
 	}
-	isForThisQuery := s.copy.State(tables) != fallback.State{}
-	return isForThisQuery
+	// A copy has the zero state if it was never filled, or was filled for another SQL or LDAP query than this relay has.
+	return s.copy.State(tables) != fallback.State{}
 }
 
 // Key implements StandIn. It folds the key as proxymap(8) does before it sends a query.
@@ -37,7 +37,8 @@ func (s *copyStandIn) Key(lookup *wire.Request) []byte {
 	if lookup.Flags&dict.FoldFix == 0 {
 		return lookup.Key
 	}
-	return dict.AppendFoldAs(s.session.keyBuffer[:0], lookup.Key, !lookup.WantsUTF8())
+	onlyASCII := !lookup.WantsUTF8()
+	return dict.AppendFoldAs(s.session.keyBuffer[:0], lookup.Key, onlyASCII)
 }
 
 // Find implements StandIn. It never blocks.

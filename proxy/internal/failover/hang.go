@@ -51,18 +51,27 @@ func (s *Session) checkForHang(ctx context.Context, t serverTable, slow *wire.Re
 		return
 	}
 
-	limited, cancel := context.WithTimeout(ctx, checkTimeout)
+	switch {
+	case s.answersKnownKey(ctx, t, slow):
+		t.health.checkPassedAt = time.Now()
+	case ctx.Err() != nil:
+		// The slow lookup has ended meanwhile, so the unfinished check proves nothing.
+	default:
+		t.server.breaker.Record(t.config.Table, breaker.Hung)
+	}
+}
+
+// answersKnownKey reports whether the server answers a known key within checkTimeout. An empty table has no such key. The slow lookup
+// itself then gets that much time, and ends ctx if it is answered.
+func (s *Session) answersKnownKey(ctx context.Context, t serverTable, slow *wire.Request) bool {
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	knownLookup := s.site.encodeKnownLookup(t, slow)
 	if knownLookup == nil {
-		<-limited.Done() // Without a known key, the slow lookup itself gets the time of the check.
-	} else if probeKnownKey(limited, s.service.Stock, knownLookup) == breaker.Works {
-		t.health.checkPassedAt = time.Now()
-		return
+		<-ctx.Done()
+		return false
 	}
-	if ctx.Err() == nil { // A check that its caller has abandoned proves nothing.
-		t.server.breaker.Record(t.standIn.Table, breaker.Hung)
-	}
+	return probeKnownKey(ctx, s.service.Stock, knownLookup) == breaker.Works
 }
 
 // cancelSlowLookupIf returns the context for a lookup. Once the lookup is slow, a goroutine polls isHopeless, and cancels the context when

@@ -35,11 +35,11 @@ type serverHealth struct {
 // A tableHealth is the state of one table on a server, and of its stand-in.
 type tableHealth struct {
 	lastAnswer      timestamp // when the server has last answered
-	lastFailure     timestamp // when a lookup has last needed the stand-in
+	lastUsed        timestamp // when a lookup has last needed the stand-in
 	lastStandInMiss timestamp // when the stand-in has last answered "not found"
 	lastNewKey      timestamp // when the server has last found a key that a mirrored stand-in lacks
 
-	contradictions *contradictions
+	contradictions *answerHistory
 
 	answered atomic.Uint64 // lookups that the stand-in has answered
 	deferred atomic.Uint64 // lookups for which it had no safe answer
@@ -51,7 +51,7 @@ type tableHealth struct {
 func (h *healthRegistry) table(standIn string) *tableHealth {
 	value, ok := h.tables.Load(standIn)
 	if !ok {
-		value, _ = h.tables.LoadOrStore(standIn, &tableHealth{contradictions: newContradictions()})
+		value, _ = h.tables.LoadOrStore(standIn, &tableHealth{contradictions: newAnswerHistory()})
 	}
 	return value.(*tableHealth)
 }
@@ -92,7 +92,7 @@ func (t *serverTable) noteServerAnswer(at time.Time) {
 }
 
 func (t *serverTable) noteServerFailure(at time.Time) {
-	t.health.lastFailure.store(at)
+	t.health.lastUsed.store(at)
 	t.server.lastAnswer.store(time.Time{})
 }
 

@@ -9,25 +9,21 @@ package failover
 //	virtual_mailbox_maps   @example.com      "not found" would end the search with a rejection, and so becomes RETRY
 //
 // That last lookup may be in a table without a stand-in, or reach a server that has just recovered. So for some time after a miss in a
-// stand-in, the misses in all tables are checked against a stale.Rule, which knows the lookups that end a search.
+// stand-in, the misses in all tables are checked against a stale.Rule, which knows the lookups that end a search. The rule can ask
+// two questions about the servers in return, which original.go answers.
 
 import (
 	"context"
 	"fmt"
-	"sync"
 	"time"
 
 	"postraft/dict/stale"
 	"postraft/proxy/internal/nonblock"
-	"postraft/proxy/internal/wire"
 )
 
 const (
 	// maxSearchTime is how long after a miss Postfix may still be searching for the same recipient.
 	maxSearchTime = 15 * time.Second
-
-	// targetLifetime is how long a targetCache keeps a result. Aliases hardly change while their server is down.
-	targetLifetime = time.Minute
 
 	// anyTable makes Catalog.State check only that the node has tables at all.
 	anyTable = ""
@@ -47,18 +43,6 @@ func (s *Session) CheckMiss(ctx context.Context, lookup Request, mode nonblock.M
 		return nonblock.ErrWouldBlock
 	}
 	return err
-}
-
-// isInOriginal implements stale.Miss.IsInOriginal. It makes a lookup of its own, with the flags of the client's.
-func (s *Session) isInOriginal(ctx context.Context, raftTable string, key []byte, like *wire.Request) bool {
-	original, ok := s.originalOf(raftTable)
-	if !ok || !original.isHealthy() {
-		return false
-	}
-	unlessHung, stop := s.cancelIfHung(ctx, original, like)
-	defer stop()
-	list, err := s.service.Stock.Forward(unlessHung, nil, original.appendLookup(nil, like, key))
-	return err == nil && wire.ParseReply(list, wire.Lookup).Status == wire.OK
 }
 
 // outageRule returns the rule that applies to the client's Postfix instance while servers fail, or nil if there is none yet.
@@ -91,21 +75,22 @@ func (c *missChecker) begin(lookup Request) stale.Miss {
 	}
 }
 
+// check applies the rule for outages, if a stand-in may have taken part in the current search, and then the caller's own check.
 func (c *missChecker) check(miss stale.Miss) error {
 	site := c.session.site
 	if site.health.hasStandInMissedSince(c.searchStart) {
-		if err := c.checkAfterStandIn(miss); err != nil {
+		if err := c.checkRejection(miss); err != nil {
 			return err
 		}
 	}
-	if site.CheckMiss == nil {
+	if site.ExtraMissCheck == nil {
 		return nil
 	}
-	return site.CheckMiss(c.session.service.Instance, miss)
+	return site.ExtraMissCheck(c.session.service.Instance, miss)
 }
 
-// checkAfterStandIn returns an error if a miss would reject a recipient, and a stand-in that may lack that recipient has just had a miss.
-func (c *missChecker) checkAfterStandIn(miss stale.Miss) error {
+// checkRejection returns an error if a miss would reject a recipient, and a stand-in that may lack that recipient has just had a miss.
+func (c *missChecker) checkRejection(miss stale.Miss) error {
 	site := c.session.site
 	rule := c.session.outageRule()
 	if rule == nil {
@@ -128,34 +113,4 @@ func (c *missChecker) checkAfterStandIn(miss stale.Miss) error {
 		}
 	}
 	return nil
-}
-
-// isAnsweredByServer implements stale.Miss.IsAnsweredByServer.
-func (c *missChecker) isAnsweredByServer(raftTable string) bool {
-	original, ok := c.session.originalOf(raftTable)
-	if !ok || original.hasMirror {
-		return false
-	}
-	// If the server has only just recovered, the stand-in may have answered an earlier lookup of the same search.
-	hasJustStoodIn := original.health.lastStandInMiss.load().After(c.searchStart)
-	return original.isHealthy() && !hasJustStoodIn
-}
-
-// A targetCache keeps the addresses to which the aliases of one Postfix instance point, because finding them means reading whole tables.
-type targetCache struct {
-	mu      sync.Mutex // guards the fields below
-	rule    *stale.Rule
-	readAt  time.Time
-	targets stale.Targets
-}
-
-func (c *targetCache) get(rule *stale.Rule, tables stale.Lister) stale.Targets {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if rule != c.rule || time.Since(c.readAt) > targetLifetime {
-		c.rule = rule
-		c.readAt = time.Now()
-		c.targets = rule.Targets(tables)
-	}
-	return c.targets
 }

@@ -59,7 +59,7 @@ type Query struct {
 	copy    copyStandIn // what standIn points to for a fallback copy
 	facts   facts
 
-	forwarded []byte         // the request as the stock service gets it
+	forwarded []byte         // the request as the stock service gets it; nil for a raft table that has no server
 	call      stock.Call     // sends forwarded
 	announced *sharing.Query // not nil while identical lookups may be waiting for this one
 
@@ -76,9 +76,9 @@ func (q *Query) StartStock(session *Session, request Request) {
 		return
 	}
 	q.table = table
-	q.copy = copyStandIn{session: session, copy: table.standIn}
+	q.copy = copyStandIn{session: session, copy: table.config}
 	q.standIn = &q.copy
-	q.facts = facts{kind: fallbackCopy, isEmptied: table.standIn.IsEmptied}
+	q.facts = facts{kind: fallbackCopy, isEmptied: table.config.IsEmptied}
 }
 
 // StartRaft begins a lookup in a raft table, which may have been migrated from a server.
@@ -93,7 +93,7 @@ func (q *Query) StartRaft(session *Session, request Request, raftTable StandIn) 
 	q.standIn = raftTable
 	q.facts = facts{
 		kind:         migratedTable,
-		isEmptied:    original.standIn.IsEmptied,
+		isEmptied:    original.config.IsEmptied,
 		isOverridden: session.site.Catalog.IsOverridden(request.RaftTable, raftTable.Key(request.Request)),
 	}
 }

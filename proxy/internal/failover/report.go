@@ -27,7 +27,7 @@ func (s *Site) UseOf(standIn fallback.Copy) Use {
 	return Use{
 		FailingSince:     server.breaker.OpenSince(standIn.Table),
 		LastAnswer:       table.lastAnswer.load(),
-		LastUsed:         table.lastFailure.load(),
+		LastUsed:         table.lastUsed.load(),
 		Answered:         table.answered.Load(),
 		Deferred:         table.deferred.Load(),
 		LastServerAnswer: server.lastAnswer.load(),

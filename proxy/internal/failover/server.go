@@ -5,10 +5,10 @@ package failover
 //
 // A lookup passes these stages, each of which can end it:
 //
-//	askServer        takes the answer to an identical lookup (share.go)
-//	waitForServer    consults the circuit breaker, which sends only occasional trials to a failing server (trial.go)
-//	waitUnlessHung   gives up when the server is found to hang (hang.go)
-//	waitAndRecord    forwards the lookup to Postfix's own proxymap(8), and tells the breaker the outcome
+//	askServer            takes the answer to an identical lookup (share.go)
+//	askThroughBreaker    consults the circuit breaker, which sends only occasional trials to a failing server (trial.go)
+//	askUnlessHung        gives up when the server is found to hang (hang.go)
+//	forwardAndDiagnose   forwards the lookup to Postfix's own proxymap(8), and tells the breaker the outcome
 
 import (
 	"context"
@@ -40,7 +40,7 @@ func (q *Query) askServer(ctx context.Context, mode nonblock.Mode) error {
 	if mode == nonblock.NoWait {
 		reply, err = q.pollServer(ctx)
 	} else {
-		reply, err = q.waitForServer(ctx)
+		reply, err = q.askThroughBreaker(ctx)
 	}
 	switch {
 	case errors.Is(err, nonblock.ErrWouldBlock):
@@ -80,7 +80,7 @@ func (q *Query) useServer() Result {
 	return q.fromServer
 }
 
-// pollServer is waitForServer without waiting. It sends a lookup only to a healthy server, for which the other stages have nothing to do.
+// pollServer is askThroughBreaker without waiting. It sends a lookup only to a healthy server, which needs no precautions.
 func (q *Query) pollServer(ctx context.Context) (wire.Reply, error) {
 	if !q.call.IsSent() && !q.table.isHealthy() {
 		return wire.Reply{}, nonblock.ErrWouldBlock
@@ -88,13 +88,13 @@ func (q *Query) pollServer(ctx context.Context) (wire.Reply, error) {
 	return q.pollStock(ctx)
 }
 
-// waitForServer returns the reply to a lookup. It fails early if the server is known to fail or hang.
-func (q *Query) waitForServer(ctx context.Context) (wire.Reply, error) {
+// askThroughBreaker returns the reply to a lookup. It fails early if the server is known to fail or hang.
+func (q *Query) askThroughBreaker(ctx context.Context) (wire.Reply, error) {
 	if !q.standIn.IsUsable() {
-		return q.waitAndRecord(ctx) // Giving up early would gain nothing, and the server may only be slow.
+		return q.forwardAndDiagnose(ctx) // Giving up early would gain nothing, and the server may only be slow.
 	}
 	for {
-		route, trial := q.table.server.breaker.Admit(q.table.standIn.Table)
+		route, trial := q.table.server.breaker.Admit(q.table.config.Table)
 		switch route {
 		case breaker.ToFallback:
 			return wire.Reply{}, errServerFails
@@ -102,18 +102,19 @@ func (q *Query) waitForServer(ctx context.Context) (wire.Reply, error) {
 			return q.runTrial(trial)
 		}
 		// An abandoned lookup is admitted again, because it may only have been stuck behind a query in another table.
-		reply, err := q.waitUnlessHung(ctx)
+		reply, err := q.askUnlessHung(ctx)
 		if !errors.Is(err, errServerHangs) || ctx.Err() != nil {
 			return reply, err
 		}
 	}
 }
 
-// waitUnlessHung forwards the request. It returns errServerHangs if the server is found to hang meanwhile.
-func (q *Query) waitUnlessHung(ctx context.Context) (wire.Reply, error) {
+// askUnlessHung forwards the request. It returns errServerHangs if the server is found to hang meanwhile.
+func (q *Query) askUnlessHung(ctx context.Context) (wire.Reply, error) {
 	unlessHung, stop := q.session.cancelIfHung(ctx, q.table, q.request.Request)
 	defer stop()
 
+	// Each request can block a process of proxymap(8), so it must first get one of a limited number of slots.
 	server := q.table.server
 	if !q.call.IsSent() {
 		select {
@@ -126,15 +127,15 @@ func (q *Query) waitUnlessHung(ctx context.Context) (wire.Reply, error) {
 			return wire.Reply{}, errServerHangs // The slot is free only because another lookup was abandoned.
 		}
 	}
-	reply, err := q.waitAndRecord(unlessHung)
+	reply, err := q.forwardAndDiagnose(unlessHung)
 	if err != nil && unlessHung.Err() != nil && !isInterrupted(ctx, err) {
 		return wire.Reply{}, errServerHangs
 	}
 	return reply, err
 }
 
-// waitAndRecord forwards the request. If that is a lookup which has run to its end, the breaker learns the outcome.
-func (q *Query) waitAndRecord(ctx context.Context) (wire.Reply, error) {
+// forwardAndDiagnose forwards the request. If that is a lookup which has run to its end, the breaker learns the outcome.
+func (q *Query) forwardAndDiagnose(ctx context.Context) (wire.Reply, error) {
 	start := time.Now()
 	reply, err := q.waitForStock(ctx)
 	if q.request.Op != wire.Lookup || ctx.Err() != nil || isInterrupted(ctx, err) {
@@ -144,7 +145,7 @@ func (q *Query) waitAndRecord(ctx context.Context) (wire.Reply, error) {
 	if err != nil {
 		status = wire.Retry
 	}
-	q.table.server.breaker.Record(q.table.standIn.Table, diagnose(status, time.Since(start)))
+	q.table.server.breaker.Record(q.table.config.Table, diagnose(status, time.Since(start)))
 	return reply, err
 }
 
@@ -161,7 +162,7 @@ func (q *Query) open(ctx context.Context, mode nonblock.Mode) (Result, error) {
 	case q.table.server.breaker.HasHang():
 		err = errServerHangs
 	default:
-		reply, err = q.waitUnlessHung(ctx)
+		reply, err = q.askUnlessHung(ctx)
 	}
 
 	if isInterrupted(ctx, err) {

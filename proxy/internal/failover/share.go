@@ -18,7 +18,7 @@ import (
 // sharedReply returns the reply to an identical lookup, or nil if this one must ask the server. If an identical lookup is under way, it
 // waits briefly, or returns nonblock.ErrWouldBlock.
 func (q *Query) sharedReply(mode nonblock.Mode) (reply []byte, err error) {
-	if q.session.site.NoSharing || !q.table.standIn.IsShareable {
+	if q.session.site.NoSharing || !q.table.config.IsShareable {
 		return nil, nil
 	}
 	if q.announced != nil {

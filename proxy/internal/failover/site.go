@@ -2,7 +2,7 @@ package failover
 
 // This file has the configuration and the long-lived state, at three levels:
 //
-//	Site      one for each proxymap server   the tables and their stand-ins, and the health of the SQL and LDAP servers
+//	Site      one for each proxy.Server      the tables and their stand-ins, and the health of the SQL and LDAP servers
 //	Caches    one for each service           answers that the clients of one Postfix instance share
 //	Session   one for each client            what that client may use, and its buffers
 
@@ -32,7 +32,7 @@ type Catalog interface {
 	// Rule returns the rule that says which misses reject a recipient in a Postfix instance, or nil if that is unknown.
 	Rule(instance string) *stale.Rule
 
-	// IsOverridden reports whether a migrated table answers for a folded key, whatever its original has.
+	// IsOverridden reports whether an operator has given a key, in lower case, a value that takes precedence over the server's.
 	IsOverridden(raftTable string, key []byte) bool
 
 	// IsDeletedDomain reports whether a key, which need not be folded, is a domain that a sync has recently deleted from a stand-in.
@@ -51,8 +51,8 @@ type Catalog interface {
 type Site struct {
 	Catalog Catalog
 
-	// CheckMiss is an additional check for Session.CheckMiss. It may be nil, and may block only in miss.IsInOriginal.
-	CheckMiss func(instance string, miss stale.Miss) error
+	// ExtraMissCheck can defer a miss for other reasons than an outage. It may be nil, and may block only in miss.IsInOriginal.
+	ExtraMissCheck func(instance string, miss stale.Miss) error
 
 	// NoSharing sends every lookup to the server, even if an identical one has just been answered.
 	NoSharing bool

@@ -51,29 +51,30 @@ func (q *Query) askStandIn() {
 	}
 	q.fromStandIn = q.standInResult(reply, nil)
 	q.facts.contradiction = q.findContradiction(reply)
-	q.facts.isDeletedDomain = !isFound && q.session.site.Catalog.IsDeletedDomain(q.table.standIn.Table, q.request.Key)
+	q.facts.isDeletedDomain = !isFound && q.session.site.Catalog.IsDeletedDomain(q.table.config.Table, q.request.Key)
 	q.facts.isMissChecked = q.isMissChecked()
 }
 
-// findContradiction says whether the server has given this relay another answer than the stand-in gives now.
+// findContradiction says whether the server has given this relay another answer than the stand-in gives now. It consults the answers
+// that Postfix has got, and then those to the agent's own lookups, which the Catalog knows.
 func (q *Query) findContradiction(answer wire.Reply) contradiction {
 	key := q.standIn.Key(q.request.Request)
 	known := q.table.health.contradictions
 	result := known.find(key, known.hashAnswer(answer.Value, answer.Status == wire.OK))
-	if result == uncontradicted && q.session.site.Catalog.IsContradicted(q.table.standIn, key, answerOf(answer)) {
+	if result == uncontradicted && q.session.site.Catalog.IsContradicted(q.table.config, key, answerOf(answer)) {
 		return changedOnServer
 	}
 	return result
 }
 
-// isMissChecked reports whether the rule of the client's Postfix instance knows how that instance uses the stand-in.
+// isMissChecked reports whether the stand-in is covered by the rule, derived from main.cf, that says which misses reject a recipient.
 func (q *Query) isMissChecked() bool {
 	rule := q.session.outageRule()
 	if rule == nil {
 		return false
 	}
 	// main.cf names a migrated table itself, so every rule knows it. A fallback copy may have been added since the rule was made.
-	return q.facts.kind == migratedTable || slices.Contains(rule.Copies, q.table.standIn.Table)
+	return q.facts.kind == migratedTable || slices.Contains(rule.Copies, q.table.config.Table)
 }
 
 // useStandIn ends the lookup with the answer of the stand-in.
@@ -103,7 +104,7 @@ func (q *Query) compareWithStandIn(live wire.Reply) {
 	key := q.standIn.Key(q.request.Request)
 	if q.facts.kind == fallbackCopy {
 		copied := fallback.Answer{Found: isInStandIn, Value: string(value)}
-		q.session.site.Catalog.Compare(q.table.standIn, key, answerOf(live), copied, err)
+		q.session.site.Catalog.Compare(q.table.config, key, answerOf(live), copied, err)
 	}
 
 	known := q.table.health.contradictions

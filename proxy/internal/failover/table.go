@@ -12,7 +12,7 @@ import (
 // gets a new one from the Catalog, so a changed configuration applies to open connections too.
 type serverTable struct {
 	name      string        // the maptype:mapname under which Postfix's own proxymap(8) knows it
-	standIn   fallback.Copy // describes a stand-in of either kind
+	config    fallback.Copy // names the stand-in, of either kind, and the server
 	hasMirror bool          // Postfix also reads the stand-in from a local file
 
 	health *tableHealth
@@ -21,10 +21,10 @@ type serverTable struct {
 
 func (s *Site) newServerTable(name string, standIn fallback.Copy) serverTable {
 	return serverTable{
-		name:    name,
-		standIn: standIn,
-		health:  s.health.table(standIn.Table),
-		server:  s.health.server(standIn.Server),
+		name:   name,
+		config: standIn,
+		health: s.health.table(standIn.Table),
+		server: s.health.server(standIn.Server),
 	}
 }
 
@@ -50,23 +50,23 @@ func (s *Session) originalOf(raftTable string) (t serverTable, ok bool) {
 
 // isHealthy reports whether lookups can go to the server without precautions.
 func (t *serverTable) isHealthy() bool {
-	return !t.standIn.IsEmptied && t.server.breaker.IsClosed(t.standIn.Table)
+	return !t.config.IsEmptied && t.server.breaker.IsClosed(t.config.Table)
 }
 
 // failingSince returns the zero time unless the table's last lookup has failed.
 func (t *serverTable) failingSince() time.Time {
-	return t.server.breaker.OpenSince(t.standIn.Table)
+	return t.server.breaker.OpenSince(t.config.Table)
 }
 
 // appendLookup appends a lookup in this table, with the protocol version and the flags of a client's request. proxymap(8) then uses the
 // table that it has already opened, instead of opening it again with other flags.
-func (t *serverTable) appendLookup(dst []byte, like *wire.Request, key []byte) []byte {
+func (t *serverTable) appendLookup(dst []byte, clientRequest *wire.Request, key []byte) []byte {
 	lookup := wire.Request{
 		Op:            wire.Lookup,
-		Version:       like.Version,
+		Version:       clientRequest.Version,
 		Table:         []byte(t.name),
-		InstanceFlags: like.InstanceFlags,
-		Flags:         like.Flags | like.InstanceFlags | dict.Fixed, // Without Fixed, proxymap(8) might skip the lookup.
+		InstanceFlags: clientRequest.InstanceFlags,
+		Flags:         clientRequest.Flags | clientRequest.InstanceFlags | dict.Fixed, // Without Fixed, proxymap(8) might skip the lookup.
 		Key:           key,
 	}
 	return lookup.Append(dst)

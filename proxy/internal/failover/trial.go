@@ -23,6 +23,8 @@ func (q *Query) runTrial(trial *breaker.Trial) (wire.Reply, error) {
 	// The trial may outlast the query, so it must refer to none of the query's memory.
 	service := q.session.service.Stock
 	lookup := bytes.Clone(q.forwarded)
+
+	// A table also gets trials while another one on its server hangs. It then has no failure to disprove, and needs no second query.
 	var knownLookup []byte
 	if hasFailed := !q.table.failingSince().IsZero(); hasFailed {
 		knownLookup = q.session.site.encodeKnownLookup(q.table, q.request.Request)
@@ -81,13 +83,14 @@ func diagnose(status wire.Status, took time.Duration) breaker.Outcome {
 }
 
 // encodeKnownLookup returns the lookup of a known key with the flags of a client's request, or nil if the table has no such key.
-func (s *Site) encodeKnownLookup(t serverTable, like *wire.Request) []byte {
-	stored, err := s.Catalog.State(t.standIn.Table)
+func (s *Site) encodeKnownLookup(t serverTable, clientRequest *wire.Request) []byte {
+	stored, err := s.Catalog.State(t.config.Table)
 	if err != nil {
 		return nil
 	}
-	for key := range s.Catalog.Copies().Resolving(stored).Entries(t.standIn.Table) {
-		return t.appendLookup(nil, like, key)
+	// Any key with a value will do, so the first one is used.
+	for key := range s.Catalog.Copies().Resolving(stored).Entries(t.config.Table) {
+		return t.appendLookup(nil, clientRequest, key)
 	}
 	return nil
 }

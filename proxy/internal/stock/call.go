@@ -71,7 +71,7 @@ func (c *Call) IsSent() bool {
 
 // Wait blocks until the reply has arrived, and returns it. Calling Wait again repeats the request.
 func (c *Call) Wait(ctx context.Context) (reply []byte, err error) {
-	defer c.Close()
+	defer c.Close() // This resets the state, but leaves the bytes of the returned reply intact.
 	if c.conn != nil {
 		err := c.conn.readList(ctx)
 		if err == nil {
