@@ -32,6 +32,8 @@ func (a *app) argumentHint(cmd *cobra.Command, args []string, err error) string 
 	switch {
 	case isMissing && commandName(cmd) == "remove":
 		return hint.RemoveIsForNodes
+	case commandName(cmd) == "join":
+		return hint.ForJoinAddress(args[0])
 	case !isTableArgument(cmd, 0):
 		return ""
 	case isMissing, isInvalid && dict.CheckTableName(args[0]) != nil:

@@ -33,6 +33,10 @@ func newKeygenCommand(a *app) *cobra.Command {
   install -m 640 -g postraft /dev/null /etc/postraft/secret &&
   postraft keygen > /etc/postraft/secret
 
+For a trial without root, this is enough:
+
+  (umask 077 && postraft keygen >secret)
+
 With --add, it appends the secret to an existing secret file and prints its fingerprint instead. This is the first step of
 rotating the secret of a running cluster. See: postraft keyring --help`,
 		Example: `  postraft keygen

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"math"
 	"slices"
 	"strings"
@@ -10,6 +11,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/cluster/trust"
+	"postraft/cmd/internal/setup"
 	"postraft/ops/api"
 )
 
@@ -26,8 +28,12 @@ type (
 func newMembersCommand(a *app) *cobra.Command {
 	var byPostfix bool
 	cmd := &cobra.Command{
-		Use:     "members",
-		Short:   "List the members of the cluster",
+		Use:   "members",
+		Short: "List the members of the cluster",
+		Long: `Lists the members of the cluster. A new node is a nonvoter at first. It gets a vote automatically once it has been
+healthy for a few seconds, unless it runs with --nonvoter or the cluster has enough voters.
+
+To add a node, use "postraft invite" or "postraft join". To remove one, use "postraft leave" or "postraft remove".`,
 		Example: "  postraft members\n  postraft members --postfix",
 		Args:    exactArgs(0),
 		RunE: a.runE(func(ctx context.Context, _ []string) error {
@@ -94,9 +100,18 @@ Give a member's gossip address, whose default port is 7951, or the address that 
 
 The cluster must exist already. To form one, see "postraft init --help" or "postraft agent --help".`,
 		Example: "  postraft join mx1.example.com mx2.example.com",
-		Args:    rangeArgs(1, math.MaxInt),
+		Args:    cobra.MatchAll(rangeArgs(1, math.MaxInt), refuseInvitation),
 		RunE:    a.runE(a.runJoin),
 	}
+}
+
+// refuseInvitation rejects an invitation that is given instead of an address. An invitation contains the cluster secret, and the error
+// for a host name that cannot be resolved would repeat it.
+func refuseInvitation(_ *cobra.Command, args []string) error {
+	if slices.ContainsFunc(args, setup.ContainsInvitation) {
+		return errors.New(`this command takes the address of a member; to use an invitation, paste it into "postraft init --join -"`)
+	}
+	return nil
 }
 
 func (a *app) runJoin(ctx context.Context, addresses []string) error {

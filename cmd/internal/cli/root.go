@@ -71,7 +71,7 @@ func NewRootCommand(config Config) *cobra.Command {
 
 func (a *app) addGlobalFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&a.runDir, "run-dir", cmp.Or(a.getenv("POSTRAFT_RUN_DIR"), api.DefaultRunDir),
-		"`directory` of the agent's admin.sock")
+		"`directory` of the agent's admin.sock; can be set with POSTRAFT_RUN_DIR")
 	// The variable is not POSTRAFT_API, because that is a setting of the agent.
 	flags.StringVar(&a.apiURL, "api", a.getenv("POSTRAFT_API_URL"),
 		"`URL` of an agent on another host, such as https://mx1.example.com:7953")

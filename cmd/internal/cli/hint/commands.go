@@ -41,6 +41,8 @@ func ForCommand(parent, word string) string {
 		return "use: postraft token revoke NAME"
 	case parent == "snapshot" && isAdd:
 		return howToBackUp
+	case parent == "snapshot" && isOneOf(word, "status info verify"):
+		return "use: postraft snapshot inspect FILE"
 	case parent == "source" && isAdd:
 		return howToAddSource
 	default:
@@ -87,7 +89,7 @@ func forTopLevel(word string) string {
 	case "health", "ping", "info", "state", "stats":
 		return `"postraft status" describes this node, and "postraft table info NAME" a table`
 	case "node", "nodes", "peers", "cluster", "leader":
-		return `"postraft members" lists the nodes; ` + howToAddNode
+		return howToManageNodes
 	case "block", "blacklist", "deny", "allow", "whitelist":
 		return "add an entry to an access table with: postraft put TABLE KEY REJECT (or OK)"
 	case "unblock":
@@ -95,7 +97,7 @@ func forTopLevel(word string) string {
 	case "login", "user", "users", "passwd", "console", "web", "ui":
 		return "the console and the API need a token: postraft token create NAME"
 	default:
-		return ""
+		return forClusterCommand(word)
 	}
 }
 
@@ -160,7 +162,9 @@ func forSurplusArguments(command string) string {
 		return "give only the recipient, since main.cf selects the tables"
 	case "adopt":
 		return "select a Postfix instance with --config-dir, and tables with --only; --apply carries out the plan"
-	case "init", "invite", "members":
+	case "members":
+		return howToManageNodes
+	case "init", "invite":
 		return howToAddNode
 	case "leave":
 		return "run it on the node that is to leave; for a node that is permanently down, use: postraft remove NAME"

@@ -11,6 +11,9 @@ func ForFlag(command, typed string, flags []string) string {
 	if advice := forPostmapOption(typed); advice != "" && command == "" {
 		return advice
 	}
+	if advice := forClusterFlag(command, typed, flags); advice != "" {
+		return advice
+	}
 	var similar []string
 	for _, flag := range flags {
 		if Resembles(typed, flag) || slices.Contains(flagsMeantBy(typed), flag) {
