@@ -45,7 +45,7 @@
 // on the key, the seed and all steps, and keeps the agents' logs. The same seed gives the same steps, but the load differs in each run.
 //
 // "make test" has a short run, which always includes a power cut of all nodes, a crash and a partition. "make test-all" adds a run with
-// each fault once. Both share the machine with other tests, so for I7 they only check that no request hangs.
+// each fault once. Both share the machine with other tests, so for I7 and I16 they only check that nothing hangs.
 //
 // Environment variables have the settings:
 //

@@ -181,7 +181,7 @@ func slowDiskRestart(r *rand.Rand) act {
 
 // awaitWrites waits until each of the nodes has acknowledged a write.
 func (l *load) awaitWrites(ctx context.Context, nodes []*node) error {
-	return until(ctx, readyLimit, func() error {
+	return until(ctx, l.s.recoveryLimit(readyLimit), func() error {
 		for _, n := range nodes {
 			c := l.s.session(n, "awaiter")
 			out := c.update(savedTable, "probe-"+n.name, fmt.Sprint(l.s.record.now()))
