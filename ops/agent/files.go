@@ -49,7 +49,10 @@ func (a *fullAgent) newFileWatcher(ctx context.Context, settings *Settings, file
 		a.log.Warn("cannot read the digest of the last import", "table", file.table, "err", err)
 	}
 	format, _ := settings.watchFormat(file.table) // validated by Load
-	path := a.pathToWatch(ctx, file)
+
+	// The rules for a file depend on whether it is published, which is not known before the first check.
+	a.migrations.CheckOnce(ctx)
+	path := a.pathToWatch(file)
 	return &filewatch.Watcher{
 		Table:   file.table,
 		Path:    path,
@@ -80,12 +83,11 @@ func (a *fullAgent) newFileWatcher(ctx context.Context, settings *Settings, file
 
 // pathToWatch returns the path of a watch_file, with one exception. For a cdb table, "adopt --watch" of version 1.7 has put the path of the
 // text into the setting, although Postfix reads only the database. That database is watched instead, if the agent may read it.
-func (a *fullAgent) pathToWatch(ctx context.Context, file watchedFile) string {
+func (a *fullAgent) pathToWatch(file watchedFile) string {
 	database := dict.Name{Type: "cdb", Map: file.path}
 	if err := adopted.CheckReadable(dbfile.FileOf(database.String())); err != nil {
 		return file.path
 	}
-	a.migrations.Check(ctx) // Right after a start, the published files are not known yet.
 	if published, _ := a.migrations.PublishedFile(file.table); published != database {
 		return file.path
 	}

@@ -289,7 +289,7 @@ func (w *Watcher) markSettled(ctx context.Context, err error) {
 	w.busy = busyState{}
 	w.report(ctx, err)
 	w.countdown = pollsUntilRetry(err)
-	w.wasRefused = err != nil && w.lastTable.Name != ""
+	w.wasRefused = err != nil && (w.lastTable.Name != "" || w.state == filestate.Outdated)
 }
 
 func (w *Watcher) pollBusy(ctx context.Context) {

@@ -21,6 +21,9 @@ import (
 //   - the table is missing or empty, or
 //   - the table still has exactly the entries that were migrated from the file, or
 //   - the table differs from the file only in keys that have been edited while this Watcher was running.
+//
+// A published file, which "postraft adopt --watch" has set up, does not even create a missing table. That command has created the table, so
+// the cluster must have lost its data since. The operator is probably about to restore a snapshot, which the file must not overwrite.
 
 // maxFirstAttempts is how often a first import is tried while others keep writing to the table.
 const maxFirstAttempts = 3
@@ -32,6 +35,11 @@ func (w *Watcher) isFirstImport() bool {
 
 // importFirst imports the file if that is safe. Otherwise the error has the kind api.Changed.
 func (w *Watcher) importFirst(ctx context.Context, opts tables.ImportOptions, file tablefile.File) (tables.ImportResult, error) {
+	isTableMissing := w.lastTable.Name == ""
+	if isTableMissing && w.current.IsPublished && w.AdoptedDigest == "" {
+		return tables.ImportResult{}, api.Errorf(api.Changed, "the table does not exist, and a backup may have newer entries than the file").
+			Advise("restore a snapshot if you have one; then run: %s", filestate.PublishCommand(w.Table))
+	}
 	if w.AdoptedDigest != "" {
 		ifAsAdopted := opts
 		ifAsAdopted.IfDigest = w.AdoptedDigest

@@ -6,12 +6,15 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"postraft/cluster/clustertest"
 	"postraft/dict/testkit"
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
+	"postraft/ops/internal/filestate"
+	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/service"
 	"postraft/ops/sourcesync"
 	"postraft/ops/tables"
@@ -102,5 +105,31 @@ func TestFirstImport_TwoWatchers(t *testing.T) {
 			}
 			node.Want("t", "a", otherValue)
 		})
+	}
+}
+
+// TestFirstImport_RebuiltCluster ensures that a published file neither creates its table in an empty cluster, nor overwrites the table that
+// is then restored, and that it is published again once the two are equal.
+func TestFirstImport_RebuiltCluster(t *testing.T) {
+	s := newSites(t)(t, "table")
+	s.SaveDigest = func(string) error { return nil }
+	wantRefusal := func(content string) {
+		t.Helper()
+		if s.content() != content || !strings.Contains(s.warning(), "adopt --apply --keep --watch "+s.Table) {
+			t.Fatalf("table: %s; warning: %s", s.content(), s.warning())
+		}
+	}
+	s.prepare(filestate.Poll{IsPublished: true})
+	s.settle("a 1\n")
+	wantRefusal("no table")
+
+	opstest.Import(t, s.node, s.Table, opstest.Pairs("a", "1", "newer", "1"))
+	s.prepare(filestate.Poll{IsPublished: true, WasRestored: true})
+	s.wait(1)
+	wantRefusal("a=1 newer=1 ")
+
+	s.settle("a 1\nnewer 1\n")
+	if s.warning() != "" {
+		t.Errorf("an equal file causes the warning: %s", s.warning())
 	}
 }

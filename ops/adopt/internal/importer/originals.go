@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -34,6 +35,7 @@ type OriginalEdits struct {
 
 	duplicateUpdates []duplicateUpdate // for SQL and LDAP tables
 	fileEdits        []fileEdit        // for table files
+	lostTables       []lostTable       // for watched files; see publish.go
 }
 
 // FindOriginalEdits returns the edits for the tables that a relay uses according to the wanted record. It changes nothing.
@@ -64,10 +66,8 @@ func FindOriginalEdits(ctx context.Context, p *plan.Plan, wanted *adopted.Record
 func (o *OriginalEdits) Commit(ctx context.Context, report func(step string)) error {
 	duplicateErr := o.updateDuplicates(ctx, report)
 	fileErr := o.commitFileEdits(ctx, report)
-	if duplicateErr != nil {
-		return duplicateErr
-	}
-	return fileErr
+	creationErr := o.createLostTables(ctx)
+	return cmp.Or(duplicateErr, fileErr, creationErr)
 }
 
 // AskForCheck makes the agent look for edited originals and for undone parts of the migration now. An error is ignored, because the

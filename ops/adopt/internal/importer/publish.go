@@ -24,6 +24,7 @@ import (
 	"postraft/ops/client"
 	"postraft/ops/internal/feature/adopted"
 	"postraft/ops/internal/postfix/dbfile"
+	"postraft/ops/tables"
 )
 
 // An overwrite describes what a file would do to its raft table. Both lists contain keys, or the rules of a pattern table.
@@ -110,7 +111,7 @@ func isResumed(p *plan.Plan, raftTable string) bool {
 	isNamedAgain := slices.ContainsFunc(p.Tables, func(t *plan.Table) bool {
 		return t.PublishedAs == raftTable && t.RaftTable == "" && p.IsToBeWatched(t)
 	})
-	return isNamedAgain && agent.HasTable(raftTable) && adopted.Store(agent.DataDir).ImportedDigest(raftTable) == ""
+	return isNamedAgain && adopted.Store(agent.DataDir).ImportedDigest(raftTable) == ""
 }
 
 // isUnchangedSinceMigration reports whether a raft table still has the entries that were migrated from this host's file. The file is
@@ -128,6 +129,11 @@ func (o *OriginalEdits) checkWatchedFile(ctx context.Context, p *plan.Plan, file
 		return api.Errorf(api.Config, "--watch %s: read %s: %v", file.Table, file.Path, err)
 	}
 	table, err := fetchTable(ctx, o.agent, file.Table)
+	if api.HasKind(err, api.NoTable) {
+		o.lostTables = append(o.lostTables, lostTable{file: file, entries: inFile})
+		o.Descriptions = append(o.Descriptions, fmt.Sprintf("%s to the raft table %s, which is created again", file.Path, file.Table))
+		return nil
+	}
 	if err != nil {
 		return err
 	}
@@ -160,6 +166,25 @@ func (o *OriginalEdits) checkWatchedFile(ctx context.Context, p *plan.Plan, file
 		return differs.Advise("nothing was changed; the file only adds entries; to publish them, repeat the command with --keep")
 	default:
 		return differs.Advise("nothing was changed; they differ in: %s; %s", verify.Abridge(found.lost), plan.OverwriteAdvice(file.Table))
+	}
+	return nil
+}
+
+// A lostTable is the raft table of a published file in a cluster that was rebuilt without it.
+type lostTable struct {
+	file    api.AdoptedFile
+	entries *packed.Table // of the file
+}
+
+// createLostTables creates the lost tables from their files. It fails if somebody has restored one of them meanwhile.
+func (o *OriginalEdits) createLostTables(ctx context.Context) error {
+	for _, lost := range o.lostTables {
+		tableType, _ := dict.SourceOptions{}.ForType(lost.file.Type)
+		var versionOfMissingTable uint64
+		options := tables.ImportOptions{Type: tableType, NoUTF8: lost.file.NoUTF8, Force: true, IfVersion: &versionOfMissingTable}
+		if _, err := o.agent.Import(ctx, lost.file.Table, options, lost.entries.All()); err != nil {
+			return fmt.Errorf("create the raft table %s: %w", lost.file.Table, err)
+		}
 	}
 	return nil
 }

@@ -62,6 +62,7 @@ func TestCheckWatchedFiles_AfterReset(t *testing.T) {
 	agent := adopttest.Agent(t)
 	for name, test := range map[string]struct {
 		options   plan.Options
+		isLost    bool
 		inFile    string
 		want      string
 		wantError string
@@ -69,17 +70,17 @@ func TestCheckWatchedFiles_AfterReset(t *testing.T) {
 		"added":     {options: plan.Options{Keep: true, Watch: []string{"added"}}, inFile: "a 1\nb 1\nc 1\n", want: "a=1 b=1 c=1"},
 		"lacking":   {options: plan.Options{Keep: true, Watch: []string{"lacking"}}, inFile: "a 1\n", want: "a=1 b=1", wantError: "--only lacking"},
 		"replaced":  {options: plan.Options{Replace: true, Watch: []string{"replaced"}}, inFile: "c 1\n", want: "c=1"},
+		"lost":      {options: plan.Options{Keep: true, Watch: []string{"lost"}}, isLost: true, inFile: "c 1\n", want: "c=1"},
 		"not-named": {options: plan.Options{Keep: true}, inFile: "a 1\nb 1\nc 1\n", want: "a=1 b=1"},
 	} {
-		fill(t, agent, name, "a", "1", "b", "1")
+		if !test.isLost {
+			fill(t, agent, name, "a", "1", "b", "1")
+		}
 		file := api.AdoptedFile{Table: name, Path: filepath.Join(t.TempDir(), name), Type: dict.TypeHash}
 		opstest.WriteOldFile(t, file.Path, test.inFile, 0o644)
 		p := mustPlan(t, test.options)
 		p.Options.Apply = true
 		p.Tables = []*plan.Table{{PublishedAs: name}}
-		existing, err := agent.Tables(t.Context())
-		adopttest.Must(t, err)
-		p.Observed.Agent.Status.Tables = existing
 
 		edits := &OriginalEdits{agent: agent}
 		adopttest.WantError(t, name, edits.CheckWatchedFiles(t.Context(), p, []api.AdoptedFile{file}), test.wantError)

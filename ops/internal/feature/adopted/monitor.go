@@ -139,6 +139,13 @@ func (m *Monitor) Check(ctx context.Context) {
 	m.isFailing = err != nil
 }
 
+// CheckOnce does a Check unless one has been completed.
+func (m *Monitor) CheckOnce(ctx context.Context) {
+	if m.published.Load() == nil {
+		m.Check(ctx)
+	}
+}
+
 // checkLocked finds the migrated instances, decides which original files to track, and posts what differs in either. A failure to store
 // its state does not keep it from posting.
 func (m *Monitor) checkLocked(ctx context.Context) error {

@@ -77,6 +77,7 @@ func forecastFor(t *testing.T, settings string) forecast.Forecast {
 		"boxes":   {"ann@box.test": "x"},
 		"routes":  {"ann@box.test": "lmtp:inet:store.example.com"},
 		"closed":  {"box.test": "error:no such user"},
+		"self":    {"box.test": "smtp:[mx.example.com]"},
 		"valid":   {"ann@box.test": "OK"},
 		"guarded": {"ann@box.test": "OK", "box.test": "REJECT"},
 	}
@@ -100,6 +101,7 @@ func TestMake(t *testing.T) {
 		gaps      []string // a part of each, with "minor: " before it if it is one
 	}{
 		{deferring: "aliases"},
+		{settings: "virtual_mailbox_maps = hash:/lists proxy:raft:boxes; transport_maps = proxy:raft:self hash:/lists", deferring: "boxes"},
 		{settings: "virtual_alias_domains = proxy:mysql:/copied.cf", deferring: "aliases"},
 		{
 			settings: "mydestination = localhost; local_recipient_maps = proxy:raft:users; " + accessOf + "valid, reject_non_fqdn_recipient",

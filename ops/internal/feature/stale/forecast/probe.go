@@ -136,7 +136,7 @@ func (p probe) valueIn(table string) string {
 	return ""
 }
 
-// trace returns the fate of the message in a scenario. It corrects the tracer's result for three things that the tracer does not model.
+// trace returns the fate of the message in a scenario. It corrects the tracer's result for some things that the tracer does not model.
 func (p probe) trace(s scenario) fate {
 	tables := &assumedTables{probe: p, scenario: s}
 	tracer := route.Tracer{Config: p.setup.Config, Lookup: tables.answer, ReadFile: p.readFile}
@@ -151,11 +151,30 @@ func (p probe) trace(s scenario) fate {
 		return p.fateOfVerification(tracer, result) // Address verification decides before the message is accepted.
 	case traced == handedOver && tables.hasCatchAll:
 		return unharmed // An entry for @domain declares all its addresses valid.
+	case traced == bounces && loopsBack(result) && p.hasListManager():
+		return unharmed // The domain is routed to this host for its lists, each of which has a transport in a local table.
 	case traced == bounces && p.hasLagQuery(s.stale):
 		return deferred // The delivery status filter turns the bounce into a deferral.
 	default:
 		return traced
 	}
+}
+
+func loopsBack(result route.Result) bool {
+	return slices.ContainsFunc(result.Destinations, func(each route.Destination) bool { return each.Cause == route.CauseMailLoop })
+}
+
+// hasListManager reports whether a table outside postraft provides both recipients and their transports, as Mailman's does.
+func (p probe) hasListManager() bool {
+	transportTables := dict.Words(p.setup.Config.Value("transport_maps"))
+	for _, class := range p.plan.Classes {
+		for _, table := range dict.Words(p.setup.Config.Value(class.Recipients)) {
+			if p.setup.RaftTableBehind(table) == "" && slices.Contains(transportTables, table) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // hasLagQuery reports whether virtual(8) defers mail for an unknown mailbox while a table is stale. The tracer does not model that filter.
