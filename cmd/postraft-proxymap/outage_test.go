@@ -12,15 +12,21 @@ import (
 // TestCopyTables_Describe ensures that the status says when a standby stops answering, and why one cannot judge a miss.
 func TestCopyTables_Describe(t *testing.T) {
 	stored := newFixture(t).newCopy()
+	deciders := map[string]stale.Decider{"raft:recipients": {}}
 	for name, test := range map[string]struct {
 		rule  *stale.Rule
 		limit time.Duration
 		want  master.Outage
 	}{
-		"no rule":  {want: master.Outage{Problem: errNoRule.Error()}},
-		"no limit": {rule: &stale.Rule{}, want: master.Outage{Confirmed: stored.Confirmed}},
+		"no rule":          {want: master.Outage{Problem: errNoRule.Error()}},
+		"no limit":         {rule: &stale.Rule{Deciders: deciders}, want: master.Outage{Confirmed: stored.Confirmed}},
+		"nothing to defer": {rule: &stale.Rule{}, want: master.Outage{Confirmed: stored.Confirmed, DefersNone: true}},
+		"a gap": {
+			rule: &stale.Rule{Deciders: deciders, Gaps: []string{"local_recipient_maps"}},
+			want: master.Outage{Confirmed: stored.Confirmed, Gaps: "local_recipient_maps"},
+		},
 		"a limit": {
-			rule:  &stale.Rule{},
+			rule:  &stale.Rule{Deciders: deciders},
 			limit: time.Hour,
 			want:  master.Outage{Confirmed: stored.Confirmed, Expires: stored.Confirmed.Add(time.Hour)},
 		},

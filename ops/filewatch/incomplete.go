@@ -2,11 +2,14 @@ package filewatch
 
 // No event says that a script has finished writing a text file. Even a rename does not: "sed -i /ann/d FILE" renames a new file into
 // place, and the script's next command may append ann's new line. An entry that is added too early does no harm, but one that is deleted
-// too early makes the other relays reject mail. So the more a version of a text deletes, the longer it must stay unchanged:
+// too early makes the other relays reject mail. So the more a version of the file deletes, the longer it must stay unchanged:
 //
 //	it was renamed into place, and only adds keys   no wait
 //	it is within the table's removal limit          five seconds
 //	it exceeds the default removal limit            one minute if the file is published; otherwise it is refused
+//
+// The removal limit is the share of a table that one import may delete: half, unless the operator has set max-removal. Watcher.pollStable
+// counts the waits, and Watcher.importIfChanged applies the limit.
 //
 // A file is published if "postraft adopt --watch" has set it up: Postfix on this host reads the file, and the table is its copy for the
 // other relays. A database needs none of these waits, because Postfix itself uses it as soon as postmap(1) has built it.
@@ -26,7 +29,7 @@ const pollsUntilTrusted = 60
 // errHeld is the result of an import that has to wait for pollsUntilTrusted. It makes the table stale, but causes no warning.
 var errHeld = api.Errorf(api.Retry, "it lacks most entries of the table, and may be only partly written")
 
-// importAdditions imports a text if it only adds keys to an existing table, and reports whether it did. It returns no error, because the
+// importAdditions imports a text file if it only adds keys to an existing table, and reports whether it did. It returns no error, because the
 // file is read again once it is stable, and any failure is reported then.
 func (w *Watcher) importAdditions(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, importTimeout)
@@ -56,8 +59,15 @@ func (w *Watcher) mayExceedRemovalLimit(v *version) bool {
 	if !w.current.IsPublished || hasOwnLimit {
 		return false
 	}
-	isEmpty := pattern.Count(v.file.All()) == 0
-	lost := v.table.Entries - v.table.Temporary - v.file.Len() // The comments of a pattern table count as entries, and may remain.
-	isEmptied := w.current.ListsRecipients && isEmpty && lost >= catalog.MinEmptiedEntries
-	return !isEmptied
+	return !(w.current.ListsRecipients && emptiesLargeTable(v))
+}
+
+// emptiesLargeTable reports whether a version has no entries, while its table has many.
+func emptiesLargeTable(v *version) bool {
+	if pattern.Count(v.file.All()) > 0 {
+		return false
+	}
+	permanentEntries := v.table.Entries - v.table.Temporary
+	remainingComments := v.file.Len() // A pattern table stores its comments as entries.
+	return permanentEntries-remainingComments >= catalog.MinEmptiedEntries
 }

@@ -12,11 +12,10 @@ package filewatch
 
 import (
 	"bytes"
+	"hash/fnv"
 	"iter"
 	"net/netip"
 	"slices"
-
-	"github.com/zeebo/xxh3"
 
 	"postraft/dict"
 )
@@ -27,9 +26,15 @@ type keyHashes []uint64
 func hashKeys(v *version) keyHashes {
 	hashes := make(keyHashes, 0, v.file.Len())
 	for key := range keysOf(v) {
-		hashes = append(hashes, xxh3.Hash(key))
+		hashes = append(hashes, hashKey(key))
 	}
 	return hashes
+}
+
+func hashKey(key []byte) uint64 {
+	hash := fnv.New64a()
+	hash.Write(key)
+	return hash.Sum64()
 }
 
 // keysOf returns the keys of a version. For a pattern table, whose entries are its lines, it returns the first word of each line.
@@ -63,7 +68,7 @@ func hasReturnedKey(imported keyHashes, first, second *version) bool {
 
 	onlyInSecond := map[uint64]bool{}
 	for key := range keysOf(second) {
-		hash := xxh3.Hash(key)
+		hash := hashKey(key)
 		_, isInFirst := slices.BinarySearch(inFirst, hash)
 		if !isInFirst && !isAddressOrNetwork(key) {
 			onlyInSecond[hash] = true

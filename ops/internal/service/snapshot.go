@@ -11,7 +11,6 @@ import (
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
-	"postraft/ops/internal/filestate"
 	"postraft/ops/tables"
 )
 
@@ -77,11 +76,9 @@ func (s *Service) resyncWarnings(restored []string) []api.Warning {
 // rememberSources keeps restored tables from freezing unnoticed in a cluster that lacks their sources. It returns one warning for all.
 func (s *Service) rememberSources(sources map[string]string) []api.Warning {
 	var lost []string
-	lostSources := map[string]string{}
 	for _, table := range slices.Sorted(maps.Keys(sources)) {
 		if s.sources.Remember(table, sources[table]) {
 			lost = append(lost, table)
-			lostSources[table] = sources[table]
 		}
 	}
 	if len(lost) == 0 {
@@ -93,16 +90,12 @@ func (s *Service) rememberSources(sources map[string]string) []api.Warning {
 		facts = fmt.Sprintf("table %s was synchronized from %s, and is stale until a node defines that again", lost[0], sources[lost[0]])
 		example = lost[0]
 	}
-	steps := "run on each relay: postraft adopt --apply --keep"
-	if unwatched := filestate.TablesWithFiles(lostSources); len(unwatched) > 0 {
-		steps = "run on the relay that had the watched files: " + filestate.PublishCommand(unwatched...) +
-			"; run on each other relay: postraft adopt --apply --keep"
-	}
 	return []api.Warning{{
 		Kind:  api.WarnSourceOwned,
 		Table: lost[0],
 		Text:  facts,
-		Advice: "to finish a rebuild, " + steps + "; then add what is still missing in: " +
+		Advice: "to finish a rebuild, run on each relay: postraft adopt --apply --keep; " +
+			"where a program writes a table, run instead: postraft adopt --apply --keep --watch TABLE; then add what is still missing in: " +
 			"postraft source list; only if a source is gone permanently, run: postraft source forget " + example,
 	}}
 }

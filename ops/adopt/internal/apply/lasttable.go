@@ -1,7 +1,8 @@
 package apply
 
 // During an outage, postraft defers an unknown recipient by failing the last lookup of Postfix's search. It cannot do that if the last
-// table of a parameter is a watched file, which Postfix reads itself. An empty raft table after that file closes the gap:
+// table of a parameter is a watched file, which Postfix reads itself. An empty raft table after that file solves this. Postfix reaches it
+// only if no other table has the recipient, so a temporary error from it delays no valid mail:
 //
 //	relay_recipient_maps = proxy:raft:recipients, hash:/var/lib/mailman3/data/postfix_lmtp, proxy:raft:last_relay_recipient
 //
@@ -22,10 +23,11 @@ func (r *Relay) lastTableCommands(ctx context.Context, parameters []string) ([]s
 	if len(parameters) == 0 {
 		return nil, nil
 	}
-	config := r.config.Steps
+	configDir := r.config.Steps.ConfigDir // This is empty for the default instance.
+	runPostfixCommand := postcmd.Commands(r.master.ConfigDir)
 	var commands []string
 	for _, parameter := range parameters {
-		value, stderr, err := postcmd.Commands(r.master.ConfigDir)(ctx, "postconf", nil, "-h", parameter)
+		value, stderr, err := runPostfixCommand(ctx, "postconf", nil, "-h", parameter)
 		if err != nil {
 			return nil, postcmd.CommandError("postconf", stderr, err)
 		}
@@ -36,15 +38,21 @@ func (r *Relay) lastTableCommands(ctx context.Context, parameters []string) ([]s
 			commands = append(commands, r.postraftCommand("table", "create", table))
 		}
 		line := fmt.Sprintf("%s = %s, %s%s", parameter, strings.TrimSpace(string(value)), observe.RaftPrefix, table)
-		commands = append(commands, observe.PostfixCommand("postconf", config.ConfigDir)+" "+observe.QuoteAll([]string{"-e", line}))
+		commands = append(commands, observe.PostfixCommand("postconf", configDir)+" "+observe.QuoteAll([]string{"-e", line}))
 	}
 
 	// The repair approves the new tables in proxy_read_maps if necessary, and gives virtual(8) a local copy, which it needs.
 	repair := []string{"adopt", "--apply", "--repair", "--keep", "--yes"}
-	if config.ConfigDir != "" {
-		repair = append(repair, "--config-dir", config.ConfigDir)
+	if configDir != "" {
+		repair = append(repair, "--config-dir", configDir)
 	}
-	return append(commands, r.postraftCommand(repair...), config.Reload()), nil
+	commands = append(commands, r.postraftCommand(repair...))
+
+	// The commands must stop at the first failure, because Postfix defers mail if main.cf names a missing table.
+	for i := range commands {
+		commands[i] += " &&"
+	}
+	return append(commands, r.config.Steps.Reload()), nil
 }
 
 // postraftCommand returns a shell command that reaches this relay's agent.

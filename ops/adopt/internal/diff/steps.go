@@ -136,7 +136,7 @@ func ForApply(ctx context.Context, p *plan.Plan, agent *client.Client, config St
 	if err != nil {
 		return nil, err
 	}
-	if err := originalEdits.CheckWatchedFiles(ctx, p, wanted.Watches); err != nil {
+	if err := originalEdits.AddWatchedFiles(ctx, p, wanted.Watches); err != nil {
 		return nil, err
 	}
 	steps.originalEdits = originalEdits

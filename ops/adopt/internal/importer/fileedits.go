@@ -38,7 +38,7 @@ type fileEdit struct {
 
 	hasLocalAliases bool // local(8) looks up aliases in the raft table
 	isNamed         bool // --only names the table, which accepts commands and files in it
-	replacesTable   bool // the raft table becomes equal to the file, however much that deletes; see publish.go
+	replacesTable   bool // the raft table becomes equal to the file, however much that deletes; see republish.go
 }
 
 // findFileEdits adds the table files that the agent has found edited.

@@ -35,7 +35,7 @@ type OriginalEdits struct {
 
 	duplicateUpdates []duplicateUpdate // for SQL and LDAP tables
 	fileEdits        []fileEdit        // for table files
-	lostTables       []lostTable       // for watched files; see publish.go
+	lostTables       []lostTable       // for watched files; see losttables.go
 }
 
 // FindOriginalEdits returns the edits for the tables that a relay uses according to the wanted record. It changes nothing.

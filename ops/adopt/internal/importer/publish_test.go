@@ -56,8 +56,8 @@ func TestCompare_KeepAndWatch(t *testing.T) {
 	}
 }
 
-// TestCheckWatchedFiles_AfterReset ensures the same for a host that has kept its configuration, and lost only the agent's data.
-func TestCheckWatchedFiles_AfterReset(t *testing.T) {
+// TestAddWatchedFiles_AfterReset ensures the same for a host that has kept its configuration, and lost only the agent's data.
+func TestAddWatchedFiles_AfterReset(t *testing.T) {
 	t.Parallel()
 	agent := adopttest.Agent(t)
 	for name, test := range map[string]struct {
@@ -83,7 +83,7 @@ func TestCheckWatchedFiles_AfterReset(t *testing.T) {
 		p.Tables = []*plan.Table{{PublishedAs: name}}
 
 		edits := &OriginalEdits{agent: agent}
-		adopttest.WantError(t, name, edits.CheckWatchedFiles(t.Context(), p, []api.AdoptedFile{file}), test.wantError)
+		adopttest.WantError(t, name, edits.AddWatchedFiles(t.Context(), p, []api.AdoptedFile{file}), test.wantError)
 		adopttest.Must(t, edits.Commit(t.Context(), func(string) {}))
 		adopttest.WantEqual(t, name, entriesOf(t, agent, name), test.want)
 	}

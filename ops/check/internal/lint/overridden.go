@@ -7,6 +7,8 @@ package lint
 //
 // On mx1 the first entry looks like a mail loop. But Postfix prefers the entry for a whole address, so no mail takes that route if each
 // valid address has a transport of its own, and all other addresses are rejected. This file recognizes that case.
+//
+// Checker.After and Checker.TracerAfter read the tables as they will be after the change under review, or as they are in an audit.
 
 import (
 	"slices"
@@ -18,12 +20,14 @@ import (
 	"postraft/ops/route"
 )
 
-// isOverridden reports whether a transport entry for a domain is known to route none of the domain's valid addresses to its next hop.
+// isOverridden reports whether a transport entry for a domain is unused, because more specific entries route all its mail.
 func (c *Checker) isOverridden(e model.Entry, nexthop string) bool {
 	if e.IsRule() || strings.Contains(e.Key, "@") {
 		return false
 	}
 	var isOverridden bool
+
+	// Batch may call the function repeatedly, until all its lookups in local tables have been answered.
 	c.Batch(func() {
 		isOverridden = c.rejectsUnknownRecipients(e.Key) && c.routesRecipientsElsewhere(e.Key, nexthop)
 	})
@@ -38,14 +42,15 @@ func (c *Checker) rejectsUnknownRecipients(domain string) bool {
 // routesRecipientsElsewhere reports whether a domain has recipients with transports of their own, and none that is sent to the next hop.
 func (c *Checker) routesRecipientsElsewhere(domain, nexthop string) bool {
 	class, isKnown := c.TracerAfter.Classify(domain)
-	if !isKnown || class.Recipients == "" {
+	recipientParameter := class.Recipients // such as relay_recipient_maps
+	if !isKnown || recipientParameter == "" {
 		return false
 	}
 	transportTables := dict.Words(c.Config.Value("transport_maps"))
 	hasOwnTransports := false
-	for _, table := range dict.Words(c.Config.Value(class.Recipients)) {
+	for _, table := range dict.Words(c.Config.Value(recipientParameter)) {
 		if slices.Contains(transportTables, table) {
-			// The entry that makes an address valid is also its transport. So the table need not be listed, and may be private.
+			// Each entry of this table is both a recipient and its transport, so there is no need to read the entries.
 			hasOwnTransports = true
 			continue
 		}

@@ -1,0 +1,165 @@
+package importer
+
+// "adopt --watch TABLE" publishes a file: Postfix on this host reads it, and the agent keeps a raft table equal to it for the other relays.
+// This file handles that option on a host where adopt has run before. The file and its raft table can then differ in two situations:
+//
+//   - The file is put back. An earlier run has replaced it in main.cf by the raft table, and this run reverses that.
+//   - Publishing is resumed. The file is still in main.cf, but the agent has lost its data, and so does not know which of the two is newer.
+//
+// In both, the file may overwrite the raft table only with --replace, or with --keep if it does nothing but add entries.
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"postraft/dict"
+	"postraft/fsm"
+	"postraft/fsm/packed"
+	"postraft/ops/adopt/internal/plan"
+	"postraft/ops/adopt/internal/verify"
+	"postraft/ops/api"
+	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/postfix/dbfile"
+)
+
+// AddWatchedFiles adds an edit for each file that is put back or resumed, and that differs from its raft table. It returns an error if one
+// of them may not overwrite its raft table. Nothing changes in the cluster until Commit.
+func (o *OriginalEdits) AddWatchedFiles(ctx context.Context, p *plan.Plan, files []api.AdoptedFile) error {
+	for _, file := range files {
+		if !isPutBack(p, file.Table) && !isResumed(p, file.Table) {
+			continue
+		}
+		if err := o.addWatchedFile(ctx, p, file); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func isPutBack(p *plan.Plan, raftTable string) bool {
+	return slices.Contains(p.PutBack, raftTable)
+}
+
+// isResumed reports whether --watch names a file that this host has published before, but that its agent has never imported. That is the
+// state after a reset, in which the agent refuses to overwrite the raft table by itself.
+func isResumed(p *plan.Plan, raftTable string) bool {
+	agent := p.Observed.Agent
+	isNamedAgain := slices.ContainsFunc(p.Tables, func(t *plan.Table) bool {
+		return t.PublishedAs == raftTable && t.RaftTable == "" && p.IsToBeWatched(t)
+	})
+	return isNamedAgain && adopted.Store(agent.DataDir).ImportedDigest(raftTable) == ""
+}
+
+// isUnchangedSinceMigration reports whether a raft table still has the entries that were migrated from this host's file. The file is
+// then the newer of the two, and the agent imports it without help.
+func isUnchangedSinceMigration(p *plan.Plan, raftTable string, inTable *packed.Table) bool {
+	originals, _ := adopted.Store(p.Observed.Agent.DataDir).Originals() // After an error, the operator has to decide.
+	return slices.ContainsFunc(originals, func(original adopted.Original) bool {
+		return original.Table == raftTable && original.Digest == inTable.Digest().String()
+	})
+}
+
+func (o *OriginalEdits) addWatchedFile(ctx context.Context, p *plan.Plan, file api.AdoptedFile) error {
+	inFile, err := adopted.ReadOriginal(ctx, o.postfix, file)
+	if err != nil {
+		return api.Errorf(api.Config, "--watch %s: read %s: %v", file.Table, file.Path, err)
+	}
+	table, err := fetchTable(ctx, o.agent, file.Table)
+	if api.HasKind(err, api.NoTable) {
+		o.lostTables = append(o.lostTables, lostTable{file: file, entries: inFile})
+		o.Descriptions = append(o.Descriptions, fmt.Sprintf("%s to the raft table %s, which is created again", file.Path, file.Table))
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	inTable := o.entriesAfterEdits(file.Table, table)
+	if inTable.Digest() == inFile.Digest() {
+		return nil
+	}
+
+	edit := fileEdit{Edit: adopted.Edit{Base: inTable, File: inFile}, original: file, replacesTable: true}
+	if isPutBack(p, file.Table) {
+		return o.addPutBack(p, edit, table)
+	}
+	if isUnchangedSinceMigration(p, file.Table, inTable) {
+		return nil
+	}
+	return o.addOverwrite(p, edit, table)
+}
+
+// addPutBack is addOverwrite for a file that Postfix has not read since an earlier run.
+func (o *OriginalEdits) addPutBack(p *plan.Plan, edit fileEdit, table *fsm.Table) error {
+	file := edit.original
+	if lagsBehindText(file, edit.File) {
+		return overwriteError(file, "that database differs from its text, so rebuild it with postmap or postalias, and repeat the command")
+	}
+	if p.IsWatchedHere(file.Table) {
+		// The agent already imports this file, so its next change would have overwritten the raft table anyway.
+		o.Warnings = append(o.Warnings, fmt.Sprintf("%s has other entries than the raft table %s, and Postfix will use those of the file",
+			file.Path, file.Table))
+		return nil
+	}
+	return o.addOverwrite(p, edit, table)
+}
+
+// addOverwrite adds an edit that makes a raft table equal to its file, or returns an error if the operator has not allowed that.
+func (o *OriginalEdits) addOverwrite(p *plan.Plan, edit fileEdit, table *fsm.Table) error {
+	file := edit.original
+	lostKeys := findOverwrite(table.Type, edit.Base, edit.File).lost
+	if err := checkConsent(p, file, lostKeys); err != nil {
+		return err
+	}
+	if !p.Options.Replace {
+		// An alias that runs a command is never a harmless addition. These fields make the commit refuse the first one without --only.
+		edit.hasLocalAliases = file.Type == dict.TypeAliases
+		edit.isNamed = p.IsNamedByOnly(file.Table)
+	}
+	o.addEdit(edit, table)
+	return nil
+}
+
+// checkConsent returns an error unless the options allow a file to overwrite its raft table, which deletes or changes lostKeys.
+func checkConsent(p *plan.Plan, file api.AdoptedFile, lostKeys []string) error {
+	onlyAdds := len(lostKeys) == 0
+	if onlyAdds && p.Options.Keep {
+		return nil
+	}
+	if otherWatchers := p.DescribeOtherWatchers(file.Table); otherWatchers != "" {
+		return overwriteError(file, otherWatchers+", so copy that file to this relay, or omit --watch on this relay")
+	}
+	if p.Options.Replace {
+		return nil
+	}
+	if onlyAdds {
+		return overwriteError(file, "the file only adds entries; to publish them, repeat the command with --keep")
+	}
+	return overwriteError(file, fmt.Sprintf("they differ in: %s; %s", verify.Abridge(lostKeys), plan.OverwriteAdvice(file.Table)))
+}
+
+func overwriteError(file api.AdoptedFile, advice string) error {
+	return api.Errorf(api.BadData, "--watch %s: the raft table has other entries than %s, which would overwrite them", file.Table, file.Path).
+		Advise("nothing was changed; %s", advice)
+}
+
+// entriesAfterEdits returns the permanent entries that a raft table has once the edits are carried over.
+func (o *OriginalEdits) entriesAfterEdits(raftTable string, table *fsm.Table) *packed.Table {
+	for _, e := range o.fileEdits {
+		if e.original.Table == raftTable {
+			return e.ApplyTo(table).Entries
+		}
+	}
+	return table.Permanent()
+}
+
+// lagsBehindText reports whether a file is a database with other entries than its source text. While Postfix used the raft table, nobody had
+// a reason to run postmap(1).
+func lagsBehindText(file api.AdoptedFile, inDatabase *packed.Table) bool {
+	database, isDatabase := dbfile.ParseName(file.Database)
+	if !isDatabase {
+		return false
+	}
+	inText, err := adopted.ReadEntries(api.AdoptedFile{Path: database.Map, Type: file.Type, NoUTF8: file.NoUTF8})
+	return err == nil && inText.Digest() != inDatabase.Digest()
+}
