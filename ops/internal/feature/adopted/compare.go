@@ -34,6 +34,8 @@ type Difference struct {
 	Text  string // a clause that says what differs, and what that does to mail
 
 	Impact api.Impact // empty if it is not known
+
+	unwatchedTable string // the raft table of a published file, if the difference is that the agent does not watch that file
 }
 
 // impactOf returns the impact of some differences together. One whose impact is not known hides only the milder impacts, which say that

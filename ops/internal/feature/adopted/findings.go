@@ -68,7 +68,7 @@ func (m *Monitor) configurationFinding(dir string, differences []Difference) fin
 			unused = append(unused, d.Table)
 		}
 	}
-	command := m.adoptCommand(dir, "--repair", "--keep", "--yes")
+	command := m.adoptCommand(dir, remedyFlags(differences)...)
 	return finding{
 		Summary: fmt.Sprintf("the Postfix in %s is no longer as it was migrated", dir),
 		Details: joinAbridged(texts),
@@ -76,6 +76,20 @@ func (m *Monitor) configurationFinding(dir string, differences []Difference) fin
 		Impact:  impactOf(differences),
 		Unused:  unused,
 	}
+}
+
+// remedyFlags returns the flags with which "postraft adopt --apply" removes some differences. --repair restores a lost watch too, but only
+// --watch publishes the entries that the file has gained meanwhile. It is not combined with other repairs, because it stops at a file
+// that lacks entries, and would hold them up.
+func remedyFlags(differences []Difference) []string {
+	flags := []string{"--keep"}
+	for _, d := range differences {
+		if d.unwatchedTable == "" {
+			return []string{"--repair", "--keep", "--yes"}
+		}
+		flags = append(flags, "--watch", d.unwatchedTable)
+	}
+	return flags
 }
 
 func (m *Monitor) peerFinding(dir string, unshared []unsharedTable) finding {

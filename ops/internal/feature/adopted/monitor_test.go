@@ -43,6 +43,9 @@ func testPublishedFile(t *testing.T, posts *board.Board) {
 	r.check()
 	r.wantNextCheck(reported{problems: []string{"on n1, the Postfix in DIR is no longer as it was migrated: " +
 		"the agent does not watch texthash:DIR/virtual, so the other relays miss its changes in table virtual"}})
+	if advice := r.Warnings()[0].Advice; !strings.Contains(advice, "postraft adopt --apply --keep --watch virtual ") {
+		t.Errorf("the advice does not name the command that publishes the file again: %s", advice)
+	}
 
 	r.write("renamed", "b 2\n")
 	r.write("main.cf", strings.ReplaceAll(originalMainCF, "/virtual", "/renamed"))

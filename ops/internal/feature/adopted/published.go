@@ -85,7 +85,7 @@ func comparePublished(in instance, watched []string) []Difference {
 		hasNewType := inUse[raftTable] != in.record.Published[raftTable]
 		if hasNewType || !slices.Contains(watched, raftTable) {
 			text := fmt.Sprintf("the agent does not watch %s, so the other relays miss its changes in table %s", inUse[raftTable], raftTable)
-			differences = append(differences, Difference{Text: text})
+			differences = append(differences, Difference{Text: text, unwatchedTable: raftTable})
 		}
 	}
 	return differences
