@@ -4,6 +4,7 @@ package apply
 // it is to watch. It uses access control lists, because a group would also let it write, and would take effect only after its restart.
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -15,6 +16,7 @@ import (
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/api"
 	"postraft/ops/internal/acl"
+	"postraft/ops/internal/feature/adopted"
 	"postraft/ops/internal/postfix/dbfile"
 )
 
@@ -47,9 +49,9 @@ func (r *Relay) openWatchedFiles(ctx context.Context, files []api.AdoptedFile) (
 			notes = append(notes, fmt.Sprintf("an ACL now lets the agent's user %s read %s", agent.Name, file.Path))
 		}
 		if !isLasting {
-			notes = append(notes, fmt.Sprintf("that ACL is lost whenever a new file is renamed into place, as rsync does; "+
-				"to make the access last, let the deployment give the file the group of the user %s and the mode 640, or let it run: "+
-				"setfacl -m u:%[1]s:r %s", agent.Name, tablefile.ShellQuote(file.Path)))
+			advice := adopted.LastingAccessAdvice(cmp.Or(file.Database, file.Path), "the user "+agent.Name)
+			notes = append(notes, fmt.Sprintf("%s; otherwise, run this after each update: setfacl -m u:%s:r %s",
+				advice, agent.Name, tablefile.ShellQuote(file.Path)))
 		}
 	}
 	return notes, nil

@@ -148,7 +148,8 @@ func (p *Plan) addWatch(wanted *Wanted, t *Table, file api.AdoptedFile) {
 
 	setting := observe.AgentSetting{Name: watchSetting, Value: adopted.WatchSetting(file)}
 	present, isPresent := p.watchSettingOf(file.Table)
-	if present == setting && !p.IsToBeWatched(t) {
+	isWatched := present == setting || p.watchesTextOfCDB(t, file)
+	if isWatched && !p.IsToBeWatched(t) {
 		return
 	}
 	wanted.Watches = append(wanted.Watches, file)
@@ -162,6 +163,18 @@ func (p *Plan) addWatch(wanted *Wanted, t *Table, file api.AdoptedFile) {
 		wanted.Warnings = append(wanted.Warnings, watchers+" already, and two files that differ overwrite or block each other; "+
 			"unless they are always equal, use --watch on one relay only")
 	}
+}
+
+// watchesTextOfCDB reports whether the agent's setting names the text of a published cdb table, as version 1.7 wrote it. The agent then
+// reads the database if it may, and the text otherwise. Only --watch replaces that setting, because lasting access to a private cdb file
+// can take a further step by the operator.
+func (p *Plan) watchesTextOfCDB(t *Table, file api.AdoptedFile) bool {
+	if t.Name.Type != "cdb" || p.Record.Published[file.Table] != t.Name.String() {
+		return false
+	}
+	text := api.AdoptedFile{Table: file.Table, Path: t.Name.Map, Type: file.Type}
+	present, _ := p.watchSettingOf(file.Table)
+	return present.Value == adopted.WatchSetting(text)
 }
 
 // fileToWatch returns the file that Postfix reads for a published table. For an indexed table that is its database.

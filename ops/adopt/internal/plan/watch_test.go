@@ -64,6 +64,26 @@ func TestAddWatches(t *testing.T) {
 	adopttest.WantError(t, "an outdated copy", p.CheckConflicts(), "mx7 watches")
 }
 
+// TestAddWatches_TextOfCDB ensures that only --watch replaces the setting with which version 1.7 has watched the text of a cdb table.
+func TestAddWatches_TextOfCDB(t *testing.T) {
+	for name, test := range map[string]struct {
+		watch []string
+		want  []observe.AgentSetting
+	}{
+		"another run":  {},
+		"with --watch": {watch: []string{"cdb:/lists"}, want: []observe.AgentSetting{{Name: "watch_file", Value: "lists=cdb:/lists"}}},
+	} {
+		p := newBaseline(testRelay{}.host(t), Options{Apply: true, Watch: test.watch})
+		p.Tables = []*Table{{Name: dict.Name{Type: "cdb", Map: "/lists"}, PublishedAs: "lists"}}
+		p.Record.Published = map[string]string{"lists": "cdb:/lists"}
+		p.Observed.Files = map[string][]byte{p.Observed.Agent.AdoptFile: []byte("watch_file = lists=/lists\n")}
+
+		wanted := p.Wanted(p.Shared())
+		adopttest.Must(t, p.AddWatches(t.Context(), silentPostfix(), wanted))
+		adopttest.WantList(t, name, wanted.NewSettings, test.want)
+	}
+}
+
 // silentPostfix stands for commands of Postfix that succeed without output.
 func silentPostfix() postcmd.Postfix {
 	return adopttest.Scripted(func(string, []string, string) (string, string, error) { return "", "", nil })
