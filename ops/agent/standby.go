@@ -42,7 +42,7 @@ func (s standbySource) Current() *standby.Copy {
 			MaxStaleness:   s.settings.Node.MaxStaleness,
 			Fallbacks:      s.fallbacks.Copies(),
 			Originals:      s.fallbacks.Originals(),
-			DeletedDomains: s.fallbacks.DeletedDomains(),
+			DeletedDomains: s.fallbacks.UpdateDeletedDomains(),
 			Rules:          s.staleness.Rules(),
 		},
 		State:     state,

@@ -7,6 +7,8 @@ package reader
 // Whether case matters depends on the column's type and collation, or on the LDAP attribute. So this file asks the server. For each key
 // that a row spells with capitals, it runs Postfix's own query with both spellings. If case turns out to matter, the key gets the answer
 // that Postfix gets. The results are cached, because a table is read every few seconds.
+//
+// An attempt is one reading of a database, a task is its work on one table, and the sink of the task holds the rows that were read.
 
 import (
 	"context"
@@ -31,26 +33,46 @@ const (
 // correctionLifetime is how long a correction is used before it is checked again, because the column may get another collation.
 const correctionLifetime = 15 * time.Minute
 
-// A capitalizedEntry is an entry of a table, of whose rows at least one has capitals in its key.
+// A capitalizedEntry combines the rows that have the same key in lower case. At least one of them spells that key with capitals.
 type capitalizedEntry struct {
 	key      string // info@example.com
 	spelling string // Info@example.com
 	values   string // from all its rows, separated by commas
 }
 
-// A caseCorrection is Postfix's answer for an entry whose rows it does not all find.
-type caseCorrection struct {
-	values    string // empty if Postfix finds none
-	checkedAt time.Time
+// A caseResult is what the server has shown about one entry. The zero value means that the entry has not been checked.
+type caseResult struct {
+	checkedAt     time.Time
+	caseMatters   bool   // Postfix does not find some of the entry's rows
+	correctValues string // Postfix's answer if case matters; empty if it finds no row
 }
 
-// caseChecks caches the results for one table, by a hash of the query and the entry. A nil value means that case does not matter.
-type caseChecks map[uint64]*caseCorrection
+// needsCheck reports whether the server must be asked about the entry.
+func (r caseResult) needsCheck() bool {
+	if r.checkedAt.IsZero() {
+		return true
+	}
+	return r.caseMatters && time.Since(r.checkedAt) > correctionLifetime
+}
 
-// needsCheck reports whether the server must be asked about an entry.
-func (c caseChecks) needsCheck(id uint64) bool {
-	correction, isKnown := c[id]
-	return !isKnown || correction != nil && time.Since(correction.checkedAt) > correctionLifetime
+// caseResults caches the results for one table, by a hash of the query and the entry.
+type caseResults map[uint64]caseResult
+
+// A caseBudget counts the checks in one reading of a table.
+type caseBudget struct {
+	total    int
+	harmless int
+}
+
+func (b *caseBudget) hasRemaining() bool {
+	return b.total < maxCaseChecks && b.harmless < maxHarmlessCaseChecks
+}
+
+func (b *caseBudget) spend(result caseResult) {
+	b.total++
+	if !result.caseMatters {
+		b.harmless++
+	}
 }
 
 // correctCapitals removes the values that Postfix would never find from a table that has just been read.
@@ -63,40 +85,40 @@ func (a *attempt) correctCapitals(ctx context.Context, t *task) error {
 		return nil // The file has no query for one key, or running it might change the database.
 	}
 
-	cached := a.history.caseChecks[t.Name]
-	current := caseChecks{}
-	var checks, harmlessChecks int
-	for key, values := range t.sink.entries.All() {
-		spelling, hasCapitals := t.sink.spellings[string(key)]
-		if !hasCapitals {
-			continue
-		}
-		entry := capitalizedEntry{key: string(key), spelling: spelling, values: string(values)}
+	cached := a.history.caseResults[t.Name]
+	current := caseResults{}
+	var budget caseBudget
+	for entry := range t.sink.capitalizedEntries {
 		id := xxh3.HashString(lookup.Text + "\x00" + entry.spelling + "\x00" + entry.values)
-		if correction, isKnown := cached[id]; isKnown {
-			current[id] = correction
-		}
-
-		if cached.needsCheck(id) && checks < maxCaseChecks && harmlessChecks < maxHarmlessCaseChecks {
-			current[id], err = a.checkCase(ctx, t, lookup, entry)
+		result := cached[id]
+		if result.needsCheck() && budget.hasRemaining() {
+			result, err = a.checkCase(ctx, t, lookup, entry)
 			if err != nil {
 				return err
 			}
-			checks++
-			if current[id] == nil {
-				harmlessChecks++
-			}
+			budget.spend(result)
 		}
-		if correction := current[id]; correction != nil {
-			t.sink.replacements[entry.key] = []byte(correction.values)
+		if result.caseMatters {
+			t.sink.replacements[entry.key] = []byte(result.correctValues)
 		}
+		current[id] = result
 	}
-	a.history.caseChecks[t.Name] = current
+	a.history.caseResults[t.Name] = current
 	return nil
 }
 
-// checkCase looks up both spellings of an entry in one transaction. It returns nil unless that proves that case matters.
-func (a *attempt) checkCase(ctx context.Context, t *task, lookup conn.Lookup, entry capitalizedEntry) (*caseCorrection, error) {
+// capitalizedEntries yields the entries that have a row with capitals in its key.
+func (s *sourceSink) capitalizedEntries(yield func(capitalizedEntry) bool) {
+	for key, values := range s.entries.All() {
+		spelling, hasCapitals := s.spellings[string(key)]
+		if hasCapitals && !yield(capitalizedEntry{key: string(key), spelling: spelling, values: string(values)}) {
+			return
+		}
+	}
+}
+
+// checkCase looks up both spellings of an entry in one transaction.
+func (a *attempt) checkCase(ctx context.Context, t *task, lookup conn.Lookup, entry capitalizedEntry) (caseResult, error) {
 	var asSpelled, inLowerCase string
 	err := a.transaction.use(ctx, func(int) (err error) {
 		asSpelled, err = a.lookUpInSource(ctx, t, lookup, entry.spelling)
@@ -107,15 +129,15 @@ func (a *attempt) checkCase(ctx context.Context, t *task, lookup conn.Lookup, en
 		return err
 	})
 	if errors.Is(err, conn.ErrKeyFails) {
-		return nil, nil // Only this key cannot be looked up, for example because it cannot be quoted.
+		return caseResult{checkedAt: time.Now()}, nil // Only this key cannot be looked up, for example because it cannot be quoted.
 	}
 	if err != nil {
-		return nil, err
+		return caseResult{}, err
 	}
 	if !entry.dependsOnCase(asSpelled, inLowerCase) {
-		return nil, nil
+		return caseResult{checkedAt: time.Now()}, nil
 	}
-	return &caseCorrection{values: inLowerCase, checkedAt: time.Now()}, nil
+	return caseResult{checkedAt: time.Now(), caseMatters: true, correctValues: inLowerCase}, nil
 }
 
 // dependsOnCase reports whether the server's answers for the two spellings come from different rows.
@@ -126,7 +148,8 @@ func (e capitalizedEntry) dependsOnCase(asSpelled, inLowerCase string) bool {
 	if !haveSameValues(asSpelled, inLowerCase) {
 		return true
 	}
-	// Two rows may have equal values. The entry then contains both answers.
+	// Equal answers can still come from two rows, if Info@ and info@ both forward to ann@. Each lookup then returns ann@ once, whereas
+	// the entry contains it twice.
 	return haveSameValues(e.values, asSpelled+","+inLowerCase)
 }
 

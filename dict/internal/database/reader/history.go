@@ -12,7 +12,7 @@ type history struct {
 	sources      map[string]contentHistory // by Table.Name
 	serverTables map[string]contentHistory // by the name on the server
 	copies       map[string]*copyHistory   // by Table.Name
-	caseChecks   map[string]caseChecks     // by Table.Name
+	caseResults  map[string]caseResults    // by Table.Name
 
 	// changes counts how often a source or a server's table has differed from its previous reading.
 	changes int
@@ -57,7 +57,7 @@ func newHistory() *history {
 		sources:      map[string]contentHistory{},
 		serverTables: map[string]contentHistory{},
 		copies:       map[string]*copyHistory{},
-		caseChecks:   map[string]caseChecks{},
+		caseResults:  map[string]caseResults{},
 	}
 }
 

@@ -2,7 +2,10 @@ package fallbacks
 
 // While an SQL or LDAP server is down, a raft table answers in its place. That raft table must not report a recently deleted domain as
 // missing, because the operator may have stopped the server to undo the deletion. Package deleteddomains records those domains. This file
-// selects the tables for it.
+// selects the raft tables for it, of which there are two kinds:
+//
+//   - main.cf has raft:domains in place of mysql:/etc/postfix/domains.cf. The replaced table is called the original.
+//   - main.cf still has the mysql: table. The raft table that stores its answers is called its fallback copy.
 
 import (
 	"fmt"
@@ -22,34 +25,42 @@ func (k *Keeper) IsDeletedDomain(raftTable string, key []byte) bool {
 	return k.deletedDomains.IsDeleted(raftTable, key)
 }
 
-// DeletedDomains returns the recently deleted domains, including those of the latest change.
-func (k *Keeper) DeletedDomains() fallback.DeletedDomains {
+// UpdateDeletedDomains records the deletions since its last call, and returns all recently deleted domains.
+func (k *Keeper) UpdateDeletedDomains() fallback.DeletedDomains {
 	return k.deletedDomains.Update()
 }
 
-// domainTables returns the raft tables that answer for a server in a parameter such as virtual_mailbox_domains, by name. Until main.cf
-// has been read, any table may do so, and leaving it out would discard the deletions that the agent's previous run has saved.
+// domainTables returns the raft tables in which Postfix looks up domains during an outage, by name.
 func (k *Keeper) domainTables() map[string]deleteddomains.Table {
 	usage := k.usage.Load()
-	state := k.config.FSM().State()
 	tables := map[string]deleteddomains.Table{}
-	for _, standIn := range k.standIns() {
-		isThisTable := func(name string) bool {
-			return name == dict.RaftType+":"+standIn.Table || k.standInOf(name).Table == standIn.Table
+	for raftTable, original := range k.Originals() {
+		if usage.mayListDomains(dict.RaftType + ":" + raftTable) {
+			tables[raftTable] = k.currentVersionOf(original.StandIn(raftTable))
 		}
-		if usage.Instances > 0 && !slices.ContainsFunc(usage.DomainTables, isThisTable) {
-			continue
+	}
+	for nameInPostfix, fallbackCopy := range k.Copies() {
+		if usage.mayListDomains(nameInPostfix) {
+			table := k.currentVersionOf(fallbackCopy)
+			table.IsFallbackCopy = true
+			tables[fallbackCopy.Table] = table
 		}
-
-		_, isSource := k.Originals()[standIn.Table]
-		table := deleteddomains.Table{
-			IsFallbackCopy:   !isSource,
-			LastServerAnswer: k.config.UseOf(standIn).LastServerAnswer,
-		}
-		if stored, exists := state.Table(standIn.Table); exists {
-			table.Entries = stored.Permanent()
-		}
-		tables[standIn.Table] = table
 	}
 	return tables
+}
+
+// currentVersionOf returns the entries of a raft table that stands in for a server, and the time of that server's last answer.
+func (k *Keeper) currentVersionOf(standIn fallback.Copy) deleteddomains.Table {
+	table := deleteddomains.Table{LastServerAnswer: k.config.UseOf(standIn).LastServerAnswer}
+	if stored, exists := k.config.FSM().State().Table(standIn.Table); exists {
+		table.Entries = stored.Permanent()
+	}
+	return table
+}
+
+// mayListDomains reports whether main.cf has a table in a parameter such as virtual_mailbox_domains. It is true for all tables until the
+// agent has read a main.cf, so that a starting agent keeps the deletions that its previous run has saved.
+func (u *Usage) mayListDomains(nameInPostfix string) bool {
+	hasReadMainCF := u.Instances > 0
+	return !hasReadMainCF || slices.Contains(u.DomainTables, nameInPostfix)
 }

@@ -36,14 +36,14 @@ func TestKeeper_DeletedDomains(t *testing.T) {
 		UseOf:           func(fallback.Copy) proxy.CopyUse { return proxy.CopyUse{} },
 	})
 	keeper.Refresh()
-	keeper.DeletedDomains()
+	keeper.UpdateDeletedDomains()
 
 	// The deletion arrives before main.cf has been read, as when a starting node catches up.
 	for name := range sources {
 		opstest.Import(t, node, name, opstest.Pairs("kept.test", "1"))
 	}
 	keeper.SetUsage(fallbacks.Usage{IsKnown: true, Instances: 1, DomainTables: []string{"raft:domains"}})
-	if deleted := keeper.DeletedDomains(); len(deleted) != 1 || len(deleted["domains"]) != 1 {
+	if deleted := keeper.UpdateDeletedDomains(); len(deleted) != 1 || len(deleted["domains"]) != 1 {
 		t.Errorf("the deletions are %v", deleted)
 	}
 

@@ -42,7 +42,7 @@ type Config struct {
 	// SaveOriginals is called when the originals have changed.
 	SaveOriginals func(fallback.Originals)
 
-	// DeletedDomains has the last result of Keeper.DeletedDomains in the agent's previous run. It may be nil.
+	// DeletedDomains has the last result of Keeper.UpdateDeletedDomains in the agent's previous run. It may be nil.
 	DeletedDomains fallback.DeletedDomains
 
 	// IsEmptied is sourcesync.Syncer.IsEmptied. The agent must call Refresh when that changes.
