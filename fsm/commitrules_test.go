@@ -276,3 +276,22 @@ func TestCondition_Holds(t *testing.T) {
 		}
 	}
 }
+
+// TestCommit_KeyConditionsOfEachAction ensures that the conditions on keys also guard the actions that change a whole table.
+func TestCommit_KeyConditionsOfEachAction(t *testing.T) {
+	for _, action := range []Action{ActionEdit, ActionImport, ActionMerge, ActionText, ActionRestore, ActionDrop} {
+		m := newCommitMachine(t)
+		update := testUpdate{
+			TableCommit: TableCommit{Action: action},
+			name:        "t",
+			conditions:  map[string]string{"192.0.2.1": string(IfPresent)},
+		}
+		if action == ActionText {
+			update.name = "nets"
+			update.typ = dict.TypeCIDR
+		}
+		if result := m.commitUpdates(update); result.Status != Conflict {
+			t.Errorf("action %q: got %+v, want a conflict", action, result)
+		}
+	}
+}

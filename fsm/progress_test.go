@@ -186,3 +186,26 @@ func TestFSM_RestoreSameIndex(t *testing.T) {
 	}
 	wrong.want("t", "k", "right")
 }
+
+// TestFSM_RestoreDropsStages ensures that a node which catches up by a snapshot forgets a stage that was aborted meanwhile. Otherwise a
+// late commit would change the tables of that node alone.
+func TestFSM_RestoreDropsStages(t *testing.T) {
+	id := ID{7}
+	leader := newMachine(t)
+	follower := newMachine(t)
+	for _, m := range []*machine{leader, follower} {
+		m.create("t")
+		m.load(id, "t", map[string]string{"k": "aborted"})
+	}
+	leader.do(Command{Body: &StageAbort{ID: id}})
+	if err := follower.f.Restore(io.NopCloser(bytes.NewReader(persist(t, leader.f)))); err != nil {
+		t.Fatal(err)
+	}
+
+	leader.do(Command{Body: &StageCommit{ID: id}})
+	lateCommit := leader.logs[len(leader.logs)-1]
+	if result, ok := follower.f.Apply(lateCommit).(Result); !ok || result.Status != NoStage {
+		t.Errorf("got %+v, want the status NoStage", result)
+	}
+	follower.want("t", "k", "")
+}

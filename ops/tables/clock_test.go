@@ -1,8 +1,10 @@
 package tables_test
 
 import (
+	"context"
 	"fmt"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -66,4 +68,34 @@ func answersFor(t *testing.T, node *clustertest.Node, want string, duration time
 			t.Fatalf("after %v: %q, %v", time.Since(began), got, err)
 		}
 	}
+}
+
+// TestExpiry_WrongClockAfterRestart ensures that a leader ends no temporary value before it knows the time on which the voters agree.
+// After a restart of all nodes, it has only its own clock at first.
+func TestExpiry_WrongClockAfterRestart(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		c := newCluster(t, 3)
+		node := on(c.Leader())
+		execute(t, node, importOp(t, "", "a permanent\n", tables.ImportOptions{}))
+		execute(t, node, writeOp("a", "temporary", tables.Details{Expires: node.Now().Add(time.Hour)}))
+		c.Agree()
+		for _, n := range c.Nodes {
+			n.Kill()
+		}
+
+		// The clock of whichever node wins the election is a day ahead.
+		var firstElection sync.Once
+		for _, n := range c.Nodes {
+			var offset atomic.Int64
+			n.Config.WallClock = func() time.Time { return time.Now().Add(time.Duration(offset.Load())) }
+			n.Config.Lead = func(ctx context.Context, leader *cluster.Node) {
+				firstElection.Do(func() { offset.Store(int64(24 * time.Hour)) })
+				tables.Leader{}.Lead(ctx, leader)
+			}
+			n.Start()
+		}
+		follower := c.Followers()[0]
+		c.Agree()
+		answersFor(t, follower, "temporary", 3*time.Second)
+	})
 }

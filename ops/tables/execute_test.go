@@ -5,7 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
+	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"postraft/cluster"
@@ -204,5 +207,42 @@ func TestExecute_SlowCheck(t *testing.T) {
 		if currentTable(node).Version != version {
 			t.Error("the table has changed")
 		}
+	})
+}
+
+// TestExecute_NoChangeOnLaggingFollower ensures that a write takes effect although the outdated tables of its node already have its value.
+func TestExecute_NoChangeOnLaggingFollower(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		var isDiskFull atomic.Bool
+		c := newWith(t, 3, func(cfg *cluster.Config) {
+			if cfg.Name != "n3" {
+				return
+			}
+			cfg.LogFault = func() error {
+				if isDiskFull.Load() {
+					return syscall.ENOSPC
+				}
+				return nil
+			}
+		})
+		follower := c.Nodes[2]
+		if c.Leader() == follower {
+			if err := follower.TransferLeader(patient(t), "n1"); err != nil {
+				t.Fatal(err)
+			}
+		}
+		execute(t, on(follower), importOp(t, "", "a old\n", tables.ImportOptions{}))
+		c.Agree()
+
+		// The follower fails to store the new value, and pauses before it tries again.
+		leader := c.Leader()
+		isDiskFull.Store(true)
+		leader.Put("t", "a", "new")
+		synctest.Wait()
+		isDiskFull.Store(false)
+
+		execute(t, on(follower), &tables.EditEntries{Edits: []tables.Edit{{Table: "t", Key: []byte("a"), Value: []byte("old")}}})
+		c.Agree()
+		leader.Want("t", "a", "old")
 	})
 }

@@ -87,3 +87,21 @@ func TestCall_Close(t *testing.T) {
 		t.Errorf("got %q, %v, want an attempt to connect", got, err)
 	}
 }
+
+// TestCall_OwnsItsReply ensures that a reply stays intact when another request uses the same connection.
+func TestCall_OwnsItsReply(t *testing.T) {
+	const otherReply = "status\x001\x00\x00"
+	start := time.Now() // With this time, the connection cannot expire between the calls.
+	call, client, service := sentCall(t)
+	io.WriteString(service, reply)
+	first := call.Poll(t.Context(), start)
+
+	other := stock.NewCall(client, []byte(request), nil)
+	defer other.Close()
+	other.Poll(t.Context(), start)
+	io.WriteString(service, otherReply)
+	second := other.Poll(t.Context(), start)
+	if string(first) != reply || string(second) != otherReply {
+		t.Errorf("got %q and %q, want %q and %q", first, second, reply, otherReply)
+	}
+}

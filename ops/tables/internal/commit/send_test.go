@@ -91,3 +91,18 @@ func TestSend_Dependencies(t *testing.T) {
 		}
 	})
 }
+
+// TestSend_ConcurrentNote ensures that a change does not write back an outdated note, also in a table without temporary values.
+func TestSend_ConcurrentNote(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		log := newLog(t, fsm.Level)
+		item := dict.PlainItem([]byte("1")).WithNote("old")
+		mustSend(t, put(log, "a", item))
+
+		outdated := put(log, "a", item.PutTemporary([]byte("2"), time.Now().Add(time.Hour).Truncate(time.Second)))
+		mustSend(t, put(log, "a", item.WithNote("new")))
+		if _, err := outdated.Send(t.Context()); !errors.Is(err, fsm.ErrConflict) {
+			t.Errorf("got %v, want a conflict", err)
+		}
+	})
+}

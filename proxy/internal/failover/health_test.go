@@ -1,0 +1,29 @@
+package failover
+
+import (
+	"testing"
+	"time"
+
+	"postraft/dict/testkit"
+)
+
+// TestHealthRegistry_LatestMissCounts ensures that each miss of a stand-in is noted, however soon it follows another. Otherwise a search
+// that began between the two would reject its recipient without a check.
+func TestHealthRegistry_LatestMissCounts(t *testing.T) {
+	testkit.InBubble(t, func(t *testing.T) {
+		var registry healthRegistry
+		aliases := registry.table("aliases")
+		registry.noteStandInMiss(aliases)
+		for _, gap := range []time.Duration{time.Millisecond, maxSearchTime - time.Second, 2 * maxSearchTime} {
+			searchStart := time.Now().Add(gap / 2)
+			time.Sleep(gap)
+			if registry.hasStandInMissedSince(searchStart) {
+				t.Errorf("a miss %v before the search counts", gap/2)
+			}
+			registry.noteStandInMiss(aliases)
+			if !registry.hasStandInMissedSince(searchStart) {
+				t.Errorf("a miss %v after the previous one does not count", gap)
+			}
+		}
+	})
+}
