@@ -24,6 +24,9 @@ const (
 
 	// syncTime is how long a change on a working server may take to reach the stand-in, whose syncs can be a minute apart.
 	syncTime = 2 * time.Minute
+
+	// domainGracePeriod is how long an operator has to notice the wrong deletion of a domain and stop the server.
+	domainGracePeriod = time.Hour
 )
 
 // A contradiction says how the server's last answer for a key differs from that of the stand-in.
@@ -64,6 +67,18 @@ func (h keyHistory) contradicts(standIn answerHash) contradiction {
 	default:
 		return deletedOnServer
 	}
+}
+
+// isLostBeforeSync reports whether the next lookup misses a key that the server has recently found, and that the stand-in still lacks.
+func (h keyHistory) isLostBeforeSync(next comparison) bool {
+	wasOnlyOnServer := h.server != 0 && h.standIn == 0
+	isNowhere := next.server == 0 && next.standIn == 0
+	return wasOnlyOnServer && isNowhere && next.askedAt.Sub(h.askedAt) <= domainGracePeriod
+}
+
+// mayBeDomain is false for an address, and for the wildcard of a transport table, whose deferral would stop all mail.
+func mayBeDomain(key []byte) bool {
+	return bytes.ContainsRune(key, '.') && !bytes.ContainsRune(key, '@')
 }
 
 // An answerHistory remembers which answers of one stand-in the server has contradicted. It is safe for concurrent use.
@@ -115,6 +130,10 @@ func (c *answerHistory) record(key []byte, answers comparison) {
 	}
 	if answers.isStandInUnavailable {
 		answers.standIn = previous.standIn
+	}
+	if previous.isLostBeforeSync(answers) && mayBeDomain(key) {
+		// The deletion may be a mistake, and no sync will report it. Keeping the previous answer defers the domain in an outage.
+		return
 	}
 
 	// Nothing can be removed from a filter. So if one says otherwise, even an agreement must be remembered.

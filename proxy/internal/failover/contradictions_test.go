@@ -103,3 +103,27 @@ func TestContradictions_Overflow(t *testing.T) {
 		t.Error("an evicted key stays contradicted after the server has agreed")
 	}
 }
+
+// TestContradictions_UnsyncedDomain ensures that a domain which is added and deleted without a sync stays in doubt for an hour.
+func TestContradictions_UnsyncedDomain(t *testing.T) {
+	for _, test := range []struct {
+		key       string
+		missAfter time.Duration
+		want      contradiction
+	}{
+		{key: "new.example", missAfter: time.Hour, want: addedOnServer},
+		{key: "new.example", missAfter: time.Hour + time.Second, want: uncontradicted},
+		{key: "ann@new.example", missAfter: time.Minute, want: uncontradicted},
+		{key: "*", missAfter: time.Minute, want: uncontradicted},
+	} {
+		c := newAnswerHistory()
+		key := []byte(test.key)
+		foundAt := time.Unix(0, 0)
+		c.record(key, comparison{askedAt: foundAt, server: c.hashOf("1")})
+		c.record(key, comparison{askedAt: foundAt.Add(test.missAfter / 2)})
+		c.record(key, comparison{askedAt: foundAt.Add(test.missAfter)})
+		if got := c.find(key, c.hashOf("")); got != test.want {
+			t.Errorf("%s, not found after %s: got %d, want %d", test.key, test.missAfter, got, test.want)
+		}
+	}
+}
