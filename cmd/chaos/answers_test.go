@@ -23,7 +23,7 @@ type demand struct {
 
 // recoveryLimit returns how long nodes may take to answer again while a fault lasts. Beside other tests, a starved leader can lose its
 // leadership, and an election on slow disks takes many rounds. Such a run therefore only demands that the nodes recover at all.
-// TestNode_SilentHosts and TestNode_SlowDisks in package cluster have these faults on the simulated clock.
+// TestNode_SilentHosts and TestClock_Handovers below cluster check on the simulated clock that no lookup is deferred.
 func (s *site) recoveryLimit(promised time.Duration) time.Duration {
 	if s.isAlone {
 		return promised
