@@ -79,7 +79,7 @@ func (r *Recovery) inspect(name string) error {
 	case err != nil:
 		return err
 	case !report.HasState:
-		return fmt.Errorf("%s: %w", r.dir, ErrNoState)
+		return r.explainMissingState(name)
 	case report.Damage != nil:
 		return fmt.Errorf("%w; nothing was changed. First %s. Then recover another node that has the current tables. If there is none, %s",
 			report.Damage, saveAdvice(string(r.dir)), rebuildAdvice(string(r.dir)))
@@ -106,6 +106,15 @@ func (r *Recovery) inspect(name string) error {
 		return fmt.Errorf("%w: %s was not a member of its cluster", ErrRefused, r.ID)
 	}
 	return nil
+}
+
+// explainMissingState returns the error for a directory without raft state. An ID file shows that the operator has chosen a data
+// directory, so damage to that file is the more useful finding.
+func (r *Recovery) explainMissingState(name string) error {
+	if _, err := r.dir.RequireID(name); r.dir.Has(store.IDFile) && errors.Is(err, store.ErrDamaged) {
+		return err
+	}
+	return fmt.Errorf("%s: %w", r.dir, ErrNoState)
 }
 
 func (r *Recovery) config() *raft.Config {

@@ -136,7 +136,11 @@ var serverIDSyntax = regexp.MustCompile(`^[A-Za-z0-9._-]+/[0-9a-f]{16}$`)
 // RequireID is ReadID for a directory that must have a server id. The error is ErrDamaged if the id is missing or incomplete.
 // With another id the cluster would not recognize the node, and tell it that it was removed.
 func (d Dir) RequireID(name string) (string, error) {
-	if _, err := d.ReadValidID(); err != nil {
+	_, err := d.ReadValidID()
+	if errors.Is(err, ErrDamaged) {
+		return "", fmt.Errorf(`%w; write into that file the ID that "postraft members" shows on another node`, err)
+	}
+	if err != nil {
 		return "", err
 	}
 	return d.ReadID(name)
