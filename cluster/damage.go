@@ -22,7 +22,8 @@ func rebuildAdvice(dataDir string) string {
 func damageAdvice(cfg Config) string {
 	const manual = `See "Damaged data" in postraft-operations(7)`
 	if len(cfg.Join) == 0 && len(KnownMembers(cfg.DataDir, cfg.Name)) == 0 {
-		return fmt.Sprintf("Stop the agent, and %s. Then %s. %s", saveAdvice(cfg.DataDir), rebuildAdvice(cfg.DataDir), manual)
+		return fmt.Sprintf(`Stop the agent, and %s. If this is the only node, %s. If its cluster has other nodes, start it once with `+
+			`"postraft agent --reset --join HOST" instead. %s`, saveAdvice(cfg.DataDir), rebuildAdvice(cfg.DataDir), manual)
 	}
 	return fmt.Sprintf(`If other nodes are merely down, start them, and then this one. Otherwise stop the agent, and %s. `+
 		`If another node has the current tables, run "postraft recover" there unless it has a leader, and start this node once with `+

@@ -61,8 +61,7 @@ func (r *raftNode) start() (err error) {
 	c.NoSnapshotRestoreOnStart = true // disk.Open has restored it
 	c.ShutdownOnRemove, c.NoLegacyTelemetry = false, true
 	r.leadership, r.endLeadership = context.WithCancel(r.ctx)
-	// After the restart, the inspection of the data directory finds the same damage, and decides on a repair.
-	log := r.disk.Log.ForRaft(func(damage error) { r.fail(fmt.Errorf("%w: %w", damage, ErrRestart)) })
+	log := r.disk.Log.ForRaft(r.restartAfterDamage)
 	r.snapshots = &checkedSnapshots{SnapshotStore: r.disk.Snapshots, dir: r.disk.Dir, unreadableCh: make(chan struct{}, 1)}
 	if r.Raft, err = raft.NewRaft(c, r.fsm, log, r.disk.Stable, r.snapshots, r.transport); err != nil {
 		return fmt.Errorf("start raft: %w", err)
@@ -79,6 +78,23 @@ func (r *raftNode) start() (err error) {
 		return false
 	}))
 	return nil
+}
+
+// rescueTimeout limits the snapshot of restartAfterDamage. If raft's main loop has found the damage, that snapshot never finishes.
+const rescueTimeout = 10 * time.Second
+
+// restartAfterDamage is called when raft has read a damaged log entry. The tables in memory may now be the only intact copy of that
+// entry, so they are saved first. After the restart, the inspection of the data directory decides whether a repair is needed.
+func (r *raftNode) restartAfterDamage(damage error) {
+	restart := func() { r.fail(fmt.Errorf("%w: %w", damage, ErrRestart)) }
+	timeout := time.AfterFunc(rescueTimeout, restart)
+	defer timeout.Stop()
+	if running := r.snapshots.raft.Load(); running != nil {
+		if err := r.await(r.ctx, running.Snapshot()); err != nil {
+			r.logger.Warn("cannot save the tables before the restart", "err", err)
+		}
+	}
+	restart()
 }
 
 // minLogSize is the size below which limitLog leaves the log alone, in bytes.

@@ -1,6 +1,7 @@
 package cluster_test
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -135,6 +136,34 @@ func joinWithDamagedSnapshot(t *testing.T, damage func(*testing.T, snapdir.Snaps
 		c.must(err)
 		damage(t, snapshots[0])
 		c.wantAllKeys(c.Add())
+	})
+}
+
+// TestNode_DamagedLogWhileRunning ensures that a sole voter which reads a damaged entry keeps the writes that it has in memory.
+func TestNode_DamagedLogWhileRunning(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		c := newUsedCluster(t, 1)
+		n := c.Nodes[0]
+		logDir := filepath.Join(n.Config.DataDir, store.LogDir)
+		segment, err := os.OpenFile(filepath.Join(logDir, testkit.ListFiles(t, logDir)[0]), os.O_WRONLY, 0)
+		c.must(err)
+		content, err := os.ReadFile(segment.Name())
+		c.must(err)
+		_, err = segment.WriteAt([]byte("?"), int64(bytes.Index(content, []byte(c.keys[len(c.keys)-2]))))
+		c.must(errors.Join(err, segment.Close()))
+
+		c.Add() // The leader reads its log for the new node.
+		c.Eventually("the node asks for a restart", func() error {
+			if err := n.Err(); !errors.Is(err, cluster.ErrRestart) {
+				return fmt.Errorf("its error is %v", err)
+			}
+			return nil
+		})
+		stored, err := cluster.ReadStoredState(n.Config.DataDir)
+		if err != nil || stored.LacksWrites() {
+			t.Fatalf("%+v, %v", stored, err)
+		}
+		c.wantTruthfulSalvage(n)
 	})
 }
 

@@ -144,7 +144,7 @@ func TestImports_Rules(t *testing.T) {
 
 // TestImports_CoreIsSmall ensures that whoever reads the service can ignore most of the project.
 func TestImports_CoreIsSmall(t *testing.T) {
-	const maxPackages = 68
+	const maxPackages = 58
 	imports := map[string][]string{}
 	for _, file := range parseSources(t, "cluster", "fsm", "proxy", "dict", "ops") {
 		if !file.isTest {
@@ -159,8 +159,10 @@ func TestImports_CoreIsSmall(t *testing.T) {
 			}
 		}
 	}
-	// The service uses only the statistics of package proxy, so that counts once, however it is divided internally.
-	reached = slices.DeleteFunc(reached, func(name string) bool { return under(name, "postraft/proxy/internal") })
+	// The service cannot import the internal packages of proxy and cluster, so it does not matter how those two are divided.
+	reached = slices.DeleteFunc(reached, func(name string) bool {
+		return under(name, "postraft/proxy/internal") || under(name, "postraft/cluster/internal")
+	})
 	if count := len(reached) - 1; count > maxPackages {
 		t.Errorf("the service reaches %d packages, want at most %d: %v", count, maxPackages, reached[1:])
 	}

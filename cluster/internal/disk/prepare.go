@@ -71,6 +71,9 @@ func inspectOrRepair(cfg Config, options fsm.Options) (tables *fsm.FSM, snapshot
 		}
 		return fsm.New(options), 0, nil
 	}
+	if report.IsTorn {
+		cfg.Logger.Info("the log ends with an incomplete write, which is discarded", "last_intact", report.Last.Index)
+	}
 	if err := RemoveObsolete(report, cfg.Logger); err != nil {
 		return nil, 0, err
 	}

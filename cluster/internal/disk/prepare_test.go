@@ -83,8 +83,8 @@ func TestOpen_InterruptedRepair(t *testing.T) {
 				must(t, os.Rename(cfg.Dir.Path(file), cfg.Dir.Path("damaged.tmp/"+file)))
 			}
 		}
-		if mustOpen(t, cfg).ServerID == damaged.ServerID {
-			t.Errorf("%d files moved: the node has kept its ID", moved)
+		if d := mustOpen(t, cfg); d.ServerID == damaged.ServerID || !d.LastRepair.IsRecent() {
+			t.Errorf("%d files moved: the ID is %s, and the record is %+v", moved, d.ServerID, d.LastRepair)
 		}
 		wantKeptLogs(t, cfg.Dir, 1)
 	}

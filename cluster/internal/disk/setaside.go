@@ -82,6 +82,12 @@ func finishSetAside(cfg Config) error {
 		return err
 	}
 	target := store.Dir(cfg.Dir.Path(unfinishedDir))
+	// A full disk or a crash may have kept an automatic repair from recording its cause.
+	if !cfg.Dir.Has(store.DiscardMark) && !target.Has(repairFile) {
+		if err := target.Write(repairFile, "the agent's log names the damaged file"); err != nil {
+			return err
+		}
+	}
 	for _, file := range store.StateFiles() {
 		err := os.Rename(cfg.Dir.Path(file), target.Path(file))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -40,6 +40,9 @@ type Report struct {
 	Watermark     uint64             // entries up to this index are committed, and later ones may be
 	Last          consensus.Position // the last entry up to which that snapshot and the log are complete
 	Reached       uint64             // the highest index that the node is known to have stored
+
+	// IsTorn says that an invalid entry follows Last. In a usable directory, it is a write that a crash has interrupted.
+	IsTorn bool
 }
 
 // An ObsoleteFile is a file or directory that the node no longer needs.
@@ -87,6 +90,7 @@ func inspect(dir store.Dir, log *raftLog, tables *fsm.FSM) (*Report, error) {
 		last := entries[len(entries)-1]
 		report.Last = consensus.Position{Index: last.Index, Term: last.Term}
 	}
+	report.IsTorn = log.hasInvalidEntryAfter(report.Last.Index)
 	report.Servers, err = newestServers(base.Configuration, entries)
 	if err != nil {
 		return nil, err

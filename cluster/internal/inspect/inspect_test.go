@@ -82,6 +82,10 @@ func damageCases() map[string]damageCase {
 			change: func(d directory) { d.remove("snapshots/2-24-*/meta.json", segment(11)) },
 			damage: "meta.json is missing", salvaged: 30, reached: 30,
 		},
+		"unreadable old snapshot": {
+			change:   func(d directory) { d.must(os.MkdirAll(d.Path("snapshots/2-5-0/meta.json"), 0o700)) },
+			salvaged: 30, reached: 30,
+		},
 		"all entries missing": {
 			change: func(d directory) { d.remove("snapshots", "wal", "applied") },
 			damage: "entry 1 is missing", reached: 1,

@@ -155,6 +155,11 @@ func (l *raftLog) obsoleteAfter(snapshotIndex uint64) []ObsoleteFile {
 	return obsolete
 }
 
+// hasInvalidEntryAfter reports whether the entry directly after an index exists, but is invalid.
+func (l *raftLog) hasInvalidEntryAfter(index uint64) bool {
+	return slices.ContainsFunc(l.segments, func(s *segment) bool { return s.HasInvalid && s.next() == index+1 })
+}
+
 // damageAfter explains why the log does not continue after an index.
 func (l *raftLog) damageAfter(index uint64) error {
 	for _, s := range slices.Backward(l.segments) {

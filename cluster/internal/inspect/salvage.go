@@ -57,7 +57,7 @@ func Salvage(dir store.Dir) (*Salvaged, error) {
 		Report:             report,
 		State:              tables.State(),
 		Index:              index,
-		EndsAtInvalidEntry: slices.ContainsFunc(log.segments, func(s *segment) bool { return s.HasInvalid && s.next() == index+1 }),
+		EndsAtInvalidEntry: log.hasInvalidEntryAfter(index),
 	}, nil
 }
 

@@ -36,11 +36,11 @@ func restoreSnapshot(dir store.Dir, tables *fsm.FSM) (snapshotFindings, error) {
 			}
 			continue
 		}
+		if !isNeeded {
+			continue // The node can start even if this snapshot cannot be read.
+		}
 		if err != nil {
 			return snapshotFindings{}, err
-		}
-		if !isNeeded {
-			continue
 		}
 
 		err = restore(snapshot, tables)

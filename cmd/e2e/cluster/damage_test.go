@@ -57,6 +57,7 @@ func TestDamage_SingleNode(t *testing.T) {
 	n.Fails(cli.ExitData, advice, "recover", "--yes", "--data-dir", data)
 	n.Fails(cli.ExitUsage, []string{"are missing", "choose another file"}, "snapshot", "save", "--force", "--data-dir", data, complete)
 	clitest.Has(t, n.OK("snapshot", "export", complete, "t"), "first", "second", "third")
+	n.Fails(cli.ExitUsage, []string{"inside the data directory"}, "snapshot", "save", "--data-dir", data, filepath.Join(data, "new"))
 	saved := n.Run("snapshot", "save", "--data-dir", data, partial)
 	clitest.Has(t, saved.Out, "later writes are missing")
 	if after := testkit.FileDigests(t, data); after != before {

@@ -4,10 +4,12 @@ package cli
 // The directory may be damaged, so the command always says how complete the snapshot is.
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"time"
 
 	"postraft/cluster"
@@ -47,8 +49,28 @@ func readDataDir(dir string) (*cluster.StoredState, error) {
 	case errors.Is(err, fs.ErrPermission):
 		return nil, api.Errorf(api.Denied, "%v", err).Advise("run the command as root, or as the owner of %s", dir)
 	default:
-		return nil, api.Errorf(api.BadData, "%v", err).Advise("check that --data-dir names the agent's data_dir")
+		return nil, api.Errorf(api.BadData, "%v", err).
+			Advise("check that --data-dir names the agent's data_dir; after a reset, the old data is in its subdirectory discarded or damaged-TIME")
 	}
+}
+
+// refuseFileInDataDir returns an error if writing to path would change the data directory.
+func refuseFileInDataDir(dataDir, path string) error {
+	data, err := os.Stat(dataDir)
+	if err != nil {
+		return err
+	}
+	absolute, err := filepath.Abs(path)
+	if err != nil {
+		return err
+	}
+	for dir := filepath.Dir(absolute); dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		if info, err := os.Stat(dir); err == nil && os.SameFile(info, data) {
+			return api.Errorf(api.Usage, "%s is inside the data directory, which must stay unchanged", path).
+				Advise("choose another place, preferably on another disk")
+		}
+	}
+	return nil
 }
 
 // refuseIncompleteOverwrite returns an error if a state that lacks writes would replace a file. That file may be a newer backup.
@@ -64,7 +86,7 @@ func refuseIncompleteOverwrite(stored *cluster.StoredState, path string) error {
 func (a *app) writeStoredSnapshot(out io.Writer, stored *cluster.StoredState) error {
 	return fsm.WriteSnapshot(out, stored.State, fsm.SnapshotHeader{
 		Created: time.Now().UTC().Format(time.RFC3339),
-		Node:    stored.Node,
+		Node:    cmp.Or(stored.Node, "unknown"),
 		Program: a.config.Version,
 	})
 }

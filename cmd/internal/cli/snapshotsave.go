@@ -87,6 +87,9 @@ func (c *snapshotSaveCommand) run(ctx context.Context, args []string) error {
 
 func (c *snapshotSaveCommand) saveToFile(ctx context.Context, path string) error {
 	if c.stored != nil {
+		if err := refuseFileInDataDir(c.dataDir, path); err != nil {
+			return err
+		}
 		if err := refuseIncompleteOverwrite(c.stored, path); err != nil {
 			return err
 		}
