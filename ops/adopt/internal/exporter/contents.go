@@ -109,8 +109,7 @@ func (c *contents) describeOmittedEntries() string {
 	if len(keys) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("temporary entries end now on this relay, because they would never expire in a file (%d in all): %s",
-		len(keys), verify.Abridge(keys))
+	return fmt.Sprintf("%d temporary entries end now on this relay, because they would never expire in a file: %s", len(keys), verify.Abridge(keys))
 }
 
 // differences returns the changes that an import of a file would make to the contents. So Old is the value of the contents, and New that
