@@ -11,6 +11,7 @@ import (
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
+	"postraft/ops/internal/filestate"
 	"postraft/ops/tables"
 )
 
@@ -90,13 +91,16 @@ func (s *Service) rememberSources(sources map[string]string) []api.Warning {
 		facts = fmt.Sprintf("table %s was synchronized from %s, and is stale until a node defines that again", lost[0], sources[lost[0]])
 		example = lost[0]
 	}
+	steps := "run on each relay: postraft adopt --apply --keep"
+	if slices.ContainsFunc(lost, func(table string) bool { return strings.HasPrefix(sources[table], filestate.SourcePrefix) }) {
+		steps += "; where a program writes a table, run instead: postraft adopt --apply --keep --watch TABLE"
+	}
 	return []api.Warning{{
 		Kind:  api.WarnSourceOwned,
 		Table: lost[0],
 		Text:  facts,
-		Advice: "to finish a rebuild, run on each relay: postraft adopt --apply --keep; " +
-			"where a program writes a table, run instead: postraft adopt --apply --keep --watch TABLE; then add what is still missing in: " +
-			"postraft source list; only if a source is gone permanently, run: postraft source forget " + example,
+		Advice: "to finish a rebuild, " + steps + "; then add what is still missing in: postraft source list; " +
+			"only if a source is gone permanently, run: postraft source forget " + example,
 	}}
 }
 
