@@ -76,6 +76,7 @@ var relaySections = map[section]string{
 	{page: installation, heading: "Set up the nodes"}:                  "set_up",
 	{page: installation, heading: "Migrate the relays"}:                "migrate",
 	{page: installation, heading: "Check the result"}:                  "check_result",
+	{page: installation, heading: "Defer mail for new domains"}:        "relay_restrictions",
 	{page: installation, heading: "Test an outage"}:                    "outage",
 	{page: installation, heading: "Set up backups"}:                    "backups",
 	{page: installation, heading: "Restore a backup"}:                  "restore",
@@ -104,7 +105,7 @@ func readSession(t *testing.T) string {
 }
 
 // relayPrograms are the programs that testdata/deploy can run.
-var relayPrograms = []string{"postraft", "apt", "install", "ssh", "systemctl", "echo", "mv", "sed"}
+var relayPrograms = []string{"postraft", "postconf", "apt", "install", "ssh", "systemctl", "echo", "mv", "sed"}
 
 // placeOf returns where a command of the manual is tested. The cases for single commands precede those for whole sections.
 func placeOf(where section, command string) place {

@@ -84,6 +84,7 @@ func TestVerdict_Relay(t *testing.T) {
 
 	r.agent.End(syscall.SIGTERM)
 	kit.Must(t, r.send("ann@example.com", "250"))
+	kit.Must(t, r.send("nobody@example.com", "550")) // The database still answers.
 	wantScreen(t, r.agent, "agent-down", "standby")
 	r.agent.Start()
 	r.agent.AwaitReady(1)

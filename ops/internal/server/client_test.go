@@ -161,6 +161,8 @@ func TestClient_EveryRequest(t *testing.T) {
 
 	_, err = c.RecordAdoptedFiles(ctx, []api.AdoptedFile{{Table: "t", Path: "relative"}})
 	refused("an adopted file with a relative path", err, api.BadData)
+	unreadable, err := c.CheckFileAccess(ctx, []api.AdoptedFile{{Table: "t", Path: t.TempDir() + "/missing"}})
+	check("a file that the agent cannot read", unreadable["t"] != "", true, err)
 
 	text, err := c.CreateToken(ctx, api.Token{Name: "n"})
 	check("create a token", strings.HasPrefix(text, "n."), true, err)
