@@ -147,3 +147,6 @@ type CertificateState struct {
 	Fetch       string    `json:"fetch"`           // shell command that downloads the certificate
 	Renew       string    `json:"renew,omitempty"` // shell command that replaces one made by version 1.0
 }
+
+// WatchedFilePrefix precedes the path of a watched file where that is listed as the source of a table, as in a snapshot file.
+const WatchedFilePrefix = "watch_file:"

@@ -92,7 +92,7 @@ func (c *Coordinator) vanishedSources(known *site) map[string]string {
 		if registered.Source != "" {
 			vanished[table] = registered.Source
 		} else if registered.Watcher != "" && !slices.Contains(known.servers, registered.Watcher) {
-			vanished[table] = filestate.SourcePrefix + registered.File
+			vanished[table] = api.WatchedFilePrefix + registered.File
 		}
 	}
 	return vanished
@@ -139,7 +139,7 @@ func (s *Syncer) Registered() map[string]string {
 	known := c.site.Load()
 	sources := c.vanishedSources(known)
 	for table, watchers := range known.watchers {
-		sources[table] = filestate.SourcePrefix + watchers[0].Path
+		sources[table] = api.WatchedFilePrefix + watchers[0].Path
 	}
 	for table, shared := range known.sources {
 		sources[table] = shared.describe().Source

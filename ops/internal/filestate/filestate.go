@@ -71,9 +71,6 @@ type Report struct {
 	DiffersSince time.Time
 }
 
-// SourcePrefix precedes the path of a watched file where that is listed among the sources of tables, as in a snapshot file.
-const SourcePrefix = "watch_file:"
-
 // PublishCommand returns the command with which a reset, replaced or restored host publishes the files of some tables again.
 func PublishCommand(tables ...string) string {
 	return "postraft adopt --apply --keep --watch " + strings.Join(tables, " --watch ")
@@ -83,7 +80,7 @@ func PublishCommand(tables ...string) string {
 func TablesWithFiles(sources map[string]string) []string {
 	var tables []string
 	for table, source := range sources {
-		if strings.HasPrefix(source, SourcePrefix) {
+		if strings.HasPrefix(source, api.WatchedFilePrefix) {
 			tables = append(tables, table)
 		}
 	}

@@ -11,7 +11,6 @@ import (
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/access/auth"
-	"postraft/ops/internal/filestate"
 	"postraft/ops/tables"
 )
 
@@ -92,7 +91,7 @@ func (s *Service) rememberSources(sources map[string]string) []api.Warning {
 		example = lost[0]
 	}
 	steps := "run on each relay: postraft adopt --apply --keep"
-	if slices.ContainsFunc(lost, func(table string) bool { return strings.HasPrefix(sources[table], filestate.SourcePrefix) }) {
+	if slices.ContainsFunc(lost, func(table string) bool { return strings.HasPrefix(sources[table], api.WatchedFilePrefix) }) {
 		steps += "; where a program writes a table, run instead: postraft adopt --apply --keep --watch TABLE"
 	}
 	return []api.Warning{{

@@ -115,6 +115,6 @@ func (p *Plan) adviseOnWriter(wanted *Wanted, t *Table) {
 // hasLostWatcher reports whether a raft table had a watched file on a node that is no longer a member.
 func (p *Plan) hasLostWatcher(raftTable string) bool {
 	return slices.ContainsFunc(p.Observed.Agent.Sources, func(state api.SourceState) bool {
-		return state.Table == raftTable && strings.HasPrefix(state.Source, filestate.SourcePrefix)
+		return state.Table == raftTable && strings.HasPrefix(state.Source, api.WatchedFilePrefix)
 	})
 }
