@@ -94,7 +94,7 @@ USERSDIR   = $(DESTDIR)/usr/lib/sysusers.d
 DOCDIR     = $(DESTDIR)$(PREFIX)/share/doc/postraft
 SHAREDIR   = $(DESTDIR)$(PREFIX)/share/postraft
 # The manual and the alert rules name the files of this installation, whichever prefix they were written for.
-FOR_PREFIX = sed -E 's,/usr(/local)?/share/(doc/)?postraft,$(PREFIX)/share/\2postraft,g'
+FOR_PREFIX = sed -E 's,/usr(/local)?/share/(doc/)?postraft,$(PREFIX)/share/\2postraft,g; s,/usr/sbin/postraft,$(PREFIX)/sbin/postraft,g'
 # Postfix starts services from its daemon directory only (master(5)).
 DAEMONDIR ?= $(shell postconf -h daemon_directory 2>/dev/null || echo /usr/lib/postfix/sbin)
 
