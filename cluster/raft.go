@@ -63,7 +63,8 @@ func (r *raftNode) start() (err error) {
 	r.leadership, r.endLeadership = context.WithCancel(r.ctx)
 	log := r.disk.Log.ForRaft(r.restartAfterDamage)
 	r.snapshots = &checkedSnapshots{SnapshotStore: r.disk.Snapshots, dir: r.disk.Dir, unreadableCh: make(chan struct{}, 1)}
-	if r.Raft, err = raft.NewRaft(c, r.fsm, log, r.disk.Stable, r.snapshots, r.transport); err != nil {
+	r.Raft, err = raft.NewRaft(c, r.fsm, log, r.disk.Stable, r.snapshots, r.transport)
+	if err != nil {
 		return fmt.Errorf("start raft: %w", err)
 	}
 	r.snapshots.raft.Store(r.Raft)

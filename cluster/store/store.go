@@ -63,11 +63,13 @@ func Open(dir string, opts Options, logger hclog.Logger, events *slog.Logger) (s
 	}
 	s.closers = append(s.closers, db.Close)
 	s.Stable = &stable{StableStore: db, disk: s.Disk, fault: opts.TermFault}
-	if s.Watermark, err = openWatermark(filepath.Join(dir, watermarkFile)); err != nil {
+	s.Watermark, err = openWatermark(filepath.Join(dir, watermarkFile))
+	if err != nil {
 		return s, err
 	}
 	s.closers = append(s.closers, s.Watermark.close)
-	if s.Log, err = openLog(filepath.Join(dir, LogDir), opts, s.Disk, s.Watermark.Index()); err != nil {
+	s.Log, err = openLog(filepath.Join(dir, LogDir), opts, s.Disk, s.Watermark.Index())
+	if err != nil {
 		return s, err
 	}
 	s.closers = append(s.closers, s.Log.close)
