@@ -1,5 +1,5 @@
-# "make help" lists the targets. Those in this file use the go command's default compiler settings, so they share one build cache with
-# a plain "go build" or "go test".
+# "make help" lists the main targets. Those in this file use the go command's default compiler settings, so they share one build cache
+# with a plain "go build" or "go test".
 
 GO          ?= go
 BIN         ?= bin
@@ -15,7 +15,7 @@ BUILDFLAGS = -buildvcs=false -ldflags '-s -w -X main.version=$(VERSION) -X main.
 PKGS ?= ./...
 RUN  ?=
 # Many tests wait for other programs, so more of them run at a time than there are processors.
-TESTFLAGS = -vet=off -count=1 -shuffle=on -p 4 -parallel 4 -timeout 45m $(if $(RUN),-run '$(RUN)')
+TESTFLAGS = -vet=off -count=1 -shuffle=on -p 4 -parallel 4 -timeout 45m $(if $(RUN),-run '$(value RUN)')
 # This is "go test" with totals. Its end-to-end tests run the programs in BIN.
 TESTRUN = TEST_BUILT_PROGRAMS='$(abspath $(BIN))' $(GO) run ./cmd/internal/testrun -go '$(GO)'
 # The packages without end-to-end tests.
@@ -38,7 +38,7 @@ run: build ## run a three-node demo with a sample site and the console, until Ct
 	@exec $(BIN)/postraft dev --demo
 
 quick: ## run the unit tests, except the slow ones
-	@$(GO) test -short -vet=off -run '$(RUN)' $(UNIT_PKGS)
+	@$(GO) test -short -vet=off -run '$(value RUN)' $(UNIT_PKGS)
 
 test: postfix build ## run the tests that need only Go and Postfix, except the long ones; as root, install Postfix
 	@$(TESTRUN) -record bin/skipped-tests -- $(TESTFLAGS) $(PKGS)

@@ -11,12 +11,15 @@ BENCH     ?=
 
 .PHONY: test-rest test-long test-user test-bare race-objects race long stress chaos site-test explore fuzz bench growth
 
-test-rest: servers build ## run the tests that the last "make test" has skipped, and fail if one is skipped again
+test-rest: bin/skipped-tests servers build ## run the tests that the last "make test" has skipped, and fail if one is skipped again
 	@LONG=1 $(TESTRUN) -rerun bin/skipped-tests -forbid-skips -- $(TESTFLAGS) -p 3
+
+bin/skipped-tests:
+	@echo '$@ is missing; run "make test" first' >&2; exit 1
 
 test-long: test-all
 
-TEST_AS_NOBODY = sh .ci/user '$(GO)' make test GO='$(GO)' PKGS='$(PKGS)' RUN='$(RUN)'
+TEST_AS_NOBODY = sh .ci/user '$(GO)' make test GO='$(GO)' PKGS='$(PKGS)' RUN='$(value RUN)'
 
 test-user: postfix ## as root, run "make test" as the user nobody
 	@$(TEST_AS_NOBODY)
@@ -29,7 +32,7 @@ race-objects:
 	@CGO_ENABLED=1 $(GO) build -race ./cmd/internal/cli
 
 race: servers build ## run all tests with the race detector
-	@LONG=1 CGO_ENABLED=1 $(TESTRUN) -- -race $(TESTFLAGS) -p 3 -timeout 0 $(PKGS)
+	@LONG=1 CGO_ENABLED=1 $(TESTRUN) -- -race $(TESTFLAGS) -p 3 -timeout 2h $(PKGS)
 
 long: servers build ## run all tests at full size, one package at a time (several hours)
 	@LONG=1 FULL=1 $(TESTRUN) -- $(TESTFLAGS) -p 1 -parallel 2 -timeout 0 $(PKGS)

@@ -34,6 +34,7 @@ func TestSometimes(t *testing.T) {
 	}
 }
 func TestCrash(t *testing.T) { println("last words"); os.Exit(3) }
+func TestPanic(t *testing.T) { t.Log("so far so good"); panic("boom") }
 `
 
 // enterSampleModule makes a new module with sampleTests the working directory.
@@ -76,11 +77,13 @@ func TestRunner(t *testing.T) {
 		"forbidden skips":    {runner: runner{forbidSkips: true}, args: "-run Root", want: "needs root\n0 passed, 2 failed", wantError: true},
 		"a failure":          {args: "-run Pass|Fail", want: "wrong answer\n1 passed, 1 failed", wantError: true},
 		"a crash":            {args: "-run Crash", want: "last words", wantError: true},
+		"a panic":            {args: "-run Panic", want: "FAILED sample TestPanic panic: boom", wantError: true},
 		"a build error":      {args: "./broken", want: "undefined: missing", wantError: true},
 		"a mistyped package": {args: "./brokn", wantError: true},
 		"a missing list":     {runner: runner{rerun: "missing"}, wantError: true},
 		"an empty list":      {runner: runner{rerun: "empty"}, want: "lists no tests"},
 		"an outdated list":   {runner: runner{rerun: "outdated"}, want: "TestRenamed has not run", wantError: true},
+		"stress, only skips": {runner: runner{rounds: 2}, args: "-run Root", want: "0 passed, 0 failed, 2 skipped", wantError: true},
 		"stress": {
 			runner:    runner{rounds: 2, busyLoops: 1},
 			args:      "-count=1 -run Pass|Sometimes",

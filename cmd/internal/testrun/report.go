@@ -38,6 +38,9 @@ type event struct {
 // message matches the first line of what a test has passed to t.Log, t.Error or t.Skip.
 var message = regexp.MustCompile(`(?m)^    \w+\.go:\d+: (.*)`)
 
+// panicLine matches the first line of a panic, which is also how a test program reports its timeout.
+var panicLine = regexp.MustCompile(`(?m)^panic: .*`)
+
 // A report turns the events of a run into text. It holds the output of each test back until the test has failed.
 //
 // gotestsum cannot fail a run for a skipped test, and it lists every one of them. The events would thus still
@@ -48,7 +51,7 @@ type report struct {
 	running map[testID][]byte // the output so far
 	skipped map[testID]string // the reason
 	failed  []testID
-	causes  map[testID]string // the first message of each failed test
+	causes  map[testID]string // the panic or the first message of each failed test
 	passed  int
 	ended   map[testID]bool // the tests with any verdict
 }
@@ -117,7 +120,9 @@ func (r *report) endTest(test testID, verdict string) {
 		}
 	case "fail":
 		r.failed = append(r.failed, test)
-		if len(messages) > 0 {
+		if cause := panicLine.FindString(output); cause != "" {
+			r.causes[test] = cause
+		} else if len(messages) > 0 {
 			r.causes[test] = strings.TrimSpace(messages[0][0])
 		}
 		fmt.Fprint(r.out, output)
@@ -164,6 +169,10 @@ func (r *report) printSummary(skipList string) {
 	if len(r.skipped) > 0 && skipList != "" {
 		fmt.Fprintf(r.out, "Left out: tests that are long, or need root or other programs (see %s). As root, \"make test-all\" runs them.\n", skipList)
 	}
+	r.printTotals()
+}
+
+func (r *report) printTotals() {
 	fmt.Fprintf(r.out, "%d passed, %d failed, %d skipped\n", r.passed, len(r.failed), len(r.skipped))
 }
 

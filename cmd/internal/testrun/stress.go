@@ -11,7 +11,10 @@ import (
 	"sync"
 )
 
-var errUnreliable = errors.New("some tests do not pass every time")
+var (
+	errUnreliable = errors.New("some tests do not pass every time")
+	errNothingRan = errors.New("no test has run; check the selection of tests, and set LONG=1 to include the long ones")
+)
 
 // stress runs the tests several times beside busy loops, and lists each test that has failed with its rate. Every round starts new
 // processes with another order of the tests.
@@ -26,6 +29,10 @@ func (r runner) stress(args []string) error {
 		report, err := r.goTest(args)
 		if err != nil && len(report.failed) == 0 {
 			return err
+		}
+		report.printTotals()
+		if report.passed == 0 && len(report.failed) == 0 {
+			return errNothingRan
 		}
 		for _, test := range report.failed {
 			failures[test]++
