@@ -26,8 +26,8 @@ const (
 	formTimeout     = 60 * time.Second
 	wholeCheckEvery = 5 // number of steps between two comparisons of all tables
 
-	// onlyIfNamed is a fault that comes only if CHAOS_FAULTS names it. It can damage the log, and then the agent rightly does not
-	// start until an operator says --reset.
+	// onlyIfNamed is a fault that is not mixed with others by default. Together with a power cut, it can damage the logs of a quorum,
+	// and the agents then rightly wait for an operator.
 	onlyIfNamed = "forgetful-sync"
 )
 
@@ -75,14 +75,26 @@ func TestCluster_KeepsItsPromises(t *testing.T) {
 	testWithFaults(t, readSettings(t))
 }
 
-// TestCluster_SurvivesEveryFault is like TestCluster_KeepsItsPromises, but injects each fault once.
+// TestCluster_SurvivesEveryFault is like TestCluster_KeepsItsPromises, but injects each fault once, except onlyIfNamed.
 func TestCluster_SurvivesEveryFault(t *testing.T) {
 	testkit.Long(t)
 	set := settings{seed: shortSeed, withClocks: true}
 	for _, f := range allowedFaults(means{namespaces: true, disks: true, clocks: true}) {
-		set.required = append(set.required, f.name)
+		if f.name != onlyIfNamed {
+			set.required = append(set.required, f.name)
+		}
 	}
 	testWithFaults(t, set)
+}
+
+// TestCluster_SurvivesForgetfulSync injects the fault that TestCluster_SurvivesEveryFault leaves out.
+func TestCluster_SurvivesForgetfulSync(t *testing.T) {
+	testkit.Long(t)
+	if m, left := findMeans(); !m.disks {
+		t.Skip(left)
+	}
+	only := []string{onlyIfNamed}
+	testWithFaults(t, settings{seed: shortSeed, faults: only, required: only})
 }
 
 // testWithFaults starts a cluster, performs one run, and reports its violations.
