@@ -11,10 +11,16 @@ import (
 )
 
 // TestEviction_SparesWrittenKeys ensures that an edit of a full table of recipients evicts only keys that it does not touch, even if it
-// touches the oldest one. The plan must show each eviction, because previews and guards see nothing else.
+// touches the oldest one.
+//
+// A write is first planned as a list of changes, which the operator can preview. That plan must include the evictions. If it left the
+// table too large, the state machine would evict recipients unannounced, and count them in TableInfo.Evicted.
 func TestEviction_SparesWrittenKeys(t *testing.T) {
 	put := func(key, value string) tables.Edit {
 		return tables.Edit{Table: "t", Key: []byte(key), Value: []byte(value)}
+	}
+	remove := func(key string) tables.Edit {
+		return tables.Edit{Table: "t", Key: []byte(key)}
 	}
 	// Before each edit, the table has the keys b, c and d, which were written in this order.
 	for name, test := range map[string]struct {
@@ -30,7 +36,7 @@ func TestEviction_SparesWrittenKeys(t *testing.T) {
 			want:  map[string]string{"b": "old", "d": "old", "e": "new"},
 		},
 		"the oldest key is deleted": {
-			edits: []tables.Edit{{Table: "t", Key: []byte("b")}, put("a", "new"), put("e", "new")},
+			edits: []tables.Edit{remove("b"), put("a", "new"), put("e", "new")},
 			want:  map[string]string{"a": "new", "d": "old", "e": "new"},
 		},
 	} {
@@ -43,6 +49,7 @@ func TestEviction_SparesWrittenKeys(t *testing.T) {
 					execute(t, node, writeOp(key, "old", tables.Details{}))
 				}
 
+				// Evictions are planned only for a table that decides about mail, and not for a cache.
 				options := tables.ExecuteOptions{UseOf: func(string) tables.TableUse { return tables.MailUse }}
 				if _, err := node.Execute(t.Context(), &tables.EditEntries{Edits: test.edits}, options); err != nil {
 					t.Fatal(err)

@@ -29,26 +29,25 @@ import (
 func TestWaitAll_NamesThoseThatLag(t *testing.T) {
 	t.Parallel()
 	node := clitest.StartAgent(t)
-	for _, table := range []string{"put", "deleted", "first", "repeated"} {
+	for _, table := range []string{"changed", "deleted", "applied_once", "applied_twice"} {
 		node.Must("k old\n", "table", "import", table, "-")
 	}
-	// Neither apply changes an entry, and the repeated one does not even store a base. A pipeline must wait all the same.
-	first := t.TempDir()
-	clitest.WriteFile(t, filepath.Join(first, "first"), []byte("k old\n"))
-	repeated := t.TempDir()
-	clitest.WriteFile(t, filepath.Join(repeated, "repeated"), []byte("k old\n"))
-	node.Must("", "apply", repeated)
+	// Both directories equal their tables. The first "apply" of a directory still records that it has been applied, whereas the second
+	// writes nothing at all. Both must wait, because a deployment script may be repeating a run that has timed out.
+	newDir := writeTableDir(t, "applied_once", "k old\n")
+	appliedDir := writeTableDir(t, "applied_twice", "k old\n")
+	node.Must("", "apply", appliedDir)
 
 	operator := withSilentMember(t, node)
 	var commands sync.WaitGroup
 	for _, args := range [][]string{
-		{"put", "put", "k", "new"},
+		{"put", "changed", "k", "new"},
 		{"delete", "deleted", "k"},
 		{"table", "import", "imported", "-"},
-		{"apply", first},
-		{"apply", repeated},
+		{"apply", newDir},
+		{"apply", appliedDir},
 	} {
-		// Each command waits for its whole timeout, which must also suffice for the change itself.
+		// The commands run concurrently, because each waits for its whole timeout. That timeout must also suffice for the change itself.
 		commands.Go(func() {
 			result := operator.RunIn("k new\n", append(args, "--wait-all", "--timeout", "10s")...)
 			want := []string{"the change is committed, but ", "silent (no answer)", "status --all --wait-index "}
@@ -57,11 +56,18 @@ func TestWaitAll_NamesThoseThatLag(t *testing.T) {
 	}
 	commands.Wait()
 
-	for table, want := range map[string]string{"put": "new\n", "deleted": "", "imported": "new\n"} {
+	for table, want := range map[string]string{"changed": "new\n", "deleted": "", "imported": "new\n"} {
 		if got := node.Run("get", table, "k").Out; got != want {
 			t.Errorf("table %s has the value %q, want %q", table, got, want)
 		}
 	}
+}
+
+// writeTableDir returns a new directory for "apply", with the file of one table.
+func writeTableDir(t *testing.T, table, content string) string {
+	dir := t.TempDir()
+	clitest.WriteFile(t, filepath.Join(dir, table), []byte(content))
+	return dir
 }
 
 // withSilentMember returns a command line whose requests reach a node through a proxy with addSilentMember.

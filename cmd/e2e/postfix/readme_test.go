@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"postraft/cmd/internal/cli"
 	"postraft/cmd/internal/kit"
 )
 
@@ -13,50 +14,52 @@ import (
 func TestReadme_Uses(t *testing.T) {
 	t.Parallel()
 	kit.NeedPostfix(t)
-	first := newAgent(t)
-	mx1 := startAliasRelay(t, first)
+	agent1 := newAgent(t)
+	mx1 := startAliasRelay(t, agent1)
 
 	t.Log("Join")
-	second := kit.NewAgent(t, kit.AgentConfig{Program: first.Program, Name: "n2", Dir: kit.MemoryDir(t)})
-	kit.Must(t, os.WriteFile(second.Secret, []byte(mx1.read(first.Secret)), 0o600))
-	second.RunAs("postfix")
-	second.Args = append(second.Args, "--join", first.Gossip)
-	mx2 := startAliasRelay(t, second)
-	first.AwaitReady(2)
-	second.AwaitReady(2)
+	agent2 := kit.NewAgent(t, kit.AgentConfig{Program: agent1.Program, Name: "n2", Dir: kit.MemoryDir(t)})
+	kit.Must(t, os.WriteFile(agent2.Secret, []byte(mx1.read(agent1.Secret)), 0o600))
+	agent2.RunAs("postfix")
+	agent2.Args = append(agent2.Args, "--join", agent1.Gossip)
+	mx2 := startAliasRelay(t, agent2)
+	agent1.AwaitReady(2)
+	agent2.AwaitReady(2)
 	wantOnBoth := func(recipient, reply string) {
 		t.Helper()
-		kit.AwaitCaughtUp(t, first, second)
+		kit.AwaitCaughtUp(t, agent1, agent2)
 		mx1.wantRcpt("a@sender.test", recipient, reply)
 		mx2.wantRcpt("a@sender.test", recipient, reply)
 	}
 
 	t.Log("Replace proxymap(8)")
 	for _, r := range []*relay{mx1, mx2} {
-		r.apply("", "--yes", 0)
+		r.apply("", "--yes", cli.ExitOK)
 		wantAll(t, r.files(), "postraft_proxymap", "virtual_alias_maps = proxy:raft:virtual")
 	}
 	wantOnBoth("info@alias.test", "250")
 	wantOnBoth("sales@alias.test", "550")
 
 	t.Log("Share aliases")
-	first.Must("", "put", "--wait-all", "virtual", "sales@alias.test", "box@relay.test")
+	agent1.Must("", "put", "--wait-all", "virtual", "sales@alias.test", "box@relay.test")
 	mx2.wantRcpt("a@sender.test", "sales@alias.test", "250")
 
 	t.Log("Save and restore a snapshot")
 	snapshot := filepath.Join(t.TempDir(), "tables.snapshot")
-	first.Must("", "snapshot", "save", snapshot)
-	first.Must("", "delete", "virtual", "sales@alias.test")
+	agent1.Must("", "snapshot", "save", snapshot)
+	agent1.Must("", "delete", "virtual", "sales@alias.test")
 	wantOnBoth("sales@alias.test", "550")
-	first.Must("", "snapshot", "restore", snapshot, "--table", "virtual")
+	agent1.Must("", "snapshot", "restore", snapshot, "--table", "virtual")
 	wantOnBoth("sales@alias.test", "250")
 
 	t.Log("Leave")
-	mx2.apply("", "--leave --yes", 0)
-	second.Must("", "leave")
-	second.Exit()
-	first.Must("", "delete", "virtual", "sales@alias.test")
-	kit.AwaitCaughtUp(t, first)
+	mx2.apply("", "--leave --yes", cli.ExitOK)
+	agent2.Must("", "leave")
+	agent2.Exit()
+
+	// mx2 has written the alias back to its own file, so a deletion in the cluster no longer affects it.
+	agent1.Must("", "delete", "virtual", "sales@alias.test")
+	kit.AwaitCaughtUp(t, agent1)
 	mx1.wantRcpt("a@sender.test", "sales@alias.test", "550")
 	mx2.wantRcpt("a@sender.test", "sales@alias.test", "250")
 }
