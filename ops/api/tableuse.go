@@ -118,7 +118,7 @@ func lastUseByTable(counts proxy.Counts) map[string]time.Time {
 func missingTableWarning(n tables.Node, name string, lastUse time.Time) Warning {
 	warning := newWarning(WarnMissingTable, "Postfix looks up table %s, which does not exist, so mail is deferred", name)
 	if !lastUse.IsZero() {
-		warning.Text += " (last at " + lastUse.Format(time.TimeOnly) + ")"
+		warning.Text += " (last lookup at " + lastUse.Format(time.TimeOnly) + ")"
 	}
 	warning.Table = name
 

@@ -26,7 +26,7 @@ func TestStatus_Missing(t *testing.T) {
 	}})
 	text := strings.Join(s.Warnings, "\n")
 	if !slices.Equal(s.Missing, []string{"new"}) || strings.Count(text, "Postfix looks up") != 1 ||
-		!strings.Contains(text, "table new, which does not exist, so mail is deferred (last at "+last.Asked.Format(time.TimeOnly)) {
+		!strings.Contains(text, "table new, which does not exist, so mail is deferred (last lookup at "+last.Asked.Format(time.TimeOnly)) {
 		t.Errorf("missing are %q: %s", s.Missing, text)
 	}
 }

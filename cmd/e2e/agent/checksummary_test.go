@@ -32,7 +32,7 @@ func TestCheck_Summary(t *testing.T) {
 	}
 	n := clitest.StartAgent(t, "--postfix-config", dir)
 
-	const want = "No problems in 1 table with 3 entries, for 2 hosted domains. No service relays for strangers."
+	const want = "No problems in 1 table with 3 entries, for 2 hosted domains. No service relays mail for untrusted clients."
 	for _, args := range [][]string{{"check"}, {"check", "--offline", "--config-dir", dir}} {
 		if r := n.Run(args...); r.Code != 0 || r.Out+r.Err != "" {
 			t.Errorf("%v without a terminal: %+v", args, r)

@@ -122,7 +122,7 @@ func TestAdoptRepair(t *testing.T) {
 	r.apply("", "", 0, "kept local by --except", "nothing to change")
 
 	r.agent.End(syscall.SIGTERM)
-	r.apply("", "--leave --yes", 0, "its last copy", "1 temporary entries")
+	r.apply("", "--leave --yes", 0, "its last copy", "1 temporary entry ends")
 	r.wantFiles(before)
 	if got, want := r.read(r.path("clients")), "198.51.100.8\tREJECT\n192.0.2.0/24 REJECT\n203.0.113.0/24 REJECT\n"; got != want {
 		t.Errorf("the rules are %q, want %q", got, want)

@@ -153,8 +153,8 @@ func TestAdopt_Import(t *testing.T) {
 
 	n.OK("put", "virtual", "more@example.com", "x")
 	clitest.Has(t, adopt("--yes"), "there and kept", `"more@example.com" has nothing here, "x" in the cluster`,
-		"--replace would undo 1 changes made by others", "virtual_alias_maps = proxy:raft:virtual")
-	clitest.Has(t, adopt("--replace"), "CONFLICT, there with other entries: 0 would be added, 0 changed, 1 removed", "undoes 1 changes")
+		"--replace would undo 1 change made by others", "virtual_alias_maps = proxy:raft:virtual")
+	clitest.Has(t, adopt("--replace"), "CONFLICT, there with other entries: 0 would be added, 0 changed, 1 removed", "will undo 1 change")
 
 	// The cluster has never had this entry of the second relay.
 	if err := os.WriteFile(site+"/transport", []byte("x.test smtp:[y.test]\nown.test local:\n"), 0o644); err != nil {

@@ -77,24 +77,27 @@ func newAdoptCommand(a *app) *cobra.Command {
 		Long: `Lists the tables that main.cf and master.cf use, and what --apply would do with them. Without --apply or --yes, it
 changes nothing. On a terminal, it lists only the tables that change, unless --verbose is given.
 
---apply shows that plan, asks, and migrates this relay while mail flows. It imports and verifies the tables, sets up mirrors
-where Postfix needs them or is faster with them, and edits and reloads the configurations of Postfix and the agent. If a step
-fails, it restores them. On a relay without tables to migrate, it only connects Postfix to the agent.
+--apply shows the plan, asks for confirmation, and migrates this relay while mail flows. It imports and verifies the tables, and sets
+up mirrors (local files that the agent keeps in sync) where Postfix needs them or is faster with them. It then edits and reloads the
+configurations of Postfix and the agent. If a step fails, it restores both configurations. On a relay without tables to migrate, it
+only connects Postfix to the agent.
 
-If a list manager or a panel keeps writing a table, name it with --watch. Postfix then keeps reading it on this host, and the
-agent publishes each change for the other relays. On a terminal, --apply offers that for the files that seem to be generated.
+If another program generates a table, such as a mailing list manager or a hosting control panel, specify it with --watch. Postfix
+then keeps reading the file on this host, and the agent publishes each change for the other relays. On a terminal, --apply offers to
+watch the files that seem to be generated.
 
-Repeating --apply repairs the relay. It puts back what a template has undone in main.cf, master.cf or the agent's settings. If
-an original file was edited, it carries only that edit over to the raft table. --lines template prints what the templates need.
+Repeating --apply repairs the relay: it restores the settings that a configuration management tool has overwritten in main.cf,
+master.cf or postraft.cf. If an original table file was edited, it applies only that edit to the raft table. --lines template prints
+the settings that the tool's templates need.
 
---leave migrates back. It edits the current entries and their notes into the original files, and keeps their previous content under
-another name. Temporary entries are left out. Without quorum or without an agent, it uses the last copy on this host, and says how
-old that is. Every original table, also one on an SQL or LDAP server, must answer correctly before Postfix is switched to it;
---force overrides that.
+--leave reverts the migration. It writes the current entries and their notes into the original files, and keeps their previous content
+under another name. Temporary entries are left out. Without a quorum or an agent, it uses the last copy on this host, and reports the
+age of that copy. Every original table, including those on SQL and LDAP servers, must answer correctly before Postfix is switched to
+it, unless --force is given.
 
-Without --apply, it edits no configuration and prints shell commands instead. --yes then only imports the tables, or with --leave
-writes the files, and exits 1 if an answer differs. After the switch, --verify compares the original tables with what Postfix
-gets through proxymap.`,
+To migrate by hand, omit --apply. The command then edits no configuration, and prints shell commands for you to run. With --yes, it
+imports the tables (or, with --leave, writes the files), and exits 1 if a lookup gives a different result. After you have reconfigured
+Postfix, --verify compares the original tables with the results that Postfix gets through proxymap.`,
 		Example: `  postraft adopt
   postraft adopt --apply
   postraft adopt --leave --apply
@@ -116,7 +119,7 @@ func (c *adoptCommand) addFlags(cmd *cobra.Command) {
 	flags.StringArrayVar(&c.names, "name", nil, "`TABLE=NAME` names a raft table, which by default is named after the file (repeatable)")
 	flags.BoolVar(&c.options.Alias, "alias", false, "keep the names of proxied tables in main.cf, and print aliases for postraft.cf")
 	flags.BoolVar(&c.options.Caches, "caches", false, "also share the caches of verify(8), postscreen(8) and smtp(8); they start empty")
-	flags.BoolVar(&c.options.NoNotes, "no-notes", false, "do not take the comments above entries as their notes, which prevent a downgrade")
+	flags.BoolVar(&c.options.NoNotes, "no-notes", false, "do not import the comments above entries as notes")
 	flags.BoolVar(&c.options.Replace, "replace", false, "overwrite existing raft tables whose entries differ, on all relays")
 	flags.BoolVar(&c.options.Keep, "keep", false, "use existing raft tables as they are, even if they lack entries of this host")
 	flags.BoolVar(&c.apply, "apply", false, "migrate this relay completely: also edit and reload the configurations")
@@ -130,7 +133,7 @@ func (c *adoptCommand) addFlags(cmd *cobra.Command) {
 	flags.BoolVar(&c.verify, "verify", false, "only compare the given tables with what proxymap answers for their raft tables")
 	flags.BoolVarP(&c.verbose, "verbose", "v", false, "list every table and note, and show a diff of main.cf and master.cf")
 	flags.StringVar(&c.lines, "lines", "",
-		"print only these `lines`: the commands for the \"change\", those for the way \"back\", or the settings for a \"template\"")
+		"print only these `lines`: \"change\" (commands to migrate), \"back\" (commands to revert) or \"template\" (settings)")
 
 	cmd.MarkFlagsMutuallyExclusive("keep", "replace")
 	cmd.MarkFlagsMutuallyExclusive("apply", "lines")

@@ -32,8 +32,8 @@ func newCheckCommand(a *app) *cobra.Command {
 nowhere or form a loop, values that Postfix misreads, keys that never match, failing sources, and tables that a relay cannot use. Without
 TABLE it covers all relays, their local tables and their postraft.cf. A node that does not answer is a problem of the kind "unchecked".
 
-With --offline it reads plain files instead, and needs no agent and no privileges. It changes nothing. It tells the live configuration of
-this host from a checkout, and assumes that what it cannot read is in order, such as SQL tables or the accounts of another host.
+With --offline it reads plain files instead, and needs no agent and no privileges. It changes nothing. It detects whether the directory is
+this host's live configuration or a checkout. It skips what it cannot read, such as SQL tables or the accounts of another host.
 
 Without a problem it exits 0, and on a terminal says what it has checked. Untidy settings, and tables that cannot be read or listed, are
 warnings, and fail only with --strict. To accept one problem, write "nocheck: KIND" in the entry's note, or in the comment above it.`,
@@ -150,7 +150,7 @@ func (c *checkCommand) printReview(review api.Review) error {
 	if len(review.Problems) == 0 && review.Checked != nil && isTerminal(c.config.Stdout) {
 		c.printItem("", describeCoverage(*review.Checked))
 		if len(review.Remarks) > len(review.Remarks.Faults()) {
-			c.printItem("", "What is named above as unreadable was not checked.")
+			c.printItem("", "The unreadable files and tables above were not checked.")
 		}
 	}
 	return nil
@@ -161,7 +161,7 @@ func describeCoverage(checked api.Coverage) string {
 		plural.Count(checked.Tables, "table", "tables"), plural.Count(checked.Entries, "entry", "entries"),
 		plural.Count(checked.Domains, "hosted domain", "hosted domains"))
 	if checked.NoOpenRelay {
-		return text + " No service relays for strangers."
+		return text + " No service relays mail for untrusted clients."
 	}
 	return text + " This check could not rule out an open relay."
 }

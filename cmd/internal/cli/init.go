@@ -48,9 +48,9 @@ progress for --timeout (default: 1m). The node forms a new cluster, or with --jo
 SETTINGS are the flags of "postraft agent", and are written to the configuration. Repeating the command resumes an interrupted
 set-up. It never replaces a configuration that somebody else has written or edited.
 
-A node that belongs to another cluster, or has left one, joins only with --switch-cluster. The tables of a member are first saved
-beside the configuration. A node with entries never switches to an empty cluster. A node that has left, or the clone of a running
-node, can take another --name at the same time.`,
+A node that belongs to another cluster, or has left one, joins only with --switch-cluster. Before a member switches, its tables are
+saved in the configuration directory. A node with entries never switches to an empty cluster. A node that has left, or the clone of a
+running node, can take another --name at the same time.`,
 		Example: `  postraft init
   postraft init --join invitation.txt --zone berlin --advertise 192.0.2.2`,
 		Args: exactArgs(0),

@@ -68,7 +68,7 @@ func (c *leaveCommand) confirmUnused(ctx context.Context) error {
 		return nil
 	}
 
-	warning := fmt.Sprintf("Postfix still uses this node (%s); without its agent, it gets no more changes and defers mail; "+
+	warning := fmt.Sprintf("Postfix still uses this node (%s); without the agent, it will miss changes and defer mail; "+
 		"to switch an instance to local tables, run: postraft adopt --leave --apply --config-dir DIR", strings.Join(instances, ", "))
 	if c.isInteractive() && !c.yes {
 		return c.confirm(warning + "\nRemove this node anyway?")

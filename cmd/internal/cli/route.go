@@ -37,9 +37,9 @@ func newRouteCommand(a *app) *cobra.Command {
 		Long: `Traces how a relay's Postfix would handle a message for ADDRESS: restrictions, address rewriting, aliases and transports.
 No mail is sent. Exits 0 if the recipient is accepted, 1 if it is rejected, and 75 if it is deferred or the outcome is unknown.
 
-With --expect it is a test, which exits 0 if the result is the expected one, given that the checks pass that it cannot evaluate, and
-otherwise 1. If the address has several recipients, "delivered" must hold for all of them, whereas one is enough for "bounced",
-"deferred" and "discarded". With --offline it reads plain files, as "postraft check" does.`,
+With --expect, it exits 0 if the result is the expected one, and otherwise 1. Checks that it cannot evaluate are assumed to pass. If
+the address has several recipients, "delivered" must hold for all of them, whereas one is enough for "bounced", "deferred" and
+"discarded". With --offline it reads plain files, as "postraft check" does.`,
 		Example: `  postraft route info@example.com
   postraft route info@example.com --from bob@example.net --client 192.0.2.7 --on mx2
   postraft route info@example.com --offline --expect ann@example.com`,

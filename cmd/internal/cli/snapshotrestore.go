@@ -34,8 +34,8 @@ func newSnapshotRestoreCommand(a *app) *cobra.Command {
 		Use:   "restore FILE|-",
 		Short: "Restore the tables of a snapshot file on all nodes",
 		Long: `Verifies a snapshot file, and then atomically restores its tables on all nodes, with their types, entries and settings.
-For each table it reports on standard error how many entries were added, changed and removed, and how to undo that.
-On a terminal it lists only the tables whose entries change.
+For each table it reports how many entries were added, changed and removed, and how to undo that. On a terminal it lists only the
+tables whose entries change. Otherwise, standard output lists the restored tables, and the counts go to standard error.
 
 Before it commits, it warns of what the restore will break. On a terminal it asks for confirmation, unless the restore only
 adds entries and breaks nothing.
@@ -191,7 +191,7 @@ func (c *snapshotRestoreCommand) warnOfDroppedTables(ctx context.Context, report
 		if err != nil {
 			c.warnf("the restore drops table %s, and it is not known whether Postfix looks it up: %v", table.Table, err)
 		} else if warning := describeUses(table.Table, uses); warning != "" {
-			c.warnf("the restore drops table %s: %s; to keep it, name the other tables with --table", table.Table, warning)
+			c.warnf("the restore drops table %s: %s; to keep it, restore only the other tables, with --table", table.Table, warning)
 		}
 	}
 }

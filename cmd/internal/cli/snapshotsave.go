@@ -41,8 +41,8 @@ and verified. A new file is private. An existing one keeps its owner and permiss
 
 FILE may also be a pipe or a device, but not a terminal. If the snapshot goes to standard output, no summary is printed.
 
-A cluster without entries, or with only bans and caches, does not replace a snapshot file that has more. Such a cluster
-has usually been rebuilt, and needs that file.
+The command refuses to overwrite a backup with the snapshot of an empty cluster, because an empty cluster has usually just been
+rebuilt, and needs the backup. A cluster that has only bans and caches counts as empty.
 
 With --data-dir, the command reads the files of a stopped agent, even if they are damaged, and does not change them. It
 saves the newest complete state, and says whether later writes are missing. In that case it never replaces an existing FILE.`,

@@ -31,9 +31,11 @@ func newStatusCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "status",
 		Short: "Show the status of this node",
-		Long: `Shows the status of the node on this host. On a terminal it starts with OK or with what is broken, and says for each
-problem what it does to mail and what to do. Those include what "postraft check" finds within three seconds. --verbose adds the details, which are also what a pipe gets. In their list of
-tables, EARLIEST is the earliest version that "postraft table restore" can restore.
+		Long: `Shows the status of the node on this host. On a terminal, it starts with OK or with a list of problems, each with
+its effect on mail and its remedy. The list includes what "postraft check" finds within three seconds.
+
+--verbose adds the details. Output to a pipe always includes them. In the list of tables, EARLIEST is the earliest version that
+"postraft table restore" can restore.
 
 --check is for monitoring. It prints only the verdict and the problems, and exits 1 if the agent reports one. What
 "postraft check" finds appears only on a terminal, and does not change the exit code.

@@ -134,7 +134,7 @@ func (s *Service) watchedFileWarning(table string) (warning api.Warning, ok bool
 	return api.Warning{
 		Kind:  api.WarnWatchedFile,
 		Table: table,
-		Text:  fmt.Sprintf("table %s is imported from the file %s, whose next change undoes this one", table, files),
+		Text:  fmt.Sprintf("table %s is imported from the file %s, so the next import will undo this change", table, files),
 	}, true
 }
 

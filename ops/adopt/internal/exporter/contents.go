@@ -7,6 +7,7 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/pattern"
+	"postraft/dict/plural"
 	"postraft/fsm"
 	"postraft/fsm/packed"
 	"postraft/ops/adopt/internal/load"
@@ -109,7 +110,8 @@ func (c *contents) describeOmittedEntries() string {
 	if len(keys) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%d temporary entries end now on this relay, because they would never expire in a file: %s", len(keys), verify.Abridge(keys))
+	entriesEnd := plural.Count(len(keys), "temporary entry ends", "temporary entries end")
+	return fmt.Sprintf("%s now on this relay, because entries in a file cannot expire: %s", entriesEnd, verify.Abridge(keys))
 }
 
 // differences returns the changes that an import of a file would make to the contents. So Old is the value of the contents, and New that

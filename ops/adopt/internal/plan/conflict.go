@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/dict/plural"
 	"postraft/ops/adopt/internal/verify"
 	"postraft/ops/api"
 )
@@ -60,23 +61,34 @@ func (p *Plan) ConflictAdvice(t *Table) string {
 }
 
 func (p *Plan) describeChoices(t *Table) string {
-	c := t.Conflict
-	undone := fmt.Sprintf("%d changes made by others, on all relays", c.Newer)
-	if c.Newer < c.Entries {
-		undone = fmt.Sprintf("up to %d changes made by others, on all relays (the history shows %d)", c.Entries, c.Newer)
-	}
+	effect := t.Conflict.describeReplacement()
 	switch {
 	case p.Options.Replace:
-		return "--replace with --yes undoes " + undone
+		return "--replace with --yes will " + effect
 	case p.IsToBeWatched(t):
 		return "the file would overwrite the cluster's table; --keep accepts a file that only adds entries; otherwise " +
 			OverwriteAdvice(t.RaftTable)
-	case c.Kept:
-		return fmt.Sprintf("the cluster's table is kept, and Postfix gets its entries; --only %s --replace would undo %s", t.RaftTable, undone)
+	case t.Conflict.Kept:
+		return fmt.Sprintf("the cluster's table is kept, and Postfix gets its entries; --only %s --replace would %s", t.RaftTable, effect)
 	}
 	// The conflict is unsettled, so the raft table is not changed, but Postfix does not get it either.
 	return fmt.Sprintf("the cluster's table is kept; use it as it is with --keep, or give this one another name with "+
-		"--name %s=NAME; --only %s --replace would undo %s", t.Name, t.RaftTable, undone)
+		"--name %s=NAME; --only %s --replace would %s", t.Name, t.RaftTable, effect)
+}
+
+// describeReplacement says what --replace does, as in "change 2 entries on all relays". It mentions the changes of others only if the
+// history shows some, because the files of two relays may always have differed.
+func (c *Conflict) describeReplacement() string {
+	entries := plural.Count(c.Entries, "entry", "entries")
+	changes := plural.Count(c.Newer, "change", "changes")
+	switch c.Newer {
+	case 0:
+		return fmt.Sprintf("change %s on all relays", entries)
+	case c.Entries:
+		return fmt.Sprintf("undo %s made by others, on all relays", changes)
+	default:
+		return fmt.Sprintf("change %s on all relays, and undo at least %s made by others", entries, changes)
+	}
 }
 
 // DescribeDifferences returns a line for each of the first entries of the Conflict.

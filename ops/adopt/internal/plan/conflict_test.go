@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"strings"
 	"testing"
 
 	"postraft/ops/adopt/internal/adopttest"
@@ -26,6 +27,20 @@ func TestPlan_CheckConflicts(t *testing.T) {
 		adopttest.WantError(t, name, p.CheckConflicts(), test.wantError)
 		if isUsed := len(p.Verified()) == 1; isUsed != (test.wantError == "") {
 			t.Errorf("%s: the raft table is used: %v", name, isUsed)
+		}
+	}
+}
+
+// TestPlan_ConflictAdvice ensures that the advice mentions the changes of others only if the history shows some.
+func TestPlan_ConflictAdvice(t *testing.T) {
+	p := &Plan{Observed: &observe.Host{}}
+	for want, conflict := range map[string]Conflict{
+		"would change 9 entries on all relays":                                            {Entries: 9},
+		"would change 9 entries on all relays, and undo at least 1 change made by others": {Entries: 9, Newer: 1},
+		"would undo 9 changes made by others, on all relays":                              {Entries: 9, Newer: 9},
+	} {
+		if advice := p.ConflictAdvice(&Table{RaftTable: "t", Conflict: &conflict}); !strings.HasSuffix(advice, want) {
+			t.Errorf("the advice is %q, but should end with %q", advice, want)
 		}
 	}
 }

@@ -142,7 +142,7 @@ func (s *Site) Assumed() []string {
 		return s.files.assumed
 	}
 	// The results assume that nothing is wrong with the inputs that could not be read.
-	return append(slices.Clone(s.files.assumed), "What cannot be read here is in order: "+strings.Join(s.files.unknown, ", ")+".")
+	return append(slices.Clone(s.files.assumed), "These files and tables, which cannot be read here, are correct: "+strings.Join(s.files.unknown, ", ")+".")
 }
 
 // IsCheckout reports whether the files are taken for a copy, as opposed to the live configuration of this host.

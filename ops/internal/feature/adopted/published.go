@@ -165,7 +165,7 @@ func (m *Monitor) publisherWarnings(changed []string) []api.Warning {
 					Text:   text,
 					Nodes:  []string{entry.Name},
 					Table:  raftTable,
-					Advice: "only a temporary value lasts on the other relays; for a change on all, use the program that writes that file",
+					Advice: "make the change with the program that writes that file; the agent reverts other changes, except temporary ones",
 				})
 			}
 		}

@@ -264,7 +264,7 @@ func (o *outage) lookup(query route.Query) (route.Answer, error) {
 		if o.fault == nil {
 			o.deferredMiss = query.Key
 		}
-		o.blame(table, "a miss in it is deferred while fallback copies answer")
+		o.blame(table, "it lacks a recipient, and unknown recipients are deferred during an outage")
 		return route.Answer{}, errors.Join(err, dict.ErrRetry)
 	}
 	return answer, nil
