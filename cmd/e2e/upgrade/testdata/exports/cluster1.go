@@ -112,6 +112,7 @@ func _() {
 	const _ time.Duration = cluster.DefaultLeaveTimeout
 	var _ *error = &cluster.ErrCannotCatchUp
 	var _ *error = &cluster.ErrClosed
+	var _ *error = &cluster.ErrCopiedData
 	var _ *error = &cluster.ErrInUse
 	var _ *error = &cluster.ErrLastMember
 	var _ *error = &cluster.ErrNoLeader
@@ -133,6 +134,7 @@ func _() {
 	const _ = cluster.EventVoterReplaced
 	const _ = cluster.Failed
 	var _ cluster.Handler
+	var _ func(dataDir string) bool = cluster.HasLeft
 	var _ cluster.Inventory
 	var _ map[cluster.Inventory]bool
 	var _ *int = &new(cluster.Inventory).Entries
@@ -218,13 +220,14 @@ func _() {
 	var _ func(ctx context.Context, op fsm.Op) (fsm.Result, error) = (*cluster.Node)(nil).Write
 	var _ func(limit time.Duration) time.Duration = (*cluster.Node)(nil).WriteWithin
 	var _ func(cfg cluster.Config) (*cluster.Node, error) = cluster.Open
-	var _ func(dir string, name string) (r *cluster.Recovery, err error) = cluster.OpenRecovery
+	var _ func(dir string, name string) (*cluster.Recovery, error) = cluster.OpenRecovery
 	var _ cluster.Outage
 	var _ map[cluster.Outage]bool
 	var _ *string = &new(cluster.Outage).Reason
 	_ = cluster.Outage{Reason: new(cluster.Outage).Reason}
 	var _ *time.Time = &new(cluster.Outage).Since
 	_ = cluster.Outage{Since: new(cluster.Outage).Since}
+	var _ func(dir string) (*cluster.StoredState, error) = cluster.ReadStoredState
 	var _ cluster.Recovery
 	var _ *uint64 = &new(cluster.Recovery).Applied
 	_ = cluster.Recovery{Applied: new(cluster.Recovery).Applied}
@@ -232,6 +235,8 @@ func _() {
 	_ = cluster.Recovery{ID: new(cluster.Recovery).ID}
 	var _ *uint64 = &new(cluster.Recovery).Last
 	_ = cluster.Recovery{Last: new(cluster.Recovery).Last}
+	var _ *uint64 = &new(cluster.Recovery).LastTerm
+	_ = cluster.Recovery{LastTerm: new(cluster.Recovery).LastTerm}
 	var _ *[]string = &new(cluster.Recovery).Servers
 	_ = cluster.Recovery{Servers: new(cluster.Recovery).Servers}
 	var _ *uint64 = &new(cluster.Recovery).SnapshotLast
@@ -356,13 +361,8 @@ func _() {
 	_ = cluster.Status{Voters: new(cluster.Status).Voters}
 	var _ *int = &new(cluster.Status).VotersWanted
 	_ = cluster.Status{VotersWanted: new(cluster.Status).VotersWanted}
+	var _ *cluster.Condition = &new(cluster.Status).Waiting
+	_ = cluster.Status{Waiting: new(cluster.Status).Waiting}
 	var _ *[]string = &new(cluster.Status).Warnings
 	_ = cluster.Status{Warnings: new(cluster.Status).Warnings}
-	var _ cluster.TableMemory
-	var _ map[cluster.TableMemory]bool
-	var _ *int64 = &new(cluster.TableMemory).Limit
-	_ = cluster.TableMemory{Limit: new(cluster.TableMemory).Limit}
-	var _ *string = &new(cluster.TableMemory).Node
-	_ = cluster.TableMemory{Node: new(cluster.TableMemory).Node}
-	var _ *int64 = &new(cluster.TableMemory).Taken
 }

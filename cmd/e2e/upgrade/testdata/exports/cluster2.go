@@ -4,9 +4,32 @@ package main
 
 import (
 	cluster "postraft/cluster"
+	fsm "postraft/fsm"
 )
 
 func _() {
+	var _ cluster.StoredState
+	var _ map[cluster.StoredState]bool
+	var _ *error = &new(cluster.StoredState).Damage
+	_ = cluster.StoredState{Damage: new(cluster.StoredState).Damage}
+	var _ *bool = &new(cluster.StoredState).EndsAtInvalidEntry
+	_ = cluster.StoredState{EndsAtInvalidEntry: new(cluster.StoredState).EndsAtInvalidEntry}
+	var _ *uint64 = &new(cluster.StoredState).Index
+	_ = cluster.StoredState{Index: new(cluster.StoredState).Index}
+	var _ *string = &new(cluster.StoredState).Node
+	_ = cluster.StoredState{Node: new(cluster.StoredState).Node}
+	var _ *uint64 = &new(cluster.StoredState).Reached
+	_ = cluster.StoredState{Reached: new(cluster.StoredState).Reached}
+	var _ **fsm.State = &new(cluster.StoredState).State
+	_ = cluster.StoredState{State: new(cluster.StoredState).State}
+	var _ func() bool = (*cluster.StoredState)(nil).LacksWrites
+	var _ cluster.TableMemory
+	var _ map[cluster.TableMemory]bool
+	var _ *int64 = &new(cluster.TableMemory).Limit
+	_ = cluster.TableMemory{Limit: new(cluster.TableMemory).Limit}
+	var _ *string = &new(cluster.TableMemory).Node
+	_ = cluster.TableMemory{Node: new(cluster.TableMemory).Node}
+	var _ *int64 = &new(cluster.TableMemory).Taken
 	_ = cluster.TableMemory{Taken: new(cluster.TableMemory).Taken}
 	var _ func() string = (*cluster.TableMemory)(nil).String
 	var _ cluster.Topic

@@ -38,6 +38,8 @@ func _() {
 	_ = cluster_gossip.Config{Logger: new(cluster_gossip.Config).Logger}
 	var _ *cluster_peer.Network = &new(cluster_gossip.Config).Network
 	_ = cluster_gossip.Config{Network: new(cluster_gossip.Config).Network}
+	var _ *func(ctx context.Context, address string) (string, error) = &new(cluster_gossip.Config).Redirect
+	_ = cluster_gossip.Config{Redirect: new(cluster_gossip.Config).Redirect}
 	var _ *func() cluster_gossip.Meta = &new(cluster_gossip.Config).Self
 	_ = cluster_gossip.Config{Self: new(cluster_gossip.Config).Self}
 	var _ *func() []string = &new(cluster_gossip.Config).Servers

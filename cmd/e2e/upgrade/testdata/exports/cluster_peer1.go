@@ -58,6 +58,7 @@ func _() {
 	var _ func(host string) error = (*cluster_peer.Port)(nil).DialError
 	var _ func() int = (*cluster_peer.Port)(nil).Distrust
 	var _ func(ctx context.Context, address string) error = (*cluster_peer.Port)(nil).Hold
+	var _ func(ctx context.Context, host string) (string, error) = (*cluster_peer.Port)(nil).Identify
 	var _ func() hashicorp_raft.StreamLayer = (*cluster_peer.Port)(nil).RaftStream
 	var _ func(handle cluster_peer.Handler) = (*cluster_peer.Port)(nil).Serve
 	var _ func() cluster_peer.Strangers = (*cluster_peer.Port)(nil).Strangers

@@ -23,6 +23,8 @@ func _() {
 	var _ func(logger *log_slog.Logger) (discardedFor string, err error) = (*cluster_store.Dir)(nil).Prepare
 	var _ func(file string) (string, error) = (*cluster_store.Dir)(nil).Read
 	var _ func(name string) (string, error) = (*cluster_store.Dir)(nil).ReadID
+	var _ func() (string, error) = (*cluster_store.Dir)(nil).ReadValidID
+	var _ func() (uint64, error) = (*cluster_store.Dir)(nil).ReadWatermark
 	var _ func(name string) (string, error) = (*cluster_store.Dir)(nil).RequireID
 	var _ func(name string) (string, error) = (*cluster_store.Dir)(nil).ServerID
 	var _ func() error = (*cluster_store.Dir)(nil).SetReady
@@ -61,6 +63,7 @@ func _() {
 	var _ func(index uint64) (stamp cluster_store.Stamp, ok bool) = (*cluster_store.Log)(nil).Stamp
 	var _ func(log *hashicorp_raft.Log) error = (*cluster_store.Log)(nil).StoreLog
 	var _ func(logs []*hashicorp_raft.Log) error = (*cluster_store.Log)(nil).StoreLogs
+	const _ = cluster_store.LogDir
 	var _ func(name string) string = cluster_store.NewServerID
 	var _ func(dir string, opts cluster_store.Options, logger hashicorp_go_hclog.Logger, events *log_slog.Logger) (s *cluster_store.Stores, err error) = cluster_store.Open
 	var _ cluster_store.Options
@@ -73,6 +76,7 @@ func _() {
 	const _ = cluster_store.RecoveredID
 	const _ = cluster_store.RejoinMark
 	const _ time.Duration = cluster_store.SlowestWindow
+	const _ = cluster_store.SnapshotDir
 	var _ cluster_store.Snapshots
 	var _ map[cluster_store.Snapshots]bool
 	var _ **cluster_store.Disk = &new(cluster_store.Snapshots).Disk
@@ -88,6 +92,7 @@ func _() {
 	_ = cluster_store.Stamp{Checksum: new(cluster_store.Stamp).Checksum}
 	var _ *uint64 = &new(cluster_store.Stamp).Term
 	_ = cluster_store.Stamp{Term: new(cluster_store.Stamp).Term}
+	var _ func() []string = cluster_store.StateFiles
 	var _ cluster_store.Stores
 	var _ **cluster_store.Disk = &new(cluster_store.Stores).Disk
 	_ = cluster_store.Stores{Disk: new(cluster_store.Stores).Disk}
@@ -101,6 +106,7 @@ func _() {
 	_ = cluster_store.Stores{Watermark: new(cluster_store.Stores).Watermark}
 	var _ func() (err error) = (*cluster_store.Stores)(nil).Close
 	var _ func() = (*cluster_store.Stores)(nil).Interrupt
+	const _ = cluster_store.VoteFile
 	var _ cluster_store.Watermark
 	var _ map[cluster_store.Watermark]bool
 	var _ func() uint64 = (*cluster_store.Watermark)(nil).Index

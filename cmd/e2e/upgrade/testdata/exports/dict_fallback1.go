@@ -18,6 +18,7 @@ func _() {
 	var _ *string = &new(dict_fallback.Answer).Value
 	_ = dict_fallback.Answer{Value: new(dict_fallback.Answer).Value}
 	var _ func(other dict_fallback.Answer) bool = (*dict_fallback.Answer)(nil).Agrees
+	const _ = dict_fallback.AnyDomain
 	var _ dict_fallback.Copies
 	var _ func(tables dict_fallback.Tables) dict_fallback.Tables = (*dict_fallback.Copies)(nil).Resolving
 	var _ dict_fallback.Copy
@@ -38,7 +39,10 @@ func _() {
 	var _ func(tables dict_stale.Tables) time.Duration = (*dict_fallback.Copy)(nil).MaxAge
 	var _ func(tables dict_stale.Tables) []string = (*dict_fallback.Copy)(nil).SampleNames
 	var _ func(tables dict_stale.Tables) dict_fallback.State = (*dict_fallback.Copy)(nil).State
+	var _ dict_fallback.DeletedDomains
+	var _ func(raftTable string, key []byte) bool = (*dict_fallback.DeletedDomains)(nil).Has
 	var _ func(name string, item func(key []byte) dict.Item) bool = dict_fallback.IsCopy
+	var _ func(stored []byte) bool = dict_fallback.IsFound
 	const _ = dict_fallback.NoAnswer
 	var _ dict_fallback.Original
 	var _ map[dict_fallback.Original]bool

@@ -73,6 +73,8 @@ func _() {
 	_ = dict_stale.Rule{Delimiters: new(dict_stale.Rule).Delimiters}
 	var _ *[]string = &new(dict_stale.Rule).DomainTables
 	_ = dict_stale.Rule{DomainTables: new(dict_stale.Rule).DomainTables}
+	var _ *[]string = &new(dict_stale.Rule).Gaps
+	_ = dict_stale.Rule{Gaps: new(dict_stale.Rule).Gaps}
 	var _ *bool = &new(dict_stale.Rule).NoUTF8
 	_ = dict_stale.Rule{NoUTF8: new(dict_stale.Rule).NoUTF8}
 	var _ *[]string = &new(dict_stale.Rule).RecipientTables

@@ -4,6 +4,7 @@ package main
 
 import (
 	crypto_x509 "crypto/x509"
+	math_rand_v2 "math/rand/v2"
 	dict_testkit "postraft/dict/testkit"
 	testing "testing"
 	time "time"
@@ -14,6 +15,10 @@ func _() {
 	var _ dict_testkit.CA
 	var _ map[dict_testkit.CA]bool
 	var _ func(name string, edit func(*crypto_x509.Certificate)) dict_testkit.Files = (*dict_testkit.CA)(nil).Issue
+	var _ dict_testkit.Damage
+	var _ map[dict_testkit.Damage]bool
+	var _ func(t testing.TB, path string, random *math_rand_v2.Rand) = (*dict_testkit.Damage)(nil).Apply
+	var _ func() []dict_testkit.Damage = dict_testkit.Damages
 	var _ dict_testkit.Disk
 	var _ map[dict_testkit.Disk]bool
 	var _ func(err error) = (*dict_testkit.Disk)(nil).Fail
@@ -21,6 +26,7 @@ func _() {
 	var _ func() = (*dict_testkit.Disk)(nil).Heal
 	var _ func(by time.Duration) = (*dict_testkit.Disk)(nil).Slow
 	var _ func(t testing.TB, what string, check func() error) = dict_testkit.Eventually
+	var _ func(t testing.TB, dir string) string = dict_testkit.FileDigests
 	var _ dict_testkit.Files
 	var _ map[dict_testkit.Files]bool
 	var _ *string = &new(dict_testkit.Files).CA
@@ -35,6 +41,7 @@ func _() {
 	var _ func(t *testing.T, test func(*testing.T)) = dict_testkit.InBubble
 	var _ func() bool = dict_testkit.IsSimulated
 	var _ func(promised time.Duration) time.Duration = dict_testkit.Limit
+	var _ func(t testing.TB, dir string) []string = dict_testkit.ListFiles
 	var _ func(t testing.TB) = dict_testkit.Long
 	const _ time.Duration = dict_testkit.LongPatience
 	var _ func(t testing.TB) string = dict_testkit.MemoryDir

@@ -238,6 +238,7 @@ func _() {
 	const _ = fsm.TypeBase
 	const _ = fsm.TypeItems
 	var _ func(records []fsm.Record, now *fsm.Table) *fsm.Table = fsm.Undo
+	var _ func(r io.Reader) error = fsm.VerifySnapshot
 	const _ fsm.Status = fsm.VersionMismatch
 	var _ fsm.Way
 	var _ map[fsm.Way]bool

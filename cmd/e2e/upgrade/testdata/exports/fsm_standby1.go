@@ -16,8 +16,10 @@ func _() {
 	var _ *map[string]string = &new(fsm_standby.Copy).Aliases
 	var _ *time.Time = &new(fsm_standby.Copy).Confirmed
 	_ = fsm_standby.Copy{Confirmed: new(fsm_standby.Copy).Confirmed}
+	var _ *dict_fallback.DeletedDomains = &new(fsm_standby.Copy).DeletedDomains
 	var _ *dict_fallback.Copies = &new(fsm_standby.Copy).Fallbacks
 	var _ *time.Duration = &new(fsm_standby.Copy).MaxStaleness
+	var _ *dict_fallback.Originals = &new(fsm_standby.Copy).Originals
 	var _ *map[string]*dict_stale.Rule = &new(fsm_standby.Copy).Rules
 	var _ *fsm_standby.Settings = &new(fsm_standby.Copy).Settings
 	_ = fsm_standby.Copy{Settings: new(fsm_standby.Copy).Settings}
@@ -41,18 +43,24 @@ func _() {
 	var _ fsm_standby.Settings
 	var _ *map[string]string = &new(fsm_standby.Settings).Aliases
 	_ = fsm_standby.Settings{Aliases: new(fsm_standby.Settings).Aliases}
+	var _ *dict_fallback.DeletedDomains = &new(fsm_standby.Settings).DeletedDomains
+	_ = fsm_standby.Settings{DeletedDomains: new(fsm_standby.Settings).DeletedDomains}
 	var _ *dict_fallback.Copies = &new(fsm_standby.Settings).Fallbacks
 	_ = fsm_standby.Settings{Fallbacks: new(fsm_standby.Settings).Fallbacks}
 	var _ *time.Duration = &new(fsm_standby.Settings).MaxStaleness
 	_ = fsm_standby.Settings{MaxStaleness: new(fsm_standby.Settings).MaxStaleness}
+	var _ *dict_fallback.Originals = &new(fsm_standby.Settings).Originals
+	_ = fsm_standby.Settings{Originals: new(fsm_standby.Settings).Originals}
 	var _ *map[string]*dict_stale.Rule = &new(fsm_standby.Settings).Rules
 	_ = fsm_standby.Settings{Rules: new(fsm_standby.Settings).Rules}
 	var _ fsm_standby.Summary
 	var _ *map[string]string = &new(fsm_standby.Summary).Aliases
+	var _ *dict_fallback.DeletedDomains = &new(fsm_standby.Summary).DeletedDomains
 	var _ *dict_fallback.Copies = &new(fsm_standby.Summary).Fallbacks
 	var _ *uint64 = &new(fsm_standby.Summary).Index
 	_ = fsm_standby.Summary{Index: new(fsm_standby.Summary).Index}
 	var _ *time.Duration = &new(fsm_standby.Summary).MaxStaleness
+	var _ *dict_fallback.Originals = &new(fsm_standby.Summary).Originals
 	var _ *map[string]*dict_stale.Rule = &new(fsm_standby.Summary).Rules
 	var _ *fsm_standby.Settings = &new(fsm_standby.Summary).Settings
 	_ = fsm_standby.Summary{Settings: new(fsm_standby.Summary).Settings}

@@ -141,6 +141,7 @@ func _() {
 	var _ func() bool = (*ops.Client)(nil).Changed
 	var _ func(ctx context.Context, filter ops_tables.Filter) ([]fsm.TableRecord, error) = (*ops.Client)(nil).Changes
 	var _ func(ctx context.Context, tables []string) (ops_api.Review, error) = (*ops.Client)(nil).Check
+	var _ func(ctx context.Context, files []ops_api.AdoptedFile) (map[string]string, error) = (*ops.Client)(nil).CheckFileAccess
 	var _ func(ctx context.Context) dict.Clock = (*ops.Client)(nil).Clock
 	var _ func(ctx context.Context) (ops_api.AgentConfiguration, error) = (*ops.Client)(nil).Configuration
 	var _ func(ctx context.Context, token ops_api.Token) (string, error) = (*ops.Client)(nil).CreateToken
@@ -380,5 +381,4 @@ func _() {
 	var _ func(name string, table *fsm.Table) iter.Seq2[[]byte, []byte] = (*ops.MirrorNode)(nil).PartEntries
 	var _ func(state *fsm.State, info fsm.TableInfo) fsm.TableInfo = (*ops.MirrorNode)(nil).PartInfo
 	var _ func(name string, isCovered func(table string) bool) *ops_tables.Table = (*ops.MirrorNode)(nil).PostfixTable
-	var _ func(name string, key []byte, flags dict.Flags) (ops_tables.Explanation, error) = (*ops.MirrorNode)(nil).Probe
 }

@@ -24,6 +24,7 @@ import (
 )
 
 func _() {
+	var _ func(name string, key []byte, flags dict.Flags) (ops_tables.Explanation, error) = (*ops.MirrorNode)(nil).Probe
 	var _ func(name string) *ops_tables.Table = (*ops.MirrorNode)(nil).ProxymapTable
 	var _ func(ctx context.Context, name string) error = (*ops.MirrorNode)(nil).Remove
 	var _ func(ctx context.Context, q ops_tables.Replacement, sees func(string, []byte) bool, whyNot func(table string) string) (ops_tables.Replaced, error) = (*ops.MirrorNode)(nil).Replace
@@ -316,6 +317,8 @@ func _() {
 	_ = ops.Status{Snapshots: new(ops.Status).Snapshots}
 	var _ *[]ops_api.SourceState = &new(ops.Status).Sources
 	_ = ops.Status{Sources: new(ops.Status).Sources}
+	var _ *bool = &new(ops.Status).StaleRulePending
+	_ = ops.Status{StaleRulePending: new(ops.Status).StaleRulePending}
 	var _ *[]ops_api.StaleTable = &new(ops.Status).StaleTables
 	_ = ops.Status{StaleTables: new(ops.Status).StaleTables}
 	var _ *time.Duration = &new(ops.Status).Staleness
@@ -336,6 +339,7 @@ func _() {
 	var _ *[]string = &new(ops.Status).VoterIDs
 	var _ *[]string = &new(ops.Status).Voters
 	var _ *int = &new(ops.Status).VotersWanted
+	var _ *cluster.Condition = &new(ops.Status).Waiting
 	var _ *[]string = &new(ops.Status).Warnings
 	var _ func(n ops_tables.Node, name string) = (*ops.Status)(nil).AddNeededTable
 	var _ func(n ops_tables.Node, counts proxy.Counts) = (*ops.Status)(nil).AddProxymap
@@ -376,8 +380,4 @@ func _() {
 	var _ *[]string = &new(ops.Token).Tables
 	_ = ops.Token{Tables: new(ops.Token).Tables}
 	var _ *bool = &new(ops.Token).Write
-	_ = ops.Token{Write: new(ops.Token).Write}
-	const _ ops_api.Kind = ops.UnknownOutcome
-	const _ ops_api.Kind = ops.Usage
-	var _ func(node string, table string, counts proxy.Counts) []byte = ops.UsesHere
 }

@@ -6,9 +6,14 @@ import (
 	log_slog "log/slog"
 	ops "postraft/ops"
 	ops_api "postraft/ops/api"
+	proxy "postraft/proxy"
 )
 
 func _() {
+	_ = ops.Token{Write: new(ops.Token).Write}
+	const _ ops_api.Kind = ops.UnknownOutcome
+	const _ ops_api.Kind = ops.Usage
+	var _ func(node string, table string, counts proxy.Counts) []byte = ops.UsesHere
 	var _ ops.Value
 	var _ *bool = &new(ops.Value).Found
 	_ = ops.Value{Found: new(ops.Value).Found}

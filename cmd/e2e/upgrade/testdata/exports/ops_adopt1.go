@@ -115,6 +115,8 @@ func _() {
 	_ = ops_adopt.Outcome{Changed: new(ops_adopt.Outcome).Changed}
 	var _ *[]ops_api.Dependency = &new(ops_adopt.Outcome).Dependencies
 	_ = ops_adopt.Outcome{Dependencies: new(ops_adopt.Outcome).Dependencies}
+	var _ *[]string = &new(ops_adopt.Outcome).GapCommands
+	_ = ops_adopt.Outcome{GapCommands: new(ops_adopt.Outcome).GapCommands}
 	var _ *[]string = &new(ops_adopt.Outcome).Notes
 	_ = ops_adopt.Outcome{Notes: new(ops_adopt.Outcome).Notes}
 	var _ *[]string = &new(ops_adopt.Outcome).Remarks

@@ -56,5 +56,6 @@ func _() {
 	var _ *cluster.Config = &new(ops_agent.Settings).Node
 	_ = ops_agent.Settings{Node: new(ops_agent.Settings).Node}
 	var _ func(environ []string) error = (*ops_agent.Settings)(nil).Load
+	var _ func(err error) = (*ops_agent.Settings)(nil).RecordFailure
 	const _ time.Duration = ops_agent.StopTimeout
 }

@@ -103,6 +103,7 @@ func _() {
 	const _ ops_api.BackupContent = ops_api.NoEntries
 	const _ ops_api.Kind = ops_api.NoTable
 	const _ ops_api.Kind = ops_api.NoToken
+	var _ func(kind ops_api.Kind) *ops_api.Error = ops_api.NodeLeftError
 	const _ ops_api.Kind = ops_api.NotFound
 	var _ ops_api.Obstacle
 	var _ map[ops_api.Obstacle]bool
@@ -275,6 +276,7 @@ func _() {
 	var _ map[ops_api.Reason]bool
 	const _ ops_api.Reason = ops_api.ReasonAdminOnly
 	const _ ops_api.Reason = ops_api.ReasonAffectsOthers
+	const _ ops_api.Reason = ops_api.ReasonAgentFailed
 	const _ ops_api.Reason = ops_api.ReasonBadSnapshot
 	const _ ops_api.Reason = ops_api.ReasonChangeLimit
 	const _ ops_api.Reason = ops_api.ReasonConditionFailed
@@ -297,6 +299,8 @@ func _() {
 	const _ ops_api.Reason = ops_api.ReasonModified
 	const _ ops_api.Reason = ops_api.ReasonNewestEvicted
 	const _ ops_api.Reason = ops_api.ReasonNoSuchChange
+	const _ ops_api.Reason = ops_api.ReasonNodeConflict
+	const _ ops_api.Reason = ops_api.ReasonNodeLeft
 	const _ ops_api.Reason = ops_api.ReasonNone
 	const _ ops_api.Reason = ops_api.ReasonOperatorOnly
 	const _ ops_api.Reason = ops_api.ReasonPatternTable
@@ -366,8 +370,4 @@ func _() {
 	var _ *ops_api.Problems = &new(ops_api.RestoreReport).Remarks
 	var _ *ops_api.Review = &new(ops_api.RestoreReport).Review
 	_ = ops_api.RestoreReport{Review: new(ops_api.RestoreReport).Review}
-	var _ *[]string = &new(ops_api.RestoreReport).Tables
-	_ = ops_api.RestoreReport{Tables: new(ops_api.RestoreReport).Tables}
-	var _ *int = &new(ops_api.RestoreReport).Unchecked
-	var _ func() bool = (*ops_api.RestoreReport)(nil).IsEmpty
 }

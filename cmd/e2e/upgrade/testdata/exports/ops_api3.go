@@ -15,6 +15,10 @@ import (
 )
 
 func _() {
+	var _ *[]string = &new(ops_api.RestoreReport).Tables
+	_ = ops_api.RestoreReport{Tables: new(ops_api.RestoreReport).Tables}
+	var _ *int = &new(ops_api.RestoreReport).Unchecked
+	var _ func() bool = (*ops_api.RestoreReport)(nil).IsEmpty
 	const _ ops_api.Kind = ops_api.Retry
 	var _ ops_api.Review
 	var _ **ops_api.Coverage = &new(ops_api.Review).Checked
@@ -163,6 +167,8 @@ func _() {
 	_ = ops_api.Status{Snapshots: new(ops_api.Status).Snapshots}
 	var _ *[]ops_api.SourceState = &new(ops_api.Status).Sources
 	_ = ops_api.Status{Sources: new(ops_api.Status).Sources}
+	var _ *bool = &new(ops_api.Status).StaleRulePending
+	_ = ops_api.Status{StaleRulePending: new(ops_api.Status).StaleRulePending}
 	var _ *[]ops_api.StaleTable = &new(ops_api.Status).StaleTables
 	_ = ops_api.Status{StaleTables: new(ops_api.Status).StaleTables}
 	var _ *time.Duration = &new(ops_api.Status).Staleness
@@ -183,6 +189,7 @@ func _() {
 	var _ *[]string = &new(ops_api.Status).VoterIDs
 	var _ *[]string = &new(ops_api.Status).Voters
 	var _ *int = &new(ops_api.Status).VotersWanted
+	var _ *cluster.Condition = &new(ops_api.Status).Waiting
 	var _ *[]string = &new(ops_api.Status).Warnings
 	var _ func(n ops_tables.Node, name string) = (*ops_api.Status)(nil).AddNeededTable
 	var _ func(n ops_tables.Node, counts proxy.Counts) = (*ops_api.Status)(nil).AddProxymap
@@ -358,11 +365,4 @@ func _() {
 	_ = ops_api.Warning{Since: new(ops_api.Warning).Since}
 	var _ *string = &new(ops_api.Warning).Table
 	_ = ops_api.Warning{Table: new(ops_api.Warning).Table}
-	var _ *string = &new(ops_api.Warning).Text
-	_ = ops_api.Warning{Text: new(ops_api.Warning).Text}
-	var _ *uint64 = &new(ops_api.Warning).Version
-	_ = ops_api.Warning{Version: new(ops_api.Warning).Version}
-	var _ *int = &new(ops_api.Warning).Voters
-	_ = ops_api.Warning{Voters: new(ops_api.Warning).Voters}
-	var _ func() string = (*ops_api.Warning)(nil).Action
 }

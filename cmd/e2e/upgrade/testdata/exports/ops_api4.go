@@ -12,6 +12,13 @@ import (
 )
 
 func _() {
+	var _ *string = &new(ops_api.Warning).Text
+	_ = ops_api.Warning{Text: new(ops_api.Warning).Text}
+	var _ *uint64 = &new(ops_api.Warning).Version
+	_ = ops_api.Warning{Version: new(ops_api.Warning).Version}
+	var _ *int = &new(ops_api.Warning).Voters
+	_ = ops_api.Warning{Voters: new(ops_api.Warning).Voters}
+	var _ func() string = (*ops_api.Warning)(nil).Action
 	var _ func() string = (*ops_api.Warning)(nil).String
 	const _ = ops_api.WarningHeader
 	var _ ops_api.WarningKind
@@ -25,6 +32,7 @@ func _() {
 	_ = ops_api.WatchLine{Error: new(ops_api.WatchLine).Error}
 	var _ **ops_tables.Event = &new(ops_api.WatchLine).Event
 	_ = ops_api.WatchLine{Event: new(ops_api.WatchLine).Event}
+	const _ = ops_api.WatchedFilePrefix
 	const _ = ops_api.WithoutAgent
 	const _ = ops_api.WithoutQuorum
 	var _ func(incidents []ops_api.Incident) ops_api.Impact = ops_api.WorstImpact

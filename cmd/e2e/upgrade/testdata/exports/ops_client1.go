@@ -54,6 +54,7 @@ func _() {
 	var _ func() bool = (*ops_client.Client)(nil).Changed
 	var _ func(ctx context.Context, filter ops_tables.Filter) ([]fsm.TableRecord, error) = (*ops_client.Client)(nil).Changes
 	var _ func(ctx context.Context, tables []string) (ops_api.Review, error) = (*ops_client.Client)(nil).Check
+	var _ func(ctx context.Context, files []ops_api.AdoptedFile) (map[string]string, error) = (*ops_client.Client)(nil).CheckFileAccess
 	var _ func(ctx context.Context) dict.Clock = (*ops_client.Client)(nil).Clock
 	var _ func(ctx context.Context) (ops_api.AgentConfiguration, error) = (*ops_client.Client)(nil).Configuration
 	var _ func(ctx context.Context, token ops_api.Token) (string, error) = (*ops_client.Client)(nil).CreateToken

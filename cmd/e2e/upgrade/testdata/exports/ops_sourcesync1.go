@@ -80,6 +80,7 @@ func _() {
 	var _ func(tables []ops_sourcesync.Table, postfixConfigDir string) = (*ops_sourcesync.Syncer)(nil).Configure
 	var _ func() map[string]dict_source.Source = (*ops_sourcesync.Syncer)(nil).FallbackSources
 	var _ func(table string) error = (*ops_sourcesync.Syncer)(nil).Forget
+	var _ func(table string) bool = (*ops_sourcesync.Syncer)(nil).HasOriginalAnywhere
 	var _ func(table string) bool = (*ops_sourcesync.Syncer)(nil).IsEmptied
 	var _ func(table string) bool = (*ops_sourcesync.Syncer)(nil).IsSynchronized
 	_ = (*ops_sourcesync.Syncer)(nil).Join
@@ -96,6 +97,7 @@ func _() {
 	var _ func() []ops_sourcesync.Stall = (*ops_sourcesync.Syncer)(nil).Stalls
 	var _ func() []ops_api.SourceState = (*ops_sourcesync.Syncer)(nil).States
 	_ = (*ops_sourcesync.Syncer)(nil).Sync
+	var _ func() map[string]string = (*ops_sourcesync.Syncer)(nil).Vanished
 	var _ ops_sourcesync.Table
 	var _ map[ops_sourcesync.Table]bool
 	var _ *time.Duration = &new(ops_sourcesync.Table).Every

@@ -169,8 +169,12 @@ func _() {
 	var _ map[proxy_master.Outage]bool
 	var _ *time.Time = &new(proxy_master.Outage).Confirmed
 	_ = proxy_master.Outage{Confirmed: new(proxy_master.Outage).Confirmed}
+	var _ *bool = &new(proxy_master.Outage).DefersNone
+	_ = proxy_master.Outage{DefersNone: new(proxy_master.Outage).DefersNone}
 	var _ *time.Time = &new(proxy_master.Outage).Expires
 	_ = proxy_master.Outage{Expires: new(proxy_master.Outage).Expires}
+	var _ *string = &new(proxy_master.Outage).Gaps
+	_ = proxy_master.Outage{Gaps: new(proxy_master.Outage).Gaps}
 	var _ *string = &new(proxy_master.Outage).Problem
 	_ = proxy_master.Outage{Problem: new(proxy_master.Outage).Problem}
 	var _ *time.Time = &new(proxy_master.Outage).Since
@@ -179,7 +183,9 @@ func _() {
 	var _ proxy_master.OutageRecord
 	var _ map[proxy_master.OutageRecord]bool
 	var _ *time.Time = &new(proxy_master.OutageRecord).Confirmed
+	var _ *bool = &new(proxy_master.OutageRecord).DefersNone
 	var _ *time.Time = &new(proxy_master.OutageRecord).Expires
+	var _ *string = &new(proxy_master.OutageRecord).Gaps
 	var _ *proxy_master.Outage = &new(proxy_master.OutageRecord).Outage
 	_ = proxy_master.OutageRecord{Outage: new(proxy_master.OutageRecord).Outage}
 	var _ *string = &new(proxy_master.OutageRecord).Problem
