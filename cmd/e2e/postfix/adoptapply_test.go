@@ -314,8 +314,7 @@ func TestAdoptApply_NewRelay(t *testing.T) {
 func TestAdoptApply_TypeIsGone(t *testing.T) {
 	t.Parallel()
 	kit.NeedPostfix(t)
-	plugins, _ := os.ReadFile("/etc/postfix/dynamicmaps.cf") // Without the file, no type is a plugin.
-	if kit.PostfixSource() != "" || !strings.Contains(string(plugins), "\nlmdb") {
+	if !kit.IsPostfixPlugin(t, "lmdb") {
 		t.Skip("lmdb is not a plugin of this Postfix")
 	}
 	r := newRelay(t, map[string]string{

@@ -58,6 +58,16 @@ func PostfixIsBefore(t testing.TB, major, minor int) bool {
 	return !postcmd.AtLeast(postfixDefault(t, "mail_version"), major, minor)
 }
 
+// IsPostfixPlugin reports whether the installed Postfix loads a table type from a shared library, which dynamicmaps.cf lists.
+func IsPostfixPlugin(t testing.TB, tableType string) bool {
+	t.Helper()
+	if PostfixSource() != "" {
+		return false
+	}
+	plugins, err := os.ReadFile(filepath.Join(postfixDefault(t, "meta_directory"), "dynamicmaps.cf"))
+	return err == nil && strings.Contains(string(plugins), "\n"+tableType)
+}
+
 // NewStockProxymap returns a client with the dialect of the installed Postfix. The stock proxymap(8) understands no other.
 func NewStockProxymap(t testing.TB, socket string) *Proxymap {
 	t.Helper()
