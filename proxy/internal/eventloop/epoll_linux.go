@@ -20,6 +20,9 @@ const (
 
 	// maxEvents is how many events one wait can return.
 	maxEvents = 64
+
+	// upstreamMark is stored in EpollEvent.Pad, which the kernel returns unchanged with each event.
+	upstreamMark = 1
 )
 
 // An epoller waits until descriptors are readable. Only one goroutine may call wait.
@@ -63,13 +66,22 @@ func (p *epoller) watch(fd int) error {
 	return unix.EpollCtl(p.epollFD, unix.EPOLL_CTL_ADD, fd, &unix.EpollEvent{Events: unix.EPOLLIN, Fd: int32(fd)})
 }
 
-// watchEdges makes wait report a descriptor once whenever data arrives, until its socket is closed.
-func (p *epoller) watchEdges(fd int) error {
-	err := unix.EpollCtl(p.epollFD, unix.EPOLL_CTL_ADD, fd, &unix.EpollEvent{Events: unix.EPOLLIN | unix.EPOLLET, Fd: int32(fd)})
+// watchUpstream makes wait report a descriptor once whenever data arrives, until its socket is closed.
+//
+// The registration belongs to the socket, and so survives when nonblock.Detach gives the socket another descriptor. Its events then have
+// an outdated number, which may belong to a client by now. The mark keeps the loop from mistaking them for input from that client.
+func (p *epoller) watchUpstream(fd int) error {
+	event := unix.EpollEvent{Events: unix.EPOLLIN | unix.EPOLLET, Fd: int32(fd), Pad: upstreamMark}
+	err := unix.EpollCtl(p.epollFD, unix.EPOLL_CTL_ADD, fd, &event)
 	if errors.Is(err, unix.EEXIST) {
 		return nil // The same socket is already watched under this number.
 	}
 	return err
+}
+
+// isFromUpstream reports whether an event belongs to a registration by watchUpstream.
+func isFromUpstream(event unix.EpollEvent) bool {
+	return event.Pad == upstreamMark
 }
 
 // unwatch undoes watch. It cannot fail for a descriptor that is open and watched.

@@ -17,6 +17,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"postraft/proxy/internal/nonblock"
 )
 
@@ -109,22 +111,25 @@ func (l *Loop) run() {
 			if l.poller.isInterrupt(event) {
 				return
 			}
-			l.handleReadable(int(event.Fd))
+			l.handleReadable(event)
 		}
 	}
 }
 
 // handleReadable serves the client that is waiting for a descriptor. An event can be outdated, so there may be no such client, or
 // nothing to read.
-func (l *Loop) handleReadable(fd int) {
+func (l *Loop) handleReadable(event unix.EpollEvent) {
+	fd := int(event.Fd)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if c := l.clients[fd]; c != nil {
-		l.receiveLocked(c)
+	if isFromUpstream(event) {
+		if u := l.upstreams[fd]; u != nil && u.waiter != nil {
+			l.advanceLocked(u.waiter)
+		}
 		return
 	}
-	if u := l.upstreams[fd]; u != nil && u.waiter != nil {
-		l.advanceLocked(u.waiter)
+	if c := l.clients[fd]; c != nil {
+		l.receiveLocked(c)
 	}
 }
 

@@ -29,7 +29,7 @@ type upstream struct {
 func (l *Loop) awaitLocked(c *client, socket *nonblock.Socket) error {
 	u := l.upstreams[socket.FD()]
 	if u == nil || u.socket != socket { // The number of a closed descriptor is used again.
-		if err := l.poller.watchEdges(socket.FD()); err != nil {
+		if err := l.poller.watchUpstream(socket.FD()); err != nil {
 			return err
 		}
 		u = &upstream{socket: socket}
