@@ -141,8 +141,8 @@ func (s *Site) Assumed() []string {
 	if len(s.files.unknown) == 0 {
 		return s.files.assumed
 	}
-	// The results assume that nothing is wrong with the inputs that could not be read.
-	return append(slices.Clone(s.files.assumed), "These files and tables, which cannot be read here, are correct: "+strings.Join(s.files.unknown, ", ")+".")
+	unchecked := "These files and tables cannot be read here, so they were not checked: " + strings.Join(s.files.unknown, ", ") + "."
+	return append(slices.Clone(s.files.assumed), unchecked)
 }
 
 // IsCheckout reports whether the files are taken for a copy, as opposed to the live configuration of this host.
