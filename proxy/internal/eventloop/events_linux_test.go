@@ -3,9 +3,11 @@ package eventloop
 import (
 	"os"
 	"testing"
+	"time"
 
 	"golang.org/x/sys/unix"
 
+	"postraft/dict/testkit"
 	"postraft/proxy/internal/nonblock"
 )
 
@@ -15,14 +17,14 @@ func TestLoop_OutdatedUpstreamNumber(t *testing.T) {
 	poller, err := newEpoller()
 	must(t, err)
 	defer poller.close()
-	socket, server := newSocketPair(t)
+	socket, server := SocketPair(t)
 	must(t, poller.watchUpstream(socket.FD()))
 
 	// The upstream moves to another number, as it does after a goroutine has used it. A client's socket takes the previous number.
 	movedFD, err := unix.Dup(socket.FD())
 	must(t, err)
 	defer unix.Close(movedFD)
-	accepted, _ := newSocketPair(t)
+	accepted, _ := SocketPair(t)
 	must(t, unix.Dup3(accepted.FD(), socket.FD(), unix.O_CLOEXEC))
 	waiting := &client{socket: socket, awaited: &upstream{}, removedCh: make(chan struct{})}
 	loop := &Loop{poller: poller, clients: map[int]*client{socket.FD(): waiting}}
@@ -39,12 +41,14 @@ func TestLoop_OutdatedUpstreamNumber(t *testing.T) {
 	}
 }
 
-func newSocketPair(t *testing.T) (near *nonblock.Socket, far *os.File) {
+// SocketPair returns two connected sockets. It is exported for the tests in package eventloop_test.
+func SocketPair(t *testing.T) (near *nonblock.Socket, far *os.File) {
 	fds, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_NONBLOCK, 0)
 	must(t, err)
 	near, err = nonblock.Detach(os.NewFile(uintptr(fds[0]), "near"))
 	must(t, err)
 	far = os.NewFile(uintptr(fds[1]), "far")
+	must(t, far.SetDeadline(time.Now().Add(testkit.Patience)))
 	t.Cleanup(func() {
 		near.Close()
 		far.Close()

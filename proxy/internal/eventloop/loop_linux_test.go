@@ -3,8 +3,6 @@ package eventloop_test
 import (
 	"errors"
 	"io"
-	"os"
-	"syscall"
 	"testing"
 	"time"
 
@@ -48,24 +46,6 @@ func (r *relay) Advance() (*nonblock.Socket, error) {
 	return nil, err
 }
 
-func socketPair(t *testing.T) (*nonblock.Socket, *os.File) {
-	fds, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM|syscall.SOCK_NONBLOCK, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	near, err := nonblock.Detach(os.NewFile(uintptr(fds[0]), "near"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	far := os.NewFile(uintptr(fds[1]), "far")
-	far.SetDeadline(time.Now().Add(testkit.Patience))
-	t.Cleanup(func() {
-		near.Close()
-		far.Close()
-	})
-	return near, far
-}
-
 func acquire(t *testing.T) *eventloop.Loop {
 	var shared eventloop.Shared
 	loop, err := shared.Acquire()
@@ -81,8 +61,8 @@ func TestLoop_Forwards(t *testing.T) {
 	loop := acquire(t)
 	for _, name := range []string{"first sockets", "same numbers again"} {
 		t.Run(name, func(t *testing.T) {
-			socket, client := socketPair(t)
-			upstream, server := socketPair(t)
+			socket, client := eventloop.SocketPair(t)
+			upstream, server := eventloop.SocketPair(t)
 			handler := &relay{upstream: upstream}
 			recallCh := make(chan struct{})
 			const rounds = 50
@@ -123,8 +103,8 @@ func TestLoop_HandsBack(t *testing.T) {
 		"client hangs up":         {},
 	} {
 		t.Run(name, func(t *testing.T) {
-			socket, client := socketPair(t)
-			upstream, _ := socketPair(t)
+			socket, client := eventloop.SocketPair(t)
+			upstream, _ := eventloop.SocketPair(t)
 			client.WriteString(test.sent)
 			if test.sent == "" {
 				client.Close()
