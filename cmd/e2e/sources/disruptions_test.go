@@ -290,9 +290,19 @@ func (s *judgedSite) changePassword() {
 	s.account.password = fmt.Sprint("password", s.data.nextSerial())
 	s.server.setPassword(s.account)
 	s.server.stop()
+	s.traceOnRelays()
 	s.server.start()
+	s.traceOnRelays() // Until its next attempt, the reader still takes the server for unreachable.
 	if out, code := s.relays[0].agent.Command("", "source", "sync", "aliases"); code == 0 {
 		s.t.Fatalf("a sync with the previous password has succeeded:\n%s", out)
 	}
 	s.writeFiles(s.t, s.server, judgedQueries(s.kind))
+}
+
+// traceOnRelays runs "postraft route" on each relay, as an operator would during a failure. A trace needs several tables, so it could lock
+// the account if it logged in for each of them.
+func (s *judgedSite) traceOnRelays() {
+	for _, relay := range s.relays {
+		relay.agent.Command("", "route", "nobody@"+s.data.domains[0].name) // Only the logins matter, which wantRecovery checks.
+	}
 }

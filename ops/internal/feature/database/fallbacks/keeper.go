@@ -115,7 +115,6 @@ func (k *Keeper) Run(ctx context.Context) {
 		for _, standIn := range k.standIns() {
 			k.watchServer(standIn)
 		}
-		k.forgetExplainedFailures()
 		k.targets.clear()
 		k.Refresh()
 		k.deletedDomains.Update()

@@ -310,8 +310,21 @@ func TestKeeper_MustAvoid(t *testing.T) {
 		keeper.NoteFailure(table)
 		c.isReaderFailing.Store(true)
 		time.Sleep(1500 * time.Millisecond)
-		want(false, "while the server is down")
+		want(true, "while the reader fails too, because the server may return with another password")
+		c.isReaderFailing.Store(false)
+		want(false, "when the reader works again")
+		keeper.NoteFailure(table)
+		want(true, "after a failure that follows the reader's recovery")
+
+		c.isReaderFailing.Store(true)
+		keeper.NoteFailure(table)
+		want(true, "after a failure during the reader's outage")
+		c.isReaderFailing.Store(false)
+		want(false, "when that outage ends at once")
+
+		c.isReaderFailing.Store(true)
 		c.isLoginRefused.Store(true)
+		time.Sleep(time.Minute)
 		want(true, "while it refuses the reader")
 	})
 }
