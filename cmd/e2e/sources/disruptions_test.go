@@ -77,6 +77,9 @@ func judgedSettings(f tableFiles) string {
 		"virtual_alias_maps = proxy:" + f.table("aliases") + " proxy:" + f.table("twin_aliases") + "\n"
 }
 
+// readerConnections is the most that the reader of a database keeps open: one for its quick queries, and one for the slow ones.
+const readerConnections = 2
+
 // A judgedSite has a database, two migrated relays, and the judge.
 type judgedSite struct {
 	*hostingSite
@@ -98,8 +101,10 @@ func startJudgedSite(t *testing.T, kind string, random *rand.Rand) *judgedSite {
 	queries := judgedQueries(kind)
 	s.server.addAccount(s.judgeFiles.account, 100)
 	s.judgeFiles.writeFiles(t, s.server, queries)
-	// Each relay needs a connection for each table. That leaves one for the reader, and one for adopt or postmap(1).
-	s.addTables(queries, 2*len(queries)+2)
+	// This is the limit that the manual advises. Each relay has one proxymap(8) for Postfix and one for the agent's own lookups, and each of
+	// those processes needs a connection for each table.
+	const proxymapProcesses = 4
+	s.addTables(queries, proxymapProcesses*len(queries)+readerConnections)
 
 	s.judge = startHostingRelay(t, judgedSettings(s.judgeFiles))
 	settings := judgedSettings(s.tableFiles)
@@ -225,7 +230,7 @@ func (s *judgedSite) reloadRelays() {
 	}
 }
 
-// wantRecovery ensures that the reader resumes by itself, and that Postfix's account still works.
+// wantRecovery ensures that the reader resumes by itself, that Postfix's account still works, and that no connection has leaked.
 func (s *judgedSite) wantRecovery() {
 	s.t.Helper()
 	s.reloadRelays()
@@ -242,6 +247,27 @@ func (s *judgedSite) wantRecovery() {
 	if askPostmap(s.t, s.judge.postfix.Config(), s.table("domains"), []string{domain})[domain] == "" {
 		s.t.Fatalf("the account of the relays does not find %s", domain)
 	}
+	testkit.Eventually(s.t, "only the reader stays connected to the database", func() error {
+		if open := s.countAgentConnections(); open == 0 || open > readerConnections {
+			return fmt.Errorf("the agents have %d connections", open)
+		}
+		return nil
+	})
+}
+
+// countAgentConnections returns the number of connections from all agents to the database. The server cannot tell them from those of
+// Postfix, which uses the same account.
+func (s *judgedSite) countAgentConnections() int {
+	s.t.Helper()
+	sockets, code := kit.Command(s.t, "", "ss", "--tcp", "--numeric", "--processes", "dst", s.server.hostAndPort())
+	if code != 0 {
+		s.t.Fatalf("ss: exit code %d\n%s", code, sockets)
+	}
+	count := 0
+	for _, agent := range s.agents {
+		count += strings.Count(sockets, fmt.Sprintf(",pid=%d,", agent.Cmd.Process.Pid))
+	}
+	return count
 }
 
 func (s *judgedSite) stopDatabase() {
