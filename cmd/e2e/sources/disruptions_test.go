@@ -77,7 +77,7 @@ func judgedSettings(f tableFiles) string {
 		"virtual_alias_maps = proxy:" + f.table("aliases") + " proxy:" + f.table("twin_aliases") + "\n"
 }
 
-// readerConnections is the most that the reader of a database keeps open: one for its quick queries, and one for the slow ones.
+// readerConnections is the maximum number of connections that a reader keeps open: one for quick queries, and one for slow ones.
 const readerConnections = 2
 
 // A judgedSite has a database, two migrated relays, and the judge.
@@ -318,7 +318,7 @@ func (s *judgedSite) changePassword() {
 	s.server.stop()
 	s.traceOnRelays()
 	s.server.start()
-	s.traceOnRelays() // Until its next attempt, the reader still takes the server for unreachable.
+	s.traceOnRelays() // Until the reader retries, it does not know that the password has changed.
 	if out, code := s.relays[0].agent.Command("", "source", "sync", "aliases"); code == 0 {
 		s.t.Fatalf("a sync with the previous password has succeeded:\n%s", out)
 	}
@@ -326,9 +326,9 @@ func (s *judgedSite) changePassword() {
 }
 
 // traceOnRelays runs "postraft route" on each relay, as an operator would during a failure. A trace needs several tables, so it could lock
-// the account if it logged in for each of them.
+// the account if it logged in for each of them. wantRecovery would then fail.
 func (s *judgedSite) traceOnRelays() {
 	for _, relay := range s.relays {
-		relay.agent.Command("", "route", "nobody@"+s.data.domains[0].name) // Only the logins matter, which wantRecovery checks.
+		relay.agent.Command("", "route", "nobody@"+s.data.domains[0].name) // The result does not matter.
 	}
 }

@@ -320,7 +320,7 @@ func TestKeeper_MustAvoid(t *testing.T) {
 		keeper.NoteFailure(table)
 		want(true, "after a failure during the reader's outage")
 		c.isReaderFailing.Store(false)
-		want(false, "when that outage ends at once")
+		want(false, "when the reader recovers before the next refresh")
 
 		c.isReaderFailing.Store(true)
 		c.isLoginRefused.Store(true)

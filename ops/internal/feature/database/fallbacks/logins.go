@@ -1,6 +1,7 @@
 package fallbacks
 
 import (
+	"slices"
 	"time"
 
 	"postraft/dict/fallback"
@@ -12,7 +13,7 @@ import (
 //
 //   - The reader knows when its own login is refused.
 //   - A connected reader does not notice a changed password. Then only the agent's lookups fail, and proxymap(8) does not say why.
-//   - Neither does a reader that is waiting to retry an unreachable server, which may have returned with another password.
+//   - A reader that is waiting to retry an unreachable server does not notice a changed password either.
 
 // avoidPause is how long a server is left alone after a failed lookup. Postfix's retry_interval has the same default.
 const avoidPause = time.Minute
@@ -20,7 +21,7 @@ const avoidPause = time.Minute
 // MustAvoid reports whether the agent's own lookups must leave the server of a table alone. Like Postfix, they also avoid an emptied table.
 func (k *Keeper) MustAvoid(table string) bool {
 	standIn := k.standInOf(table)
-	return standIn.IsEmptied || k.isPaused(standIn) || k.config.IsLoginRefused(standIn.Table)
+	return standIn.IsEmptied || k.isPaused(standIn.Server) || k.config.IsLoginRefused(standIn.Table)
 }
 
 // UseOf says how Postfix's lookups in an SQL or LDAP table have fared, as far as a raft table can answer for it.
@@ -32,7 +33,7 @@ func (k *Keeper) UseOf(table string) proxy.CopyUse {
 func (k *Keeper) NoteFailure(table string) {
 	k.failedLookups.record(k.standInOf(table).Server)
 
-	// The reader may recover before Run looks at it again, and isPaused must know that it was failing.
+	// Run samples the reader only once a second. This sample lets isPaused also see a recovery that comes before the next one.
 	for _, standIn := range k.standIns() {
 		if k.config.IsReaderFailing(standIn.Table) {
 			k.readerFailures.record(standIn.Table)
@@ -40,13 +41,16 @@ func (k *Keeper) NoteFailure(table string) {
 	}
 }
 
-// isPaused reports whether the pause after a failed lookup still lasts. It ends early if the reader has failed too and works again, because
-// the server is then back and accepts the login.
-func (k *Keeper) isPaused(standIn fallback.Copy) bool {
-	lookupFailed := k.failedLookups.last(standIn.Server)
-	hasReaderFailedToo := !k.readerFailures.last(standIn.Table).Before(lookupFailed)
-	if hasReaderFailedToo && !k.config.IsReaderFailing(standIn.Table) {
+// isPaused reports whether a server is still avoided after a failed lookup. The pause ends early when the reader recovers from a failure,
+// which shows that the server accepts the login. One table is enough for that, because another may not have been read during the outage.
+func (k *Keeper) isPaused(server string) bool {
+	lookupFailed := k.failedLookups.last(server)
+	if time.Since(lookupFailed) >= avoidPause {
 		return false
 	}
-	return time.Since(lookupFailed) < avoidPause
+	hasRecovered := func(standIn fallback.Copy) bool {
+		hasFailedToo := standIn.Server == server && !k.readerFailures.last(standIn.Table).Before(lookupFailed)
+		return hasFailedToo && !k.config.IsReaderFailing(standIn.Table)
+	}
+	return !slices.ContainsFunc(k.standIns(), hasRecovered)
 }
