@@ -38,6 +38,9 @@ type Subject struct {
 	Fallbacks []api.FallbackState
 }
 
+// A lookupFunc answers a query, as route.Tracer.Lookup does.
+type lookupFunc func(route.Query) (route.Answer, error)
+
 // Config connects a Rehearser to the agent. All fields are required.
 type Config struct {
 	Subjects func(ctx context.Context) []Subject // the Rehearser closes their instances
@@ -181,7 +184,7 @@ func (r *Rehearser) makeReport(ctx context.Context, subject Subject, answers *an
 	s := site{Setup: subject.Setup, state: r.config.State(), copies: r.config.Copies, nonRaftTracer: subject.Tracer(ctx)}
 	s.originalOf = subject.OriginalFor
 	s.spared = r.tablesToSpare(subject)
-	lookup := s.nonRaftTracer.Lookup
+	lookup := subject.guardOriginals(ctx, s.nonRaftTracer.Lookup)
 	s.nonRaftTracer.Lookup = answers.around(lookup)
 
 	made := &report{version: subject.version(), index: s.state.Index, results: map[string]result{}, answers: answers}
@@ -196,6 +199,28 @@ func (r *Rehearser) makeReport(ctx context.Context, subject Subject, answers *an
 			return made
 		}
 		answers.askPostponed(lookup, subject.Close)
+	}
+}
+
+// guardOriginals returns a function that sends the queries for the original of a raft table through AskOriginal, and all others to lookup.
+// A tracer takes an original for an ordinary table, so it would repeat a refused login, which could lock the account.
+func (s Subject) guardOriginals(ctx context.Context, lookup lookupFunc) lookupFunc {
+	raftTables := map[string]string{} // by the name that their original has in a query
+	for _, use := range s.Uses() {
+		raftTable := s.RaftTable(use.Table)
+		if original := s.OriginalOf(raftTable); original != "" {
+			raftTables["proxy:"+original] = raftTable
+		}
+	}
+	return func(query route.Query) (route.Answer, error) {
+		raftTable, isOriginal := raftTables[query.Table]
+		if !isOriginal {
+			return lookup(query)
+		}
+		if err := ctx.Err(); err != nil {
+			return route.Answer{}, err
+		}
+		return s.AskOriginal(ctx, raftTable, query.Key)
 	}
 }
 
