@@ -1,14 +1,10 @@
 package cluster
 
 import (
-	"cmp"
-	"fmt"
-	"strings"
 	"time"
 
 	"postraft/cluster/internal/freshness"
 	"postraft/cluster/internal/membership"
-	"postraft/cluster/peer"
 )
 
 // serverHealth is what the leader knows about a server. The leader asks every server for its status at least twice a second.
@@ -110,28 +106,4 @@ func (l *leader) setWrongTables(id, how string) {
 	if s, ok := l.health[id]; ok {
 		s.wrongTables = how
 	}
-}
-
-// checkSupport returns an error if some server of the cluster may not support commands of a level.
-//
-// The error is ErrRefused if a server is known not to support them. It is peer.ErrNotDone, so that the caller tries again,
-// if a server is alive but has not reported its level yet. A server that is down and has never reported is ignored: if it
-// does not support the command, it stops with a clear error when it comes back.
-func (l *leader) checkSupport(level int) error {
-	var outdated []string
-	var undecided error
-	for _, id := range l.raft.serverIDs() {
-		s := l.healthOf(id)
-		_, alive := l.peers.members.Member(id)
-		switch {
-		case s.answered && s.status.Level < level:
-			outdated = append(outdated, fmt.Sprintf("%s runs version %s", nameOf(id), cmp.Or(s.status.Version, "unknown")))
-		case !s.answered && alive:
-			undecided = fmt.Errorf("%w: %s has not reported yet which commands it supports", peer.ErrNotDone, nameOf(id))
-		}
-	}
-	if len(outdated) > 0 {
-		return fmt.Errorf("%w: %s, which does not support this command: upgrade first", ErrRefused, strings.Join(outdated, " and "))
-	}
-	return undecided
 }
