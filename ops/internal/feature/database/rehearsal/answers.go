@@ -41,7 +41,7 @@ func newAnswerCache() *answerCache {
 }
 
 // around returns a function that answers from the cache. It calls lookup for the other queries, or postpones them if they need a server.
-func (c *answerCache) around(lookup func(route.Query) (route.Answer, error)) func(route.Query) (route.Answer, error) {
+func (c *answerCache) around(lookup lookupFunc) lookupFunc {
 	return func(query route.Query) (route.Answer, error) {
 		cached, isCached := c.answers[query]
 		switch {
@@ -58,7 +58,7 @@ func (c *answerCache) around(lookup func(route.Query) (route.Answer, error)) fun
 }
 
 // askPostponed makes the postponed lookups, and calls disconnect after those of each table.
-func (c *answerCache) askPostponed(lookup func(route.Query) (route.Answer, error), disconnect func()) {
+func (c *answerCache) askPostponed(lookup lookupFunc, disconnect func()) {
 	for _, table := range slices.Sorted(maps.Keys(c.postponed)) {
 		for _, query := range c.postponed[table] {
 			answer, err := lookup(query)
@@ -71,7 +71,7 @@ func (c *answerCache) askPostponed(lookup func(route.Query) (route.Answer, error
 
 // askAgain repeats some lookups in one table, and returns the server's present answers by folded key. It leaves out a lookup that
 // fails, which proves nothing. It does not repeat one that has failed or was never made, because repeated logins could lock the account.
-func (c *answerCache) askAgain(queries []route.Query, lookup func(route.Query) (route.Answer, error)) map[string]fallback.Answer {
+func (c *answerCache) askAgain(queries []route.Query, lookup lookupFunc) map[string]fallback.Answer {
 	ofServer := map[string]fallback.Answer{}
 	for _, query := range queries {
 		earlier, wasAsked := c.answers[query]

@@ -128,7 +128,7 @@ func countUndelivered(traced route.Result) int {
 }
 
 // tracer returns a tracer whose lookups go to a function.
-func (s site) tracer(lookup func(route.Query) (route.Answer, error)) route.Tracer {
+func (s site) tracer(lookup lookupFunc) route.Tracer {
 	tracer := route.Tracer{Config: s.Config, Lookup: lookup, ReadFile: s.nonRaftTracer.ReadFile}
 	return tracer.WithListCache()
 }

@@ -168,7 +168,7 @@ func (r *Rehearser) makeFreshReport(ctx context.Context, subject Subject) *repor
 //
 // The server is asked once more for each key. A rehearsal takes seconds, in which a row may change and reach the copy. The server's earlier
 // answer would then dispute a correct one, and an outage would defer that mail.
-func (r *Rehearser) contradictCopies(ctx context.Context, made *report, lookup func(route.Query) (route.Answer, error), disconnect func()) {
+func (r *Rehearser) contradictCopies(ctx context.Context, made *report, lookup lookupFunc, disconnect func()) {
 	var contradictions sync.WaitGroup
 	defer contradictions.Wait()
 	for table, queries := range made.differences {
@@ -203,7 +203,9 @@ func (r *Rehearser) makeReport(ctx context.Context, subject Subject, answers *an
 }
 
 // guardOriginals returns a function that sends the queries for the original of a raft table through AskOriginal, and all others to lookup.
-// A tracer takes an original for an ordinary table, so it would repeat a refused login, which could lock the account.
+//
+// AskOriginal avoids a server that may refuse the login, so that the account is not locked. A tracer cannot do that by itself: if main.cf
+// names an original, no raft table answers in its place, and a trace has to show what the server does.
 func (s Subject) guardOriginals(ctx context.Context, lookup lookupFunc) lookupFunc {
 	raftTables := map[string]string{} // by the name that their original has in a query
 	for _, use := range s.Uses() {
