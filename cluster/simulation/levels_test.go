@@ -41,7 +41,7 @@ func (w *world) createNewestTable(through *agent) error {
 func (w *world) electWithout(unreachable *agent) {
 	port := netip.AddrPortFrom(unreachable.ip, raftPort)
 	w.drop("packets to the raft port of "+unreachable.name, func(p simnet.Packet) bool { return p.To == port })
-	w.awaitWrite() // The follower now lacks an entry, so it cannot win.
+	w.awaitWrite() // The simulation writes all the time. The follower misses this write, so it cannot win the election.
 
 	previous := w.leader()
 	w.kill(previous)
@@ -94,7 +94,7 @@ func TestLevels_UnreachableOlderServer(t *testing.T) {
 		})
 		w.start(older)
 		w.awaitReady(older)
-		w.run(5 * time.Second)
+		w.run(5 * time.Second) // Gossip spreads the new version.
 
 		w.electWithout(older)
 		err := w.createNewestTable(w.leader())

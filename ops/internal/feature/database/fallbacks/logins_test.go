@@ -21,29 +21,38 @@ func sourceOnHost(t *testing.T, table, host string) source.Source {
 	return from
 }
 
+// keeperOf returns a Keeper for some fallback copies. The keys of both maps are the names of the copies' raft tables.
+func keeperOf(sources map[string]source.Source, isReaderFailing map[string]bool) *fallbacks.Keeper {
+	keeper := fallbacks.New(fallbacks.Config{
+		Sources:         func() map[string]source.Source { return sources },
+		MigratedSources: func() map[string]source.Source { return nil },
+		FSM:             func() *fsm.FSM { return fsm.New(fsm.Options{}) },
+		SaveOriginals:   func(fallback.Originals) {},
+		IsEmptied:       func(string) bool { return false },
+		RejectedSource:  func(string) (source.Source, bool) { return source.Source{}, false },
+		IsReaderFailing: func(raftTable string) bool { return isReaderFailing[raftTable] },
+		IsLoginRefused:  func(string) bool { return false },
+	})
+	keeper.Refresh()
+	return keeper
+}
+
 // TestKeeper_PausesWholeServer ensures that the pause after a failed lookup begins and ends for all tables of one server, and that other
 // servers play no part in it.
+//
+// A reader is the task that fills a copy from its server. When one that has failed works again, the server has accepted its login, which
+// ends the pause.
 func TestKeeper_PausesWholeServer(t *testing.T) {
 	const boxes, aliases, elsewhere = "mysql:/boxes.cf", "mysql:/aliases.cf", "mysql:/elsewhere.cf"
 	testkit.InBubble(t, func(t *testing.T) {
 		sources := map[string]source.Source{
-			"boxes":     sourceOnHost(t, boxes, "db1.test"),
-			"aliases":   sourceOnHost(t, aliases, "db1.test"),
-			"elsewhere": sourceOnHost(t, elsewhere, "db2.test"),
+			"copy-of-boxes":     sourceOnHost(t, boxes, "db1.test"),
+			"copy-of-aliases":   sourceOnHost(t, aliases, "db1.test"),
+			"copy-of-elsewhere": sourceOnHost(t, elsewhere, "db2.test"),
 		}
-		// The table boxes has a long interval, so its reader never notices the outage.
-		isReaderFailing := map[string]bool{"aliases": true, "elsewhere": true}
-		keeper := fallbacks.New(fallbacks.Config{
-			Sources:         func() map[string]source.Source { return sources },
-			MigratedSources: func() map[string]source.Source { return nil },
-			FSM:             func() *fsm.FSM { return fsm.New(fsm.Options{}) },
-			SaveOriginals:   func(fallback.Originals) {},
-			IsEmptied:       func(string) bool { return false },
-			RejectedSource:  func(string) (source.Source, bool) { return source.Source{}, false },
-			IsReaderFailing: func(raftTable string) bool { return isReaderFailing[raftTable] },
-			IsLoginRefused:  func(string) bool { return false },
-		})
-		keeper.Refresh()
+		// Both servers are down. The reader of boxes has no sync during the outage, so it neither fails nor recovers.
+		isReaderFailing := map[string]bool{"copy-of-aliases": true, "copy-of-elsewhere": true}
+		keeper := keeperOf(sources, isReaderFailing)
 
 		keeper.NoteFailure(boxes)
 		if !keeper.MustAvoid(aliases) {
@@ -52,11 +61,11 @@ func TestKeeper_PausesWholeServer(t *testing.T) {
 		if keeper.MustAvoid(elsewhere) {
 			t.Error("a table of another server is paused")
 		}
-		isReaderFailing["elsewhere"] = false
+		isReaderFailing["copy-of-elsewhere"] = false
 		if !keeper.MustAvoid(boxes) {
 			t.Error("the recovery of another server has ended the pause")
 		}
-		isReaderFailing["aliases"] = false
+		isReaderFailing["copy-of-aliases"] = false
 		if keeper.MustAvoid(boxes) {
 			t.Error("the pause continues although a reader has logged in to the server")
 		}
