@@ -29,6 +29,8 @@ type answerCache struct {
 	created   time.Time
 	answers   map[route.Query]cachedAnswer
 	postponed map[string][]route.Query // by table
+
+	failedDatabases map[string]bool // by description; see Rehearser.guardedLookup
 }
 
 type cachedAnswer struct {
@@ -37,7 +39,12 @@ type cachedAnswer struct {
 }
 
 func newAnswerCache() *answerCache {
-	return &answerCache{created: time.Now(), answers: map[route.Query]cachedAnswer{}, postponed: map[string][]route.Query{}}
+	return &answerCache{
+		created:         time.Now(),
+		answers:         map[route.Query]cachedAnswer{},
+		postponed:       map[string][]route.Query{},
+		failedDatabases: map[string]bool{},
+	}
 }
 
 // around returns a function that answers from the cache. It calls lookup for the other queries, or postpones them if they need a server.

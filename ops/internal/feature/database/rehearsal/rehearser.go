@@ -184,7 +184,7 @@ func (r *Rehearser) makeReport(ctx context.Context, subject Subject, answers *an
 	s := site{Setup: subject.Setup, state: r.config.State(), copies: r.config.Copies, nonRaftTracer: subject.Tracer(ctx)}
 	s.originalOf = subject.OriginalFor
 	s.spared = r.tablesToSpare(subject)
-	lookup := subject.guardOriginals(ctx, s.nonRaftTracer.Lookup)
+	lookup := r.guardedLookup(ctx, subject, answers.failedDatabases)
 	s.nonRaftTracer.Lookup = answers.around(lookup)
 
 	made := &report{version: subject.version(), index: s.state.Index, results: map[string]result{}, answers: answers}
@@ -200,42 +200,6 @@ func (r *Rehearser) makeReport(ctx context.Context, subject Subject, answers *an
 		}
 		answers.askPostponed(lookup, subject.Close)
 	}
-}
-
-// guardOriginals returns a function that sends the queries for the original of a raft table through AskOriginal, and all others to lookup.
-//
-// AskOriginal avoids a server that may refuse the login, so that the account is not locked. A tracer cannot do that by itself: if main.cf
-// names an original, no raft table answers in its place, and a trace has to show what the server does.
-func (s Subject) guardOriginals(ctx context.Context, lookup lookupFunc) lookupFunc {
-	raftTables := map[string]string{} // by the name that their original has in a query
-	for _, use := range s.Uses() {
-		raftTable := s.RaftTable(use.Table)
-		if original := s.OriginalOf(raftTable); original != "" {
-			raftTables["proxy:"+original] = raftTable
-		}
-	}
-	return func(query route.Query) (route.Answer, error) {
-		raftTable, isOriginal := raftTables[query.Table]
-		if !isOriginal {
-			return lookup(query)
-		}
-		if err := ctx.Err(); err != nil {
-			return route.Answer{}, err
-		}
-		return s.AskOriginal(ctx, raftTable, query.Key)
-	}
-}
-
-// tablesToSpare returns the tables of each database that may refuse Postfix's login. A lookup through proxymap(8) would repeat that login,
-// and a server locks an account after a few failures. The tables of a database usually share the account, so one in doubt is enough.
-func (r *Rehearser) tablesToSpare(subject Subject) []string {
-	var spared []string
-	for _, tables := range subject.Databases {
-		if slices.ContainsFunc(tables, r.config.Copies.IsSuspect) || slices.ContainsFunc(tables, r.config.HasUntestedEdit) {
-			spared = append(spared, tables...)
-		}
-	}
-	return spared
 }
 
 func (r *report) hasOldAnswers() bool {

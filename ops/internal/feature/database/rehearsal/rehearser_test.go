@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"maps"
-	"os"
-	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -143,62 +141,6 @@ func TestRehearser_SparesDatabase(t *testing.T) {
 			s.rehearse(s.sampleMessages(), []string{boxes})
 			if hasLookups := lookups > 0; hasLookups != test.wantLookups {
 				t.Errorf("the server got %d lookups, want some: %t", lookups, test.wantLookups)
-			}
-		})
-	}
-}
-
-// A guardedOriginal makes the table boxes the original of raft:boxes, and implements mta.LoginGuard for it.
-type guardedOriginal struct {
-	scriptedCopy
-	mustAvoid bool
-}
-
-func (guardedOriginal) Has(string) bool { return false }
-func (guardedOriginal) Originals() fallback.Originals {
-	return fallback.Originals{"boxes": {Name: boxes}}
-}
-func (o guardedOriginal) MustAvoid(string) bool { return o.mustAvoid }
-func (guardedOriginal) NoteFailure(string)      {}
-
-// replacePostmap installs a postmap(1) that finds nothing. The returned function reports whether it has run.
-func replacePostmap(t *testing.T) (hasRun func() bool) {
-	dir := t.TempDir()
-	program := filepath.Join(dir, "postmap")
-	if err := os.WriteFile(program, []byte("#!/bin/sh\n: >\"$0.ran\"\nexit 1\n"), 0o700); err != nil {
-		t.Fatal(err)
-	}
-	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
-	return func() bool {
-		_, err := os.Stat(program + ".ran")
-		return err == nil
-	}
-}
-
-// TestRehearser_AvoidsOriginal ensures that a rehearsal does not log in to the server of a source while that login may be refused, even
-// if the reader has not noticed any trouble.
-func TestRehearser_AvoidsOriginal(t *testing.T) {
-	migrated := strings.Replace(mainCF, boxes, "raft:boxes", 1) + "proxy_read_maps = proxy:raft:boxes proxy:" + boxes + "\n"
-	for name, mustAvoid := range map[string]bool{"the login works": false, "the login may be refused": true} {
-		t.Run(name, func(t *testing.T) {
-			copies := guardedOriginal{mustAvoid: mustAvoid}
-			var host mta.Host
-			host.Configure(mta.Settings{ConfigDir: opstest.PostfixConfig(t, migrated, masterCF), Copies: copies})
-			instance, err := host.Open(t.Context())
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer instance.Close()
-			wasServerAsked := replacePostmap(t)
-
-			rehearser := New(Config{
-				State:           fsm.New(fsm.Options{}).State,
-				Copies:          copies,
-				HasUntestedEdit: func(string) bool { return false },
-			})
-			rehearser.renew(t.Context(), Subject{Instance: instance, Databases: map[string][]string{"the database": {boxes}}})
-			if got, want := wasServerAsked(), !mustAvoid; got != want {
-				t.Errorf("the server was asked: %t, want %t", got, want)
 			}
 		})
 	}
