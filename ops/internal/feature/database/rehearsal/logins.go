@@ -31,9 +31,11 @@ func (r *Rehearser) tablesToSpare(subject Subject) []string {
 // guardedLookup returns a function that answers queries for tables other than raft tables, without repeating a failed login. There are
 // three kinds of table on a server:
 //
-//   - An original is a table that a raft table has replaced in main.cf. AskOriginal pauses after a failure.
-//   - For a table with a fallback copy, the tracer makes the same pause.
+//   - An original is a table that a raft table has replaced in main.cf. After a failure, AskOriginal skips its server for a minute.
+//   - For a table with a fallback copy, the tracer does the same.
 //   - For any other table, the function adds its database to failedDatabases. It then asks no more tables of this kind in that database.
+//
+// The caller keeps failedDatabases for as long as the answers of the servers, which is up to maxAnswerAge.
 func (r *Rehearser) guardedLookup(ctx context.Context, subject Subject, failedDatabases map[string]bool) lookupFunc {
 	tracer := subject.Tracer(ctx)
 	raftTables := subject.raftTablesByOriginal()

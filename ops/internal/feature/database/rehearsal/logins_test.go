@@ -1,9 +1,11 @@
 package rehearsal
 
+// These tests add lines to mainCF, which describes a relay whose recipients are in the SQL table boxes.
+
 import (
+	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"postraft/dict/fallback"
@@ -12,7 +14,7 @@ import (
 	"postraft/ops/internal/postfix/mta"
 )
 
-// A guardedOriginal says that raft:boxes has replaced the SQL table boxes, and that no table has a fallback copy. It implements
+// A guardedOriginal says that raft:recipients has replaced the SQL table boxes, and that no table has a fallback copy. It implements
 // mta.LoginGuard.
 type guardedOriginal struct {
 	scriptedCopy
@@ -24,7 +26,7 @@ func (o guardedOriginal) MustAvoid(string) bool { return o.mustAvoid }
 func (guardedOriginal) NoteFailure(string)      {}
 
 func (guardedOriginal) Originals() fallback.Originals {
-	return fallback.Originals{"boxes": {Name: boxes}}
+	return fallback.Originals{"recipients": {Name: boxes}}
 }
 
 // These shell commands imitate postmap(1).
@@ -32,6 +34,24 @@ const (
 	findNothing = "exit 1"
 	refuseLogin = "echo 'postmap: fatal: query error' >&2; exit 1"
 )
+
+// replacePostmap puts a script with the given command first in the PATH. The returned function says how often the script has run.
+func replacePostmap(t *testing.T, command string) (countRuns func() int) {
+	t.Helper()
+	dir := t.TempDir()
+	script := fmt.Sprintf("#!/bin/sh\nmktemp '%s/run.XXXXXX' >/dev/null\n%s\n", dir, command)
+	if err := os.WriteFile(filepath.Join(dir, "postmap"), []byte(script), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
+	return func() int {
+		runs, err := filepath.Glob(filepath.Join(dir, "run.*"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return len(runs)
+	}
+}
 
 // A loginTest describes a site on which postmap(1) makes the lookups, so that each run of it stands for one login.
 type loginTest struct {
@@ -51,33 +71,21 @@ func (test loginTest) countLogins(t *testing.T) int {
 		t.Fatal(err)
 	}
 	defer instance.Close()
-
-	// Each run of the script leaves a file beside it.
-	dir := t.TempDir()
-	script := "#!/bin/sh\n: >\"$0.run.$$\"\n" + test.postmap + "\n"
-	if err := os.WriteFile(filepath.Join(dir, "postmap"), []byte(script), 0o700); err != nil {
-		t.Fatal(err)
-	}
-	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
+	countRuns := replacePostmap(t, test.postmap)
 
 	rehearser := New(Config{
 		State:           fsm.New(fsm.Options{}).State,
 		Copies:          test.copies,
 		HasUntestedEdit: func(string) bool { return false },
 	})
-	rehearser.renew(t.Context(), Subject{Instance: instance, Databases: test.databases})
-
-	runs, err := filepath.Glob(filepath.Join(dir, "postmap.run.*"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return len(runs)
+	rehearser.makeFreshReport(t.Context(), Subject{Instance: instance, Databases: test.databases})
+	return countRuns()
 }
 
 // TestLogins_Original ensures that a rehearsal does not ask the SQL table that a raft table has replaced while the login may be refused.
 func TestLogins_Original(t *testing.T) {
 	test := loginTest{
-		mainCF:    strings.Replace(mainCF, boxes, "raft:boxes", 1) + "proxy_read_maps = proxy:raft:boxes proxy:" + boxes + "\n",
+		mainCF:    mainCF + "relay_recipient_maps = proxy:raft:recipients\nproxy_read_maps = proxy:raft:recipients proxy:" + boxes + "\n",
 		databases: map[string][]string{"the database": {boxes}},
 		postmap:   findNothing,
 	}
