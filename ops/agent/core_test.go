@@ -12,6 +12,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/dict/testkit"
+	"postraft/ops/agent/internal/config"
 	"postraft/ops/api"
 	"postraft/ops/client"
 	"postraft/ops/internal/opstest"
@@ -29,7 +30,7 @@ type noFeatures struct{}
 
 func (noFeatures) extendProxy(*proxy.Config)                         {}
 func (noFeatures) extendNode(*cluster.Config)                        {}
-func (noFeatures) configure(*mta.Settings)                           {}
+func (noFeatures) configure(*config.Reloadable, *mta.Settings)       {}
 func (noFeatures) jobs() []func(context.Context)                     { return nil }
 func (noFeatures) prepareOwnSockets(context.Context)                 {}
 func (noFeatures) prepareFrontEnd(context.Context, *master.FrontEnd) {}
@@ -71,7 +72,7 @@ func startCoreAgent(t *testing.T, name string, flags ...string) coreAgent {
 	}
 	opstest.WriteOldFile(t, filepath.Join(dir, "postraft.cf"), "", 0o644)
 	opstest.WriteOldFile(t, filepath.Join(dir, "secret"), "c2VjcmV0c2VjcmV0c2VjcmV0c2VjcmV0c2VjcmV0MTI=\n", 0o600)
-	settings := NewSettings()
+	settings := config.New()
 	err := settings.Flags.Parse(append(flags,
 		"--name", name, "--config", dir+"/postraft.cf", "--secret-file", dir+"/secret", "--data-dir", dir+"/data", "--run-dir", dir+"/run",
 		"--bind", testkit.FreePort(t), "--gossip", a.gossip, "--http", "",
@@ -83,13 +84,11 @@ func startCoreAgent(t *testing.T, name string, flags ...string) coreAgent {
 		t.Fatal(err)
 	}
 
-	logging := newLogging(settings, t.Output())
-	t.Cleanup(logging.close)
-	core := newAgent(settings, Options{Version: "test"}, logging)
-	core.features = noFeatures{}
+	p := newProcess(settings, Options{Version: "test", Stderr: t.Output()})
+	t.Cleanup(p.logging.Close)
 	opstest.RunJobs(t, func(ctx context.Context) {
 		defer close(a.exitCh)
-		a.exitCh <- core.run(ctx, nil)
+		a.exitCh <- p.runWithRestarts(ctx, nil, func(*agent) extension { return noFeatures{} })
 	})
 	testkit.Eventually(t, name+" answers", func() error {
 		_, err := a.Status(t.Context())

@@ -14,6 +14,9 @@ import (
 	"time"
 
 	"postraft/cluster"
+	"postraft/fsm"
+	"postraft/ops/agent/internal/config"
+	"postraft/ops/agent/internal/owner"
 	"postraft/ops/api"
 	"postraft/ops/internal/lastexit"
 )
@@ -21,6 +24,26 @@ import (
 // conflictWarningPeriod is how long a restarted agent reports the conflict that has stopped its predecessor. If the conflict persists,
 // the agent detects it within this time, and stops too.
 const conflictWarningPeriod = 30 * time.Second
+
+// nodeExitError returns the agent's error for a node that has stopped on its own.
+func (a *agent) nodeExitError() error {
+	err := a.node.Err()
+	switch {
+	case err == nil:
+		a.log.Info("agent stopping because its node has left the cluster")
+		return nil
+	case errors.Is(err, cluster.ErrRestart):
+		return err
+	case errors.Is(err, fsm.ErrUnreadable):
+		return config.Errorf("%v; this is postraft %s", err, a.options.Version).Advise("install the version that the other relays run")
+	case errors.Is(err, cluster.ErrRefused) && cluster.HasLeft(a.fixed.Node.DataDir):
+		return a.leftError(api.Internal)
+	case errors.Is(err, cluster.ErrRefused):
+		return a.conflictError(err)
+	default:
+		return api.Errorf(api.Internal, "the node has stopped: %v", err).Advise("see the log for details")
+	}
+}
 
 // permanentKind returns the kind of an error that no restart can fix. The kind determines the exit code. With --supervised it is
 // api.Denied (77), after which the service manager does not restart the agent. Otherwise it is the usual kind.
@@ -55,18 +78,18 @@ func (a *agent) conflictError(cause error) error {
 			"if init did not set it up, give its agent another --name, and add --reset for one start")
 }
 
-// RecordFailure saves the error with which an agent exits, so that "postraft status" can report it. Run does that itself, so callers need
-// it only for an error of Load. It does nothing if the run directory is unusable, because the error is also printed.
-func (s *Settings) RecordFailure(err error) {
-	if !s.mayRecordExit() {
+// recordFailure saves the error with which an agent exits, so that "postraft status" can report it. It does nothing if the run
+// directory is unusable, because the error is also printed.
+func recordFailure(fixed *config.Fixed, err error) {
+	if !mayRecordExit(fixed) {
 		return
 	}
-	dataDir, pathErr := filepath.Abs(s.Node.DataDir)
+	dataDir, pathErr := filepath.Abs(fixed.Node.DataDir)
 	if pathErr != nil {
 		return
 	}
 	failure := api.ForOperator(err)
-	lastexit.Write(s.runDir, lastexit.Record{
+	lastexit.Write(fixed.RunDir, lastexit.Record{
 		Time:    time.Now(),
 		Cause:   exitCause(failure.Reason),
 		Message: strings.ReplaceAll(failure.Text, "\n", "; "),
@@ -76,18 +99,18 @@ func (s *Settings) RecordFailure(err error) {
 }
 
 // recordExit saves the outcome of Run. An ordinary shutdown needs no explanation, and leaves no record.
-func (s *Settings) recordExit(err error) {
-	if err == nil && cluster.HasLeft(s.Node.DataDir) {
+func recordExit(fixed *config.Fixed, err error) {
+	if err == nil && cluster.HasLeft(fixed.Node.DataDir) {
 		err = api.NodeLeftError(api.Config)
 	}
 	if err == nil {
 		return
 	}
 	// The agent may have failed before it created its run directory. The default one is left to the service, which gives it the right owner.
-	if s.runDir != api.DefaultRunDir && !s.isRunDirInDataDir() {
-		makeRunDir(s.runDir) // RecordFailure checks the result.
+	if fixed.RunDir != api.DefaultRunDir && !isRunDirInDataDir(fixed) {
+		owner.MakeRunDir(fixed.RunDir) // recordFailure checks the result.
 	}
-	s.RecordFailure(err)
+	recordFailure(fixed, err)
 }
 
 func exitCause(reason api.Reason) lastexit.Cause {
@@ -102,12 +125,12 @@ func exitCause(reason api.Reason) lastexit.Cause {
 }
 
 // mayRecordExit reports whether this process may write to the run directory.
-func (s *Settings) mayRecordExit() bool {
-	if checkRunDirOwner(s.runDir) != nil || s.isRunDirInDataDir() {
+func mayRecordExit(fixed *config.Fixed) bool {
+	if owner.CheckRunDir(fixed.RunDir) != nil || isRunDirInDataDir(fixed) {
 		return false
 	}
 	// If an agent is running there, this process was started by mistake, and its error says nothing about that agent.
-	conn, err := net.Dial("unix", filepath.Join(s.runDir, api.AdminSocket))
+	conn, err := net.Dial("unix", filepath.Join(fixed.RunDir, api.AdminSocket))
 	if err != nil {
 		return true
 	}
@@ -116,14 +139,14 @@ func (s *Settings) mayRecordExit() bool {
 }
 
 // isRunDirInDataDir reports whether a record would change the data directory, which must not happen if that is damaged.
-func (s *Settings) isRunDirInDataDir() bool {
-	return isWithin(filepath.Clean(s.runDir), []string{filepath.Clean(s.Node.DataDir)})
+func isRunDirInDataDir(fixed *config.Fixed) bool {
+	return strings.HasPrefix(filepath.Clean(fixed.RunDir)+"/", filepath.Clean(fixed.Node.DataDir)+"/")
 }
 
 // takePreviousExit moves the record of the previous agent into memory, because it must not explain a later exit of this one.
 func (a *agent) takePreviousExit() {
-	a.previousExit, _ = lastexit.Read(a.settings.runDir)
-	if err := lastexit.Remove(a.settings.runDir); err != nil {
+	a.previousExit, _ = lastexit.Read(a.fixed.RunDir)
+	if err := lastexit.Remove(a.fixed.RunDir); err != nil {
 		a.log.Warn("cannot remove the record of the previous exit", "err", err)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"postraft/cluster"
+	"postraft/ops/agent/internal/config"
 	"postraft/ops/internal/lastexit"
 )
 
@@ -19,10 +20,8 @@ func TestRecordExit_DataDirUnchanged(t *testing.T) {
 		filepath.Join(data, "run"):        false,
 		data:                              false,
 	} {
-		settings := NewSettings()
-		settings.Node.DataDir = data + "/"
-		settings.runDir = runDir
-		settings.recordExit(errors.New("the log is damaged"))
+		fixed := &config.Fixed{Node: cluster.Config{DataDir: data + "/"}, RunDir: runDir}
+		recordExit(fixed, errors.New("the log is damaged"))
 		if _, hasRecord := lastexit.Read(runDir); hasRecord != wantRecord {
 			t.Errorf("%s has a record: %v", runDir, hasRecord)
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"postraft/cluster"
+	"postraft/ops/agent/internal/config"
 	"postraft/ops/api"
 	"postraft/ops/internal/postfix/mta"
 	"postraft/ops/internal/server"
@@ -25,18 +26,18 @@ type extension interface {
 
 // startHooks are called in this order while the agent starts. Each may use what the core has built from the previous ones.
 type startHooks interface {
-	// extendProxy completes the configuration of the proxymap server. Neither that server nor the node exists yet.
-	extendProxy(config *proxy.Config)
-
 	// extendNode completes the configuration of the node. Other nodes may call the handlers in it before openService has run.
-	extendNode(config *cluster.Config)
+	extendNode(nodeConfig *cluster.Config)
+
+	// extendProxy completes the configuration of the proxymap server. The node is open.
+	extendProxy(proxyConfig *proxy.Config)
 
 	// openService builds the service on the open node. It returns the configuration of an HTTP server for it, with the features' routes.
-	openService(config service.Config) server.Config
+	openService(serviceConfig service.Config) server.Config
 
-	// configure puts agent.currentSettings into effect, and completes the settings with which the core then reads Postfix's files. It is
+	// configure puts the reloadable settings into effect, and completes the settings with which the core then reads Postfix's files. It is
 	// the only one of these hooks that is called again, after each reload.
-	configure(postfix *mta.Settings)
+	configure(settings *config.Reloadable, postfix *mta.Settings)
 
 	// jobs returns the background jobs. The core runs each in a goroutine, and ends its context to stop it.
 	jobs() []func(context.Context)

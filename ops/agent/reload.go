@@ -3,48 +3,14 @@ package agent
 import (
 	"context"
 	"errors"
-	"log/slog"
-	"slices"
 
-	"github.com/spf13/pflag"
-
+	"postraft/ops/agent/internal/config"
+	"postraft/ops/agent/internal/ownsockets"
 	"postraft/ops/api"
 	"postraft/ops/internal/postfix/mta"
 	"postraft/ops/internal/task"
-	"postraft/ops/sourcesync"
 	"postraft/proxy/postcmd"
 )
-
-// reloadable holds the settings that take effect without a restart.
-type reloadable struct {
-	logLevel      slog.Level
-	postfixConfig string
-	aliases       []api.Alias
-	readMaps      string
-	writeMaps     string
-	approveRaft   bool
-
-	staleRecipients string // a staleness.Policy
-
-	watchFiles      []watchedFile
-	watchOptions    []watchOption
-	watchMaxChange  float64 // percent; 0 means no limit
-	mirrors         []mirrorSetting
-	sources         []sourcesync.Table
-	sourceIntervals []sourceInterval
-	noConfirmation  []string // raft tables, or allTables
-
-	adoptedSources  []sourcesync.Table // those of the sources that come from postraft-adopt.cf
-	migratedSources []sourcesync.Table // all in that file, including those that postraft.cf repeats or overrides
-
-	mistakes []api.Warning // in the configuration files, as they were last loaded
-}
-
-// reloadableFlags names the flags of the settings in reloadable.
-var reloadableFlags = []string{
-	"log-level", "postfix-config", "alias", "proxy-read-maps", "proxy-write-maps", "approve-all-raft", "stale-recipients",
-	"watch-file", "watch-option", "watch-max-change", "mirror", "source", "source-interval", "no-confirmation",
-}
 
 // reload handles SIGHUP. After an error, the previous values stay in effect, and the status has a
 // warning until a reload succeeds.
@@ -58,7 +24,7 @@ func (a *agent) reload(ctx context.Context) {
 	if settingsErr != nil {
 		a.log.Error("cannot reload the configuration", "err", settingsErr)
 	}
-	a.settings.reloadErr = errors.Join(keysErr, settingsErr)
+	a.reloadErr = errors.Join(keysErr, settingsErr)
 	a.reportReload()
 }
 
@@ -68,86 +34,94 @@ func (a *agent) reportReload() {
 		Setting: "config",
 		Effect:  "the last reload failed, so the previous settings are in effect and a restart may fail",
 	}
-	a.warnings.Report(failure, a.settings.reloadErr)
+	a.warnings.Report(failure, a.reloadErr)
 }
 
 // reloadSettings reads the configuration file again and applies the reloadable settings.
 func (a *agent) reloadSettings(ctx context.Context) error {
-	next, err := a.settings.reload()
+	next, err := a.current.Reread()
 	if err != nil {
 		return err
 	}
-	next.logWarnings(a.log)
-	instance, err := next.postfixInstance(ctx, &a.postfix)
+	next.LogWarnings(a.log)
+	sockets := ownsockets.Settings{Fixed: next.Fixed(), Reloadable: next.Reloadable()}
+	instance, err := sockets.PostfixInstance(ctx, &a.postfix)
 	if err != nil {
 		return err
 	}
-	a.applyReloadable(next, instance)
 
-	names := a.settings.needRestart(next)
-	if len(names) > 0 {
-		a.log.Warn("changed settings require a restart of the agent", "settings", names)
+	needRestart := a.current.Accept(next)
+	a.applyReloadable(instance)
+	if len(needRestart) > 0 {
+		a.log.Warn("changed settings require a restart of the agent", "settings", needRestart)
 	}
-	// A later restart of the node must keep the new values.
-	a.settings.reloadable = next.reloadable
 	a.log.Info("configuration reloaded")
 	return nil
 }
 
-// applyReloadable puts the reloadable settings into effect. instance is zero if Postfix's
-// configuration is not known. The previous one then remains in use.
-func (a *agent) applyReloadable(settings *Settings, instance postcmd.Instance) {
-	if instance != (postcmd.Instance{}) {
-		a.instance = instance
-	}
-	a.logging.level.Set(settings.logLevel)
+// applyReloadable passes the reloadable settings to all parts, at the start and after each reload. instance has the settings of Postfix
+// for the agent's own sockets, and may be zero.
+func (a *agent) applyReloadable(instance postcmd.Instance) {
+	settings := a.reloadable()
+	a.logging.Level.Set(settings.LogLevel)
 
-	aliases, _ := settings.proxyAliases() // validated by Load
+	aliases, _ := settings.ProxyAliases() // validated by Load
 	a.proxy.SetAliases(aliases)
-	a.approveTables(settings)
+	sockets := a.socketSettings()
+	a.sockets.Approve(sockets, instance)
 
-	a.current.Store(&Settings{reloadable: settings.reloadable})
 	postfix := mta.Settings{
-		ConfigDir:      settings.postfixConfig,
-		DataDir:        a.settings.Node.DataDir,
-		MailVersion:    a.settings.assumedMailVersion(),
+		ConfigDir:      settings.PostfixConfig,
+		DataDir:        a.fixed.Node.DataDir,
+		MailVersion:    sockets.AssumedMailVersion(),
 		Aliases:        aliases,
-		OwnSockets:     len(a.settings.proxymapSockets) > 0,
-		SocketApproval: settings.ownReadApproval(),
+		OwnSockets:     len(a.fixed.ProxymapSockets) > 0,
+		SocketApproval: sockets.OwnReadApproval(),
 	}
-	a.features.configure(&postfix)
-	// This makes the users of the snapshots start over, so it follows the mirrors and the policy that they read.
+	a.features.configure(settings, &postfix)
+	// This comes last, because it makes the features examine Postfix's configuration again, for which they need their new settings.
 	a.postfix.Configure(postfix)
 }
 
-// reload returns new settings from the same command line and environment, and from the current
-// content of the configuration file.
-func (s *Settings) reload() (*Settings, error) {
-	next := NewSettings()
-	var errs []error
-	s.Flags.VisitAll(func(flag *pflag.Flag) {
-		// Only flags from the command line are marked as changed.
-		if flag.Changed {
-			errs = append(errs, next.Flags.Set(flag.Name, flag.Value.String()))
-		}
-	})
-	errs = append(errs, next.Load(s.environ))
-	return next, errors.Join(errs...)
+// socketSettings returns the settings in effect for the agent's own sockets.
+func (a *agent) socketSettings() ownsockets.Settings {
+	return ownsockets.Settings{Fixed: a.fixed, Reloadable: a.reloadable()}
 }
 
-// needRestart returns the names of the settings that differ in next and are not reloadable.
-func (s *Settings) needRestart(next *Settings) []string {
-	var names []string
-	s.Flags.VisitAll(func(flag *pflag.Flag) {
-		changed := next.Flags.Lookup(flag.Name).Value.String() != flag.Value.String()
-		if changed && !slices.Contains(reloadableFlags, flag.Name) {
-			names = append(names, flag.Name)
-		}
-	})
-	return names
+// mirroredTables returns the raft table of each mirror in the settings in effect, by the name that main.cf has for the mirror.
+func (a *agent) mirroredTables() map[string]string {
+	return a.reloadable().ForMirrors().Tables()
 }
 
-// currentSettings returns the reloadable settings that are in effect. Any goroutine may call it, but none may modify the result.
-func (a *agent) currentSettings() *Settings {
-	return a.current.Load()
+// A configuration lets the commands on this host find the agent's settings, and reload them.
+type configuration struct {
+	current  *config.Current
+	reloadCh chan<- chan<- error // see agent.reloadCh
+
+	unusableSources func() map[string]string
+}
+
+// Describe implements service.Configuration.
+func (c configuration) Describe() (api.AgentConfiguration, error) {
+	description, err := c.current.Describe()
+	if err != nil {
+		return api.AgentConfiguration{}, err
+	}
+	description.HasFallbacks = true
+	description.UnusableSources = c.unusableSources()
+	return description, nil
+}
+
+// Reload implements service.Configuration.
+func (c configuration) Reload(ctx context.Context) error {
+	resultCh := make(chan error, 1)
+	select {
+	case c.reloadCh <- resultCh:
+	case <-ctx.Done():
+		return api.Errorf(api.Retry, "the agent is busy or stopping, and has not reloaded its settings")
+	}
+	if err := <-resultCh; err != nil {
+		return config.Errorf("the agent cannot reload its settings: %v", err)
+	}
+	return nil
 }

@@ -1,10 +1,17 @@
 package agent
 
+// This file starts an agent in two phases: open creates its parts, and serve runs them. Postfix reaches the agent through a front end,
+// which is the process that master(8) starts in place of proxymap(8), or else through sockets of the agent's own.
+
 import (
 	"context"
 	"path/filepath"
 	"time"
 
+	"postraft/ops/agent/internal/config"
+	"postraft/ops/agent/internal/owner"
+	"postraft/ops/agent/internal/ownsockets"
+	"postraft/ops/agent/internal/preflight"
 	"postraft/ops/api"
 	"postraft/ops/internal/access/apicert"
 	"postraft/ops/internal/autosave"
@@ -14,6 +21,7 @@ import (
 	"postraft/ops/internal/server"
 	"postraft/ops/internal/service"
 	"postraft/ops/internal/task"
+	"postraft/ops/tables"
 	"postraft/proxy"
 	"postraft/proxy/master"
 )
@@ -23,117 +31,45 @@ const (
 	// that it accepts connections, and answers from stale tables until the node is ready.
 	catchUpTimeout = time.Second
 
-	// handoffSocket is the socket in the run directory to which the front ends connect.
-	handoffSocket = "handoff.sock"
-
 	// boardFile in the data directory has what the nodes have published about themselves.
 	boardFile = "board.json"
 )
 
-// open starts the node and opens the sockets in the run directory. It accepts no connections yet.
-// The caller must call close, even after an error.
+// open creates the parts of the agent, each from the earlier ones. It answers neither Postfix nor the API yet. The caller must call close,
+// even after an error.
 func (a *agent) open(ctx context.Context) error {
-	if errs := a.settings.startErrors(a.options.Version); len(errs) > 0 {
+	if errs := preflight.StartErrors(a.fixed, a.options.Version); len(errs) > 0 {
 		return errs[0]
 	}
-	if err := makeRunDir(a.settings.runDir); err != nil {
+	if err := owner.MakeRunDir(a.fixed.RunDir); err != nil {
 		return err
 	}
 
-	// The node asks the proxymap server for its counts, so the server must exist first.
-	proxyConfig := proxy.Config{
-		Tables:       proxyTables{agent: a},
-		NoSharing:    a.settings.noSharedAnswers,
-		Logger:       a.log,
-		PatternsFile: filepath.Join(a.settings.runDir, proxy.PatternsFile),
-	}
-	a.features.extendProxy(&proxyConfig)
-	a.proxy = proxy.New(proxyConfig)
+	// The node locks the data directory, so a second agent fails here, before it touches a socket.
 	if err := a.openNode(ctx); err != nil {
 		return err
 	}
-	a.board = board.Open(a.node.Node, filepath.Join(a.settings.Node.DataDir, boardFile), a.log)
+	a.board = board.Open(a.node.Node, filepath.Join(a.fixed.Node.DataDir, boardFile), a.log)
 	a.relays = site.New(site.Config{Node: a.node.Node, Board: a.board, Postfix: &a.postfix, Mirrors: a.mirroredTables})
-	serverConfig := a.features.openService(service.Config{
-		Node:   a.node.Node,
-		Relays: a.relays,
-		Logger: a.log,
-		Status: a.Status,
-		Budget: a.budget,
-		Board:  a.board,
-	})
-	a.service = serverConfig.Service
-	close(a.serviceReadyCh)
-
-	a.reportReload()
+	a.proxy = a.newProxy()
+	serverConfig := a.openService()
 	a.autosave = a.newAutosave()
+
 	if err := a.openAPI(serverConfig); err != nil {
 		return err
 	}
-	return a.openProxymap(ctx)
-}
-
-// newAutosave returns the job for automatic snapshots, or nil if they are off.
-func (a *agent) newAutosave() *autosave.Saver {
-	if a.settings.snapshotDir == "" {
-		return nil
+	if err := a.openHandoff(); err != nil {
+		return err
 	}
-	return &autosave.Saver{
-		Dir:      a.settings.snapshotDir,
-		Every:    a.settings.snapshotEvery,
-		Keep:     a.settings.snapshotKeep,
-		Group:    a.settings.snapshotGroup,
-		Source:   snapshotSource{node: a.node, service: a.service},
-		Logger:   a.log,
-		Warnings: a.warnings,
-	}
-}
-
-// openAPI opens the admin socket.
-func (a *agent) openAPI(config server.Config) error {
-	a.certificate = a.settings.apiCertificate
-	if !a.settings.hasAPICertificate() {
-		a.certificate = apicert.SelfSigned(a.settings.Node.DataDir)
-	}
-	a.proxyLogin = a.settings.proxyLogin()
-	config.Proxy = a.proxyLogin
-	config.SocketPath = filepath.Join(a.settings.runDir, api.AdminSocket)
-	apiServer, err := server.Listen(config)
-	if err != nil {
-		return directoryError(a.settings.runDir, err)
-	}
-	a.apiServer = apiServer
-	return nil
-}
-
-// openProxymap opens the socket for the front ends, and configures the proxymap server.
-func (a *agent) openProxymap(ctx context.Context) error {
-	a.frontEnds = &master.FrontEnds{
-		Logger: a.log,
-		Ready:  a.features.canEndStandby,
-		Serve: func(ctx context.Context, frontEnd *master.FrontEnd) {
-			a.postfix.AddFrontEnd(frontEnd)
-			a.features.prepareFrontEnd(ctx, frontEnd)
-			a.proxy.ServeFrontEnd(ctx, frontEnd)
-		},
-	}
-
-	// Every user may connect, because a front end that has dropped its privileges waits here for
-	// the agent. Listening sockets are only accepted from root.
-	handoff, err := fsutil.ListenUnix(filepath.Join(a.settings.runDir, handoffSocket), 0o666)
-	if err != nil {
-		return configError("listen for front ends: %v", err)
-	}
-	a.handoff = handoff
-
-	instance, err := a.settings.postfixInstance(ctx, a.settings.newPostfixHost())
+	settings := a.socketSettings()
+	instance, err := settings.PostfixInstance(ctx, settings.NewPostfixHost())
 	if err != nil {
 		return err
 	}
-	for _, sockets := range a.settings.socketSettings() {
-		a.sockets = append(a.sockets, newSocketService(sockets, instance, a.settings.mailVersion))
-	}
-	a.applyReloadable(a.settings, instance)
+	a.sockets = ownsockets.New(settings, instance, a.log)
+
+	a.applyReloadable(instance)
+	a.reportReload() // A reload may have failed before the node restarted.
 	return nil
 }
 
@@ -152,6 +88,7 @@ func (a *agent) serve(ctx context.Context) {
 		a.tasks.Go(func() { job(ctx) })
 	}
 
+	// Postfix is served once the node has caught up, or after catchUpTimeout.
 	caughtUpCh := a.waitForCatchUp(ctx)
 	a.startEssential(func() error {
 		<-caughtUpCh
@@ -161,13 +98,96 @@ func (a *agent) serve(ctx context.Context) {
 	// Scripts start Postfix as soon as the status is good, so Postfix's sockets must exist before the API answers.
 	a.startEssential(a.apiServer.Serve)
 
+	// The agent runs without these if they fail, and keeps trying; see retry.go.
 	a.serveRemoteAPI(ctx)
 	a.maintainVersionFile(ctx)
 	a.loadNodeCertificate(ctx)
 	a.watchAddress(ctx)
-	if a.logging.syslog != nil {
-		a.retryLoop(ctx, task.Failure{Setting: "syslog", Effect: "logging to standard error"}, a.logging.syslog.open)
+	if a.fixed.Syslog {
+		a.retryLoop(ctx, task.Failure{Setting: "syslog", Effect: "logging to standard error"}, a.logging.OpenSyslog)
 	}
+}
+
+// newProxy returns the proxymap server, which has no sockets yet.
+func (a *agent) newProxy() *proxy.Server {
+	proxyConfig := proxy.Config{
+		Tables:       proxyTables{node: a.node},
+		NoSharing:    a.fixed.NoSharedAnswers,
+		Logger:       a.log,
+		PatternsFile: filepath.Join(a.fixed.RunDir, proxy.PatternsFile),
+	}
+	a.features.extendProxy(&proxyConfig)
+	return proxy.New(proxyConfig)
+}
+
+// openService creates the service, and releases the questions of other nodes that wait for it. It returns the configuration of the API.
+func (a *agent) openService() server.Config {
+	serverConfig := a.features.openService(service.Config{
+		Node:   a.node.Node,
+		Relays: a.relays,
+		Logger: a.log,
+		Status: a.Status,
+		Budget: a.budget,
+		Board:  a.board,
+	})
+	a.service = serverConfig.Service
+	close(a.serviceReadyCh)
+	return serverConfig
+}
+
+// newAutosave returns the job for automatic snapshots, or nil if they are off.
+func (a *agent) newAutosave() *autosave.Saver {
+	if a.fixed.SnapshotDir == "" {
+		return nil
+	}
+	return &autosave.Saver{
+		Dir:      a.fixed.SnapshotDir,
+		Every:    a.fixed.SnapshotEvery,
+		Keep:     a.fixed.SnapshotKeep,
+		Group:    a.fixed.SnapshotGroup,
+		Source:   snapshotSource{node: a.node, service: a.service},
+		Logger:   a.log,
+		Warnings: a.warnings,
+	}
+}
+
+// openAPI opens the admin socket.
+func (a *agent) openAPI(config server.Config) error {
+	a.certificate = a.fixed.APICertificate
+	if !a.fixed.HasAPICertificate() {
+		a.certificate = apicert.SelfSigned(a.fixed.Node.DataDir)
+	}
+	a.proxyLogin = a.fixed.ProxyLogin()
+	config.Proxy = a.proxyLogin
+	config.SocketPath = filepath.Join(a.fixed.RunDir, api.AdminSocket)
+	apiServer, err := server.Listen(config)
+	if err != nil {
+		return owner.DirectoryError(a.fixed.RunDir, err)
+	}
+	a.apiServer = apiServer
+	return nil
+}
+
+// openHandoff opens the socket on which the front ends pass their listening sockets to the agent.
+func (a *agent) openHandoff() error {
+	a.frontEnds = &master.FrontEnds{
+		Logger: a.log,
+		Ready:  a.features.canEndStandby,
+		Serve: func(ctx context.Context, frontEnd *master.FrontEnd) {
+			a.postfix.AddFrontEnd(frontEnd)
+			a.features.prepareFrontEnd(ctx, frontEnd)
+			a.proxy.ServeFrontEnd(ctx, frontEnd)
+		},
+	}
+
+	// Every user may connect, because a front end that has dropped its privileges waits here for
+	// the agent. Listening sockets are only accepted from root.
+	handoff, err := fsutil.ListenUnix(filepath.Join(a.fixed.RunDir, config.HandoffSocket), 0o666)
+	if err != nil {
+		return config.Errorf("listen for front ends: %v", err)
+	}
+	a.handoff = handoff
+	return nil
 }
 
 // waitForCatchUp returns a channel that is closed when the node is ready, or after catchUpTimeout.
@@ -180,7 +200,7 @@ func (a *agent) waitForCatchUp(ctx context.Context) <-chan struct{} {
 		if err := a.node.WaitReady(ctx); err != nil {
 			a.logWaiting()
 		}
-		if len(a.settings.proxymapSockets) > 0 {
+		if len(a.fixed.ProxymapSockets) > 0 {
 			a.features.prepareOwnSockets(ctx)
 		}
 	})
@@ -206,13 +226,12 @@ func (a *agent) startEssential(run func() error) {
 	})
 }
 
-// proxyTables gives the proxymap server access to the tables of a node. The node must be open
-// before the server accepts its first connection.
+// proxyTables gives the proxymap server access to the tables of a node.
 type proxyTables struct {
-	agent *agent
+	node tables.Node
 }
 
 // Table implements proxy.Tables.
 func (t proxyTables) Table(name string) proxy.Table {
-	return t.agent.node.ProxymapTable(name)
+	return t.node.ProxymapTable(name)
 }

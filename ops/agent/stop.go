@@ -26,7 +26,7 @@ const (
 func (a *agent) stop(stopServing func(), leave bool) error {
 	timeout := StopTimeout
 	if leave {
-		timeout += a.settings.leaveTimeout
+		timeout += a.fixed.LeaveTimeout
 	}
 
 	doneCh := make(chan struct{})
@@ -58,7 +58,9 @@ func (a *agent) stop(stopServing func(), leave bool) error {
 //  1. Transfer the leadership, while lookups are still served.
 //  2. Stop accepting requests, and let those in progress finish.
 //  3. If leave is set, leave the cluster and send the outcome to leftCh.
-//  4. Close the node.
+//  4. Wait for all background jobs, which were told to end in step 2.
+//  5. Close the node, and release the front ends.
+//  6. Let the features finish.
 func (a *agent) shutDown(stopServing func(), leave bool, leftCh chan<- error) {
 	// A departing leader chooses its successor later, when it knows which voters remain.
 	if !leave {
@@ -88,8 +90,8 @@ func (a *agent) shutDown(stopServing func(), leave bool, leftCh chan<- error) {
 
 // close releases whatever open has acquired.
 func (a *agent) close() {
-	for _, sockets := range a.sockets {
-		sockets.close()
+	if a.sockets != nil {
+		a.sockets.Close()
 	}
 	if a.handoff != nil {
 		a.handoff.Close()
@@ -127,14 +129,14 @@ func (a *agent) leaveCluster() error {
 	if status.Role == "" {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), a.settings.leaveTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), a.fixed.LeaveTimeout)
 	defer cancel()
 	err := a.node.LeaveUntilRestart(ctx, api.ResetMarkPrefix+"leave_on_stop")
 	if err == nil || errors.Is(err, cluster.ErrLastMember) {
 		return nil
 	}
 	failure := api.Errorf(api.Retry, "%s could not leave the cluster within leave_timeout (%v) and may still be a member: %v",
-		status.Name, a.settings.leaveTimeout, err)
+		status.Name, a.fixed.LeaveTimeout, err)
 	return failure.Advise("start it again with its data directory, or run on another node: postraft remove %s", status.Name)
 }
 

@@ -1,10 +1,15 @@
-// Package database groups the agent's care for the SQL and LDAP tables of its relay.
+// Package database is the agent's care for the SQL and LDAP tables of its relay, and for its other sources. A source is a query or a
+// command from which a raft table is synchronized. A fallback copy is a raft table with the answers of an SQL or LDAP table, for the time
+// that its server is down.
 //
+// A Manager owns these packages' parts, and connects them:
+//
+//	sourcesync   synchronizes raft tables and fallback copies from their sources
 //	fallbacks    compares live answers with a fallback copy, and reports differences to its reader
 //	dbsettings   notices an edit of Postfix's SQL or LDAP file, and uses the new settings once they have passed a test
 //	dependency   says which mail needs which database
 //	rehearsal    traces sample messages with and without the server, and so tests whether known mail flows
 //
-// Package sourcesync fills the copies. Package proxy forwards lookups to the stock service, lets identical ones share an answer, and turns
-// to the copy when the server fails or hangs.
+// Package proxy forwards lookups to the stock service, lets identical ones share an answer, and turns to the copy when the server fails or
+// hangs.
 package database

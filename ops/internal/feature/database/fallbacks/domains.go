@@ -51,8 +51,8 @@ func (k *Keeper) domainTables() map[string]deleteddomains.Table {
 
 // currentVersionOf returns the entries of a raft table that stands in for a server, and the time of that server's last answer.
 func (k *Keeper) currentVersionOf(standIn fallback.Copy) deleteddomains.Table {
-	table := deleteddomains.Table{LastServerAnswer: k.config.UseOf(standIn).LastServerAnswer}
-	if stored, exists := k.config.FSM().State().Table(standIn.Table); exists {
+	table := deleteddomains.Table{LastServerAnswer: k.parts.Proxy.UseOf(standIn).LastServerAnswer}
+	if stored, exists := k.parts.Node.FSM().State().Table(standIn.Table); exists {
 		table.Entries = stored.Permanent()
 	}
 	return table

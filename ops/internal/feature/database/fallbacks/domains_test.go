@@ -25,15 +25,15 @@ func TestKeeper_DeletedDomains(t *testing.T) {
 		sources[name] = from
 		opstest.Import(t, node, name, opstest.Pairs("gone.test", "1", "kept.test", "1"))
 	}
-	keeper := fallbacks.New(fallbacks.Config{
-		Sources:         func() map[string]source.Source { return nil },
-		MigratedSources: func() map[string]source.Source { return sources },
-		FSM:             node.FSM,
-		Rule:            func(string) *stale.Rule { return nil },
-		SaveOriginals:   func(fallback.Originals) {},
-		HasMirror:       func(string) bool { return false },
-		IsEmptied:       func(string) bool { return false },
-		UseOf:           func(fallback.Copy) proxy.CopyUse { return proxy.CopyUse{} },
+	keeper := newKeeper(&fakeParts{
+		sources:         func() map[string]source.Source { return nil },
+		migratedSources: func() map[string]source.Source { return sources },
+		fsm:             node.FSM,
+		rule:            func(string) *stale.Rule { return nil },
+		saveOriginals:   func(fallback.Originals) {},
+		hasMirror:       func(string) bool { return false },
+		isEmptied:       func(string) bool { return false },
+		useOf:           func(fallback.Copy) proxy.CopyUse { return proxy.CopyUse{} },
 	})
 	keeper.Refresh()
 	keeper.UpdateDeletedDomains()

@@ -14,66 +14,17 @@ import (
 	"time"
 
 	"postraft/dict/fallback"
-	"postraft/dict/source"
 	"postraft/dict/stale"
-	"postraft/fsm"
 	"postraft/ops/internal/feature/database/deleteddomains"
 	"postraft/ops/internal/task"
-	"postraft/proxy"
 )
 
 // refreshInterval is how often the files of the copies are read, and disputed keys are reported.
 const refreshInterval = time.Second
 
-// Config connects a Keeper to the agent. All functions are required.
-type Config struct {
-	// Sources returns the sources of the relay that fill fallback copies, by raft table.
-	Sources func() map[string]source.Source
-
-	// RejectedSource is dbsettings.Watcher.RejectedSource.
-	RejectedSource func(raftTable string) (edited source.Source, exists bool)
-
-	// MigratedSources returns the SQL and LDAP sources whose originals Postfix should use, by raft table. Each must have a Store.
-	MigratedSources func() map[string]source.Source
-
-	// HasMirror reports whether this host has a mirror of a raft table.
-	HasMirror func(raftTable string) bool
-
-	// SaveOriginals is called when the originals have changed.
-	SaveOriginals func(fallback.Originals)
-
-	// DeletedDomains has the last result of Keeper.UpdateDeletedDomains in the agent's previous run. It may be nil.
-	DeletedDomains fallback.DeletedDomains
-
-	// IsEmptied is sourcesync.Syncer.IsEmptied. The agent must call Refresh when that changes.
-	IsEmptied func(raftTable string) bool
-
-	// FSM returns the state machine of the node.
-	FSM func() *fsm.FSM
-
-	// State and Rule are as in proxy.Fallbacks.
-	State func(raftTable string) (fallback.Tables, error)
-	Rule  func(instance string) *stale.Rule
-
-	// Report passes keys to the reader of a copy, and returns the number of syncs that the reader has made.
-	Report func(ctx context.Context, raftTable string, keys []string) (syncs uint64, err error)
-
-	// Withhold makes a copy give no answer for some keys on all relays, until its next sync.
-	Withhold func(ctx context.Context, raftTable string, keys []string) error
-
-	// IsReaderFailing reports whether the reader of a copy cannot read its server. It must not block.
-	IsReaderFailing func(raftTable string) bool
-
-	// IsLoginRefused reports whether that is because the server refuses its login. It must not block.
-	IsLoginRefused func(raftTable string) bool
-
-	// UseOf is proxy.Server.UseOf.
-	UseOf func(fallback.Copy) proxy.CopyUse
-}
-
 // A Keeper implements proxy.Fallbacks, proxy.FallbackAuditor, proxy.Confirmer and proxy.Overrider. It is safe for concurrent use.
 type Keeper struct {
-	config         Config
+	parts          *Parts     // nil until Attach
 	failedLookups  eventTimes // when one of the agent's own lookups has failed, by fallback.Copy.Server
 	recoveries     eventTimes // when the server showed no sign of failure, by fallback.Copy.Table
 	readerFailures eventTimes // when the reader was seen failing, by fallback.Copy.Table
@@ -84,7 +35,7 @@ type Keeper struct {
 
 	usage atomic.Pointer[Usage] // never nil
 
-	refreshMu sync.Mutex // serializes Refresh
+	refreshMu sync.Mutex // serializes Attach and Refresh
 	current   atomic.Pointer[snapshot]
 }
 
@@ -96,14 +47,23 @@ type snapshot struct {
 	originals fallback.Originals
 }
 
-// New returns a Keeper, which has no copies until Refresh is called.
-func New(config Config) *Keeper {
-	k := &Keeper{config: config}
+// New returns a Keeper, which has no copies until Attach and Refresh have been called. deleted is the last result of
+// UpdateDeletedDomains in the agent's previous run, and may be nil.
+func New(deleted fallback.DeletedDomains) *Keeper {
+	k := &Keeper{}
 	k.forced.byTable = map[string]cachedKeys{}
-	k.deletedDomains = deleteddomains.NewTracker(config.DeletedDomains, k.domainTables)
+	k.deletedDomains = deleteddomains.NewTracker(deleted, k.domainTables)
 	k.current.Store(&snapshot{})
 	k.usage.Store(&Usage{})
 	return k
+}
+
+// Attach connects the Keeper to the rest of the agent. That is a separate step, because most of the parts need the Keeper themselves. Until
+// then, only Refresh, Copies, Originals and PrefersOriginal may be called.
+func (k *Keeper) Attach(parts Parts) {
+	k.refreshMu.Lock()
+	defer k.refreshMu.Unlock()
+	k.parts = &parts
 }
 
 // Run keeps the copies up to date with the settings and the files, and reports disputed keys, until ctx ends.
@@ -122,12 +82,16 @@ func (k *Keeper) Run(ctx context.Context) {
 }
 
 // Refresh reads the settings and the files of the copies. A copy whose file is unusable stays as it was; its source reports the error.
+// Before Attach, it does nothing.
 func (k *Keeper) Refresh() {
 	k.refreshMu.Lock()
 	defer k.refreshMu.Unlock()
+	if k.parts == nil {
+		return
+	}
 	previous := k.current.Load()
 	next := &snapshot{copies: fallback.Copies{}, disputes: map[string]*disputes{}}
-	for table, from := range k.config.Sources() {
+	for table, from := range k.parts.Relay.FallbackSources() {
 		name := from.FallbackFor().String()
 		described, err := from.FallbackCopy(table)
 		if err != nil {
@@ -142,7 +106,7 @@ func (k *Keeper) Refresh() {
 		}
 		described.IsDistrusted = next.disputes[table].isAnyConfirmed()
 		// A daemon that reads the server itself would bounce the mail that smtpd(8) has accepted from the copy.
-		described.IsEmptied = k.config.IsEmptied(table) && !slices.Contains(k.usage.Load().OpenedDirectly, name)
+		described.IsEmptied = k.parts.Relay.IsEmptied(table) && !slices.Contains(k.usage.Load().OpenedDirectly, name)
 		next.copies[name] = described
 	}
 	next.originals = k.readOriginals(previous.originals)
@@ -150,14 +114,14 @@ func (k *Keeper) Refresh() {
 		k.current.Store(next)
 	}
 	if previous.originals == nil || !maps.Equal(next.originals, previous.originals) {
-		k.config.SaveOriginals(next.originals)
+		k.parts.Relay.SaveOriginals(next.originals)
 	}
 }
 
 // rejectedDefinition returns the definition of the query in Postfix's file, if the agent has not taken that over. It is empty otherwise.
 // A copy must not answer for a query that Postfix no longer has, whether or not the new one works.
 func (k *Keeper) rejectedDefinition(raftTable string) string {
-	edited, exists := k.config.RejectedSource(raftTable)
+	edited, exists := k.parts.Relay.RejectedSource(raftTable)
 	if !exists {
 		return ""
 	}
@@ -172,17 +136,17 @@ func (k *Keeper) Copies() fallback.Copies {
 
 // State implements proxy.Fallbacks.
 func (k *Keeper) State(raftTable string) (fallback.Tables, error) {
-	return k.config.State(raftTable)
+	return k.parts.Node.State(raftTable)
 }
 
 // Rule implements proxy.Fallbacks.
 func (k *Keeper) Rule(instance string) *stale.Rule {
-	return k.config.Rule(instance)
+	return k.parts.Rules.Rule(instance)
 }
 
 // IsServerSuspect implements proxy.FallbackAuditor.
 func (k *Keeper) IsServerSuspect(c fallback.Copy) bool {
-	return k.config.IsReaderFailing(c.Table)
+	return k.parts.Readers.IsReaderFailing(c.Table)
 }
 
 // IsDisputed implements proxy.FallbackAuditor.
@@ -220,7 +184,7 @@ func (k *Keeper) compareVerdict(c fallback.Copy, key []byte, live fallback.Answe
 
 // verdictOf returns what a copy says about a key, even if it is distrusted. ok is false if the tables are unavailable.
 func (k *Keeper) verdictOf(c fallback.Copy, key []byte) (v verdict, ok bool) {
-	state, err := k.config.State(c.Table)
+	state, err := k.parts.Node.State(c.Table)
 	if err != nil {
 		return verdict{}, false
 	}
@@ -251,7 +215,7 @@ func (k *Keeper) withhold(ctx context.Context, c fallback.Copy, d *disputes) {
 		return
 	}
 	// After an error, the disputes remain, and the next review tries again.
-	if err := k.config.Withhold(ctx, c.Table, keys); err == nil {
+	if err := k.parts.Readers.WithholdAnswers(ctx, c.Table, keys); err == nil {
 		d.addWithheld(len(keys))
 	}
 }
@@ -273,7 +237,7 @@ func (k *Keeper) report(ctx context.Context, c fallback.Copy, d *disputes) {
 		return
 	}
 	// After an error, the keys are sent again. The status already shows that the reader is unreachable.
-	if syncs, err := k.config.Report(ctx, c.Table, keys); err == nil {
+	if syncs, err := k.parts.Readers.ReportToReader(ctx, c.Table, keys); err == nil {
 		d.recordReport(keys, syncs)
 	}
 }

@@ -93,20 +93,20 @@ func withKeeper(t *testing.T, test func(*fallbacks.Keeper, *cluster)) {
 		c := &cluster{entries: map[string]string{"{user}@{domain}": "NOKEY"}}
 		c.use.Store(&proxy.CopyUse{})
 		c.query.Store(new("SELECT 1 FROM box WHERE address = '%s'"))
-		keeper := fallbacks.New(fallbacks.Config{
-			Sources:         func() map[string]source.Source { return map[string]source.Source{"copy": sourceOf(*c.query.Load())} },
-			MigratedSources: func() map[string]source.Source { return nil },
-			FSM:             func() *fsm.FSM { return fsm.New(fsm.Options{}) },
-			SaveOriginals:   func(fallback.Originals) {},
-			IsEmptied:       func(string) bool { return false },
-			RejectedSource:  c.rejectedSource,
-			State:           func(string) (fallback.Tables, error) { return c, nil },
-			Rule:            func(string) *stale.Rule { return nil },
-			Report:          c.report,
-			Withhold:        c.withhold,
-			IsReaderFailing: func(string) bool { return c.isReaderFailing.Load() },
-			IsLoginRefused:  func(string) bool { return c.isLoginRefused.Load() },
-			UseOf:           func(fallback.Copy) proxy.CopyUse { return *c.use.Load() },
+		keeper := newKeeper(&fakeParts{
+			sources:         func() map[string]source.Source { return map[string]source.Source{"copy": sourceOf(*c.query.Load())} },
+			migratedSources: func() map[string]source.Source { return nil },
+			fsm:             func() *fsm.FSM { return fsm.New(fsm.Options{}) },
+			saveOriginals:   func(fallback.Originals) {},
+			isEmptied:       func(string) bool { return false },
+			rejectedSource:  c.rejectedSource,
+			state:           func(string) (fallback.Tables, error) { return c, nil },
+			rule:            func(string) *stale.Rule { return nil },
+			report:          c.report,
+			withhold:        c.withhold,
+			isReaderFailing: func(string) bool { return c.isReaderFailing.Load() },
+			isLoginRefused:  func(string) bool { return c.isLoginRefused.Load() },
+			useOf:           func(fallback.Copy) proxy.CopyUse { return *c.use.Load() },
 		})
 		keeper.Refresh()
 		c.set("{definition}", keeper.Copies()[table].Definition)

@@ -21,12 +21,12 @@ const avoidPause = time.Minute
 // MustAvoid reports whether the agent's own lookups must leave the server of a table alone. Like Postfix, they also avoid an emptied table.
 func (k *Keeper) MustAvoid(table string) bool {
 	standIn := k.standInOf(table)
-	return standIn.IsEmptied || k.isPaused(standIn.Server) || k.config.IsLoginRefused(standIn.Table)
+	return standIn.IsEmptied || k.isPaused(standIn.Server) || k.parts.Readers.IsLoginRefused(standIn.Table)
 }
 
 // UseOf says how Postfix's lookups in an SQL or LDAP table have fared, as far as a raft table can answer for it.
 func (k *Keeper) UseOf(table string) proxy.CopyUse {
-	return k.config.UseOf(k.standInOf(table))
+	return k.parts.Proxy.UseOf(k.standInOf(table))
 }
 
 // NoteFailure records that one of the agent's own lookups has failed on the server of a table.
@@ -35,7 +35,7 @@ func (k *Keeper) NoteFailure(table string) {
 
 	// Run samples the reader only once a second. This sample lets isPaused also see a recovery that comes before the next one.
 	for _, standIn := range k.standIns() {
-		if k.config.IsReaderFailing(standIn.Table) {
+		if k.parts.Readers.IsReaderFailing(standIn.Table) {
 			k.readerFailures.record(standIn.Table)
 		}
 	}
@@ -50,7 +50,7 @@ func (k *Keeper) isPaused(server string) bool {
 	}
 	hasRecovered := func(standIn fallback.Copy) bool {
 		hasFailedToo := standIn.Server == server && !k.readerFailures.last(standIn.Table).Before(lookupFailed)
-		return hasFailedToo && !k.config.IsReaderFailing(standIn.Table)
+		return hasFailedToo && !k.parts.Readers.IsReaderFailing(standIn.Table)
 	}
 	return !slices.ContainsFunc(k.standIns(), hasRecovered)
 }

@@ -23,15 +23,15 @@ func sourceOnHost(t *testing.T, table, host string) source.Source {
 
 // keeperOf returns a Keeper for some fallback copies. The keys of both maps are the names of the copies' raft tables.
 func keeperOf(sources map[string]source.Source, isReaderFailing map[string]bool) *fallbacks.Keeper {
-	keeper := fallbacks.New(fallbacks.Config{
-		Sources:         func() map[string]source.Source { return sources },
-		MigratedSources: func() map[string]source.Source { return nil },
-		FSM:             func() *fsm.FSM { return fsm.New(fsm.Options{}) },
-		SaveOriginals:   func(fallback.Originals) {},
-		IsEmptied:       func(string) bool { return false },
-		RejectedSource:  func(string) (source.Source, bool) { return source.Source{}, false },
-		IsReaderFailing: func(raftTable string) bool { return isReaderFailing[raftTable] },
-		IsLoginRefused:  func(string) bool { return false },
+	keeper := newKeeper(&fakeParts{
+		sources:         func() map[string]source.Source { return sources },
+		migratedSources: func() map[string]source.Source { return nil },
+		fsm:             func() *fsm.FSM { return fsm.New(fsm.Options{}) },
+		saveOriginals:   func(fallback.Originals) {},
+		isEmptied:       func(string) bool { return false },
+		rejectedSource:  func(string) (source.Source, bool) { return source.Source{}, false },
+		isReaderFailing: func(raftTable string) bool { return isReaderFailing[raftTable] },
+		isLoginRefused:  func(string) bool { return false },
 	})
 	keeper.Refresh()
 	return keeper

@@ -20,7 +20,7 @@ func (k *Keeper) Originals() fallback.Originals {
 // readOriginals describes the original of each migrated source.
 func (k *Keeper) readOriginals(previous fallback.Originals) fallback.Originals {
 	originals := fallback.Originals{}
-	for raftTable, src := range k.config.MigratedSources() {
+	for raftTable, src := range k.parts.Relay.MigratedSources() {
 		// A migration writes the agent's version of Postfix's file beside it, such as alias.cf.postraft. That duplicate names the original.
 		duplicate, hasOriginal := src.Duplicate()
 		if !hasOriginal {
@@ -34,8 +34,8 @@ func (k *Keeper) readOriginals(previous fallback.Originals) fallback.Originals {
 		originals[raftTable] = fallback.Original{
 			Name:        duplicate.Original.String(),
 			Server:      server,
-			HasMirror:   k.config.HasMirror(raftTable),
-			IsEmptied:   k.config.IsEmptied(raftTable),
+			HasMirror:   k.parts.Relay.HasMirror(raftTable),
+			IsEmptied:   k.parts.Relay.IsEmptied(raftTable),
 			IsShareable: isShareable,
 		}
 	}

@@ -50,15 +50,15 @@ func keeperOfOriginals(t *testing.T, db *atomic.Pointer[databaseState]) *fallbac
 		}
 		return databaseState{}
 	}
-	keeper := fallbacks.New(fallbacks.Config{
-		Sources:         func() map[string]source.Source { return nil },
-		MigratedSources: func() map[string]source.Source { return sources },
-		FSM:             func() *fsm.FSM { return fsm.New(fsm.Options{}) },
-		SaveOriginals:   func(fallback.Originals) {},
-		HasMirror:       func(table string) bool { return stateOf(table).hasMirror },
-		IsEmptied:       func(table string) bool { return stateOf(table).isEmptied },
-		IsReaderFailing: func(table string) bool { return stateOf(table).isReaderFailing },
-		UseOf:           func(c fallback.Copy) proxy.CopyUse { return stateOf(c.Table).use },
+	keeper := newKeeper(&fakeParts{
+		sources:         func() map[string]source.Source { return nil },
+		migratedSources: func() map[string]source.Source { return sources },
+		fsm:             func() *fsm.FSM { return fsm.New(fsm.Options{}) },
+		saveOriginals:   func(fallback.Originals) {},
+		hasMirror:       func(table string) bool { return stateOf(table).hasMirror },
+		isEmptied:       func(table string) bool { return stateOf(table).isEmptied },
+		isReaderFailing: func(table string) bool { return stateOf(table).isReaderFailing },
+		useOf:           func(c fallback.Copy) proxy.CopyUse { return stateOf(c.Table).use },
 	})
 	keeper.Refresh()
 	return keeper

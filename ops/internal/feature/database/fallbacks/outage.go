@@ -14,7 +14,7 @@ const recentUse = time.Minute
 
 // watchServer records the present state of the server of a copy.
 func (k *Keeper) watchServer(c fallback.Copy) {
-	if k.config.IsReaderFailing(c.Table) {
+	if k.parts.Readers.IsReaderFailing(c.Table) {
 		k.readerFailures.record(c.Table)
 		if k.readerOutages.last(c.Table).IsZero() {
 			k.readerOutages.record(c.Table)
@@ -30,16 +30,16 @@ func (k *Keeper) watchServer(c fallback.Copy) {
 // seemsToWork reports whether the reader of a copy works, and no recent lookup has needed the copy. A lookup from before the reader's
 // recovery does not count.
 func (k *Keeper) seemsToWork(c fallback.Copy) bool {
-	if k.config.IsReaderFailing(c.Table) {
+	if k.parts.Readers.IsReaderFailing(c.Table) {
 		return false
 	}
-	lastUsed := k.config.UseOf(c).LastUsed
+	lastUsed := k.parts.Proxy.UseOf(c).LastUsed
 	return time.Since(lastUsed) >= recentUse || lastUsed.Before(k.readerFailures.last(c.Table))
 }
 
 // outageOf returns the start of the outage in which the last lookup has failed, unless the server has recovered since that lookup.
 func (k *Keeper) outageOf(c fallback.Copy) (start time.Time, isOngoing bool) {
-	use := k.config.UseOf(c)
+	use := k.parts.Proxy.UseOf(c)
 	recovered := k.recoveries.last(c.Table)
 	switch {
 	case use.FailingSince.IsZero() || k.seemsToWork(c):

@@ -59,7 +59,7 @@ type cachedKeys struct {
 
 // IsOverridden implements proxy.Overrider.
 func (k *Keeper) IsOverridden(raftTable string, key []byte) bool {
-	machine := k.config.FSM()
+	machine := k.parts.Node.FSM()
 	state := machine.State()
 	table, exists := state.Table(raftTable)
 	if !exists {

@@ -71,9 +71,9 @@ func (k *Keeper) isAnsweredByServer(raftTable string) bool {
 	if _, isFailing := k.outageOf(standIn); isFailing || standIn.IsEmptied || !k.PrefersOriginal(raftTable) {
 		return false
 	}
-	if !k.config.IsReaderFailing(raftTable) {
+	if !k.parts.Readers.IsReaderFailing(raftTable) {
 		return true
 	}
 	failingSince := k.readerOutages.last(raftTable)
-	return !failingSince.IsZero() && k.config.UseOf(standIn).LastServerAnswer.After(failingSince)
+	return !failingSince.IsZero() && k.parts.Proxy.UseOf(standIn).LastServerAnswer.After(failingSince)
 }

@@ -16,7 +16,7 @@ func (k *Keeper) States() []api.FallbackState {
 	var states []api.FallbackState
 	for _, name := range slices.Sorted(maps.Keys(copies)) {
 		c := copies[name]
-		use := k.config.UseOf(c)
+		use := k.parts.Proxy.UseOf(c)
 		state := api.FallbackState{
 			Table:        name,
 			Copy:         c.Table,
@@ -25,7 +25,7 @@ func (k *Keeper) States() []api.FallbackState {
 			Answered:     use.Answered,
 			Deferred:     use.Deferred,
 		}
-		if tables, err := k.config.State(c.Table); err == nil {
+		if tables, err := k.parts.Node.State(c.Table); err == nil {
 			stored := c.State(tables)
 			state.Ready = stored.IsFinished
 			state.Incomplete = stored.Incomplete
@@ -40,7 +40,7 @@ func (k *Keeper) States() []api.FallbackState {
 // works, Postfix does not depend on the copy, and the reader would replace it.
 func (k *Keeper) TableUses(node, raftTable string) []api.TableUse {
 	for _, c := range k.Copies() {
-		use := k.config.UseOf(c)
+		use := k.parts.Proxy.UseOf(c)
 		if c.Table != raftTable || use.FailingSince.IsZero() || use.LastUsed.IsZero() {
 			continue
 		}
@@ -76,7 +76,7 @@ func (k *Keeper) outageWarnings(states []api.FallbackState) []api.Warning {
 			continue
 		}
 		tables = append(tables, state.Table)
-		isReaderFailing = isReaderFailing || k.config.IsReaderFailing(state.Copy)
+		isReaderFailing = isReaderFailing || k.parts.Readers.IsReaderFailing(state.Copy)
 		if start.Before(since) {
 			since = start
 		}

@@ -38,13 +38,13 @@ func (k *Keeper) IsSuspect(table string) bool {
 }
 
 func (k *Keeper) isFailing(c fallback.Copy) bool {
-	return k.IsServerSuspect(c) || !k.config.UseOf(c).FailingSince.IsZero()
+	return k.IsServerSuspect(c) || !k.parts.Proxy.UseOf(c).FailingSince.IsZero()
 }
 
 // Lookup returns the answer of a table's copy. It fails if the copy is unavailable, or if the server has contradicted that answer.
 func (k *Keeper) Lookup(table string, key []byte) (fallback.Answer, error) {
 	c := k.Copies()[table]
-	state, err := k.config.State(c.Table)
+	state, err := k.parts.Node.State(c.Table)
 	if err != nil {
 		return fallback.Answer{}, err
 	}
@@ -88,11 +88,11 @@ func (k *Keeper) CheckMiss(instance string, miss stale.Miss, tables []string) er
 		}
 	}
 
-	outageRule := k.config.Rule(instance).InOutage()
+	outageRule := k.parts.Rules.Rule(instance).InOutage()
 	if len(tables) == 0 || outageRule == nil {
 		return nil
 	}
-	state, err := k.config.State(noTable)
+	state, err := k.parts.Node.State(noTable)
 	if err != nil {
 		return err
 	}
