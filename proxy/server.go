@@ -53,12 +53,16 @@ type MissChecker interface {
 type Config struct {
 	Tables       Tables        // may be nil if all services have RetryAll
 	Misses       MissChecker   // nil: every miss is answered with NOKEY
-	Fallbacks    Fallbacks     // nil: no table has a fallback copy
+	Fallbacks    Fallbacks     // used only if Catalog is nil; if both are, no table has a fallback copy
 	PatternsFile string        // see patterns; a Server with RetryAll only reads it
 	Logger       *slog.Logger  // should not block; default: no log
 	WriteTimeout time.Duration // maximum time for a write, see also Table.WriteWithin; default 4.5 s
 	MaxClients   int           // maximum number of connections; default: half of the descriptors of the process, at most 8192
 	MaxMemory    int           // maximum size of all large buffers for requests and replies, in bytes; default 64 MiB
+
+	// Catalog describes the raft tables that answer while an SQL or LDAP server is down. Unlike Fallbacks, it has no optional methods, so
+	// the compiler notices a missing safeguard. It is for postraft's own programs: its type is internal, and may gain methods.
+	Catalog failover.Catalog
 
 	// Mailboxes answers lag queries; see lagquery.go. If it is nil, they find every address.
 	Mailboxes MailboxChecker
@@ -107,7 +111,7 @@ func New(cfg Config) *Server {
 		warnings: throttle.New(maxCauses),
 		counters: counters{services: map[string]*serviceCounters{}},
 		denials:  denials{byKey: map[denialKey]Denial{}},
-		failover: failover.Site{Catalog: newCatalog(cfg.Fallbacks), NoSharing: cfg.NoSharing},
+		failover: failover.Site{Catalog: catalogFor(cfg), NoSharing: cfg.NoSharing},
 	}
 	if cfg.Misses != nil {
 		s.failover.ExtraMissCheck = cfg.Misses.CheckMiss

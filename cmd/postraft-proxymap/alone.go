@@ -111,7 +111,7 @@ func (s *service) newOwnServer(why error) (*proxy.Server, error) {
 	server := proxy.New(proxy.Config{
 		Tables:           tables,
 		Misses:           tables,
-		Fallbacks:        tables,
+		Catalog:          tables,
 		PatternsFile:     filepath.Join(s.runDir(), proxy.PatternsFile),
 		PatternsReadOnly: true,
 	})

@@ -77,7 +77,7 @@ func (s standbyFile) load(configDir string) *standbyTables {
 	return &standbyTables{copy: loaded, rule: rule, targets: targets}
 }
 
-// standbyTables implements proxy.Tables and proxy.MissChecker. It is immutable.
+// standbyTables implements proxy.Tables, proxy.MissChecker and proxy.Config.Catalog. It is immutable.
 type standbyTables struct {
 	unavailable error // why there is no copy; the other fields are nil if it is set
 
@@ -154,7 +154,7 @@ func (c *standbyTables) Table(name string) proxy.Table {
 	}
 }
 
-// Copies implements proxy.Fallbacks.
+// Copies implements proxy.Config.Catalog.
 func (c *standbyTables) Copies() fallback.Copies {
 	if c.unavailable != nil {
 		return nil
@@ -162,12 +162,12 @@ func (c *standbyTables) Copies() fallback.Copies {
 	return c.copy.Fallbacks
 }
 
-// Originals implements proxy.Confirmer.
+// Originals implements proxy.Config.Catalog.
 func (c *standbyTables) Originals() fallback.Originals {
 	return c.originals
 }
 
-// IsOverridden implements proxy.Overrider. A forced value does not count, because the standby would never see the sync that ends it.
+// IsOverridden implements proxy.Config.Catalog. A forced value does not count, because the standby would never see the sync that ends it.
 func (c *standbyTables) IsOverridden(raftTable string, key []byte) bool {
 	if c.unavailable != nil {
 		return false
@@ -182,7 +182,15 @@ func (c *standbyTables) IsDeletedDomain(raftTable string, key []byte) bool {
 	return c.unavailable == nil && c.copy.DeletedDomains.Has(raftTable, key)
 }
 
-// State implements proxy.Fallbacks.
+// CompareAnswers implements proxy.Config.Catalog. It does nothing, because only the agent can have a fallback copy corrected.
+func (c *standbyTables) CompareAnswers(_ fallback.Copy, _ []byte, _, _ fallback.Answer, _ error) {}
+
+// IsContradicted implements proxy.Config.Catalog. The standby makes no lookups of its own, and the proxymap server remembers Postfix's.
+func (c *standbyTables) IsContradicted(fallback.Copy, []byte, fallback.Answer) bool {
+	return false
+}
+
+// State implements proxy.Config.Catalog.
 func (c *standbyTables) State(raftTable string) (fallback.Tables, error) {
 	if c.unavailable != nil {
 		return nil, c.unavailable
@@ -194,7 +202,7 @@ func (c *standbyTables) State(raftTable string) (fallback.Tables, error) {
 	return c.copy.State, err
 }
 
-// Rule implements proxy.Fallbacks.
+// Rule implements proxy.Config.Catalog.
 func (c *standbyTables) Rule(string) *stale.Rule {
 	return c.rule
 }
@@ -210,6 +218,13 @@ type standbyTable struct {
 	noUTF8    bool
 	maxAge    time.Duration // zero means no limit
 }
+
+// The proxymap server finds these by type assertion. Without them, it would fold keys and match patterns differently than the agent.
+var (
+	_ dict.Folder      = (*standbyTable)(nil)
+	_ dict.FlagReader  = (*standbyTable)(nil)
+	_ dict.QuickReader = (*standbyTable)(nil)
+)
 
 // check returns an error if the table must not answer now.
 func (t *standbyTable) check() error {

@@ -97,7 +97,7 @@ func (f *features) extendProxy(proxyConfig *proxy.Config) {
 	f.mirrors.Attach(f.core.node, f.core.board, f.staleness)
 
 	proxyConfig.Misses = f.staleness
-	proxyConfig.Fallbacks = f.databases.Fallbacks()
+	proxyConfig.Catalog = f.databases.Fallbacks()
 	proxyConfig.Mailboxes = f.mirrors
 }
 
@@ -136,9 +136,9 @@ func (f *features) openService(serviceConfig service.Config) server.Config {
 
 func (f *features) configure(settings *config.Reloadable, postfix *mta.Settings) {
 	f.standby.SaveAliases(postfix.Aliases)
-	f.mirrors.Configure(settings.ForMirrors())
 	f.databases.Configure(settings.ForDatabases())
 	f.watchedFiles.Configure(settings.ForWatchedFiles())
+	f.mirrors.Configure(settings.ForMirrors())
 	postfix.Copies = f.databases.Fallbacks()
 }
 

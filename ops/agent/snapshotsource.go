@@ -6,6 +6,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/fsm"
+	"postraft/ops/internal/autosave"
 	"postraft/ops/internal/service"
 	"postraft/ops/tables"
 )
@@ -15,6 +16,9 @@ type snapshotSource struct {
 	node    tables.Node
 	service *service.Service
 }
+
+// Package autosave finds this by type assertion. Without it, temporary entries would push older snapshots out of the directory.
+var _ autosave.PermanenceSource = snapshotSource{}
 
 func (s snapshotSource) Status() cluster.Status {
 	return s.node.Status()

@@ -55,6 +55,13 @@ type loader interface {
 	load(ctx context.Context, n Node) error
 }
 
+// Execute finds these by type assertion. Without that, it would plan an import that has no entries.
+var (
+	_ loader = (*ImportTable)(nil)
+	_ loader = (*ImportTables)(nil)
+	_ loader = (*ApplyStep)(nil)
+)
+
 // A Target is a table, or one key of a table, that a request names.
 type Target struct {
 	Table string

@@ -26,7 +26,12 @@ type Table struct {
 	mayBeStale func(table string) bool
 }
 
-var _ dict.FlagReader = (*Table)(nil)
+// The proxymap server finds these by type assertion. Without them, it would fold keys and match patterns differently than Postfix.
+var (
+	_ dict.Folder      = (*Table)(nil)
+	_ dict.FlagReader  = (*Table)(nil)
+	_ dict.QuickReader = (*Table)(nil)
+)
 
 // Table returns the handle for the named table. It never blocks. The history records changes made
 // through the handle with the given way.

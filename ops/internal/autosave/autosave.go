@@ -51,8 +51,8 @@ type Source interface {
 	SaveSnapshot(ctx context.Context, w io.Writer) error
 }
 
-// A permanenceSource is a Source that can tell permanent values from temporary ones. For any other, every value counts as permanent.
-type permanenceSource interface {
+// A PermanenceSource is a Source that can tell permanent values from temporary ones. For any other, every value counts as permanent.
+type PermanenceSource interface {
 	// PermanentTables describes the tables of one state. Each Digest covers only the permanent values.
 	PermanentTables() []fsm.TableInfo
 }
@@ -139,7 +139,7 @@ func (s *Saver) check(ctx context.Context, status cluster.Status) error {
 	}
 	now := time.Now()
 	tables := status.Tables
-	if source, ok := s.Source.(permanenceSource); ok {
+	if source, ok := s.Source.(PermanenceSource); ok {
 		tables = source.PermanentTables()
 	}
 	fingerprint := tablesFingerprint(tables)

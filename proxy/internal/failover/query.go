@@ -19,6 +19,13 @@ import (
 // be disconnected without a reply. It then repeats its request to the next process, whereas RETRY would defer mail.
 var ErrInterrupted = errors.New("the request was interrupted")
 
+// The reasons to withhold an answer. In the log, each follows "the server of table NAME fails, and".
+var (
+	errContradicted  = errors.New("its fallback copy has an outdated answer for this key")
+	errDeletedDomain = errors.New("a sync has recently deleted this domain")
+	errUncheckedMiss = errors.New("it is not known whether this miss in its fallback copy would reject a recipient")
+)
+
 // A Request is a request of a client, with its table resolved.
 type Request struct {
 	*wire.Request
@@ -163,4 +170,44 @@ func (q *Query) lookUp(ctx context.Context, mode nonblock.Mode) (Result, error) 
 			return q.deferLookup(q.fromStandIn.Cause), nil
 		}
 	}
+}
+
+// askStandIn sets q.fromStandIn, and adds the answer of the stand-in to q.facts.
+func (q *Query) askStandIn() {
+	reader := standInReader{
+		standIn:       q.standIn,
+		description:   q.table.config,
+		isInMainCF:    q.facts.kind == migratedTable,
+		history:       q.table.health.contradictions,
+		catalog:       q.session.site.Catalog,
+		recipientRule: q.session.outageRule(),
+	}
+	answer := reader.lookUp(q.request.Request)
+
+	q.fromStandIn = q.standInResult(answer.reply, answer.err)
+	q.facts.standIn = answer.outcome
+	q.facts.contradiction = answer.contradiction
+	q.facts.isDeletedDomain = answer.isDeletedDomain
+	q.facts.isMissChecked = answer.isMissChecked
+}
+
+// useStandIn ends the lookup with the answer of the stand-in.
+func (q *Query) useStandIn() Result {
+	q.table.noteServerFailure(q.request.Arrived)
+	q.table.health.answered.Add(1)
+	if q.facts.standIn == notFound {
+		q.session.site.health.noteStandInMiss(q.table.health)
+	}
+	return q.fromStandIn
+}
+
+// deferLookup ends the lookup with the status Retry.
+func (q *Query) deferLookup(cause error) Result {
+	q.table.noteServerFailure(q.request.Arrived)
+	q.table.health.deferred.Add(1)
+	return q.standInResult(wire.Reply{Status: wire.Retry}, cause)
+}
+
+func (q *Query) standInResult(reply wire.Reply, cause error) Result {
+	return Result{Reply: reply, Origin: FromStandIn, ServerTable: q.table.name, Cause: cause}
 }

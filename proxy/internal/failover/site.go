@@ -38,9 +38,9 @@ type Catalog interface {
 	// IsDeletedDomain reports whether a key, which need not be folded, is a domain that a sync has recently deleted from a stand-in.
 	IsDeletedDomain(raftTable string, key []byte) bool
 
-	// Compare is called with each answer from the server of a table that has a fallback copy, and with the result of the same lookup in
+	// CompareAnswers is called with each answer from the server of a table that has a fallback copy, and with the result of the same lookup in
 	// that copy. A difference makes the next sync correct the copy.
-	Compare(c fallback.Copy, key []byte, live, copied fallback.Answer, copyErr error)
+	CompareAnswers(c fallback.Copy, key []byte, live, copied fallback.Answer, copyErr error)
 
 	// IsContradicted reports whether the server is known to have another answer for a key than a fallback copy. The Site itself knows
 	// only the answers to Postfix, whereas the agent also makes lookups of its own.

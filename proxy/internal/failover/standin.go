@@ -1,130 +1,116 @@
 package failover
 
-// This file asks a stand-in: the raft table that answers for an SQL or LDAP table whose server is down. It establishes the stand-in's answer
-// and the reasons to doubt it; decide.go draws the conclusion.
+// This file looks a key up in a stand-in: a replicated table that answers Postfix while an SQL or LDAP server is down. For example, the
+// stand-in of mysql:/etc/postfix/aliases.cf has the aliases that MySQL had when they were last copied.
+//
+// A stand-in may be out of date, and a wrong answer misroutes or bounces mail. So each answer comes with the results of three checks,
+// which standInAnswer describes. This file only makes those checks. The caller decides whether to use the answer or to defer the mail.
 
 import (
-	"errors"
 	"slices"
 
 	"postraft/dict/fallback"
+	"postraft/dict/stale"
 	"postraft/proxy/internal/nonblock"
 	"postraft/proxy/internal/wire"
 )
 
-// The reasons to withhold an answer. In the log, each follows "the server of table NAME fails, and".
-var (
-	errContradicted  = errors.New("its fallback copy has an outdated answer for this key")
-	errDeletedDomain = errors.New("a sync has recently deleted this domain")
-	errUncheckedMiss = errors.New("it is not known whether this miss in its fallback copy would reject a recipient")
-)
-
-// A StandIn reads the raft table that can answer in place of a server.
+// A StandIn reads the table that answers while an SQL or LDAP server is down.
 type StandIn interface {
-	// IsUsable reports whether the stand-in can answer any key at all.
+	// IsUsable reports whether the table can answer any key at all. It cannot before it has first been filled, for example.
 	IsUsable() bool
 
-	// Key returns the key of a lookup, folded to lower case if the client asks for that. It is valid until the next call of any method.
+	// Key returns the key of a lookup, in lower case if Postfix asks for that. The result is valid until the next call of any method.
 	Key(lookup *wire.Request) []byte
 
-	// Find returns the answer to a lookup, or an error if that is not known.
+	// Find returns the answer to a lookup, or an error if the answer is not known. mode says whether Find may block.
 	Find(lookup *wire.Request, mode nonblock.Mode) (value []byte, found bool, err error)
 }
 
-// askStandIn sets q.fromStandIn, q.facts.standIn, and the facts about that answer.
-func (q *Query) askStandIn() {
-	value, isFound, err := q.standIn.Find(q.request.Request, nonblock.MayWait)
-	if err != nil {
-		q.fromStandIn = q.standInResult(wire.Reply{Status: wire.Retry}, err)
-		q.facts.standIn = failed
-		if !q.standIn.IsUsable() {
-			q.facts.standIn = unusable
-		}
-		return
-	}
+// A standInAnswer is the result of one lookup in a stand-in. If err is set, the three checks were not made.
+type standInAnswer struct {
+	outcome outcome    // found or notFound; with err, failed (for this key) or unusable (for all keys)
+	reply   wire.Reply // the same result as a reply to Postfix
+	err     error      // why the stand-in has no answer
 
-	reply := wire.Reply{Status: wire.NoKey}
-	q.facts.standIn = notFound
-	if isFound {
-		reply = wire.Reply{Status: wire.OK, Value: value}
-		q.facts.standIn = found
-	}
-	q.fromStandIn = q.standInResult(reply, nil)
-	q.facts.contradiction = q.findContradiction(reply)
-	q.facts.isDeletedDomain = !isFound && q.session.site.Catalog.IsDeletedDomain(q.table.config.Table, q.request.Key)
-	q.facts.isMissChecked = q.isMissChecked()
+	// contradiction says whether the server gave another answer for this key before it failed. If it did, the stand-in has missed a change.
+	contradiction contradiction
+
+	// isDeletedDomain says that the key was not found, and is a domain that was deleted recently. The operator may have stopped the server
+	// to undo that deletion, and "not found" would reject all mail for the domain meanwhile.
+	isDeletedDomain bool
+
+	// isMissChecked says that a later step can tell whether "not found" from this table would reject a recipient. That step then defers
+	// the mail, because the recipient may be newer than the stand-in. Without it, no "not found" is safe.
+	isMissChecked bool
 }
 
-// findContradiction says whether the server has given this relay another answer than the stand-in gives now. It consults the answers
-// that Postfix has got, and then those to the agent's own lookups, which the Catalog knows.
-func (q *Query) findContradiction(answer wire.Reply) contradiction {
-	key := q.standIn.Key(q.request.Request)
-	known := q.table.health.contradictions
-	result := known.find(key, known.hashAnswer(answer.Value, answer.Status == wire.OK))
-	if result == uncontradicted && q.session.site.Catalog.IsContradicted(q.table.config, key, answerOf(answer)) {
+// A standInReader has one stand-in, and everything that is needed to check its answers.
+type standInReader struct {
+	standIn     StandIn
+	description fallback.Copy // identifies the stand-in; its field Table is the name
+	isInMainCF  bool          // Postfix's main.cf names the stand-in itself, as raft:aliases, instead of the SQL or LDAP table
+
+	history *answerHistory // the server's recent answers to Postfix, where they differed from the stand-in
+	catalog Catalog        // what background jobs have learned from the server
+
+	// recipientRule is derived from main.cf, and says when "not found" makes Postfix reject a recipient. It is nil until main.cf is read.
+	recipientRule *stale.Rule
+}
+
+// lookUp returns the answer of the stand-in, with the results of the checks. It may block.
+func (r standInReader) lookUp(lookup *wire.Request) standInAnswer {
+	value, isFound, err := r.standIn.Find(lookup, nonblock.MayWait)
+	if err != nil {
+		return r.failure(err)
+	}
+
+	var answer standInAnswer
+	if isFound {
+		answer.outcome = found
+		answer.reply = wire.Reply{Status: wire.OK, Value: value}
+	} else {
+		answer.outcome = notFound
+		answer.reply = wire.Reply{Status: wire.NoKey}
+		answer.isDeletedDomain = r.catalog.IsDeletedDomain(r.description.Table, lookup.Key)
+	}
+	answer.contradiction = r.findContradiction(r.standIn.Key(lookup), answer.reply)
+	answer.isMissChecked = r.isKnownToRecipientRule()
+	return answer
+}
+
+// failure returns the result of a lookup that the stand-in could not answer.
+func (r standInReader) failure(err error) standInAnswer {
+	answer := standInAnswer{outcome: failed, reply: wire.Reply{Status: wire.Retry}, err: err}
+	if !r.standIn.IsUsable() {
+		answer.outcome = unusable
+	}
+	return answer
+}
+
+// findContradiction says how the server's last known answer for a key differs from the reply of the stand-in.
+func (r standInReader) findContradiction(key []byte, reply wire.Reply) contradiction {
+	// The history stores only hashes, because a value may be a password.
+	replyHash := r.history.hashAnswer(reply.Value, reply.Status == wire.OK)
+	if difference := r.history.find(key, replyHash); difference != uncontradicted {
+		return difference
+	}
+
+	// Background jobs also query the server. The catalog knows only that their answer differed, so that counts as a changed value.
+	if r.catalog.IsContradicted(r.description, key, answerOf(reply)) {
 		return changedOnServer
 	}
-	return result
+	return uncontradicted
 }
 
-// isMissChecked reports whether the stand-in is covered by the rule, derived from main.cf, that says which misses reject a recipient.
-func (q *Query) isMissChecked() bool {
-	rule := q.session.outageRule()
-	if rule == nil {
+// isKnownToRecipientRule reports whether the rule takes this stand-in into account.
+func (r standInReader) isKnownToRecipientRule() bool {
+	if r.recipientRule == nil {
 		return false
 	}
-	// main.cf names a migrated table itself, so every rule knows it. A fallback copy may have been added since the rule was made.
-	return q.facts.kind == migratedTable || slices.Contains(rule.Copies, q.table.config.Table)
-}
-
-// useStandIn ends the lookup with the answer of the stand-in.
-func (q *Query) useStandIn() Result {
-	q.table.noteServerFailure(q.request.Arrived)
-	q.table.health.answered.Add(1)
-	if q.facts.standIn == notFound {
-		q.session.site.health.noteStandInMiss(q.table.health)
+	if r.isInMainCF {
+		return true // The rule covers every table in main.cf.
 	}
-	return q.fromStandIn
-}
-
-// deferLookup ends the lookup with the status Retry.
-func (q *Query) deferLookup(cause error) Result {
-	q.table.noteServerFailure(q.request.Arrived)
-	q.table.health.deferred.Add(1)
-	return q.standInResult(wire.Reply{Status: wire.Retry}, cause)
-}
-
-func (q *Query) standInResult(reply wire.Reply, cause error) Result {
-	return Result{Reply: reply, Origin: FromStandIn, ServerTable: q.table.name, Cause: cause}
-}
-
-// compareWithStandIn is called with each answer of the server, to notice where the stand-in lags behind. It does not block.
-func (q *Query) compareWithStandIn(live wire.Reply) {
-	value, isInStandIn, err := q.standIn.Find(q.request.Request, nonblock.NoWait)
-	key := q.standIn.Key(q.request.Request)
-	if q.facts.kind == fallbackCopy {
-		copied := fallback.Answer{Found: isInStandIn, Value: string(value)}
-		q.session.site.Catalog.Compare(q.table.config, key, answerOf(live), copied, err)
-	}
-
-	known := q.table.health.contradictions
-	answers := comparison{
-		askedAt: q.request.Arrived,
-		server:  known.hashAnswer(live.Value, live.Status == wire.OK),
-		standIn: known.hashAnswer(value, isInStandIn),
-
-		// A copy that has no answer for just this key counts as lacking it, because only a later sync can add one.
-		isStandInUnavailable: err != nil && (q.facts.kind == migratedTable || errors.Is(err, errCopyUnavailable)),
-	}
-	known.record(key, answers)
-	if q.table.hasMirror && live.Status == wire.OK && err == nil && !isInStandIn {
-		q.table.health.lastNewKey.store(q.request.Arrived)
-	}
-}
-
-func answerOf(reply wire.Reply) fallback.Answer {
-	if reply.Status != wire.OK {
-		return fallback.Answer{}
-	}
-	return fallback.Answer{Found: true, Value: string(reply.Value)}
+	// Copies lists the other stand-ins that existed when the rule was derived. This one may have been configured since.
+	return slices.Contains(r.recipientRule.Copies, r.description.Table)
 }

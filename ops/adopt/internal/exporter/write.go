@@ -32,6 +32,9 @@ type tableFile struct {
 	table *plan.Table
 }
 
+// Package mirror finds this by type assertion. Without it, the operator's file would lose its comments and its permissions.
+var _ mirror.TextEditor = tableFile{}
+
 // EditText implements mirror.TextEditor. A pattern table needs no edit, because its raft table has all lines of the file.
 func (f tableFile) EditText(format dict.SourceOptions) (text []byte, isEdited bool) {
 	if dict.IsPattern(f.table.Name.Type) {

@@ -39,6 +39,9 @@ type NodeSource struct {
 	tables.Node
 }
 
+// Run finds this by type assertion. Without it, a mirror would lag behind its table until the next poll.
+var _ changeNotifier = NodeSource{}
+
 // Entries implements Source.
 func (n NodeSource) Entries(ctx context.Context, table string, prefix []byte, emit func(key, value []byte) error) error {
 	entries, err := n.Node.Entries(table, prefix)

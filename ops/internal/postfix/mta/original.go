@@ -19,6 +19,15 @@ import (
 // ErrNotAsked says that Postfix gets the answer for a key from the raft table, without asking any server.
 var ErrNotAsked = errors.New("the raft table answers without a server")
 
+// An OriginalFinder is a Copies that also knows the originals.
+type OriginalFinder interface {
+	// Originals returns the originals of the host, by raft table.
+	Originals() fallback.Originals
+
+	// IsOverridden reports whether a raft table answers for a folded key, whatever its original has.
+	IsOverridden(raftTable string, key []byte) bool
+}
+
 // OriginalOf returns the type:name of the table to which the instance sends its lookups in a raft table, or "".
 func (i *Instance) OriginalOf(raftTable string) string {
 	original := i.describeOriginal(raftTable).Name
@@ -44,11 +53,11 @@ func (i *Instance) UnapprovedOriginals() []string {
 
 // describeOriginal returns the zero value if a raft table has no original.
 func (i *Instance) describeOriginal(raftTable string) fallback.Original {
-	confirmer, ok := i.fallbacks.(proxy.Confirmer)
+	finder, ok := i.fallbacks.(OriginalFinder)
 	if !ok {
 		return fallback.Original{}
 	}
-	return confirmer.Originals()[raftTable]
+	return finder.Originals()[raftTable]
 }
 
 // isApproved reports whether the proxymap service may open a table.
@@ -63,8 +72,8 @@ func (i *Instance) isApproved(table string) bool {
 // OriginalFor is OriginalOf for one key. It returns "" if an operator has overridden that key in the raft table.
 func (i *Instance) OriginalFor(raftTable, key string) string {
 	original := i.OriginalOf(raftTable)
-	overrider, canOverride := i.fallbacks.(proxy.Overrider)
-	if original != "" && canOverride && overrider.IsOverridden(raftTable, dict.Fold([]byte(key))) {
+	finder, canOverride := i.fallbacks.(OriginalFinder)
+	if original != "" && canOverride && finder.IsOverridden(raftTable, dict.Fold([]byte(key))) {
 		return ""
 	}
 	return original

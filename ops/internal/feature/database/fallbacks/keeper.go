@@ -16,13 +16,14 @@ import (
 	"postraft/dict/fallback"
 	"postraft/dict/stale"
 	"postraft/ops/internal/feature/database/deleteddomains"
+	"postraft/ops/internal/postfix/mta"
 	"postraft/ops/internal/task"
 )
 
 // refreshInterval is how often the files of the copies are read, and disputed keys are reported.
 const refreshInterval = time.Second
 
-// A Keeper implements proxy.Fallbacks, proxy.FallbackAuditor, proxy.Confirmer and proxy.Overrider. It is safe for concurrent use.
+// A Keeper implements proxy.Config.Catalog for Postfix's lookups, and mta.Copies for the agent's own. It is safe for concurrent use.
 type Keeper struct {
 	parts          *Parts     // nil until Attach
 	failedLookups  eventTimes // when one of the agent's own lookups has failed, by fallback.Copy.Server
@@ -38,6 +39,12 @@ type Keeper struct {
 	refreshMu sync.Mutex // serializes Attach and Refresh
 	current   atomic.Pointer[snapshot]
 }
+
+// Package mta finds these by type assertion. Without them, the agent's own lookups could miss a new mailbox, or lock an account.
+var (
+	_ mta.OriginalFinder = (*Keeper)(nil)
+	_ mta.LoginGuard     = (*Keeper)(nil)
+)
 
 // A snapshot is the result of one refresh. Its maps are immutable.
 type snapshot struct {
@@ -129,33 +136,28 @@ func (k *Keeper) rejectedDefinition(raftTable string) string {
 	return described.Definition
 }
 
-// Copies implements proxy.Fallbacks.
+// Copies implements proxy.Config.Catalog.
 func (k *Keeper) Copies() fallback.Copies {
 	return k.current.Load().copies
 }
 
-// State implements proxy.Fallbacks.
+// State implements proxy.Config.Catalog.
 func (k *Keeper) State(raftTable string) (fallback.Tables, error) {
 	return k.parts.Node.State(raftTable)
 }
 
-// Rule implements proxy.Fallbacks.
+// Rule implements proxy.Config.Catalog.
 func (k *Keeper) Rule(instance string) *stale.Rule {
 	return k.parts.Rules.Rule(instance)
 }
 
-// IsServerSuspect implements proxy.FallbackAuditor.
-func (k *Keeper) IsServerSuspect(c fallback.Copy) bool {
-	return k.parts.Readers.IsReaderFailing(c.Table)
-}
-
-// IsDisputed implements proxy.FallbackAuditor.
-func (k *Keeper) IsDisputed(c fallback.Copy, key []byte, answer fallback.Answer) bool {
+// IsContradicted implements proxy.Config.Catalog.
+func (k *Keeper) IsContradicted(c fallback.Copy, key []byte, answer fallback.Answer) bool {
 	d := k.current.Load().disputes[c.Table]
 	return d != nil && d.has(key, verdict{isKnown: true, answer: answer})
 }
 
-// Compare implements proxy.FallbackAuditor. A key that the copy does not know is reported too if the server finds it, so that an
+// Compare compares a server's answer with the copy. A key that the copy does not know is reported too if the server finds it, so that an
 // incomplete copy learns it.
 func (k *Keeper) Compare(c fallback.Copy, key []byte, live fallback.Answer) {
 	copied, _ := k.verdictOf(c, key) // While the tables are unavailable, the copy knows no key.

@@ -12,7 +12,7 @@ import (
 	"postraft/dict/source"
 )
 
-// Originals implements proxy.Confirmer.
+// Originals implements proxy.Config.Catalog.
 func (k *Keeper) Originals() fallback.Originals {
 	return k.current.Load().originals
 }

@@ -57,7 +57,7 @@ type cachedKeys struct {
 	keys map[string]bool
 }
 
-// IsOverridden implements proxy.Overrider.
+// IsOverridden implements proxy.Config.Catalog.
 func (k *Keeper) IsOverridden(raftTable string, key []byte) bool {
 	machine := k.parts.Node.FSM()
 	state := machine.State()

@@ -38,7 +38,7 @@ func (k *Keeper) IsSuspect(table string) bool {
 }
 
 func (k *Keeper) isFailing(c fallback.Copy) bool {
-	return k.IsServerSuspect(c) || !k.parts.Proxy.UseOf(c).FailingSince.IsZero()
+	return k.parts.Readers.IsReaderFailing(c.Table) || !k.parts.Proxy.UseOf(c).FailingSince.IsZero()
 }
 
 // Lookup returns the answer of a table's copy. It fails if the copy is unavailable, or if the server has contradicted that answer.
@@ -49,7 +49,7 @@ func (k *Keeper) Lookup(table string, key []byte) (fallback.Answer, error) {
 		return fallback.Answer{}, err
 	}
 	answer, err := c.Lookup(state, key)
-	if err == nil && k.IsDisputed(c, key, answer) {
+	if err == nil && k.IsContradicted(c, key, answer) {
 		return fallback.Answer{}, fmt.Errorf("its fallback copy has an outdated answer for this key: %w", dict.ErrRetry)
 	}
 	return answer, err

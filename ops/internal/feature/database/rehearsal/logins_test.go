@@ -25,6 +25,10 @@ func (guardedOriginal) Has(string) bool         { return false }
 func (o guardedOriginal) MustAvoid(string) bool { return o.mustAvoid }
 func (guardedOriginal) NoteFailure(string)      {}
 
+func (guardedOriginal) IsOverridden(string, []byte) bool {
+	return false
+}
+
 func (guardedOriginal) Originals() fallback.Originals {
 	return fallback.Originals{"recipients": {Name: boxes}}
 }
