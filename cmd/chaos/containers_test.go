@@ -21,6 +21,7 @@ import (
 // TestContainers replaces five agents by new ones, again and again under load. Every third one is killed, and its host vanishes.
 // The others get SIGTERM. With FULL=1, each of the five is replaced once a minute for ten minutes.
 func TestContainers(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	f, l := newFleet(t, 11), &ledger{}
 	var running []*node

@@ -65,6 +65,7 @@ const withDocker0 = "ip -n $host link add docker0 up type bridge; ip -n $host ad
 
 // TestAgent_Address ensures that three hosts form a cluster without settings for their addresses, of whatever kind these are.
 func TestAgent_Address(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	for name, tt := range map[string]struct{ address, script string }{
 		"public":                {"203.0.113.%d", "cable; ip -n $host address add %s/24 dev eth0"},
@@ -114,6 +115,7 @@ func TestAgent_Address(t *testing.T) {
 // TestCheckConfig_Address ensures that the address that the other nodes use is printed, that one which they cannot reach is an
 // error, and that an agent starts with another one if there is any.
 func TestCheckConfig_Address(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	ownHosts(t)
 	hosts := filepath.Join(kit.ShortDir(t), "hosts")
@@ -209,6 +211,7 @@ const startsAgain = "restarting the node"
 // it goes back to the address that leads to them. An address that goes and comes back, and one that the host never had, make no
 // node start again.
 func TestAgent_AddressChanges(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	ownHosts(t)
 	secret := trust.NewSecret()
@@ -257,6 +260,7 @@ func TestAgent_AddressChanges(t *testing.T) {
 // TestAgent_WithoutDNS ensures that an agent starts while nobody knows the host name in advertise, with a warning, and takes the
 // address of that name once it is known.
 func TestAgent_WithoutDNS(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	ownHosts(t)
 	dir := kit.ShortDir(t)

@@ -11,10 +11,12 @@ import (
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
 	"postraft/cmd/internal/kit"
+	"postraft/dict/testkit"
 )
 
 // TestCheck_Summary ensures that a clean check tells a person what it has covered, and gives cron nothing to mail.
 func TestCheck_Summary(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	kit.NeedPostfixCommands(t)
 	dir := kit.ShortDir(t)

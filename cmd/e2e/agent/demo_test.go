@@ -105,6 +105,7 @@ func (b browser) expect(method, address, text string) {
 
 // TestDemo_LoginLink ensures that only the link of the current run logs in, and that a restart keeps the user's changes.
 func TestDemo_LoginLink(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	const loginForm = `name="token"`
 	dir := kit.ShortDir(t)
@@ -139,6 +140,7 @@ func TestDemo_LoginLink(t *testing.T) {
 
 // TestDemo_Route ensures that route follows the demo's main.cf, and gives the same answers with and without Postfix.
 func TestDemo_Route(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	postconf := postcmd.PostfixCommand("postconf")
 	if _, err := os.Stat(postconf); err != nil {

@@ -34,6 +34,7 @@ func (d demo) paste(t *testing.T, command string) (string, error) {
 // TestDemo_PrintedCommands ensures that the demo shows a Postfix lookup, that its commands work as printed, and that it starts
 // again after them.
 func TestDemo_PrintedCommands(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	d := startFullDemo(t, kit.ShortDir(t)+"/a b")
 	instructions := d.process.Out.String()

@@ -51,6 +51,7 @@ func asksAPI(address string) func() error {
 // TestAgent_Extras ensures that an agent starts without what lookups do not need, that its status says what it cannot do, and
 // that it does so as soon as the cause is gone.
 func TestAgent_Extras(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	for name, prepare := range map[string]func(t *testing.T, dir string) extra{
 		"port of the API": func(t *testing.T, _ string) extra {

@@ -27,6 +27,7 @@ func blockPort(t *testing.T, host, port string) {
 // nothing leads an operator to remove the relay. When its other port is blocked too, it looks like a host that is gone, and can be
 // removed. Package simulation tests that the warning lasts.
 func TestFirewall_Gossip(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	blockedNodes := testkit.Size(map[string]int{"leader": 0}, map[string]int{"leader": 0, "follower": 2})
 	for role, blocked := range blockedNodes {

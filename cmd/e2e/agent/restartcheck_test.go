@@ -87,6 +87,7 @@ func TestBadConfiguration(t *testing.T) {
 // TestStartChecks_Agree ensures that "check", --check-restart and --check-config report each fault with which the start then fails.
 // As root, it runs the agent as another user.
 func TestStartChecks_Agree(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	const nobody = 65534
 	dir := kit.ShortDir(t)

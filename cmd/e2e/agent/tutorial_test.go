@@ -40,6 +40,7 @@ func readTutorial(t *testing.T) []tutorialStep {
 
 // TestTutorial ensures that the commands of the tutorial print what it shows.
 func TestTutorial(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	steps := readTutorial(t)
 	if len(steps) == 0 {

@@ -89,6 +89,7 @@ func TestKeyring(t *testing.T) {
 // and with some that may not. It ensures that the output names those that disagree, and that it never advises what would undo
 // the last step.
 func TestKeyring_OfThreeRelays(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	for name, file := range map[string]string{
 		"files that the agent may write": "secret",

@@ -14,6 +14,7 @@ import (
 
 // TestImport_FirstStart ensures that an import waits for the cluster to form, for as long as it may take.
 func TestImport_FirstStart(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	relays := clitest.NewRelays(t, 2, "secret")
 	relays[0].Start()
@@ -42,6 +43,7 @@ func isExcused(exitCode int, took time.Duration) bool {
 
 // TestCommands_WhileTheAgentRestarts ensures that no command fails because the agent is restarted at that moment.
 func TestCommands_WhileTheAgentRestarts(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	relays := clitest.StartRelays(t, 3)
 	r := relays[0]

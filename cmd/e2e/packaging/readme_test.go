@@ -165,6 +165,7 @@ func TestReadme_AllCommandsTested(t *testing.T) {
 // TestReadme_FirstMinutes ensures that in a fresh checkout the linter tells a sound configuration from a broken one, and that the
 // demo serves its console and prints an alias that reaches it.
 func TestReadme_FirstMinutes(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	c := newCheckout(t)
 	c.compileInOriginal()

@@ -13,6 +13,7 @@ import (
 
 	"postraft/cmd/internal/kit"
 	"postraft/dict"
+	"postraft/dict/testkit"
 )
 
 // adoptable are the tables of a site: its files, by type and name.
@@ -77,6 +78,7 @@ type adoptDocument struct {
 // TestAdopt ensures that a site with tables of many types, some of them nested, comes onto raft tables by the lines
 // that postraft adopt prints, gets the same answers for every key before and after, and can go back.
 func TestAdopt(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	kit.NeedPostfix(t)
 	nodes := newCluster(t)

@@ -287,6 +287,7 @@ func TestAdoptApply_Restores(t *testing.T) {
 // TestAdoptApply_NewRelay ensures that a relay is connected although its alias file differs, and that it gets the raft tables and
 // mirrors that its main.cf already names.
 func TestAdoptApply_NewRelay(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	r := newRelay(t, map[string]string{"alias_maps": "lmdb:$config_directory/aliases"},
 		map[string]string{"lmdb:aliases": "postmaster: root\n"})
@@ -312,6 +313,7 @@ func TestAdoptApply_NewRelay(t *testing.T) {
 // TestAdoptApply_TypeIsGone ensures that a site whose database type was removed is migrated from the source text, and back to
 // another type.
 func TestAdoptApply_TypeIsGone(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	kit.NeedPostfix(t)
 	if !kit.IsPostfixPlugin(t, "lmdb") {
@@ -437,6 +439,7 @@ func TestAdoptApply_Source(t *testing.T) {
 // TestAdoptApply_NoMirrors ensures that a table gets no mirror that would be unsafe or that the agent cannot have, and that check
 // gives advice about a slow table without failing.
 func TestAdoptApply_NoMirrors(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	r := newRelay(t, map[string]string{
 		"alias_maps":    "lmdb:$config_directory/aliases",

@@ -75,6 +75,7 @@ func TestAdopt_PrivateMirror(t *testing.T) {
 
 // TestAdopt_OffersToWatch ensures that only a person is asked about a generated file, and that --yes warns instead.
 func TestAdopt_OffersToWatch(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	s := newFileSite(t, pipeLayout())
 	terminal := clitest.NewCLI(t, s.agent.Path("run"))

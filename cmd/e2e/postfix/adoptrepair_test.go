@@ -95,6 +95,7 @@ func newManagedRelay(t *testing.T) *relay {
 // TestAdoptRepair ensures that the command in a warning undoes what templates and old habits have done, without losing an entry, and
 // that the way back needs no agent and restores every byte.
 func TestAdoptRepair(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	r := newManagedRelay(t)
 	before := r.files()
@@ -181,6 +182,7 @@ func TestAdoptRepair_EachFile(t *testing.T) {
 // TestAdoptTemplate_WithoutRecord ensures that the lines for templates include the mirrors that no migration has recorded, such as those
 // set up by hand. Without its mirror, local(8) defers all mail.
 func TestAdoptTemplate_WithoutRecord(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	r := newManagedRelay(t)
 	r.apply("", "--yes --only virtual --only aliases", 0)
@@ -192,6 +194,7 @@ func TestAdoptTemplate_WithoutRecord(t *testing.T) {
 
 // TestAdoptApply_CopiedConfiguration ensures that --config-dir decides which instance is edited, whatever its main.cf says.
 func TestAdoptApply_CopiedConfiguration(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	r := newRelay(t, nil, map[string]string{"lmdb:virtual": "info@alias.test box@relay.test\n"})
 	other := t.TempDir()
@@ -278,6 +281,7 @@ func TestAdopt_UnmigratedMember(t *testing.T) {
 
 // TestAdoptRepair_CommandInAliases ensures that a repair, like the first migration, needs consent to let the agent's user run a command.
 func TestAdoptRepair_CommandInAliases(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	r := newManagedRelay(t)
 	r.apply("", "--yes --only alias_maps", 0)

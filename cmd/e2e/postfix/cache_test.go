@@ -248,6 +248,7 @@ func TestSharedCaches(t *testing.T) {
 // TestPostscreen_NoMajority ensures that postscreen greets all clients while its cache takes no updates, whether one new client a
 // second comes or 30 of them. It is a single process, which waits for each update.
 func TestPostscreen_NoMajority(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	kit.NeedPostfix(t)
 	nodes := newCluster(t)

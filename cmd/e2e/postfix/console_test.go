@@ -47,6 +47,7 @@ func (d desk) tasks() []task {
 // TestConsole ensures that each task of a help desk can be done with the keyboard, and that Postfix follows. The quick run does
 // each task on one screen, the long run on all.
 func TestConsole(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	kit.NeedPostfix(t)
 	api := fmt.Sprintf("127.0.0.1:%d", testkit.FreePorts(t, 1))

@@ -172,6 +172,7 @@ func awaitBans(t *testing.T, n *kit.Agent, want ...string) {
 // TestFail2ban ensures that a ban on one relay makes the Postfix of another one reject the client, until the jails of all relays have
 // lifted it or it expires. Bans outlast a restart of fail2ban and a loss of the quorum.
 func TestFail2ban(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	kit.NeedPostfix(t)
 	nodes := newCluster(t)

@@ -15,6 +15,7 @@ import (
 // TestMirror_NeedsReload ensures that without the packaged service, a change on any node names the relay that needs a reload, and
 // that the status of that relay asks for it until Postfix has been reloaded.
 func TestMirror_NeedsReload(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	kit.NeedPostfix(t)
 	p := newPostfix(t, t.TempDir(), testkit.FreePorts(t, 1))

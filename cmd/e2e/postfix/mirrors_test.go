@@ -80,6 +80,7 @@ func (r *relay) mustSend(recipient string) {
 
 // TestMirrors_Migration ensures that the mirrors of a migrated relay keep the guarantees.
 func TestMirrors_Migration(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	r := newMailboxRelay(t)
 	r.start()

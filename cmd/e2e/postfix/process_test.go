@@ -66,6 +66,7 @@ func (f *fixture) started(pid int) {
 // TestFrontEnd_Rests ensures that the front end, with and without the agent, neither spins nor
 // grows with 500 idle connections, and that a crash after some service is no "bad command startup".
 func TestFrontEnd_Rests(t *testing.T) {
+	testkit.Long(t)
 	f := newFixture(t, nil)
 	if err := f.found(); err != nil {
 		t.Fatal(err)

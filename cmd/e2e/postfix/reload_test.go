@@ -56,6 +56,7 @@ func (p *postfix) masterPID() int {
 
 // TestAdoptApply_LateReload ensures that the new tables are not requested from a proxymap(8) that does not approve them yet.
 func TestAdoptApply_LateReload(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	r := newRelay(t, map[string]string{"virtual_alias_maps": "proxy:lmdb:$config_directory/virtual"},
 		map[string]string{"lmdb:virtual": "info@alias.test box@relay.test\n"})

@@ -50,6 +50,7 @@ func (c *steadyClient) lookUpAlias() (bool, error) {
 // and started: nobody is told that a key is not found, nobody waits without end, no Postfix process ends and master(8) starts
 // each front end at once.
 func TestRestart_UnderTraffic(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	nodes, p, _ := newMailHost(t, (*postfix).collectLog)
 	agent := nodes[0]
@@ -111,6 +112,7 @@ func TestRestart_UnderTraffic(t *testing.T) {
 // TestRestart_Rolling ensures that a rolling restart of all nodes under load fails no lookup and loses no write.
 // TestNode_RollingRestart in package cluster checks how long writes wait.
 func TestRestart_Rolling(t *testing.T) {
+	testkit.Long(t)
 	nodes, p, _ := newMailHost(t, nil)
 	var stop atomic.Bool
 	var lookups, worst atomic.Int64

@@ -127,6 +127,7 @@ func randomChange(random *rand.Rand) []string {
 
 // TestSite_SameVerdict ensures that a change is judged against all relays wherever it is submitted, also while one of them is down.
 func TestSite_SameVerdict(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	mxPostfix, nodes := startMixedSite(t)
 	mx, outbound, bare := nodes[0], nodes[1], nodes[2]
@@ -212,6 +213,7 @@ func describesSite(t *testing.T, n *kit.Agent) {
 // TestSite_MissingFile ensures that check reports a missing file once for each relay that lacks it, and not for the other relays with
 // the same configuration.
 func TestSite_MissingFile(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	kit.NeedPostfix(t)
 	sink := newSink(t)

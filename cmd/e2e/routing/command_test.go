@@ -26,6 +26,7 @@ smtpd_recipient_restrictions = check_policy_service inet:127.0.0.1:12340
 // TestRoute_Command ensures that the command prints the verdict first, summarizes a large alias with few runs of postmap(1), and
 // chooses its exit code as documented.
 func TestRoute_Command(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	l := newLab(t)
 	l.reset()

@@ -17,6 +17,7 @@ import (
 	"postraft/cmd/internal/kit"
 	"postraft/dict"
 	"postraft/dict/pattern"
+	"postraft/dict/testkit"
 	"postraft/ops/api"
 	"postraft/ops/route"
 	"postraft/ops/tables"
@@ -31,6 +32,7 @@ type arrival struct {
 // TestEffects_LikePostfix ensures that a change of a sound site reports a problem exactly if real messages show harm that nobody has asked
 // for, and that the offline check agrees with the agent's. PROBLEM_SEED chooses other sites.
 func TestEffects_LikePostfix(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	seed, err := strconv.ParseUint(cmp.Or(os.Getenv("PROBLEM_SEED"), "1"), 10, 64)
 	kit.Must(t, err)

@@ -39,6 +39,7 @@ type experiment struct {
 // TestProblems_LikePostfix ensures that a change reports a problem exactly if a message that was delivered before, or one for
 // an alias that the change writes, now fails because of the tables. PROBLEM_SEED chooses other sites.
 func TestProblems_LikePostfix(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	seed, err := strconv.ParseUint(cmp.Or(os.Getenv("PROBLEM_SEED"), "1"), 10, 64)
 	kit.Must(t, err)

@@ -14,6 +14,7 @@ import (
 // TestRoute_LikePostfix ensures that route predicts the reply and the destination of every copy of real messages, with
 // random configurations. ROUTE_SEED chooses other ones.
 func TestRoute_LikePostfix(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	seed, err := strconv.ParseUint(cmp.Or(os.Getenv("ROUTE_SEED"), "1"), 10, 64)
 	kit.Must(t, err)

@@ -10,6 +10,7 @@ import (
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
 	"postraft/cmd/internal/kit"
+	"postraft/dict/testkit"
 )
 
 // startAlone returns a node that has formed a cluster of its own.
@@ -40,6 +41,7 @@ func (h *host) switchCluster(agent *kit.Child, invitation string) {
 // TestInit_RebuiltFirstHost ensures that the survivor of two nodes keeps its tables when the reinstalled first host invites it, and
 // that following the advice restores the cluster.
 func TestInit_RebuiltFirstHost(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	first, firstAgent := startFirst(t)
 	first.addAlias("info@example.com")

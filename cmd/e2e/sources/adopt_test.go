@@ -108,6 +108,7 @@ func TestAdopt_Plan(t *testing.T) {
 // TestAdopt_Import ensures that tables are imported and verified, again without harm, and that neither another table
 // of that name nor different answers go unnoticed.
 func TestAdopt_Import(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	site := newSite(t)
 	n := clitest.StartAgent(t)
@@ -215,6 +216,7 @@ func TestAdopt_Verify(t *testing.T) {
 // TestAdopt_Server ensures that a table on a server becomes a raft table that can follow it, with the same answers. A table
 // stays as it is if its query does not say how to ask for all entries, until the operator does.
 func TestAdopt_Server(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	site := newSite(t)
 	pg := startPostgreSQL(t)

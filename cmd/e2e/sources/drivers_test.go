@@ -11,6 +11,7 @@ import (
 	"postraft/dict"
 	"postraft/dict/source"
 	"postraft/dict/source/sourcetest"
+	"postraft/dict/testkit"
 )
 
 // An aliasServer is a server with a table of aliases, for any driver.
@@ -127,6 +128,7 @@ func (r *aliasReader) wantAnswers(settings string, want map[string]string) {
 
 // TestDrivers runs one suite against the driver in memory and the real ones, so that the simulated tests describe real servers.
 func TestDrivers(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	t.Run("memory", func(t *testing.T) {
 		testDriver(t, memoryAliasServer{t: t, database: sourcetest.NewDatabase()})
@@ -173,6 +175,7 @@ func testDriver(t *testing.T, server aliasServer) {
 // TestFallback_Outage ensures on each kind of server that known mail flows from a source and a copy while the server is down, and that
 // unknown recipients are deferred until it is back.
 func TestFallback_Outage(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	for _, kind := range hostingKinds() {
 		t.Run(kind, func(t *testing.T) {

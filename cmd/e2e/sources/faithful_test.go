@@ -42,6 +42,7 @@ func postmapQuery(t *testing.T, site, key, table string) string {
 // TestSource_SQLComparison ensures that a table has the values of an SQL server in Postfix's order, that only a repeatable order
 // changes it, and that source check fails for missing keys, another order, and a comparison without a value.
 func TestSource_SQLComparison(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	for _, c := range []struct {
 		kind, database, random string

@@ -251,6 +251,7 @@ func TestProtection_AbandonedQuery(t *testing.T) {
 // TestProtection_OnlyReads ensures that the server refuses the changes of Postfix's query and of one that is derived from it, however they
 // are made, and that a query which the operator has written still works.
 func TestProtection_OnlyReads(t *testing.T) {
+	testkit.Long(t)
 	forEachSQLServer(t, func(t *testing.T, s protectedServer) {
 		const count = "UPDATE used SET times = times + 1"
 		s.exec("CREATE TABLE used (times INT)", "INSERT INTO used VALUES (0)")

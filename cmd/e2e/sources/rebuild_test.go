@@ -15,6 +15,7 @@ import (
 
 // TestSource_RebuiltCluster ensures that a table does not freeze unnoticed in a cluster that was rebuilt without its source.
 func TestSource_RebuiltCluster(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	dir := kit.ShortDir(t)
 	lost := clitest.StartAgent(t, "--source", "s={command:/bin/echo k v}", "--snapshot-dir", dir, "--snapshot-every", "1s")

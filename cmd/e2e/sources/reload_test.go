@@ -16,6 +16,7 @@ import (
 // TestReload_TableJobs ensures that a reload adds, changes and removes sources, watched files and mirrors, together with their warnings
 // and their claims on tables.
 func TestReload_TableJobs(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	dir := kit.ShortDir(t)
 	write := func(name, text string) {

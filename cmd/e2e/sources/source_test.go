@@ -182,6 +182,7 @@ func TestSource_Kinds(t *testing.T) {
 // TestSource_Relays ensures that a change on the server shows on every relay, and that all relays continue to
 // answer Postfix with the last complete sync while the server has no space for its temporary files, or is down.
 func TestSource_Relays(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	rows := testkit.Size("2500", "20000") // too many to sort in 64 kB
 	last := "user" + rows + "@example.com"

@@ -18,6 +18,7 @@ import (
 // TestSource_Check ensures that source check names the keys for which a source and Postfix answer differently by the same file.
 // It also ensures that the check, the status and the log name a setting that has no effect.
 func TestSource_Check(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	site, pg, n := newSite(t), startPostgreSQL(t), clitest.StartAgent(t)
 	pg.exec("CREATE TABLE alias (address text PRIMARY KEY, goto text, active bool)",
@@ -106,6 +107,7 @@ func TestSource_Loss(t *testing.T) {
 
 // TestSource_Nothing ensures that a source without an entry makes no table either, unless its command prints a comment.
 func TestSource_Nothing(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	pg := startPostgreSQL(t)
 	file := pg.write("pgsql.cf", "hosts = "+pg.address+"\nuser = mail\npassword = "+clitest.ServerPassword+"\ndbname = postgres\n"+

@@ -62,6 +62,7 @@ func (s *slowSource) goesOn() { s.gate.Close() }
 // TestSource_OlderReading ensures that a slow reading undoes nothing that was done while it went on: neither a newer reading on
 // another node nor a forced change. A sync that begins after that undoes the forced change.
 func TestSource_OlderReading(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	s := newSlowSource(t, "old 1\n")
 	leader := clitest.StartAgent(t, "--source", "t="+s.setting(), "--source-interval", "1s", "--heartbeat-timeout", "2s")

@@ -17,6 +17,7 @@ import (
 
 // TestSource_OtherCluster ensures that a partner's relay follows tables of a site through changes, imports and failures.
 func TestSource_OtherCluster(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	apis := []string{testkit.FreePort(t), testkit.FreePort(t), testkit.FreePort(t)}
 	site := clitest.StartAgent(t, "--api", apis[2])
@@ -136,6 +137,7 @@ func TestSource_OtherCluster(t *testing.T) {
 
 // TestSource_LaggingRelay ensures that a relay that has missed changes is not believed, even if no other one answers.
 func TestSource_LaggingRelay(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	apis := []string{testkit.FreePort(t), testkit.FreePort(t)}
 	site := clitest.StartAgent(t, "--api", apis[0])
@@ -187,6 +189,7 @@ func TestSource_RemoteFile(t *testing.T) {
 
 // TestSource_OtherClusterIsStale ensures that the copy of a table is stale while its original is, and until it has the missing entries.
 func TestSource_OtherClusterIsStale(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	feed := filepath.Join(t.TempDir(), "feed")
 	clitest.WriteFile(t, feed, []byte("ann@example.com OK\n"))

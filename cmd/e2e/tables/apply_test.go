@@ -201,6 +201,7 @@ func TestExportAll_AppliesWithoutChange(t *testing.T) {
 
 // TestApply_Killed ensures that each node has all of an apply or none of it, whenever the agent that has received it is killed.
 func TestApply_Killed(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	relays := clitest.StartRelays(t, 3)
 	dir := newTableDir(t)

@@ -156,6 +156,7 @@ func (r *runaway) Read(p []byte) (int, error) {
 
 // TestInput_Limit ensures that each command stops reading at the limit of the agent, and refuses a larger file unread.
 func TestInput_Limit(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	const limit = 18 << 20
 	n := clitest.StartAgent(t, "--max-table-bytes", "9M")

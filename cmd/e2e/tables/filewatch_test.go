@@ -90,6 +90,7 @@ func TestAgent_WatchFile(t *testing.T) {
 // TestAgent_WatchFileRestart ensures that an agent that starts again undoes no change that was made since it has imported its
 // file, and imports a file that has changed meanwhile; and that a new node does not restore what its old copy says.
 func TestAgent_WatchFileRestart(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	path, copied := filepath.Join(t.TempDir(), "source"), filepath.Join(t.TempDir(), "copy")
 	write := func(path, text string) {
@@ -158,6 +159,7 @@ func TestAgent_WatchFileRestart(t *testing.T) {
 // TestAgent_WatchFileHeldBack ensures that the status names a file that is not imported because its table has other entries, also
 // after a restart, and until that is no longer so.
 func TestAgent_WatchFileHeldBack(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "source")
 	n := startAgentHeldBack(t, path)
@@ -181,6 +183,7 @@ func TestAgent_WatchFileHeldBack(t *testing.T) {
 // TestAgent_WatchFileEditedWhileOutdated ensures that no edit lets the rest of an outdated file overwrite the table, and that the file is
 // imported once it has caught up.
 func TestAgent_WatchFileEditedWhileOutdated(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "source")
 	n := startAgentHeldBack(t, path)
@@ -201,6 +204,7 @@ func TestAgent_WatchFileEditedWhileOutdated(t *testing.T) {
 
 // TestAgent_WatchFileNewCluster ensures that a node which moves to another cluster imports its file again: there is no such table.
 func TestAgent_WatchFileNewCluster(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "source")
 	if err := os.WriteFile(path, []byte("a 1\n"), 0o644); err != nil {

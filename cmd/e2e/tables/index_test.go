@@ -5,11 +5,13 @@ import (
 	"testing"
 
 	"postraft/cmd/e2e/internal/clitest"
+	"postraft/dict/testkit"
 	"postraft/fsm"
 )
 
 // TestPut_ReportsItsIndex ensures that the index in the result of a put is the one that undo takes, also beside other writers.
 func TestPut_ReportsItsIndex(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	n := clitest.StartAgent(t)
 	n.OK("table", "create", "t")

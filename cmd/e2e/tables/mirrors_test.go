@@ -16,6 +16,7 @@ import (
 // TestMirrors_Kept ensures that local tables follow a raft table, that Postfix reads them, that a failure is told and
 // tried again, and that nothing else stays in the directory.
 func TestMirrors_Kept(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	if _, err := exec.LookPath("postmap"); err != nil {
 		t.Skipf("no postmap: %v", err)

@@ -83,6 +83,7 @@ func TestNotes(t *testing.T) {
 
 // TestTemporary_WatchedFile ensures that a file changes the value underneath a temporary one, which then gives way to it.
 func TestTemporary_WatchedFile(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	path := filepath.Join(kit.ShortDir(t), "virtual")
 	clitest.WriteFile(t, path, []byte("a@x one@x\n"))
@@ -121,7 +122,7 @@ func TestTemporary_WatchedFile(t *testing.T) {
 
 // TestTemporary_Restart ensures that an entry expires once, even if its time comes while the whole cluster is down.
 func TestTemporary_Restart(t *testing.T) {
-	testkit.Slow(t)
+	testkit.Long(t)
 	t.Parallel()
 	relay := clitest.StartRelays(t, 1)[0]
 	importText(t, relay.CLI, "nets", "192.0.2.0/24 OK\n", "--type", "cidr")

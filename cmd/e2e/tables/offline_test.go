@@ -78,6 +78,7 @@ func TestOffline_LocalTables(t *testing.T) {
 
 // TestRoute_Expect ensures that each verdict can be expected, and is told from a similar one.
 func TestRoute_Expect(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	c, dir := newRepository(t, map[string]string{
 		"main.cf": offlineMainCF + "virtual_alias_maps = hash:/etc/postfix/virtual\ntransport_maps = hash:/etc/postfix/transport\n" +

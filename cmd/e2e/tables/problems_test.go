@@ -68,6 +68,7 @@ func startMailSite(t *testing.T, dir string, args ...string) *clitest.Node {
 
 // TestProblems_Commands ensures that every changing command reports its problems, has a dry run, and obeys the policy.
 func TestProblems_Commands(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	dir := kit.ShortDir(t)
 	config := filepath.Join(dir, "postraft.cf")

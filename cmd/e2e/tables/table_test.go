@@ -207,6 +207,7 @@ func TestTable_CutImport(t *testing.T) {
 // TestTable_DropAndBack ensures that the command which table drop names brings the table back, though other tables change on
 // other nodes meanwhile.
 func TestTable_DropAndBack(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	relays := clitest.StartRelays(t, 3)
 	n := clitest.NewCLI(t, relays[0].RunDir)

@@ -34,6 +34,7 @@ func inUTF16(text string) string {
 
 // TestTable_AsSaved ensures that a text gives the clean table or the name of the cause, however it was saved.
 func TestTable_AsSaved(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	n := clitest.StartAgent(t)
 	for typ, clean := range map[string]string{"hash": "a OK\n# c\nb x,\n y\n", "cidr": "192.0.2.0/24 OK\n# c\n::/0 REJECT\n",
@@ -71,6 +72,7 @@ func TestTable_AsSaved(t *testing.T) {
 
 // TestAgent_FilesAsSaved does the same for postraft.cf, a secret and an SQL file.
 func TestAgent_FilesAsSaved(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	c, dir, secret := clitest.NewCLI(t, kit.ShortDir(t)), kit.ShortDir(t), trust.NewSecret()
 	clean := map[string]string{"cf": "name = saved\nbootstrap_expect = 1\n", "secret": "# ours\n" + secret + "\n",

@@ -13,6 +13,7 @@ import (
 // TestProblems_ImportsTogether ensures that two tables with the policy "refuse" follow the renaming of a mailbox and its alias target,
 // whether they come from sources or files, on one node or two. A pair of changes that breaks mail is still refused.
 func TestProblems_ImportsTogether(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	const (
 		source = "--source={TABLE=command:/bin/cat DIR/TABLE}"

@@ -58,6 +58,7 @@ func TestRestore_Source(t *testing.T) {
 // TestPut_WatchFile ensures that a change of a table which a relay fills from a file is made, and that every relay says where the
 // file is that will undo it.
 func TestPut_WatchFile(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "source")
 	if err := os.WriteFile(path, []byte("a 1\n"), 0o644); err != nil {

@@ -14,6 +14,7 @@ import (
 
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/dict"
+	"postraft/dict/testkit"
 	"postraft/fsm"
 	"postraft/ops/api"
 )
@@ -50,8 +51,11 @@ func TestUpgrade_OldCommand(t *testing.T) {
 	if len(recordings) == 0 {
 		t.Fatal("there is no recording of an earlier release")
 	}
-	for _, recording := range recordings {
+	for i, recording := range recordings {
 		t.Run(filepath.Base(filepath.Dir(recording)), func(t *testing.T) {
+			if i%4 != 0 {
+				testkit.Long(t)
+			}
 			t.Parallel()
 			replay(t, clitest.StartAgent(t), recording, varyingInExchanges)
 		})
