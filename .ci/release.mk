@@ -36,7 +36,7 @@ testdata: ## record the data and the interfaces of VERSION for the upgrade tests
 
 # The checks before a release. Most of them need root on Debian.
 
-release-check: ## run the checks before a release (about an hour)
+release-check: ## run the checks before a release (over an hour)
 	@bash .ci/release-check
 
 GOVULNCHECK = golang.org/x/vuln/cmd/govulncheck@v1.11.0
