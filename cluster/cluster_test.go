@@ -61,10 +61,11 @@ func TestNode_ReadYourWrites(t *testing.T) {
 // TestNode_LeaderKilled ensures that a leader whose process ends costs no acknowledged write and no lookup. TestLeaderExit in
 // package simulation checks how long writes pause.
 func TestNode_LeaderKilled(t *testing.T) {
-	t.Parallel()
-	// On a slow disk the early election can fail. The next one waits for this timeout, so it must be far below testkit.Patience.
-	const timeout = 2 * time.Second
-	c := clustertest.New(t, 3, func(cfg *cluster.Config) { cfg.HeartbeatTimeout = timeout })
+	testkit.Simulate(t, testLeaderKilled)
+}
+
+func testLeaderKilled(t *testing.T) {
+	c := clustertest.New(t, 3, withLatency())
 	c.Leader().Create("t")
 	c.Agree()
 	followers := c.Followers()
@@ -90,9 +91,9 @@ func TestNode_LeaderKilled(t *testing.T) {
 				key := fmt.Sprintf("%d-%d", i, j)
 				if err := n.TryPut("t", key, key, testkit.Patience); err != nil {
 					t.Errorf("put: %v", err)
-				} else {
-					acked.Store(key, true)
+					return
 				}
+				acked.Store(key, true)
 			}
 		})
 		tasks.Go(func() {
@@ -100,7 +101,7 @@ func TestNode_LeaderKilled(t *testing.T) {
 				select {
 				case <-stop:
 					return
-				case <-tick: // not in a busy loop, which would starve the election on two cores
+				case <-tick:
 				}
 				if v, _, err := n.Lookup("t", "constant"); err != nil || string(v) != "1" {
 					t.Errorf("lookup: %q %v", v, err)
@@ -109,6 +110,12 @@ func TestNode_LeaderKilled(t *testing.T) {
 			}
 		})
 	}
+	c.Eventually("the leader has acknowledged writes", func() error {
+		if _, isAcked := acked.Load("0-2"); !isAcked {
+			return errors.New("fewer than three")
+		}
+		return nil
+	})
 	leader := c.Leader()
 	leader.Kill()
 	c.Leader()
@@ -364,17 +371,28 @@ func meanwhile(do func(i int) bool) (stop func()) {
 			}
 		}
 	})
-	return func() {
+	return sync.OnceFunc(func() {
 		close(stopped)
 		tasks.Wait()
-	}
+	})
+}
+
+// withLatency delays all messages between the nodes. On the simulated clock, a writer that never pauses would otherwise keep the time
+// from advancing.
+func withLatency() clustertest.Edit {
+	var links network
+	links.Delay(5 * time.Millisecond)
+	return links.Join
 }
 
 // TestNode_TransferLeader ensures that leadership goes where it is sent, asked from any node, and that writes
 // wait for it rather than fail.
 func TestNode_TransferLeader(t *testing.T) {
-	t.Parallel()
-	c := clustertest.New(t, 3)
+	testkit.Simulate(t, testTransferLeader)
+}
+
+func testTransferLeader(t *testing.T) {
+	c := clustertest.New(t, 3, withLatency())
 	c.Leader().Create("t")
 	ctx := context.Background()
 	stop := meanwhile(func(i int) bool {
@@ -384,6 +402,7 @@ func TestNode_TransferLeader(t *testing.T) {
 		}
 		return err == nil
 	})
+	defer stop()
 	for i := range 6 {
 		to := c.Nodes[i%3].Config.Name
 		if err := c.Nodes[(i+i/3)%3].TransferLeader(ctx, to); err != nil {
