@@ -96,3 +96,65 @@ func play(tables TablesState, story string) (View, Moment) {
 	}
 	return v, now
 }
+
+// TestView_CurrentAt ensures that a proof counts only once its entries are applied. Otherwise a node that hears the leader, but applies
+// nothing, would consider its tables younger than they are.
+func TestView_CurrentAt(t *testing.T) {
+	for story, want := range map[string]time.Duration{
+		"LL":      0,
+		"LpL":     time.Second,
+		"LbL":     0,
+		"LpLbL":   time.Second,
+		"LpLbLAL": 2 * time.Second,
+		"LpLzL":   time.Second,
+	} {
+		v, _ := play(Received, story)
+		if got := v.CurrentAt(); got != want {
+			t.Errorf("%s: the tables were current at %v, want %v", story, got, want)
+		}
+	}
+}
+
+// TestView_NeedsProof ensures that a node asks for a proof exactly when it has none that still counts.
+func TestView_NeedsProof(t *testing.T) {
+	for story, want := range map[string]bool{
+		"L":      true,
+		"Lp":     false,
+		"LpLLL":  false,
+		"LpLLLL": true,
+		"Lps":    true,
+		"Lsp":    true, // A proof for the very moment of a suspension may be from before it.
+	} {
+		v, now := play(Received, story)
+		if got := v.NeedsProof(now.Clock); got != want {
+			t.Errorf("%s: the node needs a proof: %t, want %t", story, got, want)
+		}
+	}
+}
+
+// TestView_AfterProgress ensures that a node without a leader defers lookups once another node reports a change that it lacks, unless both
+// have lost the leader at about the same time.
+func TestView_AfterProgress(t *testing.T) {
+	const cutOff = "LLLpLaaaaaaaaa" // The tables were last current ten seconds ago.
+	for name, test := range map[string]struct {
+		story string
+		other Progress
+		want  error
+	}{
+		"nothing is missing":            {story: cutOff, other: Progress{}},
+		"this node is current":          {story: "LpL", other: Progress{Changed: 1}},
+		"both were cut off together":    {story: cutOff, other: Progress{Changed: 1, CurrentAgo: new(9 * time.Second)}},
+		"the other was current later":   {story: cutOff, other: Progress{Changed: 1, CurrentAgo: new(8 * time.Second)}, want: ErrCannotCatchUp},
+		"the other has restarted since": {story: cutOff, other: Progress{Changed: 1}, want: ErrCannotCatchUp},
+		"this node has restarted since": {story: "aaaaa", other: Progress{Changed: 1, CurrentAgo: new(time.Hour)}, want: ErrCannotCatchUp},
+	} {
+		v, now := play(Received, test.story)
+		v = v.AfterProgress(now, test.other)
+		if err := v.Check(now); !errors.Is(err, test.want) {
+			t.Errorf("%s: %v, want %v", name, err, test.want)
+		}
+		if got := v.MayBeKnownBehind(); got != (test.want != nil) {
+			t.Errorf("%s: the node may be known to be behind: %t", name, got)
+		}
+	}
+}
