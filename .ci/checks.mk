@@ -1,4 +1,4 @@
-# The remaining stages of continuous integration, the random tests that run for as long as you like, and the benchmarks.
+# The remaining stages of CI and the release check, the random tests that run for as long as you like, and the benchmarks.
 # The Makefile includes this file.
 
 ROUNDS    ?= 10
@@ -48,7 +48,7 @@ site-test: servers ## send mail through a site under random faults for DURATION 
 	LONG=1 SITE_DURATION=$(DURATION) SITE_SEED=$(SEED) $(GO) test -v -count=1 -timeout 0 ./cmd/e2e/site
 
 explore: ## run SCENARIOS (2000) random membership changes and failures on a simulated network, starting at SEED
-	EXPLORE_SCENARIOS=$(SCENARIOS) EXPLORE_SEED=$(SEED) $(GO) test -count=1 -timeout 0 -run '^TestExplore$$' ./cluster/simulation
+	LONG=1 EXPLORE_SCENARIOS=$(SCENARIOS) EXPLORE_SEED=$(SEED) $(GO) test -count=1 -timeout 0 -run '^TestExplore$$' ./cluster/simulation
 
 fuzz: ## run each fuzz target for FUZZTIME (60s)
 	@set -e; for pkg in $$($(GO) list $(PKGS)); do \

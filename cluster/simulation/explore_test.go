@@ -14,6 +14,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/cluster/trust"
+	"postraft/dict/testkit"
 )
 
 const (
@@ -27,6 +28,9 @@ func TestExplore(t *testing.T) {
 	count := numberFromEnv(t, "EXPLORE_SCENARIOS", quickScenarios)
 	for seed := first; seed < first+count; seed++ {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+			if seed > first {
+				testkit.Long(t)
+			}
 			t.Parallel()
 			random := rand.New(rand.NewPCG(seed, 0))
 			simulate(t, randomSite(random), func(w *world) {

@@ -10,6 +10,7 @@ import (
 	"postraft/cluster"
 	"postraft/cluster/internal/simnet"
 	"postraft/dict"
+	"postraft/dict/testkit"
 )
 
 // A membershipCommand is an operator's command, prepared for one world.
@@ -58,6 +59,9 @@ func TestMembership_LateLeader(t *testing.T) {
 	for name, prepare := range membershipCommands() {
 		for late, isDelayed := range delays {
 			t.Run(name+"/"+late, func(t *testing.T) {
+				if late != "answer" {
+					testkit.Long(t)
+				}
 				t.Parallel()
 				simulate(t, site{expect: 4, voters: 5}, func(w *world) {
 					w.found()

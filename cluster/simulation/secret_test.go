@@ -73,6 +73,9 @@ func TestSecret_WrongAtRestart(t *testing.T) {
 		"large cluster": {expect: testkit.Size(10, 30), voters: 5},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if s.expect > 3 {
+				testkit.Long(t)
+			}
 			t.Parallel()
 			simulate(t, s, func(w *world) {
 				w.found()

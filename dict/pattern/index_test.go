@@ -207,12 +207,22 @@ func TestRules_EqualsScan(t *testing.T) {
 
 // TestRules_EqualsPostfix ensures that overlapping rules give the values of the genuine postmap, also for long keys.
 func TestRules_EqualsPostfix(t *testing.T) {
+	compareOverlappingRules(t, 2)
+}
+
+// TestRules_EqualsPostfixAtLength is TestRules_EqualsPostfix with more tables.
+func TestRules_EqualsPostfixAtLength(t *testing.T) {
+	testkit.Long(t)
+	compareOverlappingRules(t, testkit.Size(8, 100))
+}
+
+func compareOverlappingRules(t *testing.T, tables int) {
 	for _, typ := range allTypes {
 		t.Run(typ, func(t *testing.T) {
 			t.Parallel()
 			dir := postfixDir(t)
 			g := &generator{Rand: rand.New(rand.NewPCG(3, 5)), typ: typ}
-			for range rounds(t, testkit.Size(8, 100)) {
+			for range rounds(t, tables) {
 				text := g.overlappingTable()
 				keys := g.overlappingKeys(text, 100)
 				want, _, gaveUp := genuine(t, dir, typ, text, keys)

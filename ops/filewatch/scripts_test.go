@@ -222,6 +222,9 @@ func TestWatcher_NeverLosesARecipient(t *testing.T) {
 		for round := range testkit.Size(1, 10) {
 			seed := uint64(100*round + i)
 			t.Run(fmt.Sprintf("%s-seed-%d", tableType, seed), func(t *testing.T) {
+				if tableType != "hash" && tableType != "texthash" {
+					testkit.Long(t)
+				}
 				testkit.Simulate(t, func(t *testing.T) { runScripts(t, tableType, configDir, seed) })
 			})
 		}

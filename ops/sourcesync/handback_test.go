@@ -71,6 +71,9 @@ func (s *site) replaceReader() *clustertest.Node {
 func TestHandBack_Deletion(t *testing.T) {
 	for delay := time.Duration(0); delay <= 1500*time.Millisecond; delay += 150 * time.Millisecond {
 		t.Run(delay.String(), func(t *testing.T) {
+			if delay%(750*time.Millisecond) != 0 {
+				testkit.Long(t)
+			}
 			simulateDatabase(t, 3, func(s *site) {
 				s.define("copy", "db1", aliasQuery)
 				s.define("source", "db1", aliasDump)

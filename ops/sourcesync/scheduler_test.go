@@ -76,36 +76,44 @@ func TestScheduler_OwnInterval(t *testing.T) {
 // TestScheduler_SlowTable ensures that a slow query is synchronized without a failure, that it holds up no other table, and that it needs its
 // second connection only while it is slow.
 func TestScheduler_SlowTable(t *testing.T) {
-	for _, file := range []string{mailboxDump, mailboxQuery} {
-		simulateDatabase(t, 1, func(s *site) {
-			s.define("slow", "db1", file)
-			s.define("small", "db1", aliasDump)
-			listsAll := map[string]string{mailboxDump: "FROM mailbox", mailboxQuery: "`mailbox`"}
-			s.server.Delay(listsAll[file], 35*time.Second)
-			s.startAll()
-			testkit.Within(s.T, 100*time.Second, "the slow table is synchronized", func() error {
-				if problems := s.agent(s.Leader()).Problems(); len(problems) > 0 {
-					s.Fatalf("the problems are %+v", problems)
-				}
-				return s.check("slow", "box1@example.com", "box1/")
-			})
+	t.Run("source", func(t *testing.T) {
+		testSlowTable(t, mailboxDump)
+	})
+	t.Run("copy", func(t *testing.T) {
+		testkit.Long(t)
+		testSlowTable(t, mailboxQuery)
+	})
+}
 
-			for i := range 10 {
-				address := fmt.Sprintf("new%d@example.com", i)
-				s.server.Put("alias", address+" x@example.net")
-				s.within(3*time.Second, "small", address, "x@example.net")
-				time.Sleep(7 * time.Second)
+func testSlowTable(t *testing.T, file string) {
+	simulateDatabase(t, 1, func(s *site) {
+		s.define("slow", "db1", file)
+		s.define("small", "db1", aliasDump)
+		listsAll := map[string]string{mailboxDump: "FROM mailbox", mailboxQuery: "`mailbox`"}
+		s.server.Delay(listsAll[file], 35*time.Second)
+		s.startAll()
+		testkit.Within(s.T, 100*time.Second, "the slow table is synchronized", func() error {
+			if problems := s.agent(s.Leader()).Problems(); len(problems) > 0 {
+				s.Fatalf("the problems are %+v", problems)
 			}
-
-			s.server.Intercept(nil)
-			s.server.Put("mailbox", "eve@example.com example.com eve/")
-			time.Sleep(10 * time.Minute)
-			s.want("slow", "eve@example.com", "eve/")
-			if open := s.server.TakeUsage().OpenSessions; open != 1 {
-				s.Errorf("%s: there are still %d connections", file, open)
-			}
+			return s.check("slow", "box1@example.com", "box1/")
 		})
-	}
+
+		for i := range 10 {
+			address := fmt.Sprintf("new%d@example.com", i)
+			s.server.Put("alias", address+" x@example.net")
+			s.within(3*time.Second, "small", address, "x@example.net")
+			time.Sleep(7 * time.Second)
+		}
+
+		s.server.Intercept(nil)
+		s.server.Put("mailbox", "eve@example.com example.com eve/")
+		time.Sleep(10 * time.Minute)
+		s.want("slow", "eve@example.com", "eve/")
+		if open := s.server.TakeUsage().OpenSessions; open != 1 {
+			s.Errorf("%s: there are still %d connections", file, open)
+		}
+	})
 }
 
 // TestScheduler_SlowTableOnRequest ensures that "source sync" waits for a query that has become slow.

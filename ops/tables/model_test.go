@@ -306,6 +306,16 @@ func (s *scenario) step() {
 // TestOperations_LikeModel ensures that every operation treats values, notes and expiries as the manual says, that its dry run
 // predicts it, and that no writer of other keys starves it.
 func TestOperations_LikeModel(t *testing.T) {
+	testOperations(t, 60)
+}
+
+// TestOperations_LikeModelAtLength is TestOperations_LikeModel with more steps.
+func TestOperations_LikeModelAtLength(t *testing.T) {
+	testkit.Long(t)
+	testOperations(t, testkit.Size(250, 5000))
+}
+
+func testOperations(t *testing.T, steps int) {
 	for _, typ := range []string{dict.TypeHash, dict.TypeCIDR} {
 		t.Run(typ, func(t *testing.T) {
 			testkit.Simulate(t, func(t *testing.T) {
@@ -321,7 +331,7 @@ func TestOperations_LikeModel(t *testing.T) {
 				}
 				execute(t, s.node, s.importText()())
 				s.check("the first import")
-				for range testkit.Size(250, 5000) {
+				for range steps {
 					s.step()
 				}
 				s.checkCopies()

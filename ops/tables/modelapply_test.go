@@ -219,6 +219,9 @@ func (d *deployment) evictHistory() {
 func TestDeployments_LikeModel(t *testing.T) {
 	for _, typ := range []string{dict.TypeHash, dict.TypeCIDR} {
 		t.Run(typ, func(t *testing.T) {
+			if typ != dict.TypeHash {
+				testkit.Long(t)
+			}
 			testkit.Simulate(t, func(t *testing.T) {
 				d := &deployment{
 					T:      t,

@@ -119,6 +119,9 @@ func TestReviewFully_AgreesWithAudit(t *testing.T) {
 	t.Parallel()
 	for seed := range testkit.Size[uint64](5, 100) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			if seed > 0 {
+				testkit.Long(t)
+			}
 			t.Parallel()
 			compareRandomChanges(t, rand.New(rand.NewPCG(seed, 0)))
 		})
