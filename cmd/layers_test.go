@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -82,6 +83,27 @@ type sourceFile struct {
 // parseSources returns the Go files below the given top-level directories, without test data.
 func parseSources(t *testing.T, dirs ...string) []sourceFile {
 	t.Helper()
+	all, err := parseModule()
+	if err != nil {
+		t.Fatal(err)
+	}
+	var files []sourceFile
+	for _, dir := range dirs {
+		before := len(files)
+		for _, file := range all {
+			if under(file.path, dir) {
+				files = append(files, file)
+			}
+		}
+		if len(files) == before {
+			t.Fatalf("%s has no Go files", dir)
+		}
+	}
+	return files
+}
+
+// parseModule parses the Go files once for all tests, which must not change them.
+var parseModule = sync.OnceValues(func() ([]sourceFile, error) {
 	var files []sourceFile
 	module := os.DirFS("..")
 	visit := func(path string, entry fs.DirEntry, err error) error {
@@ -115,13 +137,13 @@ func parseSources(t *testing.T, dirs ...string) []sourceFile {
 		files = append(files, file)
 		return nil
 	}
-	for _, dir := range dirs {
+	for _, dir := range []string{"cluster", "cmd", "dict", "fsm", "ops", "proxy"} {
 		if err := fs.WalkDir(module, dir, visit); err != nil {
-			t.Fatal(err)
+			return nil, err
 		}
 	}
-	return files
-}
+	return files, nil
+})
 
 // TestImports_Rules ensures that the packages below ops follow importRules.
 func TestImports_Rules(t *testing.T) {
