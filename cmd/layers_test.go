@@ -45,6 +45,14 @@ var importRules = []importRule{
 		forbidden: []string{"postraft/ops/agent", "postraft/ops/adopt"},
 	},
 	{
+		statement: "the agent leaves decisions about mail, and the wiring within a feature, to the features",
+		packages:  []string{"ops/agent"},
+		forbidden: []string{"postraft/dict/stale", "postraft/dict/fallback", "postraft/dict/mailaddr", "postraft/fsm/standby",
+			"postraft/ops/route", "postraft/ops/filewatch", "postraft/ops/internal/feature/database/dbsettings",
+			"postraft/ops/internal/feature/database/dependency", "postraft/ops/internal/feature/database/fallbacks",
+			"postraft/ops/internal/feature/database/rehearsal"},
+	},
+	{
 		statement: "the model of Postfix works without a cluster",
 		packages:  []string{"ops/route", "ops/check", "ops/internal/postfix"},
 		except:    []string{"ops/internal/postfix/site"},

@@ -3,16 +3,22 @@ package proxy_test
 import (
 	"testing"
 
+	"postraft/dict/fallback"
 	"postraft/proxy"
 )
 
 // forEachStandIn runs a test for a migrated table and for a table with a fallback copy. Its function want checks the reply to a lookup.
 func forEachStandIn(t *testing.T, wrap func(*recordedSite) proxy.Fallbacks, test func(site *recordedSite, want func(key, reply string))) {
+	forEachConfiguredStandIn(t, func(site *recordedSite, config *proxy.Config) { config.Fallbacks = wrap(site) }, test)
+}
+
+// forEachConfiguredStandIn is forEachStandIn with any change of the server's configuration.
+func forEachConfiguredStandIn(t *testing.T, configure func(*recordedSite, *proxy.Config), test func(*recordedSite, func(key, reply string))) {
 	for _, table := range []string{"raft:boxes", "mysql:users"} {
 		t.Run(table, func(t *testing.T) {
 			site := &recordedSite{}
 			config := site.config()
-			config.Fallbacks = wrap(site)
+			configure(site, &config)
 			stock := listenAsStock(t, site.serveStock)
 			c := serve(t, config, func(svc *proxy.Service) {
 				svc.Write = false
@@ -80,5 +86,28 @@ func TestStandIn_DeletedDomain(t *testing.T) {
 		want("deleted@a.test", retry)
 		want("nobody@a.test", noKey)
 		want("ann@a.test", found("same"))
+	})
+}
+
+// A completeCatalog implements proxy.Config.Catalog.
+type completeCatalog struct{ siteWithDeletions }
+
+func (completeCatalog) CompareAnswers(_ fallback.Copy, _ []byte, _, _ fallback.Answer, _ error) {}
+
+func (completeCatalog) IsContradicted(_ fallback.Copy, key []byte, _ fallback.Answer) bool {
+	return string(key) == "moved@a.test"
+}
+
+// TestStandIn_Catalog ensures that the safeguards of Config.Catalog apply, even if Config.Fallbacks is set too.
+func TestStandIn_Catalog(t *testing.T) {
+	configure := func(site *recordedSite, config *proxy.Config) {
+		config.Catalog = completeCatalog{siteWithDeletions: siteWithDeletions{recordedSite: site}}
+	}
+	forEachConfiguredStandIn(t, configure, func(site *recordedSite, want func(key, reply string)) {
+		site.set(failing)
+		want("ann@a.test", found("same"))
+		want("nobody@a.test", noKey)
+		want("deleted@a.test", retry)
+		want("Moved@a.test", retry)
 	})
 }

@@ -55,7 +55,9 @@ type coreAgent struct {
 	*client.Client
 	gossip     string
 	postfixDir string
-	exitCh     chan error // receives the result of the run, and is closed then
+	configFile string
+	runCh      chan *agent // receives the agent of each run of the node
+	exitCh     chan error  // receives the result of the run, and is closed then
 }
 
 func startCoreAgent(t *testing.T, name string, flags ...string) coreAgent {
@@ -65,16 +67,18 @@ func startCoreAgent(t *testing.T, name string, flags ...string) coreAgent {
 		Client:     client.New(filepath.Join(dir, "run", api.AdminSocket), testkit.Patience),
 		gossip:     testkit.FreePort(t),
 		postfixDir: opstest.PostfixConfig(t, mainCF, opstest.SiteMasterCF),
+		configFile: filepath.Join(dir, "postraft.cf"),
+		runCh:      make(chan *agent, 2),
 		exitCh:     make(chan error, 1),
 	}
 	if err := os.Mkdir(filepath.Join(dir, "private"), 0o755); err != nil {
 		t.Fatal(err)
 	}
-	opstest.WriteOldFile(t, filepath.Join(dir, "postraft.cf"), "", 0o644)
+	opstest.WriteOldFile(t, a.configFile, "", 0o644)
 	opstest.WriteOldFile(t, filepath.Join(dir, "secret"), "c2VjcmV0c2VjcmV0c2VjcmV0c2VjcmV0c2VjcmV0MTI=\n", 0o600)
 	settings := config.New()
 	err := settings.Flags.Parse(append(flags,
-		"--name", name, "--config", dir+"/postraft.cf", "--secret-file", dir+"/secret", "--data-dir", dir+"/data", "--run-dir", dir+"/run",
+		"--name", name, "--config", a.configFile, "--secret-file", dir+"/secret", "--data-dir", dir+"/data", "--run-dir", dir+"/run",
 		"--bind", testkit.FreePort(t), "--gossip", a.gossip, "--http", "",
 		"--postfix-config", a.postfixDir, "--proxymap-socket", dir+"/private/proxymap"))
 	if err != nil {
@@ -88,7 +92,10 @@ func startCoreAgent(t *testing.T, name string, flags ...string) coreAgent {
 	t.Cleanup(p.logging.Close)
 	opstest.RunJobs(t, func(ctx context.Context) {
 		defer close(a.exitCh)
-		a.exitCh <- p.runWithRestarts(ctx, nil, func(*agent) extension { return noFeatures{} })
+		a.exitCh <- p.runWithRestarts(ctx, nil, func(core *agent) extension {
+			a.runCh <- core
+			return noFeatures{}
+		})
 	})
 	testkit.Eventually(t, name+" answers", func() error {
 		_, err := a.Status(t.Context())
@@ -152,6 +159,42 @@ func TestCore_Alone(t *testing.T) {
 		t.Errorf("the members are %+v: %v", members, err)
 	}
 	leader.wantAnswer(t, "ann@example.com")
+}
+
+// TestCore_ReloadSurvivesRestart ensures that a node restarts with the settings of the last successful reload, and with the warning about
+// a later one that has failed.
+func TestCore_ReloadSurvivesRestart(t *testing.T) {
+	t.Parallel()
+	a := startCoreAgent(t, "mx1", "--bootstrap-expect", "1")
+	first := <-a.runCh
+	reload := func(text string) error {
+		opstest.WriteOldFile(t, a.configFile, text, 0o644)
+		return configuration{reloadCh: first.reloadCh}.Reload(t.Context())
+	}
+	if err := reload("alias = hash:/accepted=virtual\n"); err != nil {
+		t.Fatal(err)
+	}
+	if err := reload("alias = hash:/refused=virtual\nnosuch = 1\n"); err == nil {
+		t.Fatal("an invalid file was reloaded")
+	}
+
+	first.fail(cluster.ErrRestart)
+	select {
+	case <-a.runCh:
+	case err := <-a.exitCh:
+		t.Fatalf("the agent has exited: %v", err)
+	}
+	a.awaitVoters(t, 1)
+	status, err := a.Status(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if want := []api.Alias{{Name: "hash:/accepted", Table: "virtual"}}; !slices.Equal(status.Aliases, want) {
+		t.Errorf("the aliases are %v, want %v", status.Aliases, want)
+	}
+	if !strings.Contains(strings.Join(status.Warnings, "\n"), "nosuch") {
+		t.Errorf("the warnings lack the failed reload: %q", status.Warnings)
+	}
 }
 
 func isServer(name string) func(cluster.Member) bool {

@@ -53,8 +53,8 @@ func (a *agent) serveSockets(ctx context.Context, readyCh <-chan struct{}) {
 
 // serveRemoteAPI serves the API and the console over HTTPS, unless the setting api is empty.
 func (a *agent) serveRemoteAPI(ctx context.Context) {
-	address := a.fixed.API
-	if address == "" {
+	hostPort := a.fixed.API
+	if hostPort == "" {
 		return
 	}
 	if !a.fixed.HasAPICertificate() {
@@ -63,15 +63,15 @@ func (a *agent) serveRemoteAPI(ctx context.Context) {
 	a.keepProxySecretCurrent(ctx)
 
 	listen := func(ctx context.Context) (net.Listener, error) {
-		listener, err := server.ListenTLS(ctx, address, a.certificate)
+		listener, err := server.ListenTLS(ctx, hostPort, a.certificate)
 		if err != nil {
 			return nil, err
 		}
-		a.log.Info("serving the HTTPS API", "address", address, "fingerprint", a.certificate.Fingerprint())
+		a.log.Info("serving the HTTPS API", "address", hostPort, "fingerprint", a.certificate.Fingerprint())
 		return listener, nil
 	}
 	serve := a.ensureServing(listen, a.apiServer.ServeRemote)
-	a.retryLoop(ctx, task.Failure{Setting: "api", Effect: "not listening on " + address}, func(ctx context.Context) error {
+	a.retryLoop(ctx, task.Failure{Setting: "api", Effect: "not listening on " + hostPort}, func(ctx context.Context) error {
 		// The files may become unusable while the port is open.
 		if _, err := a.certificate.Load(); err != nil {
 			return err

@@ -152,15 +152,15 @@ func (a *agent) newAutosave() *autosave.Saver {
 }
 
 // openAPI opens the admin socket.
-func (a *agent) openAPI(config server.Config) error {
+func (a *agent) openAPI(serverConfig server.Config) error {
 	a.certificate = a.fixed.APICertificate
 	if !a.fixed.HasAPICertificate() {
 		a.certificate = apicert.SelfSigned(a.fixed.Node.DataDir)
 	}
 	a.proxyLogin = a.fixed.ProxyLogin()
-	config.Proxy = a.proxyLogin
-	config.SocketPath = filepath.Join(a.fixed.RunDir, api.AdminSocket)
-	apiServer, err := server.Listen(config)
+	serverConfig.Proxy = a.proxyLogin
+	serverConfig.SocketPath = filepath.Join(a.fixed.RunDir, api.AdminSocket)
+	apiServer, err := server.Listen(serverConfig)
 	if err != nil {
 		return owner.DirectoryError(a.fixed.RunDir, err)
 	}

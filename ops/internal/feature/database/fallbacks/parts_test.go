@@ -2,6 +2,7 @@ package fallbacks_test
 
 import (
 	"context"
+	"testing"
 
 	"postraft/dict/fallback"
 	"postraft/dict/source"
@@ -89,4 +90,14 @@ func (p *fakeParts) IsLoginRefused(raftTable string) bool {
 
 func (p *fakeParts) UseOf(c fallback.Copy) proxy.CopyUse {
 	return p.useOf(c)
+}
+
+// TestKeeper_BeforeAttach ensures that the syncer may call a Keeper that has no parts yet. It does so when an agent starts while the table
+// of a database is empty.
+func TestKeeper_BeforeAttach(t *testing.T) {
+	keeper := fallbacks.New(nil)
+	keeper.Refresh()
+	if keeper.PrefersOriginal("boxes") || len(keeper.Copies()) > 0 {
+		t.Errorf("the keeper has the originals %v and the copies %v", keeper.Originals(), keeper.Copies())
+	}
 }
