@@ -28,20 +28,21 @@ const maxWarnings = 2000
 // A Node is a running member of a cluster. Its methods may be called from any goroutine.
 type Node struct {
 	*nodeBase
-	disk      *disk.Disk             // data directory, with raft's log and snapshots
-	identity  *trust.Identity        // secrets and certificates
-	fsm       *fsm.FSM               // the replicated tables
-	port      *peer.Port             // TCP port for the other nodes
-	members   *gossip.Members        // the nodes that gossip knows
-	raft      *raftNode              // this node's server in the raft cluster
-	peers     *peers                 // sends requests to other nodes
-	queue     *writequeue.Queue      // this node's writes, on their way to the leader
-	lookups   *lookupGuard           // decides whether lookups may be answered
-	survey    *survey                // finds conflicts with other agents
-	bootstrap *bootstrapper          // forms a new cluster
-	leader    atomic.Pointer[leader] // nil while this node does not lead
-	tasks     sync.WaitGroup
-	done      chan struct{} // closed when the node has ended
+	disk       *disk.Disk             // data directory, with raft's log and snapshots
+	identity   *trust.Identity        // secrets and certificates
+	fsm        *fsm.FSM               // the replicated tables
+	port       *peer.Port             // TCP port for the other nodes
+	members    *gossip.Members        // the nodes that gossip knows
+	raft       *raftNode              // this node's server in the raft cluster
+	peers      *peers                 // sends requests to other nodes
+	queue      *writequeue.Queue      // this node's writes, on their way to the leader
+	cacheQueue *writequeue.Queue      // the same for the caches of Postfix; see ApplyCache
+	lookups    *lookupGuard           // decides whether lookups may be answered
+	survey     *survey                // finds conflicts with other agents
+	bootstrap  *bootstrapper          // forms a new cluster
+	leader     atomic.Pointer[leader] // nil while this node does not lead
+	tasks      sync.WaitGroup
+	done       chan struct{} // closed when the node has ended
 
 	watched   atomic.Pointer[[]WatchedFile] // of this node
 	lastProbe atomic.Pointer[memberProbe]   // nil until the members have been listed
@@ -126,7 +127,8 @@ func (n *Node) start() (err error) {
 		return fmt.Errorf("start gossip on %s: %w", n.cfg.Gossip, err)
 	}
 	n.port.Serve(n.serveRequest) // last: a request may need any part
-	sender := newSender(n)
+	sender := newSender(n, n.queue)
+	cacheSender := newSender(n, n.cacheQueue)
 	for _, task := range []func(){
 		n.raft.transport.forwardRequests, n.leadWhenElected, n.survey.run,
 		n.Keys().watchCertificate, n.bootstrap.run, n.raft.limitLog, n.raft.keepSnapshotReadable,
@@ -135,6 +137,7 @@ func (n *Node) start() (err error) {
 		func() { n.disk.SaveClusterID(n.ctx) },
 		func() { n.members.Run(n.ctx) },
 		func() { sender.run(n.ctx) },
+		func() { cacheSender.run(n.ctx) },
 		n.lookups.tickUntilEnd, n.markReady, n.askForProofs, n.sendAddress, n.exchangeProgress,
 	} {
 		n.tasks.Go(task)
@@ -160,6 +163,7 @@ func (n *Node) connectParts() {
 	n.raft = &raftNode{nodeBase: n.nodeBase, fsm: n.fsm, disk: n.disk, reconfiguring: wait.NewLock()}
 	n.peers = &peers{id: n.id, raft: n.raft, members: n.members, port: n.port, serveRequest: n.serveRequest}
 	n.queue = writequeue.New()
+	n.cacheQueue = writequeue.New()
 	n.leaderIndex = &leaderIndex{peers: n.peers, asking: wait.NewLock()}
 	n.lookups = newLookupGuard(n.raft)
 	n.survey = &survey{nodeBase: n.nodeBase, raft: n.raft, peers: n.peers, lookups: n.lookups, ownInventory: n.inventory}

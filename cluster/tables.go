@@ -32,11 +32,16 @@ var ErrCannotCatchUp = freshness.ErrCannotCatchUp
 // CheckServing returns an error while this node must not answer lookups in a table. An empty name means the tables without a
 // max-staleness of their own.
 func (n *Node) CheckServing(table string) error {
+	return n.checkServing(n.maxStaleness(table))
+}
+
+// checkServing is CheckServing for a given limit of staleness, where 0 means no limit.
+func (n *Node) checkServing(limit time.Duration) error {
 	err := n.lookups.view.Load().Check(n.lookups.now())
 	if err != nil && !errors.Is(err, ErrCannotCatchUp) {
 		return err
 	}
-	if limit := n.maxStaleness(table); limit > 0 && n.raft.sinceContact() > limit {
+	if limit > 0 && n.raft.sinceContact() > limit {
 		return ErrStale
 	}
 	return err
@@ -45,12 +50,16 @@ func (n *Node) CheckServing(table string) error {
 // CheckServingStale is CheckServing for a caller that copes with stale tables, of which Outage tells it. A node that is behind may
 // answer such a caller, provided that its tables were once complete, and current within max-staleness.
 func (n *Node) CheckServingStale(table string) error {
-	err := n.CheckServing(table)
+	return n.checkServingStale(n.maxStaleness(table))
+}
+
+func (n *Node) checkServingStale(limit time.Duration) error {
+	err := n.checkServing(limit)
 	if !errors.Is(err, freshness.ErrBehind) {
 		return err
 	}
 	currentAt := n.lookups.view.Load().CurrentAt() // 0 after a start, when the age of the tables is unknown
-	if limit := n.maxStaleness(table); limit > 0 && (currentAt == 0 || n.uptime()-currentAt > limit) {
+	if limit > 0 && (currentAt == 0 || n.uptime()-currentAt > limit) {
 		return err
 	}
 	return nil
@@ -119,7 +128,7 @@ func (n *Node) FSM() *fsm.FSM { return n.fsm }
 
 // Barrier makes an empty write. When it returns nil, this node has applied every write that any node answered before the call.
 func (n *Node) Barrier(ctx context.Context) error {
-	_, err := n.write(ctx, &writequeue.Write{})
+	_, err := n.write(ctx, n.queue, &writequeue.Write{})
 	if errors.Is(err, dict.ErrUnknownOutcome) {
 		return fmt.Errorf("%w: the leader did not respond in time", ErrNoLeader)
 	}
@@ -130,22 +139,23 @@ func (n *Node) Barrier(ctx context.Context) error {
 // hint that a Barrier is worth its cost. It is false while this node's own writes are under way.
 func (n *Node) IsCatchingUp() bool {
 	queued, _ := n.queue.Load()
-	return queued == 0 && n.raft.LastIndex() > n.fsm.State().Index
+	queuedForCaches, _ := n.cacheQueue.Load()
+	return queued+queuedForCaches == 0 && n.raft.LastIndex() > n.fsm.State().Index
 }
 
 // Write updates or deletes one entry. It returns the result once this node has applied the change. The caller may reuse the
 // key and the value after Write has returned.
 func (n *Node) Write(ctx context.Context, op fsm.Op) (fsm.Result, error) {
 	op.Key, op.Value = bytes.Clone(op.Key), bytes.Clone(op.Value) // the batch may outlive a caller that gives up
-	return n.write(ctx, &writequeue.Write{Ops: []fsm.Op{op}, Bytes: len(op.Table) + len(op.Key) + len(op.Value) + opOverhead})
+	return n.write(ctx, n.queue, &writequeue.Write{Ops: []fsm.Op{op}, Bytes: len(op.Table) + len(op.Key) + len(op.Value) + opOverhead})
 }
 
 // Apply sends a command to the leader. It returns the result once this node has applied the command.
 func (n *Node) Apply(ctx context.Context, c *fsm.Command) (fsm.Result, error) {
-	return n.write(ctx, &writequeue.Write{Command: c, Bytes: c.Size()})
+	return n.write(ctx, n.queue, &writequeue.Write{Command: c, Bytes: c.Size()})
 }
 
-func (n *Node) write(ctx context.Context, w *writequeue.Write) (fsm.Result, error) {
+func (n *Node) write(ctx context.Context, queue *writequeue.Queue, w *writequeue.Write) (fsm.Result, error) {
 	if err := n.checkWrite(w); err != nil {
 		return fsm.Result{}, err
 	}
@@ -155,7 +165,7 @@ func (n *Node) write(ctx context.Context, w *writequeue.Write) (fsm.Result, erro
 		defer cancel()
 	}
 	w.Deadline, _ = ctx.Deadline()
-	result, err := n.queueWrite(ctx, w)
+	result, err := n.queueWrite(ctx, queue, w)
 	if errors.Is(err, ErrNoLeader) {
 		if disk := n.disk.Err(); disk != nil { // the reason why this node does not lead
 			err = fmt.Errorf("%w: %w", err, disk)

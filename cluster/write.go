@@ -5,8 +5,8 @@ package cluster
 // Invariant: a write is applied at most once, and its caller is told that nothing has happened only if the write is certainly in
 // no raft log. Whenever that is uncertain, the caller gets dict.ErrUnknownOutcome.
 //
-//  1. The caller adds its write to the node's queue, and waits (queueWrite).
-//  2. The node's one sender takes a batch of writes from the queue, as one command, and gives the command a new ID (sendBatch).
+//  1. The caller adds its write to a queue of the node, and waits (queueWrite).
+//  2. The queue's one sender takes a batch of writes from it, as one command, and gives the command a new ID (sendBatch).
 //  3. The sender proposes the command to the leader, and waits until this node has applied it (propose).
 //  4. If the effect is unknown, the sender proposes the same command again, perhaps to a new leader (proposeUntilKnown). That is
 //     safe, because the state machine applies each ID only once.
@@ -27,8 +27,8 @@ import (
 )
 
 // queueWrite queues a write and waits for its outcome. It gives the write up when ctx or the node ends.
-func (n *Node) queueWrite(ctx context.Context, w *writequeue.Write) (fsm.Result, error) {
-	err := n.queue.Add(w)
+func (n *Node) queueWrite(ctx context.Context, queue *writequeue.Queue, w *writequeue.Write) (fsm.Result, error) {
+	err := queue.Add(w)
 	if errors.Is(err, writequeue.ErrNoTimeLeft) {
 		return fsm.Result{}, fmt.Errorf("%w: %w", ErrNoLeader, err)
 	}
@@ -38,9 +38,9 @@ func (n *Node) queueWrite(ctx context.Context, w *writequeue.Write) (fsm.Result,
 	select {
 	case <-w.Ended():
 	case <-ctx.Done():
-		n.queue.GiveUp(w, context.Cause(ctx))
+		queue.GiveUp(w, context.Cause(ctx))
 	case <-n.ctx.Done():
-		n.queue.GiveUp(w, ErrClosed)
+		queue.GiveUp(w, ErrClosed)
 	}
 	outcome := w.Outcome()
 	return outcome.Result, errorOf(outcome)
@@ -84,9 +84,9 @@ type sender struct {
 	batchID  fsm.WriteID // of the current batch: the session of this sender, and the number of the batch
 }
 
-// newSender returns the sender of a node. Its session is random, so that no ID from before a restart is used again.
-func newSender(n *Node) *sender {
-	s := &sender{nodeName: n.cfg.Name, queue: n.queue, raft: n.raft, peers: n.peers}
+// newSender returns the sender of a queue. Its session is random, so that no ID from before a restart is used again.
+func newSender(n *Node, queue *writequeue.Queue) *sender {
+	s := &sender{nodeName: n.cfg.Name, queue: queue, raft: n.raft, peers: n.peers}
 	rand.Read(s.batchID.Session[:])
 	return s
 }

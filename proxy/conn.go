@@ -117,7 +117,7 @@ func (c *conn) answerList(list []byte, mode nonblock.Mode) error {
 	}
 	c.out = reply.Append(c.out, &r.Request)
 	c.batch.count(r, reply.Status)
-	if r.Op == wire.Open && reply.Status == wire.OK {
+	if r.Op == wire.Open && reply.Status == wire.OK && !r.usesCache() {
 		if err := c.createIfMissing(r.table); err != nil {
 			return err
 		}

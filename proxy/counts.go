@@ -17,6 +17,7 @@ type Counts struct {
 	Lookup   Latency
 	Write    Latency  // of updates and deletes
 	Denials  []Denial // of the tables that have not been served since, oldest first; their number is limited
+	Caches   CacheCounts
 }
 
 // ServiceCounts are the sums over all services of one name.
@@ -186,6 +187,9 @@ func (s *Server) Counts() Counts {
 	services := maps.Clone(c.services)
 	c.mu.Unlock()
 	all := Counts{Lookup: c.lookup.load(), Write: c.write.load(), Denials: s.denials.list()}
+	if s.cfg.Caches != nil {
+		all.Caches = s.cfg.Caches.Counts()
+	}
 	for _, name := range slices.Sorted(maps.Keys(services)) {
 		all.Services = append(all.Services, services[name].load(name))
 	}

@@ -8,9 +8,10 @@
 //	table.go     resolves the name of the table, and checks its approval
 //	request.go   passes each of the five requests to the backend of that table
 //
-// There are three backends:
+// There are four backends:
 //
 //	rafttable.go       raft:virtual, a table of the cluster, which is answered from memory
+//	cachetable.go      a raft table in which verify(8) or postscreen(8) keeps its cache; its writes are answered before the commit
 //	stocktable.go      any other type, such as mysql:/etc/postfix/boxes.cf, which is forwarded to the stock service
 //	migratedtable.go   a raft table that may have replaced an SQL or LDAP table; if so, lookups still go to that server first
 //
@@ -27,6 +28,7 @@
 //	wire        the format of requests and replies
 //	stock       the client of the stock service
 //	failover    who answers for an SQL or LDAP table; only it uses the packages breaker and sharing
+//	cachebuffer holds the writes to caches until the cluster has committed them
 //	eventloop   serves many connections from one goroutine
 //	nonblock    lets that loop and an ordinary goroutine run the same code
 //

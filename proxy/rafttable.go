@@ -150,11 +150,15 @@ func (t *raftTable) Key(r *wire.Request) []byte {
 	if r.Flags&dict.FoldFix == 0 || t.handle.Kind()&dict.Fixed == 0 {
 		return r.Key
 	}
-	buffer := t.session.keyBuffer[:0]
-	if folder, ok := t.handle.(dict.Folder); ok {
-		return folder.AppendFold(buffer, r.Key)
+	return appendFolded(t.session.keyBuffer[:0], r.Key, t.handle)
+}
+
+// appendFolded appends a key to dst, folded as the keys of a table are.
+func appendFolded(dst, key []byte, table Table) []byte {
+	if folder, ok := table.(dict.Folder); ok {
+		return folder.AppendFold(dst, key)
 	}
-	return dict.AppendFold(buffer, r.Key)
+	return dict.AppendFold(dst, key)
 }
 
 // Find searches the table for the key of a lookup. With nonblock.NoWait, it fails unless that takes only microseconds.

@@ -74,22 +74,26 @@ func (s *session) answer(r *request, mode nonblock.Mode) (wire.Reply, error) {
 
 	switch r.Op {
 	case wire.Open:
-		return r.table.backend.open(r)
+		return r.backend().open(r)
 	case wire.Lookup:
 		return s.lookup(r, mode)
 	case wire.Update:
-		return r.table.backend.update(r)
+		return r.backend().update(r)
 	case wire.Delete:
-		return r.table.backend.delete(r)
+		if r.table.cache != nil && !r.usesCache() {
+			r.table.cache.forget(r)
+		}
+		return r.backend().delete(r)
 	default:
-		return r.table.backend.sequence(r)
+		return r.backend().sequence(r)
 	}
 }
 
-// lookup asks the backend for a key. "Not found" can make Postfix reject mail, so that answer must pass a check.
+// lookup asks the backend for a key. "Not found" can make Postfix reject mail, so that answer must pass a check. In a cache, it only
+// causes another probe or test.
 func (s *session) lookup(r *request, mode nonblock.Mode) (wire.Reply, error) {
 	if !r.hasBackendReply {
-		reply, err := r.table.backend.lookup(r, mode)
+		reply, err := r.backend().lookup(r, mode)
 		if errors.Is(err, errInvalidKey) {
 			return wire.Reply{Status: wire.NoKey}, nil
 		}
@@ -99,7 +103,7 @@ func (s *session) lookup(r *request, mode nonblock.Mode) (wire.Reply, error) {
 		r.backendReply = reply
 		r.hasBackendReply = true
 	}
-	if r.backendReply.Status == wire.NoKey {
+	if r.backendReply.Status == wire.NoKey && !r.usesCache() {
 		return s.checkMiss(r, mode)
 	}
 	return r.backendReply, nil
@@ -136,6 +140,14 @@ func (s *session) unavailable(r *wire.Request) wire.Reply {
 // withKind returns the flags of a client with the kind that its table really has: dict.Fixed or dict.Pattern.
 func withKind(flags, kind dict.Flags) dict.Flags {
 	return flags&^(dict.Fixed|dict.Pattern) | kind
+}
+
+// backend returns the backend that answers the request, whose table must be resolved.
+func (r *request) backend() backend {
+	if r.usesCache() {
+		return r.table.cache
+	}
+	return r.table.backend
 }
 
 // resolved returns the request together with the names of its table.

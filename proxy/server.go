@@ -35,7 +35,7 @@ type Table interface {
 	Create(ctx context.Context) error
 
 	// WriteWithin returns how long a write that begins now may take; 0 means that it would be in vain. Config.WriteTimeout
-	// applies if it is shorter. Caches need a short time, because their clients have a single thread and wait for the reply.
+	// applies if it is shorter.
 	WriteWithin() time.Duration
 }
 
@@ -63,6 +63,9 @@ type Config struct {
 	// Catalog describes the raft tables that answer while an SQL or LDAP server is down. Unlike Fallbacks, it has no optional methods, so
 	// the compiler notices a missing safeguard. It is for postraft's own programs: its type is internal, and may gain methods.
 	Catalog failover.Catalog
+
+	// Caches answers verify(8) and postscreen(8); see cachetable.go. If it is nil, they wait for each commit like other clients.
+	Caches *CacheBuffer
 
 	// Mailboxes answers lag queries; see lagquery.go. If it is nil, they find every address.
 	Mailboxes MailboxChecker

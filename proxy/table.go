@@ -22,7 +22,8 @@ type table struct {
 	isDenied  bool // the table is not approved, or needs a Passthrough that the service lacks
 
 	backend  backend
-	local    *raftTable // the entries on this node; nil if the stock proxymap(8) answers
+	local    *raftTable  // the entries on this node; nil if the stock proxymap(8) answers
+	cache    *cacheTable // replaces backend for verify(8) and postscreen(8); nil unless this is a raft table of the write service
 	counters *tableCounters
 }
 
@@ -109,6 +110,9 @@ func (o *openTables) newRaftTable(name, raftName string) *table {
 	}
 	if cfg.Fallbacks != nil {
 		t.backend = migratedTable{raftTable: local} // Each lookup finds out whether the table really has an original.
+	}
+	if cfg.Caches != nil && o.session.service.Write {
+		t.cache = newCacheTable(local, cfg.Caches, raftName)
 	}
 	return t
 }

@@ -23,9 +23,15 @@ type agent struct {
 
 // startAgents starts agents that form a cluster, and waits until all of them serve.
 func (b *bench) startAgents(count int) []*agent {
+	agents := b.newAgents(count)
+	b.formCluster(agents)
+	return agents
+}
+
+// newAgents returns agents with a common secret, which have not been started.
+func (b *bench) newAgents(count int) []*agent {
 	secret := []byte(trust.NewSecret())
 	var agents []*agent
-	var addresses []string
 	for i := range count {
 		name := fmt.Sprint("n", i+1)
 		a := kit.NewAgent(b, kit.AgentConfig{Program: filepath.Join(b.bin, "postraft"), Name: name, Dir: b.path(name)})
@@ -33,17 +39,24 @@ func (b *bench) startAgents(count int) []*agent {
 		kit.Must(b, os.WriteFile(a.Secret, secret, 0o600))
 		kit.Must(b, os.WriteFile(a.Path("postraft.cf"), nil, 0o644)) // adopt --apply adds mirrors to it
 		agents = append(agents, &agent{Agent: a, bench: b, api: a.Admin(2 * time.Second)})
+	}
+	return agents
+}
+
+// formCluster starts new agents, and waits until all of them serve.
+func (b *bench) formCluster(agents []*agent) {
+	var addresses []string
+	for _, a := range agents {
 		addresses = append(addresses, a.Gossip)
 	}
 	for _, a := range agents {
 		a.Args = append(a.Args, "--config", a.Path("postraft.cf"),
-			"--join", strings.Join(addresses, ","), "--bootstrap-expect", fmt.Sprint(count),
+			"--join", strings.Join(addresses, ","), "--bootstrap-expect", fmt.Sprint(len(agents)),
 			"--proxymap-socket", a.Socket("proxymap"), "--proxywrite-socket", a.Socket("proxywrite"),
 			"--approve-all-raft", "--mail-version", "3.7")
 		a.Start()
 	}
 	b.awaitCluster(agents)
-	return agents
 }
 
 // stopAll ends agents before the end of the scenario, so that they do not disturb its later measurements.

@@ -27,6 +27,7 @@ func TestRun_Scenarios(t *testing.T) {
 		{os.Getenv("PATH"), "sql", `(?m)^  queries a message, at 1/s +[1-9]|^LEFT OUT: this scenario needs root`},
 		{os.Getenv("PATH"), "postfixadmin", `(?m)^  queries a message, at 1/s +[1-9]|^LEFT OUT: this scenario needs root`},
 		{os.Getenv("PATH"), "standby", `(?m)^  [1-9]\d*/s +[1-9]\d*/s |^LEFT OUT: this scenario needs root`},
+		{os.Getenv("PATH"), "caches", `(?m)^  1 +[1-9]\d*/s, p99 |^LEFT OUT: this scenario needs root`},
 		{bin, "updates", `(?m)^  256 +[1-9]\d*/s, p99 `}, // without etcd
 	} {
 		t.Setenv("PATH", test.path)

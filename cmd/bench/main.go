@@ -37,6 +37,7 @@ var scenarios = []scenario{
 	{"lookups", "lookups a second in a table of 100000 entries, beside the stock proxymap(8) over lmdb", lookups},
 	{"patterns", "lookups a second in large cidr, pcre and regexp tables, beside the stock proxymap(8)", patterns},
 	{"updates", "updates a second that two of three servers have on disk, beside etcd", updates},
+	{"caches", "new clients of postscreen(8) and new addresses of verify(8) a second, with a distant leader, beside btree:", sharedCaches},
 	{"import", "time to import a million lines into three agents, beside postmap(1), which makes one lmdb database", importTable},
 	{"export", "time and memory to export a million entries from a snapshot file, beside their import", exportSnapshot},
 	{"memory", "memory of an agent whose table has a million entries", memory},
@@ -61,7 +62,7 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	flags.IntVar(&o.rounds, "rounds", 5, "how often each figure is measured")
 	flags.IntVar(&o.runs, "runs", 1, "how often each scenario is run, with new processes and files")
 	flags.DurationVar(&o.time, "time", 1500*time.Millisecond, "how long lookups and updates are counted in each round")
-	flags.IntVar(&o.messages, "messages", 3000, "how many messages are sent in each round; site sends a third of that")
+	flags.IntVar(&o.messages, "messages", 3000, "how many messages are sent in each round; site and caches send a third of that")
 	flags.IntVar(&o.mailboxes, "mailboxes", 20_000, "how many mailboxes an SQL site has; large has ten times that")
 	flags.StringVar(&o.bin, "bin", "bin", "`directory` of the program postraft")
 	flags.StringVar(&o.releaseBin, "release", "bin/release", "`directory` of the programs of the last release")

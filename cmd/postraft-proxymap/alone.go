@@ -1,7 +1,8 @@
 package main
 
 // Without an agent, the front end runs the proxymap server itself. Other table types go to the stock service as always. Raft tables
-// are answered from the standby copy if master.cf has --standby, and otherwise with RETRY.
+// are answered from the standby copy if master.cf has --standby, and otherwise with RETRY. With that option, verify(8) and postscreen(8)
+// get empty caches in the memory of this process, so they probe addresses and test clients again.
 //
 // The process opens its files as root, drops its privileges, and only then parses the copy. The agent accepts sockets from root
 // only, so this process exits when the agent is back, and the next one hands the sockets over.
@@ -99,19 +100,26 @@ func (s *service) newOwnServer(why error) (*proxy.Server, error) {
 	}
 
 	tables := unavailableTables(errors.New("the agent is down"))
-	if s.wantsStandby() {
+	var caches *proxy.CacheBuffer
+	switch {
+	case s.wantsStandby():
 		tables = stored.load(s.env.ConfigDir)
 		tables.originals = s.loadOriginals(stored)
 		outage.Outage = tables.describe(outage.Since)
 		s.warnIfUnrecorded(outage.Save())
 		s.warn(outage.String() + "; " + withAdvice(why))
-	} else {
+	case s.opts.Standby:
+		caches = proxy.NewCacheBuffer(nil, proxy.DefaultCacheBufferBytes)
+		s.warn("starting with empty, local caches for verify(8) and postscreen(8), and deferring other requests for raft tables: " +
+			withAdvice(why))
+	default:
 		s.warn("deferring requests for raft tables: " + withAdvice(why))
 	}
 	server := proxy.New(proxy.Config{
 		Tables:           tables,
 		Misses:           tables,
 		Catalog:          tables,
+		Caches:           caches,
 		PatternsFile:     filepath.Join(s.runDir(), proxy.PatternsFile),
 		PatternsReadOnly: true,
 	})

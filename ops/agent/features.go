@@ -19,6 +19,7 @@ import (
 	"postraft/ops/internal/access/auth"
 	"postraft/ops/internal/feature/adopted"
 	"postraft/ops/internal/feature/bans"
+	"postraft/ops/internal/feature/caches"
 	"postraft/ops/internal/feature/database"
 	"postraft/ops/internal/feature/mirror"
 	"postraft/ops/internal/feature/stale/staleness"
@@ -49,8 +50,9 @@ type features struct {
 	databases *database.Manager // synchronizes tables from their sources, and prepares for outages of SQL and LDAP servers
 	mirrors   *mirror.Set       // writes raft tables to local files
 
-	// extendProxy creates this one.
+	// extendProxy creates these.
 	staleness *staleness.Guard // defers unknown recipients while a table may lack changes
+	caches    *caches.Caches   // buffers the writes of verify(8) and postscreen(8)
 
 	// openService creates the rest.
 	banQueue     *bans.Queue          // keeps the bans of fail2ban until the cluster has them
@@ -95,10 +97,12 @@ func (f *features) extendNode(nodeConfig *cluster.Config) {
 func (f *features) extendProxy(proxyConfig *proxy.Config) {
 	f.staleness = f.newStalenessGuard()
 	f.mirrors.Attach(f.core.node, f.core.board, f.staleness)
+	f.caches = caches.New(f.core.node.Node, f.core.fixed.MaxMemory)
 
 	proxyConfig.Misses = f.staleness
 	proxyConfig.Catalog = f.databases.Fallbacks()
 	proxyConfig.Mailboxes = f.mirrors
+	proxyConfig.Caches = f.caches.Buffer()
 }
 
 func (f *features) openService(serviceConfig service.Config) server.Config {
@@ -116,6 +120,7 @@ func (f *features) openService(serviceConfig service.Config) server.Config {
 		databases:     f.databases,
 		migrations:    f.migrations,
 		banQueue:      f.banQueue,
+		caches:        f.caches,
 		checkSettings: func() []error { return preflight.CheckRunning(core.current) },
 	})
 	f.relayHandler = relayHandler
@@ -147,6 +152,7 @@ func (f *features) jobs() []func(context.Context) {
 		f.databases.Run,
 		f.mirrors.Run,
 		f.staleness.Run,
+		f.caches.Run,
 		f.commitBans,
 		f.checkMigrations,
 		f.watchedFiles.Run,
@@ -171,7 +177,7 @@ func (f *features) canEndStandby() bool {
 }
 
 func (f *features) featureWarnings() []api.Warning {
-	return slices.Concat(f.migrations.Warnings(), f.mirrors.Warnings())
+	return slices.Concat(f.migrations.Warnings(), f.mirrors.Warnings(), f.caches.Warnings())
 }
 
 func (f *features) addStatus(status *api.Status) {

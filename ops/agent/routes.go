@@ -12,6 +12,7 @@ import (
 	"postraft/ops/internal/board"
 	"postraft/ops/internal/feature/adopted"
 	"postraft/ops/internal/feature/bans"
+	"postraft/ops/internal/feature/caches"
 	"postraft/ops/internal/feature/console"
 	"postraft/ops/internal/feature/database"
 	"postraft/ops/internal/feature/helpdesk"
@@ -36,6 +37,7 @@ type requestParts struct {
 	databases     *database.Manager
 	migrations    adopted.Tracker
 	banQueue      *bans.Queue
+	caches        *caches.Caches
 	checkSettings func() []error
 }
 
@@ -68,6 +70,9 @@ func withFeatures(core service.Config, parts requestParts) (server.Config, clust
 	}
 	if parts.databases != nil {
 		core.Advisers = append(core.Advisers, parts.databases.AdviseOnForcedDeletions())
+	}
+	if parts.caches != nil {
+		core.Advisers = append(core.Advisers, parts.caches.NewAdviser)
 	}
 	endpoints := []apiv1.Endpoints{
 		reviewer.Endpoints(reporter.Warnings),

@@ -33,6 +33,10 @@ type Status struct {
 	APIFingerprint string            `json:"api_fingerprint,omitempty"`
 	APICertificate *CertificateState `json:"api_certificate,omitempty"`
 
+	// TablesMemoryBytes and MaxTableBytes repeat TableMemory for clients. Agents before version 1.9 leave them zero.
+	TablesMemoryBytes int64 `json:"tables_memory_bytes,omitzero"`
+	MaxTableBytes     int64 `json:"max_table_bytes,omitzero"`
+
 	// These two repeat Staleness and AppliedIndex under the names used before version 1.0.
 	LastContactSeconds float64 `json:"last_contact_seconds"`
 	TablesIndex        uint64  `json:"tables_index"`
@@ -54,6 +58,8 @@ func NewStatus(n tables.Node) Status {
 		LastContactMS:      node.Staleness.Milliseconds(),
 		LastContactSeconds: node.Staleness.Seconds(),
 		TablesIndex:        node.AppliedIndex,
+		TablesMemoryBytes:  node.TableMemory.Taken,
+		MaxTableBytes:      node.TableMemory.Limit,
 		Aliases:            []Alias{},
 		Mirrors:            []MirrorState{},
 	}

@@ -113,6 +113,12 @@ func (s *Site) SlowTables(tables Tables, names []string) []string {
 	return settings.SlowTables(s.site, tables, names)
 }
 
+// UnlimitedCaches returns a notice for each of the named tables, or of all, in which Postfix keeps a cache that has no max-entries.
+// suggested is the limit that the notice advises.
+func (s *Site) UnlimitedCaches(tables Tables, names []string, suggested int64) []string {
+	return settings.UnlimitedCaches(s.site, tables, names, suggested)
+}
+
 // OpenOffline reads the configuration and the directory of tables. Other files are read when they are needed. For a syntax error in
 // the configuration, the error is an *api.Error whose Review has the problem.
 func OpenOffline(ctx context.Context, dirs OfflineDirs) (*Offline, error) {

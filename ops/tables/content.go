@@ -64,7 +64,7 @@ func (p *Plan) addContent(c content) (*TableChange, changeset.Counts, error) {
 		// The keys and the setting must change atomically.
 		table = p.addReplacement(c.table, fsm.ActionRestore, c.after)
 		p.Read(c.table)
-	case c.before != nil && changed.Total() == 0:
+	case c.before != nil && changed.Total() == 0 && !p.replacesPostfixCache(c):
 		table = p.addEdit(c.table, changeset.None)
 	case c.before == nil || dict.IsPattern(c.after.Type) || p.prefersWhole(c, changed):
 		table = p.addReplacement(c.table, c.action, c.after)
@@ -104,13 +104,30 @@ func (c content) changesFolding() bool {
 	return c.before != nil && c.before.Settings.NoUTF8 != c.after.Settings.NoUTF8
 }
 
-// prefersWhole reports whether a hash table is better replaced than edited. The history of a replacement does not list its entries,
-// which a caller with a precondition has seen and may want to undo one by one.
-func (p *Plan) prefersWhole(c content, changed changeset.Counts) bool {
-	if !c.isAbsolute || p.isConditional || p.node.hasDomains() {
+// replacesPostfixCache reports whether an operator imports or restores a cache of verify(8) or postscreen(8). That is committed even if no
+// entry differs, because it makes the relays discard the writes that they have buffered for the cache.
+func (p *Plan) replacesPostfixCache(c content) bool {
+	isByOperator := p.way == fsm.WayImport || p.way == fsm.WayRestore
+	if !isByOperator || !isCache(c.before) || !p.mayReplaceWhole(c) {
 		return false
 	}
-	if p.attempt == afterConflict {
+	settings := c.before.Settings
+	isCreatedByDaemon := settings.IsCache() && settings.WriteDeadline == dict.CacheWriteDeadline
+	return isCreatedByDaemon || p.useOf != nil && p.useOf(c.table) == CacheUse
+}
+
+// mayReplaceWhole reports whether a content may be sent as a whole. The history of a replacement does not list its entries, which a caller
+// with a precondition has seen and may want to undo one by one.
+func (p *Plan) mayReplaceWhole(c content) bool {
+	return c.isAbsolute && !p.isConditional && !p.node.hasDomains()
+}
+
+// prefersWhole reports whether a hash table is better replaced than edited. An edit without changes would commit nothing.
+func (p *Plan) prefersWhole(c content, changed changeset.Counts) bool {
+	if !p.mayReplaceWhole(c) {
+		return false
+	}
+	if p.attempt == afterConflict || changed.Total() == 0 {
 		return true
 	}
 	return changed.Bytes > cmp.Or(c.merged, c.after.Table).Bytes()/2 && !changeset.HasAny(c.items)

@@ -13,7 +13,7 @@ import (
 )
 
 // TestTable_WriteDeadline ensures that without a quorum, twenty updates of a cache together wait for a tenth of a second, and those
-// of another table for five seconds. postscreen(8) greets no client while it waits for an update.
+// of another table for five seconds. smtp(8) delivers no mail while it waits for an update.
 func TestTable_WriteDeadline(t *testing.T) {
 	for name, test := range map[string]struct {
 		settings dict.Settings

@@ -20,10 +20,11 @@ func (p *Plan) addEdit(name string, changes iter.Seq[fsm.Change]) *TableChange {
 		isWritten = func(change fsm.Change) bool { return change.New != nil || changeset.IsEffective(change) }
 	}
 	table := &TableChange{
-		Name:    name,
-		plan:    p,
-		changes: changeset.Filter(changes, changeset.IsEffective),
-		payload: commit.Table{Name: name, Before: p.Peek(name), Action: fsm.ActionEdit, Writes: changeset.Filter(changes, isWritten)},
+		Name:      name,
+		plan:      p,
+		changes:   changeset.Filter(changes, changeset.IsEffective),
+		requested: changes,
+		payload:   commit.Table{Name: name, Before: p.Peek(name), Action: fsm.ActionEdit, Writes: changeset.Filter(changes, isWritten)},
 	}
 	p.Tables = append(p.Tables, table)
 	return table

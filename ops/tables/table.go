@@ -13,7 +13,7 @@ import (
 	"postraft/fsm"
 )
 
-// A Table is the handle through which Postfix reads a raft table and maintains its caches. The
+// A Table is the handle through which Postfix reads a raft table, and postmap(1) updates it. The
 // table need not exist. Table implements dict.Reader and dict.Writer.
 //
 // Writes through a Table take the short path: they do not pass through Node.Execute.
@@ -175,7 +175,8 @@ func (t *Table) write(ctx context.Context, op fsm.Op) (fsm.OpStatus, error) {
 	return result.OpStatus(t.name)
 }
 
-// Create creates an empty hash table for one of Postfix's caches, unless the table exists.
+// Create creates an empty hash table for a client of proxywrite, unless the table exists. It sets no limits, because the client may be
+// postmap(1), whose entries must stay.
 func (t *Table) Create(ctx context.Context) error {
 	create := &fsm.Create{
 		Table:    t.name,

@@ -30,6 +30,8 @@ type TableChange struct {
 	changes iter.Seq[fsm.Change] // for the text of a pattern table, the lines that differ
 	payload commit.Table
 
+	requested iter.Seq[fsm.Change] // of an edit: changes, together with those that have no effect
+
 	limits *importLimits // nil unless the change is an import, a sync, an apply, a restore, or a limit that evicts entries
 }
 
@@ -95,6 +97,20 @@ func (t *TableChange) Writes() iter.Seq2[[]byte, []byte] {
 	return func(yield func(key, value []byte) bool) {
 		for change := range fsm.ByLayer(t.changes) {
 			if !yield(change.Key, change.New) {
+				return
+			}
+		}
+	}
+}
+
+// RequestedDeletions yields the keys that an edit deletes, including those that the table does not have.
+func (t *TableChange) RequestedDeletions() iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		if t.requested == nil {
+			return
+		}
+		for change := range t.requested {
+			if change.New == nil && !yield(change.Key) {
 				return
 			}
 		}

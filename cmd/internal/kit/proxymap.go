@@ -26,7 +26,7 @@ const (
 // The flags that Postfix's daemons send with their requests.
 const (
 	lookupFlags dict.Flags = 540736
-	writeFlags  dict.Flags = 590208
+	writeFlags  dict.Flags = 524672 // as smtp(8) does; unlike verify(8) and postscreen(8), it gets OK only after the commit
 )
 
 // ErrNotSent says that a request was not sent, so it certainly had no effect.

@@ -13,16 +13,13 @@ import (
 	"postraft/ops/adopt/internal/verify"
 	"postraft/ops/api"
 	"postraft/ops/client"
+	"postraft/ops/internal/cachesettings"
 	"postraft/ops/tables"
 	"postraft/proxy/postcmd"
 )
 
 // An import replaces the whole content of a raft table, which other relays may be using. So it starts only when all conflicts of the
 // plan are settled.
-
-// cacheLife is the expire-after of shared caches. It is longer than the default lifetime of any cache entry in Postfix:
-// the longest is smtp_sasl_auth_cache_time with 90 days.
-const cacheLife = 92 * dict.Day
 
 // Import creates the raft tables. Call Compare first. Import changes nothing if CheckConflicts fails.
 func Import(ctx context.Context, p *plan.Plan, agent *client.Client) error {
@@ -37,12 +34,7 @@ func Import(ctx context.Context, p *plan.Plan, agent *client.Client) error {
 		case t.OnlyComments && !p.Options.Replace && t.PublishedAs == "":
 			t.Counts = tables.ImportResult{} // The raft table keeps its comments.
 		case t.SkipsEntries && t.State == plan.Absent:
-			err = agent.ChangeTable(ctx, &fsm.Create{
-				Table:        t.RaftTable,
-				Type:         dict.TypeHash,
-				MustNotExist: true,
-				Settings:     dict.Settings{ExpireAfter: cacheLife},
-			})
+			err = createCache(ctx, agent, t.RaftTable)
 		case !t.SkipsEntries:
 			err = importEntries(ctx, p, agent, t)
 		}
@@ -55,6 +47,20 @@ func Import(ctx context.Context, p *plan.Plan, agent *client.Client) error {
 		t.State = plan.Equal
 	}
 	return nil
+}
+
+// createCache creates an empty table with limits that suit the memory of the cluster.
+func createCache(ctx context.Context, agent *client.Client, name string) error {
+	status, err := agent.Status(ctx)
+	if err != nil {
+		return err
+	}
+	return agent.ChangeTable(ctx, &fsm.Create{
+		Table:        name,
+		Type:         dict.TypeHash,
+		MustNotExist: true,
+		Settings:     cachesettings.New(status.TablesMemoryBytes, status.MaxTableBytes),
+	})
 }
 
 // importEntries fills the raft table of t. During an upgrade, the cluster may refuse two features. The import is then repeated without

@@ -59,10 +59,18 @@ const (
 	admitsOnFailure = "postscreen(8) skips the rest of its access list when a lookup fails, and lets denied clients in"
 )
 
-// cacheNotes has advice for the caches that Postfix cleans up itself.
+// sharedRefusals is the warning for the cache in which smtp(8) or lmtp(8) remembers the passwords that a server has refused.
+const sharedRefusals = "warning: if a server refuses the login of one relay, all relays stop trying that password, and defer the mail " +
+	"for that server; to keep this cache local, add --except "
+
+// cacheNotes says what sharing a cache means, by parameter.
 var cacheNotes = map[string]string{
-	"address_verify_map":   "old entries expire: set address_verify_cache_cleanup_interval = 0",
-	"postscreen_cache_map": "old entries expire: set postscreen_cache_cleanup_interval = 0",
+	"address_verify_map": "without a quorum, this relay shares its results later; on standby, it starts with an empty cache and probes " +
+		"addresses again; old entries expire, so set address_verify_cache_cleanup_interval = 0",
+	"postscreen_cache_map": "without a quorum, this relay shares its results later; on standby, it starts with an empty cache and tests " +
+		"clients again; old entries expire, so set postscreen_cache_cleanup_interval = 0",
+	"smtp_sasl_auth_cache_name": sharedRefusals + "smtp_sasl_auth_cache_name",
+	"lmtp_sasl_auth_cache_name": sharedRefusals + "lmtp_sasl_auth_cache_name",
 }
 
 // catalogPolicy returns the policy that follows from the catalog. With the zero policy, tables can become raft tables.

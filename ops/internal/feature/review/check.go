@@ -12,6 +12,7 @@ import (
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/check"
+	"postraft/ops/internal/cachesettings"
 	"postraft/ops/internal/postfix/dbfile"
 	"postraft/ops/internal/postfix/mta"
 	"postraft/ops/internal/postfix/site"
@@ -43,6 +44,11 @@ func (r *Reviewer) currentTables() (check.Tables, error) {
 		table, _ := state.Table(name)
 		return table
 	}, nil
+}
+
+// suggestedCacheEntries returns the max-entries for an existing cache. The memory in use does not count, because that cache may fill it.
+func (r *Reviewer) suggestedCacheEntries() int64 {
+	return cachesettings.New(0, r.config.Node.TableMemory().Limit).MaxEntries
 }
 
 // Check returns the problems of the named tables, or of the whole site. This node checks the raft tables once for each group of relays.
@@ -106,6 +112,7 @@ func (r *Reviewer) Check(ctx context.Context, viewer Viewer, names []string, own
 	}
 	if viewer.HasAllRights() {
 		found.Notices = append(found.Notices, opened.SlowTables(tables, names)...)
+		found.Notices = append(found.Notices, opened.UnlimitedCaches(tables, names, r.suggestedCacheEntries())...)
 		found.Notices = append(found.Notices, opened.MirrorAdvice(names)...)
 		found.Notices = append(found.Notices, r.fallbackNotices()...)
 	} else if len(names) == 0 && !viewer.IsRestricted() {

@@ -145,6 +145,12 @@ func writeProxymapMetrics(w metricWriter, counts proxy.Counts) {
 	w.histogram("lookup_duration_seconds", "Time from the arrival of a lookup to its reply.", counts.Lookup)
 	w.histogram("write_duration_seconds", "Time from the arrival of an update or delete to its reply.", counts.Write)
 
+	caches := counts.Caches
+	w.counter("cache_buffered_writes_total", "Writes of verify(8) and postscreen(8) that the local buffer has accepted.", caches.Buffered)
+	w.counter("cache_dropped_writes_total", "Buffered writes that were discarded because the buffer was full.", caches.Dropped)
+	w.gauge("cache_waiting_writes", "Buffered writes that the cluster has not committed yet.", float64(caches.Waiting))
+	w.gauge("cache_buffer_bytes", "Estimated memory used by the buffer of cache writes.", float64(caches.Bytes))
+
 	for _, service := range counts.Services {
 		serviceLabel := label{"service", service.Name}
 		w.gauge("proxymap_connections", "Open connections from Postfix processes.", float64(service.Open), serviceLabel)

@@ -1,0 +1,175 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"net/smtp"
+	"net/textproto"
+	"sync"
+	"time"
+
+	"postraft/cmd/internal/kit"
+	"postraft/dict"
+	"postraft/dict/testkit"
+)
+
+// gatewayMainCF has the prefix of the table names as its first argument, and that prefix without "proxy:" as its second.
+const gatewayMainCF = `myhostname = gateway.example.com
+mydestination =
+mynetworks = 192.0.2.1
+inet_interfaces = 127.0.0.1
+inet_protocols = ipv4
+alias_maps =
+local_recipient_maps =
+smtpd_peername_lookup = no
+smtpd_client_event_limit_exceptions = static:all
+smtpd_error_sleep_time = 0
+smtpd_soft_error_limit = 1000000
+smtpd_hard_error_limit = 1000000
+smtpd_recipient_limit = 1000000
+in_flow_delay = 0
+relay_domains = example.net
+relay_transport = discard
+smtpd_recipient_restrictions = reject_unverified_recipient
+address_verify_map = %[1]sverify
+address_verify_poll_count = 1
+address_verify_cache_cleanup_interval = 0
+postscreen_cache_map = %[1]spostscreen
+postscreen_cache_cleanup_interval = 0
+postscreen_greet_wait = 1s
+postscreen_pre_queue_limit = 1000
+postscreen_post_queue_limit = 1000
+default_process_limit = 1000
+proxy_write_maps = $address_verify_map $postscreen_cache_map proxy:%[2]sclient
+`
+
+// gatewayServices complete relayMasterCF. The arguments are the address of postscreen(8) and the command of the service proxywrite.
+const gatewayServices = `%s inet n - n - 1 postscreen
+smtpd pass - - n - 8 smtpd
+verify unix - - n - 1 verify
+proxywrite unix - - n - 1 %s
+`
+
+const (
+	screenedSessions = 500 // postscreen(8) makes each new client wait for a second, so it needs many at a time
+	verifySessions   = 8
+	sessionTimeout   = 5 * time.Minute
+)
+
+// A gateway is a private Postfix instance that tests new clients with postscreen(8), and probes new recipients with verify(8).
+type gateway struct {
+	*kit.Postfix
+	tablePrefix string // without "proxy:"
+	postscreen  string // its TCP address
+	smtpd       string // the address of an SMTP service without postscreen(8)
+
+	// These count what the workloads have used, so that each round has new ones.
+	clients   int
+	addresses int
+}
+
+// startGateway starts a gateway whose caches have names with a prefix such as "proxy:raft:". proxywrite is the command of that service.
+func (b *bench) startGateway(tablePrefix, proxywrite string) *gateway {
+	g := &gateway{
+		Postfix:     b.newPostfix(),
+		tablePrefix: dict.TrimProxy(tablePrefix),
+		postscreen:  testkit.FreePort(b),
+		smtpd:       testkit.FreePort(b),
+	}
+	g.Write("main.cf", g.BaseSettings()+fmt.Sprintf(gatewayMainCF, tablePrefix, g.tablePrefix))
+	g.Write("master.cf", fmt.Sprintf(relayMasterCF, g.smtpd, "-", "proxymap")+fmt.Sprintf(gatewayServices, g.postscreen, proxywrite))
+	kit.Must(b, g.TryStart())
+	return g
+}
+
+// admitNewClients connects from loopback addresses that postscreen(8) has not seen, and returns when smtpd(8) has greeted all of them.
+func (g *gateway) admitNewClients(count int) error {
+	first := g.clients
+	g.clients += count
+	return inSessions(screenedSessions, first, count, func(numbers []int) error {
+		for _, number := range numbers {
+			client, err := dialSMTP(g.postscreen, net.IPv4(127, byte(1+number>>16), byte(number>>8), byte(number)))
+			if err != nil {
+				return err
+			}
+			client.Close()
+		}
+		return nil
+	})
+}
+
+// verifyNewAddresses returns when smtpd(8) has accepted recipients that verify(8) had not seen.
+func (g *gateway) verifyNewAddresses(count int) error {
+	first := g.addresses
+	g.addresses += count
+	return inSessions(verifySessions, first, count, g.offerRecipients)
+}
+
+// offerRecipients offers each recipient until it is accepted. The first offer gets 450, and starts the probe.
+func (g *gateway) offerRecipients(numbers []int) error {
+	client, err := dialSMTP(g.smtpd, net.IPv4(127, 0, 0, 1))
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	if err := client.Mail("sender@example.org"); err != nil {
+		return err
+	}
+	for len(numbers) > 0 {
+		number := numbers[0]
+		numbers = numbers[1:]
+		err := client.Rcpt(fmt.Sprintf("user%d@example.net", number))
+		if reply, isReply := errors.AsType[*textproto.Error](err); isReply && reply.Code == 450 {
+			numbers = append(numbers, number)
+		} else if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// dialSMTP connects from a local address, and waits for the greeting.
+func dialSMTP(address string, from net.IP) (*smtp.Client, error) {
+	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: from}}
+	conn, err := dialer.Dial("tcp", address)
+	if err != nil {
+		return nil, err
+	}
+	conn.SetDeadline(time.Now().Add(sessionTimeout))
+	return smtp.NewClient(conn, "gateway.example.com")
+}
+
+// inSessions divides count numbers, beginning with first, among concurrent sessions. It returns the error of one that has failed.
+func inSessions(sessions, first, count int, session func(numbers []int) error) error {
+	shares := make([][]int, min(sessions, count))
+	for i := range count {
+		shares[i%sessions] = append(shares[i%sessions], first+i)
+	}
+	failuresCh := make(chan error, len(shares))
+	var running sync.WaitGroup
+	for _, share := range shares {
+		running.Go(func() {
+			if err := session(share); err != nil {
+				failuresCh <- err
+			}
+		})
+	}
+	running.Wait()
+	close(failuresCh)
+	return <-failuresCh
+}
+
+func (g *gateway) connectCacheClient(int) (requester, error) {
+	conn, err := dialProxymap(g.Path("q/private/proxywrite"), g.tablePrefix+"client")
+	return cacheClient{proxymapConn: conn}, err
+}
+
+// A cacheClient updates a table as postscreen(8) does, with the flags DUP_REPLACE, SYNC_UPDATE and OPEN_LOCK.
+type cacheClient struct{ *proxymapConn }
+
+func (c cacheClient) request(entry int) error {
+	key := net.IPv4(10, byte(entry>>16), byte(entry>>8), byte(entry)).String()
+	value := fmt.Sprintf("%d;1;1;1;1", time.Now().Unix())
+	return c.ask([]string{"request", "update", "table", c.table, "flags", "65920", "key", key, "value", value}, kit.StatusOK)
+}

@@ -1,0 +1,70 @@
+// Package caches shares the caches of verify(8) and postscreen(8) between relays.
+//
+// These daemons must never wait for the cluster, so the proxymap server answers them from a local proxy.CacheBuffer. This package connects
+// that buffer to a node:
+//
+//	replica.go     lets the buffer read the node's raft tables
+//	forwarder.go   sends the buffered writes to the leader
+//	deletions.go   removes the keys that an operator deletes
+package caches
+
+import (
+	"context"
+	"time"
+
+	"postraft/cluster"
+	"postraft/ops/api"
+	"postraft/proxy"
+)
+
+const (
+	// memoryShare limits the buffer of a small agent to this fraction of its memory.
+	memoryShare = 16
+
+	// maxFailureAge is how long the forwarding may fail in spite of a leader, before the status reports it.
+	maxFailureAge = 10 * time.Second
+)
+
+// Caches owns the buffer of one relay. Its methods may be called from any goroutine.
+type Caches struct {
+	replica   *replica
+	buffer    *proxy.CacheBuffer
+	forwarder *forwarder
+}
+
+// New returns an empty buffer in front of the tables of a node. memory is that of the agent in bytes, or 0 if it is unknown.
+func New(node *cluster.Node, memory int64) *Caches {
+	maxBytes := int64(proxy.DefaultCacheBufferBytes)
+	if memory > 0 {
+		maxBytes = min(maxBytes, memory/memoryShare)
+	}
+	tables := newReplica(node)
+	buffer := proxy.NewCacheBuffer(tables, int(maxBytes))
+	return &Caches{replica: tables, buffer: buffer, forwarder: newForwarder(node, buffer)}
+}
+
+// Buffer returns the value for proxy.Config.Caches.
+func (c *Caches) Buffer() *proxy.CacheBuffer {
+	return c.buffer
+}
+
+// Run sends the buffered writes to the leader. When ctx ends, it briefly tries to send the rest, so the node should still be open then.
+func (c *Caches) Run(ctx context.Context) {
+	c.forwarder.run(ctx)
+}
+
+// Warnings reports a buffer that does not drain although there is a leader. A missing leader has its own warning.
+func (c *Caches) Warnings() []api.Warning {
+	failure := c.forwarder.failure.Load()
+	if failure == nil || time.Since(failure.since) < maxFailureAge || !c.forwarder.hasLeader() {
+		return nil
+	}
+	return []api.Warning{{
+		Kind:   api.WarnTables,
+		Text:   "the buffered cache writes of verify(8) and postscreen(8) do not reach the other relays",
+		Since:  failure.since,
+		Cause:  failure.err.Error(),
+		Advice: failure.advice(),
+		Impact: api.ImpactNone,
+	}}
+}

@@ -1,0 +1,119 @@
+package proxy
+
+// This file serves the daemons that keep a cache in a raft table, such as verify(8) with address_verify_map = proxy:raft:verify_cache.
+//
+// Such a daemon has one thread, and waits for each reply. So its writes go into a local buffer, which answers at once and is sent to the
+// leader later. Every other client of the same table, such as postmap(1), sees only the raft table, and gets OK only after the commit.
+
+import (
+	"context"
+	"time"
+
+	"postraft/dict"
+	"postraft/proxy/internal/cachebuffer"
+	"postraft/proxy/internal/wire"
+)
+
+// DefaultCacheBufferBytes is enough for about 40,000 writes.
+const DefaultCacheBufferBytes = 16 << 20
+
+type (
+	// A CacheBuffer holds the writes of verify(8) and postscreen(8) until its owner has sent them to the leader.
+	CacheBuffer = cachebuffer.Buffer
+
+	// CacheTables are the raft tables behind a CacheBuffer.
+	CacheTables = cachebuffer.Tables
+
+	// A CacheWrite is an update or a deletion that a CacheBuffer hands to its owner.
+	CacheWrite = cachebuffer.Write
+
+	// CacheCounts describe a CacheBuffer.
+	CacheCounts = cachebuffer.Counts
+)
+
+// NewCacheBuffer returns a buffer for Config.Caches that takes at most maxBytes of memory. If tables is nil, the buffer is the whole cache.
+func NewCacheBuffer(tables CacheTables, maxBytes int) *CacheBuffer {
+	return cachebuffer.New(tables, maxBytes)
+}
+
+// openLock is DICT_FLAG_OPEN_LOCK. Only verify(8), postscreen(8) and tlsmgr(8) set it, to claim their cache for as long as they run.
+const openLock dict.Flags = 1 << 16
+
+// usesCache reports whether the buffer answers a request. Each request is tested, because a client that reconnects does not open its table
+// again. Postfix 3.11 sends openLock among the instance flags, and earlier versions among the flags of the request.
+func (r *request) usesCache() bool {
+	isFromDaemon := (r.Flags|r.InstanceFlags)&openLock != 0
+	return isFromDaemon && r.table.cache != nil && r.table.local.handle.Kind() == dict.Fixed
+}
+
+// A cacheTable is the backend for such requests. It checks and answers them as a raftTable does, but its handle is the buffer.
+type cacheTable struct {
+	*raftTable
+	buffered bufferedTable
+}
+
+// newCacheTable puts a buffer in front of a raft table.
+func newCacheTable(committed *raftTable, buffer *CacheBuffer, raftName string) *cacheTable {
+	buffered := bufferedTable{buffer: buffer, name: raftName, committed: committed.handle}
+	return &cacheTable{
+		raftTable: &raftTable{session: committed.session, name: committed.name, handle: buffered},
+		buffered:  buffered,
+	}
+}
+
+// open also has a missing table created, in the background.
+func (t *cacheTable) open(r *request) (wire.Reply, error) {
+	t.create()
+	return t.raftTable.open(r)
+}
+
+// forget removes the key of another client's deletion from the buffer, where a daemon would otherwise still find it.
+func (t *cacheTable) forget(r *request) {
+	t.buffered.buffer.Forget(t.buffered.name, t.Key(&r.Request))
+}
+
+// A bufferedTable implements Table for one table of a CacheBuffer. None of its methods waits, so they ignore their contexts.
+type bufferedTable struct {
+	buffer    *CacheBuffer
+	name      string // of the raft table, such as verify_cache
+	committed Table
+}
+
+var _ dict.Folder = bufferedTable{}
+
+func (t bufferedTable) Lookup(key []byte) (value []byte, found bool, err error) {
+	return t.buffer.Lookup(t.name, key)
+}
+
+func (t bufferedTable) Next(after []byte) (key, value []byte, found bool, err error) {
+	return t.buffer.Next(t.name, after)
+}
+
+func (t bufferedTable) Update(_ context.Context, key, value []byte) error {
+	return t.buffer.Update(t.name, key, value)
+}
+
+func (t bufferedTable) Delete(_ context.Context, key []byte) (found bool, err error) {
+	return t.buffer.Delete(t.name, key)
+}
+
+func (t bufferedTable) DeleteIf(_ context.Context, key, seen []byte) (found bool, err error) {
+	return t.buffer.DeleteIf(t.name, key, seen)
+}
+
+func (t bufferedTable) Create(context.Context) error {
+	t.buffer.Need(t.name)
+	return nil
+}
+
+func (t bufferedTable) AppendFold(dst, key []byte) []byte {
+	return appendFolded(dst, key, t.committed)
+}
+
+func (t bufferedTable) Kind() dict.Flags {
+	return dict.Fixed
+}
+
+func (t bufferedTable) WriteWithin() time.Duration {
+	return 0
+}

@@ -1,0 +1,82 @@
+package proxy_test
+
+// In these tests, a bar stands for the NUL that ends each name and value of the protocol. The statuses are 0 for OK, 1 for NOKEY and 2 for
+// RETRY. postscreen(8) sends the flags 65920, which include DICT_FLAG_OPEN_LOCK.
+
+import (
+	"slices"
+	"testing"
+
+	"postraft/dict"
+	"postraft/dict/stale"
+	"postraft/proxy"
+)
+
+// deferAllMisses is the proxy.MissChecker of a relay that trusts no "not found".
+type deferAllMisses struct{}
+
+func (deferAllMisses) CheckMiss(string, stale.Miss) error {
+	return dict.ErrRetry
+}
+
+// serveCache starts a write service with a buffer, in front of a table "c" that fails all requests.
+func serveCache(t *testing.T, edit func(*proxy.Service)) (*client, *proxy.CacheBuffer) {
+	buffer := proxy.NewCacheBuffer(nil, proxy.DefaultCacheBufferBytes)
+	h := serve(t, proxy.Config{Caches: buffer, Misses: deferAllMisses{}}, edit)
+	h.tables.set("c", table{kind: dict.Fixed, entries: map[string]string{}})
+	h.tables.fail("c", dict.ErrRetry)
+	return h.dial(), buffer
+}
+
+// TestCache_OnlyForDaemons ensures that the flags of each request decide whether the buffer answers, even without an open.
+func TestCache_OnlyForDaemons(t *testing.T) {
+	c, _ := serveCache(t, nil)
+	c.send("request|lookup|table|raft:c|flags|65920|key|k||")
+	c.want("status|1|value|||")
+	c.send("request|update|table|raft:c|flags|65920|key|k|value|v||")
+	c.want("status|0||")
+	c.send("request|lookup|table|raft:c|flags|65920|key|k||")
+	c.want("status|0|value|v||")
+
+	c.send("request|lookup|table|raft:c|flags|0|key|k||")
+	c.want("status|2|value|||")
+	c.send("request|update|table|raft:c|flags|0|key|k|value|v||")
+	c.want("status|2||")
+}
+
+// TestCache_Postfix311 ensures that a daemon is also recognized by its instance flags.
+func TestCache_Postfix311(t *testing.T) {
+	c, _ := serveCache(t, nil)
+	c.send("request|update|table|raft:c|instance_flags|65920|flags|400|key|k|value|v||")
+	c.want("status|0|flags|400||")
+}
+
+// TestCache_ReadService ensures that the flags change nothing at the read-only service.
+func TestCache_ReadService(t *testing.T) {
+	c, _ := serveCache(t, func(service *proxy.Service) { service.Write = false })
+	c.send("request|lookup|table|raft:c|flags|65920|key|k||")
+	c.want("status|2|value|||")
+}
+
+// TestCache_Open ensures that a missing table is left to the buffer's owner to create, so that the daemon does not wait for that.
+func TestCache_Open(t *testing.T) {
+	c, buffer := serveCache(t, nil)
+	c.send("request|open|table|raft:new|flags|65536||")
+	c.want("status|0|flags|65552||")
+	c.send("request|sequence|table|raft:new|flags|0|function|0||")
+	c.want("status|2|key||value|||")
+	if got := buffer.TakeNeeded(); !slices.Equal(got, []string{"new"}) {
+		t.Errorf("the needed tables are %q", got)
+	}
+}
+
+// TestCache_DeletionByOtherClient ensures that "postmap -d" also removes a key from the buffer.
+func TestCache_DeletionByOtherClient(t *testing.T) {
+	c, _ := serveCache(t, nil)
+	c.send("request|update|table|raft:c|flags|65920|key|k|value|v||")
+	c.want("status|0||")
+	c.send("request|delete|table|raft:c|flags|0|key|k||")
+	c.want("status|2||")
+	c.send("request|lookup|table|raft:c|flags|65920|key|k||")
+	c.want("status|1|value|||")
+}
