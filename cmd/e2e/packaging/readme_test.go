@@ -59,8 +59,8 @@ func readCommands(t *testing.T) map[section][]string {
 type place string
 
 const (
-	linter      place = "TestReadme_FirstMinutes, as the linter"
-	demo        place = "TestReadme_FirstMinutes, as the demo"
+	linter      place = "make test-all: TestReadme_FirstMinutes, as the linter"
+	demo        place = "make test-all: TestReadme_FirstMinutes, as the demo"
 	packaging   place = "make test-all: TestReadme_Deploy, in the source tree"
 	relay       place = "make test-all: TestReadme_Deploy, on a relay"
 	twoRelays   place = "make test-all: TestReadme_Deploy, on two relays"
