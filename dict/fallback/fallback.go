@@ -58,6 +58,8 @@ type Copy struct {
 	// IsEmptied says that the last sync has found the server's table without entries, as after a restore that has gone wrong. The server
 	// then counts as failing. It is not stored, because the front ends of earlier releases refuse a field that they do not know.
 	IsEmptied bool `json:"-"`
+
+	idleCh chan *decoder // the decoders that are ready for another lookup; nil unless the Copy comes from WithCache
 }
 
 // An Answer is the result of a lookup that has not failed.
@@ -72,26 +74,15 @@ func (a Answer) Agrees(other Answer) bool {
 	return a.Found == other.Found && first.Agrees(copytable.Answer{Value: other.Value})
 }
 
-// open returns the entries of the copy in one version of the raft tables.
-func (c Copy) open(tables stale.Tables) (copytable.Copy, error) {
-	opened := copytable.Open(func(key string) string {
-		value, _, _ := tables.Lookup(c.Table, []byte(key)) // A table that is missing has no definition.
-		return string(value)
-	})
-	if opened.Definition == "" || opened.Definition != c.Definition {
-		return copytable.Copy{}, errNotFilled
-	}
-	return opened, nil
-}
-
 // Lookup returns the answer for a key, which the caller must fold if Postfix would. tables must not change during the call.
 func (c Copy) Lookup(tables stale.Tables, key []byte) (Answer, error) {
 	if c.IsDistrusted {
 		return Answer{}, errDistrusted
 	}
-	opened, err := c.open(tables)
-	if err != nil {
-		return Answer{}, err
+	opened := c.open(tables)
+	defer c.release(opened)
+	if !opened.HasDefinition(c.Definition) {
+		return Answer{}, errNotFilled
 	}
 	answer := opened.Lookup(string(key))
 	if answer.Status == copytable.Unknown || !utf8.ValidString(answer.Value) {
@@ -109,30 +100,34 @@ type State struct {
 
 // State returns the state of the copy in one version of the raft tables.
 func (c Copy) State(tables stale.Tables) State {
-	opened, err := c.open(tables)
-	if err != nil {
+	opened := c.open(tables)
+	defer c.release(opened)
+	header := opened.Header()
+	if header.Definition == "" || header.Definition != c.Definition {
 		return State{}
 	}
-	return State{IsFinished: opened.Incomplete != copytable.Unfinished, Incomplete: opened.Incomplete, ControlKey: opened.ControlKey}
+	return State{IsFinished: header.Incomplete != copytable.Unfinished, Incomplete: header.Incomplete, ControlKey: header.ControlKey}
 }
 
 // SampleNames returns some addresses and domains of the site. They come from the rows of the database, and not from the answers of the copy.
 func (c Copy) SampleNames(tables stale.Tables) []string {
-	opened, err := c.open(tables)
-	if err != nil {
-		return nil
-	}
-	return strings.Fields(opened.Report().Sample)
+	return strings.Fields(c.report(tables).Sample)
 }
 
 // MaxAge returns how old an answer can be while the reader works, if it may depend on something that the reader cannot watch, such as the
 // time. Otherwise it returns zero.
 func (c Copy) MaxAge(tables stale.Tables) time.Duration {
-	opened, err := c.open(tables)
-	if err != nil {
-		return 0
+	return c.report(tables).MaxAge
+}
+
+// report returns the zero value unless the copy has been filled for the query of this relay.
+func (c Copy) report(tables stale.Tables) copytable.Report {
+	opened := c.open(tables)
+	defer c.release(opened)
+	if !opened.HasDefinition(c.Definition) {
+		return copytable.Report{}
 	}
-	return opened.Report().MaxAge
+	return opened.Report()
 }
 
 // Copies are the fallback copies of a relay, by the maptype:mapname of their Postfix tables. They must not change once they are in use.

@@ -136,31 +136,7 @@ func IsProbe(key string) bool {
 	return !strings.HasPrefix(key, "{") || strings.HasPrefix(key, AnyUser)
 }
 
-// A Copy is one version of a fallback copy.
-type Copy struct {
-	Header
-
-	// Get returns the stored value of a key, or "" if there is none.
-	Get func(key string) string
-}
-
-// Open reads the header of a stored copy. A copy whose rule cannot be read has no definition, and so answers for no query.
-func Open(get func(key string) string) Copy {
-	header := Header{
-		Definition: get(DefinitionKey),
-		Incomplete: get(incompleteKey),
-		ControlKey: get(controlEntryKey),
-		Witnesses:  get(witnessesKey),
-	}
-	if rule := get(ruleKey); rule != "" {
-		if err := json.Unmarshal([]byte(rule), &header.Rule); err != nil {
-			header.Definition = ""
-		}
-	}
-	return Copy{Header: header, Get: get}
-}
-
-// A Report has what a copy says about itself. A lookup does not need that, so Open does not read it.
+// A Report has what a copy says about itself. A lookup does not need that.
 type Report struct {
 	Sample string // some addresses and domains from the rows, for tests of the copy, separated by spaces
 
@@ -175,50 +151,4 @@ func (r Report) Entries() map[string]string {
 		entries[maxAgeKey] = r.MaxAge.String()
 	}
 	return entries
-}
-
-// Report reads the report of the copy. One that release 1.5 has written has none.
-func (c Copy) Report() Report {
-	maxAge, _ := time.ParseDuration(c.Get(maxAgeKey)) // A missing entry means zero.
-	return Report{Sample: c.Get(sampleKey), MaxAge: maxAge}
-}
-
-// Lookup returns the answer that the server would have given for a key.
-func (c Copy) Lookup(key string) Answer {
-	if key == "" || len(key) > MaxKeyLen || HasMarker(key) {
-		return Answer{}
-	}
-	if c.Rule == nil {
-		return c.lookUpAsRelease14(key)
-	}
-
-	probe := c.Rule.ProbeFor(key, storedSet{prefix: WordsPrefix, get: c.Get})
-	stored := c.Get(probe.Key)
-	if stored == "" {
-		stored = notFoundValue
-	}
-	proofs := storedSet{prefix: ProofsPrefix, get: c.Get}
-	if proof := probe.Proof(stored); !proofs.Near(proof).Contains(proof) {
-		return Answer{}
-	}
-
-	answer := Decode(stored)
-	if probe.Key == key {
-		return answer
-	}
-	parts := Split(key, c.Rule.Delimiters)
-	if c.isWithdrawn(parts, probe) {
-		return Answer{}
-	}
-	answer.Value = parts.Fill(answer.Value)
-	return answer
-}
-
-// isWithdrawn reports whether a key is known to be newer than the words of the copy, so that its template does not apply. The template
-// {user}@{domain} does not apply to zoe@new.example, for example, if that key or {user}@new.example has been withdrawn.
-func (c Copy) isWithdrawn(key Key, probe Probe) bool {
-	template := Split(probe.Key, c.Rule.Delimiters)
-	return slices.ContainsFunc(key.Forms(), func(form string) bool {
-		return Split(form, c.Rule.Delimiters).hasPartOf(template) && c.Get(form) == WithdrawnValue
-	})
 }

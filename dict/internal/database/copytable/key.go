@@ -1,7 +1,6 @@
 package copytable
 
 import (
-	"slices"
 	"strings"
 
 	"postraft/dict/mailaddr"
@@ -50,32 +49,53 @@ func (k Key) LocalPart() string {
 	return k.User + k.Delimiter + k.Extension
 }
 
-// localForms returns the local part and the templates that cover it, from the most specific to the most general.
-func (k Key) localForms() []string {
-	switch {
-	case k.Delimiter != "" && k.User == "":
-		// Without its extension, +4930@example.com is the catch-all, and not some user.
-		return slices.Compact([]string{k.LocalPart(), k.Delimiter + AnyExtension})
-	case k.Delimiter != "":
-		extension := k.Delimiter + AnyExtension
-		return slices.Compact([]string{k.LocalPart(), k.User + extension, AnyUser + extension})
-	case k.User != "":
-		return slices.Compact([]string{k.User, AnyUser})
-	default:
-		return []string{""}
+// localForms yields the key, and the templates that cover it in its own domain, from the most specific to the most general.
+func (k Key) localForms(yield func(Key) bool) {
+	if !yield(k) {
+		return
+	}
+	if k.Delimiter != "" && k.Extension != AnyExtension {
+		k.Extension = AnyExtension
+		if !yield(k) {
+			return
+		}
+	}
+	// An empty user stays empty. Without its extension, +4930@example.com is the catch-all, and not some user.
+	if k.User != "" && k.User != AnyUser {
+		k.User = AnyUser
+		yield(k)
 	}
 }
 
-// Forms returns the key itself, and then the templates that cover it.
-func (k Key) Forms() []string {
-	var forms []string
-	for _, local := range k.localForms() {
-		forms = append(forms, local+k.At+k.Domain)
-		if k.Domain != "" && k.Domain != AnyDomain {
-			forms = append(forms, local+k.At+AnyDomain)
+// forms yields the key itself, and then the templates that cover it.
+func (k Key) forms(yield func(Key) bool) {
+	hasRealDomain := k.Domain != "" && k.Domain != AnyDomain
+	for form := range k.localForms {
+		if !yield(form) {
+			return
+		}
+		form.Domain = AnyDomain
+		if hasRealDomain && !yield(form) {
+			return
 		}
 	}
-	return forms
+}
+
+// Forms returns the text of the key itself, and then those of the templates that cover it.
+func (k Key) Forms() []string {
+	var texts []string
+	for form := range k.forms {
+		texts = append(texts, form.String())
+	}
+	return texts
+}
+
+// appendTo appends the result of String.
+func (k Key) appendTo(dst []byte) []byte {
+	for _, part := range [...]string{k.User, k.Delimiter, k.Extension, k.At, k.Domain} {
+		dst = append(dst, part...)
+	}
+	return dst
 }
 
 // String is the inverse of Split.

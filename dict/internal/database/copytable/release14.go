@@ -33,13 +33,13 @@ func NeedsEntry(probe, delimiters string, get func(key string) string) bool {
 }
 
 // lookUpAsRelease14 is Lookup for a copy that has no Rule.
-func (c Copy) lookUpAsRelease14(text string) Answer {
-	if stored := c.Get(text); stored != "" {
+func (c *Copy) lookUpAsRelease14(text string) Answer {
+	if stored := c.text(text); stored != "" {
 		return Decode(stored)
 	}
-	rule := Rule{Delimiters: c.Get(delimitersKey), Wildcards: c.Get(wildcardsKey), HasASCIIDomains: c.Get(asciiDomainsKey) != ""}
+	rule := Rule{Delimiters: c.text(delimitersKey), Wildcards: c.text(wildcardsKey), HasASCIIDomains: c.text(asciiDomainsKey) != ""}
 	key := Split(text, rule.Delimiters)
-	if c.Incomplete != "" || !rule.isRegular(key) {
+	if c.text(incompleteKey) != "" || !rule.isRegular(key) {
 		return Answer{}
 	}
 	answer := c.mostSpecific(key)
@@ -49,32 +49,32 @@ func (c Copy) lookUpAsRelease14(text string) Answer {
 
 // mostSpecific returns the entry of the most specific template that covers a key. If one entry is more specific in the local part and
 // another in the domain, as with postmaster@{domain} and {user}@example.com, the server may combine them, so the answer is unknown.
-func (c Copy) mostSpecific(key Key) Answer {
+func (c *Copy) mostSpecific(key Key) Answer {
 	var forAnyDomain string
-	for _, local := range key.localForms() {
-		forDomain := c.getOrSimilar(local + key.At + key.Domain)
+	for form := range key.localForms {
+		forDomain := c.getOrSimilar(form.String())
 		switch {
 		case forDomain != "" && forAnyDomain != "":
 			return Answer{}
 		case forDomain != "":
 			return Decode(forDomain)
 		case forAnyDomain == "" && key.Domain != "":
-			forAnyDomain = c.getOrSimilar(local + key.At + AnyDomain)
+			forAnyDomain = c.getOrSimilar(form.LocalPart() + key.At + AnyDomain)
 		}
 	}
 	return Decode(forAnyDomain)
 }
 
-// getOrSimilar is Copy.Get, but returns the value for an unknown answer if only a key with the same spelling has an entry.
-func (c Copy) getOrSimilar(key string) string {
-	if stored := c.Get(key); stored != "" || !strings.ContainsFunc(key, isOutsideASCII) {
+// getOrSimilar is Copy.text, but returns the value for an unknown answer if only a key with the same spelling has an entry.
+func (c *Copy) getOrSimilar(key string) string {
+	if stored := c.text(key); stored != "" || !strings.ContainsFunc(key, isOutsideASCII) {
 		return stored
 	}
-	if knowsSpellings := c.Get(spellingsKey) != ""; !knowsSpellings {
+	if knowsSpellings := c.text(spellingsKey) != ""; !knowsSpellings {
 		return unknownValue
 	}
 	for _, spelling := range Spellings(key) {
-		if c.Get(spelling) != "" || c.Get(similarPrefix+spelling) != "" {
+		if c.text(spelling) != "" || c.text(similarPrefix+spelling) != "" {
 			return unknownValue
 		}
 	}

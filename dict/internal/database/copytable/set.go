@@ -3,7 +3,6 @@ package copytable
 import (
 	"encoding/base64"
 	"encoding/binary"
-	"fmt"
 	"iter"
 	"slices"
 )
@@ -27,7 +26,7 @@ type Set []uint64
 
 // An Index gives access to a Set that need not be in memory as a whole.
 type Index interface {
-	// Near returns a part of the set that has all hashes in the bucket of the given one.
+	// Near returns a part of the set that has all hashes in the bucket of the given one. It is valid until the next call.
 	Near(hash uint64) Set
 }
 
@@ -51,7 +50,7 @@ func (s Set) Buckets(prefix string) iter.Seq2[string, string] {
 			if i+1 < len(s) && bucketOf(s[i+1]) == bucketOf(hash) {
 				continue
 			}
-			if !yield(bucketKey(prefix, hash), base64.RawStdEncoding.EncodeToString(packed)) {
+			if !yield(string(appendBucketKey(nil, prefix, hash)), base64.RawStdEncoding.EncodeToString(packed)) {
 				return
 			}
 			packed = packed[:0]
@@ -62,6 +61,10 @@ func (s Set) Buckets(prefix string) iter.Seq2[string, string] {
 // AppendBucket adds the hashes in the value of an entry to a set. The buckets must come in the order of their keys.
 func (s Set) AppendBucket(value string) Set {
 	packed, _ := base64.RawStdEncoding.DecodeString(value)
+	return s.appendPacked(packed)
+}
+
+func (s Set) appendPacked(packed []byte) Set {
 	for hash := range slices.Chunk(packed[:len(packed)-len(packed)%hashBytes], hashBytes) {
 		s = append(s, binary.BigEndian.Uint64(hash))
 	}
@@ -72,16 +75,28 @@ func bucketOf(hash uint64) uint64 {
 	return hash >> (64 - bucketBits)
 }
 
-func bucketKey(prefix string, hash uint64) string {
-	return fmt.Sprintf("%s%03x", prefix, bucketOf(hash))
+// appendBucketKey appends the key of the entry for a hash, which has the number of its bucket as three hexadecimal digits.
+func appendBucketKey(dst []byte, prefix string, hash uint64) []byte {
+	const digits = "0123456789abcdef"
+	bucket := bucketOf(hash)
+	dst = append(dst, prefix...)
+	return append(dst, digits[bucket>>8], digits[bucket>>4&0xf], digits[bucket&0xf])
 }
 
 // A storedSet implements Index for the entries of a copy.
 type storedSet struct {
 	prefix string
-	get    func(key string) string
+	get    func(key []byte) []byte
+
+	// These are the buffers of Near.
+	key    []byte
+	packed []byte
+	bucket Set
 }
 
-func (s storedSet) Near(hash uint64) Set {
-	return Set(nil).AppendBucket(s.get(bucketKey(s.prefix, hash)))
+func (s *storedSet) Near(hash uint64) Set {
+	s.key = appendBucketKey(s.key[:0], s.prefix, hash)
+	s.packed, _ = base64.RawStdEncoding.AppendDecode(s.packed[:0], s.get(s.key))
+	s.bucket = s.bucket[:0].appendPacked(s.packed)
+	return s.bucket
 }

@@ -74,8 +74,40 @@ func TestCopy_Lookup(t *testing.T) {
 		changed := maps.Clone(entries)
 		maps.Copy(changed, change)
 		opened := copytable.Open(func(key string) string { return changed[key] })
-		if got := opened.Lookup("ann@example.com"); got.Status != copytable.Unknown && opened.Definition != "" {
+		if got := opened.Lookup("ann@example.com"); got.Status != copytable.Unknown {
 			t.Errorf("after %s, the key has %+v", name, got)
 		}
 	}
+}
+
+// TestCopy_Reuse ensures that repeated lookups allocate only the text of their template, and still notice each change of the entries.
+func TestCopy_Reuse(t *testing.T) {
+	const key = "zoe@example.com"
+	rule := &copytable.Rule{Separators: "@"}
+	words := wordsOf(rule, "ann@example.com")
+	texts := copytable.Header{Definition: "q", Rule: rule}.Entries()
+	maps.Insert(texts, words.Buckets(copytable.WordsPrefix))
+	maps.Insert(texts, copytable.Set{rule.ProbeFor(key, words).Proof("NOKEY")}.Buckets(copytable.ProofsPrefix))
+	entries := map[string][]byte{}
+	for name, text := range texts {
+		entries[name] = []byte(text)
+	}
+	opened := copytable.New(func(key []byte) []byte { return entries[string(key)] })
+	want := func(when string, status copytable.Status) {
+		if got := opened.Lookup(key).Status; got != status {
+			t.Fatalf("%s: the status is %v, want %v", when, got, status)
+		}
+	}
+
+	if got := testing.AllocsPerRun(100, func() { want("at first", copytable.NotFound) }); got > 1 {
+		t.Errorf("a lookup makes %v allocations", got)
+	}
+	for _, otherRule := range []string{`{"separators":"@","doubt":"patterns"}`, `{"separators":"@","gate":1}`} {
+		entries["{rule}"] = []byte(otherRule)
+		want(otherRule, copytable.Unknown)
+		entries["{rule}"] = []byte(texts["{rule}"])
+		want("after "+otherRule, copytable.NotFound)
+	}
+	entries[key] = []byte(copytable.WithdrawnValue)
+	want("withdrawn", copytable.Unknown)
 }

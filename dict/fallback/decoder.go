@@ -1,0 +1,54 @@
+package fallback
+
+// A fallback copy stores the answers of an SQL or LDAP table in a compressed form, with a rule in JSON that says how to read them. This file
+// lets successive lookups share the parsed rule and their buffers. It caches no answer.
+
+import (
+	"postraft/dict/internal/database/copytable"
+	"postraft/dict/stale"
+)
+
+// maxIdleDecoders is how many concurrent lookups in one copy can do without parsing its rule.
+const maxIdleDecoders = 4
+
+// WithCache returns a Copy that gives the same answers, and is faster if it is used for many lookups. It is safe for concurrent use. The
+// results of two calls are not equal.
+func (c Copy) WithCache() Copy {
+	c.idleCh = make(chan *decoder, maxIdleDecoders)
+	return c
+}
+
+// A decoder reads the raft table of a copy for one caller at a time.
+type decoder struct {
+	*copytable.Copy
+	tables    stale.Tables
+	raftTable string
+}
+
+// open returns a decoder for the copy in one version of the raft tables. It never blocks. The caller must release the decoder.
+func (c Copy) open(tables stale.Tables) *decoder {
+	var d *decoder
+	select {
+	case d = <-c.idleCh:
+	default:
+		d = &decoder{}
+		d.Copy = copytable.New(d.get)
+	}
+	d.tables = tables
+	d.raftTable = c.Table
+	return d
+}
+
+// release keeps a decoder for another lookup, if the copy has a cache with room for it.
+func (c Copy) release(d *decoder) {
+	d.tables = nil // An idle decoder must not keep an old version of all tables in memory.
+	select {
+	case c.idleCh <- d:
+	default:
+	}
+}
+
+func (d *decoder) get(key []byte) []byte {
+	value, _, _ := d.tables.Lookup(d.raftTable, key) // A table that is missing has no definition, and so gives no answer.
+	return value
+}
