@@ -1,6 +1,9 @@
 package dict
 
-import "slices"
+import (
+	"slices"
+	"strings"
+)
 
 // A Recipient is one member of a list of addresses.
 type Recipient struct {
@@ -17,6 +20,37 @@ type Recipient struct {
 // ParseRecipients returns the members of a list, such as the value of an alias. It accepts any text: as in Postfix, a
 // semicolon or a space between two words also separates addresses (tok822_parse).
 func ParseRecipients(list string) []Recipient {
+	if recipients, isPlain := splitPlainList(list); isPlain {
+		return recipients
+	}
+	return parseAnyList(list)
+}
+
+// splitPlainList is ParseRecipients for a list that has only plain addresses and commas, as nearly all have. It needs no tokens.
+func splitPlainList(list string) (recipients []Recipient, isPlain bool) {
+	recipients = make([]Recipient, 0, strings.Count(list, ",")+1)
+	offset := 0
+	for field := range strings.SplitSeq(list, ",") {
+		address := strings.Trim(field, " ")
+		if !isPlainAddress(address) {
+			return nil, false
+		}
+		if address != "" {
+			start := offset + strings.IndexByte(field, address[0])
+			end := start + len(address)
+			recipients = append(recipients, Recipient{Address: address, Text: address, start: start, end: end, from: start, to: end})
+		}
+		offset += len(field) + len(",")
+	}
+	return recipients, true
+}
+
+// isPlainAddress reports whether a text is its own internal form, because it has no blanks, quotes, comments, brackets or separators.
+func isPlainAddress(text string) bool {
+	return !strings.ContainsAny(text, aliasBlanks+`()<>,;:\"[]`)
+}
+
+func parseAnyList(list string) []Recipient {
 	tokens := scanTokens(list)
 	members := findMembers(tokens)
 	recipients := make([]Recipient, len(members))

@@ -9,6 +9,9 @@ import (
 // bareAddress returns an address folded, and without quotes, blanks, comments and a dot after the domain. All ways to write one
 // address have the same result.
 func bareAddress(address string) string {
+	if isPlainAddress(address) {
+		return foldAddress(address)
+	}
 	return foldAddress(joinTexts(scanTokens(address)))
 }
 
@@ -16,6 +19,9 @@ func bareAddress(address string) string {
 func foldAddress(address string) string {
 	if strings.Contains(address, "@") {
 		address = strings.TrimSuffix(address, ".")
+	}
+	if IsASCII([]byte(address)) {
+		return strings.ToLower(address) // This does not allocate if there are no capitals.
 	}
 	return string(AppendFold(nil, []byte(address)))
 }
@@ -105,7 +111,7 @@ func ReplaceRecipient(list, old, with string) string {
 		return ""
 	}
 	next, plain := list[:all[0].start]+string(kept)+list[all[len(all)-1].end:], strings.Join(texts, ", ")
-	if !slices.Equal(BareRecipients(next), BareRecipients(plain)) { // a group has lost its end, or two neighbours have merged
+	if next != plain && !slices.Equal(BareRecipients(next), BareRecipients(plain)) { // a group has lost its end, or two neighbours have merged
 		return plain
 	}
 	return next
