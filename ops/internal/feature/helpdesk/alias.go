@@ -70,7 +70,7 @@ type aliasAnswer struct {
 func (d *Desk) lookUpAlias(reader *site.Reader, setup mta.Setup, query aliasQuery) aliasAnswer {
 	defer reader.Close()
 	var answer aliasAnswer
-	tracer := d.tracerAt(setup, reader, func(table, key string, stored dict.Item) []byte {
+	tracer := d.tracerAt(setup, d.newTracer(setup, reader), func(table, key string, stored dict.Item) []byte {
 		if table != query.table || key != query.key {
 			return stored.Current().Value
 		}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"postraft/dict"
+	"postraft/ops/api"
 	"postraft/ops/internal/feature/helpdesk/domains"
 	"postraft/ops/internal/feature/helpdesk/listing"
 	"postraft/ops/internal/feature/helpdesk/people"
@@ -19,16 +20,27 @@ import (
 // peopleTimeout limits all lookups of one people.Directory.
 const peopleTimeout = 20 * time.Second
 
-// WithPeople is WithDomains for the view by person.
+// WithPeople is WithDomains for the view by person. If ctx ends during a search, it returns an error, and what use has found is incomplete.
 func (d *Desk) WithPeople(ctx context.Context, use func(*people.Directory) error) error {
-	ctx, cancel := context.WithTimeout(ctx, peopleTimeout)
+	return d.withPeopleWithin(ctx, peopleTimeout, use)
+}
+
+// withPeopleWithin is WithPeople with a time limit for the lookups on the relays. Those fail afterwards, but the search continues in the
+// raft tables.
+func (d *Desk) withPeopleWithin(ctx context.Context, lookupTime time.Duration, use func(*people.Directory) error) error {
+	forLookups, cancel := context.WithTimeout(ctx, lookupTime)
 	defer cancel()
-	return d.withHostingRelay(ctx, func(found domains.Site, relay *hostingRelay) error {
-		directory := d.newDirectory(ctx, found)
+	return d.withHostingRelay(forLookups, func(found domains.Site, relay *hostingRelay) error {
+		directory := d.newDirectory(forLookups, found)
+		directory.DoneCh = ctx.Done()
 		if relay != nil {
 			d.connect(directory, relay)
 		}
-		return use(directory)
+		err := use(directory)
+		if directory.WasInterrupted() {
+			return api.Errorf(api.Retry, "the request ended while the aliases were being searched, and nothing was changed: %v", context.Cause(ctx))
+		}
+		return err
 	})
 }
 
@@ -84,7 +96,8 @@ func noItems(func([]byte, dict.Item) bool) {}
 // connect lets a directory trace mail on a relay.
 func (d *Desk) connect(directory *people.Directory, relay *hostingRelay) {
 	config := relay.setup.Config
-	directory.Tracer = func(version people.Version) route.Tracer { return d.tracerAt(relay.setup, relay.reader, version) }
+	stored := d.newTracer(relay.setup, relay.reader)
+	directory.Tracer = func(version people.Version) route.Tracer { return d.tracerAt(relay.setup, stored, version) }
 	directory.Batch = relay.reader.Batch
 	directory.Delimiters = config.Value("recipient_delimiter")
 	for _, domain := range dict.Words(config.Value("myorigin") + " " + config.Value("mydestination")) {
@@ -97,10 +110,14 @@ func (d *Desk) connect(directory *people.Directory, relay *hostingRelay) {
 	d.connectOutsideTables(directory, relay)
 }
 
-// tracerAt returns the caller's tracer for a version of the hash tables. It reads the table behind a mirror, which may lag.
-func (d *Desk) tracerAt(setup mta.Setup, reader *site.Reader, version people.Version) route.Tracer {
+// newTracer returns the caller's tracer for one request.
+func (d *Desk) newTracer(setup mta.Setup, reader *site.Reader) route.Tracer {
+	return review.ViewerOf(d.Session).Tracer(setup, reader.Tracer()).WithListCache()
+}
+
+// tracerAt returns a tracer that sees another version of the hash tables. It reads the table behind a mirror, which may lag.
+func (d *Desk) tracerAt(setup mta.Setup, tracer route.Tracer, version people.Version) route.Tracer {
 	state := d.node.FSM().State()
-	tracer := review.ViewerOf(d.Session).Tracer(setup, reader.Tracer())
 	lookUpOther := tracer.Lookup
 	tracer.Lookup = func(query route.Query) (route.Answer, error) {
 		name := setup.RaftTableBehind(query.Table)

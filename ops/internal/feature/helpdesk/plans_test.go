@@ -15,7 +15,7 @@ import (
 )
 
 // newDesk returns the operator's desk on a relay with opstest.SiteMainCF, and its service.
-func newDesk(t *testing.T) (*Desk, *service.Service) {
+func newDesk(t testing.TB) (*Desk, *service.Service) {
 	host := &mta.Host{}
 	host.Configure(mta.Settings{ConfigDir: opstest.PostfixConfig(t, opstest.SiteMainCF, opstest.SiteMasterCF)})
 	node := opstest.NewNode(t, nil)

@@ -96,10 +96,9 @@ func (d *Desk) findMentions(ctx context.Context, replacement tables.Replacement)
 		return people.Mentions{}, nil // A whole domain has no other spellings, and the operation refuses any other text.
 	}
 	// A database that hangs must not use up the time for the change itself.
-	ctx, cancel := context.WithTimeout(ctx, site.WithinDeadline(ctx, peopleTimeout))
-	defer cancel()
+	lookupTime := site.WithinDeadline(ctx, peopleTimeout)
 	var mentions people.Mentions
-	err := d.WithPeople(ctx, func(directory *people.Directory) error {
+	err := d.withPeopleWithin(ctx, lookupTime, func(directory *people.Directory) error {
 		mentions = directory.FindMentions(recipients[0])
 		return nil
 	})

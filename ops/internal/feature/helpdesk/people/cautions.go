@@ -28,7 +28,8 @@ import (
 // A cautionReview applies the rules to the effects of one planned change.
 type cautionReview struct {
 	*comparison
-	intent Intent
+	intent     Intent
+	isDiverted map[string]bool // Intent.Diverted as a set
 
 	aliasOf map[string]api.Place // the changed alias of each address, which may be a deleted one
 
@@ -102,6 +103,7 @@ func (c *comparison) newCautionReview(intent Intent) *cautionReview {
 	r := &cautionReview{
 		comparison:      c,
 		intent:          intent,
+		isDiverted:      setOf(intent.Diverted),
 		aliasOf:         map[string]api.Place{},
 		redirectedUsers: map[string]bool{},
 		targetedUsers:   map[string]bool{},
@@ -223,7 +225,7 @@ func (r *cautionReview) writtenAlias(address string) (at api.Place, isWritten bo
 // takesOver reports whether a written alias takes the mail of an existing address away from its mailbox, or from another alias.
 func (r *cautionReview) takesOver(effect api.Effect) bool {
 	at, isWritten := r.writtenAlias(effect.Address)
-	if !isWritten || slices.Contains(r.intent.Diverted, effect.Address) {
+	if !isWritten || r.isDiverted[effect.Address] {
 		return false
 	}
 	losers := slices.Concat(effect.Now.Loses, permanentShift(effect).Loses)
@@ -256,7 +258,7 @@ func (r *cautionReview) createsTemporaryAddress(address string) bool {
 // gina@ also applies to payroll@ if Gina is on that list.
 func (r *cautionReview) sharesMail(effect api.Effect) bool {
 	address := effect.Address
-	isIntended := r.redirectedUsers[mailaddr.LocalPart(address)] || slices.Contains(r.intent.Diverted, address)
+	isIntended := r.redirectedUsers[mailaddr.LocalPart(address)] || r.isDiverted[address]
 	if isIntended {
 		return false
 	}

@@ -1,7 +1,6 @@
 package people
 
 import (
-	"maps"
 	"slices"
 	"strings"
 
@@ -20,7 +19,11 @@ import (
 
 // closeAddresses gives each address the Outcome. Only the main address must get it; for the others, a rejection is enough.
 func (p *departurePlanner) closeAddresses() error {
+	p.indexIndirectAddresses()
 	for _, address := range p.person.addresses {
+		if p.mustStop() {
+			break
+		}
 		err := p.closeAddress(address)
 		if err != nil && address == p.person.Address {
 			return err
@@ -59,12 +62,13 @@ func (p *departurePlanner) closeAddress(address string) error {
 
 // rejectAsUnknown adds the entries that make Postfix reject an address. If they do not help, it adds none.
 func (p *departurePlanner) rejectAsUnknown(address string) {
-	before := maps.Clone(p.draft)
-	if p.arrives(address) || p.arrivesIndirectly(address) {
-		p.addTransport(address, unknownUserTransport)
+	if !p.arrives(address) && !p.arrivesIndirectly(address) {
+		return
 	}
+	rollBack := p.checkpoint()
+	p.addTransport(address, unknownUserTransport)
 	if !p.hideCatchAll(address) {
-		p.draft = before
+		rollBack()
 	}
 }
 
@@ -92,13 +96,13 @@ func (p *departurePlanner) rejectAtRCPT(address, rule string) {
 		if !p.Writable(table) {
 			continue
 		}
-		before := maps.Clone(p.draft)
+		rollBack := p.checkpoint()
 		at := api.Place{Table: table, Key: address}
 		p.set(at, p.planned(at).WithPermanent([]byte(rule)))
 		if !p.bouncesLate(address) {
 			return
 		}
-		p.draft = before
+		rollBack()
 	}
 }
 
@@ -117,12 +121,15 @@ func (p *departurePlanner) reportLateBounces() {
 
 // bouncesLate reports whether an alias makes the SMTP server accept mail for an address that reaches nobody, once no forward applies.
 func (p *departurePlanner) bouncesLate(address string) bool {
-	if p.Tracer == nil || !p.isGranted(address) || p.arrives(address) {
+	if p.Tracer == nil || !p.isGranted(address) || p.mustStop() {
+		return false
+	}
+	if hasAlias := p.hop(p.draft.Permanent, address).Key != ""; !hasAlias || p.arrives(address) {
 		return false
 	}
 	isAccepted := false
 	p.Batch(func() { isAccepted = len(p.traceFrom(p.draft.Permanent, stranger, address).Destinations) > 0 })
-	return isAccepted && p.hop(p.draft.Permanent, address).Key != ""
+	return isAccepted
 }
 
 // hideCatchAll gives an address an alias to itself if that stops its mail. Postfix expands aliases first, so a catch-all would otherwise
@@ -131,10 +138,10 @@ func (p *departurePlanner) hideCatchAll(address string) (isClosed bool) {
 	if !p.arrives(address) {
 		return true
 	}
-	before := maps.Clone(p.draft)
+	rollBack := p.checkpoint()
 	p.setInFirstTable(domains.AliasMaps, address, address)
 	if p.arrives(address) {
-		p.draft = before
+		rollBack()
 		return false
 	}
 	return true
@@ -176,7 +183,7 @@ func (p *departurePlanner) forward(address string) error {
 
 // arrives reports whether mail for an address may reach anybody once no forward applies. Blind copies, as for an archive, do not count.
 func (p *departurePlanner) arrives(address string) bool {
-	if p.Tracer == nil || !p.isGranted(address) {
+	if p.Tracer == nil || !p.isGranted(address) || p.mustStop() {
 		return false
 	}
 	arrives := false
@@ -192,7 +199,18 @@ func (p *departurePlanner) arrives(address string) bool {
 // arrivesIndirectly reports whether an address still gets mail by way of an alias domain, for example. Postfix validates only the
 // recipient that the client has sent.
 func (p *departurePlanner) arrivesIndirectly(address string) bool {
-	return slices.ContainsFunc(p.person.indirect, func(indirect string) bool {
-		return slices.Contains(p.permanentHop(indirect).Next, address) && p.arrives(indirect)
-	})
+	return slices.ContainsFunc(p.indirectTo[address], p.arrives)
+}
+
+// indexIndirectAddresses sets p.indirectTo.
+func (p *departurePlanner) indexIndirectAddresses() {
+	p.indirectTo = map[string][]string{}
+	for _, indirect := range p.person.indirect {
+		if p.mustStop() {
+			return
+		}
+		for _, next := range p.permanentHop(indirect).Next {
+			p.indirectTo[next] = append(p.indirectTo[next], indirect)
+		}
+	}
 }

@@ -51,6 +51,9 @@ type departurePlanner struct {
 	*planner
 	Departure
 	person Person // without the addresses that pass to the successor
+
+	// indirectTo has the person's indirect addresses, such as carol@old.example, by the address to which they lead.
+	indirectTo map[string][]string
 }
 
 // Plan implements Event.

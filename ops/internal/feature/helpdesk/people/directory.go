@@ -68,10 +68,33 @@ type Directory struct {
 	// OutsideMailboxes does the same for the tables of mailboxes. It is nil if no relay has Postfix, and cheap after the first call.
 	OutsideMailboxes func() Listing
 
-	// These cache the results of mentioning, outsideAliases and aliasDomainForms.
-	mentions     map[string][]Entry
+	// DoneCh is closed when nobody waits for the results any more. Long searches then stop early; see WasInterrupted.
+	DoneCh <-chan struct{}
+
+	wasInterrupted bool
+
+	// These cache the results of mentioning, naming, outsideAliases, outsideMailboxes, aliasDomainForms and bccTables.
+	mentions     map[string][]*Entry
+	namers       map[string][]*Entry
 	outside      *outsideIndex
+	mailboxes    *Listing
 	aliasDomains map[string][]string
+	bcc          *[]string
+}
+
+// WasInterrupted reports whether a search has stopped early because of DoneCh. The results are then incomplete, and must not be used.
+func (d *Directory) WasInterrupted() bool {
+	return d.wasInterrupted
+}
+
+// mustStop is called by each loop that can be as long as a table. If the result is true, the loop must end.
+func (d *Directory) mustStop() bool {
+	select {
+	case <-d.DoneCh:
+		d.wasInterrupted = true
+	default:
+	}
+	return d.wasInterrupted
 }
 
 // A Listing has the keys of some tables.
@@ -154,7 +177,10 @@ func (d *Directory) tablesWhere(matches func(catalog.Use) bool) []string {
 
 // bccTables returns the tables that send somebody a blind copy.
 func (d *Directory) bccTables() []string {
-	return d.tablesUsedAs("recipient_bcc_maps", "sender_bcc_maps")
+	if d.bcc == nil {
+		d.bcc = new(d.tablesUsedAs("recipient_bcc_maps", "sender_bcc_maps"))
+	}
+	return *d.bcc
 }
 
 // ForwardingTables returns the tables whose values get mail.
@@ -224,4 +250,13 @@ func distinct(lists ...[]string) []string {
 	all := slices.Concat(lists...)
 	slices.Sort(all)
 	return slices.Compact(all)
+}
+
+// setOf returns some texts as a set. One person can own all addresses of a table, so searching a list of them would take quadratic time.
+func setOf(texts []string) map[string]bool {
+	set := make(map[string]bool, len(texts))
+	for _, text := range texts {
+		set[text] = true
+	}
+	return set
 }

@@ -279,7 +279,7 @@ func (c *comparison) aliasesTo(address string) []string {
 		return c.stemOf(recipient) == stem && (domain == "" || domain == mailaddr.Domain(address) || c.Classify(domain) == domains.Local)
 	}
 	var aliases []string
-	for _, entry := range c.mentioning(stem) {
+	for _, entry := range c.naming(stem) {
 		if slices.ContainsFunc(allRecipientsOf(entry.Item), mayBeAddress) {
 			aliases = append(aliases, c.addressOf(entry.Place))
 		}

@@ -53,7 +53,7 @@ func (r *cautionReview) changedAliasesBehind(address string) []string {
 // isList reports whether the change edits the members of a list, as opposed to forwarding a person's mail. An alias with one recipient
 // may be either, so only the intent can make it a list.
 func (r *cautionReview) isList(address string) bool {
-	if _, isWritten := r.writtenAlias(address); !isWritten || slices.Contains(r.intent.Diverted, address) {
+	if _, isWritten := r.writtenAlias(address); !isWritten || r.isDiverted[address] {
 		return false
 	}
 	hop := r.hop(r.before.Permanent, address)
@@ -81,7 +81,7 @@ func (r *cautionReview) isPersonal(address string) bool {
 // holds in an alias domain, after a change of name, and for a new alias with one recipient.
 func (r *cautionReview) isFurtherName(effect api.Effect) bool {
 	hop := r.hop(r.after.Current, traceable(effect.Address))
-	isNewAlias := !hadRecipients(effect) && len(hop.Next) == 1 && !slices.Contains(r.intent.Diverted, effect.Address)
+	isNewAlias := !hadRecipients(effect) && len(hop.Next) == 1 && !r.isDiverted[effect.Address]
 	return hop.KeepsUser || r.intent.NewName != "" || isNewAlias
 }
 

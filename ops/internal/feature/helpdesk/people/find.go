@@ -38,8 +38,10 @@ func (d *Directory) Find(address string, otherAddresses ...string) Person {
 func (d *Directory) findByIdentity(id identity) Person {
 	var person Person
 	stems := d.stemsOf(id.roots)
+	owners := d.newOwnership(id)
 	for {
-		person = d.searchRound(id, stems)
+		person = d.searchRound(owners, stems)
+		owners = person.owners
 		knownStems := distinct(stems, d.stemsOf(person.allAddresses()))
 		if len(knownStems) == len(stems) {
 			break
@@ -63,8 +65,9 @@ func (d *Directory) stemsOf(addresses []string) []string {
 	return distinct(stems)
 }
 
-// searchRound returns the person as far as the aliases that mention one of the stems reveal them.
-func (d *Directory) searchRound(id identity, stems []string) Person {
+// searchRound returns the person as far as the aliases that mention one of the stems reveal them. known has the verdicts of the
+// earlier rounds, so that no address is traced twice.
+func (d *Directory) searchRound(known *ownership, stems []string) Person {
 	entries := d.mentioningAny(stems)
 	var outsideAliases []route.Hop
 	for _, stem := range stems {
@@ -76,18 +79,33 @@ func (d *Directory) searchRound(id identity, stems []string) Person {
 		// Batch repeats this function until the relay has answered all lookups. Each run starts with an empty Person, because the
 		// conclusions of the previous run rest on missing answers.
 		person = Person{
-			Address:   id.roots[0],
-			addresses: slices.Clone(id.roots),
-			stems:     stems,
-			owners:    d.newOwnership(id),
+			Address:    known.roots[0],
+			addresses:  slices.Clone(known.roots),
+			stems:      setOf(stems),
+			candidates: entries,
+			owners:     known.clone(),
 		}
 		for _, entry := range entries {
-			d.addEntry(&person, entry)
+			if d.mustStop() {
+				return
+			}
+			d.addEntry(&person, *entry)
 		}
+		person.addresses = withoutRepeats(person.addresses)
 		person.Outside = d.outsideAddresses(&person, outsideAliases)
 		person.indirect = d.indirectAddresses(&person)
 	})
 	return person
+}
+
+// withoutRepeats deletes all but the first occurrence of each address.
+func withoutRepeats(addresses []string) []string {
+	isSeen := map[string]bool{}
+	return slices.DeleteFunc(addresses, func(address string) bool {
+		isRepeat := isSeen[address]
+		isSeen[address] = true
+		return isRepeat
+	})
 }
 
 // outsideAddresses returns the addresses that concern a person through a table that cannot be searched, such as /etc/aliases. They are
@@ -116,8 +134,11 @@ func (d *Directory) indirectAddresses(person *Person) []string {
 		candidates = append(candidates, d.aliasDomainForms(address)...)
 	}
 	var indirect []string
-	for _, address := range distinct(candidates) {
-		if person.owners.owns(address) && !slices.Contains(person.addresses, address) {
+	for _, address := range without(distinct(candidates), distinct(person.addresses)) {
+		if d.mustStop() {
+			break
+		}
+		if person.owners.owns(address) {
 			indirect = append(indirect, address)
 		}
 	}

@@ -1,6 +1,7 @@
 package people
 
 import (
+	"maps"
 	"slices"
 
 	"postraft/dict/mailaddr"
@@ -34,9 +35,12 @@ func (p *departurePlanner) decideHandOver() error {
 	if err := p.checkHandOver(); err != nil {
 		return err
 	}
+	if len(p.HandOver) == 0 {
+		return nil
+	}
 	// Once jobs@ is the successor's, a list that names it no longer concerns the person. So the search is repeated.
 	id := p.person.owners.identity
-	id.handedOver = p.HandOver
+	id.handedOver = setOf(p.HandOver)
 	p.person = p.findByIdentity(id)
 	return nil
 }
@@ -51,22 +55,25 @@ func (e Departure) heir() string {
 }
 
 func (p *departurePlanner) handOverRoleAddresses() {
+	isHandedOver := setOf(p.HandOver)
 	for _, alias := range slices.Concat(p.person.Aliases, p.person.Colleagues) {
-		if !isRoleAddress(alias.Key) || !p.Writable(alias.Table) || slices.Contains(p.HandOver, alias.Key) {
+		if !isRoleAddress(alias.Key) || !p.Writable(alias.Table) || isHandedOver[alias.Key] {
 			continue
 		}
 		if !isRoot(alias.Key) && p.permanentHop(p.addressOf(alias.Place)).Mailbox == route.MailboxListed {
 			continue // The mail returns to that mailbox.
 		}
-		p.HandOver = distinct(p.HandOver, []string{alias.Key})
+		isHandedOver[alias.Key] = true
 		p.remark("Somebody must get the mail for " + alias.Key + ", so it passes to " + p.Successor + " permanently.")
 	}
+	p.HandOver = slices.Sorted(maps.Keys(isHandedOver))
 }
 
 // checkHandOver returns an error unless the successor is somebody else, and gets something that the person can give.
 func (p *departurePlanner) checkHandOver() error {
+	isTransferable := setOf(p.person.Transferable())
 	for _, key := range p.HandOver {
-		if !slices.Contains(p.person.Transferable(), key) {
+		if !isTransferable[key] {
 			return api.Errorf(api.BadData, "%.100q cannot be handed over: it is no further alias that leads only to this person", key)
 		}
 	}

@@ -70,7 +70,7 @@ const (
 // missesIntent reports whether the mail for an address does not go where the change is meant to send it.
 func (r *cautionReview) missesIntent(effect api.Effect) bool {
 	switch {
-	case slices.Contains(r.intent.Diverted, effect.Address) && r.missesStandIn(effect):
+	case r.isDiverted[effect.Address] && r.missesStandIn(effect):
 		return true
 	case effect.Address == r.intent.NewName && r.missesOldRecipients(effect):
 		return true
@@ -160,13 +160,13 @@ func (r *cautionReview) missedMailboxes(listed []string) []string {
 	person := r.intent.Person
 	var missed []string
 	mailbox := cmp.Or(r.mailboxBehind(person), r.addressBehindExtension(person))
-	if slices.Contains(r.intent.Diverted, person) {
+	if r.isDiverted[person] {
 		missed = distinct(listed, []string{mailbox})
 	} else {
 		// Only a recipient is replaced. That may well be an alias such as jobs@.
 		missed = slices.DeleteFunc(slices.Clone(listed), func(recipient string) bool { return !isSpellingOf(person, recipient) })
 	}
-	return slices.DeleteFunc(missed, func(address string) bool { return address == "" || slices.Contains(r.intent.Diverted, address) })
+	return slices.DeleteFunc(missed, func(address string) bool { return address == "" || r.isDiverted[address] })
 }
 
 // addressBehindExtension returns karl@ for the departure of karl+news@, or "". A namesake such as the mailbox karl-otto@ is somebody else.
@@ -214,7 +214,7 @@ func (c *comparison) stillListedTargets(intent Intent) []string {
 	}
 	var listed []string
 	for _, target := range hop.Next {
-		namesTarget := func(alias Entry) bool {
+		namesTarget := func(alias *Entry) bool {
 			planned := c.after.item(alias.Table, alias.Key, alias.Item)
 			return alias.Key != hop.Key && alias.Key != target && slices.Contains(allRecipientsOf(planned), target)
 		}

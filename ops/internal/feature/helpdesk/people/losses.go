@@ -41,6 +41,9 @@ func (r *cautionReview) finalRecipients(draft Draft, addresses []string) []strin
 	}
 	recipients := slices.Clone(addresses)
 	for _, address := range addresses {
+		if r.mustStop() {
+			break
+		}
 		recipients = append(recipients, recipientsForLocalSender(r.Tracer(draft.Current), address)...)
 		recipients = append(recipients, recipientsForLocalSender(r.Tracer(draft.Permanent), address)...)
 	}
@@ -58,7 +61,7 @@ func (r *cautionReview) isTargeted(address string) bool {
 		return true
 	}
 	person := r.intent.Person
-	return slices.Contains(r.intent.Diverted, person) && r.isNicknameOf(address, person)
+	return r.isDiverted[person] && r.isNicknameOf(address, person)
 }
 
 // endsAddress reports whether nobody is left to get the mail for an address that the change does not target.

@@ -143,7 +143,7 @@ func (d *Directory) NestedLists(person Person) []NestedList {
 	}
 	var nested []NestedList
 	pending := slices.Clone(person.Lists)
-	for i := 0; i < len(pending) && i < maxNestedLists; i++ {
+	for i := 0; i < len(pending) && i < maxNestedLists && !d.mustStop(); i++ {
 		for _, outer := range d.listsWith(pending[i]) {
 			if !isKnown[outer.Place] {
 				isKnown[outer.Place] = true
@@ -158,7 +158,7 @@ func (d *Directory) NestedLists(person Person) []NestedList {
 // listsWith returns the aliases that have another one as a recipient, in any spelling.
 func (d *Directory) listsWith(inner Entry) []Entry {
 	stem := d.stemOf(inner.Key)
-	candidates := d.mentioning(stem)
+	candidates := d.naming(stem)
 	var lists []Entry
 	d.Batch(func() {
 		lists = nil // Batch repeats this function until all lookups have real answers. Only the last call counts.
@@ -169,7 +169,7 @@ func (d *Directory) listsWith(inner Entry) []Entry {
 		}
 		for _, entry := range candidates {
 			if slices.Contains(d.ListTables, entry.Table) && slices.ContainsFunc(allRecipientsOf(entry.Item), isInner) {
-				lists = append(lists, entry)
+				lists = append(lists, *entry)
 			}
 		}
 	})

@@ -190,6 +190,9 @@ func (p *namePlanner) reportBlock(setting Entry) {
 func (p *namePlanner) move() error {
 	person := p.person
 	for _, entry := range slices.Concat(person.Aliases, person.Colleagues, person.Lists, person.StandsIn, person.Copies) {
+		if p.mustStop() {
+			break
+		}
 		// An entry that cannot change still works, through the old address.
 		if p.Writable(entry.Table) {
 			p.set(entry.Place, p.renamedIn(p.planned(entry.Place)))

@@ -45,19 +45,27 @@ func (d *Directory) mailboxesWithPrefix(prefix string) []string {
 			addresses = append(addresses, d.addressOf(api.Place{Table: table, Key: string(key)}))
 		}
 	}
-	for _, key := range d.outsideMailboxes().Keys {
-		if strings.HasPrefix(key, prefix) {
-			addresses = append(addresses, d.addressOf(api.Place{Key: key}))
+	outside := d.outsideMailboxes().Keys
+	first, _ := slices.BinarySearch(outside, prefix)
+	for _, key := range outside[first:] {
+		if !strings.HasPrefix(key, prefix) {
+			break
 		}
+		addresses = append(addresses, d.addressOf(api.Place{Key: key}))
 	}
 	return addresses
 }
 
+// outsideMailboxes returns the result of OutsideMailboxes, with sorted keys.
 func (d *Directory) outsideMailboxes() Listing {
 	if d.OutsideMailboxes == nil {
 		return Listing{}
 	}
-	return d.OutsideMailboxes()
+	if d.mailboxes == nil {
+		d.mailboxes = new(d.OutsideMailboxes())
+		d.mailboxes.Keys = distinct(d.mailboxes.Keys)
+	}
+	return *d.mailboxes
 }
 
 // reportUnlistedNamesakes adds a remark if an address may have namesakes that cannot be found.

@@ -71,7 +71,7 @@ func (r *cautionReview) deletesUnnamedAlias(at api.Place, stored dict.Item) bool
 	// A departure lists in Diverted the addresses whose mail has ended up with the person. Any other alias that names them is the forward
 	// of a colleague, such as "ann@ tom@" during Ann's holiday. Without it, she simply gets her own mail again.
 	isDeparture := len(r.intent.Diverted) > 0
-	if isDeparture && !slices.Contains(r.intent.Diverted, address) && !isDomainWide(address) {
+	if isDeparture && !r.isDiverted[address] && !isDomainWide(address) {
 		return false
 	}
 	return !r.isInUse(r.after.Permanent, r.hop(r.after.Permanent, address))

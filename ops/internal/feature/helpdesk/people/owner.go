@@ -1,6 +1,7 @@
 package people
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -31,7 +32,7 @@ type identity struct {
 	private  []string // the addresses in foreign domains to which they are forwarded
 	listedIn []string // the domains in which they have a listed mailbox
 
-	handedOver []string // the keys that go to somebody else, together with what leads to them
+	handedOver map[string]bool // the keys that go to somebody else, together with what leads to them
 }
 
 // identify returns the identity of whoever has some addresses.
@@ -78,10 +79,23 @@ type ownership struct {
 	*Directory
 	identity
 	verdicts map[string]owner
+	isDirect map[string]bool // the traced addresses that are the person's without any alias
 }
 
 func (d *Directory) newOwnership(id identity) *ownership {
-	return &ownership{Directory: d, identity: id, verdicts: map[string]owner{}}
+	return &ownership{Directory: d, identity: id, verdicts: map[string]owner{}, isDirect: map[string]bool{}}
+}
+
+func (o *ownership) clone() *ownership {
+	return &ownership{Directory: o.Directory, identity: o.identity, verdicts: maps.Clone(o.verdicts), isDirect: maps.Clone(o.isDirect)}
+}
+
+// ownsDirectly reports whether an address is the person's without any alias.
+func (o *ownership) ownsDirectly(address string) bool {
+	if slices.Contains(o.roots, address) {
+		return o.isRoot(o.permanentHop(address)) // ownerOf does not trace these.
+	}
+	return o.owns(address) && o.isDirect[address]
 }
 
 func (o *ownership) owns(address string) bool {
@@ -96,7 +110,11 @@ func (o *ownership) ownerOf(address string) owner {
 	if _, isJudged := o.verdicts[address]; !isJudged && !isDomainWide(address) {
 		// An alias that leads back to itself finds this verdict. That is right, because such an alias keeps a copy.
 		o.verdicts[address] = somebodyElse
-		verdict := o.ownerOfHop(o.permanentHop(address))
+		hop := o.permanentHop(address)
+		if o.isRoot(hop) {
+			o.isDirect[address] = true
+		}
+		verdict := o.ownerOfHop(hop)
 		o.verdicts[address] = verdict
 	}
 	return o.verdicts[address]
@@ -108,7 +126,7 @@ func (o *ownership) ownerOfHop(hop route.Hop) owner {
 		return thePerson
 	case hop.Mailbox == route.MailboxUnknown:
 		return unknownOwner
-	case slices.Contains(o.handedOver, hop.Key), !o.isAloneIn(hop.Next):
+	case o.handedOver[hop.Key], !o.isAloneIn(hop.Next):
 		return somebodyElse
 	case hop.KeepsUser, hop.Mailbox == route.MailboxAbsent:
 		return thePerson
@@ -119,7 +137,7 @@ func (o *ownership) ownerOfHop(hop route.Hop) owner {
 	}
 }
 
-// isRoot reports whether an address is the person's without any alias.
+// isRoot is ownsDirectly for an address that has been traced.
 func (o *ownership) isRoot(hop route.Hop) bool {
 	return slices.Contains(o.roots, hop.Address) || namesAccount(hop) && slices.Contains(o.accounts, mailaddr.LocalPart(hop.Address))
 }

@@ -37,7 +37,10 @@ type Person struct {
 	indirect []string
 
 	// stems are the local parts, without extensions, of all these addresses, such as "carol" and "jobs".
-	stems []string
+	stems map[string]bool
+
+	// candidates are the entries that mention one of the stems, sorted by place.
+	candidates []*Entry
 
 	// owners traces a recipient to decide whether it means this person.
 	owners *ownership
@@ -50,7 +53,7 @@ func (p *Person) allAddresses() []string {
 
 // ownerOf returns whose address a recipient is. A list can have thousands of members, so only those with one of the person's stems are traced.
 func (p *Person) ownerOf(recipient string) owner {
-	if !slices.Contains(p.stems, p.owners.stemOf(recipient)) {
+	if !p.stems[p.owners.stemOf(recipient)] {
 		return somebodyElse
 	}
 	return p.owners.ownerOf(recipient)

@@ -53,6 +53,9 @@ type planner struct {
 	*Directory
 	draft  Draft
 	report api.PersonReport
+
+	// replaced has the item that each call of set has replaced in the draft, oldest first; see checkpoint.
+	replaced []Entry
 }
 
 func (d *Directory) newPlanner() *planner {
@@ -69,11 +72,23 @@ func (p *planner) planned(at api.Place) dict.Item {
 // the place instead.
 func (p *planner) set(at api.Place, item dict.Item) {
 	if p.Writable(at.Table) {
+		p.replaced = append(p.replaced, Entry{Place: at, Item: p.planned(at)})
 		p.draft[at] = item
 		return
 	}
 	if !item.Equal(p.planned(at)) {
 		p.report.Staying = append(p.report.Staying, at)
+	}
+}
+
+// checkpoint returns a function that undoes all later calls of set, so that a step can try an entry and withdraw it.
+func (p *planner) checkpoint() (rollBack func()) {
+	kept := len(p.replaced)
+	return func() {
+		for _, entry := range slices.Backward(p.replaced[kept:]) {
+			p.draft[entry.Place] = entry.Item
+		}
+		p.replaced = p.replaced[:kept]
 	}
 }
 

@@ -31,15 +31,32 @@ const (
 )
 
 // mentioning returns the entries of the forwarding tables whose key or recipients have a stem.
-func (d *Directory) mentioning(stem string) []Entry {
+func (d *Directory) mentioning(stem string) []*Entry {
 	d.searchMentions([]string{stem})
 	return d.mentions[stem]
+}
+
+// naming is mentioning without the entries that have the stem only in their key. A site may have info@ in each of its domains, and the
+// lists that name one of those addresses must be found without reading all the others.
+func (d *Directory) naming(stem string) []*Entry {
+	if entries, isCached := d.namers[stem]; isCached {
+		return entries
+	}
+	var entries []*Entry
+	for _, entry := range d.mentioning(stem) {
+		if slices.Contains(d.stemsOf(allRecipientsOf(entry.Item)), stem) {
+			entries = append(entries, entry)
+		}
+	}
+	d.namers[stem] = entries
+	return entries
 }
 
 // searchMentions fills the cache of mentioning for some stems, in one pass over the tables.
 func (d *Directory) searchMentions(stems []string) {
 	if d.mentions == nil {
-		d.mentions = map[string][]Entry{}
+		d.mentions = map[string][]*Entry{}
+		d.namers = map[string][]*Entry{}
 	}
 	isSought := map[string]bool{}
 	for _, stem := range stems {
@@ -48,10 +65,16 @@ func (d *Directory) searchMentions(stems []string) {
 			d.mentions[stem] = nil
 		}
 	}
+	if len(isSought) == 0 {
+		return
+	}
 	sought := slices.Sorted(maps.Keys(isSought))
 	for _, table := range d.ForwardingTables() {
 		for key, item := range d.containingAny(table, sought) {
-			entry := Entry{Place: api.Place{Table: table, Key: string(key)}, Item: item}
+			if d.mustStop() {
+				return
+			}
+			entry := &Entry{Place: api.Place{Table: table, Key: string(key)}, Item: item}
 			for _, stem := range d.stemsOf(append(allRecipientsOf(item), entry.Key)) {
 				// An entry for a bare domain only declares that domain, whatever its value.
 				if isSought[stem] && !d.isHosted(entry.Key) {
@@ -86,13 +109,14 @@ func (d *Directory) containingAny(table string, texts []string) iter.Seq2[[]byte
 }
 
 // mentioningAny is mentioning for several stems. The entries are sorted by place, and each occurs once.
-func (d *Directory) mentioningAny(stems []string) []Entry {
-	var entries []Entry
+func (d *Directory) mentioningAny(stems []string) []*Entry {
+	d.searchMentions(stems)
+	var entries []*Entry
 	for _, stem := range stems {
-		entries = append(entries, d.mentioning(stem)...)
+		entries = append(entries, d.mentions[stem]...)
 	}
-	slices.SortFunc(entries, func(a, b Entry) int { return comparePlaces(a.Place, b.Place) })
-	return slices.CompactFunc(entries, func(a, b Entry) bool { return a.Place == b.Place })
+	slices.SortFunc(entries, func(a, b *Entry) int { return comparePlaces(a.Place, b.Place) })
+	return slices.CompactFunc(entries, func(a, b *Entry) bool { return a.Place == b.Place })
 }
 
 // aliasDomainForms returns an address as it is spelled in the domains that are mapped to its own as a whole.

@@ -37,9 +37,7 @@ func (d *Directory) addEntry(person *Person, entry Entry) {
 		person.Forwards = append(person.Forwards, entry)
 	case ownAlias:
 		person.Aliases = append(person.Aliases, entry)
-		if !slices.Contains(person.addresses, address) {
-			person.addresses = append(person.addresses, address)
-		}
+		person.addresses = append(person.addresses, address)
 	case soleRecipient:
 		person.Aliases = append(person.Aliases, entry)
 	case colleagueForward:
@@ -70,7 +68,7 @@ func (d *Directory) relationOf(person *Person, entry Entry, address string) rela
 
 	permanent := recipientsOf(entry.Permanent)
 	switch {
-	case person.has(address) && person.owners.isRoot(d.permanentHop(address)):
+	case person.has(address) && person.owners.ownsDirectly(address):
 		return ownForward
 	case person.owners.isAloneIn(permanent):
 		return relationOfSoleRecipient(person, entry, address)
@@ -92,7 +90,7 @@ func (d *Directory) relationOf(person *Person, entry Entry, address string) rela
 // relationOfSoleRecipient is relationOf for an alias that leads to nobody but the person.
 func relationOfSoleRecipient(person *Person, alias Entry, address string) relation {
 	// A catch-all, and an alias that passes to a successor, are not addresses to close. They must keep their place in lists.
-	if isDomainWide(alias.Key) || slices.Contains(person.owners.handedOver, alias.Key) {
+	if isDomainWide(alias.Key) || person.owners.handedOver[alias.Key] {
 		return soleRecipient
 	}
 	switch person.owners.ownerOf(address) {

@@ -49,7 +49,7 @@ func (p *departurePlanner) reportAddresses() {
 // reportTargets names the addresses to which the person has forwarded mail. One of them may be the person's real mailbox.
 func (p *departurePlanner) reportTargets() {
 	for _, target := range p.person.targets() {
-		isListed := func(entry Entry) bool { return slices.Contains(allRecipientsOf(p.planned(entry.Place)), target) }
+		isListed := func(entry *Entry) bool { return slices.Contains(allRecipientsOf(p.planned(entry.Place)), target) }
 		// A private address at another provider matters only while some list still has it.
 		isPrivate := slices.Contains(p.person.owners.private, target)
 		if !isPrivate || slices.ContainsFunc(p.mentioning(p.stemOf(target)), isListed) {
@@ -82,11 +82,11 @@ func (p *departurePlanner) remainingSenders(table string) []string {
 		}
 	}
 	// The entry for the main address reveals a login that looks like no address, such as u4711.
-	for _, login := range distinct(p.likelyLogins(), loginsFor(p.person.Address)) {
-		for sender := range p.Containing(table, login) {
-			if slices.Contains(loginsFor(string(sender)), login) {
-				senders = append(senders, string(sender))
-			}
+	logins := distinct(p.likelyLogins(), loginsFor(p.person.Address))
+	isOwn := setOf(logins)
+	for sender := range p.containingAny(table, logins) {
+		if slices.ContainsFunc(loginsFor(string(sender)), func(login string) bool { return isOwn[login] }) {
+			senders = append(senders, string(sender))
 		}
 	}
 	return distinct(senders)

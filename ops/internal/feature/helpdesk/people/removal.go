@@ -29,6 +29,7 @@ func (p *departurePlanner) removePerson() {
 	for _, alias := range p.person.Aliases {
 		p.handOverOrDelete(alias)
 	}
+	p.report.Ending = distinct(p.report.Ending)
 	for _, entry := range slices.Concat(p.person.Forwards, p.entriesKeyedByPerson()) {
 		p.set(entry.Place, dict.Item{})
 	}
@@ -64,19 +65,20 @@ func (p *departurePlanner) uncoversAlias(address string) bool {
 }
 
 func (p *departurePlanner) handOverOrDelete(alias Entry) {
-	if slices.Contains(p.HandOver, alias.Key) {
+	if p.person.owners.handedOver[alias.Key] {
 		p.set(alias.Place, withValues(alias.Item, []byte(p.Successor), p.person.replacedIn(alias.Temporary, p.Successor)))
 		return
 	}
 	p.set(alias.Place, dict.Item{})
-	p.report.Ending = distinct(p.report.Ending, []string{alias.Key})
+	p.report.Ending = append(p.report.Ending, alias.Key)
 }
 
 // entriesKeyedByPerson returns the entries whose key is one of the person's addresses, such as a mailbox or a transport.
 func (p *departurePlanner) entriesKeyedByPerson() []Entry {
+	tables := distinct(p.AllTables(), p.ListTables)
 	var own []Entry
 	for _, address := range p.person.allAddresses() {
-		for _, entry := range p.entriesFor(distinct(p.AllTables(), p.ListTables), address) {
+		for _, entry := range p.entriesFor(tables, address) {
 			// A bare key also serves other local domains, in which the same name can be somebody else.
 			if p.person.has(p.addressOf(entry.Place)) {
 				own = append(own, entry)

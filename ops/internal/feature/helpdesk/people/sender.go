@@ -1,6 +1,7 @@
 package people
 
 import (
+	"maps"
 	"slices"
 
 	"postraft/dict"
@@ -46,10 +47,8 @@ func (p *namePlanner) rewritesToOwnAddress(setting Entry) bool {
 func (p *namePlanner) reportRemainingSenders() {
 	parameters := append(genericMaps(), senderCanonicalMaps)
 	for _, table := range p.tablesUsedAs(parameters...) {
-		for _, stem := range p.person.stems {
-			for key := range p.Containing(table, stem) {
-				p.reportRemainingSender(api.Place{Table: table, Key: string(key)})
-			}
+		for key := range p.containingAny(table, slices.Sorted(maps.Keys(p.person.stems))) {
+			p.reportRemainingSender(api.Place{Table: table, Key: string(key)})
 		}
 	}
 	if slices.ContainsFunc(parameters, p.hasUnsearchableTable) {
@@ -67,17 +66,14 @@ func (p *namePlanner) hasUnsearchableTable(parameter string) bool {
 	return len(configured) > len(searchable)
 }
 
-// reportRemainingSender adds a remark, once, if an entry will still rewrite a sender to an earlier address of the person.
+// reportRemainingSender adds a remark if an entry will still rewrite a sender to an earlier address of the person.
 func (p *namePlanner) reportRemainingSender(at api.Place) {
 	senders := recipientsOf(p.planned(at).Permanent) // The value has the syntax of a recipient list.
-	for _, sender := range senders {
+	for _, sender := range distinct(senders) {
 		isNewAddress := sender == p.to || p.withoutExtension(sender) == p.to
 		if isNewAddress || !p.person.has(sender) {
 			continue
 		}
-		remark := "The table " + at.Table + " still makes " + at.Key + " send as " + sender + "."
-		if !slices.Contains(p.report.Remarks, remark) {
-			p.remark(remark)
-		}
+		p.remark("The table " + at.Table + " still makes " + at.Key + " send as " + sender + ".")
 	}
 }

@@ -38,17 +38,20 @@ func (d *Directory) FindMentions(recipient string) Mentions {
 	person := d.Find(d.addressOf(api.Place{Key: recipient}))
 	ownAddresses := person.owners.roots
 	ownStems := d.stemsOf(ownAddresses)
-	var aliasStems []string
+	isAliasStem := map[string]bool{}
 	for _, alias := range person.Aliases {
-		aliasStems = append(aliasStems, d.stemOf(alias.Key))
+		isAliasStem[d.stemOf(alias.Key)] = true
 	}
 	isNickname := func(member string) bool {
 		stem := d.stemOf(member)
-		return slices.Contains(aliasStems, stem) && !slices.Contains(ownStems, stem)
+		return isAliasStem[stem] && !slices.Contains(ownStems, stem)
 	}
 
 	mentions := Mentions{Remarks: person.Remarks}
-	for _, entry := range d.mentioningAny(person.stems) {
+	for _, entry := range person.candidates {
+		if d.mustStop() {
+			break
+		}
 		if !slices.Contains(d.ListTables, entry.Table) {
 			continue
 		}
