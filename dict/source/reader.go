@@ -173,6 +173,7 @@ func (t RoundTable) open() (reader.Table, error) {
 	opened.Access = t.Source.access(table, dump)
 	if t.Source.isFromMigration() {
 		opened.ReplacesLookup = true
+		opened.MayFoldOnlyASCII = !t.Source.FoldsUTF8
 		table.NoticeDeviations(opened.Notes)
 	}
 	return opened, nil

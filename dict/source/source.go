@@ -68,6 +68,11 @@ type Source struct {
 	// HasSecretValues makes a fallback copy store only which keys have a value, even if FILE lacks the setting secret_values.
 	HasSecretValues bool
 
+	// FoldsUTF8 says that every Postfix which uses the table is known to have smtputf8_enable = yes. Such a Postfix looks up
+	// groß@example.com as gross@example.com. A source that a migration has written then omits the first spelling, unless the server
+	// treats the two alike.
+	FoldsUTF8 bool
+
 	// Memory limits what Read may take. Nil means no limit.
 	Memory *budget.Reservation
 

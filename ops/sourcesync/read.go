@@ -30,7 +30,7 @@ func (b *batch) read(ctx context.Context) {
 func (b *batch) readCommand(ctx context.Context) {
 	t := b.tables[0]
 	start := time.Now()
-	content, err := b.syncer.read(ctx, t.src, t.options.Type, t.rows, nil)
+	content, err := b.readAlone(ctx, t, t.rows, nil)
 	b.readResult = source.RoundResult{Busy: time.Since(start)}
 	if err != nil {
 		t.err = ClassifyError(err)
@@ -96,6 +96,7 @@ func (b *batch) roundTable(ctx context.Context, t *tableSync) source.RoundTable 
 	table := source.RoundTable{Name: t.name(), Source: t.src.table.Source, Type: t.options.Type, Rows: t.rows}
 	table.Source.Memory = b.syncer.config.Budget.NewReservation("")
 	if !t.isFallback() {
+		table.Source.FoldsUTF8 = b.service.AllRelaysFoldUTF8(ctx)
 		return table
 	}
 

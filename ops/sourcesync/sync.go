@@ -34,7 +34,7 @@ func (b *batch) prepareSource(ctx context.Context, t *tableSync) error {
 			reading:  reading,
 			readTime: b.readResult.Busy,
 			reread: func() (dict.Content, error) {
-				return b.syncer.read(ctx, t.src, t.options.Type, new(atomic.Int64), &b.database.reader.Pool)
+				return b.readAlone(ctx, t, new(atomic.Int64), &b.database.reader.Pool)
 			},
 			thorough: t.options.NewVersion,
 		})
@@ -149,16 +149,17 @@ func (b *batch) recordLoss(t *tableSync) {
 	}
 }
 
-// read reads the whole source of a table, outside of any snapshot. pool is nil for a command.
-func (s *Syncer) read(ctx context.Context, src *trackedSource, typ string, rows *atomic.Int64, pool *source.Pool) (*source.Reading, error) {
-	table := src.table
-	finder := PostmapFinder(postcmd.Commands(src.postfixConfigDir))
-	memory := s.config.Budget.NewReservation("")
+// readAlone reads the whole source of a table, outside of any snapshot. pool is nil for a command.
+func (b *batch) readAlone(ctx context.Context, t *tableSync, rows *atomic.Int64, pool *source.Pool) (*source.Reading, error) {
+	table := t.src.table
+	finder := PostmapFinder(postcmd.Commands(t.src.postfixConfigDir))
+	memory := b.syncer.config.Budget.NewReservation("")
 	defer memory.Release()
 	table.Source.Memory = memory
 	table.Source.Pool = pool
-	reading, err := runAbandonable(ctx, &s.reads, table.Table, func() (*source.Reading, error) {
-		return table.Source.Read(ctx, typ, rows, finder)
+	table.Source.FoldsUTF8 = table.Source.IsServer() && b.service.AllRelaysFoldUTF8(ctx)
+	reading, err := runAbandonable(ctx, &b.syncer.reads, table.Table, func() (*source.Reading, error) {
+		return table.Source.Read(ctx, t.options.Type, rows, finder)
 	})
 	if refusal := memory.Err(); refusal != nil {
 		return nil, api.Classify(refusal)

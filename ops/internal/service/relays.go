@@ -24,6 +24,9 @@ type Relays interface {
 
 	// LocalUses returns the uses that the instances of this host have for a table outside postraft.
 	LocalUses(ctx context.Context, table string) ([]catalog.Use, error)
+
+	// AllFoldUTF8 reports whether all relays are known to have smtputf8_enable = yes. It is false if no relay is known.
+	AllFoldUTF8(ctx context.Context) bool
 }
 
 // noRelays is the Relays and the Usage of a cluster without Postfix.
@@ -33,9 +36,15 @@ func (n noRelays) Usage(context.Context) catalog.Usage                    { retu
 func (noRelays) OtherUsersOf(string) []string                             { return nil }
 func (noRelays) Dependents(context.Context) ([]string, bool, error)       { return nil, false, nil }
 func (noRelays) LocalUses(context.Context, string) ([]catalog.Use, error) { return nil, nil }
+func (noRelays) AllFoldUTF8(context.Context) bool                         { return false }
 func (noRelays) Uses(string) []catalog.Use                                { return nil }
 func (noRelays) HasLocalAliasesIn(string) bool                            { return false }
 func (noRelays) LacksPostfix() bool                                       { return true }
+
+// AllRelaysFoldUTF8 is Relays.AllFoldUTF8.
+func (s *Service) AllRelaysFoldUTF8(ctx context.Context) bool {
+	return s.relays.AllFoldUTF8(ctx)
+}
 
 // UsedBy names the Postfix instances that depend on this agent, so that nobody removes the node from under them.
 //

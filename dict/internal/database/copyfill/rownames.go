@@ -102,8 +102,13 @@ func namesIn(value string) []string {
 		return []string{value}
 	}
 
+	// With smtputf8_enable = no, Postfix folds only A to Z, and so looks up groß@example.com instead of gross@example.com.
+	const onlyASCII = true
+	folded := string(dict.Fold([]byte(value)))
+	foldedInASCII := string(dict.AppendFoldAs(nil, []byte(value), onlyASCII))
+
 	var names []string
-	for _, form := range append(copytable.LooseSpellings(value), string(dict.Fold([]byte(value)))) {
+	for _, form := range distinct(append(copytable.LooseSpellings(value), folded, foldedInASCII)) {
 		isWhiteSpaceOrComma := func(r rune) bool { return r == ',' || unicode.IsSpace(r) }
 		names = append(names, form)
 		names = append(names, strings.FieldsFunc(form, isWhiteSpaceOrComma)...)

@@ -8,11 +8,16 @@ package reader
 // that a row spells with capitals, it runs Postfix's own query with both spellings. If case turns out to matter, the key gets the answer
 // that Postfix gets. The results are cached, because a table is read every few seconds.
 //
+// With smtputf8_enable = no, Postfix converts only the letters A to Z, and so does find a row for groß@example.com. We store that row as
+// gross@example.com in any case. Unless that setting is ruled out, an entry therefore keeps the answers for both of these keys.
+//
 // An attempt is one reading of a database, a task is its work on one table, and the sink of the task holds the rows that were read.
 
 import (
 	"context"
 	"errors"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/zeebo/xxh3"
@@ -38,6 +43,9 @@ type capitalizedEntry struct {
 	key      string // info@example.com
 	spelling string // Info@example.com
 	values   string // from all its rows, separated by commas
+
+	// unfoldedKeys are the other keys with which Postfix may find some of the rows, such as groß@example.com for gross@example.com.
+	unfoldedKeys []string
 }
 
 // A caseResult is what the server has shown about one entry. The zero value means that the entry has not been checked.
@@ -89,7 +97,7 @@ func (a *attempt) correctCapitals(ctx context.Context, t *task) error {
 	current := caseResults{}
 	var budget caseBudget
 	for entry := range t.sink.capitalizedEntries {
-		id := xxh3.HashString(lookup.Text + "\x00" + entry.spelling + "\x00" + entry.values)
+		id := xxh3.HashString(strings.Join(append([]string{lookup.Text, entry.spelling, entry.values}, entry.unfoldedKeys...), "\x00"))
 		result := cached[id]
 		if result.needsCheck() && budget.hasRemaining() {
 			result, err = a.checkCase(ctx, t, lookup, entry)
@@ -111,7 +119,11 @@ func (a *attempt) correctCapitals(ctx context.Context, t *task) error {
 func (s *sourceSink) capitalizedEntries(yield func(capitalizedEntry) bool) {
 	for key, values := range s.entries.All() {
 		spelling, hasCapitals := s.spellings[string(key)]
-		if hasCapitals && !yield(capitalizedEntry{key: string(key), spelling: spelling, values: string(values)}) {
+		if !hasCapitals {
+			continue
+		}
+		entry := capitalizedEntry{key: string(key), spelling: spelling, values: string(values), unfoldedKeys: s.unfoldedKeys[string(key)]}
+		if !yield(entry) {
 			return
 		}
 	}
@@ -121,11 +133,11 @@ func (s *sourceSink) capitalizedEntries(yield func(capitalizedEntry) bool) {
 func (a *attempt) checkCase(ctx context.Context, t *task, lookup conn.Lookup, entry capitalizedEntry) (caseResult, error) {
 	var asSpelled, inLowerCase string
 	err := a.transaction.use(ctx, func(int) (err error) {
-		asSpelled, err = a.lookUpInSource(ctx, t, lookup, entry.spelling)
+		asSpelled, err = a.lookUpInSource(ctx, t, lookup, entry.spelling, entry.spelling)
 		if err != nil {
 			return err
 		}
-		inLowerCase, err = a.lookUpInSource(ctx, t, lookup, entry.key)
+		inLowerCase, err = a.lookUpInLowerCase(ctx, t, lookup, entry)
 		return err
 	})
 	if errors.Is(err, conn.ErrKeyFails) {
@@ -138,6 +150,23 @@ func (a *attempt) checkCase(ctx context.Context, t *task, lookup conn.Lookup, en
 		return caseResult{checkedAt: time.Now()}, nil
 	}
 	return caseResult{checkedAt: time.Now(), caseMatters: true, correctValues: inLowerCase}, nil
+}
+
+// lookUpInLowerCase returns the values that Postfix can get for an entry.
+func (a *attempt) lookUpInLowerCase(ctx context.Context, t *task, lookup conn.Lookup, entry capitalizedEntry) (string, error) {
+	var answers []string
+	for _, key := range append([]string{entry.key}, entry.unfoldedKeys...) {
+		answer, err := a.lookUpInSource(ctx, t, lookup, key, entry.spelling)
+		if err != nil {
+			return "", err
+		}
+		// A collation may treat the keys alike, so that all of them find the same rows.
+		isRepeat := slices.ContainsFunc(answers, func(earlier string) bool { return haveSameValues(earlier, answer) })
+		if answer != "" && !isRepeat {
+			answers = append(answers, answer)
+		}
+	}
+	return strings.Join(answers, ","), nil
 }
 
 // dependsOnCase reports whether the server's answers for the two spellings come from different rows.
@@ -159,7 +188,8 @@ func haveSameValues(a, b string) bool {
 }
 
 // lookUpInSource runs Postfix's query for a key, and returns the formatted result. That is empty if the server finds nothing.
-func (a *attempt) lookUpInSource(ctx context.Context, t *task, lookup conn.Lookup, key string) (string, error) {
+// formattedKey takes the place of the key in result_format, so that two spellings which find the same rows have the same result.
+func (a *attempt) lookUpInSource(ctx context.Context, t *task, lookup conn.Lookup, key, formattedKey string) (string, error) {
 	var values [][]byte
 	err := a.query(ctx, func(ctx context.Context) error {
 		found, err := a.connection.Table(t.work(a.connection)).Values(ctx, lookup.Shape, key)
@@ -171,6 +201,6 @@ func (a *attempt) lookUpInSource(ctx context.Context, t *task, lookup conn.Looku
 	if err != nil {
 		return "", err
 	}
-	formatted, err := t.sink.formatValues(key, values)
+	formatted, err := t.sink.formatValues(formattedKey, values)
 	return string(formatted), err
 }

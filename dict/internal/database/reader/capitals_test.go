@@ -70,3 +70,26 @@ func TestRound_CapitalsCost(t *testing.T) {
 		})
 	}
 }
+
+// TestRound_LettersOutsideASCII ensures that a source has the rows that Postfix finds, with and without smtputf8_enable.
+func TestRound_LettersOutsideASCII(t *testing.T) {
+	simulate(t, func(s *site) {
+		s.server.Put("alias", "groß@a.test 1", "Ärger@a.test 2", "Weiß@a.test 3", "fuß@a.test 4", "Fuß@a.test 5", "mass@a.test 6", "Maß@a.test 7")
+		s.files = map[string]string{"exact": aliasDump + "\n" + caseSensitiveQuery, "blind": aliasDump + "\n" + aliasQuery}
+		s.adjust = replaceLookup
+		s.round()
+		for key, value := range map[string]string{"gross": notFound, "ärger": notFound, "weiss": notFound, "fuss": notFound, "mass": "6"} {
+			s.want("exact", key+"@a.test", value)
+		}
+
+		s.adjust = func(table *reader.Table) {
+			replaceLookup(table)
+			table.MayFoldOnlyASCII = true
+		}
+		s.round()
+		for key, value := range map[string]string{"gross": "1", "ärger": "2", "weiss": notFound, "fuss": "4", "mass": "6"} {
+			s.want("exact", key+"@a.test", value)
+		}
+		s.want("blind", "weiss@a.test", "3")
+	})
+}

@@ -68,6 +68,9 @@ type Table struct {
 	// ReplacesLookup says that a source answers in place of Postfix's query for one key, so it must omit the rows which that never finds.
 	ReplacesLookup bool
 
+	// MayFoldOnlyASCII says that Postfix may have smtputf8_enable = no, and so send letters such as ß and Ä to the server unchanged.
+	MayFoldOnlyASCII bool
+
 	// These are for a fallback copy.
 	Query    *copyfill.Query // from NewQuery; nil for a source
 	Stored   copyfill.Stored // nil if there is no copy yet

@@ -43,6 +43,7 @@ type sourceSink struct {
 	entries      *dict.Source                  // the keys and values that have been stored, once the driver has finished
 	replacements map[string][]byte             // the values that replace the stored ones, by folded key; an empty one deletes its key
 	spellings    map[string]string             // the keys that some row spells with capitals, by folded key; see capitals.go
+	unfoldedKeys map[string][]string           // the keys such as groß@ with which Postfix may query the server, by folded key (gross@)
 	folded       []byte                        // the buffer of NoteSpelling
 }
 
@@ -85,6 +86,7 @@ func (a *attempt) dumpWith(ctx context.Context, t *task, work conn.Work) error {
 		expansion:    settings.NewLimit(t.File, "expansion_limit", t.Notes),
 		replacements: map[string][]byte{},
 		spellings:    map[string]string{},
+		unfoldedKeys: map[string][]string{},
 	}
 	t.Rows.Store(0)
 	s.entries, err = dict.LoadRowsWithin(t.Memory, func(store func(key, value []byte) error) error {
@@ -145,9 +147,22 @@ func (s *sourceSink) NoteSpelling(key []byte) {
 		return
 	}
 	s.folded = dict.AppendFold(s.folded[:0], key)
-	if !bytes.Equal(key, s.folded) {
-		s.spellings[string(s.folded)] = string(key)
+	if bytes.Equal(key, s.folded) {
+		return
 	}
+	folded := string(s.folded)
+	queried := s.queriedKey(key)
+	if queried != string(key) {
+		s.spellings[folded] = string(key)
+	}
+	if queried != folded && !slices.Contains(s.unfoldedKeys[folded], queried) {
+		s.unfoldedKeys[folded] = append(s.unfoldedKeys[folded], queried)
+	}
+}
+
+// queriedKey folds a key as Postfix does before it queries the server.
+func (s *sourceSink) queriedKey(key []byte) string {
+	return string(dict.AppendFoldAs(nil, key, s.table.MayFoldOnlyASCII))
 }
 
 // Replace implements conn.Sink. The LDAP driver calls it for a key that several entries share, once it has learned in which order Postfix
@@ -184,8 +199,7 @@ func (s *sourceSink) formatValue(key, value []byte) ([]byte, error) {
 	if s.format == settings.Unformatted {
 		return value, nil
 	}
-	// Postfix folds the key before it queries the server.
-	return s.format.Apply(string(dict.Fold(key)), string(value))
+	return s.format.Apply(s.queriedKey(key), string(value))
 }
 
 // finalEntries applies what is known only after the last row: the replacements, and the tables in the setting "domain".

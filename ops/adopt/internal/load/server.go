@@ -31,8 +31,8 @@ func IsServerTable(name dict.Name) bool {
 	return err == nil && parsed.IsServer()
 }
 
-// loadServer reads all entries of a table on an SQL or LDAP server, as the agent will.
-func loadServer(ctx context.Context, postfix postcmd.Postfix, name dict.Name) (*Source, error) {
+// loadServer reads all entries of a table on an SQL or LDAP server, as the agent will. smtputf8 is as for Table.
+func loadServer(ctx context.Context, postfix postcmd.Postfix, name dict.Name, smtputf8 bool) (*Source, error) {
 	original, err := source.Parse(name.String())
 	if err != nil {
 		return nil, err
@@ -41,6 +41,7 @@ func loadServer(ctx context.Context, postfix postcmd.Postfix, name dict.Name) (*
 	if err != nil {
 		return nil, err
 	}
+	duplicate.FoldsUTF8 = smtputf8
 	return ReadServer(ctx, postfix, duplicate, original)
 }
 

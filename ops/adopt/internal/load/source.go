@@ -99,7 +99,7 @@ func Table(ctx context.Context, postfix postcmd.Postfix, name dict.Name, smtputf
 	}
 	switch {
 	case IsServerTable(name):
-		return loadServer(ctx, postfix, name)
+		return loadServer(ctx, postfix, name, smtputf8)
 	case dict.IsPattern(name.Type):
 		return loadPatterns(ctx, postfix, name)
 	default:

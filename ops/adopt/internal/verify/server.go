@@ -58,6 +58,7 @@ func Server(ctx context.Context, postfix postcmd.Postfix, table string, moreKeys
 			return nil, api.Errorf(api.Config, "%v", err)
 		}
 	}
+	queryForAll.FoldsUTF8 = settings.UTF8()
 	content, err := load.ReadServer(ctx, postfix, queryForAll, original)
 	if err != nil {
 		return nil, sourcesync.ClassifyError(err)

@@ -5,6 +5,7 @@ package site
 import (
 	"context"
 
+	"postraft/dict/maincf"
 	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/internal/postfix/mta"
 )
@@ -50,4 +51,18 @@ func (s *Site) LocalUses(ctx context.Context, table string) ([]catalog.Use, erro
 // Usage returns what all relays do with the tables. It may wait briefly after a start, and is incomplete if ctx ends first.
 func (s *Site) Usage(ctx context.Context) catalog.Usage {
 	return s.View(ctx)
+}
+
+// AllFoldUTF8 reports whether all services of all relays are known to have smtputf8_enable = yes, and so fold the letters outside ASCII
+// in a lookup key. It is false if no relay is known.
+func (s *Site) AllFoldUTF8(ctx context.Context) bool {
+	view := s.View(ctx)
+	for _, group := range view.Groups {
+		for _, service := range group.Members[0].Config.Services() {
+			if !maincf.IsYes(service.Value("smtputf8_enable")) {
+				return false
+			}
+		}
+	}
+	return len(view.Groups) > 0 && len(view.Unknown) == 0
 }
