@@ -110,11 +110,12 @@ func (p panelDatabase) writeFiles(b *bench) {
 	}
 }
 
-// settings returns the lines for main.cf that replace the tables of relayMainCF.
+// settings returns the lines for main.cf that replace the tables of relayMainCF. virtual_alias_domains gets its default, as at
+// real sites, so Postfix also looks up each domain in the tables of aliases.
 func (p panelDatabase) settings() string {
 	return fmt.Sprintf(`relay_domains =
 relay_recipient_maps =
-virtual_alias_domains =
+virtual_alias_domains = $virtual_alias_maps
 smtpd_sender_restrictions =
 virtual_transport = discard:backend
 virtual_mailbox_domains = %[1]sdomains.cf
