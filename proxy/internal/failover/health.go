@@ -86,9 +86,17 @@ func (h *healthRegistry) hasStandInMissedSince(since time.Time) bool {
 	return last != nil && last.After(since)
 }
 
+// noteServerAnswer records an answer that has certainly come from the server, and not from Postfix itself.
 func (t *serverTable) noteServerAnswer(at time.Time) {
 	t.health.lastAnswer.store(at)
 	t.server.lastAnswer.store(at)
+}
+
+// noteSuccessfulTrial records that the server has answered again. While the table is emptied, its outage continues nevertheless.
+func (t *serverTable) noteSuccessfulTrial() {
+	if !t.config.IsEmptied {
+		t.noteServerAnswer(time.Now())
+	}
 }
 
 func (t *serverTable) noteServerFailure(at time.Time) {

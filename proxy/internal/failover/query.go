@@ -70,6 +70,9 @@ type Query struct {
 	call      stock.Call     // sends forwarded
 	announced *sharing.Query // not nil while identical lookups may be waiting for this one
 
+	// hasReachedServer says that fromServer proves that the server works. A miss may not, because Postfix answers some keys by itself.
+	hasReachedServer bool
+
 	fromServer  Result // valid once facts.server is known
 	fromStandIn Result // valid once facts.standIn is known
 }

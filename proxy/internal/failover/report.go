@@ -9,6 +9,9 @@ import (
 )
 
 // A Use says how one stand-in has been used.
+//
+// LastAnswer and LastServerAnswer count only answers that prove that the server works. A quick "not found" does not, because Postfix
+// gives that without its server for some keys, such as a bare domain in a query with %d.
 type Use struct {
 	FailingSince time.Time // zero unless the last lookup has found the server of the table failing
 	LastAnswer   time.Time // when the server has last answered a lookup in this table

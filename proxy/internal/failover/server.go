@@ -73,7 +73,9 @@ func (q *Query) setServerReply(reply wire.Reply, origin Origin) {
 func (q *Query) useServer() Result {
 	reply := q.fromServer.Reply
 	if q.fromServer.Origin == FromStock && reply.Status.IsAnswer() {
-		q.table.noteServerAnswer(q.request.Arrived)
+		if q.hasReachedServer {
+			q.table.noteServerAnswer(q.request.Arrived)
+		}
 		q.compareWithStandIn(reply)
 		q.share(reply)
 	}
@@ -85,7 +87,13 @@ func (q *Query) pollServer(ctx context.Context) (wire.Reply, error) {
 	if !q.call.IsSent() && !q.table.isHealthy() {
 		return wire.Reply{}, nonblock.ErrWouldBlock
 	}
-	return q.pollStock(ctx)
+	reply, err := q.pollStock(ctx)
+	if err != nil {
+		return wire.Reply{}, err
+	}
+	const took = 0 // The event loop hands a slow lookup over to a goroutine.
+	q.hasReachedServer = diagnose(reply.Status, took) == breaker.Works
+	return reply, nil
 }
 
 // askThroughBreaker returns the reply to a lookup. It fails early if the server is known to fail or hang.
@@ -145,7 +153,9 @@ func (q *Query) forwardAndDiagnose(ctx context.Context) (wire.Reply, error) {
 	if err != nil {
 		status = wire.Retry
 	}
-	q.table.server.breaker.Record(q.table.config.Table, diagnose(status, time.Since(start)))
+	diagnosis := diagnose(status, time.Since(start))
+	q.hasReachedServer = diagnosis == breaker.Works
+	q.table.server.breaker.Record(q.table.config.Table, diagnosis)
 	return reply, err
 }
 

@@ -22,6 +22,7 @@ import (
 func (q *Query) runTrial(trial *breaker.Trial) (wire.Reply, error) {
 	// The trial may outlast the query, so it must refer to none of the query's memory.
 	service := q.session.service.Stock
+	table := q.table
 	lookup := bytes.Clone(q.forwarded)
 
 	// A table also gets trials while another one on its server hangs. It then has no failure to disprove, and needs no second query.
@@ -37,6 +38,9 @@ func (q *Query) runTrial(trial *breaker.Trial) (wire.Reply, error) {
 		mayDependOnKey := diagnosis == breaker.Unproven || diagnosis == breaker.Failed
 		if mayDependOnKey && knownLookup != nil {
 			diagnosis = probeKnownKey(ctx, service, knownLookup)
+		}
+		if diagnosis == breaker.Works {
+			table.noteSuccessfulTrial()
 		}
 		trial.End(diagnosis)
 	})
