@@ -112,3 +112,11 @@ func (c *fallbacksAdapter) IsContradicted(standIn fallback.Copy, key []byte, ans
 func (c *fallbacksAdapter) IsDeletedDomain(raftTable string, key []byte) bool {
 	return c.deletions != nil && c.deletions.IsDeletedDomain(raftTable, key)
 }
+
+func (*fallbacksAdapter) IsLoginRefused(string) bool {
+	return false
+}
+
+func (*fallbacksAdapter) TablesWithSameLogin(raftTable string) []string {
+	return []string{raftTable}
+}

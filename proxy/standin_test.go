@@ -98,6 +98,14 @@ func (completeCatalog) IsContradicted(_ fallback.Copy, key []byte, _ fallback.An
 	return string(key) == "moved@a.test"
 }
 
+func (completeCatalog) IsLoginRefused(string) bool {
+	return false
+}
+
+func (completeCatalog) TablesWithSameLogin(raftTable string) []string {
+	return []string{raftTable}
+}
+
 // TestStandIn_Catalog ensures that the safeguards of Config.Catalog apply, even if Config.Fallbacks is set too.
 func TestStandIn_Catalog(t *testing.T) {
 	configure := func(site *recordedSite, config *proxy.Config) {

@@ -72,6 +72,9 @@ func (s standbyFile) load(configDir string) *standbyTables {
 	if err != nil {
 		return unavailableTables(fmt.Errorf("the standby copy is unusable: %w", err))
 	}
+	for name, fallbackCopy := range loaded.Fallbacks {
+		loaded.Fallbacks[name] = fallbackCopy.WithCache()
+	}
 	rule := loaded.Rules[filepath.Clean(configDir)]
 	targets := sync.OnceValue(func() stale.Targets { return rule.Targets(loaded.State) })
 	return &standbyTables{copy: loaded, rule: rule, targets: targets}
@@ -188,6 +191,16 @@ func (c *standbyTables) CompareAnswers(_ fallback.Copy, _ []byte, _, _ fallback.
 // IsContradicted implements proxy.Config.Catalog. The standby makes no lookups of its own, and the proxymap server remembers Postfix's.
 func (c *standbyTables) IsContradicted(fallback.Copy, []byte, fallback.Answer) bool {
 	return false
+}
+
+// IsLoginRefused implements proxy.Config.Catalog. Only the agent learns why a server fails.
+func (c *standbyTables) IsLoginRefused(string) bool {
+	return false
+}
+
+// TablesWithSameLogin implements proxy.Config.Catalog. The standby copy has no logins.
+func (c *standbyTables) TablesWithSameLogin(raftTable string) []string {
+	return []string{raftTable}
 }
 
 // State implements proxy.Config.Catalog.

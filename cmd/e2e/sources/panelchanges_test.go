@@ -94,7 +94,7 @@ func TestPanel_Changes(t *testing.T) {
 			random := rand.New(rand.NewPCG(testSeed(t), 0))
 			s := startPanelSite(t, kind, random)
 			judge := s.startRelay()
-			relays := []*mailRelay{s.startRelay(), s.startRelay()}
+			relays := []*mailRelay{s.startRelay(), s.startRelay(defaultAliasDomains)}
 			s.startCluster(len(relays), relays)
 			for _, relay := range relays {
 				relay.adopt()

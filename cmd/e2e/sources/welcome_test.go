@@ -44,11 +44,14 @@ func startPanelSite(t *testing.T, kind string, random *rand.Rand) *hostingSite {
 }
 
 // startRelay starts a plain Postfix for the panelQueries. The table of domains has no "proxy:", as on many sites.
-func (s *hostingSite) startRelay() *mailRelay {
+func (s *hostingSite) startRelay(moreSettings ...string) *mailRelay {
 	return startHostingRelay(s.t, "relay_domains =\nvirtual_mailbox_domains = "+s.table("domains")+"\n"+
 		"virtual_mailbox_maps = proxy:"+s.table("boxes")+"\nvirtual_alias_maps = proxy:"+s.table("aliases")+"\n"+
-		"virtual_transport = discard:inside\nsmtputf8_enable = yes\n")
+		"virtual_transport = discard:inside\nsmtputf8_enable = yes\n"+strings.Join(moreSettings, ""))
 }
+
+// defaultAliasDomains restores Postfix's default, with which it also looks up each domain in the tables of aliases.
+const defaultAliasDomains = "virtual_alias_domains = $virtual_alias_maps\n"
 
 // These functions change the data in memory, and return an address that should get mail once it is stored.
 

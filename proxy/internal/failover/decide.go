@@ -31,6 +31,13 @@ type facts struct {
 	isMissChecked bool
 }
 
+func (f *facts) addStandInAnswer(answer standInAnswer) {
+	f.standIn = answer.outcome
+	f.contradiction = answer.contradiction
+	f.isDeletedDomain = answer.isDeletedDomain
+	f.isMissChecked = answer.isMissChecked
+}
+
 // A standInKind says how a stand-in relates to the table that Postfix has asked for.
 type standInKind int
 

@@ -45,9 +45,9 @@ func describe(f facts) []string {
 	return []string{yesNo[f.isOverridden], server, outcomes[f.standIn], yesNo[isContradicted], yesNo[f.isDeletedDomain], yesNo[f.isMissChecked]}
 }
 
-// vary returns each of the facts with each of the values.
-func vary[T any](all []facts, field func(*facts) *T, values ...T) []facts {
-	var varied []facts
+// vary returns each of the cases with each of the values in a field.
+func vary[Case, T any](all []Case, field func(*Case) *T, values ...T) []Case {
+	var varied []Case
 	for _, f := range all {
 		for _, value := range values {
 			*field(&f) = value

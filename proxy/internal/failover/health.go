@@ -40,6 +40,7 @@ type tableHealth struct {
 	lastNewKey      timestamp // when the server has last found a key that a mirrored stand-in lacks
 
 	contradictions *answerHistory
+	loginPause     atomic.Pointer[loginPause] // nil unless the server seems to refuse the table's login
 
 	answered atomic.Uint64 // lookups that the stand-in has answered
 	deferred atomic.Uint64 // lookups for which it had no safe answer

@@ -17,6 +17,7 @@ import (
 	"fmt"
 	"time"
 
+	"postraft/dict/fallback"
 	"postraft/dict/stale"
 	"postraft/proxy/internal/nonblock"
 )
@@ -45,9 +46,9 @@ func (s *Session) CheckMiss(ctx context.Context, lookup Request, mode nonblock.M
 	return err
 }
 
-// outageRule returns the rule that applies to the client's Postfix instance while servers fail, or nil if there is none yet.
-func (s *Session) outageRule() *stale.Rule {
-	return s.site.Catalog.Rule(s.service.Instance).InOutage()
+// outageRule returns the rule that applies to a Postfix instance while servers fail, or nil if there is none yet.
+func (s *Site) outageRule(instance string) *stale.Rule {
+	return s.Catalog.Rule(instance).InOutage()
 }
 
 // A missChecker checks the misses of one session, one at a time.
@@ -92,25 +93,36 @@ func (c *missChecker) check(miss stale.Miss) error {
 // checkRejection returns an error if a miss would reject a recipient, and a stand-in that may lack that recipient has just had a miss.
 func (c *missChecker) checkRejection(miss stale.Miss) error {
 	site := c.session.site
-	rule := c.session.outageRule()
-	if rule == nil {
-		return nil // Without a rule, decide has deferred every miss of a stand-in for this instance.
-	}
-	stored, err := site.Catalog.State(anyTable)
+	service := &c.session.service
+	decisive, err := site.decisiveTables(service.Instance, miss, func(rule *stale.Rule, stored fallback.Tables) stale.Targets {
+		return service.Caches.targets.get(rule, site.Catalog.Copies().Resolving(stored))
+	})
 	if err != nil {
-		return fmt.Errorf("a fallback copy has answered, and the tables have become unavailable since: %w", err)
+		return err
 	}
-	// A fallback copy is stored in a compressed form, but the rule must see it as Postfix does.
-	tables := site.Catalog.Copies().Resolving(stored)
-	targets := func() stale.Targets {
-		return c.session.service.Caches.targets.get(rule, tables)
-	}
-
-	// The rule returns the raft tables in which a new entry would make the recipient valid, or none if the miss is harmless.
-	for _, raftTable := range rule.RejectsOrBounces(miss, tables, targets) {
+	for _, raftTable := range decisive {
 		if site.health.table(raftTable).lastStandInMiss.load().After(c.searchStart) {
 			return fmt.Errorf("the raft table %s answers in place of its server; %w", raftTable, stale.ErrUnknownRecipient)
 		}
 	}
 	return nil
+}
+
+// A TargetFinder returns the addresses to which the aliases point in one version of the raft tables. That means reading whole tables, so
+// it should cache its result.
+type TargetFinder func(rule *stale.Rule, stored fallback.Tables) stale.Targets
+
+// decisiveTables returns the raft tables in which a new entry would save the recipient whom a miss rejects. A harmless miss has none.
+func (s *Site) decisiveTables(instance string, miss stale.Miss, findTargets TargetFinder) ([]string, error) {
+	rule := s.outageRule(instance)
+	if rule == nil {
+		return nil, nil // Without a rule, decide has deferred every miss of a stand-in for this instance.
+	}
+	stored, err := s.Catalog.State(anyTable)
+	if err != nil {
+		return nil, fmt.Errorf("a fallback copy has answered, and the tables have become unavailable since: %w", err)
+	}
+	// A fallback copy is stored in a compressed form, but the rule must see it as Postfix does.
+	tables := s.Catalog.Copies().Resolving(stored)
+	return rule.RejectsOrBounces(miss, tables, func() stale.Targets { return findTargets(rule, stored) }), nil
 }

@@ -22,7 +22,7 @@ var ErrInterrupted = errors.New("the request was interrupted")
 // The reasons to withhold an answer. In the log, each follows "the server of table NAME fails, and".
 var (
 	errContradicted  = errors.New("its fallback copy has an outdated answer for this key")
-	errDeletedDomain = errors.New("a sync has recently deleted this domain")
+	errDeletedDomain = errors.New("this domain was deleted shortly before")
 	errUncheckedMiss = errors.New("it is not known whether this miss in its fallback copy would reject a recipient")
 )
 
@@ -177,21 +177,10 @@ func (q *Query) lookUp(ctx context.Context, mode nonblock.Mode) (Result, error) 
 
 // askStandIn sets q.fromStandIn, and adds the answer of the stand-in to q.facts.
 func (q *Query) askStandIn() {
-	reader := standInReader{
-		standIn:       q.standIn,
-		description:   q.table.config,
-		isInMainCF:    q.facts.kind == migratedTable,
-		history:       q.table.health.contradictions,
-		catalog:       q.session.site.Catalog,
-		recipientRule: q.session.outageRule(),
-	}
+	reader := q.session.site.newStandInReader(q.session.service.Instance, q.table, q.facts.kind, q.standIn)
 	answer := reader.lookUp(q.request.Request)
-
 	q.fromStandIn = q.standInResult(answer.reply, answer.err)
-	q.facts.standIn = answer.outcome
-	q.facts.contradiction = answer.contradiction
-	q.facts.isDeletedDomain = answer.isDeletedDomain
-	q.facts.isMissChecked = answer.isMissChecked
+	q.facts.addStandInAnswer(answer)
 }
 
 // useStandIn ends the lookup with the answer of the stand-in.

@@ -6,7 +6,7 @@ package failover
 // A lookup passes these stages, each of which can end it:
 //
 //	askServer            takes the answer to an identical lookup (share.go)
-//	askThroughBreaker    consults the circuit breaker, which sends only occasional trials to a failing server (trial.go)
+//	askThroughBreaker    sends only occasional trials to a server that refuses the login (login.go), or that fails (trial.go)
 //	askUnlessHung        gives up when the server is found to hang (hang.go)
 //	forwardAndDiagnose   forwards the lookup to Postfix's own proxymap(8), and tells the breaker the outcome
 
@@ -98,6 +98,10 @@ func (q *Query) pollServer(ctx context.Context) (wire.Reply, error) {
 
 // askThroughBreaker returns the reply to a lookup. It fails early if the server is known to fail or hang.
 func (q *Query) askThroughBreaker(ctx context.Context) (wire.Reply, error) {
+	if !q.call.IsSent() && !q.mayLogIn() {
+		q.table.server.breaker.Record(q.table.config.Table, breaker.Failed) // The status reports the tables whose circuits are open.
+		return wire.Reply{}, errServerFails
+	}
 	if !q.standIn.IsUsable() {
 		return q.forwardAndDiagnose(ctx) // Giving up early would gain nothing, and the server may only be slow.
 	}
@@ -152,6 +156,9 @@ func (q *Query) forwardAndDiagnose(ctx context.Context) (wire.Reply, error) {
 	status := reply.Status
 	if err != nil {
 		status = wire.Retry
+	}
+	if status == wire.Retry {
+		q.session.pauseIfLoginRefused(q.table)
 	}
 	diagnosis := diagnose(status, time.Since(start))
 	q.hasReachedServer = diagnosis == breaker.Works

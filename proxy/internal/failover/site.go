@@ -45,6 +45,12 @@ type Catalog interface {
 	// IsContradicted reports whether the server is known to have another answer for a key than a fallback copy. The Site itself knows
 	// only the answers to Postfix, whereas the agent also makes lookups of its own.
 	IsContradicted(c fallback.Copy, key []byte, answer fallback.Answer) bool
+
+	// IsLoginRefused reports whether the server refuses the login of the node that fills a stand-in.
+	IsLoginRefused(raftTable string) bool
+
+	// TablesWithSameLogin returns a stand-in, and all others whose tables have the same server, account and password on this relay.
+	TablesWithSameLogin(raftTable string) []string
 }
 
 // A Site has what all clients know about the servers. It is safe for concurrent use once its exported fields are set.

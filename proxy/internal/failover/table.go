@@ -50,7 +50,7 @@ func (s *Session) originalOf(raftTable string) (t serverTable, ok bool) {
 
 // isHealthy reports whether lookups can go to the server without precautions.
 func (t *serverTable) isHealthy() bool {
-	return !t.config.IsEmptied && t.server.breaker.IsClosed(t.config.Table)
+	return !t.config.IsEmptied && !t.isPaused() && t.server.breaker.IsClosed(t.config.Table)
 }
 
 // failingSince returns the zero time unless the table's last lookup has failed.
@@ -70,4 +70,16 @@ func (t *serverTable) appendLookup(dst []byte, clientRequest *wire.Request, key 
 		Key:           key,
 	}
 	return lookup.Append(dst)
+}
+
+// newStandInReader returns the reader that checks the answers of a table's stand-in for a Postfix instance.
+func (s *Site) newStandInReader(instance string, t serverTable, kind standInKind, standIn StandIn) standInReader {
+	return standInReader{
+		standIn:       standIn,
+		description:   t.config,
+		isInMainCF:    kind == migratedTable,
+		history:       t.health.contradictions,
+		catalog:       s.Catalog,
+		recipientRule: s.outageRule(instance),
+	}
 }

@@ -21,7 +21,8 @@ import (
 // continues in the background.
 func (q *Query) runTrial(trial *breaker.Trial) (wire.Reply, error) {
 	// The trial may outlast the query, so it must refer to none of the query's memory.
-	service := q.session.service.Stock
+	session := q.session
+	service := session.service.Stock
 	table := q.table
 	lookup := bytes.Clone(q.forwarded)
 
@@ -34,10 +35,16 @@ func (q *Query) runTrial(trial *breaker.Trial) (wire.Reply, error) {
 	replyCh := make(chan wire.Reply, 1)
 	q.session.service.Go(func(ctx context.Context) {
 		reply, diagnosis := probe(ctx, service, lookup)
+		if reply.Status == wire.Retry {
+			session.pauseIfLoginRefused(table)
+		}
 		replyCh <- reply
 		mayDependOnKey := diagnosis == breaker.Unproven || diagnosis == breaker.Failed
-		if mayDependOnKey && knownLookup != nil {
+		if mayDependOnKey && knownLookup != nil && !table.isPaused() {
 			diagnosis = probeKnownKey(ctx, service, knownLookup)
+			if diagnosis != breaker.Works {
+				session.pauseIfLoginRefused(table)
+			}
 		}
 		if diagnosis == breaker.Works {
 			table.noteSuccessfulTrial()

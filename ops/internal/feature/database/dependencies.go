@@ -51,6 +51,7 @@ func (m *Manager) rehearsalSubjects(ctx context.Context) []rehearsal.Subject {
 	var subjects []rehearsal.Subject
 	for _, instance := range m.instancesInUse(ctx) {
 		_, subject := m.dependenciesOf(instance, m.keeper.States())
+		subject.IsRulePending = !m.staleness.HasCurrentRule(instance)
 		subjects = append(subjects, subject)
 	}
 	return subjects

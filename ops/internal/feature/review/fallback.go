@@ -5,13 +5,15 @@ import (
 	"slices"
 	"strings"
 
+	"postraft/dict/fallback"
 	"postraft/ops/api"
 	"postraft/ops/check"
 	"postraft/ops/internal/postfix/mta"
 	"postraft/ops/route"
+	"postraft/proxy"
 )
 
-// withFallbackRule returns a tracer that defers an unknown recipient once a raft table has answered in place of a server.
+// withFallbackRule returns a tracer that defers what the proxymap server would defer once a raft table has answered in place of a server.
 func (r *Reviewer) withFallbackRule(originals *originalAsker, tracer route.Tracer) route.Tracer {
 	if r.config.Fallbacks == nil {
 		return tracer
@@ -21,10 +23,19 @@ func (r *Reviewer) withFallbackRule(originals *originalAsker, tracer route.Trace
 	tracer.Lookup = func(query route.Query) (route.Answer, error) {
 		answer, err := lookup(query)
 		miss := originals.missOf(query)
-		if err != nil || answer.Found || answer.Skipped || miss.Table == query.Table || query.Direct {
+		if err != nil || answer.Skipped || miss.Table == query.Table || query.Direct {
 			return answer, err
 		}
-		return answer, r.config.Fallbacks.CheckMiss(instance.Config.Dir(), miss, instance.UsedCopies())
+		prediction := r.config.Fallbacks.Predict(proxy.SimulatedLookup{
+			Instance:     instance.Config.Dir(),
+			Query:        miss,
+			Answer:       fallback.Answer{Found: answer.Found, Value: answer.Value},
+			FailedTables: instance.UsedCopies(),
+		})
+		if prediction.Deferral != nil {
+			return route.Answer{}, prediction.Deferral
+		}
+		return answer, nil
 	}
 	return tracer
 }

@@ -8,16 +8,12 @@ package fallbacks
 //   - main.cf still has the mysql: table. The raft table that stores its answers is called its fallback copy.
 
 import (
-	"fmt"
 	"slices"
 
 	"postraft/dict"
 	"postraft/dict/fallback"
 	"postraft/ops/internal/feature/database/deleteddomains"
 )
-
-// ErrDeletedDomain replaces "not found" for a recently deleted domain while its server is down.
-var ErrDeletedDomain = fmt.Errorf("its server is down, and this domain was deleted shortly before: %w", dict.ErrRetry)
 
 // IsDeletedDomain reports whether a key that a raft table lacks is a recently deleted domain. The proxymap server calls it during an
 // outage. It does not block.

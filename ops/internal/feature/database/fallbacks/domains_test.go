@@ -1,7 +1,6 @@
 package fallbacks_test
 
 import (
-	"errors"
 	"testing"
 
 	"postraft/dict/fallback"
@@ -48,9 +47,10 @@ func TestKeeper_DeletedDomains(t *testing.T) {
 	}
 
 	miss := stale.Miss{Table: "raft:domains", RaftTable: "domains", Key: []byte("gone.test")}
-	for failing, want := range map[string]error{"mysql:/domains": fallbacks.ErrDeletedDomain, "mysql:/transport": nil} {
-		if err := keeper.CheckMiss("/etc/postfix", miss, []string{failing}); !errors.Is(err, want) {
-			t.Errorf("while %s fails: got %v, want %v", failing, err, want)
+	for failing, want := range map[string]bool{"mysql:/domains": true, "mysql:/transport": false} {
+		got := keeper.Predict(proxy.SimulatedLookup{Query: miss, FailedTables: []string{failing}})
+		if isDeferred := got.Deferral != nil; isDeferred != want || got.IsDueToChange != want {
+			t.Errorf("while %s fails: got %+v", failing, got)
 		}
 	}
 }

@@ -36,8 +36,9 @@ type Keeper struct {
 
 	usage atomic.Pointer[Usage] // never nil
 
-	refreshMu sync.Mutex // serializes Attach and Refresh
-	current   atomic.Pointer[snapshot]
+	refreshMu    sync.Mutex // serializes Attach and Refresh; guards descriptions
+	descriptions descriptionCache
+	current      atomic.Pointer[snapshot]
 }
 
 // Package mta finds these by type assertion. Without them, the agent's own lookups could miss a new mailbox, or lock an account.
@@ -52,6 +53,11 @@ type snapshot struct {
 	disputes map[string]*disputes // by raft table
 
 	originals fallback.Originals
+	logins    map[string]loginDigest // by raft table; lacks the tables whose settings are unusable
+}
+
+func (s *snapshot) hasSameTables(other *snapshot) bool {
+	return maps.Equal(s.copies, other.copies) && maps.Equal(s.originals, other.originals) && maps.Equal(s.logins, other.logins)
 }
 
 // New returns a Keeper, which has no copies until Attach and Refresh have been called. deleted is the last result of
@@ -97,11 +103,15 @@ func (k *Keeper) Refresh() {
 		return
 	}
 	previous := k.current.Load()
-	next := &snapshot{copies: fallback.Copies{}, disputes: map[string]*disputes{}}
+	k.descriptions.beginRefresh()
+	next := &snapshot{copies: fallback.Copies{}, disputes: map[string]*disputes{}, logins: map[string]loginDigest{}}
 	for table, from := range k.parts.Relay.FallbackSources() {
 		name := from.FallbackFor().String()
-		described, err := from.FallbackCopy(table)
-		if err != nil {
+		settings, err := k.descriptions.describe(table, from)
+		described := settings.copy
+		if err == nil {
+			next.logins[table] = settings.login
+		} else {
 			described = previous.copies[name]
 			described.Table = table
 			described.IsShareable = false // The query may have changed.
@@ -116,8 +126,8 @@ func (k *Keeper) Refresh() {
 		described.IsEmptied = k.parts.Relay.IsEmptied(table) && !slices.Contains(k.usage.Load().OpenedDirectly, name)
 		next.copies[name] = described
 	}
-	next.originals = k.readOriginals(previous.originals)
-	if previous.originals == nil || !maps.Equal(next.copies, previous.copies) || !maps.Equal(next.originals, previous.originals) {
+	k.addOriginals(next, previous.originals)
+	if previous.originals == nil || !next.hasSameTables(previous) {
 		k.current.Store(next)
 	}
 	if previous.originals == nil || !maps.Equal(next.originals, previous.originals) {
@@ -132,8 +142,8 @@ func (k *Keeper) rejectedDefinition(raftTable string) string {
 	if !exists {
 		return ""
 	}
-	described, _ := edited.FallbackCopy(raftTable) // A file that cannot be parsed has no query that could differ.
-	return described.Definition
+	described, _ := k.descriptions.describe(raftTable, edited) // A file that cannot be parsed has no query that could differ.
+	return described.copy.Definition
 }
 
 // Copies implements proxy.Config.Catalog.

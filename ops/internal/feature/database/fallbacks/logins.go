@@ -24,6 +24,24 @@ func (k *Keeper) MustAvoid(table string) bool {
 	return standIn.IsEmptied || k.isPaused(standIn.Server) || k.parts.Readers.IsLoginRefused(standIn.Table)
 }
 
+// IsLoginRefused implements proxy.Config.Catalog, with which the proxymap server protects the account from Postfix's lookups. The reader
+// may not have come to each table yet, so one with the same login is enough.
+func (k *Keeper) IsLoginRefused(raftTable string) bool {
+	return slices.ContainsFunc(k.TablesWithSameLogin(raftTable), k.parts.Readers.IsLoginRefused)
+}
+
+// TablesWithSameLogin implements proxy.Config.Catalog.
+func (k *Keeper) TablesWithSameLogin(raftTable string) []string {
+	logins := k.current.Load().logins
+	tables := []string{raftTable}
+	for other, login := range logins {
+		if other != raftTable && login == logins[raftTable] {
+			tables = append(tables, other)
+		}
+	}
+	return tables
+}
+
 // UseOf says how Postfix's lookups in an SQL or LDAP table have fared, as far as a raft table can answer for it.
 func (k *Keeper) UseOf(table string) proxy.CopyUse {
 	return k.parts.Proxy.UseOf(k.standInOf(table))

@@ -17,50 +17,47 @@ func (k *Keeper) Originals() fallback.Originals {
 	return k.current.Load().originals
 }
 
-// readOriginals describes the original of each migrated source.
-func (k *Keeper) readOriginals(previous fallback.Originals) fallback.Originals {
-	originals := fallback.Originals{}
+// addOriginals describes the original of each migrated source in a new snapshot.
+func (k *Keeper) addOriginals(next *snapshot, previous fallback.Originals) {
+	next.originals = fallback.Originals{}
 	for raftTable, src := range k.parts.Relay.MigratedSources() {
 		// A migration writes the agent's version of Postfix's file beside it, such as alias.cf.postraft. That duplicate names the original.
 		duplicate, hasOriginal := src.Duplicate()
 		if !hasOriginal {
 			continue
 		}
-		server, isShareable, err := describeQuery(src, duplicate)
-		if err != nil {
+		settings, err := k.describeOriginal(raftTable, src, duplicate)
+		if err == nil {
+			next.logins[raftTable] = settings.login
+		} else {
 			// Settings that the agent cannot use may still work for Postfix. Their query is unknown, so it shares no answers.
-			server = previous[raftTable].Server
+			settings.copy.Server = previous[raftTable].Server
 		}
-		originals[raftTable] = fallback.Original{
+		next.originals[raftTable] = fallback.Original{
 			Name:        duplicate.Original.String(),
-			Server:      server,
+			Server:      settings.copy.Server,
 			HasMirror:   k.parts.Relay.HasMirror(raftTable),
 			IsEmptied:   k.parts.Relay.IsEmptied(raftTable),
-			IsShareable: isShareable,
+			IsShareable: settings.copy.IsShareable,
 		}
 	}
-	return originals
 }
 
-// describeQuery returns the server to which Postfix's query for an original goes, and whether identical lookups may share its answers.
+// describeOriginal returns the server to which Postfix's query for an original goes, and whether identical lookups may share its answers.
 //
 // Package source computes both only for a fallback copy. So this function asks it about a copy with the same settings, which does not
 // exist. That also gives all tables of one server the same name for it, and thus one circuit breaker.
-func describeQuery(src source.Source, duplicate source.Duplicate) (server string, isShareable bool, err error) {
+func (k *Keeper) describeOriginal(raftTable string, src source.Source, duplicate source.Duplicate) (description, error) {
 	settings, err := src.Store.SettingsOf(duplicate)
 	if err != nil {
-		return "", false, err
+		return description{}, err
 	}
 	asCopy, err := source.Parse("fallback:" + duplicate.Original.String())
 	if err != nil {
-		return "", false, err
+		return description{}, err
 	}
 	asCopy.Text = string(settings)
-	described, err := asCopy.FallbackCopy(noTable)
-	if err != nil {
-		return "", false, err
-	}
-	return described.Server, described.IsShareable, nil
+	return k.descriptions.describe(raftTable, asCopy)
 }
 
 // standIns describes the raft tables that can answer in place of a server: the fallback copies, and those that have an original.

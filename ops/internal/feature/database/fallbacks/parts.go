@@ -71,6 +71,9 @@ type Readers interface {
 type Proxy interface {
 	// UseOf says how Postfix's lookups in the SQL or LDAP table of a copy have fared.
 	UseOf(fallback.Copy) proxy.CopyUse
+
+	// Predict says whether the server would defer a lookup during an outage.
+	Predict(proxy.SimulatedLookup, proxy.TargetFinder) proxy.Prediction
 }
 
 // Rules knows which misses make Postfix reject a recipient.

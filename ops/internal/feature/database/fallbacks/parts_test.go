@@ -14,6 +14,8 @@ import (
 
 // fakeParts implements all of fallbacks.Parts. A test sets the functions that it expects to be called.
 type fakeParts struct {
+	*proxy.Server // only for Predict
+
 	sources         func() map[string]source.Source
 	rejectedSource  func(raftTable string) (edited source.Source, exists bool)
 	migratedSources func() map[string]source.Source
@@ -32,6 +34,7 @@ type fakeParts struct {
 
 func newKeeper(p *fakeParts) *fallbacks.Keeper {
 	keeper := fallbacks.New(nil)
+	p.Server = proxy.New(proxy.Config{Catalog: keeper, NoEventLoop: true})
 	keeper.Attach(fallbacks.Parts{Relay: p, Node: p, Readers: p, Proxy: p, Rules: p})
 	return keeper
 }

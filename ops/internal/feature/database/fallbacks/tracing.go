@@ -3,22 +3,20 @@ package fallbacks
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"postraft/dict"
 	"postraft/dict/fallback"
 	"postraft/dict/stale"
 	"postraft/ops/internal/task"
+	"postraft/proxy"
 )
 
 // This file lets traces and checks predict what Postfix gets while an SQL or LDAP server is down. The proxymap server then answers from
-// the table's fallback copy, and the methods here give the same answers. They implement mta.Copies.
+// the table's fallback copy, which the methods here read. They implement mta.Copies. Whether Postfix would get such an answer is for the
+// proxymap server to say; see Predict.
 //
 // A table is named as in Postfix, for example mysql:/etc/postfix/alias.cf. Copy.Table is the raft table that holds its copy.
-
-// noTable makes Config.State return the raft tables without checking that a particular one may answer.
-const noTable = ""
 
 const (
 	// correctionTimeout leaves time for a report to the reader, and for two of its usual syncs.
@@ -76,38 +74,9 @@ func (k *Keeper) Contradict(ctx context.Context, table string, ofServer map[stri
 	})
 }
 
-// CheckMiss returns an error if the proxymap server would answer a miss with RETRY. That is so if the miss would reject a recipient, who
-// may merely be too new for a copy, or if its key is a recently deleted domain. tables are the SQL and LDAP tables in whose place raft
-// tables have answered in this trace.
-func (k *Keeper) CheckMiss(instance string, miss stale.Miss, tables []string) error {
-	for _, table := range tables {
-		raftTable := k.standInOf(table).Table
-		isMissInTable := miss.Table == table || miss.RaftTable == raftTable
-		if isMissInTable && k.IsDeletedDomain(raftTable, miss.Key) {
-			return ErrDeletedDomain
-		}
-	}
-
-	outageRule := k.parts.Rules.Rule(instance).InOutage()
-	if len(tables) == 0 || outageRule == nil {
-		return nil
-	}
-	state, err := k.parts.Node.State(noTable)
-	if err != nil {
-		return err
-	}
-	current := k.current.Load()
-	raftTables := current.copies.Resolving(state) // In this view, a copy reads like an ordinary table.
-	targets := func() stale.Targets {
-		return k.targets.get(targetInputs{rule: outageRule, state: state, snapshot: current})
-	}
-
-	// An entry in one of these raft tables would have made the recipient valid.
-	decisive := outageRule.RejectsOrBounces(miss, raftTables, targets)
-	for _, table := range tables {
-		if slices.Contains(decisive, k.standInOf(table).Table) {
-			return fmt.Errorf("a fallback copy answers in place of its server; %w", stale.ErrUnknownRecipient)
-		}
-	}
-	return nil
+// Predict says whether the proxymap server would defer a lookup instead of giving Postfix its answer.
+func (k *Keeper) Predict(lookup proxy.SimulatedLookup) proxy.Prediction {
+	return k.parts.Proxy.Predict(lookup, func(rule *stale.Rule, stored fallback.Tables) stale.Targets {
+		return k.targets.get(targetInputs{rule: rule, state: stored, snapshot: k.current.Load()})
+	})
 }

@@ -25,9 +25,9 @@ import (
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/feature/database/dependency"
-	"postraft/ops/internal/feature/database/fallbacks"
 	"postraft/ops/internal/postfix/mta"
 	"postraft/ops/route"
+	"postraft/proxy"
 )
 
 // A CopyKeeper gives access to the fallback copies of the host, by the names of their Postfix tables. *fallbacks.Keeper implements it.
@@ -37,8 +37,8 @@ type CopyKeeper interface {
 	// Copies describes each fallback copy of the host.
 	Copies() fallback.Copies
 
-	// CheckMiss returns an error if a miss is deferred once the copies of the given tables have answered.
-	CheckMiss(instance string, miss stale.Miss, tables []string) error
+	// Predict says whether the proxymap server would defer a lookup instead of giving Postfix its answer.
+	Predict(proxy.SimulatedLookup) proxy.Prediction
 
 	// Contradict tells the reader of a copy that the server has given other answers for some keys. It waits a few seconds for a correction.
 	Contradict(ctx context.Context, table string, ofServer map[string]fallback.Answer)
@@ -252,22 +252,31 @@ func (o *outage) lookup(query route.Query) (route.Answer, error) {
 	if original := o.originalFor(query); slices.Contains(o.failing, original) {
 		answer = o.lookupInPlaceOf(original, query, answer)
 	}
-	if err != nil || answer.Found || answer.Skipped || !reachesAgent {
+	if err != nil || answer.Skipped || !reachesAgent {
 		return answer, err
 	}
 
-	// The agent defers a miss that would reject a recipient, who may be too new for the copies.
-	miss := stale.Miss{Table: table, RaftTable: o.RaftTable(query.Table), Key: []byte(query.Key)}
-	err = o.copies.CheckMiss(o.Config.Dir(), miss, o.usedCopies)
-	// Other tables may still have addresses in a deleted domain. Deferring those is intended, and no obstacle to known mail.
-	if err != nil && !errors.Is(err, fallbacks.ErrDeletedDomain) {
+	prediction := o.copies.Predict(proxy.SimulatedLookup{
+		Instance:     o.Config.Dir(),
+		Query:        stale.Miss{Table: table, RaftTable: o.RaftTable(query.Table), Key: []byte(query.Key)},
+		Answer:       fallback.Answer{Found: answer.Found, Value: answer.Value},
+		FailedTables: o.usedCopies,
+	})
+	switch {
+	case prediction.Deferral == nil:
+		return answer, nil
+	case prediction.IsDueToChange:
+		// For example, other tables may still have addresses in a deleted domain. Deferring those is no obstacle to known mail.
+		return answer, nil
+	case errors.Is(prediction.Deferral, stale.ErrUnknownRecipient):
 		if o.fault == nil {
 			o.deferredMiss = query.Key
 		}
 		o.blame(table, "it lacks a recipient, and unknown recipients are deferred during an outage")
-		return route.Answer{}, errors.Join(err, dict.ErrRetry)
+	default:
+		o.blame(table, "the agent cannot tell whether a key that it lacks would reject a recipient")
 	}
-	return answer, nil
+	return route.Answer{}, errors.Join(prediction.Deferral, dict.ErrRetry)
 }
 
 // lookupInCopy returns the answer of a table's copy. It fails unless that is the server's answer.

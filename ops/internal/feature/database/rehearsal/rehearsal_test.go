@@ -15,6 +15,7 @@ import (
 	"postraft/ops/internal/opstest"
 	"postraft/ops/internal/postfix/mta"
 	"postraft/ops/route"
+	"postraft/proxy"
 )
 
 // The site of these tests relays for one domain, whose recipients are on a server.
@@ -34,10 +35,10 @@ type scriptedCopy struct {
 	contradicted map[string]fallback.Answer // gets the server's answers, unless it is nil
 }
 
-func (scriptedCopy) Has(table string) bool                        { return table == boxes }
-func (c scriptedCopy) IsSuspect(table string) bool                { return table == c.suspect }
-func (scriptedCopy) Copies() fallback.Copies                      { return nil }
-func (scriptedCopy) CheckMiss(string, stale.Miss, []string) error { return nil }
+func (scriptedCopy) Has(table string) bool                          { return table == boxes }
+func (c scriptedCopy) IsSuspect(table string) bool                  { return table == c.suspect }
+func (scriptedCopy) Copies() fallback.Copies                        { return nil }
+func (scriptedCopy) Predict(proxy.SimulatedLookup) proxy.Prediction { return proxy.Prediction{} }
 func (c scriptedCopy) Lookup(_ string, key []byte) (fallback.Answer, error) {
 	return c.answer(string(key))
 }
@@ -95,12 +96,15 @@ type deferringCopy struct {
 	scriptedCopy
 }
 
-func (deferringCopy) CheckMiss(_ string, miss stale.Miss, _ []string) error {
-	key := string(miss.Key)
-	if key == "@alias.example" || strings.HasSuffix(key, "@example.com") && !strings.HasPrefix(key, "postmaster@") {
-		return dict.ErrRetry
+func (deferringCopy) Predict(lookup proxy.SimulatedLookup) proxy.Prediction {
+	if lookup.Answer.Found {
+		return proxy.Prediction{}
 	}
-	return nil
+	key := string(lookup.Query.Key)
+	if key == "@alias.example" || strings.HasSuffix(key, "@example.com") && !strings.HasPrefix(key, "postmaster@") {
+		return proxy.Prediction{Deferral: stale.ErrUnknownRecipient}
+	}
+	return proxy.Prediction{}
 }
 
 // TestSite_AliasDomain ensures that an invented user in an alias domain is no known mail, whereas an alias to an unlisted address is.

@@ -36,6 +36,10 @@ type Subject struct {
 	*mta.Instance
 	Databases map[string][]string // the tables that fail with each database, by its description
 	Fallbacks []api.FallbackState
+
+	// IsRulePending says that the agent has yet to derive from main.cf which misses reject a recipient. In those few moments, an outage
+	// could defer any message, so a rehearsal would only raise a false alarm.
+	IsRulePending bool
 }
 
 // A lookupFunc answers a query, as route.Tracer.Lookup does.
@@ -136,9 +140,12 @@ func (r *Rehearser) Run(ctx context.Context) {
 	}
 }
 
-// renew returns the current report for an instance.
+// renew returns the current report for an instance, or nil if there is none yet.
 func (r *Rehearser) renew(ctx context.Context, subject Subject) *report {
 	previous := r.reportOf(subject)
+	if subject.IsRulePending {
+		return previous
+	}
 	if previous == nil || previous.version.config != subject.Config || previous.hasOldAnswers() {
 		return r.makeFreshReport(ctx, subject)
 	}

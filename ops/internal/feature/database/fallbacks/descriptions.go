@@ -1,0 +1,96 @@
+package fallbacks
+
+// A Keeper checks the settings of all SQL and LDAP tables once a second, so that an edit takes effect at once. Parsing their queries takes
+// far longer than noticing that nothing has changed, so this file parses each version of the settings only once.
+//
+// The settings of a table are in two files: Postfix's own, such as alias.cf, and the agent's duplicate, such as alias.cf.postraft.
+
+import (
+	"crypto/sha256"
+	"os"
+
+	"postraft/dict/fallback"
+	"postraft/dict/source"
+)
+
+// A description is what the settings of an SQL or LDAP table say.
+type description struct {
+	copy  fallback.Copy
+	login loginDigest
+}
+
+// A loginDigest is equal for two tables with the same hosts, account and password.
+type loginDigest [sha256.Size]byte
+
+// A settingsVersion has everything on which a description depends.
+type settingsVersion struct {
+	raftTable string
+	source    string
+	text      string // the settings in effect; empty if they are only in the files
+	original  fileVersion
+	duplicate fileVersion
+}
+
+// A fileVersion changes when a file is written. It is zero for a file that cannot be found.
+type fileVersion struct {
+	size     int64
+	modified int64 // in nanoseconds
+}
+
+// A descriptionCache is not safe for concurrent use. beginRefresh must be called before its first use.
+type descriptionCache struct {
+	current  map[settingsVersion]description
+	previous map[settingsVersion]description
+}
+
+// beginRefresh evicts the descriptions that have not been used since the previous call.
+func (c *descriptionCache) beginRefresh() {
+	c.previous = c.current
+	c.current = map[settingsVersion]description{}
+}
+
+// describe returns the description of a source that fills a fallback copy. An error is not cached, because its cause may be in a third file.
+func (c *descriptionCache) describe(raftTable string, from source.Source) (description, error) {
+	version, err := versionOfSettings(raftTable, from)
+	if err != nil {
+		return description{}, err
+	}
+	described, isCached := c.previous[version]
+	if !isCached {
+		from.Text = version.text // The settings may have changed again by now.
+		parsed, err := from.FallbackCopy(raftTable)
+		if err != nil {
+			return description{}, err
+		}
+		described = description{copy: parsed.WithCache(), login: sha256.Sum256([]byte(from.Login()))}
+	}
+	c.current[version] = described
+	return described, nil
+}
+
+func versionOfSettings(raftTable string, from source.Source) (settingsVersion, error) {
+	files, _ := from.Duplicate() // Every source of a fallback copy has one.
+	version := settingsVersion{
+		raftTable: raftTable,
+		source:    from.String(),
+		text:      from.Text,
+		original:  versionOfFile(files.Original.Map),
+		duplicate: versionOfFile(files.Path),
+	}
+	if from.Text == "" && from.Store != nil {
+		stored, err := from.Store.SettingsOf(files)
+		if err != nil {
+			return settingsVersion{}, err
+		}
+		version.text = string(stored)
+	}
+	return version, nil
+}
+
+func versionOfFile(path string) fileVersion {
+	info, err := os.Stat(path)
+	if err != nil {
+		return fileVersion{}
+	}
+	return fileVersion{size: info.Size(), modified: info.ModTime().UnixNano()}
+}
