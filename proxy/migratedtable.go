@@ -12,7 +12,7 @@ import (
 // The server still owns the data, so package failover sends each lookup there, and uses the raft table only while the server is down.
 // Open, update, delete and sequence are inherited from raftTable.
 //
-// A table can gain or lose its original while a client has it open. So a Server with Config.Fallbacks gives all raft tables this backend.
+// A table can gain or lose its original while a client has it open. So a Server with Config.Catalog gives all raft tables this backend.
 type migratedTable struct {
 	*raftTable
 }

@@ -119,3 +119,14 @@ func TestStandIn_Catalog(t *testing.T) {
 		want("Moved@a.test", retry)
 	})
 }
+
+// TestStandIn_OnlyCatalog ensures that lookups go to the server with the configuration of the agent, which leaves Config.Fallbacks nil.
+func TestStandIn_OnlyCatalog(t *testing.T) {
+	configure := func(site *recordedSite, config *proxy.Config) {
+		config.Catalog = completeCatalog{siteWithDeletions: siteWithDeletions{recordedSite: site}}
+		config.Fallbacks = nil
+	}
+	forEachConfiguredStandIn(t, configure, func(_ *recordedSite, want func(key, reply string)) {
+		want(probeKey, found("new"))
+	})
+}
