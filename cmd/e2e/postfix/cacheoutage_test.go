@@ -1,5 +1,9 @@
 package postfix
 
+// These tests run a real Postfix whose postscreen(8) and verify(8) keep their caches in the raft tables "screen" and "verify". The type
+// screened is such an instance. Its method visit connects from a client address, and returns what postscreen has logged: NEW if it has
+// tested the client, and OLD if it has found the client in its cache.
+
 import (
 	"fmt"
 	"strings"
@@ -72,6 +76,7 @@ func TestSharedCaches_Outages(t *testing.T) {
 	p.wantLearning("healthy@relay.test", "127.0.5.1")
 	awaitCommitted(t, nodes[1], "verify", "healthy@relay.test")
 
+	// Without a quorum, the results wait in the buffer.
 	nodes[1].End(syscall.SIGKILL)
 	nodes[2].End(syscall.SIGKILL)
 	p.wantLearning("alone@relay.test", "127.0.5.2")
@@ -79,15 +84,14 @@ func TestSharedCaches_Outages(t *testing.T) {
 	awaitCommitted(t, nodes[1], "verify", "alone@relay.test")
 	awaitCommitted(t, nodes[1], "screen", "127.0.5.2")
 
+	// The standby starts with empty caches, so the first recipient and client are new again.
 	nodes[0].End(syscall.SIGKILL)
 	p.wantLearning("healthy@relay.test", "127.0.5.1")
 	p.quiet("panic:", "fatal:", "throttling", "terminated due to error")
 }
 
-// TestSharedCaches_Operator ensures that a failed probe is not committed, that the manual's commands clear it, and that "check" reports a
-// cache without a limit.
-func TestSharedCaches_Operator(t *testing.T) {
-	t.Parallel()
+// newStrandedGateway starts an agent and a gateway whose mailbox server is down. It returns when verify(8) has created its table.
+func newStrandedGateway(t *testing.T) (*kit.Agent, screened) {
 	kit.NeedPostfix(t)
 	agent := newAgent(t)
 	agent.Start()
@@ -95,8 +99,14 @@ func TestSharedCaches_Operator(t *testing.T) {
 	closedPort := testkit.FreePorts(t, 1)
 	p := newGateway(t, agent, closedPort)
 	p.awaitVerdict("box@relay.test", "Connection refused")
-	awaitCommitted(t, agent, "verify", "_LAST_CACHE_CLEANUP_COMPLETED_")
+	awaitCommitted(t, agent, "verify", "_LAST_CACHE_CLEANUP_COMPLETED_") // verify writes this key when it starts.
+	return agent, p
+}
 
+// TestSharedCaches_FailedProbe ensures that a failed probe is not committed, and that the manual's commands clear it.
+func TestSharedCaches_FailedProbe(t *testing.T) {
+	t.Parallel()
+	agent, p := newStrandedGateway(t)
 	for _, command := range []string{"delete verify box@relay.test", "table import verify /dev/null --force"} {
 		p.awaitVerdict("box@relay.test", "Connection refused")
 		if out := agent.Must("", "list", "verify"); strings.Contains(out, "box@") {
@@ -107,7 +117,12 @@ func TestSharedCaches_Operator(t *testing.T) {
 			t.Errorf("%s has printed %q, and the address then gets %q, %v; want a new probe", command, out, reply, err)
 		}
 	}
+}
 
+// TestSharedCaches_Limit ensures that a new cache has a limit, and that "check" reports a cache without one.
+func TestSharedCaches_Limit(t *testing.T) {
+	t.Parallel()
+	agent, _ := newStrandedGateway(t)
 	const notice = "the cache verify has no size limit"
 	if out, _ := agent.Command("", "check"); strings.Contains(out, notice) {
 		t.Errorf("check of a new cache: %s", out)

@@ -69,6 +69,40 @@ func TestCaches_Partition(t *testing.T) {
 	})
 }
 
+// TestCaches_CatchesUpFirst ensures that a write from the last moment of a partition does not overwrite another relay's either.
+func TestCaches_CatchesUpFirst(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		relays := newRelays(t, nil)
+		leader, isolated := relays[0], relays[1]
+		isolated.write("other", "value")
+		awaitAgreement(t, relays)
+
+		isolated.network.disconnect()
+		leader.write("key", "theirs")
+		time.Sleep(10 * time.Second)
+		isolated.write("key", "ours")
+		isolated.network.reconnect()
+		awaitAgreement(t, relays)
+		leader.wantLookup("key", "theirs")
+	})
+}
+
+// TestCaches_ConditionalDeletion ensures that a daemon does not delete a value that its relay has not received yet.
+func TestCaches_ConditionalDeletion(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		relays := newRelays(t, nil)
+		leader, follower := relays[0], relays[1]
+		follower.write("key", "expired")
+		time.Sleep(2 * time.Second)
+
+		follower.network.cannotReceive.Store(true)
+		leader.mustOperate(&tables.WriteEntry{Table: table, Key: []byte("key"), Value: []byte("renewed")})
+		follower.write("key", "")
+		time.Sleep(time.Second)
+		leader.wantLookup("key", "renewed")
+	})
+}
+
 // TestCaches_UnknownOutcome ensures that a write which was committed unnoticed does not displace the daemon's next one.
 func TestCaches_UnknownOutcome(t *testing.T) {
 	testkit.Simulate(t, func(t *testing.T) {
