@@ -110,7 +110,7 @@ func (s *service) newOwnServer(why error) (*proxy.Server, error) {
 		s.warn(outage.String() + "; " + withAdvice(why))
 	case s.opts.Standby:
 		caches = proxy.NewCacheBuffer(nil, proxy.DefaultCacheBufferBytes)
-		s.warn("starting with empty, local caches for verify(8) and postscreen(8), and deferring other requests for raft tables: " +
+		s.warn("starting with empty, local caches for verify(8) and postscreen(8), and deferring other updates of raft tables: " +
 			withAdvice(why))
 	default:
 		s.warn("deferring requests for raft tables: " + withAdvice(why))

@@ -26,7 +26,9 @@ func New(usedBytes, limitBytes int64) dict.Settings {
 	if limitBytes == 0 {
 		return dict.Settings{ExpireAfter: lifetime, MaxEntries: defaultEntries}
 	}
-	entries := (limitBytes - usedBytes) / memoryShare / entryBytes
+	// The settings last, whereas the operator will make room in tables that are nearly full.
+	freeBytes := max(limitBytes-usedBytes, limitBytes/10)
+	entries := freeBytes / memoryShare / entryBytes
 	entries = min(max(entries, minEntries), maxEntries)
 	return dict.Settings{ExpireAfter: lifetime, MaxEntries: roundDown(entries)}
 }

@@ -16,7 +16,8 @@ func TestNew(t *testing.T) {
 		"unknown limit": {want: 50_000},
 		"small agent":   {limit: 256 << 20, want: 80_000},
 		"half full":     {used: 128 << 20, limit: 256 << 20, want: 40_000},
-		"overfull":      {used: 300 << 20, limit: 256 << 20, want: 100},
+		"overfull":      {used: 300 << 20, limit: 256 << 20, want: 8_000},
+		"tiny limit":    {limit: 100_000, want: 100},
 		"large agent":   {limit: 16 << 30, want: 1_000_000},
 	} {
 		got := cachesettings.New(test.used, test.limit)

@@ -45,6 +45,15 @@ func TestLeftovers_Owner(t *testing.T) {
 	}
 }
 
+// TestCleanupNotes ensures that the operator is told to restore the cleanup of a cache, if it is off.
+func TestCleanupNotes(t *testing.T) {
+	settings := adopttest.Settings(t, "postscreen_cache_cleanup_interval = 0", "address_verify_cache_cleanup_interval = 12h")
+	notes := cleanupNotes(settings, "")
+	if len(notes) != 1 || !strings.HasSuffix(notes[0], "postconf -X postscreen_cache_cleanup_interval") {
+		t.Errorf("the notes are %q", notes)
+	}
+}
+
 // TestPrepareMirrorDir ensures that the agent gets a new, an empty or its default directory, but none with files of the operator.
 func TestPrepareMirrorDir(t *testing.T) {
 	host := adopttest.HostWithAgentUser(t, agentID)

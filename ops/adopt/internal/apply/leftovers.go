@@ -27,7 +27,8 @@ import (
 // depend on those, such as a mirror (a local file with the entries of a raft table) that was set up by hand. This file says how to make
 // them independent. It is advice instead of a step, because a running agent would write its mirrors again.
 
-// Leftovers returns notes about the files that Postfix needs after a revert, and that still depend on postraft.
+// Leftovers returns notes about the files that Postfix needs after a revert, and that still depend on postraft or on the
+// expiry of its tables.
 func Leftovers(ctx context.Context, p *plan.Plan, postfix postcmd.Postfix, config diff.StepsConfig, mirrors []api.MirrorState) []string {
 	tables := remainingTables(p, mirrors)
 	var notes []string
@@ -42,6 +43,18 @@ func Leftovers(ctx context.Context, p *plan.Plan, postfix postcmd.Postfix, confi
 		if hasWrongAliasFormat(ctx, p, postfix, table) {
 			notes = append(notes, fmt.Sprintf("%s is in postmap format, which newaliases cannot read; once the agent has stopped, run: %s",
 				table.Map, convertAliasesCommand(table, config.ConfigDir)))
+		}
+	}
+	return append(notes, cleanupNotes(p.Baseline, config.ConfigDir)...)
+}
+
+// cleanupNotes returns a note for each cache that Postfix does not clean up. A shared cache needs no cleanup, but a local one does.
+func cleanupNotes(settings *observe.Settings, configDir string) []string {
+	var notes []string
+	for _, parameter := range []string{"address_verify_cache_cleanup_interval", "postscreen_cache_cleanup_interval"} {
+		if settings.Value(parameter) == "0" {
+			notes = append(notes, fmt.Sprintf("%s is 0, so a local cache grows without limit; run: %s -X %s",
+				parameter, observe.PostfixCommand("postconf", configDir), parameter))
 		}
 	}
 	return notes

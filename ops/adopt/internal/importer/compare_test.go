@@ -103,7 +103,7 @@ func TestCompare_OwnPasswords(t *testing.T) {
 	}
 }
 
-// TestImport_Cache ensures that the first relay creates a shared cache whose entries expire, and that the second one accepts it.
+// TestImport_Cache ensures that the first relay creates a shared cache with both limits, and that the second one accepts it.
 func TestImport_Cache(t *testing.T) {
 	t.Parallel()
 	agent := adopttest.Agent(t)
@@ -112,7 +112,7 @@ func TestImport_Cache(t *testing.T) {
 		adopttest.Must(t, Compare(t.Context(), p, agent))
 		adopttest.Must(t, Import(t.Context(), p, agent))
 	}
-	if info, err := agent.Table(t.Context(), "cache"); err != nil || info.Settings.ExpireAfter != cacheLife {
+	if info, err := agent.Table(t.Context(), "cache"); err != nil || info.Settings.ExpireAfter != 92*dict.Day || info.Settings.MaxEntries == 0 {
 		t.Errorf("the cache is %+v, %v", info, err)
 	}
 }

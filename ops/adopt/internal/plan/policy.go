@@ -66,7 +66,7 @@ const sharedRefusals = "warning: if a server refuses the login of one relay, all
 // cacheNotes says what sharing a cache means, by parameter.
 var cacheNotes = map[string]string{
 	"address_verify_map": "without a quorum, this relay shares its results later; on standby, it starts with an empty cache and probes " +
-		"addresses again; old entries expire, so set address_verify_cache_cleanup_interval = 0",
+		"addresses again, which needs the mailbox server; old entries expire, so set address_verify_cache_cleanup_interval = 0",
 	"postscreen_cache_map": "without a quorum, this relay shares its results later; on standby, it starts with an empty cache and tests " +
 		"clients again; old entries expire, so set postscreen_cache_cleanup_interval = 0",
 	"smtp_sasl_auth_cache_name": sharedRefusals + "smtp_sasl_auth_cache_name",

@@ -10,6 +10,20 @@ import (
 	"postraft/proxy/postcmd"
 )
 
+// TestPolicy_SharedCaches ensures that the plan says what sharing each kind of cache means in a failure.
+func TestPolicy_SharedCaches(t *testing.T) {
+	for parameter, want := range map[string]string{
+		"address_verify_map":        "on standby, it starts with an empty cache",
+		"postscreen_cache_map":      "on standby, it starts with an empty cache",
+		"smtp_sasl_auth_cache_name": "all relays stop trying that password",
+	} {
+		advice := mustPlan(t, Options{Caches: true}, parameter+" = proxy:btree:/cache").Tables[0].Advice
+		if len(advice) != 1 || !strings.Contains(advice[0], want) {
+			t.Errorf("%s: the advice is %q, want %q", parameter, advice, want)
+		}
+	}
+}
+
 // TestPlan_Policies ensures, with the defaults of a genuine Postfix, that a table stays where "proxy:" would do harm.
 func TestPlan_Policies(t *testing.T) {
 	t.Parallel()
