@@ -72,7 +72,7 @@ func (c *agentCommand) run(ctx context.Context, _ []string) error {
 		WatchPoll:  c.config.WatchPoll,
 	}
 	if isTerminal(c.config.Stdin) && isTerminal(c.config.Stderr) {
-		options.Terminal = c.config.Stdin
+		options.Terminal = c.stdin
 	}
 	return agent.Run(ctx, c.settings, options)
 }

@@ -55,6 +55,7 @@ func Run(ctx context.Context, args []string, config Config) int {
 // An app is the state that all commands share during one call of Run.
 type app struct {
 	config Config
+	stdin  io.Reader // config.Stdin, until a signal arrives
 	stdout *stickyWriter
 
 	// These are the global flags.

@@ -84,6 +84,23 @@ func timeOrDash(t time.Time) string {
 	return t.UTC().Format(time.RFC3339)
 }
 
+// formatWhen formats a time for a person, in the time zone of now: "today 14:02", "30 Dec 09:15", or "30 Dec 2025" if it is so far from
+// now that the year is in doubt.
+func formatWhen(t, now time.Time) string {
+	const halfYear = 183 * 24 * time.Hour
+	t = t.In(now.Location())
+	switch {
+	case t.IsZero():
+		return dash
+	case t.Format(time.DateOnly) == now.Format(time.DateOnly):
+		return t.Format("today 15:04")
+	case t.Sub(now).Abs() < halfYear:
+		return t.Format("2 Jan 15:04")
+	default:
+		return t.Format("2 Jan 2006")
+	}
+}
+
 func indexOrDash(index uint64) string {
 	if index == 0 {
 		return dash

@@ -159,7 +159,7 @@ func (c *initCommand) promptForInvitation(ctx context.Context, terminal *os.File
 	screen := struct {
 		io.Reader
 		io.Writer
-	}{Reader: terminal, Writer: c.config.Stderr}
+	}{Reader: c.stdin, Writer: c.config.Stderr}
 	line, err := term.NewTerminal(screen, "").ReadPassword(`Paste the output of "postraft invite" (it is not shown): `)
 	if errors.Is(err, io.EOF) || ctx.Err() != nil {
 		return "", api.Errorf(api.Refused, "no invitation was entered; nothing was changed")

@@ -27,7 +27,7 @@ type input struct {
 // openInput opens the file that an argument names. The caller must close it.
 func (a *app) openInput(name string) (*input, error) {
 	if name == stdioName {
-		return &input{ReadCloser: io.NopCloser(a.config.Stdin), size: unknownTotal}, nil
+		return &input{ReadCloser: io.NopCloser(a.stdin), size: unknownTotal}, nil
 	}
 	file, err := os.Open(name)
 	if err != nil {
@@ -129,6 +129,9 @@ func peek(r io.Reader, size int) (head []byte, whole io.Reader, err error) {
 
 // invalidTextError adds the name of the file, and the flag that might help, to a parse error.
 func invalidTextError(name string, err error, isCSV bool) error {
+	if errors.Is(err, errInterrupted) {
+		return errInterrupted
+	}
 	invalid := api.Errorf(api.BadData, "%s: %v", describeInput(name), err)
 	if _, looksLikeRules := errors.AsType[*dict.RulesError](err); looksLikeRules {
 		return invalid.Advise("%s", api.ForOperator(err).Next)

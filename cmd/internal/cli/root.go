@@ -154,6 +154,7 @@ func showHelp(cmd *cobra.Command, _ []string) error {
 // reports a failure to write the result.
 func (a *app) runE(run func(ctx context.Context, args []string) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
+		a.stdin = interruptibleReader{ctx: cmd.Context(), source: a.config.Stdin}
 		args = withBareTableNames(cmd, args)
 		err := run(cmd.Context(), args)
 		a.reportReview(err)

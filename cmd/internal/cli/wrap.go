@@ -125,6 +125,20 @@ func wrapMessage(label, text string, width int) string {
 	return strings.Join(append(lines, line), "\n")
 }
 
+// wrapWithTail wraps each line of a text, and appends a tail that is never split. The tail starts a new line if it does not fit the last.
+func wrapWithTail(text, tail string, width int) string {
+	var lines []string
+	for line := range strings.SplitSeq(text, "\n") {
+		lines = append(lines, wrapMessage("", line, width))
+	}
+	wrapped := strings.Join(lines, "\n")
+	lastLine := wrapped[strings.LastIndex(wrapped, "\n")+1:]
+	if width > 0 && utf8.RuneCountInString(lastLine+" "+tail) > width {
+		return wrapped + "\n" + tail
+	}
+	return wrapped + " " + tail
+}
+
 // splitToFit splits a text after the first of the separators, and any piece that is still too wide after the next. So a line ends between
 // two clauses where it can, and a command to copy stays on one line.
 func splitToFit(text string, width int, separators []string) []string {

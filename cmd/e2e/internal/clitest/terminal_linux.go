@@ -17,8 +17,9 @@ import (
 type Terminal struct {
 	Program *os.File // the end that a program uses
 
-	user  *os.File
-	shown chan string // receives everything that was displayed, once Program is closed
+	user   *os.File
+	shown  Output
+	doneCh chan struct{} // closed once Program is closed, and shown is complete
 }
 
 // OpenTerminal returns a new Terminal, which is closed when the test ends.
@@ -34,10 +35,10 @@ func OpenTerminal(t *testing.T) *Terminal {
 	kit.Must(t, err)
 	t.Cleanup(func() { program.Close() })
 
-	terminal := &Terminal{Program: program, user: user, shown: make(chan string, 1)}
+	terminal := &Terminal{Program: program, user: user, doneCh: make(chan struct{})}
 	go func() {
-		shown, _ := io.ReadAll(user) // The end of a terminal is reported as an error.
-		terminal.shown <- strings.ReplaceAll(string(shown), "\r\n", "\n")
+		io.Copy(&terminal.shown, user) // The end of a terminal is reported as an error.
+		close(terminal.doneCh)
 	}()
 	return terminal
 }
@@ -45,7 +46,19 @@ func OpenTerminal(t *testing.T) *Terminal {
 // Close closes the terminal, and returns what it has displayed.
 func (term *Terminal) Close() string {
 	term.Program.Close()
-	return <-term.shown
+	<-term.doneCh
+	return term.Shown()
+}
+
+// Shown returns what the terminal has displayed so far.
+func (term *Terminal) Shown() string {
+	return strings.ReplaceAll(term.shown.String(), "\r\n", "\n")
+}
+
+// Type sends keys to the program.
+func (term *Terminal) Type(keys string) error {
+	_, err := io.WriteString(term.user, keys)
+	return err
 }
 
 // RunOnTerminal runs a command whose three standard streams are a terminal. The user types answer, and then the end of the input.
@@ -64,8 +77,7 @@ func (c CLI) RunOnWindow(columns uint16, answer string, args ...string) Result {
 	if answer != "" {
 		answer += "\n"
 	}
-	_, err := io.WriteString(terminal.user, answer+endOfInput)
-	kit.Must(c.t, err)
+	kit.Must(c.t, terminal.Type(answer+endOfInput))
 	code := cli.Run(c.t.Context(), args, cli.Config{
 		Stdin:   terminal.Program,
 		Stdout:  terminal.Program,
