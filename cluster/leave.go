@@ -34,7 +34,7 @@ const (
 const refusedLeavePause = 250 * time.Millisecond
 
 // ErrLastMember says that a node cannot leave because no other member exists. It wraps ErrRefused.
-var ErrLastMember = fmt.Errorf("%w: this is the only member of the cluster", ErrRefused)
+var ErrLastMember error = refusedError{cause: "this is the only member of the cluster"}
 
 // HasLeft reports whether the node with this data directory has left its cluster or was removed, and has not been reset since.
 func HasLeft(dataDir string) bool {
@@ -51,9 +51,9 @@ func (n *Node) Remove(ctx context.Context, name string) error {
 	}
 	switch n.awaitLiveness(ctx, id) {
 	case answering:
-		return fmt.Errorf("%w: %s is running; to remove it, run on that node: postraft leave", ErrRefused, name)
+		return refusedError{cause: "node " + name + " is running", hint: "to remove it, run on that node: postraft leave"}
 	case silent:
-		return fmt.Errorf("%w: %s does not answer, but is not yet known to be down; try again with --timeout 1m", ErrRefused, name)
+		return refusedError{cause: "node " + name + " does not answer, but is not yet known to be down", hint: "try again with --timeout 1m"}
 	}
 	return n.removeServer(ctx, id, &attempt.History{})
 }

@@ -104,7 +104,7 @@ func (l *leader) transferTo(ctx context.Context, target string) error {
 		return nil // An earlier request has succeeded.
 	}
 	if target != "" && !l.raft.isVoter(target) {
-		return fmt.Errorf("%w: %s is not a voter", ErrRefused, nameOf(target))
+		return refusedError{cause: "node " + nameOf(target) + " is not a voter"}
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, transferTimeout, errors.New("request timed out"))
 	defer cancel()

@@ -1,6 +1,9 @@
 package dict
 
-import "errors"
+import (
+	"errors"
+	"fmt"
+)
 
 // Errors that callers distinguish. A missing key is not an error: Lookup, Next and Delete return a bool for it. Each
 // error that can pass without a person's help is an ErrRetry for errors.Is, so that Postfix defers mail. ErrConfig and
@@ -44,3 +47,11 @@ type configError string
 
 func (e configError) Error() string        { return string(e) }
 func (e configError) Is(target error) bool { return target == ErrConfig }
+
+// An invalidError is an ErrBadSource that says only what is wrong, because people read it.
+type invalidError string
+
+func invalidf(format string, args ...any) error { return invalidError(fmt.Sprintf(format, args...)) }
+
+func (e invalidError) Error() string        { return string(e) }
+func (e invalidError) Is(target error) bool { return target == ErrBadSource }

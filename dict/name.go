@@ -1,9 +1,6 @@
 package dict
 
-import (
-	"fmt"
-	"strings"
-)
+import "strings"
 
 // RaftType is the maptype of replicated tables. Postfix names them proxy:raft:NAME.
 const RaftType = "raft"
@@ -43,7 +40,7 @@ type Name struct{ Type, Map string }
 func ParseName(s string) (Name, error) {
 	typ, m, ok := strings.Cut(s, ":")
 	if !ok || typ == "" {
-		return Name{}, fmt.Errorf("parse table name %q: want maptype:mapname: %w", s, ErrBadSource)
+		return Name{}, invalidf("parse table name %q: want maptype:mapname", s)
 	}
 	return Name{typ, m}, nil
 }
@@ -65,15 +62,15 @@ func TrimProxy(s string) string {
 // characters of A-Z a-z 0-9 . _ -
 func CheckTableName(name string) error {
 	if name == "" || len(name) > MaxNameLen {
-		return fmt.Errorf("table name %q: want 1 to %d characters, not %d: %w", name[:min(len(name), MaxNameLen)], MaxNameLen,
-			len(name), ErrBadSource)
+		return invalidf("table name %q: want 1 to %d characters, not %d", name[:min(len(name), MaxNameLen)], MaxNameLen,
+			len(name))
 	}
 	for i := 0; i < len(name); i++ {
 		c := name[i]
 		switch {
 		case 'A' <= c && c <= 'Z', 'a' <= c && c <= 'z', '0' <= c && c <= '9', c == '.', c == '_', c == '-':
 		default:
-			return fmt.Errorf("table name %q: only A-Z a-z 0-9 . _ - are allowed: %w", name, ErrBadSource)
+			return invalidf("only A-Z a-z 0-9 . _ - are allowed in the table name %q", name)
 		}
 	}
 	return nil
@@ -82,7 +79,7 @@ func CheckTableName(name string) error {
 // CheckTableType returns an ErrBadSource if raft tables cannot have this type.
 func CheckTableType(typ string) error {
 	if typ != TypeHash && !IsPattern(typ) {
-		return fmt.Errorf("table type %q: want %s, %s, %s or %s: %w", typ, TypeHash, TypeCIDR, TypeRegexp, TypePCRE, ErrBadSource)
+		return invalidf("table type %q is not %s, %s, %s or %s", typ, TypeHash, TypeCIDR, TypeRegexp, TypePCRE)
 	}
 	return nil
 }

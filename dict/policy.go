@@ -1,7 +1,5 @@
 package dict
 
-import "fmt"
-
 // A ProblemPolicy says what happens to a change of a table that would break mail. The zero value means WarnOfProblems.
 type ProblemPolicy string
 
@@ -18,6 +16,6 @@ func (p ProblemPolicy) Check() error {
 	case "", WarnOfProblems, RefuseProblems, IgnoreProblems:
 		return nil
 	default:
-		return fmt.Errorf("%w: on-problem %q: want warn, refuse or ignore", ErrBadSource, string(p))
+		return invalidf("on-problem %q: want warn, refuse or ignore", string(p))
 	}
 }

@@ -3,7 +3,6 @@ package dict
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"iter"
 )
 
@@ -18,11 +17,11 @@ const (
 func CheckEntry(key, value []byte) error {
 	switch {
 	case len(key) > MaxKeyLen:
-		return fmt.Errorf("key of %d bytes: at most %d are allowed: %w", len(key), MaxKeyLen, ErrBadSource)
+		return invalidf("the key has %d bytes, but at most %d are allowed", len(key), MaxKeyLen)
 	case len(value) > MaxValueLen:
-		return fmt.Errorf("value of %d bytes: at most %d are allowed: %w", len(value), MaxValueLen, ErrBadSource)
+		return invalidf("the value has %d bytes, but at most %d are allowed", len(value), MaxValueLen)
 	case bytes.IndexByte(key, 0) >= 0 || bytes.IndexByte(value, 0) >= 0:
-		return fmt.Errorf("entry with a NUL byte: %w", ErrBadSource)
+		return invalidf("entry with a NUL byte")
 	}
 	return nil
 }
@@ -33,9 +32,9 @@ func CheckEntry(key, value []byte) error {
 func CheckUseful(key, value []byte) error {
 	switch {
 	case len(key) == 0:
-		return fmt.Errorf("the key is empty, and Postfix never looks up an empty key: %w", ErrBadSource)
+		return invalidf("the key is empty, and Postfix never looks up an empty key")
 	case len(value) == 0:
-		return fmt.Errorf("the value is empty, which makes Postfix defer mail; to remove the entry, delete it: %w", ErrBadSource)
+		return invalidf("the value is empty, which makes Postfix defer mail; to remove the entry, delete it")
 	}
 	return nil
 }

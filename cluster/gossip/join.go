@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"postraft/cluster/trust"
@@ -274,6 +275,8 @@ func (m *Members) exchangeAtEitherPort(address string) error {
 	switch {
 	case errors.Is(err, trust.ErrMismatch):
 		return err // It is a raft port, so this error has the real cause.
+	case errors.Is(err, syscall.ECONNREFUSED):
+		return fmt.Errorf("the port of %s is closed, so no agent listens there (%w)", address, syscall.ECONNREFUSED)
 	case err != nil:
 		return gossipErr
 	case gossipAddress == m.address:

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"fmt"
 	"net/url"
 	"strings"
@@ -17,9 +18,34 @@ func ForOperator(err error) *Error {
 	described := *Classify(err)
 	described.Text = plainText(described.Text)
 	if described.Next == "" {
-		described.Next = errorAdvice(described.Reason, described.Subject)
+		advice := errorAdvice(described.Reason, described.Subject)
+		described.Next = joinClauses(outcomeOf(described.Reason), advice)
+		described.Summary.Hint = cmp.Or(described.Summary.Hint, advice)
 	}
 	return &described
+}
+
+const nothingChanged = "nothing was changed"
+
+// outcomeOf returns the reassurance that precedes the advice for a refused change, or "".
+func outcomeOf(reason Reason) string {
+	switch reason {
+	case ReasonUndoConflict:
+		return "nothing was undone"
+	case ReasonUploadTimeout, ReasonConditionFailed, ReasonInvalidText, ReasonBadSnapshot, ReasonEmptyEntries, ReasonChangeLimit,
+		ReasonEmptyAlias, ReasonProblems, ReasonDrift, ReasonAffectsOthers, ReasonMemoryBudget, ReasonRemovalLimit, ReasonFileFormat:
+		return nothingChanged
+	default:
+		return ""
+	}
+}
+
+// joinClauses joins two clauses, of which either may be empty.
+func joinClauses(first, second string) string {
+	if first == "" || second == "" {
+		return first + second
+	}
+	return first + "; " + second
 }
 
 // NodeLeftError returns the error for a node that is no longer a member, with the steps to rejoin.
@@ -33,7 +59,7 @@ func NodeLeftError(kind Kind) *Error {
 // fixedAdvice has the advice for the reasons that do not depend on a subject.
 var fixedAdvice = map[Reason]string{
 	ReasonUnavailable:     "see: postraft status",
-	ReasonUploadTimeout:   "nothing was changed; retry the request",
+	ReasonUploadTimeout:   "retry the request",
 	ReasonFilePermission:  "run it as the owner of the file, or as root",
 	ReasonJoinFailed:      `use an address that "postraft members" shows on a running member, and check that both nodes have the same secret`,
 	ReasonUnknownMember:   "list the members with: postraft members",
@@ -45,19 +71,16 @@ var fixedAdvice = map[Reason]string{
 	ReasonUnknownToken:    "see: postraft token list",
 	ReasonTokenTable:      "see: postraft token --help",
 	ReasonModified:        "read it again and retry",
-	ReasonConditionFailed: "nothing was changed",
-	ReasonUndoConflict:    "nothing was undone",
 	ReasonHistoryTooShort: "list the versions that can be restored with: postraft history TABLE",
 	ReasonUndoRename:      "see: postraft table rename",
 	ReasonPatternTable:    "edit its rules and import them: postraft table import NAME FILE",
 	ReasonSourceOwned:     "change the source instead, or use --force",
-	ReasonInvalidText:     "nothing was changed; correct the text",
-	ReasonBadSnapshot:     "nothing was changed",
-	ReasonEmptyEntries:    "nothing was changed; correct them, or import with --force",
-	ReasonChangeLimit:     "nothing was changed; if the text is correct, import it with --force",
-	ReasonEmptyAlias:      "nothing was changed; add another recipient, or delete such aliases with --force",
-	ReasonProblems:        "nothing was changed; correct the change, or make it anyway with --force",
-	ReasonDrift:           "nothing was changed; copy their changes into the files, or revert them with --force",
+	ReasonInvalidText:     "correct the text",
+	ReasonEmptyEntries:    "correct them, or import with --force",
+	ReasonChangeLimit:     "if the text is correct, import it with --force",
+	ReasonEmptyAlias:      "add another recipient, or delete such aliases with --force",
+	ReasonProblems:        "correct the change, or make it anyway with --force",
+	ReasonDrift:           "copy their changes into the files, or revert them with --force",
 	ReasonUpgradeNeeded:   "postraft members shows the version of each relay",
 
 	ReasonJoinUnconfirmed:    "check the address and the firewall; to see whether this node has joined, run: postraft status",
@@ -70,9 +93,9 @@ var fixedAdvice = map[Reason]string{
 func errorAdvice(reason Reason, subject Subject) string {
 	switch reason {
 	case ReasonAffectsOthers:
-		return "nothing was changed; an operator, or a token without --domain, can make it"
+		return "an operator, or a token without --domain, can make it"
 	case ReasonMemoryBudget:
-		return "nothing was changed; send or request less at a time, or give the agent more memory"
+		return "send or request less at a time, or give the agent more memory"
 	case ReasonTooManyRequests:
 		return "close some of them, or use another relay"
 	case ReasonTokenExists:
@@ -94,10 +117,10 @@ func errorAdvice(reason Reason, subject Subject) string {
 		return fmt.Sprintf("the command that wrote it may have failed; to create an empty table, run: "+
 			"postraft table create %s --type %s", subject.Table, subject.Type)
 	case ReasonRemovalLimit:
-		return "nothing was changed; --dry-run shows what would be deleted; if that is intended, use --force, or raise the limit: " + RaiseRemovalLimit(subject)
+		return "--dry-run shows what would be deleted; if that is intended, use --force, or raise the limit: " + RaiseRemovalLimit(subject)
 	case ReasonFileFormat:
 		if subject.Format != nil {
-			return "nothing was changed; " + subject.Format.Advice(spellQueryParameter)
+			return subject.Format.Advice(spellQueryParameter)
 		}
 	}
 	return fixedAdvice[reason]

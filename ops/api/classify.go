@@ -71,13 +71,14 @@ func Classify(err error) *Error {
 			return &Error{
 				Kind:    class.kind,
 				Text:    err.Error(),
+				Summary: summaryOf(err),
 				Reason:  class.reason,
 				Subject: subjectOf(err),
 			}
 		}
 	}
 	if isInputError(err) {
-		return Errorf(BadData, "%v", err)
+		return &Error{Kind: BadData, Text: err.Error(), Summary: summaryOf(err)}
 	}
 	return Errorf(Internal, "%v", err)
 }

@@ -117,6 +117,9 @@ type Error struct {
 	// Next is advice for an operator, and may be empty. The console does not show it.
 	Next string `json:"next,omitempty"`
 
+	// Summary is the short form of Text and Next.
+	Summary Summary `json:"summary,omitzero"`
+
 	// Review is nil unless a change is refused for its problems. Unlike Text, it quotes entries.
 	*Review
 
@@ -145,7 +148,22 @@ func (e *Error) Error() string {
 func (e *Error) Advise(format string, args ...any) *Error {
 	advised := *e
 	advised.Next = fmt.Sprintf(format, args...)
+	advised.Summary.Hint = advised.Next
 	return &advised
+}
+
+// AdviseUnchanged is Advise for a refused change. Next then begins by saying that nothing was changed.
+func (e *Error) AdviseUnchanged(format string, args ...any) *Error {
+	advised := e.Advise(format, args...)
+	advised.Next = nothingChanged + "; " + advised.Next
+	return advised
+}
+
+// WithCause returns a copy of e with a formatted Summary.Cause.
+func (e *Error) WithCause(format string, args ...any) *Error {
+	summarized := *e
+	summarized.Summary.Cause = fmt.Sprintf(format, args...)
+	return &summarized
 }
 
 // Because returns a copy of e with the given reason.

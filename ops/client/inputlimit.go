@@ -82,7 +82,7 @@ func (l *InputLimit) Check(bytes int64) error {
 	bound := l.bound()
 	l.err = api.Errorf(api.Full, "the input is larger than the limit of %s, %s", budget.FormatSize(bound.bytes), bound.origin).
 		Because(api.ReasonMemoryBudget).
-		Advise("nothing was changed; check what has produced the input, or %s", bound.remedy)
+		AdviseUnchanged("check what has produced the input, or %s", bound.remedy)
 	return l.err
 }
 
@@ -104,7 +104,7 @@ func (l *InputLimit) Err() error {
 	if err := l.memory.Err(); err != nil {
 		return api.Errorf(api.Full, "the input does not fit into this host's memory").
 			Because(api.ReasonMemoryBudget).
-			Advise("nothing was changed; check what has produced the input, or use a host with more memory")
+			AdviseUnchanged("check what has produced the input, or use a host with more memory")
 	}
 	return nil
 }

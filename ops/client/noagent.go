@@ -25,6 +25,11 @@ func noAgentError(socket string) error {
 	if isRecorded && cluster.HasLeft(record.DataDir) {
 		return api.NodeLeftError(api.NoAgent)
 	}
-	return api.Errorf(api.NoAgent, "no agent at %s", socket).
+	stopped := api.Errorf(api.NoAgent, "no agent at %s", socket).
 		Advise("start it with: %s; if it runs in another directory, name that with --run-dir", startCommand())
+	stopped.Summary = api.Summary{
+		Cause: "no agent is running in " + filepath.Dir(socket),
+		Hint:  "start it with: " + startCommand(),
+	}
+	return stopped
 }

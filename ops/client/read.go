@@ -26,6 +26,11 @@ func (c *Client) Tables(ctx context.Context) ([]fsm.TableInfo, error) {
 	return call[[]fsm.TableInfo](ctx, c, request{path: apiPath("tables")})
 }
 
+// Purposes says what each table is for. An agent up to version 1.8 fails with the kind api.Usage.
+func (c *Client) Purposes(ctx context.Context) ([]api.TablePurpose, error) {
+	return call[[]api.TablePurpose](ctx, c, request{path: apiPath("purposes")})
+}
+
 // Table describes one table. If it does not exist, the error has the kind api.NotFound.
 func (c *Client) Table(ctx context.Context, name string) (fsm.TableInfo, error) {
 	return call[fsm.TableInfo](ctx, c, request{path: apiPath("tables", name)})

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"io"
@@ -157,6 +158,9 @@ func (c *Client) checkReply(req request, resp *http.Response) error {
 		return api.Errorf(api.Internal, "the agent answered %s", resp.Status)
 	}
 	if problem.Kind == api.Retry && req.effect == changesTables {
+		// The summary must not repeat the outcome, so it takes the text before that is added.
+		problem.Summary.Hint = cmp.Or(problem.Summary.Hint, problem.Next)
+		problem.Summary.Cause = cmp.Or(problem.Summary.Cause, problem.Text)
 		problem.Text += "; nothing was changed"
 	}
 	return &problem

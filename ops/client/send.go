@@ -160,9 +160,11 @@ func (c *Client) dialError(err *net.OpError) error {
 	switch {
 	case c.token != "":
 		return api.Errorf(api.NoAgent, "cannot reach an agent at %s: %v", c.address, err.Err).
+			WithCause("no agent answers at %s (%v)", c.address, err.Err).
 			Advise("check the api setting in its postraft.cf")
 	case errors.Is(err, fs.ErrPermission):
 		return api.Errorf(api.Denied, "%s: permission denied", c.address).
+			WithCause("this user may not access %s", c.address).
 			Advise("run it as root or as the user of the agent")
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ECONNREFUSED):
 		return noAgentError(c.address)
@@ -176,19 +178,23 @@ func (c *Client) dialError(err *net.OpError) error {
 // says whether the agent may have carried out the request.
 func (c *Client) brokenConnectionError(ctx context.Context, effect effect, accepted bool) error {
 	text := "the agent closed the connection"
+	cause := text
 	if errors.Is(context.Cause(ctx), context.DeadlineExceeded) {
 		text = fmt.Sprintf("the agent did not respond within %v", c.timeout)
+		cause = text
 	} else if ctx.Err() != nil {
 		text = "interrupted"
+		cause = "the command was interrupted"
 	}
 
-	if effect != readsOnly {
-		if accepted {
-			return api.Errorf(api.UnknownOutcome, "%s", text)
-		}
-		text += "; nothing was changed"
+	if effect != readsOnly && accepted {
+		return api.Errorf(api.UnknownOutcome, "%s", text).WithCause("%s", cause)
 	}
-	return api.Errorf(api.Retry, "%s", text).Advise("see: postraft status")
+	broken := api.Errorf(api.Retry, "%s", text).WithCause("%s", cause).Advise("see: postraft status")
+	if effect != readsOnly {
+		broken.Text += "; nothing was changed"
+	}
+	return broken
 }
 
 // startCommand returns the shell command that starts the agent on this host.

@@ -3,7 +3,6 @@ package tables
 import (
 	"fmt"
 
-	"postraft/dict"
 	"postraft/fsm"
 	"postraft/fsm/packed"
 	"postraft/ops/tables/internal/changeset"
@@ -40,11 +39,11 @@ func (op *AlterTable) request() Request {
 func (op *AlterTable) validate() error {
 	// Any other command could write entries that no plan describes.
 	if len(op.Targets()) == 0 {
-		return fmt.Errorf("%w: %T does not create, configure, rename or drop a table", dict.ErrBadSource, op.Command)
+		return invalidf("%T does not create, configure, rename or drop a table", op.Command)
 	}
 	// Every node stops at a command that it cannot decode, such as a table of an unknown type.
 	if err := fsm.CheckCommand(fsm.EncodeCommand(&fsm.Command{Body: op.Command})); err != nil {
-		return fmt.Errorf("%w: %w", dict.ErrBadSource, err)
+		return invalidf("%v", err)
 	}
 	return nil
 }
@@ -65,7 +64,7 @@ func (op *AlterTable) plan(p *Plan) error {
 	case *fsm.Set:
 		settings := current.Settings.With(command.Change)
 		if err := settings.Check(current.Type); err != nil {
-			return fmt.Errorf("%w: %v", dict.ErrBadSource, err)
+			return invalidf("%v", err)
 		}
 		if settings == current.Settings {
 			p.addEdit(name, changeset.None)
@@ -97,5 +96,8 @@ func planCreate(p *Plan, create *fsm.Create, current *fsm.Table) error {
 }
 
 func existsError(name string, table *fsm.Table) error {
-	return fmt.Errorf("%w: %s, of type %s", fsm.ErrExists, name, table.Type)
+	return summarizedError{
+		error: fmt.Errorf("%w: %s, of type %s", fsm.ErrExists, name, table.Type),
+		cause: fmt.Sprintf("there is already a %s table %q", table.Type, name),
+	}
 }

@@ -40,7 +40,7 @@ func (op *Ban) request() Request {
 func (op *Ban) validate() error {
 	op.Jail = hold.Normalize(op.Jail)
 	if op.Jail.Name == "" || op.Jail.Host == "" {
-		return fmt.Errorf("%w: a ban needs the names of its jail and its host", dict.ErrBadSource)
+		return invalidf("a ban needs the names of its jail and its host")
 	}
 	if err := dict.CheckUseful(op.Key, op.Value); err != nil {
 		return err
@@ -102,7 +102,7 @@ func (op *Unban) request() Request {
 func (op *Unban) validate() error {
 	op.Jail = hold.Normalize(op.Jail)
 	if op.Jail.Host == "" {
-		return fmt.Errorf("%w: name the host whose bans are to be lifted", dict.ErrBadSource)
+		return invalidf("name the host whose bans are to be lifted")
 	}
 	return dict.CheckEntry(op.Key, nil)
 }

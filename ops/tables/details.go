@@ -2,7 +2,6 @@ package tables
 
 import (
 	"cmp"
-	"fmt"
 	"time"
 
 	"postraft/dict"
@@ -46,13 +45,13 @@ func (d Details) IsZero() bool {
 func (d Details) check(key, value []byte) error {
 	switch {
 	case d.KeepTemporary && (value == nil || !d.Expires.IsZero()):
-		return fmt.Errorf("%w: only a permanent value can be written underneath a temporary one", dict.ErrBadSource)
+		return invalidf("only a permanent value can be written underneath a temporary one")
 	case value == nil && (d.Note != nil || !d.Expires.IsZero()):
-		return fmt.Errorf("%w: a deletion takes neither a note nor an expiry", dict.ErrBadSource)
+		return invalidf("a deletion takes neither a note nor an expiry")
 	case value != nil && d.OnlyTemporary:
-		return fmt.Errorf("%w: only a deletion can be limited to the temporary value", dict.ErrBadSource)
+		return invalidf("only a deletion can be limited to the temporary value")
 	case d.Permanent != nil && (d.Expires.IsZero() || d.DropPermanent):
-		return fmt.Errorf("%w: a second, permanent value needs a temporary one to cover it", dict.ErrBadSource)
+		return invalidf("a second, permanent value needs a temporary one to cover it")
 	}
 	if d.Permanent != nil {
 		if err := dict.CheckEntry(key, []byte(*d.Permanent)); err != nil {

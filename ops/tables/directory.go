@@ -59,7 +59,7 @@ type AppliedTable struct {
 // Add adds a file to the operation. It keeps only the annotations, so the caller can release the rest before it reads the next file.
 func (op *ApplyDirectory) Add(ctx context.Context, n Node, file DirectoryFile) error {
 	if slices.ContainsFunc(op.files, func(other *ImportTable) bool { return other.Table == file.Table }) {
-		return fmt.Errorf("%w: two files are for table %s", dict.ErrBadSource, file.Table)
+		return invalidf("two files are for table %s", file.Table)
 	}
 	imported := &ImportTable{
 		Table: file.Table,
@@ -118,7 +118,7 @@ func (op *ApplyDirectory) request() Request {
 
 func (op *ApplyDirectory) validate() error {
 	if len(op.files) == 0 {
-		return fmt.Errorf("%w: there is no file of a table", dict.ErrBadSource)
+		return invalidf("there is no file of a table")
 	}
 	return nil
 }

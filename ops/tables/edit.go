@@ -86,7 +86,7 @@ func (op *EditEntries) plan(p *Plan) error {
 			return noTableError(name)
 		}
 		if dict.IsPattern(table.Type) {
-			return fmt.Errorf("%w: table %s holds rules, which only an import changes", dict.ErrBadSource, name)
+			return invalidf("table %s holds rules, which only an import changes", name)
 		}
 
 		changes := make([]fsm.Change, len(edits))

@@ -93,7 +93,10 @@ func (r *Refusal) Unwrap() error {
 
 // noTableError returns dict.ErrNoTable with the name of the table.
 func noTableError(name string) error {
-	return fmt.Errorf("table %s: %w", name, dict.ErrNoTable)
+	return summarizedError{
+		error: fmt.Errorf("table %s: %w", name, dict.ErrNoTable),
+		cause: fmt.Sprintf("there is no table %q", name),
+	}
 }
 
 // incompleteHistoryError returns ErrForgotten for a history that is complete only after an index.
@@ -104,5 +107,8 @@ func incompleteHistoryError(subject string, completeAfter uint64) error {
 
 // readOnlyError returns the error for an attempt to change one entry of a pattern table.
 func readOnlyError(name string) error {
-	return fmt.Errorf("table %s: %w", name, dict.ErrReadOnly)
+	return summarizedError{
+		error: fmt.Errorf("table %s: %w", name, dict.ErrReadOnly),
+		cause: fmt.Sprintf("the rules of table %s cannot be changed one by one", name),
+	}
 }

@@ -108,7 +108,10 @@ func (n Node) Earliest(table string) uint64 {
 // forgotten returns an ErrForgotten that says how far back the history of a table reaches.
 func (n Node) forgotten(table string) error {
 	_, from := n.FSM().History().Versions(n.FSM().State(), table)
-	return fmt.Errorf("%w: it has all versions from index %d on", ErrForgotten, from)
+	return summarizedError{
+		error: fmt.Errorf("%w: it has all versions from index %d on", ErrForgotten, from),
+		cause: fmt.Sprintf("this node's history of %s is complete only from change %d on", table, from),
+	}
 }
 
 // listedChangeBytes is the memory of an fsm.TableRecord in a growing list.

@@ -73,10 +73,10 @@ func (op *ImportTable) validate() error {
 		return err
 	}
 	if op.Options.Merge && dict.IsPattern(op.Options.Type) {
-		return fmt.Errorf("%w: a pattern table cannot be merged, because the order of its rules matters", dict.ErrBadSource)
+		return invalidf("a pattern table cannot be merged, because the order of its rules matters")
 	}
 	if len(op.Options.Annotations) > 0 && dict.IsPattern(op.Options.Type) {
-		return fmt.Errorf("%w: the text of a pattern table has comments instead of notes, and no expiries", dict.ErrBadSource)
+		return invalidf("the text of a pattern table has comments instead of notes, and no expiries")
 	}
 	for _, annotation := range op.Options.Annotations {
 		if err := annotation.Check(); err != nil {
@@ -141,7 +141,7 @@ func (op *ImportTable) plan(p *Plan) error {
 		return err
 	}
 	if opts.Merge && opts.changesFolding(before) {
-		return fmt.Errorf("%w: a merge cannot change how keys are folded; import the whole table", dict.ErrBadSource)
+		return invalidf("a merge cannot change how keys are folded; import the whole table")
 	}
 	if opts.Merge {
 		// Only a merge copies entries. Once the copy exists, the budget finds it in the heap.

@@ -149,12 +149,14 @@ func (p *Plan) CheckEmptyAliases() error {
 }
 
 func (t *TableChange) refuseImport(reason error, format string, args ...any) error {
-	return &Refusal{
+	cause := fmt.Sprintf(format, args...)
+	refusal := &Refusal{
 		Reason: reason,
-		Text:   fmt.Sprintf("import into %s refused: %s", t.Name, fmt.Sprintf(format, args...)),
+		Text:   fmt.Sprintf("import into %s refused: %s", t.Name, cause),
 		Table:  t.Name,
 		Type:   t.limits.typ,
 	}
+	return summarizedError{error: refusal, cause: cause}
 }
 
 // removalLimitError returns the refusal for an import that deletes too much. excess is the
@@ -174,7 +176,7 @@ func removalLimitError(table, excess string, limits *importLimits) error {
 		refusal.IsEmpty = limits.bringsNothing
 		refusal.Percent = (100*limits.removed + limits.entries - 1) / max(limits.entries, 1)
 	}
-	return refusal
+	return summarizedError{error: refusal, cause: fmt.Sprintf("table %s would lose %s", table, excess)}
 }
 
 // Every node compiles the rules of a pattern table, and cannot refuse to. The limit for all tables therefore includes an

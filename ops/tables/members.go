@@ -29,7 +29,7 @@ func (op *EditMembers) request() Request {
 // validate checks the addresses and strips their angle brackets.
 func (op *EditMembers) validate() error {
 	if len(op.Add)+len(op.Remove) == 0 {
-		return fmt.Errorf("%w: specify an address to add or to remove", dict.ErrBadSource)
+		return invalidf("specify an address to add or to remove")
 	}
 	for _, addresses := range [][]string{op.Add, op.Remove} {
 		for i := range addresses {
@@ -72,7 +72,7 @@ func (op *EditMembers) plan(p *Plan) error {
 // edited returns a list of recipients after the change.
 func (op *EditMembers) edited(list string) ([]byte, error) {
 	if dict.IsActionOrTransport(list) {
-		return nil, fmt.Errorf("%w: the value is an access action or a transport, not a list of recipients", dict.ErrBadSource)
+		return nil, invalidf("the value is an access action or a transport, not a list of recipients")
 	}
 	for _, address := range op.Remove {
 		list = dict.ReplaceRecipient(list, address, "")
@@ -90,7 +90,7 @@ func (op *EditMembers) edited(list string) ([]byte, error) {
 		members = append(members, bare)
 	}
 	if list == "" {
-		return nil, fmt.Errorf("%w: no recipient would be left; delete the entry or its temporary value instead", dict.ErrBadSource)
+		return nil, invalidf("no recipient would be left; delete the entry or its temporary value instead")
 	}
 	return []byte(list), dict.CheckEntry(op.Key, []byte(list))
 }

@@ -100,7 +100,7 @@ func (op *ReplaceRecipient) request() Request {
 func (op *ReplaceRecipient) validate() error {
 	request := &op.Request
 	if request.Remove == (request.New != "") {
-		return fmt.Errorf("%w: specify either a new address or remove", dict.ErrBadSource)
+		return invalidf("specify either a new address or remove")
 	}
 	var err error
 	request.Old, err = parseAddress(request.Old)
@@ -114,7 +114,7 @@ func (op *ReplaceRecipient) validate() error {
 func parseAddress(text string) (string, error) {
 	address, ok := dict.OneRecipient(text)
 	if !ok || len(address) > maxAddress {
-		return "", fmt.Errorf("%w: %.200q is not a single address", dict.ErrBadSource, text)
+		return "", invalidf("%.200q is not a single address", text)
 	}
 	return address, nil
 }

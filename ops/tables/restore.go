@@ -89,14 +89,18 @@ func restoredOver(current, previous *fsm.Table, now time.Time) *fsm.Table {
 // findVersion returns the table as it was at the index.
 func (op *RestoreTable) findVersion(p *Plan) (*fsm.Table, error) {
 	if op.Index > p.state.Index {
-		return nil, fmt.Errorf("%w: the newest index is %d", cluster.ErrRefused, p.state.Index)
+		return nil, summarizedError{
+			error: fmt.Errorf("%w: the newest index is %d", cluster.ErrRefused, p.state.Index),
+			cause: fmt.Sprintf("there is no change %d yet", op.Index),
+			hint:  "see: postraft history " + op.Table,
+		}
 	}
 	previous, known := p.node.FSM().History().At(p.state, op.Table, op.Index)
 	if !known {
 		return nil, p.node.forgotten(op.Table)
 	}
 	if previous == nil {
-		return nil, fmt.Errorf("%w: the table did not exist", cluster.ErrRefused)
+		return nil, refusedError(fmt.Sprintf("the table did not exist at change %d", op.Index), "")
 	}
 	return previous, nil
 }

@@ -95,7 +95,7 @@ func (op *LoadSnapshot) validate() error {
 	for _, name := range op.restored {
 		table, ok := snapshot.State.Table(name)
 		if !ok {
-			return fmt.Errorf("restore snapshot: it has no table %s: %w", name, dict.ErrBadSource)
+			return invalidf("the snapshot has no table %s", name)
 		}
 		if err := checkEntries(op.Memory, table); err != nil {
 			return fmt.Errorf("restore snapshot: table %s: %w", name, err)

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"postraft/cluster"
 	"postraft/dict"
 	"postraft/dict/pattern"
 	"postraft/fsm"
@@ -69,7 +68,11 @@ func (op *UndoEntry) plan(p *Plan) error {
 	}
 	revert, ok := Revert(event.Change, current, p.now)
 	if !ok || revert.IsEmpty() {
-		return fmt.Errorf("table %s: %w: %s", op.Table, ErrChanged, p.node.whoChanged(op.Table, op.Key, event.Index))
+		return summarizedError{
+			error: fmt.Errorf("table %s: %w: %s", op.Table, ErrChanged, p.node.whoChanged(op.Table, op.Key, event.Index)),
+			cause: fmt.Sprintf("the entry was changed again after change %d", event.Index),
+			hint:  "see: postraft history " + op.Table,
+		}
 	}
 	if changedText {
 		return op.planText(p, table, revert)
@@ -90,8 +93,8 @@ func (op *UndoEntry) planText(p *Plan, table *fsm.Table, revert fsm.Change) erro
 	}
 	text, ok := pattern.RestoreNetwork(textOf(table), earlier, network)
 	if !ok {
-		return fmt.Errorf("%w: the place of the rule in the text of table %s no longer exists; put the network again, or import the text",
-			cluster.ErrRefused, op.Table)
+		return refusedError(fmt.Sprintf("the place of the rule in the text of table %s no longer exists", op.Table),
+			"put the network again, or import the text")
 	}
 	return p.addNetworkWithText(op.Table, revert, text)
 }
@@ -133,8 +136,7 @@ func (op *UndoEntry) findEvent(p *Plan, table *fsm.Table) (Event, error) {
 
 // undoExpiryError returns the refusal to undo the expiry of a temporary value.
 func undoExpiryError(index uint64) error {
-	return fmt.Errorf("%w: change %d is the expiry of a temporary entry, which cannot be undone; write the entry again",
-		cluster.ErrRefused, index)
+	return refusedError(fmt.Sprintf("change %d is the expiry of a temporary entry, which cannot be undone", index), "write the entry again")
 }
 
 // CanUndo reports whether an event changed the value of its entry, and the entry still has the new one.

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"postraft/cluster"
 	"postraft/fsm"
 )
 
@@ -96,7 +95,10 @@ func (op *UndoChange) plan(p *Plan) error {
 		undone.add(outcome)
 	}
 	if undone.Entries == 0 && undone.Kept > 0 {
-		return fmt.Errorf("nothing is left to undo of change %d, because each of its entries is different now: %w", op.Index, ErrChanged)
+		return summarizedError{
+			error: fmt.Errorf("nothing is left to undo of change %d, because each of its entries is different now: %w", op.Index, ErrChanged),
+			cause: fmt.Sprintf("each entry of change %d was changed again", op.Index),
+		}
 	}
 	p.way = fsm.WayUndo
 	return op.planUndos(p, undos, undone.Entries)
@@ -134,8 +136,8 @@ func (op *UndoChange) findParts(n Node, state *fsm.State) ([]tablePart, error) {
 		parts = append(parts, part)
 	}
 	if len(parts) == 0 && isCacheChange(history, state, op.Index) {
-		return nil, fmt.Errorf("%w: change %d is an eviction or a write by Postfix, which cannot be undone; "+
-			"to revert a new limit, undo the \"table set\" itself", cluster.ErrRefused, op.Index)
+		return nil, refusedError(fmt.Sprintf("change %d is an eviction or a write by Postfix, which cannot be undone", op.Index),
+			`to revert a new limit, undo the "table set" itself`)
 	}
 	if err := op.checkHistory(parts, history.CompleteSince()); err != nil {
 		return nil, err
@@ -143,7 +145,7 @@ func (op *UndoChange) findParts(n Node, state *fsm.State) ([]tablePart, error) {
 
 	parts = slices.DeleteFunc(parts, tablePart.isEmpty)
 	if len(parts) == 0 {
-		return nil, fmt.Errorf("%w: change %d did not modify any entry, so there is nothing to undo", cluster.ErrRefused, op.Index)
+		return nil, refusedError(fmt.Sprintf("change %d did not modify any entry, so there is nothing to undo", op.Index), "")
 	}
 	return parts, nil
 }
@@ -154,7 +156,11 @@ func (op *UndoChange) checkHistory(parts []tablePart, completeAfter uint64) erro
 	if len(parts) == 0 {
 		subject := fmt.Sprintf("there was no change at index %d, or it is", op.Index)
 		if op.Index > completeAfter {
-			return fmt.Errorf("%s %w", subject, ErrForgotten)
+			return summarizedError{
+				error: fmt.Errorf("%s %w", subject, ErrForgotten),
+				cause: fmt.Sprintf("this node's history has no change %d", op.Index),
+				hint:  "see: postraft history",
+			}
 		}
 		return incompleteHistoryError(subject, completeAfter)
 	}
@@ -177,7 +183,7 @@ func (op *UndoChange) checkHistory(parts []tablePart, completeAfter uint64) erro
 	// Independent single writes can be replicated in the same log entry.
 	severalRecords := len(parts) > 1 || len(parts[0].records) > 1
 	if first.Way == fsm.WayCommand && first.Together == 0 && severalRecords {
-		return fmt.Errorf("%w: separate changes share index %d; name the table and key", cluster.ErrRefused, op.Index)
+		return refusedError(fmt.Sprintf("separate changes share index %d", op.Index), "name the table and key")
 	}
 	return nil
 }
@@ -235,7 +241,11 @@ func (op *UndoChange) checkPart(p *Plan, part tablePart) (Undone, error) {
 func (op *UndoChange) keepModified(p *Plan, entry Target, outcome *Undone) error {
 	if !op.KeepModified {
 		who := p.node.whoChanged(entry.Table, entry.Key, op.Index)
-		return fmt.Errorf("table %s, key %q: %w: %s", entry.Table, entry.Key, ErrChanged, who)
+		return summarizedError{
+			error: fmt.Errorf("table %s, key %q: %w: %s", entry.Table, entry.Key, ErrChanged, who),
+			cause: fmt.Sprintf("the entry %q in %s was changed again after change %d", entry.Key, entry.Table, op.Index),
+			hint:  "see: postraft history " + entry.Table,
+		}
 	}
 	outcome.Kept++
 	if len(outcome.KeptSample) < maxKeptSample {
@@ -253,7 +263,11 @@ func (op *UndoChange) checkStructuralPart(part tablePart) error {
 		return op.refuse(ErrUndoCreate, part.name, "it created table "+part.name)
 	}
 	if part.isModifiedSince() {
-		return fmt.Errorf("table %s: %w", part.name, ErrChanged)
+		return summarizedError{
+			error: fmt.Errorf("table %s: %w", part.name, ErrChanged),
+			cause: fmt.Sprintf("table %s was changed again after change %d", part.name, op.Index),
+			hint:  "see: postraft history " + part.name,
+		}
 	}
 	return nil
 }

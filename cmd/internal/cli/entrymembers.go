@@ -99,7 +99,7 @@ func (c *writeCommand) removeMembers(ctx context.Context, table string, key []by
 	for _, address := range removed {
 		if !slices.Contains(recipients, address) {
 			listing := fmt.Sprintf("to see the members, run: postraft get %s %s", table, tablefile.ShellQuote(string(key)))
-			return api.Errorf(api.NotFound, "%s is not a member of %s", address, key).Advise("nothing was changed; %s", cmp.Or(advice, listing))
+			return api.Errorf(api.NotFound, "%s is not a member of %s", address, key).AdviseUnchanged("%s", cmp.Or(advice, listing))
 		}
 	}
 

@@ -137,19 +137,19 @@ func invalidTextError(name string, err error, isCSV bool) error {
 		return invalid.Advise("%s", api.ForOperator(err).Next)
 	}
 	if formatErr, ok := errors.AsType[*dict.FormatError](err); ok && len(formatErr.Remedies) > 0 {
-		return invalid.Advise("nothing was changed; %s", formatErr.Advice(tablefile.Flag))
+		return invalid.AdviseUnchanged("%s", formatErr.Advice(tablefile.Flag))
 	}
 	badLines, ok := errors.AsType[*dict.SourceError](err)
 	switch {
 	case !ok:
 		return invalid
 	case badLines.IsAliasFile():
-		return invalid.Advise("nothing was changed; to read it as postalias(1) does, run: postraft table import NAME %s --type aliases", name)
+		return invalid.AdviseUnchanged("to read it as postalias(1) does, run: postraft table import NAME %s --type aliases", name)
 	case badLines.Skippable && isCSV:
-		return invalid.Advise("nothing was changed; correct these CSV rows, select other --columns, or use --lenient to skip them")
+		return invalid.AdviseUnchanged("correct these CSV rows, select other --columns, or use --lenient to skip them")
 	case badLines.Skippable:
-		return invalid.Advise("nothing was changed; correct the text, or use --lenient to accept what Postfix accepts")
+		return invalid.AdviseUnchanged("correct the text, or use --lenient to accept what Postfix accepts")
 	default:
-		return invalid.Advise("nothing was changed; correct the text")
+		return invalid.AdviseUnchanged("correct the text")
 	}
 }

@@ -77,6 +77,7 @@ type matrixRow struct {
 var permissionMatrix = map[string]matrixRow{
 	"GET /v1/openapi.json": {"/v1/openapi.json", "", apiAnyToken},
 	"GET /v1/status":       {"/v1/status", "", apiAnyToken},
+	"GET /v1/purposes":     {"/v1/purposes", "", apiAnyToken},
 	"GET /v1/relays":       {"/v1/relays", "", apiAnyToken},
 	"GET /v1/members":      {"/v1/members", "", apiAnyToken},
 	"GET /v1/tables":       {"/v1/tables", "", apiAnyToken},

@@ -138,13 +138,13 @@ func invalidFileError(file tablefile.DirFile, err error) error {
 	badLines, hasBadLines := errors.AsType[*dict.SourceError](err)
 	switch {
 	case looksLikeRules:
-		return invalid.Advise("nothing was changed; give a file of rules the ending .cidr, .regexp or .pcre")
+		return invalid.AdviseUnchanged("give a file of rules the ending .cidr, .regexp or .pcre")
 	case hasBadLines && badLines.IsAliasFile():
-		return invalid.Advise("nothing was changed; rename the file to %s.aliases", file.Table)
+		return invalid.AdviseUnchanged("rename the file to %s.aliases", file.Table)
 	case hasOtherFormat && file.IsCSV():
-		return invalid.Advise("nothing was changed; give the file one row for each key, and only the columns key, value, note and expires")
+		return invalid.AdviseUnchanged("give the file one row for each key, and only the columns key, value, note and expires")
 	case hasOtherFormat:
-		return invalid.Advise("nothing was changed; correct the file, or give it the ending of its format, such as .csv")
+		return invalid.AdviseUnchanged("correct the file, or give it the ending of its format, such as .csv")
 	default:
 		return invalid.Because(api.ReasonInvalidText)
 	}

@@ -94,6 +94,26 @@ func (s *Session) MembersAt(ctx context.Context, index uint64) ([]cluster.Member
 	return s.node.MembersAt(ctx, index)
 }
 
+// ExplainQuorumLoss names the loss of the quorum as the cause of an error that has only seen a timeout. It returns any other error as it is.
+func (s *Session) ExplainQuorumLoss(failure *api.Error) *api.Error {
+	hasTimedOut := failure.Reason == api.ReasonUnavailable || failure.Kind == api.UnknownOutcome
+	if !hasTimedOut || s.Caller().IsAnonymous() {
+		return failure
+	}
+	status := s.node.Node.Status()
+	voters := len(status.VoterIDs)
+	reachable := 0
+	for _, id := range status.VoterIDs {
+		if !slices.Contains(status.FailedIDs, id) {
+			reachable++
+		}
+	}
+	if status.Leader != "" || voters == 0 || reachable > voters/2 {
+		return failure
+	}
+	return failure.WithCause("only %d of %d voters can be reached", reachable, voters)
+}
+
 // Join makes this node join the cluster whose members have the given gossip addresses.
 func (s *Session) Join(ctx context.Context, addresses []string) error {
 	if err := s.Require(auth.OperatorOnly, ""); err != nil {

@@ -50,7 +50,7 @@ func (s *Session) denyNewFallback(table *tables.TableChange) error {
 func (s *Service) refuseNewAnswers(plan *tables.Plan, table *tables.TableChange) error {
 	if s.hasFallbackSource(table.Name) && !keepsAnswers(plan, table) {
 		return api.Errorf(api.Refused, "table %s is a fallback copy, which only its reader changes", table.Name).
-			Advise("nothing was changed; make the change in the database")
+			AdviseUnchanged("make the change in the database")
 	}
 	return nil
 }

@@ -43,7 +43,7 @@ func guardLocalTargets(r *inspection) error {
 		}
 		return api.Errorf(api.BadData, "an alias for table %s %s", table.Name, localtarget.Consequence).
 			About(api.Subject{Table: table.Name}).
-			Advise("nothing was changed; move it to an alias file that is not migrated, or accept such aliases by adding the first "+
+			AdviseUnchanged("move it to an alias file that is not migrated, or accept such aliases by adding the first "+
 				"yourself: postraft put --force %s NAME VALUE", table.Name)
 	})
 }

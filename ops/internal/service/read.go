@@ -231,5 +231,5 @@ func (s *Session) Diff(ctx context.Context, table string, entries iter.Seq2[[]by
 
 // TableNotFound returns the error for a read of a table that does not exist.
 func TableNotFound(name string) error {
-	return api.Errorf(api.NotFound, "table %s does not exist", name).Because(api.ReasonUnknownTable)
+	return api.Errorf(api.NotFound, "table %s does not exist", name).WithCause("there is no table %q", name).Because(api.ReasonUnknownTable)
 }

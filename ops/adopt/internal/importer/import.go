@@ -41,6 +41,7 @@ func Import(ctx context.Context, p *plan.Plan, agent *client.Client) error {
 		if err != nil {
 			failure := *api.ForOperator(err)
 			failure.Text = fmt.Sprintf("import %s into the raft table %s: %s", t.Name, t.RaftTable, failure.Text)
+			failure.Summary.Cause = "" // It would not say which table has failed.
 			return &failure
 		}
 		t.IsCreated = t.State == plan.Absent

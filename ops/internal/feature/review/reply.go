@@ -23,7 +23,7 @@ func (c *Change) refusal() error {
 		Because(api.ReasonProblems).About(api.Subject{Table: table})
 	refusal.Review = &api.Review{Problems: problems}
 	if c.viewer.IsJob() {
-		return refusal.Advise("nothing was changed; to see the problems, repeat the sync or the import with --dry-run; --force accepts them")
+		return refusal.AdviseUnchanged("to see the problems, repeat the sync or the import with --dry-run; --force accepts them")
 	}
 	return refusal
 }

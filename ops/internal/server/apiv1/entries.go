@@ -27,9 +27,14 @@ func listEntries(r *gate.Request) error {
 	if err != nil {
 		return err
 	}
-	page, err := r.Session.Page(r.Table, prefix, []byte(r.Query("after")), limit)
+	// The additional entry shows whether another page follows.
+	page, err := r.Session.Page(r.Table, prefix, []byte(r.Query("after")), limit+1)
 	if err != nil {
 		return err
+	}
+	if len(page) > limit {
+		page = page[:limit]
+		linkToNextPage(r, afterEntry(page[limit-1]))
 	}
 	return writeResource(r, page)
 }

@@ -23,7 +23,15 @@ func listChanges(r *gate.Request) error {
 	if err != nil {
 		return err
 	}
-	changes, err := r.Session.Changes(filter)
+	limit, err := optionalNumber(r, "limit")
+	if err != nil {
+		return err
+	}
+	matching, err := r.Session.Changes(filter)
+	if err != nil {
+		return err
+	}
+	changes, err := pageOfChanges(r, matching, limit)
 	if err != nil {
 		return err
 	}
@@ -66,19 +74,15 @@ func parseFilter(r *gate.Request) (tables.Filter, error) {
 	if r.Table == "" && r.Key != nil {
 		return tables.Filter{}, api.Errorf(api.Usage, "key: needs the parameter table")
 	}
-	limit, err := optionalNumber(r, "limit")
-	if err != nil {
-		return tables.Filter{}, err
-	}
 
 	filter := tables.Filter{
 		Table:    r.Table,
 		Key:      r.FoldedKey(),
 		By:       r.Query("by"),
 		NoCaches: r.Flag("no_caches"),
-		Limit:    uint(limit),
 	}
 	if since := r.Query("since"); since != "" {
+		var err error
 		filter.Since, err = dict.ParseDuration(since)
 		if err != nil {
 			return tables.Filter{}, api.Errorf(api.Usage, "since: %v", err)

@@ -128,6 +128,7 @@ func TestOpenAPI_Fields(t *testing.T) {
 		"GET /v1/status":                             {reply: api.Status{}},
 		"GET /v1/members":                            {reply: []cluster.Member{}},
 		"GET /v1/relays":                             {reply: api.Relays{}},
+		"GET /v1/purposes":                           {reply: []api.TablePurpose{}},
 		"GET /v1/tables":                             {reply: []fsm.TableInfo{}},
 		"GET /v1/tables/{table}":                     {reply: fsm.TableInfo{}},
 		"PUT /v1/tables/{table}":                     {reply: api.ImportReply{}},

@@ -65,7 +65,7 @@ type Problem struct {
 
 // writeProblem sends an error reply, with advice for an operator.
 func writeProblem(r *gate.Request, err error) {
-	classified := api.ForOperator(err)
+	classified := r.Session.ExplainQuorumLoss(api.ForOperator(err))
 	header := r.Writer.Header()
 	header.Set("Content-Type", "application/problem+json")
 	if classified.Kind == api.NoToken {

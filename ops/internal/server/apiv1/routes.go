@@ -65,6 +65,7 @@ func endpoints() Endpoints {
 		"GET /v1/members":      {anyToken, withResult(listMembers)},
 
 		"GET /v1/tables":                  {anyTokenFresh, withResult(listTables)},
+		"GET /v1/purposes":                {anyToken, withResult(listPurposes)},
 		"GET /v1/tables/{table}":          {reader, getTable},
 		"PUT /v1/tables/{table}":          {writerUpload.WithDryRun(), withResult(importTable)},
 		"PATCH /v1/tables/{table}":        {manager.WithDryRun(), setTable},

@@ -11,10 +11,17 @@ func findEntries(r *gate.Request) (tables.Found, error) {
 	if err != nil {
 		return tables.Found{}, err
 	}
-	return r.Session.Find(r.Context(), tables.Search{
+	found, err := r.Session.Find(r.Context(), tables.Search{
 		Scope: tables.Scope{Tables: r.URL.Query()["table"]},
 		Text:  r.Query("text"),
 		After: r.Query("after"),
 		Limit: limit,
 	})
+	if err != nil {
+		return tables.Found{}, err
+	}
+	if found.Next != "" {
+		linkToNextPage(r, found.Next)
+	}
+	return found, nil
 }

@@ -26,6 +26,11 @@ func listTables(r *gate.Request) ([]fsm.TableInfo, error) {
 	return r.Session.Tables(r.Context())
 }
 
+// listPurposes says what the tables that the caller may read are for.
+func listPurposes(r *gate.Request) ([]api.TablePurpose, error) {
+	return r.Session.Purposes(r.Context())
+}
+
 // getTable describes a table, or exports it if the request asks for source text or CSV.
 func getTable(r *gate.Request) error {
 	format, err := exportFormat(r)
@@ -102,19 +107,23 @@ func importTable(r *gate.Request) (api.ImportReply, error) {
 // would then empty the table.
 func withMergeAdvice(err error) error {
 	refusal := api.Classify(err)
+	var harmless, forced string
 	switch {
 	case refusal.Reason != api.ReasonRemovalLimit:
 		return err
 	case refusal.Subject.IsEmpty:
-		return refusal.Advise("nothing was changed; the input has no entries, so check what has produced it; "+
-			"only to empty the table, use --force, or raise the limit: %s", api.RaiseRemovalLimit(refusal.Subject))
+		harmless = "the input has no entries, so check what has produced it"
+		forced = "only to empty the table, use --force"
 	case dict.IsPattern(refusal.Subject.Type):
-		return refusal.Advise("nothing was changed; an import replaces all rules, so add yours to the output of: postraft table export %s; "+
-			"only to delete the others, use --force, or raise the limit: %s", refusal.Subject.Table, api.RaiseRemovalLimit(refusal.Subject))
+		harmless = "an import replaces all rules, so add yours to the output of: postraft table export " + refusal.Subject.Table
+		forced = "only to delete the others, use --force"
 	default:
-		return refusal.Advise("nothing was changed; to add the entries and keep the others, import with --merge; "+
-			"only to delete the others, use --force, or raise the limit: %s", api.RaiseRemovalLimit(refusal.Subject))
+		harmless = "to add the entries and keep the others, import with --merge"
+		forced = "only to delete the others, use --force"
 	}
+	advised := refusal.AdviseUnchanged("%s; %s, or raise the limit: %s", harmless, forced, api.RaiseRemovalLimit(refusal.Subject))
+	advised.Summary.Hint = harmless + "; " + forced
+	return advised
 }
 
 func importText(r *gate.Request, request service.ImportRequest) (service.Result, api.Reading, error) {

@@ -45,7 +45,7 @@ func checkParameters(r *Request) ([]api.Warning, error) {
 		// A CSV import with an unescaped "separator=;" works, because the separator is detected.
 		if meant := intendedParameter(name); meant != "" && !r.IsRead() && name != "separator" {
 			return nil, api.Errorf(api.Usage, "the query parameter %+.40q is misspelt or malformed", name).
-				Advise("nothing was changed; write it as %s, and separate parameters with &", meant)
+				AdviseUnchanged("write it as %s, and separate parameters with &", meant)
 		}
 		if len(warnings) < maxNamedParameters {
 			text := fmt.Sprintf("the query parameter %+.40q is unknown or malformed, and was ignored", name)

@@ -34,7 +34,7 @@ func (r *Request) readPayload() error {
 	payload, err := io.ReadAll(http.MaxBytesReader(r.Writer, r.Body, MaxPayload))
 	if tooLarge, ok := errors.AsType[*http.MaxBytesError](err); ok {
 		return api.Errorf(api.Usage, "read request: the body is too large: the limit is %d bytes", tooLarge.Limit).
-			Advise("nothing was changed; send a smaller request")
+			AdviseUnchanged("send a smaller request")
 	}
 	if err != nil {
 		return api.Errorf(api.Usage, "read request: %v", err)

@@ -1,0 +1,54 @@
+package tables
+
+// This file words the common errors of this package for a person. A summary consists of a cause, which is a clause such as `there is no
+// table "virtual"`, and a hint. A command shows these on a terminal, whereas a log gets the whole text of the error.
+
+import (
+	"fmt"
+
+	"postraft/cluster"
+	"postraft/dict"
+)
+
+// A summarizedError adds a summary to an error.
+type summarizedError struct {
+	error
+	cause string
+	hint  string // empty if the usual advice for the error applies
+}
+
+// Unwrap returns the original error.
+func (e summarizedError) Unwrap() error {
+	return e.error
+}
+
+// Summary returns the cause and the hint.
+func (e summarizedError) Summary() (cause, hint string) {
+	return e.cause, e.hint
+}
+
+// refusedError returns a cluster.ErrRefused with a cause, and a hint that may be empty.
+func refusedError(cause, hint string) error {
+	text := cause
+	if hint != "" {
+		text += "; " + hint
+	}
+	return summarizedError{error: fmt.Errorf("%w: %s", cluster.ErrRefused, text), cause: cause, hint: hint}
+}
+
+// An invalidError is a dict.ErrBadSource whose text needs no summary, because it says only what is wrong.
+type invalidError string
+
+func invalidf(format string, args ...any) error {
+	return invalidError(fmt.Sprintf(format, args...))
+}
+
+// Error implements error.
+func (e invalidError) Error() string {
+	return string(e)
+}
+
+// Unwrap returns dict.ErrBadSource.
+func (e invalidError) Unwrap() error {
+	return dict.ErrBadSource
+}
