@@ -51,6 +51,7 @@ type changeView struct {
 	*fsm.Record // the first record, for the time, the author and the index
 
 	What       string // such as "changed 3 entries of virtual"
+	Keys       []changedKeys
 	Difference difference
 	Undo       string // target of the Undo button; empty if there is no button
 	Overtaken  bool   // one of the entries has been changed again since
@@ -77,6 +78,7 @@ func newChangeView(r *request, records []fsm.TableRecord, maxRows int) *changeVi
 			view.addWholeTable(r, record, maxRows)
 		}
 	}
+	view.Keys = summarizeKeys(soughtRecords(r, records))
 	view.What = describeChange(records) + " " + strings.Join(names, ", ") + waySuffixes[first.Way] + describeDomainChange(r, records)
 
 	readOnly := slices.DeleteFunc(slices.Clone(names), func(table string) bool { return r.Session.CheckTemporaryWritable(table) == nil })
@@ -93,6 +95,14 @@ func newChangeView(r *request, records []fsm.TableRecord, maxRows int) *changeVi
 		view.Undo = undoTarget(records)
 	}
 	return view
+}
+
+// soughtRecords returns the records whose entries the page searches for, or all if it has no search.
+func soughtRecords(r *request, records []fsm.TableRecord) []fsm.TableRecord {
+	if r.isSought == nil {
+		return records
+	}
+	return slices.DeleteFunc(slices.Clone(records), func(record fsm.TableRecord) bool { return !r.isSought(record.Change) })
 }
 
 // mayUndo reports whether the caller has the rights to revert a change, of which the records may be only the visible part.

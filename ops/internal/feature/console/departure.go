@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -16,6 +17,14 @@ type departurePage struct {
 	// These are the checkboxes for Event.HandOver and Event.SamePerson.
 	Transferable []checkbox
 	Doubtful     []checkbox
+
+	HasOffer bool // a warning shows Transferable, so the form does not
+}
+
+// A handOverOffer lets the person who is warned that addresses end give them to a successor instead.
+type handOverOffer struct {
+	Addresses []checkbox
+	Successor string // if this is empty, the offer asks for one in the field "heir"
 }
 
 type checkbox struct {
@@ -33,7 +42,7 @@ func removePerson(r *request) (response, error) {
 		Event: people.Departure{
 			Address:      r.corrected(r.field("address")),
 			Outcome:      people.Outcome(r.field("outcome")),
-			Successor:    r.corrected(r.field("successor")),
+			Successor:    r.corrected(cmp.Or(r.field("successor"), r.field("heir"))),
 			RevokeTokens: r.Form["revoke"],
 		},
 	}
@@ -75,6 +84,7 @@ func checkboxes(offered, submitted []string) (boxes []checkbox, ticked []string)
 
 // preview leaves the tokens out of the input, because their checkboxes are part of the confirmation.
 func (p *departurePage) preview(r *request) (*review, error) {
+	p.HasOffer = false
 	details, err := p.details(r)
 	if err != nil {
 		return nil, err
@@ -86,6 +96,7 @@ func (p *departurePage) preview(r *request) (*review, error) {
 		return nil, err
 	}
 
+	p.offerHandOver(p.Warnings)
 	for _, target := range p.Report.Targets {
 		p.Remarks = append(p.Remarks, "The address has led to "+target+", which stays. If that is the same person, tick it in the form.")
 	}
@@ -93,6 +104,17 @@ func (p *departurePage) preview(r *request) (*review, error) {
 		p.Lead = "This would remove " + e.Address + ". Nobody is known to gain or lose mail by that."
 	}
 	return current, nil
+}
+
+// offerHandOver moves the checkboxes for a hand-over into the warning that addresses end, if that is shown.
+func (p *departurePage) offerHandOver(warnings []*warning) {
+	for _, w := range warnings {
+		if w.Field == endingAddressesField && len(p.Transferable) > 0 {
+			w.HandOver = &handOverOffer{Addresses: p.Transferable, Successor: p.Event.Successor}
+			p.HasOffer = true
+		}
+		p.offerHandOver(w.Consequences)
+	}
 }
 
 func (p *departurePage) commit(r *request) (response, error) {

@@ -66,6 +66,7 @@ type warning struct {
 	Problems *problemsView // may be nil
 
 	Corrections []correction
+	HandOver    *handOverOffer // nil except in a departure
 
 	// These are explained in consequences.go.
 	Consequences []*warning

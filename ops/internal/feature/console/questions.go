@@ -14,6 +14,9 @@ import (
 // This file has all questions about what a change does to mail. A form has none of its own. It says what it is for in a people.Intent,
 // and passes that to assess with its dry run. assess finds the surprises: the effects of the change that the intent does not cover.
 
+// endingAddressesField identifies the question about other addresses that end with a change.
+const endingAddressesField = "others"
+
 // A question is the wording of the warning for one kind of surprise.
 type question struct {
 	caution api.Caution
@@ -85,7 +88,7 @@ func questions() []question {
 		},
 		{
 			caution:  people.EndsAddress,
-			field:    "others",
+			field:    endingAddressesField,
 			title:    "These addresses end too, unless somebody takes them over",
 			confirm:  "End these addresses",
 			describe: describeEnding,
@@ -197,8 +200,10 @@ func (v *review) assess(r *request, result service.Result, plan people.Plan) err
 	}
 
 	outlook := r.desk().Outlook(r.Context(), result, plan.Intent)
-	v.Lead = wording.Summary(outlook.Effects, outlook.Expiries)
-	v.Mail = wording.MailRows(outlook.Effects, outlook.Expiries)
+	rename := wording.Rename{Old: plan.Intent.OldName, New: plan.Intent.NewName}
+	effects := rename.WithoutLosses(outlook.Effects)
+	v.Lead = wording.Summary(effects, outlook.Expiries)
+	v.Mail = wording.MailRows(effects, outlook.Expiries)
 	v.addRemarks(result, plan, outlook)
 
 	// These warnings come first, because a typing error often explains the others.

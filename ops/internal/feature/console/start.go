@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/route"
 )
@@ -14,6 +15,8 @@ type startPage struct {
 	Route       *outcome // nil if no address was entered
 	UnknownUser bool     // the message is rejected, and creating an alias would fix that
 	HasOptions  bool     // more than the recipient was entered
+
+	Deletion *fsm.TableRecord // of the address; nil unless the history has one
 
 	Relays  []string // to choose from; empty if the cluster has only one with Postfix
 	Aliases string   // the table for the caller's new aliases; may be empty
@@ -142,6 +145,7 @@ func showStart(r *request) (response, error) {
 		return show(page), err
 	}
 	page.Route = newOutcome(result)
+	page.Deletion = lastDeletion(r, mail.To, result)
 	page.UnknownUser = result.Result == route.Rejected && result.Cause == route.CauseUnknownRecipient
 
 	return show(page), nil

@@ -1,0 +1,54 @@
+package console
+
+// In a list of changes, "changed 3 entries of virtual" could be an arrival as well as a rename. So each row also names the first keys:
+//
+//	Added: anna.lind@example.com
+//	Changed: sales@example.com, team@example.com, all@example.com and 2 more
+
+import (
+	"slices"
+
+	"postraft/fsm"
+)
+
+// keysPerVerb is how many added keys a row names, and likewise how many changed and deleted ones.
+const keysPerVerb = 3
+
+// changedKeys are the keys to which a change has done the same thing.
+type changedKeys struct {
+	Verb string
+	Keys []string
+	More int // the number of entries with other keys
+}
+
+// summarizeKeys sorts the keys of one change by what has happened to them. The records must be only those that the caller may see,
+// newest first. A key that is in several tables is named once.
+func summarizeKeys(records []fsm.TableRecord) []changedKeys {
+	added := changedKeys{Verb: "Added"}
+	changed := changedKeys{Verb: "Changed"}
+	deleted := changedKeys{Verb: "Deleted"}
+	for _, record := range slices.Backward(records) {
+		switch {
+		case record.IsEmpty():
+			// The record is about a whole table, or its entry was saved unchanged.
+		case record.Old == nil:
+			added.add(string(record.Key))
+		case record.New == nil:
+			deleted.add(string(record.Key))
+		default:
+			changed.add(string(record.Key))
+		}
+	}
+	return slices.DeleteFunc([]changedKeys{added, changed, deleted}, func(group changedKeys) bool { return len(group.Keys) == 0 })
+}
+
+func (c *changedKeys) add(key string) {
+	if slices.Contains(c.Keys, key) {
+		return
+	}
+	if len(c.Keys) == keysPerVerb {
+		c.More++
+		return
+	}
+	c.Keys = append(c.Keys, key)
+}
