@@ -103,6 +103,23 @@ func TestInit_Rename(t *testing.T) {
 	second.rejoinAs("relay2", first)
 }
 
+// TestInit_RenameEdited ensures that init names the line that an edited configuration needs, and works once that is added.
+func TestInit_RenameEdited(t *testing.T) {
+	t.Parallel()
+	first, _ := startFirst(t)
+	first.addAlias("info@example.com")
+	second, agent := startNonvoter(t, first)
+	second.OK("leave")
+	agent.Exit()
+	edited := string(clitest.ReadFile(t, second.config)) + "zone = berlin\n"
+	clitest.WriteFile(t, second.config, []byte(edited))
+
+	refused := second.init(first.OK("invite"), "--join", "-", "--switch-cluster", "--name", "relay2")
+	second.Failed(refused, cli.ExitConfig, []string{`"name = relay2"`})
+	clitest.WriteFile(t, second.config, []byte(strings.Replace(edited, "name = mx2", "name = relay2", 1)))
+	second.rejoinAs("relay2", first)
+}
+
 // TestInit_Clone ensures that a clone stops permanently, that status says why, and that its advice makes a new node. The data is
 // discarded only while the original is running.
 func TestInit_Clone(t *testing.T) {

@@ -127,6 +127,15 @@ func (s Settings) format() string {
 	return sign(body.String())
 }
 
+// quoteLines returns the lines for some of the settings, as in: "name = relay2" and "zone = berlin".
+func (s Settings) quoteLines(names []string) string {
+	var lines []string
+	for _, name := range names {
+		lines = append(lines, `"`+name+" = "+s[name]+`"`)
+	}
+	return strings.Join(lines, " and ")
+}
+
 // parseGenerated is the inverse of Settings.format.
 func parseGenerated(body string) Settings {
 	settings := Settings{}

@@ -143,8 +143,8 @@ func (p *Plan) planConfig(ctx context.Context) error {
 		return api.Errorf(api.Config, "this node is already set up, and %s has another value for %s; nothing was changed", path, differing).
 			Advise("edit the file, and run: systemctl restart postraft")
 	case p.file.state == edited:
-		return api.Errorf(api.Config, "%s has been edited, and has another value for %s; nothing was changed", path, differing).
-			Advise("edit the file, and repeat the command")
+		return api.Errorf(api.Config, "%s has been edited, so init does not set %s in it; nothing was changed", path, differing).
+			Advise("write %s in the file, and repeat the command", required.quoteLines(current.differences(required)))
 	}
 	return p.planNewConfig(p.file.settings)
 }
