@@ -152,7 +152,7 @@ func (c *Client) mayBeRestarting(dialErr error) bool {
 func (c *Client) certificateError(err *tls.CertificateVerificationError) error {
 	fingerprint := api.Fingerprint(err.UnverifiedCertificates[0].Raw)
 	return api.Errorf(api.Config, "the certificate of %s is not accepted: %v", c.address, err.Err).
-		Advise("if postraft status on that host shows it, add: --api-fingerprint %s", fingerprint)
+		Advise("if postraft status --verbose on that host shows it, add: --api-fingerprint %s", fingerprint)
 }
 
 // dialError explains why no connection could be opened.

@@ -105,7 +105,7 @@ func TestTableDrop_Used(t *testing.T) {
 		t.Errorf("a person who says no: %+v", r)
 	}
 	n.OK("table", "info", "c")
-	if r := n.RunOnTerminal("yes", "table", "rename", "c", "d"); r.Code != 0 || !strings.Contains(r.Out, "c: renamed") {
+	if r := n.RunOnTerminal("yes", "table", "rename", "c", "d"); r.Code != 0 || !strings.Contains(r.Out, "Renamed table c to d") {
 		t.Errorf("a person who says yes: %+v", r)
 	}
 	if r := n.RunOnTerminal("", "table", "rename", "d", "c", "--yes"); r.Code != 0 || strings.Contains(r.Out, "Type yes") {

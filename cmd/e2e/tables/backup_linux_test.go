@@ -123,7 +123,7 @@ func TestSnapshotRestore_SaysEachThingOnce(t *testing.T) {
 		n.OK("put", "edited", "b", "2")
 		r := n.RunOnTerminal("yes", append([]string{"snapshot", "restore", backup}, flags...)...)
 		for _, want := range []string{"edited: 0 added, 0 changed, 1 removed", "warning: table synced is", "warning: table watched is",
-			"Restored 4 tables.", "To undo this restore"} {
+			"Restored 4 tables.", "To undo"} {
 			if strings.Count(r.Out, want) != 1 {
 				t.Errorf("%v: want %q once: %+v", flags, want, r)
 			}

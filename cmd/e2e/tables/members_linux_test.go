@@ -70,14 +70,14 @@ func TestPut_SaysWhatItReplaced(t *testing.T) {
 	n.OK("table", "create", "virtual")
 	const members = "ann@example.com, bob@example.com"
 	for _, what := range []string{"a new entry", "the same value"} {
-		if r := n.RunOnTerminal("", "put", "virtual", "team@example.com", members); strings.Contains(r.Out, "replaced") {
+		if r := n.RunOnTerminal("", "put", "virtual", "team@example.com", members); strings.Contains(r.Out, "removed") {
 			t.Errorf("%s: %+v", what, r)
 		}
 	}
 	r := n.RunOnTerminal("", "put", "virtual", "team@example.com", "carol@example.com")
-	clitest.Has(t, r.Out, "team@example.com: replaced "+members, "--member")
-	_, undo, _ := strings.Cut(r.Out, "to revert that: postraft ")
-	undo, _, _ = strings.Cut(undo, ";")
+	clitest.Has(t, r.Out, "added carol@example.com; removed "+members, "--member")
+	_, undo, _ := strings.Cut(r.Out, "To undo: postraft ")
+	undo, _, _ = strings.Cut(undo, "\n")
 	n.OK(strings.Fields(undo)...)
 	n.Finds("virtual", "team@example.com", members)
 

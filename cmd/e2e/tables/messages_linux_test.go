@@ -58,7 +58,7 @@ func TestMessages_Terminal(t *testing.T) {
 	const columns = 50
 	wrapped := n.RunOnWindow(columns, "", "status", "-o", "json").Out
 	piped := n.Run("status", "-o", "json").Err
-	if strings.Join(strings.Fields(wrapped), " ")+"\n" != piped || !strings.Contains(wrapped, "for JSON, use --json") {
+	if strings.Count(piped, "\n") != 1 || !strings.Contains(piped, "for JSON, use --json") || !strings.Contains(wrapped, "For JSON, use --json") {
 		t.Errorf("on a terminal:\n%s\nin a pipe:\n%s", wrapped, piped)
 	}
 	for line := range strings.SplitSeq(wrapped, "\n") {

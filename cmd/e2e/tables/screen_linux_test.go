@@ -45,7 +45,7 @@ func TestScreen_Fits(t *testing.T) {
 			wantFit(t, n.RunOnWindow(columns, "", command...).Out, limit)
 		}
 	}
-	clitest.Has(t, n.RunOnTerminal("", "history").Out, "added    new@example.com\n", "removed  member0@example.com\n")
+	clitest.Has(t, n.RunOnTerminal("", "history").Out, "added new@example.com;", "removed member0@example.com\n")
 	clitest.Has(t, n.OK("history"), "BEFORE", strings.Join(members, ","))
 }
 

@@ -74,8 +74,14 @@ func newAdoptCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "adopt [--leave] [--apply] [--yes] | adopt --verify TABLE=NAME...",
 		Short: "Migrate the tables of a Postfix instance to raft tables, or back",
-		Long: `Lists the tables that main.cf and master.cf use, and what --apply would do with them. Without --apply or --yes, it
-changes nothing. On a terminal, it lists only the tables that change, unless --verbose is given.
+		Long: `The three common forms are:
+
+  postraft adopt                   show the plan, and change nothing
+  postraft adopt --apply           migrate this relay's tables to postraft
+  postraft adopt --leave --apply   return Postfix to its original tables
+
+The plan lists the tables that main.cf and master.cf use, and what --apply would do with them.
+On a terminal, it lists only the tables that change, unless --verbose is given.
 
 --apply shows the plan, asks for confirmation, and migrates this relay while mail flows. It imports and verifies the tables, and sets
 up mirrors (local files that the agent keeps in sync) where Postfix needs them or is faster with them. It then edits and reloads the
@@ -98,9 +104,7 @@ it, unless --force is given.
 To migrate by hand, omit --apply. The command then edits no configuration, and prints shell commands for you to run. With --yes, it
 imports the tables (or, with --leave, writes the files), and exits 1 if a lookup gives a different result. After you have reconfigured
 Postfix, --verify compares the original tables with the results that Postfix gets through proxymap.`,
-		Example: `  postraft adopt
-  postraft adopt --apply
-  postraft adopt --leave --apply
+		Example: `  postraft adopt --apply --only virtual_alias_maps
   postraft adopt --yes --lines change >change.sh`,
 		Args: c.checkArgs,
 		RunE: a.runE(c.run),

@@ -28,11 +28,19 @@ type flagGroup struct {
 	names []string // of the flags, in the order in which they are shown
 }
 
-// flagGroups returns the sections for the flags of a command. Only the agent has enough flags to need any.
+// flagGroups returns the sections for the flags of a command. Most have too few flags to need any.
 func flagGroups(cmd *cobra.Command) []flagGroup {
-	if commandName(cmd) != "agent" {
+	switch commandName(cmd) {
+	case "agent":
+		return agentFlagGroups()
+	case "adopt":
+		return adoptFlagGroups()
+	default:
 		return nil
 	}
+}
+
+func agentFlagGroups() []flagGroup {
 	return []flagGroup{
 		{
 			title: "This node:",

@@ -136,7 +136,8 @@ func (c *applyCommand) print(reply api.ApplyReply) error {
 	case c.dryRun:
 		c.printf("dry run: nothing was changed")
 	default:
-		c.printf("applied; to revert it: postraft undo --index %d", reply.Index)
+		done := confirmationf("Applied the directory.").withUndo(undoByIndex(reply.Index))
+		return c.printChange(done, reply, "applied; to revert it: postraft undo --index %d", reply.Index)
 	}
 	return nil
 }

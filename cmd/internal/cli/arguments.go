@@ -65,7 +65,7 @@ func (a *app) tableHint(cmd *cobra.Command, args []string) string {
 	case "table create", "table import", "table watch-file", "table drop":
 		tables = nil // The name may be meant as a new one, and a wrong guess would lead the user to replace or drop another table.
 	}
-	advice := hint.ForTable(args[0], usageOf(cmd), tables)
+	advice := hint.ForTable(args[0], tables)
 	if advice == "" && commandName(cmd) == "put" {
 		return "create a new one with: postraft table create NAME"
 	}

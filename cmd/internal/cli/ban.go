@@ -2,9 +2,13 @@ package cli
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/spf13/cobra"
 
+	"postraft/dict"
+	"postraft/dict/plural"
+	"postraft/dict/tablefile"
 	"postraft/ops/api"
 )
 
@@ -49,6 +53,11 @@ func (c *banCommand) run(ctx context.Context, args []string) error {
 	}
 	if c.dryRun {
 		return c.printDryRun(changeResult{Changed: reply.Changed, DryRun: true, Review: c.review})
+	}
+	if !reply.Queued {
+		undo := fmt.Sprintf("postraft unban %s %s --host %s --jail %s", args[0], tablefile.ShellQuote(args[1]),
+			tablefile.ShellQuote(c.request.Host), tablefile.ShellQuote(c.request.Jail))
+		c.printConfirmation(confirmationf("Banned %s in %s for %s.", formatField([]byte(args[1])), args[0], c.request.Duration).withUndo(undo))
 	}
 	return c.printBanReply(reply)
 }
@@ -98,10 +107,14 @@ func (c *unbanCommand) run(ctx context.Context, args []string) error {
 	if c.dryRun {
 		return c.printDryRun(changeResult{Changed: reply.Changed, DryRun: true, Review: c.review})
 	}
-	if !reply.Queued && !c.json {
-		c.printf("bans lifted: %d", reply.Lifted)
+	if reply.Queued {
+		return c.printBanReply(reply)
 	}
-	return c.printBanReply(reply)
+	done := confirmationf("Lifted %s in %s.", plural.Count(reply.Lifted, "ban", "bans"), args[0])
+	if key != nil {
+		done = done.withUndo(entryUndoCommand(args[0], dict.Fold(key)))
+	}
+	return c.printChange(done, reply, "bans lifted: %d", reply.Lifted)
 }
 
 // printBanReply warns if a change was only queued, and prints the reply if --json is given.

@@ -2,7 +2,10 @@
 //
 // Each command is a struct that holds its flags, with a constructor that describes it to cobra and
 // a run method. Results go to standard output, as text or with --json as one JSON document; both
-// are stable interfaces for scripts. Warnings and errors go to standard error, one line each, which only a terminal wraps.
+// are stable interfaces for scripts. Warnings and errors go to standard error, one line each.
+//
+// A terminal gets forms that are easier to read, from a few helpers that all commands share: tables (grid.go), questions (question.go),
+// confirmations (confirmation.go), times (formatWhen) and errors (failure.go).
 package cli
 
 import (
@@ -46,7 +49,12 @@ func Run(ctx context.Context, args []string, config Config) int {
 		return ExitOK
 	}
 	message, code := describeError(cmd, err)
-	if message != "" {
+	switch {
+	case isSilent(err):
+	case isTerminal(config.Stderr) && !isSwitchedOn(cmd, "json"):
+		sentence, hint := explainError(cmd, err)
+		printSentence(config.Stderr, sentence, hint)
+	default:
 		printMessage(config.Stderr, agent.ErrorPrefix(config.Stderr, config.Environ)+message)
 	}
 	return code
@@ -68,11 +76,13 @@ type app struct {
 	json         bool
 
 	// These are flags that several commands have.
-	local   bool
-	waitAll bool
+	local     bool
+	waitAll   bool
+	isVerbose bool
 
 	token string // the content of tokenFile
 
+	write  writeState // of the command's change; see printConfirmation
 	review api.Review // of the command's change; see reviewed
 
 	// agentWarning limits the agent's warnings to those of one reply, although a command may send many requests.
@@ -107,6 +117,14 @@ func (a *app) client() *client.Client {
 			}
 		})
 	}
+	return agent
+}
+
+// detailsClient returns a client for the details of a confirmation or a hint. Those need no leader, and add no warning.
+func (a *app) detailsClient() *client.Client {
+	agent := a.client()
+	agent.Local = true
+	agent.Warn = nil
 	return agent
 }
 

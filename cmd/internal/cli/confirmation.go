@@ -18,6 +18,16 @@ type confirmation struct {
 	undo     string // the command that reverts the change; empty if there is none
 }
 
+func confirmationf(format string, args ...any) confirmation {
+	return confirmation{sentence: fmt.Sprintf(format, args...)}
+}
+
+// withUndo adds the command that reverts the change. It may be empty.
+func (c confirmation) withUndo(command string) confirmation {
+	c.undo = command
+	return c
+}
+
 // undoByIndex returns the command that reverts the change at a raft index.
 func undoByIndex(index uint64) string {
 	return fmt.Sprintf("postraft undo --index %d", index)
@@ -28,8 +38,10 @@ func (a *app) showsConfirmations() bool {
 	return !a.json && isTerminal(a.config.Stderr)
 }
 
-// printConfirmation prints a confirmation if standard error is a terminal.
+// printConfirmation prints a confirmation if standard error is a terminal. A command must call it as soon as its change is saved, so that a
+// later error says so.
 func (a *app) printConfirmation(done confirmation) {
+	a.write = writeSaved
 	if done.undo == "" {
 		a.tell(done.sentence, "")
 		return
@@ -37,10 +49,15 @@ func (a *app) printConfirmation(done confirmation) {
 	a.tell(done.sentence, "To undo: "+done.undo)
 }
 
+// confirmationSuffices reports whether a person sees both the confirmation and standard output, so that no script needs the result.
+func (a *app) confirmationSuffices() bool {
+	return a.showsConfirmations() && isTerminal(a.config.Stdout)
+}
+
 // printChange reports a change of a command that also has a result for scripts, which is given as for printResult.
 func (a *app) printChange(done confirmation, document any, format string, args ...any) error {
 	a.printConfirmation(done)
-	if a.showsConfirmations() && isTerminal(a.config.Stdout) {
+	if a.confirmationSuffices() {
 		return nil
 	}
 	return a.printResult(document, format, args...)

@@ -55,7 +55,7 @@ func newPutCommand(a *app) *cobra.Command {
 		Use:   "put TABLE KEY VALUE",
 		Short: "Add or replace one entry",
 		Long: `Adds or replaces one entry of a hash table, or the rule for one network of a cidr table. A new rule goes before the existing
-ones. The command returns once a quorum has stored the change. On a terminal, it shows the value that it has replaced.
+ones. The command returns once a quorum has stored the change. On a terminal, it says what it has changed, and how to undo that.
 
 With --member instead of VALUE, it adds a recipient to an existing alias, and keeps the others. Exits 1 if there is no such alias.
 
@@ -144,10 +144,7 @@ func (c *writeCommand) runPut(ctx context.Context, args []string) error {
 	if err := agent.PutWithDetails(ctx, table, key, []byte(args[2]), c.details, c.force); err != nil {
 		return err
 	}
-	if agent.Changed() && !c.dryRun && !c.json && isTerminal(c.config.Stdout) {
-		c.printReplaced(ctx, table, key, agent.Index())
-	}
-	return c.finish(ctx, agent)
+	return c.finish(ctx, agent, table, key)
 }
 
 func (c *writeCommand) runDelete(ctx context.Context, args []string) error {
@@ -157,7 +154,7 @@ func (c *writeCommand) runDelete(ctx context.Context, args []string) error {
 		return err
 	}
 	if len(c.members) > 0 {
-		return c.removeMembers(ctx, table, key)
+		return c.removeMembers(ctx, table, key, args[1])
 	}
 	agent := c.changeClient(c.dryRun)
 	deleteEntry := agent.Delete
@@ -172,15 +169,20 @@ func (c *writeCommand) runDelete(ctx context.Context, args []string) error {
 		return api.Errorf(api.NotFound, "key %q has no temporary value", args[1])
 	}
 	if !found {
-		return api.Errorf(api.NotFound, "key %q not found", args[1])
+		return noEntryError(table, args[1]).Advise("%s", c.noFoldAdvice(ctx, table, args[1]))
 	}
-	return c.finish(ctx, agent)
+	return c.finish(ctx, agent, table, key)
 }
 
-// finish reports a successful write. Without --json, it prints nothing.
-func (c *writeCommand) finish(ctx context.Context, agent *client.Client) error {
+// finish reports a successful write. A script without --json gets no output.
+func (c *writeCommand) finish(ctx context.Context, agent *client.Client, table string, key []byte) error {
 	if c.dryRun {
 		return c.printDryRun(changeResult{Changed: agent.Changed(), DryRun: true, Review: c.review})
+	}
+	event := c.confirmEntry(ctx, agent, table, key)
+	hasReplacedValue := event.New != nil && len(c.members) == 0 && !c.onlyTemporary
+	if hasReplacedValue && dropsMembers(string(event.Old), string(event.New)) {
+		c.tell("To add a recipient and keep the others, use --member.", "")
 	}
 	if c.json {
 		if err := c.printJSON(changeResult{Index: agent.Index(), Changed: agent.Changed(), Review: c.review}); err != nil {

@@ -40,7 +40,7 @@ func (c *writeCommand) addMembers(ctx context.Context, table string, key []byte)
 	if err != nil {
 		return err
 	}
-	return c.finish(ctx, agent)
+	return c.finish(ctx, agent, table, key)
 }
 
 // noAliasError advises how to create an alias with the members. The address may have a mailbox, or an alias in a later table, which the
@@ -49,7 +49,7 @@ func (c *writeCommand) noAliasError(ctx context.Context, table string, key []byt
 	putCommand := func(recipients []string) string {
 		return fmt.Sprintf("postraft put %s %s %s", table, tablefile.ShellQuote(string(key)), tablefile.ShellQuote(strings.Join(recipients, ", ")))
 	}
-	notFound := api.Errorf(api.NotFound, "key %q not found", key)
+	notFound := noEntryError(table, string(key))
 	losers, err := c.losersOfNewAlias(ctx, table, key)
 	switch {
 	case err != nil:
@@ -83,13 +83,13 @@ func (c *writeCommand) losersOfNewAlias(ctx context.Context, table string, key [
 	return nil, nil
 }
 
-func (c *writeCommand) removeMembers(ctx context.Context, table string, key []byte) error {
+func (c *writeCommand) removeMembers(ctx context.Context, table string, key []byte, typedKey string) error {
 	entry, err := c.client().Get(ctx, table, key, true, false)
 	if err != nil {
 		return err
 	}
 	if !entry.Found {
-		return api.Errorf(api.NotFound, "key %q not found", key)
+		return noEntryError(table, string(key)).Advise("%s", c.noFoldAdvice(ctx, table, typedKey))
 	}
 	recipients := slices.Concat(dict.BareRecipients(entry.Value), dict.BareRecipients(entry.Permanent))
 	removed := dict.BareRecipients(strings.Join(c.members, ", "))
@@ -110,7 +110,7 @@ func (c *writeCommand) removeMembers(ctx context.Context, table string, key []by
 	if advice != "" {
 		c.warnf("%s", advice)
 	}
-	return c.finish(ctx, agent)
+	return c.finish(ctx, agent, table, key)
 }
 
 // namesakesOf returns the other recipients that have the user name of one of the addresses. Postfix may deliver a bare name, an address
@@ -144,32 +144,9 @@ func namesakeAdvice(table string, key []byte, namesakes []string) string {
 	return fmt.Sprintf("the alias still has %s; if that is the same person, run: %s", strings.Join(namesakes, ", "), command)
 }
 
-// printReplaced says which value a put has replaced, if any. The history knows that even after a concurrent write.
-func (c *writeCommand) printReplaced(ctx context.Context, table string, key []byte, index uint64) {
-	history, err := c.client().History(ctx, table, key)
-	if err != nil {
-		c.warnf("the entry is saved, but its previous value is unknown: %v", err)
-		return
-	}
-	for _, event := range slices.Backward(history.Events) {
-		if event.Index > index {
-			continue
-		}
-		if event.Old == nil || string(event.Old) == string(event.New) {
-			return
-		}
-		advice := fmt.Sprintf("to revert that: postraft undo --index %d", event.Index)
-		if dropsMembers(string(event.Old), string(event.New)) {
-			advice += "; to add a member instead, use --member"
-		}
-		c.printItem("", fmt.Sprintf("%s: replaced %s; %s", formatField(key), formatLastField(event.Old), advice))
-		return
-	}
-}
-
-// dropsMembers reports whether before is a list of addresses, of which after lacks one.
+// dropsMembers reports whether before is a list of several addresses, of which after lacks one.
 func dropsMembers(before, after string) bool {
-	if dict.IsActionOrTransport(before) {
+	if dict.IsActionOrTransport(before) || len(dict.BareRecipients(before)) < 2 {
 		return false
 	}
 	kept := dict.BareRecipients(after)

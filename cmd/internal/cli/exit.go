@@ -50,6 +50,7 @@ type commandError struct {
 	argument string // the first one, if there is any
 	err      error
 	hint     string // what the user has probably meant; may be empty
+	write    writeState
 }
 
 func (e *commandError) Error() string {
@@ -69,7 +70,7 @@ func (e *commandError) Unwrap() error {
 	return e.err
 }
 
-// describeError returns the message and the exit code for an error of cmd. The message may be empty.
+// describeError returns the line for a pipe or a log, and the exit code, for an error of cmd. The message may be empty.
 func describeError(cmd *cobra.Command, err error) (message string, code int) {
 	if exit, ok := errors.AsType[silentExit](err); ok {
 		return "", int(exit)

@@ -35,6 +35,19 @@ func (a *app) addWaitAllFlag(cmd *cobra.Command) {
 		"wait until every live member has applied the change and written its mirrors; after --timeout, list the others and exit 75")
 }
 
+// digestsHelp is what --verbose adds to a list of tables.
+const digestsHelp = "sizes in bytes, versions and digests"
+
+// addVerboseFlag adds --verbose to a command whose result is shorter on a terminal. details names what the short form lacks.
+func (a *app) addVerboseFlag(cmd *cobra.Command, details string) {
+	cmd.Flags().BoolVarP(&a.isVerbose, "verbose", "v", false, "show "+details+" on a terminal too")
+}
+
+// wantsShortForm reports whether a command with addVerboseFlag should leave out those details.
+func (a *app) wantsShortForm() bool {
+	return isTerminal(a.config.Stdout) && !a.isVerbose && !a.json
+}
+
 // addNoFoldFlag adds --no-fold to a command that takes a key.
 func addNoFoldFlag(cmd *cobra.Command, noFold *bool) {
 	cmd.Flags().BoolVar(noFold, "no-fold", false, "use the key as given, instead of folding it to lower case as Postfix does")

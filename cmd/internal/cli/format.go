@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
@@ -123,4 +124,35 @@ func tablesGrid(tables []fsm.TableInfo) *grid {
 		g.add(table.Name, table.Type, table.Entries, table.Bytes, table.Version, table.Digest)
 	}
 	return g
+}
+
+// groupDigits formats a count for a person, as in "3,893".
+func groupDigits(count int) string {
+	digits := strconv.Itoa(count)
+	for position := len(digits) - 3; position > 0; position -= 3 {
+		digits = digits[:position] + "," + digits[position:]
+	}
+	return digits
+}
+
+// entryCounts says what a change has done to the entries of a table.
+type entryCounts struct {
+	added   int
+	changed int
+	removed int
+}
+
+// String returns a text such as "2 added, 1 removed".
+func (c entryCounts) String() string {
+	var parts []string
+	if c.added > 0 {
+		parts = append(parts, groupDigits(c.added)+" added")
+	}
+	if c.changed > 0 {
+		parts = append(parts, groupDigits(c.changed)+" changed")
+	}
+	if c.removed > 0 {
+		parts = append(parts, groupDigits(c.removed)+" removed")
+	}
+	return cmp.Or(strings.Join(parts, ", "), "no value changed")
 }

@@ -58,9 +58,23 @@ func (c *getCommand) run(ctx context.Context, args []string) error {
 		c.printf("%s", formatLastField(lookup.ValueBytes()))
 	}
 	if !lookup.Found {
+		c.explainMiss(ctx, lookup, key)
 		return errNotFound
 	}
 	return nil
+}
+
+// explainMiss tells a person that there is no entry. A script goes by the exit code, and is only warned of a key with capitals.
+func (c *getCommand) explainMiss(ctx context.Context, lookup tables.Explanation, key string) {
+	if dict.IsPattern(lookup.Type) {
+		c.tell(fmt.Sprintf("There is no entry for %q in %s, because no rule matches.", key, lookup.Table), "")
+		return
+	}
+	advice := c.noFoldAdvice(ctx, lookup.Table, key)
+	c.tell(fmt.Sprintf("There is no entry for %q in %s.", key, lookup.Table), asHint(advice))
+	if advice != "" && !c.showsConfirmations() {
+		c.warnf("key %q not found; %s", key, advice)
+	}
 }
 
 // explanationGrid describes how a node has arrived at the result of a lookup.

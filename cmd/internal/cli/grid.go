@@ -3,6 +3,7 @@ package cli
 import (
 	"bufio"
 	"fmt"
+	"slices"
 	"strings"
 	"unicode/utf8"
 )
@@ -19,8 +20,7 @@ const (
 //
 // Packages such as text/tabwriter pad every row to the widest cell. One alias with a thousand members would then make all rows unreadable.
 type grid struct {
-	rows    [][]string
-	details map[int][]detail // by row; only printFittedGrid shows them
+	rows [][]string
 }
 
 // newGrid returns a grid with a row of headings.
@@ -35,6 +35,16 @@ func (g *grid) add(cells ...any) {
 		row[i] = escapeControls(fmt.Sprint(cell))
 	}
 	g.rows = append(g.rows, row)
+}
+
+// dropColumns removes the columns with these headings.
+func (g *grid) dropColumns(headings ...string) {
+	for _, heading := range headings {
+		column := slices.Index(g.rows[0], heading)
+		for i, row := range g.rows {
+			g.rows[i] = slices.Delete(row, column, column+1)
+		}
+	}
 }
 
 // widths returns the width of each column. The last cell of a row is not padded, so it does not count.

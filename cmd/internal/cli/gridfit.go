@@ -23,15 +23,6 @@ type detail struct {
 	text  string
 }
 
-// addDetails puts lines below the row that was added last.
-func (g *grid) addDetails(details ...detail) {
-	if g.details == nil {
-		g.details = map[int][]detail{}
-	}
-	row := len(g.rows) - 1
-	g.details[row] = append(g.details[row], details...)
-}
-
 // printFittedGrid is printGrid for a grid with headings whose rows may be wider than a terminal.
 func (a *app) printFittedGrid(g *grid) {
 	width := a.resultWidth()
@@ -62,7 +53,7 @@ func (g *grid) fit(width int) []string {
 		for column, cell := range row[:last] {
 			if slices.Contains(kept, column) {
 				start += cell + strings.Repeat(" ", widths[column]-columns(cell)+columnGap)
-			} else if number > 0 && cell != dash {
+			} else if number > 0 && cell != dash && cell != "" {
 				moved = append(moved, g.asDetail(column, cell))
 			}
 		}
@@ -73,8 +64,10 @@ func (g *grid) fit(width int) []string {
 			line = strings.TrimRight(start, " ")
 			moved = append(moved, g.asDetail(last, row[last]))
 		}
-		lines = append(lines, line)
-		for _, d := range slices.Concat(moved, g.details[number]) {
+		if strings.TrimSpace(line) != "" {
+			lines = append(lines, strings.TrimRight(line, " "))
+		}
+		for _, d := range moved {
 			lines = append(lines, wrapMessage(fmt.Sprintf("    %-7s  ", d.label), d.text, width))
 		}
 	}

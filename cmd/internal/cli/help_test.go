@@ -45,22 +45,25 @@ func TestHelp(t *testing.T) {
 	}
 }
 
-// TestHelp_Order ensures that the help starts with the daily commands, has the rare ones last, and ends with the exit codes.
+// TestHelp_Order ensures that the help starts with the first steps, groups the commands by task, and ends with the exit codes.
 func TestHelp_Order(t *testing.T) {
 	var out bytes.Buffer
 	Run(t.Context(), []string{"--help"}, Config{Stdout: &out, Stderr: &out})
-	order := regexp.MustCompile(`(?s)\n  put .*\n  init .*\n  recover .*\nFlags:.*\nExit codes:\n(  \d[^\n]*\n)+$`)
+	order := regexp.MustCompile(`(?s)\nFirst steps:.*help postfix.*\nEntries:.*\n  put .*\nTables:.*\nCluster:.*\n  init .*\nBackups:.*` +
+		`\n  recover .*\nPostfix:.*\nOthers:.*\nFlags:.*\nExit codes:\n(  \d[^\n]*\n)+$`)
 	if !order.Match(out.Bytes()) {
 		t.Errorf("the help is:\n%s", &out)
 	}
 }
 
-// TestHelp_AgentGroups ensures that each flag of the agent is in a group, so that a new one is not forgotten.
-func TestHelp_AgentGroups(t *testing.T) {
-	var out bytes.Buffer
-	Run(t.Context(), []string{"agent", "--help"}, Config{Stdout: &out, Stderr: &out})
-	_, ungrouped, _ := strings.Cut(out.String(), "\nFlags:\n")
-	if strings.Contains(strings.ReplaceAll(ungrouped, "--help", ""), "--") {
-		t.Errorf("these flags are in no group:\n%s", ungrouped)
+// TestHelp_FlagGroups ensures that each flag of agent and adopt is in a group, so that a new one is not forgotten.
+func TestHelp_FlagGroups(t *testing.T) {
+	for _, command := range []string{"agent", "adopt"} {
+		var out bytes.Buffer
+		Run(t.Context(), []string{command, "--help"}, Config{Stdout: &out, Stderr: &out})
+		_, ungrouped, _ := strings.Cut(out.String(), "\nFlags:\n")
+		if strings.Contains(strings.ReplaceAll(ungrouped, "--help", ""), "--") {
+			t.Errorf("these flags are in no group:\n%s", ungrouped)
+		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"postraft/dict"
+	"postraft/ops/api"
 	"postraft/ops/tables"
 )
 
@@ -25,16 +26,15 @@ func newHistoryCommand(a *app) *cobra.Command {
 	c := &historyCommand{app: a}
 	cmd := &cobra.Command{
 		Use:   "history [TABLE [KEY]]",
-		Short: "Show recent changes, or the versions of a table",
-		Long: `With a table and a key, prints the changes of that key that are in this node's history.
+		Short: "Show who has changed what, and when",
+		Long: `Shows the recent changes of all tables, of one table, or of one key, as far as they are in this node's history.
 
-With only a table, lists its previous versions: one for each import, restore, rename or drop. It also prints the index from
-which every version is available. "postraft table restore" can restore all of these.
+On a terminal, it lists them newest first, with local times, and says how to undo a change or restore an earlier state. Without
+--limit or --since, it shows the newest 20.
 
-Without a table, or with --by, --since, --no-caches or --limit, lists changes, newest first.
-
-The column WAY says how a change was made. On a terminal, a line below the list explains its values, and a changed list
-of recipients shows who was added and removed.`,
+In a pipe or with --json, the times are in UTC, and the column WAY says how a change was made. With a table and a key, the changes are
+then listed oldest first. With only a table, its previous versions are listed instead: one for each import, restore, rename or drop.
+Without a table, or with --by, --since, --no-caches or --limit, there is one line for each changed entry, newest first.`,
 		Example: `  postraft history --since 7d --no-caches
   postraft history virtual_alias info@example.com`,
 		Args:              rangeArgs(0, 2),
@@ -42,6 +42,7 @@ of recipients shows who was added and removed.`,
 		RunE:              a.runE(c.run),
 	}
 	a.addLocalFlag(cmd)
+	a.addVerboseFlag(cmd, "every changed entry with its node and its whole values")
 	addNoFoldFlag(cmd, &c.noFold)
 	c.flags = cmd.Flags()
 	c.flags.StringVar(&c.filter.By, "by", "", "show only changes made by the token, user or node with this `name`")
@@ -61,10 +62,9 @@ func (c *historyCommand) setSince(text string) error {
 }
 
 func (c *historyCommand) run(ctx context.Context, args []string) error {
-	if len(args) == 0 {
-		return c.showChanges(ctx)
+	if len(args) > 0 {
+		c.filter.Table = args[0]
 	}
-	c.filter.Table = args[0]
 	hasKey := len(args) > 1
 	if hasKey {
 		key, err := c.foldKey(ctx, c.filter.Table, args[1], c.noFold)
@@ -73,18 +73,20 @@ func (c *historyCommand) run(ctx context.Context, args []string) error {
 		}
 		c.filter.Key = key
 	}
-	if slices.ContainsFunc([]string{"by", "since", "no-caches", "limit"}, c.flags.Changed) {
+	if len(args) > 0 && c.filter.Table == "" && !c.hasFilterFlags() {
+		return api.Errorf(api.Usage, "the table name is empty")
+	}
+	if c.wantsShortForm() {
+		return c.showScreen(ctx)
+	}
+	isVerboseScreen := isTerminal(c.config.Stdout) && !c.json
+	if len(args) == 0 || c.hasFilterFlags() || isVerboseScreen {
 		return c.showChanges(ctx)
 	}
 
-	history, err := c.client().History(ctx, c.filter.Table, c.filter.Key)
+	history, err := c.tableHistory(ctx)
 	if err != nil {
 		return err
-	}
-	if len(history.Events) == 0 && len(history.Versions) == 0 {
-		if err := c.checkTableExists(ctx); err != nil {
-			return err
-		}
 	}
 	switch {
 	case c.json:
@@ -96,6 +98,22 @@ func (c *historyCommand) run(ctx context.Context, args []string) error {
 		c.pointToEntryChanges(ctx)
 	}
 	return nil
+}
+
+func (c *historyCommand) hasFilterFlags() bool {
+	return slices.ContainsFunc([]string{"by", "since", "no-caches", "limit"}, c.flags.Changed)
+}
+
+// tableHistory returns the versions of the table, and the changes of the key if there is one.
+func (c *historyCommand) tableHistory(ctx context.Context) (tables.History, error) {
+	history, err := c.client().History(ctx, c.filter.Table, c.filter.Key)
+	if err != nil {
+		return tables.History{}, err
+	}
+	if len(history.Events) == 0 && len(history.Versions) == 0 {
+		return history, c.checkTableExists(ctx)
+	}
+	return history, nil
 }
 
 // checkTableExists tells a mistyped name from a table without history. A dropped table has history,
@@ -120,30 +138,24 @@ func (c *historyCommand) showChanges(ctx context.Context) error {
 		return c.printJSON(changes)
 	}
 
-	g := c.newChangeGrid("INDEX", "TIME", "CHANGE", "WAY", "NODE", "TABLE", "KEY")
-	ways := map[string]bool{}
+	g := newGrid("INDEX", "TIME", "CHANGE", "WAY", "NODE", "TABLE", "KEY", "BEFORE", "AFTER")
 	for _, change := range changes {
-		ways[change.Way.String()] = true
-		c.addChange(g, change.OldItem(), change.NewItem(), change.Index, timeOrDash(change.Time), change.Op,
+		g.add(change.Index, timeOrDash(change.Time), change.Op,
 			textOrDash(change.Way.String()), formatAuthor(change.Node, change.Author()),
-			change.Table, textOrDash(formatField(change.Key)))
+			change.Table, textOrDash(formatField(change.Key)), itemOrDash(change.OldItem()), itemOrDash(change.NewItem()))
 	}
 	c.printFittedGrid(g)
-	c.explainWays(ways)
 	return nil
 }
 
 // printEvents prints the changes of a key, and says if earlier ones may be missing.
 func (c *historyCommand) printEvents(history tables.History) {
-	g := c.newChangeGrid("INDEX", "TIME", "CHANGE", "WAY", "NODE")
-	ways := map[string]bool{}
+	g := newGrid("INDEX", "TIME", "CHANGE", "WAY", "NODE", "BEFORE", "AFTER")
 	for _, event := range history.Events {
-		ways[event.Way.String()] = true
-		c.addChange(g, event.OldItem(), event.NewItem(), event.Index, timeOrDash(event.Time), event.Op(),
-			textOrDash(event.Way.String()), formatAuthor(event.Node, event.Author()))
+		g.add(event.Index, timeOrDash(event.Time), event.Op(),
+			textOrDash(event.Way.String()), formatAuthor(event.Node, event.Author()), itemOrDash(event.OldItem()), itemOrDash(event.NewItem()))
 	}
 	c.printFittedGrid(g)
-	c.explainWays(ways)
 
 	if history.Begin == 0 {
 		return
@@ -157,14 +169,11 @@ func (c *historyCommand) printEvents(history tables.History) {
 
 func (c *historyCommand) printVersions(history tables.History) {
 	g := newGrid("VERSION", "ENTRIES", "UNTIL", "WAY", "NODE")
-	ways := map[string]bool{}
 	for _, version := range history.Versions {
-		ways[version.Way] = true
 		g.add(version.Version, version.Entries, timeOrDash(version.Until),
 			textOrDash(version.Way), formatAuthor(version.Node, cmp.Or(version.Token, version.User)))
 	}
 	c.printFittedGrid(g)
-	c.explainWays(ways)
 	if len(history.Versions) == 0 {
 		c.printf("table restore can return the table to any index from %d on", history.From)
 		return

@@ -1,67 +1,80 @@
 package cli
 
-// This file shows the old and the new value of a change. A pipe gets them as the columns BEFORE and AFTER. A terminal gets them below the
-// row, and for a list of recipients only those that were added and removed.
+// This file describes the change of one entry in a few words, such as "deleted help@example.com (was bob@example.com)". For a list of
+// recipients, it names only those that were added and removed.
 
 import (
+	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"postraft/dict"
-	"postraft/dict/plural"
+	"postraft/fsm"
 )
 
-// newChangeGrid returns a grid for changes, whose rows addChange adds.
-func (c *historyCommand) newChangeGrid(headings ...string) *grid {
-	if isTerminal(c.config.Stdout) {
-		return newGrid(headings...)
+// maxShownValue is how many characters of a value a sentence quotes.
+const maxShownValue = 200
+
+// describeEntryChange returns a clause that starts with a verb.
+func describeEntryChange(change fsm.Change, now time.Time) string {
+	key := formatField(change.Key)
+	switch {
+	case change.Old == nil:
+		return fmt.Sprintf("added %s: %s", key, describeItem(change.NewItem(), now))
+	case change.New == nil:
+		return fmt.Sprintf("deleted %s (was %s)", key, describeItem(change.OldItem(), now))
+	case change.IsEmpty():
+		return fmt.Sprintf("saved %s unchanged", key)
 	}
-	return newGrid(append(headings, "BEFORE", "AFTER")...)
+	if members := describeMemberChange(change); members != "" {
+		return fmt.Sprintf("changed %s: %s", key, members)
+	}
+	return fmt.Sprintf("changed %s: %s (was %s)", key, describeItem(change.NewItem(), now), describeItem(change.OldItem(), now))
 }
 
-// addChange adds a row with some cells and the two items of a change.
-func (c *historyCommand) addChange(g *grid, before, after dict.Item, cells ...any) {
-	if !isTerminal(c.config.Stdout) {
-		g.add(append(cells, itemOrDash(before), itemOrDash(after))...)
-		return
+// describeItem returns the value of an entry that exists, with its expiry and its note.
+func describeItem(item dict.Item, now time.Time) string {
+	text := shorten(formatField(item.Current().Value))
+	if item.IsTemporary() {
+		text += " until " + formatWhen(item.Expires, now)
 	}
-	g.add(cells...)
-	g.addDetails(changeDetails(before, after)...)
+	if item.IsTemporary() && item.Permanent.Value != nil {
+		text += ", then " + shorten(formatField(item.Permanent.Value))
+	}
+	if note := item.Current().Note; note != "" {
+		text += fmt.Sprintf(" with the note %q", note)
+	}
+	return text
 }
 
-// changeDetails describes a change of one entry.
-func changeDetails(before, after dict.Item) []detail {
-	details := memberDetails(before, after)
-	if len(details) == 0 {
-		details = []detail{{label: "before", text: itemOrDash(before)}, {label: "after", text: itemOrDash(after)}}
+func shorten(text string) string {
+	if columns(text) <= maxShownValue {
+		return text
 	}
-	return slices.DeleteFunc(details, func(d detail) bool { return d.text == dash })
+	return fmt.Sprintf("%.*s...", maxShownValue, text)
 }
 
-// memberDetails returns the recipients that a change has added to a list and removed from it. It returns nil if that would not describe
-// the change, as when only the order or the note differs.
-func memberDetails(before, after dict.Item) []detail {
-	oldMembers := membersOf(before.Current().Value)
-	newMembers := membersOf(after.Current().Value)
+// describeMemberChange names the recipients that a change has added to a list and removed from it. It returns "" if that would not
+// describe the change, as when only the order differs, or the note does too.
+func describeMemberChange(change fsm.Change) string {
+	oldMembers := membersOf(change.Old)
+	newMembers := membersOf(change.New)
 	isList := len(oldMembers) > 0 && len(newMembers) > 0 && max(len(oldMembers), len(newMembers)) > 1
-	added := without(newMembers, oldMembers)
-	removed := without(oldMembers, newMembers)
-	if !isList || len(added)+len(removed) == 0 {
-		return nil
+	before := change.OldItem()
+	after := change.NewItem()
+	if !isList || before.Current().Note != after.Current().Note || !before.Expires.Equal(after.Expires) {
+		return ""
 	}
 
-	details := []detail{
-		{label: "added", text: textOrDash(strings.Join(added, ", "))},
-		{label: "removed", text: textOrDash(strings.Join(removed, ", "))},
+	var parts []string
+	if added := without(newMembers, oldMembers); len(added) > 0 {
+		parts = append(parts, "added "+shorten(strings.Join(added, ", ")))
 	}
-	oldDetails := formatDetails(before.Current().Note, before.Expires)
-	newDetails := formatDetails(after.Current().Note, after.Expires)
-	if oldDetails != newDetails {
-		details = append(details,
-			detail{label: "before", text: plural.Count(len(oldMembers), "member", "members") + oldDetails},
-			detail{label: "after", text: plural.Count(len(newMembers), "member", "members") + newDetails})
+	if removed := without(oldMembers, newMembers); len(removed) > 0 {
+		parts = append(parts, "removed "+shorten(strings.Join(removed, ", ")))
 	}
-	return details
+	return strings.Join(parts, "; ")
 }
 
 // membersOf returns the recipients in a value, or nil if it does not look like a list of them. Blanks separate only full addresses, which

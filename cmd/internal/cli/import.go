@@ -109,13 +109,17 @@ func (c *importCommand) run(ctx context.Context, args []string) error {
 		c.options.Digest = packed.DigestOf(content.All()).String()
 	}
 
-	result, _, err := retryBulk(ctx, c.bulkTimeout(content.Bytes()), "import", func(timeout time.Duration) (tables.ImportResult, error) {
+	result, wasUnknown, err := retryBulk(ctx, c.bulkTimeout(content.Bytes()), "import", func(timeout time.Duration) (tables.ImportResult, error) {
 		return c.importOnce(ctx, name, content, timeout)
 	})
 	if err != nil {
 		return err
 	}
-	if err := c.printImportReply(api.ImportReply{ImportResult: result, Reading: api.ReadingOf(content)}); err != nil {
+	done := describeImport(fmt.Sprintf("Imported %s into %s", describeInput(file), name), result)
+	if wasUnknown && !result.Differs {
+		done = confirmationf("Table %s now has the content of %s.", name, describeInput(file))
+	}
+	if err := c.printImportReply(done, api.ImportReply{ImportResult: result, Reading: api.ReadingOf(content)}); err != nil {
 		return err
 	}
 	return c.waitAllIfRequested(ctx, result.Index)
@@ -168,12 +172,14 @@ func withProgress(entries iter.Seq2[[]byte, []byte], bar *progress) iter.Seq2[[]
 	}
 }
 
-// printImportResult prints the result of a sync or a restore.
+// printImportResult prints the result of a sync, or of a restore that needs no confirmation.
 func (a *app) printImportResult(result tables.ImportResult) error {
-	return a.printImportReply(api.ImportReply{ImportResult: result})
+	// The next sync would revert an undo.
+	done := describeImport("Synchronized "+result.Table, result).withUndo("")
+	return a.printImportReply(done, api.ImportReply{ImportResult: result})
 }
 
-func (a *app) printImportReply(reply api.ImportReply) error {
+func (a *app) printImportReply(done confirmation, reply api.ImportReply) error {
 	result := reply.ImportResult
 	reply.Review = a.review
 	// Scripts expect standard output to have only the counts, and standard error to be empty without a reason.
@@ -184,11 +190,23 @@ func (a *app) printImportReply(reply api.ImportReply) error {
 	if result.Refused != "" {
 		a.warnf("without --dry-run this would be refused: %s", result.Refused)
 	}
-	suffix := ""
 	if result.DryRun {
-		suffix = " (dry run: nothing was changed)"
+		return a.printResult(reply, "%s: %s (dry run: nothing was changed)", result.Table, formatCounts(result))
 	}
-	return a.printResult(reply, "%s: %s%s", result.Table, formatCounts(result), suffix)
+	return a.printChange(done, reply, "%s: %s", result.Table, formatCounts(result))
+}
+
+// describeImport confirms a change of the content of a table. action starts the sentence, as in "Imported FILE into TABLE".
+func describeImport(action string, result tables.ImportResult) confirmation {
+	done := confirmationf("%s: %s.", action, entryCounts{added: result.Added, changed: result.Changed, removed: result.Removed})
+	switch {
+	case !result.Differs && result.Modified() == 0:
+		return confirmationf("Nothing was changed, because %s already has that content.", result.Table)
+	case result.Was == 0:
+		return done.withUndo("postraft table drop " + result.Table)
+	default:
+		return done.withUndo(undoByIndex(result.Version))
+	}
 }
 
 func formatCounts(result tables.ImportResult) string {

@@ -10,6 +10,7 @@ import (
 
 	"postraft/cmd/internal/cli/hint"
 	"postraft/dict"
+	"postraft/dict/plural"
 	"postraft/dict/tablefile"
 	"postraft/ops/api"
 	"postraft/ops/client"
@@ -86,7 +87,9 @@ func (a *app) loadFile(ctx context.Context, name, tableType string, text dict.So
 		return tablefile.File{}, invalidTextError(name, err, format.IsCSV(name))
 	}
 	if advice := hint.ForBinaryFile(name, head); advice != "" {
-		return tablefile.File{}, api.Errorf(api.BadData, "%s: %s", describeInput(name), advice).Advise("nothing was changed")
+		binary := api.Errorf(api.BadData, "%s: %s", describeInput(name), advice).Advise("nothing was changed")
+		binary.Summary = api.Summary{Cause: "there is no text in " + describeInput(name), Hint: advice}
+		return tablefile.File{}, binary
 	}
 	if warning := hint.ForQueryFile(head); warning != "" {
 		a.warnf("%s: %s", describeInput(name), warning)
@@ -140,6 +143,9 @@ func invalidTextError(name string, err error, isCSV bool) error {
 		return invalid.AdviseUnchanged("%s", formatErr.Advice(tablefile.Flag))
 	}
 	badLines, ok := errors.AsType[*dict.SourceError](err)
+	if ok {
+		invalid = invalid.WithCause("the text of %s has %s (%v)", describeInput(name), plural.Count(badLines.Count, "error", "errors"), badLines)
+	}
 	switch {
 	case !ok:
 		return invalid

@@ -54,7 +54,8 @@ func (c *leaveCommand) run(ctx context.Context, _ []string) error {
 	if err := agent.Leave(ctx); err != nil {
 		return err
 	}
-	return c.printResult(leaveResult{Left: status.Name}, "%s has left the cluster; its agent stops", status.Name)
+	done := confirmationf("Node %s has left the cluster, and its agent stops.", status.Name)
+	return c.printChange(done, leaveResult{Left: status.Name}, "%s has left the cluster; its agent stops", status.Name)
 }
 
 // confirmUnused returns an error if Postfix depends on the agent, and the person at the terminal does not want to continue.

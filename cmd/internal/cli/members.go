@@ -11,6 +11,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/cluster/trust"
+	"postraft/cmd/internal/cli/hint"
 	"postraft/cmd/internal/setup"
 	"postraft/ops/api"
 )
@@ -28,14 +29,15 @@ type (
 func newMembersCommand(a *app) *cobra.Command {
 	var byPostfix bool
 	cmd := &cobra.Command{
-		Use:   "members",
+		Use:   "members [list]",
 		Short: "List the members of the cluster",
 		Long: `Lists the members of the cluster. A new node is a nonvoter at first. It gets a vote automatically once it has been
 healthy for a few seconds, unless it runs with --nonvoter or the cluster has enough voters.
 
 To add a node, use "postraft invite" or "postraft join". To remove one, use "postraft leave" or "postraft remove".`,
-		Example: "  postraft members\n  postraft members --postfix",
-		Args:    exactArgs(0),
+		Example:   "  postraft members\n  postraft members --postfix",
+		Args:      checkMembersArgs,
+		ValidArgs: []string{"list"},
 		RunE: a.runE(func(ctx context.Context, _ []string) error {
 			if byPostfix {
 				return a.runRelays(ctx)
@@ -44,7 +46,18 @@ To add a node, use "postraft invite" or "postraft join". To remove one, use "pos
 		}),
 	}
 	cmd.Flags().BoolVar(&byPostfix, "postfix", false, "group the relays by their Postfix configuration, and show what differs")
+	a.addVerboseFlag(cmd, "the IDs and the applied raft indexes")
 	return cmd
+}
+
+// checkMembersArgs accepts "members list", which people expect from "table list" and "token list".
+func checkMembersArgs(cmd *cobra.Command, args []string) error {
+	if len(args) == 0 || slices.Equal(args, []string{"list"}) {
+		return nil
+	}
+	unknown := unknownCommandError(cmd, strings.Join(args, " "))
+	unknown.hint = hint.ForMembersCommand(args[0])
+	return unknown
 }
 
 func (a *app) runMembers(ctx context.Context) error {
@@ -74,7 +87,10 @@ func (a *app) printMembers(members []cluster.Member) {
 		}
 		g.add(cells...)
 	}
-	a.printGrid(g)
+	if a.wantsShortForm() {
+		g.dropColumns("APPLIED", "ID")
+	}
+	a.printFittedGrid(g)
 
 	for _, member := range members {
 		if member.Fault != "" {
@@ -117,7 +133,7 @@ func refuseInvitation(_ *cobra.Command, args []string) error {
 func (a *app) runJoin(ctx context.Context, addresses []string) error {
 	agent := a.client()
 	if err := agent.Join(ctx, addresses); err != nil {
-		return err
+		return explainJoinError(err, addresses)
 	}
 	isReady := func(status api.Status) bool {
 		return status.Ready && status.Leader != ""
@@ -126,14 +142,22 @@ func (a *app) runJoin(ctx context.Context, addresses []string) error {
 	if err != nil {
 		return err
 	}
-	if !isReady(status) {
+
+	done := confirmationf("Node %s has joined. The members are %s.", status.Name, listMemberNames(status))
+	isOnlySelf := areOwnAddresses(ctx, addresses, status.Gossip)
+	switch {
+	case isOnlySelf && !isReady(status):
+		return ownAddressError(addresses[0])
+	case !isReady(status):
 		return unfinishedJoinError(status)
+	case isOnlySelf:
+		// This is no error, because a script may run the same command on every node.
+		done = confirmationf("Nothing was changed, because %s is this node's own address. %s", addresses[0], asHint(joinAnotherNode))
+		if !a.showsConfirmations() {
+			a.warnf("%v", ownAddressError(addresses[0]))
+		}
 	}
-	if !isTerminal(a.config.Stdout) {
-		// Scripts may parse this line.
-		return a.printResult(status, "%s belongs to the cluster of %s, led by %s", status.Name, strings.Join(status.Voters, ", "), status.Leader)
-	}
-	return a.printResult(status, "%s has joined. Members: %s", status.Name, listMemberNames(status))
+	return a.printChange(done, status, "%s belongs to the cluster of %s, led by %s", status.Name, strings.Join(status.Voters, ", "), status.Leader)
 }
 
 // unfinishedJoinError explains why a node that has reached another agent is not ready.
@@ -161,7 +185,7 @@ func newRemoveCommand(a *app) *cobra.Command {
 		Use:   "remove NAME|ID",
 		Short: "Remove a node that is permanently down",
 		Long: `Removes a node that is permanently down from the cluster. If several members have the same name, give the ID that
-"postraft members" shows. To remove a running node, run "postraft leave" on it.`,
+"postraft members --verbose" shows. To remove a running node, run "postraft leave" on it.`,
 		Example: "  postraft remove mx3",
 		Args:    exactArgs(1),
 		RunE:    a.runE(a.runRemove),
@@ -173,12 +197,8 @@ func (a *app) runRemove(ctx context.Context, args []string) error {
 	if err := a.client().Remove(ctx, member); err != nil {
 		return err
 	}
-	result := removeResult{Removed: member}
-	if !isTerminal(a.config.Stdout) {
-		// Scripts may parse this line.
-		return a.printResult(result, "%s is no member any more", member)
-	}
-	return a.printResult(result, "%s was removed from the cluster", member)
+	done := confirmationf("Removed node %s from the cluster.", member)
+	return a.printChange(done, removeResult{Removed: member}, "%s is no member any more", member)
 }
 
 func newTransferLeaderCommand(a *app) *cobra.Command {
@@ -221,5 +241,6 @@ func (a *app) runTransferLeader(ctx context.Context, args []string) error {
 		return api.Errorf(api.UnknownOutcome, "the transfer was accepted, but this node reports %q as the leader", status.Leader).
 			Because(api.ReasonMembersUnconfirmed)
 	}
-	return a.printResult(transferResult{Leader: status.Leader}, "%s leads", status.Leader)
+	done := confirmationf("Node %s is now the leader.", status.Leader)
+	return a.printChange(done, transferResult{Leader: status.Leader}, "%s leads", status.Leader)
 }

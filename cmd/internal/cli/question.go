@@ -26,8 +26,14 @@ const (
 	interruptDelay = 100 * time.Millisecond
 )
 
-// errInterrupted is the error of a read from standard input after SIGINT or SIGTERM.
-var errInterrupted error = api.Errorf(api.Retry, "interrupted")
+var (
+	// errInterrupted is the error of a read from standard input after SIGINT or SIGTERM.
+	errInterrupted error = api.Errorf(api.Retry, "interrupted").WithCause("the command was interrupted")
+
+	// These end a command at a question.
+	errQuestionInterrupted error = api.Errorf(api.Refused, "interrupted; nothing was changed")
+	errDeclined                  = notConfirmedError()
+)
 
 // isInteractive reports whether a person is there to answer a question.
 func (a *app) isInteractive() bool {
@@ -41,7 +47,7 @@ func (a *app) confirm(question string) error {
 		return err
 	}
 	if answer != "yes" {
-		return notConfirmedError()
+		return errDeclined
 	}
 	return nil
 }
@@ -65,7 +71,7 @@ func (a *app) readAnswer(question, choices string) (string, error) {
 		a.printBlankLine() // The user has not ended the line of the question.
 	}
 	if errors.Is(err, errInterrupted) {
-		return "", api.Errorf(api.Refused, "interrupted; nothing was changed")
+		return "", errQuestionInterrupted
 	}
 	return strings.TrimSpace(answer), nil
 }

@@ -3,7 +3,6 @@ package cli
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -32,9 +31,17 @@ func NewRootCommand(config Config) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "postraft",
 		Short: "Replicated lookup tables for Postfix",
-		Long:  `postraft keeps Postfix lookup tables in the memory of every mail host, replicated with Raft.`,
-		Example: `  postraft status
-  postraft table import virtual_alias /etc/postfix/virtual
+		Long: `postraft keeps Postfix lookup tables in sync across your mail servers.
+
+First steps:
+
+  postraft dev --demo      try it on a sample site
+  postraft init            set up this host as the first node
+  postraft adopt --apply   migrate the tables of its Postfix
+  postraft status          see whether everything works
+  postraft help postfix    learn how Postfix is connected`,
+		Example: `  postraft table import virtual_alias /etc/postfix/virtual
+  postraft put virtual_alias info@example.com alice@example.com
   postraft get virtual_alias info@example.com`,
 		SilenceErrors:     true,
 		SilenceUsage:      true,
@@ -56,16 +63,21 @@ func NewRootCommand(config Config) *cobra.Command {
 
 	root.SetFlagErrorFunc(explainFlagError)
 
-	addGroup(root, "daily", "Daily work:",
-		newStatusCommand(a), newGetCommand(a), newPutCommand(a), newDeleteCommand(a), newListCommand(a), newFindCommand(a),
-		newReplaceCommand(a), newHistoryCommand(a), newUndoCommand(a), newRouteCommand(a), newCheckCommand(a), newTableCommand(a))
-	addGroup(root, "setup", "Setup and maintenance:",
-		newInitCommand(a), newInviteCommand(a), newJoinCommand(a), newLeaveCommand(a), newAdoptCommand(a), newMembersCommand(a),
-		newApplyCommand(a), newSourceCommand(a), newSnapshotCommand(a), newTokenCommand(a), newDevCommand(a))
-	addGroup(root, "advanced", "Advanced and rarely needed:",
-		newAgentCommand(a), newRemoveCommand(a), newTransferLeaderCommand(a), newRecoverCommand(a), newKeygenCommand(a),
-		newKeyringCommand(a), newBanCommand(a), newUnbanCommand(a), newWatchCommand(a), newVersionCommand(a))
-	addBuiltinCommands(root, "advanced")
+	addGroup(root, "entries", "Entries:",
+		newGetCommand(a), newPutCommand(a), newDeleteCommand(a), newListCommand(a), newFindCommand(a), newReplaceCommand(a),
+		newHistoryCommand(a), newUndoCommand(a))
+	addGroup(root, "tables", "Tables:",
+		newTableCommand(a), newApplyCommand(a), newSourceCommand(a), newWatchCommand(a))
+	addGroup(root, "cluster", "Cluster:",
+		newStatusCommand(a), newMembersCommand(a), newInitCommand(a), newInviteCommand(a), newJoinCommand(a), newLeaveCommand(a),
+		newRemoveCommand(a), newTransferLeaderCommand(a), newAgentCommand(a), newKeygenCommand(a), newKeyringCommand(a))
+	addGroup(root, "backups", "Backups:",
+		newSnapshotCommand(a), newRecoverCommand(a))
+	addGroup(root, "postfix", "Postfix:",
+		newAdoptCommand(a), newCheckCommand(a), newRouteCommand(a))
+	addGroup(root, "others", "Others:",
+		newTokenCommand(a), newBanCommand(a), newUnbanCommand(a), newDevCommand(a), newVersionCommand(a))
+	addBuiltinCommands(root, "others")
 	return root
 }
 
@@ -78,7 +90,7 @@ func (a *app) addGlobalFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&a.tokenFile, "token-file", a.getenv("POSTRAFT_TOKEN_FILE"),
 		"`file` with the token for --api")
 	flags.StringVar(&a.fingerprint, "api-fingerprint", a.getenv("POSTRAFT_API_FINGERPRINT"),
-		"`SHA256` fingerprint of the certificate of --api, as shown by status there (default: trust this host's CAs)")
+		"`SHA256` fingerprint of the certificate of --api, as shown by status --verbose there (default: trust this host's CAs)")
 	flags.DurationVar(&a.timeout, "timeout", defaultTimeout,
 		"how long to wait; by default, checks, large imports and restores get more time")
 	flags.BoolVar(&a.json, "json", false,
@@ -131,7 +143,9 @@ func addBuiltinCommands(root *cobra.Command, groupID string) {
 		cmd, rest, err := root.Find(args)
 		if err != nil || len(rest) > 0 && cmd.HasSubCommands() {
 			topic := strings.Join(args, " ")
-			return errors.New(withHint(unknownCommandError(root, topic).Error(), hint.ForTopic(topic)))
+			unknown := unknownCommandError(root, topic)
+			unknown.hint = cmp.Or(hint.ForTopic(topic), unknown.hint)
+			return unknown
 		}
 		return nil
 	}
@@ -156,6 +170,9 @@ func (a *app) runE(run func(ctx context.Context, args []string) error) func(*cob
 	return func(cmd *cobra.Command, args []string) error {
 		a.stdin = interruptibleReader{ctx: cmd.Context(), source: a.config.Stdin}
 		args = withBareTableNames(cmd, args)
+		if makesOneChange(cmd) {
+			a.write = writeTried
+		}
 		err := run(cmd.Context(), args)
 		a.reportReview(err)
 		if a.stdout.err != nil && (err == nil || isSilent(err)) {
@@ -164,7 +181,7 @@ func (a *app) runE(run func(ctx context.Context, args []string) error) func(*cob
 		if err == nil {
 			return nil
 		}
-		failure := &commandError{command: commandName(cmd), err: err}
+		failure := &commandError{command: commandName(cmd), err: err, write: a.write}
 		if len(args) > 0 {
 			failure.argument = args[0]
 			failure.hint = a.argumentHint(cmd, args, err)

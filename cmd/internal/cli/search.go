@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/spf13/cobra"
 
@@ -43,6 +44,7 @@ func (c *findCommand) run(ctx context.Context, args []string) error {
 		return err
 	}
 	if printer.count == 0 {
+		c.tell(fmt.Sprintf("No entry contains %q.", args[0]), "")
 		return errNotFound
 	}
 	return nil
@@ -153,7 +155,10 @@ func (c *replaceCommand) printText(result tables.Replaced) {
 	count := plural.Count(len(result.Changes), "entry", "entries")
 	if result.DryRun {
 		c.printf("%s would change", count)
-	} else {
+		return
+	}
+	c.printConfirmation(confirmationf("Changed %s.", count).withUndo(undoByIndex(result.Index)))
+	if !c.confirmationSuffices() {
 		c.printf("%s changed; take it back with: postraft undo --index %d", count, result.Index)
 	}
 }

@@ -2,10 +2,13 @@ package cli
 
 import (
 	"context"
+	"fmt"
 	"io"
+	"time"
 
 	"github.com/spf13/cobra"
 
+	"postraft/dict/plural"
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/client"
@@ -60,23 +63,53 @@ func (a *app) printSnapshotInfo(info snapshotInfo) error {
 		return a.printJSON(info)
 	}
 	if isTerminal(a.config.Stdout) {
-		a.printf("Verified %s (index %d), saved %s on %s by postraft %s", info.File, info.Index, info.Created, info.Node, info.Version)
+		a.printWrapped(info.describe(time.Now()))
 	} else {
 		// Scripts look for this wording.
 		a.printf("%s: sound; log index %d, made %s on %s by postraft %s", info.File, info.Index, info.Created, info.Node, info.Version)
 	}
-	a.printGrid(tablesGrid(info.Tables))
+	a.printTables(info.Tables)
 	return nil
 }
 
+// describe returns the sentences about a snapshot for a terminal.
+func (info snapshotInfo) describe(now time.Time) string {
+	when := info.Created
+	if created, err := time.Parse(time.RFC3339, info.Created); err == nil {
+		when = formatWhen(created, now)
+	}
+	return fmt.Sprintf("Verified %s. It was saved %s on %s by postraft %s, and has %s up to change %d.",
+		describeInput(info.File), when, info.Node, info.Version, info.describeContent(), info.Index)
+}
+
+// describeContent returns a text such as "2 tables with 14 entries".
+func (info snapshotInfo) describeContent() string {
+	entries := 0
+	for _, table := range info.Tables {
+		entries += table.Entries
+	}
+	return plural.Count(len(info.Tables), "table", "tables") + " with " + plural.Count(entries, "entry", "entries")
+}
+
+// printSavedSnapshot reports a snapshot that was saved from a running agent.
+func (a *app) printSavedSnapshot(info snapshotInfo) error {
+	a.tell(fmt.Sprintf("Saved %s to %s, and verified the snapshot.", info.describeContent(), info.File), "")
+	if a.confirmationSuffices() && a.wantsShortForm() {
+		return nil
+	}
+	return a.printSnapshotInfo(info)
+}
+
 func newSnapshotInspectCommand(a *app) *cobra.Command {
-	return &cobra.Command{
+	cmd := &cobra.Command{
 		Use:     "inspect FILE|-",
 		Short:   "Verify a snapshot file and list its tables",
 		Example: "  postraft snapshot inspect /var/backups/postraft.snap",
 		Args:    exactArgs(1),
 		RunE:    a.runE(a.runSnapshotInspect),
 	}
+	a.addVerboseFlag(cmd, digestsHelp)
+	return cmd
 }
 
 func (a *app) runSnapshotInspect(_ context.Context, args []string) error {
@@ -103,7 +136,7 @@ func (a *app) readSnapshotFile(name string) (*fsm.Snapshot, error) {
 		return nil, err
 	}
 	if err != nil {
-		return nil, api.Errorf(api.BadData, "%s: %v", name, err)
+		return nil, api.Errorf(api.BadData, "%s: %v", name, err).WithCause("the content of %s cannot be used (%v)", describeInput(name), err)
 	}
 	return snapshot, nil
 }

@@ -85,14 +85,46 @@ func (c *snapshotRestoreCommand) run(ctx context.Context, args []string) error {
 	if c.json {
 		return c.printJSON(report)
 	}
-	if isTerminal(c.config.Stdout) {
+	if c.confirmationSuffices() {
 		c.showNewCounts(report)
-		c.printf("Restored %s.", plural.Count(len(report.Tables), "table", "tables"))
 	} else {
 		c.printRestored(report)
 	}
+	done := confirmationf("Restored %s%s.", nameTables(report.Tables), droppedClause(", and dropped", report))
+	if undo := undoCommands(report); len(undo) == 1 && c.showsConfirmations() {
+		c.printConfirmation(done.withUndo(undo[0]))
+		return nil
+	}
+	c.printConfirmation(done)
 	c.printUndo(report)
 	return nil
+}
+
+// nameTables lists a few tables, and counts many.
+func nameTables(names []string) string {
+	const maxNamed = 3
+	if len(names) == 0 || len(names) > maxNamed {
+		return plural.Count(len(names), "table", "tables")
+	}
+	return strings.Join(names, ", ")
+}
+
+// droppedClause returns a verb followed by all tables that a restore drops, or "" if there are none.
+func droppedClause(verb string, report api.RestoreReport) string {
+	var names []string
+	for _, table := range report.Changes {
+		if table.Dropped {
+			names = append(names, table.Table)
+		}
+	}
+	switch len(names) {
+	case 0:
+		return ""
+	case 1:
+		return verb + " the table " + names[0]
+	default:
+		return verb + " the tables " + strings.Join(names, ", ")
+	}
 }
 
 func (c *snapshotRestoreCommand) runDry(ctx context.Context, snapshot *io.SectionReader) error {
@@ -155,7 +187,7 @@ func (c *snapshotRestoreCommand) announce(ctx context.Context, snapshot *io.Sect
 	if slices.ContainsFunc(report.Changes, changesTokens) {
 		c.warnf("the tokens are restored too: newer ones stop working, and revoked ones work again")
 	}
-	return report.Review, c.confirm(fmt.Sprintf("Restore %s on all nodes?", plural.Count(len(report.Tables), "table", "tables")))
+	return report.Review, c.confirm(fmt.Sprintf("Restore %s on all nodes%s?", nameTables(report.Tables), droppedClause(", and drop", report)))
 }
 
 // showNewCounts prints the counts of each table whose entries change, unless the same counts have been shown.

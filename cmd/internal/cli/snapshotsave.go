@@ -52,6 +52,7 @@ saves the newest complete state, and says whether later writes are missing. In t
 		Args: exactArgs(1),
 		RunE: a.runE(c.run),
 	}
+	a.addVerboseFlag(cmd, digestsHelp)
 	c.flags = cmd.Flags()
 	c.flags.StringVar(&c.dataDir, "data-dir", "", "read this data `directory` of a stopped agent, instead of asking a running one")
 	c.flags.BoolVar(&c.force, "force", false, "replace FILE even if it has entries and the cluster has none")
@@ -184,7 +185,7 @@ func (c *snapshotSaveCommand) printResult(info snapshotInfo) error {
 	if c.stored != nil {
 		return c.printStoredSnapshotInfo(info, c.stored)
 	}
-	return c.printSnapshotInfo(info)
+	return c.printSavedSnapshot(info)
 }
 
 // download writes the snapshot to out, from the agent or from the data directory.

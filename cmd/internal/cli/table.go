@@ -98,38 +98,16 @@ func (c *tableCreateCommand) run(ctx context.Context, args []string) error {
 	}
 	result := alterResult{Index: agent.Index(), Changed: agent.Changed()}
 	if !result.Changed {
-		return c.printResult(result, "%s: exists already", name)
+		done := confirmationf("Nothing was changed, because table %s already exists.", name)
+		return c.printChange(done, result, "%s: exists already", name)
 	}
-	return c.printResult(result, "%s: created; Postfix names it %s", name, postfixName(name))
+	done := confirmationf("Created table %s (%s in main.cf).", name, postfixName(name)).withUndo("postraft table drop " + name)
+	return c.printChange(done, result, "%s: created; Postfix names it %s", name, postfixName(name))
 }
 
 // postfixName returns the name under which main.cf refers to a raft table.
 func postfixName(table string) string {
 	return "proxy:" + dict.RaftType + ":" + table
-}
-
-func newTableListCommand(a *app) *cobra.Command {
-	cmd := &cobra.Command{
-		Use:     "list",
-		Short:   "List all tables",
-		Example: "  postraft table list",
-		Args:    exactArgs(0),
-		RunE:    a.runE(a.runTableList),
-	}
-	a.addLocalFlag(cmd)
-	return cmd
-}
-
-func (a *app) runTableList(ctx context.Context, _ []string) error {
-	tables, err := a.client().Tables(ctx)
-	if err != nil {
-		return err
-	}
-	if a.json {
-		return a.printJSON(tables)
-	}
-	a.printGrid(tablesGrid(tables))
-	return nil
 }
 
 // A tableInfoResult is the JSON result of "postraft table info".
@@ -148,6 +126,7 @@ func newTableInfoCommand(a *app) *cobra.Command {
 		RunE:              a.runE(a.runTableInfo),
 	}
 	a.addLocalFlag(cmd)
+	a.addVerboseFlag(cmd, "the digest")
 	return cmd
 }
 
@@ -180,7 +159,9 @@ func (a *app) runTableInfo(ctx context.Context, args []string) error {
 	}
 	g.add("bytes", table.Bytes)
 	g.add("version", table.Version)
-	g.add("digest", table.Digest)
+	if !a.wantsShortForm() {
+		g.add("digest", table.Digest)
+	}
 	addSettingRows(g, table)
 	for _, alias := range aliases {
 		g.add("alias", alias)

@@ -68,12 +68,16 @@ func (c *retireCommand) runDrop(ctx context.Context, args []string) error {
 
 	// The version to restore must come from the history. The index of the reply may already include
 	// later changes, at which the table no longer existed.
+	done := confirmationf("Dropped table %s.", name)
 	history, err := agent.History(ctx, name, nil)
 	if err != nil || len(history.Versions) == 0 {
-		c.printf("%s: dropped", name)
-		return nil
+		return c.printChange(done, nil, "%s: dropped", name)
 	}
-	c.printDropped(name, history.Versions[len(history.Versions)-1].Version)
+	version := history.Versions[len(history.Versions)-1].Version
+	c.printConfirmation(done.withUndo(fmt.Sprintf("postraft table restore %s --at-version %d", name, version)))
+	if !c.confirmationSuffices() {
+		c.printDropped(name, version)
+	}
 	return nil
 }
 
@@ -116,7 +120,9 @@ func (c *retireCommand) runRename(ctx context.Context, args []string) error {
 		return c.printDryRun(changeResult{Changed: agent.Changed(), DryRun: true, Review: c.review})
 	}
 	result := changeResult{Index: agent.Index(), Changed: agent.Changed(), Review: c.review}
-	return c.printResult(result, "%s: renamed; Postfix names it %s", oldName, postfixName(newName))
+	done := confirmationf("Renamed table %s to %s (%s in main.cf).", oldName, newName, postfixName(newName)).
+		withUndo(fmt.Sprintf("postraft table rename %s %s", newName, oldName))
+	return c.printChange(done, result, "%s: renamed; Postfix names it %s", oldName, postfixName(newName))
 }
 
 // confirmUnused asks for confirmation if Postfix has recently used a table. Scripts only get a warning.

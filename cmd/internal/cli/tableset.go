@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,11 +15,13 @@ import (
 	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/api"
+	"postraft/ops/client"
 )
 
 // tableSetCommand implements "postraft table set".
 type tableSetCommand struct {
 	*app
+	flags    *pflag.FlagSet
 	settings settingFlags
 	dryRun   bool
 	force    bool
@@ -41,7 +44,8 @@ and "postraft undo --index" restores the entries and the previous limit.`,
 		ValidArgsFunction: a.completeTable,
 		RunE:              a.runE(c.run),
 	}
-	c.settings.addTo(cmd.Flags())
+	c.flags = cmd.Flags()
+	c.settings.addTo(c.flags)
 	addDryRunFlag(cmd, &c.dryRun)
 	cmd.Flags().BoolVar(&c.force, "force", false, "let a new limit delete entries despite --max-removal and --on-problem refuse")
 	return cmd
@@ -52,6 +56,7 @@ func (c *tableSetCommand) run(ctx context.Context, args []string) error {
 	if c.settings.change == (dict.SettingsChange{}) {
 		return api.Errorf(api.Usage, "nothing to set").Advise("see: postraft table set --help")
 	}
+	undo := c.commandForPresentSettings(ctx, name)
 	agent := c.changeClient(c.dryRun)
 	if err := agent.AlterTable(ctx, &fsm.Set{Table: name, Change: c.settings.change}, c.force); err != nil {
 		return err
@@ -63,6 +68,7 @@ func (c *tableSetCommand) run(ctx context.Context, args []string) error {
 		return c.printJSON(changeResult{Index: agent.Index(), Changed: agent.Changed(), Review: c.review})
 	}
 
+	c.confirmSettings(ctx, agent, name, undo)
 	table, err := agent.Table(ctx, name)
 	if err != nil {
 		return err
@@ -72,6 +78,53 @@ func (c *tableSetCommand) run(ctx context.Context, args []string) error {
 	addSettingRows(g, table)
 	c.printGrid(g)
 	return nil
+}
+
+// confirmSettings prints the confirmation for the change that a client has made. undo is the command that restores the settings.
+func (c *tableSetCommand) confirmSettings(ctx context.Context, writer *client.Client, name, undo string) {
+	if !c.showsConfirmations() {
+		return
+	}
+	if !writer.Changed() {
+		c.printConfirmation(confirmationf("Nothing was changed, because %s already has those settings.", name))
+		return
+	}
+	// If a new limit deletes entries, only "postraft undo" restores them. That command refuses other changes of settings.
+	trial := c.detailsClient()
+	trial.DryRun = true
+	if _, err := trial.UndoStep(ctx, writer.Index(), false); err == nil {
+		undo = undoByIndex(writer.Index())
+	}
+	c.printConfirmation(confirmationf("Changed the settings of %s.", name).withUndo(undo))
+}
+
+// commandForPresentSettings returns the command that gives the settings in the flags the values that they have now. It returns "" if
+// nobody would see it, or if the table cannot be read, which the change itself then reports.
+func (c *tableSetCommand) commandForPresentSettings(ctx context.Context, name string) string {
+	if !c.showsConfirmations() {
+		return ""
+	}
+	table, err := c.detailsClient().Table(ctx, name)
+	if err != nil {
+		return ""
+	}
+	const defaultMaxRemoval = 50
+	settings := table.Settings
+	values := map[string]string{
+		"max-entries":    fmt.Sprint(settings.MaxEntries),
+		"expire-after":   dict.FormatDuration(settings.ExpireAfter),
+		"write-deadline": dict.FormatDuration(settings.WriteDeadline),
+		"max-staleness":  dict.FormatDuration(settings.MaxStaleness),
+		"max-removal":    fmt.Sprintf("%d%%", cmp.Or(settings.MaxRemoval, defaultMaxRemoval)),
+		"on-problem":     string(cmp.Or(settings.OnProblem, dict.WarnOfProblems)),
+	}
+	command := "postraft table set " + name
+	c.flags.Visit(func(flag *pflag.Flag) {
+		if value, isSetting := values[flag.Name]; isSetting {
+			command += " --" + flag.Name + " " + value
+		}
+	})
+	return command
 }
 
 // addSettingRows adds a row for each setting of a table that is in effect.

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"postraft/dict"
+	"postraft/dict/tablefile"
 	"postraft/fsm"
 	"postraft/ops/api"
 )
@@ -93,6 +94,8 @@ func (c *tokenCreateCommand) run(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
+	c.printConfirmation(confirmationf("Created token %s, which is shown only once.", token.Name).
+		withUndo("postraft token revoke " + tablefile.ShellQuote(token.Name)))
 	if err := c.printResult(tokenCreateResult{Name: token.Name, Token: secret}, "%s", secret); err != nil {
 		return err
 	}
@@ -193,5 +196,6 @@ func (a *app) runTokenRevoke(ctx context.Context, args []string) error {
 	if err := a.client().RevokeToken(ctx, name); err != nil {
 		return err
 	}
-	return a.printResult(tokenRevokeResult{Revoked: name}, "%s: revoked", name)
+	done := confirmationf("Revoked token %s permanently.", name)
+	return a.printChange(done, tokenRevokeResult{Revoked: name}, "%s: revoked", name)
 }

@@ -62,6 +62,7 @@ func (c *tokenSetCommand) run(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
+	c.printConfirmation(confirmationf("Saved the rights of token %s.", token.Name))
 	c.warnOfMissingTables(ctx, token.Name, c.rights.Tables)
 	return c.printResult(token, "%s: may %s; tables: %s; domains: %s; expires: %s",
 		token.Name, describeAccess(token), describeScope(token.Tables), describeScope(token.Domains), timeOrDash(token.Expires))

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -73,7 +72,11 @@ func (c *undoCommand) checkArgs(_ *cobra.Command, args []string) error {
 	if len(args) == 2 || len(args) == 0 && c.index != 0 {
 		return nil
 	}
-	return errors.New("want TABLE KEY, or --index N, or both; find the change and its index with: postraft history")
+	return &usageError{
+		text:  "want TABLE KEY, or --index N, or both",
+		cause: "name the change to undo with --index N, or its entry as TABLE KEY",
+		hint:  "find the change and its index with: postraft history",
+	}
 }
 
 func (c *undoCommand) run(ctx context.Context, args []string) error {
@@ -103,12 +106,30 @@ func (c *undoCommand) undoEntry(ctx context.Context, table, typedKey string) err
 	if c.dryRun {
 		return c.printDryRun(result)
 	}
-	err = c.printResult(result, "%s: undid change %d of %s: %s %s again",
+	err = c.printChange(c.describeEntryUndo(ctx, table, result), result, "%s: undid change %d of %s: %s %s again",
 		table, event.Index, formatAuthor(event.Node, event.Author()), formatField(key), state)
 	if err != nil {
 		return err
 	}
 	return c.waitAllIfRequested(ctx, result.Index)
+}
+
+// describeEntryUndo says what an entry is after an undo.
+func (c *undoCommand) describeEntryUndo(ctx context.Context, table string, result undoEntryResult) confirmation {
+	if !c.showsConfirmations() {
+		return confirmation{}
+	}
+	reverted := result.Undone
+	key := formatField(reverted.Key)
+	undo, isKnown := c.findEvent(ctx, table, reverted.Key, result.Index)
+	if !isKnown {
+		return confirmationf("Undid change %d of %s in %s.", reverted.Index, key, table).withUndo(entryUndoCommand(table, reverted.Key))
+	}
+	done := confirmationf("Undid change %d, so %s has no entry for %s.", reverted.Index, table, key)
+	if undo.New != nil {
+		done = confirmationf("Undid change %d, so %s in %s is %s.", reverted.Index, key, table, describeItem(undo.NewItem(), time.Now()))
+	}
+	return done.withUndo(c.undoCommandForEvent(ctx, table, undo))
 }
 
 // undoChange reverts everything that was changed at --index.
@@ -127,8 +148,10 @@ func (c *undoCommand) undoChange(ctx context.Context) error {
 	if c.dryRun {
 		return c.printDryRun(result)
 	}
-	err = c.printResult(result, "%s: undid change %d in %s", strings.Join(undone.Tables, ", "), c.index,
-		plural.Count(undone.Entries, "entry", "entries"))
+	names := strings.Join(undone.Tables, ", ")
+	entries := plural.Count(undone.Entries, "entry", "entries")
+	done := confirmationf("Undid change %d in %s of %s.", c.index, entries, names).withUndo(undoByIndex(undone.Index))
+	err = c.printChange(done, result, "%s: undid change %d in %s", names, c.index, entries)
 	if err != nil {
 		return err
 	}
@@ -149,7 +172,7 @@ func newTableRestoreCommand(a *app) *cobra.Command {
 		Use:   "restore NAME --at-version V",
 		Short: "Restore a previous version of a table",
 		Long: `Restores a previous version of a table from this node's history, also if the table was dropped. This reverts all later changes
-of the table. "postraft history TABLE" lists the available versions.`,
+of the table. "postraft history TABLE" lists the changes; the version is the number of the last one to keep.`,
 		Example:           "  postraft table restore virtual_alias --at-version 1234 --dry-run",
 		Args:              exactArgs(1),
 		ValidArgsFunction: a.completeTable,
@@ -157,7 +180,7 @@ of the table. "postraft history TABLE" lists the available versions.`,
 	}
 	addDryRunFlag(cmd, &c.dryRun)
 	addOverrideSourceFlag(cmd, &c.force)
-	cmd.Flags().Uint64Var(&c.version, "at-version", 0, "`index` of the version, as shown by table list, watch and history")
+	cmd.Flags().Uint64Var(&c.version, "at-version", 0, "`index` of the version, as shown by history in the column CHANGE")
 	cmd.MarkFlagRequired("at-version")
 	return cmd
 }
@@ -180,6 +203,6 @@ func (c *tableRestoreCommand) run(ctx context.Context, args []string) error {
 	default:
 		replaced = fmt.Sprintf("in place of version %d", result.Was)
 	}
-	c.printf("%s: as at index %d, %s: %s", result.Table, c.version, replaced, formatCounts(result))
-	return nil
+	done := describeImport(fmt.Sprintf("Restored %s to change %d", result.Table, c.version), result)
+	return c.printChange(done, result, "%s: as at index %d, %s: %s", result.Table, c.version, replaced, formatCounts(result))
 }

@@ -14,7 +14,19 @@ import (
 	"github.com/spf13/pflag"
 
 	"postraft/cmd/internal/cli/hint"
+	"postraft/dict/plural"
 )
+
+// A usageError is a mistake in a command line.
+type usageError struct {
+	text  string // for a pipe
+	cause string // the same as a clause, for a terminal
+	hint  string // may be empty
+}
+
+func (e *usageError) Error() string {
+	return withHint(e.text, e.hint)
+}
 
 // withHint appends a hint, which may be empty, to a message.
 func withHint(message, advice string) string {
@@ -29,12 +41,16 @@ func usageOf(cmd *cobra.Command) string {
 	return strings.TrimSuffix(cmd.UseLine(), " [flags]")
 }
 
-func unknownCommandError(parent *cobra.Command, name string) error {
+func unknownCommandError(parent *cobra.Command, name string) *usageError {
 	advice := cmp.Or(hint.ForCommand(commandName(parent), name), hint.DidYouMean(similarCommands(parent, name)))
 	if advice == "" && parent.HasParent() {
 		advice = "the commands are " + strings.Join(subcommandNames(parent), ", ")
 	}
-	return errors.New(withHint(fmt.Sprintf("unknown command %q", name), advice))
+	return &usageError{
+		text:  fmt.Sprintf("unknown command %q", name),
+		cause: fmt.Sprintf("there is no command %q", parent.CommandPath()+" "+name),
+		hint:  advice,
+	}
 }
 
 // similarCommands returns the usage of the commands that an unknown name may stand for. The right word in the wrong place, as "import"
@@ -81,13 +97,21 @@ func subcommandNames(parent *cobra.Command) []string {
 }
 
 func argumentCountError(cmd *cobra.Command, args []string) error {
-	message := fmt.Sprintf("wrong number of arguments (%d); usage: %s", len(args), usageOf(cmd))
-	advice := cmp.Or(hint.ForArgumentCount(commandName(cmd), len(args)), hint.ForMissingDashes(args, flagNames(cmd)))
-	return errors.New(withHint(message, advice))
+	return &usageError{
+		text:  fmt.Sprintf("wrong number of arguments (%d); usage: %s", len(args), usageOf(cmd)),
+		cause: fmt.Sprintf("the usage is %q, but you gave %s", usageOf(cmd), plural.Count(len(args), "argument", "arguments")),
+		hint:  cmp.Or(hint.ForArgumentCount(commandName(cmd), len(args)), hint.ForMissingDashes(args, flagNames(cmd))),
+	}
 }
 
-// explainFlagError adds a hint to the error for an unknown flag.
+// explainFlagError words the error for a flag that is unknown, or has no valid value.
 func explainFlagError(cmd *cobra.Command, err error) error {
+	if invalid, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
+		return invalidValueError(invalid)
+	}
+	if missing, ok := errors.AsType[*pflag.ValueRequiredError](err); ok {
+		return &usageError{text: err.Error(), cause: fmt.Sprintf("the flag --%s needs a value", missing.GetFlag().Name)}
+	}
 	unknown, isUnknown := errors.AsType[*pflag.NotExistError](err)
 	if !isUnknown {
 		return err
@@ -98,7 +122,32 @@ func explainFlagError(cmd *cobra.Command, err error) error {
 	}
 	// pflag reads "-json" as four short flags, but the user has meant one word.
 	typed := cmp.Or(unknown.GetSpecifiedShortnames(), unknown.GetSpecifiedName())
-	return errors.New(withHint(err.Error(), hint.ForFlag(commandName(cmd), typed, flagNames(cmd))))
+	dashes := "--"
+	if unknown.GetSpecifiedShortnames() != "" {
+		dashes = "-"
+	}
+	return &usageError{
+		text:  err.Error(),
+		cause: fmt.Sprintf("%q has no flag %s%s", cmd.CommandPath(), dashes, typed),
+		hint:  hint.ForFlag(commandName(cmd), typed, flagNames(cmd)),
+	}
+}
+
+// invalidValueError says what a flag takes. The errors of pflag's own types would name Go functions instead.
+func invalidValueError(invalid *pflag.InvalidValueError) error {
+	flag := invalid.GetFlag()
+	cause := fmt.Sprintf("%q is not valid for --%s", invalid.GetValue(), flag.Name)
+	switch flag.Value.Type() {
+	case "int", "uint", "uint64":
+		cause += ", which takes a whole number"
+	case "duration":
+		cause += ", which takes a duration such as 30s or 5m"
+	case "bool":
+		cause += ", which takes no value"
+	default:
+		cause += fmt.Sprintf(" (%v)", invalid.Unwrap())
+	}
+	return &usageError{text: invalid.Error(), cause: cause}
 }
 
 // flagNames returns the flags that the help of a command shows, without their dashes.

@@ -131,6 +131,7 @@ func (a *app) waitAllIfRequested(ctx context.Context, index uint64) error {
 		return nil
 	}
 	return api.Errorf(api.Retry, "the change is committed, but %s", problem).
+		WithCause("%s", problem).
 		Advise("keep waiting with: postraft status --all --wait-index %d", index)
 }
 

@@ -21,6 +21,18 @@ func ForJoinAddress(address string) string {
 	return ""
 }
 
+// ForMembersCommand returns the hint for a word that follows "postraft members".
+func ForMembersCommand(word string) string {
+	switch {
+	case isOneOf(word, "add new create join invite"):
+		return howToAddNode
+	case isOneOf(word, "delete del remove rm drop leave"):
+		return howToRemoveNode
+	default:
+		return "list the nodes with: postraft members"
+	}
+}
+
 // forClusterCommand translates a top-level command of etcdctl or consul.
 func forClusterCommand(word string) string {
 	switch strings.ToLower(word) {

@@ -63,7 +63,7 @@ func forTopLevel(word string) string {
 	case "load", "upload", "postmap", "postalias", "newaliases":
 		return howToImport
 	case "dump":
-		return howToExport + "; " + howToBackUp
+		return howToExport
 	case "backup":
 		return howToBackUp
 	case "revert", "rollback", "undelete":
@@ -106,7 +106,7 @@ func forTableCommand(word string) string {
 	case "add", "new":
 		return `create a table with "postraft table create NAME"; ` + howToPut
 	case "edit", "update", "insert":
-		return howToPut + "; " + howToImport
+		return howToPut
 	case "ls", "show", "cat", "print", "view":
 		return howToList
 	case "load", "reload", "upload":
@@ -138,9 +138,9 @@ func ForArgumentCount(command string, count int) string {
 	case command == "replace" && count > 2:
 		return "select a table with --table; " + howToQuote
 	case command == "get" && count == 1:
-		return howToFind + "; " + howToList
+		return howToFind
 	case command == "delete" && count == 1:
-		return howToDelete + "; " + howToFind
+		return howToDelete
 	case command == "table import" && count == 1:
 		return `name both the table and the file, or "-" for standard input; for a directory, use: postraft apply DIR`
 	default:
@@ -162,8 +162,6 @@ func forSurplusArguments(command string) string {
 		return "give only the recipient, since main.cf selects the tables"
 	case "adopt":
 		return "select a Postfix instance with --config-dir, and tables with --only; --apply carries out the plan"
-	case "members":
-		return howToManageNodes
 	case "init", "invite":
 		return howToAddNode
 	case "leave":

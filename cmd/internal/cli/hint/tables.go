@@ -12,9 +12,9 @@ const (
 	databaseTypes = "ldap mysql pgsql sqlite"
 )
 
-// ForTable returns the hint for an argument that should be one of the tables, but is not. usage is the usage line of the command.
-func ForTable(typed, usage string, tables []string) string {
-	keyHint := "this looks like a key, but the table comes first: " + usage + "; " + howToFind
+// ForTable returns the hint for an argument that should be one of the tables, but is not.
+func ForTable(typed string, tables []string) string {
+	keyHint := "the table comes first, and this looks like a key; " + howToFind
 	if isAddress(typed) {
 		return keyHint
 	}
@@ -23,7 +23,7 @@ func ForTable(typed, usage string, tables []string) string {
 	}
 	switch {
 	case strings.ContainsAny(typed, ":/"), strings.HasSuffix(typed, ".db"):
-		return `a table has a plain name such as "virtual", without a type or a path: ` + usage + "; see: postraft table list"
+		return `a table has a plain name such as "virtual", without a type or a path`
 	case strings.Contains(typed, "."): // This is probably a domain.
 		return keyHint
 	case strings.HasSuffix(typed, "_maps"):

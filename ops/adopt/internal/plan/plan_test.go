@@ -139,12 +139,12 @@ func TestPlan_Names(t *testing.T) {
 // TestPlan_Refused ensures that wishes that cannot be met are errors.
 func TestPlan_Refused(t *testing.T) {
 	for want, o := range map[string]Options{
-		"no table or table parameter":      {Only: []string{"hash:/nowhere"}},
-		"it cannot be shared: local(8)":    {Only: []string{"hash:/etc/aliases"}},
-		"no shareable table":               {Names: map[string]string{"hash:/etc/aliases": "x"}},
-		"only A-Z":                         {Names: map[string]string{"hash:/v": "a/b"}},
-		"hash:/v and hash:/w would both":   {Names: map[string]string{"hash:/w": "v"}},
-		"/: only A-Z a-z 0-9 . _ - are al": {Prefix: "a/"},
+		"no table or table parameter":     {Only: []string{"hash:/nowhere"}},
+		"it cannot be shared: local(8)":   {Only: []string{"hash:/etc/aliases"}},
+		"no shareable table":              {Names: map[string]string{"hash:/etc/aliases": "x"}},
+		"only A-Z":                        {Names: map[string]string{"hash:/v": "a/b"}},
+		"hash:/v and hash:/w would both":  {Names: map[string]string{"hash:/w": "v"}},
+		"are allowed in the table name /": {Prefix: "a/"},
 	} {
 		_, err := New(adopttest.Host(t, "", "alias_maps = hash:/etc/aliases", "virtual_alias_maps = hash:/v hash:/w"), o)
 		if err == nil || !strings.Contains(strings.ReplaceAll(err.Error(), `"a/v"`, "/"), want) {

@@ -1,0 +1,98 @@
+package cli
+
+// This file confirms the change of one entry. The reply to a write has only a raft index, so the details come from the history, which
+// knows the previous value even after a concurrent write.
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"postraft/dict"
+	"postraft/dict/tablefile"
+	"postraft/ops/client"
+	"postraft/ops/tables"
+)
+
+// confirmEntry prints the confirmation for the last write of a client. It returns that change, which is zero if it was not looked up.
+func (a *app) confirmEntry(ctx context.Context, writer *client.Client, table string, key []byte) tables.Event {
+	if !a.showsConfirmations() {
+		return tables.Event{}
+	}
+	if !writer.Changed() {
+		a.printConfirmation(confirmationf("Nothing was changed, because %s in %s already has that value.", formatField(key), table))
+		return tables.Event{}
+	}
+	event, isKnown := a.findEvent(ctx, table, key, writer.Index())
+	if !isKnown {
+		a.printConfirmation(confirmationf("Saved the change of %s in %s.", formatField(key), table).withUndo(entryUndoCommand(table, key)))
+		return tables.Event{}
+	}
+	a.printConfirmation(describeWrite(table, event, time.Now()).withUndo(a.undoCommandForEvent(ctx, table, event)))
+	return event
+}
+
+func describeWrite(table string, event tables.Event, now time.Time) confirmation {
+	key := formatField(event.Key)
+	until := ""
+	if event.NewItem().IsTemporary() {
+		until = " until " + formatWhen(event.NewItem().Expires, now)
+	}
+	switch {
+	case event.Old == nil:
+		return confirmationf("Added %s to %s%s.", key, table, until)
+	case event.New == nil:
+		return confirmationf("Deleted %s from %s.", key, table)
+	}
+	if members := describeMemberChange(event.Change); members != "" {
+		return confirmationf("Changed %s in %s: %s.", key, table, members)
+	}
+	return confirmationf("Changed %s in %s%s (was %s).", key, table, until, describeItem(event.OldItem(), now))
+}
+
+// findEvent returns the newest change of a key up to a raft index. A failure only costs the details, so it is no error.
+func (a *app) findEvent(ctx context.Context, table string, key []byte, index uint64) (event tables.Event, isKnown bool) {
+	history, err := a.detailsClient().History(ctx, table, key)
+	if err != nil {
+		return tables.Event{}, false
+	}
+	for _, event := range slices.Backward(history.Events) {
+		if event.Index <= index {
+			return event, event.Index == index || event.Index > history.Begin
+		}
+	}
+	return tables.Event{}, false
+}
+
+// undoCommandForEvent returns the command that reverts a recent change of one entry. Concurrent writes can share a raft index, so the
+// command names the entry too unless the change is known to be alone.
+func (a *app) undoCommandForEvent(ctx context.Context, table string, event tables.Event) string {
+	const recentRecords = 100
+	explicit := fmt.Sprintf("%s --index %d", entryUndoCommand(table, event.Key), event.Index)
+	records, err := a.detailsClient().Changes(ctx, tables.Filter{NoCaches: true, Limit: recentRecords})
+	if err != nil {
+		return explicit
+	}
+	sharing := 0
+	for _, record := range records {
+		if record.Index == event.Index {
+			sharing++
+		}
+	}
+	mayHaveMore := len(records) == recentRecords && records[recentRecords-1].Index >= event.Index
+	if sharing != 1 || mayHaveMore {
+		return explicit
+	}
+	return undoByIndex(event.Index)
+}
+
+// entryUndoCommand returns the command that reverts the newest change of a key, which is given as the table stores it.
+func entryUndoCommand(table string, key []byte) string {
+	command := fmt.Sprintf("postraft undo %s %s", table, tablefile.ShellQuote(formatField(key)))
+	if !bytes.Equal(key, dict.Fold(key)) {
+		command += " --no-fold"
+	}
+	return command
+}
