@@ -72,7 +72,11 @@ func (op *WriteEntry) rewritesText(before, after dict.Item) bool {
 func (op *WriteEntry) network() (netip.Prefix, error) {
 	// Anything that is not even meant as an address, such as a line number, fails as in the other pattern tables.
 	if !bytes.ContainsAny(op.Key, ".:") {
-		return netip.Prefix{}, fmt.Errorf("%w, except by networks such as 192.0.2.0/24", readOnlyError(op.Table))
+		return netip.Prefix{}, summarizedError{
+			error: fmt.Errorf("%w, except by networks such as 192.0.2.0/24", readOnlyError(op.Table)),
+			cause: fmt.Sprintf("the keys of the cidr table %s are networks", op.Table),
+			hint:  "give an address such as 192.0.2.7, or a network such as 192.0.2.0/24",
+		}
 	}
 	network, err := pattern.ParseNetwork(string(op.Key))
 	if err == nil && op.Value != nil {

@@ -110,7 +110,8 @@ func testEntries(t *testing.T, n clitest.CLI) {
 		t.Errorf("get --consistent: %q", out)
 	}
 	n.OK("put", "--no-fold", "made", "Exact", "1")
-	if r := n.Run("get", "made", "Exact"); r.Code != cli.ExitNotFound || r.Out+r.Err != "" {
+	n.Fails(cli.ExitNotFound, []string{"--no-fold"}, "get", "made", "Exact")
+	if r := n.Run("get", "made", "Missing"); r.Code != cli.ExitNotFound || r.Out+r.Err != "" {
 		t.Errorf("get of a key that is not there: %+v, want exit 1 and silence", r)
 	}
 	if out := n.OK("get", "--no-fold", "made", "Exact"); out != "1\n" {

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"slices"
+	"strings"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -31,7 +32,7 @@ func (a *app) argumentHint(cmd *cobra.Command, args []string, err error) string 
 	isInvalid := kind == api.BadData || kind == api.Usage
 	switch {
 	case isMissing && commandName(cmd) == "remove":
-		return hint.RemoveIsForNodes
+		return a.removeHint(cmd, args[0])
 	case commandName(cmd) == "join":
 		return hint.ForJoinAddress(args[0])
 	case !isTableArgument(cmd, 0):
@@ -45,6 +46,14 @@ func (a *app) argumentHint(cmd *cobra.Command, args []string, err error) string 
 	default:
 		return ""
 	}
+}
+
+// removeHint returns the hint for a "postraft remove" that was given a key or a table instead of a node.
+func (a *app) removeHint(cmd *cobra.Command, name string) string {
+	if strings.ContainsAny(name, "@.:") || slices.Contains(a.knownTables(cmd.Context()), name) {
+		return hint.RemoveIsForNodes
+	}
+	return ""
 }
 
 func namesDirectory(arg string) bool {
@@ -76,6 +85,9 @@ func (a *app) tableHint(cmd *cobra.Command, args []string) string {
 func fileHint(cmd *cobra.Command, args []string, err *fs.PathError) string {
 	if errors.Is(err, syscall.ENOTDIR) && commandName(cmd) == "apply" {
 		return "for a single file, use: postraft table import NAME FILE"
+	}
+	if errors.Is(err, fs.ErrNotExist) && commandName(cmd) == "snapshot save" {
+		return "create its directory first"
 	}
 	if !errors.Is(err, fs.ErrNotExist) || !isTableArgument(cmd, 0) {
 		return ""

@@ -10,6 +10,7 @@ package cli
 import (
 	"fmt"
 	"io"
+	"strings"
 )
 
 // A confirmation describes a change that has been made.
@@ -79,10 +80,19 @@ func printSentence(terminal io.Writer, sentence, hint string) {
 	switch {
 	case hint == "":
 		fmt.Fprintln(terminal, wrapMessage("", sentence, width))
-	case width == 0 || columns(hint) <= width:
+	case strings.HasSuffix(sentence, ".") && (width == 0 || columns(hint) <= width):
 		fmt.Fprintln(terminal, wrapWithTail(sentence, hint, width))
 	default:
 		fmt.Fprintln(terminal, wrapMessage("", sentence, width))
-		fmt.Fprintln(terminal, wrapSteps("", hint, width))
+		fmt.Fprintln(terminal, wrapHint(hint, width))
 	}
+}
+
+// wrapHint wraps a hint that is too wide. A command at its end gets a line of its own, and is never wrapped.
+func wrapHint(hint string, width int) string {
+	start := strings.LastIndex(hint, ": postraft ")
+	if start < 0 || width == 0 || columns(hint) <= width || strings.Contains(hint[start:], "; ") {
+		return wrapMessage("", hint, width)
+	}
+	return wrapMessage("", hint[:start]+":", width) + "\n  " + hint[start+len(": "):]
 }

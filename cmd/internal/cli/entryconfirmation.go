@@ -22,7 +22,7 @@ func (a *app) confirmEntry(ctx context.Context, writer *client.Client, table str
 		return tables.Event{}
 	}
 	if !writer.Changed() {
-		a.printConfirmation(confirmationf("Nothing was changed, because %s in %s already has that value.", formatField(key), table))
+		a.printConfirmation(confirmationf("Nothing was changed, because %s already has that value.", formatField(key)))
 		return tables.Event{}
 	}
 	event, isKnown := a.findEvent(ctx, table, key, writer.Index())

@@ -6,7 +6,6 @@ package cli
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -26,7 +25,7 @@ func (c *writeCommand) putArgs(cmd *cobra.Command, args []string) error {
 		return exactArgs(3)(cmd, args)
 	}
 	if len(args) != 2 {
-		return errors.New("--member takes the place of the value; usage: postraft put TABLE KEY --member ADDRESS")
+		return &usageError{text: "--member takes the place of the value", hint: "usage: postraft put TABLE KEY --member ADDRESS"}
 	}
 	return nil
 }

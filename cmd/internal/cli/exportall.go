@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/dict/plural"
 	"postraft/dict/safefile"
 	"postraft/dict/tablefile"
 	"postraft/fsm"
@@ -89,7 +90,8 @@ func (a *app) writeExportDir(dir string, selection exportSelection, options safe
 	if len(result.LeftOut) > 0 && !a.json {
 		a.printf("left out, because they are caches or have a source: %s", strings.Join(result.LeftOut, ", "))
 	}
-	return a.printResult(result, "%s: wrote %s", dir, strings.Join(result.Files, ", "))
+	done := confirmationf("Exported %s to the directory %s.", plural.Count(len(result.Files), "table", "tables"), dir)
+	return a.printChange(done, result, "%s: wrote %s", dir, strings.Join(result.Files, ", "))
 }
 
 // checkOtherFiles refuses a directory that would have two files for one table, and warns of the files that the export does not replace.

@@ -46,7 +46,7 @@ func explainError(cmd *cobra.Command, err error) (sentence, hint string) {
 func explainUsageError(cmd *cobra.Command, err error) (sentence, hint string) {
 	seeHelp := fmt.Sprintf("see: %s --help", cmd.CommandPath())
 	if mistake, ok := errors.AsType[*usageError](err); ok {
-		return withPeriod(capitalize(mistake.cause)), asHint(cmp.Or(mistake.hint, seeHelp))
+		return withPeriod(capitalize(cmp.Or(mistake.cause, mistake.text))), asHint(cmp.Or(mistake.hint, seeHelp))
 	}
 	return withPeriod("Error: " + err.Error()), asHint(seeHelp)
 }

@@ -4,7 +4,7 @@ package cli
 //
 //	CHANGE  WHEN          WHO     WHAT
 //	63      today 14:02   desk    deleted help@example.com (was bob@example.com)
-//	13      30 Dec 09:15  on mx1  12 entries: 9 added, 3 removed (import)
+//	13      30 Dec 09:15  on mx1  entries: 9 added, 3 removed (import)
 //
 // A change is everything that has happened at one raft index. The agent sends a record for each of its entries, or one record for a
 // table that was created, replaced, renamed or dropped as a whole.
@@ -18,7 +18,6 @@ import (
 	"time"
 
 	"postraft/dict"
-	"postraft/dict/plural"
 	"postraft/fsm"
 )
 
@@ -199,7 +198,7 @@ func countRecords(records []fsm.TableRecord) string {
 			counts.changed++
 		}
 	}
-	return plural.Count(len(records), "entry", "entries") + ": " + counts.String()
+	return "entries: " + counts.String()
 }
 
 // printWaysBack says how to revert the changes of a table or a key, and how far back that is possible. oldest is the last change shown.
@@ -212,12 +211,12 @@ func (c *historyCommand) printWaysBack(ctx context.Context, oldest uint64) error
 		if history.Begin > 0 {
 			c.printWrappedf("The history may lack changes up to number %d.", history.Begin)
 		}
-		c.printf("To undo a change of this entry:\n  %s --index CHANGE", entryUndoCommand(c.filter.Table, c.filter.Key))
+		c.printWayBack("To undo a change of this entry:", entryUndoCommand(c.filter.Table, c.filter.Key), "--index CHANGE")
 		return nil
 	}
 
-	c.printf("To undo one change:\n  postraft undo --index CHANGE")
-	c.printf("To return the table to its state after a change:\n  postraft table restore %s --at-version CHANGE", c.filter.Table)
+	c.printWayBack("To undo one change:", "postraft undo", "--index CHANGE")
+	c.printWayBack("To return the table to its state after a change:", "postraft table restore "+c.filter.Table, "--at-version CHANGE")
 	if history.From > oldest {
 		var restorable []string
 		for _, version := range history.Versions {
@@ -229,4 +228,13 @@ func (c *historyCommand) printWaysBack(ctx context.Context, oldest uint64) error
 		c.printWrappedf("That is possible for these changes: %s.", strings.Join(restorable, ", "))
 	}
 	return nil
+}
+
+// printWayBack prints a command below its purpose. If the last flag does not fit, the line is continued as in a shell.
+func (c *historyCommand) printWayBack(purpose, command, lastFlag string) {
+	line := "  " + command + " " + lastFlag
+	if columns(line) > c.resultWidth() {
+		line = "  " + command + " \\\n    " + lastFlag
+	}
+	c.printf("%s\n%s", purpose, line)
 }

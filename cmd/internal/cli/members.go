@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"math"
 	"slices"
 	"strings"
@@ -125,7 +124,10 @@ The cluster must exist already. To form one, see "postraft init --help" or "post
 // for a host name that cannot be resolved would repeat it.
 func refuseInvitation(_ *cobra.Command, args []string) error {
 	if slices.ContainsFunc(args, setup.ContainsInvitation) {
-		return errors.New(`this command takes the address of a member; to use an invitation, paste it into "postraft init --join -"`)
+		return &usageError{
+			text: "this command takes the address of a member",
+			hint: `to use an invitation, paste it into "postraft init --join -"`,
+		}
 	}
 	return nil
 }

@@ -3,7 +3,6 @@ package cli
 import (
 	"bufio"
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
@@ -102,7 +101,7 @@ func (c *replaceCommand) checkArgs(_ *cobra.Command, args []string) error {
 		wanted = 1
 	}
 	if len(args) != wanted {
-		return errors.New("want OLD NEW, or OLD --remove")
+		return &usageError{text: "want OLD NEW, or OLD --remove", cause: "give the old and the new address, or the old one and --remove"}
 	}
 	return nil
 }

@@ -141,7 +141,8 @@ func (a *app) runSourceForget(ctx context.Context, args []string) error {
 	if err := a.client().ForgetSource(ctx, table); err != nil {
 		return err
 	}
-	return a.printResult(sourceForgetResult{Forgotten: table}, "%s: the table keeps its entries, and has no source any more", table)
+	done := confirmationf("Forgot the source of %s, which keeps its entries.", table)
+	return a.printChange(done, sourceForgetResult{Forgotten: table}, "%s: the table keeps its entries, and has no source any more", table)
 }
 
 // sourceCheckCommand implements "postraft source check".

@@ -2,11 +2,15 @@ package cli
 
 import (
 	"context"
+	"fmt"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"postraft/dict"
+	"postraft/dict/tablefile"
 	"postraft/ops/api"
 )
 
@@ -58,14 +62,63 @@ func (c *tokenSetCommand) run(ctx context.Context, args []string) error {
 		}
 		change.Expires = new(expires.Format(time.RFC3339))
 	}
+	undo := c.commandForPresentRights(ctx, args[0], change)
 	token, err := c.client().EditToken(ctx, args[0], change)
 	if err != nil {
 		return err
 	}
-	c.printConfirmation(confirmationf("Saved the rights of token %s.", token.Name))
+	c.printConfirmation(confirmationf("Saved the rights of token %s.", token.Name).withUndo(undo))
 	c.warnOfMissingTables(ctx, token.Name, c.rights.Tables)
 	return c.printResult(token, "%s: may %s; tables: %s; domains: %s; expires: %s",
 		token.Name, describeAccess(token), describeScope(token.Tables), describeScope(token.Domains), timeOrDash(token.Expires))
+}
+
+// commandForPresentRights returns the command that reverts a change of a token. It returns "" if nobody would see it, or if the token
+// cannot be read, which the change itself then reports.
+func (c *tokenSetCommand) commandForPresentRights(ctx context.Context, name string, change api.TokenChange) string {
+	if !c.showsConfirmations() {
+		return ""
+	}
+	tokens, err := c.detailsClient().Tokens(ctx)
+	position := slices.IndexFunc(tokens, func(token api.Token) bool { return token.Name == name })
+	if err != nil || position < 0 {
+		return ""
+	}
+	token := tokens[position]
+	command := "postraft token set " + tablefile.ShellQuote(name)
+	if change.Tables != nil {
+		command += scopeFlags("table", token.Tables)
+	}
+	if change.Domains != nil {
+		command += scopeFlags("domain", token.Domains)
+	}
+	switches := map[string]bool{"write": token.Write, "admin": token.Admin, "manage": token.Manage}
+	c.flags.Visit(func(flag *pflag.Flag) {
+		if isOn, isRight := switches[flag.Name]; isRight {
+			command += fmt.Sprintf(" --%s=%t", flag.Name, isOn)
+		}
+	})
+	switch {
+	case change.Expires == nil:
+		return command
+	case token.Expires.IsZero():
+		return command + " --expires " + api.NeverExpires
+	default:
+		remaining := max(time.Until(token.Expires).Round(time.Minute), time.Second)
+		return command + " --expires " + dict.FormatDuration(remaining)
+	}
+}
+
+// scopeFlags returns the flags that restrict a token to some tables or domains. flag is "table" or "domain".
+func scopeFlags(flag string, names []string) string {
+	if len(names) == 0 {
+		return " --all-" + flag + "s"
+	}
+	flags := ""
+	for _, name := range names {
+		flags += " --" + flag + " " + tablefile.ShellQuote(name)
+	}
+	return flags
 }
 
 // changedScope returns the new list of tables or domains, or nil if the flags leave it as it is.

@@ -174,7 +174,7 @@ func newTableRestoreCommand(a *app) *cobra.Command {
 		Long: `Restores a previous version of a table from this node's history, also if the table was dropped. This reverts all later changes
 of the table. "postraft history TABLE" lists the changes; the version is the number of the last one to keep.`,
 		Example:           "  postraft table restore virtual_alias --at-version 1234 --dry-run",
-		Args:              exactArgs(1),
+		Args:              cobra.MatchAll(exactArgs(1), requireVersion),
 		ValidArgsFunction: a.completeTable,
 		RunE:              a.runE(c.run),
 	}
@@ -183,6 +183,14 @@ of the table. "postraft history TABLE" lists the changes; the version is the num
 	cmd.Flags().Uint64Var(&c.version, "at-version", 0, "`index` of the version, as shown by history in the column CHANGE")
 	cmd.MarkFlagRequired("at-version")
 	return cmd
+}
+
+// requireVersion says where to find the version, which cobra's error for a required flag would not.
+func requireVersion(cmd *cobra.Command, args []string) error {
+	if cmd.Flags().Changed("at-version") {
+		return nil
+	}
+	return &usageError{text: "the flag --at-version is required", hint: "find the change to return to with: postraft history " + args[0]}
 }
 
 func (c *tableRestoreCommand) run(ctx context.Context, args []string) error {

@@ -20,7 +20,7 @@ import (
 // A usageError is a mistake in a command line.
 type usageError struct {
 	text  string // for a pipe
-	cause string // the same as a clause, for a terminal
+	cause string // the same as a clause, for a terminal; empty if text is one
 	hint  string // may be empty
 }
 

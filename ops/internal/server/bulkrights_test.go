@@ -87,6 +87,7 @@ func bulkReads() []bulkCase {
 	return []bulkCase{
 		{route: "GET /v1/status", only: byTable, want: omits},
 		{route: "GET /v1/relays", only: byTable, want: omits, needsPostfix: true},
+		{route: "GET /v1/purposes", only: byTable, want: omits},
 		{route: "GET /v1/tables", only: byTable, want: omits},
 		{route: "GET /v1/tables/{table}", only: byDomain, header: []string{"Accept", "text/plain"}, want: omits},
 		{route: "GET /v1/tables/{table}", only: byDomain, header: []string{"Accept", "text/csv"}, want: omits},

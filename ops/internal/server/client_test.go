@@ -97,6 +97,8 @@ func TestClient_EveryRequest(t *testing.T) {
 	check("put", nil, nil, c.Put(ctx, "t", []byte("k\xff"), []byte("\xfe"), false))
 	v, err = c.Get(ctx, "t", []byte("k\xff"), true, false)
 	check("get bytes", string(v.ValueBytes()), "\xfe", err)
+	purposes, err := c.Purposes(ctx)
+	check("purposes", slices.ContainsFunc(purposes, func(p api.TablePurpose) bool { return p.Table == "t" }), true, err)
 	uses, err := c.TableUses(ctx, "t")
 	check("uses of a table", fmt.Sprint(uses), "{[] [n1]}", err) // the node of this test has no proxymap server to ask
 	h, err := c.History(ctx, "t", []byte("k\xff"))

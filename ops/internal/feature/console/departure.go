@@ -17,8 +17,6 @@ type departurePage struct {
 	// These are the checkboxes for Event.HandOver and Event.SamePerson.
 	Transferable []checkbox
 	Doubtful     []checkbox
-
-	HasOffer bool // a warning shows Transferable, so the form does not
 }
 
 // A handOverOffer lets the person who is warned that addresses end give them to a successor instead.
@@ -84,7 +82,6 @@ func checkboxes(offered, submitted []string) (boxes []checkbox, ticked []string)
 
 // preview leaves the tokens out of the input, because their checkboxes are part of the confirmation.
 func (p *departurePage) preview(r *request) (*review, error) {
-	p.HasOffer = false
 	details, err := p.details(r)
 	if err != nil {
 		return nil, err
@@ -96,7 +93,7 @@ func (p *departurePage) preview(r *request) (*review, error) {
 		return nil, err
 	}
 
-	p.offerHandOver(p.Warnings)
+	p.offerHandOver()
 	for _, target := range p.Report.Targets {
 		p.Remarks = append(p.Remarks, "The address has led to "+target+", which stays. If that is the same person, tick it in the form.")
 	}
@@ -106,14 +103,14 @@ func (p *departurePage) preview(r *request) (*review, error) {
 	return current, nil
 }
 
-// offerHandOver moves the checkboxes for a hand-over into the warning that addresses end, if that is shown.
-func (p *departurePage) offerHandOver(warnings []*warning) {
-	for _, w := range warnings {
-		if w.Field == endingAddressesField && len(p.Transferable) > 0 {
-			w.HandOver = &handOverOffer{Addresses: p.Transferable, Successor: p.Event.Successor}
-			p.HasOffer = true
+// offerHandOver repeats the checkboxes for a hand-over in the warning that addresses end. It leaves out the ticked ones, which
+// would have to be cleared in two places.
+func (p *departurePage) offerHandOver() {
+	unticked := slices.DeleteFunc(slices.Clone(p.Transferable), func(box checkbox) bool { return box.IsTicked })
+	for _, w := range p.Warnings {
+		if w.Field == endingAddressesField && len(unticked) > 0 {
+			w.HandOver = &handOverOffer{Addresses: unticked, Successor: p.Event.Successor}
 		}
-		p.offerHandOver(w.Consequences)
 	}
 }
 

@@ -20,6 +20,7 @@ func (c *Change) refusal() error {
 		cause = faults.Summary()
 	}
 	refusal := api.Errorf(api.BadData, "the change of table %s is refused, because it would cause %s", table, cause).
+		WithCause("it would cause %s in table %s", cause, table).
 		Because(api.ReasonProblems).About(api.Subject{Table: table})
 	refusal.Review = &api.Review{Problems: problems}
 	if c.viewer.IsJob() {
