@@ -130,6 +130,12 @@ func DiffMetadata(from, to *Table) iter.Seq[Change] { return table.DiffMetadata(
 // ErrBadSnapshot says that a snapshot is damaged or incomplete, or written by a newer version of the program.
 var ErrBadSnapshot = snapshot.ErrInvalid
 
+// ErrNewerSnapshot accompanies ErrBadSnapshot if the snapshot has an unknown version or field. Any other ErrBadSnapshot means damage.
+var ErrNewerSnapshot = snapshot.ErrNewer
+
+// ErrCorruptMemory says that a snapshot was not written, because the entries in memory do not match their digest.
+var ErrCorruptMemory = snapshot.ErrCorruptMemory
+
 // A SnapshotHeader says who wrote a snapshot, and when.
 type SnapshotHeader = snapshot.Header
 

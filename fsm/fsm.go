@@ -32,6 +32,7 @@ type Options struct {
 type FSM struct {
 	opts  Options
 	state atomic.Pointer[State]
+	alarm state.Alarm
 
 	mu       sync.Mutex // guards the fields below
 	sessions map[ID]session
@@ -93,6 +94,9 @@ func (f *FSM) Err() error {
 	defer f.mu.Unlock()
 	return f.fatal
 }
+
+// Corruption returns an ErrCorruptMemory once any snapshot or standby copy of this FSM's tables has failed with one, and nil until then.
+func (f *FSM) Corruption() error { return f.alarm.Err() }
 
 // WaitIndex waits until the entry at index is applied. It fails when ctx ends, or when this node cannot apply any more
 // entries.
@@ -186,7 +190,7 @@ func (f *FSM) ApplyBatch(logs []*raft.Log) []any {
 // publish makes s the current State. The caller holds f.mu.
 func (f *FSM) publish(s *State) {
 	f.history.FitBeside(s.Size())
-	f.state.Store(s)
+	f.state.Store(state.WithAlarm(s, &f.alarm))
 	close(f.changed)
 	f.changed = make(chan struct{})
 }

@@ -45,7 +45,7 @@ type raftSnapshot struct {
 
 // snapshotLocked returns a snapshot of s with the sessions and the stages, but without the history.
 func (f *FSM) snapshotLocked(s *State) *raftSnapshot {
-	var body snapshot.Body
+	body := snapshot.Body{Origin: s}
 	head := snapshotHead{SnapshotHeader: SnapshotHeader{Index: s.Index, Term: s.Term}}
 	for name, t := range state.Sorted(s) {
 		head.Tables = append(head.Tables, body.AddTableWithOrder(name, t))
@@ -81,7 +81,7 @@ func addStage(body *snapshot.Body, id ID, s *stage) stageHead {
 }
 
 // WriteSnapshot writes the tables of s to out. It needs little memory, whatever the size of the tables. Index and Term
-// of header are ignored: those of s are written.
+// of header are ignored: those of s are written. After an error, which may be ErrCorruptMemory, the caller must discard the output.
 func WriteSnapshot(out io.Writer, s *State, header SnapshotHeader) error {
 	return WriteSnapshotWithSources(out, s, header, nil)
 }
@@ -97,7 +97,7 @@ func WriteSnapshotWithSources(out io.Writer, s *State, header SnapshotHeader, so
 	header.Index = s.Index
 	header.Term = s.Term
 	head := snapshotHead{SnapshotHeader: header}
-	var body snapshot.Body
+	body := snapshot.Body{Origin: s}
 	for name, t := range state.Sorted(s) {
 		head.Tables = append(head.Tables, body.AddTable(name, t))
 	}

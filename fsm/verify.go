@@ -7,8 +7,8 @@ import (
 	"postraft/fsm/internal/snapshot"
 )
 
-// VerifySnapshot checks that a snapshot is complete and that all its checksums match. It keeps no entries, so a running node can
-// check a file without the memory for a second copy of its tables. The errors are those of ReadSnapshot.
+// VerifySnapshot checks that a snapshot is complete, and that all its checksums and digests match. It keeps no entries, so a running
+// node can check a file without the memory for a second copy of its tables. The errors are those of ReadSnapshot.
 func VerifySnapshot(r io.Reader) error {
 	in, err := snapshot.NewReader(r)
 	if err != nil {
@@ -25,12 +25,14 @@ func VerifySnapshot(r io.Reader) error {
 	if err := in.Head(&head, skipAppendix); err != nil {
 		return err
 	}
-	if err := in.SkipTables(head.Tables); err != nil {
+	if err := in.VerifyTables(head.Tables); err != nil {
 		return err
 	}
 	for _, stage := range head.Stages {
-		if err := in.SkipTables(stage.Tables); err != nil {
-			return err
+		for _, staged := range stage.Tables {
+			if err := in.VerifyBlocks(staged.Entries); err != nil {
+				return err
+			}
 		}
 	}
 	return in.End()

@@ -33,22 +33,35 @@ type blockWriter struct {
 	out  []byte // the last block, whose memory is used again
 }
 
-// entryAdded must be called after an encoded entry was appended to body.
-func (w *blockWriter) entryAdded() { w.ends = append(w.ends, len(w.body)) }
-
 // encodeLeaf returns the entries of a leaf as a block. It is valid until w is used again.
+//
+// This loop takes most of the time of a snapshot. So it walks the records itself, where leaf.entry would locate each one from scratch,
+// and keeps the buffers in local variables.
 func (w *blockWriter) encodeLeaf(l leaf) []byte {
 	prefix, suffix := l.prefix(), l.suffix()
-	for i := range l.count() {
-		middle, value := l.entry(i)
-		body := binary.AppendUvarint(w.body, uint64(len(prefix)+len(middle)+len(suffix)))
-		body = binary.AppendUvarint(body, uint64(len(value)))
+	count := l.count()
+	offsetsStart := l.offsetsStart()
+	body, ends := w.body, w.ends
+
+	start := l.readOffset(offsetsStart, 0)
+	for next := 1; next <= count; next++ {
+		end := len(l)
+		if next < count {
+			end = l.readOffset(offsetsStart, next)
+		}
+		middleLen, lengthSize := binary.Uvarint(l[start:end])
+		middleAndValue := l[start+lengthSize : end]
+		start = end
+
+		body = binary.AppendUvarint(body, uint64(len(prefix)+len(suffix))+middleLen)
+		body = binary.AppendUvarint(body, uint64(len(middleAndValue))-middleLen)
 		body = append(body, prefix...)
-		body = append(body, middle...)
+		body = append(body, middleAndValue[:middleLen]...)
 		body = append(body, suffix...)
-		w.body = append(body, value...)
-		w.entryAdded()
+		body = append(body, middleAndValue[middleLen:]...)
+		ends = append(ends, len(body))
 	}
+	w.body, w.ends = body, ends
 	return w.block()
 }
 

@@ -231,7 +231,7 @@ func tableOf(t *testing.T, n int) *Table {
 	var w blockWriter
 	for k, v := range sample(n) {
 		w.body = appendEntry(w.body, k, v)
-		w.entryAdded()
+		w.ends = append(w.ends, len(w.body))
 	}
 	var a Assembler
 	if err := a.Append(w.block()); err != nil {

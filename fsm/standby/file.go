@@ -73,13 +73,13 @@ func (f *File) Load() (*Copy, error) {
 	return &Copy{Settings: settings, State: last, Confirmed: f.Confirmed}, nil
 }
 
-// Summary verifies all checksums of the copy, and describes it. Unlike Load, it needs no memory for the base.
+// Summary verifies all checksums of the copy and the digests of its base, and describes it. Unlike Load, it needs no memory for the base.
 func (f *File) Summary() (Summary, error) {
 	h, in, err := f.readHead()
 	if err != nil {
 		return Summary{}, f.readError(err)
 	}
-	if err := in.SkipTables(h.Tables); err != nil {
+	if err := in.VerifyTables(h.Tables); err != nil {
 		return Summary{}, f.readError(err)
 	}
 	records, settings, err := f.readJournal(in, h.Settings)

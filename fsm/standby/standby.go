@@ -77,7 +77,7 @@ func Select(all *state.State, isLookupTable func(name string) bool) *state.State
 			selected[name] = t
 		}
 	}
-	return state.New(all.Index, all.Term, selected)
+	return state.Subset(all, selected)
 }
 
 // Fingerprint returns a text that differs between two copies of one cluster if their settings or tables do. It reads no entries.
@@ -94,7 +94,7 @@ func (c *Copy) Fingerprint() string {
 
 func (c *Copy) encode() (head, *snapshot.Body) {
 	h := head{Settings: c.Settings, Index: c.State.Index, Term: c.State.Term}
-	body := &snapshot.Body{}
+	body := &snapshot.Body{Origin: c.State}
 	for name, t := range state.Sorted(c.State) {
 		// WithVersion leaves out what only "postraft apply" needs, which the journal does not maintain.
 		h.Tables = append(h.Tables, body.AddTable(name, table.WithVersion(t, t.Version)))

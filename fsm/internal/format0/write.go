@@ -42,8 +42,14 @@ func Write(out io.Writer, s *state.State, header snapshot.Header) error {
 			Bytes:   t.Bytes(),
 			Digest:  digest[:],
 		}))
-		for block := range t.Blocks() {
+		body := snapshot.Body{Origin: s}
+		body.Add(t.Table)
+		err := body.Emit(func(block []byte) error {
 			frame(kindBlock, block)
+			return nil
+		})
+		if err != nil {
+			return err
 		}
 		if t.Settings != (dict.Settings{}) {
 			frame(kindSettings, wire.JSON(t.Settings))

@@ -1,8 +1,10 @@
 package snapshot
 
 import (
+	"bytes"
 	"encoding/binary"
 	"encoding/json"
+	"fmt"
 	"hash/crc32"
 	"io"
 )
@@ -20,8 +22,7 @@ func (r *Reader) Head(head any, readAppendix func(io.Reader)) error {
 		sum:    crc32.Checksum(length, castagnoli),
 	}
 	in := json.NewDecoder(payload)
-	in.DisallowUnknownFields()
-	jsonErr := in.Decode(head)
+	jsonErr := decodeHead(in, head)
 	if jsonErr == nil {
 		readAppendix(io.MultiReader(in.Buffered(), payload))
 	}
@@ -30,9 +31,27 @@ func (r *Reader) Head(head any, readAppendix func(io.Reader)) error {
 		return err
 	}
 	if jsonErr != nil {
-		return r.Invalid("%v: written by a newer version?", jsonErr)
+		return r.Invalid("%w", jsonErr)
 	}
 	return nil
+}
+
+// decodeHead decodes the next JSON value. The error is an ErrNewer if an unknown field is all that is wrong with it.
+func decodeHead(in *json.Decoder, head any) error {
+	var encoded json.RawMessage
+	if err := in.Decode(&encoded); err != nil {
+		return fmt.Errorf("malformed head: %v", err)
+	}
+	strict := json.NewDecoder(bytes.NewReader(encoded))
+	strict.DisallowUnknownFields()
+	strictErr := strict.Decode(head)
+	if strictErr == nil {
+		return nil
+	}
+	if err := json.Unmarshal(encoded, head); err != nil {
+		return fmt.Errorf("malformed head: %v", err)
+	}
+	return fmt.Errorf("%w: %v", ErrNewer, strictErr)
 }
 
 // A frameReader reads the payload of one frame. What it has returned is verified only once finish has succeeded.

@@ -1,9 +1,11 @@
 package snapshot
 
 import (
+	"errors"
 	"iter"
 
 	"postraft/dict"
+	"postraft/fsm/internal/state"
 	"postraft/fsm/internal/table"
 	"postraft/fsm/internal/writeorder"
 	"postraft/fsm/packed"
@@ -39,19 +41,19 @@ type TableHead struct {
 	Order *OrderHead `json:",omitempty"`
 }
 
-// totalCount returns the number of entries in all blocks of the table.
-func (h TableHead) totalCount() int {
-	count := h.Entries.Count
+// parts returns the heads of all Blocks of the table, in the order in which those follow. Only a cache can have an order.
+func (h TableHead) parts() []BlocksHead {
+	parts := []BlocksHead{h.Entries}
 	if h.Metadata != nil {
-		count += h.Metadata.Count
+		parts = append(parts, *h.Metadata)
 	}
 	if h.Base != nil {
-		count += h.Base.Count
+		parts = append(parts, *h.Base)
 	}
-	if h.Order != nil {
-		count += h.Order.Numbers.Count
+	if h.Order != nil && h.Settings.IsCache() {
+		parts = append(parts, h.Order.Numbers)
 	}
-	return count
+	return parts
 }
 
 // An OrderHead stands for a writeorder.Order.
@@ -76,6 +78,9 @@ type Blocks interface {
 // A Body collects the blocks that follow the head. The head must list them in the order in which they were added. The zero value is
 // empty.
 type Body struct {
+	// Origin is the state to which the blocks belong. Emit raises its alarm if they are corrupt. It may be nil.
+	Origin *state.State
+
 	parts []Blocks
 }
 
@@ -123,4 +128,34 @@ func (b *Body) Blocks() iter.Seq[[]byte] {
 			}
 		}
 	}
+}
+
+// ErrCorruptMemory says that entries have changed since their digest was computed, as when a bit flips.
+var ErrCorruptMemory = errors.New("the tables in this node's memory are corrupt: their entries do not match their digest")
+
+// Emit passes all blocks to write, and compares them with their digests on the way. It returns the first error of write, or
+// ErrCorruptMemory. A block is valid during the call.
+func (b *Body) Emit(write func(block []byte) error) error {
+	for _, part := range b.parts {
+		var tally packed.Tally
+		for block := range part.Blocks() {
+			if err := tally.Append(block); err != nil {
+				return b.reportCorruption()
+			}
+			if err := write(block); err != nil {
+				return err
+			}
+		}
+		if tally.Len() != part.Len() || tally.Digest() != part.Digest() {
+			return b.reportCorruption()
+		}
+	}
+	return nil
+}
+
+func (b *Body) reportCorruption() error {
+	if b.Origin != nil {
+		state.RaiseAlarm(b.Origin, ErrCorruptMemory)
+	}
+	return ErrCorruptMemory
 }

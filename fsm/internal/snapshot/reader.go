@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
 
 	"postraft/fsm/internal/table"
@@ -15,11 +16,14 @@ import (
 // ErrInvalid says that a snapshot is damaged or incomplete, or written by a newer version of the program.
 var ErrInvalid = errors.New("invalid snapshot")
 
+// ErrNewer accompanies ErrInvalid if a snapshot has an unknown version or field.
+var ErrNewer = errors.New("written by a newer version")
+
 // A Reader reads the parts of a snapshot, in the order in which they were written.
 type Reader struct {
 	in  *bufio.Reader
-	at  int64 // position, for error messages
-	buf bytes.Buffer
+	at  int64        // position, for error messages
+	buf bytes.Buffer // for a frame that exceeds the buffer of in
 }
 
 // NewReader reads what precedes the first frame.
@@ -33,23 +37,30 @@ func NewReader(in io.Reader) (*Reader, error) {
 	if !ok {
 		return nil, r.Invalid("not a postraft snapshot")
 	}
-	if rest[0] != version {
-		return nil, r.Invalid("format version %d, but this program reads version %d", rest[0], version)
+	if rest[0] > version {
+		return nil, r.Invalid("%w: format version %d, but this program reads version %d", ErrNewer, rest[0], version)
+	}
+	if rest[0] < version {
+		return nil, r.Invalid("there is no format version %d", rest[0])
 	}
 	return r, nil
 }
 
 // Invalid returns an ErrInvalid at the current position.
 func (r *Reader) Invalid(format string, args ...any) error {
-	return fmt.Errorf("%w: at byte %d: %s", ErrInvalid, r.at, fmt.Sprintf(format, args...))
+	return fmt.Errorf("%w: at byte %d: %w", ErrInvalid, r.at, fmt.Errorf(format, args...))
 }
 
 // End verifies that nothing follows.
 func (r *Reader) End() error {
-	if _, err := r.in.ReadByte(); err != io.EOF {
-		return r.Invalid("trailing data")
+	_, err := r.in.ReadByte()
+	if err == io.EOF {
+		return nil
 	}
-	return nil
+	if err != nil {
+		return err
+	}
+	return r.Invalid("trailing data")
 }
 
 // Rest returns all input that has not been read.
@@ -57,33 +68,46 @@ func (r *Reader) Rest() ([]byte, error) {
 	return io.ReadAll(r.in)
 }
 
-// SkipTables verifies the checksums of the tables that the head lists, without keeping their entries.
-func (r *Reader) SkipTables(heads []TableHead) error {
+// VerifyTables verifies the checksums and digests of the tables that the head lists, without keeping their entries.
+func (r *Reader) VerifyTables(heads []TableHead) error {
+	if err := r.checkHeads(heads); err != nil {
+		return err
+	}
 	for _, head := range heads {
-		for left := head.totalCount(); left > 0; {
-			block, err := r.frame(numberLen)
-			if err != nil {
+		for _, part := range head.parts() {
+			if err := r.VerifyBlocks(part); err != nil {
 				return err
 			}
-			if len(block) < blockCountLen {
-				return r.Invalid("a block of %d bytes", len(block))
-			}
-			left -= int(binary.LittleEndian.Uint16(block))
 		}
+	}
+	return nil
+}
+
+// checkHeads validates the names, types and settings of the tables.
+func (r *Reader) checkHeads(heads []TableHead) error {
+	seen := map[string]bool{}
+	for _, head := range heads {
+		if err := table.Check(head.Name, head.Type, head.Settings); err != nil {
+			return r.Invalid("%v", err)
+		}
+		if seen[head.Name] {
+			return r.Invalid("table %s occurs twice", head.Name)
+		}
+		seen[head.Name] = true
 	}
 	return nil
 }
 
 // Tables reads the tables that the head lists, and returns them by name.
 func (r *Reader) Tables(heads []TableHead) (map[string]*table.Table, error) {
+	if err := r.checkHeads(heads); err != nil {
+		return nil, err
+	}
 	tables := map[string]*table.Table{}
 	for _, head := range heads {
 		t, err := r.table(head)
 		if err != nil {
 			return nil, err
-		}
-		if tables[head.Name] != nil {
-			return nil, r.Invalid("table %s occurs twice", head.Name)
 		}
 		tables[head.Name] = t
 	}
@@ -91,9 +115,6 @@ func (r *Reader) Tables(heads []TableHead) (map[string]*table.Table, error) {
 }
 
 func (r *Reader) table(head TableHead) (*table.Table, error) {
-	if err := table.Check(head.Name, head.Type, head.Settings); err != nil {
-		return nil, r.Invalid("%v", err)
-	}
 	entries, err := r.Blocks(head.Entries)
 	if err != nil {
 		return nil, err
@@ -137,19 +158,38 @@ func (r *Reader) table(head TableHead) (*table.Table, error) {
 // Blocks reads the blocks that head stands for.
 func (r *Reader) Blocks(head BlocksHead) (*packed.Assembler, error) {
 	entries := &packed.Assembler{}
+	if err := r.readBlocks(head, entries); err != nil {
+		return nil, err
+	}
+	return entries, nil
+}
+
+// VerifyBlocks is like Blocks, but keeps no entries.
+func (r *Reader) VerifyBlocks(head BlocksHead) error {
+	return r.readBlocks(head, &packed.Tally{})
+}
+
+// A blockSink is a packed.Assembler or a packed.Tally.
+type blockSink interface {
+	Append(block []byte) error
+	Len() int
+	Digest() packed.Digest
+}
+
+func (r *Reader) readBlocks(head BlocksHead, entries blockSink) error {
 	for entries.Len() < head.Count {
 		block, err := r.frame(numberLen)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		if err := entries.Append(block); err != nil {
-			return nil, r.Invalid("%v", err)
+			return r.Invalid("%v", err)
 		}
 	}
 	if entries.Len() != head.Count || entries.Digest() != head.Digest {
-		return nil, r.Invalid("the entries do not match their digest")
+		return r.Invalid("the entries do not match their digest")
 	}
-	return entries, nil
+	return nil
 }
 
 // NextKind returns the byte after the length of the next frame, or 0 if the input ends or fails. In format 0 that is the kind of the
@@ -171,13 +211,13 @@ func (r *Reader) frame(startLen int64) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	start = bytes.Clone(start)
+	startSum := crc32.Checksum(start, castagnoli)
 	length := int64(binary.LittleEndian.Uint32(start))
 	rest, err := r.next(length + numberLen)
 	if err != nil {
 		return nil, err
 	}
-	if frameSum(start, rest[:length]) != binary.LittleEndian.Uint32(rest[length:]) {
+	if crc32.Update(startSum, castagnoli, rest[:length]) != binary.LittleEndian.Uint32(rest[length:]) {
 		return nil, r.Invalid("checksum mismatch")
 	}
 	return rest[:length], nil
@@ -185,11 +225,22 @@ func (r *Reader) frame(startLen int64) ([]byte, error) {
 
 // next returns the next n bytes. They are valid until the next call.
 func (r *Reader) next(n int64) ([]byte, error) {
-	r.buf.Reset()
-	read, err := io.CopyN(&r.buf, r.in, n)
-	r.at += read
+	data, err := r.take(n)
+	r.at += int64(len(data))
 	if err == io.EOF {
 		err = r.Invalid("truncated")
 	}
+	return data, err
+}
+
+// take consumes up to n bytes of the input. It copies them only if they do not fit into the input's buffer.
+func (r *Reader) take(n int64) ([]byte, error) {
+	if n <= bufferSize {
+		data, err := r.in.Peek(int(n))
+		r.in.Discard(len(data)) // This cannot fail for buffered bytes.
+		return data, err
+	}
+	r.buf.Reset()
+	_, err := io.CopyN(&r.buf, r.in, n)
 	return r.buf.Bytes(), err
 }

@@ -2,6 +2,7 @@ package snapshot
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"io"
 	"strings"
@@ -87,12 +88,22 @@ func TestReader_WrongHead(t *testing.T) {
 	}
 }
 
-// TestReader_NewerVersion ensures that neither an unknown version nor an unknown field is ignored.
+// TestReader_NewerVersion ensures that an unknown version or field, and nothing else, is attributed to a newer version.
 func TestReader_NewerVersion(t *testing.T) {
-	if _, err := NewReader(strings.NewReader(magic + "\x02")); !errors.Is(err, ErrInvalid) {
-		t.Errorf("version 2: %v", err)
+	for start, isNewer := range map[string]bool{magic + "\x02": true, magic + "\x00": false, strings.ToUpper(magic) + "\x01": false} {
+		if _, err := NewReader(strings.NewReader(start)); !errors.Is(err, ErrInvalid) || errors.Is(err, ErrNewer) != isNewer {
+			t.Errorf("%q: %v", start, err)
+		}
 	}
-	if _, err := roundTrip(struct{ New int }{}, nil, &Body{}, func(io.Reader) {}); !errors.Is(err, ErrInvalid) {
-		t.Errorf("unknown field: %v", err)
+	for head, isNewer := range map[string]bool{
+		`{"New":1}`:                       true,
+		`{"Tables":[{"New":1}]}`:          true,
+		`{"Tables":1}`:                    false,
+		`{"Tables":[{"Name":"no/name"}]}`: false,
+	} {
+		_, err := roundTrip(json.RawMessage(head), nil, &Body{}, func(io.Reader) {})
+		if !errors.Is(err, ErrInvalid) || errors.Is(err, ErrNewer) != isNewer {
+			t.Errorf("%s: %v", head, err)
+		}
 	}
 }

@@ -15,8 +15,6 @@ const (
 
 	bufferSize = 64 << 10
 	numberLen  = 4 // of the length and of the checksum of a frame
-
-	blockCountLen = 2 // of the number of entries with which a block of package packed begins
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -31,23 +29,23 @@ func frameSum(start, payload []byte) uint32 {
 type Appendix func(emit func(part []byte))
 
 // Write writes a whole snapshot. It needs little memory, whatever the size of the appendix and the body. appendix may be nil.
+// After an error, which may be ErrCorruptMemory, the caller must discard the output.
 func Write(out io.Writer, head any, appendix Appendix, body *Body) error {
 	if appendix == nil {
 		appendix = func(func([]byte)) {}
 	}
 	w := NewWriter(out)
 	w.head(wire.JSON(head), appendix)
-	for block := range body.Blocks() {
-		if err := w.frame(encodeLength(len(block)), block); err != nil {
-			return err
-		}
+	if err := body.Emit(w.block); err != nil {
+		return err
 	}
 	return w.Flush()
 }
 
 // A Writer writes the frames of a snapshot. After an error it discards everything, and Flush returns that error.
 type Writer struct {
-	out *bufio.Writer
+	out    *bufio.Writer
+	number [numberLen]byte // spares each frame two allocations
 }
 
 // NewWriter starts a snapshot.
@@ -70,10 +68,15 @@ func encodeLength(length int) []byte {
 	return binary.LittleEndian.AppendUint32(nil, uint32(length))
 }
 
+// block writes a frame of format 1.
+func (w *Writer) block(payload []byte) error {
+	return w.frame(binary.LittleEndian.AppendUint32(w.number[:0], uint32(len(payload))), payload)
+}
+
 func (w *Writer) frame(start, payload []byte) error {
 	w.out.Write(start)
 	w.out.Write(payload)
-	_, err := w.out.Write(binary.LittleEndian.AppendUint32(nil, frameSum(start, payload)))
+	_, err := w.out.Write(binary.LittleEndian.AppendUint32(w.number[:0], frameSum(start, payload)))
 	return err
 }
 

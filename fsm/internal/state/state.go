@@ -18,8 +18,9 @@ type State struct {
 	Index  uint64 // of the last entry applied
 	Term   uint64 // of that entry
 	tables map[string]*table.Table
-	size   int64 // see Size
-	tail   *Tail // nil if all entries of the log are known to be committed
+	size   int64  // see Size
+	tail   *Tail  // nil if all entries of the log are known to be committed
+	alarm  *Alarm // nil unless a state machine has published the State
 }
 
 // New returns a State without an uncommitted tail. tables must not be nil, and the caller must not change it afterwards.
