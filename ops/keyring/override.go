@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"slices"
+	"syscall"
 
 	"postraft/cluster"
 	"postraft/cluster/trust"
@@ -68,15 +69,22 @@ func (r *Ring) readOverride() (override, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return override{}, nil
 	}
+	if errors.Is(err, syscall.EIO) {
+		return override{}, r.damagedStateError(err)
+	}
 	if err != nil {
 		return override{}, fmt.Errorf("read the state of the keyring: %w", err)
 	}
 	var saved override
 	if err := json.Unmarshal(text, &saved); err != nil {
-		return override{}, fmt.Errorf("%s is damaged: %w; make sure that %s starts with the secret in use, and delete it",
-			r.StateFile, err, r.File)
+		return override{}, r.damagedStateError(err)
 	}
 	return saved, nil
+}
+
+func (r *Ring) damagedStateError(cause error) error {
+	return fmt.Errorf("%s is damaged: %w; make sure that the secret file %s starts with the secret in use, and then delete %s",
+		r.StateFile, cause, r.File, r.StateFile)
 }
 
 // writeOverride atomically replaces StateFile, or removes it if nothing is overridden.

@@ -57,3 +57,15 @@ func TestRing_Load(t *testing.T) {
 		})
 	}
 }
+
+// TestRing_DamagedState ensures that the advice names the file to delete, so that nobody deletes the secret file.
+func TestRing_DamagedState(t *testing.T) {
+	dir := t.TempDir()
+	ring := &Ring{File: filepath.Join(dir, "secret"), StateFile: filepath.Join(dir, "keyring")}
+	if err := os.WriteFile(ring.StateFile, []byte("{"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if err := ring.CheckState(); err == nil || !strings.HasSuffix(err.Error(), "delete "+ring.StateFile) {
+		t.Errorf("got %v", err)
+	}
+}
