@@ -1,6 +1,6 @@
 package cluster
 
-// This file tells the operator about a damaged data directory: what to do if the node cannot repair itself, and that it has done so.
+// This file tells the operator about damaged data: what to do if the node cannot repair itself, and that it has done so.
 
 import (
 	"fmt"
@@ -40,5 +40,19 @@ func (n *Node) repairWarnings() []Condition {
 		Text: fmt.Sprintf("at %s this node set its damaged data aside, to repair it from the other nodes: %s",
 			repair.Time.Local().Format(time.DateTime), repair.Damage),
 		Advice: "check the disk; this warning ends after a day, or when you delete " + repair.KeptIn,
+	}}
+}
+
+// corruptionWarnings reports that a bit has flipped in the tables in memory. The node does not restart by itself, because a fault in that
+// check would stop all nodes at once.
+func (n *Node) corruptionWarnings() []Condition {
+	err := n.fsm.Corruption()
+	if err == nil {
+		return nil
+	}
+	return []Condition{{
+		Text:          fmt.Sprintf("%v, so lookups may be wrong; the previous snapshots and backups are kept", err),
+		Advice:        "have this host's memory tested; to load the tables from disk again, run now: systemctl restart postraft",
+		MayAffectMail: true,
 	}}
 }

@@ -6,6 +6,8 @@ package cluster_test
 //  2. After a refusal, the advice in the message leads to a node with every acknowledged write. If no other node has the tables, the
 //     saved state is complete, or says that it is not.
 //  3. No lookup of an acknowledged key is answered with "not found".
+//  4. The rescued state of a single node has every entry of its standby copy, and no revoked token.
+//  5. A read error that ends has cost no write.
 
 import (
 	"errors"
@@ -20,6 +22,7 @@ import (
 
 	"postraft/cluster"
 	"postraft/cluster/clustertest"
+	"postraft/cluster/internal/disktest"
 	"postraft/cluster/store"
 	"postraft/dict/testkit"
 )
@@ -136,19 +139,32 @@ func dataFiles() []string {
 	return []string{"applied", "cluster", "id", "peers", "pledge", "ready", "stable.db", "wal/*", "snapshots/*/meta.json", "snapshots/*/state.bin"}
 }
 
-// apply damages a random file that matches the pattern. A single node has no file "peers".
-func (d fileDamage) apply(t *testing.T, dataDir string) {
+// unreadable is the kind of damage with which reading a file fails.
+const unreadable testkit.Damage = "unreadable"
+
+func damageKinds() []testkit.Damage {
+	return append(testkit.Damages(), unreadable)
+}
+
+// apply damages a random file that matches the pattern. It returns a function that ends the damage, or nil if that is permanent.
+func (d fileDamage) apply(t *testing.T, dataDir string) (end func()) {
 	paths, _ := filepath.Glob(filepath.Join(dataDir, d.pattern))
-	if len(paths) > 0 {
-		d.kind.Apply(t, paths[d.random.IntN(len(paths))], d.random)
+	if len(paths) == 0 {
+		return nil // A single node has no file "peers".
 	}
+	path := paths[d.random.IntN(len(paths))]
+	if d.kind == unreadable {
+		return disktest.FailReads(t, path)
+	}
+	d.kind.Apply(t, path, d.random)
+	return nil
 }
 
 // forEachDamage runs a test on a new cluster for each file and each kind of damage. The name of the subtest is its seed.
 func forEachDamage(t *testing.T, voters int, test func(c *usedCluster, damage fileDamage)) {
 	for round := range testkit.Size(1, 10) {
 		for _, pattern := range dataFiles() {
-			for _, kind := range testkit.Damages() {
+			for _, kind := range damageKinds() {
 				t.Run(fmt.Sprint(strings.ReplaceAll(pattern, "/*", ""), " ", kind, " ", round), func(t *testing.T) {
 					random := rand.New(rand.NewPCG(uint64(crc32.ChecksumIEEE([]byte(t.Name()))), 0))
 					testkit.Simulate(t, func(t *testing.T) {
@@ -186,11 +202,15 @@ func TestDamage_CoversAllFiles(t *testing.T) {
 func TestDamage_OneVoter(t *testing.T) {
 	forEachDamage(t, 1, func(c *usedCluster, damage fileDamage) {
 		n := c.Nodes[0]
-		n.Kill()
-		damage.apply(c.t, n.Config.DataDir)
+		onStandby := c.stopWithStandby(n)
+		endDamage := damage.apply(c.t, n.Config.DataDir)
 		if c.start(n) != nil {
-			c.wantTruthfulSalvage(n)
-			return
+			c.wantRescued(n, onStandby)
+			if endDamage == nil {
+				return
+			}
+			endDamage()
+			n.Start()
 		}
 		c.wantAllKeys(n)
 		c.write(n)

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"fmt"
 	"math/rand/v2"
 	"sync"
 	"sync/atomic"
@@ -11,6 +10,7 @@ import (
 	"postraft/cluster/internal/freshness"
 	"postraft/cluster/store"
 	"postraft/dict/wait"
+	"postraft/fsm"
 )
 
 // A lookupGuard keeps the view of a node (package freshness) up to date with the clock, with raft and with the leader's notices.
@@ -22,17 +22,25 @@ type lookupGuard struct {
 
 	expectsLeader atomic.Bool // this node has started, and the others have a leader that has not reached it yet (moved.go)
 
+	saveDivergedOnce func() error // calls saveDiverged (discard.go); the leader repeats its request while that runs
+
 	mu        sync.Mutex         // guards the fields below, and is held while view is replaced
 	run       uint64             // random number of this run of the node; see freshness.Statement
 	provedBy  string             // server id of the present leader, once that leader has sent a proof; else empty
 	toCompare consensus.Position // the newest entry that was applied before raft started, or while provedBy was set
 	ahead     time.Duration      // the agreed time minus this node's clock; 0 before the first notice
 	hearsay   leaderHearsay      // see presumedLeader
+
+	// ownTables are the tables without the entries of any leader that has yet to send a proof. Such a leader may have another history,
+	// and Raft applies its entries before that is known.
+	ownTables *fsm.State
 }
 
 // newLookupGuard must be called before raft is started.
 func newLookupGuard(r *raftNode) *lookupGuard {
 	g := &lookupGuard{nodeBase: r.nodeBase, raft: r, run: rand.Uint64() | 1, toCompare: r.lastApplied(), received: make(chan struct{})}
+	g.ownTables = r.fsm.State()
+	g.saveDivergedOnce = sync.OnceValue(g.saveDiverged)
 	tables := freshness.Incomplete
 	if r.disk.Dir.Has(store.ReadyMark) {
 		tables = freshness.Received
@@ -85,6 +93,9 @@ func (g *lookupGuard) tick() {
 	leader := g.raft.leaderID()
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	if g.provedBy != "" {
+		g.ownTables = g.raft.fsm.State() // If the leader has just changed, raft is waiting for this call, and has none of its entries yet.
+	}
 	if leader != "" && leader == g.provedBy {
 		g.toCompare = applied
 	} else {
@@ -139,14 +150,4 @@ func (g *lookupGuard) setWrong() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.view.Store(new(g.view.Load().AfterDivergence()))
-}
-
-// discardAndRestart stops the node because its tables are wrong. When it is opened again, it gets them from the cluster.
-func (g *lookupGuard) discardAndRestart(reason string) error {
-	g.setWrong()
-	if err := store.Dir(g.cfg.DataDir).Discard(reason); err != nil {
-		return err
-	}
-	g.fail(fmt.Errorf("%s: %w", reason, ErrRestart))
-	return nil
 }

@@ -183,7 +183,7 @@ func (n *Node) askForProof() error {
 		return err
 	}
 	if len(wrong) > 0 { // only from a leader of version 1.0; later ones send askDiscard
-		return n.lookups.discardAndRestart(string(wrong))
+		return n.lookups.discardDiverged(string(wrong))
 	}
 	if err = n.Barrier(ctx); err == nil {
 		n.lookups.addProof(leader, said.Run, freshness.Proof{Clock: said.Clock, Commit: n.fsm.State().Index})

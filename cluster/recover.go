@@ -130,7 +130,7 @@ func (r *Recovery) config() *raft.Config {
 // during Run, the directory belongs either to the old cluster or to the new one.
 func (r *Recovery) Run() ([]fsm.TableInfo, error) {
 	noLog := slog.New(slog.DiscardHandler)
-	if err := disk.RemoveObsolete(r.report, noLog); err != nil {
+	if err := disk.RemoveObsolete(r.dir, r.report.Obsolete, noLog); err != nil {
 		return nil, err
 	}
 	stores, err := store.Open(string(r.dir), store.Options{}, hclog.NewNullLogger(), noLog)

@@ -63,7 +63,7 @@ func (n *Node) serveRequest(ctx context.Context, from string, kind byte, payload
 		if from != n.raft.leaderID() || from == n.id {
 			return nil, fmt.Errorf("%w: %s is not the leader", ErrRefused, nameOf(from))
 		}
-		return nil, n.lookups.discardAndRestart(string(payload))
+		return nil, n.lookups.discardDiverged(string(payload))
 	}
 	if handle := n.cfg.Handlers[Topic(kind)]; handle != nil {
 		return handle(ctx, from, payload)

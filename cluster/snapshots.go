@@ -13,13 +13,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"strconv"
 	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
 
+	"postraft/cluster/internal/disk"
+	"postraft/cluster/internal/inspect"
 	"postraft/cluster/internal/snapdir"
 	"postraft/cluster/store"
 	"postraft/dict/wait"
@@ -109,7 +110,7 @@ func (r *raftNode) keepSnapshotReadable() {
 	}
 }
 
-// replaceSnapshot takes a new snapshot, and only then deletes the damaged ones.
+// replaceSnapshot takes a new snapshot, and only then removes the damaged ones.
 func (r *raftNode) replaceSnapshot() error {
 	previous, err := snapdir.List(r.disk.Dir)
 	if err != nil {
@@ -118,13 +119,9 @@ func (r *raftNode) replaceSnapshot() error {
 	if err := r.await(r.ctx, r.Snapshot()); err != nil {
 		return err
 	}
+	var damaged []inspect.ObsoleteFile
 	for _, snapshot := range previous {
-		if _, err := snapshot.Verify(); !errors.Is(err, store.ErrDamaged) {
-			continue
-		}
-		if err := os.RemoveAll(snapshot.Path); err != nil {
-			return err
-		}
+		damaged = append(damaged, inspect.CheckSuperseded(snapshot)...)
 	}
-	return nil
+	return disk.RemoveObsolete(r.disk.Dir, damaged, r.logger)
 }

@@ -71,6 +71,9 @@ type Status struct {
 	// ClockOffset is how far the clock of the host is ahead of the time on which the voters agree.
 	ClockOffset time.Duration `json:"-"`
 
+	// DivergedFiles are the snapshot files in which this node has saved tables that differed from the cluster's, the oldest first.
+	DivergedFiles []string `json:"-"`
+
 	Started   time.Time         `json:"-"`
 	Discarded string            `json:"-"` // why the node discarded its data at the start; empty if it did not
 	Rejoins   bool              `json:"-"` // the node has discarded its data, and waits for its old cluster
@@ -110,6 +113,7 @@ func (n *Node) Status() Status {
 	s.Refusal = n.survey.activeRefusal()
 	s.Waiting = n.describeWaiting()
 	s.Notes = n.notes()
+	s.DivergedFiles = n.disk.DivergedFiles()
 	s.FailingDisks = n.report.Load().FailingDisks
 	for _, condition := range s.Conditions {
 		s.Warnings = append(s.Warnings, condition.String())

@@ -16,8 +16,9 @@ type Condition struct {
 	Text   string // the facts
 	Advice string // what an operator should do; may be empty
 
-	DefersMail  bool // lookups fail, also for known mail
-	NeedsLeader bool // it ends by itself when the node follows a leader again
+	DefersMail    bool // lookups fail, also for known mail
+	MayAffectMail bool // lookups may get wrong answers
+	NeedsLeader   bool // it ends by itself when the node follows a leader again
 }
 
 // String returns the text with its advice.
@@ -31,6 +32,7 @@ func (c Condition) String() string {
 // conditions returns what this node has found wrong with the cluster and with its own configuration.
 func (n *Node) conditions() []Condition {
 	return slices.Concat(
+		n.corruptionWarnings(),
 		n.lagWarnings(),
 		n.repairWarnings(),
 		n.ruleWarnings(),

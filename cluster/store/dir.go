@@ -12,9 +12,10 @@ import (
 	"slices"
 	"strings"
 
-	"postraft/dict/private"
-
 	"github.com/hashicorp/raft"
+
+	"postraft/cluster/internal/diskread"
+	"postraft/dict/private"
 )
 
 // A Dir is the data directory of a node.
@@ -25,7 +26,7 @@ const (
 	LogDir        = "wal"
 	SnapshotDir   = "snapshots"
 	VoteFile      = "stable.db" // raft's term and vote
-	watermarkFile = "applied"
+	WatermarkFile = "applied"
 )
 
 // Files and directories in a Dir, beside those of the Stores.
@@ -46,7 +47,7 @@ const (
 
 // StateFiles returns the files and directories that belong to one server ID, in the order in which a reset moves them away.
 func StateFiles() []string {
-	return []string{LeftMark, ReadyMark, watermarkFile, PledgeFile, ClusterFile, SnapshotDir, LogDir, VoteFile, RecoveredID, IDFile}
+	return []string{LeftMark, ReadyMark, WatermarkFile, PledgeFile, ClusterFile, SnapshotDir, LogDir, VoteFile, RecoveredID, IDFile}
 }
 
 // Path returns the path of a file.
@@ -63,9 +64,9 @@ func (d Dir) Write(file, text string) error {
 	return private.WriteFile(d.Path(file), []byte(text+"\n"))
 }
 
-// Read returns the text of a file, "" if it does not exist.
+// Read returns the text of a file, "" if it does not exist. The error wraps ErrDamaged if the file stays unreadable.
 func (d Dir) Read(file string) (string, error) {
-	b, err := os.ReadFile(d.Path(file))
+	b, err := diskread.Retry(os.ReadFile, d.Path(file))
 	if errors.Is(err, fs.ErrNotExist) {
 		return "", nil
 	}

@@ -12,11 +12,13 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"postraft/cluster/internal/diskread"
 	"postraft/dict/wait"
 )
 
-// ErrDamaged says that data on disk is not what was written there. Trying again does not help.
-var ErrDamaged = errors.New("damaged")
+// ErrDamaged says that data on disk is not what was written there, or cannot be read. Trying again may help only in the second
+// case, in which the error also wraps syscall.EIO.
+var ErrDamaged = diskread.ErrDamaged
 
 var errClosed = errors.New("store is closed")
 
@@ -75,11 +77,9 @@ func (d *Disk) Health() Health {
 func (d *Disk) retry(what string, write func() error) error {
 	for pause := 50 * time.Millisecond; ; pause = min(2*pause, time.Second) {
 		began := time.Now()
-		d.mu.Lock()
-		d.busy[&began] = struct{}{}
-		d.mu.Unlock()
-		err := write()
-		if d.recordWrite(&began, what, err); !isDiskError(err) {
+		err := d.watch(write)
+		d.recordWrite(began, what, err)
+		if !isDiskError(err) {
 			return err
 		}
 		if !wait.Sleep(d.ctx, pause) {
@@ -88,12 +88,26 @@ func (d *Disk) retry(what string, write func() error) error {
 	}
 }
 
+// watch calls write, and lets Health report for how long it has been running.
+func (d *Disk) watch(write func() error) error {
+	began := time.Now()
+	d.mu.Lock()
+	d.busy[&began] = struct{}{}
+	d.mu.Unlock()
+
+	err := write()
+
+	d.mu.Lock()
+	delete(d.busy, &began)
+	d.mu.Unlock()
+	return err
+}
+
 // recordWrite takes the result of a write for Health, and logs when writes begin to fail, and when they succeed again.
-func (d *Disk) recordWrite(began *time.Time, what string, err error) {
-	took := time.Since(*began)
+func (d *Disk) recordWrite(began time.Time, what string, err error) {
+	took := time.Since(began)
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	delete(d.busy, began)
 	h := &d.health
 	if took >= h.Slowest || time.Since(d.slowAt) >= SlowestWindow {
 		h.Slowest, d.slowAt = took, time.Now()

@@ -57,7 +57,7 @@ func (s *Snapshots) Create(version raft.SnapshotVersion, index, term uint64, con
 
 // end notes the result of a snapshot, and returns it. It deletes a failed one. id is the snapshot's ID, or a pattern for it.
 func (s *Snapshots) end(id string, err error) error {
-	s.Disk.recordWrite(new(time.Now()), "save snapshot", err)
+	s.Disk.recordWrite(time.Now(), "save snapshot", err)
 	if err != nil {
 		removeUnfinished(s.dir, id)
 	}

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"io"
 	"io/fs"
 	"log/slog"
 	"os"
@@ -20,6 +21,8 @@ import (
 	boltdb "github.com/hashicorp/raft-boltdb/v2"
 	"go.etcd.io/bbolt"
 	berrors "go.etcd.io/bbolt/errors"
+
+	"postraft/cluster/internal/diskread"
 )
 
 // ErrInUse says that another process has the stores open.
@@ -63,7 +66,7 @@ func Open(dir string, opts Options, logger hclog.Logger, events *slog.Logger) (s
 	}
 	s.closers = append(s.closers, db.Close)
 	s.Stable = &stable{StableStore: db, disk: s.Disk, fault: opts.TermFault}
-	s.Watermark, err = openWatermark(filepath.Join(dir, watermarkFile))
+	s.Watermark, err = openWatermark(filepath.Join(dir, WatermarkFile), s.Disk)
 	if err != nil {
 		return s, err
 	}
@@ -102,24 +105,33 @@ const openTimeout = 2 * time.Second
 // The file contains the index and its CRC-32. It is written without a sync. If the process crashes, nothing is lost. If the
 // machine crashes, the watermark may be too low. It is never too high, because an entry is on disk before it is applied.
 type Watermark struct {
-	f     *os.File
+	f     writableFile
+	disk  *Disk
 	mu    sync.Mutex // held by Raise
 	index uint64
 }
 
-func openWatermark(path string) (*Watermark, error) {
+// A writableFile is an *os.File, except in tests.
+type writableFile interface {
+	io.WriterAt
+	io.Closer
+	Sync() error
+}
+
+func openWatermark(path string, disk *Disk) (*Watermark, error) {
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
 		return nil, fmt.Errorf("open watermark: %w", err)
 	}
 	content := make([]byte, watermarkSize)
 	n, _ := f.ReadAt(content, 0) // A watermark that is too low is safe.
-	return &Watermark{f: f, index: decodeWatermark(content[:n])}, nil
+	return &Watermark{f: f, disk: disk, index: decodeWatermark(content[:n])}, nil
 }
 
-// ReadWatermark returns the watermark without opening the stores. It is 0 if the file is missing or damaged.
+// ReadWatermark returns the watermark without opening the stores. It is 0 if the file is missing or invalid. The error wraps
+// ErrDamaged if the file stays unreadable.
 func (d Dir) ReadWatermark() (uint64, error) {
-	content, err := os.ReadFile(d.Path(watermarkFile))
+	content, err := diskread.Retry(os.ReadFile, d.Path(WatermarkFile))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return 0, err
 	}
@@ -148,7 +160,13 @@ func (w *Watermark) Raise(index uint64) error {
 	}
 	b := binary.LittleEndian.AppendUint64(nil, index)
 	b = binary.LittleEndian.AppendUint32(b, crc32.ChecksumIEEE(b))
-	if _, err := w.f.WriteAt(b, 0); err != nil {
+	// While this write hangs, the node applies no entries, so it must not lead. A failure is harmless, and a success without a sync says
+	// nothing about the disk, so the result is not recorded.
+	err := w.disk.watch(func() error {
+		_, err := w.f.WriteAt(b, 0)
+		return err
+	})
+	if err != nil {
 		return fmt.Errorf("write watermark: %w", err)
 	}
 	w.index = index

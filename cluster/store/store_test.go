@@ -49,7 +49,7 @@ func TestOpen_Leftovers(t *testing.T) {
 // TestWatermark ensures that the highest index survives, and that a damaged file counts as 0, never as a higher index.
 func TestWatermark(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "applied")
-	w, err := openWatermark(path)
+	w, err := openWatermark(path, newDisk("", nil))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -68,7 +68,7 @@ func TestWatermark(t *testing.T) {
 		if err := os.WriteFile(path, content, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		w, err := openWatermark(path)
+		w, err := openWatermark(path, newDisk("", nil))
 		if err != nil {
 			t.Fatal(err)
 		}

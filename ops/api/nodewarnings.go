@@ -45,6 +45,9 @@ func nodeWarnings(status cluster.Status) []Warning {
 // conditionWarning returns the warning for a condition that a lower package has found.
 func conditionWarning(kind WarningKind, condition cluster.Condition) Warning {
 	warning := Warning{Kind: kind, Text: condition.Text, Advice: condition.Advice, Impact: ImpactNone}
+	if condition.MayAffectMail {
+		warning.Impact = ImpactUnknown
+	}
 	if condition.DefersMail {
 		warning.Impact = ImpactDeferred
 	}
@@ -103,13 +106,30 @@ func storageWarnings(status cluster.Status) []Warning {
 	if status.Disk != nil {
 		warnings = append(warnings, newWarning(WarnDisk, "%v", status.Disk))
 	}
+	return append(warnings, discardWarnings(status)...)
+}
+
+// discardWarnings reports that the node has discarded its tables by itself. That lasts for a day, and for as long as a file with those
+// tables awaits the operator.
+func discardWarnings(status cluster.Status) []Warning {
+	var facts []string
 	discardedByItself := status.Discarded != "" && !strings.HasPrefix(status.Discarded, ResetMarkPrefix)
 	if discardedByItself && time.Since(status.Started) < discardWarningPeriod {
-		warnings = append(warnings, newWarning(WarnDiscarded,
-			"at %s this node discarded its data to fetch all tables from the cluster again: %s",
+		facts = append(facts, fmt.Sprintf("at %s this node discarded its data to fetch all tables from the cluster again: %s",
 			status.Started.Format(time.DateTime), status.Discarded))
 	}
-	return warnings
+	advice := "check whether recent changes are missing, and keep the agent's log; " +
+		"this warning ends after a day, or when you run: systemctl restart postraft"
+	if files := status.DivergedFiles; len(files) > 0 {
+		facts = append(facts, "the cluster may have lost changes that only this node had, whose previous tables are saved in "+
+			strings.Join(files, ", "))
+		advice = "compare them with: postraft snapshot restore --dry-run " + files[len(files)-1] +
+			"; restore what is missing; to end this warning, move the file away and run: systemctl restart postraft"
+	}
+	if len(facts) == 0 {
+		return nil
+	}
+	return []Warning{{Kind: WarnDiscarded, Text: strings.Join(facts, "; "), Advice: advice, Impact: ImpactUnknown}}
 }
 
 // memberWarnings reports members that are faulty or down.

@@ -50,6 +50,8 @@ type Disk struct {
 	cfg       Config
 	lock      *inspect.Lock
 	clusterID atomic.Pointer[string] // never nil
+
+	divergedAtStart []string // names of files; see diverged.go
 }
 
 // Open opens a data directory, and creates it if necessary. The caller must call Close. The error is peer.ErrRefused if the node
@@ -90,6 +92,7 @@ func (d *Disk) open() (err error) {
 		return err
 	}
 	d.Tables = tables
+	d.divergedAtStart = listDiverged(cfg.Dir)
 	d.LastRepair, err = lastRepair(cfg.Dir)
 	if err != nil {
 		return err

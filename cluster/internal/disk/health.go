@@ -19,7 +19,7 @@ const (
 	minStuckTime = 1500 * time.Millisecond
 )
 
-// Health returns the state of the writes to raft's log and votes.
+// Health returns the state of the writes to raft's log, its votes and the watermark.
 func (d *Disk) Health() store.Health {
 	return d.Stores.Disk.Health()
 }

@@ -4,7 +4,7 @@ package disk
 //
 //	Finding                                        Action
 //	intact, or only the last write is torn         start
-//	only redundant files are damaged               delete those, and start
+//	only redundant files are damaged               remove those, and start
 //	damaged, and the leader agrees to a repair     set the data aside, and start as a new node
 //	damaged otherwise                              stop, and change nothing
 //
@@ -19,6 +19,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"postraft/cluster/internal/diskread"
 	"postraft/cluster/internal/event"
 	"postraft/cluster/internal/inspect"
 	"postraft/cluster/store"
@@ -26,6 +27,9 @@ import (
 	"postraft/dict/private"
 	"postraft/fsm"
 )
+
+// unreadablePrefixLayout is for time.Format. The result precedes the name of an unreadable file that was moved aside.
+const unreadablePrefixLayout = "unreadable-20060102T150405Z."
 
 // finishReset carries out a reset or a repair that was decided before this start. It returns the reason for a reset, or "".
 func finishReset(cfg Config) (reason string, err error) {
@@ -74,19 +78,17 @@ func inspectOrRepair(cfg Config, options fsm.Options) (tables *fsm.FSM, snapshot
 	if report.IsTorn {
 		cfg.Logger.Info("the log ends with an incomplete write, which is discarded", "last_intact", report.Last.Index)
 	}
-	if err := RemoveObsolete(report, cfg.Logger); err != nil {
+	if err := RemoveObsolete(cfg.Dir, report.Obsolete, cfg.Logger); err != nil {
 		return nil, 0, err
 	}
 	return tables, report.SnapshotIndex, nil
 }
 
-// RemoveObsolete deletes the files that an inspection without damage has found to be obsolete.
-func RemoveObsolete(report *inspect.Report, logger *slog.Logger) error {
-	for _, file := range report.Obsolete {
-		if file.Damage != nil {
-			logger.Warn("deleting a damaged file, whose content is intact in other files; check the disk", "err", file.Damage)
-		}
-		if err := os.RemoveAll(file.Path); err != nil {
+// RemoveObsolete removes files that the node does not need. It deletes them, unless they are unreadable: a read error may end, and
+// the file may then be the last good copy on a failing disk.
+func RemoveObsolete(dir store.Dir, files []inspect.ObsoleteFile, logger *slog.Logger) error {
+	for _, file := range files {
+		if err := removeFile(dir, file, logger); err != nil {
 			return err
 		}
 		if err := private.SyncDir(filepath.Dir(file.Path)); err != nil {
@@ -96,11 +98,24 @@ func RemoveObsolete(report *inspect.Report, logger *slog.Logger) error {
 	return nil
 }
 
+func removeFile(dir store.Dir, file inspect.ObsoleteFile, logger *slog.Logger) error {
+	if errors.Is(file.Damage, diskread.ErrUnreadable) {
+		keptAs := dir.Path(time.Now().UTC().Format(unreadablePrefixLayout) + filepath.Base(file.Path))
+		logger.Warn("moving an unreadable file aside, which this node does not need; check the disk", "err", file.Damage, "kept_as", keptAs)
+		return os.Rename(file.Path, keptAs)
+	}
+	if file.Damage != nil {
+		logger.Warn("deleting a damaged file, whose content is intact in other files; check the disk", "err", file.Damage)
+	}
+	return os.RemoveAll(file.Path)
+}
+
 // repair sets the damaged data aside if that is safe. Otherwise it changes nothing, and its error wraps store.ErrDamaged.
 func repair(cfg Config, report *inspect.Report) error {
 	if err := obtainConsent(cfg, report); err != nil {
 		return fmt.Errorf("%w; it cannot be repaired automatically: %v; nothing was changed", report.Damage, err)
 	}
+	cfg.Logger.Error("the data directory is damaged", "err", report.Damage)
 	target, err := beginSetAside(cfg.Dir)
 	if err != nil {
 		return err
@@ -124,6 +139,5 @@ func obtainConsent(cfg Config, report *inspect.Report) error {
 	if previous.IsRecent() {
 		return fmt.Errorf("it was already repaired at %s, so the disk is probably failing", previous.Time.Local().Format(time.DateTime))
 	}
-	cfg.Logger.Error("the data directory is damaged", "err", report.Damage)
 	return cfg.RequestRepair(report.ServerID)
 }

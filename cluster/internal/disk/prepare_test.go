@@ -4,10 +4,12 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
 	"postraft/cluster/internal/disk"
+	"postraft/cluster/internal/disktest"
 	"postraft/cluster/store"
 	"postraft/dict/testkit"
 )
@@ -100,4 +102,39 @@ func TestOpen_ResetKeepsDamagedData(t *testing.T) {
 	}
 	must(t, cfg.Dir.SetReady())
 	wantKeptLogs(t, cfg.Dir, 1)
+}
+
+// TestOpen_KeepsUnreadableFile ensures that a redundant file with a read error is moved aside instead of deleted.
+func TestOpen_KeepsUnreadableFile(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		cfg := newConfig(t)
+		d := mustOpen(t, cfg)
+		storeCreations(t, d, "t")
+		must(t, d.Close())
+		disktest.FailReads(t, cfg.Dir.Path(store.WatermarkFile))
+
+		must(t, mustOpen(t, cfg).Watermark.Raise(1))
+		if kept, _ := filepath.Glob(cfg.Dir.Path("unreadable-*.applied")); len(kept) != 1 {
+			t.Errorf("kept files: %q", kept)
+		}
+	})
+}
+
+// TestDisk_SaveDiverged ensures that saved tables replace no earlier ones, outlast a reset, and cannot fill the disk.
+func TestDisk_SaveDiverged(t *testing.T) {
+	cfg := newConfig(t)
+	d := mustOpen(t, cfg)
+	var saved []string
+	for range 7 {
+		if path, err := d.SaveDiverged(d.Tables.State(), "test"); err == nil {
+			saved = append(saved, path)
+		}
+	}
+	must(t, d.Close())
+	must(t, cfg.Dir.Discard("diverged"))
+	d = mustOpen(t, cfg)
+	must(t, cfg.Dir.SetReady())
+	if got := d.DivergedFiles(); len(saved) != 5 || !slices.Equal(got, saved) {
+		t.Errorf("saved %q, and found %q", saved, got)
+	}
 }

@@ -56,7 +56,7 @@ func lastRepair(dir store.Dir) (Repair, error) {
 		}
 		damage, err := kept.Read(repairFile)
 		if err != nil {
-			return Repair{}, err
+			damage = err.Error() // The description is not worth a failed start.
 		}
 		return Repair{Time: repairedAt, Damage: damage, KeptIn: string(kept)}, nil
 	}
@@ -98,7 +98,7 @@ func finishSetAside(cfg Config) error {
 		return err
 	}
 
-	keptIn := unusedDamagedDir(cfg.Dir)
+	keptIn := unusedPath(cfg.Dir, damagedDirLayout)
 	if err := os.Rename(string(target), keptIn); err != nil {
 		return fmt.Errorf("set the damaged data aside: %w", err)
 	}
@@ -106,11 +106,11 @@ func finishSetAside(cfg Config) error {
 	return private.SyncDir(string(cfg.Dir))
 }
 
-// unusedDamagedDir returns the path for the current second, or for the next one that is free.
-func unusedDamagedDir(dir store.Dir) string {
+// unusedPath returns the path whose name is the current second in a layout of time.Format, or the next second that is free.
+func unusedPath(dir store.Dir, layout string) string {
 	at := time.Now().UTC()
-	for dir.Has(at.Format(damagedDirLayout)) {
+	for dir.Has(at.Format(layout)) {
 		at = at.Add(time.Second)
 	}
-	return dir.Path(at.Format(damagedDirLayout))
+	return dir.Path(at.Format(layout))
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"postraft/cluster/internal/diskread"
 	"postraft/cluster/internal/votefile"
 	"postraft/cluster/store"
 	"postraft/cluster/trust"
@@ -34,9 +35,12 @@ func readVotes(dir store.Dir, logTerm uint64) (voteFindings, error) {
 		return voteFindings{damage: fmt.Errorf("the vote file %s is %w: %s", path, store.ErrDamaged, reason)}
 	}
 
-	content, err := os.ReadFile(path)
+	content, err := diskread.Retry(os.ReadFile, path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return damaged("it is missing"), nil
+	}
+	if errors.Is(err, diskread.ErrUnreadable) {
+		return voteFindings{damage: err}, nil
 	}
 	if err != nil {
 		return voteFindings{}, err
@@ -58,8 +62,12 @@ func (v voteFindings) mayHaveVoted() bool {
 
 // identityFiles returns the files that a node without any log entries creates again if its vote file is invalid. A full disk or a crash
 // during the first start leaves such a file. The ID is listed first, so that a crash cannot leave the old ID beside a new vote file.
-func identityFiles(dir store.Dir) []ObsoleteFile {
-	return []ObsoleteFile{{Path: dir.Path(store.IDFile)}, {Path: dir.Path(store.VoteFile)}}
+func identityFiles(dir store.Dir, votes voteFindings) []ObsoleteFile {
+	voteFile := ObsoleteFile{Path: dir.Path(store.VoteFile)}
+	if errors.Is(votes.damage, diskread.ErrUnreadable) {
+		voteFile.Damage = votes.damage
+	}
+	return []ObsoleteFile{{Path: dir.Path(store.IDFile)}, voteFile}
 }
 
 // idFindings describes the node's server ID, which has the form NAME/RANDOM.
@@ -72,6 +80,9 @@ type idFindings struct {
 func readServerID(dir store.Dir, servers []raft.Server) (idFindings, error) {
 	// "postraft recover" stores a new ID in this file, then in the configuration, and last in the ID file. It may have been interrupted.
 	recovered, err := dir.Read(store.RecoveredID)
+	if errors.Is(err, diskread.ErrUnreadable) {
+		return idFindings{damage: err}, nil
+	}
 	if err != nil {
 		return idFindings{}, err
 	}

@@ -11,15 +11,18 @@
 //   - intact entries that follow the invalid one.
 //
 // The directory is damaged if an intact snapshot and the log no longer reach that far. It is also damaged if the node's ID or its
-// record of votes is lost, because the node could then vote twice in one election.
+// record of votes is lost, because the node could then vote twice in one election. A file that stays unreadable counts as lost; see
+// package diskread.
 package inspect
 
 import (
+	"errors"
 	"slices"
 
 	"github.com/hashicorp/raft"
 
 	"postraft/cluster/internal/consensus"
+	"postraft/cluster/internal/diskread"
 	"postraft/cluster/store"
 	"postraft/fsm"
 )
@@ -29,7 +32,7 @@ type Report struct {
 	// Damage says why the node must not use the directory. It wraps store.ErrDamaged, and is nil if the directory is usable.
 	Damage error
 
-	// Obsolete lists the files that must be deleted before Raft opens a usable directory. They contain nothing that the node needs.
+	// Obsolete lists the files that must be removed before Raft opens a usable directory. They contain nothing that the node needs.
 	Obsolete []ObsoleteFile
 
 	HasState bool          // false if the node has never been part of a cluster
@@ -40,6 +43,9 @@ type Report struct {
 	Watermark     uint64             // entries up to this index are committed, and later ones may be
 	Last          consensus.Position // the last entry up to which that snapshot and the log are complete
 	Reached       uint64             // the highest index that the node is known to have stored
+
+	// MayReachFurther says that a read error may hide entries after Reached.
+	MayReachFurther bool
 
 	// IsTorn says that an invalid entry follows Last. In a usable directory, it is a write that a crash has interrupted.
 	IsTorn bool
@@ -64,8 +70,27 @@ func Inspect(dir store.Dir, tables *fsm.FSM) (*Report, error) {
 	return inspect(dir, log, tables)
 }
 
+// inspect also returns a report if a read error ends the examination, for example because the snapshots cannot be listed.
 func inspect(dir store.Dir, log *raftLog, tables *fsm.FSM) (*Report, error) {
+	report, err := examineFiles(dir, log, tables)
+	if errors.Is(err, diskread.ErrUnreadable) {
+		id, _ := dir.ReadValidID() // The report has an empty ID if that file is damaged too.
+		return &Report{Damage: err, HasState: true, ServerID: id, MayReachFurther: true}, nil
+	}
+	return report, err
+}
+
+// readWatermark returns the watermark. A node can do without one, so an unreadable file is returned as obsolete.
+func readWatermark(dir store.Dir) (uint64, []ObsoleteFile, error) {
 	watermark, err := dir.ReadWatermark()
+	if errors.Is(err, diskread.ErrUnreadable) {
+		return 0, []ObsoleteFile{{Path: dir.Path(store.WatermarkFile), Damage: err}}, nil
+	}
+	return watermark, nil, err
+}
+
+func examineFiles(dir store.Dir, log *raftLog, tables *fsm.FSM) (*Report, error) {
+	watermark, obsoleteWatermark, err := readWatermark(dir)
 	if err != nil {
 		return nil, err
 	}
@@ -77,11 +102,12 @@ func inspect(dir store.Dir, log *raftLog, tables *fsm.FSM) (*Report, error) {
 	entries := log.usableAfter(base.Index)
 
 	report := &Report{
-		Obsolete:      slices.Concat(snapshots.damaged, log.obsoleteAfter(base.Index)),
-		SnapshotIndex: base.Index,
-		Watermark:     watermark,
-		Last:          consensus.Position{Index: base.Index, Term: base.Term},
-		Reached:       log.reached(max(watermark, snapshots.newestIndex)),
+		Obsolete:        slices.Concat(obsoleteWatermark, snapshots.obsolete, log.obsoleteAfter(base.Index)),
+		SnapshotIndex:   base.Index,
+		Watermark:       watermark,
+		Last:            consensus.Position{Index: base.Index, Term: base.Term},
+		Reached:         log.reached(max(watermark, snapshots.newestIndex)),
+		MayReachFurther: log.hasUnreadableEnd(),
 	}
 	if dir.Has(store.ReadyMark) {
 		report.Reached = max(report.Reached, 1) // A node that has served lookups cannot have an empty log.
@@ -100,10 +126,10 @@ func inspect(dir store.Dir, log *raftLog, tables *fsm.FSM) (*Report, error) {
 	if err != nil {
 		return nil, err
 	}
-	report.HasState = report.Reached > 0 || votes.mayHaveVoted()
+	report.HasState = report.Reached > 0 || report.MayReachFurther || votes.mayHaveVoted()
 	if !report.HasState {
 		if votes.damage != nil {
-			report.Obsolete = append(report.Obsolete, identityFiles(dir)...)
+			report.Obsolete = append(report.Obsolete, identityFiles(dir, votes)...)
 		}
 		return report, nil
 	}
@@ -117,7 +143,10 @@ func inspect(dir store.Dir, log *raftLog, tables *fsm.FSM) (*Report, error) {
 	// The tables in a snapshot can be newer than its index, because a starting node applies its own log before Raft does.
 	available := max(report.Last.Index, tables.State().Index)
 	isComplete := available >= report.Reached
+	logReadErr := log.readErrorAfter(base.Index)
 	switch {
+	case logReadErr != nil:
+		report.Damage = logReadErr
 	case snapshots.skipped != nil && (!isComplete || identity.damage != nil):
 		report.Damage = snapshots.skipped // The older snapshot and the log cannot replace it.
 	case !isComplete:

@@ -1,6 +1,7 @@
 package inspect_test
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -82,8 +83,19 @@ func damageCases() map[string]damageCase {
 			change: func(d directory) { d.remove("snapshots/2-24-*/meta.json", segment(11)) },
 			damage: "meta.json is missing", salvaged: 30, reached: 30,
 		},
+		"snapshot that was wrong before it got Raft's checksum": {
+			change: func(d directory) {
+				var content bytes.Buffer
+				d.must(fsm.WriteSnapshot(&content, fsm.New(fsm.Options{}).State(), fsm.SnapshotHeader{}))
+				content.Bytes()[content.Len()-1] ^= 1
+				sink := d.createSnapshot(30)
+				_, err := content.WriteTo(sink)
+				d.must(errors.Join(err, sink.Close()))
+			},
+			obsolete: 1, salvaged: 30, reached: 30,
+		},
 		"unreadable old snapshot": {
-			change:   func(d directory) { d.must(os.MkdirAll(d.Path("snapshots/2-5-0/meta.json"), 0o700)) },
+			change:   func(d directory) { d.must(os.MkdirAll(d.Path("snapshots/2-5-0/state.bin"), 0o700)) },
 			salvaged: 30, reached: 30,
 		},
 		"all entries missing": {
@@ -152,11 +164,11 @@ func TestSalvage(t *testing.T) {
 	}
 }
 
-// TestInspect_NotDamage ensures that neither a newer format nor a file that cannot be read is taken for damage, which would be repaired.
+// TestInspect_NotDamage ensures that neither a newer format nor a file that cannot be opened is taken for damage, which would be repaired.
 func TestInspect_NotDamage(t *testing.T) {
 	d := newDirectory(t)
 	sink := d.createSnapshot(30)
-	_, err := io.WriteString(sink, "a format of the future")
+	_, err := io.WriteString(sink, "postraft snapshot\n\x02")
 	d.must(errors.Join(err, sink.Close()))
 	if _, err := inspect.Inspect(d.Dir, fsm.New(fsm.Options{})); !errors.Is(err, fsm.ErrUnreadable) {
 		t.Errorf("newer snapshot: %v", err)
@@ -168,6 +180,19 @@ func TestInspect_NotDamage(t *testing.T) {
 		d.must(os.Symlink(filepath.Base(file), d.Path(file))) // Unlike a mode, a loop also stops root.
 		if _, err := inspect.Inspect(d.Dir, fsm.New(fsm.Options{})); err == nil || errors.Is(err, store.ErrDamaged) {
 			t.Errorf("unreadable %s: %v", file, err)
+		}
+	}
+}
+
+// TestInspect_HalfDeletedSnapshot ensures that the remains of an old snapshot are not blamed on the disk, unlike a gap in the newest one.
+func TestInspect_HalfDeletedSnapshot(t *testing.T) {
+	for pattern, isDamage := range map[string]bool{"2-12-*/meta.json": false, "2-12-*/state.bin": false, "2-12-*/*": false, "2-24-*/*": true} {
+		d := newDirectory(t)
+		d.remove("snapshots/" + pattern)
+		report, err := inspect.Inspect(d.Dir, fsm.New(fsm.Options{}))
+		d.must(err)
+		if len(report.Obsolete) != 1 || (report.Obsolete[0].Damage != nil) != isDamage {
+			t.Errorf("without %s, the obsolete files are %v", pattern, report.Obsolete)
 		}
 	}
 }

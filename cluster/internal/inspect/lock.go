@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"time"
 
+	"postraft/cluster/internal/diskread"
 	"postraft/cluster/store"
 )
 
@@ -32,8 +33,8 @@ func Acquire(dir store.Dir) (*Lock, error) {
 
 	// Agents up to version 1.7 lock only the vote file. That lock is just tested here, because package store takes it later.
 	voteLock, err := lockPath(dir.Path(store.VoteFile), syscall.LOCK_SH)
-	if errors.Is(err, fs.ErrNotExist) {
-		return lock, nil
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, diskread.ErrUnreadable) {
+		return lock, nil // The inspection reports what is wrong with the file.
 	}
 	if err != nil {
 		lock.Release()
@@ -44,7 +45,7 @@ func Acquire(dir store.Dir) (*Lock, error) {
 }
 
 func lockPath(path string, mode int) (*Lock, error) {
-	file, err := os.Open(path)
+	file, err := diskread.Retry(os.Open, path)
 	if err != nil {
 		return nil, err
 	}

@@ -6,6 +6,9 @@ package inspect
 // For example, suppose that three segments hold the entries 1-10, 11-20 and 21-30, and that entry 15 is invalid. The prefix of the second
 // segment is then 11-14. With a snapshot up to entry 24, the third segment is all that Raft needs, and the other two are obsolete. With
 // a snapshot up to entry 12, the usable log ends at 14, although it once reached 30, so the directory is damaged.
+//
+// Raft cannot use any part of a segment with a read error, and nobody knows how many entries that error hides. So such a segment is
+// dispensable only if a later one continues the snapshot.
 
 import (
 	"errors"
@@ -17,6 +20,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"postraft/cluster/internal/diskread"
 	"postraft/cluster/internal/wal"
 	"postraft/cluster/store"
 )
@@ -30,8 +34,12 @@ type raftLog struct {
 // A segment is one file of the log.
 type segment struct {
 	wal.Contents
-	file  *os.File
-	first uint64 // the index in the file's name
+	path  string
+	first uint64         // the index in the file's name
+	file  *diskread.File // nil if it cannot be opened
+
+	// readErr is nil or a diskread.ErrUnreadable. In the second case, Contents describes the readable parts.
+	readErr error
 }
 
 // next returns the index of the entry after the prefix.
@@ -40,9 +48,9 @@ func (s *segment) next() uint64 {
 }
 
 // mayEndInTornWrite reports whether everything after the prefix may be one write that a crash has interrupted. That is impossible if the
-// first invalid entry is known to be committed, or if the scan has found no unwritten sector in it.
+// first invalid entry is known to be committed, if the scan has found no unwritten sector in it, or if a read has failed.
 func (s *segment) mayEndInTornWrite(committed uint64) bool {
-	return s.next() > committed && !s.IsCorrupt
+	return s.next() > committed && !s.IsCorrupt && s.readErr == nil
 }
 
 // damage describes the first invalid entry. It returns nil if there is none.
@@ -50,13 +58,17 @@ func (s *segment) damage() error {
 	if !s.HasInvalid {
 		return nil
 	}
-	return fmt.Errorf("the log file %s is %w: entry %d does not match its checksum", s.file.Name(), store.ErrDamaged, s.next())
+	return fmt.Errorf("the log file %s is %w: entry %d does not match its checksum", s.path, store.ErrDamaged, s.next())
 }
 
 // openLog scans the log of a data directory. The caller must call close.
 func openLog(dir store.Dir) (*raftLog, error) {
 	log := &raftLog{dir: dir.Path(store.LogDir)}
-	files, err := os.ReadDir(log.dir)
+	files, err := diskread.Retry(os.ReadDir, log.dir)
+	if errors.Is(err, diskread.ErrUnreadable) {
+		log.segments = []*segment{{path: log.dir, first: 1, readErr: err}} // This stands for all files of the log.
+		return log, nil
+	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
@@ -65,32 +77,45 @@ func openLog(dir store.Dir) (*raftLog, error) {
 		if !ok {
 			continue
 		}
-		s, err := openSegment(filepath.Join(log.dir, file.Name()), first)
-		if err != nil {
+		s := &segment{path: filepath.Join(log.dir, file.Name()), first: first}
+		log.segments = append(log.segments, s)
+		if err := s.scan(); err != nil {
 			log.close()
 			return nil, err
 		}
-		log.segments = append(log.segments, s)
 	}
 	return log, nil
 }
 
-func openSegment(path string, first uint64) (*segment, error) {
-	file, err := os.Open(path)
-	if err != nil {
-		return nil, err
+// scan opens the segment's file, and fills in the other fields. A file that stays unreadable is no error.
+func (s *segment) scan() (err error) {
+	s.file, err = diskread.Open(s.path)
+	if errors.Is(err, diskread.ErrUnreadable) {
+		s.readErr = err
+		return nil
 	}
-	contents, err := wal.Scan(file, first)
 	if err != nil {
-		file.Close()
-		return nil, err
+		return err
 	}
-	return &segment{Contents: contents, file: file, first: first}, nil
+	s.Contents, err = wal.Scan(s.file, s.first)
+	if !errors.Is(err, diskread.ErrUnreadable) {
+		return err
+	}
+
+	s.readErr = err
+	remains, err := s.file.Remains()
+	if err != nil {
+		return err
+	}
+	s.Contents, err = wal.Scan(remains, s.first)
+	return err
 }
 
 func (l *raftLog) close() {
 	for _, s := range l.segments {
-		s.file.Close()
+		if s.file != nil {
+			s.file.Close()
+		}
 	}
 }
 
@@ -114,6 +139,8 @@ func (l *raftLog) segmentsFor(snapshotIndex uint64) []*segment {
 	var sequence []*segment
 	for _, s := range l.segments {
 		switch {
+		case s.readErr != nil:
+			// Raft would fail to open this segment.
 		case len(s.Prefix) == 0:
 			// The node may have crashed before it wrote the first entry.
 		case len(sequence) > 0 && s.first == sequence[len(sequence)-1].next():
@@ -146,13 +173,31 @@ func (l *raftLog) obsoleteAfter(snapshotIndex uint64) []ObsoleteFile {
 		if slices.Contains(needed, s) {
 			continue
 		}
-		file := ObsoleteFile{Path: s.file.Name()}
-		if s.next() <= snapshotIndex { // A later invalid entry is a torn write.
+		file := ObsoleteFile{Path: s.path, Damage: s.readErr}
+		if s.readErr == nil && s.next() <= snapshotIndex { // A later invalid entry is a torn write.
 			file.Damage = s.damage()
 		}
 		obsolete = append(obsolete, file)
 	}
 	return obsolete
+}
+
+// readErrorAfter returns the read error of a segment that may contain entries after the snapshot with this index, or nil.
+func (l *raftLog) readErrorAfter(snapshotIndex uint64) error {
+	for _, s := range slices.Backward(l.segments) {
+		if s.readErr != nil {
+			return s.readErr
+		}
+		if len(s.Prefix) > 0 && s.first <= snapshotIndex+1 {
+			break // The snapshot covers all earlier segments.
+		}
+	}
+	return nil
+}
+
+// hasUnreadableEnd reports whether a read error may hide the newest entries.
+func (l *raftLog) hasUnreadableEnd() bool {
+	return l.readErrorAfter(l.reached(0)) != nil
 }
 
 // hasInvalidEntryAfter reports whether the entry directly after an index exists, but is invalid.

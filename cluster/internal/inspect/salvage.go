@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"postraft/cluster/internal/consensus"
+	"postraft/cluster/internal/diskread"
 	"postraft/cluster/internal/snapdir"
 	"postraft/cluster/store"
 	"postraft/fsm"
@@ -50,7 +51,9 @@ func Salvage(dir store.Dir) (*Salvaged, error) {
 		position = consensus.Position{Index: state.Index, Term: state.Term}
 	}
 	index, err := log.applyAfter(position, tables)
-	if err != nil {
+	if errors.Is(err, diskread.ErrUnreadable) {
+		report.Damage = err // A failing disk can lose an entry that was readable a moment ago.
+	} else if err != nil {
 		return nil, err
 	}
 	return &Salvaged{
@@ -66,6 +69,9 @@ func Salvage(dir store.Dir) (*Salvaged, error) {
 // that tables contains afterwards.
 func restoreNewestReadable(dir store.Dir, intactIndex uint64, tables *fsm.FSM) (consensus.Position, error) {
 	snapshots, err := snapdir.List(dir)
+	if errors.Is(err, diskread.ErrUnreadable) {
+		return consensus.Position{}, nil // The log may still begin with the first entry.
+	}
 	if err != nil {
 		return consensus.Position{}, err
 	}
@@ -78,14 +84,16 @@ func restoreNewestReadable(dir store.Dir, intactIndex uint64, tables *fsm.FSM) (
 		if err == nil {
 			return position, nil
 		}
-		if !errors.Is(err, fsm.ErrBadSnapshot) && !errors.Is(err, fs.ErrNotExist) {
+		isDamaged := errors.Is(err, fsm.ErrBadSnapshot) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, diskread.ErrUnreadable)
+		if !isDamaged {
 			return consensus.Position{}, err
 		}
 	}
 	return consensus.Position{}, nil
 }
 
-// applyAfter applies the intact entries after a position, up to the first one that is missing. It returns the index that it has reached.
+// applyAfter applies the intact entries after a position, up to the first one that is missing. It returns the index that it has reached,
+// also after a read error.
 func (l *raftLog) applyAfter(position consensus.Position, tables *fsm.FSM) (uint64, error) {
 	for _, s := range l.segments {
 		for _, record := range slices.Concat(s.Prefix, s.AfterInvalid) {
@@ -95,7 +103,7 @@ func (l *raftLog) applyAfter(position consensus.Position, tables *fsm.FSM) (uint
 			}
 			entry, err := record.Read()
 			if err != nil {
-				return 0, err
+				return position.Index, err
 			}
 			tables.Apply(entry)
 			if err := tables.Err(); err != nil {

@@ -25,6 +25,7 @@ import (
 	"github.com/hashicorp/go-msgpack/v2/codec"
 	"github.com/hashicorp/raft"
 
+	"postraft/cluster/internal/diskread"
 	"postraft/cluster/store"
 )
 
@@ -35,6 +36,9 @@ const (
 	// unfinishedSuffix marks the directory of a snapshot that is still being written.
 	unfinishedSuffix = ".tmp"
 )
+
+// ErrMissingFile accompanies store.ErrDamaged if a snapshot lacks one of its files. A crash during its deletion also causes that.
+var ErrMissingFile = errors.New("missing")
 
 // A Snapshot is the directory of one snapshot, which may be damaged. All fields are derived from its name.
 type Snapshot struct {
@@ -53,7 +57,7 @@ type Metadata struct {
 // List returns the finished snapshots in a data directory, the newest first.
 func List(dataDir store.Dir) ([]Snapshot, error) {
 	dir := dataDir.Path(store.SnapshotDir)
-	entries, err := os.ReadDir(dir)
+	entries, err := diskread.Retry(os.ReadDir, dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
@@ -72,17 +76,16 @@ func List(dataDir store.Dir) ([]Snapshot, error) {
 }
 
 // OpenState opens state.bin without verifying it.
-func (s Snapshot) OpenState() (*os.File, error) {
-	return os.Open(filepath.Join(s.Path, stateFile))
+func (s Snapshot) OpenState() (*diskread.File, error) {
+	return diskread.Open(filepath.Join(s.Path, stateFile))
 }
 
 // Verify is like ReadMetadata, and also reads all of state.bin to compare its checksum.
 func (s Snapshot) Verify() (Metadata, error) {
-	meta, err := s.ReadMetadata()
-	if err != nil {
-		return Metadata{}, err
-	}
 	state, err := s.OpenState()
+	if errors.Is(err, fs.ErrNotExist) {
+		return Metadata{}, s.lacks(stateFile)
+	}
 	if err != nil {
 		return Metadata{}, err
 	}
@@ -92,25 +95,29 @@ func (s Snapshot) Verify() (Metadata, error) {
 	if _, err := io.Copy(sum, state); err != nil {
 		return Metadata{}, err
 	}
+	meta, err := s.ReadMetadata()
+	if err != nil {
+		return Metadata{}, err
+	}
 	if !bytes.Equal(sum.Sum(nil), meta.CRC) {
 		return Metadata{}, s.damaged("state.bin does not match its checksum")
 	}
 	return meta, nil
 }
 
-// ReadMetadata reads and checks meta.json. The error wraps store.ErrDamaged if a file is missing or wrong. Any other error, such as a
-// denied permission, says nothing about the snapshot.
+// ReadMetadata reads and checks meta.json. The error wraps store.ErrDamaged if a file is missing, wrong or unreadable. Any other error,
+// such as a denied permission, says nothing about the snapshot.
 func (s Snapshot) ReadMetadata() (Metadata, error) {
-	text, err := os.ReadFile(filepath.Join(s.Path, metaFile))
+	text, err := diskread.Retry(os.ReadFile, filepath.Join(s.Path, metaFile))
 	if errors.Is(err, fs.ErrNotExist) {
-		return Metadata{}, s.damaged("meta.json is missing")
+		return Metadata{}, s.lacks(metaFile)
 	}
 	if err != nil {
 		return Metadata{}, err
 	}
-	state, err := os.Stat(filepath.Join(s.Path, stateFile))
+	state, err := diskread.Retry(os.Stat, filepath.Join(s.Path, stateFile))
 	if errors.Is(err, fs.ErrNotExist) {
-		return Metadata{}, s.damaged("state.bin is missing")
+		return Metadata{}, s.lacks(stateFile)
 	}
 	if err != nil {
 		return Metadata{}, err
@@ -129,6 +136,10 @@ func (s Snapshot) ReadMetadata() (Metadata, error) {
 		return Metadata{}, s.damaged("the list of servers in meta.json is inconsistent")
 	}
 	return meta, nil
+}
+
+func (s Snapshot) lacks(file string) error {
+	return fmt.Errorf("the snapshot %s is %w: %s is %w", s.Path, store.ErrDamaged, file, ErrMissingFile)
 }
 
 func (s Snapshot) damaged(reason string) error {

@@ -14,7 +14,6 @@ import (
 	"errors"
 	"io"
 	"math"
-	"os"
 )
 
 // sectorSize is the number of bytes that every disk writes atomically.
@@ -36,7 +35,7 @@ type Contents struct {
 }
 
 // Scan reads a whole segment. first is the index in the segment's name. Invalid content is not an error.
-func Scan(file *os.File, first uint64) (Contents, error) {
+func Scan(file File, first uint64) (Contents, error) {
 	prefix, err := ScanPrefix(file, first)
 	if err != nil {
 		return Contents{}, err
@@ -67,7 +66,7 @@ func Scan(file *os.File, first uint64) (Contents, error) {
 }
 
 // hasDataFrom reports whether a file contains anything but zeros from offset to its end.
-func hasDataFrom(file *os.File, offset int64) (bool, error) {
+func hasDataFrom(file File, offset int64) (bool, error) {
 	buffer := make([]byte, readSize)
 	for ; ; offset += readSize {
 		n, err := file.ReadAt(buffer, offset)
@@ -85,7 +84,7 @@ func hasDataFrom(file *os.File, offset int64) (bool, error) {
 
 // searchEntries returns the intact entries from offset on whose index is at least minIndex. data is the content of file. The size in
 // an invalid header cannot be trusted, so the search tries every offset.
-func searchEntries(file *os.File, data []byte, offset int64, minIndex uint64) []Record {
+func searchEntries(file File, data []byte, offset int64, minIndex uint64) []Record {
 	// The bounds on the index spare almost all offsets the cost of a checksum.
 	maxIndex := minIndex + uint64(len(data)/HeaderSize)
 

@@ -4,7 +4,7 @@ import (
 	"bufio"
 	"fmt"
 	"io"
-	"os"
+	"io/fs"
 	"slices"
 	"strconv"
 	"strings"
@@ -28,6 +28,13 @@ func ParseSegmentName(name string) (first uint64, ok bool) {
 	return first, err == nil
 }
 
+// A File is a segment that is open for reading, such as an *os.File.
+type File interface {
+	io.ReaderAt
+	Name() string
+	Stat() (fs.FileInfo, error)
+}
+
 // A Record describes an entry whose checksum is correct, and says where the entry is stored.
 type Record struct {
 	Index    uint64
@@ -35,9 +42,9 @@ type Record struct {
 	Type     raft.LogType
 	Checksum [4]byte
 
-	File  *os.File // the segment
-	Start int64    // offset of the first byte
-	End   int64    // offset after the last byte
+	File  File  // the segment
+	Start int64 // offset of the first byte
+	End   int64 // offset after the last byte
 }
 
 // Read reads the entry from its file, which must still be open.
@@ -54,7 +61,7 @@ func (r Record) Read() (*raft.Log, error) {
 }
 
 // verify returns the record for the bytes b at the offset start of file. It returns false unless b is the intact entry with this index.
-func verify(file *os.File, start int64, b []byte, index uint64) (Record, bool) {
+func verify(file File, start int64, b []byte, index uint64) (Record, bool) {
 	log, ok := Decode(b, index)
 	if !ok {
 		return Record{}, false
@@ -72,7 +79,7 @@ func verify(file *os.File, start int64, b []byte, index uint64) (Record, bool) {
 
 // ScanPrefix returns the entries at the start of a segment, up to the first one that is missing or invalid. first is the index in the
 // segment's name.
-func ScanPrefix(file *os.File, first uint64) ([]Record, error) {
+func ScanPrefix(file File, first uint64) ([]Record, error) {
 	info, err := file.Stat()
 	if err != nil {
 		return nil, err

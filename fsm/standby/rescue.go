@@ -1,0 +1,50 @@
+package standby
+
+// This file turns a standby copy into the content of a backup, for a node whose Raft log is damaged.
+//
+// A copy lacks the API tokens, Postfix's caches, and any other table with max-entries or expire-after that this relay does not look up,
+// such as a block list of another relay. The readable start of the log has older versions of all these. Only the last kind is taken from
+// there: an old table of tokens would revive revoked ones, and Postfix refills its caches.
+//
+// A cache that "postraft adopt" has created looks like that last kind, and so keeps its expire-after. Its old entries are harmless,
+// because Postfix stores their times in them.
+
+import (
+	"maps"
+
+	"postraft/dict"
+	"postraft/fsm/internal/state"
+)
+
+// Supplemented is the result of Copy.Supplement. The names are sorted.
+type Supplemented struct {
+	State *state.State // has the index of the copy
+
+	Added []string // the tables that come from the older state
+
+	// Vanished names the ordinary tables that only the older state has. They were dropped or renamed later, or became caches.
+	Vanished []string
+}
+
+// Supplement returns the tables of the copy, together with those of an older state that a copy omits and that are worth restoring.
+func (c *Copy) Supplement(older *state.State) Supplemented {
+	ordinary := Select(older, func(string) bool { return false })
+	tables := maps.Collect(c.State.Each())
+
+	var result Supplemented
+	for name, t := range state.Sorted(older) {
+		_, isInCopy := tables[name]
+		isPostfixCache := t.Settings.WriteDeadline == dict.CacheWriteDeadline
+		if isInCopy || isPostfixCache || dict.IsReserved(name) {
+			continue
+		}
+		if _, isOrdinary := ordinary.Table(name); isOrdinary {
+			result.Vanished = append(result.Vanished, name)
+			continue
+		}
+		tables[name] = t
+		result.Added = append(result.Added, name)
+	}
+	result.State = state.New(c.State.Index, c.State.Term, tables)
+	return result
+}
