@@ -7,6 +7,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -20,6 +21,7 @@ import (
 	"postraft/cmd/internal/cli"
 	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
+	"postraft/fsm"
 )
 
 // damageLogAt flips a bit in the log entry that contains a text.
@@ -40,6 +42,7 @@ func TestDamage_SingleNode(t *testing.T) {
 	n.OK("put", "t", "second", "2")
 	n.OK("put", "t", "third", "3")
 	n.Fails(cli.ExitData, []string{"an agent is running", "stop the agent"}, "snapshot", "save", "--data-dir", data, complete)
+	awaitBoard(t, data, `"subject":"sources"`)
 	n.End(syscall.SIGTERM)
 
 	// Without the watermark, all entries lie beyond it.
@@ -59,16 +62,60 @@ func TestDamage_SingleNode(t *testing.T) {
 	clitest.Has(t, n.OK("snapshot", "export", complete, "t"), "first", "second", "third")
 	n.Fails(cli.ExitUsage, []string{"inside the data directory"}, "snapshot", "save", "--data-dir", data, filepath.Join(data, "new"))
 	saved := n.Run("snapshot", "save", "--data-dir", data, partial)
-	clitest.Has(t, saved.Out, "later writes are missing")
+	clitest.Has(t, saved.Out, "The snapshot is incomplete", "standby copy")
+	clitest.Has(t, saved.Err, "the tables come from the standby copy", "it was current at", "lacks the API tokens", "postraft apply")
 	if after := testkit.FileDigests(t, data); after != before {
 		t.Errorf("the directory has changed from\n%s\nto\n%s", before, after)
 	}
+
+	kit.Must(t, os.Truncate(filepath.Join(data, "standby"), 30))
+	fromLog := n.Run("snapshot", "save", "--data-dir", data, n.Path("log.snapshot"))
+	clitest.Has(t, fromLog.Out, "later writes are missing")
+	clitest.Has(t, fromLog.Err, "the standby copy is unusable")
+	clitest.Has(t, n.OK("snapshot", "export", n.Path("log.snapshot"), "t"), "first")
 
 	kit.Must(t, os.Rename(data, data+".old"))
 	n.Start()
 	n.AwaitReady(1)
 	n.Restore(partial)
 	n.Finds("t", "first", "1")
+	n.Finds("t", "third", "3")
+}
+
+// awaitBoard waits until an agent has saved what it knows about the sources, and that contains a text.
+func awaitBoard(t *testing.T, dataDir, text string) {
+	t.Helper()
+	testkit.Eventually(t, "the agent has saved its sources", func() error {
+		saved, err := os.ReadFile(filepath.Join(dataDir, "board.json"))
+		if !bytes.Contains(saved, []byte(text)) {
+			return fmt.Errorf("it has saved %q, %v", saved, err)
+		}
+		return nil
+	})
+}
+
+// TestRescue_Sources ensures that a rescued file names the same sources as a backup, or that the command says why it does not.
+func TestRescue_Sources(t *testing.T) {
+	t.Parallel()
+	lists := filepath.Join(t.TempDir(), "lists")
+	clitest.WriteFile(t, lists, []byte("k 1\n"))
+	n := clitest.StartAgent(t, "--watch-file", "lists="+lists)
+	data := n.Path("data")
+	n.Finds("lists", "k", "1")
+	awaitBoard(t, data, `"registrations"`)
+	n.OK("snapshot", "save", n.Path("backup"))
+	n.End(syscall.SIGTERM)
+	n.OK("snapshot", "save", "--data-dir", data, n.Path("rescued"))
+
+	for _, file := range []string{"backup", "rescued"} {
+		saved, err := fsm.ReadSnapshot(bytes.NewReader(clitest.ReadFile(t, n.Path(file))))
+		kit.Must(t, err)
+		if !maps.Equal(saved.Sources, map[string]string{"lists": "watch_file:" + lists}) {
+			t.Errorf("%s has the sources %v", file, saved.Sources)
+		}
+	}
+	kit.Must(t, os.Truncate(filepath.Join(data, "board.json"), 5))
+	clitest.Has(t, n.Run("snapshot", "save", "--data-dir", data, n.Path("other")).Err, "sources of the tables could not be recorded")
 }
 
 // TestDamage_Repair ensures that one damaged agent of three returns without help, and that its status says so.

@@ -1,7 +1,7 @@
 package cli
 
 // This file implements "postraft snapshot save --data-dir", which reads the files of a stopped agent instead of asking a running one.
-// The directory may be damaged, so the command always says how complete the snapshot is.
+// The directory may be damaged, so the command always says how complete the snapshot is (snapshotrescued.go).
 
 import (
 	"cmp"
@@ -17,18 +17,18 @@ import (
 	"postraft/fsm"
 	"postraft/ops/agent"
 	"postraft/ops/api"
+	"postraft/ops/sourcesync"
 )
 
-// A storedSnapshotInfo is the JSON result of "snapshot save --data-dir".
-type storedSnapshotInfo struct {
-	snapshotInfo
-	Complete     bool   `json:"complete"`
-	LastLogIndex uint64 `json:"last_log_index"` // the highest index that the node is known to have stored
-	Damage       string `json:"damage,omitempty"`
+// A rescue is what could be read from a data directory.
+type rescue struct {
+	*cluster.StoredState
+	sources    map[string]string // by table
+	sourcesErr error             // why the sources are unknown
 }
 
-// readDataDir returns the newest complete state of a stopped agent.
-func readDataDir(dir string) (*cluster.StoredState, error) {
+// readDataDir returns the newest state of a stopped agent.
+func readDataDir(dir string) (*rescue, error) {
 	if dir == "" {
 		return nil, api.Errorf(api.Usage, "--data-dir is empty")
 	}
@@ -38,7 +38,8 @@ func readDataDir(dir string) (*cluster.StoredState, error) {
 	stored, err := cluster.ReadStoredState(dir)
 	switch {
 	case err == nil:
-		return stored, nil
+		sources, sourcesErr := sourcesync.StoredSources(dir)
+		return &rescue{StoredState: stored, sources: sources, sourcesErr: sourcesErr}, nil
 	case errors.Is(err, cluster.ErrInUse):
 		return nil, api.Errorf(api.BadData, "an agent is running with the data directory %s", dir).
 			Advise("stop the agent first, or leave out --data-dir to get the snapshot from it")
@@ -74,52 +75,23 @@ func refuseFileInDataDir(dataDir, path string) error {
 }
 
 // refuseIncompleteOverwrite returns an error if a state that lacks writes would replace a file. That file may be a newer backup.
-func refuseIncompleteOverwrite(stored *cluster.StoredState, path string) error {
-	if _, err := os.Stat(path); err != nil || !stored.LacksWrites() {
+func refuseIncompleteOverwrite(rescued *rescue, path string) error {
+	if _, err := os.Stat(path); err != nil || !rescued.LacksWrites() {
 		return nil
 	}
-	return api.Errorf(api.Refused, "%s exists, and may be newer: the data directory is readable only up to index %d, "+
-		"and later writes, up to index %d, are missing", path, stored.Index, stored.Reached).
+	return api.Errorf(api.Refused, "%s exists, and may be better than this incomplete snapshot: %s", path, rescued.describeGap()).
 		Advise("nothing was changed; choose another file name")
 }
 
-func (a *app) writeStoredSnapshot(out io.Writer, stored *cluster.StoredState) error {
-	return fsm.WriteSnapshot(out, stored.State, fsm.SnapshotHeader{
+// writeRescue prints the warnings about a rescue, and writes it as a snapshot.
+func (a *app) writeRescue(out io.Writer, rescued *rescue) error {
+	for _, warning := range rescued.warnings() {
+		a.warnf("%s", warning)
+	}
+	header := fsm.SnapshotHeader{
 		Created: time.Now().UTC().Format(time.RFC3339),
-		Node:    cmp.Or(stored.Node, "unknown"),
+		Node:    cmp.Or(rescued.Node, "unknown"),
 		Program: a.config.Version,
-	})
-}
-
-// warnOfDamage reports on standard error, which the operator also sees when the snapshot itself goes to standard output.
-func (a *app) warnOfDamage(stored *cluster.StoredState) {
-	if stored.Damage != nil {
-		a.warnf("%v", stored.Damage)
 	}
-	switch {
-	case stored.LacksWrites():
-		a.warnf("the snapshot ends at index %d, and later writes, up to index %d, are missing; "+
-			"prefer another node or a backup if it has a higher index", stored.Index, stored.Reached)
-	case stored.EndsAtInvalidEntry:
-		a.warnf("the log ends with an invalid entry after index %d, which was left out; a crash during a write causes that", stored.Index)
-	}
-}
-
-func (a *app) printStoredSnapshotInfo(info snapshotInfo, stored *cluster.StoredState) error {
-	if a.json {
-		result := storedSnapshotInfo{snapshotInfo: info, Complete: !stored.LacksWrites(), LastLogIndex: stored.Reached}
-		if stored.Damage != nil {
-			result.Damage = stored.Damage.Error()
-		}
-		return a.printJSON(result)
-	}
-	if err := a.printSnapshotInfo(info); err != nil {
-		return err
-	}
-	if stored.LacksWrites() {
-		a.printf("The snapshot is incomplete: it reaches index %d of %d, so later writes are missing.", stored.Index, stored.Reached)
-	} else {
-		a.printf("The snapshot reaches index %d, and contains every write that this node is known to have stored.", stored.Index)
-	}
-	return nil
+	return fsm.WriteSnapshotWithSources(out, rescued.State, header, rescued.sources)
 }

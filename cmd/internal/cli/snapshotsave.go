@@ -6,6 +6,7 @@ package cli
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
@@ -15,7 +16,6 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"postraft/cluster"
 	"postraft/dict/safefile"
 	"postraft/fsm"
 	"postraft/ops/api"
@@ -28,7 +28,7 @@ type snapshotSaveCommand struct {
 	force   bool
 	dataDir string
 
-	stored *cluster.StoredState // what dataDir contains; nil if the snapshot comes from an agent
+	stored *rescue // what dataDir contains; nil if the snapshot comes from an agent
 }
 
 func newSnapshotSaveCommand(a *app) *cobra.Command {
@@ -42,10 +42,12 @@ and verified. A new file is private. An existing one keeps its owner and permiss
 FILE may also be a pipe or a device, but not a terminal. If the snapshot goes to standard output, no summary is printed.
 
 The command refuses to overwrite a backup with the snapshot of an empty cluster, because an empty cluster has usually just been
-rebuilt, and needs the backup. A cluster that has only bans and caches counts as empty.
+rebuilt, and needs the backup. A cluster that has only bans and caches counts as empty. On a terminal, the command asks before
+it replaces a file that is not a valid snapshot.
 
 With --data-dir, the command reads the files of a stopped agent, even if they are damaged, and does not change them. It
-saves the newest complete state, and says whether later writes are missing. In that case it never replaces an existing FILE.`,
+takes the tables from the Raft log, or from the standby copy if that is newer than the readable part of a damaged log. It says
+what the snapshot lacks, and an incomplete snapshot never replaces an existing FILE.`,
 		Example: `  postraft snapshot save /var/backups/postraft.snap
   postraft snapshot save - | gzip >postraft.snap.gz
   postraft snapshot save --data-dir /var/lib/postraft rescued.snap`,
@@ -55,7 +57,7 @@ saves the newest complete state, and says whether later writes are missing. In t
 	a.addVerboseFlag(cmd, digestsHelp)
 	c.flags = cmd.Flags()
 	c.flags.StringVar(&c.dataDir, "data-dir", "", "read this data `directory` of a stopped agent, instead of asking a running one")
-	c.flags.BoolVar(&c.force, "force", false, "replace FILE even if it has entries and the cluster has none")
+	c.flags.BoolVar(&c.force, "force", false, "replace FILE without asking, even if it has entries and the cluster has none")
 	return cmd
 }
 
@@ -95,6 +97,9 @@ func (c *snapshotSaveCommand) saveToFile(ctx context.Context, path string) error
 			return err
 		}
 	}
+	if err := c.confirmOtherFile(path); err != nil {
+		return err
+	}
 	pending, err := safefile.Begin(path, safefile.Options{MayTakeOver: true})
 	if err != nil {
 		return err
@@ -117,6 +122,28 @@ func (c *snapshotSaveCommand) saveToFile(ctx context.Context, path string) error
 		return err
 	}
 	return c.printResult(info)
+}
+
+// confirmOtherFile asks on a terminal before a file with other content is replaced. Somebody who takes the argument for the name of a
+// table would otherwise destroy that table's source text.
+func (c *snapshotSaveCommand) confirmOtherFile(path string) error {
+	if c.force || !c.isInteractive() {
+		return nil
+	}
+	info, err := os.Stat(path)
+	if err != nil || !info.Mode().IsRegular() || info.Size() == 0 {
+		return nil // There is nothing to lose, or the attempt to write reports the problem.
+	}
+	const question = "Replace it with a snapshot of all tables?"
+	file, err := os.Open(path)
+	if err != nil {
+		return c.confirm(fmt.Sprintf("The file %s exists, and cannot be read. %s", path, question))
+	}
+	defer file.Close()
+	if err := fsm.VerifySnapshot(file); err != nil {
+		return c.confirm(fmt.Sprintf("The file %s exists, and is not a valid snapshot. %s", path, question))
+	}
+	return nil
 }
 
 // checkReplaceable returns an error if the file at path is a snapshot whose content ranks higher than that of the new one.
@@ -183,7 +210,7 @@ func (c *snapshotSaveCommand) saveToStream(ctx context.Context, name string, out
 
 func (c *snapshotSaveCommand) printResult(info snapshotInfo) error {
 	if c.stored != nil {
-		return c.printStoredSnapshotInfo(info, c.stored)
+		return c.printRescueInfo(info, c.stored)
 	}
 	return c.printSavedSnapshot(info)
 }
@@ -191,8 +218,7 @@ func (c *snapshotSaveCommand) printResult(info snapshotInfo) error {
 // download writes the snapshot to out, from the agent or from the data directory.
 func (c *snapshotSaveCommand) download(ctx context.Context, out io.Writer) error {
 	if c.stored != nil {
-		c.warnOfDamage(c.stored)
-		return c.writeStoredSnapshot(out, c.stored)
+		return c.writeRescue(out, c.stored)
 	}
 	bar := c.startProgress("saving", unknownTotal, countBytes)
 	defer bar.finish()

@@ -16,7 +16,6 @@ import (
 	"io/fs"
 	"log/slog"
 	"maps"
-	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -82,11 +81,7 @@ func Open(node *cluster.Node, path string, logger *slog.Logger) *Board {
 		return b
 	}
 
-	var saved []record
-	text, err := os.ReadFile(path)
-	if err == nil {
-		err = json.Unmarshal(text, &saved)
-	}
+	saved, err := readRecords(path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		logger.Info("cannot read what the other nodes have published; fetching it again", "file", path, "err", err)
 	}
