@@ -44,6 +44,8 @@ func newExportCommand(a *app) *cobra.Command {
 		Short: "Print a table as postmap source text or CSV",
 		Long: `Prints a table as postmap source text. Importing that text gives the same table. Entries that source text cannot express,
 such as keys with capital letters, are written as comments that postmap(1) ignores and "postraft table import" reads.
+The command warns of each such entry.
+
 For a pattern table, it prints the text that was imported, after any networks that were put on their own. The text has the
 permanent values. Temporary ones are only mentioned in comments at its end, so that an import cannot make them permanent.
 
@@ -64,13 +66,16 @@ Caches and tables that are synchronized from a source are left out.`,
 }
 
 func (c *exportCommand) run(ctx context.Context, args []string) error {
-	if c.all {
-		return c.exportAll(ctx, args[0])
+	write := func(out io.Writer, table string, format tablefile.Options) error {
+		return c.exportTable(ctx, out, table, format)
 	}
-	return c.exportTable(ctx, c.stdout, args[0], c.format)
+	if c.all {
+		return c.exportAll(ctx, args[0], write)
+	}
+	return c.exportWithWarnings(c.stdout, args[0], c.format, write)
 }
 
-func (c *exportCommand) exportAll(ctx context.Context, dir string) error {
+func (c *exportCommand) exportAll(ctx context.Context, dir string, write tableWriter) error {
 	infos, err := c.client().Tables(ctx)
 	if err != nil {
 		return err
@@ -92,9 +97,7 @@ func (c *exportCommand) exportAll(ctx context.Context, dir string) error {
 	// Listing the tables has waited for every acknowledged write, so the requests for their content need not ask the leader again.
 	c.local = true
 	options := safefile.Options{Mode: 0o666, UseUmask: true, MayTakeOver: true}
-	return c.writeExportDir(dir, selection, options, func(out io.Writer, table string, format tablefile.Options) error {
-		return c.exportTable(ctx, out, table, format)
-	})
+	return c.writeExportDir(dir, selection, options, write)
 }
 
 func (c *exportCommand) exportTable(ctx context.Context, out io.Writer, name string, format tablefile.Options) error {

@@ -77,7 +77,7 @@ func (a *app) writeExportDir(dir string, selection exportSelection, options safe
 		}
 		// An apply ignores the hidden temporary file, also if it is left behind.
 		_, err := batch.Add(filepath.Join(dir, file.Name), options, func(out *os.File) error {
-			return write(out, file.Table, format)
+			return a.exportWithWarnings(out, file.Table, format, write)
 		})
 		if err != nil {
 			return err

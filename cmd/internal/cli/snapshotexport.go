@@ -54,14 +54,17 @@ func (c *snapshotExportCommand) run(_ context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	if c.all {
-		return c.exportAll(snapshot, args[1])
+	write := func(out io.Writer, table string, format tablefile.Options) error {
+		return writeSnapshotTable(out, snapshot, table, format)
 	}
-	return writeSnapshotTable(c.stdout, snapshot, args[1], c.format)
+	if c.all {
+		return c.exportAll(snapshot, args[1], write)
+	}
+	return c.exportWithWarnings(c.stdout, args[1], c.format, write)
 }
 
 // exportAll writes the tables into a directory. The files are as private as a backup, because a table may contain passwords.
-func (c *snapshotExportCommand) exportAll(snapshot *fsm.Snapshot, dir string) error {
+func (c *snapshotExportCommand) exportAll(snapshot *fsm.Snapshot, dir string, write tableWriter) error {
 	selection, err := selectForExport(exportableTables(snapshot), snapshot.Sources)
 	if err != nil {
 		return asMissingTable(err)
@@ -71,9 +74,7 @@ func (c *snapshotExportCommand) exportAll(snapshot *fsm.Snapshot, dir string) er
 	}
 	// Overwrite keeps a new file from inheriting the permissions of the one that it replaces.
 	options := safefile.Options{IfExists: safefile.Overwrite, Mode: 0o600}
-	return c.writeExportDir(dir, selection, options, func(out io.Writer, table string, format tablefile.Options) error {
-		return writeSnapshotTable(out, snapshot, table, format)
-	})
+	return c.writeExportDir(dir, selection, options, write)
 }
 
 // writeSnapshotTable writes one table of a snapshot as postmap source text or as CSV.
