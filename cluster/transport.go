@@ -26,6 +26,9 @@ type transport struct {
 	incomingLock wait.Lock
 }
 
+// Raft finds this by type assertion. Without it, a node that returns from a partition would depose a healthy leader.
+var _ raft.WithPreVote = (*transport)(nil)
+
 func newTransport(r *raftNode, peers *peers) *transport {
 	network := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		Stream:                peers.port.RaftStream(),

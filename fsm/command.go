@@ -89,6 +89,16 @@ func CommandLevel(command []byte) int {
 // A grownBody is a Body whose level depends on its fields.
 type grownBody interface{ level() int }
 
+// CommandLevel finds these by type assertion. Without that, a node of an earlier release could get a command that it cannot apply.
+var (
+	_ grownBody = (*Create)(nil)
+	_ grownBody = (*Set)(nil)
+	_ grownBody = (*StageChunk)(nil)
+	_ grownBody = (*StageCommit)(nil)
+	_ grownBody = (*IfUnchanged)(nil)
+	_ grownBody = (*Commit)(nil)
+)
+
 func (c *Create) level() int { return settingsLevel(c.Settings) }
 
 func (c *Set) level() int { return levelIf(c.Change.OnProblem != nil, onProblemLevel) }
@@ -137,6 +147,12 @@ type compactBody interface {
 	encode(dst []byte) []byte
 	decode(d *wire.Decoder)
 }
+
+// These are found by type assertion too. Without that, they would be taken for JSON, and existing logs would be unreadable.
+var (
+	_ compactBody = (*Write)(nil)
+	_ compactBody = (*StageChunk)(nil)
+)
 
 // Size estimates the length of the encoded command in bytes.
 func (c *Command) Size() int {

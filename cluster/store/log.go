@@ -133,6 +133,9 @@ func (l *Log) close() (err error) {
 	return err
 }
 
+// Raft finds this by type assertion. Without it, restoring a snapshot would leave a gap in the log.
+var _ raft.MonotonicLogStore = raftLog{}
+
 // IsMonotonic implements raft.MonotonicLogStore: the log must have no gaps.
 func (l *Log) IsMonotonic() bool { return true }
 
