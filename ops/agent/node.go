@@ -22,10 +22,13 @@ import (
 	"postraft/ops/tables"
 )
 
-// After a disk error, the start is retried every diskRetryInterval. Only one in diskErrorsPerLog of these errors is logged.
 const (
-	diskRetryInterval = 500 * time.Millisecond
-	diskErrorsPerLog  = 120
+	// After a disk error, the start is retried every diskRetryInterval. An unreadable file gets a longer pause, because each attempt
+	// reads the whole data directory, and may ask the other nodes for a repair.
+	diskRetryInterval       = 500 * time.Millisecond
+	unreadableRetryInterval = 5 * time.Second
+
+	diskErrorLogInterval = time.Minute
 )
 
 // openNode starts the node. preflight.StartErrors must have accepted the data directory.
@@ -41,7 +44,8 @@ func (a *agent) openNode(ctx context.Context) error {
 // openNodeWhenDiskWorks starts the node. While the disk is full or failing it keeps trying, just as
 // a running node would wait.
 func (a *agent) openNodeWhenDiskWorks(ctx context.Context) error {
-	for attempt := 0; ; attempt++ {
+	var loggedAt time.Time
+	for {
 		secrets, err := a.keyring.Load()
 		if err != nil {
 			return config.Errorf("%v", err)
@@ -51,11 +55,18 @@ func (a *agent) openNodeWhenDiskWorks(ctx context.Context) error {
 			return a.explainOpenError(err)
 		}
 
-		if attempt%diskErrorsPerLog == 0 {
-			a.log.Error("disk error: startup is paused until the disk recovers", "err", err)
-			recordFailure(a.fixed, config.Errorf("%v", err).Advise("free some space, or repair the disk; the agent keeps trying to start"))
+		pause := diskRetryInterval
+		advice := "free some space, or repair the disk; the agent keeps trying to start"
+		if errors.Is(err, store.ErrDamaged) { // The error has the steps of a repair.
+			pause = unreadableRetryInterval
+			advice = "meanwhile the agent keeps trying to start, because the read error may end"
 		}
-		if !wait.Sleep(ctx, diskRetryInterval) {
+		if time.Since(loggedAt) >= diskErrorLogInterval {
+			loggedAt = time.Now()
+			a.log.Error("disk error: startup is paused until the disk recovers", "err", err)
+			recordFailure(a.fixed, config.Errorf("%v", err).Advise("%s", advice))
+		}
+		if !wait.Sleep(ctx, pause) {
 			return api.Errorf(api.Retry, "startup interrupted: %v", err)
 		}
 	}
@@ -121,9 +132,10 @@ func (a *agent) explainOpenError(err error) error {
 	}
 }
 
-// isDiskError reports whether an error may go away when the disk works or has space again.
+// isDiskError reports whether an error may go away when the disk works or has space again. That includes a file which counts
+// as damaged because it is unreadable.
 func isDiskError(err error) bool {
-	if errors.Is(err, store.ErrDamaged) || errors.Is(err, fsm.ErrUnreadable) {
+	if errors.Is(err, fsm.ErrUnreadable) {
 		return false
 	}
 	return errors.Is(err, syscall.EIO) || errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)

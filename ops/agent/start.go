@@ -30,9 +30,6 @@ const (
 	// catchUpTimeout is how long the agent lets Postfix wait for a node that is catching up. After
 	// that it accepts connections, and answers from stale tables until the node is ready.
 	catchUpTimeout = time.Second
-
-	// boardFile in the data directory has what the nodes have published about themselves.
-	boardFile = "board.json"
 )
 
 // open creates the parts of the agent, each from the earlier ones. It answers neither Postfix nor the API yet. The caller must call close,
@@ -49,7 +46,7 @@ func (a *agent) open(ctx context.Context) error {
 	if err := a.openNode(ctx); err != nil {
 		return err
 	}
-	a.board = board.Open(a.node.Node, filepath.Join(a.fixed.Node.DataDir, boardFile), a.log)
+	a.board = board.Open(a.node.Node, filepath.Join(a.fixed.Node.DataDir, board.FileName), a.log)
 	a.relays = site.New(site.Config{Node: a.node.Node, Board: a.board, Postfix: &a.postfix, Mirrors: a.mirroredTables})
 	a.proxy = a.newProxy()
 	serverConfig := a.openService()
