@@ -110,6 +110,10 @@ type Result struct {
 	// Index is the raft index of the change. It is 0 if nothing was committed.
 	Index uint64
 
+	// ReplyIndex is the index for the client: Index, or else that of an entry without a change. A node that has applied it shows the
+	// result of the operation. It is 0 after a dry run.
+	ReplyIndex uint64
+
 	// The remaining fields are set by the operations named beside them.
 	Found    bool         // WriteEntry: the entry to delete existed; EditMembers: the alias exists
 	Tag      string       // WriteEntry, EditMembers: fsm.TagOf the new item
@@ -230,8 +234,12 @@ func (e execution) attempt(ctx context.Context, kind attemptKind) (Result, error
 		}
 	}
 	if plan.hooks.afterCommit != nil {
-		err = plan.hooks.afterCommit(ctx)
+		if err := plan.hooks.afterCommit(ctx); err != nil {
+			return plan.result, err
+		}
 	}
+	plan.result.ReplyIndex, err = plan.replyIndex(ctx)
+	plan.result.Import.Index = plan.result.ReplyIndex
 	return plan.result, err
 }
 

@@ -72,7 +72,7 @@ type ImportResult struct {
 	Unchanged int    `json:"unchanged"`
 	Version   uint64 `json:"version"`         // of the table after the import
 	Was       uint64 `json:"was"`             // version before the import; 0 if there was no table
-	Index     uint64 `json:"index,omitempty"` // a node that has applied it shows the import; 0 after a dry run
+	Index     uint64 `json:"index,omitempty"` // see Result.ReplyIndex
 	DryRun    bool   `json:"dry_run"`
 	Refused   string `json:"refused,omitempty"` // only after a dry run: why the import would be refused
 	Differs   bool   `json:"modified"`          // the table is not as it was, or after a dry run would not be

@@ -151,6 +151,8 @@ type Session struct {
 
 	// node is restricted to the caller's domains, and records the caller's name in the history.
 	node tables.Node
+
+	replyIndex *atomic.Uint64 // of the latest Submit; copies of the session share it
 }
 
 // Session returns a session for a caller.
@@ -164,6 +166,7 @@ func (s *Service) Session(caller auth.Caller) *Session {
 			User:    caller.User(),
 			Domains: caller.Domains(),
 		},
+		replyIndex: new(atomic.Uint64),
 	}
 }
 

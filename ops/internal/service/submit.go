@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"iter"
 	"slices"
@@ -131,6 +132,7 @@ func (s *Session) Submit(ctx context.Context, op tables.Operation, opts WriteOpt
 	}
 
 	result.Result = executed
+	s.replyIndex.Store(executed.ReplyIndex)
 	if opts.DryRun {
 		result.Review.Preview = newPreview(result.Preview, result.Refusal)
 	}
@@ -138,6 +140,12 @@ func (s *Session) Submit(ctx context.Context, op tables.Operation, opts WriteOpt
 		adviser.Report(ctx, &result)
 	}
 	return result, nil
+}
+
+// ReplyIndex returns the Raft index for the reply to the session's request. After a change, that is tables.Result.ReplyIndex, which
+// never names the change of another client. Otherwise it is the newest index that this node has applied.
+func (s *Session) ReplyIndex() uint64 {
+	return cmp.Or(s.replyIndex.Load(), s.AppliedIndex())
 }
 
 // inspect shows a plan to the guards and then to the advisers, and returns the first refusal. A dry run continues after that, so that it

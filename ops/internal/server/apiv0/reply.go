@@ -34,11 +34,11 @@ func withoutResult(fn func(r *gate.Request) error) handler {
 
 // An indexReply is the reply to a change.
 type indexReply struct {
-	Index uint64 `json:"index"` // a raft index that covers the change
+	Index uint64 `json:"index"` // see service.Session.ReplyIndex
 }
 
 func newIndexReply(r *gate.Request) indexReply {
-	return indexReply{Index: r.Session.AppliedIndex()}
+	return indexReply{Index: r.Session.ReplyIndex()}
 }
 
 // An errorReply is the JSON form of an error.
