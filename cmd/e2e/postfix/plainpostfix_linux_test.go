@@ -77,6 +77,7 @@ func (r *relay) initAgent() {
 	config := r.agent.Path("etc/postraft.cf")
 	r.agent.Must("", "init", "--no-start", "--config", config, "--name", "new", "--data-dir", r.agent.Path("data"),
 		"--bind", testkit.FreePort(r.t), "--gossip", testkit.FreePort(r.t), "--http", "")
+	r.shell("chown -R postfix " + r.agent.Dir) // The agent runs as that user, because this host has no account for the service.
 	r.agent.Args = []string{"agent", "--config", config, "--postfix-config", r.Config()}
 	r.agent.Start()
 	r.agent.AwaitReady(1)

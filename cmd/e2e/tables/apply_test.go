@@ -194,7 +194,7 @@ func TestExportAll_AppliesWithoutChange(t *testing.T) {
 	}
 	dir := filepath.Join(t.TempDir(), "tables")
 	for range 2 {
-		clitest.Has(t, c.OK("table", "export", "--all", dir), "have a source: cache")
+		clitest.Has(t, succeed(t, c, "table", "export", "--all", dir), "have a source: cache", `will not read the entry "Capital"`)
 		clitest.Has(t, c.OK("apply", dir), "no changes", "have no file: cache\n")
 	}
 }

@@ -189,8 +189,11 @@ func testExport(t *testing.T, n clitest.CLI) {
 		n.OK("put", "--no-fold", "odd", "--", kv[0], kv[1])
 	}
 	n.Fails(cli.ExitData, []string{"the value is empty"}, "put", "odd", "empty", "")
-	text := n.OK("table", "export", "odd")
-	if r := n.RunIn(text, "table", "import", "copy", "-"); r.Code != 0 {
+	exported := n.Run("table", "export", "odd")
+	if exported.Code != cli.ExitOK || strings.Count(exported.Err, "will not read the entry") != 5 {
+		t.Errorf("want a warning for each entry but the plain one: %+v", exported)
+	}
+	if r := n.RunIn(exported.Out, "table", "import", "copy", "-"); r.Code != 0 {
 		t.Fatalf("import of an export: %+v", r)
 	}
 	var odd, copied map[string]any
