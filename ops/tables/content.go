@@ -142,18 +142,15 @@ func (p *Plan) readReplaced(c content) {
 	}
 }
 
-// finishImport makes the plan renew the imported entries of a table with expire-after, and complete Result.Import.
-func (p *Plan) finishImport(name string, imported *packed.Table) {
-	if before := p.Peek(name); before == nil || before.Settings.ExpireAfter == 0 {
-		imported = nil
+// renewAfterCommit makes the plan renew the imported entries of a table with expire-after.
+func (p *Plan) renewAfterCommit(name string, imported *packed.Table) {
+	if before := p.Peek(name); imported == nil || before == nil || before.Settings.ExpireAfter == 0 {
+		return
 	}
 	p.hooks.afterCommit = func(ctx context.Context) error {
-		if imported != nil {
-			if err := p.node.renew(ctx, name, p.way, imported); err != nil {
-				return fmt.Errorf("%w: the table has all entries, but some may expire too early: %v", dict.ErrUnknownOutcome, err)
-			}
+		if err := p.node.renew(ctx, name, p.way, imported); err != nil {
+			return fmt.Errorf("%w: the table has all entries, but some may expire too early: %v", dict.ErrUnknownOutcome, err)
 		}
-		p.result.Import.Index = p.node.FSM().State().Index
 		return nil
 	}
 }

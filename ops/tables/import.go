@@ -171,7 +171,7 @@ func (op *ImportTable) plan(p *Plan) error {
 	if opts.NewVersion && opts.Type == dict.TypeHash {
 		table.ensureNewVersion(before)
 	}
-	p.finishImport(op.Table, op.loaded)
+	p.renewAfterCommit(op.Table, op.loaded)
 	p.hooks.releaseEntries = func() { op.loaded = nil }
 	return nil
 }

@@ -66,7 +66,7 @@ func (op *RestoreTable) plan(p *Plan) error {
 	}
 	table.limits = newImportLimits(ImportOptions{Type: previous.Type}, before, after.Table, changed)
 	p.result.Import.NoUTF8 = after.Settings.NoUTF8
-	p.finishImport(op.Table, after.Permanent())
+	p.renewAfterCommit(op.Table, after.Permanent())
 	return nil
 }
 
