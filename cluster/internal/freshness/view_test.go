@@ -21,6 +21,7 @@ func TestView_Check(t *testing.T) {
 		{"they are applied in time", Received, "LbLA", nil},
 		{"they are applied too late", Received, "LbLLLLA", ErrBehind},
 		{"a newer proof leaves the older one valid", Received, "LpLbL", nil},
+		{"also long after the start", Received, "LLLLLLpLbL", nil},
 		{"the leader is lost while the tables were current", Received, "LpLaaaa", nil},
 		{"and comes back", Received, "LpLaaaaL", ErrBehind},
 		{"the leader is lost while the node was behind", Received, "LpLLLLLaaaa", ErrBehind},
