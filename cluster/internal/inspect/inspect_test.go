@@ -57,6 +57,29 @@ func damageCases() map[string]damageCase {
 			},
 			damage: "entry 21 does not match", salvaged: 30, reached: 30,
 		},
+		"zeroed sector at the watermark": {
+			change: func(d directory) {
+				d.remove("snapshots")
+				d.setWatermark(21)
+				d.edit(segment(21), func(b []byte) { clear(b[:512]) })
+			},
+			damage: "entry 21 does not match", salvaged: 20, reached: 30,
+		},
+		"empty segment after a gap": {
+			change:   func(d directory) { d.must(os.WriteFile(d.Path(segment(41)), nil, 0o600)) },
+			obsolete: 1, salvaged: 30, reached: 30,
+		},
+		"snapshot whose tables are newer than its index": {
+			change: func(d directory) {
+				complete, err := inspect.Salvage(d.Dir)
+				d.must(err)
+				sink := d.createSnapshot(26)
+				d.must(fsm.WriteSnapshot(sink, complete.State, fsm.SnapshotHeader{}))
+				d.must(sink.Close())
+				d.remove("wal")
+			},
+			salvaged: 30, reached: 30,
+		},
 		"entry in an old segment": {change: func(d directory) { d.corruptEntry(15) }, obsolete: 2, salvaged: 30, reached: 30},
 		"missing watermark":       {change: func(d directory) { d.remove("applied") }, salvaged: 30, reached: 30},
 		"missing last segment": {
