@@ -161,11 +161,18 @@ func (d fileDamage) apply(t *testing.T, dataDir string) (end func()) {
 }
 
 // forEachDamage runs a test on a new cluster for each file and each kind of damage. The name of the subtest is its seed.
+//
+// "make test" has every combination for a single node, which has no other copy of its tables. For a larger cluster, it has one kind of
+// damage for each file. The subtests run beside each other, but not beside the tests on the real clock; see testkit.Simulate.
 func forEachDamage(t *testing.T, voters int, test func(c *usedCluster, damage fileDamage)) {
 	for round := range testkit.Size(1, 10) {
-		for _, pattern := range dataFiles() {
-			for _, kind := range damageKinds() {
+		for i, pattern := range dataFiles() {
+			for j, kind := range damageKinds() {
 				t.Run(fmt.Sprint(strings.ReplaceAll(pattern, "/*", ""), " ", kind, " ", round), func(t *testing.T) {
+					if voters > 1 && j != (i+voters)%len(damageKinds()) {
+						testkit.Long(t)
+					}
+					t.Parallel()
 					random := rand.New(rand.NewPCG(uint64(crc32.ChecksumIEEE([]byte(t.Name()))), 0))
 					testkit.Simulate(t, func(t *testing.T) {
 						test(newUsedCluster(t, voters), fileDamage{pattern: pattern, kind: kind, random: random})

@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"postraft/dict"
+	"postraft/dict/testkit"
 	"postraft/fsm/internal/packedtest"
 	"postraft/fsm/internal/table"
 )
@@ -222,6 +223,7 @@ func overflowHistory(m *machine, way Way) {
 }
 
 func overflowVersions(m *machine) {
+	testkit.Slow(m.t)
 	m.untilHistoryShrinks(func(name string, round int) {
 		m.chunk(ID{4}, 1, hashPart(name, largeEntries(1, 'a'+byte(round%26))))
 		m.do(Command{Origin: Origin{Token: name}, Body: &StageCommit{ID: ID{4}}})

@@ -10,6 +10,7 @@ import (
 	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/cli"
 	"postraft/cmd/internal/kit"
+	"postraft/dict/testkit"
 )
 
 // startNonvoter returns the node mx2, which has joined the cluster of first.
@@ -123,6 +124,7 @@ func TestInit_RenameEdited(t *testing.T) {
 // TestInit_Clone ensures that a clone stops permanently, that status says why, and that its advice makes a new node. The data is
 // discarded only while the original is running.
 func TestInit_Clone(t *testing.T) {
+	testkit.Long(t)
 	t.Parallel()
 	first, _ := startFirst(t)
 	first.addAlias("info@example.com")

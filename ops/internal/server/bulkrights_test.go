@@ -349,7 +349,7 @@ func (s *bulkSite) check(c bulkCase, permitted []string) {
 	if c.want == refuses && len(permitted) < len(bulkItems) {
 		wantStatus = cmp.Or(c.refusal, http.StatusForbidden)
 		if !slices.Equal(after.Tables(), before.Tables()) {
-			s.t.Errorf("a token for %v has changed the tables from %v to %v", permitted, before.Tables(), after.Tables())
+			s.t.Errorf("a token for %v has changed a table", permitted)
 		}
 	}
 	if status != wantStatus {
