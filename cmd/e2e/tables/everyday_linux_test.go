@@ -113,7 +113,7 @@ func TestEveryday_Snapshots(t *testing.T) {
 	d.sees("snapshot inspect DIR/backup", cli.ExitOK, "Verified ... TABLE TYPE ENTRIES virtual hash 1")
 	d.OK("table", "create", "partners")
 	d.sees("snapshot restore DIR/backup", cli.ExitUsage,
-		`... Restore virtual on all nodes, and drop the table partners? Type yes: The answer was not "yes", so nothing was changed.`)
+		`... Restore virtual on all nodes, and drop the table partners? Type yes: This was not confirmed with "yes", so nothing was changed.`)
 	d.sees("snapshot restore DIR/backup --yes", cli.ExitOK,
 		"... Restored virtual, and dropped the table partners. To undo: postraft table restore partners --at-version ...")
 }

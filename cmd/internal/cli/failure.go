@@ -31,7 +31,7 @@ func explainError(cmd *cobra.Command, err error) (sentence, hint string) {
 	case errors.Is(err, errQuestionInterrupted):
 		return "Interrupted, so nothing was changed.", ""
 	case errors.Is(err, errDeclined):
-		return `The answer was not "yes", so nothing was changed.`, ""
+		return `This was not confirmed with "yes", so nothing was changed.`, ""
 	}
 
 	described := api.ForOperator(failure.err)

@@ -124,7 +124,7 @@ func (s *Session) Join(ctx context.Context, addresses []string) error {
 		return err
 	}
 	if errors.Is(err, dict.ErrUnknownOutcome) {
-		return explainUnknown(err, api.ReasonJoinUnconfirmed)
+		return api.Classify(err).WithCause("no member has answered in time").Because(api.ReasonJoinUnconfirmed)
 	}
 	return api.Errorf(api.Retry, "%v", err).Because(api.ReasonJoinFailed)
 }
