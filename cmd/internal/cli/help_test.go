@@ -62,6 +62,7 @@ func TestHelp_FlagGroups(t *testing.T) {
 		var out bytes.Buffer
 		Run(t.Context(), []string{command, "--help"}, Config{Stdout: &out, Stderr: &out})
 		_, ungrouped, _ := strings.Cut(out.String(), "\nFlags:\n")
+		ungrouped, _, _ = strings.Cut(ungrouped, "\nGlobal Flags:\n")
 		if strings.Contains(strings.ReplaceAll(ungrouped, "--help", ""), "--") {
 			t.Errorf("these flags are in no group:\n%s", ungrouped)
 		}
