@@ -26,66 +26,6 @@ func appendEntry(dst, key, value []byte) []byte {
 
 func uvarintLen(n int) int { return (bits.Len64(uint64(n)|1) + 6) / 7 }
 
-// A blockWriter encodes blocks; see the package comment for the format.
-type blockWriter struct {
-	body []byte // encoded entries
-	ends []int  // the end of each entry in body
-	out  []byte // the last block, whose memory is used again
-}
-
-// encodeLeaf returns the entries of a leaf as a block. It is valid until w is used again.
-//
-// This loop takes most of the time of a snapshot. So it walks the records itself, where leaf.entry would locate each one from scratch,
-// and keeps the buffers in local variables.
-func (w *blockWriter) encodeLeaf(l leaf) []byte {
-	prefix, suffix := l.prefix(), l.suffix()
-	count := l.count()
-	offsetsStart := l.offsetsStart()
-	body, ends := w.body, w.ends
-
-	start := l.readOffset(offsetsStart, 0)
-	for next := 1; next <= count; next++ {
-		end := len(l)
-		if next < count {
-			end = l.readOffset(offsetsStart, next)
-		}
-		middleLen, lengthSize := binary.Uvarint(l[start:end])
-		middleAndValue := l[start+lengthSize : end]
-		start = end
-
-		body = binary.AppendUvarint(body, uint64(len(prefix)+len(suffix))+middleLen)
-		body = binary.AppendUvarint(body, uint64(len(middleAndValue))-middleLen)
-		body = append(body, prefix...)
-		body = append(body, middleAndValue[:middleLen]...)
-		body = append(body, suffix...)
-		body = append(body, middleAndValue[middleLen:]...)
-		ends = append(ends, len(body))
-	}
-	w.body, w.ends = body, ends
-	return w.block()
-}
-
-// block returns a block of all entries since the last call. It is valid until the next call.
-func (w *blockWriter) block() []byte {
-	head, wide := 2+2*len(w.ends), false
-	if head+len(w.body) > 0xffff {
-		head, wide = 2+4*len(w.ends), true
-	}
-	out := binary.LittleEndian.AppendUint16(w.out[:0], uint16(len(w.ends)))
-	from := head
-	for _, end := range w.ends {
-		if wide {
-			out = binary.LittleEndian.AppendUint32(out, uint32(from))
-		} else {
-			out = binary.LittleEndian.AppendUint16(out, uint16(from))
-		}
-		from = head + end
-	}
-	w.out = append(out, w.body...)
-	w.body, w.ends = w.body[:0], w.ends[:0]
-	return w.out
-}
-
 // readBlock appends the entries of a block to dst. They share memory with the block. The block may come from anywhere,
 // so everything in it is checked.
 func readBlock(dst []entry, b []byte) (entries []entry, err error) {

@@ -228,13 +228,13 @@ func TestAssembler_OtherBlocks(t *testing.T) {
 
 // tableOf returns a table of one block with n entries of sample.
 func tableOf(t *testing.T, n int) *Table {
-	var w blockWriter
+	var entries []entry
 	for k, v := range sample(n) {
-		w.body = appendEntry(w.body, k, v)
-		w.ends = append(w.ends, len(w.body))
+		entries = append(entries, entry{key: bytes.Clone(k), value: bytes.Clone(v)})
 	}
+	var w blockWriter
 	var a Assembler
-	if err := a.Append(w.block()); err != nil {
+	if err := a.Append(w.encodeLeaf(makeLeaf(entries))); err != nil {
 		t.Fatal(err)
 	}
 	return a.Table()

@@ -1,8 +1,11 @@
-package snapshot
+package packed_test
 
 import (
+	"bufio"
 	"bytes"
 	"encoding/binary"
+	"fmt"
+	"hash/crc32"
 	"io"
 	"os"
 	"path/filepath"
@@ -11,7 +14,8 @@ import (
 	"time"
 
 	"postraft/dict/safefile"
-	"postraft/fsm/internal/wire"
+	"postraft/fsm/internal/snapshot"
+	"postraft/fsm/packed"
 )
 
 // A pass writes or reads a whole file.
@@ -19,24 +23,27 @@ type pass func(file *os.File) error
 
 // BenchmarkDigests saves and verifies a file with a million entries, as an automatic backup does. It compares the processor time with
 // that of the same steps without digests, as version 1.8 took them. The two alternate, so that other load affects both alike.
+// total-ratio must not exceed 1.25, and B/op shows that the 55 MB are never in memory a second time.
 func BenchmarkDigests(b *testing.B) {
-	var body Body
-	head := testHead{Tables: []TableHead{body.AddTable("aliases", aliases(b, 1_000_000))}}
+	var builder packed.Builder
+	for i := range 1_000_000 {
+		builder.Add(fmt.Appendf(nil, "user%07d@example.com", i), fmt.Appendf(nil, "box%07d@store.example.net", i))
+	}
+	entries, err := builder.Table()
+	if err != nil {
+		b.Fatal(err)
+	}
+	var body snapshot.Body
+	head := body.Add(entries)
 	path := filepath.Join(b.TempDir(), "snapshot")
 
 	var saveWith, saveWithout, verifyWith, verifyWithout time.Duration
 	b.ReportAllocs()
 	for b.Loop() {
-		saveWith += timeSave(b, path, func(file *os.File) error { return Write(file, head, nil, &body) })
-		verifyWith += timeRead(b, path, func(file *os.File) error {
-			r, head := readHead(b, file)
-			return r.VerifyTables(head.Tables)
-		})
-		saveWithout += timeSave(b, path, func(file *os.File) error { return writeWithoutDigests(file, head, &body) })
-		verifyWithout += timeRead(b, path, func(file *os.File) error {
-			r, head := readHead(b, file)
-			return verifyWithoutDigests(r, head.Tables[0].Entries.Count)
-		})
+		saveWith += timeSave(b, path, func(file *os.File) error { return snapshot.Write(file, head, nil, &body) })
+		verifyWith += timeRead(b, path, verifyWithDigests)
+		saveWithout += timeSave(b, path, func(file *os.File) error { return writeWithoutDigests(file, entries) })
+		verifyWithout += timeRead(b, path, func(file *os.File) error { return verifyWithoutDigests(file, entries.Len()) })
 	}
 
 	report := func(step string, with, without time.Duration) {
@@ -77,31 +84,57 @@ func processorTime(b *testing.B) time.Duration {
 	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 }
 
-func writeWithoutDigests(out io.Writer, head testHead, body *Body) error {
-	w := NewWriter(out)
-	w.head(wire.JSON(head), func(func([]byte)) {})
-	for block := range body.Blocks() {
-		w.frame(encodeLength(len(block)), block)
+func verifyWithDigests(file *os.File) error {
+	in, err := snapshot.NewReader(file)
+	if err != nil {
+		return err
 	}
-	return w.Flush()
+	var head snapshot.BlocksHead
+	if err := in.Head(&head, func(io.Reader) {}); err != nil {
+		return err
+	}
+	return in.VerifyBlocks(head)
 }
 
-func verifyWithoutDigests(r *Reader, entries int) error {
+// The remaining functions write and read the frames of a snapshot: a length, a block and a checksum.
+const (
+	bufferSize = 64 << 10
+	numberLen  = 4
+)
+
+func frameSum(length, block []byte) uint32 {
+	castagnoli := crc32.MakeTable(crc32.Castagnoli)
+	return crc32.Update(crc32.Checksum(length, castagnoli), castagnoli, block)
+}
+
+func writeWithoutDigests(file *os.File, entries *packed.Table) error {
+	out := bufio.NewWriterSize(file, bufferSize)
+	for block := range packed.ReferenceBlocks(entries) {
+		length := binary.LittleEndian.AppendUint32(nil, uint32(len(block)))
+		out.Write(length)
+		out.Write(block)
+		out.Write(binary.LittleEndian.AppendUint32(nil, frameSum(length, block)))
+	}
+	return out.Flush()
+}
+
+func verifyWithoutDigests(file *os.File, entries int) error {
+	in := bufio.NewReaderSize(file, bufferSize)
 	var frame bytes.Buffer
 	for entries > 0 {
 		frame.Reset()
-		if _, err := io.CopyN(&frame, r.in, numberLen); err != nil {
+		if _, err := io.CopyN(&frame, in, numberLen); err != nil {
 			return err
 		}
 		start := bytes.Clone(frame.Bytes())
 		length := int64(binary.LittleEndian.Uint32(start))
 		frame.Reset()
-		if _, err := io.CopyN(&frame, r.in, length+numberLen); err != nil {
+		if _, err := io.CopyN(&frame, in, length+numberLen); err != nil {
 			return err
 		}
 		block := frame.Bytes()[:length]
 		if frameSum(start, block) != binary.LittleEndian.Uint32(frame.Bytes()[length:]) {
-			return ErrInvalid
+			return snapshot.ErrInvalid
 		}
 		entries -= int(binary.LittleEndian.Uint16(block))
 	}
