@@ -155,7 +155,8 @@ func warningAdvice(w Warning) string {
 	case WarnRejectedPeer:
 		return "give that host the secret of this cluster, or block it; " + endsAfterFiveMinutes
 	case WarnDiscarded:
-		return "nothing needs repair, but keep the agent's log; this warning ends after a day, or when you run: systemctl restart postraft"
+		return "check whether recent changes are missing, and keep the agent's log; " +
+			"this warning ends after a day, or when you run: systemctl restart postraft"
 	case WarnRejoining:
 		return "start the other members, or name one that runs: postraft join HOST"
 	case WarnNoCluster:

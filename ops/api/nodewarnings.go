@@ -118,10 +118,9 @@ func discardWarnings(status cluster.Status) []Warning {
 		facts = append(facts, fmt.Sprintf("at %s this node discarded its data to fetch all tables from the cluster again: %s",
 			status.Started.Format(time.DateTime), status.Discarded))
 	}
-	advice := "check whether recent changes are missing, and keep the agent's log; " +
-		"this warning ends after a day, or when you run: systemctl restart postraft"
+	advice := "" // Without a file, warningAdvice applies.
 	if files := status.DivergedFiles; len(files) > 0 {
-		facts = append(facts, "the cluster may have lost changes that only this node had, whose previous tables are saved in "+
+		facts = append(facts, "the cluster may have lost changes that only this node had; its previous tables are saved in "+
 			strings.Join(files, ", "))
 		advice = "compare them with: postraft snapshot restore --dry-run " + files[len(files)-1] +
 			"; restore what is missing; to end this warning, move the file away and run: systemctl restart postraft"
