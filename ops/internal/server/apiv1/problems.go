@@ -2,7 +2,6 @@ package apiv1
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"slices"
 
@@ -42,9 +41,7 @@ func (r UndoEntryReply) MarshalJSON() ([]byte, error) {
 	return slices.Concat(bytes.TrimSuffix(event, []byte("}")), []byte(","), bytes.TrimPrefix(review, []byte("{"))), nil
 }
 
-// writeChangeReply answers a change that has no result of its own. It gives the index of the change itself, if there is one, because
-// scripts pass that to undo.
+// writeChangeReply answers a change that has no result of its own.
 func writeChangeReply(r *gate.Request, result service.Result) {
-	index := cmp.Or(result.Index, r.Session.AppliedIndex())
-	writeJSONAt(r, index, api.ChangeReply{Changed: result.Changed, Review: result.Review})
+	writeJSON(r, api.ChangeReply{Changed: result.Changed, Review: result.Review})
 }

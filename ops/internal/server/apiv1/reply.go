@@ -44,14 +44,9 @@ func withoutResult(fn func(r *gate.Request) error) handler {
 
 // writeJSON sends a successful reply.
 func writeJSON[T any](r *gate.Request, result T) {
-	writeJSONAt(r, r.Session.AppliedIndex(), result)
-}
-
-// writeJSONAt is writeJSON with a given index for api.IndexHeader.
-func writeJSONAt[T any](r *gate.Request, index uint64, result T) {
 	header := r.Writer.Header()
 	header.Set("Content-Type", jsonMediaType)
-	header.Set(api.IndexHeader, strconv.FormatUint(index, 10))
+	header.Set(api.IndexHeader, strconv.FormatUint(r.Session.ReplyIndex(), 10))
 	header.Set(api.TimeHeader, r.Session.Now().UTC().Format(time.RFC3339Nano))
 	json.NewEncoder(r.Writer).Encode(result)
 }
