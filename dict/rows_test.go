@@ -49,7 +49,7 @@ func TestLoadRows(t *testing.T) {
 func TestLoadRows_ErrorHasNoKey(t *testing.T) {
 	t.Parallel()
 	long := strings.Repeat("v", dict.MaxValueLen)
-	for want, value := range map[string]string{"row 2: value of": long + "v", "row 2: entry with a NUL": "\x00", "2 rows": long} {
+	for want, value := range map[string]string{"row 2: the value has": long + "v", "row 2: entry with a NUL": "\x00", "2 rows": long} {
 		_, err := dict.LoadRows(func(add func(key, value []byte) error) error {
 			return errors.Join(add([]byte("alice@example.com"), []byte("v")), add([]byte("alice@example.com"), []byte(value)))
 		})
