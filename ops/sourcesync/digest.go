@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"postraft/dict"
+	"postraft/dict/source"
 	"postraft/ops/api"
 )
 
@@ -32,6 +33,46 @@ func digestOf(table Table, key string) (string, error) {
 		return "", err
 	}
 	return keyedDigest(key, fmt.Sprintln(table.Table, cmp.Or(table.Type, dict.TypeHash), definition)), nil
+}
+
+// A parsedDefinition is the digest of a source's definition, with the inputs from which it was computed.
+type parsedDefinition struct {
+	key      string
+	settings string // see storedSettings
+	digest   string
+}
+
+// parseDefinition returns the present digest of the source, and records its database and its login. It runs once a second, so it does not
+// parse the same settings again.
+func (o *trackedSource) parseDefinition(key string, previous parsedDefinition) (*parsedDefinition, error) {
+	table := o.table
+	settings := storedSettings(table.Source)
+	if settings != "" {
+		if settings == previous.settings && key == previous.key {
+			return &previous, nil
+		}
+		table.Source.Text = settings // The digest must belong to this version, even if there is a newer one by now.
+	}
+	o.setDatabase(table.Source.Database())
+	o.setLogin(table.Source.Login())
+	digest, err := digestOf(table, key)
+	if err != nil {
+		return nil, err
+	}
+	return &parsedDefinition{key: key, settings: settings, digest: digest}, nil
+}
+
+// storedSettings returns the text of the settings that the agent keeps for a migrated SQL or LDAP table. It is empty for any other source.
+func storedSettings(from source.Source) string {
+	duplicate, hasDuplicate := from.Duplicate()
+	if !hasDuplicate || from.Store == nil || from.Text != "" {
+		return ""
+	}
+	text, err := from.Store.SettingsOf(duplicate)
+	if err != nil {
+		return "" // Parsing the source meets this error again, and reports it.
+	}
+	return string(text)
 }
 
 // loginHint returns a few bits of a digest of a login. They tell nearly all logins apart, and are too few to test a guess of the password.

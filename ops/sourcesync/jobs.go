@@ -212,24 +212,25 @@ func (c *Coordinator) tryOnce(ctx context.Context, job syncJob, sources []*track
 
 // watchDefinition keeps the digest of a source current, because its file may be edited at any time.
 func (c *Coordinator) watchDefinition(ctx context.Context, src *trackedSource) {
+	var latest parsedDefinition
 	for ctx.Err() == nil {
 		key := c.digestKey()
 		if key == "" {
 			wait.Sleep(ctx, stepInterval)
 			continue
 		}
-		digest, err := runAbandonable(ctx, &c.syncer.reads, src.table.Table, func() (*string, error) {
-			src.setDatabase(src.table.Source.Database())
-			src.setLogin(src.table.Source.Login())
-			digest, err := digestOf(src.table, key)
-			return &digest, err
+		previous := latest // An abandoned call may still read this later.
+		parsed, err := runAbandonable(ctx, &c.syncer.reads, src.table.Table, func() (*parsedDefinition, error) {
+			return src.parseDefinition(key, previous)
 		})
 		switch {
 		case ctx.Err() != nil:
 		case err != nil:
+			latest = parsedDefinition{}
 			src.setDigest("", ClassifyError(err))
 		default:
-			src.setDigest(*digest, nil)
+			latest = *parsed
+			src.setDigest(parsed.digest, nil)
 		}
 		wait.Sleep(ctx, c.syncer.compareInterval())
 	}
