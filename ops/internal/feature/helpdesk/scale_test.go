@@ -86,6 +86,22 @@ func TestFindMentions_Scans(t *testing.T) {
 	}
 }
 
+// TestFindMentions_Nicknames ensures that a nickname is recognized in a list, however many unused ones the person has.
+func TestFindMentions_Nicknames(t *testing.T) {
+	t.Parallel()
+	desk := shapes()[0].newDesk(t, 50)
+	list := tables.Edit{Table: "aliases", Key: []byte("team@example.com"), Value: []byte("alias000007@example.com, bob@example.com")}
+	opstest.Execute(t, desk.node, &tables.EditEntries{Edits: []tables.Edit{list}})
+	removal := tables.Replacement{Old: popular, Remove: true, Force: true}
+	result, err := desk.ReplacePerson(t.Context(), removal, service.WriteOptions{DryRun: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if changes := result.Replaced.Changes; len(changes) != 51 || changes[50].Value != "bob@example.com" {
+		t.Errorf("the changes are %+v", changes)
+	}
+}
+
 // TestWithPeople_Cancel ensures that a search stops when its client has gone, and that its incomplete result is not taken for a success.
 func TestWithPeople_Cancel(t *testing.T) {
 	t.Parallel()

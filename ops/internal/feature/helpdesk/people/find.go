@@ -34,13 +34,20 @@ func (d *Directory) Find(address string, otherAddresses ...string) Person {
 	return d.findByIdentity(d.identify(addresses...))
 }
 
-// findByIdentity runs rounds of the search until one reveals no new stem.
 func (d *Directory) findByIdentity(id identity) Person {
+	return d.searchInRounds(id, func(all []*Entry) []*Entry { return all })
+}
+
+// An entrySelector returns those matches of the text search that are worth tracing. It must not change its argument.
+type entrySelector func(matches []*Entry) []*Entry
+
+// searchInRounds runs rounds of the search until one reveals no new stem.
+func (d *Directory) searchInRounds(id identity, toTrace entrySelector) Person {
 	var person Person
 	stems := d.stemsOf(id.roots)
 	owners := d.newOwnership(id)
 	for {
-		person = d.searchRound(owners, stems)
+		person = d.searchRound(owners, stems, toTrace)
 		owners = person.owners
 		knownStems := distinct(stems, d.stemsOf(person.allAddresses()))
 		if len(knownStems) == len(stems) {
@@ -67,8 +74,9 @@ func (d *Directory) stemsOf(addresses []string) []string {
 
 // searchRound returns the person as far as the aliases that mention one of the stems reveal them. known has the verdicts of the
 // earlier rounds, so that no address is traced twice.
-func (d *Directory) searchRound(known *ownership, stems []string) Person {
-	entries := d.mentioningAny(stems)
+func (d *Directory) searchRound(known *ownership, stems []string, toTrace entrySelector) Person {
+	candidates := d.mentioningAny(stems)
+	entries := toTrace(candidates)
 	var outsideAliases []route.Hop
 	for _, stem := range stems {
 		outsideAliases = append(outsideAliases, d.outsideAliases().byStem[stem]...)
@@ -82,7 +90,7 @@ func (d *Directory) searchRound(known *ownership, stems []string) Person {
 			Address:    known.roots[0],
 			addresses:  slices.Clone(known.roots),
 			stems:      setOf(stems),
-			candidates: entries,
+			candidates: candidates,
 			owners:     known.clone(),
 		}
 		for _, entry := range entries {

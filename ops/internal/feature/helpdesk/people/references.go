@@ -39,20 +39,11 @@ func (d *Directory) mentioning(stem string) []*Entry {
 // naming is mentioning without the entries that have the stem only in their key. A site may have info@ in each of its domains, and the
 // lists that name one of those addresses must be found without reading all the others.
 func (d *Directory) naming(stem string) []*Entry {
-	if entries, isCached := d.namers[stem]; isCached {
-		return entries
-	}
-	var entries []*Entry
-	for _, entry := range d.mentioning(stem) {
-		if slices.Contains(d.stemsOf(allRecipientsOf(entry.Item)), stem) {
-			entries = append(entries, entry)
-		}
-	}
-	d.namers[stem] = entries
-	return entries
+	d.searchMentions([]string{stem})
+	return d.namers[stem]
 }
 
-// searchMentions fills the cache of mentioning for some stems, in one pass over the tables.
+// searchMentions fills the caches of mentioning and naming for some stems, in one pass over the tables.
 func (d *Directory) searchMentions(stems []string) {
 	if d.mentions == nil {
 		d.mentions = map[string][]*Entry{}
@@ -75,13 +66,27 @@ func (d *Directory) searchMentions(stems []string) {
 				return
 			}
 			entry := &Entry{Place: api.Place{Table: table, Key: string(key)}, Item: item}
-			for _, stem := range d.stemsOf(append(allRecipientsOf(item), entry.Key)) {
-				// An entry for a bare domain only declares that domain, whatever its value.
-				if isSought[stem] && !d.isHosted(entry.Key) {
-					d.mentions[stem] = append(d.mentions[stem], entry)
-				}
-			}
+			d.indexMention(entry, isSought)
 		}
+	}
+}
+
+// indexMention adds an entry to the caches, under each sought stem that it has.
+func (d *Directory) indexMention(entry *Entry, isSought map[string]bool) {
+	named := slices.DeleteFunc(d.stemsOf(allRecipientsOf(entry.Item)), func(stem string) bool { return !isSought[stem] })
+	keyStem := d.stemOf(entry.Key)
+	if len(named) == 0 && !isSought[keyStem] {
+		return
+	}
+	if d.isHosted(entry.Key) {
+		return // An entry for a bare domain only declares that domain, whatever its value.
+	}
+	for _, stem := range named {
+		d.mentions[stem] = append(d.mentions[stem], entry)
+		d.namers[stem] = append(d.namers[stem], entry)
+	}
+	if isSought[keyStem] && !slices.Contains(named, keyStem) {
+		d.mentions[keyStem] = append(d.mentions[keyStem], entry)
 	}
 }
 

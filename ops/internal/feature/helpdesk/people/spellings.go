@@ -35,8 +35,9 @@ type Mention struct {
 
 // FindMentions returns the aliases that lead to a folded recipient, which may lack its domain.
 func (d *Directory) FindMentions(recipient string) Mentions {
-	person := d.Find(d.addressOf(api.Place{Key: recipient}))
-	ownAddresses := person.owners.roots
+	id := d.identify(d.addressOf(api.Place{Key: recipient}))
+	ownAddresses := id.roots
+	person := d.searchInRounds(id, func(matches []*Entry) []*Entry { return d.withoutUnusedNicknames(matches, ownAddresses) })
 	ownStems := d.stemsOf(ownAddresses)
 	isAliasStem := map[string]bool{}
 	for _, alias := range person.Aliases {
@@ -79,4 +80,29 @@ func (d *Directory) FindMentions(recipient string) Mentions {
 	}
 	mentions.Unchangeable = distinct(unchangeable)
 	return mentions
+}
+
+// withoutUnusedNicknames omits each entry such as "jobs@example.com erin@example.com", unless another alias has "jobs" among its
+// recipients. Only then does it matter for a replacement whether jobs@ is Erin's nickname or a colleague's mailbox. Finding that out takes
+// several lookups, possibly in a database, and a whole table may consist of such entries.
+func (d *Directory) withoutUnusedNicknames(entries []*Entry, ownAddresses []string) []*Entry {
+	isOther := func(recipient string) bool { return !slices.Contains(ownAddresses, recipient) }
+	mayBeNickname := make([]bool, len(entries))
+	var stems []string
+	for i, entry := range entries {
+		if !slices.ContainsFunc(allRecipientsOf(entry.Item), isOther) {
+			mayBeNickname[i] = true
+			stems = append(stems, d.stemOf(entry.Key))
+		}
+	}
+	d.searchMentions(stems)
+
+	isUsed := func(stem string) bool { return len(d.naming(stem)) > 0 || len(d.outsideAliases().byStem[stem]) > 0 }
+	var kept []*Entry
+	for i, entry := range entries {
+		if !mayBeNickname[i] || isUsed(d.stemOf(entry.Key)) {
+			kept = append(kept, entry)
+		}
+	}
+	return kept
 }
