@@ -55,12 +55,12 @@ func (w *Watcher) explainImportError(err error) error {
 
 // tableCommand returns a subcommand of "postraft table" that reads the file as the Watcher does.
 func (w *Watcher) tableCommand(subcommand string) string {
-	database, isDatabase := dbfile.ParseName(w.Path)
+	database, isDatabase := dbfile.ParseName(w.realPath())
 	if isDatabase && database.Type == "cdb" { // Not every postmap(1) can list this type, so its text has to do.
 		return fmt.Sprintf("postraft table %s %s %s", subcommand, w.Table, tablefile.ShellQuote(database.Map))
 	}
 	if isDatabase {
-		return fmt.Sprintf("postmap -s %s | postraft table %s %s -", tablefile.ShellQuote(w.Path), subcommand, w.Table)
+		return fmt.Sprintf("postmap -s %s | postraft table %s %s -", tablefile.ShellQuote(database.String()), subcommand, w.Table)
 	}
 	words := []string{"postraft table", subcommand, w.Table, tablefile.ShellQuote(w.Path)}
 	if w.Type == dict.TypeAliases {
@@ -89,11 +89,13 @@ func (e readError) Unwrap() []error {
 func (w *Watcher) unreadableError(cause error) error {
 	var advice string
 	switch {
+	case errors.Is(cause, fs.ErrNotExist) && w.hasOtherType():
+		advice = "Postfix opens this table as " + w.realPath() + ", so build that database from its text with postmap or postalias"
 	case !w.current.IsPublished:
 		advice = "make the file readable by the agent's user, or remove the setting"
 	case errors.Is(cause, fs.ErrPermission):
 		advice = "to let the agent read it again, run: " + filestate.PublishCommand(w.Table) +
-			"; " + adopted.LastingAccessAdvice(w.Path, "the agent's user")
+			"; " + adopted.LastingAccessAdvice(w.realPath(), "the agent's user")
 	case w.isDatabase():
 		advice = "let the program that writes the database build it again, or rebuild it from its text with postmap or postalias"
 	default:
@@ -108,6 +110,8 @@ func (w *Watcher) impactOf(err error) api.Impact {
 	switch {
 	case err == nil || !w.current.IsPublished:
 		return ""
+	case errors.Is(err, fs.ErrNotExist) && w.hasOtherType():
+		return api.ImpactUnknown // Postfix may be set up to build the new database at its next lookup.
 	case errors.Is(err, fs.ErrNotExist):
 		return api.ImpactDeferred
 	case errors.Is(err, fs.ErrPermission), filestate.After(err) == filestate.Delayed:

@@ -16,6 +16,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"os"
+	"path/filepath"
 	"sync"
 	"time"
 
@@ -26,7 +27,6 @@ import (
 	"postraft/fsm/packed"
 	"postraft/ops/api"
 	"postraft/ops/internal/filestate"
-	"postraft/ops/internal/fsutil"
 	"postraft/ops/internal/postfix/dbfile"
 	"postraft/ops/internal/task"
 )
@@ -96,6 +96,9 @@ type Watcher struct {
 	ownVersion   uint64         // of the table after the last import
 	firstEntries *packed.Table  // of the file, while its first import is held back; see first.go
 
+	redirects *dbfile.Redirects // nil until followType needs it
+	opened    dict.Name         // the database that Postfix opens for Path; zero for a text, and before the first poll
+
 	importedKeys keyHashes  // of the last text that was imported; see returned.go
 	comparison   comparison // see shared.go
 	isHeld       bool       // a large deletion is waiting; see errHeld
@@ -151,6 +154,9 @@ func (w *Watcher) watch(ctx context.Context, replacedCh <-chan fs.FileInfo) {
 
 // handleReplacement imports a new database or a renamed text ahead of the polls, if that is safe.
 func (w *Watcher) handleReplacement(ctx context.Context, info fs.FileInfo) {
+	if w.isDatabase() && info.Name() != filepath.Base(dbfile.FileOf(w.realPath())) {
+		return // Postfix does not use the database of that type.
+	}
 	w.lastSeen = info
 	w.awaitStable()
 	switch {
@@ -216,7 +222,8 @@ func (w *Watcher) prepare(poll filestate.Poll) {
 
 // poll checks the file once, and imports it if that is due.
 func (w *Watcher) poll(ctx context.Context) {
-	info, err := os.Stat(dbfile.FileOf(w.Path))
+	hasNewType := w.followType(ctx)
+	info, err := os.Stat(dbfile.FileOf(w.realPath()))
 	if err != nil {
 		w.lastSeen = nil
 		w.sawCreation = true
@@ -232,11 +239,16 @@ func (w *Watcher) poll(ctx context.Context) {
 	w.busy.smallestSize = min(w.busy.smallestSize, info.Size())
 
 	w.quietPolls++
-	if !fsutil.Unchanged(w.lastSeen, info) {
+	if !isSameVersion(w.lastSeen, info) {
 		w.lastSeen = info
 		w.awaitStable()
 	} else if w.isDue(ctx) {
 		w.pollStable(ctx)
+	}
+	if hasNewType {
+		// One edit of main.cf can replace hash: with lmdb: and end the redirection. The Watcher may learn of the second change first, and
+		// must not import the obsolete .db file before it has learned of both.
+		w.countdown = pollsUntilStable
 	}
 	if w.isUnsettled {
 		w.pollBusy(ctx)

@@ -15,10 +15,12 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"time"
 
 	"github.com/fsnotify/fsnotify"
 
+	"postraft/dict"
 	"postraft/ops/internal/postfix/dbfile"
 )
 
@@ -38,12 +40,12 @@ func notifyOfReplacements(ctx context.Context, watched string, replacedCh chan<-
 	retry := time.NewTicker(defaultPollInterval)
 	defer retry.Stop()
 
-	path := filepath.Clean(dbfile.FileOf(watched))
+	paths := possibleFiles(watched)
 	var candidate fs.FileInfo // is sent, unless a notification arrives before settledCh fires
 	var settledCh <-chan time.Time
 	for {
 		if len(notifier.WatchList()) == 0 {
-			notifier.Add(filepath.Dir(path)) // The directory may be missing or unreadable until a later attempt.
+			notifier.Add(filepath.Dir(paths[0])) // The directory may be missing or unreadable until a later attempt.
 		}
 		var sendCh chan<- fs.FileInfo
 		if candidate != nil && settledCh == nil {
@@ -52,7 +54,7 @@ func notifyOfReplacements(ctx context.Context, watched string, replacedCh chan<-
 
 		select {
 		case event := <-notifier.Events:
-			if filepath.Clean(event.Name) == path {
+			if slices.Contains(paths, filepath.Clean(event.Name)) {
 				candidate = candidateAfter(event, watched, candidate)
 				settledCh = time.After(settleTime)
 			}
@@ -67,6 +69,17 @@ func notifyOfReplacements(ctx context.Context, watched string, replacedCh chan<-
 			return nil
 		}
 	}
+}
+
+// possibleFiles returns the file of a text, or those that a database can have as its type changes. They are all in one directory.
+func possibleFiles(watched string) []string {
+	paths := []string{filepath.Clean(dbfile.FileOf(watched))}
+	if database, isDatabase := dbfile.ParseName(watched); isDatabase {
+		for _, databaseType := range []string{"hash", "lmdb", "cdb"} {
+			paths = append(paths, filepath.Clean(database.Map+dict.DatabaseSuffix(databaseType)))
+		}
+	}
+	return paths
 }
 
 // candidateAfter returns the version of a watched file that is to be sent after an event, or nil. before is the previous candidate.

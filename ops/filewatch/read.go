@@ -16,7 +16,6 @@ import (
 	"postraft/fsm"
 	"postraft/fsm/packed"
 	"postraft/ops/api"
-	"postraft/ops/internal/fsutil"
 	"postraft/ops/internal/postfix/dbfile"
 	"postraft/ops/tables"
 )
@@ -62,12 +61,12 @@ func (w *Watcher) readVersion(ctx context.Context, expected activity) (*version,
 		textOptions.NoUTF8 = true
 	}
 
-	file, err := w.open(dbfile.FileOf(w.Path))
+	file, err := w.open(dbfile.FileOf(w.realPath()))
 	if err != nil {
 		return nil, err
 	}
 	defer file.Close()
-	if expected == stableFile && w.lastSeen != nil && !fsutil.Unchanged(w.lastSeen, file.info) {
+	if expected == stableFile && w.lastSeen != nil && !isSameVersion(w.lastSeen, file.info) {
 		return nil, errChangedWhileRead // This is not the version that the polls have found stable.
 	}
 	memory := w.Budget.NewReservation("")
@@ -76,7 +75,7 @@ func (w *Watcher) readVersion(ctx context.Context, expected activity) (*version,
 
 	var text io.Reader = file
 	format := w.Format
-	database, isDatabase := dbfile.ParseName(w.Path)
+	database, isDatabase := dbfile.ParseName(w.realPath())
 	if w.current.IsPublished && !isDatabase {
 		// The other relays must get the same entries as Postfix here, which skips a repeated key or a bad line.
 		format = tablefile.Options{Format: tablefile.Text}
@@ -125,7 +124,7 @@ func (w *Watcher) readVersion(ctx context.Context, expected activity) (*version,
 		size:        file.info.Size(),
 		readAt:      w.current.Index,
 		options:     options,
-		isTrusted:   isDatabase || w.quietPolls >= pollsUntilTrusted && fsutil.Unchanged(w.lastSeen, file.info),
+		isTrusted:   isDatabase || w.quietPolls >= pollsUntilTrusted && isSameVersion(w.lastSeen, file.info),
 		table:       table,
 		tableExists: exists,
 	}, nil
@@ -175,7 +174,7 @@ func isBorrowedThroughLink(path string, target fs.FileInfo) bool {
 // hasChanged reports whether somebody has written to the file since it was opened.
 func (f openFile) hasChanged() bool {
 	info, err := f.Stat()
-	return err != nil || !fsutil.Unchanged(f.info, info)
+	return err != nil || !isSameVersion(f.info, info)
 }
 
 // copyWholeLines returns a copy of a file that keeps changing. Parsing the file itself might take

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"postraft/dict"
 	"postraft/fsm"
 	"postraft/ops/api"
 )
@@ -44,6 +45,9 @@ type Poll struct {
 
 	// IsPublished is true if Postfix on this host reads the file itself, and the table only serves the other relays.
 	IsPublished bool
+
+	// NameInMainCF is the type:path under which Postfix reads a published file. Its type may have changed since the watch was set up.
+	NameInMainCF dict.Name
 
 	// OwnedVersion is the version of the table if the file is published and no other node watches one for it, and otherwise 0. The file
 	// then owns the table: the changes of others are undone, because this host would never see them. Two owners would undo each other's.

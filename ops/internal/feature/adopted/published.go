@@ -83,10 +83,17 @@ func comparePublished(in instance, watched []string) []Difference {
 	inUse := publishedInUse(in)
 	for _, raftTable := range slices.Sorted(maps.Keys(inUse)) {
 		hasNewType := inUse[raftTable] != in.record.Published[raftTable]
-		if hasNewType || !slices.Contains(watched, raftTable) {
-			text := fmt.Sprintf("the agent does not watch %s, so the other relays miss its changes in table %s", inUse[raftTable], raftTable)
-			differences = append(differences, Difference{Text: text, unwatchedTable: raftTable})
+		var text string
+		switch {
+		case !slices.Contains(watched, raftTable):
+			text = fmt.Sprintf("the agent does not watch %s, so the other relays miss its changes in table %s", inUse[raftTable], raftTable)
+		case hasNewType:
+			text = fmt.Sprintf("watch_file has the previous type of %s, so the other relays may miss its changes in table %s",
+				inUse[raftTable], raftTable)
+		default:
+			continue
 		}
+		differences = append(differences, Difference{Text: text, unwatchedTable: raftTable})
 	}
 	return differences
 }

@@ -3,7 +3,8 @@ package mirror
 // This file decides when a mirror is written.
 //
 // Run checks the mirror as soon as its table changes, and also once a second, to notice files that somebody has changed or
-// removed. A check writes the files unless they are current, renews the stamp if one is due, and publishes the result.
+// removed, and a main.cf that makes Postfix open another type of database. A check writes the files unless they are current, renews the
+// stamp if one is due, and publishes the result.
 //
 // Invariant: the published version is in effect. The files have at least that version of the table, and the stamp is not older
 // than the files. Await relies on that.
@@ -15,11 +16,13 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"postraft/dict/wait"
 	"postraft/fsm"
 	"postraft/ops/api"
+	"postraft/ops/internal/postfix/dbfile"
 	"postraft/ops/internal/task"
 )
 
@@ -50,6 +53,9 @@ type runner struct {
 	written *snapshot // nil unless the last write has succeeded
 	writes  throttle
 	stamps  throttle
+
+	redirects dbfile.Redirects
+	stampType func() (string, error) // caches Mirror.askStampType
 }
 
 // Run keeps the files up to date until ctx ends.
@@ -58,7 +64,14 @@ func (m *Mirror) Run(ctx context.Context) {
 		defer m.Reloads.forget(m.Target)
 	}
 	poll := cmp.Or(m.Poll, defaultPollInterval)
-	r := &runner{mirror: m, poll: poll, writes: throttle{interval: poll}, stamps: throttle{interval: stampInterval}}
+	r := &runner{
+		mirror:    m,
+		poll:      poll,
+		writes:    throttle{interval: poll},
+		stamps:    throttle{interval: stampInterval},
+		redirects: dbfile.Redirects{ConfigDir: m.ConfigDir},
+		stampType: sync.OnceValues(func() (string, error) { return m.askStampType(ctx) }),
+	}
 
 	notifier, canNotify := m.Node.(changeNotifier)
 	if !canNotify {
@@ -107,7 +120,8 @@ func (r *runner) check(ctx context.Context) {
 // update writes what is out of date. A stamp that is throttled stays due for a later check.
 func (r *runner) update(ctx context.Context, table fsm.TableInfo) error {
 	m := r.mirror
-	if r.written == nil || !r.written.isCurrent(m.Target.Map, table) {
+	opened := r.redirects.Resolve(ctx, m.Target)
+	if r.written == nil || !r.written.isCurrent(opened, table) {
 		r.writes.count()
 		var err error
 		r.written, err = m.write(ctx, table)
@@ -119,11 +133,13 @@ func (r *runner) update(ctx context.Context, table fsm.TableInfo) error {
 	if m.hasLostStamp() {
 		m.isStampDue = true
 	}
-	if !m.isStampDue || r.stamps.delay() > 0 {
-		return nil
+	if m.isStampDue && r.stamps.delay() <= 0 {
+		r.stamps.count()
+		if err := m.renewStamp(ctx); err != nil {
+			return err
+		}
 	}
-	r.stamps.count()
-	return m.renewStamp(ctx)
+	return r.addRedirectedStamps(ctx)
 }
 
 func (m *Mirror) publishFailure(ctx context.Context, start time.Time, err error) {

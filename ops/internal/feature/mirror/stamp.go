@@ -5,6 +5,9 @@ package mirror
 // Every such mirror gets a stamp, so that main.cf can name it at any time. postmap(1) builds it once, with the type that
 // stamp.Type selects. From then on it is replaced by a copy of itself, which also works for a stamp of another type: one that an
 // operator has built, or one from before an upgrade of Postfix that changed the default.
+//
+// Postfix 3.11 can redirect hash and btree to other types, while main.cf still names the stamp as hash:PATH. The stamp then gets a further
+// file, such as PATH.lmdb beside PATH.db. All its files are replaced together.
 
 import (
 	"context"
@@ -19,6 +22,8 @@ import (
 
 	"postraft/dict"
 	"postraft/dict/safefile"
+	"postraft/ops/internal/fsutil"
+	"postraft/ops/internal/postfix/dbfile"
 	"postraft/ops/internal/postfix/stamp"
 	"postraft/proxy/postcmd"
 )
@@ -54,18 +59,12 @@ func (m *Mirror) hasLostStamp() bool {
 // renewStamp replaces the stamp, or creates it.
 func (m *Mirror) renewStamp(ctx context.Context) error {
 	path := stamp.Path(m.Target.Map)
-	tempDir, err := makeTempDir(path)
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(tempDir)
-	tempPath := filepath.Join(tempDir, filepath.Base(path))
-
+	var err error
 	if suffixes := m.stampSuffixes(); len(suffixes) > 0 {
 		m.hadStamp = true
-		err = replaceWithCopies(tempPath, path, suffixes)
+		err = replaceWithCopies(path, suffixes)
 	} else {
-		err = m.createStamp(ctx, tempPath, path)
+		err = m.createStamp(ctx, path)
 	}
 	switch {
 	case err == nil:
@@ -81,7 +80,14 @@ func (m *Mirror) renewStamp(ctx context.Context) error {
 }
 
 // replaceWithCopies replaces the files with the given suffixes by new files with the same content.
-func replaceWithCopies(tempPath, path string, suffixes []string) error {
+func replaceWithCopies(path string, suffixes []string) error {
+	tempDir, err := makeTempDir(path)
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(tempDir)
+	tempPath := filepath.Join(tempDir, filepath.Base(path))
+
 	for _, suffix := range suffixes {
 		content, err := os.ReadFile(path + suffix)
 		if err != nil {
@@ -91,34 +97,83 @@ func replaceWithCopies(tempPath, path string, suffixes []string) error {
 			return err
 		}
 	}
-	_, err := install(tempPath, path, suffixes, safefile.Overwrite)
+	_, err = install(tempPath, path, suffixes, safefile.Overwrite)
 	return err
 }
 
-// createStamp builds an empty database at tempPath, and moves it to path.
-func (m *Mirror) createStamp(ctx context.Context, tempPath, path string) error {
+// addRedirectedStamps builds the files that an existing stamp lacks, because Postfix has begun or ceased to redirect its type.
+func (r *runner) addRedirectedStamps(ctx context.Context) error {
+	m := r.mirror
+	if !m.hadStamp {
+		return nil
+	}
+	for _, namedType := range []string{"hash", "btree"} {
+		opened := r.redirects.Resolve(ctx, dict.Name{Type: namedType, Map: stamp.Path(m.Target.Map)})
+		if !fsutil.IsMissing(dbfile.FileOf(opened.String())) {
+			continue
+		}
+		isRedirected := opened.Type != namedType
+		if !isRedirected && !r.isUsualStampType(namedType) {
+			continue // Postfix may not even support the type.
+		}
+		if err := m.buildStamp(ctx, opened); err != nil {
+			return fmt.Errorf("build the stamp %s: %w", opened, err)
+		}
+	}
+	return nil
+}
+
+// isUsualStampType reports whether main.cf names new stamps with a type. Without Postfix's programs, that holds for no type.
+func (r *runner) isUsualStampType(databaseType string) bool {
+	usual, err := r.stampType()
+	return err == nil && usual == databaseType
+}
+
+// askStampType returns the type under which main.cf names a new stamp.
+func (m *Mirror) askStampType(ctx context.Context) (string, error) {
 	defaults, err := postcmd.AskDefaults(ctx, "postconf")
 	if err != nil {
-		return err
+		return "", err
 	}
 	types, err := postcmd.Postconf(ctx, m.ConfigDir, "-m")
 	if err != nil {
-		return err
+		return "", err
 	}
-	temp := dict.Name{Type: stamp.Type(defaults["default_database_type"], slices.Collect(maps.Keys(types))), Map: tempPath}
-	if temp.Type == "" {
-		return errors.New("no type of database is installed")
+	stampType := stamp.Type(defaults["default_database_type"], slices.Collect(maps.Keys(types)))
+	if stampType == "" {
+		return "", errors.New("no type of database is installed")
 	}
-	temp.Type, err = postcmd.AskDatabaseType(ctx, m.ConfigDir, temp)
+	return stampType, nil
+}
+
+// createStamp builds the first file of the stamp at path.
+func (m *Mirror) createStamp(ctx context.Context, path string) error {
+	namedType, err := m.askStampType(ctx)
 	if err != nil {
 		return err
 	}
-	if err := os.WriteFile(tempPath, nil, defaultMode); err != nil {
+	openedType, err := postcmd.AskDatabaseType(ctx, m.ConfigDir, dict.Name{Type: namedType, Map: path})
+	if err != nil {
+		return err
+	}
+	return m.buildStamp(ctx, dict.Name{Type: openedType, Map: path})
+}
+
+// buildStamp installs an empty database.
+func (m *Mirror) buildStamp(ctx context.Context, database dict.Name) error {
+	tempDir, err := makeTempDir(database.Map)
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(tempDir)
+	temp := dict.Name{Type: database.Type, Map: filepath.Join(tempDir, filepath.Base(database.Map))}
+
+	if err := os.WriteFile(temp.Map, nil, defaultMode); err != nil {
 		return err
 	}
 	if err := m.runPostfix(ctx, "postmap", io.Discard, temp.String()); err != nil {
 		return err
 	}
-	_, err = install(tempPath, path, []string{dict.DatabaseSuffix(temp.Type)}, safefile.Overwrite)
+	_, err = install(temp.Map, database.Map, []string{dict.DatabaseSuffix(database.Type)}, safefile.Overwrite)
 	return err
 }

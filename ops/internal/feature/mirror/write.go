@@ -38,13 +38,13 @@ type snapshot struct {
 	files  map[string]fs.FileInfo // by the suffix that follows the path of the text file
 }
 
-// isCurrent reports whether the table and the files at path are unchanged since the snapshot.
-func (s *snapshot) isCurrent(path string, table fsm.TableInfo) bool {
-	if table.Digest != s.digest || table.Settings.NoUTF8 != s.noUTF8 {
+// isCurrent reports whether the table and the files are unchanged since the snapshot, and Postfix still opens those files.
+func (s *snapshot) isCurrent(opened dict.Name, table fsm.TableInfo) bool {
+	if table.Digest != s.digest || table.Settings.NoUTF8 != s.noUTF8 || s.files[dict.DatabaseSuffix(opened.Type)] == nil {
 		return false
 	}
 	for suffix, written := range s.files {
-		current, err := os.Stat(path + suffix)
+		current, err := os.Stat(opened.Map + suffix)
 		if err != nil || !fsutil.Unchanged(written, current) {
 			return false
 		}

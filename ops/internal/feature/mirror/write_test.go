@@ -60,7 +60,7 @@ func TestSnapshot_IsCurrent(t *testing.T) {
 		"edited file":   {path: path + ".edited", table: fsm.TableInfo{Digest: "1"}},
 		"missing file":  {path: path + ".missing", table: fsm.TableInfo{Digest: "1"}},
 	} {
-		if got := written.isCurrent(test.path, test.table); got != test.want {
+		if got := written.isCurrent(dict.Name{Type: "texthash", Map: test.path}, test.table); got != test.want {
 			t.Errorf("%s: got %v", name, got)
 		}
 	}

@@ -1,0 +1,9 @@
+//go:build darwin || freebsd || netbsd
+
+package filewatch
+
+import "syscall"
+
+func changeTime(stat *syscall.Stat_t) syscall.Timespec {
+	return stat.Ctimespec
+}
