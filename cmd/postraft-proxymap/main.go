@@ -5,12 +5,7 @@
 //	proxymap   unix  -  -  n  -  1  postraft_proxymap -n proxymap --passthrough proxymap-local
 //	proxywrite unix  -  -  n  -  1  postraft_proxymap -n proxywrite --passthrough proxywrite-local
 //
-// It accepts the options of all Postfix daemons and these:
-//
-//	--run-dir DIR         run directory of the agent; default /run/postraft
-//	--passthrough SERVICE service name of the stock proxymap(8), which answers for all tables but raft tables
-//	--standby             without an agent, answer for raft tables from the standby copy instead of with RETRY
-//	--data-dir DIR        data directory of the agent, which has that copy; default /var/lib/postraft
+// The constant usage lists its options.
 //
 // The service with the name in proxywrite_service_name can write; all others are read-only. The front end takes its
 // settings at its start. postfix reload or a withdrawn approval ends it, and master(8) starts another one for the next client. It also
@@ -25,13 +20,37 @@ import (
 	"os"
 	"path/filepath"
 
+	"postraft/cmd/internal/postfixhelp"
 	"postraft/proxy/master"
 )
 
 // version is set by the linker.
 var version = "unknown"
 
+// usage is the first part of the output of --help.
+const usage = `postraft_proxymap connects Postfix to the postraft agent on this host. master(8)
+runs it in place of proxymap(8), so do not start it by hand.
+
+Options, besides those of all Postfix daemons:
+  -n NAME                the service: proxymap reads, and proxywrite also writes
+  --passthrough SERVICE  forward lookups in other tables than raft tables to
+                         Postfix's own proxymap(8), which runs as this service
+  --standby              while the agent is down, answer from its copy of the
+                         tables on disk, and keep the shared caches locally
+  --run-dir DIR          the agent's run directory (default: ` + defaultRunDir + `)
+  --data-dir DIR         the agent's data directory (default: ` + defaultDataDir + `)
+  --version              print the version of this program
+  -h, --help             print this help
+
+"postraft adopt --apply" configures Postfix for you. To do that by hand:
+
+`
+
 func main() {
+	if len(os.Args) == 2 && (os.Args[1] == "--help" || os.Args[1] == "-h") {
+		fmt.Println(usage + postfixhelp.Steps)
+		return
+	}
 	if len(os.Args) == 2 && os.Args[1] == "--version" {
 		fmt.Println(filepath.Base(os.Args[0]), version)
 		return

@@ -77,6 +77,7 @@ First steps:
 		newAdoptCommand(a), newCheckCommand(a), newRouteCommand(a))
 	addGroup(root, "others", "Others:",
 		newTokenCommand(a), newBanCommand(a), newUnbanCommand(a), newDevCommand(a), newVersionCommand(a))
+	root.AddCommand(newPostfixTopic())
 	addBuiltinCommands(root, "others")
 	return root
 }
