@@ -107,6 +107,7 @@ func (a *agent) run(ctx context.Context, hangupCh <-chan os.Signal) error {
 		return err
 	}
 	a.takePreviousExit()
+	a.markRunning()
 	a.serve(servingCtx)
 	a.monitor.SetAgent(a)
 	a.log.Info("agent started", "node", a.fixed.Node.Name, "version", a.options.Version, "run_dir", a.fixed.RunDir)

@@ -143,6 +143,13 @@ func isRunDirInDataDir(fixed *config.Fixed) bool {
 	return strings.HasPrefix(filepath.Clean(fixed.RunDir)+"/", filepath.Clean(fixed.Node.DataDir)+"/")
 }
 
+// markRunning leaves a marker in the run directory, which remains there if this process is killed. A second call has no effect.
+func (p *process) markRunning() {
+	if err := p.lifetime.Begin(p.fixed.RunDir); err != nil {
+		p.log.Debug("cannot mark the agent as running", "err", err) // The marker only serves an explanation.
+	}
+}
+
 // takePreviousExit moves the record of the previous agent into memory, because it must not explain a later exit of this one.
 func (a *agent) takePreviousExit() {
 	a.previousExit, _ = lastexit.Read(a.fixed.RunDir)

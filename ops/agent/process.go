@@ -17,6 +17,7 @@ import (
 	"postraft/ops/agent/internal/logging"
 	"postraft/ops/agent/internal/memory"
 	"postraft/ops/agent/internal/owner"
+	"postraft/ops/internal/lastexit"
 )
 
 // Options are the inputs of an agent that are not settings.
@@ -43,6 +44,8 @@ type process struct {
 	log     *slog.Logger
 
 	reloadErr error // why the last reload failed
+
+	lifetime lastexit.Run // lets the next process find out whether this one was killed
 }
 
 // Run runs an agent until ctx ends or its node has left the cluster. It reloads the configuration
@@ -79,7 +82,14 @@ func runProcess(ctx context.Context, settings *config.Settings, options Options)
 			return err
 		}
 	}
-	return p.runWithRestarts(ctx, hangupCh, newFeatures)
+
+	// A memory limit can kill the agent while it loads its tables, so the mark comes first if the run directory is usable already.
+	if mayRecordExit(p.fixed) {
+		p.markRunning()
+	}
+	err := p.runWithRestarts(ctx, hangupCh, newFeatures)
+	p.lifetime.End()
+	return err
 }
 
 // newProcess opens the log, which the caller must close.

@@ -13,6 +13,11 @@ import (
 // noAgentError returns the error for a local socket on which no agent listens. If the last agent has recorded why it exited, the error
 // gives that cause, because merely starting the agent again would not help.
 func noAgentError(socket string) error {
+	if lastexit.WasKilled(filepath.Dir(socket)) {
+		return api.Errorf(api.NoAgent, "no agent at %s, because it was killed or has crashed", socket).
+			Advise("%s; then start it with: %s", lastexit.JournalAdvice, startCommand())
+	}
+
 	record, isRecorded := lastexit.Read(filepath.Dir(socket))
 	if isRecorded && record.Cause != lastexit.Left {
 		when := record.Time.Local().Format(time.DateTime)
