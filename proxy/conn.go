@@ -48,6 +48,7 @@ func newConn(stream nonblock.Stream, s *session) *conn {
 func (c *conn) serve(ctx context.Context, loop *eventloop.Loop) {
 	c.session.counters = c.session.server.counters.connected(c.session.service.Name)
 	defer c.session.counters.open.Add(-1)
+	c.batch.instanceLookups = c.session.server.counters.lookupsOf(c.session.service.Instance)
 	defer c.current.end()
 	stop := context.AfterFunc(ctx, c.socket.drain)
 	defer stop()

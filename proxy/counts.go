@@ -66,8 +66,9 @@ const (
 )
 
 type counters struct {
-	mu       sync.Mutex
-	services map[string]*serviceCounters // guarded by mu
+	mu        sync.Mutex
+	services  map[string]*serviceCounters // guarded by mu
+	instances map[string]*atomic.Uint64   // guarded by mu; see Server.LookupsByInstance
 
 	lookup, write latencyCounters
 }
@@ -110,6 +111,19 @@ func (c *counters) connected(service string) *serviceCounters {
 	return s
 }
 
+// lookupsOf returns the counter for the lookups of a Postfix instance. Their number needs no limit, because only root can add an instance.
+func (c *counters) lookupsOf(instance string) *atomic.Uint64 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.instances == nil {
+		c.instances = map[string]*atomic.Uint64{}
+	}
+	if c.instances[instance] == nil {
+		c.instances[instance] = &atomic.Uint64{}
+	}
+	return c.instances[instance]
+}
+
 // table returns the counters of a table. The number of names is limited, because clients choose them.
 func (s *serviceCounters) table(name string) *tableCounters {
 	s.mu.Lock()
@@ -128,10 +142,15 @@ func (s *serviceCounters) table(name string) *tableCounters {
 type batch struct {
 	arrived         time.Time
 	lookups, writes int // answered since the last call of observe
+
+	instanceLookups *atomic.Uint64 // see Server.LookupsByInstance
 }
 
-// count counts a request by its status, if a table on this node has answered it.
+// count counts a lookup for its Postfix instance. It also counts any request by its status, if a table on this node has answered it.
 func (b *batch) count(r *request, status wire.Status) {
+	if r.Op == wire.Lookup {
+		b.instanceLookups.Add(1)
+	}
 	if !r.table.isLocal() || status == wire.Deny {
 		return
 	}
@@ -194,6 +213,18 @@ func (s *Server) Counts() Counts {
 		all.Services = append(all.Services, services[name].load(name))
 	}
 	return all
+}
+
+// LookupsByInstance returns the number of lookups since the start of the server, in tables of all types, by Service.Instance.
+func (s *Server) LookupsByInstance() map[string]uint64 {
+	c := &s.counters
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	lookups := map[string]uint64{}
+	for instance, count := range c.instances {
+		lookups[instance] = count.Load()
+	}
+	return lookups
 }
 
 func (s *serviceCounters) load(name string) ServiceCounts {

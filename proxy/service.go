@@ -27,7 +27,7 @@ type Stock = stock.Client
 // first connection.
 type Service struct {
 	Name        string      // name in master.cf, for logs
-	Instance    string      // distinguishes services with the same Name when repeated warnings are dropped
+	Instance    string      // distinguishes services with the same Name, in repeated warnings and in counts
 	Write       bool        // allows updates and deletes
 	Announce    bool        // for Postfix 3.6 and later: send the announcement
 	Postfix311  bool        // for Postfix 3.11 and later; used only for malformed requests that do not show the version

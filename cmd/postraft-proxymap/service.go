@@ -122,7 +122,9 @@ func (s *service) serve(ctx context.Context, sockets []int) error {
 	if findErr == nil {
 		err = s.serveAgent(ctx, agent)
 	} else {
+		withdraw := s.announceDetached()
 		err = s.serveAlone(ctx, sockets, findErr)
+		withdraw()
 	}
 	s.recording.Wait()
 	if err != nil {

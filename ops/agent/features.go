@@ -20,6 +20,7 @@ import (
 	"postraft/ops/internal/feature/adopted"
 	"postraft/ops/internal/feature/bans"
 	"postraft/ops/internal/feature/caches"
+	"postraft/ops/internal/feature/connection"
 	"postraft/ops/internal/feature/database"
 	"postraft/ops/internal/feature/mirror"
 	"postraft/ops/internal/feature/stale/staleness"
@@ -60,6 +61,7 @@ type features struct {
 	relayHandler cluster.Handler      // answers the questions of other relays
 	watchedFiles *watchedfiles.Set    // imports local files into raft tables
 	standby      *standbycopy.Manager // saves the tables from which a front end answers while the agent is down
+	connections  *connection.Monitor  // reports whether Postfix really uses this agent
 }
 
 func newFeatures(core *agent) extension {
@@ -136,6 +138,7 @@ func (f *features) openService(serviceConfig service.Config) server.Config {
 	})
 	f.watchedFiles = f.newWatchedFiles(serverConfig.Service)
 	f.standby = f.newStandby()
+	f.connections = f.newConnectionMonitor()
 	return serverConfig
 }
 
@@ -157,6 +160,7 @@ func (f *features) jobs() []func(context.Context) {
 		f.checkMigrations,
 		f.watchedFiles.Run,
 		f.standby.Run,
+		f.connections.Run,
 	}
 }
 
@@ -165,6 +169,7 @@ func (f *features) prepareOwnSockets(ctx context.Context) {
 }
 
 func (f *features) prepareFrontEnd(ctx context.Context, frontEnd *master.FrontEnd) {
+	f.connections.AddFrontEnd(ctx, frontEnd)
 	f.standby.NoteFrontEnd(frontEnd.Hello)
 	f.databases.ReceiveFiles(frontEnd.TableFiles)
 	if !frontEnd.Write {
@@ -183,6 +188,7 @@ func (f *features) featureWarnings() []api.Warning {
 func (f *features) addStatus(status *api.Status) {
 	f.staleness.AddTo(status)
 	f.databases.AddTo(status)
+	f.connections.AddTo(status)
 	status.Mirrors = f.mirrors.States()
 }
 
@@ -250,6 +256,16 @@ func (f *features) newStandby() *standbycopy.Manager {
 		Staleness:    f.staleness,
 		Logger:       f.core.log,
 		Warnings:     f.core.warnings,
+	})
+}
+
+func (f *features) newConnectionMonitor() *connection.Monitor {
+	return connection.New(connection.Config{
+		Postfix: &f.core.postfix,
+		Logger:  f.core.log,
+		Mirrors: f.core.mirroredTables,
+		Lookups: f.core.proxy.LookupsByInstance,
+		IsReady: f.standby.CanEnd,
 	})
 }
 

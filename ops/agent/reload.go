@@ -3,10 +3,12 @@ package agent
 import (
 	"context"
 	"errors"
+	"path/filepath"
 
 	"postraft/ops/agent/internal/config"
 	"postraft/ops/agent/internal/ownsockets"
 	"postraft/ops/api"
+	"postraft/ops/internal/postfix/frontend"
 	"postraft/ops/internal/postfix/mta"
 	"postraft/ops/internal/task"
 	"postraft/proxy/postcmd"
@@ -75,12 +77,25 @@ func (a *agent) applyReloadable(instance postcmd.Instance) {
 		DataDir:        a.fixed.Node.DataDir,
 		MailVersion:    sockets.AssumedMailVersion(),
 		Aliases:        aliases,
+		Agent:          a.location(),
 		OwnSockets:     len(a.fixed.ProxymapSockets) > 0,
 		SocketApproval: sockets.OwnReadApproval(),
 	}
 	a.features.configure(settings, &postfix)
 	// This comes last, because it makes the features examine Postfix's configuration again, for which they need their new settings.
 	a.postfix.Configure(postfix)
+}
+
+// location returns where Postfix can reach this agent.
+func (a *agent) location() frontend.Agent {
+	// The agent has created both directories, so its working directory exists, and Abs does not fail.
+	var location frontend.Agent
+	location.RunDir, _ = filepath.Abs(a.fixed.RunDir)
+	location.DataDir, _ = filepath.Abs(a.fixed.Node.DataDir)
+	for _, service := range a.socketSettings().Services() {
+		location.Sockets = append(location.Sockets, service.Paths...)
+	}
+	return location
 }
 
 // socketSettings returns the settings in effect for the agent's own sockets.

@@ -17,6 +17,7 @@ func (a *agent) Status() api.Status {
 	status := api.NewStatus(a.node)
 	status.SetWarnings(slices.Concat(conflictWarnings(a.previousExit, status.Status), status.TypedWarnings))
 	status.Events = a.pastEvents.plus(status.Events)
+	status.Killed = a.lifetime.DescribeKill()
 	a.addProxymap(&status)
 	a.addStandbyWarning(&status)
 	for _, text := range a.frontEnds.Warnings() {
@@ -42,6 +43,7 @@ func (a *agent) Status() api.Status {
 		status.Snapshots = &state
 	}
 	if a.fixed.API != "" {
+		status.ConsoleURL = "https://" + a.advertised.OfListener(a.fixed.API)
 		status.APIFingerprint = a.certificate.Fingerprint()
 		status.APICertificate = a.certificate.State(a.advertised.OfListener(a.fixed.API))
 	}

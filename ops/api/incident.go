@@ -53,7 +53,7 @@ func WorstImpact(incidents []Incident) Impact {
 func (i Impact) Risk() string {
 	switch i {
 	case ImpactNone:
-		return "mail is not affected"
+		return "mail is not affected on this relay"
 	case ImpactOutdated, ImpactNewDeferred:
 		return "known mail flows"
 	case ImpactDeferred, ImpactRejected:

@@ -217,11 +217,13 @@ type PreviewRoute struct {
 // status" and the console count.
 func (p Problems) Beside(status Status) Problems {
 	defersMail := slices.ContainsFunc(status.Incidents, func(incident Incident) bool { return incident.Impact == ImpactDeferred })
+	isDisconnected := slices.ContainsFunc(status.Postfix, PostfixState.NeedsRepair)
 	return slices.DeleteFunc(p.Faults(), func(problem Problem) bool {
 		isOnThisRelay := len(problem.NodeNames()) == 0 || slices.Contains(problem.NodeNames(), status.Name)
 		isWatched := problem.Kind == FailingSource || problem.Kind == MigrationDrift || problem.Kind == MissingTable && isOnThisRelay
 		followsFromDrift := problem.Kind == UnusableTable && defersMail && p.hasDriftOn(problem.NodeNames())
-		return isWatched && len(status.Incidents) > 0 || followsFromDrift
+		followsFromConnection := isDisconnected && isOnThisRelay && (problem.Kind == UnusableTable || problem.Kind == InvalidConfig)
+		return isWatched && len(status.Incidents) > 0 || followsFromDrift || followsFromConnection
 	})
 }
 

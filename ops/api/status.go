@@ -18,6 +18,14 @@ type Status struct {
 	// Incidents is set only in the status for a caller. It has one element for each cause of the warnings.
 	Incidents []Incident `json:"incidents,omitempty"`
 
+	// Postfix has the instances of the agent's host. It is nil if the agent is of version 1.8 or earlier.
+	Postfix []PostfixState `json:"postfix,omitzero"`
+
+	// Killed is a remark about a previous agent that was killed or has crashed. It is empty once this agent has run for a day.
+	Killed string `json:"killed,omitempty"`
+
+	ConsoleURL string `json:"console_url,omitempty"` // empty if the HTTPS listener is off
+
 	StaleTables []StaleTable `json:"stale_tables,omitempty"`
 
 	// StaleRulePending says that the rule for stale tables does not reflect the latest configuration yet. That lasts a few seconds at most.

@@ -59,6 +59,8 @@ const (
 
 	WarnFallback // the fallback copy in Table is in use or unusable, or Table fails without one; the text may include advice
 	WarnSettings // a line of postraft.cf probably does not do what was meant; the text includes advice
+
+	WarnDisconnected // the lookups of the Postfix instance in ConfigDir do not reach this agent, which is in Nodes
 )
 
 // A Warning is a condition that somebody should know about, but that does not fail a request.
@@ -74,7 +76,7 @@ type Warning struct {
 	// For WarnNoLeader and WarnRefused. Each of two voters has every acknowledged write, so either can recover the cluster alone.
 	isOneOfTwoVoters bool
 
-	// For WarnDeferred and WarnDeniedTable: the configuration directory of the Postfix instance.
+	// For WarnDeferred, WarnDeniedTable and WarnDisconnected: the configuration directory of the Postfix instance.
 	ConfigDir string
 
 	// For WarnMissingTable: the new name of a renamed table, or the last version of a dropped one.
@@ -92,6 +94,7 @@ type Warning struct {
 
 	Origin Origin
 	Impact Impact // empty if it follows from the kind
+	Mail   string // a clause that describes the impact; empty if the usual one fits
 }
 
 // Action returns what an operator should do. It is empty if Text includes the advice, or if there is none.

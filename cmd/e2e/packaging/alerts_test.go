@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -42,6 +43,24 @@ func TestAlerts_ManualLoadsThem(t *testing.T) {
 
 	output := runPromtool(t, "check", "config", filepath.Join(dir, "prometheus.yml"))
 	clitest.Has(t, output, fmt.Sprintf("%d rules found", strings.Count(rules, "- alert:")))
+}
+
+// TestAlerts_Severities ensures that the manual lists each alert under the severity that its rule has.
+func TestAlerts_Severities(t *testing.T) {
+	_, tables, _ := strings.Cut(distFile(t, "../docs/failures.md"), "| Critical alert |")
+	critical, warning, _ := strings.Cut(tables, "| Warning |")
+	tableOf := map[string]string{"critical": critical, "warning": warning}
+
+	rule := regexp.MustCompile(`(?s)- alert: (\w+).*?severity: (\w+)`)
+	matches := rule.FindAllStringSubmatch(distFile(t, "prometheus/postraft.rules.yml"), -1)
+	if listed := strings.Count(tables, "\n| `Postraft"); listed != len(matches) {
+		t.Errorf("the manual lists %d alerts, and there are %d rules", listed, len(matches))
+	}
+	for _, match := range matches {
+		if !strings.Contains(tableOf[match[2]], "| `"+match[1]+"` |") {
+			t.Errorf("the manual does not list %s with the severity %s", match[1], match[2])
+		}
+	}
 }
 
 // These types are the parts of promtool's test files that our tests write.

@@ -23,6 +23,7 @@ func relayAdviceCases() map[string]adviceCase {
 		"mistyped table":        {run: adviseOnMistypedTable, kinds: map[string]string{"WarnMissingTable": "which does not exist"}},
 		"unapproved table":      {run: adviseOnDeniedTable, kinds: map[string]string{"WarnDeniedTable": "denies a table"}},
 		"previous front end":    {run: adviseOnFrontEnd, kinds: map[string]string{"WarnFrontEnd": "master.cf has postraft-proxymap"}},
+		"reverted master.cf":    {run: adviseOnRevertedMasterCF, kinds: map[string]string{"WarnDisconnected": "not connected to this agent"}},
 		"reverted main.cf":      {run: adviseOnRevertedMainCF, kinds: map[string]string{"WarnAdoptedFile": "no longer as it was migrated"}},
 		"edited original":       {run: adviseOnEditedOriginal, kinds: map[string]string{"WarnAdoptedFile": "differs from table"}},
 		"unfinished migration":  {run: adviseOnUnfinishedMigration, kinds: map[string]string{"WarnAdoptedFile": "still reads files"}},
@@ -84,6 +85,13 @@ func adviseOnFrontEnd(s *adviceSite) {
 	problem.says("edit master.cf")
 	n.postfix.Write("master.cf", masterCF)
 	problem.runOn(n)
+}
+
+func adviseOnRevertedMasterCF(s *adviceSite) {
+	n := s.startRelay()
+	n.postconf("-Me", "proxymap/unix=proxymap unix - - n - - proxymap")
+	n.postfix.Control("reload")
+	n.wantProblem("is not connected", "postraft adopt --apply --repair", "unix - - n - 1 postraft_proxymap").runOn(n)
 }
 
 func adviseOnRevertedMainCF(s *adviceSite) {

@@ -26,8 +26,9 @@ func withoutVariables(screen string) string {
 		{pattern: `(\d{4}-\d\d-\d\d )?\d\d:\d\d:\d\d`, name: "TIME"},
 		{pattern: `127\.0\.0\.1:\d+`, name: "127.0.0.1:PORT"},
 		{pattern: `/\S*/(etc|run)/`, name: "DIR/"},
-		{pattern: `(?m)^(node .*, postraft).*$`, name: "$1 VERSION"},
-		{pattern: `the leader is n\d`, name: "the leader is NODE"},
+		{pattern: `(?m)^(Agent .*, postraft).*$`, name: "$1 VERSION"},
+		{pattern: `n\d is the leader`, name: "NODE is the leader"},
+		{pattern: `(?m)^(Postfix +).*\n(Postfix .*\n)*`, name: "${1}STATE\n"}, // It depends on the host, and on when Postfix has reconnected.
 		{pattern: `fallback\.\w+\.[0-9a-f]{6}`, name: "fallback.NAME"},
 		{pattern: `\d+ notes`, name: "N notes"},
 		{pattern: `(start it with:) [^;]*`, name: "$1 COMMAND"}, // It depends on the init system.

@@ -32,9 +32,11 @@ func newStatusCommand(a *app) *cobra.Command {
 		Use:   "status",
 		Short: "Show the status of this node",
 		Long: `Shows the status of the node on this host. On a terminal, it starts with OK or with a list of problems, each with
-its effect on mail and its remedy. The list includes what "postraft check" finds within three seconds.
+its effect on mail and its remedy. The list includes what "postraft check" finds within three seconds. A line for each
+Postfix instance then says whether it is connected to the agent.
 
---verbose adds the details. Output to a pipe always includes them. In the list of tables, EARLIEST is the earliest version that
+--verbose adds the details, such as the node's ID and the fingerprint of the API's certificate.
+Output to a pipe always includes them. In the list of tables, EARLIEST is the earliest version that
 "postraft table restore" can restore.
 
 --check is for monitoring. It prints only the verdict and the problems, and exits 1 if the agent reports one. What
@@ -54,7 +56,7 @@ After --timeout it lists the members that lag and exits 75. Commands that change
 	c.flags.BoolVar(&c.all, "all", false, "wait for every live member, or show how far each is behind")
 	c.flags.BoolVar(&c.ready, "ready", false, "health check: print nothing, and exit 75 unless this node serves lookups")
 	c.flags.BoolVar(&c.check, "check", false, "print only the verdict and the problems, and exit 1 if the agent reports one")
-	c.flags.BoolVarP(&c.verbose, "verbose", "v", false, "on a terminal, add all warnings, notes, mirrors and tables")
+	c.flags.BoolVarP(&c.verbose, "verbose", "v", false, "on a terminal, add all warnings, notes, identifiers, mirrors and tables")
 	cmd.MarkFlagsMutuallyExclusive("ready", "all", "check")
 	cmd.MarkFlagsMutuallyExclusive("check", "verbose")
 	cmd.MarkFlagsMutuallyExclusive("ready", "wait-index")
@@ -195,7 +197,16 @@ func (c *statusCommand) printNode(status api.Status) {
 	for _, note := range status.Notes {
 		g.add("note", note)
 	}
+	if status.Killed != "" {
+		g.add("note", status.Killed)
+	}
 	addAnswerAges(g, status.Fallbacks)
+	for _, state := range status.Postfix {
+		g.add("Postfix", state.ConfigDir+": "+state.String())
+	}
+	if status.ConsoleURL != "" && isTerminal(c.config.Stdout) {
+		g.add("console", status.ConsoleURL)
+	}
 	c.printGrid(g)
 }
 

@@ -88,7 +88,7 @@ func TestHeadline(t *testing.T) {
 	missing := newIncident("a table is missing", api.ImpactDeferred)
 	loop := api.Problems{{Kind: api.AliasLoop, Message: "an alias loops"}}
 	for want, got := range map[string]string{
-		"1 problem: mx3 is down; mail is not affected":                 headline([]api.Incident{down}, nil),
+		"1 problem: mx3 is down; mail is not affected on this relay":   headline([]api.Incident{down}, nil),
 		"2 problems: a table is missing (and 1 more); mail is at risk": headline([]api.Incident{missing, down}, nil),
 		"2 problems: an alias loops (and 1 more); mail is at risk":     headline([]api.Incident{down}, loop),
 	} {

@@ -10,6 +10,9 @@ package cli
 
 import (
 	"cmp"
+	"errors"
+
+	"golang.org/x/sys/unix"
 
 	"postraft/cluster"
 	"postraft/cmd/internal/setup"
@@ -98,4 +101,15 @@ func (c *statusCommand) reportStandby() {
 	if outage, ok := master.ReadOutage(c.runDir); ok {
 		c.warnf("%s", outage)
 	}
+}
+
+// isDiskUnusable reports whether a directory is on a file system on which Postfix could not queue a message. dir may be empty.
+func isDiskUnusable(dir string) bool {
+	const minFreeBytes = 15_360_000 // Postfix demands 1.5 times message_size_limit, whose default this assumes.
+	var disk unix.Statfs_t
+	if err := unix.Statfs(dir, &disk); err != nil {
+		return false
+	}
+	isReadOnly := errors.Is(unix.Access(dir, unix.W_OK), unix.EROFS)
+	return isReadOnly || int64(disk.Bavail)*int64(disk.Bsize) < minFreeBytes
 }

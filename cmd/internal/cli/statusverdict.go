@@ -1,16 +1,14 @@
 package cli
 
-// This file prints the status for a person: the verdict first, then each problem with its effect on mail and what to do, and then a few
-// lines about the site. Output to a pipe has none of this, unless --check asks for the verdict.
+// This file prints the status for a person: the verdict first, then each problem with its effect on mail and what to do. Output to a pipe
+// has none of this, unless --check asks for the verdict.
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
-	"postraft/dict"
 	"postraft/dict/plural"
 	"postraft/ops/api"
 	"postraft/proxy/master"
@@ -61,10 +59,14 @@ func (c *statusCommand) agentIncident(err error) api.Incident {
 	}
 	incident.Since = outage.Since
 	hasExpired := !outage.Expires.IsZero() && time.Now().After(outage.Expires)
-	if outage.Problem != "" || hasExpired {
+	switch {
+	case outage.Problem != "" || hasExpired:
 		incident.Impact = api.ImpactDeferred
 		incident.Mail = outage.String()
-	} else {
+	case isDiskUnusable(c.configuredDataDir()):
+		incident.Mail = "Postfix gets its answers from the standby copy, but the agent's disk is full or read-only; " +
+			"if Postfix's queue is on that disk, all mail is deferred"
+	default:
 		incident.Impact, incident.Mail = describeStandbyMail(outage)
 	}
 	return incident
@@ -151,60 +153,4 @@ func headline(incidents []api.Incident, found api.Problems) string {
 
 func itemNumber(number int) string {
 	return fmt.Sprintf("%d. ", number)
-}
-
-// printOverview prints one line for each part of the site.
-func (c *statusCommand) printOverview(status api.Status) {
-	c.printItem("node       ", fmt.Sprintf("%s, postraft %s", status.Name, status.Version))
-	c.printItem("members    ", describeMembers(status)+"; the leader is "+cmp.Or(status.Leader, "unknown"))
-	c.printItem("tables     ", describeTables(status))
-	for _, dependency := range status.Dependencies {
-		c.printDatabase(dependency)
-		if len(dependency.Obstacles) > 0 {
-			c.printItem("outage     ", describeDependencyShortly(dependency))
-		}
-	}
-	if status.Snapshots != nil {
-		c.printItem("snapshots  ", describeSnapshots(*status.Snapshots))
-	}
-	c.printItem("API        ", status.APIFingerprint)
-
-	details := "postraft status --verbose"
-	if len(status.Notes) > 0 {
-		details += ", which has " + plural.Count(len(status.Notes), "note", "notes")
-	}
-	c.printItem("details    ", details)
-}
-
-// printDatabase says which tables Postfix looks up on a database. It prints nothing for another dependency.
-func (c *statusCommand) printDatabase(dependency api.Dependency) {
-	if dependency.Tables > 0 {
-		text := describeTablesOn(dependency.Without, dependency.Tables)
-		if len(dependency.Obstacles) == 0 {
-			text += answersWhileDown
-		}
-		c.printItem("database   ", text)
-	}
-	if dependency.NeedsRepair {
-		c.printItem("repair     ", "changes in "+dependency.Without+" take effect only with the next sync, as in version 1.5; run: "+
-			"postraft adopt --apply --repair --config-dir "+dependency.Instance)
-	}
-}
-
-// describeTables returns a text such as "12 tables with 840 entries, 1 mirror". It leaves out the fallback copies.
-func describeTables(status api.Status) string {
-	tables := 0
-	entries := 0
-	for _, table := range status.Tables {
-		isFallback := slices.ContainsFunc(status.Fallbacks, func(state api.FallbackState) bool { return state.Copy == table.Name })
-		if !isFallback && !dict.IsReserved(table.Name) {
-			tables++
-			entries += table.Entries
-		}
-	}
-	text := plural.Count(tables, "table", "tables") + " with " + plural.Count(entries, "entry", "entries")
-	if len(status.Mirrors) > 0 {
-		text += ", " + plural.Count(len(status.Mirrors), "mirror", "mirrors")
-	}
-	return text
 }

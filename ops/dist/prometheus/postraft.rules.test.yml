@@ -131,6 +131,19 @@ tests:
           - {labels: '{alertname="PostraftDown", instance="mx1"}', value: 1}
           - {labels: '{alertname="PostraftNotReady", instance="mx2"}', value: 1}
 
+  - name: Postfix does not reach its agent
+    interval: 1m
+    input_series:
+      - series: 'postraft_postfix_disconnected{job="postraft", instance="mx1"}'
+        values: 1x5
+      - series: 'postraft_postfix_disconnected{job="postraft", instance="mx2"}'
+        values: 0x5
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 2m
+        exp_samples:
+          - {labels: '{alertname="PostraftPostfixDisconnected", instance="mx1"}', value: 1}
+
   - name: one node has lost contact with the leader
     interval: 1m
     input_series:

@@ -27,8 +27,16 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: '{{ $labels.instance }} is not serving lookups'
-          description: 'Mail is deferred on that host. For the reason, run postraft status there or see /readyz.'
+          summary: '{{ $labels.instance }} has not caught up with its cluster'
+          description: 'That host defers unknown recipients, or all mail if it has no usable tables. For the reason, run postraft status there or see /readyz.'
+
+      - alert: PostraftPostfixDisconnected
+        expr: postraft_postfix_disconnected == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: 'The configuration of Postfix on {{ $labels.instance }} does not lead to its agent'
+          description: 'Lookups do not reach the agent, or will not after the next reload. postraft status on that host shows the correction.'
 
       - alert: PostraftNoLeader
         expr: max without (instance) (postraft_raft_leader_known) == 0
@@ -217,6 +225,6 @@ groups:
       - alert: PostraftVersionsDiffer
         expr: count without (instance, version, goversion) (count without (instance, goversion) (postraft_build_info)) > 1
         for: 1d
-        labels: {severity: info}
+        labels: {severity: warning}
         annotations:
           summary: 'The nodes run {{ $value }} versions of postraft'

@@ -43,6 +43,9 @@ type Source struct {
 
 	// SocketApproval replaces proxy_read_maps for that service, unless it is nil.
 	SocketApproval *proxy.Approval
+
+	// ProxyFaults are the faults that the caller has found on the host. A Profile does not keep them.
+	ProxyFaults []ProxyFault
 }
 
 // A Config is the configuration of a Postfix instance. It is immutable.

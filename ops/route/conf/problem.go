@@ -133,10 +133,14 @@ func (c *Config) check(source Source) {
 	c.externalProxymap = c.transports[readProxy.name] == nil && !readProxy.missing
 
 	c.master.checkSettings()
+	for _, fault := range source.ProxyFaults {
+		c.master.add(fault.problem())
+	}
 	for _, s := range c.services {
 		s.checkSettings()
 		s.findTables()
 		for _, use := range s.tables {
+			s.applyProxyFaults(use, source.ProxyFaults)
 			if use.Write {
 				s.checkApproval(use, writeProxy)
 			} else {

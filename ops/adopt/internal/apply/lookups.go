@@ -2,6 +2,7 @@ package apply
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -14,6 +15,7 @@ import (
 	"postraft/ops/adopt/internal/rollout"
 	"postraft/ops/adopt/internal/verify"
 	"postraft/ops/api"
+	"postraft/ops/internal/fsutil"
 )
 
 // A table with the right content is of no use if the running Postfix cannot reach it, for example because proxymap(8) denies it, or the
@@ -41,10 +43,13 @@ const (
 func (r *Relay) verifyPrepared(ctx context.Context, p *plan.Plan) error {
 	err := rollout.Retry(ctx, settleTimeout, func() error {
 		answers, err := load.Postfix(ctx, r.postfix, probeTable, []string{probeKey})
-		if err == nil && !answers[0].Found {
+		if err != nil {
+			return err
+		}
+		if !answers[0].Found {
 			return fmt.Errorf("%s has no answer; see the mail log", probeTable)
 		}
-		return err
+		return r.verifyAttached(ctx, p)
 	})
 	if err != nil {
 		return err
@@ -56,6 +61,25 @@ func (r *Relay) verifyPrepared(ctx context.Context, p *plan.Plan) error {
 		return err
 	}
 	return r.verifyLookups(ctx, p)
+}
+
+// verifyAttached fails if the front end that has just answered is not connected to the agent. The answer does not prove that, because the
+// front end can also get it from the stock proxymap(8), or from its standby copy.
+func (r *Relay) verifyAttached(ctx context.Context, p *plan.Plan) error {
+	if p.IsRevert() {
+		return nil // A revert must work without the agent.
+	}
+	status, err := r.config.Agent.Status(ctx)
+	if err != nil {
+		return err
+	}
+	// An agent of version 1.8 or earlier lists no instances. One that is not ready leaves the lookups to the standby.
+	for _, state := range status.Postfix {
+		if status.Ready && !state.Attached && fsutil.IsSameFile(state.ConfigDir, p.Baseline.Dir()) {
+			return errors.New("the front end in master.cf cannot connect to the agent; see the mail log")
+		}
+	}
+	return nil
 }
 
 // verifyServices fails unless chrooted daemons can reach proxymap(8). postmap(1) does not show that, because it may find another socket

@@ -25,7 +25,7 @@ type Change struct {
 	Tables     []Edit // replace the names of tables, and adjust proxy_read_maps and proxy_write_maps
 	Disconnect []Edit // take the front end out of master.cf
 
-	// Trial follows Connect only while a new front end is tested. It removes the option --standby, with which a front end that
+	// Trial follows Connect only while a new or edited front end is tested. It removes the option --standby, with which a front end that
 	// cannot reach the agent would answer from its copy on disk, and pass the test.
 	Trial []Edit
 

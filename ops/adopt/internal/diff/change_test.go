@@ -67,7 +67,9 @@ func TestChange_MovedDataDir(t *testing.T) {
 	const defaultRunDir = ""
 	observed := adopttest.Settings(t,
 		"service proxymap unix - - n - 1 postraft_proxymap -n proxymap --data-dir { /old data } --standby --passthrough stock",
-		"service proxywrite unix - - n - 1 postraft_proxymap -n proxywrite --data-dir /new --standby")
+		"service proxywrite unix - - n - 1 postraft_proxymap -n proxywrite --data-dir /new --standby --passthrough writer",
+		"service stock unix - - n - - proxymap -n proxymap",
+		"service writer unix - - n - 1 proxymap -n proxywrite")
 	wanted := &plan.FrontEnd{HasStandby: true, DataDir: "/new", ConfirmedDataDir: "/new"}
 	change := &Change{Record: &adopted.Record{}}
 	adopttest.Must(t, change.addFrontEnd(observed, wanted, defaultRunDir))
@@ -76,10 +78,30 @@ func TestChange_MovedDataDir(t *testing.T) {
 	})
 }
 
-// TestChange_FrontEndTrial ensures that a new front end is first tested without --standby. With that option, it would answer from disk
-// and pass the test although it cannot reach the agent.
+// TestChange_FrontEndTrial ensures that a new or edited front end is first tested without --standby. With that option, it would answer
+// from disk and pass the test although it cannot reach the agent.
 func TestChange_FrontEndTrial(t *testing.T) {
 	wantCommands(t, frontEndChange(t).Trial, []string{
+		"postconf -Me 'proxymap/unix=proxymap unix - - n - 1 postraft_proxymap -n proxymap'",
 		"postconf -Me 'proxywrite/unix=proxywrite unix - - n - 1 postraft_proxymap -n proxywrite --passthrough proxywrite-local'",
 	})
+}
+
+// TestChange_WrongFrontEnd ensures that an existing line which does not lead to the agent is corrected and tested, and keeps its options -o.
+func TestChange_WrongFrontEnd(t *testing.T) {
+	const corrected = "postconf -Me 'proxymap/unix=proxymap unix - - n - 1 postraft_proxymap -o ipc_timeout=9s --run-dir /agent " +
+		"-n proxymap --passthrough proxymap-local"
+	for _, options := range []string{
+		"--standby --passthrough proxymap-local --run-dir /nonexistent",
+		"--standby --run-dir /agent",
+		"--standy --passthrough proxymap-local --run-dir /agent",
+	} {
+		observed := adopttest.Settings(t,
+			"service proxymap unix - - n - 1 postraft_proxymap -o ipc_timeout=9s "+options,
+			"service proxymap-local unix - - n - - proxymap -n proxymap")
+		change := &Change{Record: &adopted.Record{}}
+		adopttest.Must(t, change.addFrontEnd(observed, &plan.FrontEnd{HasStandby: true, ConfirmedDataDir: "/var/lib/postraft"}, "/agent"))
+		wantCommands(t, change.Connect[:1], []string{corrected + " --standby'"})
+		wantCommands(t, change.Trial[:1], []string{corrected + "'"})
+	}
 }

@@ -1,16 +1,18 @@
 package diff
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
-	"postraft/dict"
+	"postraft/dict/maincf"
 	"postraft/dict/tablefile"
 	"postraft/ops/adopt/internal/observe"
 	"postraft/ops/adopt/internal/plan"
 	"postraft/ops/api"
 	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/postfix/frontend"
 	"postraft/proxy/master"
 )
 
@@ -77,10 +79,7 @@ func (c *Change) addFrontEnd(observed *observe.Settings, wanted *plan.FrontEnd, 
 	for _, name := range observed.ProxymapServices() {
 		service, _ := observed.Service(unixService(name))
 		if service.IsFrontEnd() {
-			present, _ := adopted.CutStandbyOptions(service.Fields)
-			if wanted.HasStandby && !present.WorkWith(wanted.ConfirmedDataDir) {
-				c.Connect = append(c.Connect, deriveService(name, service, replacingStandby(standby)))
-			}
+			c.correctFrontEnd(observed, service, wanted, cmp.Or(runDir, api.DefaultRunDir))
 			continue
 		}
 
@@ -93,6 +92,54 @@ func (c *Change) addFrontEnd(observed *observe.Settings, wanted *plan.FrontEnd, 
 		c.Trial = append(c.Trial, setService(frontEnd))
 	}
 	return nil
+}
+
+// correctFrontEnd adds the edits for a service that already runs the front end. A line that does not lead to the agent in runDir is
+// replaced, and keeps only its options -o. Like a new one, an edited line is first tested without --standby.
+func (c *Change) correctFrontEnd(observed *observe.Settings, service observe.Service, wanted *plan.FrontEnd, runDir string) {
+	name := service.Fields[0]
+	files := frontEndInstance(observed)
+	need := frontend.Need{Service: name, IsWrite: name == observed.Value("proxywrite_service_name"), HasOtherTables: true}
+	present, _ := adopted.CutStandbyOptions(service.Fields)
+	standby := standbyArguments(wanted)
+
+	// Only an agent that has answered proves that runDir is right. The operator may have forgotten --run-dir on this command.
+	isConfirmed := wanted.ConfirmedDataDir != ""
+	if !isConfirmed || frontend.Trace(files, need, frontend.Agent{RunDir: runDir}).Outcome == frontend.ThisAgent {
+		if wanted.HasStandby && !present.WorkWith(wanted.ConfirmedDataDir) {
+			c.Connect = append(c.Connect, deriveService(name, service, replacingStandby(standby)))
+			c.Trial = append(c.Trial, deriveService(name, service, replacingStandby(nil)))
+		}
+		return
+	}
+
+	entries := frontend.CorrectEntries(files, need, runDir)
+	if entries.Stock != nil {
+		c.Connect = append(c.Connect, setService(withOverrides(entries.Stock, files, service)))
+	}
+	frontEnd := withOverrides(entries.FrontEnd, files, service)
+	c.Connect = append(c.Connect, setService(slices.Concat(frontEnd, standby)))
+	c.Trial = append(c.Trial, setService(frontEnd))
+}
+
+// frontEndInstance returns the observed configuration in the form that package frontend judges.
+func frontEndInstance(observed *observe.Settings) frontend.Instance {
+	var masterCF strings.Builder
+	for _, service := range observed.Services {
+		fmt.Fprintln(&masterCF, strings.Join(service.Fields, " "))
+	}
+	return frontend.Instance{Master: maincf.ParseMaster("master.cf", masterCF.String()), Value: observed.Value}
+}
+
+// withOverrides returns the fields of a new line with the options -o of an existing service. They go directly after the command, where
+// postconf(1) recognizes them.
+func withOverrides(fields []string, files frontend.Instance, service observe.Service) []string {
+	entry, _ := files.Master.Find(service.Name)
+	var options []string
+	for _, option := range entry.Options {
+		options = append(options, "-o", frontend.Quote(option.Name+"="+option.Value))
+	}
+	return slices.Insert(fields, observe.CommandColumn+1, options...)
 }
 
 // ensureStockService returns the line that the front end replaces. If master.cf lacks it, an edit adds the default line, and the
@@ -130,7 +177,7 @@ func frontEndFields(observed *observe.Settings, name string, stock observe.Servi
 	// The order of the options matters to postconf(1). It recognizes -o only before the others. It would also read the "o" in
 	// --passthrough as -o, unless an option with an argument, here -n, comes first.
 	for _, override := range observed.Overrides(name) {
-		fields = append(fields, "-o", asOneArgument(override))
+		fields = append(fields, "-o", frontend.Quote(override))
 	}
 	if runDir != "" {
 		fields = append(fields, "--run-dir", runDir)
@@ -145,16 +192,8 @@ func standbyArguments(wanted *plan.FrontEnd) []string {
 	case wanted.DataDir == "":
 		return []string{"--standby"}
 	default:
-		return []string{"--standby", "--data-dir", asOneArgument(wanted.DataDir)}
+		return []string{"--standby", "--data-dir", frontend.Quote(wanted.DataDir)}
 	}
-}
-
-// asOneArgument quotes a text with white space in the way of master(5).
-func asOneArgument(text string) string {
-	if strings.ContainsAny(text, dict.Blanks) {
-		return "{" + text + "}"
-	}
-	return text
 }
 
 // removeFrontEnd adds the edits that give both proxymap services their original lines, and then remove the passthrough services.

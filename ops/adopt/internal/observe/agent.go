@@ -12,6 +12,7 @@ import (
 	"postraft/fsm"
 	"postraft/ops/api"
 	"postraft/ops/internal/feature/adopted"
+	"postraft/ops/internal/postfix/frontend"
 )
 
 // A migration gives the agent settings of its own, such as mirrors and sources. This file finds out where the agent keeps its files,
@@ -20,7 +21,7 @@ import (
 // The paths of the packaged agent. Its systemd unit lets it write to the directory for mirrors.
 const (
 	packagedConfigFile = "/etc/postraft/postraft.cf"
-	PackagedDataDir    = adopted.DefaultDataDir
+	PackagedDataDir    = frontend.DefaultDataDir
 	packagedMirrorDir  = "/var/lib/postraft-mirrors"
 )
 

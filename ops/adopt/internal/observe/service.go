@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/postfix/frontend"
 	"postraft/proxy/master"
 )
 
@@ -46,7 +46,7 @@ func (s Service) Option(name string) string {
 
 // IsFrontEnd reports whether the service runs postraft's front end.
 func (s Service) IsFrontEnd() bool {
-	return mta.IsFrontEnd(s.Command())
+	return frontend.IsProgram(s.Command())
 }
 
 // RecipientList returns the parameter that a delivery agent shares with smtpd(8), or "" if the service is no such agent.

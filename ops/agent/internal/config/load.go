@@ -15,6 +15,7 @@ import (
 	"postraft/ops/agent/internal/memory"
 	"postraft/ops/api"
 	"postraft/ops/internal/hostmemory"
+	"postraft/ops/internal/postfix/frontend"
 )
 
 const (
@@ -23,7 +24,7 @@ const (
 	DefaultDataDir = "/var/lib/postraft"
 
 	// HandoffSocket is the socket in the run directory to which the front ends connect.
-	HandoffSocket = "handoff.sock"
+	HandoffSocket = frontend.HandoffSocket
 
 	// EnvPrefix is the prefix of the environment variables that hold settings.
 	EnvPrefix = "POSTRAFT_"

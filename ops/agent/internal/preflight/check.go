@@ -66,7 +66,7 @@ func Check(ctx context.Context, settings *config.Settings, loadErr error) *Repor
 	c.checkNodeAddresses(ctx)
 	c.checkSockets(ctx)
 	c.checkVoters()
-	c.checkTableFiles()
+	c.checkTableFiles(ctx)
 	c.checkAPICertificate()
 	c.checkProxyLogin()
 	c.checkSyslog()
@@ -178,13 +178,18 @@ func (c *checker) checkVoters() {
 }
 
 // checkTableFiles checks the files of mirrors, watched files and sources.
-func (c *checker) checkTableFiles() {
+func (c *checker) checkTableFiles(ctx context.Context) {
 	for _, m := range c.reloadable.Mirrors {
 		c.checkWritable("mirror", filepath.Dir(m.Target.Map))
 	}
+	redirects := dbfile.Redirects{ConfigDir: c.reloadable.PostfixConfig}
 	for _, file := range c.reloadable.WatchFiles {
-		if err := unix.Access(dbfile.FileOf(file.Path), unix.R_OK); err != nil {
-			c.warn("watch_file: open %s: %v: table %s is left unchanged until the file can be read", file.Path, err, file.Table)
+		path := file.Path
+		if database, isDatabase := dbfile.ParseName(path); isDatabase {
+			path = redirects.Resolve(ctx, database).String()
+		}
+		if err := unix.Access(dbfile.FileOf(path), unix.R_OK); err != nil {
+			c.warn("watch_file: open %s: %v: table %s is left unchanged until the file can be read", path, err, file.Table)
 		}
 	}
 	for _, err := range c.reloadable.ForDatabases().Check(c.fixed.Node.DataDir) {

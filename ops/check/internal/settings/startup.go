@@ -15,6 +15,7 @@ import (
 
 	"postraft/dict/maincf"
 	"postraft/ops/check/internal/findings"
+	"postraft/ops/internal/postfix/frontend"
 	"postraft/ops/route/conf"
 	"postraft/proxy/master"
 )
@@ -57,8 +58,7 @@ func startupFault(service maincf.Service, config *conf.Config) fault {
 }
 
 func frontEndFault(service maincf.Service) fault {
-	argv := slices.Concat([]string{service.Command, "-t", service.Type}, service.Arguments)
-	if _, err := master.ParseArgs(argv, "run-dir", "data-dir", "passthrough"); err != nil {
+	if _, err := frontend.ParseEntry(service); err != nil {
 		return fault{why: "the front end refuses its entry: " + err.Error(), hint: "see postraft-proxymap(8) for its options"}
 	}
 	return fault{}

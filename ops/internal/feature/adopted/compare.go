@@ -12,7 +12,7 @@ import (
 	"postraft/dict/maincf"
 	"postraft/ops/api"
 	"postraft/ops/internal/postfix/cfedit"
-	"postraft/ops/internal/postfix/mta"
+	"postraft/ops/internal/postfix/frontend"
 )
 
 // Live is the present configuration of a Postfix instance and its agent.
@@ -63,6 +63,7 @@ func Compare(record *Record, live Live) []Difference {
 		compareAgent(record, live))
 }
 
+// compareFrontEnds reports a front end that is gone. Package connection reports one that does not work, whether or not the relay is migrated.
 func compareFrontEnds(live Live) []Difference {
 	for _, service := range live.proxymapServices() {
 		if !live.UsesAgentSockets && !live.isFrontEnd(service) {
@@ -182,8 +183,8 @@ func (l Live) proxymapServices() []string {
 }
 
 func (l Live) isFrontEnd(service string) bool {
-	command := l.Master.Command(service + "/unix")
-	return len(command) > 0 && mta.IsFrontEnd(command[0])
+	files := frontend.Instance{Master: maincf.ParseMaster("master.cf", string(l.Master.Bytes())), Value: l.Parameter}
+	return frontend.Trace(files, frontend.Need{Service: service}, frontend.Agent{}).HasFrontEnd
 }
 
 // value returns the expanded value of a parameter. That of a missing override is empty.

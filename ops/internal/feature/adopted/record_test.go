@@ -86,11 +86,15 @@ func TestCompare(t *testing.T) {
 		"virtual_alias_maps = proxy:raft:virtual hash:/etc/virtual": "",
 		"alias_maps = hash:/m/aliases":                              "",
 
+		"address_verify_map = proxy:raft:verify\nproxywrite unix - - n - 1 postraft_proxymap --standby --data-dir /other": "",
+
 		"virtual_alias_maps = proxy:hash:/etc/virtual":                "main.cf names hash:/etc/virtual again",
 		"virtual_alias_maps = unionmap:{lmdb:/etc/virtual}":           "names lmdb:/etc/virtual again",
 		"smtp inet n - n - - smtpd -o { relocated_maps = hash:/a=b }": "master.cf names hash:/a=b again",
 		"proxywrite unix - - n - 1 proxymap":                          "lost the front end",
 		"proxymap unix - - n - 1 postraft_proxymap":                   "lost the option --standby",
+		"address_verify_map = proxy:raft:verify":                      "--standby for proxywrite",
+		"postscreen_cache_map = proxy:raft:screen":                    "--standby for proxywrite",
 		"local unix - n n - - local":                                  "local/unix/alias_maps",
 		"fast_flush_domains = proxy:raft:domains":                     "fast_flush_domains",
 		"relay_domains = hash:/etc/domains":                           "names hash:/etc/domains again",

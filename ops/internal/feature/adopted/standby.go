@@ -16,10 +16,8 @@ import (
 	"postraft/dict/maincf"
 	"postraft/ops/api"
 	"postraft/ops/internal/fsutil"
+	"postraft/ops/internal/postfix/frontend"
 )
-
-// DefaultDataDir is the data directory of an agent or a front end that is given none.
-const DefaultDataDir = "/var/lib/postraft"
 
 // StandbyOptions are the options of a front end that concern the standby.
 type StandbyOptions struct {
@@ -29,7 +27,7 @@ type StandbyOptions struct {
 
 // CutStandbyOptions separates the standby's options from the other words of a command in master.cf.
 func CutStandbyOptions(command []string) (options StandbyOptions, rest []string) {
-	options.DataDir = DefaultDataDir
+	options.DataDir = frontend.DefaultDataDir
 	for len(command) > 0 {
 		argument, following := cutArgument(command)
 		switch {
@@ -76,12 +74,36 @@ func HasStandby(master maincf.Master, dataDir string) bool {
 	})
 }
 
-// compareStandby reports a front end that would not answer from the agent's copy. The service proxywrite does not count, because the
-// standby answers no updates.
+// compareStandby reports the front ends that would not answer while the agent is down.
 func compareStandby(record *Record, live Live) []Difference {
-	service := live.Parameter("proxymap_service_name")
 	wasMigratedWithStandby := record.Agent.AdoptFile != "" // Both came with the same release.
-	if !wasMigratedWithStandby || !live.isFrontEnd(service) {
+	if !wasMigratedWithStandby {
+		return nil
+	}
+	return slices.Concat(compareReadStandby(live), compareWriteStandby(live))
+}
+
+// compareWriteStandby reports a service proxywrite that would not give Postfix an empty cache in place of a shared one. That service does
+// not read the agent's copy, so its --data-dir does not matter.
+func compareWriteStandby(live Live) []Difference {
+	isShared := func(parameter string) bool {
+		table := dict.TrimProxy(live.Parameter(parameter))
+		return strings.HasPrefix(table, dict.RaftType+":") || live.Aliases[table] != ""
+	}
+	hasSharedCache := isShared("address_verify_map") || isShared("postscreen_cache_map")
+	service := live.Parameter("proxywrite_service_name")
+	options, _ := CutStandbyOptions(live.Master.Command(service + "/unix"))
+	if options.IsOn || !hasSharedCache || !live.isFrontEnd(service) {
+		return nil
+	}
+	text := fmt.Sprintf("master.cf has lost the option --standby for %s, so the shared caches fail whenever the agent is down", service)
+	return []Difference{{Text: text, Impact: api.ImpactNone}}
+}
+
+// compareReadStandby reports a service proxymap that would not answer from the agent's copy.
+func compareReadStandby(live Live) []Difference {
+	service := live.Parameter("proxymap_service_name")
+	if !live.isFrontEnd(service) {
 		return nil
 	}
 

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"postraft/dict/maincf"
+	"postraft/ops/internal/postfix/frontend"
 )
 
 // TestCompare_DataDir ensures that a front end with another data directory than the agent's is reported, however master.cf spells it.
@@ -21,9 +22,9 @@ func TestCompare_DataDir(t *testing.T) {
 		agentDir   string
 		isReported bool
 	}{
-		"the default":            {agentDir: DefaultDataDir},
+		"the default":            {agentDir: frontend.DefaultDataDir},
 		"moved from the default": {agentDir: "/new", isReported: true},
-		"moved to the default":   {options: "--data-dir /old", agentDir: DefaultDataDir, isReported: true},
+		"moved to the default":   {options: "--data-dir /old", agentDir: frontend.DefaultDataDir, isReported: true},
 		"an equals sign":         {options: "--data-dir=/new/", agentDir: "/new"},
 		"braces":                 {options: "--data-dir { /my data }", agentDir: "/my data"},
 		"a symbolic link":        {options: "--data-dir " + link, agentDir: target},

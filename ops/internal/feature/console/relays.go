@@ -34,6 +34,16 @@ func (p relaysPage) AllWell() bool {
 	return len(p.Warnings) == 0 && p.Answering == len(p.Members)
 }
 
+// Name returns the name of the relay that serves the page.
+func (p relaysPage) Name() string {
+	return p.health.Name
+}
+
+// Postfix returns the Postfix instances of that relay.
+func (p relaysPage) Postfix() []api.PostfixState {
+	return p.health.Postfix
+}
+
 // showRelays shows the members of the cluster and the warnings of this relay. It works without a leader.
 func showRelays(r *request) (response, error) {
 	page, err := newRelaysPage(r)

@@ -150,6 +150,7 @@ func (s *Set) beginFilePoll(ctx context.Context, table string) filestate.Poll {
 	poll := s.config.Syncer.BeginFilePoll(ctx, table)
 	if file, isPublished := s.config.Migrations.PublishedFile(table); isPublished {
 		poll.IsPublished = true
+		poll.NameInMainCF = file
 		poll.ListsRecipients = s.config.Service.ListsRecipients(ctx, file)
 	}
 	isShared := slices.ContainsFunc(s.config.Node.WatchedFiles(), func(other cluster.WatchedFile) bool {

@@ -20,6 +20,7 @@ import (
 	"net/netip"
 	"path/filepath"
 	"regexp"
+	"sync"
 	"time"
 
 	"postraft/dict"
@@ -42,6 +43,8 @@ type model struct {
 	config   *conf.Config
 	snapshot *postfix.Snapshot // the source of config; nil if config only says that Postfix cannot start
 	recent   *recentAnswers    // nil if snapshot is
+
+	neededLinks func() []Link // caches findLinks; nil if snapshot is
 }
 
 func (m model) isKnown() bool {
@@ -105,7 +108,13 @@ func (in inputs) faultyModel(reading *postfix.Reading) model {
 }
 
 func (in inputs) newModel(snapshot *postfix.Snapshot) model {
-	return model{config: newConfig(snapshot, in.settings), snapshot: snapshot, recent: &recentAnswers{}}
+	setup := Setup{Config: newConfig(snapshot, in.settings), Aliases: in.settings.Aliases}
+	return model{
+		config:      setup.Config,
+		snapshot:    snapshot,
+		recent:      &recentAnswers{},
+		neededLinks: sync.OnceValue(func() []Link { return findLinks(setup) }),
+	}
 }
 
 // isAbsent reports whether there is no instance in a directory, as opposed to one whose main.cf is missing for the moment.
@@ -151,7 +160,7 @@ func (e *entry) secondaries() []string {
 }
 
 // newConfig returns the configuration that a snapshot and the agent's settings describe.
-func newConfig(snapshot *postfix.Snapshot, settings Settings) *conf.Config {
+func newConfig(snapshot *postfix.Snapshot, settings Settings, faults ...conf.ProxyFault) *conf.Config {
 	parameters := snapshot.Parameters
 	if !snapshot.Release.IsInstalled && settings.MailVersion != "" {
 		parameters = maps.Clone(parameters)
@@ -168,6 +177,7 @@ func newConfig(snapshot *postfix.Snapshot, settings Settings) *conf.Config {
 		Aliases:        settings.Aliases,
 		OwnSockets:     settings.OwnSockets,
 		SocketApproval: settings.SocketApproval,
+		ProxyFaults:    faults,
 	})
 	return config
 }

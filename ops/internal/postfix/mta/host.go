@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"postraft/ops/internal/postfix/frontend"
 	"postraft/proxy"
 	"postraft/proxy/master"
 )
@@ -40,6 +41,9 @@ type Settings struct {
 	// Copies are the fallback copies of the host. It may be nil.
 	Copies Copies
 
+	// Agent says where Postfix can reach the agent. Without it, Links judges only the text of the configuration.
+	Agent frontend.Agent
+
 	// OwnSockets is true if the agent provides the proxymap service on sockets of its own.
 	OwnSockets bool
 
@@ -59,6 +63,8 @@ type Host struct {
 	state     *state        // nil before the first scan
 	changedCh chan struct{} // see Changed; may be nil
 	scanCh    chan struct{} // has an element during a scan; may be nil
+
+	otherRunDirs []string // in which Links has found another agent
 }
 
 // inputs is what the agent has told a Host. The map and the slice are replaced, never modified.

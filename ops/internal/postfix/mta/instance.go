@@ -22,6 +22,10 @@ type Instance struct {
 	// neither the files nor the processes of Postfix.
 	agentIsApart bool
 
+	hasOwnSockets bool          // the agent provides the proxymap service, whether or not this instance uses that
+	hasConnected  bool          // a front end of this instance has connected since the agent started
+	neededLinks   func() []Link // see model
+
 	fallbacks     Copies          // may be nil
 	usedFallbacks map[string]bool // by table
 
@@ -43,6 +47,8 @@ func (in inputs) newInstance(m model, mirrors map[string]string) *Instance {
 		Setup:           Setup{Config: config, Version: config.Value("mail_version"), Aliases: in.settings.Aliases, Mirrors: mirrors},
 		Snapshot:        m.snapshot,
 		agentIsApart:    config.UsesOwnSockets(),
+		hasOwnSockets:   in.settings.OwnSockets,
+		neededLinks:     m.neededLinks,
 		fallbacks:       in.settings.Copies,
 		privateFailures: map[string]int{},
 		usedFallbacks:   map[string]bool{},
@@ -53,6 +59,7 @@ func (in inputs) newInstance(m model, mirrors map[string]string) *Instance {
 	}
 	i.postmap = newPostmapReader(m, i.versionOf)
 	if front := in.frontEnds[config.Dir()]; front != nil {
+		i.hasConnected = true
 		// The postconf in PATH may belong to another installation of Postfix.
 		i.Version = front.MailVersion
 		if front.Passthrough {

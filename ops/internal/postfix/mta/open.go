@@ -43,7 +43,7 @@ func (h *Host) OpenDir(ctx context.Context, dir string) (*Instance, error) {
 	if !e.onDisk.isKnown() {
 		return nil, e.unreadable()
 	}
-	return scanned.newInstance(e.onDisk, nil), nil
+	return h.openOnDisk(scanned, e, nil), nil
 }
 
 // LastGoodIn is like OpenDir, but returns the last good version.
@@ -74,7 +74,7 @@ func (h *Host) OpenInstances(ctx context.Context, scope Scope, mirrors map[strin
 	var faults []error
 	for _, e := range entries {
 		if e.onDisk.isKnown() {
-			instances = append(instances, scanned.newInstance(e.onDisk, mirrors))
+			instances = append(instances, h.openOnDisk(scanned, e, mirrors))
 		} else {
 			faults = append(faults, e.fault())
 		}

@@ -11,12 +11,39 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+
+	"postraft/ops/internal/fsutil"
 )
 
-// IsStopped reports whether master(8) is certainly not running. That daemon holds a lock on its PID file.
+// IsStopped reports whether master(8) is certainly not running.
 func (i *Instance) IsStopped() bool {
+	return !i.agentIsApart && i.isMasterGone()
+}
+
+// MayBeRunning reports whether mail may depend on this configuration now. The instance must have a Snapshot.
+func (i *Instance) MayBeRunning() bool {
+	isInOtherContainer := !i.Snapshot.Release.IsInstalled && i.hasOwnSockets
+	return isInOtherContainer || !i.isCopy() && !i.isMasterGone()
+}
+
+// sharesFiles reports whether the paths in the configuration mean the same files to the agent as to a Postfix that runs with it.
+func (i *Instance) sharesFiles() bool {
+	return i.Snapshot.Release.IsInstalled && !i.isCopy()
+}
+
+// isCopy reports whether the configuration only serves for diagnoses, like that of the demo. It then has the queue of the default instance,
+// which two instances cannot share. So a master(8) that runs in that queue says nothing about it.
+func (i *Instance) isCopy() bool {
+	release := i.Snapshot.Release
+	isDefault := fsutil.IsSameFile(i.Config.Dir(), release.DefaultDir()) || fsutil.IsSameFile(i.Config.Dir(), os.Getenv("MAIL_CONFIG"))
+	hasDefaultQueue := fsutil.IsSameFile(i.Config.Value("queue_directory"), release.Defaults["queue_directory"])
+	return hasDefaultQueue && !isDefault && !i.hasConnected
+}
+
+// isMasterGone reports whether no master(8) runs in the queue, as far as the agent can see. That daemon holds a lock on its PID file.
+func (i *Instance) isMasterGone() bool {
 	queueDir := i.Config.Value("queue_directory")
-	if queueDir == "" || i.agentIsApart {
+	if queueDir == "" {
 		return false
 	}
 	pidFile := filepath.Join(queueDir, i.Config.Value("process_id_directory"), "master.pid")

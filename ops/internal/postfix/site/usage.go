@@ -7,6 +7,7 @@ import (
 
 	"postraft/dict/maincf"
 	"postraft/ops/internal/postfix/catalog"
+	"postraft/ops/internal/postfix/frontend"
 	"postraft/ops/internal/postfix/mta"
 )
 
@@ -36,7 +37,7 @@ func dependsOnAgent(setup mta.Setup) bool {
 		return false
 	}
 	for _, service := range setup.Config.Services() {
-		if mta.IsFrontEnd(service.Command()) {
+		if frontend.IsProgram(service.Command()) {
 			return true
 		}
 	}

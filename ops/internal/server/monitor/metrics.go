@@ -1,6 +1,7 @@
 package monitor
 
 import (
+	"slices"
 	"strconv"
 	"time"
 
@@ -47,7 +48,7 @@ func writeRaftMetrics(w metricWriter, status api.Status) {
 
 // writeNodeMetrics reports the health of the node itself.
 func writeNodeMetrics(w metricWriter, status api.Status) {
-	w.flag("ready", "1 if this node serves lookups, 0 if it defers them.", status.Ready)
+	w.flag("ready", "1 if this node has caught up with its cluster, and answers all lookups.", status.Ready)
 	w.gauge("staleness_seconds", "Time since the last contact with a leader, or since the start if there was none; 0 on the leader.",
 		status.Staleness.Seconds())
 	w.gauge("warnings", "Number of warnings that postraft status shows.", float64(len(status.Warnings)))
@@ -56,6 +57,9 @@ func writeNodeMetrics(w metricWriter, status api.Status) {
 	for event, count := range status.Events {
 		w.counter("events_total", "Notable events on this node, by kind.", count, label{"event", event})
 	}
+
+	w.flag("postfix_disconnected", "1 if a running Postfix instance needs raft tables, but its configuration does not lead to this agent.",
+		slices.ContainsFunc(status.Postfix, api.PostfixState.NeedsRepair))
 
 	w.flag("disk_failing", "1 while this node cannot write to its data directory.", status.Disk != nil)
 	w.gauge("disk_write_seconds", "Age of the oldest write in progress.", status.DiskBusy.Seconds())

@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 
 	"postraft/ops/api"
@@ -29,6 +30,9 @@ func (g *group) action(status api.Status) string {
 			"to see whom this node cannot reach, read the agent's log: journalctl -u postraft", port)
 	case main.Kind == api.WarnTask && main.Setting == "config":
 		return "correct the settings; then run: systemctl reload postraft"
+	case main.Kind == api.WarnDisconnected && g.has(isLostMigration) && main.Advice != "":
+		migration := g.warnings[slices.IndexFunc(g.warnings, isLostMigration)]
+		return migration.Advice + "; or, " + main.Advice
 	case main.Action() != "":
 		return main.Action()
 	case g.origin.Kind == api.OriginDatabase:

@@ -23,11 +23,10 @@ func groupWarnings(status api.Status) []*group {
 		return isMirrorFailure(w) && slices.Contains(status.Missing, w.Table)
 	})
 
-	// A disk that fails comes first, because a node that cannot write also loses its leader.
-	if i := slices.IndexFunc(warnings, isOwnDisk); i >= 0 {
-		disk := warnings[i]
-		warnings = slices.Insert(slices.Delete(warnings, i, i+1), 0, disk)
-	}
+	// A cause must precede its consequences. A Postfix that is disconnected also differs from its migration, and a node that cannot write
+	// to its disk also loses its leader.
+	warnings = moveToFront(warnings, api.WarnDisconnected)
+	warnings = moveToFront(warnings, api.WarnDisk)
 
 	var groups []*group
 	for _, warning := range warnings {
@@ -43,6 +42,19 @@ func groupWarnings(status api.Status) []*group {
 		groups[i].warnings = append(groups[i].warnings, warning)
 	}
 	return groups
+}
+
+// moveToFront returns the warnings of one kind, followed by the others.
+func moveToFront(warnings []api.Warning, kind api.WarningKind) []api.Warning {
+	var front, others []api.Warning
+	for _, warning := range warnings {
+		if warning.Kind == kind {
+			front = append(front, warning)
+		} else {
+			others = append(others, warning)
+		}
+	}
+	return append(front, others...)
 }
 
 // originIn returns the origin of a warning, given the other warnings of its status.
@@ -95,6 +107,11 @@ func isMirrorFailure(warning api.Warning) bool {
 	return warning.Kind == api.WarnTask && warning.Setting == "mirror"
 }
 
+// isLostMigration recognizes the warning about a migrated relay that defers mail, for example because its master.cf was restored.
+func isLostMigration(warning api.Warning) bool {
+	return warning.Kind == api.WarnAdoptedFile && warning.Table == "" && warning.Impact == api.ImpactDeferred
+}
+
 func isOwnDisk(warning api.Warning) bool {
 	return warning.Kind == api.WarnDisk
 }
@@ -127,6 +144,10 @@ func (g *group) explains(warning api.Warning) bool {
 		return g.has(func(w api.Warning) bool { return isImportFailure(w) && w.Table == warning.Table })
 	case warning.Kind == api.WarnTask && len(warning.Nodes) > 0 && warning.Origin.Kind != api.OriginDatabase:
 		return g.origin == api.Origin{Kind: api.OriginDisk, Name: warning.Nodes[0]} // A node that cannot write cannot synchronize a table.
+	case isLostMigration(warning):
+		return g.has(func(w api.Warning) bool {
+			return w.Kind == api.WarnDisconnected && slices.Equal(w.Nodes, warning.Nodes)
+		})
 	case warning.Kind == api.WarnStaleRejects:
 		return g.has(func(w api.Warning) bool { return w.Kind == api.WarnStaleTable })
 	case warning.Kind == api.WarnRejectedPeer:

@@ -32,7 +32,7 @@ func Incidents(status api.Status) []api.Incident {
 		}
 		return 1
 	})
-	return incidents
+	return withoutUnfoundedPromises(incidents, status)
 }
 
 // withReadiness accounts for a node that does not answer Postfix. A missing leader is the likely cause, if there is such an incident.
@@ -80,6 +80,9 @@ func (g *group) describe(status api.Status) api.Incident {
 		incident.Impact = incident.Impact.Worse(impactOf(warning))
 	}
 	incident.Mail = describeMail(main, incident.Impact)
+	if g.origin.Kind == api.OriginLeader {
+		addNetworkCaveat(&incident)
+	}
 	if g.origin.Kind == api.OriginDatabase {
 		addObstacles(&incident, g.origin.Name, status.Dependencies)
 	} else {
@@ -99,6 +102,12 @@ func lacksQuorum(status api.Status) bool {
 func describeMail(main api.Warning, impact api.Impact) string {
 	relays := strings.Join(main.Nodes, " and ")
 	switch {
+	case main.Mail != "":
+		return main.Mail
+	case originOf(main) == api.Origin{Kind: api.OriginDisk} && impact == api.ImpactUnknown:
+		return queueMayBeFull
+	case isMirrorFailure(main):
+		return "Postfix reads that mirror itself, so it misses changes, and mail is deferred if the file is missing or damaged"
 	case listsFallbacksInUse(main):
 		// No sync fails, or that would be the main warning. So the server may be back.
 		return "known mail flows; unknown recipients are deferred only while the server fails"
@@ -240,10 +249,8 @@ func impactOfTask(setting string) api.Impact {
 	switch setting {
 	case "proxymap_socket":
 		return api.ImpactDeferred
-	case "proxywrite_socket", "postfix_config":
+	case "proxywrite_socket", "postfix_config", "mirror":
 		return api.ImpactUnknown
-	case "mirror":
-		return api.ImpactOutdated
 	default:
 		return api.ImpactNone // If a source or a watched file leaves its table stale, that has a warning of its own.
 	}

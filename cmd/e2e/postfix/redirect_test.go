@@ -1,0 +1,63 @@
+package postfix
+
+import (
+	"fmt"
+	"strings"
+	"syscall"
+	"testing"
+
+	"postraft/dict/testkit"
+	"postraft/proxy/postcmd"
+)
+
+// TestBerkeleyDB_Left ensures that a watched table stays published when a site stops using hash: databases, both while the agent runs and
+// after its next start. With Postfix 3.11 or later ("make postfix-versions"), the site redirects that type, which also concerns mirrors and
+// stamps. With an older one, it changes the type of the watched table in main.cf.
+func TestBerkeleyDB_Left(t *testing.T) {
+	testkit.Long(t)
+	t.Parallel()
+	r := newRelay(t,
+		map[string]string{"relay_recipient_maps": "hash:$config_directory/panel"},
+		map[string]string{"hash:panel": "first@relay.test OK\n"})
+	r.apply("", "--yes --watch panel", 0)
+	indexed := "hash:" + r.agent.Path("indexed")
+	stamp := "hash:" + r.agent.Path("text.stamp")
+	r.write(r.agentFile, fmt.Sprintf("mirror = panel=%s panel=texthash:%s\n", indexed, r.agent.Path("text")))
+	r.agent.Signal(syscall.SIGHUP)
+	r.awaitLookup(indexed, "first@relay.test", "OK")
+
+	table := "hash:" + r.path("panel")
+	version, _ := r.Command("postconf", "-dh", "mail_version")
+	if postcmd.AtLeast(version, 3, 11) {
+		r.edit("main.cf", `\z`, "non_bdb_migration_level = enable-redirect\nnon_bdb_migration_log_redirect = no\n"+
+			"default_database_type = lmdb\ndefault_cache_db_type = lmdb\n")
+	} else {
+		r.edit("main.cf", "hash:", "lmdb:")
+		table = "lmdb:" + r.path("panel")
+	}
+	r.awaitLookup(indexed, "first@relay.test", "OK")
+	r.awaitLookup(stamp, "key", "")
+
+	addRecipient := func(address string) {
+		t.Helper()
+		r.write(r.path("panel"), r.read(r.path("panel"))+address+" OK\n")
+		r.shell("postmap -c " + r.Config() + " " + table)
+		r.awaitLookup("lmdb:"+r.path("panel"), address, "OK")
+		r.awaitLookup(indexed, address, "OK") // The mirror gets it from the raft table.
+	}
+	addRecipient("second@relay.test")
+	r.agent.End(syscall.SIGTERM)
+	r.agent.Start()
+	addRecipient("third@relay.test")
+}
+
+// awaitLookup waits until postmap(1) opens a table without a complaint, and prints a value. An empty one means "not found".
+func (r *relay) awaitLookup(table, key, want string) {
+	r.t.Helper()
+	testkit.Eventually(r.t, "a lookup in "+table, func() error {
+		if out, _ := r.Command("postmap", "-q", key, table); strings.TrimSpace(out) != want {
+			return fmt.Errorf("postmap prints %q, want %q", out, want)
+		}
+		return nil
+	})
+}

@@ -1,0 +1,63 @@
+package verdict_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"postraft/ops/api"
+	"postraft/ops/internal/service/verdict"
+)
+
+func statusOfMX1(warnings ...api.Warning) api.Status {
+	var status api.Status
+	status.Name = "mx1"
+	status.Ready = true
+	status.SetWarnings(warnings)
+	return status
+}
+
+func hasPromise(incident api.Incident) bool {
+	text := incident.Mail + incident.Impact.Risk()
+	return strings.Contains(text, "mail flows") || strings.Contains(text, "not affected")
+}
+
+// TestIncidents_NoPromise ensures that no incident of any kind promises anything about mail beside a cause that may also affect Postfix.
+func TestIncidents_NoPromise(t *testing.T) {
+	for name, cause := range map[string]api.Warning{
+		"disk":           {Kind: api.WarnDisk},
+		"full backups":   {Kind: api.WarnTask, Setting: "snapshot_dir", Origin: api.Origin{Kind: api.OriginDisk}},
+		"read-only data": {Kind: api.WarnTask, Setting: "data_dir"},
+		"seen by leader": {Kind: api.WarnFault, Nodes: []string{"mx1"}, Origin: api.Origin{Kind: api.OriginDisk, Name: "mx1"}},
+		"lost address":   {Kind: api.WarnTask, Setting: "advertise"},
+		"disconnected":   {Kind: api.WarnDisconnected, Impact: api.ImpactDeferred},
+	} {
+		for kind := api.WarnCluster; kind <= api.WarnDisconnected; kind++ {
+			status := statusOfMX1(cause, api.Warning{Kind: kind, Nodes: []string{"mx2"}})
+			if cause.Kind == api.WarnDisconnected {
+				status.Postfix = []api.PostfixState{{Connection: api.PostfixDisconnected}}
+			}
+			if incidents := verdict.Incidents(status); slices.ContainsFunc(incidents, hasPromise) {
+				t.Errorf("%s beside the kind %d: %+v", name, kind, incidents)
+			}
+		}
+	}
+}
+
+// TestIncidents_DiskOfOtherNode ensures that the disk of another node casts no doubt on this relay.
+func TestIncidents_DiskOfOtherNode(t *testing.T) {
+	fault := api.Warning{Kind: api.WarnFault, Nodes: []string{"mx2"}, Origin: api.Origin{Kind: api.OriginDisk, Name: "mx2"}}
+	if got := verdict.Incidents(statusOfMX1(fault)); got[0].Impact != api.ImpactNone {
+		t.Errorf("got %+v", got)
+	}
+}
+
+// TestIncidents_RestoredMasterCF ensures that a migrated relay which has lost its front end has one problem, with both remedies.
+func TestIncidents_RestoredMasterCF(t *testing.T) {
+	got := verdict.Incidents(statusOfMX1(
+		api.Warning{Kind: api.WarnAdoptedFile, Nodes: []string{"mx1"}, Advice: "repair", Impact: api.ImpactDeferred},
+		api.Warning{Kind: api.WarnDisconnected, Nodes: []string{"mx1"}, Advice: "edit", Impact: api.ImpactDeferred}))
+	if len(got) != 1 || got[0].Action != "repair; or, edit" {
+		t.Errorf("got %+v", got)
+	}
+}
