@@ -2,6 +2,7 @@ package postfix
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -51,11 +52,13 @@ func TestBerkeleyDB_Left(t *testing.T) {
 	addRecipient("third@relay.test")
 }
 
-// awaitLookup waits until postmap(1) opens a table without a complaint, and prints a value. An empty one means "not found".
+// awaitLookup waits until postmap(1) opens a table without an error, and prints a value. An empty one means "not found".
 func (r *relay) awaitLookup(table, key, want string) {
 	r.t.Helper()
+	warning := regexp.MustCompile(`(?m)^postmap: warning: .*`) // Debian warns that hash is deprecated.
 	testkit.Eventually(r.t, "a lookup in "+table, func() error {
-		if out, _ := r.Command("postmap", "-q", key, table); strings.TrimSpace(out) != want {
+		out, _ := r.Command("postmap", "-q", key, table)
+		if strings.TrimSpace(warning.ReplaceAllString(out, "")) != want {
 			return fmt.Errorf("postmap prints %q, want %q", out, want)
 		}
 		return nil
