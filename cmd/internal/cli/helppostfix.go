@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -14,11 +15,24 @@ it by hand:
 
 `
 
-// newPostfixTopic returns the page "postraft help postfix". It is hidden, because it is no command.
-func newPostfixTopic() *cobra.Command {
-	topic := &cobra.Command{Use: "postfix", Short: "Connect Postfix to the agent", Hidden: true}
-	topic.SetHelpFunc(func(cmd *cobra.Command, _ []string) {
-		fmt.Fprintln(cmd.OutOrStdout(), postfixTopicStart+postfixhelp.Steps)
-	})
-	return topic
+// addPostfixTopic lets the command "help" print the page "postfix", which belongs to no command.
+func addPostfixTopic(help *cobra.Command) {
+	isTopic := func(args []string) bool { return slices.Equal(args, []string{"postfix"}) }
+	checkCommand := help.Args
+	showCommand := help.Run
+
+	help.Example += "\n  postraft help postfix"
+	help.Args = func(cmd *cobra.Command, args []string) error {
+		if isTopic(args) {
+			return nil
+		}
+		return checkCommand(cmd, args)
+	}
+	help.Run = func(cmd *cobra.Command, args []string) {
+		if isTopic(args) {
+			fmt.Fprintln(cmd.OutOrStdout(), postfixTopicStart+postfixhelp.Steps)
+		} else {
+			showCommand(cmd, args)
+		}
+	}
 }

@@ -77,7 +77,6 @@ First steps:
 		newAdoptCommand(a), newCheckCommand(a), newRouteCommand(a))
 	addGroup(root, "others", "Others:",
 		newTokenCommand(a), newBanCommand(a), newUnbanCommand(a), newDevCommand(a), newVersionCommand(a))
-	root.AddCommand(newPostfixTopic())
 	addBuiltinCommands(root, "others")
 	return root
 }
@@ -150,6 +149,7 @@ func addBuiltinCommands(root *cobra.Command, groupID string) {
 		}
 		return nil
 	}
+	addPostfixTopic(help)
 
 	root.SetCompletionCommandGroupID(groupID)
 	root.InitDefaultCompletionCmd()
