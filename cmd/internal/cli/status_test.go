@@ -126,3 +126,39 @@ func TestStatus_TypoInSettings(t *testing.T) {
 		}
 	}
 }
+
+// TestStatus_Overview ensures that the overview has each Postfix instance and the console's address, and no identifier.
+func TestStatus_Overview(t *testing.T) {
+	status := api.Status{
+		Postfix: []api.PostfixState{
+			{ConfigDir: "/etc/postfix", Connection: api.PostfixConnected, Lookups: 12},
+			{ConfigDir: "/etc/postfix-out", Connection: api.PostfixUnused},
+		},
+		Killed:         "it was killed",
+		ConsoleURL:     "https://192.0.2.1:7953",
+		APIFingerprint: "fingerprint",
+	}
+	status.Name = "mx1"
+	status.ID = "mx1/1f"
+	status.Version = "1.9"
+	status.Leader = "mx2"
+	status.Voters = []string{"mx1", "mx2", "mx3"}
+	status.Alive = []string{"mx1", "mx2"}
+	status.Failed = []string{"mx3"}
+	status.Tables = []fsm.TableInfo{{Name: "virtual", Entries: 4310}}
+
+	var out strings.Builder
+	c := &statusCommand{app: &app{stdout: &stickyWriter{w: &out}}}
+	c.printOverview(status)
+	const want = `Postfix   /etc/postfix: connected; 12 lookups since the agent started
+Postfix   /etc/postfix-out: uses no raft table
+Cluster   2 of 3 nodes are up, and mx2 is the leader
+Tables    1, with 4,310 entries
+Console   https://192.0.2.1:7953
+Agent     mx1, postraft 1.9; it was killed
+Details   postraft status --verbose
+`
+	if out.String() != want {
+		t.Errorf("got:\n%swant:\n%s", &out, want)
+	}
+}

@@ -87,8 +87,8 @@ func compareStandby(record *Record, live Live) []Difference {
 // not read the agent's copy, so its --data-dir does not matter.
 func compareWriteStandby(live Live) []Difference {
 	isShared := func(parameter string) bool {
-		table := dict.TrimProxy(live.Parameter(parameter))
-		return strings.HasPrefix(table, dict.RaftType+":") || live.Aliases[table] != ""
+		table, isProxied := strings.CutPrefix(live.Parameter(parameter), "proxy:")
+		return isProxied && (strings.HasPrefix(table, dict.RaftType+":") || live.Aliases[table] != "")
 	}
 	hasSharedCache := isShared("address_verify_map") || isShared("postscreen_cache_map")
 	service := live.Parameter("proxywrite_service_name")

@@ -132,9 +132,9 @@ func (o observation) faultOf(link mta.Link) fault {
 	case link.IsWrite:
 		found.mail = "Postfix cannot use its shared caches, so mail that depends on them may be deferred"
 	case link.Outcome == frontend.OnStandby:
-		found.mail = "Postfix gets its answers from the standby copy, so it misses changes, and mail for new recipients is not accepted"
+		found.mail = "Postfix gets its answers from the standby copy, so it misses changes, and mail for new recipients may not be accepted"
 	case len(link.FailingTables()) == 0:
-		found.mail = "Postfix reads the original tables instead of the raft tables, so it misses their changes"
+		found.mail = "Postfix uses only the original files or servers, and not the raft tables that should answer for them"
 	default:
 		found.impact = api.ImpactDeferred
 		found.mail = "mail that needs a raft table is deferred"

@@ -60,6 +60,7 @@ func newRelay(t *testing.T, mainCF, masterCF string, sockets ...string) *relay {
 		ConfigDir:  r.dir,
 		Aliases:    map[string]string{"texthash:/aliased": "virtual"},
 		Agent:      frontend.Agent{RunDir: r.dir + "/run", Sockets: sockets},
+		Copies:     oneCopy{},
 		OwnSockets: len(sockets) > 0,
 	})
 	r.Monitor = connection.New(connection.Config{
@@ -70,6 +71,15 @@ func newRelay(t *testing.T, mainCF, masterCF string, sockets ...string) *relay {
 		IsReady: func() bool { return true },
 	})
 	return r
+}
+
+// oneCopy says that the table static:copied has a fallback copy.
+type oneCopy struct {
+	mta.Copies
+}
+
+func (oneCopy) Has(table string) bool {
+	return table == "static:copied"
 }
 
 func (r *relay) must(err error) {
@@ -131,6 +141,7 @@ func TestMonitor_Configurations(t *testing.T) {
 		"mirror":          {mainCF: "virtual_alias_maps = texthash:/mirror", masterCF: stockEntry, line: "uses no raft table; reads only mirrors"},
 		"stock":           {mainCF: raftTable, masterCF: stockEntry, line: "not connected", impact: api.ImpactDeferred},
 		"alias":           {mainCF: "virtual_alias_maps = proxy:texthash:/aliased", masterCF: stockEntry, line: "not conn", impact: api.ImpactUnknown},
+		"fallback copy":   {mainCF: "virtual_alias_maps = proxy:static:copied", masterCF: wrongEntry, line: "not conn", impact: api.ImpactUnknown},
 		"no proxywrite":   {mainCF: raftTable + cache, masterCF: goodEntry, line: "not connected", impact: api.ImpactUnknown},
 		"one daemon":      {mainCF: raftTable, masterCF: goodEntry + override, line: "not connected", impact: api.ImpactDeferred},
 		"no proxy:":       {mainCF: "virtual_alias_maps = raft:virtual", masterCF: goodEntry, line: "not connected", impact: api.ImpactDeferred},

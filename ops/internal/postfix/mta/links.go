@@ -62,11 +62,21 @@ func (h *Host) Links(instance *Instance) []Link {
 	if !instance.sharesFiles() {
 		agent.RunDir = ""
 	}
-	links := slices.Clone(instance.neededLinks())
-	for i, link := range links {
-		links[i] = h.trace(instance, link, agent)
+	var links []Link
+	for _, link := range instance.neededLinks() {
+		if len(link.raftTables) > 0 || instance.reliesOnFallbacks(link) {
+			links = append(links, h.trace(instance, link, agent))
+		}
 	}
 	return links
+}
+
+// reliesOnFallbacks reports whether a link runs the front end for an SQL or LDAP table with a fallback copy. That is the raft table which
+// answers while the server is down, and main.cf does not name it.
+func (i *Instance) reliesOnFallbacks(link Link) bool {
+	entry, _ := i.Snapshot.Master.Find(link.Service + "/unix")
+	hasFallback := func(table string) bool { return i.hasFallback(dict.TrimProxy(table)) }
+	return frontend.IsProgram(entry.Command) && slices.ContainsFunc(link.otherTables, hasFallback)
 }
 
 // trace returns a link with its outcome.
@@ -124,7 +134,7 @@ func (h *Host) withKnownAgents(path frontend.Path) frontend.Path {
 	return path
 }
 
-// findLinks returns the links that a configuration needs, without their outcomes.
+// findLinks returns a link for each service through which a configuration opens any table, without its outcome.
 func findLinks(setup Setup) []Link {
 	var links []Link
 	isOpened := map[string]bool{}
@@ -146,7 +156,7 @@ func findLinks(setup Setup) []Link {
 			links = addUse(links, setup, use, setup.Config.Value)
 		}
 	}
-	return slices.DeleteFunc(links, func(link Link) bool { return len(link.raftTables) == 0 })
+	return links
 }
 
 // addUse adds a table with "proxy:" to the link of its service. valueOf returns the parameters of the daemon that opens the table.
