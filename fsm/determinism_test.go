@@ -2,6 +2,9 @@ package fsm
 
 // Besides the tables, a state machine holds structures of limited size, such as the sessions and the history. If one of them chose what
 // to evict by the order of a map or by the clock, the nodes would drift apart, but only after they have run for a long time.
+//
+// Each function named overflow... drives one structure beyond its limit. It gets a machine, which applies commands to the state machine
+// m.f as raft would, and keeps their log entries in m.logs. The test then replays that log on other state machines.
 
 import (
 	"bytes"
@@ -80,6 +83,7 @@ func overflowSessions(m *machine) {
 	}
 }
 
+// overflowCheckpoints fills the log with empty entries. It also leaves several imports unfinished, because their stages are in a map.
 func overflowCheckpoints(m *machine) {
 	for round := range keptCheckpoints + 2 {
 		m.load(ID{3, byte(round)}, "staged", map[string]string{"k": "v"})
@@ -104,11 +108,14 @@ func twiceMaxRemovals() map[string]string {
 	return entries
 }
 
+// reusedStage is the ID of all imports, which follow one another.
+var reusedStage = ID{4}
+
 // importParts stages some parts, and commits them.
 func (m *machine) importParts(parts ...StagePart) {
 	m.t.Helper()
-	m.chunk(ID{4}, 1, parts...)
-	if err := m.do(Command{Body: &StageCommit{ID: ID{4}}}).Err(); err != nil {
+	m.chunk(reusedStage, 1, parts...)
+	if err := m.do(Command{Body: &StageCommit{ID: reusedStage}}).Err(); err != nil {
 		m.t.Fatal(err)
 	}
 }
@@ -130,6 +137,7 @@ func overflowMaxEntries(m *machine) {
 	m.wantLen("t", limit)
 }
 
+// overflowExpireAfter advances the clock of a cache until all its entries are too old at once.
 func overflowExpireAfter(m *machine) {
 	m.cached("t", dict.Settings{ExpireAfter: time.Minute})
 	m.importParts(hashPart("t", twiceMaxRemovals()))
@@ -140,7 +148,8 @@ func overflowExpireAfter(m *machine) {
 
 func overflowTemporaryValues(m *machine) {
 	m.importParts(hashPart("t", nil), temporaryPart("t", twiceMaxRemovals()))
-	m.do(Command{Body: &ExpireItems{Table: "t", Now: 3e9}})
+	allDue := time.Date(2100, time.January, 1, 0, 0, 0, 0, time.UTC)
+	m.do(Command{Body: &ExpireItems{Table: "t", Now: allDue.Unix()}})
 	m.wantLen("t", maxRemovals)
 }
 
@@ -154,9 +163,10 @@ func largeEntries(mebibytes int, letter byte) map[string]string {
 	return entries
 }
 
-// overflowBase deletes more than a base can remember of the deployed table.
-func overflowBase(m *machine) {
-	base, err := table.NewBase(1, func(func([]byte, dict.Item) bool) {})
+// newBasePart returns the part with which "postraft apply" gives a table a new base.
+func (m *machine) newBasePart(name string) StagePart {
+	noDatedRows := func(func([]byte, dict.Item) bool) {}
+	base, err := table.NewBase(1, noDatedRows)
 	if err != nil {
 		m.t.Fatal(err)
 	}
@@ -164,8 +174,15 @@ func overflowBase(m *machine) {
 	for key, value := range base.Records().All() {
 		records[string(key)] = string(value)
 	}
-	entries := largeEntries(9, 'a')
-	m.importParts(hashPart("t", entries), StagePart{Table: "t", Type: TypeBase, Blocks: packedtest.Blocks(records)})
+	return StagePart{Table: name, Type: TypeBase, Blocks: packedtest.Blocks(records)}
+}
+
+// overflowBase deletes all entries of a large table. Its base remembers the previous value of each key that has changed since the last
+// apply, and becomes unknown when those values exceed its limit.
+func overflowBase(m *machine) {
+	const limitInMiB = 8
+	entries := largeEntries(limitInMiB+1, 'a')
+	m.importParts(hashPart("t", entries), m.newBasePart("t"))
 	if !tableOf(m.f, "t").Base().IsKnown() {
 		m.t.Fatal("the table has no base")
 	}
@@ -207,6 +224,7 @@ func (m *machine) countRecords(names []string) int {
 	return count
 }
 
+// overflowHistory keeps overwriting one large value in each table. The way of writing decides which limit of the history applies.
 func overflowHistory(m *machine, way Way) {
 	for _, name := range equalTables {
 		m.create(name)
@@ -222,10 +240,11 @@ func overflowHistory(m *machine, way Way) {
 	})
 }
 
+// overflowVersions keeps replacing whole tables, whose previous versions stay in the history.
 func overflowVersions(m *machine) {
 	testkit.Slow(m.t)
 	m.untilHistoryShrinks(func(name string, round int) {
-		m.chunk(ID{4}, 1, hashPart(name, largeEntries(1, 'a'+byte(round%26))))
-		m.do(Command{Origin: Origin{Token: name}, Body: &StageCommit{ID: ID{4}}})
+		m.chunk(reusedStage, 1, hashPart(name, largeEntries(1, 'a'+byte(round%26))))
+		m.do(Command{Origin: Origin{Token: name}, Body: &StageCommit{ID: reusedStage}})
 	})
 }

@@ -7,8 +7,6 @@ package server
 // has all three rights, and shows that the request itself is valid.
 
 import (
-	"cmp"
-	"encoding/base64"
 	"fmt"
 	"maps"
 	"net/http"
@@ -16,140 +14,110 @@ import (
 	"strings"
 	"testing"
 
-	"postraft/fsm"
 	"postraft/ops/api"
-	"postraft/ops/internal/opstest"
-	"postraft/ops/internal/postfix/mta"
-	"postraft/ops/tables"
 )
 
-var bulkItems = []string{"alpha", "beta", "gamma"}
-
-// An itemKind says what a token can lack. Its value is the suffix of the item's name.
-type itemKind string
-
-const (
-	byDomain itemKind = ".example" // The entry of alpha is list@alpha.example in the table "aliases".
-	byTable  itemKind = "-table"   // The entry of alpha is list-alpha@example.com in the table "alpha-table".
-)
-
-// entry returns the place of an item's entry.
-func (k itemKind) entry(item string) (table, key string) {
-	if k == byTable {
-		return item + string(k), "list-" + item + "@example.com"
-	}
-	return "aliases", "list@" + item + string(k)
-}
-
-// token returns a token for some items, and for the rest of the site.
-func (k itemKind) token(name string, items []string) api.Token {
-	var rights []string
-	for _, item := range items {
-		rights = append(rights, item+string(k))
-	}
-	wanted := api.Token{Name: name, Write: true, Admin: true}
-	if k == byTable {
-		wanted.Tables = slices.Concat(rights, bulkSiteTables)
-	} else {
-		wanted.Domains = append(rights, "example.com")
-	}
-	return wanted
-}
-
-// A treatment is what a route must do about a forbidden item.
-type treatment string
-
-const (
-	refuses  treatment = "refuses"  // The request fails, and nothing changes.
-	omits    treatment = "omits"    // The reply has only the other items.
-	conceals treatment = "conceals" // The reply lacks the item's value, and may lack what follows from that value.
-	counts   treatment = "counts"   // The reply has the number of the other items.
-	spares   treatment = "spares"   // Only the other items change.
-)
-
-// A bulkCase is a valid request about all items. Its texts may have placeholders; see bulkSite.expand.
+// A bulkCase is a valid request about all items.
 type bulkCase struct {
-	route  string   // the pattern; a {table} in it is "aliases"
-	only   itemKind // empty if the case applies to both kinds
-	query  string
+	route  string // the pattern; {table} is "aliases", and {name} is the token "clerk"
+	query  string // $INDEX is the index of the last change of all items, and $BEFORE the index before that
 	body   string
 	header []string
-	want   treatment
+	want   func(*testing.T, bulkOutcome) // what the route must do about a forbidden item
 
-	refusal      int // the status with which the route refuses; 0 is 403
 	needsPostfix bool
 	prepare      func(*bulkSite) // completes the site; may be nil
 }
 
-func bulkReads() []bulkCase {
-	briefly := []string{api.TimeoutHeader, "20ms"} // The streams have no end.
-	asStream := []string{"Accept", api.EntriesMediaType}
+// commonBulkCases returns the requests that can involve both forbidden keys and forbidden tables.
+func commonBulkCases(kind itemKind) []bulkCase {
+	const replacement = `{"old":"bob@example.com","new":"kim@example.com"}`
+	const nameChange = `{"address":"bob@example.com","new_address":"rob@example.com"}`
+	const departure = `{"address":"bob@example.com","outcome":"moved","successor":"bob@elsewhere.test"}`
+	arrival := `{"address":"new@example.com","lists":` + kind.array("$KEY") + `}`
 	return []bulkCase{
-		{route: "GET /v1/status", only: byTable, want: omits},
-		{route: "GET /v1/relays", only: byTable, want: omits, needsPostfix: true},
-		{route: "GET /v1/purposes", only: byTable, want: omits},
-		{route: "GET /v1/tables", only: byTable, want: omits},
-		{route: "GET /v1/tables/{table}", only: byDomain, header: []string{"Accept", "text/plain"}, want: omits},
-		{route: "GET /v1/tables/{table}", only: byDomain, header: []string{"Accept", "text/csv"}, want: omits},
-		{route: "GET /v1/tables/{table}/entries", only: byDomain, want: omits},
-		{route: "GET /v1/tables/{table}/entries", only: byDomain, header: asStream, want: omits},
-		{route: "GET /v1/tables/{table}/entries", only: byDomain, query: "annotated", header: asStream, want: omits},
-		{route: "POST /v1/tables/{table}/entries", only: byDomain, body: `[<"$BASE64",>]`, want: refuses},
-		{route: "POST /v1/tables/{table}/diff", only: byDomain, body: "<$KEY kim@example.com\n>", want: refuses},
-		{route: "POST /v1/tables/{table}/diff", only: byDomain, body: "new@example.com kim@example.com\n", want: omits},
-		{route: "GET /v1/tables/{table}/history", only: byDomain, want: counts, prepare: (*bulkSite).replaceAliases},
-		{route: "GET /v1/tables/{table}/watch", only: byDomain, query: "local&from=$BEFORE", header: briefly, want: omits},
-		{route: "GET /v1/tables/{table}/steps", only: byDomain, query: "local", header: briefly, want: omits},
 		{route: "GET /v1/history", want: omits},
 		{route: "GET /v1/find", query: "text=list", want: omits},
-		{route: "GET /v1/find", only: byTable, query: "text=list&<table=$TABLE&>", want: refuses},
 		{route: "GET /v1/check", want: omits, needsPostfix: true, prepare: (*bulkSite).breakLists},
-		{route: "GET /v1/check", only: byTable, query: "<table=$TABLE&>", want: refuses},
 		{route: "GET /v1/route", query: "address=all@example.com", want: conceals, needsPostfix: true, prepare: (*bulkSite).nestLists},
 		{route: "GET /v1/tokens", want: omits, prepare: (*bulkSite).issueTokens},
+
+		{route: "POST /v1/batch", body: kind.batch(`"value":"kim@example.com"`), want: refuses},
+		{route: "POST /v1/batch", query: "force", body: kind.batch(`"delete":true`), want: refuses},
+		// A change without an effect would still confirm a guess of the value.
+		{route: "POST /v1/batch", body: kind.batch(`"value":"$VALUE"`), want: refuses},
+		{route: "POST /v1/undo", query: "index=$INDEX", want: refuses},
+		{route: "POST /v1/replace", body: replacement, want: spares},
+		{route: "POST /v1/replace", query: "dry_run", body: replacement, want: omits},
+
+		{route: "POST /v1/people/arrival", body: arrival, want: refusesAsUnknown, needsPostfix: true},
+		{route: "POST /v1/people/name-change", body: nameChange, want: spares, needsPostfix: true},
+		{route: "POST /v1/people/departure", body: departure, want: spares, needsPostfix: true},
 	}
 }
 
-func bulkWrites() []bulkCase {
+// keyBulkCases returns the requests for a token that is restricted to some domains.
+func keyBulkCases() []bulkCase {
+	const otherLine = "new@example.com kim@example.com\n"
+	lines := byDomain.join("$KEY kim@example.com", "\n")
+	rows := byDomain.join("$KEY,kim@example.com", "\n")
+	domains := byDomain.array("$ITEM.example")
+	arrival := `{"address":"new@example.com","aliases":` + byDomain.array("new@$ITEM.example") + `}`
+	asStream := []string{"Accept", api.EntriesMediaType}
+	briefly := []string{api.TimeoutHeader, "20ms"} // An endless stream sends what it has before it looks at the time.
+	cases := []bulkCase{
+		{route: "GET /v1/tables/{table}", header: []string{"Accept", "text/plain"}, want: omits},
+		{route: "GET /v1/tables/{table}", header: []string{"Accept", "text/csv"}, want: omits},
+		{route: "GET /v1/tables/{table}/entries", want: omits},
+		{route: "GET /v1/tables/{table}/entries", header: asStream, want: omits},
+		{route: "GET /v1/tables/{table}/entries", query: "annotated", header: asStream, want: omits},
+		{route: "POST /v1/tables/{table}/entries", body: byDomain.array("$BASE64"), want: refuses},
+		{route: "POST /v1/tables/{table}/diff", body: lines, want: refuses},
+		{route: "POST /v1/tables/{table}/diff", body: otherLine, want: omits},
+		{route: "GET /v1/tables/{table}/history", want: countsOthers, prepare: (*bulkSite).replaceAliases},
+		{route: "GET /v1/tables/{table}/watch", query: "local&from=$BEFORE", header: briefly, want: omits},
+		{route: "GET /v1/tables/{table}/steps", query: "local", header: briefly, want: omits},
+
+		{route: "PUT /v1/tables/{table}", body: lines, want: refuses},
+		{route: "PUT /v1/tables/{table}", query: "merge", body: lines, want: refuses},
+		{route: "PUT /v1/tables/{table}", query: "format=csv", body: rows, want: refuses},
+		{route: "PUT /v1/tables/{table}", query: "force", body: otherLine, want: spares},
+		{route: "POST /v1/tables/{table}/restore", query: "index=$BEFORE", want: spares},
+		{route: "POST /v1/tables/{table}/unban", body: `{"host":"mx1"}`, want: spares, prepare: (*bulkSite).banKeys},
+		{route: "POST /v1/people/arrival", body: arrival, want: refuses, needsPostfix: true},
+
+		{route: "POST /v1/tokens", body: `{"name":"new","domains":` + domains + `}`, want: refuses},
+		{route: "PATCH /v1/tokens/{name}", body: `{"domains":` + domains + `}`, want: refuses},
+	}
+	return append(cases, commonBulkCases(byDomain)...)
+}
+
+// tableBulkCases returns the requests for a token that is restricted to some tables.
+func tableBulkCases() []bulkCase {
 	const replacement = `"old":"bob@example.com","new":"kim@example.com"`
-	const arrival = `"address":"new@example.com"`
-	const departure = `"address":"bob@example.com","outcome":"moved","successor":"bob@elsewhere.test"`
 	const line = "list@example.com kim@example.com\n"
 	files := multipartFile("alpha-table", line, "beta-table", line, "gamma-table", line)
-	return []bulkCase{
-		{route: "PUT /v1/tables/{table}", only: byDomain, body: "<$KEY kim@example.com\n>", want: refuses},
-		{route: "PUT /v1/tables/{table}", only: byDomain, query: "merge", body: "<$KEY kim@example.com\n>", want: refuses},
-		{route: "PUT /v1/tables/{table}", only: byDomain, query: "format=csv", body: "<$KEY,kim@example.com\n>", want: refuses},
-		{route: "PUT /v1/tables/{table}", only: byDomain, query: "force", body: line, want: spares},
-		{route: "POST /v1/tables/{table}/restore", only: byDomain, query: "index=$BEFORE", want: spares},
-		{route: "POST /v1/tables/{table}/unban", only: byDomain, body: `{"host":"mx1"}`, want: spares, prepare: (*bulkSite).banKeys},
-		{route: "POST /v1/batch", body: `{"changes":[<{"table":"$TABLE","key":"$KEY","value":"kim@example.com"},>]}`, want: refuses},
-		{route: "POST /v1/batch", query: "force", body: `{"changes":[<{"table":"$TABLE","key":"$KEY","delete":true},>]}`, want: refuses},
-		// A change without an effect would still reveal the value.
-		{route: "POST /v1/batch", body: `{"changes":[<{"table":"$TABLE","key":"$KEY","value":"$VALUE"},>]}`, want: refuses},
-		{route: "POST /v1/undo", query: "index=$INDEX", want: refuses},
-		{route: "POST /v1/apply", only: byTable, query: "force", body: files, header: []string{"Content-Type", multipartType}, want: refuses},
-		{route: "POST /v1/apply", only: byTable, query: "force", body: multipartFile("aliases", line),
-			header: []string{"Content-Type", multipartType}, want: omits},
+	asFiles := []string{"Content-Type", multipartType}
+	parameters := byTable.join("table=$TABLE", "&")
+	names := byTable.array("$TABLE")
+	cases := []bulkCase{
+		{route: "GET /v1/status", want: omits},
+		{route: "GET /v1/relays", want: omits, needsPostfix: true},
+		{route: "GET /v1/tables", want: omits},
+		{route: "GET /v1/purposes", want: omits},
+		{route: "GET /v1/find", query: "text=list&" + parameters, want: refuses},
+		{route: "GET /v1/check", query: parameters, want: refuses},
 
-		{route: "POST /v1/replace", body: "{" + replacement + "}", want: spares},
-		{route: "POST /v1/replace", query: "dry_run", body: "{" + replacement + "}", want: omits},
-		{route: "POST /v1/replace", only: byTable, query: "<table=$TABLE&>", body: "{" + replacement + "}", want: refuses},
-		{route: "POST /v1/replace", only: byTable, body: "{" + replacement + `,"tables":[<"$TABLE",>]}`, want: refuses},
+		{route: "POST /v1/apply", query: "force", body: files, header: asFiles, want: refuses},
+		// The reply lists the tables that have no file.
+		{route: "POST /v1/apply", query: "force", body: multipartFile("aliases", line), header: asFiles, want: omits},
+		{route: "POST /v1/replace", query: parameters, body: `{` + replacement + `}`, want: refuses},
+		{route: "POST /v1/replace", body: `{` + replacement + `,"tables":` + names + `}`, want: refuses},
 
-		{route: "POST /v1/people/arrival", body: "{" + arrival + `,"lists":[<"$KEY",>]}`, want: refuses, needsPostfix: true,
-			refusal: http.StatusUnprocessableEntity},
-		{route: "POST /v1/people/arrival", only: byDomain, body: "{" + arrival + `,"aliases":[<"new@$ITEM.example",>]}`,
-			want: refuses, needsPostfix: true},
-		{route: "POST /v1/people/name-change", body: `{"address":"bob@example.com","new_address":"rob@example.com"}`,
-			want: spares, needsPostfix: true},
-		{route: "POST /v1/people/departure", body: "{" + departure + "}", want: spares, needsPostfix: true},
-
-		{route: "POST /v1/tokens", only: byTable, body: `{"name":"new","tables":[<"$TABLE",>]}`, want: refuses},
-		{route: "POST /v1/tokens", only: byDomain, body: `{"name":"new","domains":[<"$ITEM.example",>]}`, want: refuses},
-		{route: "PATCH /v1/tokens/{name}", only: byTable, body: `{"tables":[<"$TABLE",>]}`, want: refuses},
-		{route: "PATCH /v1/tokens/{name}", only: byDomain, body: `{"domains":[<"$ITEM.example",>]}`, want: refuses},
+		{route: "POST /v1/tokens", body: `{"name":"new","tables":` + names + `}`, want: refuses},
+		{route: "PATCH /v1/tokens/{name}", body: `{"tables":` + names + `}`, want: refuses},
 	}
+	return append(cases, commonBulkCases(byTable)...)
 }
 
 // singleItemRoutes are about at most one key, table or token. permissionMatrix covers them.
@@ -175,7 +143,7 @@ func TestBulkRights_CoversAllRoutes(t *testing.T) {
 		t.Fatal(err)
 	}
 	covered := slices.Clone(singleItemRoutes)
-	for _, c := range slices.Concat(bulkReads(), bulkWrites()) {
+	for _, c := range slices.Concat(keyBulkCases(), tableBulkCases()) {
 		covered = append(covered, c.route)
 	}
 
@@ -190,201 +158,122 @@ func TestBulkRights_CoversAllRoutes(t *testing.T) {
 // TestBulkRights_EveryPosition ensures that a token neither reads nor changes a forbidden item, wherever that is among permitted ones.
 func TestBulkRights_EveryPosition(t *testing.T) {
 	t.Parallel()
-	for _, c := range slices.Concat(bulkReads(), bulkWrites()) {
-		for name, kind := range map[string]itemKind{"key": byDomain, "table": byTable} {
-			if c.only != "" && c.only != kind {
-				continue
-			}
-			t.Run(fmt.Sprintf("%s %s a %s", c.route, c.want, name), func(t *testing.T) {
-				t.Parallel()
-				site := newBulkSite(t, kind, c)
-				for i := range bulkItems {
-					site.check(c, slices.Delete(slices.Clone(bulkItems), i, i+1))
-					if c.want == spares {
-						site.reset(c)
-					}
-				}
-				site.check(c, bulkItems)
-			})
+	for _, c := range keyBulkCases() {
+		t.Run("keys in "+c.route, func(t *testing.T) { checkEveryPosition(t, byDomain, c) })
+	}
+	for _, c := range tableBulkCases() {
+		t.Run("tables in "+c.route, func(t *testing.T) { checkEveryPosition(t, byTable, c) })
+	}
+}
+
+func checkEveryPosition(t *testing.T, kind itemKind, c bulkCase) {
+	t.Parallel()
+	site := newBulkSite(t, kind, c)
+	for i, forbidden := range bulkItems {
+		got := site.send(c, slices.Delete(slices.Clone(bulkItems), i, i+1))
+		c.want(t, got)
+		if strings.Contains(got.reply, privateMember(forbidden)) {
+			t.Errorf("the reply reveals the value of %s: %+v", forbidden, got)
+		}
+		if len(got.changed) > 0 {
+			site.reset(c)
 		}
 	}
+	c.want(t, site.send(c, bulkItems))
 }
 
-// bulkSiteTables are the tables of a bulkSite that every token may use.
-var bulkSiteTables = []string{"aliases", "domains", "recipients", "transport", "access", "clients", "headers"}
-
-// A bulkSite is a relay on which each item is a mailing list that includes bob@example.com.
-type bulkSite struct {
-	t      *testing.T
-	kind   itemKind
-	node   tables.Node
-	local  *localClient
-	admin  *remote
-	before uint64 // the index before the change that has added Bob to all lists
-	index  uint64 // the index of that change
+// A bulkOutcome is what a request has returned and done.
+type bulkOutcome struct {
+	permitted  []string // the items of the token
+	mentioned  []string // the items whose names are in the reply
+	changed    []string // the items whose entries have changed
+	hasWritten bool     // any table has changed, including that of the tokens
+	status     int
+	reply      string
 }
 
-func newBulkSite(t *testing.T, kind itemKind, c bulkCase) *bulkSite {
-	s := &bulkSite{t: t, kind: kind}
-	host := &mta.Host{}
-	if c.needsPostfix {
-		mainCF := opstest.SiteMainCF
-		if kind == byTable {
-			mainCF = strings.Replace(mainCF, "proxy:raft:aliases", s.expand("proxy:raft:aliases <proxy:raft:$TABLE >"), 1)
-		}
-		host.Configure(mta.Settings{ConfigDir: opstest.PostfixConfig(t, mainCF, opstest.SiteMasterCF)})
-	}
-	s.node = opstest.NewNode(t, nil)
-	s.local, s.admin = serveRemote(t, s.node, func(opts *serverOptions) { opts.Postfix = host })
-	s.admin.token = token(t, s.local, api.Token{Name: "admin", Write: true})
-	token(t, s.local, kind.token("clerk", nil))
-	for _, name := range bulkSiteTables {
-		opstest.Import(t, s.node, name, opstest.Pairs())
-	}
-	s.reset(c)
-	return s
+func (o bulkOutcome) permitsAll() bool {
+	return len(o.permitted) == len(bulkItems)
 }
 
-// reset gives the tables the content and the last change that a case expects.
-func (s *bulkSite) reset(c bulkCase) {
-	opstest.Import(s.t, s.node, "aliases", opstest.Pairs())
-	domains := opstest.Pairs("alpha.example", "OK", "beta.example", "OK", "example.com", "OK", "gamma.example", "OK")
-	if s.kind == byTable {
-		domains = opstest.Pairs("example.com", "OK")
-		for _, item := range bulkItems {
-			opstest.Import(s.t, s.node, item+string(byTable), opstest.Pairs())
-		}
-	}
-	opstest.Import(s.t, s.node, "domains", domains)
-	opstest.Import(s.t, s.node, "recipients", opstest.Pairs("bob@example.com", "OK", "kim@example.com", "OK"))
-
-	s.setLists("$ITEM@private.test")
-	s.before = s.node.FSM().State().Index
-	s.setLists("$VALUE")
-	s.index = s.node.FSM().State().Index
-	if c.prepare != nil {
-		c.prepare(s)
-	}
-}
-
-// setLists gives all lists a value, as one change.
-func (s *bulkSite) setLists(value string) {
-	batch := s.expand(`{"changes":[<{"table":"$TABLE","key":"$KEY","value":"` + value + `"},>]}`)
-	s.admin.wants(http.StatusOK, "", "POST", "/v1/batch?force", batch)
-}
-
-// breakLists gives each list a member that does not exist.
-func (s *bulkSite) breakLists() {
-	s.setLists("missing-$ITEM@example.com")
-}
-
-// nestLists makes all lists members of all@example.com.
-func (s *bulkSite) nestLists() {
-	s.admin.put("aliases", "all@example.com", s.expand("<$KEY,>"))
-}
-
-// replaceAliases turns the table with the lists into a previous version.
-func (s *bulkSite) replaceAliases() {
-	opstest.Import(s.t, s.node, "aliases", opstest.Pairs())
-}
-
-// banKeys gives each key a temporary value on behalf of the host mx1.
-func (s *bulkSite) banKeys() {
-	const ban = `{"jail":"postfix","host":"mx1","value":"REJECT","duration":"1h"}`
-	for _, item := range bulkItems {
-		s.admin.wants(http.StatusOK, "", "POST", s.fillIn("/v1/tables/$TABLE/ban?key=$KEY", item), ban)
-	}
-}
-
-// issueTokens creates one token for each item.
-func (s *bulkSite) issueTokens() {
-	for _, item := range bulkItems {
-		token(s.t, s.local, s.kind.token(item, []string{item}))
-	}
-}
-
-// fillIn replaces the placeholders for one item.
-func (s *bulkSite) fillIn(text, item string) string {
-	table, key := s.kind.entry(item)
-	return strings.NewReplacer(
-		"$ITEM", item,
-		"$TABLE", table,
-		"$KEY", key,
-		"$BASE64", base64.StdEncoding.EncodeToString([]byte(key)),
-		"$VALUE", "bob@example.com, "+item+"@private.test",
-	).Replace(text)
-}
-
-// expand replaces $BEFORE and $INDEX, and repeats a part in angle brackets for each item. The last character of that part separates the
-// repetitions, so "[<$ITEM,>]" becomes "[alpha,beta,gamma]".
-func (s *bulkSite) expand(text string) string {
-	text = strings.NewReplacer("$BEFORE", fmt.Sprint(s.before), "$INDEX", fmt.Sprint(s.index)).Replace(text)
-	expanded, rest, hasList := strings.Cut(text, "<")
-	if !hasList {
-		return text
-	}
-	element, end, _ := strings.Cut(rest, ">")
-	for _, item := range bulkItems {
-		expanded += s.fillIn(element, item)
-	}
-	return expanded[:len(expanded)-1] + end
-}
-
-// send sends the request of a case.
-func (s *bulkSite) send(caller *remote, c bulkCase) (status int, reply string) {
+// send sends the request of a case with a new token for some items.
+func (s *bulkSite) send(c bulkCase, permitted []string) bulkOutcome {
+	uniqueName := fmt.Sprint("caller", s.node.FSM().State().Index)
+	caller := s.admin.as(s.local, s.kind.token(uniqueName, permitted))
 	method, path, _ := strings.Cut(c.route, " ")
 	path = strings.NewReplacer("{table}", "aliases", "{name}", "clerk").Replace(path)
-	status, reply, _ = caller.do(method, path+"?"+s.expand(c.query), s.expand(c.body), c.header...)
-	return status, reply
-}
+	query := strings.NewReplacer("$BEFORE", fmt.Sprint(s.before), "$INDEX", fmt.Sprint(s.index)).Replace(c.query)
 
-// check sends the request of a case with a token for some items.
-func (s *bulkSite) check(c bulkCase, permitted []string) {
-	caller := s.admin.as(s.local, s.kind.token(fmt.Sprint("caller", s.node.FSM().State().Index), permitted))
+	got := bulkOutcome{permitted: permitted}
 	before := s.node.FSM().State()
-	status, reply := s.send(caller, c)
+	got.status, got.reply, _ = caller.do(method, path+"?"+query, c.body, c.header...)
 	after := s.node.FSM().State()
 
-	wantStatus := http.StatusOK
-	if c.want == refuses && len(permitted) < len(bulkItems) {
-		wantStatus = cmp.Or(c.refusal, http.StatusForbidden)
-		if !slices.Equal(after.Tables(), before.Tables()) {
-			s.t.Errorf("a token for %v has changed a table", permitted)
-		}
-	}
-	if status != wantStatus {
-		s.t.Fatalf("a token for %v gets the status %d, want %d: %s", permitted, status, wantStatus, reply)
-	}
-	if c.want == counts && !strings.Contains(reply, fmt.Sprintf(`"entries":%d,`, len(permitted))) {
-		s.t.Errorf("a token for %v gets another number of entries: %s", permitted, reply)
-	}
-
+	got.hasWritten = !slices.Equal(after.Tables(), before.Tables())
 	for _, item := range bulkItems {
-		isPermitted := slices.Contains(permitted, item)
-		showsValue := strings.Contains(reply, item+"@private.test")
-		if showsValue && !isPermitted {
-			s.t.Errorf("a token for %v learns the value of %s: %q", permitted, item, reply)
+		if strings.Contains(got.reply, item) {
+			got.mentioned = append(got.mentioned, item)
 		}
-		if c.want == conceals && len(permitted) == len(bulkItems) && !showsValue {
-			s.t.Errorf("even a token for all items does not learn the value of %s: %q", item, reply)
+		if s.valueIn(after, item) != s.valueIn(before, item) {
+			got.changed = append(got.changed, item)
 		}
-		isShown := strings.Contains(reply, item)
-		if c.want == omits && isShown != isPermitted {
-			s.t.Errorf("a token for %v sees %s: %t; the reply is %q", permitted, item, isShown, reply)
+	}
+	return got
+}
+
+// refuses requires that one forbidden item stops the whole request.
+func refuses(t *testing.T, got bulkOutcome) {
+	refusesWith(t, got, http.StatusForbidden)
+}
+
+// refusesAsUnknown is refuses for a route that does not tell whether the item exists.
+func refusesAsUnknown(t *testing.T, got bulkOutcome) {
+	refusesWith(t, got, http.StatusUnprocessableEntity)
+}
+
+func refusesWith(t *testing.T, got bulkOutcome, status int) {
+	if got.permitsAll() {
+		if got.status != http.StatusOK {
+			t.Errorf("want success with all rights, got %+v", got)
 		}
-		hasChanged := s.valueIn(after, item) != s.valueIn(before, item)
-		if c.want == spares && hasChanged != isPermitted {
-			s.t.Errorf("a token for %v changes %s: %t; the reply is %q", permitted, item, hasChanged, reply)
-		}
+		return
+	}
+	if got.status != status || got.hasWritten {
+		t.Errorf("want the status %d and no change, got %+v", status, got)
 	}
 }
 
-// valueIn returns the value of an item's entry, or "" if there is none.
-func (s *bulkSite) valueIn(state *fsm.State, item string) string {
-	table, key := s.kind.entry(item)
-	value, _, err := state.Lookup(table, []byte(key))
-	if err != nil {
-		s.t.Fatal(err)
+// omits requires a reply with exactly the permitted items.
+func omits(t *testing.T, got bulkOutcome) {
+	if got.status != http.StatusOK || !slices.Equal(got.mentioned, got.permitted) {
+		t.Errorf("want a reply with exactly the permitted items, got %+v", got)
 	}
-	return string(value)
+}
+
+// spares requires a change of exactly the permitted items.
+func spares(t *testing.T, got bulkOutcome) {
+	if got.status != http.StatusOK || !slices.Equal(got.changed, got.permitted) {
+		t.Errorf("want a change of exactly the permitted items, got %+v", got)
+	}
+}
+
+// countsOthers requires a number of entries that excludes the forbidden item.
+func countsOthers(t *testing.T, got bulkOutcome) {
+	count := fmt.Sprintf(`"entries":%d,`, len(got.permitted))
+	if got.status != http.StatusOK || !strings.Contains(got.reply, count) {
+		t.Errorf("want a reply with %s, got %+v", count, got)
+	}
+}
+
+// conceals is for the trace of a message, which may name a forbidden list, and end there. No route may reveal that list's value, so it
+// remains to show that a trace with all rights does reach each value.
+func conceals(t *testing.T, got bulkOutcome) {
+	if got.status != http.StatusOK {
+		t.Errorf("want success, got %+v", got)
+	}
+	for _, item := range bulkItems {
+		if got.permitsAll() && !strings.Contains(got.reply, privateMember(item)) {
+			t.Errorf("want a reply with the value of %s, got %+v", item, got)
+		}
+	}
 }
