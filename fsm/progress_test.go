@@ -209,3 +209,14 @@ func TestFSM_RestoreDropsStages(t *testing.T) {
 	}
 	follower.want("t", "k", "")
 }
+
+// TestFSM_RecordsDrop ensures that the history tells the drop of a table from its replacement. It evicts the records of dropped tables first.
+func TestFSM_RecordsDrop(t *testing.T) {
+	m := newMachine(t)
+	m.importParts(hashPart("t", numbered(0, 1)))
+	m.do(Command{Body: &Drop{Table: "t"}})
+	records, _ := m.f.History().Records(m.f.State(), "t")
+	if len(records) != 2 || records[0].Dropped || !records[1].Dropped {
+		t.Errorf("the records are %+v, want an import and a drop", records)
+	}
+}
