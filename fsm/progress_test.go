@@ -185,6 +185,9 @@ func TestFSM_RestoreSameIndex(t *testing.T) {
 		t.Fatal(err)
 	}
 	wrong.want("t", "k", "right")
+	if !bytes.Equal(persist(t, wrong.f), persist(t, right.f)) {
+		t.Error("the history or the sessions differ from those in the snapshot")
+	}
 }
 
 // TestFSM_RestoreDropsStages ensures that a node which catches up by a snapshot forgets a stage that was aborted meanwhile. Otherwise a
