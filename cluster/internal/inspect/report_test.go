@@ -1,5 +1,8 @@
 package inspect_test
 
+// Each test changes the data directory of newDirectory. Its log has the entries 1 to 30, ten in each file, and its newest snapshot ends
+// at entry 24. The file "applied" has the watermark, which is the index of the last entry that the node has applied.
+
 import (
 	"bytes"
 	"errors"
@@ -34,7 +37,7 @@ func TestReport_HasState(t *testing.T) {
 	}
 }
 
-// TestReport_IsTorn ensures that an invalid entry is reported as the end of the log only if it is there.
+// TestReport_IsTorn ensures that an invalid last entry counts as an interrupted write, unlike an old one that the snapshot covers.
 func TestReport_IsTorn(t *testing.T) {
 	for invalid, want := range map[uint64]bool{15: false, 30: true} {
 		d := newDirectory(t)
