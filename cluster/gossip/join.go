@@ -305,5 +305,18 @@ func oneLine(err error) error {
 	if err == nil {
 		return nil
 	}
-	return errors.New(strings.ReplaceAll(err.Error(), "\n", "; "))
+	return oneLineError{joined: err}
+}
+
+type oneLineError struct {
+	joined error
+}
+
+func (e oneLineError) Error() string {
+	return strings.ReplaceAll(e.joined.Error(), "\n", "; ")
+}
+
+// Is lets a caller recognize a closed port. The other errors stay hidden, because they describe single attempts and not the whole join.
+func (e oneLineError) Is(target error) bool {
+	return target == syscall.ECONNREFUSED && errors.Is(e.joined, target)
 }

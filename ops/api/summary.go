@@ -11,6 +11,7 @@ import (
 	"postraft/cluster"
 	"postraft/dict"
 	"postraft/fsm"
+	"postraft/ops/tables"
 )
 
 // A Summary has the parts from which a front end builds one sentence and one hint. Neither says whether a change was saved, because
@@ -47,11 +48,15 @@ func summaryOf(err error) Summary {
 	case isAboutFile && errors.Is(err, fs.ErrPermission):
 		return Summary{Cause: "this user may not access " + pathErr.Path}
 	case errors.Is(err, cluster.ErrNoLeader):
-		return Summary{Cause: "this node cannot reach a leader"}
+		return Summary{Cause: "no leader has answered in time"}
 	case errors.Is(err, cluster.ErrNoMember):
 		return Summary{Cause: "the cluster has no member with that name"}
+	case errors.Is(err, tables.ErrContended):
+		return Summary{Cause: "others kept changing the same entries", Hint: "try again"}
+	case errors.Is(err, fsm.ErrNewerSnapshot):
+		return Summary{Cause: "the snapshot is from a newer version of postraft", Hint: "upgrade postraft first"}
 	case errors.Is(err, fsm.ErrBadSnapshot):
-		return Summary{Cause: "the file is not a valid snapshot", Hint: "for details, run: postraft snapshot inspect FILE"}
+		return Summary{Cause: "the file is damaged, or is not a snapshot", Hint: `give a file that "postraft snapshot save" has written`}
 	case errors.Is(err, dict.ErrNoTable):
 		return Summary{Cause: "there is no table with that name"}
 	default:

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -151,7 +152,12 @@ func (c *Client) mayBeRestarting(dialErr error) bool {
 
 func (c *Client) certificateError(err *tls.CertificateVerificationError) error {
 	fingerprint := api.Fingerprint(err.UnverifiedCertificates[0].Raw)
+	why := err.Err.Error()
+	if _, isUnknown := errors.AsType[x509.UnknownAuthorityError](err.Err); isUnknown {
+		why = "no CA that this host trusts has signed it"
+	}
 	return api.Errorf(api.Config, "the certificate of %s is not accepted: %v", c.address, err.Err).
+		WithCause("the certificate of %s is not accepted (%s)", c.address, why).
 		Advise("if postraft status --verbose on that host shows it, add: --api-fingerprint %s", fingerprint)
 }
 

@@ -221,7 +221,11 @@ func (e execution) attempt(ctx context.Context, kind attemptKind) (Result, error
 	switch {
 	case (commits || needsNewPlan) && ctx.Err() != nil:
 		// The commit or the barrier would fail at once, and its error would blame the leader.
-		return Result{}, fmt.Errorf("%w: %w", errCheckUnfinished, context.Cause(ctx))
+		return Result{}, summarizedError{
+			error: fmt.Errorf("%w: %w", errCheckUnfinished, context.Cause(ctx)),
+			cause: "the check of the change, which may wait for a database, did not end in time",
+			hint:  "try again, or with a longer --timeout",
+		}
 	case needsNewPlan:
 		return Result{}, fsm.ErrConflict
 	case err != nil || e.opts.DryRun:

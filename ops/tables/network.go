@@ -72,20 +72,36 @@ func (op *WriteEntry) rewritesText(before, after dict.Item) bool {
 func (op *WriteEntry) network() (netip.Prefix, error) {
 	// Anything that is not even meant as an address, such as a line number, fails as in the other pattern tables.
 	if !bytes.ContainsAny(op.Key, ".:") {
-		return netip.Prefix{}, summarizedError{
-			error: fmt.Errorf("%w, except by networks such as 192.0.2.0/24", readOnlyError(op.Table)),
-			cause: fmt.Sprintf("the keys of the cidr table %s are networks", op.Table),
-			hint:  "give an address such as 192.0.2.7, or a network such as 192.0.2.0/24",
-		}
+		return netip.Prefix{}, op.noNetworkError(fmt.Errorf("%w, except by networks such as 192.0.2.0/24", readOnlyError(op.Table)))
 	}
 	network, err := pattern.ParseNetwork(string(op.Key))
-	if err == nil && op.Value != nil {
-		err = pattern.CheckResult(pattern.AppendNetwork(nil, network), op.Value)
-	}
 	if err != nil {
-		return netip.Prefix{}, fmt.Errorf("table %s: %w", op.Table, err)
+		return netip.Prefix{}, op.noNetworkError(fmt.Errorf("table %s: %w", op.Table, err))
+	}
+	if op.Value == nil {
+		return network, nil
+	}
+	if err := pattern.CheckResult(pattern.AppendNetwork(nil, network), op.Value); err != nil {
+		return netip.Prefix{}, summarizedError{
+			error: fmt.Errorf("table %s: %w", op.Table, err),
+			cause: "the value is not valid as the result of a cidr rule",
+			hint:  "give one line of text, without white space at its ends",
+		}
 	}
 	return network, nil
+}
+
+// noNetworkError adds a summary to the error for a key that a cidr table cannot have.
+func (op *WriteEntry) noNetworkError(err error) error {
+	hint := "give an address such as 192.0.2.7, or a network such as 192.0.2.0/24"
+	if prefix, parseErr := netip.ParsePrefix(string(op.Key)); parseErr == nil && prefix != prefix.Masked() {
+		hint = fmt.Sprintf("you may mean %s or %s", prefix.Masked(), prefix.Addr())
+	}
+	return summarizedError{
+		error: err,
+		cause: fmt.Sprintf("the key %.200q is not a network, which the cidr table %s needs", op.Key, op.Table),
+		hint:  hint,
+	}
 }
 
 // assignRanks returns after, the item that the write produces, with ranks from newRank up for the rules that are new.

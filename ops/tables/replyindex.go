@@ -29,7 +29,10 @@ func (p *Plan) replyIndex(ctx context.Context) (uint64, error) {
 	// Unlike a barrier, a command never shares its log entry with the writes of other clients.
 	result, err := p.node.log().ApplyIf(ctx, fsm.WayUnknown, nil, &fsm.Write{})
 	if err != nil {
-		return 0, fmt.Errorf("no entry had to be changed, but the cluster has not confirmed that (%v): %w", err, dict.ErrRetry)
+		return 0, summarizedError{
+			error: fmt.Errorf("no entry had to be changed, but the cluster has not confirmed that (%v): %w", err, dict.ErrRetry),
+			cause: "the cluster has not confirmed that the entries are already as requested",
+		}
 	}
 	return result.Index, nil
 }

@@ -78,7 +78,7 @@ func (a *cappedAgent) exceedRequestSizes(token string) {
 	const entry = "PUT /v1/tables/t/entries/"
 	send(422, "table name", "PUT /v1/tables/"+strings.Repeat("n", 10*128), "k v\n")
 	send(422, "", "PUT /v1/tables/t?format=csv", "k,"+strings.Repeat("v", 10*4*megabyte))
-	send(422, "key of", "PUT /v1/tables/t", strings.Repeat("k", 10*dict.MaxKeyLen)+" v\n")
+	send(422, "the key has", "PUT /v1/tables/t", strings.Repeat("k", 10*dict.MaxKeyLen)+" v\n")
 	send(422, "longer than", "PUT /v1/tables/t", "k "+strings.Repeat("v", 10*dict.MaxLineLen))
 	send(400, "too large", entry+"k", `{"value":"`+strings.Repeat("v", 10*dict.MaxValueLen)+`"}`)
 	send(431, "", entry+strings.Repeat("k", 10*api.MaxHeaderBytes), "{}")

@@ -103,6 +103,10 @@ func TestEveryday_Confirmations(t *testing.T) {
 		}
 	}
 	d.sees("put virtual info@example.com ann@example.com", cli.ExitOK, "Nothing was changed, because info@example.com already has that value.")
+	d.sees("put virtual info@example.com --member ann@example.com", cli.ExitOK, "... already has those members.")
+	d.sees("put virtual info@example.com ann@example.com --note hi", cli.ExitOK, `Changed ... to ann@example.com [note "hi"]. ...`)
+	_, undo, _ := strings.Cut(d.sees("apply DIR", cli.ExitOK, "... Applied the directory. To undo: ..."), "To undo: postraft ")
+	d.sees(undo, cli.ExitOK, "Undid change ... in 7 entries of more, and dropped more. To undo: ...")
 }
 
 // TestEveryday_Snapshots ensures that snapshots are reported without digests, and that a restore names the tables that it would drop.
@@ -130,7 +134,7 @@ func TestEveryday_History(t *testing.T) {
 		... deleted help@example.com (was bob@example.com)
 		... added help@example.com: bob@example.com
 		... entries: 7 added (import)
-		... changed the table as a whole (import)
+		... saved a new version of the table (import)
 		... created the table (import)
 		... postraft table restore virtual --at-version CHANGE`)
 	d.sees("history --limit 3", cli.ExitOK, "CHANGE WHEN WHO TABLE WHAT ... virtual entries: 7 added (import) There are older changes. ...")
@@ -156,9 +160,19 @@ func TestEveryday_Lists(t *testing.T) {
 		senders  hash  1        check_sender_access  command
 		unused   hash  1,200    -                    -
 		virtual  hash  1        virtual_alias_maps   -`)
-	d.sees("table list --verbose", cli.ExitOK, "TABLE TYPE ENTRIES BYTES VERSION DIGEST ...")
+	d.sees("table list --verbose", cli.ExitOK, "... USED BY ... BYTES VERSION DIGEST ...")
 	d.sees("members list", cli.ExitOK, "NAME ROLE LEADER ALIVE ADDRESS VERSION n1 voter leader alive ...")
 	d.sees("members list --verbose", cli.ExitOK, "... n1/...")
+}
+
+// TestEveryday_Route ensures that a trace says in a sentence which rules it has not checked.
+func TestEveryday_Route(t *testing.T) {
+	t.Parallel()
+	dir := kit.ShortDir(t)
+	clitest.WriteFile(t, filepath.Join(dir, "main.cf"), []byte("compatibility_level = 3.6\nmyhostname = mx.example.com\nrelay_domains = example.com\n"+
+		"smtpd_sender_restrictions = check_sender_access inline:{spam.example=REJECT}\n"))
+	shown := clitest.NewCLI(t, dir).RunOnWindow(80, "", "route", "ann@example.com", "--offline", "--config-dir", dir).Out
+	clitest.Has(t, shown, "could change the result: check_sender_access.", "--from")
 }
 
 // awaitText repeats a command on a terminal until it shows a text.
@@ -185,13 +199,18 @@ func TestEveryday_Mistakes(t *testing.T) {
 	d.sees("table import virtual "+os.DevNull, cli.ExitData,
 		"The change was not saved, because table virtual would lose 1 of 1 entries. The input has no entries, ... use --force.")
 	d.sees("undo --index x", cli.ExitUsage, `"x" is not valid for --index, which takes a whole number. See: postraft undo --help`)
+	d.sees("undo 7", cli.ExitUsage, "Name the change ... You may mean: postraft undo --index 7")
+	d.sees("snapshot inspect "+os.DevNull, cli.ExitData, "The file is damaged, or is not a snapshot. Give a file ...")
+	d.OK("table", "create", "clients", "--type", "cidr")
+	d.sees("put clients 192.0.2.7/24 OK", cli.ExitData, `The change was not saved, because the key "192.0.2.7/24" is not a network,
+		which the cidr table clients needs. You may mean 192.0.2.0/24 or 192.0.2.7.`)
 	d.sees("lsit", cli.ExitUsage, `There is no command "postraft lsit". You may mean "postraft list TABLE".`)
 	d.sees("remove n9", cli.ExitNotFound, "The cluster has no member with that name. List the members with: postraft members")
 	d.sees("join ./invitation", cli.ExitTempFail, `The argument "./invitation" is a file name, ... postraft init --join ./invitation`)
 	d.sees("join "+d.Gossip, cli.ExitOK, "Nothing was changed, because ... is this node's own address. ...")
 
 	stopped := clitest.NewRelays(t, 1, "secret")[0]
-	d.sees("join "+stopped.Gossip, cli.ExitTempFail, "Error: the port of ... is closed, ...")
+	d.sees("join "+stopped.Gossip, cli.ExitTempFail, "Error: the port of ... is closed, ... the agent on that host is running.")
 }
 
 // TestEveryday_NoQuorum ensures that a write names the loss of the quorum as its cause.

@@ -128,7 +128,7 @@ func (c *applyCommand) print(reply api.ApplyReply) error {
 		c.printf("%s: %s", table.Table, describeApplied(table))
 	}
 	if len(reply.WithoutFile) > 0 {
-		c.printf("left alone, because they have no file: %s", strings.Join(reply.WithoutFile, ", "))
+		c.printWrappedf("left alone, because they have no file: %s", strings.Join(reply.WithoutFile, ", "))
 	}
 	switch {
 	case !reply.Changed:

@@ -15,6 +15,7 @@ import (
 
 	"postraft/cmd/internal/cli/hint"
 	"postraft/dict"
+	"postraft/dict/tablefile"
 	"postraft/ops/api"
 )
 
@@ -76,7 +77,7 @@ func (a *app) tableHint(cmd *cobra.Command, args []string) string {
 	}
 	advice := hint.ForTable(args[0], tables)
 	if advice == "" && commandName(cmd) == "put" {
-		return "create a new one with: postraft table create NAME"
+		return "create a new one with: postraft table create " + tablefile.ShellQuote(args[0])
 	}
 	return advice
 }

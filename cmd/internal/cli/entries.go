@@ -179,6 +179,10 @@ func (c *writeCommand) finish(ctx context.Context, agent *client.Client, table s
 	if c.dryRun {
 		return c.printDryRun(changeResult{Changed: agent.Changed(), DryRun: true, Review: c.review})
 	}
+	if len(c.members) > 0 && !agent.Changed() && c.showsConfirmations() {
+		c.printConfirmation(confirmationf("Nothing was changed, because %s already has those members.", formatField(key)))
+		return c.waitAllIfRequested(ctx, agent.Index())
+	}
 	event := c.confirmEntry(ctx, agent, table, key)
 	hasReplacedValue := event.New != nil && len(c.members) == 0 && !c.onlyTemporary
 	if hasReplacedValue && dropsMembers(string(event.Old), string(event.New)) {

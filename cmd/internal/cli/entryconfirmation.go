@@ -45,6 +45,8 @@ func describeWrite(table string, event tables.Event, now time.Time) confirmation
 		return confirmationf("Added %s to %s%s.", key, table, until)
 	case event.New == nil:
 		return confirmationf("Deleted %s from %s.", key, table)
+	case bytes.Equal(event.Old, event.New):
+		return confirmationf("Changed %s in %s to %s.", key, table, describeItem(event.NewItem(), now))
 	}
 	if members := describeMemberChange(event.Change); members != "" {
 		return confirmationf("Changed %s in %s: %s.", key, table, members)

@@ -20,9 +20,9 @@ func TestExplainError(t *testing.T) {
 		write writeState
 		want  string
 	}{
-		{noLeader, writeTried, "The change was not saved, because this node cannot reach a leader. See: postraft status"},
-		{noLeader, writeSaved, "The change was saved, but this node cannot reach a leader. See: postraft status"},
-		{noLeader, noWrite, "This node cannot reach a leader. See: postraft status"},
+		{noLeader, writeTried, "The change was not saved, because no leader has answered in time. See: postraft status"},
+		{noLeader, writeSaved, "The change was saved, but no leader has answered in time. See: postraft status"},
+		{noLeader, noWrite, "No leader has answered in time. See: postraft status"},
 		{errors.Join(noLeader, dict.ErrUnknownOutcome), writeTried,
 			"The change may or may not have been saved, because the cluster did not confirm it in time. Check before you repeat it."},
 		{errors.New("unexpected"), writeTried,

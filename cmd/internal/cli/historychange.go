@@ -37,13 +37,13 @@ func describeEntryChange(change fsm.Change, now time.Time) string {
 func describeItem(item dict.Item, now time.Time) string {
 	text := shorten(formatField(item.Current().Value))
 	if item.IsTemporary() {
-		text += " until " + formatWhen(item.Expires, now)
+		text += " [expires " + formatWhen(item.Expires, now) + "]"
 	}
 	if item.IsTemporary() && item.Permanent.Value != nil {
-		text += ", then " + shorten(formatField(item.Permanent.Value))
+		text += " [then " + shorten(formatField(item.Permanent.Value)) + "]"
 	}
 	if note := item.Current().Note; note != "" {
-		text += fmt.Sprintf(" with the note %q", note)
+		text += fmt.Sprintf(" [note %q]", note)
 	}
 	return text
 }

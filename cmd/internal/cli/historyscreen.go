@@ -47,6 +47,9 @@ func (c *historyCommand) showScreen(ctx context.Context) error {
 	if hasOlder {
 		c.printWrappedf("There are older changes. To see more, use --limit %d.", 5*len(changes))
 	}
+	if slices.ContainsFunc(changes, func(change []fsm.TableRecord) bool { return change[0].Author() == "" }) {
+		c.printWrapped("Where no user or token is known, WHO names the node of the change.")
+	}
 	if c.filter.Table == "" {
 		c.printf("To undo a change: postraft undo --index CHANGE")
 		return nil
@@ -169,20 +172,24 @@ func describeRecord(record fsm.TableRecord, now time.Time) string {
 	if record.Old != nil || record.New != nil {
 		return describeEntryChange(record.Change, now)
 	}
+	key := formatField(record.Key)
+	if record.Table == dict.TokenTable {
+		key = "the token " + key
+	}
 	// The record is about a whole table, or about an entry whose value is secret, such as a token.
 	switch record.Op {
 	case "create":
 		return "created the table"
 	case "replace":
-		return "changed the table as a whole"
+		return "saved a new version of the table"
 	case "rename":
 		return "renamed the table"
 	case "drop":
 		return "dropped the table"
 	case "delete":
-		return "deleted " + formatField(record.Key)
+		return "deleted " + key
 	default:
-		return "saved " + formatField(record.Key)
+		return "created or changed " + key
 	}
 }
 

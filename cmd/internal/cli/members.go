@@ -90,6 +90,10 @@ func (a *app) printMembers(members []cluster.Member) {
 		g.dropColumns("APPLIED", "ID")
 	}
 	a.printFittedGrid(g)
+	if a.wantsShortForm() {
+		a.printBlankLine()
+		a.printWrapped("Changes can be saved while more than half of the voters are alive.")
+	}
 
 	for _, member := range members {
 		if member.Fault != "" {

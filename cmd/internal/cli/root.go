@@ -112,7 +112,7 @@ func (a *app) checkGlobalFlags(cmd *cobra.Command, _ []string) error {
 	}
 	text, err := private.ReadText(a.tokenFile)
 	if err != nil {
-		return fmt.Errorf("--token-file: %w", err)
+		return &usageError{text: fmt.Sprintf("--token-file: %v", err), cause: fmt.Sprintf("the token file cannot be used (%v)", err)}
 	}
 	a.token = strings.TrimSpace(string(text))
 	if a.token == "" {

@@ -150,7 +150,7 @@ func (c *routeCommand) printTrace(trace route.Result) {
 	if !c.verbose {
 		c.printEntries(trace.Steps)
 		c.printBlankLine()
-		c.printLine("%s: %s-v shows every step", trace.Outcome, describeConditions(trace.Conditions))
+		c.printOutcome(trace)
 		return
 	}
 	c.printConditions(trace.Conditions)
@@ -168,18 +168,24 @@ func (c *routeCommand) headline(trace route.Result) string {
 	return "If the checks pass that only a real message can show: " + strings.ToLower(trace.Verdict[:1]) + trace.Verdict[1:]
 }
 
-// describeConditions returns a clause that names the checks which were not evaluated, with its punctuation.
-func describeConditions(conditions []route.Condition) string {
+// printOutcome prints the last line, which names the checks that were not evaluated. To a person, the form for scripts would read like a
+// second verdict.
+func (c *routeCommand) printOutcome(trace route.Result) {
 	var checks []string
-	for _, condition := range conditions {
+	for _, condition := range trace.Conditions {
 		if !slices.Contains(checks, condition.Check) {
 			checks = append(checks, condition.Check)
 		}
 	}
-	if len(checks) == 0 {
-		return ""
+	switch {
+	case len(checks) == 0:
+		c.printLine("%s: -v shows every step", trace.Outcome)
+	case isTerminal(c.config.Stdout):
+		c.printLine("These rules were not checked, and could change the result: %s.", strings.Join(checks, ", "))
+		c.printLine("Add -v to see why, or describe the sender with --from and --client.")
+	default:
+		c.printLine("%s: unless %s decides otherwise; -v shows every step", trace.Outcome, strings.Join(checks, " or "))
 	}
-	return "unless " + strings.Join(checks, " or ") + " decides otherwise; "
 }
 
 // printEntries prints each entry that has changed the way of the message once. A list of valid domains or recipients has not.

@@ -136,7 +136,9 @@ func (a *app) readSnapshotFile(name string) (*fsm.Snapshot, error) {
 		return nil, err
 	}
 	if err != nil {
-		return nil, api.Errorf(api.BadData, "%s: %v", name, err).WithCause("the content of %s cannot be used (%v)", describeInput(name), err)
+		invalid := api.Errorf(api.BadData, "%s: %v", name, err)
+		invalid.Summary = api.Classify(err).Summary
+		return nil, invalid
 	}
 	return snapshot, nil
 }

@@ -151,12 +151,17 @@ func describeUses(table string, uses api.TableUses) string {
 	var clauses []string
 	if len(uses.Uses) > 0 {
 		var relays []string
+		isNamed := map[string]bool{}
 		// Postfix uses the service proxywrite for its caches, and those do not depend on an existing table.
 		consequence := "creates it again if it is a cache, empty and with the default limits"
 		for _, use := range uses.Uses {
 			if use.Service != "proxywrite" {
 				consequence = "defers mail without it"
 			}
+			if isNamed[use.Node] {
+				continue
+			}
+			isNamed[use.Node] = true
 			relays = append(relays, fmt.Sprintf("%s (%s, %v ago)", use.Node, use.Service, time.Duration(use.Ago)*time.Second))
 		}
 		clauses = append(clauses, fmt.Sprintf("Postfix looks up table %s on %s, and %s", table, strings.Join(relays, ", "), consequence))

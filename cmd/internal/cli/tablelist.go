@@ -6,7 +6,7 @@ package cli
 //	mailboxes  hash  3,893    virtual_mailbox_maps  mysql
 //	virtual    hash  412      virtual_alias_maps    -
 //
-// A pipe, or --verbose, gets the sizes in bytes, the versions and the digests instead.
+// A pipe gets the sizes in bytes, the versions and the digests instead. --verbose adds those on a terminal.
 
 import (
 	"context"
@@ -40,7 +40,7 @@ func (a *app) runTableList(ctx context.Context, _ []string) error {
 		return err
 	case a.json:
 		return a.printJSON(tables)
-	case !a.wantsShortForm():
+	case !isTerminal(a.config.Stdout):
 		a.printTables(tables)
 		return nil
 	case len(tables) == 0:
@@ -57,6 +57,10 @@ func (a *app) runTableList(ctx context.Context, _ []string) error {
 		return nil
 	}
 	a.printFittedGrid(purposesGrid(tables, purposes))
+	if a.isVerbose {
+		a.printBlankLine()
+		a.printTables(tables)
+	}
 	return nil
 }
 

@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"fmt"
+	"strconv"
 	"strings"
 	"time"
 
@@ -72,10 +73,14 @@ func (c *undoCommand) checkArgs(_ *cobra.Command, args []string) error {
 	if len(args) == 2 || len(args) == 0 && c.index != 0 {
 		return nil
 	}
+	advice := "find the change and its index with: postraft history"
+	if index, err := strconv.ParseUint(strings.Join(args, " "), 10, 64); err == nil {
+		advice = "you may mean: " + undoByIndex(index)
+	}
 	return &usageError{
 		text:  "want TABLE KEY, or --index N, or both",
 		cause: "name the change to undo with --index N, or its entry as TABLE KEY",
-		hint:  "find the change and its index with: postraft history",
+		hint:  advice,
 	}
 }
 
@@ -150,12 +155,30 @@ func (c *undoCommand) undoChange(ctx context.Context) error {
 	}
 	names := strings.Join(undone.Tables, ", ")
 	entries := plural.Count(undone.Entries, "entry", "entries")
-	done := confirmationf("Undid change %d in %s of %s.", c.index, entries, names).withUndo(undoByIndex(undone.Index))
+	done := confirmationf("Undid change %d in %s of %s%s.", c.index, entries, names, c.describeDropped(ctx, undone)).
+		withUndo(undoByIndex(undone.Index))
 	err = c.printChange(done, result, "%s: undid change %d in %s", names, c.index, entries)
 	if err != nil {
 		return err
 	}
 	return c.waitAllIfRequested(ctx, undone.Index)
+}
+
+// describeDropped returns the end of a confirmation for an undo that has dropped the tables which an apply had created, or "".
+func (c *undoCommand) describeDropped(ctx context.Context, undone tables.Undone) string {
+	if !c.showsConfirmations() {
+		return ""
+	}
+	var dropped []string
+	for _, name := range undone.Tables {
+		if _, err := c.detailsClient().Table(ctx, name); api.HasKind(err, api.NotFound) {
+			dropped = append(dropped, name)
+		}
+	}
+	if len(dropped) == 0 {
+		return ""
+	}
+	return ", and dropped " + strings.Join(dropped, ", ")
 }
 
 // tableRestoreCommand implements "postraft table restore".

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"syscall"
 
 	"postraft/cluster"
 	"postraft/dict"
@@ -108,6 +109,9 @@ func (s *Session) ExplainQuorumLoss(failure *api.Error) *api.Error {
 			reachable++
 		}
 	}
+	if voters == 0 && failure.Reason == api.ReasonUnavailable {
+		return failure.WithCause("this node has not joined a cluster yet")
+	}
 	if status.Leader != "" || voters == 0 || reachable > voters/2 {
 		return failure
 	}
@@ -126,7 +130,11 @@ func (s *Session) Join(ctx context.Context, addresses []string) error {
 	if errors.Is(err, dict.ErrUnknownOutcome) {
 		return api.Classify(err).WithCause("no member has answered in time").Because(api.ReasonJoinUnconfirmed)
 	}
-	return api.Errorf(api.Retry, "%v", err).Because(api.ReasonJoinFailed)
+	failure := api.Errorf(api.Retry, "%v", err).Because(api.ReasonJoinFailed)
+	if errors.Is(err, syscall.ECONNREFUSED) {
+		failure.Summary.Hint = "check the address and the port, and that the agent on that host is running"
+	}
+	return failure
 }
 
 // Leave permanently removes this node from its cluster.

@@ -89,6 +89,8 @@ func flagsMeantBy(word string) []string {
 		return []string{"config", "config-dir"}
 	case "v", "l", "verbose":
 		return []string{"version", "long", "explain"}
+	case "index", "change", "version", "at-version":
+		return []string{"index", "at-version"}
 	case "csv":
 		return []string{"format"}
 	case "delimiter":
