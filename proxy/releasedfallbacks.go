@@ -1,7 +1,11 @@
 package proxy
 
 // This file supports Config.Fallbacks, for programs that were written against earlier releases. postraft itself sets Config.Catalog; see
-// fallbacks.go. Both describe the raft tables that answer while an SQL or LDAP server is down, which are called stand-ins.
+// fallbacks.go. Both describe the raft tables that answer while an SQL or LDAP server is down, which are called stand-ins. There are
+// two kinds of stand-in for mysql:/etc/postfix/boxes.cf:
+//
+//   - If main.cf still names that table, a fallback copy stores its answers.
+//   - If main.cf names raft:boxes instead, that raft table is the stand-in, and the mysql: table is called its original.
 //
 // A released interface cannot gain methods, so each release added an optional one. Do not add another: the compiler does not check them.
 
@@ -24,20 +28,20 @@ type Fallbacks interface {
 	Rule(instance string) *stale.Rule
 }
 
-// A Confirmer is a Fallbacks that also knows the originals: the SQL or LDAP tables that raft tables have replaced in main.cf. It has its
-// name from release 1.6, in which an original only confirmed misses.
+// A Confirmer knows the originals. Config.Fallbacks may implement it.
 type Confirmer interface {
 	// Originals returns the originals to which the lookups in raft tables are sent.
 	Originals() fallback.Originals
 }
 
-// An Overrider is a Confirmer that knows where an operator has overridden an original.
+// An Overrider knows where an operator has overridden an original. Config.Fallbacks may implement it.
 type Overrider interface {
 	// IsOverridden reports whether a raft table answers for a folded key, whatever its original has. It must not block or keep the key.
 	IsOverridden(raftTable string, key []byte) bool
 }
 
-// A FallbackAuditor is a Fallbacks that compares the fallback copies with their servers. Its methods must not keep the key.
+// A FallbackAuditor compares the fallback copies with their servers. Config.Fallbacks may implement it.
+// Its methods must not keep the key.
 type FallbackAuditor interface {
 	// Compare is called with each answer from the server of a table that has a fallback copy.
 	Compare(c fallback.Copy, key []byte, live fallback.Answer)
@@ -50,20 +54,21 @@ type FallbackAuditor interface {
 	IsServerSuspect(c fallback.Copy) bool
 }
 
-// An answerComparer is a FallbackAuditor that accepts the result of the Server's own lookup in the fallback copy. That lookup is the most
-// expensive step of a forwarded request, and Compare would repeat it.
+// An answerComparer replaces FallbackAuditor.Compare, and accepts the result of the Server's own lookup in the fallback copy. That lookup
+// is the most expensive step of a forwarded request, and Compare would repeat it.
 type answerComparer interface {
 	CompareAnswers(c fallback.Copy, key []byte, live, copied fallback.Answer, copyErr error)
 }
 
-// A deletionTracker is a Fallbacks that remembers the domains which syncs have deleted.
+// A deletionTracker remembers the domains which syncs have deleted.
 type deletionTracker interface {
 	// IsDeletedDomain reports whether a key, which need not be folded, is a domain that a sync has recently deleted from a stand-in.
 	// It must not block or keep the key.
 	IsDeletedDomain(raftTable string, key []byte) bool
 }
 
-// A fallbacksAdapter implements failover.Catalog with those of the interfaces above that a Fallbacks has.
+// A fallbacksAdapter implements failover.Catalog with those of the interfaces above that a Fallbacks has. Where one is missing,
+// the adapter does nothing or answers "no".
 type fallbacksAdapter struct {
 	Fallbacks
 

@@ -115,7 +115,7 @@ func (f *features) openService(serviceConfig service.Config) server.Config {
 	serviceConfig.Sources = f.databases.Syncer()
 	serviceConfig.StaleTable = f.staleness.Of
 	serviceConfig.Configuration = configuration{current: core.current, reloadCh: core.reloadCh, unusableSources: f.databases.UnusableSources}
-	serverConfig, relayHandler := withFeatures(serviceConfig, requestParts{
+	serverConfig, relayHandler := newServiceWithRoutes(serviceConfig, requestParts{
 		relays:        core.relays,
 		postfix:       &core.postfix,
 		staleness:     f.staleness,

@@ -29,7 +29,8 @@ import (
 	"postraft/ops/tables"
 )
 
-// requestParts are the parts of a running agent that the features use to serve requests. Any but relays and postfix may be nil.
+// requestParts are the parts of a running agent that the features use to serve requests. An agent sets all of them, and
+// NewServerConfig only relays and postfix.
 type requestParts struct {
 	relays        *site.Site
 	postfix       *mta.Host
@@ -41,66 +42,98 @@ type requestParts struct {
 	checkSettings func() []error
 }
 
-// withFeatures builds the service with the advisers of all features. It returns the configuration of a server with that service and
-// their routes, and the handler for the questions of other relays.
-func withFeatures(core service.Config, parts requestParts) (server.Config, cluster.Handler) {
-	reporter := adopted.Reporter{Tracker: parts.migrations}
-	reloads := mirror.ManualReloads{Board: core.Board}
+// requestFeatures are the features that take part in requests.
+type requestFeatures struct {
+	requestParts
+	reviewer *review.Reviewer     // finds the problems of a change or of the site, and traces mail
+	drift    adopted.Reporter     // reports the relays that differ from their migration, and so may ignore a change
+	reloads  mirror.ManualReloads // reports the relays on which a change needs "postfix reload"
+}
+
+// newServiceWithRoutes builds the service with the advisers of all features. It returns the configuration of an HTTP server with that
+// service and their routes, and the handler for the questions of other relays.
+func newServiceWithRoutes(serviceConfig service.Config, parts requestParts) (server.Config, cluster.Handler) {
+	r := newRequestFeatures(serviceConfig, parts)
+	serviceConfig.Advisers = r.advisers(serviceConfig.Logger)
+	serverConfig := server.Config{
+		Service:   service.New(serviceConfig),
+		Logger:    serviceConfig.Logger,
+		Endpoints: r.endpoints(),
+		Pages:     func(g *gate.Gate) http.Handler { return r.consolePages(g, serviceConfig) },
+	}
+	return serverConfig, r.reviewer.RelayHandler()
+}
+
+func newRequestFeatures(serviceConfig service.Config, parts requestParts) requestFeatures {
+	drift := adopted.Reporter{Tracker: parts.migrations}
 	reviewConfig := review.Config{
-		Node:          tables.Node{Node: core.Node},
+		Node:          tables.Node{Node: serviceConfig.Node},
 		Site:          parts.relays,
 		Postfix:       parts.postfix,
-		Logger:        core.Logger,
+		Logger:        serviceConfig.Logger,
 		Staleness:     parts.staleness,
-		Auditors:      []review.Auditor{reporter.Audit, helpdesk.AuditClosedMailboxes(parts.relays)},
+		Auditors:      []review.Auditor{drift.Audit, helpdesk.AuditClosedMailboxes(parts.relays)},
 		CheckSettings: parts.checkSettings,
 	}
 	if parts.databases != nil {
 		reviewConfig.Fallbacks = parts.databases.Fallbacks()
 	}
-	reviewer := review.New(reviewConfig)
+	return requestFeatures{
+		requestParts: parts,
+		reviewer:     review.New(reviewConfig),
+		drift:        drift,
+		reloads:      mirror.ManualReloads{Board: serviceConfig.Board},
+	}
+}
 
-	core.Advisers = []service.NewAdviser{
-		service.WarnAfterCommit(reloads.Warnings),
-		service.WarnAfterCommit(reporter.IgnoredChangeWarnings),
-		reviewer.Advise,
-		helpdesk.AdviseOnEffects(parts.relays),
-		helpdesk.AdviseOnClosedMailboxes(parts.relays, core.Logger),
-		validation.Advise(parts.relays),
+// advisers returns the advisers in the order in which a reply lists their warnings.
+func (r requestFeatures) advisers(logger *slog.Logger) []service.NewAdviser {
+	advisers := []service.NewAdviser{
+		service.WarnAfterCommit(r.reloads.Warnings),
+		service.WarnAfterCommit(r.drift.IgnoredChangeWarnings),
+		r.reviewer.Advise,
+		helpdesk.AdviseOnEffects(r.relays),
+		helpdesk.AdviseOnClosedMailboxes(r.relays, logger),
+		validation.Advise(r.relays),
 	}
-	if parts.databases != nil {
-		core.Advisers = append(core.Advisers, parts.databases.AdviseOnForcedDeletions())
+	if r.databases != nil {
+		advisers = append(advisers, r.databases.AdviseOnForcedDeletions())
 	}
-	if parts.caches != nil {
-		core.Advisers = append(core.Advisers, parts.caches.NewAdviser)
+	if r.caches != nil {
+		advisers = append(advisers, r.caches.NewAdviser)
 	}
-	endpoints := []apiv1.Endpoints{
-		reviewer.Endpoints(reporter.Warnings),
-		helpdesk.Endpoints(parts.relays),
-		bans.Endpoints(parts.banQueue, reloads.Warnings),
-		reporter.Endpoints(),
+	return advisers
+}
+
+// endpoints returns the routes that the features add to the API.
+func (r requestFeatures) endpoints() []apiv1.Endpoints {
+	return []apiv1.Endpoints{
+		r.reviewer.Endpoints(r.drift.Warnings),
+		helpdesk.Endpoints(r.relays),
+		bans.Endpoints(r.banQueue, r.reloads.Warnings),
+		r.drift.Endpoints(),
 	}
-	pages := func(g *gate.Gate) http.Handler {
-		return console.NewHandler(g, console.Config{
-			NodeName:              core.Node.Name,
-			Logger:                core.Logger,
-			Relays:                parts.relays,
-			Reviewer:              reviewer,
-			IgnoredChangeWarnings: reporter.IgnoredChangeWarnings,
-		})
-	}
-	config := server.Config{Service: service.New(core), Logger: core.Logger, Endpoints: endpoints, Pages: pages}
-	return config, reviewer.RelayHandler()
+}
+
+// consolePages returns the web console. The gate identifies its users.
+func (r requestFeatures) consolePages(g *gate.Gate, serviceConfig service.Config) http.Handler {
+	return console.NewHandler(g, console.Config{
+		NodeName:              serviceConfig.Node.Name,
+		Logger:                serviceConfig.Logger,
+		Relays:                r.relays,
+		Reviewer:              r.reviewer,
+		IgnoredChangeWarnings: r.drift.IgnoredChangeWarnings,
+	})
 }
 
 // NewServerConfig gives a node that runs outside an agent the same advisers and routes. A nil postfix means the default instance.
 // It exists for the deprecated package ops, and other modules cannot name its types.
-func NewServerConfig(core service.Config, postfix *mta.Host) server.Config {
+func NewServerConfig(serviceConfig service.Config, postfix *mta.Host) server.Config {
 	postfix = cmp.Or(postfix, &mta.Host{})
-	core.Logger = cmp.Or(core.Logger, slog.New(slog.DiscardHandler))
-	core.Board = board.Open(core.Node, "", core.Logger)
-	relays := site.New(site.Config{Node: core.Node, Board: core.Board, Postfix: postfix})
-	core.Relays = relays
-	config, _ := withFeatures(core, requestParts{relays: relays, postfix: postfix})
+	serviceConfig.Logger = cmp.Or(serviceConfig.Logger, slog.New(slog.DiscardHandler))
+	serviceConfig.Board = board.Open(serviceConfig.Node, "", serviceConfig.Logger)
+	relays := site.New(site.Config{Node: serviceConfig.Node, Board: serviceConfig.Board, Postfix: postfix})
+	serviceConfig.Relays = relays
+	config, _ := newServiceWithRoutes(serviceConfig, requestParts{relays: relays, postfix: postfix})
 	return config
 }

@@ -43,7 +43,7 @@ func TestFeatures_Advisers(t *testing.T) {
 	mirror.ManualReloads{Board: posts}.Publish([]string{"aliases"})
 	relays := site.New(site.Config{Node: node.Node, Postfix: postfix})
 	core := service.Config{Node: node.Node, Sources: noSources{}, Relays: relays, Board: posts, Logger: logger}
-	config, _ := withFeatures(core, requestParts{relays: relays, postfix: postfix, migrations: ignoringRelay{}})
+	config, _ := newServiceWithRoutes(core, requestParts{relays: relays, postfix: postfix, migrations: ignoringRelay{}})
 	edits := []tables.Edit{
 		{Table: "aliases", Key: []byte("info@example.com"), Value: []byte("nobody@example.com, ann@exmaple.com")},
 		{Table: "domains", Key: []byte("new.example"), Value: []byte("OK")},

@@ -56,7 +56,7 @@ func (a *agent) stop(stopServing func(), leave bool) error {
 // shutDown stops everything in an order that keeps requests from failing:
 //
 //  1. Transfer the leadership, while lookups are still served.
-//  2. Stop accepting requests, and let those in progress finish.
+//  2. Stop accepting requests, and let those in progress finish. Then stop the board, which they use, and the health checks.
 //  3. If leave is set, leave the cluster and send the outcome to leftCh.
 //  4. Wait for all background jobs, which were told to end in step 2.
 //  5. Close the node, and release the front ends.

@@ -14,30 +14,42 @@ import (
 	"postraft/proxy/internal/wire"
 )
 
-// compareWithStandIn is called with each answer of the server, to notice where the stand-in lags behind. It does not block.
+// compareWithStandIn is called with each answer of the server. It does not block.
 func (q *Query) compareWithStandIn(live wire.Reply) {
-	value, isInStandIn, err := q.standIn.Find(q.request.Request, nonblock.NoWait)
-	key := q.standIn.Key(q.request.Request)
+	lookup := q.request.Request
+	isOnServer := live.Status == wire.OK
+	value, isInStandIn, err := q.standIn.Find(lookup, nonblock.NoWait)
+	key := q.standIn.Key(lookup) // This follows Find, which reuses the buffer of the key. The value is not in that buffer.
+
+	// A fallback copy has only the keys that its syncs have asked for. The catalog makes the next sync ask for one that differs.
 	if q.facts.kind == fallbackCopy {
 		copied := fallback.Answer{Found: isInStandIn, Value: string(value)}
 		q.session.site.Catalog.CompareAnswers(q.table.config, key, answerOf(live), copied, err)
 	}
 
-	known := q.table.health.contradictions
-	answers := comparison{
-		askedAt: q.request.Arrived,
-		server:  known.hashAnswer(live.Value, live.Status == wire.OK),
-		standIn: known.hashAnswer(value, isInStandIn),
+	// If the server fails before that sync, the history keeps the outdated answer from being used.
+	history := q.table.health.contradictions
+	history.record(key, comparison{
+		askedAt:              q.request.Arrived,
+		server:               history.hashAnswer(live.Value, isOnServer),
+		standIn:              history.hashAnswer(value, isInStandIn),
+		isStandInUnavailable: isUnavailable(q.facts.kind, err),
+	})
 
-		// A copy that has no answer for just this key counts as lacking it, because only a later sync can add one.
-		isStandInUnavailable: err != nil && (q.facts.kind == migratedTable || errors.Is(err, errCopyUnavailable)),
-	}
-	known.record(key, answers)
-
-	// A mirror is a file that is written from the stand-in, so the daemons that read it lack the new key too.
-	if q.table.hasMirror && live.Status == wire.OK && err == nil && !isInStandIn {
+	// A mirror is a file that is written from the stand-in. It lacks a new key too, so local(8) must not bounce mail for a while.
+	isNewKey := isOnServer && err == nil && !isInStandIn
+	if isNewKey && q.table.hasMirror {
 		q.table.health.lastNewKey.store(q.request.Arrived)
 	}
+}
+
+// isUnavailable reports whether the error of a lookup means that the stand-in could not be read at all, as while the node starts.
+func isUnavailable(kind standInKind, err error) bool {
+	if kind == fallbackCopy {
+		// Its other errors say that it has no answer for this key. That counts as lacking the key, because only a sync can add one.
+		return errors.Is(err, errCopyUnavailable)
+	}
+	return err != nil
 }
 
 func answerOf(reply wire.Reply) fallback.Answer {

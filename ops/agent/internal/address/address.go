@@ -25,13 +25,13 @@ const ResolveTimeout = 3 * time.Second
 // this host. Docker gives docker0 the same address on every host.
 var containerBridge = regexp.MustCompile(`^(docker|br-[0-9a-f]{12}$|podman|cni|virbr|lxcbr|lxdbr|incusbr)`)
 
-// Set determines how other nodes reach this one, and sets config.Advertise and
+// Resolve determines how other nodes reach this one, and sets config.Advertise and
 // config.GossipIP. It uses the first host among Advertise, Bind and Gossip. If a name has several
 // addresses, it prefers the current GossipIP. Without any such host, it detects the address.
 //
-// If the configured host is unusable, for example because DNS is down, Set returns that
+// If the configured host is unusable, for example because DNS is down, Resolve returns that
 // error and also sets a detected address as a fallback. GossipIP is nil if there is none.
-func Set(ctx context.Context, config *cluster.Config) error {
+func Resolve(ctx context.Context, config *cluster.Config) error {
 	ctx, cancel := context.WithTimeout(ctx, ResolveTimeout)
 	defer cancel()
 

@@ -1,5 +1,7 @@
 package address
 
+// A node tells the others its IP address when it starts. If the host gets another one, for example by DHCP, the node must restart.
+
 import (
 	"context"
 	"fmt"
@@ -9,7 +11,7 @@ import (
 	"postraft/ops/agent/internal/config"
 )
 
-// checksBeforeMove is how many consecutive checks must find a new address before the node
+// checksBeforeMove is how many checks must find a new address before the node
 // restarts with it. An interface that is down for a moment thus causes no restart.
 const checksBeforeMove = 2
 
@@ -21,9 +23,9 @@ type Advertised struct {
 	fallbackErr error // why the configured address is not used; nil if it is
 }
 
-// Choose calls Set for a node that is about to start. A fallback address is good enough for that, so it fails only if there is none.
+// Choose calls Resolve for a node that is about to start. A fallback address is good enough for that, so it fails only if there is none.
 func Choose(ctx context.Context, node *cluster.Config) (Advertised, error) {
-	err := Set(ctx, node)
+	err := Resolve(ctx, node)
 	if node.GossipIP == nil {
 		return Advertised{}, err
 	}
@@ -38,22 +40,32 @@ type Watcher struct {
 	Restart    func(reason error) // restarts the node; the reason wraps cluster.ErrRestart
 
 	started    bool // false until the first check, which directly follows the start of the node
-	mismatches int  // consecutive checks that have found another address
+	mismatches int  // how many checks have found another address
 }
 
 // Check returns an error if other nodes may be unable to reach the advertised address. One goroutine should call it periodically.
 func (w *Watcher) Check(ctx context.Context) error {
 	isLocal := isLocalIP(w.Advertised.IP)
-	looksFine := w.Advertised.fallbackErr == nil && isLocal == w.Advertised.wasLocal && w.Node.Status().Leader != ""
-	if !w.started || looksFine {
-		w.started = true
-		w.mismatches = 0
-		return w.Advertised.fallbackErr
+	if w.started && w.isInDoubt(isLocal) {
+		return w.resolveAgain(ctx, isLocal)
 	}
+	w.started = true
+	w.mismatches = 0
+	return w.Advertised.fallbackErr
+}
 
+// isInDoubt reports whether there is a sign that the address may be wrong. isLocal says whether an interface has it now.
+func (w *Watcher) isInDoubt(isLocal bool) bool {
+	isFallback := w.Advertised.fallbackErr != nil
+	hasLeader := w.Node.Status().Leader != ""
+	return isFallback || isLocal != w.Advertised.wasLocal || !hasLeader
+}
+
+// resolveAgain determines the address with which the node would start now, and restarts the node if that keeps being another one.
+func (w *Watcher) resolveAgain(ctx context.Context, isLocal bool) error {
 	node := w.Configured
-	node.GossipIP = w.Advertised.IP
-	if err := Set(ctx, &node); err != nil {
+	node.GossipIP = w.Advertised.IP // Resolve prefers this one if a name has several addresses.
+	if err := Resolve(ctx, &node); err != nil {
 		w.mismatches = 0
 		return err
 	}

@@ -55,10 +55,10 @@ func (s *Settings) loadAdoptFile() []error {
 		}
 		s.origin[name] = strings.TrimPrefix(s.origin[name]+" and "+path, " and ")
 	}
-	s.reloadable.AdoptedSources = slices.Clone(s.reloadable.Sources[ownSources:])
+	s.reloadable.TakenFromAdoptFile = slices.Clone(s.reloadable.Sources[ownSources:])
 	for _, word := range dict.Words(file["source"].text) {
 		if listed, err := parseSource(word); err == nil {
-			s.reloadable.MigratedSources = append(s.reloadable.MigratedSources, listed)
+			s.reloadable.ListedInAdoptFile = append(s.reloadable.ListedInAdoptFile, listed)
 		}
 	}
 	return errs

@@ -82,7 +82,7 @@ func (c *Current) Describe() (api.AgentConfiguration, error) {
 		File:      file,
 		AdoptFile: adoptFileFor(file),
 		DataDir:   dataDir,
-		Fixed:     overridden,
+		Fixed:     overridden, // This field of the API is unrelated to the type Fixed.
 	}, nil
 }
 

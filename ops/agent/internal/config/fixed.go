@@ -12,7 +12,7 @@ import (
 
 // Fixed has the settings that keep their values until the process exits. A reload only logs that they have changed.
 type Fixed struct {
-	Node cluster.Config // only the fields that have a setting
+	Node cluster.Config // a copy of Settings.Node, which is what the flags for the node must set
 
 	ConfigFile   string
 	RunDir       string

@@ -34,9 +34,9 @@ type Reloadable struct {
 	NoConfirmation  []string // raft tables, or database.AllTables
 
 	// Load derives these, so they have no flags.
-	AdoptedSources  []sourcesync.Table // those of the sources that come from postraft-adopt.cf
-	MigratedSources []sourcesync.Table // all in that file, including those that postraft.cf repeats or overrides
-	Mistakes        []api.Warning      // in the configuration files
+	TakenFromAdoptFile []sourcesync.Table // those of the sources that come from postraft-adopt.cf
+	ListedInAdoptFile  []sourcesync.Table // all in that file, including those that postraft.cf repeats or overrides
+	Mistakes           []api.Warning      // in the configuration files
 }
 
 // addFlags defines the flags of the reloadable settings. All other flags need a restart.
@@ -105,13 +105,13 @@ func (r *Reloadable) ForWatchedFiles() watchedfiles.Settings {
 // ForDatabases returns the settings of the sources and the fallback copies.
 func (r *Reloadable) ForDatabases() database.Settings {
 	return database.Settings{
-		Sources:         r.Sources,
-		Intervals:       r.SourceIntervals,
-		NoConfirmation:  r.NoConfirmation,
-		AdoptedSources:  r.AdoptedSources,
-		MigratedSources: r.MigratedSources,
-		Mirrors:         r.ForMirrors().Tables(),
-		PostfixConfig:   r.PostfixConfig,
+		Sources:            r.Sources,
+		Intervals:          r.SourceIntervals,
+		NoConfirmation:     r.NoConfirmation,
+		TakenFromAdoptFile: r.TakenFromAdoptFile,
+		ListedInAdoptFile:  r.ListedInAdoptFile,
+		Mirrors:            r.ForMirrors().Tables(),
+		PostfixConfig:      r.PostfixConfig,
 	}
 }
 

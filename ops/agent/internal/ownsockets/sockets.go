@@ -49,13 +49,9 @@ func (s *Sockets) Approve(settings Settings, instance postcmd.Instance) {
 			"remove it, so that proxy_read_maps and proxy_write_maps take effect")
 	}
 	for _, service := range s.Services {
-		if settings.Reloadable.ApproveRaft {
-			service.Approve(proxy.ApproveAllRaft())
-			continue
-		}
 		approval := settings.Approval(service.Write, s.instance)
 		service.Approve(approval)
-		if len(approval.Tables()) == 0 && len(service.Paths) > 0 {
+		if !settings.Reloadable.ApproveRaft && len(approval.Tables()) == 0 && len(service.Paths) > 0 {
 			s.log.Warn("no table is approved on the sockets of this service: set proxy_read_maps or proxy_write_maps",
 				"service", service.Name)
 		}

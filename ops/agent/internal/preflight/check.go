@@ -111,7 +111,7 @@ func (c *checker) becomeAgentUser() {
 // checkNodeAddresses checks the address to advertise, and that the join hosts can be resolved.
 func (c *checker) checkNodeAddresses(ctx context.Context) {
 	node := c.fixed.Node
-	if err := address.Set(ctx, &node); err != nil {
+	if err := address.Resolve(ctx, &node); err != nil {
 		c.fail("%v", err)
 	} else {
 		c.Advertised = node.Advertise
@@ -129,7 +129,7 @@ func (c *checker) checkNodeAddresses(ctx context.Context) {
 // checkSockets checks the agent's own proxymap sockets, and the tables that are approved on them.
 func (c *checker) checkSockets(ctx context.Context) {
 	settings := ownsockets.Settings{Fixed: c.fixed, Reloadable: c.reloadable}
-	instance, err := settings.ReadPostfixInstance(ctx, settings.NewPostfixHost())
+	instance, err := settings.ReadMainCF(ctx, settings.NewPostfixHost())
 	c.add(err)
 	for _, sockets := range settings.Services() {
 		for _, path := range sockets.Paths {

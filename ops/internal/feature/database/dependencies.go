@@ -21,27 +21,39 @@ import (
 // dependencyTimeout limits how long the status waits for the first reading of Postfix's configuration.
 const dependencyTimeout = time.Second
 
-// addDependencies adds what keeps working without the quorum, the agent and each database. That is also a note for an instance that has a
-// database, and a warning for each raft table that it needs and lacks. The status must already have the fallback copies.
+// addDependencies adds the dependencies of each Postfix instance to a status, which must already list the fallback copies.
 func (m *Manager) addDependencies(status *api.Status) {
 	ctx, cancel := context.WithTimeout(context.Background(), dependencyTimeout)
 	defer cancel()
-	status.Notes = append(status.Notes, m.settings.Load().noConfirmationNotes()...)
 	for _, instance := range m.instancesInUse(ctx) {
-		dependencies, subject := m.dependenciesOf(instance, status.Fallbacks)
-		m.rehearser.AddTo(dependencies, subject)
-		if !m.staleness.HasCurrentRule(instance) {
-			status.StaleRulePending = true
-		}
+		m.addInstance(status, instance)
 		instance.Close()
-		status.Dependencies = append(status.Dependencies, dependencies...)
-		status.Notes = append(status.Notes, dependency.Notes(dependencies)...)
-		status.Notes = append(status.Notes, repairNotes(instance)...)
-		for _, use := range instance.Uses() {
-			// The first write creates a cache, and a mirror keeps answering without its raft table.
-			if table := instance.RaftTable(use.Table); table != "" && !use.Write {
-				status.AddNeededTable(m.node, table)
-			}
+	}
+}
+
+// addInstance adds which mail of one instance keeps flowing without the quorum, without the agent, and without each database.
+func (m *Manager) addInstance(status *api.Status, instance *mta.Instance) {
+	dependencies, subject := m.dependenciesOf(instance, status.Fallbacks)
+	m.rehearser.AddTo(dependencies, subject) // This completes the elements with the results of the sample messages.
+	status.Dependencies = append(status.Dependencies, dependencies...)
+	status.Notes = append(status.Notes, dependency.Notes(dependencies)...)
+	status.Notes = append(status.Notes, repairNotes(instance)...)
+
+	// After an edit of main.cf, the agent needs a moment to derive which lookups it must defer in an outage.
+	if !m.staleness.HasCurrentRule(instance) {
+		status.StaleRulePending = true
+	}
+	m.warnOfMissingTables(status, instance)
+}
+
+// warnOfMissingTables adds a warning for each raft table that an instance reads, and that does not exist.
+func (m *Manager) warnOfMissingTables(status *api.Status, instance *mta.Instance) {
+	for _, use := range instance.Uses() {
+		if use.Write {
+			continue // This is a cache, which Postfix creates with its first write.
+		}
+		if table := instance.RaftTable(use.Table); table != "" {
+			status.AddNeededTable(m.node, table)
 		}
 	}
 }
@@ -81,12 +93,20 @@ func (m *Manager) dependenciesOf(instance *mta.Instance, fallbacks []api.Fallbac
 	return dependencies, rehearsal.Subject{Instance: instance, Databases: databases, Fallbacks: fallbacks}
 }
 
-// isReachableFrom reports whether the proxymap service of an instance can lead to this agent. The demo's does not, because its main.cf
-// only serves "postraft route". A service name with a slash is a path in Postfix's container, which the agent cannot verify.
+// isReachableFrom reports whether the lookups of an instance can arrive at this agent. Those of the demo cannot, because its main.cf
+// only serves "postraft route".
 func (m *Manager) isReachableFrom(instance *mta.Instance) bool {
+	if !instance.Config.UsesOwnSockets() {
+		return true // master(8) starts the proxymap service.
+	}
 	service := instance.Config.Value("proxymap_service_name")
-	isService := func(socket string) bool { return strings.HasSuffix(socket, "/private/"+service) }
-	return !instance.Config.UsesOwnSockets() || strings.Contains(service, "/") || slices.ContainsFunc(m.config.ProxymapSockets, isService)
+	if strings.Contains(service, "/") {
+		return true // This is a path in Postfix's container, which the agent cannot verify.
+	}
+	// Postfix connects to private/NAME in its queue directory, so the agent must listen there.
+	return slices.ContainsFunc(m.config.ProxymapSockets, func(socket string) bool {
+		return strings.HasSuffix(socket, "/private/"+service)
+	})
 }
 
 // maxStalenessOf returns the stricter of the limits of the node and of a table, or zero if neither has one.

@@ -1,5 +1,14 @@
 package database
 
+// This file creates the parts that deal with a relay's databases, and connects them. For the table mysql:/etc/postfix/alias.cf:
+//
+//  1. The store has the login and the query from that file.
+//  2. The syncer turns them into a source, which is the definition from which a raft table is filled.
+//  3. The coordinator agrees with the other nodes on who reads that source, and runs the syncs that fall to this node.
+//  4. The keeper tells the proxymap server that this raft table may answer while MySQL is down.
+//  5. The watcher notices an edit of alias.cf, tests it on the server, and puts it into the store.
+//  6. The rehearser traces sample messages as if MySQL were down, for the status.
+
 import (
 	"context"
 	"log/slog"
@@ -23,7 +32,6 @@ import (
 	"postraft/ops/tables"
 	"postraft/proxy"
 	"postraft/proxy/master"
-	"postraft/proxy/postcmd"
 )
 
 // Config has what a Manager needs before the node is open.
@@ -80,7 +88,7 @@ type Manager struct {
 func New(config Config) *Manager {
 	m := &Manager{config: config}
 	m.settings.Store(&config.Settings)
-	m.store = dbsettings.NewStore(config.DataDir, func(d source.Duplicate) bool { return m.settings.Load().isFromMigration(d) })
+	m.store = dbsettings.NewStore(config.DataDir, func(d source.Duplicate) bool { return m.settings.Load().isWrittenByAdopt(d) })
 	m.keeper = fallbacks.New(savedDeletedDomains(config))
 	m.syncer = sourcesync.New(sourcesync.Config{
 		Tables:           config.Settings.sourceTables(m.store),
@@ -140,7 +148,7 @@ func (m *Manager) Configure(settings Settings) {
 func (m *Manager) Run(ctx context.Context) {
 	var jobs sync.WaitGroup
 	jobs.Go(func() { m.keeper.Run(ctx) })
-	jobs.Go(func() { m.watchServerTables(ctx) })
+	jobs.Go(func() { m.watchUsage(ctx) })
 	jobs.Go(func() { m.rehearser.Run(ctx) })
 	jobs.Go(func() { m.coordinator.Run(ctx) })
 	jobs.Go(func() { m.watcher.Run(ctx) })
@@ -175,34 +183,4 @@ func (m *Manager) ReceiveFiles(files []master.TableFile) {
 // FailedEdits returns the edits of those files that have not taken effect.
 func (m *Manager) FailedEdits() []dbsettings.Failure {
 	return m.watcher.Failures()
-}
-
-// UnusableSources says why the settings of SQL and LDAP sources are unusable, by raft table. It does not contact a server.
-func (m *Manager) UnusableSources() map[string]string {
-	causes := map[string]string{}
-	for table, from := range m.sourcesByTable() {
-		if !from.IsServer() && !from.IsFallback() {
-			continue
-		}
-		if err := from.Check(); err != nil {
-			causes[table] = err.Error()
-		}
-	}
-	return causes
-}
-
-// sourcesByTable returns the sources of this node, with their settings in effect.
-func (m *Manager) sourcesByTable() map[string]source.Source {
-	sources := map[string]source.Source{}
-	for _, table := range m.settings.Load().sourceTables(m.store) {
-		sources[table.Table] = table.Source
-	}
-	return sources
-}
-
-// testSources tries edited sources on their servers, and returns an error or nil for each.
-func (m *Manager) testSources(ctx context.Context, candidates []source.Source) []error {
-	postfix := postcmd.Commands(m.settings.Load().PostfixConfig)
-	tester := dbsettings.Tester{Find: sourcesync.PostmapFinder(postfix), Budget: m.config.Budget}
-	return tester.Test(ctx, candidates)
 }

@@ -25,8 +25,10 @@ type Settings struct {
 	Intervals      []Interval
 	NoConfirmation []string // the raft tables that answer without asking their originals, or AllTables
 
-	AdoptedSources  []sourcesync.Table // those of Sources that come from postraft-adopt.cf
-	MigratedSources []sourcesync.Table // all in that file, including those that postraft.cf repeats or overrides
+	// ListedInAdoptFile has all sources in postraft-adopt.cf. postraft.cf takes precedence if it has a source for the same raft table, so
+	// only the others are in TakenFromAdoptFile, which is a subset of Sources.
+	ListedInAdoptFile  []sourcesync.Table
+	TakenFromAdoptFile []sourcesync.Table
 
 	Mirrors       map[string]string // the raft tables that this host also writes to files, by the type:path of the file
 	PostfixConfig string            // Postfix's configuration directory; empty means the default
@@ -41,7 +43,7 @@ type Interval struct {
 // Check returns an error for each source that an agent with these settings could not read. It does not contact a server.
 func (s Settings) Check(dataDir string) []error {
 	var errs []error
-	for _, table := range s.sourceTables(dbsettings.NewStore(dataDir, s.isFromMigration)) {
+	for _, table := range s.sourceTables(dbsettings.NewStore(dataDir, s.isWrittenByAdopt)) {
 		if err := table.Source.Check(); err != nil {
 			errs = append(errs, err)
 		}
@@ -66,25 +68,25 @@ func (s Settings) sourceTables(store source.Store) []sourcesync.Table {
 	return tables
 }
 
-// isFromMigration reports whether one of AdoptedSources reads a duplicate, which is the agent's version of a file of Postfix, such as
-// alias.cf.postraft.
-func (s Settings) isFromMigration(d source.Duplicate) bool {
-	return slices.ContainsFunc(s.AdoptedSources, func(t sourcesync.Table) bool {
+// isWrittenByAdopt reports whether "postraft adopt" has written a duplicate, and so can restore it. A duplicate is the agent's version of
+// one of Postfix's SQL or LDAP files, such as alias.cf.postraft beside alias.cf.
+func (s Settings) isWrittenByAdopt(d source.Duplicate) bool {
+	return slices.ContainsFunc(s.TakenFromAdoptFile, func(t sourcesync.Table) bool {
 		duplicate, _ := t.Source.Duplicate()
 		return duplicate == d
 	})
 }
 
-// withOriginals returns the sources whose originals Postfix should use, by raft table. A source that the operator has defined is not among them,
+// sourcesWithOriginals returns the sources whose originals Postfix should use, by raft table. A source that the operator has defined is not among them,
 // because Postfix may never have been able to use its file.
-func (s Settings) withOriginals(store source.Store) map[string]source.Source {
+func (s Settings) sourcesWithOriginals(store source.Store) map[string]source.Source {
 	sources := map[string]source.Source{}
 	for _, t := range s.sourceTables(store) {
-		isFromMigration := slices.ContainsFunc(s.MigratedSources, func(listed sourcesync.Table) bool {
+		isListed := slices.ContainsFunc(s.ListedInAdoptFile, func(listed sourcesync.Table) bool {
 			return listed.Table == t.Table && listed.Setting == t.Setting
 		})
 		isTurnedOff := slices.Contains(s.NoConfirmation, t.Table) || slices.Contains(s.NoConfirmation, AllTables)
-		if isFromMigration && t.Source.IsServer() && !isTurnedOff {
+		if isListed && t.Source.IsServer() && !isTurnedOff {
 			sources[t.Table] = t.Source
 		}
 	}
@@ -95,10 +97,10 @@ func (s Settings) withOriginals(store source.Store) map[string]source.Source {
 func (s Settings) noConfirmationNotes() []string {
 	var unknown []string
 	for _, table := range s.NoConfirmation {
-		isMigrated := slices.ContainsFunc(s.MigratedSources, func(listed sourcesync.Table) bool {
+		hasOriginal := slices.ContainsFunc(s.ListedInAdoptFile, func(listed sourcesync.Table) bool {
 			return listed.Table == table && listed.Source.IsServer()
 		})
-		if table != AllTables && !isMigrated {
+		if table != AllTables && !hasOriginal {
 			unknown = append(unknown, table)
 		}
 	}

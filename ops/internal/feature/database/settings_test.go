@@ -25,8 +25,8 @@ func TestSettings_Originals(t *testing.T) {
 	aliases := sourceTable(t, "aliases", "mysql:/aliases.cf.postraft")
 	boxes := sourceTable(t, "boxes", "mysql:/boxes.cf.postraft")
 	settings := Settings{
-		Sources:         []sourcesync.Table{aliases, boxes, sourceTable(t, "replaced", "mysql:/other.cf"), sourceTable(t, "own", "mysql:/own.cf")},
-		MigratedSources: []sourcesync.Table{aliases, boxes, sourceTable(t, "replaced", "mysql:/replaced.cf.postraft")},
+		Sources:           []sourcesync.Table{aliases, boxes, sourceTable(t, "replaced", "mysql:/other.cf"), sourceTable(t, "own", "mysql:/own.cf")},
+		ListedInAdoptFile: []sourcesync.Table{aliases, boxes, sourceTable(t, "replaced", "mysql:/replaced.cf.postraft")},
 	}
 	for _, test := range []struct {
 		noConfirmation []string
@@ -39,7 +39,7 @@ func TestSettings_Originals(t *testing.T) {
 		{noConfirmation: []string{"own"}, want: []string{"aliases", "boxes"}, wantNotes: 1},
 	} {
 		settings.NoConfirmation = test.noConfirmation
-		got := slices.Sorted(maps.Keys(settings.withOriginals(nil)))
+		got := slices.Sorted(maps.Keys(settings.sourcesWithOriginals(nil)))
 		if notes := settings.noConfirmationNotes(); !slices.Equal(got, test.want) || len(notes) != test.wantNotes {
 			t.Errorf("%+v: got %v and the notes %q", test, got, notes)
 		}

@@ -19,6 +19,7 @@ func (m *Manager) AddTo(status *api.Status) {
 	m.keeper.AddTo(status)
 	m.addFailingTables(status)
 	m.coordinator.SummarizeOutages(status, m.staleness.EffectOf)
+	status.Notes = append(status.Notes, m.settings.Load().noConfirmationNotes()...)
 	m.addDependencies(status)
 	status.Sources = m.syncer.States()
 }

@@ -22,13 +22,17 @@ import (
 // lagQueryTimeout limits how long virtual(8) waits if the agent has yet to read its configuration. Its mail is deferred after that.
 const lagQueryTimeout = 5 * time.Second
 
-// LacksMailbox implements proxy.MailboxChecker. It returns true only if it is certain that a table has no mailbox for an address, because
-// the message then bounces. It returns false in any doubt, as when the table may be out of date.
-func (s *Set) LacksMailbox(configDir, tableName, address string) bool {
-	if !strings.Contains(address, "@") {
-		return !s.mayLackExtendedAlias(configDir, tableName, address)
+// LacksMailbox implements proxy.MailboxChecker. The message bounces if it returns true, and is deferred otherwise. virtual(8) asks with
+// an address, and local(8) with the name of a user.
+func (s *Set) LacksMailbox(configDir, tableName, recipient string) bool {
+	if strings.Contains(recipient, "@") {
+		return s.mayBounceAddress(configDir, tableName, recipient)
 	}
+	return s.mayBounceUser(configDir, tableName, recipient)
+}
 
+// mayBounceAddress reports whether it is certain that a table has no mailbox for an address. It returns false in any doubt.
+func (s *Set) mayBounceAddress(configDir, tableName, address string) bool {
 	// Staleness is checked before the table is read. In the other order, the node could catch up in between, and an outdated
 	// version of the table would pass for current.
 	if _, isStale := s.staleness.Of(tableName); isStale {
@@ -59,7 +63,10 @@ func (s *Set) LacksMailbox(configDir, tableName, address string) bool {
 		return false // The status reports an unreadable configuration.
 	}
 	defer instance.Close()
-	return !MayHaveMailbox(instance.Config, table, address) && !mayBeOnServer(ctx, instance, tableName, address)
+	if MayHaveMailbox(instance.Config, table, address) {
+		return false
+	}
+	return !mayBeOnServer(ctx, instance, tableName, address)
 }
 
 // mayBeOnServer reports whether the SQL or LDAP table that a raft table has replaced may have a mailbox for an address. smtpd(8) accepts
@@ -74,20 +81,24 @@ func mayBeOnServer(ctx context.Context, instance *mta.Instance, tableName, addre
 	return false
 }
 
-// mayLackExtendedAlias reports whether local(8) may have read a mirror that lacks an alias such as dev-team, given the user "dev".
-func (s *Set) mayLackExtendedAlias(configDir, tableName, user string) bool {
+// mayBounceUser reports whether local(8) may bounce the mail for an unknown user. Postfix has already looked that exact name up in the raft
+// table. But with the recipient delimiter "-", local(8) also reports a missing alias dev-team as the unknown user "dev".
+//
+// While the mail for one member of an alias is deferred, local(8) forwards to none of the others. So only a mirror that lags is a reason
+// to defer here, and a stale table is not.
+func (s *Set) mayBounceUser(configDir, tableName, user string) bool {
 	table, exists := s.node.FSM().State().Table(tableName)
 	if !exists || !s.hasLaggingMirror(tableName, table.Version) {
-		return false
+		return true
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), lagQueryTimeout)
 	defer cancel()
 	instance, err := s.config.Postfix.LastGoodIn(ctx, configDir)
 	if err != nil {
-		return true
+		return false
 	}
 	defer instance.Close()
-	return HasExtendedAlias(instance.Config, table, user)
+	return !HasExtendedAlias(instance.Config, table, user)
 }
 
 // hasLaggingMirror reports whether Postfix may be reading a mirror that is older than a version of its table.

@@ -65,6 +65,7 @@ func NewSet(config SetConfig) *Set {
 		Warnings:    config.Warnings,
 		Instances:   config.Postfix.InstancesToReload,
 		LoadedAt: func(ctx context.Context, target string) (time.Time, bool) {
+			// The map has the raft table of each mirror, whose name does not matter here.
 			return config.Postfix.LoadedAt(ctx, map[string]string{target: ""})
 		},
 	}

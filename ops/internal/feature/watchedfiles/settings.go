@@ -72,7 +72,7 @@ func (s Settings) OfNode(node string) []cluster.WatchedFile {
 	return files
 }
 
-// A job has all the settings of one watched file.
+// A job has the settings whose change restarts the watcher of one file.
 type job struct {
 	File
 	options   string // only to notice a change; see Settings.Format

@@ -23,7 +23,7 @@ func TestKeeper_Refresh(t *testing.T) {
 		sources[name], _ = source.Parse("fallback:mysql:" + path) // The text is valid.
 	}
 	keeper := newKeeper(&fakeParts{
-		sources:         func() map[string]source.Source { return sources },
+		fallbackSources: func() map[string]source.Source { return sources },
 		migratedSources: func() map[string]source.Source { return nil },
 		rejectedSource:  func(string) (source.Source, bool) { return source.Source{}, false },
 		saveOriginals:   func(fallback.Originals) {},

@@ -25,7 +25,7 @@ func TestKeeper_DeletedDomains(t *testing.T) {
 		opstest.Import(t, node, name, opstest.Pairs("gone.test", "1", "kept.test", "1"))
 	}
 	keeper := newKeeper(&fakeParts{
-		sources:         func() map[string]source.Source { return nil },
+		fallbackSources: func() map[string]source.Source { return nil },
 		migratedSources: func() map[string]source.Source { return sources },
 		fsm:             node.FSM,
 		rule:            func(string) *stale.Rule { return nil },

@@ -94,7 +94,7 @@ func withKeeper(t *testing.T, test func(*fallbacks.Keeper, *cluster)) {
 		c.use.Store(&proxy.CopyUse{})
 		c.query.Store(new("SELECT 1 FROM box WHERE address = '%s'"))
 		keeper := newKeeper(&fakeParts{
-			sources:         func() map[string]source.Source { return map[string]source.Source{"copy": sourceOf(*c.query.Load())} },
+			fallbackSources: func() map[string]source.Source { return map[string]source.Source{"copy": sourceOf(*c.query.Load())} },
 			migratedSources: func() map[string]source.Source { return nil },
 			fsm:             func() *fsm.FSM { return fsm.New(fsm.Options{}) },
 			saveOriginals:   func(fallback.Originals) {},
@@ -102,8 +102,8 @@ func withKeeper(t *testing.T, test func(*fallbacks.Keeper, *cluster)) {
 			rejectedSource:  c.rejectedSource,
 			state:           func(string) (fallback.Tables, error) { return c, nil },
 			rule:            func(string) *stale.Rule { return nil },
-			report:          c.report,
-			withhold:        c.withhold,
+			reportToReader:  c.report,
+			withholdAnswers: c.withhold,
 			isReaderFailing: func(string) bool { return c.isReaderFailing.Load() },
 			isLoginRefused:  func(string) bool { return c.isLoginRefused.Load() },
 			useOf:           func(fallback.Copy) proxy.CopyUse { return *c.use.Load() },
@@ -388,4 +388,14 @@ func TestKeeper_ReaderRecovers(t *testing.T) {
 			t.Errorf("after Postfix has avoided the server: %+v", got)
 		}
 	})
+}
+
+// TestKeeper_BeforeAttach ensures that the syncer may call a Keeper that has no parts yet. It does so when an agent starts while the table
+// of a database is empty.
+func TestKeeper_BeforeAttach(t *testing.T) {
+	keeper := fallbacks.New(nil)
+	keeper.Refresh()
+	if keeper.PrefersOriginal("boxes") || len(keeper.Copies()) > 0 {
+		t.Errorf("the keeper has the originals %v and the copies %v", keeper.Originals(), keeper.Copies())
+	}
 }

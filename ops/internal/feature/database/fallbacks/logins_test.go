@@ -24,7 +24,7 @@ func sourceOnHost(t *testing.T, table, host string) source.Source {
 // keeperOf returns a Keeper for some fallback copies. The keys of both maps are the names of the copies' raft tables.
 func keeperOf(sources map[string]source.Source, isReaderFailing map[string]bool) *fallbacks.Keeper {
 	keeper := newKeeper(&fakeParts{
-		sources:         func() map[string]source.Source { return sources },
+		fallbackSources: func() map[string]source.Source { return sources },
 		migratedSources: func() map[string]source.Source { return nil },
 		fsm:             func() *fsm.FSM { return fsm.New(fsm.Options{}) },
 		saveOriginals:   func(fallback.Originals) {},

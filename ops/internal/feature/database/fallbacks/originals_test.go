@@ -51,7 +51,7 @@ func keeperOfOriginals(t *testing.T, db *atomic.Pointer[databaseState]) *fallbac
 		return databaseState{}
 	}
 	keeper := newKeeper(&fakeParts{
-		sources:         func() map[string]source.Source { return nil },
+		fallbackSources: func() map[string]source.Source { return nil },
 		migratedSources: func() map[string]source.Source { return sources },
 		fsm:             func() *fsm.FSM { return fsm.New(fsm.Options{}) },
 		saveOriginals:   func(fallback.Originals) {},

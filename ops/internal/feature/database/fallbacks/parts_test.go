@@ -1,8 +1,9 @@
 package fallbacks_test
 
+// This file has the fake agent for the other tests of this package. Each of its methods calls the field of the same name.
+
 import (
 	"context"
-	"testing"
 
 	"postraft/dict/fallback"
 	"postraft/dict/source"
@@ -16,7 +17,7 @@ import (
 type fakeParts struct {
 	*proxy.Server // only for Predict
 
-	sources         func() map[string]source.Source
+	fallbackSources func() map[string]source.Source
 	rejectedSource  func(raftTable string) (edited source.Source, exists bool)
 	migratedSources func() map[string]source.Source
 	hasMirror       func(raftTable string) bool
@@ -25,13 +26,14 @@ type fakeParts struct {
 	fsm             func() *fsm.FSM
 	state           func(raftTable string) (fallback.Tables, error)
 	rule            func(instance string) *stale.Rule
-	report          func(ctx context.Context, raftTable string, keys []string) (syncs uint64, err error)
-	withhold        func(ctx context.Context, raftTable string, keys []string) error
+	reportToReader  func(ctx context.Context, raftTable string, keys []string) (syncs uint64, err error)
+	withholdAnswers func(ctx context.Context, raftTable string, keys []string) error
 	isReaderFailing func(raftTable string) bool
 	isLoginRefused  func(raftTable string) bool
 	useOf           func(c fallback.Copy) proxy.CopyUse
 }
 
+// newKeeper returns a Keeper that is attached to the fake, and to a real proxymap server without sockets.
 func newKeeper(p *fakeParts) *fallbacks.Keeper {
 	keeper := fallbacks.New(nil)
 	p.Server = proxy.New(proxy.Config{Catalog: keeper, NoEventLoop: true})
@@ -40,7 +42,7 @@ func newKeeper(p *fakeParts) *fallbacks.Keeper {
 }
 
 func (p *fakeParts) FallbackSources() map[string]source.Source {
-	return p.sources()
+	return p.fallbackSources()
 }
 
 func (p *fakeParts) RejectedSource(raftTable string) (edited source.Source, exists bool) {
@@ -76,11 +78,11 @@ func (p *fakeParts) Rule(instance string) *stale.Rule {
 }
 
 func (p *fakeParts) ReportToReader(ctx context.Context, raftTable string, keys []string) (syncs uint64, err error) {
-	return p.report(ctx, raftTable, keys)
+	return p.reportToReader(ctx, raftTable, keys)
 }
 
 func (p *fakeParts) WithholdAnswers(ctx context.Context, raftTable string, keys []string) error {
-	return p.withhold(ctx, raftTable, keys)
+	return p.withholdAnswers(ctx, raftTable, keys)
 }
 
 func (p *fakeParts) IsReaderFailing(raftTable string) bool {
@@ -93,14 +95,4 @@ func (p *fakeParts) IsLoginRefused(raftTable string) bool {
 
 func (p *fakeParts) UseOf(c fallback.Copy) proxy.CopyUse {
 	return p.useOf(c)
-}
-
-// TestKeeper_BeforeAttach ensures that the syncer may call a Keeper that has no parts yet. It does so when an agent starts while the table
-// of a database is empty.
-func TestKeeper_BeforeAttach(t *testing.T) {
-	keeper := fallbacks.New(nil)
-	keeper.Refresh()
-	if keeper.PrefersOriginal("boxes") || len(keeper.Copies()) > 0 {
-		t.Errorf("the keeper has the originals %v and the copies %v", keeper.Originals(), keeper.Copies())
-	}
 }

@@ -2,7 +2,8 @@ package standbycopy
 
 // This file has the agent's part in the standby. A front end is the process that master(8) starts in place of proxymap(8). It normally
 // passes its sockets to the agent. While the agent is down, for example during an upgrade, it answers Postfix itself from a file with the
-// tables. That state is called standby, and the file is the standby copy.
+// tables. That state is called standby, and the file is the standby copy. The front end also records in the run directory
+// when its standby has begun, for "postraft status".
 
 import (
 	"context"
@@ -25,9 +26,9 @@ import (
 	"postraft/proxy/master"
 )
 
-// outageCheckInterval is how often the agent looks for the record of a standby that has ended without a next front end, for example
+// recordCheckInterval is how often the agent looks for the record of a standby that has ended without a next front end, for example
 // because Postfix was stopped.
-const outageCheckInterval = 5 * time.Second
+const recordCheckInterval = 5 * time.Second
 
 // Config connects a Manager to the agent.
 type Config struct {
@@ -47,8 +48,8 @@ type Config struct {
 type Manager struct {
 	config         Config
 	source         *agentSource
-	keeper         *Keeper
-	standbyEndedCh chan struct{} // wakes clearOutages; its capacity is 1
+	copyWriter     *Keeper
+	standbyEndedCh chan struct{} // wakes removeStandbyRecords; its capacity is 1
 }
 
 // NewManager returns a Manager, which writes no copy until Run is called.
@@ -57,7 +58,7 @@ func NewManager(config Config) *Manager {
 	return &Manager{
 		config:         config,
 		source:         source,
-		keeper:         NewKeeper(source, config.DataDir, config.Warnings),
+		copyWriter:     NewKeeper(source, config.DataDir, config.Warnings),
 		standbyEndedCh: make(chan struct{}, 1),
 	}
 }
@@ -66,14 +67,14 @@ func NewManager(config Config) *Manager {
 func (m *Manager) Run(ctx context.Context) {
 	var jobs sync.WaitGroup
 	jobs.Go(func() { m.keepStandbyCopy(ctx) })
-	jobs.Go(func() { m.clearOutages(ctx) })
+	jobs.Go(func() { m.removeStandbyRecords(ctx) })
 	jobs.Wait()
 }
 
 // Finish leaves the standby copy ready for any next agent or front end. That can take seconds, so it must be called after the
 // front ends have been released.
 func (m *Manager) Finish() {
-	if err := m.keeper.Compact(); err != nil {
+	if err := m.copyWriter.Compact(); err != nil {
 		m.config.Logger.Warn("cannot compact the standby copy, so version 1.3 could not read it after a downgrade", "err", err)
 	}
 }
@@ -84,10 +85,15 @@ func (m *Manager) SaveAliases(aliases proxy.Aliases) {
 	m.config.Warnings.Report(failure, aliases.Save(m.config.RunDir))
 }
 
-// CanEnd reports whether the agent serves Postfix at least as well as the standby copy would. After max_staleness, neither answers.
+// CanEnd reports whether the agent would serve Postfix at least as well as a front end on standby.
 func (m *Manager) CanEnd() bool {
-	err := m.config.Node.CheckServing("")
+	const anyTable = ""
+	err := m.config.Node.CheckServing(anyTable)
+
+	// ErrStale means that the node has its tables, but that they are older than max_staleness. The standby copy would not answer either.
 	hasTables := err == nil || errors.Is(err, cluster.ErrStale)
+
+	// Until the agent has read main.cf, it cannot tell which lookups must be deferred.
 	return hasTables && m.config.Staleness.HasReadPostfix()
 }
 
@@ -101,7 +107,7 @@ func (m *Manager) NoteFrontEnd(hello master.Hello) {
 
 // keepStandbyCopy maintains the standby copy until ctx ends.
 func (m *Manager) keepStandbyCopy(ctx context.Context) {
-	m.keeper.Run(ctx)
+	m.copyWriter.Run(ctx)
 
 	// A node restarts without its data when its tables have turned out to be wrong. The standby copy is then wrong too.
 	dataDir := m.config.DataDir
@@ -113,9 +119,9 @@ func (m *Manager) keepStandbyCopy(ctx context.Context) {
 	}
 }
 
-// clearOutages removes the record of each standby that has ended, until ctx ends. One run of the agent can see several, if it is
+// removeStandbyRecords removes the record of each standby that has ended, until ctx ends. One run of the agent can see several, if it is
 // paused.
-func (m *Manager) clearOutages(ctx context.Context) {
+func (m *Manager) removeStandbyRecords(ctx context.Context) {
 	failure := task.Failure{Setting: "run_dir", Effect: "the next standby will be reported with a wrong start"}
 	for ctx.Err() == nil {
 		if m.CanEnd() {
@@ -123,7 +129,7 @@ func (m *Manager) clearOutages(ctx context.Context) {
 		}
 		select {
 		case <-m.standbyEndedCh:
-		case <-time.After(outageCheckInterval):
+		case <-time.After(recordCheckInterval):
 		case <-ctx.Done():
 		}
 	}
