@@ -61,13 +61,13 @@ type agent struct {
 	service     *service.Service
 	autosave    *autosave.Saver     // nil if automatic snapshots are off
 	certificate apicert.Certificate // of the HTTPS API
-	proxyLogin  *server.ProxyLogin  // nil unless it is configured
+	proxyLogin  *server.ProxyLogin  // logins through an HTTP reverse proxy; nil unless that is configured
 	apiServer   *server.Server
 	frontEnds   *master.FrontEnds
 	handoff     net.Listener // accepts front ends
 	sockets     *ownsockets.Sockets
 
-	serviceReadyCh chan struct{}     // closed once service is set
+	serviceReadyCh chan struct{}     // closed once the service and all features exist
 	reloadCh       chan chan<- error // receives requests to reload, each with a buffered channel for the result
 
 	tasks     sync.WaitGroup // all goroutines of the agent

@@ -28,6 +28,8 @@ import (
 // noFeatures leaves an agent with nothing but its core.
 type noFeatures struct{}
 
+func (noFeatures) attachNode()                                       {}
+func (noFeatures) attachService()                                    {}
 func (noFeatures) extendProxy(*proxy.Config)                         {}
 func (noFeatures) extendNode(*cluster.Config)                        {}
 func (noFeatures) configure(*config.Reloadable, *mta.Settings)       {}
@@ -40,7 +42,7 @@ func (noFeatures) addStatus(*api.Status)                             {}
 func (noFeatures) tableUses(string, string) []api.TableUse           { return nil }
 func (noFeatures) finish()                                           {}
 
-func (noFeatures) openService(config service.Config) server.Config {
+func (noFeatures) newService(config service.Config) server.Config {
 	config.Sources = noSources{}
 	return server.Config{Service: service.New(config), Logger: config.Logger}
 }

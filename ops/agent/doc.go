@@ -8,10 +8,15 @@
 //	agent.go      one run of the node: open, serve, wait, stop
 //	start.go      the order of the start
 //	stop.go       the order of the shutdown
-//	features.go   the features, which the core calls through the interface in extension.go
+//	features.go   when each feature is created; featurehooks.go has their jobs, and extension.go their interface to the core
 //	reload.go     how changed settings take effect
 //
-// A new setting gets a field and a flag in internal/config: in fixed.go if it needs a restart, and otherwise in reloadable.go. Pass a fixed
-// setting to its part where that is created, and a reloadable one in agent.applyReloadable or features.configure. If it names a file or
-// an address, check that in internal/preflight.
+// # Adding a setting
+//
+// Give it a field and a flag in internal/config, and a section in ops/docs/settings.md. If it names a file or an address, check that in
+// internal/preflight.
+//
+//   - If a change needs a restart, it belongs in fixed.go. Pass it to its part where that is created, as in featureconfig.go.
+//   - Otherwise it belongs in reloadable.go. A part that must act on a change gets it in agent.applyReloadable or features.configure. A
+//     part that only consults it gets a function that calls process.reloadable.
 package agent

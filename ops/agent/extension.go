@@ -26,14 +26,20 @@ type extension interface {
 
 // startHooks are called in this order while the agent starts. Each may use what the core has built from the previous ones.
 type startHooks interface {
-	// extendNode completes the configuration of the node. Other nodes may call the handlers in it before openService has run.
+	// extendNode completes the configuration of the node. Other nodes may call the handlers in it before attachService has run.
 	extendNode(nodeConfig *cluster.Config)
 
-	// extendProxy completes the configuration of the proxymap server. The node is open.
+	// attachNode creates the features that need the open node.
+	attachNode()
+
+	// extendProxy completes the configuration of the proxymap server.
 	extendProxy(proxyConfig *proxy.Config)
 
-	// openService builds the service on the open node. It returns the configuration of an HTTP server for it, with the features' routes.
-	openService(serviceConfig service.Config) server.Config
+	// newService builds the service on the open node. It returns the configuration of an HTTP server for it, with the features' routes.
+	newService(serviceConfig service.Config) server.Config
+
+	// attachService creates the features that need the service or the proxymap server.
+	attachService()
 
 	// configure puts the reloadable settings into effect, and completes the settings with which the core then reads Postfix's files. It is
 	// the only one of these hooks that is called again, after each reload.

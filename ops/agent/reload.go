@@ -46,6 +46,7 @@ func (a *agent) reloadSettings(ctx context.Context) error {
 		return err
 	}
 	next.LogWarnings(a.log)
+	// This check includes the new fixed settings, so that it has the result that a restart would have.
 	sockets := ownsockets.Settings{Fixed: next.Fixed(), Reloadable: next.Reloadable()}
 	instance, err := sockets.PostfixInstance(ctx, &a.postfix)
 	if err != nil {

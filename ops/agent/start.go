@@ -48,9 +48,14 @@ func (a *agent) open(ctx context.Context) error {
 	}
 	a.board = board.Open(a.node.Node, filepath.Join(a.fixed.Node.DataDir, board.FileName), a.log)
 	a.relays = site.New(site.Config{Node: a.node.Node, Board: a.board, Postfix: &a.postfix, Mirrors: a.mirroredTables})
+	a.features.attachNode()
+
 	a.proxy = a.newProxy()
-	serverConfig := a.openService()
+	serverConfig := a.features.newService(a.serviceConfig())
+	a.service = serverConfig.Service
 	a.autosave = a.newAutosave()
+	a.features.attachService()
+	close(a.serviceReadyCh) // The questions of other nodes have been waiting for this.
 
 	if err := a.openAPI(serverConfig); err != nil {
 		return err
@@ -86,7 +91,11 @@ func (a *agent) serve(ctx context.Context) {
 	}
 
 	// Postfix is served once the node has caught up, or after catchUpTimeout.
-	caughtUpCh := a.waitForCatchUp(ctx)
+	caughtUpCh := make(chan struct{})
+	a.tasks.Go(func() {
+		defer close(caughtUpCh)
+		a.prepareForLookups(ctx)
+	})
 	a.startEssential(func() error {
 		<-caughtUpCh
 		return a.frontEnds.Run(ctx, a.handoff)
@@ -101,6 +110,7 @@ func (a *agent) serve(ctx context.Context) {
 	a.loadNodeCertificate(ctx)
 	a.watchAddress(ctx)
 	if a.fixed.Syslog {
+		// The log connects by itself with its first line. This only reports a failure in the status.
 		a.retryLoop(ctx, task.Failure{Setting: "syslog", Effect: "logging to standard error"}, a.logging.OpenSyslog)
 	}
 }
@@ -117,19 +127,16 @@ func (a *agent) newProxy() *proxy.Server {
 	return proxy.New(proxyConfig)
 }
 
-// openService creates the service, and releases the questions of other nodes that wait for it. It returns the configuration of the API.
-func (a *agent) openService() server.Config {
-	serverConfig := a.features.openService(service.Config{
+// serviceConfig returns the configuration of the service behind the API, without the features.
+func (a *agent) serviceConfig() service.Config {
+	return service.Config{
 		Node:   a.node.Node,
 		Relays: a.relays,
 		Logger: a.log,
 		Status: a.Status,
 		Budget: a.budget,
 		Board:  a.board,
-	})
-	a.service = serverConfig.Service
-	close(a.serviceReadyCh)
-	return serverConfig
+	}
 }
 
 // newAutosave returns the job for automatic snapshots, or nil if they are off.
@@ -187,21 +194,17 @@ func (a *agent) openHandoff() error {
 	return nil
 }
 
-// waitForCatchUp returns a channel that is closed when the node is ready, or after catchUpTimeout.
-func (a *agent) waitForCatchUp(ctx context.Context) <-chan struct{} {
-	doneCh := make(chan struct{})
-	a.tasks.Go(func() {
-		defer close(doneCh)
-		ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
-		defer cancel()
-		if err := a.node.WaitReady(ctx); err != nil {
-			a.logWaiting()
-		}
-		if len(a.fixed.ProxymapSockets) > 0 {
-			a.features.prepareOwnSockets(ctx)
-		}
-	})
-	return doneCh
+// prepareForLookups waits until the node has caught up, and the features are ready for the agent's own sockets. It gives up after
+// catchUpTimeout.
+func (a *agent) prepareForLookups(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
+	defer cancel()
+	if err := a.node.WaitReady(ctx); err != nil {
+		a.logWaiting()
+	}
+	if len(a.fixed.ProxymapSockets) > 0 {
+		a.features.prepareOwnSockets(ctx)
+	}
 }
 
 // logWaiting logs what a node that is not ready is waiting for.

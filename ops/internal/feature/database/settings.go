@@ -77,8 +77,8 @@ func (s Settings) isWrittenByAdopt(d source.Duplicate) bool {
 	})
 }
 
-// sourcesWithOriginals returns the sources whose originals Postfix should use, by raft table. A source that the operator has defined is not among them,
-// because Postfix may never have been able to use its file.
+// sourcesWithOriginals returns the sources whose originals Postfix should use, by raft table. A source that the operator has defined
+// is not among them, because Postfix may never have been able to use its file.
 func (s Settings) sourcesWithOriginals(store source.Store) map[string]source.Source {
 	sources := map[string]source.Source{}
 	for _, t := range s.sourceTables(store) {

@@ -24,8 +24,9 @@ func sourceTable(t *testing.T, table, setting string) sourcesync.Table {
 func TestSettings_Originals(t *testing.T) {
 	aliases := sourceTable(t, "aliases", "mysql:/aliases.cf.postraft")
 	boxes := sourceTable(t, "boxes", "mysql:/boxes.cf.postraft")
+	own := sourceTable(t, "own", "mysql:/own.cf")
 	settings := Settings{
-		Sources:           []sourcesync.Table{aliases, boxes, sourceTable(t, "replaced", "mysql:/other.cf"), sourceTable(t, "own", "mysql:/own.cf")},
+		Sources:           []sourcesync.Table{aliases, boxes, sourceTable(t, "replaced", "mysql:/other.cf"), own},
 		ListedInAdoptFile: []sourcesync.Table{aliases, boxes, sourceTable(t, "replaced", "mysql:/replaced.cf.postraft")},
 	}
 	for _, test := range []struct {
