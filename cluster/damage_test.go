@@ -23,6 +23,7 @@ import (
 	"postraft/cluster"
 	"postraft/cluster/clustertest"
 	"postraft/cluster/internal/disktest"
+	"postraft/cluster/rescue"
 	"postraft/cluster/store"
 	"postraft/dict/testkit"
 )
@@ -118,7 +119,7 @@ func (c *usedCluster) reset(n *clustertest.Node) {
 // wantTruthfulSalvage ensures that the state of a stopped node has all keys, unless it says otherwise.
 func (c *usedCluster) wantTruthfulSalvage(n *clustertest.Node) {
 	c.t.Helper()
-	stored, err := cluster.ReadStoredState(n.Config.DataDir)
+	stored, err := rescue.Read(n.Config.DataDir)
 	c.must(err)
 	for _, key := range c.keys {
 		if _, found, _ := stored.State.Lookup("t", []byte(key)); !found && !stored.LacksWrites() {

@@ -38,7 +38,7 @@
 // # Damaged storage
 //
 // A node inspects its data directory before it writes to it. If the directory is damaged and the other nodes have a quorum, the node
-// sets its data aside and rejoins under a new id (repair.go). Otherwise it stops, and ReadStoredState can still extract its tables.
+// sets its data aside and rejoins under a new id (repair.go). Otherwise it stops, and package rescue can still extract its tables.
 //
 // # Trust
 //

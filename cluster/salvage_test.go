@@ -1,7 +1,6 @@
 package cluster_test
 
 import (
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -9,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"postraft/cluster"
 	"postraft/cluster/clustertest"
+	"postraft/cluster/rescue"
 	"postraft/cluster/store"
 	"postraft/dict"
 	"postraft/dict/testkit"
@@ -37,10 +36,10 @@ func (c *usedCluster) stopWithStandby(n *clustertest.Node) (onStandby []string) 
 }
 
 // wantRescued ensures that a stopped node yields the keys of its standby copy, and that the copy brings no revoked token with it.
-func (c *usedCluster) wantRescued(n *clustertest.Node, onStandby []string) *cluster.StoredState {
+func (c *usedCluster) wantRescued(n *clustertest.Node, onStandby []string) {
 	c.t.Helper()
 	c.wantTruthfulSalvage(n)
-	stored, err := cluster.ReadStoredState(n.Config.DataDir)
+	stored, err := rescue.Read(n.Config.DataDir)
 	c.must(err)
 	for _, key := range onStandby {
 		if _, found, _ := stored.State.Lookup("t", []byte(key)); !found {
@@ -50,11 +49,10 @@ func (c *usedCluster) wantRescued(n *clustertest.Node, onStandby []string) *clus
 	if _, found, _ := stored.State.Lookup(dict.TokenTable, []byte("revoked")); found {
 		c.t.Fatalf("the rescued state has the revoked token: %+v", stored)
 	}
-	return stored
 }
 
-// TestReadStoredState_WithoutSnapshots ensures that a young site, whose log is its only other copy, keeps what its standby has.
-func TestReadStoredState_WithoutSnapshots(t *testing.T) {
+// TestDamage_WithoutSnapshots ensures that a node which has no Raft snapshot yet loses nothing that its standby copy has.
+func TestDamage_WithoutSnapshots(t *testing.T) {
 	for seed := range testkit.Size(3, 30) {
 		for _, kind := range damageKinds() {
 			t.Run(fmt.Sprint(kind, " ", seed), func(t *testing.T) {
@@ -70,40 +68,4 @@ func TestReadStoredState_WithoutSnapshots(t *testing.T) {
 			})
 		}
 	}
-}
-
-// TestReadStoredState_ChoosesCopy ensures that the standby copy is used only if it is newer than a damaged log.
-func TestReadStoredState_ChoosesCopy(t *testing.T) {
-	testkit.Simulate(t, func(t *testing.T) {
-		c := newUsedCluster(t, 1)
-		n := c.Nodes[0]
-		dir := store.Dir(n.Config.DataDir)
-		onStandby := c.stopWithStandby(n)
-		saved, err := standby.Load(string(dir))
-		c.must(err)
-
-		c.must(os.Rename(dir.Path(store.VoteFile), dir.Path("moved")))
-		if stored := c.wantRescued(n, c.keys); stored.Damage == nil || stored.LacksWrites() {
-			t.Errorf("with a complete log in a damaged directory: %+v", stored)
-		}
-		c.must(os.Rename(dir.Path("moved"), dir.Path(store.VoteFile)))
-
-		saved.State.Index += 1000
-		c.must(saved.Save(string(dir)))
-		if stored := c.wantRescued(n, c.keys); stored.LacksWrites() {
-			t.Errorf("with the copy of a previous cluster in an intact directory: %+v", stored)
-		}
-
-		c.must(os.RemoveAll(dir.Path(store.LogDir)))
-		c.must(dir.Write(store.RejoinMark, "reset"))
-		stored := c.wantRescued(n, onStandby)
-		if !stored.LacksWrites() || !stored.Standby.WasRejoining || !stored.Standby.Confirmed.Equal(saved.Confirmed) {
-			t.Errorf("without a log: %+v, %+v", stored, stored.Standby)
-		}
-
-		c.must(os.Truncate(standby.Path(string(dir)), 30))
-		if stored := c.wantRescued(n, nil); !errors.Is(stored.StandbyErr, fsm.ErrBadSnapshot) {
-			t.Errorf("with a damaged copy: %+v", stored)
-		}
-	})
 }

@@ -43,7 +43,7 @@ func TestFSM_Corruption(t *testing.T) {
 		}
 
 		value, _, _ := f.State().Lookup("t", []byte("key"))
-		value[0] ^= 1
+		value[0] ^= 1 // The value shares the memory of the table.
 		if err := save(f); !errors.Is(err, fsm.ErrCorruptMemory) || !errors.Is(f.Corruption(), fsm.ErrCorruptMemory) {
 			t.Errorf("%s: got %v, and the state machine reports %v", name, err, f.Corruption())
 		}

@@ -4,8 +4,9 @@ import (
 	"errors"
 	"syscall"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"postraft/dict/testkit"
 )
 
 // TestStable_Vote ensures that a crash between raft's two writes does not turn an earlier vote into one of the new term.
@@ -33,7 +34,7 @@ func (f slowFile) WriteAt(p []byte, offset int64) (int, error) {
 
 // TestWatermark_Hangs ensures that a hung write of the watermark counts as a hung disk, and that its success ends no failure of the log.
 func TestWatermark_Hangs(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.InBubble(t, func(t *testing.T) {
 		s := openSmall(t, t.TempDir(), nil)
 		s.Watermark.f = slowFile{s.Watermark.f}
 		raisedCh := make(chan error)

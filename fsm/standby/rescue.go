@@ -2,12 +2,12 @@ package standby
 
 // This file turns a standby copy into the content of a backup, for a node whose Raft log is damaged.
 //
-// A copy lacks the API tokens, Postfix's caches, and any other table with max-entries or expire-after that this relay does not look up,
-// such as a block list of another relay. The readable start of the log has older versions of all these. Only the last kind is taken from
-// there: an old table of tokens would revive revoked ones, and Postfix refills its caches.
+// A copy omits three kinds of table. The readable start of the log has older versions of them, but only one kind is worth restoring:
 //
-// A cache that "postraft adopt" has created looks like that last kind, and so keeps its expire-after. Its old entries are harmless,
-// because Postfix stores their times in them.
+//   - The API tokens stay out, because an old version would revive revoked ones.
+//   - A cache that Postfix has created stays out, because Postfix creates and fills it again. Such a table has dict.CacheWriteDeadline.
+//   - Any other table with max-entries or expire-after is added, such as a block list that only another relay looks up. That includes
+//     a cache which "postraft adopt" has created. Its old entries are harmless, because Postfix stores their times in them.
 
 import (
 	"maps"
@@ -28,6 +28,7 @@ type Supplemented struct {
 
 // Supplement returns the tables of the copy, together with those of an older state that a copy omits and that are worth restoring.
 func (c *Copy) Supplement(older *state.State) Supplemented {
+	// A table is ordinary if a copy contains it even when the relay does not look it up.
 	ordinary := Select(older, func(string) bool { return false })
 	tables := maps.Collect(c.State.Each())
 

@@ -28,9 +28,6 @@ import (
 	"postraft/fsm"
 )
 
-// unreadablePrefixLayout is for time.Format. The result precedes the name of an unreadable file that was moved aside.
-const unreadablePrefixLayout = "unreadable-20060102T150405Z."
-
 // finishReset carries out a reset or a repair that was decided before this start. It returns the reason for a reset, or "".
 func finishReset(cfg Config) (reason string, err error) {
 	// Damaged data is kept even by a reset, because it may contain writes that exist nowhere else.
@@ -100,9 +97,7 @@ func RemoveObsolete(dir store.Dir, files []inspect.ObsoleteFile, logger *slog.Lo
 
 func removeFile(dir store.Dir, file inspect.ObsoleteFile, logger *slog.Logger) error {
 	if errors.Is(file.Damage, diskread.ErrUnreadable) {
-		keptAs := dir.Path(time.Now().UTC().Format(unreadablePrefixLayout) + filepath.Base(file.Path))
-		logger.Warn("moving an unreadable file aside, which this node does not need; check the disk", "err", file.Damage, "kept_as", keptAs)
-		return os.Rename(file.Path, keptAs)
+		return setUnreadableAside(dir, file, logger)
 	}
 	if file.Damage != nil {
 		logger.Warn("deleting a damaged file, whose content is intact in other files; check the disk", "err", file.Damage)

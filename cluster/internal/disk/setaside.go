@@ -10,10 +10,13 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"os"
+	"path/filepath"
 	"slices"
 	"time"
 
+	"postraft/cluster/internal/inspect"
 	"postraft/cluster/store"
 	"postraft/dict/private"
 )
@@ -104,6 +107,13 @@ func finishSetAside(cfg Config) error {
 	}
 	cfg.Logger.Warn("the damaged data was set aside, and the tables will be fetched from the cluster; check the disk", "kept_in", keptIn)
 	return private.SyncDir(string(cfg.Dir))
+}
+
+// setUnreadableAside moves a single file that the node does not need, for example to "unreadable-20270101T120000Z.applied".
+func setUnreadableAside(dir store.Dir, file inspect.ObsoleteFile, logger *slog.Logger) error {
+	keptAs := dir.Path(time.Now().UTC().Format("unreadable-20060102T150405Z.") + filepath.Base(file.Path))
+	logger.Warn("moving an unreadable file aside, which this node does not need; check the disk", "err", file.Damage, "kept_as", keptAs)
+	return os.Rename(file.Path, keptAs)
 }
 
 // unusedPath returns the path whose name is the current second in a layout of time.Format, or the next second that is free.

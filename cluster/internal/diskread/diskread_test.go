@@ -5,7 +5,8 @@ import (
 	"errors"
 	"syscall"
 	"testing"
-	"testing/synctest"
+
+	"postraft/dict/testkit"
 )
 
 // TestRetry ensures that only an EIO which persists counts as damage.
@@ -19,7 +20,7 @@ func TestRetry(t *testing.T) {
 		"bad sector":  {cause: syscall.EIO, failures: 100, want: ErrDamaged},
 		"permission":  {cause: syscall.EACCES, failures: 1, want: syscall.EACCES},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		testkit.InBubble(t, func(t *testing.T) {
 			calls := 0
 			read := func(string) (string, error) {
 				calls++

@@ -90,7 +90,7 @@ func readWatermark(dir store.Dir) (uint64, []ObsoleteFile, error) {
 }
 
 func examineFiles(dir store.Dir, log *raftLog, tables *fsm.FSM) (*Report, error) {
-	watermark, obsoleteWatermark, err := readWatermark(dir)
+	watermark, unreadableWatermark, err := readWatermark(dir)
 	if err != nil {
 		return nil, err
 	}
@@ -102,7 +102,7 @@ func examineFiles(dir store.Dir, log *raftLog, tables *fsm.FSM) (*Report, error)
 	entries := log.usableAfter(base.Index)
 
 	report := &Report{
-		Obsolete:        slices.Concat(obsoleteWatermark, snapshots.obsolete, log.obsoleteAfter(base.Index)),
+		Obsolete:        slices.Concat(unreadableWatermark, snapshots.obsolete, log.obsoleteAfter(base.Index)),
 		SnapshotIndex:   base.Index,
 		Watermark:       watermark,
 		Last:            consensus.Position{Index: base.Index, Term: base.Term},
@@ -151,6 +151,9 @@ func examineFiles(dir store.Dir, log *raftLog, tables *fsm.FSM) (*Report, error)
 		report.Damage = snapshots.skipped // The older snapshot and the log cannot replace it.
 	case !isComplete:
 		report.Damage = log.damageAfter(available)
+	case report.IsTorn && len(unreadableWatermark) > 0:
+		report.Damage = unreadableWatermark[0].Damage // Only the watermark could show that the invalid entry was never applied.
+		report.MayReachFurther = true
 	case votes.damage != nil:
 		report.Damage = votes.damage
 	default:

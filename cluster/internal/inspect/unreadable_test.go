@@ -15,6 +15,8 @@ import (
 
 // TestSalvage_ReadError ensures that a file which stays unreadable is obsolete if others replace it, and damage otherwise. It is never
 // taken for a torn write, even without a watermark that says how far the log has reached.
+//
+// The directory has the entries 1 to 30, in segments that begin at 1, 11 and 21, and snapshots of the entries up to 12 and up to 24.
 func TestSalvage_ReadError(t *testing.T) {
 	for name, test := range map[string]struct {
 		unreadable      string
@@ -34,7 +36,7 @@ func TestSalvage_ReadError(t *testing.T) {
 		"middle segment":  {unreadable: segment(11), removed: []string{"snapshots"}, isDamage: true, salvaged: 10},
 		"last segment":    {unreadable: segment(21), removed: []string{"applied"}, isDamage: true, salvaged: 24, mayReachFurther: true},
 		"only file": {
-			unreadable: segment(1), removed: []string{"[a-s]*", segment(11), segment(21)},
+			unreadable: segment(1), removed: []string{"applied", "id", "ready", "snapshots", "stable.db", segment(11), segment(21)},
 			isDamage: true, mayReachFurther: true,
 		},
 	} {
@@ -58,6 +60,20 @@ func TestSalvage_ReadError(t *testing.T) {
 			})
 		})
 	}
+}
+
+// TestSalvage_UnreadableWatermark ensures that an invalid last entry is not cut off while the file that could refute a crash is unreadable.
+func TestSalvage_UnreadableWatermark(t *testing.T) {
+	testkit.Simulate(t, func(t *testing.T) {
+		d := newDirectory(t)
+		d.corruptEntry(30)
+		disktest.FailReads(t, d.Path(store.WatermarkFile))
+		got, err := inspect.Salvage(d.Dir)
+		d.must(err)
+		if !isReadError(got.Damage) || !got.MayReachFurther {
+			t.Errorf("got %+v", got.Report)
+		}
+	})
 }
 
 func isReadError(err error) bool {

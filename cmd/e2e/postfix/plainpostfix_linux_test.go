@@ -12,8 +12,8 @@ import (
 	"postraft/dict/testkit"
 )
 
-// TestBackup_ReturnToPlainPostfix follows that section of the manual on a host that has only a backup and the configuration directory
-// of Postfix. The site has local aliases and header checks, which a migration serves through mirrors, and a list manager's watched file.
+// TestBackup_ReturnToPlainPostfix ensures that init, a restore and "adopt --leave" return a host to plain Postfix if it has only a backup
+// and /etc/postfix. The site has local aliases, header checks, and a file that a list manager writes and the agent watches.
 func TestBackup_ReturnToPlainPostfix(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
@@ -36,6 +36,7 @@ func TestBackup_ReturnToPlainPostfix(t *testing.T) {
 	r.shell("postalias -c "+r.Config()+" lmdb:"+aliases, postmapLists)
 	original := r.read(r.path("main.cf")) + r.read(r.path("master.cf"))
 
+	// Migrate, make changes that only the backup will have, and lose everything outside the configuration directory of Postfix.
 	r.apply("", "--yes --watch lists", 0)
 	wantAll(t, r.read(r.path("main.cf")), "-mirrors/headers")
 	r.agent.Must("", "put", "aliases", "new", "box@relay.test")
@@ -45,6 +46,7 @@ func TestBackup_ReturnToPlainPostfix(t *testing.T) {
 	r.agent.Kill()
 	removeMatches(t, r.agent.Path("*"), r.agentFile, r.adoptFile(), aliases+"*", lists+"*")
 
+	// Take the steps of the manual.
 	r.write(lists, r.agent.Must("", "snapshot", "export", backup, "lists"))
 	r.shell(postmapLists)
 	r.initAgent()
@@ -52,6 +54,7 @@ func TestBackup_ReturnToPlainPostfix(t *testing.T) {
 	r.apply("", "--yes --leave", 0)
 	r.agent.End(syscall.SIGTERM)
 
+	// Postfix must work as before, with those changes, and without an agent.
 	if got := r.read(r.path("main.cf")) + r.read(r.path("master.cf")); got != original {
 		t.Errorf("the configuration is\n%s\nbut it was\n%s", got, original)
 	}

@@ -13,6 +13,7 @@ import (
 	"io"
 	"strings"
 	"unicode"
+	"unicode/utf8"
 
 	"postraft/dict"
 	"postraft/dict/tablefile"
@@ -84,6 +85,10 @@ func explainHiddenEntry(key, value string) string {
 		return "its key contains white space"
 	case strings.ContainsFunc(key, unicode.IsUpper):
 		return "its key contains capital letters"
+	case strings.HasPrefix(key, "#"):
+		return "its key begins with #"
+	case !utf8.ValidString(key) || !utf8.ValidString(value):
+		return "it is not valid UTF-8"
 	default:
 		return "source text cannot express it"
 	}

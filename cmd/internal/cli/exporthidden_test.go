@@ -17,7 +17,9 @@ func TestHiddenEntryFinder(t *testing.T) {
 		{key: "two", value: "ann,\nbob", cause: "line break"},
 		{key: "help desk", value: "ann", cause: "key contains white space"},
 		{key: "Info", value: "ann", cause: "capital letters"},
-		{key: "#\"\xff\\", value: "ann", cause: "cannot express"},
+		{key: "#hash", value: "ann", cause: "begins with #"},
+		{key: "m\xfcll", value: "ann", cause: "UTF-8"},
+		{key: `open"quote`, value: "ann", cause: "cannot express"},
 	}
 	var text bytes.Buffer
 	source := dict.NewSourceWriter(&text)

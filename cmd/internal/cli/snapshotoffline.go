@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"postraft/cluster"
+	"postraft/cluster/rescue"
 	"postraft/cluster/store"
 	"postraft/fsm"
 	"postraft/ops/agent"
@@ -20,26 +21,26 @@ import (
 	"postraft/ops/sourcesync"
 )
 
-// A rescue is what could be read from a data directory.
-type rescue struct {
-	*cluster.StoredState
+// A rescuedDir is what could be read from a data directory.
+type rescuedDir struct {
+	*rescue.Result
 	sources    map[string]string // by table
 	sourcesErr error             // why the sources are unknown
 }
 
 // readDataDir returns the newest state of a stopped agent.
-func readDataDir(dir string) (*rescue, error) {
+func readDataDir(dir string) (*rescuedDir, error) {
 	if dir == "" {
 		return nil, api.Errorf(api.Usage, "--data-dir is empty")
 	}
 	if err := agent.RefuseFormat0(dir); err != nil {
 		return nil, err
 	}
-	stored, err := cluster.ReadStoredState(dir)
+	stored, err := rescue.Read(dir)
 	switch {
 	case err == nil:
 		sources, sourcesErr := sourcesync.StoredSources(dir)
-		return &rescue{StoredState: stored, sources: sources, sourcesErr: sourcesErr}, nil
+		return &rescuedDir{Result: stored, sources: sources, sourcesErr: sourcesErr}, nil
 	case errors.Is(err, cluster.ErrInUse):
 		return nil, api.Errorf(api.BadData, "an agent is running with the data directory %s", dir).
 			Advise("stop the agent first, or leave out --data-dir to get the snapshot from it")
@@ -75,7 +76,7 @@ func refuseFileInDataDir(dataDir, path string) error {
 }
 
 // refuseIncompleteOverwrite returns an error if a state that lacks writes would replace a file. That file may be a newer backup.
-func refuseIncompleteOverwrite(rescued *rescue, path string) error {
+func refuseIncompleteOverwrite(rescued *rescuedDir, path string) error {
 	if _, err := os.Stat(path); err != nil || !rescued.LacksWrites() {
 		return nil
 	}
@@ -84,7 +85,7 @@ func refuseIncompleteOverwrite(rescued *rescue, path string) error {
 }
 
 // writeRescue prints the warnings about a rescue, and writes it as a snapshot.
-func (a *app) writeRescue(out io.Writer, rescued *rescue) error {
+func (a *app) writeRescue(out io.Writer, rescued *rescuedDir) error {
 	for _, warning := range rescued.warnings() {
 		a.warnf("%s", warning)
 	}

@@ -22,7 +22,7 @@ type rescueInfo struct {
 	StandbyCopy     *standbyInfo `json:"standby_copy,omitempty"` // nil unless the tables come from there
 }
 
-// A standbyInfo is the JSON form of a cluster.StandbyRescue.
+// A standbyInfo is the JSON form of a rescue.Standby.
 type standbyInfo struct {
 	Confirmed     time.Time `json:"confirmed,omitzero"`
 	LogIndex      uint64    `json:"log_index"`
@@ -30,7 +30,7 @@ type standbyInfo struct {
 }
 
 // warnings returns what the operator must know even if the snapshot itself goes to standard output.
-func (r *rescue) warnings() []string {
+func (r *rescuedDir) warnings() []string {
 	var warnings []string
 	if r.Damage != nil {
 		warnings = append(warnings, r.Damage.Error())
@@ -48,7 +48,7 @@ func (r *rescue) warnings() []string {
 }
 
 // standbyWarnings describes a snapshot that comes from the standby copy.
-func (r *rescue) standbyWarnings() []string {
+func (r *rescuedDir) standbyWarnings() []string {
 	standby := r.Standby
 	age := "its age is unknown"
 	if !standby.Confirmed.IsZero() {
@@ -73,7 +73,7 @@ func (r *rescue) standbyWarnings() []string {
 }
 
 // logWarnings describes a snapshot that comes from Raft's own files.
-func (r *rescue) logWarnings() []string {
+func (r *rescuedDir) logWarnings() []string {
 	var warnings []string
 	if r.StandbyErr != nil {
 		warnings = append(warnings, fmt.Sprintf("the standby copy is unusable: %v", r.StandbyErr))
@@ -93,13 +93,11 @@ func (r *rescue) logWarnings() []string {
 }
 
 // describeGap says in one clause why the snapshot is incomplete.
-func (r *rescue) describeGap() string {
+func (r *rescuedDir) describeGap() string {
 	switch {
-	case r.Standby != nil && (r.Index < r.Reached || r.MayReachFurther):
-		// The index of the copy stands still while the log entries change none of its tables.
-		return fmt.Sprintf("it comes from the standby copy at index %d, so the API tokens and any later writes are missing", r.Index)
 	case r.Standby != nil:
-		return fmt.Sprintf("it comes from the standby copy at index %d, so the API tokens are missing", r.Index)
+		return fmt.Sprintf("it comes from the standby copy at index %d, so the API tokens and any later writes are missing, "+
+			"and caches and tables with expire-after or max-entries may be missing or old", r.Index)
 	case r.Index < r.Reached:
 		return fmt.Sprintf("it reaches index %d of %d, so later writes are missing", r.Index, r.Reached)
 	default:
@@ -108,7 +106,7 @@ func (r *rescue) describeGap() string {
 }
 
 // info returns the JSON result for the saved snapshot.
-func (r *rescue) info(saved snapshotInfo) rescueInfo {
+func (r *rescuedDir) info(saved snapshotInfo) rescueInfo {
 	info := rescueInfo{
 		snapshotInfo:    saved,
 		Complete:        !r.LacksWrites(),
@@ -128,7 +126,7 @@ func (r *rescue) info(saved snapshotInfo) rescueInfo {
 	return info
 }
 
-func (a *app) printRescueInfo(saved snapshotInfo, r *rescue) error {
+func (a *app) printRescueInfo(saved snapshotInfo, r *rescuedDir) error {
 	if a.json {
 		return a.printJSON(r.info(saved))
 	}

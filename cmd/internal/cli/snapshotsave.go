@@ -28,7 +28,7 @@ type snapshotSaveCommand struct {
 	force   bool
 	dataDir string
 
-	stored *rescue // what dataDir contains; nil if the snapshot comes from an agent
+	stored *rescuedDir // what dataDir contains; nil if the snapshot comes from an agent
 }
 
 func newSnapshotSaveCommand(a *app) *cobra.Command {
@@ -43,7 +43,7 @@ FILE may also be a pipe or a device, but not a terminal. If the snapshot goes to
 
 The command refuses to overwrite a backup with the snapshot of an empty cluster, because an empty cluster has usually just been
 rebuilt, and needs the backup. A cluster that has only bans and caches counts as empty. On a terminal, the command asks before
-it replaces a file that is not a valid snapshot.
+it replaces a file that is not a valid snapshot. It does not ask with --json, or if its input or output is redirected.
 
 With --data-dir, the command reads the files of a stopped agent, even if they are damaged, and does not change them. It
 takes the tables from the Raft log, or from the standby copy if that is newer than the readable part of a damaged log. It says

@@ -64,7 +64,11 @@ func TestAPI_IndexIsOwn(t *testing.T) {
 		sendTwice("PUT", "/v1/snapshot?table=mine&report=true", backup.String())
 	}
 	stop()
-	for _, index := range <-theirsCh {
+	theirs := <-theirsCh
+	if len(theirs) == 0 {
+		t.Fatal("no write of the other client has succeeded")
+	}
+	for _, index := range theirs {
 		if request, isShared := mine[index]; isShared {
 			t.Errorf("the reply to %s has the index %d of the other client", request, index)
 		}
