@@ -183,7 +183,7 @@ func (c *writeCommand) finish(ctx context.Context, agent *client.Client, table s
 		c.printConfirmation(confirmationf("Nothing was changed, because %s already has those members.", formatField(key)))
 		return c.waitAllIfRequested(ctx, agent.Index())
 	}
-	event := c.confirmEntry(ctx, agent, table, key)
+	event := c.printEntryConfirmation(ctx, agent, table, key)
 	hasReplacedValue := event.New != nil && len(c.members) == 0 && !c.onlyTemporary
 	if hasReplacedValue && dropsMembers(string(event.Old), string(event.New)) {
 		c.tell("To add a recipient and keep the others, use --member.", "")

@@ -16,8 +16,9 @@ import (
 	"postraft/ops/tables"
 )
 
-// confirmEntry prints the confirmation for the last write of a client. It returns that change, which is zero if it was not looked up.
-func (a *app) confirmEntry(ctx context.Context, writer *client.Client, table string, key []byte) tables.Event {
+// printEntryConfirmation prints the confirmation for the last write of a client. It returns that change, which is zero
+// if it was not looked up.
+func (a *app) printEntryConfirmation(ctx context.Context, writer *client.Client, table string, key []byte) tables.Event {
 	if !a.showsConfirmations() {
 		return tables.Event{}
 	}
@@ -62,6 +63,8 @@ func (a *app) findEvent(ctx context.Context, table string, key []byte, index uin
 	}
 	for _, event := range slices.Backward(history.Events) {
 		if event.Index <= index {
+			// The index of a reply may cover later changes of other keys, so the write may have a lower one. But the history has gaps up to
+			// Begin, where an older event could be mistaken for it.
 			return event, event.Index == index || event.Index > history.Begin
 		}
 	}

@@ -13,9 +13,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
-	"unicode"
-	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
@@ -52,30 +49,46 @@ func explainUsageError(cmd *cobra.Command, err error) (sentence, hint string) {
 }
 
 // statement says why a command has failed, and what has become of its change.
-func (e *commandError) statement(described *api.Error) string {
-	cause := described.Summary.Cause
-	why := ", because " + cause
-	if cause == "" {
-		why = ": " + described.Text
-	}
-	isAboutName := slices.Contains([]api.Kind{api.NotFound, api.NoTable, api.Exists}, described.Kind)
-
-	switch {
-	case e.write == writeSaved:
-		return "The change was saved, but " + cmp.Or(cause, "a later step has failed"+why)
-	case e.write == writeTried && (described.Kind == api.UnknownOutcome || described.Kind == api.Internal):
-		return "The change may or may not have been saved" + why
-	case described.Kind == api.UnknownOutcome:
-		return "The command may or may not have taken effect" + why
-	case e.write == writeTried && isAboutName && cause != "":
-		return capitalize(cause) + ", so nothing was changed"
-	case e.write == writeTried:
-		return "The change was not saved" + why
-	case cause != "":
-		return capitalize(cause)
+func (e *commandError) statement(failure *api.Error) string {
+	switch e.write {
+	case writeSaved:
+		return "The change was saved, but " + cmp.Or(failure.Summary.Cause, "a later step has failed: "+failure.Text)
+	case writeTried:
+		return failedWriteStatement(failure)
 	default:
-		return "Error" + why
+		return failedCommandStatement(failure)
 	}
+}
+
+func failedWriteStatement(failure *api.Error) string {
+	switch failure.Kind {
+	case api.UnknownOutcome, api.Internal:
+		return withReason("The change may or may not have been saved", failure)
+	case api.NotFound, api.NoTable, api.Exists:
+		// After a mistyped name, that name matters most, so it comes first.
+		if failure.Summary.Cause != "" {
+			return capitalize(failure.Summary.Cause) + ", so nothing was changed"
+		}
+	}
+	return withReason("The change was not saved", failure)
+}
+
+func failedCommandStatement(failure *api.Error) string {
+	if failure.Kind == api.UnknownOutcome {
+		return withReason("The command may or may not have taken effect", failure)
+	}
+	if failure.Summary.Cause == "" {
+		return "Error: " + failure.Text // The text may start with a key or a file name, which must keep its case.
+	}
+	return capitalize(failure.Summary.Cause)
+}
+
+// withReason completes an outcome with the cause of an error, or else quotes its text.
+func withReason(outcome string, failure *api.Error) string {
+	if failure.Summary.Cause == "" {
+		return outcome + ": " + failure.Text
+	}
+	return outcome + ", because " + failure.Summary.Cause
 }
 
 // A writeState says how far a command has got with its change.
@@ -103,33 +116,4 @@ func makesOneChange(cmd *cobra.Command) bool {
 func isSwitchedOn(cmd *cobra.Command, name string) bool {
 	isOn, err := cmd.Flags().GetBool(name)
 	return err == nil && isOn
-}
-
-// asHint punctuates advice, which may be empty. The name of a program keeps its case.
-func asHint(advice string) string {
-	if advice == "" {
-		return ""
-	}
-	firstWord, _, _ := strings.Cut(advice, " ")
-	if slices.Contains(strings.Split(programs, "|"), firstWord) {
-		return withPeriod(advice)
-	}
-	if strings.Contains(advice, ": ") {
-		return capitalize(advice) // What follows the colon is meant to be copied.
-	}
-	return withPeriod(capitalize(advice))
-}
-
-func capitalize(clause string) string {
-	first, size := utf8.DecodeRuneInString(clause)
-	return string(unicode.ToUpper(first)) + clause[size:]
-}
-
-// withPeriod ends a sentence, unless it ends with a command, of which the period would seem to be a part.
-func withPeriod(sentence string) string {
-	lastClause := sentence[strings.LastIndex(sentence, ";")+1:]
-	if strings.Contains(lastClause, ": postraft ") || strings.HasSuffix(sentence, ".") || strings.HasSuffix(sentence, "?") {
-		return sentence
-	}
-	return sentence + "."
 }

@@ -67,7 +67,7 @@ func (c *historyCommand) showNoChanges(ctx context.Context) error {
 	return nil
 }
 
-// checkTableIsKnown returns the error that a pipe gets too. There, the key of a dropped table needs no changes of its own.
+// checkTableIsKnown returns an error for a mistyped table. It repeats the checks of the output for pipes, so that the exit code is the same.
 func (c *historyCommand) checkTableIsKnown(ctx context.Context) error {
 	if c.hasFilterFlags() {
 		return c.checkTableExists(ctx)

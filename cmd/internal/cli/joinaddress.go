@@ -52,7 +52,7 @@ func areOwnAddresses(ctx context.Context, addresses []string, ownGossip string) 
 		return false
 	}
 	isOther := func(ip netip.Addr) bool {
-		// Only nodes that themselves use loopback addresses can share a port on one host.
+		// "localhost" means this node, except in a trial cluster, whose nodes may differ only in their loopback addresses.
 		isThisHost := ip.IsLoopback() && !own.Addr().IsLoopback()
 		return ip.Unmap() != own.Addr() && !isThisHost
 	}
