@@ -57,6 +57,9 @@ proxywrite open OPEN of 1, malformed 2, passed 0, not 0
   "secret" lookups {0 0 0 0} updates {0 0 0 0} deletes {0 0 0 0} sequences {0 0 0 0} denied 1
   "t" lookups {1 1 0 0} updates {1 0 0 0} deletes {1 1 0 0} sequences {1 1 0 0} denied 0
 `, "\n")
+	if got := h.server.LookupsByInstance(); len(got) != 1 || got[""] != 7 {
+		t.Errorf("the lookups by instance are %v, want all 7 that are well-formed", got)
+	}
 	counts := h.server.Counts()
 	if got := text(counts); got != strings.ReplaceAll(want, "OPEN", "1") {
 		t.Errorf("open: got\n%swant\n%s", got, want)

@@ -193,6 +193,9 @@ func TestDemo_Advice(t *testing.T) {
 	if r := d.Run("check"); r.Code != 0 || r.Err != "" {
 		t.Errorf("check: %+v", r)
 	}
+	if status := d.OK("status"); !strings.Contains(status, ": configured") && !strings.Contains(status, ": connected;") {
+		t.Errorf("status doubts the connection of the sample site: %s", status)
+	}
 	if status := d.OK("status", "--json"); strings.Contains(status, `"obstacles"`) {
 		t.Errorf("status predicts that an outage would stop mail: %s", status)
 	}

@@ -69,7 +69,19 @@ func TestAgent_WithoutPostconf(t *testing.T) {
 	}
 	awaitLastMiss("status=1 value=")
 	n.OK("check")
+	if status := n.OK("status"); !strings.Contains(status, dir+": connected; ") || strings.Contains(status, "not connected") {
+		t.Errorf("the status is:\n%s", status)
+	}
 
 	kit.Must(t, os.Remove(filepath.Join(dir, "recipients")))
 	awaitLastMiss("status=2 value=")
+
+	// Without this parameter, Postfix would use its own proxymap(8).
+	kit.WriteSettled(t, filepath.Join(dir, "main.cf"), strings.Replace(sidecarMainCF, "proxymap_service_name", "#", 1))
+	testkit.Eventually(t, "the status reports the lost connection", func() error {
+		if r := n.Run("status", "--check"); !strings.Contains(r.Out, "set proxymap_service_name in main.cf") {
+			return fmt.Errorf("got %+v", r)
+		}
+		return nil
+	})
 }

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"postraft/cmd/e2e/internal/clitest"
 	"postraft/cmd/internal/kit"
 	"postraft/dict/testkit"
 )
@@ -29,7 +30,14 @@ func newMigratedRelay(t *testing.T) *relay {
 
 // newHandmadeRelay returns a running relay whose master.cf has the lines that "postraft help postfix" prints, but without a standby.
 func newHandmadeRelay(t *testing.T) *relay {
-	r := newRelay(t, map[string]string{"relay_recipient_maps": "proxy:raft:recipients"}, nil)
+	return newHandmadeRelayWith(t)
+}
+
+// newHandmadeRelayWith is newHandmadeRelay with further arguments for the agent.
+func newHandmadeRelayWith(t *testing.T, agentArgs ...string) *relay {
+	kit.NeedPostfix(t)
+	r := newRelayBeside(t, newAgent(t, agentArgs...), map[string]string{"relay_recipient_maps": "proxy:raft:recipients"}, nil)
+	r.agent.AwaitReady(1)
 	r.agent.Must(existingRecipient+" OK\n", "table", "import", "recipients", "-")
 
 	services := regexp.MustCompile(`(?m)^proxy\S+ +unix .*\n( .*\n)*`)
@@ -158,7 +166,9 @@ func (r *relay) wantReported(link brokenLink) {
 // TestConnection_WrongRunDir ensures that the status follows a relay through each step of a mistake and its repair.
 func TestConnection_WrongRunDir(t *testing.T) {
 	t.Parallel()
-	r := newHandmadeRelay(t)
+	metrics := testkit.FreePort(t)
+	r := newHandmadeRelayWith(t, "--http", metrics)
+	wantAll(t, clitest.Fetch(t, "http://"+metrics+"/metrics"), "\npostraft_postfix_disconnected 0\n")
 	r.awaitCommand("status", 0, r.Config()+": configured; no lookup yet")
 	r.awaitCommand("status --check", 0)
 	r.postmap("-q", existingRecipient, "raft:recipients")
@@ -173,6 +183,7 @@ func TestConnection_WrongRunDir(t *testing.T) {
 	r.Start()
 	r.wantRcpt("a@sender.test", existingRecipient, "451")
 	verdict := r.awaitCommand("status --check", 1, "1 problem", "is not connected")
+	wantAll(t, clitest.Fetch(t, "http://"+metrics+"/metrics"), "\npostraft_postfix_disconnected 1\n")
 	r.shell(regexp.MustCompile(`postconf [^;]*`).FindString(verdict))
 	r.awaitCommand("status --check", 1, "master.cf is correct, so run: postfix")
 

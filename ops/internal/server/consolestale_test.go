@@ -81,6 +81,23 @@ func TestConsole_Verdict(t *testing.T) {
 	r.as(local, api.Token{Name: "customer", Domains: []string{"example.com"}}).shows(false, "fallback", "/")
 }
 
+// TestConsole_PostfixInstances ensures that the page of the relays has a line for each Postfix instance of the host.
+func TestConsole_PostfixInstances(t *testing.T) {
+	t.Parallel()
+	local, r := serveRemote(t, opstest.NewNode(t, nil), func(opts *serverOptions) {
+		opts.Status = func() api.Status {
+			return api.Status{Postfix: []api.PostfixState{
+				{ConfigDir: "/etc/postfix", Connection: api.PostfixConnected, Lookups: 12},
+				{ConfigDir: "/etc/postfix-out", Connection: api.PostfixDisconnected, Detail: "master.cf has no service proxymap"},
+			}}
+		}
+	})
+	reader := r.as(local, api.Token{Name: "reader"})
+	for _, text := range []string{"connected; 12 lookups", "needs repair", "not connected; master.cf has no service proxymap"} {
+		reader.shows(true, text, "/relays")
+	}
+}
+
 // revertedRelay is an adopted.Tracker whose relay reads no raft table.
 type revertedRelay struct{ adopted.Tracker }
 
