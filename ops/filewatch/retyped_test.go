@@ -28,7 +28,7 @@ func wantAfterPolls(t *testing.T, w *Watcher, want string) {
 	for range pollsUntilStable + 1 {
 		w.poll(t.Context())
 	}
-	if got, _ := w.To.(*importer).get(); got != want {
+	if got, _ := w.To.(*importer).get(); strings.TrimSpace(got) != want {
 		t.Fatalf("the table has %q, want %q; the warnings are %q", got, want, w.Warnings.Texts())
 	}
 }
@@ -49,34 +49,38 @@ func TestWatcher_OtherType(t *testing.T) {
 	w := newPolledWatcher("hash:" + path)
 	w.ConfigDir = dir
 	build("hash")
-	wantAfterPolls(t, w, "type=hash ")
+	wantAfterPolls(t, w, "type=hash")
 
+	// Postfix begins to redirect hash. The table keeps its entries until the new database exists.
 	configure(redirects + "lmdb\n")
-	wantAfterPolls(t, w, "type=hash ")
+	wantAfterPolls(t, w, "type=hash")
 	if got := strings.Join(w.Warnings.Texts(), "\n"); !strings.Contains(got, "Postfix opens this table as lmdb:") {
 		t.Errorf("before the new database is built, the warnings are %q", got)
 	}
 	build("lmdb")
-	wantAfterPolls(t, w, "type=lmdb ")
+	wantAfterPolls(t, w, "type=lmdb")
 
-	// The site puts the new type into main.cf, and ends the redirection. The Watcher learns of the first change three polls late.
+	// The site puts the new type into main.cf, and ends the redirection. The Watcher sees the second change at once, but the agent
+	// needs up to three seconds to tell it of the first.
+	const pollsUntilTold = 3
 	_, importsBefore := w.To.(*importer).get()
 	configure("")
-	for range 3 {
+	for range pollsUntilTold {
 		w.poll(t.Context())
 	}
 	w.current.NameInMainCF = dict.Name{Type: "lmdb", Map: path}
-	wantAfterPolls(t, w, "type=lmdb ")
+	wantAfterPolls(t, w, "type=lmdb")
 	if _, imports := w.To.(*importer).get(); imports != importsBefore {
 		t.Error("the obsolete database was imported")
 	}
 
+	// A redirection to another type is followed too, and stays in effect while main.cf cannot be parsed.
 	w.current.NameInMainCF.Type = "hash"
 	configure(redirects + "cdb\n")
 	build("cdb")
-	wantAfterPolls(t, w, "type=cdb ")
+	wantAfterPolls(t, w, "type=cdb")
 	configure("a typing error\n")
-	wantAfterPolls(t, w, "type=cdb ")
+	wantAfterPolls(t, w, "type=cdb")
 }
 
 // TestWatcher_PreservedTime ensures that an edit is imported even if it keeps the size and the modification time, as "cp -p" can.
@@ -89,7 +93,7 @@ func TestWatcher_PreservedTime(t *testing.T) {
 	if err := overwrite("key old\n"); err != nil {
 		t.Fatal(err)
 	}
-	wantAfterPolls(t, w, "key=old ")
+	wantAfterPolls(t, w, "key=old")
 
 	// The clock of a file system is coarse, so the edit is repeated until it has another change time.
 	testkit.Eventually(t, "the Watcher notices the edit", func() error {
@@ -102,5 +106,5 @@ func TestWatcher_PreservedTime(t *testing.T) {
 		}
 		return nil
 	})
-	wantAfterPolls(t, w, "key=new ")
+	wantAfterPolls(t, w, "key=new")
 }

@@ -2,9 +2,11 @@ package postfix
 
 import (
 	"fmt"
+	"maps"
 	"net"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -119,18 +121,22 @@ func brokenLinks() map[string]brokenLink {
 func TestConnection_BrokenLinks(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
-	for name, newRelay := range map[string]func(*testing.T) *relay{"migrated": newMigratedRelay, "by hand": newHandmadeRelay} {
-		t.Run(name, func(t *testing.T) {
+	for setup, start := range map[string]func(*testing.T) *relay{"migrated": newMigratedRelay, "by hand": newHandmadeRelay} {
+		t.Run(setup, func(t *testing.T) {
 			t.Parallel()
-			r := newRelay(t)
-			for name, link := range brokenLinks() {
+			r := start(t)
+			links := brokenLinks()
+			for _, name := range slices.Sorted(maps.Keys(links)) {
+				link := links[name]
 				t.Log(name)
 				restore := r.edit(link.file, link.pattern, link.replacement)
 				r.restartPostfix()
 				r.wantReported(link)
 				restore()
 			}
-			// An edit of main.cf ends the warning about a missing table, but the files of this test have an old date.
+
+			// The status reports a lookup in the mistyped table until main.cf has a later modification time. This test backdates its
+			// files so that Postfix does not wait for them to settle, and must therefore create that table instead.
 			r.agent.Must("", "table", "create", "typo")
 			r.restartPostfix()
 			r.wantRcpt("a@sender.test", existingRecipient, "250")
@@ -168,9 +174,9 @@ func TestConnection_WrongRunDir(t *testing.T) {
 	t.Parallel()
 	metrics := testkit.FreePort(t)
 	r := newHandmadeRelayWith(t, "--http", metrics)
-	wantAll(t, clitest.Fetch(t, "http://"+metrics+"/metrics"), "\npostraft_postfix_disconnected 0\n")
 	r.awaitCommand("status", 0, r.Config()+": configured; no lookup yet")
 	r.awaitCommand("status --check", 0)
+	wantAll(t, clitest.Fetch(t, "http://"+metrics+"/metrics"), "\npostraft_postfix_disconnected 0\n")
 	r.postmap("-q", existingRecipient, "raft:recipients")
 	r.awaitCommand("status", 0, ": connected; 1 lookup ")
 
@@ -189,6 +195,20 @@ func TestConnection_WrongRunDir(t *testing.T) {
 
 	r.restartPostfix()
 	r.wantRcpt("a@sender.test", existingRecipient, "250")
+	r.awaitCommand("status --check", 0)
+}
+
+// TestConnection_ForgottenReload ensures that a corrected master.cf does not end the incident before Postfix has loaded it.
+func TestConnection_ForgottenReload(t *testing.T) {
+	t.Parallel()
+	r := newHandmadeRelay(t)
+	restore := r.edit("master.cf", `^proxymap .*`, "proxymap unix - - n - - proxymap")
+	r.restartPostfix()
+	restore()
+	r.wantRcpt("a@sender.test", existingRecipient, "451")
+	r.awaitCommand("status --check", 1, "has not been reloaded")
+
+	r.Control("reload")
 	r.awaitCommand("status --check", 0)
 }
 

@@ -11,12 +11,15 @@ import (
 	"postraft/proxy/postcmd"
 )
 
-// TestBerkeleyDB_Left ensures that a watched table stays published when a site stops using hash: databases, both while the agent runs and
+// TestWithoutBerkeleyDB ensures that a watched table stays published when a site stops using hash: databases, both while the agent runs and
 // after its next start. With Postfix 3.11 or later ("make postfix-versions"), the site redirects that type, which also concerns mirrors and
 // stamps. With an older one, it changes the type of the watched table in main.cf.
-func TestBerkeleyDB_Left(t *testing.T) {
+func TestWithoutBerkeleyDB(t *testing.T) {
 	testkit.Long(t)
 	t.Parallel()
+
+	// A hosting control panel writes the table "panel". The agent imports it, and writes two local copies of the raft table, the mirrors.
+	// Beside the texthash mirror it keeps a stamp: an empty database whose replacement makes Postfix read that text again.
 	r := newRelay(t,
 		map[string]string{"relay_recipient_maps": "hash:$config_directory/panel"},
 		map[string]string{"hash:panel": "first@relay.test OK\n"})
@@ -37,7 +40,7 @@ func TestBerkeleyDB_Left(t *testing.T) {
 		table = "lmdb:" + r.path("panel")
 	}
 	r.awaitLookup(indexed, "first@relay.test", "OK")
-	r.awaitLookup(stamp, "key", "")
+	r.awaitLookup(stamp, "any key", "") // The stamp is empty, but Postfix must be able to open it.
 
 	addRecipient := func(address string) {
 		t.Helper()

@@ -59,6 +59,9 @@ func describePostfix(status api.Status) []string {
 	var lines []string
 	for _, state := range status.Postfix {
 		line := state.String()
+		if state.Connection == api.PostfixConfigured && state.Lookups == 0 {
+			line += "; reload Postfix after an edit"
+		}
 		if len(status.Postfix) > 1 {
 			line = state.ConfigDir + ": " + line
 		}

@@ -50,6 +50,7 @@ func (r *Run) Begin(runDir string) error {
 	r.path = filepath.Join(runDir, markerName)
 	var marker *os.File
 	err := safefile.WriteFunc(r.path, safefile.Options{IfExists: safefile.Overwrite, Mode: 0o644}, func(file *os.File) error {
+		// WriteFunc closes its descriptor, so a duplicate has to hold the lock.
 		fd, err := unix.FcntlInt(file.Fd(), unix.F_DUPFD_CLOEXEC, 0)
 		if err != nil {
 			return err

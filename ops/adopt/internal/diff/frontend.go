@@ -113,7 +113,7 @@ func (c *Change) correctFrontEnd(observed *observe.Settings, service observe.Ser
 		return
 	}
 
-	entries := frontend.CorrectEntries(files, need, runDir)
+	entries := frontend.WorkingEntries(files, need, runDir)
 	if entries.Stock != nil {
 		c.Connect = append(c.Connect, setService(withOverrides(entries.Stock, files, service)))
 	}

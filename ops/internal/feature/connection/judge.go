@@ -50,29 +50,48 @@ func (o observation) state() api.PostfixState {
 	return state
 }
 
+// connection answers three questions in turn: does the instance need a repair, does it need the agent, and has it connected?
 func (o observation) connection() (connection api.Connection, detail string) {
-	found, hasFault := o.fault()
-	isAttached := len(o.attached) > 0
-	usesNoTable := len(o.links) == 0 && o.misnamed.Table == ""
-	switch {
-	case hasFault && found.isPending:
-		return api.PostfixUntilReload, found.reason
-	case hasFault:
-		return api.PostfixDisconnected, found.reason
-	case usesNoTable && isAttached:
-		return api.PostfixConnected, "looks up no raft table"
-	case usesNoTable && o.readsMirrors():
-		return api.PostfixUnused, "reads only mirrors"
-	case usesNoTable:
-		return api.PostfixUnused, ""
-	case isAttached, o.usesOwnSocket() && o.lookups > 0:
+	if found, hasFault := o.worstFault(); hasFault {
+		return found.connection(), found.reason
+	}
+	if len(o.links) == 0 && o.misnamed.Table == "" {
+		return o.connectionWithoutTables()
+	}
+	hasUsedOwnSocket := o.usesOwnSocket() && o.lookups > 0
+	if len(o.attached) > 0 || hasUsedOwnSocket {
 		return api.PostfixConnected, ""
-	case o.usesOwnSocket():
-		return api.PostfixConfigured, ""
-	case !o.mayBeRunning():
+	}
+	return o.whyNotConnected()
+}
+
+func (f fault) connection() api.Connection {
+	if f.isPending {
+		return api.PostfixUntilReload
+	}
+	return api.PostfixDisconnected
+}
+
+// connectionWithoutTables describes an instance that looks up no raft table.
+func (o observation) connectionWithoutTables() (connection api.Connection, detail string) {
+	switch {
+	case len(o.attached) > 0:
+		return api.PostfixConnected, "uses no raft table"
+	case o.readsMirrors():
+		return api.PostfixUnused, "reads only mirrors"
+	default:
+		return api.PostfixUnused, ""
+	}
+}
+
+// whyNotConnected describes an instance that has raft tables and no fault, but is not connected. Usually it is just idle.
+func (o observation) whyNotConnected() (connection api.Connection, detail string) {
+	if o.usesOwnSocket() {
+		return api.PostfixConfigured, "" // The agent cannot see whether a Postfix in another container is running.
+	}
+	if !o.mayBeRunning() {
 		return api.PostfixStopped, ""
 	}
-
 	for _, link := range o.links {
 		switch {
 		case link.IsDetached:
@@ -95,8 +114,8 @@ func (o observation) hasLink(outcome frontend.Outcome) bool {
 	return slices.ContainsFunc(o.links, func(link mta.Link) bool { return link.Outcome == outcome })
 }
 
-// fault returns the worst fault of a running instance.
-func (o observation) fault() (worst fault, exists bool) {
+// worstFault returns the worst fault of a running instance.
+func (o observation) worstFault() (worst fault, exists bool) {
 	var faults []fault
 	for _, link := range o.links {
 		switch {
@@ -115,8 +134,12 @@ func (o observation) fault() (worst fault, exists bool) {
 	if len(o.attached) == 0 && (o.hasLink(frontend.OtherAgent) || !o.mayBeRunning()) {
 		return fault{}, false
 	}
-	deferring := slices.IndexFunc(faults, func(f fault) bool { return f.impact == api.ImpactDeferred })
-	return faults[max(deferring, 0)], true
+	for _, found := range faults {
+		if found.impact == api.ImpactDeferred {
+			return found, true
+		}
+	}
+	return faults[0], true
 }
 
 // faultOf describes a link whose outcome is a fault.
@@ -164,15 +187,20 @@ func (o observation) misnamedFault() fault {
 	}
 }
 
-func (f fault) warning(configDir string, since time.Time) api.Warning {
-	text := fmt.Sprintf("the Postfix in %s is not connected to this agent", configDir)
-	if f.isPending {
-		text = fmt.Sprintf("the Postfix in %s will lose its connection to this agent at the next reload", configDir)
+func (o observation) warningFor(f fault, since time.Time) api.Warning {
+	text := "the Postfix in " + o.configDir
+	switch {
+	case f.isPending:
+		text += " will lose its connection to this agent at the next reload"
+	case len(o.attached) > 0:
+		text += " is not connected for some of its tables"
+	default:
+		text += " is not connected to this agent"
 	}
 	return api.Warning{
 		Kind:      api.WarnDisconnected,
 		Text:      text,
-		ConfigDir: configDir,
+		ConfigDir: o.configDir,
 		Since:     since,
 		Cause:     f.reason,
 		Advice:    f.advice,

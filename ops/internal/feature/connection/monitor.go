@@ -137,6 +137,7 @@ func (m *Monitor) observe(instance *mta.Instance) observation {
 	seen := observation{
 		configDir:    dir,
 		links:        m.config.Postfix.Links(instance),
+		attached:     m.attachedServices(dir),
 		mayBeRunning: sync.OnceValue(instance.MayBeRunning),
 		readsMirrors: func() bool { return len(instance.RaftTableUses()) > 0 },
 	}
@@ -147,30 +148,48 @@ func (m *Monitor) observe(instance *mta.Instance) observation {
 			seen.lookups += count
 		}
 	}
-	isDetached := slices.ContainsFunc(seen.links, func(link mta.Link) bool { return link.IsDetached })
+	for i, link := range seen.links {
+		if !slices.Contains(seen.attached, link.Service) {
+			seen.links[i] = instance.WithRunningProgram(link)
+		}
+	}
+	seen.isOverdue = m.timeDetached(dir, seen.links) > attachTimeout
+	return seen
+}
+
+// attachedServices returns the services of an instance whose front ends are attached.
+func (m *Monitor) attachedServices(configDir string) []string {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	var services []string
+	for _, frontEnd := range m.frontEnds {
+		if !frontEnd.hasEnded() && fsutil.IsSameFile(frontEnd.configDir, configDir) {
+			services = append(services, frontEnd.service)
+		}
+	}
+	return services
+}
+
+// timeDetached returns for how long an instance has been seen to run a front end that does not attach, although the agent is ready.
+func (m *Monitor) timeDetached(configDir string, links []mta.Link) time.Duration {
+	isDetached := slices.ContainsFunc(links, func(link mta.Link) bool { return link.IsDetached })
 	shouldAttach := isDetached && m.config.IsReady()
 
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for _, frontEnd := range m.frontEnds {
-		if !frontEnd.hasEnded() && fsutil.IsSameFile(frontEnd.configDir, dir) {
-			seen.attached = append(seen.attached, frontEnd.service)
-		}
+	if !shouldAttach {
+		delete(m.detachedSince, configDir)
+		return 0
 	}
-	switch {
-	case !shouldAttach:
-		delete(m.detachedSince, dir)
-	case m.detachedSince[dir].IsZero():
-		m.detachedSince[dir] = time.Now()
-	default:
-		seen.isOverdue = time.Since(m.detachedSince[dir]) > attachTimeout
+	if m.detachedSince[configDir].IsZero() {
+		m.detachedSince[configDir] = time.Now()
 	}
-	return seen
+	return time.Since(m.detachedSince[configDir])
 }
 
 // warn returns the warning for an instance, with the time since which it has had one. It logs a new warning.
 func (m *Monitor) warn(seen observation) (warning api.Warning, hasFault bool) {
-	found, hasFault := seen.fault()
+	found, hasFault := seen.worstFault()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if !hasFault {
@@ -182,5 +201,5 @@ func (m *Monitor) warn(seen observation) (warning api.Warning, hasFault bool) {
 		m.config.Logger.Warn("the configuration of Postfix does not lead to this agent",
 			"config_dir", seen.configDir, "reason", found.reason, "advice", found.advice)
 	}
-	return found.warning(seen.configDir, m.warnedSince[seen.configDir]), true
+	return seen.warningFor(found, m.warnedSince[seen.configDir]), true
 }

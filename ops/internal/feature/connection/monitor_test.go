@@ -26,6 +26,7 @@ const (
 	raftTable  = "virtual_alias_maps = proxy:raft:virtual\n"
 	goodEntry  = "proxymap unix - - n - 1 postraft_proxymap --run-dir DIR/run\n"
 	wrongEntry = "proxymap unix - - n - 1 postraft_proxymap --run-dir DIR/other\n"
+	daemons    = "smtp inet n - n - - smtpd\ncleanup unix n - n - 0 cleanup\nqmgr unix n - n 300 1 qmgr\nrewrite unix - - n - - trivial-rewrite\n"
 	stockEntry = "proxymap unix - - n - - proxymap\n"
 )
 
@@ -44,10 +45,9 @@ func newRelay(t *testing.T, mainCF, masterCF string, sockets ...string) *relay {
 		t.Skip("only Linux lists the lock of master(8)")
 	}
 	r := &relay{t: t, dir: opstest.PostfixConfig(t, "", ""), host: &mta.Host{}, lookups: map[string]uint64{}}
-	daemons := strings.Replace(opstest.SiteMasterCF, "proxymap unix - - n - 1 postraft_proxymap\n", "", 1)
-	for name, text := range map[string]string{"main.cf": baseMainCF + mainCF, "master.cf": daemons + masterCF, master.Program: "#!"} {
-		opstest.WriteOldFile(t, filepath.Join(r.dir, name), strings.ReplaceAll(text, "DIR", r.dir), 0o755)
-	}
+	r.write("main.cf", baseMainCF+mainCF)
+	r.write("master.cf", daemons+masterCF)
+	r.write(master.Program, "#!/bin/sh\n")
 	r.must(errors.Join(os.Mkdir(r.dir+"/pid", 0o755), os.Mkdir(r.dir+"/run", 0o755), os.Mkdir(r.dir+"/other", 0o755)))
 
 	var err error
@@ -80,6 +80,10 @@ type oneCopy struct {
 
 func (oneCopy) Has(table string) bool {
 	return table == "static:copied"
+}
+
+func (r *relay) write(name, text string) {
+	opstest.WriteOldFile(r.t, filepath.Join(r.dir, name), strings.ReplaceAll(text, "DIR", r.dir), 0o755)
 }
 
 func (r *relay) must(err error) {
@@ -119,7 +123,7 @@ func (r *relay) want(line string, impact api.Impact) {
 	r.AddTo(&status)
 	got := noWarning
 	for _, warning := range status.TypedWarnings {
-		got = warning.Impact
+		got = got.Worse(warning.Impact)
 	}
 	if len(status.Postfix) != 1 || !strings.HasPrefix(status.Postfix[0].String(), line) || got != impact {
 		r.t.Errorf("got %q with the impact %q in %q, want %q with %q", status.Postfix, got, status.Warnings, line, impact)
@@ -128,8 +132,13 @@ func (r *relay) want(line string, impact api.Impact) {
 
 // TestMonitor_Configurations ensures that exactly the services which raft tables need are judged, and only while Postfix runs.
 func TestMonitor_Configurations(t *testing.T) {
-	const cache = "address_verify_map = proxy:raft:cache\n"
-	const override = "587 inet n - n - - smtpd -o proxymap_service_name=typo\n"
+	const (
+		mirror   = "virtual_alias_maps = texthash:/mirror\n"
+		alias    = "virtual_alias_maps = proxy:texthash:/aliased\n" // The agent answers for this table from a raft table.
+		copied   = "virtual_alias_maps = proxy:static:copied\n"     // See oneCopy.
+		cache    = "address_verify_map = proxy:raft:cache\n"
+		override = "587 inet n - n - - smtpd -o proxymap_service_name=typo\n"
+	)
 	for name, test := range map[string]struct {
 		mainCF   string
 		masterCF string
@@ -138,10 +147,10 @@ func TestMonitor_Configurations(t *testing.T) {
 	}{
 		"idle":            {mainCF: raftTable, masterCF: goodEntry, line: "configured; no lookup yet"},
 		"no raft table":   {mainCF: "virtual_alias_maps = proxy:static:x", masterCF: wrongEntry, line: "uses no raft table"},
-		"mirror":          {mainCF: "virtual_alias_maps = texthash:/mirror", masterCF: stockEntry, line: "uses no raft table; reads only mirrors"},
+		"mirror":          {mainCF: mirror, masterCF: stockEntry, line: "uses no raft table; reads only mirrors"},
 		"stock":           {mainCF: raftTable, masterCF: stockEntry, line: "not connected", impact: api.ImpactDeferred},
-		"alias":           {mainCF: "virtual_alias_maps = proxy:texthash:/aliased", masterCF: stockEntry, line: "not conn", impact: api.ImpactUnknown},
-		"fallback copy":   {mainCF: "virtual_alias_maps = proxy:static:copied", masterCF: wrongEntry, line: "not conn", impact: api.ImpactUnknown},
+		"alias":           {mainCF: alias, masterCF: stockEntry, line: "not connected", impact: api.ImpactUnknown},
+		"fallback copy":   {mainCF: copied, masterCF: wrongEntry, line: "not connected", impact: api.ImpactUnknown},
 		"no proxywrite":   {mainCF: raftTable + cache, masterCF: goodEntry, line: "not connected", impact: api.ImpactUnknown},
 		"one daemon":      {mainCF: raftTable, masterCF: goodEntry + override, line: "not connected", impact: api.ImpactDeferred},
 		"no proxy:":       {mainCF: "virtual_alias_maps = raft:virtual", masterCF: goodEntry, line: "not connected", impact: api.ImpactDeferred},
@@ -201,5 +210,5 @@ func TestMonitor_OwnSocket(t *testing.T) {
 	r.stopPostfix()
 	r.want("configured; no lookup yet", noWarning)
 	r.lookups[""] = 1
-	r.want("connected; 1 lookup ", noWarning)
+	r.want("connected; 1 lookup since the agent started", noWarning)
 }

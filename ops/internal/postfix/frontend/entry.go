@@ -43,7 +43,7 @@ func ParseEntry(entry maincf.Service) (master.Options, error) {
 	}
 	stock, hasPassthrough := options.LongOptions["passthrough"]
 	if hasPassthrough && (stock == "" || strings.Contains(stock, "/") || stock == options.Name) {
-		return master.Options{}, fmt.Errorf("--passthrough %s is not the name of another service", stock)
+		return master.Options{}, fmt.Errorf("--passthrough %s must name another service, and differ from -n", stock)
 	}
 	return options, nil
 }

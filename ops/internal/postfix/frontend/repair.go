@@ -20,37 +20,48 @@ import (
 // Entries are the correct entries for one service, each as its fields in master.cf.
 type Entries struct {
 	Stock    []string // nil if master.cf has it already
-	FrontEnd []string // without the options -o, --standby and --data-dir
+	FrontEnd []string // without the options -o, --standby and --data-dir, which each caller chooses
 }
 
-// CorrectEntries returns the entries with which a service leads to the agent in runDir. They keep the name of an existing stock service.
-func CorrectEntries(in Instance, need Need, runDir string) Entries {
+// WorkingEntries returns the entries with which a service leads to the agent in runDir. A stock service that works is kept: either the
+// one that the present entry names, or one with the usual name.
+func WorkingEntries(in Instance, need Need, runDir string) Entries {
 	present, _ := in.service(need.Service)
 	options, _ := ParseEntry(present) // An invalid entry has no options to keep.
-	stock := options.LongOptions["passthrough"]
-	if !in.isStockService(stock, need) {
-		stock = need.Service + "-local"
-	}
-
-	var entries Entries
-	if !in.isStockService(stock, need) {
-		processLimit := "-"
-		if need.IsWrite {
-			processLimit = "1" // A table must have a single writer.
+	usualStock := need.Service + "-local"
+	for _, stock := range []string{options.LongOptions["passthrough"], usualStock} {
+		if in.isStockService(stock, need) {
+			return Entries{FrontEnd: frontEndEntry(in, need, runDir, stock)}
 		}
-		entries.Stock = []string{stock, "unix", "-", "-", "n", "-", processLimit, stockProgram, "-n", need.usualName()}
 	}
+	return Entries{Stock: stockEntry(usualStock, need), FrontEnd: frontEndEntry(in, need, runDir, usualStock)}
+}
 
-	program := master.Program
-	if IsProgram(present.Command) && !in.lacksProgram(present.Command) {
-		program = present.Command
+// newEntry returns the fields of a private service of the type unix, without chroot.
+func newEntry(name, processLimit string, command ...string) []string {
+	return slices.Concat([]string{name, "unix", "-", "-", "n", "-", processLimit}, command)
+}
+
+func stockEntry(name string, need Need) []string {
+	processLimit := "-"
+	if need.IsWrite {
+		processLimit = "1" // A table must have a single writer.
 	}
-	entries.FrontEnd = []string{need.Service, "unix", "-", "-", "n", "-", "1", program}
-	if runDir != api.DefaultRunDir || in.runDirOf(master.Options{}) != runDir {
-		entries.FrontEnd = append(entries.FrontEnd, "--run-dir", Quote(runDir))
+	return newEntry(name, processLimit, stockProgram, "-n", need.usualName())
+}
+
+func frontEndEntry(in Instance, need Need, runDir, stock string) []string {
+	const processLimit = "1"
+	command := []string{master.Program}
+	if present, _ := in.service(need.Service); IsProgram(present.Command) && !in.lacksProgram(present.Command) {
+		command = []string{present.Command}
 	}
-	entries.FrontEnd = append(entries.FrontEnd, "-n", need.Service, "--passthrough", stock)
-	return entries
+	dirWithoutOption := in.runDirOf(master.Options{}) // import_environment can change the default.
+	if runDir != api.DefaultRunDir || runDir != dirWithoutOption {
+		command = append(command, "--run-dir", Quote(runDir))
+	}
+	command = append(command, "-n", need.Service, "--passthrough", stock)
+	return newEntry(need.Service, processLimit, command...)
 }
 
 // Quote makes one argument in master.cf of a text, even if that has white space.
@@ -79,13 +90,14 @@ func correction(in Instance, need Need, agent Agent) string {
 	case !hasFrontEnd && (len(agent.Sockets) > 0 || strings.Contains(need.Service, "/")):
 		return fmt.Sprintf("set %s in main.cf to the path of the agent's %s_socket, relative to the directory private in the queue",
 			need.Parameter(), usual.Service)
-	case agent.RunDir == "":
+	case !agent.SharesFiles():
 		return "correct master.cf as this command shows: postraft help postfix"
 	}
 
-	entries := CorrectEntries(in, need, agent.RunDir)
+	entries := WorkingEntries(in, need, agent.RunDir)
 	frontEnd := slices.Concat(entries.FrontEnd, []string{"--standby"})
-	if agent.DataDir != "" && agent.DataDir != in.dataDirOf(master.Options{}) {
+	dirWithoutOption := in.dataDirOf(master.Options{})
+	if agent.DataDir != "" && agent.DataDir != dirWithoutOption {
 		frontEnd = append(frontEnd, "--data-dir", Quote(agent.DataDir))
 	}
 

@@ -56,6 +56,11 @@ type Agent struct {
 	Sockets []string // on which the agent provides the proxymap services itself
 }
 
+// SharesFiles reports whether Trace may inspect the files that the configuration names; see RunDir.
+func (a Agent) SharesFiles() bool {
+	return a.RunDir != ""
+}
+
 // A Need is what Postfix wants from one service.
 type Need struct {
 	Service        string // such as "proxymap"
@@ -121,7 +126,7 @@ func traceSocket(in Instance, need Need, agent Agent) Path {
 	}
 
 	socket := filepath.Join(in.Value("queue_directory"), "private", need.Service)
-	isVisible := agent.RunDir != "" && canInspect(socket)
+	isVisible := agent.SharesFiles() && canInspect(socket)
 	isSocket := func(own string) bool { return fsutil.IsSameFile(own, socket) }
 	switch {
 	case !isVisible && len(agent.Sockets) == 0:
@@ -143,7 +148,7 @@ func traceEntry(in Instance, entry maincf.Service, need Need, agent Agent) Path 
 		return newPath(BadEntry, "the service %s in master.cf is not private, so Postfix does not find its socket", entry.Name)
 	case path.Base(entry.Command) == stockProgram:
 		return newPath(Stock, "the service %s in master.cf runs Postfix's own proxymap(8), which has no raft tables", entry.Name)
-	case agent.RunDir != "" && in.lacksProgram(entry.Command):
+	case agent.SharesFiles() && in.lacksProgram(entry.Command):
 		return newPath(BadEntry, "the service %s in master.cf runs %s, which is missing or not executable", entry.Name, program)
 	case !IsProgram(entry.Command):
 		return newPath(NotKnown, "the service %s in master.cf runs %s instead of %s", entry.Name, entry.Command, master.Program)
@@ -176,7 +181,7 @@ func traceRunDir(in Instance, options master.Options, need Need, agent Agent) Pa
 	switch {
 	case isSameDir(runDir, agent.RunDir):
 		found = Path{Outcome: ThisAgent}
-	case agent.RunDir == "" || !canInspect(filepath.Join(runDir, HandoffSocket)):
+	case !agent.SharesFiles() || !canInspect(filepath.Join(runDir, HandoffSocket)):
 		found = newPath(NotKnown, "the agent cannot inspect the front end's run directory %s", runDir)
 	case mayHaveListener(filepath.Join(runDir, HandoffSocket)):
 		found = newPath(OtherAgent, "its run directory is %s", runDir)

@@ -13,9 +13,7 @@ import (
 
 	"postraft/dict"
 	"postraft/ops/internal/fsutil"
-	"postraft/ops/internal/postfix/catalog"
 	"postraft/ops/internal/postfix/frontend"
-	"postraft/ops/route/conf"
 	"postraft/proxy/master"
 )
 
@@ -57,18 +55,36 @@ func (h *Host) Links(instance *Instance) []Link {
 	if instance.Snapshot == nil {
 		return nil
 	}
-	in, _ := h.current()
-	agent := in.settings.Agent
-	if !instance.sharesFiles() {
-		agent.RunDir = ""
-	}
+	agent := h.agentFor(instance)
 	var links []Link
 	for _, link := range instance.neededLinks() {
-		if len(link.raftTables) > 0 || instance.reliesOnFallbacks(link) {
-			links = append(links, h.trace(instance, link, agent))
+		if len(link.raftTables) == 0 && !instance.reliesOnFallbacks(link) {
+			continue
 		}
+		link.Path = h.traceFiles(instance, link.Need, agent)
+		switch {
+		case link.Outcome.IsFault():
+			link.Advice = frontend.Advice(instance.configFiles(), link.Need, agent)
+		case link.Outcome != frontend.OtherAgent && agent.SharesFiles():
+			link = instance.withRunningFrontEnd(link, agent)
+		}
+		links = append(links, link)
 	}
 	return links
+}
+
+// agentFor returns where an instance can reach this agent. The agent's directories mean nothing to a Postfix that has other files.
+func (h *Host) agentFor(instance *Instance) frontend.Agent {
+	current, _ := h.current()
+	agent := current.settings.Agent
+	if !instance.sharesFiles() {
+		return frontend.Agent{Sockets: agent.Sockets}
+	}
+	return agent
+}
+
+func (i *Instance) configFiles() frontend.Instance {
+	return frontend.Instance{Master: i.Snapshot.Master, Value: i.Config.Value}
 }
 
 // reliesOnFallbacks reports whether a link runs the front end for an SQL or LDAP table with a fallback copy. That is the raft table which
@@ -79,43 +95,60 @@ func (i *Instance) reliesOnFallbacks(link Link) bool {
 	return frontend.IsProgram(entry.Command) && slices.ContainsFunc(link.otherTables, hasFallback)
 }
 
-// trace returns a link with its outcome.
-func (h *Host) trace(instance *Instance, link Link, agent frontend.Agent) Link {
-	if !instance.Config.HasMasterCF() && len(agent.Sockets) == 0 {
-		link.Path = frontend.Path{Outcome: frontend.NotKnown, Reason: "there is no master.cf"}
-		return link
+// traceFiles returns where main.cf and master.cf lead the lookups on a service.
+func (h *Host) traceFiles(instance *Instance, need frontend.Need, agent frontend.Agent) frontend.Path {
+	hasOwnSockets := len(agent.Sockets) > 0
+	if !instance.Config.HasMasterCF() && !hasOwnSockets {
+		return frontend.Path{Outcome: frontend.NotKnown, Reason: "there is no master.cf"}
 	}
-	files := frontend.Instance{Master: instance.Snapshot.Master, Value: instance.Config.Value}
-	link.Path = h.withKnownAgents(frontend.Trace(files, link.Need, agent))
-	if link.Outcome == frontend.NoService && len(agent.Sockets) > 0 && instance.isMasterGone() {
-		// Postfix may run in a container, whose queue directory has the agent's socket.
-		link.Path = frontend.Path{Outcome: frontend.OwnSocket}
+	path := frontend.Trace(instance.configFiles(), need, agent)
+	if path.Outcome == frontend.NoService && hasOwnSockets && instance.isMasterGone() {
+		return frontend.Path{Outcome: frontend.OwnSocket} // Postfix may run in a container, whose queue directory has the agent's socket.
 	}
-	if link.Outcome.IsFault() {
-		link.Advice = frontend.Advice(files, link.Need, agent)
-		return link
-	}
-	if link.Outcome == frontend.OtherAgent || agent.RunDir == "" {
-		return link
-	}
+	return h.withKnownAgents(path)
+}
 
-	// The files show no fault. But Postfix may not have been reloaded, or may pass on a run directory from its environment.
-	detached, isDetached := master.ReadDetached(instance.Config.Value("queue_directory"), link.Service)
+// withRunningFrontEnd corrects a link whose files show no fault, if its front end is looking for the agent in another directory. Postfix
+// may not have been reloaded, or may have passed on a directory from its environment.
+func (i *Instance) withRunningFrontEnd(link Link, agent frontend.Agent) Link {
+	detached, isDetached := master.ReadDetached(i.Config.Value("queue_directory"), link.Service)
 	link.IsDetached = isDetached
 	if !isDetached || fsutil.IsSameFile(detached.RunDir, agent.RunDir) {
 		return link
 	}
-	link.Advice = frontend.Advice(files, link.Need, agent)
-	if link.Outcome == frontend.ThisAgent {
-		link.Advice = "master.cf is correct, so run: " + files.Command("postfix") + " reload"
+
+	running := frontend.Path{
+		Outcome: frontend.NoAgent,
+		Reason: fmt.Sprintf("the running service %s looks for the agent in %s, but its run directory is %s",
+			link.Service, detached.RunDir, agent.RunDir),
 	}
-	link.Reason = fmt.Sprintf("the running service %s looks for the agent in %s, but its run directory is %s",
-		link.Service, detached.RunDir, agent.RunDir)
-	link.Outcome = frontend.NoAgent
 	if detached.HasStandby {
-		link.Outcome = frontend.OnStandby
+		running.Outcome = frontend.OnStandby
 	}
-	return link
+	if link.Outcome == frontend.ThisAgent {
+		return link.withFault(running, i.reloadAdvice())
+	}
+	return link.withFault(running, frontend.Advice(i.configFiles(), link.Need, agent))
+}
+
+// WithRunningProgram corrects a link whose files lead to this agent, if Postfix has not loaded them and still runs its own proxymap(8).
+// Links does not include this step, because it is slow, and needless while a front end is attached.
+func (i *Instance) WithRunningProgram(link Link) Link {
+	if link.Outcome != frontend.ThisAgent || len(link.raftTables) == 0 || !i.runsStockProxymap(link.Service) {
+		return link
+	}
+	reason := fmt.Sprintf("Postfix has not been reloaded, so the service %s still runs its own proxymap(8)", link.Service)
+	return link.withFault(frontend.Path{Outcome: frontend.Stock, Reason: reason}, i.reloadAdvice())
+}
+
+func (l Link) withFault(path frontend.Path, advice string) Link {
+	l.Path = path
+	l.Advice = advice
+	return l
+}
+
+func (i *Instance) reloadAdvice() string {
+	return "master.cf is correct, so run: " + i.configFiles().Command("postfix") + " reload"
 }
 
 // withKnownAgents remembers the run directories of other agents, so that their instances do not seem misconfigured while they are down.
@@ -132,87 +165,4 @@ func (h *Host) withKnownAgents(path frontend.Path) frontend.Path {
 		path.Reason = "that agent is not running in " + path.RunDir
 	}
 	return path
-}
-
-// findLinks returns a link for each service through which a configuration opens any table, without its outcome.
-func findLinks(setup Setup) []Link {
-	var links []Link
-	isOpened := map[string]bool{}
-	for _, daemon := range setup.Config.Services() {
-		for _, use := range daemon.Tables() {
-			isOpened[use.Parameter] = true
-		}
-	}
-	for _, daemon := range setup.Config.UsedServices() {
-		for _, use := range daemon.Tables() {
-			if !daemon.OpensDirectly(use.Parameter) {
-				links = addUse(links, setup, use, daemon.Value)
-			}
-		}
-	}
-	// The model of the daemons does not cover every parameter. The others are assumed to use the services that main.cf names.
-	for _, use := range setup.Uses() {
-		if !isOpened[use.Parameter] && setup.RaftTable(use.Table) != "" {
-			links = addUse(links, setup, use, setup.Config.Value)
-		}
-	}
-	return links
-}
-
-// addUse adds a table with "proxy:" to the link of its service. valueOf returns the parameters of the daemon that opens the table.
-func addUse(links []Link, setup Setup, use catalog.Use, valueOf func(parameter string) string) []Link {
-	if dict.TrimProxy(use.Table) == use.Table {
-		return links
-	}
-	need := frontend.Need{IsWrite: use.Write}
-	need.Service = valueOf(need.Parameter())
-	i := slices.IndexFunc(links, func(link Link) bool { return link.Service == need.Service && link.IsWrite == need.IsWrite })
-	if i < 0 {
-		i = len(links)
-		links = append(links, Link{Need: need})
-	}
-	if setup.RaftTable(use.Table) != "" {
-		links[i].raftTables = append(links[i].raftTables, use.Table)
-	} else {
-		links[i].otherTables = append(links[i].otherTables, use.Table)
-		links[i].HasOtherTables = true
-	}
-	return links
-}
-
-// MisnamedRaftTable returns a use of a raft table that lacks a correct "proxy:", such as raft:virtual or prxy:raft:virtual. Postfix does not
-// even send its lookups to a service.
-func (i *Instance) MisnamedRaftTable() (use catalog.Use, exists bool) {
-	for _, daemon := range i.Config.UsedServices() {
-		for _, use := range daemon.Tables() {
-			typ, name, _ := strings.Cut(use.Table, ":")
-			mayMeanRaft := typ == dict.RaftType || typ != "proxy" && strings.HasPrefix(name, dict.RaftType+":")
-			if mayMeanRaft && daemon.CheckTable(use, nil) != nil {
-				return use, true
-			}
-		}
-	}
-	return catalog.Use{}, false
-}
-
-// openOnDisk returns the instance of an entry for a diagnosis. If it runs, its model includes the faults of its links. Those depend on more
-// than the two files, so they are not part of the entry.
-func (h *Host) openOnDisk(scanned *state, e *entry, mirrors map[string]string) *Instance {
-	instance := scanned.newInstance(e.onDisk, mirrors)
-	var faults []conf.ProxyFault
-	for _, link := range h.Links(instance) {
-		if link.Outcome.IsFault() {
-			faults = append(faults, conf.ProxyFault{
-				Service: link.Service,
-				Reason:  link.Reason,
-				Hint:    link.Advice,
-				Tables:  link.FailingTables(),
-				IsFatal: link.Outcome == frontend.NoService || link.Outcome == frontend.BadEntry,
-			})
-		}
-	}
-	if len(faults) > 0 && instance.MayBeRunning() {
-		instance.Config = newConfig(instance.Snapshot, scanned.settings, faults...)
-	}
-	return instance
 }

@@ -4,15 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
+
+	"postraft/ops/internal/fsutil"
 )
 
 // Postfix records a reload only in its log, and only root may read the process ID of master(8). But master replaces qmgr(8) at each
@@ -44,44 +44,20 @@ func (h *Host) LoadedAt(ctx context.Context, mirrors map[string]string) (loaded 
 
 // queueManagerStart returns when the queue manager of an instance started, or zero if the instance has never run.
 func queueManagerStart(queueDir string) (time.Time, error) {
-	info, err := os.Stat(filepath.Join(queueDir, "pid", "master.pid"))
-	if errors.Is(err, fs.ErrNotExist) {
+	pidFile := filepath.Join(queueDir, "pid", "master.pid")
+	if fsutil.IsMissing(pidFile) {
 		return time.Time{}, nil
 	}
+	daemons, err := findDaemons(pidFile)
 	if err != nil {
 		return time.Time{}, err
 	}
-	master, err := findMaster(uint64(info.Sys().(*syscall.Stat_t).Ino))
-	if err != nil {
-		return time.Time{}, err
-	}
-	children, err := os.ReadFile(fmt.Sprintf("/proc/%s/task/%[1]s/children", master))
-	if err != nil {
-		return time.Time{}, err
-	}
-	for _, child := range strings.Fields(string(children)) {
+	for _, child := range daemons {
 		if name := processName(child); name == "qmgr" || name == "oqmgr" {
 			return processStart(child)
 		}
 	}
 	return time.Time{}, errors.New("no queue manager is running")
-}
-
-// findMaster returns the ID of the master process that has locked a file. It ignores the device, for which stat(2) reports another
-// number on btrfs and overlayfs.
-func findMaster(inode uint64) (string, error) {
-	locks, err := os.ReadFile("/proc/locks")
-	if err != nil {
-		return "", err
-	}
-	for line := range strings.Lines(string(locks)) {
-		// A line looks like: 1: FLOCK ADVISORY WRITE 812 fe:00:1835 0 EOF
-		fields := strings.Fields(line)
-		if len(fields) > 5 && strings.HasSuffix(fields[5], fmt.Sprintf(":%d", inode)) && processName(fields[4]) == "master" {
-			return fields[4], nil
-		}
-	}
-	return "", errors.New("no master process is visible")
 }
 
 // processName returns the name of a process, or "" if it has exited.

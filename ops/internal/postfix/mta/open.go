@@ -22,6 +22,9 @@ import (
 	"context"
 	"errors"
 	"path/filepath"
+
+	"postraft/ops/internal/postfix/frontend"
+	"postraft/ops/route/conf"
 )
 
 // Open returns the version on disk of the instance that the agent's settings select. Unless a file has changed, this costs no more than
@@ -125,4 +128,29 @@ func (h *Host) findEntry(ctx context.Context, dir string) (*state, *entry, error
 		// if other callers have meanwhile added so many directories that dir was evicted.
 		h.addRequestedDir(dir)
 	}
+}
+
+// openOnDisk returns the instance of an entry for a diagnosis. If it runs, its model includes the faults of its links. Those depend on more
+// than the two files, so they are not part of the entry.
+func (h *Host) openOnDisk(scanned *state, e *entry, mirrors map[string]string) *Instance {
+	instance := scanned.newInstance(e.onDisk, mirrors)
+	var faults []conf.ProxyFault
+	for _, link := range h.Links(instance) {
+		if !instance.hasConnected {
+			link = instance.WithRunningProgram(link)
+		}
+		if link.Outcome.IsFault() {
+			faults = append(faults, conf.ProxyFault{
+				Service: link.Service,
+				Reason:  link.Reason,
+				Hint:    link.Advice,
+				Tables:  link.FailingTables(),
+				IsFatal: link.Outcome == frontend.NoService || link.Outcome == frontend.BadEntry,
+			})
+		}
+	}
+	if len(faults) > 0 && instance.MayBeRunning() {
+		instance.Config = newConfig(instance.Snapshot, scanned.settings, faults...)
+	}
+	return instance
 }

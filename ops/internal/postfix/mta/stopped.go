@@ -3,9 +3,7 @@ package mta
 // This file finds out whether Postfix is stopped, without the privileges that "postfix status" needs.
 
 import (
-	"bytes"
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -42,27 +40,27 @@ func (i *Instance) isCopy() bool {
 
 // isMasterGone reports whether no master(8) runs in the queue, as far as the agent can see. That daemon holds a lock on its PID file.
 func (i *Instance) isMasterGone() bool {
-	queueDir := i.Config.Value("queue_directory")
-	if queueDir == "" {
+	if i.Config.Value("queue_directory") == "" {
 		return false
 	}
-	pidFile := filepath.Join(queueDir, i.Config.Value("process_id_directory"), "master.pid")
-	info, err := os.Stat(pidFile)
-	if err != nil {
-		return isMissing(pidFile)
+	pidFile := i.pidFile()
+	_, err := findMaster(pidFile)
+	if err == nil {
+		return false
+	}
+	if errors.Is(err, errNoMaster) || isMissing(pidFile) {
+		return true
 	}
 
-	// Only root may open the file, but on Linux anybody can list the locks. Each line has major:minor:inode.
-	locks, err := os.ReadFile("/proc/locks")
-	stat, hasInode := info.Sys().(*syscall.Stat_t)
-	if err == nil && hasInode {
-		return !bytes.Contains(locks, fmt.Appendf(nil, ":%d ", stat.Ino))
-	}
-
+	// This system does not list its locks. The file has the process ID, which only root may read.
 	text, err := os.ReadFile(pidFile)
 	if err != nil {
 		return false
 	}
 	pid, err := strconv.Atoi(strings.TrimSpace(string(text)))
 	return err == nil && pid > 0 && errors.Is(syscall.Kill(pid, 0), syscall.ESRCH)
+}
+
+func (i *Instance) pidFile() string {
+	return filepath.Join(i.Config.Value("queue_directory"), i.Config.Value("process_id_directory"), "master.pid")
 }

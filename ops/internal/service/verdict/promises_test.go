@@ -17,12 +17,14 @@ func statusOfMX1(warnings ...api.Warning) api.Status {
 	return status
 }
 
+// hasPromise reports whether an incident tells the operator that mail is safe. TestIncidents_DiskOfOtherNode shows that it can be true.
 func hasPromise(incident api.Incident) bool {
 	text := incident.Mail + incident.Impact.Risk()
 	return strings.Contains(text, "mail flows") || strings.Contains(text, "not affected")
 }
 
-// TestIncidents_NoPromise ensures that no incident of any kind promises anything about mail beside a cause that may also affect Postfix.
+// TestIncidents_NoPromise takes each failure that may also affect Postfix, and adds one further warning of each kind in turn. None of the
+// resulting incidents may say that mail is safe.
 func TestIncidents_NoPromise(t *testing.T) {
 	for name, cause := range map[string]api.Warning{
 		"disk":           {Kind: api.WarnDisk},
@@ -32,7 +34,8 @@ func TestIncidents_NoPromise(t *testing.T) {
 		"lost address":   {Kind: api.WarnTask, Setting: "advertise"},
 		"disconnected":   {Kind: api.WarnDisconnected, Impact: api.ImpactDeferred},
 	} {
-		for kind := api.WarnCluster; kind <= api.WarnDisconnected; kind++ {
+		const firstKind, lastKind = api.WarnCluster, api.WarnDisconnected
+		for kind := firstKind; kind <= lastKind; kind++ {
 			status := statusOfMX1(cause, api.Warning{Kind: kind, Nodes: []string{"mx2"}})
 			if cause.Kind == api.WarnDisconnected {
 				status.Postfix = []api.PostfixState{{Connection: api.PostfixDisconnected}}
@@ -47,7 +50,7 @@ func TestIncidents_NoPromise(t *testing.T) {
 // TestIncidents_DiskOfOtherNode ensures that the disk of another node casts no doubt on this relay.
 func TestIncidents_DiskOfOtherNode(t *testing.T) {
 	fault := api.Warning{Kind: api.WarnFault, Nodes: []string{"mx2"}, Origin: api.Origin{Kind: api.OriginDisk, Name: "mx2"}}
-	if got := verdict.Incidents(statusOfMX1(fault)); got[0].Impact != api.ImpactNone {
+	if got := verdict.Incidents(statusOfMX1(fault)); !hasPromise(got[0]) {
 		t.Errorf("got %+v", got)
 	}
 }
@@ -58,6 +61,17 @@ func TestIncidents_RestoredMasterCF(t *testing.T) {
 		api.Warning{Kind: api.WarnAdoptedFile, Nodes: []string{"mx1"}, Advice: "repair", Impact: api.ImpactDeferred},
 		api.Warning{Kind: api.WarnDisconnected, Nodes: []string{"mx1"}, Advice: "edit", Impact: api.ImpactDeferred}))
 	if len(got) != 1 || got[0].Action != "repair; or, edit" {
+		t.Errorf("got %+v", got)
+	}
+}
+
+// TestIncidents_NoPassthrough ensures that the advice for a faulty line in master.cf replaces that for the lookups which fail because of it.
+func TestIncidents_NoPassthrough(t *testing.T) {
+	got := verdict.Incidents(statusOfMX1(
+		api.Warning{Kind: api.WarnDeniedTable},
+		api.Warning{Kind: api.WarnFallback, Table: "unix:passwd.byname", Impact: api.ImpactDeferred},
+		api.Warning{Kind: api.WarnDisconnected, Advice: "edit", Impact: api.ImpactUnknown}))
+	if len(got) != 1 || got[0].Action != "edit" || got[0].Impact != api.ImpactDeferred {
 		t.Errorf("got %+v", got)
 	}
 }
