@@ -212,7 +212,7 @@ func quorumLossAdvice(w Warning) string {
 		return "only if the other voter has lost its data or will never return, continue without it: " +
 			"systemctl stop postraft && postraft recover --yes && systemctl start postraft"
 	}
-	return "if quorum is lost permanently, see MANAGING NODES in postraft-operations(7)"
+	return "if quorum is lost permanently, see DISASTER RECOVERY in postraft-operations(7)"
 }
 
 func missingTableAdvice(w Warning) string {

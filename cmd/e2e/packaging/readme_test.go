@@ -28,12 +28,17 @@ const (
 	readme       = "README.md"
 	installation = "ops/docs/installation.md"
 	packages     = "ops/docs/packages.md"
+	disasters    = "ops/docs/disasters.md"
 )
 
-// readCommands returns the commands in the shell blocks of these pages, without their comments.
+// makeInSentence matches a command of the README that is not in a block.
+var makeInSentence = regexp.MustCompile("`(make [^`]+)`")
+
+// readCommands returns the commands in the shell blocks of these pages, without their comments. Of the page on disasters, it
+// returns only the rebuild from a backup, which continues the installation.
 func readCommands(t *testing.T) map[section][]string {
 	commands := map[section][]string{}
-	for _, page := range []string{readme, installation, packages} {
+	for _, page := range []string{readme, installation, packages, disasters} {
 		current := section{page: page}
 		fence := "" // the line that has opened the current block
 		for line := range strings.Lines(string(clitest.ReadFile(t, filepath.Join(moduleRoot, page)))) {
@@ -45,6 +50,12 @@ func readCommands(t *testing.T) map[section][]string {
 				fence = ""
 			case fence == "" && strings.HasPrefix(line, "#"):
 				current.heading = strings.TrimLeft(line, "# ")
+			case page == disasters && relaySections[current] == "":
+				continue
+			case page == readme && fence == "":
+				for _, match := range makeInSentence.FindAllStringSubmatch(line, -1) {
+					commands[current] = append(commands[current], match[1])
+				}
 			case fence == "```sh" && line != "", fence == "```console" && strings.HasPrefix(line, "$ "):
 				command, _, _ := strings.Cut(strings.TrimPrefix(line, "$ "), " # ")
 				command = strings.TrimSuffix(strings.TrimSpace(command), " &&") // The tests stop at a failure too.
@@ -63,6 +74,7 @@ const (
 	demo        place = "make test-all: TestReadme_FirstMinutes, as the demo"
 	packaging   place = "make test-all: TestReadme_Deploy, in the source tree"
 	relay       place = "make test-all: TestReadme_Deploy, on a relay"
+	noSystemd   place = "make test-all: TestReadme_Deploy, on a relay without systemd"
 	twoRelays   place = "make test-all: TestReadme_Deploy, on two relays"
 	threeRelays place = "make site"
 	thisRun     place = "this run"
@@ -72,32 +84,37 @@ const (
 
 // relaySections are the sections whose commands testdata/deploy runs, by the name under which it finds them.
 var relaySections = map[section]string{
-	{page: installation, heading: "Install the package"}:               "install_package",
-	{page: installation, heading: "Set up the nodes"}:                  "set_up",
-	{page: installation, heading: "Migrate the relays"}:                "migrate",
-	{page: installation, heading: "Check the result"}:                  "check_result",
-	{page: installation, heading: "Defer mail for new domains"}:        "relay_restrictions",
-	{page: installation, heading: "Test an outage"}:                    "outage",
-	{page: installation, heading: "Set up backups"}:                    "backups",
-	{page: installation, heading: "Restore a backup"}:                  "restore",
-	{page: installation, heading: "If all nodes have lost their data"}: "rebuild",
-	{page: installation, heading: "Set up monitoring"}:                 "monitoring",
-	{page: packages, heading: "Other ways to install"}:                 "without_systemd",
+	{page: installation, heading: "Install the package"}:        "install_package",
+	{page: installation, heading: "Set up the nodes"}:           "set_up",
+	{page: installation, heading: "Migrate the relays"}:         "migrate",
+	{page: installation, heading: "Check the result"}:           "check_result",
+	{page: installation, heading: "Defer mail for new domains"}: "relay_restrictions",
+	{page: installation, heading: "Test an outage"}:             "outage",
+	{page: installation, heading: "Set up backups"}:             "backups",
+	{page: installation, heading: "Restore a backup"}:           "restore",
+	{page: installation, heading: "Set up monitoring"}:          "monitoring",
+	{page: disasters, heading: "Rebuild from a backup"}:         "discard_data",
+	{page: disasters, heading: "If you have the configuration"}: "rebuild",
+	{page: packages, heading: "Install the programs"}:           "install_programs",
+	{page: packages, heading: "Start the agent"}:                "start_agent",
 }
 
 // sessionHeadings are the sections of the README that form one session on two relays.
 var sessionHeadings = []string{"Join", "Replace proxymap(8)", "Share aliases", "Save and restore a snapshot", "Leave"}
 
-// readSession returns the commands of those sections, each with its prompt and its output.
-func readSession(t *testing.T) string {
-	page := string(clitest.ReadFile(t, filepath.Join(moduleRoot, readme)))
+// connectPostfix is the session on a relay without systemd.
+var connectPostfix = section{page: packages, heading: "Connect Postfix"}
+
+// readSession returns the commands below some headings of a page, each with its prompt and its output.
+func readSession(t *testing.T, path string, headings ...string) string {
+	page := string(clitest.ReadFile(t, filepath.Join(moduleRoot, path)))
 	var session strings.Builder
-	for _, heading := range sessionHeadings {
+	for _, heading := range headings {
 		_, text, _ := strings.Cut(page, "### "+heading+"\n")
 		_, text, _ = strings.Cut(text, "```console\n")
 		block, _, found := strings.Cut(text, "```")
 		if !found {
-			t.Fatalf("the README has no commands under %q", heading)
+			t.Fatalf("%s has no commands under %q", path, heading)
 		}
 		session.WriteString(block)
 	}
@@ -105,7 +122,7 @@ func readSession(t *testing.T) string {
 }
 
 // relayPrograms are the programs that testdata/deploy can run.
-var relayPrograms = []string{"postraft", "postconf", "apt", "install", "ssh", "systemctl", "echo", "mv", "sed"}
+var relayPrograms = []string{"postraft", "postconf", "apt", "install", "ssh", "systemctl", "echo", "mv", "sed", "useradd"}
 
 // placeOf returns where a command of the manual is tested. The cases for single commands precede those for whole sections.
 func placeOf(where section, command string) place {
@@ -117,10 +134,12 @@ func placeOf(where section, command string) place {
 		return demo
 	case command == "make deb":
 		return packaging
-	case command == "make test" || command == "make test-all":
+	case command == "make" || command == "make test" || command == "make test-all":
 		return thisRun
 	case where.page == readme && slices.Contains(sessionHeadings, where.heading):
 		return twoRelays
+	case where == connectPostfix:
+		return noSystemd
 	case strings.HasPrefix(command, "postraft invite | ssh ") && strings.HasSuffix(command, " postraft init --join -"):
 		return threeRelays
 	case program == "pw" || program == "sysrc":
@@ -245,13 +264,14 @@ func TestReadme_Deploy(t *testing.T) {
 			fmt.Fprintf(&script, "%s=$(cat <<'END'\n%s\nEND\n)\n", relaySections[where], strings.Join(commands, "\n"))
 		}
 	}
-	fmt.Fprintf(&script, "readme_session=$(cat <<'END'\n%sEND\n)\n", readSession(t))
+	fmt.Fprintf(&script, "readme_session=$(cat <<'END'\n%sEND\n)\n", readSession(t, readme, sessionHeadings...))
+	fmt.Fprintf(&script, "connect_postfix=$(cat <<'END'\n%sEND\n)\n", readSession(t, connectPostfix.page, connectPostfix.heading))
 	script.Write(clitest.ReadFile(t, "testdata/deploy"))
 	clitest.WriteFile(t, filepath.Join(c.dir, "steps"), script.Bytes())
 
 	// These steps make no upgrade, so one package serves as both the old and the new one.
 	const oldAndNewPackage = "bin/packages/*.deb bin/packages/*.deb"
-	for _, way := range []string{"readme", "without-systemd", "installation"} {
+	for _, way := range []string{"readme", "without-systemd", "without-package", "installation"} {
 		c.install(oldAndNewPackage, "STEPS=steps", "WAY="+way)
 	}
 }

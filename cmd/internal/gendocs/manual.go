@@ -46,8 +46,9 @@ var manPages = []manPage{
 		volume:  "Miscellaneous",
 		whatis:  "postraft-operations - install, operate and troubleshoot a postraft cluster",
 		pages: []string{
-			"concepts.md", "tutorial.md", "installation.md", "migration.md", "packages.md", "failures.md", "nodes.md", "backup.md",
-			"upgrading.md", "security.md", "console.md", "api.md", "git.md", "recipes.md", "mailman.md", "limits.md", "benchmarks.md",
+			"concepts.md", "tutorial.md", "installation.md", "migration.md", "packages.md", "failures.md", "bounces.md", "nodes.md",
+			"backup.md", "disasters.md", "upgrading.md", "security.md", "console.md", "api.md", "files.md", "recipes.md", "mailman.md",
+			"limits.md", "benchmarks.md",
 		},
 	},
 	{

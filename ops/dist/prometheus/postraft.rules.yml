@@ -44,7 +44,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: 'The cluster has no leader'
-          description: 'Lookups continue, but writes fail until a quorum of voters is running and connected. Run postraft members.'
+          description: 'Lookups continue, but writes fail until a quorum of voters is running and connected. Run postraft members. If the voters are lost permanently, see DISASTER RECOVERY in postraft-operations(7).'
 
       - alert: PostraftStale
         expr: postraft_staleness_seconds > 60

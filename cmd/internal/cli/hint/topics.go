@@ -30,7 +30,9 @@ func sectionOn(topic string) string {
 		return "FAILURES AND ALERTS in postraft-operations(7)"
 	case "migration":
 		return "MIGRATING A SITE in postraft-operations(7)"
-	case "nodes", "quorum", "split brain":
+	case "disaster", "disasters", "recovery", "quorum", "split brain":
+		return "DISASTER RECOVERY in postraft-operations(7)"
+	case "nodes":
 		return "MANAGING NODES in postraft-operations(7)"
 	case "backup":
 		return "BACKUP AND RESTORE in postraft-operations(7)"
