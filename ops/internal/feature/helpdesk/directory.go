@@ -38,7 +38,7 @@ func (d *Desk) withPeopleWithin(ctx context.Context, lookupTime time.Duration, u
 		}
 		err := use(directory)
 		if directory.WasInterrupted() {
-			return api.Errorf(api.Retry, "the request ended while the aliases were being searched, and nothing was changed: %v", context.Cause(ctx))
+			return api.Errorf(api.Retry, "the request ended while the aliases were being searched: %v", context.Cause(ctx))
 		}
 		return err
 	})
