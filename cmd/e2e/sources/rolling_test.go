@@ -18,11 +18,20 @@ import (
 // lastReleaseVariable names the directory in which "make rolling-upgrade" has built the programs of the last release.
 const lastReleaseVariable = "TEST_LAST_RELEASE"
 
-// A rollingSite is a cluster with two relays, two sources, a fallback copy and a watched file, whose agents are upgraded one at a time.
+// The test uses the shared cache as postscreen(8) does.
+const (
+	cacheTable = "postscreen_cache"
+	cacheFlags = "65920" // DUP_REPLACE, SYNC_UPDATE and OPEN_LOCK
+	cacheValue = "4000000000;1;1;1;1"
+)
+
+// A rollingSite is a cluster with two relays, two sources, a fallback copy, a watched file and a shared cache, whose agents are
+// upgraded one at a time.
 type rollingSite struct {
 	*hostingSite
 	known   []string // the addresses that all nodes have
 	written []string // the keys that the cluster has accepted for the table "notes"
+	cached  []string // the keys that a relay has accepted for the shared cache
 
 	listEntries string // the text of the file that the first relay watches
 }
@@ -40,6 +49,7 @@ func startRollingSite(t *testing.T, programs string) *rollingSite {
 	s.known = append(s.known, s.createList())
 	for _, relay := range s.relays {
 		relay.installFrontEnd(programs)
+		relay.postconf("-M", "proxywrite/unix = proxywrite unix - - n - 1 proxymap")
 		relay.postconf("virtual_alias_maps = hash:" + s.listFile() + " proxy:" + s.table("aliases"))
 		relay.restartPostfix()
 	}
@@ -48,9 +58,12 @@ func startRollingSite(t *testing.T, programs string) *rollingSite {
 	s.relays[0].adopt("--watch", "hash:"+s.listFile())
 	s.relays[1].adopt()
 	for _, relay := range s.relays {
+		relay.postconf("postscreen_cache_map = proxy:raft:" + cacheTable)
+		relay.restartPostfix()
 		awaitCurrentCopies(t, relay.agent, 1)
 	}
 	s.agents[0].Must("", "table", "create", "notes")
+	s.wantSharedCache()
 	return s
 }
 
@@ -70,6 +83,7 @@ func (s *rollingSite) upgradeInOutage(node int) {
 
 	agent.End(syscall.SIGTERM)
 	s.write(s.agents[(node+1)%len(s.agents)])
+	s.writeCache(s.relays[(node+1)%len(s.relays)])
 	list := s.createList()
 	s.wantKnownMail()
 
@@ -80,6 +94,7 @@ func (s *rollingSite) upgradeInOutage(node int) {
 	agent.Start()
 	agent.AwaitReady(len(s.agents))
 	s.write(agent)
+	s.wantSharedCache()
 	s.awaitList(list)
 	s.wantKnownMail()
 
@@ -108,6 +123,49 @@ func (s *rollingSite) write(agent *kit.Agent) {
 		return nil
 	})
 	s.written = append(s.written, key)
+}
+
+// wantSharedCache checks that the cache has kept its entries, and that each relay sees a new write of the other.
+func (s *rollingSite) wantSharedCache() {
+	s.awaitCache() // This also waits for the end of a standby, whose cache is empty and is not shared.
+	for _, relay := range s.relays {
+		s.writeCache(relay)
+	}
+	s.awaitCache()
+}
+
+// writeCache stores a new client through a relay. It repeats only a write that the relay has not accepted.
+func (s *rollingSite) writeCache(relay *mailRelay) {
+	key := fmt.Sprint("192.0.2.", len(s.cached))
+	relay.awaitCacheReply("update", []string{"key", key, "value", cacheValue}, kit.StatusOK)
+	s.cached = append(s.cached, key)
+}
+
+// awaitCache waits until both relays find all entries of the cache.
+func (s *rollingSite) awaitCache() {
+	for _, relay := range s.relays {
+		for _, key := range s.cached {
+			relay.awaitCacheReply("lookup", []string{"key", key}, kit.StatusOK, cacheValue)
+		}
+	}
+}
+
+// awaitCacheReply repeats a request for the shared cache until it gets the wanted reply.
+func (r *mailRelay) awaitCacheReply(name string, attributes []string, want ...string) {
+	r.t.Helper()
+	client := r.postfix.Proxymap("proxywrite")
+	defer client.Close()
+	request := append([]string{"request", name, "table", "raft:" + cacheTable, "flags", cacheFlags}, attributes...)
+	testkit.Eventually(r.t, fmt.Sprintf("%s answers %q", r.agent.Name, request), func() error {
+		reply, err := client.Ask(request...)
+		if err != nil {
+			return err
+		}
+		if !slices.Equal(reply, want) {
+			return fmt.Errorf("the reply is %q, want %q", reply, want)
+		}
+		return nil
+	})
 }
 
 // createList adds an address in a known domain to the watched file, as a list manager does.
@@ -185,6 +243,7 @@ func TestRollingUpgrade(t *testing.T) {
 	for node := range s.agents {
 		s.upgradeInOutage(node)
 		s.wantChangesToArrive()
+		s.wantSharedCache()
 	}
 
 	for _, relay := range s.relays {
@@ -204,6 +263,9 @@ func TestRollingUpgrade(t *testing.T) {
 	for _, agent := range s.agents {
 		for _, key := range s.written {
 			awaitEntry(t, agent, "notes", key)
+		}
+		for _, key := range s.cached {
+			awaitEntry(t, agent, cacheTable, key)
 		}
 	}
 }
