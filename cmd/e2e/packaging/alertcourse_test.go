@@ -93,6 +93,9 @@ func alertFaults() map[string]alertFault {
 		"PostraftStrangers":       singleEventFault("stranger", 15),
 		"PostraftDiskSlow":        eventFault("disk_slow", 60),
 		"PostraftElections":       eventFault("election", 60),
+		"PostraftPostfixDisconnected": {
+			series: map[string]course{"postraft_postfix_disconnected{}": gauge("0", "1")},
+		},
 		"PostraftVotersMissing": {
 			series: map[string]course{"postraft_raft_voters{}": gauge("3", "2"), "postraft_raft_voters_wanted{}": gauge("3", "3")},
 		},
